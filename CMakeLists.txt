@@ -22,3 +22,9 @@ foreach(folder IN ITEMS
     add_subdirectory(${folder})
   endif()
 endforeach()
+
+# Sources and tests that span folders, one file per area.
+file(GLOB areas CONFIGURE_DEPENDS cmake/areas/*.cmake)
+foreach(area IN LISTS areas)
+  include(${area})
+endforeach()
