@@ -7,6 +7,7 @@
 #include <cstring>
 
 #include "runtime/base/assert.h"
+#include "runtime/fiber/long_work.h"
 #include "runtime/fiber/sanitizer.h"
 
 namespace orrery {
@@ -19,6 +20,7 @@ namespace context = boost::context::detail;
 struct ThreadState {
   Fiber* current = nullptr;
   bool loop_runs = false;
+  size_t work_units = 0;  ///< Counted since the current fiber was resumed.
   // The main stack, as AddressSanitizer calls it.
   const void* main_low = nullptr;
   size_t main_size = 0;
@@ -66,6 +68,17 @@ bool& FiberSwitch::LoopRuns() {
   return thread_state.loop_runs;
 }
 
+void CountWork(size_t units) {
+  thread_state.work_units += units;
+}
+
+void YieldAfterWork(size_t units) {
+  CountWork(units);
+  if (thread_state.work_units >= kWorkUnitsPerSlice && thread_state.current != nullptr) {
+    FiberSwitch::EndSlice(thread_state.current);
+  }
+}
+
 void FiberSwitch::Prepare(Fiber* fiber, char* top) {
   fiber->context_ =
       context::make_fcontext(top, static_cast<size_t>(top - fiber->stack_.low), [](context::transfer_t from) {
@@ -92,6 +105,7 @@ void FiberSwitch::Into(Fiber* fiber) {
   ORRERY_ASSERT(thread_state.current == nullptr);
   void* const globals = abi::__cxa_get_globals();
   const ExceptionState main_exceptions = ExceptionState::LoadFrom(globals);
+  if (!fiber->killed_) thread_state.work_units = 0;  // A kill runs within the slice of the killer.
   for (;;) {
     ExceptionState{fiber->caught_exceptions_, fiber->uncaught_exceptions_}.StoreTo(globals);
     thread_state.current = fiber;

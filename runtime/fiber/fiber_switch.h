@@ -19,6 +19,8 @@ struct FiberSwitch {
   [[noreturn]] static void OutForever(Fiber* fiber);
   /// Whether this thread is inside some scheduler's RunReady.
   static bool& LoopRuns();
+  /// Yields `fiber`, the current one, which has used up its slice (long_work.h), unless it must not suspend now.
+  static void EndSlice(Fiber* fiber);
   /// The return addresses of a suspended fiber's frames, innermost first; how many.
   static size_t Backtrace(Fiber* fiber, void** frames, size_t frames_max);
 

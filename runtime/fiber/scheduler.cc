@@ -194,6 +194,11 @@ void Scheduler::Yield() {
   if (fiber->cancel_requested_) fiber->ThrowCancelled();
 }
 
+void FiberSwitch::EndSlice(Fiber* fiber) {
+  if (fiber->no_suspend_reason_ != nullptr || fiber->cancel_thrown_ || std::uncaught_exceptions() != 0) return;
+  fiber->scheduler_.Yield();
+}
+
 void Scheduler::SleepUntil(Instant at) {
   if (at <= now_) return Yield();
   Fiber* fiber = BeginWait("sleep");
