@@ -10,18 +10,25 @@
 
 namespace orrery {
 
-RegionFinder::RegionFinder(Runtime& runtime, RpcClient& rpc, std::vector<StoreId> stores, Duration patience)
+RegionFinder::RegionFinder(Runtime& runtime, RpcClient& rpc, std::vector<StoreId> stores, Duration patience,
+                           Duration patience_max)
     : runtime_(runtime),
       rpc_(rpc),
+      patience_min_(patience),
+      patience_max_(std::max(patience, patience_max)),
       patience_(patience),
       router_(std::move(stores), runtime.addresses),
       known_(runtime.addresses) {}
 
 Status RegionFinder::Ask(StoreId store, const RegionsRequest& request, Deadline deadline) {
-  ORRERY_ASSIGN_OR_RETURN(const Bytes payload,
-                          rpc_.Call(Endpoint{NodeIdOf(store)}, KvMethod::kRegions, Encode(request),
-                                    deadline.Earlier(Deadline::After(runtime_.clock.Now(), patience_))));
-  ORRERY_ASSIGN_OR_RETURN(const RegionsResponse response, Decode<RegionsResponse>(payload));
+  const Duration patience = patience_;
+  const Deadline attempt = Deadline::After(runtime_.clock.Now(), patience);
+  const Result<Bytes> payload =
+      rpc_.Call(Endpoint{NodeIdOf(store)}, KvMethod::kRegions, Encode(request), deadline.Earlier(attempt));
+  if (attempt.PassedAt(runtime_.clock.Now())) patience_ = std::min(2 * patience, patience_max_);
+  ORRERY_RETURN_IF_ERROR(payload.status());
+  patience_ = patience_min_;
+  ORRERY_ASSIGN_OR_RETURN(const RegionsResponse response, Decode<RegionsResponse>(*payload));
   clock_ms_ = std::max(clock_ms_, response.clock_ms);
   known_.Learn(response);
   return Status::Ok();

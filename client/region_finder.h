@@ -15,8 +15,9 @@ struct Runtime;
 class RegionFinder {
  public:
   /// `stores`: whom to ask; not empty. `patience`: how long one of them is given to answer. The references outlive the
-  /// finder.
-  RegionFinder(Runtime& runtime, RpcClient& rpc, std::vector<StoreId> stores, Duration patience);
+  /// finder. Each timeout doubles the patience, up to `patience_max`, until a store answers.
+  RegionFinder(Runtime& runtime, RpcClient& rpc, std::vector<StoreId> stores, Duration patience,
+               Duration patience_max = {});
 
   /// Learns what one store knows of a range. The errors of an RPC. Suspends.
   Status Ask(StoreId store, const RegionsRequest& request, Deadline deadline);
@@ -35,7 +36,9 @@ class RegionFinder {
  private:
   Runtime& runtime_;
   RpcClient& rpc_;
-  const Duration patience_;
+  const Duration patience_min_;
+  const Duration patience_max_;
+  Duration patience_;
   Router router_;
   RegionCache known_;
   uint64_t clock_ms_ = 0;
