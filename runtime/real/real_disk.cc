@@ -181,7 +181,11 @@ Result<bool> RealDisk::Exists(std::string_view path) {
 
 Result<DirectoryLock> DirectoryLock::Take(const std::string& directory) {
   std::error_code error;
-  std::filesystem::create_directories(directory, error);
+  // A directory that exists keeps the permissions its owner gave it.
+  if (std::filesystem::create_directories(directory, error)) {
+    std::error_code unsupported;  // Some file systems have no permissions.
+    std::filesystem::permissions(directory, std::filesystem::perms::owner_all, unsupported);
+  }
   if (error) return Status(StatusCode::kIoError, "data directory " + directory + ": " + error.message());
   const std::string path = directory + "/process.lock";
   FileDescriptor fd(::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0644));
