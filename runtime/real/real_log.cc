@@ -6,6 +6,7 @@
 #include <spdlog/sinks/stdout_sinks.h>
 
 #include <algorithm>
+#include "runtime/base/escape.h"
 
 namespace orrery {
 namespace {
@@ -44,14 +45,24 @@ Result<std::unique_ptr<RealLog>> RealLog::Open(const LogOptions& options) {
 }
 
 RealLog::RealLog(const LogOptions& options, std::shared_ptr<spdlog::logger> logger)
-    : level_(options.level), name_(options.name.empty() ? "" : options.name + " "), logger_(std::move(logger)) {}
+    : options_(options), name_(options.name.empty() ? "" : options.name + " "), logger_(std::move(logger)) {}
 
 RealLog::~RealLog() {
   logger_->flush();
 }
 
 void RealLog::Write(LogLevel level, std::string_view component, std::string_view message) {
-  logger_->log(SpdLevel(level), "{}[{}] {}", name_, component, message);
+  const std::string line = EscapeLine(message);
+  const std::lock_guard lock(mutex_);
+  logger_->log(SpdLevel(level), "{}[{}] {}", name_, component, line);
+}
+
+void RealLog::Reopen() {
+  if (options_.path.empty()) return;
+  const Result<std::unique_ptr<RealLog>> fresh = Open(options_);
+  if (!fresh.ok()) return Write(LogLevel::kError, "process", "cannot reopen: " + fresh.status().ToString());
+  const std::lock_guard lock(mutex_);
+  logger_.swap((*fresh)->logger_);
 }
 
 }  // namespace orrery
