@@ -44,8 +44,13 @@ KeyFailure FailureOf(const kvrpcpb::KeyError& error) {
     return Conflict(TransactionFailure::kConflict, "key " + Printable(conflict.key()) + " was written by another at " +
                                                        std::to_string(conflict.conflict_commit_ts()));
   }
+  if (error.has_txn_not_found() && !error.abort().empty()) {
+    return Conflict(TransactionFailure::kRolledBack, error.abort());
+  }
   if (error.has_txn_lock_not_found() || error.has_txn_not_found()) {
-    return Conflict(TransactionFailure::kRolledBack, "the transaction's locks are gone: others have rolled it back");
+    return Conflict(TransactionFailure::kRolledBack,
+                    "the transaction's locks are gone: others have rolled it back" +
+                        (error.retryable().empty() ? "" : " (" + error.retryable() + ")"));
   }
   if (error.has_commit_ts_expired() || error.has_commit_ts_too_large() || !error.retryable().empty()) {
     return Conflict(TransactionFailure::kConflict,
