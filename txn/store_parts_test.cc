@@ -97,6 +97,21 @@ TEST_CASE("Lock waits: the oldest transaction is woken first, one at a time") {
   CHECK(waits.All().empty());
 }
 
+TEST_CASE("Wait graph: a long chain of waits fits on a fiber's stack") {
+  constexpr uint64_t kWaits = 12'000;
+  TestLoop loop;
+  loop.Run([&] {
+    WaitGraph graph;
+    std::vector<Refusal::Wait> cycle;
+    for (uint64_t i = 1; i <= kWaits; ++i) {
+      cycle = graph.Add({.waiter = Timestamp(i), .holder = Timestamp(i % kWaits + 1), .row_key = "k"}, loop.now,
+                        loop.now + seconds(1));
+    }
+    CHECK(cycle.size() == kWaits);
+  });
+  CHECK(loop.ended);
+}
+
 TEST_CASE("Wait graph: a circle is found when it closes, and names everybody in it") {
   const Instant now = Instant::FromNanos(0);
   const Instant later = now + seconds(5);

@@ -1,6 +1,6 @@
 #include "txn/wait_graph.h"
 
-#include <algorithm>
+#include <set>
 
 namespace orrery::txn {
 namespace {
@@ -12,9 +12,7 @@ constexpr Duration kForgetEvery = seconds(1);
 std::vector<Refusal::Wait> WaitGraph::Add(const Refusal::Wait& wait, Instant now, Instant until) {
   Forget(now);
   std::vector<Refusal::Wait> circle;
-  std::vector<Timestamp> seen;
-  if (wait.holder == wait.waiter || FindPath(wait.holder, wait.waiter, circle, seen)) {
-    std::reverse(circle.begin(), circle.end());
+  if (wait.holder == wait.waiter || FindPath(wait.holder, wait.waiter, circle)) {
     circle.push_back(wait);
     return circle;
   }
@@ -22,19 +20,30 @@ std::vector<Refusal::Wait> WaitGraph::Add(const Refusal::Wait& wait, Instant now
   return {};
 }
 
-/// Depth first; the path comes out with its last wait first.
-bool WaitGraph::FindPath(Timestamp from, Timestamp to, std::vector<Refusal::Wait>& path,
-                         std::vector<Timestamp>& seen) const {
-  if (std::find(seen.begin(), seen.end(), from) != seen.end()) return false;
-  seen.push_back(from);
-  for (auto wait = waits_.lower_bound(Place(from, Bytes())); wait != waits_.end() && wait->first.first == from;
-       ++wait) {
-    const Timestamp holder = wait->second.holder;
-    if (holder != to && !FindPath(holder, to, path, seen)) continue;
-    path.push_back({.waiter = from, .holder = holder, .row_key = wait->first.second, .tag = wait->second.tag});
-    return true;
+/// Depth first, without recursion: clients choose how long a chain of waits is, and fibers have small stacks.
+bool WaitGraph::FindPath(Timestamp from, Timestamp to, std::vector<Refusal::Wait>& path) const {
+  std::set<Timestamp> seen = {from};
+  std::vector<std::map<Place, Edge>::const_iterator> followed;
+  auto next = waits_.lower_bound(Place(from, Bytes()));
+  for (Timestamp at = from; at != to;) {
+    if (next == waits_.end() || next->first.first != at) {
+      if (followed.empty()) return false;
+      at = followed.back()->first.first;
+      next = std::next(followed.back());
+      followed.pop_back();
+    } else if (seen.insert(next->second.holder).second) {
+      followed.push_back(next);
+      at = next->second.holder;
+      next = waits_.lower_bound(Place(at, Bytes()));
+    } else {
+      ++next;
+    }
   }
-  return false;
+  for (const auto& wait : followed) {
+    const auto& [place, edge] = *wait;
+    path.push_back({.waiter = place.first, .holder = edge.holder, .row_key = place.second, .tag = edge.tag});
+  }
+  return true;
 }
 
 void WaitGraph::Remove(const Refusal::Wait& wait) {

@@ -29,7 +29,7 @@ class WaitGraph {
   };
   using Place = std::pair<Timestamp, Bytes>;  ///< The waiter and the key.
 
-  bool FindPath(Timestamp from, Timestamp to, std::vector<Refusal::Wait>& path, std::vector<Timestamp>& seen) const;
+  bool FindPath(Timestamp from, Timestamp to, std::vector<Refusal::Wait>& path) const;
   void Forget(Instant now);
 
   std::map<Place, Edge> waits_;
