@@ -21,7 +21,8 @@ class IdPool {
   /// 1 <= count <= kBlock.
   Result<uint64_t> Take(uint64_t count);
 
-  /// The limit to propose now, if any: asked for when half a block is left, and once each. Ask after every Take.
+  /// The limit to propose now, if any: asked for when half a block is left or a Take needs more, and once each. Ask
+  /// after every Take.
   std::optional<uint64_t> NextLimit();
   /// The log holds this limit now.
   void OnLimit(uint64_t below);
@@ -33,6 +34,7 @@ class IdPool {
   uint64_t next_ = 0;
   uint64_t below_ = 0;
   uint64_t asked_ = 0;
+  uint64_t wanted_ = 0;  ///< The limit that satisfies every Take so far.
 };
 
 }  // namespace orrery
