@@ -31,6 +31,8 @@ std::variant<Committed, Refusal> DecideCommit(const CommitTerms& terms, ByteView
   }
   CommitRecord record{
       .kind = CommitKindOf(lock.kind), .start = lock.start, .value = lock.value, .last_change = lock.last_change};
+  // Without a conflict check, a lock may be committed below the change that its prewrite saw.
+  if (record.last_change && record.last_change->commit >= terms.commit) record.last_change.reset();
   const bool taken = facts.at_commit && facts.at_commit->record.kind != CommitKind::kRollback;
   if (taken || terms.commit <= lock.for_update) {
     refusal.kind = Refusal::Kind::kBadRequest;
