@@ -36,7 +36,8 @@ struct KeyToLock {
 };
 struct LockedKey {
   bool exists = false;
-  Bytes value;  ///< If it was asked for.
+  Bytes value;         ///< If it was asked for, or there was a conflict.
+  Timestamp conflict;  ///< PessimisticLocked::conflict
 };
 struct LockAnswer {
   std::optional<Refusal> refusal;  ///< Nothing was locked.

@@ -27,7 +27,8 @@ Result<LockedKey> Answer(const RegionSnapshot& snapshot, const Bytes& row_key, c
                          bool return_value) {
   LockedKey key;
   key.exists = locked.change && locked.change->record.kind == CommitKind::kPut;
-  if (!key.exists || !return_value) return key;
+  key.conflict = locked.conflict;
+  if (!key.exists || (!return_value && key.conflict == Timestamp())) return key;
   ORRERY_ASSIGN_OR_RETURN(key.value, MvccReader(snapshot).ValueOf(row_key, locked.change->record));
   return key;
 }

@@ -3,6 +3,7 @@
 
 #include "api/txn_value.h"
 #include "runtime/clock.h"
+#include "runtime/fiber/long_work.h"
 #include "runtime/runtime.h"
 #include "server/region_error.h"
 #include "server/txn/txn_service.h"
@@ -19,6 +20,12 @@ using Pessimistic = kvrpcpb::PrewriteRequest;
 
 Status Invalid(std::string why) {
   return Status(StatusCode::kInvalidArgument, std::move(why));
+}
+
+/// Freeing a large set in one step would stall the event loop. May suspend.
+template <class Key>
+void FreeKeySet(std::set<Key>& keys) {
+  for (; !keys.empty(); YieldAfterWork()) keys.erase(keys.begin());
 }
 
 Result<KeyMutation::Kind> KindOf(kvrpcpb::Op op) {
@@ -50,12 +57,25 @@ KeyMutation::Relies ReliesOn(const kvrpcpb::PrewriteRequest& request, int index)
   return action == Pessimistic::DO_CONSTRAINT_CHECK ? KeyMutation::Relies::kNothing : KeyMutation::Relies::kOthers;
 }
 
+/// Every lock holds a copy of the primary key, so a small request could otherwise take gigabytes of memory.
+Status CheckPrimaryCopies(ByteView primary, int locks) {
+  constexpr size_t kCopiedBytesMax = size_t{64} << 20;
+  if (primary.size() * static_cast<size_t>(locks) <= kCopiedBytesMax) return Status::Ok();
+  return Status(StatusCode::kTooLarge, std::to_string(locks) + " locks with a primary key of " +
+                                           std::to_string(primary.size()) + " bytes are too many for one request");
+}
+
 Result<std::vector<KeyMutation>> MutationsOf(const kvrpcpb::PrewriteRequest& request, const TxnKeys& keys) {
   if (request.mutations().empty()) return Invalid("nothing is to be prewritten");
+  ORRERY_RETURN_IF_ERROR(CheckPrimaryCopies(request.primary_lock(), request.mutations_size()));
+  // Nobody could resolve a lock that names an invalid secondary.
+  for (const std::string& secondary : request.secondaries()) ORRERY_RETURN_IF_ERROR(CheckTxnKey(secondary));
   std::vector<KeyMutation> mutations;
+  mutations.reserve(static_cast<size_t>(request.mutations_size()));
   std::set<Bytes> seen;
   for (int i = 0; i < request.mutations_size(); ++i) {
     const kvrpcpb::Mutation& asked = request.mutations(i);
+    YieldAfterWork(1 + WorkOfBytes(asked.value().size()));
     ORRERY_RETURN_IF_ERROR(CheckTxnKey(asked.key()));
     ORRERY_RETURN_IF_ERROR(ValidateTxnValue(asked.key(), asked.value()));
     ORRERY_ASSIGN_OR_RETURN(const KeyMutation::Kind kind, KindOf(asked.op()));
@@ -70,6 +90,7 @@ Result<std::vector<KeyMutation>> MutationsOf(const kvrpcpb::PrewriteRequest& req
     if (constraint.index() >= mutations.size()) return Invalid("a constraint is for a key that is not there");
     mutations[constraint.index()].locked_as_of = Timestamp(constraint.expected_for_update_ts());
   }
+  FreeKeySet(seen);
   return mutations;
 }
 
@@ -91,9 +112,14 @@ PrewriteTerms TermsOf(const kvrpcpb::PrewriteRequest& request, const TxnKeys& ke
 /// it, names the primary and all secondaries in every request, whichever keys this one is for.
 bool HasAllKeys(const PrewriteTerms& terms, const std::vector<KeyMutation>& mutations) {
   std::set<ByteView> keys;
-  for (const KeyMutation& mutation : mutations) keys.insert(mutation.row_key);
-  return keys.contains(terms.primary) && std::all_of(terms.secondaries.begin(), terms.secondaries.end(),
-                                                     [&](const Bytes& key) { return keys.contains(key); });
+  for (const KeyMutation& mutation : mutations) {
+    YieldAfterWork(2);
+    keys.insert(mutation.row_key);
+  }
+  const bool all = keys.contains(terms.primary) && std::all_of(terms.secondaries.begin(), terms.secondaries.end(),
+                                                               [&](const Bytes& key) { return keys.contains(key); });
+  FreeKeySet(keys);
+  return all;
 }
 
 constexpr size_t kUnlockedAtOnce = 256;
@@ -111,25 +137,44 @@ Duration WaitOf(int64_t timeout_ms) {
 Result<txn::LockRequest> LockRequestOf(const kvrpcpb::PessimisticLockRequest& request, const TxnKeys& keys,
                                        Instant now) {
   if (request.mutations().empty()) return Invalid("nothing is to be locked");
+  ORRERY_RETURN_IF_ERROR(CheckPrimaryCopies(request.primary_lock(), request.mutations_size()));
   txn::LockRequest wanted;
   wanted.terms = {.primary = keys.Row(request.primary_lock()),
                   .start = Timestamp(request.start_version()),
                   .for_update = Timestamp(request.for_update_ts()),
                   .ttl_ms = request.lock_ttl(),
                   .min_commit = Timestamp(request.min_commit_ts()),
-                  .only_if_exists = request.lock_only_if_exists()};
+                  .only_if_exists = request.lock_only_if_exists(),
+                  .despite_conflict = request.wake_up_mode() == kvrpcpb::WakeUpModeForceLock};
   wanted.return_values = request.return_values();
   wanted.wait_until = now + WaitOf(request.wait_timeout());
   wanted.tag = request.context().resource_group_tag();
   std::set<Bytes> seen;
+  wanted.keys.reserve(static_cast<size_t>(request.mutations_size()));
   for (const kvrpcpb::Mutation& mutation : request.mutations()) {
+    YieldAfterWork(2);
     ORRERY_RETURN_IF_ERROR(CheckTxnKey(mutation.key()));
     if (mutation.op() != kvrpcpb::Op::PessimisticLock) return Invalid("only exclusive pessimistic locks can be taken");
     if (!seen.insert(mutation.key()).second) return Invalid("a key is named twice");
     wanted.keys.push_back(
         {.row_key = keys.Row(mutation.key()), .must_miss = mutation.assertion() == kvrpcpb::Assertion::NotExist});
   }
+  FreeKeySet(seen);
   return wanted;
+}
+
+/// With fair locking clients expect a result for every key, also beside an error.
+void AddFairLockResults(const txn::LockAnswer& answer, size_t key_count, kvrpcpb::PessimisticLockResponse& response) {
+  if (answer.refusal) {
+    for (size_t i = 0; i < key_count; ++i) response.add_results()->set_type(kvrpcpb::LockResultFailed);
+  }
+  for (const txn::LockedKey& key : answer.keys) {
+    kvrpcpb::PessimisticLockKeyResult& result = *response.add_results();
+    result.set_type(key.conflict == Timestamp() ? kvrpcpb::LockResultNormal : kvrpcpb::LockResultLockedWithConflict);
+    result.set_locked_with_conflict_ts(key.conflict.value());
+    result.set_existence(key.exists);
+    result.set_value(key.value);
+  }
 }
 
 /// Where the transaction has pessimistic locks that were taken as of `for_update` or before: some at a time, from
@@ -156,10 +201,13 @@ Result<std::vector<Bytes>> TxnService::Rows(Call& call, const google::protobuf::
   if (keys.empty()) return Invalid("the request names no key");
   std::vector<Bytes> rows;
   std::set<ByteView> seen;
+  rows.reserve(static_cast<size_t>(keys.size()));
   for (const std::string& key : keys) {
+    YieldAfterWork(2);
     ORRERY_RETURN_IF_ERROR(CheckTxnKey(key));
     if (seen.insert(key).second) rows.push_back(call.keys.Row(key));
   }
+  FreeKeySet(seen);
   call.row_key = rows.front();
   return rows;
 }
@@ -222,19 +270,12 @@ Status TxnService::PessimisticLock(Call& call, const kvrpcpb::PessimisticLockReq
   for (const auto& key : wanted.keys) row_keys.push_back(key.row_key);
   ORRERY_RETURN_IF_ERROR(Admit(call, Access::kWrite, row_keys));
   ORRERY_ASSIGN_OR_RETURN(const txn::LockAnswer answer, commands_.Lock(call.region(), wanted, call.deadline));
-  if (answer.refusal) {
-    *response.add_errors() = ToProto(*answer.refusal, call.keys);
+  if (answer.refusal) *response.add_errors() = ToProto(*answer.refusal, call.keys);
+  if (wanted.terms.despite_conflict) {
+    AddFairLockResults(answer, wanted.keys.size(), response);
     return Status::Ok();
   }
-  const bool in_results = request.wake_up_mode() == kvrpcpb::PessimisticLockWakeUpMode::WakeUpModeForceLock;
   for (const txn::LockedKey& key : answer.keys) {
-    if (in_results) {
-      kvrpcpb::PessimisticLockKeyResult& result = *response.add_results();
-      result.set_type(kvrpcpb::PessimisticLockKeyResultType::LockResultNormal);
-      result.set_existence(key.exists);
-      result.set_value(key.value);
-      continue;
-    }
     if (request.return_values()) response.add_values(key.value);
     if (request.return_values() || request.check_existence()) response.add_not_founds(!key.exists);
   }

@@ -38,6 +38,36 @@ TEST_CASE("Decide: a put is seen from its commit on; its lock stands in the way 
          {"read newest", "nothing"}});
 }
 
+TEST_CASE("Decide: a fair lock is granted as of a conflicting commit") {
+  Check({{"prewrite 10 put=a", "locked"},
+         {"lock 5 6 fair", "locked by 10"},
+         {"commit 10 15", "committed at 15"},
+         {"lock 5 6", "conflict with 15"},
+         {"lock 5 6 fair insert", "conflict with 15"},
+         {"lock 5 6 fair", "locked as of 15, reads a"},
+         {"lock 5 6 fair", "locked as of 15, reads a"},
+         {"unlock 5 6", "nothing"},
+         {"prewrite 5 for=6 relies=lock as-of=6", "pessimistic lock lost"},
+         {"prewrite 5 for=6 relies=lock as-of=15 delete", "locked"},
+         {"commit 5 14", "too early, at least 15+"},
+         {"commit 5 20", "committed at 20"},
+         {"lock 5 6 fair", "conflict with 20"},
+         {"lock 7 8 fair if-exists", "conflict with 20"},
+         {"lock 7 8 fair insert", "locked as of 20, reads nothing"},
+         {"rollback 7", "rolled back"},
+         {"lock 7 8 fair", "is rolled back"},
+         {"lock 30 30 fair", "locked, reads nothing"}});
+}
+
+TEST_CASE("Decide: a lock committed below a newer put hides no version") {
+  Check({{"one-phase 5 5", "committed at 5+"},
+         {"one-phase 20 20", "committed at 20+"},
+         {"prewrite 10 lock relies=others", "locked"},
+         {"commit 10 15", "committed at 15"},
+         {"read 16", "v5"},
+         {"read 21", "v20"}});
+}
+
 TEST_CASE("Decide: only the primary's own ordinary lock is passed by a reader of the newest state") {
   Check({{"prewrite 10 primary=other", "locked"}, {"read newest", "locked by 10"}});
   Check({{"prewrite 10 async=0", "locked async, at least 10+"}, {"read newest", "locked by 10"}});

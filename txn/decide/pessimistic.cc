@@ -36,10 +36,8 @@ std::optional<Refusal> CheckLock(const PessimisticTerms& terms, const KeyState& 
   return Conflict(std::move(refusal), Reason::kPessimistic, state.newest->record.start, state.newest->commit);
 }
 
-}  // namespace
-
-std::variant<PessimisticLocked, Refusal> DecidePessimisticLock(const PessimisticTerms& terms, ByteView row_key,
-                                                               bool must_miss, const KeyState& state) {
+std::variant<PessimisticLocked, Refusal> LockAsRequested(const PessimisticTerms& terms, ByteView row_key,
+                                                         bool must_miss, const KeyState& state) {
   Refusal refusal{.row_key = Bytes(row_key), .start = terms.start};
   if (std::optional<Refusal> refused = CheckLock(terms, state, refusal)) return *std::move(refused);
   if (must_miss && state.exists()) {
@@ -63,6 +61,27 @@ std::variant<PessimisticLocked, Refusal> DecidePessimisticLock(const Pessimistic
   }
   if (!state.lock || !(lock == *state.lock)) locked.lock = std::move(lock);
   return locked;
+}
+
+}  // namespace
+
+std::variant<PessimisticLocked, Refusal> DecidePessimisticLock(const PessimisticTerms& terms, ByteView row_key,
+                                                               bool must_miss, const KeyState& state) {
+  Timestamp as_of = state.newest ? state.newest->commit : Timestamp();
+  const bool held = state.lock && state.lock->start == terms.start;
+  if (held) as_of = std::max(as_of, state.lock->for_update);
+  // Without a lock, a result based on a newer version would hide the conflict from the client.
+  const bool would_lock = state.exists() ? !must_miss : !terms.only_if_exists;
+  if (!terms.despite_conflict || !would_lock || as_of <= terms.for_update) {
+    return LockAsRequested(terms, row_key, must_miss, state);
+  }
+  PessimisticTerms later = terms;
+  later.for_update = as_of;
+  if (held) later.primary = state.lock->primary;  // The request is a repeat, or late.
+  if (terms.min_commit != Timestamp()) later.min_commit = std::max(terms.min_commit, as_of.Next());
+  std::variant<PessimisticLocked, Refusal> decided = LockAsRequested(later, row_key, must_miss, state);
+  if (auto* locked = std::get_if<PessimisticLocked>(&decided)) locked->conflict = as_of;
+  return decided;
 }
 
 }  // namespace orrery::txn

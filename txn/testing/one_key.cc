@@ -197,14 +197,18 @@ std::string OneKey::Lock(const Words& words) {
                                .start = words.at(0),
                                .for_update = words.at(1),
                                .ttl_ms = kTtlMs,
-                               .min_commit = words.at(1).Next()};
+                               .min_commit = words.at(1).Next(),
+                               .only_if_exists = words.Has("if-exists"),
+                               .despite_conflict = words.Has("fair")};
   const auto decided = DecidePessimisticLock(terms, kKey, words.Has("insert"), State(terms.start));
   if (const Refusal* refusal = std::get_if<Refusal>(&decided)) return Name(*refusal);
   const PessimisticLocked& locked = std::get<PessimisticLocked>(decided);
   if (locked.lock) Apply({PutLock(kKey, *locked.lock)});
   const RegionSnapshot snapshot = Snapshot();
   const bool exists = locked.change && locked.change->record.kind == CommitKind::kPut;
-  return "locked, reads " + (exists ? *MvccReader(snapshot).ValueOf(kKey, locked.change->record) : "nothing");
+  const std::string as_of = locked.conflict == Timestamp() ? "" : " as of " + Name(locked.conflict);
+  return "locked" + as_of + ", reads " +
+         (exists ? *MvccReader(snapshot).ValueOf(kKey, locked.change->record) : "nothing");
 }
 
 std::string OneKey::Unlock(const Words& words) {
