@@ -46,10 +46,12 @@ Status TikvDoors::Open() {
                     wanted.at(name) + " is to serve the placement driver, but no store has the role \"pd\"");
     }
     PdDoor& pd = pds_[api];
-    pd.service = std::make_unique<TikvPd>(
-        TikvPd::Parts{
-            .runtime = parts_.runtime, .config = parts_.config, .store = parts_.store, .leader = *parts_.pd_leader},
-        api);
+    pd.service = std::make_unique<TikvPd>(TikvPd::Parts{.runtime = parts_.runtime,
+                                                        .config = parts_.config,
+                                                        .store = parts_.store,
+                                                        .leader = *parts_.pd_leader,
+                                                        .client = *parts_.pd},
+                                          api);
     pd.service->AddMethods(pd.methods);
     GrpcDoorOptions options;
     options.connection.limits.message_bytes_max = kPdMessageBytesMax;

@@ -2,8 +2,10 @@
 
 #include <algorithm>
 
+#include "client/pd_client.h"
 #include "pd/pd_machine.h"
 #include "raft/region/store.h"
+#include "runtime/base/probe.h"
 #include "runtime/clock.h"
 #include "runtime/runtime.h"
 #include "server/tikv/tikv_pd_add.h"
@@ -155,12 +157,27 @@ Status TikvPd::GetMinTs(const pdpb::GetMinTSRequest&, pdpb::GetMinTSResponse& re
 }
 
 Status TikvPd::Tso(const pdpb::TsoRequest& request, pdpb::TsoResponse& response) {
-  ORRERY_ASSIGN_OR_RETURN(
-      const Timestamp last,
-      parts_.leader.Timestamps(request.count(), Deadline::After(parts_.runtime.clock.Now(), kPatience)));
+  Result<Timestamp> last =
+      parts_.leader.Timestamps(request.count(), Deadline::After(parts_.runtime.clock.Now(), kPatience));
+  if (last.code() == StatusCode::kNotLeader) last = ForwardTso(request.count());
+  ORRERY_RETURN_IF_ERROR(last.status());
   response.set_count(request.count());
-  TellTime(last, *response.mutable_timestamp());
+  TellTime(*last, *response.mutable_timestamp());
   return Status::Ok();
+}
+
+/// Asks the leader anew for each request: a cached timestamp could be older than one that another client already has.
+/// The target is always this cluster's leader, whatever host the client names in `pd-forwarded-host`.
+Result<Timestamp> TikvPd::ForwardTso(uint32_t count) {
+  constexpr Duration kForwardTimeout = seconds(2);  // Clients give up after three.
+  const Result<uint64_t> last =
+      parts_.client.Call<uint64_t>(PdMethod::kTimestamps, EncodePd(TakeRequest{.count = count}),
+                                   Deadline::After(parts_.runtime.clock.Now(), kForwardTimeout));
+  if (last.code() == StatusCode::kInvalidArgument) return last.status();
+  // "Not leader" is what makes clients try the other members.
+  if (!last.ok()) return Status(StatusCode::kNotLeader, last.status().ToString());
+  ORRERY_PROBE(parts_.runtime.probes, "server.pd.timestamps_forwarded");
+  return Timestamp(*last);
 }
 
 Status TikvPd::IsBootstrapped(const pdpb::IsBootstrappedRequest&, pdpb::IsBootstrappedResponse& response) {

@@ -14,13 +14,15 @@
 
 namespace orrery {
 
+class PdClient;
 class PdLeader;
 class Store;
 struct GcOverview;
 struct Runtime;
 
 /// pdpb.PD, and the little of etcd that clients ask beside it, for one version of the API. Every member of the
-/// placement driver answers; those who do not lead say who does, and refuse the rest. Owned by the node.
+/// placement driver answers; those who do not lead say who does, forward requests for timestamps, and refuse the rest.
+/// Owned by the node.
 class TikvPd {
  public:
   /// All of them outlive it.
@@ -29,6 +31,7 @@ class TikvPd {
     const StoreConfig& config;
     Store& store;
     PdLeader& leader;
+    PdClient& client;  ///< Reaches the leader from any member.
   };
   TikvPd(const Parts& parts, TikvApi api);
 
@@ -55,6 +58,7 @@ class TikvPd {
   Status GetClusterInfo(const pdpb::GetClusterInfoRequest&, pdpb::GetClusterInfoResponse& response);
   Status GetMinTs(const pdpb::GetMinTSRequest&, pdpb::GetMinTSResponse& response);
   Status Tso(const pdpb::TsoRequest& request, pdpb::TsoResponse& response);
+  Result<Timestamp> ForwardTso(uint32_t count);
   Status IsBootstrapped(const pdpb::IsBootstrappedRequest&, pdpb::IsBootstrappedResponse& response);
   Status AllocId(const pdpb::AllocIDRequest& request, pdpb::AllocIDResponse& response);
   Status GetStore(const pdpb::GetStoreRequest& request, pdpb::GetStoreResponse& response);
