@@ -12,7 +12,7 @@ namespace orrery {
 /// Raw data has one column family, which older clients name or leave out.
 inline Status CheckFamily(const std::string& family) {
   if (family.empty() || family == "default") return Status::Ok();
-  return Status(StatusCode::kInvalidArgument, "there is no column family \"" + family + "\" for raw data");
+  return Status(StatusCode::kInvalidArgument, "there is no column family \"" + Printable(family) + "\" for raw data");
 }
 
 /// Before a request has come to name a row, only the request itself can be wrong.

@@ -53,7 +53,8 @@ ByteView RawKeys::Bare(ByteView key) const {
 }
 
 Result<RowRange> RawKeys::Range(ByteView first, ByteView behind) const {
-  if (first.size() > kKeyBytesMax + kPrefixBytes || behind.size() > kKeyBytesMax + kPrefixBytes) {
+  constexpr size_t kBoundBytesMax = kPrefixBytes + kKeyBytesMax + 1;  // Scans resume at the last key plus a zero byte.
+  if (first.size() > kBoundBytesMax || behind.size() > kBoundBytesMax) {
     return Status(StatusCode::kTooLarge, "a border of the range is longer than any key");
   }
   if (!v2_) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "client/pd_client.h"
+#include "pd/id_pool.h"
 #include "raft/region/store.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/future.h"
@@ -10,6 +11,7 @@
 #include "runtime/runtime.h"
 #include "server/region_error.h"
 #include "server/tikv/tikv_keys.h"
+#include "server/tikv/visible_errors.h"
 
 namespace orrery {
 namespace {
@@ -27,14 +29,21 @@ Result<std::vector<Bytes>> BordersOf(const kvrpcpb::SplitRegionRequest& request,
     Bytes row;
     if (is_v2) {
       row = request.is_raw_kv() ? key : Memcomparable(key);
-      ORRERY_RETURN_IF_ERROR(ParseRowKey(row).status());
+      if (!ParseRowKey(row).ok()) {
+        return Status(StatusCode::kInvalidArgument, "split key " + Printable(key) + " is not a key of API V2");
+      }
     } else {
       row = RowKey(request.is_raw_kv() ? KeyMode::kRaw : KeyMode::kTransactional, Keyspace(), key);
     }
+    ORRERY_RETURN_IF_ERROR(CheckSplitRow(row));
     if (row > region.begin && region.Contains(row)) rows.push_back(std::move(row));
   }
   std::sort(rows.begin(), rows.end());
   rows.erase(std::unique(rows.begin(), rows.end()), rows.end());
+  if (rows.size() > IdPool::kBlock) {
+    return Status(StatusCode::kInvalidArgument,
+                  "a region is split at no more than " + std::to_string(IdPool::kBlock) + " keys at a time");
+  }
   return rows;
 }
 
@@ -54,7 +63,9 @@ void RegionSplitter::SplitRegion(const CallContext& call, const kvrpcpb::SplitRe
   const bool spawned = splits_.TrySpawn({"split", ++begun_}, [this, deadline, work] {
     kvrpcpb::SplitRegionResponse response;
     Status status = Split(work->request, deadline, response);
-    if (!status.ok()) {
+    if (status.code() == StatusCode::kInvalidArgument) {
+      *response.mutable_region_error() = FinalRegionError(std::string(status.message()));
+    } else if (!status.ok()) {
       response.Clear();
       if (!IsRegionError(status.code())) status = Status(StatusCode::kUnavailable, std::string(status.message()));
       errorpb::Error& error = *response.mutable_region_error();

@@ -6,6 +6,9 @@
 #include "server/tikv/region_splitter.h"
 #include "server/tikv/tikv_keys.h"
 #include "server/tikv/v2_keys.h"
+#include "server/tikv/visible_errors.h"
+#include "server/txn/bad_request.h"
+#include "server/txn/too_old_reply.h"
 #include "server/txn/txn_service.h"
 
 namespace orrery {
@@ -28,24 +31,14 @@ class StoreCommands {
   template <class Request, class Response>
   void Call(void (RawService::*method)(const CallContext&, const Request&, Reply<Response>), const CallContext& call,
             const Request& request, Reply<Response> reply) const {
-    if constexpr (requires(Response response) { PairsOf(response); }) {
-      (parts_.raw.*method)(call, request, [reply = std::move(reply)](const Response& response) mutable {
-        if (PairsOf(response).empty() || !PairsOf(response)[0].has_error()) return reply(response);
-        // Raw clients take a pair with an error for data. This is the one region error that they report at once.
-        Response refusal;
-        refusal.mutable_region_error()->set_message(PairsOf(response)[0].error().abort());
-        refusal.mutable_region_error()->mutable_raft_entry_too_large();
-        reply(refusal);
-      });
-    } else {
-      (parts_.raw.*method)(call, request, std::move(reply));
-    }
+    (parts_.raw.*method)(call, request, WithVisibleErrors(std::move(reply)));
   }
 
   /// Calls a method of the transactional service. Does not suspend.
   template <class Request, class Response>
   void Call(void (TxnService::*method)(const CallContext&, const Request&, Reply<Response>), const CallContext& call,
-            const Request& request, Reply<Response> reply) const {
+            const Request& request, Reply<Response> to_client) const {
+    Reply<Response> reply = ExplainTooOld(request, WithVisibleErrors(std::move(to_client)));
     if constexpr (requires { request.context(); }) {
       if (request.context().api_version() == kvrpcpb::APIVersion::V2) {
         Request plain = request;
@@ -68,25 +61,22 @@ class StoreCommands {
   }
 
  private:
-  using Pairs = google::protobuf::RepeatedPtrField<kvrpcpb::KvPair>;
-  static const Pairs& PairsOf(const kvrpcpb::RawBatchGetResponse& response) { return response.pairs(); }
-  static const Pairs& PairsOf(const kvrpcpb::RawScanResponse& response) { return response.kvs(); }
-  static const Pairs& PairsOf(const kvrpcpb::RawBatchScanResponse& response) { return response.kvs(); }
+  template <class Response>
+  static Reply<Response> WithVisibleErrors(Reply<Response> reply) {
+    if constexpr (HasOverlookedError<Response>) {
+      return [reply = std::move(reply)](Response response) mutable {
+        MakeErrorVisible(response);
+        reply(std::move(response));
+      };
+    } else {
+      return reply;
+    }
+  }
 
   template <class Response>
   static void Refuse(const std::string& why, Reply<Response> reply) {
     Response response;
-    if constexpr (requires { response.add_errors()->set_abort(why); }) {
-      response.add_errors()->set_abort(why);
-    } else if constexpr (requires { response.mutable_error()->set_abort(why); }) {
-      response.mutable_error()->set_abort(why);
-    } else if constexpr (requires { response.set_error(why); }) {
-      response.set_error(why);
-    } else if constexpr (requires { response.set_other_error(why); }) {
-      response.set_other_error(why);
-    } else if constexpr (requires { response.mutable_region_error(); }) {
-      response.mutable_region_error()->set_message(why);
-    }
+    TellBadRequest(why, response);
     reply(std::move(response));
   }
 

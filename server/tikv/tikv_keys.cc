@@ -1,6 +1,8 @@
 #include "server/tikv/tikv_keys.h"
 
+#include "api/limits.h"
 #include "api/region_proto.h"
+#include "server/txn/messages.h"
 
 namespace orrery {
 namespace {
@@ -10,6 +12,20 @@ KeyMode ModeOf(TikvApi api) {
 }
 
 }  // namespace
+
+Status CheckSplitRow(ByteView row) {
+  ByteView rest = row;
+  const Result<Bytes> key = TakeMemcomparable(&rest);
+  if (!key.ok() || !rest.empty()) {
+    return Status(StatusCode::kInvalidArgument, "split key " + Printable(row) + " is not one memcomparable key");
+  }
+  const Result<RowKeyParts> parts = ParseRowKey(row);
+  const size_t size = parts.ok() ? parts->user_key.size() : key->size();
+  const size_t limit = parts.ok() && parts->mode == KeyMode::kTransactional ? kTxnKeyBytesMax : kKeyBytesMax;
+  if (size <= limit) return Status::Ok();
+  return Status(StatusCode::kInvalidArgument, "a split key has " + std::to_string(size) + " bytes, at most " +
+                                                  std::to_string(limit) + " are allowed");
+}
 
 TikvKeys::TikvKeys(TikvApi api) : api_(api) {
   if (api == TikvApi::kV2) return;

@@ -42,4 +42,8 @@ class TikvKeys {
   Bytes end_;
 };
 
+/// kInvalidArgument unless a region may begin at `row`. It must be exactly one encoded key of a length that clients may
+/// use: any other boundary could separate the versions of a key, and clients could not decode it.
+Status CheckSplitRow(ByteView row);
+
 }  // namespace orrery

@@ -12,7 +12,7 @@ namespace {
 
 constexpr Duration kSplitPatience = seconds(20);
 constexpr Duration kLookAgain = milliseconds(50);
-constexpr size_t kRegionsMax = 10'000;  ///< In one answer.
+constexpr size_t kSplitKeysAtOnce = 256;  ///< Of one region.
 
 void FillPeer(const RegionMember& member, metapb::Peer& peer) {
   peer.set_id(member.peer.value());
@@ -114,7 +114,7 @@ Status TikvPd::ScanRegions(const pdpb::ScanRegionsRequest& request, pdpb::ScanRe
   ORRERY_ASSIGN_OR_RETURN(const Bytes begin, keys_.Row(request.start_key()));
   ORRERY_ASSIGN_OR_RETURN(const Bytes end, keys_.End(request.end_key()));
   ORRERY_RETURN_IF_ERROR(AwaitLeaders(begin, end));
-  const int limit = request.limit() > 0 ? request.limit() : static_cast<int>(kRegionsMax);
+  const int limit = request.limit() > 0 ? request.limit() : INT32_MAX;
   VisitRegions(begin, end, [&](const RegionReport& report) {
     pdpb::Region& region = *response.add_regions();
     Tell(report, region);
@@ -128,7 +128,7 @@ Status TikvPd::ScanRegions(const pdpb::ScanRegionsRequest& request, pdpb::ScanRe
 Status TikvPd::BatchScanRegions(const pdpb::BatchScanRegionsRequest& request,
                                 pdpb::BatchScanRegionsResponse& response) {
   if (!parts_.leader.leads()) return Status(StatusCode::kNotLeader, "BatchScanRegions");
-  const int limit = request.limit() > 0 ? request.limit() : static_cast<int>(kRegionsMax);
+  const int limit = request.limit() > 0 ? request.limit() : INT32_MAX;
   uint64_t last = 0;  // Neighbouring ranges may share a region.
   for (const pdpb::KeyRange& range : request.ranges()) {
     ORRERY_ASSIGN_OR_RETURN(const Bytes begin, keys_.Row(range.start_key()));
@@ -173,6 +173,7 @@ Status TikvPd::SplitRegions(const pdpb::SplitRegionsRequest& request, pdpb::Spli
   std::vector<Bytes> rows;
   for (const std::string& key : request.split_keys()) {
     ORRERY_ASSIGN_OR_RETURN(Bytes row, keys_.Row(key));
+    if (!row.empty()) ORRERY_RETURN_IF_ERROR(CheckSplitRow(row));
     rows.push_back(std::move(row));
   }
   std::sort(rows.begin(), rows.end());
@@ -194,6 +195,7 @@ Status TikvPd::SplitRegions(const pdpb::SplitRegionsRequest& request, pdpb::Spli
     for (auto& [region, keys] : left) {
       rows.insert(rows.end(), keys.begin(), keys.end());
       if (!region.valid()) continue;
+      keys.resize(std::min(keys.size(), kSplitKeysAtOnce));
       // Refused, it is asked for again: something else may be under way.
       static_cast<void>(
           parts_.leader.ChangeRegion({.kind = RegionWish::Kind::kSplit, .region = region, .keys = std::move(keys)})

@@ -23,8 +23,9 @@ class Visitor {
   Visitor(Cluster& cluster, const std::string& address)
       : runtime_(cluster.world().RuntimeOf(kClientNode)), stream_(Connect(runtime_, address)) {}
 
-  /// Until the call is over, or has as many answers; false if the server hung up.
+  /// Until the call is over, or has as many answers; false if the server hung up or was not reached.
   bool Await(int32_t call, size_t answers = SIZE_MAX) {
+    if (stream_ == nullptr) return false;
     Bytes buffer(1 << 16, '\0');
     while (!client[call].over && client[call].messages.size() < answers) {
       const Deadline deadline = Deadline::After(runtime_.clock.Now(), seconds(20));
@@ -52,7 +53,8 @@ class Visitor {
 
  private:
   static std::unique_ptr<Stream> Connect(Runtime& runtime, const std::string& address) {
-    return std::move(runtime.streams.Connect(address, Deadline::After(runtime.clock.Now(), seconds(10)))).value();
+    auto stream = runtime.streams.Connect(address, Deadline::After(runtime.clock.Now(), seconds(10)));
+    return stream.ok() ? std::move(stream).value() : nullptr;
   }
 
   Runtime& runtime_;

@@ -58,6 +58,9 @@ void AddCheckTxnStatus(const StoreCommands& commands, GrpcMethods& methods) {
                           [reply = std::move(reply)](const kvrpcpb::CheckTxnStatusResponse& answer) mutable {
                             tinykvpb::CheckTxnStatusResponse response;
                             if (answer.has_region_error()) *response.mutable_region_error() = answer.region_error();
+                            // The response has no error field, and without a TTL or commit it means "rolled back".
+                            if (answer.has_error())
+                              *response.mutable_region_error() = FinalRegionError(answer.error().ShortDebugString());
                             response.set_lock_ttl(answer.lock_ttl());
                             response.set_commit_version(answer.commit_version());
                             response.set_action(answer.action());
@@ -75,6 +78,7 @@ void AddRawScan(const StoreCommands& commands, GrpcMethods& methods) {
         *request.mutable_context() = theirs.context();
         request.set_start_key(theirs.start_key());
         request.set_limit(theirs.limit());
+        request.set_cf(theirs.cf());
         commands.Call(
             &RawService::RawScan, call, request,
             Reply<kvrpcpb::RawScanResponse>([reply = std::move(reply)](const kvrpcpb::RawScanResponse& answer) mutable {

@@ -76,9 +76,32 @@ void NameEmptyKeys(Message& message, const Bytes& prefix, bool inside) {
   }
 }
 
+/// Without its prefix, a bound that is only a prefix reads as "unbounded". That is wrong for an empty or reversed
+/// range, which would become a whole keyspace: rewrites the former and refuses the latter.
+Status NormaliseV2Range(Message& request) {
+  const Reflection& fields = *request.GetReflection();
+  const google::protobuf::Descriptor& type = *request.GetDescriptor();
+  const FieldDescriptor* lower = type.FindFieldByName("start_key");
+  const FieldDescriptor* upper = type.FindFieldByName("end_key");
+  if (lower == nullptr || upper == nullptr) return Status::Ok();
+  const FieldDescriptor* reverse = type.FindFieldByName("reverse");
+  if (reverse != nullptr && fields.GetBool(request, reverse)) std::swap(lower, upper);
+  const Bytes begin = fields.GetString(request, lower);
+  const Bytes end = fields.GetString(request, upper);
+  if (!end.empty() && end < begin) return Status(StatusCode::kInvalidArgument, "the range ends before it begins");
+  if (end.size() != kPrefixBytes) return Status::Ok();
+  if (begin.empty()) return Status(StatusCode::kInvalidArgument, "the range has no lower bound to name its keyspace");
+  if (begin == end) {
+    fields.SetString(&request, lower, begin + '\0');
+    fields.SetString(&request, upper, end + '\0');
+  }
+  return Status::Ok();
+}
+
 }  // namespace
 
 Result<Keyspace> TakeV2Prefixes(Message& request, Keyspace otherwise) {
+  ORRERY_RETURN_IF_ERROR(NormaliseV2Range(request));
   const Bytes mode(1, static_cast<char>(KeyMode::kTransactional));
   std::optional<Bytes> prefix;
   // The end of a range that has no other is the next keyspace's begin: the least front is the one that counts.

@@ -9,6 +9,7 @@
 #include "server/door/rpc_door.h"
 #include "server/region_error.h"
 #include "server/traffic/traffic.h"
+#include "server/txn/bad_request.h"
 
 namespace orrery {
 namespace {
@@ -16,20 +17,16 @@ namespace {
 /// Nobody waits longer, whatever he says.
 constexpr Duration kPatienceMax = minutes(5);
 
-/// Says in the response's own error that the request cannot be served as it is.
-template <class Response>
-void TellBadRequest(const std::string& why, Response& response) {
-  if constexpr (requires { response.add_errors()->set_abort(why); }) {
-    response.add_errors()->set_abort(why);
-  } else if constexpr (requires { response.mutable_error()->set_abort(why); }) {
-    response.mutable_error()->set_abort(why);
-  } else if constexpr (requires { response.set_error(why); }) {
-    response.set_error(why);
-  } else if constexpr (requires { response.set_other_error(why); }) {
-    response.set_other_error(why);
-  } else {
-    response.mutable_region_error()->set_message(why);
-  }
+/// Reads at RCCheckTS must fail on newer versions. Served as plain reads, they would return stale rows.
+template <class Request>
+Status CheckIsolationLevel(const Request& request) {
+  constexpr bool kReads = std::is_same_v<Request, coprocessor::Request> || requires {
+    request.version();
+  };
+  const kvrpcpb::IsolationLevel level = request.context().isolation_level();
+  if (!kReads || level == kvrpcpb::SI || level == kvrpcpb::RC) return Status::Ok();
+  const std::string name = level == kvrpcpb::RCCheckTS ? "RCCheckTS" : std::to_string(level);
+  return Status(StatusCode::kInvalidArgument, "isolation level " + name + " is not supported: use SI or RC");
 }
 
 }  // namespace
@@ -66,13 +63,16 @@ void TxnService::Serve(const char* name, Handler<Request, Response> handler, con
                  .keys = TxnKeys::Of(work->request.context()),
                  .row_key = {}};
     Response response;
-    Status status = (this->*handler)(at_work, work->request, response);
+    Status status = CheckIsolationLevel(work->request);
+    if (status.ok()) status = (this->*handler)(at_work, work->request, response);
     if (!status.ok()) Refuse(at_work, std::move(status), response);
     work->reply(response);
   });
   if (spawned) return;
   Response response;
-  response.mutable_region_error()->mutable_server_is_busy()->set_reason("too many transactional requests at a time");
+  errorpb::Error& busy = *response.mutable_region_error();
+  busy.set_message("too many transactional requests at a time");
+  busy.mutable_server_is_busy()->set_reason(busy.message());
   work->reply(response);
 }
 
