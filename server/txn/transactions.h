@@ -10,6 +10,8 @@
 
 namespace orrery {
 
+class Metrics;
+
 /// All that a process does for transactions: the service of its store, garbage collection, and the placement driver's
 /// part where it has a replica of that. Owned by the node; what it is given outlives it.
 class Transactions {
@@ -26,6 +28,8 @@ class Transactions {
     PdLeader* pd_leader;           ///< Null, too, if its replicas are elsewhere.
     std::vector<StoreId> drivers;  ///< Whose processes hold the placement driver.
     Duration versions_kept;
+    bool tikv_clients = false;   ///< Whether this process offers the placement driver to transactional TiKV clients.
+    Metrics* metrics = nullptr;  ///< Gets the metrics of garbage collection. May be null.
   };
 
   explicit Transactions(const Parts& parts);
