@@ -25,9 +25,8 @@ Result<std::optional<Version>> MvccReader::ChangeAt(ByteView row_key, Timestamp 
     ORRERY_ASSIGN_OR_RETURN(std::optional<Version> version, walk.Next());
     if (!version || version->record.changes()) return version;
     const std::optional<LastChange>& last = version->record.last_change;
-    if (!last) continue;
+    if (!last || last->commit >= version->commit) continue;  // A lock may be committed below the change that it saw.
     if (last->commit == Timestamp()) return std::optional<Version>();
-    ORRERY_ASSERT(last->commit < version->commit);
     return ChangeAt(row_key, last->commit);
   }
 }
