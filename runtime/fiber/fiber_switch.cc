@@ -21,6 +21,7 @@ struct ThreadState {
   Fiber* current = nullptr;
   bool loop_runs = false;
   size_t work_units = 0;  ///< Counted since the current fiber was resumed.
+  size_t slice_units = kWorkUnitsPerSlice;
   // The main stack, as AddressSanitizer calls it.
   const void* main_low = nullptr;
   size_t main_size = 0;
@@ -68,13 +69,22 @@ bool& FiberSwitch::LoopRuns() {
   return thread_state.loop_runs;
 }
 
+void FiberSwitch::BeginSlice(size_t units) {
+  thread_state.work_units = 0;
+  thread_state.slice_units = units;
+}
+
+size_t CountedWork() {
+  return thread_state.work_units;
+}
+
 void CountWork(size_t units) {
   thread_state.work_units += units;
 }
 
 void YieldAfterWork(size_t units) {
   CountWork(units);
-  if (thread_state.work_units >= kWorkUnitsPerSlice && thread_state.current != nullptr) {
+  if (thread_state.work_units >= thread_state.slice_units && thread_state.current != nullptr) {
     FiberSwitch::EndSlice(thread_state.current);
   }
 }
@@ -105,7 +115,6 @@ void FiberSwitch::Into(Fiber* fiber) {
   ORRERY_ASSERT(thread_state.current == nullptr);
   void* const globals = abi::__cxa_get_globals();
   const ExceptionState main_exceptions = ExceptionState::LoadFrom(globals);
-  if (!fiber->killed_) thread_state.work_units = 0;  // A kill runs within the slice of the killer.
   for (;;) {
     ExceptionState{fiber->caught_exceptions_, fiber->uncaught_exceptions_}.StoreTo(globals);
     thread_state.current = fiber;

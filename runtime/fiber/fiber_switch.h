@@ -21,6 +21,10 @@ struct FiberSwitch {
   static bool& LoopRuns();
   /// Yields `fiber`, the current one, which has used up its slice (long_work.h), unless it must not suspend now.
   static void EndSlice(Fiber* fiber);
+  /// The fiber that is resumed next may count `units` of work before it yields.
+  static void BeginSlice(size_t units);
+  /// Implements Scheduler::RunReady and RunReadyUntil; returns the number of resumptions.
+  static size_t RunTurn(Scheduler& scheduler, size_t resumptions_max, FunctionRef<bool()> is_over);
   /// The return addresses of a suspended fiber's frames, innermost first; how many.
   static size_t Backtrace(Fiber* fiber, void** frames, size_t frames_max);
 

@@ -6,17 +6,25 @@
 
 #include <memory>
 
+#include <algorithm>
 #include "runtime/fiber/completion.h"
 #include "runtime/fiber/domain.h"
 #include "runtime/fiber/fiber_debug.h"
 #include "runtime/fiber/fiber_switch.h"
+#include "runtime/fiber/long_work.h"
 #include "runtime/fiber/task.h"
 #include "runtime/fiber/task_group.h"
 #include "runtime/fiber/timer.h"
+#include "runtime/fiber/turn.h"
 #include "runtime/fiber/wait_queue.h"
 
 namespace orrery {
 namespace {
+
+/// Marks, by its address, a fiber that has used up its slice.
+constexpr char kInLongWork[] = "long work";
+/// Enough for an ordinary request to finish without yielding, however busy the turn is.
+constexpr size_t kShortestSliceUnits = 100;
 
 /// jump_fcontext stores and loads MXCSR, and a load that changes the register costs 70 ns. The sticky
 /// exception flags differ as soon as one stack has done an inexact operation; with all of them set from the
@@ -146,19 +154,53 @@ bool Scheduler::HasReady() const {
   return !ready_fifo_.empty() || !ready_by_rank_.empty() || !yielded_.empty();
 }
 
-size_t Scheduler::RunReady(size_t resumptions_max) {
-  ORRERY_ASSERT(!firing_);
-  const FlagScope running(FiberSwitch::LoopRuns(), "RunReady");
+/// Ready fibers share one slice of counted work; then fibers in long loops share another, in rotation. So a fiber with
+/// little to do, such as Raft's, never waits for a whole slice of each of the others.
+size_t FiberSwitch::RunTurn(Scheduler& scheduler, size_t resumptions_max, FunctionRef<bool()> is_over) {
+  ORRERY_ASSERT(!scheduler.firing_);
+  const FlagScope running(LoopRuns(), "RunReady");
   // What yielded in the last round goes behind what has become ready since.
-  while (Fiber* fiber = yielded_.PopFront()) MakeReady(fiber);
+  size_t in_long_work = 0;
+  for (Fiber* next = scheduler.yielded_.front(); next != nullptr;) {
+    Fiber* const fiber = std::exchange(next, scheduler.yielded_.Next(next));
+    if (fiber->waiting_in_ == kInLongWork) {
+      ++in_long_work;
+      continue;
+    }
+    fiber->ready_hook_.Unlink();
+    scheduler.MakeReady(fiber);
+  }
   size_t resumptions = 0;
-  while (resumptions < resumptions_max) {
-    Fiber* fiber = NextReady();
-    if (fiber == nullptr) break;
-    Resume(fiber);
+  size_t units_left = kWorkUnitsPerSlice;
+  const auto resume = [&](Fiber* fiber) {
+    BeginSlice(std::max(units_left, kShortestSliceUnits));
+    scheduler.Resume(fiber);
+    units_left -= std::min(units_left, CountedWork());
     ++resumptions;
+  };
+  while (resumptions < resumptions_max) {
+    Fiber* const fiber = scheduler.NextReady();
+    if (fiber == nullptr) break;
+    resume(fiber);
+    if (is_over()) break;
+  }
+  units_left = kWorkUnitsPerSlice;
+  for (; in_long_work > 0 && units_left > 0 && resumptions < resumptions_max; --in_long_work) {
+    Fiber* const fiber = scheduler.yielded_.front();
+    if (fiber == nullptr || fiber->waiting_in_ != kInLongWork) break;  // The rest were killed meanwhile.
+    fiber->ready_hook_.Unlink();
+    resume(fiber);
+    if (is_over()) break;
   }
   return resumptions;
+}
+
+size_t Scheduler::RunReady(size_t resumptions_max) {
+  return FiberSwitch::RunTurn(*this, resumptions_max, [] { return false; });
+}
+
+void RunReadyUntil(Scheduler& scheduler, FunctionRef<bool()> is_over) {
+  FiberSwitch::RunTurn(scheduler, SIZE_MAX, is_over);
 }
 
 void Scheduler::Resume(Fiber* fiber) {
@@ -196,7 +238,12 @@ void Scheduler::Yield() {
 
 void FiberSwitch::EndSlice(Fiber* fiber) {
   if (fiber->no_suspend_reason_ != nullptr || fiber->cancel_thrown_ || std::uncaught_exceptions() != 0) return;
-  fiber->scheduler_.Yield();
+  if (fiber->cancel_requested_) fiber->ThrowCancelled();
+  fiber->waiting_in_ = kInLongWork;
+  fiber->state_ = Fiber::State::kReady;
+  fiber->scheduler_.yielded_.PushBack(fiber);
+  Out(fiber);
+  if (fiber->cancel_requested_) fiber->ThrowCancelled();
 }
 
 void Scheduler::SleepUntil(Instant at) {

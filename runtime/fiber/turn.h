@@ -1,0 +1,14 @@
+#pragma once
+
+#include "runtime/base/function_ref.h"
+
+namespace orrery {
+
+class Scheduler;
+
+/// Scheduler::RunReady for a loop that has a time budget. `is_over` is asked after each resumption; once it returns
+/// true, the remaining ready fibers keep their order for the next turn. One ready fiber and one that yielded in
+/// YieldAfterWork run in any case, so neither kind starves. Call it on the main stack.
+void RunReadyUntil(Scheduler& scheduler, FunctionRef<bool()> is_over);
+
+}  // namespace orrery
