@@ -47,8 +47,16 @@ Result<TlsIdentity::Context> TlsIdentity::Read(const TlsOptions& options) {
   SSL_CTX_set_default_passwd_cb(tls, [](char*, int, int, void*) { return 0; });
   if (SSL_CTX_use_certificate_chain_file(tls, options.certificate.c_str()) != 1) return Unusable(options.certificate);
   if (SSL_CTX_use_PrivateKey_file(tls, options.key.c_str(), SSL_FILETYPE_PEM) != 1) return Unusable(options.key);
+  // Loading compares the two only if they are of the same type.
+  if (SSL_CTX_check_private_key(tls) != 1) {
+    ERR_clear_error();
+    return Status(StatusCode::kInvalidArgument,
+                  "TLS: " + options.key + ": the key does not match the certificate in " + options.certificate);
+  }
   if (options.ca.empty()) return context;
   if (SSL_CTX_load_verify_locations(tls, options.ca.c_str(), nullptr) != 1) return Unusable(options.ca);
+  // Every certificate in the file is trusted, also an intermediate one without its root.
+  X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(tls), X509_V_FLAG_PARTIAL_CHAIN);
   SSL_CTX_set_client_CA_list(tls, SSL_load_client_CA_file(options.ca.c_str()));
   SSL_CTX_set_verify(tls, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, nullptr);
   return context;
@@ -61,7 +69,7 @@ TlsIdentity::Stamps TlsIdentity::Look(const TlsOptions& options) {
     struct stat file {};
     Stamp& stamp = stamps[next++];
     if (path->empty() || ::stat(path->c_str(), &file) != 0) continue;
-    stamp = {.changed_nanos = file.st_mtim.tv_sec * 1'000'000'000 + file.st_mtim.tv_nsec,
+    stamp = {.changed_nanos = file.st_ctim.tv_sec * 1'000'000'000 + file.st_ctim.tv_nsec,
              .size = file.st_size,
              .inode = file.st_ino};
   }
@@ -78,10 +86,13 @@ void TlsIdentity::Refresh() {
   if (clock_.Now() < looked_ + kLookInterval) return;
   looked_ = clock_.Now();
   const Stamps stamps = Look(options_);
-  if (stamps == stamps_) return;
+  const bool changed = stamps != stamps_;
+  if (!changed && !reload_failed_) return;
   stamps_ = stamps;
   Result<Context> context = Read(options_);
-  if (!context.ok()) {
+  reload_failed_ = !context.ok();
+  if (reload_failed_) {
+    if (!changed) return;  // Logged already.
     ORRERY_LOG(log_, LogLevel::kError, "tls", "{}; the certificate before it stays in use", context.status().message());
     return;
   }

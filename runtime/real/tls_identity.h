@@ -16,7 +16,7 @@ class Clock;
 class Log;
 
 /// The certificates of a process. Read at the start, and again when their files change; files that cannot be used are
-/// told to the log, and those before them stay in use.
+/// told to the log, and those before them stay in use until a retry succeeds (at most one a second).
 class TlsIdentity {
  public:
   /// kInvalidArgument names the file.
@@ -49,6 +49,7 @@ class TlsIdentity {
   Log& log_;
   Context context_;
   Stamps stamps_;
+  bool reload_failed_ = false;  ///< The cause may go away without a change of the files.
   Instant looked_ = Instant::Min();
 };
 
