@@ -8,6 +8,7 @@
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/domain.h"
+#include "runtime/fiber/long_work.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/runtime.h"
 
@@ -17,12 +18,19 @@ namespace {
 constexpr size_t kBehindMax = 1000;
 constexpr Duration kBehindPatience = seconds(20);
 
-/// The buffer's writes of a key range, over what the snapshot has there.
-void MergeWrites(const WriteBuffer::Map& writes, const Bytes& begin, const std::optional<Bytes>& end,
-                 std::map<Bytes, Bytes>& pairs) {
-  for (auto write = writes.lower_bound(begin); write != writes.end() && (!end || write->first < *end); ++write) {
-    if (write->second.kind == BufferedWrite::Kind::kPut) pairs[write->first] = write->second.value;
+/// The buffer's writes of a key range, over what the snapshot has there. Only the first range.limit pairs in the order
+/// of the scan are valid afterwards.
+void MergeWrites(const WriteBuffer::Map& writes, const TxnRange& range, std::map<Bytes, Bytes>& pairs) {
+  if (range.end && *range.end <= range.begin) return;
+  auto low = writes.lower_bound(range.begin);
+  auto high = range.end ? writes.lower_bound(*range.end) : writes.end();
+  for (uint32_t puts = 0; low != high && puts < range.limit;) {
+    const auto write = range.reverse ? --high : low++;
+    YieldAfterWork(WorkOfBytes(write->second.value.size()));
     if (write->second.kind == BufferedWrite::Kind::kErase) pairs.erase(write->first);
+    if (write->second.kind != BufferedWrite::Kind::kPut) continue;
+    pairs[write->first] = write->second.value;
+    ++puts;
   }
 }
 
@@ -75,6 +83,14 @@ std::vector<Bytes> Transaction::End() {
   return std::vector<Bytes>(asked_for_.begin(), asked_for_.end());
 }
 
+void Transaction::EndAndRelease() {
+  std::set<Bytes> asked_for = std::exchange(asked_for_, {});
+  End();  // Before any suspension: an open transaction is rolled back if its fiber is cancelled.
+  ClearInSlices(asked_for);
+  ClearInSlices(locked_);
+  buffer_.Release();
+}
+
 void Transaction::Abandon() {
   End();
 }
@@ -94,7 +110,9 @@ Result<std::map<Bytes, Bytes>> Transaction::BatchGet(const std::vector<Bytes>& k
   ORRERY_ASSERT(open_);
   std::map<Bytes, Bytes> found;
   std::vector<Bytes> unknown;
+  unknown.reserve(keys.size());
   for (const Bytes& key : keys) {
+    YieldAfterWork(WorkOfBytes(key.size()));
     ORRERY_RETURN_IF_ERROR(ValidateKey(key));
     const BufferedWrite* write = buffer_.Find(key);
     const bool written = write != nullptr && write->kind != BufferedWrite::Kind::kLock;
@@ -106,8 +124,12 @@ Result<std::map<Bytes, Bytes>> Transaction::BatchGet(const std::vector<Bytes>& k
     if (value) found[key] = *std::move(value);
   }
   auto read = snapshot_.BatchGet(unknown, deadline);
-  if (read.ok()) found.merge(*read);
-  return read.ok() ? Result(std::move(found)) : read;
+  ClearInSlices(unknown);
+  while (read.ok() && !found.empty()) {
+    YieldAfterWork();
+    read->insert(found.extract(found.begin()));
+  }
+  return read;
 }
 
 Result<std::vector<KeyValue>> Transaction::Scan(const TxnRange& range, Deadline deadline) {
@@ -122,14 +144,19 @@ Result<std::vector<KeyValue>> Transaction::Scan(const TxnRange& range, Deadline 
     if (more && range.reverse) covered.begin = page.back().key;
     if (more && !range.reverse) covered.end = page.back().key + '\0';
     std::map<Bytes, Bytes> pairs;
-    for (KeyValue& pair : page) pairs[std::move(pair.key)] = std::move(pair.value);
+    for (KeyValue& pair : page) {
+      YieldAfterWork();
+      pairs[std::move(pair.key)] = std::move(pair.value);
+    }
     for (const auto& [key, locked] : locked_) {
+      YieldAfterWork();
       if (key < covered.begin || (covered.end && key >= *covered.end)) continue;
       if (locked.value) pairs[key] = *locked.value;
       if (!locked.value) pairs.erase(key);
     }
-    MergeWrites(buffer_.writes(), covered.begin, covered.end, pairs);
+    MergeWrites(buffer_.writes(), covered, pairs);
     const auto take = [&](const Bytes& key, const Bytes& value) {
+      YieldAfterWork(WorkOfBytes(value.size()));
       if (all.size() < range.limit) all.push_back({.key = key, .value = range.keys_only ? Bytes() : value});
     };
     if (range.reverse) {
@@ -137,6 +164,7 @@ Result<std::vector<KeyValue>> Transaction::Scan(const TxnRange& range, Deadline 
     } else {
       for (const auto& [key, value] : pairs) take(key, value);
     }
+    ClearInSlices(pairs);
     if (!more || all.size() >= range.limit) return all;
     if (range.reverse) left.end = covered.begin;
     if (!range.reverse) left.begin = *covered.end;
@@ -146,6 +174,7 @@ Result<std::vector<KeyValue>> Transaction::Scan(const TxnRange& range, Deadline 
 Status Transaction::CheckWrite(const Bytes& key, ByteView value) const {
   ORRERY_ASSERT(open_);
   ORRERY_RETURN_IF_ERROR(ValidateKey(key));
+  YieldAfterWork(WorkOfBytes(key.size() + value.size()));
   return ValidateTxnValue(key, value);
 }
 
@@ -185,7 +214,10 @@ Status Transaction::Erase(const Bytes& key, Deadline deadline) {
 Status Transaction::LockKeys(const std::vector<Bytes>& keys, Deadline deadline) {
   for (const Bytes& key : keys) ORRERY_RETURN_IF_ERROR(CheckWrite(key, ""));
   if (options_.pessimistic) return Acquire(keys, false, deadline);
-  for (const Bytes& key : keys) buffer_.Lock(key);
+  for (const Bytes& key : keys) {
+    YieldAfterWork();
+    buffer_.Lock(key);
+  }
   return Status::Ok();
 }
 
@@ -197,6 +229,7 @@ CommitPlan Transaction::Plan() const {
                   .lock_life = options_.lock_life,
                   .began = began_};
   for (const auto& [key, write] : buffer_.writes()) {
+    YieldAfterWork(WorkOfBytes(key.size() + write.value.size()));
     kvrpcpb::Mutation mutation = MutationOf(key, write);
     // The lock was given under the condition that the key is absent, and has kept it so.
     const bool locked = locked_.contains(key);
@@ -206,6 +239,7 @@ CommitPlan Transaction::Plan() const {
     plan.mutations.emplace(key, std::move(mutation));
   }
   for (const auto& [key, locked] : locked_) {
+    YieldAfterWork();
     plan.locked.emplace(key, locked.for_update);
     const auto [mutation, added] = plan.mutations.try_emplace(key);
     if (!added) continue;
@@ -231,13 +265,20 @@ Result<Timestamp> Transaction::Commit(Deadline deadline) {
   orrery::Commit commit(parts_, std::move(plan));
   Result<Timestamp> outcome = commit.Run(deadline);
   failure_ = commit.failure();
-  End();
+  EndAndRelease();
+  commit.Release();
   return outcome;
 }
 
 Status Transaction::Rollback(Deadline deadline) {
   ORRERY_ASSERT(open_);
-  std::vector<Bytes> keys = End();
+  std::vector<Bytes> keys;
+  keys.reserve(asked_for_.size());
+  for (const Bytes& key : asked_for_) {
+    YieldAfterWork(WorkOfBytes(key.size()));
+    keys.push_back(key);
+  }
+  EndAndRelease();
   if (keys.empty()) return Status::Ok();
   return RollBack(parts_.regions, start(), std::move(keys), deadline);
 }

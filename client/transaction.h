@@ -67,7 +67,7 @@ class Transaction {
   /// fails. After an error some may be locked.
   Status LockKeys(const std::vector<Bytes>& keys, Deadline deadline);
 
-  /// Writes since then are undone by ReturnTo; locks stay.
+  /// Writes since then are undone by ReturnTo, which may suspend if they are more than 1,000; locks stay.
   WriteBuffer::Savepoint Save() const { return buffer_.Save(); }
   void ReturnTo(WriteBuffer::Savepoint savepoint) { buffer_.ReturnTo(savepoint); }
 
@@ -97,6 +97,8 @@ class Transaction {
   CommitPlan Plan() const;
   /// Ends it. Returns the keys that may be locked.
   std::vector<Bytes> End();
+  /// Ends it and frees its memory, in slices. May suspend.
+  void EndAndRelease();
 
   TransactionParts& parts_;
   TransactionOptions options_;
@@ -130,6 +132,8 @@ class TransactionClient {
   Snapshot At(Timestamp timestamp) { return Snapshot(regions_, resolver_, timestamp); }
   /// Suspends. kTimeout.
   Result<Timestamp> Now(Deadline deadline);
+  /// For callers that send protocol requests themselves. Owned by this client.
+  RegionCaller& regions() { return regions_; }
 
   /// Finds the locks of all transactions that began before now, and removes those that dead ones have left. Returns how
   /// many are still held. Suspends. kTimeout.

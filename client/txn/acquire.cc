@@ -3,6 +3,7 @@
 #include "client/transaction.h"
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
+#include "runtime/fiber/long_work.h"
 #include "runtime/runtime.h"
 
 // How a pessimistic transaction comes by its locks.
@@ -100,12 +101,14 @@ Status Transaction::AcquireInRegion(const RegionCaller::Route& route, std::span<
 Status Transaction::Acquire(const std::vector<Bytes>& keys, bool must_be_absent, Deadline deadline) {
   if (broken_) return Status(StatusCode::kConflict, "the transaction has lost its locks: roll it back");
   std::vector<Bytes> wanted;
+  wanted.reserve(keys.size());
   for (const Bytes& key : keys) {
+    YieldAfterWork(WorkOfBytes(key.size()));
     if (!locked_.contains(key)) wanted.push_back(key);
   }
   if (wanted.empty()) return Status::Ok();
   failure_ = TransactionFailure::kNone;
-  std::sort(wanted.begin(), wanted.end());
+  SortInSlices(wanted);
   wanted.erase(std::unique(wanted.begin(), wanted.end()), wanted.end());
   const auto ask = [&](const RegionCaller::Route& route, std::span<const Bytes> piece) {
     return AcquireInRegion(route, piece, must_be_absent, deadline);
@@ -124,7 +127,9 @@ Status Transaction::Acquire(const std::vector<Bytes>& keys, bool must_be_absent,
     primary_ = wanted.front();
     ORRERY_ASSIGN_OR_RETURN(const RegionCaller::Route route, parts_.regions.Locate(PlaceOf(primary_), deadline));
     const auto beside = [&](const Bytes& key) { return route->region.Contains(TxnRow(key)); };
-    const auto others = std::stable_partition(wanted.begin(), wanted.end(), beside);
+    // One request only: the primary's heartbeats must begin before a long series of them.
+    const auto most = static_cast<ptrdiff_t>(std::min(wanted.size(), RegionCaller::kRequestKeysMax));
+    const auto others = std::stable_partition(wanted.begin(), wanted.begin() + most, beside);
     const std::vector<Bytes> together(wanted.begin(), others);
     const Status locked = parts_.regions.ForEachRegion(together, ask, deadline);
     if (!locked.ok()) {

@@ -5,6 +5,7 @@
 #include "client/pd_client.h"
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
+#include "runtime/fiber/long_work.h"
 #include "runtime/runtime.h"
 
 namespace orrery {
@@ -14,8 +15,8 @@ namespace {
 constexpr size_t kAsyncKeysMax = 256;
 constexpr size_t kAsyncKeyBytesMax = 4096;
 /// More of one region goes in several requests.
-constexpr size_t kChunkKeysMax = 1024;
-constexpr size_t kChunkBytesMax = size_t{1} << 20;
+constexpr size_t kChunkKeysMax = RegionCaller::kRequestKeysMax;
+constexpr size_t kChunkBytesMax = RegionCaller::kRequestBytesMax;
 constexpr Duration kBehindPatience = seconds(20);
 
 Status CommitKeys(RegionCaller& regions, const CommitPlan& plan, Timestamp commit, std::vector<Bytes> keys,
@@ -62,14 +63,22 @@ Status RollBack(RegionCaller& regions, Timestamp start, std::vector<Bytes> keys,
 }
 
 Commit::Commit(TransactionParts& parts, CommitPlan plan)
-    : parts_(parts), plan_(std::make_shared<const CommitPlan>(std::move(plan))) {
+    : parts_(parts), plan_(std::make_shared<CommitPlan>(std::move(plan))) {
   ORRERY_ASSERT(plan_->start.value() != 0);
   ORRERY_ASSERT(plan_->mutations.contains(plan_->primary));
 }
 
+/// What goes on behind the answer needs only the start and the primary.
+void Commit::Release() {
+  ClearInSlices(plan_->mutations);
+  ClearInSlices(plan_->locked);
+}
+
 std::vector<Bytes> Commit::LockedKeys() const {
   std::vector<Bytes> keys;
+  keys.reserve(plan_->mutations.size());
   for (const auto& [key, mutation] : plan_->mutations) {
+    YieldAfterWork(WorkOfBytes(key.size()));
     if (mutation.op() != kvrpcpb::CheckNotExists) keys.push_back(key);
   }
   return keys;
@@ -80,12 +89,17 @@ bool Commit::Holds(std::span<const Bytes> keys, const Bytes& key) const {
 }
 
 void Commit::DecideHow() {
-  const std::vector<Bytes> locked = LockedKeys();
+  std::vector<Bytes> locked = LockedKeys();
   size_t key_bytes = 0;
   for (const Bytes& key : locked) key_bytes += key.size();
   const bool checks_only = locked.empty();
   async_ = plan_->async_commit && !checks_only && locked.size() <= kAsyncKeysMax && key_bytes <= kAsyncKeyBytesMax;
   one_phase_ = plan_->one_phase && !checks_only;
+  ClearInSlices(locked);
+  for (const auto& [key, for_update] : plan_->locked) {
+    YieldAfterWork();
+    newest_for_update_ = std::max(newest_for_update_, for_update);
+  }
 }
 
 Result<Timestamp> Commit::Run(Deadline deadline) {
@@ -106,12 +120,17 @@ Result<Timestamp> Commit::Run(Deadline deadline) {
     CommitBehind(parts_, plan_, greatest_, std::move(locked));
     return greatest_;
   }
+  ClearInSlices(locked);
   return CommitPrimary(deadline);
 }
 
 Status Commit::Prewrite(Deadline deadline) {
   std::vector<Bytes> keys;
-  for (const auto& [key, mutation] : plan_->mutations) keys.push_back(key);
+  keys.reserve(plan_->mutations.size());
+  for (const auto& [key, mutation] : plan_->mutations) {
+    YieldAfterWork(WorkOfBytes(key.size()));
+    keys.push_back(key);
+  }
   const auto piece = [&](const Route& route, std::span<const Bytes> of_region) {
     return PrewritePiece(route, of_region, deadline);
   };
@@ -132,9 +151,7 @@ Status Commit::PrewritePiece(const Route& route, std::span<const Bytes> keys, De
 }
 
 void Commit::AddPessimistic(std::span<const Bytes> keys, kvrpcpb::PrewriteRequest& request) const {
-  uint64_t newest = 0;
-  for (const auto& [key, for_update] : plan_->locked) newest = std::max(newest, for_update.value());
-  request.set_for_update_ts(newest);
+  request.set_for_update_ts(newest_for_update_.value());
   for (size_t i = 0; i < keys.size(); ++i) {
     const auto locked = plan_->locked.find(keys[i]);
     if (locked == plan_->locked.end()) {
@@ -262,10 +279,12 @@ Result<Timestamp> Commit::CommitPrimary(Deadline deadline) {
   bool maybe_done = false;
   const auto ask = [&](const Route& route, std::span<const Bytes>) -> Status {
     // What else lies in the region is committed in the same breath.
-    rest.clear();
+    ClearInSlices(rest);
+    rest.reserve(plan_->mutations.size());
     kvrpcpb::CommitRequest request;
     request.add_keys(plan_->primary);
     for (Bytes& key : LockedKeys()) {
+      YieldAfterWork();
       if (key == plan_->primary) continue;
       const bool together =
           request.keys_size() < static_cast<int>(kChunkKeysMax) && route->region.Contains(TxnRow(key));

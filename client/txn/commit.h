@@ -48,6 +48,8 @@ class Commit {
   /// never will have. kUnknownOutcome: nobody has told by the deadline.
   Result<Timestamp> Run(Deadline deadline);
   TransactionFailure failure() const { return failure_; }
+  /// Frees the plan's keys and values, in slices. Requires: Run has returned. May suspend.
+  void Release();
 
  private:
   using Route = RegionCaller::Route;
@@ -67,9 +69,10 @@ class Commit {
   bool Holds(std::span<const Bytes> keys, const Bytes& key) const;
 
   TransactionParts& parts_;
-  std::shared_ptr<const CommitPlan> plan_;
-  Deadline lock_patience_;  ///< Until then it waits for others' locks: some time is left to end well.
-  Bytes blocked_;           ///< A key that was still locked by others then.
+  std::shared_ptr<CommitPlan> plan_;
+  Timestamp newest_for_update_;  ///< Of the plan's locked keys.
+  Deadline lock_patience_;       ///< Until then it waits for others' locks: some time is left to end well.
+  Bytes blocked_;                ///< A key that was still locked by others then.
   bool async_ = false;
   bool one_phase_ = false;
   Timestamp minimum_;  ///< No commit at or below it, where a store chooses the timestamp.

@@ -5,6 +5,7 @@
 #include "api/keys.h"
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
+#include "runtime/fiber/long_work.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/fiber/task_group.h"
 #include "runtime/network.h"
@@ -15,6 +16,7 @@ namespace orrery {
 namespace {
 
 constexpr Keyspace kKeyspace;
+constexpr size_t kRoutesSearchedPerUnit = 64;
 
 Status TimedOut(const Status& last) {
   return Status(StatusCode::kTimeout, "deadline passed" + (last.ok() ? "" : "; last answer " + last.ToString()));
@@ -150,10 +152,13 @@ Status RegionCaller::AskLeader(const Call& call, const Route& route, Deadline de
   return TimedOut(last);
 }
 
-Result<std::vector<RegionCaller::Piece>> RegionCaller::Cut(const std::vector<Bytes>& keys, Deadline deadline) {
+/// Moves the keys into the pieces.
+Result<std::vector<RegionCaller::Piece>> RegionCaller::Cut(std::vector<Bytes>& keys, Keyspace keyspace,
+                                                           Deadline deadline) {
   std::vector<Piece> pieces;
-  for (const Bytes& key : keys) {
-    const Bytes row = TxnRow(key);
+  for (Bytes& key : keys) {
+    YieldAfterWork(WorkOfBytes(key.size()) + pieces.size() / kRoutesSearchedPerUnit);
+    const Bytes row = RowKey(KeyMode::kTransactional, keyspace, key);
     const auto holds = [&row](const Piece& piece) { return piece.route->region.Contains(row); };
     auto piece = std::find_if(pieces.rbegin(), pieces.rend(), holds);  // Keys mostly come in order.
     if (piece == pieces.rend()) {
@@ -161,22 +166,35 @@ Result<std::vector<RegionCaller::Piece>> RegionCaller::Cut(const std::vector<Byt
       pieces.push_back(Piece{.route = std::move(route)});
       piece = pieces.rbegin();
     }
-    piece->keys.push_back(key);
+    if (piece->requests.empty() || piece->requests.back().size() == kRequestKeysMax ||
+        piece->last_request_bytes >= kRequestBytesMax) {
+      piece->requests.emplace_back();
+      piece->last_request_bytes = 0;
+    }
+    piece->last_request_bytes += key.size();
+    piece->requests.back().push_back(std::move(key));
   }
   return pieces;
 }
 
-Status RegionCaller::ForEachRegion(std::vector<Bytes> keys, AskPiece ask, Deadline deadline) {
+Status RegionCaller::ForEachRegion(std::vector<Bytes> keys, AskPiece ask, Deadline deadline, Keyspace keyspace) {
   Backoff backoff = NewBackoff();
+  const auto ask_in_order = [&ask](Piece& piece) {
+    for (std::vector<Bytes>& request : piece.requests) {
+      ORRERY_RETURN_IF_ERROR(ask(piece.route, request));
+      request = std::vector<Bytes>();
+    }
+    return Status::Ok();
+  };
   while (!keys.empty()) {
-    ORRERY_ASSIGN_OR_RETURN(std::vector<Piece> pieces, Cut(keys, deadline));
+    ORRERY_ASSIGN_OR_RETURN(std::vector<Piece> pieces, Cut(keys, keyspace, deadline));
     std::vector<Status> outcomes(pieces.size());
     if (pieces.size() == 1) {
-      outcomes[0] = ask(pieces[0].route, pieces[0].keys);
+      outcomes[0] = ask_in_order(pieces[0]);
     } else {
       TaskGroup asking(runtime_.domain, "regions", pieces.size());
       for (size_t i = 0; i < pieces.size(); ++i) {
-        asking.Spawn({"region", i}, [&, i] { outcomes[i] = ask(pieces[i].route, pieces[i].keys); });
+        asking.Spawn({"region", i}, [&, i] { outcomes[i] = ask_in_order(pieces[i]); });
       }
       asking.JoinAll();
     }
@@ -184,7 +202,10 @@ Status RegionCaller::ForEachRegion(std::vector<Bytes> keys, AskPiece ask, Deadli
     Status failed;
     for (size_t i = 0; i < pieces.size(); ++i) {
       if (outcomes[i].code() == StatusCode::kEpochNotMatch) {
-        std::move(pieces[i].keys.begin(), pieces[i].keys.end(), std::back_inserter(keys));
+        for (std::vector<Bytes>& request : pieces[i].requests) {
+          std::move(request.begin(), request.end(), std::back_inserter(keys));
+          YieldAfterWork(WorkOfBytes(request.size() * sizeof(Bytes)));
+        }
       } else if (failed.ok()) {
         failed = outcomes[i];
       }

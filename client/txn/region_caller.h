@@ -5,6 +5,7 @@
 #include <span>
 #include <vector>
 
+#include "api/keys.h"
 #include "api/proto/kvrpcpb.pb.h"
 #include "api/service.h"
 #include "client/backoff.h"
@@ -24,6 +25,9 @@ struct Runtime;
 class RegionCaller {
  public:
   using Route = std::shared_ptr<RegionCache::Route>;
+  /// A store applies a request in one step, so its size bounds how long other clients wait.
+  static constexpr size_t kRequestKeysMax = 1024;
+  static constexpr size_t kRequestBytesMax = size_t{1} << 20;
 
   /// Requires: options.Validate().ok(). The references outlive the caller.
   RegionCaller(Runtime& runtime, RpcClient& rpc, ClientOptions options);
@@ -48,9 +52,11 @@ class RegionCaller {
 
   /// Asks about the keys of one region.
   using AskPiece = FunctionRef<Status(const Route& route, std::span<const Bytes> keys)>;
-  /// Cuts `keys` by region and gives each piece to `ask`, side by side. Where that says kEpochNotMatch, those keys are
-  /// cut anew. Ends with the first other error, once every piece has ended. kTimeout.
-  Status ForEachRegion(std::vector<Bytes> keys, AskPiece ask, Deadline deadline);
+  /// Cuts `keys` by region and gives each piece to `ask`, side by side; more than kRequestKeysMax keys of one region go
+  /// in several pieces, one after the other. Where that says kEpochNotMatch, those keys are cut anew. Ends with the
+  /// first other error, once every piece has ended. kTimeout.
+  /// `keyspace` only routes: `ask` names it in its requests.
+  Status ForEachRegion(std::vector<Bytes> keys, AskPiece ask, Deadline deadline, Keyspace keyspace = {});
 
   Backoff NewBackoff();
   void Pause(Backoff& backoff, Deadline deadline);
@@ -70,14 +76,15 @@ class RegionCaller {
   };
   struct Piece {
     Route route;
-    std::vector<Bytes> keys;
+    std::vector<std::vector<Bytes>> requests;  ///< The keys of each; emptied once it is answered.
+    size_t last_request_bytes = 0;
   };
 
   /// Sends a request once more, or an old one again.
   bool Repeat(StoreId target, StoreMethod method, const Bytes& request);
   Status AskLeader(const Call& call, const Route& route, Deadline deadline, bool* maybe_done);
   Next React(RegionCache::Route& route, StoreId target, const RegionRefusal& refusal);
-  Result<std::vector<Piece>> Cut(const std::vector<Bytes>& keys, Deadline deadline);
+  Result<std::vector<Piece>> Cut(std::vector<Bytes>& keys, Keyspace keyspace, Deadline deadline);
 
   Runtime& runtime_;
   RpcClient& rpc_;

@@ -8,6 +8,7 @@
 #include "client/txn/failure.h"
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
+#include "runtime/fiber/long_work.h"
 #include "runtime/runtime.h"
 
 namespace orrery {
@@ -83,7 +84,12 @@ Result<std::optional<Bytes>> Snapshot::Get(const Bytes& key, Deadline deadline) 
 
 Result<std::map<Bytes, Bytes>> Snapshot::BatchGet(const std::vector<Bytes>& keys, Deadline deadline) {
   std::map<Bytes, Bytes> found;
-  std::vector<Bytes> left = keys;
+  std::vector<Bytes> left;
+  left.reserve(keys.size());
+  for (const Bytes& key : keys) {
+    YieldAfterWork(WorkOfBytes(key.size()));
+    left.push_back(key);
+  }
   const auto attempt = [&](Locks& locks) {
     std::vector<Bytes> locked;
     std::function<Status(const RegionCaller::Route&, std::span<const Bytes>)> ask;

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <deque>
 #include <map>
 #include <optional>
 #include <utility>
@@ -7,6 +8,7 @@
 
 #include "runtime/base/assert.h"
 #include "runtime/base/bytes.h"
+#include "runtime/fiber/long_work.h"
 
 namespace orrery {
 
@@ -25,7 +27,7 @@ struct BufferedWrite {
   bool operator==(const BufferedWrite&) const = default;
 };
 
-/// What a transaction has written and not yet committed, by key, with savepoints. Never suspends.
+/// What a transaction has written and not yet committed, by key, with savepoints. Suspends only where it says so.
 class WriteBuffer {
  public:
   using Map = std::map<Bytes, BufferedWrite>;
@@ -63,10 +65,11 @@ class WriteBuffer {
   const Map& writes() const { return writes_; }
 
   Savepoint Save() const { return undo_.size(); }
-  /// Requires: taken of this buffer, and not void.
+  /// Requires: taken of this buffer, and not void. May suspend if more than kWorkUnitsPerSlice writes are undone.
   void ReturnTo(Savepoint savepoint) {
     ORRERY_ASSERT(savepoint <= undo_.size());
     while (undo_.size() > savepoint) {
+      if (undo_.size() - savepoint > kWorkUnitsPerSlice) YieldAfterWork();
       auto& [key, before] = undo_.back();
       if (before) {
         writes_[key] = std::move(*before);
@@ -75,6 +78,12 @@ class WriteBuffer {
       }
       undo_.pop_back();
     }
+  }
+
+  /// Frees everything, in slices; all savepoints become void. May suspend.
+  void Release() {
+    ClearInSlices(undo_);
+    ClearInSlices(writes_);
   }
 
  private:
@@ -88,7 +97,7 @@ class WriteBuffer {
   }
 
   Map writes_;
-  std::vector<std::pair<Bytes, std::optional<BufferedWrite>>> undo_;
+  std::deque<std::pair<Bytes, std::optional<BufferedWrite>>> undo_;
 };
 
 }  // namespace orrery
