@@ -4,6 +4,8 @@
 
 namespace orrery {
 
+class MetricsText;
+
 /// The end of a node by its own decision: a write error, corruption, a finished shutdown.
 class Process {
  public:
@@ -14,6 +16,9 @@ class Process {
   /// unwound soon after. The first reason counts. Ok means a graceful stop. Does not suspend; may be
   /// called from an Offload job.
   virtual void Exit(Status reason) = 0;
+
+  /// Adds what the host measures about this process, if anything. Call it on the event loop; does not suspend.
+  virtual void WriteMetrics(MetricsText& /*text*/) const {}
 };
 
 }  // namespace orrery

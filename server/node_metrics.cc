@@ -6,7 +6,9 @@
 
 #include "raft/region/store.h"
 #include "runtime/base/metrics.h"
+#include "runtime/process.h"
 #include "runtime/rpc/rpc_server.h"
+#include "runtime/runtime.h"
 #include "server/pd_leader.h"
 #include "server/traffic/traffic.h"
 
@@ -131,6 +133,7 @@ void AddNodeMetrics(Metrics& metrics, const NodeParts& parts) {
     WriteRaft(store, text);
     WriteSyncs(store, text);
     WriteEngine(store, text);
+    store.parts().runtime.process.WriteMetrics(text);
   });
   metrics.Add([&traffic = parts.traffic](MetricsText& text) { WriteTraffic(traffic, text); });
   if (parts.pd != nullptr) metrics.Add([pd = parts.pd](MetricsText& text) { WritePd(*pd, text); });

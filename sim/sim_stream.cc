@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <charconv>
 
+#include "runtime/stream_work.h"
 #include "sim/node_boot.h"
 #include "sim/sim_network.h"
 #include "sim/sim_node.h"
@@ -58,9 +59,16 @@ class SimStream final : public Stream {
   SimStream(std::shared_ptr<StreamConnection> connection, int side) : connection_(std::move(connection)), side_(side) {}
   ~SimStream() override { connection_->Close(side_); }
   Result<size_t> Read(std::span<char> out, Deadline deadline) override {
-    return connection_->Read(side_, out, deadline);
+    YieldBeforeStreamCall(deadline);
+    Result<size_t> got = connection_->Read(side_, out, deadline);
+    if (got.ok()) CountWork(WorkOfBytes(*got));
+    return got;
   }
-  Status WriteAll(ByteView data, Deadline deadline) override { return connection_->WriteAll(side_, data, deadline); }
+  Status WriteAll(ByteView data, Deadline deadline) override {
+    YieldBeforeStreamCall(deadline);
+    CountWork(WorkOfBytes(data.size()));
+    return connection_->WriteAll(side_, data, deadline);
+  }
   Status FinishWriting() override { return connection_->FinishWriting(side_); }
   void Close() override { connection_->Close(side_); }
   std::string PeerName() const override { return connection_->node(1 - side_).actor().name; }

@@ -8,7 +8,9 @@
 #include <cstring>
 
 #include "runtime/real/address.h"
+#include "runtime/real/dialer.h"
 #include "runtime/real/posix_error.h"
+#include "runtime/real/socket_options.h"
 
 namespace orrery {
 namespace {
@@ -19,21 +21,15 @@ constexpr size_t kBufferBytesMin = size_t{16} << 10;
 /// Of a buffer between frames; one large frame may need more for a while.
 constexpr size_t kBufferBytesUsual = size_t{256} << 10;
 constexpr size_t kGatherMax = 64;
-
-void SetOption(int fd, int level, int name, int value) {
-  // Refusal of an option costs speed or patience, never correctness.
-  static_cast<void>(::setsockopt(fd, level, name, &value, sizeof(value)));
-}
+/// Read from one connection in one turn of the loop.
+constexpr size_t kTurnReadBytesMax = size_t{1} << 20;
 
 void SetOptions(int fd, Duration silence_max) {
   const auto milliseconds = static_cast<int>(silence_max / std::chrono::milliseconds(1));
   const int seconds = std::max(1, milliseconds / 3000);
-  SetOption(fd, IPPROTO_TCP, TCP_NODELAY, 1);
-  SetOption(fd, SOL_SOCKET, SO_KEEPALIVE, 1);
-  SetOption(fd, IPPROTO_TCP, TCP_KEEPIDLE, seconds);
-  SetOption(fd, IPPROTO_TCP, TCP_KEEPINTVL, seconds);
-  SetOption(fd, IPPROTO_TCP, TCP_KEEPCNT, 2);
-  SetOption(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, milliseconds);
+  SetSocketOption(fd, IPPROTO_TCP, TCP_NODELAY, 1);
+  EnableKeepAlive(fd, seconds, 2);
+  SetSocketOption(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, milliseconds);
 }
 
 }  // namespace
@@ -53,25 +49,15 @@ void Connection::StartAccepted(tcp::socket socket) {
 
 void Connection::StartDial(const std::string& address) {
   address_ = address;
-  const Result<tcp::endpoint> numeric = ParseNumericAddress(address);
-  if (numeric.ok()) return Connect(numeric.value());
   const Result<HostPort> parts = ParseAddress(address);
   if (!parts.ok()) return Fail(parts.status());
-  resolver_.emplace(socket_.get_executor());
-  resolver_->async_resolve(parts.value().host, parts.value().port,
-                           [self = shared_from_this()](const auto& error, const auto& found) {
-                             if (self->state_ == State::kClosed) return;
-                             if (error || found.empty()) return self->FailWith("resolve", error);
-                             self->Connect(found.begin()->endpoint());
-                           });
-}
-
-void Connection::Connect(const tcp::endpoint& endpoint) {
-  socket_.async_connect(endpoint, [self = shared_from_this()](const boost::system::error_code& error) {
-    if (self->state_ == State::kClosed) return;
-    if (error) return self->FailWith("connect", error);
-    self->Greet();
-  });
+  dialer_ = std::make_shared<Dialer>(socket_.get_executor(),
+                                     [self = shared_from_this()](const auto& error, tcp::socket socket) {
+                                       if (error) return self->FailWith("connect", error);
+                                       self->socket_ = std::move(socket);
+                                       self->Greet();
+                                     });
+  dialer_->Start(*parts);
 }
 
 void Connection::Greet() {
@@ -104,7 +90,8 @@ void Connection::MakeRoom() {
   const bool too_small = capacity_ < kBufferBytesMin || (filled_ && (begin_ == 0 && end_ == capacity_)) ||
                          (filled_ && capacity_ < kBufferBytesUsual);
   if (too_small) {
-    const size_t larger = std::max(capacity_ * 2, kBufferBytesMin);
+    // A large frame gets its full size in one step, once its sender has filled a usual buffer.
+    const size_t larger = std::max(capacity_ * 2, capacity_ < kBufferBytesUsual ? kBufferBytesMin : awaited_bytes_);
     std::unique_ptr<char[]> fresh(new char[larger]);
     if (end_ > begin_) std::memcpy(fresh.get(), buffer_.get() + begin_, end_ - begin_);
     buffer_ = std::move(fresh);
@@ -122,7 +109,7 @@ void Connection::StartRead() {
   MakeRoom();
   ORRERY_ASSERT(end_ < capacity_);
   reading_ = true;
-  socket_.async_read_some(boost::asio::buffer(buffer_.get() + end_, capacity_ - end_),
+  socket_.async_read_some(boost::asio::buffer(buffer_.get() + end_, std::min(capacity_ - end_, kTurnReadBytesMax)),
                           [self = shared_from_this()](const boost::system::error_code& error, size_t size) {
                             self->reading_ = false;
                             if (self->state_ == State::kClosed) return;
@@ -133,13 +120,14 @@ void Connection::StartRead() {
                           });
 }
 
-void Connection::ProcessInput() {
+bool Connection::ProcessInput(FunctionRef<bool()> is_over) {
   if (state_ == State::kGreeting) ProcessGreeting();
-  if (state_ == State::kEstablished) ProcessFrames();
+  if (state_ == State::kEstablished && !ProcessFrames(is_over)) return false;
   if (state_ == State::kRejected) begin_ = end_;
-  if (!failure_.has_value() || state_ == State::kClosed) return;
+  if (!failure_.has_value() || state_ == State::kClosed) return true;
   const Status why = *failure_;  // Reject() drops it while the owner still speaks of it.
   owner_.OnEnd(*this, why);
+  return true;
 }
 
 void Connection::ProcessGreeting() {
@@ -154,17 +142,20 @@ void Connection::ProcessGreeting() {
   owner_.OnHello(*this, *hello.value());
 }
 
-void Connection::ProcessFrames() {
+bool Connection::ProcessFrames(FunctionRef<bool()> is_over) {
   while (state_ == State::kEstablished) {
     Result<FrameView> frame = DecodeFrame(unread());
     if (!frame.ok()) {
       failure_ = frame.status();
-      return;
+      return true;
     }
-    if (frame->size_bytes == 0) return;
+    awaited_bytes_ = frame->needed_bytes;
+    if (frame->size_bytes == 0) return true;
     begin_ += frame->size_bytes;
     owner_.OnFrame(*this, frame->channel, frame->payload);
+    if (begin_ < end_ && is_over()) return false;
   }
+  return true;
 }
 
 Status Connection::Write(OutQueue& queue) {
@@ -209,7 +200,7 @@ void Connection::Reject() {
 void Connection::Close() {
   if (state_ == State::kClosed) return;
   state_ = State::kClosed;
-  if (resolver_.has_value()) resolver_->cancel();
+  if (dialer_ != nullptr) dialer_->Cancel();
   boost::system::error_code ignored;
   socket_.close(ignored);
 }

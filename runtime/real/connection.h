@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 
+#include "runtime/base/function_ref.h"
 #include "runtime/base/status.h"
 #include "runtime/base/time.h"
 #include "runtime/real/frame.h"
@@ -15,6 +16,7 @@
 namespace orrery {
 
 class Connection;
+class Dialer;
 
 /// Who made a Connection. Connections speak to it only from ProcessInput, except OnActivity and OnWritable,
 /// which come from I/O handlers and must only take a note.
@@ -47,8 +49,9 @@ class Connection : public std::enable_shared_from_this<Connection> {
   /// Begins as the caller. `address` is "host:port".
   void StartDial(const std::string& address);
 
-  /// The turn's share of work: greeting, frames, the end.
-  void ProcessInput();
+  /// The turn's share of work: greeting, frames, the end. `is_over` is asked between frames. False: it stopped early;
+  /// call it again before StartRead.
+  bool ProcessInput(FunctionRef<bool()> is_over);
   /// Asks the kernel for more. No effect when that has been done, or the connection has ended.
   void StartRead();
   /// Writes as much of the queue as the kernel takes; OnWritable tells when there is room again.
@@ -71,18 +74,17 @@ class Connection : public std::enable_shared_from_this<Connection> {
   bool active_noted = false;  ///< In the owner's list.
 
  private:
-  void Connect(const boost::asio::ip::tcp::endpoint& endpoint);
   void Greet();
   void Fail(Status why);
   void FailWith(const char* what, const boost::system::error_code& error);
   void ProcessGreeting();
-  void ProcessFrames();
+  bool ProcessFrames(FunctionRef<bool()> is_over);
   void MakeRoom();
   void WaitWritable();
   ByteView unread() const { return ByteView(buffer_.get() + begin_, end_ - begin_); }
 
   boost::asio::ip::tcp::socket socket_;
-  std::optional<boost::asio::ip::tcp::resolver> resolver_;
+  std::shared_ptr<Dialer> dialer_;
   ConnectionOwner& owner_;
   Hello our_hello_;
   Duration silence_max_;
@@ -98,6 +100,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   size_t capacity_ = 0;
   size_t begin_ = 0;
   size_t end_ = 0;
+  size_t awaited_bytes_ = 0;  ///< The size of the incomplete frame at begin_, as far as it is known.
 };
 
 }  // namespace orrery

@@ -19,6 +19,13 @@ constexpr Duration kAcceptPause = milliseconds(100);
 /// An epoch that lasted this long shows that the peer is well.
 constexpr Duration kSoundEpoch = seconds(1);
 
+/// What one step of a turn may take: delivering from all clients or from one node, or starting reads.
+constexpr Duration kNetworkStepBudget = milliseconds(1);
+
+bool IsClientConnection(const Connection& connection) {
+  return connection.established() && IsClientNode(connection.peer.node);
+}
+
 std::string Describe(Endpoint endpoint) {
   const std::string shard = endpoint.shard == 0 ? "" : " shard " + std::to_string(endpoint.shard);
   return (IsClientNode(endpoint.node) ? "client " : "node ") + ToString(endpoint.node) + shard;
@@ -91,22 +98,38 @@ Status RealNetwork::LastConnectError(NodeId node) const {
 void RealNetwork::Deliver() {
   std::vector<std::shared_ptr<Connection>> active;
   active.swap(active_);
+  std::vector<std::shared_ptr<Connection>> unfinished;
+  Duration left_for_clients = kNetworkStepBudget;
   for (const auto& connection : active) {
+    if (ended_.load(std::memory_order_relaxed)) return;
+    const bool client = IsClientConnection(*connection);
+    if (client && left_for_clients <= Duration::zero()) {
+      active_.push_back(connection);
+      continue;
+    }
     connection->active_noted = false;
-    if (ended_.load(std::memory_order_relaxed)) return;
-    connection->ProcessInput();
-    if (connection->state() != Connection::State::kClosed) await_more_.push_back(connection);
+    const Instant until = clock_.FreshNow() + (client ? left_for_clients : kNetworkStepBudget);
+    const bool finished = connection->ProcessInput([&] { return clock_.FreshNow() >= until; });
+    if (client) left_for_clients = until - clock_.FreshNow();
+    if (connection->state() != Connection::State::kClosed) (finished ? await_more_ : unfinished).push_back(connection);
   }
-  std::vector<Local> local;
-  local.swap(local_);
-  for (Local& item : local) {
-    if (ended_.load(std::memory_order_relaxed)) return;
+  for (const auto& connection : unfinished) OnActivity(*connection);
+  DeliverLocal();
+  active.clear();
+  if (active_.empty()) active_.swap(active);  // Keep the capacity.
+}
+
+void RealNetwork::DeliverLocal() {
+  if (local_.empty()) return;
+  const Instant until = clock_.FreshNow() + kNetworkStepBudget;
+  for (size_t left = local_.size(); left > 0 && !ended_.load(std::memory_order_relaxed); --left) {
+    Local item = std::move(local_.front());
+    local_.pop_front();
     Receiver* receiver = receivers_[static_cast<uint8_t>(item.channel)];
     ++counters_.messages_received;
     if (receiver != nullptr) receiver->OnMessage(self(), std::move(item.message));
+    if (clock_.FreshNow() >= until) return;
   }
-  active.clear();
-  if (active_.empty()) active_.swap(active);  // Keep the capacity.
 }
 
 void RealNetwork::Flush() {
@@ -147,8 +170,16 @@ void RealNetwork::ResumeReading(Peer& peer) {
 }
 
 void RealNetwork::AwaitMore() {
+  if (await_more_.empty()) return;
+  // Starting a read copies what the kernel already holds.
+  const Instant until = clock_.FreshNow() + kNetworkStepBudget;
+  std::vector<std::shared_ptr<Connection>> later;
   for (const auto& connection : await_more_) {
-    if (connection->established() && IsClientNode(connection->peer.node)) {
+    if (IsClientConnection(*connection)) {
+      if (connection != await_more_.front() && clock_.FreshNow() >= until) {
+        later.push_back(connection);
+        continue;
+      }
       Peer* peer = FindPeer(connection->peer);
       if (peer != nullptr && peer->queue.size_bytes() > options_.queue_bytes_max / 2) {
         peer->read_paused = true;
@@ -157,7 +188,7 @@ void RealNetwork::AwaitMore() {
     }
     connection->StartRead();
   }
-  await_more_.clear();
+  await_more_.assign(later.begin(), later.end());
 }
 
 void RealNetwork::ForgetIdlePeers() {

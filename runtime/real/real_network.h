@@ -4,6 +4,7 @@
 #include <atomic>
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/ip/tcp.hpp>
+#include <deque>
 #include <map>
 #include <memory>
 #include <optional>
@@ -58,12 +59,15 @@ class RealNetwork final : public Network, private ConnectionOwner {
   void Listen(Channel channel, Receiver* receiver) override;
   size_t QueuedBytes(Endpoint to) const override;
 
-  /// Hands everything that has arrived to the receivers. Main stack.
+  /// Hands what has arrived to the receivers, within a time budget: clients share one, in rotation; every other node
+  /// has its own, so that no client delays Raft. Main stack.
   void Deliver();
   /// Writes what was queued, dials, ends overfull epochs, asks for more input. Main stack.
   void Flush();
   /// Whether Deliver or Flush have something to do without waiting for I/O.
-  bool HasWork() const { return !ended_ && (!active_.empty() || !dirty_.empty() || !local_.empty()); }
+  bool HasWork() const {
+    return !ended_ && (!active_.empty() || !dirty_.empty() || !local_.empty() || !await_more_.empty());
+  }
   /// If asked, writes what the kernel takes at once; then closes everything and forgets the receivers.
   void Close(bool flush);
 
@@ -122,6 +126,7 @@ class RealNetwork final : public Network, private ConnectionOwner {
   void Dial(Peer& peer);
   void DialFailed(Peer& peer, const Status& why);
   void EndEpoch(Peer& peer, const Status& why);
+  void DeliverLocal();
   void AwaitMore();
   void ForgetIdlePeers();
 
@@ -157,7 +162,7 @@ class RealNetwork final : public Network, private ConnectionOwner {
   std::vector<std::shared_ptr<Connection>> await_more_;
   std::vector<Peer*> dirty_;
   std::vector<Endpoint> forget_;
-  std::vector<Local> local_;
+  std::deque<Local> local_;
   std::vector<std::shared_ptr<Connection>> watched_;  ///< Not established, or rejected: they have a time limit.
   size_t connections_ = 0;                            ///< Established and watched.
   Timer timer_;

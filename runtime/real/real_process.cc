@@ -17,6 +17,7 @@
 #include "runtime/fiber/domain.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/fiber/stack_pool.h"
+#include "runtime/fiber/turn.h"
 #include "runtime/process.h"
 #include "runtime/real/os_random.h"
 #include "runtime/real/real_clock.h"
@@ -27,14 +28,19 @@
 #include "runtime/real/real_rocks_host.h"
 #include "runtime/real/real_stream.h"
 #include "runtime/real/tls_stream.h"
+#include "runtime/real/turn_meter.h"
 
 namespace orrery {
 namespace {
 
+/// What fibers and I/O handlers may take of one turn. RealNetwork has a budget of its own.
+constexpr Duration kFiberBudget = milliseconds(2);
+constexpr Duration kHandlerBudget = milliseconds(1);
+
 /// The first reason to end; from any thread.
 class RealExit final : public Process {
  public:
-  explicit RealExit(boost::asio::io_context& io) : io_(io) {}
+  RealExit(boost::asio::io_context& io, Clock& clock, const TurnMeter& turns) : io_(io), clock_(clock), turns_(turns) {}
 
   void Exit(Status reason) override {
     {
@@ -46,6 +52,8 @@ class RealExit final : public Process {
     boost::asio::post(io_, [] {});  // Wakes the loop.
   }
 
+  void WriteMetrics(MetricsText& text) const override { turns_.Write(clock_.Now(), text); }
+
   const std::atomic<bool>& ended() const { return ended_; }
   Status reason() const {
     const std::lock_guard lock(mutex_);
@@ -54,6 +62,8 @@ class RealExit final : public Process {
 
  private:
   boost::asio::io_context& io_;
+  Clock& clock_;
+  const TurnMeter& turns_;
   mutable std::mutex mutex_;
   std::optional<Status> reason_;
   std::atomic<bool> ended_ = false;
@@ -117,7 +127,8 @@ struct RealProcess::World {
   StackPool stacks;
   RealClock clock;
   Scheduler scheduler{stacks};
-  RealExit process{io};
+  TurnMeter turns;
+  RealExit process{io, clock, turns};
   Domain domain;
   NoProbes probes;
   AddressBook addresses;
@@ -187,8 +198,11 @@ Status RealProcess::RunFiber(std::function<Status(Runtime&)> body) {
 }
 
 void RealProcess::World::Loop() {
+  Duration cpu_time = ThreadCpuTime();
   while (!process.ended().load(std::memory_order_acquire)) {
     Turn();
+    const Duration cpu_before = std::exchange(cpu_time, ThreadCpuTime());
+    turns.Add(clock.FreshNow(), cpu_time - cpu_before);
     if (process.ended().load(std::memory_order_acquire)) break;
     if (!scheduler.HasReady() && !network->HasWork()) {
       const Instant next = scheduler.NextTimer();
@@ -198,7 +212,8 @@ void RealProcess::World::Loop() {
         io.run_one_for(next - clock.FreshNow());
       }
     }
-    io.poll();
+    const Instant until = clock.FreshNow() + kHandlerBudget;
+    while (io.poll_one() > 0 && clock.FreshNow() < until) continue;
   }
 }
 
@@ -209,7 +224,8 @@ void RealProcess::World::Turn() {
   calls.swap(posted);
   for (const auto& call : calls) call();
   network->Deliver();
-  scheduler.RunReady();
+  const Instant until = clock.FreshNow() + kFiberBudget;
+  RunReadyUntil(scheduler, [&] { return clock.FreshNow() >= until; });
   network->Flush();
 }
 
@@ -231,6 +247,7 @@ void RealProcess::World::AwaitSignal() {
   if (signals_seen == 0) {
     signals.add(SIGTERM);
     signals.add(SIGINT);
+    if (!options.data_directory.empty()) signals.add(SIGHUP);  // Clients end with their terminal.
   }
   signals.async_wait([this](const boost::system::error_code& error, int number) {
     if (!error) OnSignal(number);
@@ -238,6 +255,10 @@ void RealProcess::World::AwaitSignal() {
 }
 
 void RealProcess::World::OnSignal(int number) {
+  if (number == SIGHUP) {
+    log->Reopen();
+    return AwaitSignal();
+  }
   if (++signals_seen > 1) ::_exit(128 + number);
   AwaitSignal();
   posted.emplace_back([this] { RequestStop(); });

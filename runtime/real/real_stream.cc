@@ -11,13 +11,23 @@
 
 #include "runtime/fiber/wait_queue.h"
 #include "runtime/real/address.h"
+#include "runtime/real/dialer.h"
 #include "runtime/real/posix_error.h"
+#include "runtime/real/socket_options.h"
+#include "runtime/stream_work.h"
 
 namespace orrery {
 namespace {
 
 using boost::asio::ip::tcp;
 using boost::system::error_code;
+
+/// The idle connection of a host that has vanished ends after two minutes.
+constexpr int kStreamKeepAliveSeconds = 30;
+constexpr int kStreamKeepAliveProbes = 3;
+/// Copied by one system call.
+constexpr size_t kStreamCallBytesMax = size_t{256} << 10;
+constexpr size_t kAcceptWorkUnits = 30;
 
 /// One direction of readiness. At most one wait of the kernel is under way; it outlives the fiber that began it.
 struct Readiness {
@@ -68,14 +78,18 @@ class RealStream final : public Stream {
     error_code ignored;
     shared_->socket.non_blocking(true, ignored);
     shared_->socket.set_option(tcp::no_delay(true), ignored);
+    EnableKeepAlive(shared_->socket.native_handle(), kStreamKeepAliveSeconds, kStreamKeepAliveProbes);
   }
   ~RealStream() override { Close(); }
 
   Result<size_t> Read(std::span<char> out, Deadline deadline) override {
     ORRERY_ASSERT(!out.empty());
+    out = out.first(std::min(out.size(), kStreamCallBytesMax));
+    YieldBeforeStreamCall(deadline);
     while (true) {
       if (shared_->Closed()) return Gone();
       const ssize_t got = ::recv(shared_->socket.native_handle(), out.data(), out.size(), MSG_DONTWAIT);
+      if (got > 0) CountWork(WorkOfBytes(static_cast<size_t>(got)));
       if (got >= 0) return static_cast<size_t>(got);
       if (errno == EINTR) continue;
       if (errno != EAGAIN && errno != EWOULDBLOCK) return Reset("read", errno);
@@ -87,10 +101,13 @@ class RealStream final : public Stream {
 
   Status WriteAll(ByteView data, Deadline deadline) override {
     while (!data.empty()) {
+      YieldBeforeStreamCall(deadline);
       if (shared_->Closed()) return Gone();
       const int flags = MSG_NOSIGNAL | MSG_DONTWAIT;
-      const ssize_t put = ::send(shared_->socket.native_handle(), data.data(), data.size(), flags);
+      const ssize_t put =
+          ::send(shared_->socket.native_handle(), data.data(), std::min(data.size(), kStreamCallBytesMax), flags);
       if (put >= 0) {
+        CountWork(WorkOfBytes(static_cast<size_t>(put)));
         data.remove_prefix(static_cast<size_t>(put));
       } else if (errno == EAGAIN || errno == EWOULDBLOCK) {
         if (!AwaitReady(shared_, shared_->socket, tcp::socket::wait_write, shared_->writable, deadline)) {
@@ -146,6 +163,7 @@ class RealListener final : public StreamListener {
 
   Result<std::unique_ptr<Stream>> Accept(Deadline deadline) override {
     while (true) {
+      YieldAfterWork(kAcceptWorkUnits);
       if (shared_->closed || shared_->ended.load(std::memory_order_relaxed)) {
         return Status(StatusCode::kClosed, "listener on " + address_ + " is closed");
       }
@@ -186,40 +204,23 @@ class RealListener final : public StreamListener {
   int descriptors_max_ = DescriptorsForStreams();
 };
 
-/// A connection attempt; outlives the fiber that waits for it.
+/// A connection attempt; ends when the fiber that waits for it leaves.
 struct Attempt {
-  Attempt(boost::asio::io_context& io, const std::atomic<bool>& ended)
-      : socket(std::make_shared<Socket>(tcp::socket(io), ended)), resolver(io) {}
-  void Finish(const error_code& outcome) {
-    error = outcome;
-    done.NotifyAll();
-  }
+  explicit Attempt(boost::asio::io_context& io)
+      : socket(io),
+        dialer(std::make_shared<Dialer>(io.get_executor(), [this](const error_code& outcome, tcp::socket connected) {
+          error = outcome;
+          socket = std::move(connected);
+          done.NotifyAll();
+        })) {}
+  ~Attempt() { dialer->Cancel(); }
+  Attempt(const Attempt&) = delete;
+  Attempt& operator=(const Attempt&) = delete;
 
-  std::shared_ptr<Socket> socket;
-  tcp::resolver resolver;
+  tcp::socket socket;
+  std::shared_ptr<Dialer> dialer;
   std::optional<error_code> error;
   WaitQueue done{"stream connect"};
-};
-
-void ConnectTo(const std::shared_ptr<Attempt>& attempt, const tcp::endpoint& endpoint) {
-  attempt->socket->socket.async_connect(endpoint, [attempt](const error_code& error) { attempt->Finish(error); });
-}
-
-/// Ends the attempt when its fiber leaves before success.
-class AttemptGuard {
- public:
-  explicit AttemptGuard(std::shared_ptr<Attempt> attempt) : attempt_(std::move(attempt)) {}
-  ~AttemptGuard() {
-    if (attempt_ == nullptr) return;
-    attempt_->resolver.cancel();
-    attempt_->socket->Close();
-  }
-  AttemptGuard(const AttemptGuard&) = delete;
-  AttemptGuard& operator=(const AttemptGuard&) = delete;
-  void Dismiss() { attempt_ = nullptr; }
-
- private:
-  std::shared_ptr<Attempt> attempt_;
 };
 
 }  // namespace
@@ -232,17 +233,8 @@ Result<std::unique_ptr<StreamListener>> RealStreamTransport::Listen(std::string_
 
 Result<std::unique_ptr<Stream>> RealStreamTransport::Connect(std::string_view address, Deadline deadline) {
   ORRERY_ASSIGN_OR_RETURN(const HostPort parts, ParseAddress(address));
-  const auto attempt = std::make_shared<Attempt>(io_, ended_);
-  AttemptGuard guard(attempt);
-  const Result<tcp::endpoint> numeric = ParseNumericAddress(address);
-  if (numeric.ok()) {
-    ConnectTo(attempt, numeric.value());
-  } else {
-    attempt->resolver.async_resolve(parts.host, parts.port, [attempt](const error_code& error, const auto& found) {
-      if (error || found.empty()) return attempt->Finish(error ? error : boost::asio::error::host_not_found);
-      ConnectTo(attempt, found.begin()->endpoint());
-    });
-  }
+  const auto attempt = std::make_unique<Attempt>(io_);
+  attempt->dialer->Start(parts);
   while (!attempt->error.has_value()) {
     if (!attempt->done.WaitUntil(deadline) && !attempt->error.has_value()) {
       return Status(StatusCode::kTimeout, "connect to " + std::string(address));
@@ -252,8 +244,8 @@ Result<std::unique_ptr<Stream>> RealStreamTransport::Connect(std::string_view ad
     return Status(StatusCode::kUnavailable, "connect to " + std::string(address) + ": " + attempt->error->message());
   }
   if (ended_.load(std::memory_order_relaxed)) return Status(StatusCode::kClosed, "the node has ended");
-  guard.Dismiss();
-  return std::unique_ptr<Stream>(std::make_unique<RealStream>(attempt->socket, std::string(address)));
+  auto socket = std::make_shared<Socket>(std::move(attempt->socket), ended_);
+  return std::unique_ptr<Stream>(std::make_unique<RealStream>(std::move(socket), std::string(address)));
 }
 
 }  // namespace orrery

@@ -10,6 +10,7 @@
 #include "runtime/fiber/mutex.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/log.h"
+#include "runtime/stream_work.h"
 
 namespace orrery {
 namespace {
@@ -34,6 +35,7 @@ class TlsStream final : public Stream {
 
   Result<size_t> Read(std::span<char> out, Deadline deadline) override {
     ORRERY_ASSERT(!out.empty());
+    YieldBeforeStreamCall(deadline);
     ORRERY_RETURN_IF_ERROR(Greet(deadline));
     while (true) {
       const Step step = Do([&](SSL* tls) { return SSL_read(tls, out.data(), static_cast<int>(out.size())); });
@@ -166,7 +168,7 @@ class TlsStream final : public Stream {
     if (!below_->FinishWriting().ok()) return;
     const Deadline soon = Deadline::After(transport_.clock().Now(), seconds(1)).Earlier(deadline);
     std::array<char, 4096> ignored{};
-    while (below_->Read(ignored, soon).value_or(0) > 0) continue;
+    while (!soon.PassedAt(transport_.clock().Now()) && below_->Read(ignored, soon).value_or(0) > 0) continue;
   }
 
   TlsTransport& transport_;

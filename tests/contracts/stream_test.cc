@@ -62,6 +62,30 @@ void Echo(Runtime&, Stream& stream) {
   }
 }
 
+TEST_CASE("Stream: a writer that never has to wait lets other fibers run") {
+  Service service([](Runtime&, Stream& stream) { ReadToEnd(stream); });
+  service.Run([](Runtime& runtime, Stream& stream) {
+    REQUIRE(stream.WriteAll("x", Deadline::Never()).ok());  // With the handshake, if there is one.
+    const Task other = runtime.domain.Spawn("other", [] {});
+    for (int i = 0; i < 500; ++i) REQUIRE(stream.WriteAll("x", Deadline::Never()).ok());
+    CHECK(!other.running());
+  });
+}
+
+TEST_CASE("Stream: a reader that never has to wait lets other fibers run") {
+  Service service([](Runtime&, Stream& stream) {
+    CHECK(stream.WriteAll(Bytes(1000, 'x'), Deadline::Never()).ok());
+    ReadToEnd(stream);
+  });
+  service.Run([](Runtime& runtime, Stream& stream) {
+    char byte[1];
+    REQUIRE(stream.Read(byte, Deadline::Never()).ok());
+    const Task other = runtime.domain.Spawn("other", [] {});
+    for (int i = 1; i < 1000; ++i) REQUIRE(stream.Read(byte, Deadline::Never()).ok());
+    CHECK(!other.running());
+  });
+}
+
 TEST_CASE("Stream: bytes come back from an echo in order, far more than fit into any buffer") {
   Service service(Echo);
   service.Run([](Runtime& runtime, Stream& stream) {
