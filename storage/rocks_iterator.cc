@@ -2,12 +2,14 @@
 
 #include <algorithm>
 
+#include "runtime/fiber/long_work.h"
 #include "storage/rocks_options.h"
 
 namespace orrery {
 namespace {
 
 constexpr uint32_t kFirstPortionRows = 16;
+constexpr size_t kSeekWorkUnits = 4;
 
 }  // namespace
 
@@ -84,6 +86,7 @@ void RocksIterator::Refill(const Start& start) {
   rocks_status_ = rocksdb::Status::OK();
   const bool in_memory = start.forward && start.from == From::kEdge && source_ == nullptr && FillFromMemory();
   if (!in_memory) core_.InJob(Lane::kRead, [&] { Fill(start); });
+  if (in_memory) YieldAfterWork(kSeekWorkUnits + rows_.size() + WorkOfBytes(buffer_.size()));
   portion_rows_ = std::min(portion_rows_ * 4, core_.options.iterator_rows_max);
   status_ = core_.ReadStatus(rocks_status_);
   if (status_.ok()) return;

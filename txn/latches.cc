@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "runtime/base/assert.h"
+#include "runtime/fiber/long_work.h"
 
 namespace orrery::txn {
 
@@ -17,7 +18,7 @@ Latches::Hold::~Hold() {
 
 /// In order of key, so that no two commands wait for each other.
 Result<Latches::Hold> Latches::Take(std::vector<Bytes> keys, Deadline deadline) {
-  std::sort(keys.begin(), keys.end());
+  SortInSlices(keys);
   keys.erase(std::unique(keys.begin(), keys.end()), keys.end());
   if (latches_.size() + keys.size() > keys_max_) {
     return Status(StatusCode::kBusy, "transactions are at work on too many keys at a time");
@@ -25,6 +26,7 @@ Result<Latches::Hold> Latches::Take(std::vector<Bytes> keys, Deadline deadline) 
   Hold hold(*this);
   hold.used_.reserve(keys.size());
   for (Bytes& key : keys) {
+    YieldAfterWork();
     const auto latch = latches_.try_emplace(std::move(key)).first;
     ++latch->second.users;
     hold.used_.push_back(latch);

@@ -3,6 +3,7 @@
 #include "raft/region/peer.h"
 #include "runtime/base/probe.h"
 #include "runtime/base/random.h"
+#include "runtime/fiber/long_work.h"
 #include "runtime/runtime.h"
 
 // Committed entries become state: the machine's writes, the region's record and the applied index in one atomic batch.
@@ -16,6 +17,18 @@
 namespace orrery {
 namespace {
 
+/// A batch ends with the entry that brings it to this size.
+constexpr size_t kApplyBatchBytes = size_t{32} << 10;
+constexpr size_t kAppliedRowUnits = 2;
+
+template <class Entries>
+size_t EntriesOfOneBatch(const Entries& entries) {
+  size_t count = 0;
+  for (size_t bytes = 0; count < entries.size() && bytes < kApplyBatchBytes; ++count)
+    bytes += entries[count].payload.view().size();
+  return count;
+}
+
 uint64_t HashEntry(const raft::Entry& entry) {
   return Hash64(entry.payload.view(), static_cast<uint64_t>(entry.kind));
 }
@@ -23,6 +36,7 @@ uint64_t HashEntry(const raft::Entry& entry) {
 }  // namespace
 
 void Peer::ApplyCommitted() {
+  const size_t work_limit = CountedWork() + kWorkUnitsPerSlice;
   // Who was removed waits to be destroyed. Others may have split the region since: it founds no child.
   while (!stopped_ && !installing_ && (!initialised() || members_.count(id()) > 0)) {
     if (!blocked_) {
@@ -35,14 +49,16 @@ void Peer::ApplyCommitted() {
     if (!WriteApplyBatch()) return;
     ApplyBatch batch = *std::move(blocked_);
     blocked_.reset();
+    CountWork(batch.writes.count() * kAppliedRowUnits + WorkOfBytes(batch.writes.size_bytes()));
     FinishApplyBatch(std::move(batch));
+    if (CountedWork() >= work_limit) break;  // HasWork() asks for another turn.
   }
   if (!stopped_) reads_.Serve(*raft_, applied_);
 }
 
 /// Takes entries off to_apply_. False if the replica had to stop.
 bool Peer::BuildApplyBatch(ApplyBatch& batch) {
-  size_t entries_max = to_apply_.size();
+  size_t entries_max = EntriesOfOneBatch(to_apply_);
   if (context_.runtime.probes.Buggify("region.apply.one_entry", 0.2)) entries_max = 1;  // Legal: any prefix is.
   Status status;
   size_t count = 0;

@@ -4,9 +4,12 @@
 
 #include "raft/region/group_storage.h"
 #include "runtime/base/assert.h"
+#include "runtime/fiber/long_work.h"
 
 namespace orrery {
 namespace {
+
+constexpr size_t kPointReadUnits = 2;
 
 Bytes EarlierEnd(ByteView a, ByteView b) {
   if (a.empty()) return Bytes(b);
@@ -18,7 +21,10 @@ Bytes EarlierEnd(ByteView a, ByteView b) {
 
 Result<std::optional<Bytes>> RegionSnapshot::Get(ColumnFamily family, ByteView row_key) const {
   ORRERY_ASSERT_THAT(region_.Contains(row_key), ToString(region_));
-  return state_->Get(family, row_key);
+  YieldAfterWork(kPointReadUnits);  // Rows that are in memory never make the reader wait.
+  Result<std::optional<Bytes>> value = state_->Get(family, row_key);
+  if (value.ok() && value->has_value()) CountWork(WorkOfBytes((*value)->size()));
+  return value;
 }
 
 std::optional<Result<std::optional<Bytes>>> RegionSnapshot::TryGet(ColumnFamily family, ByteView row_key) const {

@@ -2,6 +2,7 @@
 
 #include "api/limits.h"
 #include "runtime/base/probe.h"
+#include "runtime/fiber/long_work.h"
 #include "runtime/runtime.h"
 #include "server/raw/raw_answers.h"
 #include "server/raw/raw_service.h"
@@ -96,6 +97,7 @@ Status RawService::GetAll(const CallContext& call, const kvrpcpb::RawBatchGetReq
   std::vector<Bytes> rows;
   BatchLimit limit;
   for (const std::string& key : request.keys()) {
+    YieldAfterWork(WorkOfBytes(key.size()));
     ORRERY_ASSIGN_OR_RETURN(Bytes row, keys.Row(key));
     ORRERY_RETURN_IF_ERROR(limit.Add(keys.Bare(key), ByteView()));
     rows.push_back(std::move(row));

@@ -4,6 +4,7 @@
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/future.h"
+#include "runtime/fiber/long_work.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/rpc/rpc_client.h"
 #include "runtime/runtime.h"
@@ -60,11 +61,17 @@ Result<txn::ReadView> TxnService::ViewOf(const Call& call, uint64_t version) {
 
 Result<RegionSnapshot> TxnService::Read(const Call& call, Timestamp at, const std::vector<Bytes>& row_keys) {
   std::vector<Range> ranges;
-  for (const Bytes& row_key : row_keys) ranges.push_back({.begin = row_key, .end = row_key + '\0'});
+  ranges.reserve(row_keys.size());
+  for (const Bytes& row_key : row_keys) {
+    YieldAfterWork(WorkOfBytes(row_key.size()));
+    ranges.push_back({.begin = row_key, .end = row_key + '\0'});
+  }
   ORRERY_ASSIGN_OR_RETURN(RegionSnapshot snapshot, Read(call, at, ranges));
   for (const Bytes& row_key : row_keys) {
+    YieldAfterWork();
     if (!snapshot.region().Contains(row_key)) return Moved(snapshot.region());
   }
+  ClearInSlices(ranges);
   return snapshot;
 }
 
@@ -92,6 +99,7 @@ Result<RegionSnapshot> TxnService::Read(const Call& call, Timestamp at, const st
 Status TxnService::AwaitCommits(const Call& call, Timestamp at, const std::vector<Range>& ranges) {
   lock_table_.Raise(at);
   for (const Range& range : ranges) {
+    YieldAfterWork();
     if (lock_table_.AwaitFree(range.begin, range.end, at, call.deadline)) continue;
     return Status(StatusCode::kTimeout, "a key was being committed for too long");
   }
@@ -109,6 +117,7 @@ Status TxnService::CatchUp(const Call& call, Timestamp at, const std::vector<Ran
   request.mutable_context()->mutable_region_epoch()->set_version(peer->region().epoch.version);
   request.set_start_ts(at.value());
   for (const Range& range : ranges) {
+    YieldAfterWork();
     kvrpcpb::KeyRange& asked = *request.add_ranges();
     asked.set_start_key(range.begin);
     asked.set_end_key(range.end);

@@ -5,6 +5,7 @@
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/domain.h"
+#include "runtime/fiber/long_work.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/log.h"
 #include "runtime/rocks_host.h"
@@ -24,6 +25,10 @@ constexpr size_t kWriteBytes = 256 << 10;
 constexpr size_t kWorthPacking = 512;
 /// For the client to read our last words: to close on what it still sends would take them back.
 constexpr Duration kLinger = seconds(1);
+/// Estimates for YieldAfterWork. A message may be a batch of small requests, each of which is served at once.
+constexpr size_t kParsedBytesPerUnit = 128;
+constexpr size_t kServedBytesPerUnit = 8;
+constexpr size_t kGrpcEventUnits = 2;
 
 }  // namespace
 
@@ -39,6 +44,7 @@ class GrpcConnection::Call final : public GrpcReceiver, public GrpcServerCall {
   void OnMessage(ByteView message) override {
     asked_ = true;
     heard_ = connection_->heard_;
+    CountWork(message.size() / kServedBytesPerUnit);
     handler_->OnMessage(*this, message);
   }
   void OnHalfClose() override { handler_->OnHalfClose(*this); }
@@ -53,6 +59,7 @@ class GrpcConnection::Call final : public GrpcReceiver, public GrpcServerCall {
   void Send(const google::protobuf::MessageLite& message) override {
     if (gone()) return;
     const size_t size = message.ByteSizeLong();
+    CountWork(WorkOfBytes(size));
     if (call_->encoding() == GrpcEncoding::kGzip && size >= kWorthPacking) return SendPacked(message);
     char* out = connection_->session_.Reserve(*call_, size);
     if (out == nullptr) return;
@@ -168,19 +175,23 @@ void GrpcConnection::AskBeforeWrite(std::shared_ptr<Call> call) {
   WantWrite();
 }
 
-/// On the main stack: services read from the engine, and nothing here may suspend.
+/// Services run on the main stack: they read from the engine, and must not suspend. Suspends between their calls.
 void GrpcConnection::Feed(ByteView bytes) {
   heard_ = runtime_.clock.Now();
   const Status received = Scheduler::CallOnMainStack([&] {
-    Status status;
-    {
-      // nghttp2 reads libc's clock for each call that is given up. As in the engine, the answer is the node's own time.
-      const RocksScope scope(runtime_.rocks);
-      status = session_.Receive(bytes);
-    }
-    session_.Dispatch();
-    return status;
+    // nghttp2 reads libc's clock for each call that is given up. As in the engine, the answer is the node's own time.
+    const RocksScope scope(runtime_.rocks);
+    return session_.Receive(bytes);
   });
+  CountWork(bytes.size() / kParsedBytesPerUnit);
+  const auto slice_is_over = [] {
+    CountWork(kGrpcEventUnits);
+    return CountedWork() >= kWorkUnitsPerSlice;
+  };
+  while (!Scheduler::CallOnMainStack([&] { return session_.DispatchUntil(slice_is_over); })) {
+    WantWrite();
+    YieldAfterWork();
+  }
   if (!received.ok()) {
     ORRERY_PROBE(runtime_.probes, "grpc.malformed");
     ORRERY_LOG(runtime_.log, LogLevel::kWarn, "grpc", "{}: {}", stream_.PeerName(), received.ToString());

@@ -131,6 +131,38 @@ TEST_CASE("GrpcDoor: many calls at a time, each with its own answers; unknown me
   CHECK(test.door->connections() == 0);
 }
 
+TEST_CASE("GrpcDoor: a flood of messages is served over many turns, in order") {
+  DoorWorld test(1);
+  std::map<Instant, size_t> served_by_turn;
+  struct Counting final : GrpcHandler {
+    explicit Counting(std::function<void()> on_message) : count(std::move(on_message)) {}
+    void OnMessage(GrpcServerCall& call, ByteView message) override {
+      count();
+      Echo().OnMessage(call, message);
+    }
+    void OnHalfClose(GrpcServerCall& call) override { call.Finish(); }
+    std::function<void()> count;
+  };
+  test.methods.Add("/test/Count", [&] {
+    return std::make_unique<Counting>([&] { ++served_by_turn[test.world.RuntimeOf(kServer).clock.Now()]; });
+  });
+  std::vector<Bytes> sent;
+  std::vector<Bytes> received;
+  for (uint64_t i = 1; i <= 7000; ++i) sent.push_back(Numbered(i).SerializeAsString());
+  test.Spawn(kClient, [&](Runtime& runtime) {
+    const std::unique_ptr<Stream> stream = Connect(runtime);
+    GrpcTestClient client;
+    const int32_t call = client.Open("/test/Count");
+    for (const Bytes& message : sent) client.Send(call, message);
+    client.HalfClose(call);
+    REQUIRE(Finish(runtime, *stream, client, call));
+    received = client.TakeMessages(call);
+  });
+  test.world.RunFor(minutes(5));
+  CHECK(received == sent);
+  for (const auto& [turn, served] : served_by_turn) CHECK(served <= 500);
+}
+
 TEST_CASE("GrpcDoor: a client that asks for much and takes nothing loses its connection, others do not notice") {
   DoorWorld test(2);
   bool refused = false;

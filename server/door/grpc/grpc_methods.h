@@ -68,6 +68,12 @@ class GrpcMethods {
     for (const auto& [path, make] : methods_) services.insert(path.substr(1, path.rfind('/') - 1));
     return services;
   }
+  /// Every registered path, sorted.
+  std::set<std::string> Paths() const {
+    std::set<std::string> paths;
+    for (const auto& [path, make] : methods_) paths.insert(path);
+    return paths;
+  }
 
  private:
   std::map<std::string, MakeHandler, std::less<>> methods_;

@@ -167,8 +167,13 @@ void GrpcSession::Tell(Event event) {
 }
 
 void GrpcSession::Dispatch() {
-  for (size_t i = 0; i < events_.size(); ++i) {
-    const Event event = std::move(events_[i]);
+  DispatchUntil([] { return false; });
+}
+
+bool GrpcSession::DispatchUntil(FunctionRef<bool()> is_over) {
+  for (const size_t first = dispatched_; dispatched_ < events_.size();) {
+    if (dispatched_ > first && is_over()) return false;
+    const Event event = std::move(events_[dispatched_++]);
     GrpcCall& call = *event.call;
     if (event.kind == Event::Kind::kCall) {
       Begin(call);
@@ -193,6 +198,8 @@ void GrpcSession::Dispatch() {
     }
   }
   events_.clear();
+  dispatched_ = 0;
+  return true;
 }
 
 void GrpcSession::Deliver(GrpcCall& call, GrpcReceiver& receiver, ByteView framed) {
@@ -347,7 +354,7 @@ Status GrpcSession::Produce(Bytes& out, size_t bytes_max) {
     if (size == 0) break;
     out.append(TextOf(frame, static_cast<size_t>(size)));
   }
-  Dispatch();
+  if (dispatched_ == 0) Dispatch();  // Else the caller of DispatchUntil continues.
   return Status::Ok();
 }
 

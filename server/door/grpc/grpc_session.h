@@ -98,6 +98,8 @@ class GrpcSession {
   Status Receive(ByteView bytes);
   /// Tells the receivers what was received. `bytes` of Receive must still be there.
   void Dispatch();
+  /// The same until `is_over`, which is asked after each event. False: events are left; call it again before Receive.
+  bool DispatchUntil(FunctionRef<bool()> is_over);
   /// Appends what is to be sent: a frame more than `bytes_max` at most.
   Status Produce(Bytes& out, size_t bytes_max);
   /// There is something to send.
@@ -151,6 +153,7 @@ class GrpcSession {
   nghttp2_session* http2_ = nullptr;
   std::map<int32_t, std::unique_ptr<GrpcCall>> calls_;  ///< By stream.
   std::vector<Event> events_;
+  size_t dispatched_ = 0;  ///< Of `events_`.
   size_t partial_bytes_ = 0;
   size_t unsent_bytes_ = 0;
 };

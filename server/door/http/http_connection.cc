@@ -4,6 +4,7 @@
 
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
+#include "runtime/fiber/long_work.h"
 #include "runtime/runtime.h"
 #include "runtime/stream.h"
 
@@ -13,6 +14,8 @@ namespace {
 constexpr size_t kReadBytes = 4096;
 /// What a client still sends while it is told why it is refused.
 constexpr size_t kIgnoredBytesMax = 65536;
+/// An estimate for CountWork: pages are formatted number by number.
+constexpr size_t kRenderedBytesPerUnit = 32;
 
 }  // namespace
 
@@ -43,6 +46,7 @@ void HttpConnection::Serve(ByteView received) {
     if (!*request) return;
     answering_ = true;
     const HttpResponse response = handler_(**request);
+    CountWork(response.body.size() / kRenderedBytesPerUnit);
     const bool keep_alive = (*request)->keep_alive && left > 1 && !ending_;
     if (!stream_.WriteAll(EncodeHttp(response, &**request, keep_alive), Patience()).ok()) {
       ORRERY_PROBE(runtime_.probes, "http.door.slow_reader");
