@@ -275,17 +275,20 @@ class StoreNode final : public Node {
   }
 
   void ServeTransactions() {
-    transactions_.emplace(Transactions::Parts{.runtime = runtime_,
-                                              .store = *store_,
-                                              .leaders = *transactional_,
-                                              .time = time_,
-                                              .traffic = *traffic_,
-                                              .server = *rpc_,
-                                              .rpc = rpc_client_ ? &*rpc_client_ : nullptr,
-                                              .pd = pd_client_ ? &*pd_client_ : nullptr,
-                                              .pd_leader = pd_leader_ ? &*pd_leader_ : nullptr,
-                                              .drivers = drivers_,
-                                              .versions_kept = config_.placement.versions_kept});
+    transactions_.emplace(
+        Transactions::Parts{.runtime = runtime_,
+                            .store = *store_,
+                            .leaders = *transactional_,
+                            .time = time_,
+                            .traffic = *traffic_,
+                            .server = *rpc_,
+                            .rpc = rpc_client_ ? &*rpc_client_ : nullptr,
+                            .pd = pd_client_ ? &*pd_client_ : nullptr,
+                            .pd_leader = pd_leader_ ? &*pd_leader_ : nullptr,
+                            .drivers = drivers_,
+                            .versions_kept = config_.placement.versions_kept,
+                            .tikv_clients = config_.doors.contains(kPdDoor) || config_.doors.contains(kPdV2Door),
+                            .metrics = &metrics_});
   }
 
   Status ShowStatus() {
@@ -408,8 +411,8 @@ class StoreNode final : public Node {
   std::optional<PdClient> pd_client_;
   std::optional<PdService> pd_service_;
   std::optional<StoreAgent> agent_;
-  std::optional<Transactions> transactions_;
   Metrics metrics_;
+  std::optional<Transactions> transactions_;
   std::optional<NodeParts> node_parts_;
   std::optional<StatusPages> pages_;
   std::unique_ptr<HttpDoor> http_;
