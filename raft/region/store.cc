@@ -6,6 +6,7 @@
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/domain.h"
+#include "runtime/fiber/long_work.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/log.h"
 #include "runtime/process.h"
@@ -20,6 +21,22 @@ constexpr size_t kHelpersMax = 16;
 constexpr size_t kHashesMax = 4;
 /// How long an apply that met full write buffers waits.
 constexpr Duration kApplyRetry = milliseconds(2);
+
+/// Visits regions in order for one slice of counted work. A second slice starts at a place that varies with `turn`, so
+/// that none starves. Returns the regions that were left out.
+std::vector<RegionId> VisitWithinBudget(const std::set<RegionId>& regions, uint64_t turn,
+                                        FunctionRef<void(RegionId)> visit) {
+  const auto visit_slice = [&visit](auto next, auto end) {
+    for (const size_t limit = CountedWork() + kWorkUnitsPerSlice; next != end && CountedWork() < limit; ++next)
+      visit(*next);
+    return next;
+  };
+  std::vector<RegionId> rest(visit_slice(regions.begin(), regions.end()), regions.end());
+  if (rest.empty()) return rest;
+  std::rotate(rest.begin(), rest.begin() + static_cast<ptrdiff_t>(HashCombine(turn, 0) % rest.size()), rest.end());
+  rest.erase(rest.begin(), visit_slice(rest.begin(), rest.end()));
+  return rest;
+}
 
 }  // namespace
 
@@ -254,9 +271,10 @@ void Store::Turn() {
   SendPresence();
   transport_.Flush();
   (void)Submit(std::move(submission));
-  for (const RegionId region : regions) {
+  const std::vector<RegionId> postponed = VisitWithinBudget(regions, turns_, [this](RegionId region) {
     if (Peer* peer = Find(region)) peer->ApplyCommitted();
-  }
+  });
+  dirty_.insert(postponed.begin(), postponed.end());
   // Destruction is handed in behind everything else of the region.
   if (!unsubmitted_) DestroyPeers();
   BeginSnapshotSends();
