@@ -1,5 +1,6 @@
 #include "runtime/real/real_process.h"
 
+#include <malloc.h>
 #include <unistd.h>
 
 #include <atomic>
@@ -82,6 +83,16 @@ class FiberNode final : public Node {
   Task task_;
 };
 
+/// Keeps glibc's allocator from lengthening turns. Its fast bins are merged in one step, however many blocks they hold;
+/// and a large buffer that goes back to the kernel is faulted in again, page by page, for the next copy of a value.
+void TuneAllocator() {
+#if defined(__GLIBC__)
+  mallopt(M_MXFAST, 0);
+  mallopt(M_MMAP_THRESHOLD, 32 << 20);
+  mallopt(M_TRIM_THRESHOLD, 128 << 20);
+#endif
+}
+
 Status CheckOptions(const RealOptions& options) {
   const auto invalid = [](const char* what) { return Status(StatusCode::kInvalidArgument, what); };
   if (!options.cluster.valid()) return invalid("the cluster id is missing");
@@ -148,6 +159,7 @@ struct RealProcess::World {
 
 Result<std::unique_ptr<RealProcess>> RealProcess::Create(const RealOptions& options) {
   ORRERY_RETURN_IF_ERROR(CheckOptions(options));
+  if (options.handle_signals) TuneAllocator();  // Only then is the whole process ours.
   ORRERY_ASSIGN_OR_RETURN(std::unique_ptr<RealLog> log, RealLog::Open(options.log));
   std::optional<DirectoryLock> lock;
   if (!options.data_directory.empty()) {

@@ -80,7 +80,7 @@ void RawService::InFiber(const char* name, const CallContext& call, const Reques
                                             Response response;
                                             Bytes first_row;
                                             const Status status = (this->*body)(call, request, first_row, response);
-                                            if (status.ok()) return reply(response);
+                                            if (status.ok()) return reply(std::move(response));
                                             reply(Refusal<Response>(Origin(request.context()), status, first_row));
                                           });
 }

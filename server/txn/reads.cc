@@ -187,7 +187,7 @@ Status TxnService::Get(Call& call, const kvrpcpb::GetRequest& request, kvrpcpb::
 }
 
 Status TxnService::BatchGet(Call& call, const kvrpcpb::BatchGetRequest& request, kvrpcpb::BatchGetResponse& response) {
-  ORRERY_ASSIGN_OR_RETURN(const std::vector<Bytes> row_keys, Rows(call, request.keys()));
+  ORRERY_ASSIGN_OR_RETURN(std::vector<Bytes> row_keys, Rows(call, request.keys()));
   ORRERY_ASSIGN_OR_RETURN(txn::ReadView view, ViewOf(call, request.version()));
   if (request.need_commit_ts()) WantCommits(view);
   ORRERY_RETURN_IF_ERROR(Admit(call, Access::kRead, std::vector<ByteView>(row_keys.begin(), row_keys.end())));
@@ -203,6 +203,7 @@ Status TxnService::BatchGet(Call& call, const kvrpcpb::BatchGetRequest& request,
     AddPair(*row, call.keys, pair);
     if (request.need_commit_ts() && !row->lock) pair.set_commit_ts(row->commit.value());
   }
+  ClearInSlices(row_keys);
   return Status::Ok();
 }
 

@@ -338,7 +338,7 @@ int64_t GrpcSession::Take(GrpcCall& call, char* out, size_t size, uint32_t* flag
       call.waiting_ = true;
       return NGHTTP2_ERR_DEFERRED;
     }
-  } else if (call.sent_ > call.unsent_.size() / 2 && call.sent_ > kKeptBytes) {
+  } else if (!call.finished_ && call.sent_ > call.unsent_.size() / 2 && call.sent_ > kKeptBytes) {
     call.unsent_.erase(0, call.sent_);
     call.sent_ = 0;
   }
