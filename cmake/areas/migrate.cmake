@@ -1,0 +1,1 @@
+target_sources(orrery_storage PRIVATE storage/data_format.cc)
