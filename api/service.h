@@ -39,6 +39,8 @@ enum class StoreMethod : uint16_t {
   kRawGetKeyTtl = 265,
   kRawCompareAndSwap = 266,
   kRawChecksum = 267,
+  /// Not one of TiKV's: raw puts and deletes in one atomic write. 00001bd answers kVersionMismatch.
+  kRawMutate = 268,
 
   kKvGet = 288,
   kKvBatchGet = 289,

@@ -39,7 +39,7 @@ KvClient::KvClient(Runtime& runtime, RpcClient& rpc, ClientOptions options)
       rpc_(rpc),
       random_(runtime.random.Split("kv-client").Split(rpc.NextUser())),
       options_(std::move(options)),
-      regions_(runtime, rpc, options_.stores, options_.attempt_timeout) {
+      regions_(runtime, rpc, options_.stores, options_.attempt_timeout, options_.attempt_timeout_max) {
   ORRERY_ASSERT(options_.Validate().ok());
 }
 
@@ -64,9 +64,10 @@ bool KvClient::GaveUp(Outcome& outcome, Deadline deadline) {
 KvClient::Next KvClient::Attempt(Router& router, const Question& question, const Bytes& request, Deadline deadline,
                                  Outcome& outcome) {
   const StoreId target = router.Target();
-  const Duration patience = std::max(question.patience, options_.attempt_timeout);
-  RpcReply reply = rpc_.CallForReply(Endpoint{NodeIdOf(target)}, question.method, request,
-                                     deadline.Earlier(Deadline::After(runtime_.clock.Now(), patience)));
+  const Duration patience = std::max(question.patience, options_.AttemptTimeout(outcome.timeouts, request.size()));
+  const Deadline attempt = deadline.Earlier(Deadline::After(runtime_.clock.Now(), patience));
+  RpcReply reply = rpc_.CallForReply(Endpoint{NodeIdOf(target)}, question.method, request, attempt);
+  if (attempt.PassedAt(runtime_.clock.Now())) ++outcome.timeouts;
   outcome.status = reply.status;
   std::optional<ErrorDetail> detail;
   if (!reply.status.ok()) {
@@ -201,7 +202,10 @@ Result<std::shared_ptr<Session>> KvClient::AwaitRoom(const Bytes& row_key, Deadl
 }
 
 Result<Bytes> KvClient::Read(KvMethod method, const Bytes& request, Deadline deadline) {
-  Outcome outcome = AskLeader(method, request, deadline);
+  // Programs written against 6e614ba ask for the members without naming a region.
+  const bool lacks_region = method == KvMethod::kMembers && request.empty();
+  Outcome outcome =
+      AskLeader(method, lacks_region ? Encode(ChecksumRequest{.region = kFirstRegion}) : request, deadline);
   ORRERY_RETURN_IF_ERROR(ReadStatus(outcome.status));
   return std::move(outcome.payload);
 }

@@ -13,6 +13,7 @@
 #include "client/region_error.h"
 #include "client/region_finder.h"
 #include "client/session.h"
+#include "client/write_op.h"
 #include "runtime/base/function_ref.h"
 #include "runtime/base/random.h"
 #include "runtime/fiber/wait_queue.h"
@@ -72,6 +73,13 @@ class KvClient {
   /// the call: one that is written meanwhile may go or stay.
   Status DeleteRange(Bytes start, std::optional<Bytes> end, Deadline deadline);
 
+  /// \deprecated Use PutTogether, BatchDelete or a transaction.
+  /// All or nothing, in order. kInvalidArgument if the keys lie in more than one region. Stores of release 00001bd
+  /// refuse a batch that has both puts and deletes, with kVersionMismatch.
+  Status Write(std::vector<Mutation> batch, Deadline deadline);
+  /// \deprecated Use Put, Delete or CompareAndSwap: this takes a second round trip, for WriteResponse::index.
+  Result<WriteResponse> Apply(WriteOp op, Deadline deadline);
+
   /// One page.
   Result<ScanResponse> Scan(ScanRequest request, Deadline deadline);
   /// A page of each range, one after the other.
@@ -96,6 +104,7 @@ class KvClient {
   struct Outcome {
     Status status;
     Bytes payload;
+    size_t timeouts = 0;         ///< Attempts that ran out of time.
     bool maybe_applied = false;  ///< Some attempt may have had its effect without our knowing.
     /// A store refused some attempt, but the network may deliver that again, to a store that has become the leader.
     bool may_be_copied = false;
@@ -139,6 +148,8 @@ class KvClient {
   template <class Request, class Response>
   Status WriteRows(const std::vector<Bytes>& rows, StoreMethod method, Request& request, Response& response, Fits fits,
                    Deadline deadline);
+  /// Of the region that holds `row_key`; zero if its leader does not answer.
+  LogIndex AppliedIndexAt(const Bytes& row_key, Deadline deadline);
   Status EndOfWrite(const std::shared_ptr<Session>& session, const Outcome& outcome);
 
   struct BatchRow {

@@ -24,11 +24,21 @@ Bytes RowOf(ByteView user_key) {
   return RowKey(KeyMode::kRaw, kKeyspace, user_key);
 }
 
+/// A bound may be longer than any key: a scan continues at its last key plus a zero byte. Stores are sent the first
+/// possible key after such a bound, or the end of the keyspace.
+Bytes PlainBound(ByteView bound) {
+  Bytes plain = Plain(bound.substr(0, kKeyBytesMax));
+  if (bound.size() <= kKeyBytesMax) return plain;
+  while (plain.back() == '\xff') plain.pop_back();
+  plain.back() = static_cast<char>(static_cast<uint8_t>(plain.back()) + 1);
+  return plain;
+}
+
 /// A range as it is sent, and as regions are compared with it.
 struct PlainRange {
   PlainRange(ByteView start, const std::optional<Bytes>& end)
-      : first(Plain(start)),
-        behind(end ? Plain(*end) : PlainKey(KeyMode::kRaw, Keyspace{kKeyspace.id + 1}, ByteView())),
+      : first(PlainBound(start)),
+        behind(end ? PlainBound(*end) : PlainKey(KeyMode::kRaw, Keyspace{kKeyspace.id + 1}, ByteView())),
         first_row(Memcomparable(first)),
         end_row(Memcomparable(behind)) {}
 
@@ -92,6 +102,12 @@ class NumberGuard {
   WaitQueue& room_;
   uint64_t number_;
 };
+
+Status AtomicBatchStatus(const Status& status) {
+  if (status.code() != StatusCode::kEpochNotMatch) return status;
+  return Status(StatusCode::kInvalidArgument,
+                "the keys of the batch lie in more than one region, and only within one a batch is atomic");
+}
 
 constexpr auto kAnyRegion = [](const Region&) { return true; };
 
@@ -359,10 +375,61 @@ Status KvClient::PutTogether(std::vector<KeyValue> pairs, Deadline deadline, uin
   }
   request.add_ttls(ttl_s);
   kvrpcpb::RawBatchPutResponse response;
-  const Status status = WriteRows(rows, StoreMethod::kRawBatchPut, request, response, kAnyRegion, deadline);
-  if (status.code() != StatusCode::kEpochNotMatch) return status;
-  return Status(StatusCode::kInvalidArgument,
-                "the keys of the batch lie in more than one region, and only within one a batch is atomic");
+  return AtomicBatchStatus(WriteRows(rows, StoreMethod::kRawBatchPut, request, response, kAnyRegion, deadline));
+}
+
+Status KvClient::Write(std::vector<Mutation> batch, Deadline deadline) {
+  WriteOp op = WriteOp::Batch(std::move(batch));
+  ORRERY_RETURN_IF_ERROR(ValidateWrite(op));
+  // Where a method of 00001bd will do, it is used.
+  const auto is_delete = [](const Mutation& mutation) { return mutation.is_delete; };
+  if (std::none_of(op.batch.begin(), op.batch.end(), is_delete)) {
+    std::vector<KeyValue> pairs;
+    for (Mutation& mutation : op.batch) pairs.push_back({std::move(mutation.key), std::move(mutation.value)});
+    return PutTogether(std::move(pairs), deadline);
+  }
+  std::vector<Bytes> rows;
+  for (const Mutation& mutation : op.batch) rows.push_back(RowOf(mutation.key));
+  if (std::all_of(op.batch.begin(), op.batch.end(), is_delete)) {
+    kvrpcpb::RawBatchDeleteRequest request;
+    for (const Mutation& mutation : op.batch) request.add_keys(Plain(mutation.key));
+    kvrpcpb::RawBatchDeleteResponse response;
+    return AtomicBatchStatus(WriteRows(rows, StoreMethod::kRawBatchDelete, request, response, kAnyRegion, deadline));
+  }
+  kvrpcpb::PrewriteRequest request;
+  for (Mutation& mutation : op.batch) {
+    kvrpcpb::Mutation& message = *request.add_mutations();
+    message.set_op(mutation.is_delete ? kvrpcpb::Del : kvrpcpb::Put);
+    message.set_key(Plain(mutation.key));
+    message.set_value(std::move(mutation.value));
+  }
+  kvrpcpb::RawBatchPutResponse response;
+  return AtomicBatchStatus(WriteRows(rows, StoreMethod::kRawMutate, request, response, kAnyRegion, deadline));
+}
+
+Result<WriteResponse> KvClient::Apply(WriteOp op, Deadline deadline) {
+  ORRERY_RETURN_IF_ERROR(ValidateWrite(op));
+  const Bytes row = RowOf(op.kind == WriteKind::kBatch ? op.batch.front().key : op.key);
+  SwapOutcome outcome{.swapped = true};
+  switch (op.kind) {
+    case WriteKind::kPut: ORRERY_RETURN_IF_ERROR(Put(op.key, *std::move(op.value), deadline)); break;
+    case WriteKind::kDelete: ORRERY_RETURN_IF_ERROR(Delete(op.key, deadline)); break;
+    case WriteKind::kBatch: ORRERY_RETURN_IF_ERROR(Write(std::move(op.batch), deadline)); break;
+    case WriteKind::kCompareAndSwap: {
+      ORRERY_ASSIGN_OR_RETURN(outcome, CompareAndSwap(op.key, std::move(op.expected), std::move(op.value), deadline));
+      break;
+    }
+  }
+  return WriteResponse{
+      .applied = outcome.swapped, .current = std::move(outcome.current), .index = AppliedIndexAt(row, deadline)};
+}
+
+LogIndex KvClient::AppliedIndexAt(const Bytes& row_key, Deadline deadline) {
+  const Outcome outcome = AskRegion(
+      KeyPlace{.row_key = row_key}, Question{.method = KvMethod::kMembers},
+      [](const Region& region) { return std::optional(Encode(ChecksumRequest{.region = region.id})); }, deadline);
+  if (!outcome.status.ok()) return LogIndex();
+  return Decode<MembersResponse>(outcome.payload).value_or(MembersResponse()).applied;
 }
 
 Status KvClient::BatchPut(std::vector<KeyValue> pairs, Deadline deadline, uint64_t ttl_s) {

@@ -6,6 +6,7 @@
 
 #include "api/limits.h"
 #include "runtime/base/bytes.h"
+#include "runtime/base/ids.h"
 
 /// What raw clients ask and are told. Keys are the user's own.
 namespace orrery {
@@ -25,6 +26,8 @@ struct ScanRequest {
   uint32_t bytes_max = kScanBytesMax;  ///< About so many; 1 to kScanBytesMax.
   bool reverse = false;
   bool keys_only = false;
+  /// \deprecated Ignored: the client finds the regions of the range.
+  RegionId region = RegionId();
 
   /// kInvalidArgument naming the field.
   Status Validate() const;

@@ -1,5 +1,7 @@
 #include "client/options.h"
 
+#include <algorithm>
+
 #include "runtime/base/check_range.h"
 
 namespace orrery {
@@ -10,9 +12,16 @@ Status CheckSpan(std::string_view field, Duration value, Duration low, Duration 
 }
 
 }  // namespace
+
+Duration ClientOptions::AttemptTimeout(size_t timeouts, size_t request_bytes) const {
+  const auto factor = static_cast<int64_t>((1 + (request_bytes >> 20)) << std::min<size_t>(timeouts, 13));
+  return std::min(attempt_timeout * factor, std::max(attempt_timeout, attempt_timeout_max));
+}
+
 Status ClientOptions::Validate() const {
   if (stores.empty()) return Status(StatusCode::kInvalidArgument, "stores: at least one is needed");
   ORRERY_RETURN_IF_ERROR(CheckSpan("attempt_timeout", attempt_timeout, milliseconds(10), seconds(60)));
+  ORRERY_RETURN_IF_ERROR(CheckSpan("attempt_timeout_max", attempt_timeout_max, Duration(), seconds(60)));
   ORRERY_RETURN_IF_ERROR(CheckRange<uint64_t>("session_window", session_window, 1, kSessionWindow, ""));
   ORRERY_RETURN_IF_ERROR(CheckSpan("backoff_min", backoff_min, milliseconds(1), seconds(10)));
   return CheckSpan("backoff_max", backoff_max, backoff_min, seconds(10));

@@ -14,6 +14,8 @@ struct ClientOptions {
   /// Stores to ask first; others are learnt from their answers. Their addresses stand in the AddressBook.
   /// At least one.
   std::vector<StoreId> stores;
+  /// \deprecated Ignored: the client finds the region of each key.
+  RegionId region = kFirstRegion;
   /// How long one store is given to answer before the next is asked. 10 ms to 60 s.
   Duration attempt_timeout = milliseconds(1000);
   /// Writes that may await their answers at a time; more wait. 1 to kSessionWindow.
@@ -21,6 +23,12 @@ struct ClientOptions {
   /// Waiting between attempts, doubling. 1 ms to 10 s.
   Duration backoff_min = milliseconds(5);
   Duration backoff_max = milliseconds(500);
+  /// If larger than attempt_timeout, attempts grow up to this, so that slow stores can answer: each one that timed out
+  /// doubles the next, and a request gets another attempt_timeout for each MiB. 0 to 60 s.
+  Duration attempt_timeout_max = {};
+
+  /// The time for one attempt at a request of which `timeouts` earlier attempts have timed out.
+  Duration AttemptTimeout(size_t timeouts, size_t request_bytes) const;
 
   /// kInvalidArgument naming the field that is out of its range.
   Status Validate() const;

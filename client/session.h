@@ -4,6 +4,7 @@
 
 #include "api/write_id.h"
 #include "runtime/base/assert.h"
+#include "runtime/base/ids.h"
 #include "runtime/base/time.h"
 
 namespace orrery {
@@ -20,6 +21,13 @@ class Session {
     ORRERY_ASSERT(window > 0);
     ORRERY_ASSERT(window <= kSessionWindow);
   }
+
+  /// \deprecated Sessions that stores gave an id. They number writes in the same way.
+  Session() : Session(SessionId()) {}
+  explicit Session(SessionId id, size_t window = kSessionWindow)
+      : Session(WriteSession{.random = id.value()}, Instant(), window) {}
+  SessionId id() const { return SessionId(name_.random); }
+  bool open() const { return id().valid(); }
 
   const WriteSession& name() const { return name_; }
   Instant began() const { return began_; }

@@ -99,6 +99,22 @@ Result<std::vector<RowChange>> DeletesOf(const kvrpcpb::RawBatchDeleteRequest& r
   return rows;
 }
 
+Result<std::vector<RowChange>> RawMutationsOf(const kvrpcpb::PrewriteRequest& request) {
+  const RawKeys keys(request.context());
+  BatchLimit limit;
+  std::vector<RowChange> rows;
+  for (const kvrpcpb::Mutation& mutation : request.mutations()) {
+    if (mutation.op() != kvrpcpb::Put && mutation.op() != kvrpcpb::Del) {
+      return Status(StatusCode::kInvalidArgument, "a raw mutation must be a put or a delete");
+    }
+    ORRERY_ASSIGN_OR_RETURN(Bytes row, keys.Row(mutation.key()));
+    ORRERY_RETURN_IF_ERROR(limit.Add(keys.Bare(mutation.key()), mutation.value()));
+    rows.push_back(RowChange{.key = std::move(row), .value = std::nullopt});
+    if (mutation.op() == kvrpcpb::Put) rows.back().value = Value(mutation.value());
+  }
+  return rows;
+}
+
 Result<RowSwap> SwapOf(const kvrpcpb::RawCASRequest& request) {
   ORRERY_RETURN_IF_ERROR(CheckFamily(request.cf()));
   ORRERY_RETURN_IF_ERROR(ValidateValue(request.value()));
@@ -140,6 +156,7 @@ void RawService::RegisterAt(RpcServer& server) {
   serve(StoreMethod::kRawGetKeyTtl, "RawGetKeyTTL", &RawService::RawGetKeyTtl);
   serve(StoreMethod::kRawCompareAndSwap, "RawCompareAndSwap", &RawService::RawCompareAndSwap);
   serve(StoreMethod::kRawChecksum, "RawChecksum", &RawService::RawChecksum);
+  serve(StoreMethod::kRawMutate, "RawMutate", &RawService::RawMutate);
 }
 
 void RawService::RawGet(const CallContext& call, const kvrpcpb::RawGetRequest& request,
@@ -235,6 +252,11 @@ void RawService::RawDelete(const CallContext& call, const kvrpcpb::RawDeleteRequ
 void RawService::RawBatchDelete(const CallContext& call, const kvrpcpb::RawBatchDeleteRequest& request,
                                 Reply<kvrpcpb::RawBatchDeleteResponse> reply) {
   Write(call, request.context(), DeletesOf(request), kNoTtls, std::move(reply));
+}
+
+void RawService::RawMutate(const CallContext& call, const kvrpcpb::PrewriteRequest& request,
+                           Reply<kvrpcpb::RawBatchPutResponse> reply) {
+  Write(call, request.context(), RawMutationsOf(request), kNoTtls, std::move(reply));
 }
 
 void RawService::RawCompareAndSwap(const CallContext& call, const kvrpcpb::RawCASRequest& request,

@@ -44,6 +44,9 @@ class RawService {
                  Reply<kvrpcpb::RawDeleteResponse> reply);
   void RawBatchDelete(const CallContext& call, const kvrpcpb::RawBatchDeleteRequest& request,
                       Reply<kvrpcpb::RawBatchDeleteResponse> reply);
+  /// Puts and deletes in order, all or nothing. Reads only `context` and `mutations` of the message.
+  void RawMutate(const CallContext& call, const kvrpcpb::PrewriteRequest& request,
+                 Reply<kvrpcpb::RawBatchPutResponse> reply);
   void RawCompareAndSwap(const CallContext& call, const kvrpcpb::RawCASRequest& request,
                          Reply<kvrpcpb::RawCASResponse> reply);
   void RawScan(const CallContext& call, const kvrpcpb::RawScanRequest& request, Reply<kvrpcpb::RawScanResponse> reply);
