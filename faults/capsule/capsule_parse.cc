@@ -184,6 +184,9 @@ class CapsuleParser {
         cluster.knobs[std::string(name.str())] = knob_reader.Number<int64_t>(name.str(), 0, 0, INT64_MAX);
       }
       ORRERY_RETURN_IF_ERROR(knob_reader.Finish());
+      // Knobs of 6e614ba that control nothing any more.
+      cluster.knobs.erase("region.session_checkpoint_entries");
+      cluster.knobs.erase("region.session_expiry_entries");
       const Status usable = OptionsOfKnobs(cluster.knobs).status();
       if (!usable.ok()) reader.Complain(*knobs, "knobs", std::string(usable.message()));
     }
