@@ -1,8 +1,10 @@
 #include <CLI/CLI.hpp>
 #include <cstdio>
+#include <memory>
 
 #include "cli/commands.h"
 #include "cli/exit_code.h"
+#include "cli/migrate/command.h"
 #include "cli/output.h"
 #include "server/version.h"
 
@@ -26,11 +28,28 @@ std::string UnknownCommand(const CLI::App& app, int argc, char** argv) {
   return "";
 }
 
+void AddMigrateCommand(CLI::App& app, orrery::cli::Action& action) {
+  const auto arguments = std::make_shared<orrery::migrate::MigrateArguments>();
+  CLI::App* migrate =
+      app.add_subcommand("migrate", "Convert the data of a stopped cluster of release 6e614ba, in place");
+  migrate->add_option("directories,--dir", arguments->directories,
+                      "Data directories of stores, or the directory of `orrery dev`");
+  migrate->add_option("-c,--config", arguments->config_path,
+                      "Take the directories that this file lists; without any argument ORRERY_CONFIG or cluster.toml");
+  migrate->add_flag("--dry-run", arguments->dry_run, "Convert and verify, then discard the result");
+  migrate->footer(
+      "Needs a majority of the stores. Keeps the old data in format-0/ in each directory, and is safe to interrupt and "
+      "repeat. "
+      "Afterwards start the stores as before. See docs/upgrades.md.");
+  migrate->callback(
+      [arguments, &action] { action = [arguments] { return orrery::migrate::RunMigrateCommand(*arguments); }; });
+}
+
 }  // namespace
 
 int main(int argc, char** argv) {
   CLI::App app("Orrery: a replicated key-value database that also runs inside a deterministic simulator");
-  app.set_version_flag("--version", std::string("orrery ") + orrery::kVersion);
+  app.set_version_flag("--version", orrery::VersionLine("orrery"));
   app.require_subcommand(1);
   app.footer(
       "Exit codes: 0 ok; 1 usage or configuration; 2 key absent; 3 unavailable, no effect; 4 outcome unknown; "
@@ -43,6 +62,7 @@ int main(int argc, char** argv) {
   orrery::cli::AddControlCommands(app, action);
   orrery::cli::AddWorkloadCommands(app, action);
   orrery::cli::AddBenchCommand(app, action);
+  AddMigrateCommand(app, action);
   try {
     app.parse(argc, argv);
   } catch (const CLI::ParseError& error) {

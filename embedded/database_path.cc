@@ -5,6 +5,7 @@
 
 #include "embedded/folder.h"
 #include "runtime/real/real_disk.h"
+#include "storage/data_format.h"
 
 namespace orrery::embedded {
 
@@ -20,7 +21,11 @@ Status CheckDatabasePath(const std::string& path, bool may_create) {
   }
   const std::atomic<bool> ended = false;
   RealDisk disk(path, &ended);
-  return CheckFolder(disk, may_create).Wrap(path);
+  Status status = CheckFolder(disk, may_create).Wrap(path);
+  if (status.code() != StatusCode::kWrongTarget) return status;
+  const Status format = CheckDataFormat(path);
+  if (format.ok()) return status;
+  return Status(status.code(), std::string(status.message()) + "; " + std::string(format.message()));
 }
 
 }  // namespace orrery::embedded

@@ -16,6 +16,7 @@
 #include "faults/scenario.h"
 #include "faults/shrink/shrink_command.h"
 #include "raft/core/explorer/explore_command.h"
+#include "server/version.h"
 #include "sim/exit_codes.h"
 #include "sim/interpose/interpose.h"
 #include "workloads/check/check_cli.h"
@@ -153,6 +154,7 @@ int main(int argc, char** argv) {
   if (*placement != orrery::sim::Placement::kPlain) orrery::faults::SetStackFill(orrery::sim::FillOf(*placement));
 
   CLI::App app("Orrery's whole cluster in one seeded, single-threaded simulation");
+  app.set_version_flag("--version", orrery::VersionLine("orrery-sim"));
   app.require_subcommand(1);
   app.footer(
       "Exit codes: 0 the laws held; 1 usage; 10 safety; 11 no progress; 12 a node crashed by itself; "

@@ -1,8 +1,19 @@
 #pragma once
 
+#include <string>
+#include <string_view>
+
 namespace orrery {
 
-/// Of the programs and of what nodes say of themselves.
-inline constexpr char kVersion[] = "0.1.0";
+/// Of the programs and of what nodes say of themselves. A test compares it with the CMake project's.
+inline constexpr char kVersion[] = "0.2.0";
+
+/// Written by build_id.py at every build: the commit, or "unknown" outside a repository, and a hash of uncommitted
+/// changes to the sources, or nothing.
+std::string_view BuildCommit();
+std::string_view BuildPatch();
+
+/// What `--version` prints: "orrery 0.2.0 (commit 0123456789ab, data format 1)".
+std::string VersionLine(std::string_view program);
 
 }  // namespace orrery

@@ -28,9 +28,9 @@ def main():
     except (OSError, subprocess.CalledProcessError):
         pass
     text = (
-        '#include "faults/capsule/build_id.h"\n\nnamespace orrery::faults {\n\n'
+        '#include "server/version.h"\n\nnamespace orrery {\n\n'
         f'std::string_view BuildCommit() {{\n  return "{commit}";\n}}\n'
-        f'std::string_view BuildPatch() {{\n  return "{patch}";\n}}\n\n}}  // namespace orrery::faults\n'
+        f'std::string_view BuildPatch() {{\n  return "{patch}";\n}}\n\n}}  // namespace orrery\n'
     )
     if os.path.exists(target):
         with open(target, encoding="utf-8") as file:

@@ -5,10 +5,10 @@
 #include <set>
 #include <tuple>
 
-#include "faults/capsule/build_id.h"
 #include "faults/capsule/capsule_check.h"
 #include "faults/capsule/files.h"
 #include "faults/knobs.h"
+#include "server/version.h"
 #include "sim/rocks/rocks_version.h"
 
 namespace orrery::faults {

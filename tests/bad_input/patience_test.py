@@ -12,7 +12,7 @@ from harness import ABSENT, Cluster, OK, UNAVAILABLE, UNKNOWN, free_ports, run
 TIMEOUT = 1
 # Starting the process.
 SLACK = 4
-NO_CLIENTS = {"store", "pd", "dev", "redis", "workload list"}
+NO_CLIENTS = {"store", "pd", "dev", "redis", "migrate", "workload list"}
 
 # For a cluster that has a placement driver.
 PLACEMENT = {
