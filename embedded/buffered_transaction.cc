@@ -5,10 +5,12 @@
 #include "api/limits.h"
 #include "api/txn_value.h"
 #include "embedded/layout.h"
+#include "runtime/fiber/long_work.h"
 
 namespace orrery::embedded {
 
 Result<std::optional<Bytes>> BufferedTransaction::Get(EngineReader& reader, ByteView key) const {
+  YieldAfterWork(2);
   const BufferedWrite* const write = buffer_.Find(Bytes(key));
   if (write == nullptr) return ReadValue(reader, moment_, key);
   if (write->kind != BufferedWrite::Kind::kPut) return std::optional<Bytes>();
@@ -20,6 +22,7 @@ std::unique_ptr<EngineIterator> BufferedTransaction::Walk(EngineReader& reader, 
 }
 
 Status BufferedTransaction::Count(ByteView key, ByteView value) {
+  YieldAfterWork(WorkOfBytes(key.size() + value.size()));
   ORRERY_RETURN_IF_ERROR(ValidateKey(key));
   ORRERY_RETURN_IF_ERROR(ValidateTxnValue(key, value));
   if (bytes_ + key.size() + value.size() > kBytesMax) {
@@ -48,15 +51,35 @@ Status BufferedTransaction::RelyOn(ByteView key) {
   return Status::Ok();
 }
 
-Write BufferedTransaction::Take() {
-  Write write{.seen = moment_, .relies_on = std::vector<Bytes>(relies_on_.begin(), relies_on_.end())};
+void BufferedTransaction::ReturnTo(size_t savepoint) {
+  ORRERY_ASSERT(savepoint <= buffer_.Save());
+  while (buffer_.Save() > savepoint) {
+    buffer_.ReturnTo(buffer_.Save() - 1);
+    YieldAfterWork();
+  }
+}
+
+Write BufferedTransaction::ToWrite() const {
+  Write write{.seen = moment_, .relies_on = std::vector<Bytes>()};
+  write.relies_on->reserve(relies_on_.size());
+  for (const Bytes& key : relies_on_) {
+    YieldAfterWork(WorkOfBytes(key.size()));
+    write.relies_on->push_back(key);
+  }
+  write.changes.reserve(buffer_.writes().size());
   for (const auto& [key, buffered] : buffer_.writes()) {
+    YieldAfterWork(WorkOfBytes(key.size() + buffered.value.size()));
     Change change{.key = key, .payload = std::nullopt};
     if (buffered.kind == BufferedWrite::Kind::kPut) change.payload = buffered.value;
     write.changes.push_back(std::move(change));
   }
-  buffer_ = WriteBuffer();
-  relies_on_.clear();
+  return write;
+}
+
+Write BufferedTransaction::Take() {
+  Write write = ToWrite();
+  ReturnTo(0);
+  for (; !relies_on_.empty(); relies_on_.erase(relies_on_.begin())) YieldAfterWork();
   return write;
 }
 

@@ -8,7 +8,7 @@
 namespace orrery::embedded {
 
 /// What a transaction has written and not yet committed, over the moment at which it began. The same for fibers and for
-/// threads: who reads brings a reader of moment().state. Suspends only if that does.
+/// threads: who reads brings a reader of moment().state. In a fiber, every call but Save may yield.
 class BufferedTransaction {
  public:
   /// Keys and values that a transaction may write, with what it has overwritten itself.
@@ -31,9 +31,12 @@ class BufferedTransaction {
   Status RelyOn(ByteView key);
 
   size_t Save() const { return buffer_.Save(); }
-  void ReturnTo(size_t savepoint) { buffer_.ReturnTo(savepoint); }
+  /// Requires: `savepoint` is at most Save().
+  void ReturnTo(size_t savepoint);
 
-  /// Everything, for the writer. The transaction is empty afterwards.
+  /// A copy of everything, for the writer.
+  Write ToWrite() const;
+  /// The same, and the transaction is empty afterwards.
   Write Take();
 
  private:

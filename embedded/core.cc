@@ -7,6 +7,7 @@
 #include "embedded/layout.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/future.h"
+#include "runtime/fiber/long_work.h"
 #include "runtime/offload.h"
 #include "runtime/runtime.h"
 #include "storage/rocks_engine.h"
@@ -75,6 +76,7 @@ Status Core::Start(std::shared_ptr<void> world) {
 Status LookBehind(EngineReader& reader, Write& write) {
   for (Change& change : write.changes) {
     ORRERY_ASSIGN_OR_RETURN(change.before, reader.Get(ColumnFamily::kData, change.key));
+    YieldAfterWork(2 * WorkOfBytes(change.before ? change.before->size() : 0));
   }
   return Status::Ok();
 }

@@ -61,8 +61,8 @@ class Core {
   std::unique_ptr<Collector> collector_;
 };
 
-/// Fills in what the keys hold, which the writer needs where old versions are kept. `reader` reads write.seen. Suspends
-/// if it does.
+/// Fills in what the keys hold, which the writer needs where old versions are kept. `reader` reads write.seen. May
+/// suspend in a fiber.
 Status LookBehind(EngineReader& reader, Write& write);
 
 /// The state as it was at `at`. kInvalidArgument: that is later than `now`, or versions of that time may be gone.

@@ -379,6 +379,37 @@ TEST_CASE("Embedded: a key that is written anew while the collector removes it s
   CheckRenewals(milliseconds(200));
 }
 
+TEST_CASE("Embedded: a large transaction yields, keeps to its bounds, and does not conflict over other keys") {
+  constexpr int kRows = 20000;
+  sim::World world({.choices = {.seed = 1}});
+  const NodeId node(1);
+  bool finished = false;
+  const auto story = [&](Core& core) {
+    BufferedTransaction large(core.Now());
+    BufferedTransaction other(core.Now());
+    for (int i = 0; i < kRows; ++i) CHECK(large.Put("large" + std::to_string(i), "v", 0).ok());
+    for (int i = 0; i < 500; ++i) CHECK(other.Put("other" + std::to_string(i), "v", 0).ok());
+    CHECK(core.Commit(other.Take()).ok());
+    for (const Bounds& bounds : {Bounds{"large3", "large4"}, Bounds{"large4", "large3"}}) {
+      const auto rows = large.Walk(*large.moment().state->snapshot, bounds);
+      rows->Seek("large5");
+      CHECK_FALSE(rows->Valid());
+      rows->SeekForPrev("large2");
+      CHECK_FALSE(rows->Valid());
+    }
+    bool others_ran = false;
+    const Task bystander = core.runtime().domain.Spawn("bystander", [&] { others_ran = true; });
+    Write write = large.Take();
+    CHECK(others_ran);
+    CHECK(core.Commit(std::move(write)).status().ToString() == "OK");
+    finished = true;
+  };
+  world.AddNode(node, [&](Runtime& runtime) { return std::make_unique<StoryNode>(runtime, CoreOptions(), story); });
+  world.Boot(node);
+  world.RunFor(seconds(30));
+  CHECK(finished);
+}
+
 TEST_CASE("Embedded: time goes on after the clock was ahead and is set right, also through restarts") {
   sim::World world({.choices = {.seed = 1}});
   const NodeId node(1);

@@ -19,7 +19,7 @@ using std::chrono::milliseconds;
 /// When something that lives for `life` from `now` on has expired; 0: never.
 Result<uint64_t> ExpiryAfter(Timestamp now, milliseconds life) {
   if (life < milliseconds::zero() || life.count() > std::numeric_limits<int64_t>::max() / 4) {
-    return Status(StatusCode::kInvalidArgument, "the life of a key is " + std::to_string(life.count()) + " ms");
+    return Status(StatusCode::kInvalidArgument, "TTL out of range: " + std::to_string(life.count()) + " ms");
   }
   return life == milliseconds::zero() ? 0 : PhysicalMs(now) + static_cast<uint64_t>(life.count());
 }
@@ -27,7 +27,7 @@ Result<uint64_t> ExpiryAfter(Timestamp now, milliseconds life) {
 Status CheckLife(milliseconds life) {
   if (life > milliseconds::zero()) return Status::Ok();
   return Status(StatusCode::kInvalidArgument,
-                "the life of a key must be positive, it is " + std::to_string(life.count()) + " ms");
+                "the TTL must be positive, it is " + std::to_string(life.count()) + " ms");
 }
 
 embedded::CoreOptions CoreOptionsOf(const DatabaseOptions& options) {
@@ -35,17 +35,23 @@ embedded::CoreOptions CoreOptionsOf(const DatabaseOptions& options) {
   embedded::CoreOptions core;
   core.create = options.create;
   core.sync = options.sync;
-  core.retention = options.retention;
+  // Nanoseconds cannot hold more than 292 years, which is as good as forever.
+  core.retention = std::min(options.retention, std::chrono::duration_cast<milliseconds>(Duration::max()));
   core.engine.block_cache_bytes = options.cache_bytes;
   core.engine.write_buffer_bytes = options.write_buffer_bytes;
   core.engine.wal_bytes_max = options.write_buffer_bytes * kLogBuffers;
   return core;
 }
 
+Status MovedFrom(const char* what) {
+  return Status(StatusCode::kInvalidArgument, std::string("the ") + what + " was moved from");
+}
+
 Status CheckOptions(const DatabaseOptions& options) {
-  if (options.cache_bytes < (uint64_t{1} << 20)) {
+  if (options.retention < milliseconds::zero()) return Status(StatusCode::kInvalidArgument, "retention is negative");
+  if (options.cache_bytes < (uint64_t{1} << 20) || options.cache_bytes > (uint64_t{1} << 40)) {
     return Status(StatusCode::kInvalidArgument,
-                  "cache_bytes is " + std::to_string(options.cache_bytes) + ", at least 1 MiB is needed");
+                  "cache_bytes is " + std::to_string(options.cache_bytes) + ", it must be between 1 MiB and 1 TiB");
   }
   if (options.write_buffer_bytes < (uint64_t{64} << 10) || options.write_buffer_bytes > (uint64_t{4} << 30)) {
     return Status(StatusCode::kInvalidArgument, "write_buffer_bytes is " + std::to_string(options.write_buffer_bytes) +
@@ -79,17 +85,34 @@ struct Database::Snapshot::Impl {
 
 struct Database::Iterator::Impl {
   std::shared_ptr<const Snapshot::Impl> snapshot;
+  std::shared_ptr<const embedded::BufferedTransaction> writes;  ///< Null outside a transaction.
   std::unique_ptr<EngineIterator> rows;
 };
 
 struct Database::Transaction::Impl {
   Impl(std::weak_ptr<Database::Impl> of, std::shared_ptr<const Snapshot::Impl> begun)
-      : database(std::move(of)), snapshot(std::move(begun)), buffer(snapshot->moment) {}
+      : database(std::move(of)),
+        snapshot(std::move(begun)),
+        buffer(std::make_shared<embedded::BufferedTransaction>(snapshot->moment)) {}
+
+  static Status CheckWritable(const std::unique_ptr<Impl>& impl) {
+    if (impl == nullptr) return MovedFrom("transaction");
+    if (impl->outcome)
+      return Status(StatusCode::kInvalidArgument, "the transaction has ended: Commit was called before");
+    return impl->misuse;
+  }
+  Status Commit() const {
+    if (!buffer->writes()) return Status::Ok();
+    const std::shared_ptr<Database::Impl> open = database.lock();
+    if (open == nullptr) return Status(StatusCode::kClosed, "the database is closed");
+    return open->Commit(buffer->ToWrite());
+  }
 
   std::weak_ptr<Database::Impl> database;
   std::shared_ptr<const Snapshot::Impl> snapshot;
-  embedded::BufferedTransaction buffer;
-  bool open = true;
+  std::shared_ptr<embedded::BufferedTransaction> buffer;  ///< Shared with its iterators.
+  Status misuse;                                          ///< The error of ReturnTo, which cannot return one.
+  std::optional<Status> outcome;                          ///< Of Commit.
 };
 
 void DatabaseBatch::Put(std::string_view key, std::string_view value, milliseconds life) {
@@ -102,6 +125,9 @@ void DatabaseBatch::Delete(std::string_view key) {
 
 Result<std::unique_ptr<Database>> Database::Open(const std::string& path, const DatabaseOptions& options) {
   ORRERY_RETURN_IF_ERROR(CheckOptions(options));
+  if (path.find('\0') != std::string::npos) {
+    return Status(StatusCode::kInvalidArgument, "the path " + Printable(path, path.size()) + " contains a NUL byte");
+  }
   auto impl = std::make_shared<Impl>();
   ORRERY_ASSIGN_OR_RETURN(impl->loop, embedded::DatabaseLoop::Start(path, CoreOptionsOf(options)));
   impl->keeps_versions = options.retention > milliseconds::zero();
@@ -186,11 +212,13 @@ Database::Transaction Database::Begin() {
 }
 
 Status Database::Atomically(const std::function<Status(Transaction&)>& body) {
+  if (!body) return Status(StatusCode::kInvalidArgument, "the function given to Atomically is empty");
   constexpr auto kPauseMax = std::chrono::microseconds(5000);
   for (auto pause = std::chrono::microseconds(50);; pause = std::min(pause * 2, kPauseMax)) {
     Transaction transaction = Begin();
     ORRERY_RETURN_IF_ERROR(body(transaction));
-    const Status status = transaction.Commit();
+    const bool ended = transaction.impl_ != nullptr && transaction.impl_->outcome;
+    const Status status = ended ? *transaction.impl_->outcome : transaction.Commit();
     if (status.code() != StatusCode::kConflict) return status;
     std::this_thread::sleep_for(pause);
   }
@@ -206,48 +234,50 @@ Database::Iterator& Database::Iterator::operator=(Iterator&&) noexcept = default
 Database::Iterator::~Iterator() = default;
 
 void Database::Iterator::SeekToFirst() {
-  impl_->rows->SeekToFirst();
+  if (impl_) impl_->rows->SeekToFirst();
 }
 void Database::Iterator::SeekToLast() {
-  impl_->rows->SeekToLast();
+  if (impl_) impl_->rows->SeekToLast();
 }
 void Database::Iterator::Seek(std::string_view key) {
-  impl_->rows->Seek(key);
+  if (impl_) impl_->rows->Seek(Bytes(key));  // A copy: it may be a view of the current row.
 }
 void Database::Iterator::SeekForPrev(std::string_view key) {
-  impl_->rows->SeekForPrev(key);
+  if (impl_) impl_->rows->SeekForPrev(Bytes(key));
 }
 void Database::Iterator::Next() {
-  impl_->rows->Next();
+  if (Valid()) impl_->rows->Next();
 }
 void Database::Iterator::Prev() {
-  impl_->rows->Prev();
+  if (Valid()) impl_->rows->Prev();
 }
 bool Database::Iterator::Valid() const {
-  return impl_->rows->Valid();
+  return impl_ && impl_->rows->Valid();
 }
 std::string_view Database::Iterator::key() const {
-  return impl_->rows->key();
+  return Valid() ? impl_->rows->key() : std::string_view();
 }
 std::string_view Database::Iterator::value() const {
-  return impl_->rows->value();
+  return Valid() ? impl_->rows->value() : std::string_view();
 }
 Status Database::Iterator::status() const {
-  return impl_->rows->status();
+  return impl_ ? impl_->rows->status() : MovedFrom("iterator, or its snapshot or transaction,");
 }
 
 DatabaseVersion Database::Snapshot::version() const {
-  return impl_->moment.at.value();
+  return impl_ ? impl_->moment.at.value() : 0;
 }
 
 Result<std::optional<std::string>> Database::Snapshot::Get(std::string_view key) const {
+  if (!impl_) return MovedFrom("snapshot");
   ORRERY_RETURN_IF_ERROR(ValidateKey(key));
   return embedded::ReadValue(impl_->reader, impl_->moment, key);
 }
 
 Database::Iterator Database::Snapshot::Walk(std::string_view begin, std::string_view end) const {
+  if (!impl_) return Iterator(nullptr);
   auto rows = embedded::WalkRows(impl_->reader, impl_->moment, {Bytes(begin), Bytes(end)});
-  return Iterator(std::make_unique<Iterator::Impl>(Iterator::Impl{impl_, std::move(rows)}));
+  return Iterator(std::make_unique<Iterator::Impl>(Iterator::Impl{impl_, nullptr, std::move(rows)}));
 }
 
 Database::Transaction::Transaction(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}
@@ -256,49 +286,55 @@ Database::Transaction& Database::Transaction::operator=(Transaction&&) noexcept 
 Database::Transaction::~Transaction() = default;
 
 Result<std::optional<std::string>> Database::Transaction::Get(std::string_view key) const {
+  if (!impl_) return MovedFrom("transaction");
   ORRERY_RETURN_IF_ERROR(ValidateKey(key));
-  return impl_->buffer.Get(impl_->snapshot->reader, key);
+  return impl_->buffer->Get(impl_->snapshot->reader, key);
 }
 
 Result<std::optional<std::string>> Database::Transaction::GetForUpdate(std::string_view key) {
-  ORRERY_RETURN_IF_ERROR(impl_->buffer.RelyOn(key));
+  ORRERY_RETURN_IF_ERROR(Impl::CheckWritable(impl_));
+  ORRERY_RETURN_IF_ERROR(impl_->buffer->RelyOn(key));
   return Get(key);
 }
 
 Status Database::Transaction::Put(std::string_view key, std::string_view value) {
-  return impl_->buffer.Put(key, value, 0);
+  ORRERY_RETURN_IF_ERROR(Impl::CheckWritable(impl_));
+  return impl_->buffer->Put(key, value, 0);
 }
 
 Status Database::Transaction::Put(std::string_view key, std::string_view value, milliseconds life) {
+  ORRERY_RETURN_IF_ERROR(Impl::CheckWritable(impl_));
   ORRERY_RETURN_IF_ERROR(CheckLife(life));
-  ORRERY_ASSIGN_OR_RETURN(const uint64_t expires_ms, ExpiryAfter(impl_->buffer.moment().at, life));
-  return impl_->buffer.Put(key, value, expires_ms);
+  ORRERY_ASSIGN_OR_RETURN(const uint64_t expires_ms, ExpiryAfter(impl_->buffer->moment().at, life));
+  return impl_->buffer->Put(key, value, expires_ms);
 }
 
 Status Database::Transaction::Delete(std::string_view key) {
-  return impl_->buffer.Erase(key);
+  ORRERY_RETURN_IF_ERROR(Impl::CheckWritable(impl_));
+  return impl_->buffer->Erase(key);
 }
 
 Database::Iterator Database::Transaction::Walk(std::string_view begin, std::string_view end) const {
-  auto rows = impl_->buffer.Walk(impl_->snapshot->reader, {Bytes(begin), Bytes(end)});
-  return Iterator(std::make_unique<Iterator::Impl>(Iterator::Impl{impl_->snapshot, std::move(rows)}));
+  if (!impl_) return Iterator(nullptr);
+  auto rows = impl_->buffer->Walk(impl_->snapshot->reader, {Bytes(begin), Bytes(end)});
+  return Iterator(std::make_unique<Iterator::Impl>(Iterator::Impl{impl_->snapshot, impl_->buffer, std::move(rows)}));
 }
 
 size_t Database::Transaction::Save() const {
-  return impl_->buffer.Save();
+  return impl_ ? impl_->buffer->Save() : 0;
 }
 
 void Database::Transaction::ReturnTo(size_t savepoint) {
-  impl_->buffer.ReturnTo(savepoint);
+  if (!Impl::CheckWritable(impl_).ok()) return;
+  if (savepoint <= Save()) return impl_->buffer->ReturnTo(savepoint);
+  impl_->misuse = Status(StatusCode::kInvalidArgument, "ReturnTo was given " + std::to_string(savepoint) +
+                                                           ", which is not a savepoint of this transaction");
 }
 
 Status Database::Transaction::Commit() {
-  if (!impl_->open) return Status(StatusCode::kInvalidArgument, "the transaction has been committed before");
-  impl_->open = false;
-  if (!impl_->buffer.writes()) return Status::Ok();
-  const std::shared_ptr<Database::Impl> database = impl_->database.lock();
-  if (database == nullptr) return Status(StatusCode::kClosed, "the database is closed");
-  return database->Commit(impl_->buffer.Take());
+  ORRERY_RETURN_IF_ERROR(Impl::CheckWritable(impl_));
+  impl_->outcome = impl_->Commit();
+  return *impl_->outcome;
 }
 
 }  // namespace orrery

@@ -39,9 +39,9 @@ struct DatabaseOptions {
   bool sync = true;
   /// For how long what was replaced or deleted can be read with AsOf. 0 keeps nothing and writes less.
   std::chrono::milliseconds retention = std::chrono::minutes(10);
-  /// Memory for what was read from the disk. At least 1 MiB.
+  /// Memory for what was read from the disk. 1 MiB to 1 TiB.
   uint64_t cache_bytes = uint64_t{256} << 20;
-  /// Memory for what was written, before it goes into files; up to four times as much may be in use. At least 64 KiB.
+  /// Memory for what was written, before it goes into files; up to four times as much may be in use. 64 KiB to 4 GiB.
   uint64_t write_buffer_bytes = uint64_t{32} << 20;
 };
 
@@ -132,13 +132,13 @@ class Database::Iterator {
   void Seek(std::string_view key);
   /// To the last key at or before `key`.
   void SeekForPrev(std::string_view key);
-  /// Requires: Valid().
+  /// These do nothing unless Valid().
   void Next();
   void Prev();
 
   /// False behind either end, and after an error.
   bool Valid() const;
-  /// Requires: Valid(). The views are good until the next move.
+  /// Empty unless Valid(). The views are good until the next move.
   std::string_view key() const;
   std::string_view value() const;
   /// Ask once Valid() is false: after an error the walk has not seen everything.
@@ -181,14 +181,16 @@ class Database::Transaction {
   Status Put(std::string_view key, std::string_view value);
   Status Put(std::string_view key, std::string_view value, std::chrono::milliseconds life);
   Status Delete(std::string_view key);
-  /// Sees later writes of the transaction, too, and ends before it.
+  /// Sees later writes of the transaction, too, and may outlive it.
   Iterator Walk(std::string_view begin = {}, std::string_view end = {}) const;
 
-  /// What was written after Save() is undone by ReturnTo().
+  /// What was written after Save() is undone by ReturnTo(), which also discards all later savepoints. A savepoint
+  /// beyond Save() fails the transaction: its further writes and Commit return kInvalidArgument.
   size_t Save() const;
   void ReturnTo(size_t savepoint);
 
-  /// Ends it. kConflict: somebody else was faster, nothing has happened; begin anew.
+  /// Ends it. kConflict: somebody else was faster, nothing has happened; begin anew. kClosed: the database is gone.
+  /// Afterwards reads see what they saw before; writes, GetForUpdate and Commit return kInvalidArgument.
   Status Commit();
 
  private:

@@ -5,6 +5,7 @@
 
 #include "api/keys.h"
 #include "embedded/layout.h"
+#include "runtime/fiber/long_work.h"
 
 namespace orrery::embedded {
 namespace {
@@ -69,6 +70,7 @@ class PresentWalk final : public EngineIterator {
  private:
   void Settle(void (EngineIterator::*onwards)()) {
     for (; rows_->Valid(); (rows_.get()->*onwards)()) {
+      YieldAfterWork();
       const Result<Row> row = DecodeRow(rows_->value());
       if (!row.ok()) {
         status_ = row.status();
@@ -226,23 +228,23 @@ class WrittenWalk final : public EngineIterator {
 
   void GoForward(Place write) {
     forward_ = true;
-    const Place end = WritesBefore(bounds_.end);
-    while (write != end && !Takes(write->first, write->second, rows_->Valid() && rows_->key() < write->first)) ++write;
-    if (write == end) TakeRow();
+    for (; write != writes_.end() && (bounds_.end.empty() || write->first < bounds_.end); ++write) {
+      if (Takes(write->first, write->second, rows_->Valid() && rows_->key() < write->first)) return;
+    }
+    TakeRow();
   }
   /// From the write before `behind` on.
   void GoBackward(Place behind) {
     forward_ = false;
-    const Place begin = writes_.lower_bound(bounds_.begin);
-    while (behind != begin) {
-      const Place write = std::prev(behind);
+    for (auto write = std::reverse_iterator(behind); write != writes_.rend() && write->first >= bounds_.begin;
+         ++write) {
       if (Takes(write->first, write->second, rows_->Valid() && rows_->key() > write->first)) return;
-      behind = write;
     }
     TakeRow();
   }
   /// Whether the walk has come to a stop at this write or before it.
   bool Takes(const Bytes& key, const BufferedWrite& write, bool row_first) {
+    YieldAfterWork();
     if (row_first || !rows_->status().ok()) {
       TakeRow();
       return true;

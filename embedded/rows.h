@@ -20,7 +20,7 @@ struct Bounds {
 /// nullopt: there is none. Suspends if `reader` does.
 Result<std::optional<Bytes>> ReadValue(EngineReader& reader, const Moment& moment, ByteView key);
 
-/// Walks keys with their values, both ways. `reader` and the moment's state outlive it.
+/// Walks keys with their values, both ways; moves may yield in a fiber. `reader` and the moment's state outlive it.
 std::unique_ptr<EngineIterator> WalkRows(EngineReader& reader, const Moment& moment, const Bounds& bounds);
 
 /// The same as a transaction sees it that has written `writes`, which may go on meanwhile and outlive the walk. Values

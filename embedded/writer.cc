@@ -7,6 +7,7 @@
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/domain.h"
+#include "runtime/fiber/long_work.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/runtime.h"
 
@@ -17,14 +18,21 @@ namespace {
 constexpr size_t kGroupBytes = size_t{4} << 20;
 constexpr Duration kStallPause = milliseconds(1);
 
+size_t BytesOf(const Change& change) {
+  return change.key.size() + (change.payload ? change.payload->size() : 0) +
+         (change.before ? change.before->size() : 0);
+}
+
 size_t BytesOf(const Write& write) {
   size_t bytes = 0;
-  for (const Change& change : write.changes) {
-    bytes += change.key.size();
-    if (change.payload) bytes += change.payload->size();
-    if (change.before) bytes += change.before->size();
-  }
+  for (const Change& change : write.changes) bytes += BytesOf(change);
   return bytes;
+}
+
+/// Frees the rows one by one, which a destructor could not yield between.
+void ReleaseRows(Write& write) {
+  for (; !write.changes.empty(); write.changes.pop_back()) YieldAfterWork();
+  for (; write.relies_on && !write.relies_on->empty(); write.relies_on->pop_back()) YieldAfterWork();
 }
 
 Status Conflict(ByteView key) {
@@ -61,6 +69,7 @@ void Writer::Run() {
     std::vector<Waiter> group = TakeGroup();
     if (failure_.ok()) CommitGroup(group);
     for (Waiter& waiter : group) waiter.done(waiter.outcome ? *waiter.outcome : Result<Timestamp>(failure_));
+    for (Waiter& waiter : group) ReleaseRows(waiter.write);
   }
 }
 
@@ -108,30 +117,36 @@ void Writer::CommitGroup(std::vector<Waiter>& group) {
 Status Writer::Decide(Write& write) {
   if (write.relies_on) {
     for (const Bytes& key : *write.relies_on) {
-      ORRERY_ASSIGN_OR_RETURN(const bool changed, Changed(key, write.seen.at));
+      ORRERY_ASSIGN_OR_RETURN(const bool changed, Changed(key, write.seen));
       if (changed) return Conflict(key);
     }
     for (const Change& change : write.changes) {
-      ORRERY_ASSIGN_OR_RETURN(const bool changed, Changed(change.key, write.seen.at));
+      ORRERY_ASSIGN_OR_RETURN(const bool changed, Changed(change.key, write.seen));
       if (changed) return Conflict(change.key);
     }
   }
   for (Change& change : write.changes) {
     if (!options_.keeps_versions && !change.only_if_expired) continue;
+    YieldAfterWork();
     if (recent_.ChangedSince(change.key, write.seen.at) == RecentCommits::Answer::kNo) continue;
     ORRERY_ASSIGN_OR_RETURN(change.before, Current(change.key));
   }
   return Status::Ok();
 }
 
-Result<bool> Writer::Changed(ByteView key, Timestamp since) {
-  const RecentCommits::Answer answer = recent_.ChangedSince(key, since);
+Result<bool> Writer::Changed(ByteView key, const Moment& since) {
+  YieldAfterWork();
+  const RecentCommits::Answer answer = recent_.ChangedSince(key, since.at);
   if (answer != RecentCommits::Answer::kMaybe) return answer == RecentCommits::Answer::kYes;
   ORRERY_PROBE(runtime_.probes, "embedded.conflict_looked_up");
   ORRERY_ASSIGN_OR_RETURN(const std::optional<Bytes> current, Current(key));
-  if (!current) return true;  // It may have gone since then: a transaction in vain is better than a wrong one.
+  if (!current) {
+    // Absent then and now is no conflict, or any commit beside a large insert would fail it by a shared hash slot.
+    ORRERY_ASSIGN_OR_RETURN(const std::optional<Bytes> then, since.state->snapshot->Get(ColumnFamily::kData, key));
+    return then.has_value();
+  }
   ORRERY_ASSIGN_OR_RETURN(const Row row, DecodeRow(*current));
-  return row.commit > since;
+  return row.commit > since.at;
 }
 
 Result<std::optional<Bytes>> Writer::Current(ByteView key) {
@@ -141,6 +156,7 @@ Result<std::optional<Bytes>> Writer::Current(ByteView key) {
 
 void Writer::Gather(const Write& write, Timestamp commit) {
   for (const Change& change : write.changes) {
+    YieldAfterWork(WorkOfBytes(BytesOf(change)));
     if (change.only_if_expired) {
       const Result<Row> row = DecodeRow(change.before ? ByteView(*change.before) : ByteView());
       if (!row.ok() || !row->ExpiredAt(commit)) continue;
