@@ -56,6 +56,15 @@ public final class Accept {
     }
   }
 
+  private static void refused(Check read) {
+    try {
+      read.run();
+    } catch (Exception expected) {
+      return;
+    }
+    throw new AssertionError("a refused read returned a result");
+  }
+
   private static ByteString key(String check, int number) {
     return ByteString.copyFromUtf8(String.format("java/%s/%s/%05d", RUN, check, number));
   }
@@ -138,6 +147,11 @@ public final class Accept {
       write("snapshot", 2, "new", now());
       same(client.get(key("snapshot", 1), before), value("old"));
       same(client.get(key("snapshot", 1), now()), value("new"));
+    });
+    check("txn_refused_reads_are_errors", () -> {
+      long neverIssued = 1L << 62;
+      refused(() -> client.batchGet(patience(), keys("commit", 1, 19), neverIssued));
+      refused(() -> client.scan(key("commit", 0), key("commit", 20), neverIssued));
     });
     check("txn_write_conflict", () -> {
       long early = now();
