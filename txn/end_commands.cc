@@ -40,6 +40,9 @@ Result<CommitAnswer> Commands::Commit(RegionId region, const CommitTerms& terms,
     std::variant<Committed, Refusal> decided = DecideCommit(actual, keys[i], all[i]);
     if (Refusal* refusal = std::get_if<Refusal>(&decided)) {
       if (all[i].fate == KeyState::Fate::kOpen) ORRERY_RETURN_IF_ERROR(turn.CheckRemembered(terms.start));
+      if (refusal->kind == Refusal::Kind::kLockMissing && terms.start <= turn.garbage().safe) {
+        refusal->min_commit = turn.garbage().safe;  // Lets the reply name the cause.
+      }
       ORRERY_RETURN_IF_ERROR(turn.Apply({}, deadline));
       return CommitAnswer{.refusal = std::move(*refusal)};
     }

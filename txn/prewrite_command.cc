@@ -51,6 +51,12 @@ Result<PrewriteAnswer> Commands::Prewrite(RegionId region, const PrewriteTerms& 
   // Nothing suspends from here until the proposal.
   ORRERY_RETURN_IF_ERROR(prewriting.turn.Check());
   if (!prewriting.refusals.empty()) {
+    Refusal& first = prewriting.refusals.front();
+    if (first.kind == Refusal::Kind::kPessimisticLockMissing && terms.start <= prewriting.turn.garbage().safe) {
+      // The garbage collector removes such locks.
+      first = Refusal{.kind = Refusal::Kind::kTooOld, .row_key = first.row_key, .start = terms.start};
+      first.min_commit = prewriting.turn.garbage().safe;
+    }
     ORRERY_RETURN_IF_ERROR(prewriting.turn.Apply({}, deadline));
     return PrewriteAnswer{.refusals = std::move(prewriting.refusals)};
   }
@@ -63,7 +69,10 @@ Result<PrewriteAnswer> Commands::Prewrite(RegionId region, const PrewriteTerms& 
   const bool anew = prewriting.Any(Kind::kNewLock) || prewriting.Any(Kind::kChecked);
   if (anew && terms.start <= prewriting.turn.garbage().safe) {
     // It has no lock yet and will get none. But it may have been committed so long ago that no trace is left.
-    ORRERY_RETURN_IF_ERROR(prewriting.turn.CheckRemembered(terms.start));
+    // Its commit record would be at or after min_commit.
+    if (terms.min_commit <= prewriting.turn.garbage().removed) {
+      ORRERY_RETURN_IF_ERROR(prewriting.turn.CheckRemembered(terms.start));
+    }
     Refusal refusal{.kind = Refusal::Kind::kTooOld, .row_key = mutations.front().row_key, .start = terms.start};
     refusal.min_commit = prewriting.turn.garbage().safe;
     return PrewriteAnswer{.refusals = {std::move(refusal)}};

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "api/keyspace_context.h"
+#include "api/txn_key.h"
 #include "client/pd_client.h"
 #include "client/txn/failure.h"
 #include "runtime/base/probe.h"
@@ -15,9 +17,13 @@ constexpr size_t kFatesMax = 2048;
 /// A transaction of so many locks in one region is resolved there as a whole.
 constexpr uint64_t kManyLocks = 16;
 constexpr Duration kBehindPatience = seconds(20);
+/// As the current time, it makes a store treat every lock as expired.
+constexpr Timestamp kAfterEveryTtl(UINT64_MAX);
+constexpr int kPrimaryHopsMax = 8;
 
 bool HasExpired(uint64_t start, uint64_t ttl_ms, Timestamp now) {
-  return PhysicalMs(now) >= PhysicalMs(Timestamp(start)) + ttl_ms;
+  const uint64_t start_ms = PhysicalMs(Timestamp(start));
+  return now == kAfterEveryTtl || (PhysicalMs(now) >= start_ms && PhysicalMs(now) - start_ms >= ttl_ms);
 }
 
 bool IsPessimistic(const kvrpcpb::LockInfo& lock) {
@@ -58,6 +64,13 @@ Result<Timestamp> TakeTimestamp(PdClient& pd, Deadline deadline) {
   return Status(StatusCode::kTimeout, std::string(taken.status().message()));
 }
 
+template <class Request>
+Request LockResolver::NewRequest() const {
+  Request request;
+  SetKeyspace(keyspace_, *request.mutable_context());
+  return request;
+}
+
 void LockResolver::Remember(uint64_t start, const Fate& fate) {
   ORRERY_ASSERT(fate.final);
   ORRERY_ASSERT(fate.kind != Fate::Kind::kAlive);
@@ -73,7 +86,7 @@ void LockResolver::Remember(uint64_t start, const Fate& fate) {
 Result<LockResolver::Fate> LockResolver::FateOf(const kvrpcpb::LockInfo& lock, Timestamp reader, Deadline deadline) {
   const auto known = fates_.find(lock.lock_version());
   if (known != fates_.end()) return known->second;
-  ORRERY_ASSIGN_OR_RETURN(const Fate fate, AskPrimary(lock, reader, false, deadline));
+  ORRERY_ASSIGN_OR_RETURN(const Fate fate, AskPrimary(lock, {.reader = reader}, deadline));
   if (fate.kind != Fate::Kind::kAlive && fate.final) Remember(lock.lock_version(), fate);
   return fate;
 }
@@ -92,25 +105,38 @@ Result<LockResolver::Fate> LockResolver::FateByError(const kvrpcpb::KeyError& er
   return FailureOf(error).status;
 }
 
-/// `ask_primary_alone`: some key of an async commit had fallen back to an ordinary one.
-Result<LockResolver::Fate> LockResolver::AskPrimary(const kvrpcpb::LockInfo& lock, Timestamp reader,
-                                                    bool ask_primary_alone, Deadline deadline) {
-  ORRERY_ASSIGN_OR_RETURN(const Timestamp now, TakeTimestamp(pd_, deadline));
+/// `named` is the lock on a key that another lock names as its primary, but it names a different primary itself.
+Result<LockResolver::Fate> LockResolver::FollowPrimary(const kvrpcpb::LockInfo& named, Inquiry inquiry,
+                                                       Deadline deadline) {
+  if (IsPessimistic(named)) return Fate{};  // A leftover: once it is removed, the key tells the outcome.
+  // Locks that name each other have no primary that could commit.
+  if (++inquiry.hops > kPrimaryHopsMax) return Fate{.kind = Fate::Kind::kRolledBack};
+  return AskPrimary(named, inquiry, deadline);
+}
+
+Result<LockResolver::Fate> LockResolver::AskPrimary(const kvrpcpb::LockInfo& lock, Inquiry inquiry, Deadline deadline) {
+  Timestamp now = kAfterEveryTtl;
+  if (!inquiry.forced) {
+    ORRERY_ASSIGN_OR_RETURN(now, TakeTimestamp(pd_, deadline));
+  }
   const bool expired = HasExpired(lock.lock_version(), lock.lock_ttl(), now);
-  kvrpcpb::CheckTxnStatusRequest request;
+  auto request = NewRequest<kvrpcpb::CheckTxnStatusRequest>();
   request.set_primary_key(lock.primary_lock());
   request.set_lock_ts(lock.lock_version());
-  request.set_caller_start_ts(reader.value());
+  request.set_caller_start_ts(inquiry.reader.value());
   request.set_current_ts(now.value());
   request.set_rollback_if_not_exist(expired);
-  request.set_force_sync_commit(ask_primary_alone);
+  request.set_force_sync_commit(inquiry.primary_alone);
   request.set_resolving_pessimistic_lock(IsPessimistic(lock));
   request.set_verify_is_primary(true);
   kvrpcpb::CheckTxnStatusResponse response;
   const auto ask = [&](const RegionCaller::Route& route, std::span<const Bytes>) {
     return regions_.Ask(route, StoreMethod::kKvCheckTxnStatus, request, response, deadline);
   };
-  ORRERY_RETURN_IF_ERROR(regions_.ForEachRegion({lock.primary_lock()}, ask, deadline));
+  ORRERY_RETURN_IF_ERROR(regions_.ForEachRegion({lock.primary_lock()}, ask, deadline, keyspace_));
+  if (inquiry.forced && response.error().has_primary_mismatch()) {
+    return FollowPrimary(response.error().primary_mismatch().lock_info(), inquiry, deadline);
+  }
   if (response.has_error()) return FateByError(response.error(), lock, expired);
   if (response.commit_version() != 0) {
     return Fate{.kind = Fate::Kind::kCommitted, .commit = Timestamp(response.commit_version())};
@@ -124,8 +150,9 @@ Result<LockResolver::Fate> LockResolver::AskPrimary(const kvrpcpb::LockInfo& loc
     return Fate{.kind = Fate::Kind::kRolledBack, .final = !only_a_lock};
   }
   const kvrpcpb::LockInfo& primary = response.lock_info();
-  if (primary.use_async_commit() && !ask_primary_alone && HasExpired(lock.lock_version(), response.lock_ttl(), now)) {
-    return AskSecondaries(lock, primary, deadline);
+  if (primary.use_async_commit() && !inquiry.primary_alone &&
+      HasExpired(lock.lock_version(), response.lock_ttl(), now)) {
+    return AskSecondaries(lock, primary, inquiry.forced, deadline);
   }
   return Fate{.pushed = response.action() == kvrpcpb::MinCommitTSPushed};
 }
@@ -134,15 +161,17 @@ Result<LockResolver::Fate> LockResolver::AskPrimary(const kvrpcpb::LockInfo& loc
 /// One not locked: it never will be, and the transaction is rolled back. One locked in the ordinary way: the primary
 /// decides.
 Result<LockResolver::Fate> LockResolver::AskSecondaries(const kvrpcpb::LockInfo& lock, const kvrpcpb::LockInfo& primary,
-                                                        Deadline deadline) {
+                                                        bool forced, Deadline deadline) {
   ORRERY_PROBE(regions_.runtime().probes, "client.txn.async_commit_resolved");
-  const std::vector<Bytes> secondaries(primary.secondaries().begin(), primary.secondaries().end());
+  // The list is the client's: a key may be in it twice, or be one that can never be locked.
+  std::set<Bytes> secondaries(primary.secondaries().begin(), primary.secondaries().end());
+  const auto invalid = [](const Bytes& key) { return key.empty() || key.size() > kTxnKeyBytesMax; };
   uint64_t greatest = primary.min_commit_ts();
   uint64_t committed = 0;
-  bool missing = false;
+  bool missing = std::erase_if(secondaries, invalid) > 0;
   bool ordinary = false;
   const auto ask = [&](const RegionCaller::Route& route, std::span<const Bytes> keys) -> Status {
-    kvrpcpb::CheckSecondaryLocksRequest request;
+    auto request = NewRequest<kvrpcpb::CheckSecondaryLocksRequest>();
     request.set_start_version(lock.lock_version());
     for (const Bytes& key : keys) request.add_keys(key);
     kvrpcpb::CheckSecondaryLocksResponse response;
@@ -156,8 +185,10 @@ Result<LockResolver::Fate> LockResolver::AskSecondaries(const kvrpcpb::LockInfo&
     }
     return Status::Ok();
   };
-  ORRERY_RETURN_IF_ERROR(regions_.ForEachRegion(secondaries, ask, deadline));
-  if (committed == 0 && !missing && ordinary) return AskPrimary(lock, Timestamp(), true, deadline);
+  ORRERY_RETURN_IF_ERROR(
+      regions_.ForEachRegion(std::vector<Bytes>(secondaries.begin(), secondaries.end()), ask, deadline, keyspace_));
+  if (committed == 0 && !missing && ordinary)
+    return AskPrimary(lock, {.primary_alone = true, .forced = forced}, deadline);
   Fate fate{.kind = Fate::Kind::kRolledBack};
   if (committed != 0 || !missing) {
     fate = {.kind = Fate::Kind::kCommitted, .commit = Timestamp(committed != 0 ? committed : greatest)};
@@ -166,20 +197,33 @@ Result<LockResolver::Fate> LockResolver::AskSecondaries(const kvrpcpb::LockInfo&
   kvrpcpb::LockInfo at_primary = primary;
   at_primary.set_lock_version(lock.lock_version());
   at_primary.set_key(lock.primary_lock());
+  if (forced) at_primary.clear_txn_size();  // Only this key: the collector ends the others in bounded batches.
   ORRERY_RETURN_IF_ERROR(Remove(at_primary, fate, deadline));
   return fate;
 }
 
 /// With all that the transaction has locked in the region by then: what it locks later may have another primary.
 Status LockResolver::RemovePessimistic(const kvrpcpb::LockInfo& lock, Deadline deadline) {
-  kvrpcpb::PessimisticRollbackRequest request;
+  auto request = NewRequest<kvrpcpb::PessimisticRollbackRequest>();
   request.set_start_version(lock.lock_version());
   request.set_for_update_ts(lock.lock_for_update_ts());
   const auto ask = [&](const RegionCaller::Route& route, std::span<const Bytes>) {
     kvrpcpb::PessimisticRollbackResponse response;
     return regions_.Ask(route, StoreMethod::kKvPessimisticRollback, request, response, deadline);
   };
-  return regions_.ForEachRegion({lock.key()}, ask, deadline);
+  return regions_.ForEachRegion({lock.key()}, ask, deadline, keyspace_);
+}
+
+/// Without `keys`: all locks of the transaction in the region.
+Status LockResolver::ResolveIn(const RegionCaller::Route& route, uint64_t start, const Fate& fate,
+                               std::span<const Bytes> keys, Deadline deadline) {
+  auto request = NewRequest<kvrpcpb::ResolveLockRequest>();
+  request.set_start_version(start);
+  request.set_commit_version(fate.commit.value());
+  for (const Bytes& key : keys) request.add_keys(key);
+  kvrpcpb::ResolveLockResponse response;
+  ORRERY_RETURN_IF_ERROR(regions_.Ask(route, StoreMethod::kKvResolveLock, request, response, deadline));
+  return response.has_error() && !response.error().has_locked() ? FailureOf(response.error()).status : Status::Ok();
 }
 
 Status LockResolver::Remove(const kvrpcpb::LockInfo& lock, const Fate& fate, Deadline deadline) {
@@ -187,16 +231,10 @@ Status LockResolver::Remove(const kvrpcpb::LockInfo& lock, const Fate& fate, Dea
   // Whatever became of the transaction: it ended without this key, or has lost this lock.
   if (IsPessimistic(lock)) return RemovePessimistic(lock, deadline);
   ORRERY_ASSERT(fate.final);
-  kvrpcpb::ResolveLockRequest request;
-  request.set_start_version(lock.lock_version());
-  request.set_commit_version(fate.commit.value());
-  if (lock.txn_size() < kManyLocks) request.add_keys(lock.key());
-  const auto ask = [&](const RegionCaller::Route& route, std::span<const Bytes>) {
-    kvrpcpb::ResolveLockResponse response;
-    ORRERY_RETURN_IF_ERROR(regions_.Ask(route, StoreMethod::kKvResolveLock, request, response, deadline));
-    return response.has_error() && !response.error().has_locked() ? FailureOf(response.error()).status : Status::Ok();
+  const auto ask = [&](const RegionCaller::Route& route, std::span<const Bytes> key) {
+    return ResolveIn(route, lock.lock_version(), fate, lock.txn_size() < kManyLocks ? key : key.first(0), deadline);
   };
-  return regions_.ForEachRegion({lock.key()}, ask, deadline);
+  return regions_.ForEachRegion({lock.key()}, ask, deadline, keyspace_);
 }
 
 void LockResolver::RemoveBehind(const kvrpcpb::LockInfo& lock, const Fate& fate) {
@@ -238,6 +276,31 @@ Result<bool> LockResolver::ClearForWrite(const std::vector<kvrpcpb::LockInfo>& l
     }
   }
   return clear;
+}
+
+Status LockResolver::ForceResolve(const std::vector<kvrpcpb::LockInfo>& locks, Deadline deadline) {
+  ORRERY_ASSERT(!locks.empty());
+  const kvrpcpb::LockInfo& first = locks.front();
+  std::vector<Bytes> keys;
+  for (const kvrpcpb::LockInfo& lock : locks) keys.push_back(lock.key());
+  if (IsPessimistic(first)) {
+    // They hold no data, so the transaction's outcome does not matter.
+    const auto ask = [&](const RegionCaller::Route& route, std::span<const Bytes> piece) {
+      auto request = NewRequest<kvrpcpb::PessimisticRollbackRequest>();
+      request.set_start_version(first.lock_version());
+      request.set_for_update_ts(UINT64_MAX);
+      for (const Bytes& key : piece) request.add_keys(key);
+      kvrpcpb::PessimisticRollbackResponse response;
+      return regions_.Ask(route, StoreMethod::kKvPessimisticRollback, request, response, deadline);
+    };
+    return regions_.ForEachRegion(std::move(keys), ask, deadline, keyspace_);
+  }
+  ORRERY_ASSIGN_OR_RETURN(const Fate fate, AskPrimary(first, {.forced = true}, deadline));
+  if (fate.kind == Fate::Kind::kAlive) return Status(StatusCode::kBusy, "its primary is still locked");
+  const auto ask = [&](const RegionCaller::Route& route, std::span<const Bytes> piece) {
+    return ResolveIn(route, first.lock_version(), fate, piece, deadline);
+  };
+  return regions_.ForEachRegion(std::move(keys), ask, deadline, keyspace_);
 }
 
 }  // namespace orrery

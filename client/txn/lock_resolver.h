@@ -6,6 +6,7 @@
 #include <set>
 #include <vector>
 
+#include "api/keys.h"
 #include "api/timestamp.h"
 #include "client/txn/region_caller.h"
 #include "runtime/fiber/task_group.h"
@@ -28,13 +29,18 @@ struct KnownLocks {
 class LockResolver {
  public:
   /// The references outlive the resolver. What need not be waited for is done in fibers of `behind`.
-  LockResolver(RegionCaller& regions, PdClient& pd, TaskGroup& behind) : regions_(regions), pd_(pd), behind_(behind) {}
+  /// All locks that it is given belong to `keyspace`.
+  LockResolver(RegionCaller& regions, PdClient& pd, TaskGroup& behind, Keyspace keyspace = {})
+      : regions_(regions), pd_(pd), behind_(behind), keyspace_(keyspace) {}
 
   /// Makes way for a read at `reader`. False: some transaction is still alive, try again later.
   Result<bool> ClearForRead(const std::vector<kvrpcpb::LockInfo>& locks, Timestamp reader, KnownLocks& known,
                             Deadline deadline);
   /// Makes way for a lock. False: some transaction is still alive, try again later.
   Result<bool> ClearForWrite(const std::vector<kvrpcpb::LockInfo>& locks, Deadline deadline);
+  /// Ends `locks` whatever their TTL: commits them if their transaction has committed, and otherwise rolls it back.
+  /// Requires: at least one lock; all have the same start and primary; all or none are pessimistic. kBusy: try again.
+  Status ForceResolve(const std::vector<kvrpcpb::LockInfo>& locks, Deadline deadline);
 
   /// When somebody last heard that a transaction is alive whose lock is in the way. Instant::Min(): never.
   Instant blocked_at() const { return blocked_at_; }
@@ -49,10 +55,24 @@ class LockResolver {
     bool final = true;    ///< False: only a pessimistic lock was given up. The transaction may still go on.
   };
 
+  /// How a primary is asked.
+  struct Inquiry {
+    Timestamp reader = {};
+    bool primary_alone = false;  ///< Some key of an async commit has fallen back to two phases.
+    bool forced = false;         ///< Every TTL counts as expired.
+    int hops = 0;                ///< Primaries so far that named yet another primary.
+  };
+
+  template <class Request>
+  Request NewRequest() const;
   Result<Fate> FateOf(const kvrpcpb::LockInfo& lock, Timestamp reader, Deadline deadline);
-  Result<Fate> AskPrimary(const kvrpcpb::LockInfo& lock, Timestamp reader, bool ask_primary_alone, Deadline deadline);
+  Result<Fate> AskPrimary(const kvrpcpb::LockInfo& lock, Inquiry inquiry, Deadline deadline);
+  Result<Fate> FollowPrimary(const kvrpcpb::LockInfo& named, Inquiry inquiry, Deadline deadline);
   Result<Fate> FateByError(const kvrpcpb::KeyError& error, const kvrpcpb::LockInfo& lock, bool expired);
-  Result<Fate> AskSecondaries(const kvrpcpb::LockInfo& lock, const kvrpcpb::LockInfo& primary, Deadline deadline);
+  Result<Fate> AskSecondaries(const kvrpcpb::LockInfo& lock, const kvrpcpb::LockInfo& primary, bool forced,
+                              Deadline deadline);
+  Status ResolveIn(const RegionCaller::Route& route, uint64_t start, const Fate& fate, std::span<const Bytes> keys,
+                   Deadline deadline);
   Status Remove(const kvrpcpb::LockInfo& lock, const Fate& fate, Deadline deadline);
   Status RemovePessimistic(const kvrpcpb::LockInfo& lock, Deadline deadline);
   void RemoveBehind(const kvrpcpb::LockInfo& lock, const Fate& fate);
@@ -61,6 +81,7 @@ class LockResolver {
   RegionCaller& regions_;
   PdClient& pd_;
   TaskGroup& behind_;
+  Keyspace keyspace_;
   std::map<uint64_t, Fate> fates_;  ///< Final ones, by start timestamp.
   std::deque<uint64_t> remembered_;
   Instant blocked_at_ = Instant::Min();

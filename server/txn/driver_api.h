@@ -14,6 +14,9 @@ namespace orrery {
 enum class TxnDriverMethod : uint16_t {
   kWait = 128,     ///< WaitReport; the waits that make a circle with it, or none.
   kGarbage = 129,  ///< GarbageReport; GarbageOrders.
+  // For diagnosis only. A release without them answers kVersionMismatch, which callers ignore.
+  kReportGcBlockers = 130,  ///< Sentences (server/pd_admin_api.h): what blocks collection at the sender; empty answer.
+  kGcBlockers = 131,        ///< Empty request; Sentences: what blocks collection in the cluster.
 };
 
 /// A transaction waits for another one, or waits no more.

@@ -140,6 +140,8 @@ Status TxnService::ResolveLock(Call& call, const kvrpcpb::ResolveLockRequest& re
 
 /// All locks of these transactions in the region, in portions.
 Status TxnService::ResolveRegion(Call& call, const txn::Fates& fates, std::optional<Refusal>& refusal) {
+  // Some API V2 clients name their keyspace only in key prefixes, and this request has no key.
+  const bool any_keyspace = call.context.api_version() == kvrpcpb::APIVersion::V2 && call.context.keyspace_id() == 0;
   Bytes next;
   while (!refusal) {
     std::vector<Bytes> rows;
@@ -149,7 +151,7 @@ Status TxnService::ResolveRegion(Call& call, const txn::Fates& fates, std::optio
       const std::unique_ptr<EngineIterator> row = snapshot.Scan(ColumnFamily::kLock, next, "");
       for (row->SeekToFirst(); row->Valid() && rows.size() < kResolvedKeysMax; row->Next()) {
         ORRERY_ASSIGN_OR_RETURN(const txn::LockRecord lock, txn::DecodeLock(row->value()));
-        if (fates.count(lock.start) > 0) rows.emplace_back(row->key());
+        if (fates.contains(lock.start) && (any_keyspace || call.keys.Holds(row->key()))) rows.emplace_back(row->key());
       }
       ORRERY_RETURN_IF_ERROR(row->status());
     }

@@ -69,17 +69,17 @@ Status TellAll(const RegionSnapshot& snapshot, const Bytes& row_key, const TxnKe
 }
 
 /// The first key that the transaction has written to, as far as the region remembers. Reads all of it. Suspends.
-Result<std::optional<Bytes>> FindKeyOf(const RegionSnapshot& snapshot, Timestamp start) {
+Result<std::optional<Bytes>> FindKeyOf(const RegionSnapshot& snapshot, const TxnKeys& keys, Timestamp start) {
   const std::unique_ptr<EngineIterator> lock = snapshot.Scan(ColumnFamily::kLock, "", "");
   for (lock->SeekToFirst(); lock->Valid(); lock->Next()) {
     ORRERY_ASSIGN_OR_RETURN(const txn::LockRecord record, txn::DecodeLock(lock->value()));
-    if (record.start == start) return std::optional<Bytes>(lock->key());
+    if (record.start == start && keys.Holds(lock->key())) return std::optional<Bytes>(lock->key());
   }
   ORRERY_RETURN_IF_ERROR(lock->status());
   const std::unique_ptr<EngineIterator> commit = snapshot.Scan(ColumnFamily::kWrite, "", "");
   for (commit->SeekToFirst(); commit->Valid(); commit->Next()) {
     ORRERY_ASSIGN_OR_RETURN(const txn::CommitRecord record, txn::DecodeCommit(commit->value()));
-    if (record.start != start) continue;
+    if (record.start != start || !keys.Holds(commit->key())) continue;
     ORRERY_ASSIGN_OR_RETURN(const txn::VersionKeyParts parts, txn::ParseVersionKey(commit->key()));
     return std::optional<Bytes>(parts.row_key);
   }
@@ -127,8 +127,9 @@ Status TxnService::VersionsOfKey(Call& call, const kvrpcpb::MvccGetByKeyRequest&
 Status TxnService::VersionsOfStart(Call& call, const kvrpcpb::MvccGetByStartTsRequest& request,
                                    kvrpcpb::MvccGetByStartTsResponse& response) {
   ORRERY_ASSIGN_OR_RETURN(const RegionSnapshot snapshot, TakeSnapshot(call, txn::kNewest));
-  ORRERY_ASSIGN_OR_RETURN(const std::optional<Bytes> row_key, FindKeyOf(snapshot, Timestamp(request.start_ts())));
-  if (!row_key || !call.keys.Holds(*row_key)) return Status::Ok();
+  ORRERY_ASSIGN_OR_RETURN(const std::optional<Bytes> row_key,
+                          FindKeyOf(snapshot, call.keys, Timestamp(request.start_ts())));
+  if (!row_key) return Status::Ok();
   response.set_key(call.keys.ClientKey(*row_key));
   return TellAll(snapshot, *row_key, call.keys, *response.mutable_info());
 }

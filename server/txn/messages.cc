@@ -68,6 +68,7 @@ void TellDeadlock(const Refusal& refusal, const Bytes& key, const TxnKeys& keys,
     deadlock::WaitForEntry& entry = *deadlock.add_wait_chain();
     entry.set_txn(wait.waiter.value());
     entry.set_wait_for_txn(wait.holder.value());
+    if (!keys.Holds(wait.row_key)) continue;  // A cycle may pass through other keyspaces, whose keys are private.
     entry.set_key(keys.ClientKey(wait.row_key));
     entry.set_resource_group_tag(wait.tag);
   }
@@ -138,6 +139,10 @@ kvrpcpb::LockInfo ToProto(const txn::LockRecord& lock, ByteView row_key, const T
 
 kvrpcpb::KeyError ToProto(const Refusal& refusal, const TxnKeys& keys) {
   kvrpcpb::KeyError error;
+  if (!keys.Holds(refusal.row_key)) {
+    error.set_abort("a lock of transaction " + ToString(refusal.start) + " in another keyspace cannot be resolved");
+    return error;
+  }
   const Bytes key = keys.ClientKey(refusal.row_key);
   switch (refusal.kind) {
     case Refusal::Kind::kLocked: *error.mutable_locked() = ToProto(*refusal.lock, refusal.row_key, keys); break;
@@ -146,6 +151,9 @@ kvrpcpb::KeyError ToProto(const Refusal& refusal, const TxnKeys& keys) {
     case Refusal::Kind::kAssertionFailed: TellAssertion(refusal, key, error); break;
     case Refusal::Kind::kLockMissing:
       error.set_retryable("TxnLockNotFound: transaction " + ToString(refusal.start) + " has no lock there");
+      if (refusal.min_commit != Timestamp()) {
+        error.mutable_retryable()->append("; it is too old: the safe point is " + ToString(refusal.min_commit));
+      }
       error.mutable_txn_lock_not_found()->set_key(key);
       break;
     case Refusal::Kind::kPessimisticLockMissing:

@@ -2,6 +2,7 @@
 
 #include "api/keys.h"
 #include "api/proto/kvrpcpb.pb.h"
+#include "api/txn_key.h"
 #include "txn/decide/refusal.h"
 
 /// What transactional requests and answers say, in the words of txn/.
@@ -10,6 +11,8 @@ namespace orrery {
 /// How the keys of one request are named: the one place that knows. Clients of API V1 send their own keys bare.
 class TxnKeys {
  public:
+  TxnKeys() = default;
+  explicit TxnKeys(Keyspace keyspace) : keyspace_(keyspace) {}
   /// Of API V2 a request names its keyspace; all others have the default one.
   static TxnKeys Of(const kvrpcpb::Context& context);
 
@@ -25,8 +28,6 @@ class TxnKeys {
   Keyspace keyspace_;
 };
 
-/// Of keys and of one command's values together.
-inline constexpr size_t kTxnKeyBytesMax = size_t{8} << 10;
 /// kInvalidArgument, kTooLarge.
 Status CheckTxnKey(ByteView key);
 

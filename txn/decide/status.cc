@@ -51,6 +51,7 @@ TransactionStatus Push(const StatusTerms& terms, ByteView row_key, const LockRec
 }  // namespace
 
 bool Expired(const LockRecord& lock, Timestamp now) {
+  if (now == kNewest) return true;  // Garbage collectors ask this way, and no TTL outlasts them.
   // The difference first: a time to live may be as large as it likes.
   return PhysicalMs(now) > PhysicalMs(lock.start) && PhysicalMs(now) - PhysicalMs(lock.start) > lock.ttl_ms;
 }
