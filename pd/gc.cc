@@ -46,10 +46,12 @@ Result<PdCommand> DecideServiceSafePoint(const PdState& state, const std::string
                   "the name of a service has 1 to 256 bytes, not " + std::to_string(service.size()));
   }
   if (lifetime_ms == 0) {
-    return Status(StatusCode::kInvalidArgument, "the safe point of " + service + " would expire at once");
+    return Status(StatusCode::kInvalidArgument, "the safe point of " + Printable(service) + " would expire at once");
   }
-  if (const Timestamp kept = SurelyKept(state, now_ms); safe_point < kept) {
-    return Status(StatusCode::kConflict, service + " asks to keep versions since " + ToString(safe_point) +
+  const Timestamp kept = SurelyKept(state, now_ms);
+  if (service == kGcWorker) safe_point = std::max(safe_point, kept);
+  if (safe_point < kept) {
+    return Status(StatusCode::kConflict, Printable(service) + " asks to keep versions since " + ToString(safe_point) +
                                              ", but those before " + ToString(kept) + " may be gone already");
   }
   std::vector<PdRecord> records{

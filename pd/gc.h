@@ -20,6 +20,7 @@ Result<PdCommand> DecideGcSafePoint(const PdState& state, Timestamp wanted, uint
 
 /// `service` needs all versions from `safe_point` on for `lifetime` (ServiceSafePoint::kNever: until it says
 /// otherwise). kConflict: some of them are gone, or as good as gone, because kGcWorker was told to remove them.
+/// kGcWorker itself is never too late: it keeps whatever is left.
 Result<PdCommand> DecideServiceSafePoint(const PdState& state, const std::string& service, Timestamp safe_point,
                                          uint64_t lifetime_ms, uint64_t now_ms);
 /// The service needs nothing any more.

@@ -1,7 +1,9 @@
 // How clients take part in garbage collection. Keyspaces share one safe point here.
 
 #include <algorithm>
+#include <boost/locale/encoding_utf.hpp>
 
+#include "pd/gc.h"
 #include "server/tikv/tikv_pd_add.h"
 
 namespace orrery {
@@ -26,6 +28,21 @@ uint64_t LifetimeMs(int64_t ttl_seconds) {
   return ttl_seconds >= kLongest ? ServiceSafePoint::kNever : static_cast<uint64_t>(ttl_seconds) * 1000;
 }
 
+/// For fields that clients decode as UTF-8.
+std::string ServiceNameAsText(const std::string& name) {
+  return boost::locale::conv::utf_to_utf<char>(name) == name ? name : Printable(name, name.size());
+}
+
+/// A client that sets the safe point manages it from then on: kGcWorker's service safe point keeps the cluster from
+/// moving it further. Suspends.
+Result<GcOverview> AdvanceForClient(PdLeader& leader, Timestamp target) {
+  if (target == Timestamp()) return leader.ShowGc();                 // Tools read the safe point this way.
+  ORRERY_RETURN_IF_ERROR(leader.RaiseGcSafePoint(target).status());  // Refuses a future target before it is recorded.
+  const ServiceOrder hold{.service = kGcWorker, .safe_point = target, .lifetime_ms = ServiceSafePoint::kNever};
+  ORRERY_RETURN_IF_ERROR(leader.OrderService(hold).status());
+  return leader.RaiseGcSafePoint(target);  // Now past the client's previous hold.
+}
+
 }  // namespace
 
 void TikvPd::AddGarbageMethods(GrpcMethods& methods) {
@@ -47,7 +64,7 @@ Status TikvPd::GetGcSafePoint(const pdpb::GetGCSafePointRequest&, pdpb::GetGCSaf
 
 Status TikvPd::UpdateGcSafePoint(const pdpb::UpdateGCSafePointRequest& request,
                                  pdpb::UpdateGCSafePointResponse& response) {
-  ORRERY_ASSIGN_OR_RETURN(const GcOverview gc, parts_.leader.RaiseGcSafePoint(Timestamp(request.safe_point())));
+  ORRERY_ASSIGN_OR_RETURN(const GcOverview gc, AdvanceForClient(parts_.leader, Timestamp(request.safe_point())));
   response.set_new_safe_point(gc.safe_point.value());
   return Status::Ok();
 }
@@ -77,24 +94,25 @@ Status TikvPd::GetGcState(const pdpb::GetGCStateRequest& request, pdpb::GetGCSta
   state.set_gc_safe_point(gc.safe_point.value());
   for (const ServiceOverview& service : gc.services) {
     if (request.exclude_gc_barriers()) break;
+    if (service.service == kGcWorker) continue;  // It is the collector, not a barrier to it.
     pdpb::GCBarrierInfo& barrier = *state.add_gc_barriers();
-    barrier.set_barrier_id(service.service);
+    barrier.set_barrier_id(ServiceNameAsText(service.service));
     barrier.set_barrier_ts(service.safe_point.value());
     barrier.set_ttl_seconds(SecondsLeft(gc, service));
   }
   return Status::Ok();
 }
 
-/// Transactions from before it are refused at once here, so the step that follows has nothing left to do.
+/// Stores resolve old locks themselves before they remove versions, so the step that follows has nothing left to do.
 Status TikvPd::AdvanceTxnSafePoint(const pdpb::AdvanceTxnSafePointRequest& request,
                                    pdpb::AdvanceTxnSafePointResponse& response) {
   ORRERY_ASSIGN_OR_RETURN(const GcOverview before, parts_.leader.ShowGc());
   const Timestamp target(request.target());
-  ORRERY_ASSIGN_OR_RETURN(const GcOverview gc, parts_.leader.RaiseGcSafePoint(target));
+  ORRERY_ASSIGN_OR_RETURN(const GcOverview gc, AdvanceForClient(parts_.leader, target));
   response.set_old_txn_safe_point(before.safe_point.value());
   response.set_new_txn_safe_point(gc.safe_point.value());
   const ServiceOverview* least = LeastOf(gc);
-  if (gc.safe_point < target && least != nullptr) response.set_blocker_description(least->service);
+  if (gc.safe_point < target && least != nullptr) response.set_blocker_description(ServiceNameAsText(least->service));
   return Status::Ok();
 }
 

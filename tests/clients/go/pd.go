@@ -63,7 +63,7 @@ func pdChecks() {
 		if err != nil {
 			return err
 		}
-		hold := oracle.ComposeTS(oracle.ExtractPhysical(ts)-int64(5*time.Minute/time.Millisecond), 0)
+		hold := oracle.ComposeTS(oracle.ExtractPhysical(ts)-int64(time.Hour/time.Millisecond), 0)
 		id := "acceptgo-" + runID
 		//nolint:staticcheck
 		min, err := pd.UpdateServiceGCSafePoint(ctx, id, 60, hold)
