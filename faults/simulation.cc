@@ -23,6 +23,7 @@
 #include "runtime/clock.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/runtime.h"
+#include "server/txn/safe_point_notice.h"
 #include "sim/world.h"
 #include "workloads/redis/redis_workload.h"
 
@@ -276,13 +277,14 @@ class Simulation {
 
   /// Every workload reads its final state.
   bool Finish() {
+    // Workloads wait for garbage collection, which gives TiKV clients notice first.
+    const Duration limit = plan_.liveness_limit + (plan_.shape.tikv_clients ? kSafePointNotice : Duration(0));
     size_t finished = 0;
     Status first_error;
     for (size_t i = 0; i < workloads_.size(); ++i) {
       cluster_.RunOnOperator({"finish", i}, [&, i](ClientHost& node) {
         WorkloadClient client = ClientOf(node, 0, random_.Split("finish").Split(i));
-        const Status status =
-            workloads_[i]->Finish(client, Deadline::After(node.runtime().clock.Now(), plan_.liveness_limit));
+        const Status status = workloads_[i]->Finish(client, Deadline::After(node.runtime().clock.Now(), limit));
         if (!status.ok() && first_error.ok()) first_error = status;
         ++finished;
       });

@@ -71,6 +71,7 @@ std::vector<OperationKind> OperationKindsOf(std::string_view workload) {
   if (workload == "timestamps") return {OperationKind::kTakeTimestamps, OperationKind::kTakeIds};
   if (workload == "bank") return {OperationKind::kTransfer, OperationKind::kReadAccounts};
   if (workload == "append" || workload == "append-locked" || workload == "cells") return {OperationKind::kTransact};
+  if (workload == "abandon") return {OperationKind::kTransact};
   if (workload == "on-call") return {OperationKind::kSwitch};
   if (workload == "claim") return {OperationKind::kClaim};
   if (workload == "reread") return {OperationKind::kPut, OperationKind::kRemember, OperationKind::kRecall};

@@ -10,6 +10,7 @@
 #include "workloads/register_workload.h"
 #include "workloads/set_workload.h"
 #include "workloads/timestamp_workload.h"
+#include "workloads/txn/abandon_workload.h"
 #include "workloads/txn/bank_workload.h"
 #include "workloads/txn/claim_workload.h"
 #include "workloads/txn/index_workload.h"
@@ -51,6 +52,7 @@ std::vector<WorkloadInfo> AllWorkloads() {
   all.push_back({ClaimWorkload::kName, ClaimWorkload::kLaw});
   all.push_back({RereadWorkload::kName, RereadWorkload::kLaw});
   all.push_back({IndexWorkload::kName, IndexWorkload::kLaw});
+  all.push_back({AbandonWorkload::kName, AbandonWorkload::kLaw});
   all.push_back({SqlWorkload::kName, SqlWorkload::kLaw});
   all.push_back({RedisWorkload::kName, RedisWorkload::kLaw});
   return all;
@@ -69,6 +71,7 @@ Result<std::unique_ptr<Workload>> MakeWorkload(std::string_view name, const Work
   if (name == ClaimWorkload::kName) made = std::make_unique<ClaimWorkload>(options);
   if (name == RereadWorkload::kName) made = std::make_unique<RereadWorkload>(options);
   if (name == IndexWorkload::kName) made = std::make_unique<IndexWorkload>(options);
+  if (name == AbandonWorkload::kName) made = std::make_unique<AbandonWorkload>(options);
   if (name == SqlWorkload::kName) made = std::make_unique<SqlWorkload>(options);
   if (name == RedisWorkload::kName) made = std::make_unique<RedisWorkload>(options);
   for (const IsolationWorkload::Variant& variant : IsolationWorkload::kVariants) {

@@ -72,18 +72,18 @@ void NameBorders(Message& request, const Bytes& front, const Bytes& behind) {
 
 }  // namespace
 
-void ToApiV2(Message& request) {
-  const Bytes front = PlainKey(KeyMode::kTransactional, Keyspace(), "");
+void ToApiV2(Message& request, Keyspace keyspace) {
+  const Bytes front = PlainKey(KeyMode::kTransactional, keyspace, "");
   ChangeKeys(request, [&front](std::string& key) { key.insert(0, front); });
-  NameBorders(request, front, PlainKey(KeyMode::kTransactional, Keyspace{1}, ""));
+  NameBorders(request, front, PlainKey(KeyMode::kTransactional, Keyspace{keyspace.id + 1}, ""));
   const FieldDescriptor* context = request.GetDescriptor()->FindFieldByName("context");
   ORRERY_ASSERT(context != nullptr);
   static_cast<kvrpcpb::Context&>(*request.GetReflection()->MutableMessage(&request, context))
       .set_api_version(kvrpcpb::APIVersion::V2);
 }
 
-void FromApiV2(Message& response) {
-  const Bytes front = PlainKey(KeyMode::kTransactional, Keyspace(), "");
+void FromApiV2(Message& response, Keyspace keyspace) {
+  const Bytes front = PlainKey(KeyMode::kTransactional, keyspace, "");
   ChangeKeys(response, [&front](std::string& key) {
     ORRERY_ASSERT_THAT(key.starts_with(front), "API V2 answers a key without mode and keyspace");
     key.erase(0, front.size());

@@ -1,5 +1,7 @@
 #pragma once
 
+#include "api/keys.h"
+
 namespace google::protobuf {
 class Message;
 }
@@ -10,9 +12,9 @@ namespace orrery::faults {
 
 /// Puts mode and keyspace before every key of a request, says so in its context, and names the borders of ranges that
 /// have none.
-void ToApiV2(google::protobuf::Message& request);
+void ToApiV2(google::protobuf::Message& request, Keyspace keyspace);
 
 /// Takes them off every key of an answer. Asserts that they are there.
-void FromApiV2(google::protobuf::Message& response);
+void FromApiV2(google::protobuf::Message& response, Keyspace keyspace);
 
 }  // namespace orrery::faults

@@ -108,15 +108,22 @@ Bytes FromBatched(const TikvMethod& method, const Bytes& response) {
   return batched.GetReflection()->GetMessage(batched, &field).SerializeAsString();
 }
 
-Bytes ToApiV2(const TikvMethod& method, ByteView request) {
+Keyspace KeyspaceOf(const TikvMethod& method, ByteView request) {
   const std::unique_ptr<Message> message = Parse(InProtocol(method).input_type(), request);
-  ToApiV2(*message);
+  const FieldDescriptor* field = message->GetDescriptor()->FindFieldByName("context");
+  ORRERY_ASSERT(field != nullptr);
+  return {static_cast<const kvrpcpb::Context&>(message->GetReflection()->GetMessage(*message, field)).keyspace_id()};
+}
+
+Bytes ToApiV2(const TikvMethod& method, Keyspace keyspace, ByteView request) {
+  const std::unique_ptr<Message> message = Parse(InProtocol(method).input_type(), request);
+  ToApiV2(*message, keyspace);
   return message->SerializeAsString();
 }
 
-Bytes FromApiV2(const TikvMethod& method, const Bytes& response) {
+Bytes FromApiV2(const TikvMethod& method, Keyspace keyspace, const Bytes& response) {
   const std::unique_ptr<Message> message = Parse(InProtocol(method).output_type(), response);
-  FromApiV2(*message);
+  FromApiV2(*message, keyspace);
   return message->SerializeAsString();
 }
 

@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "api/keys.h"
 #include "api/service.h"
 #include "runtime/base/bytes.h"
 #include "runtime/rpc/rpc_types.h"
@@ -26,9 +27,12 @@ const TikvMethod* FindTikvMethod(RpcMethod method);
 Bytes ToBatched(const TikvMethod& method, ByteView request);
 Bytes FromBatched(const TikvMethod& method, const Bytes& response);
 
+/// The keyspace that the context of a transactional request names.
+Keyspace KeyspaceOf(const TikvMethod& method, ByteView request);
+
 /// A request of a transactional method as clients of API V2 send it, and the answer to it as one of V1 gets it.
-Bytes ToApiV2(const TikvMethod& method, ByteView request);
-Bytes FromApiV2(const TikvMethod& method, const Bytes& response);
+Bytes ToApiV2(const TikvMethod& method, Keyspace keyspace, ByteView request);
+Bytes FromApiV2(const TikvMethod& method, Keyspace keyspace, const Bytes& response);
 
 /// Clients of API V1 are told of regions by their own keys: gives an error of a transactional method the rows' borders,
 /// as our client expects them. Asserts that no two of the regions that it names hold the same keys.

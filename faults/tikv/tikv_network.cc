@@ -113,7 +113,9 @@ void TikvNetwork::AskStore(Endpoint to, const RpcRequestFrame& request, Deadline
   const bool batched = method.batched != nullptr && random_.Split(request.id.sequence).Chance(kBatchedShare);
   const bool transactional = IsTransactional(method.method);                           // Raw clients speak V2 anyway.
   const bool speaks_v2 = transactional && method.method != StoreMethod::kCoprocessor;  // TiDB asks that by V1.
-  const bool v2 = speaks_v2 && random_.Split("v2").Split(request.id.sequence).Chance(kV2Share);
+  const Keyspace keyspace = speaks_v2 ? KeyspaceOf(method, request.payload) : Keyspace();
+  const bool v2 =
+      keyspace != Keyspace() || (speaks_v2 && random_.Split("v2").Split(request.id.sequence).Chance(kV2Share));
   Bytes asked(request.payload);
   if (method.method == StoreMethod::kKvResolveLock &&
       random_.Split("whole").Split(request.id.sequence).Chance(kWholeRegionShare)) {
@@ -121,10 +123,11 @@ void TikvNetwork::AskStore(Endpoint to, const RpcRequestFrame& request, Deadline
     all.clear_keys();
     asked = all.SerializeAsString();
   }
-  if (v2) asked = ToApiV2(method, asked);
-  const auto done = [this, to, id = request.id, &method, batched, transactional, v2](Result<Bytes> answer) {
+  if (v2) asked = ToApiV2(method, keyspace, asked);
+  const auto done = [this, to, id = request.id, &method, batched, transactional, v2, keyspace](Result<Bytes> answer) {
     if (answer.ok() && batched) answer = FromBatched(method, *answer);
-    if (answer.ok() && transactional) answer = v2 ? FromApiV2(method, *answer) : WithRowBorders(method, *answer);
+    if (answer.ok() && transactional)
+      answer = v2 ? FromApiV2(method, keyspace, *answer) : WithRowBorders(method, *answer);
     Answer(to, id, answer);
   };
   GrpcLine& line = LineTo(addresses_(to.node).store);

@@ -1,0 +1,114 @@
+#include "workloads/txn/abandon_workload.h"
+
+#include <algorithm>
+
+#include "client/manual_transaction.h"
+#include "client/transaction.h"
+#include "runtime/clock.h"
+#include "runtime/fiber/scheduler.h"
+#include "runtime/runtime.h"
+#include "workloads/values.h"
+
+namespace orrery {
+namespace {
+
+/// The last usable ones, far from those that tenants get.
+constexpr uint32_t kAbandonKeyspaces[] = {kKeyspaceMax - 2, kKeyspaceMax - 1};
+constexpr uint64_t kAbandonTtlsMs[] = {1000, 3'600'000, UINT64_MAX};
+/// Transactions start up to so far in the past, so that the safe point reaches them while faults still happen.
+constexpr uint64_t kAbandonAgeMaxMs = 10'000;
+/// Their logical part is from here on, which keeps them apart from the timestamps that were given out then.
+constexpr uint64_t kAbandonFirstLogical = 1 << 17;
+
+/// Waits until `key` has no lock. The timestamp at which its value was committed; zero if it has none.
+Result<uint64_t> AwaitAbandonedKey(WorkloadClient& client, Keyspace keyspace, const Bytes& key, Deadline deadline) {
+  const ManualTransaction observer{.regions = client.transactions->regions(), .keyspace = keyspace};
+  while (true) {
+    ORRERY_ASSIGN_OR_RETURN(const kvrpcpb::MvccInfo info, observer.Inspect(key, deadline));
+    if (!info.has_lock()) {
+      const bool has_value = !info.writes().empty() && info.writes(0).type() == kvrpcpb::Put;
+      return has_value ? info.writes(0).commit_ts() : uint64_t{0};
+    }
+    client.runtime.scheduler.SleepFor(seconds(1));
+    if (deadline.PassedAt(client.runtime.clock.Now())) {
+      return Status(StatusCode::kTimeout, "garbage collection has left the lock on key " + Printable(key) +
+                                              " in keyspace " + std::to_string(keyspace.id));
+    }
+  }
+}
+
+}  // namespace
+
+Operation AbandonWorkload::Draw(uint32_t, Random random) const {
+  return Operation{.kind = OperationKind::kTransact, .detail = random.Below(uint64_t{1} << 31)};
+}
+
+void AbandonWorkload::Run(WorkloadClient& client, const Operation& operation) {
+  const auto count = [&](uint64_t WorkloadStats::*outcome) {
+    ++(stats_.*outcome);
+    ++(client.stats.*outcome);
+  };
+  const Deadline deadline = Deadline::After(client.runtime.clock.Now(), options_.operation_timeout);
+  const Result<Timestamp> now = client.transactions->Now(deadline);
+  if (!now.ok()) return count(&WorkloadStats::failed);
+  Random draw = Random(operation.detail).Split("abandon");
+  const uint64_t number = ValueNumber(client.index, operation.ordinal);
+  Abandoned& record =
+      abandoned_.emplace_back(Abandoned{.keyspace = {kAbandonKeyspaces[draw.Below(std::size(kAbandonKeyspaces))]},
+                                        .primary = options_.key_prefix + NumberedKey("abandon-primary", number),
+                                        .secondary = options_.key_prefix + NumberedKey("abandon-secondary", number)});
+  const uint64_t age_ms = std::min(1 + draw.Below(kAbandonAgeMaxMs), PhysicalMs(*now));
+  const uint64_t logical = kAbandonFirstLogical + abandoned_.size() % kAbandonFirstLogical;
+  const ManualTransaction txn{.regions = client.transactions->regions(),
+                              .keyspace = record.keyspace,
+                              .start = MakeTimestamp(PhysicalMs(*now) - age_ms, logical),
+                              .primary = record.primary,
+                              .ttl_ms = kAbandonTtlsMs[draw.Below(std::size(kAbandonTtlsMs))],
+                              .min_commit = now->Next()};
+  const auto stage = static_cast<Stage>(draw.Below(static_cast<uint64_t>(Stage::kCount)));
+  const Status status = RunUpTo(stage, client, txn, record, deadline);
+  if (status.code() == StatusCode::kConflict) record.commits = false;  // The safe point has overtaken it.
+  if (status.ok() || status.code() == StatusCode::kConflict) return count(&WorkloadStats::acknowledged);
+  count(record.commits.has_value() ? &WorkloadStats::failed : &WorkloadStats::unknown);
+}
+
+Status AbandonWorkload::RunUpTo(Stage stage, WorkloadClient& client, ManualTransaction txn, Abandoned& record,
+                                Deadline deadline) const {
+  if (stage == Stage::kLocked) {
+    ORRERY_RETURN_IF_ERROR(txn.Lock(record.primary, deadline));
+    return txn.Lock(record.secondary, deadline);
+  }
+  const Bytes value(options_.value_bytes, 'v');
+  if (stage == Stage::kSecondaryOnly) return txn.Prewrite(record.secondary, value, deadline).status();
+  if (stage == Stage::kAsyncPartial || stage == Stage::kAsyncComplete) txn.secondaries = {record.secondary};
+  ORRERY_ASSIGN_OR_RETURN(const bool primary_async, txn.Prewrite(record.primary, value, deadline));
+  if (stage == Stage::kAsyncPartial) return Status::Ok();
+  if (primary_async) record.commits.reset();
+  ORRERY_ASSIGN_OR_RETURN(const bool secondary_async, txn.Prewrite(record.secondary, value, deadline));
+  record.commits = primary_async && secondary_async;
+  if (stage != Stage::kPrimaryCommitted) return Status::Ok();
+  ORRERY_ASSIGN_OR_RETURN(const Timestamp commit, client.transactions->Now(deadline));
+  record.commits.reset();
+  ORRERY_RETURN_IF_ERROR(txn.Commit(record.primary, commit, deadline));
+  record.commits = true;
+  return Status::Ok();
+}
+
+Status AbandonWorkload::Finish(WorkloadClient& client, Deadline deadline) {
+  for (const Abandoned& txn : abandoned_) {
+    ORRERY_ASSIGN_OR_RETURN(const uint64_t primary, AwaitAbandonedKey(client, txn.keyspace, txn.primary, deadline));
+    ORRERY_ASSIGN_OR_RETURN(const uint64_t secondary, AwaitAbandonedKey(client, txn.keyspace, txn.secondary, deadline));
+    const bool committed = primary != 0;
+    if (primary == secondary && txn.commits.value_or(committed) == committed) continue;
+    const char* const wrong_outcome = committed ? "committed-unasked" : "lost-commit";
+    report_ = LawReport::Broken("abandoned-transaction",
+                                "in keyspace " + std::to_string(txn.keyspace.id) + ", " + Printable(txn.primary) +
+                                    " has commit timestamp " + std::to_string(primary) + " and its secondary " +
+                                    std::to_string(secondary),
+                                primary == secondary ? wrong_outcome : "torn");
+    break;
+  }
+  return Status::Ok();
+}
+
+}  // namespace orrery
