@@ -66,7 +66,7 @@ void TxnService::Serve(const char* name, Handler<Request, Response> handler, con
     Status status = CheckIsolationLevel(work->request);
     if (status.ok()) status = (this->*handler)(at_work, work->request, response);
     if (!status.ok()) Refuse(at_work, std::move(status), response);
-    work->reply(response);
+    work->reply(std::move(response));
   });
   if (spawned) return;
   Response response;

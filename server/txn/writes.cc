@@ -22,12 +22,6 @@ Status Invalid(std::string why) {
   return Status(StatusCode::kInvalidArgument, std::move(why));
 }
 
-/// Freeing a large set in one step would stall the event loop. May suspend.
-template <class Key>
-void FreeKeySet(std::set<Key>& keys) {
-  for (; !keys.empty(); YieldAfterWork()) keys.erase(keys.begin());
-}
-
 Result<KeyMutation::Kind> KindOf(kvrpcpb::Op op) {
   switch (op) {
     case kvrpcpb::Op::Put: return KeyMutation::Kind::kPut;
@@ -90,7 +84,7 @@ Result<std::vector<KeyMutation>> MutationsOf(const kvrpcpb::PrewriteRequest& req
     if (constraint.index() >= mutations.size()) return Invalid("a constraint is for a key that is not there");
     mutations[constraint.index()].locked_as_of = Timestamp(constraint.expected_for_update_ts());
   }
-  FreeKeySet(seen);
+  ClearInSlices(seen);
   return mutations;
 }
 
@@ -118,7 +112,7 @@ bool HasAllKeys(const PrewriteTerms& terms, const std::vector<KeyMutation>& muta
   }
   const bool all = keys.contains(terms.primary) && std::all_of(terms.secondaries.begin(), terms.secondaries.end(),
                                                                [&](const Bytes& key) { return keys.contains(key); });
-  FreeKeySet(keys);
+  ClearInSlices(keys);
   return all;
 }
 
@@ -159,7 +153,7 @@ Result<txn::LockRequest> LockRequestOf(const kvrpcpb::PessimisticLockRequest& re
     wanted.keys.push_back(
         {.row_key = keys.Row(mutation.key()), .must_miss = mutation.assertion() == kvrpcpb::Assertion::NotExist});
   }
-  FreeKeySet(seen);
+  ClearInSlices(seen);
   return wanted;
 }
 
@@ -207,7 +201,7 @@ Result<std::vector<Bytes>> TxnService::Rows(Call& call, const google::protobuf::
     ORRERY_RETURN_IF_ERROR(CheckTxnKey(key));
     if (seen.insert(key).second) rows.push_back(call.keys.Row(key));
   }
-  FreeKeySet(seen);
+  ClearInSlices(seen);
   call.row_key = rows.front();
   return rows;
 }
