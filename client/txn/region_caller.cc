@@ -48,7 +48,7 @@ RegionCaller::RegionCaller(Runtime& runtime, RpcClient& rpc, ClientOptions optio
       rpc_(rpc),
       random_(runtime.random.Split("region-caller").Split(rpc.NextUser())),
       options_(std::move(options)),
-      regions_(runtime, rpc, options_.stores, options_.attempt_timeout) {
+      regions_(runtime, rpc, options_.stores, options_.attempt_timeout, options_.attempt_timeout_max) {
   ORRERY_ASSERT(options_.Validate().ok());
 }
 
@@ -106,18 +106,21 @@ Status RegionCaller::AskLeader(const Call& call, const Route& route, Deadline de
   Backoff backoff = NewBackoff();
   Status last;
   size_t silences = 0;
+  size_t timeouts = 0;
   while (!deadline.PassedAt(runtime_.clock.Now())) {
     const StoreId target = route->router.Target();
     const RegionMember* member = route->region.MemberOn(target);
     Next next = Next::kMoved;
     if (member != nullptr) {
       Name(route->region, *member, call.context);
-      const Deadline attempt = deadline.Earlier(Deadline::After(runtime_.clock.Now(), options_.attempt_timeout));
+      const Duration timeout = options_.AttemptTimeout(timeouts, call.request.ByteSizeLong());
+      const Deadline attempt = deadline.Earlier(Deadline::After(runtime_.clock.Now(), timeout));
       const Bytes request = call.request.SerializeAsString();
       // The copy counts also where the request itself does not get out of this process.
       if (Repeat(target, call.method, request) && maybe_done != nullptr) *maybe_done = true;
       const RpcReply reply = rpc_.CallForReply(Endpoint{NodeIdOf(target)}, call.method, request, attempt);
       last = reply.status;
+      if (attempt.PassedAt(runtime_.clock.Now())) ++timeouts;
       if (last.ok()) {
         if (!call.response.ParseFromString(reply.payload)) {
           return Status(StatusCode::kCorruption, "store " + ToString(target) + " sent a malformed answer");
