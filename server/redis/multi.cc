@@ -88,6 +88,7 @@ bool RedisCommandSession::Unwatch(const Order& order, RespWriter& reply) {
 bool RedisCommandSession::Reset(const Order&, RespWriter& reply) {
   Forget();
   LeaveAll();
+  client_->AppendMessages();
   choices_ = {.authenticated = service_.shared().password.empty()};
   reply.set_protocol(2);
   reply.Simple("RESET");

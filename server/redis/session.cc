@@ -6,9 +6,11 @@
 
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
+#include "runtime/fiber/fiber.h"
 #include "runtime/log.h"
 #include "runtime/runtime.h"
 #include "server/redis/arguments.h"
+#include "server/redis/large_containers.h"
 #include "server/redis/long_reply.h"
 #include "server/redis/service.h"
 
@@ -44,7 +46,13 @@ RedisCommandSession::RedisCommandSession(RedisService& service)
   choices_.authenticated = service.shared().password.empty();
 }
 
+void RedisCommandSession::Close() {
+  LeaveAll();
+  Forget();
+}
+
 RedisCommandSession::~RedisCommandSession() {
+  const NoSuspendScope at_once("a session is destroyed");
   LeaveAll();
   service_.shared().peers.erase(number_);
   --service_.shared().counts.connected;

@@ -20,6 +20,9 @@ class RedisCommandSession final : public RedisSession, private RedisListener {
   ~RedisCommandSession() override;
 
   bool Answer(std::vector<RespCommand> commands, RedisClient& client, RespWriter& reply) override;
+  bool authenticated() const override { return choices_.authenticated; }
+  bool subscribed() const override { return !channels_.empty() || !patterns_.empty(); }
+  void Close() override;
 
  private:
   /// A command whose name and number of words are known to be right.

@@ -2,6 +2,7 @@
 #include <utility>
 
 #include "server/redis/arguments.h"
+#include "server/redis/large_containers.h"
 #include "server/redis/service.h"
 #include "server/redis/session.h"
 
@@ -20,7 +21,7 @@ constexpr std::string_view kMayAlsoSay[] = {"ping",  "psubscribe",  "punsubscrib
 }  // namespace
 
 bool RedisCommandSession::OnlyListens(const RespWriter& reply) const {
-  return reply.protocol() == 2 && !(channels_.empty() && patterns_.empty());
+  return reply.protocol() == 2 && subscribed();
 }
 
 /// False: it was answered here.
@@ -40,14 +41,14 @@ bool RedisCommandSession::MaySay(const Order& order, RespWriter& reply) {
 }
 
 void RedisCommandSession::Hear(const RedisMessage& message, const Bytes* pattern) {
-  RespWriter told;
-  told.set_protocol(protocol_);
-  told.Push(pattern == nullptr ? 3 : 4);
-  told.Bulk(pattern == nullptr ? "message" : "pmessage");
-  if (pattern != nullptr) told.Bulk(*pattern);
-  told.Bulk(message.channel);
-  told.Bulk(message.text);
-  client_->Tell(told.out());
+  client_->Tell([&](RespWriter& told) {
+    told.set_protocol(protocol_);
+    told.Push(pattern == nullptr ? 3 : 4);
+    told.Bulk(pattern == nullptr ? "message" : "pmessage");
+    if (pattern != nullptr) told.Bulk(*pattern);
+    told.Bulk(message.channel);
+    told.Bulk(message.text);
+  });
 }
 
 /// SUBSCRIBE, PSUBSCRIBE, UNSUBSCRIBE and PUNSUBSCRIBE: an answer for each name.
@@ -61,9 +62,10 @@ bool RedisCommandSession::Listen(const Order& order, RespWriter& reply) {
     return true;
   }
   std::set<Bytes>& joined = by_pattern ? patterns_ : channels_;
-  std::vector<Bytes> names(order.words.begin() + 1, order.words.end());
-  const bool all = names.empty();
-  if (all) names.assign(joined.begin(), joined.end());
+  protocol_ = reply.protocol();
+  std::vector<Bytes> all;
+  if (order.words.size() == 1) all.assign(joined.begin(), joined.end());
+  const std::span<const Bytes> names = all.empty() ? std::span(order.words).subspan(1) : std::span<const Bytes>(all);
   const auto answer = [&](const Bytes* name) {
     reply.Push(3);
     reply.Bulk(verb);
@@ -73,6 +75,7 @@ bool RedisCommandSession::Listen(const Order& order, RespWriter& reply) {
   if (names.empty()) answer(nullptr);
   for (const Bytes& name : names) {
     leaves ? Leave(by_pattern, name) : Join(by_pattern, name);
+    if (leaves) client_->AppendMessages();
     if (names_bytes_ > kNamesBytesMax) {
       Leave(by_pattern, name);
       reply.Error("ERR the names of all channels that a client listens to are too long together");
@@ -97,25 +100,30 @@ void RedisCommandSession::Leave(bool by_pattern, const Bytes& name) {
 
 void RedisCommandSession::LeaveAll() {
   for (const bool by_pattern : {false, true}) {
-    const std::set<Bytes> names = by_pattern ? patterns_ : channels_;
-    for (const Bytes& name : names) Leave(by_pattern, name);
+    const std::set<Bytes>& names = by_pattern ? patterns_ : channels_;
+    while (!names.empty()) {
+      Leave(by_pattern, Bytes(*names.begin()));
+      YieldAfterWork();
+    }
   }
 }
 
 /// Tells what a transaction has published, now that it has taken effect, and puts the numbers of those who have heard
 /// it where the answers of PUBLISH belong.
 void RedisCommandSession::Publish(const std::vector<Publication>& publications, RespWriter& reply) {
-  size_t shift = 0;
+  if (publications.empty()) return;
+  const size_t begin = publications.front().answer;
+  RespWriter rest;
+  rest.Append(reply, begin, reply.size());
+  reply.ReturnTo(begin);
+  size_t copied = 0;
   for (const Publication& publication : publications) {
-    const uint64_t heard = service_.shared().channels.Publish(publication.message);
-    const size_t at = publication.answer + shift;
-    const size_t size = reply.size();
-    const Bytes behind = reply.out().substr(at);
-    reply.ReturnTo(at);
-    reply.Integer(static_cast<int64_t>(heard));
-    reply.Append(behind);
-    shift += reply.size() - size;
+    reply.Append(rest, copied, publication.answer - begin);
+    copied = publication.answer - begin;
+    reply.Integer(static_cast<int64_t>(service_.shared().channels.Publish(publication.message)));
   }
+  reply.Append(rest, copied, rest.size());
+  rest.Clear();
 }
 
 }  // namespace orrery

@@ -7,6 +7,10 @@
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/domain.h"
+#include "runtime/fiber/fiber.h"
+#include "runtime/fiber/long_work.h"
+#include "runtime/fiber/scheduler.h"
+#include "runtime/fiber/timer.h"
 #include "runtime/log.h"
 #include "runtime/runtime.h"
 #include "runtime/stream.h"
@@ -23,8 +27,15 @@ constexpr size_t kFlushBytes = size_t{256} << 10;
 /// Commands that are answered together, if they have come together.
 constexpr size_t kTogetherMax = 64;
 constexpr size_t kTogetherBytesMax = size_t{1} << 20;
-/// What a client may send ahead while one of its commands waits.
-constexpr size_t kAheadBytesMax = size_t{1} << 20;
+/// What an authenticated client may send ahead even when others have used up the shared limit.
+constexpr size_t kAheadBytesMin = size_t{1} << 20;
+/// A write that takes longer is waiting for the client, which may itself be waiting to write.
+constexpr Duration kWriteStall = milliseconds(10);
+/// Timeouts for writing apply to this much at a time.
+constexpr size_t kWriteStepBytes = size_t{256} << 10;
+/// For the worst input: empty lines.
+constexpr size_t kParsedBytesPerWorkUnit = 32;
+constexpr size_t kWorkUnitsPerCommand = 2;
 
 }  // namespace
 
@@ -32,41 +43,98 @@ std::string RedisConnection::Name() const {
   return stream_.PeerName();
 }
 
+Bytes RedisConnection::Receive(Deadline deadline) {
+  Bytes piece(std::max(read_bytes_, kIdleReadBytes), '\0');
+  const size_t got = stream_.Read(piece, deadline).value_or(0);
+  const bool busy = got == piece.size() && session_.authenticated();
+  read_bytes_ = busy ? std::min(piece.size() * kReadGrowth, kBusyReadBytes) : 0;
+  piece.resize(got);
+  return piece;
+}
+
 /// False: the client has no more.
 bool RedisConnection::Fill() {
-  Bytes piece(std::max(read_bytes_, kIdleReadBytes), '\0');
-  const Duration patience = reader_.begun() ? options_.patience : options_.idle_max;
-  reading_ = true;
-  news_.NotifyAll();
-  const Result<size_t> got = stream_.Read(piece, Deadline::After(runtime_.clock.Now(), patience));
-  reading_ = false;
-  if (!got.ok() || *got == 0) return false;
-  read_bytes_ = *got == piece.size() ? std::min(piece.size() * kReadGrowth, kBusyReadBytes) : 0;
-  reader_.Feed(ByteView(piece).substr(0, *got));
+  Bytes piece;
+  if (ahead_.bytes() > 0) {
+    piece = ahead_.Pop();
+  } else {
+    const Duration patience = reader_.begun() ? options_.patience : options_.idle_max;
+    const bool exempt = session_.subscribed() && !reader_.begun();
+    reading_ = true;
+    news_.NotifyAll();
+    piece = Receive(exempt ? Deadline::Never() : Deadline::After(runtime_.clock.Now(), patience));
+    reading_ = false;
+  }
+  reader_.Feed(piece);
+  YieldAfterWork(1 + piece.size() / kParsedBytesPerWorkUnit);
+  return !piece.empty();
+}
+
+bool RedisConnection::ReadAhead() {
+  while (session_.authenticated() && ahead_.bytes() < options_.ahead_bytes_max &&
+         (ahead_.bytes() < kAheadBytesMin || ahead_.total_bytes() < options_.ahead_total_bytes_max)) {
+    const Bytes piece = Receive(Deadline::Never());
+    if (piece.empty()) return false;
+    ORRERY_PROBE(runtime_.probes, "redis.read_ahead");
+    ahead_.Push(piece);
+    YieldAfterWork(WorkOfBytes(piece.size()));
+  }
   return true;
 }
 
+/// Many clients write a whole pipeline before they read. Killed as soon as the write makes progress.
+void RedisConnection::ReadWhileWriteStalls() {
+  if (!overflowed_) {
+    if (!ReadAhead()) return;
+    runtime_.scheduler.SleepFor(options_.overflow_timeout);
+  }
+  // Dropping the rest lets the client finish writing, and so get to its replies and the error.
+  while (!Receive(Deadline::Never()).empty()) {
+    overflowed_ = true;
+    ahead_.Clear();
+    YieldAfterWork(WorkOfBytes(kBusyReadBytes));
+  }
+}
+
 bool RedisConnection::SendPart() {
+  Task reading;
+  Timer stall(runtime_.scheduler, [this, &reading] {
+    reading = runtime_.domain.Spawn("redis: read ahead", [this] { ReadWhileWriteStalls(); });
+  });
+  if (writing_.locked()) stall.Arm(runtime_.clock.Now() + kWriteStall);
   const MutexLock lock(writing_);
-  if (reply_.size() == 0) return true;
-  const Status written = stream_.WriteAll(reply_.out(), Deadline::After(runtime_.clock.Now(), options_.patience));
-  reply_.Clear();
+  Status written;
+  for (size_t sent = 0; written.ok() && sent < reply_.size();) {
+    const ByteView piece = reply_.PieceAt(sent).substr(0, kWriteStepBytes);
+    const Instant now = runtime_.clock.Now();
+    reading.Reset();
+    stall.Arm(now + kWriteStall);
+    written = stream_.WriteAll(piece, Deadline::After(now, options_.patience));
+    sent += piece.size();
+  }
   if (!written.ok()) stream_.Close();  // Nothing may follow a part of a string.
+  reply_.Clear();
   return written.ok();
+}
+
+void RedisConnection::AppendMessages() {
+  const RespWriter messages = std::exchange(told_, {});
+  reply_.Append(messages, 0, messages.size());
 }
 
 /// Between two answers.
 bool RedisConnection::Flush() {
-  reply_.Append(std::exchange(told_, {}));
+  AppendMessages();
   return SendPart();
 }
 
-void RedisConnection::Tell(ByteView message) {
+void RedisConnection::Tell(FunctionRef<void(RespWriter&)> write) {
+  const NoSuspendScope whole("a message is queued as a whole");
   if (told_.size() > options_.told_bytes_max) {
     ORRERY_PROBE(runtime_.probes, "redis.deaf");
     return End();
   }
-  told_ += message;
+  write(told_);
   if (!telling_.running()) telling_ = runtime_.domain.Spawn("redis: tell", [this] { KeepTelling(); });
   news_.NotifyAll();
 }
@@ -75,10 +143,12 @@ void RedisConnection::Tell(ByteView message) {
 void RedisConnection::KeepTelling() {
   Status written;
   while (written.ok()) {
-    news_.Await([this] { return !told_.empty() && quiet(); });
+    news_.Await([this] { return told_.size() > 0 && quiet(); });
     const MutexLock lock(writing_);
-    const Bytes news = std::exchange(told_, {});
-    written = stream_.WriteAll(news, Deadline::After(runtime_.clock.Now(), options_.patience));
+    const RespWriter news = std::exchange(told_, {});
+    for (size_t sent = 0; written.ok() && sent < news.size(); sent += news.PieceAt(sent).size()) {
+      written = stream_.WriteAll(news.PieceAt(sent), Deadline::After(runtime_.clock.Now(), options_.patience));
+    }
   }
   End();
 }
@@ -86,18 +156,44 @@ void RedisConnection::KeepTelling() {
 std::vector<RespCommand> RedisConnection::TakeCommands(Status* malformed) {
   std::vector<RespCommand> commands;
   size_t bytes = 0;
-  while (commands.size() < kTogetherMax && bytes < kTogetherBytesMax) {
+  // The limits for a command depend on whether the one before it was a successful AUTH.
+  const size_t count_max = session_.authenticated() ? kTogetherMax : 1;
+  reader_.set_authenticated(session_.authenticated());
+  while (commands.size() < count_max && bytes < kTogetherBytesMax) {
     Result<std::optional<RespCommand>> command = reader_.Next();
     *malformed = command.status();
     if (!command.ok() || !*command) break;
     bytes += BytesOf(**command);
     commands.push_back(**std::move(command));
+    YieldAfterWork(kWorkUnitsPerCommand);
   }
   return commands;
 }
 
 void RedisConnection::Serve() {
+  AnswerCommands();
+  telling_.Reset();
+  session_.Close();
+  ahead_.Clear();
+}
+
+void RedisConnection::RefuseRestOfPipeline() {
+  ORRERY_LOG(runtime_.log, LogLevel::kWarn, "redis",
+             "{}: pipeline too long, and its replies are not read; closing the connection", stream_.PeerName());
+  reply_.Error(
+      "ERR pipeline too long: too much was sent without reading replies; this command and all after it were not "
+      "executed");
+  if (!SendPart() || !stream_.FinishWriting().ok()) return;
+  // Closing with unread input would reset the connection, and the client would lose replies.
+  const Deadline deadline = Deadline::After(runtime_.clock.Now(), options_.overflow_timeout);
+  while (!deadline.PassedAt(runtime_.clock.Now()) && !Receive(deadline).empty()) {
+    YieldAfterWork(WorkOfBytes(kBusyReadBytes));
+  }
+}
+
+void RedisConnection::AnswerCommands() {
   while (!gone_ && !ending_) {
+    if (overflowed_) return RefuseRestOfPipeline();
     Status malformed;
     std::vector<RespCommand> commands = TakeCommands(&malformed);
     const bool none = commands.empty();
@@ -105,11 +201,11 @@ void RedisConnection::Serve() {
     if (!malformed.ok()) {
       ORRERY_PROBE(runtime_.probes, "redis.malformed");
       ORRERY_LOG(runtime_.log, LogLevel::kWarn, "redis", "{}: {}", stream_.PeerName(), malformed.message());
-      reply_.Error("ERR " + std::string(malformed.message()));
+      if (malformed.code() != StatusCode::kClosed) reply_.Error("ERR " + std::string(malformed.message()));
       break;
     }
-    if (none && (!Flush() || !Fill())) return;
-    if (reply_.size() >= kFlushBytes && !Flush()) return;
+    if ((none || reply_.size() >= kFlushBytes) && !Flush()) return;
+    if (none && !overflowed_ && !ending_ && !Fill()) return;
   }
   if (Flush()) stream_.FinishWriting().IgnoreError();  // It may have hung up already.
 }
@@ -122,22 +218,14 @@ void RedisConnection::End() {
   waiting_->NotifyAll();
 }
 
-/// Hears the client out while a command of it waits, so that somebody notices when it hangs up.
-void RedisConnection::Listen(Condition& changed) {
-  Bytes piece(kIdleReadBytes, '\0');
-  while (reader_.held() < kAheadBytesMax) {
-    const Result<size_t> got = stream_.Read(piece, Deadline::Never());
-    if (!got.ok() || *got == 0) {
-      gone_ = true;
-      return changed.NotifyAll();
-    }
-    reader_.Feed(ByteView(piece).substr(0, *got));
-  }
-}
-
 bool RedisConnection::WaitFor(Condition& changed, FunctionRef<bool()> done, Deadline deadline) {
   if (!Flush()) return false;
-  const Task listening = runtime_.domain.Spawn("redis: listen", [this, &changed] { Listen(changed); });
+  // Reads on while the command waits, to notice when the client hangs up.
+  const Task listening = runtime_.domain.Spawn("redis: listen", [this, &changed] {
+    if (ReadAhead()) return;
+    gone_ = true;
+    changed.NotifyAll();
+  });
   waiting_ = &changed;
   news_.NotifyAll();
   static_cast<void>(changed.AwaitUntil(deadline, [&] { return gone_ || done(); }));

@@ -7,6 +7,7 @@
 #include "runtime/base/time.h"
 #include "runtime/fiber/mutex.h"
 #include "runtime/fiber/task.h"
+#include "server/door/redis/read_ahead.h"
 #include "server/door/redis/resp_reader.h"
 #include "server/door/redis/resp_writer.h"
 
@@ -24,6 +25,12 @@ class RedisSession {
   /// Writes the answers to commands that came together, one for each. False: the connection ends behind the last one
   /// that was answered. Suspends.
   virtual bool Answer(std::vector<RespCommand> commands, RedisClient& client, RespWriter& reply) = 0;
+  /// False while the client still has to give a password: it is then allowed little memory.
+  virtual bool authenticated() const { return true; }
+  /// A subscriber is never idle, however long it sends nothing.
+  virtual bool subscribed() const { return false; }
+  /// Called when the connection has ended, to free what would take a destructor too long. May yield.
+  virtual void Close() {}
 };
 
 /// Who sent the command.
@@ -41,26 +48,39 @@ class RedisClient {
   virtual bool SendPart() = 0;
   /// Sends what answers nothing, behind all answers so far, also while the client says nothing. A client that does not
   /// take in what it is told loses its connection. Does not suspend.
-  virtual void Tell(ByteView message) = 0;
+  virtual void Tell(FunctionRef<void(RespWriter&)> write) = 0;
+  /// Moves unsent messages of Tell() into the reply, so that they precede the next answer. May yield.
+  virtual void AppendMessages() = 0;
 };
 
 struct RedisConnectionOptions {
   RespLimits limits;
   /// Between the pieces of one command, and for taking an answer in. Then the connection ends.
   Duration patience = minutes(1);
-  /// A client that says nothing for so long has gone.
+  /// A client that says nothing for so long has gone, unless it is subscribed or blocked.
   Duration idle_max = hours(12);
   /// Told and not yet taken in.
   size_t told_bytes_max = size_t{32} << 20;
+  /// Input that is buffered while a client does not read its replies: for one connection, and for all together.
+  size_t ahead_bytes_max = size_t{256} << 20;
+  size_t ahead_total_bytes_max = size_t{1} << 30;
+  /// A client that has reached either limit and reads nothing for this long gets an error and is disconnected.
+  Duration overflow_timeout = seconds(5);
 };
 
 /// One client of Redis' protocol: its commands are answered one after the other. Answers to what came together travel
 /// together.
 class RedisConnection final : private RedisClient {
  public:
-  /// All of them outlive it.
-  RedisConnection(Runtime& runtime, const RedisConnectionOptions& options, RedisSession& session, Stream& stream)
-      : runtime_(runtime), options_(options), session_(session), stream_(stream), reader_(options.limits) {}
+  /// All of them outlive it. `ahead_total_bytes` is shared by the connections of a listener.
+  RedisConnection(Runtime& runtime, const RedisConnectionOptions& options, RedisSession& session, Stream& stream,
+                  size_t& ahead_total_bytes)
+      : runtime_(runtime),
+        options_(options),
+        session_(session),
+        stream_(stream),
+        reader_(options.limits),
+        ahead_(ahead_total_bytes) {}
 
   /// Until either side ends it. Suspends.
   void Serve();
@@ -72,7 +92,8 @@ class RedisConnection final : private RedisClient {
   std::string Name() const override;
   bool WaitFor(Condition& changed, FunctionRef<bool()> done, Deadline deadline) override;
   bool SendPart() override;
-  void Tell(ByteView message) override;
+  void Tell(FunctionRef<void(RespWriter&)> write) override;
+  void AppendMessages() override;
 
   /// No command is being answered.
   bool quiet() const { return reading_ || waiting_ != nullptr; }
@@ -81,13 +102,21 @@ class RedisConnection final : private RedisClient {
   std::vector<RespCommand> TakeCommands(Status* malformed);
   bool Fill();
   bool Flush();
-  void Listen(Condition& changed);
+  void AnswerCommands();
+  /// Empty: the client has hung up, or the deadline has passed.
+  Bytes Receive(Deadline deadline);
+  /// Buffers input up to the limit. False: the client hung up first.
+  bool ReadAhead();
+  void ReadWhileWriteStalls();
+  void RefuseRestOfPipeline();
 
   Runtime& runtime_;
   const RedisConnectionOptions& options_;
   RedisSession& session_;
   Stream& stream_;
   RespReader reader_;
+  RedisReadAhead ahead_;
+  bool overflowed_ = false;  ///< Input was dropped: no further command may run.
   RespWriter reply_;
   size_t read_bytes_ = 0;  ///< At the next time; 0: it is not known to send much.
   bool gone_ = false;
@@ -96,7 +125,7 @@ class RedisConnection final : private RedisClient {
   Condition* waiting_ = nullptr;  ///< What its present command waits for.
 
   Mutex writing_;
-  Bytes told_;  ///< Not yet sent.
+  RespWriter told_;  ///< Not yet sent.
   Condition news_{"redis: news"};
   Task telling_;  ///< Only for clients that are told something.
 };

@@ -1,4 +1,5 @@
 #include "server/door/redis/resp_reader.h"
+#include "runtime/fiber/long_work.h"
 
 #include <algorithm>
 #include <charconv>
@@ -9,6 +10,30 @@ namespace {
 
 /// Behind every length and every string.
 constexpr ByteView kLineEnd = "\r\n";
+constexpr int64_t kUnauthenticatedWordsMax = 10;
+constexpr int64_t kUnauthenticatedWordBytesMax = 16 << 10;
+/// Once so much has arrived, room is reserved for all that was announced: regrowing would copy megabytes at once.
+constexpr size_t kWordsBeforeReserve = 16384;
+constexpr size_t kBytesBeforeReserve = size_t{512} << 10;
+
+/// "PUT /path HTTP/1.1".
+bool IsHttpRequestLine(const RespCommand& words) {
+  return words.size() == 3 && words[2].starts_with("HTTP/") &&
+         (words[1].starts_with('/') || words[1] == "*" || words[1].find("://") != Bytes::npos);
+}
+
+/// "POST" or a Host header, in any case.
+bool IsHttpWord(ByteView word) {
+  Bytes start(word.substr(0, 5));
+  for (char& byte : start) {
+    if (byte >= 'A' && byte <= 'Z') byte = static_cast<char>(byte - 'A' + 'a');
+  }
+  return start == "post" || start == "host:";
+}
+
+Status HttpRefused() {
+  return Status(StatusCode::kClosed, "an HTTP request was sent to the Redis port; closing the connection");
+}
 
 Status ProtocolError(std::string words) {
   return Status(StatusCode::kInvalidArgument, "Protocol error: " + std::move(words));
@@ -73,7 +98,10 @@ bool TakeQuoted(ByteView line, char quote, size_t* at, Bytes& word) {
 
 size_t BytesOf(const RespCommand& command) {
   size_t bytes = 0;
-  for (const Bytes& word : command) bytes += sizeof(Bytes) + word.size();
+  for (const Bytes& word : command) {
+    bytes += sizeof(Bytes) + word.size();
+    YieldAfterWork();
+  }
   return bytes;
 }
 
@@ -115,11 +143,13 @@ Result<bool> RespReader::Begin(ByteView line) {
   if (!line.starts_with('*')) {
     std::optional<RespCommand> words = SplitWords(line);
     if (!words) return ProtocolError("unbalanced quotes in request");
+    if (first_command_ && IsHttpRequestLine(*words)) return HttpRefused();
     command_ = *std::move(words);
     return !command_.empty();
   }
   const std::optional<int64_t> count = ParseLength(line.substr(1));
   if (!count || *count > static_cast<int64_t>(limits_.arguments_max)) return ProtocolError("invalid multibulk length");
+  if (!authenticated_ && *count > kUnauthenticatedWordsMax) return ProtocolError("unauthenticated multibulk length");
   arguments_left_ = static_cast<uint64_t>(std::max<int64_t>(*count, 0));
   return false;
 }
@@ -132,9 +162,11 @@ Status RespReader::BeginArgument(ByteView line) {
   if (!size || *size < 0 || *size > static_cast<int64_t>(limits_.argument_bytes_max)) {
     return ProtocolError("invalid bulk length");
   }
+  if (!authenticated_ && *size > kUnauthenticatedWordBytesMax) return ProtocolError("unauthenticated bulk length");
   command_bytes_ += static_cast<size_t>(*size) + sizeof(Bytes);
   if (command_bytes_ > limits_.command_bytes_max) return ProtocolError("the command is too large");
   argument_left_ = static_cast<size_t>(*size);
+  if (command_.size() == kWordsBeforeReserve) command_.reserve(command_.size() + arguments_left_);
   command_.emplace_back();
   return Status::Ok();
 }
@@ -149,7 +181,9 @@ Result<bool> RespReader::ReadArguments() {
     }
     const ByteView rest = ByteView(buffer_).substr(position_);
     const ByteView piece = rest.substr(0, *argument_left_);
-    command_.back().append(piece);
+    Bytes& word = command_.back();
+    if (word.size() >= kBytesBeforeReserve) word.reserve(word.size() + *argument_left_);
+    word.append(piece);
     position_ += piece.size();
     *argument_left_ -= piece.size();
     if (*argument_left_ > 0 || rest.size() < piece.size() + kLineEnd.size()) return false;
@@ -190,6 +224,8 @@ Result<std::optional<RespCommand>> RespReader::Next() {
       if (!whole) break;
     }
     if (!whole) continue;  // An empty line, or an array of nothing.
+    if (IsHttpWord(command_.front())) return HttpRefused();
+    first_command_ = false;
     Compact();
     command_bytes_ = 0;
     return std::optional(std::exchange(command_, {}));

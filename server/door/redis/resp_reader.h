@@ -11,7 +11,7 @@ namespace orrery {
 
 /// A command as a client sent it: its name, then its arguments. Never empty.
 using RespCommand = std::vector<Bytes>;
-/// What it costs to hold it.
+/// What it costs to hold it. May yield.
 size_t BytesOf(const RespCommand& command);
 
 /// What a command may cost its reader.
@@ -30,9 +30,11 @@ class RespReader {
 
   void Feed(ByteView bytes) { buffer_.append(bytes); }
   /// The next whole command; nothing: it needs more bytes. kInvalidArgument with Redis' own words: this is no client of
-  /// Redis, or asks for too much. Nothing can be read after that.
+  /// Redis, or asks for too much. kClosed: it is an HTTP request. Nothing can be read after an error.
   Result<std::optional<RespCommand>> Next();
 
+  /// While false, a command may have 10 words of 16 KiB each, as in Redis.
+  void set_authenticated(bool authenticated) { authenticated_ = authenticated; }
   /// In the middle of a command.
   bool begun() const { return arguments_left_ > 0 || position_ < buffer_.size(); }
   /// Bytes it keeps: at most what its limits allow, and what was fed since the last Next().
@@ -48,6 +50,8 @@ class RespReader {
   void Compact();
 
   RespLimits limits_;
+  bool authenticated_ = true;
+  bool first_command_ = true;
   Bytes buffer_;
   size_t position_ = 0;  ///< In the buffer: what is before was read.
   RespCommand command_;

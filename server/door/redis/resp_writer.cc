@@ -1,4 +1,6 @@
 #include "server/door/redis/resp_writer.h"
+#include "runtime/base/assert.h"
+#include "runtime/fiber/long_work.h"
 
 #include <algorithm>
 #include <array>
@@ -13,6 +15,10 @@ namespace {
 constexpr double kWholeMax = 9007199254740992.0;
 /// Between two answers: connections live long, and are many.
 constexpr size_t kKeptBytesMax = size_t{64} << 10;
+constexpr size_t kReplyHeadBytes = size_t{2} << 20;
+/// Large enough to be mapped separately: unused pages cost nothing, and freed ones return to the system.
+constexpr size_t kReplyBlockBytes = size_t{32} << 20;
+constexpr size_t kReplyCopyBytes = size_t{256} << 10;
 
 }  // namespace
 
@@ -29,14 +35,60 @@ Bytes FormatDouble(double value) {
 }
 
 void RespWriter::Clear() {
-  out_.clear();
-  if (out_.capacity() > kKeptBytesMax) out_.shrink_to_fit();
+  ReturnTo(0);
+  if (head_.capacity() > kKeptBytesMax) head_.shrink_to_fit();
+}
+
+Bytes RespWriter::out() const {
+  Bytes all = head_;
+  for (const Bytes& block : blocks_) all += block;
+  return all;
+}
+
+ByteView RespWriter::PieceAt(size_t offset) const {
+  ORRERY_ASSERT(offset < size_);
+  if (offset < kReplyHeadBytes) return ByteView(head_).substr(offset);
+  offset -= kReplyHeadBytes;
+  return ByteView(blocks_[offset / kReplyBlockBytes]).substr(offset % kReplyBlockBytes);
+}
+
+void RespWriter::ReturnTo(size_t size) {
+  ORRERY_ASSERT(size <= size_);
+  while (!blocks_.empty() && size_ - blocks_.back().size() >= size) {
+    size_ -= blocks_.back().size();
+    blocks_.pop_back();
+    YieldAfterWork(kWorkUnitsPerSlice);
+  }
+  Bytes& last = blocks_.empty() ? head_ : blocks_.back();
+  last.resize(last.size() - (size_ - size));
+  size_ = size;
+}
+
+void RespWriter::Append(ByteView written) {
+  while (!written.empty()) {
+    const size_t room = kReplyHeadBytes + blocks_.size() * kReplyBlockBytes - size_;
+    if (room == 0) {
+      blocks_.emplace_back().reserve(kReplyBlockBytes);
+      continue;
+    }
+    const ByteView piece = written.substr(0, std::min(room, kReplyCopyBytes));
+    (blocks_.empty() ? head_ : blocks_.back()) += piece;
+    size_ += piece.size();
+    written.remove_prefix(piece.size());
+    YieldAfterWork(WorkOfBytes(piece.size()));
+  }
+}
+
+void RespWriter::Append(const RespWriter& other, size_t begin, size_t end) {
+  while (begin < end) {
+    const ByteView piece = other.PieceAt(begin).substr(0, end - begin);
+    Append(piece);
+    begin += piece.size();
+  }
 }
 
 void RespWriter::Line(char type, ByteView text) {
-  out_ += type;
-  out_ += text;
-  out_ += "\r\n";
+  Append(Bytes(1, type).append(text).append("\r\n"));
 }
 
 void RespWriter::Count(char type, size_t count) {
@@ -57,8 +109,8 @@ void RespWriter::Integer(int64_t value) {
 void RespWriter::Bulk(ByteView bytes) {
   if (full()) return;
   Count('$', bytes.size());
-  out_ += bytes;
-  out_ += "\r\n";
+  Append(bytes);
+  Append("\r\n");
 }
 
 void RespWriter::Double(double value) {
@@ -69,9 +121,9 @@ void RespWriter::Double(double value) {
 void RespWriter::Verbatim(ByteView text) {
   if (protocol_ != 3) return Bulk(text);
   Count('=', text.size() + 4);
-  out_ += "txt:";
-  out_ += text;
-  out_ += "\r\n";
+  Append("txt:");
+  Append(text);
+  Append("\r\n");
 }
 
 }  // namespace orrery

@@ -2,13 +2,14 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <vector>
 
 #include "runtime/base/bytes.h"
 
 namespace orrery {
 
 /// Writes answers in RESP2, or in RESP3 once the client has asked for it. What RESP2 has no type for becomes the
-/// nearest one, as in Redis. Never suspends.
+/// nearest one, as in Redis. Functions that write or take back bytes may yield to the event loop (YieldAfterWork).
 class RespWriter {
  public:
   /// What may wait to be sent: room for a pipeline of 64 of the largest values. Beyond, it is full().
@@ -24,9 +25,9 @@ class RespWriter {
   void Error(ByteView text);
   void Integer(int64_t value);
   void Bulk(ByteView bytes);
-  void Null() { out_ += protocol_ == 3 ? "_\r\n" : "$-1\r\n"; }
+  void Null() { Append(protocol_ == 3 ? "_\r\n" : "$-1\r\n"); }
   /// Instead of an array.
-  void NullArray() { out_ += protocol_ == 3 ? "_\r\n" : "*-1\r\n"; }
+  void NullArray() { Append(protocol_ == 3 ? "_\r\n" : "*-1\r\n"); }
   /// A string in RESP2.
   void Double(double value);
   /// Text for people; a plain string in RESP2.
@@ -39,13 +40,18 @@ class RespWriter {
   void Push(size_t size) { Count(protocol_ == 3 ? '>' : '*', size); }
   void Set(size_t size) { Count(protocol_ == 3 ? '~' : '*', size); }
 
-  const Bytes& out() const { return out_; }
-  size_t size() const { return out_.size(); }
+  /// A copy of everything written.
+  Bytes out() const;
+  /// Some of the bytes from `offset` on, at least one; valid until the next change. Requires: offset < size().
+  ByteView PieceAt(size_t offset) const;
+  size_t size() const { return size_; }
   /// Strings are left out: the answer that is being written has to be taken back.
-  bool full() const { return out_.size() > kBytesMax; }
+  bool full() const { return size_ > kBytesMax; }
   /// Takes back what was written since size() was that.
-  void ReturnTo(size_t size) { out_.resize(size); }
-  void Append(ByteView written) { out_ += written; }
+  void ReturnTo(size_t size);
+  void Append(ByteView written);
+  /// Appends the bytes of another writer from `begin` up to `end`. Requires: end <= other.size().
+  void Append(const RespWriter& other, size_t begin, size_t end);
   /// Also gives back the memory of a large answer.
   void Clear();
 
@@ -53,7 +59,9 @@ class RespWriter {
   void Line(char type, ByteView text);
   void Count(char type, size_t count);
 
-  Bytes out_;
+  Bytes head_;
+  std::vector<Bytes> blocks_;  ///< What follows a full head. Blocks are never reallocated, so growing copies nothing.
+  size_t size_ = 0;
   int protocol_ = 2;
 };
 

@@ -1,0 +1,86 @@
+#pragma once
+
+#include <cstddef>
+#include <functional>
+#include <tuple>
+#include <utility>
+#include <vector>
+
+#include "runtime/fiber/long_work.h"
+
+/// Growing or destroying a container of a million elements holds the event loop for tens of milliseconds. These do it
+/// in steps. Only for containers that no other fiber uses.
+namespace orrery {
+
+/// Containers up to this size need no special care.
+inline constexpr size_t kRedisSmallContainer = 1024;
+
+/// push_back. May yield.
+template <class T>
+void PushInSteps(std::vector<T>& items, typename std::vector<T>::value_type item) {
+  if (items.size() == items.capacity() && items.size() > kRedisSmallContainer) {
+    std::vector<T> larger;
+    larger.reserve(2 * items.size());
+    for (T& old : items) {
+      larger.push_back(std::move(old));
+      YieldAfterWork();
+    }
+    while (!items.empty()) {
+      items.pop_back();
+      YieldAfterWork();
+    }
+    items.swap(larger);
+  }
+  items.push_back(std::move(item));
+  YieldAfterWork();
+}
+
+/// clear, for sequences, sets and maps. May yield.
+template <class Container>
+void ClearInSteps(Container& items) {
+  while (!items.empty()) {
+    if constexpr (requires { items.pop_back(); }) {
+      items.pop_back();
+    } else {
+      items.erase(items.begin());
+    }
+    YieldAfterWork();
+  }
+}
+
+/// Owns containers that are no longer needed, until there is a chance to free them in steps.
+class RedisTrash {
+ public:
+  /// Takes the contents of `items` if they are many. Does not suspend.
+  template <class Container>
+  void Take(Container& items) {
+    if (items.size() <= kRedisSmallContainer) return;
+    pending_.emplace_back([taken = std::move(items)]() mutable { ClearInSteps(taken); });
+  }
+  /// May yield.
+  void Free() {
+    for (; !pending_.empty(); pending_.pop_back()) pending_.back()();
+  }
+
+ private:
+  std::vector<std::function<void()>> pending_;
+};
+
+/// Hands containers to the trash when its scope ends, on every path: their destructors could not yield.
+template <class... Containers>
+class TrashOnExit {
+ public:
+  /// The arguments outlive it.
+  explicit TrashOnExit(RedisTrash& trash, Containers&... containers) : trash_(trash), containers_(containers...) {}
+  ~TrashOnExit() {
+    std::apply([this](Containers&... each) { (trash_.Take(each), ...); }, containers_);
+  }
+  TrashOnExit(const TrashOnExit&) = delete;
+  TrashOnExit& operator=(const TrashOnExit&) = delete;
+
+ private:
+  RedisTrash& trash_;
+  std::tuple<Containers&...> containers_;
+};
+
+}  // namespace orrery
