@@ -7,10 +7,20 @@
 #include <limits>
 #include <string>
 
+#include "runtime/fiber/long_work.h"
 #include "server/redis/command.h"
 
 namespace orrery {
 namespace {
+
+/// Longer words are not numbers, and are not parsed.
+constexpr size_t kNumberBytesMax = size_t{64} << 10;
+
+/// For loops over single bytes, whose `step` counts up.
+void YieldInByteLoop(size_t step) {
+  constexpr size_t kStepsPerUnit = 128;
+  if (step % kStepsPerUnit == 0) YieldAfterWork();
+}
 
 char Lower(char byte) {
   return byte >= 'A' && byte <= 'Z' ? static_cast<char>(byte - 'A' + 'a') : byte;
@@ -22,7 +32,9 @@ bool InClass(ByteView pattern, size_t* at, char byte) {
   const bool inverted = *at < pattern.size() && pattern[*at] == '^';
   if (inverted) ++*at;
   bool found = false;
+  size_t steps = 0;
   for (; *at < pattern.size() && pattern[*at] != ']'; ++*at) {
+    YieldInByteLoop(steps++);
     if (pattern[*at] == '\\' && *at + 1 < pattern.size()) ++*at;
     auto low = static_cast<uint8_t>(pattern[*at]);
     uint8_t high = low;
@@ -53,17 +65,29 @@ bool MatchesOne(ByteView pattern, size_t* at, char byte) {
 }  // namespace
 
 bool IsWord(ByteView word, std::string_view option) {
+  YieldAfterWork();
   const auto same = [](char a, char b) { return Lower(a) == Lower(b); };
   return std::equal(word.begin(), word.end(), option.begin(), option.end(), same);
 }
 
 Bytes ToLower(ByteView word) {
-  Bytes lower(word);
-  std::transform(lower.begin(), lower.end(), lower.begin(), Lower);
+  Bytes lower;
+  lower.reserve(word.size());
+  for (const char byte : word) {
+    YieldInByteLoop(lower.size());
+    lower += Lower(byte);
+  }
   return lower;
 }
 
+std::string EchoedWord(ByteView word) {
+  constexpr size_t kEchoedBytesMax = 128;
+  return Printable(word, kEchoedBytesMax);
+}
+
 std::optional<int64_t> ParseInteger(ByteView text) {
+  if (text.size() > kNumberBytesMax) return std::nullopt;
+  YieldAfterWork(WorkOfBytes(text.size()));
   int64_t number = 0;
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
   if (error != std::errc() || end != text.data() + text.size() || std::to_string(number) != text) return std::nullopt;
@@ -71,6 +95,8 @@ std::optional<int64_t> ParseInteger(ByteView text) {
 }
 
 std::optional<double> ParseDouble(ByteView text) {
+  if (text.size() > kNumberBytesMax) return std::nullopt;
+  YieldAfterWork(WorkOfBytes(text.size()));
   if (text.starts_with('+')) {
     text.remove_prefix(1);
     if (text.starts_with('-')) return std::nullopt;
@@ -116,7 +142,8 @@ bool MatchesGlob(ByteView pattern, ByteView text) {
   // Where to go on if what follows the last star does not match here.
   size_t star = ByteView::npos;
   size_t star_text = 0;
-  while (in_text < text.size()) {
+  for (size_t steps = 0; in_text < text.size(); ++steps) {
+    YieldInByteLoop(steps);
     if (at < pattern.size() && pattern[at] == '*') {
       star = ++at;
       star_text = in_text;
@@ -129,11 +156,13 @@ bool MatchesGlob(ByteView pattern, ByteView text) {
       return false;
     }
   }
-  return pattern.find_first_not_of('*', at) == ByteView::npos;
+  for (; at < pattern.size() && pattern[at] == '*'; ++at) YieldInByteLoop(at);
+  return at == pattern.size();
 }
 
 Slice SliceOf(int64_t first, int64_t last, int64_t count) {
   if (first < 0) first = std::max<int64_t>(first + count, 0);
+  first = std::min(first, count);
   if (last < 0) last += count;
   last = std::min(last, count - 1);
   return {.begin = first, .end = std::max(first, last + 1)};

@@ -7,7 +7,8 @@
 #include "runtime/base/bytes.h"
 #include "runtime/base/time.h"
 
-/// What words of a command mean. Pure.
+/// What words of a command mean. Clients control how many words there are and how long, so these may yield to the event
+/// loop.
 namespace orrery {
 
 struct RedisCall;
@@ -15,6 +16,9 @@ struct RedisCall;
 /// Whether `word` is `option`, in capitals or not. Requires: `option` is in capitals.
 bool IsWord(ByteView word, std::string_view option);
 Bytes ToLower(ByteView word);
+
+/// A client's word for an error message: bounded, and ASCII whatever its bytes are.
+std::string EchoedWord(ByteView word);
 
 /// As Redis prints it, and no other way: "01" and "+1" are none.
 std::optional<int64_t> ParseInteger(ByteView text);

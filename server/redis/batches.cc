@@ -156,7 +156,7 @@ Status RedisBatches::RunTogether(const Batch& batch) {
     if (writes_) places.insert(places.end(), entry->job.places.begin(), entry->job.places.end());
     expected.insert(expected.end(), entry->job.expected.begin(), entry->job.expected.end());
   }
-  return service_.AtomicallyOnce(std::move(places), [&](RedisTransaction& transaction) -> Status {
+  return service_.AtomicallyOnce(places, [&](RedisTransaction& transaction) -> Status {
     ORRERY_RETURN_IF_ERROR(transaction.Expect(expected));
     for (const Entry* entry : batch) {
       if (entry != nullptr) ORRERY_RETURN_IF_ERROR(entry->job.body(transaction));

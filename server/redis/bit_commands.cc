@@ -11,6 +11,9 @@ namespace orrery {
 namespace {
 
 constexpr uint64_t kByteBits = 8;
+/// Long strings are processed in steps of this size, each worth so many units of work.
+constexpr size_t kBitStepBytes = 4096;
+constexpr size_t kBitStepWork = 16;
 
 Status Get(RedisCall& call) {
   ORRERY_ASSIGN_OR_RETURN(const uint64_t index, ParseBitOffset(call[2]));
@@ -23,8 +26,8 @@ Status Set(RedisCall& call) {
   ORRERY_ASSIGN_OR_RETURN(const uint64_t index, ParseBitOffset(call[2]));
   if (call[3] != "0" && call[3] != "1") return RedisError("ERR bit is not an integer or out of range");
   const bool bit = call[3] == "1";
-  ORRERY_ASSIGN_OR_RETURN(const std::optional<RedisRecord> old, call.Find(1, RedisType::kString));
-  RedisRecord record = old.value_or(RedisRecord());
+  ORRERY_ASSIGN_OR_RETURN(std::optional<RedisRecord> old, call.Find(1, RedisType::kString));
+  RedisRecord record = std::move(old).value_or(RedisRecord());
   const bool was = BitAt(record.value, index);
   call.reply.Integer(was ? 1 : 0);
   const bool grows = record.value.size() <= index / kByteBits;
@@ -68,7 +71,7 @@ Status Count(RedisCall& call) {
   if (call.size() == 3) return RedisSyntaxError();
   ORRERY_ASSIGN_OR_RETURN(const BitRange range, ParseBitRange(call, 2));
   ORRERY_ASSIGN_OR_RETURN(const std::optional<RedisRecord> record, call.Find(1, RedisType::kString));
-  const Bytes value = record ? record->value : Bytes();
+  const ByteView value = record ? ByteView(record->value) : ByteView();
   const Slice slice = range.In(value);
   const bool some = slice.size() > 0;
   call.reply.Integer(some ? static_cast<int64_t>(
@@ -104,22 +107,23 @@ Status Combine(RedisCall& call) {
   const bool any = IsWord(call[1], "OR");
   if (!inverts && !all && !any && !IsWord(call[1], "XOR")) return RedisSyntaxError();
   if (inverts && call.size() != 4) return RedisError("ERR BITOP NOT must be called with a single source key.");
-  std::vector<Bytes> values;
+  const auto combine = [all, any](char a, char b) { return static_cast<char>(all ? a & b : any ? a | b : a ^ b); };
+  Bytes result;
   size_t size = 0;
   for (size_t i = 3; i < call.size(); ++i) {
-    ORRERY_ASSIGN_OR_RETURN(std::optional<RedisRecord> record, call.Find(i, RedisType::kString));
-    values.push_back(record ? std::move(record->value) : Bytes());
-    size = std::max(size, values.back().size());
+    ORRERY_ASSIGN_OR_RETURN(const std::optional<RedisRecord> record, call.Find(i, RedisType::kString));
+    const ByteView value = record ? ByteView(record->value) : ByteView();
+    if (i == 3) result.assign(value.size(), all || inverts ? '\xff' : '\0');  // NOT is XOR with ones.
+    size = std::max(size, value.size());
+    // Zeros follow the result, too, so that a short source costs little.
+    result.resize(all ? std::min(result.size(), value.size()) : size);
+    CountWork(WorkOfBytes(value.size()));
+    for (size_t at = 0, end = std::min(result.size(), value.size()); at < end; ++at) {
+      if (at % kBitStepBytes == 0) YieldAfterWork(kBitStepWork);
+      result[at] = combine(result[at], value[at]);
+    }
   }
-  Bytes result = values.front();
   result.resize(size);
-  for (size_t i = 1; i < values.size(); ++i) {
-    values[i].resize(size);
-    const auto combine = [all, any](char a, char b) { return static_cast<char>(all ? a & b : any ? a | b : a ^ b); };
-    std::transform(result.begin(), result.end(), values[i].begin(), result.begin(), combine);
-  }
-  if (inverts)
-    std::transform(result.begin(), result.end(), result.begin(), [](char a) { return static_cast<char>(~a); });
   call.reply.Integer(static_cast<int64_t>(size));
   if (size > 0) return call.PutString(call.Place(2), {.value = std::move(result)});
   ORRERY_ASSIGN_OR_RETURN(const std::optional<RedisRecord> old, call.transaction.Find(call.Place(2)));
@@ -150,6 +154,7 @@ void SetBitAt(Bytes& value, uint64_t index, bool bit) {
 uint64_t CountBits(ByteView value, uint64_t begin, uint64_t end) {
   uint64_t count = 0;
   while (begin < end) {
+    if (begin % (kBitStepBytes * kByteBits) == 0) YieldAfterWork(kBitStepWork);
     if (begin % kByteBits == 0 && end - begin >= kByteBits) {
       count += static_cast<uint64_t>(std::popcount(static_cast<uint8_t>(value[begin / kByteBits])));
       begin += kByteBits;
@@ -163,6 +168,7 @@ uint64_t CountBits(ByteView value, uint64_t begin, uint64_t end) {
 uint64_t FindBit(ByteView value, uint64_t begin, uint64_t end, bool bit) {
   const char other = bit ? '\0' : '\xff';
   while (begin < end) {
+    if (begin % (kBitStepBytes * kByteBits) == 0) YieldAfterWork(kBitStepWork);
     if (begin % kByteBits == 0 && end - begin >= kByteBits && value[begin / kByteBits] == other) {
       begin += kByteBits;
     } else if (BitAt(value, begin) == bit) {

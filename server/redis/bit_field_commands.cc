@@ -80,7 +80,7 @@ Result<std::vector<Order>> ParseOrders(const RedisCall& call) {
       if (!number) return RedisNotAnInteger();
       order.number = *number;
     }
-    orders.push_back(order);
+    PushInSlices(orders, order);
   }
   return orders;
 }
@@ -141,8 +141,8 @@ Status Run(RedisCall& call) {
       return RedisError("ERR BITFIELD_RO only supports the GET subcommand");
     }
   }
-  ORRERY_ASSIGN_OR_RETURN(const std::optional<RedisRecord> old, call.Find(1, RedisType::kString));
-  RedisRecord record = old.value_or(RedisRecord());
+  ORRERY_ASSIGN_OR_RETURN(std::optional<RedisRecord> old, call.Find(1, RedisType::kString));
+  RedisRecord record = std::move(old).value_or(RedisRecord());
   call.reply.Array(orders.size());
   bool changed = false;
   for (const Order& order : orders) changed |= Apply(order, record.value, call.reply);

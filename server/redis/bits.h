@@ -4,7 +4,7 @@
 
 #include "runtime/base/bytes.h"
 
-/// Strings as rows of bits. The first bit is the highest of the first byte. Pure.
+/// Strings as rows of bits. The first bit is the highest of the first byte. Counting and searching may yield.
 namespace orrery {
 
 /// False behind the end.

@@ -1,6 +1,7 @@
 #include "server/redis/channels.h"
 
 #include "server/redis/arguments.h"
+#include "server/redis/large_containers.h"
 
 namespace orrery {
 
@@ -16,17 +17,32 @@ void RedisChannels::Leave(bool patterns, const Bytes& name, uint64_t client) {
   if (found->second.empty()) all.erase(found);
 }
 
+// Listeners come and go while these yield, so no iterator is kept.
+uint64_t RedisChannels::Deliver(const RedisMessage& message, const Bytes* pattern) const {
+  const std::map<Bytes, Listeners>& all = pattern == nullptr ? channels_ : patterns_;
+  uint64_t next_client = 0;
+  for (uint64_t heard = 0;; ++heard) {
+    YieldAfterWork();
+    const auto listeners = all.find(pattern == nullptr ? message.channel : *pattern);
+    if (listeners == all.end()) return heard;
+    const auto listener = listeners->second.lower_bound(next_client);
+    if (listener == listeners->second.end()) return heard;
+    next_client = listener->first + 1;
+    listener->second->Hear(message, pattern);
+  }
+}
+
 uint64_t RedisChannels::Tell(const RedisMessage& message) const {
-  uint64_t heard = 0;
-  if (const auto channel = channels_.find(message.channel); channel != channels_.end()) {
-    for (const auto& [client, listener] : channel->second) listener->Hear(message, nullptr);
-    heard += channel->second.size();
+  std::vector<Bytes> matching;
+  for (auto next = patterns_.begin(); next != patterns_.end();) {
+    const Bytes pattern = next->first;
+    YieldAfterWork(WorkOfBytes(pattern.size()));
+    if (MatchesGlob(pattern, message.channel)) PushInSlices(matching, pattern);
+    next = patterns_.upper_bound(pattern);
   }
-  for (const auto& [pattern, listeners] : patterns_) {
-    if (!MatchesGlob(pattern, message.channel)) continue;
-    for (const auto& [client, listener] : listeners) listener->Hear(message, &pattern);
-    heard += listeners.size();
-  }
+  const MutexLock lock(delivering_);
+  uint64_t heard = Deliver(message, nullptr);
+  for (const Bytes& pattern : matching) heard += Deliver(message, &pattern);
   return heard;
 }
 

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "runtime/base/bytes.h"
+#include "runtime/fiber/mutex.h"
 
 namespace orrery {
 
@@ -35,7 +36,7 @@ class RedisChannels {
   /// `patterns`: `name` is a pattern of names. The listener leaves before it dies. None of these suspends.
   void Join(bool patterns, const Bytes& name, uint64_t client, RedisListener& listener);
   void Leave(bool patterns, const Bytes& name, uint64_t client);
-  /// Tells everybody here. Returns how many have heard it; who listens twice counts twice.
+  /// Tells everybody here. Returns how many have heard it; who listens twice counts twice. Suspends.
   uint64_t Tell(const RedisMessage& message) const;
 
   /// Those with listeners, by name.
@@ -48,8 +49,12 @@ class RedisChannels {
   uint64_t Publish(const RedisMessage& message) const;
 
  private:
+  /// To the listeners of the channel, or of `pattern` if it is not null. Returns how many. May yield.
+  uint64_t Deliver(const RedisMessage& message, const Bytes* pattern) const;
+
   std::map<Bytes, Listeners> channels_;
   std::map<Bytes, Listeners> patterns_;
+  mutable Mutex delivering_;  ///< So that all listeners get messages in the same order.
 };
 
 }  // namespace orrery

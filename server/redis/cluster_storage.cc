@@ -9,6 +9,7 @@
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
 #include "runtime/runtime.h"
+#include "server/redis/large_containers.h"
 
 namespace orrery {
 namespace {
@@ -43,7 +44,12 @@ class ClusterTransaction final : public RedisStorageTransaction {
       const Duration left = microseconds(500 << PhysicalMs(start()) % 6);
       deadline = deadline.Earlier(Deadline::After(runtime_.clock.Now(), left));
     }
+    ended_ = true;
     return transaction_->Commit(deadline).status();
+  }
+  void Release() override {
+    // It is optimistic and holds no locks, so this sends nothing.
+    if (!std::exchange(ended_, true)) transaction_->Rollback(Deadline::Never()).IgnoreError();
   }
 
  private:
@@ -58,13 +64,15 @@ class ClusterTransaction final : public RedisStorageTransaction {
   Runtime& runtime_;
   std::unique_ptr<Transaction> transaction_;
   bool written_ = false;
+  bool ended_ = false;
 };
 
 Result<std::vector<KeyValue>> ClusterTransaction::Scan(const RedisRange& range, Deadline deadline) {
   constexpr uint32_t kFewer = 8;
+  constexpr uint32_t kRowsAtOnce = 256;  // One request, so that the bytes are checked after each.
   std::vector<KeyValue> all;
   TxnRange left{.begin = range.begin, .end = range.end, .reverse = range.reverse, .keys_only = range.keys_only};
-  uint32_t at_once = kScanPairsMax;
+  uint32_t at_once = kRowsAtOnce;
   size_t bytes = 0;
   while (true) {
     left.limit = std::min(at_once, range.limit - static_cast<uint32_t>(all.size()));
@@ -78,7 +86,7 @@ Result<std::vector<KeyValue>> ClusterTransaction::Scan(const RedisRange& range, 
     if (!page->empty() && range.reverse) left.end = page->back().key;
     if (!page->empty() && !range.reverse) left.begin = page->back().key + '\0';
     for (const KeyValue& row : *page) bytes += row.key.size() + row.value.size();
-    std::move(page->begin(), page->end(), std::back_inserter(all));
+    for (KeyValue& row : *page) PushInSlices(all, std::move(row));
     if (ended || all.size() >= range.limit || bytes >= range.bytes_enough) return all;
   }
 }

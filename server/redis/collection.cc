@@ -40,7 +40,10 @@ Result<std::optional<Bytes>> RedisCollection::Get(ByteView member) const {
 
 Result<std::map<Bytes, Bytes>> RedisCollection::GetMany(const std::vector<Bytes>& members) const {
   std::vector<Bytes> rows;
-  for (const Bytes& member : members) rows.push_back(Row(member));
+  for (const Bytes& member : members) {
+    rows.push_back(Row(member));
+    YieldAfterWork(WorkOfBytes(rows.back().size()));
+  }
   ORRERY_ASSIGN_OR_RETURN(auto found, call_->transaction.GetRows(rows));
   std::map<Bytes, Bytes> values;
   for (auto& [row, value] : found) values.emplace(MemberOf(row), std::move(value));
@@ -55,10 +58,14 @@ Status RedisCollection::Save(uint64_t count, uint64_t first) {
 
 Result<std::vector<KeyValue>> DrawRows(RedisCall& call, const RedisCollection& collection, uint64_t count) {
   RedisRange range = collection.Range();
-  range.limit = static_cast<uint32_t>(std::min(std::max(count, kRedisDrawnFrom), collection.size()));
+  range.limit =
+      static_cast<uint32_t>(std::min<uint64_t>({std::max(count, kRedisDrawnFrom), collection.size(), UINT32_MAX}));
   ORRERY_ASSIGN_OR_RETURN(std::vector<KeyValue> rows, call.transaction.Scan(range));
   const size_t drawn = std::min<uint64_t>(count, rows.size());
-  for (size_t i = 0; i < drawn; ++i) std::swap(rows[i], rows[i + call.shared.draws.Below(rows.size() - i)]);
+  for (size_t i = 0; i < drawn; ++i) {
+    std::swap(rows[i], rows[i + call.shared.draws.Below(rows.size() - i)]);
+    YieldAfterWork();
+  }
   rows.resize(drawn);
   return rows;
 }
@@ -71,32 +78,33 @@ Status TellSize(RedisCall& call, RedisType type) {
 
 Status RemoveMembers(RedisCall& call, RedisType type) {
   ORRERY_ASSIGN_OR_RETURN(std::optional<RedisCollection> collection, RedisCollection::Find(call, 1, type));
-  std::map<Bytes, Bytes> found;
-  if (collection) {
-    ORRERY_ASSIGN_OR_RETURN(found, collection->GetMany({call.words.begin() + 2, call.words.end()}));
+  uint64_t removed = 0;
+  for (size_t first = 2; collection && first < call.size(); first += kRedisRowsPerRead) {
+    ORRERY_ASSIGN_OR_RETURN(const auto found, collection->GetMany(call.Batch(first)));
+    for (const auto& [member, value] : found) ORRERY_RETURN_IF_ERROR(collection->Erase(member));
+    removed += found.size();
   }
-  call.reply.Integer(static_cast<int64_t>(found.size()));
-  if (found.empty()) return Status::Ok();
-  for (const auto& [member, value] : found) ORRERY_RETURN_IF_ERROR(collection->Erase(member));
-  return collection->Save(collection->size() - found.size());
+  call.reply.Integer(static_cast<int64_t>(removed));
+  return removed == 0 ? Status::Ok() : collection->Save(collection->size() - removed);
 }
 
 Status ScanCollection(RedisCall& call, RedisType type, size_t per_row,
                       FunctionRef<void(const Bytes& member, const Bytes& value)> tell) {
-  ORRERY_ASSIGN_OR_RETURN(const RedisScan scan, ParseScan(call, 2));
+  // A cursor names a member, not a row: rows move when the collection is rebuilt, renamed or copied.
+  const Bytes scope = "member:";
+  ORRERY_ASSIGN_OR_RETURN(const RedisScan scan, ParseScan(call, 2, scope));
   ORRERY_ASSIGN_OR_RETURN(const std::optional<RedisCollection> found, RedisCollection::Find(call, 1, type));
   std::vector<KeyValue> rows;
   bool more = false;
-  // A cursor of another key, or of an earlier life of this one, has nothing to tell here.
-  const bool here = found && (scan.position.empty() || scan.position.starts_with(found->Rows()));
-  if (here) {
+  if (found) {
     RedisRange range = found->Range();
     range.limit = scan.count;
-    if (!scan.position.empty()) range.begin = scan.position;
+    if (!scan.position.empty()) range.begin = found->Row(scan.position.substr(scope.size()));
+    range.bytes_enough = kScanBytesMax;
     ORRERY_ASSIGN_OR_RETURN(rows, call.transaction.Scan(range));
-    more = rows.size() == scan.count;
+    more = !ReachedEnd(range, rows);
   }
-  const Bytes last = more ? rows.back().key : Bytes();
+  const Bytes last = more ? scope + found->MemberOf(rows.back().key) : Bytes();
   std::erase_if(rows, [&](const KeyValue& row) { return !MatchesGlob(scan.pattern, found->MemberOf(row.key)); });
   call.reply.Array(2);
   call.reply.Bulk(more ? std::to_string(call.shared.cursors.Keep(last + '\0')) : "0");

@@ -11,21 +11,22 @@ std::vector<size_t> RedisCommand::KeysIn(std::span<const Bytes> words) const {
   const auto size = static_cast<int64_t>(words.size());
   const int64_t last = last_key < 0 ? size + last_key : last_key;
   for (int64_t at = first_key; at > 0 && at <= last && at < size; at += key_step) {
-    found.push_back(static_cast<size_t>(at));
+    PushInSlices(found, static_cast<size_t>(at));
   }
   if (counted_at != 0) {
     const std::optional<int64_t> count = ParseInteger(words[static_cast<size_t>(counted_at)]);
     const int64_t room = size - counted_at - 1;
     // Of a number that cannot be right the command itself complains.
     for (int64_t i = 1; count && *count <= room && i <= *count; ++i) {
-      found.push_back(static_cast<size_t>(counted_at + i));
+      PushInSlices(found, static_cast<size_t>(counted_at + i));
     }
   }
   if (!halved_behind.empty()) {
     const auto behind =
         std::find_if(words.begin(), words.end(), [this](const Bytes& word) { return IsWord(word, halved_behind); });
     const auto begin = static_cast<size_t>(behind - words.begin()) + 1;
-    for (size_t at = begin; at < begin + (words.size() - std::min(begin, words.size())) / 2; ++at) found.push_back(at);
+    for (size_t at = begin; at < begin + (words.size() - std::min(begin, words.size())) / 2; ++at)
+      PushInSlices(found, at);
   }
   return found;
 }
@@ -36,6 +37,21 @@ Result<std::optional<RedisRecord>> RedisCall::Find(size_t index, RedisType type)
   // BLMOVE and BRPOPLPUSH wait for their first key only.
   const bool awaited = has_waited && (index == 1 || (command.flags & kRedisPushes) == 0);
   return awaited ? Result(std::optional<RedisRecord>()) : RedisWrongType();
+}
+
+std::vector<Bytes> RedisCall::Places(size_t first, size_t step) const {
+  std::vector<Bytes> places;
+  for (size_t i = first; i < size(); i += step) PushInSlices(places, Place(i));
+  return places;
+}
+
+std::vector<Bytes> RedisCall::Batch(size_t first, size_t step) const {
+  std::vector<Bytes> batch;
+  for (size_t i = first; i < size() && batch.size() < kRedisRowsPerRead; i += step) {
+    batch.push_back(words[i]);
+    YieldAfterWork(WorkOfBytes(words[i].size()));
+  }
+  return batch;
 }
 
 Status RedisCall::PutString(const Bytes& place, RedisRecord record) const {
@@ -68,6 +84,11 @@ Status RedisNotAFloat() {
 Status RedisReplyTooLarge() {
   return RedisError("ERR the reply would exceed " + std::to_string(RespWriter::kBytesMax >> 20) +
                     " MiB: ask for less at a time");
+}
+
+Status RedisNeedsTooMuchMemory() {
+  return RedisError("ERR the command would need more than " + std::to_string(kRedisMemoryBytesMax >> 20) +
+                    " MiB of memory: do less at a time");
 }
 
 Status RedisWrongCount(const RedisCommand& command) {

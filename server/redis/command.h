@@ -51,6 +51,11 @@ struct RedisCall {
   const Bytes& operator[](size_t index) const { return words[index]; }
   size_t size() const { return words.size(); }
   Bytes Place(size_t index) const { return RedisPlace(choices.database, words[index]); }
+  /// The places of every `step`-th word from `first` on. May yield.
+  std::vector<Bytes> Places(size_t first, size_t step = 1) const;
+  /// At most kRedisRowsPerRead words: every `step`-th from `first` on. May yield.
+  std::vector<Bytes> Batch(size_t first, size_t step = 1) const;
+  RedisTrash& trash() const { return transaction.trash(); }
   /// The record of the key that is this word. An error if it is of another type.
   Result<std::optional<RedisRecord>> Find(size_t index, RedisType type);
   /// Puts a string in the place of whatever is there. An error if it is too long.
@@ -128,6 +133,7 @@ Status RedisSyntaxError();
 Status RedisNotAnInteger();
 Status RedisNotAFloat();
 Status RedisReplyTooLarge();
+Status RedisNeedsTooMuchMemory();
 Status RedisWrongCount(const RedisCommand& command);
 Status RedisBadExpiry(const RedisCommand& command);
 /// How a command's error is told.

@@ -47,17 +47,21 @@ struct Match {
 
 /// The last one first. Requires: the product of their lengths is bearable.
 std::vector<Match> MatchesOf(ByteView a, ByteView b) {
+  constexpr size_t kCellsPerWorkUnit = 256;
   const size_t row = b.size() + 1;
   // How much the first bytes of both have in common.
   std::vector<uint32_t> common((a.size() + 1) * row);
+  YieldAfterWork(WorkOfBytes(common.size() * sizeof(uint32_t)));
   for (size_t i = 1; i <= a.size(); ++i) {
     for (size_t j = 1; j <= b.size(); ++j) {
+      if (j % kCellsPerWorkUnit == 1) YieldAfterWork();
       common[i * row + j] = a[i - 1] == b[j - 1] ? common[(i - 1) * row + j - 1] + 1
                                                  : std::max(common[(i - 1) * row + j], common[i * row + j - 1]);
     }
   }
   std::vector<Match> matches;
   for (size_t i = a.size(), j = b.size(); i > 0 && j > 0;) {
+    YieldAfterWork();
     if (a[i - 1] != b[j - 1]) {
       common[(i - 1) * row + j] > common[i * row + j - 1] ? --i : --j;
       continue;

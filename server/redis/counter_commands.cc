@@ -12,8 +12,8 @@ namespace orrery {
 namespace {
 
 Status Add(RedisCall& call, int64_t change) {
-  ORRERY_ASSIGN_OR_RETURN(const std::optional<RedisRecord> old, call.Find(1, RedisType::kString));
-  RedisRecord record = old.value_or(RedisRecord{.value = "0"});
+  ORRERY_ASSIGN_OR_RETURN(std::optional<RedisRecord> old, call.Find(1, RedisType::kString));
+  RedisRecord record = std::move(old).value_or(RedisRecord{.value = "0"});
   const std::optional<int64_t> number = ParseInteger(record.value);
   if (!number) return RedisNotAnInteger();
   int64_t sum = 0;
@@ -47,8 +47,8 @@ Status DecrementBy(RedisCall& call) {
 }
 
 Status IncrementByFloat(RedisCall& call) {
-  ORRERY_ASSIGN_OR_RETURN(const std::optional<RedisRecord> old, call.Find(1, RedisType::kString));
-  RedisRecord record = old.value_or(RedisRecord{.value = "0"});
+  ORRERY_ASSIGN_OR_RETURN(std::optional<RedisRecord> old, call.Find(1, RedisType::kString));
+  RedisRecord record = std::move(old).value_or(RedisRecord{.value = "0"});
   ORRERY_ASSIGN_OR_RETURN(record.value, AddDecimals(record.value, call[2]));
   ORRERY_RETURN_IF_ERROR(call.transaction.Put(call.Place(1), record));
   call.reply.Bulk(record.value);

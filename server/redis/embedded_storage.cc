@@ -4,9 +4,12 @@
 
 #include "embedded/buffered_transaction.h"
 #include "embedded/core.h"
+#include "server/redis/large_containers.h"
 
 namespace orrery {
 namespace {
+
+constexpr size_t kEngineReadWork = 3;
 
 /// Only the disk can keep it waiting, and that may not be given up: deadlines are not looked at.
 class EmbeddedTransaction final : public RedisStorageTransaction {
@@ -18,8 +21,10 @@ class EmbeddedTransaction final : public RedisStorageTransaction {
   Result<std::map<Bytes, Bytes>> BatchGet(const std::vector<Bytes>& keys, Deadline deadline) override {
     std::map<Bytes, Bytes> found;
     for (const Bytes& key : keys) {
+      YieldAfterWork(kEngineReadWork);
       if (found.contains(key)) continue;
       ORRERY_ASSIGN_OR_RETURN(std::optional<Bytes> value, Get(key, deadline));
+      if (value) YieldAfterWork(WorkOfBytes(value->size()));
       if (value) found.emplace(key, *std::move(value));
     }
     return found;
@@ -30,8 +35,9 @@ class EmbeddedTransaction final : public RedisStorageTransaction {
     size_t bytes = 0;
     for (range.reverse ? rows->SeekToLast() : rows->SeekToFirst(); rows->Valid() && found.size() < range.limit;
          range.reverse ? rows->Prev() : rows->Next()) {
-      found.push_back({.key = Bytes(rows->key()), .value = range.keys_only ? Bytes() : Bytes(rows->value())});
+      PushInSlices(found, {.key = Bytes(rows->key()), .value = range.keys_only ? Bytes() : Bytes(rows->value())});
       bytes += found.back().key.size() + found.back().value.size();
+      YieldAfterWork(WorkOfBytes(found.back().key.size() + found.back().value.size()));
       if (bytes >= range.bytes_enough) break;
     }
     ORRERY_RETURN_IF_ERROR(rows->status());
@@ -40,10 +46,19 @@ class EmbeddedTransaction final : public RedisStorageTransaction {
   Status Put(const Bytes& key, Bytes value, Deadline) override { return buffer_.Put(key, value, 0); }
   Status Erase(const Bytes& key, Deadline) override { return buffer_.Erase(key); }
   size_t Save() const override { return buffer_.Save(); }
-  void ReturnTo(size_t savepoint) override { buffer_.ReturnTo(savepoint); }
+  void ReturnTo(size_t savepoint) override {
+    while (buffer_.Save() > savepoint) {
+      buffer_.ReturnTo(buffer_.Save() - 1);
+      YieldAfterWork();
+    }
+  }
+  void Release() override { ReturnTo(0); }
   Status Commit(const std::vector<Bytes>& read, Deadline) override {
     if (!buffer_.writes()) return Status::Ok();
-    for (const Bytes& key : read) ORRERY_RETURN_IF_ERROR(buffer_.RelyOn(key));
+    for (const Bytes& key : read) {
+      ORRERY_RETURN_IF_ERROR(buffer_.RelyOn(key));
+      YieldAfterWork();
+    }
     return core_.Commit(buffer_.Take()).status();
   }
 

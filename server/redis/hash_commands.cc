@@ -22,15 +22,15 @@ Status Set(RedisCall& call) {
     return RedisWrongCount(call.command);
   }
   ORRERY_ASSIGN_OR_RETURN(Hash hash, Hash::FindOrMake(call, 1, RedisType::kHash));
-  std::map<Bytes, Bytes> wanted;
-  std::vector<Bytes> fields;
-  for (size_t i = 2; i < call.size(); i += 2) {
-    if (!wanted.contains(call[i])) fields.push_back(call[i]);
-    wanted[call[i]] = call[i + 1];
+  uint64_t added = 0;
+  for (size_t first = 2; first < call.size(); first += 2 * kRedisRowsPerRead) {
+    const std::vector<Bytes> fields = call.Batch(first, 2);
+    ORRERY_ASSIGN_OR_RETURN(auto present, hash.GetMany(fields));
+    for (size_t i = 0; i < fields.size(); ++i) {
+      if (present.try_emplace(fields[i]).second) ++added;
+      ORRERY_RETURN_IF_ERROR(hash.Put(fields[i], call[first + 2 * i + 1]));
+    }
   }
-  ORRERY_ASSIGN_OR_RETURN(const auto old, hash.GetMany(fields));
-  for (const auto& [field, value] : wanted) ORRERY_RETURN_IF_ERROR(hash.Put(field, value));
-  const uint64_t added = wanted.size() - old.size();
   ORRERY_RETURN_IF_ERROR(hash.Save(hash.size() + added));
   call.command.name == "hset" ? call.reply.Integer(static_cast<int64_t>(added)) : call.reply.Ok();
   return Status::Ok();
@@ -53,15 +53,17 @@ Status Get(RedisCall& call) {
 
 Status GetMany(RedisCall& call) {
   ORRERY_ASSIGN_OR_RETURN(const std::optional<Hash> hash, Hash::Find(call, 1, RedisType::kHash));
-  const std::vector<Bytes> fields(call.words.begin() + 2, call.words.end());
-  std::map<Bytes, Bytes> found;
-  if (hash) {
-    ORRERY_ASSIGN_OR_RETURN(found, hash->GetMany(fields));
-  }
-  call.reply.Array(fields.size());
-  for (const Bytes& field : fields) {
-    const auto value = found.find(field);
-    value == found.end() ? call.reply.Null() : call.reply.Bulk(value->second);
+  call.reply.Array(call.size() - 2);
+  for (size_t first = 2; first < call.size() && !call.reply.full(); first += kRedisRowsPerRead) {
+    const std::vector<Bytes> fields = call.Batch(first);
+    std::map<Bytes, Bytes> found;
+    if (hash) {
+      ORRERY_ASSIGN_OR_RETURN(found, hash->GetMany(fields));
+    }
+    for (const Bytes& field : fields) {
+      const auto value = found.find(field);
+      value == found.end() ? call.reply.Null() : call.reply.Bulk(value->second);
+    }
   }
   return Status::Ok();
 }

@@ -17,15 +17,12 @@ constexpr size_t kFlushKeys = 4096;
 /// The rows of a collection move with its name, all in one transaction.
 constexpr uint64_t kRenamedRowsMax = 100'000;
 
-std::vector<Bytes> PlacesFrom(const RedisCall& call, size_t first) {
-  std::vector<Bytes> places;
-  for (size_t i = first; i < call.size(); ++i) places.push_back(call.Place(i));
-  return places;
-}
-
 /// DEL and UNLINK.
 Status Delete(RedisCall& call) {
-  ORRERY_ASSIGN_OR_RETURN(const auto records, call.transaction.FindAll(PlacesFrom(call, 1)));
+  std::vector<Bytes> places = call.Places(1);
+  const TrashOnExit free_places(call.trash(), places);
+  ORRERY_ASSIGN_OR_RETURN(auto records, call.transaction.FindAll(places, /*for_removal=*/true));
+  const TrashOnExit free_records(call.trash(), records);
   for (const auto& [place, record] : records) ORRERY_RETURN_IF_ERROR(call.transaction.Remove(place, record));
   call.reply.Integer(static_cast<int64_t>(records.size()));
   return Status::Ok();
@@ -33,9 +30,14 @@ Status Delete(RedisCall& call) {
 
 /// EXISTS and TOUCH: a key that is named twice counts twice.
 Status Exists(RedisCall& call) {
-  const std::vector<Bytes> places = PlacesFrom(call, 1);
-  ORRERY_ASSIGN_OR_RETURN(const auto records, call.transaction.FindAll(places));
-  const auto there = [&records](const Bytes& place) { return records.contains(place); };
+  std::vector<Bytes> places = call.Places(1);
+  const TrashOnExit free_places(call.trash(), places);
+  ORRERY_ASSIGN_OR_RETURN(auto records, call.transaction.FindAll(places));
+  const TrashOnExit free_records(call.trash(), records);
+  const auto there = [&records](const Bytes& place) {
+    YieldAfterWork();
+    return records.contains(place);
+  };
   call.reply.Integer(std::count_if(places.begin(), places.end(), there));
   return Status::Ok();
 }
@@ -59,7 +61,7 @@ Result<bool> MayExpire(const RedisCall& call, uint64_t old_ms, uint64_t new_ms) 
                          : IsWord(call[i], "GT") ? &greater
                          : IsWord(call[i], "LT") ? &less
                                                  : nullptr;
-    if (option == nullptr) return RedisError("ERR Unsupported option " + call[i]);
+    if (option == nullptr) return RedisError("ERR Unsupported option " + EchoedWord(call[i]));
     *option = true;
   }
   if (only_new && (only_old || greater || less)) {
@@ -108,8 +110,8 @@ Status TellExpiry(RedisCall& call) {
   if (record && record->expires_ms != 0) {
     const bool in_ms = call.command.name.starts_with('p');
     const bool absolute = call.command.name.ends_with("expiretime");
-    const auto ms = static_cast<int64_t>(absolute ? record->expires_ms : record->expires_ms - now_ms);
-    answer = in_ms ? ms : absolute ? ms / 1000 : (ms + 500) / 1000;
+    const uint64_t ms = std::min<uint64_t>(record->expires_ms, INT64_MAX) - (absolute ? 0 : now_ms);
+    answer = static_cast<int64_t>(in_ms ? ms : absolute ? ms / 1000 : (ms + 500) / 1000);
   }
   call.reply.Integer(answer);
   return Status::Ok();
@@ -133,6 +135,7 @@ Status CopyRows(RedisCall& call, const Bytes& from, const Bytes& to, const Redis
   }
   for (const char kind : {kRedisRow, kRedisScore}) {
     ORRERY_ASSIGN_OR_RETURN(std::vector<KeyValue> rows, call.transaction.Scan(RowsOf(from, old, kind)));
+    const TrashOnExit free_rows(call.trash(), rows);
     const size_t prefix = RedisRows(from, old.incarnation, kind).size();
     for (KeyValue& row : rows) {
       const Bytes key = RedisRows(to, made.incarnation, kind) + row.key.substr(prefix);
@@ -151,8 +154,9 @@ Status Move(RedisCall& call, const Bytes& to, bool replaces, bool keeps_source, 
   if (from == to || (target && !replaces)) return Status::Ok();
   *done = true;
   if (target) ORRERY_RETURN_IF_ERROR(call.transaction.Remove(to, *target));
+  ORRERY_ASSIGN_OR_RETURN(const Timestamp start, call.transaction.Start());
   RedisRecord made = *source;
-  made.incarnation = 0;
+  made.incarnation = start.value();
   ORRERY_RETURN_IF_ERROR(call.transaction.Put(to, made));
   ORRERY_RETURN_IF_ERROR(CopyRows(call, from, to, *source, made));
   return keeps_source ? Status::Ok() : call.transaction.Remove(from, *source);
@@ -196,7 +200,8 @@ Status MoveAway(RedisCall& call) {
 Status MeasureKey(RedisCall& call) {
   const bool samples_given = call.size() == 5 && IsWord(call[3], "SAMPLES");
   if (!IsWord(call[1], "USAGE") || (call.size() != 3 && !samples_given)) {
-    return RedisError("ERR unknown subcommand or wrong number of arguments for '" + call[1] + "'. Try MEMORY HELP.");
+    return RedisError("ERR unknown subcommand or wrong number of arguments for '" + EchoedWord(call[1]) +
+                      "'. Try MEMORY HELP.");
   }
   const std::optional<int64_t> samples = samples_given ? ParseInteger(call[4]) : 5;
   if (!samples || *samples < 0) return RedisNotAnInteger();
@@ -205,17 +210,21 @@ Status MeasureKey(RedisCall& call) {
     call.reply.Null();
     return Status::Ok();
   }
-  uint64_t bytes = call.Place(2).size() + EncodeRedisRecord(*record).size();
+  __uint128_t bytes = call.Place(2).size() + EncodeRedisRecord(*record).size();
   for (const char kind : {kRedisRow, kRedisScore}) {
     if (record->type == RedisType::kString) break;
     RedisRange range = RowsOf(call.Place(2), *record, kind);
     if (*samples > 0) range.limit = static_cast<uint32_t>(std::min<int64_t>(*samples, kWalkPlaces));
-    ORRERY_ASSIGN_OR_RETURN(const std::vector<KeyValue> rows, call.transaction.Scan(range));
-    uint64_t sampled = 0;
-    for (const KeyValue& row : rows) sampled += row.key.size() + row.value.size();
+    ORRERY_ASSIGN_OR_RETURN(std::vector<KeyValue> rows, call.transaction.Scan(range));
+    const TrashOnExit free_rows(call.trash(), rows);
+    __uint128_t sampled = 0;
+    for (const KeyValue& row : rows) {
+      sampled += row.key.size() + row.value.size();
+      YieldAfterWork();
+    }
     if (!rows.empty()) bytes += sampled * record->count / rows.size();
   }
-  call.reply.Integer(static_cast<int64_t>(bytes));
+  call.reply.Integer(static_cast<int64_t>(std::min<__uint128_t>(bytes, INT64_MAX)));
   return Status::Ok();
 }
 
@@ -253,10 +262,15 @@ Status Count(RedisCall& call) {
 Status Keys(RedisCall& call) {
   RedisKeyWalk walk(call.transaction, call.choices.database, "");
   std::vector<Bytes> keys;
+  const TrashOnExit free_keys(call.trash(), keys);
+  size_t bytes = 0;
   while (!walk.ended()) {
     ORRERY_ASSIGN_OR_RETURN(auto found, walk.Next(kWalkPlaces));
     for (RedisKeyWalk::Found& one : found) {
-      if (MatchesGlob(call[1], one.key)) keys.push_back(std::move(one.key));
+      if (!MatchesGlob(call[1], one.key)) continue;
+      bytes += one.key.size() + sizeof(Bytes);
+      if (bytes > kRedisMemoryBytesMax) return RedisNeedsTooMuchMemory();
+      PushInSlices(keys, std::move(one.key));
     }
   }
   call.reply.Array(keys.size());
@@ -282,7 +296,7 @@ Status RandomKey(RedisCall& call) {
 }
 
 Status Scan(RedisCall& call) {
-  ORRERY_ASSIGN_OR_RETURN(const RedisScan scan, ParseScan(call, 1));
+  ORRERY_ASSIGN_OR_RETURN(const RedisScan scan, ParseScan(call, 1, RedisDatabase(call.choices.database)));
   RedisKeyWalk walk(call.transaction, call.choices.database, scan.position);
   ORRERY_ASSIGN_OR_RETURN(auto found, walk.Next(scan.count));
   std::erase_if(found, [&scan](const RedisKeyWalk::Found& one) {

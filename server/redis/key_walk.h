@@ -6,7 +6,7 @@
 
 namespace orrery {
 
-/// Walks over the keys of a database in their order, past the rows of collections.
+/// Walks over the keys of a database in their order, past the rows of collections and rows that are not Redis data.
 class RedisKeyWalk {
  public:
   struct Found {

@@ -17,7 +17,7 @@ inline constexpr size_t kRedisSmallContainer = 1024;
 
 /// push_back. May yield.
 template <class T>
-void PushInSteps(std::vector<T>& items, typename std::vector<T>::value_type item) {
+void PushInSlices(std::vector<T>& items, typename std::vector<T>::value_type item) {
   if (items.size() == items.capacity() && items.size() > kRedisSmallContainer) {
     std::vector<T> larger;
     larger.reserve(2 * items.size());
@@ -35,15 +35,11 @@ void PushInSteps(std::vector<T>& items, typename std::vector<T>::value_type item
   YieldAfterWork();
 }
 
-/// clear, for sequences, sets and maps. May yield.
-template <class Container>
-void ClearInSteps(Container& items) {
-  while (!items.empty()) {
-    if constexpr (requires { items.pop_back(); }) {
-      items.pop_back();
-    } else {
-      items.erase(items.begin());
-    }
+/// std::reverse. May yield.
+template <class T>
+void ReverseInSlices(std::vector<T>& items) {
+  for (size_t i = 0; i < items.size() / 2; ++i) {
+    std::swap(items[i], items[items.size() - 1 - i]);
     YieldAfterWork();
   }
 }
@@ -55,7 +51,7 @@ class RedisTrash {
   template <class Container>
   void Take(Container& items) {
     if (items.size() <= kRedisSmallContainer) return;
-    pending_.emplace_back([taken = std::move(items)]() mutable { ClearInSteps(taken); });
+    pending_.emplace_back([taken = std::move(items)]() mutable { ClearInSlices(taken); });
   }
   /// May yield.
   void Free() {

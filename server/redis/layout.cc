@@ -1,5 +1,7 @@
 #include "server/redis/layout.h"
+#include "runtime/fiber/long_work.h"
 
+#include <algorithm>
 #include <bit>
 #include <cmath>
 #include <utility>
@@ -13,6 +15,13 @@ constexpr uint64_t kSignBit = uint64_t{1} << 63;
 /// Behind a zero byte that belongs to the key. No kind of rows is as large.
 constexpr char kZeroFollows = '\xff';
 
+/// Gaps are only hints, so unusable ones are dropped.
+void AppendGapIfUsable(RedisGaps& gaps, RedisGap gap) {
+  constexpr size_t kGapsMax = 64;
+  const bool in_order = gap.begin < gap.end && (gaps.all().empty() || gaps.all().back().end <= gap.begin);
+  if (in_order && gaps.all().size() < kGapsMax) gaps.Append(std::move(gap));
+}
+
 }  // namespace
 
 std::string_view RedisTypeName(RedisType type) {
@@ -25,6 +34,17 @@ std::string_view RedisTypeName(RedisType type) {
     case RedisType::kStream: return "stream";
   }
   ORRERY_UNREACHABLE("type");
+}
+
+Status ValidateRedisRecord(const RedisRecord& record) {
+  if (record.type == RedisType::kString) return Status::Ok();
+  if (record.count > kRedisMembersMax || (record.count == 0 && record.type != RedisType::kStream)) {
+    return Status(StatusCode::kCorruption, "a collection cannot have " + std::to_string(record.count) + " members");
+  }
+  if (record.incarnation == UINT64_MAX) return Status(StatusCode::kCorruption, "the incarnation is out of range");
+  if (record.first > UINT64_MAX - record.count)
+    return Status(StatusCode::kCorruption, "list positions are out of range");
+  return Status::Ok();
 }
 
 Bytes EncodeRedisRecord(const RedisRecord& record) {
@@ -71,12 +91,14 @@ Result<RedisRecord> DecodeRedisRecord(ByteView bytes) {
       while (record.type == RedisType::kSortedSet && decoder.ok() && !decoder.AtEnd()) {
         RedisGap gap{.begin = Bytes(decoder.LengthPrefixed()), .end = Bytes(decoder.LengthPrefixed())};
         gap.removed = decoder.Varint();
-        record.gaps.Append(std::move(gap));
+        AppendGapIfUsable(record.gaps, std::move(gap));
+        YieldAfterWork();
       }
       break;
     default: return Status(StatusCode::kCorruption, "a key of Redis has the unknown type " + std::to_string(type));
   }
   ORRERY_RETURN_IF_ERROR(decoder.Finish("a key's record of Redis"));
+  ORRERY_RETURN_IF_ERROR(ValidateRedisRecord(record));
   return record;
 }
 
@@ -91,9 +113,12 @@ Bytes RedisDatabase(uint32_t database) {
 
 Bytes RedisPlace(uint32_t database, ByteView key) {
   Bytes place = RedisDatabase(database);
-  for (const char byte : key) {
-    place += byte;
-    if (byte == '\0') place += kZeroFollows;
+  constexpr size_t kBytesPerWorkUnit = 256;
+  place.reserve(place.size() + key.size() + 1);
+  for (size_t i = 0; i < key.size(); ++i) {
+    if (i % kBytesPerWorkUnit == 0) YieldAfterWork();
+    place += key[i];
+    if (key[i] == '\0') place += kZeroFollows;
   }
   place += '\0';
   return place;

@@ -53,13 +53,18 @@ struct RedisRecord {
 
   bool operator==(const RedisRecord&) const = default;
 };
+/// No collection has more members, so arithmetic on sizes and indexes cannot overflow.
+inline constexpr uint64_t kRedisMembersMax = uint64_t{1} << 48;
+
+/// kCorruption: its numbers are impossible. Any transactional client may have written it.
+Status ValidateRedisRecord(const RedisRecord& record);
 Bytes EncodeRedisRecord(const RedisRecord& record);
-/// kCorruption: it is none.
+/// kCorruption: it is none. May yield.
 Result<RedisRecord> DecodeRedisRecord(ByteView bytes);
 
 /// What all keys of a database begin with.
 Bytes RedisDatabase(uint32_t database);
-/// The place of a key's record, with which all its rows begin.
+/// The place of a key's record, with which all its rows begin. May yield.
 Bytes RedisPlace(uint32_t database, ByteView key);
 /// The first place behind a key and its rows.
 Bytes BehindRedisKey(const Bytes& place);

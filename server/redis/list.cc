@@ -56,7 +56,8 @@ Result<Elements> RedisList::Range(const Slice& slice) const {
     return elements;
   }
   ORRERY_ASSIGN_OR_RETURN(std::vector<KeyValue> rows, call_->transaction.Scan(Select(slice).parts.front()));
-  for (KeyValue& row : rows) elements.push_back(std::move(row.value));
+  const TrashOnExit free_rows(call_->trash(), rows);
+  for (KeyValue& row : rows) PushInSlices(elements, std::move(row.value));
   if (static_cast<int64_t>(elements.size()) == slice.size()) return elements;
   return Status(StatusCode::kCorruption, "a list has a gap behind place " + std::to_string(PlaceOf(slice.begin)));
 }
@@ -75,26 +76,32 @@ Result<Elements> RedisList::Pop(bool left, int64_t count) {
   }
   if (left) first_ += static_cast<uint64_t>(count);
   size_ -= static_cast<uint64_t>(count);
-  if (!left) std::reverse(elements.begin(), elements.end());
+  if (!left) ReverseInSlices(elements);
   return elements;
 }
 
 Status RedisList::Trim(const Slice& slice) {
-  for (int64_t i = 0; i < size(); ++i) {
-    if (i >= slice.begin && i < slice.end) continue;
-    ORRERY_RETURN_IF_ERROR(rows_.Erase(NumberBytes(PlaceOf(i))));
+  // A record that claims more elements than there are must not make it erase millions of rows.
+  if (size_ - static_cast<uint64_t>(slice.size()) > kRedisRowsPerRead) ORRERY_RETURN_IF_ERROR(At(size() - 1).status());
+  for (const Slice& cut : {Slice{.begin = 0, .end = slice.begin}, Slice{.begin = slice.end, .end = size()}}) {
+    for (int64_t i = cut.begin; i < cut.end; ++i) ORRERY_RETURN_IF_ERROR(rows_.Erase(NumberBytes(PlaceOf(i))));
   }
   first_ = PlaceOf(slice.begin);
   size_ = static_cast<uint64_t>(slice.size());
   return Status::Ok();
 }
 
+bool RedisList::SameElement(const Bytes& a, const Bytes& b) {
+  YieldAfterWork(WorkOfBytes(a.size()));
+  return a == b;
+}
+
 Status RedisList::Rewrite(const Elements& old, const Elements& changed) {
-  const auto heads = std::mismatch(old.begin(), old.end(), changed.begin(), changed.end());
+  const auto heads = std::mismatch(old.begin(), old.end(), changed.begin(), changed.end(), SameElement);
   const auto head = static_cast<size_t>(heads.first - old.begin());
   const size_t shorter = std::min(old.size(), changed.size());
   size_t tail = 0;
-  while (tail < shorter - head && old[old.size() - 1 - tail] == changed[changed.size() - 1 - tail]) ++tail;
+  while (tail < shorter - head && SameElement(old[old.size() - 1 - tail], changed[changed.size() - 1 - tail])) ++tail;
   const uint64_t old_first = first_;
   if (tail > head) first_ += old.size() - changed.size();  // Wraps where it grows to the left.
   size_ = changed.size();
@@ -102,6 +109,7 @@ Status RedisList::Rewrite(const Elements& old, const Elements& changed) {
   const size_t end = tail > head ? changed.size() - tail : changed.size();
   for (size_t i = begin; i < end; ++i) ORRERY_RETURN_IF_ERROR(Set(static_cast<int64_t>(i), changed[i]));
   for (size_t i = 0; i < old.size(); ++i) {
+    YieldAfterWork();
     const uint64_t place = old_first + i;
     if (place - first_ < size_) continue;
     ORRERY_RETURN_IF_ERROR(rows_.Erase(NumberBytes(place)));

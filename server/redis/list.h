@@ -37,6 +37,8 @@ class RedisList {
   /// Puts `changed` in the place of `old`, which is all of it. The longer of the ends that both have in common stays
   /// where it is.
   Status Rewrite(const Elements& old, const Elements& changed);
+  /// Equality for loops over a whole list: it may yield.
+  static bool SameElement(const Bytes& a, const Bytes& b);
   /// The last step of a change.
   Status Save() { return rows_.Save(size_, first_); }
 

@@ -38,7 +38,8 @@ Status Pop(RedisCall& call) {
     call.size() == 3 ? call.reply.NullArray() : call.reply.Null();
     return Status::Ok();
   }
-  ORRERY_ASSIGN_OR_RETURN(const Elements popped, list->Pop(left, std::min(*count, list->size())));
+  ORRERY_ASSIGN_OR_RETURN(Elements popped, list->Pop(left, std::min(*count, list->size())));
+  const TrashOnExit free_popped(call.trash(), popped);
   if (call.size() == 3) call.reply.Array(popped.size());
   for (const Bytes& element : popped) call.reply.Bulk(element);
   return popped.empty() ? Status::Ok() : list->Save();
@@ -116,11 +117,14 @@ Status Remove(RedisCall& call) {
   uint64_t left = *count == 0  ? old.size()
                   : *count > 0 ? static_cast<uint64_t>(*count)
                                : -static_cast<uint64_t>(*count);
-  const auto goes = [&](const Bytes& element) { return element == call[3] && left > 0 && left-- > 0; };
-  Elements kept = old;
-  if (*count < 0) std::reverse(kept.begin(), kept.end());
-  std::erase_if(kept, goes);
-  if (*count < 0) std::reverse(kept.begin(), kept.end());
+  const auto goes = [&](const Bytes& element) { return List::SameElement(element, call[3]) && left > 0 && left-- > 0; };
+  Elements kept;
+  const TrashOnExit free_old(call.trash(), old, kept);
+  for (size_t i = 0; i < old.size(); ++i) {
+    const Bytes& element = old[*count < 0 ? old.size() - 1 - i : i];
+    if (!goes(element)) PushInSlices(kept, element);
+  }
+  if (*count < 0) ReverseInSlices(kept);
   call.reply.Integer(static_cast<int64_t>(old.size() - kept.size()));
   if (kept.size() == old.size()) return Status::Ok();
   ORRERY_RETURN_IF_ERROR(list->Rewrite(old, kept));
@@ -135,14 +139,22 @@ Status Insert(RedisCall& call) {
     call.reply.Integer(0);
     return Status::Ok();
   }
-  ORRERY_ASSIGN_OR_RETURN(const Elements old, list->Range({.begin = 0, .end = list->size()}));
-  const auto pivot = std::find(old.begin(), old.end(), call[3]);
+  ORRERY_ASSIGN_OR_RETURN(Elements old, list->Range({.begin = 0, .end = list->size()}));
+  const TrashOnExit free_old(call.trash(), old);
+  const auto pivot =
+      std::find_if(old.begin(), old.end(), [&](const Bytes& element) { return List::SameElement(element, call[3]); });
   if (pivot == old.end()) {
     call.reply.Integer(-1);
     return Status::Ok();
   }
-  Elements changed = old;
-  changed.insert(changed.begin() + (pivot - old.begin()) + (before ? 0 : 1), call[4]);
+  Elements changed;
+  const TrashOnExit free_changed(call.trash(), changed);
+  for (auto element = old.begin(); element != old.end(); ++element) {
+    if (element == pivot && before) PushInSlices(changed, call[4]);
+    CountWork(WorkOfBytes(element->size()));
+    PushInSlices(changed, *element);
+    if (element == pivot && !before) PushInSlices(changed, call[4]);
+  }
   ORRERY_RETURN_IF_ERROR(list->Rewrite(old, changed));
   call.reply.Integer(list->size());
   return list->Save();
@@ -216,7 +228,8 @@ Status PopMany(RedisCall& call) {
   for (size_t i = asked.keys.begin; i < asked.keys.end; ++i) {
     ORRERY_ASSIGN_OR_RETURN(std::optional<List> list, List::Find(call, i));
     if (!list) continue;
-    ORRERY_ASSIGN_OR_RETURN(const Elements popped, list->Pop(asked.lowest, std::min(asked.count, list->size())));
+    ORRERY_ASSIGN_OR_RETURN(Elements popped, list->Pop(asked.lowest, std::min(asked.count, list->size())));
+    const TrashOnExit free_popped(call.trash(), popped);
     call.reply.Array(2);
     call.reply.Bulk(call[i]);
     call.reply.Array(popped.size());
@@ -271,16 +284,17 @@ Status Locate(RedisCall& call) {
   const int64_t compared = search.compared_max == 0 ? size : std::min(size, search.compared_max);
   const bool backwards = search.rank < 0;
   Elements elements;
+  const TrashOnExit free_elements(call.trash(), elements);
   if (list) {
     const int64_t begin = backwards ? size - compared : 0;
     ORRERY_ASSIGN_OR_RETURN(elements, list->Range({.begin = begin, .end = begin + compared}));
   }
-  if (backwards) std::reverse(elements.begin(), elements.end());
+  if (backwards) ReverseInSlices(elements);
   const int64_t wanted = search.count.value_or(1);
   int64_t passed = std::abs(search.rank) - 1;
   for (int64_t i = 0; i < compared && (wanted == 0 || static_cast<int64_t>(found.size()) < wanted); ++i) {
-    if (elements[static_cast<size_t>(i)] != call[2] || passed-- > 0) continue;
-    found.push_back(backwards ? size - 1 - i : i);
+    if (!List::SameElement(elements[static_cast<size_t>(i)], call[2]) || passed-- > 0) continue;
+    PushInSlices(found, backwards ? size - 1 - i : i);
   }
   if (search.count) {
     call.reply.Array(found.size());

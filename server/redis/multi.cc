@@ -11,6 +11,12 @@ namespace {
 
 /// Commands between MULTI and EXEC are kept in memory.
 constexpr size_t kQueuedBytesMax = size_t{64} << 20;
+constexpr size_t kWatchedBytesMax = size_t{128} << 20;
+
+template <class Orders>
+void ClearOrders(Orders& orders) {
+  for (; !orders.empty(); orders.pop_back()) ClearInSlices(orders.back().words);
+}
 
 /// An answer of its own to one command among others; the others go on.
 bool IsAnswer(const Status& status) {
@@ -20,18 +26,21 @@ bool IsAnswer(const Status& status) {
 }  // namespace
 
 void RedisCommandSession::Forget() {
+  if (queued_) ClearOrders(queued_->orders);
   queued_.reset();
-  watched_.clear();
+  ClearInSlices(watched_);
+  watched_bytes_ = 0;
 }
 
 void RedisCommandSession::Queue(Order order, RespWriter& reply) {
   queued_->bytes += BytesOf(order.words);
   if (queued_->bytes > kQueuedBytesMax) {
-    queued_->orders.clear();
+    ClearOrders(queued_->orders);
+    trash_.Take(order.words);
     queued_->broken = true;
     return reply.Error("ERR the commands since MULTI are too large together");
   }
-  if (!queued_->broken) queued_->orders.push_back(std::move(order));
+  if (!queued_->broken) PushInSlices(queued_->orders, std::move(order));
   reply.Simple("QUEUED");
 }
 
@@ -40,7 +49,7 @@ bool RedisCommandSession::Multi(const Order&, RespWriter& reply) {
     reply.Error("ERR MULTI calls can not be nested");
     return true;
   }
-  queued_.emplace();
+  queued_.emplace(Queued());
   reply.Ok();
   return true;
 }
@@ -56,8 +65,13 @@ bool RedisCommandSession::Watch(const Order& order, RespWriter& reply) {
     reply.Error("ERR WATCH inside MULTI is not allowed");
     return true;
   }
-  const std::vector<Bytes> places = PlacesOf(order, choices_.database);
+  if (watched_bytes_ > kWatchedBytesMax) {
+    reply.Error("ERR too many keys are watched");
+    return true;
+  }
+  std::vector<Bytes> places = PlacesOf(order, choices_.database);
   std::map<Bytes, RedisRecord> found;
+  const TrashOnExit free_keys(trash_, places, found);
   const Status read = service_.Atomically({}, [&](RedisTransaction& transaction) -> Status {
     ORRERY_ASSIGN_OR_RETURN(found, transaction.FindAll(places));
     return Status::Ok();
@@ -69,7 +83,9 @@ bool RedisCommandSession::Watch(const Order& order, RespWriter& reply) {
   for (const Bytes& place : places) {
     const auto record = found.find(place);
     // What was watched before stays as it was then.
-    watched_.try_emplace(place, record == found.end() ? 0 : record->second.changed);
+    const bool added = watched_.try_emplace(place, record == found.end() ? 0 : record->second.changed).second;
+    if (added) watched_bytes_ += place.size() + kRedisRowOverheadBytes;
+    YieldAfterWork(WorkOfBytes(place.size()));
   }
   reply.Ok();
   return true;
@@ -80,7 +96,7 @@ bool RedisCommandSession::Unwatch(const Order& order, RespWriter& reply) {
     Queue(order, reply);
     return true;
   }
-  watched_.clear();
+  Forget();
   reply.Ok();
   return true;
 }
@@ -102,10 +118,12 @@ bool RedisCommandSession::Quit(const Order&, RespWriter& reply) {
 
 Result<bool> RedisCommandSession::WatchedChanged(RedisTransaction& transaction) const {
   std::vector<Bytes> places;
-  for (const auto& [place, changed] : watched_) places.push_back(place);
+  for (const auto& [place, changed] : watched_) PushInSlices(places, place);
   if (places.empty()) return false;
-  ORRERY_ASSIGN_OR_RETURN(const auto found, transaction.FindAll(places));
+  ORRERY_ASSIGN_OR_RETURN(auto found, transaction.FindAll(places));
+  const TrashOnExit free_found(transaction.trash(), found, places);
   return std::any_of(watched_.begin(), watched_.end(), [&found](const auto& watched) {
+    YieldAfterWork();
     const auto record = found.find(watched.first);
     return (record == found.end() ? 0 : record->second.changed) != watched.second;
   });
@@ -113,7 +131,7 @@ Result<bool> RedisCommandSession::WatchedChanged(RedisTransaction& transaction) 
 
 Status RedisCommandSession::ExecuteQueued(const Queued& queued, RedisTransaction& transaction, RedisChoices& choices,
                                           RespWriter& reply, std::vector<Publication>* publications) {
-  publications->clear();
+  ClearInSlices(*publications);
   ORRERY_ASSIGN_OR_RETURN(const bool changed, WatchedChanged(transaction));
   if (changed) {
     reply.NullArray();
@@ -136,10 +154,10 @@ Status RedisCommandSession::ExecuteAll(const std::vector<Order>& orders, RedisTr
       status = Try(order, transaction, choices, reply, &attempt);
     }
     if (attempt.publishes) {
-      publications->push_back({.answer = reply.size(), .message = *std::move(attempt.publishes)});
+      PushInSlices(*publications, {.answer = reply.size(), .message = *std::move(attempt.publishes)});
     }
     if (status.ok()) continue;
-    if (!IsAnswer(status)) return status;
+    if (!IsAnswer(status) || transaction.exhausted()) return status;
     transaction.ReturnTo(before);
     reply.ReturnTo(begin);
     reply.Error(RedisErrorWords(status));
@@ -152,7 +170,7 @@ bool RedisCommandSession::Exec(const Order&, RespWriter& reply) {
     reply.Error("ERR EXEC without MULTI");
     return true;
   }
-  const Queued queued = *std::exchange(queued_, std::nullopt);
+  const Queued& queued = *queued_;
   if (queued.broken) {
     Forget();
     reply.Error("EXECABORT Transaction discarded because of previous errors.");
@@ -161,24 +179,30 @@ bool RedisCommandSession::Exec(const Order&, RespWriter& reply) {
   // SELECT among them is rare: then turns are taken at other keys, which costs time only.
   std::vector<Bytes> turns;
   for (const Order& order : queued.orders) {
+    YieldAfterWork();
     if ((order.command->flags & kRedisWrites) == 0) continue;
-    for (Bytes& place : PlacesOf(order, choices_.database)) turns.push_back(std::move(place));
+    for (Bytes& place : PlacesOf(order, choices_.database)) PushInSlices(turns, std::move(place));
   }
   const size_t begin = reply.size();
   RedisChoices choices;
   std::vector<Publication> publications;
-  const Status status = service_.Atomically(std::move(turns), [&](RedisTransaction& transaction) {
+  const TrashOnExit free_lists(trash_, turns, publications);
+  const Status status = service_.Atomically(turns, [&](RedisTransaction& transaction) {
     reply.ReturnTo(begin);
     choices = choices_;
     return ExecuteQueued(queued, transaction, choices, reply, &publications);
   });
+  for (const Order& order : queued.orders) {
+    if (status.ok()) TellWaiters(order, choices_.database);
+    YieldAfterWork();
+  }
   Forget();
   if (!status.ok()) {
     reply.ReturnTo(begin);
     reply.Error(RedisErrorWords(status));
     return true;
   }
-  for (const Order& order : queued.orders) TellWaiters(order, choices_.database);
+
   choices_ = std::move(choices);
   Publish(publications, reply);
   return true;

@@ -44,6 +44,7 @@ Status Choose(RedisCall& call, RedisType type, std::string_view values) {
   ORRERY_ASSIGN_OR_RETURN(const std::optional<RedisCollection> found, RedisCollection::Find(call, 1, type));
   const int64_t count = wish.count.value_or(1);
   std::vector<KeyValue> rows;
+  const TrashOnExit free_rows(call.trash(), rows);
   if (found && count != 0) {
     const uint64_t drawn = count < 0 ? found->size() : static_cast<uint64_t>(count);
     ORRERY_ASSIGN_OR_RETURN(rows, DrawRows(call, *found, count < 0 ? std::min(drawn, kRedisDrawnFrom) : drawn));

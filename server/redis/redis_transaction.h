@@ -6,15 +6,24 @@
 #include <set>
 #include <vector>
 
+#include "server/redis/large_containers.h"
 #include "server/redis/layout.h"
 #include "server/redis/storage.h"
 
 namespace orrery {
 
+/// How many rows a command with many arguments reads in one request.
+inline constexpr size_t kRedisRowsPerRead = 1024;
+/// What one transaction may write, and what one step of a command may hold in memory.
+inline constexpr size_t kRedisMemoryBytesMax = size_t{1} << 30;
+/// About what a row costs in memory besides its bytes.
+inline constexpr size_t kRedisRowOverheadBytes = 128;
+
 /// One transaction as Redis' commands see it: keys with types that expire. It begins with its first read or write.
 /// Whatever is read is as of its start; if it writes anything, nobody has changed a key that it read by the time it
 /// commits. So it is serializable, but for walks over keys that are not there. Every function suspends. Errors as of
-/// RedisStorageTransaction.
+/// RedisStorageTransaction; kInvalidArgument also for an invalid record or an exceeded limit. The deadline moves back
+/// as a large transaction makes progress.
 class RedisTransaction {
  public:
   /// `storage` outlives it.
@@ -33,9 +42,9 @@ class RedisTransaction {
   Status Expect(const std::vector<Bytes>& places);
   /// nullopt: there is no such key, or it has expired. `place`: RedisPlace.
   Result<std::optional<RedisRecord>> Find(const Bytes& place);
-  /// Those that are there.
-  Result<std::map<Bytes, RedisRecord>> FindAll(const std::vector<Bytes>& places);
-  /// Sets `changed`, and the incarnation of a collection that has none.
+  /// Those that are there. `for_removal`: an invalid record is no error, and is returned as an empty string.
+  Result<std::map<Bytes, RedisRecord>> FindAll(const std::vector<Bytes>& places, bool for_removal = false);
+  /// Sets `changed`.
   Status Put(const Bytes& place, RedisRecord& record);
   /// Its rows are left for the sweeper. Requires: `record` was found there.
   Status Remove(const Bytes& place, const RedisRecord& record);
@@ -48,7 +57,7 @@ class RedisTransaction {
   /// In the order of the scan, at most range.limit: fewer only at the end of the range, or with bytes enough.
   Result<std::vector<KeyValue>> Scan(const RedisRange& range);
 
-  /// A moment to return to: what was written since is undone. Neither suspends.
+  /// A moment to return to: what was written since is undone. Save() does not suspend.
   size_t Save() const;
   void ReturnTo(size_t savepoint);
 
@@ -57,14 +66,27 @@ class RedisTransaction {
 
   /// Ends it. After kConflict it had no effect, and is worth beginning anew.
   Status Commit();
+  /// The last call, committed or not: frees its memory in steps.
+  void Release();
+  /// It has written or worked more than one transaction may, and must not commit. Does not suspend.
+  bool exhausted() const { return !CheckLimits().ok(); }
+  /// Freed before each scan and by Release(). Does not suspend.
+  RedisTrash& trash() { return trash_; }
 
  private:
   Status Begin();
   std::optional<RedisRecord> Unexpired(RedisRecord record) const;
-  Result<std::optional<RedisRecord>> Decode(const std::optional<Bytes>& bytes) const;
+  Result<std::optional<RedisRecord>> Decode(const Bytes& place, const std::optional<Bytes>& bytes) const;
+  Status CheckLimits() const;
+  /// Counts one row of so many bytes that was read or written.
+  Status CountRow(size_t bytes);
+  Status CountWrite(size_t bytes);
 
   RedisStorage& storage_;
   Deadline deadline_;
+  uint64_t work_ = 0;  ///< In the units of WorkOfBytes.
+  size_t written_bytes_ = 0;
+  RedisTrash trash_;
   std::unique_ptr<RedisStorageTransaction> transaction_;
   std::set<Bytes> read_;  ///< Records, there or not.
   std::set<Bytes> written_;

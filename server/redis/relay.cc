@@ -3,6 +3,7 @@
 #include "runtime/address_book.h"
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
+#include "runtime/fiber/long_work.h"
 #include "runtime/network.h"
 #include "runtime/rpc/rpc_client.h"
 #include "runtime/rpc/rpc_server.h"
@@ -14,6 +15,7 @@ namespace {
 constexpr uint8_t kVersion = 1;
 /// Who publishes waits for a store that says nothing, but not for long.
 constexpr Duration kPatience = milliseconds(500);
+constexpr size_t kRelayDeliveriesMax = 10'000;
 
 Bytes Encode(const RedisMessage& message) {
   Bytes bytes;
@@ -34,15 +36,20 @@ Result<RedisMessage> Decode(ByteView bytes) {
 }  // namespace
 
 RedisRelay::RedisRelay(Runtime& runtime, NodeId self, RpcClient& rpc, RpcServer& server, RedisChannels& channels)
-    : runtime_(runtime), self_(self), rpc_(rpc) {
-  server.RegisterDeferred(RedisMethod::kTell, "redis: tell",
-                          [&channels](const RpcContext&, const Bytes& request, Responder responder) {
-                            const Result<RedisMessage> message = Decode(request);
-                            if (!message.ok()) return responder.Complete(message.status());
-                            Bytes heard;
-                            Encoder(heard).Varint(channels.Tell(*message));
-                            responder.Complete(std::move(heard));
-                          });
+    : runtime_(runtime), self_(self), rpc_(rpc), deliveries_(runtime.domain, "redis: deliver", kRelayDeliveriesMax) {
+  const auto receive = [this, &channels](const RpcContext&, const Bytes& request, Responder responder) {
+    Result<RedisMessage> message = Decode(request);
+    if (!message.ok()) return responder.Complete(message.status());
+    if (deliveries_.full())
+      return responder.Complete(Status(StatusCode::kBusy, "too many messages are being delivered"));
+    deliveries_.Spawn({"message", ++received_},
+                      [&channels, told = std::move(message).value(), asker = std::move(responder)]() mutable {
+                        Bytes heard;
+                        Encoder(heard).Varint(channels.Tell(told));
+                        asker.Complete(std::move(heard));
+                      });
+  };
+  server.RegisterDeferred(RedisMethod::kTell, "redis: tell", receive);
   channels.elsewhere = [this](const RedisMessage& message) { return TellOthers(message); };
 }
 
@@ -52,6 +59,7 @@ uint64_t RedisRelay::TellOthers(const RedisMessage& message) {
   std::vector<RpcCall> calls;
   for (const auto& [node, address] : runtime_.addresses.all()) {
     if (node == self_ || IsClientNode(node)) continue;
+    CountWork(WorkOfBytes(request.size()));
     calls.push_back(rpc_.CallAsync(Endpoint{.node = node}, RedisMethod::kTell, request, deadline));
   }
   uint64_t heard = 0;

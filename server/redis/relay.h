@@ -3,6 +3,7 @@
 #include <cstdint>
 
 #include "runtime/base/ids.h"
+#include "runtime/fiber/task_group.h"
 #include "server/redis/channels.h"
 
 namespace orrery {
@@ -29,6 +30,8 @@ class RedisRelay {
   Runtime& runtime_;
   NodeId self_;
   RpcClient& rpc_;
+  uint64_t received_ = 0;
+  TaskGroup deliveries_;  ///< Delivering to many listeners yields.
 };
 
 }  // namespace orrery

@@ -13,7 +13,7 @@ constexpr int64_t kCountMax = 10'000;
 
 }  // namespace
 
-Result<RedisScan> ParseScan(const RedisCall& call, size_t cursor) {
+Result<RedisScan> ParseScan(const RedisCall& call, size_t cursor, ByteView scope) {
   RedisScan scan;
   const Bytes& text = call[cursor];
   uint64_t number = 0;
@@ -24,6 +24,8 @@ Result<RedisScan> ParseScan(const RedisCall& call, size_t cursor) {
     if (!position) {
       return RedisError("ERR invalid cursor: this store has not given it, or long ago; begin again with 0");
     }
+    if (!position->starts_with(scope))
+      return RedisError("ERR invalid cursor: it belongs to another database or kind of scan");
     scan.position = *position;
   }
   size_t end_of_pairs = call.size();

@@ -16,7 +16,8 @@ struct RedisScan {
   Bytes type;           ///< TYPE; empty: any.
   bool fields = false;  ///< NOVALUES: of a hash, without what they hold.
 };
-/// `cursor`: the word that is one. kInvalidArgument with Redis' words.
-Result<RedisScan> ParseScan(const RedisCall& call, size_t cursor);
+/// `cursor`: the word that is one. Its position must begin with `scope`, which tells kinds of scans apart.
+/// kInvalidArgument with Redis' words.
+Result<RedisScan> ParseScan(const RedisCall& call, size_t cursor, ByteView scope);
 
 }  // namespace orrery

@@ -167,7 +167,8 @@ Status StoreRange(RedisCall& call) {
   ORRERY_RETURN_IF_ERROR(ParseOptions(call, 5, true, &part));
   if (part.scores) return RedisSyntaxError();
   ORRERY_ASSIGN_OR_RETURN(const std::optional<RedisSortedSet> source, Find(call, 2, part));
-  ORRERY_ASSIGN_OR_RETURN(const std::vector<Entry> entries, EntriesOf(source, part));
+  ORRERY_ASSIGN_OR_RETURN(std::vector<Entry> entries, EntriesOf(source, part));
+  const TrashOnExit free_entries(call.trash(), entries);
   return StoreEntries(call, call.Place(1), entries);
 }
 
@@ -190,6 +191,7 @@ Status RemoveRange(RedisCall& call) {
   const Part part = PartNamed(call);
   ORRERY_ASSIGN_OR_RETURN(std::optional<RedisSortedSet> set, Find(call, 1, part));
   std::vector<Entry> removed;
+  const TrashOnExit free_removed(call.trash(), removed);
   ORRERY_ASSIGN_OR_RETURN(const std::optional<RedisSortedSet::Query> query, QueryOf(set, part));
   if (query) {
     ORRERY_ASSIGN_OR_RETURN(removed, set->TakeOut(*query));

@@ -83,7 +83,8 @@ Status Command(RedisCall& call) {
   } else if (IsWord(call[1], "GETKEYS")) {
     return TellKeys(call);
   } else {
-    return RedisError("ERR unknown subcommand or wrong number of arguments for '" + call[1] + "'. Try COMMAND HELP.");
+    return RedisError("ERR unknown subcommand or wrong number of arguments for '" + EchoedWord(call[1]) +
+                      "'. Try COMMAND HELP.");
   }
   return Status::Ok();
 }
@@ -95,15 +96,17 @@ Status Info(RedisCall& call) {
                              call.shared.address)},
       {"Clients", fmt::format("connected_clients:{}\r\nblocked_clients:{}\r\n", counts.connected, counts.blocked)},
       {"Persistence", "loading:0\r\naof_enabled:1\r\n"},
-      {"Stats", fmt::format("total_connections_received:{}\r\ntotal_commands_processed:{}\r\n", counts.connections,
-                            counts.commands)},
+      {"Stats", fmt::format("total_connections_received:{}\r\ntotal_commands_processed:{}\r\n"
+                            "sweep_removed_rows:{}\r\nsweep_foreign_rows:{}\r\nsweep_failures:{}\r\n",
+                            counts.connections, counts.commands, counts.sweep_removed_rows, counts.sweep_foreign_rows,
+                            counts.sweep_failures)},
       {"Replication", "role:master\r\nconnected_slaves:0\r\n"},
       {"Cluster", "cluster_enabled:0\r\n"},
   };
   std::string text;
   for (const auto& [name, lines] : sections) {
-    const auto asked = [&name](const Bytes& word) {
-      return ToLower(word) == ToLower(name) || IsWord(word, "ALL") || IsWord(word, "DEFAULT") ||
+    const auto asked = [section = name](const Bytes& word) {
+      return ToLower(word) == ToLower(section) || IsWord(word, "ALL") || IsWord(word, "DEFAULT") ||
              IsWord(word, "EVERYTHING");
     };
     if (call.size() > 1 && std::none_of(call.words.begin() + 1, call.words.end(), asked)) continue;

@@ -12,6 +12,7 @@
 
 namespace orrery {
 
+class MetricsText;
 class RedisDoor;
 class RedisStorage;
 class RedisSweeper;
@@ -36,14 +37,16 @@ class RedisService {
   Status Open();
   /// Answers what was asked, and ends the connections. Suspends.
   void Drain(Deadline deadline);
+  /// Writes the sweeper's counters. Does not suspend.
+  void WriteMetrics(MetricsText& text) const;
 
   // For sessions.
 
   /// Runs `body` in a transaction and commits that; again, as long as it meets others. `turns`: places that it writes
   /// to. Suspends. Errors: those of `body`; kTimeout and kConflict: it had no effect; kUnknownOutcome.
-  Status Atomically(std::vector<Bytes> turns, FunctionRef<Status(RedisTransaction&)> body);
+  Status Atomically(const std::vector<Bytes>& turns, FunctionRef<Status(RedisTransaction&)> body);
   /// The same, but it does not try again.
-  Status AtomicallyOnce(std::vector<Bytes> turns, FunctionRef<Status(RedisTransaction&)> body);
+  Status AtomicallyOnce(const std::vector<Bytes>& turns, FunctionRef<Status(RedisTransaction&)> body);
   /// For commands with kRedisRecords: of those that write, or of those that only read.
   RedisBatches& batches(bool writes) { return writes ? writes_ : reads_; }
   bool IsLimited(const Bytes& place) const { return parts_.is_limited && parts_.is_limited(place); }

@@ -62,9 +62,9 @@ const RedisCommand* RedisCommandSession::Check(const RespCommand& words, RespWri
   constexpr size_t kToldBytes = 128;
   const RedisCommand* command = service_.shared().Find(ToLower(words.front()));
   if (command == nullptr) {
-    Bytes told = "ERR unknown command '" + words.front().substr(0, kToldBytes) + "', with args beginning with: ";
+    Bytes told = "ERR unknown command '" + EchoedWord(words.front()) + "', with args beginning with: ";
     for (size_t i = 1; i < words.size() && told.size() < 2 * kToldBytes; ++i) {
-      told += "'" + words[i].substr(0, kToldBytes) + "' ";
+      told += "'" + EchoedWord(words[i]) + "' ";
     }
     reply.Error(told);
   } else if (!command->TakesWords(words.size())) {
@@ -97,6 +97,7 @@ bool RedisCommandSession::Answer(std::vector<RespCommand> commands, RedisClient&
       continue;
     }
     goes_on = Answer(std::move(words), reply);
+    trash_.Free();
     if (!goes_on) break;
   }
   ExecuteTogether(together, reply);
@@ -144,9 +145,11 @@ bool RedisCommandSession::Answer(RespCommand words, RespWriter& reply) {
   const RedisCommand* command = Check(words, reply);
   if (command == nullptr) {
     if (queued_) queued_->broken = true;
+    trash_.Take(words);
     return true;
   }
   Order order{.command = command, .words = std::move(words)};
+  const TrashOnExit free_words(trash_, order.words);
   if (!MaySay(order, reply)) return true;
   if ((command->flags & kRedisControl) != 0) {
     const auto* control = std::find_if(std::begin(kControls), std::end(kControls),
@@ -162,7 +165,7 @@ bool RedisCommandSession::Answer(RespCommand words, RespWriter& reply) {
 std::vector<Bytes> RedisCommandSession::PlacesOf(const Order& order, uint32_t database) const {
   std::vector<Bytes> places;
   for (const size_t key : order.command->KeysIn(order.words)) {
-    places.push_back(RedisPlace(database, order.words[key]));
+    PushInSlices(places, RedisPlace(database, order.words[key]));
   }
   return places;
 }
@@ -170,7 +173,9 @@ std::vector<Bytes> RedisCommandSession::PlacesOf(const Order& order, uint32_t da
 /// Once it has taken effect.
 void RedisCommandSession::TellWaiters(const Order& order, uint32_t database) {
   if ((order.command->flags & kRedisPushes) == 0) return;
-  for (const Bytes& place : PlacesOf(order, database)) service_.shared().waits.Notify(place, order.words.size());
+  for (const size_t key : order.command->KeysIn(order.words)) {
+    service_.shared().waits.Notify(RedisPlace(database, order.words[key]), order.words.size());
+  }
 }
 
 Status RedisCommandSession::Try(const Order& order, RedisTransaction& transaction, RedisChoices& choices,
@@ -185,6 +190,8 @@ Status RedisCommandSession::Try(const Order& order, RedisTransaction& transactio
                  .outlet = outlet,
                  .position = std::move(attempt->position),
                  .has_waited = attempt->waits.has_value()};
+  transaction.trash().Free();
+  YieldAfterWork();
   ORRERY_RETURN_IF_ERROR(order.command->run(call));
   if (reply.full()) return RedisReplyTooLarge();
   *attempt = {.waits = call.waits,
@@ -211,7 +218,9 @@ bool RedisCommandSession::Fail(const Status& why, const RedisOutlet& outlet, siz
 bool RedisCommandSession::Execute(const Order& order, RespWriter& reply) {
   size_t begin = reply.size();
   const uint32_t database = choices_.database;
-  const std::vector<Bytes> places = PlacesOf(order, database);
+  std::vector<Bytes> places = PlacesOf(order, database);
+  const TrashOnExit free_places(trash_, places);
+  const std::vector<Bytes> none;
   const bool writes = (order.command->flags & kRedisWrites) != 0;
   std::optional<RedisWaits::Waiter> waiter;
   if ((order.command->flags & kRedisBlocks) != 0) waiter.emplace(service_.shared().waits, places);
@@ -222,14 +231,13 @@ bool RedisCommandSession::Execute(const Order& order, RespWriter& reply) {
     const Attempt before = attempt;
     RedisChoices choices;
     if (waiter) waiter->notified = false;
-    const Status status =
-        service_.Atomically(writes ? places : std::vector<Bytes>(), [&](RedisTransaction& transaction) {
-          if (outlet.begun()) return Status(StatusCode::kClosed, "it would have to begin anew");
-          reply.ReturnTo(begin);
-          choices = choices_;
-          attempt = before;
-          return Try(order, transaction, choices, reply, &attempt, writes ? nullptr : &outlet);
-        });
+    const Status status = service_.Atomically(writes ? places : none, [&](RedisTransaction& transaction) {
+      if (outlet.begun()) return Status(StatusCode::kClosed, "it would have to begin anew");
+      reply.ReturnTo(begin);
+      choices = choices_;
+      attempt = before;
+      return Try(order, transaction, choices, reply, &attempt, writes ? nullptr : &outlet);
+    });
     if (!status.ok()) return Fail(status, outlet, begin, reply);
     ORRERY_ASSERT(!outlet.begun() || (!attempt.goes_on && !attempt.waits));
     choices_ = choices;
@@ -250,7 +258,7 @@ bool RedisCommandSession::Execute(const Order& order, RespWriter& reply) {
     begin = reply.size();
   }
   TellWaiters(order, database);
-  if (attempt.publishes) Publish({{.answer = reply.size(), .message = *std::move(attempt.publishes)}}, reply);
+  if (attempt.publishes) reply.Integer(static_cast<int64_t>(service_.shared().channels.Publish(*attempt.publishes)));
   return true;
 }
 

@@ -106,6 +106,8 @@ class RedisCommandSession final : public RedisSession, private RedisListener {
   std::optional<Queued> queued_;
   /// By place: when it was changed last, as of WATCH; 0: it was not there.
   std::map<Bytes, uint64_t> watched_;
+  size_t watched_bytes_ = 0;
+  RedisTrash trash_;  ///< Freed after each command.
 
   RedisClient* client_ = nullptr;  ///< Whose session it is: known from the first command on.
   int protocol_ = 2;               ///< As of its last answer.

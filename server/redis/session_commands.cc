@@ -14,8 +14,10 @@ constexpr std::string_view kRedisVersion = "7.0.0";
 
 /// Takes as long wherever the two differ.
 bool SamePassword(ByteView given, ByteView wanted) {
+  constexpr size_t kBytesPerWorkUnit = 128;
   size_t difference = given.size() ^ wanted.size();
   for (size_t i = 0; i < given.size(); ++i) {
+    if (i % kBytesPerWorkUnit == 0) YieldAfterWork();
     difference |= static_cast<uint8_t>(given[i] ^ wanted[wanted.empty() ? 0 : i % wanted.size()]);
   }
   return difference == 0;
@@ -42,6 +44,8 @@ Status Auth(RedisCall& call) {
 }
 
 Status SetName(RedisCall& call, const Bytes& name) {
+  constexpr size_t kNameBytesMax = 4096;
+  if (name.size() > kNameBytesMax) return RedisError("ERR Client names cannot be longer than 4096 bytes.");
   const auto printable = [](char byte) { return byte > ' ' && byte <= '~'; };
   if (!std::all_of(name.begin(), name.end(), printable)) {
     return RedisError("ERR Client names cannot contain spaces, newlines or special characters.");
@@ -82,7 +86,7 @@ Status Hello(RedisCall& call) {
       ORRERY_RETURN_IF_ERROR(SetName(call, call[i + 1]));
       i += 2;
     } else {
-      return RedisError("ERR Syntax error in HELLO option '" + call[i] + "'");
+      return RedisError("ERR Syntax error in HELLO option '" + EchoedWord(call[i]) + "'");
     }
   }
   if (!call.choices.authenticated) {
@@ -136,7 +140,12 @@ Status Client(RedisCall& call) {
     call.reply.Verbatim(DescribeClient(call) + "\n");
   } else if (IsWord(what, "LIST") && call.size() == 2) {
     Bytes lines;
-    for (const auto& [number, peer] : call.shared.peers) lines += DescribeClient(number, peer) + "\n";
+    for (auto peer = call.shared.peers.begin(); peer != call.shared.peers.end();) {
+      const uint64_t number = peer->first;  // Clients come and go while this yields.
+      lines += DescribeClient(number, peer->second) + "\n";
+      YieldAfterWork(WorkOfBytes(peer->second.choices->name.size()));
+      peer = call.shared.peers.upper_bound(number);
+    }
     call.reply.Verbatim(lines);
   } else if (IsWord(what, "SETNAME") && call.size() == 3) {
     ORRERY_RETURN_IF_ERROR(SetName(call, call[2]));
@@ -144,11 +153,12 @@ Status Client(RedisCall& call) {
   } else if (IsWord(what, "SETINFO") && call.size() == 4) {
     // Libraries name themselves and their version. Nobody here asks for it, so that it is only checked.
     if (!IsWord(call[2], "LIB-NAME") && !IsWord(call[2], "LIB-VER")) {
-      return RedisError("ERR Unrecognized option '" + call[2] + "'");
+      return RedisError("ERR Unrecognized option '" + EchoedWord(call[2]) + "'");
     }
     call.reply.Ok();
   } else {
-    return RedisError("ERR unknown subcommand or wrong number of arguments for '" + what + "'. Try CLIENT HELP.");
+    return RedisError("ERR unknown subcommand or wrong number of arguments for '" + EchoedWord(what) +
+                      "'. Try CLIENT HELP.");
   }
   return Status::Ok();
 }

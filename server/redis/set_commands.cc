@@ -14,15 +14,18 @@ using Members = std::set<Bytes>;
 
 Status Add(RedisCall& call) {
   ORRERY_ASSIGN_OR_RETURN(RedisCollection set, RedisCollection::FindOrMake(call, 1, RedisType::kSet));
-  const Members wanted(call.words.begin() + 2, call.words.end());
-  ORRERY_ASSIGN_OR_RETURN(const auto old, set.GetMany({wanted.begin(), wanted.end()}));
-  const size_t added = wanted.size() - old.size();
-  call.reply.Integer(static_cast<int64_t>(added));
-  if (added == 0) return Status::Ok();
-  for (const Bytes& member : wanted) {
-    if (!old.contains(member)) ORRERY_RETURN_IF_ERROR(set.Put(member, kRedisMember));
+  uint64_t added = 0;
+  for (size_t first = 2; first < call.size(); first += kRedisRowsPerRead) {
+    const std::vector<Bytes> members = call.Batch(first);
+    ORRERY_ASSIGN_OR_RETURN(auto present, set.GetMany(members));
+    for (const Bytes& member : members) {
+      if (!present.try_emplace(member).second) continue;
+      ORRERY_RETURN_IF_ERROR(set.Put(member, kRedisMember));
+      ++added;
+    }
   }
-  return set.Save(set.size() + added);
+  call.reply.Integer(static_cast<int64_t>(added));
+  return added == 0 ? Status::Ok() : set.Save(set.size() + added);
 }
 
 Status Remove(RedisCall& call) {
@@ -32,13 +35,15 @@ Status Remove(RedisCall& call) {
 /// SISMEMBER and SMISMEMBER.
 Status IsMember(RedisCall& call) {
   ORRERY_ASSIGN_OR_RETURN(const std::optional<RedisCollection> set, RedisCollection::Find(call, 1, RedisType::kSet));
-  const std::vector<Bytes> asked(call.words.begin() + 2, call.words.end());
-  std::map<Bytes, Bytes> found;
-  if (set) {
-    ORRERY_ASSIGN_OR_RETURN(found, set->GetMany(asked));
+  if (call.command.name == "smismember") call.reply.Array(call.size() - 2);
+  for (size_t first = 2; first < call.size(); first += kRedisRowsPerRead) {
+    const std::vector<Bytes> asked = call.Batch(first);
+    std::map<Bytes, Bytes> found;
+    if (set) {
+      ORRERY_ASSIGN_OR_RETURN(found, set->GetMany(asked));
+    }
+    for (const Bytes& member : asked) call.reply.Integer(found.contains(member) ? 1 : 0);
   }
-  if (call.command.name == "smismember") call.reply.Array(asked.size());
-  for (const Bytes& member : asked) call.reply.Integer(found.contains(member) ? 1 : 0);
   return Status::Ok();
 }
 
@@ -56,8 +61,12 @@ Result<Members> MembersOf(RedisCall& call, size_t index) {
                           RedisCollection::Find(call, index, RedisType::kSet));
   Members members;
   if (!set) return members;
-  ORRERY_ASSIGN_OR_RETURN(const std::vector<KeyValue> rows, set->All());
-  for (const KeyValue& row : rows) members.insert(members.end(), set->MemberOf(row.key));
+  ORRERY_ASSIGN_OR_RETURN(std::vector<KeyValue> rows, set->All());
+  const TrashOnExit free_rows(call.trash(), rows);
+  for (const KeyValue& row : rows) {
+    members.insert(members.end(), set->MemberOf(row.key));
+    YieldAfterWork(WorkOfBytes(row.key.size()));
+  }
   return members;
 }
 
@@ -71,15 +80,20 @@ Status Pop(RedisCall& call) {
   const std::optional<int64_t> count = call.size() == 3 ? ParseInteger(call[2]) : 1;
   if (!count || *count < 0) return RedisError("ERR value is out of range, must be positive");
   ORRERY_ASSIGN_OR_RETURN(std::optional<RedisCollection> set, RedisCollection::Find(call, 1, RedisType::kSet));
-  std::vector<Bytes> popped;
+  Members popped;
+  const TrashOnExit free_popped(call.trash(), popped);
   if (set) {
-    ORRERY_ASSIGN_OR_RETURN(const std::vector<KeyValue> rows, DrawRows(call, *set, static_cast<uint64_t>(*count)));
-    for (const KeyValue& row : rows) popped.push_back(set->MemberOf(row.key));
+    ORRERY_ASSIGN_OR_RETURN(std::vector<KeyValue> rows, DrawRows(call, *set, static_cast<uint64_t>(*count)));
+    const TrashOnExit free_rows(call.trash(), rows);
+    for (const KeyValue& row : rows) {
+      popped.insert(set->MemberOf(row.key));
+      YieldAfterWork(WorkOfBytes(row.key.size()));
+    }
   }
   if (call.size() == 3) {
-    Tell(call, {popped.begin(), popped.end()});
+    Tell(call, popped);
   } else {
-    popped.empty() ? call.reply.Null() : call.reply.Bulk(popped.front());
+    popped.empty() ? call.reply.Null() : call.reply.Bulk(*popped.begin());
   }
   if (popped.empty()) return Status::Ok();
   for (const Bytes& member : popped) ORRERY_RETURN_IF_ERROR(set->Erase(member));
@@ -110,13 +124,21 @@ enum class Operation : uint8_t { kIntersect, kUnite, kSubtract };
 /// Of the keys from word `first` on, up to the word `end`.
 Result<Members> Combine(RedisCall& call, Operation operation, size_t first, size_t end) {
   ORRERY_ASSIGN_OR_RETURN(Members result, MembersOf(call, first));
+  const TrashOnExit free_result(call.trash(), result);
   for (size_t i = first + 1; i < end; ++i) {
-    ORRERY_ASSIGN_OR_RETURN(const Members other, MembersOf(call, i));
+    ORRERY_ASSIGN_OR_RETURN(Members other, MembersOf(call, i));
+    const TrashOnExit free_other(call.trash(), other);
     if (operation == Operation::kUnite) {
-      result.insert(other.begin(), other.end());
-    } else {
+      while (!other.empty()) {
+        result.insert(other.extract(other.begin()));
+        YieldAfterWork();
+      }
+    } else if (operation == Operation::kIntersect || !other.empty()) {
       const bool kept = operation == Operation::kIntersect;
-      std::erase_if(result, [&](const Bytes& member) { return other.contains(member) != kept; });
+      std::erase_if(result, [&](const Bytes& member) {
+        YieldAfterWork();
+        return other.contains(member) != kept;
+      });
     }
   }
   return result;
@@ -125,14 +147,16 @@ Result<Members> Combine(RedisCall& call, Operation operation, size_t first, size
 /// SINTER, SUNION and SDIFF.
 template <Operation kOperation>
 Status TellCombined(RedisCall& call) {
-  ORRERY_ASSIGN_OR_RETURN(const Members members, Combine(call, kOperation, 1, call.size()));
+  ORRERY_ASSIGN_OR_RETURN(Members members, Combine(call, kOperation, 1, call.size()));
+  const TrashOnExit free_members(call.trash(), members);
   Tell(call, members);
   return Status::Ok();
 }
 
 template <Operation kOperation>
 Status StoreCombined(RedisCall& call) {
-  ORRERY_ASSIGN_OR_RETURN(const Members members, Combine(call, kOperation, 2, call.size()));
+  ORRERY_ASSIGN_OR_RETURN(Members members, Combine(call, kOperation, 2, call.size()));
+  const TrashOnExit free_members(call.trash(), members);
   ORRERY_ASSIGN_OR_RETURN(RedisCollection set, RedisCollection::Replace(call, call.Place(1), RedisType::kSet));
   call.reply.Integer(static_cast<int64_t>(members.size()));
   if (members.empty()) return Status::Ok();
@@ -146,7 +170,8 @@ Status CountCommon(RedisCall& call) {
   const auto end = 2 + static_cast<uint64_t>(*keys);
   if (end > call.size()) return RedisError("ERR Number of keys can't be greater than number of args");
   ORRERY_ASSIGN_OR_RETURN(const int64_t limit, ParseCountLimit(call, end));
-  ORRERY_ASSIGN_OR_RETURN(const Members members, Combine(call, Operation::kIntersect, 2, end));
+  ORRERY_ASSIGN_OR_RETURN(Members members, Combine(call, Operation::kIntersect, 2, end));
+  const TrashOnExit free_members(call.trash(), members);
   call.reply.Integer(std::min(limit, static_cast<int64_t>(members.size())));
   return Status::Ok();
 }

@@ -1,6 +1,8 @@
 #include "server/redis/shared.h"
+#include "runtime/fiber/fiber.h"
 
 #include <algorithm>
+#include <set>
 
 namespace orrery {
 namespace {
@@ -29,28 +31,45 @@ std::optional<Bytes> RedisCursors::Find(uint64_t cursor) const {
   return found == positions_.end() ? std::nullopt : std::optional(found->second);
 }
 
-RedisTurns::Turn::Turn(RedisTurns& turns, std::vector<Bytes> places) : turns_(turns), places_(std::move(places)) {
-  std::sort(places_.begin(), places_.end());
-  places_.erase(std::unique(places_.begin(), places_.end()), places_.end());
-  for (const Bytes& place : places_) ++turns_.entries_[place].users;
+RedisTurns::Turn::Turn(RedisTurns& turns, const std::vector<Bytes>& places) : turns_(turns) {
+  std::set<Bytes> sorted;
+  for (const Bytes& place : places) {
+    sorted.insert(place);
+    YieldAfterWork(WorkOfBytes(place.size()));
+  }
+  while (!sorted.empty()) PushInSlices(places_, std::move(sorted.extract(sorted.begin()).value()));
 }
 
 RedisTurns::Turn::~Turn() {
-  for (size_t i = 0; i < places_.size(); ++i) {
-    const auto entry = turns_.entries_.find(places_[i]);
-    if (i < taken_) entry->second.mutex.Unlock();
+  const NoSuspendScope at_once("a turn is destroyed");
+  Release();
+}
+
+void RedisTurns::Turn::Release() {
+  while (entered_ > 0) {
+    const auto entry = turns_.entries_.find(places_[--entered_]);
+    if (entered_ < taken_) entry->second.mutex.Unlock();
     if (--entry->second.users == 0) turns_.entries_.erase(entry);
+    YieldAfterWork();
   }
+  ClearInSlices(places_);
 }
 
 bool RedisTurns::Turn::Take(Deadline deadline) {
   for (; taken_ < places_.size(); ++taken_) {
-    if (!turns_.entries_.at(places_[taken_]).mutex.LockUntil(deadline)) return false;
+    YieldAfterWork(WorkOfBytes(places_[taken_].size()));
+    Entry& entry = turns_.entries_[places_[taken_]];
+    ++entry.users;
+    ++entered_;
+    if (!entry.mutex.LockUntil(deadline)) return false;
   }
   return true;
 }
 
-RedisWaits::Waiter::Waiter(RedisWaits& waits, std::vector<Bytes> places) : waits_(waits), places_(std::move(places)) {
+RedisWaits::Waiter::Waiter(RedisWaits& waits, const std::vector<Bytes>& places)
+    : waits_(waits),
+      truncated_(places.size() > kRedisSmallContainer),
+      places_(places.begin(), truncated_ ? places.begin() + kRedisSmallContainer : places.end()) {
   std::sort(places_.begin(), places_.end());
   places_.erase(std::unique(places_.begin(), places_.end()), places_.end());
   for (const Bytes& place : places_) waits_.waiters_[place].push_back(this);
@@ -69,8 +88,8 @@ RedisWaits::Waiter::~Waiter() {
 }
 
 bool RedisWaits::Waiter::first() const {
-  return std::any_of(places_.begin(), places_.end(),
-                     [this](const Bytes& place) { return waits_.waiters_.at(place).front() == this; });
+  return truncated_ || std::any_of(places_.begin(), places_.end(),
+                                   [this](const Bytes& place) { return waits_.waiters_.at(place).front() == this; });
 }
 
 void RedisWaits::Notify(const Bytes& place, size_t count) {

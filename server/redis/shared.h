@@ -35,19 +35,22 @@ class RedisTurns {
   /// A turn at several keys, until it is destroyed.
   class Turn {
    public:
-    /// Does not take them yet. `turns` outlives it.
-    Turn(RedisTurns& turns, std::vector<Bytes> places);
+    /// Does not take them yet. `turns` outlives it. May yield.
+    Turn(RedisTurns& turns, const std::vector<Bytes>& places);
     ~Turn();
     Turn(const Turn&) = delete;
     Turn& operator=(const Turn&) = delete;
 
     /// False: not by the deadline. Suspends.
     [[nodiscard]] bool Take(Deadline deadline);
+    /// Gives them back, which for many keys would take the destructor too long. May yield.
+    void Release();
 
    private:
     RedisTurns& turns_;
     std::vector<Bytes> places_;  ///< Sorted, so that nobody waits in a circle.
     size_t taken_ = 0;
+    size_t entered_ = 0;  ///< Counted as a user: those taken, and the one it waits for.
   };
 
  private:
@@ -64,7 +67,7 @@ class RedisWaits {
   class Waiter {
    public:
     /// `waits` outlives it.
-    Waiter(RedisWaits& waits, std::vector<Bytes> places);
+    Waiter(RedisWaits& waits, const std::vector<Bytes>& places);
     ~Waiter();
     Waiter(const Waiter&) = delete;
     Waiter& operator=(const Waiter&) = delete;
@@ -78,6 +81,7 @@ class RedisWaits {
 
    private:
     RedisWaits& waits_;
+    bool truncated_;  ///< It has too many keys to be registered for all, and polls instead.
     std::vector<Bytes> places_;
   };
 
@@ -93,6 +97,9 @@ struct RedisCounts {
   uint64_t connected = 0;    ///< Now.
   uint64_t commands = 0;
   uint64_t blocked = 0;  ///< Clients that wait for a key now.
+  uint64_t sweep_removed_rows = 0;
+  uint64_t sweep_foreign_rows = 0;  ///< Counted again on each pass.
+  uint64_t sweep_failures = 0;
 };
 
 /// A client that has said something.

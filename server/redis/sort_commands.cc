@@ -68,7 +68,7 @@ Result<Options> ParseOptions(const RedisCall& call) {
     } else if (IsWord(call[i], "BY") && left >= 1) {
       options.by = ParsePattern(call[++i]);
     } else if (IsWord(call[i], "GET") && left >= 1) {
-      options.get.push_back(ParsePattern(call[++i]));
+      PushInSlices(options.get, ParsePattern(call[++i]));
     } else {
       return RedisSyntaxError();
     }
@@ -76,38 +76,70 @@ Result<Options> ParseOptions(const RedisCall& call) {
   return options;
 }
 
-/// What a pattern names for each element.
-Result<Values> LookUp(RedisCall& call, const Pattern& pattern, const Elements& elements) {
-  if (pattern.self) return Values(elements.begin(), elements.end());
-  Values values(elements.size());
-  if (!pattern.names) return values;
-  std::vector<Bytes> places;
-  for (const Bytes& element : elements) {
-    places.push_back(RedisPlace(call.choices.database, pattern.before + element + pattern.behind));
+/// The values that SORT holds. Each pattern multiplies them, so their size is limited.
+struct SortValues {
+  Values all;
+  size_t bytes = 0;
+
+  /// Null: there is no value.
+  Status Add(const Bytes* value) {
+    const size_t size = value == nullptr ? 0 : value->size();
+    bytes += size + kRedisRowOverheadBytes;
+    if (bytes > kRedisMemoryBytesMax) return RedisNeedsTooMuchMemory();
+    CountWork(WorkOfBytes(size));
+    PushInSlices(all, value == nullptr ? std::nullopt : std::optional(*value));
+    return Status::Ok();
   }
-  ORRERY_ASSIGN_OR_RETURN(const auto records, call.transaction.FindAll(places));
-  std::map<Bytes, Bytes> rows;
+};
+
+/// Adds what a pattern with a star names for each of a few elements.
+Status LookUpBatch(RedisCall& call, const Pattern& pattern, std::span<const Bytes> elements, SortValues& values) {
+  std::vector<Bytes> places;  // Empty where no key can be so long.
+  std::vector<Bytes> wanted;
+  for (const Bytes& element : elements) {
+    Bytes& place = places.emplace_back();
+    if (pattern.before.size() + element.size() + pattern.behind.size() + pattern.field.size() > kKeyBytesMax) continue;
+    place = RedisPlace(call.choices.database, pattern.before + element + pattern.behind);
+    if (place.size() <= kKeyBytesMax) wanted.push_back(place);
+  }
+  ORRERY_ASSIGN_OR_RETURN(const auto records, call.transaction.FindAll(wanted));
   const RedisType type = pattern.field.empty() ? RedisType::kString : RedisType::kHash;
   const auto row_of = [&](const Bytes& place) {
     return RedisRows(place, records.at(place).incarnation) + pattern.field;
   };
-  std::erase_if(places, [&](const Bytes& place) { return !records.contains(place) || records.at(place).type != type; });
-  if (type == RedisType::kHash && !places.empty()) {
-    std::vector<Bytes> wanted;
-    std::transform(places.begin(), places.end(), std::back_inserter(wanted), row_of);
+  wanted.clear();
+  for (const auto& [place, record] : records) {
+    if (type == RedisType::kHash && record.type == type) wanted.push_back(row_of(place));
+  }
+  std::map<Bytes, Bytes> rows;
+  if (!wanted.empty()) {
     ORRERY_ASSIGN_OR_RETURN(rows, call.transaction.GetRows(wanted));
   }
-  for (size_t i = 0; i < elements.size(); ++i) {
-    const Bytes place = RedisPlace(call.choices.database, pattern.before + elements[i] + pattern.behind);
-    const auto record = records.find(place);
-    if (record == records.end() || record->second.type != type) continue;
-    if (type == RedisType::kString) {
-      values[i] = record->second.value;
-    } else if (const auto row = rows.find(row_of(place)); row != rows.end()) {
-      values[i] = row->second;
+  for (const Bytes& place : places) {
+    const Bytes* value = nullptr;
+    if (const auto record = records.find(place); record != records.end() && record->second.type == type) {
+      if (type == RedisType::kString) {
+        value = &record->second.value;
+      } else if (const auto row = rows.find(row_of(place)); row != rows.end()) {
+        value = &row->second;
+      }
     }
+    ORRERY_RETURN_IF_ERROR(values.Add(value));
   }
-  return values;
+  return Status::Ok();
+}
+
+/// Adds what a pattern names for each element.
+Status LookUp(RedisCall& call, const Pattern& pattern, std::span<const Bytes> elements, SortValues& values) {
+  if (!pattern.names) {
+    for (const Bytes& element : elements) ORRERY_RETURN_IF_ERROR(values.Add(pattern.self ? &element : nullptr));
+    return Status::Ok();
+  }
+  for (size_t first = 0; first < elements.size(); first += kRedisRowsPerRead) {
+    const size_t count = std::min(kRedisRowsPerRead, elements.size() - first);
+    ORRERY_RETURN_IF_ERROR(LookUpBatch(call, pattern, elements.subspan(first, count), values));
+  }
+  return Status::Ok();
 }
 
 /// An element with what it is sorted by.
@@ -117,6 +149,7 @@ struct Weighed {
   std::optional<Bytes> text;
 
   bool operator<(const Weighed& other) const {
+    YieldAfterWork(WorkOfBytes(element.size() + (text ? text->size() : 0)));
     if (number != other.number) return number < other.number;
     if (text != other.text) return text < other.text;
     return element < other.element;
@@ -124,8 +157,11 @@ struct Weighed {
 };
 
 Result<Elements> Sort(RedisCall& call, const Options& options, Elements elements) {
-  ORRERY_ASSIGN_OR_RETURN(Values weights, LookUp(call, options.by.value_or(Pattern{.self = true}), elements));
+  SortValues found;
+  Values& weights = found.all;
   std::vector<Weighed> weighed;
+  const TrashOnExit free_elements(call.trash(), elements, weights, weighed);
+  ORRERY_RETURN_IF_ERROR(LookUp(call, options.by.value_or(Pattern{.self = true}), elements, found));
   for (size_t i = 0; i < elements.size(); ++i) {
     Weighed one{.element = std::move(elements[i])};
     if (options.as_text) {
@@ -135,12 +171,12 @@ Result<Elements> Sort(RedisCall& call, const Options& options, Elements elements
       if (!number) return RedisError("ERR One or more scores can't be converted into double");
       one.number = *number;
     }
-    weighed.push_back(std::move(one));
+    PushInSlices(weighed, std::move(one));
   }
   std::sort(weighed.begin(), weighed.end());
-  if (options.descending) std::reverse(weighed.begin(), weighed.end());
+  if (options.descending) ReverseInSlices(weighed);
   Elements sorted;
-  for (Weighed& one : weighed) sorted.push_back(std::move(one.element));
+  for (Weighed& one : weighed) PushInSlices(sorted, std::move(one.element));
   return sorted;
 }
 
@@ -155,34 +191,36 @@ Result<Elements> ElementsOf(RedisCall& call, bool descending) {
   }
   if (record->type == RedisType::kSet) {
     ORRERY_ASSIGN_OR_RETURN(const RedisCollection set, RedisCollection::FindOrMake(call, 1, RedisType::kSet));
-    ORRERY_ASSIGN_OR_RETURN(const std::vector<KeyValue> rows, set.All());
-    for (const KeyValue& row : rows) elements.push_back(set.MemberOf(row.key));
+    ORRERY_ASSIGN_OR_RETURN(std::vector<KeyValue> rows, set.All());
+    const TrashOnExit free_rows(call.trash(), rows);
+    for (const KeyValue& row : rows) PushInSlices(elements, set.MemberOf(row.key));
     return elements;
   }
   ORRERY_ASSIGN_OR_RETURN(const RedisSortedSet set, RedisSortedSet::FindOrMake(call, 1));
   RedisSortedSet::Query query = set.Everything();
   query.range.reverse = descending;
-  ORRERY_ASSIGN_OR_RETURN(const std::vector<RedisSortedSet::Entry> entries, set.Entries(query));
-  for (const RedisSortedSet::Entry& entry : entries) elements.push_back(entry.member);
+  ORRERY_ASSIGN_OR_RETURN(std::vector<RedisSortedSet::Entry> entries, set.Entries(query));
+  const TrashOnExit free_entries(call.trash(), entries);
+  for (const RedisSortedSet::Entry& entry : entries) PushInSlices(elements, entry.member);
   return elements;
 }
 
 /// What is told of the elements: themselves, or what the patterns behind GET name.
-Result<Values> ToTell(RedisCall& call, const Options& options, const Elements& elements) {
-  if (options.get.empty()) return Values(elements.begin(), elements.end());
-  std::vector<Values> columns;
-  for (const Pattern& pattern : options.get) {
-    ORRERY_ASSIGN_OR_RETURN(Values column, LookUp(call, pattern, elements));
-    columns.push_back(std::move(column));
-  }
+Result<Values> ToTell(RedisCall& call, const Options& options, std::span<const Bytes> elements) {
+  if (elements.size() * options.get.size() > kRedisMemoryBytesMax / kRedisRowOverheadBytes)
+    return RedisNeedsTooMuchMemory();
+  SortValues columns;
+  const TrashOnExit free_columns(call.trash(), columns.all);
+  if (options.get.empty()) ORRERY_RETURN_IF_ERROR(LookUp(call, {.self = true}, elements, columns));
+  for (const Pattern& pattern : options.get) ORRERY_RETURN_IF_ERROR(LookUp(call, pattern, elements, columns));
   Values told;
   for (size_t i = 0; i < elements.size(); ++i) {
-    for (Values& column : columns) told.push_back(std::move(column[i]));
+    for (size_t at = i; at < columns.all.size(); at += elements.size()) PushInSlices(told, std::move(columns.all[at]));
   }
   return told;
 }
 
-Status Store(RedisCall& call, const Bytes& place, Values values) {
+Status Store(RedisCall& call, const Bytes& place, Values& values) {
   ORRERY_ASSIGN_OR_RETURN(RedisList target, RedisList::Replace(call, place));
   for (std::optional<Bytes>& value : values) {
     ORRERY_RETURN_IF_ERROR(target.Push(false, std::move(value).value_or(Bytes())));
@@ -195,15 +233,17 @@ Status Store(RedisCall& call, const Bytes& place, Values values) {
 Status Run(RedisCall& call) {
   ORRERY_ASSIGN_OR_RETURN(const Options options, ParseOptions(call));
   ORRERY_ASSIGN_OR_RETURN(Elements elements, ElementsOf(call, options.keeps_order() && options.descending));
+  const TrashOnExit free_elements(call.trash(), elements);
   if (!options.keeps_order()) {
     ORRERY_ASSIGN_OR_RETURN(elements, Sort(call, options, std::move(elements)));
   }
   const auto size = static_cast<int64_t>(elements.size());
   const int64_t begin = std::min(options.skip, size);
   const int64_t end = options.limit < 0 ? size : begin + std::min(options.limit, size - begin);
-  const Elements part(elements.begin() + begin, elements.begin() + end);
+  const std::span<const Bytes> part(elements.begin() + begin, elements.begin() + end);
   ORRERY_ASSIGN_OR_RETURN(Values told, ToTell(call, options, part));
-  if (options.store) return Store(call, call.Place(*options.store), std::move(told));
+  const TrashOnExit free_told(call.trash(), told);
+  if (options.store) return Store(call, call.Place(*options.store), told);
   call.reply.Array(told.size());
   for (const std::optional<Bytes>& value : told) value ? call.reply.Bulk(*value) : call.reply.Null();
   return Status::Ok();

@@ -50,8 +50,20 @@ Result<std::optional<double>> RedisSortedSet::ScoreOf(const Bytes& member) const
   return score ? std::optional(orrery::ScoreOf(*score)) : std::nullopt;
 }
 
+Result<std::optional<double>> RedisSortedSet::ScoreOfWord(size_t index, size_t step) {
+  constexpr size_t kWordsReadSingly = 8;
+  if (call_->size() <= kWordsReadSingly) return ScoreOf((*call_)[index]);
+  if (index >= ahead_end_) {
+    ORRERY_ASSIGN_OR_RETURN(ahead_, rows_.GetMany(call_->Batch(index, step)));
+    ahead_end_ = index + step * kRedisRowsPerRead;
+  }
+  const auto score = ahead_.find((*call_)[index]);
+  return score == ahead_.end() ? std::nullopt : std::optional(orrery::ScoreOf(score->second));
+}
+
 Status RedisSortedSet::Set(const Bytes& member, std::optional<double> old, double score) {
   if (old == score) return Status::Ok();
+  if (ahead_end_ > 0) ahead_[member] = OrderedScore(score);
   if (old) {
     ORRERY_RETURN_IF_ERROR(EraseScore({.member = member, .score = *old}));
   } else {
@@ -64,6 +76,7 @@ Status RedisSortedSet::Set(const Bytes& member, std::optional<double> old, doubl
 
 Status RedisSortedSet::Erase(const Entry& entry) {
   --size_;
+  ahead_.erase(entry.member);
   ORRERY_RETURN_IF_ERROR(rows_.Erase(entry.member));
   return EraseScore(entry);
 }
@@ -124,7 +137,8 @@ Result<std::vector<KeyValue>> RedisSortedSet::Scan(const RedisRange& range) cons
     part.limit = range.limit - static_cast<uint32_t>(found.size());
     if (part.limit == 0) break;
     ORRERY_ASSIGN_OR_RETURN(std::vector<KeyValue> some, call_->transaction.Scan(part));
-    std::move(some.begin(), some.end(), std::back_inserter(found));
+    const TrashOnExit free_some(call_->trash(), some);
+    for (KeyValue& row : some) PushInSlices(found, std::move(row));
   }
   return found;
 }
@@ -134,9 +148,11 @@ Result<std::vector<Entry>> RedisSortedSet::Entries(Query query) const {
   if (query.limit <= 0 || query.skip >= size()) return entries;
   const int64_t wanted = query.limit > size() - query.skip ? size() : query.skip + query.limit;
   query.range.limit = static_cast<uint32_t>(std::min<int64_t>(wanted, std::numeric_limits<uint32_t>::max()));
-  ORRERY_ASSIGN_OR_RETURN(const std::vector<KeyValue> rows, Scan(query.range));
+  ORRERY_ASSIGN_OR_RETURN(std::vector<KeyValue> rows, Scan(query.range));
+  const TrashOnExit free_rows(call_->trash(), rows);
   for (size_t i = static_cast<size_t>(query.skip); i < rows.size(); ++i) {
-    entries.push_back(EntryOf(rows[i], query.by_member));
+    CountWork(WorkOfBytes(rows[i].key.size()));
+    PushInSlices(entries, EntryOf(rows[i], query.by_member));
   }
   return entries;
 }

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <map>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -26,6 +27,9 @@ class RedisSortedSet {
   int64_t size() const { return static_cast<int64_t>(size_); }
 
   Result<std::optional<double>> ScoreOf(const Bytes& member) const;
+  /// The score of the member that is word `index`, for a command that goes on to every `step`-th word after it: if
+  /// those are many, their scores are read ahead in one request.
+  Result<std::optional<double>> ScoreOfWord(size_t index, size_t step);
   /// In the place of `old`; nullopt: the member is new.
   Status Set(const Bytes& member, std::optional<double> old, double score);
   Status Erase(const Entry& entry);
@@ -77,6 +81,8 @@ class RedisSortedSet {
   RedisCall* call_;
   RedisCollection rows_;
   uint64_t size_;
+  std::map<Bytes, Bytes> ahead_;  ///< Stored scores of the words that were read ahead, kept up to date.
+  size_t ahead_end_ = 0;          ///< The first word that was not.
   // Of rows by score.
   uint64_t erased_ = 0;  ///< Those of which nobody knows whether they were the first or the last.
   Bytes last_erased_;    ///< Without what all of them begin with.

@@ -63,7 +63,7 @@ Status Add(RedisCall& call, const AddOptions& options) {
   std::optional<double> result;  // Of INCR.
   for (size_t i = options.first; i < call.size(); i += 2) {
     const Bytes& member = call[i + 1];
-    ORRERY_ASSIGN_OR_RETURN(const std::optional<double> old, set.ScoreOf(member));
+    ORRERY_ASSIGN_OR_RETURN(const std::optional<double> old, set.ScoreOfWord(i + 1, 2));
     double score = *ParseDouble(call[i]);
     if (options.increments) score += old.value_or(0);
     if (std::isnan(score)) return RedisError("ERR resulting score is not a number (NaN)");
@@ -94,7 +94,7 @@ Status Remove(RedisCall& call) {
   ORRERY_ASSIGN_OR_RETURN(std::optional<RedisSortedSet> set, RedisSortedSet::Find(call, 1));
   int64_t removed = 0;
   for (size_t i = 2; set && i < call.size(); ++i) {
-    ORRERY_ASSIGN_OR_RETURN(const std::optional<double> score, set->ScoreOf(call[i]));
+    ORRERY_ASSIGN_OR_RETURN(const std::optional<double> score, set->ScoreOfWord(i, 1));
     if (!score) continue;
     ORRERY_RETURN_IF_ERROR(set->Erase({.member = call[i], .score = *score}));
     ++removed;
@@ -105,12 +105,12 @@ Status Remove(RedisCall& call) {
 
 /// ZSCORE and ZMSCORE.
 Status Scores(RedisCall& call) {
-  ORRERY_ASSIGN_OR_RETURN(const std::optional<RedisSortedSet> set, RedisSortedSet::Find(call, 1));
+  ORRERY_ASSIGN_OR_RETURN(std::optional<RedisSortedSet> set, RedisSortedSet::Find(call, 1));
   if (call.command.name == "zmscore") call.reply.Array(call.size() - 2);
   for (size_t i = 2; i < call.size(); ++i) {
     std::optional<double> score;
     if (set) {
-      ORRERY_ASSIGN_OR_RETURN(score, set->ScoreOf(call[i]));
+      ORRERY_ASSIGN_OR_RETURN(score, set->ScoreOfWord(i, 1));
     }
     score ? call.reply.Double(*score) : call.reply.Null();
   }
@@ -147,7 +147,9 @@ Result<std::vector<Entry>> TakeOff(RedisSortedSet& set, bool lowest, int64_t cou
   RedisSortedSet::Query query = set.Everything();
   query.range.reverse = !lowest;
   query.limit = count;
-  return set.TakeOut(query);
+  ORRERY_ASSIGN_OR_RETURN(std::vector<Entry> entries, set.TakeOut(query));
+  if (count > 0 && entries.empty()) return Status(StatusCode::kCorruption, "a sorted set has none of its rows");
+  return entries;
 }
 
 /// ZPOPMIN and ZPOPMAX.
@@ -157,6 +159,7 @@ Status Pop(RedisCall& call) {
   if (!count || *count < 0) return RedisError("ERR value is out of range, must be positive");
   ORRERY_ASSIGN_OR_RETURN(std::optional<RedisSortedSet> set, RedisSortedSet::Find(call, 1));
   std::vector<Entry> popped;
+  const TrashOnExit free_popped(call.trash(), popped);
   if (set) {
     ORRERY_ASSIGN_OR_RETURN(popped, TakeOff(*set, call.command.name == "zpopmin", *count));
   }
@@ -194,7 +197,8 @@ Status PopMany(RedisCall& call) {
   for (size_t i = asked.keys.begin; i < asked.keys.end; ++i) {
     ORRERY_ASSIGN_OR_RETURN(std::optional<RedisSortedSet> set, RedisSortedSet::Find(call, i));
     if (!set) continue;
-    ORRERY_ASSIGN_OR_RETURN(const std::vector<Entry> popped, TakeOff(*set, asked.lowest, asked.count));
+    ORRERY_ASSIGN_OR_RETURN(std::vector<Entry> popped, TakeOff(*set, asked.lowest, asked.count));
+    const TrashOnExit free_popped(call.trash(), popped);
     call.reply.Array(2);
     call.reply.Bulk(call[i]);
     call.reply.Array(popped.size());

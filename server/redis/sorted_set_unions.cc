@@ -76,10 +76,12 @@ Result<Scores> ScoresOf(RedisCall& call, size_t index) {
   if (!record) return scores;
   if (record->type != RedisType::kSet && record->type != RedisType::kSortedSet) return RedisWrongType();
   const RedisRange range = RowsOf(call.Place(index), *record);
-  ORRERY_ASSIGN_OR_RETURN(const std::vector<KeyValue> rows, call.transaction.Scan(range));
+  ORRERY_ASSIGN_OR_RETURN(std::vector<KeyValue> rows, call.transaction.Scan(range));
+  const TrashOnExit free_rows(call.trash(), rows);
   for (const KeyValue& row : rows) {
     const double score = record->type == RedisType::kSet ? 1 : ScoreOf(row.value);
     scores.emplace_hint(scores.end(), row.key.substr(range.begin.size()), score);
+    YieldAfterWork(WorkOfBytes(row.key.size()));
   }
   return scores;
 }
@@ -94,12 +96,15 @@ double Join(Aggregate aggregate, double a, double b) {
 void Combine(Operation operation, Aggregate aggregate, const Scores& other, Scores& result) {
   if (operation == Operation::kUnite) {
     for (const auto& [member, score] : other) {
+      YieldAfterWork(WorkOfBytes(member.size()));
       const auto [at, is_new] = result.emplace(member, score);
       if (!is_new) at->second = Join(aggregate, at->second, score);
     }
     return;
   }
+  if (operation == Operation::kSubtract && other.empty()) return;
   for (auto at = result.begin(); at != result.end();) {
+    YieldAfterWork();
     const auto same = other.find(at->first);
     const bool stays = (same != other.end()) == (operation == Operation::kIntersect);
     if (stays && operation == Operation::kIntersect) at->second = Join(aggregate, at->second, same->second);
@@ -110,9 +115,12 @@ void Combine(Operation operation, Aggregate aggregate, const Scores& other, Scor
 /// In the order of scores, and of members where these are the same.
 Result<std::vector<Entry>> Collect(RedisCall& call, Operation operation, const Options& options) {
   Scores result;
+  const TrashOnExit free_result(call.trash(), result);
   for (size_t i = 0; i < options.weights.size(); ++i) {
     ORRERY_ASSIGN_OR_RETURN(Scores scores, ScoresOf(call, options.keys.begin + i));
+    const TrashOnExit free_scores(call.trash(), scores);
     for (auto& [member, score] : scores) {
+      YieldAfterWork();
       score *= options.weights[i];
       if (std::isnan(score)) score = 0;  // Nothing times infinity.
     }
@@ -120,8 +128,14 @@ Result<std::vector<Entry>> Collect(RedisCall& call, Operation operation, const O
   }
   std::vector<Entry> entries;
   entries.reserve(result.size());
-  for (const auto& [member, score] : result) entries.push_back({.member = member, .score = score});
-  std::stable_sort(entries.begin(), entries.end(), [](const Entry& a, const Entry& b) { return a.score < b.score; });
+  for (const auto& [member, score] : result) {
+    entries.push_back({.member = member, .score = score});
+    YieldAfterWork(WorkOfBytes(member.size()));
+  }
+  std::sort(entries.begin(), entries.end(), [](const Entry& a, const Entry& b) {
+    YieldAfterWork();
+    return a.score != b.score ? a.score < b.score : a.member < b.member;
+  });
   return entries;
 }
 
@@ -129,7 +143,8 @@ Result<std::vector<Entry>> Collect(RedisCall& call, Operation operation, const O
 template <Operation kOperation>
 Status Tell(RedisCall& call) {
   ORRERY_ASSIGN_OR_RETURN(const Options options, ParseOptions(call, 1, false, kOperation == Operation::kSubtract));
-  ORRERY_ASSIGN_OR_RETURN(const std::vector<Entry> entries, Collect(call, kOperation, options));
+  ORRERY_ASSIGN_OR_RETURN(std::vector<Entry> entries, Collect(call, kOperation, options));
+  const TrashOnExit free_entries(call.trash(), entries);
   TellEntries(call.reply, entries, options.scores);
   return Status::Ok();
 }
@@ -137,7 +152,8 @@ Status Tell(RedisCall& call) {
 template <Operation kOperation>
 Status Store(RedisCall& call) {
   ORRERY_ASSIGN_OR_RETURN(const Options options, ParseOptions(call, 2, true, kOperation == Operation::kSubtract));
-  ORRERY_ASSIGN_OR_RETURN(const std::vector<Entry> entries, Collect(call, kOperation, options));
+  ORRERY_ASSIGN_OR_RETURN(std::vector<Entry> entries, Collect(call, kOperation, options));
+  const TrashOnExit free_entries(call.trash(), entries);
   return StoreEntries(call, call.Place(1), entries);
 }
 
@@ -145,7 +161,8 @@ Status Store(RedisCall& call) {
 Status CountCommon(RedisCall& call) {
   ORRERY_ASSIGN_OR_RETURN(const Options options, ParseKeys(call, 1));
   ORRERY_ASSIGN_OR_RETURN(const int64_t limit, ParseCountLimit(call, options.keys.end));
-  ORRERY_ASSIGN_OR_RETURN(const std::vector<Entry> entries, Collect(call, Operation::kIntersect, options));
+  ORRERY_ASSIGN_OR_RETURN(std::vector<Entry> entries, Collect(call, Operation::kIntersect, options));
+  const TrashOnExit free_entries(call.trash(), entries);
   call.reply.Integer(std::min(limit, static_cast<int64_t>(entries.size())));
   return Status::Ok();
 }

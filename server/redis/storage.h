@@ -23,6 +23,13 @@ struct RedisRange {
   size_t bytes_enough = SIZE_MAX;  ///< Of keys and values: a scan that has found so many may end there.
 };
 
+/// Whether a scan of `range` that returned `rows` reached the end of the range.
+inline bool ReachedEnd(const RedisRange& range, const std::vector<KeyValue>& rows) {
+  size_t bytes = 0;
+  for (const KeyValue& row : rows) bytes += row.key.size() + row.value.size();
+  return rows.size() < range.limit && bytes < range.bytes_enough;
+}
+
 /// One transaction: what it reads is the state at its start under its own writes. Functions with a deadline suspend.
 /// kConflict: it had no effect and is worth beginning anew. Dropping it without a commit leaves no effect.
 class RedisStorageTransaction {
@@ -40,13 +47,15 @@ class RedisStorageTransaction {
   virtual Status Put(const Bytes& key, Bytes value, Deadline deadline) = 0;
   virtual Status Erase(const Bytes& key, Deadline deadline) = 0;
 
-  /// Writes since Save() are undone by ReturnTo(). Neither suspends.
+  /// Writes since Save() are undone by ReturnTo(). Only the latter may yield.
   virtual size_t Save() const = 0;
   virtual void ReturnTo(size_t savepoint) = 0;
 
   /// Ends it. If it has written anything, it takes effect only if nobody has changed the keys in `read` since its
   /// start. kUnknownOutcome: it may have taken effect.
   virtual Status Commit(const std::vector<Bytes>& read, Deadline deadline) = 0;
+  /// The last call, committed or not: frees what would take the destructor too long. May yield.
+  virtual void Release() {}
 };
 
 class RedisStorage {

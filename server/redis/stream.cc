@@ -5,18 +5,24 @@
 namespace orrery {
 namespace {
 
-Bytes EncodeWords(const std::vector<Bytes>& words) {
+Result<Bytes> EncodeWords(std::span<const Bytes> words) {
   Bytes bytes;
   Encoder encoder(bytes);
-  for (const Bytes& word : words) encoder.LengthPrefixed(word);
+  for (const Bytes& word : words) {
+    if (bytes.size() > kValueBytesMax) return RedisError("ERR the stream entry exceeds the maximum size of a value");
+    encoder.LengthPrefixed(word);
+    YieldAfterWork(WorkOfBytes(word.size()));
+  }
   return bytes;
 }
 
-Result<std::vector<Bytes>> DecodeWords(ByteView bytes) {
-  std::vector<Bytes> words;
+Result<size_t> CountEntryWords(ByteView bytes) {
+  size_t words = 0;
   Decoder decoder(bytes);
   while (!decoder.AtEnd()) {
-    words.emplace_back(decoder.LengthPrefixed());
+    static_cast<void>(decoder.LengthPrefixed());
+    ++words;
+    YieldAfterWork();
     if (!decoder.ok()) break;
   }
   ORRERY_RETURN_IF_ERROR(decoder.Finish("an entry of a stream of Redis"));
@@ -55,19 +61,21 @@ Result<std::vector<RedisStream::Entry>> RedisStream::Entries(const Query& query)
                          .limit = query.limit,
                          .reverse = query.reverse};
   if (range.end <= range.begin) return entries;
-  ORRERY_ASSIGN_OR_RETURN(const std::vector<KeyValue> rows, call_->transaction.Scan(range));
-  for (const KeyValue& row : rows) {
-    ORRERY_ASSIGN_OR_RETURN(std::vector<Bytes> words, DecodeWords(row.value));
-    entries.push_back({.id = IdOf(row.key), .words = std::move(words)});
+  ORRERY_ASSIGN_OR_RETURN(std::vector<KeyValue> rows, call_->transaction.Scan(range));
+  const TrashOnExit free_rows(call_->trash(), rows);
+  for (KeyValue& row : rows) {
+    ORRERY_ASSIGN_OR_RETURN(const size_t count, CountEntryWords(row.value));
+    PushInSlices(entries, {.id = IdOf(row.key), .words = std::move(row.value), .word_count = count});
   }
   return entries;
 }
 
-Status RedisStream::Add(const Entry& entry) {
-  ORRERY_ASSERT(entry.id > record_.last);
+Status RedisStream::Add(const RedisStreamId& id, std::span<const Bytes> words) {
+  ORRERY_ASSERT(id > record_.last);
+  ORRERY_ASSIGN_OR_RETURN(Bytes encoded, EncodeWords(words));
   ++record_.count;
-  record_.last = entry.id;
-  return call_->transaction.PutRow(Row(entry.id), EncodeWords(entry.words));
+  record_.last = id;
+  return call_->transaction.PutRow(Row(id), std::move(encoded));
 }
 
 Result<bool> RedisStream::Erase(const RedisStreamId& id) {
@@ -81,23 +89,24 @@ Result<bool> RedisStream::Erase(const RedisStreamId& id) {
 
 Result<uint64_t> RedisStream::EraseOldest(RedisRange range) {
   range.keys_only = true;
-  ORRERY_ASSIGN_OR_RETURN(const std::vector<KeyValue> rows, call_->transaction.Scan(range));
+  ORRERY_ASSIGN_OR_RETURN(std::vector<KeyValue> rows, call_->transaction.Scan(range));
+  const TrashOnExit free_rows(call_->trash(), rows);
   for (const KeyValue& row : rows) ORRERY_RETURN_IF_ERROR(call_->transaction.EraseRow(row.key));
   if (!rows.empty()) record_.begin = IdOf(rows.back().key);
   record_.count -= rows.size();
   return rows.size();
 }
 
-Result<uint64_t> RedisStream::TrimTo(uint64_t size_max) {
+Result<uint64_t> RedisStream::TrimTo(uint64_t size_max, uint32_t limit) {
   if (size() <= size_max) return uint64_t{0};
-  const uint64_t excess = std::min<uint64_t>(size() - size_max, std::numeric_limits<uint32_t>::max());
+  const uint64_t excess = std::min<uint64_t>(size() - size_max, limit);
   return EraseOldest(
       {.begin = Row(record_.begin), .end = Row(record_.last) + '\0', .limit = static_cast<uint32_t>(excess)});
 }
 
-Result<uint64_t> RedisStream::TrimTo(const RedisStreamId& oldest) {
+Result<uint64_t> RedisStream::TrimTo(const RedisStreamId& oldest, uint32_t limit) {
   if (oldest <= record_.begin) return uint64_t{0};
-  return EraseOldest({.begin = Row(record_.begin), .end = Row(oldest)});
+  return EraseOldest({.begin = Row(record_.begin), .end = Row(oldest), .limit = limit});
 }
 
 }  // namespace orrery

@@ -2,6 +2,7 @@
 
 #include <limits>
 #include <optional>
+#include <span>
 #include <vector>
 
 #include "server/redis/command.h"
@@ -13,7 +14,8 @@ class RedisStream {
  public:
   struct Entry {
     RedisStreamId id;
-    std::vector<Bytes> words;  ///< Fields, each with its value behind it.
+    Bytes words;  ///< Fields, each with its value behind it, all length-prefixed.
+    size_t word_count = 0;
   };
   /// From `first` to `last`, both included.
   struct Query {
@@ -34,13 +36,14 @@ class RedisStream {
 
   // What follows suspends.
   Result<std::vector<Entry>> Entries(const Query& query) const;
-  /// Requires: `entry.id` is greater than last().
-  Status Add(const Entry& entry);
+  /// Requires: `id` is greater than last().
+  Status Add(const RedisStreamId& id, std::span<const Bytes> words);
   /// False: there is none.
   Result<bool> Erase(const RedisStreamId& id);
-  /// Takes off the oldest, until there are at most so many, or none is older than that. Returns how many.
-  Result<uint64_t> TrimTo(uint64_t size_max);
-  Result<uint64_t> TrimTo(const RedisStreamId& oldest);
+  /// Takes off the oldest, until there are at most so many, or none is older than that. Returns how many: at most
+  /// `limit`.
+  Result<uint64_t> TrimTo(uint64_t size_max, uint32_t limit);
+  Result<uint64_t> TrimTo(const RedisStreamId& oldest, uint32_t limit);
   /// The last step of a change. A stream without entries stays: it remembers last().
   Status Save() { return call_->transaction.Put(place_, record_); }
 

@@ -16,6 +16,9 @@ Status InvalidId() {
 }
 
 std::optional<uint64_t> ParseNumber(ByteView text) {
+  constexpr size_t kDigitsMax = 127;
+  if (text.size() > kDigitsMax) return std::nullopt;
+  YieldAfterWork();
   uint64_t number = 0;
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
   return error == std::errc() && end == text.data() + text.size() ? std::optional(number) : std::nullopt;
@@ -43,8 +46,8 @@ void TellEntries(RespWriter& reply, const std::vector<RedisStream::Entry>& entri
   for (const RedisStream::Entry& entry : entries) {
     reply.Array(2);
     reply.Bulk(ToText(entry.id));
-    reply.Array(entry.words.size());
-    for (const Bytes& word : entry.words) reply.Bulk(word);
+    reply.Array(entry.word_count);
+    for (Decoder words(entry.words); !words.AtEnd() && !reply.full();) reply.Bulk(words.LengthPrefixed());
   }
 }
 
@@ -52,10 +55,11 @@ void TellEntries(RespWriter& reply, const std::vector<RedisStream::Entry>& entri
 struct Rest {
   std::optional<uint64_t> size_max;
   std::optional<RedisStreamId> oldest;
+  uint32_t limit = UINT32_MAX;  ///< Of the entries that are removed.
 };
 
 /// MAXLEN or MINID and what belongs to it, from word `*at` on, which moves behind it. "~" allows for more to stay: here
-/// nothing does.
+/// only LIMIT makes use of that.
 Result<Rest> ParseRest(const RedisCall& call, size_t* at) {
   Rest rest;
   const bool by_size = IsWord(call[*at], "MAXLEN");
@@ -75,36 +79,45 @@ Result<Rest> ParseRest(const RedisCall& call, size_t* at) {
   }
   if (*at + 1 >= call.size() || !IsWord(call[*at], "LIMIT")) return rest;
   if (!roughly) return RedisError("ERR syntax error, LIMIT cannot be used without the special ~ option");
-  if (!ParseNumber(call[*at + 1])) return RedisNotAnInteger();
+  const std::optional<int64_t> limit = ParseInteger(call[*at + 1]);
+  if (!limit) return RedisNotAnInteger();
+  if (*limit < 0) return RedisError("ERR The LIMIT argument must be >= 0.");
+  if (*limit > 0) rest.limit = static_cast<uint32_t>(std::min<int64_t>(*limit, UINT32_MAX));
   *at += 2;
   return rest;
 }
 
 Result<uint64_t> Trim(RedisStream& stream, const Rest& rest) {
-  if (rest.size_max) return stream.TrimTo(*rest.size_max);
-  return rest.oldest ? stream.TrimTo(*rest.oldest) : Result<uint64_t>(0);
+  if (rest.size_max) return stream.TrimTo(*rest.size_max, rest.limit);
+  return rest.oldest ? stream.TrimTo(*rest.oldest, rest.limit) : Result<uint64_t>(0);
 }
 
 /// "*", "5-*" or a whole one.
 Result<RedisStreamId> NewId(RedisCall& call, ByteView text, const RedisStreamId& last) {
   RedisStreamId id;
+  const bool chooses = text.ends_with("-*") && text.find('-') == text.size() - 2;
+  if (text != "*") {
+    ORRERY_ASSIGN_OR_RETURN(id, ParseId(chooses ? text.substr(0, text.size() - 2) : text, 0));
+    if (!chooses && id == RedisStreamId()) return RedisError("ERR The ID specified in XADD must be greater than 0-0");
+  }
+  if (last == RedisStreamId{kNumberMax, kNumberMax}) {
+    return RedisError("ERR The stream has exhausted the last possible ID, unable to add more items");
+  }
   if (text == "*") {
     ORRERY_ASSIGN_OR_RETURN(id.ms, call.transaction.NowMs());
     return id > last ? id : Next(last);
   }
-  const bool chooses = text.ends_with("-*");
-  ORRERY_ASSIGN_OR_RETURN(id, ParseId(chooses ? text.substr(0, text.size() - 2) : text, 0));
-  if (chooses && id.ms == last.ms) id = Next(last);
-  if (id == RedisStreamId()) return RedisError("ERR The ID specified in XADD must be greater than 0-0");
-  if (id > last && (!chooses || id.ms >= last.ms)) return id;
+  if (chooses && id.ms == last.ms && last.sequence < kNumberMax) id = Next(last);
+  if (id > last) return id;
   return RedisError("ERR The ID specified in XADD is equal or smaller than the target stream top item");
 }
 
 Status Add(RedisCall& call) {
   size_t at = 2;
-  const bool only_old = IsWord(call[at], "NOMKSTREAM");
+  bool only_old = IsWord(call[at], "NOMKSTREAM");
   if (only_old) ++at;
   ORRERY_ASSIGN_OR_RETURN(const Rest rest, ParseRest(call, &at));
+  for (; at < call.size() && IsWord(call[at], "NOMKSTREAM"); ++at) only_old = true;
   const size_t id = at++;
   if (at >= call.size() || (call.size() - at) % 2 != 0) return RedisWrongCount(call.command);
   ORRERY_ASSIGN_OR_RETURN(RedisStream stream, RedisStream::FindOrMake(call, 1));
@@ -112,12 +125,10 @@ Status Add(RedisCall& call) {
     call.reply.Null();
     return Status::Ok();
   }
-  RedisStream::Entry entry;
-  ORRERY_ASSIGN_OR_RETURN(entry.id, NewId(call, call[id], stream.last()));
-  entry.words.assign(call.words.begin() + static_cast<int64_t>(at), call.words.end());
-  ORRERY_RETURN_IF_ERROR(stream.Add(entry));
+  ORRERY_ASSIGN_OR_RETURN(const RedisStreamId added, NewId(call, call[id], stream.last()));
+  ORRERY_RETURN_IF_ERROR(stream.Add(added, std::span(call.words).subspan(at)));
   ORRERY_RETURN_IF_ERROR(Trim(stream, rest).status());
-  call.reply.Bulk(ToText(entry.id));
+  call.reply.Bulk(ToText(added));
   return stream.Save();
 }
 
@@ -144,7 +155,7 @@ Status Delete(RedisCall& call) {
   std::vector<RedisStreamId> ids;
   for (size_t i = 2; i < call.size(); ++i) {
     ORRERY_ASSIGN_OR_RETURN(const RedisStreamId id, ParseId(call[i], 0));
-    ids.push_back(id);
+    PushInSlices(ids, id);
   }
   ORRERY_ASSIGN_OR_RETURN(std::optional<RedisStream> stream, RedisStream::Find(call, 1));
   int64_t deleted = 0;
@@ -184,6 +195,7 @@ Status Range(RedisCall& call) {
   }
   ORRERY_ASSIGN_OR_RETURN(const std::optional<RedisStream> stream, RedisStream::Find(call, 1));
   std::vector<RedisStream::Entry> entries;
+  const TrashOnExit free_entries(call.trash(), entries);
   if (stream && count.value_or(1) > 0) {
     if (count) query.limit = static_cast<uint32_t>(std::min<int64_t>(*count, query.limit));
     ORRERY_ASSIGN_OR_RETURN(entries, stream->Entries(query));
@@ -215,7 +227,8 @@ Result<Reading> ParseReading(const RedisCall& call) {
     } else if (IsWord(call[at], "BLOCK")) {
       if (!number) return RedisError("ERR timeout is not an integer or out of range");
       if (*number < 0) return RedisError("ERR timeout is negative");
-      reading.patience = milliseconds(*number);
+      // Nanoseconds cannot hold more than 292 years, which is as good as for ever.
+      reading.patience = milliseconds(std::min<int64_t>(*number, Duration::max() / milliseconds(1)));
     } else {
       return RedisSyntaxError();
     }
@@ -233,7 +246,9 @@ Status Read(RedisCall& call) {
   ORRERY_ASSIGN_OR_RETURN(const Reading reading, ParseReading(call));
   const bool begins = call.position.empty();  // The ids, as words, are kept there while it waits.
   Bytes kept;
-  std::vector<std::pair<Bytes, std::vector<RedisStream::Entry>>> found;
+  const bool maps = call.reply.protocol() == 3;
+  size_t found = 0;
+  RespWriter streams;  // Their number comes first, and is known last.
   Decoder decoder(call.position);
   for (size_t i = 0; i < reading.key_count; ++i) {
     const size_t key = reading.keys + i;
@@ -250,21 +265,26 @@ Status Read(RedisCall& call) {
     if (!stream || stream->last() <= after) continue;
     ORRERY_ASSIGN_OR_RETURN(std::vector<RedisStream::Entry> entries,
                             stream->Entries({.first = Next(after), .limit = reading.count}));
-    if (!entries.empty()) found.emplace_back(call[key], std::move(entries));
+    const TrashOnExit free_entries(call.trash(), entries);
+    if (entries.empty()) continue;
+    ++found;
+    if (!maps) streams.Array(2);
+    streams.Bulk(call[key]);
+    TellEntries(streams, entries);
+    if (!streams.full()) continue;
+    streams.Clear();
+    return RedisReplyTooLarge();
   }
   call.position = kept;
-  if (found.empty()) {
+  if (found == 0) {
     call.reply.NullArray();
     call.waits = reading.patience;
     return Status::Ok();
   }
-  const bool maps = call.reply.protocol() == 3;
-  maps ? call.reply.Map(found.size()) : call.reply.Array(found.size());
-  for (const auto& [key, entries] : found) {
-    if (!maps) call.reply.Array(2);
-    call.reply.Bulk(key);
-    TellEntries(call.reply, entries);
-  }
+
+  maps ? call.reply.Map(found) : call.reply.Array(found);
+  call.reply.Append(streams, 0, streams.size());
+  streams.Clear();
   return Status::Ok();
 }
 

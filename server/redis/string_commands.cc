@@ -120,11 +120,13 @@ Status GetExpiring(RedisCall& call) {
 }
 
 Status GetMany(RedisCall& call) {
-  std::vector<Bytes> places;
-  for (size_t i = 1; i < call.size(); ++i) places.push_back(call.Place(i));
-  ORRERY_ASSIGN_OR_RETURN(const auto records, call.transaction.FindAll(places));
+  std::vector<Bytes> places = call.Places(1);
+  const TrashOnExit free_places(call.trash(), places);
+  ORRERY_ASSIGN_OR_RETURN(auto records, call.transaction.FindAll(places));
+  const TrashOnExit free_records(call.trash(), records);
   call.reply.Array(places.size());
   for (const Bytes& place : places) {
+    if (call.reply.full()) return RedisReplyTooLarge();
     const auto found = records.find(place);
     const bool told = found != records.end() && found->second.type == RedisType::kString;
     told ? call.reply.Bulk(found->second.value) : call.reply.Null();
@@ -139,9 +141,10 @@ Status SetMany(RedisCall& call) {
   }
   const bool only_new = call.command.name == "msetnx";
   if (only_new) {
-    std::vector<Bytes> places;
-    for (size_t i = 1; i < call.size(); i += 2) places.push_back(call.Place(i));
-    ORRERY_ASSIGN_OR_RETURN(const auto records, call.transaction.FindAll(places));
+    std::vector<Bytes> places = call.Places(1, 2);
+    const TrashOnExit free_places(call.trash(), places);
+    ORRERY_ASSIGN_OR_RETURN(auto records, call.transaction.FindAll(places));
+    const TrashOnExit free_records(call.trash(), records);
     if (!records.empty()) {
       call.reply.Integer(0);
       return Status::Ok();
@@ -155,8 +158,8 @@ Status SetMany(RedisCall& call) {
 }
 
 Status Append(RedisCall& call) {
-  ORRERY_ASSIGN_OR_RETURN(const std::optional<RedisRecord> old, call.Find(1, RedisType::kString));
-  RedisRecord record = old.value_or(RedisRecord());
+  ORRERY_ASSIGN_OR_RETURN(std::optional<RedisRecord> old, call.Find(1, RedisType::kString));
+  RedisRecord record = std::move(old).value_or(RedisRecord());
   record.value += call[2];
   const size_t size = record.value.size();
   ORRERY_RETURN_IF_ERROR(call.PutString(call.Place(1), std::move(record)));
@@ -175,10 +178,10 @@ Status GetRange(RedisCall& call) {
   const std::optional<int64_t> last = ParseInteger(call[3]);
   if (!first || !last) return RedisNotAnInteger();
   ORRERY_ASSIGN_OR_RETURN(const std::optional<RedisRecord> record, call.Find(1, RedisType::kString));
-  const Bytes value = record ? record->value : Bytes();
+  const ByteView value = record ? ByteView(record->value) : ByteView();
   const Slice slice = SliceOf(*first, *last, static_cast<int64_t>(value.size()));
   const bool some = slice.size() > 0;
-  call.reply.Bulk(some ? ByteView(value).substr(static_cast<size_t>(slice.begin), static_cast<size_t>(slice.size()))
+  call.reply.Bulk(some ? value.substr(static_cast<size_t>(slice.begin), static_cast<size_t>(slice.size()))
                        : ByteView());
   return Status::Ok();
 }
@@ -187,8 +190,8 @@ Status SetRange(RedisCall& call) {
   const std::optional<int64_t> offset = ParseInteger(call[2]);
   if (!offset) return RedisNotAnInteger();
   if (*offset < 0) return RedisError("ERR offset is out of range");
-  ORRERY_ASSIGN_OR_RETURN(const std::optional<RedisRecord> old, call.Find(1, RedisType::kString));
-  RedisRecord record = old.value_or(RedisRecord());
+  ORRERY_ASSIGN_OR_RETURN(std::optional<RedisRecord> old, call.Find(1, RedisType::kString));
+  RedisRecord record = std::move(old).value_or(RedisRecord());
   const Bytes& piece = call[3];
   if (!piece.empty()) {
     if (static_cast<uint64_t>(*offset) > kRedisStringBytesMax) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "runtime/base/probe.h"
+#include "runtime/clock.h"
 #include "runtime/fiber/domain.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/log.h"
@@ -22,6 +23,18 @@ constexpr uint64_t kRestMs = 300'000;
 /// In some simulations: walks then go on for about as long as clients work.
 constexpr uint64_t kShortRestMs = 1500;
 constexpr Duration kAfterError = seconds(10);
+/// Single failures are normal while a cluster starts or elects a leader.
+constexpr uint64_t kSweepFailuresPerWarning = 3;
+constexpr Duration kSweepWarningPause = minutes(1);
+
+/// Whether what follows a record's place has the form of a member's row.
+bool IsMemberSuffix(ByteView rest) {
+  return rest.size() > sizeof(uint64_t) && (rest.front() == kRedisRow || rest.front() == kRedisScore);
+}
+
+void NoteForeignRow(const Bytes& key, RedisSweeper::Portion& portion) {
+  if (portion.foreign++ == 0) portion.first_foreign = key;
+}
 
 }  // namespace
 
@@ -32,7 +45,18 @@ void RedisSweeper::Start() {
   sweeping_ = service_.runtime().domain.Spawn("redis sweeper", [this] { Run(); });
 }
 
+void RedisSweeper::Report(const Portion& portion) {
+  service_.shared().counts.sweep_removed_rows += portion.removed;
+  service_.shared().counts.sweep_foreign_rows += portion.foreign;
+  if (portion.foreign == 0 || service_.runtime().clock.Now() < next_warning_) return;
+  next_warning_ = service_.runtime().clock.Now() + kSweepWarningPause;
+  ORRERY_LOG(service_.runtime().log, LogLevel::kWarn, "redis",
+             "the sweeper skipped {} row(s) under the prefix redis/ that are not Redis data, the first at '{}'",
+             portion.foreign, Printable(portion.first_foreign));
+}
+
 void RedisSweeper::Run() {
+  uint64_t failures_in_a_row = 0;
   while (true) {
     Portion portion;
     const Status taken = service_.Atomically({}, [&](RedisTransaction& transaction) -> Status {
@@ -41,9 +65,14 @@ void RedisSweeper::Run() {
     });
     Duration pause = kAfterError;
     if (taken.ok()) {
+      failures_in_a_row = 0;
+      Report(portion);
       pause = milliseconds(std::max(portion.next_ms, portion.now_ms) - portion.now_ms);
     } else {
-      ORRERY_LOG(service_.runtime().log, LogLevel::kDebug, "redis", "not swept: {}", taken.ToString());
+      ++service_.shared().counts.sweep_failures;
+      const LogLevel level = ++failures_in_a_row % kSweepFailuresPerWarning == 0 ? LogLevel::kWarn : LogLevel::kDebug;
+      ORRERY_LOG(service_.runtime().log, level, "redis", "the sweeper cannot remove expired keys: {}",
+                 taken.ToString());
     }
     // Not all stores at the same moment.
     service_.runtime().scheduler.SleepFor(pause + milliseconds(random_.Below(kPauseMs)));
@@ -57,13 +86,20 @@ Result<RedisSweeper::Portion> RedisSweeper::Take(RedisTransaction& transaction) 
   const Bytes turn = found.value_or(NumberBytes(0));
   Decoder decoder(turn);
   portion.next_ms = decoder.BigEndian64();
-  if (portion.next_ms > portion.now_ms) return portion;
   Bytes position(decoder.Rest());
+  const bool inside = position >= RedisDatabase(0) && position < kTurn && position.size() <= kKeyBytesMax + 1;
+  if (!decoder.ok() || portion.next_ms > portion.now_ms + kRestMs || !(inside || position.empty())) {
+    // No sweeper wrote this: begin anew.
+    NoteForeignRow(kTurn, portion);
+    portion.next_ms = 0;
+    position.clear();
+  }
+  if (portion.next_ms > portion.now_ms) return portion;
   if (position.empty()) position = RedisDatabase(0);
-  const RedisRange range{.begin = position, .end = kTurn, .limit = kPortionRows};
+  const RedisRange range{.begin = position, .end = kTurn, .limit = kPortionRows, .bytes_enough = kScanBytesMax};
   ORRERY_ASSIGN_OR_RETURN(const std::vector<KeyValue> rows, transaction.Scan(range));
   ORRERY_ASSIGN_OR_RETURN(position, Sweep(transaction, rows, portion));
-  const bool ended = rows.size() < kPortionRows && position > (rows.empty() ? Bytes() : rows.back().key);
+  const bool ended = ReachedEnd(range, rows) && position > (rows.empty() ? Bytes() : rows.back().key);
   if (ended) position.clear();
   // Legal: sooner is more work.
   const bool rests = ended && !service_.runtime().probes.Buggify("redis.sweep_on", 0.9);
@@ -81,10 +117,14 @@ Result<Bytes> RedisSweeper::Sweep(RedisTransaction& transaction, const std::vect
   Bytes position = RedisDatabase(0);
   Key key;
   for (const KeyValue& row : rows) {
+    YieldAfterWork(WorkOfBytes(4 * row.key.size() + row.value.size()));
     if (row.key < position) continue;
     position = row.key + '\0';
     const std::optional<RedisPlaceParts> parts = ParseRedisPlace(row.key);
-    if (!parts) return Status(StatusCode::kCorruption, "no key of Redis: " + Printable(row.key));
+    if (!parts || !(parts->rest.empty() || IsMemberSuffix(parts->rest))) {
+      NoteForeignRow(row.key, portion);
+      continue;
+    }
     const Bytes place = row.key.substr(0, row.key.size() - parts->rest.size());
     if (place != key.place) {
       key = {.place = place};
@@ -93,7 +133,9 @@ Result<Bytes> RedisSweeper::Sweep(RedisTransaction& transaction, const std::vect
         ORRERY_ASSIGN_OR_RETURN(record, transaction.GetRow(place));
       }
       if (record) {
-        ORRERY_ASSIGN_OR_RETURN(key.record, DecodeRedisRecord(*record));
+        Result<RedisRecord> decoded = DecodeRedisRecord(*record);
+        key.foreign = !decoded.ok();
+        if (decoded.ok()) key.record = std::move(decoded).value();
       }
       if (key.record && expired(*key.record)) {
         ORRERY_RETURN_IF_ERROR(transaction.EraseRow(place));
@@ -101,7 +143,8 @@ Result<Bytes> RedisSweeper::Sweep(RedisTransaction& transaction, const std::vect
         ++portion.removed;
       }
     }
-    if (parts->rest.empty()) continue;
+    if (key.foreign) NoteForeignRow(row.key, portion);
+    if (key.foreign || parts->rest.empty()) continue;
     const bool collection = key.record && key.record->type != RedisType::kString;
     const char kind = parts->rest.front();
     if (collection && row.key.starts_with(RedisRows(place, key.record->incarnation, kind))) {

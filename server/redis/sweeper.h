@@ -25,6 +25,8 @@ class RedisSweeper {
     size_t removed = 0;
     uint64_t next_ms = 0;
     uint64_t now_ms = 0;
+    size_t foreign = 0;  ///< Rows that are not Redis data. They are left alone.
+    Bytes first_foreign;
   };
   /// Takes the next portion if it is due. Suspends.
   Result<Portion> Take(RedisTransaction& transaction) const;
@@ -34,15 +36,18 @@ class RedisSweeper {
   struct Key {
     Bytes place;
     std::optional<RedisRecord> record;  ///< nullopt: there is none, or it has just been removed.
+    bool foreign = false;               ///< Its record is invalid, so nothing is known about its rows.
   };
 
   void Run();
+  void Report(const Portion& portion);
   /// Removes what nobody sees of `rows`. Returns where the walk goes on: behind them, or behind the members that
   /// follow.
   Result<Bytes> Sweep(RedisTransaction& transaction, const std::vector<KeyValue>& rows, Portion& portion) const;
 
   RedisService& service_;
   Random random_;
+  Instant next_warning_ = Instant::Min();
   Task sweeping_;
 };
 
