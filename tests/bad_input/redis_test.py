@@ -97,6 +97,12 @@ class GreedyClients(harness.Case):
         self.assertTrue(self.redis("ZREVRANGEBYSCORE", "board", 2900, 10, "LIMIT", 300, 2000) == members[2600:600:-1])
         self.assertEqual(self.redis("ZCOUNT", "board", 10, "(2900"), b":2890")
 
+    def test_a_pipeline_larger_than_the_socket_buffers_is_answered(self):
+        words = [b"%05d" % i * 10000 for i in range(800)]
+        for word in words:
+            self.redis.send("ECHO", word)
+        self.assertTrue([self.redis.read() for _ in words] == words)
+
     def test_a_small_command_with_a_reply_of_80_gigabytes_is_refused(self):
         self.redis("SET", "k", bytes(8 * MIB))
         self.assertIn(b"-ERR the reply would exceed", self.redis("MGET", *["k"] * 10000))

@@ -46,7 +46,9 @@ class DoorWorld : public sim::RecorderWorld {
  public:
   DoorWorld() : RecorderWorld(2) {
     world.RunInNode(kServer, [&](Runtime& runtime) {
-      const RedisDoorOptions options{.connections_max = 2, .connection = {.patience = seconds(5)}};
+      const RedisDoorOptions options{
+          .connections_max = 2,
+          .connection = {.patience = seconds(5), .ahead_bytes_max = 1 << 20, .overflow_timeout = seconds(2)}};
       door = std::move(RedisDoor::Open(
                            runtime, "0.0.0.0:6379", [&] { return std::make_unique<Echo>(events); }, options)
                            .value());
@@ -86,6 +88,41 @@ TEST_CASE("RedisDoor: answers a pipeline in order, and ends where the session sa
   DoorWorld test;
   CHECK(test.Ask("a b\r\n*1\r\n$1\r\nc\r\nend\r\nd\r\n") == "$1\r\na\r\n$1\r\nc\r\n$3\r\nend\r\n");
   CHECK(test.door->connections() == 0);
+}
+
+std::string Repeated(const std::string& text, size_t times) {
+  std::string all;
+  while (times-- > 0) all += text;
+  return all;
+}
+
+TEST_CASE("RedisDoor: a pipeline that is written whole before it is read gets all its replies") {
+  DoorWorld test;
+  const std::string line = std::string(1000, 'x') + "\r\n";
+  CHECK((test.Ask(Repeated(line, 900) + "end\r\n") == Repeated("$1000\r\n" + line, 900) + "$3\r\nend\r\n"));
+}
+
+TEST_CASE("RedisDoor: a pipeline past the limit gets whole replies, then an error") {
+  DoorWorld test;
+  const std::string line = std::string(1000, 'x') + "\r\n";
+  const std::string reply = "$1000\r\n" + line;
+  const std::string answer = test.Ask(Repeated(line, 3000));
+  const size_t error = answer.find("-ERR pipeline too long");
+  REQUIRE(error != std::string::npos);
+  CHECK(error > 0);
+  CHECK((answer.substr(0, error) == Repeated(reply, error / reply.size())));
+  CHECK(answer.find('\n', error) == answer.size() - 1);
+  test.world.RunFor(seconds(5));
+  CHECK(test.door->connections() == 0);
+}
+
+TEST_CASE("RedisDoor: no line of an HTTP request is executed") {
+  DoorWorld test;
+  for (const std::string start : {"POST / HTTP/1.1", "PUT /a HTTP/1.0", "GET http://a/ HTTP/1.1", "post", "hOST:a"}) {
+    CHECK(test.Ask(start + "\r\nAccept: a\r\n\r\nbody\r\n").empty());
+  }
+  CHECK(test.Ask("a\r\nHost: a\r\nbody\r\n") == "$1\r\na\r\n");
+  CHECK(test.Ask("a POST HTTP/1.1\r\nend\r\n") == "$1\r\na\r\n$3\r\nend\r\n");
 }
 
 TEST_CASE("RedisDoor: nonsense is answered with an error, then the connection ends") {

@@ -70,6 +70,19 @@ TEST_CASE("RESP: an answer takes the nearest type that the client's version has"
   CHECK(write(3) == "%1\r\n$1\r\nk\r\n,1.5\r\n~1\r\n_\r\n=5\r\ntxt:v\r\n_\r\n");
 }
 
+TEST_CASE("RESP: a reply of several blocks can be cut anywhere and continued") {
+  RespWriter writer;
+  Bytes expected;
+  char fill = 'a';
+  for (const size_t size : {35 << 20, 34 << 20, (34 << 20) + 1, (2 << 20) + 1, 2 << 20, 3 << 20, 5, 9}) {
+    size < writer.size() ? writer.ReturnTo(size) : writer.Append(Bytes(size - writer.size(), ++fill));
+    expected.resize(size, fill);
+    RespWriter copy;
+    copy.Append(writer, 0, writer.size());
+    CHECK((copy.out() == expected));
+  }
+}
+
 TEST_CASE("RESP: an error is one line, whatever stands in it") {
   RespWriter writer;
   writer.Error("ERR unknown command 'a\r\nb'");
