@@ -24,11 +24,8 @@ std::string_view TypeName(const toml::node& node) {
   }
 }
 
-/// Keys that earlier versions had, each with what to do about it.
-constexpr std::pair<std::string_view, std::string_view> kRemovedKeys[] = {
-    {"raft.session_expiry_entries", "sessions of clients now last ten minutes; delete this line"},
-    {"raft.session_checkpoint_entries", "sessions of clients are now stored with the data; delete this line"},
-};
+/// Keys of earlier releases: accepted and ignored.
+constexpr std::string_view kRemovedKeys[] = {"raft.session_expiry_entries", "raft.session_checkpoint_entries"};
 
 /// Keys of [[store]] that open a door for clients of Redis and TiKV.
 constexpr std::pair<std::string_view, const char*> kDoorKeys[] = {{"redis_address", kRedisDoor},
@@ -105,18 +102,12 @@ class Parser {
     if (table == nullptr) return WrongType(node, name, "a table");
     for (const auto& [key, value] : *table) {
       const std::string path = std::string(name) + "." + std::string(key.str());
+      if (std::find(std::begin(kRemovedKeys), std::end(kRemovedKeys), path) != std::end(kRemovedKeys)) continue;
       const ConfigKnob* const knob = FindKnob(path);
-      if (knob == nullptr) return Unknown(value, path);
+      if (knob == nullptr) return Error(value, path, "unknown key");
       ORRERY_RETURN_IF_ERROR(Set(value, *knob));
     }
     return Status::Ok();
-  }
-
-  Status Unknown(const toml::node& value, std::string_view path) const {
-    for (const auto& [removed, advice] : kRemovedKeys) {
-      if (path == removed) return Error(value, path, "exists no more: " + std::string(advice));
-    }
-    return Error(value, path, "unknown key");
   }
 
   Status CheckAddress(const toml::node& node, std::string_view key, const std::string& address) const {

@@ -196,9 +196,10 @@ TEST_CASE("Cluster configuration: roles say who holds the placement driver") {
         "cluster.toml:10: placement.replicas: is 0, allowed is 1 to 9");
 }
 
-TEST_CASE("Cluster configuration: a key of an earlier version says what to do") {
+TEST_CASE("Cluster configuration: a key of an earlier release is ignored") {
   CHECK(ErrorOf(std::string(kGood) + "[raft2]\n").find("unknown key") != std::string::npos);
-  CHECK(ErrorOf("cluster_id = 7\n[raft]\nsession_expiry_entries = 5\n") ==
-        "cluster.toml:3: raft.session_expiry_entries: exists no more: sessions of clients now last ten minutes; delete "
-        "this line");
+  CHECK(ParseClusterConfig("cluster_id = 7\n[raft]\nsession_expiry_entries = 5\nsession_checkpoint_entries = 5\n"
+                           "[[store]]\nid = 1\naddress = \"a:1\"\n",
+                           "cluster.toml")
+            .ok());
 }
