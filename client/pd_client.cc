@@ -17,6 +17,7 @@ namespace {
 constexpr Duration kAttempt = seconds(1);
 constexpr Duration kBackoffMin = milliseconds(10);
 constexpr Duration kBackoffMax = milliseconds(500);
+constexpr Duration kEagerBackoffMax = milliseconds(50);
 
 }  // namespace
 
@@ -24,7 +25,8 @@ PdClient::PdClient(Runtime& runtime, RpcClient& rpc, std::vector<StoreId> member
     : runtime_(runtime), rpc_(rpc), router_(std::move(members), runtime.addresses) {}
 
 Result<Bytes> PdClient::Ask(RpcMethod method, const Bytes& request, Deadline deadline) {
-  Backoff backoff(kBackoffMin, kBackoffMax, runtime_.random.Split("pd backoff").Split(++asked_));
+  Backoff backoff(kBackoffMin, eager_ ? kEagerBackoffMax : kBackoffMax,
+                  runtime_.random.Split("pd backoff").Split(++asked_));
   bool maybe_done = false;
   while (true) {
     const StoreId target = router_.Target();

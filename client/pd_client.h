@@ -39,6 +39,8 @@ class PdClient {
   /// The answer as it came.
   Result<Bytes> Ask(RpcMethod method, const Bytes& request, Deadline deadline);
 
+  /// While set, retries follow each other quickly: for a process that waits for its cluster to be initialised.
+  void set_eager(bool eager) { eager_ = eager; }
   /// Further processes that hold the placement driver.
   void Learn(const std::vector<StoreId>& members);
   /// Who leads, or may: the one that is asked next.
@@ -58,6 +60,7 @@ class PdClient {
   uint64_t asked_ = 0;
   std::vector<Promise<Timestamp>> waiting_;  ///< For timestamps of the next request.
   bool fetching_ = false;
+  bool eager_ = false;
   Condition fetched_{"timestamps"};
 };
 

@@ -52,6 +52,7 @@ StoreOptions SmallOptions() {
   options.engine.background_jobs = 2;
   options.log.cache_bytes_max = uint64_t{1} << 20;
   options.stop_patience = seconds(2);
+  options.eager_start = false;  // Capsules that do not name it were recorded without it.
   return options;
 }
 
@@ -124,6 +125,7 @@ StoreOptions DrawStoreOptions(Random random, bool randomise) {
   DrawQueues(KnobDraw(knobs, "queues", randomise), options.region);
   DrawLog(KnobDraw(knobs, "log", randomise), options.region);
   DrawStorage(KnobDraw(knobs, "storage", randomise), options);
+  if (randomise) options.eager_start = knobs.Split("eager_start").Chance(0.75);
   const Status valid = options.Validate();
   ORRERY_ASSERT_THAT(valid.ok(), valid.ToString());
   return options;

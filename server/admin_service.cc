@@ -130,6 +130,10 @@ RpcReply AdminService::Initialise(const RpcContext&, ByteView bytes) {
   Region first{.id = kFirstRegion, .epoch = {.version = 1, .conf_version = 1}};
   if (!config_.placement.members.empty()) first = PdRegion();
   const Status done = store_.Initialise(first, FoundingConf(request.value()));
+  // Founders are initialised in order, so the last one finds its voters ready. No lease can exist in the first term.
+  if (done.ok() && config_.options.eager_start && request->members.back().store == config_.store) {
+    if (Peer* peer = store_.Find(first.id)) peer->CampaignAsFounder();
+  }
   return done.ok() ? RpcReply(Bytes()) : RpcReply(done);
 }
 

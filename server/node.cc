@@ -25,11 +25,13 @@
 #include "runtime/runtime.h"
 #include "server/admin_service.h"
 #include "server/door/http/http_door.h"
+#include "server/health_pages.h"
 #include "server/known_cluster.h"
 #include "server/node_metrics.h"
 #include "server/pd_service.h"
 #include "server/raw/expiry_sweeper.h"
 #include "server/raw/raw_service.h"
+#include "server/readiness.h"
 #include "server/redis/cluster_storage.h"
 #include "server/redis/door_name.h"
 #include "server/redis/relay.h"
@@ -132,8 +134,7 @@ class StoreNode final : public Node {
     }
     if (stopping_) return;
     Serve();
-    const Status shown = ShowStatus();
-    if (!shown.ok()) return runtime_.process.Exit(shown.Wrap("status_address"));
+    ShowStatus();
     const Status opened_doors = ServeTikvClients();
     if (!opened_doors.ok()) return runtime_.process.Exit(opened_doors);
     const Status serves_redis = ServeRedisClients();
@@ -143,6 +144,9 @@ class StoreNode final : public Node {
   /// Suspends.
   Status Open() {
     ORRERY_RETURN_IF_ERROR(config_.Validate());
+    // Connections are accepted already. Without a transport their requests would be dropped, not refused.
+    if (config_.options.eager_start) rpc_transport_.emplace(RpcEnvironment::Of(runtime_));
+    ORRERY_RETURN_IF_ERROR(OpenStatusAddress().Wrap("status_address"));
     std::optional<Result<StoreIdent>> ident;
     runtime_.offload.Run(Lane::kBackground, [&] { ident.emplace(OpenIdent(runtime_, config_)); });
     if (!ident->ok()) return ident->status();
@@ -159,13 +163,14 @@ class StoreNode final : public Node {
         });
     if (has_driver()) {
       // Also where the driver is not held yet: it may come while the process runs.
-      pd_leader_.emplace(
-          runtime_,
-          PdLeader::Facts{
-              .cluster = config_.cluster, .replicas = config_.placement.replicas, .plans = config_.placement.plans},
-          [this]() -> const PdState& {
-            return static_cast<const PdMachine&>(store_->Find(kPdRegion)->machine()).state();
-          });
+      pd_leader_.emplace(runtime_,
+                         PdLeader::Facts{.cluster = config_.cluster,
+                                         .replicas = config_.placement.replicas,
+                                         .plans = config_.placement.plans,
+                                         .eager_start = config_.options.eager_start},
+                         [this]() -> const PdState& {
+                           return static_cast<const PdMachine&>(store_->Find(kPdRegion)->machine()).state();
+                         });
     }
     transactional_.emplace(runtime_, [this](RegionId region) -> const GarbagePoints& {
       return static_cast<const DataMachine&>(store_->Find(region)->machine()).garbage();
@@ -223,7 +228,7 @@ class StoreNode final : public Node {
     raw_service_.emplace(raw);
     sweeper_.emplace(raw);
     admin_.emplace(config_, *store_);
-    rpc_transport_.emplace(RpcEnvironment::Of(runtime_));
+    if (!rpc_transport_) rpc_transport_.emplace(RpcEnvironment::Of(runtime_));
     if (has_driver()) FindDriver();
     RpcServerOptions options;
     options.deferred_requests_max = config_.options.requests_max;
@@ -291,15 +296,23 @@ class StoreNode final : public Node {
                             .metrics = &metrics_});
   }
 
-  Status ShowStatus() {
+  void ShowStatus() {
     node_parts_.emplace(
         NodeParts{.store = *store_, .rpc = *rpc_, .traffic = *traffic_, .pd = pd_leader_ ? &*pd_leader_ : nullptr});
     AddNodeMetrics(metrics_, *node_parts_);
+    readiness_.emplace(Readiness::Parts{.runtime = runtime_,
+                                        .store = *store_,
+                                        .time = time_,
+                                        .pd = pd_client_ ? &*pd_client_ : nullptr,
+                                        .agent = agent_ ? &*agent_ : nullptr});
+    pages_.emplace(StatusPages::Parts{
+        .config = config_, .node = *node_parts_, .metrics = metrics_, .readiness = *readiness_, .stopping = stopping_});
+  }
+
+  Status OpenStatusAddress() {
     if (config_.status_address.empty()) return Status::Ok();
-    pages_.emplace(
-        StatusPages::Parts{.config = config_, .node = *node_parts_, .metrics = metrics_, .stopping = stopping_});
     ORRERY_ASSIGN_OR_RETURN(http_, HttpDoor::Open(runtime_, config_.status_address, [this](const HttpRequest& request) {
-                              return pages_->Answer(request);
+                              return pages_ ? pages_->Answer(request) : HealthResponse(kProcessStarting);
                             }));
     ORRERY_LOG(runtime_.log, LogLevel::kInfo, "node", "status at http://{}/", http_->address());
     return Status::Ok();
@@ -340,9 +353,10 @@ class StoreNode final : public Node {
   /// Whoever has no store, and so no agent that hears the time, still answers clients who look for regions.
   void FollowTime() {
     while (true) {
+      pd_client_->set_eager(time_.ms() == 0);
       const Result<Timestamp> now = pd_client_->GetTimestamp(Deadline::After(runtime_.clock.Now(), seconds(5)));
       if (now.ok()) time_.Note(*now);
-      runtime_.scheduler.SleepFor(seconds(1));
+      runtime_.scheduler.SleepFor(milliseconds(time_.ms() == 0 ? 50 : 1000));
     }
   }
 
@@ -414,6 +428,7 @@ class StoreNode final : public Node {
   Metrics metrics_;
   std::optional<Transactions> transactions_;
   std::optional<NodeParts> node_parts_;
+  std::optional<Readiness> readiness_;
   std::optional<StatusPages> pages_;
   std::unique_ptr<HttpDoor> http_;
   std::optional<TikvDoors> tikv_;

@@ -92,13 +92,17 @@ void PdLeader::Run() {
       return DecideInitialise(state, facts_.cluster, facts_.replicas);
     }).IgnoreError();  // The next round tries again, or who leads next.
     RaiseLimits();
-    if (state_of_().cluster().founding.empty()) {
-      const Status founded = Decide([this](const PdState& state) { return DecideFounding(state, Alive()); });
-      if (founded.ok()) ORRERY_LOG(runtime_.log, LogLevel::kInfo, "pd", "the first regions have their founders");
-    }
+    FoundFirstRegions();
     if (facts_.plans) coordinator_->Tick(runtime_.clock.Now());
     runtime_.scheduler.SleepFor(kRound);
   }
+}
+
+/// Once enough stores are alive. Suspends, unless it is done already.
+void PdLeader::FoundFirstRegions() {
+  if (!state_of_().cluster().founding.empty()) return;
+  const Status founded = Decide([this](const PdState& state) { return DecideFounding(state, Alive()); });
+  if (founded.ok()) ORRERY_LOG(runtime_.log, LogLevel::kInfo, "pd", "the first regions have their founders");
 }
 
 std::vector<StoreLife> PdLeader::Alive() const {
@@ -206,6 +210,8 @@ Status PdLeader::Register(const Registration& store) {
 Result<StoreOrders> PdLeader::Hear(const StoreReport& report) {
   if (!leads()) return NotLeading();
   ORRERY_RETURN_IF_ERROR(coordinator_->HearStore(report));
+  if (facts_.eager_start) FoundFirstRegions();
+  if (!leads()) return NotLeading();
   const PdState& state = state_of_();
   // No later timestamp is smaller, whoever gives it out: so it needs no confirmation.
   const Result<TimestampBatch> now = timestamps_.Take(1, PresentMs());

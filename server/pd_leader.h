@@ -34,7 +34,8 @@ class PdLeader final : public LeadershipListener {
   struct Facts {
     ClusterId cluster;
     uint32_t replicas = 3;
-    bool plans = true;  ///< False: somebody else sees to replicas and leaders.
+    bool plans = true;        ///< False: somebody else sees to replicas and leaders.
+    bool eager_start = true;  ///< As in StoreOptions.
   };
 
   PdLeader(Runtime& runtime, const Facts& facts, StateOf state_of);
@@ -85,6 +86,7 @@ class PdLeader final : public LeadershipListener {
   Status Decide(const Decision& decision);
   Status Propose(const PdCommand& command);
   void Run();
+  void FoundFirstRegions();
   std::vector<StoreLife> Alive() const;
   uint64_t CalendarMs() const;
   uint64_t PresentMs();

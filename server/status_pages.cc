@@ -6,13 +6,15 @@
 
 #include "raft/region/store.h"
 #include "runtime/base/metrics.h"
+#include "server/health_pages.h"
 #include "server/pd_leader.h"
+#include "server/readiness.h"
 #include "server/version.h"
 
 namespace orrery {
 namespace {
 
-constexpr char kIndex[] = "/health\n/status\n/metrics\n";
+constexpr char kIndex[] = "/health\n/ready\n/status\n/metrics\n";
 
 nlohmann::json RegionsJson(const Store& store) {
   uint64_t led = 0;
@@ -37,17 +39,13 @@ nlohmann::json PdJson(const Store& store, const PdLeader* pd) {
 }  // namespace
 
 HttpResponse StatusPages::Answer(const HttpRequest& request) const {
-  if (request.method != "GET" && request.method != "HEAD") {
-    return HttpResponse{.status = 405, .body = "only GET and HEAD\n"};
-  }
+  if (const auto refusal = RefuseUnlessRead(request)) return *refusal;
   return Page(request.path);
 }
 
 HttpResponse StatusPages::Page(const std::string& path) const {
-  if (path == "/health") {
-    if (parts_.stopping) return HttpResponse{.status = 503, .body = "stopping\n"};
-    return HttpResponse{.body = "ok\n"};
-  }
+  if (path == "/health") return HealthResponse(parts_.stopping ? kProcessStopping : "");
+  if (path == "/ready") return HealthResponse(parts_.stopping ? kProcessStopping : parts_.readiness.Problem());
   if (path == "/status") return HttpResponse{.content_type = "application/json", .body = Status()};
   if (path == "/metrics") {
     return HttpResponse{.content_type = "text/plain; version=0.0.4; charset=utf-8", .body = parts_.metrics.Text()};
@@ -58,11 +56,13 @@ HttpResponse StatusPages::Page(const std::string& path) const {
 
 Bytes StatusPages::Status() const {
   const Store& store = parts_.node.store;
+  const auto tikv = parts_.config.doors.find(kTikvDoor);
   const nlohmann::json json = {
       {"cluster", parts_.config.cluster.value()},
       {"store", parts_.config.store.value()},
       {"incarnation", fmt::format("{:016x}", store.parts().self.incarnation.value())},
-      {"address", parts_.config.address},
+      {"address", EscapeLine(parts_.config.address)},
+      {"tikv_address", tikv == parts_.config.doors.end() ? "" : EscapeLine(tikv->second)},
       {"version", kVersion},
       {"state", parts_.stopping ? "stopping" : "serving"},
       {"regions", RegionsJson(store)},

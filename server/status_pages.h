@@ -8,20 +8,23 @@
 namespace orrery {
 
 class Metrics;
+class Readiness;
 
 /// What a process shows of itself over HTTP, for people, load balancers and Prometheus:
 ///
 ///   /health   200 while it serves, 503 while it stops
+///   /ready    200 while clients can be served here, else 503 with the reason
 ///   /status   who it is, what it holds and leads, and the placement driver where it is led: JSON
 ///   /metrics  all that it counts
 ///
-/// Nothing here needs a quorum, nor suspends. Owned by the node.
+/// Only /ready needs a quorum and suspends. Owned by the node.
 class StatusPages {
  public:
   struct Parts {
     const StoreConfig& config;
     const NodeParts& node;
     const Metrics& metrics;
+    Readiness& readiness;
     const bool& stopping;
   };
 

@@ -27,6 +27,10 @@ constexpr Duration kBeat = seconds(1);
 /// While regions are being changed: each step is told in answer to a report; and clients that have met a region's split
 /// learn of the new ones only from the placement driver, where some ask for no longer than a second.
 constexpr Duration kBusyBeat = milliseconds(200);
+/// After a start, when clients wait for the first regions and their leaders.
+constexpr Duration kFirstBeat = milliseconds(10);
+/// One a beat.
+constexpr uint32_t kRefusalsBeforeExit = 15;
 constexpr Duration kPatience = seconds(5);
 /// A region of which nothing changes is reported this often.
 constexpr Duration kIdleReport = seconds(10);
@@ -46,19 +50,29 @@ bool Votes(const Peer* peer) {
 
 }  // namespace
 
-StoreAgent::StoreAgent(const Parts& parts) : parts_(parts), jobs_(parts.runtime.domain, "jobs", kJobsMax) {}
+StoreAgent::StoreAgent(const Parts& parts)
+    : parts_(parts), jobs_(parts.runtime.domain, "jobs", kJobsMax), beat_(kBeat) {}
 
 void StoreAgent::Start() {
   loop_ = parts_.runtime.domain.Spawn("store agent", [this] { Run(); });
 }
 
 void StoreAgent::Run() {
-  while (!Register()) parts_.runtime.scheduler.SleepFor(kBeat);
+  const bool eager = parts_.config.options.eager_start;
+  parts_.pd.set_eager(eager && parts_.known.drivers.empty());
+  while (!Register()) {
+    const bool has_waited =
+        registration_.code() == StatusCode::kTimeout || registration_.code() == StatusCode::kUnknownOutcome;
+    parts_.runtime.scheduler.SleepFor(eager && has_waited ? kFirstBeat : kBeat);
+  }
+  parts_.pd.set_eager(false);
+  if (eager) beat_ = kFirstBeat;
   while (true) {
     busy_ = false;
     ReportStore();
     ReportRegions();
-    parts_.runtime.scheduler.SleepFor(busy_ ? kBusyBeat : kBeat);
+    parts_.runtime.scheduler.SleepFor(std::min(beat_, busy_ ? kBusyBeat : kBeat));
+    beat_ = std::min(kBeat, beat_ * 3 / 2);
   }
 }
 
@@ -70,16 +84,35 @@ bool StoreAgent::Register() {
                           .doors = parts_.config.doors,
                           .labels = parts_.config.placement.labels};
   const Status registered = parts_.pd.Register(self, Deadline::After(parts_.runtime.clock.Now(), kPatience));
+  const bool is_news = registered.ToString() != registration_.ToString();
+  registration_ = registered;
   if (registered.ok()) return true;
   if (registered.code() == StatusCode::kConflict || registered.code() == StatusCode::kInvalidArgument) {
     // For good: it was removed, or goes on elsewhere with a newer directory.
     parts_.runtime.process.Exit(registered.Wrap("the placement driver refuses this store"));
     return false;
   }
-  const std::string why = registered.ToString();
-  if (why != refused_) ORRERY_LOG(parts_.runtime.log, LogLevel::kWarn, "placement", "not registered yet: {}", why);
-  refused_ = why;
+  if (is_news)
+    ORRERY_LOG(parts_.runtime.log, LogLevel::kWarn, "placement", "not registered yet: {}", registered.ToString());
+  if (registered.code() == StatusCode::kAlreadyExists) ExitIfAddressIsTaken();
   return false;
+}
+
+/// Waiting helps only while the address's owner is being drained or is about to register at another one. Suspends.
+void StoreAgent::ExitIfAddressIsTaken() {
+  if (++refusals_ < kRefusalsBeforeExit) return;
+  const Result<PdOverview> overview = parts_.pd.Overview(Deadline::After(parts_.runtime.clock.Now(), kPatience));
+  if (!overview.ok()) return;
+  for (const StoreOverview& other : overview->stores) {
+    if (other.store == parts_.config.store || other.address != parts_.config.address) continue;
+    if (other.state != "silent" && other.state != "down") continue;
+    const std::string id = ToString(other.store);
+    return parts_.runtime.process.Exit(
+        Status(StatusCode::kAlreadyExists,
+               fmt::format("{0} is the address of store {1}: to replace that store, start with --id {1} --new on an "
+                           "empty directory; to add a store, give it another --address",
+                           other.address, id)));
+  }
 }
 
 void StoreAgent::ReportStore() {
@@ -89,6 +122,10 @@ void StoreAgent::ReportStore() {
   if (!orders.ok()) return;  // The next beat says it again.
   parts_.time.Note(MakeTimestamp(orders->clock_ms, 0));
   pd_term_ = orders->term;
+  // The first regions may wait for other stores for long; when those come, this one must not be a whole beat late.
+  const bool lacks_stores =
+      orders->stores.size() < parts_.config.placement.replicas && ShareOf(parts_.store).replicas == 0;
+  if (lacks_stores && parts_.config.options.eager_start) beat_ = std::min(beat_, kBusyBeat);
   Learn(*orders);
   for (const RegionId region : orders->wanted) reported_.erase(region);
   for (const Region& region : orders->found) Found(region);
@@ -114,7 +151,14 @@ void StoreAgent::Learn(const StoreOrders& orders) {
 }
 
 void StoreAgent::Found(const Region& region) {
+  const bool is_new = parts_.store.Find(region.id) == nullptr;
   const Status founded = parts_.store.Found(region);
+  Peer* peer = parts_.store.Find(region.id);
+  if (is_new && peer != nullptr && parts_.config.options.eager_start) {
+    beat_ = kFirstBeat;
+    // One candidate for each region, so that votes do not split.
+    if (region.members[region.id.value() % region.members.size()].peer == peer->id()) peer->CampaignAsFounder();
+  }
   if (founded.ok()) return;
   ORRERY_LOG(parts_.runtime.log, LogLevel::kWarn, "placement", "{} was not founded here: {}", ToString(region),
              founded.ToString());
@@ -204,6 +248,8 @@ void StoreAgent::ReportRegions() {
       reported_.erase(region);
       continue;
     }
+    // Replicas that are only just starting would count as lagging until the next idle report.
+    if (beat_ < kBeat && !report.pending.empty()) reported_[region].next = parts_.runtime.clock.Now() + kBusyBeat;
     if (!*instruction) continue;
     busy_ = true;
     reported_.erase(region);  // What came of it is reported with the next beat.

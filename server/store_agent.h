@@ -30,6 +30,8 @@ class StoreAgent {
   explicit StoreAgent(const Parts& parts);
 
   void Start();
+  /// Ok once the placement driver has accepted this store; until then, why not.
+  const Status& registration() const { return registration_; }
 
  private:
   struct LastReport {
@@ -43,6 +45,7 @@ class StoreAgent {
 
   void Run();
   bool Register();
+  void ExitIfAddressIsTaken();
   void ReportStore();
   void Learn(const StoreOrders& orders);
   void Found(const Region& region);
@@ -64,9 +67,11 @@ class StoreAgent {
   std::set<RegionId> at_work_;  ///< What the jobs are about: one for a region at a time.
   /// Estimates of sizes in bytes that were too high, of regions that are smaller than what is split.
   std::map<RegionId, uint64_t> overestimated_;
-  TaskGroup jobs_;       ///< Splits, and what else takes longer than a beat.
-  bool busy_ = false;    ///< A region was told to do something in this beat.
-  std::string refused_;  ///< Why it could not register, as it was said last.
+  TaskGroup jobs_;     ///< Splits, and what else takes longer than a beat.
+  bool busy_ = false;  ///< A region was told to do something in this beat.
+  Status registration_{StatusCode::kUnavailable, "no answer yet"};
+  uint32_t refusals_ = 0;  ///< Registrations refused because the id or the address is taken.
+  Duration beat_;          ///< Until the next heartbeat: short after a start, then growing.
   Task loop_;
 };
 

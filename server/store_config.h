@@ -31,6 +31,9 @@ struct StoreOptions {
   /// How long a graceful stop waits for its leaderships to be taken over and its requests to be answered.
   /// Range [0, 1 h]. Default 5 s. [limits]
   Duration stop_patience = seconds(5);
+  /// Start without waiting for timers: refuse requests while the data is being opened, campaign at once in a new
+  /// region, and send the first heartbeats quickly. Simulations also run without it, as stores of older releases do.
+  bool eager_start = true;
 
   /// kInvalidArgument naming the field, its value and its range.
   Status Validate() const;

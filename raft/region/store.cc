@@ -359,7 +359,14 @@ Status Store::CreateFounder(const Region& region, PeerId self, const raft::ConfS
   ORRERY_RETURN_IF_ERROR(parts_.committer.Commit(batch, Durability::kSync));
   auto peer = std::make_unique<Peer>(context_, static_cast<PeerHost&>(*this), log);
   ORRERY_RETURN_IF_ERROR(peer->Load());
-  peers_[region.id] = std::move(peer);
+  Peer& founder = *(peers_[region.id] = std::move(peer));
+  // A candidate that came before this replica would otherwise wait for an election timeout.
+  if (const auto early = early_.extract(region.id); !early.empty()) {
+    const raft::Message& request = early.mapped().message;
+    if (request.to == self && !std::get<raft::VoteRequest>(request.body).pre_vote) {
+      founder.Step(early.mapped().from, request);
+    }
+  }
   Touch(region.id);
   Wake();
   return Status::Ok();

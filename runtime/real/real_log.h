@@ -1,9 +1,9 @@
 #pragma once
 
 #include <memory>
+#include <mutex>
 #include <string>
 
-#include <mutex>
 #include "runtime/base/status.h"
 #include "runtime/log.h"
 #include "runtime/real/real_options.h"

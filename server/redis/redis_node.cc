@@ -6,6 +6,8 @@
 #include "runtime/fiber/domain.h"
 #include "runtime/process.h"
 #include "runtime/runtime.h"
+#include "server/door/http/http_door.h"
+#include "server/health_pages.h"
 #include "server/redis/embedded_storage.h"
 #include "server/redis/service.h"
 
@@ -32,7 +34,20 @@ class RedisNode final : public Node {
   }
 
  private:
+  HttpResponse StatusPage(const HttpRequest& request) const {
+    if (const auto refusal = RefuseUnlessRead(request)) return *refusal;
+    if (request.path != "/health" && request.path != "/ready") {
+      return HttpResponse{.status = request.path == "/" ? 200 : 404, .body = "/health\n/ready\n"};
+    }
+    if (stopper_.running()) return HealthResponse(kProcessStopping);
+    return HealthResponse(redis_ ? "" : kProcessStarting);
+  }
+
   Status Open() {
+    if (!options_.status_address.empty()) {
+      const auto page = [this](const HttpRequest& request) { return StatusPage(request); };
+      ORRERY_ASSIGN_OR_RETURN(http_, HttpDoor::Open(runtime_, options_.status_address, page));
+    }
     ORRERY_ASSIGN_OR_RETURN(core_, embedded::Core::Open(runtime_, options_.database));
     redis_.emplace(RedisService::Parts{.runtime = runtime_,
                                        .storage = NewEmbeddedRedisStorage(*core_),
@@ -45,6 +60,7 @@ class RedisNode final : public Node {
   const RedisNodeOptions options_;
   std::unique_ptr<embedded::Core> core_;
   std::optional<RedisService> redis_;
+  std::unique_ptr<HttpDoor> http_;
   Task main_;
   Task stopper_;
 };

@@ -12,6 +12,7 @@ struct RedisNodeOptions {
   std::string address;  ///< Where it is served.
   Bytes password = {};  ///< Empty: nobody needs one.
   embedded::CoreOptions database;
+  std::string status_address = {};  ///< Where /health and /ready are served over HTTP; empty: nowhere.
 };
 
 /// Redis' commands over a database within this process: no cluster, no configuration. Its data directory is an embedded

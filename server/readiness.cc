@@ -1,0 +1,78 @@
+#include "server/readiness.h"
+
+#include <algorithm>
+
+#include "runtime/clock.h"
+#include "runtime/fiber/scheduler.h"
+#include "runtime/runtime.h"
+#include "server/store_agent.h"
+
+namespace orrery {
+namespace {
+
+/// Probes commonly give up after a second.
+constexpr Duration kReadinessTimeout = milliseconds(800);
+/// No further check begins after this, so that the last one has time for its requests.
+constexpr Duration kReadinessGrace = milliseconds(400);
+constexpr Duration kReadinessPoll = milliseconds(50);
+
+bool IsLeaderlessReplica(const Peer& peer) {
+  return peer.initialised() && !peer.is_leader() && !peer.Leader().store.valid();
+}
+
+std::string LeaderlessProblem(RegionId region) {
+  return "region " + ToString(region) + " has no leader: this store reaches no majority, or an election is under way";
+}
+
+}  // namespace
+
+std::string Readiness::Problem() {
+  Runtime& runtime = parts_.runtime;
+  const Deadline grace = Deadline::After(runtime.clock.Now(), kReadinessGrace);
+  const Deadline deadline = Deadline::After(runtime.clock.Now(), kReadinessTimeout);
+  while (true) {
+    std::string problem = parts_.pd == nullptr ? ProblemWithoutDriver() : ProblemWithDriver(deadline);
+    if (problem.empty() || grace.PassedAt(runtime.clock.Now())) return problem;
+    runtime.scheduler.SleepFor(kReadinessPoll);
+  }
+}
+
+std::string Readiness::ProblemWithoutDriver() const {
+  if (parts_.store.peers().empty()) return "not a member of a cluster: see ctl init and ctl add";
+  for (const auto& [region, peer] : parts_.store.peers()) {
+    if (!peer->conf().IsVoter(peer->id())) return "not a voter of region " + ToString(region);
+    if (IsLeaderlessReplica(*peer)) return LeaderlessProblem(region);
+  }
+  return "";
+}
+
+std::string Readiness::ProblemWithDriver(Deadline deadline) {
+  // Only a leader that has a quorum issues timestamps. Not GetTimestamp: clients would share this short deadline.
+  const Result<Bytes> timestamp = parts_.pd->Ask(PdMethod::kTimestamps, EncodePd(TakeRequest()), deadline);
+  if (!timestamp.ok()) {
+    const bool is_new = !parts_.store.EverInitialised() && parts_.time.ms() == 0;
+    return std::string("the placement driver has no reachable leader") +
+           (is_new ? "; a new cluster needs ctl init" : "");
+  }
+  if (parts_.agent != nullptr && !parts_.agent->registration().ok()) {
+    return "not registered with the placement driver: " + std::string(parts_.agent->registration().message());
+  }
+  if (parts_.time.ms() == 0) return "waiting for the first heartbeat with the placement driver";
+  const auto& peers = parts_.store.peers();
+  const auto leaderless = [](const auto& entry) { return IsLeaderlessReplica(*entry.second); };
+  if (regions_exist_ && std::none_of(peers.begin(), peers.end(), leaderless)) return "";
+
+  const Result<PdOverview> overview = parts_.pd->Overview(deadline);
+  if (!overview.ok()) return std::string(overview.status().message());
+  if (overview->regions.empty()) return "the first regions need " + std::to_string(overview->replicas) + " stores";
+  regions_exist_ = true;
+  for (const RegionOverview& each : overview->regions) {
+    const auto held = peers.find(each.region.id);
+    // A replica that was removed while this store was down has no leader either, but no client needs it.
+    const bool is_member = each.region.MemberOn(parts_.store.parts().self.store) != nullptr;
+    if (is_member && held != peers.end() && leaderless(*held)) return LeaderlessProblem(each.region.id);
+  }
+  return "";
+}
+
+}  // namespace orrery
