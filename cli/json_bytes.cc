@@ -10,14 +10,6 @@ namespace {
 
 constexpr char kBase64Suffix[] = "_base64";
 
-bool IsUtf8(ByteView bytes) {
-  using Utf8 = boost::locale::utf::utf_traits<char>;
-  for (const char* at = bytes.begin(); at != bytes.end();) {
-    if (!boost::locale::utf::is_valid_codepoint(Utf8::decode(at, bytes.end()))) return false;
-  }
-  return true;
-}
-
 std::string EncodeBase64(ByteView bytes) {
   std::string text(4 * ((bytes.size() + 2) / 3) + 1, '\0');  // The library ends it with a zero.
   const int size =
@@ -27,7 +19,39 @@ std::string EncodeBase64(ByteView bytes) {
   return text;
 }
 
+std::string AsJsonText(const std::string& bytes) {
+  return IsUtf8(bytes) ? bytes : Printable(bytes, SIZE_MAX);
+}
+
+nlohmann::json WithValidStrings(const nlohmann::json& json) {
+  if (json.is_string()) return AsJsonText(json.get_ref<const std::string&>());
+  if (!json.is_structured()) return json;
+  nlohmann::json valid(json.type());
+  for (const auto& item : json.items()) {
+    if (json.is_array()) {
+      valid.push_back(WithValidStrings(item.value()));
+    } else if (item.value().is_string()) {
+      SetBytes(valid, AsJsonText(item.key()), item.value().get_ref<const std::string&>());
+    } else {
+      valid[AsJsonText(item.key())] = WithValidStrings(item.value());
+    }
+  }
+  return valid;
+}
+
 }  // namespace
+
+bool IsUtf8(ByteView bytes) {
+  using Utf8 = boost::locale::utf::utf_traits<char>;
+  for (const char* at = bytes.begin(); at != bytes.end();) {
+    if (!boost::locale::utf::is_valid_codepoint(Utf8::decode(at, bytes.end()))) return false;
+  }
+  return true;
+}
+
+std::string DumpJson(const nlohmann::json& json) {
+  return WithValidStrings(json).dump();
+}
 
 Result<Bytes> DecodeBase64(std::string_view text) {
   const Status malformed(StatusCode::kInvalidArgument, "\"" + Printable(text) + "\" is not base64");

@@ -205,6 +205,10 @@ void AddLoadOptions(CLI::App& command, LoadOptions& load) {
   command.add_option("--key-field", load.format.key_field, "paragraphs: the field that is the key")
       ->capture_default_str();
   command.add_option("--prefix", load.format.prefix, "Put in front of every key");
+  command.add_option("--skip-lines", load.format.skip_lines, "Lines before the records: a title, a header")
+      ->check(CLI::NonNegativeNumber);
+  command.add_flag("--quoted", load.format.quoted, "tsv: fields may be in double quotes, as spreadsheets write them");
+  command.add_flag("--trim", load.format.trim, "tsv: drop blanks around keys and values");
   command.add_option("--concurrency", load.concurrency, "Requests under way at once")
       ->check(CLI::Range(1, 4096))
       ->capture_default_str();

@@ -48,6 +48,9 @@ Status RecordPass::Run(const Work& work) {
   }
   tasks.JoinAll();
   bytes_ = input.bytes();
+  for (const auto& [warning, line] : reader.warnings()) {
+    Print(stderr, "orrery: warning: {}: line {}: {}\n", options_.path, line, warning);
+  }
   if (reader.cut()) Print(stderr, "({} was cut short by a limit when it was made)\n", options_.path);
   return error_;
 }

@@ -20,6 +20,7 @@ struct Outcome {
   Records records;
   Status status;
   bool cut = false;
+  std::string warnings;
 };
 
 /// What a file with this text holds, up to the first error.
@@ -39,6 +40,7 @@ Outcome Read(const std::string& text, const RecordFormat& format) {
       if (!next.ok() || !next->has_value()) break;
       outcome.records.push_back(**next);
     }
+    for (const auto& [warning, line] : reader.warnings()) outcome.warnings += warning;
     outcome.cut = reader.cut();
   });
   REQUIRE(loop.ended);
@@ -60,6 +62,15 @@ std::vector<std::string> Variants(const std::string& text) {
       all.push_back(mark + lines.substr(0, lines.find_last_not_of("\r\n") + 1));
     }
   }
+  std::string cr_only = text;
+  std::replace(cr_only.begin(), cr_only.end(), '\n', '\r');
+  std::string little = "\xff\xfe";
+  std::string big = "\xfe\xff";
+  for (const char c : WithCrLf(text)) {
+    little += {c, '\0'};
+    big += {'\0', c};
+  }
+  all.insert(all.end(), {cr_only, WithCrLf(WithCrLf(text)), little, big, " \n" + text + "\t \n"});
   return all;
 }
 
@@ -91,6 +102,56 @@ TEST_CASE("RecordReader: what is wrong is named with its line") {
   CHECK(why("{\"key\":\"a\",\"value\":null}\n", "json") == "line 1: \"value\" is not a text");
   CHECK(why("{\"key\":\"a\"\n", "json") == "line 1: not a JSON object");
   CHECK(why("{\"key\":\"a\",\"value_base64\":\"a\"}\n", "json") == "line 1: \"a\" is not base64");
+}
+
+TEST_CASE("RecordReader: paragraphs follow the rules of Debian's control files") {
+  CHECK(Read("# note\n\nPackage: a \n \t\npackage:b\nPackage-List: x\n Package: c\n", {}).records ==
+        Records{{"a", "Package: a \n"}, {"b", "package:b\nPackage-List: x\n Package: c\n"}});
+}
+
+TEST_CASE("RecordReader: input that would merge, drop or garble records is refused") {
+  using namespace std::string_literals;
+  const auto refused = [](const std::string& text, const RecordFormat& format, const char* why) {
+    return Read(text, format).status.message().find(why) != std::string_view::npos;
+  };
+  CHECK(refused("Package: a\nPackage: b\n", {}, "line 2: a second field"));
+  CHECK(refused("Package: a\nX: 1\r\rPackage: b\n", {}, "line 2: a CR"));
+  CHECK(refused("Package: \n", {.prefix = "p"}, "the key is empty"));
+  CHECK(refused("a\t1\rb\t2\n", {.name = "tsv"}, "line 1: a CR"));
+  CHECK(refused("a\0\t\0b\0"s, {.name = "tsv"}, "UTF-16"));
+  CHECK(refused("\xff\xfex\0\t\0y"s, {.name = "tsv"}, "UTF-16"));
+  CHECK(refused("\x1f\x8b\x08\tx", {.name = "tsv"}, "compressed"));
+  CHECK(refused("a\t1\n" + std::string(100'000, 'k') + "\t1\n", {.name = "tsv"}, "line 2"));
+  CHECK(refused("a\t\"1\nb\t2\n", {.name = "tsv", .quoted = true}, "line 1: a double quote"));
+  CHECK(refused(R"({"key":"a","value":"1","key":"b"})", {.name = "json"}, "twice"));
+  CHECK(refused("{\"key\":\"a\",\"value\":\"1\"}\0{}"s, {.name = "json"}, "not a JSON object"));
+  CHECK(Read(R"({"key":"a","value":"1","more":1})", {.name = "json"}).records == Records{{"a", "1"}});
+}
+
+TEST_CASE("RecordReader: a spreadsheet's tsv is read by option, and literally with a warning") {
+  const std::string text = "Key\tValue\na \t\"x\"\"y\"\n";
+  const Outcome literal = Read(text, {.name = "tsv"});
+  CHECK(literal.records == Records{{"Key", "Value"}, {"a ", "\"x\"\"y\""}});
+  for (const char* option : {"--skip-lines", "--quoted", "--trim"})
+    CHECK(literal.warnings.find(option) != std::string::npos);
+  const Outcome meant =
+      Read(text + "\"b\"\t\"1\t2\n\n3\"\t\n", {.name = "tsv", .skip_lines = 1, .quoted = true, .trim = true});
+  CHECK(meant.records == Records{{"a", "x\"y"}, {"b", "1\t2\n\n3"}});
+  CHECK(meant.warnings.empty());
+}
+
+TEST_CASE("TextDecoder: a character may be cut anywhere") {
+  TextDecoder decoder;
+  std::string out;
+  for (const char& byte : std::string("\xff\xfex\0\xe9\0\x3d\xd8\0\xde", 10))
+    REQUIRE(decoder.Decode({&byte, 1}, out).ok());
+  REQUIRE(decoder.Decode("", out).ok());
+  CHECK(out == "\ufeffx\u00e9\U0001f600");
+}
+
+TEST_CASE("DumpJson: bytes that are not UTF-8 are kept") {
+  CHECK(DumpJson({{"a", "\xff"}, {"b", {"\xfe", 1, nlohmann::json::array()}}}) ==
+        R"({"a_base64":"/w==","b":["\\xfe",1,[]]})");
 }
 
 TEST_CASE("RecordReader: records longer than what is read at a time") {

@@ -43,9 +43,14 @@ Result<TextInput> TextInput::Open(const std::string& path, Scheduler& scheduler)
 Result<std::optional<std::string_view>> TextInput::NextLine() {
   size_t searched = 0;
   while (true) {
-    const size_t end = buffer_.find('\n', begin_ + searched);
+    const size_t end = buffer_.find(line_end_, begin_ + searched);
     if (end != std::string::npos) return std::optional(TakeLine(end));
     searched = buffer_.size() - begin_;
+    if (line_number_ == 0 && line_end_ == '\n' && (ended_ || searched > kLineBytesMax)) {
+      line_end_ = '\r';
+      searched = 0;
+      continue;
+    }
     if (ended_) return searched == 0 ? std::nullopt : std::optional(TakeLine(buffer_.size()));
     if (searched > kLineBytesMax) {
       return Unreadable(name_, "line " + std::to_string(line_number_ + 1) + " has more than " +
@@ -58,8 +63,9 @@ Result<std::optional<std::string_view>> TextInput::NextLine() {
 std::string_view TextInput::TakeLine(size_t end) {
   std::string_view line = std::string_view(buffer_).substr(begin_, end - begin_);
   begin_ = std::min(end + 1, buffer_.size());
-  if (line.ends_with('\r')) line.remove_suffix(1);
-  return ++line_number_ == 1 ? WithoutByteOrderMark(line) : line;
+  while (line.ends_with('\r')) line.remove_suffix(1);
+  ++line_number_;
+  return WithoutByteOrderMark(line);  // In any line: files may have been concatenated.
 }
 
 Status TextInput::Fill() {
@@ -70,15 +76,14 @@ Status TextInput::Fill() {
   }
   buffer_.erase(0, begin_);
   begin_ = 0;
-  const size_t kept = buffer_.size();
-  buffer_.resize(kept + kPieceBytes);
-  const ssize_t got = ::read(file_.get(), buffer_.data() + kept, kPieceBytes);
-  const int error = errno;
-  buffer_.resize(kept + static_cast<size_t>(std::max<ssize_t>(got, 0)));
-  if (got < 0 && error != EINTR && error != EAGAIN) return Unreadable(name_, std::strerror(error));
-  ended_ = got == 0;
-  bytes_ += static_cast<uint64_t>(std::max<ssize_t>(got, 0));
-  return Status::Ok();
+  std::string piece(kPieceBytes, '\0');
+  const ssize_t got = ::read(file_.get(), piece.data(), piece.size());
+  if (got < 0) return errno == EINTR || errno == EAGAIN ? Status::Ok() : Unreadable(name_, std::strerror(errno));
+  piece.resize(static_cast<size_t>(got));
+  ended_ = piece.empty();
+  bytes_ += piece.size();
+  const Status decoded = decoder_.Decode(piece, buffer_);
+  return decoded.ok() ? decoded : Unreadable(name_, std::string(decoded.message()));
 }
 
 }  // namespace orrery::cli

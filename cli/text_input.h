@@ -5,6 +5,7 @@
 #include <string>
 #include <string_view>
 
+#include "cli/text_decoder.h"
 #include "runtime/base/status.h"
 #include "runtime/real/file_descriptor.h"
 
@@ -15,8 +16,9 @@ class Scheduler;
 namespace orrery::cli {
 
 /// The lines of a file, or of standard input, one at a time: the memory it takes does not depend on how many there are.
-/// LF and CRLF end a line, the last one may lack its end, a byte-order mark is skipped. While a pipe or a person is
-/// silent the loop goes on, so that connections and signals are served.
+/// LF and CRLF end a line, and so does CR in a text without any LF; the last one may lack its end. Byte-order marks are
+/// skipped, UTF-16 is converted. While a pipe or a person is silent the loop goes on, so that connections and signals
+/// are served.
 class TextInput {
  public:
   /// No line may be longer: the largest value, each byte of it written as JSON's \u00XX, fits.
@@ -49,6 +51,8 @@ class TextInput {
   Scheduler* scheduler_;
   std::string buffer_;  ///< Read and not given yet, from begin_ on.
   size_t begin_ = 0;
+  TextDecoder decoder_;
+  char line_end_ = '\n';
   bool ended_ = false;
   uint64_t line_number_ = 0;
   uint64_t bytes_ = 0;
