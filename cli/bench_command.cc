@@ -4,6 +4,7 @@
 
 #include "cli/commands.h"
 #include "cli/exit_code.h"
+#include "cli/json_bytes.h"
 #include "cli/kv_load.h"
 #include "cli/load_transactions.h"
 #include "cli/output.h"
@@ -38,15 +39,14 @@ Status RunBench(Session& session, const BenchArguments& arguments) {
   const KvLoadOptions& load = arguments.load;
   ORRERY_ASSIGN_OR_RETURN(KvLoadCounts counts, RunKvLoad(session, load));
   if (arguments.session.json) {
-    Print("{}\n", nlohmann::json({{"mix", load.mix},
-                                  {"clients", load.clients},
-                                  {"value_bytes", load.value_bytes},
-                                  {"seconds", load.seconds},
-                                  {"rate", load.rate},
-                                  {"errors", counts.errors},
-                                  {"put", LatencyJson(counts.puts, load.seconds)},
-                                  {"get", LatencyJson(counts.gets, load.seconds)}})
-                      .dump());
+    Print("{}\n", DumpJson({{"mix", load.mix},
+                            {"clients", load.clients},
+                            {"value_bytes", load.value_bytes},
+                            {"seconds", load.seconds},
+                            {"rate", load.rate},
+                            {"errors", counts.errors},
+                            {"put", LatencyJson(counts.puts, load.seconds)},
+                            {"get", LatencyJson(counts.gets, load.seconds)}}));
   } else {
     const bool transactions = FindLoadTransaction(load.mix) != nullptr;
     PrintLatency(transactions ? load.mix.c_str() : "put", counts.puts, load.seconds);

@@ -3,6 +3,7 @@
 #include <map>
 #include <nlohmann/json.hpp>
 
+#include "cli/json_bytes.h"
 #include "cli/output.h"
 #include "cli/placement_control.h"
 #include "cli/table.h"
@@ -55,9 +56,11 @@ Result<Replicas> Hash(const PdSession& session, const Region& region) {
 Result<Replicas> HashUntilSettled(const PdSession& session, Region region) {
   for (int looks = 1;; ++looks) {
     Result<Replicas> replicas = Hash(session, region);
-    const bool moved = replicas.code() == StatusCode::kNotMember;
+    // kUnavailable: among others, a new replica that still waits for its snapshot.
+    const bool moved = replicas.code() == StatusCode::kNotMember || replicas.code() == StatusCode::kUnavailable;
     const bool settled = replicas.ok() ? replicas->AreEqual() || replicas->Differ() : !moved;
-    if (settled || looks == kLooksMax) return replicas;
+    const bool out_of_time = session.until().PassedAt(session.session.runtime.scheduler.now() + 2 * kPause);
+    if (settled || out_of_time || looks == kLooksMax) return replicas;
     session.session.runtime.scheduler.SleepFor(kPause);
     if (!moved) continue;
     ORRERY_ASSIGN_OR_RETURN(const PdOverview overview, session.pd.Overview(session.until()));
@@ -94,7 +97,7 @@ Status CompareRegions(const PdSession& session) {
       verdict = Status(StatusCode::kBusy, "replicas of " + name + " stood at different log positions; ask again");
     }
   }
-  Print("{}", session.json() ? rows.dump() + "\n" : table.ToString());
+  Print("{}", session.json() ? DumpJson(rows) + "\n" : table.ToString());
   return verdict;
 }
 

@@ -13,9 +13,11 @@
 #include "cli/commands.h"
 #include "cli/exit_code.h"
 #include "cli/hot_control.h"
+#include "cli/json_bytes.h"
 #include "cli/output.h"
 #include "cli/placement_control.h"
 #include "cli/table.h"
+#include "client/await_serving.h"
 #include "runtime/clock.h"
 #include "server/store_config.h"
 
@@ -28,7 +30,17 @@ struct ControlArguments {
   uint64_t old_store = 0;
   std::string address;
   bool if_new = false;
+  bool no_wait = false;
 };
+
+Status AwaitListedStores(Session& session) {
+  ClientOptions options = session.client_options();
+  std::vector<StoreId> drivers;
+  if (!session.cluster.placement.members.empty()) options.stores = drivers = WhomToAsk(session.cluster);
+  return AwaitServing(session.runtime, session.rpc, options, drivers, session.until)
+      .Wrap(
+          "the cluster is initialised but does not serve yet (repeat this command to wait longer, or give --no-wait)");
+}
 
 /// Where there is a placement driver, its members begin, and the others register with it.
 Status Init(Session& session, const ControlArguments& arguments) {
@@ -39,12 +51,17 @@ Status Init(Session& session, const ControlArguments& arguments) {
     stores.push_back(Member{.store = store.id, .address = store.address});
   }
   const Status initialised = session.admin.Initialise(session.cluster.cluster, stores, session.until);
-  if (arguments.if_new && initialised.code() == StatusCode::kAlreadyExists) {
-    Print("cluster {} stands already\n", session.cluster.cluster.value());
-    return Status::Ok();
+  const bool existed = arguments.if_new && initialised.code() == StatusCode::kAlreadyExists;
+  if (!existed) ORRERY_RETURN_IF_ERROR(initialised);
+  if (!arguments.no_wait) ORRERY_RETURN_IF_ERROR(AwaitListedStores(session));
+  const uint64_t cluster = session.cluster.cluster.value();
+  if (arguments.session.json) {
+    Print("{}\n", DumpJson({{"cluster", cluster}, {"stores", session.cluster.stores.size()}}));
+  } else if (existed) {
+    Print("cluster {} stands already\n", cluster);
+  } else {
+    Print("cluster {} is initialised with {} stores\n", cluster, session.cluster.stores.size());
   }
-  ORRERY_RETURN_IF_ERROR(initialised);
-  Print("cluster {} is initialised with {} stores\n", session.cluster.cluster.value(), session.cluster.stores.size());
   return Status::Ok();
 }
 
@@ -142,7 +159,7 @@ Status PrintChecksums(Session& session, const ControlArguments& arguments) {
                     {"pairs", answer.pairs},
                     {"checksum", checksum}});
   }
-  Print("{}", arguments.session.json ? rows.dump() + "\n" : table.ToString());
+  Print("{}", arguments.session.json ? DumpJson(rows) + "\n" : table.ToString());
   return CompareChecksums(rows);
 }
 
@@ -183,7 +200,7 @@ Status ChangeMembers(Session& session, AdminClient& admin, const MemberWish& wis
   if (wish.coming) add.push_back(*wish.coming);
   if (wish.leaving) remove.push_back(*wish.leaving);
   ORRERY_RETURN_IF_ERROR(admin.ChangeMembers(std::move(add), std::move(remove), deadline));
-  return PrintMembers(session, admin, false, deadline);
+  return PrintMembers(session, admin, session.json, deadline);
 }
 
 namespace {
@@ -225,7 +242,7 @@ Status PrintMembers(Session& session, AdminClient& admin, bool json, Deadline de
                               {"term", answer.term.value()},
                               {"joint", answer.joint},
                               {"members", rows}};
-  Print("{}", json ? all.dump() + "\n" : table.ToString());
+  Print("{}", json ? DumpJson(all) + "\n" : table.ToString());
   return Status::Ok();
 }
 
@@ -243,8 +260,10 @@ void AddControlCommands(CLI::App& app, Action& action) {
   control->require_subcommand(1);
   const auto arguments = std::make_shared<ControlArguments>();
 
-  AddCommand(*control, arguments, action, "init", "Make a cluster of the stores in the file, once", Init)
-      ->add_flag("--if-new", arguments->if_new, "Be content if they have belonged to one, with whatever members");
+  CLI::App* init = AddCommand(*control, arguments, action, "init",
+                              "Make a cluster of the stores in the file, once, and wait until it serves", Init);
+  init->add_flag("--no-wait", arguments->no_wait, "Do not wait until it serves: some stores are started later");
+  init->add_flag("--if-new", arguments->if_new, "Be content if they have belonged to one, with whatever members");
   AddCommand(
       *control, arguments, action, "members", "Who belongs to the cluster",
       [](Session& session, const ControlArguments& a) { return PrintCluster(session, a.session.json, session.until); });

@@ -21,6 +21,7 @@
 #include "runtime/base/status.h"
 #include "runtime/real/real_disk.h"
 #include "server/redis/door_name.h"
+#include "storage/data_format.h"
 
 namespace orrery::cli {
 namespace {
@@ -42,7 +43,7 @@ constexpr uint16_t kTikvPortOffset = 100;
 constexpr uint16_t kRedisPortOffset = 200;
 constexpr auto kStopPatience = std::chrono::seconds(10);
 constexpr auto kRestartPause = std::chrono::seconds(1);
-constexpr int kInitSeconds = 30;
+constexpr int kInitSeconds = 60;
 
 using SteadyClock = std::chrono::steady_clock;
 
@@ -97,6 +98,9 @@ class DevCluster {
             arguments_.shape, ConfigPath());
     }
     ORRERY_ASSIGN_OR_RETURN(cluster_, LoadClusterFile(ConfigPath()));
+    for (const ClusterStore& store : cluster_.stores) {
+      ORRERY_RETURN_IF_ERROR(CheckDataFormat(DataDirectory(store.id.value())));
+    }
     return Status::Ok();
   }
 
@@ -247,7 +251,7 @@ class DevCluster {
       Print("  store {}  {}  pid {}  {}\n", child.id, store.address, child.pid,
             Path("store-" + std::to_string(child.id) + ".log"));
       if (!store.status_address.empty())
-        Print("           http://{}/  health, status, metrics\n", store.status_address);
+        Print("           http://{}/  health, ready, status, metrics\n", store.status_address);
     }
     AnnounceDoors();
     Print("try: orrery kv put hello world --config {}\nstop with Ctrl-C\n", ConfigPath());

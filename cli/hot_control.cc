@@ -33,6 +33,7 @@ struct HotArguments {
   std::string key;
   std::string kind = "raw";
   uint32_t database = 0;
+  uint32_t keyspace = 0;
   uint32_t per_second = 0;
 };
 
@@ -41,6 +42,7 @@ struct KeyName {
   std::string kind;  ///< "raw", "txn", "redis".
   Bytes key;
   uint32_t database = 0;  ///< Of Redis.
+  uint32_t keyspace = 0;
 
   auto operator<=>(const KeyName&) const = default;
 };
@@ -48,21 +50,23 @@ struct KeyName {
 KeyName NameOf(const Bytes& row_key) {
   const Result<RowKeyParts> parts = ParseRowKey(row_key);
   if (!parts.ok()) return {.kind = "unknown", .key = row_key};
-  if (parts->mode == KeyMode::kRaw) return {.kind = "raw", .key = parts->user_key};
+  const uint32_t keyspace = parts->keyspace.id;
+  if (parts->mode == KeyMode::kRaw) return {.kind = "raw", .key = parts->user_key, .keyspace = keyspace};
   const std::optional<RedisPlaceParts> place = ParseRedisPlace(parts->user_key);
-  if (!place) return {.kind = "txn", .key = parts->user_key};
+  if (!place || keyspace != 0) return {.kind = "txn", .key = parts->user_key, .keyspace = keyspace};
   return {.kind = "redis", .key = place->key, .database = place->database};
 }
 
 Bytes RowOf(const HotArguments& arguments) {
   const Bytes& key = arguments.key;
-  if (arguments.kind == "raw") return RowKey(KeyMode::kRaw, Keyspace(), key);
-  return RowKey(KeyMode::kTransactional, Keyspace(),
+  if (arguments.kind == "raw") return RowKey(KeyMode::kRaw, Keyspace{arguments.keyspace}, key);
+  return RowKey(KeyMode::kTransactional, Keyspace{arguments.keyspace},
                 arguments.kind == "redis" ? RedisPlace(arguments.database, key) : key);
 }
 
 std::string Text(const KeyName& name) {
-  return Printable(name.key, 60) + (name.database == 0 ? "" : fmt::format(" (database {})", name.database));
+  return Printable(name.key, 60) + (name.database == 0 ? "" : fmt::format(" (database {})", name.database)) +
+         (name.keyspace == 0 ? "" : fmt::format(" (keyspace {})", name.keyspace));
 }
 
 /// Requests a second.
@@ -152,6 +156,7 @@ nlohmann::json Json(const KeyName& name) {
   nlohmann::json json = {{"kind", name.kind}};
   SetBytes(json, "key", name.key);
   if (name.kind == "redis") json["database"] = name.database;
+  if (name.keyspace != 0) json["keyspace"] = name.keyspace;
   return json;
 }
 
@@ -210,6 +215,9 @@ Status ListHot(Session& session, const HotArguments& arguments) {
 
 /// Tells every store. One that is not reached may lead the key's region next.
 Status SetLimit(Session& session, const HotArguments& arguments, uint32_t per_second) {
+  if (arguments.kind == "redis" && arguments.keyspace != 0) {
+    return Status(StatusCode::kInvalidArgument, "--keyspace: Redis keys are always in keyspace 0");
+  }
   ORRERY_ASSIGN_OR_RETURN(const std::vector<StoreId> stores, StoresOf(session));
   const Bytes request = EncodeKeyLimit({.row_key = RowOf(arguments), .per_second = per_second});
   const std::vector<Result<Bytes>> answers = AskAll(session, stores, TrafficMethod::kLimit, request);
@@ -239,6 +247,8 @@ void AddKeyOptions(CLI::App& command, HotArguments& arguments) {
   command.add_option("--kind", arguments.kind, "Whose key it is")
       ->check(CLI::IsMember({"raw", "txn", "redis"}))
       ->capture_default_str();
+  command.add_option("--keyspace", arguments.keyspace, "Its number, as in ctl keyspace list")
+      ->check(CLI::Range(0u, kKeyspaceMax));
   command.add_option("--database", arguments.database, "Redis' database")->check(CLI::Range(0u, kRedisDatabases - 1));
 }
 

@@ -1,5 +1,6 @@
 #include <nlohmann/json.hpp>
 
+#include "cli/json_bytes.h"
 #include "cli/output.h"
 #include "cli/placement_control.h"
 #include "cli/table.h"
@@ -14,7 +15,7 @@ Status Show(const PdSession& session, const KeyspaceList& list) {
     all.push_back({{"keyspace", keyspace.name}, {"number", keyspace.id}});
     table.Add({keyspace.name, std::to_string(keyspace.id)});
   }
-  Print("{}", session.json() ? all.dump() + "\n" : table.ToString());
+  Print("{}", session.json() ? DumpJson(all) + "\n" : table.ToString());
   return Status::Ok();
 }
 

@@ -3,6 +3,7 @@
 
 #include "cli/checks.h"
 #include "cli/control.h"
+#include "cli/json_bytes.h"
 #include "cli/output.h"
 #include "cli/placement_control.h"
 #include "cli/table.h"
@@ -86,7 +87,7 @@ Status ListCluster(const PdSession& session) {
         {{"store", store.value()}, {"state", row.state}, {"holds_driver", row.holds_driver}, {"address", row.address}});
   }
   const nlohmann::json all = {{"leader_store", drivers.leader_store.value()}, {"members", members}};
-  Print("{}", session.json() ? all.dump() + "\n" : table.ToString());
+  Print("{}", session.json() ? DumpJson(all) + "\n" : table.ToString());
   return Status::Ok();
 }
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
+#include "cli/json_bytes.h"
 #include "cli/output.h"
 #include "cli/placement_control.h"
 #include "cli/table.h"
@@ -30,7 +31,7 @@ Status ListOperators(const PdSession& session) {
                     {"steps", each.steps},
                     {"words", each.words}});
   }
-  Print("{}", session.json() ? rows.dump() + "\n" : table.ToString());
+  Print("{}", session.json() ? DumpJson(rows) + "\n" : table.ToString());
   return Status::Ok();
 }
 

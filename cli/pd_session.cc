@@ -6,9 +6,7 @@
 #include "server/store_config.h"
 
 namespace orrery::cli {
-namespace {
 
-/// The processes that hold the placement driver, as the file says, then all others: they know who holds it now.
 std::vector<StoreId> WhomToAsk(const ClusterConfig& cluster) {
   std::vector<StoreId> stores = cluster.placement.members;
   for (const ClusterStore& store : cluster.stores) {
@@ -16,8 +14,6 @@ std::vector<StoreId> WhomToAsk(const ClusterConfig& cluster) {
   }
   return stores;
 }
-
-}  // namespace
 
 Status RunWithPd(Session& session, const PdArguments& arguments, const PdCommand& command) {
   if (session.cluster.placement.members.empty()) {

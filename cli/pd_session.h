@@ -49,6 +49,8 @@ struct PdSession {
 
 using PdCommand = std::function<Status(const PdSession&)>;
 
+/// The processes that hold the placement driver, as the file says, then all others: they know who holds it now.
+std::vector<StoreId> WhomToAsk(const ClusterConfig& cluster);
 /// Runs a command that talks to the placement driver. kInvalidArgument if the cluster has none.
 Status RunWithPd(Session& session, const PdArguments& arguments, const PdCommand& command);
 /// Adds the command `name` to `noun`. It ends with an error where the cluster has no placement driver.

@@ -1,6 +1,7 @@
 #include <CLI/CLI.hpp>
 #include <memory>
 
+#include "cli/checks.h"
 #include "cli/commands.h"
 #include "cli/descriptors.h"
 #include "cli/exit_code.h"
@@ -18,6 +19,7 @@ struct RedisArguments {
   std::string address = "127.0.0.1";
   uint16_t port = 6379;
   std::string password_file;
+  std::string status_address;
 };
 
 /// The first line of the file.
@@ -35,6 +37,7 @@ Status RunRedis(const RedisArguments& arguments) {
   RedisNodeOptions node{.address = (ipv6 ? "[" + arguments.address + "]" : arguments.address) + ":" +
                                    std::to_string(arguments.port)};
   ORRERY_ASSIGN_OR_RETURN(node.password, ReadPassword(arguments.password_file));
+  node.status_address = arguments.status_address;
   node.database.retention = Duration::zero();  // Nobody could ask for what was there.
   ORRERY_RETURN_IF_ERROR(embedded::CheckDatabasePath(arguments.directory, true));
   RealOptions options{.cluster = ClusterId(1), .node = NodeId(1), .data_directory = arguments.directory};
@@ -55,6 +58,8 @@ void AddRedisCommand(CLI::App& app, Action& action) {
       ->capture_default_str();
   redis->add_option("--password-file", arguments->password_file,
                     "Clients must know the first line of this file; without it whoever reaches the port is served");
+  redis->add_option("--status-address", arguments->status_address, "host:port for HTTP: /health and /ready")
+      ->check(ListenCheck());
   redis->callback([arguments, &action] {
     action = [arguments] {
       const Status status = RunRedis(*arguments);

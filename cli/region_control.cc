@@ -2,9 +2,11 @@
 
 #include <algorithm>
 #include <nlohmann/json.hpp>
+#include <set>
 
 #include "api/keys.h"
 #include "cli/checks.h"
+#include "cli/json_bytes.h"
 #include "cli/output.h"
 #include "cli/placement_control.h"
 #include "cli/table.h"
@@ -15,6 +17,7 @@ namespace orrery::cli {
 namespace {
 
 constexpr Duration kReportPatience = seconds(5);
+constexpr Duration kStoreSilentAfter = seconds(5);
 constexpr Duration kLookAgain = milliseconds(100);
 
 std::string Hex(ByteView bytes) {
@@ -38,7 +41,8 @@ std::string BorderText(ByteView border) {
   const Result<RowKeyParts> parts = ParseRowKey(border);
   if (border == Memcomparable(Bytes(1, static_cast<char>(KeyMode::kTransactional)))) return "txn";
   if (!parts.ok()) return border.empty() ? "" : "0x" + Hex(border);
-  return (parts->mode == KeyMode::kRaw ? "raw " : "txn ") + Printable(parts->user_key, 32);
+  const std::string keyspace = parts->keyspace.id == 0 ? "" : fmt::format(" (keyspace {})", parts->keyspace.id);
+  return (parts->mode == KeyMode::kRaw ? "raw " : "txn ") + Printable(parts->user_key, 32) + keyspace;
 }
 
 std::string StoresOf(const Region& region) {
@@ -51,6 +55,29 @@ std::string StoresOf(const Region& region) {
 
 std::string LeaderOf(const RegionOverview& region) {
   return region.leader.valid() ? ToString(region.leader) : "-";
+}
+
+/// The stores whose heartbeats are missing. Suspends.
+Result<std::set<StoreId>> SilentStores(const PdSession& session, const PdOverview& overview) {
+  std::set<StoreId> silent;
+  for (const StoreOverview& store : overview.stores) {
+    if (store.state == "up") continue;
+    if (store.state == "draining") {  // That state hides whether it runs.
+      ORRERY_ASSIGN_OR_RETURN(const StoreDetail detail,
+                              session.Ask<StoreDetail>(PdAdminMethod::kShowStore, EncodePd(store.store.value())));
+      if (detail.silent < kStoreSilentAfter) continue;
+    }
+    silent.insert(store.store);
+  }
+  return silent;
+}
+
+bool HasLiveMajority(const Region& region, const std::set<StoreId>& silent) {
+  int margin = 0;
+  for (const RegionMember& member : region.members) {
+    if (!member.learner) margin += silent.contains(member.life.store) ? -1 : 1;
+  }
+  return margin > 0;
 }
 
 nlohmann::json Json(const RegionOverview& each) {
@@ -71,16 +98,20 @@ nlohmann::json Json(const RegionOverview& each) {
 
 Status ListRegions(const PdSession& session) {
   ORRERY_ASSIGN_OR_RETURN(const PdOverview overview, session.pd.Overview(session.until()));
+  ORRERY_ASSIGN_OR_RETURN(const std::set<StoreId> silent, SilentStores(session, overview));
   Table table({"region", "begins at", "epoch", "leader", "stores", "bytes", "doing"});
   nlohmann::json rows = nlohmann::json::array();
   for (const RegionOverview& each : overview.regions) {
     const Region& region = each.region;
+    const bool has_majority = HasLiveMajority(region, silent);
     table.Add({ToString(region.id), BorderText(region.begin),
-               fmt::format("{}.{}", region.epoch.version, region.epoch.conf_version), LeaderOf(each), StoresOf(region),
-               std::to_string(each.size_bytes), each.doing});
+               fmt::format("{}.{}", region.epoch.version, region.epoch.conf_version),
+               has_majority ? LeaderOf(each) : "NO MAJORITY", StoresOf(region), std::to_string(each.size_bytes),
+               each.doing});
     rows.push_back(Json(each));
+    rows.back()["has_majority"] = has_majority;
   }
-  Print("{}", session.json() ? rows.dump() + "\n" : table.ToString());
+  Print("{}", session.json() ? DumpJson(rows) + "\n" : table.ToString());
   return Status::Ok();
 }
 
@@ -96,6 +127,7 @@ Result<std::vector<Bytes>> RowKeys(const PdArguments& arguments) {
     rows.push_back(std::move(row));
   }
   std::sort(rows.begin(), rows.end());
+  rows.erase(std::unique(rows.begin(), rows.end()), rows.end());
   return rows;
 }
 
@@ -111,9 +143,9 @@ Result<RegionOverview> FindRegion(const PdSession& session) {
         rows.empty() ? each.region.id.value() == session.arguments.region : each.region.Contains(rows.front());
     if (meant) return each;
   }
-  return Status(StatusCode::kNotFound, rows.empty()
-                                           ? "region " + std::to_string(session.arguments.region) + " is not known"
-                                           : "the region of key " + session.arguments.keys.front() + " is not known");
+  return Status(StatusCode::kNotFound,
+                rows.empty() ? "region " + std::to_string(session.arguments.region) + " is not known"
+                             : "the region of key " + Printable(session.arguments.keys.front()) + " is not known");
 }
 
 Result<Sentences> Why(const PdSession& session, RegionId region) {
@@ -123,7 +155,7 @@ Result<Sentences> Why(const PdSession& session, RegionId region) {
 Status ShowRegion(const PdSession& session) {
   ORRERY_ASSIGN_OR_RETURN(const RegionOverview found, FindRegion(session));
   if (session.json()) {
-    Print("{}\n", Json(found).dump());
+    Print("{}\n", DumpJson(Json(found)));
     return Status::Ok();
   }
   const Region& region = found.region;
@@ -140,7 +172,7 @@ Status ExplainRegion(const PdSession& session) {
   ORRERY_ASSIGN_OR_RETURN(const RegionOverview found, FindRegion(session));
   ORRERY_ASSIGN_OR_RETURN(const Sentences why, Why(session, found.region.id));
   if (session.json()) {
-    Print("{}\n", nlohmann::json({{"region", found.region.id.value()}, {"why", why.sentences}}).dump());
+    Print("{}\n", DumpJson({{"region", found.region.id.value()}, {"why", why.sentences}}));
     return Status::Ok();
   }
   for (const std::string& sentence : why.sentences) Print("{}\n", sentence);
@@ -153,16 +185,17 @@ Status Order(const PdSession& session, RegionWish wish) {
   wish.from = StoreId(session.arguments.from);
   wish.to = StoreId(session.arguments.to);
   ORRERY_ASSIGN_OR_RETURN(const uint64_t id, session.Ask<uint64_t>(PdMethod::kChangeRegion, EncodePd(wish)));
-  if (id == 0) {
+  const bool done = id == 0 || !session.arguments.no_wait;
+  if (id != 0 && done) ORRERY_RETURN_IF_ERROR(AwaitOperator(session, id));
+  if (session.json()) {
+    Print("{}\n", DumpJson({{"region", wish.region.value()}, {"operator", id}, {"done", done}}));
+  } else if (id == 0) {
     Print("region {} stands as well as it can\n", wish.region.value());
-    return Status::Ok();
-  }
-  if (session.arguments.no_wait) {
+  } else if (done) {
+    Print("done\n");
+  } else {
     Print("operator {} sees to it\n", id);
-    return Status::Ok();
   }
-  ORRERY_RETURN_IF_ERROR(AwaitOperator(session, id));
-  Print("done\n");
   return Status::Ok();
 }
 
@@ -206,14 +239,19 @@ Status SplitRegion(const PdSession& session) {
   for (const Bytes& row : rows) {
     ORRERY_ASSIGN_OR_RETURN(const uint64_t id, session.pd.GetIds(1, session.until()));
     ORRERY_RETURN_IF_ERROR(session.session.admin.Split(row, RegionId(id), session.until()));
-    Print("region {} holds what is before {}\n", id, BorderText(row));
+    if (session.json()) {
+      Print("{}\n", DumpJson({{"region", id}, {"end_key", Hex(row)}}));
+    } else {
+      Print("region {} holds what is before {}\n", id, BorderText(row));
+    }
     AwaitKnown(session, RegionId(id));
   }
   return Status::Ok();
 }
 
 void AddKeyOptions(CLI::App& command, PdArguments& arguments, const char* help) {
-  command.add_option("--key", arguments.keys, help);
+  // With extra arguments allowed, the parser would read the key "[a,b]" as a list of two.
+  command.add_option("--key", arguments.keys, help)->expected(1, 100'000)->allow_extra_args(false);
   command.add_flag("--hex", arguments.hex, "Keys are hexadecimal, as region list -o json prints them");
 }
 

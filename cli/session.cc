@@ -4,6 +4,7 @@
 
 #include <CLI/CLI.hpp>
 #include <algorithm>
+#include <cmath>
 
 #include "cli/cluster_file.h"
 #include "cli/commands.h"
@@ -11,6 +12,7 @@
 #include "cli/exit_code.h"
 #include "cli/output.h"
 #include "runtime/address_book.h"
+#include "runtime/base/escape.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/real/real_process.h"
@@ -24,14 +26,12 @@ namespace {
 constexpr Duration kFindLeaderPatience = milliseconds(500);
 constexpr std::chrono::milliseconds kEndPatience(200);
 
-/// How long one store is given to answer. Not a second whatever the timeout: an answer that takes longer is lost and
-/// asked for again, so that slow stores get more work, and are never heard.
-Duration AttemptTimeout(Duration timeout) {
-  return std::clamp<Duration>(timeout / 3, seconds(1), seconds(60));
-}
+/// Attempts begin at a second and grow up to this. They do not depend on --timeout, which only says when to give up: a
+/// silent store is left as early with a long timeout as with a short one, and a slow one is still heard.
+constexpr Duration kAttemptTimeoutMax = seconds(60);
 
 int Complain(const Status& status) {
-  Print(stderr, "orrery: {}\n", status.ToString());
+  Print(stderr, "orrery: {}\n", EscapeLine(status.ToString()));
   return ExitCodeOf(status);
 }
 
@@ -50,7 +50,7 @@ Status RunBody(Runtime& runtime, const ClusterConfig& cluster, const SessionOpti
                const std::function<Status(Session&)>& body) {
   RpcTransport transport(RpcEnvironment::Of(runtime));
   RpcClient rpc(transport);
-  ClientOptions client{.attempt_timeout = AttemptTimeout(options.timeout())};
+  ClientOptions client{.attempt_timeout_max = kAttemptTimeoutMax};
   for (const ClusterStore& store : cluster.stores) client.stores.push_back(store.id);
   KvClient kv(runtime, rpc, client);
   AdminClient admin(runtime, rpc, kv);
@@ -60,7 +60,8 @@ Status RunBody(Runtime& runtime, const ClusterConfig& cluster, const SessionOpti
                   .kv = kv,
                   .admin = admin,
                   .timeout = options.timeout(),
-                  .until = Deadline::After(runtime.clock.Now(), options.timeout())};
+                  .until = Deadline::After(runtime.clock.Now(), options.timeout()),
+                  .json = options.json};
   admin.FindLeader(Deadline::After(runtime.clock.Now(), std::min(kFindLeaderPatience, options.timeout() / 2)));
   return body(session);
 }
@@ -71,7 +72,7 @@ bool ExplainConnections(RealProcess& process) {
   for (const auto& [node, address] : process.runtime().addresses.all()) {
     const Status why = process.LastConnectError(node);
     if (why.ok()) continue;
-    Print(stderr, "  store {} at {}: {}\n", node.value(), address, why.ToString());
+    Print(stderr, "  store {} at {}: {}\n", node.value(), EscapeLine(address), EscapeLine(why.ToString()));
     refused |= why.code() == StatusCode::kWrongTarget || why.code() == StatusCode::kVersionMismatch;
   }
   return refused;
@@ -93,7 +94,7 @@ Deadline Session::deadline() const {
 }
 
 ClientOptions Session::client_options() const {
-  ClientOptions options{.stores = kv.router().stores(), .attempt_timeout = AttemptTimeout(timeout)};
+  ClientOptions options{.stores = kv.router().stores(), .attempt_timeout_max = kAttemptTimeoutMax};
   std::stable_partition(options.stores.begin(), options.stores.end(),
                         [&](StoreId store) { return store == kv.router().Target(); });
   return options;
@@ -118,6 +119,9 @@ void AddSessionOptions(CLI::App& command, SessionOptions& options) {
       ->capture_default_str();
   command.add_option("--timeout", options.timeout_seconds, "Seconds to wait for an answer")
       ->check(CLI::Range(0.1, 86400.0))
+      ->check([](const std::string& word) {
+        return std::isnan(std::strtod(word.c_str(), nullptr)) || word.empty() ? "not a number" : "";
+      })
       ->capture_default_str();
   command
       .add_option_function<std::string>(

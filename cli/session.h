@@ -31,7 +31,8 @@ struct Session {
   KvClient& kv;
   AdminClient& admin;
   Duration timeout;
-  Deadline until;  ///< When a command that gives one answer has to end.
+  Deadline until;     ///< When a command that gives one answer has to end.
+  bool json = false;  ///< -o json.
 
   /// For one answer, from now. Suspends, for the loop to read the clock: the caller may have computed, written or read
   /// for long since it last did.

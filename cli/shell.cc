@@ -11,6 +11,7 @@
 #include "cli/scan.h"
 #include "cli/shell_transaction.h"
 #include "cli/text_input.h"
+#include "runtime/base/escape.h"
 #include "runtime/runtime.h"
 
 namespace orrery::cli {
@@ -158,7 +159,7 @@ Status ExecuteLines(Session& session, TextInput& input, ShellTransaction& transa
       if (IsSilent(words->front())) Print("ok\n");
       continue;
     }
-    Print(stderr, "{}\n", status.ToString());
+    Print(stderr, "{}\n", EscapeLine(status.ToString()));
     // Who sees it at once types a misspelt line again.
     const bool misspelt = on_terminal && status.code() == StatusCode::kInvalidArgument;
     if (transaction.open() && !misspelt) transaction.Fail(status);

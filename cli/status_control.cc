@@ -8,6 +8,7 @@
 
 #include "cli/ask_each.h"
 #include "cli/control.h"
+#include "cli/json_bytes.h"
 #include "cli/output.h"
 #include "cli/pd_session.h"
 #include "cli/table.h"
@@ -155,7 +156,7 @@ Status PrintStatus(Session& session, bool json, Deadline deadline) {
   const Answers answers =
       AskEach(session.runtime, session.admin, stores, &AdminClient::GetStatus, soon(kStatusPatience));
   if (json) {
-    Print("{}\n", StatusRows(stores, answers).dump());
+    Print("{}\n", DumpJson(StatusRows(stores, answers)));
   } else {
     Print("{}", (placed ? ShareTable(session, stores, answers) : ReplicaTable(stores, answers)).ToString());
   }

@@ -12,11 +12,14 @@
 #include "cli/input_file.h"
 #include "cli/output.h"
 #include "cli/session.h"
+#include "cli/tikv_address.h"
 #include "client/pd_client.h"
 #include "runtime/address_book.h"
 #include "runtime/real/real_process.h"
 #include "runtime/runtime.h"
 #include "server/node.h"
+#include "server/redis/door_name.h"
+#include "storage/data_format.h"
 
 namespace orrery::cli {
 namespace {
@@ -28,6 +31,7 @@ struct StoreArguments {
   bool only_pd = false;  ///< `orrery pd`.
   std::string address;
   std::string status_address;
+  Doors client_addresses;  ///< Empty ones were not given.
   std::string data_directory;
   std::string log_path;
   std::string log_level = "info";
@@ -40,26 +44,25 @@ LogLevel LevelOf(const std::string& name) {
 }
 
 /// The store's own configuration; a store that is not in the file may still join with --address.
-Result<StoreConfig> ConfigOf(const ClusterConfig& cluster, const StoreArguments& arguments) {
-  const StartMode mode = arguments.is_new ? StartMode::kNew : StartMode::kExisting;
-  Result<StoreConfig> config = cluster.ForStore(StoreId(arguments.id), mode);
-  if (config.ok()) {
-    if (!arguments.address.empty()) config->address = arguments.address;
-    if (!arguments.status_address.empty()) config->status_address = arguments.status_address;
-    return config;
+Result<StoreConfig> ConfigOf(ClusterConfig cluster, const StoreArguments& arguments) {
+  const StoreId id(arguments.id);
+  if (cluster.Find(id) == nullptr) {
+    if (arguments.address.empty()) {
+      return Status(StatusCode::kInvalidArgument,
+                    fmt::format("{} lists no store {}; one that joins needs --address and --data-dir",
+                                arguments.config_path, arguments.id));
+    }
+    cluster.stores.push_back(ClusterStore{.id = id});
   }
-  if (config.code() != StatusCode::kNotFound || arguments.address.empty()) {
-    return Status(StatusCode::kInvalidArgument,
-                  fmt::format("{} lists no store {}; one that joins needs --address and --data-dir",
-                              arguments.config_path, arguments.id));
+  ORRERY_ASSIGN_OR_RETURN(StoreConfig config,
+                          cluster.ForStore(id, arguments.is_new ? StartMode::kNew : StartMode::kExisting));
+  if (!arguments.address.empty()) config.address = arguments.address;
+  if (!arguments.status_address.empty()) config.status_address = arguments.status_address;
+  for (const auto& [protocol, address] : arguments.client_addresses) {
+    if (!address.empty()) config.doors[protocol] = address;
   }
-  return StoreConfig{.cluster = cluster.cluster,
-                     .store = StoreId(arguments.id),
-                     .address = arguments.address,
-                     .status_address = arguments.status_address,
-                     .start = mode,
-                     .options = cluster.options,
-                     .placement = cluster.placement};
+  config.listed_doors[id] = config.doors;
+  return config;
 }
 
 /// What Redis' clients must say: the first line of the file that the configuration names.
@@ -92,18 +95,21 @@ Result<RealOptions> ProcessOptions(const ClusterConfig& cluster, const StoreConf
                                                     arguments.config_path);
   }
   for (const ClusterStore& store : cluster.stores) options.addresses[NodeIdOf(store.id)] = store.address;
-  if (config.tls.wanted()) {
-    options.tls = TlsOptions{.certificate = config.tls.certificate, .key = config.tls.key, .ca = config.tls.ca};
-    for (const ClusterStore& store : cluster.stores) {
-      for (const auto& [name, address] : store.doors) options.tls.addresses.insert(address);
-    }
-    // A store that joins has no doors: nobody speaks TLS with it.
-    if (options.tls.addresses.empty()) options.tls = TlsOptions();
-  }
   options.log = LogOptions{
       .level = LevelOf(arguments.log_level), .path = arguments.log_path, .name = "store " + ToString(config.store)};
   options.handle_signals = true;
   return options;
+}
+
+/// TLS is spoken at the client addresses of this store and of all listed ones.
+TlsOptions ClientTlsOptions(const StoreConfig& config) {
+  if (!config.tls.wanted()) return {};
+  TlsOptions tls{.certificate = config.tls.certificate, .key = config.tls.key, .ca = config.tls.ca};
+  for (const auto& [protocol, address] : config.doors) tls.addresses.insert(address);
+  for (const auto& [store, addresses] : config.listed_doors) {
+    for (const auto& [protocol, address] : addresses) tls.addresses.insert(address);
+  }
+  return tls.addresses.empty() ? TlsOptions() : tls;  // An empty set would mean every address.
 }
 
 /// Where the store `id` is known to be; empty if it is not. Suspends.
@@ -147,11 +153,33 @@ Status RunStore(const StoreArguments& arguments) {
   ORRERY_RETURN_IF_ERROR(CheckRoles(config, arguments));
   if (arguments.only_pd) config.stores_data = false;
   ORRERY_ASSIGN_OR_RETURN(config.redis_password, RedisPassword(cluster));
-  ORRERY_ASSIGN_OR_RETURN(const RealOptions options, ProcessOptions(cluster, config, arguments));
+  ORRERY_ASSIGN_OR_RETURN(RealOptions options, ProcessOptions(cluster, config, arguments));
+  ORRERY_RETURN_IF_ERROR(CheckDataFormat(options.data_directory));
   if (arguments.is_new && !arguments.address.empty()) ORRERY_RETURN_IF_ERROR(CheckIdIsFree(arguments));
+  const bool lacks_tikv_address = LacksTikvAddress(cluster, config);
+  if (lacks_tikv_address && !config.doors.contains(kTikvDoor)) {
+    ORRERY_ASSIGN_OR_RETURN(std::string address, ChooseTikvAddress(cluster, config, options.data_directory));
+    config.doors[kTikvDoor] = std::move(address);
+  }
+  options.tls = ClientTlsOptions(config);
   ORRERY_ASSIGN_OR_RETURN(const std::unique_ptr<RealProcess> process, RealProcess::Create(options));
+  if (lacks_tikv_address) ORRERY_RETURN_IF_ERROR(RememberTikvAddress(config, options.data_directory));
   return process->Run([&](Runtime& runtime) { return CreateNode(runtime, config); })
       .Wrap("data directory " + options.data_directory);
+}
+
+void AddClientAddressOptions(CLI::App& command, Doors& addresses) {
+  command
+      .add_option("--tikv-address", addresses[kTikvDoor],
+                  "host:port for TiKV's clients; chosen automatically if only other stores have a tikv_address")
+      ->check(AddressCheck());
+  command.add_option("--redis-address", addresses[kRedisDoor], "Instead of redis_address in the file")
+      ->check(ListenCheck());
+  command.add_option("--pd-address", addresses[kPdDoor], "Instead of pd_address in the file")->check(AddressCheck());
+  command.add_option("--pd-raw-address", addresses[kPdRawDoor], "Instead of pd_raw_address in the file")
+      ->check(AddressCheck());
+  command.add_option("--pd-v2-address", addresses[kPdV2Door], "Instead of pd_v2_address in the file")
+      ->check(AddressCheck());
 }
 
 void AddProcessCommand(CLI::App& app, Action& action, const char* name, const char* help, bool only_pd) {
@@ -167,10 +195,11 @@ void AddProcessCommand(CLI::App& app, Action& action, const char* name, const ch
       ->check(AddressCheck());
   store
       ->add_option("--status-address", arguments->status_address,
-                   "host:port for HTTP: /health, /status and /metrics; instead of status_address in the file")
+                   "host:port for HTTP: /health, /ready, /status and /metrics; instead of status_address in the file")
       ->check(ListenCheck());
+  AddClientAddressOptions(*store, arguments->client_addresses);
   store->add_option("--data-dir", arguments->data_directory, "Instead of data_dir in the file");
-  store->add_option("--log-file", arguments->log_path, "Instead of standard error");
+  store->add_option("--log-file", arguments->log_path, "Instead of standard error; SIGHUP reopens it");
   store->add_option("--log-level", arguments->log_level, "How much to say")
       ->check(CLI::IsMember({"debug", "info", "warn", "error"}))
       ->capture_default_str();

@@ -2,6 +2,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "cli/json_bytes.h"
 #include "cli/output.h"
 #include "cli/placement_control.h"
 #include "cli/table.h"
@@ -26,7 +27,7 @@ Status ListStores(const PdSession& session) {
                     {"leaders", store.leaders},
                     {"address", store.address}});
   }
-  Print("{}", session.json() ? rows.dump() + "\n" : table.ToString());
+  Print("{}", session.json() ? DumpJson(rows) + "\n" : table.ToString());
   return Status::Ok();
 }
 
@@ -51,7 +52,7 @@ std::string Progress(const StoreDetail& store) {
 Status ShowStore(const PdSession& session) {
   ORRERY_ASSIGN_OR_RETURN(const StoreDetail store, Look(session));
   if (session.json()) {
-    Print("{}\n", Json(store).dump());
+    Print("{}\n", DumpJson(Json(store)));
     return Status::Ok();
   }
   std::string labels;
@@ -73,7 +74,7 @@ Status AwaitEmpty(const PdSession& session) {
   while (true) {
     ORRERY_ASSIGN_OR_RETURN(const StoreDetail store, Look(session));
     if (store.state == "up") return Status(StatusCode::kConflict, "somebody took the drain back");
-    const std::string progress = session.json() ? Json(store).dump() : Progress(store);
+    const std::string progress = session.json() ? DumpJson(Json(store)) : Progress(store);
     if (progress != said) Print("{}\n", progress);
     std::fflush(stdout);
     said = progress;

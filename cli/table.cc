@@ -3,11 +3,13 @@
 #include <algorithm>
 
 #include "runtime/base/assert.h"
+#include "runtime/base/escape.h"
 
 namespace orrery::cli {
 
 void Table::Add(std::vector<std::string> row) {
   ORRERY_ASSERT(row.size() == rows_.front().size());
+  for (std::string& cell : row) cell = EscapeLine(cell);
   rows_.push_back(std::move(row));
 }
 

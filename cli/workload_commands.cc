@@ -8,6 +8,7 @@
 
 #include "cli/commands.h"
 #include "cli/exit_code.h"
+#include "cli/json_bytes.h"
 #include "cli/output.h"
 #include "cli/progress.h"
 #include "cli/records.h"
@@ -83,15 +84,14 @@ std::string_view VerdictName(LawReport::Verdict verdict) {
 void PrintReport(const Workload& workload, const LawReport& report, const std::string& prefix, bool json) {
   const WorkloadStats& stats = workload.stats();
   if (json) {
-    Print("{}\n", nlohmann::json({{"workload", std::string(workload.name())},
-                                  {"verdict", std::string(VerdictName(report.verdict))},
-                                  {"law", report.law},
-                                  {"words", report.words},
-                                  {"keys_under", prefix},
-                                  {"acknowledged", stats.acknowledged},
-                                  {"failed", stats.failed},
-                                  {"unknown", stats.unknown}})
-                      .dump());
+    Print("{}\n", DumpJson({{"workload", std::string(workload.name())},
+                            {"verdict", std::string(VerdictName(report.verdict))},
+                            {"law", report.law},
+                            {"words", report.words},
+                            {"keys_under", prefix},
+                            {"acknowledged", stats.acknowledged},
+                            {"failed", stats.failed},
+                            {"unknown", stats.unknown}}));
     return;
   }
   Print("{}: the law {}: {}\n", workload.name(), VerdictName(report.verdict), workload.law());

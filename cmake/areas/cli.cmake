@@ -1,5 +1,10 @@
 target_sources(orrery_client PRIVATE client/await_serving.cc)
 target_sources(orrery_server PRIVATE server/readiness.cc)
+target_sources(orrery_cli PRIVATE cli/text_decoder.cc cli/tikv_address.cc)
 target_link_libraries(orrery_redis PUBLIC orrery_http)
 target_sources(orrery_cluster_test PRIVATE server/startup_test.cc)
-target_sources(orrery_cli PRIVATE cli/text_decoder.cc)
+foreach(name IN ITEMS operations ctl_property)
+  add_test(NAME bad_input_${name}
+           COMMAND python3 ${PROJECT_SOURCE_DIR}/tests/bad_input/${name}_test.py $<TARGET_FILE:orrery> $<TARGET_FILE:orrery-sim>)
+  set_tests_properties(bad_input_${name} PROPERTIES TIMEOUT 900)
+endforeach()

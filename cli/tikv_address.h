@@ -1,0 +1,23 @@
+#pragma once
+
+#include <string>
+
+#include "server/store_config.h"
+
+namespace orrery::cli {
+
+/// Whether the store must serve TiKV's clients although the cluster's file gives it no address for them: other stores
+/// have one, and these clients connect to whichever store leads a region.
+bool LacksTikvAddress(const ClusterConfig& cluster, const StoreConfig& config);
+
+/// The address that RememberTikvAddress recorded in `directory`, unless the store has moved since. Otherwise a free
+/// port on the store's host, if possible as far from its own port as on the first listed store that has both.
+/// kAlreadyExists if none is free. Blocking. Requires: LacksTikvAddress.
+Result<std::string> ChooseTikvAddress(const ClusterConfig& cluster, const StoreConfig& config,
+                                      const std::string& directory);
+
+/// Records the store's TiKV address for later starts, unless the start will be refused for an empty directory. The
+/// errors of the disk. Blocking. Requires: the caller holds the directory's lock.
+Status RememberTikvAddress(const StoreConfig& config, const std::string& directory);
+
+}  // namespace orrery::cli

@@ -1,0 +1,148 @@
+"""What operators rely on: readiness, stores that join, log rotation, permissions."""
+import http.client
+import json
+import os
+import signal
+import socket
+import ssl
+import subprocess
+
+import harness
+import http2
+from harness import REFUSED, UNAVAILABLE, Cluster, free_ports
+
+KEYS = ["address", "status_address", "tikv_address", "redis_address", "pd_address"]
+
+
+def page(port, path):
+    """Status and body; 0 if nobody answers."""
+    connection = http.client.HTTPConnection("127.0.0.1", port, timeout=30)
+    try:
+        connection.request("GET", path)
+        response = connection.getresponse()
+        return response.status, response.read().decode()
+    except OSError:
+        return 0, ""
+    finally:
+        connection.close()
+
+
+class Operations(Cluster):
+    def setUp(self):
+        super().setUp()
+        self.first = free_ports(5 * len(KEYS))[0]
+
+    def port(self, store, key):
+        return self.first + (store - 1) * len(KEYS) + KEYS.index(key)
+
+    def address(self, store, key="address"):
+        return f"127.0.0.1:{self.port(store, key)}"
+
+    def configure(self, *stores, more=""):
+        """Each store is (roles, the keys of its addresses)."""
+        text = "cluster_id = 7\n"
+        for i, (roles, keys) in enumerate(stores, 1):
+            text += f'[[store]]\nid = {i}\ndata_dir = "{self.dir}/d{i}"\nroles = {json.dumps(roles)}\n'
+            text += "".join(f'{key} = "{self.address(i, key)}"\n' for key in keys)
+        self.write("c.toml", text + more)
+
+    def init(self, *stores):
+        for i in stores:
+            self.start(i, "--new")
+        self.ok("ctl", "init", "-c", self.config, "--timeout", 60, timeout=90)
+
+    def ctl(self, *words):
+        return json.loads(self.ok("ctl", *words, "-c", self.config, "-o", "json"))
+
+    def await_ready(self, store, status=200):
+        self.await_true(lambda: page(self.port(store, "status_address"), "/ready")[0] == status, f"{store}: not {status}", 60)
+
+    def join(self, i, *words):
+        """Returns the port at which it serves TiKV's clients."""
+        self.start(i, "--address", self.address(i), "--data-dir", self.path(f"d{i}"), "--status-address",
+                   self.address(i, "status_address"), *words)
+        self.await_ready(i)
+        return int(json.loads(page(self.port(i, "status_address"), "/status")[1])["tikv_address"].split(":")[1])
+
+    def assert_redis_serves(self, store):
+        with socket.create_connection(("127.0.0.1", self.port(store, "redis_address")), 30) as client:
+            client.sendall(b"SET k v\r\n")
+            self.assertEqual(client.recv(100), b"+OK\r\n")
+
+    def test_init_succeeds_once_the_cluster_serves(self):
+        self.configure((["pd"], KEYS[:2]), (["store"], KEYS[:4]))
+        self.start(1, "--new")
+        self.await_ready(1, 503)
+        self.ok("ctl", "init", "--no-wait", "-c", self.config)
+        self.refused(UNAVAILABLE, ["does not serve yet", "store 2"], "ctl", "init", "-c", self.config, "--timeout", 2)
+        self.init(2)
+        self.assertEqual([row["store"] for row in self.ctl("store", "list")], [2])
+        self.assertEqual([(row["leader"], row["has_majority"]) for row in self.ctl("region", "list")], 2 * [(2, True)])
+        self.assert_redis_serves(2)
+        self.await_ready(1)
+        self.await_ready(2)
+
+    def test_a_dead_store_is_shown_and_keeps_its_address(self):
+        self.configure((["pd"], KEYS[:1]), (["store"], KEYS[:1]))
+        self.init(1, 2)
+        self.kill(2)
+        self.refused(REFUSED, ["address of store 2", "--id 2 --new"], "store", "-c", self.config, "--id", 3, "--new",
+                     "--address", self.address(2), "--data-dir", self.path("d3"), timeout=90)
+        self.assertEqual([row["has_majority"] for row in self.ctl("region", "list")], [False, False])
+        self.assertIn("NO MAJORITY", self.ok("ctl", "region", "list", "-c", self.config))
+
+    def test_every_store_serves_tikv_clients(self):
+        self.configure((["store", "pd"], KEYS), (["store"], KEYS[:2]))
+        self.init(1, 2)
+        with socket.create_server(("127.0.0.1", self.port(3, "tikv_address"))):
+            chosen = self.join(3, "--new")
+        self.kill(3)
+        self.assertEqual(self.join(3), chosen)
+        self.join(4, "--new", "--tikv-address", self.address(5), "--redis-address", self.address(4, "redis_address"))
+        self.assert_redis_serves(4)
+        ports = [self.port(1, "tikv_address"), self.port(2, "tikv_address"), chosen, self.port(5, "address")]
+        published = json.loads(page(self.port(1, "pd_address"), "/pd/api/v1/stores")[1])["stores"]
+        self.assertEqual([row["store"]["address"] for row in published], [f"127.0.0.1:{port}" for port in ports])
+        for port in ports:
+            self.assertTrue(http2.is_served(port), port)
+
+    def test_a_chosen_address_speaks_tls(self):
+        harness.make_certificates(self.dir)
+        self.configure((["store", "pd"], KEYS),
+                       more=f'[tls]\ncertificate = "{self.dir}/certificate.pem"\nkey = "{self.dir}/key.pem"\n')
+        self.init(1)
+        context = ssl.create_default_context(cafile=self.path("ca.pem"))
+        plain = socket.create_connection(("127.0.0.1", self.join(2, "--new")), 30)
+        with context.wrap_socket(plain, server_hostname="localhost") as client:
+            self.assertTrue(client.getpeercert())
+
+    def test_sighup_reopens_the_log(self):
+        self.configure((["store"], KEYS[:2]))
+        log = self.path("store.log")
+        self.start(1, "--new", "--log-file", log)
+        self.init()
+        for _ in range(2):
+            os.rename(log, log + ".1")
+            self.children[1].send_signal(signal.SIGHUP)
+            self.await_true(lambda: os.path.exists(log), "the log is not reopened")
+        self.assertEqual(self.kill(1, signal.SIGTERM), 0)
+        with open(log) as lines:
+            self.assertIn("stopping", lines.read())
+
+    def test_only_new_directories_become_private(self):
+        self.configure((["store"], KEYS[:1]), (["store"], KEYS[:1]))
+        os.mkdir(self.path("d2"))
+        os.chmod(self.path("d2"), 0o750)
+        self.init(1, 2)
+        self.assertEqual([os.stat(self.path(name)).st_mode & 0o777 for name in ("d1", "d2")], [0o700, 0o750])
+
+    def test_standalone_redis_is_ready(self):
+        self.children[1] = subprocess.Popen([harness.ORRERY, "redis", "--dir", self.path("r"), "--port",
+                                             str(self.port(1, "redis_address")), "--status-address",
+                                             self.address(1, "status_address")], stderr=subprocess.DEVNULL)
+        self.await_ready(1)
+        self.assert_redis_serves(1)
+
+
+if __name__ == "__main__":
+    harness.main(__name__)
