@@ -12,6 +12,7 @@ import subprocess
 import sys
 import threading
 import time
+import traceback
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 BUILD = ROOT / "build"
@@ -37,19 +38,40 @@ def section(title):
     say(f"\n== {title}  [{time.monotonic() - START:.0f} s]")
 
 
+def explain(error):
+    """An exception as one sentence. ORRERY_TRACEBACK=1 prints the traceback as well."""
+    if os.environ.get("ORRERY_TRACEBACK"):
+        traceback.print_exception(error)
+    if isinstance(error, Failure):
+        return str(error)
+    if isinstance(error, OSError) and error.filename:
+        return f"cannot use {error.filename}: {error.strerror}"
+    frames = traceback.extract_tb(error.__traceback__)
+    place = ([frame for frame in frames if frame.filename.startswith(str(ROOT))] or frames)[-1]
+    return (f"unexpected {type(error).__name__} at {pathlib.Path(place.filename).name}:{place.lineno}: {error} "
+            "(ORRERY_TRACEBACK=1 shows more)")
+
+
 def run_main(name, main):
-    """Runs a script: its Failure becomes one line and exit code 1; ^C and SIGTERM stop the children first."""
+    """Runs a script: an error in any thread becomes one line and exit code 1; ^C and SIGTERM stop the children first."""
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
+    failed = threading.Event()
+
+    def fail(error):
+        failed.set()
+        say(f"{name}: {explain(error)}")
+
+    threading.excepthook = lambda raised: fail(raised.exc_value)
     try:
-        code = main()
-    except Failure as failure:
-        say(f"{name}: {failure}")
-        code = 1
+        code = main() or int(failed.is_set())
     except KeyboardInterrupt:
         say(f"{name}: interrupted")
         code = 130
     except BrokenPipeError:
         code = 141
+    except Exception as error:
+        fail(error)
+        code = 1
     sys.exit(code)
 
 
@@ -126,6 +148,8 @@ def capture(command, timeout=None, **options):
 def must(command, what, timeout=None, **options):
     """The output of a command that has to succeed."""
     done = capture(command, timeout, **options)
+    if done.exit_code is None:
+        raise Failure(f"{what} did not end within {timeout} s")
     if done.exit_code != 0:
         detail = (done.errors.strip() or done.output.strip() or "no message").splitlines()
         raise Failure(f"{what}: exit {done.exit_code}: " + " / ".join(detail[-5:]))
@@ -299,7 +323,7 @@ class DevCluster:
                               "--tikv-port", self.port + own if self.tikv else 0, "--redis-port", self.redis_port, *self.more],
                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, errors="replace")
         threading.Thread(target=self._read, daemon=True).start()
-        self.wait_line(r"^try:", 60, "the cluster did not come up")
+        self.wait_line(r"^try:", 90, "the cluster did not come up")
         return self
 
     def __exit__(self, *_):
@@ -335,7 +359,7 @@ class DevCluster:
                 self._changed.wait(left)
 
     def await_regions(self, patience=30):
-        """Until every region has a leader: a new cluster founds them in its first seconds."""
+        """Until every region has a leader."""
         deadline = time.monotonic() + patience
         while not (rows := self.ctl("region", "list")) or not all(row["leader"] for row in rows):
             if time.monotonic() > deadline:
@@ -352,11 +376,14 @@ class DevCluster:
     def pids(self):
         return [self.pid(store) for store in range(1, self.stores + 1)]
 
-    def ctl(self, *words, timeout=30):
+    def ctl_text(self, *words, timeout=60):
+        """The output of `orrery ctl ...`, which has `timeout` seconds."""
+        return must([self.orrery, "ctl", *words, "--config", self.config, "--timeout", timeout],
+                    "orrery ctl " + " ".join(map(str, words)), timeout + 30)
+
+    def ctl(self, *words, timeout=60):
         """The JSON answer of `orrery ctl ...`."""
-        output = must([self.orrery, "ctl", *words, "--config", self.config, "-o", "json"], f"orrery ctl {words[0]}",
-                      timeout)
-        return json.loads(output)
+        return json.loads(self.ctl_text(*words, "-o", "json", timeout=timeout))
 
     def leader(self, patience=30):
         deadline = time.monotonic() + patience

@@ -9,90 +9,46 @@ ci/demo --clients shows programs written for TiKV instead: go-ycsb and one of ou
 """
 
 import argparse
+import collections
+import json
 import os
 import subprocess
 import sys
-import threading
 import time
 
 from build_time import announce
 from common import (BUILD, CPUS, ROOT, DevCluster, Failure, build, capture, configure, fresh_folder, must, program, run_main,
                     say, section, simulate, start, stop)
 from demo_clients import show_clients
-from demo_transactions import busiest, run_transactions
+from demo_data import CONCURRENCY, Load, count_packages, debian_index, generated_index
+from demo_transactions import busiest, kill, run_transactions
 
-RECORDS_MIN = 1000
-CONCURRENCY = 64
 STORES = 4
-REGIONS_MIN = 20
-SPLIT_BYTES = 2 << 20  # Small, so that the index makes some thirty regions.
 SEED = 7
+SPLIT_BYTES_MIN = 64 << 10
+EXIT_UNAVAILABLE = 3
+
+Size = collections.namedtuple("Size", "folder regions clients seconds")
+# Some clients die or stand still on purpose, so that many are needed to keep the cluster busy.
+FULL = Size("demo", regions=20, clients=128, seconds=8)
+SHORT = Size("demo-short", regions=4, clients=8, seconds=4)
 
 
-def package_index(folder):
-    """The paragraphs of every package this machine knows of, in a file."""
-    text = dump_available()
-    if text.count("\nPackage: ") < RECORDS_MIN:
-        say("the package index is (nearly) empty: apt-get update")
-        as_root = [] if capture(["id", "-u"]).output.strip() == "0" else ["sudo"]
-        must([*as_root, "apt-get", "update", "-q"], "apt-get update", timeout=300)
-        text = dump_available()
-    packages = sum(1 for line in text.splitlines() if line.startswith("Package: "))
-    if packages < RECORDS_MIN:
-        raise Failure(f"apt-cache dumpavail knows only {packages} packages: are there sources in /etc/apt?")
+def package_index(folder, short):
+    """The paragraphs of the packages, in a file."""
+    text = generated_index(600) if short else debian_index(folder)
     path = folder / "packages.txt"
-    path.write_text(text)
-    say(f"{packages} packages, {len(text.encode()) / 1e6:.1f} MB, from apt-cache dumpavail")
+    path.write_text(text, encoding="utf-8")
+    say(f"{count_packages(text)} packages, {path.stat().st_size / 1e6:.1f} MB, "
+        + ("generated" if short else "from apt-cache dumpavail"))
     return path
-
-
-def dump_available():
-    return must(["apt-cache", "dumpavail"], "apt-cache dumpavail", timeout=120)
-
-
-class Load:
-    """`orrery kv load` in the background, its progress passed through."""
-
-    def __init__(self, cluster, path):
-        self.path = path
-        self.began = time.monotonic()
-        self.process = start([cluster.orrery, "kv", "load", path, "--config", cluster.config, "--concurrency",
-                              CONCURRENCY, "--timeout", 60], stdout=subprocess.PIPE, text=True)
-        self.summary = ""
-        self.ended_at = None
-        self._thread = threading.Thread(target=self._wait, daemon=True)
-        self._thread.start()
-
-    def _wait(self):
-        self.summary = self.process.communicate()[0].strip()
-        self.ended_at = time.monotonic()
-
-    def running(self):
-        return self.ended_at is None
-
-    def abandon(self):
-        """All records are there from an earlier load, and stay as they are."""
-        if not self.running():
-            return self.finish(timeout=1)
-        self.process.kill()  # It has nothing to say about its end.
-        self._thread.join()
-        stop(self.process)
-        say("the load went on all the while")
-
-    def finish(self, timeout):
-        self._thread.join(timeout)
-        if self.running():
-            raise Failure(f"the load did not end within {timeout} s")
-        stop(self.process)
-        if self.process.returncode != 0:
-            raise Failure(f"orrery kv load: exit {self.process.returncode}")
 
 
 class SimulatorBuild:
     """`orrery-sim` is compiled while the cluster runs, which begins minutes earlier that way."""
 
-    def __init__(self):
-        self.log = BUILD / "demo" / "simulator-build.log"
+    def __init__(self, folder):
+        self.log = folder / "simulator-build.log"
         with self.log.open("w") as log:
             self.process = start(["nice", "cmake", "--build", "--preset", "release", "-j", CPUS, "--target", "orrery-sim"],
                                  stdout=log, stderr=subprocess.STDOUT)
@@ -112,17 +68,8 @@ class SimulatorBuild:
 
 def kill_during(cluster, load, store):
     """Kills a store in the middle of the load and sees it come back."""
-    pid = cluster.pid(store)
-    if not load.running():
-        raise Failure("the load ended before a store could be killed: no demonstration")
-    seen = len(cluster.lines)
-    killed_at = time.monotonic()
-    must(["kill", "-9", pid], "kill -9")
-    say(f"kill -9 {pid}: store {store}, {killed_at - load.began:.1f} s into the load")
-    cluster.wait_line(rf"^store {store} ended \(signal 9\)", 10, f"store {store} did not die", after=seen)
-    again = cluster.wait_line(rf"^store {store} started again, pid (\d+)", 30, f"store {store} was not restarted",
-                              after=seen)
-    say(f"store {store} is back as pid {again.group(1)}, {time.monotonic() - killed_at:.1f} s later")
+    load.await_under_way()
+    kill(cluster, store, f"{time.monotonic() - load.began:.1f} s into the load")
 
 
 def wait_for(what, seconds, condition):
@@ -133,15 +80,14 @@ def wait_for(what, seconds, condition):
         time.sleep(0.3)
 
 
-def grow(cluster, index):
+def grow(cluster, index, regions):
     """Loads everything into what begins as one region."""
-    section("loading, while the regions split and the busiest store is killed with -9")
+    section("loading, while the regions split and the store that takes the writes is killed with -9")
+    leader = cluster.ctl("region", "list")[0]["leader"] or busiest(cluster)
     load = Load(cluster, index)
-    time.sleep(0.7)  # The whole load takes a few seconds.
-    kill_during(cluster, load, busiest(cluster))
-    load.finish(timeout=600)
-    say(load.summary)
-    wait_for(f"{REGIONS_MIN} regions", 60, lambda: len(cluster.ctl("region", "list")) >= REGIONS_MIN)
+    kill_during(cluster, load, leader)
+    say(load.finish())
+    wait_for(f"{regions} regions", 180, lambda: len(cluster.ctl("region", "list")) >= regions)
     say(f"{len(cluster.ctl('region', 'list'))} regions")
 
 
@@ -149,54 +95,71 @@ def join(cluster):
     """Starts a store that no file lists; the placement driver gives it its share."""
     store = cluster.stores + 1
     port = cluster.port + 2 * cluster.stores
-    say(f"store {store} joins")
-    return store, start([cluster.orrery, "store", "--config", cluster.config, "--id", store, "--new", "--address",
-                         f"127.0.0.1:{port}", "--data-dir", cluster.folder / f"store-{store}", "--log-file",
-                         cluster.folder / f"store-{store}.log"])
+    process = start([cluster.orrery, "store", "--config", cluster.config, "--id", store, "--new", "--address",
+                     f"127.0.0.1:{port}", "--data-dir", cluster.folder / f"store-{store}", "--log-file",
+                     cluster.folder / f"store-{store}.log"])
+
+    def has_joined():
+        if process.poll() is not None:
+            raise Failure(f"store {store} ended with exit code {process.returncode} instead of joining")
+        return any(row["store"] == store for row in cluster.ctl("store", "list"))
+
+    wait_for(f"store {store} registers", 90, has_joined)
+    say(f"store {store} has joined")
+    return process
 
 
-def drain(cluster, store, load):
-    """Until the store is empty; starts the load anew whenever it has ended."""
-    must([cluster.orrery, "ctl", "store", "drain", "--store", store, "--config", cluster.config], "ctl store drain", 30)
+def await_drained(cluster, store):
+    """Until the store is empty."""
     said = None
-    deadline = time.monotonic() + 300
+    deadline = time.monotonic() + 600
     while True:
         now = cluster.ctl("store", "show", "--store", store)
         if now["replicas"] != said:
             say(f"  store {store} drains: {now['replicas']} replicas left, {now['moving']} of them moving")
             said = now["replicas"]
         if said == 0:
-            return load
+            return
         if time.monotonic() > deadline:
             raise Failure(f"store {store} was not empty in time: {' '.join(now['blocked'])}")
-        if not load.running():
-            load.finish(timeout=1)
-            load = Load(cluster, load.path)
         time.sleep(0.5)
 
 
 def move(cluster, index):
     drained = cluster.stores
     section(f"a store joins, store {drained} is drained, another one is killed with -9, and the load goes on")
-    load = Load(cluster, index)
-    newcomer, process = join(cluster)
-    kill_during(cluster, load, busiest(cluster, but=(drained, newcomer)))
-    drain(cluster, drained, load).abandon()
-    return process
+    load = Load(cluster, index, repeat=True)
+    newcomer = join(cluster)
+    wait_for(f"store {drained} gets a replica", 120, lambda: cluster.ctl("store", "show", "--store", drained)["replicas"])
+    cluster.ctl("store", "drain", "--store", drained)
+    kill_during(cluster, load, busiest(cluster, but=(drained,)))
+    await_drained(cluster, drained)
+    say(load.finish())
+    return newcomer
 
 
-def real_cluster(cluster, index):
-    grow(cluster, index)
+def compare_replicas(cluster):
+    """Replicas that are still moving or catching up cannot be compared yet; replicas that differ end the demo."""
+    deadline = time.monotonic() + 180
+    while True:
+        done = capture([cluster.orrery, "ctl", "checksum", "--config", cluster.config, "--timeout", 120, "-o", "json"], 150)
+        if done.exit_code == 0:
+            return json.loads(done.output)
+        if done.exit_code != EXIT_UNAVAILABLE or time.monotonic() > deadline:
+            raise Failure(f"orrery ctl checksum: exit {done.exit_code}: {done.errors.strip()}")
+        time.sleep(0.5)
+
+
+def real_cluster(cluster, index, regions):
+    grow(cluster, index, regions)
     newcomer = move(cluster, index)
     section("reading every record back")
     say(must([cluster.orrery, "kv", "verify", index, "--config", cluster.config, "--concurrency", CONCURRENCY,
               "--timeout", 60], "orrery kv verify", timeout=600).strip())
-    compared = cluster.ctl("checksum", timeout=120)
-    say(f"{len(compared)} regions, the replicas of each are equal")
+    say(f"{len(compare_replicas(cluster))} regions, the replicas of each are equal")
     section("where everything is now")
-    say(must([cluster.orrery, "ctl", "region", "list", "--config", cluster.config], "ctl region list", timeout=30).rstrip())
-    say()
-    say(must([cluster.orrery, "ctl", "store", "list", "--config", cluster.config], "ctl store list", timeout=30).rstrip())
+    say(cluster.ctl_text("region", "list"))
+    say(cluster.ctl_text("store", "list").rstrip())
     return newcomer
 
 
@@ -243,26 +206,34 @@ def main():
     parser = argparse.ArgumentParser(prog="ci/demo", description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
     parser.add_argument("--stay", action="store_true", help="leave the cluster up and open a shell on it")
     parser.add_argument("--clients", action="store_true", help="show programs written for TiKV on the cluster; needs Go")
+    parser.add_argument("--short", action="store_true", help="every stage on a little generated data; needs no network")
+    parser.add_argument("--no-build", action="store_true", help="use the programs in build/release as they are")
     arguments = parser.parse_args()
     if arguments.clients:
-        return show_clients(shell if arguments.stay else None)
+        return show_clients(shell if arguments.stay else None, arguments.no_build)
 
-    section("building the database")
-    configure("release")
-    announce("release", "orrery", "orrery-sim")
-    os.environ["NINJA_STATUS"] = "[%f/%t, %e s] "
-    build("release", "orrery")
-    folder = fresh_folder(BUILD / "demo")
-    simulator_build = SimulatorBuild()
-    section("the data; the simulator is compiled meanwhile")
-    index = package_index(folder)
+    size = SHORT if arguments.short else FULL
+    if not arguments.no_build:
+        section("building the database")
+        configure("release")
+        announce("release", "orrery", "orrery-sim")
+        os.environ["NINJA_STATUS"] = "[%f/%t, %e s] "
+        build("release", "orrery")
+    folder = fresh_folder(BUILD / size.folder)
+    simulator_build = None if arguments.no_build else SimulatorBuild(folder)
+    section("the data" + ("; the simulator is compiled meanwhile" if simulator_build else ""))
+    index = package_index(folder, arguments.short)
+    # Regions are small enough for this machine's index to fill more of them than are waited for.
+    share = index.stat().st_size * 4 // 5
+    split_bytes = max(SPLIT_BYTES_MIN, share // size.regions)
     section(f"a cluster of {STORES} processes on the loopback, with real disks; three of them hold the placement driver")
-    with DevCluster(folder / "cluster", STORES, more=["--pds", 3, "--split-bytes", SPLIT_BYTES]) as cluster:
+    with DevCluster(folder / "cluster", STORES, more=["--pds", 3, "--split-bytes", split_bytes]) as cluster:
         say("\n".join(line for line in cluster.lines if line.startswith(("cluster", "  store"))))
-        newcomer = real_cluster(cluster, index)
-        run_transactions(cluster, index)
-        section("building the rest of the simulator")
-        simulator_build.finish()
+        newcomer = real_cluster(cluster, index, share // split_bytes)
+        run_transactions(cluster, index, size.clients, size.seconds)
+        if simulator_build:
+            section("building the rest of the simulator")
+            simulator_build.finish()
         simulated()
         next_steps(folder / "cluster")
         if arguments.stay:

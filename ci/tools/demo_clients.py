@@ -9,7 +9,7 @@ import shutil
 import time
 
 from common import BUILD, ROOT, DevCluster, Failure, build, fresh_folder, must, say, section, start, stop
-from demo_transactions import kill
+from demo_transactions import busiest, kill
 
 PROGRAMS = ROOT / "tests" / "clients"
 RECORDS = 10000
@@ -54,7 +54,7 @@ def move_money(program, cluster):
     process = start([program, "-seconds", MONEY_SECONDS, cluster.pd_for("transactional")])
     time.sleep(MONEY_SECONDS / 3)
     accounts = cluster.ctl("region", "list")[-1]  # Transactional data comes behind all raw data.
-    kill(cluster, accounts["leader"], "it led the region with the accounts")
+    kill(cluster, accounts["leader"] or busiest(cluster), "it led the region with the accounts")
     code = process.wait(120)
     stop(process)
     if code != 0:
@@ -62,12 +62,13 @@ def move_money(program, cluster):
     say("the total was conserved")
 
 
-def show_clients(stay):
+def show_clients(stay, no_build):
     """`stay`: called with the cluster before it ends, or None."""
     section("building the programs")
     bench, money = build_go("ycsb", ".", "ycsb"), build_go("go", "./money", "money")
-    section("building the database")
-    build("release", "orrery")
+    if not no_build:
+        section("building the database")
+        build("release", "orrery")
     section("a cluster of 3 processes that speaks TiKV's protocol")
     with DevCluster(fresh_folder(BUILD / "demo") / "cluster", tikv=True) as cluster:
         say("\n".join(line for line in cluster.lines if line.startswith(("cluster", "  store", "PD for"))))

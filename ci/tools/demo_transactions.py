@@ -5,41 +5,43 @@ transaction. In the end the total is what it was, and index and data agree for e
 """
 
 import json
+import os
 import re
+import signal
 import subprocess
 import time
 
 from common import Failure, must, say, section, start, stop
 
 ACCOUNTS = 1000
-# Some clients die or stand still on purpose, so that many are needed to keep the cluster busy.
-CLIENTS = 128
-SECONDS = 8
 ASKED = "python3"
-PATIENCE = 120
+PATIENCE = 300
 
 
 def busiest(cluster, but=()):
-    """The store that leads most regions."""
-    rows = [row for row in cluster.ctl("store", "list") if row["store"] not in but]
+    """Of the stores that `orrery dev` restarts, the one that leads most regions."""
+    rows = [row for row in cluster.ctl("store", "list") if row["store"] <= cluster.stores and row["store"] not in but]
+    if not rows:
+        raise Failure("the placement driver lists no store, although `orrery dev` announced the cluster")
     return max(rows, key=lambda row: row["leaders"])["store"]
 
 
 def kill(cluster, store, what):
     """With SIGKILL, and sees it come back."""
     seen = len(cluster.lines)
-    must(["kill", "-9", cluster.pid(store)], "kill -9")
+    os.kill(cluster.pid(store), signal.SIGKILL)
     say(f"store {store} is killed: {what}")
     cluster.wait_line(rf"^store {store} started again", 30, f"store {store} was not restarted", after=seen)
+    say(f"store {store} is back as pid {cluster.pid(store)}")
 
 
 class Run:
     """`orrery workload run` in the background."""
 
-    def __init__(self, cluster, name, *more):
+    def __init__(self, cluster, name, clients, seconds, *more):
         self.name = name
-        self.process = start([cluster.orrery, "workload", "run", name, "--config", cluster.config, "--clients", CLIENTS,
-                              "--seconds", SECONDS, "--timeout", 30, "-o", "json", *more], stdout=subprocess.PIPE, text=True)
+        self.process = start([cluster.orrery, "workload", "run", name, "--config", cluster.config, "--clients", clients,
+                              "--seconds", seconds, "--timeout", 90, "-o", "json", *more], stdout=subprocess.PIPE, text=True)
 
     def finish(self):
         """What it says of its law."""
@@ -59,19 +61,32 @@ def who_needs(cluster, package, prefix):
     questions = cluster.folder / "questions.txt"
     questions.write_text(f"begin\nscan {prefix}index/needed/{package} 5\nrollback\n")
     with questions.open() as typed:
-        answer = must([cluster.orrery, "kv", "shell", "--config", cluster.config], "orrery kv shell", timeout=30, stdin=typed)
+        answer = must([cluster.orrery, "kv", "shell", "--config", cluster.config, "--timeout", 60], "orrery kv shell",
+                      timeout=PATIENCE, stdin=typed)
     return re.findall(r" by (\S+)\t", answer)
 
 
-def run_transactions(cluster, packages):
+def run_under_kills(cluster, packages, clients, seconds):
+    """The reports of both workloads. Where a slow machine lets them end before the second kill, they run again, longer."""
+    for span in (seconds, 3 * seconds, 9 * seconds):
+        began = time.monotonic()
+        runs = [Run(cluster, "bank", clients, span, "--keys", ACCOUNTS),
+                Run(cluster, "index", clients, span, "--records", packages)]
+        time.sleep(span / 4)
+        driver = cluster.ctl("member", "list")["leader_store"]
+        kill(cluster, busiest(cluster, but=(driver,)), "it led many regions")
+        in_time = time.monotonic() - began < span
+        kill(cluster, driver, "it led the placement driver, which gives out the timestamps")
+        reports = [run.finish() for run in runs]
+        if in_time and all(report["acknowledged"] for report in reports):
+            return reports
+        say(f"{span} s were too short on this machine to show transactions around both kills")
+    raise Failure("the workloads did not get to run transactions while the stores were killed")
+
+
+def run_transactions(cluster, packages, clients, seconds):
     section(f"in transactions: money moves between {ACCOUNTS} accounts, packages are imported with an index of who needs whom")
-    runs = [Run(cluster, "bank", "--keys", ACCOUNTS), Run(cluster, "index", "--records", packages)]
-    time.sleep(SECONDS / 4)
-    kill(cluster, busiest(cluster), "it led most regions")
-    kill(cluster, cluster.ctl("member", "list")["leader_store"], "it led the placement driver, which gives out the timestamps")
-    if any(run.process.poll() is not None for run in runs):
-        raise Failure("the transactions ended before the stores were back: no demonstration")
-    bank, index = (run.finish() for run in runs)
+    bank, index = run_under_kills(cluster, packages, clients, seconds)
     say(f"{bank['acknowledged']} transfers and audits: the accounts hold together what they held at first, whenever somebody looked")
     say(f"{index['acknowledged']} imports and look-ups: {index['words']}")
     say(f"the index, asked who needs {ASKED}: {', '.join(who_needs(cluster, ASKED, index['keys_under']))}, ...")

@@ -1,0 +1,30 @@
+"""The scripts of ci/ fail with a sentence."""
+import pathlib
+import re
+import subprocess
+import sys
+import unittest
+
+TOOLS = pathlib.Path(__file__).resolve().parent
+
+
+class RunMain(unittest.TestCase):
+    def test_any_error_is_one_line(self):
+        for body, words in (("max([])", "unexpected ValueError"), ("open('missing')", "cannot use missing"),
+                            ("common.must(['sleep', 60], 'sleeping', 0.01)", "sleeping did not end"),
+                            ("t = threading.Thread(target=lambda: 1 / 0); t.start(); t.join()", "unexpected ZeroDivision")):
+            script = f"import common, threading\ndef main(): {body}\ncommon.run_main('ci/x', main)"
+            done = subprocess.run([sys.executable, "-c", script], cwd=TOOLS, capture_output=True, text=True)
+            self.assertEqual((done.returncode, done.stderr), (1, ""), body)
+            self.assertRegex(done.stdout, rf"\Aci/x: {words}.*\n\Z")
+
+    def test_every_script_uses_it(self):
+        names = [name for path in TOOLS.parent.iterdir() if path.is_file()
+                 for name in re.findall(r"exec python3 \S*tools/(\w+\.py)", path.read_text())]
+        self.assertIn("demo.py", names)
+        for name in names:
+            self.assertIn("run_main(", (TOOLS / name).read_text(), name)
+
+
+if __name__ == "__main__":
+    unittest.main()
