@@ -215,7 +215,8 @@ class Parser {
         {"certificate", &config_.tls.certificate}, {"key", &config_.tls.key}, {"ca", &config_.tls.ca}};
     for (const auto& [key, value] : *table) {
       const std::string path = "tls." + std::string(key.str());
-      const auto found = std::find_if(std::begin(keys), std::end(keys), [&](const auto& k) { return k.first == key; });
+      const auto found =
+          std::find_if(std::begin(keys), std::end(keys), [name = key.str()](const auto& k) { return k.first == name; });
       if (found == std::end(keys)) return Error(value, path, "unknown key");
       ORRERY_RETURN_IF_ERROR(Text(value, path, found->second));
     }
