@@ -158,7 +158,7 @@ Status RocksCore::Sync(Lane lane) {
   Inline([&] { position = marker.Here(*db); });
   ORRERY_RETURN_IF_ERROR(WriteStatus(position.status(), "sync"));
   rocksdb::Status synced;
-  InJob(lane, [&] { synced = db->SyncWAL(); });
+  InJob(lane, [&] { synced = sync_barrier->SyncWal(*db); });
   if (synced.ok()) marker.Synced(position.value());
   Status status = FromRocks(synced);
   if (status.code() == StatusCode::kBusy) status = Status(StatusCode::kIoError, std::string(status.message()));

@@ -19,6 +19,7 @@
 #include "storage/engine_options.h"
 #include "storage/job_errors.h"
 #include "storage/wal_check.h"
+#include "storage/wal_sync_barrier.h"
 
 namespace orrery {
 
@@ -85,6 +86,7 @@ struct RocksCore {
   std::unique_ptr<rocksdb::Env> env;      ///< That, with tables read whole before they are ingested.
   const std::shared_ptr<JobErrors> job_errors = std::make_shared<JobErrors>();
   const std::shared_ptr<BlobFileCounts> blob_files = std::make_shared<BlobFileCounts>();
+  const std::shared_ptr<WalSyncBarrier> sync_barrier = std::make_shared<WalSyncBarrier>();
   std::unique_ptr<rocksdb::DB> db;
   std::array<rocksdb::ColumnFamilyHandle*, kColumnFamilyCount> handles{};
   uint64_t boot = 0;

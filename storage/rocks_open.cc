@@ -80,6 +80,7 @@ Status OpenDb(RocksCore& core, bool created) {
   options.create_missing_column_families = true;
   options.listeners.push_back(core.job_errors);
   options.listeners.push_back(core.blob_files);
+  options.listeners.push_back(core.sync_barrier);
   const auto cache = MakeBlockCache(core.options);
   std::vector<rocksdb::ColumnFamilyDescriptor> families;
   for (int i = 0; i < kColumnFamilyCount; ++i) {

@@ -13,6 +13,8 @@ namespace orrery {
 namespace {
 
 constexpr double kBloomBitsPerKey = 10;
+/// RocksDB gives a quarter of its background jobs to flushes.
+constexpr int kJobsForParallelFlushes = 8;
 
 // A blob file goes when nothing in it is needed any more. What still is, in the oldest quarter of them, is moved
 // whenever a compaction comes by, and by one of its own once a quarter of these files is garbage. Measured:
@@ -81,6 +83,10 @@ rocksdb::DBOptions MakeDbOptions(const EngineOptions& options, rocksdb::Env* env
   PinDeterminism(db);
   PinRecovery(db);
   db.max_background_jobs = options.background_jobs;
+  if (options.background_jobs >= kJobsForParallelFlushes) {
+    db.max_background_flushes = 1;  // WalSyncBarrier requires it.
+    db.max_background_compactions = options.background_jobs - 1;
+  }
   // Every table stays open: a read "from memory only" then never meets a table it knows nothing of.
   db.max_open_files = -1;
   db.max_total_wal_size = options.wal_bytes_max;
