@@ -1,6 +1,7 @@
 #include "api/limits.h"
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
+#include "runtime/fiber/long_work.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/runtime.h"
 #include "server/txn/txn_service.h"
@@ -17,6 +18,22 @@ namespace {
 constexpr uint64_t kRowsInTurn = 256;
 /// So much may a request keep where the simulator wants it to end for lack of memory.
 constexpr size_t kScarceMemory = 1024;
+constexpr size_t kWorkOfOpeningRange = 10;
+
+/// Takes the chunks out of `answer`, yielding between them: concatenated messages parse as one.
+Bytes SerializeByChunk(tipb::SelectResponse& answer) {
+  Bytes data;
+  data.reserve(answer.ByteSizeLong());
+  for (tipb::Chunk& chunk : *answer.mutable_chunks()) {
+    YieldAfterWork(WorkOfBytes(chunk.rows_data().size()));
+    tipb::SelectResponse part;
+    part.add_chunks()->Swap(&chunk);
+    part.AppendToString(&data);
+  }
+  answer.clear_chunks();
+  answer.AppendToString(&data);
+  return data;
+}
 
 }  // namespace
 
@@ -81,6 +98,7 @@ class TxnService::RegionPairs final : public cop::PairSource {
     if (next_ == parts_.ranges.size()) return false;
     const Range& range = parts_.ranges[reverse_ ? parts_.ranges.size() - 1 - next_ : next_];
     ++next_;
+    YieldAfterWork(kWorkOfOpeningRange);
     scan_.emplace(parts_.snapshot, parts_.view,
                   txn::MvccScan::Options{.begin = range.begin, .end = range.end, .reverse = reverse_});
     return true;
@@ -98,6 +116,7 @@ Result<std::vector<TxnService::Range>> TxnService::RangesOf(Call& call, const co
   if (request.ranges().empty()) return Status(StatusCode::kInvalidArgument, "a request without ranges");
   std::vector<Range> ranges;
   for (const coprocessor::KeyRange& range : request.ranges()) {
+    YieldAfterWork();
     if (range.start() >= range.end()) return Status(StatusCode::kInvalidArgument, "a range ends before it begins");
     ranges.push_back({.begin = call.keys.Row(range.start()), .end = call.keys.Row(range.end())});
     if (ranges.size() > 1 && ranges.back().begin < ranges[ranges.size() - 2].end) {
@@ -156,7 +175,8 @@ Status TxnService::Compute(Call& call, const coprocessor::Request& request, copr
     // As a region error SQL servers would ask again.
     return Status(StatusCode::kInvalidArgument, "[types:1038]Out of memory: the answer is too large");
   }
-  if (status.ok() && request.paging_size() > 0 && !progress.ended && !progress.last_row.empty()) {
+  const bool paged = request.paging_size() > 0 && !analyzes && cop::InPages(*dag) && response.other_error().empty();
+  if (status.ok() && paged && !progress.ended && !progress.last_row.empty()) {
     const Bytes last = call.keys.ClientKey(progress.last_row);
     response.mutable_range()->set_start(progress.reverse ? last : request.ranges().begin()->start());
     response.mutable_range()->set_end(progress.reverse ? request.ranges().rbegin()->end() : last + '\0');
@@ -167,12 +187,13 @@ Status TxnService::Compute(Call& call, const coprocessor::Request& request, copr
 Status TxnService::ComputeDag(const tipb::DAGRequest& request, const cop::OpenPairs& open, uint64_t rows_max,
                               coprocessor::Response& response) {
   const bool scarce = runtime_.probes.Buggify("server.txn.coprocessor_memory", 0.05);
-  ORRERY_ASSIGN_OR_RETURN(const tipb::SelectResponse answer,
+  ORRERY_ASSIGN_OR_RETURN(tipb::SelectResponse answer,
                           cop::RunDag(request, open, scarce ? kScarceMemory : cop::kRequestMemoryMax, rows_max));
-  response.set_data(answer.SerializeAsString());
-  // Some clients only look here.
+  response.set_data(SerializeByChunk(answer));
+  // Some clients only look here. The field must be UTF-8, and the message may quote any bytes.
   if (answer.has_error()) {
-    response.set_other_error("[types:" + std::to_string(answer.error().code()) + "]" + answer.error().msg());
+    response.set_other_error("[types:" + std::to_string(answer.error().code()) + "]" +
+                             Printable(answer.error().msg(), SIZE_MAX));
   }
   return Status::Ok();
 }

@@ -2,9 +2,11 @@
 
 #include <algorithm>
 
+#include "runtime/fiber/domain.h"
 #include "runtime/fiber/scheduler.h"
 #include "server/transaction_scene.h"
 #include "txn/coprocessor/testing/recorded.h"
+#include "txn/coprocessor/testing/test_query.h"
 
 // What TinySQL has asked, over a whole cluster whose regions split in the middle of its tables.
 
@@ -128,6 +130,55 @@ TEST_CASE("SQL: a table in several regions answers as it did in one") {
         CHECK(in_pages > 10);
       },
       minutes(25));
+}
+
+TEST_CASE("SQL: a store applies the time zone, limits across pages, and reports errors that quote any bytes") {
+  Cluster cluster({.placement = true});
+  TellWith(
+      cluster,
+      [](const TransactionScene& scene) {
+        using cop::Value;
+        const Deadline deadline = scene.In(minutes(1));
+        const cop::Row row = {Value::Of("\xff"), Value::Of("\x04\x01"), cop::TestTime(2021, 7, 1, 10)};
+        const cop::TestQuery scan({15, 245, 7}, {row, row, row});  // VARCHAR, JSON, TIMESTAMP
+        SqlStory(scene.runtime, scene.pd, scene.transactions, deadline).Store({.pairs = scan.pairs});
+        const auto ask = [&](const cop::TestQuery& query) {
+          const Computation computation{
+              .type = 103, .data = query.request.SerializeAsString(), .ranges = {{"t", "u"}}, .page_rows = 1};
+          const auto pages =
+              scene.transactions.At(scene.transactions.Now(deadline).value()).Compute(computation, deadline);
+          if (!pages.ok()) return std::string(pages.status().message());
+          tipb::SelectResponse all;
+          for (const Bytes& page : *pages) REQUIRE(all.MergeFromString(page));
+          return cop::TextOfAnswer(all);
+        };
+        CHECK(ask(cop::TestQuery(scan).InZone("Europe/Berlin").Aggregate(tipb::Sum, cop::TestColumn(2), 246)) ==
+              "60632103360000");
+        CHECK(ask(cop::TestQuery(scan).OrderBy(cop::TestColumn(1), 1)).find("JSON") != std::string::npos);
+        CHECK(ask(cop::TestQuery(scan).Where(cop::TestColumn(0))).find("1292") != std::string::npos);
+        cop::TestQuery limited = scan;
+        limited.request.add_executors()->set_tp(tipb::TypeLimit);
+        limited.request.mutable_executors(1)->mutable_limit()->set_limit(1);
+        CHECK(ask(limited) == "'\\xff'");
+      },
+      minutes(2));
+}
+
+TEST_CASE("SQL: a long computation over few rows lets other fibers run") {
+  Cluster cluster({.placement = true});
+  TellWith(
+      cluster,
+      [](const TransactionScene& scene) {
+        cop::TestQuery query({8}, std::vector<cop::Row>(100, {cop::Value::Int(1)}));
+        std::vector<tipb::Expr> list(500, cop::TestConstant(cop::Value::Int(2)));
+        list.front() = cop::TestColumn(0);
+        query.Where(cop::TestCall(4001, list));  // IN
+        bool others_ran = false;
+        const Task bystander = scene.runtime.domain.Spawn("bystander", [&] { others_ran = true; });
+        CHECK(query.Run().empty());
+        CHECK(others_ran);
+      },
+      minutes(2));
 }
 
 }  // namespace orrery

@@ -1,10 +1,13 @@
 #include <fmt/core.h>
 
 #include <cmath>
+#include <deque>
 #include <map>
 
+#include "runtime/fiber/long_work.h"
 #include "txn/coprocessor/decimal.h"
 #include "txn/coprocessor/executor.h"
+#include "txn/coprocessor/support.h"
 
 namespace orrery::cop {
 namespace {
@@ -38,12 +41,11 @@ class Function {
   static Result<Function> Of(const tipb::Expr& expr, size_t columns) {
     Function function;
     function.type_ = expr.tp();
-    function.adds_decimals_ = static_cast<ColumnType>(expr.field_type().tp()) == ColumnType::kNewDecimal;
+    function.result_type_ = static_cast<ColumnType>(expr.field_type().tp());
     const bool known = expr.tp() >= tipb::Count && expr.tp() <= tipb::First;
     if (!known || expr.has_distinct()) {
-      return Status(StatusCode::kInvalidArgument,
-                    fmt::format("the aggregate function {}{} is not there", static_cast<int>(expr.tp()),
-                                expr.has_distinct() ? " DISTINCT" : ""));
+      return Unsupported(fmt::format("the aggregate function {}{} (tipb.ExprType)", static_cast<int>(expr.tp()),
+                                     expr.has_distinct() ? " DISTINCT" : ""));
     }
     if (expr.children_size() != 1) {
       return Status(StatusCode::kInvalidArgument,
@@ -66,11 +68,7 @@ class Function {
         if (AddsDecimals(value, gathered)) return AddDecimal(value, gathered, context);
         return AddUp(value, gathered.sum, context);
       case tipb::Min:
-      case tipb::Max: {
-        const int order = gathered.kept ? Compare(value, gathered.value()) : 0;
-        const bool better = type_ == tipb::Min ? order < 0 : order > 0;
-        return better || !gathered.kept ? Keep(value, gathered, context) : Status::Ok();
-      }
+      case tipb::Max: return KeepExtreme(value, gathered, context);
       default: return Status::Ok();
     }
   }
@@ -94,26 +92,39 @@ class Function {
     return Status::Ok();
   }
 
+  Status KeepExtreme(const Value& value, Gathered& gathered, Context& context) const {
+    if (value.subtype == Value::Subtype::kEnum || value.subtype == Value::Subtype::kSet) {
+      return Unsupported(std::string("MIN or MAX of ") + TypeName(value));  // They go by the members' names.
+    }
+    ORRERY_ASSIGN_OR_RETURN(const Value key, ToSortKey(value, context));
+    ORRERY_ASSIGN_OR_RETURN(const Value best, ToSortKey(gathered.value(), context));
+    const int order = Compare(key, best);
+    const bool better = type_ == tipb::Min ? order < 0 : order > 0;
+    return better || !gathered.kept ? Keep(value, gathered, context) : Status::Ok();
+  }
+
+  bool AddsReals(const Value& sum) const { return result_type_ == ColumnType::kDouble || sum.kind == Kind::kReal; }
+
   /// IF and its like may be a decimal in one row and an integer in another.
   bool AddsDecimals(const Value& value, const Gathered& gathered) const {
-    if (gathered.sum.kind == Kind::kReal) return false;
-    return adds_decimals_ || value.kind == Kind::kDecimal || gathered.decimal_sum;
+    if (AddsReals(gathered.sum)) return false;
+    return result_type_ == ColumnType::kNewDecimal || value.kind == Kind::kDecimal || gathered.decimal_sum;
   }
 
   static Status AddDecimal(const Value& value, Gathered& gathered, Context& context) {
     ORRERY_ASSIGN_OR_RETURN(const Value more, ToDecimal(value, context));
     const Decimal before = gathered.decimal_sum.value_or(Decimal(gathered.sum.integer, 0));
     const Decimal together = cop::Add(before, Decimal::Decode(more.bytes));
-    if (!together.fits()) {
+    if (together.whole() > Decimal::kDigitsMax || !together.fits()) {
       return OutOfRange("DECIMAL", before.ToString(), Decimal::Decode(more.bytes).ToString(), context);
     }
     gathered.decimal_sum = together;
     return Status::Ok();
   }
 
-  /// Integers as a BIGINT, everything else as a DOUBLE.
-  static Status AddUp(const Value& value, Value& sum, Context& context) {
-    if (value.kind == Kind::kInt || value.kind == Kind::kUnsigned) {
+  /// Integers as a BIGINT unless a DOUBLE is asked for, everything else as a DOUBLE.
+  Status AddUp(const Value& value, Value& sum, Context& context) const {
+    if ((value.kind == Kind::kInt || value.kind == Kind::kUnsigned) && !value.temporal() && !AddsReals(sum)) {
       // TinySQL names the greatest BIGINT in the place of a number that is greater still.
       const bool beyond = value.kind == Kind::kUnsigned && value.whole > INT64_MAX;
       const int64_t more = beyond ? INT64_MAX : value.integer;
@@ -124,7 +135,7 @@ class Function {
       return Status::Ok();
     }
     ORRERY_ASSIGN_OR_RETURN(const Value real, ToReal(value, context));
-    const double before = sum.null() ? 0 : sum.real;
+    const double before = sum.kind == Kind::kReal ? sum.real : static_cast<double>(sum.integer);
     const double together = before + real.real;
     if (!std::isfinite(together)) return OutOfRange("DOUBLE", before, real.real, context);
     sum = Value::Real(together);
@@ -138,7 +149,7 @@ class Function {
   }
 
   tipb::ExprType type_ = tipb::Count;
-  bool adds_decimals_ = false;  ///< Also integers: TiDB wants it so, TinySQL does not.
+  ColumnType result_type_ = ColumnType::kLongLong;  ///< TiDB sums integers as DECIMAL, TinySQL as BIGINT.
   Expression argument_;
 };
 
@@ -161,12 +172,18 @@ class Aggregation final : public Executor {
     if (!gathered_) ORRERY_RETURN_IF_ERROR(Gather());
     if (next_ == groups_.size()) return false;
     Group& group = groups_[next_++];
+    YieldAfterWork(1 + functions_.size());
     row.clear();
     for (size_t i = 0; i < functions_.size(); ++i) functions_[i].Tell(group.gathered[i], row);
     row.insert(row.end(), group.key.values().begin(), group.key.values().end());
     return true;
   }
   const std::vector<DatumForm>& forms() const override { return forms_; }
+  void Release() override {
+    for (; !groups_.empty(); groups_.pop_back()) YieldAfterWork(1 + functions_.size() / 16);
+    for (; !places_.empty(); places_.erase(places_.begin())) YieldAfterWork();
+    source_->Release();
+  }
 
  private:
   struct Group {
@@ -199,7 +216,13 @@ class Aggregation final : public Executor {
       name.clear();
       for (size_t i = 0; i < keys_.size(); ++i) {
         ORRERY_ASSIGN_OR_RETURN(key[i], keys_[i].Evaluate(row, context_));
-        AppendName(key[i], name);
+      }
+      ORRERY_RETURN_IF_ERROR(context_.CheckMemory(BorrowedBytes(key)));
+      for (Value part : key) {
+        if (part.kind == Kind::kBytes) {
+          ORRERY_ASSIGN_OR_RETURN(part, ToSortKey(part, context_));
+        }
+        AppendName(part, name);
       }
       const auto [place, added] = places_.try_emplace(name, groups_.size());
       if (added) {
@@ -222,7 +245,7 @@ class Aggregation final : public Executor {
   bool by_order_;
   Context& context_;
   std::vector<DatumForm> forms_;
-  std::vector<Group> groups_;
+  std::deque<Group> groups_;
   std::map<Bytes, size_t> places_;  ///< Of groups, by their keys.
   bool gathered_ = false;
   size_t next_ = 0;

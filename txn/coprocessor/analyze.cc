@@ -2,8 +2,10 @@
 
 #include <fmt/core.h>
 
+#include "runtime/fiber/long_work.h"
 #include "txn/coprocessor/dag.h"
 #include "txn/coprocessor/sketches.h"
+#include "txn/coprocessor/support.h"
 
 namespace orrery::cop {
 namespace {
@@ -14,9 +16,9 @@ constexpr int64_t kSamplesMax = 1000000;
 constexpr int32_t kSketchDepthMax = 64;
 constexpr int32_t kSketchWidthMax = 1 << 20;
 
-Status CheckAtMost(const char* what, int64_t value, int64_t max) {
-  if (value >= 0 && value <= max) return Status::Ok();
-  return Status(StatusCode::kInvalidArgument, fmt::format("{} is {}, allowed is 0 to {}", what, value, max));
+Status CheckAtMost(const char* what, int64_t value, int64_t max, int64_t min = 0) {
+  if (value >= min && value <= max) return Status::Ok();
+  return Status(StatusCode::kInvalidArgument, fmt::format("{} is {}, allowed is {} to {}", what, value, min, max));
 }
 
 Result<std::optional<FrequencySketch>> SketchOf(int32_t depth, int32_t width, Context& context) {
@@ -32,7 +34,7 @@ Result<std::optional<FrequencySketch>> SketchOf(int32_t depth, int32_t width, Co
 
 /// Counts the values of the first column, of the first two together, and so on.
 Result<Bytes> AnalyzeIndex(const tipb::AnalyzeIndexReq& request, const OpenPairs& open, Context& context) {
-  ORRERY_RETURN_IF_ERROR(CheckAtMost("bucket_size", request.bucket_size() - 1, kBucketsMax - 1));
+  ORRERY_RETURN_IF_ERROR(CheckAtMost("bucket_size", request.bucket_size(), kBucketsMax, 1));
   ORRERY_RETURN_IF_ERROR(CheckAtMost("num_columns", request.num_columns(), 1000));
   ORRERY_ASSIGN_OR_RETURN(auto frequencies, SketchOf(request.cmsketch_depth(), request.cmsketch_width(), context));
   tipb::IndexScan scan;
@@ -47,6 +49,7 @@ Result<Bytes> AnalyzeIndex(const tipb::AnalyzeIndexReq& request, const OpenPairs
     for (size_t i = 0; i < row.size(); ++i) {
       AppendDatum(row[i], entries->forms()[i], together);
       if (frequencies) frequencies->Add(together);
+      YieldAfterWork(WorkOfBytes(together.size()));
     }
     histogram.Add(together);
   }
@@ -73,7 +76,9 @@ class Collector {
     }
     ++count_;
     Bytes datum;
-    AppendDatum(value, form, datum);
+    // SQL servers look a duration up in the sketches as a plain integer.
+    AppendDatum(value, form == DatumForm::kDuration ? DatumForm::kCompact : form, datum);
+    YieldAfterWork(WorkOfBytes(datum.size()));
     total_bytes_ += static_cast<int64_t>(datum.size()) - 1;  // Without the flag.
     if (frequencies_) frequencies_->Add(datum);
     Bytes hashed;
@@ -83,7 +88,10 @@ class Collector {
   }
 
   void Tell(tipb::SampleCollector& out) const {
-    for (const Bytes& sample : samples_) out.add_samples(sample);
+    for (const Bytes& sample : samples_) {
+      out.add_samples(sample);
+      YieldAfterWork(WorkOfBytes(sample.size()));
+    }
     out.set_null_count(nulls_);
     out.set_count(count_);
     out.set_total_size(total_bytes_);
@@ -116,7 +124,7 @@ class Collector {
 /// The rows come by their numbers: of a column that is the row's number, a whole histogram can be made.
 Result<Bytes> AnalyzeColumns(const tipb::AnalyzeColumnsReq& request, const OpenPairs& open, Random random,
                              Context& context) {
-  ORRERY_RETURN_IF_ERROR(CheckAtMost("bucket_size", request.bucket_size() - 1, kBucketsMax - 1));
+  ORRERY_RETURN_IF_ERROR(CheckAtMost("bucket_size", request.bucket_size(), kBucketsMax, 1));
   ORRERY_RETURN_IF_ERROR(CheckAtMost("sample_size", request.sample_size(), kSamplesMax));
   ORRERY_RETURN_IF_ERROR(CheckAtMost("sketch_size", request.sketch_size(), kSamplesMax));
   ORRERY_RETURN_IF_ERROR(CheckAtMost("the number of columns", request.columns_info_size(), kColumnsMax));
@@ -143,15 +151,23 @@ Result<Bytes> AnalyzeColumns(const tipb::AnalyzeColumnsReq& request, const OpenP
       ORRERY_RETURN_IF_ERROR(collectors[i - first].Add(row[i], rows->forms()[i], context));
     }
   }
-  tipb::AnalyzeColumnsResp response;
-  for (const Collector& collector : collectors) collector.Tell(*response.add_collectors());
-  if (first == 1) numbers.Tell(*response.mutable_pk_hist());
-  return response.SerializeAsString();
+  // One column at a time: concatenated messages parse as one.
+  Bytes response;
+  for (Collector& collector : collectors) {
+    tipb::AnalyzeColumnsResp part;
+    Collector(std::move(collector)).Tell(*part.add_collectors());
+    part.AppendToString(&response);
+  }
+  tipb::AnalyzeColumnsResp rest;
+  if (first == 1) numbers.Tell(*rest.mutable_pk_hist());
+  rest.AppendToString(&response);
+  return response;
 }
 
 }  // namespace
 
 Result<Bytes> Analyze(const tipb::AnalyzeReq& request, const OpenPairs& open, Random random) {
+  ORRERY_RETURN_IF_ERROR(CheckSupported(request));
   Context context(request.flags(), 0, kRequestMemoryMax);
   if (request.tp() == tipb::TypeIndex && request.has_idx_req()) return AnalyzeIndex(request.idx_req(), open, context);
   if (request.tp() == tipb::TypeColumn && request.has_col_req())

@@ -19,7 +19,7 @@ class ChunkWriter {
  public:
   /// nullopt: the request does not want this, or of one of its columns it cannot be had; then the answer is datums.
   /// Requires: the executors could be made, and give all columns that are wanted.
-  static std::optional<ChunkWriter> For(const tipb::DAGRequest& request);
+  static std::optional<ChunkWriter> For(const tipb::DAGRequest& request, const TimeZone& zone);
 
   /// Takes the columns that the request wants. kInvalidArgument: a value is none of its column's type.
   Status Add(const Row& row, Context& context, tipb::SelectResponse& response);
@@ -43,7 +43,6 @@ class ChunkWriter {
   void AppendTo(Bytes& out, Column& column) const;
 
   std::vector<Column> columns_;
-  int64_t time_zone_ = 0;  ///< Seconds east of UTC.
   uint32_t rows_ = 0;
 };
 

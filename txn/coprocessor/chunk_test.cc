@@ -154,7 +154,7 @@ struct Question {
 Question Edges() {
   const auto real = [](double number) { return Value::Real(number); };
   constexpr int64_t kLongest = 3'020'399'000'000'000;  // 838:59:59
-  const Value null;
+  const Value null{};
   const std::vector<std::pair<int32_t, int32_t>> types = {{1, 0}, {kBigint, 0}, {4, 0}, {5, 0}, {11, 0}, {kVarchar, 0}};
   const std::vector<Row> rows = {
       {Value::Int(-128), Value::Int(INT64_MIN), real(-0.0), real(5e-324), Value::Int(-kLongest), Value::Of("")},
@@ -218,7 +218,7 @@ TEST_CASE("Coprocessor: numbers in chunks stand as TiDB has them in memory") {
     for (const uint32_t word : words) Encoder(bytes).Fixed32(word);
     return head + Hex(bytes) + zeros.substr(0, 8 * (9 - words.size()));
   };
-  const Bytes large = Decimal(Decimal::Digits("-12345678901250"), 4).Encode();
+  const Bytes large = Decimal("-12345678901250", 4).Encode();
   CHECK(ValuesOf({246, 0}, {Value::OfDecimal(large)}) == decimal("0a040401", {1, 234567890, 125000000}));
   // As DECIMAL(20, 2) has it: 18 digits before the point.
   const Bytes half("\x14\x02\x80\0\0\0\0\0\0\0\x32", 11);

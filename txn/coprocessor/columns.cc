@@ -1,7 +1,9 @@
 #include "txn/coprocessor/columns.h"
 
+#include <cmath>
 #include <cstring>
 
+#include "runtime/fiber/long_work.h"
 #include "txn/coprocessor/decimal.h"
 
 namespace orrery::cop {
@@ -110,19 +112,56 @@ Result<Value> StoredValue(const Column& column, ByteView bytes) {
     case ColumnType::kNewDecimal:
       return Decimal::StoredSize(bytes) == bytes.size() && !bytes.empty() ? Result<Value>(Value::OfDecimal(bytes))
                                                                           : Malformed();
+    default: return Value::Of(bytes);
   }
-  return Value::Of(bytes);
+}
+
+Value::Subtype SubtypeOf(ColumnType type) {
+  switch (type) {
+    case ColumnType::kDate: return Value::Subtype::kDate;
+    case ColumnType::kDatetime: return Value::Subtype::kDatetime;
+    case ColumnType::kTimestamp: return Value::Subtype::kTimestamp;
+    case ColumnType::kDuration: return Value::Subtype::kDuration;
+    case ColumnType::kEnum: return Value::Subtype::kEnum;
+    case ColumnType::kSet: return Value::Subtype::kSet;
+    case ColumnType::kBit: return Value::Subtype::kBit;
+    case ColumnType::kChar: return Value::Subtype::kChar;
+    case ColumnType::kJson: return Value::Subtype::kJson;
+    case ColumnType::kGeometry: return Value::Subtype::kGeometry;
+    default: return Value::Subtype::kPlain;
+  }
 }
 
 }  // namespace
 
+bool IsString(ColumnType type) {
+  return type == ColumnType::kVarchar || (type >= ColumnType::kTinyBlob && type <= ColumnType::kChar);
+}
+
+Status Column::Annotate(Value& value) const {
+  if (value.kind == Value::Kind::kReal && !std::isfinite(value.real)) return Malformed();
+  value.collation = collation;
+  const Value::Subtype subtype = SubtypeOf(type);
+  if (value.null() || subtype == Value::Subtype::kPlain) return Status::Ok();
+  const bool holds_bytes = type == ColumnType::kChar || type == ColumnType::kJson || type == ColumnType::kGeometry;
+  if (holds_bytes ? value.kind != Value::Kind::kBytes
+                  : value.kind != Value::Kind::kInt && value.kind != Value::Kind::kUnsigned) {
+    return Status(StatusCode::kCorruption, "column " + std::to_string(id) + " of type " +
+                                               std::to_string(static_cast<int32_t>(type)) + " holds a " +
+                                               TypeName(value));
+  }
+  value.subtype = subtype;
+  return Status::Ok();
+}
+
 Column Column::Of(const tipb::ColumnInfo& info) {
   Column column{.id = info.column_id(),
                 .type = static_cast<ColumnType>(info.tp()),
+                .collation = info.collation(),
                 .is_unsigned = (static_cast<uint32_t>(info.flag()) & kUnsignedFlag) != 0,
                 .is_handle = info.pk_handle() || info.column_id() == kHiddenHandle,
                 .missing = std::nullopt};
-  if (info.has_default_val()) column.missing = info.default_val();
+  if (!info.default_val().empty()) column.missing = info.default_val();
   return column;
 }
 
@@ -142,6 +181,7 @@ Status RowReader::Read(int64_t handle, ByteView stored, Row& row) {
   ORRERY_RETURN_IF_ERROR(is_new ? ReadNew(stored, row) : ReadOld(stored, row));
   for (size_t i = 0; i < columns_.size(); ++i) {
     if (!found_[i]) ORRERY_RETURN_IF_ERROR(FillMissing(i, row));
+    if (!row[i].null()) ORRERY_RETURN_IF_ERROR(columns_[i].Annotate(row[i]));
   }
   return Status::Ok();
 }
@@ -176,9 +216,12 @@ Status RowReader::ReadOld(ByteView stored, Row& row) {
     while (i < columns_.size() && (columns_[i].id != id.integer || found_[i])) ++i;
     Bytes unwanted;
     ORRERY_ASSIGN_OR_RETURN(const Value value, TakeDatum(&stored, i < columns_.size() ? unpacked_[i] : unwanted));
-    if (i == columns_.size()) continue;
-    row[i] = value;
-    found_[i] = true;
+    for (; i < columns_.size(); ++i) {  // A scan may name a column more than once.
+      if (columns_[i].id != id.integer || found_[i]) continue;
+      row[i] = value;
+      found_[i] = true;
+    }
+    YieldAfterWork(1 + columns_.size() / 256);
   }
   return Status::Ok();
 }

@@ -1,22 +1,35 @@
 #include "txn/coprocessor/context.h"
 
+#include <algorithm>
+
 namespace orrery::cop {
 namespace {
 
 enum Flags : uint64_t {
   kIgnoreTruncation = 1,
   kTruncationAsWarning = 2,
+  kPadChars = 4,
+  kInInsert = 8,
+  kInUpdateOrDelete = 16,
   kInSelect = 32,
+  kDivisionByZeroAsWarning = 256,
+};
+enum SqlModes : uint64_t {
+  kNoUnsignedSubtraction = 1 << 6,
+  kStrictModes = 3 << 21,
+  kErrorForDivisionByZero = 1 << 26,
 };
 constexpr uint64_t kWarningsMax = 64;
 
 }  // namespace
 
-Context::Context(uint64_t flags, uint64_t warnings_max, size_t memory_max)
-    : ignores_truncation_((flags & kIgnoreTruncation) != 0),
+Context::Context(uint64_t flags, uint64_t warnings_max, size_t memory_max, SqlSession session)
+    : session_(std::move(session)),
+      flags_(flags),
+      ignores_truncation_((flags & kIgnoreTruncation) != 0),
       warns_of_truncation_((flags & kTruncationAsWarning) != 0),
       in_select_((flags & kInSelect) != 0),
-      warnings_max_(warnings_max == 0 ? kWarningsMax : warnings_max),
+      warnings_max_(warnings_max == 0 ? kWarningsMax : std::min<uint64_t>(warnings_max, UINT16_MAX)),
       memory_left_(memory_max) {}
 
 Status Context::Fail(SqlError code, std::string text) {
@@ -37,8 +50,30 @@ Status Context::Truncated(std::string text) {
   return Status::Ok();
 }
 
-Status Context::TakeMemory(size_t bytes) {
+Status Context::DividedByZero() {
+  const bool writes = (flags_ & (kInInsert | kInUpdateOrDelete)) != 0;
+  const bool strict = (session_.sql_mode & kStrictModes) != 0 && (session_.sql_mode & kErrorForDivisionByZero) != 0;
+  if (writes && strict && (flags_ & kDivisionByZeroAsWarning) == 0)
+    return Fail(SqlError::kDividedByZero, "Division by 0");
+  Warn(SqlError::kDividedByZero, "Division by 0");
+  return Status::Ok();
+}
+
+bool Context::pads_chars() const {
+  return (flags_ & kPadChars) != 0;
+}
+
+bool Context::subtracts_signed() const {
+  return (session_.sql_mode & kNoUnsignedSubtraction) != 0;
+}
+
+Status Context::CheckMemory(size_t bytes) {
   if (bytes > memory_left_) return Fail(SqlError::kOutOfMemory, "Out of memory: the request keeps too many rows");
+  return Status::Ok();
+}
+
+Status Context::TakeMemory(size_t bytes) {
+  ORRERY_RETURN_IF_ERROR(CheckMemory(bytes));
   memory_left_ -= bytes;
   return Status::Ok();
 }

@@ -7,6 +7,7 @@
 
 #include "runtime/base/bytes.h"
 #include "runtime/base/status.h"
+#include "txn/coprocessor/sql_time.h"
 
 namespace orrery::cop {
 
@@ -24,11 +25,18 @@ struct SqlMessage {
   std::string text;
 };
 
+/// The variables of the client's session that change results.
+struct SqlSession {
+  TimeZone time_zone = {};
+  uint64_t sql_mode = 0;  ///< MySQL's bits.
+  int div_precision_increment = 4;
+};
+
 /// What goes with one request: how it wants its errors, and those that it met. One fiber uses it.
 class Context {
  public:
   /// `flags` as tipb::DAGRequest has them. `warnings_max`: no more are kept; 0: the usual number.
-  Context(uint64_t flags, uint64_t warnings_max, size_t memory_max);
+  Context(uint64_t flags, uint64_t warnings_max, size_t memory_max, SqlSession session = {});
 
   /// Ends the request with an error of SQL's. The status says the same.
   Status Fail(SqlError code, std::string text);
@@ -36,6 +44,12 @@ class Context {
   /// Something was cut off a value to make it a number: ignored, a warning or an error, as the request wants it.
   Status Truncated(std::string text);
   bool in_select() const { return in_select_; }
+  /// A warning, or an error in a strict statement that writes.
+  Status DividedByZero();
+  const SqlSession& session() const { return session_; }
+  /// The modes PAD_CHAR_TO_FULL_LENGTH and NO_UNSIGNED_SUBTRACTION.
+  bool pads_chars() const;
+  bool subtracts_signed() const;
 
   /// Bytes that a function came to. They live until the next row begins.
   ByteView Keep(Bytes bytes) { return computed_.emplace_back(std::move(bytes)); }
@@ -43,6 +57,8 @@ class Context {
 
   /// Of what is kept until the answer. kTooLarge, told as an error of SQL's, beyond what a request may take.
   Status TakeMemory(size_t bytes);
+  /// Fails like TakeMemory, but takes nothing: for use before a copy is made.
+  Status CheckMemory(size_t bytes);
   /// It is kept no longer. Requires: it was taken.
   void GiveMemoryBack(size_t bytes) { memory_left_ += bytes; }
   size_t memory_left() const { return memory_left_; }
@@ -53,6 +69,8 @@ class Context {
   uint64_t warning_count() const { return warning_count_; }
 
  private:
+  SqlSession session_;
+  uint64_t flags_;
   bool ignores_truncation_;
   bool warns_of_truncation_;
   bool in_select_;

@@ -4,12 +4,16 @@
 
 #include "txn/coprocessor/decimal.h"
 #include "txn/coprocessor/expression.h"
+#include "txn/coprocessor/support.h"
 
 namespace orrery::cop {
 namespace {
 
 using Kind = Value::Kind;
+using Subtype = Value::Subtype;
 
+/// Of a value that a warning quotes, as in MySQL.
+constexpr size_t kQuotedBytes = 128;
 constexpr ByteView kSpaces = " \t\n\v\f\r";
 
 bool IsDigit(char c) {
@@ -46,7 +50,8 @@ Result<Value> RealOf(ByteView text, Context& context) {
   if (text.empty() && context.in_select()) return Value::Real(0);
   const size_t size = NumberAtFront(text);
   if (size < text.size() || text.empty()) {
-    ORRERY_RETURN_IF_ERROR(context.Truncated("Truncated incorrect FLOAT value: '" + Bytes(text) + "'"));
+    ORRERY_RETURN_IF_ERROR(
+        context.Truncated("Truncated incorrect FLOAT value: '" + Bytes(text.substr(0, kQuotedBytes)) + "'"));
   }
   if (size == 0) return Value::Real(0);
   const char* begin = text.data() + (text.front() == '+' ? 1 : 0);
@@ -59,15 +64,36 @@ Result<Value> RealOf(ByteView text, Context& context) {
     const bool tiny =
         exponent == ByteView::npos ? number.find_first_of("123456789") > number.find('.') : number[exponent + 1] == '-';
     if (tiny) return Value::Real(0);
-    ORRERY_RETURN_IF_ERROR(context.Truncated("Truncated incorrect DOUBLE value: '" + Bytes(text) + "'"));
+    ORRERY_RETURN_IF_ERROR(
+        context.Truncated("Truncated incorrect DOUBLE value: '" + Bytes(text.substr(0, kQuotedBytes)) + "'"));
     return Value::Real(std::copysign(std::numeric_limits<double>::max(), number.front() == '-' ? -1 : 1));
   }
   return Value::Real(real);
 }
 
+Status UnsupportedConversion(const Value& value, const char* to) {
+  return Unsupported(std::string("the conversion of ") + TypeName(value) + " to " + to);
+}
+
+/// nullopt unless all of `text` is an integer of 64 bits, which a detour through DOUBLE could round.
+std::optional<Value> ExactInteger(ByteView text) {
+  const auto parses = [text](auto& number) {
+    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
+    return error == std::errc() && end == text.data() + text.size();
+  };
+  if (int64_t integer = 0; parses(integer)) return Value::Int(integer);
+  if (uint64_t whole = 0; parses(whole)) return Value::Unsigned(whole);
+  return std::nullopt;
+}
+
 }  // namespace
 
 Result<Value> ToReal(const Value& value, Context& context) {
+  if (value.opaque()) return UnsupportedConversion(value, "a number");
+  if (value.temporal()) {
+    ORRERY_ASSIGN_OR_RETURN(const Decimal number, NumberOfTime(value, context.session().time_zone));
+    return Value::Real(number.ToReal());
+  }
   switch (value.kind) {
     case Kind::kNull:
     case Kind::kReal: return value;
@@ -80,6 +106,10 @@ Result<Value> ToReal(const Value& value, Context& context) {
 }
 
 Result<Value> ToDecimal(const Value& value, Context& context) {
+  if (value.temporal()) {
+    ORRERY_ASSIGN_OR_RETURN(const Decimal number, NumberOfTime(value, context.session().time_zone));
+    return Value::OfDecimal(context.Keep(number.Encode()));
+  }
   switch (value.kind) {
     case Kind::kNull:
     case Kind::kDecimal: return value;
@@ -87,16 +117,22 @@ Result<Value> ToDecimal(const Value& value, Context& context) {
     case Kind::kUnsigned: return Value::OfDecimal(context.Keep(Decimal(value.whole, 0).Encode()));
     default: break;
   }
-  return Status(StatusCode::kInvalidArgument, "casts of DOUBLE and texts to DECIMAL are not there");
+  return UnsupportedConversion(value, "DECIMAL");
 }
 
 Result<Value> ToInteger(const Value& value, Context& context) {
-  if (value.kind == Kind::kNull || value.kind == Kind::kInt || value.kind == Kind::kUnsigned) return value;
+  if (value.temporal() || value.opaque()) return UnsupportedConversion(value, "BIGINT");
+  if (value.null()) return value;
+  if (value.kind == Kind::kInt) return Value::Int(value.integer);
+  if (value.kind == Kind::kUnsigned) return Value::Unsigned(value.whole);
+  if (value.kind == Kind::kBytes) {
+    if (const std::optional<Value> exact = ExactInteger(value.bytes)) return *exact;
+  }
   if (value.kind == Kind::kDecimal) {
-    const Decimal::Digits whole = Decimal::Decode(value.bytes).WithFraction(0).digits();
-    if (whole >= INT64_MIN && whole <= INT64_MAX) return Value::Int(static_cast<int64_t>(whole));
+    const Decimal whole = Decimal::Decode(value.bytes).WithFraction(0);
+    if (const std::optional<Value> exact = ExactInteger(whole.ToString())) return *exact;
     ORRERY_RETURN_IF_ERROR(context.Truncated("Truncated incorrect INTEGER value"));
-    return Value::Int(whole < 0 ? INT64_MIN : INT64_MAX);
+    return Value::Int(whole.negative() ? INT64_MIN : INT64_MAX);
   }
   ORRERY_ASSIGN_OR_RETURN(const Value real, ToReal(value, context));
   const double rounded = std::round(real.real);
@@ -115,6 +151,40 @@ Result<Value> ToTruth(const Value& value, Context& context) {
   }
   ORRERY_ASSIGN_OR_RETURN(const Value real, ToReal(value, context));
   return Value::Bool(real.real != 0);
+}
+
+Result<Value> ToText(const Value& value, Context& context) {
+  if (value.subtype == Subtype::kChar && context.pads_chars()) return Unsupported("the mode PAD_CHAR_TO_FULL_LENGTH");
+  if (value.null() || (value.kind == Kind::kBytes && !value.opaque())) return value;
+  if (value.subtype == Subtype::kPlain) {
+    if (value.kind == Kind::kInt) return Value::Of(context.Keep(std::to_string(value.integer)));
+    if (value.kind == Kind::kUnsigned) return Value::Of(context.Keep(std::to_string(value.whole)));
+  }
+  return UnsupportedConversion(value, "a string");
+}
+
+Result<Value> ToDatetime(const Value& value, Context& context) {
+  if (value.null() || value.subtype == Subtype::kDate || value.subtype == Subtype::kDatetime) return value;
+  if (value.subtype != Subtype::kTimestamp) return UnsupportedConversion(value, "DATETIME");
+  ORRERY_ASSIGN_OR_RETURN(const PackedTime time, context.session().time_zone.ToLocal({.bits = value.whole}));
+  Value local = Value::Unsigned(time.bits);
+  local.subtype = Subtype::kDatetime;
+  return local;
+}
+
+Result<Value> ToDuration(const Value& value, Context&) {
+  if (value.null() || value.subtype == Subtype::kDuration) return value;
+  return UnsupportedConversion(value, "TIME");
+}
+
+Result<Value> ToSortKey(const Value& value, Context& context) {
+  if (value.subtype == Subtype::kTimestamp) return ToDatetime(value, context);
+  if (value.kind != Kind::kBytes) return value;
+  if (value.opaque()) return Unsupported(std::string("ordering or grouping by ") + TypeName(value));
+  const Collation collation = CollationOf(value.collation);
+  if (collation == Collation::kUnsupported) return Unsupported(CollationName(value.collation));
+  return collation == Collation::kBytes ? value
+                                        : Value::Of(value.bytes.substr(0, value.bytes.find_last_not_of(' ') + 1));
 }
 
 }  // namespace orrery::cop

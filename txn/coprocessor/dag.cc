@@ -5,8 +5,10 @@
 
 #include <algorithm>
 
+#include "runtime/fiber/long_work.h"
 #include "runtime/fiber/scheduler.h"
 #include "txn/coprocessor/chunk.h"
+#include "txn/coprocessor/support.h"
 
 namespace orrery::cop {
 namespace {
@@ -35,7 +37,7 @@ std::vector<bool> UsedColumns(const tipb::DAGRequest& request) {
     for (const tipb::ByItem& item : executor.topn().order_by()) Mark(item.expr(), used);
     for (const tipb::Expr& function : executor.aggregation().agg_func()) Mark(function, used);
     for (const tipb::Expr& key : executor.aggregation().group_by()) Mark(key, used);
-    if (executor.has_aggregation()) return used;
+    if (executor.tp() == tipb::TypeAggregation || executor.tp() == tipb::TypeStreamAgg) return used;
   }
   for (const uint32_t offset : request.output_offsets()) {
     if (offset < used.size()) used[offset] = true;
@@ -61,18 +63,8 @@ Result<std::unique_ptr<Executor>> Append(std::unique_ptr<Executor> source, const
     case tipb::TypeAggregation:
     case tipb::TypeStreamAgg:
       return Aggregate(std::move(source), next.aggregation(), next.tp() == tipb::TypeStreamAgg, context);
-    default:
-      return Status(StatusCode::kInvalidArgument,
-                    fmt::format("the executor {} (tipb.ExecType) is not there", static_cast<int>(next.tp())));
+    default: return Unsupported(fmt::format("the executor {} (tipb.ExecType)", static_cast<int>(next.tp())));
   }
-}
-
-/// What comes after a part of the rows does not depend on that part.
-bool InPages(const tipb::DAGRequest& request) {
-  return std::all_of(request.executors().begin(), request.executors().end(), [](const tipb::Executor& executor) {
-    return executor.tp() == tipb::TypeTableScan || executor.tp() == tipb::TypeIndexScan ||
-           executor.tp() == tipb::TypeSelection;
-  });
 }
 
 /// `number`: of the row, from 0 on.
@@ -80,9 +72,13 @@ Status AddDatums(const tipb::DAGRequest& request, const Row& row, const std::vec
                  Context& context, tipb::SelectResponse& response) {
   if (number % kRowsInChunk == 0) response.add_chunks();
   Bytes& rows = *response.mutable_chunks()->rbegin()->mutable_rows_data();
-  const size_t before = rows.size();
-  for (const uint32_t offset : request.output_offsets()) AppendDatum(row[offset], forms[offset], rows);
-  return context.TakeMemory(rows.size() - before);
+  for (const uint32_t offset : request.output_offsets()) {
+    const size_t before = rows.size();
+    AppendDatum(row[offset], forms[offset], rows);
+    ORRERY_RETURN_IF_ERROR(context.TakeMemory(rows.size() - before));
+    YieldAfterWork(WorkOfBytes(rows.size() - before));
+  }
+  return Status::Ok();
 }
 
 Status AddRows(const tipb::DAGRequest& request, Executor& last, uint64_t rows_max, Context& context,
@@ -92,13 +88,14 @@ Status AddRows(const tipb::DAGRequest& request, Executor& last, uint64_t rows_ma
       return Status(StatusCode::kInvalidArgument, fmt::format("column {} of {}", offset, last.forms().size()));
     }
   }
-  std::optional<ChunkWriter> chunks = ChunkWriter::For(request);
+  std::optional<ChunkWriter> chunks = ChunkWriter::For(request, context.session().time_zone);
   const size_t memory = context.memory_left();
   const size_t bytes_max = rows_max == UINT64_MAX ? SIZE_MAX : kPageBytes;
   Row row;
   for (uint64_t count = 0; count < rows_max && memory - context.memory_left() < bytes_max; ++count) {
     ORRERY_ASSIGN_OR_RETURN(const bool more, last.Next(row));
     if (!more) break;
+    YieldAfterWork();
     ORRERY_RETURN_IF_ERROR(chunks ? chunks->Add(row, context, response)
                                   : AddDatums(request, row, last.forms(), count, context, response));
   }
@@ -112,6 +109,13 @@ void Tell(const SqlMessage& message, tipb::Error& error) {
 }
 
 }  // namespace
+
+bool InPages(const tipb::DAGRequest& request) {
+  return std::all_of(request.executors().begin(), request.executors().end(), [](const tipb::Executor& executor) {
+    return executor.tp() == tipb::TypeTableScan || executor.tp() == tipb::TypeIndexScan ||
+           executor.tp() == tipb::TypeSelection;
+  });
+}
 
 Result<tipb::DAGRequest*> ParseDag(ByteView data, google::protobuf::Arena& arena) {
   return Scheduler::CallOnMainStack([&]() -> Result<tipb::DAGRequest*> {
@@ -129,12 +133,17 @@ Result<tipb::DAGRequest*> ParseDag(ByteView data, google::protobuf::Arena& arena
 
 Result<tipb::SelectResponse> RunDag(const tipb::DAGRequest& request, const OpenPairs& open, size_t memory_max,
                                     uint64_t rows_max) {
+  ORRERY_RETURN_IF_ERROR(CheckSupported(request));
   if (request.executors().empty()) return Status(StatusCode::kInvalidArgument, "a request without executors");
   if (request.executors_size() > kExecutorsMax) {
     return Status(StatusCode::kInvalidArgument,
                   fmt::format("{} executors, at most {} are allowed", request.executors_size(), kExecutorsMax));
   }
-  Context context(request.flags(), request.max_warning_count(), memory_max);
+  SqlSession session{.time_zone = {request.time_zone_name(), request.time_zone_offset()},
+                     .sql_mode = request.sql_mode()};
+  if (request.has_div_precision_increment())
+    session.div_precision_increment = static_cast<int>(request.div_precision_increment());
+  Context context(request.flags(), request.max_warning_count(), memory_max, std::move(session));
   ORRERY_ASSIGN_OR_RETURN(std::unique_ptr<Executor> last, Scan(request, open));
   for (int i = 1; i < request.executors_size(); ++i) {
     ORRERY_ASSIGN_OR_RETURN(last, Append(std::move(last), request.executors(i), context));
@@ -142,6 +151,7 @@ Result<tipb::SelectResponse> RunDag(const tipb::DAGRequest& request, const OpenP
   tipb::SelectResponse response;
   const Status status =
       AddRows(request, *last, rows_max > 0 && InPages(request) ? rows_max : UINT64_MAX, context, response);
+  last->Release();
   if (!status.ok()) {
     if (context.failure() == nullptr) return status;
     response.clear_chunks();

@@ -16,6 +16,9 @@ inline constexpr size_t kRequestMemoryMax = size_t{256} << 20;
 /// main stack. kInvalidArgument: it is malformed, or nested too deeply. Does not suspend.
 Result<tipb::DAGRequest*> ParseDag(ByteView data, google::protobuf::Arena& arena);
 
+/// Whether the request can be answered in pages: later rows do not depend on earlier ones.
+bool InPages(const tipb::DAGRequest& request);
+
 /// Works out a request over the pairs that it names. Suspends as they do. An error of SQL's stands in the response.
 /// Requests that neither gather, sort nor limit end after `rows_max` rows, if it is not 0, or some megabytes; the pairs
 /// know how far they came. kInvalidArgument: it makes no sense, or asks for something that is not there; other errors

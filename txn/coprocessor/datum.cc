@@ -20,6 +20,7 @@ enum Flag : uint8_t {
   kDuration = 7,
   kVarint = 8,
   kUnsignedVarint = 9,
+  kJson = 10,
 };
 
 constexpr uint64_t kSign = uint64_t{1} << 63;
@@ -57,6 +58,51 @@ Result<Value> TakeDecimal(ByteView* in) {
   return value;
 }
 
+/// Behind the flag: a type code, which tells how to find the size of the rest.
+Result<Value> TakeJson(ByteView* in) {
+  enum Code : uint8_t {
+    kObject = 1,
+    kArray = 3,
+    kLiteral = 4,
+    kInt64 = 9,
+    kUint64,
+    kDouble,
+    kString,
+    kOpaque,
+    kDate,
+    kDatetime,
+    kTimestamp,
+    kTime
+  };
+  Decoder decoder(in->substr(1));
+  switch (decoder.Fixed8()) {
+    case kObject:
+    case kArray: {
+      decoder.Fixed32();                        // The number of elements.
+      const uint32_t size = decoder.Fixed32();  // Including these two fields.
+      if (size < 8) return Malformed();
+      decoder.Raw(size - 8);
+      break;
+    }
+    case kLiteral: decoder.Raw(1); break;
+    case kInt64:
+    case kUint64:
+    case kDouble:
+    case kDate:
+    case kDatetime:
+    case kTimestamp: decoder.Raw(8); break;
+    case kTime: decoder.Raw(12); break;
+    case kOpaque: decoder.Raw(1); [[fallthrough]];
+    case kString: decoder.Raw(decoder.Varint()); break;
+    default: return Malformed();
+  }
+  if (!decoder.ok()) return Malformed();
+  Value value = Value::Of(in->substr(1, in->size() - 1 - decoder.remaining()));
+  value.subtype = Value::Subtype::kJson;
+  in->remove_prefix(1 + value.bytes.size());
+  return value;
+}
+
 }  // namespace
 
 int64_t OrderedInt(ByteView bytes) {
@@ -75,6 +121,7 @@ double OrderedReal(ByteView bytes) {
 
 void AppendDatum(const Value& value, DatumForm form, Bytes& out) {
   Encoder encoder(out);
+  if (form == DatumForm::kOrdered && value.subtype == Value::Subtype::kDuration) form = DatumForm::kDuration;
   switch (value.kind) {
     case Value::Kind::kNull: encoder.Fixed8(kNull); return;
     case Value::Kind::kInt: return AppendInt(value.integer, form, encoder);
@@ -87,7 +134,9 @@ void AppendDatum(const Value& value, DatumForm form, Bytes& out) {
       return;
     case Value::Kind::kReal: encoder.Fixed8(kReal).BigEndian64(BitsOf(value.real)); return;
     case Value::Kind::kBytes:
-      if (form == DatumForm::kOrdered) {
+      if (value.subtype == Value::Subtype::kJson) {
+        encoder.Fixed8(kJson).Raw(value.bytes);
+      } else if (form == DatumForm::kOrdered) {
         encoder.Fixed8(kOrderedBytes);
         AppendMemcomparable(value.bytes, out);
       } else {
@@ -103,6 +152,7 @@ Result<Value> TakeDatum(ByteView* in, Bytes& unpacked) {
   if (in->empty()) return Malformed();
   const auto flag = static_cast<uint8_t>(in->front());
   if (flag == kDecimal) return TakeDecimal(in);
+  if (flag == kJson) return TakeJson(in);
   if (flag == kOrderedBytes) {
     in->remove_prefix(1);
     ORRERY_ASSIGN_OR_RETURN(unpacked, TakeMemcomparable(in));
@@ -128,9 +178,10 @@ Result<Value> TakeDatum(ByteView* in, Bytes& unpacked) {
     }
     case kVarint: value = Value::Int(Straighten(decoder.Varint())); break;
     case kUnsignedVarint: value = Value::Unsigned(decoder.Varint()); break;
-    default: return Malformed();
+    default: return Status(StatusCode::kCorruption, "malformed datum: unknown flag " + std::to_string(flag));
   }
   if (!decoder.ok()) return Malformed();
+  if (flag == kDuration) value.subtype = Value::Subtype::kDuration;
   in->remove_prefix(in->size() - decoder.remaining());
   return value;
 }

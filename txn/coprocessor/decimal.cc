@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <boost/multiprecision/cpp_int.hpp>
 #include <charconv>
 
 #include "runtime/base/assert.h"
@@ -9,32 +10,29 @@
 namespace orrery::cop {
 namespace {
 
-using Digits = Decimal::Digits;
+using Digits = boost::multiprecision::number<boost::multiprecision::cpp_int_backend<>, boost::multiprecision::et_off>;
 
 constexpr int kGroup = 9;  // Digits that stand together.
 constexpr size_t kGroupBytes = 4;
 constexpr size_t kBytesOfDigits[] = {0, 1, 1, 2, 2, 3, 3, 4, 4, 4};
 constexpr size_t kHeadBytes = 2;
 constexpr char kSign = static_cast<char>(0x80);
-/// MySQL's div_precision_increment.
-constexpr int kFurtherDigits = 4;
+constexpr int kWords = 9;
+constexpr uint32_t kTens[] = {1, 10, 100, 1000, 10000, 100000, 1000000, 10000000, 100000000, 1000000000};
 
-Digits TenTo(int power) {
-  Digits product = 1;
-  for (int i = 0; i < power; ++i) product *= 10;
-  return product;
+int WordsOf(int digits) {
+  return (digits + kGroup - 1) / kGroup;
+}
+
+/// `number` * 10^`fraction`. Requires: that is an integer.
+Digits Scaled(const Decimal& number, int fraction) {
+  if (number.zero()) return 0;
+  const Digits digits(number.digits() + std::string(static_cast<size_t>(fraction - number.fraction()), '0'));
+  return number.negative() ? -digits : digits;
 }
 
 size_t SizeOf(int digits) {
   return static_cast<size_t>(digits / kGroup) * kGroupBytes + kBytesOfDigits[digits % kGroup];
-}
-
-/// Halves go away from zero.
-Digits DivideRounded(const Digits& a, const Digits& b) {
-  const Digits quotient = a / b;
-  const Digits rest = a % b;
-  if (abs(rest) * 2 < abs(b)) return quotient;
-  return (a < 0) == (b < 0) ? quotient + 1 : quotient - 1;
 }
 
 /// The digits that follow each other in `bytes`: `first` of them in the first group, then whole groups, then `last`.
@@ -77,13 +75,26 @@ struct Upright {
 
 }  // namespace
 
+Decimal::Decimal(std::string_view digits, int fraction)
+    : digits_(digits.substr(std::min(digits.find_first_not_of("-0"), digits.size()))),
+      negative_(!digits_.empty() && digits.front() == '-'),
+      fraction_(fraction) {}
+
+int Decimal::whole() const {
+  return std::max(static_cast<int>(digits_.size()) - fraction_, 0);
+}
+
 size_t Decimal::StoredSize(ByteView stored) {
   if (stored.size() <= kHeadBytes) return 0;
   const int precision = static_cast<uint8_t>(stored[0]);
   const int fraction = static_cast<uint8_t>(stored[1]);
-  if (precision == 0 || precision > kDigitsMax || fraction > kFractionMax || fraction > precision) return 0;
+  if (precision == 0 || fraction > precision || WordsOf(precision - fraction) + WordsOf(fraction) > kWords) return 0;
   const size_t size = kHeadBytes + SizeOf(precision - fraction) + SizeOf(fraction);
-  return stored.size() < size ? 0 : size;
+  if (stored.size() < size) return 0;
+  Upright upright(stored.substr(0, size));
+  bool valid = true;
+  Groups(precision - fraction, fraction).VisitAll([&](int count) { valid &= upright.Take(count) < kTens[count]; });
+  return valid ? size : 0;
 }
 
 Decimal Decimal::Decode(ByteView stored) {
@@ -91,17 +102,18 @@ Decimal Decimal::Decode(ByteView stored) {
   const int fraction = static_cast<uint8_t>(stored[1]);
   const int whole = static_cast<uint8_t>(stored[0]) - fraction;
   Upright upright(stored);
-  Digits digits = 0;
-  Groups(whole, fraction).VisitAll([&](int count) { digits = digits * TenTo(count) + upright.Take(count); });
-  return {upright.negative ? Digits(-digits) : digits, fraction};
+  std::string digits = upright.negative ? "-" : "";
+  Groups(whole, fraction).VisitAll([&](int count) {
+    const std::string group = std::to_string(upright.Take(count));
+    digits.append(static_cast<size_t>(count) - group.size(), '0').append(group);
+  });
+  return {digits, fraction};
 }
 
 /// How many digits there are before the point, behind it, and to be shown there; the sign; nine words of nine digits
 /// each, in order, of which the last one before the point ends there, and the next one begins there.
-void Decimal::AppendStruct(ByteView stored, Bytes& out) {
+void Decimal::AppendStruct(ByteView stored, int shown, Bytes& out) {
   ORRERY_ASSERT(StoredSize(stored) == stored.size());
-  constexpr size_t kWords = 9;
-  constexpr uint32_t kTens[] = {1, 10, 100, 1000, 10000, 100000, 1000000, 10000000, 100000000, 1000000000};
   const int fraction = static_cast<uint8_t>(stored[1]);
   int whole = static_cast<uint8_t>(stored[0]) - fraction;
   int before_point = whole;  // Digits that are to come.
@@ -123,13 +135,13 @@ void Decimal::AppendStruct(ByteView stored, Bytes& out) {
   });
   Encoder encoder(out);
   encoder.Fixed8(static_cast<uint8_t>(whole)).Fixed8(static_cast<uint8_t>(fraction));
-  encoder.Fixed8(static_cast<uint8_t>(fraction)).Fixed8(upright.negative && !zero ? 1 : 0);
+  encoder.Fixed8(static_cast<uint8_t>(std::min(fraction, shown))).Fixed8(upright.negative && !zero ? 1 : 0);
   for (const uint32_t word : words) encoder.Fixed32(word);
 }
 
 Bytes Decimal::Encode() const {
   ORRERY_ASSERT(fits());
-  const std::string text = abs(digits_).str();
+  const std::string& text = digits_;
   const int whole = std::max(static_cast<int>(text.size()) - fraction_, fraction_ == 0 ? 1 : 0);
   const std::string padded = std::string(static_cast<size_t>(whole + fraction_) - text.size(), '0') + text;
   Bytes bytes;
@@ -140,13 +152,13 @@ Bytes Decimal::Encode() const {
     at += static_cast<size_t>(count);
     for (size_t i = kBytesOfDigits[count]; i > 0; --i) bytes += static_cast<char>(group >> 8 * (i - 1));
   });
-  if (digits_ < 0) std::transform(bytes.begin(), bytes.end(), bytes.begin(), [](char byte) { return ~byte; });
+  if (negative_) std::transform(bytes.begin(), bytes.end(), bytes.begin(), [](char byte) { return ~byte; });
   bytes.front() ^= kSign;
   return Bytes{static_cast<char>(whole + fraction_), static_cast<char>(fraction_)} + bytes;
 }
 
 bool Decimal::fits() const {
-  return fraction_ <= kFractionMax && abs(digits_) < TenTo(kDigitsMax);
+  return WordsOf(whole()) + WordsOf(fraction_) <= kWords;
 }
 
 double Decimal::ToReal() const {
@@ -157,22 +169,24 @@ double Decimal::ToReal() const {
 }
 
 std::string Decimal::ToString() const {
-  std::string text = abs(digits_).str();
+  std::string text = digits_;
   const auto fraction = static_cast<size_t>(fraction_);
   if (text.size() <= fraction) text.insert(0, fraction + 1 - text.size(), '0');
   if (fraction > 0) text.insert(text.size() - fraction, 1, '.');
-  return digits_ < 0 ? "-" + text : text;
+  return negative_ ? "-" + text : text;
 }
 
 Decimal Decimal::WithFraction(int fraction) const {
-  if (fraction >= fraction_) return {digits_ * TenTo(fraction - fraction_), fraction};
-  return {DivideRounded(digits_, TenTo(fraction_ - fraction)), fraction};
+  if (fraction >= fraction_) return {Scaled(*this, fraction).str(), fraction};
+  const Digits unit = Scaled(Decimal(1, 0), fraction_ - fraction);
+  return {((Scaled(*this, fraction_) + (negative_ ? -unit : unit) / 2) / unit).str(), fraction};
 }
 
 Decimal Decimal::Shortest() const {
+  if (zero()) return {};
   Decimal shortest = *this;
-  while (shortest.fraction_ > 0 && shortest.digits_ % 10 == 0) {
-    shortest.digits_ /= 10;
+  while (shortest.fraction_ > 0 && shortest.digits_.back() == '0') {
+    shortest.digits_.pop_back();
     --shortest.fraction_;
   }
   return shortest;
@@ -180,30 +194,29 @@ Decimal Decimal::Shortest() const {
 
 int Compare(const Decimal& a, const Decimal& b) {
   const int fraction = std::max(a.fraction(), b.fraction());
-  return a.WithFraction(fraction).digits().compare(b.WithFraction(fraction).digits());
+  return Scaled(a, fraction).compare(Scaled(b, fraction));
 }
 
 Decimal Add(const Decimal& a, const Decimal& b) {
   const int fraction = std::max(a.fraction(), b.fraction());
-  return {a.WithFraction(fraction).digits() + b.WithFraction(fraction).digits(), fraction};
+  return {(Scaled(a, fraction) + Scaled(b, fraction)).str(), fraction};
 }
 
 Decimal Subtract(const Decimal& a, const Decimal& b) {
-  return Add(a, Decimal(-b.digits(), b.fraction()));
+  const int fraction = std::max(a.fraction(), b.fraction());
+  return {(Scaled(a, fraction) - Scaled(b, fraction)).str(), fraction};
 }
 
 Decimal Multiply(const Decimal& a, const Decimal& b) {
-  const Decimal exact(a.digits() * b.digits(), a.fraction() + b.fraction());
-  return exact.WithFraction(std::min(exact.fraction(), Decimal::kFractionMax));
+  return {(Scaled(a, a.fraction()) * Scaled(b, b.fraction())).str(), a.fraction() + b.fraction()};
 }
 
-Decimal Divide(const Decimal& a, const Decimal& b) {
-  ORRERY_ASSERT(b.digits() != 0);
-  const int fraction = std::min(a.fraction() + kFurtherDigits, Decimal::kFractionMax);
-  const int shift = fraction + b.fraction() - a.fraction();
-  // Negative only where `a` has nearly all digits that there can be behind the point: then none is lost either.
-  const Digits dividend = a.digits() * TenTo(std::max(shift, 0));
-  return {DivideRounded(dividend, b.digits() * TenTo(std::max(-shift, 0))), fraction};
+Decimal Divide(const Decimal& a, const Decimal& b, int increment) {
+  ORRERY_ASSERT(!b.zero());
+  if (a.zero()) return {0, std::min(a.fraction() + increment, Decimal::kFractionMax)};
+  const int fraction = kGroup * std::max(WordsOf(a.fraction()) + WordsOf(b.fraction()),
+                                         WordsOf(a.fraction() + b.fraction() + increment));
+  return {(Scaled(a, fraction + b.fraction()) / Scaled(b, b.fraction())).str(), fraction};
 }
 
 }  // namespace orrery::cop

@@ -35,6 +35,9 @@ class Executor {
   virtual Result<bool> Next(Row& row) = 0;
   /// How answers write each column.
   virtual const std::vector<DatumForm>& forms() const = 0;
+  /// Frees the rows that it and its sources keep, which a destructor could not yield between. Call it last. May
+  /// suspend.
+  virtual void Release() {}
 };
 
 /// Rows of a table. `used`: which of its columns anybody looks at; empty: all.

@@ -4,10 +4,13 @@
 
 #include <algorithm>
 #include <cctype>
+#include <cmath>
 
+#include "runtime/fiber/long_work.h"
 #include "runtime/fiber/scheduler.h"
-#include "txn/coprocessor/datum.h"
+#include "txn/coprocessor/columns.h"
 #include "txn/coprocessor/decimal.h"
+#include "txn/coprocessor/support.h"
 
 namespace orrery::cop {
 namespace {
@@ -15,8 +18,22 @@ namespace {
 /// A level takes up to 1 KiB of a fiber's 64.
 constexpr uint32_t kDepthInFiber = 8;
 
-Status NotThere(const std::string& what) {
-  return Status(StatusCode::kInvalidArgument, what + " is not there");
+/// Building a level takes more stack than evaluating it.
+constexpr uint32_t kLevelsBuiltInFiber = 3;
+constexpr size_t kShownExpressionBytes = 256;
+
+Status UnsupportedConstant(const tipb::Expr& expr) {
+  return Unsupported(fmt::format("an expression of type {} (tipb.ExprType) with {} bytes", static_cast<int>(expr.tp()),
+                                 expr.val().size()));
+}
+
+/// Clients send TIMESTAMP constants in UTC, like stored ones.
+Value::Subtype SubtypeOfConstant(const tipb::Expr& expr) {
+  if (expr.tp() == tipb::MysqlDuration) return Value::Subtype::kDuration;
+  if (expr.tp() != tipb::MysqlTime) return Value::Subtype::kPlain;
+  const auto type = static_cast<ColumnType>(expr.field_type().tp());
+  if (type == ColumnType::kTimestamp) return Value::Subtype::kTimestamp;
+  return type == ColumnType::kDate ? Value::Subtype::kDate : Value::Subtype::kDatetime;
 }
 
 }  // namespace
@@ -30,9 +47,23 @@ Expression::~Expression() {
   }
 }
 
-Result<Expression> Expression::Of(const tipb::Expr& expr, size_t columns) {
-  if (expr.tp() == tipb::ScalarFunc) return Scheduler::CallOnMainStack([&] { return Call(expr, columns); });
-  if (expr.tp() != tipb::ColumnRef) return Constant(expr);
+Result<Expression> Expression::Build(const tipb::Expr& expr, size_t columns, uint32_t level) {
+  YieldAfterWork(WorkOfBytes(expr.val().size()));
+  const auto build = [&] {
+    if (expr.tp() == tipb::ScalarFunc) return Call(expr, columns, level);
+    return expr.tp() == tipb::ColumnRef ? ColumnRef(expr, columns) : Constant(expr);
+  };
+  Result<Expression> built = level < kLevelsBuiltInFiber ? build() : Scheduler::CallOnMainStack(build);
+  if (!built.ok()) return built;
+  const tipb::FieldType& type = expr.field_type();
+  built->declared_ = {.length = type.flen(),
+                      .fraction = type.decimal(),
+                      .collation = type.collate(),
+                      .is_unsigned = (type.flag() & kUnsignedFlag) != 0};
+  return built;
+}
+
+Result<Expression> Expression::ColumnRef(const tipb::Expr& expr, size_t columns) {
   if (expr.val().size() != sizeof(int64_t)) return Status(StatusCode::kInvalidArgument, "a column without a number");
   Expression column;
   column.kind_ = Kind::kColumn;
@@ -55,7 +86,7 @@ Result<Expression> Expression::Constant(const tipb::Expr& expr) {
     return constant;
   }
   if (!is_text && !is_null && expr.val().size() != sizeof(int64_t)) {
-    return NotThere(fmt::format("the type {} of an expression", static_cast<int>(expr.tp())));
+    return UnsupportedConstant(expr);
   }
   switch (expr.tp()) {
     case tipb::Null: break;
@@ -70,22 +101,26 @@ Result<Expression> Expression::Constant(const tipb::Expr& expr) {
       constant.constant_.kind = Value::Kind::kBytes;
       constant.bytes_ = expr.val();
       break;
-    default: return NotThere(fmt::format("the type {} of an expression", static_cast<int>(expr.tp())));
+    default: return UnsupportedConstant(expr);
   }
+  if (constant.constant_.kind == Value::Kind::kReal && !std::isfinite(constant.constant_.real))
+    return Unsupported("a DOUBLE that is not finite");
+  constant.constant_.subtype = SubtypeOfConstant(expr);
   return constant;
 }
 
-Result<Expression> Expression::Call(const tipb::Expr& expr, size_t columns) {
+Result<Expression> Expression::Call(const tipb::Expr& expr, size_t columns, uint32_t level) {
   Expression call;
   call.kind_ = Kind::kCall;
   call.signature_ = FindSignature(expr.sig());
-  if (call.signature_ == nullptr) return NotThere(fmt::format("the function {} (tipb.ScalarFuncSig)", expr.sig()));
+  if (call.signature_ == nullptr) return Unsupported(fmt::format("the function {} (tipb.ScalarFuncSig)", expr.sig()));
   const auto count = static_cast<size_t>(expr.children_size());
   if (count < call.signature_->arguments || count - call.signature_->arguments > call.signature_->further_max) {
     return Status(StatusCode::kInvalidArgument, fmt::format("{} got {} arguments", call.signature_->name, count));
   }
+  call.arguments_.reserve(count);
   for (const tipb::Expr& child : expr.children()) {
-    ORRERY_ASSIGN_OR_RETURN(Expression argument, Of(child, columns));
+    ORRERY_ASSIGN_OR_RETURN(Expression argument, Build(child, columns, level + 1));
     call.depth_ = std::max(call.depth_, argument.depth_ + 1);
     call.arguments_.push_back(std::move(argument));
   }
@@ -93,18 +128,19 @@ Result<Expression> Expression::Call(const tipb::Expr& expr, size_t columns) {
 }
 
 Result<Value> Expression::Evaluate(const Row& row, Context& context) const {
-  switch (kind_) {
-    case Kind::kConstant: {
-      Value value = constant_;
-      value.bytes = bytes_;
-      return value;
-    }
-    case Kind::kColumn: return row[column_];
-    case Kind::kCall:
-      if (depth_ <= kDepthInFiber) return signature_->evaluate(*this, row, context);
-      return Scheduler::CallOnMainStack([&] { return signature_->evaluate(*this, row, context); });
+  Value value;
+  if (kind_ == Kind::kConstant) {
+    value = constant_;
+    value.bytes = bytes_;
+  } else if (kind_ == Kind::kColumn) {
+    value = row[column_];
+  } else {
+    const auto call = [&] { return signature_->evaluate(*this, row, context); };
+    ORRERY_ASSIGN_OR_RETURN(value, depth_ <= kDepthInFiber ? call() : Scheduler::CallOnMainStack(call));
   }
-  ORRERY_UNREACHABLE("an expression of no kind");
+  if (declared_.collation < 0) value.collation = declared_.collation;
+  YieldAfterWork(WorkOfBytes(value.bytes.size()));
+  return value;
 }
 
 std::string Expression::ToString() const {
@@ -112,10 +148,13 @@ std::string Expression::ToString() const {
   if (kind_ == Kind::kCall) {
     const std::string name = signature_->name;
     if (arguments_.size() == 2 && (std::isalpha(name.front()) == 0 || name == "AND" || name == "OR")) {
-      return fmt::format("({} {} {})", arguments_[0].ToString(), name, arguments_[1].ToString());
+      return fmt::format("({} {} {})", arguments_[0].ToString(), name, arguments_[1].ToString())
+          .substr(0, kShownExpressionBytes);
     }
     std::string text;
-    for (const Expression& argument : arguments_) text += (text.empty() ? "" : ", ") + argument.ToString();
+    for (const Expression& argument : arguments_) {
+      if (text.size() < kShownExpressionBytes) text += (text.empty() ? "" : ", ") + argument.ToString();
+    }
     return name + "(" + text + ")";
   }
   switch (constant_.kind) {
@@ -123,7 +162,7 @@ std::string Expression::ToString() const {
     case Value::Kind::kUnsigned: return std::to_string(constant_.whole);
     case Value::Kind::kReal: return fmt::format("{}", constant_.real);
     case Value::Kind::kDecimal: return Decimal::Decode(bytes_).ToString();
-    case Value::Kind::kBytes: return "'" + bytes_ + "'";
+    case Value::Kind::kBytes: return "'" + Printable(bytes_) + "'";
     default: return "NULL";
   }
 }

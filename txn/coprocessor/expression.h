@@ -29,28 +29,43 @@ const Signature* FindSignature(int32_t number);
 /// than a fiber's stack allows (a chain of ORs is as deep as it is long): then it works on the main stack.
 class Expression {
  public:
+  /// What the request declares about the result.
+  struct Declared {
+    int32_t length = 0;    ///< Digits of a DECIMAL. Not positive: unspecified.
+    int32_t fraction = 0;  ///< Negative: unspecified.
+    int32_t collation = 0;
+    bool is_unsigned = false;
+  };
+
   Expression() = default;
   Expression(Expression&&) noexcept = default;
   Expression& operator=(Expression&&) noexcept = default;
   ~Expression();
 
-  /// kInvalidArgument naming a kind of expression or a function that is not there, or a column beyond `columns`.
-  static Result<Expression> Of(const tipb::Expr& expr, size_t columns);
+  /// kInvalidArgument naming a kind of expression or a function that is not there, or a column beyond `columns`. May
+  /// suspend.
+  static Result<Expression> Of(const tipb::Expr& expr, size_t columns) { return Build(expr, columns, 0); }
 
-  /// Of one row. It lives as long as the row's values and the expression. Errors as Context::Fail says.
+  /// Of one row. It lives as long as the row's values and the expression. Errors as Context::Fail says, or
+  /// kInvalidArgument naming what is not supported. May suspend.
   Result<Value> Evaluate(const Row& row, Context& context) const;
   const std::vector<Expression>& arguments() const { return arguments_; }
-  /// For errors.
+  const Declared& declared() const { return declared_; }
+  /// For errors; long ones are cut.
   std::string ToString() const;
 
  private:
   enum class Kind : uint8_t { kConstant, kColumn, kCall };
 
   static Result<Expression> Constant(const tipb::Expr& expr);
-  static Result<Expression> Call(const tipb::Expr& expr, size_t columns);
+  static Result<Expression> ColumnRef(const tipb::Expr& expr, size_t columns);
+  /// `level`: the number of calls around it.
+  static Result<Expression> Build(const tipb::Expr& expr, size_t columns, uint32_t level);
+  static Result<Expression> Call(const tipb::Expr& expr, size_t columns, uint32_t level);
 
   Kind kind_ = Kind::kConstant;
   uint32_t depth_ = 0;  ///< Of calls within calls.
+  Declared declared_;
   Value constant_;
   Bytes bytes_;  ///< Of a constant that has some.
   uint64_t column_ = 0;
@@ -62,12 +77,18 @@ class Expression {
 Result<bool> AllHold(const std::vector<Expression>& conditions, const Row& row, Context& context);
 
 // Values as functions take them. Null stays null. What cannot be told for sure is a warning, or an error, as the
-// request wants it.
+// request wants it. kInvalidArgument names a conversion that is not supported.
 Result<Value> ToInteger(const Value& value, Context& context);
 /// As Context::Keep keeps it. kInvalidArgument: of a DOUBLE or a text.
 Result<Value> ToDecimal(const Value& value, Context& context);
 Result<Value> ToReal(const Value& value, Context& context);
 /// Null, 0 or 1.
 Result<Value> ToTruth(const Value& value, Context& context);
+Result<Value> ToText(const Value& value, Context& context);
+/// A TIMESTAMP becomes a DATETIME in the session's time zone.
+Result<Value> ToDatetime(const Value& value, Context& context);
+Result<Value> ToDuration(const Value& value, Context& context);
+/// A value that Compare orders as SQL orders `value`, given its collation and the time zone.
+Result<Value> ToSortKey(const Value& value, Context& context);
 
 }  // namespace orrery::cop

@@ -1,5 +1,7 @@
 #include <algorithm>
+#include <deque>
 
+#include "runtime/fiber/long_work.h"
 #include "txn/coprocessor/executor.h"
 
 namespace orrery::cop {
@@ -10,6 +12,7 @@ class Filter : public Executor {
  public:
   explicit Filter(std::unique_ptr<Executor> source) : source_(std::move(source)) {}
   const std::vector<DatumForm>& forms() const override { return source_->forms(); }
+  void Release() override { source_->Release(); }
 
  protected:
   Executor& source() { return *source_; }
@@ -68,6 +71,10 @@ class Top final : public Filter {
     row = kept_[next_++].row.values();
     return true;
   }
+  void Release() override {
+    for (; !kept_.empty(); kept_.pop_back()) YieldAfterWork();
+    Filter::Release();
+  }
 
  private:
   struct Kept {
@@ -78,6 +85,7 @@ class Top final : public Filter {
   };
 
   bool IsBefore(const Kept& a, const Kept& b) const {
+    CountWork(WorkOfBytes(a.key.memory()));
     for (size_t i = 0; i < keys_.size(); ++i) {
       const int order = Compare(a.key.values()[i], b.key.values()[i]);
       if (order != 0) return keys_[i].descending ? order > 0 : order < 0;
@@ -95,7 +103,9 @@ class Top final : public Filter {
       context_.BeginRow();
       for (size_t i = 0; i < keys_.size(); ++i) {
         ORRERY_ASSIGN_OR_RETURN(key[i], keys_[i].expression.Evaluate(row, context_));
+        ORRERY_ASSIGN_OR_RETURN(key[i], ToSortKey(key[i], context_));
       }
+      ORRERY_RETURN_IF_ERROR(context_.CheckMemory(BorrowedBytes(key) + BorrowedBytes(row)));
       Kept kept{.key = KeptRow(key), .row = KeptRow(row), .number = number};
       if (kept_.size() == limit_) {
         if (!before(kept, kept_.front())) continue;
@@ -107,7 +117,10 @@ class Top final : public Filter {
       kept_.push_back(std::move(kept));
       std::push_heap(kept_.begin(), kept_.end(), before);
     }
-    std::sort_heap(kept_.begin(), kept_.end(), before);
+    for (auto end = kept_.end(); end != kept_.begin(); --end) {
+      std::pop_heap(kept_.begin(), end, before);
+      YieldAfterWork();
+    }
     sorted_ = true;
     return Status::Ok();
   }
@@ -115,7 +128,7 @@ class Top final : public Filter {
   std::vector<Key> keys_;
   uint64_t limit_;
   Context& context_;
-  std::vector<Kept> kept_;
+  std::deque<Kept> kept_;
   bool sorted_ = false;
   size_t next_ = 0;
 };

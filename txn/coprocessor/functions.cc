@@ -1,3 +1,5 @@
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <cmath>
 #include <iterator>
@@ -5,6 +7,7 @@
 
 #include "txn/coprocessor/decimal.h"
 #include "txn/coprocessor/expression.h"
+#include "txn/coprocessor/support.h"
 
 // The functions of SQL that TinySQL leaves to the stores. Arguments come as they are, without casts: each function
 // takes them for the type that its signature says.
@@ -25,9 +28,17 @@ Result<Value> Argument(const Expression& call, size_t i, const Row& row, Context
   return kConvert(value, context);
 }
 
-Status CheckComparable(const Value& a, const Value& b) {
-  if (Comparable(a, b)) return Status::Ok();
-  return Status(StatusCode::kInvalidArgument, "a text is compared with something else");
+/// Of two converted arguments. Strings compare under the call's collation, or else under that of an argument.
+Result<int> CompareArguments(const Expression& call, Value a, Value b, Context& context) {
+  if (a.kind != Value::Kind::kBytes) return Compare(a, b);
+  const int32_t declared = call.declared().collation;
+  if (declared >= 0 && a.collation < 0 && b.collation < 0 && CollationOf(a.collation) != CollationOf(b.collation)) {
+    return Unsupported("a comparison of strings with different collations");
+  }
+  a.collation = b.collation = declared < 0 ? declared : std::min(a.collation, b.collation);
+  ORRERY_ASSIGN_OR_RETURN(a, ToSortKey(a, context));
+  ORRERY_ASSIGN_OR_RETURN(b, ToSortKey(b, context));
+  return Compare(a, b);
 }
 
 /// A function of two arguments that is null if one of them is.
@@ -45,9 +56,8 @@ Result<Value> OfTwo(const Expression& call, const Row& row, Context& context) {
 enum class Relation : uint8_t { kLess, kLessOrEqual, kGreater, kGreaterOrEqual, kEqual, kUnequal };
 
 template <Relation kRelation>
-Result<Value> Holds(const Expression&, const Value& a, const Value& b, Context&) {
-  ORRERY_RETURN_IF_ERROR(CheckComparable(a, b));
-  const int order = Compare(a, b);
+Result<Value> Holds(const Expression& call, const Value& a, const Value& b, Context& context) {
+  ORRERY_ASSIGN_OR_RETURN(const int order, CompareArguments(call, a, b, context));
   switch (kRelation) {
     case Relation::kLess: return Value::Bool(order < 0);
     case Relation::kLessOrEqual: return Value::Bool(order <= 0);
@@ -71,7 +81,7 @@ bool EitherUnsigned(const Value& a, const Value& b) {
   return a.kind == Value::Kind::kUnsigned || b.kind == Value::Kind::kUnsigned;
 }
 
-/// Any two integers fit into 128 bits, and so do their sum, difference and product.
+/// Any two integers fit into 128 bits, and so do their sum and difference.
 using Wide = __int128;
 Wide WideOf(const Value& value) {
   return value.kind == Value::Kind::kUnsigned ? Wide(value.whole) : Wide(value.integer);
@@ -89,9 +99,10 @@ Result<Value> PlusInt(const Expression& call, const Value& a, const Value& b, Co
   return Narrow(call, WideOf(a) + WideOf(b), EitherUnsigned(a, b), context);
 }
 Result<Value> MinusInt(const Expression& call, const Value& a, const Value& b, Context& context) {
-  return Narrow(call, WideOf(a) - WideOf(b), EitherUnsigned(a, b), context);
+  return Narrow(call, WideOf(a) - WideOf(b), EitherUnsigned(a, b) && !context.subtracts_signed(), context);
 }
 Result<Value> MultiplyInt(const Expression& call, const Value& a, const Value& b, Context& context) {
+  if (WideOf(a) > INT64_MAX && WideOf(b) > INT64_MAX) return OutOfRange(call, "BIGINT UNSIGNED", context);
   return Narrow(call, WideOf(a) * WideOf(b), EitherUnsigned(a, b), context);
 }
 
@@ -115,26 +126,62 @@ Result<Value> MultiplyReal(const Expression& call, const Value& a, const Value& 
 }
 Result<Value> DivideReal(const Expression& call, const Value& a, const Value& b, Context& context) {
   if (b.real != 0) return Finite(call, a.real / b.real, context);
-  context.Warn(SqlError::kDividedByZero, "Division by 0");
+  ORRERY_RETURN_IF_ERROR(context.DividedByZero());
   return Value();
 }
 
-template <Decimal (*kOf)(const Decimal&, const Decimal&)>
-Result<Value> OfDecimals(const Expression& call, const Value& a, const Value& b, Context& context) {
-  const Decimal result = kOf(Decimal::Decode(a.bytes), Decimal::Decode(b.bytes));
-  if (!result.fits()) return OutOfRange(call, "DECIMAL", context);
+Result<Value> DecimalResult(const Expression& call, const Decimal& result, Context& context) {
+  if (result.whole() > Decimal::kDigitsMax) return OutOfRange(call, "DECIMAL", context);
+  if (!result.fits())
+    return Unsupported("a DECIMAL result longer than nine words of nine digits in '" + call.ToString() + "'");
   return Value::OfDecimal(context.Keep(result.Encode()));
 }
+template <Decimal (*kOf)(const Decimal&, const Decimal&)>
+Result<Value> OfDecimals(const Expression& call, const Value& a, const Value& b, Context& context) {
+  return DecimalResult(call, kOf(Decimal::Decode(a.bytes), Decimal::Decode(b.bytes)), context);
+}
+/// TiDB keeps four words of a product's fraction; beyond them, SQL servers disagree on what is dropped.
+Result<Value> MultiplyDecimal(const Expression& call, const Value& a, const Value& b, Context& context) {
+  constexpr int kKeptDigits = 36;
+  const Decimal product = Multiply(Decimal::Decode(a.bytes), Decimal::Decode(b.bytes));
+  if (product.fraction() <= Decimal::kFractionMax) return DecimalResult(call, product, context);
+  const int needed = product.Shortest().fraction();
+  if (needed > kKeptDigits)
+    return Unsupported("a DECIMAL product with more than 36 fractional digits in '" + call.ToString() + "'");
+  return DecimalResult(call, product.WithFraction(std::max(needed, Decimal::kFractionMax)), context);
+}
 Result<Value> DivideDecimal(const Expression& call, const Value& a, const Value& b, Context& context) {
-  if (Decimal::Decode(b.bytes).digits() != 0) return OfDecimals<&Divide>(call, a, b, context);
-  context.Warn(SqlError::kDividedByZero, "Division by 0");
-  return Value();
+  const Decimal divisor = Decimal::Decode(b.bytes);
+  if (divisor.zero()) {
+    ORRERY_RETURN_IF_ERROR(context.DividedByZero());
+    return Value();
+  }
+  const Decimal dividend = Decimal::Decode(a.bytes);
+  if (std::max(dividend.fraction(), divisor.fraction()) > Decimal::kFractionMax) {
+    return Unsupported("a DECIMAL division of operands with more than 30 fractional digits in '" + call.ToString() +
+                       "'");
+  }
+  Decimal quotient = Divide(dividend, divisor, context.session().div_precision_increment);
+  const int declared = std::min(call.declared().fraction, Decimal::kFractionMax);
+  if (declared > (quotient.zero() ? 0 : quotient.fraction())) quotient = quotient.WithFraction(declared);
+  return DecimalResult(call, quotient, context);
 }
 
-/// A cast between numbers that changes nothing but the type.
+/// A cast between numbers. Refused where the target type would change the value.
 template <Convert kConvert>
 Result<Value> Cast(const Expression& call, const Row& row, Context& context) {
-  return Argument<kConvert>(call, 0, row, context);
+  ORRERY_ASSIGN_OR_RETURN(const Value value, Argument<kConvert>(call, 0, row, context));
+  if (value.null()) return value;
+  const Expression::Declared& type = call.declared();
+  if (type.is_unsigned && Compare(value, Value::Int(0)) < 0)
+    return Unsupported("a CAST of a negative number to UNSIGNED");
+  if (value.kind != Value::Kind::kDecimal || type.length <= 0 || type.fraction < 0) return value;
+  const Decimal number = Decimal::Decode(value.bytes).Shortest();
+  if (type.fraction > Decimal::kFractionMax || number.fraction() > type.fraction ||
+      number.whole() > type.length - type.fraction) {
+    return Unsupported(fmt::format("a CAST of {} to DECIMAL({}, {})", number.ToString(), type.length, type.fraction));
+  }
+  return DecimalResult(call, number.WithFraction(type.fraction), context);
 }
 
 // Logic.
@@ -167,9 +214,10 @@ Result<Value> In(const Expression& call, const Row& row, Context& context) {
   bool met_null = false;
   for (size_t i = 1; i < call.arguments().size(); ++i) {
     ORRERY_ASSIGN_OR_RETURN(const Value value, Argument<kConvert>(call, i, row, context));
-    if (!value.null()) ORRERY_RETURN_IF_ERROR(CheckComparable(wanted, value));
-    if (!value.null() && Compare(wanted, value) == 0) return Value::Bool(true);
     met_null |= value.null();
+    if (value.null()) continue;
+    ORRERY_ASSIGN_OR_RETURN(const int order, CompareArguments(call, wanted, value, context));
+    if (order == 0) return Value::Bool(true);
   }
   return met_null ? Value() : Value::Bool(false);
 }
@@ -189,11 +237,8 @@ Result<Value> If(const Expression& call, const Row& row, Context& context) {
 
 /// In bytes.
 Result<Value> Length(const Expression& call, const Row& row, Context& context) {
-  ORRERY_ASSIGN_OR_RETURN(const Value value, Argument<&AsIs>(call, 0, row, context));
+  ORRERY_ASSIGN_OR_RETURN(const Value value, Argument<&ToText>(call, 0, row, context));
   if (value.null()) return value;
-  if (value.kind != Value::Kind::kBytes) {
-    return Status(StatusCode::kInvalidArgument, "LENGTH of something else than a text");
-  }
   return Value::Int(static_cast<int64_t>(value.bytes.size()));
 }
 
@@ -207,39 +252,39 @@ constexpr Signature kSignatures[] = {
     {100, "<", 2, 0, kCompared<&ToInteger, Relation::kLess>},
     {101, "<", 2, 0, kCompared<&ToReal, Relation::kLess>},
     {102, "<", 2, 0, kCompared<&ToDecimal, Relation::kLess>},
-    {103, "<", 2, 0, kCompared<&AsIs, Relation::kLess>},
-    {104, "<", 2, 0, kCompared<&AsIs, Relation::kLess>},
-    {105, "<", 2, 0, kCompared<&AsIs, Relation::kLess>},
+    {103, "<", 2, 0, kCompared<&ToText, Relation::kLess>},
+    {104, "<", 2, 0, kCompared<&ToDatetime, Relation::kLess>},
+    {105, "<", 2, 0, kCompared<&ToDuration, Relation::kLess>},
     {110, "<=", 2, 0, kCompared<&ToInteger, Relation::kLessOrEqual>},
     {111, "<=", 2, 0, kCompared<&ToReal, Relation::kLessOrEqual>},
     {112, "<=", 2, 0, kCompared<&ToDecimal, Relation::kLessOrEqual>},
-    {113, "<=", 2, 0, kCompared<&AsIs, Relation::kLessOrEqual>},
-    {114, "<=", 2, 0, kCompared<&AsIs, Relation::kLessOrEqual>},
-    {115, "<=", 2, 0, kCompared<&AsIs, Relation::kLessOrEqual>},
+    {113, "<=", 2, 0, kCompared<&ToText, Relation::kLessOrEqual>},
+    {114, "<=", 2, 0, kCompared<&ToDatetime, Relation::kLessOrEqual>},
+    {115, "<=", 2, 0, kCompared<&ToDuration, Relation::kLessOrEqual>},
     {120, ">", 2, 0, kCompared<&ToInteger, Relation::kGreater>},
     {121, ">", 2, 0, kCompared<&ToReal, Relation::kGreater>},
     {122, ">", 2, 0, kCompared<&ToDecimal, Relation::kGreater>},
-    {123, ">", 2, 0, kCompared<&AsIs, Relation::kGreater>},
-    {124, ">", 2, 0, kCompared<&AsIs, Relation::kGreater>},
-    {125, ">", 2, 0, kCompared<&AsIs, Relation::kGreater>},
+    {123, ">", 2, 0, kCompared<&ToText, Relation::kGreater>},
+    {124, ">", 2, 0, kCompared<&ToDatetime, Relation::kGreater>},
+    {125, ">", 2, 0, kCompared<&ToDuration, Relation::kGreater>},
     {130, ">=", 2, 0, kCompared<&ToInteger, Relation::kGreaterOrEqual>},
     {131, ">=", 2, 0, kCompared<&ToReal, Relation::kGreaterOrEqual>},
     {132, ">=", 2, 0, kCompared<&ToDecimal, Relation::kGreaterOrEqual>},
-    {133, ">=", 2, 0, kCompared<&AsIs, Relation::kGreaterOrEqual>},
-    {134, ">=", 2, 0, kCompared<&AsIs, Relation::kGreaterOrEqual>},
-    {135, ">=", 2, 0, kCompared<&AsIs, Relation::kGreaterOrEqual>},
+    {133, ">=", 2, 0, kCompared<&ToText, Relation::kGreaterOrEqual>},
+    {134, ">=", 2, 0, kCompared<&ToDatetime, Relation::kGreaterOrEqual>},
+    {135, ">=", 2, 0, kCompared<&ToDuration, Relation::kGreaterOrEqual>},
     {140, "=", 2, 0, kCompared<&ToInteger, Relation::kEqual>},
     {141, "=", 2, 0, kCompared<&ToReal, Relation::kEqual>},
     {142, "=", 2, 0, kCompared<&ToDecimal, Relation::kEqual>},
-    {143, "=", 2, 0, kCompared<&AsIs, Relation::kEqual>},
-    {144, "=", 2, 0, kCompared<&AsIs, Relation::kEqual>},
-    {145, "=", 2, 0, kCompared<&AsIs, Relation::kEqual>},
+    {143, "=", 2, 0, kCompared<&ToText, Relation::kEqual>},
+    {144, "=", 2, 0, kCompared<&ToDatetime, Relation::kEqual>},
+    {145, "=", 2, 0, kCompared<&ToDuration, Relation::kEqual>},
     {150, "!=", 2, 0, kCompared<&ToInteger, Relation::kUnequal>},
     {151, "!=", 2, 0, kCompared<&ToReal, Relation::kUnequal>},
     {152, "!=", 2, 0, kCompared<&ToDecimal, Relation::kUnequal>},
-    {153, "!=", 2, 0, kCompared<&AsIs, Relation::kUnequal>},
-    {154, "!=", 2, 0, kCompared<&AsIs, Relation::kUnequal>},
-    {155, "!=", 2, 0, kCompared<&AsIs, Relation::kUnequal>},
+    {153, "!=", 2, 0, kCompared<&ToText, Relation::kUnequal>},
+    {154, "!=", 2, 0, kCompared<&ToDatetime, Relation::kUnequal>},
+    {155, "!=", 2, 0, kCompared<&ToDuration, Relation::kUnequal>},
     {200, "+", 2, 0, &OfTwo<&ToReal, &PlusReal>},
     {201, "+", 2, 0, &OfTwo<&ToDecimal, &OfDecimals<&Add>>},
     {203, "+", 2, 0, &OfTwo<&ToInteger, &PlusInt>},
@@ -247,7 +292,7 @@ constexpr Signature kSignatures[] = {
     {205, "-", 2, 0, &OfTwo<&ToDecimal, &OfDecimals<&Subtract>>},
     {207, "-", 2, 0, &OfTwo<&ToInteger, &MinusInt>},
     {208, "*", 2, 0, &OfTwo<&ToReal, &MultiplyReal>},
-    {209, "*", 2, 0, &OfTwo<&ToDecimal, &OfDecimals<&Multiply>>},
+    {209, "*", 2, 0, &OfTwo<&ToDecimal, &MultiplyDecimal>},
     {210, "*", 2, 0, &OfTwo<&ToInteger, &MultiplyInt>},
     {211, "/", 2, 0, &OfTwo<&ToReal, &DivideReal>},
     {212, "/", 2, 0, &OfTwo<&ToDecimal, &DivideDecimal>},
@@ -258,22 +303,26 @@ constexpr Signature kSignatures[] = {
     {3105, "NOT", 1, 0, &Not},
     {3106, "NOT", 1, 0, &Not},
     {3111, "ISNULL", 1, 0, &IsNull},
+    {3112, "ISNULL", 1, 0, &IsNull},
     {3113, "ISNULL", 1, 0, &IsNull},
     {3114, "ISNULL", 1, 0, &IsNull},
     {3115, "ISNULL", 1, 0, &IsNull},
     {3116, "ISNULL", 1, 0, &IsNull},
+    {3117, "ISNULL", 1, 0, &IsNull},
     {4001, "IN", 1, kAnyNumber, &In<&ToInteger>},
     {4002, "IN", 1, kAnyNumber, &In<&ToReal>},
     {4003, "IN", 1, kAnyNumber, &In<&ToDecimal>},
-    {4004, "IN", 1, kAnyNumber, &In<&AsIs>},
+    {4004, "IN", 1, kAnyNumber, &In<&ToText>},
+    {4005, "IN", 1, kAnyNumber, &In<&ToDatetime>},
+    {4006, "IN", 1, kAnyNumber, &In<&ToDuration>},
     {4101, "IFNULL", 2, 0, &IfNull<&ToInteger>},
     {4102, "IFNULL", 2, 0, &IfNull<&ToReal>},
     {4103, "IFNULL", 2, 0, &IfNull<&ToDecimal>},
-    {4104, "IFNULL", 2, 0, &IfNull<&AsIs>},
+    {4104, "IFNULL", 2, 0, &IfNull<&ToText>},
     {4107, "IF", 3, 0, &If<&ToInteger>},
     {4108, "IF", 3, 0, &If<&ToReal>},
     {4109, "IF", 3, 0, &If<&ToDecimal>},
-    {4110, "IF", 3, 0, &If<&AsIs>},
+    {4110, "IF", 3, 0, &If<&ToText>},
     {7029, "LENGTH", 1, 0, &Length},
 };
 

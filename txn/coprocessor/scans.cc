@@ -1,6 +1,8 @@
 #include <fmt/core.h>
 
+#include "runtime/fiber/long_work.h"
 #include "txn/coprocessor/executor.h"
+#include "txn/coprocessor/support.h"
 
 // Keys of TinySQL and TiDB: "t", the table's number, then "_r" and the row's number, or "_i", the index's number, its
 // columns, and the row's number. Numbers are eight bytes that compare as they do.
@@ -28,6 +30,7 @@ class TableScan final : public Executor {
   Result<bool> Next(Row& row) override {
     ORRERY_ASSIGN_OR_RETURN(pair_, source_->Next());
     if (!pair_) return false;
+    YieldAfterWork(WorkOfBytes(pair_->value.size()) + forms_.size() / 16);
     const ByteView key = pair_->key;
     if (key.size() != kRowPrefixBytes + kNumberBytes || key.front() != 't' || key.substr(9, 2) != "_r") {
       return StrangeKey(key);
@@ -47,27 +50,29 @@ class TableScan final : public Executor {
 /// The row's number stands behind the columns; in a unique index it is the value, unless a column is null.
 class IndexScan final : public Executor {
  public:
-  IndexScan(size_t columns, std::optional<Column> handle, std::unique_ptr<PairSource> source)
-      : columns_(columns),
+  IndexScan(std::vector<Column> columns, std::optional<Column> handle, std::unique_ptr<PairSource> source)
+      : columns_(std::move(columns)),
         handle_(std::move(handle)),
         source_(std::move(source)),
-        unpacked_(columns + 1),
-        forms_(columns, DatumForm::kOrdered) {
+        unpacked_(columns_.size() + 1),
+        forms_(columns_.size(), DatumForm::kOrdered) {
     if (handle_) forms_.push_back(DatumForm::kOrdered);
   }
 
   Result<bool> Next(Row& row) override {
     ORRERY_ASSIGN_OR_RETURN(pair_, source_->Next());
     if (!pair_) return false;
+    YieldAfterWork(WorkOfBytes(pair_->key.size()) + forms_.size() / 16);
     ByteView key = pair_->key;
     if (key.size() < kIndexPrefixBytes || key.front() != 't' || key.substr(9, 2) != "_i") return StrangeKey(key);
     key.remove_prefix(kIndexPrefixBytes);
     row.assign(forms_.size(), Value());
-    for (size_t i = 0; i < columns_; ++i) {
+    for (size_t i = 0; i < columns_.size(); ++i) {
       ORRERY_ASSIGN_OR_RETURN(row[i], TakeDatum(&key, unpacked_[i]));
+      ORRERY_RETURN_IF_ERROR(columns_[i].Annotate(row[i]));
     }
     if (handle_) {
-      ORRERY_ASSIGN_OR_RETURN(row[columns_], HandleOf(key));
+      ORRERY_ASSIGN_OR_RETURN(row.back(), HandleOf(key));
     }
     return true;
   }
@@ -77,17 +82,21 @@ class IndexScan final : public Executor {
   Result<Value> HandleOf(ByteView rest) {
     int64_t handle = 0;
     if (rest.empty()) {
-      if (pair_->value.size() != kNumberBytes) return StrangeKey(pair_->key);
+      if (pair_->value.size() != kNumberBytes)
+        return Unsupported("a unique index whose value is not a row id of 8 bytes");
       handle = static_cast<int64_t>(Decoder(pair_->value).BigEndian64());
-    } else {
-      ORRERY_ASSIGN_OR_RETURN(const Value value, TakeDatum(&rest, unpacked_[columns_]));
+    }
+    // The row id appears twice if it is also the index's last column.
+    for (bool first = true; !rest.empty(); first = false) {
+      ORRERY_ASSIGN_OR_RETURN(const Value value, TakeDatum(&rest, unpacked_.back()));
       if (value.kind != Value::Kind::kInt && value.kind != Value::Kind::kUnsigned) return StrangeKey(pair_->key);
+      if (!first && value.integer != handle) return Unsupported("an index scan that omits columns before the row id");
       handle = value.integer;
     }
     return handle_->is_unsigned ? Value::Unsigned(static_cast<uint64_t>(handle)) : Value::Int(handle);
   }
 
-  size_t columns_;
+  std::vector<Column> columns_;
   std::optional<Column> handle_;
   std::unique_ptr<PairSource> source_;
   std::optional<StoredPair> pair_;
@@ -108,14 +117,15 @@ Result<std::unique_ptr<Executor>> ScanTable(const tipb::TableScan& scan, const O
 }
 
 Result<std::unique_ptr<Executor>> ScanIndex(const tipb::IndexScan& scan, const OpenPairs& open) {
-  auto columns = static_cast<size_t>(scan.columns_size());
+  std::vector<Column> columns;
+  for (const tipb::ColumnInfo& info : scan.columns()) columns.push_back(Column::Of(info));
   std::optional<Column> handle;
-  if (columns > 0) {
-    Column last = Column::Of(scan.columns(scan.columns_size() - 1));
-    if (last.is_handle) handle = std::move(last);
+  if (!columns.empty() && columns.back().is_handle) {
+    handle = std::move(columns.back());
+    columns.pop_back();
   }
-  if (handle) --columns;
-  return std::unique_ptr<Executor>(std::make_unique<IndexScan>(columns, std::move(handle), open(scan.desc())));
+  return std::unique_ptr<Executor>(
+      std::make_unique<IndexScan>(std::move(columns), std::move(handle), open(scan.desc())));
 }
 
 }  // namespace orrery::cop

@@ -9,7 +9,7 @@ namespace orrery::cop {
 /// What a column of an answer holds.
 struct SqlType {
   ColumnType type = ColumnType::kLongLong;
-  int32_t fraction = 0;  ///< Of times: how many digits there are behind the seconds. Below 0: nobody said.
+  int32_t fraction = 0;  ///< Of times and decimals: the number of fractional digits. Below 0: nobody said.
 };
 
 /// Of each column that the request's last executor gives. Requires: the executors could be made.

@@ -3,6 +3,7 @@
 #include <bit>
 
 #include "runtime/base/assert.h"
+#include "runtime/fiber/long_work.h"
 
 namespace orrery::cop {
 namespace {
@@ -52,10 +53,12 @@ Murmur Murmur::Of(ByteView bytes) {
   return Murmur{.first = a, .second = b + a};
 }
 
-FrequencySketch::FrequencySketch(int32_t depth, int32_t width)
-    : counters_(static_cast<size_t>(depth), std::vector<uint32_t>(static_cast<size_t>(width))) {
+FrequencySketch::FrequencySketch(int32_t depth, int32_t width) {
   ORRERY_ASSERT(depth > 0);
   ORRERY_ASSERT(width > 0);
+  for (int32_t row = 0; row < depth; ++row) {
+    YieldAfterWork(WorkOfBytes(counters_.emplace_back(static_cast<size_t>(width)).size() * sizeof(uint32_t)));
+  }
 }
 
 void FrequencySketch::Add(ByteView value) {
@@ -69,6 +72,7 @@ void FrequencySketch::Tell(tipb::CMSketch& out) const {
   for (const std::vector<uint32_t>& row : counters_) {
     tipb::CMSketchRow& told = *out.add_rows();
     for (const uint32_t counter : row) told.add_counters(counter);
+    YieldAfterWork(WorkOfBytes(row.size() * sizeof(uint32_t)));
   }
 }
 
@@ -78,12 +82,18 @@ void DistinctSketch::Add(ByteView value) {
   hashes_.insert(hash);
   if (hashes_.size() <= hashes_max_) return;
   mask_ = mask_ * 2 + 1;
-  std::erase_if(hashes_, [this](uint64_t kept) { return (kept & mask_) != 0; });
+  std::erase_if(hashes_, [this](uint64_t kept) {
+    YieldAfterWork();
+    return (kept & mask_) != 0;
+  });
 }
 
 void DistinctSketch::Tell(tipb::FMSketch& out) const {
   out.set_mask(mask_);
-  for (const uint64_t hash : hashes_) out.add_hashset(hash);
+  for (const uint64_t hash : hashes_) {
+    out.add_hashset(hash);
+    YieldAfterWork();
+  }
 }
 
 int64_t SortedHistogram::CountInLast() const {

@@ -8,7 +8,7 @@
 #include "runtime/base/bytes.h"
 
 /// What ANALYZE keeps of values instead of the values. SQL servers merge those of all regions, so they are computed
-/// exactly as theirs.
+/// exactly as theirs. The sketches may suspend in any call.
 namespace orrery::cop {
 
 /// 128 bits of MurmurHash3 (x64), seed 0. Public domain, by Austin Appleby.

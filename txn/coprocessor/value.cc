@@ -16,7 +16,7 @@ int Sign(Number a, Number b) {
 
 Decimal AsDecimal(const Value& value) {
   if (value.kind == Kind::kDecimal) return Decimal::Decode(value.bytes);
-  return {value.kind == Kind::kInt ? Decimal::Digits(value.integer) : Decimal::Digits(value.whole), 0};
+  return value.kind == Kind::kInt ? Decimal(value.integer, 0) : Decimal(value.whole, 0);
 }
 
 double AsReal(const Value& value) {
@@ -35,8 +35,12 @@ int CompareNumbers(const Value& a, const Value& b) {
 
 }  // namespace
 
-bool Comparable(const Value& a, const Value& b) {
-  return a.kind == b.kind || (a.number() && b.number());
+const char* TypeName(const Value& value) {
+  constexpr const char* kOfKind[] = {"NULL", "BIGINT", "BIGINT UNSIGNED", "DOUBLE", "VARCHAR", "DECIMAL"};
+  constexpr const char* kOfSubtype[] = {"",    "DATE", "DATETIME", "TIMESTAMP", "TIME",    "ENUM",
+                                        "SET", "BIT",  "CHAR",     "JSON",      "GEOMETRY"};
+  return value.subtype == Value::Subtype::kPlain ? kOfKind[static_cast<size_t>(value.kind)]
+                                                 : kOfSubtype[static_cast<size_t>(value.subtype)];
 }
 
 int Compare(const Value& a, const Value& b) {
@@ -46,8 +50,13 @@ int Compare(const Value& a, const Value& b) {
   return Sign(a.bytes.compare(b.bytes), 0);
 }
 
-KeptRow::KeptRow(const Row& row) : values_(row) {
-  for (const Value& value : row) bytes_size_ += value.bytes.size();
+size_t BorrowedBytes(const Row& row) {
+  size_t bytes = 0;
+  for (const Value& value : row) bytes += value.bytes.size();
+  return bytes;
+}
+
+KeptRow::KeptRow(const Row& row) : values_(row), bytes_size_(BorrowedBytes(row)) {
   bytes_ = std::make_unique<char[]>(bytes_size_);
   char* next = bytes_.get();
   for (Value& value : values_) {

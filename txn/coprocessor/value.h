@@ -20,7 +20,24 @@ struct Value {
     kDecimal,  ///< Bytes as Decimal::Encode writes them.
   };
 
+  /// The SQL type, where the representation alone would mislead a function.
+  enum class Subtype : uint8_t {
+    kPlain,
+    kDate,
+    kDatetime,
+    kTimestamp,  ///< Always in UTC.
+    kDuration,   ///< Nanoseconds.
+    kEnum,
+    kSet,
+    kBit,
+    kChar,
+    kJson,  ///< Bytes in TiDB's binary form.
+    kGeometry,
+  };
+
   Kind kind = Kind::kNull;
+  Subtype subtype = Subtype::kPlain;  ///< kPlain for null.
+  int32_t collation = 0;              ///< Of a string, as CollationOf takes it.
   union {
     int64_t integer = 0;
     uint64_t whole;
@@ -49,15 +66,21 @@ struct Value {
 
   bool null() const { return kind == Kind::kNull; }
   bool number() const { return kind != Kind::kNull && kind != Kind::kBytes; }
+  bool temporal() const { return subtype >= Subtype::kDate && subtype <= Subtype::kDuration; }
+  /// It can be returned and counted, but no function understands its bytes.
+  bool opaque() const { return subtype == Subtype::kJson || subtype == Subtype::kGeometry; }
 };
 
-/// Whether SQL says which of the two is greater: both are numbers, or of one kind.
-bool Comparable(const Value& a, const Value& b);
+/// The name of its SQL type, for error messages.
+const char* TypeName(const Value& value);
 /// Below 0: `a` comes first. Null comes before everything; numbers of all kinds compare as numbers. What is not
 /// comparable has some order, too.
 int Compare(const Value& a, const Value& b);
 
 using Row = std::vector<Value>;
+
+/// The size of all bytes that its values borrow.
+size_t BorrowedBytes(const Row& row);
 
 /// A row that owns its bytes.
 class KeptRow {
