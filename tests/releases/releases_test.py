@@ -1,0 +1,183 @@
+"""Data, capsules and programs of earlier releases with today's build: releases_test.py BUILD VERSION [CLASS.TEST...]"""
+import fcntl
+import os
+import re
+import shutil
+import signal
+import sys
+import tarfile
+import tempfile
+import unittest
+import zlib
+from pathlib import Path
+
+from fixtures import DATA, HOST, REDIS_PORT, REDIS_READS, Site, redis, reserve_addresses, wait_until
+
+BUILD, VERSION = Path(sys.argv[1]).resolve(), sys.argv[2]
+USAGE, STORAGE, REFUSED = 1, 5, 6
+
+
+def contents(folder):
+    return {str(path.relative_to(folder)): zlib.crc32(path.read_bytes())
+            for path in folder.rglob("*") if path.is_file() and path.name != "process.lock"}
+
+
+class Case(unittest.TestCase):
+    def unpack(self, name, program="orrery"):
+        folder = Path(tempfile.mkdtemp(prefix="orrery_releases_"))
+        self.addCleanup(shutil.rmtree, folder)
+        with tarfile.open(DATA / f"{name}.tar.xz") as archive:
+            archive.extractall(folder)
+        site = Site(folder, BUILD / program, BUILD / f"orrery_program_{name[:7]}")
+        self.addCleanup(site.stop)
+        return site
+
+    def assert_serves(self, site, stores):
+        site.start(stores)
+        self.assert_whole(site, stores)
+
+    def assert_whole(self, site, stores):
+        expected = (site.folder / "pairs.txt").read_text()
+        self.assertGreater(expected.count("\n"), 40)
+        self.assertEqual(site.client("dump", stores), expected)
+
+    def assert_refused(self, site, line, code, pattern):
+        before = contents(site.folder)
+        self.assertRegex(site.run(line, code).stderr, pattern)
+        self.assertEqual(contents(site.folder), before, line)
+
+    def await_equal_replicas(self, site):
+        wait_until(lambda: site.run("ctl checksum", None).returncode == 0, "equal replicas")
+
+
+class Format0(Case):
+    def test_every_start_is_refused_and_changes_nothing(self):
+        for name in ("changed", "changed-touched"):
+            site = self.unpack(f"6e614ba-{name}")
+            for line in ("store --id 1", "store --id 2 --new", "store --id 3", "dev --dir .",
+                         f"redis --dir store-2 --address {HOST} --port {REDIS_PORT}"):
+                self.assert_refused(site, line, REFUSED, "6e614ba.*orrery migrate")
+
+    def test_clean_cluster_with_its_old_file_and_program(self):
+        site = self.unpack("6e614ba-clean")
+        before = contents(site.folder / "store-2")
+        site.run("migrate")
+        self.assert_serves(site, "123")
+        site.run("ctl init --timeout 60")
+        site.client("exercise", "123")
+        self.await_equal_replicas(site)
+        self.assertIn("nothing to migrate", site.run("migrate").stdout)
+        self.assertEqual(contents(site.folder / "store-2/format-0"), before)
+
+    def test_acknowledged_writes_that_only_the_logs_hold(self):
+        site = self.unpack("6e614ba-killed")
+        self.assertRegex(site.run("migrate store-2 store-3").stdout, r"\d\d unapplied entries")
+        self.assert_serves(site, "23")
+        # The missing store turns up while the others serve.
+        self.assert_refused(site, "migrate store-1", REFUSED, "no majority")
+        site.run("migrate")
+        site.start("1")
+        site.run("ctl init --timeout 60")
+        self.await_equal_replicas(site)
+        site.stop(names="2")
+        self.assert_whole(site, "13")
+
+    def test_touched_dev_cluster_that_lost_a_store(self):
+        site = self.unpack("6e614ba-killed-touched")
+        config = site.folder / "cluster.toml"
+        config.write_text(re.sub("data_dir.*", "", config.read_text()))
+        shutil.rmtree(site.folder / "store-1")
+        site.run("migrate .")
+        site.spawn("d", "dev --dir .")
+        self.addCleanup(site.stop, signal.SIGTERM)
+        wait_until(lambda: "cluster of 3 stores" in (site.folder / "d.out").read_text(), "the lost store to be replaced")
+        self.assert_whole(site, "123")
+
+    def test_pending_snapshot_import(self):
+        site = self.unpack("6e614ba-changed")
+        before = contents(site.folder / "store-3")
+        self.assertTrue(any(name.startswith("engine.import/") for name in before))
+        self.assertIn("store-3: has the newest log", site.run("migrate store-3 store-4").stdout)
+        self.assert_serves(site, "34")
+        self.assertEqual(contents(site.folder / "store-3/format-0"), before)
+
+    def test_changed_membership_and_a_lagging_store(self):
+        site = self.unpack("6e614ba-changed-touched")
+        shutil.rmtree(site.folder / "store-3")
+        (site.folder / "lagging-3").rename(site.folder / "store-3")
+        self.assert_refused(site, "migrate store-1 store-3", REFUSED, "no majority")
+        self.assertIn("store-1: is no member", site.run("migrate -c cluster.toml store-4").stdout)
+        self.assert_serves(site, "134")
+
+    def test_refusals_change_nothing(self):
+        site = self.unpack("6e614ba-killed")
+        other = self.unpack("6e614ba-changed")
+        shutil.copytree(other.folder / "store-2", site.folder / "other")
+        shutil.copytree(site.folder / "store-1", site.folder / "copy")
+        self.assert_refused(site, "migrate --dry-run", 0, "^$")
+        self.assert_refused(site, "migrate store-1 ./store-1", REFUSED, "no majority.*store 2, store 3")
+        self.assert_refused(site, "migrate store-1 copy", USAGE, "copies of one store")
+        self.assert_refused(site, "migrate store-1 other store-3", REFUSED, "different clusters")
+        self.assert_refused(site, "migrate nowhere", USAGE, "nowhere")
+        self.assert_refused(site, "migrate store-1/engine", USAGE, "no IDENT")
+        with (site.folder / "store-3/process.lock").open("w") as lock:
+            fcntl.flock(lock, fcntl.LOCK_EX)
+            self.assert_refused(site, "migrate", REFUSED, "store-3 is in use")
+
+    def test_damage_is_named(self):
+        for name, pattern in (("killed", "*.log"), ("killed-touched", "*.sst"), ("killed", "CURRENT")):
+            site = self.unpack(f"6e614ba-{name}")
+            for path in site.folder.glob(f"store-1/engine/{pattern}"):
+                content = bytearray(path.read_bytes())
+                content[len(content) // 2] ^= 0x40
+                path.write_bytes(content)
+            self.assert_refused(site, "migrate", STORAGE, "store-1")
+
+    def test_interrupted_at_every_step(self):
+        site = self.unpack("6e614ba-killed")
+        before = contents(site.folder / "store-2")
+        preload = {"LD_PRELOAD": str(BUILD / "liborrery_kill_at.so"),
+                   "ASAN_OPTIONS": os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"}
+        for step in ("3/migrate.tmp/PREPARED", "2/migrate.tmp/DECIDED", "1/format-0/engine", "1/MIGRATED", "2/MIGRATED"):
+            site.run("migrate", -signal.SIGKILL, preload | {"KILL_AT_RENAME": step})
+            self.assert_refused(site, "store --id 2", REFUSED, "orrery migrate")
+        site.run("migrate store-2 store-3")
+        self.assert_serves(site, "123")
+        self.await_equal_replicas(site)
+        self.assertEqual(contents(site.folder / "store-2/format-0"), before)
+
+
+class Format1(Case):
+    def test_opens_whole(self):
+        for name in ("clean", "killed"):
+            site = self.unpack(f"00001bd-{name}")
+            replies = (site.folder / "redis.txt").read_bytes()
+            self.assert_refused(site, "migrate", 0, "^$")
+            self.assert_serves(site, "123")
+            self.assertEqual(redis(REDIS_READS), replies)
+            site.client("exercise", "123")
+            site.stop()
+            site.start_redis()
+            self.assertEqual(redis(REDIS_READS), replies)
+            site.stop()
+            self.assertEqual(site.client("embedded-dump", "embedded"), (site.folder / "embedded.txt").read_text())
+
+
+class Programs(Case):
+    def test_version(self):
+        for program in ("orrery", "orrery-sim"):
+            line = Site(BUILD, BUILD / program, BUILD).run("--version").stdout
+            self.assertRegex(line, rf"^{program} {VERSION} \(commit ([0-9a-f]{{12}}(-dirty)?|unknown), data format 1\)$")
+
+    def test_old_capsules_replay(self):
+        site = self.unpack("6e614ba-capsules", "orrery-sim")
+        capsules = sorted(site.folder.iterdir())
+        self.assertEqual(len(capsules), 11)
+        for capsule in capsules:
+            done = site.run(f"replay {capsule.name}", None)
+            self.assertIn(done.returncode, (0, 16), done.stdout + done.stderr)  # 16: its fault is fixed.
+
+
+if __name__ == "__main__":
+    with reserve_addresses():
+        unittest.main(argv=[sys.argv[0], *sys.argv[3:]], verbosity=2)
