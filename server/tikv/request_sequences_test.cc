@@ -1,12 +1,14 @@
 #include <google/protobuf/descriptor.h>
 
 #include <array>
+#include <nlohmann/json.hpp>
 #include <set>
 
 #include "api/limits.h"
 #include "api/proto/reflection.pb.h"
 #include "api/proto/tikvpb.pb.h"
 #include "api/region.h"
+#include "server/door/http/http_fetch.h"
 #include "server/tikv/testing/request_filler.h"
 #include "server/tikv/testing/routing_client.h"
 #include "txn/coprocessor/testing/recorded.h"
@@ -231,6 +233,19 @@ class SequenceRun {
   uint64_t last_start_ = 0;
 };
 
+/// By now region boundaries and service names are arbitrary bytes.
+void CheckPdPagesAreJson(Cluster& cluster) {
+  for (const char* port : {":2379", ":2389", ":2399"}) {
+    for (const std::string name : {"regions", "stores", "members", "health", "status"}) {
+      const Result<HttpResponse> page =
+          FetchPage(cluster.world().RuntimeOf(kClientNode), cluster.world().NameOf(NodeIdOf(StoreId(2))) + port,
+                    "/pd/api/v1/" + name + "?name=%ff", kAnswerBytesMax, Deadline::After(cluster.Now(), seconds(20)));
+      REQUIRE(page.ok());
+      CHECK_MESSAGE(nlohmann::json::accept(page->body), name);
+    }
+  }
+}
+
 /// Moves the safe point past everything that the clients left, and waits for the stores to act on it.
 void CollectAllGarbage(RoutingClient& client) {
   for (const Bytes& name : RequestFiller::ServiceNames()) {
@@ -281,6 +296,7 @@ void RunSequences(uint64_t seed, const Bytes& plan) {
   });
   with_clients(1, [&](RoutingClient& client) {
     run.CoverEveryMethod(client);
+    CheckPdPagesAreJson(cluster);
     CollectAllGarbage(client);
     CheckDataAfterSequences(client);
   });

@@ -1,6 +1,11 @@
 #include "server/tikv/tikv_doors.h"
 
+#include <google/protobuf/descriptor.h>
+
+#include <algorithm>
+
 #include "runtime/fiber/domain.h"
+#include "runtime/fiber/scheduler.h"
 #include "runtime/log.h"
 #include "runtime/runtime.h"
 #include "server/door/grpc/grpc_services.h"
@@ -12,6 +17,16 @@ namespace {
 
 /// No question to the placement driver is larger.
 constexpr size_t kPdMessageBytesMax = size_t{8} << 20;
+
+/// Tools, and the test that sends requests to every method, learn of methods through reflection.
+void AssertMethodsAreDeclared(const GrpcMethods& methods) {
+  for (const std::string& path : methods.Paths()) {
+    std::string name = path.substr(1);
+    std::replace(name.begin(), name.end(), '/', '.');
+    ORRERY_ASSERT_THAT(google::protobuf::DescriptorPool::generated_pool()->FindMethodByName(name) != nullptr,
+                       name + " is missing from api/proto");
+  }
+}
 
 }  // namespace
 
@@ -26,6 +41,7 @@ TikvDoors::TikvDoors(const Parts& parts)
 
 Status TikvDoors::OpenDoor(const char* name, GrpcMethods& methods, GrpcDoorOptions options) {
   AddHealth(methods, stopping_);
+  Scheduler::CallOnMainStack([&] { AssertMethodsAreDeclared(methods); });
   AddReflection(methods);
   const std::string& address = parts_.config.doors.at(name);
   ORRERY_ASSIGN_OR_RETURN(std::unique_ptr<GrpcDoor> door,

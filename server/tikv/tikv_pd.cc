@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "api/proto/schedulerpb.pb.h"
 #include "client/pd_client.h"
 #include "pd/pd_machine.h"
 #include "raft/region/store.h"
@@ -84,9 +85,10 @@ void TikvPd::AddMethods(GrpcMethods& methods) {
   AddRegionMethods(methods);
   AddGarbageMethods(methods);
   if (api_ != TikvApi::kTransactional) return;
-  for (const char* name : {"GetMembers", "Tso", "IsBootstrapped", "AllocID", "GetStore", "GetAllStores", "GetRegion",
-                           "GetPrevRegion", "GetRegionByID", "ScanRegions", "GetClusterConfig", "ScatterRegion",
-                           "GetOperator", "GetGCSafePoint", "UpdateGCSafePoint"}) {
+  const google::protobuf::ServiceDescriptor* aliases =
+      Scheduler::CallOnMainStack([] { return schedulerpb::FileAnchor::descriptor()->file()->service(0); });
+  for (int i = 0; i < aliases->method_count(); ++i) {
+    const std::string& name = aliases->method(i)->name();
     const GrpcMethods::MakeHandler make = *methods.Find(std::string("/pdpb.PD/") + name);
     methods.Add(std::string("/schedulerpb.Scheduler/") + name, make);  // As TinySQL calls it.
   }
