@@ -346,6 +346,7 @@ class StoreNode final : public Node {
                                          return !limits.empty() &&
                                                 limits.Has(RowKey(KeyMode::kTransactional, Keyspace(), place));
                                        }});
+    metrics_.Add([this](MetricsText& text) { redis_->WriteMetrics(text); });
     redis_relay_.emplace(runtime_, NodeIdOf(config_.store), *rpc_client_, *rpc_, redis_->shared().channels);
     return redis_->Open();
   }
