@@ -125,7 +125,8 @@ Result<std::optional<Record>> RecordReader::NextTabSeparated() {
   if (WithoutBlanks(record.key) != record.key || WithoutBlanks(record.value) != record.value) {
     warnings_.emplace("blanks around a key or value are kept; --trim drops them", first_line_);
   }
-  if (SameFieldName(record.key, "key") && SameFieldName(record.value, "value")) {
+  const bool is_title = first_line_ == 1 && record.value.empty();
+  if (is_title || (SameFieldName(record.key, "key") && SameFieldName(record.value, "value"))) {
     warnings_.emplace("this looks like a header but is taken as a record; --skip-lines leaves it out", first_line_);
   }
   return std::optional(std::move(record));

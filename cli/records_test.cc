@@ -138,6 +138,7 @@ TEST_CASE("RecordReader: a spreadsheet's tsv is read by option, and literally wi
       Read(text + "\"b\"\t\"1\t2\n\n3\"\t\n", {.name = "tsv", .skip_lines = 1, .quoted = true, .trim = true});
   CHECK(meant.records == Records{{"a", "x\"y"}, {"b", "1\t2\n\n3"}});
   CHECK(meant.warnings.empty());
+  CHECK(Read("Report\t\na\t1\n", {.name = "tsv"}).warnings.find("--skip-lines") != std::string::npos);
 }
 
 TEST_CASE("TextDecoder: a character may be cut anywhere") {
