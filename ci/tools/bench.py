@@ -1,8 +1,9 @@
-"""ci/bench [embedded|etcd|grpc|redis|transactions|values|ycsb ...]: what Orrery does on real processes and disks. Without a word: all.
+"""ci/bench [embedded|etcd|grpc|loop|redis|transactions|values|ycsb ...]: what Orrery does on real processes and disks. Without a word: all.
 
 transactions: point reads, commits of one and of ten keys, pessimistic updates, by our own client.
 ycsb: the workloads A to F of go-ycsb, raw and transactional, by TiKV's Go client. Needs Go.
 grpc: a store's CPU time for a get, alone and in batches, in turns with nghttpd's for a file of as many bytes.
+loop: the CPU time of the longest turn of a store's event loop, for each kind of load; 2 minutes a round.
 values: bytes written to disk per byte put, with values of 64 KiB that lie with their keys or apart from them, in turns.
 redis: SET and GET of redis-benchmark on three replicas and on one Redis that syncs each write, in turns. `--redis` is the same word.
 etcd: Orrery against etcd, and against RocksDB alone. Three members of etcd and three stores of Orrery, in turns, on the
@@ -14,7 +15,7 @@ embedded: YCSB's workloads on a database within the process and on RocksDB alone
 
 ORRERY_BENCH_SECONDS (measured per point, default 5) and ORRERY_BENCH_ROUNDS (default 3, of etcd and redis) bound the time: with these etcd
 and redis take about 8 minutes each, values 3 and the others 3 together. Results go to
-docs/results/{bench,embedded,grpc,redis,transactions,values,ycsb}/COMMIT.json.
+docs/results/{bench,embedded,grpc,loop,redis,transactions,values,ycsb}/COMMIT.json.
 """
 
 import argparse
@@ -27,6 +28,7 @@ import time
 
 import bench_clients
 import bench_grpc
+import bench_loop
 import bench_redis
 import bench_values
 from common import (BUILD, CPUS, ROOT, DevCluster, Failure, build, capture, choose, fresh_folder, free_ports, must, program,
@@ -296,7 +298,7 @@ def embedded(arguments):
 
 PARTS = {"embedded": embedded, "transactions": bench_clients.transactions, "ycsb": bench_clients.ycsb_workloads,
          "redis": bench_redis.against_redis, "etcd": against_etcd, "values": bench_values.values,
-         "grpc": bench_grpc.against_nghttpd}
+         "grpc": bench_grpc.against_nghttpd, "loop": bench_loop.longest_turns}
 
 
 def main():
