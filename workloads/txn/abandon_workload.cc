@@ -24,16 +24,16 @@ constexpr uint64_t kAbandonFirstLogical = 1 << 17;
 Result<uint64_t> AwaitAbandonedKey(WorkloadClient& client, Keyspace keyspace, const Bytes& key, Deadline deadline) {
   const ManualTransaction observer{.regions = client.transactions->regions(), .keyspace = keyspace};
   while (true) {
-    ORRERY_ASSIGN_OR_RETURN(const kvrpcpb::MvccInfo info, observer.Inspect(key, deadline));
+    const Result<kvrpcpb::MvccInfo> seen = observer.Inspect(key, deadline);
+    if (!seen.ok())
+      return seen.status().Wrap("waiting for garbage collection to unlock key " + Printable(key) + " in keyspace " +
+                                std::to_string(keyspace.id));
+    const kvrpcpb::MvccInfo& info = *seen;
     if (!info.has_lock()) {
       const bool has_value = !info.writes().empty() && info.writes(0).type() == kvrpcpb::Put;
       return has_value ? info.writes(0).commit_ts() : uint64_t{0};
     }
     client.runtime.scheduler.SleepFor(seconds(1));
-    if (deadline.PassedAt(client.runtime.clock.Now())) {
-      return Status(StatusCode::kTimeout, "garbage collection has left the lock on key " + Printable(key) +
-                                              " in keyspace " + std::to_string(keyspace.id));
-    }
   }
 }
 
