@@ -43,7 +43,8 @@ TEST_CASE("Startup: a new cluster serves before any election timeout") {
                        options.region.tick = milliseconds(100);
                      }});
     cluster.world().RunFor(milliseconds(1300 * seed));
-    const Instant began = cluster.Now();
+    Instant began;  // The client reads its clock only when it runs.
+    REQUIRE(cluster.Run([&](KvClient&, AdminClient&) { began = cluster.Now(); }));
     REQUIRE(cluster.Initialise().ok());
     REQUIRE(AwaitClusterServing(cluster, 4, placement) == Status::Ok());
     if (placement) CHECK(cluster.Overview().stores.size() == 4);

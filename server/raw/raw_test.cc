@@ -213,6 +213,7 @@ TEST_CASE("Raw: a deletion of a range that is repeated later deletes nothing tha
 TEST_CASE("Raw: a value lives as long as it was told, is gone for everybody then, and leaves the disk") {
   Cluster cluster;
   REQUIRE(cluster.Initialise().ok());
+  cluster.world().RunFor(seconds(6));  // Past the first sweep, so that a reader is the first to meet the expired row.
   cluster.Run([&](KvClient& kv, AdminClient&) {
     const auto deadline = [&] { return Deadline::After(cluster.Now(), seconds(30)); };
     REQUIRE(kv.Put("brief", "1", deadline(), 3).ok());
