@@ -4,7 +4,8 @@ Steps, each with its share of the time: a campaign (docs/campaigns.md) of all sc
 fuzz targets; mutants, and how small their failures become; the regression capsules on the clean and the broken build;
 checkers; the explorer of raft/core; the models of raft/models; TiKV's Rust and Java clients; coverage; sanitizers;
 benchmarks. A step that fails does not stop the next ones. One whose share is less than it needs at least is left out, and
-the summary says so. Writes build/nightly/summary.md and everything it quotes beside it; what was there goes to
+the summary says so; if earlier steps have used up its share, that is a failure.
+Writes build/nightly/summary.md and everything it quotes beside it; what was there goes to
 build/nightly.previous. build/ledger/ledger.json remembers all nights. Exit code 1 if any step failed.
 """
 
@@ -45,7 +46,8 @@ class Night:
         began = time.monotonic()
         seconds = min(fraction * self.seconds, self.left())
         if seconds < least_seconds:
-            self.rows.append([title, f"left out: its share is {seconds:.0f} s, it needs {least_seconds} s", "0.0"])
+            crowded_out = "FAILED: earlier steps overran; " if fraction * self.seconds >= least_seconds else ""
+            self.rows.append([title, f"{crowded_out}left out: its share is {seconds:.0f} s, it needs {least_seconds} s", "0.0"])
             say(self.rows[-1][1])
             return
         try:
@@ -256,7 +258,7 @@ def main():
     parser.add_argument("minutes", type=float, nargs="?", default=360)
     parser.add_argument("--only", default="", help="steps whose names contain one of these words, comma-separated")
     arguments = parser.parse_args()
-    # Title, part of the budget, seconds it needs at least, what it does with its seconds.
+    # Title, weight in the budget, seconds it needs at least, what it does with its seconds.
     steps = [
         ("regressions", 0.05, 10, lambda seconds: run_logged(["./ci/regressions"], "regressions.log", seconds + 3600)),
         ("campaign", 0.35, 20, lambda seconds: campaign(night, seconds)),
@@ -277,8 +279,9 @@ def main():
     build("release")
     keep_last_night()
     night = Night(arguments.minutes)  # Building comes on top.
-    for title, fraction, least, function in chosen:
-        night.step(title, fraction, least, function)
+    total = sum(step[1] for step in chosen)
+    for title, weight, least, function in chosen:
+        night.step(title, weight / total, least, function)
     write_summary(night)
     for page in ("docs/mutants.md",):
         if (ROOT / page).exists():

@@ -51,6 +51,15 @@ class Steps(unittest.TestCase):
             with self.assertRaises(stop), quietly():
                 nightly.Night(minutes=60).step("first", 0.5, 1, mock.Mock(side_effect=stop))
 
+    def test_a_step_that_others_crowded_out_fails(self):
+        night = nightly.Night(10)
+        with quietly():
+            night.step("needs more than the budget", 0.5, 900, self.fail)
+            self.assertFalse(night.failed())
+            night.began -= 590
+            night.step("would have fitted", 0.5, 60, self.fail)
+        self.assertTrue(night.failed())
+
     def test_a_good_night_has_not_failed(self):
         self.assertFalse(self.night(lambda seconds: None).failed())
 

@@ -79,8 +79,10 @@ def complaint_of_patched(report, signature):
 
 
 def check_clean(score_add, simulator=None):
-    """For ci/test: score_add(good, complaint) for every capsule."""
+    """For ci/test: score_add(good, complaint) for every capsule and every patch."""
     for regression in load():
+        applied = capture(["git", "apply", "--check", regression.patch], timeout=30)
+        score_add(applied.exit_code == 0, f"regression {regression.name}: its patch does not apply: {applied.errors.strip()}")
         try:
             complaint = complaint_of_clean(replay(simulator or program("orrery-sim"), regression.capsule), regression.probes)
         except Failure as failure:

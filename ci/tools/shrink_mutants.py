@@ -140,7 +140,7 @@ def main():
         raise Failure("--jobs and --detections must be at least 1")
     declared_alike()  # Complains before time is spent.
     tree_hash = mutants.prepare_tree()
-    known = mutants.load_results(tree_hash)
+    known = mutants.load_results(tree_hash, mutants.MIX)
     wanted = []
     for mutant in mutants.load_mutants(arguments.only):
         found = known.get(mutant.hash, {}).get("found", [])

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """What ci/shrink-mutants makes of its rows, without building anything."""
+import json
 import pathlib
 import tempfile
 import types
@@ -107,6 +108,22 @@ echo '2 faults (of 18), 3 operations (of 3739), 2212 bytes, 794 runs in 40 s, 33
         self.assertEqual(self.shrink("echo 'no space' >&2; exit 14", self.REPORT)["error"], "exit 14: no space")
         self.assertEqual(self.shrink(self.SHRUNK, "echo 'no capsule' >&2; exit 1")["error"],
                          "disks-7: the replay gave no report (exit 1): no capsule")
+
+
+class Command(unittest.TestCase):
+    def test_it_shrinks_what_the_mutant_run_has_caught(self):
+        mutant = mutants.load_mutants("")[0]
+        found = {"scenario": "disks", "seed": 7, "cpu_seconds": 1}
+        small = row(mutant.name, scenario="disks", seed=7, kinds=["pause"], faults_before=9, operations_before=90, runs=3,
+                    finished=True)
+        with tempfile.TemporaryDirectory() as folder, mock.patch.object(mutants, "WORK", pathlib.Path(folder)), \
+                mock.patch.object(mutants, "prepare_tree", return_value="tree"), \
+                mock.patch.object(shrink_mutants, "shrink", return_value=small) as shrink, \
+                mock.patch.object(shrink_mutants, "write_result"), mock.patch("sys.argv", ["x", "--only", mutant.name]):
+            mutants.results_path("tree", mutants.MIX).write_text(json.dumps({mutant.hash: {"found": [found]}}))
+            mutants.simulator_of("tree", mutant.hash).mkdir(parents=True)
+            self.assertEqual(shrink_mutants.main(), 0)
+        self.assertEqual(shrink.call_args.args[1], found)
 
 
 if __name__ == "__main__":
