@@ -21,11 +21,21 @@ jobs:
       - name: git
         run: apt-get update -q && apt-get install -y -q --no-install-recommends git ca-certificates
       - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0  # ci/lint tells added files from older ones by the history.
       - name: trust the checkout
         run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - uses: actions/setup-go@v5
+        with:
+          go-version-file: tests/clients/go/go.mod
+          cache-dependency-path: tests/clients/go/go.sum
+      - name: toolchains of the Rust and Java clients
+        run: ./ci/deps clients
       - uses: actions/cache@v4
         with:
-          path: ~/.cache/ccache
+          path: |
+            ~/.cache/ccache
+            ~/.cache/orrery
           key: ccache-nightly-${{ github.sha }}
           restore-keys: ccache-
       - name: the ledger of earlier nights

@@ -82,7 +82,7 @@ def main():
     parser = argparse.ArgumentParser(prog="ci/build-time", description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
     parser.add_argument("targets", nargs="*", default=PROGRAMS, help="what is built")
     parser.add_argument("--option", action="append", default=[], metavar="NAME=VALUE",
-                        help="of the build, such as ORRERY_BATCH=1: every source by itself")
+                        help="of the build, such as ORRERY_UNITY=OFF: every source by itself")
     parser.add_argument("--record", action="store_true", help="write docs/results/build-time/COMMIT.json")
     arguments = parser.parse_args()
     section(f"a cold build of {', '.join(arguments.targets)}")

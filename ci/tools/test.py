@@ -1,18 +1,22 @@
-"""ci/test: builds the release preset, runs every test, then a bounded number of simulation seeds.
+"""ci/test: builds the release preset, runs every test, the static checks, a short demo, then simulation seeds.
 
 Each scenario runs its first seeds, some of them twice: two runs of one seed must have one fingerprint. Ends with the line
-"N passed, N failed", which counts tests and seeds. Bounded by ORRERY_TEST_SEEDS (seeds per scenario, default 20) and
-ORRERY_TEST_SEED_SECONDS (no seed begins later than this, default 420; seeds that never began are not counted).
+"N passed, N failed", which counts tests and seeds; ", N skipped" follows if any did not run. A test that lacks its toolchain
+is skipped, but fails with --no-skips, the default where CI=true. Bounded by ORRERY_TEST_SEEDS (seeds per scenario, default 20)
+and ORRERY_TEST_SEED_SECONDS (no seed begins later than this, default 420; seeds that never began count as skipped).
 """
 
 import argparse
 import concurrent.futures
 import os
+import re
 import sys
 import time
 import xml.etree.ElementTree
 
 import regressions
+import static_checks
+from added_files import NoHistory
 from common import (BUILD, CPUS, EXIT_CODES, Failure, build, capture, program, repro, run_main, say, scenario_names, section,
                     simulate, start, stop)
 
@@ -21,8 +25,10 @@ SEED_TIMEOUT = 180
 
 
 class Score:
-    def __init__(self):
+    def __init__(self, may_skip):
+        self.may_skip = may_skip
         self.passed = 0
+        self.skipped = 0
         self.failures = []
 
     def add(self, good, complaint):
@@ -32,9 +38,18 @@ class Score:
             self.failures.append(complaint)
             say(f"FAILED {complaint}")
 
+    def skip(self, what, why):
+        if self.may_skip:
+            self.skipped += 1
+            say(f"SKIPPED {what}: {why}")
+        else:
+            self.add(False, f"{what} did not run: {why}")
 
-def run_ctest(score):
-    folder = BUILD / "release"
+    def last_line(self):
+        return f"{self.passed} passed, {len(self.failures)} failed" + (f", {self.skipped} skipped" if self.skipped else "")
+
+
+def run_ctest(score, folder=BUILD / "release"):
     junit = folder / "ctest.xml"
     junit.unlink(missing_ok=True)
     process = start(["ctest", "--test-dir", folder, "--output-on-failure", "-j", CPUS, "--output-junit", junit])
@@ -46,7 +61,28 @@ def run_ctest(score):
     if not cases:
         raise Failure("ctest found no tests")
     for case in cases:
-        score.add(case.get("status") in ("run", "pass"), f"test {case.get('name')}: {case.get('status')}")
+        skipped = case.find("skipped")
+        # ctest also calls a test skipped whose program is missing.
+        if skipped is not None and skipped.get("message", "").startswith("SKIP_"):
+            reasons = re.findall(r"^skipped: (.*)", case.findtext("system-out", ""), re.MULTILINE)
+            score.skip(f"test {case.get('name')}", "; ".join(reasons) or "see its output")
+        else:
+            score.add(case.get("status") in ("run", "pass"), f"test {case.get('name')}: {case.get('status')}")
+
+
+def run_static_checks(score):
+    for tool in static_checks.TOOLS:
+        try:
+            score.add(static_checks.is_clean(tool), f"ci/lint {tool}")
+        except NoHistory as failure:
+            score.skip(f"ci/lint {tool}", failure)
+        except Failure as failure:
+            score.add(False, f"ci/lint {tool}: {failure}")
+
+
+def run_demo(score):
+    done = capture([sys.executable, "ci/tools/demo.py", "--short"], timeout=900)
+    score.add(done.exit_code == 0, f"ci/demo --short: exit {done.exit_code}\n{done.output}{done.errors}")
 
 
 def check_mutants(score):
@@ -92,6 +128,7 @@ def run_seeds(score, seeds, budget):
             if time.monotonic() > next_line:
                 next_line = time.monotonic() + 10
                 say(f"{number} of {len(jobs)} seeds")
+    score.skipped += skipped
     say(f"{len(jobs) - skipped} seeds of {len(scenario_names())} scenarios, {DOUBLE_RUNS} of each run twice"
         + (f"; {skipped} did not begin within {budget:.0f} s" if skipped else ""))
 
@@ -100,13 +137,19 @@ def main():
     parser = argparse.ArgumentParser(prog="ci/test", description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
     parser.add_argument("--seeds", type=int, default=int(os.environ.get("ORRERY_TEST_SEEDS", "20")))
     parser.add_argument("--seed-seconds", type=float, default=float(os.environ.get("ORRERY_TEST_SEED_SECONDS", "420")))
+    parser.add_argument("--no-skips", action="store_true", default=os.environ.get("CI") == "true",
+                        help="a test that cannot run here fails")
     arguments = parser.parse_args()
 
     section("building")
     build("release")
-    score = Score()
+    score = Score(may_skip=not arguments.no_skips)
     section("tests")
     run_ctest(score)
+    section("static checks of added files")
+    run_static_checks(score)
+    section("the demo, in its short form")
+    run_demo(score)
     section("mutants: every patch still applies")
     check_mutants(score)
     section("regressions: bugs once found stay away")
@@ -117,7 +160,7 @@ def main():
     section("summary")
     for complaint in score.failures:
         say(f"FAILED {complaint.splitlines()[0]}")
-    say(f"{score.passed} passed, {len(score.failures)} failed")
+    say(score.last_line())
     return 1 if score.failures else 0
 
 

@@ -5,9 +5,9 @@ foreach(language IN ITEMS go python)
   add_test(NAME clients_${language}
            COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/clients_test.py $<TARGET_FILE:orrery>
              ${CMAKE_BINARY_DIR}/clients ${language})
-  set_tests_properties(clients_${language} PROPERTIES TIMEOUT 900)
+  set_tests_properties(clients_${language} PROPERTIES TIMEOUT 900 SKIP_RETURN_CODE 77)
 endforeach()
 
 add_test(NAME clients_redis
          COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/redis_test.py $<TARGET_FILE:orrery> ${CMAKE_BINARY_DIR}/clients)
-set_tests_properties(clients_redis PROPERTIES TIMEOUT 300)
+set_tests_properties(clients_redis PROPERTIES TIMEOUT 300 SKIP_RETURN_CODE 77)

@@ -1,7 +1,8 @@
 """TiKV's own client libraries on a cluster of real processes: clients_test.py ORRERY FOLDER go|go-idle|python|rust|java
 
 FOLDER keeps what is built or installed for the next run. Where the toolchain or its packages are not to be had, the test says
-so and counts as passed. The cluster splits its regions at 64 KiB, so the checks meet regions that split. Under the Go program
+so and exits with 77, which counts as skipped; a program that does not compile fails.
+The cluster splits its regions at 64 KiB, so the checks meet regions that split. Under the Go program
 a store is killed, too; the Python libraries give up when a leader has gone. Then the Go program speaks TLS and compresses its
 messages, while a store is stopped in good order. Last, on a cluster that is left in peace, its processes die in the middle of
 commits, and ten of them move money at once. ci/test runs Go and Python; ci/nightly Rust, Java and go-idle, a client that does
@@ -24,29 +25,37 @@ from harness import free_ports, make_certificates  # noqa: E402
 
 PREPARE_SECONDS = 600
 RUN_SECONDS = 300
+SKIPPED = 77  # SKIP_RETURN_CODE in CMakeLists.txt.
 
 
 def skip(why):
     print(f"skipped: {why}")
-    sys.exit(0)
+    sys.exit(SKIPPED)
 
 
-def prepare(command, what, seconds=PREPARE_SECONDS, **options):
+def prepare(command, what, **options):
     """Runs something that needs packages from outside; without them there is no test."""
     try:
-        done = subprocess.run(command, capture_output=True, text=True, timeout=seconds, **options)
+        done = subprocess.run(command, capture_output=True, text=True, timeout=PREPARE_SECONDS, **options)
     except (OSError, subprocess.TimeoutExpired) as error:
         skip(f"{what}: {error}")
     if done.returncode != 0:
         skip(f"{what}: {(done.stderr or done.stdout).strip()[-300:]}")
 
 
+def compile_program(command, language, **options):
+    """Its packages are there, so an error is ours."""
+    if subprocess.run(command, **options).returncode != 0:
+        sys.exit(f"the {language} program does not build")
+
+
 def go_program(folder):
     if shutil.which("go") is None:
         skip("there is no Go here")
+    if shutil.which("openssl") is None:
+        skip("there is no openssl here to make certificates")
     prepare(["go", "mod", "download"], "no Go packages, or too old a Go", cwd=HERE / "go")
-    if subprocess.run(["go", "build", "-o", folder / "accept-go", "."], cwd=HERE / "go").returncode != 0:
-        sys.exit("the Go program does not build")
+    compile_program(["go", "build", "-o", folder / "accept-go", "."], "Go", cwd=HERE / "go")
     return [folder / "accept-go", "-timeout", "20s"], [
         ("raw", ["-run", "^raw"]), ("transactional", ["-run", "^txn"]), ("API V2", ["-v2", "-run", "^raw|^txn_[^p]|^txn_pess"])]
 
@@ -67,8 +76,9 @@ def python_program(folder):
 def rust_program(folder):
     if shutil.which("cargo") is None:
         skip("there is no Rust here")
-    prepare(["cargo", "build", "-q", "--release", "--locked", "--manifest-path", HERE / "rust" / "Cargo.toml", "--target-dir",
-             folder / "rust"], "the Rust program does not build", seconds=3 * PREPARE_SECONDS)
+    manifest = ["--locked", "--manifest-path", HERE / "rust" / "Cargo.toml"]
+    prepare(["cargo", "fetch", "-q", *manifest], "no Rust packages, or too old a Rust")
+    compile_program(["cargo", "build", "-q", "--release", *manifest, "--target-dir", folder / "rust"], "Rust")
     return [folder / "rust" / "release" / "accept-rust"], [("raw", ["raw"]), ("transactional", ["txn"])]
 
 
@@ -76,8 +86,9 @@ def java_program(folder):
     if shutil.which("java") is None or shutil.which("mvn") is None:
         skip("there is no Java or no Maven here")
     made = folder / "java"
-    prepare(["mvn", "-q", "-B", "-f", HERE / "java" / "pom.xml", f"-Dfolder={made}", "package", "dependency:copy-dependencies",
-             f"-DoutputDirectory={made}/lib"], "the Java program does not build")
+    maven = ["mvn", "-q", "-B", "-f", HERE / "java" / "pom.xml", f"-Dfolder={made}"]
+    prepare([*maven, "dependency:copy-dependencies", f"-DoutputDirectory={made}/lib"], "no Java packages")
+    compile_program([*maven, "package"], "Java")
     return ["java", "-cp", f"{made}/accept-java-1.jar:{made}/lib/*", "Accept"], [("raw", ["raw"]), ("transactional", ["txn"])]
 
 
@@ -164,9 +175,6 @@ def run_processes(orrery, program):
 
 
 def run_with_tls(orrery, program):
-    if shutil.which("openssl") is None:
-        print("without TLS: there is no openssl here to make certificates")
-        return 0
     with DevCluster(orrery, tls=True) as cluster:
         stopper = threading.Timer(3, cluster.end_store, [1, signal.SIGTERM])
         stopper.start()

@@ -1,7 +1,7 @@
 """redis-cli, redis-benchmark, redis-py and RQ on a cluster of real processes, of which one is killed meanwhile: redis_test.py ORRERY FOLDER
 
-FOLDER keeps what is installed for the next run. Where a program or a package is not to be had, the test says so; without any
-it counts as passed. All of it ends within two minutes.
+FOLDER keeps what is installed for the next run. Where a program or a package is not to be had, the test says so and
+exits with 77, which counts as skipped. All of it ends within two minutes.
 """
 import os
 import pathlib
@@ -13,7 +13,7 @@ import sys
 import threading
 import time
 
-from clients_test import HERE, PREPARE_SECONDS, DevCluster, prepare
+from clients_test import HERE, DevCluster, prepare, skip
 
 RUN_SECONDS = 60
 
@@ -33,9 +33,6 @@ TYPED = [
 
 def run_cli(address):
     """Every line at the next store."""
-    if shutil.which("redis-cli") is None:
-        print("skipped: redis-cli is not installed (redis-tools)")
-        return 0
     wrong = 0
     addresses = address.split(",")
     for i, (typed, printed) in enumerate(TYPED):
@@ -51,9 +48,6 @@ def run_cli(address):
 
 def run_benchmark(address):
     """A little of it: every command that it knows and we have, also in pipelines."""
-    if shutil.which("redis-benchmark") is None:
-        print("skipped: redis-benchmark is not installed (redis-tools)")
-        return 0
     host, port = address.split(",")[0].rsplit(":", 1)
     tests = "ping,set,get,incr,lpush,rpush,lpop,rpop,sadd,hset,spop,zadd,zpopmin,lrange_100,mset"
     done = subprocess.run(["redis-benchmark", "-h", host, "-p", port, "-t", tests, "-n", "500", "-c", "10", "-P", "4", "-r", "1000",
@@ -87,17 +81,12 @@ def python_with_redis(folder):
     if not python.exists():
         prepare([sys.executable, "-m", "venv", folder / "redis"], "no environment for Python's packages")
     prepare([python, "-m", "pip", "install", "-q", "-r", HERE / "redis" / "requirements.txt"], "no redis-py")
+    prepare([python, "-m", "pip", "install", "-q", "-r", HERE / "redis" / "queue.txt"], "no RQ")
     return python
 
 
 def run_queue(python, cluster):
     """RQ works its jobs off while a store is killed."""
-    try:
-        subprocess.run([python, "-m", "pip", "install", "-q", "-r", HERE / "redis" / "queue.txt"], capture_output=True, check=True,
-                       timeout=PREPARE_SECONDS)
-    except (subprocess.SubprocessError, OSError):
-        print("skipped: the package rq is not to be had")
-        return 0
     killer = threading.Timer(2, cluster.end_store, [1, signal.SIGKILL])
     killer.start()
     code = subprocess.run([python, HERE / "redis" / "queue_accept.py", cluster.redis_addresses()], timeout=RUN_SECONDS + 30).returncode
@@ -108,6 +97,8 @@ def run_queue(python, cluster):
 def main():
     orrery, folder = os.path.abspath(sys.argv[1]), pathlib.Path(sys.argv[2]).resolve()
     folder.mkdir(parents=True, exist_ok=True)
+    if shutil.which("redis-cli") is None or shutil.which("redis-benchmark") is None:
+        skip("redis-tools is not installed")
     with DevCluster(orrery, redis=True) as cluster:
         wrong = run_cli(cluster.redis_addresses()) + run_benchmark(cluster.redis_addresses()) + run_limit(orrery, cluster)
         if wrong:
@@ -118,7 +109,7 @@ def main():
         code = subprocess.run([python, HERE / "redis" / "accept.py", cluster.redis_addresses()],
                               timeout=RUN_SECONDS).returncode
         killer.cancel()
-        return max(code, run_queue(python, cluster))
+        return int(any([code, run_queue(python, cluster)]))
 
 
 if __name__ == "__main__":

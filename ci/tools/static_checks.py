@@ -1,0 +1,59 @@
+"""ci/lint [TOOL...]: clang-tidy, ruff and mypy on the files added after release 00001bd. ci/test runs it too.
+
+clang-tidy and ruff check tests as well; mypy does not. Older files are exempt, also after a move. Exit code 1 on any finding.
+"""
+
+import argparse
+import sys
+
+import clang_tidy
+from added_files import added_files, is_test
+from common import BUILD, CPUS, ROOT, capture, choose, must, run_main, say
+
+RUFF = "ruff==0.6.9"  # Debian 12 has no package of it.
+
+
+def complaints_of(command: list[str], files: list[str]) -> list[str]:
+    if not files:
+        return []  # Without names these tools would check the whole tree.
+    done = capture(command + files, timeout=600)
+    return [] if done.exit_code == 0 else (done.output + done.errors).splitlines() or [f"exit code {done.exit_code}"]
+
+
+def run_ruff(files: list[str]) -> list[str]:
+    programs = BUILD / "tools" / RUFF.replace("==", "-") / "bin"
+    if not (programs / "ruff").exists():
+        must([sys.executable, "-m", "venv", programs.parent], "creating an environment for ruff")
+        must([programs / "python", "-m", "pip", "install", "-q", RUFF], "installing ruff", timeout=600)
+    return complaints_of([str(programs / "ruff"), "check", "--quiet", "--no-cache", "--config", str(ROOT / "ruff.toml")],
+                         [path for path in files if path.endswith(".py")])
+
+
+def run_mypy(files: list[str]) -> list[str]:
+    return complaints_of(["mypy", "--config-file", str(ROOT / "mypy.ini")],
+                         [path for path in files if path.endswith(".py") and not is_test(path)])
+
+
+def run_clang_tidy(files: list[str]) -> list[str]:
+    return clang_tidy.Checker([path for path in files if path.endswith((".cc", ".h"))], clang_tidy.prepare()).findings(CPUS)
+
+
+TOOLS = {"ruff": run_ruff, "mypy": run_mypy, "clang-tidy": run_clang_tidy}
+
+
+def is_clean(tool: str) -> bool:
+    """Prints what the tool finds in the added files."""
+    findings = TOOLS[tool](added_files(ROOT))
+    say("\n".join([*findings, f"{tool}: {len(findings)} findings"]))
+    return not findings
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(prog="ci/lint", description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
+    parser.add_argument("tools", nargs="*", help=f"any of {', '.join(TOOLS)} (default: all)")
+    verdicts = [is_clean(tool) for tool in choose(list(TOOLS), str, ",".join(parser.parse_args().tools), "tool")]
+    return 0 if all(verdicts) else 1
+
+
+if __name__ == "__main__":
+    run_main("ci/lint", main)

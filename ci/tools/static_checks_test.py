@@ -1,0 +1,98 @@
+"""Which files the static checks see, and that each tool rejects a faulty one."""
+import os
+import pathlib
+import subprocess
+import tempfile
+import unittest
+from unittest import mock
+
+import clang_tidy
+import static_checks
+from added_files import NoHistory, added_files
+from common import ROOT
+
+
+class InFolder(unittest.TestCase):
+    def setUp(self):
+        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())).resolve()
+
+    def write(self, name, text):
+        (self.folder / name).write_text(text)
+        return os.path.relpath(self.folder / name, ROOT)
+
+
+def lines(word):
+    return "".join(f"{word} {number} {word}\n" for number in range(100))
+
+
+class AddedFiles(InFolder):
+    def git(self, *words):
+        subprocess.run(["git", "-c", "user.name=test", "-c", "user.email=test@example.invalid", *words], cwd=self.folder,
+                       check=True, capture_output=True)
+
+    def commit(self):
+        self.git("add", "-A")
+        self.git("commit", "-m", "step")
+
+    def setUp(self):
+        super().setUp()
+        self.git("init")
+        self.write("old.h", lines("old"))
+        self.commit()
+        self.git("tag", "release")
+
+    def test_new_files_count_whether_committed_moved_or_untracked(self):
+        self.write("old.h", lines("old") + "changed\n")
+        self.write("new.h", lines("new"))
+        self.commit()
+        self.git("mv", "new.h", "new name.h")
+        self.write("untracked.py", "")
+        self.assertEqual(added_files(self.folder, "release"), ["new name.h", "untracked.py"])
+
+    def test_a_moved_file_stays_old_however_it_changes_later(self):
+        self.git("mv", "old.h", "moved.h")
+        self.commit()
+        self.write("moved.h", lines("rewritten"))
+        self.commit()
+        self.assertEqual(added_files(self.folder, "release"), [])
+        self.write("old.h", lines("another"))
+        self.assertEqual(added_files(self.folder, "release"), ["old.h"])
+
+    def test_a_move_may_leave_a_forwarding_header(self):
+        self.git("mv", "old.h", "moved.h")
+        self.write("old.h", '#include "moved.h"\n')
+        self.commit()
+        self.assertNotIn("moved.h", added_files(self.folder, "release"))
+
+    def test_missing_history_is_not_an_empty_list(self):
+        with self.assertRaisesRegex(NoHistory, "unshallow"):
+            added_files(self.folder, "0123456")
+
+
+class Tools(InFolder):
+    def tidy(self, *files):
+        with mock.patch.object(clang_tidy, "CACHE", self.folder / "cache"):
+            return "\n".join(clang_tidy.Checker(list(files), {}).findings(1))
+
+    def test_ruff_checks_tests_too(self):
+        self.assertIn("F401", "".join(static_checks.run_ruff([self.write("a_test.py", "import os\n")])))
+
+    def test_mypy_wants_annotations_except_in_tests(self):
+        untyped = "def f(x):\n    return x\n"
+        self.assertIn("no-untyped-def", "".join(static_checks.run_mypy([self.write("a.py", untyped)])))
+        self.assertEqual(static_checks.run_mypy([self.write("a_test.py", untyped)]), [])
+
+    def test_clang_tidy_reports_on_chosen_files_only_and_sees_changes(self):
+        header = self.write("a.h", "inline double Half(int x) { return x / 2.0; }\n")
+        source = self.write("a.cc", '#include "a.h"\n')
+        self.assertEqual(self.tidy(source, header), "")
+        self.write("a.h", "inline double Half(int x) { return x / 2; }\n")
+        self.assertEqual(self.tidy(source), "")
+        self.assertIn("bugprone-integer-division", self.tidy(source, header))
+        self.assertIn("bugprone-integer-division", self.tidy(header))
+        self.write("a.h", "no C++\n")
+        self.assertIn("clang-diagnostic-error", self.tidy(source))
+
+
+if __name__ == "__main__":
+    unittest.main()
