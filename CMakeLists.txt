@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
-project(orrery VERSION 0.1.0 LANGUAGES C CXX)
+project(orrery VERSION 0.2.0 LANGUAGES C CXX)
 
 set(CMAKE_CXX_STANDARD 20)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
@@ -10,6 +10,7 @@ set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})
 include(cmake/options.cmake)
 include(cmake/dependencies.cmake)
 include(cmake/precompiled.cmake)
+include(cmake/unity.cmake)
 include(cmake/targets.cmake)
 
 enable_testing()
@@ -28,3 +29,5 @@ file(GLOB areas CONFIGURE_DEPENDS cmake/areas/*.cmake)
 foreach(area IN LISTS areas)
   include(${area})
 endforeach()
+
+orrery_make_batches()

@@ -7,7 +7,7 @@ set(symbols ${CMAKE_CURRENT_SOURCE_DIR}/package.symbols)
 target_link_options(orrery_package PRIVATE -Wl,--version-script=${symbols})
 set_target_properties(orrery_package PROPERTIES
   OUTPUT_NAME orrery EXPORT_NAME orrery LINK_DEPENDS ${symbols} LINKER_LANGUAGE CXX
-  VERSION ${PROJECT_VERSION} SOVERSION ${PROJECT_VERSION_MAJOR}.${PROJECT_VERSION_MINOR})
+  VERSION ${PROJECT_VERSION} SOVERSION 0.1)  # The name that programs linked against any release load.
 target_compile_features(orrery_package INTERFACE cxx_std_20)
 
 # Installed, headers lie side by side in orrery/.
@@ -23,7 +23,7 @@ endforeach()
 include(GNUInstallDirs)
 include(CMakePackageConfigHelpers)
 set(place ${CMAKE_INSTALL_LIBDIR}/cmake/Orrery)
-write_basic_package_version_file(${CMAKE_CURRENT_BINARY_DIR}/OrreryConfigVersion.cmake COMPATIBILITY SameMinorVersion)
+write_basic_package_version_file(${CMAKE_CURRENT_BINARY_DIR}/OrreryConfigVersion.cmake COMPATIBILITY AnyNewerVersion)
 install(TARGETS orrery_package EXPORT Orrery
   LIBRARY DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT package NAMELINK_COMPONENT package
   INCLUDES DESTINATION ${CMAKE_INSTALL_INCLUDEDIR})

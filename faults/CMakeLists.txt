@@ -29,6 +29,7 @@ add_subdirectory(campaign)
 
 # The simulator. The hooks are linked directly, so that their symbols win over the libraries'.
 add_executable(orrery-sim mutants_command/mutants_command.cc replay_command.cc run_command.cc run_frame.cc sim_main.cc)
+orrery_unity(orrery-sim)
 orrery_precompiled(orrery-sim orrery_precompiled)
 target_compile_definitions(orrery-sim PRIVATE ORRERY_SCENARIO_FOLDER="${CMAKE_SOURCE_DIR}/workloads/scenarios")
 target_link_libraries(orrery-sim PRIVATE orrery_sim_interpose orrery_sim_rocks_hooks orrery_campaign orrery_shrink orrery_faults

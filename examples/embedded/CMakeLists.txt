@@ -1,6 +1,6 @@
 cmake_minimum_required(VERSION 3.20)
 project(ledger LANGUAGES CXX)
 
-find_package(Orrery REQUIRED)
+find_package(Orrery 0.1 REQUIRED)
 add_executable(ledger ledger.cc)
 target_link_libraries(ledger Orrery::orrery)

@@ -5,3 +5,4 @@ add_test(NAME lint_self_test COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE
 foreach(name IN ITEMS static_checks skips)
   add_test(NAME ci_${name}_test COMMAND Python3::Interpreter ${CMAKE_SOURCE_DIR}/ci/tools/${name}_test.py)
 endforeach()
+add_test(NAME unity_batches_test COMMAND Python3::Interpreter ${CMAKE_SOURCE_DIR}/cmake/unity_test.py)

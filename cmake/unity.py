@@ -1,0 +1,106 @@
+"""Groups the sources of each target into unity batches: unity.py ROOT FOLDER. See unity.cmake.
+
+Reads FOLDER/sources.txt, one line per target: its name and its sources, separated by semicolons. Writes the batches and
+FOLDER/batches.cmake.
+
+Names in an anonymous namespace stay visible to the later sources of a batch, where they could collide or silently win an
+overload. So a source joins a batch only if it mentions none of them. This relies on clang-format's layout: declarations at
+namespace scope begin in the first column.
+"""
+
+import dataclasses
+import pathlib
+import re
+import sys
+
+BATCH_LINES_MAX = 3000  # Larger batches make a cold build cheaper, and a one-line change dearer.
+# Constants that many sources define by convention, and two that protoc emits. A macro numbers them instead.
+NUMBERED = frozenset({"kCommands", "kPrefix"})
+NUMBERED_BY_PROTOC = frozenset({"schemas", "file_default_instances"})
+
+NOT_CODE = re.compile(r'''R"(\w*)\(.*?\)\1"|"(?:\\.|[^"\\\n])*"|'(?:\\.\w*|[^'\\\n])'|//[^\n]*|/\*.*?\*/''', re.DOTALL)
+ANONYMOUS = re.compile(r"^namespace \{$(.*?)^\}  // namespace$", re.DOTALL | re.MULTILINE)
+STATIC = re.compile(r"^(?:static|constexpr) .*", re.MULTILINE)
+DECLARATION = re.compile(r"^(?:(?:struct|class|union|enum class|enum) (\w+)"
+                         r"|(?!template|static_assert|using|[A-Z_]+\()[\w\[][^=\n]*?[ *&](\w+)(?:\(|\[| =|\{|;)"
+                         r"|([A-Z][a-z]\w*)\()", re.MULTILINE)
+TEMPLATE_ARGUMENTS = re.compile(r"<[^<>;{}\n]*>")
+UNQUALIFIED = re.compile(r"(?<![\w.])(?<!->)(?<!::)[A-Za-z_]\w*")
+
+
+@dataclasses.dataclass
+class Source:
+    path: str
+    lines: int = 0
+    mentions: frozenset[str] = frozenset()
+    # Each file-local name, with its text if it is an alias: an identical alias may be repeated.
+    declares: dict[str, str | None] = dataclasses.field(default_factory=dict)
+    # `using namespace` and macros, which reach every later source.
+    directives: frozenset[str] = frozenset()
+    numbered: frozenset[str] = frozenset()
+
+    def may_follow(self, earlier: "Source") -> bool:
+        shared = (earlier.declares.keys() & self.mentions) - earlier.numbered
+        return earlier.directives <= self.directives and all(
+            earlier.declares[name] is not None and earlier.declares[name] == self.declares.get(name) for name in shared)
+
+
+def parse(path: str, text: str) -> Source:
+    code = NOT_CODE.sub("", text)
+    local = NOT_CODE.sub("", "\n".join(ANONYMOUS.findall(text) + STATIC.findall(code)))
+    while TEMPLATE_ARGUMENTS.search(local):
+        local = TEMPLATE_ARGUMENTS.sub("", local)
+    names = ["".join(groups) for groups in DECLARATION.findall(local)]
+    names += re.findall(r"\bk\w+", " ".join(re.findall(r"^enum (?!class)[^}]*", local, re.MULTILINE)))
+    declares: dict[str, str | None] = dict.fromkeys(names)
+    for alias in re.finditer(r"^(?:using|namespace) (?:[\w:]*::)?(\w+)(?: =[^;]*)?;", code, re.MULTILINE):
+        declares[alias[1]] = alias[0]
+    directives = re.findall(r"^(?:using (?:namespace|enum) (?!std::\w*literals)|#define |#pragma ).*", code, re.MULTILINE)
+    return Source(path, text.count("\n"), frozenset(UNQUALIFIED.findall(code)), declares, frozenset(directives),
+                  NUMBERED.intersection(names))
+
+
+def insert(source: Source, batch: list[Source]) -> bool:
+    """Puts the source behind all that may not follow it, if there is such a place."""
+    if sum(other.lines for other in batch) + source.lines > BATCH_LINES_MAX:
+        return False
+    place = next((index for index, other in enumerate(batch) if not source.may_follow(other)), len(batch))
+    if not all(other.may_follow(source) for other in batch[place:]):
+        return False
+    batch.insert(place, source)
+    return True
+
+
+def plan(sources: list[Source]) -> list[list[Source]]:
+    batches: list[list[Source]] = []
+    for source in sources:
+        if not any(insert(source, batch) for batch in batches):
+            batches.append([source])
+    return batches
+
+
+def text_of(batch: list[Source]) -> str:
+    lines = []
+    for number, source in enumerate(batch):
+        lines += [f"#define {name} {name}_{number}" for name in sorted(source.numbered)]
+        lines.append(f'#include "{source.path}"')
+        lines += [f"#undef {name}" for name in sorted(source.numbered)]
+    return "\n".join(lines) + "\n"
+
+
+def main(root: pathlib.Path, folder: pathlib.Path) -> None:
+    script = []
+    for line in (folder / "sources.txt").read_text(encoding="utf-8").splitlines():
+        target, *paths = line.split(";")
+        sources = [Source(path, numbered=NUMBERED_BY_PROTOC) if path.endswith(".pb.cc")
+                   else parse(path, (root / path).read_text(encoding="utf-8")) for path in paths]
+        for number, batch in enumerate(plan(sources)):
+            file, text = folder / f"{target}_{number}.cc", text_of(batch)
+            if not file.exists() or file.read_text() != text:
+                file.write_text(text)
+            script.append(f'target_sources({target} PRIVATE "${{CMAKE_CURRENT_LIST_DIR}}/{file.name}")\n')
+    (folder / "batches.cmake").write_text("".join(script))
+
+
+if __name__ == "__main__":
+    main(pathlib.Path(sys.argv[1]), pathlib.Path(sys.argv[2]))
