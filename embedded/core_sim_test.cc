@@ -410,6 +410,30 @@ TEST_CASE("Embedded: a large transaction yields, keeps to its bounds, and does n
   CHECK(finished);
 }
 
+TEST_CASE("Embedded: a key that came and went conflicts, also when another key has taken its hash slot") {
+  RecentCommits slots;
+  slots.Note("key", Timestamp(1));
+  int number = 0;
+  while (slots.ChangedSince(std::to_string(number), Timestamp()) != RecentCommits::Answer::kMaybe) ++number;
+  sim::World world({.choices = {.seed = 1}});
+  StatusCode outcome = StatusCode::kOk;
+  const auto story = [&](Core& core) {
+    BufferedTransaction slow(core.Now());
+    CHECK(slow.Put("key", "slow", 0).ok());
+    for (int step = 0; step < 3; ++step) {
+      BufferedTransaction other(core.Now());
+      CHECK((step == 1 ? other.Delete("key") : other.Put(step == 0 ? "key" : std::to_string(number), "v", 0)).ok());
+      CHECK(core.Commit(other.Take()).ok());
+    }
+    outcome = core.Commit(slow.Take()).code();
+  };
+  world.AddNode(NodeId(1),
+                [&](Runtime& runtime) { return std::make_unique<StoryNode>(runtime, CoreOptions(), story); });
+  world.Boot(NodeId(1));
+  world.RunFor(seconds(30));
+  CHECK(outcome == StatusCode::kConflict);
+}
+
 TEST_CASE("Embedded: time goes on after the clock was ahead and is set right, also through restarts") {
   sim::World world({.choices = {.seed = 1}});
   const NodeId node(1);

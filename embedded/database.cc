@@ -37,7 +37,7 @@ embedded::CoreOptions CoreOptionsOf(const DatabaseOptions& options) {
   core.sync = options.sync;
   // Nanoseconds cannot hold more than 292 years, which is as good as forever.
   core.retention = std::min(options.retention, std::chrono::duration_cast<milliseconds>(Duration::max()));
-  core.engine.block_cache_bytes = options.cache_bytes;
+  core.engine.block_cache_bytes = std::min(options.cache_bytes, uint64_t{1} << 40);
   core.engine.write_buffer_bytes = options.write_buffer_bytes;
   core.engine.wal_bytes_max = options.write_buffer_bytes * kLogBuffers;
   return core;
@@ -49,9 +49,9 @@ Status MovedFrom(const char* what) {
 
 Status CheckOptions(const DatabaseOptions& options) {
   if (options.retention < milliseconds::zero()) return Status(StatusCode::kInvalidArgument, "retention is negative");
-  if (options.cache_bytes < (uint64_t{1} << 20) || options.cache_bytes > (uint64_t{1} << 40)) {
+  if (options.cache_bytes < (uint64_t{1} << 20)) {
     return Status(StatusCode::kInvalidArgument,
-                  "cache_bytes is " + std::to_string(options.cache_bytes) + ", it must be between 1 MiB and 1 TiB");
+                  "cache_bytes is " + std::to_string(options.cache_bytes) + ", at least 1 MiB is needed");
   }
   if (options.write_buffer_bytes < (uint64_t{64} << 10) || options.write_buffer_bytes > (uint64_t{4} << 30)) {
     return Status(StatusCode::kInvalidArgument, "write_buffer_bytes is " + std::to_string(options.write_buffer_bytes) +

@@ -39,7 +39,7 @@ struct DatabaseOptions {
   bool sync = true;
   /// For how long what was replaced or deleted can be read with AsOf. 0 keeps nothing and writes less.
   std::chrono::milliseconds retention = std::chrono::minutes(10);
-  /// Memory for what was read from the disk. 1 MiB to 1 TiB.
+  /// Memory for what was read from the disk. At least 1 MiB; no more than 1 TiB is used.
   uint64_t cache_bytes = uint64_t{256} << 20;
   /// Memory for what was written, before it goes into files; up to four times as much may be in use. 64 KiB to 4 GiB.
   uint64_t write_buffer_bytes = uint64_t{32} << 20;

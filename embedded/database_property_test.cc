@@ -93,7 +93,7 @@ class DatabaseModel {
   void RunSession() {
     options_.sync = random_.Chance(0.1);
     options_.retention = OneOf<Millis>({Millis(0), Millis(86'400'000), Millis(int64_t{1} << 58), Millis::max()});
-    options_.cache_bytes = OneOf<uint64_t>({1 << 20, uint64_t{1} << 40});
+    options_.cache_bytes = OneOf<uint64_t>({1 << 20, uint64_t{1} << 40, UINT64_MAX});
     options_.write_buffer_bytes = OneOf<uint64_t>({64 << 10, 1 << 20});
     auto opened = Database::Open(folder_.path(), options_);
     REQUIRE(opened.status().ToString() == "OK");
@@ -313,7 +313,7 @@ TEST_CASE("Database properties: any sequence of calls behaves like a map") {
 TEST_CASE("Database properties: options and paths out of range are refused") {
   const TestFolder folder;
   const DatabaseOptions wrong[] = {{.retention = Millis::min()}, {.retention = Millis(-1)},
-                                   {.cache_bytes = 0},           {.cache_bytes = UINT64_MAX},
+                                   {.cache_bytes = 0},           {.cache_bytes = (1 << 20) - 1},
                                    {.write_buffer_bytes = 0},    {.write_buffer_bytes = UINT64_MAX}};
   for (const DatabaseOptions& options : wrong) CHECK(Database::Open(folder.path(), options).code() == kInvalid);
   for (const std::string& path :

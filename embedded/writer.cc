@@ -117,11 +117,11 @@ void Writer::CommitGroup(std::vector<Waiter>& group) {
 Status Writer::Decide(Write& write) {
   if (write.relies_on) {
     for (const Bytes& key : *write.relies_on) {
-      ORRERY_ASSIGN_OR_RETURN(const bool changed, Changed(key, write.seen));
+      ORRERY_ASSIGN_OR_RETURN(const bool changed, Changed(key, write.seen.at));
       if (changed) return Conflict(key);
     }
     for (const Change& change : write.changes) {
-      ORRERY_ASSIGN_OR_RETURN(const bool changed, Changed(change.key, write.seen));
+      ORRERY_ASSIGN_OR_RETURN(const bool changed, Changed(change.key, write.seen.at));
       if (changed) return Conflict(change.key);
     }
   }
@@ -134,19 +134,15 @@ Status Writer::Decide(Write& write) {
   return Status::Ok();
 }
 
-Result<bool> Writer::Changed(ByteView key, const Moment& since) {
+Result<bool> Writer::Changed(ByteView key, Timestamp since) {
   YieldAfterWork();
-  const RecentCommits::Answer answer = recent_.ChangedSince(key, since.at);
+  const RecentCommits::Answer answer = recent_.ChangedSince(key, since);
   if (answer != RecentCommits::Answer::kMaybe) return answer == RecentCommits::Answer::kYes;
   ORRERY_PROBE(runtime_.probes, "embedded.conflict_looked_up");
   ORRERY_ASSIGN_OR_RETURN(const std::optional<Bytes> current, Current(key));
-  if (!current) {
-    // Absent then and now is no conflict, or any commit beside a large insert would fail it by a shared hash slot.
-    ORRERY_ASSIGN_OR_RETURN(const std::optional<Bytes> then, since.state->snapshot->Get(ColumnFamily::kData, key));
-    return then.has_value();
-  }
+  if (!current) return recent_.MayHaveBeenDeletedSince(key, since);
   ORRERY_ASSIGN_OR_RETURN(const Row row, DecodeRow(*current));
-  return row.commit > since.at;
+  return row.commit > since;
 }
 
 Result<std::optional<Bytes>> Writer::Current(ByteView key) {
@@ -174,7 +170,7 @@ void Writer::Gather(const Write& write, Timestamp commit) {
     } else {
       gathered_.Delete(ColumnFamily::kData, change.key);
     }
-    recent_.Note(change.key, commit);
+    recent_.Note(change.key, commit, /*deletes=*/!change.payload);
   }
   for (const auto& [family, key] : write.useless) gathered_.Delete(family, key);
   if (write.kept_since > options_.kept_since) {

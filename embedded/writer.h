@@ -77,7 +77,7 @@ class Writer {
   void CommitGroup(std::vector<Waiter>& group);
   /// kConflict or an error of the engine. Fills in what the keys hold.
   Status Decide(Write& write);
-  Result<bool> Changed(ByteView key, const Moment& since);
+  Result<bool> Changed(ByteView key, Timestamp since);
   /// The newest row, those of this group included. Suspends.
   Result<std::optional<Bytes>> Current(ByteView key);
   /// May suspend.
