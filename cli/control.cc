@@ -7,6 +7,7 @@
 #include <map>
 #include <memory>
 #include <nlohmann/json.hpp>
+#include <set>
 
 #include "cli/ask_each.h"
 #include "cli/checks.h"
@@ -19,6 +20,8 @@
 #include "cli/table.h"
 #include "client/await_serving.h"
 #include "runtime/clock.h"
+#include "runtime/fiber/domain.h"
+#include "runtime/fiber/scheduler.h"
 #include "server/store_config.h"
 
 namespace orrery::cli {
@@ -31,12 +34,49 @@ struct ControlArguments {
   std::string address;
   bool if_new = false;
   bool no_wait = false;
+  bool wait_for_all = false;
 };
 
-Status AwaitListedStores(Session& session) {
+/// How long `ctl init` gives a listed store to show that it is running.
+constexpr Duration kStartGrace = seconds(3);
+
+/// The listed stores that answer within kStartGrace. Warns of the others.
+std::vector<StoreId> RunningStores(Session& session) {
+  const Instant now = session.runtime.clock.Now();
+  const Deadline grace = Deadline::After(now, std::min(kStartGrace, (session.until.at() - now) / 2));
+  const std::vector<StoreId>& founders = session.cluster.placement.members;
+  std::set<StoreId> running(founders.begin(), founders.end());
+  std::vector<Task> probes;
+  for (const ClusterStore& store : session.cluster.stores) {
+    probes.push_back(session.runtime.domain.Spawn("probe", [&, id = store.id] {
+      while (!running.contains(id) && !grace.PassedAt(session.runtime.clock.Now())) {
+        if (session.admin.Identify(id, grace).ok()) running.insert(id);
+        session.runtime.scheduler.SleepFor(milliseconds(25));
+      }
+    }));
+  }
+  for (Task& probe : probes) probe.Join();
+  for (const ClusterStore& store : session.cluster.stores) {
+    if (!running.contains(store.id)) Print(stderr, "warning: store {} is not running yet\n", store.id.value());
+  }
+  return {running.begin(), running.end()};
+}
+
+/// Scripts may initialise the placement driver first and start the stores afterwards, so only running stores count.
+Status AwaitListedStores(Session& session, bool all) {
+  const ClusterConfig& cluster = session.cluster;
   ClientOptions options = session.client_options();
   std::vector<StoreId> drivers;
-  if (!session.cluster.placement.members.empty()) options.stores = drivers = WhomToAsk(session.cluster);
+  if (!cluster.placement.members.empty()) options.stores = drivers = WhomToAsk(cluster);
+  if (!drivers.empty() && !all) {
+    options.stores = RunningStores(session);
+    const auto holds_data = [&](StoreId store) { return cluster.Find(store)->stores_data; };
+    if (std::count_if(options.stores.begin(), options.stores.end(), holds_data) < cluster.placement.replicas) {
+      Print(stderr, "warning: the cluster serves only once {} stores are running; --wait-for-all waits for that\n",
+            cluster.placement.replicas);
+      return Status::Ok();
+    }
+  }
   return AwaitServing(session.runtime, session.rpc, options, drivers, session.until)
       .Wrap(
           "the cluster is initialised but does not serve yet (repeat this command to wait longer, or give --no-wait)");
@@ -53,7 +93,7 @@ Status Init(Session& session, const ControlArguments& arguments) {
   const Status initialised = session.admin.Initialise(session.cluster.cluster, stores, session.until);
   const bool existed = arguments.if_new && initialised.code() == StatusCode::kAlreadyExists;
   if (!existed) ORRERY_RETURN_IF_ERROR(initialised);
-  if (!arguments.no_wait) ORRERY_RETURN_IF_ERROR(AwaitListedStores(session));
+  if (!arguments.no_wait) ORRERY_RETURN_IF_ERROR(AwaitListedStores(session, arguments.wait_for_all));
   const uint64_t cluster = session.cluster.cluster.value();
   if (arguments.session.json) {
     Print("{}\n", DumpJson({{"cluster", cluster}, {"stores", session.cluster.stores.size()}}));
@@ -262,7 +302,8 @@ void AddControlCommands(CLI::App& app, Action& action) {
 
   CLI::App* init = AddCommand(*control, arguments, action, "init",
                               "Make a cluster of the stores in the file, once, and wait until it serves", Init);
-  init->add_flag("--no-wait", arguments->no_wait, "Do not wait until it serves: some stores are started later");
+  init->add_flag("--wait-for-all", arguments->wait_for_all, "Also wait for stores that are not running yet");
+  init->add_flag("--no-wait", arguments->no_wait, "Do not wait until it serves")->excludes("--wait-for-all");
   init->add_flag("--if-new", arguments->if_new, "Be content if they have belonged to one, with whatever members");
   AddCommand(
       *control, arguments, action, "members", "Who belongs to the cluster",

@@ -36,7 +36,7 @@ def forms(address):
     return {
         **{name: [[]] for name in plain},
         **{name: [["--store", STORE]] for name in by_store},
-        "init": [[], ["--if-new"], ["--no-wait"]],
+        "init": [[], ["--if-new"], ["--no-wait"], ["--wait-for-all"]],
         "add": [["--store", STORE, "--address", addresses]],
         "replace": [["--old", STORE, "--store", STORE, "--address", addresses]],
         "member replace": [["--old", STORE, "--store", STORE]],

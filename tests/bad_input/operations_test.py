@@ -74,7 +74,9 @@ class Operations(Cluster):
         self.start(1, "--new")
         self.await_ready(1, 503)
         self.ok("ctl", "init", "--no-wait", "-c", self.config)
-        self.refused(UNAVAILABLE, ["does not serve yet", "store 2"], "ctl", "init", "-c", self.config, "--timeout", 2)
+        self.ok("ctl", "init", "-c", self.config)  # Released scripts start their stores only now.
+        self.refused(UNAVAILABLE, ["does not serve yet", "store 2"], "ctl", "init", "--wait-for-all", "-c", self.config,
+                     "--timeout", 2)
         self.init(2)
         self.assertEqual([row["store"] for row in self.ctl("store", "list")], [2])
         self.assertEqual([(row["leader"], row["has_majority"]) for row in self.ctl("region", "list")], 2 * [(2, True)])
