@@ -24,10 +24,4 @@ foreach(folder IN ITEMS
   endif()
 endforeach()
 
-# Sources and tests that span folders, one file per area.
-file(GLOB areas CONFIGURE_DEPENDS cmake/areas/*.cmake)
-foreach(area IN LISTS areas)
-  include(${area})
-endforeach()
-
 orrery_make_batches()

@@ -4,11 +4,12 @@ Reads FOLDER/sources.txt, one line per target: its name and its sources, separat
 FOLDER/batches.cmake.
 
 Names in an anonymous namespace stay visible to the later sources of a batch, where they could collide or silently win an
-overload. So a source joins a batch only if it mentions none of them. This relies on clang-format's layout: declarations at
-namespace scope begin in the first column.
+overload. So a source joins a batch only if it mentions none of them, and if the batch brings in no header that declares one of
+its own. This relies on clang-format's layout: declarations at namespace scope begin in the first column.
 """
 
 import dataclasses
+import functools
 import pathlib
 import re
 import sys
@@ -38,26 +39,47 @@ class Source:
     # `using namespace` and macros, which reach every later source.
     directives: frozenset[str] = frozenset()
     numbered: frozenset[str] = frozenset()
+    # What the project's headers that it includes declare.
+    imports: frozenset[str] = frozenset()
 
     def may_follow(self, earlier: "Source") -> bool:
+        if any(alias is None and name in earlier.imports and name not in self.imports for name, alias in self.declares.items()):
+            return False
         shared = (earlier.declares.keys() & self.mentions) - earlier.numbered
         return earlier.directives <= self.directives and all(
             earlier.declares[name] is not None and earlier.declares[name] == self.declares.get(name) for name in shared)
 
 
-def parse(path: str, text: str) -> Source:
+def declared_names(text: str) -> list[str]:
     code = NOT_CODE.sub("", text)
-    local = NOT_CODE.sub("", "\n".join(ANONYMOUS.findall(text) + STATIC.findall(code)))
-    while TEMPLATE_ARGUMENTS.search(local):
-        local = TEMPLATE_ARGUMENTS.sub("", local)
-    names = ["".join(groups) for groups in DECLARATION.findall(local)]
-    names += re.findall(r"\bk\w+", " ".join(re.findall(r"^enum (?!class)[^}]*", local, re.MULTILINE)))
+    while TEMPLATE_ARGUMENTS.search(code):
+        code = TEMPLATE_ARGUMENTS.sub("", code)
+    enumerators = re.findall(r"\bk\w+", " ".join(re.findall(r"^enum (?!class)[^}]*", code, re.MULTILINE)))
+    return ["".join(groups) for groups in DECLARATION.findall(code)] + enumerators
+
+
+def imported_names(root: pathlib.Path, text: str) -> frozenset[str]:
+    return frozenset().union(*(names_of_header(root, path) for path in re.findall(r'^#include "(.*)"', text, re.MULTILINE)))
+
+
+@functools.cache
+def names_of_header(root: pathlib.Path, path: str) -> frozenset[str]:
+    text = (root / path).read_text(encoding="utf-8") if (root / path).exists() else ""  # Generated ones have their namespaces.
+    return imported_names(root, text).union(declared_names(text))
+
+
+def parse(root: pathlib.Path, path: str) -> Source:
+    if path.endswith(".pb.cc"):
+        return Source(path, numbered=NUMBERED_BY_PROTOC)
+    text = (root / path).read_text(encoding="utf-8")
+    code = NOT_CODE.sub("", text)
+    names = declared_names("\n".join(ANONYMOUS.findall(text) + STATIC.findall(code)))
     declares: dict[str, str | None] = dict.fromkeys(names)
     for alias in re.finditer(r"^(?:using|namespace) (?:[\w:]*::)?(\w+)(?: =[^;]*)?;", code, re.MULTILINE):
         declares[alias[1]] = alias[0]
-    directives = re.findall(r"^(?:using (?:namespace|enum) (?!std::\w*literals)|#define |#pragma ).*", code, re.MULTILINE)
+    directives = re.findall(r"^(?:using (?:namespace|enum) (?!std::\w*literals)|#define |#pragma (?!GCC diagnostic)).*", code, re.MULTILINE)
     return Source(path, text.count("\n"), frozenset(UNQUALIFIED.findall(code)), declares, frozenset(directives),
-                  NUMBERED.intersection(names))
+                  NUMBERED.intersection(names), imported_names(root, text))
 
 
 def insert(source: Source, batch: list[Source]) -> bool:
@@ -92,9 +114,7 @@ def main(root: pathlib.Path, folder: pathlib.Path) -> None:
     script = []
     for line in (folder / "sources.txt").read_text(encoding="utf-8").splitlines():
         target, *paths = line.split(";")
-        sources = [Source(path, numbered=NUMBERED_BY_PROTOC) if path.endswith(".pb.cc")
-                   else parse(path, (root / path).read_text(encoding="utf-8")) for path in paths]
-        for number, batch in enumerate(plan(sources)):
+        for number, batch in enumerate(plan([parse(root, path) for path in paths])):
             file, text = folder / f"{target}_{number}.cc", text_of(batch)
             if not file.exists() or file.read_text() != text:
                 file.write_text(text)

@@ -1,4 +1,6 @@
 """Batching never changes what a name in a source means."""
+import pathlib
+import tempfile
 import unittest
 
 import unity
@@ -9,7 +11,11 @@ def local(text):
 
 
 def plan(**texts):
-    return unity.plan([unity.parse(name, text) for name, text in texts.items()])
+    with tempfile.TemporaryDirectory() as folder:
+        root = pathlib.Path(folder)
+        for name, text in texts.items():
+            (root / name).write_text(text)
+        return unity.plan([unity.parse(root, name) for name in texts if name != "header"])
 
 
 def batches(**texts):
@@ -26,6 +32,9 @@ class Batches(unittest.TestCase):
     def test_a_local_overload_is_not_visible_to_other_callers(self):
         for declaration in (local("int F(int);"), "static int F(int);", "static std::string F(int);"):
             self.assertEqual(batches(a=declaration, b="int G() { return F(1); }"), ["ba"], declaration)
+
+    def test_a_local_name_meets_no_header_of_another_source(self):
+        self.assertEqual(batches(header="int F();", a='#include "header"', b=local("int F();")), ["ba"])
 
     def test_members_comments_and_strings_are_no_mentions(self):
         self.assertEqual(batches(a=local("int F();"), b='void G() { x.F(); y->F("F"); }  // F'), ["ab"])

@@ -19,6 +19,7 @@ orrery_test(orrery_embedded_sim_test
   LIBRARIES orrery_sim_rocks_hooks orrery_embedded orrery_storage_testing orrery_sim orrery_check)
 orrery_test(orrery_database_test
   SOURCES database_test.cc
+    database_property_test.cc
   LIBRARIES orrery_database)
 
 include(package.cmake)

@@ -39,12 +39,23 @@ orrery_library(orrery_redis
     redis/service.cc redis/session.cc redis/session_commands.cc redis/set_commands.cc redis/shared.cc redis/sort_commands.cc
     redis/sorted_set.cc redis/sorted_set_commands.cc redis/sorted_set_unions.cc redis/stream.cc redis/stream_commands.cc
     redis/string_commands.cc redis/subscriptions.cc redis/sweeper.cc
-  LIBRARIES orrery_client orrery_embedded orrery_redis_door fmt::fmt)
+  LIBRARIES orrery_client orrery_embedded orrery_redis_door orrery_http fmt::fmt)
 orrery_test(orrery_redis_test
   SOURCES
     redis/arguments_test.cc redis/collections_test.cc redis/layout_test.cc redis/redis_fixture.cc redis/redis_node_test.cc
     redis/redis_test.cc redis/relay_test.cc redis/sorted_set_test.cc redis/value_size_test.cc
   LIBRARIES orrery_sim_rocks_hooks orrery_redis orrery_client_testing orrery_sim)
+orrery_test(orrery_redis_limits_test
+  SOURCES redis/limits_test.cc redis/property_test.cc redis/service_fixture.cc
+  LIBRARIES orrery_sim_rocks_hooks orrery_redis orrery_client_testing orrery_sim orrery_workloads)
+
+# What a build is made of. A new commit recompiles one generated file of a few lines.
+set(build_id ${CMAKE_BINARY_DIR}/gen/server/build_id.cc)
+add_custom_target(orrery_build_id_text
+  COMMAND Python3::Interpreter ${CMAKE_SOURCE_DIR}/faults/capsule/build_id.py ${CMAKE_SOURCE_DIR} ${build_id}
+  BYPRODUCTS ${build_id} COMMENT "build id" VERBATIM)
+orrery_library(orrery_version SOURCES version.cc ${build_id})
+add_dependencies(orrery_version orrery_build_id_text)
 
 # A whole store.
 orrery_library(orrery_server
@@ -57,6 +68,7 @@ orrery_library(orrery_server
     tikv/v2_keys.cc traffic/key_limits.cc traffic/traffic.cc
     txn/cluster_waits.cc txn/coprocessor.cc txn/driver_api.cc txn/ends.cc txn/garbage_collector.cc txn/inspection.cc txn/messages.cc
     txn/ranges.cc txn/reads.cc txn/transactions.cc txn/txn_driver.cc txn/txn_service.cc txn/writes.cc
+    readiness.cc tikv/visible_errors.cc
   LIBRARIES
     orrery_region_proto orrery_store_config orrery_pd_api orrery_client orrery_kv_api orrery_txn orrery_coprocessor orrery_kv orrery_region
     orrery_rpc orrery_http orrery_grpc orrery_redis orrery_tikv_proto nlohmann_json::nlohmann_json)
@@ -74,4 +86,10 @@ orrery_test(orrery_cluster_test
     cluster_test.cc split_test.cc placement_test.cc sleep_test.cc status_test.cc region_weight_test.cc raw/raw_test.cc
     tikv/coprocessor_stream_test.cc tikv/random_requests_test.cc tikv/tikv_doors_test.cc
     traffic/key_limits_test.cc traffic/space_saving_test.cc traffic/traffic_test.cc txn/client_test.cc txn/sql_test.cc txn/txn_test.cc value_size_test.cc
+    startup_test.cc raw/mixed_batch_test.cc txn/garbage_collection_test.cc txn/large_requests_test.cc
   LIBRARIES orrery_sim_rocks_hooks orrery_cluster_fixture orrery_coprocessor_testing orrery_grpc_test_client orrery_storage_testing)
+orrery_test(orrery_tikv_test
+  SOURCES
+    tikv/fair_locking_test.cc tikv/refusals_test.cc tikv/request_sequences_test.cc
+    tikv/timestamp_forwarding_test.cc tikv/testing/request_filler.cc tikv/testing/routing_client.cc
+  LIBRARIES orrery_sim_rocks_hooks orrery_cluster_fixture orrery_coprocessor_testing orrery_grpc_test_client)

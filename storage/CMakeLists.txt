@@ -4,6 +4,7 @@ orrery_library(orrery_storage
     log_recovery.cc log_store.cc pending_import.cc range_export.cc rocks_core.cc rocks_engine.cc rocks_import.cc
     rocks_iterator.cc rocks_open.cc rocks_options.cc snapshot_chunk.cc store_ident.cc table_check.cc table_layout.cc
     term_index.cc wal_check.cc wal_order_env.cc write_batch.cc
+    data_format.cc
   LIBRARIES orrery_runtime orrery_fiber ${ORRERY_ROCKSDB_LIBRARY}
   PACKAGED)
 
@@ -26,3 +27,10 @@ add_executable(orrery_value_bench value_bench.cc)
 target_link_libraries(orrery_value_bench PRIVATE orrery_storage orrery_real)
 
 orrery_fuzz_target(orrery_stored_fuzz SOURCE fuzz/stored_fuzz.cc LIBRARIES orrery_storage)
+
+# Wraps pthread functions, which the sanitizers need for themselves.
+if(NOT ORRERY_ASAN AND NOT ORRERY_TSAN)
+  orrery_test(orrery_wal_sync_race_test
+    SOURCES wal_sync_race_test.cc
+    LIBRARIES orrery_storage orrery_real ${CMAKE_DL_LIBS})
+endif()

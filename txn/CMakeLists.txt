@@ -17,12 +17,26 @@ orrery_library(orrery_coprocessor
     coprocessor/aggregation.cc coprocessor/analyze.cc coprocessor/chunk.cc coprocessor/columns.cc coprocessor/context.cc coprocessor/conversions.cc coprocessor/dag.cc
     coprocessor/datum.cc coprocessor/decimal.cc coprocessor/expression.cc coprocessor/filters.cc coprocessor/functions.cc coprocessor/scans.cc
     coprocessor/schema.cc coprocessor/sketches.cc coprocessor/value.cc
+    coprocessor/sql_time.cc coprocessor/support.cc
   LIBRARIES orrery_api orrery_fiber orrery_sql_proto fmt::fmt)
 orrery_library(orrery_coprocessor_testing
   SOURCES coprocessor/testing/recorded.cc
+    coprocessor/testing/test_query.cc
   LIBRARIES orrery_coprocessor nlohmann_json::nlohmann_json)
 orrery_test(orrery_coprocessor_test
   SOURCES coprocessor/chunk_test.cc coprocessor/expressions_test.cc coprocessor/generated_test.cc coprocessor/memory_test.cc
     coprocessor/recorded_test.cc
+    coprocessor/exactness_test.cc
   LIBRARIES orrery_coprocessor_testing)
 orrery_fuzz_target(orrery_coprocessor_fuzz SOURCE fuzz/coprocessor_fuzz.cc LIBRARIES orrery_coprocessor)
+
+# The coprocessor's named time zones, from the build machine's tzdata.
+set(zone_table ${CMAKE_BINARY_DIR}/gen/zones/sql_zone_table.inc)
+file(MAKE_DIRECTORY ${CMAKE_BINARY_DIR}/gen/zones)
+file(GLOB zone_database /usr/share/zoneinfo/tzdata.zi)
+add_custom_command(OUTPUT ${zone_table}
+  COMMAND Python3::Interpreter ${CMAKE_SOURCE_DIR}/txn/coprocessor/zone_table.py ${zone_table}
+  DEPENDS ${CMAKE_SOURCE_DIR}/txn/coprocessor/zone_table.py ${zone_database})
+add_custom_target(orrery_zone_table DEPENDS ${zone_table})
+add_dependencies(orrery_coprocessor orrery_zone_table)
+target_include_directories(orrery_coprocessor PRIVATE ${CMAKE_BINARY_DIR}/gen/zones)

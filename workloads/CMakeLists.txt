@@ -9,6 +9,7 @@ orrery_library(orrery_workloads
           txn/claim_workload.cc txn/index_workload.cc txn/isolation_workload.cc txn/on_call_workload.cc txn/package_row.cc
           txn/reread_workload.cc txn/sql_query.cc txn/sql_workload.cc txn/table_row.cc
           txn/transactional_workload.cc values.cc workload.cc
+          txn/abandon_workload.cc
   LIBRARIES orrery_client orrery_check orrery_sql_proto)
 orrery_test(orrery_workloads_test
   SOURCES redis/laws_test.cc timestamp_workload_test.cc txn/package_row_test.cc values_test.cc

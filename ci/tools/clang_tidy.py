@@ -20,7 +20,7 @@ def prepare() -> dict[str, list[str]]:
     """Generates the headers that sources include. Returns the -D and -I options of each source of the build."""
     must(["cmake", "--preset", "clang", "-B", FOLDER, "-DORRERY_PCH=OFF", "-DORRERY_UNITY=OFF"], "configuring for clang-tidy")
     targets = must(["ninja", "-C", FOLDER, "-t", "targets", "all"], "listing targets")
-    must(["ninja", "-C", FOLDER, *re.findall(r"^(gen/\S+\.h): ", targets, re.MULTILINE)], "generating headers")
+    must(["ninja", "-C", FOLDER, *re.findall(r"^(gen/\S+\.(?:h|inc)): ", targets, re.MULTILINE)], "generating headers")
     return {os.path.relpath(entry["file"], ROOT): [word for word in shlex.split(entry["command"]) if word[:2] in ("-D", "-I")]
             for entry in json.loads((FOLDER / "compile_commands.json").read_text())}
 

@@ -81,7 +81,7 @@ def run_static_checks(score):
 
 
 def run_demo(score):
-    done = capture([sys.executable, "ci/tools/demo.py", "--short"], timeout=900)
+    done = capture([sys.executable, "ci/tools/demo.py", "--short", "--no-build"], timeout=900)
     score.add(done.exit_code == 0, f"ci/demo --short: exit {done.exit_code}\n{done.output}{done.errors}")
 
 

@@ -5,4 +5,5 @@ orrery_library(orrery_fiber
   PACKAGED)
 orrery_test(orrery_fiber_test
   SOURCES fiber_bench_test.cc indexed_heap_test.cc kill_test.cc scheduler_test.cc synchronization_test.cc
+    long_work_test.cc
   LIBRARIES orrery_fiber)

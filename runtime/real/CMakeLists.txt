@@ -4,6 +4,7 @@ orrery_library(orrery_real
   SOURCES address.cc connection.cc frame.cc os_random.cc out_queue.cc posix_error.cc real_clock.cc real_disk.cc
     real_log.cc real_network.cc real_offload.cc real_process.cc real_rocks_host.cc real_stream.cc
     tls_identity.cc tls_stream.cc twin_watch.cc
+    dialer.cc turn_meter.cc
   LIBRARIES orrery_runtime orrery_fiber spdlog::spdlog Threads::Threads OpenSSL::SSL ${ORRERY_ROCKSDB_LIBRARY}
   PACKAGED)
 
@@ -12,9 +13,13 @@ orrery_library(orrery_test_certificates SOURCES test_certificates.cc LIBRARIES o
 orrery_test(orrery_real_test
   SOURCES address_test.cc frame_test.cc out_queue_test.cc real_disk_test.cc real_network_test.cc real_process_test.cc
     tls_stream_test.cc twin_watch_test.cc
+    event_loop_test.cc turn_meter_test.cc
   LIBRARIES orrery_real orrery_test_certificates)
 
 add_executable(orrery_echo_bench echo_bench.cc)
 target_link_libraries(orrery_echo_bench PRIVATE orrery_real)
 
 orrery_fuzz_target(orrery_real_frame_fuzz SOURCE fuzz/frame_fuzz.cc LIBRARIES orrery_real)
+
+# A program of its own: it replaces getaddrinfo.
+orrery_test(orrery_dialer_test SOURCES dialer_test.cc LIBRARIES orrery_real ${CMAKE_DL_LIBS})

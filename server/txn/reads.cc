@@ -151,6 +151,11 @@ Result<RegionSnapshot> TxnService::TakePresent(const Call& call, Timestamp at) {
   return Accept(call, at, PresentState{.snapshot = peer->Snapshot(), .safe = SafePoint(*peer)});
 }
 
+// GCC 12 warns of the Status alternative in the move of a Result that holds a value.
+#pragma GCC diagnostic push
+#ifndef __clang__
+#pragma GCC diagnostic ignored "-Wmaybe-uninitialized"
+#endif
 Result<RegionSnapshot> TxnService::TakeSnapshot(const Call& call, Timestamp at) {
   if (call.region() == kPdRegion) return Status(StatusCode::kInvalidArgument, "the region holds no data");
   ORRERY_ASSIGN_OR_RETURN(Peer* const peer, FindAddressed(store_, call.context));
@@ -165,6 +170,7 @@ Result<RegionSnapshot> TxnService::TakeSnapshot(const Call& call, Timestamp at) 
   ORRERY_RETURN_IF_ERROR(state.status());
   return Accept(call, at, *std::move(state));
 }
+#pragma GCC diagnostic pop
 
 Status TxnService::Get(Call& call, const kvrpcpb::GetRequest& request, kvrpcpb::GetResponse& response) {
   ORRERY_RETURN_IF_ERROR(CheckTxnKey(request.key()));

@@ -170,7 +170,7 @@ def run_processes(orrery, program):
     """These checks take seconds. None depends on time, so their limit is only there to end one that hangs."""
     with DevCluster(orrery) as cluster:
         checks = [subprocess.Popen([*program, "-timeout", "120s", "-run", name, cluster.address("transactional")])
-                  for name in ("^processes_that_die", "^processes_ten")]
+                  for name in ("^processes_that_die", "^processes_ten", "^calm_")]
         return any([check.wait() for check in checks])
 
 
