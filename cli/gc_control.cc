@@ -1,5 +1,6 @@
 #include <fmt/core.h>
 
+#include <algorithm>
 #include <charconv>
 #include <cmath>
 #include <nlohmann/json.hpp>
@@ -98,6 +99,10 @@ Status RemoveService(const PdSession& session, bool base64) {
   if (base64) {
     ORRERY_ASSIGN_OR_RETURN(order.service, DecodeBase64(session.arguments.service));
   }
+  ORRERY_ASSIGN_OR_RETURN(const GcOverview before, session.Ask<GcOverview>(PdAdminMethod::kGc));
+  if (std::ranges::count(before.services, order.service, &ServiceOverview::service) == 0) {
+    Print(stderr, "warning: there is no service {}\n", Printable(order.service));
+  }
   ORRERY_ASSIGN_OR_RETURN(const GcOverview gc,
                           session.Ask<GcOverview>(PdAdminMethod::kServiceSafePoint, EncodePd(order)));
   return PrintGc(session, gc);
@@ -112,9 +117,11 @@ void AddGcCommands(CLI::App& control, Action& action, const std::shared_ptr<PdAr
                ListGc);
   CLI::App* set = AddPdCommand(*noun, action, arguments, "set",
                                "Keep versions for a --service, or raise the cluster's safe point", SetGc);
-  set->add_option("--service", arguments->service, "Who needs old versions: a backup, say");
+  set->add_option("--service", arguments->service, "Who needs old versions: a backup, say")
+      ->check([](const std::string& name) { return name.empty() ? "the name is empty" : ""; });
   set->add_option("--safe-point", arguments->safe_point, "A timestamp, or \"now\"")->capture_default_str();
   set->add_option("--ttl", arguments->seconds, "Seconds for which the service's safe point counts")
+      ->needs("--service")  // Without it the command releases versions instead of keeping them.
       ->check(CLI::Range(1.0, 1e9))
       ->capture_default_str();
   const auto base64 = std::make_shared<bool>(false);

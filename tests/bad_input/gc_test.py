@@ -1,4 +1,4 @@
-"""`ctl gc` with service names that are not text."""
+"""`ctl gc` with service names that are missing or not text."""
 import base64
 import json
 import os
@@ -24,6 +24,13 @@ class Gc(harness.Cluster):
         self.assertEqual(base64.b64decode(encoded), name)
         left = json.loads(self.gc("remove", "--base64", "--service", encoded, "-o", "json"))
         self.assertEqual(left["services"], [])
+
+    def test_a_hold_without_a_name_releases_nothing(self):
+        self.boot()
+        for words in (["--ttl", 60], ["--service", ""]):
+            self.refused(harness.USAGE, ["--service"], "ctl", "gc", "set", *words, "-c", self.config)
+        listed = json.loads(self.gc("list", "-o", "json"))
+        self.assertLess(listed["safe_point"] >> 18, listed["now_ms"] - 500_000)
 
 
 if __name__ == "__main__":
