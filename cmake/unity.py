@@ -42,8 +42,11 @@ class Source:
     # What the project's headers that it includes declare.
     imports: frozenset[str] = frozenset()
 
+    def meets_header_of(self, other: "Source") -> bool:
+        return any(alias is None and name in other.imports and name not in self.imports for name, alias in self.declares.items())
+
     def may_follow(self, earlier: "Source") -> bool:
-        if any(alias is None and name in earlier.imports and name not in self.imports for name, alias in self.declares.items()):
+        if self.meets_header_of(earlier) or earlier.meets_header_of(self):
             return False
         shared = (earlier.declares.keys() & self.mentions) - earlier.numbered
         return earlier.directives <= self.directives and all(

@@ -34,7 +34,7 @@ class Batches(unittest.TestCase):
             self.assertEqual(batches(a=declaration, b="int G() { return F(1); }"), ["ba"], declaration)
 
     def test_a_local_name_meets_no_header_of_another_source(self):
-        self.assertEqual(batches(header="int F();", a='#include "header"', b=local("int F();")), ["ba"])
+        self.assertEqual(batches(header="int F();", a='#include "header"', b=local("int F();")), ["a", "b"])
 
     def test_members_comments_and_strings_are_no_mentions(self):
         self.assertEqual(batches(a=local("int F();"), b='void G() { x.F(); y->F("F"); }  // F'), ["ab"])

@@ -422,7 +422,7 @@ TEST_CASE("Embedded: a key that came and went conflicts, also when another key h
     CHECK(slow.Put("key", "slow", 0).ok());
     for (int step = 0; step < 3; ++step) {
       BufferedTransaction other(core.Now());
-      CHECK((step == 1 ? other.Delete("key") : other.Put(step == 0 ? "key" : std::to_string(number), "v", 0)).ok());
+      CHECK((step == 1 ? other.Erase("key") : other.Put(step == 0 ? "key" : std::to_string(number), "v", 0)).ok());
       CHECK(core.Commit(other.Take()).ok());
     }
     outcome = core.Commit(slow.Take()).code();

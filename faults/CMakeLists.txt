@@ -19,7 +19,7 @@ orrery_library(orrery_faults
     liveness_watch.cc membership_law.cc nemesis.cc operation_feed.cc oracles.cc outcome_watch.cc raft_laws.cc read_law.cc recording.cc region_laws.cc region_operator.cc
     replay_verdict.cc run_plan.cc signature.cc sim_cluster.cc simulation.cc simulation_report.cc steady_writer.cc stranger.cc table_rot.cc
     unknown_law.cc tikv/api_v2.cc tikv/grpc_line.cc tikv/tikv_methods.cc tikv/tikv_network.cc
-  LIBRARIES orrery_grpc_test_client orrery_capsule orrery_server orrery_sim nlohmann_json::nlohmann_json)
+  LIBRARIES orrery_grpc_test_client orrery_capsule orrery_process orrery_server orrery_sim nlohmann_json::nlohmann_json)
 orrery_test(orrery_faults_test
   SOURCES capsule_replay_test.cc failed_write_law_test.cc fault_resolver_test.cc garbage_test.cc liveness_laws_test.cc liveness_watch_test.cc
     membership_law_test.cc oracles_test.cc raft_laws_test.cc read_law_test.cc region_laws_test.cc signature_test.cc sim_cluster_test.cc unknown_law_test.cc
