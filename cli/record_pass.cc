@@ -17,6 +17,11 @@ size_t SizeOf(const Record& record) {
   return record.key.size() + record.value.size();
 }
 
+/// A record that is too large is named by its key, like one that the cluster refuses.
+Status ReadError(const Status& status, const std::string& path) {
+  return status.code() == StatusCode::kTooLarge ? status : status.Wrap(path);
+}
+
 }  // namespace
 
 Result<uint64_t> RecordPass::Count() {
@@ -25,7 +30,7 @@ Result<uint64_t> RecordPass::Count() {
   RecordReader reader(input, options_.format);
   for (uint64_t count = 0;; ++count) {
     const Result<std::optional<Record>> record = reader.Next();
-    if (!record.ok()) return record.status().Wrap(options_.path);
+    if (!record.ok()) return ReadError(record.status(), options_.path);
     if (!record->has_value()) return count;
   }
 }
@@ -38,7 +43,7 @@ Status RecordPass::Run(const Work& work) {
   TaskGroup tasks(session_.runtime.domain, "record", options_.concurrency);
   for (uint64_t ordinal = 0; error_.ok(); ++ordinal) {
     Result<std::optional<Record>> next = reader.Next();
-    if (!next.ok()) Note(next.status().Wrap(options_.path));
+    if (!next.ok()) Note(ReadError(next.status(), options_.path));
     if (!next.ok() || !next->has_value()) break;
     AwaitTurn(**next);
     tasks.Spawn({"record", ordinal}, [&, record = std::move(**next)] {

@@ -77,7 +77,9 @@ Result<std::optional<Record>> RecordReader::Next() {
   record->key.insert(0, format_.prefix);
   if (record->key.empty()) return BadLine(first_line_, "the key is empty");
   for (const Status& valid : {ValidateKey(record->key), ValidateValue(record->value)}) {
-    if (!valid.ok()) return valid.Wrap("line " + std::to_string(first_line_));
+    if (valid.ok()) continue;
+    return Status(valid.code(), "key " + Printable(record->key) + ": " + std::string(valid.message()) + " (line " +
+                                    std::to_string(first_line_) + ")");
   }
   return record;
 }
