@@ -28,6 +28,11 @@ struct Commands::Prewriting {
   bool Any(Kind kind) const {
     return std::any_of(keys.begin(), keys.end(), [&](const Prewritten& key) { return key.kind == kind; });
   }
+  /// A refusal claims that no earlier copy of the request committed. kNotFound if the record that would tell, at or
+  /// after min_commit, may have been collected.
+  Status CheckNeverCommitted() const {
+    return terms.min_commit <= turn.garbage().removed ? turn.CheckRemembered(terms.start) : Status::Ok();
+  }
   std::vector<Bytes> NewKeys() const {
     std::vector<Bytes> row_keys;
     for (size_t i = 0; i < keys.size(); ++i) {
@@ -51,6 +56,7 @@ Result<PrewriteAnswer> Commands::Prewrite(RegionId region, const PrewriteTerms& 
   // Nothing suspends from here until the proposal.
   ORRERY_RETURN_IF_ERROR(prewriting.turn.Check());
   if (!prewriting.refusals.empty()) {
+    ORRERY_RETURN_IF_ERROR(prewriting.CheckNeverCommitted());
     Refusal& first = prewriting.refusals.front();
     if (first.kind == Refusal::Kind::kPessimisticLockMissing && terms.start <= prewriting.turn.garbage().safe) {
       // The garbage collector removes such locks.
@@ -69,10 +75,7 @@ Result<PrewriteAnswer> Commands::Prewrite(RegionId region, const PrewriteTerms& 
   const bool anew = prewriting.Any(Kind::kNewLock) || prewriting.Any(Kind::kChecked);
   if (anew && terms.start <= prewriting.turn.garbage().safe) {
     // It has no lock yet and will get none. But it may have been committed so long ago that no trace is left.
-    // Its commit record would be at or after min_commit.
-    if (terms.min_commit <= prewriting.turn.garbage().removed) {
-      ORRERY_RETURN_IF_ERROR(prewriting.turn.CheckRemembered(terms.start));
-    }
+    ORRERY_RETURN_IF_ERROR(prewriting.CheckNeverCommitted());
     Refusal refusal{.kind = Refusal::Kind::kTooOld, .row_key = mutations.front().row_key, .start = terms.start};
     refusal.min_commit = prewriting.turn.garbage().safe;
     return PrewriteAnswer{.refusals = {std::move(refusal)}};

@@ -280,5 +280,22 @@ TEST_CASE("Garbage collection: an overtaken transaction learns the cause, unless
   });
 }
 
+TEST_CASE("Garbage collection: a late copy of a one-phase commit is undetermined, not a conflict") {
+  GcCluster().Run([](GcClient& client) {
+    kvrpcpb::PrewriteRequest request;
+    request.add_mutations()->set_key("k");
+    request.set_primary_lock("k");
+    request.set_start_version(client.Now().value());
+    request.set_try_one_pc(true);
+    REQUIRE(client.TikvPrewrite(request).one_pc_commit_ts() != 0);
+    client.PutTwice(0, "k");
+    client.Sleep(kGcCycle);
+    REQUIRE(client.State(0, "k") == "1");
+    const kvrpcpb::PrewriteResponse again = client.TikvPrewrite(request);
+    CHECK(again.errors_size() == 0);
+    CHECK(again.region_error().has_undetermined_result());
+  });
+}
+
 }  // namespace
 }  // namespace orrery
