@@ -86,7 +86,7 @@ orrery_test(orrery_cluster_test
     cluster_test.cc split_test.cc placement_test.cc sleep_test.cc status_test.cc region_weight_test.cc raw/raw_test.cc
     tikv/coprocessor_stream_test.cc tikv/random_requests_test.cc tikv/tikv_doors_test.cc
     traffic/key_limits_test.cc traffic/space_saving_test.cc traffic/traffic_test.cc txn/client_test.cc txn/sql_test.cc txn/txn_test.cc value_size_test.cc
-    startup_test.cc raw/mixed_batch_test.cc txn/garbage_collection_test.cc txn/large_requests_test.cc
+    startup_test.cc raw/mixed_batch_test.cc txn/garbage_collection_test.cc txn/large_requests_test.cc txn/crossed_prewrites_test.cc
   LIBRARIES orrery_sim_rocks_hooks orrery_cluster_fixture orrery_coprocessor_testing orrery_grpc_test_client orrery_storage_testing)
 orrery_test(orrery_tikv_test
   SOURCES

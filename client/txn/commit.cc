@@ -235,6 +235,18 @@ Status Commit::PrewriteChunk(const Route& route, std::span<const Bytes> keys, De
       return Status(StatusCode::kTimeout,
                     std::string(answer.message()) + " by transaction " + std::to_string(locks.front().lock_version()));
     }
+    // Optimistic transactions that prewrite in several requests can block each other, unseen by deadlock detection.
+    // Every such cycle has one that waits for a younger one, whose commit would be a conflict anyway.
+    const auto younger = [&](const kvrpcpb::LockInfo& lock) { return lock.lock_version() > plan_->start.value(); };
+    const auto rival = std::find_if(locks.begin(), locks.end(), younger);
+    const bool may_deadlock = plan_->locked.empty() && keys.size() < plan_->mutations.size();
+    if (may_deadlock && rival != locks.end() && clear.ok() && !*clear) {
+      ORRERY_PROBE(parts_.runtime.probes, "client.txn.gave_way");
+      blocked_ = rival->key();
+      gave_way_ = Status(StatusCode::kConflict, "key " + Printable(blocked_) + " is locked by the later transaction " +
+                                                    std::to_string(rival->lock_version()));
+    }
+    ORRERY_RETURN_IF_ERROR(gave_way_);
     if (!clear.ok() || !*clear) parts_.regions.Pause(backoff, lock_patience_);
   }
 }
@@ -268,6 +280,10 @@ Status Commit::GiveUp(const Status& why, Deadline deadline) {
           RollBack(parts.regions, start, std::move(keys), patience).IgnoreError();  // Locks that are left expire.
         });
     if (!begun) ORRERY_PROBE(parts_.runtime.probes, "client.txn.rollback_left_to_others");
+  }
+  if (!gave_way_.ok() && failure_ == TransactionFailure::kNone) {
+    failure_ = TransactionFailure::kConflict;
+    return gave_way_;
   }
   return why.code() == StatusCode::kUnknownOutcome ? Status(StatusCode::kTimeout, std::string(why.message())) : why;
 }

@@ -72,7 +72,8 @@ class Commit {
   std::shared_ptr<CommitPlan> plan_;
   Timestamp newest_for_update_;  ///< Of the plan's locked keys.
   Deadline lock_patience_;       ///< Until then it waits for others' locks: some time is left to end well.
-  Bytes blocked_;                ///< A key that was still locked by others then.
+  Bytes blocked_;                ///< A key that was still locked by others then, or at which it gave way.
+  Status gave_way_;              ///< kConflict once it has, to a younger transaction.
   bool async_ = false;
   bool one_phase_ = false;
   Timestamp minimum_;  ///< No commit at or below it, where a store chooses the timestamp.
