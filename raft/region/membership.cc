@@ -1,5 +1,6 @@
 #include "raft/region/peer.h"
 #include "raft/region/peer_id.h"
+#include "raft/region/store_contacts.h"
 #include "raft/region/transport.h"
 #include "runtime/address_book.h"
 #include "runtime/base/probe.h"
@@ -64,8 +65,8 @@ bool Peer::WasRemoved(PeerId peer) const {
 }
 
 /// A voter that was removed while its store could not be reached campaigns, and so is told. A learner is silent, and
-/// nobody speaks to it any more: it asks now and then. One that waits for its first snapshot only knows who has spoken
-/// to it since the process began.
+/// nobody speaks to it any more: it asks now and then. One that waits for its first snapshot knows no members, and may
+/// claim keys that another region needs here: it asks every store that this one has heard from.
 void Peer::AskWhetherRemoved() {
   if (initialised() && !conf().IsLearner(id())) return;
   if (++unheard_ticks_ < kUnheardElections * context_.raft.election_ticks) return;
@@ -75,7 +76,10 @@ void Peer::AskWhetherRemoved() {
     if (peer != id()) context_.transport.SendQuestion(address.life, region_id(), id());
   }
   if (initialised()) return;
-  for (const auto& [peer, life] : routes_) context_.transport.SendQuestion(life, region_id(), id());
+  if (routes_.empty()) ORRERY_PROBE(context_.runtime.probes, "region.member.asks_after_restart");
+  for (const auto& [store, incarnation] : context_.contacts.senders()) {
+    context_.transport.SendQuestion(StoreLife{store, incarnation}, region_id(), id());
+  }
 }
 
 void Peer::OnQuestion(const StoreLife& from, PeerId asks) {

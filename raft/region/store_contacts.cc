@@ -9,6 +9,7 @@ void StoreContacts::Watch(const StoreLife& store, uint64_t boot) {
 }
 
 void StoreContacts::Heard(const StoreLife& store) {
+  senders_[store.store] = store.incarnation;
   const auto found = contacts_.find(Key(store));
   if (found != contacts_.end()) found->second.silent_ticks = 0;
 }

@@ -30,6 +30,8 @@ class StoreContacts {
   bool empty() const { return contacts_.empty(); }
   /// Those that are watched, ascending.
   std::vector<StoreLife> Watched() const;
+  /// Every store that has sent a frame since the process began, watched or not, as it last called itself.
+  const std::map<StoreId, Incarnation>& senders() const { return senders_; }
 
   struct Due {
     bool ask = false;               ///< Ask everybody now.
@@ -49,6 +51,7 @@ class StoreContacts {
   uint32_t silent_ticks_;
   uint32_t ticks_ = 0;
   std::map<StoreKey, Contact> contacts_;
+  std::map<StoreId, Incarnation> senders_;
 };
 
 }  // namespace orrery
