@@ -9,3 +9,18 @@ orrery_protos(orrery_sql_proto proto/tipb.proto)
 orrery_protos(orrery_grpc_proto proto/health.proto proto/reflection.proto)
 orrery_library(orrery_region_proto SOURCES region_proto.cc LIBRARIES orrery_api orrery_proto)
 orrery_test(api_test SOURCES keys_test.cc limits_test.cc region_test.cc LIBRARIES orrery_api)
+
+# The client-facing messages: what clients link.
+orrery_library(orrery_kv_api
+  SOURCES kv_api.cc kv_api_names.cc
+  SCHEMAS kv.fbs
+  LIBRARIES orrery_api)
+orrery_test(orrery_kv_api_test
+  SOURCES kv_api_test.cc
+  LIBRARIES orrery_kv_api)
+orrery_fuzz_target(orrery_kv_api_fuzz SOURCE fuzz/kv_api_fuzz.cc LIBRARIES orrery_kv_api)
+
+# The messages of the placement driver and of traffic reports.
+orrery_library(orrery_pd_api
+  SOURCES pd_admin_api.cc pd_api.cc pd_reports.cc traffic_api.cc txn_driver_api.cc
+  LIBRARIES orrery_api)

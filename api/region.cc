@@ -81,4 +81,9 @@ Region DecodeRegion(Decoder& decoder) {
   return region;
 }
 
+bool HoldsTransactions(const Region& region) {
+  const Bytes first = RowKey(KeyMode::kTransactional, Keyspace(), "");
+  return region.end.empty() || region.end > first;
+}
+
 }  // namespace orrery

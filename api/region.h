@@ -71,4 +71,7 @@ void EncodeRegion(const Region& region, Encoder& encoder);
 /// Ask the decoder whether it was whole.
 Region DecodeRegion(Decoder& decoder);
 
+/// Whether the region has keys of transactional data.
+bool HoldsTransactions(const Region& region);
+
 }  // namespace orrery

@@ -18,9 +18,9 @@
 #include "cli/commands.h"
 #include "cli/exit_code.h"
 #include "cli/output.h"
+#include "redis/door_name.h"
 #include "runtime/base/status.h"
 #include "runtime/real/real_disk.h"
-#include "server/redis/door_name.h"
 #include "storage/data_format.h"
 
 namespace orrery::cli {

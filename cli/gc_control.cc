@@ -6,12 +6,12 @@
 #include <nlohmann/json.hpp>
 
 #include "api/timestamp.h"
+#include "api/txn_driver_api.h"
 #include "cli/json_bytes.h"
 #include "cli/output.h"
 #include "cli/placement_control.h"
 #include "cli/table.h"
 #include "pd/gc.h"
-#include "server/txn/driver_api.h"
 
 namespace orrery::cli {
 namespace {

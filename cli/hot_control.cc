@@ -7,19 +7,19 @@
 #include <nlohmann/json.hpp>
 
 #include "api/keys.h"
+#include "api/traffic_api.h"
 #include "cli/hot_control.h"
 #include "cli/json_bytes.h"
 #include "cli/output.h"
 #include "cli/pd_session.h"
 #include "cli/table.h"
+#include "redis/layout.h"
 #include "runtime/address_book.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/task_group.h"
 #include "runtime/rpc/rpc_client.h"
 #include "runtime/runtime.h"
-#include "server/redis/layout.h"
 #include "server/store_config.h"
-#include "server/traffic/traffic_api.h"
 
 namespace orrery::cli {
 namespace {

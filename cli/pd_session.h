@@ -6,10 +6,10 @@
 #include <string>
 #include <vector>
 
+#include "api/pd_admin_api.h"
 #include "cli/commands.h"
 #include "cli/session.h"
 #include "client/pd_client.h"
-#include "server/pd_admin_api.h"
 
 namespace orrery::cli {
 
@@ -40,7 +40,7 @@ struct PdSession {
 
   bool json() const { return arguments.session.json; }
   Deadline until() const { return session.until; }
-  /// Asks and decodes: server/pd_admin_api.h.
+  /// Asks and decodes: api/pd_admin_api.h.
   template <class Answer>
   Result<Answer> Ask(RpcMethod method, const Bytes& request = Bytes()) const {
     return pd.Call<Answer>(method, request, session.until);

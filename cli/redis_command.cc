@@ -8,8 +8,8 @@
 #include "cli/input_file.h"
 #include "cli/output.h"
 #include "embedded/database_path.h"
+#include "redis/redis_node.h"
 #include "runtime/real/real_process.h"
-#include "server/redis/redis_node.h"
 
 namespace orrery::cli {
 namespace {

@@ -14,11 +14,11 @@
 #include "cli/session.h"
 #include "cli/tikv_address.h"
 #include "client/pd_client.h"
+#include "redis/door_name.h"
 #include "runtime/address_book.h"
 #include "runtime/real/real_process.h"
 #include "runtime/runtime.h"
 #include "server/node.h"
-#include "server/redis/door_name.h"
 #include "storage/data_format.h"
 
 namespace orrery::cli {

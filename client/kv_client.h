@@ -5,6 +5,7 @@
 #include <string_view>
 #include <vector>
 
+#include "api/kv_api.h"
 #include "api/proto/kvrpcpb.pb.h"
 #include "api/service.h"
 #include "client/backoff.h"
@@ -18,7 +19,6 @@
 #include "runtime/base/random.h"
 #include "runtime/fiber/wait_queue.h"
 #include "runtime/rpc/rpc_types.h"
-#include "server/kv_api.h"
 
 namespace orrery {
 

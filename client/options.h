@@ -2,10 +2,10 @@
 
 #include <vector>
 
+#include "api/kv_api.h"
 #include "runtime/base/ids.h"
 #include "runtime/base/session_window.h"
 #include "runtime/base/time.h"
-#include "server/kv_api.h"
 
 namespace orrery {
 

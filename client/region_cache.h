@@ -4,8 +4,8 @@
 #include <memory>
 #include <vector>
 
+#include "api/kv_api.h"
 #include "client/router.h"
-#include "server/kv_api.h"
 
 namespace orrery {
 

@@ -1,7 +1,7 @@
 #pragma once
 
+#include "api/kv_api.h"
 #include "api/proto/errorpb.pb.h"
-#include "server/kv_api.h"
 
 namespace orrery {
 

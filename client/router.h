@@ -3,8 +3,8 @@
 #include <optional>
 #include <vector>
 
+#include "api/kv_api.h"
 #include "runtime/base/ids.h"
-#include "server/kv_api.h"
 
 namespace orrery {
 

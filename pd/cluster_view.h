@@ -2,9 +2,9 @@
 
 #include <map>
 
+#include "api/pd_reports.h"
 #include "pd/pd_state.h"
 #include "pd/region_map.h"
-#include "pd/reports.h"
 #include "runtime/base/time.h"
 
 namespace orrery {

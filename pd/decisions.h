@@ -3,6 +3,7 @@
 #include <string>
 #include <vector>
 
+#include "api/pd_reports.h"
 #include "pd/pd_state.h"
 
 /// What the leader of the placement driver decides before it proposes: each function looks at the applied state and
@@ -14,14 +15,6 @@ namespace orrery {
 /// The very first command of a cluster. kAlreadyExists if it was founded with other facts.
 Result<PdCommand> DecideInitialise(const PdState& state, ClusterId cluster, uint32_t replicas);
 
-/// A store says who it is, each time it starts.
-struct Registration {
-  ClusterId cluster;
-  StoreLife life;
-  std::string address;
-  std::map<std::string, std::string> doors;
-  std::map<std::string, std::string> labels;
-};
 /// `others_alive`: lives of stores that were heard a moment ago. kWrongTarget (another cluster), kAlreadyExists (the
 /// address is another store's; another life of this store is running), kConflict (the store was removed; this life of
 /// it is over), kUnavailable (not initialised), kInvalidArgument.

@@ -3,32 +3,11 @@
 #include <string>
 #include <vector>
 
-#include "pd/reports.h"
+#include "api/pd_instruction.h"
+#include "api/pd_reports.h"
 #include "runtime/base/ids.h"
 
 namespace orrery {
-
-using OperatorId = StrongId<struct OperatorIdTag>;
-
-/// One thing that the leader of a region is told to do. Members are named by their stores: a region has at most one on
-/// each, and its leader gives them their numbers.
-struct Step {
-  enum class Kind : uint8_t {
-    kAddLearner,      ///< `store` gets a replica without a vote, and catches up.
-    kPromote,         ///< It gets a vote; `instead_of`, if any, loses its own in the same joint change.
-    kRemove,          ///< Its replica goes.
-    kTransferLeader,  ///< It leads. If `instead_of` is given, anybody else than that will do.
-    kSplit,           ///< The region is split at `keys`; without keys, in halves.
-  };
-
-  Kind kind = Kind::kAddLearner;
-  StoreLife store{};
-  StoreLife instead_of{};
-  std::vector<Bytes> keys{};
-  uint64_t version = 0;  ///< kSplit: the version of the region that is split.
-
-  friend bool operator==(const Step&, const Step&) = default;
-};
 
 Step AddLearner(StoreLife store);
 Step Promote(StoreLife store, StoreLife instead_of = {});

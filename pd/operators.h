@@ -11,17 +11,6 @@
 
 namespace orrery {
 
-/// What the leader of a region is told, in answer to its report. It may arrive late and twice: the leader does nothing
-/// unless the region still has this epoch.
-struct Instruction {
-  RegionId region;
-  RegionEpoch epoch;
-  OperatorId by;
-  Step step;
-
-  friend bool operator==(const Instruction&, const Instruction&) = default;
-};
-
 /// The operators under way, at most one for each region, and what became of earlier ones. A step is done when a report
 /// of the region shows it, never because somebody was told to do it. Every operator ends: finished, cancelled or timed
 /// out. Pure: time and reports are told to it.

@@ -5,9 +5,9 @@
 #include <algorithm>
 #include <limits>
 
+#include "redis/door_name.h"
 #include "server/config_knobs.h"
 #include "server/reachable.h"
-#include "server/redis/door_name.h"
 
 namespace orrery {
 namespace {

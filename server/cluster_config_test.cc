@@ -1,6 +1,6 @@
 #include <doctest/doctest.h>
 
-#include "server/redis/door_name.h"
+#include "redis/door_name.h"
 #include "server/store_config.h"
 
 using namespace orrery;

@@ -4,13 +4,13 @@
 #include <array>
 #include <map>
 
+#include "pd/service/pd_leader.h"
 #include "raft/region/store.h"
 #include "runtime/base/metrics.h"
 #include "runtime/process.h"
 #include "runtime/rpc/rpc_server.h"
 #include "runtime/runtime.h"
-#include "server/pd_leader.h"
-#include "server/traffic/traffic.h"
+#include "server/store/traffic/traffic.h"
 
 namespace orrery {
 namespace {

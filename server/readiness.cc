@@ -5,7 +5,7 @@
 #include "runtime/clock.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/runtime.h"
-#include "server/store_agent.h"
+#include "server/store/store_agent.h"
 
 namespace orrery {
 namespace {

@@ -4,10 +4,10 @@
 
 #include <nlohmann/json.hpp>
 
+#include "pd/service/pd_leader.h"
 #include "raft/region/store.h"
 #include "runtime/base/metrics.h"
-#include "server/health_pages.h"
-#include "server/pd_leader.h"
+#include "server/door/http/health_pages.h"
 #include "server/readiness.h"
 #include "server/version.h"
 

@@ -136,7 +136,7 @@ def runs_in_order(simulator, stop_at, jobs, mix, scenarios):
 
 
 def law_of(report):
-    """The name of the law; behind it the class within it, such as the site of an assertion (faults/signature.h)."""
+    """The name of the law; behind it the class within it, such as the site of an assertion (faults/run/signature.h)."""
     return report.get("signature", report["outcome"]).split("/", 1)[-1]
 
 

@@ -3,12 +3,12 @@
 #include <algorithm>
 #include <optional>
 
+#include "api/kv_api.h"
+#include "api/pd_api.h"
 #include "api/timestamp.h"
 #include "client/txn/region_caller.h"
 #include "runtime/clock.h"
 #include "runtime/runtime.h"
-#include "server/kv_api.h"
-#include "server/pd_api.h"
 
 namespace orrery::testing {
 namespace {

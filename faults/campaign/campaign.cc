@@ -18,7 +18,7 @@
 #include "faults/capsule/capsule.h"
 #include "faults/process/interrupt.h"
 #include "faults/process/worker_pool.h"
-#include "faults/scenario.h"
+#include "faults/scenario/scenario.h"
 #include "runtime/base/random.h"
 
 namespace orrery::faults {

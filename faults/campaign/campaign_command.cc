@@ -5,11 +5,11 @@
 #include <CLI/CLI.hpp>
 #include <memory>
 
-#include "faults/amount_check.h"
 #include "faults/campaign/campaign.h"
 #include "faults/campaign/verify_fix.h"
+#include "faults/commands/amount_check.h"
 #include "faults/process/worker_pool.h"
-#include "faults/scenario.h"
+#include "faults/scenario/scenario.h"
 
 namespace orrery::faults {
 namespace {

@@ -58,7 +58,7 @@ Ending EndingOf(const WorkerResult& worker, const WorkerLimits& limits) {
   return {ExitCode::kHarness, "no-report", fmt::format("exit code {}\n{}", worker.exit_code, Tail(worker.errors))};
 }
 
-/// For runs without a report, which says it better (faults/signature.h).
+/// For runs without a report, which says it better (faults/run/signature.h).
 std::string SymptomOf(const SeedResult& result) {
   const std::string name(sim::ExitCodeName(static_cast<ExitCode>(result.exit_code)));
   return result.ok() ? name : name + "/" + result.outcome;

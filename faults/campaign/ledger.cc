@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
-#include "faults/fault_kind.h"
+#include "faults/scenario/fault_kind.h"
 #include "sim/disk/disk_fault.h"
 #include "sim/faults.h"
 #include "sim/sim_probes.h"

@@ -27,7 +27,7 @@ struct SeedResult {
   std::string outcome;      ///< "ok", a law, or how it ended without a report ("cpu-limit").
   std::string words;        ///< For people.
   std::string fingerprint;  ///< Empty if the run did not come to its end.
-  std::string signature;    ///< faults/signature.h, or what the campaign makes of a run without a report.
+  std::string signature;    ///< faults/run/signature.h, or what the campaign makes of a run without a report.
   DoubleRun double_run = DoubleRun::kNone;
   bool confirmed = false;     ///< The campaign's: a failure that its replay showed again.
   double spent_seconds = 0;   ///< The campaign's: CPU time of all runs of this seed.

@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "faults/simulation.h"
+#include "faults/run/simulation.h"
 
 namespace orrery::faults {
 namespace {

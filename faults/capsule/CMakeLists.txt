@@ -1,7 +1,7 @@
 # Files that hold one run: pure.
 orrery_library(orrery_capsule
   SOURCES anchor.cc capsule.cc capsule_check.cc capsule_format.cc capsule_parse.cc cause_hint.cc fault_entry.cc files.cc
-    plain_text.cc ../knob_names.cc ../knobs.cc
+    plain_text.cc ../scenario/knob_names.cc ../scenario/knobs.cc
   LIBRARIES orrery_scenario orrery_store_config orrery_sim orrery_version)
 orrery_test(orrery_capsule_test
   SOURCES capsule_test.cc cause_hint_test.cc files_test.cc

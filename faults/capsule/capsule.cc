@@ -7,7 +7,7 @@
 
 #include "faults/capsule/capsule_check.h"
 #include "faults/capsule/files.h"
-#include "faults/knobs.h"
+#include "faults/scenario/knobs.h"
 #include "server/version.h"
 #include "sim/rocks/rocks_version.h"
 

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "faults/capsule/fault_entry.h"
-#include "faults/scenario.h"
+#include "faults/scenario/scenario.h"
 #include "runtime/base/status.h"
 #include "runtime/base/time.h"
 #include "sim/choices.h"
@@ -32,7 +32,7 @@ BuildId ThisBuild();
 struct Expectation {
   sim::ExitCode exit_code = sim::ExitCode::kOk;
   std::string outcome = "ok";  ///< SimulationReport::outcome.
-  std::string signature;       ///< Signature() of the report: faults/signature.h.
+  std::string signature;       ///< Signature() of the report: faults/run/signature.h.
   std::string fingerprint;     ///< 32 hex digits; meaningful for the same build only. Empty: not said.
 
   bool operator==(const Expectation&) const = default;
@@ -48,7 +48,7 @@ struct CapsuleCluster {
   bool lying_fsync = false;
   StoreId slow_founder;              ///< Whose disk is slow while the cluster is founded; invalid: nobody's.
   uint32_t slow_founder_factor = 1;  ///< How many times slower. 1 to 10,000.
-  /// Every knob of the stores by name, as faults/knobs.h lists them. A knob that is left out is what
+  /// Every knob of the stores by name, as faults/scenario/knobs.h lists them. A knob that is left out is what
   /// DrawStoreOptions gives without drawing.
   std::map<std::string, int64_t, std::less<>> knobs;
 

@@ -5,8 +5,8 @@
 
 #include "faults/capsule/capsule.h"
 #include "faults/capsule/capsule_check.h"
-#include "faults/knobs.h"
-#include "faults/table_reader.h"
+#include "faults/scenario/knobs.h"
+#include "faults/scenario/table_reader.h"
 
 namespace orrery::faults {
 namespace {

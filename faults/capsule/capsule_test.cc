@@ -4,7 +4,7 @@
 
 #include <filesystem>
 
-#include "faults/knobs.h"
+#include "faults/scenario/knobs.h"
 
 namespace orrery::faults {
 namespace {

@@ -6,7 +6,7 @@
 #include <span>
 
 #include "faults/capsule/capsule.h"
-#include "faults/fault_kind.h"
+#include "faults/scenario/fault_kind.h"
 
 namespace orrery::faults {
 

@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "faults/fault_kind.h"
+#include "faults/scenario/fault_kind.h"
 #include "runtime/base/ids.h"
 #include "runtime/base/status.h"
 #include "runtime/base/time.h"

@@ -3,7 +3,7 @@
 #include <cstddef>
 #include <cstdint>
 
-#include "faults/scenario.h"
+#include "faults/scenario/scenario.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   const std::string_view text(reinterpret_cast<const char*>(data), size);

@@ -6,7 +6,7 @@
 #include <tuple>
 #include <utility>
 
-#include "faults/knobs.h"
+#include "faults/scenario/knobs.h"
 #include "runtime/base/assert.h"
 
 namespace orrery::faults {
@@ -18,7 +18,7 @@ struct LowLimit {
   std::string_view knob;
   int64_t least;
   int64_t between;
-  int64_t drawn;  ///< The least that random knobs are given (faults/knobs.cc).
+  int64_t drawn;  ///< The least that random knobs are given (faults/scenario/knobs.cc).
 
   int64_t At(Lowness lowness) const {
     switch (lowness) {
@@ -37,7 +37,7 @@ constexpr LowLimit kLowLimits[] = {{"region.log_entries_max", 2, 6, 20},
                                    {"engine.write_buffer_bytes", 16 << 10, 16 << 10, 16 << 10},
                                    {"engine.manifest_bytes_max", 4096, 4096, 4096},
                                    {"engine.import_table_bytes", 64, 64, 300}};
-/// A chunk then makes many files (faults/knobs.cc).
+/// A chunk then makes many files (faults/scenario/knobs.cc).
 constexpr std::string_view kSmallTables = "engine.import_table_bytes";
 constexpr std::string_view kPatience = "region.snapshot_patience_nanoseconds";
 

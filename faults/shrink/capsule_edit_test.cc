@@ -5,7 +5,7 @@
 #include <cstdlib>
 #include <set>
 
-#include "faults/knobs.h"
+#include "faults/scenario/knobs.h"
 #include "faults/shrink/fake_runner.h"
 
 namespace orrery::faults {

@@ -7,8 +7,8 @@
 #include <filesystem>
 #include <memory>
 
-#include "faults/amount_check.h"
-#include "faults/scenario.h"
+#include "faults/commands/amount_check.h"
+#include "faults/scenario/scenario.h"
 #include "faults/shrink/shrink_job.h"
 
 namespace orrery::faults {

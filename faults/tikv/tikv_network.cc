@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "api/kv_api.h"
+#include "api/pd_api.h"
 #include "api/proto/coprocessor.pb.h"
 #include "api/proto/kvrpcpb.pb.h"
 #include "api/proto/pdpb.pb.h"
@@ -13,8 +15,6 @@
 #include "runtime/clock.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/runtime.h"
-#include "server/kv_api.h"
-#include "server/pd_api.h"
 
 namespace orrery::faults {
 namespace {

@@ -17,6 +17,8 @@ orrery_library(orrery_region
     store.cc store_messages.cc store_snapshots.cc store_destroy.cc store_sleep.cc change_members.cc
   LIBRARIES orrery_region_values orrery_storage orrery_fiber orrery_runtime)
 
+orrery_library(orrery_error_reply SOURCES error_reply.cc LIBRARIES orrery_region orrery_kv_api orrery_rpc)
+
 orrery_test(orrery_region_test
   SOURCES inbox_test.cc helper_queue_test.cc log_claims_test.cc snapshot_stream_test.cc
   LIBRARIES orrery_sim_rocks_hooks orrery_region orrery_storage_testing orrery_sim)

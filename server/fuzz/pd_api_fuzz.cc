@@ -5,8 +5,8 @@
 #include <cstdint>
 #include <tuple>
 
-#include "server/known_cluster.h"
-#include "server/pd_admin_api.h"
+#include "api/pd_admin_api.h"
+#include "server/store/known_cluster.h"
 
 namespace orrery {
 namespace {

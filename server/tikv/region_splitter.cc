@@ -9,7 +9,7 @@
 #include "runtime/fiber/future.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/runtime.h"
-#include "server/region_error.h"
+#include "server/store/region_error.h"
 #include "server/tikv/tikv_keys.h"
 #include "server/tikv/visible_errors.h"
 

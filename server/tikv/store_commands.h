@@ -2,14 +2,14 @@
 
 #include "api/proto/tikvpb.pb.h"
 #include "api/service.h"
-#include "server/raw/raw_service.h"
+#include "server/store/raw/raw_service.h"
+#include "server/store/txn/bad_request.h"
+#include "server/store/txn/too_old_reply.h"
+#include "server/store/txn/txn_service.h"
 #include "server/tikv/region_splitter.h"
 #include "server/tikv/tikv_keys.h"
 #include "server/tikv/v2_keys.h"
 #include "server/tikv/visible_errors.h"
-#include "server/txn/bad_request.h"
-#include "server/txn/too_old_reply.h"
-#include "server/txn/txn_service.h"
 
 namespace orrery {
 

@@ -5,6 +5,7 @@
 
 #include "api/keys.h"
 #include "api/limits.h"
+#include "api/pd_admin_api.h"
 #include "api/proto/etcdserverpb.pb.h"
 #include "api/proto/keyspacepb.pb.h"
 #include "api/proto/pdpb.pb.h"
@@ -19,7 +20,6 @@
 #include "server/cluster_fixture.h"
 #include "server/door/grpc/grpc_test_client.h"
 #include "server/door/http/http_fetch.h"
-#include "server/pd_admin_api.h"
 #include "server/tikv/tikv_keys.h"
 #include "server/tikv/tikv_scene.h"
 

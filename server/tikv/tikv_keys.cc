@@ -2,7 +2,7 @@
 
 #include "api/limits.h"
 #include "api/region_proto.h"
-#include "server/txn/messages.h"
+#include "server/store/txn/messages.h"
 
 namespace orrery {
 namespace {

@@ -1,11 +1,11 @@
 #pragma once
 
+#include "api/pd_reports.h"
 #include "api/proto/etcdserverpb.pb.h"
 #include "api/proto/keyspacepb.pb.h"
 #include "api/proto/meta_storagepb.pb.h"
 #include "api/proto/pdpb.pb.h"
 #include "pd/pd_state.h"
-#include "pd/reports.h"
 #include "runtime/fiber/task_group.h"
 #include "server/door/grpc/grpc_methods.h"
 #include "server/door/http/http_message.h"

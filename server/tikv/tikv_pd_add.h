@@ -2,11 +2,11 @@
 
 #include <deque>
 
+#include "pd/service/pd_leader.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/fiber.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/runtime.h"
-#include "server/pd_leader.h"
 #include "server/tikv/serve_unary.h"
 #include "server/tikv/tikv_pd.h"
 

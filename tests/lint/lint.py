@@ -64,10 +64,16 @@ MAY_INCLUDE = {
     "txn/": ["runtime/", "storage/", "raft/region/", "api/", "kv/"],
     "pd/": ["runtime/", "storage/", "raft/region/", "api/"],
     "embedded/": ["runtime/", "storage/", "api/", "client/txn/write_buffer.h"],
-    "client/": ["runtime/", "api/", "pd/", "server/pd_api.h", "server/kv_api.h", "server/kv_generated.h"],
-    "server/": ["runtime/", "embedded/", "client/", "storage/", "raft/", "api/", "kv/", "txn/", "pd/"],
+    "client/": ["runtime/", "api/"],
+    "pd/service/": ["runtime/", "storage/", "raft/region/", "api/", "client/", "txn/", "pd/"],
+    "server/door/": ["runtime/", "api/"],
+    "redis/": ["runtime/", "api/", "client/", "embedded/", "server/door/"],
+    "server/store/": ["runtime/", "client/", "storage/", "raft/", "api/", "kv/", "txn/", "pd/", "server/door/",
+                      "server/store_config.h", "server/version.h"],
+    "server/": ["runtime/", "embedded/", "client/", "storage/", "raft/", "api/", "kv/", "txn/", "pd/", "redis/", "server/"],
     "workloads/": ["runtime/", "client/", "api/"],
-    "faults/": ["runtime/", "sim/", "workloads/", "server/", "client/", "embedded/", "storage/", "raft/", "api/", "kv/", "pd/"],
+    "faults/": ["runtime/", "sim/", "workloads/", "server/", "client/", "embedded/", "storage/", "raft/", "api/", "kv/", "pd/",
+                "redis/"],
     "bench/": [""],
     "ci/": [""],
     "cli/": [""],
@@ -77,7 +83,8 @@ MAY_INCLUDE = {
 REAL_WORLD = "runtime/real/"
 REAL_WORLD_USERS = ("runtime/real/", "bench/", "ci/", "cli/", "tests/", "embedded/database")
 # What tests, fuzz targets and programs may include beyond their folder's row.
-EXTRA_FOR_TESTS = ("runtime/", "sim/", "storage/", "embedded/", "api/", "raft/", "kv/", "txn/", "pd/", "client/", "server/", "workloads/", "faults/", "tests/")
+EXTRA_FOR_TESTS = ("runtime/", "sim/", "storage/", "embedded/", "api/", "raft/", "kv/", "txn/", "pd/", "client/", "redis/", "server/",
+                   "workloads/", "faults/", "tests/")
 
 # Libraries that only some folders may include.
 LIBRARY_USERS = {

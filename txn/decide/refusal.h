@@ -4,6 +4,7 @@
 #include <variant>
 #include <vector>
 
+#include "api/wait_edge.h"
 #include "kv/command.h"
 #include "txn/mvcc/records.h"
 
@@ -32,14 +33,7 @@ struct Refusal {
     kRolledBack,   ///< The transaction is rolled back there.
     kLateCheck,    ///< The check was put off until prewrite.
   };
-  /// `waiter` waits for `holder`, which has locked the row.
-  struct Wait {
-    Timestamp waiter;
-    Timestamp holder;
-    Bytes row_key;
-    Bytes tag = {};  ///< What the client calls the request that waits.
-    friend bool operator==(const Wait&, const Wait&) = default;
-  };
+  using Wait = WaitEdge;
 
   Kind kind = Kind::kLocked;
   Bytes row_key;

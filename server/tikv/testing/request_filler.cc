@@ -5,7 +5,7 @@
 
 #include "api/limits.h"
 #include "api/timestamp.h"
-#include "server/txn/messages.h"
+#include "server/store/txn/messages.h"
 
 namespace orrery::tikv_scene {
 namespace {

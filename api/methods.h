@@ -1,0 +1,113 @@
+#pragma once
+
+#include <cstdint>
+
+/// Every method of the native RPC protocol. All share one number space, and the numbers travel on the wire: never
+/// renumber one, and never reuse one.
+namespace orrery {
+
+/// Regions and administration of a store (api/kv_api.h).
+enum class KvMethod : uint16_t {
+  // 16 to 19 were raw data, which has typed services now (api/service.h).
+  kRegions = 20,  ///< RegionsRequest; any store answers for what it holds.
+
+  kIdentify = 32,        ///< Empty request. Any store answers, initialised or not.
+  kInitialise = 33,      ///< InitialiseRequest, empty response.
+  kMembers = 34,         ///< ChecksumRequest (region); leader only.
+  kChangeMembers = 35,   ///< ChangeMembersRequest, empty response once the new configuration is in force.
+  kTransferLeader = 36,  ///< TransferLeaderRequest, empty response once the transfer has begun.
+  kChecksum = 37,        ///< ChecksumRequest; any replica answers for itself.
+  kStatus = 38,          ///< Empty request; any store answers.
+  kCompactLog = 39,      ///< ChecksumRequest (region), empty response.
+  kSplit = 40,           ///< SplitRequest, empty response once it is applied; leader only.
+};
+
+/// The placement driver, for stores and clients (api/pd_api.h).
+enum class PdMethod : uint16_t {
+  kRegister = 64,         ///< Registration; empty answer.
+  kStoreHeartbeat = 65,   ///< StoreReport; StoreOrders.
+  kRegionHeartbeat = 66,  ///< RegionReport; an Instruction, or nothing.
+  kTimestamps = 67,       ///< TakeRequest; the last timestamp of the batch.
+  kIds = 68,              ///< TakeRequest; the first id.
+  kOverview = 69,         ///< Empty request; PdOverview.
+  kDrainStore = 70,       ///< A store's id; empty answer. Likewise the next two.
+  kKeepStore = 71,
+  kRemoveStore = 72,
+  kChangeRegion = 73,  ///< RegionWish; the id of the operator that does it, or 0 if nothing has to be done.
+};
+
+/// The placement driver, for operators (api/pd_admin_api.h).
+enum class PdAdminMethod : uint16_t {
+  kCancel = 97,             ///< A region's id; empty answer.
+  kOperators = 98,          ///< Empty request; OperatorList.
+  kWhy = 99,                ///< A region's id; Sentences.
+  kShowStore = 100,         ///< A store's id; StoreDetail.
+  kGc = 101,                ///< Empty request; GcOverview.
+  kServiceSafePoint = 102,  ///< ServiceOrder; GcOverview as it is then.
+  kGcSafePoint = 103,       ///< The timestamp to raise it to; GcOverview.
+  kKeyspaces = 104,         ///< Empty request; KeyspaceList.
+  kCreateKeyspace = 105,    ///< KeyspaceOverview with its name; KeyspaceList as it is then.
+};
+
+/// Deadlock detection and garbage collection (api/txn_driver_api.h).
+enum class TxnDriverMethod : uint16_t {
+  kWait = 128,     ///< WaitReport; the waits that make a circle with it, or none.
+  kGarbage = 129,  ///< GarbageReport; GarbageOrders.
+  // For diagnosis only. A release without them answers kVersionMismatch, which callers ignore.
+  kReportGcBlockers = 130,  ///< Sentences (api/pd_admin_api.h): what blocks collection at the sender; empty answer.
+  kGcBlockers = 131,        ///< Empty request; Sentences: what blocks collection in the cluster.
+};
+
+/// Hot keys and their limits (api/traffic_api.h).
+enum class TrafficMethod : uint16_t {
+  kReport = 144,  ///< Empty request; TrafficReport.
+  kLimit = 145,   ///< KeyLimit; empty answer once it is durable.
+};
+
+/// Redis messages between stores (redis/relay.h).
+enum class RedisMethod : uint16_t {
+  kTell = 192,  ///< A message for the clients of the store that is asked; how many have heard it.
+};
+
+/// The methods of tikvpb.Tikv; requests and replies travel as protobuf bytes (api/service.h).
+enum class StoreMethod : uint16_t {
+  kRawGet = 256,
+  kRawBatchGet = 257,
+  kRawPut = 258,
+  kRawBatchPut = 259,
+  kRawDelete = 260,
+  kRawBatchDelete = 261,
+  kRawScan = 262,
+  kRawBatchScan = 263,
+  kRawDeleteRange = 264,
+  kRawGetKeyTtl = 265,
+  kRawCompareAndSwap = 266,
+  kRawChecksum = 267,
+  /// Not one of TiKV's: raw puts and deletes in one atomic write. 00001bd answers kVersionMismatch.
+  kRawMutate = 268,
+
+  kKvGet = 288,
+  kKvBatchGet = 289,
+  kKvScan = 290,
+  kKvPrewrite = 291,
+  kKvCommit = 292,
+  kKvCleanup = 293,
+  kKvBatchRollback = 294,
+  kKvCheckTxnStatus = 295,
+  kKvCheckSecondaryLocks = 296,
+  kKvResolveLock = 297,
+  kKvScanLock = 298,
+  kKvTxnHeartBeat = 299,
+  kKvPessimisticLock = 300,
+  kKvPessimisticRollback = 301,
+  kKvDeleteRange = 302,
+  kUnsafeDestroyRange = 303,
+  kMvccGetByKey = 304,
+  kMvccGetByStartTs = 305,
+  kReadIndex = 306,
+  kGetStoreSafeTs = 307,
+  kGetLockWaitInfo = 308,
+  kCoprocessor = 309,
+};
+
+}  // namespace orrery

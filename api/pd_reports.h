@@ -1,0 +1,64 @@
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "api/region.h"
+#include "runtime/base/ids.h"
+#include "runtime/base/time.h"
+
+/// What stores tell the placement driver from time to time. They may come late, twice, out of order, or not at all.
+namespace orrery {
+
+/// A store says who it is, each time it starts.
+struct Registration {
+  ClusterId cluster;
+  StoreLife life;
+  std::string address;
+  std::map<std::string, std::string> doors;
+  std::map<std::string, std::string> labels;
+};
+
+struct StoreReport {
+  StoreLife life;
+  uint64_t capacity_bytes = 0;  ///< Zero: not known.
+  uint64_t free_bytes = 0;
+  uint32_t replicas = 0;
+  uint32_t leaders = 0;
+
+  friend bool operator==(const StoreReport&, const StoreReport&) = default;
+};
+
+/// What the leader of a region says of it.
+struct RegionReport {
+  struct Silent {
+    PeerId peer;
+    seconds since{0};
+    friend bool operator==(const Silent&, const Silent&) = default;
+  };
+
+  Region region;
+  PeerId leader;     ///< Invalid: no leader was heard yet.
+  Term term;         ///< Of the leader.
+  LogIndex applied;  ///< By the leader. With `term` it tells which of two reports is older.
+  uint64_t size_bytes = 0;
+  uint64_t keys = 0;
+  std::vector<Silent> silent;   ///< Members that the leader does not hear.
+  std::vector<PeerId> pending;  ///< Members that lack much of the log, or wait for a snapshot.
+
+  friend bool operator==(const RegionReport&, const RegionReport&) = default;
+
+  /// nullptr if no leader was heard.
+  const RegionMember* Leader() const;
+  bool IsPending(PeerId peer) const;
+  /// Zero if the leader hears it.
+  seconds SilentSince(PeerId peer) const;
+};
+
+inline const Region& RegionOf(const RegionReport& report) {
+  return report.region;
+}
+
+}  // namespace orrery

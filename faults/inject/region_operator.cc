@@ -1,0 +1,173 @@
+#include "faults/inject/region_operator.h"
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+#include "api/keys.h"
+#include "runtime/clock.h"
+#include "runtime/fiber/scheduler.h"
+#include "runtime/runtime.h"
+
+namespace orrery::faults {
+namespace {
+
+constexpr Duration kPatience = seconds(10);
+constexpr Duration kLookAgain = milliseconds(200);
+/// How often a region is split between rows that it has, not right behind its border.
+constexpr double kBetweenRowsShare = 0.8;
+constexpr uint64_t kRowsMax = 100;
+/// How often the members of a region are changed in the moment in which it is split.
+constexpr double kMembersTooShare = 0.4;
+
+Deadline DeadlineOf(ClientHost& host) {
+  return Deadline::After(host.runtime().clock.Now(), kPatience);
+}
+
+/// Where the region may be divided. If it has no rows, or by draw, one of both parts gets none.
+Bytes DrawBorder(ClientHost& host, const Region& region, const Random& draw) {
+  const bool raw = region.begin < Memcomparable(Bytes(1, static_cast<char>(KeyMode::kTransactional)));
+  const Result<RowKeyParts> begin = ParseRowKey(region.begin);
+  const Bytes first = begin.ok() ? begin->user_key : Bytes();
+  Bytes key = first;
+  if (raw && draw.Split("between rows").Chance(kBetweenRowsShare)) {
+    const auto limit = static_cast<uint32_t>(1 + draw.Split("row").Below(kRowsMax));
+    const ScanRequest request{.start = first, .end = std::nullopt, .limit = limit, .keys_only = true};
+    const Result<ScanResponse> rows = host.kv().Scan(request, DeadlineOf(host));
+    if (rows.ok() && !rows->pairs.empty()) key = rows->pairs.back().key;
+  }
+  if (key == first) key.push_back('\1');
+  return RowKey(raw ? KeyMode::kRaw : KeyMode::kTransactional, begin.ok() ? begin->keyspace : Keyspace(), key);
+}
+
+}  // namespace
+
+std::optional<Region> RegionOperator::Choose(const FaultEntry& fault) const {
+  const std::map<RegionId, Region>& regions = cluster_.oracle().region_laws().regions();
+  if (regions.empty()) return std::nullopt;
+  const auto latest = regions.find(cluster_.oracle().latest_region());
+  if (fault.how == "latest" && latest != regions.end()) return latest->second;
+  const auto which = static_cast<uint64_t>(fault.amount) % regions.size();
+  return std::next(regions.begin(), static_cast<std::ptrdiff_t>(which))->second;
+}
+
+void RegionOperator::Run(const FaultEntry& fault, Body body) {
+  ++under_way_;
+  cluster_.RunOnOperator({"region operation", Hash64(fault.id)}, [this, body = std::move(body)](ClientHost& host) {
+    body(host);
+    --under_way_;
+  });
+}
+
+Status RegionOperator::Begin(const FaultEntry& fault) {
+  const Random draw = Random(static_cast<uint64_t>(fault.amount)).Split("region operation");
+  if (fault.kind == FaultKind::kDrainStore) {
+    const StoreId store = StoreOf(fault.targets.at(0));
+    Run(fault, [this, store, lasts = fault.lasts](ClientHost& host) { Drain(host, store, lasts); });
+    return Status::Ok();
+  }
+  const std::optional<Region> region = Choose(fault);
+  if (!region) return Status(StatusCode::kConflict, "there is no region yet");
+  // Until each part of a split has a leader nothing else may be done to the region's members: somebody tries.
+  if (fault.kind == FaultKind::kSplitRegion && draw.Split("members, too").Chance(kMembersTooShare)) {
+    FaultEntry other = fault;
+    other.id += "/members";  // Fibers are told apart by their names.
+    Run(other, [this, region = *region, draw](ClientHost& host) { ChangeMembers(host, region, draw); });
+  }
+  Run(fault, [this, kind = fault.kind, region = *region, draw](ClientHost& host) {
+    switch (kind) {
+      case FaultKind::kSplitRegion: return Split(host, region, draw);
+      case FaultKind::kTransferRegion: return Transfer(host, region, draw);
+      case FaultKind::kMoveReplica: return Move(host, region, draw);
+      case FaultKind::kChangeReplicas: return ChangeMembers(host, region, draw);
+      default: ORRERY_UNREACHABLE(FaultName(kind));
+    }
+  });
+  return Status::Ok();
+}
+
+std::vector<StoreId> RegionOperator::Others(const Region& region) const {
+  std::vector<StoreId> others;
+  for (const StoreId store : cluster_.stores()) {
+    if (region.MemberOn(store) == nullptr) others.push_back(store);
+  }
+  return others;
+}
+
+void RegionOperator::Split(ClientHost& host, const Region& region, const Random& draw) const {
+  const Bytes border = DrawBorder(host, region, draw);
+  const Result<uint64_t> id = host.pd().GetIds(1, DeadlineOf(host));
+  if (!id.ok()) return;
+  host.admin().Split(border, RegionId(*id), DeadlineOf(host)).IgnoreError();  // It may not be possible.
+}
+
+void RegionOperator::Transfer(ClientHost& host, const Region& region, Random draw) const {
+  if (region.members.empty()) return;
+  const StoreId leader = cluster_.oracle().LeaderOf(region.id);
+  const StoreId to = region.members[draw.Below(region.members.size())].life.store;
+  if (!leader.valid()) return;
+  const Bytes request = Encode(TransferLeaderRequest{.region = region.id, .to_store = to});
+  host.rpc()
+      .Call(Endpoint{NodeIdOf(leader)}, KvMethod::kTransferLeader, request, DeadlineOf(host))
+      .status()
+      .IgnoreError();  // It may not be possible.
+}
+
+void RegionOperator::Move(ClientHost& host, const Region& region, Random draw) const {
+  const std::vector<StoreId> others = Others(region);
+  if (others.empty() || region.members.empty()) return;
+  const StoreId from = region.members[draw.Below(region.members.size())].life.store;
+  const StoreId to = others[draw.Below(others.size())];
+  const RegionWish wish{.kind = RegionWish::Kind::kMove, .region = region.id, .from = from, .to = to, .keys = {}};
+  host.pd().ChangeRegion(wish, DeadlineOf(host)).IgnoreError();  // It may not be possible.
+}
+
+/// Behind the placement driver's back, which has to put up with it: a member comes or goes.
+void RegionOperator::ChangeMembers(ClientHost& host, const Region& region, Random draw) const {
+  const StoreId leader = cluster_.oracle().LeaderOf(region.id);
+  const std::vector<StoreId> others = Others(region);
+  if (!leader.valid() || region.members.empty()) return;
+  // What the region's members are as of now: a copy of the request that comes late changes nothing.
+  const Result<ChecksumResponse> now = host.admin().ChecksumOf(leader, region.id, DeadlineOf(host));
+  if (!now.ok()) return;
+  ChangeMembersRequest request{.region = region.id, .add = {}, .remove = {}, .as_of = now->applied};
+  if (!others.empty() && draw.Chance(0.5)) {
+    const StoreId joins = others[draw.Below(others.size())];
+    const Result<IdentifyResponse> identity = host.admin().Identify(joins, DeadlineOf(host));
+    if (!identity.ok()) return;
+    request.add.push_back({.store = joins, .incarnation = identity->incarnation, .address = identity->address});
+  } else {
+    if (region.members.size() < 3) return;  // One copy is too few to lose another.
+    request.remove.push_back(region.members[draw.Below(region.members.size())].life.store);
+  }
+  host.rpc()
+      .Call(Endpoint{NodeIdOf(leader)}, KvMethod::kChangeMembers, Encode(request), DeadlineOf(host))
+      .status()
+      .IgnoreError();  // It may not be possible.
+}
+
+void RegionOperator::Drain(ClientHost& host, StoreId store, Duration lasts) const {
+  const Instant until = host.runtime().clock.Now() + lasts;
+  const Status asked = host.pd().ChangeStore(PdMethod::kDrainStore, store, DeadlineOf(host));
+  if (asked.code() == StatusCode::kConflict) return;  // Too few others would be left.
+  while (!stopped_ && host.runtime().clock.Now() < until) host.runtime().scheduler.SleepFor(kLookAgain);
+  while (!host.pd().ChangeStore(PdMethod::kKeepStore, store, DeadlineOf(host)).ok()) {
+    host.runtime().scheduler.SleepFor(kLookAgain);
+  }
+}
+
+void RegionOperator::DrainForGood(StoreId store) {
+  cluster_.RunOnOperator({"drain", store.value()}, [store, stores = cluster_.stores()](ClientHost& host) {
+    // A store may be draining though whoever asked for it was refused: an earlier copy of the request came late.
+    for (const StoreId other : stores) {
+      while (other != store && !host.pd().ChangeStore(PdMethod::kKeepStore, other, DeadlineOf(host)).ok()) {
+        host.runtime().scheduler.SleepFor(kLookAgain);
+      }
+    }
+    while (!host.pd().ChangeStore(PdMethod::kDrainStore, store, DeadlineOf(host)).ok()) {
+      host.runtime().scheduler.SleepFor(kLookAgain);
+    }
+  });
+}
+
+}  // namespace orrery::faults

@@ -1,0 +1,42 @@
+#pragma once
+
+#include <map>
+#include <string>
+
+#include "faults/cluster/cluster_sight.h"
+
+namespace orrery::faults {
+
+/// The law of catching up: a member that is well, and that a well leader with a quorum hears, gets on until it has
+/// applied what was committed when it was last complete - also while others are away, and while clients write. Time
+/// counts from the last thing that may have held it up, or that it got on by.
+class CatchUpLaw {
+ public:
+  /// A member may stand still for `patience`.
+  explicit CatchUpLaw(Duration patience) : patience_(patience) {}
+
+  /// A moment later than the last one. Says in `sight` who is behind. Empty while the law holds, else what is wrong.
+  std::string Look(ClusterSight& sight);
+
+ private:
+  struct Member {
+    LogIndex goal;       ///< To be applied next.
+    Duration goal_at{};  ///< When that was committed.
+    LogIndex applied;
+    uint64_t chunks = 0;  ///< The most that were taken of one snapshot since it was last held up.
+    Duration since{};     ///< Nothing has held it up since, and it has not got on.
+    std::string excuse;   ///< What last did either.
+  };
+
+  /// What holds a member up now, or empty.
+  std::string_view Hindrance(const ClusterSight& sight, const ClusterSight::Store& store) const;
+
+  /// Notes how far the store has come. What excuses it at this moment, or empty.
+  static std::string_view Advance(Member& member, const ClusterSight& sight, const ClusterSight::Store& store);
+
+  Duration patience_;
+  std::map<StoreId, Member> members_;
+  StoreId leader_;
+};
+
+}  // namespace orrery::faults

@@ -1,0 +1,238 @@
+#include <doctest/doctest.h>
+
+#include <algorithm>
+#include <functional>
+#include <set>
+#include <utility>
+
+#include "faults/invariants/availability_law.h"
+#include "faults/invariants/catch_up_law.h"
+
+namespace orrery::faults {
+namespace {
+
+constexpr StoreId kOne{1};
+constexpr StoreId kTwo{2};
+constexpr StoreId kThree{3};
+constexpr NodeId kClientNode{kClientNodeBit | 1};
+constexpr AvailabilityLaw::Client kClient{kClientNode, 7};
+constexpr Duration kPatience = seconds(5);
+
+/// Three stores and a client. Store 1 leads; all is well until a test says otherwise.
+struct Scene {
+  std::set<std::pair<NodeId, NodeId>> cut;
+  ClusterSight sight;
+
+  Scene() {
+    sight.stores = {{.id = kOne, .leads = true}, {.id = kTwo}, {.id = kThree}};
+    sight.electorate = {.members = {kOne, kTwo, kThree}, .halves = {{kOne, kTwo, kThree}}};
+    sight.leader = kOne;
+    sight.hearing = [this](NodeId a, NodeId b) {
+      return cut.contains(std::minmax(a, b)) ? Hearing::kNot : Hearing::kWell;
+    };
+  }
+  Scene(const Scene&) = delete;
+  Scene& operator=(const Scene&) = delete;
+
+  ClusterSight::Store& Store(StoreId id) { return sight.stores.at(id.value() - 1); }
+  void Cut(NodeId a, NodeId b) { cut.insert(std::minmax(a, b)); }
+
+  /// Looks ten times a second for so long, or until a law is broken: says by how.
+  std::string Pass(Duration span, const std::function<std::string()>& look) {
+    const Duration end = sight.now + span;
+    while (sight.now < end) {
+      sight.now += milliseconds(100);
+      if (const std::string words = look(); !words.empty()) return words;
+    }
+    return "";
+  }
+};
+
+struct ServiceScene : Scene {
+  AvailabilityLaw law{kPatience};
+  std::string Wait(Duration span) {
+    return Pass(span, [this] { return law.Look(sight, [](NodeId) { return std::string_view(); }); });
+  }
+};
+
+TEST_CASE("AvailabilityLaw: a client that a healthy cluster leaves alone is noticed, one that succeeds is not") {
+  ServiceScene scene;
+  CHECK(scene.Wait(seconds(20)).empty());
+  scene.law.OnAsked(kClient, scene.sight.now);
+  CHECK(scene.Wait(seconds(4)).empty());
+  SUBCASE("no success") {
+    const std::string words = scene.Wait(seconds(2));
+    CHECK(words.starts_with("client 7 has had no success for 5.1 s, though stores 1, 2 decide by themselves"));
+  }
+  SUBCASE("failures are no success, and pauses between operations no excuse") {
+    scene.law.OnAnswered(kClient, false, scene.sight.now);
+    CHECK(scene.Wait(milliseconds(500)).empty());
+    scene.law.OnAsked(kClient, scene.sight.now);
+    CHECK_FALSE(scene.Wait(seconds(1)).empty());
+  }
+  SUBCASE("success") {
+    scene.law.OnAnswered(kClient, true, scene.sight.now);
+    CHECK(scene.Wait(seconds(20)).empty());
+    scene.law.OnAsked(kClient, scene.sight.now);
+    CHECK(scene.Wait(seconds(4)).empty());
+  }
+  SUBCASE("it waits for somebody else's transaction") {
+    scene.law.OnWaits(kClient, scene.sight.now);
+    CHECK(scene.Wait(seconds(4)).empty());
+    CHECK_FALSE(scene.Wait(seconds(2)).empty());
+  }
+  SUBCASE("it has left") {
+    scene.law.OnLeft(kClient);
+    CHECK(scene.Wait(seconds(20)).empty());
+  }
+}
+
+TEST_CASE("AvailabilityLaw: one of three may be away, and two excuse everything") {
+  ServiceScene scene;
+  scene.Store(kThree).ails = "down";
+  scene.Store(kThree).awake = false;
+  scene.law.OnAsked(kClient, scene.sight.now);
+  SUBCASE("one") {
+    CHECK(scene.Wait(seconds(6)).find("stores 1, 2 decide") != std::string::npos);
+  }
+  SUBCASE("two") {
+    scene.Store(kTwo).ails = "its disk was slow";
+    CHECK(scene.Wait(seconds(20)).empty());
+    scene.Store(kTwo).ails = "";
+    CHECK(scene.Wait(seconds(4)).empty());
+    CHECK(scene.Wait(seconds(2)).ends_with("store 2: its disk was slow"));
+  }
+  SUBCASE("one, and the others do not hear each other") {
+    scene.Cut(NodeIdOf(kOne), NodeIdOf(kTwo));
+    CHECK(scene.Wait(seconds(20)).empty());
+  }
+  SUBCASE("one, and the client hears only one of the others") {
+    scene.Cut(kClientNode, NodeIdOf(kTwo));
+    CHECK(scene.Wait(seconds(20)).empty());
+  }
+  SUBCASE("one, and another restarts between two looks") {
+    CHECK(scene.Wait(seconds(4)).empty());
+    ++scene.Store(kTwo).life;
+    CHECK(scene.Wait(seconds(4)).empty());
+    CHECK(scene.Wait(seconds(2)).ends_with("store 2: restarted"));
+  }
+}
+
+TEST_CASE("AvailabilityLaw: a leader that hears nobody must make room, one that hears a quorum need not") {
+  ServiceScene scene;
+  CHECK(scene.Wait(seconds(1)).empty());
+  scene.law.OnAsked(kClient, scene.sight.now);
+  scene.Cut(kClientNode, NodeIdOf(kOne));
+  SUBCASE("it hears a quorum, but not the client") {
+    CHECK(scene.Wait(seconds(20)).empty());
+  }
+  SUBCASE("it hears nobody") {
+    scene.Cut(NodeIdOf(kOne), NodeIdOf(kTwo));
+    scene.Cut(NodeIdOf(kOne), NodeIdOf(kThree));
+    CHECK(scene.Wait(seconds(4)).empty());
+    CHECK(scene.Wait(seconds(2)).find("stores 2, 3 decide") != std::string::npos);
+  }
+}
+
+TEST_CASE("AvailabilityLaw: whoever falls ill while it leads has to be missed first") {
+  ServiceScene scene;
+  CHECK(scene.Wait(seconds(1)).empty());
+  scene.law.OnAsked(kClient, scene.sight.now);
+  CHECK(scene.Wait(seconds(4)).empty());
+  scene.Store(kOne) = {.id = kOne, .ails = "down", .awake = false};
+  CHECK(scene.Wait(seconds(4)).empty());
+  CHECK(scene.Wait(seconds(2)).ends_with("store 1 fell ill while it led"));
+}
+
+TEST_CASE("AvailabilityLaw: a change of the voters, or a transfer, begins the time anew") {
+  ServiceScene scene;
+  scene.law.OnAsked(kClient, scene.sight.now);
+  CHECK(scene.Wait(seconds(4)).empty());
+  SUBCASE("change") {
+    scene.sight.electorate.halves = {{kOne, kTwo}};
+    CHECK(scene.Wait(seconds(4)).empty());
+    CHECK(scene.Wait(seconds(2)).ends_with("the operator: voters changed"));
+  }
+  SUBCASE("transfer") {
+    scene.sight.transferring = true;
+    CHECK(scene.Wait(seconds(20)).empty());
+  }
+}
+
+struct FollowScene : Scene {
+  CatchUpLaw law{kPatience};
+  std::string Wait(Duration span) {
+    return Pass(span, [this] { return law.Look(sight); });
+  }
+  void Commit(uint64_t index) {
+    sight.committed = LogIndex(index);
+    Store(kOne).applied = LogIndex(index);
+    Store(kTwo).applied = LogIndex(index);
+  }
+};
+
+TEST_CASE("CatchUpLaw: a member that stands still though its leader hears it is noticed") {
+  FollowScene scene;
+  CHECK(scene.Wait(seconds(10)).empty());
+  scene.Commit(100);
+  CHECK(scene.Wait(milliseconds(900)).empty());
+  CHECK_FALSE(scene.Store(kThree).behind);
+  CHECK(scene.Wait(seconds(3)).empty());
+  CHECK(scene.Store(kThree).behind);
+  SUBCASE("it stands still, while others are away or not") {
+    scene.Store(kTwo) = {.id = kTwo, .ails = "down", .awake = false};
+    CHECK(scene.Wait(seconds(3)).starts_with("store 3 has applied 0 of 100 and has not got on for 5.1 s"));
+  }
+  SUBCASE("it gets on") {
+    for (uint64_t applied = 1; applied <= 100; applied += 9) {
+      scene.Store(kThree).applied = LogIndex(applied);
+      CHECK(scene.Wait(seconds(4)).empty());
+    }
+    CHECK_FALSE(scene.Store(kThree).behind);
+  }
+  SUBCASE("it is sent a snapshot") {
+    for (uint64_t chunk = 1; chunk < 10; ++chunk) {
+      scene.Store(kThree).chunks = chunk;
+      CHECK(scene.Wait(seconds(4)).empty());
+    }
+    SUBCASE("which stops") {
+      CHECK_FALSE(scene.Wait(seconds(2)).empty());
+    }
+    SUBCASE("which begins anew again and again") {
+      scene.Store(kThree).chunks = 1;
+      CHECK_FALSE(scene.Wait(seconds(2)).empty());
+    }
+  }
+}
+
+TEST_CASE("CatchUpLaw: who is ill, cut off, no member or without a leader is excused") {
+  FollowScene scene;
+  CHECK(scene.Wait(seconds(1)).empty());
+  scene.Commit(100);
+  SUBCASE("ill") {
+    scene.Store(kThree).ails = "its disk was slow";
+  }
+  SUBCASE("cut off") {
+    scene.Cut(NodeIdOf(kOne), NodeIdOf(kThree));
+  }
+  SUBCASE("no member") {
+    scene.sight.electorate.members.erase(kThree);
+  }
+  SUBCASE("no leader") {
+    scene.Store(kOne).leads = false;
+  }
+  SUBCASE("a leader without a quorum") {
+    scene.sight.electorate.halves.push_back({kTwo, StoreId(4), StoreId(5)});
+  }
+  CHECK(scene.Wait(seconds(20)).empty());
+}
+
+TEST_CASE("Electorate: a joint one needs a majority of both halves") {
+  const Electorate joint{.members = {kOne, kTwo, kThree}, .halves = {{kOne, kTwo, kThree}, {kThree}}};
+  CHECK_FALSE(joint.IsQuorum({kOne, kTwo}));
+  CHECK(joint.IsQuorum({kOne, kThree}));
+  CHECK_FALSE(Electorate().IsQuorum({kOne}));
+}
+
+}  // namespace
+}  // namespace orrery::faults

@@ -1,0 +1,125 @@
+#include "faults/invariants/liveness_watch.h"
+
+#include <algorithm>
+
+#include "raft/region/options.h"
+#include "runtime/clock.h"
+#include "runtime/runtime.h"
+#include "sim/disk/sim_disk.h"
+
+namespace orrery::faults {
+namespace {
+
+/// A trouble that begins and ends between two looks is shorter than anybody's patience.
+constexpr Duration kBetweenLooks = milliseconds(100);
+/// Two looks may see one turn that takes long.
+constexpr Duration kBusyMax = milliseconds(100);
+/// As CatchUpLaw has it.
+constexpr Duration kBehindAfter = seconds(1);
+
+/// A deaf leader steps down within two election timeouts and is missed within two more; a split vote costs two, and
+/// whoever was started meanwhile votes only after two.
+constexpr int kElectionTimeouts = 12;
+/// What clients and connections take to find the new leader.
+constexpr Duration kClientPatience = seconds(4);
+
+Duration ElectionsOf(const RegionOptions& options) {
+  return options.tick * options.raft.election_ticks * kElectionTimeouts;
+}
+
+}  // namespace
+
+LivenessWatch::LivenessWatch(SimCluster& cluster, const RegionOptions& options)
+    : cluster_(cluster),
+      world_(cluster.world()),
+      availability_(ElectionsOf(options) + kClientPatience),
+      // A sender that was cut off gives up once before it begins anew.
+      catch_up_(ElectionsOf(options) + kClientPatience + options.snapshot_patience * 2) {}
+
+void LivenessWatch::Look() {
+  if (world_.Now() < next_look_ || verdict_.verdict != LawReport::Verdict::kHolds) return;
+  next_look_ = world_.Now() + kBetweenLooks;
+  ClusterSight sight = Sight();
+  const std::string behind = catch_up_.Look(sight);
+  if (!behind.empty()) verdict_ = LawReport::Broken("not-caught-up", behind);
+  for (ClusterSight::Store& store : sight.stores) store.behind |= IsBehindElsewhere(store.id);
+  // Members that come and go while a client is away leave it with nobody to ask: its operator has to tell it.
+  const std::set<StoreId>& members = sight.electorate.members;
+  const bool known =
+      std::any_of(members.begin(), members.end(), [&](StoreId store) { return cluster_.KnownToClients(store); });
+  const auto ails = [&](NodeId client) -> std::string_view {
+    if (Busy(client)) return "paused";
+    return known ? "" : "every store that it was told of has left";
+  };
+  for (const auto& [client, asks] : asking_) {
+    if (asks->WaitedUntil() > asks->runtime.clock.FreshNow() - kBetweenLooks) {
+      availability_.OnWaits(client, sight.now);
+    }
+  }
+  const std::string silent = availability_.Look(sight, ails);
+  if (silent.empty() || !behind.empty()) return;
+  const bool led = std::any_of(sight.stores.begin(), sight.stores.end(),
+                               [](const ClusterSight::Store& store) { return store.awake && store.leads; });
+  verdict_ = LawReport::Broken("unavailable", silent, led ? "clients" : "no-leader");
+}
+
+ClusterSight LivenessWatch::Sight() const {
+  const ClusterOracle& oracle = cluster_.oracle();
+  ClusterSight sight{.now = world_.Now(),
+                     .electorate = oracle.electorate(),
+                     .of_all = oracle.ElectorateOfAll(),
+                     .leader = oracle.leader(),
+                     .committed = cluster_.Committed(kFirstRegion),
+                     .transferring = cluster_.Transferring(),
+                     .hearing = [this](NodeId a, NodeId b) { return HearingOf(a, b); }};
+  for (const StoreId store : cluster_.stores()) {
+    const NodeId node = NodeIdOf(store);
+    const ClusterOracle::Standing standing = oracle.StandingOf(store).value_or(ClusterOracle::Standing());
+    sight.stores.push_back({.id = store,
+                            .ails = Ails(store),
+                            .awake = world_.IsUp(node) && !world_.IsPaused(node),
+                            .life = world_.BootCount(node),
+                            .leads = standing.leads,
+                            .leads_others = oracle.LeadsOthers(store),
+                            .applied = standing.applied,
+                            .chunks = oracle.ChunksTakenBy(store)});
+  }
+  return sight;
+}
+
+bool LivenessWatch::IsBehindElsewhere(StoreId store) {
+  bool behind = false;
+  for (const RegionId region : cluster_.Regions()) {
+    if (region == kFirstRegion || !cluster_.ReplicasOf(region).contains(store)) continue;
+    const auto standing = cluster_.oracle().StandingOf(store, region).value_or(ClusterOracle::Standing());
+    Goal& goal = goals_[{store, region}];
+    if (standing.applied >= goal.index) goal = {.index = cluster_.Committed(region), .at = world_.Now()};
+    behind |= standing.applied < goal.index && world_.Now() - goal.at > kBehindAfter;
+  }
+  return behind;
+}
+
+std::string_view LivenessWatch::Ails(StoreId store) const {
+  const NodeId node = NodeIdOf(store);
+  const sim::SimDisk& disk = world_.DiskOf(node);
+  if (!world_.IsUp(node)) return "down";
+  if (world_.IsPaused(node)) return "paused";
+  if (cluster_.damaged().contains(store)) return "damaged";
+  if (disk.stuck()) return "its disk stood still";
+  if (disk.slow()) return "its disk was slow";
+  if (disk.limited()) return "its disk was nearly full";
+  if (disk.reads_fail()) return "its disk could not be read";
+  if (world_.HasDelayedJob(node)) return "a job of its disk was late";
+  return Busy(node) ? "busy" : "";
+}
+
+bool LivenessWatch::Busy(NodeId node) const {
+  return world_.BusyUntil(node) > world_.Now() + kBusyMax;
+}
+
+Hearing LivenessWatch::HearingOf(NodeId a, NodeId b) const {
+  if (!world_.Reachable(a, b) || !world_.Reachable(b, a)) return Hearing::kNot;
+  return world_.Slowness(a, b) > 1 || world_.Slowness(b, a) > 1 ? Hearing::kLate : Hearing::kWell;
+}
+
+}  // namespace orrery::faults

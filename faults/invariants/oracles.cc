@@ -1,0 +1,272 @@
+#include "faults/invariants/oracles.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <set>
+
+#include "raft/core/raft.h"
+
+namespace orrery::faults {
+
+class ClusterOracle::Eyes final : public StoreObserver {
+ public:
+  Eyes(ClusterOracle& oracle, StoreId store) : oracle_(oracle), store_(store) {}
+
+  void OnApplied(RegionId region, PeerId, LogIndex index, Term term, uint64_t entry_hash) override {
+    replicas_[region].applied = index;
+    oracle_.OnApplied(store_, {region, index}, term, entry_hash);
+    if (led_.contains(region)) oracle_.read_law_.OnLeaderApplied(region, index);
+  }
+  void OnSnapshotInstalled(RegionId region, PeerId, LogIndex index, Term) override {
+    replicas_[region].applied = index;
+  }
+  void OnSnapshotSending(RegionId region, StoreId to) override {
+    oracle_.Note(Moment::kSend, store_, region);
+    oracle_.Note(Moment::kReceive, to, region);
+    ++oracle_.snapshots_since_healing_[{to, region}];
+  }
+  void OnRegion(const Region& region, PeerId peer) override {
+    const std::optional<RaftLaws::Moment> now = oracle_.clocks_(store_);
+    if (now && std::exchange(life_, now->life) != now->life) oracle_.region_laws_.OnDown(store_);
+    oracle_.region_laws_.OnRegion(store_, region, peer);
+  }
+  void OnDestroyed(RegionId region, PeerId) override {
+    oracle_.Note(Moment::kDestroy, store_, region);
+    oracle_.region_laws_.OnDestroyed(store_, region);
+    led_.erase(region);
+    if (region != kFirstRegion) replicas_.erase(region);
+  }
+  void OnSnapshotTaken(RegionId, uint64_t chunks) override { chunks_taken = chunks; }
+  void OnLeader(RegionId region, PeerId peer, Term term) override { oracle_.OnLeader(store_, region, peer, term); }
+  void OnStarted(RegionId region, const raft::RaftView& view) override {
+    oracle_.raft_laws_.OnStarted(store_, region, view);
+  }
+  void OnLease(RegionId region, PeerId peer, Term term, Instant until) override {
+    oracle_.raft_laws_.OnLease(store_, region, peer, term, until);
+  }
+  void OnReadAsked(RegionId region, PeerId, uint64_t context) override {
+    oracle_.raft_laws_.OnReadAsked(region, context);
+  }
+  void OnReadServed(RegionId region, PeerId peer, uint64_t context, LogIndex applied) override {
+    oracle_.raft_laws_.OnReadServed(region, peer, context, applied);
+  }
+  void OnLeaseRead(RegionId region, PeerId peer, Term term, LogIndex applied) override {
+    oracle_.raft_laws_.OnLeaseRead(region, peer, term, applied);
+    oracle_.region_laws_.OnLeaseRead(store_, region);
+  }
+  LogIndex OnReadCame(RegionId region) override { return oracle_.read_law_.Acknowledged(region); }
+  void OnReadAnswered(RegionId region, LogIndex came, LogIndex applied) override {
+    std::string words = ReadLaw::Check(store_, region, came, applied);
+    if (!words.empty()) oracle_.Break("read-sees-acknowledged", std::move(words));
+  }
+  void OnView(RegionId region, const raft::RaftView& view, const raft::ConfState& conf) override {
+    oracle_.raft_laws_.OnView(store_, region, view, conf);
+    if (may_not_run) oracle_.OnDamagedRan(store_);
+    if (view.role == raft::Role::kLeader) {
+      led_.insert(region);
+    } else {
+      led_.erase(region);
+    }
+    Replica& replica = replicas_[region];
+    if (view.in_joint != replica.in_joint) oracle_.Note(Moment::kChange, store_, region);
+    replica.in_joint = view.in_joint;
+    if (!SameRoles(replica.roles, conf.members)) oracle_.OnConf(region, view.applied, conf);
+    replica.standing = {.leads = view.role == raft::Role::kLeader,
+                        .installing = view.installing,
+                        .commit = view.commit,
+                        .applied = view.applied};
+    // A snapshot moves the position in one step, past what was applied here. A split founds a child with a state.
+    const bool founded = view.applied == raft::kBootstrapIndex;
+    if (view.applied > replica.applied && !founded) oracle_.Note(Moment::kInstall, store_, region);
+    replica.applied = view.applied;
+  }
+  void OnStateHash(RegionId region, PeerId, LogIndex index, const StateHash& state) override {
+    oracle_.OnStateHash(store_, {region, index}, state);
+  }
+
+  /// Nothing if no replica of the region ever ran here, or, but for the first region, if it was given up.
+  std::optional<Standing> StandingOf(RegionId region) const {
+    const auto found = replicas_.find(region);
+    return found == replicas_.end() ? std::nullopt : found->second.standing;
+  }
+  bool LeadsOthers() const {
+    return std::any_of(led_.begin(), led_.end(), [](RegionId region) { return region != kFirstRegion; });
+  }
+
+  uint64_t chunks_taken = 0;
+  bool may_not_run = false;
+
+ private:
+  using Roles = std::vector<std::pair<PeerId, raft::MemberRole>>;
+  struct Replica {
+    std::optional<Standing> standing;
+    Roles roles;
+    bool in_joint = false;
+    LogIndex applied;
+  };
+
+  /// False for the members of another configuration than at the last call.
+  static bool SameRoles(Roles& roles, const std::vector<raft::Member>& members) {
+    const auto same = [](const auto& known, const raft::Member& member) {
+      return known.first == member.peer && known.second == member.role;
+    };
+    if (std::equal(roles.begin(), roles.end(), members.begin(), members.end(), same)) return true;
+    roles.clear();
+    for (const raft::Member& member : members) roles.emplace_back(member.peer, member.role);
+    return false;
+  }
+
+  ClusterOracle& oracle_;
+  StoreId store_;
+  uint64_t life_ = 0;
+  std::map<RegionId, Replica> replicas_;
+  std::set<RegionId> led_;  ///< Regions whose leader is here, as far as it knows.
+};
+
+std::string_view DivergenceKind(const StateHash& state, const StateHash& leading) {
+  if (state.pairs < leading.pairs) return "fewer-pairs";
+  if (state.pairs > leading.pairs) return "more-pairs";
+  return state.pairs_hash != leading.pairs_hash ? "pairs" : "beside-data";
+}
+
+ClusterOracle::ClusterOracle(RaftLaws::Clocks clocks)
+    : clocks_(clocks),
+      raft_laws_(std::move(clocks),
+                 [this](std::string law, std::string words, std::string kind) {
+                   Break(std::move(law), std::move(words), std::move(kind));
+                 }),
+      region_laws_([this](std::string law, std::string words, std::string kind) {
+        Break(std::move(law), std::move(words), std::move(kind));
+      }) {}
+ClusterOracle::~ClusterOracle() = default;
+
+StoreObserver* ClusterOracle::ObserverOf(StoreId store) {
+  std::unique_ptr<Eyes>& eyes = eyes_[store];
+  if (eyes == nullptr) eyes = std::make_unique<Eyes>(*this, store);
+  return eyes.get();
+}
+
+ClusterOracle::Seen ClusterOracle::SnapshotsSinceHealing() const {
+  Seen most;
+  for (const auto& [receiver, count] : snapshots_since_healing_) {
+    if (count > most.count) most = {count, receiver.first, receiver.second};
+  }
+  return most;
+}
+
+uint64_t ClusterOracle::LeadershipsOf(StoreId store) const {
+  const auto found = leaderships_.find(store);
+  return found == leaderships_.end() ? 0 : found->second;
+}
+
+std::optional<ClusterOracle::Standing> ClusterOracle::StandingOf(StoreId store, RegionId region) const {
+  const auto found = eyes_.find(store);
+  return found == eyes_.end() ? std::nullopt : found->second->StandingOf(region);
+}
+
+bool ClusterOracle::LeadsOthers(StoreId store) const {
+  const auto found = eyes_.find(store);
+  return found != eyes_.end() && found->second->LeadsOthers();
+}
+
+StoreId ClusterOracle::LeaderOf(RegionId region) const {
+  const auto found = led_.find(region);
+  return found == led_.end() ? StoreId() : found->second.leader;
+}
+
+uint64_t ClusterOracle::ChunksTakenBy(StoreId store) const {
+  const auto found = eyes_.find(store);
+  return found == eyes_.end() ? 0 : found->second->chunks_taken;
+}
+
+void ClusterOracle::OnConf(RegionId region, LogIndex applied, const raft::ConfState& conf) {
+  Voters& voters = voters_[region];
+  if (applied < voters.at || conf.members.empty()) return;
+  voters = {.electorate = faults::ElectorateOf(conf), .at = applied};
+}
+
+const Electorate& ClusterOracle::ElectorateOf(RegionId region) const {
+  static const Electorate kNobody;
+  const auto found = voters_.find(region);
+  return found == voters_.end() ? kNobody : found->second.electorate;
+}
+
+Electorate ClusterOracle::ElectorateOfAll() const {
+  Electorate all;
+  std::set<std::set<StoreId>> halves;
+  for (const auto& [region, voters] : voters_) {
+    all.members.insert(voters.electorate.members.begin(), voters.electorate.members.end());
+    halves.insert(voters.electorate.halves.begin(), voters.electorate.halves.end());
+  }
+  all.halves.assign(halves.begin(), halves.end());
+  return all;
+}
+
+void ClusterOracle::ForbidToRun(StoreId store, bool forbidden) {
+  ObserverOf(store);
+  eyes_.at(store)->may_not_run = forbidden;
+}
+
+void ClusterOracle::OnDamagedRan(StoreId store) {
+  Break("damaged-replica-ran",
+        fmt::format("store {} opened a log with damage that its own check can see, and a replica runs on it",
+                    store.value()));
+}
+
+void ClusterOracle::OnLeader(StoreId store, RegionId region, PeerId peer, Term term) {
+  ++leaderships_[store];
+  const auto [known, first] = leaders_.emplace(std::pair(region, term), peer);
+  if (!first && known->second != peer) {
+    Break("election-safety", fmt::format("region {}: peers {} and {} both lead in term {}", region.value(),
+                                         known->second.value(), peer.value(), term.value()));
+  }
+  if (Led& led = led_[region]; term >= led.term) led = {.term = term, .leader = store};
+  if (region == kFirstRegion && term >= highest_term_) {
+    highest_term_ = term;
+    if (leader_.valid() && leader_ != store) deposed_ = leader_;
+    leader_ = store;
+  }
+  Note(Moment::kElection, store, region);
+}
+
+void ClusterOracle::Note(Moment moment, StoreId store, RegionId region) {
+  Seen& seen = seen_[static_cast<size_t>(moment)];
+  ++seen.count;
+  seen.where = store;
+  seen.region = region;
+  if (region != kPdRegion) latest_region_ = region;
+}
+
+void ClusterOracle::OnApplied(StoreId store, Place place, Term term, uint64_t hash) {
+  const auto [known, first] = entries_.emplace(place, Entry{term, hash, store});
+  if (first) return;
+  const Entry& entry = known->second;
+  if (entry.term == term && entry.hash == hash) return;
+  Break("state-machine-safety",
+        fmt::format("region {} index {}: store {} applied an entry of term {} (hash {:016x}), store {} one of term {} "
+                    "(hash {:016x})",
+                    place.first.value(), place.second.value(), entry.first_seen.value(), entry.term.value(), entry.hash,
+                    store.value(), term.value(), hash));
+}
+
+void ClusterOracle::OnStateHash(StoreId store, Place place, const StateHash& state) {
+  const auto [known, first] = states_.emplace(place, std::pair(state, store));
+  const auto& [other, other_store] = known->second;
+  if (first || other.hash == state.hash) return;
+  const std::string_view kind = store == leader_ ? DivergenceKind(other, state) : DivergenceKind(state, other);
+  Break(
+      "replica-divergence",
+      fmt::format("region {} index {}: the state of store {} has {} pairs and hash {:016x}, that of store {} {} pairs "
+                  "and hash {:016x}",
+                  place.first.value(), place.second.value(), other_store.value(), other.pairs, other.hash,
+                  store.value(), state.pairs, state.hash),
+      std::string(kind));
+}
+
+void ClusterOracle::Break(std::string law, std::string words, std::string kind) {
+  if (verdict_.verdict != LawReport::Verdict::kHolds) return;
+  verdict_ = LawReport::Broken(std::move(law), std::move(words), std::move(kind));
+}
+
+}  // namespace orrery::faults

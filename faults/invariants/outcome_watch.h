@@ -1,0 +1,36 @@
+#pragma once
+
+#include "faults/cluster/sim_cluster.h"
+#include "faults/invariants/unknown_law.h"
+#include "workloads/workload.h"
+
+namespace orrery::faults {
+
+/// Holds the clients of a simulated run to UnknownLaw. Changes nothing.
+class OutcomeWatch {
+ public:
+  /// `cluster` outlives it. `shape` is that of the cluster.
+  OutcomeWatch(SimCluster& cluster, const ClusterShape& shape);
+  ~OutcomeWatch();
+  OutcomeWatch(const OutcomeWatch&) = delete;
+  OutcomeWatch& operator=(const OutcomeWatch&) = delete;
+
+  void OnFault(const FaultEntry& fault) {
+    law_.OnFault(fault, cluster_.world().Now());
+    clocks_stepped_ |= fault.kind == FaultKind::kWallStep;
+  }
+  /// Before a client's operation. `timeout` is what the workload gives it.
+  UnknownLaw::Write Begin(ClientHost& node, Duration timeout) const;
+  /// After it. `before` is what the client had counted when it began.
+  void End(ClientHost& node, const UnknownLaw::Write& write, const WorkloadStats& before, const WorkloadClient& client);
+
+ private:
+  UnknownLaw::Sight SightOf(ClientHost& node) const;
+
+  SimCluster& cluster_;
+  UnknownLaw law_;
+  bool clocks_stepped_ = false;  ///< Regions forget old sessions by the calendar of whoever leads them.
+  bool crowded_;                 ///< Clients may keep each other from being heard, for as long as they like.
+};
+
+}  // namespace orrery::faults

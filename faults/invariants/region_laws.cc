@@ -1,0 +1,125 @@
+#include "faults/invariants/region_laws.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <utility>
+
+namespace orrery::faults {
+namespace {
+
+/// By version first: whoever knows of a later split knows of all members that there were before it.
+bool IsNewer(const RegionEpoch& a, const RegionEpoch& b) {
+  return std::pair(a.version, a.conf_version) > std::pair(b.version, b.conf_version);
+}
+
+}  // namespace
+
+void RegionLaws::OnRegion(StoreId store, const Region& region, PeerId peer) {
+  if (region.id == kPdRegion) return;  // It has no keys.
+  CheckEpoch(store, region, peer);
+  CheckStore(store, region);
+  held_[store][region.id] = Held{.peer = peer, .region = region};
+  if (region.members.empty()) return;  // It was introduced by a leader and waits for its snapshot.
+  CheckRange(region);
+  CheckMembers(region);
+  const auto [known, first] = newest_.emplace(region.id, region);
+  if (!first && IsNewer(region.epoch, known->second.epoch)) known->second = region;
+}
+
+void RegionLaws::CheckEpoch(StoreId store, const Region& region, PeerId peer) {
+  const auto found = held_[store].find(region.id);
+  if (found == held_[store].end() || found->second.peer != peer) return;
+  if (found->second.region.members.empty()) return;  // That was what a leader said of it.
+  const RegionEpoch& before = found->second.region.epoch;
+  if (region.epoch.version >= before.version && region.epoch.conf_version >= before.conf_version) return;
+  break_("region-epoch",
+         fmt::format("store {}: its replica had applied epoch {}.{}, and holds {} now", store.value(), before.version,
+                     before.conf_version, ToString(region)),
+         "back");
+}
+
+void RegionLaws::CheckStore(StoreId store, const Region& region) {
+  if (region.members.empty()) return;  // It waits for its snapshot, and holds nothing yet.
+  for (const auto& [id, other] : held_[store]) {
+    if (other.region.members.empty()) continue;
+    if (id == region.id || !RangesOverlap(region.begin, region.end, other.region.begin, other.region.end)) continue;
+    break_("region-map",
+           fmt::format("store {} holds keys twice: {} and {}", store.value(), ToString(region), ToString(other.region)),
+           "one-store");
+  }
+}
+
+void RegionLaws::CheckRange(const Region& region) {
+  const Range range{.region = region.id, .version = region.epoch.version, .begin = region.begin, .end = region.end};
+  const auto [known, first] = ranges_.emplace(std::pair(region.id, range.version), range);
+  if (!first) {
+    if (known->second.begin == range.begin && known->second.end == range.end) return;
+    return break_("region-epoch",
+                  fmt::format("{}: another replica has another range at this version", ToString(region)), "range");
+  }
+  for (const auto& [key, other] : ranges_) {
+    if (other.region == range.region || !RangesOverlap(range.begin, range.end, other.begin, other.end)) continue;
+    const auto& [earlier, later] = other.version < range.version ? std::pair(other, range) : std::pair(range, other);
+    const Region around{.id = earlier.region, .epoch = {}, .begin = earlier.begin, .end = earlier.end, .members = {}};
+    if (earlier.version < later.version && around.Covers(later.begin, later.end)) continue;
+    const Region inner{.id = later.region, .epoch = {}, .begin = later.begin, .end = later.end, .members = {}};
+    break_("region-map",
+           fmt::format("version {} of {} and version {} of {} hold the same keys", earlier.version, ToString(around),
+                       later.version, ToString(inner)),
+           "overlap");
+  }
+}
+
+void RegionLaws::CheckMembers(const Region& region) {
+  const auto [known, first] = members_.emplace(std::pair(region.id, region.epoch.conf_version), region.members);
+  if (first || known->second == region.members) return;
+  break_("region-epoch", fmt::format("{}: another replica has other members at this epoch", ToString(region)),
+         "members");
+}
+
+void RegionLaws::OnLeaseRead(StoreId store, RegionId region) {
+  const auto newest = newest_.find(region);
+  const auto here = held_.find(store);
+  if (newest == newest_.end() || here == held_.end() || !here->second.contains(region)) return;
+  const Region& held = here->second.at(region).region;
+  if (held.epoch.version >= newest->second.epoch.version) return;
+  break_("region-lease",
+         fmt::format("store {} answers a read by its lease from {}, while another replica has split it: {}",
+                     store.value(), ToString(held), ToString(newest->second)),
+         "");
+}
+
+size_t RegionLaws::ReplicasOn(StoreId store) const {
+  const auto found = held_.find(store);
+  return found == held_.end() ? 0 : found->second.size();
+}
+
+std::string RegionLaws::MissingReplica(const Region& region) const {
+  for (const RegionMember& member : region.members) {
+    const auto store = held_.find(member.life.store);
+    const bool here = store != held_.end() && store->second.contains(region.id);
+    if (here && store->second.at(region.id).region == region) continue;
+    return fmt::format("store {} does not hold {} as it is now", member.life.store.value(), ToString(region));
+  }
+  return "";
+}
+
+std::string RegionLaws::Gap() const {
+  std::vector<const Region*> by_key;
+  for (const auto& [id, region] : newest_) by_key.push_back(&region);
+  std::sort(by_key.begin(), by_key.end(), [](const Region* a, const Region* b) { return a->begin < b->begin; });
+  if (by_key.empty()) return "there is no region";
+  if (!by_key.front()->begin.empty()) return "nobody holds the first keys";
+  for (size_t i = 0; i < by_key.size(); ++i) {
+    const Region& region = *by_key[i];
+    const bool last = i + 1 == by_key.size();
+    if (last != region.end.empty() || (!last && region.end != by_key[i + 1]->begin)) {
+      return "behind " + ToString(region) + (last ? " there is nothing" : " comes " + ToString(*by_key[i + 1]));
+    }
+    if (std::string missing = MissingReplica(region); !missing.empty()) return missing;
+  }
+  return "";
+}
+
+}  // namespace orrery::faults

@@ -1,0 +1,114 @@
+#include "faults/invariants/region_laws.h"
+
+#include <doctest/doctest.h>
+
+namespace orrery::faults {
+namespace {
+
+Region Make(uint64_t id, uint64_t version, Bytes begin, Bytes end, std::vector<uint64_t> stores = {1, 2, 3},
+            uint64_t conf_version = 1) {
+  Region region{.id = RegionId(id),
+                .epoch = {.version = version, .conf_version = conf_version},
+                .begin = std::move(begin),
+                .end = std::move(end),
+                .members = {}};
+  for (const uint64_t store : stores) {
+    region.members.push_back({.peer = PeerId(store), .life = {StoreId(store), Incarnation(7)}, .learner = false});
+  }
+  return region;
+}
+
+/// The laws, and the name of the first that was broken.
+struct Judged {
+  std::string broken;
+  RegionLaws laws{[this](std::string law, const std::string&, const std::string& kind) {
+    if (broken.empty()) broken = std::move(law) + "/" + kind;
+  }};
+  void Hold(uint64_t store, const Region& region) { laws.OnRegion(StoreId(store), region, PeerId(store)); }
+  void HoldAll(const Region& region) {
+    for (const RegionMember& member : region.members) Hold(member.life.store.value(), region);
+  }
+};
+
+TEST_CASE("RegionLaws: splits that replicas apply one after the other are right, and end in a whole map") {
+  Judged judged;
+  judged.HoldAll(Make(2, 1, "", ""));
+  CHECK(judged.laws.Gap().empty());
+  for (const uint64_t store : {1, 2, 3}) {
+    judged.Hold(store, Make(2, 2, "m", ""));
+    CHECK_FALSE(judged.laws.Gap().empty());
+    judged.Hold(store, Make(1000, 2, "", "m"));
+    CHECK(judged.laws.Gap().empty() == (store == 3));
+  }
+  judged.HoldAll(Make(1000, 3, "c", "m"));
+  judged.HoldAll(Make(1001, 3, "", "c"));
+  CHECK(judged.laws.Gap().empty());
+  CHECK(judged.laws.regions().size() == 3);
+  CHECK(judged.laws.ReplicasOn(StoreId(1)) == 3);
+  CHECK(judged.broken.empty());
+}
+
+TEST_CASE("RegionLaws: keys that two regions hold at one version, or that a later one took from outside, are told") {
+  Judged same;
+  same.Hold(1, Make(5, 2, "a", "m"));
+  same.Hold(2, Make(6, 2, "k", "z"));
+  CHECK(same.broken == "region-map/overlap");
+  Judged grown;
+  grown.Hold(1, Make(5, 2, "a", "m"));
+  grown.Hold(2, Make(6, 3, "k", "z"));
+  CHECK(grown.broken == "region-map/overlap");
+  Judged twice;
+  twice.Hold(1, Make(5, 2, "a", "m"));
+  twice.Hold(1, Make(6, 3, "b", "c"));
+  CHECK(twice.broken == "region-map/one-store");
+}
+
+TEST_CASE("RegionLaws: an epoch never goes back in one life, and names one range and one set of members") {
+  Judged back;
+  back.Hold(1, Make(5, 3, "a", "m"));
+  back.laws.OnDown(StoreId(1));
+  back.Hold(1, Make(5, 2, "a", "z"));  // Power was lost before the split was on the disk: it is applied again.
+  CHECK(back.broken.empty());
+  back.Hold(1, Make(5, 3, "a", "m"));
+  back.Hold(1, Make(5, 2, "a", "z"));
+  CHECK(back.broken == "region-epoch/back");
+  Judged range;
+  range.Hold(1, Make(5, 3, "a", "m"));
+  range.Hold(2, Make(5, 3, "a", "n"));
+  CHECK(range.broken == "region-epoch/range");
+  Judged members;
+  members.Hold(1, Make(5, 3, "a", "m"));
+  members.Hold(2, Make(5, 3, "a", "m", {1, 2, 4}));
+  CHECK(members.broken == "region-epoch/members");
+}
+
+TEST_CASE("RegionLaws: a lease counts no more for who has yet to apply a split that another has applied") {
+  Judged judged;
+  judged.HoldAll(Make(5, 3, "a", "z"));
+  judged.laws.OnLeaseRead(StoreId(1), RegionId(5));
+  judged.Hold(1, Make(5, 4, "m", "z"));
+  judged.laws.OnLeaseRead(StoreId(1), RegionId(5));
+  CHECK(judged.broken.empty());
+  judged.laws.OnLeaseRead(StoreId(2), RegionId(5));
+  CHECK(judged.broken == "region-lease/");
+}
+
+TEST_CASE("RegionLaws: a gap, a member without its replica, and a store that gave one up are seen") {
+  Judged judged;
+  judged.HoldAll(Make(2, 1, "", "m"));
+  CHECK(judged.laws.Gap().find("there is nothing") != std::string::npos);
+  judged.HoldAll(Make(3, 1, "n", ""));
+  CHECK(judged.laws.Gap().find("comes") != std::string::npos);
+  Judged missing;
+  missing.HoldAll(Make(2, 1, "", ""));
+  missing.laws.OnDestroyed(StoreId(3), RegionId(2));
+  CHECK(missing.laws.Gap().find("store 3 does not hold") != std::string::npos);
+  CHECK(missing.laws.ReplicasOn(StoreId(3)) == 0);
+  missing.Hold(1, Make(2, 1, "", "", {1, 2}, 2));
+  missing.Hold(2, Make(2, 1, "", "", {1, 2}, 2));
+  CHECK(missing.laws.Gap().empty());
+  CHECK(missing.broken.empty());
+}
+
+}  // namespace
+}  // namespace orrery::faults

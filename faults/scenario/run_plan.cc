@@ -1,0 +1,141 @@
+#include "faults/scenario/run_plan.h"
+
+#include <algorithm>
+#include <iterator>
+
+#include "faults/run/simulation.h"
+#include "faults/scenario/knobs.h"
+#include "workloads/redis/redis_workload.h"
+
+namespace orrery::faults {
+namespace {
+
+/// How often the clients of a workload share one process.
+constexpr double kTogetherShare = 0.2;
+constexpr double kLastingShare = 1.0 / 6;
+constexpr size_t kLastingKinds = 2;
+
+/// How often a scenario that has other sizes takes one.
+constexpr double kOtherSizeShare = 0.25;
+/// How often a state is larger than what its stores keep in memory.
+constexpr double kColdShare = 0.2;
+
+/// Next to no memory for data that is not being written, and values of which a few fill it: most reads, and the
+/// compare-and-swaps of every replica, wait for the disk. A set is left as it is: it grows by itself, and is scanned.
+void MakeCold(Random random, RunPlan& plan) {
+  plan.shape.options.engine.block_cache_bytes = 0;
+  plan.shape.options.engine.write_buffer_bytes = uint64_t{16} << 10;
+  for (WorkloadPlan& workload : plan.workloads) {
+    const auto bytes = static_cast<uint32_t>(random.Between(1000, 4000));
+    if (workload.name != "set") workload.options.value_bytes = std::max(workload.options.value_bytes, bytes);
+  }
+}
+
+/// Gaps between faults are meant for this many stores. One of fewer is hit no more often than one of these: else a sole
+/// voter would hardly ever serve.
+constexpr uint32_t kUsualStores = 3;
+
+/// Faults begin when the cluster is founded; before, a disk may be slow, so that some founders elect a leader while
+/// another still writes that it is one.
+void DrawFounding(Random random, ClusterShape& shape) {
+  constexpr uint32_t kFactors[] = {300, 1000, 3000};
+  if (!random.Chance(0.3)) return;
+  shape.slow_founder = StoreId(1 + random.Below(shape.stores));
+  shape.slow_founder_factor = kFactors[random.Below(std::size(kFactors))];
+}
+
+/// In some runs few faults come, and they stay: what a cluster does with those that it tolerates takes time to see.
+void DrawLastingFaults(Random random, std::vector<FaultPlan>& faults) {
+  if (!random.Chance(kLastingShare)) return;
+  std::erase_if(faults, [](const FaultPlan& plan) { return !FaultFieldsOf(plan.kind).lasts; });
+  while (faults.size() > kLastingKinds) {
+    faults.erase(faults.begin() + static_cast<std::ptrdiff_t>(random.Below(faults.size())));
+  }
+  for (FaultPlan& plan : faults) {
+    plan.every = seconds(12);
+    plan.lasts = {seconds(5), seconds(20)};
+  }
+}
+
+bool NeedsRedis(const std::vector<WorkloadPlan>& workloads) {
+  return std::any_of(workloads.begin(), workloads.end(),
+                     [](const WorkloadPlan& workload) { return workload.name == RedisWorkload::kName; });
+}
+
+/// Every subset of the dimensions comes as often as any other.
+void DrawDimensions(const Random& random, std::vector<FaultPlan>& faults) {
+  std::erase_if(faults, [&](const FaultPlan& plan) {
+    return !plan.dimension.empty() && random.Split(plan.dimension).Chance(0.5);
+  });
+}
+
+}  // namespace
+
+RunPlan DrawPlan(const Scenario& scenario, const sim::ChoiceOptions& choices) {
+  const Random random = Random(choices.seed).Split("simulation");
+  Random draw = random.Split("shape");
+  RunPlan plan{.scenario = scenario.name,
+               .repro = ReproLine(scenario.name, choices.seed),
+               .choices = choices,
+               .safety = scenario.safety,
+               .liveness_limit = scenario.liveness_limit,
+               .events_max = scenario.events_max,
+               .workloads = scenario.workloads,
+               .faults = scenario.faults};
+  // Of its own for each scenario, so that one seed of seven scenarios is seven clusters, not one seven times.
+  const uint64_t own = Hash64(scenario.name);
+  auto& buggify_salt = plan.choices.salts[static_cast<size_t>(sim::ChoiceStream::kBuggify)];
+  buggify_salt = HashCombine(buggify_salt, own);
+  plan.shape.stores = static_cast<uint32_t>(draw.Between(scenario.stores_low, scenario.stores_high));
+  if (Random size = random.Split(own).Split("other size"); scenario.other_sizes && size.Chance(kOtherSizeShare)) {
+    plan.shape.stores = kOtherSizes[size.Below(kOtherSizes.size())];
+    const uint32_t fewer = std::min(plan.shape.stores, kUsualStores);
+    for (FaultPlan& fault : plan.faults) fault.every = fault.every * kUsualStores / fewer;
+  }
+  plan.shape.spares = scenario.spare_stores;
+  plan.shape.placement = scenario.placement;
+  plan.shape.tikv_clients = scenario.tikv_clients;
+  plan.shape.redis = NeedsRedis(plan.workloads);
+  plan.shape.clients_together =
+      scenario.random_knobs && random.Split(own).Split("clients together").Chance(kTogetherShare);
+  plan.shape.lying_fsync = scenario.lying_fsync;
+  for (const WorkloadPlan& workload : scenario.workloads) plan.shape.clients += workload.options.clients;
+  plan.shape.options = DrawStoreOptions(random.Split(own), scenario.random_knobs);
+  Random cold = random.Split(own).Split("cold");
+  DrawDimensions(random.Split(own).Split("dimensions"), plan.faults);
+  const bool draws_cold = scenario.random_knobs && cold.Chance(kColdShare);
+  if (scenario.cold || draws_cold) MakeCold(cold, plan);
+  if (scenario.random_knobs && !scenario.lying_fsync)  // A canary must die of its faults.
+    DrawLastingFaults(random.Split(own).Split("lasting faults"), plan.faults);
+  if (scenario.random_knobs) DrawFounding(random.Split(own).Split("founding"), plan.shape);
+  return plan;
+}
+
+RunPlan PlanOf(const Capsule& capsule, const sim::ChoiceOptions& choices, std::string repro) {
+  RunPlan plan{.scenario = capsule.scenario,
+               .repro = std::move(repro),
+               .choices = choices,
+               .safety = capsule.safety,
+               .liveness_limit = capsule.liveness_limit,
+               .events_max = capsule.events_max,
+               .capsule = &capsule};
+  for (const CapsuleWorkload& workload : capsule.workloads) {
+    plan.workloads.push_back(WorkloadPlan{.name = workload.name, .options = workload.options});
+  }
+  plan.shape.stores = capsule.cluster.stores;
+  plan.shape.spares = capsule.cluster.spares;
+  plan.shape.clients = capsule.client_count();
+  plan.shape.placement = capsule.cluster.placement;
+  plan.shape.tikv_clients = capsule.cluster.tikv_clients;
+  plan.shape.redis = NeedsRedis(plan.workloads);
+  plan.shape.clients_together = capsule.cluster.clients_together;
+  plan.shape.lying_fsync = capsule.cluster.lying_fsync;
+  plan.shape.slow_founder = capsule.cluster.slow_founder;
+  plan.shape.slow_founder_factor = capsule.cluster.slow_founder_factor;
+  Result<StoreOptions> options = OptionsOfKnobs(capsule.cluster.knobs);
+  ORRERY_ASSERT_THAT(options.ok(), options.status().ToString());  // The capsule was validated.
+  plan.shape.options = *std::move(options);
+  return plan;
+}
+
+}  // namespace orrery::faults

@@ -1,0 +1,323 @@
+#include "pd/service/pd_leader.h"
+
+#include <algorithm>
+#include <map>
+
+#include "runtime/base/probe.h"
+#include "runtime/clock.h"
+#include "runtime/fiber/domain.h"
+#include "runtime/fiber/future.h"
+#include "runtime/fiber/scheduler.h"
+#include "runtime/log.h"
+#include "runtime/runtime.h"
+
+namespace orrery {
+namespace {
+
+constexpr Duration kRound = seconds(1);
+/// A store that was not heard for longer founds nothing, and another life of it may register.
+constexpr Duration kAliveFor = seconds(5);
+constexpr Duration kAskAgain = milliseconds(20);
+/// Timestamps near a calendar that is ahead by this part of the time that passes.
+constexpr uint64_t kHastePart = 8;
+constexpr uint64_t kRebaseMs = 1000;
+
+}  // namespace
+
+std::string StateName(const StoreView& store, const PdConfig& config) {
+  switch (store.record.state) {
+    case StoreState::kDraining: return "draining";
+    case StoreState::kTombstone: return "tombstone";
+    case StoreState::kUp: break;
+  }
+  if (store.silent >= config.down_after) return "down";
+  return store.silent >= kAliveFor ? "silent" : "up";
+}
+
+Status PdLeader::NotLeading() {
+  return Status(StatusCode::kNotLeader, "this process does not lead the placement driver");
+}
+
+PdLeader::PdLeader(Runtime& runtime, const Facts& facts, StateOf state_of)
+    : runtime_(runtime), facts_(facts), state_of_(std::move(state_of)) {}
+
+PdLeader::~PdLeader() = default;
+
+void PdLeader::OnLeadershipBegins(Leadership& leadership) {
+  ORRERY_ASSERT(leadership.region().id == kPdRegion);
+  leadership_ = &leadership;
+  const PdState& state = state_of_();
+  coordinator_.emplace(state, runtime_.clock.Now());
+  timestamps_.Begin(leadership.term(), state.timestamps_below_ms());
+  time_ = {.at = runtime_.clock.Now(), .ms = std::max(GivenMs(state), CalendarMs())};
+  ids_.Begin(state.ids_below());
+  RaiseLimits();
+  loop_ = runtime_.domain.Spawn({"placement driver", leadership.term().value()}, [this] { Run(); });
+}
+
+void PdLeader::OnLeadershipEnds(RegionId) {
+  leadership_ = nullptr;
+  loop_.Reset();
+  timestamps_.End();
+  ids_.End();
+  coordinator_.reset();
+  limits_.NotifyAll();
+}
+
+uint64_t PdLeader::CalendarMs() const {
+  return static_cast<uint64_t>(std::max<int64_t>(runtime_.clock.WallNow().nanos, 0)) / 1'000'000;
+}
+
+/// By the clock that is never set, from the calendar of when the leadership began. Had the time to follow a calendar
+/// that is set, no lock would expire for an hour, or every session would at once. It only nears one that is ahead.
+uint64_t PdLeader::PresentMs() {
+  const auto passed = static_cast<uint64_t>((runtime_.clock.Now() - time_.at) / milliseconds(1));
+  const uint64_t by_clock = time_.ms + passed;
+  const uint64_t calendar = CalendarMs();
+  const uint64_t behind = calendar > by_clock ? calendar - by_clock : 0;
+  const uint64_t present = by_clock + std::min(behind, passed / kHastePart);
+  if (passed >= kRebaseMs) time_ = {.at = time_.at + milliseconds(static_cast<int64_t>(passed)), .ms = present};
+  return present;
+}
+
+uint64_t PdLeader::GivenMs(const PdState& state) {
+  const uint64_t below = state.timestamps_below_ms();
+  return below > TimestampOracle::kWindowMs ? below - TimestampOracle::kWindowMs : below;
+}
+
+/// Rounds of the planner, for as long as the leadership lasts.
+void PdLeader::Run() {
+  while (true) {
+    Decide([this](const PdState& state) {
+      return DecideInitialise(state, facts_.cluster, facts_.replicas);
+    }).IgnoreError();  // The next round tries again, or who leads next.
+    RaiseLimits();
+    FoundFirstRegions();
+    if (facts_.plans) coordinator_->Tick(runtime_.clock.Now());
+    runtime_.scheduler.SleepFor(kRound);
+  }
+}
+
+/// Once enough stores are alive. Suspends, unless it is done already.
+void PdLeader::FoundFirstRegions() {
+  if (!state_of_().cluster().founding.empty()) return;
+  const Status founded = Decide([this](const PdState& state) { return DecideFounding(state, Alive()); });
+  if (founded.ok()) ORRERY_LOG(runtime_.log, LogLevel::kInfo, "pd", "the first regions have their founders");
+}
+
+std::vector<StoreLife> PdLeader::Alive() const {
+  std::vector<StoreLife> alive;
+  for (const auto& [id, store] : coordinator_->view().stores()) {
+    if (store.silent < kAliveFor && store.report.life == store.record.life) alive.push_back(store.record.life);
+  }
+  return alive;
+}
+
+Status PdLeader::Propose(const PdCommand& command) {
+  if (!leads()) return NotLeading();
+  Promise<ApplyOutcome> promise;
+  Future<ApplyOutcome> future = promise.GetFuture();
+  leadership_->Propose(EncodePdCommand(command), [promise = std::move(promise)](Result<ApplyOutcome> outcome) mutable {
+    promise.Set(std::move(outcome));
+  });
+  ORRERY_ASSIGN_OR_RETURN(const ApplyOutcome outcome, future.Get());
+  if (outcome.code != StatusCode::kOk) return Status(outcome.code, "something else was decided first");
+  if (leads()) coordinator_->Learn(state_of_());
+  return Status::Ok();
+}
+
+Status PdLeader::Decide(const Decision& decision) {
+  const MutexLock lock(deciding_);
+  while (true) {
+    if (!leads()) return NotLeading();
+    ORRERY_ASSIGN_OR_RETURN(const PdCommand command, decision(state_of_()));
+    if (command.records.empty()) return Status::Ok();
+    const Status proposed = Propose(command);
+    if (proposed.code() != StatusCode::kConflict) return proposed;
+    ORRERY_PROBE(runtime_.probes, "pd.decided_again");
+  }
+}
+
+/// Asks for new limits of timestamps and ids where they are needed. Does not suspend.
+void PdLeader::RaiseLimits() {
+  const auto propose = [this](PdRecord record, std::function<void(bool)> told) {
+    leadership_->Propose(EncodePdCommand(PdCommand{.decided_on = std::nullopt, .records = {std::move(record)}}),
+                         [this, told = std::move(told)](Result<ApplyOutcome> outcome) {
+                           const bool ok = outcome.ok() && outcome->code == StatusCode::kOk;
+                           told(ok);
+                           if (!ok) return;  // Those who wait ask again after a moment.
+                           ++limits_heard_;
+                           limits_.NotifyAll();
+                         });
+  };
+  if (const std::optional<uint64_t> below = timestamps_.NextLimit(PresentMs())) {
+    propose(TimestampsBelow{*below},
+            [this, below = *below](bool ok) { ok ? timestamps_.OnLimit(below) : timestamps_.OnLimitRefused(); });
+  }
+  if (const std::optional<uint64_t> below = ids_.NextLimit()) {
+    propose(IdsBelow{*below}, [this, below = *below](bool ok) { ok ? ids_.OnLimit(below) : ids_.OnLimitRefused(); });
+  }
+}
+
+/// Waits until a limit that was asked for is in the log, or for a moment: it may be refused at once, for as long as the
+/// disk stands still, and two who woke each other to ask again would never let go of the loop.
+Status PdLeader::AwaitLimit(Deadline deadline) {
+  const uint64_t heard = limits_heard_;
+  const Deadline moment = deadline.Earlier(Deadline::After(runtime_.clock.Now(), kAskAgain));
+  if (limits_.AwaitUntil(moment, [&] { return limits_heard_ != heard || !leads(); })) return Status::Ok();
+  if (!deadline.PassedAt(runtime_.clock.Now())) return Status::Ok();
+  return Status(StatusCode::kTimeout, "the placement driver's log did not take a new limit in time");
+}
+
+Result<Timestamp> PdLeader::Timestamps(uint32_t count, Deadline deadline) {
+  while (true) {
+    if (!leads()) return NotLeading();
+    const Result<TimestampBatch> batch = timestamps_.Take(count, PresentMs());
+    RaiseLimits();
+    if (batch.code() == StatusCode::kBusy) {
+      ORRERY_RETURN_IF_ERROR(AwaitLimit(deadline));
+      continue;
+    }
+    ORRERY_RETURN_IF_ERROR(batch.status());
+    // A successor may have begun already: it counts only if this leadership lasted until after it was taken.
+    Promise<Unit> promise;
+    Future<Unit> future = promise.GetFuture();
+    leadership_->Confirm(deadline, [promise = std::move(promise)](Status status) mutable {
+      promise.Set(status.ok() ? Result<Unit>(Unit()) : Result<Unit>(std::move(status)));
+    });
+    ORRERY_RETURN_IF_ERROR(future.Get(deadline).status());
+    if (!leads() || leadership_->term() != batch->term) return NotLeading();
+    timestamps_given_ += count;
+    return batch->last;
+  }
+}
+
+Result<uint64_t> PdLeader::Ids(uint32_t count) {
+  const Deadline deadline = Deadline::After(runtime_.clock.Now(), seconds(5));
+  while (true) {
+    if (!leads()) return NotLeading();
+    const Result<uint64_t> first = ids_.Take(count);
+    RaiseLimits();
+    if (first.code() != StatusCode::kBusy) return first;
+    ORRERY_RETURN_IF_ERROR(AwaitLimit(deadline));
+  }
+}
+
+Status PdLeader::Register(const Registration& store) {
+  return Decide([&](const PdState& state) { return DecideRegister(state, store, Alive()); });
+}
+
+Result<StoreOrders> PdLeader::Hear(const StoreReport& report) {
+  if (!leads()) return NotLeading();
+  ORRERY_RETURN_IF_ERROR(coordinator_->HearStore(report));
+  if (facts_.eager_start) FoundFirstRegions();
+  if (!leads()) return NotLeading();
+  const PdState& state = state_of_();
+  // No later timestamp is smaller, whoever gives it out: so it needs no confirmation.
+  const Result<TimestampBatch> now = timestamps_.Take(1, PresentMs());
+  StoreOrders orders{.found = FoundedBy(state, report.life),
+                     .stores = {},
+                     .clock_ms = std::max(GivenMs(state), now.ok() ? PhysicalMs(now->last) : 0),
+                     .term = leadership_->term(),
+                     .wanted = {},
+                     .drivers = {}};
+  for (const auto& [id, store] : state.stores()) orders.stores.push_back({.store = id, .address = store.address});
+  for (const RegionMember& member : leadership_->region().members) {
+    if (!member.learner) orders.drivers.push_back(member.life.store);
+  }
+  for (const auto& [region, course] : coordinator_->operators().under_way()) {
+    const RegionReport* known = coordinator_->view().regions().Find(region);
+    const RegionMember* leader = known == nullptr ? nullptr : known->Leader();
+    if (leader != nullptr && leader->life == report.life) orders.wanted.push_back(region);
+  }
+  return orders;
+}
+
+Result<std::optional<Instruction>> PdLeader::Hear(RegionReport report) {
+  if (!leads()) return NotLeading();
+  const Region region = report.region;
+  Result<std::optional<Instruction>> instruction = coordinator_->HearRegion(std::move(report), runtime_.clock.Now());
+  if (instruction.ok() && state_of_().regions().Judge(region) == RegionMap<Region>::News::kNew) {
+    // Late or lost it changes nothing: the next report brings it again.
+    leadership_->Propose(EncodePdCommand(PdCommand{.decided_on = std::nullopt, .records = {region}}),
+                         [](Result<ApplyOutcome>) {});
+  }
+  return instruction;
+}
+
+Status PdLeader::DrainStore(StoreId store) {
+  return Decide([store](const PdState& state) { return orrery::DecideDrain(state, store); });
+}
+
+Status PdLeader::KeepStore(StoreId store) {
+  return Decide([store](const PdState& state) { return orrery::DecideKeep(state, store); });
+}
+
+Status PdLeader::RemoveStore(StoreId store) {
+  if (!leads()) return NotLeading();
+  if (leadership_->region().MemberOn(store) != nullptr) {
+    return Status(StatusCode::kConflict, "the process of store " + ToString(store) +
+                                             " holds the placement driver: take it away first, with ctl member");
+  }
+  return Decide([store](const PdState& state) { return orrery::DecideRemove(state, store); });
+}
+
+namespace {
+
+/// What the regions say that a store has. What it said of itself last is out of date once it is silent.
+struct Share {
+  uint32_t replicas = 0;
+  uint32_t leaders = 0;
+};
+
+std::map<StoreId, Share> SharesOf(const ClusterView& view) {
+  std::map<StoreId, Share> shares;
+  for (const auto& [id, report] : view.regions().by_id()) {
+    for (const RegionMember& member : report.region.members) ++shares[member.life.store].replicas;
+    if (const RegionMember* leader = report.Leader(); leader != nullptr) ++shares[leader->life.store].leaders;
+  }
+  return shares;
+}
+
+}  // namespace
+
+Result<PdOverview> PdLeader::Overview() const {
+  if (!leads()) return NotLeading();
+  const ClusterView& view = coordinator_->view();
+  std::map<StoreId, Share> shares = SharesOf(view);
+  PdOverview overview{.replicas = view.replicas(), .stores = {}, .regions = {}};
+  for (const auto& [id, store] : view.stores()) {
+    overview.stores.push_back(StoreOverview{.store = id,
+                                            .address = store.record.address,
+                                            .state = StateName(store, view.config()),
+                                            .replicas = shares[id].replicas,
+                                            .leaders = shares[id].leaders,
+                                            .capacity_bytes = store.report.capacity_bytes,
+                                            .free_bytes = store.report.free_bytes});
+  }
+  view.regions().VisitFrom("", [&](const RegionReport& report) {
+    const RegionMember* leader = report.Leader();
+    const auto course = coordinator_->operators().under_way().find(report.region.id);
+    const bool busy = course != coordinator_->operators().under_way().end();
+    overview.regions.push_back(RegionOverview{.region = report.region,
+                                              .leader = leader == nullptr ? StoreId() : leader->life.store,
+                                              .size_bytes = report.size_bytes,
+                                              .doing = busy ? ToString(course->second.what.steps) : std::string()});
+    return true;
+  });
+  return overview;
+}
+
+std::vector<std::pair<Region, StoreId>> PdLeader::RegionsIn(ByteView begin, ByteView end) const {
+  std::vector<std::pair<Region, StoreId>> regions;
+  if (!leads()) return regions;
+  coordinator_->view().regions().VisitFrom(begin, [&](const RegionReport& report) {
+    if (!RangesOverlap(report.region.begin, report.region.end, begin, end)) return false;
+    const RegionMember* leader = report.Leader();
+    regions.emplace_back(report.region, leader == nullptr ? StoreId() : leader->life.store);
+    return true;
+  });
+  return regions;
+}
+
+}  // namespace orrery

@@ -1,0 +1,118 @@
+#include "redis/cluster_storage.h"
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+#include "api/too_old.h"
+#include "client/transaction.h"
+#include "redis/large_containers.h"
+#include "runtime/base/probe.h"
+#include "runtime/clock.h"
+#include "runtime/runtime.h"
+
+namespace orrery {
+namespace {
+
+class ClusterTransaction final : public RedisStorageTransaction {
+ public:
+  ClusterTransaction(Runtime& runtime, std::unique_ptr<Transaction> transaction)
+      : runtime_(runtime), transaction_(std::move(transaction)) {}
+
+  Timestamp start() const override { return transaction_->start(); }
+  Result<std::optional<Bytes>> Get(const Bytes& key, Deadline deadline) override {
+    return Checked(transaction_->Get(key, deadline));
+  }
+  Result<std::map<Bytes, Bytes>> BatchGet(const std::vector<Bytes>& keys, Deadline deadline) override {
+    return Checked(transaction_->BatchGet(keys, deadline));
+  }
+  Result<std::vector<KeyValue>> Scan(const RedisRange& range, Deadline deadline) override;
+  Status Put(const Bytes& key, Bytes value, Deadline deadline) override {
+    written_ = true;
+    return transaction_->Put(key, std::move(value), deadline);
+  }
+  Status Erase(const Bytes& key, Deadline deadline) override {
+    written_ = true;
+    return transaction_->Erase(key, deadline);
+  }
+  size_t Save() const override { return transaction_->Save(); }
+  void ReturnTo(size_t savepoint) override { transaction_->ReturnTo(savepoint); }
+  Status Commit(const std::vector<Bytes>& read, Deadline deadline) override {
+    if (written_) ORRERY_RETURN_IF_ERROR(transaction_->LockKeys(read, deadline));
+    // Legal: a command's time may be nearly over by now. Few faults last long enough for that.
+    if (written_ && runtime_.probes.Buggify("redis.commit_late", 0.1)) {
+      const Duration left = microseconds(500 << PhysicalMs(start()) % 6);
+      deadline = deadline.Earlier(Deadline::After(runtime_.clock.Now(), left));
+    }
+    ended_ = true;
+    return transaction_->Commit(deadline).status();
+  }
+  void Release() override {
+    // It is optimistic and holds no locks, so this sends nothing.
+    if (!std::exchange(ended_, true)) transaction_->Rollback(Deadline::Never()).IgnoreError();
+  }
+
+ private:
+  /// That the safe point has passed the transaction is no command's own error: all of them have to begin anew.
+  template <class T>
+  Result<T> Checked(Result<T> read) const {
+    if (read.ok() || read.status().message().find(kTooOldWords) == std::string_view::npos) return read;
+    ORRERY_PROBE(runtime_.probes, "redis.too_old");
+    return Status(StatusCode::kConflict, std::string(read.status().message()));
+  }
+
+  Runtime& runtime_;
+  std::unique_ptr<Transaction> transaction_;
+  bool written_ = false;
+  bool ended_ = false;
+};
+
+Result<std::vector<KeyValue>> ClusterTransaction::Scan(const RedisRange& range, Deadline deadline) {
+  constexpr uint32_t kFewer = 8;
+  constexpr uint32_t kRowsAtOnce = 256;  // One request, so that the bytes are checked after each.
+  std::vector<KeyValue> all;
+  TxnRange left{.begin = range.begin, .end = range.end, .reverse = range.reverse, .keys_only = range.keys_only};
+  uint32_t at_once = kRowsAtOnce;
+  size_t bytes = 0;
+  while (true) {
+    left.limit = std::min(at_once, range.limit - static_cast<uint32_t>(all.size()));
+    Result<std::vector<KeyValue>> page = Checked(transaction_->Scan(left, deadline));
+    if ((page.code() == StatusCode::kInvalidArgument || page.code() == StatusCode::kTooLarge) && left.limit > 1) {
+      at_once = std::max<uint32_t>(1, std::min<uint32_t>(left.limit, 256) / kFewer);  // Large values: ask for fewer.
+      continue;
+    }
+    ORRERY_RETURN_IF_ERROR(page.status());
+    const bool ended = page->size() < left.limit;
+    if (!page->empty() && range.reverse) left.end = page->back().key;
+    if (!page->empty() && !range.reverse) left.begin = page->back().key + '\0';
+    for (const KeyValue& row : *page) bytes += row.key.size() + row.value.size();
+    for (KeyValue& row : *page) PushInSlices(all, std::move(row));
+    if (ended || all.size() >= range.limit || bytes >= range.bytes_enough) return all;
+  }
+}
+
+class ClusterStorage final : public RedisStorage {
+ public:
+  ClusterStorage(Runtime& runtime, RpcClient& rpc, PdClient& pd, ClientOptions options)
+      : runtime_(runtime), client_(runtime, rpc, pd, std::move(options)) {}
+
+  Result<std::unique_ptr<RedisStorageTransaction>> Begin(Deadline deadline) override {
+    ORRERY_ASSIGN_OR_RETURN(std::unique_ptr<Transaction> begun, client_.Begin(TransactionOptions(), deadline));
+    return std::unique_ptr<RedisStorageTransaction>(std::make_unique<ClusterTransaction>(runtime_, std::move(begun)));
+  }
+
+ private:
+  Runtime& runtime_;
+  TransactionClient client_;
+};
+
+}  // namespace
+
+std::unique_ptr<RedisStorage> NewClusterRedisStorage(Runtime& runtime, RpcClient& rpc, PdClient& pd,
+                                                     std::vector<StoreId> stores) {
+  ClientOptions options;
+  options.stores = std::move(stores);
+  return std::make_unique<ClusterStorage>(runtime, rpc, pd, std::move(options));
+}
+
+}  // namespace orrery

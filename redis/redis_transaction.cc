@@ -1,0 +1,237 @@
+#include "redis/redis_transaction.h"
+#include <algorithm>
+#include "redis/command.h"
+
+namespace orrery {
+namespace {
+
+/// Each unit of work between these two bounds moves the deadline back, by five minutes in all.
+constexpr uint64_t kWorkWithinDeadline = 10'000;
+constexpr uint64_t kWorkExtendingDeadline = kWorkWithinDeadline + 1'500'000;
+constexpr Duration kExtensionPerWorkUnit = microseconds(200);
+/// Minutes of CPU. The embedded storage has no deadlines, and one command can name a large key a million times.
+constexpr uint64_t kTransactionWorkMax = 200'000'000;
+constexpr size_t kScanSeekWork = 5;
+
+Status InvalidRecordAt(const Bytes& place, const Status& why) {
+  return RedisError("ERR invalid record at '" + Printable(place) + "': " + std::string(why.message()));
+}
+
+}  // namespace
+
+Status RedisTransaction::CheckLimits() const {
+  if (written_bytes_ > kRedisMemoryBytesMax) return RedisNeedsTooMuchMemory();
+  return work_ > kTransactionWorkMax ? RedisError("ERR the command reads too much data for one transaction")
+                                     : Status::Ok();
+}
+
+Status RedisTransaction::CountRow(size_t bytes) {
+  const size_t units = WorkOfBytes(bytes);
+  work_ += units;
+  if (work_ > kWorkWithinDeadline && work_ <= kWorkExtendingDeadline) {
+    deadline_ = Deadline::After(deadline_.at(), kExtensionPerWorkUnit * static_cast<int64_t>(units));
+  }
+  YieldAfterWork(units);
+  return CheckLimits();
+}
+
+Status RedisTransaction::CountWrite(size_t bytes) {
+  written_bytes_ += bytes + kRedisRowOverheadBytes;
+  return CountRow(bytes);
+}
+
+size_t RedisTransaction::Save() const {
+  return transaction_ == nullptr ? 0 : transaction_->Save();
+}
+
+void RedisTransaction::ReturnTo(size_t savepoint) {
+  if (transaction_ != nullptr) transaction_->ReturnTo(savepoint);
+}
+
+Status RedisTransaction::Begin() {
+  if (transaction_ != nullptr) return Status::Ok();
+  ORRERY_ASSIGN_OR_RETURN(transaction_, storage_.Begin(deadline_));
+  return Status::Ok();
+}
+
+Result<Timestamp> RedisTransaction::Start() {
+  ORRERY_RETURN_IF_ERROR(Begin());
+  return transaction_->start();
+}
+
+Result<uint64_t> RedisTransaction::NowMs() {
+  ORRERY_ASSIGN_OR_RETURN(const Timestamp start, Start());
+  return PhysicalMs(start);
+}
+
+std::optional<RedisRecord> RedisTransaction::Unexpired(RedisRecord record) const {
+  if (record.expires_ms != 0 && record.expires_ms <= PhysicalMs(transaction_->start())) return std::nullopt;
+  return record;
+}
+
+Status RedisTransaction::Expect(const std::vector<Bytes>& places) {
+  if (places.empty()) return Status::Ok();
+  ORRERY_RETURN_IF_ERROR(Begin());
+  ORRERY_ASSIGN_OR_RETURN(auto found, transaction_->BatchGet(places, deadline_));
+  for (const Bytes& place : places) expected_.try_emplace(place);
+  for (auto& [place, bytes] : found) expected_[place] = std::move(bytes);
+  return Status::Ok();
+}
+
+Result<std::optional<RedisRecord>> RedisTransaction::Decode(const Bytes& place,
+                                                            const std::optional<Bytes>& bytes) const {
+  if (!bytes) return std::optional<RedisRecord>();
+  Result<RedisRecord> record = DecodeRedisRecord(*bytes);
+  if (!record.ok()) return InvalidRecordAt(place, record.status());
+  YieldAfterWork(WorkOfBytes(bytes->size()));
+  return Unexpired(std::move(record).value());
+}
+
+Result<std::optional<RedisRecord>> RedisTransaction::Find(const Bytes& place) {
+  ORRERY_RETURN_IF_ERROR(Begin());
+  read_.insert(place);
+  if (const auto expected = expected_.find(place); expected != expected_.end()) return Decode(place, expected->second);
+  ORRERY_ASSIGN_OR_RETURN(const std::optional<Bytes> bytes, GetRow(place));
+  return Decode(place, bytes);
+}
+
+Result<std::map<Bytes, RedisRecord>> RedisTransaction::FindAll(const std::vector<Bytes>& places, bool for_removal) {
+  ORRERY_RETURN_IF_ERROR(Begin());
+  std::map<Bytes, RedisRecord> records;
+  const TrashOnExit free_records(trash_, records);
+  size_t held_bytes = 0;
+  const auto add = [&](const Bytes& place, const std::optional<Bytes>& bytes) -> Status {
+    Result<std::optional<RedisRecord>> decoded = Decode(place, bytes);
+    if (!decoded.ok() && !for_removal) return decoded.status();
+    std::optional<RedisRecord> record = std::move(decoded).value_or(RedisRecord());
+    if (record && for_removal) Bytes().swap(record->value);
+    const size_t size = record ? record->value.size() : 0;
+    if (record && records.emplace(place, *std::move(record)).second) held_bytes += size;
+    return held_bytes > kRedisMemoryBytesMax ? RedisNeedsTooMuchMemory() : Status::Ok();
+  };
+  for (size_t next = 0; next < places.size();) {
+    std::vector<Bytes> others;
+    for (; next < places.size() && others.size() < kRedisRowsPerRead; ++next) {
+      const Bytes& place = places[next];
+      YieldAfterWork(1 + WorkOfBytes(place.size()));
+      read_.insert(place);
+      if (records.contains(place)) continue;
+      if (const auto expected = expected_.find(place); expected != expected_.end()) {
+        ORRERY_RETURN_IF_ERROR(add(place, expected->second));
+      } else {
+        others.push_back(place);
+      }
+    }
+    if (others.empty()) continue;
+    ORRERY_ASSIGN_OR_RETURN(auto found, GetRows(others));
+    for (auto& [place, bytes] : found) ORRERY_RETURN_IF_ERROR(add(place, std::move(bytes)));
+  }
+  return records;
+}
+
+Status RedisTransaction::Put(const Bytes& place, RedisRecord& record) {
+  ORRERY_RETURN_IF_ERROR(Begin());
+  if (record.type == RedisType::kString && written_.contains(place)) {
+    // Strings are written without a look at what was there, which may be a collection that this transaction has made.
+    ORRERY_ASSIGN_OR_RETURN(const std::optional<Bytes> bytes, GetRow(place));
+    ORRERY_ASSIGN_OR_RETURN(const std::optional<RedisRecord> old, Decode(place, bytes));
+    if (old && old->type != RedisType::kString) ORRERY_RETURN_IF_ERROR(Remove(place, *old));
+  }
+  record.changed = transaction_->start().value();
+  // The record that was read may not have matched its rows.
+  if (const Status valid = ValidateRedisRecord(record); !valid.ok()) return InvalidRecordAt(place, valid);
+  YieldAfterWork(WorkOfBytes(record.value.size()));
+  expected_.erase(place);
+  written_.insert(place);
+  return PutRow(place, EncodeRedisRecord(record));
+}
+
+Status RedisTransaction::Remove(const Bytes& place, const RedisRecord& record) {
+  expected_.erase(place);
+  written_.insert(place);
+  if (record.type != RedisType::kString && record.incarnation == transaction_->start().value()) {
+    // This transaction has made it, and may make another one under the same name and number.
+    for (const char kind : {kRedisRow, kRedisScore}) {
+      RedisRange range = RowsOf(place, record, kind);
+      range.keys_only = true;
+      ORRERY_ASSIGN_OR_RETURN(std::vector<KeyValue> rows, Scan(range));
+      const TrashOnExit free_rows(trash(), rows);
+      for (const KeyValue& row : rows) ORRERY_RETURN_IF_ERROR(EraseRow(row.key));
+    }
+  }
+  return EraseRow(place);
+}
+
+Result<std::optional<Bytes>> RedisTransaction::GetRow(const Bytes& key) {
+  ORRERY_ASSIGN_OR_RETURN(std::optional<Bytes> value, transaction_->Get(key, deadline_));
+  ORRERY_RETURN_IF_ERROR(CountRow(key.size() + (value ? value->size() : 0)));
+  return value;
+}
+
+Result<std::map<Bytes, Bytes>> RedisTransaction::GetRows(const std::vector<Bytes>& keys) {
+  for (const Bytes& key : keys) ORRERY_RETURN_IF_ERROR(CountRow(key.size()));
+  ORRERY_ASSIGN_OR_RETURN(auto found, transaction_->BatchGet(keys, deadline_));
+  for (const auto& [key, value] : found) ORRERY_RETURN_IF_ERROR(CountRow(value.size()));
+  return found;
+}
+
+Status RedisTransaction::PutRow(const Bytes& key, Bytes value) {
+  ORRERY_RETURN_IF_ERROR(Begin());
+  ORRERY_RETURN_IF_ERROR(CountWrite(key.size() + value.size()));
+  return transaction_->Put(key, std::move(value), deadline_);
+}
+
+Status RedisTransaction::EraseRow(const Bytes& key) {
+  ORRERY_RETURN_IF_ERROR(CountWrite(key.size()));
+  return transaction_->Erase(key, deadline_);
+}
+
+Result<std::vector<KeyValue>> RedisTransaction::Scan(const RedisRange& range) {
+  ORRERY_RETURN_IF_ERROR(Begin());
+  trash_.Free();
+  std::vector<KeyValue> all;
+  const TrashOnExit free_all(trash_, all);
+  size_t bytes = 0;
+  RedisRange left = range;
+  while (all.size() < range.limit && bytes < range.bytes_enough && left.begin < left.end) {
+    if (bytes + all.size() * kRedisRowOverheadBytes > kRedisMemoryBytesMax) return RedisNeedsTooMuchMemory();
+    left.limit = std::min(range.limit - static_cast<uint32_t>(all.size()), kScanPairsMax);
+    left.bytes_enough = std::min(range.bytes_enough - bytes, kAnswerBytesMax);
+    ORRERY_ASSIGN_OR_RETURN(std::vector<KeyValue> page, transaction_->Scan(left, deadline_));
+    CountWork(kScanSeekWork);
+    const bool ended = ReachedEnd(left, page);
+    for (KeyValue& row : page) {
+      bytes += row.key.size() + row.value.size();
+      ORRERY_RETURN_IF_ERROR(CountRow(row.key.size() + row.value.size()));
+      PushInSlices(all, std::move(row));
+    }
+    if (ended) break;
+    left.reverse ? left.end = all.back().key : left.begin = all.back().key + '\0';
+  }
+  return all;
+}
+
+RedisRange RowsOf(const Bytes& place, const RedisRecord& record, char kind) {
+  return {.begin = RedisRows(place, record.incarnation, kind), .end = RedisRows(place, record.incarnation + 1, kind)};
+}
+
+Status RedisTransaction::Commit() {
+  if (transaction_ == nullptr) return Status::Ok();
+  std::vector<Bytes> read;
+  const TrashOnExit free_read(trash_, read);
+  for (const Bytes& place : read_) {
+    // Nobody can write a longer key, and the command that named it must not fail the others.
+    if (place.size() <= kKeyBytesMax) PushInSlices(read, place);
+    YieldAfterWork(WorkOfBytes(place.size()));
+  }
+  return transaction_->Commit(read, deadline_);
+}
+
+void RedisTransaction::Release() {
+  trash_.Free();
+  ClearInSlices(read_);
+  ClearInSlices(written_);
+  if (transaction_ != nullptr) transaction_->Release();
+}
+
+}  // namespace orrery

@@ -1,0 +1,99 @@
+#pragma once
+
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <vector>
+
+#include "redis/large_containers.h"
+#include "redis/layout.h"
+#include "redis/storage.h"
+
+namespace orrery {
+
+/// How many rows a command with many arguments reads in one request.
+inline constexpr size_t kRedisRowsPerRead = 1024;
+/// What one transaction may write, and what one step of a command may hold in memory.
+inline constexpr size_t kRedisMemoryBytesMax = size_t{1} << 30;
+/// About what a row costs in memory besides its bytes.
+inline constexpr size_t kRedisRowOverheadBytes = 128;
+
+/// One transaction as Redis' commands see it: keys with types that expire. It begins with its first read or write.
+/// Whatever is read is as of its start; if it writes anything, nobody has changed a key that it read by the time it
+/// commits. So it is serializable, but for walks over keys that are not there. Every function suspends. Errors as of
+/// RedisStorageTransaction; kInvalidArgument also for an invalid record or an exceeded limit. The deadline moves back
+/// as a large transaction makes progress.
+class RedisTransaction {
+ public:
+  /// `storage` outlives it.
+  RedisTransaction(RedisStorage& storage, Deadline deadline) : storage_(storage), deadline_(deadline) {}
+  RedisTransaction(const RedisTransaction&) = delete;
+  RedisTransaction& operator=(const RedisTransaction&) = delete;
+
+  /// For what it does from now on. Does not suspend.
+  void set_deadline(Deadline deadline) { deadline_ = deadline; }
+
+  Result<Timestamp> Start();
+  /// When it began by everybody's clock, in milliseconds since 1970: what expires by then is gone.
+  Result<uint64_t> NowMs();
+
+  /// Reads records ahead, all at once, for those who will ask for them.
+  Status Expect(const std::vector<Bytes>& places);
+  /// nullopt: there is no such key, or it has expired. `place`: RedisPlace.
+  Result<std::optional<RedisRecord>> Find(const Bytes& place);
+  /// Those that are there. `for_removal`: an invalid record is no error, and is returned as an empty string.
+  Result<std::map<Bytes, RedisRecord>> FindAll(const std::vector<Bytes>& places, bool for_removal = false);
+  /// Sets `changed`.
+  Status Put(const Bytes& place, RedisRecord& record);
+  /// Its rows are left for the sweeper. Requires: `record` was found there.
+  Status Remove(const Bytes& place, const RedisRecord& record);
+
+  // Rows of collections.
+  Result<std::optional<Bytes>> GetRow(const Bytes& key);
+  Result<std::map<Bytes, Bytes>> GetRows(const std::vector<Bytes>& keys);
+  Status PutRow(const Bytes& key, Bytes value);
+  Status EraseRow(const Bytes& key);
+  /// In the order of the scan, at most range.limit: fewer only at the end of the range, or with bytes enough.
+  Result<std::vector<KeyValue>> Scan(const RedisRange& range);
+
+  /// A moment to return to: what was written since is undone. Save() does not suspend.
+  size_t Save() const;
+  void ReturnTo(size_t savepoint);
+
+  /// Records that it has written, were it undone since or not.
+  const std::set<Bytes>& written() const { return written_; }
+
+  /// Ends it. After kConflict it had no effect, and is worth beginning anew.
+  Status Commit();
+  /// The last call, committed or not: frees its memory in steps.
+  void Release();
+  /// It has written or worked more than one transaction may, and must not commit. Does not suspend.
+  bool exhausted() const { return !CheckLimits().ok(); }
+  /// Freed before each scan and by Release(). Does not suspend.
+  RedisTrash& trash() { return trash_; }
+
+ private:
+  Status Begin();
+  std::optional<RedisRecord> Unexpired(RedisRecord record) const;
+  Result<std::optional<RedisRecord>> Decode(const Bytes& place, const std::optional<Bytes>& bytes) const;
+  Status CheckLimits() const;
+  /// Counts one row of so many bytes that was read or written.
+  Status CountRow(size_t bytes);
+  Status CountWrite(size_t bytes);
+
+  RedisStorage& storage_;
+  Deadline deadline_;
+  uint64_t work_ = 0;  ///< In the units of WorkOfBytes.
+  size_t written_bytes_ = 0;
+  RedisTrash trash_;
+  std::unique_ptr<RedisStorageTransaction> transaction_;
+  std::set<Bytes> read_;  ///< Records, there or not.
+  std::set<Bytes> written_;
+  std::map<Bytes, std::optional<Bytes>> expected_;  ///< Read ahead, and not written since.
+};
+
+/// The rows of a collection.
+RedisRange RowsOf(const Bytes& place, const RedisRecord& record, char kind = kRedisRow);
+
+}  // namespace orrery

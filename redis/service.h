@@ -1,0 +1,67 @@
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "redis/batches.h"
+#include "redis/shared.h"
+#include "runtime/base/function_ref.h"
+#include "runtime/base/time.h"
+
+namespace orrery {
+
+class MetricsText;
+class RedisDoor;
+class RedisStorage;
+class RedisSweeper;
+struct Runtime;
+
+/// Redis' commands over somebody's transactions, at one address. Owned by the node.
+class RedisService {
+ public:
+  struct Parts {
+    Runtime& runtime;  ///< Outlives it.
+    std::unique_ptr<RedisStorage> storage;
+    std::string address;  ///< Where it is served.
+    Bytes password = {};  ///< Empty: nobody needs one.
+    /// Whether the rate of requests for a place is limited. May be empty.
+    std::function<bool(const Bytes& place)> is_limited = {};
+  };
+
+  explicit RedisService(Parts parts);
+  ~RedisService();
+
+  /// Listens from now on. Errors name the address.
+  Status Open();
+  /// Answers what was asked, and ends the connections. Suspends.
+  void Drain(Deadline deadline);
+  /// Writes the sweeper's counters. Does not suspend.
+  void WriteMetrics(MetricsText& text) const;
+
+  // For sessions.
+
+  /// Runs `body` in a transaction and commits that; again, as long as it meets others. `turns`: places that it writes
+  /// to. Suspends. Errors: those of `body`; kTimeout and kConflict: it had no effect; kUnknownOutcome.
+  Status Atomically(const std::vector<Bytes>& turns, FunctionRef<Status(RedisTransaction&)> body);
+  /// The same, but it does not try again.
+  Status AtomicallyOnce(const std::vector<Bytes>& turns, FunctionRef<Status(RedisTransaction&)> body);
+  /// For commands with kRedisRecords: of those that write, or of those that only read.
+  RedisBatches& batches(bool writes) { return writes ? writes_ : reads_; }
+  bool IsLimited(const Bytes& place) const { return parts_.is_limited && parts_.is_limited(place); }
+  Runtime& runtime() { return parts_.runtime; }
+  RedisShared& shared() { return shared_; }
+
+ private:
+  Parts parts_;
+  Random random_;
+  RedisShared shared_;
+  uint64_t operations_ = 0;
+  RedisBatches reads_{*this, false};
+  RedisBatches writes_{*this, true};
+  std::unique_ptr<RedisSweeper> sweeper_;
+  std::unique_ptr<RedisDoor> door_;
+};
+
+}  // namespace orrery

@@ -1,0 +1,265 @@
+#include "redis/session.h"
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+#include "redis/arguments.h"
+#include "redis/large_containers.h"
+#include "redis/long_reply.h"
+#include "redis/service.h"
+#include "runtime/base/probe.h"
+#include "runtime/clock.h"
+#include "runtime/fiber/fiber.h"
+#include "runtime/log.h"
+#include "runtime/runtime.h"
+
+namespace orrery {
+namespace {
+
+/// Who waits for a key looks at it so often for what clients of other stores have put there.
+constexpr Duration kFirstLooks = milliseconds(100);
+constexpr Duration kOthersLook = seconds(5);
+
+/// Whether it certainly looks at the records of its keys. A guess costs time only.
+bool ReadsFirst(const RedisCommand& command, const RespCommand& words) {
+  if ((command.flags & kRedisBlind) == 0) return true;
+  return std::any_of(words.begin() + 3, words.end(), [](const Bytes& word) {
+    return IsWord(word, "NX") || IsWord(word, "XX") || IsWord(word, "GET") || IsWord(word, "KEEPTTL");
+  });
+}
+
+}  // namespace
+
+const RedisCommandSession::ControlEntry RedisCommandSession::kControls[] = {
+    {"discard", &RedisCommandSession::Discard},     {"exec", &RedisCommandSession::Exec},
+    {"multi", &RedisCommandSession::Multi},         {"psubscribe", &RedisCommandSession::Listen},
+    {"punsubscribe", &RedisCommandSession::Listen}, {"quit", &RedisCommandSession::Quit},
+    {"reset", &RedisCommandSession::Reset},         {"subscribe", &RedisCommandSession::Listen},
+    {"unsubscribe", &RedisCommandSession::Listen},  {"unwatch", &RedisCommandSession::Unwatch},
+    {"watch", &RedisCommandSession::Watch},
+};
+
+RedisCommandSession::RedisCommandSession(RedisService& service)
+    : service_(service), number_(++service.shared().counts.connections) {
+  ++service.shared().counts.connected;
+  choices_.authenticated = service.shared().password.empty();
+}
+
+void RedisCommandSession::Close() {
+  LeaveAll();
+  Forget();
+}
+
+RedisCommandSession::~RedisCommandSession() {
+  const NoSuspendScope at_once("a session is destroyed");
+  LeaveAll();
+  service_.shared().peers.erase(number_);
+  --service_.shared().counts.connected;
+}
+
+const RedisCommand* RedisCommandSession::Check(const RespCommand& words, RespWriter& reply) {
+  constexpr size_t kToldBytes = 128;
+  const RedisCommand* command = service_.shared().Find(ToLower(words.front()));
+  if (command == nullptr) {
+    Bytes told = "ERR unknown command '" + EchoedWord(words.front()) + "', with args beginning with: ";
+    for (size_t i = 1; i < words.size() && told.size() < 2 * kToldBytes; ++i) {
+      told += "'" + EchoedWord(words[i]) + "' ";
+    }
+    reply.Error(told);
+  } else if (!command->TakesWords(words.size())) {
+    reply.Error(RedisWrongCount(*command).message());
+  } else if (!choices_.authenticated && (command->flags & kRedisNoAuth) == 0) {
+    reply.Error("NOAUTH Authentication required.");
+  } else {
+    return command;
+  }
+  return nullptr;
+}
+
+bool RedisCommandSession::Answer(std::vector<RespCommand> commands, RedisClient& client, RespWriter& reply) {
+  RedisShared& shared = service_.shared();
+  shared.counts.commands += commands.size();
+  if (client_ == nullptr) {
+    client_ = &client;
+    shared.peers.emplace(number_, RedisPeer{.address = client.Name(), .choices = &choices_});
+  }
+  bool goes_on = true;
+  std::vector<Order> together;
+  for (RespCommand& words : commands) {
+    const RedisCommand* shares = FindSharing(words, reply);
+    // Reads behind a write are another transaction: they would have to be checked when it commits.
+    const bool joins = shares != nullptr &&
+                       (together.empty() || ((together.front().command->flags ^ shares->flags) & kRedisWrites) == 0);
+    if (!joins) ExecuteTogether(std::exchange(together, {}), reply);
+    if (shares != nullptr) {
+      together.push_back({.command = shares, .words = std::move(words)});
+      continue;
+    }
+    goes_on = Answer(std::move(words), reply);
+    trash_.Free();
+    if (!goes_on) break;
+  }
+  ExecuteTogether(together, reply);
+  protocol_ = reply.protocol();
+  return goes_on;
+}
+
+const RedisCommand* RedisCommandSession::FindSharing(const RespCommand& words, const RespWriter& reply) const {
+  constexpr size_t kWordsMax = 64;
+  constexpr size_t kBytesMax = size_t{64} << 10;
+  if (queued_ || !choices_.authenticated || OnlyListens(reply) || words.size() > kWordsMax) return nullptr;
+  const RedisCommand* command = service_.shared().Find(ToLower(words.front()));
+  const bool shares = command != nullptr && (command->flags & kRedisRecords) != 0 && command->TakesWords(words.size());
+  return shares && BytesOf(words) <= kBytesMax ? command : nullptr;
+}
+
+void RedisCommandSession::ExecuteTogether(const std::vector<Order>& orders, RespWriter& reply) {
+  if (orders.empty()) return;
+  const uint32_t database = choices_.database;
+  std::vector<Bytes> places;
+  std::vector<Bytes> expected;
+  for (const Order& order : orders) {
+    const std::vector<Bytes> more = PlacesOf(order, database);
+    places.insert(places.end(), more.begin(), more.end());
+    if (ReadsFirst(*order.command, order.words)) expected.insert(expected.end(), more.begin(), more.end());
+  }
+  const size_t begin = reply.size();
+  const auto body = [&](RedisTransaction& transaction) {
+    reply.ReturnTo(begin);
+    std::vector<Publication> none;  // These commands say nothing.
+    return ExecuteAll(orders, transaction, choices_, reply, &none);
+  };
+  const bool writes = (orders.front().command->flags & kRedisWrites) != 0;
+  const Status status =
+      service_.batches(writes).Run({.places = std::move(places), .expected = std::move(expected), .body = body});
+  if (!status.ok()) {
+    reply.ReturnTo(begin);
+    for (size_t i = 0; i < orders.size(); ++i) reply.Error(RedisErrorWords(status));
+    return;
+  }
+  for (const Order& order : orders) TellWaiters(order, database);
+}
+
+bool RedisCommandSession::Answer(RespCommand words, RespWriter& reply) {
+  const RedisCommand* command = Check(words, reply);
+  if (command == nullptr) {
+    if (queued_) queued_->broken = true;
+    trash_.Take(words);
+    return true;
+  }
+  Order order{.command = command, .words = std::move(words)};
+  const TrashOnExit free_words(trash_, order.words);
+  if (!MaySay(order, reply)) return true;
+  if ((command->flags & kRedisControl) != 0) {
+    const auto* control = std::find_if(std::begin(kControls), std::end(kControls),
+                                       [&](const ControlEntry& entry) { return entry.name == command->name; });
+    ORRERY_ASSERT(control != std::end(kControls));
+    return (this->*control->run)(order, reply);
+  }
+  if (!queued_) return Execute(order, reply);
+  Queue(std::move(order), reply);
+  return true;
+}
+
+std::vector<Bytes> RedisCommandSession::PlacesOf(const Order& order, uint32_t database) const {
+  std::vector<Bytes> places;
+  for (const size_t key : order.command->KeysIn(order.words)) {
+    PushInSlices(places, RedisPlace(database, order.words[key]));
+  }
+  return places;
+}
+
+/// Once it has taken effect.
+void RedisCommandSession::TellWaiters(const Order& order, uint32_t database) {
+  if ((order.command->flags & kRedisPushes) == 0) return;
+  for (const size_t key : order.command->KeysIn(order.words)) {
+    service_.shared().waits.Notify(RedisPlace(database, order.words[key]), order.words.size());
+  }
+}
+
+Status RedisCommandSession::Try(const Order& order, RedisTransaction& transaction, RedisChoices& choices,
+                                RespWriter& reply, Attempt* attempt, RedisOutlet* outlet) {
+  RedisCall call{.command = *order.command,
+                 .words = order.words,
+                 .client = number_,
+                 .choices = choices,
+                 .shared = service_.shared(),
+                 .transaction = transaction,
+                 .reply = reply,
+                 .outlet = outlet,
+                 .position = std::move(attempt->position),
+                 .has_waited = attempt->waits.has_value()};
+  transaction.trash().Free();
+  YieldAfterWork();
+  ORRERY_RETURN_IF_ERROR(order.command->run(call));
+  if (reply.full()) return RedisReplyTooLarge();
+  *attempt = {.waits = call.waits,
+              .goes_on = call.goes_on,
+              .position = std::move(call.position),
+              .publishes = std::move(call.publishes)};
+  return Status::Ok();
+}
+
+bool RedisCommandSession::Fail(const Status& why, const RedisOutlet& outlet, size_t begin, RespWriter& reply) {
+  if (outlet.begun()) {
+    // The client would take an error for one of the members that it was promised.
+    ORRERY_PROBE(service_.runtime().probes, "redis.reply_cut");
+    ORRERY_LOG(service_.runtime().log, LogLevel::kWarn, "redis", "{}: a long reply is cut off: {}", client_->Name(),
+               why.ToString());
+    return false;
+  }
+  reply.ReturnTo(begin);
+  reply.Error(RedisErrorWords(why));
+  return true;
+}
+
+/// One command alone. Some are run several times: as long as there is more to do, or until there is something to tell.
+bool RedisCommandSession::Execute(const Order& order, RespWriter& reply) {
+  size_t begin = reply.size();
+  const uint32_t database = choices_.database;
+  std::vector<Bytes> places = PlacesOf(order, database);
+  const TrashOnExit free_places(trash_, places);
+  const std::vector<Bytes> none;
+  const bool writes = (order.command->flags & kRedisWrites) != 0;
+  std::optional<RedisWaits::Waiter> waiter;
+  if ((order.command->flags & kRedisBlocks) != 0) waiter.emplace(service_.shared().waits, places);
+  std::optional<Deadline> gives_up;
+  Attempt attempt;
+  RedisOutlet outlet(service_.runtime(), *client_);
+  while (true) {
+    const Attempt before = attempt;
+    RedisChoices choices;
+    if (waiter) waiter->notified = false;
+    const Status status = service_.Atomically(writes ? places : none, [&](RedisTransaction& transaction) {
+      if (outlet.begun()) return Status(StatusCode::kClosed, "it would have to begin anew");
+      reply.ReturnTo(begin);
+      choices = choices_;
+      attempt = before;
+      return Try(order, transaction, choices, reply, &attempt, writes ? nullptr : &outlet);
+    });
+    if (!status.ok()) return Fail(status, outlet, begin, reply);
+    ORRERY_ASSERT(!outlet.begun() || (!attempt.goes_on && !attempt.waits));
+    choices_ = choices;
+    if (attempt.goes_on) continue;
+    if (!attempt.waits) break;
+    const Instant now = service_.runtime().clock.Now();
+    if (!gives_up) gives_up = *attempt.waits == Duration(0) ? Deadline::Never() : Deadline::After(now, *attempt.waits);
+    if (gives_up->PassedAt(now)) return true;
+    reply.ReturnTo(begin);  // It is said once there is no more time, or something else.
+    // Who takes nothing away (XREAD) may be served by what leaves the first one waiting.
+    const Deadline look =
+        gives_up->Earlier(Deadline::After(now, waiter->first() || !writes ? kFirstLooks : kOthersLook));
+    const auto notified = [&waiter] { return waiter->notified; };
+    ++service_.shared().counts.blocked;
+    const bool stays = client_->WaitFor(waiter->changed, notified, look);
+    --service_.shared().counts.blocked;
+    if (!stays) return false;
+    begin = reply.size();
+  }
+  TellWaiters(order, database);
+  if (attempt.publishes) reply.Integer(static_cast<int64_t>(service_.shared().channels.Publish(*attempt.publishes)));
+  return true;
+}
+
+}  // namespace orrery

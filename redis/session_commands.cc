@@ -1,0 +1,198 @@
+#include <algorithm>
+
+#include "redis/arguments.h"
+#include "redis/shared.h"
+
+// What a connection chooses: who it is, which version of the protocol it speaks, which database it uses. MULTI and its
+// like are the session's own (session.cc).
+
+namespace orrery {
+namespace {
+
+/// As old as what it can do.
+constexpr std::string_view kRedisVersion = "7.0.0";
+
+/// Takes as long wherever the two differ.
+bool SamePassword(ByteView given, ByteView wanted) {
+  constexpr size_t kBytesPerWorkUnit = 128;
+  size_t difference = given.size() ^ wanted.size();
+  for (size_t i = 0; i < given.size(); ++i) {
+    if (i % kBytesPerWorkUnit == 0) YieldAfterWork();
+    difference |= static_cast<uint8_t>(given[i] ^ wanted[wanted.empty() ? 0 : i % wanted.size()]);
+  }
+  return difference == 0;
+}
+
+Status Authenticate(RedisCall& call, ByteView user, ByteView password) {
+  if (user == "default" && (call.shared.password.empty() || SamePassword(password, call.shared.password))) {
+    call.choices.authenticated = true;
+    return Status::Ok();
+  }
+  return RedisError("WRONGPASS invalid username-password pair or user is disabled.");
+}
+
+Status Auth(RedisCall& call) {
+  if (call.size() > 3) return RedisSyntaxError();
+  if (call.size() == 2 && call.shared.password.empty()) {
+    return RedisError(
+        "ERR AUTH <password> called without any password configured for the default user. "
+        "Are you sure your configuration is correct?");
+  }
+  ORRERY_RETURN_IF_ERROR(Authenticate(call, call.size() == 3 ? ByteView(call[1]) : "default", call.words.back()));
+  call.reply.Ok();
+  return Status::Ok();
+}
+
+Status SetName(RedisCall& call, const Bytes& name) {
+  constexpr size_t kNameBytesMax = 4096;
+  if (name.size() > kNameBytesMax) return RedisError("ERR Client names cannot be longer than 4096 bytes.");
+  const auto printable = [](char byte) { return byte > ' ' && byte <= '~'; };
+  if (!std::all_of(name.begin(), name.end(), printable)) {
+    return RedisError("ERR Client names cannot contain spaces, newlines or special characters.");
+  }
+  call.choices.name = name;
+  return Status::Ok();
+}
+
+void Greet(RedisCall& call) {
+  RespWriter& reply = call.reply;
+  reply.Map(7);
+  reply.Bulk("server");
+  reply.Bulk("redis");
+  reply.Bulk("version");
+  reply.Bulk(kRedisVersion);
+  reply.Bulk("proto");
+  reply.Integer(reply.protocol());
+  reply.Bulk("id");
+  reply.Integer(static_cast<int64_t>(call.client));
+  reply.Bulk("mode");
+  reply.Bulk("standalone");
+  reply.Bulk("role");
+  reply.Bulk("master");
+  reply.Bulk("modules");
+  reply.Array(0);
+}
+
+Status Hello(RedisCall& call) {
+  std::optional<int64_t> protocol = call.reply.protocol();
+  if (call.size() > 1) protocol = ParseInteger(call[1]);
+  if (!protocol) return RedisError("ERR Protocol version is not an integer or out of range");
+  if (*protocol != 2 && *protocol != 3) return RedisError("NOPROTO unsupported protocol version");
+  for (size_t i = 2; i < call.size();) {
+    if (IsWord(call[i], "AUTH") && i + 2 < call.size()) {
+      ORRERY_RETURN_IF_ERROR(Authenticate(call, call[i + 1], call[i + 2]));
+      i += 3;
+    } else if (IsWord(call[i], "SETNAME") && i + 1 < call.size()) {
+      ORRERY_RETURN_IF_ERROR(SetName(call, call[i + 1]));
+      i += 2;
+    } else {
+      return RedisError("ERR Syntax error in HELLO option '" + EchoedWord(call[i]) + "'");
+    }
+  }
+  if (!call.choices.authenticated) {
+    return RedisError(
+        "NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO <proto> AUTH <user> "
+        "<pass> "
+        "option can be used to authenticate the client and select the RESP protocol version at the same time");
+  }
+  call.reply.set_protocol(static_cast<int>(*protocol));
+  Greet(call);
+  return Status::Ok();
+}
+
+Status Ping(RedisCall& call) {
+  if (call.size() > 2) return RedisWrongCount(call.command);
+  call.size() == 2 ? call.reply.Bulk(call[1]) : call.reply.Simple("PONG");
+  return Status::Ok();
+}
+
+Status Echo(RedisCall& call) {
+  call.reply.Bulk(call[1]);
+  return Status::Ok();
+}
+
+Status Select(RedisCall& call) {
+  const std::optional<int64_t> database = ParseInteger(call[1]);
+  if (!database) return RedisNotAnInteger();
+  if (*database < 0 || *database >= kRedisDatabases) return RedisError("ERR DB index is out of range");
+  call.choices.database = static_cast<uint32_t>(*database);
+  call.reply.Ok();
+  return Status::Ok();
+}
+
+Bytes DescribeClient(uint64_t number, const RedisPeer& peer) {
+  return "id=" + std::to_string(number) + " addr=" + peer.address + " name=" + peer.choices->name +
+         " db=" + std::to_string(peer.choices->database);
+}
+
+Bytes DescribeClient(const RedisCall& call) {
+  return DescribeClient(call.client, {.address = call.shared.peers.at(call.client).address, .choices = &call.choices}) +
+         " resp=" + std::to_string(call.reply.protocol());
+}
+
+Status Client(RedisCall& call) {
+  const Bytes& what = call[1];
+  if (IsWord(what, "ID") && call.size() == 2) {
+    call.reply.Integer(static_cast<int64_t>(call.client));
+  } else if (IsWord(what, "GETNAME") && call.size() == 2) {
+    call.choices.name.empty() ? call.reply.Null() : call.reply.Bulk(call.choices.name);
+  } else if (IsWord(what, "INFO") && call.size() == 2) {
+    call.reply.Verbatim(DescribeClient(call) + "\n");
+  } else if (IsWord(what, "LIST") && call.size() == 2) {
+    Bytes lines;
+    for (auto peer = call.shared.peers.begin(); peer != call.shared.peers.end();) {
+      const uint64_t number = peer->first;  // Clients come and go while this yields.
+      lines += DescribeClient(number, peer->second) + "\n";
+      YieldAfterWork(WorkOfBytes(peer->second.choices->name.size()));
+      peer = call.shared.peers.upper_bound(number);
+    }
+    call.reply.Verbatim(lines);
+  } else if (IsWord(what, "SETNAME") && call.size() == 3) {
+    ORRERY_RETURN_IF_ERROR(SetName(call, call[2]));
+    call.reply.Ok();
+  } else if (IsWord(what, "SETINFO") && call.size() == 4) {
+    // Libraries name themselves and their version. Nobody here asks for it, so that it is only checked.
+    if (!IsWord(call[2], "LIB-NAME") && !IsWord(call[2], "LIB-VER")) {
+      return RedisError("ERR Unrecognized option '" + EchoedWord(call[2]) + "'");
+    }
+    call.reply.Ok();
+  } else {
+    return RedisError("ERR unknown subcommand or wrong number of arguments for '" + EchoedWord(what) +
+                      "'. Try CLIENT HELP.");
+  }
+  return Status::Ok();
+}
+
+/// EXEC has looked at the watched keys by then, and forgets them anyway.
+Status UnwatchQueued(RedisCall& call) {
+  call.reply.Ok();
+  return Status::Ok();
+}
+
+constexpr RedisCommand kCommands[] = {
+    {"auth", -2, kRedisNoAuth, Auth},
+    {"client", -2, 0, Client},
+    {"discard", 1, kRedisControl},
+    {"echo", 2, 0, Echo},
+    {"exec", 1, kRedisControl},
+    {"hello", -1, kRedisNoAuth, Hello},
+    {"multi", 1, kRedisControl},
+    {"ping", -1, 0, Ping},
+    {"psubscribe", -2, kRedisControl},
+    {"punsubscribe", -1, kRedisControl},
+    {"quit", -1, kRedisControl | kRedisNoAuth},
+    {"reset", 1, kRedisControl | kRedisNoAuth},
+    {"select", 2, 0, Select},
+    {"subscribe", -2, kRedisControl},
+    {"unsubscribe", -1, kRedisControl},
+    {"unwatch", 1, kRedisControl, UnwatchQueued},
+    {"watch", -2, kRedisControl, nullptr, 1, -1, 1},
+};
+
+}  // namespace
+
+std::span<const RedisCommand> RedisSessionCommands() {
+  return kCommands;
+}
+
+}  // namespace orrery

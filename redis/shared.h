@@ -1,0 +1,135 @@
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <optional>
+#include <vector>
+
+#include "redis/command.h"
+#include "runtime/base/bytes.h"
+#include "runtime/base/random.h"
+#include "runtime/fiber/mutex.h"
+
+namespace orrery {
+
+/// Where walks stand, by the numbers that clients are given for it (SCAN). Those that were given long ago are
+/// forgotten.
+class RedisCursors {
+ public:
+  explicit RedisCursors(Random random) : random_(random) {}
+
+  uint64_t Keep(Bytes position);
+  /// nullopt: it was not given by this process, or is forgotten.
+  std::optional<Bytes> Find(uint64_t cursor) const;
+
+ private:
+  Random random_;
+  std::map<uint64_t, Bytes> positions_;
+  std::deque<uint64_t> kept_;  ///< Oldest first.
+};
+
+/// Writers of one process take turns at a key, instead of running into each other's transactions.
+class RedisTurns {
+ public:
+  /// A turn at several keys, until it is destroyed.
+  class Turn {
+   public:
+    /// Does not take them yet. `turns` outlives it. May yield.
+    Turn(RedisTurns& turns, const std::vector<Bytes>& places);
+    ~Turn();
+    Turn(const Turn&) = delete;
+    Turn& operator=(const Turn&) = delete;
+
+    /// False: not by the deadline. Suspends.
+    [[nodiscard]] bool Take(Deadline deadline);
+    /// Gives them back, which for many keys would take the destructor too long. May yield.
+    void Release();
+
+   private:
+    RedisTurns& turns_;
+    std::vector<Bytes> places_;  ///< Sorted, so that nobody waits in a circle.
+    size_t taken_ = 0;
+    size_t entered_ = 0;  ///< Counted as a user: those taken, and the one it waits for.
+  };
+
+ private:
+  struct Entry {
+    Mutex mutex;
+    size_t users = 0;
+  };
+  std::map<Bytes, Entry> entries_;
+};
+
+/// Clients whose commands wait until somebody puts something under a key (BLPOP).
+class RedisWaits {
+ public:
+  class Waiter {
+   public:
+    /// `waits` outlives it.
+    Waiter(RedisWaits& waits, const std::vector<Bytes>& places);
+    ~Waiter();
+    Waiter(const Waiter&) = delete;
+    Waiter& operator=(const Waiter&) = delete;
+
+    /// Nobody else of this process waited for one of its keys before. Who comes first also looks for what other
+    /// processes have put there.
+    bool first() const;
+
+    Condition changed{"redis: a key"};
+    bool notified = false;  ///< Since its user last said that it is not.
+
+   private:
+    RedisWaits& waits_;
+    bool truncated_;  ///< It has too many keys to be registered for all, and polls instead.
+    std::vector<Bytes> places_;
+  };
+
+  /// Tells at most `count` of those who wait for the key, the longest waiter first.
+  void Notify(const Bytes& place, size_t count);
+
+ private:
+  std::map<Bytes, std::deque<Waiter*>> waiters_;
+};
+
+struct RedisCounts {
+  uint64_t connections = 0;  ///< Since the start.
+  uint64_t connected = 0;    ///< Now.
+  uint64_t commands = 0;
+  uint64_t blocked = 0;  ///< Clients that wait for a key now.
+  uint64_t sweep_removed_rows = 0;
+  uint64_t sweep_foreign_rows = 0;  ///< Counted again on each pass.
+  uint64_t sweep_failures = 0;
+};
+
+/// A client that has said something.
+struct RedisPeer {
+  std::string address;
+  const RedisChoices* choices;
+};
+
+/// What the connections of one process share.
+class RedisShared {
+ public:
+  RedisShared(Random shared_draws, Bytes password_wanted, std::string address_served);
+
+  /// nullptr: there is none. `name` in small letters.
+  const RedisCommand* Find(std::string_view name) const;
+  /// By name.
+  const std::map<std::string_view, const RedisCommand*>& commands() const { return commands_; }
+
+  const Bytes password;  ///< Empty: nobody needs one.
+  const std::string address;
+  RedisCounts counts;
+  Random draws;  ///< For commands that choose something.
+  RedisCursors cursors;
+  RedisTurns turns;
+  RedisWaits waits;
+  RedisChannels channels;
+  std::map<uint64_t, RedisPeer> peers;  ///< By the numbers of their connections.
+
+ private:
+  std::map<std::string_view, const RedisCommand*> commands_;
+};
+
+}  // namespace orrery

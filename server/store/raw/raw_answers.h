@@ -1,0 +1,37 @@
+#pragma once
+
+#include <string>
+
+#include "server/store/raw/raw_service.h"
+#include "server/store/region_error.h"
+#include "server/store/traffic/traffic.h"
+
+/// What the files of RawService have in common.
+namespace orrery {
+
+/// Raw data has one column family, which older clients name or leave out.
+inline Status CheckFamily(const std::string& family) {
+  if (family.empty() || family == "default") return Status::Ok();
+  return Status(StatusCode::kInvalidArgument, "there is no column family \"" + Printable(family) + "\" for raw data");
+}
+
+/// Before a request has come to name a row, only the request itself can be wrong.
+template <class Response>
+Response RawService::Refusal(const Origin& origin, const Status& status, ByteView row_key) const {
+  Response response;
+  if (!row_key.empty() && IsRegionError(status.code())) {
+    errorpb::Error& error = *response.mutable_region_error();
+    error = RegionErrorOf(parts_.store, origin.region, status, row_key);
+    parts_.traffic.Explain(row_key, error);
+    origin.keys.Translate(error);
+  } else if constexpr (requires { response.set_error(status.ToString()); }) {
+    response.set_error(std::string(status.message()));
+  } else if constexpr (requires { response.add_kvs(); }) {
+    response.add_kvs()->mutable_error()->set_abort(std::string(status.message()));
+  } else {
+    response.add_pairs()->mutable_error()->set_abort(std::string(status.message()));
+  }
+  return response;
+}
+
+}  // namespace orrery

@@ -1,0 +1,216 @@
+#include "server/store/raw/raw_reader.h"
+
+#include "kv/data_machine.h"
+#include "raft/region/observer.h"
+#include "raft/region/store.h"
+#include "runtime/base/probe.h"
+#include "runtime/fiber/future.h"
+#include "runtime/process.h"
+#include "runtime/runtime.h"
+#include "server/store/raw/await_done.h"
+#include "server/store/region_error.h"
+#include "server/store/traffic/traffic.h"
+
+namespace orrery {
+
+RawReader::RawReader(const Parts& parts)
+    : parts_(parts), fibers_(parts.runtime.domain, "slow reads", parts.slow_reads_max) {}
+
+template <class Done>
+void RawReader::Take(const Target& target, Deadline deadline, Done done) {
+  Peer* peer = parts_.store.Find(target.region);
+  if (peer == nullptr)
+    return done(Result<RawState>(Status(StatusCode::kNotMember, "the replica has just been destroyed")));
+  StoreObserver* const observer = parts_.store.parts().observer;
+  const LogIndex came = observer == nullptr ? LogIndex() : observer->OnReadCame(target.region);
+  peer->Read(deadline, [this, target, came, done = std::move(done)](Result<RegionSnapshot> snapshot) mutable {
+    done(StateOf(target, came, std::move(snapshot)));
+  });
+}
+
+/// Called as the snapshot is taken: only then do state machine and snapshot agree.
+Result<RawState> RawReader::StateOf(const Target& target, LogIndex came, Result<RegionSnapshot> snapshot) {
+  ORRERY_RETURN_IF_ERROR(snapshot.status());
+  const Region& region = snapshot->region();
+  if (target.version != 0 && target.version != region.epoch.version) {
+    return Status(StatusCode::kEpochNotMatch, "the region was changed: it is now " + ToString(region));
+  }
+  const Peer* peer = parts_.store.Find(target.region);
+  std::optional<uint64_t> clock_ms;
+  // If not settled, the machine is ahead of its rows, and so is its clock.
+  if (peer != nullptr && peer->settled()) {
+    clock_ms = static_cast<const DataMachine&>(peer->machine()).memory().clock_ms();
+  }
+  return RawState{.snapshot = *std::move(snapshot), .clock_ms = clock_ms, .came = came};
+}
+
+Result<RawState> RawReader::Await(const kvrpcpb::Context& context, Deadline deadline) {
+  ORRERY_RETURN_IF_ERROR(FindAddressed(parts_.store, context).status());
+  Promise<RawState> promise;
+  Future<RawState> future = promise.GetFuture();
+  Take({.region = RegionId(context.region_id()), .version = context.region_epoch().version()}, deadline,
+       [promise = std::move(promise)](Result<RawState> state) mutable { promise.Set(std::move(state)); });
+  Result<RawState> state = future.Get(deadline);
+  if (state.code() != StatusCode::kCancelled) return state;
+  return Status(StatusCode::kUnavailable, "the replica has just ended");
+}
+
+Status RawReader::Read(const kvrpcpb::Context& context, Deadline deadline, FunctionRef<Status(RawView&)> read) {
+  for (bool time_logged = false;; time_logged = true) {
+    ORRERY_ASSIGN_OR_RETURN(const RawState state, Await(context, deadline));
+    RawView view(*this, state, time_logged);
+    const Status status = read(view);
+    if (!view.time_first_) {
+      if (status.ok()) OnAnswered(state);
+      return status;
+    }
+    ORRERY_ASSERT(!time_logged);
+    ORRERY_PROBE(parts_.runtime.probes, "server.raw.logs_time_before_walk");
+    ORRERY_RETURN_IF_ERROR(LogTime(state.snapshot.region().id, deadline));
+  }
+}
+
+Result<std::optional<ByteView>> RawView::Present(ByteView stored) {
+  const Result<RawValue> value = DecodeRawValue(stored);
+  if (!value.ok()) return reader_.StopStore(value.status().Wrap("reading a value"));
+  ORRERY_ASSIGN_OR_RETURN(const RawReader::Life life, reader_.Judge(state_, *value));
+  if (life == RawReader::Life::kTimeFirst && !time_logged_) time_first_ = true;
+  if (life == RawReader::Life::kExpired) return std::optional<ByteView>();
+  return std::optional<ByteView>(value->value);
+}
+
+Result<std::optional<Bytes>> RawView::Get(ByteView row_key) {
+  const Result<std::optional<Bytes>> stored = state_.snapshot.Get(ColumnFamily::kData, row_key);
+  if (!stored.ok()) return reader_.StopStore(stored.status().Wrap("reading a value"));
+  if (!*stored) return std::optional<Bytes>();
+  ORRERY_ASSIGN_OR_RETURN(const std::optional<ByteView> value, Present(**stored));
+  return value ? std::optional<Bytes>(*value) : std::nullopt;
+}
+
+Status RawView::Walk(ByteView begin, ByteView end, bool reverse, FunctionRef<bool(ByteView, ByteView)> visit) {
+  const std::unique_ptr<EngineIterator> row = state_.snapshot.Scan(ColumnFamily::kData, begin, end);
+  if (reverse) {
+    row->SeekToLast();
+  } else {
+    row->SeekToFirst();
+  }
+  while (row->Valid()) {
+    ORRERY_ASSIGN_OR_RETURN(const std::optional<ByteView> value, Present(row->value()));
+    if (time_first_ || (value && !visit(row->key(), *value))) return Status::Ok();
+    if (reverse) {
+      row->Prev();
+    } else {
+      row->Next();
+    }
+  }
+  return row->status().ok() ? Status::Ok() : reader_.StopStore(row->status().Wrap("scanning"));
+}
+
+Status RawReader::Admit(const kvrpcpb::Context& context, const std::vector<Bytes>& row_keys, Bytes& about) {
+  ORRERY_ASSIGN_OR_RETURN(const Peer* const peer, FindAddressed(parts_.store, context));
+  if (!peer->is_leader()) return Status::Ok();
+  return parts_.traffic.Admit(peer->region_id(), Access::kRead, std::vector<ByteView>(row_keys.begin(), row_keys.end()),
+                              about);
+}
+
+void RawReader::Get(const kvrpcpb::Context& context, Bytes row_key, Deadline deadline, ValueDone done) {
+  const Result<Peer*> peer = FindAddressed(parts_.store, context);
+  if (!peer.ok()) return done(peer.status(), row_key);
+  if ((*peer)->is_leader()) {
+    const Status admitted = parts_.traffic.Admit((*peer)->region_id(), Access::kRead, row_key);
+    if (!admitted.ok()) return done(admitted, row_key);
+  }
+  Read(PointRead{.region = RegionId(context.region_id()),
+                 .version = context.region_epoch().version(),
+                 .row_key = std::move(row_key),
+                 .deadline = deadline,
+                 .done = std::move(done)});
+}
+
+void RawReader::Read(PointRead read) {
+  const Target target{.region = read.region, .version = read.version};
+  const Deadline deadline = read.deadline;
+  Take(target, deadline, [this, read = std::move(read)](Result<RawState> state) mutable {
+    if (!state.ok()) return read.Tell(state.status());
+    Answer(std::move(read), *std::move(state));
+  });
+}
+
+void RawReader::Answer(PointRead read, RawState state) {
+  if (!state.snapshot.region().Contains(read.row_key)) {
+    return read.Tell(Status(StatusCode::kEpochNotMatch, ToString(state.snapshot.region()) + " does not hold the key"));
+  }
+  const auto stored = state.snapshot.TryGet(ColumnFamily::kData, read.row_key);
+  if (!stored || !stored->ok()) return AnswerSlowly(std::move(read), std::move(state));
+  AnswerWith(std::move(read), state, stored->value());
+}
+
+void RawReader::AnswerSlowly(PointRead read, RawState state) {
+  ORRERY_PROBE(parts_.runtime.probes, "server.get.from_disk");
+  if (fibers_.full()) return read.Tell(Status(StatusCode::kBusy, "too many reads wait for the disk"));
+  const FiberName name("slow read", Hash64(read.row_key));
+  // False only if the node is ending: then nobody is answered.
+  std::ignore = fibers_.TrySpawn(name, [this, read = std::move(read), state = std::move(state)]() mutable {
+    const Result<std::optional<Bytes>> stored = state.snapshot.Get(ColumnFamily::kData, read.row_key);
+    if (!stored.ok()) return read.Tell(StopStore(stored.status().Wrap("reading a value")));
+    AnswerWith(std::move(read), state, *stored);
+  });
+}
+
+void RawReader::AnswerWith(PointRead read, const RawState& state, const std::optional<Bytes>& stored) {
+  std::optional<RawValue> value;
+  if (stored) {
+    const Result<RawValue> decoded = DecodeRawValue(*stored);
+    if (!decoded.ok()) return read.Tell(StopStore(decoded.status().Wrap("reading a value")));
+    const Result<Life> life = Judge(state, *decoded);
+    if (!life.ok()) return read.Tell(life.status());
+    if (*life == Life::kTimeFirst && !read.time_logged) return ReadBehindTime(std::move(read));
+    if (*life != Life::kExpired) value = *decoded;
+  }
+  OnAnswered(state);
+  read.Tell(value);
+}
+
+/// Once: the state behind that is judged by its own clock, whatever is known by then.
+void RawReader::ReadBehindTime(PointRead read) {
+  ORRERY_PROBE(parts_.runtime.probes, "server.raw.logs_time_first");
+  const Result<RegionWrites*> writes = parts_.raw.Find(read.region);
+  if (!writes.ok()) return read.Tell(writes.status());
+  writes.value()->LogTime([this, read = std::move(read)](Result<WriteOutcome> logged) mutable {
+    // That nobody knows whether the time was logged is no unknown outcome of a read.
+    if (logged.code() == StatusCode::kUnknownOutcome) {
+      return read.Tell(Status(StatusCode::kNotLeader, "the leadership has ended"));
+    }
+    if (!logged.ok()) return read.Tell(logged.status());
+    read.time_logged = true;
+    Read(std::move(read));
+  });
+}
+
+Result<RawReader::Life> RawReader::Judge(const RawState& state, const RawValue& value) const {
+  if (value.expires_s == 0) return Life::kPresent;
+  if (!state.clock_ms) return Status(StatusCode::kUnavailable, "the replica is between two states");
+  if (value.ExpiredAt(*state.clock_ms)) return Life::kExpired;
+  return value.ExpiredAt(parts_.time.ms()) ? Life::kTimeFirst : Life::kPresent;
+}
+
+Status RawReader::LogTime(RegionId region, Deadline deadline) {
+  ORRERY_ASSIGN_OR_RETURN(RegionWrites * writes, parts_.raw.Find(region));
+  const Status logged = AwaitDone([&](WriteDone done) { writes->LogTime(std::move(done)); }, deadline).status();
+  const bool lost = logged.code() == StatusCode::kUnknownOutcome || logged.code() == StatusCode::kCancelled;
+  return lost ? Status(StatusCode::kNotLeader, "the leadership has ended") : logged;
+}
+
+void RawReader::OnAnswered(const RawState& state) const {
+  StoreObserver* const observer = parts_.store.parts().observer;
+  if (observer == nullptr) return;
+  const std::optional<LogIndex> applied = state.snapshot.StoredApplied();
+  if (applied) observer->OnReadAnswered(state.snapshot.region().id, state.came, *applied);
+}
+
+Status RawReader::StopStore(const Status& why) const {
+  parts_.runtime.process.Exit(why);
+  return Status(StatusCode::kUnavailable, "the store is stopping");
+}
+
+}  // namespace orrery

@@ -1,0 +1,297 @@
+#include "server/store/raw/raw_service.h"
+
+#include <array>
+
+#include "api/limits.h"
+#include "kv/raw_value.h"
+#include "raft/region/store.h"
+#include "server/door/rpc_door.h"
+#include "server/store/raw/await_done.h"
+#include "server/store/raw/raw_answers.h"
+
+// Writes and point reads. Whatever runs in fibers stands in raw_ranges.cc.
+
+namespace orrery {
+namespace {
+
+/// A hundred years.
+constexpr uint64_t kTtlMaxS = 100ull * 366 * 24 * 3600;
+constexpr std::array<uint64_t, 0> kNoTtls{};
+
+WriteId NameOf(const kvrpcpb::Context& context) {
+  const kvrpcpb::WriteName& name = context.write_name();
+  return WriteId{.session = {.opened_ms = name.opened_ms(), .random = name.random()},
+                 .number = name.number(),
+                 .lowest_unanswered = name.lowest_unanswered()};
+}
+
+/// A copy with room for what is stored behind it.
+Bytes Value(const std::string& value) {
+  Bytes copy;
+  copy.reserve(value.size() + 9);
+  copy.append(value);
+  return copy;
+}
+
+/// Makes the client's values those that are stored. One that lives for a second is there for a second at least.
+Status SetExpiry(const RegionWrites& writes, uint64_t ttl_s, RowChange& row) {
+  uint64_t expires_s = 0;
+  if (ttl_s != 0) {
+    if (ttl_s > kTtlMaxS) {
+      return Status(StatusCode::kInvalidArgument, "ttl is " + std::to_string(ttl_s) + " seconds, at most " +
+                                                      std::to_string(kTtlMaxS) + " are allowed");
+    }
+    if (writes.now_ms() == 0) return Status(StatusCode::kUnavailable, "this store has not heard the time yet");
+    expires_s = (writes.now_ms() + 999) / 1000 + ttl_s;
+  }
+  if (row.value) AppendRawSuffix(expires_s, *row.value);
+  return Status::Ok();
+}
+
+template <class Ttls>
+Status SetExpiries(const RegionWrites& writes, const Ttls& ttls, std::vector<RowChange>& rows) {
+  const auto count = static_cast<size_t>(ttls.size());
+  for (size_t i = 0; i < rows.size(); ++i) {
+    const uint64_t ttl_s = count == 0 ? 0 : *(ttls.begin() + static_cast<ptrdiff_t>(count == 1 ? 0 : i));
+    ORRERY_RETURN_IF_ERROR(SetExpiry(writes, ttl_s, rows[i]));
+  }
+  return Status::Ok();
+}
+
+Result<std::vector<RowChange>> PutOf(const kvrpcpb::RawPutRequest& request) {
+  ORRERY_RETURN_IF_ERROR(CheckFamily(request.cf()));
+  ORRERY_RETURN_IF_ERROR(ValidateValue(request.value()));
+  ORRERY_ASSIGN_OR_RETURN(Bytes row, RawKeys(request.context()).Row(request.key()));
+  std::vector<RowChange> rows;
+  rows.push_back(RowChange{.key = std::move(row), .value = Value(request.value())});
+  return rows;
+}
+
+Result<std::vector<RowChange>> PutsOf(const kvrpcpb::RawBatchPutRequest& request) {
+  ORRERY_RETURN_IF_ERROR(CheckFamily(request.cf()));
+  if (request.ttls_size() > 1 && request.ttls_size() != request.pairs_size()) {
+    return Status(StatusCode::kInvalidArgument, "batch has " + std::to_string(request.pairs_size()) + " pairs and " +
+                                                    std::to_string(request.ttls_size()) + " ttls");
+  }
+  const RawKeys keys(request.context());
+  BatchLimit limit;
+  std::vector<RowChange> rows;
+  rows.reserve(static_cast<size_t>(request.pairs_size()));
+  for (const kvrpcpb::KvPair& pair : request.pairs()) {
+    ORRERY_ASSIGN_OR_RETURN(Bytes row, keys.Row(pair.key()));
+    ORRERY_RETURN_IF_ERROR(limit.Add(keys.Bare(pair.key()), pair.value()));
+    rows.push_back(RowChange{.key = std::move(row), .value = Value(pair.value())});
+  }
+  return rows;
+}
+
+Result<std::vector<RowChange>> DeletesOf(const kvrpcpb::RawBatchDeleteRequest& request) {
+  ORRERY_RETURN_IF_ERROR(CheckFamily(request.cf()));
+  const RawKeys keys(request.context());
+  BatchLimit limit;
+  std::vector<RowChange> rows;
+  rows.reserve(static_cast<size_t>(request.keys_size()));
+  for (const std::string& key : request.keys()) {
+    ORRERY_ASSIGN_OR_RETURN(Bytes row, keys.Row(key));
+    ORRERY_RETURN_IF_ERROR(limit.Add(keys.Bare(key), ByteView()));
+    rows.push_back(RowChange{.key = std::move(row), .value = std::nullopt});
+  }
+  return rows;
+}
+
+Result<std::vector<RowChange>> RawMutationsOf(const kvrpcpb::PrewriteRequest& request) {
+  const RawKeys keys(request.context());
+  BatchLimit limit;
+  std::vector<RowChange> rows;
+  for (const kvrpcpb::Mutation& mutation : request.mutations()) {
+    if (mutation.op() != kvrpcpb::Put && mutation.op() != kvrpcpb::Del) {
+      return Status(StatusCode::kInvalidArgument, "a raw mutation must be a put or a delete");
+    }
+    ORRERY_ASSIGN_OR_RETURN(Bytes row, keys.Row(mutation.key()));
+    ORRERY_RETURN_IF_ERROR(limit.Add(keys.Bare(mutation.key()), mutation.value()));
+    rows.push_back(RowChange{.key = std::move(row), .value = std::nullopt});
+    if (mutation.op() == kvrpcpb::Put) rows.back().value = Value(mutation.value());
+  }
+  return rows;
+}
+
+Result<RowSwap> SwapOf(const kvrpcpb::RawCASRequest& request) {
+  ORRERY_RETURN_IF_ERROR(CheckFamily(request.cf()));
+  ORRERY_RETURN_IF_ERROR(ValidateValue(request.value()));
+  ORRERY_RETURN_IF_ERROR(ValidateValue(request.previous_value()));
+  ORRERY_ASSIGN_OR_RETURN(Bytes row, RawKeys(request.context()).Row(request.key()));
+  RowSwap swap{.row_key = std::move(row), .expected = std::nullopt, .desired = std::nullopt};
+  if (!request.previous_not_exist()) swap.expected = request.previous_value();
+  if (!request.delete_()) swap.desired = Value(request.value());
+  return swap;
+}
+
+kvrpcpb::RawCASResponse SwapResponse(const WriteOutcome& outcome, const std::optional<Bytes>& expected) {
+  kvrpcpb::RawCASResponse response;
+  response.set_succeed(outcome.effect == WriteOutcome::Effect::kTookEffect);
+  response.set_previous_forgotten(outcome.effect == WriteOutcome::Effect::kComparisonFailedBefore);
+  const std::optional<Bytes>& previous = response.succeed() ? expected : outcome.present;
+  response.set_previous_not_exist(!previous);
+  if (previous) response.set_previous_value(*previous);
+  return response;
+}
+
+}  // namespace
+
+RawService::RawService(const RawReader::Parts& parts) : parts_(parts), reader_(parts) {}
+
+void RawService::RegisterAt(RpcServer& server) {
+  const auto serve = [&](StoreMethod method, const char* name, auto call) {
+    ServeOverRpc(server, method, name, *this, call);
+  };
+  serve(StoreMethod::kRawGet, "RawGet", &RawService::RawGet);
+  serve(StoreMethod::kRawBatchGet, "RawBatchGet", &RawService::RawBatchGet);
+  serve(StoreMethod::kRawPut, "RawPut", &RawService::RawPut);
+  serve(StoreMethod::kRawBatchPut, "RawBatchPut", &RawService::RawBatchPut);
+  serve(StoreMethod::kRawDelete, "RawDelete", &RawService::RawDelete);
+  serve(StoreMethod::kRawBatchDelete, "RawBatchDelete", &RawService::RawBatchDelete);
+  serve(StoreMethod::kRawScan, "RawScan", &RawService::RawScan);
+  serve(StoreMethod::kRawBatchScan, "RawBatchScan", &RawService::RawBatchScan);
+  serve(StoreMethod::kRawDeleteRange, "RawDeleteRange", &RawService::RawDeleteRange);
+  serve(StoreMethod::kRawGetKeyTtl, "RawGetKeyTTL", &RawService::RawGetKeyTtl);
+  serve(StoreMethod::kRawCompareAndSwap, "RawCompareAndSwap", &RawService::RawCompareAndSwap);
+  serve(StoreMethod::kRawChecksum, "RawChecksum", &RawService::RawChecksum);
+  serve(StoreMethod::kRawMutate, "RawMutate", &RawService::RawMutate);
+}
+
+void RawService::RawGet(const CallContext& call, const kvrpcpb::RawGetRequest& request,
+                        Reply<kvrpcpb::RawGetResponse> reply) {
+  using Response = kvrpcpb::RawGetResponse;
+  const Origin origin(request.context());
+  Result<Bytes> row = CheckFamily(request.cf()).ok() ? origin.keys.Row(request.key()) : CheckFamily(request.cf());
+  if (!row.ok()) return reply(Refusal<Response>(origin, row.status(), ByteView()));
+  reader_.Get(
+      request.context(), *std::move(row), call.deadline,
+      [this, origin, reply = std::move(reply)](const Result<std::optional<RawValue>>& value, ByteView row_key) mutable {
+        if (!value.ok()) return reply(Refusal<Response>(origin, value.status(), row_key));
+        Response response;
+        response.set_not_found(!*value);
+        if (*value) response.set_value((*value)->value.data(), (*value)->value.size());
+        reply(response);
+      });
+}
+
+void RawService::RawGetKeyTtl(const CallContext& call, const kvrpcpb::RawGetKeyTTLRequest& request,
+                              Reply<kvrpcpb::RawGetKeyTTLResponse> reply) {
+  using Response = kvrpcpb::RawGetKeyTTLResponse;
+  const Origin origin(request.context());
+  Result<Bytes> row = CheckFamily(request.cf()).ok() ? origin.keys.Row(request.key()) : CheckFamily(request.cf());
+  if (!row.ok()) return reply(Refusal<Response>(origin, row.status(), ByteView()));
+  reader_.Get(
+      request.context(), *std::move(row), call.deadline,
+      [this, origin, reply = std::move(reply)](const Result<std::optional<RawValue>>& value, ByteView row_key) mutable {
+        if (!value.ok()) return reply(Refusal<Response>(origin, value.status(), row_key));
+        Response response;
+        response.set_not_found(!*value);
+        const uint64_t expires_s = *value ? (*value)->expires_s : 0;
+        // It is present, so a second is left at least, whatever this store knows of the time.
+        // Rounded as the expiry is: nobody is told of more than was asked for.
+        const uint64_t now_s = (parts_.time.ms() + 999) / 1000;
+        if (expires_s != 0) response.set_ttl(expires_s > now_s ? expires_s - now_s : 1);
+        reply(response);
+      });
+}
+
+Result<RegionWrites*> RawService::Writes(const kvrpcpb::Context& context) {
+  ORRERY_RETURN_IF_ERROR(FindAddressed(parts_.store, context).status());
+  return parts_.raw.Find(RegionId(context.region_id()));
+}
+
+Status RawService::AdmitWrite(const kvrpcpb::Context& context, const std::vector<RowChange>& rows, Bytes& about) {
+  const RegionId region(context.region_id());
+  if (rows.size() == 1) return parts_.traffic.Admit(region, Access::kWrite, about);
+  std::vector<ByteView> row_keys;
+  for (const RowChange& row : rows) row_keys.push_back(row.key);
+  return parts_.traffic.Admit(region, Access::kWrite, row_keys, about);
+}
+
+template <class Response, class Ttls>
+void RawService::Write(const CallContext& call, const kvrpcpb::Context& context, Result<std::vector<RowChange>> rows,
+                       const Ttls& ttls, Reply<Response> reply) {
+  const Origin origin(context);
+  if (!rows.ok()) return reply(Refusal<Response>(origin, rows.status(), ByteView()));
+  if (rows->empty()) return reply(Response());
+  Bytes first_row = rows->front().key;
+  const Result<RegionWrites*> writes = Writes(context);
+  Status ready = writes.ok() ? SetExpiries(**writes, ttls, *rows) : writes.status();
+  if (ready.ok()) ready = AdmitWrite(context, *rows, first_row);
+  if (!ready.ok()) return reply(Refusal<Response>(origin, ready, first_row));
+  writes.value()->Write(NameOf(context), *std::move(rows), call.deadline,
+                        [this, origin, first_row = std::move(first_row),
+                         reply = std::move(reply)](const Result<WriteOutcome>& outcome) mutable {
+                          if (outcome.ok()) return reply(Response());
+                          reply(Refusal<Response>(origin, outcome.status(), first_row));
+                        });
+}
+
+void RawService::RawPut(const CallContext& call, const kvrpcpb::RawPutRequest& request,
+                        Reply<kvrpcpb::RawPutResponse> reply) {
+  Write(call, request.context(), PutOf(request), std::array{request.ttl()}, std::move(reply));
+}
+
+void RawService::RawBatchPut(const CallContext& call, const kvrpcpb::RawBatchPutRequest& request,
+                             Reply<kvrpcpb::RawBatchPutResponse> reply) {
+  Write(call, request.context(), PutsOf(request), request.ttls(), std::move(reply));
+}
+
+void RawService::RawDelete(const CallContext& call, const kvrpcpb::RawDeleteRequest& request,
+                           Reply<kvrpcpb::RawDeleteResponse> reply) {
+  const auto rows = [&]() -> Result<std::vector<RowChange>> {
+    ORRERY_RETURN_IF_ERROR(CheckFamily(request.cf()));
+    ORRERY_ASSIGN_OR_RETURN(Bytes row, RawKeys(request.context()).Row(request.key()));
+    return std::vector<RowChange>{RowChange{.key = std::move(row), .value = std::nullopt}};
+  };
+  Write(call, request.context(), rows(), kNoTtls, std::move(reply));
+}
+
+void RawService::RawBatchDelete(const CallContext& call, const kvrpcpb::RawBatchDeleteRequest& request,
+                                Reply<kvrpcpb::RawBatchDeleteResponse> reply) {
+  Write(call, request.context(), DeletesOf(request), kNoTtls, std::move(reply));
+}
+
+void RawService::RawMutate(const CallContext& call, const kvrpcpb::PrewriteRequest& request,
+                           Reply<kvrpcpb::RawBatchPutResponse> reply) {
+  Write(call, request.context(), RawMutationsOf(request), kNoTtls, std::move(reply));
+}
+
+void RawService::RawCompareAndSwap(const CallContext& call, const kvrpcpb::RawCASRequest& request,
+                                   Reply<kvrpcpb::RawCASResponse> reply) {
+  using Response = kvrpcpb::RawCASResponse;
+  const Origin origin(request.context());
+  Result<RowSwap> swap = SwapOf(request);
+  if (!swap.ok()) return reply(Refusal<Response>(origin, swap.status(), ByteView()));
+  Bytes row_key = swap->row_key;
+  const Result<RegionWrites*> writes = Writes(request.context());
+  Status ready = writes.status();
+  if (ready.ok() && swap->desired) {
+    RowChange row{.key = {}, .value = std::move(swap->desired)};
+    ready = SetExpiry(**writes, request.ttl(), row);
+    swap->desired = std::move(row.value);
+  }
+  if (ready.ok()) ready = parts_.traffic.Admit(origin.region, Access::kWrite, row_key);
+  if (!ready.ok()) return reply(Refusal<Response>(origin, ready, row_key));
+  auto done = [this, origin, row_key = std::move(row_key), expected = swap->expected,
+               reply = std::move(reply)](const Result<WriteOutcome>& outcome) mutable {
+    if (!outcome.ok()) return reply(Refusal<Response>(origin, outcome.status(), row_key));
+    reply(SwapResponse(*outcome, expected));
+  };
+  writes.value()->CompareAndSwap(NameOf(request.context()), *std::move(swap), call.deadline, std::move(done));
+}
+
+Result<bool> RawService::AwaitWrite(const CallContext& call, const kvrpcpb::Context& context,
+                                    std::vector<RowChange> rows) {
+  ORRERY_ASSIGN_OR_RETURN(RegionWrites * writes, Writes(context));
+  const auto write = [&](WriteDone done) {
+    writes->Write(NameOf(context), std::move(rows), call.deadline, std::move(done));
+  };
+  Result<bool> repeated = AwaitDone(write, call.deadline);
+  if (repeated.code() != StatusCode::kTimeout && repeated.code() != StatusCode::kCancelled) return repeated;
+  return Status(StatusCode::kUnknownOutcome, "the write was not answered in time");
+}
+
+}  // namespace orrery

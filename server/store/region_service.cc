@@ -1,0 +1,80 @@
+#include "server/store/region_service.h"
+
+#include <set>
+
+#include "pd/service/pd_leader.h"
+#include "runtime/address_book.h"
+#include "runtime/runtime.h"
+
+namespace orrery {
+namespace {
+
+Status NotInitialised(const Store& store) {
+  return Status(StatusCode::kUnavailable,
+                "store " + ToString(store.parts().self.store) + " is not initialised yet: see ctl init");
+}
+
+}  // namespace
+
+Result<Peer*> FindReplica(Store& store, RegionId region) {
+  Peer* peer = store.Find(region);
+  if (peer != nullptr && peer->initialised()) return peer;
+  if (peer != nullptr || !store.EverInitialised()) {
+    return NotInitialised(store);
+  }
+  return Status(StatusCode::kNotMember,
+                "store " + ToString(store.parts().self.store) + " has no replica of region " + ToString(region));
+}
+
+StoreShare ShareOf(const Store& store) {
+  StoreShare share;
+  for (const auto& [region, peer] : store.peers()) {
+    if (region == kPdRegion) continue;
+    ++share.replicas;
+    share.leaders += peer->is_leader() ? 1 : 0;
+  }
+  return share;
+}
+
+void RegionService::RegisterAt(RpcServer& server) {
+  server.RegisterDeferred(
+      KvMethod::kRegions, "Regions",
+      [this](const RpcContext&, const Bytes& request, Responder responder) { Regions(request, std::move(responder)); });
+}
+
+std::vector<StoreAddress> RegionService::HoldersOf(const std::vector<KnownRegion>& regions) const {
+  std::set<StoreId> stores;
+  for (const KnownRegion& known : regions) {
+    for (const RegionMember& member : known.region.members) stores.insert(member.life.store);
+  }
+  std::vector<StoreAddress> holders;
+  for (const StoreId store : stores) {
+    const std::optional<std::string> address = store_.parts().runtime.addresses.Find(NodeIdOf(store));
+    if (address) holders.push_back({.store = store, .address = *address});
+  }
+  return holders;
+}
+
+void RegionService::Regions(const Bytes& bytes, Responder responder) {
+  const Result<RegionsRequest> request = Decode<RegionsRequest>(bytes);
+  if (!request.ok()) {
+    return responder.Complete(Status(StatusCode::kInvalidArgument, std::string(request.status().message())));
+  }
+  if (time_.ms() == 0) {
+    if (!store_.EverInitialised()) return responder.Complete(NotInitialised(store_));
+    return responder.Complete(Status(StatusCode::kUnavailable, "this store has not heard the time yet"));
+  }
+  RegionsResponse response{
+      .regions = KnownRegions(store_, request->begin, request->end), .stores = {}, .clock_ms = time_.ms()};
+  if (pd_ != nullptr) {
+    // Where both know of a region, the client takes what is newer.
+    for (auto& [region, leader] : pd_->RegionsIn(request->begin, request->end)) {
+      response.regions.push_back(KnownRegion{.region = std::move(region), .leader = leader});
+    }
+  }
+  if (response.regions.empty() && !store_.EverInitialised()) return responder.Complete(NotInitialised(store_));
+  response.stores = HoldersOf(response.regions);
+  responder.Complete(Encode(response));
+}
+
+}  // namespace orrery

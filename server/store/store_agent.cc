@@ -1,0 +1,351 @@
+#include "server/store/store_agent.h"
+
+#include <algorithm>
+
+#include "api/kv_api.h"
+#include "raft/region/peer_id.h"
+#include "raft/region/region_keys.h"
+#include "runtime/address_book.h"
+#include "runtime/base/probe.h"
+#include "runtime/clock.h"
+#include "runtime/fiber/domain.h"
+#include "runtime/fiber/scheduler.h"
+#include "runtime/log.h"
+#include "runtime/offload.h"
+#include "runtime/process.h"
+#include "runtime/runtime.h"
+#include "server/store/region_service.h"
+#include "server/store/region_weight.h"
+
+namespace orrery {
+namespace {
+
+using raft::ConfChange;
+using raft::ConfChangeStep;
+
+constexpr Duration kBeat = seconds(1);
+/// While regions are being changed: each step is told in answer to a report; and clients that have met a region's split
+/// learn of the new ones only from the placement driver, where some ask for no longer than a second.
+constexpr Duration kBusyBeat = milliseconds(200);
+/// After a start, when clients wait for the first regions and their leaders.
+constexpr Duration kFirstBeat = milliseconds(10);
+/// One a beat.
+constexpr uint32_t kRefusalsBeforeExit = 15;
+constexpr Duration kPatience = seconds(5);
+/// A region of which nothing changes is reported this often.
+constexpr Duration kIdleReport = seconds(10);
+constexpr size_t kJobsMax = 4;
+/// A member that lacks more entries is not ready to vote.
+constexpr uint64_t kNearEntries = 64;
+
+const raft::Member* MemberOn(const Peer& peer, const StoreLife& life) {
+  const RegionMember* member = peer.region().MemberOn(life.store);
+  return member != nullptr && member->life == life ? peer.conf().Find(member->peer) : nullptr;
+}
+
+bool Votes(const Peer* peer) {
+  const raft::Member* self = peer == nullptr ? nullptr : peer->conf().Find(peer->id());
+  return self != nullptr && self->role != raft::MemberRole::kLearner;
+}
+
+}  // namespace
+
+StoreAgent::StoreAgent(const Parts& parts)
+    : parts_(parts), jobs_(parts.runtime.domain, "jobs", kJobsMax), beat_(kBeat) {}
+
+void StoreAgent::Start() {
+  loop_ = parts_.runtime.domain.Spawn("store agent", [this] { Run(); });
+}
+
+void StoreAgent::Run() {
+  const bool eager = parts_.config.options.eager_start;
+  parts_.pd.set_eager(eager && parts_.known.drivers.empty());
+  while (!Register()) {
+    const bool has_waited =
+        registration_.code() == StatusCode::kTimeout || registration_.code() == StatusCode::kUnknownOutcome;
+    parts_.runtime.scheduler.SleepFor(eager && has_waited ? kFirstBeat : kBeat);
+  }
+  parts_.pd.set_eager(false);
+  if (eager) beat_ = kFirstBeat;
+  while (true) {
+    busy_ = false;
+    ReportStore();
+    ReportRegions();
+    parts_.runtime.scheduler.SleepFor(std::min(beat_, busy_ ? kBusyBeat : kBeat));
+    beat_ = std::min(kBeat, beat_ * 3 / 2);
+  }
+}
+
+/// Suspends. False if it has to be tried again.
+bool StoreAgent::Register() {
+  const Registration self{.cluster = parts_.config.cluster,
+                          .life = parts_.store.parts().self,
+                          .address = parts_.config.address,
+                          .doors = parts_.config.doors,
+                          .labels = parts_.config.placement.labels};
+  const Status registered = parts_.pd.Register(self, Deadline::After(parts_.runtime.clock.Now(), kPatience));
+  const bool is_news = registered.ToString() != registration_.ToString();
+  registration_ = registered;
+  if (registered.ok()) return true;
+  if (registered.code() == StatusCode::kConflict || registered.code() == StatusCode::kInvalidArgument) {
+    // For good: it was removed, or goes on elsewhere with a newer directory.
+    parts_.runtime.process.Exit(registered.Wrap("the placement driver refuses this store"));
+    return false;
+  }
+  if (is_news)
+    ORRERY_LOG(parts_.runtime.log, LogLevel::kWarn, "placement", "not registered yet: {}", registered.ToString());
+  if (registered.code() == StatusCode::kAlreadyExists) ExitIfAddressIsTaken();
+  return false;
+}
+
+/// Waiting helps only while the address's owner is being drained or is about to register at another one. Suspends.
+void StoreAgent::ExitIfAddressIsTaken() {
+  if (++refusals_ < kRefusalsBeforeExit) return;
+  const Result<PdOverview> overview = parts_.pd.Overview(Deadline::After(parts_.runtime.clock.Now(), kPatience));
+  if (!overview.ok()) return;
+  for (const StoreOverview& other : overview->stores) {
+    if (other.store == parts_.config.store || other.address != parts_.config.address) continue;
+    if (other.state != "silent" && other.state != "down") continue;
+    const std::string id = ToString(other.store);
+    return parts_.runtime.process.Exit(
+        Status(StatusCode::kAlreadyExists,
+               fmt::format("{0} is the address of store {1}: to replace that store, start with --id {1} --new on an "
+                           "empty directory; to add a store, give it another --address",
+                           other.address, id)));
+  }
+}
+
+void StoreAgent::ReportStore() {
+  const StoreShare share = ShareOf(parts_.store);
+  const StoreReport report{.life = parts_.store.parts().self, .replicas = share.replicas, .leaders = share.leaders};
+  const Result<StoreOrders> orders = parts_.pd.Report(report, Deadline::After(parts_.runtime.clock.Now(), kPatience));
+  if (!orders.ok()) return;  // The next beat says it again.
+  parts_.time.Note(MakeTimestamp(orders->clock_ms, 0));
+  pd_term_ = orders->term;
+  // The first regions may wait for other stores for long; when those come, this one must not be a whole beat late.
+  const bool lacks_stores =
+      orders->stores.size() < parts_.config.placement.replicas && ShareOf(parts_.store).replicas == 0;
+  if (lacks_stores && parts_.config.options.eager_start) beat_ = std::min(beat_, kBusyBeat);
+  Learn(*orders);
+  for (const RegionId region : orders->wanted) reported_.erase(region);
+  for (const Region& region : orders->found) Found(region);
+  ReclaimDriver(*orders);
+}
+
+/// Whoever must be found again after everybody was down stands on the disk. Suspends.
+void StoreAgent::Learn(const StoreOrders& orders) {
+  for (const StoreAddress& store : orders.stores) {
+    if (!store.address.empty()) parts_.runtime.addresses.Set(NodeIdOf(store.store), store.address);
+  }
+  parts_.pd.Learn(orders.drivers);
+  KnownCluster known{.drivers = orders.drivers, .stores = orders.stores};
+  if (known == parts_.known) return;
+  Status written;
+  parts_.runtime.offload.Run(Lane::kBackground, [&] { written = WriteKnownCluster(parts_.runtime.disk, known); });
+  if (written.ok()) {
+    parts_.known = std::move(known);
+  } else {
+    ORRERY_LOG(parts_.runtime.log, LogLevel::kWarn, "placement", "{}",
+               written.ToString());  // The next beat tries again.
+  }
+}
+
+void StoreAgent::Found(const Region& region) {
+  const bool is_new = parts_.store.Find(region.id) == nullptr;
+  const Status founded = parts_.store.Found(region);
+  Peer* peer = parts_.store.Find(region.id);
+  if (is_new && peer != nullptr && parts_.config.options.eager_start) {
+    beat_ = kFirstBeat;
+    // One candidate for each region, so that votes do not split.
+    if (region.members[region.id.value() % region.members.size()].peer == peer->id()) peer->CampaignAsFounder();
+  }
+  if (founded.ok()) return;
+  ORRERY_LOG(parts_.runtime.log, LogLevel::kWarn, "placement", "{} was not founded here: {}", ToString(region),
+             founded.ToString());
+}
+
+/// The placement driver may count on a member that is gone with the disk of this store's last life: then this one takes
+/// its place, as `ctl member replace` would have it.
+void StoreAgent::ReclaimDriver(const StoreOrders& orders) {
+  const StoreId self = parts_.store.parts().self.store;
+  const bool is_driver = std::find(orders.drivers.begin(), orders.drivers.end(), self) != orders.drivers.end();
+  if (!is_driver || !parts_.config.placement.plans || Votes(parts_.store.Find(kPdRegion))) return;
+  if (!at_work_.insert(kPdRegion).second) return;
+  const bool spawned = jobs_.TrySpawn("reclaim driver", [this] {
+    while (!AskForDriver().value_or(false)) parts_.runtime.scheduler.SleepFor(kBeat);
+    at_work_.erase(kPdRegion);
+  });
+  if (!spawned) at_work_.erase(kPdRegion);
+}
+
+/// True once no earlier life of this store is a member. Each request goes on where the last one stopped. Suspends.
+Result<bool> StoreAgent::AskForDriver() {
+  const StoreLife& self = parts_.store.parts().self;
+  const Deadline deadline = Deadline::After(parts_.runtime.clock.Now(), kPatience);
+  ORRERY_ASSIGN_OR_RETURN(const Bytes answer,
+                          parts_.pd.Ask(KvMethod::kMembers, Encode(ChecksumRequest{.region = kPdRegion}), deadline));
+  ORRERY_ASSIGN_OR_RETURN(const MembersResponse now, Decode<MembersResponse>(answer));
+  const bool is_done = std::none_of(now.members.begin(), now.members.end(), [&](const Member& member) {
+    return member.store == self.store && member.incarnation != self.incarnation;
+  });
+  if (is_done) return true;
+  ORRERY_PROBE(parts_.runtime.probes, "server.agent.reclaims_driver");
+  ORRERY_LOG(parts_.runtime.log, LogLevel::kInfo, "placement",
+             "the placement driver lost a member with this store's disk: taking its place");
+  const Member member{.store = self.store, .incarnation = self.incarnation, .address = parts_.config.address};
+  const ChangeMembersRequest request{
+      .region = kPdRegion, .add = {member}, .remove = {self.store}, .as_of = now.applied};
+  ORRERY_RETURN_IF_ERROR(parts_.pd.Ask(KvMethod::kChangeMembers, Encode(request), deadline).status());
+  return true;
+}
+
+/// At once when its range, members or leader have changed, and now and then. One that sleeps has nothing to tell until
+/// it is asked for.
+bool StoreAgent::IsDue(const Peer& peer) {
+  const Instant now = parts_.runtime.clock.Now();
+  LastReport& last = reported_[peer.region_id()];
+  if (last.epoch == peer.region().epoch && last.term == peer.term()) {
+    if (now < last.next) return false;
+    const bool same = last.applied == peer.applied() && last.heard_by == pd_term_;
+    if (peer.asleep() && last.asleep && same) return false;
+  }
+  if (!(last.epoch == peer.region().epoch)) busy_ = true;  // The other parts of a split follow.
+  last = LastReport{.epoch = peer.region().epoch,
+                    .term = peer.term(),
+                    .applied = peer.applied(),
+                    .asleep = peer.asleep(),
+                    .heard_by = pd_term_,
+                    .next = now + kIdleReport};
+  return true;
+}
+
+RegionReport StoreAgent::ReportOf(const Peer& peer) const {
+  RegionReport report{.region = peer.region(), .leader = peer.id(), .term = peer.term(), .applied = peer.applied()};
+  for (const KeyRange& rows : ReplicatedRows(report.region.begin, report.region.end)) {
+    report.size_bytes += parts_.store.parts().engine.ApproximateBytes(rows);
+  }
+  for (const raft::Progress& progress : peer.raft().progress()) {
+    if (progress.peer == peer.id()) continue;
+    const bool follows = progress.state == raft::ProgressState::kReplicate;
+    if (!follows || progress.match + kNearEntries < peer.raft().commit()) report.pending.push_back(progress.peer);
+  }
+  return report;
+}
+
+void StoreAgent::ReportRegions() {
+  std::vector<RegionId> led;
+  for (const auto& [region, peer] : parts_.store.peers()) {
+    if (region != kPdRegion && peer->is_leader()) led.push_back(region);
+  }
+  for (const RegionId region : led) {
+    Peer* peer = parts_.store.Find(region);
+    if (peer == nullptr || !peer->is_leader() || !IsDue(*peer)) continue;
+    const RegionReport report = ReportOf(*peer);
+    SplitIfLarge(report);
+    const Result<std::optional<Instruction>> instruction =
+        parts_.pd.Report(report, Deadline::After(parts_.runtime.clock.Now(), kPatience));
+    if (!instruction.ok()) {
+      reported_.erase(region);
+      continue;
+    }
+    // Replicas that are only just starting would count as lagging until the next idle report.
+    if (beat_ < kBeat && !report.pending.empty()) reported_[region].next = parts_.runtime.clock.Now() + kBusyBeat;
+    if (!*instruction) continue;
+    busy_ = true;
+    reported_.erase(region);  // What came of it is reported with the next beat.
+    Obey(**instruction);
+  }
+}
+
+void StoreAgent::Obey(const Instruction& instruction) {
+  Peer* peer = parts_.store.Find(instruction.region);
+  if (peer == nullptr || !peer->is_leader() || !(peer->region().epoch == instruction.epoch)) {
+    ORRERY_PROBE(parts_.runtime.probes, "server.agent.outdated_instruction");
+    return;
+  }
+  const Step& step = instruction.step;
+  ORRERY_LOG(parts_.runtime.log, LogLevel::kInfo, "placement", "{}: {}", ToString(peer->region()), ToString(step));
+  if (step.kind == Step::Kind::kSplit) return Split(instruction.region, step.keys);
+  if (step.kind != Step::Kind::kTransferLeader) return ChangeMembers(*peer, step);
+  const raft::Member* target = MemberOn(*peer, step.store);
+  const PeerId to = target == nullptr ? peer->BestTransferTarget() : target->peer;
+  if (to.valid() && to != peer->id()) peer->TransferLeader(to).IgnoreError();  // It is told again if nobody took over.
+}
+
+/// One change of the configuration. A voter leaves in two steps, as docs/decisions/0005 has it.
+void StoreAgent::ChangeMembers(Peer& peer, const Step& step) {
+  const LogIndex index = peer.NextProposalIndex();
+  const raft::Member* member = MemberOn(peer, step.store);
+  const raft::Member* leaving = step.kind == Step::Kind::kPromote ? MemberOn(peer, step.instead_of) : nullptr;
+  if (step.kind == Step::Kind::kRemove) leaving = member;
+  if (leaving != nullptr && leaving->peer == peer.id()) {
+    const PeerId heir = peer.BestTransferTarget();
+    if (heir.valid()) return peer.TransferLeader(heir).IgnoreError();  // Who leads next is told the same.
+  }
+  ConfChange change;
+  if (step.kind == Step::Kind::kAddLearner && member == nullptr) {
+    const Bytes context = EncodePeerAddress(PeerAddress{.life = step.store, .address = {}});
+    change.steps.push_back(ConfChangeStep{
+        .kind = ConfChangeStep::Kind::kAddLearner, .peer = MakePeerId(index, 1), .context = raft::Payload(context)});
+  }
+  if (step.kind == Step::Kind::kPromote && member != nullptr) {
+    change.steps.push_back(
+        ConfChangeStep{.kind = ConfChangeStep::Kind::kAddVoter, .peer = member->peer, .context = {}});
+  }
+  if (leaving != nullptr) {
+    const bool votes = leaving->role != raft::MemberRole::kLearner;
+    change.steps.push_back(
+        ConfChangeStep{.kind = votes ? ConfChangeStep::Kind::kAddLearner : ConfChangeStep::Kind::kRemove,
+                       .peer = leaving->peer,
+                       .context = {}});
+  }
+  if (change.steps.empty()) return;
+  peer.ProposeConfChange(change).status().IgnoreError();  // Refused, it is told again.
+}
+
+void StoreAgent::SplitIfLarge(const RegionReport& report) {
+  const uint64_t limit = parts_.config.placement.split_bytes;
+  const auto too_high = overestimated_.find(report.region.id);
+  const uint64_t from = too_high == overestimated_.end() ? limit : std::max(limit, too_high->second + limit / 4);
+  if (report.size_bytes >= from) Split(report.region.id, {}, report.size_bytes);
+}
+
+/// At `keys`, or in halves. One split of a region at a time. `estimate`: the region is split only if it is as large as
+/// this says; 0: whatever its size.
+void StoreAgent::Split(RegionId region, std::vector<Bytes> keys, uint64_t estimate) {
+  if (!at_work_.insert(region).second) return;
+  const bool spawned = jobs_.TrySpawn(FiberName("split", region.value()), [this, region, keys, estimate]() mutable {
+    if (keys.empty()) keys = Halve(region, estimate);
+    const Result<uint64_t> first = keys.empty()
+                                       ? Result<uint64_t>(0)
+                                       : parts_.pd.GetIds(static_cast<uint32_t>(keys.size()),
+                                                          Deadline::After(parts_.runtime.clock.Now(), kPatience));
+    Peer* peer = parts_.store.Find(region);
+    if (!keys.empty() && first.ok() && peer != nullptr) {
+      std::vector<SplitPart> parts;
+      for (Bytes& key : keys) parts.push_back({.region = RegionId(*first + parts.size()), .end = std::move(key)});
+      peer->Split(std::move(parts), [](Result<ApplyOutcome>) {});  // If it fails, the region is as large as before.
+    }
+    at_work_.erase(region);
+  });
+  if (!spawned) at_work_.erase(region);
+  busy_ |= spawned;
+}
+
+/// Where to split the region in halves; nowhere if it is too small. Suspends.
+std::vector<Bytes> StoreAgent::Halve(RegionId region, uint64_t estimate) {
+  Peer* peer = parts_.store.Find(region);
+  if (peer == nullptr) return {};
+  const Result<RegionWeight> weight = WeighRegion(peer->Snapshot());
+  if (!weight.ok()) return {};
+  // The engine's estimate counts what has been overwritten, and is far off where a range is small.
+  if (estimate > 0 && weight->bytes < parts_.config.placement.split_bytes) {
+    ORRERY_PROBE(parts_.runtime.probes, "server.agent.smaller_than_estimated");
+    overestimated_[region] = estimate;
+    return {};
+  }
+  overestimated_.erase(region);
+  return weight->middle ? std::vector<Bytes>{*weight->middle} : std::vector<Bytes>();
+}
+
+}  // namespace orrery

@@ -1,0 +1,78 @@
+#pragma once
+
+#include <map>
+#include <set>
+
+#include "client/pd_client.h"
+#include "kv/known_time.h"
+#include "raft/region/store.h"
+#include "runtime/fiber/task.h"
+#include "runtime/fiber/task_group.h"
+#include "server/store/known_cluster.h"
+#include "server/store_config.h"
+
+namespace orrery {
+
+/// A store's side of placement: registers it, reports it and the regions that it leads, creates the replicas that the
+/// placement driver names, and carries out what their leaders are told. What is told twice or late does nothing: each
+/// instruction names the epoch that it is meant for. Owned by the node; what it is given outlives it.
+class StoreAgent {
+ public:
+  struct Parts {
+    Runtime& runtime;
+    Store& store;
+    PdClient& pd;
+    KnownTime& time;
+    const StoreConfig& config;
+    KnownCluster known;  ///< What the last life of the process knew.
+  };
+
+  explicit StoreAgent(const Parts& parts);
+
+  void Start();
+  /// Ok once the placement driver has accepted this store; until then, why not.
+  const Status& registration() const { return registration_; }
+
+ private:
+  struct LastReport {
+    RegionEpoch epoch;
+    Term term;
+    LogIndex applied;
+    bool asleep = false;
+    Term heard_by;  ///< The placement driver's.
+    Instant next;   ///< When to report again though nothing has changed, unless the region sleeps.
+  };
+
+  void Run();
+  bool Register();
+  void ExitIfAddressIsTaken();
+  void ReportStore();
+  void Learn(const StoreOrders& orders);
+  void Found(const Region& region);
+  void ReclaimDriver(const StoreOrders& orders);
+  Result<bool> AskForDriver();
+  void ReportRegions();
+  bool IsDue(const Peer& peer);
+  RegionReport ReportOf(const Peer& peer) const;
+  void SplitIfLarge(const RegionReport& report);
+
+  void Obey(const Instruction& instruction);
+  void ChangeMembers(Peer& peer, const Step& step);
+  void Split(RegionId region, std::vector<Bytes> keys, uint64_t estimate = 0);
+  std::vector<Bytes> Halve(RegionId region, uint64_t estimate);
+
+  Parts parts_;
+  Term pd_term_;  ///< Of who has heard the last report of this store.
+  std::map<RegionId, LastReport> reported_;
+  std::set<RegionId> at_work_;  ///< What the jobs are about: one for a region at a time.
+  /// Estimates of sizes in bytes that were too high, of regions that are smaller than what is split.
+  std::map<RegionId, uint64_t> overestimated_;
+  TaskGroup jobs_;     ///< Splits, and what else takes longer than a beat.
+  bool busy_ = false;  ///< A region was told to do something in this beat.
+  Status registration_{StatusCode::kUnavailable, "no answer yet"};
+  uint32_t refusals_ = 0;  ///< Registrations refused because the id or the address is taken.
+  Duration beat_;          ///< Until the next heartbeat: short after a start, then growing.
+  Task loop_;
+};
+
+}  // namespace orrery

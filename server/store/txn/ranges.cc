@@ -1,0 +1,73 @@
+#include "runtime/clock.h"
+#include "runtime/fiber/scheduler.h"
+#include "runtime/runtime.h"
+#include "server/store/region_error.h"
+#include "server/store/txn/txn_service.h"
+#include "txn/remove_rows.h"
+
+// Whole ranges that disappear with all their versions.
+
+namespace orrery {
+namespace {
+
+constexpr Duration kPause = milliseconds(20);
+
+Status CheckRange(const std::string& start, const std::string& end) {
+  if (end.empty() || start <= end) return Status::Ok();
+  return Status(StatusCode::kInvalidArgument, "the range ends before it begins");
+}
+
+}  // namespace
+
+/// In one region.
+Status TxnService::DeleteRange(Call& call, const kvrpcpb::DeleteRangeRequest& request, kvrpcpb::DeleteRangeResponse&) {
+  ORRERY_RETURN_IF_ERROR(CheckRange(request.start_key(), request.end_key()));
+  const Range range{.begin = call.keys.Row(request.start_key()), .end = call.keys.End(request.end_key())};
+  call.row_key = range.begin;
+  ORRERY_RETURN_IF_ERROR(FindAddressed(store_, call.context).status());
+  if (request.notify_only() || range.begin == range.end) return Status::Ok();
+  while (true) {
+    ORRERY_ASSIGN_OR_RETURN(const bool empty,
+                            txn::RemoveSomeRows(leaders_, call.region(), range.begin, range.end, call.deadline));
+    if (empty)
+      return FindAddressed(store_, call.context).status();  // Else a part of the range may be elsewhere by now.
+  }
+}
+
+/// Clients ask every store. Each removes what it leads, and answers once its other replicas, too, hold nothing any
+/// more.
+Status TxnService::DestroyRange(Call& call, const kvrpcpb::UnsafeDestroyRangeRequest& request,
+                                kvrpcpb::UnsafeDestroyRangeResponse&) {
+  ORRERY_RETURN_IF_ERROR(CheckRange(request.start_key(), request.end_key()));
+  const Range range{.begin = call.keys.Row(request.start_key()), .end = call.keys.End(request.end_key())};
+  if (range.begin == range.end) return Status::Ok();
+  while (!call.deadline.PassedAt(runtime_.clock.Now())) {
+    bool empty = true;
+    for (const Region& region : store_.RegionsIn(range.begin, range.end)) {
+      ORRERY_ASSIGN_OR_RETURN(const bool here, DestroyHere(region, range, call.deadline));
+      empty &= here;
+    }
+    if (empty) return Status::Ok();
+    runtime_.scheduler.SleepFor(kPause);
+  }
+  return Status(StatusCode::kTimeout, "the range is not empty yet");
+}
+
+/// True: the local replica holds nothing of the range. Suspends.
+Result<bool> TxnService::DestroyHere(const Region& region, const Range& range, Deadline deadline) {
+  Peer* peer = store_.Find(region.id);
+  if (peer == nullptr || !peer->initialised()) return true;
+  if (!peer->is_leader()) {
+    const RegionSnapshot snapshot = peer->Snapshot();
+    ORRERY_ASSIGN_OR_RETURN(const bool any, txn::HasRows(snapshot, range.begin, range.end));
+    return !any;
+  }
+  while (true) {
+    const Result<bool> empty = txn::RemoveSomeRows(leaders_, region.id, range.begin, range.end, deadline);
+    if (!empty.ok() && !IsRetryable(empty.code()) && empty.code() != StatusCode::kUnknownOutcome) return empty.status();
+    if (!empty.ok()) return false;  // The region was moved or split: the caller looks again.
+    if (*empty) return true;
+  }
+}
+
+}  // namespace orrery

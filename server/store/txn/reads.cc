@@ -1,0 +1,244 @@
+#include "api/limits.h"
+#include "api/too_old.h"
+#include "kv/data_machine.h"
+#include "runtime/base/probe.h"
+#include "runtime/clock.h"
+#include "runtime/fiber/future.h"
+#include "runtime/fiber/long_work.h"
+#include "runtime/fiber/scheduler.h"
+#include "runtime/rpc/rpc_client.h"
+#include "runtime/runtime.h"
+#include "server/store/region_error.h"
+#include "server/store/traffic/traffic.h"
+#include "server/store/txn/txn_service.h"
+#include "txn/mvcc/scan.h"
+
+// The transactional reads of a store: first the largest read timestamp, then the locks in memory, then the state.
+
+namespace orrery {
+namespace {
+
+using txn::SeenRow;
+
+/// Between two looks whether a replica has caught up.
+constexpr Duration kCatchUpPause = milliseconds(1);
+
+Status Moved(const Region& region) {
+  return Status(StatusCode::kEpochNotMatch, ToString(region) + " does not hold the keys");
+}
+
+/// Requires: the region holds data.
+Timestamp SafePoint(const Peer& peer) {
+  return static_cast<const DataMachine&>(peer.machine()).garbage().safe;
+}
+
+/// A row, or the lock that stands in its way.
+void AddPair(const SeenRow& row, const TxnKeys& keys, kvrpcpb::KvPair& pair) {
+  pair.set_key(keys.ClientKey(row.row_key));
+  if (row.lock) {
+    *pair.mutable_error()->mutable_locked() = ToProto(*row.lock, row.row_key, keys);
+    return;
+  }
+  pair.set_value(row.value);
+}
+
+/// A lock tells what its transaction has written, but not when it was committed: who asks for that waits until the lock
+/// is gone.
+void WantCommits(txn::ReadView& view) {
+  view.committed.clear();
+}
+
+}  // namespace
+
+Result<txn::ReadView> TxnService::ViewOf(const Call& call, uint64_t version) {
+  ORRERY_RETURN_IF_ERROR(CheckGiven(call, version, "the version to read"));
+  txn::ReadView view{.at = Timestamp(version)};
+  view.minds_locks = call.context.isolation_level() == kvrpcpb::IsolationLevel::SI;
+  for (const uint64_t start : call.context.resolved_locks()) view.passed.insert(Timestamp(start));
+  for (const uint64_t start : call.context.committed_locks()) view.committed.insert(Timestamp(start));
+  return view;
+}
+
+Result<RegionSnapshot> TxnService::Read(const Call& call, Timestamp at, const std::vector<Bytes>& row_keys) {
+  std::vector<Range> ranges;
+  ranges.reserve(row_keys.size());
+  for (const Bytes& row_key : row_keys) {
+    YieldAfterWork(WorkOfBytes(row_key.size()));
+    ranges.push_back({.begin = row_key, .end = row_key + '\0'});
+  }
+  ORRERY_ASSIGN_OR_RETURN(RegionSnapshot snapshot, Read(call, at, ranges));
+  for (const Bytes& row_key : row_keys) {
+    YieldAfterWork();
+    if (!snapshot.region().Contains(row_key)) return Moved(snapshot.region());
+  }
+  ClearInSlices(ranges);
+  return snapshot;
+}
+
+Result<RegionSnapshot> TxnService::Read(const Call& call, Timestamp at, const Range& range) {
+  ORRERY_ASSIGN_OR_RETURN(RegionSnapshot snapshot, Read(call, at, std::vector{range}));
+  const Region& region = snapshot.region();
+  if (!RangesOverlap(region.begin, region.end, range.begin, range.end)) return Moved(region);
+  return snapshot;
+}
+
+Result<RegionSnapshot> TxnService::Read(const Call& call, Timestamp at, const std::vector<Range>& ranges) {
+  if (call.context.replica_read() || call.context.stale_read()) {
+    ORRERY_ASSIGN_OR_RETURN(const Peer* const peer, FindAddressed(store_, call.context));
+    if (!peer->is_leader()) {
+      ORRERY_RETURN_IF_ERROR(CatchUp(call, at, ranges));
+      return TakePresent(call, at);
+    }
+  }
+  ORRERY_RETURN_IF_ERROR(AwaitCommits(call, at, ranges));
+  return TakeSnapshot(call, at);
+}
+
+/// Whoever commits at or before `at` without asking the placement driver is done when this returns, or knows of the
+/// read.
+Status TxnService::AwaitCommits(const Call& call, Timestamp at, const std::vector<Range>& ranges) {
+  lock_table_.Raise(at);
+  for (const Range& range : ranges) {
+    YieldAfterWork();
+    if (lock_table_.AwaitFree(range.begin, range.end, at, call.deadline)) continue;
+    return Status(StatusCode::kTimeout, "a key was being committed for too long");
+  }
+  return Status::Ok();
+}
+
+/// Asks the leader how far this replica has to be, and waits until it is. Any replica then answers as the leader would.
+Status TxnService::CatchUp(const Call& call, Timestamp at, const std::vector<Range>& ranges) {
+  if (call.region() == kPdRegion) return Status(StatusCode::kInvalidArgument, "the region holds no data");
+  ORRERY_ASSIGN_OR_RETURN(const Peer* peer, FindAddressed(store_, call.context));
+  const StoreId leader = peer->Leader().store;
+  if (rpc_ == nullptr || !leader.valid()) return peer->NotLeader();
+  kvrpcpb::ReadIndexRequest request;
+  request.mutable_context()->set_region_id(call.region().value());
+  request.mutable_context()->mutable_region_epoch()->set_version(peer->region().epoch.version);
+  request.set_start_ts(at.value());
+  for (const Range& range : ranges) {
+    YieldAfterWork();
+    kvrpcpb::KeyRange& asked = *request.add_ranges();
+    asked.set_start_key(range.begin);
+    asked.set_end_key(range.end);
+  }
+  const Result<Bytes> bytes =
+      rpc_->Call(Endpoint{NodeIdOf(leader)}, StoreMethod::kReadIndex, request.SerializeAsString(), call.deadline);
+  kvrpcpb::ReadIndexResponse answer;
+  const bool told = bytes.ok() && answer.ParseFromString(*bytes) && !answer.has_region_error();
+  if (!told) return Status(StatusCode::kNotLeader, "the leader did not tell how far this replica has to be");
+  ORRERY_PROBE(runtime_.probes, "server.txn.follower_read");
+  while (true) {
+    ORRERY_ASSIGN_OR_RETURN(peer, FindAddressed(store_, call.context));
+    if (peer->applied() >= LogIndex(answer.read_index())) return Status::Ok();
+    if (call.deadline.PassedAt(runtime_.clock.Now())) return peer->NotLeader();
+    runtime_.scheduler.SleepFor(kCatchUpPause);
+  }
+}
+
+/// kInvalidArgument where the snapshot may lack versions that were there at `at`.
+Result<RegionSnapshot> TxnService::Accept(const Call& call, Timestamp at, PresentState state) const {
+  const Region& region = state.snapshot.region();
+  const uint64_t version = call.context.region_epoch().version();
+  if (version != 0 && version != region.epoch.version) return Moved(region);
+  if (at >= state.safe || at == Timestamp()) return std::move(state.snapshot);
+  return Status(StatusCode::kInvalidArgument, "the read as of " + ToString(at) + kTooOldWords + ToString(state.safe));
+}
+
+/// Of this replica as it is. Requires: it was just seen to be far enough.
+Result<RegionSnapshot> TxnService::TakePresent(const Call& call, Timestamp at) {
+  ORRERY_ASSIGN_OR_RETURN(Peer* const peer, FindAddressed(store_, call.context));
+  return Accept(call, at, PresentState{.snapshot = peer->Snapshot(), .safe = SafePoint(*peer)});
+}
+
+// GCC 12 warns of the Status alternative in the move of a Result that holds a value.
+#pragma GCC diagnostic push
+#ifndef __clang__
+#pragma GCC diagnostic ignored "-Wmaybe-uninitialized"
+#endif
+Result<RegionSnapshot> TxnService::TakeSnapshot(const Call& call, Timestamp at) {
+  if (call.region() == kPdRegion) return Status(StatusCode::kInvalidArgument, "the region holds no data");
+  ORRERY_ASSIGN_OR_RETURN(Peer* const peer, FindAddressed(store_, call.context));
+  Promise<PresentState> promise;
+  Future<PresentState> future = promise.GetFuture();
+  // A snapshot comes from within the peer, which then still lives.
+  peer->Read(call.deadline, [peer, promise = std::move(promise)](Result<RegionSnapshot> snapshot) mutable {
+    if (!snapshot.ok()) return promise.Set(snapshot.status());
+    promise.Set(PresentState{.snapshot = *std::move(snapshot), .safe = SafePoint(*peer)});
+  });
+  Result<PresentState> state = future.Get(call.deadline);
+  ORRERY_RETURN_IF_ERROR(state.status());
+  return Accept(call, at, *std::move(state));
+}
+#pragma GCC diagnostic pop
+
+Status TxnService::Get(Call& call, const kvrpcpb::GetRequest& request, kvrpcpb::GetResponse& response) {
+  ORRERY_RETURN_IF_ERROR(CheckTxnKey(request.key()));
+  call.row_key = call.keys.Row(request.key());
+  ORRERY_ASSIGN_OR_RETURN(txn::ReadView view, ViewOf(call, request.version()));
+  if (request.need_commit_ts()) WantCommits(view);
+  const ByteView row_key = call.row_key;
+  ORRERY_RETURN_IF_ERROR(Admit(call, Access::kRead, std::span(&row_key, 1)));
+  ORRERY_ASSIGN_OR_RETURN(const RegionSnapshot snapshot, Read(call, view.at, std::vector<Bytes>{call.row_key}));
+  ORRERY_ASSIGN_OR_RETURN(std::optional<SeenRow> row, txn::ReadRow(snapshot, view, call.row_key));
+  if (!row) {
+    response.set_not_found(true);
+  } else if (row->lock) {
+    *response.mutable_error()->mutable_locked() = ToProto(*row->lock, row->row_key, call.keys);
+  } else {
+    response.set_value(std::move(row->value));
+    if (request.need_commit_ts()) response.set_commit_ts(row->commit.value());
+  }
+  return Status::Ok();
+}
+
+Status TxnService::BatchGet(Call& call, const kvrpcpb::BatchGetRequest& request, kvrpcpb::BatchGetResponse& response) {
+  ORRERY_ASSIGN_OR_RETURN(std::vector<Bytes> row_keys, Rows(call, request.keys()));
+  ORRERY_ASSIGN_OR_RETURN(txn::ReadView view, ViewOf(call, request.version()));
+  if (request.need_commit_ts()) WantCommits(view);
+  ORRERY_RETURN_IF_ERROR(Admit(call, Access::kRead, std::vector<ByteView>(row_keys.begin(), row_keys.end())));
+  ORRERY_ASSIGN_OR_RETURN(const RegionSnapshot snapshot, Read(call, view.at, row_keys));
+  size_t bytes = 0;
+  for (const Bytes& row_key : row_keys) {
+    ORRERY_ASSIGN_OR_RETURN(const std::optional<SeenRow> row, txn::ReadRow(snapshot, view, row_key));
+    if (!row) continue;
+    bytes += row->row_key.size() + row->value.size();
+    if (bytes > kAnswerBytesMax)
+      return Status(StatusCode::kTooLarge, "the answer would be too large: ask for fewer keys at a time");
+    kvrpcpb::KvPair& pair = *response.add_pairs();
+    AddPair(*row, call.keys, pair);
+    if (request.need_commit_ts() && !row->lock) pair.set_commit_ts(row->commit.value());
+  }
+  ClearInSlices(row_keys);
+  return Status::Ok();
+}
+
+Status TxnService::Scan(Call& call, const kvrpcpb::ScanRequest& request, kvrpcpb::ScanResponse& response) {
+  const std::string& low = request.reverse() ? request.end_key() : request.start_key();
+  const std::string& high = request.reverse() ? request.start_key() : request.end_key();
+  if (!high.empty() && high < low) return Status(StatusCode::kInvalidArgument, "the range ends before it begins");
+  const Range range{.begin = call.keys.Row(low), .end = call.keys.End(high)};
+  call.row_key = range.begin;
+  ORRERY_ASSIGN_OR_RETURN(const txn::ReadView view, ViewOf(call, request.version()));
+  if (range.begin == range.end || request.limit() == 0) return Status::Ok();
+  traffic_.NoteWalk(call.region());
+  ORRERY_ASSIGN_OR_RETURN(const RegionSnapshot snapshot, Read(call, view.at, range));
+  txn::MvccScan scan(
+      snapshot, view,
+      {.begin = range.begin, .end = range.end, .reverse = request.reverse(), .keys_only = request.key_only()});
+  size_t bytes = 0;
+  while (static_cast<uint32_t>(response.pairs_size()) < request.limit()) {
+    ORRERY_ASSIGN_OR_RETURN(const std::optional<SeenRow> row, scan.Next());
+    if (!row) break;
+    AddPair(*row, call.keys, *response.add_pairs());
+    bytes += row->row_key.size() + row->value.size();
+    // Clients take a short answer for the end of the region: less than asked for would be wrong.
+    if (bytes > kAnswerBytesMax) {
+      return Status(StatusCode::kInvalidArgument, "the answer would be too large: ask for fewer than " +
+                                                      std::to_string(request.limit()) + " keys at a time");
+    }
+  }
+  return Status::Ok();
+}
+
+}  // namespace orrery

@@ -1,0 +1,59 @@
+#include "server/store/txn/transactions.h"
+
+#include "runtime/base/metrics.h"
+#include "runtime/fiber/domain.h"
+#include "runtime/runtime.h"
+
+namespace orrery {
+namespace {
+
+/// Transactional requests in work at a time; beyond, busy.
+constexpr size_t kRequestsMax = 4096;
+
+}  // namespace
+
+Transactions::Transactions(const Parts& parts) {
+  TxnService::Parts service{.runtime = parts.runtime,
+                            .store = parts.store,
+                            .leaders = parts.leaders,
+                            .time = parts.time,
+                            .traffic = parts.traffic,
+                            .rpc = parts.rpc,
+                            .get_timestamp = {},
+                            .waits = {},
+                            .requests_max = kRequestsMax};
+  if (parts.pd != nullptr) {
+    waits_.emplace(parts.runtime, *parts.pd);
+    service.waits = waits_->Functions();
+    service.get_timestamp = [pd = parts.pd](Deadline deadline) { return pd->GetTimestamp(deadline); };
+  }
+  service_.emplace(service);
+  service_->RegisterAt(parts.server);
+  if (parts.pd_leader != nullptr) {
+    driver_.emplace(TxnDriver::Parts{.runtime = parts.runtime,
+                                     .leader = *parts.pd_leader,
+                                     .store = parts.store,
+                                     .retention = parts.versions_kept,
+                                     .tikv_clients = parts.tikv_clients});
+    driver_->RegisterAt(parts.server);
+  }
+  if (parts.pd == nullptr) return;
+  learning_reads_ = parts.runtime.domain.Spawn(
+      "learn reads",
+      [&leaders = parts.leaders, get_timestamp = service.get_timestamp] { leaders.LearnReads(get_timestamp); });
+  garbage_.emplace(GarbageCollector::Parts{.runtime = parts.runtime,
+                                           .leaders = parts.leaders,
+                                           .pd = *parts.pd,
+                                           .rpc = *parts.rpc,
+                                           .stores = parts.drivers,
+                                           .retention = parts.versions_kept});
+  garbage_->Start();
+  if (parts.metrics == nullptr) return;
+  parts.metrics->Add([this](MetricsText& text) {
+    if (driver_) driver_->WriteMetrics(text);
+    text.Gauge("orrery_gc_blocked_regions", "Regions led by this store that its last round could not collect.");
+    text.Add(garbage_->blocked_regions());
+  });
+}
+
+}  // namespace orrery

@@ -1,0 +1,239 @@
+#include "server/store/txn/txn_service.h"
+
+#include <type_traits>
+
+#include "runtime/base/probe.h"
+#include "runtime/clock.h"
+#include "runtime/process.h"
+#include "runtime/runtime.h"
+#include "server/door/rpc_door.h"
+#include "server/store/region_error.h"
+#include "server/store/traffic/traffic.h"
+#include "server/store/txn/bad_request.h"
+
+namespace orrery {
+namespace {
+
+/// Nobody waits longer, whatever he says.
+constexpr Duration kPatienceMax = minutes(5);
+
+/// Reads at RCCheckTS must fail on newer versions. Served as plain reads, they would return stale rows.
+template <class Request>
+Status CheckIsolationLevel(const Request& request) {
+  constexpr bool kReads = std::is_same_v<Request, coprocessor::Request> || requires {
+    request.version();
+  };
+  const kvrpcpb::IsolationLevel level = request.context().isolation_level();
+  if (!kReads || level == kvrpcpb::SI || level == kvrpcpb::RC) return Status::Ok();
+  const std::string name = level == kvrpcpb::RCCheckTS ? "RCCheckTS" : std::to_string(level);
+  return Status(StatusCode::kInvalidArgument, "isolation level " + name + " is not supported: use SI or RC");
+}
+
+}  // namespace
+
+TxnService::TxnService(const Parts& parts)
+    : runtime_(parts.runtime),
+      store_(parts.store),
+      time_(parts.time),
+      traffic_(parts.traffic),
+      rpc_(parts.rpc),
+      leaders_(parts.leaders),
+      lock_table_(parts.leaders.lock_table()),
+      deadlocks_(parts.runtime, parts.waits),
+      commands_(parts.runtime, parts.leaders, deadlocks_),
+      given_(parts.runtime, parts.time, parts.get_timestamp),
+      requests_(parts.runtime.domain, "transactional requests", parts.requests_max) {}
+
+template <class Request, class Response>
+void TxnService::Serve(const char* name, Handler<Request, Response> handler, const CallContext& call,
+                       const Request& request, Reply<Response> reply) {
+  struct Work {
+    Request request;
+    Reply<Response> reply;
+  };
+  const Instant now = runtime_.clock.Now();
+  Deadline deadline = call.deadline.Earlier(Deadline::After(now, kPatienceMax));
+  if (const uint64_t limit_ms = request.context().max_execution_duration_ms(); limit_ms != 0) {
+    deadline = deadline.Earlier(Deadline::After(now, milliseconds(std::min<uint64_t>(limit_ms, 1 << 20))));
+  }
+  auto work = std::make_shared<Work>(Work{.request = request, .reply = std::move(reply)});
+  const bool spawned = requests_.TrySpawn(FiberName(name, ++served_), [this, handler, deadline, work] {
+    Call at_work{.context = work->request.context(),
+                 .deadline = deadline,
+                 .keys = TxnKeys::Of(work->request.context()),
+                 .row_key = {}};
+    Response response;
+    Status status = CheckIsolationLevel(work->request);
+    if (status.ok()) status = (this->*handler)(at_work, work->request, response);
+    if (!status.ok()) Refuse(at_work, std::move(status), response);
+    work->reply(std::move(response));
+  });
+  if (spawned) return;
+  Response response;
+  errorpb::Error& busy = *response.mutable_region_error();
+  busy.set_message("too many transactional requests at a time");
+  busy.mutable_server_is_busy()->set_reason(busy.message());
+  work->reply(response);
+}
+
+template <class Response>
+void TxnService::Refuse(const Call& call, Status status, Response& response) {
+  response.Clear();
+  if (status.code() == StatusCode::kInvalidArgument) return TellBadRequest(std::string(status.message()), response);
+  errorpb::Error& error = *response.mutable_region_error();
+  if (status.code() == StatusCode::kUnknownOutcome) {
+    ORRERY_PROBE(runtime_.probes, "server.txn.answer_lost");
+    error.set_message(status.ToString());
+    error.mutable_stale_command();
+    return;
+  }
+  if (!IsRegionError(status.code())) {
+    // What is stored cannot be read: this store must not lead.
+    runtime_.process.Exit(status.Wrap("a transactional request"));
+    error.set_message("the store is stopping");
+    error.mutable_stale_command();
+    return;
+  }
+  error = RegionErrorOf(store_, call.region(), status, call.row_key);
+  traffic_.Explain(call.row_key, error);
+}
+
+Status TxnService::Admit(Call& call, Access access, std::span<const ByteView> row_keys) {
+  const Peer* const peer = store_.Find(call.region());
+  const bool serves = peer != nullptr && (peer->is_leader() || call.context.replica_read());
+  if (!serves) return Status::Ok();
+  return traffic_.Admit(call.region(), access, row_keys, call.row_key);
+}
+
+void TxnService::RegisterAt(RpcServer& server) {
+  ServeOverRpc(server, StoreMethod::kKvGet, "KvGet", *this, &TxnService::KvGet);
+  ServeOverRpc(server, StoreMethod::kKvBatchGet, "KvBatchGet", *this, &TxnService::KvBatchGet);
+  ServeOverRpc(server, StoreMethod::kKvScan, "KvScan", *this, &TxnService::KvScan);
+  ServeOverRpc(server, StoreMethod::kKvPrewrite, "KvPrewrite", *this, &TxnService::KvPrewrite);
+  ServeOverRpc(server, StoreMethod::kKvCommit, "KvCommit", *this, &TxnService::KvCommit);
+  ServeOverRpc(server, StoreMethod::kKvPessimisticLock, "KvPessimisticLock", *this, &TxnService::KvPessimisticLock);
+  ServeOverRpc(server, StoreMethod::kKvPessimisticRollback, "KvPessimisticRollback", *this,
+               &TxnService::KvPessimisticRollback);
+  ServeOverRpc(server, StoreMethod::kKvTxnHeartBeat, "KvTxnHeartBeat", *this, &TxnService::KvTxnHeartBeat);
+  ServeOverRpc(server, StoreMethod::kKvCleanup, "KvCleanup", *this, &TxnService::KvCleanup);
+  ServeOverRpc(server, StoreMethod::kKvBatchRollback, "KvBatchRollback", *this, &TxnService::KvBatchRollback);
+  ServeOverRpc(server, StoreMethod::kKvCheckTxnStatus, "KvCheckTxnStatus", *this, &TxnService::KvCheckTxnStatus);
+  ServeOverRpc(server, StoreMethod::kKvCheckSecondaryLocks, "KvCheckSecondaryLocks", *this,
+               &TxnService::KvCheckSecondaryLocks);
+  ServeOverRpc(server, StoreMethod::kKvScanLock, "KvScanLock", *this, &TxnService::KvScanLock);
+  ServeOverRpc(server, StoreMethod::kKvResolveLock, "KvResolveLock", *this, &TxnService::KvResolveLock);
+  ServeOverRpc(server, StoreMethod::kKvDeleteRange, "KvDeleteRange", *this, &TxnService::KvDeleteRange);
+  ServeOverRpc(server, StoreMethod::kUnsafeDestroyRange, "UnsafeDestroyRange", *this, &TxnService::UnsafeDestroyRange);
+  ServeOverRpc(server, StoreMethod::kMvccGetByKey, "MvccGetByKey", *this, &TxnService::MvccGetByKey);
+  ServeOverRpc(server, StoreMethod::kMvccGetByStartTs, "MvccGetByStartTs", *this, &TxnService::MvccGetByStartTs);
+  ServeOverRpc(server, StoreMethod::kReadIndex, "ReadIndex", *this, &TxnService::ReadIndex);
+  ServeOverRpc(server, StoreMethod::kGetLockWaitInfo, "GetLockWaitInfo", *this, &TxnService::GetLockWaitInfo);
+  ServeOverRpc(server, StoreMethod::kGetStoreSafeTs, "GetStoreSafeTS", *this, &TxnService::GetStoreSafeTS);
+  ServeOverRpc(server, StoreMethod::kCoprocessor, "Coprocessor", *this, &TxnService::Coprocessor);
+}
+
+void TxnService::KvGet(const CallContext& call, const kvrpcpb::GetRequest& request, Reply<kvrpcpb::GetResponse> reply) {
+  Serve("KvGet", &TxnService::Get, call, request, std::move(reply));
+}
+
+void TxnService::KvBatchGet(const CallContext& call, const kvrpcpb::BatchGetRequest& request,
+                            Reply<kvrpcpb::BatchGetResponse> reply) {
+  Serve("KvBatchGet", &TxnService::BatchGet, call, request, std::move(reply));
+}
+
+void TxnService::KvScan(const CallContext& call, const kvrpcpb::ScanRequest& request,
+                        Reply<kvrpcpb::ScanResponse> reply) {
+  Serve("KvScan", &TxnService::Scan, call, request, std::move(reply));
+}
+
+void TxnService::KvPrewrite(const CallContext& call, const kvrpcpb::PrewriteRequest& request,
+                            Reply<kvrpcpb::PrewriteResponse> reply) {
+  Serve("KvPrewrite", &TxnService::Prewrite, call, request, std::move(reply));
+}
+
+void TxnService::KvCommit(const CallContext& call, const kvrpcpb::CommitRequest& request,
+                          Reply<kvrpcpb::CommitResponse> reply) {
+  Serve("KvCommit", &TxnService::Commit, call, request, std::move(reply));
+}
+
+void TxnService::KvPessimisticLock(const CallContext& call, const kvrpcpb::PessimisticLockRequest& request,
+                                   Reply<kvrpcpb::PessimisticLockResponse> reply) {
+  Serve("KvPessimisticLock", &TxnService::PessimisticLock, call, request, std::move(reply));
+}
+
+void TxnService::KvPessimisticRollback(const CallContext& call, const kvrpcpb::PessimisticRollbackRequest& request,
+                                       Reply<kvrpcpb::PessimisticRollbackResponse> reply) {
+  Serve("KvPessimisticRollback", &TxnService::PessimisticRollback, call, request, std::move(reply));
+}
+
+void TxnService::KvTxnHeartBeat(const CallContext& call, const kvrpcpb::TxnHeartBeatRequest& request,
+                                Reply<kvrpcpb::TxnHeartBeatResponse> reply) {
+  Serve("KvTxnHeartBeat", &TxnService::TxnHeartBeat, call, request, std::move(reply));
+}
+
+void TxnService::KvCleanup(const CallContext& call, const kvrpcpb::CleanupRequest& request,
+                           Reply<kvrpcpb::CleanupResponse> reply) {
+  Serve("KvCleanup", &TxnService::Cleanup, call, request, std::move(reply));
+}
+
+void TxnService::KvBatchRollback(const CallContext& call, const kvrpcpb::BatchRollbackRequest& request,
+                                 Reply<kvrpcpb::BatchRollbackResponse> reply) {
+  Serve("KvBatchRollback", &TxnService::BatchRollback, call, request, std::move(reply));
+}
+
+void TxnService::KvCheckTxnStatus(const CallContext& call, const kvrpcpb::CheckTxnStatusRequest& request,
+                                  Reply<kvrpcpb::CheckTxnStatusResponse> reply) {
+  Serve("KvCheckTxnStatus", &TxnService::CheckTxnStatus, call, request, std::move(reply));
+}
+
+void TxnService::KvCheckSecondaryLocks(const CallContext& call, const kvrpcpb::CheckSecondaryLocksRequest& request,
+                                       Reply<kvrpcpb::CheckSecondaryLocksResponse> reply) {
+  Serve("KvCheckSecondaryLocks", &TxnService::CheckSecondaryLocks, call, request, std::move(reply));
+}
+
+void TxnService::KvScanLock(const CallContext& call, const kvrpcpb::ScanLockRequest& request,
+                            Reply<kvrpcpb::ScanLockResponse> reply) {
+  Serve("KvScanLock", &TxnService::ScanLock, call, request, std::move(reply));
+}
+
+void TxnService::KvResolveLock(const CallContext& call, const kvrpcpb::ResolveLockRequest& request,
+                               Reply<kvrpcpb::ResolveLockResponse> reply) {
+  Serve("KvResolveLock", &TxnService::ResolveLock, call, request, std::move(reply));
+}
+
+void TxnService::KvDeleteRange(const CallContext& call, const kvrpcpb::DeleteRangeRequest& request,
+                               Reply<kvrpcpb::DeleteRangeResponse> reply) {
+  Serve("KvDeleteRange", &TxnService::DeleteRange, call, request, std::move(reply));
+}
+
+void TxnService::UnsafeDestroyRange(const CallContext& call, const kvrpcpb::UnsafeDestroyRangeRequest& request,
+                                    Reply<kvrpcpb::UnsafeDestroyRangeResponse> reply) {
+  Serve("UnsafeDestroyRange", &TxnService::DestroyRange, call, request, std::move(reply));
+}
+
+void TxnService::MvccGetByKey(const CallContext& call, const kvrpcpb::MvccGetByKeyRequest& request,
+                              Reply<kvrpcpb::MvccGetByKeyResponse> reply) {
+  Serve("MvccGetByKey", &TxnService::VersionsOfKey, call, request, std::move(reply));
+}
+
+void TxnService::MvccGetByStartTs(const CallContext& call, const kvrpcpb::MvccGetByStartTsRequest& request,
+                                  Reply<kvrpcpb::MvccGetByStartTsResponse> reply) {
+  Serve("MvccGetByStartTs", &TxnService::VersionsOfStart, call, request, std::move(reply));
+}
+
+void TxnService::ReadIndex(const CallContext& call, const kvrpcpb::ReadIndexRequest& request,
+                           Reply<kvrpcpb::ReadIndexResponse> reply) {
+  Serve("ReadIndex", &TxnService::IndexToRead, call, request, std::move(reply));
+}
+
+void TxnService::GetLockWaitInfo(const CallContext& call, const kvrpcpb::GetLockWaitInfoRequest& request,
+                                 Reply<kvrpcpb::GetLockWaitInfoResponse> reply) {
+  Serve("GetLockWaitInfo", &TxnService::LockWaitInfo, call, request, std::move(reply));
+}
+
+void TxnService::Coprocessor(const CallContext& call, const coprocessor::Request& request,
+                             Reply<coprocessor::Response> reply) {
+  Serve("Coprocessor", &TxnService::Compute, call, request, std::move(reply));
+}
+
+}  // namespace orrery

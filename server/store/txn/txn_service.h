@@ -1,0 +1,192 @@
+#pragma once
+
+#include <functional>
+#include <span>
+
+#include "api/proto/coprocessor.pb.h"
+#include "api/proto/kvrpcpb.pb.h"
+#include "api/service.h"
+#include "raft/region/store.h"
+#include "runtime/fiber/task_group.h"
+#include "server/store/traffic/space_saving.h"
+#include "server/store/txn/messages.h"
+#include "txn/commands.h"
+#include "txn/coprocessor/executor.h"
+#include "txn/given_timestamps.h"
+#include "txn/mvcc/read_view.h"
+
+namespace orrery {
+
+class RpcClient;
+class RpcServer;
+class Traffic;
+
+/// The transactional methods of tikvpb.Tikv (api/service.h), each in a fiber of its own. Owned by the node; what it is
+/// given outlives it.
+///
+/// Every request may be repeated at any time, so an answer that got lost is no unknown outcome here: the region error
+/// then says stale_command, and clients ask again.
+class TxnService {
+ public:
+  struct Parts {
+    Runtime& runtime;
+    Store& store;
+    txn::Leaders& leaders;
+    const KnownTime& time;
+    Traffic& traffic;
+    RpcClient* rpc;  ///< To ask the leaders of this store's followers; null: only leaders answer reads.
+    txn::Leaders::GetTimestamp get_timestamp;  ///< Empty: there is no placement driver.
+    txn::Deadlocks::Cluster waits;             ///< May be empty.
+    size_t requests_max;                       ///< In work at a time; beyond, busy.
+  };
+
+  explicit TxnService(const Parts& parts);
+
+  /// Offers all methods over Orrery's own RPC.
+  void RegisterAt(RpcServer& server);
+
+  void KvGet(const CallContext& call, const kvrpcpb::GetRequest& request, Reply<kvrpcpb::GetResponse> reply);
+  void KvBatchGet(const CallContext& call, const kvrpcpb::BatchGetRequest& request,
+                  Reply<kvrpcpb::BatchGetResponse> reply);
+  void KvScan(const CallContext& call, const kvrpcpb::ScanRequest& request, Reply<kvrpcpb::ScanResponse> reply);
+  void KvPrewrite(const CallContext& call, const kvrpcpb::PrewriteRequest& request,
+                  Reply<kvrpcpb::PrewriteResponse> reply);
+  void KvCommit(const CallContext& call, const kvrpcpb::CommitRequest& request, Reply<kvrpcpb::CommitResponse> reply);
+  void KvPessimisticLock(const CallContext& call, const kvrpcpb::PessimisticLockRequest& request,
+                         Reply<kvrpcpb::PessimisticLockResponse> reply);
+  void KvPessimisticRollback(const CallContext& call, const kvrpcpb::PessimisticRollbackRequest& request,
+                             Reply<kvrpcpb::PessimisticRollbackResponse> reply);
+  void KvTxnHeartBeat(const CallContext& call, const kvrpcpb::TxnHeartBeatRequest& request,
+                      Reply<kvrpcpb::TxnHeartBeatResponse> reply);
+  void KvCleanup(const CallContext& call, const kvrpcpb::CleanupRequest& request,
+                 Reply<kvrpcpb::CleanupResponse> reply);
+  void KvBatchRollback(const CallContext& call, const kvrpcpb::BatchRollbackRequest& request,
+                       Reply<kvrpcpb::BatchRollbackResponse> reply);
+  void KvCheckTxnStatus(const CallContext& call, const kvrpcpb::CheckTxnStatusRequest& request,
+                        Reply<kvrpcpb::CheckTxnStatusResponse> reply);
+  void KvCheckSecondaryLocks(const CallContext& call, const kvrpcpb::CheckSecondaryLocksRequest& request,
+                             Reply<kvrpcpb::CheckSecondaryLocksResponse> reply);
+  void KvScanLock(const CallContext& call, const kvrpcpb::ScanLockRequest& request,
+                  Reply<kvrpcpb::ScanLockResponse> reply);
+  void KvResolveLock(const CallContext& call, const kvrpcpb::ResolveLockRequest& request,
+                     Reply<kvrpcpb::ResolveLockResponse> reply);
+  void KvDeleteRange(const CallContext& call, const kvrpcpb::DeleteRangeRequest& request,
+                     Reply<kvrpcpb::DeleteRangeResponse> reply);
+  void UnsafeDestroyRange(const CallContext& call, const kvrpcpb::UnsafeDestroyRangeRequest& request,
+                          Reply<kvrpcpb::UnsafeDestroyRangeResponse> reply);
+  void MvccGetByKey(const CallContext& call, const kvrpcpb::MvccGetByKeyRequest& request,
+                    Reply<kvrpcpb::MvccGetByKeyResponse> reply);
+  void MvccGetByStartTs(const CallContext& call, const kvrpcpb::MvccGetByStartTsRequest& request,
+                        Reply<kvrpcpb::MvccGetByStartTsResponse> reply);
+  void ReadIndex(const CallContext& call, const kvrpcpb::ReadIndexRequest& request,
+                 Reply<kvrpcpb::ReadIndexResponse> reply);
+  void GetLockWaitInfo(const CallContext& call, const kvrpcpb::GetLockWaitInfoRequest& request,
+                       Reply<kvrpcpb::GetLockWaitInfoResponse> reply);
+  void GetStoreSafeTS(const CallContext& call, const kvrpcpb::StoreSafeTSRequest& request,
+                      Reply<kvrpcpb::StoreSafeTSResponse> reply);
+  void Coprocessor(const CallContext& call, const coprocessor::Request& request, Reply<coprocessor::Response> reply);
+
+ private:
+  /// One request at work.
+  struct Call {
+    const kvrpcpb::Context& context;
+    Deadline deadline;
+    TxnKeys keys;
+    Bytes row_key;  ///< What the request is about, for errors of routing.
+
+    RegionId region() const { return RegionId(context.region_id()); }
+  };
+  template <class Request, class Response>
+  using Handler = Status (TxnService::*)(Call&, const Request&, Response&);
+
+  template <class Request, class Response>
+  void Serve(const char* name, Handler<Request, Response> handler, const CallContext& call, const Request& request,
+             Reply<Response> reply);
+  template <class Response>
+  void Refuse(const Call& call, Status status, Response& response);
+
+  // Each fills in the response, or says why it could not; then the response is cleared. All suspend.
+  Status Get(Call& call, const kvrpcpb::GetRequest& request, kvrpcpb::GetResponse& response);
+  Status BatchGet(Call& call, const kvrpcpb::BatchGetRequest& request, kvrpcpb::BatchGetResponse& response);
+  Status Scan(Call& call, const kvrpcpb::ScanRequest& request, kvrpcpb::ScanResponse& response);
+  Status Prewrite(Call& call, const kvrpcpb::PrewriteRequest& request, kvrpcpb::PrewriteResponse& response);
+  Status Commit(Call& call, const kvrpcpb::CommitRequest& request, kvrpcpb::CommitResponse& response);
+  Status PessimisticLock(Call& call, const kvrpcpb::PessimisticLockRequest& request,
+                         kvrpcpb::PessimisticLockResponse& response);
+  Status PessimisticRollback(Call& call, const kvrpcpb::PessimisticRollbackRequest& request,
+                             kvrpcpb::PessimisticRollbackResponse& response);
+  Status TxnHeartBeat(Call& call, const kvrpcpb::TxnHeartBeatRequest& request, kvrpcpb::TxnHeartBeatResponse& response);
+  Status Cleanup(Call& call, const kvrpcpb::CleanupRequest& request, kvrpcpb::CleanupResponse& response);
+  Status BatchRollback(Call& call, const kvrpcpb::BatchRollbackRequest& request,
+                       kvrpcpb::BatchRollbackResponse& response);
+  Status CheckTxnStatus(Call& call, const kvrpcpb::CheckTxnStatusRequest& request,
+                        kvrpcpb::CheckTxnStatusResponse& response);
+  Status CheckSecondaryLocks(Call& call, const kvrpcpb::CheckSecondaryLocksRequest& request,
+                             kvrpcpb::CheckSecondaryLocksResponse& response);
+  Status ScanLock(Call& call, const kvrpcpb::ScanLockRequest& request, kvrpcpb::ScanLockResponse& response);
+  Status ResolveLock(Call& call, const kvrpcpb::ResolveLockRequest& request, kvrpcpb::ResolveLockResponse& response);
+  Status DeleteRange(Call& call, const kvrpcpb::DeleteRangeRequest& request, kvrpcpb::DeleteRangeResponse& response);
+  Status DestroyRange(Call& call, const kvrpcpb::UnsafeDestroyRangeRequest& request,
+                      kvrpcpb::UnsafeDestroyRangeResponse& response);
+  Status VersionsOfKey(Call& call, const kvrpcpb::MvccGetByKeyRequest& request,
+                       kvrpcpb::MvccGetByKeyResponse& response);
+  Status VersionsOfStart(Call& call, const kvrpcpb::MvccGetByStartTsRequest& request,
+                         kvrpcpb::MvccGetByStartTsResponse& response);
+  Status IndexToRead(Call& call, const kvrpcpb::ReadIndexRequest& request, kvrpcpb::ReadIndexResponse& response);
+  Status LockWaitInfo(Call& call, const kvrpcpb::GetLockWaitInfoRequest& request,
+                      kvrpcpb::GetLockWaitInfoResponse& response);
+
+  Status Compute(Call& call, const coprocessor::Request& request, coprocessor::Response& response);
+  Status ComputeDag(const tipb::DAGRequest& request, const cop::OpenPairs& open, uint64_t rows_max,
+                    coprocessor::Response& response);
+  Status ComputeAnalysis(const tipb::AnalyzeReq& request, const cop::OpenPairs& open, coprocessor::Response& response);
+  /// Whether the request may use these rows now: Traffic::Admit, but from replicas that will not serve it.
+  Status Admit(Call& call, Access access, std::span<const ByteView> row_keys);
+
+  /// The rows that a read is about.
+  struct Range {
+    Bytes begin;
+    Bytes end;
+  };
+  class RegionPairs;
+  static Result<std::vector<Range>> RangesOf(Call& call, const coprocessor::Request& request);
+  Result<txn::ReadView> ViewOf(const Call& call, uint64_t version);
+  Result<RegionSnapshot> Read(const Call& call, Timestamp at, const std::vector<Bytes>& row_keys);
+  Result<RegionSnapshot> Read(const Call& call, Timestamp at, const Range& range);
+  Result<RegionSnapshot> Read(const Call& call, Timestamp at, const std::vector<Range>& ranges);
+  Status AwaitCommits(const Call& call, Timestamp at, const std::vector<Range>& ranges);
+  Status CatchUp(const Call& call, Timestamp at, const std::vector<Range>& ranges);
+  struct PresentState {
+    RegionSnapshot snapshot;
+    Timestamp safe;  ///< Of the region, as of the snapshot or later.
+  };
+  Result<RegionSnapshot> TakePresent(const Call& call, Timestamp at);
+  Result<RegionSnapshot> Accept(const Call& call, Timestamp at, PresentState state) const;
+  /// kInvalidArgument: what was there at `at` may be gone. kNewest, and zero: whatever is there.
+  Result<RegionSnapshot> TakeSnapshot(const Call& call, Timestamp at);
+  /// The keys of a command, which must be sent to their region's leader.
+  Result<std::vector<Bytes>> Rows(Call& call, const google::protobuf::RepeatedPtrField<std::string>& keys);
+  /// kInvalidArgument for what the placement driver has not given out, as GivenTimestamps::Check.
+  Status CheckGiven(const Call& call, uint64_t timestamp, const char* what);
+  Status ResolveRegion(Call& call, const txn::Fates& fates, std::optional<txn::Refusal>& refusal);
+  Result<bool> DestroyHere(const Region& region, const Range& range, Deadline deadline);
+  Status CheckBelowMaximum(const Call& call, uint64_t timestamp, const char* what);
+  /// Of a transaction that wants to change something.
+  Status CheckStart(const Call& call, uint64_t start);
+  Status CheckCommit(const Call& call, uint64_t start, uint64_t commit);
+
+  Runtime& runtime_;
+  Store& store_;
+  const KnownTime& time_;
+  Traffic& traffic_;
+  RpcClient* rpc_;
+  txn::Leaders& leaders_;
+  txn::LockTable& lock_table_;
+  txn::Deadlocks deadlocks_;
+  txn::Commands commands_;
+  txn::GivenTimestamps given_;
+  uint64_t served_ = 0;  ///< Names fibers.
+  TaskGroup requests_;
+};
+
+}  // namespace orrery
