@@ -80,7 +80,8 @@ def parse(root: pathlib.Path, path: str) -> Source:
     declares: dict[str, str | None] = dict.fromkeys(names)
     for alias in re.finditer(r"^(?:using|namespace) (?:[\w:]*::)?(\w+)(?: =[^;]*)?;", code, re.MULTILINE):
         declares[alias[1]] = alias[0]
-    directives = re.findall(r"^(?:using (?:namespace|enum) (?!std::\w*literals)|#define |#pragma (?!GCC diagnostic)).*", code, re.MULTILINE)
+    directives = re.findall(r"^(?:using (?:namespace|enum) (?!std::\w*literals)|#define |#pragma (?!GCC diagnostic)).*",
+                            code, re.MULTILINE)
     return Source(path, text.count("\n"), frozenset(UNQUALIFIED.findall(code)), declares, frozenset(directives),
                   NUMBERED.intersection(names), imported_names(root, text))
 
