@@ -7,7 +7,7 @@ if(ORRERY_PCH)
   set(text "")
   foreach(header IN ITEMS
       algorithm array charconv chrono compare cstddef cstdint cstdio cstring deque functional limits map memory optional
-      set span sstream string string_view tuple utility variant vector)
+      set span sstream string string_view tuple utility variant vector boost/intrusive/list.hpp)
     string(APPEND text "#include <${header}>\n")
   endforeach()
   file(CONFIGURE OUTPUT ${CMAKE_BINARY_DIR}/precompiled.h CONTENT "${text}")

@@ -85,7 +85,7 @@ void TaskGroup::Adopt(Fiber* fiber) {
 }
 
 void TaskGroup::OnFinished(Fiber* fiber) {
-  fiber->group_hook_.Unlink();
+  fiber->group_hook_.unlink();
   --count_;
   room_.NotifyOne();
   if (count_ == 0) empty_.NotifyAll();

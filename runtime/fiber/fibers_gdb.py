@@ -88,7 +88,7 @@ register_unwinder(None, unwinder, replace=True)
 
 def fibers_of(scheduler, layout):
     head = scheduler + layout["scheduler_fibers"]
-    hook = read_u64(head)  # ListHook::next_
+    hook = read_u64(head)  # The first word of a hook points to the next one.
     while hook != head:
         yield hook - layout["fiber_hook"]
         hook = read_u64(hook)

@@ -56,7 +56,7 @@ TEST_CASE("IntrusiveList: keeps order, and elements leave by themselves when the
     CHECK(list.Next(&a) == nullptr);
   }
   CHECK(list.front() == &a);
-  a.hook.Unlink();
+  a.hook.unlink();
   CHECK(list.empty());
   CHECK(list.PopFront() == nullptr);
 }
@@ -66,9 +66,9 @@ TEST_CASE("IntrusiveList: a dying list leaves its elements unlinked") {
   {
     List list;
     list.PushBack(&a);
-    CHECK(a.hook.linked());
+    CHECK(a.hook.is_linked());
   }
-  CHECK_FALSE(a.hook.linked());
+  CHECK_FALSE(a.hook.is_linked());
 }
 
 }  // namespace

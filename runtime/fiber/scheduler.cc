@@ -107,10 +107,10 @@ void Scheduler::StartFiber(Fiber* fiber, Fiber::Body* body) {
 }
 
 void Scheduler::Finish(Fiber* fiber) noexcept {
-  ORRERY_ASSERT(!fiber->wait_hook_.linked());
+  ORRERY_ASSERT(!fiber->wait_hook_.is_linked());
   ORRERY_ASSERT(!fiber->timer_node_.queued());
-  fiber->scheduler_hook_.Unlink();
-  fiber->domain_hook_.Unlink();
+  fiber->scheduler_hook_.unlink();
+  fiber->domain_hook_.unlink();
   --fiber_count_;
   --fiber->domain_.fiber_count_;
   if (fiber->task_ != nullptr) fiber->task_->fiber_ = nullptr;
@@ -146,7 +146,7 @@ Fiber* Scheduler::NextReady() {
 }
 
 void Scheduler::RemoveFromReady(Fiber* fiber) {
-  fiber->ready_hook_.Unlink();
+  fiber->ready_hook_.unlink();
   if (fiber->ready_node_.queued()) ready_by_rank_.Remove(&fiber->ready_node_);
 }
 
@@ -167,7 +167,7 @@ size_t FiberSwitch::RunTurn(Scheduler& scheduler, size_t resumptions_max, Functi
       ++in_long_work;
       continue;
     }
-    fiber->ready_hook_.Unlink();
+    fiber->ready_hook_.unlink();
     scheduler.MakeReady(fiber);
   }
   size_t resumptions = 0;
@@ -188,7 +188,7 @@ size_t FiberSwitch::RunTurn(Scheduler& scheduler, size_t resumptions_max, Functi
   for (; in_long_work > 0 && units_left > 0 && resumptions < resumptions_max; --in_long_work) {
     Fiber* const fiber = scheduler.yielded_.front();
     if (fiber == nullptr || fiber->waiting_in_ != kInLongWork) break;  // The rest were killed meanwhile.
-    fiber->ready_hook_.Unlink();
+    fiber->ready_hook_.unlink();
     resume(fiber);
     if (is_over()) break;
   }
@@ -288,7 +288,7 @@ void Scheduler::FireTimers(Instant now) {
     if (node->timer != nullptr) {
       node->timer->callback_();
     } else {
-      node->fiber->wait_hook_.Unlink();
+      node->fiber->wait_hook_.unlink();
       Wake(node->fiber, Fiber::Wake::kTimeout);
     }
   }

@@ -41,8 +41,8 @@ struct Semaphore::Waiter : WaiterHook {
     semaphore.waiting_.PushBack(this);
   }
   ~Waiter() {
-    const bool semaphore_alive = hook.linked();
-    hook.Unlink();
+    const bool semaphore_alive = hook.is_linked();
+    hook.unlink();
     if (!semaphore_alive || taken) return;
     if (granted) semaphore.available_ += permits;
     semaphore.Grant();
@@ -59,7 +59,7 @@ void Semaphore::Grant() {
   while (auto* waiter = static_cast<Waiter*>(waiting_.front())) {
     if (waiter->permits > available_) return;
     available_ -= waiter->permits;
-    waiter->hook.Unlink();
+    waiter->hook.unlink();
     granted_.PushBack(waiter);
     waiter->granted = true;
     waiter->queue.NotifyOne();

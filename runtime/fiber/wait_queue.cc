@@ -15,8 +15,8 @@ bool WaitQueue::WaitUntil(Deadline deadline) {
   waiting_.PushBack(fiber);
   const Fiber::Wake wake = Scheduler::Suspend(fiber, deadline, name_);
   // This queue may be gone. It is alive if the fiber still stands in one of its lists.
-  const bool alive = fiber->wait_hook_.linked();
-  fiber->wait_hook_.Unlink();
+  const bool alive = fiber->wait_hook_.is_linked();
+  fiber->wait_hook_.unlink();
   if (fiber->cancel_requested_) {
     if (alive && wake == Fiber::Wake::kNotified) NotifyOne();
     fiber->ThrowCancelled();
