@@ -117,14 +117,12 @@ Status GroupLog::Entries(LogIndex begin, LogIndex end, size_t bytes_max, std::ve
   if (begin < cached) {
     const size_t before = out.size();
     ORRERY_RETURN_IF_ERROR(EntriesFromEngine(begin, cached, bytes_max, &bytes, out));
-    store_.cache_misses_ += out.size() - before;
     if (out.size() - before < cached.value() - begin.value()) return Status::Ok();  // bytes_max.
   }
   for (LogIndex index = cached; index < end; index = index.Next()) {
     const LogCache::Slot& slot = cache_.At(index);
     const LogRecord record{index, terms_.At(index).value(), slot.kind, slot.payload};
     if (!TakeRecord(record, bytes_max, &bytes, index == begin, out)) break;
-    ++store_.cache_hits_;
   }
   return Status::Ok();
 }

@@ -116,9 +116,6 @@ class LogStore {
   /// Removes the log and all records of a group.
   void Destroy(WriteBatch& batch, RegionId region);
 
-  /// Entries answered from memory, and those that had to be read from the engine.
-  uint64_t cache_hits() const { return cache_hits_; }
-  uint64_t cache_misses() const { return cache_misses_; }
   uint64_t cache_bytes() const { return cache_bytes_; }
 
  private:
@@ -134,8 +131,6 @@ class LogStore {
   std::map<RegionId, std::unique_ptr<GroupLog>> groups_;
   RegionId trim_next_;
   uint64_t cache_bytes_ = 0;
-  uint64_t cache_hits_ = 0;
-  uint64_t cache_misses_ = 0;
 };
 
 }  // namespace orrery

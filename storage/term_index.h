@@ -27,7 +27,6 @@ class TermIndex {
   void TruncateTo(LogIndex last);
   /// Moves the base up. Requires: base() <= index <= last().
   void CompactTo(LogIndex index);
-  size_t run_count() const { return runs_.size(); }
 
  private:
   struct Run {

@@ -74,7 +74,6 @@ void RaftTransport::FlushOne(const StoreLife& to, Outbox& outbox) {
     listener_.OnUnreachable(to.store);
     return;
   }
-  ++frames_sent_;
   runtime_.network.Send(endpoint, Channel::kRaft, std::move(frame));
 }
 

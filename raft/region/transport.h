@@ -40,8 +40,6 @@ class RaftTransport final : public Receiver {
   /// Sends what was collected.
   void Flush();
 
-  uint64_t frames_sent() const { return frames_sent_; }
-
  private:
   struct Outbox {
     EnvelopeWriter writer;
@@ -59,7 +57,6 @@ class RaftTransport final : public Receiver {
   Listener& listener_;
   std::map<std::pair<StoreId, Incarnation>, Outbox> outboxes_;
   Bytes scratch_;
-  uint64_t frames_sent_ = 0;
 };
 
 }  // namespace orrery
