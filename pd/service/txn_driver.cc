@@ -11,6 +11,7 @@
 #include "runtime/clock.h"
 #include "runtime/log.h"
 #include "runtime/runtime.h"
+#include "txn/mvcc/version_key.h"
 
 namespace orrery {
 namespace {
