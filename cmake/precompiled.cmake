@@ -4,13 +4,13 @@
 option(ORRERY_PCH "Parse the standard library once" ON)
 
 if(ORRERY_PCH)
-  set(text "")
+  # By name, not through a file in the build folder: its path would keep checkouts from sharing the compiler cache.
+  set(headers "")
   foreach(header IN ITEMS
       algorithm array charconv chrono compare cstddef cstdint cstdio cstring deque functional limits map memory optional
       set span sstream string string_view tuple utility variant vector boost/intrusive/list.hpp)
-    string(APPEND text "#include <${header}>\n")
+    list(APPEND headers "$<$<COMPILE_LANGUAGE:CXX>:<${header}$<ANGLE-R>>")
   endforeach()
-  file(CONFIGURE OUTPUT ${CMAKE_BINARY_DIR}/precompiled.h CONTENT "${text}")
   file(CONFIGURE OUTPUT ${CMAKE_BINARY_DIR}/precompiled.cc CONTENT "")
   add_library(orrery_precompiled OBJECT ${CMAKE_BINARY_DIR}/precompiled.cc)
   if(CMAKE_CXX_COMPILER_ID STREQUAL GNU)
@@ -23,7 +23,7 @@ if(ORRERY_PCH)
   add_library(orrery_precompiled_packaged OBJECT EXCLUDE_FROM_ALL ${CMAKE_BINARY_DIR}/precompiled.cc)
   target_compile_options(orrery_precompiled_packaged PRIVATE ${ORRERY_PACKAGED_OPTIONS})
   foreach(target IN ITEMS orrery_precompiled orrery_precompiled_packaged)
-    target_precompile_headers(${target} PRIVATE $<$<COMPILE_LANGUAGE:CXX>:${CMAKE_BINARY_DIR}/precompiled.h>)
+    target_precompile_headers(${target} PRIVATE ${headers})
   endforeach()
 endif()
 
