@@ -1,5 +1,7 @@
 #include "raft/region/snapshot_sender.h"
 
+#include <algorithm>
+
 #include "raft/region/options.h"
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
@@ -13,6 +15,12 @@ namespace {
 
 /// Unheard chunks are sent again this often within the patience.
 constexpr int kResendsPerPatience = 8;
+/// A store refuses snapshots while it is busy with others or another replica holds the keys, which takes seconds, and
+/// every attempt pins the state and sends a window of chunks.
+constexpr Duration kFirstBackoff = milliseconds(200);
+constexpr Duration kBackoffMax = seconds(3);
+/// A peer that was not tried for so long has left, or follows another leader.
+constexpr Duration kBackoffKept = seconds(30);
 
 }  // namespace
 
@@ -39,6 +47,11 @@ bool SnapshotSender::Sending(RegionId region, PeerId peer) const {
 
 bool SnapshotSender::TryBegin(SnapshotToSend snapshot) {
   if (fibers_.full() || Sending(snapshot.region, snapshot.peer)) return false;
+  const auto backoff = backoffs_.find({snapshot.region, snapshot.peer});
+  if (backoff != backoffs_.end() && runtime_.clock.Now() < backoff->second.until) {
+    ORRERY_PROBE(runtime_.probes, "region.snapshot.backed_off");
+    return false;
+  }
   const uint64_t id = ++next_stream_;
   Stream& stream = *streams_.emplace(id, std::make_unique<Stream>()).first->second;
   stream.snapshot = std::move(snapshot);
@@ -60,8 +73,21 @@ void SnapshotSender::Run(uint64_t id, Stream& stream) {
   while (going && !stream.complete) going = Fill(id, stream, source) && AwaitProgress(stream, &last_progress);
   const bool delivered = stream.complete;
   if (!delivered) ORRERY_PROBE(runtime_.probes, "region.snapshot.send_failed");
+  NoteEnd(stream);
   streams_.erase(id);
   done_(region, peer, delivered);
+}
+
+/// The first refusal is retried at once; after each further one the pause doubles.
+void SnapshotSender::NoteEnd(const Stream& stream) {
+  const Instant now = runtime_.clock.Now();
+  std::erase_if(backoffs_, [now](const auto& entry) { return entry.second.until + kBackoffKept < now; });
+  const std::pair target(stream.snapshot.region, stream.snapshot.peer);
+  if (stream.complete) backoffs_.erase(target);
+  if (stream.complete || !stream.refused) return;
+  Backoff& backoff = backoffs_[target];
+  backoff.until = now + backoff.next_pause;
+  backoff.next_pause = std::clamp(backoff.next_pause * 2, kFirstBackoff, kBackoffMax);
 }
 
 /// Reads and sends chunks until the window is full. False if the state cannot be read: then the store stops, because a

@@ -5,6 +5,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <utility>
 
 #include "raft/region/snapshot_message.h"
 #include "runtime/base/time.h"
@@ -41,7 +42,8 @@ class SnapshotSender {
   SnapshotSender(Runtime& runtime, const RegionOptions& options, ClusterId cluster, StoreLife self, Done done);
   ~SnapshotSender();
 
-  /// False if too many are under way, or one to this peer. Does not suspend.
+  /// False if too many are under way, or one to this peer, or if the peer has refused the last ones and its backoff has
+  /// not passed. Does not suspend.
   bool TryBegin(SnapshotToSend snapshot);
   /// kTaken or kRefuse.
   void OnAnswer(const SnapshotMessage& message);
@@ -63,6 +65,13 @@ class SnapshotSender {
     WaitQueue progress{"snapshot: progress"};
   };
 
+  /// A peer whose latest snapshots were all refused.
+  struct Backoff {
+    Duration next_pause{};
+    Instant until;
+  };
+
+  void NoteEnd(const Stream& stream);
   void Run(uint64_t id, Stream& stream);
   bool Fill(uint64_t id, Stream& stream, RangeExport& source);
   bool AwaitProgress(Stream& stream, Instant* last_progress);
@@ -76,6 +85,7 @@ class SnapshotSender {
   Done done_;
   uint64_t next_stream_;
   std::map<uint64_t, std::unique_ptr<Stream>> streams_;
+  std::map<std::pair<RegionId, PeerId>, Backoff> backoffs_;
   TaskGroup fibers_;
 };
 

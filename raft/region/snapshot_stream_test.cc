@@ -34,6 +34,8 @@ struct Story {
   Duration read_time{};     ///< A step of the walk over the state sent takes so long.
   uint64_t lost = 0;        ///< The first copy of this chunk that comes is lost; 0: none.
   uint64_t duplicated = 0;  ///< It comes twice; 0: none.
+  Duration refuses_for{};   ///< The receiver refuses snapshots for so long, and the sender tries every 100 ms.
+  uint64_t begun = 0;
   std::optional<bool> delivered;
   uint64_t chunks_heard = 0;  ///< By the receiving node, also those that its inbox drops.
   uint64_t dropped = 0;
@@ -100,13 +102,24 @@ class SendingNode final : public Node, public Receiver {
       batch.Put(ColumnFamily::kData, std::to_string(i), Bytes(100, 'v'));
     }
     ORRERY_ASSERT(engine_.Apply(batch).ok());
+    ORRERY_ASSERT(TryBegin(story));
+    retries_ = runtime.domain.Spawn("retries", [this, &story] {
+      while (story.refuses_for > Duration{}) {
+        runtime_.scheduler.SleepFor(milliseconds(100));
+        if (story.delivered == false && TryBegin(story)) story.delivered.reset();
+      }
+    });
+  }
+  bool TryBegin(Story& story) {
     SnapshotToSend snapshot{.region = kRegion, .peer = PeerId(2), .to = kTo};
     raft::EncodeMessage({.from = PeerId(1), .to = PeerId(2), .term = Term(1), .body = raft::InstallSnapshot{}},
                         snapshot.install);
-    snapshot.state = std::make_unique<SlowSnapshot>(engine_.TakeSnapshot(), runtime, story.read_time);
+    snapshot.state = std::make_unique<SlowSnapshot>(engine_.TakeSnapshot(), runtime_, story.read_time);
     snapshot.state_of = Region{.id = kRegion};
     snapshot.ranges = AllRows(kRegion, "", "");
-    ORRERY_ASSERT(sender_.TryBegin(std::move(snapshot)));
+    const bool begun = sender_.TryBegin(std::move(snapshot));
+    story.begun += begun ? 1 : 0;
+    return begun;
   }
   ~SendingNode() override { runtime_.network.Listen(Channel::kSnapshot, nullptr); }
   void RequestStop() override {}
@@ -118,6 +131,7 @@ class SendingNode final : public Node, public Receiver {
   Runtime& runtime_;
   testing::ModelEngine engine_;
   SnapshotSender sender_;
+  Task retries_;
 };
 
 /// Looks into its inbox every millisecond, as a store does whose loop waits for a disk.
@@ -151,7 +165,9 @@ class ReceivingNode final : public Node, public Receiver, public SnapshotReceive
     if (!inbox_.TryPut(std::move(message))) ++story_.dropped;
   }
   void OnDisconnect(Endpoint) override {}
-  std::optional<KeyRange> MayReceive(const Region&, PeerId) override { return KeyRange(); }
+  std::optional<KeyRange> MayReceive(const Region&, PeerId) override {
+    return runtime_.clock.Now() - started_ < story_.refuses_for ? std::nullopt : std::optional(KeyRange());
+  }
   void OnTaken(RegionId, uint64_t) override {}
   void OnStaged(RegionId, const StoreLife&, const raft::Message&) override { staged_ = true; }
 
@@ -166,6 +182,7 @@ class ReceivingNode final : public Node, public Receiver, public SnapshotReceive
 
   Runtime& runtime_;
   Story& story_;
+  Instant started_ = runtime_.clock.Now();
   Inbox inbox_;
   testing::ModelEngine engine_;
   SnapshotReceiver receiver_;
@@ -211,6 +228,13 @@ TEST_CASE("snapshot stream: what a full inbox drops is mostly sent again without
     CHECK(story.dropped > kRows / 4);
     CHECK(story.chunks_heard < 3 * kRows);
   }
+}
+
+TEST_CASE("snapshot stream: a receiver that refuses for seconds is asked less and less often") {
+  Story story{.refuses_for = seconds(4)};
+  Send(story);
+  CHECK(story.begun > 2);
+  CHECK(story.begun < 10);
 }
 
 /// Hits every chunk but the first and the last, one in each snapshot: no stall, and at most so many chunks more are
