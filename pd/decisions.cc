@@ -79,11 +79,13 @@ Region FirstRegion(RegionId id, Bytes begin, Bytes end, const std::vector<StoreL
 
 }  // namespace
 
-Result<PdCommand> DecideInitialise(const PdState& state, ClusterId cluster, uint32_t replicas) {
+Result<PdCommand> DecideInitialise(const PdState& state, ClusterId cluster, uint32_t replicas, const PdConfig& config) {
   if (!cluster.valid()) return Status(StatusCode::kInvalidArgument, "a cluster needs an id");
   ORRERY_RETURN_IF_ERROR(CheckRange("replicas", replicas, 1, kReplicasMax));
   if (!state.cluster().cluster.valid()) {
-    return Decided(state, {ClusterFacts{.cluster = cluster, .replicas = replicas}});
+    ORRERY_ASSIGN_OR_RETURN(PdCommand command, DecideConfig(state, config));
+    command.records.emplace_back(ClusterFacts{.cluster = cluster, .replicas = replicas});
+    return command;
   }
   if (state.cluster().cluster == cluster && state.cluster().replicas == replicas) return Decided(state, {});
   return Status(StatusCode::kAlreadyExists, "this is cluster " + ToString(state.cluster().cluster) + " with " +

@@ -12,8 +12,10 @@
 /// (kConflict), and the leader decides again. Pure.
 namespace orrery {
 
-/// The very first command of a cluster. kAlreadyExists if it was founded with other facts.
-Result<PdCommand> DecideInitialise(const PdState& state, ClusterId cluster, uint32_t replicas);
+/// The very first command of a cluster. kAlreadyExists if it was founded with other facts; `config` counts only for a
+/// new one.
+Result<PdCommand> DecideInitialise(const PdState& state, ClusterId cluster, uint32_t replicas,
+                                   const PdConfig& config = {});
 
 /// `others_alive`: lives of stores that were heard a moment ago. kWrongTarget (another cluster), kAlreadyExists (the
 /// address is another store's; another life of this store is running), kConflict (the store was removed; this life of

@@ -196,12 +196,25 @@ class Parser {
                                             .target = &placement.versions_kept,
                                             .unit = "ms",
                                             .low = 1000,
+                                            .high = uint64_t{30} * 24 * 3600 * 1000},
+                                           {.key = "placement.silent_after_ms",
+                                            .target = &placement.silent_after,
+                                            .unit = "ms",
+                                            .low = 5000,
+                                            .high = uint64_t{3600} * 1000},
+                                           {.key = "placement.down_after_ms",
+                                            .target = &placement.down_after,
+                                            .unit = "ms",
+                                            .low = 5000,
                                             .high = uint64_t{30} * 24 * 3600 * 1000}};
     for (const auto& [key, value] : *table) {
       const std::string path = "placement." + std::string(key.str());
       const auto knob = std::find_if(knobs.begin(), knobs.end(), [&](const ConfigKnob& k) { return k.key == path; });
       if (knob == knobs.end()) return Error(value, path, "unknown key");
       ORRERY_RETURN_IF_ERROR(Set(value, *knob));
+    }
+    if (placement.down_after < placement.silent_after) {
+      return Error(node, "placement.down_after_ms", "must be at least placement.silent_after_ms");
     }
     placement.replicas = static_cast<uint32_t>(replicas);
     has_replicas_ = table->contains("replicas");

@@ -56,6 +56,16 @@ TEST_CASE("Cluster configuration: a good file is read as written") {
   CHECK(config.value().options.slow_reads_max == 9);
 }
 
+TEST_CASE("Cluster configuration: when silent stores are given up") {
+  const std::string good = kGood;
+  const std::string timings = good + "[placement]\nsilent_after_ms = 6000\ndown_after_ms = ";
+  const Result<ClusterConfig> config = ParseClusterConfig(timings + "9000\n", "cluster.toml");
+  REQUIRE_MESSAGE(config.ok(), config.status().ToString());
+  CHECK(config->placement.silent_after == seconds(6));
+  CHECK(config->placement.down_after == seconds(9));
+  CHECK(ErrorOf(timings + "5000\n").ends_with("placement.down_after_ms: must be at least placement.silent_after_ms"));
+}
+
 TEST_CASE("Cluster configuration: doors for TiKV's clients, each at an address of its own") {
   const std::string begin = "cluster_id = 7\n[[store]]\nid = 1\naddress = \"a:1\"\nroles = [\"store\", \"pd\"]\n";
   const Result<ClusterConfig> config = ParseClusterConfig(

@@ -163,14 +163,17 @@ class StoreNode final : public Node {
         });
     if (has_driver()) {
       // Also where the driver is not held yet: it may come while the process runs.
-      pd_leader_.emplace(runtime_,
-                         PdLeader::Facts{.cluster = config_.cluster,
-                                         .replicas = config_.placement.replicas,
-                                         .plans = config_.placement.plans,
-                                         .eager_start = config_.options.eager_start},
-                         [this]() -> const PdState& {
-                           return static_cast<const PdMachine&>(store_->Find(kPdRegion)->machine()).state();
-                         });
+      pd_leader_.emplace(
+          runtime_,
+          PdLeader::Facts{.cluster = config_.cluster,
+                          .replicas = config_.placement.replicas,
+                          .plans = config_.placement.plans,
+                          .eager_start = config_.options.eager_start,
+                          .config = {.silent_after = std::chrono::floor<seconds>(config_.placement.silent_after),
+                                     .down_after = std::chrono::floor<seconds>(config_.placement.down_after)}},
+          [this]() -> const PdState& {
+            return static_cast<const PdMachine&>(store_->Find(kPdRegion)->machine()).state();
+          });
     }
     transactional_.emplace(runtime_, [this](RegionId region) -> const GarbagePoints& {
       return static_cast<const DataMachine&>(store_->Find(region)->machine()).garbage();

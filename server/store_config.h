@@ -58,6 +58,9 @@ struct PlacementConfig {
   uint64_t split_bytes = uint64_t{96} << 20;
   /// How long old versions of transactional data are kept, at least. 1 s to 30 days.
   Duration versions_kept = minutes(10);
+  /// As PdConfig's, for a new cluster; whole seconds count. 5 s to 1 h, and from there to 30 days.
+  Duration silent_after = seconds(20);
+  Duration down_after = minutes(30);
   /// Where the store stands: "zone", "rack", "host".
   std::map<std::string, std::string> labels;
 

@@ -89,7 +89,7 @@ uint64_t PdLeader::GivenMs(const PdState& state) {
 void PdLeader::Run() {
   while (true) {
     Decide([this](const PdState& state) {
-      return DecideInitialise(state, facts_.cluster, facts_.replicas);
+      return DecideInitialise(state, facts_.cluster, facts_.replicas, facts_.config);
     }).IgnoreError();  // The next round tries again, or who leads next.
     RaiseLimits();
     FoundFirstRegions();

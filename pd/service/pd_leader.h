@@ -36,6 +36,7 @@ class PdLeader final : public LeadershipListener {
     uint32_t replicas = 3;
     bool plans = true;        ///< False: somebody else sees to replicas and leaders.
     bool eager_start = true;  ///< As in StoreOptions.
+    PdConfig config = {};     ///< What a new cluster is founded with.
   };
 
   PdLeader(Runtime& runtime, const Facts& facts, StateOf state_of);
