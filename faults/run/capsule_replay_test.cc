@@ -108,6 +108,7 @@ TEST_CASE("Capsule: the seed of a capsule draws no fault and no operation") {
   REQUIRE(recorded.capsule.faults.size() >= 4);
   Capsule other = recorded.capsule;
   other.choices.seed = 999;
+  other.safety += seconds(30);  // Under another seed clients may be slower, and they stop with the safety phase.
   const Recorded replayed = Replay(other);
   CHECK(IdsOf(replayed.capsule).size() + replayed.report.stale.size() == recorded.capsule.faults.size());
   CHECK(replayed.report.fingerprint.ToString() != recorded.report.fingerprint.ToString());
