@@ -12,28 +12,36 @@ add_subdirectory(process)
 add_subdirectory(capsule)
 add_subdirectory(shrink)
 
+# The safety invariants of replicas, for simulated runs and for story tests alike.
+orrery_library(orrery_oracles
+  SOURCES
+    cluster/cluster_sight.cc invariants/durability_oracle.cc invariants/log_durability.cc invariants/oracles.cc
+    invariants/raft_laws.cc invariants/read_law.cc invariants/region_laws.cc
+  LIBRARIES orrery_kv_api orrery_region orrery_sim)
+
 # A cluster in the simulated world, what breaks it, and what judges it.
 orrery_library(orrery_faults
   SOURCES
-    cluster/client_host.cc cluster/cluster_sight.cc cluster/operation_feed.cc cluster/sim_cluster.cc cluster/steady_writer.cc
+    cluster/client_host.cc cluster/operation_feed.cc cluster/region_budget.cc cluster/sim_cluster.cc
+    cluster/sim_cluster_compare.cc cluster/sim_cluster_placement.cc cluster/steady_writer.cc
     inject/anchor_watch.cc inject/fault_executor.cc inject/fault_executor_network.cc inject/fault_executor_node.cc
     inject/fault_replay.cc inject/fault_resolver.cc inject/garbage.cc inject/nemesis.cc inject/region_operator.cc
     inject/stranger.cc inject/table_rot.cc
-    invariants/availability_law.cc invariants/catch_up_law.cc invariants/durability_oracle.cc invariants/failed_write_law.cc
-    invariants/liveness_watch.cc invariants/membership_law.cc invariants/oracles.cc invariants/outcome_watch.cc
-    invariants/raft_laws.cc invariants/read_law.cc invariants/region_laws.cc invariants/unknown_law.cc
+    invariants/availability_law.cc invariants/catch_up_law.cc invariants/failed_write_law.cc invariants/liveness_watch.cc
+    invariants/membership_law.cc invariants/outcome_watch.cc invariants/unknown_law.cc
     run/determinism.cc run/recording.cc run/replay_verdict.cc run/signature.cc run/simulation.cc run/simulation_report.cc
-    scenario/run_plan.cc
     tikv/api_v2.cc tikv/grpc_line.cc tikv/tikv_methods.cc tikv/tikv_network.cc
-  LIBRARIES orrery_grpc_test_client orrery_capsule orrery_process orrery_server orrery_sim nlohmann_json::nlohmann_json)
+    scenario/run_plan.cc
+  LIBRARIES orrery_grpc_test_client orrery_capsule orrery_oracles orrery_process orrery_server orrery_sim nlohmann_json::nlohmann_json)
 orrery_test(orrery_faults_test
   SOURCES
-    cluster/sim_cluster_test.cc
+    cluster/region_budget_test.cc cluster/sim_cluster_test.cc
     inject/fault_resolver_test.cc inject/garbage_test.cc
     invariants/failed_write_law_test.cc invariants/liveness_laws_test.cc invariants/liveness_watch_test.cc
     invariants/membership_law_test.cc invariants/oracles_test.cc invariants/raft_laws_test.cc invariants/read_law_test.cc
     invariants/region_laws_test.cc invariants/unknown_law_test.cc
     run/capsule_replay_test.cc run/signature_test.cc
+    invariants/log_durability_test.cc scenario/run_plan_test.cc
   LIBRARIES orrery_sim_interpose orrery_sim_rocks_hooks orrery_faults)
 
 add_subdirectory(campaign)

@@ -46,7 +46,7 @@ orrery_fuzz_target(orrery_pd_api_fuzz SOURCE fuzz/pd_api_fuzz.cc LIBRARIES orrer
 # Stories about whole clusters, in the simulated world.
 orrery_library(orrery_cluster_fixture
   SOURCES cluster_fixture.cc
-  LIBRARIES orrery_server orrery_client orrery_sim)
+  LIBRARIES orrery_server orrery_client orrery_oracles orrery_sim)
 orrery_test(orrery_cluster_test
   SOURCES
     cluster_test.cc split_test.cc placement_test.cc sleep_test.cc status_test.cc store/region_weight_test.cc store/raw/raw_test.cc

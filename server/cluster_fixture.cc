@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "faults/invariants/durability_oracle.h"
+#include "faults/invariants/oracles.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/domain.h"
 #include "runtime/fiber/scheduler.h"
@@ -51,37 +53,45 @@ class ClientNode final : public Node {
 
 }  // namespace
 
+ReplicaWatch::ReplicaWatch(sim::World& world)
+    : world_(world),
+      oracle_(std::make_unique<faults::ClusterOracle>(faults::ClocksOf(world))),
+      durability_(std::make_unique<faults::DurabilityOracle>(
+          [this](std::string law, std::string words) { oracle_->Break(std::move(law), std::move(words)); })) {}
+
+ReplicaWatch::~ReplicaWatch() = default;
+
+void ReplicaWatch::Observe(StoreConfig& config) {
+  const sim::SimDisk& disk = world_.DiskOf(NodeIdOf(config.store));
+  oracle_->WatchDisk(config.store, disk);
+  config.observer = oracle_->ObserverOf(config.store);
+  config.commit_observer = durability_->Watch(config.store, disk);
+}
+
+void ReplicaWatch::OnDiskLost(StoreId store) {
+  oracle_->OnDiskLost(store);
+}
+
+std::vector<std::string> ReplicaWatch::violations() const {
+  const LawReport& report = oracle_->verdict();
+  if (report.verdict == LawReport::Verdict::kHolds) return {};
+  return {report.law + ": " + report.words};
+}
+
+uint64_t ReplicaWatch::snapshots() const {
+  return oracle_->installs();
+}
+
 size_t ReplicaWatch::Entries(RegionId region) const {
-  const auto of_region = [region](const auto& entry) { return entry.first.first == region; };
-  return static_cast<size_t>(std::count_if(applied_.begin(), applied_.end(), of_region));
+  return oracle_->EntriesOf(region);
 }
 
-void ReplicaWatch::OnApplied(RegionId region, PeerId peer, LogIndex index, Term term, uint64_t entry_hash) {
-  const auto [place, first] = applied_.try_emplace(std::pair(region, index), term, entry_hash);
-  if (first || place->second == std::pair(term, entry_hash)) return;
-  violations_.push_back("peer " + ToString(peer) + " applied another entry at " + ToString(index));
+uint64_t ReplicaWatch::hashes() const {
+  return oracle_->hashes();
 }
 
-void ReplicaWatch::OnSnapshotInstalled(RegionId region, PeerId peer, LogIndex index, Term term) {
-  ++snapshots_;
-  const auto found = applied_.find({region, index});
-  if (found == applied_.end() || found->second.first == term) return;
-  violations_.push_back("peer " + ToString(peer) + " installed a snapshot of another term at " + ToString(index));
-}
-
-void ReplicaWatch::OnLeader(RegionId region, PeerId peer, Term term) {
-  if (region != kFirstRegion) return;
-  const auto [place, first] = leaders_.try_emplace(term, peer);
-  if (first || place->second == peer) return;
-  violations_.push_back("peers " + ToString(peer) + " and " + ToString(place->second) + " both lead in term " +
-                        ToString(term));
-}
-
-void ReplicaWatch::OnStateHash(RegionId region, PeerId peer, LogIndex index, const StateHash& state) {
-  ++hashes_;
-  const auto [place, first] = state_hashes_.try_emplace(std::pair(region, index), state.hash);
-  if (first || place->second == state.hash) return;
-  violations_.push_back("peer " + ToString(peer) + " has another state as of " + ToString(index));
+PeerId ReplicaWatch::leader() const {
+  return oracle_->LeadingPeerOf(kFirstRegion);
 }
 
 Cluster::Cluster(const Options& options) : options_(options) {
@@ -89,6 +99,7 @@ Cluster::Cluster(const Options& options) : options_(options) {
   world.choices.seed = options_.seed;
   if (options_.calm) world.choices.calm.fill(true);
   world_ = std::make_unique<sim::World>(world);
+  watch_ = std::make_unique<ReplicaWatch>(*world_);
   ClientOptions client;
   for (uint64_t i = 1; i <= options_.stores; ++i) {
     const StoreId store(i);
@@ -100,7 +111,9 @@ Cluster::Cluster(const Options& options) : options_(options) {
   world_->BootAll();
 }
 
-Cluster::~Cluster() = default;
+Cluster::~Cluster() {
+  for (const std::string& violation : watch_->violations()) ORRERY_UNREACHABLE(violation);
+}
 
 StoreConfig Cluster::ConfigOf(StoreId store) const {
   StoreConfig config;
@@ -128,7 +141,7 @@ StoreConfig Cluster::ConfigOf(StoreId store) const {
                     {kPdRawDoor, host + ":2389"},
                     {kPdV2Door, host + ":2399"}};
   }
-  config.observer = const_cast<ReplicaWatch*>(&watch_);
+  watch_->Observe(config);
   return config;
 }
 
@@ -280,6 +293,7 @@ void Cluster::Boot(StoreId store) {
 
 void Cluster::WipeDisk(StoreId store) {
   world_->WipeDisk(NodeIdOf(store));
+  watch_->OnDiskLost(store);
 }
 
 uint64_t Cluster::ProbeCount(const std::string& name) const {

@@ -11,48 +11,40 @@
 #include "client/admin_client.h"
 #include "client/kv_client.h"
 #include "client/pd_client.h"
-#include "raft/region/observer.h"
 #include "server/store_config.h"
 #include "sim/world.h"
 
 namespace orrery {
 
-/// Compares all replicas of a test cluster entry by entry, and remembers who leads.
-class ReplicaWatch final : public StoreObserver {
- public:
-  void OnApplied(RegionId region, PeerId peer, LogIndex index, Term term, uint64_t entry_hash) override;
-  void OnSnapshotInstalled(RegionId region, PeerId peer, LogIndex index, Term term) override;
-  void OnSnapshotSending(RegionId, StoreId) override {}
-  void OnSnapshotTaken(RegionId, uint64_t) override {}
-  void OnLeader(RegionId region, PeerId peer, Term term) override;
-  void OnStarted(RegionId, const raft::RaftView&) override {}
-  void OnRegion(const Region&, PeerId) override {}
-  void OnDestroyed(RegionId, PeerId) override {}
-  void OnView(RegionId, const raft::RaftView&, const raft::ConfState&) override {}
-  void OnLease(RegionId, PeerId, Term, Instant) override {}
-  void OnReadAsked(RegionId, PeerId, uint64_t) override {}
-  void OnReadServed(RegionId, PeerId, uint64_t, LogIndex) override {}
-  void OnLeaseRead(RegionId, PeerId, Term, LogIndex) override {}
-  LogIndex OnReadCame(RegionId) override { return LogIndex(); }
-  void OnReadAnswered(RegionId, LogIndex, LogIndex) override {}
-  void OnStateHash(RegionId region, PeerId peer, LogIndex index, const StateHash& state) override;
+namespace faults {
+class ClusterOracle;
+class DurabilityOracle;
+}  // namespace faults
 
-  /// Sentences about replicas that disagreed.
-  const std::vector<std::string>& violations() const { return violations_; }
-  uint64_t snapshots() const { return snapshots_; }
+/// Holds a test cluster to the invariants of every simulated run (faults/invariants/oracles.h).
+class ReplicaWatch {
+ public:
+  /// `world` outlives its use.
+  explicit ReplicaWatch(sim::World& world);
+  ~ReplicaWatch();
+
+  /// Gives a store that is about to boot its observers.
+  void Observe(StoreConfig& config);
+  void OnDiskLost(StoreId store);
+
+  /// The first invariant that was broken, if any.
+  std::vector<std::string> violations() const;
+  uint64_t snapshots() const;
   /// How many entries of a region's log have taken effect anywhere.
   size_t Entries(RegionId region) const;
-  uint64_t hashes() const { return hashes_; }
+  uint64_t hashes() const;
   /// The first region's leader of the newest term that had one.
-  PeerId leader() const { return leaders_.empty() ? PeerId() : leaders_.rbegin()->second; }
+  PeerId leader() const;
 
  private:
-  std::map<std::pair<RegionId, LogIndex>, std::pair<Term, uint64_t>> applied_;
-  std::map<std::pair<RegionId, LogIndex>, uint64_t> state_hashes_;
-  std::map<Term, PeerId> leaders_;
-  std::vector<std::string> violations_;
-  uint64_t snapshots_ = 0;
-  uint64_t hashes_ = 0;
+  sim::World& world_;
+  std::unique_ptr<faults::ClusterOracle> oracle_;
+  std::unique_ptr<faults::DurabilityOracle> durability_;
 };
 
 /// A cluster of stores and one client in the simulated world, with verbs for stories.
@@ -80,6 +72,7 @@ class Cluster {
 
   Cluster() : Cluster(Options()) {}
   explicit Cluster(const Options& options);
+  /// Ends the program if an invariant was broken.
   ~Cluster();
 
   /// What a client did: runs as a fiber of the client node until it returns. False if it did not within `limit`.
@@ -119,7 +112,7 @@ class Cluster {
   Member AsMember(StoreId store) const;
 
   sim::World& world() { return *world_; }
-  ReplicaWatch& watch() { return watch_; }
+  ReplicaWatch& watch() { return *watch_; }
   uint64_t ProbeCount(const std::string& name) const;
 
  private:
@@ -127,7 +120,7 @@ class Cluster {
 
   Options options_;
   std::set<StoreId> existing_;
-  ReplicaWatch watch_;
+  std::unique_ptr<ReplicaWatch> watch_;
   std::unique_ptr<sim::World> world_;
 };
 

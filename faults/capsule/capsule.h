@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "faults/capsule/fault_entry.h"
+#include "faults/scenario/placement_shape.h"
 #include "faults/scenario/scenario.h"
 #include "runtime/base/status.h"
 #include "runtime/base/time.h"
@@ -45,6 +46,7 @@ struct CapsuleCluster {
   bool clients_together = false;  ///< All clients of a workload run in one process (ClusterShape).
   bool placement = false;         ///< The placement driver founds and splits the regions (ClusterShape).
   bool tikv_clients = false;      ///< Clients speak TiKV's protocol (ClusterShape).
+  PlacementShape driver = {};     ///< Counts only with `placement`.
   bool lying_fsync = false;
   StoreId slow_founder;              ///< Whose disk is slow while the cluster is founded; invalid: nobody's.
   uint32_t slow_founder_factor = 1;  ///< How many times slower. 1 to 10,000.

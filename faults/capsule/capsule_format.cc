@@ -109,6 +109,12 @@ void WriteRun(Writer& out, const Capsule& capsule) {
   out.Line("clients_together = {}", capsule.cluster.clients_together);
   if (capsule.cluster.placement) out.Line("placement = true");
   if (capsule.cluster.tikv_clients) out.Line("tikv_clients = true");
+  if (const PlacementShape& driver = capsule.cluster.driver; driver != PlacementShape()) {
+    out.Line("replicas = {}", driver.replicas);
+    out.Line("versions_kept_seconds = {}", SecondsText(driver.versions_kept));
+    out.Line("silent_after_seconds = {}", SecondsText(driver.silent_after));
+    out.Line("down_after_seconds = {}", SecondsText(driver.down_after));
+  }
   out.Line("lying_fsync = {}", capsule.cluster.lying_fsync);
   if (capsule.cluster.slow_founder.valid()) {
     out.Line("slow_founder = {}", capsule.cluster.slow_founder.value());

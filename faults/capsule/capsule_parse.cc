@@ -175,6 +175,14 @@ class CapsuleParser {
     cluster.clients_together = reader.Flag("clients_together", false);
     cluster.placement = reader.Flag("placement", false);
     cluster.tikv_clients = reader.Flag("tikv_clients", false);
+    PlacementShape& driver = cluster.driver;
+    driver.replicas = reader.Number<uint32_t>("replicas", driver.replicas, 1, 9);
+    driver.versions_kept = reader.Seconds("versions_kept_seconds", driver.versions_kept, 1, 3600);
+    driver.silent_after = reader.Seconds("silent_after_seconds", driver.silent_after, 5, 3600);
+    driver.down_after = reader.Seconds("down_after_seconds", driver.down_after, 5, 3600);
+    if (driver.down_after < driver.silent_after) {
+      reader.Complain(reader.NodeOf("down_after_seconds"), "down_after_seconds", "is below silent_after_seconds");
+    }
     cluster.lying_fsync = reader.Flag("lying_fsync", false);
     cluster.slow_founder = StoreId(reader.Number<uint64_t>("slow_founder", 0, 0, cluster.stores));
     cluster.slow_founder_factor = reader.Number<uint32_t>("slow_founder_factor", 1, 1, 10000);

@@ -101,6 +101,11 @@ std::vector<FaultFields> NodeFields() {
       OfRegion(FaultKind::kMoveReplica),
       OfRegion(FaultKind::kChangeReplicas),
       {.kind = FaultKind::kDrainStore, .targets = kOne, .lasts = true},
+      OfRegion(FaultKind::kHalveRegion),
+      OfRegion(FaultKind::kCompactRegion),
+      OfRegion(FaultKind::kReaddReplica),
+      {.kind = FaultKind::kRemoveStore, .targets = kOne},
+      {.kind = FaultKind::kLostStore, .targets = kOne},
   };
 }
 
@@ -140,8 +145,9 @@ const FaultFields& FaultFieldsOf(FaultKind kind) {
 }
 
 bool TakesDurableState(const FaultEntry& fault) {
-  return fault.kind == FaultKind::kLostDisk || fault.kind == FaultKind::kBitFlip ||
-         fault.kind == FaultKind::kRottenSectors || fault.kind == FaultKind::kDirectorySyncError ||
+  return fault.kind == FaultKind::kLostDisk || fault.kind == FaultKind::kLostStore ||
+         fault.kind == FaultKind::kBitFlip || fault.kind == FaultKind::kRottenSectors ||
+         fault.kind == FaultKind::kDirectorySyncError ||
          (fault.kind == FaultKind::kFsyncError && fault.how == "manifest");
 }
 

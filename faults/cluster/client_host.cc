@@ -1,5 +1,7 @@
 #include "faults/cluster/client_host.h"
 
+#include "runtime/clock.h"
+#include "runtime/fiber/scheduler.h"
 #include "runtime/process.h"
 #include "runtime/runtime.h"
 
@@ -7,6 +9,7 @@ namespace orrery::faults {
 namespace {
 
 constexpr size_t kTasksMax = 1000;
+constexpr Duration kRetryPause = milliseconds(200);
 
 /// Small enough that clients who share a process have to wait for each other.
 size_t SessionWindowOf(Runtime& runtime) {
@@ -49,6 +52,14 @@ ClientHost::ClientHost(Runtime& runtime, const std::vector<StoreId>& stores, Dur
 void ClientHost::Spawn(FiberName name, std::function<void(ClientHost&)> body) {
   const bool spawned = tasks_.TrySpawn(name, [this, body = std::move(body)] { body(*this); });
   ORRERY_ASSERT(spawned);
+}
+
+Deadline ClientHost::DeadlineIn(Duration span) const {
+  return Deadline::After(runtime_.clock.Now(), span);
+}
+
+void ClientHost::PauseBeforeRetry() {
+  runtime_.scheduler.SleepUntil(runtime_.clock.Now() + kRetryPause);
 }
 
 void ClientHost::RequestStop() {

@@ -41,6 +41,11 @@ class ClientHost final : public Node {
 
   void RequestStop() override;
 
+  /// By this process's clock.
+  Deadline DeadlineIn(Duration span) const;
+  /// Suspends for a moment.
+  void PauseBeforeRetry();
+
  private:
   Runtime& runtime_;
   std::unique_ptr<TikvNetwork> tikv_;

@@ -56,8 +56,10 @@ struct ClusterSight {
   Electorate electorate;  ///< The newest in force anywhere.
   /// Clients need a quorum of each region; empty: there is only the one that is watched.
   Electorate of_all;
-  StoreId leader;             ///< Who won the latest election; invalid before the first.
-  LogIndex committed;         ///< The highest position that anybody knew to be committed.
+  StoreId leader;      ///< Who won the latest election; invalid before the first.
+  LogIndex committed;  ///< The highest position that anybody knew to be committed.
+  /// How many snapshots of other regions were installed: stores send and receive few at a time.
+  uint64_t other_installs = 0;
   bool transferring = false;  ///< The operator has leadership handed over: writes wait for it.
   std::function<Hearing(NodeId, NodeId)> hearing;
 

@@ -23,15 +23,10 @@ constexpr Duration kInitialisePatience = seconds(120);
 constexpr Duration kChangeAttempt = seconds(10);
 constexpr Duration kChangePatience = seconds(600);
 constexpr Duration kTransferPatience = seconds(5);
-constexpr Duration kRetryPause = milliseconds(200);
-/// Of comparing one region. Many regions that check themselves often are never all at rest, but each is soon.
-constexpr int kCompareTries = 10;
 constexpr Duration kRestartAfterExit = milliseconds(500);
 constexpr size_t kOperatorJobsMax = 4;
 /// As small as it may be, so that regions split all the time.
 constexpr uint64_t kSplitBytes = uint64_t{64} << 10;
-/// Runs last for half a minute: old versions go while they are read.
-constexpr Duration kVersionsKept = seconds(12);
 
 /// Whether errors of the disk were injected, after which a store may rightly stop.
 bool SawDiskErrors(const sim::SimDisk& disk) {
@@ -43,12 +38,6 @@ bool SawDiskErrors(const sim::SimDisk& disk) {
     errors += disk.fault_counts().at(static_cast<size_t>(fault));
   }
   return errors > 0;
-}
-
-std::optional<RaftLaws::Moment> MomentOf(const sim::World& world, StoreId store) {
-  const std::optional<Instant> clock = world.ClockOf(NodeIdOf(store));
-  if (!clock) return std::nullopt;
-  return RaftLaws::Moment{.clock = *clock, .life = world.BootCount(NodeIdOf(store))};
 }
 
 /// Impatient clients find a new leader within the lease of the one before; patient ones stay with whom they know.
@@ -66,25 +55,14 @@ TikvAddresses TikvAddressesOf(const sim::World& world, NodeId store) {
   return {.store = world.NameOf(store) + ":20160", .placement = world.NameOf(store) + ":2379"};
 }
 
-void Pause(ClientHost& host, Duration span) {
-  host.runtime().scheduler.SleepUntil(host.runtime().clock.Now() + span);
-}
-
-Deadline DeadlineIn(ClientHost& host, Duration span) {
-  return Deadline::After(host.runtime().clock.Now(), span);
-}
-
-StateHash StateOf(const ChecksumResponse& answer) {
-  return {.hash = answer.checksum, .pairs_hash = answer.pairs_checksum, .pairs = answer.pairs};
-}
-
 }  // namespace
 
 SimCluster::SimCluster(sim::World& world, const ClusterShape& shape)
     : world_(world),
       shape_(shape),
-      oracle_([&world](StoreId store) { return MomentOf(world, store); }),
+      oracle_(ClocksOf(world)),
       durability_([this](std::string law, std::string words) { oracle_.Break(std::move(law), std::move(words)); }),
+      budget_(oracle_, shape.replicas()),
       clients_(shape.clients, nullptr) {
   for (uint64_t id = 1; id <= shape.stores + shape.spares; ++id) {
     stores_.push_back(StoreId(id));
@@ -129,12 +107,16 @@ void SimCluster::AddStore(StoreId store) {
                        .address = AddressOf(store),
                        .start = fresh_.contains(store) ? StartMode::kNew : StartMode::kExisting,
                        .options = shape_.options,
-                       .placement = {.split_bytes = kSplitBytes, .versions_kept = kVersionsKept},
+                       .placement = {.split_bytes = kSplitBytes,
+                                     .versions_kept = shape_.driver.versions_kept,
+                                     .silent_after = shape_.driver.silent_after,
+                                     .down_after = shape_.driver.down_after},
                        .observer = oracle_.ObserverOf(store),
                        .commit_observer = durability_.Watch(store, world_.DiskOf(NodeIdOf(store)))};
     for (uint64_t id = 1; shape_.placement && id <= shape_.stores; ++id)
       config.placement.members.push_back(StoreId(id));
-    config.placement.replicas = std::min(3U, shape_.stores);
+    config.placement.replicas = shape_.replicas();
+    oracle_.WatchDisk(store, world_.DiskOf(NodeIdOf(store)));
     if (shape_.redis) config.doors[kRedisDoor] = RedisAddressOf(world_, store);
     if (shape_.tikv_clients) {
       const TikvAddresses doors = TikvAddressesOf(world_, NodeIdOf(store));
@@ -156,16 +138,16 @@ void SimCluster::Initialise() {
   Enqueue([this](ClientHost& host) {
     std::vector<Member> founders;
     for (const StoreId store : members_) founders.push_back(Member{.store = store, .address = AddressOf(store)});
-    const Deadline patience = DeadlineIn(host, kInitialisePatience);
+    const Deadline patience = host.DeadlineIn(kInitialisePatience);
     while (!host.admin().Initialise(kSimulatedCluster, founders, patience).ok()) {
       if (patience.PassedAt(host.runtime().clock.Now())) return;  // The run ends without progress, which says so.
-      Pause(host, kRetryPause);                                   // A store may be busy; asking again is harmless.
+      host.PauseBeforeRetry();                                    // A store may be busy; asking again is harmless.
     }
     for (const StoreId store : members_) fresh_.erase(store);
     // With a placement driver this goes on behind the answer.
-    while (!host.admin().Members(DeadlineIn(host, seconds(5))).ok()) {
+    while (!host.admin().Members(host.DeadlineIn(seconds(5))).ok()) {
       if (patience.PassedAt(host.runtime().clock.Now())) return;
-      Pause(host, kRetryPause);
+      host.PauseBeforeRetry();
     }
     initialised_ = true;
     if (shape_.slow_founder.valid()) world_.SetDiskSlow(NodeIdOf(shape_.slow_founder), 1);
@@ -183,6 +165,11 @@ void SimCluster::RunOnStranger(FiberName name, std::function<void(ClientHost&)> 
 }
 
 bool SimCluster::MayDamage(StoreId store) const {
+  if (shape_.placement) {
+    std::set<StoreId> damaged = damaged_;
+    damaged.insert(store);
+    return budget_.Tolerates(damaged, absent_);
+  }
   if (!members_.contains(store)) return true;
   if (damaged_.contains(store)) return true;
   return damaged_.size() < (members_.size() - 1) / 2 && OperatorIdle();
@@ -197,6 +184,7 @@ void SimCluster::HoldDown(StoreId store, bool held) {
 }
 
 void SimCluster::EnsureUp(StoreId store) {
+  if (absent_.contains(store)) return;
   if (!world_.IsUp(NodeIdOf(store)) && !held_down_.contains(store)) world_.Boot(NodeIdOf(store));
 }
 
@@ -209,7 +197,10 @@ void SimCluster::LoseDisk(StoreId store) {
   oracle_.OnDiskLost(store);
   oracle_.ForbidToRun(store, false);
   fresh_.insert(store);
-  if (members_.contains(store)) {
+  if (shape_.placement) {  // The placement driver repairs it.
+    damaged_.insert(store);
+    budget_.OnReplicasLost(store);
+  } else if (members_.contains(store)) {
     damaged_.insert(store);
     AskToReplace(store, store);
   }
@@ -242,7 +233,8 @@ bool SimCluster::Explains(StoreId store, const Status& reason) {
     case StatusCode::kIoError:
     case StatusCode::kNoSpace: return SawDiskErrors(disk);
     case StatusCode::kCorruption: return rotten_.contains(store);
-    case StatusCode::kNotMember: return !members_.contains(store);
+    case StatusCode::kNotMember: return !Holders().contains(store);
+    case StatusCode::kConflict: return leaving_.contains(store);
     default: return false;
   }
 }
@@ -279,8 +271,8 @@ void SimCluster::ReplaceUntilDone(ClientHost& host, StoreId old_store, StoreId n
   bool done = false;
   while (host.runtime().clock.Now() < give_up) {
     const uint64_t lost_before = disks_lost_[new_store];
-    const Result<IdentifyResponse> identity = host.admin().Identify(new_store, DeadlineIn(host, seconds(1)));
-    const Result<MembersResponse> members = host.admin().Members(DeadlineIn(host, seconds(5)));
+    const Result<IdentifyResponse> identity = host.admin().Identify(new_store, host.DeadlineIn(seconds(1)));
+    const Result<MembersResponse> members = host.admin().Members(host.DeadlineIn(seconds(5)));
     if (identity.ok() && members.ok()) {
       const auto is_new = [&](const Member& member) {
         return member.store == new_store && member.incarnation == identity->incarnation &&
@@ -303,9 +295,9 @@ void SimCluster::ReplaceUntilDone(ClientHost& host, StoreId old_store, StoreId n
       if (!arrived) add.push_back(Member{.store = new_store, .address = AddressOf(new_store)});
       std::vector<StoreId> remove;
       if (!left) remove.push_back(old_store);
-      host.admin().ChangeMembers(add, remove, DeadlineIn(host, kChangeAttempt)).IgnoreError();  // Looked at above.
+      host.admin().ChangeMembers(add, remove, host.DeadlineIn(kChangeAttempt)).IgnoreError();  // Looked at above.
     }
-    Pause(host, kRetryPause);
+    host.PauseBeforeRetry();
     if (!members_.contains(old_store)) return membership_law_.GaveUp();  // Another change has made this one pointless.
   }
   if (!done) membership_law_.GaveUp();
@@ -345,7 +337,7 @@ void SimCluster::ReaddUntilDone(ClientHost& host, StoreId store) {
   std::optional<uint64_t> boots_between;
   bool asked = false;
   while (host.runtime().clock.Now() < give_up) {
-    const Result<MembersResponse> members = host.admin().Members(DeadlineIn(host, seconds(5)));
+    const Result<MembersResponse> members = host.admin().Members(host.DeadlineIn(seconds(5)));
     if (members.ok()) {
       const auto here = std::find_if(members->members.begin(), members->members.end(),
                                      [store](const Member& member) { return member.store == store; });
@@ -367,9 +359,9 @@ void SimCluster::ReaddUntilDone(ClientHost& host, StoreId store) {
       std::vector<StoreId> remove;
       if (present && here->peer == leaving) remove.push_back(store);
       if (!present || here->peer != leaving) add.push_back(Member{.store = store, .address = AddressOf(store)});
-      host.admin().ChangeMembers(add, remove, DeadlineIn(host, kChangeAttempt)).IgnoreError();  // Looked at above.
+      host.admin().ChangeMembers(add, remove, host.DeadlineIn(kChangeAttempt)).IgnoreError();  // Looked at above.
     }
-    Pause(host, kRetryPause);
+    host.PauseBeforeRetry();
   }
   membership_law_.GaveUp();
 }
@@ -386,14 +378,16 @@ void SimCluster::CheckMembersStand(const MembersResponse& now) {
 }
 
 void SimCluster::AskToReplaceDamaged(StoreId store) {
-  if (damaged_.contains(store) && !fresh_.contains(store)) LoseDisk(store);
+  const bool untrusted =
+      shape_.placement ? rotten_.contains(store) : damaged_.contains(store) && !fresh_.contains(store);
+  if (untrusted) LoseDisk(store);
 }
 
 void SimCluster::AskToTransfer(StoreId to) {
   if (operator_jobs_.size() >= kOperatorJobsMax) return;
   Enqueue([this, to](ClientHost& host) {
     transferring_ = true;
-    host.admin().TransferLeader(to, DeadlineIn(host, kTransferPatience)).IgnoreError();  // It may not be possible.
+    host.admin().TransferLeader(to, host.DeadlineIn(kTransferPatience)).IgnoreError();  // It may not be possible.
     transferring_ = false;
   });
 }
@@ -403,13 +397,14 @@ void SimCluster::AskToCompact(StoreId store) {
   Enqueue([store](ClientHost& host) {
     const Bytes request = Encode(ChecksumRequest{.region = kFirstRegion});
     host.rpc()
-        .Call(Endpoint{NodeIdOf(store)}, KvMethod::kCompactLog, request, DeadlineIn(host, kTransferPatience))
+        .Call(Endpoint{NodeIdOf(store)}, KvMethod::kCompactLog, request, host.DeadlineIn(kTransferPatience))
         .status()
         .IgnoreError();  // It may not be possible.
   });
 }
 
 void SimCluster::LookAtDisks() {
+  if (shape_.placement) LookAtRepairs();
   for (const StoreId store : stores_) {
     const NodeId node = NodeIdOf(store);
     const sim::SimDisk& disk = world_.DiskOf(node);
@@ -426,19 +421,18 @@ void SimCluster::LookAtDisks() {
   }
 }
 
-/// Members of the placement driver's group are all founders; the other stores hold data, too.
 bool SimCluster::Whole() const {
   const auto up = [&](StoreId store) { return world_.IsUp(NodeIdOf(store)); };
-  return damaged_.empty() && OperatorIdle() && std::all_of(members_.begin(), members_.end(), up) &&
-         (!shape_.placement || std::all_of(stores_.begin(), stores_.end(), up));
+  const std::set<StoreId> holders = Holders();
+  return damaged_.empty() && leaving_.empty() && OperatorIdle() && std::all_of(holders.begin(), holders.end(), up);
 }
 
 std::string SimCluster::WhyNotWhole() const {
   std::string why = OperatorIdle() ? "" : " operator at work;";
   for (const StoreId store : damaged_) why += " store " + ToString(store) + " damaged;";
-  for (const StoreId store : stores_) {
-    const bool needed = shape_.placement || members_.contains(store);
-    if (needed && !world_.IsUp(NodeIdOf(store))) why += " store " + ToString(store) + " down;";
+  for (const StoreId store : leaving_) why += " store " + ToString(store) + " not removed;";
+  for (const StoreId store : Holders()) {
+    if (!world_.IsUp(NodeIdOf(store))) why += " store " + ToString(store) + " down;";
   }
   return why;
 }
@@ -451,7 +445,9 @@ std::vector<RegionId> SimCluster::Regions() const {
 }
 
 std::set<StoreId> SimCluster::ReplicasOf(RegionId region) const {
-  return shape_.placement ? oracle_.ElectorateOf(region).members : members_;
+  std::set<StoreId> replicas = shape_.placement ? oracle_.ElectorateOf(region).members : members_;
+  for (const StoreId store : absent_) replicas.erase(store);
+  return replicas;
 }
 
 LogIndex SimCluster::Committed(RegionId region) const {
@@ -482,7 +478,8 @@ std::string_view SimCluster::Standstill(Duration patience) {
   const Positions committed = Committed();
   world_.RunFor(patience);
   const auto up = [&](StoreId store) { return world_.IsUp(NodeIdOf(store)); };
-  if (!std::all_of(members_.begin(), members_.end(), up)) return "store-down";
+  const std::set<StoreId> holders = Holders();
+  if (!std::all_of(holders.begin(), holders.end(), up)) return "store-down";
   bool all_led = true;
   bool installing = false;
   bool behind = false;
@@ -501,95 +498,6 @@ std::string_view SimCluster::Standstill(Duration patience) {
   if (installing) return "installing";
   if (behind) return "member-behind";
   return OperatorIdle() ? "clients" : "operator";
-}
-
-void SimCluster::CompareReplicas(Duration patience, std::function<void(LawReport)> done) {
-  Enqueue([this, patience, done = std::move(done)](ClientHost& host) {
-    const Instant give_up = host.runtime().clock.Now() + patience;
-    LawReport report;
-    bool settled = false;
-    const Result<MembersResponse> members = host.admin().Members(DeadlineIn(host, patience));
-    if (members.ok()) CheckMembersStand(*members);
-    while (!settled && host.runtime().clock.Now() < give_up) {
-      report = CompareOnce(host, &settled);
-      if (!settled) Pause(host, kRetryPause);
-    }
-    done(settled ? report : LawReport::Undecided("the replicas did not settle: " + report.words));
-  });
-}
-
-/// All at once: an idle region writes, too, and a checksum takes its time.
-Result<SimCluster::Checksums> SimCluster::AskChecksums(ClientHost& host, RegionId region) {
-  std::vector<std::pair<StoreId, Result<ChecksumResponse>>> asked;
-  for (const StoreId store : ReplicasOf(region))
-    asked.emplace_back(store, Status(StatusCode::kUnavailable, "not asked yet"));
-  if (asked.empty()) return Status(StatusCode::kUnavailable, "nobody has a replica yet");
-  TaskGroup asking(host.runtime().domain, "checksums", static_cast<uint32_t>(asked.size()));
-  for (auto& [store, answer] : asked) {
-    asking.Spawn({"checksum", store.value()}, [&host, region, &store = store, &answer = answer] {
-      answer = host.admin().ChecksumOf(store, region, DeadlineIn(host, seconds(5)));
-    });
-  }
-  asking.JoinAll();
-  Checksums answers;
-  Status first_error;
-  for (const auto& [store, answer] : asked) {
-    if (answer.ok()) {
-      answers.emplace_back(store, *answer);
-    } else if (first_error.ok()) {
-      first_error = answer.status();
-    }
-  }
-  if (!first_error.ok()) return first_error;
-  return answers;
-}
-
-LawReport SimCluster::CompareOnce(ClientHost& host, bool* settled) {
-  std::vector<RegionId> regions{kFirstRegion};
-  if (shape_.placement) {
-    const Result<std::vector<KnownRegion>> known = host.kv().Regions("", "", DeadlineIn(host, seconds(5)));
-    if (!known.ok()) return LawReport::Undecided(known.status().ToString());
-    regions = {kPdRegion};
-    for (const KnownRegion& each : *known) regions.push_back(each.region.id);
-  }
-  for (const RegionId region : regions) {
-    *settled = false;
-    LawReport report = CompareRegion(host, region, settled);
-    for (int tries = 1; !*settled && tries < kCompareTries; ++tries) {
-      Pause(host, kRetryPause);
-      report = CompareRegion(host, region, settled);
-    }
-    if (!*settled || report.verdict != LawReport::Verdict::kHolds) return report;
-  }
-  return LawReport::Holds();
-}
-
-LawReport SimCluster::CompareRegion(ClientHost& host, RegionId region, bool* settled) {
-  const Result<Checksums> asked = AskChecksums(host, region);
-  if (!asked.ok()) return LawReport::Undecided(asked.status().ToString());
-  const Checksums& answers = *asked;
-  const auto led = std::find_if(answers.begin(), answers.end(),
-                                [&](const auto& answer) { return answer.first == oracle_.LeaderOf(region); });
-  const auto& [first_store, first] = led == answers.end() ? answers.front() : *led;
-  for (const auto& [store, answer] : answers) {
-    if (answer.applied != first.applied) {
-      return LawReport::Undecided(fmt::format("region {}: store {} has applied {}, store {} {}", region.value(),
-                                              first_store.value(), first.applied.value(), store.value(),
-                                              answer.applied.value()));
-    }
-  }
-  *settled = true;
-  for (const auto& [store, answer] : answers) {
-    if (answer.checksum != first.checksum) {
-      return LawReport::Broken(
-          "replica-divergence",
-          fmt::format("region {} at index {}: store {} holds {} pairs (hash {:016x}), store {} {} pairs (hash {:016x})",
-                      region.value(), first.applied.value(), first_store.value(), first.pairs, first.checksum,
-                      store.value(), answer.pairs, answer.checksum),
-          std::string(DivergenceKind(StateOf(answer), StateOf(first))));
-    }
-  }
-  return LawReport::Holds();
 }
 
 }  // namespace orrery::faults

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <functional>
 #include <map>
 #include <memory>
@@ -10,10 +11,12 @@
 
 #include "faults/capsule/fault_entry.h"
 #include "faults/cluster/client_host.h"
+#include "faults/cluster/region_budget.h"
 #include "faults/invariants/durability_oracle.h"
 #include "faults/invariants/failed_write_law.h"
 #include "faults/invariants/membership_law.h"
 #include "faults/invariants/oracles.h"
+#include "faults/scenario/placement_shape.h"
 #include "server/store_config.h"
 #include "sim/world.h"
 
@@ -32,12 +35,16 @@ struct ClusterShape {
   bool redis = false;
   /// Clients speak TiKV's protocol, to the doors that stores and the placement driver have for it.
   bool tikv_clients = false;
+  PlacementShape driver = {};
   /// Once the cluster is initialised, no fsync of any store makes anything durable (sim/disk/sim_disk.h).
   bool lying_fsync = false;
   /// While the cluster is founded, the disk of one founder is so many times slower; an invalid id: nobody's.
   StoreId slow_founder;
   uint32_t slow_founder_factor = 1;
   StoreOptions options;
+
+  /// Of each region, with a placement driver.
+  uint32_t replicas() const { return std::min(driver.replicas, stores); }
 };
 
 /// A cluster in a simulated world: its stores, an operator, client processes, and a stranger who belongs to nobody.
@@ -73,13 +80,15 @@ class SimCluster {
   /// Every store, members or not, by id.
   const std::vector<StoreId>& stores() const { return stores_; }
   const std::set<StoreId>& members() const { return members_; }
+  /// The stores that may hold replicas: the members, or with a placement driver all that were not switched off.
+  std::set<StoreId> Holders() const;
   /// Members whose durable state cannot be trusted until they are replaced: lost disks, rotten bytes.
   const std::set<StoreId>& damaged() const { return damaged_; }
   /// Whether one more member may lose durable state: what Raft promises to survive is a minority of them.
   bool MayDamage(StoreId store) const;
   /// Says that `store` was given damage it may notice at any time. Requires: a member.
   void MarkDamaged(StoreId store) {
-    ORRERY_ASSERT(members_.contains(store));
+    ORRERY_ASSERT(Holders().contains(store));
     damaged_.insert(store);
     rotten_.insert(store);
   }
@@ -92,6 +101,22 @@ class SimCluster {
   void EnsureUp(StoreId store);
   /// The disk is empty from now on and the store comes back as a new one. Requires: MayDamage or no member.
   void LoseDisk(StoreId store);
+
+  /// With a placement driver: whether enough stores would be left for all replicas without this one.
+  bool MayLeave(StoreId store) const;
+  /// The store is being removed: it may be refused when it starts, and no longer counts for MayLeave.
+  void SetLeaving(StoreId store) { leaving_.insert(store); }
+  /// The store loses power and never starts again. Requires: a placement driver.
+  void SwitchOff(StoreId store);
+  /// Whether the placement driver gives a silent store up soon enough for a run to wait for it.
+  bool ReplacesDownStores() const;
+  /// Before the operator takes a voter from a region. False: a store is damaged, so the region needs them all.
+  bool TryShrink(RegionId region);
+  /// The operator has carried out the first of two changes of the region's members.
+  void OnBetweenChanges(RegionId region) { oracle_.OnBetweenChanges(region); }
+  /// Empty if placement is done: every region has as many voters as configured, no learner, and nothing on a store that
+  /// was switched off, and every founder that is left votes in the driver's group. Else the first thing that is wrong.
+  std::string Misplaced() const;
 
   /// One thing at a time, in the order asked for, by the operator. Replacements are repeated until they have
   /// succeeded; the others are tried once, and left out if the operator has much to do.
@@ -134,7 +159,7 @@ class SimCluster {
   /// compared before `deadline`).
   void CompareReplicas(Duration patience, std::function<void(LawReport)> done);
 
-  /// After every event: holds the stores to FailedWriteLaw. Cheap.
+  /// After every event: holds the stores to FailedWriteLaw, and notes which damage has been repaired. Cheap.
   void LookAtDisks();
 
   /// A store ended itself without a fault that explains it. Empty if that never happened.
@@ -147,6 +172,8 @@ class SimCluster {
   using Checksums = std::vector<std::pair<StoreId, ChecksumResponse>>;
 
   void AddStore(StoreId store);
+  /// With a placement driver, damage ends when no region counts on what the store has lost.
+  void LookAtRepairs();
   void OnExit(const sim::NodeExit& exit);
   bool Explains(StoreId store, const Status& reason);
   void BootLater(StoreId store, Duration after);
@@ -171,6 +198,7 @@ class SimCluster {
   ClusterShape shape_;
   ClusterOracle oracle_;
   DurabilityOracle durability_;
+  RegionBudget budget_;
   MembershipLaw membership_law_;
   FailedWriteLaw failed_write_law_;
   std::vector<StoreId> stores_;
@@ -178,6 +206,8 @@ class SimCluster {
   std::set<StoreId> damaged_;
   std::set<StoreId> rotten_;  ///< Their disks hold damage: they may find corruption. A new disk holds none.
   std::set<StoreId> held_down_;
+  std::set<StoreId> leaving_;
+  std::set<StoreId> absent_;                ///< Switched off for good.
   std::map<StoreId, uint64_t> disks_lost_;  ///< How often.
   std::set<StoreId> fresh_;                 ///< Boot as new: their disk is empty.
   std::vector<ClientHost*> clients_;

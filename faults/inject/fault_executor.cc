@@ -31,6 +31,7 @@ Status FaultExecutor::Perform(const FaultEntry& fault) {
   if (fault.kind <= FaultKind::kStranger) return ExecuteNetwork(fault);
   if (fault.kind <= FaultKind::kGracefulRestart) return ExecuteProcess(fault);
   if (fault.kind <= FaultKind::kDirectorySyncError) return ExecuteDisk(fault);
+  if (fault.kind == FaultKind::kLostStore) return LoseStore(StoreOf(fault.targets.at(0)));
   if (fault.kind >= FaultKind::kSplitRegion) return regions_.Begin(fault);
   if (fault.kind > FaultKind::kClockDrift) return ExecuteMembership(fault);
   if (fault.kind == FaultKind::kWallStep) {
@@ -76,6 +77,14 @@ Status FaultExecutor::Readd(const FaultEntry& fault) {
   return Status::Ok();
 }
 
+Status FaultExecutor::LoseStore(StoreId store) {
+  ORRERY_RETURN_IF_ERROR(RequireBudget(store));
+  if (!cluster_.MayLeave(store)) return Conflict("too few stores would be left");
+  if (!cluster_.ReplacesDownStores()) return Conflict("the placement driver would wait for it beyond the run");
+  cluster_.SwitchOff(store);
+  return Status::Ok();
+}
+
 Status FaultExecutor::RequireCalm() const {
   if (!cluster_.OperatorIdle()) return Conflict("the operator is at work");
   return cluster_.damaged().empty() ? Status::Ok() : Conflict("a member is damaged");
@@ -105,7 +114,7 @@ Status FaultExecutor::RequireUp(StoreId store) const {
 }
 
 Status FaultExecutor::RequireMember(StoreId store) const {
-  return cluster_.members().contains(store) ? Status::Ok() : Conflict(NodeText(NodeIdOf(store)) + " is no member");
+  return cluster_.Holders().contains(store) ? Status::Ok() : Conflict(NodeText(NodeIdOf(store)) + " is no member");
 }
 
 Status FaultExecutor::RequireBudget(StoreId store) const {

@@ -53,6 +53,7 @@ class FaultExecutor {
   Status FailDirectorySync(const FaultEntry& fault);
   Status Replace(const FaultEntry& fault);
   Status Readd(const FaultEntry& fault);
+  Status LoseStore(StoreId store);
   /// The operator is free for a change of members, and none of them is damaged.
   Status RequireCalm() const;
 

@@ -17,6 +17,10 @@ ClusterOracle::Seen FaultResolver::SeenOf(Moment moment) const {
   std::string_view probe;
   if (moment == Moment::kPin) probe = "region.snapshot.wanted";
   if (moment == Moment::kNewLog) probe = "sim.disk.log_switched";
+  if (moment == Moment::kSplit) probe = "region.split.applied";
+  if (moment == Moment::kPrewrite) probe = "server.txn.prewritten";
+  if (moment == Moment::kCommit) probe = "server.txn.committed";
+  if (moment == Moment::kCollect) probe = "server.garbage.swept";
   if (probe.empty()) return cluster_.oracle().SeenOf(moment);
   const sim::ProbeSighting sighting = cluster_.world().SightingOf(probe);
   return {.count = sighting.count, .where = StoreOf(sighting.where)};
@@ -40,7 +44,7 @@ std::optional<FaultEntry> FaultResolver::Resolve(FaultKind kind, Random random, 
 bool FaultResolver::TakeAim(FaultEntry& fault, Aim aim, StoreId there) const {
   ORRERY_ASSERT(LimitsOf(fault.kind).aims);
   const StoreId victim = aim == Aim::kThere       ? there
-                         : aim == Aim::kLeader    ? cluster_.oracle().leader()
+                         : aim == Aim::kLeader    ? cluster_.oracle().LeaderOf(cluster_.oracle().latest_region())
                          : aim == Aim::kPlacement ? cluster_.oracle().LeaderOf(kPdRegion)
                                                   : cluster_.oracle().deposed();
   if (!victim.valid()) return false;
@@ -113,13 +117,15 @@ void FaultResolver::Swizzle(FaultEntry& fault, const Random& random, Duration la
 /// Half of the followers lose the leader early, so that their patience is over when one more loses it and restarts: a
 /// quorum without the leader, whose lease rests on the last one's word.
 bool FaultResolver::Fade(FaultEntry& fault, Random& random, Duration lasts) const {
-  const StoreId leader = cluster_.oracle().leader();
-  if (!leader.valid() || !cluster_.members().contains(leader)) return false;
+  const RegionId region = AnyRegion(random);
+  const StoreId leader = cluster_.oracle().LeaderOf(region);
+  const std::set<StoreId> members = cluster_.ReplicasOf(region);
+  if (!leader.valid() || !members.contains(leader)) return false;
   std::vector<StoreId> followers;
-  for (const StoreId store : cluster_.members()) {
+  for (const StoreId store : members) {
     if (store != leader) followers.push_back(store);
   }
-  const size_t early = cluster_.members().size() / 2;
+  const size_t early = members.size() / 2;
   if (early == 0 || followers.size() <= early) return false;
   for (size_t i = 0; i <= early; ++i) {
     std::swap(followers[i], followers[i + random.Split("follower").Split(i).Below(followers.size() - i)]);
@@ -158,7 +164,7 @@ bool FaultResolver::ResolveProcess(FaultEntry& fault, Random& random, Duration l
     BlackOut(fault, random, lasts);
     return true;
   }
-  const StoreId leader = cluster_.oracle().leader();
+  const StoreId leader = cluster_.oracle().LeaderOf(AnyRegion(random));
   const std::optional<StoreId> victim = fault.kind == FaultKind::kRestartInLease
                                             ? (leader.valid() ? std::optional(leader) : std::nullopt)
                                             : AnyUp(random);
@@ -258,6 +264,10 @@ bool FaultResolver::ResolveMembership(FaultEntry& fault, Random& random) const {
     fault.targets = {NodeIdOf(AnyStore(random))};
     return true;
   }
+  if (fault.kind == FaultKind::kRemoveStore) {
+    fault.targets = {NodeIdOf(cluster_.stores().back())};  // Founders hold the placement driver.
+    return true;
+  }
   if (fault.kind >= FaultKind::kSplitRegion) {
     fault.how = random.Chance(0.5) ? "latest" : "any";
     fault.amount = static_cast<int64_t>(random.Split("draw").NextU64() >> 1);
@@ -278,13 +288,19 @@ StoreId FaultResolver::AnyStore(Random& random) const {
   return cluster_.stores()[random.Below(cluster_.stores().size())];
 }
 
+RegionId FaultResolver::AnyRegion(const Random& random) const {
+  const std::vector<RegionId> regions = cluster_.Regions();
+  return regions[random.Split("region").Below(regions.size())];
+}
+
 StoreId FaultResolver::AnyMember(Random& random) const {
-  const std::vector<StoreId> members(cluster_.members().begin(), cluster_.members().end());
+  const std::set<StoreId> holders = cluster_.Holders();
+  const std::vector<StoreId> members(holders.begin(), holders.end());
   return members[random.Below(members.size())];
 }
 
 StoreId FaultResolver::LeaderOrAny(Random& random) const {
-  const StoreId leader = cluster_.oracle().leader();
+  const StoreId leader = cluster_.oracle().LeaderOf(AnyRegion(random));
   const bool aim = random.Chance(0.5);
   const StoreId any = AnyStore(random);
   return aim && leader.valid() ? leader : any;
@@ -296,7 +312,7 @@ std::optional<StoreId> FaultResolver::AnyUp(Random& random) const {
     if (cluster_.world().IsUp(NodeIdOf(store))) up.push_back(store);
   }
   if (up.empty()) return std::nullopt;
-  const StoreId leader = cluster_.oracle().leader();
+  const StoreId leader = cluster_.oracle().LeaderOf(AnyRegion(random));
   const bool aim = random.Chance(0.4);
   if (aim && std::find(up.begin(), up.end(), leader) != up.end()) return leader;
   return up[random.Below(up.size())];

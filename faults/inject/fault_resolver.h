@@ -42,6 +42,7 @@ class FaultResolver {
 
   std::vector<NodeId> OthersThan(StoreId victim) const;
   StoreId AnyStore(Random& random) const;
+  RegionId AnyRegion(const Random& random) const;
   StoreId AnyMember(Random& random) const;
   /// Often the leader, because that is where it hurts.
   StoreId LeaderOrAny(Random& random) const;

@@ -21,6 +21,10 @@ void CountMoment(Probes& probes, Moment moment) {
     case Moment::kNewLog: ORRERY_PROBE(probes, "faults.moment.new_log"); return;
     case Moment::kBetween: ORRERY_PROBE(probes, "faults.moment.between"); return;
     case Moment::kDestroy: ORRERY_PROBE(probes, "faults.moment.destroy"); return;
+    case Moment::kSplit: ORRERY_PROBE(probes, "faults.moment.split"); return;
+    case Moment::kPrewrite: ORRERY_PROBE(probes, "faults.moment.prewrite"); return;
+    case Moment::kCommit: ORRERY_PROBE(probes, "faults.moment.commit"); return;
+    case Moment::kCollect: ORRERY_PROBE(probes, "faults.moment.collect"); return;
   }
 }
 

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "api/keys.h"
+#include "runtime/base/probe.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/runtime.h"
@@ -40,6 +41,28 @@ Bytes DrawBorder(ClientHost& host, const Region& region, const Random& draw) {
   return RowKey(raw ? KeyMode::kRaw : KeyMode::kTransactional, begin.ok() ? begin->keyspace : Keyspace(), key);
 }
 
+void Halve(ClientHost& host, const Region& region) {
+  const RegionWish request{.kind = RegionWish::Kind::kSplit, .region = region.id};
+  host.pd().ChangeRegion(request, DeadlineOf(host)).IgnoreError();  // It may not be possible.
+}
+
+void Compact(ClientHost& host, const Region& region) {
+  const Bytes request = Encode(ChecksumRequest{.region = region.id});
+  for (const RegionMember& member : region.members) {
+    const Deadline soon = Deadline::After(host.runtime().clock.Now(), seconds(1));
+    host.rpc().Call(Endpoint{NodeIdOf(member.life.store)}, KvMethod::kCompactLog, request, soon).status().IgnoreError();
+  }
+}
+
+/// Ends a drain, if there is one. False if the store was removed.
+bool Keep(ClientHost& host, StoreId store) {
+  while (true) {
+    const Status kept = host.pd().ChangeStore(PdMethod::kKeepStore, store, DeadlineOf(host));
+    if (kept.ok() || kept.code() == StatusCode::kNotFound) return kept.ok();
+    host.runtime().scheduler.SleepFor(kLookAgain);
+  }
+}
+
 }  // namespace
 
 std::optional<Region> RegionOperator::Choose(const FaultEntry& fault) const {
@@ -66,6 +89,14 @@ Status RegionOperator::Begin(const FaultEntry& fault) {
     Run(fault, [this, store, lasts = fault.lasts](ClientHost& host) { Drain(host, store, lasts); });
     return Status::Ok();
   }
+  if (fault.kind == FaultKind::kRemoveStore) {
+    const StoreId store = StoreOf(fault.targets.at(0));
+    if (cluster_.KnownToClients(store)) return Status(StatusCode::kConflict, "it holds the placement driver");
+    if (!cluster_.MayLeave(store)) return Status(StatusCode::kConflict, "too few stores would be left");
+    cluster_.SetLeaving(store);
+    Run(fault, [this, store](ClientHost& host) { Remove(host, store); });
+    return Status::Ok();
+  }
   const std::optional<Region> region = Choose(fault);
   if (!region) return Status(StatusCode::kConflict, "there is no region yet");
   // Until each part of a split has a leader nothing else may be done to the region's members: somebody tries.
@@ -80,6 +111,9 @@ Status RegionOperator::Begin(const FaultEntry& fault) {
       case FaultKind::kTransferRegion: return Transfer(host, region, draw);
       case FaultKind::kMoveReplica: return Move(host, region, draw);
       case FaultKind::kChangeReplicas: return ChangeMembers(host, region, draw);
+      case FaultKind::kHalveRegion: return Halve(host, region);
+      case FaultKind::kCompactRegion: return Compact(host, region);
+      case FaultKind::kReaddReplica: return Readd(host, region, draw);
       default: ORRERY_UNREACHABLE(FaultName(kind));
     }
   });
@@ -124,26 +158,62 @@ void RegionOperator::Move(ClientHost& host, const Region& region, Random draw) c
 
 /// Behind the placement driver's back, which has to put up with it: a member comes or goes.
 void RegionOperator::ChangeMembers(ClientHost& host, const Region& region, Random draw) const {
-  const StoreId leader = cluster_.oracle().LeaderOf(region.id);
   const std::vector<StoreId> others = Others(region);
-  if (!leader.valid() || region.members.empty()) return;
-  // What the region's members are as of now: a copy of the request that comes late changes nothing.
-  const Result<ChecksumResponse> now = host.admin().ChecksumOf(leader, region.id, DeadlineOf(host));
-  if (!now.ok()) return;
-  ChangeMembersRequest request{.region = region.id, .add = {}, .remove = {}, .as_of = now->applied};
+  if (region.members.empty()) return;
+  StoreId joins;
+  StoreId leaves;
   if (!others.empty() && draw.Chance(0.5)) {
-    const StoreId joins = others[draw.Below(others.size())];
-    const Result<IdentifyResponse> identity = host.admin().Identify(joins, DeadlineOf(host));
-    if (!identity.ok()) return;
-    request.add.push_back({.store = joins, .incarnation = identity->incarnation, .address = identity->address});
-  } else {
-    if (region.members.size() < 3) return;  // One copy is too few to lose another.
-    request.remove.push_back(region.members[draw.Below(region.members.size())].life.store);
+    joins = others[draw.Below(others.size())];
+  } else if (region.members.size() >= 3) {  // One copy is too few to lose another.
+    leaves = region.members[draw.Below(region.members.size())].life.store;
   }
-  host.rpc()
+  AskForChange(host, region.id, joins, leaves).IgnoreError();  // It may not be possible.
+}
+
+void RegionOperator::Readd(ClientHost& host, const Region& region, Random draw) const {
+  if (region.members.size() < 3) return;
+  const StoreId store = region.members[draw.Below(region.members.size())].life.store;
+  if (!AskForChange(host, region.id, StoreId(), store).ok()) return;
+  cluster_.OnBetweenChanges(region.id);
+  AskForChange(host, region.id, store, StoreId()).IgnoreError();  // Else the placement driver adds one.
+}
+
+Status RegionOperator::AskForChange(ClientHost& host, RegionId region, StoreId joins, StoreId leaves) const {
+  const StoreId leader = cluster_.oracle().LeaderOf(region);
+  if (!leader.valid()) return Status(StatusCode::kUnavailable, "nobody leads");
+  // What the region's members are as of now: a copy of the request that comes late changes nothing.
+  ORRERY_ASSIGN_OR_RETURN(const ChecksumResponse now, host.admin().ChecksumOf(leader, region, DeadlineOf(host)));
+  if (!joins.valid() && !leaves.valid()) return Status::Ok();
+  ChangeMembersRequest request{.region = region, .add = {}, .remove = {}, .as_of = now.applied};
+  if (joins.valid()) {
+    ORRERY_ASSIGN_OR_RETURN(const IdentifyResponse identity, host.admin().Identify(joins, DeadlineOf(host)));
+    request.add.push_back({.store = joins, .incarnation = identity.incarnation, .address = identity.address});
+  }
+  if (leaves.valid()) {
+    if (!cluster_.TryShrink(region)) return Status(StatusCode::kConflict, "a store is damaged");
+    request.remove.push_back(leaves);
+  }
+  return host.rpc()
       .Call(Endpoint{NodeIdOf(leader)}, KvMethod::kChangeMembers, Encode(request), DeadlineOf(host))
-      .status()
-      .IgnoreError();  // It may not be possible.
+      .status();
+}
+
+/// Goes on after the faults have ended: the run fails if the store never becomes empty.
+void RegionOperator::Remove(ClientHost& host, StoreId store) const {
+  while (true) {
+    const Status drained = host.pd().ChangeStore(PdMethod::kDrainStore, store, DeadlineOf(host));
+    if (drained.code() != StatusCode::kConflict &&
+        host.pd().ChangeStore(PdMethod::kRemoveStore, store, DeadlineOf(host)).ok())
+      break;
+    // Another drain may have been left behind by a late copy of its request.
+    if (drained.code() == StatusCode::kConflict && stopped_) {
+      for (const StoreId other : cluster_.Holders()) Keep(host, other);
+    }
+    host.runtime().scheduler.SleepFor(kLookAgain);
+  }
+  ORRERY_PROBE(host.runtime().probes, "faults.operator.store_removed");
+  cluster_.world().Schedule(cluster_.world().Now(), "switch off/store" + ToString(store),
+                            [this, store] { cluster_.SwitchOff(store); });
 }
 
 void RegionOperator::Drain(ClientHost& host, StoreId store, Duration lasts) const {
@@ -151,20 +221,16 @@ void RegionOperator::Drain(ClientHost& host, StoreId store, Duration lasts) cons
   const Status asked = host.pd().ChangeStore(PdMethod::kDrainStore, store, DeadlineOf(host));
   if (asked.code() == StatusCode::kConflict) return;  // Too few others would be left.
   while (!stopped_ && host.runtime().clock.Now() < until) host.runtime().scheduler.SleepFor(kLookAgain);
-  while (!host.pd().ChangeStore(PdMethod::kKeepStore, store, DeadlineOf(host)).ok()) {
-    host.runtime().scheduler.SleepFor(kLookAgain);
-  }
+  Keep(host, store);
 }
 
 void RegionOperator::DrainForGood(StoreId store) {
-  cluster_.RunOnOperator({"drain", store.value()}, [store, stores = cluster_.stores()](ClientHost& host) {
+  cluster_.RunOnOperator({"drain", store.value()}, [store, stores = cluster_.Holders()](ClientHost& host) {
     // A store may be draining though whoever asked for it was refused: an earlier copy of the request came late.
     for (const StoreId other : stores) {
-      while (other != store && !host.pd().ChangeStore(PdMethod::kKeepStore, other, DeadlineOf(host)).ok()) {
-        host.runtime().scheduler.SleepFor(kLookAgain);
-      }
+      if (other != store) Keep(host, other);
     }
-    while (!host.pd().ChangeStore(PdMethod::kDrainStore, store, DeadlineOf(host)).ok()) {
+    while (store.valid() && !host.pd().ChangeStore(PdMethod::kDrainStore, store, DeadlineOf(host)).ok()) {
       host.runtime().scheduler.SleepFor(kLookAgain);
     }
   });

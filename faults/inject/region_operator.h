@@ -27,7 +27,7 @@ class RegionOperator {
   /// Nothing that Begin has begun is under way.
   bool idle() const { return under_way_ == 0; }
 
-  /// Asks for a store to be drained until somebody agrees.
+  /// Asks for a store to be drained until somebody agrees, and ends all other drains. An invalid store: only that.
   void DrainForGood(StoreId store);
 
  private:
@@ -39,6 +39,10 @@ class RegionOperator {
   void Transfer(ClientHost& host, const Region& region, Random draw) const;
   void Move(ClientHost& host, const Region& region, Random draw) const;
   void ChangeMembers(ClientHost& host, const Region& region, Random draw) const;
+  void Readd(ClientHost& host, const Region& region, Random draw) const;
+  /// Asks the region's leader, once. An invalid store is neither added nor removed.
+  Status AskForChange(ClientHost& host, RegionId region, StoreId joins, StoreId leaves) const;
+  void Remove(ClientHost& host, StoreId store) const;
   void Drain(ClientHost& host, StoreId store, Duration lasts) const;
   /// Stores without a replica of the region.
   std::vector<StoreId> Others(const Region& region) const;

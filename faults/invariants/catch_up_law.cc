@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <utility>
 
 namespace orrery::faults {
 namespace {
@@ -46,6 +47,7 @@ std::string CatchUpLaw::Look(ClusterSight& sight) {
     chunk_taken |= store.chunks > member.chunks;
     member.chunks = std::max(member.chunks, store.chunks);
   }
+  const bool others_served = std::exchange(other_installs_, sight.other_installs) != sight.other_installs;
   std::string wrong;
   for (ClusterSight::Store& store : sight.stores) {
     Member& member = members_[store.id];
@@ -53,6 +55,7 @@ std::string CatchUpLaw::Look(ClusterSight& sight) {
     if (excuse.empty()) {
       excuse = Advance(member, sight, store);
       if (excuse.empty() && chunk_taken) excuse = "more of a snapshot had been taken than ever";
+      if (excuse.empty() && others_served) excuse = "a snapshot of another region had been installed";
     } else {
       member = Member{.goal = sight.committed, .goal_at = sight.now, .applied = store.applied};
     }

@@ -37,6 +37,7 @@ class CatchUpLaw {
   Duration patience_;
   std::map<StoreId, Member> members_;
   StoreId leader_;
+  uint64_t other_installs_ = 0;
 };
 
 }  // namespace orrery::faults

@@ -34,13 +34,15 @@ LivenessWatch::LivenessWatch(SimCluster& cluster, const RegionOptions& options)
       world_(cluster.world()),
       availability_(ElectionsOf(options) + kClientPatience),
       // A sender that was cut off gives up once before it begins anew.
-      catch_up_(ElectionsOf(options) + kClientPatience + options.snapshot_patience * 2) {}
+      catch_up_patience_(ElectionsOf(options) + kClientPatience + options.snapshot_patience * 2),
+      catch_up_(catch_up_patience_) {}
 
 void LivenessWatch::Look() {
   if (world_.Now() < next_look_ || verdict_.verdict != LawReport::Verdict::kHolds) return;
   next_look_ = world_.Now() + kBetweenLooks;
   ClusterSight sight = Sight();
-  const std::string behind = catch_up_.Look(sight);
+  std::string behind = catch_up_.Look(sight);
+  if (behind.empty()) behind = LookAtOtherRegions(sight);
   if (!behind.empty()) verdict_ = LawReport::Broken("not-caught-up", behind);
   for (ClusterSight::Store& store : sight.stores) store.behind |= IsBehindElsewhere(store.id);
   // Members that come and go while a client is away leave it with nobody to ask: its operator has to tell it.
@@ -54,6 +56,11 @@ void LivenessWatch::Look() {
   for (const auto& [client, asks] : asking_) {
     if (asks->WaitedUntil() > asks->runtime.clock.FreshNow() - kBetweenLooks) {
       availability_.OnWaits(client, sight.now);
+    }
+  }
+  for (const auto& [client, connections] : pinned_) {
+    for (const StoreId store : connections()) {
+      if (!Serves(store, client.node)) availability_.OnWaits(client, sight.now);
     }
   }
   const std::string silent = availability_.Look(sight, ails);
@@ -87,6 +94,26 @@ ClusterSight LivenessWatch::Sight() const {
   return sight;
 }
 
+std::string LivenessWatch::LookAtOtherRegions(ClusterSight sight) {
+  const ClusterOracle& oracle = cluster_.oracle();
+  const uint64_t installs = oracle.installs();
+  for (const RegionId region : cluster_.Regions()) {
+    if (region == kFirstRegion) continue;
+    sight.electorate = oracle.ElectorateOf(region);
+    sight.leader = oracle.LeaderOf(region);
+    sight.committed = cluster_.Committed(region);
+    sight.other_installs = installs - oracle.InstallsOf(region);
+    for (ClusterSight::Store& store : sight.stores) {
+      const auto standing = oracle.StandingOf(store.id, region).value_or(ClusterOracle::Standing());
+      store.leads = standing.leads;
+      store.applied = standing.applied;
+    }
+    const std::string behind = other_regions_.try_emplace(region, catch_up_patience_).first->second.Look(sight);
+    if (!behind.empty()) return "region " + ToString(region) + ": " + behind;
+  }
+  return "";
+}
+
 bool LivenessWatch::IsBehindElsewhere(StoreId store) {
   bool behind = false;
   for (const RegionId region : cluster_.Regions()) {
@@ -111,6 +138,15 @@ std::string_view LivenessWatch::Ails(StoreId store) const {
   if (disk.reads_fail()) return "its disk could not be read";
   if (world_.HasDelayedJob(node)) return "a job of its disk was late";
   return Busy(node) ? "busy" : "";
+}
+
+bool LivenessWatch::Serves(StoreId store, NodeId client) const {
+  const auto connected = [&](NodeId other) { return HearingOf(NodeIdOf(store), other) == Hearing::kWell; };
+  const auto no_obstacle = [&](StoreId other) {
+    return other == store || !Ails(other).empty() || connected(NodeIdOf(other));
+  };
+  return Ails(store).empty() && connected(client) &&
+         std::all_of(cluster_.stores().begin(), cluster_.stores().end(), no_obstacle);
 }
 
 bool LivenessWatch::Busy(NodeId node) const {

@@ -1,7 +1,9 @@
 #pragma once
 
+#include <functional>
 #include <map>
 #include <utility>
+#include <vector>
 
 #include "faults/cluster/sim_cluster.h"
 #include "faults/invariants/availability_law.h"
@@ -25,12 +27,17 @@ class LivenessWatch {
     availability_.OnAsked(client, world_.Now());
     if (asks != nullptr) asking_.insert_or_assign(client, asks);
   }
+  /// Names the stores that a client cannot leave during its present operation. The cluster owes it an answer only while
+  /// these are well and connected.
+  using Connections = std::function<std::vector<StoreId>()>;
+  void Pin(const AvailabilityLaw::Client& client, Connections connections) { pinned_[client] = std::move(connections); }
   void OnAnswered(const AvailabilityLaw::Client& client, bool succeeded) {
     availability_.OnAnswered(client, succeeded, world_.Now());
   }
   void OnLeft(const AvailabilityLaw::Client& client) {
     availability_.OnLeft(client);
     asking_.erase(client);
+    pinned_.erase(client);
   }
 
   /// The first law that was broken: "unavailable", of the kinds "no-leader" and "clients", or "not-caught-up".
@@ -38,10 +45,14 @@ class LivenessWatch {
 
  private:
   ClusterSight Sight() const;
+  /// Holds each region but the first to CatchUpLaw. `sight` is that of the first. Empty while it holds.
+  std::string LookAtOtherRegions(ClusterSight sight);
   /// Whether the store has yet to get what was committed a while ago in some region other than the first, be it all of
   /// it: it is a member, and no help.
   bool IsBehindElsewhere(StoreId store);
   std::string_view Ails(StoreId store) const;
+  /// The store is well, and connected to the client and to every store that is.
+  bool Serves(StoreId store, NodeId client) const;
   Hearing HearingOf(NodeId a, NodeId b) const;
   /// It will do nothing for a while, though it is not paused.
   bool Busy(NodeId node) const;
@@ -49,7 +60,9 @@ class LivenessWatch {
   SimCluster& cluster_;
   sim::World& world_;
   AvailabilityLaw availability_;
+  Duration catch_up_patience_;
   CatchUpLaw catch_up_;
+  std::map<RegionId, CatchUpLaw> other_regions_;
   /// What a replica shall apply next, and when that was committed.
   struct Goal {
     LogIndex index;
@@ -57,6 +70,7 @@ class LivenessWatch {
   };
   std::map<std::pair<StoreId, RegionId>, Goal> goals_;
   std::map<AvailabilityLaw::Client, const WorkloadClient*> asking_;
+  std::map<AvailabilityLaw::Client, Connections> pinned_;
   Duration next_look_{};
   LawReport verdict_;
 };

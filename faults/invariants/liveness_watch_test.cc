@@ -69,6 +69,16 @@ TEST_CASE("LivenessWatch: who writes to two stores of three is served, and whoev
     CHECK(run.watch.verdict().law == "unavailable");
     CHECK(run.watch.verdict().kind == "clients");
   }
+  SUBCASE("a client cannot leave the store that it is connected to") {
+    const AvailabilityLaw::Client client{SimCluster::ClientNode(0), 3};
+    run.world.PauseFor(NodeIdOf(follower), seconds(20));
+    run.watch.Pin(client, [follower] { return std::vector{follower}; });
+    run.watch.OnAsked(client);
+    run.Run(seconds(20));
+    CHECK(run.watch.verdict().words == "");
+    run.Run(seconds(20));
+    CHECK(run.watch.verdict().law == "unavailable");
+  }
   SUBCASE("a client waits in vain while two are away") {
     run.TakeAway(follower);
     run.TakeAway(leader);

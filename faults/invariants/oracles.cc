@@ -5,7 +5,9 @@
 #include <algorithm>
 #include <set>
 
+#include "faults/invariants/log_durability.h"
 #include "raft/core/raft.h"
+#include "sim/world.h"
 
 namespace orrery::faults {
 
@@ -18,8 +20,17 @@ class ClusterOracle::Eyes final : public StoreObserver {
     oracle_.OnApplied(store_, {region, index}, term, entry_hash);
     if (led_.contains(region)) oracle_.read_law_.OnLeaderApplied(region, index);
   }
-  void OnSnapshotInstalled(RegionId region, PeerId, LogIndex index, Term) override {
+  void OnSnapshotInstalled(RegionId region, PeerId, LogIndex index, Term term) override {
     replicas_[region].applied = index;
+    ++oracle_.installs_[region];
+    const auto known = oracle_.entries_.find({region, index});
+    if (known == oracle_.entries_.end() || known->second.term == term) return;
+    oracle_.Break(
+        "state-machine-safety",
+        fmt::format(
+            "region {} index {}: store {} installed a snapshot of term {}, store {} applied an entry of term {}",
+            region.value(), index.value(), store_.value(), term.value(), known->second.first_seen.value(),
+            known->second.term.value()));
   }
   void OnSnapshotSending(RegionId region, StoreId to) override {
     oracle_.Note(Moment::kSend, store_, region);
@@ -40,6 +51,7 @@ class ClusterOracle::Eyes final : public StoreObserver {
   void OnSnapshotTaken(RegionId, uint64_t chunks) override { chunks_taken = chunks; }
   void OnLeader(RegionId region, PeerId peer, Term term) override { oracle_.OnLeader(store_, region, peer, term); }
   void OnStarted(RegionId region, const raft::RaftView& view) override {
+    if (durability) durability->OnStarted(region, view);
     oracle_.raft_laws_.OnStarted(store_, region, view);
   }
   void OnLease(RegionId region, PeerId peer, Term term, Instant until) override {
@@ -62,6 +74,9 @@ class ClusterOracle::Eyes final : public StoreObserver {
   }
   void OnView(RegionId region, const raft::RaftView& view, const raft::ConfState& conf) override {
     oracle_.raft_laws_.OnView(store_, region, view, conf);
+    if (const std::string words = durability ? durability->OnView(region, view) : ""; !words.empty()) {
+      oracle_.Break("durable-on-disk", fmt::format("store {}, {}", store_.value(), words));
+    }
     if (may_not_run) oracle_.OnDamagedRan(store_);
     if (view.role == raft::Role::kLeader) {
       led_.insert(region);
@@ -94,6 +109,13 @@ class ClusterOracle::Eyes final : public StoreObserver {
     return std::any_of(led_.begin(), led_.end(), [](RegionId region) { return region != kFirstRegion; });
   }
 
+  /// What was known of replicas went with the disk.
+  void OnDiskLost() {
+    replicas_.clear();
+    led_.clear();
+  }
+
+  std::optional<LogDurability> durability;
   uint64_t chunks_taken = 0;
   bool may_not_run = false;
 
@@ -124,6 +146,14 @@ class ClusterOracle::Eyes final : public StoreObserver {
   std::set<RegionId> led_;  ///< Regions whose leader is here, as far as it knows.
 };
 
+RaftLaws::Clocks ClocksOf(const sim::World& world) {
+  return [&world](StoreId store) -> std::optional<RaftLaws::Moment> {
+    const std::optional<Instant> clock = world.ClockOf(NodeIdOf(store));
+    if (!clock) return std::nullopt;
+    return RaftLaws::Moment{.clock = *clock, .life = world.BootCount(NodeIdOf(store))};
+  };
+}
+
 std::string_view DivergenceKind(const StateHash& state, const StateHash& leading) {
   if (state.pairs < leading.pairs) return "fewer-pairs";
   if (state.pairs > leading.pairs) return "more-pairs";
@@ -145,6 +175,39 @@ StoreObserver* ClusterOracle::ObserverOf(StoreId store) {
   std::unique_ptr<Eyes>& eyes = eyes_[store];
   if (eyes == nullptr) eyes = std::make_unique<Eyes>(*this, store);
   return eyes.get();
+}
+
+void ClusterOracle::WatchDisk(StoreId store, const sim::SimDisk& disk) {
+  ObserverOf(store);
+  eyes_.at(store)->durability.emplace(disk);
+}
+
+void ClusterOracle::OnDiskLost(StoreId store) {
+  raft_laws_.OnDiskLost(store);
+  region_laws_.OnDown(store);
+  ObserverOf(store);
+  eyes_.at(store)->OnDiskLost();
+}
+
+uint64_t ClusterOracle::InstallsOf(RegionId region) const {
+  const auto found = installs_.find(region);
+  return found == installs_.end() ? 0 : found->second;
+}
+
+uint64_t ClusterOracle::installs() const {
+  uint64_t all = 0;
+  for (const auto& [region, count] : installs_) all += count;
+  return all;
+}
+
+size_t ClusterOracle::EntriesOf(RegionId region) const {
+  const auto of_region = [region](const auto& entry) { return entry.first.first == region; };
+  return static_cast<size_t>(std::count_if(entries_.begin(), entries_.end(), of_region));
+}
+
+PeerId ClusterOracle::LeadingPeerOf(RegionId region) const {
+  const auto found = led_.find(region);
+  return found == led_.end() ? PeerId() : found->second.peer;
 }
 
 ClusterOracle::Seen ClusterOracle::SnapshotsSinceHealing() const {
@@ -221,7 +284,7 @@ void ClusterOracle::OnLeader(StoreId store, RegionId region, PeerId peer, Term t
     Break("election-safety", fmt::format("region {}: peers {} and {} both lead in term {}", region.value(),
                                          known->second.value(), peer.value(), term.value()));
   }
-  if (Led& led = led_[region]; term >= led.term) led = {.term = term, .leader = store};
+  if (Led& led = led_[region]; term >= led.term) led = {.term = term, .leader = store, .peer = peer};
   if (region == kFirstRegion && term >= highest_term_) {
     highest_term_ = term;
     if (leader_.valid() && leader_ != store) deposed_ = leader_;
@@ -251,6 +314,7 @@ void ClusterOracle::OnApplied(StoreId store, Place place, Term term, uint64_t ha
 }
 
 void ClusterOracle::OnStateHash(StoreId store, Place place, const StateHash& state) {
+  ++hashes_;
   const auto [known, first] = states_.emplace(place, std::pair(state, store));
   const auto& [other, other_store] = known->second;
   if (first || other.hash == state.hash) return;

@@ -18,11 +18,19 @@
 #include "runtime/base/time.h"
 #include "workloads/workload.h"
 
+namespace orrery::sim {
+class SimDisk;
+class World;
+}  // namespace orrery::sim
+
 namespace orrery::faults {
 
 /// How a replica's state differs from another's, the leader's if it is one of the two: "fewer-pairs", "more-pairs",
 /// "pairs" (as many, but others), or "beside-data" (sessions or membership).
 std::string_view DivergenceKind(const StateHash& state, const StateHash& leading);
+
+/// The clocks of the stores of `world`, which outlives them.
+RaftLaws::Clocks ClocksOf(const sim::World& world);
 
 /// Sees all replicas at once and says when they contradict each other: what no single store can know. Remembers
 /// the first contradiction. Facts outlive crashes: what was once applied anywhere holds for ever.
@@ -33,7 +41,7 @@ std::string_view DivergenceKind(const StateHash& state, const StateHash& leading
 ///   damaged-replica-ran   a store whose log has damage that its check can see does not open it
 ///   read-sees-acknowledged  the answer to a read shows all that was acknowledged before it came (ReadLaw)
 ///
-/// and what RaftLaws and RegionLaws list. Where a function names no region, the first one is meant.
+/// and what RaftLaws, RegionLaws and LogDurability list. Where a function names no region, the first one is meant.
 class ClusterOracle {
  public:
   /// `clocks` answers for every store; it outlives the oracle.
@@ -47,7 +55,9 @@ class ClusterOracle {
   void ForbidToRun(StoreId store, bool forbidden);
 
   /// The store's disk is a new, empty one.
-  void OnDiskLost(StoreId store) { raft_laws_.OnDiskLost(store); }
+  void OnDiskLost(StoreId store);
+  /// Holds what the store's replicas call durable to its disk, which outlives the run (LogDurability).
+  void WatchDisk(StoreId store, const sim::SimDisk& disk);
 
   /// The first contradiction is what counts, whoever saw it.
   void Break(std::string law, std::string words, std::string kind = "");
@@ -65,7 +75,7 @@ class ClusterOracle {
     RegionId region;
   };
   /// The operator has carried out the first of two changes of members, and is about to ask for the second.
-  void OnBetweenChanges() { Note(Moment::kBetween, leader_, kFirstRegion); }
+  void OnBetweenChanges(RegionId region = kFirstRegion) { Note(Moment::kBetween, LeaderOf(region), region); }
   const Seen& SeenOf(Moment moment) const { return seen_[static_cast<size_t>(moment)]; }
   /// Where any of these moments last came, of those that concern one region.
   RegionId latest_region() const { return latest_region_; }
@@ -88,6 +98,15 @@ class ClusterOracle {
   std::optional<Standing> StandingOf(StoreId store, RegionId region = kFirstRegion) const;
   /// It leads some region other than the first, as it believes.
   bool LeadsOthers(StoreId store) const;
+  /// How many snapshots of this region, and of all, were installed anywhere.
+  uint64_t InstallsOf(RegionId region) const;
+  uint64_t installs() const;
+  /// How many entries of the region's log have taken effect anywhere.
+  size_t EntriesOf(RegionId region) const;
+  /// The peer that won the region's latest election; invalid before the first.
+  PeerId LeadingPeerOf(RegionId region) const;
+  /// How often a replica has hashed its state.
+  uint64_t hashes() const { return hashes_; }
   /// How many chunks the store has taken of the snapshot that it is, or was last, being sent.
   uint64_t ChunksTakenBy(StoreId store) const;
   /// The newest that any replica counts by; empty before there is one.
@@ -121,7 +140,8 @@ class ClusterOracle {
   StoreId leader_;
   StoreId deposed_;
   std::array<Seen, kMomentCount> seen_;
-  RegionId latest_region_;
+  RegionId latest_region_ = kFirstRegion;
+  std::map<RegionId, uint64_t> installs_;
   std::map<std::pair<StoreId, RegionId>, uint64_t> snapshots_since_healing_;
   Term highest_term_;
   struct Voters {
@@ -132,8 +152,10 @@ class ClusterOracle {
   struct Led {
     Term term;
     StoreId leader;
+    PeerId peer;
   };
   std::map<RegionId, Led> led_;
+  uint64_t hashes_ = 0;
   LawReport verdict_;
   RaftLaws::Clocks clocks_;
   RaftLaws raft_laws_;

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "api/region.h"
 #include "raft/core/quorum_laws.h"
 
 namespace orrery::faults {
@@ -39,6 +40,9 @@ const RaftLaws::PeerFacts* RaftLaws::Group::Find(PeerId peer) const {
 void RaftLaws::OnStarted(StoreId store, RegionId region, const raft::RaftView& view) {
   PeerFacts& peer = groups_[region].Of(view.id);
   const bool new_disk = new_disks_.erase(store) > 0;
+  const bool only_split_off =
+      region.value() >= kFirstFreeId && peer.persisted <= raft::kBootstrapIndex && !peer.promised;
+  if (only_split_off && !new_disk) peer = PeerFacts{.id = view.id};
   CheckTermKept(peer, region, view, new_disk);
   const bool installed = peer.installing_first > LogIndex() && view.first_index == peer.installing_first;
   if (view.last_index < peer.persisted && !installed) {
@@ -87,6 +91,7 @@ void RaftLaws::CountVotes(Group& group, PeerFacts& peer, const raft::RaftView& v
     const Cast& cast = peer.cast.front();
     peer.durable_term = cast.term;
     peer.durable_vote = cast.vote;
+    peer.promised |= cast.term > raft::kBootstrapTerm;
     if (cast.vote.valid()) group.ballots[cast.term].push_back(Ballot{.voter = view.id, .candidate = cast.vote});
   }
 }

@@ -77,6 +77,9 @@ class RaftLaws {
     /// Terms and votes that are not durable yet, in the order in which they were taken. The Ready that was to carry one
     /// may carry a later one instead, which vouches for it, too: the peer never votes in the earlier term again.
     std::deque<Cast> cast;
+    /// It has durably entered a later term than it was founded in. The state that a split founds a replica with is
+    /// written without a sync and promises nothing: it follows from an entry that the parent has committed.
+    bool promised = false;
     LogIndex persisted;
     /// Where the log begins that a snapshot being installed leaves; zero if none is. A store that ends between the two
     /// finds, when it is back, the old log or that one: the install may have been decided without anybody having heard.

@@ -1,5 +1,6 @@
 // Each law names itself when it is broken, and lets what is right pass.
 #include "faults/invariants/raft_laws.h"
+#include "api/region.h"
 
 #include <doctest/doctest.h>
 
@@ -309,6 +310,30 @@ TEST_CASE("RaftLaws: nobody reads by a lease while somebody leads a later term")
   CHECK(story.broken.empty());
   story.laws.OnLeaseRead(kRegion, PeerId(1), Term(5), LogIndex(10));
   CHECK(story.broken == "lease-exclusive");
+}
+
+TEST_CASE("RaftLaws: a split's child may lose its founding state until it has promised something") {
+  Story story;
+  RegionId region(kFirstFreeId);
+  std::string expected;
+  RaftView last = Story::View(2, 1, 0, 1, 1);
+  SUBCASE("nothing was promised") {}
+  SUBCASE("it has voted") {
+    last = Story::View(2, 2, 1, 1, 1);
+    expected = "durable-vote-kept";
+  }
+  SUBCASE("it has stored an entry") {
+    last = Story::View(2, 1, 0, 2, 1);
+    expected = "durable-vote-kept";
+  }
+  SUBCASE("it is no child, and was founded with a sync") {
+    region = kFirstRawRegion;
+    expected = "durable-vote-kept";
+  }
+  story.laws.OnStarted(StoreId(2), region, Story::View(2, 1, 0, 1, 1));
+  story.laws.OnView(StoreId(2), region, last, story.conf);
+  story.laws.OnStarted(StoreId(2), region, Story::View(2, 0, 0, 0, 0));
+  CHECK(story.broken == expected);
 }
 
 }  // namespace

@@ -16,7 +16,11 @@ bool IsNewer(const RegionEpoch& a, const RegionEpoch& b) {
 }  // namespace
 
 void RegionLaws::OnRegion(StoreId store, const Region& region, PeerId peer) {
-  if (region.id == kPdRegion) return;  // It has no keys.
+  if (region.id == kPdRegion) {  // It has no keys.
+    const bool newer = driver_group_.members.empty() || IsNewer(region.epoch, driver_group_.epoch);
+    if (newer && !region.members.empty()) driver_group_ = region;
+    return;
+  }
   CheckEpoch(store, region, peer);
   CheckStore(store, region);
   held_[store][region.id] = Held{.peer = peer, .region = region};

@@ -40,6 +40,8 @@ class RegionLaws {
 
   /// The newest that any replica has applied, by id; without the placement driver's group.
   const std::map<RegionId, Region>& regions() const { return newest_; }
+  /// The placement driver's group, likewise; without members if there is none.
+  const Region& driver_group() const { return driver_group_; }
   /// How many replicas the store has, without the placement driver's.
   size_t ReplicasOn(StoreId store) const;
   /// Empty if the newest regions cover every key once, and each of their members holds exactly that. Else the first
@@ -67,6 +69,7 @@ class RegionLaws {
   Break break_;
   std::map<StoreId, std::map<RegionId, Held>> held_;
   std::map<RegionId, Region> newest_;
+  Region driver_group_;
   std::map<std::pair<RegionId, uint64_t>, Range> ranges_;  ///< By version; every one that there ever was.
   std::map<std::pair<RegionId, uint64_t>, std::vector<RegionMember>> members_;  ///< By conf_version.
 };

@@ -16,8 +16,8 @@ void Recording::Begin(const RunPlan& plan) {
   capsule_.choices = plan.choices;
   // Taken apart, so that a new field that is not recorded does not compile. Clients are counted by the workloads,
   // which also say whether some of them speak Redis' protocol.
-  const auto& [stores, spares, clients, clients_together, placement, redis, tikv_clients, lying_fsync, slow_founder,
-               slow_founder_factor, options] = plan.shape;
+  const auto& [stores, spares, clients, clients_together, placement, redis, tikv_clients, driver, lying_fsync,
+               slow_founder, slow_founder_factor, options] = plan.shape;
   static_cast<void>(clients);
   static_cast<void>(redis);
   capsule_.cluster = {.stores = stores,
@@ -25,6 +25,7 @@ void Recording::Begin(const RunPlan& plan) {
                       .clients_together = clients_together,
                       .placement = placement,
                       .tikv_clients = tikv_clients,
+                      .driver = driver,
                       .lying_fsync = lying_fsync,
                       .slow_founder = slow_founder,
                       .slow_founder_factor = slow_founder_factor,

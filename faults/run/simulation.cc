@@ -133,6 +133,7 @@ class Simulation {
         },
         plan_.safety);
     if (!Expect(outcome, "safety") || Broken()) return;
+    probes_during_faults_ = world_.ProbeHits();
     nemesis_.Stop();
     executor_.StopAndHeal();
     cluster_.OnHealed();
@@ -194,6 +195,13 @@ class Simulation {
     WorkloadClient client = ClientOf(node, client_index, random_.Split("client").Split(client_index));
     const std::string name = fmt::format("{}{}/client{}", workload.name(), workload_index, client_index);
     const std::unique_ptr<OperationFeed> feed = MakeFeed(workload_index, client_index);
+    if (workload.name() == RedisWorkload::kName) {
+      watch_.Pin(self, [this, &redis = static_cast<RedisWorkload&>(workload), client_index] {
+        std::vector<StoreId> stores;
+        for (const size_t position : redis.ConnectionsOf(client_index)) stores.push_back(cluster_.stores()[position]);
+        return stores;
+      });
+    }
     Clock& clock = node.runtime().clock;
     const Instant began = clock.Now();
     while (const std::optional<OperationEntry> entry = feed->Next(clock.Now() - began)) {
@@ -251,27 +259,40 @@ class Simulation {
   }
 
   /// Where a store more than a region needs is there, some runs drain one: it ends empty. In any case regions come to
-  /// cover all keys, each held by its members and nobody else.
+  /// cover all keys, each held by as many members as it shall have and by nobody else.
   bool Drain() {
     if (!plan_.shape.placement) return true;
     Random draw = random_.Split("drain");
     StoreId drained;
     if (plan_.shape.spares > 0 && draw.Chance(kDrainShare)) {
       drained = cluster_.stores()[draw.Below(cluster_.stores().size())];
+      if (!cluster_.MayLeave(drained)) drained = StoreId();
+    }
+    if (drained.valid()) {
       executor_.regions().DrainForGood(drained);
       // Somebody restarts it meanwhile, as people do with what they want to replace.
       const Duration soon(draw.Between(Duration(seconds(1)).count(), Duration(seconds(15)).count()));
       world_.Schedule(world_.Now() + soon, "maintenance", [this, drained] { world_.RequestStop(NodeIdOf(drained)); });
     }
     const RegionLaws& laws = cluster_.oracle().region_laws();
-    const auto done = [&] { return laws.Gap().empty() && (!drained.valid() || laws.ReplicasOn(drained) == 0); };
+    const auto emptied = [&] { return !drained.valid() || laws.ReplicasOn(drained) == 0; };
+    const auto done = [&] { return emptied() && cluster_.Misplaced().empty() && laws.Gap().empty(); };
+    // A late copy of a request may have left a store draining that the regions need.
+    if (!drained.valid() && !done()) executor_.regions().DrainForGood(StoreId());
     const RunOutcome outcome = world_.RunUntil([&] { return Broken() || done(); }, kPlacementPatience);
     if (Broken()) return false;
     if (outcome != RunOutcome::kTimeLimit) return Progressed(outcome, "drain", "regions do not come to rest");
-    Fail({ExitCode::kLiveness, "regions-unsettled", laws.Gap().empty() ? "drained-store" : "map",
-          fmt::format("{:.0f} s after the last write store {}, which was to be drained, holds {} replicas; {}\n{}",
-                      static_cast<double>(kPlacementPatience.count()) / 1e9, drained.value(), laws.ReplicasOn(drained),
-                      laws.Gap(), world_.Describe())});
+    const auto fail = [&](std::string symptom, const std::string& words) {
+      Fail({ExitCode::kLiveness, "regions-unsettled", std::move(symptom),
+            fmt::format("{} s after the last write: {}\n{}", kPlacementPatience / seconds(1), words,
+                        world_.Describe())});
+    };
+    if (!laws.Gap().empty()) fail("map", laws.Gap());
+    if (!emptied()) {
+      fail("drained-store", fmt::format("store {}, which was to be drained, holds {} replicas", drained.value(),
+                                        laws.ReplicasOn(drained)));
+    }
+    fail("replicas", cluster_.Misplaced());
     return false;
   }
 
@@ -412,6 +433,7 @@ class Simulation {
     report.plans = tally.begun;
     report.left_out = tally.left_out;
     report.probes = world_.ProbeHits();
+    report.probes_during_faults = probes_during_faults_.value_or(report.probes);
   }
 
   void FillReport() {
@@ -461,6 +483,7 @@ class Simulation {
   SteadyWriter writer_;
   bool stop_clients_ = false;
   uint32_t running_clients_ = 0;
+  std::optional<std::map<std::string, uint64_t>> probes_during_faults_;
   std::optional<Failure> failure_;
   SimulationReport report_;
 };

@@ -80,6 +80,7 @@ struct SimulationReport {
   std::map<std::string, uint64_t> plans;     ///< What the plan began, by name of the kind.
   std::map<std::string, uint64_t> left_out;  ///< What the budget forbade.
   std::map<std::string, uint64_t> probes;
+  std::map<std::string, uint64_t> probes_during_faults;  ///< Those of them that were hit before the healing.
   std::vector<StaleEntry> stale;  ///< Replays: faults of the capsule that did not happen, latencies that were not used.
 
   /// One JSON object on one line.

@@ -30,7 +30,8 @@ std::string SimulationReport::ToJson() const {
                          {"faults", faults},
                          {"plans", plans},
                          {"left_out", left_out},
-                         {"probes", probes}};
+                         {"probes", probes},
+                         {"probes_during_faults", probes_during_faults}};
   for (const WorkloadReport& workload : workloads) {
     json["workloads"].push_back({{"name", workload.name},
                                  {"law", workload.law.law},

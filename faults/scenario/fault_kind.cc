@@ -59,13 +59,18 @@ const std::vector<FaultInfo>& AllFaults() {
       {FaultKind::kChangeReplicas, "change_replicas",
        "a region gets a member more, or loses one, and the placement driver was not asked"},
       {FaultKind::kDrainStore, "drain_store", "the operator has a store drained, and thinks better of it"},
+      {FaultKind::kHalveRegion, "halve_region", "the operator splits a region in the middle of its rows"},
+      {FaultKind::kCompactRegion, "compact_region", "the operator makes every replica of a region compact its log"},
+      {FaultKind::kReaddReplica, "readd_replica", "the operator removes a replica and adds one on the same store"},
+      {FaultKind::kRemoveStore, "remove_store", "the operator drains a store, removes it and switches it off"},
+      {FaultKind::kLostStore, "lost_store", "a machine fails and never comes back"},
   };
   return kAll;
 }
 
 FaultFamily FamilyOf(FaultKind kind) {
   if (kind <= FaultKind::kStranger) return FaultFamily::kNetwork;
-  if (kind <= FaultKind::kGracefulRestart) return FaultFamily::kProcess;
+  if (kind <= FaultKind::kGracefulRestart || kind == FaultKind::kLostStore) return FaultFamily::kProcess;
   if (kind <= FaultKind::kDirectorySyncError) return FaultFamily::kDisk;
   return kind <= FaultKind::kClockDrift ? FaultFamily::kClock : FaultFamily::kOperator;
 }
@@ -127,11 +132,17 @@ FaultLimits LimitsOf(FaultKind kind) {
     case FaultKind::kTransferLeader:
     case FaultKind::kReaddStore: return {.lasts = false, .members_min = 2};
     case FaultKind::kReplaceStore: return {.lasts = false, .spares_min = 1};
+    case FaultKind::kHalveRegion:
+    case FaultKind::kCompactRegion:
     case FaultKind::kSplitRegion: return {.lasts = false, .aims = false, .placement = true};
     case FaultKind::kTransferRegion: return {.lasts = false, .aims = false, .members_min = 2, .placement = true};
     case FaultKind::kMoveReplica: return {.lasts = false, .aims = false, .spares_min = 1, .placement = true};
+    case FaultKind::kReaddReplica:
     case FaultKind::kChangeReplicas: return {.lasts = false, .aims = false, .members_min = 3, .placement = true};
     case FaultKind::kDrainStore: return {.spares_min = 1, .placement = true};
+    case FaultKind::kRemoveStore:
+      return {.lasts = false, .aims = false, .members_min = 3, .spares_min = 1, .placement = true};
+    case FaultKind::kLostStore: return {.lasts = false, .members_min = 3, .stores_min = 4, .placement = true};
   }
   ORRERY_UNREACHABLE("a fault of no kind");
 }

@@ -62,6 +62,11 @@ enum class FaultKind : uint8_t {
   kMoveReplica,
   kChangeReplicas,
   kDrainStore,
+  kHalveRegion,
+  kCompactRegion,
+  kReaddReplica,
+  kRemoveStore,
+  kLostStore,
 };
 
 /// The parts of the list above.
@@ -80,8 +85,12 @@ enum class Moment : uint8_t {
   kBetween,   ///< The operator's first of two changes of members has been carried out, the second not; there is the
               ///< leader.
   kDestroy,   ///< A store gives up a replica; that it did is not durable yet, and the rows are still there.
+  kSplit,     ///< A store has applied a split, which is not durable yet.
+  kPrewrite,  ///< A leader has applied a prewrite and has not replied.
+  kCommit,    ///< A leader has committed some keys of a transaction and has not replied.
+  kCollect,   ///< A leader begins to remove old versions from a region.
 };
-constexpr size_t kMomentCount = 9;
+constexpr size_t kMomentCount = 13;
 
 /// Whom a fault hits that hits one store.
 enum class Aim : uint8_t {

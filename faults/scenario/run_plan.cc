@@ -63,10 +63,38 @@ bool NeedsRedis(const std::vector<WorkloadPlan>& workloads) {
 }
 
 /// Every subset of the dimensions comes as often as any other.
-void DrawDimensions(const Random& random, std::vector<FaultPlan>& faults) {
-  std::erase_if(faults, [&](const FaultPlan& plan) {
-    return !plan.dimension.empty() && random.Split(plan.dimension).Chance(0.5);
-  });
+bool HasDimension(const Random& random, const std::string& dimension) {
+  return dimension.empty() || !random.Split(dimension).Chance(0.5);
+}
+
+void DrawDimensions(const Random& random, RunPlan& plan) {
+  std::erase_if(plan.faults, [&](const FaultPlan& fault) { return !HasDimension(random, fault.dimension); });
+  if (plan.workloads.empty()) return;
+  const auto drawn = [&](const WorkloadPlan& workload) { return HasDimension(random, workload.dimension); };
+  std::string kept;
+  if (std::none_of(plan.workloads.begin(), plan.workloads.end(), drawn)) {
+    kept = plan.workloads[random.Split("only workloads").Below(plan.workloads.size())].dimension;
+  }
+  std::erase_if(plan.workloads, [&](const WorkloadPlan& each) { return !drawn(each) && each.dimension != kept; });
+}
+
+template <class Value>
+Value OneOf(Random random, std::initializer_list<Value> values) {
+  return *(values.begin() + random.Below(values.size()));
+}
+
+/// Times so short that old versions go, and stores are given up, while faults last.
+PlacementShape DrawPlacement(const Random& random, const Scenario& scenario) {
+  PlacementShape shape;
+  if (!scenario.placement) return shape;
+  if (scenario.other_replicas)
+    shape.replicas = OneOf<uint32_t>(random.Split("replicas"), {1, 2, 3, 3, 3, 3, 3, 4, 5, 5});
+  if (!scenario.random_knobs) return shape;
+  shape.versions_kept = seconds(OneOf(random.Split("retention"), {2, 3, 5, 12}));
+  shape.silent_after = seconds(OneOf(random.Split("silent"), {5, 5, 8, 20}));
+  const Duration later = seconds(OneOf(random.Split("down"), {0, 2, 10, 1800}));
+  shape.down_after = shape.silent_after + later;
+  return shape;
 }
 
 }  // namespace
@@ -92,17 +120,20 @@ RunPlan DrawPlan(const Scenario& scenario, const sim::ChoiceOptions& choices) {
     const uint32_t fewer = std::min(plan.shape.stores, kUsualStores);
     for (FaultPlan& fault : plan.faults) fault.every = fault.every * kUsualStores / fewer;
   }
-  plan.shape.spares = scenario.spare_stores;
+  plan.shape.spares = static_cast<uint32_t>(
+      random.Split(own).Split("spares").Between(scenario.spare_stores_low, scenario.spare_stores));
+  const Random dimensions = random.Split(own).Split("dimensions");
+  DrawDimensions(dimensions, plan);
+  plan.shape.driver = DrawPlacement(random.Split(own).Split("placement"), scenario);
   plan.shape.placement = scenario.placement;
-  plan.shape.tikv_clients = scenario.tikv_clients;
+  plan.shape.tikv_clients = scenario.tikv_clients && HasDimension(dimensions, scenario.tikv_dimension);
   plan.shape.redis = NeedsRedis(plan.workloads);
   plan.shape.clients_together =
       scenario.random_knobs && random.Split(own).Split("clients together").Chance(kTogetherShare);
   plan.shape.lying_fsync = scenario.lying_fsync;
-  for (const WorkloadPlan& workload : scenario.workloads) plan.shape.clients += workload.options.clients;
+  for (const WorkloadPlan& workload : plan.workloads) plan.shape.clients += workload.options.clients;
   plan.shape.options = DrawStoreOptions(random.Split(own), scenario.random_knobs);
   Random cold = random.Split(own).Split("cold");
-  DrawDimensions(random.Split(own).Split("dimensions"), plan.faults);
   const bool draws_cold = scenario.random_knobs && cold.Chance(kColdShare);
   if (scenario.cold || draws_cold) MakeCold(cold, plan);
   if (scenario.random_knobs && !scenario.lying_fsync)  // A canary must die of its faults.
@@ -127,6 +158,7 @@ RunPlan PlanOf(const Capsule& capsule, const sim::ChoiceOptions& choices, std::s
   plan.shape.clients = capsule.client_count();
   plan.shape.placement = capsule.cluster.placement;
   plan.shape.tikv_clients = capsule.cluster.tikv_clients;
+  plan.shape.driver = capsule.cluster.driver;
   plan.shape.redis = NeedsRedis(plan.workloads);
   plan.shape.clients_together = capsule.cluster.clients_together;
   plan.shape.lying_fsync = capsule.cluster.lying_fsync;

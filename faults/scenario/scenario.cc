@@ -19,7 +19,7 @@ Status ReadCluster(TableReader& root, std::string_view file, Scenario& scenario)
   if (table == nullptr) return Status::Ok();
   TableReader reader(*table, file, "cluster.");
   std::tie(scenario.stores_low, scenario.stores_high) = reader.NumberRange<uint32_t>("stores", 3, 1, 9);
-  scenario.spare_stores = reader.Number<uint32_t>("spare_stores", scenario.spare_stores, 0, 3);
+  std::tie(scenario.spare_stores_low, scenario.spare_stores) = reader.NumberRange<uint32_t>("spare_stores", 0, 0, 3);
   scenario.random_knobs = reader.Flag("random_knobs", scenario.random_knobs);
   scenario.other_sizes = reader.Flag("other_sizes", scenario.other_sizes);
   scenario.cold = reader.Flag("cold", scenario.cold);
@@ -27,6 +27,14 @@ Status ReadCluster(TableReader& root, std::string_view file, Scenario& scenario)
   scenario.tikv_clients = reader.Flag("tikv_clients", scenario.tikv_clients);
   if (scenario.tikv_clients && !scenario.placement) {
     reader.Complain(*table, "tikv_clients", "TiKV's clients need cluster.placement");
+  }
+  scenario.tikv_dimension = reader.Text("tikv_dimension", "");
+  if (!scenario.tikv_dimension.empty() && !scenario.tikv_clients) {
+    reader.Complain(*table, "tikv_dimension", "has no effect without cluster.tikv_clients");
+  }
+  scenario.other_replicas = reader.Flag("other_replicas", scenario.other_replicas);
+  if (scenario.other_replicas && !scenario.placement) {
+    reader.Complain(*table, "other_replicas", "has no effect without cluster.placement");
   }
   scenario.lying_fsync = reader.Flag("lying_fsync", scenario.lying_fsync);
   return reader.Finish();
@@ -46,6 +54,7 @@ Status ReadWorkload(const toml::table& table, std::string_view file, Scenario& s
   TableReader reader(table, file, "workload.");
   WorkloadPlan plan;
   plan.name = reader.Text("name", "");
+  plan.dimension = reader.Text("dimension", "");
   plan.options.clients = reader.Number<uint32_t>("clients", plan.options.clients, 1, 100);
   plan.options.keys = reader.Number<uint32_t>("keys", plan.options.keys, 1, 10000);
   plan.options.value_bytes = reader.Number<uint32_t>("value_bytes", plan.options.value_bytes, 16, 1u << 20);
@@ -63,9 +72,11 @@ Status ReadWorkload(const toml::table& table, std::string_view file, Scenario& s
 }
 
 constexpr std::pair<std::string_view, Moment> kMoments[] = {
-    {"election", Moment::kElection}, {"change", Moment::kChange},   {"install", Moment::kInstall},
-    {"send", Moment::kSend},         {"receive", Moment::kReceive}, {"pin", Moment::kPin},
-    {"new_log", Moment::kNewLog},    {"between", Moment::kBetween}, {"destroy", Moment::kDestroy},
+    {"election", Moment::kElection}, {"change", Moment::kChange},     {"install", Moment::kInstall},
+    {"send", Moment::kSend},         {"receive", Moment::kReceive},   {"pin", Moment::kPin},
+    {"new_log", Moment::kNewLog},    {"between", Moment::kBetween},   {"destroy", Moment::kDestroy},
+    {"split", Moment::kSplit},       {"prewrite", Moment::kPrewrite}, {"commit", Moment::kCommit},
+    {"collect", Moment::kCollect},
 };
 constexpr std::pair<std::string_view, Aim> kAims[] = {{"usual", Aim::kUsual},
                                                       {"leader", Aim::kLeader},

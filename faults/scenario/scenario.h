@@ -26,6 +26,8 @@ struct WorkloadPlan {
   WorkloadOptions options;
   /// Pause of a client between two operations. Default 5 to 50 ms.
   SpanRange pause{milliseconds(5), milliseconds(50)};
+  /// As FaultPlan's. A run keeps at least one dimension that has workloads.
+  std::string dimension = {};
 };
 
 /// One kind of fault, again and again.
@@ -50,11 +52,16 @@ constexpr std::array<uint32_t, 3> kOtherSizes = {1, 2, 4};
 struct Scenario {
   std::string name;  ///< Of the file, without its ending.
   std::string title;
-  uint32_t stores_low = 3;                ///< 1 to 9.
-  uint32_t stores_high = 3;               ///< Drawn per seed.
-  bool other_sizes = false;               ///< Some runs have one of kOtherSizes instead.
-  bool placement = false;                 ///< The placement driver founds, splits and places regions (ClusterShape).
-  bool tikv_clients = false;              ///< Clients speak TiKV's protocol. Needs `placement`.
+  uint32_t stores_low = 3;    ///< 1 to 9.
+  uint32_t stores_high = 3;   ///< Drawn per seed.
+  bool other_sizes = false;   ///< Some runs have one of kOtherSizes instead.
+  bool placement = false;     ///< The placement driver founds, splits and places regions (ClusterShape).
+  bool tikv_clients = false;  ///< Clients speak TiKV's protocol. Needs `placement`.
+  /// With `tikv_clients`: only the runs that have this dimension speak it. Empty: all do.
+  std::string tikv_dimension;
+  /// Some runs with `placement` have 1, 2, 4 or 5 replicas of each region instead of 3.
+  bool other_replicas = false;
+  uint32_t spare_stores_low = 0;          ///< Spare stores are drawn per seed from this up to `spare_stores`.
   uint32_t spare_stores = 0;              ///< Started new, not yet members. 0 to 3.
   Duration safety = seconds(60);          ///< How long faults and workloads run. 0 to 1 day.
   Duration liveness_limit = seconds(60);  ///< After healing, everything must have succeeded by then.

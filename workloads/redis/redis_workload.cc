@@ -86,6 +86,7 @@ void RedisWorkload::Run(WorkloadClient& client, const Operation& operation) {
   // Nobody can ask again what became of one of Redis' commands, and a client asks the store that it has chosen: neither
   // its unknown outcomes nor its silences say that something is wrong.
   WorkloadClient visitor = client;
+  connections_.erase(client.index);
   const bool patient = client.index % 3 == 2;
   const Deadline deadline =
       Deadline::After(client.runtime.clock.Now(), options().operation_timeout * (patient ? 3 : 1));
@@ -119,9 +120,10 @@ Result<RedisVisit> RedisWorkload::Visit(const WorkloadClient& client, const Oper
                                         Deadline deadline) const {
   Status last;
   for (size_t i = 0; i < addresses_.size(); ++i) {
-    const std::string& address = addresses_[(operation.ordinal + client.index + i) % addresses_.size()];
+    const size_t chosen = (operation.ordinal + client.index + i) % addresses_.size();
     const Deadline patience = deadline.Earlier(Deadline::After(client.runtime.clock.Now(), kConnectPatience));
-    Result<RedisVisit> visit = RedisVisit::Open(client.runtime, address, patience);
+    Result<RedisVisit> visit = RedisVisit::Open(client.runtime, addresses_[chosen], patience);
+    if (visit.ok()) connections_[client.index].insert(chosen);
     if (visit.ok()) return visit;
     last = visit.status();
   }

@@ -47,6 +47,12 @@ class RedisWorkload final : public RecordingWorkload {
 
   /// Where stores serve Redis' clients. Call it before anything runs. Requires: at least one.
   void ServedAt(std::vector<std::string> addresses) { addresses_ = std::move(addresses); }
+  /// The addresses, by their positions in ServedAt, that the client's latest operation is connected to. A client cannot
+  /// take a command that it has sent to another store.
+  std::set<size_t> ConnectionsOf(uint32_t client) const {
+    const auto found = connections_.find(client);
+    return found == connections_.end() ? std::set<size_t>() : found->second;
+  }
 
   std::string_view name() const override { return kName; }
   std::string_view law() const override { return kLaw; }
@@ -84,6 +90,7 @@ class RedisWorkload final : public RecordingWorkload {
   Status FinishShelf(RedisVisit& visit, uint64_t number, Deadline deadline);
 
   std::vector<std::string> addresses_;
+  mutable std::map<uint32_t, std::set<size_t>> connections_;  ///< For observers only.
   LockLaw locks_;
   QueueLaw queues_;
   BoardLaw boards_;

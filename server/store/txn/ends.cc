@@ -1,3 +1,4 @@
+#include "runtime/base/probe.h"
 #include "runtime/clock.h"
 #include "runtime/runtime.h"
 #include "server/store/region_error.h"
@@ -36,6 +37,7 @@ Status TxnService::Commit(Call& call, const kvrpcpb::CommitRequest& request, kvr
                                .commit = Timestamp(request.commit_version())};
   ORRERY_ASSIGN_OR_RETURN(const txn::CommitAnswer answer, commands_.Commit(call.region(), terms, rows, call.deadline));
   if (answer.refusal) *response.mutable_error() = ToProto(*answer.refusal, call.keys);
+  if (!answer.refusal) ORRERY_PROBE(runtime_.probes, "server.txn.committed");
   response.set_commit_version(answer.commit.value());
   return Status::Ok();
 }

@@ -1,0 +1,46 @@
+#include "faults/invariants/log_durability.h"
+
+#include <fmt/core.h>
+
+namespace orrery::faults {
+
+void LogDurability::OnStarted(RegionId region, const raft::RaftView& view) {
+  replicas_[region] = Replica{.last_index = view.last_index, .term_ready = view.term_ready};
+}
+
+std::string LogDurability::OnView(RegionId region, const raft::RaftView& view) {
+  if (view.installing) {  // A snapshot becomes durable as tables.
+    OnStarted(region, view);
+    return "";
+  }
+  Replica& replica = replicas_[region];
+  if (view.last_index > replica.last_index) replica.entries.push_back({replica.last_index.Next(), disk_.EndOfLogs()});
+  if (view.term_ready > replica.term_ready) replica.votes.push_back({view.term_ready, disk_.EndOfLogs()});
+  replica.last_index = view.last_index;
+  replica.term_ready = view.term_ready;
+  const bool entries = Confirm(replica.entries, view.persisted);
+  const bool votes = Confirm(replica.votes, view.persisted_ready);
+  if (entries && votes) return "";
+  return fmt::format("region {}: peer {} calls {} durable, but nothing that was written since then has been synced",
+                     region.value(), view.id.value(),
+                     entries ? fmt::format("its vote in term {}", view.term.value())
+                             : fmt::format("entry {}", view.persisted.value()));
+}
+
+template <class Number>
+bool LogDurability::Confirm(std::deque<Mark<Number>>& marks, Number durable) const {
+  std::optional<sim::SimDisk::LogEnd> end;
+  for (; !marks.empty() && marks.front().number <= durable; marks.pop_front()) end = marks.front().end;
+  return !end || IsDurableBeyond(*end);
+}
+
+/// The next write went into the same log, or opened a later one.
+bool LogDurability::IsDurableBeyond(sim::SimDisk::LogEnd end) const {
+  if (!disk_.LosableBefore({.logs = end.logs, .bytes = end.bytes + 1})) return true;
+  for (uint64_t logs = end.logs + 1; logs <= disk_.EndOfLogs().logs; ++logs) {
+    if (!disk_.LosableBefore({.logs = logs, .bytes = 1})) return true;
+  }
+  return false;
+}
+
+}  // namespace orrery::faults

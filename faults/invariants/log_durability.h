@@ -1,0 +1,51 @@
+#pragma once
+
+#include <deque>
+#include <map>
+#include <optional>
+#include <string>
+
+#include "raft/core/raft.h"
+#include "sim/disk/sim_disk.h"
+
+namespace orrery::faults {
+
+/// Holds what the replicas of one store call durable to the store's simulated disk, whichever way the writes took.
+/// RaftLaws counts quorums by these reports. Changes nothing.
+///
+///   durable-on-disk  when a replica calls an entry or a vote durable, the engine's log would survive a power loss up
+///                    to some point behind where it ended when the replica took that entry or vote
+class LogDurability {
+ public:
+  /// `disk` outlives it.
+  explicit LogDurability(const sim::SimDisk& disk) : disk_(disk) {}
+
+  /// A replica starts from what the store has kept.
+  void OnStarted(RegionId region, const raft::RaftView& view);
+  /// After every step of a replica. Empty while the invariant holds, else what is wrong.
+  std::string OnView(RegionId region, const raft::RaftView& view);
+
+ private:
+  /// Where the engine's log ended before something could be written to it.
+  template <class Number>
+  struct Mark {
+    Number number;
+    sim::SimDisk::LogEnd end;
+  };
+  struct Replica {
+    LogIndex last_index;
+    raft::ReadyNumber term_ready;
+    std::deque<Mark<LogIndex>> entries;
+    std::deque<Mark<raft::ReadyNumber>> votes;
+  };
+
+  /// Drops the marks up to `durable`. False if the disk does not bear out the last of them.
+  template <class Number>
+  bool Confirm(std::deque<Mark<Number>>& marks, Number durable) const;
+  bool IsDurableBeyond(sim::SimDisk::LogEnd end) const;
+
+  const sim::SimDisk& disk_;
+  std::map<RegionId, Replica> replicas_;
+};
+
+}  // namespace orrery::faults

@@ -1,0 +1,20 @@
+#pragma once
+
+#include <cstdint>
+
+#include "runtime/base/time.h"
+
+namespace orrery::faults {
+
+/// How the placement driver of a simulated cluster is configured. Capsules that name none of it were recorded with the
+/// defaults.
+struct PlacementShape {
+  uint32_t replicas = 3;                 ///< 1 to 9; never more than the founding stores count.
+  Duration versions_kept = seconds(12);  ///< The retention. 1 s to 1 h.
+  Duration silent_after = seconds(20);   ///< As PlacementConfig's. 5 s to 1 h.
+  Duration down_after = minutes(30);     ///< At least `silent_after`, at most 1 h.
+
+  bool operator==(const PlacementShape&) const = default;
+};
+
+}  // namespace orrery::faults

@@ -1,0 +1,40 @@
+#include "faults/scenario/run_plan.h"
+
+#include <doctest/doctest.h>
+
+#include <set>
+
+namespace orrery::faults {
+namespace {
+
+TEST_CASE("RunPlan: the seeds of everything draw every size, replica count, protocol, workload and fault") {
+  const Result<Scenario> scenario = LoadScenario("everything", "workloads/scenarios");
+  REQUIRE_MESSAGE(scenario.ok(), scenario.status().ToString());
+  std::set<uint32_t> stores;
+  std::set<uint32_t> replicas;
+  std::set<Duration> retentions;
+  std::set<bool> grpc;
+  std::set<std::string_view> missing;
+  for (const WorkloadInfo& workload : AllWorkloads()) missing.insert(workload.name);
+  for (const FaultInfo& fault : AllFaults()) missing.insert(fault.name);
+  for (uint64_t seed = 1; seed <= 300; ++seed) {
+    const RunPlan plan = DrawPlan(*scenario, {.seed = seed});
+    REQUIRE_FALSE(plan.workloads.empty());
+    stores.insert(plan.shape.stores + plan.shape.spares);
+    replicas.insert(plan.shape.replicas());
+    retentions.insert(plan.shape.driver.versions_kept);
+    grpc.insert(plan.shape.tikv_clients);
+    for (const WorkloadPlan& workload : plan.workloads) missing.erase(workload.name);
+    for (const FaultPlan& fault : plan.faults) missing.erase(FaultName(fault.kind));
+  }
+  CHECK(stores == std::set<uint32_t>{1, 2, 3, 4, 5, 6, 7});
+  CHECK(replicas == std::set<uint32_t>{1, 2, 3, 4, 5});
+  CHECK(retentions.size() > 2);
+  CHECK(grpc.size() == 2);
+  // These two change the members of a cluster without a placement driver; remove_store and readd_replica stand for
+  // them.
+  CHECK(missing == std::set<std::string_view>{"readd_store", "replace_store"});
+}
+
+}  // namespace
+}  // namespace orrery::faults
