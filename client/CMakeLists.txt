@@ -1,7 +1,7 @@
 orrery_library(orrery_client
   SOURCES
     admin_client.cc kv_client.cc kv_data.cc options.cc pd_client.cc region_cache.cc region_error.cc region_finder.cc
-    router.cc transaction.cc txn/acquire.cc txn/clear_locks.cc txn/commit.cc txn/compute.cc txn/failure.cc txn/lock_resolver.cc
+    request_sender.cc router.cc transaction.cc txn/acquire.cc txn/clear_locks.cc txn/commit.cc txn/compute.cc txn/failure.cc txn/lock_resolver.cc
     txn/region_caller.cc txn/snapshot.cc
     await_serving.cc manual_transaction.cc write_op.cc
   LIBRARIES orrery_region_proto orrery_api orrery_kv_api orrery_pd_api orrery_rpc orrery_fiber orrery_runtime)
@@ -12,3 +12,23 @@ orrery_library(orrery_client_testing
 orrery_test(orrery_client_test
   SOURCES kv_client_test.cc region_cache_test.cc region_error_test.cc router_test.cc transaction_test.cc
   LIBRARIES orrery_sim_rocks_hooks orrery_client_testing orrery_sim)
+
+# Everything that a program gets by linking the client, for link_test.cc to judge.
+set(pending orrery_client)
+set(client_libraries "")
+while(pending)
+  list(POP_FRONT pending library)
+  string(REGEX REPLACE "^\\$<LINK_ONLY:(.*)>$" "\\1" library "${library}")
+  if(NOT library IN_LIST client_libraries)
+    list(APPEND client_libraries ${library})
+    if(TARGET ${library})
+      get_target_property(next ${library} INTERFACE_LINK_LIBRARIES)
+      if(next)
+        list(APPEND pending ${next})
+      endif()
+    endif()
+  endif()
+endwhile()
+list(JOIN client_libraries " " client_libraries)
+orrery_test(orrery_client_link_test SOURCES link_test.cc LIBRARIES "$<LINK_LIBRARY:WHOLE_ARCHIVE,orrery_client>")
+target_compile_definitions(orrery_client_link_test PRIVATE ORRERY_CLIENT_LIBRARIES="${client_libraries}")

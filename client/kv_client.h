@@ -13,6 +13,7 @@
 #include "client/options.h"
 #include "client/region_error.h"
 #include "client/region_finder.h"
+#include "client/request_sender.h"
 #include "client/session.h"
 #include "client/write_op.h"
 #include "runtime/base/function_ref.h"
@@ -97,41 +98,11 @@ class KvClient {
   Result<std::vector<KnownRegion>> Regions(Bytes begin, Bytes end, Deadline deadline);
 
   /// For the first region, and where nobody is known yet.
-  Router& router() { return regions_.router(); }
+  Router& router() { return sender_.regions().router(); }
 
  private:
-  /// What became of a request that was sent until somebody answered or the time was over.
-  struct Outcome {
-    Status status;
-    Bytes payload;
-    size_t timeouts = 0;         ///< Attempts that ran out of time.
-    bool maybe_applied = false;  ///< Some attempt may have had its effect without our knowing.
-    /// A store refused some attempt, but the network may deliver that again, to a store that has become the leader.
-    bool may_be_copied = false;
-    /// The same, but it was refused because the region had changed. If the keys have come to lie in several regions
-    /// since, no copy has an effect any more: regions only become smaller.
-    bool may_fit_again = false;
+  using Outcome = SendOutcome;
 
-    bool may_have_effect() const { return maybe_applied || may_be_copied || may_fit_again; }
-  };
-  enum class Next : uint8_t { kDone, kAskAtOnce, kAskLater };
-  /// The request to send to a region; nullopt if it does not fit that region.
-  using RequestFor = FunctionRef<std::optional<Bytes>(const Region&)>;
-  /// One kind of request.
-  struct Question {
-    RpcMethod method;
-    /// Typed answers carry refusals of their own: finds it in one. Without it they come as errors of the RPC.
-    std::optional<FunctionRef<std::optional<RegionRefusal>(const Bytes& payload)>> refusal_in = {};
-    Duration patience = {};  ///< For how long one store may take; 0: as the options say.
-  };
-
-  Next Attempt(Router& router, const Question& question, const Bytes& request, Deadline deadline, Outcome& outcome);
-  bool GaveUp(Outcome& outcome, Deadline deadline);
-  void Pause(Backoff& backoff, Deadline deadline);
-  Backoff NewBackoff();
-  Outcome AskLeader(KvMethod method, const Bytes& request, Deadline deadline);
-  Outcome AskRegion(const KeyPlace& place, const Question& question, RequestFor request_for, Deadline deadline);
-  Result<std::shared_ptr<RegionCache::Route>> Locate(const Bytes& row_key, Deadline deadline);
   Result<std::shared_ptr<Session>> AwaitRoom(const Bytes& row_key, Deadline deadline);
 
   // kv_data.cc: the raw methods of a store.
@@ -165,13 +136,10 @@ class KvClient {
                      Deadline deadline);
 
   Runtime& runtime_;
-  RpcClient& rpc_;
   Random random_;  ///< Of this client alone: others in the process must not come to the same sessions.
-  ClientOptions options_;
-  RegionFinder regions_;
+  RequestSender sender_;
   std::shared_ptr<Session> session_;  ///< Writes under way keep the one they began with.
   WaitQueue room_{"session window"};  ///< Writes that wait for an earlier one's answer.
-  uint64_t operations_ = 0;
   uint64_t sessions_ = 0;
 };
 

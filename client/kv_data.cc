@@ -137,14 +137,13 @@ KvClient::Outcome KvClient::Ask(const KeyPlace& place, StoreMethod method, Reque
     if (error.empty()) return std::nullopt;
     return RegionRefusal{.status = Status(StatusCode::kInvalidArgument, std::move(error)), .detail = {}};
   };
-  return AskRegion(
-      place, Question{.method = method, .refusal_in = refusal_in, .patience = patience},
-      [&](const Region& region) -> std::optional<Bytes> {
-        if (!fits(region)) return std::nullopt;
-        Address(region, *request.mutable_context());
-        return request.SerializeAsString();
-      },
-      deadline);
+  const auto encode = [&](const RequestSender::Attempt& to) -> std::optional<Bytes> {
+    if (!fits(to.region)) return std::nullopt;
+    Address(to.region, *request.mutable_context());
+    return request.SerializeAsString();
+  };
+  return sender_.SendToPlace(
+      place, {.method = method, .encode = encode, .refusal_in = refusal_in, .patience = patience}, deadline);
 }
 
 template <class Request, class Response>
@@ -184,7 +183,8 @@ Result<std::vector<std::optional<Bytes>>> KvClient::BatchGet(const std::vector<B
   }
   std::vector<std::optional<Bytes>> values(keys.size());
   while (!left.empty()) {
-    ORRERY_ASSIGN_OR_RETURN(const std::shared_ptr<RegionCache::Route> route, Locate(rows[left.front()], deadline));
+    ORRERY_ASSIGN_OR_RETURN(const std::shared_ptr<RegionCache::Route> route,
+                            sender_.Locate(KeyPlace{.row_key = rows[left.front()]}, deadline));
     kvrpcpb::RawBatchGetRequest request;
     std::vector<size_t> piece;
     std::vector<size_t> rest;
@@ -302,6 +302,9 @@ Status KvClient::WriteRows(const std::vector<Bytes>& rows, StoreMethod method, R
 
 Status KvClient::EndOfWrite(const std::shared_ptr<Session>& session, const Outcome& outcome) {
   if (outcome.status.ok()) return Status::Ok();
+  if (outcome.may_be_copied && !outcome.maybe_applied && outcome.status.code() == StatusCode::kUnknownOutcome) {
+    ORRERY_PROBE(runtime_.probes, "client.refusal_may_be_copied");
+  }
   if (outcome.status.code() == StatusCode::kNotFound) {
     // The region has forgotten the session or the number, and with it what a copy of this write may have done.
     ORRERY_PROBE(runtime_.probes, "client.session_expired");
@@ -425,9 +428,11 @@ Result<WriteResponse> KvClient::Apply(WriteOp op, Deadline deadline) {
 }
 
 LogIndex KvClient::AppliedIndexAt(const Bytes& row_key, Deadline deadline) {
-  const Outcome outcome = AskRegion(
-      KeyPlace{.row_key = row_key}, Question{.method = KvMethod::kMembers},
-      [](const Region& region) { return std::optional(Encode(ChecksumRequest{.region = region.id})); }, deadline);
+  const auto encode = [](const RequestSender::Attempt& to) {
+    return std::optional(Encode(ChecksumRequest{.region = to.region.id}));
+  };
+  const Outcome outcome =
+      sender_.SendToPlace(KeyPlace{.row_key = row_key}, {.method = KvMethod::kMembers, .encode = encode}, deadline);
   if (!outcome.status.ok()) return LogIndex();
   return Decode<MembersResponse>(outcome.payload).value_or(MembersResponse()).applied;
 }
@@ -475,7 +480,8 @@ Status KvClient::WritePortion(std::vector<BatchRow> rows, StoreMethod method, ui
   ORRERY_ASSIGN_OR_RETURN(const std::shared_ptr<Session> session, AwaitRoom(rows.front().row_key, deadline));
   const NumberGuard guard(session, room_);
   while (!rows.empty()) {
-    ORRERY_ASSIGN_OR_RETURN(const std::shared_ptr<RegionCache::Route> route, Locate(rows.front().row_key, deadline));
+    ORRERY_ASSIGN_OR_RETURN(const std::shared_ptr<RegionCache::Route> route,
+                            sender_.Locate(KeyPlace{.row_key = rows.front().row_key}, deadline));
     const auto behind = std::stable_partition(rows.begin(), rows.end(),
                                               [&](const BatchRow& row) { return route->region.Contains(row.row_key); });
     std::vector<BatchRow> rest(std::make_move_iterator(behind), std::make_move_iterator(rows.end()));

@@ -6,7 +6,6 @@
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/long_work.h"
-#include "runtime/fiber/scheduler.h"
 #include "runtime/fiber/task_group.h"
 #include "runtime/network.h"
 #include "runtime/rpc/rpc_client.h"
@@ -17,10 +16,6 @@ namespace {
 
 constexpr Keyspace kKeyspace;
 constexpr size_t kRoutesSearchedPerUnit = 64;
-
-Status TimedOut(const Status& last) {
-  return Status(StatusCode::kTimeout, "deadline passed" + (last.ok() ? "" : "; last answer " + last.ToString()));
-}
 
 void Name(const Region& region, const RegionMember& member, kvrpcpb::Context& context) {
   context.set_region_id(region.id.value());
@@ -46,51 +41,12 @@ std::optional<Bytes> UserKeyAt(const Bytes& border) {
 RegionCaller::RegionCaller(Runtime& runtime, RpcClient& rpc, ClientOptions options)
     : runtime_(runtime),
       rpc_(rpc),
-      random_(runtime.random.Split("region-caller").Split(rpc.NextUser())),
-      options_(std::move(options)),
-      regions_(runtime, rpc, options_.stores, options_.attempt_timeout, options_.attempt_timeout_max) {
-  ORRERY_ASSERT(options_.Validate().ok());
-}
-
-Backoff RegionCaller::NewBackoff() {
-  return Backoff(options_.backoff_min, options_.backoff_max, random_.Split("backoff").Split(++operations_));
-}
-
-void RegionCaller::Pause(Backoff& backoff, Deadline deadline) {
-  runtime_.scheduler.SleepUntil(deadline.Earlier(Deadline::After(runtime_.clock.Now(), backoff.Next())).at());
-}
-
-Result<RegionCaller::Route> RegionCaller::Locate(const KeyPlace& place, Deadline deadline) {
-  Backoff backoff = NewBackoff();
-  Status found;
-  while (true) {
-    if (Route route = regions_.known().Find(place)) return route;
-    if (deadline.PassedAt(runtime_.clock.Now())) return TimedOut(found);
-    found = regions_.Find(place, deadline);
-    if (!found.ok()) Pause(backoff, deadline);
-  }
-}
-
-RegionCaller::Next RegionCaller::React(RegionCache::Route& route, StoreId target, const RegionRefusal& refusal) {
-  switch (refusal.status.code()) {
-    case StatusCode::kNotLeader:
-      route.router.Reject(target, refusal.detail);
-      return route.router.Target() == refusal.detail.leader_store ? Next::kAskAtOnce : Next::kAskLater;
-    case StatusCode::kEpochNotMatch: regions_.known().Learn(refusal.detail.regions); return Next::kMoved;
-    case StatusCode::kNotMember:
-    case StatusCode::kWrongTarget:
-      // Whoever had told of this region may know no better now.
-      regions_.AskAnother();
-      return Next::kMoved;
-    case StatusCode::kBusy: route.router.Delay(target); return Next::kAskLater;
-    default: return Next::kAskLater;
-  }
-}
+      sender_(runtime, rpc, std::move(options), runtime.random.Split("region-caller").Split(rpc.NextUser())) {}
 
 /// True: a copy of this request has left, or will.
 bool RegionCaller::Repeat(StoreId target, StoreMethod method, const Bytes& request) {
   const auto send = [this](StoreId to, StoreMethod what, const Bytes& bytes) {
-    const Deadline deadline = Deadline::After(runtime_.clock.Now(), options_.attempt_timeout);
+    const Deadline deadline = Deadline::After(runtime_.clock.Now(), patience());
     rpc_.CallThen(Endpoint{NodeIdOf(to)}, what, bytes, deadline, [](const RpcReply&) {});
   };
   // Legal: the network may deliver whatever was sent again, soon or late.
@@ -102,57 +58,34 @@ bool RegionCaller::Repeat(StoreId target, StoreMethod method, const Bytes& reque
   return true;
 }
 
-Status RegionCaller::AskLeader(const Call& call, const Route& route, Deadline deadline, bool* maybe_done) {
-  Backoff backoff = NewBackoff();
-  Status last;
-  size_t silences = 0;
-  size_t timeouts = 0;
-  while (!deadline.PassedAt(runtime_.clock.Now())) {
-    const StoreId target = route->router.Target();
-    const RegionMember* member = route->region.MemberOn(target);
-    Next next = Next::kMoved;
-    if (member != nullptr) {
-      Name(route->region, *member, call.context);
-      const Duration timeout = options_.AttemptTimeout(timeouts, call.request.ByteSizeLong());
-      const Deadline attempt = deadline.Earlier(Deadline::After(runtime_.clock.Now(), timeout));
-      const Bytes request = call.request.SerializeAsString();
-      // The copy counts also where the request itself does not get out of this process.
-      if (Repeat(target, call.method, request) && maybe_done != nullptr) *maybe_done = true;
-      const RpcReply reply = rpc_.CallForReply(Endpoint{NodeIdOf(target)}, call.method, request, attempt);
-      last = reply.status;
-      if (attempt.PassedAt(runtime_.clock.Now())) ++timeouts;
-      if (last.ok()) {
-        if (!call.response.ParseFromString(reply.payload)) {
-          return Status(StatusCode::kCorruption, "store " + ToString(target) + " sent a malformed answer");
-        }
-        const errorpb::Error* error = call.region_error();
-        if (error == nullptr) {
-          route->router.Confirm(target);
-          if (maybe_done != nullptr) *maybe_done = false;
-          return Status::Ok();
-        }
-        const RegionRefusal refusal = RefusalOf(*error);
-        last = refusal.status;
-        if (last.code() == StatusCode::kTooLarge) return last;
-        next = React(*route, target, refusal);
-      } else {
-        if (!IsRetryable(last.code()) && last.code() != StatusCode::kUnknownOutcome) return last;
-        last.code() == StatusCode::kBusy ? route->router.Delay(target) : route->router.Reject(target, std::nullopt);
-        // All members may have been replaced since. Another store than the one that had told of them may know.
-        next = ++silences >= 2 * route->region.members.size() ? Next::kMoved : Next::kAskLater;
-        if (next == Next::kMoved) regions_.AskAnother();
-      }
-      call.context.set_is_retry_request(true);
-      // A store refused it, but the network may deliver a copy of it later, to one that leads by then.
-      if (maybe_done != nullptr && (reply.answered || last.code() == StatusCode::kUnknownOutcome)) *maybe_done = true;
+Status RegionCaller::Send(const Call& call, const Route& route, Deadline deadline, bool* maybe_done) {
+  StoreId asked;
+  bool copied = false;
+  const auto encode = [&](const RequestSender::Attempt& to) -> std::optional<Bytes> {
+    const RegionMember* member = to.region.MemberOn(to.store);
+    if (member == nullptr) return std::nullopt;
+    asked = to.store;
+    Name(to.region, *member, call.context);
+    if (to.is_retry) call.context.set_is_retry_request(true);
+    Bytes request = call.request.SerializeAsString();
+    // The copy counts also where the request itself does not get out of this process.
+    copied |= Repeat(to.store, call.method, request);
+    return request;
+  };
+  const auto refusal_in = [&](const Bytes& payload) -> std::optional<RegionRefusal> {
+    if (!call.response.ParseFromString(payload)) {
+      return RegionRefusal{
+          .status = Status(StatusCode::kCorruption, "store " + ToString(asked) + " sent a malformed answer")};
     }
-    if (next == Next::kMoved) {
-      if (regions_.known().Find(KeyPlace{.row_key = route->region.begin}) == route) regions_.known().Forget(*route);
-      return Status(StatusCode::kEpochNotMatch, ToString(route->region) + " is another one now");
-    }
-    if (next == Next::kAskLater) Pause(backoff, deadline);
-  }
-  return TimedOut(last);
+    const errorpb::Error* error = call.region_error();
+    return error == nullptr ? std::nullopt : std::optional(RefusalOf(*error));
+  };
+  const SendOutcome outcome = sender_.SendToRegion(
+      route, {.method = call.method, .encode = encode, .refusal_in = refusal_in, .retry_forgotten = true}, deadline);
+  // The caller may send the same message again.
+  if (outcome.failures > 0) call.context.set_is_retry_request(true);
+  if (maybe_done != nullptr) *maybe_done = !outcome.status.ok() && (*maybe_done || copied || outcome.may_have_effect());
+  return ReadStatus(outcome.status);  // An unknown outcome is reported through `maybe_done`.
 }
 
 /// Moves the keys into the pieces.
@@ -216,7 +149,7 @@ Status RegionCaller::ForEachRegion(std::vector<Bytes> keys, AskPiece ask, Deadli
     if (!failed.ok()) return failed;
     if (keys.empty()) break;
     ORRERY_PROBE(runtime_.probes, "client.txn.cut_anew");
-    if (deadline.PassedAt(runtime_.clock.Now())) return TimedOut(Status::Ok());
+    if (deadline.PassedAt(runtime_.clock.Now())) return DeadlinePassed(Status::Ok());
     Pause(backoff, deadline);
   }
   return Status::Ok();

@@ -12,6 +12,7 @@
 #include "client/options.h"
 #include "client/region_error.h"
 #include "client/region_finder.h"
+#include "client/request_sender.h"
 #include "runtime/base/function_ref.h"
 #include "runtime/base/random.h"
 
@@ -33,7 +34,7 @@ class RegionCaller {
   RegionCaller(Runtime& runtime, RpcClient& rpc, ClientOptions options);
 
   /// The region that holds a place. kTimeout.
-  Result<Route> Locate(const KeyPlace& place, Deadline deadline);
+  Result<Route> Locate(const KeyPlace& place, Deadline deadline) { return sender_.Locate(place, deadline); }
 
   /// Asks the leader of a region until it has answered something else than where to go. Fills in the request's context,
   /// but for what the caller set. kEpochNotMatch: the region is another one now, cut the request anew; kTimeout; others
@@ -42,12 +43,12 @@ class RegionCaller {
   Status Ask(const Route& route, StoreMethod method, Request& request, Response& response, Deadline deadline,
              bool* maybe_done = nullptr) {
     const auto region_error = [&response] { return response.has_region_error() ? &response.region_error() : nullptr; };
-    return AskLeader({.method = method,
-                      .request = request,
-                      .context = *request.mutable_context(),
-                      .response = response,
-                      .region_error = region_error},
-                     route, deadline, maybe_done);
+    return Send({.method = method,
+                 .request = request,
+                 .context = *request.mutable_context(),
+                 .response = response,
+                 .region_error = region_error},
+                route, deadline, maybe_done);
   }
 
   /// Asks about the keys of one region.
@@ -58,15 +59,14 @@ class RegionCaller {
   /// `keyspace` only routes: `ask` names it in its requests.
   Status ForEachRegion(std::vector<Bytes> keys, AskPiece ask, Deadline deadline, Keyspace keyspace = {});
 
-  Backoff NewBackoff();
-  void Pause(Backoff& backoff, Deadline deadline);
+  Backoff NewBackoff() { return sender_.NewBackoff(); }
+  void Pause(Backoff& backoff, Deadline deadline) { sender_.Pause(backoff, deadline); }
 
   Runtime& runtime() { return runtime_; }
   /// How long one store is given to answer.
-  Duration patience() const { return options_.attempt_timeout; }
+  Duration patience() const { return sender_.options().attempt_timeout; }
 
  private:
-  enum class Next : uint8_t { kAskAtOnce, kAskLater, kMoved };
   struct Call {
     StoreMethod method;
     google::protobuf::MessageLite& request;
@@ -82,16 +82,12 @@ class RegionCaller {
 
   /// Sends a request once more, or an old one again.
   bool Repeat(StoreId target, StoreMethod method, const Bytes& request);
-  Status AskLeader(const Call& call, const Route& route, Deadline deadline, bool* maybe_done);
-  Next React(RegionCache::Route& route, StoreId target, const RegionRefusal& refusal);
+  Status Send(const Call& call, const Route& route, Deadline deadline, bool* maybe_done);
   Result<std::vector<Piece>> Cut(std::vector<Bytes>& keys, Keyspace keyspace, Deadline deadline);
 
   Runtime& runtime_;
   RpcClient& rpc_;
-  Random random_;
-  ClientOptions options_;
-  RegionFinder regions_;
-  uint64_t operations_ = 0;
+  RequestSender sender_;
   struct {
     StoreId target;
     StoreMethod method = StoreMethod::kKvGet;

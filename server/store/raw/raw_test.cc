@@ -210,6 +210,33 @@ TEST_CASE("Raw: a deletion of a range that is repeated later deletes nothing tha
   CHECK(cluster.Get("a") == "2");
 }
 
+TEST_CASE("Raw: BatchScan returns one page per range, in the order of the requests, across regions") {
+  Cluster cluster;
+  REQUIRE(cluster.Initialise().ok());
+  for (const Bytes key : {"a", "b", "c", "x", "y"}) REQUIRE(cluster.Put(key, key + "!").ok());
+  SplitAt(cluster, "m");
+  cluster.Run([&](KvClient& kv, AdminClient&) {
+    const Deadline deadline = Deadline::After(cluster.Now(), seconds(30));
+    const Result<std::vector<ScanResponse>> pages = kv.BatchScan({{.start = "c", .end = "y"},
+                                                                  {.start = "a", .limit = 2},
+                                                                  {.start = "d", .end = "e"},
+                                                                  {.start = "c", .reverse = true, .keys_only = true}},
+                                                                 deadline);
+    REQUIRE(pages.ok());
+    REQUIRE(pages->size() == 4);
+    using Pairs = std::vector<KeyValue>;
+    CHECK(pages->at(0).pairs == Pairs{{"c", "c!"}, {"x", "x!"}});
+    CHECK_FALSE(pages->at(0).more);
+    CHECK(pages->at(1).pairs == Pairs{{"a", "a!"}, {"b", "b!"}});
+    CHECK(pages->at(1).more);
+    CHECK(pages->at(2).pairs.empty());
+    CHECK(pages->at(3).pairs == Pairs{{"y", ""}, {"x", ""}, {"c", ""}});
+
+    CHECK(kv.BatchScan({}, deadline).value().empty());
+    CHECK(kv.BatchScan({{.start = "a"}, {.start = "a", .limit = 0}}, deadline).code() == StatusCode::kInvalidArgument);
+  });
+}
+
 TEST_CASE("Raw: a value lives as long as it was told, is gone for everybody then, and leaves the disk") {
   Cluster cluster;
   REQUIRE(cluster.Initialise().ok());

@@ -1,0 +1,110 @@
+#pragma once
+
+#include <memory>
+#include <optional>
+
+#include "client/backoff.h"
+#include "client/options.h"
+#include "client/region_error.h"
+#include "client/region_finder.h"
+#include "runtime/base/function_ref.h"
+#include "runtime/base/random.h"
+#include "runtime/rpc/rpc_types.h"
+
+namespace orrery {
+
+class RpcClient;
+struct Runtime;
+
+/// The result of a request that was sent until a store settled it or the deadline passed.
+struct SendOutcome {
+  /// When the deadline passed: kUnknownOutcome if may_have_effect(), else kTimeout.
+  Status status;
+  Bytes payload;
+  size_t failures = 0;         ///< Attempts that did not settle the request.
+  size_t rpc_failures = 0;     ///< Those of them that failed as RPCs, without a typed response.
+  size_t timeouts = 0;         ///< Attempts that ran out of time.
+  bool maybe_applied = false;  ///< Some attempt may have taken effect unnoticed.
+  /// A store refused some attempt, but the network may deliver that again, to a store that has become the leader.
+  bool may_be_copied = false;
+  /// The same, but it was refused because the region had changed. If the keys have come to lie in several regions
+  /// since, no copy has an effect any more: regions only become smaller.
+  bool may_fit_again = false;
+
+  bool may_have_effect() const { return maybe_applied || may_be_copied || may_fit_again; }
+};
+
+/// The retry loop of the raw and the transactional client: finds a region's leader, backs off, evicts stale routes and
+/// tracks whether a failed request may have taken effect. Requests must be safe to deliver more than once. Many fibers
+/// may share one sender. Functions that take a deadline suspend.
+class RequestSender {
+ public:
+  using Route = std::shared_ptr<RegionCache::Route>;
+
+  /// Where one attempt goes.
+  struct Attempt {
+    const Region& region;
+    StoreId store;
+    bool is_retry;
+  };
+  /// Borrows its functions. They must not suspend.
+  struct Request {
+    RpcMethod method;
+    /// The bytes of one attempt; nullopt if the request does not fit that region.
+    FunctionRef<std::optional<Bytes>(const Attempt&)> encode;
+    /// Finds the refusal in a typed response. Without it, refusals come as errors of the RPC.
+    std::optional<FunctionRef<std::optional<RegionRefusal>(const Bytes& payload)>> refusal_in = {};
+    Duration patience = {};  ///< The least time for one attempt; 0: as the options say.
+    /// Whether it is sent again when a store has forgotten its outcome (kNotFound). Safe only without a write name.
+    bool retry_forgotten = false;
+  };
+
+  /// Requires: options.Validate().ok(). The references outlive the sender. Backoffs are drawn from `random`.
+  RequestSender(Runtime& runtime, RpcClient& rpc, ClientOptions options, Random random);
+
+  /// Sends to whichever region holds `place`, following splits and moves. kEpochNotMatch: the request does not fit it.
+  SendOutcome SendToPlace(const KeyPlace& place, const Request& request, Deadline deadline);
+  /// Sends a request that was cut for the region of `route`. kEpochNotMatch: the region has changed; cut it anew.
+  SendOutcome SendToRegion(const Route& route, const Request& request, Deadline deadline);
+  /// Sends to the leader of the first region, among the stores of the options and those that they name.
+  SendOutcome SendToFirstRegion(RpcMethod method, const Bytes& request, Deadline deadline);
+  /// The region that holds a place. kTimeout.
+  Result<Route> Locate(const KeyPlace& place, Deadline deadline);
+
+  Backoff NewBackoff();
+  /// Sleeps for the next step of `backoff`, at most until the deadline.
+  void Pause(Backoff& backoff, Deadline deadline);
+
+  RegionFinder& regions() { return regions_; }
+  const ClientOptions& options() const { return options_; }
+
+ private:
+  enum class Next : uint8_t { kDone, kRetryNow, kRetryLater };
+  /// An attempt that did not settle its request.
+  struct Failure {
+    StoreId store;
+    StatusCode code;
+    std::optional<ErrorDetail> detail;
+    bool in_response;  ///< The RPC succeeded, and its response holds a refusal.
+  };
+
+  SendOutcome Retry(FunctionRef<Next(SendOutcome&)> step, Deadline deadline);
+  std::optional<Failure> Call(Router& router, StoreId store, const Request& request, const Bytes& bytes,
+                              Deadline deadline, SendOutcome& outcome);
+  Next Redirect(Router& router, const Failure& failure);
+  Next TryPlace(const KeyPlace& place, const Request& request, Deadline deadline, SendOutcome& outcome);
+  Next TryRegion(const Route& route, const Request& request, Deadline deadline, SendOutcome& outcome);
+  Next LeaveRegion(const Route& route, SendOutcome& outcome);
+
+  Runtime& runtime_;
+  RpcClient& rpc_;
+  ClientOptions options_;
+  Random random_;
+  RegionFinder regions_;
+  uint64_t operations_ = 0;
+};
+
+/// kTimeout, naming the `last` error before the deadline, if there was one.
+Status DeadlinePassed(const Status& last);
+
+}  // namespace orrery
