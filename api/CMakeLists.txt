@@ -16,7 +16,7 @@ orrery_library(orrery_kv_api
   SCHEMAS kv.fbs
   LIBRARIES orrery_api)
 orrery_test(orrery_kv_api_test
-  SOURCES kv_api_test.cc
+  SOURCES kv_api_test.cc methods_test.cc
   LIBRARIES orrery_kv_api)
 orrery_fuzz_target(orrery_kv_api_fuzz SOURCE fuzz/kv_api_fuzz.cc LIBRARIES orrery_kv_api)
 

@@ -3,18 +3,9 @@
 namespace orrery {
 
 std::string KvMethodName(uint16_t method) {
-  switch (static_cast<KvMethod>(method)) {
-    case KvMethod::kRegions: return "Regions";
-    case KvMethod::kIdentify: return "Identify";
-    case KvMethod::kInitialise: return "Initialise";
-    case KvMethod::kMembers: return "Members";
-    case KvMethod::kChangeMembers: return "ChangeMembers";
-    case KvMethod::kTransferLeader: return "TransferLeader";
-    case KvMethod::kChecksum: return "Checksum";
-    case KvMethod::kStatus: return "Status";
-    case KvMethod::kCompactLog: return "CompactLog";
-    case KvMethod::kSplit: return "Split";
-  }
+  const MethodInfo* info = FindMethod(method);
+  const bool is_kv_method = method < static_cast<uint16_t>(PdMethod::kRegister);
+  if (info != nullptr && is_kv_method) return info->name;
   return "method " + std::to_string(method);
 }
 

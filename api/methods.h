@@ -1,6 +1,11 @@
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
+#include <iterator>
+#include <type_traits>
+
+#include "runtime/base/assert.h"
 
 /// Every method of the native RPC protocol. All share one number space, and the numbers travel on the wire: never
 /// renumber one, and never reuse one.
@@ -109,5 +114,111 @@ enum class StoreMethod : uint16_t {
   kGetLockWaitInfo = 308,
   kCoprocessor = 309,
 };
+
+template <class T>
+concept MethodEnum = std::is_enum_v<T> && std::is_same_v<std::underlying_type_t<T>, uint16_t>;
+
+/// What is known of a method, whichever service has it.
+struct MethodInfo {
+  constexpr MethodInfo(MethodEnum auto method, const char* method_name)
+      : number(static_cast<uint16_t>(method)), name(method_name) {}
+
+  uint16_t number;
+  const char* name;  ///< In logs, in metric labels and as the role of fibers: never change one.
+};
+
+/// One row for each method above, by number. A method cannot be registered without its row.
+inline constexpr MethodInfo kMethodTable[] = {
+    {KvMethod::kRegions, "Regions"},
+    {KvMethod::kIdentify, "Identify"},
+    {KvMethod::kInitialise, "Initialise"},
+    {KvMethod::kMembers, "Members"},
+    {KvMethod::kChangeMembers, "ChangeMembers"},
+    {KvMethod::kTransferLeader, "TransferLeader"},
+    {KvMethod::kChecksum, "Checksum"},
+    {KvMethod::kStatus, "Status"},
+    {KvMethod::kCompactLog, "CompactLog"},
+    {KvMethod::kSplit, "Split"},
+    {PdMethod::kRegister, "Register"},
+    {PdMethod::kStoreHeartbeat, "StoreHeartbeat"},
+    {PdMethod::kRegionHeartbeat, "RegionHeartbeat"},
+    {PdMethod::kTimestamps, "Timestamps"},
+    {PdMethod::kIds, "Ids"},
+    {PdMethod::kOverview, "Overview"},
+    {PdMethod::kDrainStore, "DrainStore"},
+    {PdMethod::kKeepStore, "KeepStore"},
+    {PdMethod::kRemoveStore, "RemoveStore"},
+    {PdMethod::kChangeRegion, "ChangeRegion"},
+    {PdAdminMethod::kCancel, "CancelOperator"},
+    {PdAdminMethod::kOperators, "Operators"},
+    {PdAdminMethod::kWhy, "Why"},
+    {PdAdminMethod::kShowStore, "ShowStore"},
+    {PdAdminMethod::kGc, "Gc"},
+    {PdAdminMethod::kServiceSafePoint, "ServiceSafePoint"},
+    {PdAdminMethod::kGcSafePoint, "GcSafePoint"},
+    {PdAdminMethod::kKeyspaces, "Keyspaces"},
+    {PdAdminMethod::kCreateKeyspace, "CreateKeyspace"},
+    {TxnDriverMethod::kWait, "Wait"},
+    {TxnDriverMethod::kGarbage, "Garbage"},
+    {TxnDriverMethod::kReportGcBlockers, "ReportGcBlockers"},
+    {TxnDriverMethod::kGcBlockers, "GcBlockers"},
+    {TrafficMethod::kReport, "Traffic"},
+    {TrafficMethod::kLimit, "LimitKey"},
+    {RedisMethod::kTell, "redis: tell"},
+    {StoreMethod::kRawGet, "RawGet"},
+    {StoreMethod::kRawBatchGet, "RawBatchGet"},
+    {StoreMethod::kRawPut, "RawPut"},
+    {StoreMethod::kRawBatchPut, "RawBatchPut"},
+    {StoreMethod::kRawDelete, "RawDelete"},
+    {StoreMethod::kRawBatchDelete, "RawBatchDelete"},
+    {StoreMethod::kRawScan, "RawScan"},
+    {StoreMethod::kRawBatchScan, "RawBatchScan"},
+    {StoreMethod::kRawDeleteRange, "RawDeleteRange"},
+    {StoreMethod::kRawGetKeyTtl, "RawGetKeyTTL"},
+    {StoreMethod::kRawCompareAndSwap, "RawCompareAndSwap"},
+    {StoreMethod::kRawChecksum, "RawChecksum"},
+    {StoreMethod::kRawMutate, "RawMutate"},
+    {StoreMethod::kKvGet, "KvGet"},
+    {StoreMethod::kKvBatchGet, "KvBatchGet"},
+    {StoreMethod::kKvScan, "KvScan"},
+    {StoreMethod::kKvPrewrite, "KvPrewrite"},
+    {StoreMethod::kKvCommit, "KvCommit"},
+    {StoreMethod::kKvCleanup, "KvCleanup"},
+    {StoreMethod::kKvBatchRollback, "KvBatchRollback"},
+    {StoreMethod::kKvCheckTxnStatus, "KvCheckTxnStatus"},
+    {StoreMethod::kKvCheckSecondaryLocks, "KvCheckSecondaryLocks"},
+    {StoreMethod::kKvResolveLock, "KvResolveLock"},
+    {StoreMethod::kKvScanLock, "KvScanLock"},
+    {StoreMethod::kKvTxnHeartBeat, "KvTxnHeartBeat"},
+    {StoreMethod::kKvPessimisticLock, "KvPessimisticLock"},
+    {StoreMethod::kKvPessimisticRollback, "KvPessimisticRollback"},
+    {StoreMethod::kKvDeleteRange, "KvDeleteRange"},
+    {StoreMethod::kUnsafeDestroyRange, "UnsafeDestroyRange"},
+    {StoreMethod::kMvccGetByKey, "MvccGetByKey"},
+    {StoreMethod::kMvccGetByStartTs, "MvccGetByStartTs"},
+    {StoreMethod::kReadIndex, "ReadIndex"},
+    {StoreMethod::kGetStoreSafeTs, "GetStoreSafeTS"},
+    {StoreMethod::kGetLockWaitInfo, "GetLockWaitInfo"},
+    {StoreMethod::kCoprocessor, "Coprocessor"},
+};
+static_assert(std::adjacent_find(std::begin(kMethodTable), std::end(kMethodTable),
+                                 [](const MethodInfo& a, const MethodInfo& b) { return a.number >= b.number; }) ==
+                  std::end(kMethodTable),
+              "method numbers must be unique and ascending");
+
+/// nullptr if no method has that number.
+constexpr const MethodInfo* FindMethod(uint16_t number) {
+  for (const MethodInfo& method : kMethodTable) {
+    if (method.number == number) return &method;
+  }
+  return nullptr;
+}
+
+/// A string with static lifetime. Requires: the method has a row in kMethodTable.
+const char* MethodName(MethodEnum auto method) {
+  const MethodInfo* info = FindMethod(static_cast<uint16_t>(method));
+  ORRERY_ASSERT(info != nullptr);
+  return info->name;
+}
 
 }  // namespace orrery

@@ -49,7 +49,7 @@ RedisRelay::RedisRelay(Runtime& runtime, NodeId self, RpcClient& rpc, RpcServer&
                         asker.Complete(std::move(heard));
                       });
   };
-  server.RegisterDeferred(RedisMethod::kTell, "redis: tell", receive);
+  server.RegisterDeferred(RedisMethod::kTell, MethodName(RedisMethod::kTell), receive);
   channels.elsewhere = [this](const RedisMessage& message) { return TellOthers(message); };
 }
 

@@ -39,13 +39,14 @@ void TxnDriver::RegisterAt(RpcServer& server) {
     const auto heard = (this->*hear)(*decoded);
     return heard.ok() ? RpcReply(Encode(*heard)) : ErrorReply(parts_.store, kPdRegion, heard.status());
   };
-  server.Register(TxnDriverMethod::kWait, "Wait", [answer](const RpcContext&, ByteView bytes) {
-    return answer(DecodeWaitReport(bytes), &TxnDriver::HearWait);
-  });
-  server.Register(TxnDriverMethod::kGarbage, "Garbage", [answer](const RpcContext&, ByteView bytes) {
-    return answer(DecodeGarbageReport(bytes), &TxnDriver::HearGarbage);
-  });
-  server.Register(TxnDriverMethod::kReportGcBlockers, "ReportGcBlockers",
+  server.Register(
+      TxnDriverMethod::kWait, MethodName(TxnDriverMethod::kWait),
+      [answer](const RpcContext&, ByteView bytes) { return answer(DecodeWaitReport(bytes), &TxnDriver::HearWait); });
+  server.Register(TxnDriverMethod::kGarbage, MethodName(TxnDriverMethod::kGarbage),
+                  [answer](const RpcContext&, ByteView bytes) {
+                    return answer(DecodeGarbageReport(bytes), &TxnDriver::HearGarbage);
+                  });
+  server.Register(TxnDriverMethod::kReportGcBlockers, MethodName(TxnDriverMethod::kReportGcBlockers),
                   [this](const RpcContext& context, ByteView bytes) -> RpcReply {
                     if (const Status begun = Begin(); !begun.ok()) return ErrorReply(parts_.store, kPdRegion, begun);
                     const Result<Sentences> report = DecodePd<Sentences>(bytes);
@@ -55,10 +56,11 @@ void TxnDriver::RegisterAt(RpcServer& server) {
                                                           .sentences = report->sentences};
                     return RpcReply(Bytes());
                   });
-  server.Register(TxnDriverMethod::kGcBlockers, "GcBlockers", [this](const RpcContext&, ByteView) -> RpcReply {
-    if (const Status begun = Begin(); !begun.ok()) return ErrorReply(parts_.store, kPdRegion, begun);
-    return RpcReply(EncodePd(Sentences{Blockers()}));
-  });
+  server.Register(TxnDriverMethod::kGcBlockers, MethodName(TxnDriverMethod::kGcBlockers),
+                  [this](const RpcContext&, ByteView) -> RpcReply {
+                    if (const Status begun = Begin(); !begun.ok()) return ErrorReply(parts_.store, kPdRegion, begun);
+                    return RpcReply(EncodePd(Sentences{Blockers()}));
+                  });
 }
 
 const PdState& TxnDriver::State() const {

@@ -13,13 +13,14 @@ namespace orrery {
 
 /// Serves one method of a service (api/service.h) over Orrery's own RPC: protobuf bytes come in and go out.
 ///
-///   ServeOverRpc(server, StoreMethod::kRawGet, "RawGet", service, &RawService::RawGet);
+///   ServeOverRpc(server, StoreMethod::kRawGet, service, &RawService::RawGet);
 ///
-/// Answers kInvalidArgument to what is no such message, and kTooLarge where the answer is. `name` is a literal.
+/// Answers kInvalidArgument to what is no such message, and kTooLarge where the answer is.
 /// `service` outlives the server.
 template <class Service, class Request, class Response>
-void ServeOverRpc(RpcServer& server, StoreMethod method, const char* name, Service& service,
+void ServeOverRpc(RpcServer& server, StoreMethod method, Service& service,
                   void (Service::*call)(const CallContext&, const Request&, Reply<Response>)) {
+  const char* const name = MethodName(method);
   server.RegisterDeferred(
       method, name, [&service, call, name](const RpcContext& context, const Bytes& bytes, Responder responder) {
         // Usual requests need no memory beyond this.

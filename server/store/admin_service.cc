@@ -90,20 +90,20 @@ Status CheckFounders(const InitialiseRequest& request) {
 
 void AdminService::RegisterAt(RpcServer& server) {
   using Method = RpcReply (AdminService::*)(const RpcContext&, ByteView);
-  const auto add = [&](KvMethod method, const char* name, Method handler) {
-    server.Register(method, name, [this, handler](const RpcContext& context, ByteView request) {
+  const auto add = [&](KvMethod method, Method handler) {
+    server.Register(method, MethodName(method), [this, handler](const RpcContext& context, ByteView request) {
       return (this->*handler)(context, request);
     });
   };
-  add(KvMethod::kIdentify, "Identify", &AdminService::Identify);
-  add(KvMethod::kInitialise, "Initialise", &AdminService::Initialise);
-  add(KvMethod::kMembers, "Members", &AdminService::Members);
-  add(KvMethod::kChangeMembers, "ChangeMembers", &AdminService::ChangeMembers);
-  add(KvMethod::kTransferLeader, "TransferLeader", &AdminService::TransferLeader);
-  add(KvMethod::kChecksum, "Checksum", &AdminService::Checksum);
-  add(KvMethod::kStatus, "Status", &AdminService::Describe);
-  add(KvMethod::kCompactLog, "CompactLog", &AdminService::CompactLog);
-  add(KvMethod::kSplit, "Split", &AdminService::Split);
+  add(KvMethod::kIdentify, &AdminService::Identify);
+  add(KvMethod::kInitialise, &AdminService::Initialise);
+  add(KvMethod::kMembers, &AdminService::Members);
+  add(KvMethod::kChangeMembers, &AdminService::ChangeMembers);
+  add(KvMethod::kTransferLeader, &AdminService::TransferLeader);
+  add(KvMethod::kChecksum, &AdminService::Checksum);
+  add(KvMethod::kStatus, &AdminService::Describe);
+  add(KvMethod::kCompactLog, &AdminService::CompactLog);
+  add(KvMethod::kSplit, &AdminService::Split);
 }
 
 RpcReply AdminService::Identify(const RpcContext&, ByteView) {

@@ -38,7 +38,7 @@ StoreShare ShareOf(const Store& store) {
 
 void RegionService::RegisterAt(RpcServer& server) {
   server.RegisterDeferred(
-      KvMethod::kRegions, "Regions",
+      KvMethod::kRegions, MethodName(KvMethod::kRegions),
       [this](const RpcContext&, const Bytes& request, Responder responder) { Regions(request, std::move(responder)); });
 }
 

@@ -141,22 +141,20 @@ kvrpcpb::RawCASResponse SwapResponse(const WriteOutcome& outcome, const std::opt
 RawService::RawService(const RawReader::Parts& parts) : parts_(parts), reader_(parts) {}
 
 void RawService::RegisterAt(RpcServer& server) {
-  const auto serve = [&](StoreMethod method, const char* name, auto call) {
-    ServeOverRpc(server, method, name, *this, call);
-  };
-  serve(StoreMethod::kRawGet, "RawGet", &RawService::RawGet);
-  serve(StoreMethod::kRawBatchGet, "RawBatchGet", &RawService::RawBatchGet);
-  serve(StoreMethod::kRawPut, "RawPut", &RawService::RawPut);
-  serve(StoreMethod::kRawBatchPut, "RawBatchPut", &RawService::RawBatchPut);
-  serve(StoreMethod::kRawDelete, "RawDelete", &RawService::RawDelete);
-  serve(StoreMethod::kRawBatchDelete, "RawBatchDelete", &RawService::RawBatchDelete);
-  serve(StoreMethod::kRawScan, "RawScan", &RawService::RawScan);
-  serve(StoreMethod::kRawBatchScan, "RawBatchScan", &RawService::RawBatchScan);
-  serve(StoreMethod::kRawDeleteRange, "RawDeleteRange", &RawService::RawDeleteRange);
-  serve(StoreMethod::kRawGetKeyTtl, "RawGetKeyTTL", &RawService::RawGetKeyTtl);
-  serve(StoreMethod::kRawCompareAndSwap, "RawCompareAndSwap", &RawService::RawCompareAndSwap);
-  serve(StoreMethod::kRawChecksum, "RawChecksum", &RawService::RawChecksum);
-  serve(StoreMethod::kRawMutate, "RawMutate", &RawService::RawMutate);
+  const auto serve = [&](StoreMethod method, auto call) { ServeOverRpc(server, method, *this, call); };
+  serve(StoreMethod::kRawGet, &RawService::RawGet);
+  serve(StoreMethod::kRawBatchGet, &RawService::RawBatchGet);
+  serve(StoreMethod::kRawPut, &RawService::RawPut);
+  serve(StoreMethod::kRawBatchPut, &RawService::RawBatchPut);
+  serve(StoreMethod::kRawDelete, &RawService::RawDelete);
+  serve(StoreMethod::kRawBatchDelete, &RawService::RawBatchDelete);
+  serve(StoreMethod::kRawScan, &RawService::RawScan);
+  serve(StoreMethod::kRawBatchScan, &RawService::RawBatchScan);
+  serve(StoreMethod::kRawDeleteRange, &RawService::RawDeleteRange);
+  serve(StoreMethod::kRawGetKeyTtl, &RawService::RawGetKeyTtl);
+  serve(StoreMethod::kRawCompareAndSwap, &RawService::RawCompareAndSwap);
+  serve(StoreMethod::kRawChecksum, &RawService::RawChecksum);
+  serve(StoreMethod::kRawMutate, &RawService::RawMutate);
 }
 
 void RawService::RawGet(const CallContext& call, const kvrpcpb::RawGetRequest& request,

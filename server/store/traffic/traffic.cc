@@ -22,14 +22,15 @@ constexpr size_t kLimitsFileBytesMax = size_t{16} << 20;
 Traffic::Traffic(Runtime& runtime) : runtime_(runtime), random_(runtime.random.Split("traffic")) {}
 
 void Traffic::RegisterAt(RpcServer& server) {
-  server.Register(TrafficMethod::kReport, "Traffic",
+  server.Register(TrafficMethod::kReport, MethodName(TrafficMethod::kReport),
                   [this](const RpcContext&, ByteView) -> RpcReply { return EncodeTrafficReport(Report()); });
-  server.Register(TrafficMethod::kLimit, "LimitKey", [this](const RpcContext&, ByteView bytes) -> RpcReply {
-    const Result<KeyLimit> limit = DecodeKeyLimit(bytes);
-    if (!limit.ok()) return Status(StatusCode::kInvalidArgument, std::string(limit.status().message()));
-    const Status done = Limit(*limit);
-    return done.ok() ? RpcReply(Bytes()) : RpcReply(done);
-  });
+  server.Register(TrafficMethod::kLimit, MethodName(TrafficMethod::kLimit),
+                  [this](const RpcContext&, ByteView bytes) -> RpcReply {
+                    const Result<KeyLimit> limit = DecodeKeyLimit(bytes);
+                    if (!limit.ok()) return Status(StatusCode::kInvalidArgument, std::string(limit.status().message()));
+                    const Status done = Limit(*limit);
+                    return done.ok() ? RpcReply(Bytes()) : RpcReply(done);
+                  });
 }
 
 void Traffic::Load() {

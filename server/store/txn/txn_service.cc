@@ -106,30 +106,28 @@ Status TxnService::Admit(Call& call, Access access, std::span<const ByteView> ro
 }
 
 void TxnService::RegisterAt(RpcServer& server) {
-  ServeOverRpc(server, StoreMethod::kKvGet, "KvGet", *this, &TxnService::KvGet);
-  ServeOverRpc(server, StoreMethod::kKvBatchGet, "KvBatchGet", *this, &TxnService::KvBatchGet);
-  ServeOverRpc(server, StoreMethod::kKvScan, "KvScan", *this, &TxnService::KvScan);
-  ServeOverRpc(server, StoreMethod::kKvPrewrite, "KvPrewrite", *this, &TxnService::KvPrewrite);
-  ServeOverRpc(server, StoreMethod::kKvCommit, "KvCommit", *this, &TxnService::KvCommit);
-  ServeOverRpc(server, StoreMethod::kKvPessimisticLock, "KvPessimisticLock", *this, &TxnService::KvPessimisticLock);
-  ServeOverRpc(server, StoreMethod::kKvPessimisticRollback, "KvPessimisticRollback", *this,
-               &TxnService::KvPessimisticRollback);
-  ServeOverRpc(server, StoreMethod::kKvTxnHeartBeat, "KvTxnHeartBeat", *this, &TxnService::KvTxnHeartBeat);
-  ServeOverRpc(server, StoreMethod::kKvCleanup, "KvCleanup", *this, &TxnService::KvCleanup);
-  ServeOverRpc(server, StoreMethod::kKvBatchRollback, "KvBatchRollback", *this, &TxnService::KvBatchRollback);
-  ServeOverRpc(server, StoreMethod::kKvCheckTxnStatus, "KvCheckTxnStatus", *this, &TxnService::KvCheckTxnStatus);
-  ServeOverRpc(server, StoreMethod::kKvCheckSecondaryLocks, "KvCheckSecondaryLocks", *this,
-               &TxnService::KvCheckSecondaryLocks);
-  ServeOverRpc(server, StoreMethod::kKvScanLock, "KvScanLock", *this, &TxnService::KvScanLock);
-  ServeOverRpc(server, StoreMethod::kKvResolveLock, "KvResolveLock", *this, &TxnService::KvResolveLock);
-  ServeOverRpc(server, StoreMethod::kKvDeleteRange, "KvDeleteRange", *this, &TxnService::KvDeleteRange);
-  ServeOverRpc(server, StoreMethod::kUnsafeDestroyRange, "UnsafeDestroyRange", *this, &TxnService::UnsafeDestroyRange);
-  ServeOverRpc(server, StoreMethod::kMvccGetByKey, "MvccGetByKey", *this, &TxnService::MvccGetByKey);
-  ServeOverRpc(server, StoreMethod::kMvccGetByStartTs, "MvccGetByStartTs", *this, &TxnService::MvccGetByStartTs);
-  ServeOverRpc(server, StoreMethod::kReadIndex, "ReadIndex", *this, &TxnService::ReadIndex);
-  ServeOverRpc(server, StoreMethod::kGetLockWaitInfo, "GetLockWaitInfo", *this, &TxnService::GetLockWaitInfo);
-  ServeOverRpc(server, StoreMethod::kGetStoreSafeTs, "GetStoreSafeTS", *this, &TxnService::GetStoreSafeTS);
-  ServeOverRpc(server, StoreMethod::kCoprocessor, "Coprocessor", *this, &TxnService::Coprocessor);
+  ServeOverRpc(server, StoreMethod::kKvGet, *this, &TxnService::KvGet);
+  ServeOverRpc(server, StoreMethod::kKvBatchGet, *this, &TxnService::KvBatchGet);
+  ServeOverRpc(server, StoreMethod::kKvScan, *this, &TxnService::KvScan);
+  ServeOverRpc(server, StoreMethod::kKvPrewrite, *this, &TxnService::KvPrewrite);
+  ServeOverRpc(server, StoreMethod::kKvCommit, *this, &TxnService::KvCommit);
+  ServeOverRpc(server, StoreMethod::kKvPessimisticLock, *this, &TxnService::KvPessimisticLock);
+  ServeOverRpc(server, StoreMethod::kKvPessimisticRollback, *this, &TxnService::KvPessimisticRollback);
+  ServeOverRpc(server, StoreMethod::kKvTxnHeartBeat, *this, &TxnService::KvTxnHeartBeat);
+  ServeOverRpc(server, StoreMethod::kKvCleanup, *this, &TxnService::KvCleanup);
+  ServeOverRpc(server, StoreMethod::kKvBatchRollback, *this, &TxnService::KvBatchRollback);
+  ServeOverRpc(server, StoreMethod::kKvCheckTxnStatus, *this, &TxnService::KvCheckTxnStatus);
+  ServeOverRpc(server, StoreMethod::kKvCheckSecondaryLocks, *this, &TxnService::KvCheckSecondaryLocks);
+  ServeOverRpc(server, StoreMethod::kKvScanLock, *this, &TxnService::KvScanLock);
+  ServeOverRpc(server, StoreMethod::kKvResolveLock, *this, &TxnService::KvResolveLock);
+  ServeOverRpc(server, StoreMethod::kKvDeleteRange, *this, &TxnService::KvDeleteRange);
+  ServeOverRpc(server, StoreMethod::kUnsafeDestroyRange, *this, &TxnService::UnsafeDestroyRange);
+  ServeOverRpc(server, StoreMethod::kMvccGetByKey, *this, &TxnService::MvccGetByKey);
+  ServeOverRpc(server, StoreMethod::kMvccGetByStartTs, *this, &TxnService::MvccGetByStartTs);
+  ServeOverRpc(server, StoreMethod::kReadIndex, *this, &TxnService::ReadIndex);
+  ServeOverRpc(server, StoreMethod::kGetLockWaitInfo, *this, &TxnService::GetLockWaitInfo);
+  ServeOverRpc(server, StoreMethod::kGetStoreSafeTs, *this, &TxnService::GetStoreSafeTS);
+  ServeOverRpc(server, StoreMethod::kCoprocessor, *this, &TxnService::Coprocessor);
 }
 
 void TxnService::KvGet(const CallContext& call, const kvrpcpb::GetRequest& request, Reply<kvrpcpb::GetResponse> reply) {
