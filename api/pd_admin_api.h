@@ -17,10 +17,12 @@ struct OperatorOverview {
   RegionId region;
   std::string reason;  ///< "moves from store 1 to store 4: balance of space".
   std::string steps;
-  std::string state;  ///< "under way", "finished", "cancelled", "timed out".
+  std::string state;  ///< An OperatorProgressName, for display: decide on progress().
   std::string words;  ///< The present step, or why it did not finish.
   seconds age{0};     ///< Since it began.
   seconds took{0};    ///< From begin to end; until now for one under way.
+
+  OperatorProgress progress() const { return ParseOperatorProgress(state); }
   friend bool operator==(const OperatorOverview&, const OperatorOverview&) = default;
 };
 /// The latest at the end.
@@ -43,6 +45,8 @@ struct StoreDetail {
   uint64_t replicas = 0;             ///< Those that the regions name.
   uint64_t moving = 0;               ///< Those of them whose regions have an operator.
   std::vector<std::string> blocked;  ///< Of a draining store: why the first of the others does not move.
+
+  StoreCondition condition() const { return ParseStoreCondition(state); }
   friend bool operator==(const StoreDetail&, const StoreDetail&) = default;
 };
 

@@ -7,6 +7,7 @@
 #include "api/methods.h"
 #include "api/pd_instruction.h"
 #include "api/pd_reports.h"
+#include "api/pd_states.h"
 #include "api/store_address.h"
 #include "runtime/base/bytes.h"
 
@@ -53,11 +54,13 @@ struct RegionWish {
 struct StoreOverview {
   StoreId store;
   std::string address;
-  std::string state;  ///< "up", "silent", "down", "draining", "tombstone".
+  std::string state;  ///< A StoreConditionName, for display: decide on condition().
   uint32_t replicas = 0;
   uint32_t leaders = 0;
   uint64_t capacity_bytes = 0;
   uint64_t free_bytes = 0;
+
+  StoreCondition condition() const { return ParseStoreCondition(state); }
   friend bool operator==(const StoreOverview&, const StoreOverview&) = default;
 };
 

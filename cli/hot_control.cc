@@ -108,7 +108,7 @@ Result<std::vector<StoreId>> StoresOf(Session& session) {
   ORRERY_RETURN_IF_ERROR(RunWithPd(session, PdArguments(), [&](const PdSession& placed) -> Status {
     ORRERY_ASSIGN_OR_RETURN(const PdOverview overview, placed.pd.Overview(placed.until()));
     for (const StoreOverview& store : overview.stores) {
-      if (store.state == "tombstone") continue;
+      if (store.condition() == StoreCondition::kTombstone) continue;
       if (!store.address.empty()) session.runtime.addresses.Set(NodeIdOf(store.store), store.address);
       stores.push_back(store.store);
     }

@@ -21,7 +21,8 @@ Status WithDriver(const PdSession& session, const std::function<Status(AdminClie
   ClientOptions options = session.session.client_options();
   options.stores = {session.pd.believed_leader()};
   for (const StoreOverview& store : overview.stores) {
-    if (store.state != "tombstone" && store.store != options.stores.front()) options.stores.push_back(store.store);
+    if (store.condition() != StoreCondition::kTombstone && store.store != options.stores.front())
+      options.stores.push_back(store.store);
   }
   KvClient kv(session.session.runtime, session.session.rpc, options);
   AdminClient driver(session.session.runtime, session.session.rpc, kv, kPdRegion);
@@ -39,7 +40,7 @@ Result<Member> Registered(const PdSession& session, StoreId id) {
   if (!session.arguments.address.empty()) return Member{.store = id, .address = session.arguments.address};
   ORRERY_ASSIGN_OR_RETURN(const StoreDetail store,
                           session.Ask<StoreDetail>(PdAdminMethod::kShowStore, EncodePd(id.value())));
-  if (store.state == "up") return Member{.store = id, .address = store.address};
+  if (store.condition() == StoreCondition::kUp) return Member{.store = id, .address = store.address};
   return Status(StatusCode::kConflict,
                 "store " + ToString(id) + " cannot hold the placement driver: it is " + store.state);
 }
@@ -72,7 +73,8 @@ Status ListCluster(const PdSession& session) {
   ORRERY_RETURN_IF_ERROR(asked);
   std::map<StoreId, Row> rows;
   for (const StoreOverview& store : overview.stores) {
-    if (store.state != "tombstone") rows[store.store] = {.state = store.state, .address = store.address};
+    if (store.condition() != StoreCondition::kTombstone)
+      rows[store.store] = {.state = store.state, .address = store.address};
   }
   for (const Member& member : drivers.members) {
     const auto [row, is_no_store] = rows.try_emplace(member.store, Row{"holds no data", member.address});

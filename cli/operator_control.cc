@@ -51,8 +51,10 @@ Status AwaitOperator(const PdSession& session, uint64_t id) {
       // What is under way is known to the leader of the moment only.
       return Status(StatusCode::kUnknownOutcome, "the placement driver has another leader now: see ctl region list");
     }
-    if (found->state == "finished") return Status::Ok();
-    if (found->state != "under way") return Status(StatusCode::kConflict, found->state + ": " + found->words);
+    if (found->progress() == OperatorProgress::kFinished) return Status::Ok();
+    if (found->progress() != OperatorProgress::kRunning) {
+      return Status(StatusCode::kConflict, found->state + ": " + found->words);
+    }
     const Deadline next = Deadline::After(scheduler.now(), kLookAgain);
     if (session.until().at() <= next.at()) {
       return Status(StatusCode::kTimeout, "operator " + std::to_string(id) + " is still at work: " + found->words +

@@ -61,8 +61,8 @@ std::string LeaderOf(const RegionOverview& region) {
 Result<std::set<StoreId>> SilentStores(const PdSession& session, const PdOverview& overview) {
   std::set<StoreId> silent;
   for (const StoreOverview& store : overview.stores) {
-    if (store.state == "up") continue;
-    if (store.state == "draining") {  // That state hides whether it runs.
+    if (store.condition() == StoreCondition::kUp) continue;
+    if (store.condition() == StoreCondition::kDraining) {  // That state hides whether it runs.
       ORRERY_ASSIGN_OR_RETURN(const StoreDetail detail,
                               session.Ask<StoreDetail>(PdAdminMethod::kShowStore, EncodePd(store.store.value())));
       if (detail.silent < kStoreSilentAfter) continue;

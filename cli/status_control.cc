@@ -61,7 +61,7 @@ std::vector<StoreId> RegisteredStores(const PdSession& session, Deadline deadlin
     return {stores.begin(), stores.end()};
   }
   for (const StoreOverview& store : overview->stores) {
-    if (store.state == "tombstone") {
+    if (store.condition() == StoreCondition::kTombstone) {
       stores.erase(store.store);
     } else {
       stores.insert(store.store);

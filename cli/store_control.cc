@@ -60,7 +60,7 @@ Status ShowStore(const PdSession& session) {
   Print("store {} at {}: {}{}\n", store.store.value(), store.address, store.state,
         labels.empty() ? "" : " (" + labels + ")");
   if (store.silent > seconds(5)) Print("  not heard for {} s\n", store.silent.count());
-  if (store.state == "draining") {
+  if (store.condition() == StoreCondition::kDraining) {
     Print("  {}\n", Progress(store));
   } else {
     Print("  {} replicas, {} of them in regions with an operator\n", store.replicas, store.moving);
@@ -73,7 +73,7 @@ Status AwaitEmpty(const PdSession& session) {
   std::string said;
   while (true) {
     ORRERY_ASSIGN_OR_RETURN(const StoreDetail store, Look(session));
-    if (store.state == "up") return Status(StatusCode::kConflict, "somebody took the drain back");
+    if (store.condition() == StoreCondition::kUp) return Status(StatusCode::kConflict, "somebody took the drain back");
     const std::string progress = session.json() ? DumpJson(Json(store)) : Progress(store);
     if (progress != said) Print("{}\n", progress);
     std::fflush(stdout);

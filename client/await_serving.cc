@@ -52,7 +52,9 @@ class ServingProbe {
     const Deadline attempt = deadline.Earlier(Deadline::After(runtime_.clock.Now(), options_.attempt_timeout));
     for (const StoreOverview& known : overview.stores) {
       if (known.store != store) continue;
-      return known.state == "up" ? AdminClient(runtime_, rpc_, kv_).Identify(store, attempt).status() : Status::Ok();
+      return known.condition() == StoreCondition::kUp
+                 ? AdminClient(runtime_, rpc_, kv_).Identify(store, attempt).status()
+                 : Status::Ok();
     }
     // A process without data never registers; it answers this once it has reached the placement driver.
     RegionFinder finder(runtime_, rpc_, {store}, options_.attempt_timeout);

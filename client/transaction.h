@@ -51,6 +51,8 @@ class Transaction {
   /// Neither committed nor rolled back. Everything below requires it.
   bool open() const { return open_; }
   TransactionFailure failure() const { return failure_; }
+  /// Whether a read failed, with kInvalidArgument, because the GC safe point has passed start(): begin anew.
+  bool too_old() const { return snapshot_.too_old(); }
 
   /// nullopt: there is none. Of a key that this transaction has locked, the newest value: nobody can change it.
   Result<std::optional<Bytes>> Get(const Bytes& key, Deadline deadline);

@@ -33,6 +33,7 @@ struct Operator {
   Purpose purpose = Purpose::kRepair;
   std::string reason;  ///< A sentence for people.
   std::vector<Step> steps;
+  bool scatters = false;  ///< Made by RequestScatter.
 
   friend bool operator==(const Operator&, const Operator&) = default;
 };

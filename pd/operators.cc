@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "api/pd_states.h"
 #include "runtime/base/assert.h"
 
 namespace orrery {
@@ -107,9 +108,9 @@ void Operators::Finish(std::map<RegionId, Course>::iterator at, End end, std::st
 
 std::string_view ToString(Operators::End end) {
   switch (end) {
-    case Operators::End::kFinished: return "finished";
-    case Operators::End::kCancelled: return "cancelled";
-    case Operators::End::kTimedOut: return "timed out";
+    case Operators::End::kFinished: return OperatorProgressName(OperatorProgress::kFinished);
+    case Operators::End::kCancelled: return OperatorProgressName(OperatorProgress::kCancelled);
+    case Operators::End::kTimedOut: return OperatorProgressName(OperatorProgress::kTimedOut);
   }
   ORRERY_UNREACHABLE("end of an operator");
 }

@@ -105,7 +105,10 @@ Result<Operator> RequestScatter(const ClusterView& view, const UnderWay& under_w
     if (!store->MayLead() || report->IsPending(member.peer)) continue;
     if (idlest == nullptr || store->leaders < outlook.Find(idlest->life.store)->leaders) idlest = &member;
   }
-  Operator what{.region = region, .purpose = Purpose::kRequest, .reason = "is scattered because somebody asked for it"};
+  Operator what{.region = region,
+                .purpose = Purpose::kRequest,
+                .reason = "is scattered because somebody asked for it",
+                .scatters = true};
   if (fullest != nullptr) {
     const StoreOutlook& from = *outlook.Find(fullest->life.store);
     const StoreOutlook* to = EmptierThan(outlook, report->region, *fullest, from);

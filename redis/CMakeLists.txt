@@ -14,7 +14,7 @@ orrery_library(orrery_redis
 orrery_test(orrery_redis_test
   SOURCES
     arguments_test.cc collections_test.cc layout_test.cc redis_fixture.cc redis_node_test.cc
-    redis_test.cc relay_test.cc sorted_set_test.cc value_size_test.cc
+    redis_test.cc relay_test.cc sorted_set_test.cc storage_errors_test.cc value_size_test.cc
   LIBRARIES orrery_sim_rocks_hooks orrery_redis orrery_client_testing orrery_sim)
 orrery_test(orrery_redis_limits_test
   SOURCES limits_test.cc property_test.cc service_fixture.cc

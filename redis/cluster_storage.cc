@@ -4,7 +4,6 @@
 #include <iterator>
 #include <utility>
 
-#include "api/too_old.h"
 #include "client/transaction.h"
 #include "redis/large_containers.h"
 #include "runtime/base/probe.h"
@@ -56,7 +55,7 @@ class ClusterTransaction final : public RedisStorageTransaction {
   /// That the safe point has passed the transaction is no command's own error: all of them have to begin anew.
   template <class T>
   Result<T> Checked(Result<T> read) const {
-    if (read.ok() || read.status().message().find(kTooOldWords) == std::string_view::npos) return read;
+    if (read.code() != StatusCode::kInvalidArgument || !transaction_->too_old()) return read;
     ORRERY_PROBE(runtime_.probes, "redis.too_old");
     return Status(StatusCode::kConflict, std::string(read.status().message()));
   }

@@ -102,11 +102,7 @@ Status RedisBadExpiry(const RedisCommand& command) {
 Bytes RedisErrorWords(const Status& status) {
   const std::string words(status.message());
   switch (status.code()) {
-    case StatusCode::kInvalidArgument: {
-      // Its own errors begin with their kind; others come from where nobody knows of Redis.
-      const size_t kind = words.find_first_not_of("ABCDEFGHIJKLMNOPQRSTUVWXYZ");
-      return kind != std::string::npos && kind > 1 && words[kind] == ' ' ? words : "ERR " + words;
-    }
+    case StatusCode::kInvalidArgument: return words;
     case StatusCode::kUnknownOutcome:
       return "UNKNOWN The command may have taken effect, or may yet, or never will: " + words;
     case StatusCode::kBusy:

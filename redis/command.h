@@ -126,7 +126,8 @@ std::span<const RedisCommand> RedisSortCommands();
 std::span<const RedisCommand> RedisStreamCommands();
 std::span<const RedisCommand> RedisChannelCommands();
 
-// Errors in Redis' words.
+// Errors in Redis' words, which begin with their kind ("ERR"). Every kInvalidArgument of a command is one of them:
+// RedisTransaction converts those of the storage.
 Status RedisError(std::string_view words);
 Status RedisWrongType();
 Status RedisSyntaxError();

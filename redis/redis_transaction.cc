@@ -17,6 +17,17 @@ Status InvalidRecordAt(const Bytes& place, const Status& why) {
   return RedisError("ERR invalid record at '" + Printable(place) + "': " + std::string(why.message()));
 }
 
+/// Every result of the storage passes through here: its refusals lack the kind that a Redis error begins with.
+template <class StatusOrResult>
+StatusOrResult FromStorage(StatusOrResult result) {
+  if (result.code() != StatusCode::kInvalidArgument) return result;
+  if constexpr (std::is_same_v<StatusOrResult, Status>) {
+    return RedisError("ERR " + std::string(result.message()));
+  } else {
+    return FromStorage(result.status());
+  }
+}
+
 }  // namespace
 
 Status RedisTransaction::CheckLimits() const {
@@ -50,7 +61,7 @@ void RedisTransaction::ReturnTo(size_t savepoint) {
 
 Status RedisTransaction::Begin() {
   if (transaction_ != nullptr) return Status::Ok();
-  ORRERY_ASSIGN_OR_RETURN(transaction_, storage_.Begin(deadline_));
+  ORRERY_ASSIGN_OR_RETURN(transaction_, FromStorage(storage_.Begin(deadline_)));
   return Status::Ok();
 }
 
@@ -72,7 +83,7 @@ std::optional<RedisRecord> RedisTransaction::Unexpired(RedisRecord record) const
 Status RedisTransaction::Expect(const std::vector<Bytes>& places) {
   if (places.empty()) return Status::Ok();
   ORRERY_RETURN_IF_ERROR(Begin());
-  ORRERY_ASSIGN_OR_RETURN(auto found, transaction_->BatchGet(places, deadline_));
+  ORRERY_ASSIGN_OR_RETURN(auto found, FromStorage(transaction_->BatchGet(places, deadline_)));
   for (const Bytes& place : places) expected_.try_emplace(place);
   for (auto& [place, bytes] : found) expected_[place] = std::move(bytes);
   return Status::Ok();
@@ -163,14 +174,14 @@ Status RedisTransaction::Remove(const Bytes& place, const RedisRecord& record) {
 }
 
 Result<std::optional<Bytes>> RedisTransaction::GetRow(const Bytes& key) {
-  ORRERY_ASSIGN_OR_RETURN(std::optional<Bytes> value, transaction_->Get(key, deadline_));
+  ORRERY_ASSIGN_OR_RETURN(std::optional<Bytes> value, FromStorage(transaction_->Get(key, deadline_)));
   ORRERY_RETURN_IF_ERROR(CountRow(key.size() + (value ? value->size() : 0)));
   return value;
 }
 
 Result<std::map<Bytes, Bytes>> RedisTransaction::GetRows(const std::vector<Bytes>& keys) {
   for (const Bytes& key : keys) ORRERY_RETURN_IF_ERROR(CountRow(key.size()));
-  ORRERY_ASSIGN_OR_RETURN(auto found, transaction_->BatchGet(keys, deadline_));
+  ORRERY_ASSIGN_OR_RETURN(auto found, FromStorage(transaction_->BatchGet(keys, deadline_)));
   for (const auto& [key, value] : found) ORRERY_RETURN_IF_ERROR(CountRow(value.size()));
   return found;
 }
@@ -178,12 +189,12 @@ Result<std::map<Bytes, Bytes>> RedisTransaction::GetRows(const std::vector<Bytes
 Status RedisTransaction::PutRow(const Bytes& key, Bytes value) {
   ORRERY_RETURN_IF_ERROR(Begin());
   ORRERY_RETURN_IF_ERROR(CountWrite(key.size() + value.size()));
-  return transaction_->Put(key, std::move(value), deadline_);
+  return FromStorage(transaction_->Put(key, std::move(value), deadline_));
 }
 
 Status RedisTransaction::EraseRow(const Bytes& key) {
   ORRERY_RETURN_IF_ERROR(CountWrite(key.size()));
-  return transaction_->Erase(key, deadline_);
+  return FromStorage(transaction_->Erase(key, deadline_));
 }
 
 Result<std::vector<KeyValue>> RedisTransaction::Scan(const RedisRange& range) {
@@ -197,7 +208,7 @@ Result<std::vector<KeyValue>> RedisTransaction::Scan(const RedisRange& range) {
     if (bytes + all.size() * kRedisRowOverheadBytes > kRedisMemoryBytesMax) return RedisNeedsTooMuchMemory();
     left.limit = std::min(range.limit - static_cast<uint32_t>(all.size()), kScanPairsMax);
     left.bytes_enough = std::min(range.bytes_enough - bytes, kAnswerBytesMax);
-    ORRERY_ASSIGN_OR_RETURN(std::vector<KeyValue> page, transaction_->Scan(left, deadline_));
+    ORRERY_ASSIGN_OR_RETURN(std::vector<KeyValue> page, FromStorage(transaction_->Scan(left, deadline_)));
     CountWork(kScanSeekWork);
     const bool ended = ReachedEnd(left, page);
     for (KeyValue& row : page) {
@@ -224,7 +235,7 @@ Status RedisTransaction::Commit() {
     if (place.size() <= kKeyBytesMax) PushInSlices(read, place);
     YieldAfterWork(WorkOfBytes(place.size()));
   }
-  return transaction_->Commit(read, deadline_);
+  return FromStorage(transaction_->Commit(read, deadline_));
 }
 
 void RedisTransaction::Release() {

@@ -56,6 +56,6 @@ orrery_test(orrery_cluster_test
   LIBRARIES orrery_sim_rocks_hooks orrery_cluster_fixture orrery_coprocessor_testing orrery_grpc_test_client orrery_storage_testing)
 orrery_test(orrery_tikv_test
   SOURCES
-    tikv/fair_locking_test.cc tikv/refusals_test.cc tikv/request_sequences_test.cc
+    tikv/fair_locking_test.cc tikv/operator_status_test.cc tikv/refusals_test.cc tikv/request_sequences_test.cc
     tikv/timestamp_forwarding_test.cc tikv/testing/request_filler.cc tikv/testing/routing_client.cc
   LIBRARIES orrery_sim_rocks_hooks orrery_cluster_fixture orrery_coprocessor_testing orrery_grpc_test_client)

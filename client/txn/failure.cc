@@ -1,5 +1,6 @@
 #include "client/txn/failure.h"
 
+#include "api/too_old.h"
 #include "runtime/base/assert.h"
 #include "runtime/base/bytes.h"
 
@@ -57,7 +58,7 @@ KeyFailure FailureOf(const kvrpcpb::KeyError& error) {
                     error.retryable().empty() ? "the timestamp of the commit does not do" : error.retryable());
   }
   const std::string words = error.abort().empty() ? error.ShortDebugString() : error.abort();
-  return {TransactionFailure::kRefused, Status(StatusCode::kInvalidArgument, words)};
+  return {TransactionFailure::kRefused, Status(StatusCode::kInvalidArgument, words), IsReadTooOld(error.abort())};
 }
 
 Status StayedLocked(const kvrpcpb::LockInfo& lock) {

@@ -25,6 +25,7 @@ std::string_view TransactionFailureName(TransactionFailure failure);
 struct KeyFailure {
   TransactionFailure failure = TransactionFailure::kNone;
   Status status;
+  bool read_too_old = false;  ///< With kRefused: the GC safe point has passed the timestamp of the read.
 };
 /// Requires: !error.has_locked().
 KeyFailure FailureOf(const kvrpcpb::KeyError& error);

@@ -16,13 +16,6 @@ namespace {
 
 constexpr uint32_t kPagePairs = 256;
 
-/// Notes a lock that is in the way; other errors are final.
-Status Note(const kvrpcpb::KeyError& error, std::vector<kvrpcpb::LockInfo>& locks) {
-  if (!error.has_locked()) return FailureOf(error).status;
-  locks.push_back(error.locked());
-  return Status::Ok();
-}
-
 /// The part of the range that lies in the region.
 TxnRange Clip(TxnRange range, const Region& region) {
   const std::optional<Bytes> begin = UserKeyAt(region.begin);
@@ -45,6 +38,16 @@ bool Advance(TxnRange& range, const TxnRange& part, const std::vector<KeyValue>&
 }
 
 }  // namespace
+
+Status Snapshot::Note(const kvrpcpb::KeyError& error, Locks& locks) {
+  if (error.has_locked()) {
+    locks.push_back(error.locked());
+    return Status::Ok();
+  }
+  const KeyFailure failure = FailureOf(error);
+  too_old_ |= failure.read_too_old;
+  return failure.status;
+}
 
 Status Snapshot::UntilClear(FunctionRef<Status(Locks&)> attempt, Deadline deadline) {
   Backoff backoff = regions_.NewBackoff();

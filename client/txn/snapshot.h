@@ -42,6 +42,8 @@ class Snapshot {
       : regions_(regions), resolver_(resolver), at_(at) {}
 
   Timestamp at() const { return at_; }
+  /// Whether Get, BatchGet or Scan was refused because the GC safe point has passed at(). Does not suspend.
+  bool too_old() const { return too_old_; }
 
   /// nullopt: there is none.
   Result<std::optional<Bytes>> Get(const Bytes& key, Deadline deadline);
@@ -55,6 +57,8 @@ class Snapshot {
  private:
   using Locks = std::vector<kvrpcpb::LockInfo>;
 
+  /// Notes a lock that is in the way; other errors are final.
+  Status Note(const kvrpcpb::KeyError& error, Locks& locks);
   /// Repeats `attempt`, which collects the locks that it met, until it meets none.
   Status UntilClear(FunctionRef<Status(Locks&)> attempt, Deadline deadline);
   /// One page of one region. `*ended`: the region has no more.
@@ -67,6 +71,7 @@ class Snapshot {
   LockResolver& resolver_;
   Timestamp at_;
   KnownLocks known_;
+  bool too_old_ = false;
 };
 
 }  // namespace orrery

@@ -24,14 +24,18 @@ constexpr uint64_t kRebaseMs = 1000;
 
 }  // namespace
 
-std::string StateName(const StoreView& store, const PdConfig& config) {
+StoreCondition ConditionOf(const StoreView& store, const PdConfig& config) {
   switch (store.record.state) {
-    case StoreState::kDraining: return "draining";
-    case StoreState::kTombstone: return "tombstone";
+    case StoreState::kDraining: return StoreCondition::kDraining;
+    case StoreState::kTombstone: return StoreCondition::kTombstone;
     case StoreState::kUp: break;
   }
-  if (store.silent >= config.down_after) return "down";
-  return store.silent >= kAliveFor ? "silent" : "up";
+  if (store.silent >= config.down_after) return StoreCondition::kDown;
+  return store.silent >= kAliveFor ? StoreCondition::kSilent : StoreCondition::kUp;
+}
+
+std::string StateName(const StoreView& store, const PdConfig& config) {
+  return std::string(StoreConditionName(ConditionOf(store, config)));
 }
 
 Status PdLeader::NotLeading() {

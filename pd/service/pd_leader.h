@@ -116,7 +116,8 @@ class PdLeader final : public LeadershipListener {
   Task loop_;
 };
 
-/// "up", "silent" (not heard for some seconds), "down", "draining", "tombstone".
+StoreCondition ConditionOf(const StoreView& store, const PdConfig& config);
+/// The name of that.
 std::string StateName(const StoreView& store, const PdConfig& config);
 
 }  // namespace orrery

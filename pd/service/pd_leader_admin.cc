@@ -67,7 +67,7 @@ Result<OperatorList> PdLeader::ListOperators() const {
   }
   for (const auto& [region, course] : coordinator_->operators().under_way()) {
     OperatorOverview overview = Describe(course, now, now);
-    overview.state = "under way";
+    overview.state = OperatorProgressName(OperatorProgress::kRunning);
     overview.words = ToString(course.what.steps[course.step]);
     list.operators.push_back(std::move(overview));
   }

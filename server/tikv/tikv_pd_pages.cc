@@ -68,11 +68,14 @@ Json MemberJson(const pdpb::Member& member) {
           {"binary_version", std::string("v") + kLikeTikv}};
 }
 
-const char* StateNameOf(const std::string& state) {
-  if (state == "up") return "Up";
-  if (state == "silent") return "Disconnected";
-  if (state == "down") return "Down";
-  return state == "draining" ? "Offline" : "Tombstone";
+const char* StateNameOf(StoreCondition condition) {
+  switch (condition) {
+    case StoreCondition::kUp: return "Up";
+    case StoreCondition::kSilent: return "Disconnected";
+    case StoreCondition::kDown: return "Down";
+    case StoreCondition::kDraining: return "Offline";
+    default: return "Tombstone";
+  }
 }
 
 /// Without "state=" in the query those that are not gone for good.
@@ -197,7 +200,7 @@ Bytes TikvPd::StoresPage(const std::string& query) const {
       status["available"] = SizeOf(store.report.free_bytes);
     }
     stores.push_back(
-        {{"store", StoreJson(proto, StateNameOf(StateName(store, view.config())), heard)}, {"status", status}});
+        {{"store", StoreJson(proto, StateNameOf(ConditionOf(store, view.config())), heard)}, {"status", status}});
   }
   const size_t count = stores.size();
   return Text({{"count", count}, {"stores", std::move(stores)}});

@@ -208,18 +208,25 @@ Status TikvPd::SplitRegions(const pdpb::SplitRegionsRequest& request, pdpb::Spli
 }
 
 Status TikvPd::GetOperator(const pdpb::GetOperatorRequest& request, pdpb::GetOperatorResponse& response) {
-  ORRERY_ASSIGN_OR_RETURN(const OperatorList list, parts_.leader.ListOperators());
+  if (!parts_.leader.leads()) return Status(StatusCode::kNotLeader, "operators");
+  const RegionId region(request.region_id());
   response.set_region_id(request.region_id());
-  for (const OperatorOverview& one : list.operators) {
-    if (one.region != RegionId(request.region_id())) continue;
+  const auto describe = [&response](const Operator& what, pdpb::OperatorStatus status) {
     // Clients that wait for the end of scattering look for this name.
-    const bool scatters = one.reason.find("scattered") != std::string::npos;
-    response.set_desc(scatters ? "scatter-region" : one.reason);
-    response.set_kind(one.steps);
-    response.set_status(one.state == "under way"   ? pdpb::OperatorStatus::RUNNING
-                        : one.state == "finished"  ? pdpb::OperatorStatus::SUCCESS
-                        : one.state == "timed out" ? pdpb::OperatorStatus::TIMEOUT
-                                                   : pdpb::OperatorStatus::CANCEL);
+    response.set_desc(what.scatters ? "scatter-region" : what.reason);
+    response.set_kind(ToString(what.steps));
+    response.set_status(status);
+  };
+  // The latest operator of the region counts.
+  const Operators& operators = parts_.leader.coordinator()->operators();
+  for (const Operators::Ended& ended : operators.history()) {
+    if (ended.course.what.region != region) continue;
+    describe(ended.course.what, ended.end == Operators::End::kFinished   ? pdpb::OperatorStatus::SUCCESS
+                                : ended.end == Operators::End::kTimedOut ? pdpb::OperatorStatus::TIMEOUT
+                                                                         : pdpb::OperatorStatus::CANCEL);
+  }
+  if (const auto running = operators.under_way().find(region); running != operators.under_way().end()) {
+    describe(running->second.what, pdpb::OperatorStatus::RUNNING);
   }
   if (response.kind().empty()) {
     response.mutable_header()->mutable_error()->set_type(pdpb::ErrorType::REGION_NOT_FOUND);

@@ -142,7 +142,7 @@ Result<RegionSnapshot> TxnService::Accept(const Call& call, Timestamp at, Presen
   const uint64_t version = call.context.region_epoch().version();
   if (version != 0 && version != region.epoch.version) return Moved(region);
   if (at >= state.safe || at == Timestamp()) return std::move(state.snapshot);
-  return Status(StatusCode::kInvalidArgument, "the read as of " + ToString(at) + kTooOldWords + ToString(state.safe));
+  return Status(StatusCode::kInvalidArgument, EncodeReadTooOld(at, state.safe));
 }
 
 /// Of this replica as it is. Requires: it was just seen to be far enough.
