@@ -9,25 +9,15 @@
 // Committed entries become state: the machine's writes, the region's record and the applied index in one atomic batch.
 // It is not synced: what a crash takes is applied again from the log, which is.
 //
-// 1. BuildApplyBatch takes entries off to_apply_ and lets the machine turn them into writes. Nothing is read.
-// 2. WriteApplyBatch gives the batch to the engine. If that is short of memory the batch stays in blocked_ and is tried
+// 1. BuildApplyBatch takes entries off the queue and lets the machine turn them into writes. Nothing is read.
+// 2. WriteApplyBatch gives the batch to the engine. If that is short of memory the batch stays pending and is tried
 //    again; until then readers see the state before it.
 // 3. FinishApplyBatch makes it known: observers, proposers, Raft, and whoever lives by the range or the members.
 
 namespace orrery {
 namespace {
 
-/// A batch ends with the entry that brings it to this size.
-constexpr size_t kApplyBatchBytes = size_t{32} << 10;
 constexpr size_t kAppliedRowUnits = 2;
-
-template <class Entries>
-size_t EntriesOfOneBatch(const Entries& entries) {
-  size_t count = 0;
-  for (size_t bytes = 0; count < entries.size() && bytes < kApplyBatchBytes; ++count)
-    bytes += entries[count].payload.view().size();
-  return count;
-}
 
 uint64_t HashEntry(const raft::Entry& entry) {
   return Hash64(entry.payload.view(), static_cast<uint64_t>(entry.kind));
@@ -39,16 +29,15 @@ void Peer::ApplyCommitted() {
   const size_t work_limit = CountedWork() + kWorkUnitsPerSlice;
   // Who was removed waits to be destroyed. Others may have split the region since: it founds no child.
   while (!stopped_ && !installing_ && (!initialised() || members_.count(id()) > 0)) {
-    if (!blocked_) {
-      if (to_apply_.empty()) break;
+    if (!apply_queue_.has_pending()) {
+      if (!apply_queue_.has_entries()) break;
       if (context_.runtime.probes.Buggify("region.apply.later", 0.3)) break;  // Legal: applying has no deadline.
       ApplyBatch batch;
       if (!BuildApplyBatch(batch)) return;
-      blocked_ = std::move(batch);
+      apply_queue_.SetPending(std::move(batch));
     }
     if (!WriteApplyBatch()) return;
-    ApplyBatch batch = *std::move(blocked_);
-    blocked_.reset();
+    ApplyBatch batch = apply_queue_.TakePending();
     CountWork(batch.writes.count() * kAppliedRowUnits + WorkOfBytes(batch.writes.size_bytes()));
     FinishApplyBatch(std::move(batch));
     if (CountedWork() >= work_limit) break;  // HasWork() asks for another turn.
@@ -56,21 +45,23 @@ void Peer::ApplyCommitted() {
   if (!stopped_) reads_.Serve(*raft_, applied_);
 }
 
-/// Takes entries off to_apply_. False if the replica had to stop.
+/// Takes entries off the queue. False if the replica had to stop.
 bool Peer::BuildApplyBatch(ApplyBatch& batch) {
-  size_t entries_max = EntriesOfOneBatch(to_apply_);
+  size_t entries_max = apply_queue_.EntriesOfOneBatch();
   if (context_.runtime.probes.Buggify("region.apply.one_entry", 0.2)) entries_max = 1;  // Legal: any prefix is.
   Status status;
   size_t count = 0;
   // A hash needs the state exactly as of its entry, and behind a split entries belong to another version.
-  for (; count < entries_max && !batch.full() && status.ok(); ++count) status = ApplyEntry(batch, to_apply_[count]);
+  for (; count < entries_max && !batch.full() && status.ok(); ++count) {
+    status = ApplyEntry(batch, apply_queue_.entry(count));
+  }
   if (!status.ok()) {
     StopStore(status.Wrap("region " + ToString(region_id()) + ", applying"));
     return false;
   }
   const AppliedEntry& last = batch.entries.back();
   machine_->FinishBatch(last.index, batch.writes);
-  to_apply_.erase(to_apply_.begin(), to_apply_.begin() + static_cast<ptrdiff_t>(count));
+  apply_queue_.PopEntries(count);
   PutChildren(batch);
   if (batch.record) storage_.PutRegion(batch.writes, *batch.record);
   storage_.PutApplied(batch.writes, ApplyRecord{.applied = last.index, .term = last.term});
@@ -115,7 +106,7 @@ Status Peer::ApplyShellCommand(ApplyBatch& batch, AppliedEntry& applied, ByteVie
   switch (command.kind) {
     case RegionCommandKind::kHashState: batch.hash_state = true; break;
     case RegionCommandKind::kVerifyHash:
-      batch.verify.push_back(Verify{.index = command.index, .hash = command.hash});
+      batch.verify.push_back(HashAt{.index = command.index, .hash = command.hash});
       break;
     case RegionCommandKind::kCompactLog: batch.compact_to = std::max(batch.compact_to, command.index); break;
     case RegionCommandKind::kSplit: outcome = ApplySplit(batch, applied.index, command); break;
@@ -131,13 +122,10 @@ RegionRecord& Peer::Changed(ApplyBatch& batch) const {
 }
 
 void Peer::ApplyConfChange(ApplyBatch& batch, LogIndex index) {
-  ORRERY_ASSERT(!to_adopt_.empty());
-  ORRERY_ASSERT(to_adopt_.front().index == index);
   RegionRecord& record = Changed(batch);
   const bool was_joint = record.conf.IsJoint();
-  record.conf = std::move(to_adopt_.front().conf);
+  record.conf = apply_queue_.TakeConf(index);
   ++record.epoch.conf_version;
-  to_adopt_.pop_front();
   batch.removed = record.conf.Find(id()) == nullptr;
   if (!std::exchange(batch.conf_changed, true)) batch.conf_since = conf_since_;
   if (!was_joint || record.conf.IsJoint()) batch.conf_since = index;
@@ -147,7 +135,7 @@ void Peer::ApplyConfChange(ApplyBatch& batch, LogIndex index) {
 bool Peer::WriteApplyBatch() {
   // Legal: write buffers may stay full for any time, while a new leader already knows what is committed.
   if (context_.runtime.probes.Buggify("region.apply.engine_full", 0.8)) return false;
-  const Status written = context_.committer.TryApply(blocked_->writes);
+  const Status written = context_.committer.TryApply(apply_queue_.pending().writes);
   if (written.ok()) return true;
   if (written.code() == StatusCode::kBusy) {
     ORRERY_PROBE(context_.runtime.probes, "region.apply.engine_busy");
@@ -170,8 +158,8 @@ void Peer::FinishApplyBatch(ApplyBatch batch) {
   if (batch.record) SetRegion();
   if (!batch.children.empty()) host_.OnSplit(*this, batch.children, std::move(batch.machines));
   if (batch.hash_state) HashState();
-  for (const Verify& verify : batch.verify) VerifyHash(verify);
-  compact_to_ = std::max(compact_to_, std::min(batch.compact_to, applied_));
+  for (const HashAt& verify : batch.verify) VerifyHash(verify);
+  retention_.AllowCut(std::min(batch.compact_to, applied_));
   for (const AppliedEntry& entry : batch.entries) proposals_.Resolve(entry.index, entry.term, entry.outcomes);
   raft_->ReportApplied(applied_);
   if (batch.record && announced_) context_.leaderships->OnRegionChanged(region_);
@@ -179,14 +167,14 @@ void Peer::FinishApplyBatch(ApplyBatch batch) {
   AfterStep();
 }
 
-/// A snapshot takes the place of the batch that waits.
-void Peer::DropBlocked() {
-  if (!blocked_) return;
-  for (size_t i = 0; i < blocked_->children.size(); ++i) {
+/// A snapshot takes the place of what is committed and not applied, or the replica is destroyed.
+void Peer::DropUnapplied() {
+  const std::optional<ApplyBatch> pending = apply_queue_.Clear();
+  if (!pending) return;
+  for (size_t i = 0; i < pending->children.size(); ++i) {
     WriteBatch nothing;  // Their records never reached the engine.
-    if (blocked_->machines[i] != nullptr) context_.logs.Destroy(nothing, blocked_->children[i].id);
+    if (pending->machines[i] != nullptr) context_.logs.Destroy(nothing, pending->children[i].id);
   }
-  blocked_.reset();
 }
 
 }  // namespace orrery

@@ -18,14 +18,7 @@ void Peer::ProposeOwn(const RegionCommand& command) {
 }
 
 void Peer::TickConsistency() {
-  if (!is_leader() || context_.options.consistency_check_ticks == 0) return;
-  // Walks that take longer than the gap between two checks would pile up and leave reads no room.
-  if (hashing_) {
-    consistency_ticks_ = 0;
-    return;
-  }
-  if (++consistency_ticks_ < context_.options.consistency_check_ticks) return;
-  consistency_ticks_ = 0;
+  if (!is_leader() || !hash_check_.Tick(context_.options.consistency_check_ticks)) return;
   ProposeOwn({.kind = RegionCommandKind::kHashState});
 }
 
@@ -39,35 +32,25 @@ Bytes Peer::ReplicatedExtras() const {
 /// Called when the engine holds exactly the state as of applied_. One walk at a time: a replica that is slower than the
 /// leader leaves out a check.
 void Peer::HashState() {
-  if (hashing_) {
+  if (hash_check_.hashing()) {
     ORRERY_PROBE(context_.runtime.probes, "region.consistency.busy");
     return;
   }
-  hashed_index_.reset();
-  hashing_ = host_.WantStateHashed(*this, applied_, ReplicatedExtras(), context_.engine.TakeSnapshot());
+  hash_check_.Begin(host_.WantStateHashed(*this, applied_, ReplicatedExtras(), context_.engine.TakeSnapshot()));
 }
 
 void Peer::OnStateHashed(LogIndex index, const StateHash& state) {
-  hashing_ = false;
+  const std::optional<HashAt> leaders = hash_check_.Finish({.index = index, .hash = state.hash});
   if (stopped_) return;
-  hashed_index_ = index;
-  hashed_ = state.hash;
   if (context_.observer != nullptr) context_.observer->OnStateHash(region_id(), id(), index, state);
   if (is_leader()) ProposeOwn({.kind = RegionCommandKind::kVerifyHash, .index = index, .hash = state.hash});
-  std::vector<Verify> waiting;
-  waiting.swap(to_verify_);
-  for (const Verify& verify : waiting) VerifyHash(verify);
+  if (leaders) VerifyHash(*leaders);
 }
 
-void Peer::VerifyHash(const Verify& verify) {
-  if (!hashed_index_ || *hashed_index_ < verify.index) {
-    // Still being computed, or this replica came later (snapshot, restart) and has none for it.
-    to_verify_.clear();
-    to_verify_.push_back(verify);
-    return;
-  }
-  if (*hashed_index_ != verify.index) return;
-  if (hashed_ == verify.hash) {
+void Peer::VerifyHash(const HashAt& verify) {
+  const HashCheck::Verdict verdict = hash_check_.Compare(verify);
+  if (verdict == HashCheck::Verdict::kUndecided) return;
+  if (verdict == HashCheck::Verdict::kEqual) {
     ORRERY_PROBE(context_.runtime.probes, "region.consistency.equal");
     return;
   }

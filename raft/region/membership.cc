@@ -102,7 +102,7 @@ void Peer::OnRemovedNotice() {
 
 void Peer::Retire() {
   stopped_ = true;
-  DropBlocked();
+  DropUnapplied();
   proposals_.Abandon(Status(StatusCode::kUnknownOutcome, "the replica was removed before the command was committed"),
                      Status(StatusCode::kNotMember, "the replica was removed"));
   reads_.Fail(Status(StatusCode::kNotMember, "the replica was removed"));

@@ -17,7 +17,7 @@ Peer::Peer(const StoreContext& context, PeerHost& host, GroupLog& log)
       storage_(log),
       proposals_(context.options, context.budgets.pending_bytes, context.runtime.probes),
       reads_(context.runtime, context.options, context.observer, log.region()),
-      log_bytes_(context.budgets.log_bytes) {}
+      retention_(context.options, context.budgets.log_bytes, context.runtime.probes) {}
 
 Peer::~Peer() = default;
 
@@ -46,8 +46,7 @@ void Peer::Begin(std::unique_ptr<StateMachine> machine) {
   applied_term_ = storage_.applied().term;
   uint64_t log_bytes = 0;
   if (log_.LastIndex() >= log_.FirstIndex()) log_bytes = (log_.LastIndex() - log_.FirstIndex() + 1) * 256;
-  log_sizes_.Reset(log_.FirstIndex().Previous(), log_.LastIndex(), log_bytes);
-  log_bytes_.Set(log_sizes_.bytes());
+  retention_.Reset(log_.FirstIndex().Previous(), log_.LastIndex(), log_bytes);
   const uint64_t seed = context_.runtime.random.Split("raft").Split(region_id().value()).Split(id().value()).key();
   raft_ = std::make_unique<raft::Raft>(id(), context_.raft, storage_, seed);
   AdoptConf(applied_);

@@ -1,19 +1,19 @@
 #pragma once
 
-#include <boost/container/deque.hpp>
 #include <map>
 #include <memory>
 #include <optional>
 #include <vector>
 
 #include "raft/core/raft.h"
+#include "raft/region/apply_queue.h"
 #include "raft/region/budget.h"
 #include "raft/region/envelope.h"
 #include "raft/region/follower_watch.h"
 #include "raft/region/group_storage.h"
+#include "raft/region/hash_check.h"
 #include "raft/region/leadership.h"
-#include "raft/region/log_claims.h"
-#include "raft/region/log_sizes.h"
+#include "raft/region/log_retention.h"
 #include "raft/region/options.h"
 #include "raft/region/proposals.h"
 #include "raft/region/reads.h"
@@ -223,7 +223,7 @@ class Peer final : public Leadership {
   LeaderHint Leader() const;
   Status NotLeader() const;
   /// True while engine and state machine both are exactly as of applied(): always but while a batch waits for memory.
-  bool settled() const { return !blocked_; }
+  bool settled() const { return !apply_queue_.has_pending(); }
   /// No split whose children could be lost with this replica's log (docs/architecture.md, "Splits and replicas").
   bool SplitSettled() const;
   bool installing() const { return installing_; }
@@ -231,38 +231,11 @@ class Peer final : public Leadership {
   /// Encoded state of the machine and configuration as of applied(), for hashing beside the rows.
   Bytes ReplicatedExtras() const;
   const StateMachine& machine() const { return *machine_; }
-  uint64_t log_bytes() const { return log_bytes_.used(); }
+  uint64_t log_bytes() const { return retention_.bytes(); }
   /// Of a leader; else empty.
   const std::vector<FollowerWatch::Follower>& followers() const { return followers_.followers(); }
 
  private:
-  struct AppliedEntry {
-    LogIndex index;
-    Term term;
-    uint64_t hash = 0;
-    std::vector<ApplyOutcome> outcomes;
-  };
-  struct Verify {
-    LogIndex index;
-    uint64_t hash;
-  };
-  /// An apply batch on its way into the engine.
-  struct ApplyBatch {
-    WriteBatch writes;
-    std::vector<AppliedEntry> entries;
-    std::optional<RegionRecord> record;  ///< If the region changed.
-    bool conf_changed = false;
-    LogIndex conf_since;  ///< If conf_changed.
-    LogIndex compact_to;
-    bool hash_state = false;
-    std::vector<Verify> verify;
-    std::vector<Region> children;  ///< Of a split, which ends the batch.
-    std::vector<std::unique_ptr<StateMachine>> machines;
-    bool removed = false;  ///< This peer is no member any more: nothing behind that concerns it.
-
-    bool full() const { return hash_state || removed || !children.empty(); }
-  };
-
   // peer.cc
   void Begin(std::unique_ptr<StateMachine> machine);
   void SetRegion();
@@ -296,7 +269,7 @@ class Peer final : public Leadership {
   RegionRecord& Changed(ApplyBatch& batch) const;
   bool WriteApplyBatch();
   void FinishApplyBatch(ApplyBatch batch);
-  void DropBlocked();
+  void DropUnapplied();
 
   // split_region.cc
   ApplyOutcome ApplySplit(ApplyBatch& batch, LogIndex index, const RegionCommand& command);
@@ -312,7 +285,6 @@ class Peer final : public Leadership {
 
   // log_gc.cc
   void TickLogGc();
-  LogIndex SafeToCompact(uint64_t keep_entries) const;
   void ProposeCompact(LogIndex index);
   bool CompactForSleep();
   void CompactIfWanted(WriteBatch& batch);
@@ -320,7 +292,7 @@ class Peer final : public Leadership {
   // consistency.cc
   void TickConsistency();
   void HashState();
-  void VerifyHash(const Verify& verify);
+  void VerifyHash(const HashAt& verify);
   void ProposeOwn(const RegionCommand& command);
 
   const StoreContext& context_;
@@ -332,6 +304,9 @@ class Peer final : public Leadership {
   Proposals proposals_;
   Reads reads_;
   SleepState sleep_;
+  ApplyQueue apply_queue_;
+  LogRetention retention_;
+  HashCheck hash_check_;
 
   RegionRecord record_;  ///< As of applied_; the one in storage_ may be ahead while a batch waits.
   Region region_;        ///< The same, as everybody names it.
@@ -343,22 +318,8 @@ class Peer final : public Leadership {
   bool announced_ = false;              ///< The listener knows of this leadership.
 
   raft::ReadyNumber persisted_;  ///< The last one Raft was told of.
-  boost::container::deque<raft::Entry> to_apply_;
-  boost::container::deque<raft::ConfAt> to_adopt_;
-  std::optional<ApplyBatch> blocked_;
-  LogSizes log_sizes_;
-  BudgetShare log_bytes_;
-  LogClaims log_claims_;  ///< Leader only.
-  LogIndex compact_to_;
-  uint32_t gc_ticks_ = 0;
-  uint32_t unheard_ticks_ = 0;  ///< Of a learner: since anybody last spoke to it.
+  uint32_t unheard_ticks_ = 0;   ///< Of a learner: since anybody last spoke to it.
   FollowerWatch followers_;
-
-  bool hashing_ = false;  ///< A walk for HashState is under way.
-  std::optional<LogIndex> hashed_index_;
-  uint64_t hashed_ = 0;
-  std::vector<Verify> to_verify_;
-  uint64_t consistency_ticks_ = 0;
 
   bool installing_ = false;
   bool stopped_ = false;

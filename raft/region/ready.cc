@@ -71,13 +71,13 @@ bool Peer::NeedsTick() const {
 bool Peer::HasWork() const {
   if (stopped_) return false;
   if (proposals_.waiting() || reads_.waiting_to_ask()) return true;
-  if (!to_apply_.empty() && !blocked_ && !installing_) return true;
+  if (apply_queue_.has_entries() && settled() && !installing_) return true;
   return !installing_ && raft_->HasReady();
 }
 
 bool Peer::WantsTurn() const {
   if (stopped_) return false;
-  const bool compacts = std::min(compact_to_, applied_) >= log_.FirstIndex();
+  const bool compacts = std::min(retention_.allowed_cut(), applied_) >= log_.FirstIndex();
   return HasWork() || !SplitSettled() || compacts || sleep_.question || sleep_.asked;
 }
 
@@ -100,22 +100,17 @@ void Peer::TakeOneReady(WriteBatch& batch, std::vector<PersistTicket>& tickets) 
   // Rounds that leave with this Ready may also be answered by it, where this peer is a quorum.
   SendAll(ready.send_now);
   if (ready.quorum_round) reads_.OnQuorumRound(*ready.quorum_round, *raft_);
-  for (raft::ConfAt& conf : ready.conf_changes) to_adopt_.push_back(std::move(conf));
-  for (raft::Entry& entry : ready.committed) to_apply_.push_back(std::move(entry));
+  apply_queue_.Push(ready);
   for (const raft::ReadState& state : ready.reads) reads_.OnReadState(state);
   if (ready.snapshot) {
-    // What was committed before is part of the snapshot.
-    to_apply_.clear();
-    to_adopt_.clear();
-    DropBlocked();
+    DropUnapplied();
     installing_ = true;
     host_.WantInstalled(*this, std::move(ready));
     return;
   }
   if (ready.NeedsPersist()) {
     const size_t bytes = storage_.Put(batch, ready);
-    if (!ready.entries.empty()) log_sizes_.Append(ready.entries.front().index, ready.entries.back().index, bytes);
-    log_bytes_.Set(log_sizes_.bytes());
+    if (!ready.entries.empty()) retention_.OnAppended(ready.entries.front().index, ready.entries.back().index, bytes);
     tickets.push_back(PersistTicket{.region = region_id(), .peer = id(), .number = ready.number});
   }
   reads_.Serve(*raft_, applied_);
@@ -124,7 +119,7 @@ void Peer::TakeOneReady(WriteBatch& batch, std::vector<PersistTicket>& tickets) 
 void Peer::OnSoftState(const raft::SoftState& state) {
   sleep_.Wake(false);
   reads_.ForgetLease();
-  log_claims_.Clear();
+  retention_.claims().Clear();
   followers_.Clear();
   if (state.role == raft::Role::kLeader) {
     ORRERY_ASSERT(!announced_);  // Between two leaderships there was something else.
@@ -145,7 +140,7 @@ void Peer::SendAll(const std::vector<raft::Message>& messages) {
 
 void Peer::SendOne(const raft::Message& message) {
   if (const auto* install = std::get_if<raft::InstallSnapshot>(&message.body)) {
-    log_claims_.Begin(message.to, install->meta.index);
+    retention_.claims().Begin(message.to, install->meta.index);
     return host_.WantSnapshotSent(*this, message);
   }
   const auto* heartbeat = std::get_if<raft::HeartbeatRequest>(&message.body);

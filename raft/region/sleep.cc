@@ -25,8 +25,8 @@ void Peer::Wake(WakeCause cause) {
 
 /// Whether nothing is under way here. Everybody needs the placement driver all the time: it never sleeps.
 bool Peer::IsIdle() const {
-  if (region_id() == kPdRegion || stopped_ || installing_ || blocked_ || hashing_ || !SplitSettled()) return false;
-  if (!to_apply_.empty() || proposals_.any() || reads_.any()) return false;
+  if (region_id() == kPdRegion || stopped_ || installing_ || hash_check_.hashing() || !SplitSettled()) return false;
+  if (apply_queue_.has_entries() || !settled() || proposals_.any() || reads_.any()) return false;
   return raft_->IsAtRest();
 }
 
@@ -97,8 +97,7 @@ void Peer::FallAsleep() {
   sleep_.FallAsleep();
   proposals_.Rest();
   reads_.Rest();  // The lease goes, too.
-  to_apply_.shrink_to_fit();
-  to_adopt_.shrink_to_fit();
+  apply_queue_.Rest();
   log_.Rest();
 }
 

@@ -9,7 +9,7 @@ namespace orrery {
 
 void Peer::ReportSnapshotStatus(PeerId peer, bool delivered) {
   if (stopped_) return;
-  if (!delivered) log_claims_.End(peer);
+  if (!delivered) retention_.claims().End(peer);
   raft_->ReportSnapshotStatus(peer, delivered);
   AfterStep();
 }
@@ -26,7 +26,7 @@ void Peer::PutInstalled(WriteBatch& batch, const raft::Ready& ready, const Regio
 
 Status Peer::OnInstalled(const raft::Ready& ready) {
   ORRERY_ASSERT(installing_);
-  ORRERY_ASSERT(to_apply_.empty());
+  ORRERY_ASSERT(!apply_queue_.has_entries());
   std::unique_ptr<StateMachine> machine = context_.make_machine(region_id());
   ORRERY_RETURN_IF_ERROR(machine->Load(context_.engine));
   machine_ = std::move(machine);
@@ -34,11 +34,8 @@ Status Peer::OnInstalled(const raft::Ready& ready) {
   record_ = storage_.record();
   applied_ = ready.snapshot->index;
   applied_term_ = ready.snapshot->term;
-  log_sizes_.Reset(applied_, log_.LastIndex(), 0);
-  log_bytes_.Set(log_sizes_.bytes());
-  compact_to_ = LogIndex();
-  hashed_index_.reset();
-  to_verify_.clear();
+  retention_.Reset(applied_, log_.LastIndex(), 0);
+  hash_check_.Forget();
   installing_ = false;
   if (context_.observer != nullptr) {
     context_.observer->OnSnapshotInstalled(region_id(), id(), applied_, applied_term_);

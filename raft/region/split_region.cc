@@ -80,7 +80,7 @@ bool Peer::SplitSettled() const {
 /// Notes when the last split is settled. The stored record says so when it is next written: after a restart this looks
 /// again.
 void Peer::LookAtSplit() {
-  if (SplitSettled() || blocked_ || installing_ || stopped_) return;
+  if (SplitSettled() || !settled() || installing_ || stopped_) return;
   for (const RegionId child : record_.unsettled) {
     if (!host_.IsSettled(child)) return;
   }

@@ -1,0 +1,64 @@
+#include "raft/region/apply_queue.h"
+
+#include <utility>
+
+#include "runtime/base/assert.h"
+
+namespace orrery {
+namespace {
+
+/// A batch ends with the entry that brings it to this size.
+constexpr size_t kApplyBatchBytes = size_t{32} << 10;
+
+}  // namespace
+
+void ApplyQueue::Push(raft::Ready& ready) {
+  for (raft::ConfAt& conf : ready.conf_changes) confs_.push_back(std::move(conf));
+  for (raft::Entry& committed : ready.committed) entries_.push_back(std::move(committed));
+}
+
+std::optional<ApplyBatch> ApplyQueue::Clear() {
+  entries_.clear();
+  confs_.clear();
+  return std::exchange(pending_, std::nullopt);
+}
+
+void ApplyQueue::Rest() {
+  entries_.shrink_to_fit();
+  confs_.shrink_to_fit();
+}
+
+size_t ApplyQueue::EntriesOfOneBatch() const {
+  size_t count = 0;
+  for (size_t bytes = 0; count < entries_.size() && bytes < kApplyBatchBytes; ++count) {
+    bytes += entries_[count].payload.view().size();
+  }
+  return count;
+}
+
+void ApplyQueue::PopEntries(size_t count) {
+  ORRERY_ASSERT(count <= entries_.size());
+  entries_.erase(entries_.begin(), entries_.begin() + static_cast<ptrdiff_t>(count));
+}
+
+raft::ConfState ApplyQueue::TakeConf(LogIndex index) {
+  ORRERY_ASSERT(!confs_.empty());
+  ORRERY_ASSERT(confs_.front().index == index);
+  raft::ConfState conf = std::move(confs_.front().conf);
+  confs_.pop_front();
+  return conf;
+}
+
+void ApplyQueue::SetPending(ApplyBatch batch) {
+  ORRERY_ASSERT(!pending_);
+  pending_ = std::move(batch);
+}
+
+ApplyBatch ApplyQueue::TakePending() {
+  ORRERY_ASSERT(pending_.has_value());
+  ApplyBatch batch = *std::move(pending_);
+  pending_.reset();
+  return batch;
+}
+
+}  // namespace orrery

@@ -1,0 +1,56 @@
+#include "raft/region/log_retention.h"
+
+#include "runtime/base/probe.h"
+
+namespace orrery {
+
+void LogRetention::Reset(LogIndex base, LogIndex last, uint64_t bytes) {
+  sizes_.Reset(base, last, bytes);
+  share_.Set(sizes_.bytes());
+  allowed_cut_ = LogIndex();
+}
+
+void LogRetention::OnAppended(LogIndex first, LogIndex last, uint64_t bytes) {
+  sizes_.Append(first, last, bytes);
+  share_.Set(sizes_.bytes());
+}
+
+void LogRetention::OnCompacted(LogIndex index) {
+  sizes_.CompactTo(index);
+  share_.Set(sizes_.bytes());
+}
+
+std::optional<LogIndex> LogRetention::Tick(const raft::Raft& raft, LogIndex first, LogIndex applied) {
+  if (++ticks_ < options_.log_gc_ticks) return std::nullopt;
+  ticks_ = 0;
+  claims_.Look(raft.progress(), applied);
+  uint64_t keep = options_.log_entries_min;
+  if (probes_.Buggify("region.log_gc.early", 0.1)) keep = 0;  // Legal: snapshots heal any gap.
+  const LogIndex safe = SafeToCompact(raft, applied, keep);
+  // Each cut is an entry itself: cut in steps worth it, and never for the sake of the last cut alone, or an idle region
+  // would write for ever.
+  const uint64_t step = std::max<uint64_t>(2, options_.log_entries_min / 2);
+  if (safe.value() + 1 < first.value() + step) return std::nullopt;
+  return safe;
+}
+
+LogIndex LogRetention::SafeToCompact(const raft::Raft& raft, LogIndex applied, uint64_t keep_entries) const {
+  LogIndex slowest = applied;
+  for (const raft::Progress& progress : raft.progress()) {
+    if (progress.peer == raft.id()) continue;
+    const bool in_snapshot = progress.state == raft::ProgressState::kSnapshot;
+    slowest = std::min(slowest, in_snapshot ? progress.pending_snapshot : progress.match);
+  }
+  const auto behind = [applied](uint64_t entries) {
+    return LogIndex(applied.value() > entries ? applied.value() - entries : 0);
+  };
+  const LogIndex wanted = std::min(slowest, behind(keep_entries));
+  const LogIndex forced =
+      std::min(applied, std::max(behind(options_.log_entries_max), sizes_.CutFor(share_.Fair(options_.log_bytes_max))));
+  const LogIndex allowed = claims_.Limit(forced);
+  if (allowed < forced) ORRERY_PROBE(probes_, "region.log_gc.claimed");
+  if (allowed > wanted) ORRERY_PROBE(probes_, "region.log_gc.forced");
+  return std::max(wanted, allowed);
+}
+
+}  // namespace orrery
