@@ -159,7 +159,7 @@ class StoreNode final : public Node {
         RegionWrites::Parts{
             .time = time_, .reads = *raw_reads_, .process = runtime_.process, .probes = runtime_.probes},
         [this](RegionId region) -> const WriteMemory& {
-          return static_cast<const DataMachine&>(store_->Find(region)->machine()).memory();
+          return store_->Find(region)->machine_as<DataMachine>().memory();
         });
     if (has_driver()) {
       // Also where the driver is not held yet: it may come while the process runs.
@@ -171,12 +171,10 @@ class StoreNode final : public Node {
                           .eager_start = config_.options.eager_start,
                           .config = {.silent_after = std::chrono::floor<seconds>(config_.placement.silent_after),
                                      .down_after = std::chrono::floor<seconds>(config_.placement.down_after)}},
-          [this]() -> const PdState& {
-            return static_cast<const PdMachine&>(store_->Find(kPdRegion)->machine()).state();
-          });
+          [this]() -> const PdState& { return store_->Find(kPdRegion)->machine_as<PdMachine>().state(); });
     }
     transactional_.emplace(runtime_, [this](RegionId region) -> const GarbagePoints& {
-      return static_cast<const DataMachine&>(store_->Find(region)->machine()).garbage();
+      return store_->Find(region)->machine_as<DataMachine>().garbage();
     });
     leaderships_.emplace(*raw_, *transactional_, pd_leader_ ? &*pd_leader_ : nullptr);
     store_.emplace(StoreParts{.runtime = runtime_,

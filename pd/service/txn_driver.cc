@@ -64,7 +64,7 @@ void TxnDriver::RegisterAt(RpcServer& server) {
 }
 
 const PdState& TxnDriver::State() const {
-  return static_cast<const PdMachine&>(parts_.store.Find(kPdRegion)->machine()).state();
+  return parts_.store.Find(kPdRegion)->machine_as<PdMachine>().state();
 }
 
 Status TxnDriver::Begin() {

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <concepts>
 #include <map>
 #include <memory>
 #include <optional>
@@ -231,6 +232,14 @@ class Peer final : public Leadership {
   /// Encoded state of the machine and configuration as of applied(), for hashing beside the rows.
   Bytes ReplicatedExtras() const;
   const StateMachine& machine() const { return *machine_; }
+  /// The machine as the class that the store's MachineMaker makes for this region; aborts for any other. The reference
+  /// dies when a snapshot is installed: do not keep it across a suspension.
+  template <std::derived_from<StateMachine> Machine>
+  const Machine& machine_as() const {
+    const auto* typed = dynamic_cast<const Machine*>(machine_.get());
+    ORRERY_ASSERT(typed != nullptr);
+    return *typed;
+  }
   uint64_t log_bytes() const { return retention_.bytes(); }
   /// Of a leader; else empty.
   const std::vector<FollowerWatch::Follower>& followers() const { return followers_.followers(); }

@@ -97,7 +97,7 @@ void TikvPd::AddMethods(GrpcMethods& methods) {
 const PdState* TikvPd::State() const {
   const Peer* peer = parts_.store.Find(kPdRegion);
   if (peer == nullptr || !peer->initialised()) return nullptr;
-  return &static_cast<const PdMachine&>(const_cast<Peer*>(peer)->machine()).state();
+  return &peer->machine_as<PdMachine>().state();
 }
 
 std::vector<TikvPd::Member> TikvPd::Members() const {

@@ -39,7 +39,7 @@ Result<RawState> RawReader::StateOf(const Target& target, LogIndex came, Result<
   std::optional<uint64_t> clock_ms;
   // If not settled, the machine is ahead of its rows, and so is its clock.
   if (peer != nullptr && peer->settled()) {
-    clock_ms = static_cast<const DataMachine&>(peer->machine()).memory().clock_ms();
+    clock_ms = peer->machine_as<DataMachine>().memory().clock_ms();
   }
   return RawState{.snapshot = *std::move(snapshot), .clock_ms = clock_ms, .came = came};
 }

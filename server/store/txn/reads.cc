@@ -29,7 +29,7 @@ Status Moved(const Region& region) {
 
 /// Requires: the region holds data.
 Timestamp SafePoint(const Peer& peer) {
-  return static_cast<const DataMachine&>(peer.machine()).garbage().safe;
+  return peer.machine_as<DataMachine>().garbage().safe;
 }
 
 /// A row, or the lock that stands in its way.
