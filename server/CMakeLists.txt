@@ -28,6 +28,7 @@ orrery_library(orrery_server
   SOURCES
     node.cc node_metrics.cc readiness.cc status_pages.cc
     store/admin_service.cc store/region_error.cc store/region_service.cc store/region_weight.cc store/store_agent.cc
+    store/driver_placement.cc store/static_placement.cc
     store/raw/expiry_sweeper.cc store/raw/raw_keys.cc store/raw/raw_ranges.cc store/raw/raw_reader.cc store/raw/raw_service.cc
     store/traffic/key_limits.cc store/traffic/traffic.cc
     store/txn/cluster_waits.cc store/txn/coprocessor.cc store/txn/ends.cc store/txn/garbage_collector.cc store/txn/inspection.cc

@@ -1,6 +1,5 @@
 #include "server/node.h"
 
-#include <algorithm>
 #include <array>
 #include <optional>
 #include <span>
@@ -8,23 +7,18 @@
 #include "kv/data_machine.h"
 #include "kv/raw_store.h"
 #include "pd/pd_machine.h"
-#include "pd/service/pd_service.h"
 #include "raft/region/store.h"
 #include "redis/cluster_storage.h"
 #include "redis/door_name.h"
 #include "redis/relay.h"
 #include "redis/service.h"
-#include "runtime/address_book.h"
 #include "runtime/base/metrics.h"
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
-#include "runtime/disk.h"
 #include "runtime/fiber/domain.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/log.h"
-#include "runtime/offload.h"
 #include "runtime/process.h"
-#include "runtime/rpc/rpc_client.h"
 #include "runtime/rpc/rpc_server.h"
 #include "runtime/rpc/rpc_transport.h"
 #include "runtime/runtime.h"
@@ -34,55 +28,18 @@
 #include "server/readiness.h"
 #include "server/status_pages.h"
 #include "server/store/admin_service.h"
-#include "server/store/known_cluster.h"
+#include "server/store/driver_placement.h"
 #include "server/store/raw/expiry_sweeper.h"
 #include "server/store/raw/raw_service.h"
 #include "server/store/region_service.h"
-#include "server/store/store_agent.h"
+#include "server/store/static_placement.h"
 #include "server/store/traffic/traffic.h"
 #include "server/store/txn/transactions.h"
 #include "server/tikv/tikv_doors.h"
-#include "storage/rocks_engine.h"
-#include "storage/store_ident.h"
+#include "storage/store_directory.h"
 
 namespace orrery {
 namespace {
-
-/// Whose directory this is, made if that is wanted and nothing is there. Blocking.
-Result<StoreIdent> OpenIdent(Runtime& runtime, const StoreConfig& config) {
-  StoreIdent wanted{.cluster = ToString(config.cluster), .store = config.store};
-  ORRERY_ASSIGN_OR_RETURN(const std::optional<StoreIdent> found, ReadStoreIdent(runtime.disk));
-  if (found) {
-    ORRERY_RETURN_IF_ERROR(CheckStoreIdent(*found, wanted));
-    return *found;
-  }
-  ORRERY_ASSIGN_OR_RETURN(const bool has_engine, runtime.disk.Exists(config.options.engine.folder));
-  if (has_engine) {
-    return Status(StatusCode::kCorruption, "the data directory holds data but no " + std::string(kStoreIdentFile));
-  }
-  if (config.start != StartMode::kNew) {
-    return Status(StatusCode::kNotFound,
-                  "the data directory is empty: if its disk is merely not mounted, mount it; "
-                  "if store " +
-                      ToString(config.store) +
-                      " is new or its disk is lost, start it as new and add it to the cluster");
-  }
-  Random random = runtime.random.Split("incarnation");
-  do wanted.incarnation = Incarnation(random.NextU64());
-  while (!wanted.incarnation.valid());
-  ORRERY_RETURN_IF_ERROR(WriteStoreIdent(runtime.disk, wanted));
-  ORRERY_PROBE(runtime.probes, "server.node.new_incarnation");
-  return wanted;
-}
-
-/// What the last life of the process knew of its cluster; nothing if that cannot be read: it is a hint. Blocking.
-KnownCluster OpenKnownCluster(Runtime& runtime) {
-  Result<std::optional<KnownCluster>> known = ReadKnownCluster(runtime.disk);
-  if (known.ok()) return std::move(known).value().value_or(KnownCluster());
-  ORRERY_PROBE(runtime.probes, "server.node.known_cluster_unreadable");
-  ORRERY_LOG(runtime.log, LogLevel::kWarn, "node", "{}", known.status().ToString());
-  return KnownCluster();
-}
 
 /// Tells each leadership to whoever decides for that region.
 class Leaderships final : public LeadershipListener {
@@ -115,7 +72,7 @@ class Leaderships final : public LeadershipListener {
 
 class StoreNode final : public Node {
  public:
-  StoreNode(Runtime& runtime, const StoreConfig& config) : runtime_(runtime), config_(config) {
+  StoreNode(Runtime& runtime, const StoreConfig& config) : runtime_(runtime), config_(config), directory_(runtime) {
     main_ = runtime_.domain.Spawn("node", [this] { Boot(); });
   }
 
@@ -147,13 +104,14 @@ class StoreNode final : public Node {
     // Connections are accepted already. Without a transport their requests would be dropped, not refused.
     if (config_.options.eager_start) rpc_transport_.emplace(RpcEnvironment::Of(runtime_));
     ORRERY_RETURN_IF_ERROR(OpenStatusAddress().Wrap("status_address"));
-    std::optional<Result<StoreIdent>> ident;
-    runtime_.offload.Run(Lane::kBackground, [&] { ident.emplace(OpenIdent(runtime_, config_)); });
-    if (!ident->ok()) return ident->status();
-    ORRERY_ASSIGN_OR_RETURN(engine_, OpenRocksEngine(runtime_, config_.options.engine));
-    committer_.emplace(runtime_, *engine_, config_.options.committer, config_.commit_observer);
-    ORRERY_ASSIGN_OR_RETURN(logs_, LogStore::Open(runtime_, *engine_, config_.options.log));
-    LookForDriver();
+    ORRERY_RETURN_IF_ERROR(directory_.Open({.cluster = ToString(config_.cluster),
+                                            .store = config_.store,
+                                            .create = config_.start == StartMode::kNew,
+                                            .engine = config_.options.engine,
+                                            .committer = config_.options.committer,
+                                            .log = config_.options.log,
+                                            .commit_observer = config_.commit_observer}));
+    driver_hint_ = FindDriver(runtime_, config_, directory_.logs().Groups());
     raw_reads_.emplace(runtime_.domain, "comparisons", config_.options.slow_reads_max);
     raw_.emplace(
         RegionWrites::Parts{
@@ -161,7 +119,7 @@ class StoreNode final : public Node {
         [this](RegionId region) -> const WriteMemory& {
           return store_->Find(region)->machine_as<DataMachine>().memory();
         });
-    if (has_driver()) {
+    if (driver_hint_) {
       // Also where the driver is not held yet: it may come while the process runs.
       pd_leader_.emplace(
           runtime_,
@@ -176,50 +134,32 @@ class StoreNode final : public Node {
     transactional_.emplace(runtime_, [this](RegionId region) -> const GarbagePoints& {
       return store_->Find(region)->machine_as<DataMachine>().garbage();
     });
-    leaderships_.emplace(*raw_, *transactional_, pd_leader_ ? &*pd_leader_ : nullptr);
+    leaderships_.emplace(*raw_, *transactional_, pd_leader());
     store_.emplace(StoreParts{.runtime = runtime_,
-                              .engine = *engine_,
-                              .committer = *committer_,
-                              .logs = *logs_,
+                              .engine = directory_.engine(),
+                              .committer = directory_.committer(),
+                              .logs = directory_.logs(),
                               .options = config_.options.region,
                               .cluster = config_.cluster,
-                              .self = {config_.store, ident->value().incarnation},
+                              .self = {config_.store, directory_.ident().incarnation},
                               .make_machine = [this](RegionId region) -> std::unique_ptr<StateMachine> {
                                 if (region == kPdRegion) return std::make_unique<PdMachine>();
                                 return std::make_unique<DataMachine>(region, runtime_.probes);
                               },
                               .leaderships = &*leaderships_,
                               .observer = config_.observer,
-                              .on_removed = [this](const Region& region) { FollowDriver(region); }});
+                              .on_removed =
+                                  [this](const Region& region) {
+                                    if (driver_) driver_->OnReplicaRemoved(region);
+                                  }});
     ORRERY_RETURN_IF_ERROR(store_->Load());
     traffic_.emplace(runtime_);
     traffic_->Load();
-    return CheckFounding();
-  }
-
-  /// Who holds the placement driver, if the cluster has one. The configuration may be older than the driver. Suspends.
-  void LookForDriver() {
-    drivers_ = config_.placement.members;
-    const std::vector<RegionId> groups = logs_->Groups();
-    const bool is_one_region =
-        std::all_of(groups.begin(), groups.end(), [](RegionId region) { return region == kFirstRawRegion; });
-    if (drivers_.empty() && is_one_region) return;
-    runtime_.offload.Run(Lane::kBackground, [&] { known_ = OpenKnownCluster(runtime_); });
-    if (drivers_.empty()) drivers_ = known_.drivers;
-  }
-
-  /// One region of everything cannot be turned into what a placement driver founds.
-  Status CheckFounding() {
-    const Peer* first = store_->Find(kFirstRawRegion);
-    if (config_.placement.members.empty() || first == nullptr || !first->initialised()) return Status::Ok();
-    if (!first->region().end.empty()) return Status::Ok();
-    return Status(StatusCode::kInvalidArgument,
-                  "this cluster was founded without a placement driver, but the configuration gives stores the role "
-                  "\"pd\": leave out \"roles\" and [placement], or load the data into a new cluster");
+    return config_.placement.members.empty() ? Status::Ok() : StaticPlacement::CheckNotStatic(*store_);
   }
 
   void Serve() {
-    regions_.emplace(*store_, time_, pd_leader_ ? &*pd_leader_ : nullptr);
+    regions_.emplace(*store_, time_, pd_leader());
     const RawReader::Parts raw{.runtime = runtime_,
                                .store = *store_,
                                .raw = *raw_,
@@ -230,7 +170,15 @@ class StoreNode final : public Node {
     sweeper_.emplace(raw);
     admin_.emplace(config_, *store_);
     if (!rpc_transport_) rpc_transport_.emplace(RpcEnvironment::Of(runtime_));
-    if (has_driver()) FindDriver();
+    if (driver_hint_) {
+      driver_.emplace(DriverPlacement::Parts{.runtime = runtime_,
+                                             .config = config_,
+                                             .hint = *driver_hint_,
+                                             .transport = *rpc_transport_,
+                                             .store = *store_,
+                                             .leader = *pd_leader_,
+                                             .time = time_});
+    }
     RpcServerOptions options;
     options.deferred_requests_max = config_.options.requests_max;
     rpc_.emplace(*rpc_transport_, options);
@@ -238,47 +186,22 @@ class StoreNode final : public Node {
     raw_service_->RegisterAt(*rpc_);
     admin_->RegisterAt(*rpc_);
     traffic_->RegisterAt(*rpc_);
-    if (pd_leader_) {
-      pd_service_.emplace(*pd_leader_, *store_, *pd_client_);
-      pd_service_->RegisterAt(*rpc_);
-    }
+    if (driver_) driver_->RegisterAt(*rpc_);
     store_->Start();
     sweeper_->Start();
-    if (has_driver() && !config_.stores_data) {
-      clock_ = runtime_.domain.Spawn("driver's clock", [this] { FollowTime(); });
-    } else if (has_driver()) {
-      agent_.emplace(StoreAgent::Parts{
-          .runtime = runtime_, .store = *store_, .pd = *pd_client_, .time = time_, .config = config_, .known = known_});
-      agent_->Start();
+    if (driver_) {
+      driver_->Start();
     } else {
-      clock_ = runtime_.domain.Spawn("calendar", [this] { KeepTime(); });
+      static_placement_.emplace(runtime_, time_);
     }
     ServeTransactions();
     ORRERY_LOG(runtime_.log, LogLevel::kInfo, "node", "store {} serves, incarnation {:016x}", config_.store.value(),
                store_->parts().self.incarnation.value());
   }
 
-  /// The cluster has a placement driver.
-  bool has_driver() const { return !drivers_.empty(); }
-
-  /// Its members and addresses may have changed since the configuration was written.
-  void FindDriver() {
-    for (const StoreAddress& store : known_.stores) {
-      const NodeId node = NodeIdOf(store.store);
-      if (!store.address.empty() && !runtime_.addresses.Find(node)) runtime_.addresses.Set(node, store.address);
-    }
-    rpc_client_.emplace(*rpc_transport_);
-    pd_client_.emplace(runtime_, *rpc_client_, drivers_);
-    pd_client_->Learn(known_.drivers);
-  }
-
-  /// All members of the driver may be replaced before any store has asked one of them: those that leave know who stays.
-  void FollowDriver(const Region& left) {
-    if (left.id != kPdRegion || !pd_client_) return;
-    std::vector<StoreId> members;
-    for (const RegionMember& member : left.members) members.push_back(member.life.store);
-    pd_client_->Learn(members);
-  }
+  /// Null in a cluster without a placement driver.
+  PdClient* pd() { return driver_ ? &driver_->pd() : nullptr; }
+  PdLeader* pd_leader() { return pd_leader_ ? &*pd_leader_ : nullptr; }
 
   void ServeTransactions() {
     transactions_.emplace(
@@ -288,24 +211,23 @@ class StoreNode final : public Node {
                             .time = time_,
                             .traffic = *traffic_,
                             .server = *rpc_,
-                            .rpc = rpc_client_ ? &*rpc_client_ : nullptr,
-                            .pd = pd_client_ ? &*pd_client_ : nullptr,
-                            .pd_leader = pd_leader_ ? &*pd_leader_ : nullptr,
-                            .drivers = drivers_,
+                            .rpc = driver_ ? &driver_->rpc() : nullptr,
+                            .pd = pd(),
+                            .pd_leader = pd_leader(),
+                            .drivers = driver_hint_ ? driver_hint_->members : std::vector<StoreId>(),
                             .versions_kept = config_.placement.versions_kept,
                             .tikv_clients = config_.doors.contains(kPdDoor) || config_.doors.contains(kPdV2Door),
                             .metrics = &metrics_});
   }
 
   void ShowStatus() {
-    node_parts_.emplace(
-        NodeParts{.store = *store_, .rpc = *rpc_, .traffic = *traffic_, .pd = pd_leader_ ? &*pd_leader_ : nullptr});
+    node_parts_.emplace(NodeParts{.store = *store_, .rpc = *rpc_, .traffic = *traffic_, .pd = pd_leader()});
     AddNodeMetrics(metrics_, *node_parts_);
     readiness_.emplace(Readiness::Parts{.runtime = runtime_,
                                         .store = *store_,
                                         .time = time_,
-                                        .pd = pd_client_ ? &*pd_client_ : nullptr,
-                                        .agent = agent_ ? &*agent_ : nullptr});
+                                        .pd = pd(),
+                                        .agent = driver_ ? driver_->agent() : nullptr});
     pages_.emplace(StatusPages::Parts{
         .config = config_, .node = *node_parts_, .metrics = metrics_, .readiness = *readiness_, .stopping = stopping_});
   }
@@ -326,50 +248,30 @@ class StoreNode final : public Node {
                                    .store = *store_,
                                    .raw = *raw_service_,
                                    .transactions = transactions_->service(),
-                                   .pd = pd_client_ ? &*pd_client_ : nullptr,
-                                   .pd_leader = pd_leader_ ? &*pd_leader_ : nullptr});
+                                   .pd = pd(),
+                                   .pd_leader = pd_leader()});
     return tikv_->Open();
   }
 
   Status ServeRedisClients() {
     const auto door = config_.doors.find(kRedisDoor);
     if (door == config_.doors.end()) return Status::Ok();
-    if (!pd_client_) {
+    if (!driver_) {
       return Status(StatusCode::kInvalidArgument,
                     door->second + " needs a cluster with a placement driver, but no store has the role \"pd\"");
     }
-    redis_.emplace(RedisService::Parts{.runtime = runtime_,
-                                       .storage = NewClusterRedisStorage(runtime_, *rpc_client_, *pd_client_, drivers_),
-                                       .address = door->second,
-                                       .password = config_.redis_password,
-                                       .is_limited = [this](const Bytes& place) {
-                                         const KeyLimits& limits = traffic_->limits();
-                                         return !limits.empty() &&
-                                                limits.Has(RowKey(KeyMode::kTransactional, Keyspace(), place));
-                                       }});
+    redis_.emplace(RedisService::Parts{
+        .runtime = runtime_,
+        .storage = NewClusterRedisStorage(runtime_, driver_->rpc(), driver_->pd(), driver_hint_->members),
+        .address = door->second,
+        .password = config_.redis_password,
+        .is_limited = [this](const Bytes& place) {
+          const KeyLimits& limits = traffic_->limits();
+          return !limits.empty() && limits.Has(RowKey(KeyMode::kTransactional, Keyspace(), place));
+        }});
     metrics_.Add([this](MetricsText& text) { redis_->WriteMetrics(text); });
-    redis_relay_.emplace(runtime_, NodeIdOf(config_.store), *rpc_client_, *rpc_, redis_->shared().channels);
+    redis_relay_.emplace(runtime_, NodeIdOf(config_.store), driver_->rpc(), *rpc_, redis_->shared().channels);
     return redis_->Open();
-  }
-
-  /// Whoever has no store, and so no agent that hears the time, still answers clients who look for regions.
-  void FollowTime() {
-    while (true) {
-      pd_client_->set_eager(time_.ms() == 0);
-      const Result<Timestamp> now = pd_client_->GetTimestamp(Deadline::After(runtime_.clock.Now(), seconds(5)));
-      if (now.ok()) time_.Note(*now);
-      runtime_.scheduler.SleepFor(milliseconds(time_.ms() == 0 ? 50 : 1000));
-    }
-  }
-
-  /// Where no placement driver tells the time, stores go by their calendars: sessions of clients must end one day, for
-  /// a region remembers a limited number of them.
-  void KeepTime() {
-    while (true) {
-      const int64_t now_ms = std::max<int64_t>(runtime_.clock.WallNow().nanos, 0) / 1'000'000;
-      time_.Note(MakeTimestamp(static_cast<uint64_t>(now_ms), 0));
-      runtime_.scheduler.SleepFor(seconds(1));
-    }
   }
 
   /// Suspends.
@@ -394,9 +296,7 @@ class StoreNode final : public Node {
       redis.Join();
       if (!drained) ORRERY_PROBE(runtime_.probes, "server.node.stop_impatient");
     }
-    Status flushed;
-    if (engine_) flushed = engine_->Flush();
-    runtime_.process.Exit(flushed);
+    runtime_.process.Exit(directory_.Flush());
   }
 
   Runtime& runtime_;
@@ -404,12 +304,9 @@ class StoreNode final : public Node {
   bool stopping_ = false;
 
   // In order of construction: each uses those above it.
-  std::unique_ptr<Engine> engine_;
-  std::optional<Committer> committer_;
-  std::unique_ptr<LogStore> logs_;
+  StoreDirectory directory_;
   KnownTime time_;
-  KnownCluster known_;            ///< As of the start.
-  std::vector<StoreId> drivers_;  ///< Who held the placement driver then; empty: there is none.
+  std::optional<DriverHint> driver_hint_;
   std::optional<TaskGroup> raw_reads_;
   std::optional<RawStore> raw_;
   std::optional<txn::Leaders> transactional_;
@@ -423,10 +320,8 @@ class StoreNode final : public Node {
   std::optional<AdminService> admin_;
   std::optional<RpcTransport> rpc_transport_;
   std::optional<RpcServer> rpc_;
-  std::optional<RpcClient> rpc_client_;
-  std::optional<PdClient> pd_client_;
-  std::optional<PdService> pd_service_;
-  std::optional<StoreAgent> agent_;
+  std::optional<DriverPlacement> driver_;  ///< A node that serves has this or the next.
+  std::optional<StaticPlacement> static_placement_;
   Metrics metrics_;
   std::optional<Transactions> transactions_;
   std::optional<NodeParts> node_parts_;
@@ -436,7 +331,6 @@ class StoreNode final : public Node {
   std::optional<TikvDoors> tikv_;
   std::optional<RedisService> redis_;
   std::optional<RedisRelay> redis_relay_;
-  Task clock_;
   Task main_;
   Task stopper_;
 };

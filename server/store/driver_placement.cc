@@ -1,0 +1,83 @@
+#include "server/store/driver_placement.h"
+
+#include "runtime/address_book.h"
+#include "runtime/base/probe.h"
+#include "runtime/clock.h"
+#include "runtime/fiber/domain.h"
+#include "runtime/fiber/scheduler.h"
+#include "runtime/log.h"
+#include "runtime/offload.h"
+#include "runtime/runtime.h"
+#include "server/store/static_placement.h"
+
+namespace orrery {
+namespace {
+
+/// Empty if it cannot be read: it is only a hint. Blocking.
+KnownCluster OpenKnownCluster(Runtime& runtime) {
+  Result<std::optional<KnownCluster>> known = ReadKnownCluster(runtime.disk);
+  if (known.ok()) return std::move(known).value().value_or(KnownCluster());
+  ORRERY_PROBE(runtime.probes, "server.node.known_cluster_unreadable");
+  ORRERY_LOG(runtime.log, LogLevel::kWarn, "node", "{}", known.status().ToString());
+  return KnownCluster();
+}
+
+}  // namespace
+
+std::optional<DriverHint> FindDriver(Runtime& runtime, const StoreConfig& config, const std::vector<RegionId>& groups) {
+  DriverHint hint{.members = config.placement.members};
+  if (hint.members.empty() && StaticPlacement::Allows(groups)) return std::nullopt;
+  runtime.offload.Run(Lane::kBackground, [&] { hint.known = OpenKnownCluster(runtime); });
+  if (hint.members.empty()) hint.members = hint.known.drivers;
+  if (hint.members.empty()) return std::nullopt;
+  return hint;
+}
+
+DriverPlacement::DriverPlacement(const Parts& parts)
+    : parts_(parts),
+      rpc_(parts.transport),
+      pd_(parts.runtime, rpc_, parts.hint.members),
+      service_(parts.leader, parts.store, pd_) {
+  // Members and addresses may have changed since the configuration was written.
+  AddressBook& addresses = parts.runtime.addresses;
+  for (const StoreAddress& store : parts.hint.known.stores) {
+    const NodeId node = NodeIdOf(store.store);
+    if (!store.address.empty() && !addresses.Find(node)) addresses.Set(node, store.address);
+  }
+  pd_.Learn(parts.hint.known.drivers);
+}
+
+void DriverPlacement::Start() {
+  if (!parts_.config.stores_data) {
+    clock_ = parts_.runtime.domain.Spawn("driver's clock", [this] { FollowTime(); });
+    return;
+  }
+  agent_.emplace(StoreAgent::Parts{.runtime = parts_.runtime,
+                                   .store = parts_.store,
+                                   .pd = pd_,
+                                   .time = parts_.time,
+                                   .config = parts_.config,
+                                   .known = parts_.hint.known});
+  agent_->Start();
+}
+
+/// All members of the driver may be replaced before any store has asked one of them: those that leave know who stays.
+void DriverPlacement::OnReplicaRemoved(const Region& region) {
+  if (region.id != kPdRegion) return;
+  std::vector<StoreId> members;
+  for (const RegionMember& member : region.members) members.push_back(member.life.store);
+  pd_.Learn(members);
+}
+
+/// A process without data has no agent whose heartbeats bring the time, but still answers clients' region lookups.
+void DriverPlacement::FollowTime() {
+  Runtime& runtime = parts_.runtime;
+  while (true) {
+    pd_.set_eager(parts_.time.ms() == 0);
+    const Result<Timestamp> now = pd_.GetTimestamp(Deadline::After(runtime.clock.Now(), seconds(5)));
+    if (now.ok()) parts_.time.Note(*now);
+    runtime.scheduler.SleepFor(milliseconds(parts_.time.ms() == 0 ? 50 : 1000));
+  }
+}
+
+}  // namespace orrery

@@ -1,0 +1,56 @@
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "storage/committer.h"
+#include "storage/engine.h"
+#include "storage/engine_options.h"
+#include "storage/log_store.h"
+#include "storage/store_ident.h"
+
+namespace orrery {
+
+struct Runtime;
+
+struct StoreDirectoryOptions {
+  /// Whom the directory must belong to.
+  std::string cluster;
+  StoreId store;
+  bool create = false;  ///< An empty directory becomes a new incarnation of the store.
+  EngineOptions engine;
+  CommitterOptions committer;
+  LogStoreOptions log;
+  CommitObserver* commit_observer = nullptr;  ///< May be null. Outlives the directory.
+};
+
+/// The data of one store on the runtime's disk: its identity, its engine with the committer, and its Raft logs. Opening
+/// it needs no network and starts no replica, so tools can use it as well as a node. The caller holds the directory's
+/// lock. `runtime` outlives it.
+class StoreDirectory {
+ public:
+  explicit StoreDirectory(Runtime& runtime) : runtime_(runtime) {}
+
+  /// Checks the identity before it changes anything, then runs the engine's recovery. Call it once. Suspends.
+  /// kNotFound: empty, without `create`. kWrongTarget: another cluster's or store's. kCorruption; kVersionMismatch;
+  /// kInvalidArgument: options. Other errors: the disk.
+  Status Open(const StoreDirectoryOptions& options);
+  /// Flushes the engine if Open got that far. Errors of the disk. Suspends.
+  Status Flush();
+
+  /// Require: Open succeeded.
+  const StoreIdent& ident() const { return ident_; }
+  Engine& engine() { return *engine_; }
+  Committer& committer() { return *committer_; }
+  LogStore& logs() { return *logs_; }
+
+ private:
+  Runtime& runtime_;
+  StoreIdent ident_;
+  std::unique_ptr<Engine> engine_;
+  std::optional<Committer> committer_;
+  std::unique_ptr<LogStore> logs_;
+};
+
+}  // namespace orrery
