@@ -21,26 +21,37 @@ std::vector<char*> Pointers(std::vector<std::string>& words) {
 
 }  // namespace
 
-Result<ChildProcess> ChildProcess::Start(const std::vector<std::string>& arguments,
-                                         const std::vector<std::string>& environment) {
-  std::vector<std::string> words = arguments;
-  std::vector<std::string> variables = environment;
-  for (char** entry = environ; *entry != nullptr; ++entry) variables.emplace_back(*entry);
-  int ends[2];
-  if (pipe2(ends, O_CLOEXEC) != 0) return Status(StatusCode::kIoError, std::string("pipe: ") + std::strerror(errno));
+Result<int> SpawnProcess(std::vector<std::string> arguments, SpawnOptions options) {
+  for (char** entry = environ; *entry != nullptr; ++entry) options.environment.emplace_back(*entry);
   posix_spawn_file_actions_t actions;
   posix_spawn_file_actions_init(&actions);
-  posix_spawn_file_actions_adddup2(&actions, ends[1], STDOUT_FILENO);
-  pid_t pid = -1;
-  const int error =
-      posix_spawn(&pid, words.at(0).c_str(), &actions, nullptr, Pointers(words).data(), Pointers(variables).data());
-  posix_spawn_file_actions_destroy(&actions);
-  close(ends[1]);
-  if (error != 0) {
-    close(ends[0]);
-    return Status(StatusCode::kIoError, "cannot start " + words[0] + ": " + std::strerror(error));
+  if (options.output >= 0) posix_spawn_file_actions_adddup2(&actions, options.output, STDOUT_FILENO);
+  if (options.errors >= 0) posix_spawn_file_actions_adddup2(&actions, options.errors, STDERR_FILENO);
+  posix_spawnattr_t attributes;
+  posix_spawnattr_init(&attributes);
+  if (options.detached) {
+    posix_spawn_file_actions_addopen(&actions, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
+    posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETPGROUP);
+    posix_spawnattr_setpgroup(&attributes, 0);
   }
-  return ChildProcess(pid, ends[0]);
+  pid_t pid = -1;
+  const int error = posix_spawn(&pid, arguments.at(0).c_str(), &actions, &attributes, Pointers(arguments).data(),
+                                Pointers(options.environment).data());
+  posix_spawnattr_destroy(&attributes);
+  posix_spawn_file_actions_destroy(&actions);
+  if (error == 0) return pid;
+  return Status(StatusCode::kIoError, "cannot start " + arguments[0] + ": " + std::strerror(error));
+}
+
+Result<ChildProcess> ChildProcess::Start(const std::vector<std::string>& arguments,
+                                         const std::vector<std::string>& environment) {
+  int ends[2];
+  if (pipe2(ends, O_CLOEXEC) != 0) return Status(StatusCode::kIoError, std::string("pipe: ") + std::strerror(errno));
+  const Result<int> pid = SpawnProcess(arguments, {.environment = environment, .output = ends[1]});
+  close(ends[1]);
+  if (pid.ok()) return ChildProcess(*pid, ends[0]);
+  close(ends[0]);
+  return pid.status();
 }
 
 ChildProcess::ChildProcess(ChildProcess&& other) noexcept : pid_(other.pid_), output_(other.output_) {

@@ -7,6 +7,17 @@
 
 namespace orrery::faults {
 
+/// How a child differs from this process, whose environment it inherits.
+struct SpawnOptions {
+  std::vector<std::string> environment;  ///< "NAME=value"; precedes the inherited variables.
+  int output = -1;                       ///< The descriptor that becomes its standard output; -1: shared.
+  int errors = -1;                       ///< The same for standard error.
+  bool detached = false;                 ///< It leads a process group of its own, and reads /dev/null.
+};
+
+/// Starts the program at `arguments[0]` and returns its process id, which the caller waits for. kIoError.
+Result<int> SpawnProcess(std::vector<std::string> arguments, SpawnOptions options);
+
 /// What became of a child process.
 struct ChildResult {
   int exit_code = 0;   ///< Of the process; 128 + n if signal n ended it.
