@@ -135,6 +135,26 @@ TEST_CASE("Split: a store that was down meanwhile gets its parts, by the log or 
   }
 }
 
+TEST_CASE("Split: a store that skipped it by a snapshot still makes a majority of the child") {
+  Cluster cluster({.tune = [](StoreOptions& options) {
+    options.region.log_entries_max = 2;
+    options.region.log_entries_min = 0;
+  }});
+  REQUIRE(cluster.Initialise().ok());
+  cluster.PutMany(1000, 1040);
+  cluster.Crash(StoreId(3));
+  REQUIRE(SplitAt(cluster, Key(20), 10).ok());
+  cluster.PutMany(1000, 1080);
+  cluster.world().RunFor(seconds(5));  // The logs are compacted.
+  cluster.Crash(StoreId(1));
+  cluster.Crash(StoreId(2));
+  cluster.Boot(StoreId(2));
+  cluster.Boot(StoreId(3));
+  CHECK(cluster.Get(Key(5)) == "value1005");
+  CHECK(cluster.AwaitEqual({StoreId(2), StoreId(3)}, RegionId(10)));
+  CHECK(cluster.ProbeCount("region.peer.created") == 1);
+}
+
 TEST_CASE("Split: keys and ids that do not fit are refused, naming them") {
   Cluster cluster;
   REQUIRE(cluster.Initialise().ok());

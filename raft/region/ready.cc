@@ -3,6 +3,7 @@
 #include "raft/core/invariants.h"
 #include "raft/region/observer.h"
 #include "raft/region/peer.h"
+#include "raft/region/peer_id.h"
 #include "raft/region/transport.h"
 #include "runtime/base/assert.h"
 #include "runtime/base/probe.h"
@@ -146,7 +147,11 @@ void Peer::SendOne(const raft::Message& message) {
   const auto* heartbeat = std::get_if<raft::HeartbeatRequest>(&message.body);
   if (heartbeat != nullptr) reads_.OnHeartbeatLeaves(heartbeat->round);
   const bool from_leader = heartbeat != nullptr || std::holds_alternative<raft::AppendRequest>(message.body);
-  if (from_leader && MayBeUnknown(message.to)) {
+  // A founder that got the parent's snapshot instead of the split has no replica of the child, and the candidate may
+  // need its vote. It has stored and promised nothing, so it votes like any member with an empty log.
+  const bool asks_founder = std::holds_alternative<raft::VoteRequest>(message.body) &&
+                            AddedAt(message.to) == LogIndex() && region_.epoch.version > 1;
+  if (asks_founder || (from_leader && MayBeUnknown(message.to))) {
     return context_.transport.Introduce(RouteTo(message.to), region_, message);
   }
   context_.transport.Send(RouteTo(message.to), region_id(), message);

@@ -93,8 +93,8 @@ void Store::DispatchRaft(const StoreLife& from, const EnvelopeItem& item) {
   dirty_.insert(item.region);
 }
 
-/// A leader introduces its region to a peer that does not exist yet, and so creates it: its store was named, so it was
-/// added.
+/// A leader or a candidate introduces its region to a peer that does not exist yet, and so creates it: its store was
+/// named, so it was added.
 Peer* Store::FindOrCreate(const EnvelopeItem& item, const raft::Message& message) {
   Peer* peer = Find(item.region);
   if (peer != nullptr && peer->id() == message.to) return peer;
