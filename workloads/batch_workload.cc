@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "api/keys.h"
 #include "client/kv_client.h"
 #include "workloads/judge.h"
 #include "workloads/values.h"
@@ -12,6 +13,13 @@ namespace {
 constexpr uint64_t kGroupSize = 5;
 
 constexpr std::string_view kPrefix = "batch";
+
+/// No region takes the batch of a group that a split has divided. Suspends.
+bool SpansRegions(WorkloadClient& client, const Bytes& group, Deadline deadline) {
+  const auto row = [&](uint64_t i) { return RowKey(KeyMode::kRaw, Keyspace(), NumberedKey(group, i)); };
+  const Result<std::vector<KnownRegion>> regions = client.kv.Regions(row(0), row(kGroupSize - 1) + '\0', deadline);
+  return regions.ok() && regions->size() > 1;
+}
 
 }  // namespace
 
@@ -43,6 +51,9 @@ void BatchWorkload::Write(WorkloadClient& client, const Operation& operation) {
   }
   Recorder::Pending pending(recorder(), client, writes);
   const Status status = client.kv.PutTogether(std::move(batch), OperationDeadline(client));
+  if (status.code() == StatusCode::kUnknownOutcome && client.pd != nullptr) {
+    client.cannot_retry = SpansRegions(client, Key(kPrefix, group), OperationDeadline(client));
+  }
   if (!status.ok()) return pending.Failed(status);
   pending.Ok(writes);
 }

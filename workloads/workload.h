@@ -40,6 +40,8 @@ struct WorkloadClient {
   Instant idle_until = Instant::Min();        ///< Until then it stands still of its own accord.
   /// Old versions go within seconds after their last use: whoever finishes sees to it that they do.
   bool awaits_collection = false;
+  /// The latest operation could not have been sent again, so its outcome may be unknown before its deadline.
+  bool cannot_retry = false;
 
   /// Up to when the cluster was not what kept its operations: it stood still, or waited for others' transactions.
   Instant WaitedUntil() const;

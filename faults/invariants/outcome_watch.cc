@@ -47,6 +47,7 @@ void OutcomeWatch::End(ClientHost& node, const UnknownLaw::Write& write, const W
   if (client.stats.unknown == before.unknown) return;
   const std::optional<UnknownLaw::Needless> needless = law_.OnUnknown(write, SightOf(node), client.WaitedUntil());
   if (!needless || (crowded_ && needless->kind == "calm")) return;
+  if (client.cannot_retry && needless->kind == "early") return;
   // Once a calendar was ahead by which regions go, sessions that were open are too old.
   if (clocks_stepped_ && needless->kind == "early") return;
   cluster_.Break("needless-unknown",

@@ -211,6 +211,7 @@ class Simulation {
       const WorkloadStats before = client.stats;
       const UnknownLaw::Write write = outcomes_.Begin(node, plan_.workloads[workload_index].options.operation_timeout);
       watch_.OnAsked(self, &client);
+      client.cannot_retry = false;
       workload.Run(client, entry->operation);
       watch_.OnAnswered(self, client.stats.acknowledged > before.acknowledged);
       outcomes_.End(node, write, before, client);
