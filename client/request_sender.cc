@@ -5,6 +5,7 @@
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/scheduler.h"
+#include "runtime/log.h"
 #include "runtime/network.h"
 #include "runtime/rpc/rpc_client.h"
 #include "runtime/runtime.h"
@@ -116,6 +117,8 @@ std::optional<RequestSender::Failure> RequestSender::Call(Router& router, StoreI
     outcome.payload = std::move(reply.payload);
     return std::nullopt;
   }
+  ORRERY_LOG(runtime_.log, LogLevel::kDebug, "client", "{} to store {}: {}", KvMethodName(request.method.number()),
+             store.value(), outcome.status.ToString());
   ++outcome.failures;
   if (!reply.status.ok()) ++outcome.rpc_failures;
   if (code == StatusCode::kUnknownOutcome) outcome.maybe_applied = true;
