@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "api/keys.h"
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/scheduler.h"
@@ -22,6 +23,16 @@ std::optional<ErrorDetail> DetailOf(ByteView payload) {
   if (payload.empty()) return std::nullopt;
   Result<ErrorDetail> detail = Decode<ErrorDetail>(payload);
   return detail.ok() ? std::optional(*std::move(detail)) : std::nullopt;
+}
+
+/// The placement driver may have moved the first region to stores that the client was never told of. Suspends.
+void LearnFirstRegion(RegionFinder& regions, StoreId asked, Deadline deadline) {
+  // It keeps the end of the raw keys in every split.
+  const KeyPlace end{.row_key = Memcomparable(Bytes(1, static_cast<char>(KeyMode::kTransactional))), .before = true};
+  if (!regions.Ask(asked, RegionsRequest{.begin = {}, .end = end.row_key}, deadline).ok()) return;
+  const RequestSender::Route route = regions.known().Find(end);
+  if (route == nullptr) return;
+  for (const RegionMember& member : route->region.members) regions.router().Learn({Member{.store = member.life.store}});
 }
 
 }  // namespace
@@ -73,7 +84,11 @@ SendOutcome RequestSender::SendToFirstRegion(RpcMethod method, const Bytes& requ
     Router& router = regions_.router();
     const std::optional<Failure> failure =
         Call(router, router.Target(), {.method = method, .encode = encode}, request, deadline, outcome);
-    return failure ? Redirect(router, *failure) : Next::kDone;
+    if (!failure) return Next::kDone;
+    const Next next = Redirect(router, *failure);
+    if (failure->code == StatusCode::kNotMember && router.AskedAll())
+      LearnFirstRegion(regions_, failure->store, deadline);
+    return next;
   };
   return Retry(step, deadline);
 }

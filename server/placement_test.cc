@@ -3,6 +3,8 @@
 #include <algorithm>
 
 #include "api/keys.h"
+#include "runtime/fiber/scheduler.h"
+#include "runtime/runtime.h"
 #include "server/cluster_fixture.h"
 
 // Stories about the placement driver: nobody tells regions where to live.
@@ -74,6 +76,24 @@ TEST_CASE("Placement: a store that lost its disk is replaced without anybody ask
   }));
   CHECK(cluster.Get("key7") == "value7");
   CHECK(cluster.watch().violations().empty());
+}
+
+TEST_CASE("Placement: the members of the first region are found on a store that the client was not told of") {
+  Cluster cluster({.stores = 2, .founders = 1, .placement = true, .replicas = 1});
+  REQUIRE(cluster.Initialise().ok());
+  REQUIRE(Await(cluster, [](const PdOverview& overview) { return overview.stores.size() == 2; }));
+  CHECK(cluster.Run([&](KvClient&, AdminClient& admin) {
+    Runtime& runtime = cluster.world().RuntimeOf(NodeId(kClientNodeBit | 1));
+    const Deadline deadline = Deadline::After(cluster.Now(), seconds(50));
+    PdClient pd(runtime, admin.rpc(), {StoreId(1)});
+    REQUIRE(pd.ChangeStore(PdMethod::kDrainStore, StoreId(1), deadline).ok());
+    runtime.scheduler.SleepFor(seconds(30));
+    KvClient kv(runtime, admin.rpc(), ClientOptions{.stores = {StoreId(1)}});
+    const Result<MembersResponse> members = AdminClient(runtime, admin.rpc(), kv).Members(deadline);
+    REQUIRE_MESSAGE(members.ok(), members.status().ToString());
+    REQUIRE(members->members.size() == 1);
+    CHECK(members->members.front().store == StoreId(2));
+  }));
 }
 
 TEST_CASE("Placement: a region that grows is split, again and again, and nothing is lost") {
