@@ -202,6 +202,7 @@ RequestSender::Next RequestSender::TryRegion(const Route& route, const Request& 
   }
   switch (failure->code) {
     case StatusCode::kNotLeader:
+    case StatusCode::kUnavailable:
     case StatusCode::kBusy: return Redirect(route->router, *failure);
     case StatusCode::kEpochNotMatch:
       regions_.known().Learn(failure->detail->regions);

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "api/keys.h"
+#include "client/transaction.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/runtime.h"
 #include "server/cluster_fixture.h"
@@ -94,6 +95,41 @@ TEST_CASE("Placement: the members of the first region are found on a store that 
     REQUIRE(members->members.size() == 1);
     CHECK(members->members.front().store == StoreId(2));
   }));
+}
+
+TEST_CASE("Placement: transactions leave a leader that has come back with an empty disk") {
+  for (const uint64_t lost : {1, 2, 3}) {
+    CAPTURE(lost);
+    Cluster cluster({.placement = true});
+    REQUIRE(cluster.Initialise().ok());
+    std::optional<PdClient> pd;
+    std::optional<TransactionClient> client;
+    const auto write = [&](KvClient&, AdminClient& admin) {
+      const std::vector<StoreId> stores = {StoreId(1), StoreId(2), StoreId(3)};
+      Runtime& runtime = cluster.world().RuntimeOf(NodeId(kClientNodeBit | 1));
+      if (!client)
+        client.emplace(runtime, admin.rpc(), pd.emplace(runtime, admin.rpc(), stores), ClientOptions{.stores = stores});
+      const Deadline deadline = Deadline::After(cluster.Now(), seconds(20));
+      const auto transaction = client->Begin({}, deadline);
+      REQUIRE(transaction.ok());
+      REQUIRE((*transaction)->Put("key", "value", deadline).ok());
+      CHECK((*transaction)->Commit(deadline).status().ToString() == "OK");
+      CHECK(client->Settle(deadline));
+    };
+    REQUIRE(cluster.Run(write));
+    cluster.Crash(StoreId(lost));
+    cluster.WipeDisk(StoreId(lost));
+    cluster.Boot(StoreId(lost));
+    for (const uint64_t other : {1, 2, 3}) {  // So that it gets no replica meanwhile.
+      if (other != lost) cluster.world().Partition({NodeId(lost)}, {NodeId(other)});
+    }
+    cluster.world().RunFor(seconds(1));
+    REQUIRE(cluster.Run(write));
+    cluster.Run([&](KvClient&, AdminClient&) {
+      client.reset();
+      pd.reset();
+    });
+  }
 }
 
 TEST_CASE("Placement: a region that grows is split, again and again, and nothing is lost") {

@@ -146,7 +146,9 @@ errorpb::Error RegionErrorOf(const Store& store, RegionId region, const Status& 
       error.mutable_undetermined_result()->set_message(std::string(status.message()));
       break;
     case StatusCode::kUnavailable:
-      if (leads) {
+      if (peer == nullptr) {  // Clients would wait here for a replica that may never come.
+        error.mutable_region_not_found()->set_region_id(region.value());
+      } else if (leads) {
         error.mutable_stale_command();
       } else {
         error.mutable_region_not_initialized()->set_region_id(region.value());
