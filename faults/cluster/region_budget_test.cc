@@ -49,6 +49,21 @@ TEST_CASE("RegionBudget: a second store may be damaged only after the placement 
   CHECK_FALSE(placed.cluster.MayDamage(StoreId(2)));
 }
 
+TEST_CASE("RegionBudget: a store that restarts while it takes its seat in the placement driver back finishes that") {
+  PlacedCluster placed(3, 0, 3);
+  const StoreId store(2);
+  placed.cluster.LoseDisk(store);
+  const auto old_member_demoted = [&] {
+    const std::vector<RegionMember>& members = placed.cluster.oracle().region_laws().driver_group().members;
+    return members.size() == 4 && members[1].learner && !members[3].learner;
+  };
+  REQUIRE(placed.world.RunUntil(old_member_demoted, seconds(60)) == sim::RunOutcome::kConditionMet);
+  placed.world.RunFor(milliseconds(10));
+  for (const StoreId each : placed.cluster.stores()) placed.world.Restart(NodeIdOf(each), sim::CrashKind::kProcessKill);
+  placed.Settle();
+  CHECK(placed.cluster.oracle().region_laws().driver_group().members.size() == 3);
+}
+
 TEST_CASE("RegionBudget: the replica count decides, not the number of stores") {
   CHECK_FALSE(PlacedCluster(5, 0, 2).cluster.MayDamage(StoreId(1)));
   PlacedCluster placed(5, 0, 5);

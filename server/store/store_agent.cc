@@ -43,9 +43,14 @@ const raft::Member* MemberOn(const Peer& peer, const StoreLife& life) {
   return member != nullptr && member->life == life ? peer.conf().Find(member->peer) : nullptr;
 }
 
-bool Votes(const Peer* peer) {
+/// The replica votes, and no earlier incarnation of its store is left in the group.
+bool HasReclaimed(const Peer* peer, const StoreLife& store) {
   const raft::Member* self = peer == nullptr ? nullptr : peer->conf().Find(peer->id());
-  return self != nullptr && self->role != raft::MemberRole::kLearner;
+  if (self == nullptr || self->role == raft::MemberRole::kLearner) return false;
+  const auto is_earlier = [&](const RegionMember& member) {
+    return member.life.store == store.store && member.life != store;
+  };
+  return std::none_of(peer->region().members.begin(), peer->region().members.end(), is_earlier);
 }
 
 }  // namespace
@@ -169,7 +174,9 @@ void StoreAgent::Found(const Region& region) {
 void StoreAgent::ReclaimDriver(const StoreOrders& orders) {
   const StoreId self = parts_.store.parts().self.store;
   const bool is_driver = std::find(orders.drivers.begin(), orders.drivers.end(), self) != orders.drivers.end();
-  if (!is_driver || !parts_.config.placement.plans || Votes(parts_.store.Find(kPdRegion))) return;
+  if (!is_driver || !parts_.config.placement.plans ||
+      HasReclaimed(parts_.store.Find(kPdRegion), parts_.store.parts().self))
+    return;
   if (!at_work_.insert(kPdRegion).second) return;
   const bool spawned = jobs_.TrySpawn("reclaim driver", [this] {
     while (!AskForDriver().value_or(false)) parts_.runtime.scheduler.SleepFor(kBeat);
