@@ -185,7 +185,7 @@ void AddRangeOptions(CLI::App& command, KvArguments& arguments) {
 
 void AddTtlOption(CLI::App& command, KvArguments& arguments) {
   command.add_option("--ttl", arguments.ttl_s, "Seconds after which the key is absent again; without it never")
-      ->check(CLI::PositiveNumber);
+      ->check(CLI::Range(uint64_t{1}, UINT64_MAX));
 }
 
 void AddScanOptions(CLI::App& scan, KvArguments& arguments) {
@@ -243,7 +243,8 @@ void AddKeyCommands(CLI::App& kv, const Arguments& arguments, Action& action) {
 void AddRangeCommands(CLI::App& kv, const Arguments& arguments, Action& action) {
   AddScanOptions(*AddCommand(kv, arguments, action, "scan", "List keys in order", Scan), *arguments);
 
-  AddRangeOptions(*AddCommand(kv, arguments, action, "checksum", "Print one number for all keys and values", Checksum),
+  AddRangeOptions(*AddCommand(kv, arguments, action, "checksum",
+                              "Print the XOR of the CRCs of all pairs; it misses swapped values", Checksum),
                   *arguments);
 
   CLI::App* remove = AddCommand(kv, arguments, action, "delete-range", "Remove all keys of a range", DeleteRange);
