@@ -16,7 +16,7 @@ import time
 import checker_conditions
 from common import Failure, build, capture, program, run_main, say, section, table, write_result
 
-AGREEMENT_LINE = re.compile(r"(.+): (\d+) histories, (\d+) allowed, (\d+) beyond the promise, (\d+) differences")
+AGREEMENT_LINE = re.compile(r"(.+): (\d+) histories, (\d+) allowed, (\d+) differences")
 
 
 def figures(runs, quick):
@@ -43,8 +43,8 @@ def agreement(arguments, timeout):
     if done.exit_code != 0:
         raise Failure(f"the checkers differ from brute force (exit {done.exit_code}) {done.errors.strip()}")
     rows = [AGREEMENT_LINE.fullmatch(line) for line in done.output.splitlines()]
-    return [{"comparison": row[1], "histories": int(row[2]), "allowed": int(row[3]), "beyond_the_promise": int(row[4]),
-             "differences": int(row[5])} for row in rows if row]
+    return [{"comparison": row[1], "histories": int(row[2]), "allowed": int(row[3]), "differences": int(row[4])}
+            for row in rows if row]
 
 
 def mutants(shard):

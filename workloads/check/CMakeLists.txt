@@ -16,9 +16,11 @@ orrery_library(orrery_check
     laws.cc
     list_append.cc
     order_edges.cc
+    ordered_graph.cc
     rw_register.cc
     txn_index.cc
     version_order.cc
+    write_order_search.cc
     linear_search.cc
     linear_witness.cc
     linearizability.cc
@@ -69,6 +71,7 @@ orrery_test(orrery_check_test
     report_test.cc
     search_limits_test.cc
     witness_words_test.cc
+    write_order_search_test.cc
     linear_branches_test.cc
     linear_search_test.cc
     linearizability_test.cc

@@ -12,7 +12,6 @@ void CheckEqual(const std::string& name, const Agreement& agreement) {
   // Both answers must occur, or the comparison says nothing.
   CHECK(agreement.holds > agreement.histories / 10);
   CHECK(agreement.holds < agreement.histories);
-  CHECK(agreement.compared_one_way < agreement.histories / 50);
 }
 
 TEST_CASE("Agreement: checkers and brute force give one answer on random small histories") {

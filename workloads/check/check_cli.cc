@@ -24,7 +24,7 @@ void AddCheckOptions(CLI::App& command, CheckCommandOptions& options) {
   command.add_option("--initial", options.initial, "Initial value of registers, as JSON");
   command.add_flag("--linearizable-keys", options.linearizable_keys,
                    "rw-register: versions of each key follow real time");
-  command.add_option("--steps-max", options.steps_max, "Budget of the linearizability search, in model steps");
+  command.add_option("--steps-max", options.steps_max, "Budget of the search for an order of operations or writes");
   command.add_option("--memory-max", options.memory_bytes_max, "Budget of the linearizability search, in bytes");
   command.add_option("--total", options.bank_total, "bank: the sum of all accounts");
   command.add_option("--accounts", options.bank_accounts, "bank: the number of accounts");

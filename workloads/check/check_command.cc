@@ -130,7 +130,8 @@ Result<CheckReport> Judge(const CheckCommandOptions& options, History& history, 
     if (level.empty()) level = IsolationLevelName(IsolationLevel::kStrictSerializable);
     const auto wanted = LevelByName(level);
     if (!wanted) return Bad("model " + options.model + " has no level " + level);
-    const IsolationOptions isolation_options{.level = *wanted, .linearizable_keys = options.linearizable_keys};
+    const IsolationOptions isolation_options{
+        .level = *wanted, .linearizable_keys = options.linearizable_keys, .order_steps_max = options.steps_max};
     const TxnModel model = options.model == "list-append" ? TxnModel::kListAppend : TxnModel::kRwRegister;
     return CheckIsolation(history, model, isolation_options);
   }

@@ -2,11 +2,13 @@
 
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "runtime/base/status.h"
 #include "workloads/check/dependency_graph.h"
 #include "workloads/check/isolation.h"
 #include "workloads/check/txn_index.h"
+#include "workloads/check/write_order_search.h"
 
 namespace orrery::check {
 
@@ -21,6 +23,8 @@ class Inference {
   virtual std::string Because(OpIndex source, OpIndex target, Dependency dependency) const = 0;
   /// Adds what the level forbids and no cycle of those edges shows. Called after Infer, if there is no such cycle.
   virtual void AddUnexplained(AnomalyList&) const {}
+  /// The keys whose writes those edges may leave unordered. Requires: Infer found no anomaly.
+  virtual std::vector<UnorderedWrites> FindUnordered() const = 0;
   virtual size_t MemoryBytes() const = 0;
 };
 

@@ -114,6 +114,7 @@ class IsolationChecker {
     if (order == EdgeBit(Dependency::kSession)) AddSessionEdges(index_, edges);
     if (order == EdgeBit(Dependency::kRealTime)) AddRealTimeEdges(index_, edges);
     FindForbiddenCycles(Graph(edges), order, edges.MemoryBytes());
+    if (anomalies_.empty() && options_.level != IsolationLevel::kReadCommitted) OrderRemainingWrites(edges);
     report_.anomalies = anomalies_.Take();
     std::stable_sort(report_.anomalies.begin(), report_.anomalies.end(),
                      [](const Anomaly& a, const Anomaly& b) { return Gravity(a) < Gravity(b); });
@@ -147,6 +148,16 @@ class IsolationChecker {
     }
     ORRERY_ASSERT(!answer.broken || !answer.cycles.empty());
     if (!answer.broken) inference_->AddUnexplained(anomalies_);
+  }
+
+  void OrderRemainingWrites(const EdgeList& edges) {
+    WriteOrderAnswer answer =
+        SearchWriteOrders(history_, edges, inference_->FindUnordered(),
+                          {.snapshots = IsSnapshotLevel(options_.level), .steps_max = options_.order_steps_max});
+    if (answer.verdict == Verdict::kBroken) anomalies_.Add("no-write-order", answer.words, std::move(answer.ops));
+    if (answer.verdict != Verdict::kUndecided) return;
+    report_.verdict = Verdict::kUndecided;
+    report_.undecided_reason = std::move(answer.words);
   }
 
   const History& history_;

@@ -33,6 +33,9 @@ struct IsolationOptions {
   bool linearizable_keys = false;
   /// Edges the search for smallest witnesses may look at; past it a witness may be longer than needed.
   uint64_t witness_edges_max = 50'000'000;
+  /// Budget of the search for an order of the writes that the history leaves unordered; past it the verdict is
+  /// undecided.
+  uint64_t order_steps_max = 40'000'000;
 };
 
 /// Judges a history of transactions by Adya's dependency cycles ("Weak Consistency", 1999; the inference from
@@ -40,13 +43,14 @@ struct IsolationOptions {
 ///
 /// Anomaly names: G0, G1a, G1b, G1c, G-single, G-nonadjacent, G2, with "-session" or "-real-time" when the
 /// cycle needs such an edge; lost-update, long-fork (a G-nonadjacent of that shape), dirty-update, internal,
-/// non-repeatable-read, garbage-read, duplicate-elements, incompatible-order, cyclic-versions.
+/// non-repeatable-read, garbage-read, duplicate-elements, incompatible-order, cyclic-versions; no-write-order when
+/// there is no such cycle, but every order of the remaining writes closes one.
 ///
 /// Transactions of unknown outcome count as committed once a committed transaction saw one of their writes,
 /// and reach from their invocation to infinity: they are never the source of a session or real-time edge.
 /// Unseen ones take part in nothing. Declared stale reads take no session or real-time order from others.
 ///
-/// Linear in the history apart from sorting; the witness search is bounded. kInvalidArgument if the history
+/// Linear in the history apart from sorting and two bounded searches. kInvalidArgument if the history
 /// makes no sense to the model (a foreign micro-operation, one value written twice to one key).
 Result<CheckReport> CheckIsolation(const History& history, TxnModel model, const IsolationOptions& options = {});
 

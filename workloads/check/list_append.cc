@@ -19,6 +19,7 @@ class ListInference final : public Inference {
 
   Status Infer(EdgeList& edges, AnomalyList& anomalies) override;
   std::string Because(OpIndex source, OpIndex target, Dependency dependency) const override;
+  std::vector<UnorderedWrites> FindUnordered() const override;
   size_t MemoryBytes() const override {
     return 4 * (longest_.capacity() + order_begin_.capacity() + order_.capacity() + position_.capacity());
   }
@@ -415,6 +416,21 @@ std::string ListInference::Because(OpIndex source, OpIndex target, Dependency de
     case Dependency::kReadWrite: return BecauseReadWrite(source, target);
     default: return "";
   }
+}
+
+/// Appends that nobody read come after all others, in any order.
+std::vector<UnorderedWrites> ListInference::FindUnordered() const {
+  std::vector<UnorderedWrites> keys;
+  for (uint32_t key = 0; key < index_.key_count(); ++key) {
+    std::vector<UnorderedWrites::Version> unread;
+    for (const uint32_t micro : index_.micros_of_key(key)) {
+      const bool installs = index_.micro(micro).kind == MicroKind::kAppend && !index_.overwritten(micro);
+      if (!installs || position_[micro] != kNone || !index_.committed(index_.txn_of(micro))) continue;
+      unread.push_back({.writer = index_.txn_of(micro), .readers = {}});
+    }
+    if (unread.size() > 1) keys.push_back({.key = KeyName(key), .versions = std::move(unread)});
+  }
+  return keys;
 }
 
 }  // namespace

@@ -50,6 +50,7 @@ class RegisterInference final : public Inference {
   Status Infer(EdgeList& edges, AnomalyList& anomalies) override;
   std::string Because(OpIndex source, OpIndex target, Dependency dependency) const override;
   void AddUnexplained(AnomalyList& anomalies) const override;
+  std::vector<UnorderedWrites> FindUnordered() const override;
   size_t MemoryBytes() const override {
     return 4 * (version_of_.capacity() + version_begin_.capacity() + write_of_.capacity()) + 8 * orders_.capacity();
   }
@@ -436,6 +437,32 @@ bool RegisterInference::ReadFirst(OpIndex txn, uint32_t key, uint32_t version) c
     }
   }
   return false;
+}
+
+/// Without lost updates, the writes of a key form chains of read-modify-write. A single chain is a total order.
+std::vector<UnorderedWrites> RegisterInference::FindUnordered() const {
+  std::vector<UnorderedWrites> keys;
+  for (uint32_t key = 0; key < index_.key_count(); ++key) {
+    size_t chains = 0;
+    OpIndex reader = kNoOp;  // the last one of a version other than nil
+    for (const uint32_t micro : index_.micros_of_key(key)) {
+      const OpIndex txn = index_.txn_of(micro);
+      if (IsCommittedRead(micro) && !index_.after_own_write(micro) && version_of_[micro] != kNilVersion) reader = txn;
+      const bool installs = index_.micro(micro).kind == MicroKind::kWrite && !index_.overwritten(micro);
+      if (installs && index_.committed(txn) && txn != reader) ++chains;
+    }
+    if (chains < 2) continue;
+    std::vector<UnorderedWrites::Version> versions(VersionCount(key));
+    for (const uint32_t micro : index_.micros_of_key(key)) {
+      const OpIndex txn = index_.txn_of(micro);
+      if (IsCommittedRead(micro) && !index_.after_own_write(micro)) versions[version_of_[micro]].readers.push_back(txn);
+      const bool installs = index_.micro(micro).kind == MicroKind::kWrite && !index_.overwritten(micro);
+      if (installs && index_.committed(txn)) versions[version_of_[micro]].writer = txn;
+    }
+    std::erase_if(versions, [](const UnorderedWrites::Version& version) { return version.writer == kNoOp; });
+    keys.push_back({.key = KeyName(key), .versions = std::move(versions)});
+  }
+  return keys;
 }
 
 std::string RegisterInference::Because(OpIndex source, OpIndex target, Dependency dependency) const {

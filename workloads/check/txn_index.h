@@ -75,6 +75,7 @@ class AnomalyList {
   void AddWhole(Anomaly anomaly);
   /// By gravity as far as names tell, then in order of discovery. Says how many more there were.
   std::vector<Anomaly> Take();
+  bool empty() const { return count_.empty(); }
   bool Has(const std::string& name) const { return count_.contains(name); }
 
  private:

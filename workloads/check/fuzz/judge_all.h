@@ -12,7 +12,8 @@ inline void JudgeAll(const History& history) {
   for (TxnModel model : {TxnModel::kListAppend, TxnModel::kRwRegister}) {
     for (IsolationLevel level : {IsolationLevel::kReadCommitted, IsolationLevel::kStrongSnapshotIsolation,
                                  IsolationLevel::kStrictSerializable}) {
-      const IsolationOptions options{.level = level, .linearizable_keys = true, .witness_edges_max = 10'000};
+      const IsolationOptions options{
+          .level = level, .linearizable_keys = true, .witness_edges_max = 10'000, .order_steps_max = 10'000};
       (void)CheckIsolation(history, model, options).ok();
     }
   }

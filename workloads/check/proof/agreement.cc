@@ -5,7 +5,6 @@
 #include <functional>
 #include <map>
 #include <memory>
-#include <set>
 
 #include "runtime/base/assert.h"
 #include "workloads/check/isolation.h"
@@ -28,11 +27,6 @@ constexpr std::array kLevels = {IsolationLevel::kReadCommitted,
                                 IsolationLevel::kSerializable,
                                 IsolationLevel::kStrongSessionSerializable,
                                 IsolationLevel::kStrictSerializable};
-
-bool IsSnapshotLevel(IsolationLevel level) {
-  return level == IsolationLevel::kSnapshotIsolation || level == IsolationLevel::kStrongSessionSnapshotIsolation ||
-         level == IsolationLevel::kStrongSnapshotIsolation;
-}
 
 std::string Dump(const History& history) {
   std::string out;
@@ -73,68 +67,20 @@ void CompareLinear(const History& history, const ModelSpec& spec, Agreement& agr
   }
 }
 
-/// Two committed writers of one key whose writes nobody read: their order is not known to the checker.
-bool HasTwoUnreadWriters(const History& history) {
-  std::map<std::pair<uint32_t, uint32_t>, bool> read;
-  for (OpIndex op = 0; op < history.size(); ++op) {
-    if (history.operation(op).outcome != Outcome::kOk) continue;
-    for (const MicroOp& m : history.micros(op)) {
-      if (m.kind != MicroKind::kReadList) continue;
-      const auto list = history.list(m);
-      std::set<uint32_t> own;
-      for (const MicroOp& w : history.micros(op)) {
-        if (w.kind == MicroKind::kAppend && w.key == m.key) own.insert(w.value.code());
-      }
-      for (Value value : list) {
-        if (!own.contains(value.code())) read[{m.key.code(), value.code()}] = true;
-      }
-    }
-  }
-  std::map<uint32_t, std::set<OpIndex>> unread;
-  for (OpIndex op = 0; op < history.size(); ++op) {
-    if (history.operation(op).outcome != Outcome::kOk) continue;
-    for (const MicroOp& m : history.micros(op)) {
-      if (m.kind == MicroKind::kAppend && !read[{m.key.code(), m.value.code()}]) unread[m.key.code()].insert(op);
-    }
-  }
-  return std::any_of(unread.begin(), unread.end(), [](const auto& entry) { return entry.second.size() > 1; });
-}
-
-bool HasUnknownWriter(const History& history) {
-  for (OpIndex op = 0; op < history.size(); ++op) {
-    if (history.operation(op).outcome != Outcome::kUnknown) continue;
-    for (const MicroOp& m : history.micros(op)) {
-      if (!IsRead(m.kind)) return true;
-    }
-  }
-  return false;
-}
-
-/// "broken" is always promised to be right; is "holds", too?
-bool HoldsIsPromised(const History& history, TxnModel model, IsolationLevel level, bool reads_before_writes) {
-  if (model == TxnModel::kListAppend) return !IsSnapshotLevel(level) || !HasTwoUnreadWriters(history);
-  return reads_before_writes && level != IsolationLevel::kReadCommitted && !HasUnknownWriter(history);
-}
-
-void CompareTxns(const History& history, TxnModel model, IsolationLevel level, bool reads_before_writes,
-                 Agreement& agreement) {
+void CompareTxns(const History& history, TxnModel model, IsolationLevel level, Agreement& agreement) {
   ++agreement.histories;
   const CheckReport report = CheckIsolation(history, model, {.level = level}).value();
   const bool allowed = BruteForceAllowed(history, model, level);
   agreement.holds += allowed ? 1 : 0;
   const std::string fault = WitnessFault(history, model, level, report);
   if (!fault.empty()) return Differ(agreement, history, "the witness is wrong: " + fault);
-  if (report.holds() == allowed) return;
-  if (report.holds() && !HoldsIsPromised(history, model, level, reads_before_writes)) {
-    ++agreement.compared_one_way;
-    return;
-  }
+  if (report.verdict == (allowed ? Verdict::kHolds : Verdict::kBroken)) return;
   Differ(agreement, history,
          std::string(IsolationLevelName(level)) + ": brute force says " + (allowed ? "allowed" : "not allowed") +
              ", the checker says " + report.ToString());
 }
 
-Script RandomTxns(TxnModel model, Random& random, bool& reads_before_writes) {
+Script RandomTxns(TxnModel model, Random& random) {
   StoreOptions options;
   options.model = model;
   options.promise = static_cast<StorePromise>(random.Below(5));
@@ -147,7 +93,6 @@ Script RandomTxns(TxnModel model, Random& random, bool& reads_before_writes) {
   options.fail = 0.1;
   options.read_before_write = model == TxnModel::kRwRegister && random.Chance(0.6);
   options.final_reads = random.Chance(0.2);
-  reads_before_writes = options.read_before_write;
   Script script = RunReferenceStore(options, random);
   if (random.Chance(0.3)) CorruptOneRead(script, random);
   if (random.Chance(0.2)) script.ops[random.Below(script.ops.size())].stale_read = true;
@@ -189,9 +134,8 @@ Agreement CompareRandom(std::string_view name, uint64_t seed, uint64_t count) {
       if (TxnName(model, level) != name) continue;
       for (uint64_t i = 0; i < count; ++i) {
         Random random = root.Split(i);
-        bool reads_before_writes = false;
-        const Script script = RandomTxns(model, random, reads_before_writes);
-        CompareTxns(script.Build(), model, level, reads_before_writes, agreement);
+        const Script script = RandomTxns(model, random);
+        CompareTxns(script.Build(), model, level, agreement);
       }
       return agreement;
     }
@@ -317,7 +261,7 @@ void CompareAnswers(Script& script, Agreement& agreement) {
     const History history = script.Build();
     for (IsolationLevel level : {IsolationLevel::kReadCommitted, IsolationLevel::kSnapshotIsolation,
                                  IsolationLevel::kSerializable, IsolationLevel::kStrictSerializable}) {
-      CompareTxns(history, TxnModel::kListAppend, level, false, agreement);
+      CompareTxns(history, TxnModel::kListAppend, level, agreement);
     }
   });
 }

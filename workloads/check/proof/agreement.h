@@ -10,8 +10,7 @@ namespace orrery::check {
 /// Counts of one comparison of a checker with brute force.
 struct Agreement {
   uint64_t histories = 0;
-  uint64_t holds = 0;             ///< As brute force sees it.
-  uint64_t compared_one_way = 0;  ///< Histories for which only "broken" is promised to be right.
+  uint64_t holds = 0;  ///< As brute force sees it.
   uint64_t differences = 0;
   std::string first_difference;  ///< The history and both answers.
 };

@@ -11,8 +11,7 @@ using orrery::check::Agreement;
 
 bool Print(const std::string& name, const Agreement& agreement) {
   std::cout << name << ": " << agreement.histories << " histories, " << agreement.holds << " allowed, "
-            << agreement.compared_one_way << " beyond the promise, " << agreement.differences << " differences"
-            << std::endl;
+            << agreement.differences << " differences" << std::endl;
   if (agreement.differences > 0) std::cout << agreement.first_difference;
   return agreement.differences == 0;
 }

@@ -20,9 +20,7 @@ bool BruteForceLinearizable(const History& history);
 /// - snapshot levels: every interleaving of starts and commits in which no two writers of a key overlap, each
 ///   transaction reads the snapshot of its start;
 /// - read committed: every order of commits, each read showing the state after some earlier commit.
-/// Unknown transactions may have run or not. An isolation checker that says "broken" where this says true is
-/// wrong; one that says "holds" where this says false missed something (see docs/checkers.md for what the
-/// checkers do not promise to find).
+/// Unknown transactions may have run or not. An isolation checker must give the same answer.
 bool BruteForceAllowed(const History& history, TxnModel model, IsolationLevel level);
 
 }  // namespace orrery::check
