@@ -25,6 +25,7 @@
 #include "server/door/http/health_pages.h"
 #include "server/door/http/http_door.h"
 #include "server/node_metrics.h"
+#include "server/node_time.h"
 #include "server/readiness.h"
 #include "server/status_pages.h"
 #include "server/store/admin_service.h"
@@ -75,6 +76,8 @@ class StoreNode final : public Node {
   StoreNode(Runtime& runtime, const StoreConfig& config) : runtime_(runtime), config_(config), directory_(runtime) {
     main_ = runtime_.domain.Spawn("node", [this] { Boot(); });
   }
+
+  uint64_t known_time_ms() const { return time_.ms(); }
 
   void RequestStop() override {
     if (stopping_) return;
@@ -339,6 +342,10 @@ class StoreNode final : public Node {
 
 std::unique_ptr<Node> CreateNode(Runtime& runtime, const StoreConfig& config) {
   return std::make_unique<StoreNode>(runtime, config);
+}
+
+uint64_t KnownTimeMs(const Node& node) {
+  return static_cast<const StoreNode&>(node).known_time_ms();
 }
 
 }  // namespace orrery

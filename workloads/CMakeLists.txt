@@ -2,7 +2,7 @@
 add_subdirectory(check)
 
 orrery_library(orrery_workloads
-  SOURCES batch_workload.cc counter_workload.cc judge.cc operation.cc range_deletions.cc recorder.cc
+  SOURCES batch_workload.cc cluster_time.cc counter_workload.cc expiries.cc judge.cc operation.cc range_deletions.cc recorder.cc
           recording_workload.cc redis/board_law.cc redis/lock_law.cc redis/queue_law.cc redis/redis_model.cc
           redis/redis_visit.cc redis/redis_workload.cc redis/several_keys.cc redis/shelf_law.cc
           register_workload.cc set_workload.cc timestamp_workload.cc txn/bank_workload.cc
@@ -13,4 +13,5 @@ orrery_library(orrery_workloads
   LIBRARIES orrery_client orrery_check orrery_sql_proto)
 orrery_test(orrery_workloads_test
   SOURCES redis/laws_test.cc timestamp_workload_test.cc txn/package_row_test.cc values_test.cc
+          vanishing_values_test.cc
   LIBRARIES orrery_workloads)

@@ -13,10 +13,10 @@ Recorder::Pending::Pending(Recorder& recorder, WorkloadClient& client, std::span
       client_(client),
       op_(recorder.history_.Invoke(recorder.process_of_client_.at(client.index), micros)) {}
 
-Recorder::Pending::Pending(Recorder& recorder, WorkloadClient& client, const check::MicroOp& micro, Beside)
+Recorder::Pending::Pending(Recorder& recorder, WorkloadClient& client, std::span<const check::MicroOp> micros, Beside)
     : recorder_(recorder),
       client_(client),
-      op_(recorder.history_.Invoke(recorder.next_process_++, std::span(&micro, 1))),
+      op_(recorder.history_.Invoke(recorder.next_process_++, micros)),
       beside_(true) {}
 
 Recorder::Pending::~Pending() {
@@ -53,9 +53,12 @@ void Recorder::Pending::Refused() {
   End(check::Outcome::kFail, {});
 }
 
-void Recorder::Expires(check::Value key, check::Value value) {
-  const check::MicroOp expiry = check::Cas(key, value, check::kNil);
-  history_.Invoke(next_process_++, std::span(&expiry, 1));  // It never ends.
+check::OpIndex Recorder::InvokeAside(const check::MicroOp& micro) {
+  return history_.Invoke(next_process_++, std::span(&micro, 1));
+}
+
+check::OpIndex Recorder::MayVanish(check::Value key, check::Value value) {
+  return InvokeAside(check::Cas(key, value, check::kNil));
 }
 
 check::Value Recorder::Stored(const std::optional<Bytes>& bytes) {

@@ -27,7 +27,9 @@ class Recorder {
         : Pending(recorder, client, std::span(&micro, 1)) {}
     /// The same under a process of its own: the client has others on their way.
     struct Beside {};
-    Pending(Recorder& recorder, WorkloadClient& client, const check::MicroOp& micro, Beside);
+    Pending(Recorder& recorder, WorkloadClient& client, std::span<const check::MicroOp> micros, Beside);
+    Pending(Recorder& recorder, WorkloadClient& client, const check::MicroOp& micro, Beside beside)
+        : Pending(recorder, client, std::span(&micro, 1), beside) {}
     ~Pending();
     Pending(const Pending&) = delete;
     Pending& operator=(const Pending&) = delete;
@@ -52,8 +54,10 @@ class Recorder {
     bool ended_ = false;
   };
 
-  /// What is being written to `key` will expire: from now on the store may turn it into nil, once, at any time.
-  void Expires(check::Value key, check::Value value);
+  /// Begins an operation that no client asked for. It is not counted, and stays open unless the caller completes it.
+  check::OpIndex InvokeAside(const check::MicroOp& micro);
+  /// Such an operation: from now on the store may turn `value` into nil, once, at any time.
+  check::OpIndex MayVanish(check::Value key, check::Value value);
 
   /// The number of a stored value (values.h), nil for none. A damaged value is a text, which nobody wrote: whatever
   /// judges the history finds it.

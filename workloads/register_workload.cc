@@ -60,12 +60,15 @@ void RegisterWorkload::Run(WorkloadClient& client, const Operation& operation) {
 
 Status RegisterWorkload::Get(WorkloadClient& client, uint64_t key, Deadline deadline) {
   Recorder::Pending pending(recorder(), client, check::Read(Register(key)));
+  const ClusterTime::Mark began = expiries_.Begin(client.cluster_time);
   const Result<std::optional<Bytes>> value = client.kv.Get(Key(kPrefix, key), deadline);
+  expiries_.Advance();
   if (!value.ok()) {
     pending.Failed(value.status());
     return value.status();
   }
   known_[client.index][key] = *value ? ParseValue(**value) : std::nullopt;
+  expiries_.Saw(began, Register(key), recorder().Stored(*value));
   pending.Ok(check::Read(Register(key), recorder().Stored(*value)));
   return Status::Ok();
 }
@@ -76,10 +79,13 @@ void RegisterWorkload::Put(WorkloadClient& client, const Operation& operation) {
   const check::MicroOp write = check::Write(Register(key), NumberValue(number));
   Recorder::Pending pending(recorder(), client, write);
   const RangeDeletions::Writing writing(range_deletions_, write.key, write.value);
-  if (operation.detail != 0) recorder().Expires(write.key, write.value);
+  expiries_.Begin(client.cluster_time);
+  expiries_.Write(write.key, write.value, operation.detail);
   const Status status = client.kv.Put(Key(kPrefix, key), MakeValue(number, options().value_bytes),
                                       OperationDeadline(client), operation.detail);
+  expiries_.Advance();
   if (!status.ok()) return pending.Failed(status);
+  expiries_.Written(write.key, write.value);
   known_[client.index][key] = number;
   pending.Ok(write);
 }
@@ -89,6 +95,7 @@ void RegisterWorkload::Delete(WorkloadClient& client, const Operation& operation
   const check::MicroOp write = check::Write(Register(key), check::kNil);
   Recorder::Pending pending(recorder(), client, write);
   const Status status = client.kv.Delete(Key(kPrefix, key), OperationDeadline(client));
+  expiries_.Advance();
   if (!status.ok()) return pending.Failed(status);
   known_[client.index][key] = std::nullopt;
   pending.Ok(write);
@@ -102,7 +109,8 @@ void RegisterWorkload::Swap(WorkloadClient& client, const Operation& operation) 
   check::MicroOp swap = check::Cas(Register(key), NumberValue(expected), NumberValue(desired));
   Recorder::Pending pending(recorder(), client, swap);
   const RangeDeletions::Writing writing(range_deletions_, swap.key, swap.value);
-  if (operation.detail != 0) recorder().Expires(swap.key, swap.value);
+  const ClusterTime::Mark began = expiries_.Begin(client.cluster_time);
+  expiries_.Write(swap.key, swap.value, operation.detail);
   const auto expected_bytes =
       expected ? std::optional(MakeValue(*expected, options().value_bytes)) : std::optional<Bytes>();
   const Result<KvClient::SwapOutcome> outcome =
@@ -110,7 +118,10 @@ void RegisterWorkload::Swap(WorkloadClient& client, const Operation& operation) 
                                OperationDeadline(client), operation.detail);
   if (!outcome.ok()) return pending.Failed(outcome.status());
   swap.success = outcome->swapped;
+  expiries_.Advance();
+  expiries_.Saw(began, swap.key, outcome->swapped ? swap.expected : recorder().Stored(outcome->current));
   if (outcome->swapped) {
+    expiries_.Written(swap.key, swap.value);
     known_[client.index][key] = desired;
   } else {
     known_[client.index][key] = outcome->current ? ParseValue(*outcome->current) : std::nullopt;
@@ -142,7 +153,9 @@ void RegisterWorkload::GetSome(WorkloadClient& client, const Operation& operatio
     reads.push_back(check::Read(Register(key)));
   }
   const auto pending = BeginAll(client, reads);
+  const ClusterTime::Mark began = expiries_.Begin(client.cluster_time);
   const Result<std::vector<std::optional<Bytes>>> values = client.kv.BatchGet(names, OperationDeadline(client));
+  expiries_.Advance();
   for (size_t i = 0; i < keys.size(); ++i) {
     if (!values.ok()) {
       pending[i]->Failed(values.status());
@@ -150,6 +163,7 @@ void RegisterWorkload::GetSome(WorkloadClient& client, const Operation& operatio
     }
     const std::optional<Bytes>& value = values.value().at(i);
     known_[client.index][keys[i]] = value ? ParseValue(*value) : std::nullopt;
+    expiries_.Saw(began, Register(keys[i]), recorder().Stored(value));
     pending[i]->Ok(check::Read(Register(keys[i]), recorder().Stored(value)));
   }
 }
@@ -165,13 +179,16 @@ void RegisterWorkload::PutSome(WorkloadClient& client, const Operation& operatio
   }
   const auto pending = BeginAll(client, writes);
   std::deque<RangeDeletions::Writing> writing;
+  expiries_.Begin(client.cluster_time);
   for (const check::MicroOp& write : writes) {
     writing.emplace_back(range_deletions_, write.key, write.value);
-    if (ttl_s != 0) recorder().Expires(write.key, write.value);
+    expiries_.Write(write.key, write.value, ttl_s);
   }
   const Status status = client.kv.BatchPut(std::move(pairs), OperationDeadline(client), ttl_s);
+  expiries_.Advance();
   for (size_t i = 0; i < writes.size(); ++i) {
     if (status.ok()) {
+      expiries_.Written(writes[i].key, writes[i].value);
       pending[i]->Ok(writes[i]);
     } else {
       pending[i]->Failed(status);
@@ -188,11 +205,16 @@ void RegisterWorkload::DeleteSome(WorkloadClient& client, const Operation& opera
     writes.push_back(check::Write(names.back(), check::kNil));
   }
   const auto pending = BeginAll(client, writes);
-  const RangeDeletions::Deleting deleting(range_deletions_, names);
+  RangeDeletions::Deleting deleting(range_deletions_, names);
   const Status status = client.kv.DeleteRange(Key(kPrefix, keys.front()), Key(kPrefix, keys.back()) + Bytes(1, '\0'),
                                               OperationDeadline(client));
+  expiries_.Advance();
   // Every key may have been deleted once already, and once more later.
-  if (status.code() == StatusCode::kUnknownOutcome) BeginAll(client, writes);
+  if (status.code() == StatusCode::kUnknownOutcome) {
+    BeginAll(client, writes);
+  } else {
+    deleting.End(status.ok() ? check::Outcome::kOk : check::Outcome::kFail);
+  }
   for (size_t i = 0; i < writes.size(); ++i) {
     if (status.ok()) {
       pending[i]->Ok(writes[i]);
@@ -210,6 +232,7 @@ Status RegisterWorkload::Finish(WorkloadClient& client, Deadline deadline) {
 }
 
 LawReport RegisterWorkload::Judge() {
+  if (!expiries_.overdue().empty()) return LawReport::Broken("outlived-ttl", expiries_.overdue());
   return JudgeRegisters(history());
 }
 

@@ -2,6 +2,7 @@
 
 #include <map>
 
+#include "workloads/expiries.h"
 #include "workloads/range_deletions.h"
 #include "workloads/recording_workload.h"
 
@@ -9,8 +10,8 @@ namespace orrery {
 
 /// Registers: clients read, write, delete and compare-and-swap a few keys, alone and in batches and ranges; every key
 /// is a linearizable register. Written values are unique. Unknown operations stay open for ever. Recorded as r, w and
-/// cas. A value may have a time to live: then it may once turn into nil, for all readers alike, as if somebody had
-/// swapped it.
+/// cas. A value may have a time to live: then it turns into nil when that ends (Expiries), for all readers alike, as if
+/// somebody had swapped it.
 class RegisterWorkload final : public RecordingWorkload {
  public:
   static constexpr std::string_view kName = "register";
@@ -49,6 +50,7 @@ class RegisterWorkload final : public RecordingWorkload {
 
   std::vector<Known> known_;
   RangeDeletions range_deletions_{recorder()};
+  Expiries expiries_{recorder()};
 };
 
 }  // namespace orrery

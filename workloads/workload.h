@@ -13,6 +13,7 @@
 
 namespace orrery {
 
+class ClusterTime;
 class KvClient;
 class PdClient;
 class TransactionClient;
@@ -42,6 +43,9 @@ struct WorkloadClient {
   bool awaits_collection = false;
   /// The latest operation could not have been sent again, so its outcome may be unknown before its deadline.
   bool cannot_retry = false;
+  /// Old versions are kept at least this long: nothing younger may be refused as too old.
+  Duration retention = seconds(2);
+  const ClusterTime* cluster_time = nullptr;  ///< Null outside the simulator.
 
   /// Up to when the cluster was not what kept its operations: it stood still, or waited for others' transactions.
   Instant WaitedUntil() const;

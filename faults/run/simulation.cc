@@ -24,7 +24,9 @@
 #include "runtime/clock.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/runtime.h"
+#include "server/node_time.h"
 #include "sim/world.h"
+#include "workloads/cluster_time.h"
 #include "workloads/redis/redis_workload.h"
 
 namespace orrery::faults {
@@ -145,9 +147,18 @@ class Simulation {
 
   /// Something went wrong that no later event can mend. Asked after every event.
   bool Broken() {
+    NoteStoreTimes();
     cluster_.LookAtDisks();
     watch_.Look();
     return !cluster_.unexplained_exit().empty() || IsBroken(cluster_.oracle().verdict()) || IsBroken(watch_.verdict());
+  }
+
+  void NoteStoreTimes() {
+    store_times_ms_.clear();
+    for (const StoreId store : cluster_.stores()) {
+      if (const Node* node = world_.NodeOf(NodeIdOf(store))) store_times_ms_.push_back(KnownTimeMs(*node));
+    }
+    cluster_time_.Note(store_times_ms_);
   }
 
   bool Initialise() {
@@ -182,6 +193,7 @@ class Simulation {
 
   WorkloadClient ClientOf(ClientHost& node, uint32_t index, Random random) const {
     WorkloadClient client{node.runtime(), node.kv(), index, random};
+    client.cluster_time = &cluster_time_;
     if (plan_.shape.placement) {
       client.pd = &node.pd();
       client.transactions = &node.transactions();
@@ -473,6 +485,8 @@ class Simulation {
   const RunPlan plan_;
   const SimulationOptions& options_;
   Random random_;
+  ClusterTime cluster_time_;
+  std::vector<uint64_t> store_times_ms_;
   std::vector<std::unique_ptr<Workload>> workloads_;
   sim::World world_;
   SimCluster cluster_;

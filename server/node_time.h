@@ -1,0 +1,13 @@
+#pragma once
+
+#include <cstdint>
+
+#include "runtime/node.h"
+
+namespace orrery {
+
+/// The time from which a store counts TTLs and by which it expires values, in milliseconds since 1970; 0 until it has
+/// learned one. For the simulator's checks. Does not suspend. Requires: CreateNode made `node`.
+uint64_t KnownTimeMs(const Node& node);
+
+}  // namespace orrery
