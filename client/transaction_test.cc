@@ -316,5 +316,20 @@ TEST_CASE("Transaction: scans see its own writes, both ways, page by page, and s
   });
 }
 
+TEST_CASE("Transaction: a conflict in one region is reported as such while another region waits for a lock") {
+  FakeCluster cluster;
+  cluster.Split("m");
+  Run(cluster, [](const Client& client) {
+    const Deadline deadline = client.In(seconds(5));
+    const auto holder = client.Begin({.pessimistic = true});
+    REQUIRE(holder->Put("a", "held", deadline).ok());
+    const auto txn = client.Begin();
+    for (const char* key : {"a", "z"}) REQUIRE(txn->Put(key, "late", deadline).ok());
+    REQUIRE(client.Put("z", "first").ok());
+    CHECK(txn->Commit(deadline).code() == StatusCode::kConflict);
+    CHECK(txn->failure() == TransactionFailure::kConflict);
+  });
+}
+
 }  // namespace
 }  // namespace orrery

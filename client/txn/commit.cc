@@ -131,10 +131,14 @@ Status Commit::Prewrite(Deadline deadline) {
     YieldAfterWork(WorkOfBytes(key.size()));
     keys.push_back(key);
   }
+  Status refusal;  // What has set failure_. A region that waited for a lock then stops with kBusy.
   const auto piece = [&](const Route& route, std::span<const Bytes> of_region) {
-    return PrewritePiece(route, of_region, deadline);
+    const Status status = PrewritePiece(route, of_region, deadline);
+    if (refusal.ok() && failure_ != TransactionFailure::kNone) refusal = status;
+    return status;
   };
-  return parts_.regions.ForEachRegion(std::move(keys), piece, deadline);
+  const Status status = parts_.regions.ForEachRegion(std::move(keys), piece, deadline);
+  return refusal.ok() ? status : refusal;
 }
 
 Status Commit::PrewritePiece(const Route& route, std::span<const Bytes> keys, Deadline deadline) {
