@@ -133,12 +133,18 @@ Bytes WithRowBorders(const TikvMethod& method, const Bytes& response) {
   const google::protobuf::Reflection& fields = *message->GetReflection();
   if (field == nullptr || !fields.HasField(*message, field)) return response;
   auto& error = static_cast<errorpb::Error&>(*fields.MutableMessage(message.get(), field));
+  if (!error.has_epoch_not_match()) return response;
   static const TikvKeys keys(TikvApi::kTransactional);
   for (metapb::Region& region : *error.mutable_epoch_not_match()->mutable_current_regions()) {
     region.set_start_key(std::move(keys.Row(region.start_key())).value());
     region.set_end_key(std::move(keys.End(region.end_key())).value());
   }
   CheckApart(error.epoch_not_match());
+  // V1 hides where a region ends beyond the keyspace. Cached with a shortened range, it would keep a client that also
+  // uses other keyspaces from learning the true one, which has the same epoch.
+  auto& regions = *error.mutable_epoch_not_match()->mutable_current_regions();
+  const auto open_ended = [](const metapb::Region& region) { return region.end_key() == keys.End("").value(); };
+  regions.erase(std::remove_if(regions.begin(), regions.end(), open_ended), regions.end());
   return message->SerializeAsString();
 }
 

@@ -34,7 +34,7 @@ Keyspace KeyspaceOf(const TikvMethod& method, ByteView request);
 Bytes ToApiV2(const TikvMethod& method, Keyspace keyspace, ByteView request);
 Bytes FromApiV2(const TikvMethod& method, Keyspace keyspace, const Bytes& response);
 
-/// Clients of API V1 are told of regions by their own keys: gives an error of a transactional method the rows' borders,
+/// Clients of API V1 are told of regions by their own keys: gives epoch_not_match the rows' borders,
 /// as our client expects them. Asserts that no two of the regions that it names hold the same keys.
 Bytes WithRowBorders(const TikvMethod& method, const Bytes& response);
 
