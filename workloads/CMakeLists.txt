@@ -9,9 +9,11 @@ orrery_library(orrery_workloads
           txn/claim_workload.cc txn/index_workload.cc txn/isolation_workload.cc txn/on_call_workload.cc txn/package_row.cc
           txn/reread_workload.cc txn/sql_query.cc txn/sql_workload.cc txn/table_row.cc
           txn/transactional_workload.cc values.cc workload.cc
-          txn/abandon_workload.cc
+          txn/abandon_workload.cc txn/abort_audit.cc txn/bulk_workload.cc txn/foreign_workload.cc
+          txn/hot_lock_workload.cc txn/keyspaces_workload.cc txn/ledger_workload.cc txn/overtaken_workload.cc
+          txn/protocol_client.cc txn/protocol_reads.cc txn/protocol_writes.cc txn/version_ledger.cc
   LIBRARIES orrery_client orrery_check orrery_sql_proto)
 orrery_test(orrery_workloads_test
   SOURCES redis/laws_test.cc timestamp_workload_test.cc txn/package_row_test.cc values_test.cc
-          vanishing_values_test.cc
+          txn/abort_audit_test.cc txn/version_ledger_test.cc vanishing_values_test.cc
   LIBRARIES orrery_workloads)

@@ -8,7 +8,7 @@
 namespace orrery {
 namespace {
 
-constexpr std::array<std::pair<OperationKind, std::string_view>, 20> kNames = {{
+constexpr std::array<std::pair<OperationKind, std::string_view>, 29> kNames = {{
     {OperationKind::kGet, "get"},
     {OperationKind::kPut, "put"},
     {OperationKind::kDelete, "delete"},
@@ -29,6 +29,15 @@ constexpr std::array<std::pair<OperationKind, std::string_view>, 20> kNames = {{
     {OperationKind::kRecall, "recall"},
     {OperationKind::kImport, "import"},
     {OperationKind::kLookUp, "look_up"},
+    {OperationKind::kResend, "resend"},
+    {OperationKind::kSuspend, "suspend"},
+    {OperationKind::kResume, "resume"},
+    {OperationKind::kReadReplica, "read_replica"},
+    {OperationKind::kReadLatest, "read_latest"},
+    {OperationKind::kReadCommitted, "read_committed"},
+    {OperationKind::kAssert, "assert"},
+    {OperationKind::kCleanUp, "clean_up"},
+    {OperationKind::kResolve, "resolve"},
 }};
 
 }  // namespace
@@ -43,6 +52,9 @@ bool ChangesState(OperationKind kind) {
     case OperationKind::kReadAccounts:
     case OperationKind::kRemember:
     case OperationKind::kRecall:
+    case OperationKind::kReadReplica:
+    case OperationKind::kReadLatest:
+    case OperationKind::kReadCommitted:
     case OperationKind::kLookUp: return false;
     default: return true;
   }
@@ -71,11 +83,22 @@ std::vector<OperationKind> OperationKindsOf(std::string_view workload) {
   if (workload == "timestamps") return {OperationKind::kTakeTimestamps, OperationKind::kTakeIds};
   if (workload == "bank") return {OperationKind::kTransfer, OperationKind::kReadAccounts};
   if (workload == "append" || workload == "append-locked" || workload == "cells") return {OperationKind::kTransact};
-  if (workload == "abandon") return {OperationKind::kTransact};
+  if (workload == "abandon" || workload == "hot-lock") return {OperationKind::kTransact};
   if (workload == "on-call") return {OperationKind::kSwitch};
   if (workload == "claim") return {OperationKind::kClaim};
   if (workload == "reread") return {OperationKind::kPut, OperationKind::kRemember, OperationKind::kRecall};
   if (workload == "index") return {OperationKind::kImport, OperationKind::kLookUp};
+  if (workload == "bulk") return {OperationKind::kGet, OperationKind::kWriteGroup, OperationKind::kReadGroup};
+  if (workload == "keyspaces") return {OperationKind::kPut, OperationKind::kGet};
+  if (workload == "overtaken") {
+    return {OperationKind::kPut, OperationKind::kRecall, OperationKind::kResend, OperationKind::kSuspend,
+            OperationKind::kResume};
+  }
+  if (workload == "foreign") {
+    return {OperationKind::kPut,           OperationKind::kReadReplica, OperationKind::kReadLatest,
+            OperationKind::kReadCommitted, OperationKind::kAssert,      OperationKind::kCleanUp,
+            OperationKind::kResolve,       OperationKind::kDelete};
+  }
   if (workload == "sql") return {OperationKind::kPut, OperationKind::kReadAll};
   if (workload == "redis") {
     return {OperationKind::kIncrement, OperationKind::kClaim,    OperationKind::kAdd,        OperationKind::kDelete,

@@ -31,6 +31,16 @@ enum class OperationKind : uint8_t {
   kRecall,          ///< reread: read all again at an old one.
   kImport,          ///< index: write a record and its entries.
   kLookUp,          ///< index: read a record by its entries, and them by it.
+  // Workloads that send protocol requests themselves (LedgerWorkload). `detail` is a seed.
+  kResend,         ///< overtaken: send a copy of an old request.
+  kSuspend,        ///< overtaken: begin a transaction and leave it open.
+  kResume,         ///< overtaken: finish such a transaction.
+  kReadReplica,    ///< foreign: read at a follower, as a replica read or a stale read.
+  kReadLatest,     ///< foreign: read at the greatest timestamp.
+  kReadCommitted,  ///< foreign: read at the isolation level RC.
+  kAssert,         ///< foreign: prewrite with an assertion.
+  kCleanUp,        ///< foreign: Cleanup of an open or committed transaction.
+  kResolve,        ///< foreign: end two transactions with one ResolveLock.
 };
 /// False if it only reads.
 bool ChangesState(OperationKind kind);

@@ -12,10 +12,15 @@
 #include "workloads/timestamp_workload.h"
 #include "workloads/txn/abandon_workload.h"
 #include "workloads/txn/bank_workload.h"
+#include "workloads/txn/bulk_workload.h"
 #include "workloads/txn/claim_workload.h"
+#include "workloads/txn/foreign_workload.h"
+#include "workloads/txn/hot_lock_workload.h"
 #include "workloads/txn/index_workload.h"
 #include "workloads/txn/isolation_workload.h"
+#include "workloads/txn/keyspaces_workload.h"
 #include "workloads/txn/on_call_workload.h"
+#include "workloads/txn/overtaken_workload.h"
 #include "workloads/txn/reread_workload.h"
 #include "workloads/txn/sql_workload.h"
 
@@ -53,6 +58,11 @@ std::vector<WorkloadInfo> AllWorkloads() {
   all.push_back({RereadWorkload::kName, RereadWorkload::kLaw});
   all.push_back({IndexWorkload::kName, IndexWorkload::kLaw});
   all.push_back({AbandonWorkload::kName, AbandonWorkload::kLaw});
+  all.push_back({HotLockWorkload::kName, HotLockWorkload::kLaw});
+  all.push_back({BulkWorkload::kName, BulkWorkload::kLaw});
+  all.push_back({OvertakenWorkload::kName, OvertakenWorkload::kLaw});
+  all.push_back({ForeignWorkload::kName, ForeignWorkload::kLaw});
+  all.push_back({KeyspacesWorkload::kName, KeyspacesWorkload::kLaw});
   all.push_back({SqlWorkload::kName, SqlWorkload::kLaw});
   all.push_back({RedisWorkload::kName, RedisWorkload::kLaw});
   return all;
@@ -72,6 +82,11 @@ Result<std::unique_ptr<Workload>> MakeWorkload(std::string_view name, const Work
   if (name == RereadWorkload::kName) made = std::make_unique<RereadWorkload>(options);
   if (name == IndexWorkload::kName) made = std::make_unique<IndexWorkload>(options);
   if (name == AbandonWorkload::kName) made = std::make_unique<AbandonWorkload>(options);
+  if (name == HotLockWorkload::kName) made = std::make_unique<HotLockWorkload>(options);
+  if (name == BulkWorkload::kName) made = std::make_unique<BulkWorkload>(options);
+  if (name == OvertakenWorkload::kName) made = std::make_unique<OvertakenWorkload>(options);
+  if (name == ForeignWorkload::kName) made = std::make_unique<ForeignWorkload>(options);
+  if (name == KeyspacesWorkload::kName) made = std::make_unique<KeyspacesWorkload>(options);
   if (name == SqlWorkload::kName) made = std::make_unique<SqlWorkload>(options);
   if (name == RedisWorkload::kName) made = std::make_unique<RedisWorkload>(options);
   for (const IsolationWorkload::Variant& variant : IsolationWorkload::kVariants) {

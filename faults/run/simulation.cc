@@ -198,6 +198,7 @@ class Simulation {
       client.pd = &node.pd();
       client.transactions = &node.transactions();
       client.awaits_collection = true;
+      client.retention = plan_.shape.driver.versions_kept;
     }
     return client;
   }

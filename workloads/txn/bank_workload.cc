@@ -102,7 +102,11 @@ Status BankWorkload::ReadFinalState(WorkloadClient& client, Deadline deadline) {
   return TransactSurely(client, AccountReads(), read, deadline).Wrap("final read of all accounts");
 }
 
-LawReport BankWorkload::Judge() {
+std::vector<Bytes> BankWorkload::Footprint(const Micros& micros) const {
+  return micros.size() == 2 ? NamesOf(micros) : std::vector<Bytes>();  // A transfer locks what it reads.
+}
+
+LawReport BankWorkload::JudgeHistory() {
   const uint32_t accounts = std::max(options().keys, 2U);
   return ToLawReport(
       check::CheckBankLaw(history(), {.total = static_cast<int64_t>(accounts * kStart), .accounts = accounts}));

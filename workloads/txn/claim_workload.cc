@@ -56,7 +56,11 @@ Status ClaimWorkload::ReadFinalState(WorkloadClient& client, Deadline deadline) 
   return Status::Ok();
 }
 
-LawReport ClaimWorkload::Judge() {
+std::vector<Bytes> ClaimWorkload::Footprint(const Micros& micros) const {
+  return {history().values().ToString(micros.front().value)};
+}
+
+LawReport ClaimWorkload::JudgeHistory() {
   if (!stolen_.empty()) return LawReport::Broken("lost-insert", stolen_);
   return ToLawReport(check::CheckUniqueLaw(history()));
 }

@@ -198,7 +198,13 @@ Status IndexWorkload::ReadFinalState(WorkloadClient& client, Deadline deadline) 
   return TransactSurely(client, reads, read, deadline).Wrap("final read of all records and entries");
 }
 
-LawReport IndexWorkload::Judge() {
+std::vector<Bytes> IndexWorkload::Footprint(const Micros& micros) const {
+  if (micros.back().kind != check::MicroKind::kWrite) return {};
+  const Bytes record = NamesOf(micros).front();
+  return {record, "the entries of " + record};
+}
+
+LawReport IndexWorkload::JudgeHistory() {
   if (!difference_.empty()) return LawReport::Broken("index-differs", difference_);
   LawReport report = ToLawReport(
       check::CheckIsolation(history(), check::TxnModel::kRwRegister,

@@ -26,10 +26,11 @@ class IndexWorkload final : public TransactionalWorkload {
   Operation Draw(uint32_t client, Random random) const override;
   void Run(WorkloadClient& client, const Operation& operation) override;
   /// If it holds, its words say how much there is.
-  LawReport Judge() override;
 
  protected:
   Status ReadFinalState(WorkloadClient& client, Deadline deadline) override;
+  std::vector<Bytes> Footprint(const Micros& micros) const override;
+  LawReport JudgeHistory() override;
   std::vector<Bytes> Rows() const override;
 
  private:

@@ -90,7 +90,11 @@ Status IsolationWorkload::ReadFinalState(WorkloadClient& client, Deadline deadli
   return Status::Ok();
 }
 
-LawReport IsolationWorkload::Judge() {
+std::vector<Bytes> IsolationWorkload::Footprint(const Micros& micros) const {
+  return variant_.locks_reads ? NamesOf(micros) : TransactionalWorkload::Footprint(micros);
+}
+
+LawReport IsolationWorkload::JudgeHistory() {
   return ToLawReport(
       check::CheckIsolation(history(), variant_.model, {.level = variant_.level, .linearizable_keys = !lists()}));
 }

@@ -43,11 +43,12 @@ class IsolationWorkload final : public TransactionalWorkload {
   std::string_view law() const override { return variant_.law; }
   Operation Draw(uint32_t client, Random random) const override;
   void Run(WorkloadClient& client, const Operation& operation) override;
-  LawReport Judge() override;
 
  protected:
   bool LocksReads() const override { return variant_.locks_reads; }
   Status ReadFinalState(WorkloadClient& client, Deadline deadline) override;
+  std::vector<Bytes> Footprint(const Micros& micros) const override;
+  LawReport JudgeHistory() override;
 
  private:
   bool lists() const { return variant_.model == check::TxnModel::kListAppend; }

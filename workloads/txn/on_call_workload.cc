@@ -70,7 +70,11 @@ Status OnCallWorkload::ReadFinalState(WorkloadClient& client, Deadline deadline)
   return Status::Ok();
 }
 
-LawReport OnCallWorkload::Judge() {
+std::vector<Bytes> OnCallWorkload::Footprint(const Micros& micros) const {
+  return NamesOf(micros);
+}
+
+LawReport OnCallWorkload::JudgeHistory() {
   const check::Value there = recorder().Int(kThere);
   const auto is_there = [&](const check::MicroOp& read) { return read.value == there; };
   for (check::OpIndex op = 0; op < history().size(); ++op) {

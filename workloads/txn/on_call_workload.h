@@ -20,10 +20,11 @@ class OnCallWorkload final : public TransactionalWorkload {
   std::string_view law() const override { return kLaw; }
   Operation Draw(uint32_t client, Random random) const override;
   void Run(WorkloadClient& client, const Operation& operation) override;
-  LawReport Judge() override;
 
  protected:
   Status ReadFinalState(WorkloadClient& client, Deadline deadline) override;
+  std::vector<Bytes> Footprint(const Micros& micros) const override;
+  LawReport JudgeHistory() override;
   std::vector<Bytes> Rows() const override;
 
  private:

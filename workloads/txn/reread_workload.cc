@@ -98,7 +98,7 @@ Status RereadWorkload::ReadFinalState(WorkloadClient& client, Deadline deadline)
   return Status::Ok();
 }
 
-LawReport RereadWorkload::Judge() {
+LawReport RereadWorkload::JudgeHistory() {
   return difference_.empty() ? LawReport::Holds() : LawReport::Broken("unrepeatable-read", difference_);
 }
 

@@ -21,10 +21,10 @@ class RereadWorkload final : public TransactionalWorkload {
   std::string_view law() const override { return kLaw; }
   Operation Draw(uint32_t client, Random random) const override;
   void Run(WorkloadClient& client, const Operation& operation) override;
-  LawReport Judge() override;
 
  protected:
   Status ReadFinalState(WorkloadClient& client, Deadline deadline) override;
+  LawReport JudgeHistory() override;
 
  private:
   using Rows = std::map<Bytes, Bytes>;

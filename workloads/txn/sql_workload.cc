@@ -114,7 +114,7 @@ std::vector<Bytes> SqlWorkload::Rows() const {
   return rows;
 }
 
-LawReport SqlWorkload::Judge() {
+LawReport SqlWorkload::JudgeHistory() {
   return difference_.empty() ? LawReport::Holds() : LawReport::Broken("wrong-computation", difference_);
 }
 

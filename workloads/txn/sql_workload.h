@@ -20,11 +20,11 @@ class SqlWorkload final : public TransactionalWorkload {
   std::string_view law() const override { return kLaw; }
   Operation Draw(uint32_t client, Random random) const override;
   void Run(WorkloadClient& client, const Operation& operation) override;
-  LawReport Judge() override;
 
  protected:
   bool LocksReads() const override { return false; }
   Status ReadFinalState(WorkloadClient& client, Deadline deadline) override;
+  LawReport JudgeHistory() override;
   std::vector<Bytes> Rows() const override;
 
  private:

@@ -16,6 +16,7 @@ namespace {
 constexpr Duration kLockLives[] = {milliseconds(300), seconds(1), seconds(3)};
 constexpr double kDies = 0.04;
 constexpr double kStandsStill = 0.04;
+constexpr int kFinalReadAttempts = 3;
 constexpr Duration kLastSteps = milliseconds(60);
 constexpr Duration kPauseBetweenLooks = milliseconds(100);
 constexpr Duration kPauseBetweenSweeps = seconds(2);
@@ -28,16 +29,16 @@ struct TransactionalWorkload::Manner {
   Duration stands_still{0};      ///< Before the commit.
   std::optional<Duration> dies;  ///< So long after it has begun to commit.
 
-  static Manner Of(uint64_t detail, bool locks_reads) {
+  static Manner Of(uint64_t detail, bool locks_reads, bool burst) {
     Manner manner;
     if (detail == 0) return manner;
     Random draw = Random(detail).Split("manner");
-    manner.options.pessimistic = draw.Chance(0.4) && locks_reads;
+    manner.options.pessimistic = draw.Chance(burst ? 0.9 : 0.4) && locks_reads;
     manner.options.async_commit = draw.Chance(0.7);
     manner.options.one_phase = draw.Chance(0.7);
     manner.options.lock_life = kLockLives[draw.Below(std::size(kLockLives))];
-    if (draw.Chance(kStandsStill)) manner.stands_still = manner.options.lock_life * 5 / 4;
-    if (draw.Chance(kDies)) manner.dies = Duration(draw.Between(0, kLastSteps.count()));
+    if (draw.Chance(burst ? kStandsStill / 4 : kStandsStill)) manner.stands_still = manner.options.lock_life * 5 / 4;
+    if (draw.Chance(burst ? kDies / 4 : kDies)) manner.dies = Duration(draw.Between(0, kLastSteps.count()));
     return manner;
   }
 };
@@ -45,18 +46,30 @@ struct TransactionalWorkload::Manner {
 Status TransactionalWorkload::Run(WorkloadClient& client, const Manner& manner, Micros micros, Body body,
                                   Deadline deadline) {
   ORRERY_ASSERT(client.transactions != nullptr);
-  Recorder::Pending pending(recorder(), client, micros);
+  Recorder::Pending pending = RunsBursts() ? Recorder::Pending(recorder(), client, micros, Recorder::Pending::Beside())
+                                           : Recorder::Pending(recorder(), client, micros);
+  const AbortAudit::Id audited = audit_.Begin({.keys = Footprint(micros),
+                                               .pessimistic = manner.options.pessimistic,
+                                               .lock_ttl = manner.options.lock_life,
+                                               .retention = client.retention});
   Result<std::unique_ptr<Transaction>> begun = client.transactions->Begin(manner.options, deadline);
   Status status = begun.status();
   const std::unique_ptr<Transaction> txn = begun.ok() ? std::move(begun).value() : nullptr;
+  const auto commit = [&] {
+    const Result<Timestamp> committed = txn->Commit(deadline);
+    if (committed.ok()) audit_.Committed(audited, *committed);
+    return committed.status();
+  };
+  if (status.ok()) audit_.Started(audited, txn->start());
   if (status.ok()) status = body(*txn, micros, deadline);
   if (status.ok() && manner.stands_still > Duration(0)) {
-    client.idle_until = client.runtime.clock.Now() + manner.stands_still;
-    client.runtime.scheduler.SleepUntil(client.idle_until);
+    const Instant until = client.runtime.clock.Now() + manner.stands_still;
+    client.idle_until = std::max(client.idle_until, until);
+    client.runtime.scheduler.SleepUntil(until);
   }
   if (status.ok() && manner.dies) {
     std::optional<Status> ended;
-    Task dying = client.runtime.domain.Spawn("dying", [&] { ended = txn->Commit(deadline).status(); });
+    Task dying = client.runtime.domain.Spawn("dying", [&] { ended = commit(); });
     if (!dying.JoinUntil(Deadline::After(client.runtime.clock.Now(), *manner.dies))) {
       dying.Reset();
       if (txn->open()) txn->Abandon();
@@ -64,8 +77,9 @@ Status TransactionalWorkload::Run(WorkloadClient& client, const Manner& manner, 
     }
     status = *ended;
   } else if (status.ok()) {
-    status = txn->Commit(deadline).status();
+    status = commit();
   }
+  if (!status.ok()) audit_.Failed(audited, status, txn == nullptr ? TransactionFailure::kNone : txn->failure());
   if (status.ok()) {
     pending.Ok(micros);
   } else if (status.code() == StatusCode::kConflict || status.code() == StatusCode::kAlreadyExists) {
@@ -77,7 +91,8 @@ Status TransactionalWorkload::Run(WorkloadClient& client, const Manner& manner, 
 }
 
 Status TransactionalWorkload::Transact(WorkloadClient& client, uint64_t detail, Micros micros, Body body) {
-  return Run(client, Manner::Of(detail, LocksReads()), std::move(micros), body, OperationDeadline(client));
+  return Run(client, Manner::Of(detail, LocksReads(), RunsBursts()), std::move(micros), body,
+             OperationDeadline(client));
 }
 
 Status TransactionalWorkload::TransactSurely(WorkloadClient& client, Micros micros, Body body, Deadline deadline) {
@@ -93,8 +108,35 @@ std::vector<Bytes> TransactionalWorkload::Rows() const {
   return rows;
 }
 
+std::vector<Bytes> TransactionalWorkload::NamesOf(const Micros& micros) const {
+  std::vector<Bytes> names;
+  for (const check::MicroOp& micro : micros) {
+    Bytes key = history().values().ToString(micro.key);
+    if (names.empty() || names.back() != key) names.push_back(std::move(key));
+  }
+  return names;
+}
+
+std::vector<Bytes> TransactionalWorkload::Footprint(const Micros& micros) const {
+  Micros writes = micros;
+  std::erase_if(writes, [](const check::MicroOp& micro) { return check::IsRead(micro.kind); });
+  return NamesOf(writes);
+}
+
+LawReport TransactionalWorkload::Judge() {
+  LawReport history = JudgeHistory();
+  if (history.verdict == LawReport::Verdict::kBroken) return history;
+  LawReport aborts = audit_.Judge();
+  return aborts.verdict == LawReport::Verdict::kBroken ? aborts : history;
+}
+
 Status TransactionalWorkload::Finish(WorkloadClient& client, Deadline deadline) {
-  ORRERY_RETURN_IF_ERROR(ReadFinalState(client, deadline));
+  // With a short retention, a read that waits for the lock of a dead client becomes too old.
+  Status read = ReadFinalState(client, deadline);
+  for (int attempt = 1; attempt < kFinalReadAttempts && read.code() == StatusCode::kInvalidArgument; ++attempt) {
+    read = ReadFinalState(client, deadline);
+  }
+  ORRERY_RETURN_IF_ERROR(read);
   ORRERY_RETURN_IF_ERROR(AwaitNoLocks(client, deadline));
   return AwaitNoLeftovers(client, deadline);
 }

@@ -7,6 +7,7 @@
 #include "client/transaction.h"
 #include "runtime/base/function_ref.h"
 #include "workloads/recording_workload.h"
+#include "workloads/txn/abort_audit.h"
 
 namespace orrery {
 
@@ -21,6 +22,8 @@ class TransactionalWorkload : public RecordingWorkload {
   /// Reads the final state, then sees to it that nothing is left of the transactions but what they have written: no
   /// lock, no value without a record, and where the client awaits that, no old version.
   Status Finish(WorkloadClient& client, Deadline deadline) final;
+  /// The history first, then whether every abort had a cause (AbortAudit).
+  LawReport Judge() final;
 
  protected:
   using Micros = std::vector<check::MicroOp>;
@@ -30,7 +33,14 @@ class TransactionalWorkload : public RecordingWorkload {
   /// Whether its transactions lock whatever they read and then decide by. If not, they must not be pessimistic: those
   /// read as of their start, and lock as of now.
   virtual bool LocksReads() const { return true; }
+  /// Whether a client runs several transactions at once. Nearly all of those are pessimistic.
+  virtual bool RunsBursts() const { return false; }
   virtual Status ReadFinalState(WorkloadClient& client, Deadline deadline) = 0;
+  virtual LawReport JudgeHistory() = 0;
+  /// Names for the keys that an operation writes or locks. By default, those of its writes and appends.
+  virtual std::vector<Bytes> Footprint(const Micros& micros) const;
+  /// The keys of all `micros`.
+  std::vector<Bytes> NamesOf(const Micros& micros) const;
   /// The keys that it may have written to: as many as options().keys, named after the workload.
   virtual std::vector<Bytes> Rows() const;
 
@@ -47,6 +57,8 @@ class TransactionalWorkload : public RecordingWorkload {
   Status Run(WorkloadClient& client, const Manner& manner, Micros micros, Body body, Deadline deadline);
   static Status AwaitNoLocks(WorkloadClient& client, Deadline deadline);
   Status AwaitNoLeftovers(WorkloadClient& client, Deadline deadline) const;
+
+  AbortAudit audit_;
 };
 
 }  // namespace orrery

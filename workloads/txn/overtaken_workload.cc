@@ -1,0 +1,123 @@
+#include "workloads/txn/overtaken_workload.h"
+
+#include <algorithm>
+#include <iterator>
+
+#include "client/transaction.h"
+#include "runtime/base/probe.h"
+#include "runtime/clock.h"
+#include "runtime/runtime.h"
+
+namespace orrery {
+namespace {
+
+constexpr OperationKind kOvertakenMix[] = {OperationKind::kPut,    OperationKind::kPut,     OperationKind::kPut,
+                                           OperationKind::kRecall, OperationKind::kRecall,  OperationKind::kResend,
+                                           OperationKind::kResend, OperationKind::kSuspend, OperationKind::kResume};
+constexpr uint64_t kReadAgesMaxMs[] = {3'000, 10'000, 25'000};
+constexpr Duration kSuspensionMax = seconds(20);
+/// Suspended locks lie here, where they block no other workload.
+constexpr Keyspace kSuspendedKeyspace{kKeyspaceMax - 3};
+/// A store that no longer remembers a transaction answers "undetermined" for ever, and RegionCaller keeps asking.
+constexpr Duration kResendPatience = milliseconds(300);
+constexpr Duration kResumePatience = seconds(1);
+
+}  // namespace
+
+Operation OvertakenWorkload::Draw(uint32_t, Random random) const {
+  return DrawFrom(kOvertakenMix, random);
+}
+
+Status OvertakenWorkload::Perform(Step& step) {
+  if (step.operation.kind == OperationKind::kSuspend) return Suspend(step);
+  if (step.operation.kind == OperationKind::kResend && !copies_.empty()) return Resend(step);
+  std::vector<Suspended>& open = suspended_[step.client.index];
+  const Instant now = step.client.runtime.clock.Now();
+  const auto due = std::find_if(open.begin(), open.end(), [now](const Suspended& one) { return one.until <= now; });
+  if (step.operation.kind == OperationKind::kResume && due != open.end()) {
+    Suspended suspended = std::move(*due);
+    open.erase(due);
+    return Resume(step, std::move(suspended));
+  }
+  ProtocolClient protocol(step.client, Keyspace(), step.deadline, &copies_);
+  if (step.operation.kind != OperationKind::kPut) return ReadOld(protocol, step);
+  return Write(protocol, step, SharedKeys(step, 1 + step.draw.Below(3)));
+}
+
+Status OvertakenWorkload::ReadOld(ProtocolClient& protocol, Step& step) {
+  const std::vector<Bytes> keys = SharedKeys(step, 8);
+  const uint64_t age_max_ms = kReadAgesMaxMs[step.draw.Below(std::size(kReadAgesMaxMs))];
+  const uint64_t age_ms = step.draw.Below(age_max_ms);
+  const bool at_commit = step.draw.Chance(0.3);
+  ProtocolRead how{.shape = DrawShape(step.draw)};
+  if (step.draw.Chance(0.3)) how.replica = step.draw.NextU64();
+  const auto choose = [&](Timestamp now) {
+    const Timestamp past = MakeTimestamp(PhysicalMs(now) - std::min(age_ms, PhysicalMs(now) - 1), 0);
+    const Timestamp commit = ledger().NewestCommit(LedgerKey(Keyspace(), keys.front()), past);
+    return at_commit && commit != Timestamp() ? commit : past;
+  };
+  const Status read = Read(protocol, keys, how, choose).status();
+  if (read.code() == StatusCode::kInvalidArgument) {
+    ORRERY_PROBE(step.client.runtime.probes, "workload.overtaken.read_refused");
+  }
+  return read;
+}
+
+Status OvertakenWorkload::Resend(Step& step) {
+  const RequestCopy copy = copies_[step.draw.Below(copies_.size())];
+  const Deadline soon = Deadline::After(step.client.runtime.clock.Now(), kResendPatience);
+  ORRERY_RETURN_IF_ERROR(copy(step.client.transactions->regions(), soon.Earlier(step.deadline)));
+  ORRERY_PROBE(step.client.runtime.probes, "workload.overtaken.request_resent");
+  return Status::Ok();
+}
+
+Status OvertakenWorkload::Suspend(Step& step) {
+  const bool prewrites = step.draw.Chance(0.5);
+  std::vector<Bytes> keys = {PrivateKey(step, 0), PrivateKey(step, 1)};
+  if (!prewrites && step.draw.Chance(0.5)) keys = SharedKeys(step, 2);
+  ProtocolClient protocol(step.client, prewrites ? kSuspendedKeyspace : Keyspace(), step.deadline, &copies_);
+  ORRERY_ASSIGN_OR_RETURN(Tracked tracked, Begin(protocol, step, keys, prewrites ? kSuspensionMax : seconds(1)));
+  if (prewrites) {
+    const Status prewritten = protocol.Prewrite(tracked.txn);
+    if (!prewritten.ok()) return Conclude(protocol, tracked, prewritten);
+  }
+  const uint64_t halvings = step.draw.Below(3);
+  const Duration pause(step.draw.Between(0, kSuspensionMax.count() >> halvings));
+  suspended_[step.client.index].push_back({.tracked = std::move(tracked),
+                                           .keyspace = protocol.keyspace(),
+                                           .until = step.client.runtime.clock.Now() + pause});
+  return Status::Ok();
+}
+
+Status OvertakenWorkload::Resume(Step& step, Suspended suspended) {
+  const Deadline soon = Deadline::After(step.client.runtime.clock.Now(), kResumePatience);
+  ProtocolClient protocol(step.client, suspended.keyspace, soon.Earlier(step.deadline), &copies_);
+  ProtocolTransaction& txn = suspended.tracked.txn;
+  Status prewritten;
+  if (!txn.locked) {
+    txn.async_commit = step.draw.Chance(0.5);
+    txn.one_phase = step.draw.Chance(0.5);
+    prewritten = protocol.Prewrite(txn);
+  }
+  const Status outcome = Conclude(protocol, suspended.tracked, prewritten);
+  if (outcome.ok()) ORRERY_PROBE(step.client.runtime.probes, "workload.overtaken.long_transaction_committed");
+  if (txn.failure == TransactionFailure::kRolledBack) {
+    ORRERY_PROBE(step.client.runtime.probes, "workload.overtaken.long_transaction_aborted");
+  }
+  step.client.cannot_retry = true;  // Its records may be gone, so it stops asking before the operation's deadline.
+  return outcome;
+}
+
+Status OvertakenWorkload::Finish(WorkloadClient& client, Deadline deadline) {
+  for (std::vector<Suspended>& open : suspended_) {
+    for (Suspended& suspended : open) {
+      ProtocolClient protocol(client, suspended.keyspace, deadline, nullptr);
+      const Status ended = Conclude(protocol, suspended.tracked, Status(StatusCode::kCancelled, "the run is over"));
+      if (ended.code() == StatusCode::kCorruption) return Violation(std::string(ended.message()));
+    }
+    open.clear();
+  }
+  return LedgerWorkload::Finish(client, deadline);
+}
+
+}  // namespace orrery
