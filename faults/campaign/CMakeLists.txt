@@ -1,12 +1,13 @@
 # Many seeds: run, judged, grouped, compared, reported.
+find_package(pugixml REQUIRED)
 orrery_library(orrery_campaign
   SOURCES campaign.cc campaign_command.cc classify.cc comparison.cc escape.cc groups.cc html_report.cc
-    junit_report.cc known_failures.cc ledger.cc ledger_file.cc progress.cc results_folder.cc schedule.cc seed_result.cc seed_runner.cc
-    shrink_step.cc summary.cc text_report.cc verify_fix.cc
-  LIBRARIES orrery_faults orrery_process orrery_shrink)
+    junit_report.cc known_failures.cc ledger.cc ledger_file.cc matrix.cc matrix_report.cc matrix_tables.cc progress.cc
+    results_folder.cc schedule.cc seed_result.cc seed_runner.cc shrink_step.cc summary.cc text_report.cc verify_fix.cc
+  LIBRARIES orrery_faults orrery_process orrery_shrink pugixml::pugixml)
 orrery_test(orrery_campaign_test
-  SOURCES classify_test.cc groups_test.cc known_failures_test.cc ledger_test.cc results_folder_test.cc schedule_test.cc
-    summary_test.cc verify_fix_test.cc
+  SOURCES classify_test.cc groups_test.cc known_failures_test.cc ledger_test.cc matrix_test.cc results_folder_test.cc
+    schedule_test.cc summary_test.cc verify_fix_test.cc
   LIBRARIES orrery_sim_rocks_hooks orrery_campaign)
 
 # The command itself: orrery-sim is made one folder up. Under sanitizers its limits of time and memory mean nothing.
@@ -19,13 +20,6 @@ if(NOT ORRERY_ASAN AND NOT ORRERY_TSAN)
 endif()
 add_test(NAME ci_bisect_test
   COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/ci/tools/bisect_capsule_test.py)
-add_test(NAME ci_regressions_test
-  COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/ci/tools/regressions_test.py)
-add_test(NAME ci_aging_test
-  COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/ci/tools/aging_test.py)
-add_test(NAME ci_shrink_mutants_test
-  COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/ci/tools/shrink_mutants_test.py)
-add_test(NAME ci_mutants_test
-  COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/ci/tools/mutants_test.py)
-add_test(NAME ci_nightly_test
-  COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/ci/tools/nightly_test.py)
+foreach(name IN ITEMS aging mutants nightly regressions shrink_mutants)
+  add_test(NAME ci_${name}_test COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/ci/tools/${name}_test.py)
+endforeach()

@@ -263,6 +263,7 @@ class Campaign {
   void Keep(SeedResult result, bool for_ledger) {
     AddSightings(summary_.sightings, result);
     AddToNight(summary_.night, result);
+    summary_.matrix.Add(result);
     if (for_ledger && !IsWorthAnotherRun(result)) {
       AddSightings(for_ledger_, result);
       AddToNight(night_for_ledger_, result);
@@ -270,6 +271,8 @@ class Campaign {
     result.probes.clear();
     result.faults.clear();
     result.plans.clear();
+    result.probes_during_faults.reset();
+    result.acknowledged_by_workload.clear();
     summary_.results.push_back(std::move(result));
   }
 
@@ -306,6 +309,7 @@ class Campaign {
     if (folder_) {
       ORRERY_RETURN_IF_ERROR(folder_->Write("report.html", ToHtml(summary_)));
       ORRERY_RETURN_IF_ERROR(folder_->Write("junit.xml", ToJunit(summary_)));
+      ORRERY_RETURN_IF_ERROR(folder_->Write("matrix.json", MatrixJson(summary_.matrix)));
     }
     // A night in which nothing came to its end, or whose seeds do not add up, tells no later one anything.
     if (!ledger_file_ || summary_.interrupted || changed || night_for_ledger_.seeds == 0) return Status::Ok();

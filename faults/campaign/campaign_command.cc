@@ -82,7 +82,7 @@ void AddOptions(CLI::App& command, CampaignArguments& arguments) {
   command.add_option("--seeds", options.seeds, "Per scenario")->check(CLI::NonNegativeNumber);
   command.add_option("--minutes", options.minutes, "Begin no more after this")->check(Amount());
   command.add_option("--jobs", options.jobs, "Processes at once")->check(CLI::Range(1, 256))->capture_default_str();
-  command.add_option("--out", options.out, "Folder for results.jsonl, report.html and junit.xml");
+  command.add_option("--out", options.out, "Folder for results.jsonl, report.html, matrix.json and junit.xml");
   command.add_flag("--resume", options.resume, "Go on with the campaign in that folder");
   command.add_flag("--double-run", options.double_run, "Every seed twice, with memory placed and filled differently");
   command

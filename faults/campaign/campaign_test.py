@@ -76,11 +76,17 @@ def ordinary(lab):
     cases = xml.etree.ElementTree.parse(out / "junit.xml").getroot().findall(".//testcase")
     check("the JUnit file is XML, a case for every seed and the pipeline", len(cases) == 4)
     check("the report is there and names nothing outside", "://" not in (out / "report.html").read_text())
+    matrix = json.loads((out / "matrix.json").read_text())
+    killed = sum("process_kill" in r["faults"] for r in results)
+    check("the matrix counts the seeds, not the canaries, in every report",
+          matrix["runs"] == 3 and matrix["cells"]["raw"]["process_kill"] == killed > 0 and "runs with both" in text and
+          "runs with both" in (out / "report.html").read_text(), text)
     code, text = lab.run("--scenarios", "tiny", "--seeds", 3, "--out", out)
     check("a folder with results is not overwritten", code == 1 and "--resume" in text, text)
     code, text = lab.run("--scenarios", "tiny", "--seeds", 5, "--double-run", "--out", out, "--resume")
     seeds = sorted(r["seed"] for r in lab.results("ordinary"))
     check("--resume goes on where it ended", code == 0 and seeds == [1, 2, 3, 4, 5], text)
+    check("and so does the matrix", json.loads((out / "matrix.json").read_text())["runs"] == 5)
     with open(lab.scenarios / "tiny.toml", "a") as scenario:
         scenario.write("# changed\n")
     code, text = lab.run("--scenarios", "tiny", "--seeds", 6, "--double-run", "--out", out, "--resume")

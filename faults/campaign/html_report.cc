@@ -17,6 +17,8 @@ td.n, th.n { text-align: right; } pre { background: #f5f5f5; padding: .6em; over
 .tag { border: 1px solid #bbb; border-radius: .6em; padding: 0 .5em; font-size: .85em; }
 section.failure { border-left: 4px solid #b00020; padding-left: 1em; margin: 1.2em 0; }
 section.excused { border-color: #c9a400; }
+.matrix { font-size: .85em; } .matrix td, .matrix th { padding: 0 .4em; border: 1px solid #eee; vertical-align: bottom; }
+.matrix span { writing-mode: vertical-rl; } .matrix .gap { background: #fbd9dd; }
 )";
 
 std::string Row(const std::vector<std::string>& cells, std::string_view tag) {
@@ -149,7 +151,7 @@ std::string ToHtml(const CampaignSummary& summary) {
              "<style>{}</style></head><body>\n",
              Escape(summary.label), kStyle) +
          Head(summary) + Failures(summary) + ComparisonPart(summary) + PipelinePart(summary) + ScenarioTable(summary) +
-         "<h2>Never seen</h2>\n" + NeverPart(summary, "probe ", "probes never hit") +
+         MatrixHtml(summary.matrix) + "<h2>Never seen</h2>\n" + NeverPart(summary, "probe ", "probes never hit") +
          NeverPart(summary, "plan ", "faults never begun") +
          NeverPart(summary, "fault ", "faults that never happened") + "</body></html>\n";
 }

@@ -1,79 +1,85 @@
 #include <fmt/core.h>
 
+#include <pugixml.hpp>
+#include <sstream>
+
 #include "faults/campaign/escape.h"
 #include "faults/campaign/summary.h"
 
 namespace orrery::faults {
 namespace {
 
-/// What stands inside of a case, and how it counts.
-struct Verdict {
-  std::string body;
-  int failures = 0;
-  int skipped = 0;
-};
-
-Verdict VerdictOf(const CampaignSummary& summary, const SeedResult& result) {
-  if (result.ok()) return {};
-  if (const KnownFailure* const excuse = ExcuseOf(summary, result.signature); excuse != nullptr) {
-    return {.body = fmt::format("<skipped message=\"{}\"/>", Escape("known: " + excuse->reason)), .skipped = 1};
-  }
-  return {.body = fmt::format("<failure type=\"{}\" message=\"{}\">{}\n{}</failure>", Escape(result.outcome),
-                              Escape(result.signature), Escape(result.words), Escape(CommandFor(summary, result, ""))),
-          .failures = 1};
+void SetAttribute(pugi::xml_node node, const char* name, std::string_view value) {
+  node.append_attribute(name) = ValidXmlText(value).c_str();
 }
 
-std::string Case(std::string_view suite, std::string_view name, double seconds, const std::string& body) {
-  const std::string head =
-      fmt::format("<testcase classname=\"{}\" name=\"{}\" time=\"{:.3f}\"", Escape(suite), Escape(name), seconds);
-  return body.empty() ? head + "/>\n" : head + ">" + body + "</testcase>\n";
+pugi::xml_node AddCase(pugi::xml_node suite, std::string_view name, double seconds) {
+  pugi::xml_node test = suite.append_child("testcase");
+  SetAttribute(test, "classname", suite.attribute("name").value());
+  SetAttribute(test, "name", name);
+  SetAttribute(test, "time", fmt::format("{:.3f}", seconds));
+  return test;
 }
 
-std::string Suite(std::string_view name, size_t tests, int failures, int skipped, double seconds,
-                  const std::string& cases) {
-  return fmt::format(
-      "<testsuite name=\"{}\" tests=\"{}\" failures=\"{}\" errors=\"0\" skipped=\"{}\" time=\"{:.3f}\">\n{}"
-      "</testsuite>\n",
-      Escape(name), tests, failures, skipped, seconds, cases);
+pugi::xml_node AddFailure(pugi::xml_node test, std::string_view type, std::string_view message) {
+  pugi::xml_node failure = test.append_child("failure");
+  SetAttribute(failure, "type", type);
+  SetAttribute(failure, "message", message);
+  return failure;
 }
 
-std::string ScenarioSuite(const CampaignSummary& summary, const std::string& scenario) {
-  std::string cases;
-  size_t tests = 0;
-  int failures = 0;
-  int skipped = 0;
+/// Call once the suite has all its cases.
+void SetTotals(pugi::xml_node suite, double seconds) {
+  suite.append_attribute("tests") = suite.select_nodes("testcase").size();
+  suite.append_attribute("failures") = suite.select_nodes("testcase[failure]").size();
+  suite.append_attribute("errors") = 0;
+  suite.append_attribute("skipped") = suite.select_nodes("testcase[skipped]").size();
+  SetAttribute(suite, "time", fmt::format("{:.3f}", seconds));
+}
+
+void AddScenarioSuite(pugi::xml_node suites, const CampaignSummary& summary, const std::string& scenario) {
+  const pugi::xml_node suite = suites.append_child("testsuite");
+  SetAttribute(suite, "name", scenario);
   double seconds = 0;
   for (const SeedResult& result : summary.results) {
     if (result.scenario != scenario) continue;
-    const Verdict verdict = VerdictOf(summary, result);
-    cases += Case(scenario, fmt::format("seed {}", result.seed), result.cpu_seconds, verdict.body);
-    ++tests;
-    failures += verdict.failures;
-    skipped += verdict.skipped;
+    pugi::xml_node test = AddCase(suite, fmt::format("seed {}", result.seed), result.cpu_seconds);
     seconds += result.cpu_seconds;
+    if (result.ok()) continue;
+    if (const KnownFailure* const excuse = ExcuseOf(summary, result.signature); excuse != nullptr) {
+      SetAttribute(test.append_child("skipped"), "message", "known: " + excuse->reason);
+    } else {
+      AddFailure(test, result.outcome, result.signature).text() =
+          ValidXmlText(result.words + "\n" + CommandFor(summary, result, "")).c_str();
+    }
   }
-  return Suite(scenario, tests, failures, skipped, seconds, cases);
+  SetTotals(suite, seconds);
 }
 
 /// One case that fails if the pipeline is blind, or has not seen enough to say anything.
-std::string PipelineSuite(const CampaignSummary& summary) {
-  std::string body;
-  const auto fail = [&](std::string_view type, const std::string& message) {
-    body += fmt::format("<failure type=\"{}\" message=\"{}\"/>", type, Escape(message));
-  };
-  for (const std::string& reason : summary.blindness) fail("blind", reason);
-  if (summary.interrupted) fail("undecided", "the campaign was interrupted");
-  if (summary.night.seeds == 0) fail("undecided", "no seed came to its end");
-  return Suite("pipeline", 1, body.empty() ? 0 : 1, 0, 0,
-               Case("pipeline", "canaries, ledger, known failures and the campaign's end", 0, body));
+void AddPipelineSuite(pugi::xml_node suites, const CampaignSummary& summary) {
+  const pugi::xml_node suite = suites.append_child("testsuite");
+  SetAttribute(suite, "name", "pipeline");
+  const pugi::xml_node test = AddCase(suite, "canaries, ledger, known failures and the campaign's end", 0);
+  for (const std::string& reason : summary.blindness) AddFailure(test, "blind", reason);
+  if (summary.interrupted) AddFailure(test, "undecided", "the campaign was interrupted");
+  if (summary.night.seeds == 0) AddFailure(test, "undecided", "no seed came to its end");
+  SetTotals(suite, 0);
 }
 
 }  // namespace
 
 std::string ToJunit(const CampaignSummary& summary) {
-  std::string text = "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<testsuites>\n";
-  for (const auto& [scenario, totals] : summary.scenarios) text += ScenarioSuite(summary, scenario);
-  return text + PipelineSuite(summary) + "</testsuites>\n";
+  pugi::xml_document document;
+  const pugi::xml_node declaration = document.append_child(pugi::node_declaration);
+  SetAttribute(declaration, "version", "1.0");
+  SetAttribute(declaration, "encoding", "UTF-8");
+  const pugi::xml_node suites = document.append_child("testsuites");
+  for (const auto& [scenario, totals] : summary.scenarios) AddScenarioSuite(suites, summary, scenario);
+  AddPipelineSuite(suites, summary);
+  std::ostringstream text;
+  document.save(text, "  ");
+  return text.str();
 }
 
 }  // namespace orrery::faults

@@ -62,6 +62,17 @@ DoubleRun ParseDoubleRun(const std::string& name) {
   return DoubleRun::kNone;
 }
 
+std::map<std::string, uint64_t> AcknowledgedByWorkload(const json& object) {
+  std::map<std::string, uint64_t> counts;
+  const auto workloads = object.find("workloads");
+  if (workloads == object.end() || !workloads->is_array()) return counts;
+  for (const json& workload : *workloads) {
+    const Fields fields(workload);
+    counts[fields.Text("name")] += fields.Count("acknowledged");
+  }
+  return counts;
+}
+
 SeedResult FromObject(const json& object) {
   const Fields fields(object);
   SeedResult result;
@@ -83,6 +94,8 @@ SeedResult FromObject(const json& object) {
   result.probes = fields.Counts("probes");
   result.faults = fields.Counts("faults");
   result.plans = fields.Counts("plans");
+  if (object.contains("probes_during_faults")) result.probes_during_faults = fields.Counts("probes_during_faults");
+  result.acknowledged_by_workload = AcknowledgedByWorkload(object);
   return result;
 }
 

@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -39,6 +40,9 @@ struct SeedResult {
   std::map<std::string, uint64_t> probes;
   std::map<std::string, uint64_t> faults;  ///< What really happened.
   std::map<std::string, uint64_t> plans;   ///< What the plan began.
+  /// Hits until the faults were healed. Nothing if the report does not say.
+  std::optional<std::map<std::string, uint64_t>> probes_during_faults;
+  std::map<std::string, uint64_t> acknowledged_by_workload;
 
   bool ok() const { return exit_code == 0; }
   /// False for a seed that has no result: a limit, a kill or a crash of the harness cut it off, or its two runs do not

@@ -9,6 +9,7 @@
 #include "faults/campaign/groups.h"
 #include "faults/campaign/known_failures.h"
 #include "faults/campaign/ledger.h"
+#include "faults/campaign/matrix.h"
 #include "faults/campaign/seed_result.h"
 #include "sim/exit_codes.h"
 
@@ -50,6 +51,7 @@ struct CampaignSummary {
 
   std::vector<SeedResult> results;  ///< Without their counts.
   SightingsByScenario sightings;
+  FeatureMatrix matrix;  ///< Without the canaries.
   std::vector<MinimalRun> minimal_runs;
   std::vector<KnownFailure> known;
   std::vector<CanaryRun> canaries;
@@ -78,7 +80,7 @@ const KnownFailure* ExcuseOf(const CampaignSummary& summary, const std::string& 
 /// The line that repeats a result of this campaign: run, check-determinism or, for a shrunk one, replay.
 std::string CommandFor(const CampaignSummary& summary, const SeedResult& result, const std::string& capsule);
 
-/// For the terminal: a table of scenarios, the groups, what was never seen, the verdict.
+/// For the terminal: a table of scenarios, the matrix, the groups, what was never seen, the verdict.
 std::string ToText(const CampaignSummary& summary);
 /// One HTML page without external parts.
 std::string ToHtml(const CampaignSummary& summary);

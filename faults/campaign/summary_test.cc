@@ -2,6 +2,8 @@
 
 #include <doctest/doctest.h>
 
+#include <pugixml.hpp>
+
 #include "faults/campaign/escape.h"
 #include "faults/campaign/progress.h"
 
@@ -116,11 +118,19 @@ TEST_CASE("JUnit: a case per seed; excused failures are skipped; a blind pipelin
   CampaignSummary summary = Finished({Passed(1), Failed(2, 10, "a"), Failed(3, 10, "b", "x]]>")}, {known});
   const std::string xml = ToJunit(summary);
   CHECK(xml.find("<testsuite name=\"s\" tests=\"3\" failures=\"1\" errors=\"0\" skipped=\"1\"") != std::string::npos);
-  CHECK(xml.find("<skipped message=\"known: &lt;r&gt;\"/>") != std::string::npos);
+  pugi::xml_document document;
+  REQUIRE(static_cast<bool>(document.load_string(xml.c_str())));
+  CHECK(std::string(document.select_node("//skipped/@message").attribute().value()) == "known: <r>");
   CHECK(xml.find("x]]&gt;") != std::string::npos);
   CHECK(xml.find("<testsuite name=\"pipeline\" tests=\"1\" failures=\"0\"") != std::string::npos);
   summary.blindness = {"canary"};
   CHECK(ToJunit(summary).find("<testsuite name=\"pipeline\" tests=\"1\" failures=\"1\"") != std::string::npos);
+}
+
+TEST_CASE("JUnit: bytes that XML cannot hold are replaced, and do not end the text") {
+  const std::string xml = ToJunit(Finished({Failed(1, 10, "a\x01", std::string("b\0\xff.", 4))}));
+  CHECK(xml.find("message=\"a\uFFFD\"") != std::string::npos);
+  CHECK(xml.find(">b\uFFFD\uFFFD.\n") != std::string::npos);
 }
 
 TEST_CASE("Commands: a run, two runs that differ, a shrunk run") {

@@ -1,0 +1,68 @@
+#include "faults/campaign/matrix_tables.h"
+
+#include "faults/campaign/ledger.h"
+#include "faults/scenario/fault_kind.h"
+
+namespace orrery::faults {
+namespace {
+
+// Name only probes that prove the feature ran. A rare probe undercounts; a loose one hides an empty cell.
+std::vector<Feature> FeatureTable() {
+  return {
+      {.name = "raw", .workloads = {"register", "set", "counter", "batch"}},
+      {.name = "ttl", .probes = {"kv.write.removes_expired", "server.raw.sweeps"}},
+      {.name = "range-deletion", .probes = {"server.raw.range_portion_deleted"}},
+      {.name = "large-values", .probes = {"storage.blob_file.written"}},
+      {.name = "transactions", .probes = {"server.txn.prewritten", "server.txn.committed"}},
+      {.name = "one-phase-commit"},
+      {.name = "async-commit", .probes = {"client.txn.async_commit_resolved"}},
+      {.name = "pessimistic", .probes = {"client.txn.lock_asked_again"}, .workloads = {"append-locked"}},
+      {.name = "lock-resolution", .probes = {"client.txn.async_commit_resolved", "server.garbage.lock_resolved"}},
+      {.name = "gc-sweep", .probes = {"server.garbage.swept"}},
+      {.name = "gc-removal"},
+      {.name = "keyspaces", .probes = {"server.garbage.lock_in_other_keyspace"}, .workloads = {"abandon"}},
+      {.name = "grpc", .probes = {"server.pd.timestamps_forwarded", "tikv.coprocessor_stream"}},
+      {.name = "redis", .workloads = {"redis"}},
+      {.name = "sql", .workloads = {"sql"}},
+      {.name = "splits", .probes = {"region.split.applied"}},
+      {.name = "snapshots", .probes = {"region.snapshot.installed"}},
+      {.name = "log-compaction", .probes = {"region.log_gc.compacted"}},
+      {.name = "membership", .probes = {"region.member.removed_by_log", "region.member.removed_by_notice"}},
+      {.name = "pd-scheduling", .probes = {"server.agent.outdated_instruction"}},
+      {.name = "pd-failover"},
+      {.name = "sleeping-regions", .probes = {"region.sleep.leader", "region.sleep.follower", "region.sleep.alone"}},
+  };
+}
+
+// Only for cells that cannot occur. A cell that no scenario happens to reach is a gap, and stays listed as one.
+std::vector<ImpossibleCell> ImpossibleCellTable() {
+  return {
+      {.feature = kEveryFeature,
+       .fault = "disk_lying_sync",
+       .reason = "no guarantee holds on a disk whose fsync lies, so only canaries inject it, and they are not counted"},
+  };
+}
+
+std::vector<std::string> FaultTable() {
+  constexpr std::string_view kCounter = "fault ";
+  std::vector<std::string> faults;
+  for (const std::string& name : ExistingNames()) {
+    if (name.starts_with(kCounter)) faults.push_back(name.substr(kCounter.size()));
+  }
+  for (const FaultInfo& info : AllFaults()) {
+    const bool has_no_counter = FamilyOf(info.kind) == FaultFamily::kOperator || info.kind == FaultKind::kStranger ||
+                                info.kind == FaultKind::kLateJob || info.kind == FaultKind::kLostStore;
+    if (has_no_counter) faults.push_back(std::string(kPlanPrefix).append(info.name));
+  }
+  return faults;
+}
+
+}  // namespace
+
+const MatrixTables& ProjectMatrixTables() {
+  static const MatrixTables kTables{
+      .features = FeatureTable(), .faults = FaultTable(), .impossible = ImpossibleCellTable()};
+  return kTables;
+}
+
+}  // namespace orrery::faults
