@@ -6,8 +6,8 @@ on:
   workflow_dispatch:
     inputs:
       minutes:
-        description: budget
-        default: "300"
+        description: budget in minutes; building comes on top
+        default: "240"
 
 permissions:
   contents: read
@@ -45,7 +45,7 @@ jobs:
           key: ledger-${{ github.run_id }}
           restore-keys: ledger-
       - name: ci/nightly
-        run: ./ci/nightly "${{ inputs.minutes || '300' }}"
+        run: ./ci/nightly "${{ inputs.minutes || '240' }}"
       - name: keep the ledger, after red nights too
         if: always()
         uses: actions/cache/save@v4
@@ -63,5 +63,5 @@ jobs:
             build/nightly/
             build/ledger/
             build/fuzz/findings/
-            docs/mutants.md
+            build/results/
           if-no-files-found: warn

@@ -4,7 +4,7 @@ At the commit --from each mutant is hunted by the mix of ci/mutants until its fi
 Then each of the commits --on is built with the same patch and replays both capsules. A mutant whose patch does not apply there, or
 does not compile, is left out and named: the commit touched the mutated code or what it stands on. Results are kept in build/aging
 by commit and patch: a run that was interrupted goes on where it stopped. A mutant that could not be recorded or shrunk is named,
-makes the exit code 1, and is tried again at the next start. Writes docs/results/aging/COMMIT.json.
+makes the exit code 1, and is tried again at the next start. Writes build/results/aging/COMMIT.json.
 """
 
 import argparse
@@ -13,7 +13,7 @@ import sys
 
 import mutants
 import regressions
-from common import BUILD, Failure, Worktree, capture, must, run_main, say, section, simulate, table, write_result
+from common import BUILD, Failure, Worktree, capture, must, run_main, say, scenario_names, section, simulate, table, write_result
 
 WORK = BUILD / "aging"
 TREE = Worktree(WORK / "tree")
@@ -107,6 +107,7 @@ def record_all(wanted, commit, kept, arguments):
     if not waiting:
         return
     TREE.check_out(commit)
+    arguments.mix = scenario_names(TREE.path / "workloads" / "scenarios")  # Later scenarios do not exist there.
     clean = kept.folder / "clean"
     if not clean.exists():
         TREE.build_simulator(clean)
@@ -182,7 +183,7 @@ def main():
     parser.add_argument("--cpu-minutes", type=float, default=0.5, help="to shrink it (default 0.5)")
     arguments = parser.parse_args()
     # What mutants.hunt() wants to know.
-    arguments.detections, arguments.seeds, arguments.jobs, arguments.mix = 1, 100000, 1, mutants.MIX
+    arguments.detections, arguments.seeds, arguments.jobs = 1, 100000, 1
     base = full_hash(arguments.base)
     later = [full_hash(commit) for commit in arguments.on.split(",") if commit]
     for commit in later:

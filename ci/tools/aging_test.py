@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """What ci/aging makes of replays, without building anything."""
 import collections
+import argparse
 import contextlib
 import io
 import pathlib
@@ -87,6 +88,8 @@ Mutant = collections.namedtuple("Mutant", "name hash path")
 class Tree:
     """A worktree in which what is called 02-b does not compile, 03-c does not apply."""
 
+    path = pathlib.Path("tree")
+
     def __init__(self):
         self.patched = None
 
@@ -133,7 +136,7 @@ class Builds(unittest.TestCase):
 
         self.asked = []
         with mock.patch.object(aging, "record", record), contextlib.redirect_stdout(io.StringIO()) as said:
-            aging.record_all(self.wanted, "base", self.kept, None)
+            aging.record_all(self.wanted, "base", self.kept, argparse.Namespace())
         return said.getvalue()
 
     def test_where_capsules_are_made(self):

@@ -15,7 +15,7 @@ embedded: YCSB's workloads on a database within the process and on RocksDB alone
 
 ORRERY_BENCH_SECONDS (measured per point, default 5) and ORRERY_BENCH_ROUNDS (default 3, of etcd and redis) bound the time: with these etcd
 and redis take about 8 minutes each, values 3 and the others 3 together. Results go to
-docs/results/{bench,embedded,grpc,loop,redis,transactions,values,ycsb}/COMMIT.json.
+build/results/{bench,embedded,grpc,loop,redis,transactions,values,ycsb}/COMMIT.json.
 """
 
 import argparse

@@ -1,6 +1,6 @@
 """ci/build-time [TARGET...]: what a cold build costs, in CPU seconds: an empty folder, no compiler cache.
 
-Default targets: the two programs that ci/demo builds. --record writes docs/results/build-time/COMMIT.json. The build folder is
+Default targets: the two programs that ci/demo builds. --record writes build/results/build-time/COMMIT.json. The build folder is
 build/cold, and goes away.
 """
 
@@ -83,7 +83,7 @@ def main():
     parser.add_argument("targets", nargs="*", default=PROGRAMS, help="what is built")
     parser.add_argument("--option", action="append", default=[], metavar="NAME=VALUE",
                         help="of the build, such as ORRERY_UNITY=OFF: every source by itself")
-    parser.add_argument("--record", action="store_true", help="write docs/results/build-time/COMMIT.json")
+    parser.add_argument("--record", action="store_true", help="write build/results/build-time/COMMIT.json")
     arguments = parser.parse_args()
     section(f"a cold build of {', '.join(arguments.targets)}")
     folder = BUILD / "cold"

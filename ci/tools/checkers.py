@@ -1,10 +1,10 @@
 """ci/checkers: proves and measures workloads/check/, the library that judges histories.
 
-Always: speed and memory on fixed histories, which must reach the goals in docs/checkers.md; comparison with brute force on
+By default: speed and memory on fixed histories, which must reach the goals in docs/checkers.md; comparison with brute force on
 random histories (--count for each model and level) and on all small ones (unless --quick). With --mutants every patch of
 workloads/check/mutants must make a test fail; --conditions forces every condition of the sources true and false: each must make a
 test fail, or be listed with a reason in workloads/check/mutants/equivalent_conditions.txt; --conditions-only does nothing else.
---record writes docs/results/checkers/COMMIT.json.
+--record writes build/results/checkers/COMMIT.json.
 """
 
 import argparse
@@ -63,12 +63,13 @@ def main():
     parser.add_argument("--seed", type=int, default=time.time_ns() // 10**9 // 86400, help="default: another every day")
     parser.add_argument("--runs", type=int, default=5, help="runs per figure, the median counts (default 5)")
     parser.add_argument("--quick", action="store_true", help="small histories, no exhaustive comparison: about a minute")
+    parser.add_argument("--no-figures", action="store_true", help="leave out speed and memory, as on a busy machine")
     parser.add_argument("--mutants", nargs="?", const="0/1", metavar="I/N",
                         help="the patches too, or the I-th of N parts of them: about a CPU hour in all")
     parser.add_argument("--conditions", action="store_true", help="every condition too: some CPU minutes")
     parser.add_argument("--conditions-only", nargs="?", const="", metavar="PATTERN",
                         help="every condition (whose name has the pattern, if given), and nothing else")
-    parser.add_argument("--record", action="store_true", help="write docs/results/checkers/COMMIT.json")
+    parser.add_argument("--record", action="store_true", help="write build/results/checkers/COMMIT.json")
     arguments = parser.parse_args()
     count = min(arguments.count, 20000) if arguments.quick else arguments.count
 
@@ -79,13 +80,15 @@ def main():
     section("building")
     build("release", "orrery_check_test", "orrery-check-bench", "orrery-check-agreement")
     result = {"command": "ci/checkers " + " ".join(sys.argv[1:]), "seed": arguments.seed}
-    section("figures")
-    result.update(figures(arguments.runs, arguments.quick))
+    if not arguments.no_figures:
+        section("figures")
+        result.update(figures(arguments.runs, arguments.quick))
     section("comparison with brute force")
     result["agreement"] = agreement(["--count", count, "--seed", arguments.seed], 4 * 3600)
     if not arguments.quick:
         result["agreement"] += agreement(["--exhaustive"], 4 * 3600)
-    verdict = f"{sum(row['histories'] for row in result['agreement'])} histories, 0 differences, goals reached"
+    verdict = f"{sum(row['histories'] for row in result['agreement'])} histories, 0 differences"
+    verdict += ", speed not measured" if arguments.no_figures else ", goals reached"
     if arguments.mutants:
         section("mutants")
         result["mutants"] = mutants(arguments.mutants)

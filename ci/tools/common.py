@@ -179,7 +179,9 @@ def target_names(preset, pattern, source=ROOT):
 
 
 def build(preset, *targets, source=ROOT, quiet=False):
-    """Configures and builds; returns the folder of the programs."""
+    """Configures and builds, unless ORRERY_NO_BUILD is set; returns the folder of the programs."""
+    if os.environ.get("ORRERY_NO_BUILD"):
+        return pathlib.Path(source) / "build" / preset
     runner = (lambda c, w: must(c, w, cwd=source)) if quiet else (lambda c, w: show(c, w, cwd=source))
     configure(preset, source)
     command = ["cmake", "--build", "--preset", preset, "-j", str(CPUS)]
@@ -235,9 +237,9 @@ class Worktree:
 
 # --- Simulation -------------------------------------------------------------------------------------------------------
 
-def scenario_names():
+def scenario_names(folder=ROOT / "workloads" / "scenarios"):
     """The ordinary scenarios: all but canaries, which must fail."""
-    return sorted(path.stem for path in (ROOT / "workloads" / "scenarios").glob("*.toml")
+    return sorted(path.stem for path in folder.glob("*.toml")
                   if not re.search(r"^lying_fsync\s*=\s*true", path.read_text(), re.MULTILINE))
 
 
@@ -447,8 +449,8 @@ def commit():
 
 
 def write_result(name, content):
-    """docs/results/NAME/COMMIT.json; figures accumulate per commit."""
-    folder = ROOT / "docs" / "results" / name
+    """build/results/NAME/COMMIT.json; figures accumulate per commit."""
+    folder = BUILD / "results" / name
     folder.mkdir(parents=True, exist_ok=True)
     path = folder / f"{commit()}.json"
     path.write_text(json.dumps({"commit": commit(), "machine": machine(), **content}, indent=1, sort_keys=True) + "\n")

@@ -1,82 +1,123 @@
-"""ci/coverage: line coverage of raft/, storage/ and runtime/rpc/ by simulation alone.
+"""ci/coverage: line coverage of every product folder by simulation alone.
 
-Builds orrery-sim with coverage, runs SEEDS seeds in all of the ordinary scenarios in turn (default 200), and prints a
-table per folder and per file. One seed in twenty is run as somebody looks for a bug: with trace and debug log. Fails
-below the threshold (default 90 %) or when a seed fails.
+Builds orrery-sim with coverage, runs --seeds seeds of all ordinary scenarios in turn, and prints a table per file and per
+folder. One seed in twenty runs with trace and debug log. Shows whether raft/region, kv, txn and pd reach their goal of 90 %.
+Fails when a seed fails, or when raft/core, raft/region, storage and runtime/rpc together are below --threshold.
+Writes build/results/coverage/COMMIT.json.
 """
 
 import argparse
 import concurrent.futures
 import json
+import math
 import sys
 import time
 
-from common import (BUILD, CPUS, EXIT_CODES, ROOT, Failure, build, must, run_main, say, section, simulate, table,
-                    write_result)
+from common import (BUILD, CPUS, EXIT_CODES, ROOT, Failure, build, capture, run_main, say, scenario_names, section, simulate,
+                    table, write_result)
 
-SCENARIOS = ["everything", "membership", "disks", "everything", "registers", "duplicates", "leases", "power"]
 LOOKED_AT = 20  # One seed in so many is traced.
-FOLDERS = ["raft/core", "raft/region", "storage", "runtime/rpc"]
-LEFT_OUT = [r".*_test\.cc", r".*_fuzz\.cc", r".*/testing/.*", r".*/test_.*", r".*/fuzz/.*", r".*/fake_network\.h",
-            r".*/property_test\.cc", r"raft/core/(explorer|model|scripts)/.*",
+NOT_PRODUCT = ("bench", "build", "ci", "cmake", "docs", "examples", "faults", "sim", "tests", "workloads")
+APART = ("raft/core", "raft/region", "runtime/real", "runtime/rpc")  # Reported apart from their parent folders.
+GATED = ("raft/core", "raft/region", "storage", "runtime/rpc")
+GOAL_PERCENT = 90
+GOAL_FOLDERS = ("raft/region", "kv", "txn", "pd")
+LEFT_OUT = [r".*_(test|fuzz|bench)\.cc", r".*_fixture\.(cc|h)", r".*/testing/.*", r".*/test_.*", r".*/fuzz/.*",
+            r".*/fake_network\.h", r"raft/core/(explorer|model|scripts)/.*", r"raft/models/.*",
             # No store runs these: the oracle of the model's tests (simulation has its own), and the canonical form of a
             # peer's state, by which the explorer compares.
             r"raft/core/oracles\.(cc|h)", r"raft/core/canonical\.cc"]
 
 
-def run_seeds(simulator, scenarios, seeds, jobs):
+def product_folders():
+    """Every top folder with C++ in it, so that a new one is reported without being listed here."""
+    return sorted(path.name for path in ROOT.iterdir()
+                  if path.is_dir() and path.name not in NOT_PRODUCT and path.name[0] != "." and any(path.rglob("*.cc")))
+
+
+def run_seeds(simulator, scenarios, seeds, jobs, seconds=math.inf):
+    """Returns (seeds run, complaints). Each scenario gets its first seed however late it is."""
+    ends = time.monotonic() + seconds
+
     def run(seed):
+        if seed > len(scenarios) and time.monotonic() >= ends:
+            return None
         scenario = scenarios[seed % len(scenarios)]
         more = ["--trace", "/dev/null", "--debug"] if seed % LOOKED_AT == 0 else []
         return scenario, seed, simulate(simulator, scenario, seed, more=more, timeout=900)
 
-    complaints = []
+    count, complaints = 0, []
     next_line = time.monotonic() + 15
     with concurrent.futures.ThreadPoolExecutor(jobs) as pool:
-        for scenario, seed, (code, report) in pool.map(run, range(1, seeds + 1)):
+        for scenario, seed, (code, report) in filter(None, pool.map(run, range(1, seeds + 1))):
+            count += 1
             if code != 0:
                 complaints.append(f"{scenario} seed {seed}: {EXIT_CODES.get(code, code)}: {report['outcome']}")
                 say(f"FAILED {complaints[-1]}")
             if time.monotonic() > next_line:
                 next_line = time.monotonic() + 15
                 say(f"{seed} of {seeds} seeds")
-    return complaints
+    return count, complaints
 
 
 def measure(out):
-    filters = [word for folder in FOLDERS for word in ("--filter", f"{folder}/")]
+    filters = [word for folder in product_folders() for word in ("--filter", f"{folder}/")]
     excludes = [word for pattern in LEFT_OUT for word in ("--exclude", pattern)]
-    must(["gcovr", "--root", ROOT, "--object-directory", BUILD / "coverage", *filters, *excludes,
-          "--exclude-unreachable-branches", "--gcov-ignore-parse-errors", "-j", CPUS, "--json-summary", out],
-         "gcovr", timeout=900)
+    # Our sources have paths from the root, so --relative-only spares gcov the system's headers.
+    done = capture(["gcovr", "--root", ROOT, "--gcov-executable", "gcov --relative-only", *filters, *excludes,
+                    "--exclude-unreachable-branches", "--gcov-ignore-parse-errors", "-j", CPUS, "--json-summary", out,
+                    BUILD / "coverage"], timeout=1800)
+    # gcovr only warns when it drops an object whose sources it cannot find.
+    if done.exit_code != 0 or "could not infer a working directory" in done.errors:
+        raise Failure(f"gcovr: exit {done.exit_code}: {done.errors.strip()[-1000:]}")
     return json.loads(out.read_text())["files"]
 
 
 def folder_of(name):
-    return next((folder for folder in FOLDERS if name.startswith(folder + "/")), None)
+    return next((folder for folder in APART if name.startswith(folder + "/")), name.split("/")[0])
 
 
 def percent(covered, total):
-    return 100.0 * covered / total if total else 100.0
+    return 100.0 * covered / total if total else 0.0
 
 
-def summarise(files):
-    sums = {folder: [0, 0] for folder in FOLDERS}
+def summarise(files, folders):
+    """By folder: [covered, lines]. Both are 0 for a folder of which the simulator's build compiles nothing."""
+    parents = {folder.split("/")[0] for folder in APART}
+    sums = {folder: [0, 0] for folder in [*folders, *APART] if folder not in parents}
     for entry in files:
-        folder = folder_of(entry["filename"])
-        if folder is not None:
-            sums[folder][0] += entry["line_covered"]
-            sums[folder][1] += entry["line_total"]
-    return sums
+        pair = sums.setdefault(folder_of(entry["filename"]), [0, 0])
+        pair[0] += entry["line_covered"]
+        pair[1] += entry["line_total"]
+    return dict(sorted(sums.items()))
+
+
+def goal_words(folder, covered, total):
+    if folder in GOAL_FOLDERS:
+        return f"{GOAL_PERCENT} %: " + ("reached" if percent(covered, total) >= GOAL_PERCENT else "MISSED")
+    return "" if total else "not in the simulator"
+
+
+def judge(sums, threshold, seeds, complaints):
+    """The last line, and the exit code."""
+    if unseen := [folder for folder in sorted({*GATED, *GOAL_FOLDERS}) if not sums.get(folder, [0, 0])[1]]:
+        raise Failure("gcovr saw no lines of " + ", ".join(unseen))
+    gated = percent(*(sum(sums[folder][i] for folder in GATED) for i in (0, 1)))
+    goals = ", ".join(f"{folder} {percent(*sums[folder]):.1f}" + (" (MISSED)" if percent(*sums[folder]) < GOAL_PERCENT else "")
+                      for folder in GOAL_FOLDERS)
+    words = (f"{seeds} seeds; goal {GOAL_PERCENT} %: {goals}; {' + '.join(GATED)}: {gated:.1f} %, threshold {threshold:g} %"
+             + ("" if gated >= threshold else ": NOT reached") + (f"; {len(complaints)} seeds failed" if complaints else ""))
+    return words, 0 if gated >= threshold and not complaints else 1
 
 
 def main():
     parser = argparse.ArgumentParser(prog="ci/coverage", description=__doc__,
                                      formatter_class=argparse.RawTextHelpFormatter)
-    parser.add_argument("--seeds", type=int, default=200)
-    parser.add_argument("--scenarios", default=",".join(SCENARIOS), help="in turn; one may stand twice")
+    parser.add_argument("--seeds", type=int, default=200, help="of all scenarios together (default 200)")
+    parser.add_argument("--minutes", type=float, default=math.inf, help="begin no further seed after this")
+    parser.add_argument("--scenarios", default=",".join(scenario_names()), help="in turn; one may stand twice (default: all)")
     parser.add_argument("--jobs", type=int, default=CPUS, help="seeds at a time")
-    parser.add_argument("--threshold", type=float, default=90.0, help="percent of lines")
+    parser.add_argument("--threshold", type=float, default=90.0, help="percent of lines (default 90)")
     arguments = parser.parse_args()
 
     section("building with coverage")
@@ -84,27 +125,24 @@ def main():
     for old in folder.rglob("*.gcda"):
         old.unlink()
     section(f"{arguments.seeds} seeds of {arguments.scenarios}")
-    complaints = run_seeds(folder / "orrery-sim", arguments.scenarios.split(","), arguments.seeds, arguments.jobs)
+    seeds, complaints = run_seeds(folder / "orrery-sim", arguments.scenarios.split(","), arguments.seeds, arguments.jobs,
+                                  arguments.minutes * 60)
     section("lines")
-    files = measure(folder / "coverage.json")
+    files = [entry for entry in measure(folder / "coverage.json") if entry["line_total"]]
     rows = [[f"{percent(e['line_covered'], e['line_total']):.1f}", e["line_covered"], e["line_total"], e["filename"]]
             for e in sorted(files, key=lambda e: percent(e["line_covered"], e["line_total"]))]
     say(table(["percent", "covered", "lines", "file"], rows))
-    sums = summarise(files)
-    covered, total = (sum(pair[i] for pair in sums.values()) for i in (0, 1))
-    if total == 0:
-        raise Failure("gcovr saw no lines of " + ", ".join(FOLDERS))
+    sums = summarise(files, product_folders())
     say()
-    say(table(["percent", "covered", "lines", "folder"],
-              [[f"{percent(*pair):.1f}", *pair, name] for name, pair in [*sums.items(), ("all", (covered, total))]]))
+    say(table(["percent", "covered", "lines", "folder", "goal"],
+              [[f"{percent(*pair):.1f}" if pair[1] else "-", *pair, name, goal_words(name, *pair)] for name, pair in sums.items()]))
+    words, code = judge(sums, arguments.threshold, seeds, complaints)
     write_result("coverage", {
-        "command": f"ci/coverage --seeds {arguments.seeds} --scenarios {arguments.scenarios}",
-        "percent": round(percent(covered, total), 2), "failed_seeds": complaints,
+        "command": f"ci/coverage --seeds {seeds} --scenarios {arguments.scenarios}", "failed_seeds": complaints,
+        "percent": round(percent(*(sum(sums[name][i] for name in GATED) for i in (0, 1))), 2),
         "folders": {name: round(percent(*pair), 2) for name, pair in sums.items()}})
-    reached = percent(covered, total) >= arguments.threshold
-    say(f"{percent(covered, total):.1f} % of lines, threshold {arguments.threshold:.0f} %"
-        + ("" if reached else ": NOT reached") + (f"; {len(complaints)} seeds failed" if complaints else ""))
-    return 0 if reached and not complaints else 1
+    say(words)
+    return code
 
 
 if __name__ == "__main__":

@@ -19,11 +19,16 @@ FOLDER = BUILD / "fuzz"
 CHECKS = {"ASAN_OPTIONS": "leak_check_at_exit=0"}
 
 
-def build_targets(only):
+def target_list(only):
     configure("fuzz")
     names = [name for name in target_names("fuzz", r"\w+_fuzz") if only in name]
     if not names:
         raise Failure(f"the fuzz preset has no fuzz targets{' whose name contains ' + only if only else ''}")
+    return names
+
+
+def build_targets(only):
+    names = target_list(only)
     for name in names:
         corpus_of(FOLDER / name)  # Complains before time is spent.
     build("fuzz", *names)

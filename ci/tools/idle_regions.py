@@ -2,7 +2,7 @@
 
 Real stores hold the same so many regions, are started anew and left alone (bench/idle_regions.cc). Each says how long its start
 took, which share of a CPU it uses once all regions sleep, and how many bytes of memory a region takes. Results go to
-docs/results/idle_regions/COMMIT.json.
+build/results/idle_regions/COMMIT.json.
 """
 
 import argparse

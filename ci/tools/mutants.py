@@ -1,12 +1,14 @@
 """ci/mutants: how many seeds and how much CPU time the simulator takes to find each planted bug.
 
-For each faults/mutants/*.patch: applies it in a worktree of its own (build/mutants/tree), builds orrery-sim, and runs the
-ordinary mix of scenarios, the same for all, seed by seed, until a law fires or the budget ends. A detection counts only if
+For each faults/mutants/*.patch: applies it in a worktree of its own (build/mutants/tree), builds orrery-sim, and runs seeds of
+the scenarios that its header names, or else of all, until an invariant fails or the budget ends. A detection counts only if
 the clean build passes the same seed. Results are kept per patch and tree: a run that was interrupted goes on where it
-stopped. Writes docs/mutants.md once every mutant has a result on this tree, and docs/results/mutants/COMMIT.json.
+stopped. Writes build/results/mutants/COMMIT.json and report.md. Exit code 1 if a mutant survives whose header does not say
+so, or does not compile. See docs/mutants.md.
 """
 
 import argparse
+import collections
 import concurrent.futures
 import hashlib
 import json
@@ -18,18 +20,18 @@ import time
 
 from common import (BUILD, CPUS, EXIT_CODES, ROOT, Failure, Worktree, capture, choose, commit, must, run_main, say, section,
                     scenario_names, simulate, table, write_result)
+from rotation import rotated
 
 FOLDER = ROOT / "faults" / "mutants"
 WORK = BUILD / "mutants"
 TREE = Worktree(WORK / "tree")
-# In turn, seed by seed. Never tailored to a mutant.
-MIX = ["everything", "registers", "disks", "membership", "leases", "power", "duplicates", "regions", "placement", "matrix",
-       "transactions"]
+MIX = scenario_names()  # In turn, seed by seed.
 CAUGHT_BY = (10, 11, 12)
 MARKER = "mutant.reached"
 # Runs of a survivor that are looked at for any effect, at most.
 COMPARED_MAX = 200
 FIELDS = ("Mutant", "Breaks", "Re-creates", "Marker")
+PAGE = ROOT / "docs" / "mutants.md"
 
 
 def shown(path):
@@ -50,6 +52,15 @@ class Mutant:
             raise Failure(f"{shown(path)}: the header lacks {', '.join(missing)}")
         if self.fields["Mutant"] not in (self.name, self.name.split("-", 1)[-1]):
             raise Failure(f"{shown(path)}: the header names another mutant: {self.fields['Mutant']}")
+        self.survives = self.fields.get("Survives")  # Why it is known to survive.
+        self.scenarios = re.findall(r"[^,\s]+", self.fields.get("Scenarios", ""))
+        if unknown := set(self.scenarios) - set(MIX):
+            raise Failure(f"{shown(path)}: no scenario is called {', '.join(sorted(unknown))}")
+
+    def hunt_arguments(self, arguments):
+        """The run's arguments with the header's scenarios, unless --mix names some, and with a known survivor's budget."""
+        budget = min(arguments.cpu_seconds, arguments.survivor_cpu_seconds) if self.survives else arguments.cpu_seconds
+        return argparse.Namespace(**{**vars(arguments), "mix": arguments.mix or self.scenarios or MIX, "cpu_seconds": budget})
 
 
 def load_mutants(only, folder=FOLDER):
@@ -65,6 +76,16 @@ def load_mutants(only, folder=FOLDER):
         if listed != present:
             raise Failure("faults/mutants/README.md and the patches differ: " + ", ".join(sorted(listed ^ present)))
     return choose(mutants, lambda mutant: mutant.name, only, "mutant")
+
+
+def page_complaints(mutants, page):
+    """What docs/mutants.md says differently from the patches."""
+    survivors = {mutant.name for mutant in mutants if mutant.survives}
+    total = f"**{len(mutants)} planted bugs, of which {len(survivors)} are known survivors.**"
+    complaints = [] if page.split("\n\n")[1].startswith(total) else [f"docs/mutants.md must begin with: {total}"]
+    listed = set(re.findall(r"`(\d+-[\w-]+)`", page.partition("\n## Known survivors\n")[2].partition("\n## ")[0]))
+    return (complaints + [f"docs/mutants.md must list the survivor `{name}`" for name in sorted(survivors - listed)]
+            + [f"docs/mutants.md lists `{name}`, whose header has no Survives line" for name in sorted(listed - survivors)])
 
 
 def check(mutants):
@@ -88,7 +109,7 @@ def prepare_tree():
         say("note: uncommitted changes are left out; mutants are built from the last commit")
     TREE.check_out(head)
     listing = "\n".join(line for line in TREE.git("ls-tree", "-r", "HEAD").splitlines()
-                        if re.search(r"\.(cc|h|fbs|c|txt|cmake|toml|py)$|\tCMakePresets\.json$", line)
+                        if re.search(r"\.(cc|h|fbs|proto|c|txt|cmake|toml|py)$|\tCMakePresets\.json$", line)
                         and "\tci/" not in line and "\tdocs/" not in line)
     return hashlib.sha256(listing.encode()).hexdigest()[:12]
 
@@ -140,9 +161,9 @@ def law_of(report):
     return report.get("signature", report["outcome"]).split("/", 1)[-1]
 
 
-def hunt(simulator, clean, arguments, scenarios=ROOT / "workloads" / "scenarios"):
+def hunt(simulator, clean, arguments, scenarios=ROOT / "workloads" / "scenarios", ends=math.inf):
     """Runs until a law has fired `detections` times that the clean build keeps. Times and laws are those of the first;
-    the rate (rate_of) is that of the runs in which a detection was looked for."""
+    the rate (rate_of) is that of the runs in which a detection was looked for. At `ends` (time.monotonic) it is cut short."""
     result = {"caught": False, "seeds": 0, "cpu_seconds": 0.0, "marker_seeds": 0, "runs": 0, "detections": 0,
               "enough": False, "cpu_spent": 0.0, "found": [], "odd": []}
     reached = []  # Runs that passed though they went through the changed code: scenario, seed, fingerprint.
@@ -170,10 +191,10 @@ def hunt(simulator, clean, arguments, scenarios=ROOT / "workloads" / "scenarios"
             result["odd"].append(f"{scenario} {seed}: {EXIT_CODES.get(code, code)}: {report['outcome']}")
         result["enough"] = result["detections"] >= arguments.detections
         stop[0] = (result["enough"] or result["cpu_spent"] >= arguments.cpu_seconds
-                   or result["runs"] >= arguments.seeds)
+                   or result["runs"] >= arguments.seeds or time.monotonic() >= ends)
     if not result["caught"]:
         result.update(seeds=result["runs"], cpu_seconds=result["cpu_spent"])
-        result["story"] = survivor_story(clean, reached, result, scenarios)
+        result["story"] = survivor_story(clean, reached, result, scenarios, ends)
     return result
 
 
@@ -205,7 +226,7 @@ def found_words(result):
     return f"{result['detections']} of {result['runs']}"
 
 
-def survivor_story(clean, reached, result, scenarios):
+def survivor_story(clean, reached, result, scenarios, ends=math.inf):
     """Why nobody noticed. What passed through the changed code is run again on the clean build, until one run differs."""
     if result["marker_seeds"] == 0:
         return "marker never hit: workloads or faults do not get there"
@@ -214,6 +235,8 @@ def survivor_story(clean, reached, result, scenarios):
         return f"{where}, none of which came to its end"
     compared = reached[::math.ceil(len(reached) / COMPARED_MAX)]  # From all over the hunt.
     for scenario, seed, fingerprint in compared:
+        if time.monotonic() >= ends:
+            return f"{where}; no time to compare them with the clean build"
         _, other = simulate(clean, scenario, seed, 180, scenarios)
         if other.get("fingerprint") != fingerprint:
             return f"{where}, {scenario} {seed} differs from the clean build's, laws silent: masked, or checkers blind"
@@ -223,51 +246,34 @@ def survivor_story(clean, reached, result, scenarios):
 
 # --- Reporting --------------------------------------------------------------------------------------------------------
 
-def rows_of(mutants, results):
-    """What the page's table says of those that have a result."""
-    rows = []
-    for mutant in mutants:
-        result = results.get(mutant.name)
-        if result is None:
-            continue
-        if result["caught"]:
-            where = f"`--scenario {result['scenario']} --seed {result['seed']}`"
-            rows.append([mutant.name, result["law"], where, result["seeds"], f"{result['cpu_seconds']:.0f}", found_words(result),
-                         rate_words(result), "yes" if result["marker"] else "none"])
-        else:
-            rows.append([mutant.name, f"**survived**: {result['story']}", "", f"> {result['seeds']}",
-                         f"> {result['cpu_seconds']:.0f}", found_words(result), rate_words(result), ""])
-    return rows
+CAUGHT, KNOWN, NEW, UNDECIDED, BROKEN = "caught", "known survivor", "NEW SURVIVOR", "undecided", "DOES NOT BUILD"
 
 
-def write_page(mutants, results, arguments):
-    """docs/mutants.md. Requires: a result of each."""
-    rows = rows_of(mutants, results)
-    caught = [r for r in results.values() if r["caught"]]
-    seeds = sorted(r["seeds"] for r in caught)
-    cpu = sorted(r["cpu_seconds"] for r in caught)
-    most = max((result["detections"] for result in results.values()), default=0)
-    lines = [
-        "# Mutants: what the simulator finds, and how fast", "",
-        "Made by `ci/mutants`; what each mutant re-creates stands in [faults/mutants](../faults/mutants/README.md). Every mutant",
-        f"is hunted by the same mix of scenarios ({', '.join(MIX)} in turn, seeds from 1) until a law has fired up to",
-        f"{most} times or {arguments.cpu_seconds:.0f} CPU seconds are spent. A detection counts only if the clean build passes the",
-        "same seed. Seeds are runs of the mix up to and including the first that found it, CPU s what these took; found: k detections",
-        "in n runs; marker: whether the failing run reached the changed code.", "",
-        "The rate is (k-1)/(n-1) for a hunt that ended with the last detection it wanted: it always ends on a hit, and k/n would",
-        "be too high on average (Haldane 1945). It is k/n for one whose budget ended and, too high, where a single detection was",
-        "wanted. Behind it stands the 95 % interval of k of n (Wilson), which takes n as given beforehand: for a hunt that ended on a",
-        "hit it lies a little high.", "",
-        f"Commit {commit()}: {len(caught)} of {len(rows)} caught"
-        + (f"; median {seeds[len(seeds) // 2]} seeds and {cpu[len(cpu) // 2]:.0f} CPU seconds." if caught else "."), "",
-        "| mutant | law that fired | by | seeds | CPU s | found | rate | marker |", "|---|---|---|---:|---:|---|---|---|",
-        *["| " + " | ".join(str(cell).replace("|", "/") for cell in row) + " |" for row in rows], ""]
-    (ROOT / "docs" / "mutants.md").write_text("\n".join(lines))
+def status_of(mutant, result, arguments):
+    """A mutant survives only a whole budget: a hunt that the end of the time cut short says nothing."""
+    if "error" in result:
+        return BROKEN
+    if result["caught"]:
+        return CAUGHT
+    if not is_whole(result, mutant.hunt_arguments(arguments)):
+        return UNDECIDED
+    return KNOWN if mutant.survives else NEW
+
+
+def row_of(mutant, result, status):
+    if status == BROKEN:
+        return [mutant.name, status, "-", "-", "-", "-", result["error"]]
+    if status == CAUGHT:
+        detail = f"{result['law']}: --scenario {result['scenario']} --seed {result['seed']}"
+        detail += "; its header says that it survives" if mutant.survives else ""
+    else:
+        detail = result["story"]
+    return [mutant.name, status, result["seeds"], f"{result['cpu_seconds']:.0f}", found_words(result), rate_words(result), detail]
 
 
 def results_path(tree_hash, mix):
-    """Results of another mix than the ordinary one are kept apart."""
-    return WORK / ("-".join(["results", tree_hash] + (mix if mix != MIX else [])) + ".json")
+    """Results of an explicit --mix are kept apart."""
+    return WORK / ("-".join(["results", tree_hash] + (mix or [])) + ".json")
 
 
 def load_results(tree_hash, mix):
@@ -289,78 +295,98 @@ def is_whole(result, arguments):
             or result["runs"] >= arguments.seeds)
 
 
+def in_hunting_order(mutants, day):
+    """Rotated, with one in front that is not a known survivor: a short run then has a detection to shrink."""
+    order = rotated(mutants, day)
+    first = next((mutant for mutant in order if not mutant.survives), order[0])
+    return [first, *(mutant for mutant in order if mutant is not first)]
+
+
 def hunt_all(mutants, clean, tree_hash, kept, arguments):
     """By name: what is known of each already, or is found now; nothing of those for which the time was over. `kept` grows
-    with what is found, on disk too."""
+    with what is found, on disk too. The first hunt is never cut short, so every run judges at least one mutant."""
     results = {}
-    began = time.monotonic()
+    ends = time.monotonic() + arguments.minutes * 60 if arguments.minutes else math.inf
     for mutant in mutants:
+        own = mutant.hunt_arguments(arguments)
         known = kept.get(mutant.hash)
-        if known and is_whole(known, arguments):
+        if known and is_whole(known, own):
             results[mutant.name] = known
             continue
-        if arguments.minutes and time.monotonic() - began > arguments.minutes * 60:
-            say(f"{mutant.name}: not begun, the time is over")
+        if results and time.monotonic() > ends:
             continue
-        result = hunt(build_mutant(mutant, tree_hash), clean, arguments)
-        if not result["caught"] and mutant.fields["Marker"].startswith("none"):
-            result["story"] = "laws silent; it has no marker, so that nobody knows whether runs get there"
-        results[mutant.name] = kept[mutant.hash] = result
-        results_path(tree_hash, arguments.mix).write_text(json.dumps(kept, indent=1, sort_keys=True))
-        if result["caught"]:
-            say(f"{mutant.name}: caught by {result['law']} after {result['seeds']} seeds, {result['cpu_seconds']:.0f} CPU s"
-                f" ({result['scenario']} {result['seed']})")
+        try:
+            result = hunt(build_mutant(mutant, tree_hash), clean, own, ends=ends if results else math.inf)
+        except Failure as failure:
+            result = {"error": str(failure)}
         else:
-            say(f"{mutant.name}: SURVIVED {result['seeds']} seeds, {result['cpu_seconds']:.0f} CPU s: {result['story']}")
-        for odd in result["odd"][:3]:
+            if not result["caught"] and mutant.fields["Marker"].startswith("none"):
+                result["story"] = "no invariant failed; without a marker it is unknown whether runs reach it"
+            kept[mutant.hash] = result
+            results_path(tree_hash, arguments.mix).write_text(json.dumps(kept, indent=1, sort_keys=True))
+        results[mutant.name] = result
+        _, status, runs, cpu, _, _, detail = row_of(mutant, result, status_of(mutant, result, arguments))
+        say(f"{mutant.name}: {status} after {runs} runs, {cpu} CPU s: {detail}")
+        for odd in result.get("odd", [])[:3]:
             say(f"  odd: {odd}")
     return results
 
 
-def report(results, kept, arguments):
-    """Writes the results of this run, and the page if nobody is missing in it."""
-    # Before the page, which is a change of what the result is named after.
-    write_result("mutants", {"command": f"ci/mutants --cpu-seconds {arguments.cpu_seconds:.0f}", "results": results})
-    everybody = load_mutants("")
-    there = {mutant.name: kept[mutant.hash] for mutant in everybody
-             if mutant.hash in kept and is_whole(kept[mutant.hash], arguments)}
-    if len(there) == len(everybody):
-        write_page(everybody, there, arguments)
-    else:
-        say(f"docs/mutants.md stays as it is: {len(there)} of {len(everybody)} mutants have results on this tree")
+def judge(mutants, statuses):
+    """The last line, and the exit code. `statuses`: by name, of those that were hunted."""
+    counts = collections.Counter(statuses.values())
+    parts = [f"{counts[CAUGHT]} caught", f"{counts[KNOWN]} known survivors"]
+    for status in (NEW, BROKEN):
+        if names := [name for name, other in statuses.items() if other == status]:
+            parts.append(f"{len(names)} {status} ({', '.join(names)})")
+    parts += [f"{counts[UNDECIDED]} cut short"] if counts[UNDECIDED] else []
+    if rest := [mutant for mutant in mutants if mutant.name not in statuses]:
+        parts.append(f"{len(rest)} not begun in time ({sum(1 for mutant in rest if mutant.survives)} of them known survivors)")
+    return f"{len(mutants)} mutants: {', '.join(parts)}", 1 if counts[NEW] or counts[BROKEN] else 0
 
 
-def judge(mutants, results):
-    """The last line, and the exit code. A budget of time that ends is told, and no failure."""
-    caught = sum(1 for result in results.values() if result["caught"])
-    left = len(mutants) - len(results)
-    return (f"{caught} of {len(results)} caught" + (f", {left} not begun in time" if left else ""),
-            0 if caught == len(results) else 1)
+def report(mutants, results, arguments):
+    """Prints the summary and writes it to build/results/mutants. Returns the exit code."""
+    statuses = {one.name: status_of(one, results[one.name], arguments) for one in mutants if one.name in results}
+    header = ["mutant", "result", "runs", "CPU s", "found", "rate", "detail"]
+    rows = [row_of(one, results[one.name], statuses[one.name]) for one in mutants if one.name in results]
+    verdict, code = judge(mutants, statuses)
+    say(table(header[:4], [row[:4] for row in rows]))
+    path = write_result("mutants", {"command": " ".join(["ci/mutants", *sys.argv[1:]]), "results": results, "statuses": statuses})
+    lines = ["# Mutant run", "", f"{verdict}. Commit {commit()}.", "",
+             *("| " + " | ".join(str(cell).replace("|", "/") for cell in row) + " |" for row in [header, ["---"] * 7, *rows]), ""]
+    path.with_name("report.md").write_text("\n".join(lines))
+    say(verdict)
+    return code
 
 
 def main():
     parser = argparse.ArgumentParser(prog="ci/mutants", description=__doc__,
                                      formatter_class=argparse.RawTextHelpFormatter)
-    parser.add_argument("--check", action="store_true", help="only look whether every patch applies")
+    parser.add_argument("--check", action="store_true", help="only check that every patch applies and that docs/mutants.md is true")
     parser.add_argument("--only", default="", help="mutants whose names contain one of these words, comma-separated")
     parser.add_argument("--dir", type=pathlib.Path, default=FOLDER, help="a folder of patches (default faults/mutants)")
     parser.add_argument("--jobs", type=int, default=CPUS, help="runs at a time (default: one for each CPU)")
     parser.add_argument("--cpu-seconds", type=float, default=1200, help="budget for each mutant (default 1200)")
+    parser.add_argument("--survivor-cpu-seconds", type=float, default=math.inf, help="a lower one for known survivors")
     parser.add_argument("--detections", type=int, default=5, help="stop a mutant after so many (default 5)")
     parser.add_argument("--seeds", type=int, default=100000, help="at most so many runs for each")
-    parser.add_argument("--minutes", type=float, default=0, help="begin no further mutant after this; 0: no limit")
-    parser.add_argument("--mix", default=",".join(MIX), help="scenarios that hunt, comma-separated (default: the ordinary mix)")
+    parser.add_argument("--minutes", type=float, default=0, help="stop hunting after this; 0: no limit")
+    parser.add_argument("--day", type=int, default=0, help="each day starts at another mutant")
+    parser.add_argument("--mix", default="", help="scenarios, comma-separated, or `all` (default: those of each header, or all)")
     parser.add_argument("--again", action="store_true", help="forget earlier results for this tree")
     arguments = parser.parse_args()
     arguments.dir = arguments.dir.resolve()
-    arguments.mix = arguments.mix.split(",")
-    if unknown := set(arguments.mix) - set(scenario_names()):
+    arguments.mix = MIX if arguments.mix == "all" else [name for name in arguments.mix.split(",") if name]
+    if unknown := set(arguments.mix) - set(MIX):
         raise Failure(f"--mix: no scenario is called {', '.join(sorted(unknown))}")
     if arguments.jobs < 1 or arguments.detections < 1:
         raise Failure("--jobs and --detections must be at least 1")
     mutants = load_mutants(arguments.only, arguments.dir)
     check(mutants)
     if arguments.check:
+        if arguments.dir == FOLDER and (complaints := page_complaints(load_mutants(""), PAGE.read_text())):
+            raise Failure("\n  ".join(complaints))
         return 0
 
     section("the clean build")
@@ -368,16 +394,10 @@ def main():
     clean = build_simulator(tree_hash, "clean")
     kept = {} if arguments.again else load_results(tree_hash, arguments.mix)
     section(f"{len(mutants)} mutants, {arguments.cpu_seconds:.0f} CPU s each, {arguments.jobs} runs at a time")
-    results = hunt_all(mutants, clean, tree_hash, kept, arguments)
+    results = hunt_all(in_hunting_order(mutants, arguments.day), clean, tree_hash, kept, arguments)
 
     section("summary")
-    say(table(["mutant", "law that fired", "seeds", "CPU s"],
-              [[row[0], row[1][:70], row[3], row[4]] for row in rows_of(mutants, results)]))
-    if arguments.dir == FOLDER and arguments.mix == MIX:  # Of somebody else's patches, or another mix, nothing is written.
-        report(results, kept, arguments)
-    verdict, code = judge(mutants, results)
-    say(verdict)
-    return code
+    return report(mutants, results, arguments)
 
 
 if __name__ == "__main__":

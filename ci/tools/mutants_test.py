@@ -85,77 +85,110 @@ def survived(**more):
     return caught(**{"caught": False, "story": "laws silent", "detections": 0, "enough": False, "cpu_spent": 1201.0, **more})
 
 
-class Page(unittest.TestCase):
-    """What a run leaves behind of the project's mutants, in a folder that is not the project's."""
+def arguments(**more):
+    return argparse.Namespace(**{"cpu_seconds": 1200, "survivor_cpu_seconds": math.inf, "detections": 5, "seeds": 100000,
+                                 "minutes": 0, "mix": [], "jobs": 1, **more})
+
+
+class Patches(unittest.TestCase):
+    """With mutants that are not the project's."""
 
     def setUp(self):
-        self.mutants = mutants.load_mutants("")
-        self.temporary = tempfile.TemporaryDirectory()
-        (pathlib.Path(self.temporary.name) / "docs").mkdir()
-        self.page = pathlib.Path(self.temporary.name) / "docs" / "mutants.md"
-        self.arguments = argparse.Namespace(cpu_seconds=1200, detections=5, seeds=100000, mix=mutants.MIX)
+        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.enterContext(mock.patch.object(mutants, "WORK", self.folder))
+        self.said = self.enterContext(contextlib.redirect_stdout(io.StringIO()))
+        self.known = self.mutant("01-known", "Survives: not reached\n")
+        self.plain = self.mutant("02-plain")
+        self.named = self.mutant("03-named", "Scenarios: redis, sql\n")
+        self.all = [self.known, self.plain, self.named]
 
-    def tearDown(self):
-        self.temporary.cleanup()
-
-    def report(self, kept):
-        before = self.page.read_text() if self.page.exists() else None
-
-        def unchanged(*_):  # A page written before would be a change that the result's name tells of.
-            self.assertEqual(self.page.read_text() if self.page.exists() else None, before)
-
-        with mock.patch.object(mutants, "ROOT", pathlib.Path(self.temporary.name)), \
-                mock.patch.object(mutants, "write_result", side_effect=unchanged) as written, \
-                contextlib.redirect_stdout(io.StringIO()) as said:
-            mutants.report({"01-x": caught()}, kept, self.arguments)
-        written.assert_called_once()
-        return said.getvalue()
-
-    def test_with_a_result_of_each_it_is_written(self):
-        kept = {mutant.hash: caught() for mutant in self.mutants}
-        kept[self.mutants[3].hash] = survived()
-        self.assertEqual(self.report(kept), "")
-        text = self.page.read_text()
-        self.assertIn(f": {len(self.mutants) - 1} of {len(self.mutants)} caught; median 3 seeds and 1 CPU seconds.\n", text)
-        self.assertIn("up to\n5 times or 1200 CPU seconds", text)
-        self.assertIn("| 5 of 24 | 17.4 % (9.2 to 40.5) | yes |\n", text)
-        self.assertIn(f"| {self.mutants[3].name} | **survived**: laws silent |", text)
-        self.assertEqual(text.count("\n| "), len(self.mutants) + 1)
-
-    def test_if_one_is_missing_or_was_cut_short_it_stays(self):
-        self.page.write_text("as it was")
-        kept = {mutant.hash: caught() for mutant in self.mutants[2:]}
-        kept[self.mutants[0].hash] = survived(cpu_spent=60)  # An earlier run had less to spend.
-        there, of = len(self.mutants) - 2, len(self.mutants)
-        self.assertEqual(self.report(kept), f"docs/mutants.md stays as it is: {there} of {of} mutants have results on this tree\n")
-        self.assertEqual(self.page.read_text(), "as it was")
+    def mutant(self, name, lines=""):
+        path = self.folder / f"{name}.patch"
+        path.write_text(f"Mutant: {name}\n{lines}Breaks: x\nRe-creates: x\nMarker: x\n")
+        return mutants.Mutant(path)
 
 
-class Time(unittest.TestCase):
-    def hunt_all(self, kept, minutes):
-        arguments = argparse.Namespace(cpu_seconds=1200, detections=5, seeds=100000, minutes=minutes, mix=mutants.MIX)
-        self.mutants = mutants.load_mutants("")[:4]
-        with tempfile.TemporaryDirectory() as folder, mock.patch.object(mutants, "WORK", pathlib.Path(folder)), \
-                mock.patch.object(mutants, "build_mutant"), mock.patch.object(mutants, "hunt", lambda *_: caught()), \
-                mock.patch.object(mutants.time, "monotonic", iter(range(0, 1000, 60)).__next__), \
-                contextlib.redirect_stdout(io.StringIO()) as said:
-            return mutants.hunt_all(self.mutants, None, "tree", kept, arguments), said.getvalue()
+class Headers(Patches):
+    def test_a_patch_is_hunted_by_its_scenarios_or_by_all(self):
+        self.assertEqual(self.named.hunt_arguments(arguments()).mix, ["redis", "sql"])
+        self.assertEqual(self.named.hunt_arguments(arguments(mix=["disks"])).mix, ["disks"])
+        in_folder = {path.stem for path in (mutants.ROOT / "workloads" / "scenarios").glob("*.toml")}
+        self.assertEqual(set(self.plain.hunt_arguments(arguments()).mix), in_folder - {"canary"})
 
-    def test_when_it_is_over_none_is_begun_and_the_last_line_says_so(self):
-        results, said = self.hunt_all({}, minutes=1.5)  # Every look at the clock is a minute later.
-        self.assertEqual(list(results), [mutant.name for mutant in self.mutants[:1]])
-        self.assertEqual(said.count("not begun, the time is over"), 3)
-        self.assertEqual(mutants.judge(self.mutants, results), ("1 of 1 caught, 3 not begun in time", 0))
+    def test_an_unknown_scenario_is_refused(self):
+        with self.assertRaisesRegex(mutants.Failure, "no scenario is called typo"):
+            self.mutant("04-bad", "Scenarios: typo\n")
+
+    def test_only_a_known_survivor_gets_the_lower_budget(self):
+        budgets = [one.hunt_arguments(arguments(survivor_cpu_seconds=60)).cpu_seconds for one in self.all]
+        self.assertEqual(budgets, [60, 1200, 1200])
+
+    def test_the_start_rotates_and_is_never_a_known_survivor(self):
+        orders = [mutants.in_hunting_order(self.all, day) for day in range(3)]
+        self.assertEqual({order[0] for order in orders}, {self.plain, self.named})
+        for order in orders:
+            self.assertCountEqual(order, self.all)
+
+    def test_the_page_must_have_the_total_and_the_survivors(self):
+        page = "# M\n\n**3 planted bugs, of which 1 are known survivors.** More.\n\n## Known survivors\n`01-known`\n"
+        self.assertEqual(mutants.page_complaints(self.all, page), [])
+        self.assertIn("must begin with: **2 planted", mutants.page_complaints(self.all[:2], page)[0])
+        self.assertEqual(len(mutants.page_complaints(self.all, page.replace("01-known", "02-plain"))), 2)
+
+    def test_the_project_s_page_is_true(self):
+        self.assertEqual(mutants.page_complaints(mutants.load_mutants(""), mutants.PAGE.read_text()), [])
+
+
+class Verdicts(Patches):
+    def report(self, *results):
+        with mock.patch.object(mutants, "write_result", return_value=self.folder / "x.json"):
+            code = mutants.report(self.all, {one.name: result for one, result in zip(self.all, results)}, arguments())
+        return self.said.getvalue().splitlines()[-1], code
+
+    def test_a_known_survivor_is_reported_and_does_not_fail(self):
+        self.assertEqual(self.report(survived(), caught(), caught()), ("3 mutants: 2 caught, 1 known survivors", 0))
+        text = (self.folder / "report.md").read_text()
+        self.assertIn("| 01-known | known survivor |", text)
+        self.assertIn("| 5 of 24 | 17.4 % (9.2 to 40.5) | durable-quorum: --scenario disks --seed 1 |", text)
+
+    def test_a_new_survivor_fails(self):
+        self.assertEqual(self.report(caught(), survived(), caught()),
+                         ("3 mutants: 2 caught, 0 known survivors, 1 NEW SURVIVOR (02-plain)", 1))
+        self.assertIn("its header says that it survives", (self.folder / "report.md").read_text())
+
+    def test_a_hunt_that_was_cut_short_is_neither_caught_nor_survived(self):
+        self.assertEqual(self.report(caught(), survived(cpu_spent=60)),
+                         ("3 mutants: 1 caught, 0 known survivors, 1 cut short, 1 not begun in time (0 of them known survivors)", 0))
+
+    def test_a_patch_that_does_not_compile_fails(self):
+        self.assertEqual(self.report(survived(), {"error": "does not compile"}, caught())[1], 1)
+
+
+class Time(Patches):
+    def hunt_all(self, kept, minutes, build=lambda *_: None):
+        with mock.patch.object(mutants, "build_mutant", build), mock.patch.object(mutants, "hunt", return_value=caught()) as hunt, \
+                mock.patch.object(mutants.time, "monotonic", iter(range(0, 1000, 60)).__next__):  # A minute per look.
+            results = mutants.hunt_all(self.all, None, "tree", kept, arguments(minutes=minutes))
+        return list(results), [call.kwargs["ends"] for call in hunt.call_args_list]
+
+    def test_the_first_hunt_is_whole_and_none_begins_late(self):
+        self.assertEqual(self.hunt_all({}, minutes=1.5), (["01-known", "02-plain"], [math.inf, 90]))
 
     def test_what_is_known_takes_none(self):
-        known = mutants.load_mutants("")[3]
-        results, _ = self.hunt_all({known.hash: survived()}, minutes=1.5)
-        self.assertEqual(list(results), [self.mutants[0].name, known.name])
-        self.assertEqual(mutants.judge(self.mutants, results), ("1 of 2 caught, 2 not begun in time", 1))
+        self.assertEqual(self.hunt_all({self.named.hash: survived()}, minutes=0.5), (["01-known", "03-named"], [math.inf]))
 
-    def test_without_a_limit_all_are_hunted(self):
-        results, _ = self.hunt_all({}, minutes=0)
-        self.assertEqual(mutants.judge(self.mutants, results), ("4 of 4 caught", 0))
+    def test_without_a_limit_all_are_hunted_also_one_that_was_cut_short(self):
+        self.assertEqual(self.hunt_all({self.named.hash: survived(cpu_spent=60)}, minutes=0)[1], [math.inf] * 3)
+
+    def test_a_failed_build_stops_no_other_and_is_not_remembered(self):
+        kept = {}
+        self.hunt_all(kept, minutes=0, build=mock.Mock(side_effect=[mutants.Failure("no"), None, None]))
+        self.assertEqual(list(kept), [self.plain.hash, self.named.hash])
+
+    def test_a_hunt_stops_when_the_time_is_over(self):
+        with mock.patch.object(mutants, "simulate", return_value=(0, {"cpu_seconds": 1})):
+            result = mutants.hunt("sim", "clean", self.plain.hunt_arguments(arguments()), ends=0)
+        self.assertEqual((result["runs"], mutants.status_of(self.plain, result, arguments())), (1, mutants.UNDECIDED))
 
 
 if __name__ == "__main__":

@@ -1,12 +1,10 @@
 """ci/nightly [MINUTES]: everything that takes long, within a budget of minutes (default 360; building comes on top).
 
-Steps, each with its share of the time: a campaign (docs/campaigns.md) of all scenarios, every seed run twice; the tests;
-fuzz targets; mutants, and how small their failures become; the regression capsules on the clean and the broken build;
-checkers; the explorer of raft/core; the models of raft/models; TiKV's Rust and Java clients; coverage; sanitizers;
-benchmarks. A step that fails does not stop the next ones. One whose share is less than it needs at least is left out, and
-the summary says so; if earlier steps have used up its share, that is a failure.
-Writes build/nightly/summary.md and everything it quotes beside it; what was there goes to
-build/nightly.previous. build/ledger/ledger.json remembers all nights. Exit code 1 if any step failed.
+The stages are listed in docs/contributing.md. 45 minutes admit all of them. A stage with more work than time does another part
+of it each day, and says how much. A stage that fails does not stop the next ones. One that does not fit into the budget is
+reported as left out, and is not counted as passed.
+Writes build/nightly/summary.md and the logs beside it; what was there goes to build/nightly.previous.
+build/ledger/ledger.json remembers all nights. Exit code 1 if a stage failed or none ran.
 """
 
 import argparse
@@ -18,57 +16,28 @@ import shutil
 import subprocess
 import sys
 import time
-import traceback
 
-from common import (BUILD, CPUS, ROOT, Failure, build, choose, commit, machine, program, run_main, say, scenario_names, section,
-                    simulate, start, stop, table)
+import bench
+import fuzz
+import mutants
+import regressions
+from common import (BUILD, CPUS, ROOT, Failure, build, capture, choose, commit, machine, program, run_main, say, scenario_names,
+                    section, simulate, start, stop, table)
+from night import Night, Stage
+from rotation import rotated, today, within
 
 FOLDER = BUILD / "nightly"
 LEDGER = BUILD / "ledger"
 # Seeds without a result: as SeedResult::finished() has it.
 NO_RESULT = ("cpu-limit", "wall-limit", "out-of-memory", "killed", "no-report", "harness-crashed", "not-reproduced")
 WEIGHTS = {"everything": 3, "demo": 0.25, "quiet": 0}  # Shares of the campaign's CPU time; the others have 1.
-
-
-class Night:
-    def __init__(self, minutes):
-        self.began = time.monotonic()
-        self.seconds = minutes * 60
-        self.rows = []
-        self.notes = []
-
-    def left(self):
-        return max(0, self.seconds - (time.monotonic() - self.began))
-
-    def step(self, title, fraction, least_seconds, function):
-        """Runs function(seconds) with its part of the budget, or of what is left when that is less."""
-        section(title)
-        began = time.monotonic()
-        seconds = min(fraction * self.seconds, self.left())
-        if seconds < least_seconds:
-            crowded_out = "FAILED: earlier steps overran; " if fraction * self.seconds >= least_seconds else ""
-            self.rows.append([title, f"{crowded_out}left out: its share is {seconds:.0f} s, it needs {least_seconds} s", "0.0"])
-            say(self.rows[-1][1])
-            return
-        try:
-            verdict = function(seconds) or "ok"
-        except Failure as failure:
-            verdict = self.note_failure(title, str(failure))
-        # A boundary at which everything is reported: whatever a step ends with, a full disk or a report that nobody can read,
-        # is that step's failure and told with its traceback; the next ones go on. ^C and SIGTERM are no Exception.
-        except Exception as error:
-            words = f"{type(error).__name__}: {error}"
-            verdict = self.note_failure(title, f"{words}\n\n{traceback.format_exc()}")
-        say(f"{title}: {verdict}")
-        self.rows.append([title, verdict, f"{(time.monotonic() - began) / 60:.1f}"])
-
-    def note_failure(self, title, words):
-        """Its first line is the verdict, all of it stands in the notes."""
-        self.notes.append(f"## {title}: what failed\n\n```\n{words.rstrip()}\n```\n")
-        return f"FAILED: {words.splitlines()[0]}"
-
-    def failed(self):
-        return any(row[1].startswith("FAILED") for row in self.rows)
+CLIENTS = ("go-idle", "rust", "java")  # ci/test has the others.
+BENCH_TARGETS = ("orrery_load", "embedded_ycsb", "orrery_value_bench")
+THREAD_TESTS = ("orrery_real_test", "orrery_database_test")  # Most other tests run on one thread.
+# With so many seconds a stage takes its full form.
+FULL_SANITIZERS = 900
+FULL_BENCHMARKS = 900
+FULL_CHECKERS = 600
 
 
 def read(name):
@@ -105,15 +74,15 @@ def run_logged(command, log, timeout, quoted=25):
     return last
 
 
-def campaign(night, seconds):
+def campaign(night, seconds, day, seeds=0):
     """Other seeds every day, said in the report; every seed in two processes with different memory."""
-    first = 1 + int(time.time()) // 86400 * 100000
+    first = 1 + day * 100000
     out = FOLDER / "campaign"
     mix = ",".join(f"{name}:{WEIGHTS.get(name, 1)}" for name in scenario_names() if WEIGHTS.get(name, 1))
     command = [program("orrery-sim"), "campaign", "--scenarios", mix, "--first-seed", first, "--minutes",
                f"{seconds / 60:.2f}", "--shrink-minutes", f"{seconds / 240:.2f}", "--double-run", "--jobs", CPUS, "--out", out,
                "--known-failures", ROOT / "faults" / "known_failures.toml", "--ledger", LEDGER, "--label", commit(),
-               "--scenarios-dir", ROOT / "workloads" / "scenarios"]
+               "--scenarios-dir", ROOT / "workloads" / "scenarios", "--seeds", seeds]
     log, errors = "campaign.log", "campaign.errors"
     try:
         code = run(command, log, seconds * 1.3 + 900, errors)
@@ -124,7 +93,8 @@ def campaign(night, seconds):
     if code != 0:
         raise Failure(f"{why_red(code, full_lines(log), full_lines(errors))} (exit {code})")
     with open(out / "results.jsonl", encoding="utf-8", errors="replace") as results:
-        return green_words(map(json.loads, results), first)
+        words = green_words(map(json.loads, results), first)
+    return "; ".join([words, *(line for line in full_lines(log) if line.startswith("matrix: "))])
 
 
 def why_red(code, lines, errors):
@@ -149,83 +119,165 @@ def green_words(results, first):
     return f"{counts['green']} seeds green, each run twice, from seed {first}{others}"
 
 
+def part_words(done, everything, kind):
+    """Names what a stage had no time for."""
+    rest = [name for name in everything if name not in done]
+    return f"{len(done)} of {len(everything)} {kind}" + (f"; not run today: {', '.join(rest)}" if rest else "")
+
+
+def tests(seconds):
+    """The campaign runs the seeds; here each scenario runs two."""
+    return run_logged(["./ci/test", "--seeds", 2], "test.log", seconds + 3600)
+
+
+def build_tests(_):
+    build("release", "idle_regions")
+    capture(["./ci/lint", "clang-tidy"])  # Fills its cache, which is as slow as a build. ci/test reports the findings.
+
+
 def fuzzing(seconds):
-    targets = len(list(ROOT.glob("**/*_fuzz.cc")))
-    each = max(2, int(seconds * CPUS / max(1, targets)))
-    return run_logged(["./ci/fuzz", min(each, 1200)], "fuzz.log", seconds * 2 + 3600)
+    rounds = -(-len(fuzz.target_list("")) // CPUS)
+    return run_logged(["./ci/fuzz", min(1200, max(2, int(seconds / rounds) - 1))], "fuzz.log", seconds * 2 + 3600)
 
 
-def mutants(seconds):
-    return run_logged(["./ci/mutants", "--cpu-seconds", min(1200, max(10, seconds / 10)), "--minutes", f"{seconds / 60:.1f}"],
-                      "mutants.log", seconds + 5400)
+def replay_regressions(seconds, day):
+    return run_logged(["./ci/regressions", "--minutes", f"{seconds / 60:.2f}", "--day", day], "regressions.log", seconds + 3600)
+
+
+def build_regressions(_):
+    regressions.prepare_tree()
+    regressions.TREE.build_simulator()
+
+
+def hunt_mutants(seconds, day):
+    return run_logged(["./ci/mutants", "--survivor-cpu-seconds", 60, "--detections", 2 if seconds >= 1800 else 1,
+                       "--minutes", f"{seconds / 60:.2f}", "--day", day], "mutants.log", seconds + 5400)
 
 
 def shrinking(seconds):
-    """What the step before has caught."""
-    minutes = seconds / 60
-    return run_logged(["./ci/shrink-mutants", "--minutes", f"{minutes:.1f}", "--cpu-minutes", f"{min(5, minutes):.1f}"],
+    """What the stage before has caught. The last shrink begins in time to end within the stage."""
+    each = min(5, seconds / 120)
+    return run_logged(["./ci/shrink-mutants", "--minutes", f"{seconds / 60 - each:.2f}", "--cpu-minutes", f"{each:.2f}"],
                       "shrinking.log", seconds + 1800)
 
 
-def checkers(seconds):
+def checkers(seconds, day):
     """Other histories every night; of the checkers' mutants a twelfth."""
-    command = ["./ci/checkers", "--count", min(1000000, max(1000, int(seconds * 2000)))]
+    command = ["./ci/checkers", "--count", min(1000000, max(1000, int(seconds * 2000))), "--seed", day]
     if seconds < 300:
         command.append("--quick")
-    if seconds >= 600:
-        command += ["--mutants", f"{int(time.time()) // 86400 % 12}/12"]
+    if seconds >= FULL_CHECKERS:
+        command += ["--mutants", f"{day % 12}/12"]
     return run_logged(command, "checkers.log", seconds + 7200)
 
 
 def explorer(seconds):
     """All orders of messages, losses and crashes within bounds that grow until 20 minutes or 8 GiB are spent."""
-    build("release", "raft_explore")
     minutes = min(20.0, seconds / 60)
     memory = min(8.0, machine()["memory_gib"] / 2)
-    return run_logged([program("raft_explore"), "--minutes", f"{minutes:.1f}", "--memory-gib", f"{memory:.1f}"],
+    return run_logged([program("raft_explore"), "--minutes", f"{minutes:.2f}", "--memory-gib", f"{memory:.1f}"],
                       "explorer.log", minutes * 60 + 1800)
 
 
+def build_clients(_):
+    """A client that cannot be built fails, with its reason, when it is run."""
+    (BUILD / "clients").mkdir(exist_ok=True)
+    script = "import clients_test, pathlib, sys; clients_test.PROGRAMS[sys.argv[1]](pathlib.Path(sys.argv[2]))"
+    for language in CLIENTS:
+        capture([sys.executable, "-c", script, language, BUILD / "clients"], timeout=3600, cwd=ROOT / "tests" / "clients")
+
+
 def clients(seconds):
-    """A client that idles for minutes, and languages whose packages take long to build; ci/test has the others."""
-    verdicts = []
-    for language in ("go-idle", "rust", "java"):
+    """A client that idles for minutes, and languages whose packages take long to build."""
+    for language in CLIENTS:
         command = [sys.executable, ROOT / "tests" / "clients" / "clients_test.py", program("orrery"), BUILD / "clients", language]
-        verdicts.append(f"{language}: {run_logged(command, f'clients-{language}.log', seconds + 2400)}")
-    return "; ".join(verdicts)
+        run_logged(command, f"clients-{language}.log", seconds + 2400)
+    return ", ".join(CLIENTS)
 
 
-def models(seconds):
-    """Every run of the protocols' models, to its end. Together they take some minutes."""
+def models(seconds, day):
+    """A model that is begun is searched to its end."""
     names = sorted(path.stem for path in (ROOT / "raft" / "models").glob("*.cc"))
-    build("release", *(f"orrery_model_{name}" for name in names))
-    for name in names:
+    done = []
+    for name in within(rotated(names, day), seconds):
         run_logged([program(f"orrery_model_{name}"), "all"], f"model-{name}.log", seconds + 1800)
-    return f"{len(names)} models"
+        done.append(name)
+    return part_words(done, names, "models")
 
 
-def sanitizers(seconds):
-    verdicts = []
-    for preset in ("asan", "tsan"):
-        build(preset)
-        log = f"{preset}-tests.log"
-        run_logged(["ctest", "--test-dir", BUILD / preset, "--output-on-failure", "-j", CPUS], log, seconds + 1800)
-        text = (FOLDER / log).read_text(errors="replace")
-        verdicts.append(f"{preset}: " + "; ".join(re.findall(r"^\d+% tests passed.*$", text, re.MULTILINE)))
-        simulator = BUILD / preset / "orrery-sim"
-        if preset == "asan" and simulator.exists():
-            compare_builds(simulator, seeds=10)
-            verdicts.append("asan and release: 10 fingerprints equal")
-    return "; ".join(verdicts)
+def coverage(seconds):
+    """A quarter of the time is kept for gcovr."""
+    return run_logged(["./ci/coverage", "--seeds", 1000, "--minutes", f"{seconds / 80:.2f}"], "coverage.log", seconds + 3600)
 
 
-def compare_builds(other, seeds):
-    """One seed, one fingerprint, whatever the build."""
-    for seed in range(1, seeds + 1):
-        mine = simulate(program("orrery-sim"), "everything", seed, 600)[1].get("fingerprint")
-        theirs = simulate(other, "everything", seed, 1800)[1].get("fingerprint")
-        if mine is None or mine != theirs:
-            raise Failure(f"everything seed {seed}: release says {mine}, {other.parent.name} {theirs}")
+def build_sanitizers(seconds):
+    full = seconds >= FULL_SANITIZERS
+    build("asan", *(() if full else ("orrery-sim",)))
+    build("tsan", *(() if full else THREAD_TESTS))
+
+
+def sanitized_tests(preset, names, timeout):
+    """All tests if `names` is empty."""
+    log = f"{preset}-tests.log"
+    chosen = ["-R", f"^({'|'.join(names)})$"] if names else []
+    run_logged(["ctest", "--test-dir", BUILD / preset, "--output-on-failure", "--no-tests=error", "-j", CPUS, *chosen], log, timeout)
+    return f"{preset}: " + "; ".join(re.findall(r"^\d+% tests passed.*$", read(log), re.MULTILINE))
+
+
+def sanitizers(seconds, day):
+    """In the short form: the tests with threads under TSan, and seeds under ASan."""
+    began = time.monotonic()
+    if seconds >= FULL_SANITIZERS:
+        verdicts = [sanitized_tests(preset, (), seconds + 1800) for preset in ("asan", "tsan")]
+        runs = [("everything", seed) for seed in range(1, 11)]
+    else:
+        verdicts = ["short form, no unit tests under asan", sanitized_tests("tsan", THREAD_TESTS, seconds + 1800)]
+        runs = within([(name, day) for name in rotated(scenario_names(), day)], seconds - (time.monotonic() - began))
+    return "; ".join([*verdicts, f"asan and release: {compare_builds(program('orrery-sim', 'asan'), runs)} fingerprints equal"])
+
+
+def compare_builds(other, runs):
+    """One seed, one fingerprint, whatever the build. Returns how many were compared."""
+    count = 0
+    for scenario, seed in runs:
+        mine = simulate(program("orrery-sim"), scenario, seed, 600)[1]
+        theirs = simulate(other, scenario, seed, 1800)[1]
+        if mine.get("fingerprint") is None or mine["fingerprint"] != theirs.get("fingerprint"):
+            raise Failure(f"{scenario} seed {seed}: release says {mine.get('fingerprint')}, {other.parent.name} "
+                          f"{theirs.get('fingerprint')}\n{theirs.get('words', '')}")
+        count += 1
+    return count
+
+
+def benchmarks(seconds, day):
+    """The short form shows that a benchmark works; its figures are too noisy to quote."""
+    short = [] if seconds >= FULL_BENCHMARKS else ["--seconds", 1, "--rounds", 1]
+    done = []
+    for part in within(rotated(list(bench.PARTS), day), seconds):
+        if " is left out" not in run_logged(["./ci/bench", part, *short], f"bench-{part}.log", 3000):
+            done.append(part)
+    return ("short form, " if short else "") + part_words(done, bench.PARTS, "benchmarks")
+
+
+def stages(night, day, seeds):
+    """Those that cannot stop early come first, so that the later ones make up for an overrun."""
+    return [
+        Stage("tests", 600, 0, tests, build_tests),
+        Stage("clients", 180, 0, clients, build_clients),
+        Stage("models", 90, 5, lambda seconds: models(seconds, day)),
+        Stage("checkers", 60, 7, lambda seconds: checkers(seconds, day)),
+        Stage("benchmarks", 60, 10, lambda seconds: benchmarks(seconds, day), lambda _: build("release", *BENCH_TARGETS)),
+        Stage("sanitizers", 90, 15, lambda seconds: sanitizers(seconds, day), build_sanitizers),
+        Stage("regressions", 90, 5, lambda seconds: replay_regressions(seconds, day), build_regressions),
+        Stage("mutants", 180, 25, lambda seconds: hunt_mutants(seconds, day),
+              lambda _: mutants.build_simulator(mutants.prepare_tree(), "clean")),
+        Stage("shrinking", 60, 5, shrinking),
+        Stage("coverage", 300, 5, coverage, lambda _: build("coverage", "orrery-sim")),
+        Stage("fuzzing", 50, 10, fuzzing, lambda _: fuzz.build_targets("")),
+        Stage("explorer", 20, 5, explorer),
+        # It ends early by a twentieth: seeds that have begun, and the reports, take some time more.
+        Stage("campaign", 300, 35, lambda seconds: campaign(night, 0.95 * seconds, day, seeds)),
+    ]
 
 
 def keep_last_night():
@@ -239,54 +291,39 @@ def keep_last_night():
     FOLDER.mkdir(parents=True)
 
 
-def write_summary(night):
-    lines = ["# Nightly run", "", f"Commit {commit()}, {time.strftime('%Y-%m-%d', time.gmtime())}, "
-             f"{(time.monotonic() - night.began) / 60:.0f} minutes, {json.dumps(machine())}", "",
-             "| step | verdict | minutes |", "|---|---|---:|",
-             *[f"| {title} | {verdict.replace('|', '/')} | {minutes} |" for title, verdict, minutes in night.rows], "",
-             *night.notes]
+def write_summary(night, day):
+    header = ["stage", "result", "minutes", "building", "detail"]
+    rows = [[one.name, one.status, f"{one.run_seconds / 60:.1f}", f"{one.build_seconds / 60:.1f}", one.detail.replace("|", "/")]
+            for one in night.outcomes]
     section("summary")
-    say(table(["step", "verdict", "minutes"], night.rows))  # First: the disk may be full.
+    say(table(header, rows))  # First: the disk may be full.
+    say(night.time_line())
+    lines = [f"# Nightly run: {night.last_line()}", "",
+             f"Commit {commit()}, `--day {day}`, {night.time_line()}, {json.dumps(machine())}", "",
+             *(f"| {' | '.join(row)} |" for row in [header, ["---"] * len(header), *rows]), "", *night.notes]
     path = FOLDER / "summary.md"
     path.write_text("\n".join(lines))
     say(f"written: {path.relative_to(ROOT)}")
+    say(night.last_line())
 
 
 def main():
     parser = argparse.ArgumentParser(prog="ci/nightly", description=__doc__,
                                      formatter_class=argparse.RawTextHelpFormatter)
     parser.add_argument("minutes", type=float, nargs="?", default=360)
-    parser.add_argument("--only", default="", help="steps whose names contain one of these words, comma-separated")
+    parser.add_argument("--only", default="", help="stages whose names contain one of these words, comma-separated")
+    parser.add_argument("--day", type=int, default=today(), help="chooses seeds and starting points (default: days since 1970)")
+    parser.add_argument("--seeds", type=int, default=0, help="of each scenario in the campaign, at most (default: no limit)")
     arguments = parser.parse_args()
-    # Title, weight in the budget, seconds it needs at least, what it does with its seconds.
-    steps = [
-        ("regressions", 0.05, 10, lambda seconds: run_logged(["./ci/regressions"], "regressions.log", seconds + 3600)),
-        ("campaign", 0.35, 20, lambda seconds: campaign(night, seconds)),
-        ("checkers", 0.05, 15, checkers),
-        ("fuzzing", 0.15, 20, fuzzing),
-        ("explorer", 0.1, 30, explorer),
-        ("models", 0.05, 300, models),
-        ("mutants", 0.2, 120, mutants),
-        ("shrinking", 0.1, 300, shrinking),
-        ("tests", 0.1, 60, lambda seconds: run_logged(["./ci/test", "--seed-seconds", f"{min(420, seconds):.0f}"], "test.log",
-                                                      seconds + 3600)),
-        ("clients", 0.02, 20, clients),
-        ("coverage", 0.1, 600, lambda seconds: run_logged(["./ci/coverage"], "coverage.log", seconds + 3600)),
-        ("sanitizers", 0.2, 900, sanitizers),
-        ("benchmarks", 0.1, 300, lambda seconds: run_logged(["./ci/bench"], "bench.log", 3000)),
-    ]
-    chosen = choose(steps, lambda step: step[0], arguments.only, "step")
+    if not arguments.minutes > 0 or arguments.day < 0 or arguments.seeds < 0:
+        raise Failure("MINUTES must be above 0, --day and --seeds at least 0")
+    night = Night(arguments.minutes)
+    chosen = choose(stages(night, arguments.day, arguments.seeds), lambda stage: stage.name, arguments.only, "stage")
     build("release")
     keep_last_night()
-    night = Night(arguments.minutes)  # Building comes on top.
-    total = sum(step[1] for step in chosen)
-    for title, weight, least, function in chosen:
-        night.step(title, weight / total, least, function)
-    write_summary(night)
-    for page in ("docs/mutants.md",):
-        if (ROOT / page).exists():
-            shutil.copy(ROOT / page, FOLDER)
-    return 1 if night.failed() else 0
+    night.run(chosen)
+    write_summary(night, arguments.day)
+    return 0 if night.is_green() else 1
 
 
 if __name__ == "__main__":

@@ -1,14 +1,17 @@
 #!/usr/bin/env python3
 """What ci/nightly makes of its steps, without running one."""
 import contextlib
+import dataclasses
 import errno
 import io
 import json
 import pathlib
+import re
 import tempfile
 import unittest
 from unittest import mock
 
+import night
 import nightly
 from common import Failure
 
@@ -17,58 +20,99 @@ def quietly():
     return contextlib.redirect_stdout(io.StringIO())
 
 
-class Steps(unittest.TestCase):
-    def night(self, function):
-        """One night with a step of that kind and one behind it."""
-        night = nightly.Night(minutes=60)
+class Stages(unittest.TestCase):
+    def night(self, function, **more):
+        """One night with a stage of that kind and one behind it."""
+        made = night.Night(minutes=60)
         with quietly():
-            night.step("first", 0.5, 1, function)
-            night.step("second", 0.5, 1, lambda seconds: "fine")
-        self.assertEqual(night.rows[1][:2], ["second", "fine"])
-        return night
+            made.run([night.Stage("first", 1, 1, function, **more), night.Stage("second", 1, 1, lambda seconds: "fine")])
+        self.assertEqual((made.outcomes[1].status, made.outcomes[1].detail), (night.PASSED, "fine"))
+        return made
 
     def test_a_failure_is_told_and_the_next_go_on(self):
-        def fails(_):
-            raise Failure("3 seeds failed (exit 10)\nthe log")
-
-        night = self.night(fails)
-        self.assertEqual(night.rows[0][1], "FAILED: 3 seeds failed (exit 10)")
-        self.assertTrue(night.failed())
-        self.assertIn("the log", night.notes[0])
+        made = self.night(mock.Mock(side_effect=Failure("3 seeds failed (exit 10)\nthe log")))
+        self.assertEqual((made.outcomes[0].status, made.outcomes[0].detail), (night.FAILED, "3 seeds failed (exit 10)"))
+        self.assertFalse(made.is_green())
+        self.assertIn("the log", made.notes[0])
 
     def test_so_is_what_nobody_thought_of(self):
         def full(_):
             raise OSError(errno.ENOSPC, "No space left on device", "campaign.log")
 
-        night = self.night(full)
-        self.assertEqual(night.rows[0][1], "FAILED: OSError: [Errno 28] No space left on device: 'campaign.log'")
-        self.assertTrue(night.failed())
-        self.assertIn("in full\n", night.notes[0])  # The traceback.
-        self.assertEqual(self.night(lambda _: {}["seed"]).rows[0][1], "FAILED: KeyError: 'seed'")
+        made = self.night(full)
+        self.assertEqual(made.outcomes[0].detail, "OSError: [Errno 28] No space left on device: 'campaign.log'")
+        self.assertFalse(made.is_green())
+        self.assertIn("in full\n", made.notes[0])  # The traceback.
+
+    def test_so_is_a_failed_build(self):
+        self.assertEqual(self.night(lambda _: "ran", build=mock.Mock(side_effect=Failure("no"))).last_line(), "1 passed, 1 failed")
 
     def test_who_stops_the_night_stops_it(self):
         for stop in (KeyboardInterrupt, SystemExit):
-            with self.assertRaises(stop), quietly():
-                nightly.Night(minutes=60).step("first", 0.5, 1, mock.Mock(side_effect=stop))
+            with self.assertRaises(stop):
+                self.night(mock.Mock(side_effect=stop))
 
-    def test_a_step_that_others_crowded_out_fails(self):
-        night = nightly.Night(10)
-        with quietly():
-            night.step("needs more than the budget", 0.5, 900, self.fail)
-            self.assertFalse(night.failed())
-            night.began -= 590
-            night.step("would have fitted", 0.5, 60, self.fail)
-        self.assertTrue(night.failed())
+    def test_a_good_night_is_green(self):
+        self.assertTrue(self.night(lambda seconds: "fine").is_green())
 
-    def test_a_good_night_has_not_failed(self):
-        self.assertFalse(self.night(lambda seconds: None).failed())
+
+class Budget(unittest.TestCase):
+    """The project's stages on a clock of the test: each takes the time it is given, and its build an hour."""
+
+    def night(self, minutes, overrun=0):
+        clock, self.given = [0], {}
+
+        def take(name, seconds):
+            self.given[name] = seconds
+            clock[0] += seconds + (overrun if name == "tests" else 0)
+            return "done"
+
+        def build(_):
+            clock[0] += 3600
+
+        made = night.Night(minutes)
+        self.stages = nightly.stages(made, 0, 0)
+        with quietly(), mock.patch.object(night.time, "monotonic", lambda: clock[0]):
+            made.run([dataclasses.replace(stage, run=lambda seconds, name=stage.name: take(name, seconds), build=build)
+                      for stage in self.stages])
+        return made
+
+    def test_45_minutes_run_every_stage_however_long_the_builds_take(self):
+        for overrun in (0, 500):
+            made = self.night(45, overrun)
+            self.assertEqual(made.last_line(), f"{len(self.stages)} passed, 0 failed")
+            self.assertAlmostEqual(made.spent(), 45 * 60)
+
+    def test_an_overrun_crowds_no_stage_out_and_is_told(self):
+        made = self.night(45, overrun=3000)
+        self.assertEqual(self.given, {stage.name: stage.least for stage in self.stages})
+        self.assertIn("OVER the budget", made.time_line())
+
+    def test_a_stage_that_is_left_out_is_not_passed(self):
+        made = self.night(8)
+        self.assertEqual(list(self.given), ["mutants", "campaign"])
+        self.assertEqual(made.last_line(), f"2 passed, 0 failed, {len(self.stages) - 2} left out")
+        self.assertFalse(self.night(0.1).is_green())
+
+    def test_the_workflow_s_budget_gives_the_full_forms(self):
+        workflow = (nightly.ROOT / ".github" / "workflows" / "nightly.yml").read_text()
+        self.night(int(re.search(r"inputs.minutes \|\| '(\d+)'", workflow)[1]))
+        self.assertGreaterEqual(self.given["sanitizers"], nightly.FULL_SANITIZERS)
+        self.assertGreaterEqual(self.given["benchmarks"], nightly.FULL_BENCHMARKS)
+        self.assertGreaterEqual(self.given["checkers"], nightly.FULL_CHECKERS)
+
+    def test_every_target_that_a_stage_names_exists(self):
+        listing = "".join(path.read_text() for folder in ("bench", "storage", "runtime", "embedded")
+                          for path in (nightly.ROOT / folder).rglob("CMakeLists.txt"))
+        for target in (*nightly.BENCH_TARGETS, *nightly.THREAD_TESTS):
+            self.assertRegex(listing, rf"(add_executable|orrery_test)\({target}\s")
 
 
 class Only(unittest.TestCase):
     def test_a_step_that_is_not_there_is_named(self):
         for only in ("typo", "campaign,typo"):
             with mock.patch("sys.argv", ["ci/nightly", "1", "--only", only]), mock.patch.object(nightly, "build") as build:
-                with self.assertRaisesRegex(Failure, "no step is called typo; there are: regressions, campaign"):
+                with self.assertRaisesRegex(Failure, "no stage is called typo; there are: tests, clients"):
                     nightly.main()
             build.assert_not_called()
 
@@ -111,6 +155,25 @@ class Logs(Folder):
             self.run_logged("sleep 60", timeout=0.2)
 
 
+class Parts(Folder):
+    def test_a_benchmark_that_did_not_run_is_named(self):
+        def run_logged(command, *_):
+            return "ycsb is left out: there is no Go here" if command[1] == "ycsb" else "written"
+
+        with mock.patch.object(nightly, "run_logged", run_logged):
+            self.assertRegex(nightly.benchmarks(600, 0), r"^short form, \d+ of \d+ benchmarks; not run today: ycsb$")
+
+    def test_builds_must_agree_on_a_fingerprint(self):
+        def compare(*reports):
+            with mock.patch.object(nightly, "program"), mock.patch.object(nightly, "simulate", side_effect=[(0, r) for r in reports]):
+                return nightly.compare_builds(pathlib.Path("asan/orrery-sim"), [("disks", 1)])
+
+        self.assertEqual(compare({"fingerprint": "a"}, {"fingerprint": "a"}), 1)
+        for reports in (({"fingerprint": "a"}, {"fingerprint": "b"}), ({}, {})):
+            with self.assertRaises(Failure):
+                compare(*reports)
+
+
 TABLE = "scenario  seeds\ndisks  1\n1 seeds in 3.0 s with 1 jobs: 0.33 seeds/s\ncanaries: 3 of 3 caught\nverdict: ok (0)\n"
 
 
@@ -129,7 +192,7 @@ class Campaign(Folder):
         (self.folder / "campaign").mkdir(exist_ok=True)
         (self.folder / "campaign" / "results.jsonl").write_text("".join(json.dumps(one) + "\n" for one in results))
         with mock.patch.object(nightly, "program", lambda name: program):
-            return nightly.campaign(self.night, 60)
+            return nightly.campaign(self.night, 60, day=3)
 
     def why(self, script):
         with self.assertRaises(Failure) as failed:

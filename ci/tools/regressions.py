@@ -8,11 +8,13 @@ capsule says. Builds with patches are made in a worktree of its own, build/regre
 import argparse
 import hashlib
 import json
+import math
 import re
 import sys
 
 from bisect_capsule import expected_signature
 from common import BUILD, ROOT, Failure, Worktree, build, capture, choose, must, program, run_main, say, section, table
+from rotation import rotated, within
 
 FOLDER = ROOT / "faults" / "regressions"
 WORK = BUILD / "regressions"
@@ -109,34 +111,36 @@ def build_patched(regression, tree):
         TREE.clean()
 
 
+def verdict(complain, regression):
+    try:
+        complaint = complain(regression)
+    except Failure as failure:
+        complaint = str(failure).splitlines()[0]
+    return "ok" if complaint is None else f"FAILED: {complaint}"
+
+
 def main():
     parser = argparse.ArgumentParser(prog="ci/regressions", description=__doc__,
                                      formatter_class=argparse.RawTextHelpFormatter)
     parser.add_argument("--only", default="", help="those whose names contain one of these words, comma-separated")
     parser.add_argument("--clean-only", action="store_true", help="do not build with the bugs put back")
+    parser.add_argument("--minutes", type=float, default=math.inf, help="begin no further build with a bug after this")
+    parser.add_argument("--day", type=int, default=0, help="each day starts at another regression")
     arguments = parser.parse_args()
-    regressions = load(arguments.only)
+    regressions = rotated(load(arguments.only), arguments.day)
     section("building")
     clean = build("release", "orrery-sim", quiet=True) / "orrery-sim"
-    rows, bad = [], 0
-    tree = None if arguments.clean_only or not regressions else prepare_tree()
-    for regression in regressions:
-        verdicts = []
-        for patched in (False,) if arguments.clean_only else (False, True):
-            try:
-                if patched:
-                    complaint = complaint_of_patched(replay(build_patched(regression, tree), regression.capsule),
-                                                     regression.signature)
-                else:
-                    complaint = complaint_of_clean(replay(clean, regression.capsule), regression.probes)
-            except Failure as failure:
-                complaint = str(failure).splitlines()[0]
-            bad += complaint is not None
-            verdicts.append("ok" if complaint is None else f"FAILED: {complaint}")
-        rows.append([regression.name, *verdicts])
+    rows = {one: [one.name, verdict(lambda one: complaint_of_clean(replay(clean, one.capsule), one.probes), one), "not run"]
+            for one in regressions}
+    if regressions and not arguments.clean_only:
+        tree = prepare_tree()
+        for one in within(regressions, arguments.minutes * 60):
+            rows[one][2] = verdict(lambda one: complaint_of_patched(replay(build_patched(one, tree), one.capsule), one.signature), one)
     if rows:
-        say(table(["regression", "clean build", "with the bug"][:len(rows[0])], rows))
-    say(f"{len(regressions)} regressions, {bad} complaints")
+        say(table(["regression", "clean build", "with the bug"], list(rows.values())))
+    bad = sum(cell.startswith("FAILED") for row in rows.values() for cell in row[1:])
+    not_run = sum(row[2] == "not run" for row in rows.values())
+    say(f"{len(regressions)} regressions, {bad} complaints" + (f"; {not_run} not run with their bug" if not_run else ""))
     return 1 if bad else 0
 
 

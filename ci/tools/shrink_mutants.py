@@ -2,7 +2,7 @@
 
 For each mutant that ci/mutants has caught on this tree: its cheapest detections (--detections each) are shrunk, every candidate against
 the clean build too, for --cpu-minutes of CPU time at most. Writes the small capsules to build/mutants/small/TREE/ and
-docs/results/shrinking/COMMIT.json; what is there already is not shrunk again.
+build/results/shrinking/COMMIT.json; what is there already is not shrunk again.
 
 Grouping is judged over all pairs of shrunk failures: a campaign puts two into one group if signature and hint at the cause
 are equal (CauseHint of faults/capsule/cause_hint.h); they belong together if they come of one mutant, or of two that
@@ -140,7 +140,7 @@ def main():
         raise Failure("--jobs and --detections must be at least 1")
     declared_alike()  # Complains before time is spent.
     tree_hash = mutants.prepare_tree()
-    known = mutants.load_results(tree_hash, mutants.MIX)
+    known = mutants.load_results(tree_hash, [])
     wanted = []
     for mutant in mutants.load_mutants(arguments.only):
         found = known.get(mutant.hash, {}).get("found", [])

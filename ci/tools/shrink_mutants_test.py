@@ -120,7 +120,7 @@ class Command(unittest.TestCase):
                 mock.patch.object(mutants, "prepare_tree", return_value="tree"), \
                 mock.patch.object(shrink_mutants, "shrink", return_value=small) as shrink, \
                 mock.patch.object(shrink_mutants, "write_result"), mock.patch("sys.argv", ["x", "--only", mutant.name]):
-            mutants.results_path("tree", mutants.MIX).write_text(json.dumps({mutant.hash: {"found": [found]}}))
+            mutants.results_path("tree", []).write_text(json.dumps({mutant.hash: {"found": [found]}}))
             mutants.simulator_of("tree", mutant.hash).mkdir(parents=True)
             self.assertEqual(shrink_mutants.main(), 0)
         self.assertEqual(shrink.call_args.args[1], found)

@@ -1,4 +1,4 @@
-"""ci/test: builds the release preset, runs every test, the static checks, a short demo, then simulation seeds.
+"""ci/test: builds the release preset, runs every test, the static checks, a short demo, each script of ci/, then seeds.
 
 Each scenario runs its first seeds, some of them twice: two runs of one seed must have one fingerprint. Ends with the line
 "N passed, N failed", which counts tests and seeds; ", N skipped" follows if any did not run. A test that lacks its toolchain
@@ -15,6 +15,7 @@ import time
 import xml.etree.ElementTree
 
 import regressions
+import smoke
 import static_checks
 from added_files import NoHistory
 from common import (BUILD, CPUS, EXIT_CODES, Failure, build, capture, program, repro, run_main, say, scenario_names, section,
@@ -88,7 +89,7 @@ def run_demo(score):
 def check_mutants(score):
     done = capture([sys.executable, "ci/tools/mutants.py", "--check"], timeout=120)
     say(done.output.strip())
-    score.add(done.exit_code == 0, "ci/mutants --check: " + done.errors.strip())
+    score.add(done.exit_code == 0, "ci/mutants --check: " + (done.output + done.errors).strip())
 
 
 def run_seed(simulator, scenario, seed, twice):
@@ -143,6 +144,7 @@ def main():
 
     section("building")
     build("release")
+    build("release", "idle_regions")  # Not part of the default build; its script is smoke-tested.
     score = Score(may_skip=not arguments.no_skips)
     section("tests")
     run_ctest(score)
@@ -150,6 +152,8 @@ def main():
     run_static_checks(score)
     section("the demo, in its short form")
     run_demo(score)
+    section("smoke tests of the scripts in ci/")
+    smoke.check_all(score.add)
     section("mutants: every patch still applies")
     check_mutants(score)
     section("regressions: bugs once found stay away")

@@ -1,0 +1,39 @@
+"""What ci/coverage runs, and what it makes of gcovr's figures."""
+import unittest
+from unittest import mock
+
+import coverage
+from common import Failure
+
+
+def sums(**covered):
+    folders = {*coverage.GATED, *coverage.GOAL_FOLDERS}
+    files = [{"filename": f"{name}/x/a.cc", "line_covered": covered.get(name, 95), "line_total": 100} for name in folders]
+    return coverage.summarise(files, coverage.product_folders())
+
+
+class Coverage(unittest.TestCase):
+    def test_every_product_folder_is_reported(self):
+        self.assertLessEqual({"api", "cli", "client", "embedded", "kv", "pd", "raft/core", "redis", "server"}, set(sums()))
+        self.assertNotIn("faults", sums())
+        self.assertEqual(coverage.goal_words("cli", *sums()["cli"]), "not in the simulator")
+
+    def test_a_missed_goal_is_named(self):
+        words, code = coverage.judge(sums(txn=89), 90, 200, [])
+        self.assertIn("raft/region 95.0, kv 95.0, txn 89.0 (MISSED), pd 95.0", words)
+        self.assertEqual(code, 0)
+
+    def test_the_threshold_a_failed_seed_and_an_unseen_folder_fail(self):
+        self.assertEqual(coverage.judge(sums(storage=70), 90, 200, [])[1], 1)
+        self.assertEqual(coverage.judge(sums(), 90, 200, ["disks seed 1"])[1], 1)
+        with self.assertRaisesRegex(Failure, "no lines of kv"):
+            coverage.judge({**sums(), "kv": [0, 0]}, 90, 200, [])
+
+    def test_without_time_each_scenario_still_runs_once(self):
+        with mock.patch.object(coverage, "simulate", return_value=(0, {})) as simulate:
+            self.assertEqual(coverage.run_seeds("sim", ["a", "b", "c"], 100, 1, seconds=0), (3, []))
+        self.assertEqual(sorted(call.args[1] for call in simulate.call_args_list), ["a", "b", "c"])
+
+
+if __name__ == "__main__":
+    unittest.main()
