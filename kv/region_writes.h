@@ -64,8 +64,8 @@ class RegionWrites {
   void RemoveExpired(std::vector<Bytes> row_keys, WriteDone done);
 
   /// The time from which the life of a new value counts: never behind the region's clock. Milliseconds since 1970; 0:
-  /// no time was heard yet.
-  uint64_t now_ms() const { return std::max(parts_.time.ms(), log_end_.clock_ms()); }
+  /// this store has not learned the time since it started. The region's clock alone may be arbitrarily old.
+  uint64_t now_ms() const { return parts_.time.ms() == 0 ? 0 : std::max(parts_.time.ms(), log_end_.clock_ms()); }
   /// No row of the region expires before that, in seconds since 1970; at first 0, for nobody has looked.
   uint64_t first_expiry_s() const { return first_expiry_s_; }
   /// Somebody is about to look at all rows, and to tell by NoteExpiry when those that stay expire.

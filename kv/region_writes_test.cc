@@ -268,6 +268,19 @@ TEST_CASE("Region writes: an expired value is absent, and the time that says so 
   CHECK(f.leader().machine().memory().clock_ms() == 110'000);
 }
 
+TEST_CASE("Region writes: a leader that has not learned the time does not count a TTL from the region's clock") {
+  Fixture f;
+  f.cluster.time(0).Note(MakeTimestamp(1000, 0));
+  f.writes().LogTime(Answer().Done());
+  f.Replicate();
+  f.group().Elect(1, 0);
+  f.Replicate();
+  REQUIRE(f.leader().machine().memory().clock_ms() == 1000);
+  CHECK(f.writes(1).now_ms() == 0);
+  f.cluster.time(1).Note(MakeTimestamp(500, 0));
+  CHECK(f.writes(1).now_ms() == 1000);
+}
+
 TEST_CASE("Region writes: a reader waits until the time that it judges by is logged") {
   Fixture f;
   f.cluster.time(0).Note(MakeTimestamp(1000, 0));
