@@ -5,39 +5,32 @@
 #include <algorithm>
 #include <chrono>
 
-#include "server/toml_library.h"
+#include "faults/scenario/table_reader.h"
 
 namespace orrery::faults {
 namespace {
 
-Status Complaint(std::string_view file, const toml::node& node, std::string_view what) {
-  return Status(StatusCode::kInvalidArgument, fmt::format("{}:{}: {}", file, node.source().begin.line, what));
+std::string RequiredText(TableReader& reader, std::string_view key) {
+  reader.Require(key);
+  std::string text = reader.Text(key, "");
+  if (text.empty()) reader.Complain(reader.NodeOf(key), key, "must be a text");
+  return text;
 }
 
-Result<std::string> ReadText(const toml::table& table, std::string_view key, std::string_view file) {
-  const toml::node* node = table.get(key);
-  if (node == nullptr) return Complaint(file, table, fmt::format("failure.{}: is missing", key));
-  const auto text = node->value_exact<std::string>();
-  if (!text || text->empty()) return Complaint(file, *node, fmt::format("failure.{}: must be a text", key));
-  return *text;
-}
-
-Result<KnownFailure> ReadFailure(const toml::table& table, std::string_view file) {
+Result<KnownFailure> ReadFailure(const toml::table& table, std::string_view file,
+                                 const std::vector<KnownFailure>& before) {
+  TableReader reader(table, file, "failure.");
   KnownFailure failure;
   failure.line = static_cast<int>(table.source().begin.line);
-  ORRERY_ASSIGN_OR_RETURN(failure.signature, ReadText(table, "signature", file));
-  ORRERY_ASSIGN_OR_RETURN(failure.reason, ReadText(table, "reason", file));
-  const toml::node* expires = table.get("expires");
-  if (expires == nullptr) return Complaint(file, table, "failure.expires: is missing");
-  const auto date = expires->value_exact<toml::date>();
-  if (!date) return Complaint(file, *expires, "failure.expires: must be a date like 2026-12-31");
-  failure.expires = date->year * 10000 + date->month * 100 + date->day;
-  for (const auto& [key, node] : table) {
-    if (key != "signature" && key != "reason" && key != "expires") {
-      return Complaint(file, node, fmt::format("failure.{}: is not a known key", key.str()));
-    }
-  }
-  return failure;
+  failure.signature = RequiredText(reader, "signature");
+  failure.reason = RequiredText(reader, "reason");
+  reader.Require("expires");
+  const toml::date date = reader.Date("expires", {});
+  failure.expires = date.year * 10000 + date.month * 100 + date.day;
+  ORRERY_RETURN_IF_ERROR(reader.Finish());
+  if (FindKnown(before, failure.signature) == nullptr) return failure;
+  reader.Complain(table, "signature", fmt::format("\"{}\" stands here twice", failure.signature));
+  return reader.status();
 }
 
 }  // namespace
@@ -54,25 +47,14 @@ int Today() {
 }
 
 Result<std::vector<KnownFailure>> ParseKnownFailures(std::string_view text, std::string_view file) {
-  toml::table root;
-  try {
-    root = toml::parse(text, file);
-  } catch (const toml::parse_error& error) {
-    return Status(StatusCode::kInvalidArgument,
-                  fmt::format("{}:{}: {}", file, error.source().begin.line, error.description()));
-  }
+  ORRERY_ASSIGN_OR_RETURN(const toml::table root, ParseToml(text, file));
+  TableReader reader(root, file, "");
   std::vector<KnownFailure> failures;
-  for (const auto& [key, node] : root) {
-    if (key != "failure") return Complaint(file, node, fmt::format("{}: is not a known key", key.str()));
-    if (!node.is_array_of_tables()) return Complaint(file, node, "failure: must be written as [[failure]]");
-    for (const toml::node& element : *node.as_array()) {
-      ORRERY_ASSIGN_OR_RETURN(KnownFailure failure, ReadFailure(*element.as_table(), file));
-      if (FindKnown(failures, failure.signature) != nullptr) {
-        return Complaint(file, element, fmt::format("failure.signature: \"{}\" stands here twice", failure.signature));
-      }
-      failures.push_back(std::move(failure));
-    }
+  for (const toml::table* table : reader.Tables("failure")) {
+    ORRERY_ASSIGN_OR_RETURN(KnownFailure failure, ReadFailure(*table, file, failures));
+    failures.push_back(std::move(failure));
   }
+  ORRERY_RETURN_IF_ERROR(reader.Finish());
   return failures;
 }
 

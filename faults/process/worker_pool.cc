@@ -3,7 +3,6 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
-#include <spawn.h>
 #include <sys/resource.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -14,6 +13,7 @@
 #include <cstring>
 #include <fstream>
 
+#include "faults/process/child_process.h"
 #include "runtime/base/assert.h"
 
 namespace orrery::faults {
@@ -21,13 +21,6 @@ namespace {
 
 constexpr size_t kErrorsMax = size_t{64} << 10;
 constexpr rlim_t kGraceSeconds = 5;  // From SIGXCPU to SIGKILL.
-
-std::vector<char*> Pointers(std::vector<std::string>& words) {
-  std::vector<char*> pointers;
-  for (std::string& word : words) pointers.push_back(word.data());
-  pointers.push_back(nullptr);
-  return pointers;
-}
 
 /// A pipe whose reading end does not block.
 struct Pipe {
@@ -44,26 +37,6 @@ struct Pipe {
     ends[0] = -1;
   }
 };
-
-Result<pid_t> Spawn(std::vector<std::string>& arguments, std::vector<std::string>& environment, int output,
-                    int errors) {
-  posix_spawn_file_actions_t actions;
-  posix_spawn_file_actions_init(&actions);
-  posix_spawn_file_actions_addopen(&actions, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
-  posix_spawn_file_actions_adddup2(&actions, output, STDOUT_FILENO);
-  posix_spawn_file_actions_adddup2(&actions, errors, STDERR_FILENO);
-  posix_spawnattr_t attributes;
-  posix_spawnattr_init(&attributes);
-  posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETPGROUP);
-  posix_spawnattr_setpgroup(&attributes, 0);
-  pid_t pid = -1;
-  const int error = posix_spawn(&pid, arguments.at(0).c_str(), &actions, &attributes, Pointers(arguments).data(),
-                                Pointers(environment).data());
-  posix_spawnattr_destroy(&attributes);
-  posix_spawn_file_actions_destroy(&actions);
-  if (error == 0) return pid;
-  return Status(StatusCode::kIoError, "cannot start " + arguments[0] + ": " + std::strerror(error));
-}
 
 void Limit(pid_t pid, const WorkerLimits& limits) {
   if (limits.cpu_seconds > 0) {
@@ -108,7 +81,6 @@ WorkerPool::~WorkerPool() {
 
 Result<WorkerPool::Ticket> WorkerPool::Start(std::vector<std::string> arguments, std::vector<std::string> environment,
                                              const WorkerLimits& limits) {
-  for (char** entry = environ; *entry != nullptr; ++entry) environment.emplace_back(*entry);
   Pipe output;
   Pipe errors;
   if (!output.Open() || !errors.Open()) {
@@ -117,7 +89,9 @@ Result<WorkerPool::Ticket> WorkerPool::Start(std::vector<std::string> arguments,
     errors.CloseBoth();
     return status;
   }
-  const Result<pid_t> pid = Spawn(arguments, environment, output.ends[1], errors.ends[1]);
+  const Result<pid_t> pid = SpawnProcess(
+      std::move(arguments),
+      {.environment = std::move(environment), .output = output.ends[1], .errors = errors.ends[1], .detached = true});
   output.CloseWriting();
   errors.CloseWriting();
   if (!pid.ok()) {

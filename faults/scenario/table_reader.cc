@@ -23,6 +23,14 @@ bool TableReader::Flag(std::string_view key, bool fallback) {
   return fallback;
 }
 
+toml::date TableReader::Date(std::string_view key, toml::date fallback) {
+  const toml::node* node = Find(key);
+  if (node == nullptr) return fallback;
+  if (const auto date = node->value_exact<toml::date>()) return *date;
+  Complain(*node, key, "must be a date like 2026-12-31");
+  return fallback;
+}
+
 uint64_t TableReader::Unsigned(std::string_view key, uint64_t fallback) {
   const toml::node* node = Find(key);
   if (node == nullptr) return fallback;

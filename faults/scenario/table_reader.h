@@ -23,6 +23,7 @@ class TableReader {
 
   std::string Text(std::string_view key, std::string fallback);
   bool Flag(std::string_view key, bool fallback);
+  toml::date Date(std::string_view key, toml::date fallback);
 
   template <class Integer>
   Integer Number(std::string_view key, Integer fallback, Integer low, Integer high) {

@@ -110,7 +110,7 @@ void StoreAgent::ExitIfAddressIsTaken() {
   if (!overview.ok()) return;
   for (const StoreOverview& other : overview->stores) {
     if (other.store == parts_.config.store || other.address != parts_.config.address) continue;
-    if (other.state != "silent" && other.state != "down") continue;
+    if (other.condition() != StoreCondition::kSilent && other.condition() != StoreCondition::kDown) continue;
     const std::string id = ToString(other.store);
     return parts_.runtime.process.Exit(
         Status(StatusCode::kAlreadyExists,
