@@ -97,7 +97,7 @@ std::vector<OperationKind> OperationKindsOf(std::string_view workload) {
   if (workload == "foreign") {
     return {OperationKind::kPut,           OperationKind::kReadReplica, OperationKind::kReadLatest,
             OperationKind::kReadCommitted, OperationKind::kAssert,      OperationKind::kCleanUp,
-            OperationKind::kResolve,       OperationKind::kDelete};
+            OperationKind::kResolve,       OperationKind::kDelete,      OperationKind::kClaim};
   }
   if (workload == "sql") return {OperationKind::kPut, OperationKind::kReadAll};
   if (workload == "redis") {

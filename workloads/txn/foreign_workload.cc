@@ -14,7 +14,7 @@ constexpr OperationKind kForeignMix[] = {
     OperationKind::kPut,         OperationKind::kPut,           OperationKind::kPut,         OperationKind::kPut,
     OperationKind::kReadReplica, OperationKind::kReadReplica,   OperationKind::kReadReplica, OperationKind::kReadLatest,
     OperationKind::kReadLatest,  OperationKind::kReadCommitted, OperationKind::kAssert,      OperationKind::kCleanUp,
-    OperationKind::kResolve,     OperationKind::kDelete};
+    OperationKind::kResolve,     OperationKind::kDelete,        OperationKind::kClaim};
 constexpr Duration kForeignLockTtl = seconds(1);
 constexpr uint64_t kStalenessMaxMs = 1000;
 
@@ -63,6 +63,7 @@ Status ForeignWorkload::Perform(Step& step) {
     case OperationKind::kCleanUp: return CleanUp(protocol, step);
     case OperationKind::kResolve: return ResolveTwo(protocol, step);
     case OperationKind::kDelete: return DeleteRange(protocol, step);
+    case OperationKind::kClaim: return LockFairly(protocol, step);
     default: ORRERY_UNREACHABLE(OperationKindName(step.operation.kind));
   }
 }
@@ -175,6 +176,45 @@ Status ForeignWorkload::ResolveTwo(ProtocolClient& protocol, Step& step) {
 }
 
 /// The range is used once, because a late copy of the deletion would remove whatever is written there later.
+Status ForeignWorkload::LockFairly(ProtocolClient& protocol, Step& step) {
+  const Bytes key = PrivateKey(step, 0);
+  const Bytes value = MakeValue(step.number(), options().value_bytes);
+  ORRERY_ASSIGN_OR_RETURN(const Timestamp start, protocol.Now());
+  ORRERY_RETURN_IF_ERROR(Fill(protocol, {key}, value));
+  kvrpcpb::PessimisticLockRequest lock;
+  kvrpcpb::Mutation& mutation = *lock.add_mutations();
+  mutation.set_op(kvrpcpb::PessimisticLock);
+  mutation.set_key(key);
+  lock.set_primary_lock(key);
+  lock.set_start_version(start.value());
+  lock.set_for_update_ts(start.value());
+  lock.set_lock_ttl(static_cast<uint64_t>(kForeignLockTtl / milliseconds(1)));
+  lock.set_return_values(true);
+  lock.set_wake_up_mode(kvrpcpb::WakeUpModeForceLock);
+  ORRERY_ASSIGN_OR_RETURN(const auto locked,
+                          protocol.Send<kvrpcpb::PessimisticLockResponse>(StoreMethod::kKvPessimisticLock, key, lock));
+  if (locked.results_size() != 1) return Violation("a fair lock has no result: " + locked.ShortDebugString());
+  const kvrpcpb::PessimisticLockKeyResult& result = locked.results(0);
+  if (!locked.errors().empty() && result.type() == kvrpcpb::LockResultFailed) {
+    const KeyFailure refusal = FailureOf(locked.errors(0));
+    // Nobody else uses the key, so only the safe point can refuse the lock.
+    ORRERY_ASSIGN_OR_RETURN(const Timestamp now, protocol.Now());
+    const bool overtaken = milliseconds(PhysicalMs(now) - PhysicalMs(start)) >= step.client.retention;
+    return overtaken ? refusal.status : Violation("a fair lock was refused: " + locked.ShortDebugString());
+  }
+  if (result.type() != kvrpcpb::LockResultLockedWithConflict || result.locked_with_conflict_ts() <= start.value() ||
+      result.value() != value) {
+    return Violation("a fair lock of " + Printable(key) + " hides the write since " + ToString(start) + ": " +
+                     result.ShortDebugString());
+  }
+  ORRERY_PROBE(step.client.runtime.probes, "workload.foreign.locked_fairly");
+  kvrpcpb::PessimisticRollbackRequest unlock;
+  unlock.add_keys(key);
+  unlock.set_start_version(start.value());
+  unlock.set_for_update_ts(result.locked_with_conflict_ts());
+  return protocol.Send<kvrpcpb::PessimisticRollbackResponse>(StoreMethod::kKvPessimisticRollback, key, unlock).status();
+}
+
 Status ForeignWorkload::DeleteRange(ProtocolClient& protocol, Step& step) {
   const std::vector<Bytes> beside = {PrivateKey(step, 0), PrivateKey(step, 3)};
   const std::vector<Bytes> inside = {PrivateKey(step, 1), PrivateKey(step, 2)};

@@ -14,6 +14,7 @@ namespace orrery {
 ///   Cleanup                  respects a lock's TTL unless forced, and reports a commit
 ///   batched ResolveLock      gives each transaction its own outcome
 ///   KvDeleteRange            removes all versions in the range, and nothing beside it
+///   fair locking             locks a key that was written meanwhile, and reports that conflict and the new value
 class ForeignWorkload final : public LedgerWorkload {
  public:
   static constexpr std::string_view kName = "foreign";
@@ -37,6 +38,7 @@ class ForeignWorkload final : public LedgerWorkload {
   /// Cleanup of a prewritten transaction, without regard for its TTL.
   Status ForceCleanUp(ProtocolClient& protocol, Tracked& tracked);
   Status ResolveTwo(ProtocolClient& protocol, Step& step);
+  Status LockFairly(ProtocolClient& protocol, Step& step);
   Status DeleteRange(ProtocolClient& protocol, Step& step);
 };
 
