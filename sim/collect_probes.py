@@ -10,7 +10,8 @@ import os
 import re
 import sys
 
-FOLDERS = ["runtime", "sim", "storage", "raft", "client", "server", "workloads", "faults", "txn", "pd"]
+FOLDERS = ["runtime", "sim", "storage", "raft", "client", "server", "workloads", "faults", "txn", "pd", "kv", "redis",
+           "embedded"]
 PROBE = re.compile(r'ORRERY_PROBE(?:_IF)?\(\s*[^,"]+?,\s*"([^"]+)"|\bHit\(\s*"([^"]+)"')
 BUGGIFY = re.compile(r'[Bb]uggify\(\s*"([^"]+)"')
 

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "runtime/base/probe.h"
+#include "runtime/runtime.h"
 #include "txn/decide/garbage.h"
 #include "txn/mvcc/reader.h"
 
@@ -112,6 +114,7 @@ Result<Bytes> RemoveSomeGarbage(Leaders& leaders, RegionId region, ByteView from
     break;
   }
   ORRERY_RETURN_IF_ERROR(turn.Apply(rows, deadline));
+  if (!rows.empty()) ORRERY_PROBE(leaders.runtime().probes, "txn.garbage.removed");
   return search.next;
 }
 

@@ -90,6 +90,7 @@ class Leaders final : public LeadershipListener {
   /// kTimeout. Suspends.
   Result<Turn> Begin(RegionId region, std::vector<Bytes> row_keys, Deadline deadline);
 
+  Runtime& runtime() { return runtime_; }
   LockTable& lock_table() { return lock_table_; }
   LockWaits& lock_waits() { return lock_waits_; }
   /// What this store leads. The pointers stay good; the leaderships may end.

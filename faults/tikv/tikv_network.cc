@@ -99,6 +99,7 @@ bool TikvNetwork::SendByGrpc(Endpoint to, const RpcRequestFrame& request) {
     return false;
   }
   ++sent_;
+  ORRERY_PROBE(runtime_.probes, "tikv.request_sent");
   return true;
 }
 

@@ -51,6 +51,7 @@ void PdLeader::OnLeadershipBegins(Leadership& leadership) {
   ORRERY_ASSERT(leadership.region().id == kPdRegion);
   leadership_ = &leadership;
   const PdState& state = state_of_();
+  if (!state.cluster().founding.empty()) ORRERY_PROBE(runtime_.probes, "pd.taken_over");
   coordinator_.emplace(state, runtime_.clock.Now());
   timestamps_.Begin(leadership.term(), state.timestamps_below_ms());
   time_ = {.at = runtime_.clock.Now(), .ms = std::max(GivenMs(state), CalendarMs())};

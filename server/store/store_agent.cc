@@ -271,6 +271,7 @@ void StoreAgent::Obey(const Instruction& instruction) {
     return;
   }
   const Step& step = instruction.step;
+  ORRERY_PROBE(parts_.runtime.probes, "server.agent.instructed");
   ORRERY_LOG(parts_.runtime.log, LogLevel::kInfo, "placement", "{}: {}", ToString(peer->region()), ToString(step));
   if (step.kind == Step::Kind::kSplit) return Split(instruction.region, step.keys);
   if (step.kind != Step::Kind::kTransferLeader) return ChangeMembers(*peer, step);

@@ -243,6 +243,8 @@ Status TxnService::Prewrite(Call& call, const kvrpcpb::PrewriteRequest& request,
   ORRERY_ASSIGN_OR_RETURN(const txn::PrewriteAnswer answer,
                           commands_.Prewrite(call.region(), terms, mutations, call.deadline));
   if (answer.refusals.empty()) ORRERY_PROBE(runtime_.probes, "server.txn.prewritten");
+  if (answer.one_phase_commit != Timestamp()) ORRERY_PROBE(runtime_.probes, "server.txn.one_phase_commit");
+  if (answer.min_commit != Timestamp()) ORRERY_PROBE(runtime_.probes, "server.txn.async_prewrite");
   const Timestamp chosen = std::max(answer.min_commit, answer.one_phase_commit);
   const uint64_t own = std::max({request.min_commit_ts(), request.start_version() + 1, request.for_update_ts() + 1});
   if (chosen.value() > own) given_.AwaitVisible(chosen);  // Somebody's read has pushed it.
