@@ -1,11 +1,11 @@
-# What idle regions cost: docs/results/idle_regions.
+# What idle regions cost: docs/performance.md.
 add_executable(idle_regions EXCLUDE_FROM_ALL idle_regions.cc)
 target_link_libraries(idle_regions PRIVATE orrery_kv orrery_real)
-# What stores compute for SQL servers: docs/results/sql_scan.
+# What stores compute for SQL servers: docs/performance.md.
 add_executable(sql_scan EXCLUDE_FROM_ALL sql_scan.cc)
 target_link_libraries(sql_scan PRIVATE orrery_coprocessor orrery_txn orrery_real ${ORRERY_ROCKSDB_LIBRARY})
 
-# An embedded database against RocksDB alone: docs/results/embedded.
+# An embedded database against RocksDB alone: docs/performance.md.
 add_executable(embedded_ycsb EXCLUDE_FROM_ALL embedded_ycsb.cc)
 target_link_libraries(embedded_ycsb PRIVATE orrery_database fmt::fmt)
 

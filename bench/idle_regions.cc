@@ -74,7 +74,7 @@ class IdleStore {
         RegionWrites::Parts{
             .time = time_, .reads = *raw_reads_, .process = runtime_.process, .probes = runtime_.probes},
         [this](RegionId region) -> const WriteMemory& {
-          return static_cast<const DataMachine&>(store_->Find(region)->machine()).memory();
+          return store_->Find(region)->machine_as<DataMachine>().memory();
         });
     store_.emplace(StoreParts{
         .runtime = runtime_,

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <ctime>
+#include <filesystem>
 #include <fstream>
 #include <memory>
 #include <optional>
@@ -471,6 +472,8 @@ class Simulation {
 
   void WriteHistories() {
     if (options_.history_folder.empty()) return;
+    std::error_code unused;  // A folder that cannot be made shows when its files are written.
+    std::filesystem::create_directories(options_.history_folder, unused);
     for (size_t i = 0; i < workloads_.size(); ++i) {
       const std::string text = workloads_[i]->HistoryText();
       if (text.empty()) continue;
