@@ -41,6 +41,7 @@ void Router::Reject(StoreId store, const std::optional<ErrorDetail>& hint) {
     following_hint_ = true;
     return;
   }
+  if (Target() != store) return;  // Another caller has already moved on from it.
   leader_.reset();
   following_hint_ = false;
   ++next_;

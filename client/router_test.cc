@@ -22,6 +22,14 @@ TEST_CASE("Router: without a leader the known stores are asked in turn") {
   CHECK(router.Target() == StoreId(1));
 }
 
+TEST_CASE("Router: many callers that fail at one store move on by one store") {
+  AddressBook addresses;
+  Router router({StoreId(1), StoreId(2), StoreId(3)}, addresses);
+  for (int caller = 0; caller < 3; ++caller) router.Reject(StoreId(1), std::nullopt);
+  CHECK(router.Target() == StoreId(2));
+  CHECK_FALSE(router.AskedAll());
+}
+
 TEST_CASE("Router: a hint is followed, its address learnt") {
   AddressBook addresses;
   Router router({StoreId(1)}, addresses);
