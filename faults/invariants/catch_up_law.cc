@@ -44,6 +44,8 @@ std::string CatchUpLaw::Look(ClusterSight& sight) {
   bool chunk_taken = false;
   for (const ClusterSight::Store& store : sight.stores) {
     Member& member = members_[store.id];
+    const bool changed = std::exchange(chunks_seen_[store.id], store.chunks) != store.chunks;
+    if (!changed) continue;
     chunk_taken |= store.chunks > member.chunks;
     member.chunks = std::max(member.chunks, store.chunks);
   }

@@ -36,6 +36,7 @@ class CatchUpLaw {
 
   Duration patience_;
   std::map<StoreId, Member> members_;
+  std::map<StoreId, uint64_t> chunks_seen_;  ///< At the last look.
   StoreId leader_;
   uint64_t other_installs_ = 0;
 };

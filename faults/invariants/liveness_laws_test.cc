@@ -190,6 +190,10 @@ TEST_CASE("CatchUpLaw: a member that stands still though its leader hears it is 
     }
     CHECK_FALSE(scene.Store(kThree).behind);
   }
+  SUBCASE("a store that is down was sent a snapshot long ago") {
+    scene.sight.stores.push_back({.id = StoreId(4), .ails = "down", .awake = false, .chunks = 7});
+    CHECK_FALSE(scene.Wait(seconds(6)).empty());
+  }
   SUBCASE("it is sent a snapshot") {
     for (uint64_t chunk = 1; chunk < 10; ++chunk) {
       scene.Store(kThree).chunks = chunk;
