@@ -132,6 +132,35 @@ TEST_CASE("Placement: transactions leave a leader that has come back with an emp
   }
 }
 
+TEST_CASE("Placement: a replica whose fellow members have all left while its store was down goes, too") {
+  Cluster cluster({.stores = 6, .placement = true});
+  REQUIRE(cluster.Initialise().ok());
+  cluster.PutMany(0, 5);
+  REQUIRE(
+      Await(cluster, [](const PdOverview& overview) { return overview.stores.size() == 6 && AllHave(overview, 3); }));
+  const Region before = cluster.Overview().regions.front().region;
+  const StoreId away = before.members.back().life.store;
+  cluster.Crash(away);
+  REQUIRE(cluster.Run([&](KvClient&, AdminClient& admin) {
+    PdClient pd(cluster.world().RuntimeOf(NodeId(kClientNodeBit | 1)), admin.rpc(),
+                {StoreId(1), StoreId(2), StoreId(3)});
+    for (const RegionMember& member : before.members) {
+      REQUIRE(
+          pd.ChangeStore(PdMethod::kDrainStore, member.life.store, Deadline::After(cluster.Now(), seconds(20))).ok());
+    }
+  }));
+  REQUIRE(Await(cluster, [&](const PdOverview& overview) {
+    const auto is_empty = [&](const RegionMember& member) {
+      return ReplicasOn(overview, member.life.store.value()) == 0;
+    };
+    return AllHave(overview, 3) && std::all_of(before.members.begin(), before.members.end(), is_empty);
+  }));
+  cluster.Boot(away);
+  cluster.world().RunFor(seconds(30));
+  CHECK(cluster.Checksum(away, before.id).code() == StatusCode::kNotMember);
+  CHECK(cluster.Get("key3") == "value3");
+}
+
 TEST_CASE("Placement: a region that grows is split, again and again, and nothing is lost") {
   Cluster cluster({.placement = true, .split_bytes = 256 << 10});
   REQUIRE(cluster.Initialise().ok());

@@ -34,6 +34,10 @@ constexpr uint32_t kRefusalsBeforeExit = 15;
 constexpr Duration kPatience = seconds(5);
 /// A region of which nothing changes is reported this often.
 constexpr Duration kIdleReport = seconds(10);
+/// How long a replica goes without a leader or a vote before the placement driver is asked about it, and how many are
+/// asked about in one beat.
+constexpr Duration kOrphanAfter = seconds(5);
+constexpr size_t kOrphanQuestionsMax = 16;
 constexpr size_t kJobsMax = 4;
 /// A member that lacks more entries is not ready to vote.
 constexpr uint64_t kNearEntries = 64;
@@ -51,6 +55,16 @@ bool HasReclaimed(const Peer* peer, const StoreLife& store) {
     return member.life.store == store.store && member.life != store;
   };
   return std::none_of(peer->region().members.begin(), peer->region().members.end(), is_earlier);
+}
+
+/// Whether `known`, which some replica has applied, shows that `peer` has left. Ids of peers are never used again.
+bool ShowsRemoval(const Region& known, const Peer& peer) {
+  const auto names_peer = [&](const Region& region) {
+    const auto is_peer = [&](const RegionMember& member) { return member.peer == peer.id(); };
+    return std::any_of(region.members.begin(), region.members.end(), is_peer);
+  };
+  return known.id == peer.region_id() && known.epoch.conf_version > peer.region().epoch.conf_version &&
+         !known.members.empty() && names_peer(peer.region()) && !names_peer(known);
 }
 
 }  // namespace
@@ -76,6 +90,7 @@ void StoreAgent::Run() {
     busy_ = false;
     ReportStore();
     ReportRegions();
+    RemoveOrphans();
     parts_.runtime.scheduler.SleepFor(std::min(beat_, busy_ ? kBusyBeat : kBeat));
     beat_ = std::min(kBeat, beat_ * 3 / 2);
   }
@@ -261,6 +276,39 @@ void StoreAgent::ReportRegions() {
     busy_ = true;
     reported_.erase(region);  // What came of it is reported with the next beat.
     Obey(**instruction);
+  }
+}
+
+/// A replica that was removed while this store was away learns of it from the members that it knows. If they have all
+/// left since, only the placement driver can tell, and until then the replica keeps other regions off its keys.
+/// Suspends.
+void StoreAgent::RemoveOrphans() {
+  const Instant now = parts_.runtime.clock.Now();
+  std::map<RegionId, Instant> unattached;
+  std::vector<RegionId> due;
+  for (const auto& [region, peer] : parts_.store.peers()) {
+    if (region == kPdRegion || !peer->initialised()) continue;
+    if (peer->raft().leader().valid() && !peer->conf().IsLearner(peer->id())) continue;
+    const auto known = unattached_.find(region);
+    const bool asks = known != unattached_.end() && known->second <= now && due.size() < kOrphanQuestionsMax;
+    if (asks) due.push_back(region);
+    unattached[region] = asks || known == unattached_.end() ? now + kOrphanAfter : known->second;
+  }
+  unattached_ = std::move(unattached);
+  const Deadline deadline = Deadline::After(now, kBeat);
+  for (const RegionId region : due) {
+    Peer* peer = parts_.store.Find(region);
+    if (peer == nullptr) continue;
+    const Bytes request = Encode(RegionsRequest{.begin = peer->region().begin, .end = peer->region().end});
+    const Result<Bytes> answer = parts_.pd.Ask(KvMethod::kRegions, request, deadline);
+    const Result<RegionsResponse> known = answer.ok() ? Decode<RegionsResponse>(*answer) : answer.status();
+    if (!known.ok()) return;
+    peer = parts_.store.Find(region);
+    if (peer == nullptr || !peer->initialised()) continue;
+    const auto shows_removal = [&](const KnownRegion& each) { return ShowsRemoval(each.region, *peer); };
+    if (std::none_of(known->regions.begin(), known->regions.end(), shows_removal)) continue;
+    ORRERY_PROBE(parts_.runtime.probes, "server.agent.orphan_removed");
+    peer->OnRemovedNotice();
   }
 }
 

@@ -52,6 +52,7 @@ class StoreAgent {
   void ReclaimDriver(const StoreOrders& orders);
   Result<bool> AskForDriver();
   void ReportRegions();
+  void RemoveOrphans();
   bool IsDue(const Peer& peer);
   RegionReport ReportOf(const Peer& peer) const;
   void SplitIfLarge(const RegionReport& report);
@@ -64,6 +65,8 @@ class StoreAgent {
   Parts parts_;
   Term pd_term_;  ///< Of who has heard the last report of this store.
   std::map<RegionId, LastReport> reported_;
+  /// Replicas here that have no leader or no vote, and when to look next whether they are still members.
+  std::map<RegionId, Instant> unattached_;
   std::set<RegionId> at_work_;  ///< What the jobs are about: one for a region at a time.
   /// Estimates of sizes in bytes that were too high, of regions that are smaller than what is split.
   std::map<RegionId, uint64_t> overestimated_;
