@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "api/kv_api.h"
+#include "pd/operator.h"
 #include "raft/region/peer_id.h"
 #include "raft/region/region_keys.h"
 #include "runtime/address_book.h"
