@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "api/keys.h"
+
 namespace orrery {
 namespace {
 

@@ -1,4 +1,5 @@
 #include "faults/invariants/log_durability.h"
+#include "sim/disk/sim_file.h"
 
 #include <doctest/doctest.h>
 
