@@ -35,8 +35,8 @@ struct Runtime;
 /// | CompareAndSwap, PutTogether        | BatchPut, BatchDelete, DeleteRange: after an error, some keys may |
 /// |                                    | be changed and others not                                         |
 ///
-/// Values may have a time to live, in whole seconds. It is never shorter than asked for, and once somebody has found a
-/// value expired, nobody finds it again.
+/// Values may have a time to live, in whole seconds. It counts from the newest time of the placement driver that the
+/// region's leader knows. Once somebody has found a value expired, nobody finds it again.
 ///
 /// Errors every call may return: kInvalidArgument and kTooLarge (nothing was sent), kTimeout (the deadline
 /// passed; certainly no effect), kUnknownOutcome (writes only: the deadline passed after an attempt had reached a

@@ -184,6 +184,7 @@ class StoreNode final : public Node {
     }
     RpcServerOptions options;
     options.deferred_requests_max = config_.options.requests_max;
+    options.parked_requests = [this] { return transactional_->lock_waits().size(); };
     rpc_.emplace(*rpc_transport_, options);
     regions_->RegisterAt(*rpc_);
     raw_service_->RegisterAt(*rpc_);

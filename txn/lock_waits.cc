@@ -7,6 +7,7 @@ namespace orrery::txn {
 LockWaits::Place::Place(LockWaits& waits, Refusal::Wait wait)
     : waits_(waits), wait_(std::move(wait)), number_(++waits.numbers_) {
   waits_.keys_[wait_.row_key].emplace(Order(wait_.waiter, number_), this);
+  ++waits_.size_;
 }
 
 LockWaits::Place::~Place() {
@@ -14,6 +15,7 @@ LockWaits::Place::~Place() {
   ORRERY_ASSERT(key != waits_.keys_.end());
   key->second.erase(Order(wait_.waiter, number_));
   if (key->second.empty()) waits_.keys_.erase(key);
+  --waits_.size_;
 }
 
 bool LockWaits::Place::Await(Deadline deadline) {

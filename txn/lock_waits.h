@@ -42,12 +42,14 @@ class LockWaits {
   void OnUnlocked(ByteView row_key);
 
   std::vector<Refusal::Wait> All() const;
+  size_t size() const { return size_; }
 
  private:
   using Order = std::pair<Timestamp, uint64_t>;  ///< The waiter's start, and a number.
 
   std::map<Bytes, std::map<Order, Place*>, std::less<>> keys_;
   uint64_t numbers_ = 0;
+  size_t size_ = 0;
 };
 
 }  // namespace orrery::txn

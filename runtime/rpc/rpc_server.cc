@@ -163,7 +163,8 @@ Status RpcServer::Admit(const Service* service, Endpoint from) const {
   if (stopped_) return Status(StatusCode::kUnavailable, "the server is stopping");
   if (service == nullptr) return Status(StatusCode::kVersionMismatch, "no such rpc method");
   const bool deferred = service->deferred != nullptr;
-  if (deferred ? link_->deferred >= options_.deferred_requests_max : group_.full()) {
+  const size_t parked = options_.parked_requests ? options_.parked_requests() : 0;
+  if (deferred ? link_->deferred >= options_.deferred_requests_max + parked : group_.full()) {
     ORRERY_PROBE(environment.probes, "rpc.server.too_many_requests");
     return Status(StatusCode::kBusy, std::string("too many requests under way for ") + service->name);
   }

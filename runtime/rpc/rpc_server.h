@@ -22,6 +22,9 @@ struct RpcServerOptions {
   size_t deferred_requests_max = 100000;
   /// More answer bytes than this queued for a caller: its new requests get kBusy.
   size_t queued_bytes_max = size_t{64} << 20;
+  /// How many requests wait for a later request, and are bounded by their service. They do not count against
+  /// `deferred_requests_max`, or they could keep out what they wait for. Does not suspend. May be empty.
+  std::function<size_t()> parked_requests = nullptr;
 };
 
 /// Never reset.

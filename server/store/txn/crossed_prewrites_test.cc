@@ -19,6 +19,22 @@ std::unique_ptr<Transaction> BeginCrossed(const TransactionScene& scene, const B
   return txn;
 }
 
+TEST_CASE("Lock waits: a request that waits for a lock does not keep the holder's commit out") {
+  Cluster cluster({.placement = true, .tune = [](StoreOptions& options) { options.requests_max = 1; }});
+  TellWith(cluster, [&](const TransactionScene& scene) {
+    scene.runtime.scheduler.SleepFor(seconds(10));
+    const Deadline deadline = scene.In(seconds(30));
+    const auto holder = scene.transactions.Begin({.pessimistic = true}, deadline).value();
+    const auto waiter = scene.transactions.Begin({.pessimistic = true}, deadline).value();
+    REQUIRE(holder->Put("key", "first", deadline).ok());
+    Task waiting = scene.runtime.domain.Spawn("waiter", [&] { CHECK(waiter->Put("key", "second", deadline).ok()); });
+    scene.runtime.scheduler.SleepFor(milliseconds(50));
+    CHECK(holder->Commit(scene.In(milliseconds(300))).ok());
+    waiting.Join();
+    CHECK(waiter->Commit(deadline).ok());
+  });
+}
+
 TEST_CASE("Crossed prewrites: of two optimistic transactions that block each other, the older gives way") {
   for (const bool async_commit : {false, true}) {
     Cluster cluster({.placement = true});
