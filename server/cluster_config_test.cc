@@ -57,7 +57,7 @@ TEST_CASE("Cluster configuration: a good file is read as written") {
 }
 
 TEST_CASE("Cluster configuration: when silent stores are given up") {
-  const std::string good = kGood;
+  const std::string good = "cluster_id = 7\n[[store]]\nid = 1\naddress = \"a:1\"\nroles = [\"store\", \"pd\"]\n";
   const std::string timings = good + "[placement]\nsilent_after_ms = 6000\ndown_after_ms = ";
   const Result<ClusterConfig> config = ParseClusterConfig(timings + "9000\n", "cluster.toml");
   REQUIRE_MESSAGE(config.ok(), config.status().ToString());

@@ -112,7 +112,9 @@ Cluster::Cluster(const Options& options) : options_(options) {
 }
 
 Cluster::~Cluster() {
-  for (const std::string& violation : watch_->violations()) ORRERY_UNREACHABLE(violation);
+  const std::vector<std::string> violations = watch_->violations();
+  ORRERY_ASSERT_THAT(violations.empty() != expects_violation_,
+                     violations.empty() ? "no invariant was broken" : violations[0]);
 }
 
 StoreConfig Cluster::ConfigOf(StoreId store) const {

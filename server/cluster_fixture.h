@@ -72,8 +72,9 @@ class Cluster {
 
   Cluster() : Cluster(Options()) {}
   explicit Cluster(const Options& options);
-  /// Ends the program if an invariant was broken.
+  /// Ends the program if an invariant was broken, unless the story has said that it breaks one.
   ~Cluster();
+  void ExpectViolation() { expects_violation_ = true; }
 
   /// What a client did: runs as a fiber of the client node until it returns. False if it did not within `limit`.
   using Story = std::function<void(KvClient&, AdminClient&)>;
@@ -119,6 +120,7 @@ class Cluster {
   StoreConfig ConfigOf(StoreId store) const;
 
   Options options_;
+  bool expects_violation_ = false;
   std::set<StoreId> existing_;
   std::unique_ptr<ReplicaWatch> watch_;
   std::unique_ptr<sim::World> world_;

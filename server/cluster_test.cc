@@ -328,6 +328,7 @@ TEST_CASE("Cluster: of stores put back from copies of different age, the one tha
     Cluster cluster;
     REQUIRE(cluster.Initialise().ok());
     REQUIRE(cluster.Put("a", "1").ok());
+    cluster.ExpectViolation();  // The copies have forgotten what was durable.
     std::map<StoreId, std::unique_ptr<sim::SimDisk>> copies;
     for (const StoreId store : {k1, k2}) {
       cluster.Crash(store);

@@ -71,6 +71,8 @@ inline constexpr std::string_view kConfigRootKeys[] = {"cluster_id",
                                                        "redis.password_file",
                                                        "placement.replicas",
                                                        "placement.split_bytes",
-                                                       "placement.versions_kept_ms"};
+                                                       "placement.versions_kept_ms",
+                                                       "placement.silent_after_ms",
+                                                       "placement.down_after_ms"};
 
 }  // namespace orrery
