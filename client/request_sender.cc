@@ -19,6 +19,11 @@ bool IsFinal(StatusCode code) {
   return !IsRetryable(code) && code != StatusCode::kUnknownOutcome;
 }
 
+std::string_view NameOf(RpcMethod method) {
+  const MethodInfo* info = FindMethod(method.number());
+  return info == nullptr ? "an unknown method" : info->name;
+}
+
 std::optional<ErrorDetail> DetailOf(ByteView payload) {
   if (payload.empty()) return std::nullopt;
   Result<ErrorDetail> detail = Decode<ErrorDetail>(payload);
@@ -132,8 +137,8 @@ std::optional<RequestSender::Failure> RequestSender::Call(Router& router, StoreI
     outcome.payload = std::move(reply.payload);
     return std::nullopt;
   }
-  ORRERY_LOG(runtime_.log, LogLevel::kDebug, "client", "{} to store {}: {}", KvMethodName(request.method.number()),
-             store.value(), outcome.status.ToString());
+  ORRERY_LOG(runtime_.log, LogLevel::kDebug, "client", "{} to store {}: {}", NameOf(request.method), store.value(),
+             outcome.status.ToString());
   ++outcome.failures;
   if (!reply.status.ok()) ++outcome.rpc_failures;
   if (code == StatusCode::kUnknownOutcome) outcome.maybe_applied = true;
