@@ -35,3 +35,7 @@ if(NOT ORRERY_ASAN AND NOT ORRERY_TSAN)
     SOURCES wal_sync_race_test.cc
     LIBRARIES orrery_storage orrery_real ${CMAKE_DL_LIBS})
 endif()
+
+orrery_test(orrery_write_stall_test
+  SOURCES write_stall_test.cc
+  LIBRARIES orrery_sim_rocks_hooks orrery_storage orrery_sim)

@@ -176,12 +176,19 @@ Status RocksCore::ApplyDurably(const WriteBatch& batch) {
 
 Status RocksCore::FlushFamily(ColumnFamily family) {
   rocksdb::Status status;
-  InJob(Lane::kBackground, [&] {
-    rocksdb::FlushOptions flush;
-    flush.wait = false;  // The job must not sleep: in the simulator nobody else would run meanwhile.
-    flush.allow_write_stall = true;
-    status = db->Flush(flush, Handle(family));
-  });
+  for (;;) {
+    InJob(Lane::kBackground, [&] {
+      rocksdb::FlushOptions flush;
+      flush.wait = false;  // The job must not sleep: in the simulator nobody else would run meanwhile.
+      flush.allow_write_stall = true;
+      status = db->Flush(flush, Handle(family));
+    });
+    if (!status.IsTryAgain()) break;
+    // Writes are stalled until background jobs have caught up.
+    ORRERY_PROBE(runtime.probes, "storage.engine.flush_stalled");
+    ORRERY_RETURN_IF_ERROR(CheckJobs("flush"));
+    runtime.scheduler.SleepFor(kRetryPause);
+  }
   ORRERY_RETURN_IF_ERROR(WriteStatus(FromRocks(status), "flush"));
   for (;;) {
     uint64_t waiting = 0;
