@@ -18,11 +18,13 @@ size_t SessionWindowOf(Runtime& runtime) {
   return kWindows[draw.Below(std::size(kWindows))];
 }
 
-ClientOptions OptionsFor(std::vector<StoreId> stores, Duration attempt_timeout, size_t session_window) {
+ClientOptions OptionsFor(std::vector<StoreId> stores, Duration attempt_timeout, size_t session_window,
+                         Duration attempt_timeout_max = {}) {
   ClientOptions options;
   options.stores = std::move(stores);
   options.attempt_timeout = attempt_timeout;
   options.session_window = session_window;
+  options.attempt_timeout_max = attempt_timeout_max;
   return options;
 }
 
@@ -38,7 +40,7 @@ RpcEnvironment EnvironmentOver(Network* network, Runtime& runtime) {
 }  // namespace
 
 ClientHost::ClientHost(Runtime& runtime, const std::vector<StoreId>& stores, Duration attempt_timeout,
-                       TikvNetwork::AddressesOf tikv_doors)
+                       TikvNetwork::AddressesOf tikv_doors, Duration attempt_timeout_max)
     : runtime_(runtime),
       tikv_(tikv_doors == nullptr ? nullptr : std::make_unique<TikvNetwork>(runtime, std::move(tikv_doors))),
       transport_(EnvironmentOver(tikv_.get(), runtime)),
@@ -46,7 +48,8 @@ ClientHost::ClientHost(Runtime& runtime, const std::vector<StoreId>& stores, Dur
       kv_(runtime, rpc_, OptionsFor(stores, attempt_timeout, SessionWindowOf(runtime))),
       admin_(runtime, rpc_, kv_),
       pd_(runtime, rpc_, stores),
-      transactions_(runtime, rpc_, pd_, OptionsFor(stores, attempt_timeout, SessionWindowOf(runtime))),
+      transactions_(runtime, rpc_, pd_,
+                    OptionsFor(stores, attempt_timeout, SessionWindowOf(runtime), attempt_timeout_max)),
       tasks_(runtime.domain, "harness", kTasksMax) {}
 
 void ClientHost::Spawn(FiberName name, std::function<void(ClientHost&)> body) {

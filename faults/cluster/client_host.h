@@ -21,8 +21,9 @@ class ClientHost final : public Node {
  public:
   /// `attempt_timeout`: how long a store is given to answer before the next is asked.
   /// `tikv_doors`: it speaks TiKV's protocol there; null: our own.
+  /// `attempt_timeout_max`: as in ClientOptions, for transactions.
   ClientHost(Runtime& runtime, const std::vector<StoreId>& stores, Duration attempt_timeout,
-             TikvNetwork::AddressesOf tikv_doors = nullptr);
+             TikvNetwork::AddressesOf tikv_doors = nullptr, Duration attempt_timeout_max = {});
 
   /// Runs `body` in a fiber. Call it inside a turn of this node (World::RunInNode) or from one of its fibers.
   void Spawn(FiberName name, std::function<void(ClientHost&)> body);

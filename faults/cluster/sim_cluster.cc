@@ -82,7 +82,8 @@ SimCluster::SimCluster(sim::World& world, const ClusterShape& shape)
                   [this, founders, i](Runtime& runtime) {
                     TikvNetwork::AddressesOf doors;
                     if (shape_.tikv_clients) doors = [this](NodeId store) { return TikvAddressesOf(world_, store); };
-                    auto host = std::make_unique<ClientHost>(runtime, founders, AttemptTimeoutOf(runtime), doors);
+                    auto host = std::make_unique<ClientHost>(runtime, founders, AttemptTimeoutOf(runtime), doors,
+                                                             shape_.large_requests ? kOperatorAttempt : Duration());
                     clients_[i] = host.get();
                     return host;
                   },

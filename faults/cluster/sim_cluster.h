@@ -33,6 +33,8 @@ struct ClusterShape {
   bool placement = false;
   /// Every store serves Redis' clients.
   bool redis = false;
+  /// Some requests take longer than an impatient client waits at first, so the attempts of transactions grow.
+  bool large_requests = false;
   /// Clients speak TiKV's protocol, to the doors that stores and the placement driver have for it.
   bool tikv_clients = false;
   PlacementShape driver = {};

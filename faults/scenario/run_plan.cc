@@ -6,6 +6,7 @@
 #include "faults/run/simulation.h"
 #include "faults/scenario/knobs.h"
 #include "workloads/redis/redis_workload.h"
+#include "workloads/txn/bulk_workload.h"
 
 namespace orrery::faults {
 namespace {
@@ -57,9 +58,14 @@ void DrawLastingFaults(Random random, std::vector<FaultPlan>& faults) {
   }
 }
 
-bool NeedsRedis(const std::vector<WorkloadPlan>& workloads) {
-  return std::any_of(workloads.begin(), workloads.end(),
-                     [](const WorkloadPlan& workload) { return workload.name == RedisWorkload::kName; });
+bool HasWorkload(const RunPlan& plan, std::string_view name) {
+  return std::any_of(plan.workloads.begin(), plan.workloads.end(),
+                     [name](const WorkloadPlan& workload) { return workload.name == name; });
+}
+
+void FitShapeToWorkloads(RunPlan& plan) {
+  plan.shape.redis = HasWorkload(plan, RedisWorkload::kName);
+  plan.shape.large_requests = HasWorkload(plan, BulkWorkload::kName);
 }
 
 /// Every subset of the dimensions comes as often as any other.
@@ -127,7 +133,7 @@ RunPlan DrawPlan(const Scenario& scenario, const sim::ChoiceOptions& choices) {
   plan.shape.driver = DrawPlacement(random.Split(own).Split("placement"), scenario);
   plan.shape.placement = scenario.placement;
   plan.shape.tikv_clients = scenario.tikv_clients && HasDimension(dimensions, scenario.tikv_dimension);
-  plan.shape.redis = NeedsRedis(plan.workloads);
+  FitShapeToWorkloads(plan);
   plan.shape.clients_together =
       scenario.random_knobs && random.Split(own).Split("clients together").Chance(kTogetherShare);
   plan.shape.lying_fsync = scenario.lying_fsync;
@@ -159,7 +165,7 @@ RunPlan PlanOf(const Capsule& capsule, const sim::ChoiceOptions& choices, std::s
   plan.shape.placement = capsule.cluster.placement;
   plan.shape.tikv_clients = capsule.cluster.tikv_clients;
   plan.shape.driver = capsule.cluster.driver;
-  plan.shape.redis = NeedsRedis(plan.workloads);
+  FitShapeToWorkloads(plan);
   plan.shape.clients_together = capsule.cluster.clients_together;
   plan.shape.lying_fsync = capsule.cluster.lying_fsync;
   plan.shape.slow_founder = capsule.cluster.slow_founder;
