@@ -124,6 +124,9 @@ TEST_CASE("Placement: transactions leave a leader that has come back with an emp
       if (other != lost) cluster.world().Partition({NodeId(lost)}, {NodeId(other)});
     }
     cluster.world().RunFor(seconds(1));
+    // A broken connection alone would make the client move on.
+    for (int tries = 0; tries < 3 && !cluster.StatusOf(StoreId(lost)).ok(); ++tries) continue;
+    REQUIRE(cluster.StatusOf(StoreId(lost)).ok());
     REQUIRE(cluster.Run(write));
     cluster.Run([&](KvClient&, AdminClient&) {
       client.reset();

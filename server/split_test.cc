@@ -1,6 +1,8 @@
 #include <doctest/doctest.h>
 
 #include "api/keys.h"
+#include "runtime/fiber/scheduler.h"
+#include "runtime/runtime.h"
 #include "server/cluster_fixture.h"
 
 // Stories about regions that split.
@@ -153,6 +155,35 @@ TEST_CASE("Split: a store that skipped it by a snapshot still makes a majority o
   CHECK(cluster.Get(Key(5)) == "value1005");
   CHECK(cluster.AwaitEqual({StoreId(2), StoreId(3)}, RegionId(10)));
   CHECK(cluster.ProbeCount("region.peer.created") == 1);
+}
+
+TEST_CASE("Split: a replica without data that was removed while its store was down asks whoever talks to the store") {
+  const StoreId fourth(4);
+  Cluster cluster({.stores = 4});
+  REQUIRE(cluster.Initialise().ok());
+  REQUIRE(cluster.Change({fourth}, {}).ok());
+  REQUIRE(SplitAt(cluster, "m", 10).ok());  // The child keeps its replica there.
+  cluster.world().RunFor(seconds(2));
+  REQUIRE(cluster.Change({}, {fourth}).ok());
+  cluster.world().RunFor(seconds(2));
+
+  const uint64_t wanted = cluster.ProbeCount("region.snapshot.wanted");
+  const auto add_again = [&](KvClient&, AdminClient& admin) {
+    CHECK_FALSE(admin.ChangeMembers({cluster.AsMember(fourth)}, {}, Deadline::After(cluster.Now(), seconds(2))).ok());
+  };
+  const auto crash_before_snapshot = [&](KvClient&, AdminClient&) {
+    Scheduler& scheduler = cluster.world().RuntimeOf(NodeId(kClientNodeBit | 1)).scheduler;
+    while (cluster.ProbeCount("region.snapshot.wanted") == wanted) scheduler.SleepFor(microseconds(100));
+    cluster.world().Schedule(cluster.world().Now(), "crash", [&] { cluster.Crash(fourth); });
+  };
+  REQUIRE(cluster.RunAll({add_again, crash_before_snapshot}));
+  REQUIRE(cluster.Change({}, {fourth}).ok());
+  cluster.world().RunFor(seconds(20));
+
+  cluster.Boot(fourth);
+  cluster.world().RunFor(seconds(20));
+  CHECK(cluster.ProbeCount("region.member.asks_after_restart") > 0);
+  CHECK(cluster.Checksum(fourth).code() == StatusCode::kNotMember);
 }
 
 TEST_CASE("Split: keys and ids that do not fit are refused, naming them") {
