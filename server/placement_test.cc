@@ -107,22 +107,23 @@ TEST_CASE("Placement: transactions leave a leader that has come back with an emp
     const auto write = [&](KvClient&, AdminClient& admin) {
       const std::vector<StoreId> stores = {StoreId(1), StoreId(2), StoreId(3)};
       Runtime& runtime = cluster.world().RuntimeOf(NodeId(kClientNodeBit | 1));
+      // The new store gets no replica until the old one has been silent for 5 s.
+      const Duration patience = client ? seconds(2) : seconds(20);
       if (!client)
         client.emplace(runtime, admin.rpc(), pd.emplace(runtime, admin.rpc(), stores), ClientOptions{.stores = stores});
-      const Deadline deadline = Deadline::After(cluster.Now(), seconds(20));
+      const Deadline deadline = Deadline::After(cluster.Now(), patience);
       const auto transaction = client->Begin({}, deadline);
       REQUIRE(transaction.ok());
+      REQUIRE((*transaction)->Get("key", deadline).status().ToString() == "OK");
       REQUIRE((*transaction)->Put("key", "value", deadline).ok());
       CHECK((*transaction)->Commit(deadline).status().ToString() == "OK");
       CHECK(client->Settle(deadline));
     };
+    cluster.world().RunFor(seconds(10));  // Leaders are balanced first.
     REQUIRE(cluster.Run(write));
     cluster.Crash(StoreId(lost));
     cluster.WipeDisk(StoreId(lost));
     cluster.Boot(StoreId(lost));
-    for (const uint64_t other : {1, 2, 3}) {  // So that it gets no replica meanwhile.
-      if (other != lost) cluster.world().Partition({NodeId(lost)}, {NodeId(other)});
-    }
     cluster.world().RunFor(seconds(1));
     // A broken connection alone would make the client move on.
     for (int tries = 0; tries < 3 && !cluster.StatusOf(StoreId(lost)).ok(); ++tries) continue;
