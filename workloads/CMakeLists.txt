@@ -1,10 +1,10 @@
 # Laws and checkers. Each folder is its own library.
 add_subdirectory(check)
+include(redis/sources.cmake)
 
 orrery_library(orrery_workloads
   SOURCES batch_workload.cc cluster_time.cc counter_workload.cc expiries.cc judge.cc operation.cc range_deletions.cc recorder.cc
-          recording_workload.cc redis/board_law.cc redis/lock_law.cc redis/queue_law.cc redis/redis_model.cc
-          redis/redis_visit.cc redis/redis_workload.cc redis/several_keys.cc redis/shelf_law.cc
+          recording_workload.cc ${redis_workload_sources}
           register_workload.cc set_workload.cc timestamp_workload.cc txn/bank_workload.cc
           txn/claim_workload.cc txn/index_workload.cc txn/isolation_workload.cc txn/on_call_workload.cc txn/package_row.cc
           txn/reread_workload.cc txn/sql_query.cc txn/sql_workload.cc txn/table_row.cc
@@ -14,6 +14,6 @@ orrery_library(orrery_workloads
           txn/protocol_client.cc txn/protocol_reads.cc txn/protocol_writes.cc txn/version_ledger.cc
   LIBRARIES orrery_client orrery_check orrery_sql_proto)
 orrery_test(orrery_workloads_test
-  SOURCES redis/laws_test.cc timestamp_workload_test.cc txn/package_row_test.cc values_test.cc
+  SOURCES ${redis_workload_tests} timestamp_workload_test.cc txn/package_row_test.cc values_test.cc
           txn/abort_audit_test.cc txn/version_ledger_test.cc vanishing_values_test.cc
   LIBRARIES orrery_workloads)
