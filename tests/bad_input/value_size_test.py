@@ -58,8 +58,9 @@ class LargestValues(Cluster):
         watcher.start()
         try:
             with concurrent.futures.ThreadPoolExecutor(AT_ONCE) as pool:
-                puts = [pool.submit(run, "kv", "put", "-c", self.config, f"k{i}", "--file", largest, "--timeout", 100, timeout=150)
-                        for i in range(AT_ONCE)]
+                # Forty processes on the stores' own machine would leave each of these a twentieth of a core.
+                puts = [pool.submit(run, "-n", 19, harness.ORRERY, "kv", "put", "-c", self.config, f"k{i}", "--file", largest,
+                                    "--timeout", 100, timeout=150, program="nice") for i in range(AT_ONCE)]
                 longest = 0
                 while not all(put.done() for put in puts):
                     begun = time.monotonic()
