@@ -68,11 +68,13 @@ void Raft::AppendCanonicalLeader(Encoder& e, Rename rename) const {
     e.Varint(p->acked_round).Varint(p->told_commit.value()).Varint(p->inflights.size());
     for (const Inflights::Sent& sent : p->inflights) e.Varint(sent.last.value()).Varint(sent.bytes);
   }
-  std::vector<std::pair<PeerId, bool>> votes;
-  for (const Ballot& ballot : votes_) votes.emplace_back(rename(ballot.peer), ballot.granted);
-  std::sort(votes.begin(), votes.end());
-  e.Varint(votes.size());
-  for (const auto& [peer, granted] : votes) e.Varint(peer.value()).Fixed8(granted);
+  for (const std::vector<Ballot>* ballots : {&votes_, &pre_votes_}) {
+    std::vector<std::pair<PeerId, bool>> votes;
+    for (const Ballot& ballot : *ballots) votes.emplace_back(rename(ballot.peer), ballot.granted);
+    std::sort(votes.begin(), votes.end());
+    e.Varint(votes.size());
+    for (const auto& [peer, granted] : votes) e.Varint(peer.value()).Fixed8(granted);
+  }
   e.Varint(heartbeat_round_).Varint(quorum_round_).Varint(uncommitted_bytes_).Varint(term_start_.value());
   e.Varint(pending_conf_index_.value()).Varint(reads_.size());
   for (const PendingRead& read : reads_) {

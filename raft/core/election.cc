@@ -26,9 +26,10 @@ void Raft::TickElection() {
   if (vote_hold_ticks_ > 0) return;  // Not even for itself.
   if (election_elapsed_ < options_->election_ticks) return;
   // Voters whose disks are slow answer late: an election that is given up for the next one makes their votes worthless.
-  const uint32_t doublings = role_ == Role::kCandidate ? std::min(undecided_elections_, kDoublingsMax) : 0;
+  const bool electing = role_ == Role::kCandidate && pre_votes_.empty();
+  const uint32_t doublings = electing ? std::min(undecided_elections_, kDoublingsMax) : 0;
   if (election_elapsed_ < ElectionTimeoutTicks(options_->election_ticks, seed_, term_) << doublings) return;
-  if (role_ == Role::kCandidate) ++undecided_elections_;
+  if (electing) ++undecided_elections_;
   election_elapsed_ = 0;
   StartCampaign(options_->pre_vote ? CampaignKind::kPreVote : CampaignKind::kElection).IgnoreError();  // Tried again.
 }
@@ -49,15 +50,17 @@ Status Raft::StartCampaign(CampaignKind kind) {
     return Status(StatusCode::kUnavailable, "a committed configuration change is not applied");
   }
   ORRERY_RETURN_IF_ERROR(failure_);
-  votes_.clear();
+  pre_votes_.clear();
   election_elapsed_ = 0;
   if (kind == CampaignKind::kPreVote) {
-    role_ = Role::kPreCandidate;
+    // A candidate stays one until it enters the next term: a vote that waited for a slow disk still elects it.
+    if (role_ != Role::kCandidate) role_ = Role::kPreCandidate;
     leader_ = PeerId();
     RequestVotes(kind, term_.Next());
     ORRERY_RETURN_IF_ERROR(failure_);
-    RecordVote(id_, true);
+    RecordVote(pre_votes_, id_, true);
   } else {
+    votes_.clear();
     EnterTerm(term_.Next());
     role_ = Role::kCandidate;
     vote_ = id_;  // Counted once it is durable: OnTermDurable.
@@ -135,48 +138,48 @@ void Raft::HandleVoteRequest(const Message& message, const VoteRequest& request)
 }
 
 void Raft::HandleVoteResponse(const Message& message, const VoteResponse& response) {
-  const bool answers_pre_vote =
-      response.pre_vote && role_ == Role::kPreCandidate && response.campaign_term == term_.Next();
+  const bool answers_pre_vote = response.pre_vote && !pre_votes_.empty() && response.campaign_term == term_.Next();
   const bool answers_vote = !response.pre_vote && role_ == Role::kCandidate && response.campaign_term == term_;
   if (!answers_pre_vote && !answers_vote) return;
   // A voter that knows less may have granted it to a log that lacks what it has committed.
   const bool agrees = !HasCommittedOther(response.commit.index, response.commit.term);
-  if (failure_.ok()) RecordVote(message.from, response.granted && agrees);
+  if (failure_.ok()) RecordVote(answers_vote ? votes_ : pre_votes_, message.from, response.granted && agrees);
 }
 
 /// Requires: a campaign is under way.
-void Raft::RecordVote(PeerId peer, bool granted) {
-  for (const Ballot& ballot : votes_) {
-    if (ballot.peer == peer) return;  // A duplicate.
-  }
-  votes_.push_back(Ballot{peer, granted});
-  const auto at = std::lower_bound(votes_.begin(), votes_.end() - 1, peer,
+void Raft::RecordVote(std::vector<Ballot>& ballots, PeerId peer, bool granted) {
+  const auto at = std::lower_bound(ballots.begin(), ballots.end(), peer,
                                    [](const Ballot& ballot, PeerId wanted) { return ballot.peer < wanted; });
-  std::rotate(at, votes_.end() - 1, votes_.end());
+  if (at != ballots.end() && at->peer == peer) return;  // A duplicate.
+  ballots.insert(at, Ballot{peer, granted});
   DecideElection();
 }
 
 void Raft::DecideElection() {
-  const VoteOutcome outcome = CountVotes(*conf_, [this](PeerId peer) {
-    for (const Ballot& ballot : votes_) {
-      if (ballot.peer == peer) return ballot.granted ? Vote::kGranted : Vote::kRefused;
-    }
-    return Vote::kMissing;
-  });
-  if (outcome == VoteOutcome::kPending) return;
+  const auto count = [this](const std::vector<Ballot>& ballots) {
+    return CountVotes(*conf_, [&ballots](PeerId peer) {
+      for (const Ballot& ballot : ballots) {
+        if (ballot.peer == peer) return ballot.granted ? Vote::kGranted : Vote::kRefused;
+      }
+      return Vote::kMissing;
+    });
+  };
+  if (count(votes_) == VoteOutcome::kWon) {
+    if (!pre_votes_.empty()) ORRERY_PROBE_IF(options_->probes, "raft.election.won_by_late_vote");
+    return BecomeLeader();
+  }
+  const VoteOutcome outcome = count(pre_votes_.empty() ? votes_ : pre_votes_);
   if (outcome == VoteOutcome::kLost) {
     ORRERY_PROBE_IF(options_->probes, "raft.election.lost");
     BecomeFollower(term_, PeerId());
-  } else if (role_ == Role::kPreCandidate) {
+  } else if (outcome == VoteOutcome::kWon) {
     if (!StartCampaign(CampaignKind::kElection).ok()) BecomeFollower(term_, PeerId());
-  } else {
-    BecomeLeader();
   }
 }
 
 /// Term and vote are durable: the own vote counts from now on.
 void Raft::OnTermDurable() {
-  if (role_ == Role::kCandidate) RecordVote(id_, true);
+  if (role_ == Role::kCandidate) RecordVote(votes_, id_, true);
 }
 
 void Raft::BecomeLeader() {
@@ -186,6 +189,7 @@ void Raft::BecomeLeader() {
   role_ = Role::kLeader;
   leader_ = id_;
   votes_.clear();
+  pre_votes_.clear();
   undecided_elections_ = 0;
   election_elapsed_ = 0;
   heartbeat_elapsed_ = 0;

@@ -228,6 +228,23 @@ TEST_CASE("R14: a pre-candidate knows no leader, forgets old votes, and a mixed 
   CHECK(five.raft(1).role() == Role::kCandidate);
 }
 
+TEST_CASE("Raft: a voter whose disk takes many election timeouts still elects a leader") {
+  TestGroup group(3);
+  group.cut = {3};
+  REQUIRE(group.raft(1).Campaign().ok());
+  group.Pump(1);
+  group.Deliver(std::exchange(group.wire, {}));
+  // All that peer 2 says waits for its vote to be durable, and then arrives in order.
+  const std::vector<Message> vote = std::exchange(group.wire, {});
+  group.Tick(1, 30 * group.options.election_ticks);
+  CHECK(CountOf<VoteRequest>(group.wire) >= 15);  // It would go on to the next term if a quorum agreed.
+  group.Deliver(vote);
+  group.Settle();
+  CHECK(group.raft(1).role() == Role::kLeader);
+  CHECK(group.raft(1).term() == Term(2));
+  CHECK(group.verdict.ToString() == "OK");
+}
+
 TEST_CASE("R14: a peer of a higher term that nobody would elect does not keep a group without a leader") {
   TestGroup group(3);
   group.Elect(1);

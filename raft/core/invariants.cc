@@ -72,6 +72,7 @@ Status RaftInvariants::CheckState(const Raft& raft) {
   facts.Expect(leads || raft.reads_.empty(), "only a leader confirms reads");
   facts.Expect(leads || !v.transferee.valid(), "only a leader hands over");
   facts.Expect(v.role != Role::kCandidate || v.vote == v.id, "a candidate voted for itself");
+  facts.Expect(v.role == Role::kCandidate || raft.votes_.empty(), "only a candidate counts votes");
   facts.Expect(v.role == Role::kFollower || !raft.log().has_pending_snapshot(), "who installs a snapshot follows");
   facts.Expect(!leads || v.quorum_round <= v.heartbeat_round, "no round is acknowledged before it began");
   facts.Expect(!leads || v.commit < v.last_index || raft.uncommitted_bytes_ == 0,

@@ -175,6 +175,7 @@ void Raft::BecomeFollower(Term term, PeerId leader) {
   role_ = Role::kFollower;
   leader_ = leader;
   votes_.clear();
+  pre_votes_.clear();
 }
 
 void Raft::EnterTerm(Term term) {

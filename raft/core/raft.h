@@ -215,7 +215,7 @@ class Raft {
   enum class CampaignKind : uint8_t { kPreVote, kElection, kTransfer };
   Status StartCampaign(CampaignKind kind);
   void RequestVotes(CampaignKind kind, Term campaign_term);
-  void RecordVote(PeerId peer, bool granted);
+  void RecordVote(std::vector<Ballot>& ballots, PeerId peer, bool granted);
   void DecideElection();
   void BecomeLeader();
   void OnTermDurable();
@@ -325,7 +325,8 @@ class Raft {
 
   // Leader and candidates.
   std::vector<Progress> progress_;
-  std::vector<Ballot> votes_;
+  std::vector<Ballot> votes_;      ///< For this term, by peer.
+  std::vector<Ballot> pre_votes_;  ///< For the next term, by peer. Empty unless it has asked for them.
   uint64_t heartbeat_round_ = 0;
   uint64_t quorum_round_ = 0;
   size_t uncommitted_bytes_ = 0;

@@ -133,7 +133,10 @@ TEST_CASE("Raft: a candidate has more patience with each election that nobody de
     node.Persist(100, lost);
     const Term term = node.raft().term();
     uint32_t ticks = 0;
-    for (; node.raft().role() == Role::kCandidate; ++ticks) node.raft().Tick();
+    for (lost.clear(); lost.empty(); ++ticks) {  // Until it asks about the next term.
+      node.raft().Tick();
+      node.Pump(lost);
+    }
     lasted.push_back(ticks);
     // The other would vote, but its answer comes too late for this election.
     node.raft()
