@@ -47,6 +47,13 @@ Duration AttemptTimeoutOf(Runtime& runtime) {
   return kTimeouts[draw.Below(std::size(kTimeouts))];
 }
 
+/// A store sends nothing while its write queue is full, and two voters need each other. If a few batches fill the
+/// queue, a slow disk is therefore no fault that they tolerate.
+bool SlowFounderStopsService(const ClusterShape& shape) {
+  constexpr uint32_t kFewBatches = 4;
+  return (shape.stores == 2 || shape.replicas() == 2) && shape.options.committer.queue_batches_max <= kFewBatches;
+}
+
 std::string RedisAddressOf(const sim::World& world, StoreId store) {
   return world.NameOf(NodeIdOf(store)) + ":6379";
 }
@@ -136,6 +143,11 @@ std::vector<std::string> SimCluster::RedisAddresses() const {
 
 void SimCluster::Initialise() {
   if (shape_.slow_founder.valid()) world_.SetDiskSlow(NodeIdOf(shape_.slow_founder), shape_.slow_founder_factor);
+  if (shape_.slow_founder.valid() && SlowFounderStopsService(shape_)) {
+    world_.Schedule(world_.Now() + kInitialisePatience / 2, "founder's disk recovers", [this] {
+      if (!initialised_) world_.SetDiskSlow(NodeIdOf(shape_.slow_founder), 1);
+    });
+  }
   Enqueue([this](ClientHost& host) {
     std::vector<Member> founders;
     for (const StoreId store : members_) founders.push_back(Member{.store = store, .address = AddressOf(store)});
