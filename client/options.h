@@ -16,7 +16,8 @@ struct ClientOptions {
   std::vector<StoreId> stores;
   /// \deprecated Ignored: the client finds the region of each key.
   RegionId region = kFirstRegion;
-  /// How long one store is given to answer before the next is asked. 10 ms to 60 s.
+  /// How long one store is given to answer before the next is asked. 10 ms to 60 s. A transactional request of many
+  /// keys gets about 1 ms more for each.
   Duration attempt_timeout = milliseconds(1000);
   /// Writes that may await their answers at a time; more wait. 1 to kSessionWindow.
   size_t session_window = kSessionWindow;

@@ -1,3 +1,6 @@
+#include "runtime/fiber/long_work.h"
+#include "runtime/fiber/overlap.h"
+#include "runtime/runtime.h"
 #include "txn/commands.h"
 #include "txn/decide/rollback.h"
 
@@ -26,17 +29,21 @@ Result<CommitFacts> ReadLockOrFate(const RegionSnapshot& snapshot, Timestamp sta
 Result<CommitAnswer> Commands::Commit(RegionId region, const CommitTerms& terms, const std::vector<Bytes>& keys,
                                       Deadline deadline) {
   ORRERY_ASSIGN_OR_RETURN(Turn turn, leaders_.Begin(region, keys, deadline));
-  std::vector<CommitFacts> all;
+  const auto read = [&](const Bytes& key) { return ReadLockOrFate(turn.snapshot(), terms.start, key); };
+  ORRERY_ASSIGN_OR_RETURN(auto all, ReadOverlapped<CommitFacts>(runtime_.domain, keys, read));
   CommitTerms actual = terms;
-  for (const Bytes& key : keys) {
-    ORRERY_ASSIGN_OR_RETURN(CommitFacts facts, ReadLockOrFate(turn.snapshot(), terms.start, key));
+  for (const CommitFacts& facts : all) {
     // Somebody else has committed the transaction: what is left of it must not get another timestamp.
     if (facts.fate == KeyState::Fate::kCommitted) actual.commit = facts.commit;
-    all.push_back(std::move(facts));
   }
+  ORRERY_RETURN_IF_ERROR(RunOverlapped(runtime_.domain, keys.size(), [&](size_t i) -> Status {
+    if (!all[i].lock) return Status::Ok();  // Nothing is written then.
+    ORRERY_ASSIGN_OR_RETURN(all[i].at_commit, MvccReader(turn.snapshot()).CommitAt(keys[i], actual.commit));
+    return Status::Ok();
+  }));
   std::vector<RowChange> rows;
   for (size_t i = 0; i < keys.size(); ++i) {
-    ORRERY_ASSIGN_OR_RETURN(all[i].at_commit, MvccReader(turn.snapshot()).CommitAt(keys[i], actual.commit));
+    YieldAfterWork();
     std::variant<Committed, Refusal> decided = DecideCommit(actual, keys[i], all[i]);
     if (Refusal* refusal = std::get_if<Refusal>(&decided)) {
       if (all[i].fate == KeyState::Fate::kOpen) ORRERY_RETURN_IF_ERROR(turn.CheckRemembered(terms.start));
@@ -56,9 +63,11 @@ Result<std::optional<Refusal>> Commands::RollBack(RegionId region, Timestamp sta
                                                   Deadline deadline) {
   ORRERY_ASSIGN_OR_RETURN(Turn turn, leaders_.Begin(region, keys, deadline));
   std::vector<RowChange> rows;
-  for (const Bytes& key : keys) {
-    ORRERY_ASSIGN_OR_RETURN(const KeyState state, ReadRemembered(turn, key, start));
-    std::variant<RowChanges, Refusal> decided = DecideRollback(start, key, state);
+  const auto read = [&](const Bytes& key) { return ReadRemembered(turn, key, start); };
+  ORRERY_ASSIGN_OR_RETURN(const auto states, ReadOverlapped<KeyState>(runtime_.domain, keys, read));
+  for (size_t i = 0; i < keys.size(); ++i) {
+    YieldAfterWork();
+    std::variant<RowChanges, Refusal> decided = DecideRollback(start, keys[i], states[i]);
     if (Refusal* refusal = std::get_if<Refusal>(&decided)) {
       ORRERY_RETURN_IF_ERROR(turn.Apply({}, deadline));
       return std::optional<Refusal>(std::move(*refusal));

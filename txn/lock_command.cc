@@ -1,4 +1,6 @@
 #include "runtime/clock.h"
+#include "runtime/fiber/long_work.h"
+#include "runtime/fiber/overlap.h"
 #include "runtime/runtime.h"
 #include "txn/commands.h"
 #include "txn/decide/rollback.h"
@@ -76,8 +78,14 @@ Result<LockAnswer> Commands::TryLock(Locking& locking, RegionId region, const Lo
   }
   std::vector<RowChange> rows;
   LockAnswer answers;
-  for (const KeyToLock& key : request.keys) {
-    ORRERY_ASSIGN_OR_RETURN(const KeyState state, ReadKeyState(turn.snapshot(), key.row_key, request.terms.start));
+  const auto read = [&](const KeyToLock& key) {
+    return ReadKeyState(turn.snapshot(), key.row_key, request.terms.start);
+  };
+  ORRERY_ASSIGN_OR_RETURN(auto states, ReadOverlapped<KeyState>(runtime_.domain, request.keys, read));
+  for (size_t i = 0; i < states.size(); ++i) {
+    YieldAfterWork();
+    const KeyToLock& key = request.keys[i];
+    const KeyState state = std::move(states[i]);
     std::variant<PessimisticLocked, Refusal> decided =
         DecidePessimisticLock(request.terms, key.row_key, key.must_miss, state);
     if (Refusal* refusal = std::get_if<Refusal>(&decided)) {

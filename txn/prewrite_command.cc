@@ -1,5 +1,8 @@
 #include <algorithm>
 
+#include "runtime/fiber/long_work.h"
+#include "runtime/fiber/overlap.h"
+#include "runtime/runtime.h"
 #include "txn/commands.h"
 
 // First phase of a commit. The order of steps is that of docs/architecture.md, "Transactions": latches, reading and
@@ -92,9 +95,14 @@ Result<PrewriteAnswer> Commands::Prewrite(RegionId region, const PrewriteTerms& 
 /// Suspends.
 Status Commands::DecideKeys(Prewriting& prewriting) const {
   std::optional<Refusal> failed_assertion;
-  for (const KeyMutation& mutation : prewriting.mutations) {
-    ORRERY_ASSIGN_OR_RETURN(const KeyState state,
-                            ReadKeyState(prewriting.turn.snapshot(), mutation.row_key, prewriting.terms.start));
+  const auto read = [&](const KeyMutation& mutation) {
+    return ReadKeyState(prewriting.turn.snapshot(), mutation.row_key, prewriting.terms.start);
+  };
+  ORRERY_ASSIGN_OR_RETURN(auto states, ReadOverlapped<KeyState>(runtime_.domain, prewriting.mutations, read));
+  for (size_t i = 0; i < states.size(); ++i) {
+    YieldAfterWork();
+    const KeyMutation& mutation = prewriting.mutations[i];
+    const KeyState state = std::move(states[i]);
     std::variant<Prewritten, Refusal> decided = DecidePrewrite(prewriting.terms, mutation, state);
     if (Prewritten* key = std::get_if<Prewritten>(&decided)) {
       prewriting.keys.push_back(std::move(*key));

@@ -16,6 +16,10 @@ namespace {
 
 constexpr Keyspace kKeyspace;
 constexpr size_t kRoutesSearchedPerUnit = 64;
+/// A store may have to read every key from its disk. An attempt that is given up too early is done all the same, and
+/// its repetition waits for it.
+constexpr size_t kKeysPerAllowance = 64;
+constexpr Duration kKeysAllowance = milliseconds(64);
 
 void Name(const Region& region, const RegionMember& member, kvrpcpb::Context& context) {
   context.set_region_id(region.id.value());
@@ -80,8 +84,13 @@ Status RegionCaller::Send(const Call& call, const Route& route, Deadline deadlin
     const errorpb::Error* error = call.region_error();
     return error == nullptr ? std::nullopt : std::optional(RefusalOf(*error));
   };
-  const SendOutcome outcome = sender_.SendToRegion(
-      route, {.method = call.method, .encode = encode, .refusal_in = refusal_in, .retry_forgotten = true}, deadline);
+  const RequestSender::Request sending{
+      .method = call.method,
+      .encode = encode,
+      .refusal_in = refusal_in,
+      .patience = patience() + kKeysAllowance * static_cast<int64_t>(call.keys / kKeysPerAllowance),
+      .retry_forgotten = true};
+  const SendOutcome outcome = sender_.SendToRegion(route, sending, deadline);
   // The caller may send the same message again.
   if (outcome.failures > 0) call.context.set_is_retry_request(true);
   if (maybe_done != nullptr) *maybe_done = !outcome.status.ok() && (*maybe_done || copied || outcome.may_have_effect());

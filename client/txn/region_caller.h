@@ -43,7 +43,11 @@ class RegionCaller {
   Status Ask(const Route& route, StoreMethod method, Request& request, Response& response, Deadline deadline,
              bool* maybe_done = nullptr) {
     const auto region_error = [&response] { return response.has_region_error() ? &response.region_error() : nullptr; };
+    size_t keys = 0;
+    if constexpr (requires { request.mutations_size(); }) keys = static_cast<size_t>(request.mutations_size());
+    if constexpr (requires { request.keys_size(); }) keys = static_cast<size_t>(request.keys_size());
     return Send({.method = method,
+                 .keys = keys,
                  .request = request,
                  .context = *request.mutable_context(),
                  .response = response,
@@ -69,6 +73,7 @@ class RegionCaller {
  private:
   struct Call {
     StoreMethod method;
+    size_t keys;  ///< How many the request names.
     google::protobuf::MessageLite& request;
     kvrpcpb::Context& context;
     google::protobuf::MessageLite& response;

@@ -36,6 +36,25 @@ TEST_CASE("Large requests: no step of a large transaction is one large log entry
   });
 }
 
+TEST_CASE("Large requests: an impatient client commits many keys that the stores must read from disk") {
+  Cluster cluster({.placement = true, .tune = [](StoreOptions& options) {
+                     options.engine.block_cache_bytes = 0;
+                     options.engine.write_buffer_bytes = uint64_t{16} << 10;
+                   }});
+  TellWith(cluster, [&](const TransactionScene& scene) {
+    const std::vector<Bytes> keys = ManyNumberedKeys(1000);
+    CHECK(WriteEveryKey(scene, keys, false).ToString() == "OK");
+    TransactionClient impatient(scene.runtime, scene.rpc, scene.pd,
+                                {.stores = {StoreId(1), StoreId(2), StoreId(3)}, .attempt_timeout = milliseconds(40)});
+    const Deadline deadline = scene.In(seconds(5));
+    const auto txn = impatient.Begin({.pessimistic = true}, deadline);
+    REQUIRE(txn.ok());
+    CHECK((*txn)->LockKeys(keys, deadline).ToString() == "OK");
+    for (const Bytes& key : keys) CHECK((*txn)->Put(key, "new", deadline).ok());
+    CHECK((*txn)->Commit(deadline).status().ToString() == "OK");
+  });
+}
+
 TEST_CASE("Large requests: a large transaction is whole although a store loses power meanwhile") {
   const std::vector<Bytes> keys = ManyNumberedKeys(3000);
   for (uint64_t store = 1; store <= 3; ++store) {

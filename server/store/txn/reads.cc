@@ -5,6 +5,7 @@
 #include "runtime/clock.h"
 #include "runtime/fiber/future.h"
 #include "runtime/fiber/long_work.h"
+#include "runtime/fiber/overlap.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/rpc/rpc_client.h"
 #include "runtime/runtime.h"
@@ -199,12 +200,17 @@ Status TxnService::BatchGet(Call& call, const kvrpcpb::BatchGetRequest& request,
   ORRERY_RETURN_IF_ERROR(Admit(call, Access::kRead, std::vector<ByteView>(row_keys.begin(), row_keys.end())));
   ORRERY_ASSIGN_OR_RETURN(const RegionSnapshot snapshot, Read(call, view.at, row_keys));
   size_t bytes = 0;
-  for (const Bytes& row_key : row_keys) {
-    ORRERY_ASSIGN_OR_RETURN(const std::optional<SeenRow> row, txn::ReadRow(snapshot, view, row_key));
+  const auto read = [&](const Bytes& row_key) -> Result<std::optional<SeenRow>> {
+    ORRERY_ASSIGN_OR_RETURN(std::optional<SeenRow> row, txn::ReadRow(snapshot, view, row_key));
+    if (row) bytes += row->row_key.size() + row->value.size();
+    if (bytes <= kAnswerBytesMax) return row;
+    return Status(StatusCode::kTooLarge, "the answer would be too large: ask for fewer keys at a time");
+  };
+  ORRERY_ASSIGN_OR_RETURN(auto rows, ReadOverlapped<std::optional<SeenRow>>(runtime_.domain, row_keys, read));
+  for (std::optional<SeenRow>& found : rows) {
+    const std::optional<SeenRow> row = std::exchange(found, std::nullopt);
     if (!row) continue;
-    bytes += row->row_key.size() + row->value.size();
-    if (bytes > kAnswerBytesMax)
-      return Status(StatusCode::kTooLarge, "the answer would be too large: ask for fewer keys at a time");
+    YieldAfterWork(WorkOfBytes(row->value.size()));
     kvrpcpb::KvPair& pair = *response.add_pairs();
     AddPair(*row, call.keys, pair);
     if (request.need_commit_ts() && !row->lock) pair.set_commit_ts(row->commit.value());
