@@ -1,5 +1,6 @@
 #include <fmt/format.h>
 
+#include <map>
 #include <nlohmann/json.hpp>
 
 #include "faults/campaign/escape.h"
@@ -80,9 +81,12 @@ std::vector<std::string> MatrixFindings(const FeatureMatrix& matrix) {
   for (size_t feature = 0; feature < matrix.tables().features.size(); ++feature) {
     if (matrix.RunsWithFeature(feature) > 0) AddCellsOfFeature(lines, matrix, feature);
   }
+  std::map<std::pair<std::string_view, std::string_view>, std::vector<std::string_view>> features;
   for (const ImpossibleCell& cell : matrix.tables().impossible) {
-    const std::string_view feature = cell.feature == kEveryFeature ? "any feature" : cell.feature;
-    lines.push_back(fmt::format("{} cannot meet {}: {}", feature, cell.fault, cell.reason));
+    features[{cell.fault, cell.reason}].push_back(cell.feature == kEveryFeature ? "any feature" : cell.feature);
+  }
+  for (const auto& [why, names] : features) {
+    lines.push_back(fmt::format("{} cannot meet {}: {}", fmt::join(names, ", "), why.first, why.second));
   }
   return lines;
 }

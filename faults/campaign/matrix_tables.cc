@@ -1,5 +1,7 @@
 #include "faults/campaign/matrix_tables.h"
 
+#include <algorithm>
+
 #include "faults/campaign/ledger.h"
 #include "faults/scenario/fault_kind.h"
 
@@ -40,11 +42,22 @@ std::vector<Feature> FeatureTable() {
 
 // Only for cells that cannot occur. A cell that no scenario happens to reach is a gap, and stays listed as one.
 std::vector<ImpossibleCell> ImpossibleCellTable() {
-  return {
+  std::vector<ImpossibleCell> cells = {
       {.feature = kEveryFeature,
        .fault = "disk_lying_sync",
        .reason = "no guarantee holds on a disk whose fsync lies, so only canaries inject it, and they are not counted"},
   };
+  constexpr std::string_view kWithoutPlacement[] = {
+      "raw", "ttl", "range-deletion", "large-values", "snapshots", "log-compaction", "membership", "sleeping-regions"};
+  for (const Feature& feature : FeatureTable()) {
+    if (std::ranges::count(kWithoutPlacement, feature.name) > 0) continue;
+    for (const std::string_view fault : {"plan:replace_store", "plan:readd_store"}) {
+      cells.push_back({.feature = feature.name,
+                       .fault = fault,
+                       .reason = "the feature needs a placement driver, and the fault applies only without one"});
+    }
+  }
+  return cells;
 }
 
 std::vector<std::string> FaultTable() {
