@@ -11,12 +11,12 @@ Recorder::Recorder(uint32_t clients, WorkloadStats& stats) : stats_(stats), next
 Recorder::Pending::Pending(Recorder& recorder, WorkloadClient& client, std::span<const check::MicroOp> micros)
     : recorder_(recorder),
       client_(client),
-      op_(recorder.history_.Invoke(recorder.process_of_client_.at(client.index), micros)) {}
+      op_(recorder.Invoke(recorder.process_of_client_.at(client.index), client, micros)) {}
 
 Recorder::Pending::Pending(Recorder& recorder, WorkloadClient& client, std::span<const check::MicroOp> micros, Beside)
     : recorder_(recorder),
       client_(client),
-      op_(recorder.history_.Invoke(recorder.next_process_++, micros)),
+      op_(recorder.Invoke(recorder.next_process_++, client, micros)),
       beside_(true) {}
 
 Recorder::Pending::~Pending() {
@@ -26,7 +26,7 @@ Recorder::Pending::~Pending() {
 void Recorder::Pending::End(check::Outcome outcome, std::span<const check::MicroOp> results) {
   ORRERY_ASSERT(!ended_);
   ended_ = true;
-  recorder_.history_.Complete(op_, outcome, results);
+  recorder_.history_.Complete(op_, outcome, results, recorder_.Now());
   if (outcome == check::Outcome::kUnknown && !beside_)
     recorder_.process_of_client_[client_.index] = recorder_.next_process_++;
 }
@@ -34,6 +34,13 @@ void Recorder::Pending::End(check::Outcome outcome, std::span<const check::Micro
 void Recorder::Pending::Count(uint64_t WorkloadStats::*what) {
   ++(recorder_.stats_.*what);
   ++(client_.stats.*what);
+}
+
+void Recorder::Pending::SetTimestamps(Timestamp start, Timestamp commit) {
+  check::Origin origin = recorder_.history_.origin(op_);
+  origin.start_ts = start.value();
+  origin.commit_ts = commit.value();
+  recorder_.history_.SetOrigin(op_, std::move(origin));
 }
 
 void Recorder::Pending::Ok(std::span<const check::MicroOp> results) {
@@ -51,6 +58,16 @@ void Recorder::Pending::Failed(const Status& status) {
 void Recorder::Pending::Refused() {
   Count(&WorkloadStats::acknowledged);
   End(check::Outcome::kFail, {});
+}
+
+check::OpIndex Recorder::Invoke(uint32_t process, const WorkloadClient& client,
+                                std::span<const check::MicroOp> micros) {
+  const check::OpIndex op = history_.Invoke(process, micros, Now());
+  if (client.steps == 0 && context_.workload.empty()) return op;
+  std::string name = client.steps == 0 ? "final" : "client" + std::to_string(client.index);
+  if (!context_.workload.empty()) name = context_.workload + "/" + name;
+  history_.SetOrigin(op, {.client = std::move(name), .ordinal = client.steps});
+  return op;
 }
 
 check::OpIndex Recorder::InvokeAside(const check::MicroOp& micro) {

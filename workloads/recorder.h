@@ -1,10 +1,12 @@
 #pragma once
 
+#include <functional>
 #include <optional>
 #include <span>
 #include <string>
 #include <vector>
 
+#include "api/timestamp.h"
 #include "runtime/base/bytes.h"
 #include "workloads/check/history.h"
 #include "workloads/workload.h"
@@ -17,6 +19,14 @@ class Recorder {
  public:
   /// `stats` outlives the recorder.
   Recorder(uint32_t clients, WorkloadStats& stats);
+
+  /// What a simulated run adds to a history, so that its operations can be found in the trace.
+  struct RunContext {
+    std::string workload;           ///< As the trace names it: "bank0".
+    std::function<Duration()> now;  ///< The time of the trace. Must not suspend.
+  };
+  /// Call it before the first operation. Without it, a history has no times and its clients are "client2".
+  void SetRunContext(RunContext context) { context_ = std::move(context); }
 
   /// An operation on its way. If it is destroyed without an end (its fiber was killed), its outcome is unknown. The
   /// client outlives it.
@@ -33,6 +43,9 @@ class Recorder {
     ~Pending();
     Pending(const Pending&) = delete;
     Pending& operator=(const Pending&) = delete;
+
+    /// Records the timestamps of a transaction. `commit` is 0 until it is known to have committed writes.
+    void SetTimestamps(Timestamp start, Timestamp commit = {});
 
     /// Acknowledged, with its answers.
     void Ok(std::span<const check::MicroOp> results);
@@ -69,6 +82,12 @@ class Recorder {
   const check::History& history() const { return history_; }
 
  private:
+  /// Invokes an operation as part of the client's operation number `client.steps`; 0 is the final read.
+  check::OpIndex Invoke(uint32_t process, const WorkloadClient& client, std::span<const check::MicroOp> micros);
+  /// Nanoseconds; 0 without a run context.
+  int64_t Now() const { return context_.now ? context_.now().count() : 0; }
+
+  RunContext context_;
   check::History history_;
   WorkloadStats& stats_;
   std::vector<uint32_t> process_of_client_;

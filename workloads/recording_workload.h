@@ -14,6 +14,8 @@ class RecordingWorkload : public Workload {
   explicit RecordingWorkload(const WorkloadOptions& options) : options_(options), recorder_(options.clients, stats_) {}
 
   std::string HistoryText() const final;
+  /// See Recorder::SetRunContext.
+  void SetRunContext(Recorder::RunContext context) { recorder_.SetRunContext(std::move(context)); }
 
  protected:
   const WorkloadOptions& options() const { return options_; }

@@ -1,5 +1,6 @@
 orrery_library(orrery_check
   SOURCES
+    balance_writes.cc
     check_command.cc
     counter_law.cc
     cycle_search.cc
@@ -59,10 +60,12 @@ target_link_libraries(orrery-check-agreement PRIVATE orrery_check_proof)
 orrery_test(orrery_check_test
   SOURCES
     agreement_test.cc
+    balance_writes_test.cc
     check_command_test.cc
     cycle_search_test.cc
     history_file_test.cc
     laws_test.cc
+    origin_test.cc
     planted_branches_test.cc
     planted_registers_test.cc
     planted_test.cc

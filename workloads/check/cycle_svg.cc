@@ -53,7 +53,7 @@ std::string Text(int x, int y, std::string_view fill, const std::string& text) {
 
 std::string Box(const History& history, OpIndex op, size_t row) {
   const int top = Top(row);
-  std::string title = "T" + std::to_string(op) + "  process " + std::to_string(history.operation(op).process);
+  std::string title = "T" + std::to_string(op) + "  " + history.DescribeClient(op);
   if (history.operation(op).invoke_line != 0) title += "  line " + std::to_string(history.operation(op).invoke_line);
   std::string body;
   for (const MicroOp& micro : history.micros(op)) body += (body.empty() ? "" : ", ") + history.DescribeMicro(micro);

@@ -1,8 +1,31 @@
 #include "workloads/check/history.h"
 
 #include "runtime/base/assert.h"
+#include "runtime/base/bytes.h"
 
 namespace orrery::check {
+namespace {
+
+/// Cut, not rounded, so that it is a prefix of the time in a trace.
+std::string MicrosecondsText(int64_t nanoseconds) {
+  const std::string padded = std::to_string(1'000'000 + nanoseconds % 1'000'000'000 / 1000);
+  return std::to_string(nanoseconds / 1'000'000'000) + "." + padded.substr(1);
+}
+
+/// " (1.200000 to 1.250000 s, start_ts 7, commit_ts 9)", as far as that is known.
+std::string TimesText(const Operation& operation, const Origin& origin) {
+  std::string text;
+  if (!origin.client.empty() && operation.invoke_time > 0) {
+    const std::string begin = MicrosecondsText(operation.invoke_time);
+    const bool returned = operation.ret != kOpen && operation.return_time > 0;
+    text = returned ? ", " + begin + " to " + MicrosecondsText(operation.return_time) + " s" : ", from " + begin + " s";
+  }
+  if (origin.start_ts != 0) text += ", start_ts " + std::to_string(origin.start_ts);
+  if (origin.commit_ts != 0) text += ", commit_ts " + std::to_string(origin.commit_ts);
+  return text.empty() ? text : " (" + text.substr(2) + ")";
+}
+
+}  // namespace
 
 std::string_view MicroKindName(MicroKind kind) {
   switch (kind) {
@@ -91,9 +114,20 @@ OpIndex History::Add(const Operation& operation, std::span<const MicroOp> micros
   return static_cast<OpIndex>(operations_.size() - 1);
 }
 
+void History::SetOrigin(OpIndex op, Origin origin) {
+  ORRERY_ASSERT(op < operations_.size());
+  if (op >= origins_.size()) origins_.resize(size_t{op} + 1);
+  origins_[op] = std::move(origin);
+}
+
+const Origin& History::origin(OpIndex op) const {
+  static const Origin kNone;
+  return op < origins_.size() ? origins_[op] : kNone;
+}
+
 size_t History::MemoryBytes() const {
   return operations_.capacity() * sizeof(Operation) + micros_.capacity() * sizeof(MicroOp) +
-         lists_.capacity() * sizeof(Value);
+         lists_.capacity() * sizeof(Value) + origins_.capacity() * sizeof(Origin);
 }
 
 std::string History::DescribeMicro(const MicroOp& micro) const {
@@ -125,6 +159,12 @@ std::string History::DescribeMicro(const MicroOp& micro) const {
   return out;
 }
 
+std::string History::DescribeClient(OpIndex op) const {
+  const Origin& from = origin(op);
+  if (from.client.empty()) return "process " + std::to_string(operations_[op].process);
+  return Printable(from.client) + (from.ordinal == 0 ? "" : " #" + std::to_string(from.ordinal));
+}
+
 std::string History::Describe(OpIndex op) const {
   const Operation& operation = operations_[op];
   std::string out = "op " + std::to_string(op);
@@ -133,7 +173,7 @@ std::string History::Describe(OpIndex op) const {
     if (operation.return_line != 0) out += "-" + std::to_string(operation.return_line);
     out += ')';
   }
-  out += " by process " + std::to_string(operation.process) + ": ";
+  out += " by " + DescribeClient(op) + TimesText(operation, origin(op)) + ": ";
   bool first = true;
   for (const MicroOp& micro : micros(op)) {
     if (!first) out += ", ";

@@ -75,6 +75,16 @@ struct Operation {
   int64_t return_time = 0;
 };
 
+/// Links an operation to the trace and the capsule of its run. No checker's verdict depends on it.
+struct Origin {
+  std::string client;      ///< As the trace names it: "bank0/client2". Empty: not recorded.
+  uint64_t ordinal = 0;    ///< Of the client's operation, which may be several of the history. 0: none.
+  uint64_t start_ts = 0;   ///< Of a transaction; 0: none.
+  uint64_t commit_ts = 0;  ///< Of a transaction that is known to have committed writes; else 0.
+
+  bool operator==(const Origin&) const = default;
+};
+
 /// What clients saw: operations with their invocation and return instants, in order of invocation.
 ///
 /// Flat: one array of operations, one of micro-operations, one of list elements. A recorder (a workload, or
@@ -108,6 +118,10 @@ class History {
   /// it is invoked.
   OpIndex Add(const Operation& operation, std::span<const MicroOp> micros);
   void SetStaleRead(OpIndex op) { operations_[op].stale_read = true; }
+  /// Requires: op < size().
+  void SetOrigin(OpIndex op, Origin origin);
+  /// Empty if none was set. The reference is valid until the next SetOrigin.
+  const Origin& origin(OpIndex op) const;
 
   size_t size() const { return operations_.size(); }
   const std::vector<Operation>& operations() const { return operations_; }
@@ -124,8 +138,11 @@ class History {
   /// Bytes held by the arrays.
   size_t MemoryBytes() const;
 
-  /// One line for people: "op 3 (line 7) by process 2: append x 1, r y [1 2]; ok".
+  /// One line for people: "op 3 (line 7) by process 2: append x 1, r y [1 2]; ok". With an origin:
+  /// "op 3 by bank0/client2 #28 (1.200000 to 1.250000 s, start_ts 7, commit_ts 9): ...".
   std::string Describe(OpIndex op) const;
+  /// "bank0/client2 #28", or without an origin "process 2".
+  std::string DescribeClient(OpIndex op) const;
   std::string DescribeMicro(const MicroOp& micro) const;
 
  private:
@@ -133,6 +150,7 @@ class History {
   std::vector<Operation> operations_;
   std::vector<MicroOp> micros_;
   std::vector<Value> lists_;
+  std::vector<Origin> origins_;  ///< By operation, up to the last that has one.
   Instant next_instant_ = 0;
 };
 

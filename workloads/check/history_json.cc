@@ -54,6 +54,31 @@ class Reader {
     if (type == event.end() || !type->is_string()) return Bad("\"type\" is missing or not a text");
     const std::string& name = type->get_ref<const std::string&>();
     if (name == "end") return ReadEnd(event);
+    ORRERY_RETURN_IF_ERROR(ReadEvent(name, event));
+    ReadOrigin(event, name == "invoke");
+    return Status::Ok();
+  }
+
+  /// Requires: ReadEvent has accepted `event`.
+  void ReadOrigin(const json& event, bool invocation) {
+    History& history = builder_.history();
+    OpIndex& op = latest_[event["process"].get<uint32_t>()];
+    if (invocation) op = static_cast<OpIndex>(history.size() - 1);
+    Origin origin = history.origin(op);
+    const auto read = [&event](const char* field, uint64_t& out) {
+      const auto found = event.find(field);
+      if (found != event.end() && found->is_number_unsigned()) out = found->get<uint64_t>();
+    };
+    if (const auto client = event.find("client"); invocation && client != event.end() && client->is_string()) {
+      origin.client = client->get<std::string>();
+      read("ordinal", origin.ordinal);
+    }
+    read("start_ts", origin.start_ts);
+    read("commit_ts", origin.commit_ts);
+    if (origin != Origin()) history.SetOrigin(op, std::move(origin));
+  }
+
+  Status ReadEvent(const std::string& name, const json& event) {
     if (name == "invoke") return ReadInvoke(event);
     if (name == "ok") return ReadCompletion(event, Outcome::kOk);
     if (name == "fail") return ReadCompletion(event, Outcome::kFail);
@@ -212,6 +237,7 @@ class Reader {
   HistoryBuilder builder_;
   std::vector<MicroOp> micros_;
   std::vector<Value> elements_;
+  std::unordered_map<uint32_t, OpIndex> latest_;  // process -> its latest operation; never iterated
 };
 
 class Writer {
@@ -265,7 +291,10 @@ class Writer {
     ++events_;
     const Operation& operation = history_.operation(op);
     out_ << R"({"type":")" << type << R"(","process":)" << operation.process;
-    if (time > last_time_) out_ << R"(,"time":)" << time;
+    const Origin& origin = history_.origin(op);
+    const bool same_time = time > 0 && time == last_time_ && !origin.client.empty();
+    if (time > last_time_ || same_time) out_ << R"(,"time":)" << time;
+    WriteOrigin(origin, type == "invoke");
     last_time_ = std::max(last_time_, time);
     if (type == "invoke" && operation.stale_read) out_ << R"(,"stale":true)";
     out_ << R"(,"ops":[)";
@@ -276,6 +305,16 @@ class Writer {
       Micro(micro, type == "ok" || type == "info");
     }
     out_ << "]}\n";
+  }
+
+  void WriteOrigin(const Origin& origin, bool invocation) {
+    if (!origin.client.empty()) {
+      out_ << R"(,"client":)" << json(origin.client).dump(-1, ' ', true, json::error_handler_t::replace);
+      if (origin.ordinal != 0) out_ << R"(,"ordinal":)" << origin.ordinal;
+    }
+    if (invocation) return;
+    if (origin.start_ts != 0) out_ << R"(,"start_ts":)" << origin.start_ts;
+    if (origin.commit_ts != 0) out_ << R"(,"commit_ts":)" << origin.commit_ts;
   }
 
   void Micro(const MicroOp& micro, bool answered) {

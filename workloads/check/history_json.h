@@ -20,6 +20,9 @@ namespace orrery::check {
 /// with answers; fail and info may leave it out. Keys and values are integers, texts, booleans; null as a
 /// value is nil. The micro-operations are listed at MicroKind. Operations without an ending are open.
 ///
+/// Optional, for people (Origin): "client" and "ordinal" are read from an invocation, "start_ts" and "commit_ts" from
+/// any event. They are ignored if they have another type, like every unknown field.
+///
 /// Bad input: kInvalidArgument "line 12: ...": text that is not JSON (a cut file), unknown words, a response
 /// without an invocation, an invocation while the process is busy, answers to other questions, time that goes
 /// back, a missing or wrong end line.

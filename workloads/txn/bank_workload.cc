@@ -44,6 +44,7 @@ void BankWorkload::Transfer(WorkloadClient& client, const Operation& operation) 
   const uint64_t wanted = 1 + draw.Below(kAmountMax);
   const std::vector<Bytes> keys = {Key(kPrefix, operation.key), Key(kPrefix, other)};
   const Micros micros = {check::Read(recorder().Text(keys[0])), check::Read(recorder().Text(keys[1]))};
+  const auto op = static_cast<check::OpIndex>(history().size());  // Transact records it before it suspends.
   Transact(client, operation.detail, micros, [&](Transaction& txn, Micros& results, Deadline deadline) -> Status {
     // One that is not pessimistic finds out at the commit whether somebody came first.
     ORRERY_RETURN_IF_ERROR(txn.LockKeys(keys, deadline));
@@ -56,6 +57,7 @@ void BankWorkload::Transfer(WorkloadClient& client, const Operation& operation) 
     const uint64_t amount = std::min(wanted, balances[0]);
     balances[0] -= amount;
     balances[1] += amount;
+    for (size_t i = 0; i < 2; ++i) writes_.Add(op, micros[i].key, recorder().Int(balances[i]));
     ORRERY_RETURN_IF_ERROR(txn.Put(keys[0], MakeValue(balances[0], options().value_bytes), deadline));
     return txn.Put(keys[1], MakeValue(balances[1], options().value_bytes), deadline);
   }).IgnoreError();  // Recorded either way.
@@ -108,8 +110,15 @@ std::vector<Bytes> BankWorkload::Footprint(const Micros& micros) const {
 
 LawReport BankWorkload::JudgeHistory() {
   const uint32_t accounts = std::max(options().keys, 2U);
-  return ToLawReport(
-      check::CheckBankLaw(history(), {.total = static_cast<int64_t>(accounts * kStart), .accounts = accounts}));
+  Result<check::CheckReport> report =
+      check::CheckBankLaw(history(), {.total = static_cast<int64_t>(accounts * kStart), .accounts = accounts});
+  if (report.ok() && !report->anomalies.empty()) {
+    // Before the long list of balances, which a story cuts off.
+    check::Anomaly& gravest = report->anomalies.front();
+    const std::string suspects = writes_.Explain(history(), gravest.ops.front(), recorder().Int(kStart));
+    gravest.words.insert(gravest.words.find('\n') + 1, suspects);
+  }
+  return ToLawReport(report);
 }
 
 }  // namespace orrery

@@ -1,5 +1,6 @@
 #pragma once
 
+#include "workloads/check/balance_writes.h"
 #include "workloads/txn/transactional_workload.h"
 
 namespace orrery {
@@ -7,6 +8,7 @@ namespace orrery {
 /// Bank: clients move money between accounts, each transfer a transaction, and read all accounts in one. Whoever reads
 /// all of them sees the same total, and no account is ever overdrawn, also while the accounts' regions split and move.
 /// An account that nobody has touched holds kStart. Recorded as the balances read; judged by check::CheckBankLaw.
+/// The witness of a wrong total also names the accounts that differ from their last acknowledged write.
 class BankWorkload final : public TransactionalWorkload {
  public:
   static constexpr std::string_view kName = "bank";
@@ -34,6 +36,8 @@ class BankWorkload final : public TransactionalWorkload {
   Status ReadAccounts(Transaction& txn, bool by_scan, bool reverse, Micros& results, Deadline deadline);
   /// Of an account's row.
   check::Value Balance(const std::optional<Bytes>& row);
+
+  check::BalanceWrites writes_;
 };
 
 }  // namespace orrery

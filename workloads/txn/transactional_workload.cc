@@ -58,9 +58,11 @@ Status TransactionalWorkload::Run(WorkloadClient& client, const Manner& manner, 
   const auto commit = [&] {
     const Result<Timestamp> committed = txn->Commit(deadline);
     if (committed.ok()) audit_.Committed(audited, *committed);
+    if (committed.ok() && *committed != txn->start()) pending.SetTimestamps(txn->start(), *committed);
     return committed.status();
   };
   if (status.ok()) audit_.Started(audited, txn->start());
+  if (status.ok()) pending.SetTimestamps(txn->start());
   if (status.ok()) status = body(*txn, micros, deadline);
   if (status.ok() && manner.stands_still > Duration(0)) {
     const Instant until = client.runtime.clock.Now() + manner.stands_still;
