@@ -73,14 +73,31 @@ std::vector<OperationPlace> PlacesOf(const std::vector<OperationPlace>& places, 
   return chosen;
 }
 
+/// Requires: `kept` is not empty.
+Capsule WithWorkloads(Capsule capsule, const Kept& kept) {
+  for (size_t i = capsule.workloads.size(); i-- > 0;) {
+    if (std::find(kept.begin(), kept.end(), i) == kept.end()) capsule = WithoutWorkload(capsule, i);
+  }
+  return capsule;
+}
+
+Kept WorkloadsNamed(const Capsule& capsule, std::string_view name) {
+  Kept named;
+  for (size_t i = 0; i < capsule.workloads.size(); ++i) {
+    if (capsule.workloads[i].name == name) named.push_back(i);
+  }
+  return named;
+}
+
 }  // namespace
 
-CapsuleShrinker::CapsuleShrinker(CandidateJudge& judge, Capsule start, Accepted accepted)
+CapsuleShrinker::CapsuleShrinker(CandidateJudge& judge, Capsule start, Accepted accepted, std::string accused)
     : judge_(judge),
       start_(std::move(start)),
       best_(start_),
       best_text_(FormatCapsule(best_)),
-      accepted_(std::move(accepted)) {}
+      accepted_(std::move(accepted)),
+      accused_(std::move(accused)) {}
 
 Status CapsuleShrinker::Run() {
   Descend(Order::kFaultsFirst);
@@ -135,10 +152,13 @@ void CapsuleShrinker::Descend(Order order) {
   } while (!over() && Normalise());
 }
 
-/// Big cuts, and but for limits and volume in one variant only: every later run is then short.
+/// Big cuts, and but for the accused workload, limits and volume in one variant only: every later run is then short.
 void CapsuleShrinker::Coarse(Order order) {
+  AccusedAlone();
   CutTime();
   if (order == Order::kOperationsFirst) {
+    Workloads();
+    Clients();
     Limits();
     Volume();
     Operations();
@@ -291,19 +311,36 @@ bool CapsuleShrinker::Stores() {
   return changed;
 }
 
+bool CapsuleShrinker::AccusedAlone() {
+  pass_ = "accused workload";
+  const Kept accused = WorkloadsNamed(best_, accused_);
+  const uint64_t usual = std::exchange(variants_, kAloneVariants);
+  const bool changed =
+      TakeFirst(accused.size(), [&](size_t index) { return WithWorkloads(best_, {accused[index]}); }).has_value();
+  variants_ = usual;
+  return changed;
+}
+
+/// Delta debugging over all workloads but the accused one. Requires: exactly one has its name.
+bool CapsuleShrinker::OtherWorkloads() {
+  const size_t accused = WorkloadsNamed(best_, accused_).at(0);
+  return Reduce(best_.workloads.size() - 1, [accused](const Capsule& base, const Kept& others) {
+    Kept kept = {accused};
+    for (const size_t other : others) kept.push_back(other < accused ? other : other + 1);
+    return WithWorkloads(base, kept);
+  });
+}
+
 bool CapsuleShrinker::Workloads() {
   pass_ = "workloads";
+  if (WorkloadsNamed(best_, accused_).size() == 1) return OtherWorkloads();
   bool changed = false;
   bool again = true;
   while (again && !over()) {
     std::vector<Capsule> candidates;
     for (size_t i = 0; i < best_.workloads.size() && best_.workloads.size() > 1; ++i) {
       // All others at once, then this one.
-      Capsule alone = best_;
-      for (size_t other = best_.workloads.size(); other-- > 0;) {
-        if (other != i) alone = WithoutWorkload(alone, other);
-      }
-      candidates.push_back(std::move(alone));
+      candidates.push_back(WithWorkloads(best_, {i}));
     }
     for (size_t i = 0; i < best_.workloads.size() && best_.workloads.size() > 2; ++i) {
       candidates.push_back(WithoutWorkload(best_, i));

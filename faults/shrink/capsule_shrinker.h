@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <functional>
 #include <optional>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -22,8 +23,9 @@ class CapsuleShrinker {
   /// what it was before low limits that led nowhere. The last is best() at the end. An error ends the shrink.
   using Accepted = std::function<Status(const Capsule& best)>;
 
-  /// `start` fails as it is. `judge` outlives the shrinker.
-  CapsuleShrinker(CandidateJudge& judge, Capsule start, Accepted accepted);
+  /// `start` fails as it is. `judge` outlives the shrinker. `accused` names the workload whose check failed; it is
+  /// empty if the failure is not a workload's.
+  CapsuleShrinker(CandidateJudge& judge, Capsule start, Accepted accepted, std::string accused = {});
 
   /// Runs to the fixpoint, or until the judge has ended. kIoError of `accepted`.
   Status Run();
@@ -49,7 +51,9 @@ class CapsuleShrinker {
   bool FaultSteps();
   bool Spans();
   bool Stores();
+  bool AccusedAlone();
   bool Workloads();
+  bool OtherWorkloads();
   bool Clients();
   bool Amounts();
   bool Volume();
@@ -80,6 +84,7 @@ class CapsuleShrinker {
   std::string best_text_;
   std::optional<Capsule> earlier_;  ///< What it had become before it began anew.
   Accepted accepted_;
+  const std::string accused_;
   Status error_;
   std::string_view pass_ = "start";
   uint64_t variants_ = 1;
@@ -94,5 +99,8 @@ constexpr uint64_t kStartsTried = 8;
 constexpr uint64_t kShrinkVariants = 4;
 /// How many times as many if it has a fraction of the operations only: few tries, much to gain.
 constexpr uint64_t kVolumeVariants = 2;
+/// In how many variants the accused workload is tried alone. Such runs are cheap, and without the other workloads all
+/// timing changes, so a single one often misses the failure.
+constexpr uint64_t kAloneVariants = 16;
 
 }  // namespace orrery::faults

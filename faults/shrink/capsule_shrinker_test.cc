@@ -82,6 +82,54 @@ TEST_CASE("CapsuleShrinker: exactly what the failure needs stays") {
   CHECK(judged < 600);
 }
 
+/// BusyCapsule with four workloads: register, set, counter and batch.
+Capsule WithFourWorkloads() {
+  Capsule capsule = BusyCapsule(20, 60);
+  for (const char* name : {"counter", "batch"})
+    capsule.workloads.push_back({.name = name, .options = {}, .operations = {}});
+  return capsule;
+}
+
+bool HasWorkload(const Capsule& capsule, std::string_view name) {
+  return std::any_of(capsule.workloads.begin(), capsule.workloads.end(),
+                     [name](const CapsuleWorkload& workload) { return workload.name == name; });
+}
+
+/// Shrinks WithFourWorkloads(), of which "set" is accused.
+Capsule ShrinkAccused(const FakeRunner::Fails& fails, size_t judged_max) {
+  FakeRunner runner(fails, 1, 1);
+  runner.judged_max = judged_max;
+  TriedLog log;
+  CandidateJudge judge(runner, log);
+  const auto accepted = [](const Capsule& best) { return best.Validate(); };
+  CapsuleShrinker shrinker(judge, WithFourWorkloads(), accepted, "set");
+  CHECK(shrinker.Run().ok());
+  return shrinker.best();
+}
+
+TEST_CASE("CapsuleShrinker: the accused workload is tried alone first, in many variants") {
+  uint64_t runs = 0;
+  const auto fails_at_last = [&runs](const Capsule& capsule) {
+    CHECK(capsule.workloads.size() == 1);
+    CHECK(capsule.faults.size() == 20);
+    return ++runs == kAloneVariants;
+  };
+  const Capsule small = ShrinkAccused(fails_at_last, kAloneVariants);
+  REQUIRE(small.workloads.size() == 1);
+  CHECK(small.workloads[0].name == "set");
+  CHECK(small.workloads[0].operations.size() == 60);
+}
+
+TEST_CASE("CapsuleShrinker: the accused workload is never dropped, and keeps the one that it needs") {
+  const auto fails = [](const Capsule& capsule) {
+    CHECK(HasWorkload(capsule, "set"));
+    return HasWorkload(capsule, "counter");
+  };
+  const Capsule small = ShrinkAccused(fails, SIZE_MAX);
+  CHECK(small.workloads.size() == 2);
+  CHECK(HasWorkload(small, "counter"));
+}
+
 TEST_CASE("CapsuleShrinker: the result is a function of the capsule, not of who finishes first") {
   const std::string text = FormatCapsule(Shrink(NeedsSome, 1, 1));
   for (uint64_t seed = 0; seed < 4; ++seed) CHECK(FormatCapsule(Shrink(NeedsSome, 2 + seed, seed)) == text);

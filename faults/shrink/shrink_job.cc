@@ -53,6 +53,16 @@ Status Missing(std::string what) {
   return Status(StatusCode::kNotFound, std::move(what));
 }
 
+/// The workload whose check gave a report its outcome; empty if there is none.
+std::string AccusedWorkload(const std::string& report) {
+  const nlohmann::json json = nlohmann::json::parse(report, nullptr, false);
+  if (!json.is_object()) return "";
+  for (const nlohmann::json& workload : json.value("workloads", nlohmann::json::array())) {
+    if (workload.value("law", "") == json.value("outcome", "ok")) return workload.value("name", "");
+  }
+  return "";
+}
+
 }  // namespace
 
 std::string ShrunkPath(const ShrinkOptions& options) {
@@ -139,6 +149,7 @@ Result<Capsule> ShrinkJob::Reproduce(Capsule start) {
       if (clean.signature != "ok") return Missing("the clean program fails too: " + clean.signature);
     }
     ORRERY_RETURN_IF_ERROR(Tighten(salted, seen.report));
+    accused_ = AccusedWorkload(seen.report);
     return salted;
   }
   return Missing(fmt::format("not reproduced under {} salts: expected {}, the last run showed {}", kShrinkVariants,
@@ -182,10 +193,11 @@ Status ShrinkJob::Shrink(Capsule start) {
                         }});
   CandidateJudge judge(runner, log);
   judge_seen = &judge;
-  CapsuleShrinker shrinker(judge, std::move(start), [&](const Capsule& best) {
+  const auto accepted = [&](const Capsule& best) {
     best_ = best;
     return Keep(best);
-  });
+  };
+  CapsuleShrinker shrinker(judge, std::move(start), accepted, accused_);
   shrinker_seen = &shrinker;
   ORRERY_RETURN_IF_ERROR(shrinker.Run());
   ORRERY_RETURN_IF_ERROR(judge.broken());

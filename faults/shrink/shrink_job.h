@@ -52,6 +52,7 @@ class ShrinkJob {
   ShrinkOptions options_;
   std::string folder_;
   std::string program_name_;  ///< For people.
+  std::string accused_;       ///< The workload whose check failed; empty: none.
   WorkerLimits limits_;
   Capsule best_;
   size_t faults_before_ = 0;
