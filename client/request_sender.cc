@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "api/keys.h"
+#include "client/request_text.h"
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/scheduler.h"
@@ -118,7 +119,10 @@ std::optional<RequestSender::Failure> RequestSender::Call(Router& router, StoreI
                                                           const Bytes& bytes, Deadline deadline, SendOutcome& outcome) {
   const Duration patience = std::max(request.patience, options_.AttemptTimeout(outcome.timeouts, bytes.size()));
   const Deadline attempt = deadline.Earlier(Deadline::After(runtime_.clock.Now(), patience));
+  ORRERY_LOG(runtime_.log, LogLevel::kDebug, "client", "send {}", RequestText(request.method, store, bytes));
   RpcReply reply = rpc_.CallForReply(Endpoint{NodeIdOf(store)}, request.method, bytes, attempt);
+  ORRERY_LOG(runtime_.log, LogLevel::kDebug, "client", "done {} -> {}", RequestText(request.method, store, bytes),
+             ReplyText(request.method, reply));
   if (attempt.PassedAt(runtime_.clock.Now())) ++outcome.timeouts;
   outcome.status = reply.status;
   std::optional<ErrorDetail> detail;

@@ -33,7 +33,7 @@ void SetStackFill(std::optional<unsigned char> fill) {
 void AddOutputs(CLI::App& command, RunOutputs& outputs) {
   command.add_flag("--json", outputs.json, "One JSON object instead of text");
   command.add_option("--trace", outputs.trace_path, "Write one line per event to this file, - for standard output");
-  command.add_flag("--debug", outputs.debug, "With --trace: the nodes' debug lines too");
+  command.add_flag("--debug", outputs.debug, "With --trace: debug lines too, with clients' requests and replies");
   command.add_option("--events", outputs.events_path, "Write every event's hash to this file");
   command.add_option("--histories", outputs.history_folder, "Write the workloads' histories into this folder");
 }
