@@ -1,7 +1,7 @@
 # Failing runs made small, and what is done with them. Pure but for the processes of candidates.
 orrery_library(orrery_shrink
   SOURCES answers.cc candidate_judge.cc capsule_edit.cc capsule_shrinker.cc delta_debug.cc patience.cc
-    plainer.cc process_runner.cc shrink_command.cc shrink_job.cc story.cc tried_log.cc
+    plainer.cc process_runner.cc shrink_command.cc shrink_job.cc story.cc story_focus.cc story_names.cc tried_log.cc
   LIBRARIES orrery_capsule orrery_process nlohmann_json::nlohmann_json)
 orrery_test(orrery_shrink_test
   SOURCES candidate_judge_test.cc capsule_edit_test.cc capsule_shrinker_test.cc delta_debug_test.cc plainer_test.cc
@@ -15,4 +15,7 @@ if(NOT ORRERY_ASAN AND NOT ORRERY_TSAN)
     COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/shrink_command_test.py $<TARGET_FILE:orrery-sim>
       ${CMAKE_CURRENT_BINARY_DIR}/lab)
   set_tests_properties(orrery_shrink_command_test PROPERTIES TIMEOUT 600)
+  add_test(NAME orrery_story_sources_test
+    COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/story_sources_test.py $<TARGET_FILE:orrery-sim>
+      ${CMAKE_CURRENT_BINARY_DIR}/sources_lab)
 endif()

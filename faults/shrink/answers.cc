@@ -2,110 +2,108 @@
 
 #include <fmt/core.h>
 
-#include <nlohmann/json.hpp>
-#include <sstream>
-#include <utility>
+#include <algorithm>
+#include <span>
+
+#include "runtime/base/bytes.h"
+#include "workloads/check/history_json.h"
 
 namespace orrery::faults {
 namespace {
 
-using Json = nlohmann::json;
+using check::MicroKind;
+using check::MicroOp;
 
-constexpr size_t kApartMax = 2;  ///< More rows than this are told together.
-constexpr size_t kRawMax = 60;
+constexpr size_t kApartMax = 4;  ///< More reads or writes in a row than this are told together.
 
-std::string ValueText(const Json& value) {
-  return value.is_null() ? "nothing" : value.dump();
+std::string ValueText(const check::History& history, check::Value value) {
+  return value.is_nil() ? "nothing" : Printable(history.values().ToString(value));
 }
 
-std::string KindOf(const Json& micro) {
-  return micro.is_array() && micro.size() >= 2 && micro[0].is_string() ? micro[0].get<std::string>() : "";
-}
-
-/// ["r", 3, 7] as "key 3 is 7".
-std::string MicroText(const Json& micro) {
-  const std::string kind = KindOf(micro);
-  const auto part = [&](size_t at) { return at < micro.size() ? ValueText(micro[at]) : "?"; };
-  if (kind == "r") return fmt::format("key {} is {}", part(1), part(2));
-  if (kind == "w") return fmt::format("key {} := {}", part(1), part(2));
-  if (kind == "add") return fmt::format("{} added", part(2));
-  if (kind == "inc") return fmt::format("key {} := {}", part(1), part(3));
-  if (kind == "cas") {
-    const bool swapped = micro.size() > 4 && micro[4].is_boolean() && micro[4].get<bool>();
-    if (swapped) return fmt::format("key {} swapped from {} to {}", part(1), part(2), part(3));
-    return fmt::format("key {} is not {}, nothing swapped", part(1), part(2));
+/// "key 3 is 7", "account/000002 is 93".
+std::string MicroText(const check::History& history, const MicroOp& micro) {
+  const std::string key = (history.values().AsInt(micro.key) ? "key " : "") + ValueText(history, micro.key);
+  const std::string value = ValueText(history, micro.value);
+  const std::string expected = ValueText(history, micro.expected);
+  switch (micro.kind) {
+    case MicroKind::kRead: return fmt::format("{} is {}", key, value);
+    case MicroKind::kReadList: {
+      const std::string described = history.DescribeMicro(micro);
+      return fmt::format("{} is {}", key, Printable(described.substr(described.rfind(" [") + 1), described.size()));
+    }
+    case MicroKind::kWrite: return fmt::format("{} := {}", key, value);
+    case MicroKind::kAppend: return fmt::format("{} appended to {}", value, key);
+    case MicroKind::kAdd: return fmt::format("{} added", value);
+    case MicroKind::kIncrement:
+      return micro.expected.is_nil() ? fmt::format("{} += {}", key, value) : fmt::format("{} := {}", key, expected);
+    case MicroKind::kCas:
+      if (micro.success) return fmt::format("{} swapped from {} to {}", key, expected, value);
+      return fmt::format("{} is not {}, nothing swapped", key, expected);
+    default: return Printable(history.DescribeMicro(micro));
   }
-  std::string text = micro.dump(-1, ' ', false, Json::error_handler_t::replace);
-  if (text.size() > kRawMax) text = text.substr(0, kRawMax) + "...";
-  return text;
 }
 
-/// Many rows by what they hold: "5 rows are 1024, 1 row is 2049".
-std::string RowsText(const Json& micros) {
-  std::vector<std::pair<std::string, size_t>> groups;
-  for (const Json& micro : micros) {
-    const bool write = KindOf(micro) == "w";
-    const std::string value = (write ? ":= " : "= ") + (micro.size() > 2 ? ValueText(micro[2]) : "?");
-    if (groups.empty() || groups.back().first != value) groups.emplace_back(value, 0);
-    ++groups.back().second;
+/// Many reads or many writes: "5 rows := 1024", "6 rows are [100 93 107 100 100 100]".
+std::string RowsText(const check::History& history, std::span<const MicroOp> rows) {
+  const std::string subject = fmt::format("{} rows {}", rows.size(), rows[0].kind == MicroKind::kWrite ? ":=" : "are");
+  const auto like_first = [&rows](const MicroOp& row) { return row.value == rows[0].value; };
+  if (std::all_of(rows.begin(), rows.end(), like_first)) return subject + " " + ValueText(history, rows[0].value);
+  std::string values;
+  for (const MicroOp& row : rows) values += (values.empty() ? "" : " ") + ValueText(history, row.value);
+  return fmt::format("{} [{}]", subject, values);
+}
+
+/// Each part begins with ", ".
+std::string MicrosText(const check::History& history, std::span<const MicroOp> micros) {
+  std::string text;
+  while (!micros.empty()) {
+    const MicroKind kind = micros[0].kind;
+    size_t run = 1;
+    while (run < micros.size() && micros[run].kind == kind) ++run;
+    if (run > kApartMax && (kind == MicroKind::kRead || kind == MicroKind::kWrite)) {
+      text += ", " + RowsText(history, micros.first(run));
+    } else {
+      for (const MicroOp& micro : micros.first(run)) text += ", " + MicroText(history, micro);
+    }
+    micros = micros.subspan(run);
   }
-  std::string text;
-  for (const auto& [value, count] : groups) text += fmt::format("{}{} rows {}", text.empty() ? "" : ", ", count, value);
-  return text;
-}
-
-std::string MicrosText(const Json& micros) {
-  if (!micros.is_array()) return "";
-  if (micros.size() > kApartMax) return RowsText(micros);
-  std::string text;
-  for (const Json& micro : micros) text += (text.empty() ? "" : ", ") + MicroText(micro);
   return text;
 }
 
 }  // namespace
 
-AnswersInOrder::AnswersInOrder(const std::string& history, uint32_t clients) : next_process_(clients) {
-  for (uint32_t client = 0; client < clients; ++client) process_of_client_.push_back(client);
-  std::istringstream lines(history);
-  for (std::string line; std::getline(lines, line);) {
-    const Json event = Json::parse(line, nullptr, false);
-    if (!event.is_object() || !event.contains("type") || !event["type"].is_string()) continue;
-    if (!event.contains("process") || !event["process"].is_number_unsigned()) continue;
-    const auto type = event["type"].get<std::string>();
-    if (type != "ok" && type != "fail" && type != "info") continue;
-    const Answer::Kind kind = type == "ok"     ? Answer::Kind::kOk
-                              : type == "fail" ? Answer::Kind::kFail
-                                               : Answer::Kind::kUnknown;
-    const Json micros = event.contains("ops") ? event["ops"] : Json::array();
-    by_process_[event["process"].get<uint32_t>()].push_back({kind, MicrosText(micros)});
+Answers::Answers(std::string_view history) {
+  Result<check::History> read = check::ReadJsonHistory(history);
+  if (read.ok()) history_ = *std::move(read);
+  for (check::OpIndex op = 0; op < history_.size(); ++op) {
+    const check::Origin& origin = history_.origin(op);
+    if (!origin.client.empty()) steps_[{origin.client, origin.ordinal}].push_back(op);
   }
 }
 
-AnswersInOrder::Answer AnswersInOrder::Take(uint32_t client) {
-  if (client >= process_of_client_.size()) return {};
-  std::deque<Answer>& answers = by_process_[process_of_client_[client]];
-  Answer answer;
-  if (!answers.empty()) {
-    answer = std::move(answers.front());
-    answers.pop_front();
+std::string Answers::Of(const std::string& client, uint64_t ordinal) const {
+  const auto found = steps_.find({client, ordinal});
+  if (found == steps_.end()) return "";
+  const std::vector<check::OpIndex>& steps = found->second;
+  std::string text;
+  for (size_t next = 0; next < steps.size();) {
+    // Concurrent steps with one outcome, such as the keys of a batch, are told as one.
+    const check::Operation& first = history_.operation(steps[next]);
+    std::vector<MicroOp> micros;
+    for (; next < steps.size(); ++next) {
+      const check::Operation& step = history_.operation(steps[next]);
+      if (step.outcome != first.outcome || step.invoke > first.ret) break;
+      const std::span<const MicroOp> own = history_.micros(steps[next]);
+      micros.insert(micros.end(), own.begin(), own.end());
+    }
+    switch (first.outcome) {
+      case check::Outcome::kOk: text += "ok" + MicrosText(history_, micros); break;
+      case check::Outcome::kFail: text += "failed, without effect"; break;
+      case check::Outcome::kUnknown: text += "outcome unknown"; break;
+    }
+    if (next < steps.size()) text += history_.operation(steps[next]).invoke > first.ret ? ", then " : "; ";
   }
-  if (answer.kind == Answer::Kind::kUnknown) process_of_client_[client] = next_process_++;
-  return answer;
-}
-
-std::string AnswersInOrder::Next(uint32_t client, bool read_first) {
-  Answer answer = Take(client);
-  std::string read;
-  if (read_first && answer.kind == Answer::Kind::kOk) {
-    read = answer.text + ", then ";
-    answer = Take(client);
-  }
-  switch (answer.kind) {
-    case Answer::Kind::kOk: return read + "ok, " + answer.text;
-    case Answer::Kind::kFail: return read + "failed, without effect";
-    case Answer::Kind::kUnknown: break;
-  }
-  return read + "nobody knows whether it happened";
+  return text;
 }
 
 }  // namespace orrery::faults

@@ -1,37 +1,30 @@
 #pragma once
 
 #include <cstdint>
-#include <deque>
 #include <map>
 #include <string>
+#include <string_view>
+#include <utility>
 #include <vector>
+
+#include "workloads/check/history.h"
 
 namespace orrery::faults {
 
-/// What the clients of one workload were told, operation by operation, from its history (JSON lines). A client begins
-/// as the process of its number and goes on as the next new one whenever an outcome is unknown (workloads/recorder.h).
-class AnswersInOrder {
+/// What the operations of one workload returned, looked up by the client and ordinal that its history records.
+class Answers {
  public:
-  /// Lines that are no events of a history are left out.
-  AnswersInOrder(const std::string& history, uint32_t clients);
+  /// `history` is JSON lines (workloads/check/history_json.h). A malformed one has no answers.
+  explicit Answers(std::string_view history);
 
-  /// What became of the next operation of a client: "key 3 is 7", "failed: no effect", "nobody knows whether it
-  /// happened". Asked in the order in which operations ended. `read_first`: the operation reads, then writes what
-  /// depends on it.
-  std::string Next(uint32_t client, bool read_first);
+  /// The answer to operation `ordinal` of `client` ("register0/client1"): "ok, key 3 is 7", "failed, without effect"
+  /// or "outcome unknown". Steps that ran one after the other are joined by ", then ". Empty if the history does not
+  /// hold the operation. Keys and values are escaped.
+  std::string Of(const std::string& client, uint64_t ordinal) const;
 
  private:
-  struct Answer {
-    enum class Kind : uint8_t { kOk, kFail, kUnknown };
-    Kind kind = Kind::kUnknown;
-    std::string text;
-  };
-
-  Answer Take(uint32_t client);
-
-  std::vector<uint32_t> process_of_client_;
-  uint32_t next_process_;
-  std::map<uint32_t, std::deque<Answer>> by_process_;
+  check::History history_;
+  std::map<std::pair<std::string, uint64_t>, std::vector<check::OpIndex>> steps_;
 };
 
 }  // namespace orrery::faults

@@ -7,6 +7,7 @@
 
 #include "faults/shrink/answers.h"
 #include "faults/shrink/fake_runner.h"
+#include "faults/shrink/story_names.h"
 
 namespace orrery::faults {
 namespace {
@@ -26,12 +27,25 @@ constexpr const char* kTrace =
     "    3.600000000        61 node1/boot2        disk       write engine/000004.log at 0 +66 OK\n"
     "    4.000000000        70 register0/client1  client     get key 3 #3\n";
 constexpr const char* kHistory =
-    "{\"format\":\"orrery-history\",\"version\":1}\n"
-    "{\"type\":\"invoke\",\"process\":1,\"ops\":[[\"w\",3,7]]}\n"
-    "{\"type\":\"ok\",\"process\":1,\"ops\":[[\"w\",3,7]]}\n"
-    "{\"type\":\"invoke\",\"process\":1,\"ops\":[[\"r\",3,null]]}\n"
-    "{\"type\":\"ok\",\"process\":1,\"ops\":[[\"r\",3,null]]}\n"
-    "{\"type\":\"info\",\"process\":0,\"ops\":[[\"w\",3,9]]}\n";
+    R"({"type":"invoke","process":1,"client":"register0/client1","ordinal":1,"ops":[["w",3,7]]}
+{"type":"invoke","process":0,"client":"register0/client0","ordinal":2,"ops":[["w",3,9]]}
+{"type":"ok","process":1,"ops":[["w",3,7]]}
+{"type":"invoke","process":1,"client":"register0/client1","ordinal":3,"ops":[["r",3,null]]}
+{"type":"ok","process":1,"ops":[["r",3,null]]}
+{"type":"info","process":0,"ops":[["w",3,9]]}
+)";
+
+/// The two lines of one operation of client "w0/client0". `ops` are its micro-operations, with answers.
+std::string Step(uint64_t ordinal, std::string_view type, std::string_view ops) {
+  return fmt::format(R"({{"type":"invoke","process":0,"client":"w0/client0","ordinal":{0},"ops":[{2}]}}
+{{"type":"{1}","process":0,"ops":[{2}]}}
+)",
+                     ordinal, type, ops);
+}
+
+bool Tells(const std::string& story, std::string_view text) {
+  return story.find(text) != std::string::npos;
+}
 
 TEST_CASE("Story: faults, leaders and operations with their answers in order, then the witness") {
   const Capsule capsule = BusyCapsule(2, 6);
@@ -43,13 +57,13 @@ TEST_CASE("Story: faults, leaders and operations with their answers in order, th
         "safety/nonlinearizable: 2 faults, 12 operations\n"
         "5 stores, 1 spares, 9 clients; seeded: schedule network offload clock buggify\n"
         "What happened:\n"
-        "      1.806 s  store2 becomes leader, term 2\n"
-        "      2.000 s  client1: put key 3 #1: ok, key 3 := 7\n"
-        "      2.100 s  client0: put key 3 #2: nobody knows whether it happened\n"
+        "      1.806 s  store2 becomes leader of region 1, term 2\n"
+        "      2.000 s  register0/client1: put key 3 #1: ok, key 3 := 7\n"
+        "      2.100 s  register0/client0: put key 3 #2: outcome unknown\n"
         "      3.000 s  store1 loses power\n"
         "      3.000 s  FAULT power_loss#1: store1 for 0.5 s\n"
         "      3.500 s  store1 starts again\n"
-        "      4.000 s  client1: get key 3 #3: ok, key 3 is nothing\n"
+        "      4.000 s  register0/client1: get key 3 #3: ok, key 3 is nothing\n"
         "Why that is wrong:\n"
         "  register: key 3 lost 7\n");
 }
@@ -62,19 +76,95 @@ TEST_CASE("Story: stores that end with the run are no part of it") {
   CHECK(TellStory(capsule, sources).find("store1 loses power") != std::string::npos);
 }
 
-TEST_CASE("Answers: a client goes on as another process when nobody knows; an increment reads first") {
-  AnswersInOrder answers(
-      "{\"type\":\"ok\",\"process\":1,\"ops\":[[\"r\",0,4]]}\n"
-      "{\"type\":\"ok\",\"process\":1,\"ops\":[[\"inc\",0,1,5]]}\n"
-      "{\"type\":\"fail\",\"process\":0,\"ops\":[[\"cas\",2,null,5,false]]}\n"
-      "{\"type\":\"ok\",\"process\":2,\"ops\":[[\"w\",\"a\",1],[\"w\",\"b\",1],[\"w\",\"c\",2]]}\n"
-      "{\"type\":\"info\",\"process\":0,\"ops\":[[\"w\",3,9]]}\n",
-      2);
-  CHECK(answers.Next(1, true) == "key 0 is 4, then ok, key 0 := 5");
-  CHECK(answers.Next(0, false) == "failed, without effect");
-  CHECK(answers.Next(0, false) == "nobody knows whether it happened");
-  CHECK(answers.Next(0, false) == "ok, 2 rows := 1, 1 rows := 2");
-  CHECK(answers.Next(7, false) == "nobody knows whether it happened");
+TEST_CASE("Story: an operation that is not in the history does not take the answer of the next") {
+  Capsule capsule = BusyCapsule(1, 6);
+  capsule.workloads[0].name = "w";
+  const std::string story = TellStory(capsule, {.trace = "1.000 1 w0/client0 client recall key 2 #1\n"
+                                                         "2.000 2 w0/client0 client put key 8 #2: acknowledged\n"
+                                                         "3.000 3 w0/client0 client recall key 2 #3: failed\n",
+                                                .histories = {{"w0", Step(2, "ok", R"(["w",8,2048])")}},
+                                                .signature = "x",
+                                                .words = "y"});
+  CHECK(Tells(story, "w0/client0: recall key 2 #1\n"));
+  CHECK(Tells(story, "w0/client0: put key 8 #2: ok, key 8 := 2048\n"));
+  CHECK(Tells(story, "w0/client0: recall key 2 #3: failed\n"));
+}
+
+TEST_CASE("Answers: the steps of one operation are told together, in their order") {
+  const Answers answers(Step(1, "ok", R"(["r",0,4])") + Step(1, "ok", R"(["inc",0,1,5])") +
+                        Step(2, "fail", R"(["cas",2,null,5])") + Step(3, "info", R"(["w",3,9])"));
+  CHECK(answers.Of("w0/client0", 1) == "ok, key 0 is 4, then ok, key 0 := 5");
+  CHECK(answers.Of("w0/client0", 2) == "failed, without effect");
+  CHECK(answers.Of("w0/client0", 3) == "outcome unknown");
+  CHECK(answers.Of("w0/client0", 4).empty());
+  CHECK(answers.Of("w0/client1", 1).empty());
+}
+
+TEST_CASE("Answers: a batch belongs to its client under whichever processes it ran") {
+  const Answers answers(R"({"type":"invoke","process":5,"client":"w0/client0","ordinal":1,"ops":[["r",1,null]]}
+{"type":"invoke","process":6,"client":"w0/client0","ordinal":1,"ops":[["r",2,null]]}
+{"type":"invoke","process":7,"ops":[["cas",1,8,null]]}
+{"type":"ok","process":5,"ops":[["r",1,8]]}
+{"type":"ok","process":6,"ops":[["r",2,null]]}
+)");
+  CHECK(answers.Of("w0/client0", 1) == "ok, key 1 is 8, key 2 is nothing");
+}
+
+TEST_CASE("Answers: rows, lists and texts are readable and stay on one line") {
+  const Answers answers(Step(1, "ok", R"(["r","a",100],["r","b",129],["r","c",71],["r","d",100],["r","e",null])") +
+                        Step(2, "ok", R"(["w",1,7],["w",2,7],["w",3,7],["w",4,7],["w",5,7])") +
+                        Step(3, "ok", R"(["r","list",[1,2]],["append","list",3],["r","a\nb",1])"));
+  CHECK(answers.Of("w0/client0", 1) == "ok, 5 rows are [100 129 71 100 nothing]");
+  CHECK(answers.Of("w0/client0", 2) == "ok, 5 rows := 7");
+  CHECK(answers.Of("w0/client0", 3) == "ok, list is [1 2], 3 appended to list, a\\x0ab is 1");
+}
+
+TEST_CASE("Story: the region, store and operation of the witness stay in a crowded run") {
+  std::string noise;
+  for (int i = 0; i < 40; ++i) {
+    noise += fmt::format("1.000 1 nemesis note kill#{} store12\n", i);
+    noise += fmt::format("1.000 1 set1/client0 client add key 0 #{}\n", 100 + i);
+    noise += "1.000 - node2/boot1 log info region: region 40001: peer 2 leads in term 2\n";
+  }
+  const std::string trace =
+      noise +
+      "2.000 - node1/boot1 log info snapshot: region 3: before the split\n"
+      "2.100 1 nemesis note split_region#1 region 4000\n"
+      "2.200 - node1/boot1 log info region: region 4000 [, 7200000061000000fc) epoch 2.1: split off region 3\n"
+      "2.300 1 node1/boot1 crash power_loss\n"
+      "2.400 - node1/boot2 log info snapshot: region 3 [7200000061000000fc, ) epoch 2.1: installed as of 9\n"
+      "2.500 1 set1/client0 client add key 0 #12\n"
+      "2.600 1 set1/client0 client add key 0 #1\n" +
+      noise + "3.000 - invariant violation lost-vote: store 1 forgot\n";
+  const std::string story =
+      TellStory(BusyCapsule(80, 60),
+                {.trace = trace, .histories = {}, .signature = "x", .words = "store 1, region 4000, set1/client0 #12"});
+  CHECK(Lines(story) == kStoryLinesMax);
+  CHECK(Tells(story, "What happened, above all to region 4000, store1:\n"));
+  CHECK(Tells(story, "FAULT split_region#1 region 4000\n"));
+  CHECK(Tells(story, "store1: region 4000 [start, raw:a) epoch 2.1: split off region 3\n"));
+  CHECK(Tells(story, "store1 loses power\n"));
+  CHECK(Tells(story, "store1: snapshot: region 3 [raw:a, end) epoch 2.1: installed as of 9\n"));
+  CHECK(Tells(story, "add key 0 #12\n"));
+  CHECK(Tells(story, "3.000 s  VIOLATION lost-vote\n"));
+  CHECK(!Tells(story, "add key 0 #1\n"));
+  CHECK(!Tells(story, "before the split"));
+  CHECK(!Tells(story, "region 40001"));
+}
+
+TEST_CASE("Story: a fault names a client as its operations do") {
+  Capsule capsule = BusyCapsule(1, 6);
+  CHECK(WithClientNames(capsule, "partition#1 store1 client7 | client0, 1 s") ==
+        "partition#1 store1 set1/client1 | register0/client0, 1 s");
+  capsule.cluster.clients_together = true;
+  CHECK(WithClientNames(capsule, "partition#1 client6 client99") == "partition#1 set1/clients client99");
+}
+
+TEST_CASE("Story: borders that are no keys stay as they are") {
+  CHECK(WithReadableBorders("[7800000000000000f8, 780000050a000000fc) epoch 1") == "[txn:, txn@5:\\x0a) epoch 1");
+  for (const char* text : {"[6d, 7) epoch", "[zz, 7a) epoch", ") epoch", "[) epoch, "}) {
+    CHECK(WithReadableBorders(text) == text);
+  }
 }
 
 TEST_CASE("Story: a long witness is wrapped, to its end") {
