@@ -27,6 +27,13 @@ void Trace::Note(bool written) {
 
 void Trace::Line(int64_t time_nanos, uint64_t number, std::string_view actor, std::string_view kind,
                  std::string_view text) {
+  std::string renamed;
+  if (const size_t slash = actor.find('/'); slash != std::string_view::npos) {
+    if (const auto name = process_names_.find(actor.substr(0, slash)); name != process_names_.end()) {
+      renamed = name->second + std::string(actor.substr(slash));
+      actor = renamed;
+    }
+  }
   std::string line = fmt::format("{:>15} {:>9} {:<18} {:<10} {}\n", FormatSeconds(time_nanos),
                                  number == 0 ? "-" : std::to_string(number), actor, kind, text);
   if (text_ != nullptr) {

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <cstdio>
+#include <map>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -27,6 +28,8 @@ class Trace {
 
   /// `number` is the event's number in the run, 0 for lines that are no event (log, probe).
   void Line(int64_t time_nanos, uint64_t number, std::string_view actor, std::string_view kind, std::string_view text);
+  /// From now on the processes of `machine` appear under `name`: "client5/boot1" as "bank1/client2/boot1".
+  void NameProcesses(std::string machine, std::string name) { process_names_[std::move(machine)] = std::move(name); }
   void Flush();
   /// Ends it. kNoSpace or kIoError, with the path and the system's words, if any line could not be written.
   Status Close();
@@ -42,6 +45,7 @@ class Trace {
   int error_ = 0;  ///< Of the first write that failed (errno).
   std::string* text_ = nullptr;
   LogLevel log_level_;
+  std::map<std::string, std::string, std::less<>> process_names_;
 };
 
 /// Seconds with nine decimals.

@@ -3,10 +3,12 @@
 #include <iterator>
 
 #include "api/keys.h"
+#include "client/request_text.h"
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/long_work.h"
 #include "runtime/fiber/task_group.h"
+#include "runtime/log.h"
 #include "runtime/network.h"
 #include "runtime/rpc/rpc_client.h"
 #include "runtime/runtime.h"
@@ -51,6 +53,7 @@ RegionCaller::RegionCaller(Runtime& runtime, RpcClient& rpc, ClientOptions optio
 bool RegionCaller::Repeat(StoreId target, StoreMethod method, const Bytes& request) {
   const auto send = [this](StoreId to, StoreMethod what, const Bytes& bytes) {
     const Deadline deadline = Deadline::After(runtime_.clock.Now(), patience());
+    ORRERY_LOG(runtime_.log, LogLevel::kDebug, "client", "copy {}", RequestText(what, to, bytes));
     rpc_.CallThen(Endpoint{NodeIdOf(to)}, what, bytes, deadline, [](const RpcReply&) {});
   };
   // Legal: the network may deliver whatever was sent again, soon or late.

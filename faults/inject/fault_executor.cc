@@ -20,9 +20,12 @@ FaultExecutor::FaultExecutor(SimCluster& cluster, Witness witness)
 
 Status FaultExecutor::Execute(const FaultEntry& fault) {
   if (stopped_) return Conflict("the safety phase is over");
+  const bool names_region = world_.trace() != nullptr && fault.kind >= FaultKind::kSplitRegion && fault.targets.empty();
+  const std::optional<Region> region = names_region ? regions_.Choose(fault) : std::nullopt;
   ORRERY_RETURN_IF_ERROR(Perform(fault));
   const std::string words = Describe(fault);
-  world_.RecordNote("nemesis", Hash64(words), words);
+  world_.RecordNote("nemesis", Hash64(words),
+                    region ? fmt::format("{} region {}", fault.id, region->id.value()) : words);
   if (witness_) witness_(fault);
   return Status::Ok();
 }

@@ -22,6 +22,8 @@ class RegionOperator {
 
   /// Begins what a fault says, of one of the kinds from kSplitRegion on. kConflict: there is no such region now.
   Status Begin(const FaultEntry& fault);
+  /// The region that a fault without targets hits now; nullopt if there is none yet.
+  std::optional<Region> Choose(const FaultEntry& fault) const;
   /// What was drained is kept from now on.
   void Stop() { stopped_ = true; }
   /// Nothing that Begin has begun is under way.
@@ -33,7 +35,6 @@ class RegionOperator {
  private:
   using Body = std::function<void(ClientHost&)>;
 
-  std::optional<Region> Choose(const FaultEntry& fault) const;
   void Run(const FaultEntry& fault, Body body);
   void Split(ClientHost& host, const Region& region, const Random& draw) const;
   void Transfer(ClientHost& host, const Region& region, Random draw) const;

@@ -26,8 +26,10 @@
 #include "runtime/fiber/scheduler.h"
 #include "runtime/runtime.h"
 #include "server/node_time.h"
+#include "sim/trace.h"
 #include "sim/world.h"
 #include "workloads/cluster_time.h"
+#include "workloads/recording_workload.h"
 #include "workloads/redis/redis_workload.h"
 
 namespace orrery::faults {
@@ -57,9 +59,13 @@ bool IsBroken(const LawReport& law) {
   return law.verdict == LawReport::Verdict::kBroken;
 }
 
-/// For traces: "put key 3 #17".
-std::string Describe(const Operation& operation) {
-  return fmt::format("{} key {} #{}", OperationKindName(operation.kind), operation.key, operation.ordinal);
+/// For traces: "put key 3 #17: acknowledged". The outcome is that which the client counted meanwhile, if any.
+std::string Describe(const Operation& operation, const WorkloadStats& before, const WorkloadStats& after) {
+  const std::string_view outcome = after.unknown > before.unknown             ? ": outcome unknown"
+                                   : after.failed > before.failed             ? ": failed"
+                                   : after.acknowledged > before.acknowledged ? ": acknowledged"
+                                                                              : "";
+  return fmt::format("{} key {} #{}{}", OperationKindName(operation.kind), operation.key, operation.ordinal, outcome);
 }
 
 /// One run, phase by phase. The first thing that goes wrong is what the report says.
@@ -86,6 +92,9 @@ class Simulation {
       Result<std::unique_ptr<Workload>> made = MakeWorkload(workload.name, own);
       ORRERY_ASSERT_THAT(made.ok(), made.status().ToString());  // Scenario and capsule were validated.
       workloads_.push_back(std::move(made).value());
+      if (auto* recording = dynamic_cast<RecordingWorkload*>(workloads_.back().get())) {
+        recording->SetRunContext({.workload = NameOf(workloads_.size() - 1), .now = [this] { return world_.Now(); }});
+      }
       if (workload.name != RedisWorkload::kName) continue;
       static_cast<RedisWorkload&>(*workloads_.back()).ServedAt(cluster_.RedisAddresses());
     }
@@ -103,6 +112,7 @@ class Simulation {
     RunPhases();
     if (!failure_ && NeedsSnapshotsForEver()) NoProgress("end", "everybody is whole");
     Judge();
+    if (failure_) TraceLine("invariant", "verdict", failure_->outcome + ": " + failure_->words);
     FillReport();
     return std::move(report_);
   }
@@ -116,6 +126,24 @@ class Simulation {
                              .stack_fill = options_.stack_fill,
                              .scenario = plan_.scenario,
                              .repro = plan_.repro};
+  }
+
+  /// "bank0".
+  std::string NameOf(size_t workload) const { return fmt::format("{}{}", workloads_[workload]->name(), workload); }
+
+  /// Writes the first line of `text` to the trace, if there is one. It is no event, so the fingerprint ignores it.
+  void TraceLine(std::string_view actor, std::string_view kind, std::string_view text) const {
+    if (options_.trace == nullptr) return;
+    options_.trace->Line(world_.Now().count(), 0, actor, kind, text.substr(0, text.find('\n')));
+  }
+
+  /// Gives a client's process the name that its operations have.
+  void NameInTrace(size_t workload, uint32_t client, uint32_t host) const {
+    if (options_.trace == nullptr) return;
+    const std::string machine = NodeText(SimCluster::ClientNode(host));
+    const std::string name = fmt::format("{}/client{}", NameOf(workload), client);
+    TraceLine(name, "note", "runs on machine " + machine);
+    options_.trace->NameProcesses(machine, plan_.shape.clients_together ? NameOf(workload) + "/clients" : name);
   }
 
   void Witness(const FaultEntry& fault) {
@@ -151,7 +179,11 @@ class Simulation {
     NoteStoreTimes();
     cluster_.LookAtDisks();
     watch_.Look();
-    return !cluster_.unexplained_exit().empty() || IsBroken(cluster_.oracle().verdict()) || IsBroken(watch_.verdict());
+    const LawReport& first = IsBroken(cluster_.oracle().verdict()) ? cluster_.oracle().verdict() : watch_.verdict();
+    if (IsBroken(first) && !std::exchange(violation_traced_, true)) {
+      TraceLine("invariant", "violation", first.law + ": " + first.words);
+    }
+    return !cluster_.unexplained_exit().empty() || IsBroken(first);
   }
 
   void NoteStoreTimes() {
@@ -174,6 +206,7 @@ class Simulation {
       for (uint32_t client = 0; client < plan_.workloads[i].options.clients; ++client) {
         const uint32_t host = plan_.shape.clients_together ? first : first + client;
         ++running_clients_;
+        NameInTrace(i, client, host);
         world_.RunInNode(SimCluster::ClientNode(host), [this, i, client, host, first](Runtime&) {
           const AvailabilityLaw::Client self{SimCluster::ClientNode(host), first + client};
           cluster_.Client(host).Spawn({"workload", HashCombine(i, client)},
@@ -226,11 +259,13 @@ class Simulation {
       const UnknownLaw::Write write = outcomes_.Begin(node, plan_.workloads[workload_index].options.operation_timeout);
       watch_.OnAsked(self, &client);
       client.cannot_retry = false;
+      client.steps = entry->operation.ordinal;
       workload.Run(client, entry->operation);
       watch_.OnAnswered(self, client.stats.acknowledged > before.acknowledged);
       outcomes_.End(node, write, before, client);
       const WorkloadStats& stats = workload.stats();
-      const std::string words = options_.trace == nullptr ? std::string() : Describe(entry->operation);
+      const std::string words =
+          options_.trace == nullptr ? std::string() : Describe(entry->operation, before, client.stats);
       world_.RecordClient(name, HashCombine(HashCombine(stats.acknowledged, stats.failed), stats.unknown), words);
     }
     watch_.OnLeft(self);
@@ -501,6 +536,7 @@ class Simulation {
   LivenessWatch watch_;
   SteadyWriter writer_;
   bool stop_clients_ = false;
+  bool violation_traced_ = false;
   uint32_t running_clients_ = 0;
   std::optional<std::map<std::string, uint64_t>> probes_during_faults_;
   std::optional<Failure> failure_;
