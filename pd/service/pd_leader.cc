@@ -21,6 +21,7 @@ constexpr Duration kAskAgain = milliseconds(20);
 /// Timestamps near a calendar that is ahead by this part of the time that passes.
 constexpr uint64_t kHastePart = 8;
 constexpr uint64_t kRebaseMs = 1000;
+constexpr Duration kConfirmTimeout = seconds(2);
 
 }  // namespace
 
@@ -93,9 +94,10 @@ uint64_t PdLeader::GivenMs(const PdState& state) {
 /// Rounds of the planner, for as long as the leadership lasts.
 void PdLeader::Run() {
   while (true) {
-    Decide([this](const PdState& state) {
+    const auto initialise = [this](const PdState& state) {
       return DecideInitialise(state, facts_.cluster, facts_.replicas, facts_.config);
-    }).IgnoreError();  // The next round tries again, or who leads next.
+    };
+    Decide(initialise, Basis::kLocalState).IgnoreError();  // The next round tries again, or who leads next.
     RaiseLimits();
     FoundFirstRegions();
     if (facts_.plans) coordinator_->Tick(runtime_.clock.Now());
@@ -106,7 +108,8 @@ void PdLeader::Run() {
 /// Once enough stores are alive. Suspends, unless it is done already.
 void PdLeader::FoundFirstRegions() {
   if (!state_of_().cluster().founding.empty()) return;
-  const Status founded = Decide([this](const PdState& state) { return DecideFounding(state, Alive()); });
+  const Status founded =
+      Decide([this](const PdState& state) { return DecideFounding(state, Alive()); }, Basis::kLocalState);
   if (founded.ok()) ORRERY_LOG(runtime_.log, LogLevel::kInfo, "pd", "the first regions have their founders");
 }
 
@@ -131,13 +134,27 @@ Status PdLeader::Propose(const PdCommand& command) {
   return Status::Ok();
 }
 
-Status PdLeader::Decide(const Decision& decision) {
+Status PdLeader::ConfirmLeadership() const {
+  if (!leads()) return NotLeading();
+  const Deadline deadline = Deadline::After(runtime_.clock.Now(), kConfirmTimeout);
+  Promise<Unit> promise;
+  Future<Unit> future = promise.GetFuture();
+  leadership_->Confirm(deadline, [promise = std::move(promise)](Status status) mutable {
+    promise.Set(status.ok() ? Result<Unit>(Unit()) : Result<Unit>(std::move(status)));
+  });
+  return future.Get(deadline).ok() ? Status::Ok() : NotLeading();
+}
+
+Status PdLeader::Decide(const Decision& decision, Basis basis) {
   const MutexLock lock(deciding_);
   while (true) {
     if (!leads()) return NotLeading();
-    ORRERY_ASSIGN_OR_RETURN(const PdCommand command, decision(state_of_()));
-    if (command.records.empty()) return Status::Ok();
-    const Status proposed = Propose(command);
+    const Result<PdCommand> command = decision(state_of_());
+    if (!command.ok() || command->records.empty()) {
+      if (basis == Basis::kConfirmedState) ORRERY_RETURN_IF_ERROR(ConfirmLeadership());
+      return command.status();
+    }
+    const Status proposed = Propose(*command);
     if (proposed.code() != StatusCode::kConflict) return proposed;
     ORRERY_PROBE(runtime_.probes, "pd.decided_again");
   }
@@ -209,7 +226,7 @@ Result<uint64_t> PdLeader::Ids(uint32_t count) {
 }
 
 Status PdLeader::Register(const Registration& store) {
-  return Decide([&](const PdState& state) { return DecideRegister(state, store, Alive()); });
+  return Decide([&](const PdState& state) { return DecideRegister(state, store, Alive()); }, Basis::kLocalState);
 }
 
 Result<StoreOrders> PdLeader::Hear(const StoreReport& report) {

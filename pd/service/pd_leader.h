@@ -71,9 +71,13 @@ class PdLeader final : public LeadershipListener {
   Result<OperatorList> ListOperators() const;
   Result<Sentences> WhyRegion(RegionId region) const;
   Result<StoreDetail> ShowStore(StoreId store) const;
+  /// This and ListKeyspaces are linearizable, and suspend unless the leader holds its lease.
   Result<GcOverview> ShowGc() const;
   Result<GcOverview> OrderService(const ServiceOrder& order);
   Result<GcOverview> RaiseGcSafePoint(Timestamp wanted);
+  /// For the cluster's own collector, which tries again anyway: Ok does not prove that this process still leads.
+  /// Requires: timestamps have reached `wanted`.
+  Status TryRaiseGcSafePoint(Timestamp wanted);
   Result<KeyspaceList> ListKeyspaces() const;
   Result<KeyspaceList> CreateKeyspace(const std::string& name);
 
@@ -83,8 +87,17 @@ class PdLeader final : public LeadershipListener {
  private:
   using Decision = std::function<Result<PdCommand>(const PdState&)>;
 
+  /// What a refusal, or a decision that changes nothing, rests on. Neither passes through the log.
+  enum class Basis : uint8_t {
+    kLocalState,      ///< It may be that of a deposed leader: for callers that repeat their request anyway.
+    kConfirmedState,  ///< The leadership is confirmed first.
+  };
+
   /// Decides and proposes until nobody else decided in between.
-  Status Decide(const Decision& decision);
+  Status Decide(const Decision& decision, Basis basis = Basis::kConfirmedState);
+  /// Ok if no successor had begun when it was called, so the state read before was current; else kNotLeader. Suspends
+  /// unless the leader holds its lease.
+  Status ConfirmLeadership() const;
   Status Propose(const PdCommand& command);
   void Run();
   void FoundFirstRegions();

@@ -107,6 +107,7 @@ Result<GcOverview> PdLeader::ShowGc() const {
     if (service.expires_ms <= overview.now_ms) continue;
     overview.services.push_back({.service = name, .safe_point = service.safe_point, .expires_ms = service.expires_ms});
   }
+  ORRERY_RETURN_IF_ERROR(ConfirmLeadership());
   return overview;
 }
 
@@ -129,11 +130,17 @@ Result<GcOverview> PdLeader::RaiseGcSafePoint(Timestamp wanted) {
   return ShowGc();
 }
 
+Status PdLeader::TryRaiseGcSafePoint(Timestamp wanted) {
+  return Decide([&](const PdState& state) { return DecideGcSafePoint(state, wanted, GivenMs(state)); },
+                Basis::kLocalState);
+}
+
 Result<KeyspaceList> PdLeader::ListKeyspaces() const {
   if (!leads()) return NotLeading();
   KeyspaceList list{.keyspaces = {{.name = kDefaultKeyspaceName, .id = Keyspace().id}}};
   for (const auto& [name, id] : state_of_().keyspaces()) list.keyspaces.push_back({.name = name, .id = id});
   std::sort(list.keyspaces.begin(), list.keyspaces.end(), [](const auto& a, const auto& b) { return a.id < b.id; });
+  ORRERY_RETURN_IF_ERROR(ConfirmLeadership());
   return list;
 }
 

@@ -185,7 +185,7 @@ void TxnDriver::RaiseSafePoint(bool tikv_clients) {
   if (wanted_ms < PhysicalMs(state.gc_safe_point()) + retention_ms / kStepsPerRetention) return;
   raising_ = true;
   // Refused, or held back by a service, it is tried again with the next report.
-  static_cast<void>(parts_.leader.RaiseGcSafePoint(MakeTimestamp(wanted_ms, 0)).ok());
+  parts_.leader.TryRaiseGcSafePoint(MakeTimestamp(wanted_ms, 0)).IgnoreError();
   raising_ = false;
 }
 
