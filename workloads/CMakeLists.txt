@@ -12,8 +12,11 @@ orrery_library(orrery_workloads
           txn/abandon_workload.cc txn/abort_audit.cc txn/bulk_workload.cc txn/foreign_workload.cc
           txn/hot_lock_workload.cc txn/keyspaces_workload.cc txn/ledger_workload.cc txn/overtaken_workload.cc
           txn/protocol_client.cc txn/protocol_reads.cc txn/protocol_writes.cc txn/version_ledger.cc
-  LIBRARIES orrery_client orrery_check orrery_sql_proto)
+          admin/admin_workload.cc admin/gc_client.cc admin/key_limit_workload.cc admin/metadata_workload.cc
+          admin/region_audit.cc admin/routing_workload.cc admin/safe_point_workload.cc admin/topology_checks.cc
+  LIBRARIES orrery_client orrery_check orrery_pd_api orrery_region_proto orrery_sql_proto orrery_tikv_proto
+            nlohmann_json::nlohmann_json)
 orrery_test(orrery_workloads_test
   SOURCES ${redis_workload_tests} timestamp_workload_test.cc txn/package_row_test.cc values_test.cc
-          txn/abort_audit_test.cc txn/version_ledger_test.cc vanishing_values_test.cc
+          txn/abort_audit_test.cc txn/version_ledger_test.cc vanishing_values_test.cc admin/region_audit_test.cc
   LIBRARIES orrery_workloads)

@@ -8,7 +8,7 @@
 namespace orrery {
 namespace {
 
-constexpr std::array<std::pair<OperationKind, std::string_view>, 29> kNames = {{
+constexpr std::array<std::pair<OperationKind, std::string_view>, 36> kNames = {{
     {OperationKind::kGet, "get"},
     {OperationKind::kPut, "put"},
     {OperationKind::kDelete, "delete"},
@@ -38,6 +38,13 @@ constexpr std::array<std::pair<OperationKind, std::string_view>, 29> kNames = {{
     {OperationKind::kAssert, "assert"},
     {OperationKind::kCleanUp, "clean_up"},
     {OperationKind::kResolve, "resolve"},
+    {OperationKind::kHold, "hold"},
+    {OperationKind::kAdvance, "advance"},
+    {OperationKind::kInspect, "inspect"},
+    {OperationKind::kLocate, "locate"},
+    {OperationKind::kSplit, "split"},
+    {OperationKind::kScatter, "scatter"},
+    {OperationKind::kLimit, "limit"},
 }};
 
 }  // namespace
@@ -55,6 +62,8 @@ bool ChangesState(OperationKind kind) {
     case OperationKind::kReadReplica:
     case OperationKind::kReadLatest:
     case OperationKind::kReadCommitted:
+    case OperationKind::kInspect:
+    case OperationKind::kLocate:
     case OperationKind::kLookUp: return false;
     default: return true;
   }
@@ -99,6 +108,17 @@ std::vector<OperationKind> OperationKindsOf(std::string_view workload) {
             OperationKind::kReadCommitted, OperationKind::kAssert,      OperationKind::kCleanUp,
             OperationKind::kResolve,       OperationKind::kDelete,      OperationKind::kClaim};
   }
+  if (workload == "safe-points") {
+    return {OperationKind::kInspect, OperationKind::kPut, OperationKind::kRecall, OperationKind::kHold,
+            OperationKind::kAdvance};
+  }
+  if (workload == "routing") {
+    return {OperationKind::kLocate, OperationKind::kReadAll, OperationKind::kSplit, OperationKind::kScatter};
+  }
+  if (workload == "metadata") {
+    return {OperationKind::kInspect, OperationKind::kLookUp, OperationKind::kTakeIds, OperationKind::kAdd};
+  }
+  if (workload == "key-limits") return {OperationKind::kInspect, OperationKind::kLimit, OperationKind::kPut};
   if (workload == "sql") return {OperationKind::kPut, OperationKind::kReadAll};
   if (workload == "redis") {
     return {OperationKind::kIncrement, OperationKind::kClaim,    OperationKind::kAdd,        OperationKind::kDelete,

@@ -41,6 +41,14 @@ enum class OperationKind : uint8_t {
   kAssert,         ///< foreign: prewrite with an assertion.
   kCleanUp,        ///< foreign: Cleanup of an open or committed transaction.
   kResolve,        ///< foreign: end two transactions with one ResolveLock.
+  // Administrative workloads (workloads/admin). `detail` is a seed.
+  kHold,     ///< safe-points: register, renew or drop a service safe point.
+  kAdvance,  ///< safe-points: ask to raise the cluster's safe point.
+  kInspect,  ///< Read the safe point, the topology or the key limits.
+  kLocate,   ///< routing: look up one region.
+  kSplit,    ///< routing: split a region at a key.
+  kScatter,  ///< routing: scatter a region.
+  kLimit,    ///< key-limits: set limits, and remove the oldest.
 };
 /// False if it only reads.
 bool ChangesState(OperationKind kind);

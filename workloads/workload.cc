@@ -4,6 +4,10 @@
 
 #include "client/transaction.h"
 #include "runtime/base/check_range.h"
+#include "workloads/admin/key_limit_workload.h"
+#include "workloads/admin/metadata_workload.h"
+#include "workloads/admin/routing_workload.h"
+#include "workloads/admin/safe_point_workload.h"
 #include "workloads/batch_workload.h"
 #include "workloads/counter_workload.h"
 #include "workloads/redis/redis_workload.h"
@@ -65,6 +69,10 @@ std::vector<WorkloadInfo> AllWorkloads() {
   all.push_back({KeyspacesWorkload::kName, KeyspacesWorkload::kLaw});
   all.push_back({SqlWorkload::kName, SqlWorkload::kLaw});
   all.push_back({RedisWorkload::kName, RedisWorkload::kLaw});
+  all.push_back({SafePointWorkload::kName, SafePointWorkload::kLaw});
+  all.push_back({RoutingWorkload::kName, RoutingWorkload::kLaw});
+  all.push_back({MetadataWorkload::kName, MetadataWorkload::kLaw});
+  all.push_back({KeyLimitWorkload::kName, KeyLimitWorkload::kLaw});
   return all;
 }
 
@@ -87,6 +95,10 @@ Result<std::unique_ptr<Workload>> MakeWorkload(std::string_view name, const Work
   if (name == OvertakenWorkload::kName) made = std::make_unique<OvertakenWorkload>(options);
   if (name == ForeignWorkload::kName) made = std::make_unique<ForeignWorkload>(options);
   if (name == KeyspacesWorkload::kName) made = std::make_unique<KeyspacesWorkload>(options);
+  if (name == SafePointWorkload::kName) made = std::make_unique<SafePointWorkload>(options);
+  if (name == RoutingWorkload::kName) made = std::make_unique<RoutingWorkload>(options);
+  if (name == MetadataWorkload::kName) made = std::make_unique<MetadataWorkload>(options);
+  if (name == KeyLimitWorkload::kName) made = std::make_unique<KeyLimitWorkload>(options);
   if (name == SqlWorkload::kName) made = std::make_unique<SqlWorkload>(options);
   if (name == RedisWorkload::kName) made = std::make_unique<RedisWorkload>(options);
   for (const IsolationWorkload::Variant& variant : IsolationWorkload::kVariants) {

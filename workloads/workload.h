@@ -13,9 +13,12 @@
 
 namespace orrery {
 
+class ClusterObserver;
 class ClusterTime;
 class KvClient;
 class PdClient;
+class PdGateway;
+class RpcClient;
 class TransactionClient;
 struct Runtime;
 
@@ -46,6 +49,9 @@ struct WorkloadClient {
   /// Old versions are kept at least this long: nothing younger may be refused as too old.
   Duration retention = seconds(2);
   const ClusterTime* cluster_time = nullptr;  ///< Null outside the simulator.
+  const ClusterObserver* observer = nullptr;  ///< Likewise.
+  RpcClient* rpc = nullptr;                   ///< For requests to single stores. Likewise.
+  PdGateway* pd_gateway = nullptr;            ///< Null unless the client speaks TiKV's protocol in the simulator.
 
   /// Up to when the cluster was not what kept its operations: it stood still, or waited for others' transactions.
   Instant WaitedUntil() const;
@@ -97,6 +103,8 @@ class Workload {
   virtual std::string_view law() const = 0;
   /// Its clients ask the placement driver.
   virtual bool needs_placement() const { return false; }
+  /// It must not run against a real cluster: it needs a ClusterObserver, or changes settings of the whole cluster.
+  virtual bool needs_simulator() const { return false; }
 
   /// What a client does next, but for its ordinal: a function of the client and `random` only. Does not suspend.
   virtual Operation Draw(uint32_t client, Random random) const = 0;

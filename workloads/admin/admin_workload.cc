@@ -1,0 +1,45 @@
+#include "workloads/admin/admin_workload.h"
+
+#include "runtime/clock.h"
+#include "runtime/runtime.h"
+
+namespace orrery {
+
+Status Require(bool holds, const std::string& violation) {
+  return holds ? Status::Ok() : Status(StatusCode::kCorruption, violation);
+}
+
+Operation AdminWorkload::DrawFrom(std::span<const OperationKind> mix, Random& random) const {
+  Operation operation{.kind = mix[random.Below(mix.size())]};
+  operation.key = random.Below(options_.keys);
+  operation.detail = random.Below(uint64_t{1} << 31);
+  return operation;
+}
+
+void AdminWorkload::Run(WorkloadClient& client, const Operation& operation) {
+  ORRERY_ASSERT(client.observer != nullptr);
+  Step step{.client = client,
+            .cluster = *client.observer,
+            .operation = operation,
+            .draw = Random(operation.detail).Split("admin"),
+            .deadline = Deadline::After(client.runtime.clock.Now(), options_.operation_timeout)};
+  const Status status = Perform(step);
+  Record(status, OperationKindName(operation.kind));
+  for (WorkloadStats* stats : {&stats_, &client.stats}) ++(status.ok() ? stats->acknowledged : stats->failed);
+}
+
+Status AdminWorkload::Finish(WorkloadClient& client, Deadline deadline) {
+  ORRERY_ASSERT(client.observer != nullptr);
+  Step step{
+      .client = client, .cluster = *client.observer, .operation = {}, .draw = client.random, .deadline = deadline};
+  Status status = CheckFinalState(step);
+  Record(status, "final");
+  return status;
+}
+
+void AdminWorkload::Record(const Status& status, std::string_view kind) {
+  if (status.code() != StatusCode::kCorruption || report_.verdict == LawReport::Verdict::kBroken) return;
+  report_ = LawReport::Broken(invariant_, std::string(status.message()), std::string(kind));
+}
+
+}  // namespace orrery

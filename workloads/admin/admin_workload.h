@@ -1,0 +1,57 @@
+#pragma once
+
+#include <span>
+#include <string>
+#include <utility>
+
+#include "workloads/admin/cluster_observer.h"
+#include "workloads/workload.h"
+
+namespace orrery {
+
+/// Base of the workloads that compare administrative answers with a ClusterObserver, as the answers arrive. An
+/// operation's `detail` is the seed of all its choices. One without an answer counts as failed: no invariant depends on
+/// whether it took effect.
+class AdminWorkload : public Workload {
+ public:
+  /// `invariant` is the name under which violations are reported.
+  AdminWorkload(WorkloadOptions options, std::string invariant)
+      : options_(std::move(options)), invariant_(std::move(invariant)) {}
+
+  bool needs_placement() const final { return true; }
+  bool needs_simulator() const final { return true; }
+  void Run(WorkloadClient& client, const Operation& operation) final;
+  Status Finish(WorkloadClient& client, Deadline deadline) final;
+  LawReport Judge() final { return report_; }
+
+ protected:
+  /// One operation in progress.
+  struct Step {
+    WorkloadClient& client;
+    const ClusterObserver& cluster;
+    Operation operation;
+    Random draw;
+    Deadline deadline;
+  };
+
+  /// Suspends. kCorruption reports a violation; any other error, that no answer came.
+  virtual Status Perform(Step& step) = 0;
+  /// The same for the final state, once the faults are healed. Has no gateway.
+  virtual Status CheckFinalState(Step& step) = 0;
+
+  /// A kind is as likely as it is frequent in `mix`.
+  Operation DrawFrom(std::span<const OperationKind> mix, Random& random) const;
+  const WorkloadOptions& options() const { return options_; }
+
+ private:
+  void Record(const Status& status, std::string_view kind);
+
+  WorkloadOptions options_;
+  std::string invariant_;
+  LawReport report_;
+};
+
+/// Ok if `holds`, else kCorruption with `violation` as its message.
+Status Require(bool holds, const std::string& violation);
+
+}  // namespace orrery

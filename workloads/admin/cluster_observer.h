@@ -1,0 +1,39 @@
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+
+#include "api/region.h"
+
+namespace orrery {
+
+/// The true state of a simulated cluster, which answers are compared with. Nothing here suspends or affects the run.
+class ClusterObserver {
+ public:
+  struct Store {
+    bool founder = false;         ///< It is a member of the placement driver's group.
+    std::string grpc_address;     ///< Of its tikvpb.Tikv service; empty without gRPC.
+    std::string pd_grpc_address;  ///< Of its pdpb.PD service; empty without gRPC and for other stores than founders.
+    std::map<std::string, std::string> labels;
+  };
+  /// What never changes during a run.
+  struct Configuration {
+    uint32_t replicas = 0;
+    std::map<StoreId, Store> stores;
+  };
+
+  virtual ~ClusterObserver() = default;
+
+  virtual const Configuration& configuration() const = 0;
+  /// The newest state of each data region that any replica has applied. Changes at the next suspension.
+  virtual const std::map<RegionId, Region>& regions() const = 0;
+  /// Grows whenever any Raft group elects a leader.
+  virtual uint64_t Elections() const = 0;
+  /// Grows whenever the store's disk is wiped or fails a read.
+  virtual uint64_t DiskLosses(StoreId store) const = 0;
+  /// Grows whenever the network delivers any message a second time.
+  virtual uint64_t Duplicates() const = 0;
+};
+
+}  // namespace orrery

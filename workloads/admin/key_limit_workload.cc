@@ -1,0 +1,192 @@
+#include "workloads/admin/key_limit_workload.h"
+
+#include <algorithm>
+
+#include "api/keys.h"
+#include "client/kv_client.h"
+#include "runtime/base/probe.h"
+#include "runtime/clock.h"
+#include "runtime/rpc/rpc_client.h"
+#include "runtime/runtime.h"
+#include "workloads/values.h"
+
+namespace orrery {
+namespace {
+
+constexpr OperationKind kKeyLimitMix[] = {OperationKind::kLimit, OperationKind::kInspect, OperationKind::kInspect,
+                                          OperationKind::kPut};
+constexpr uint64_t kLimitsAtOnce = 2;
+constexpr uint64_t kBurstWrites = 6;
+/// Requests a second. Up to 10, a store admits only one request at a time.
+constexpr int64_t kRateMin = 2;
+constexpr int64_t kRateMax = 8;
+/// Requests go to all stores, and one that is silent must not use up the operation's time.
+constexpr Duration kStoreTimeout = seconds(1);
+
+RpcCall CallStore(WorkloadClient& client, StoreId store, RpcMethod method, const Bytes& request) {
+  const Deadline deadline = Deadline::After(client.runtime.clock.Now(), kStoreTimeout);
+  return client.rpc->CallAsync(Endpoint{NodeIdOf(store)}, method, request, deadline);
+}
+
+RpcCall RemoveLimit(WorkloadClient& client, StoreId store, const Bytes& row_key) {
+  return CallStore(client, store, TrafficMethod::kLimit, EncodeKeyLimit({.row_key = row_key, .per_second = 0}));
+}
+
+Status NoStoreAnswered() {
+  return Status(StatusCode::kTimeout, "no store answered");
+}
+
+}  // namespace
+
+bool KeyLimitWorkload::Limit::MustBeAt(StoreId store, const ClusterObserver& cluster) const {
+  const auto found = acknowledged.find(store);
+  return found != acknowledged.end() && found->second == cluster.DiskLosses(store);
+}
+
+Operation KeyLimitWorkload::Draw(uint32_t, Random random) const {
+  return DrawFrom(kKeyLimitMix, random);
+}
+
+Status KeyLimitWorkload::Perform(Step& step) {
+  const std::vector<Limit>& limits = active_[step.client.index];
+  if (step.operation.kind == OperationKind::kLimit) return SetLimits(step);
+  if (step.operation.kind == OperationKind::kInspect || limits.empty()) return CheckReports(step, limits).status();
+  return Exceed(step, limits[step.operation.key % limits.size()]);
+}
+
+Status KeyLimitWorkload::SetLimits(Step& step) {
+  struct Pending {
+    size_t limit;
+    StoreId store;
+    uint64_t disk_losses;
+    RpcCall call;
+  };
+  const auto& stores = step.cluster.configuration().stores;
+  std::vector<Limit>& limits = active_[step.client.index];
+  std::vector<RpcCall> removals;
+  for (; !limits.empty() && limits.size() + kLimitsAtOnce > options().keys; limits.erase(limits.begin())) {
+    for (const auto& [id, store] : stores) removals.push_back(RemoveLimit(step.client, id, limits.front().row.row_key));
+  }
+  std::vector<Pending> pending;
+  for (uint64_t i = 0; i < kLimitsAtOnce; ++i) {
+    const uint64_t number = ValueNumber(step.client.index, step.operation.ordinal) * kLimitsAtOnce + i;
+    const Bytes key = options().key_prefix + NumberedKey(kName, number);
+    const KeyLimit row{.row_key = RowKey(KeyMode::kRaw, Keyspace(), key),
+                       .per_second = static_cast<uint32_t>(step.draw.Between(kRateMin, kRateMax))};
+    rates_[row.row_key] = row.per_second;
+    for (const auto& [id, store] : stores) {
+      pending.push_back({.limit = limits.size(),
+                         .store = id,
+                         .disk_losses = step.cluster.DiskLosses(id),
+                         .call = CallStore(step.client, id, TrafficMethod::kLimit, EncodeKeyLimit(row))});
+    }
+    limits.push_back({.key = key, .row = row});
+  }
+  bool answered = false;
+  for (Pending& each : pending) {
+    if (!each.call.Get().status.ok()) continue;
+    limits[each.limit].acknowledged[each.store] = each.disk_losses;
+    answered = true;
+  }
+  for (RpcCall& removal : removals) removal.Get().status.IgnoreError();  // Those that remain are removed in the end.
+  return answered ? Status::Ok() : NoStoreAnswered();
+}
+
+Result<std::map<StoreId, TrafficReport>> KeyLimitWorkload::CheckReports(Step& step,
+                                                                        const std::vector<Limit>& limits) const {
+  std::map<StoreId, RpcCall> calls;
+  for (const auto& [id, store] : step.cluster.configuration().stores) {
+    calls[id] = CallStore(step.client, id, TrafficMethod::kReport, Bytes());
+  }
+  std::map<StoreId, TrafficReport> reports;
+  for (auto& [id, call] : calls) {
+    const RpcReply reply = call.Get();
+    if (!reply.status.ok()) continue;
+    ORRERY_ASSIGN_OR_RETURN(reports[id], DecodeTrafficReport(reply.payload));
+    const std::vector<KeyLimit>& reported = reports[id].limits;
+    for (const Limit& limit : limits) {
+      if (!limit.MustBeAt(id, step.cluster)) continue;
+      ORRERY_PROBE(step.client.runtime.probes, "workload.key_limits.limit_checked");
+      ORRERY_RETURN_IF_ERROR(Require(std::ranges::find(reported, limit.row) != reported.end(),
+                                     "store " + ToString(id) + " has lost the acknowledged limit of " + limit.key));
+    }
+  }
+  if (reports.empty()) return NoStoreAnswered();
+  return reports;
+}
+
+KeyLimitWorkload::Burst KeyLimitWorkload::SendBurst(Step& step, const Bytes& key, const Region& region,
+                                                    StoreId leader) const {
+  kvrpcpb::RawPutRequest request;
+  request.set_key(PlainKey(KeyMode::kRaw, Keyspace(), key));
+  kvrpcpb::Context& context = *request.mutable_context();
+  context.set_api_version(kvrpcpb::V2);
+  context.set_region_id(region.id.value());
+  context.mutable_region_epoch()->set_version(region.epoch.version);
+  context.mutable_region_epoch()->set_conf_ver(region.epoch.conf_version);
+  std::map<uint64_t, RpcCall> calls;
+  for (uint64_t i = 0; i < kBurstWrites; ++i) {
+    const uint64_t number = ValueNumber(step.client.index, step.operation.ordinal) * kBurstWrites + i;
+    request.set_value(MakeValue(number, options().value_bytes));
+    calls[number] = CallStore(step.client, leader, StoreMethod::kRawPut, request.SerializeAsString());
+  }
+  Burst burst;
+  for (auto& [number, call] : calls) {
+    const RpcReply reply = call.Get();
+    kvrpcpb::RawPutResponse response;
+    if (!reply.status.ok() || !response.ParseFromString(reply.payload)) continue;
+    if (!response.has_region_error() && response.error().empty()) burst.accepted.insert(number);
+    if (response.region_error().server_is_busy().backoff_ms() > 0) burst.refused.insert(number);
+  }
+  return burst;
+}
+
+Status KeyLimitWorkload::Exceed(Step& step, const Limit& limit) const {
+  WorkloadClient& client = step.client;
+  const Bytes& row_key = limit.row.row_key;
+  ORRERY_ASSIGN_OR_RETURN(const auto routes, client.kv.Regions(row_key, row_key + '\0', step.deadline));
+  if (routes.empty() || !routes.front().leader.valid()) return Status(StatusCode::kTimeout, "no leader is known");
+  const StoreId leader = routes.front().leader;
+  const uint64_t duplicates = step.cluster.Duplicates();
+  const Instant began = client.runtime.clock.Now();
+  const Burst burst = SendBurst(step, limit.key, routes.front().region, leader);
+  // Twice the rate allows for clock drift, and the second request for a restart, which forgets the last admission.
+  const auto allowed =
+      static_cast<size_t>(2 + (client.runtime.clock.Now() - began) * 2 * limit.row.per_second / seconds(1));
+  ORRERY_RETURN_IF_ERROR(Require(burst.accepted.size() <= allowed || !limit.MustBeAt(leader, step.cluster),
+                                 "store " + ToString(leader) + " accepted " + std::to_string(burst.accepted.size()) +
+                                     " simultaneous writes of the limited key " + limit.key));
+  ORRERY_ASSIGN_OR_RETURN(const std::optional<Bytes> value, client.kv.Get(limit.key, step.deadline));
+  ORRERY_RETURN_IF_ERROR(Require(value || burst.accepted.empty(), "an accepted write of " + limit.key + " is lost"));
+  // A second copy of a refused request may be admitted.
+  if (!value || burst.refused.empty() || step.cluster.Duplicates() != duplicates) return Status::Ok();
+  ORRERY_PROBE(client.runtime.probes, "workload.key_limits.refusal_checked");
+  const std::optional<uint64_t> number = ParseValue(*value);
+  return Require(number && !burst.refused.contains(*number), limit.key + " holds the value of a refused write");
+}
+
+Status KeyLimitWorkload::CheckFinalState(Step& step) {
+  std::vector<Limit> limits;
+  for (const std::vector<Limit>& own : active_) limits.insert(limits.end(), own.begin(), own.end());
+  ORRERY_ASSIGN_OR_RETURN(const auto before, CheckReports(step, limits));
+  std::set<std::pair<StoreId, Bytes>> removed;
+  for (const auto& [id, report] : before) {
+    for (const KeyLimit& limit : report.limits) {
+      if (!rates_.contains(limit.row_key)) continue;  // Of another instance of this workload.
+      ORRERY_RETURN_IF_ERROR(Require(rates_.at(limit.row_key) == limit.per_second,
+                                     "the limit of " + Printable(limit.row_key) + " has a rate that nobody set"));
+      if (RemoveLimit(step.client, id, limit.row_key).Get().status.ok()) removed.emplace(id, limit.row_key);
+    }
+  }
+  ORRERY_ASSIGN_OR_RETURN(const auto after, CheckReports(step, {}));
+  for (const auto& [id, report] : after) {
+    for (const KeyLimit& limit : report.limits) {
+      ORRERY_RETURN_IF_ERROR(
+          Require(!removed.contains({id, limit.row_key}),
+                  "store " + ToString(id) + " keeps the removed limit of " + Printable(limit.row_key)));
+    }
+  }
+  return Status::Ok();
+}
+
+}  // namespace orrery

@@ -1,0 +1,121 @@
+#include "workloads/admin/metadata_workload.h"
+
+#include "api/proto/keyspacepb.pb.h"
+#include "api/proto/pdpb.pb.h"
+#include "client/pd_client.h"
+#include "runtime/base/probe.h"
+#include "runtime/runtime.h"
+#include "workloads/admin/pd_gateway.h"
+#include "workloads/admin/topology_checks.h"
+
+namespace orrery {
+namespace {
+
+constexpr OperationKind kMetadataMix[] = {OperationKind::kInspect, OperationKind::kInspect, OperationKind::kInspect,
+                                          OperationKind::kTakeIds, OperationKind::kAdd,     OperationKind::kLookUp};
+constexpr uint64_t kAllocatedIdsMax = 400;
+
+}  // namespace
+
+Operation MetadataWorkload::Draw(uint32_t, Random random) const {
+  return DrawFrom(kMetadataMix, random);
+}
+
+Status MetadataWorkload::Perform(Step& step) {
+  switch (step.operation.kind) {
+    case OperationKind::kTakeIds: return AllocateIds(step);
+    case OperationKind::kAdd: return CreateKeyspace(step);
+    case OperationKind::kLookUp: return step.client.pd_gateway == nullptr ? ListKeyspaces(step) : LoadKeyspace(step);
+    default: return CheckTopology(step.client, step.draw, step.deadline);
+  }
+}
+
+Status MetadataWorkload::AllocateIds(Step& step) {
+  const auto count = static_cast<uint32_t>(1 + step.draw.Skewed(kAllocatedIdsMax));
+  uint64_t first = 0;
+  if (step.client.pd_gateway == nullptr || step.draw.Chance(0.2)) {
+    ORRERY_ASSIGN_OR_RETURN(first, step.client.pd->GetIds(count, step.deadline));
+  } else {
+    pdpb::AllocIDRequest request;
+    request.set_count(count);
+    ORRERY_ASSIGN_OR_RETURN(
+        const auto response,
+        CallPd<pdpb::AllocIDResponse>(*step.client.pd_gateway, "/pdpb.PD/AllocID", request, step.deadline));
+    ORRERY_RETURN_IF_ERROR(Require(response.count() == count, "AllocID returned another count than requested"));
+    first = response.id() - (count - 1);
+    ORRERY_PROBE(step.client.runtime.probes, "workload.metadata.ids_allocated");
+  }
+  ids_.OnIds(first, count);
+  const LawReport report = ids_.Judge();
+  return Require(report.verdict == LawReport::Verdict::kHolds, report.words);
+}
+
+std::string MetadataWorkload::KeyspaceName(const Step& step) {
+  return "tenant-" + std::to_string(step.operation.key);
+}
+
+Status MetadataWorkload::OnKeyspace(const std::string& name, uint32_t id) {
+  for (const auto& [known_name, known_id] : keyspaces_) {
+    if ((known_name == name) == (known_id == id)) continue;
+    return Status(StatusCode::kCorruption, "keyspace " + name + " has id " + std::to_string(id) + ", but " +
+                                               known_name + " had id " + std::to_string(known_id));
+  }
+  keyspaces_.emplace(name, id);
+  return Status::Ok();
+}
+
+Status MetadataWorkload::OnKeyspaces(const KeyspaceList& list, const Keyspaces& required) {
+  Keyspaces missing = required;
+  for (const KeyspaceOverview& keyspace : list.keyspaces) {
+    ORRERY_RETURN_IF_ERROR(OnKeyspace(keyspace.name, keyspace.id));
+    missing.erase(keyspace.name);
+  }
+  if (missing.empty()) return Status::Ok();
+  return Status(StatusCode::kCorruption, "the acknowledged keyspace " + missing.begin()->first + " is not listed");
+}
+
+Status MetadataWorkload::CreateKeyspace(Step& step) {
+  const std::string name = KeyspaceName(step);
+  Keyspaces required = keyspaces_;
+  const Result<KeyspaceList> list = step.client.pd->Call<KeyspaceList>(
+      PdAdminMethod::kCreateKeyspace, EncodePd(KeyspaceOverview{.name = name}), step.deadline);
+  ORRERY_RETURN_IF_ERROR(list.code() == StatusCode::kAlreadyExists ? Status::Ok() : list.status());
+  const bool is_new = required.emplace(name, 0).second;
+  if (!list.ok()) {
+    ORRERY_ASSIGN_OR_RETURN(const auto all,
+                            step.client.pd->Call<KeyspaceList>(PdAdminMethod::kKeyspaces, Bytes(), step.deadline));
+    return OnKeyspaces(all, required);
+  }
+  ORRERY_PROBE(step.client.runtime.probes, "workload.metadata.keyspace_created");
+  ORRERY_RETURN_IF_ERROR(Require(is_new, "keyspace " + name + " was created twice"));
+  return OnKeyspaces(*list, required);
+}
+
+Status MetadataWorkload::ListKeyspaces(Step& step) {
+  const Keyspaces required = keyspaces_;
+  ORRERY_ASSIGN_OR_RETURN(const auto list,
+                          step.client.pd->Call<KeyspaceList>(PdAdminMethod::kKeyspaces, Bytes(), step.deadline));
+  return OnKeyspaces(list, required);
+}
+
+Status MetadataWorkload::LoadKeyspace(Step& step) {
+  const std::string name = KeyspaceName(step);
+  const bool required = keyspaces_.contains(name);
+  keyspacepb::LoadKeyspaceRequest request;
+  request.set_name(name);
+  ORRERY_ASSIGN_OR_RETURN(const auto response,
+                          CallPd<keyspacepb::LoadKeyspaceResponse>(
+                              *step.client.pd_gateway, "/keyspacepb.Keyspace/LoadKeyspace", request, step.deadline));
+  if (!response.has_keyspace()) return Require(!required, "the acknowledged keyspace " + name + " is not found");
+  ORRERY_PROBE(step.client.runtime.probes, "workload.metadata.keyspace_loaded");
+  return OnKeyspace(name, response.keyspace().id());
+}
+
+Status MetadataWorkload::CheckFinalState(Step& step) {
+  ORRERY_RETURN_IF_ERROR(ListKeyspaces(step));
+  for (const auto& [id, region] : step.cluster.regions()) ids_.OnIds(id.value(), 1);
+  ORRERY_RETURN_IF_ERROR(AllocateIds(step));  // Also reports a region that got one of the workload's ids.
+  return AwaitZoneSpread(step.client, step.deadline);
+}
+
+}  // namespace orrery

@@ -1,0 +1,50 @@
+#pragma once
+
+#include <map>
+#include <string>
+
+#include "api/pd_admin_api.h"
+#include "workloads/admin/admin_workload.h"
+#include "workloads/timestamp_workload.h"
+
+namespace orrery {
+
+/// Reads the placement driver's members, stores and configuration, allocates ids, and creates and loads keyspaces, by
+/// gRPC and HTTP where the cluster serves them. `keys` is the number of keyspace names. In the end, the replicas of
+/// every region must be spread over the stores' "zone" labels.
+class MetadataWorkload final : public AdminWorkload {
+ public:
+  static constexpr std::string_view kName = "metadata";
+  static constexpr std::string_view kLaw =
+      "members, stores and labels are the cluster's; ids are unique; keyspaces stay; replicas spread over zones";
+
+  explicit MetadataWorkload(const WorkloadOptions& options) : AdminWorkload(options, "wrong-metadata"), ids_(options) {}
+
+  std::string_view name() const override { return kName; }
+  std::string_view law() const override { return kLaw; }
+  Operation Draw(uint32_t client, Random random) const override;
+
+ protected:
+  Status Perform(Step& step) override;
+  Status CheckFinalState(Step& step) override;
+
+ private:
+  using Keyspaces = std::map<std::string, uint32_t>;
+
+  static std::string KeyspaceName(const Step& step);
+  /// Checks a keyspace against all that were seen, and remembers it.
+  Status OnKeyspace(const std::string& name, uint32_t id);
+  /// `required`: those that had been seen when the request was sent.
+  Status OnKeyspaces(const KeyspaceList& list, const Keyspaces& required);
+
+  // These suspend.
+  Status AllocateIds(Step& step);
+  Status CreateKeyspace(Step& step);
+  Status ListKeyspaces(Step& step);
+  Status LoadKeyspace(Step& step);
+
+  TimestampWorkload ids_;  ///< Only as the checker of ids.
+  Keyspaces keyspaces_;
+};
+
+}  // namespace orrery

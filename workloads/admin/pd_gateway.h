@@ -1,0 +1,41 @@
+#pragma once
+
+#include <string>
+
+#include "runtime/base/bytes.h"
+#include "runtime/base/ids.h"
+#include "runtime/base/status.h"
+#include "runtime/base/time.h"
+
+namespace orrery {
+
+/// The placement driver's gRPC and HTTP endpoints for API V2, as one client process sees them. Fibers may share one.
+class PdGateway {
+ public:
+  struct Reply {
+    StoreId member;  ///< Who answered.
+    Bytes body;
+  };
+
+  virtual ~PdGateway() = default;
+
+  /// Sends one message to `path` ("/pdpb.PD/GetRegion"), trying the members in turn until one answers without a gRPC
+  /// error. Suspends. kTimeout: none did before the deadline; the request may have taken effect, also more than once.
+  virtual Result<Reply> Call(const std::string& path, const Bytes& request, Deadline deadline) = 0;
+  /// The same for an HTTP GET of `target` ("/pd/api/v1/stores"), until the status is 200.
+  virtual Result<Reply> Get(const std::string& target, Deadline deadline) = 0;
+};
+
+/// PdGateway::Call with protobuf messages. `member`, if not null, receives who answered. Suspends. kCorruption: the
+/// answer is malformed.
+template <class Response, class Request>
+Result<Response> CallPd(PdGateway& gateway, const std::string& path, const Request& request, Deadline deadline,
+                        StoreId* member = nullptr) {
+  ORRERY_ASSIGN_OR_RETURN(const PdGateway::Reply reply, gateway.Call(path, request.SerializeAsString(), deadline));
+  Response response;
+  if (!response.ParseFromString(reply.body)) return Status(StatusCode::kCorruption, path + ": malformed answer");
+  if (member != nullptr) *member = reply.member;
+  return response;
+}
+
+}  // namespace orrery

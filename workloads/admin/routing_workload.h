@@ -1,0 +1,55 @@
+#pragma once
+
+#include <vector>
+
+#include "workloads/admin/admin_workload.h"
+#include "workloads/admin/region_audit.h"
+
+namespace orrery {
+
+/// Looks up regions at the placement driver by key, by id and by range, and has it split and scatter them. `keys` is
+/// the number of keys at which it splits. Without gRPC, every operation reads the native overview instead.
+class RoutingWorkload final : public AdminWorkload {
+ public:
+  static constexpr std::string_view kName = "routing";
+  static constexpr std::string_view kLaw =
+      "a returned region is one that existed and fits the request; its epoch never goes back under one PD leader";
+
+  explicit RoutingWorkload(const WorkloadOptions& options) : AdminWorkload(options, "wrong-region") {}
+
+  std::string_view name() const override { return kName; }
+  std::string_view law() const override { return kLaw; }
+  Operation Draw(uint32_t client, Random random) const override;
+
+ protected:
+  Status Perform(Step& step) override;
+  /// Waits until the placement driver's regions cover all keys.
+  Status CheckFinalState(Step& step) override;
+
+ private:
+  /// The state at the start of a request, and who answered it.
+  struct Lookup {
+    Step& step;
+    RegionAudit::Time sent = 0;
+    uint64_t elections = 0;
+    StoreId member = {};
+  };
+
+  // All but the first two suspend.
+  template <class Message>
+  Result<Region> Audit(const Lookup& lookup, const Message& message);
+  template <class Messages>
+  Result<std::vector<Region>> AuditAll(const Lookup& lookup, const Messages& messages);
+  Result<std::vector<Region>> ReadOverview(Step& step);
+  Status GetByKey(Lookup& lookup, bool previous);
+  Status GetById(Lookup& lookup);
+  Status Query(Lookup& lookup);
+  Status Scan(Lookup& lookup);
+  Status BatchScan(Lookup& lookup);
+  Status Split(Step& step) const;
+  static Status Scatter(Step& step);
+
+  RegionAudit audit_;
+};
+
+}  // namespace orrery

@@ -1,0 +1,182 @@
+#include "workloads/admin/safe_point_workload.h"
+
+#include <algorithm>
+#include <iterator>
+
+#include "client/pd_client.h"
+#include "client/region_error.h"
+#include "runtime/base/probe.h"
+#include "runtime/clock.h"
+#include "runtime/fiber/scheduler.h"
+#include "runtime/runtime.h"
+#include "workloads/admin/admin_workload.h"
+
+namespace orrery {
+namespace {
+
+constexpr OperationKind kSafePointMix[] = {OperationKind::kPut,     OperationKind::kPut,    OperationKind::kPut,
+                                           OperationKind::kRecall,  OperationKind::kRecall, OperationKind::kInspect,
+                                           OperationKind::kInspect, OperationKind::kHold,   OperationKind::kAdvance};
+constexpr seconds kHoldTtls[] = {seconds(5), seconds(8), seconds(12)};
+constexpr Duration kHoldDurationMax = seconds(12);
+/// Holds that ask for the past, which the safe point may have passed.
+constexpr double kLateHoldShare = 0.25;
+/// The placement driver counts a TTL from a time that lags its timestamps by up to its timestamp window.
+constexpr Duration kExpiryClockLag = seconds(3);
+
+Timestamp TimestampBefore(Timestamp now, Duration age) {
+  return MakeTimestamp(PhysicalMs(now) - static_cast<uint64_t>(age / milliseconds(1)), 0);
+}
+
+uint64_t ValidUntilMs(Timestamp before_request, seconds ttl) {
+  return PhysicalMs(before_request) + static_cast<uint64_t>((ttl - kExpiryClockLag) / milliseconds(1));
+}
+
+}  // namespace
+
+Operation SafePointWorkload::Draw(uint32_t, Random random) const {
+  return DrawFrom(kSafePointMix, random);
+}
+
+Result<Timestamp> SafePointWorkload::FreshTimestamp(Step& step) {
+  Result<Timestamp> now = step.client.pd->GetTimestamp(step.deadline);
+  if (!now.ok()) return ReadStatus(now.status());
+  return now;
+}
+
+Status SafePointWorkload::Perform(Step& step) {
+  std::optional<Hold>& hold = holds_[step.client.index];
+  GcClient gc(step.client, step.draw, step.deadline);
+  switch (step.operation.kind) {
+    case OperationKind::kPut: {
+      ProtocolClient protocol(step.client, Keyspace(), step.deadline, nullptr);
+      return Write(protocol, step, SharedKeys(step, 1 + step.draw.Below(3)));
+    }
+    case OperationKind::kHold:
+      if (!hold) return Acquire(step);
+      return step.client.runtime.clock.Now() < hold->drop_at ? Renew(step, *hold) : Drop(step);
+    case OperationKind::kRecall: return hold ? ReadHeld(step, *hold) : Acquire(step);
+    case OperationKind::kAdvance: return Advance(step);
+    default: return Observe(step, [&gc] { return gc.Read(); });
+  }
+}
+
+Status SafePointWorkload::Acquire(Step& step) {
+  ORRERY_ASSIGN_OR_RETURN(const Timestamp now, FreshTimestamp(step));
+  const bool late = step.draw.Chance(kLateHoldShare);
+  const Duration age(step.draw.Between(0, 2 * step.client.retention.count()));
+  const seconds ttl = kHoldTtls[step.draw.Below(std::size(kHoldTtls))];
+  // Each hold has a name of its own, so a late copy of a request cannot affect the next one.
+  Hold hold{.service = options().key_prefix + "backup-" + std::to_string(step.number()),
+            .at = late ? TimestampBefore(now, age) : now,
+            .ttl = ttl,
+            .drop_at = step.client.runtime.clock.Now() + Duration(step.draw.Between(0, kHoldDurationMax.count()))};
+  hold.valid_until_ms = ValidUntilMs(now, hold.ttl);
+  newest_hold_ = std::max(newest_hold_, hold.at);
+  const Timestamp passed = safe_point_;
+  GcClient gc(step.client, step.draw, step.deadline);
+  ORRERY_ASSIGN_OR_RETURN(const bool held, gc.Hold(hold.service, hold.at, hold.ttl, late));
+  if (!held) {
+    ORRERY_PROBE(step.client.runtime.probes, "workload.safe_points.hold_refused");
+    ORRERY_ASSIGN_OR_RETURN(const Timestamp later, FreshTimestamp(step));
+    return Require(hold.at < TimestampBefore(later, step.client.retention),
+                   "a hold at " + ToString(hold.at) + " was refused within the retention");
+  }
+  ORRERY_RETURN_IF_ERROR(Require(
+      hold.at >= passed, "a hold at " + ToString(hold.at) + " was accepted behind the safe point " + ToString(passed)));
+  holds_[step.client.index] = std::move(hold);
+  return Status::Ok();
+}
+
+Status SafePointWorkload::Renew(Step& step, Hold& hold) {
+  ORRERY_ASSIGN_OR_RETURN(const Timestamp now, FreshTimestamp(step));
+  GcClient gc(step.client, step.draw, step.deadline);
+  ORRERY_ASSIGN_OR_RETURN(const bool held, gc.Hold(hold.service, hold.at, hold.ttl, true));
+  ORRERY_ASSIGN_OR_RETURN(const Timestamp later, FreshTimestamp(step));
+  if (PhysicalMs(later) >= hold.valid_until_ms) return Drop(step);  // It may have lapsed in between.
+  ORRERY_RETURN_IF_ERROR(Require(held, "the unexpired hold " + hold.service + " could not be renewed"));
+  hold.valid_until_ms = ValidUntilMs(now, hold.ttl);
+  ORRERY_PROBE(step.client.runtime.probes, "workload.safe_points.hold_renewed");
+  return Status::Ok();
+}
+
+Status SafePointWorkload::Drop(Step& step) {
+  const std::optional<Hold> hold = std::exchange(holds_[step.client.index], std::nullopt);
+  ORRERY_ASSERT(hold.has_value());
+  GcClient gc(step.client, step.draw, step.deadline);
+  if (step.draw.Chance(0.7)) return gc.Release(hold->service);
+  ORRERY_PROBE(step.client.runtime.probes, "workload.safe_points.hold_abandoned");
+  return Observe(step, [&gc] { return gc.Read(); });
+}
+
+Status SafePointWorkload::ReadHeld(Step& step, const Hold& hold) {
+  ProtocolClient protocol(step.client, Keyspace(), step.deadline, nullptr);
+  Timestamp began;
+  const auto choose = [&](Timestamp now) {
+    began = now;
+    return hold.at;
+  };
+  Status read = Read(protocol, SharedKeys(step, 8), {.shape = DrawShape(step.draw)}, choose).status();
+  if (read.ok() && hold.at < TimestampBefore(began, step.client.retention)) {
+    ORRERY_PROBE(step.client.runtime.probes, "workload.safe_points.read_beyond_retention");
+  }
+  if (read.code() != StatusCode::kInvalidArgument) return read;
+  ORRERY_ASSIGN_OR_RETURN(const Timestamp now, FreshTimestamp(step));
+  return Require(PhysicalMs(now) >= hold.valid_until_ms,
+                 "a read under the unexpired hold " + hold.service + " was refused: " + read.ToString());
+}
+
+Status SafePointWorkload::Advance(Step& step) {
+  ORRERY_ASSIGN_OR_RETURN(const Timestamp now, FreshTimestamp(step));
+  const Timestamp target = TimestampBefore(now, step.client.retention);
+  GcClient gc(step.client, step.draw, step.deadline);
+  ORRERY_RETURN_IF_ERROR(Observe(step, [&]() -> Result<GcClient::State> {
+    ORRERY_ASSIGN_OR_RETURN(const Timestamp reached, gc.Advance(target));
+    if (reached < target) ORRERY_PROBE(step.client.runtime.probes, "workload.safe_points.advance_blocked");
+    return GcClient::State{.safe_point = reached};
+  }));
+  return step.client.pd_gateway == nullptr ? Status::Ok() : gc.Release(GcClient::kCollectorService);
+}
+
+Status SafePointWorkload::Observe(Step& step, FunctionRef<Result<GcClient::State>()> fetch) {
+  const std::vector<std::optional<Hold>> before = holds_;
+  const Timestamp passed = safe_point_;
+  ORRERY_ASSIGN_OR_RETURN(const GcClient::State state, fetch());
+  const std::string subject = "the safe point " + ToString(state.safe_point);
+  ORRERY_RETURN_IF_ERROR(
+      Require(!state.current || state.safe_point >= passed, subject + " was returned after " + ToString(passed)));
+  safe_point_ = std::max(safe_point_, state.safe_point);
+  ORRERY_ASSIGN_OR_RETURN(const Timestamp now, FreshTimestamp(step));
+  ORRERY_RETURN_IF_ERROR(
+      Require(state.safe_point <= TimestampBefore(now, step.client.retention), subject + " is within the retention"));
+  for (size_t client = 0; client < holds_.size(); ++client) {
+    const std::optional<Hold>& hold = before[client];
+    const std::optional<Hold>& still = holds_[client];
+    if (!hold || !still || still->service != hold->service || PhysicalMs(now) >= hold->valid_until_ms) continue;
+    ORRERY_PROBE(step.client.runtime.probes, "workload.safe_points.hold_checked");
+    ORRERY_RETURN_IF_ERROR(Require(state.safe_point <= hold->at,
+                                   subject + " has passed the hold " + hold->service + " at " + ToString(hold->at)));
+    if (!state.holds) continue;
+    const auto listed = state.holds->find(hold->service);
+    ORRERY_RETURN_IF_ERROR(Require(listed != state.holds->end() && listed->second == hold->at,
+                                   "the unexpired hold " + hold->service + " is not listed"));
+  }
+  return Status::Ok();
+}
+
+Status SafePointWorkload::Finish(WorkloadClient& client, Deadline deadline) {
+  Random draw = client.random;
+  GcClient gc(client, draw, deadline);
+  ORRERY_RETURN_IF_ERROR(gc.Release(GcClient::kCollectorService));
+  while (true) {
+    ORRERY_ASSIGN_OR_RETURN(const GcClient::State state, gc.Read());
+    if (state.safe_point < safe_point_) return Violation("the safe point went back from " + ToString(safe_point_));
+    if (state.safe_point > newest_hold_) return LedgerWorkload::Finish(client, deadline);
+    client.runtime.scheduler.SleepFor(seconds(1));
+    if (deadline.PassedAt(client.runtime.clock.Now())) {
+      return Status(StatusCode::kTimeout, "the safe point does not pass the last hold at " + ToString(newest_hold_));
+    }
+  }
+}
+
+}  // namespace orrery

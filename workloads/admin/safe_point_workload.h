@@ -1,0 +1,60 @@
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "workloads/admin/gc_client.h"
+#include "workloads/txn/ledger_workload.h"
+
+namespace orrery {
+
+/// Clients hold back garbage collection with service safe points, read as of them while keys are overwritten, and
+/// renew, release or abandon them. Others try to advance the safe point. A client has one hold at a time, of at most 24
+/// s, and never asks to collect more than the retention allows, so other workloads keep their guarantees and their
+/// collection.
+class SafePointWorkload final : public LedgerWorkload {
+ public:
+  static constexpr std::string_view kName = "safe-points";
+  static constexpr std::string_view kLaw =
+      "a held snapshot stays readable; the safe point never passes a hold, never goes back, and advances afterwards";
+
+  explicit SafePointWorkload(const WorkloadOptions& options) : LedgerWorkload(options), holds_(options.clients) {}
+
+  std::string_view name() const override { return kName; }
+  std::string_view law() const override { return kLaw; }
+  bool needs_simulator() const override { return true; }
+  Operation Draw(uint32_t client, Random random) const override;
+  /// Waits until the safe point has passed every hold, those that nobody released too. Then reads everything.
+  Status Finish(WorkloadClient& client, Deadline deadline) override;
+
+ protected:
+  Status Perform(Step& step) override;
+
+ private:
+  /// An acknowledged hold that its client has not begun to release.
+  struct Hold {
+    std::string service;
+    Timestamp at;
+    seconds ttl{0};
+    uint64_t valid_until_ms = 0;  ///< It has not expired while timestamps are below this.
+    Instant drop_at;              ///< By its client's clock.
+  };
+
+  // These suspend.
+  Status Acquire(Step& step);
+  Status Renew(Step& step, Hold& hold);
+  Status Drop(Step& step);
+  Status ReadHeld(Step& step, const Hold& hold);
+  Status Advance(Step& step);
+  /// Checks the state that `fetch` returns against the holds and the safe points acknowledged before.
+  Status Observe(Step& step, FunctionRef<Result<GcClient::State>()> fetch);
+  static Result<Timestamp> FreshTimestamp(Step& step);
+
+  std::vector<std::optional<Hold>> holds_;  ///< By client.
+  Timestamp safe_point_;                    ///< The greatest that anybody has seen.
+  Timestamp newest_hold_;                   ///< The greatest that anybody has asked for.
+};
+
+}  // namespace orrery

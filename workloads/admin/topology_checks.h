@@ -1,0 +1,17 @@
+#pragma once
+
+#include "workloads/workload.h"
+
+/// Compares what the placement driver says of members and stores with the cluster's configuration. Both functions
+/// suspend and require `client.observer` and `client.pd`. kCorruption reports a wrong answer.
+namespace orrery {
+
+/// Sends one drawn request, by gRPC or HTTP if the client has a gateway, and checks the answer. Any other error than
+/// kCorruption: no answer came.
+Status CheckTopology(WorkloadClient& client, Random& draw, Deadline deadline);
+
+/// Waits until the voters of every region lie in as many zones as the stores that are up allow. kTimeout names a region
+/// for which they do not.
+Status AwaitZoneSpread(WorkloadClient& client, Deadline deadline);
+
+}  // namespace orrery
