@@ -30,7 +30,7 @@ orrery_library(orrery_faults
     invariants/availability_law.cc invariants/catch_up_law.cc invariants/failed_write_law.cc invariants/liveness_watch.cc
     invariants/membership_law.cc invariants/outcome_watch.cc invariants/unknown_law.cc
     run/determinism.cc run/recording.cc run/replay_verdict.cc run/signature.cc run/simulation.cc run/simulation_report.cc
-    tikv/api_v2.cc tikv/grpc_line.cc tikv/tikv_methods.cc tikv/tikv_network.cc
+    tikv/api_v2.cc tikv/grpc_line.cc tikv/grpc_pd_gateway.cc tikv/sim_observer.cc tikv/tikv_methods.cc tikv/tikv_network.cc
     scenario/run_plan.cc
   LIBRARIES orrery_grpc_test_client orrery_capsule orrery_oracles orrery_process orrery_server orrery_sim nlohmann_json::nlohmann_json)
 orrery_test(orrery_faults_test
@@ -42,6 +42,9 @@ orrery_test(orrery_faults_test
     invariants/region_laws_test.cc invariants/unknown_law_test.cc
     run/capsule_replay_test.cc run/signature_test.cc
     invariants/log_durability_test.cc scenario/run_plan_test.cc
+  LIBRARIES orrery_sim_interpose orrery_sim_rocks_hooks orrery_faults)
+orrery_test(orrery_pd_cluster_test
+  SOURCES tikv/pd_deposed_leader_test.cc tikv/pd_methods_test.cc
   LIBRARIES orrery_sim_interpose orrery_sim_rocks_hooks orrery_faults)
 
 add_subdirectory(campaign)

@@ -37,11 +37,20 @@ RpcEnvironment EnvironmentOver(Network* network, Runtime& runtime) {
                         .random = usual.random};
 }
 
+std::unique_ptr<GrpcPdGateway> MakePdGateway(Runtime& runtime, const std::vector<StoreId>& members,
+                                             const TikvNetwork::AddressesOf& addresses_of) {
+  if (addresses_of == nullptr) return nullptr;
+  std::map<StoreId, std::string> addresses;
+  for (const StoreId member : members) addresses[member] = addresses_of(NodeIdOf(member)).placement;
+  return std::make_unique<GrpcPdGateway>(runtime, addresses);
+}
+
 }  // namespace
 
 ClientHost::ClientHost(Runtime& runtime, const std::vector<StoreId>& stores, Duration attempt_timeout,
                        TikvNetwork::AddressesOf tikv_doors, Duration attempt_timeout_max)
     : runtime_(runtime),
+      pd_gateway_(MakePdGateway(runtime, stores, tikv_doors)),
       tikv_(tikv_doors == nullptr ? nullptr : std::make_unique<TikvNetwork>(runtime, std::move(tikv_doors))),
       transport_(EnvironmentOver(tikv_.get(), runtime)),
       rpc_(transport_),

@@ -8,6 +8,7 @@
 #include "client/kv_client.h"
 #include "client/pd_client.h"
 #include "client/transaction.h"
+#include "faults/tikv/grpc_pd_gateway.h"
 #include "faults/tikv/tikv_network.h"
 #include "runtime/fiber/task_group.h"
 #include "runtime/node.h"
@@ -33,6 +34,8 @@ class ClientHost final : public Node {
   AdminClient& admin() { return admin_; }
   /// Where the cluster has a placement driver.
   PdClient& pd() { return pd_; }
+  /// Null unless it speaks TiKV's protocol.
+  PdGateway* pd_gateway() { return pd_gateway_.get(); }
   RpcClient& rpc() { return rpc_; }
   /// Serves only where the stores have a placement driver.
   TransactionClient& transactions() { return transactions_; }
@@ -49,6 +52,7 @@ class ClientHost final : public Node {
 
  private:
   Runtime& runtime_;
+  std::unique_ptr<GrpcPdGateway> pd_gateway_;
   std::unique_ptr<TikvNetwork> tikv_;
   RpcTransport transport_;
   RpcClient rpc_;

@@ -21,6 +21,7 @@
 #include "faults/run/recording.h"
 #include "faults/run/signature.h"
 #include "faults/scenario/run_plan.h"
+#include "faults/tikv/sim_observer.h"
 #include "pd/service/safe_point_notice.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/scheduler.h"
@@ -77,6 +78,7 @@ class Simulation {
         random_(Random(plan_.choices.seed).Split("simulation")),
         world_(MakeWorldOptions()),
         cluster_(world_, plan_.shape),
+        observer_(cluster_, plan_.shape),
         executor_(cluster_, [this](const FaultEntry& fault) { Witness(fault); }),
         nemesis_(cluster_, executor_, plan_.faults, random_),
         replay_(cluster_, executor_, plan_.capsule == nullptr ? std::vector<FaultEntry>() : plan_.capsule->faults),
@@ -228,6 +230,9 @@ class Simulation {
   WorkloadClient ClientOf(ClientHost& node, uint32_t index, Random random) const {
     WorkloadClient client{node.runtime(), node.kv(), index, random};
     client.cluster_time = &cluster_time_;
+    client.observer = &observer_;
+    client.rpc = &node.rpc();
+    client.pd_gateway = node.pd_gateway();
     if (plan_.shape.placement) {
       client.pd = &node.pd();
       client.transactions = &node.transactions();
@@ -529,6 +534,7 @@ class Simulation {
   std::vector<std::unique_ptr<Workload>> workloads_;
   sim::World world_;
   SimCluster cluster_;
+  SimObserver observer_;
   FaultExecutor executor_;
   Nemesis nemesis_;
   FaultReplay replay_;

@@ -78,6 +78,17 @@ void GrpcLine::Ask(const std::string& path, Bytes message, Deadline deadline, Do
   calls_.emplace(client_->Ask(path, message, more), Call{.deadline = deadline, .done = std::move(done), .join = join});
 }
 
+void GrpcLine::AskGzipped(const std::string& path, const Bytes& message, Deadline deadline, Done done) {
+  if (!Prepare()) return done(Status(StatusCode::kUnavailable, "the server takes no more calls"));
+  CancelLate();
+  Bytes frame(1, '\1');  // The flag of a compressed message, followed by its big-endian size.
+  for (const int shift : {24, 16, 8, 0}) frame.push_back(static_cast<char>(message.size() >> shift));
+  const int32_t call = client_->Open(path, {{"grpc-encoding", "gzip"}});
+  client_->SendBytes(call, frame + message);
+  client_->HalfClose(call);
+  calls_.emplace(call, Call{.deadline = deadline, .done = std::move(done)});
+}
+
 void GrpcLine::AskInOrder(const std::string& path, Bytes message, Done done) {
   if (!Prepare()) return done(Status(StatusCode::kUnavailable, "the server takes no more calls"));
   Lasting& lasting = lasting_[path];

@@ -39,7 +39,9 @@ class GrpcLine {
   using Join = Bytes (*)(const std::vector<Bytes>&);
   /// A call with one message and one answer; with `join`, one answer or more.
   void Ask(const std::string& path, Bytes message, Deadline deadline, Done done, Join join = nullptr);
-  /// The same on a lasting stream whose answers come in the order of the requests.
+  /// A call with one message that is compressed with gzip already. The answer may be compressed, too.
+  void AskGzipped(const std::string& path, const Bytes& message, Deadline deadline, Done done);
+  /// As Ask, on a lasting stream whose answers come in the order of the requests.
   void AskInOrder(const std::string& path, Bytes message, Done done);
   /// One of tikvpb.Tikv/BatchCommands. `command` is a tikvpb.BatchCommandsRequest.Request, the answer a
   /// tikvpb.BatchCommandsResponse.Response. Those of one moment travel together.

@@ -30,6 +30,16 @@ constexpr double kRegionsShare = 0.5;
 constexpr double kV2Share = 0.3;
 /// Who meets a lock of a large transaction takes away all that it has left in the region.
 constexpr double kWholeRegionShare = 0.3;
+/// Of the unary requests that TinyKV's service takes with the same messages.
+constexpr double kTinyKvShare = 0.3;
+
+bool HasTinyKvAlias(StoreMethod method) {
+  constexpr StoreMethod kAliased[] = {
+      StoreMethod::kKvGet,           StoreMethod::kKvScan,        StoreMethod::kKvCommit,
+      StoreMethod::kKvBatchRollback, StoreMethod::kRawGet,        StoreMethod::kRawPut,
+      StoreMethod::kRawDelete,       StoreMethod::kKvResolveLock, StoreMethod::kCoprocessor};
+  return std::ranges::find(kAliased, method) != std::end(kAliased);
+}
 
 bool IsTransactional(StoreMethod method) {
   return method >= StoreMethod::kKvGet;
@@ -140,6 +150,9 @@ void TikvNetwork::AskStore(Endpoint to, const RpcRequestFrame& request, Deadline
     auto in_pages = Parse<coprocessor::Request>(asked);
     in_pages.set_paging_size(draw.Below(kStreamedRowsMax));
     line.Ask(method.path() + "Stream", in_pages.SerializeAsString(), deadline, done, JoinCoprocessorStream);
+  } else if (HasTinyKvAlias(method.method) && random_.Split("tinykv").Split(request.id.sequence).Chance(kTinyKvShare)) {
+    ORRERY_PROBE(runtime_.probes, "tikv.tinykv_request_sent");
+    line.Ask(std::string("/tinykvpb.TinyKv/") + method.name, asked, deadline, done);
   } else {
     line.Ask(method.path(), asked, deadline, done);
   }

@@ -1,0 +1,25 @@
+#pragma once
+
+#include "faults/cluster/sim_cluster.h"
+#include "workloads/admin/cluster_observer.h"
+
+namespace orrery::faults {
+
+/// The ClusterObserver of a simulated cluster.
+class SimObserver final : public ClusterObserver {
+ public:
+  /// `cluster` has this shape, and outlives the observer.
+  SimObserver(SimCluster& cluster, const ClusterShape& shape);
+
+  const Configuration& configuration() const override { return configuration_; }
+  const std::map<RegionId, Region>& regions() const override { return cluster_.oracle().region_laws().regions(); }
+  uint64_t Elections() const override { return cluster_.oracle().elections(); }
+  uint64_t DiskLosses(StoreId store) const override;
+  uint64_t Duplicates() const override;
+
+ private:
+  SimCluster& cluster_;
+  Configuration configuration_;
+};
+
+}  // namespace orrery::faults
