@@ -1,5 +1,7 @@
 #include "workloads/admin/metadata_workload.h"
 
+#include <fmt/core.h>
+
 #include "api/proto/keyspacepb.pb.h"
 #include "api/proto/pdpb.pb.h"
 #include "client/pd_client.h"
@@ -57,8 +59,8 @@ std::string MetadataWorkload::KeyspaceName(const Step& step) {
 Status MetadataWorkload::OnKeyspace(const std::string& name, uint32_t id) {
   for (const auto& [known_name, known_id] : keyspaces_) {
     if ((known_name == name) == (known_id == id)) continue;
-    return Status(StatusCode::kCorruption, "keyspace " + name + " has id " + std::to_string(id) + ", but " +
-                                               known_name + " had id " + std::to_string(known_id));
+    return Status(StatusCode::kCorruption,
+                  fmt::format("keyspace {} has id {}, but {} had id {}", name, id, known_name, known_id));
   }
   keyspaces_.emplace(name, id);
   return Status::Ok();
