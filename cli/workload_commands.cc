@@ -147,6 +147,9 @@ Status RunWorkload(Session& session, const WorkloadArguments& arguments, int& ex
   options.key_prefix = FreshPrefix(session.runtime);
   options.operation_timeout = session.timeout;
   ORRERY_ASSIGN_OR_RETURN(const std::unique_ptr<Workload> workload, MakeNamed(session, arguments, options));
+  if (workload->needs_simulator()) {
+    return Status(StatusCode::kInvalidArgument, "the workload " + arguments.name + " runs only in orrery-sim");
+  }
   if (arguments.name == RedisWorkload::kName) {
     ORRERY_RETURN_IF_ERROR(ServeRedis(session.cluster, static_cast<RedisWorkload&>(*workload)));
   }

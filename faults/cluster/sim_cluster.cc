@@ -110,17 +110,19 @@ SimCluster::SimCluster(sim::World& world, const ClusterShape& shape)
 void SimCluster::AddStore(StoreId store) {
   fresh_.insert(store);
   world_.AddNode(NodeIdOf(store), [this, store](Runtime& runtime) {
-    StoreConfig config{.cluster = kSimulatedCluster,
-                       .store = store,
-                       .address = AddressOf(store),
-                       .start = fresh_.contains(store) ? StartMode::kNew : StartMode::kExisting,
-                       .options = shape_.options,
-                       .placement = {.split_bytes = kSplitBytes,
-                                     .versions_kept = shape_.driver.versions_kept,
-                                     .silent_after = shape_.driver.silent_after,
-                                     .down_after = shape_.driver.down_after},
-                       .observer = oracle_.ObserverOf(store),
-                       .commit_observer = durability_.Watch(store, world_.DiskOf(NodeIdOf(store)))};
+    StoreConfig config;
+    config.cluster = kSimulatedCluster;
+    config.store = store;
+    config.address = AddressOf(store);
+    config.start = fresh_.contains(store) ? StartMode::kNew : StartMode::kExisting;
+    config.options = shape_.options;
+    config.observer = oracle_.ObserverOf(store);
+    config.commit_observer = durability_.Watch(store, world_.DiskOf(NodeIdOf(store)));
+    config.placement.split_bytes = kSplitBytes;
+    config.placement.versions_kept = shape_.driver.versions_kept;
+    config.placement.silent_after = shape_.driver.silent_after;
+    config.placement.down_after = shape_.driver.down_after;
+    config.placement.labels = LabelsOf(store);
     for (uint64_t id = 1; shape_.placement && id <= shape_.stores; ++id)
       config.placement.members.push_back(StoreId(id));
     config.placement.replicas = shape_.replicas();
@@ -139,6 +141,15 @@ std::vector<std::string> SimCluster::RedisAddresses() const {
   std::vector<std::string> addresses;
   for (const StoreId store : stores_) addresses.push_back(RedisAddressOf(world_, store));
   return addresses;
+}
+
+TikvAddresses SimCluster::GrpcAddressesOf(StoreId store) const {
+  return TikvAddressesOf(world_, NodeIdOf(store));
+}
+
+std::map<std::string, std::string> SimCluster::LabelsOf(StoreId store) const {
+  if (!shape_.labels) return {};
+  return {{"zone", fmt::format("zone{}", (store.value() + 1) / 2)}, {"host", "host" + ToString(store)}};
 }
 
 void SimCluster::Initialise() {

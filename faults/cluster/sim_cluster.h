@@ -33,6 +33,8 @@ struct ClusterShape {
   bool placement = false;
   /// Every store serves Redis' clients.
   bool redis = false;
+  /// Stores have location labels: two to a zone, each on a host of its own.
+  bool labels = false;
   /// Some requests take longer than an impatient client waits at first, so the attempts of transactions grow.
   bool large_requests = false;
   /// Clients speak TiKV's protocol, to the doors that stores and the placement driver have for it.
@@ -75,6 +77,10 @@ class SimCluster {
   static NodeId ClientNode(uint32_t index) { return ClientNodeOf(index); }
   /// Where stores serve Redis' clients, if they do.
   std::vector<std::string> RedisAddresses() const;
+  /// Where the store serves TiKV's clients, if it does.
+  TikvAddresses GrpcAddressesOf(StoreId store) const;
+  /// Empty unless the shape has labels.
+  std::map<std::string, std::string> LabelsOf(StoreId store) const;
 
   /// Whether clients were told of `store` when they began; of others they hear from it.
   bool KnownToClients(StoreId store) const { return store.value() <= shape_.stores; }

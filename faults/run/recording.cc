@@ -16,10 +16,11 @@ void Recording::Begin(const RunPlan& plan) {
   capsule_.choices = plan.choices;
   // Taken apart, so that a new field that is not recorded does not compile. Clients are counted by the workloads,
   // which also say whether some of them speak Redis' protocol.
-  const auto& [stores, spares, clients, clients_together, placement, redis, large_requests, tikv_clients, driver,
-               lying_fsync, slow_founder, slow_founder_factor, options] = plan.shape;
+  const auto& [stores, spares, clients, clients_together, placement, redis, labels, large_requests, tikv_clients,
+               driver, lying_fsync, slow_founder, slow_founder_factor, options] = plan.shape;
   static_cast<void>(clients);
   static_cast<void>(redis);
+  static_cast<void>(labels);
   static_cast<void>(large_requests);
   capsule_.cluster = {.stores = stores,
                       .spares = spares,

@@ -5,6 +5,7 @@
 
 #include "faults/run/simulation.h"
 #include "faults/scenario/knobs.h"
+#include "workloads/admin/metadata_workload.h"
 #include "workloads/redis/redis_workload.h"
 #include "workloads/txn/bulk_workload.h"
 
@@ -65,6 +66,7 @@ bool HasWorkload(const RunPlan& plan, std::string_view name) {
 
 void FitShapeToWorkloads(RunPlan& plan) {
   plan.shape.redis = HasWorkload(plan, RedisWorkload::kName);
+  plan.shape.labels = HasWorkload(plan, MetadataWorkload::kName);
   plan.shape.large_requests = HasWorkload(plan, BulkWorkload::kName);
 }
 
