@@ -139,27 +139,23 @@ Status RoutingWorkload::GetById(Lookup& lookup) {
 Status RoutingWorkload::Query(Lookup& lookup) {
   Step& step = lookup.step;
   pdpb::QueryRegionRequest request;
-  // One region per request: protobuf serializes the answer's map in an order that depends on addresses.
-  const uint64_t selector = step.draw.Below(3);
-  if (selector == 0) request.add_keys(DrawBorderKey(step.cluster, step.draw));
-  if (selector == 1) request.add_prev_keys(DrawBorderKey(step.cluster, step.draw));
-  if (selector == 2) request.add_ids(DrawRegion(step.cluster, step.draw).id.value());
+  request.add_keys(DrawBorderKey(step.cluster, step.draw));
+  request.add_prev_keys(DrawBorderKey(step.cluster, step.draw));
+  request.add_ids(DrawRegion(step.cluster, step.draw).id.value());
   ORRERY_ASSIGN_OR_RETURN(const auto response,
                           CallPd<pdpb::QueryRegionResponse>(*step.client.pd_gateway, "/pdpb.PD/QueryRegion", request,
                                                             step.deadline, &lookup.member));
-  ORRERY_RETURN_IF_ERROR(Require(
-      response.key_id_map_size() == request.keys_size() && response.prev_key_id_map_size() == request.prev_keys_size(),
-      "QueryRegion did not return one id for each key"));
-  if (selector == 2) {
-    if (!response.regions_by_id().contains(request.ids(0))) return Status::Ok();
-    return Audit(lookup, response.regions_by_id().at(request.ids(0))).status();
+  ORRERY_RETURN_IF_ERROR(Require(response.key_id_map_size() == 1 && response.prev_key_id_map_size() == 1,
+                                 "QueryRegion did not return one id for each key"));
+  for (const bool previous : {false, true}) {
+    const uint64_t id = previous ? response.prev_key_id_map(0) : response.key_id_map(0);
+    if (id == 0) continue;
+    ORRERY_RETURN_IF_ERROR(Require(response.regions_by_id().contains(id), "QueryRegion left out a region it names"));
+    ORRERY_ASSIGN_OR_RETURN(const Region region, Audit(lookup, response.regions_by_id().at(id)));
+    ORRERY_RETURN_IF_ERROR(CheckPosition(region, previous ? request.prev_keys(0) : request.keys(0), previous));
   }
-  const bool previous = selector == 1;
-  const uint64_t id = previous ? response.prev_key_id_map(0) : response.key_id_map(0);
-  if (id == 0) return Status::Ok();
-  ORRERY_RETURN_IF_ERROR(Require(response.regions_by_id().contains(id), "QueryRegion left out a region it names"));
-  ORRERY_ASSIGN_OR_RETURN(const Region region, Audit(lookup, response.regions_by_id().at(id)));
-  return CheckPosition(region, previous ? request.prev_keys(0) : request.keys(0), previous);
+  if (!response.regions_by_id().contains(request.ids(0))) return Status::Ok();
+  return Audit(lookup, response.regions_by_id().at(request.ids(0))).status();
 }
 
 Status RoutingWorkload::Scan(Lookup& lookup) {

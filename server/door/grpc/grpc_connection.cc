@@ -1,5 +1,8 @@
 #include "server/door/grpc/grpc_connection.h"
 
+#include <google/protobuf/io/coded_stream.h>
+#include <google/protobuf/io/zero_copy_stream_impl_lite.h>
+
 #include <cstring>
 
 #include "runtime/base/probe.h"
@@ -29,6 +32,15 @@ constexpr Duration kLinger = seconds(1);
 constexpr size_t kParsedBytesPerUnit = 128;
 constexpr size_t kServedBytesPerUnit = 8;
 constexpr size_t kGrpcEventUnits = 2;
+
+/// By default protobuf writes a map in an order that depends on addresses. Requires: `size` is what ByteSizeLong() has
+/// just returned.
+void SerializeInKeyOrder(const google::protobuf::MessageLite& message, char* out, size_t size) {
+  google::protobuf::io::ArrayOutputStream array(out, static_cast<int>(size));
+  google::protobuf::io::CodedOutputStream stream(&array);
+  stream.SetSerializationDeterministic(true);
+  message.SerializeWithCachedSizes(&stream);
+}
 
 }  // namespace
 
@@ -60,10 +72,10 @@ class GrpcConnection::Call final : public GrpcReceiver, public GrpcServerCall {
     if (gone()) return;
     const size_t size = message.ByteSizeLong();
     CountWork(WorkOfBytes(size));
-    if (call_->encoding() == GrpcEncoding::kGzip && size >= kWorthPacking) return SendPacked(message);
+    if (call_->encoding() == GrpcEncoding::kGzip && size >= kWorthPacking) return SendPacked(message, size);
     char* out = connection_->session_.Reserve(*call_, size);
     if (out == nullptr) return;
-    message.SerializeWithCachedSizesToArray(reinterpret_cast<uint8_t*>(out));
+    SerializeInKeyOrder(message, out, size);
     connection_->WantWrite();
   }
   void Finish(GrpcCode code, std::string_view message) override {
@@ -93,8 +105,10 @@ class GrpcConnection::Call final : public GrpcReceiver, public GrpcServerCall {
   Instant heard() const { return heard_; }
 
  private:
-  void SendPacked(const google::protobuf::MessageLite& message) {
-    const Bytes packed = Scheduler::CallOnMainStack([&] { return Gzip(message.SerializeAsString()); });
+  void SendPacked(const google::protobuf::MessageLite& message, size_t size) {
+    Bytes plain(size, '\0');
+    SerializeInKeyOrder(message, plain.data(), size);
+    const Bytes packed = Scheduler::CallOnMainStack([&] { return Gzip(plain); });
     if (char* out = connection_->session_.Reserve(*call_, packed.size(), true)) {
       std::memcpy(out, packed.data(), packed.size());
     }
