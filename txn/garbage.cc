@@ -100,12 +100,13 @@ Result<Bytes> RemoveSomeGarbage(Leaders& leaders, RegionId region, ByteView from
   if (search.row_keys.empty()) return search.next;
   ORRERY_ASSIGN_OR_RETURN(Turn turn, leaders.Begin(region, search.row_keys, deadline));
   std::vector<RowChange> rows;
+  const size_t rows_max = leaders.runtime().probes.Buggify("txn.garbage.small_portion", 0.5) ? 2 : kPortionRows;
   for (const Bytes& row_key : search.row_keys) {
     ORRERY_ASSIGN_OR_RETURN(RowChanges garbage, GarbageOf(turn.snapshot(), row_key, turn.garbage().removed));
     bool cut = false;
     for (RowChange& row : garbage) {
       // Never between a record and its value.
-      cut = rows.size() >= kPortionRows && row.family == ColumnFamily::kWrite;
+      cut = rows.size() >= rows_max && row.family == ColumnFamily::kWrite;
       if (cut) break;
       rows.push_back(std::move(row));
     }

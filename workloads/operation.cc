@@ -108,6 +108,7 @@ std::vector<OperationKind> OperationKindsOf(std::string_view workload) {
             OperationKind::kReadCommitted, OperationKind::kAssert,      OperationKind::kCleanUp,
             OperationKind::kResolve,       OperationKind::kDelete,      OperationKind::kClaim};
   }
+  if (workload == "stepwise") return {OperationKind::kTransact};
   if (workload == "safe-points") {
     return {OperationKind::kInspect, OperationKind::kPut, OperationKind::kRecall, OperationKind::kHold,
             OperationKind::kAdvance};

@@ -27,6 +27,7 @@
 #include "workloads/txn/overtaken_workload.h"
 #include "workloads/txn/reread_workload.h"
 #include "workloads/txn/sql_workload.h"
+#include "workloads/txn/stepwise_workload.h"
 
 namespace orrery {
 
@@ -66,6 +67,7 @@ std::vector<WorkloadInfo> AllWorkloads() {
   all.push_back({BulkWorkload::kName, BulkWorkload::kLaw});
   all.push_back({OvertakenWorkload::kName, OvertakenWorkload::kLaw});
   all.push_back({ForeignWorkload::kName, ForeignWorkload::kLaw});
+  all.push_back({StepwiseWorkload::kName, StepwiseWorkload::kLaw});
   all.push_back({KeyspacesWorkload::kName, KeyspacesWorkload::kLaw});
   all.push_back({SqlWorkload::kName, SqlWorkload::kLaw});
   all.push_back({RedisWorkload::kName, RedisWorkload::kLaw});
@@ -94,6 +96,7 @@ Result<std::unique_ptr<Workload>> MakeWorkload(std::string_view name, const Work
   if (name == BulkWorkload::kName) made = std::make_unique<BulkWorkload>(options);
   if (name == OvertakenWorkload::kName) made = std::make_unique<OvertakenWorkload>(options);
   if (name == ForeignWorkload::kName) made = std::make_unique<ForeignWorkload>(options);
+  if (name == StepwiseWorkload::kName) made = std::make_unique<StepwiseWorkload>(options);
   if (name == KeyspacesWorkload::kName) made = std::make_unique<KeyspacesWorkload>(options);
   if (name == SafePointWorkload::kName) made = std::make_unique<SafePointWorkload>(options);
   if (name == RoutingWorkload::kName) made = std::make_unique<RoutingWorkload>(options);

@@ -86,17 +86,29 @@ Status AbandonWorkload::RunUpTo(Stage stage, WorkloadClient& client, ManualTrans
   if (primary_async) record.commits.reset();
   ORRERY_ASSIGN_OR_RETURN(const bool secondary_async, txn.Prewrite(record.secondary, value, deadline));
   record.commits = primary_async && secondary_async;
-  if (stage != Stage::kPrimaryCommitted) return Status::Ok();
+  if (stage != Stage::kPrimaryCommitted && stage != Stage::kPrimaryOverwritten) return Status::Ok();
   ORRERY_ASSIGN_OR_RETURN(const Timestamp commit, client.transactions->Now(deadline));
   record.commits.reset();
   ORRERY_RETURN_IF_ERROR(txn.Commit(record.primary, commit, deadline));
   record.commits = true;
-  return Status::Ok();
+  if (stage == Stage::kPrimaryCommitted) return Status::Ok();
+  // From now on the record that decides the secondary's fate is garbage, too.
+  record.overwritten_commit = commit;
+  ORRERY_ASSIGN_OR_RETURN(txn.start, client.transactions->Now(deadline));
+  txn.min_commit = txn.start.Next();
+  const auto overwrite = [&]() -> Status {
+    ORRERY_RETURN_IF_ERROR(txn.Prewrite(record.primary, value, deadline).status());
+    ORRERY_ASSIGN_OR_RETURN(const Timestamp later, client.transactions->Now(deadline));
+    return txn.Commit(record.primary, later, deadline);
+  };
+  const Status overwritten = overwrite();
+  return overwritten.code() == StatusCode::kConflict ? Status::Ok() : overwritten;  // Too old by now.
 }
 
 Status AbandonWorkload::Finish(WorkloadClient& client, Deadline deadline) {
   for (const Abandoned& txn : abandoned_) {
-    ORRERY_ASSIGN_OR_RETURN(const uint64_t primary, AwaitAbandonedKey(client, txn.keyspace, txn.primary, deadline));
+    ORRERY_ASSIGN_OR_RETURN(const uint64_t newest, AwaitAbandonedKey(client, txn.keyspace, txn.primary, deadline));
+    const uint64_t primary = txn.overwritten_commit == Timestamp() ? newest : txn.overwritten_commit.value();
     ORRERY_ASSIGN_OR_RETURN(const uint64_t secondary, AwaitAbandonedKey(client, txn.keyspace, txn.secondary, deadline));
     const bool committed = primary != 0;
     if (primary == secondary && txn.commits.value_or(committed) == committed) continue;

@@ -35,6 +35,7 @@ class AbandonWorkload final : public Workload {
     kSecondaryOnly,
     kPrewritten,
     kPrimaryCommitted,
+    kPrimaryOverwritten,
     kAsyncPartial,
     kAsyncComplete,
     kCount
@@ -44,6 +45,7 @@ class AbandonWorkload final : public Workload {
     Bytes primary;
     Bytes secondary;
     std::optional<bool> commits = false;  ///< Empty: the deciding request got no answer.
+    Timestamp overwritten_commit = {};    ///< Set if the primary may have a newer version.
   };
 
   Status RunUpTo(Stage stage, WorkloadClient& client, ManualTransaction txn, Abandoned& record,

@@ -10,7 +10,6 @@
 namespace orrery {
 namespace {
 
-constexpr double kDeleteShare = 0.2;
 constexpr double kLeaveLocksShare = 0.1;
 constexpr Duration kWriteLockTtls[] = {milliseconds(300), seconds(1)};
 /// Reads push a commit beyond the first two often, and beyond the last one seldom.
@@ -66,12 +65,13 @@ void LedgerWorkload::Run(WorkloadClient& client, const Operation& operation) {
 }
 
 Result<LedgerWorkload::Tracked> LedgerWorkload::Begin(ProtocolClient& protocol, Step& step,
-                                                      const std::vector<Bytes>& keys, Duration lock_ttl) {
+                                                      const std::vector<Bytes>& keys, Duration lock_ttl,
+                                                      double delete_share) {
   Tracked tracked{.txn = {.lock_ttl = lock_ttl}};
   AbortAudit::Plan plan{.lock_ttl = lock_ttl, .retention = step.client.retention};
   std::map<Bytes, VersionLedger::Content> writes;
   for (const Bytes& key : keys) {
-    const bool deletes = step.draw.Chance(kDeleteShare);
+    const bool deletes = step.draw.Chance(delete_share);
     kvrpcpb::Mutation& mutation = tracked.txn.mutations[key];
     mutation.set_key(key);
     mutation.set_op(deletes ? kvrpcpb::Del : kvrpcpb::Put);
@@ -111,9 +111,10 @@ Status LedgerWorkload::Conclude(ProtocolClient& protocol, Tracked& tracked, cons
   return unlocked.code() == StatusCode::kCorruption ? unlocked : outcome;
 }
 
-Status LedgerWorkload::Write(ProtocolClient& protocol, Step& step, const std::vector<Bytes>& keys) {
+Status LedgerWorkload::Write(ProtocolClient& protocol, Step& step, const std::vector<Bytes>& keys,
+                             double delete_share) {
   const Duration lock_ttl = kWriteLockTtls[step.draw.Below(std::size(kWriteLockTtls))];
-  ORRERY_ASSIGN_OR_RETURN(Tracked tracked, Begin(protocol, step, keys, lock_ttl));
+  ORRERY_ASSIGN_OR_RETURN(Tracked tracked, Begin(protocol, step, keys, lock_ttl, delete_share));
   ProtocolTransaction& txn = tracked.txn;
   txn.async_commit = step.draw.Chance(0.5);
   txn.one_phase = step.draw.Chance(0.4);

@@ -41,6 +41,7 @@ class LedgerWorkload : public Workload {
   };
   /// Entries of kinds in a draw: a kind is as likely as it is frequent.
   using Mix = std::span<const OperationKind>;
+  static constexpr double kDeleteShare = 0.2;
 
   /// Suspends. kTimeout and kUnknownOutcome are counted as such, and every other status as an answer.
   virtual Status Perform(Step& step) = 0;
@@ -57,14 +58,16 @@ class LedgerWorkload : public Workload {
 
   // The following suspend, except for End.
 
-  /// Starts a two-phase transaction that writes to or deletes `keys`.
-  Result<Tracked> Begin(ProtocolClient& protocol, Step& step, const std::vector<Bytes>& keys, Duration lock_ttl);
+  /// Starts a two-phase transaction that writes to `keys`, or deletes that share of them.
+  Result<Tracked> Begin(ProtocolClient& protocol, Step& step, const std::vector<Bytes>& keys, Duration lock_ttl,
+                        double delete_share = kDeleteShare);
   /// Records the outcome that `status` stands for. Returns it, as kUnknownOutcome where that applies.
   Status End(const Tracked& tracked, const Status& status);
   /// Commits, unless `prewritten` is an error; records the outcome and removes the locks.
   Status Conclude(ProtocolClient& protocol, Tracked& tracked, const Status& prewritten);
   /// A whole transaction, with a drawn commit protocol. Some leave their locks for others to resolve.
-  Status Write(ProtocolClient& protocol, Step& step, const std::vector<Bytes>& keys);
+  Status Write(ProtocolClient& protocol, Step& step, const std::vector<Bytes>& keys,
+               double delete_share = kDeleteShare);
   /// Reads at the timestamp that `choose` makes of a fresh one, and records what it finds.
   Result<ProtocolClient::Rows> Read(ProtocolClient& protocol, const std::vector<Bytes>& keys, const ProtocolRead& how,
                                     FunctionRef<Timestamp(Timestamp now)> choose);

@@ -15,6 +15,7 @@ constexpr OperationKind kOvertakenMix[] = {OperationKind::kPut,    OperationKind
                                            OperationKind::kRecall, OperationKind::kRecall,  OperationKind::kResend,
                                            OperationKind::kResend, OperationKind::kSuspend, OperationKind::kResume};
 constexpr uint64_t kReadAgesMaxMs[] = {3'000, 10'000, 25'000};
+constexpr double kEraseShare = 0.3;
 constexpr Duration kSuspensionMax = seconds(20);
 /// Suspended locks lie here, where they block no other workload.
 constexpr Keyspace kSuspendedKeyspace{kKeyspaceMax - 3};
@@ -41,7 +42,21 @@ Status OvertakenWorkload::Perform(Step& step) {
   }
   ProtocolClient protocol(step.client, Keyspace(), step.deadline, &copies_);
   if (step.operation.kind != OperationKind::kPut) return ReadOld(protocol, step);
+  if (step.draw.Chance(kEraseShare)) return WriteAndErase(step);
   return Write(protocol, step, SharedKeys(step, 1 + step.draw.Below(3)));
+}
+
+Status OvertakenWorkload::WriteAndErase(Step& step) {
+  const std::vector<Bytes> keys = {PrivateKey(step, 0)};
+  Erased erased;
+  ProtocolClient writer(step.client, Keyspace(), step.deadline, &erased.copies);
+  ORRERY_RETURN_IF_ERROR(Write(writer, step, keys, 0));
+  ProtocolClient eraser(step.client, Keyspace(), step.deadline, nullptr);
+  ORRERY_RETURN_IF_ERROR(Write(eraser, step, keys, 1));
+  // Collectors need up to three rounds, of half the retention each.
+  erased.collected = step.client.runtime.clock.Now() + step.client.retention * 5 / 2;
+  erased_[step.client.index].push_back(std::move(erased));
+  return Status::Ok();
 }
 
 Status OvertakenWorkload::ReadOld(ProtocolClient& protocol, Step& step) {
@@ -64,9 +79,21 @@ Status OvertakenWorkload::ReadOld(ProtocolClient& protocol, Step& step) {
 }
 
 Status OvertakenWorkload::Resend(Step& step) {
-  const RequestCopy copy = copies_[step.draw.Below(copies_.size())];
-  const Deadline soon = Deadline::After(step.client.runtime.clock.Now(), kResendPatience);
-  ORRERY_RETURN_IF_ERROR(copy(step.client.transactions->regions(), soon.Earlier(step.deadline)));
+  std::vector<RequestCopy> copies = {copies_[step.draw.Below(copies_.size())]};
+  std::deque<Erased>& erased = erased_[step.client.index];
+  if (!erased.empty() && erased.front().collected <= step.client.runtime.clock.Now()) {
+    ORRERY_PROBE(step.client.runtime.probes, "workload.overtaken.erased_write_resent");
+    copies = std::move(erased.front().copies);
+    erased.pop_front();
+  }
+  Status answered;
+  for (const RequestCopy& copy : copies) {
+    const Duration patience = kResendPatience / static_cast<int64_t>(copies.size());
+    const Deadline soon = Deadline::After(step.client.runtime.clock.Now(), patience);
+    answered = copy(step.client.transactions->regions(), soon.Earlier(step.deadline));
+    if (answered.code() == StatusCode::kCorruption) break;
+  }
+  ORRERY_RETURN_IF_ERROR(answered);
   ORRERY_PROBE(step.client.runtime.probes, "workload.overtaken.request_resent");
   return Status::Ok();
 }

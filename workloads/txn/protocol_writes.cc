@@ -20,6 +20,19 @@ Status Refuse(const kvrpcpb::KeyError& error, ProtocolTransaction& txn) {
   return refusal.status;
 }
 
+/// For a commit that succeeded. A store that has forgotten it must say so, not that it failed.
+RequestCopy RepeatedCommit(Keyspace keyspace, const kvrpcpb::CommitRequest& request) {
+  return [keyspace, request](RegionCaller& regions, Deadline deadline) -> Status {
+    const ManualTransaction sender{.regions = regions, .keyspace = keyspace};
+    ORRERY_ASSIGN_OR_RETURN(const auto response, sender.Send<kvrpcpb::CommitResponse>(
+                                                     StoreMethod::kKvCommit, request.keys(0), request, deadline));
+    if (!response.has_error()) return Status::Ok();
+    return Status(StatusCode::kCorruption, "the repeated commit of transaction " +
+                                               std::to_string(request.start_version()) +
+                                               " was refused: " + response.error().ShortDebugString());
+  };
+}
+
 }  // namespace
 
 std::vector<Bytes> ProtocolTransaction::Keys() const {
@@ -137,6 +150,7 @@ Status ProtocolClient::CommitPrimary(ProtocolTransaction& txn) {
     if (response.error().has_commit_ts_expired()) continue;  // A reader has pushed it.
     if (response.has_error()) return Refuse(response.error(), txn);
     txn.commit = Timestamp(response.commit_version());
+    if (copies_ != nullptr && copies_->size() < kCopiesMax) copies_->push_back(RepeatedCommit(keyspace_, request));
     return Status::Ok();
   }
 }

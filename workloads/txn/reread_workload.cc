@@ -67,7 +67,38 @@ Status RereadWorkload::Remember(WorkloadClient& client, uint64_t detail) {
   std::deque<Memory>& memories = memories_[client.index];
   memories.push_back({.at = now, .rows = std::move(rows)});
   if (memories.size() > kMemoriesMax) memories.pop_front();
-  return Status::Ok();
+  Random draw = Random(detail).Split("own writes");
+  return draw.Chance(0.5) ? ScanOwnWrites(client, draw, deadline) : Status::Ok();
+}
+
+/// Nothing is sent but reads: the transaction is optimistic, and rolled back.
+Status RereadWorkload::ScanOwnWrites(WorkloadClient& client, Random draw, Deadline deadline) {
+  ORRERY_ASSIGN_OR_RETURN(const auto txn, client.transactions->Begin({}, deadline));
+  ORRERY_ASSIGN_OR_RETURN(Rows rows, ReadAll(client, txn->start(), draw.NextU64(), deadline));
+  for (uint64_t key = 0; key < options().keys; ++key) {
+    const Bytes name = Key(kPrefix, key);
+    const uint64_t dice = draw.Below(10);
+    if (dice < 3) {
+      rows.erase(name);
+      ORRERY_RETURN_IF_ERROR(txn->Erase(name, deadline));
+    } else if (dice < 5) {
+      rows[name] = "own";
+      ORRERY_RETURN_IF_ERROR(txn->Put(name, "own", deadline));
+    }
+  }
+  const TxnRange range{.begin = Key(kPrefix, 0),
+                       .end = Key(kPrefix, options().keys - 1) + '\0',
+                       .limit = static_cast<uint32_t>(draw.Between(1, 6)),
+                       .reverse = draw.Chance(0.5)};
+  ORRERY_ASSIGN_OR_RETURN(const std::vector<KeyValue> pairs, txn->Scan(range, deadline));
+  while (rows.size() > range.limit) rows.erase(range.reverse ? rows.begin() : std::prev(rows.end()));
+  Rows found;
+  for (const KeyValue& pair : pairs) found[pair.key] = pair.value;
+  if (found != rows && difference_.empty()) {
+    difference_ = "transaction " + ToString(txn->start()) + " scanned for " + std::to_string(range.limit) +
+                  " rows, and did not find those of its snapshot and its own writes";
+  }
+  return txn->Rollback(deadline);
 }
 
 Status RereadWorkload::Recall(WorkloadClient& client, const Memory& memory, uint64_t detail, Deadline deadline) {

@@ -9,6 +9,7 @@ namespace orrery {
 /// Rereading: clients write rows, and read all of them at one timestamp, again and again: by scans both ways and by
 /// gets, through other leaders, behind splits, while old versions are deleted. Whatever was read once at a timestamp is
 /// read there for ever, unless the store says that the versions of that time are gone. Puts are recorded as w.
+/// A transaction that scans with a limit sees those rows with its own writes laid over them.
 class RereadWorkload final : public TransactionalWorkload {
  public:
   static constexpr std::string_view kName = "reread";
@@ -36,6 +37,7 @@ class RereadWorkload final : public TransactionalWorkload {
   void Put(WorkloadClient& client, const Operation& operation);
   Result<Rows> ReadAll(WorkloadClient& client, Timestamp at, uint64_t detail, Deadline deadline);
   Status Remember(WorkloadClient& client, uint64_t detail);
+  Status ScanOwnWrites(WorkloadClient& client, Random draw, Deadline deadline);
   Status Recall(WorkloadClient& client, const Memory& memory, uint64_t detail, Deadline deadline);
   void Count(WorkloadClient& client, const Status& status);
 

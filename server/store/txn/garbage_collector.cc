@@ -180,7 +180,10 @@ Status GarbageCollector::ResolveBatch(const std::vector<txn::OldLock>& locks) {
   }
   for (const auto& [name, group] : groups) {
     const Keyspace keyspace{std::get<0>(name)};
-    const Status resolved = LockResolver(regions_, parts_.pd, behind_, keyspace).ForceResolve(group, Soon());
+    // Legal: the primary's region may be without a leader.
+    const bool unreachable = parts_.runtime.probes.Buggify("server.garbage.primary_unreachable", 0.1);
+    const Deadline deadline = unreachable ? Deadline::At(parts_.runtime.clock.Now()) : Soon();
+    const Status resolved = LockResolver(regions_, parts_.pd, behind_, keyspace).ForceResolve(group, deadline);
     if (resolved.code() == StatusCode::kTimeout) return UnresolvedLock(group.front(), keyspace, resolved);
     if (!resolved.ok()) {
       if (first_error.ok()) first_error = UnresolvedLock(group.front(), keyspace, resolved);
