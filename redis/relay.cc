@@ -3,68 +3,134 @@
 #include "runtime/address_book.h"
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
+#include "runtime/fiber/domain.h"
 #include "runtime/fiber/long_work.h"
 #include "runtime/network.h"
 #include "runtime/rpc/rpc_client.h"
-#include "runtime/rpc/rpc_server.h"
 #include "runtime/runtime.h"
 
 namespace orrery {
 namespace {
 
-constexpr uint8_t kVersion = 1;
+constexpr uint8_t kVersion = 2;
+/// Of earlier releases, which refuse kVersion with kCorruption.
+constexpr uint8_t kUnnumberedVersion = 1;
 /// Who publishes waits for a store that says nothing, but not for long.
 constexpr Duration kPatience = milliseconds(500);
 constexpr size_t kRelayDeliveriesMax = 10'000;
+/// Every restart of a store adds a sender.
+constexpr size_t kSendersMax = 4096;
 
-Bytes Encode(const RedisMessage& message) {
+struct Envelope {
+  uint64_t sender = 0;
+  uint64_t sequence = 0;  ///< From 1; 0 in kUnnumberedVersion.
+  RedisMessage message = {};
+};
+
+Bytes EncodeNumbered(uint64_t sender, uint64_t sequence, const RedisMessage& message) {
   Bytes bytes;
-  Encoder(bytes).Fixed8(kVersion).LengthPrefixed(message.channel).LengthPrefixed(message.text);
+  Encoder(bytes).Fixed8(kVersion).Fixed64(sender).Varint(sequence);
+  Encoder(bytes).LengthPrefixed(message.channel).LengthPrefixed(message.text);
   return bytes;
 }
 
-Result<RedisMessage> Decode(ByteView bytes) {
+Bytes EncodeUnnumbered(const RedisMessage& message) {
+  Bytes bytes;
+  Encoder(bytes).Fixed8(kUnnumberedVersion).LengthPrefixed(message.channel).LengthPrefixed(message.text);
+  return bytes;
+}
+
+Result<Envelope> Decode(ByteView bytes) {
   Decoder decoder(bytes);
-  if (decoder.Fixed8() != kVersion) return Status(StatusCode::kCorruption, "message of Redis: unknown version");
-  RedisMessage message;
-  message.channel = decoder.LengthPrefixed();
-  message.text = decoder.LengthPrefixed();
+  Envelope envelope;
+  const uint8_t version = decoder.Fixed8();
+  if (version == kVersion) {
+    envelope.sender = decoder.Fixed64();
+    envelope.sequence = decoder.Varint();
+  } else if (version != kUnnumberedVersion) {
+    return Status(StatusCode::kCorruption, "message of Redis: unknown version");
+  }
+  envelope.message.channel = decoder.LengthPrefixed();
+  envelope.message.text = decoder.LengthPrefixed();
   ORRERY_RETURN_IF_ERROR(decoder.Finish("message of Redis"));
-  return message;
+  return envelope;
+}
+
+/// The reply to a delivery, which says how many listeners got the message.
+Bytes EncodeReceivers(uint64_t count) {
+  Bytes bytes;
+  Encoder(bytes).Varint(count);
+  return bytes;
 }
 
 }  // namespace
 
 RedisRelay::RedisRelay(Runtime& runtime, NodeId self, RpcClient& rpc, RpcServer& server, RedisChannels& channels)
-    : runtime_(runtime), self_(self), rpc_(rpc), deliveries_(runtime.domain, "redis: deliver", kRelayDeliveriesMax) {
-  const auto receive = [this, &channels](const RpcContext&, const Bytes& request, Responder responder) {
-    Result<RedisMessage> message = Decode(request);
-    if (!message.ok()) return responder.Complete(message.status());
-    if (deliveries_.full())
-      return responder.Complete(Status(StatusCode::kBusy, "too many messages are being delivered"));
-    deliveries_.Spawn({"message", ++received_},
-                      [&channels, told = std::move(message).value(), asker = std::move(responder)]() mutable {
-                        Bytes heard;
-                        Encoder(heard).Varint(channels.Tell(told));
-                        asker.Complete(std::move(heard));
-                      });
+    : runtime_(runtime),
+      self_(self),
+      rpc_(rpc),
+      channels_(channels),
+      sender_(runtime.random.Split("redis relay").NextU64()) {
+  const auto receive = [this](const RpcContext&, const Bytes& request, Responder responder) {
+    Receive(request, std::move(responder));
   };
   server.RegisterDeferred(RedisMethod::kTell, MethodName(RedisMethod::kTell), receive);
   channels.elsewhere = [this](const RedisMessage& message) { return TellOthers(message); };
 }
 
+void RedisRelay::Receive(ByteView request, Responder responder) {
+  Result<Envelope> envelope = Decode(request);
+  if (!envelope.ok()) return responder.Complete(envelope.status());
+  if (envelope->sequence != 0 && !AcceptIfNewer(envelope->sender, envelope->sequence)) {
+    ORRERY_PROBE(runtime_.probes, "redis.stale_message_dropped");
+    return responder.Complete(EncodeReceivers(0));
+  }
+  if (deliveries_.size() >= kRelayDeliveriesMax) {
+    return responder.Complete(Status(StatusCode::kBusy, "too many messages are being delivered"));
+  }
+  deliveries_.push_back({.message = std::move(envelope->message), .responder = std::move(responder)});
+  if (!deliverer_.running()) deliverer_ = runtime_.domain.Spawn("redis: deliver", [this] { DeliverAll(); });
+}
+
+bool RedisRelay::AcceptIfNewer(uint64_t sender, uint64_t sequence) {
+  const auto [accepted, first] = accepted_.try_emplace(sender, 0);
+  if (sequence <= accepted->second) return false;
+  accepted->second = sequence;
+  if (first) senders_.push_back(sender);
+  if (senders_.size() > kSendersMax) {
+    accepted_.erase(senders_.front());
+    senders_.pop_front();
+  }
+  return true;
+}
+
+void RedisRelay::DeliverAll() {
+  while (!deliveries_.empty()) {
+    Delivery delivery = std::move(deliveries_.front());
+    deliveries_.pop_front();
+    delivery.responder.Complete(EncodeReceivers(channels_.Tell(delivery.message)));
+  }
+}
+
 uint64_t RedisRelay::TellOthers(const RedisMessage& message) {
-  const Bytes request = Encode(message);
+  // Nothing suspends until all requests are sent, so they leave in the order of their numbers.
+  const Bytes request = EncodeNumbered(sender_, ++sent_, message);
   const Deadline deadline = Deadline::After(runtime_.clock.Now(), kPatience);
-  std::vector<RpcCall> calls;
+  std::vector<std::pair<Endpoint, RpcCall>> calls;
   for (const auto& [node, address] : runtime_.addresses.all()) {
     if (node == self_ || IsClientNode(node)) continue;
     CountWork(WorkOfBytes(request.size()));
-    calls.push_back(rpc_.CallAsync(Endpoint{.node = node}, RedisMethod::kTell, request, deadline));
+    const Endpoint store{.node = node};
+    calls.emplace_back(store, rpc_.CallAsync(store, RedisMethod::kTell, request, deadline));
   }
   uint64_t heard = 0;
-  for (RpcCall& call : calls) {
-    const RpcReply reply = call.Get();
+  for (auto& [store, call] : calls) {
+    RpcReply reply = call.Get();
+    if (reply.status.code() == StatusCode::kCorruption) {
+      // With a deadline of its own: waiting for an unreachable store may have used up the first.
+      const Deadline again = Deadline::After(runtime_.clock.Now(), kPatience);
+      reply = rpc_.CallForReply(store, RedisMethod::kTell, EncodeUnnumbered(message), again);
+    }
     if (!reply.ok()) {
       ORRERY_PROBE(runtime_.probes, "redis.unheard");
       continue;
