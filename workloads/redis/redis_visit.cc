@@ -39,16 +39,24 @@ std::string RedisAnswer::ToString() const {
   return "[" + all + "]";
 }
 
-RedisVisit::RedisVisit(std::unique_ptr<Stream> stream) : stream_(std::move(stream)) {}
+RedisVisit::RedisVisit(std::unique_ptr<Stream> stream, std::string address)
+    : stream_(std::move(stream)), address_(std::move(address)) {}
 RedisVisit::~RedisVisit() = default;
 RedisVisit::RedisVisit(RedisVisit&&) noexcept = default;
 
 Result<RedisVisit> RedisVisit::Open(Runtime& runtime, const std::string& address, Deadline deadline) {
   ORRERY_ASSIGN_OR_RETURN(std::unique_ptr<Stream> stream, runtime.streams.Connect(address, deadline));
-  return RedisVisit(std::move(stream));
+  return RedisVisit(std::move(stream), address);
+}
+
+RedisAnswer RedisVisit::Parse(Bytes bytes) {
+  RedisVisit visit(nullptr, "");
+  visit.received_ = std::move(bytes);
+  return visit.TakeAnswer(Deadline::Never()).value();
 }
 
 Status RedisVisit::Fill(Deadline deadline) {
+  ORRERY_ASSERT(stream_ != nullptr);
   Bytes piece(kReadBytes, '\0');
   const Result<size_t> got = stream_->Read(piece, deadline);
   if (!got.ok()) return NoAnswer(got.status());
@@ -66,17 +74,24 @@ Result<Bytes> RedisVisit::TakeLine(Deadline deadline) {
 }
 
 Result<RedisAnswer> RedisVisit::TakeAnswer(Deadline deadline) {
+  if (std::exchange(awaits_auth_, false)) {
+    ORRERY_ASSIGN_OR_RETURN(const RedisAnswer auth, TakeAnswer(deadline));
+    if (!auth.Is("OK")) return Status(StatusCode::kCorruption, "AUTH returned " + auth.ToString());
+  }
   while (received_.empty()) ORRERY_RETURN_IF_ERROR(Fill(deadline));
   const char type = received_.front();
   received_.erase(0, 1);
   ORRERY_ASSIGN_OR_RETURN(const Bytes rest, TakeLine(deadline));
-  if (type == '+') return RedisAnswer{.kind = RedisAnswer::Kind::kText, .text = rest};
+  if (type == '_') return RedisAnswer();
+  if (type == '+' || type == ',') return RedisAnswer{.kind = RedisAnswer::Kind::kText, .text = rest};
   if (type == '-') return RedisAnswer{.kind = RedisAnswer::Kind::kError, .text = rest};
   ORRERY_ASSIGN_OR_RETURN(const int64_t number, NumberIn(rest));
   if (type == ':') return RedisAnswer{.kind = RedisAnswer::Kind::kNumber, .number = number};
-  if (type != '$' && type != '*') return Status(StatusCode::kCorruption, "no answer: " + Printable(rest));
+  const bool bulk = type == '$' || type == '=';
+  const bool list = type == '*' || type == '%' || type == '~' || type == '>';
+  if (!bulk && !list) return Status(StatusCode::kCorruption, "no answer: " + Printable(rest));
   if (number < 0) return RedisAnswer();
-  if (type == '$') {
+  if (bulk) {
     const auto size = static_cast<size_t>(number);
     while (received_.size() < size + 2) ORRERY_RETURN_IF_ERROR(Fill(deadline));
     RedisAnswer answer{.kind = RedisAnswer::Kind::kText, .text = received_.substr(0, size)};
@@ -84,7 +99,7 @@ Result<RedisAnswer> RedisVisit::TakeAnswer(Deadline deadline) {
     return answer;
   }
   RedisAnswer answer{.kind = RedisAnswer::Kind::kList};
-  for (int64_t i = 0; i < number; ++i) {
+  for (int64_t i = 0; i < (type == '%' ? 2 * number : number); ++i) {
     ORRERY_ASSIGN_OR_RETURN(RedisAnswer part, TakeAnswer(deadline));
     answer.parts.push_back(std::move(part));
   }
@@ -92,6 +107,12 @@ Result<RedisAnswer> RedisVisit::TakeAnswer(Deadline deadline) {
 }
 
 Status RedisVisit::Send(const RedisCommands& commands, Deadline deadline) {
+  if (!password_.empty()) {
+    RedisCommands with_auth = commands;
+    with_auth.insert(with_auth.begin(), RedisWords{"AUTH", TakePassword()});
+    awaits_auth_ = true;
+    return Send(with_auth, deadline);
+  }
   Bytes all;
   for (const RedisWords& words : commands) {
     all += "*" + std::to_string(words.size()) + "\r\n";

@@ -3,6 +3,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "runtime/base/bytes.h"
@@ -25,6 +26,7 @@ struct RedisAnswer {
   int64_t number = 0;
   std::vector<RedisAnswer> parts = {};
 
+  bool operator==(const RedisAnswer&) const = default;
   bool Is(std::string_view words) const { return kind == Kind::kText && text == words; }
   /// Of an error: as of RedisVisit::Ask.
   Status Outcome() const;
@@ -32,7 +34,8 @@ struct RedisAnswer {
   std::string ToString() const;
 };
 
-/// One connection of a client to a server of Redis' protocol (RESP2), as plain as can be. All functions suspend.
+/// One connection of a client to a server of Redis' protocol (RESP2 or RESP3), as plain as can be. Functions with a
+/// deadline suspend.
 class RedisVisit {
  public:
   /// kUnavailable, kTimeout: nobody is there.
@@ -47,13 +50,26 @@ class RedisVisit {
   Status Send(const RedisCommands& commands, Deadline deadline);
   Result<RedisAnswer> TakeAnswer(Deadline deadline);
 
+  /// AUTH with this password, unless it is empty, precedes the first commands in their pipeline. A refusal is
+  /// kCorruption.
+  void set_password(Bytes password) { password_ = std::move(password); }
+  /// Returns the password that has not been sent yet, and leaves authentication to the caller.
+  Bytes TakePassword() { return std::exchange(password_, {}); }
+  const std::string& address() const { return address_; }
+
+  /// Requires: `bytes` start with a whole reply.
+  static RedisAnswer Parse(Bytes bytes);
+
  private:
-  explicit RedisVisit(std::unique_ptr<Stream> stream);
+  RedisVisit(std::unique_ptr<Stream> stream, std::string address);
   Status Fill(Deadline deadline);
   Result<Bytes> TakeLine(Deadline deadline);
 
   std::unique_ptr<Stream> stream_;
+  std::string address_;
   Bytes received_;
+  Bytes password_;
+  bool awaits_auth_ = false;
 };
 
 }  // namespace orrery

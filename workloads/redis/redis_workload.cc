@@ -70,7 +70,9 @@ Operation DrawAboutSeveralKeys(uint32_t keys, Random& random) {
 }  // namespace
 
 Operation RedisWorkload::Draw(uint32_t client, Random random) const {
-  if (client % 5 >= 3) return DrawAboutSeveralKeys(options().keys, random);
+  const uint32_t role = (client + client / 6) % 6;  // Rotates, so that the patient clients have all roles.
+  if (role == 5) return CommandOperations::Draw(random);
+  if (role >= 3) return DrawAboutSeveralKeys(options().keys, random);
   constexpr OperationKind kKinds[] = {OperationKind::kIncrement, OperationKind::kClaim, OperationKind::kAdd,
                                       OperationKind::kDelete,    OperationKind::kPut,   OperationKind::kReadAll};
   Operation operation{.kind = kKinds[random.Below(std::size(kKinds))]};
@@ -87,7 +89,8 @@ void RedisWorkload::Run(WorkloadClient& client, const Operation& operation) {
   // its unknown outcomes nor its silences say that something is wrong.
   WorkloadClient visitor = client;
   connections_.erase(client.index);
-  const bool patient = client.index % 3 == 2;
+  // Those with long-lived connections would spend most of a run at one faulty store if they were always patient.
+  const bool patient = client.index % 3 == 2 && (!CommandOperations::Has(operation.kind) || operation.detail % 4 == 0);
   const Deadline deadline =
       Deadline::After(client.runtime.clock.Now(), options().operation_timeout * (patient ? 3 : 1));
   if (patient) client.idle_until = deadline.at();  // It stays with a store that is cut off of its own accord.
@@ -107,7 +110,7 @@ void RedisWorkload::Run(WorkloadClient& client, const Operation& operation) {
     case OperationKind::kSwitch: end(SplitShelf(visitor, operation, deadline)); break;
     case OperationKind::kTransact: end(SendPipelines(visitor, operation, deadline)); break;
     case OperationKind::kSwap: end(DrawTickets(visitor, operation, deadline)); break;
-    default: ORRERY_UNREACHABLE("kind");
+    default: end(commands_.Run(AccessOf(visitor, operation, deadline), operation));
   }
   const bool acknowledged = visitor.stats.acknowledged > client.stats.acknowledged;
   client.stats.acknowledged = visitor.stats.acknowledged;
@@ -124,10 +127,23 @@ Result<RedisVisit> RedisWorkload::Visit(const WorkloadClient& client, const Oper
     const Deadline patience = deadline.Earlier(Deadline::After(client.runtime.clock.Now(), kConnectPatience));
     Result<RedisVisit> visit = RedisVisit::Open(client.runtime, addresses_[chosen], patience);
     if (visit.ok()) connections_[client.index].insert(chosen);
+    if (visit.ok()) visit->set_password(password_);
     if (visit.ok()) return visit;
     last = visit.status();
   }
   return Status(StatusCode::kTimeout, "no store serves: " + last.ToString());
+}
+
+CommandOperations::Access RedisWorkload::AccessOf(const WorkloadClient& client, const Operation& operation,
+                                                  Deadline deadline) const {
+  const auto connect = [this, &client, operation, deadline](uint64_t choice) {
+    return Visit(client, {.ordinal = operation.ordinal + choice}, deadline);
+  };
+  const auto reuse = [this, &client](const std::string& address) {
+    const auto position = std::find(addresses_.begin(), addresses_.end(), address) - addresses_.begin();
+    connections_[client.index].insert(static_cast<size_t>(position));
+  };
+  return {.client = client, .deadline = deadline, .connect = connect, .reuse = reuse};
 }
 
 Result<RedisAnswer> RedisWorkload::AskOnce(const WorkloadClient& client, const Operation& operation,
@@ -278,7 +294,9 @@ Status RedisWorkload::Finish(WorkloadClient& client, Deadline deadline) {
   for (Operation operation;; ++operation.ordinal) {
     const Deadline patience =
         deadline.Earlier(Deadline::After(client.runtime.clock.Now(), options().operation_timeout * options().keys));
-    const Status read = ReadAll(client, operation, patience).Wrap("the final state of Redis' keys");
+    Status read = commands_.Finish(AccessOf(client, operation, patience));
+    if (read.ok()) read = ReadAll(client, operation, patience);
+    read = read.Wrap("the final state of Redis' keys");
     Note(read);
     if (read.ok() || deadline.PassedAt(client.runtime.clock.Now())) return read;
     client.runtime.scheduler.SleepFor(kSulk);
@@ -297,6 +315,7 @@ LawReport RedisWorkload::Judge() {
   }
   if (!wrong_pipeline_.empty()) return LawReport::Broken("pipeline", wrong_pipeline_);
   if (!ticket_twice_.empty()) return LawReport::Broken("ticket-twice", ticket_twice_);
+  if (LawReport report = commands_.Judge(); report.verdict != LawReport::Verdict::kHolds) return report;
   return ToLawReport(check::CheckCounterLaw(history()));
 }
 

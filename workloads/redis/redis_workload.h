@@ -8,6 +8,7 @@
 
 #include "workloads/recording_workload.h"
 #include "workloads/redis/board_law.h"
+#include "workloads/redis/command_operations.h"
 #include "workloads/redis/lock_law.h"
 #include "workloads/redis/queue_law.h"
 #include "workloads/redis/redis_visit.h"
@@ -25,13 +26,15 @@ namespace orrery {
 ///   put        ZADD GT raises the client's score on a board to `detail` (BoardLaw)
 ///   read-all   ZREVRANGE and ZCARD of a board together
 ///
-/// Two clients of five do these instead, which draw what they need from `detail`:
+/// Two clients of six do these instead, which draw what they need from `detail`:
 ///
 ///   write-group  MULTI with commands about the keys of a shelf, which are of all types but streams (ShelfLaw)
 ///   read-group   one of these keys as a whole, or all of them together
 ///   switch       has a region split between them
 ///   transact     pipelines over several connections at once (JudgePipeline)
 ///   swap         WATCH of two keys, SET of one: no number is drawn twice
+///
+/// One client of six covers the rest of the command table: see CommandOperations.
 ///
 /// A command that nobody answers is not repeated: its outcome is unknown. Every third client waits three times as long
 /// as the others, so that it hears what a store says when it gives up.
@@ -40,13 +43,17 @@ class RedisWorkload final : public RecordingWorkload {
   static constexpr std::string_view kName = "redis";
   static constexpr std::string_view kLaw =
       "counters reach each number once, a lock has one holder at a time, what is put in a queue comes out once, in "
-      "order, leader boards show the best score of everybody, and transactions and pipelines are answered as by a "
-      "model";
+      "order, leader boards show the best score of everybody, transactions and pipelines are answered as by a "
+      "model, all commands as by a reference, messages arrive at most once and in order, and stream entries stay";
 
   using RecordingWorkload::RecordingWorkload;
 
   /// Where stores serve Redis' clients. Call it before anything runs. Requires: at least one.
-  void ServedAt(std::vector<std::string> addresses) { addresses_ = std::move(addresses); }
+  /// `password` is the one that they require; empty if there is none.
+  void ServedAt(std::vector<std::string> addresses, Bytes password = {}) {
+    addresses_ = std::move(addresses);
+    password_ = std::move(password);
+  }
   /// The addresses, by their positions in ServedAt, that the client's latest operation is connected to. A client cannot
   /// take a command that it has sent to another store.
   std::set<size_t> ConnectionsOf(uint32_t client) const {
@@ -66,6 +73,8 @@ class RedisWorkload final : public RecordingWorkload {
   Result<RedisVisit> Visit(const WorkloadClient& client, const Operation& operation, Deadline deadline) const;
   Result<RedisAnswer> AskOnce(const WorkloadClient& client, const Operation& operation, const std::vector<Bytes>& words,
                               Deadline deadline);
+  /// `client` outlives the result.
+  CommandOperations::Access AccessOf(const WorkloadClient& client, const Operation& operation, Deadline deadline) const;
   void Note(const Status& status);
   void Count(WorkloadClient& client, const Status& status);
 
@@ -90,7 +99,9 @@ class RedisWorkload final : public RecordingWorkload {
   Status FinishShelf(RedisVisit& visit, uint64_t number, Deadline deadline);
 
   std::vector<std::string> addresses_;
+  Bytes password_;
   mutable std::map<uint32_t, std::set<size_t>> connections_;  ///< For observers only.
+  CommandOperations commands_{options().key_prefix};
   LockLaw locks_;
   QueueLaw queues_;
   BoardLaw boards_;

@@ -1,0 +1,69 @@
+#include <doctest/doctest.h>
+
+#include <algorithm>
+#include <map>
+
+#include "redis/arguments.h"
+#include "redis/shared.h"
+#include "workloads/redis/command_grammar.h"
+#include "workloads/redis/connection_script.h"
+#include "workloads/redis/reference.h"
+
+namespace orrery {
+namespace {
+
+/// The commands that the workload does not send, and why.
+const std::map<Bytes, std::string> kNotSent = {
+    {"flushall", "it would delete the keys of every other client; FLUSHDB runs the same function"},
+};
+
+/// The names of the commands that the workload draws and that succeed at least once.
+std::set<Bytes> SuccessfulCommands() {
+  constexpr uint32_t kDatabase = 1;
+  std::set<Bytes> names;
+  RedisReference reference(kDatabase);
+  Random random(1);
+  for (uint64_t now_ms = 1000; now_ms < 200'000; now_ms += 100) {
+    CommandGrammar grammar("k/", now_ms, random);
+    const RedisWords scan = grammar.DrawScan();
+    for (const RedisCommands& commands :
+         {now_ms % 5000 == 0 ? grammar.DrawPopulation() : grammar.DrawTransaction(), grammar.DrawFlush(kDatabase),
+          RedisCommands{grammar.DrawSingle(), grammar.DrawChangeOf(scan), scan}}) {
+      const std::vector<RedisAnswer> replies = reference.Run({.commands = commands}, now_ms);
+      for (size_t i = 0; i < commands.size(); ++i) {
+        if (replies[i].kind != RedisAnswer::Kind::kError) names.insert(ToLower(commands[i][0]));
+      }
+    }
+  }
+  for (const ScriptedCommand& command : DrawConnectionScript("name", "password", random)) {
+    if (!command.reply.starts_with("NOAUTH")) names.insert(ToLower(command.words[0]));
+  }
+  return names;
+}
+
+TEST_CASE("Redis workload: every command of the server is either sent or listed with a reason") {
+  const RedisShared server(Random(0), "", "");
+  const std::set<Bytes> sent = SuccessfulCommands();
+  for (const auto& entry : server.commands()) {
+    const Bytes name(entry.first);
+    INFO(name);
+    CHECK(sent.contains(name) != kNotSent.contains(name));
+  }
+  CHECK(sent.size() + kNotSent.size() == server.commands().size());
+}
+
+TEST_CASE("Redis workload: drawn commands write no key that an inventory would miss") {
+  RedisReference reference(1);
+  Random random(2);
+  CommandGrammar grammar("k[*/", 1000, random);
+  const std::vector<Bytes> known = CommandGrammar::Keys("k[*/");
+  for (int i = 0; i < 1000; ++i) {
+    reference.Run({.commands = grammar.DrawTransaction()}, 1000);
+    const auto keys = reference.Run({.commands = {{"KEYS", "*"}, {"KEYS", GlobOfPrefix("k[*/")}}}, 1000);
+    REQUIRE(keys[0] == keys[1]);
+    for (const RedisAnswer& key : keys[0].parts) REQUIRE(std::count(known.begin(), known.end(), key.text) == 1);
+  }
+}
+
+}  // namespace
+}  // namespace orrery

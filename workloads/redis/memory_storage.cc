@@ -1,0 +1,72 @@
+#include "workloads/redis/memory_storage.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace orrery {
+namespace {
+
+/// Writes in place, and undoes what was not committed.
+class MapTransaction final : public RedisStorageTransaction {
+ public:
+  MapTransaction(std::map<Bytes, Bytes>& rows, Timestamp start) : rows_(rows), start_(start) {}
+  ~MapTransaction() override { Undo(0); }
+
+  Timestamp start() const override { return start_; }
+  Result<std::optional<Bytes>> Get(const Bytes& key, Deadline) override { return Find(key); }
+  Result<std::map<Bytes, Bytes>> BatchGet(const std::vector<Bytes>& keys, Deadline) override {
+    std::map<Bytes, Bytes> found;
+    for (const Bytes& key : keys) {
+      if (const auto row = rows_.find(key); row != rows_.end()) found.insert(*row);
+    }
+    return found;
+  }
+  Result<std::vector<KeyValue>> Scan(const RedisRange& range, Deadline) override {
+    std::vector<KeyValue> found;
+    for (auto row = rows_.lower_bound(range.begin); row != rows_.end() && row->first < range.end; ++row) {
+      found.push_back({.key = row->first, .value = range.keys_only ? Bytes() : row->second});
+    }
+    if (range.reverse) std::reverse(found.begin(), found.end());
+    found.resize(std::min<size_t>(found.size(), range.limit));
+    return found;
+  }
+  Status Put(const Bytes& key, Bytes value, Deadline) override { return Write(key, std::move(value)); }
+  Status Erase(const Bytes& key, Deadline) override { return Write(key, std::nullopt); }
+  size_t Save() const override { return undo_.size(); }
+  void ReturnTo(size_t savepoint) override { Undo(savepoint); }
+  Status Commit(const std::vector<Bytes>&, Deadline) override {
+    undo_.clear();
+    return Status::Ok();
+  }
+
+ private:
+  std::optional<Bytes> Find(const Bytes& key) const {
+    const auto row = rows_.find(key);
+    return row == rows_.end() ? std::nullopt : std::optional(row->second);
+  }
+  void Set(const Bytes& key, std::optional<Bytes> value) {
+    rows_.erase(key);
+    if (value) rows_.emplace(key, *std::move(value));
+  }
+  Status Write(const Bytes& key, std::optional<Bytes> value) {
+    undo_.emplace_back(key, Find(key));
+    Set(key, std::move(value));
+    return Status::Ok();
+  }
+  void Undo(size_t savepoint) {
+    for (; undo_.size() > savepoint; undo_.pop_back()) Set(undo_.back().first, std::move(undo_.back().second));
+  }
+
+  std::map<Bytes, Bytes>& rows_;
+  Timestamp start_;
+  std::vector<std::pair<Bytes, std::optional<Bytes>>> undo_;
+};
+
+}  // namespace
+
+Result<std::unique_ptr<RedisStorageTransaction>> RedisMemoryStorage::Begin(Deadline) {
+  const Timestamp start = MakeTimestamp(now_ms_, ++transactions_ & kLogicalMax);
+  return std::unique_ptr<RedisStorageTransaction>(std::make_unique<MapTransaction>(rows_, start));
+}
+
+}  // namespace orrery

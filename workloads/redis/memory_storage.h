@@ -1,0 +1,27 @@
+#pragma once
+
+#include <map>
+#include <memory>
+
+#include "redis/storage.h"
+
+namespace orrery {
+
+/// Rows in a map, for one transaction at a time and with a clock that its user sets. Copyable while no transaction is
+/// open. No call suspends or fails.
+class RedisMemoryStorage final : public RedisStorage {
+ public:
+  /// The time of later transactions, in milliseconds since 1970.
+  void set_now_ms(uint64_t now_ms) { now_ms_ = now_ms; }
+  const std::map<Bytes, Bytes>& rows() const { return rows_; }
+
+  /// The storage outlives the transaction.
+  Result<std::unique_ptr<RedisStorageTransaction>> Begin(Deadline deadline) override;
+
+ private:
+  std::map<Bytes, Bytes> rows_;
+  uint64_t now_ms_ = 0;
+  uint64_t transactions_ = 0;
+};
+
+}  // namespace orrery

@@ -1,0 +1,191 @@
+#include "workloads/redis/reference.h"
+
+#include <algorithm>
+
+#include "redis/arguments.h"
+#include "redis/shared.h"
+
+namespace orrery {
+namespace {
+
+/// A count that exceeds the size of every collection of the workload.
+constexpr char kCountOfAll[] = "10000";
+
+bool IsSample(const RedisWords& words) {
+  return words[0] == "SRANDMEMBER" || words[0] == "HRANDFIELD" || words[0] == "ZRANDMEMBER";
+}
+
+bool PopsOne(const RedisWords& words) {
+  return words[0] == "SPOP" && words.size() == 2;
+}
+
+/// The command that returns everything from which `words` chooses; empty if its reply is determined.
+RedisWords ListingOf(RedisWords words) {
+  if (words[0] == "RANDOMKEY") return {"KEYS", "*"};
+  if (PopsOne(words)) return {"SMEMBERS", words[1]};
+  if (const size_t cursor = CursorIndex(words); cursor != 0) {
+    words[cursor] = "0";
+    words.at(cursor + 2) = kCountOfAll;
+    return words;
+  }
+  if (!IsSample(words)) return {};
+  words.resize(std::max<size_t>(words.size(), 3));
+  words[2] = kCountOfAll;
+  return words;
+}
+
+void AppendLeaves(const RedisAnswer& reply, RedisWords& leaves) {
+  if (reply.kind == RedisAnswer::Kind::kText) leaves.push_back(reply.text);
+  for (const RedisAnswer& part : reply.parts) AppendLeaves(part, leaves);
+}
+
+const RedisCommand& CommandOf(const RedisShared& shared, const RedisWords& words) {
+  const RedisCommand* command = shared.Find(ToLower(words[0]));
+  ORRERY_ASSERT_THAT(command != nullptr && command->run != nullptr && command->TakesWords(words.size()),
+                     DescribeRedisWords(words));
+  return *command;
+}
+
+}  // namespace
+
+size_t CursorIndex(const RedisWords& words) {
+  if (words[0] == "SCAN") return 1;
+  return words[0].ends_with("SCAN") ? 2 : 0;
+}
+
+std::string DescribeRedisWords(const RedisWords& words) {
+  std::string line;
+  for (const Bytes& word : words) line += (line.empty() ? "" : " ") + (word.empty() ? "\"\"" : Printable(word));
+  return line;
+}
+
+std::vector<RedisWords> ChosenElements(const RedisWords& words, const RedisAnswer& reply) {
+  const bool page = CursorIndex(words) != 0 && reply.parts.size() == 2;
+  RedisWords leaves;
+  AppendLeaves(page ? reply.parts[1] : reply, leaves);
+  const bool pairs =
+      words[0] == "ZSCAN" || (words[0] == "HSCAN" && words.back() != "NOVALUES") || words.back().starts_with("WITH");
+  std::vector<RedisWords> elements;
+  for (size_t i = 0; i < leaves.size(); ++i) {
+    if (!pairs || i % 2 == 0) elements.emplace_back();
+    elements.back().push_back(leaves[i]);
+  }
+  return elements;
+}
+
+/// One transaction.
+class RedisReference::Execution {
+ public:
+  Execution(RedisReference& reference, int protocol, uint64_t now_ms)
+      : shared_(*reference.shared_), transaction_(reference.storage_, Deadline::Never()), protocol_(protocol) {
+    reference.storage_.set_now_ms(now_ms);
+    choices_.database = reference.database_;
+  }
+
+  RedisAnswer Run(const RedisWords& words) {
+    RespWriter reply;
+    reply.set_protocol(protocol_);
+    RedisCall call{.command = CommandOf(shared_, words),
+                   .words = words,
+                   .client = 0,
+                   .choices = choices_,
+                   .shared = shared_,
+                   .transaction = transaction_,
+                   .reply = reply};
+    const size_t savepoint = transaction_.Save();
+    if (const Status status = call.command.run(call); !status.ok()) {
+      transaction_.ReturnTo(savepoint);
+      reply.ReturnTo(0);
+      reply.Error(RedisErrorWords(status));
+    }
+    return RedisVisit::Parse(reply.out());
+  }
+
+  /// What was expected instead of `reply`; empty if it is right.
+  std::string Check(RedisWords words, const RedisAnswer& reply) {
+    const RedisWords listing = ListingOf(words);
+    const bool pops = PopsOne(words);
+    const size_t cursor = CursorIndex(words);
+    if (pops) words[0] = "SRANDMEMBER";
+    const RedisAnswer expected = Run(cursor != 0 ? listing : words);
+    if (listing.empty() || expected.kind == RedisAnswer::Kind::kError) {
+      return reply == expected ? "" : "'" + expected.ToString() + "'";
+    }
+    if (reply.kind != expected.kind || reply.parts.size() != expected.parts.size()) {
+      return "a reply shaped like '" + expected.ToString() + "'";
+    }
+    const RedisAnswer all = Run(listing);
+    std::vector<RedisWords> left = ChosenElements(listing, all);
+    const bool may_repeat = IsSample(words) && words.size() > 2 && words[2].starts_with('-');
+    for (const RedisWords& element : ChosenElements(words, reply)) {
+      const auto found = std::find(left.begin(), left.end(), element);
+      if (found == left.end()) return "a choice from '" + all.ToString() + "'";
+      if (!may_repeat) left.erase(found);
+    }
+    if (pops && reply.kind == RedisAnswer::Kind::kText) Run({"SREM", words[1], reply.text});
+    return "";
+  }
+
+  void Commit() {
+    const Status committed = transaction_.Commit();
+    ORRERY_ASSERT_THAT(committed.ok(), committed.ToString());
+  }
+
+ private:
+  RedisShared& shared_;
+  RedisTransaction transaction_;
+  RedisChoices choices_;
+  int protocol_;
+};
+
+RedisReference::RedisReference(uint32_t database)
+    : database_(database), shared_(std::make_shared<RedisShared>(Random(0), Bytes(), std::string())) {}
+
+std::vector<RedisAnswer> RedisReference::Run(const RedisRequest& request, uint64_t now_ms) {
+  Execution execution(*this, request.protocol, now_ms);
+  std::vector<RedisAnswer> replies;
+  for (const RedisWords& words : request.commands) replies.push_back(execution.Run(words));
+  execution.Commit();
+  return replies;
+}
+
+std::string RedisReference::Check(const RedisRequest& request, const std::vector<RedisAnswer>& replies,
+                                  uint64_t now_ms) {
+  ORRERY_ASSERT(replies.size() == request.commands.size());
+  Execution execution(*this, request.protocol, now_ms);
+  for (size_t i = 0; i < replies.size(); ++i) {
+    const std::string expected = execution.Check(request.commands[i], replies[i]);
+    if (expected.empty()) continue;
+    return DescribeRedisWords(request.commands[i]) + " returned '" + Printable(replies[i].ToString()) + "' at " +
+           std::to_string(now_ms) + " ms, expected " + Printable(expected);
+  }
+  execution.Commit();
+  return "";
+}
+
+std::set<Bytes> RedisReference::Candidates(const RedisWords& words, uint64_t now_ms) {
+  const RedisWords listing = ListingOf(words);
+  std::set<Bytes> candidates;
+  for (const RedisWords& element : ChosenElements(listing, Execution(*this, 2, now_ms).Run(listing))) {
+    candidates.insert(element.front());
+  }
+  return candidates;
+}
+
+bool RedisReference::Writes(const RedisCommands& commands) const {
+  return std::any_of(commands.begin(), commands.end(), [this](const RedisWords& words) {
+    return (CommandOf(*shared_, words).flags & kRedisWrites) != 0;
+  });
+}
+
+std::set<uint64_t> RedisReference::ExpiriesIn(uint64_t after_ms, uint64_t until_ms) const {
+  std::set<uint64_t> times;
+  for (const auto& [key, value] : storage_.rows()) {
+    if (!ParseRedisPlace(key)->rest.empty()) continue;
+    const uint64_t expires_ms = DecodeRedisRecord(value)->expires_ms;
+    if (after_ms < expires_ms && expires_ms <= until_ms) times.insert(expires_ms);
+  }
+  return times;
+}
+
+}  // namespace orrery

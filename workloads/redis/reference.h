@@ -1,0 +1,63 @@
+#pragma once
+
+#include <memory>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "workloads/redis/memory_storage.h"
+#include "workloads/redis/redis_visit.h"
+
+namespace orrery {
+
+class RedisShared;
+
+/// The commands of one transaction: those between MULTI and EXEC, or a single one. Names are in capitals.
+struct RedisRequest {
+  RedisCommands commands;
+  int protocol = 2;  ///< Of the connection: 2 or 3.
+};
+
+/// The server's own command functions on rows in memory, without sessions, batches, retries or a cluster.
+///
+/// A comparison with it finds faults in what lies around those functions: sessions, shared commits, retries, streamed
+/// replies, the sweeper, the transaction client, regions and recovery. It cannot find a command that is wrong in the
+/// same way on every storage; redis/scripts and the independent model in redis_model.h are there for that.
+///
+/// A copy has rows of its own. Times are the cluster's, in milliseconds since 1970. Functions that run commands may
+/// yield, and require commands that are not the session's own (kRedisControl) and have a valid number of words.
+class RedisReference {
+ public:
+  /// Every request starts in `database`.
+  explicit RedisReference(uint32_t database);
+
+  /// Executes the request and returns a reply for each command.
+  std::vector<RedisAnswer> Run(const RedisRequest& request, uint64_t now_ms);
+  /// Executes the request and describes the first of `replies` that it cannot have had; empty if there is none. Where
+  /// the server chooses (SPOP, RANDOMKEY, ...RANDMEMBER, a page of a cursor), any existing elements are accepted.
+  /// Requires: a reply for each command; in a scan, COUNT directly follows the cursor.
+  std::string Check(const RedisRequest& request, const std::vector<RedisAnswer>& replies, uint64_t now_ms);
+  /// All elements that such a choosing command could return, without their values.
+  std::set<Bytes> Candidates(const RedisWords& words, uint64_t now_ms);
+
+  /// Whether one of the commands may write. Does not yield.
+  bool Writes(const RedisCommands& commands) const;
+  /// The times in (`after_ms`, `until_ms`] at which a key expires.
+  std::set<uint64_t> ExpiriesIn(uint64_t after_ms, uint64_t until_ms) const;
+
+ private:
+  class Execution;
+
+  uint32_t database_;
+  std::shared_ptr<RedisShared> shared_;
+  RedisMemoryStorage storage_;
+};
+
+/// The elements in the reply to a choosing command, each with its value or score if the reply has those.
+std::vector<RedisWords> ChosenElements(const RedisWords& words, const RedisAnswer& reply);
+/// The index of the cursor among the words of SCAN, HSCAN, SSCAN or ZSCAN; 0 for any other command.
+size_t CursorIndex(const RedisWords& words);
+/// The command on one line, for reports.
+std::string DescribeRedisWords(const RedisWords& words);
+
+}  // namespace orrery
