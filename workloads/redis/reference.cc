@@ -108,6 +108,10 @@ class RedisReference::Execution {
     const size_t cursor = CursorIndex(words);
     if (pops) words[0] = "SRANDMEMBER";
     const RedisAnswer expected = Run(cursor != 0 ? listing : words);
+    if (words[0] == "MEMORY" && expected.number > 0 && Run({"TYPE", words[2]}).Is("zset")) {
+      // Its record holds gaps, which the server looks for at random (RedisSortedSet::Save).
+      return reply.number > 0 ? "" : "a size";
+    }
     if (listing.empty() || expected.kind == RedisAnswer::Kind::kError) {
       return reply == expected ? "" : "'" + expected.ToString() + "'";
     }

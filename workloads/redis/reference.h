@@ -35,6 +35,7 @@ class RedisReference {
   std::vector<RedisAnswer> Run(const RedisRequest& request, uint64_t now_ms);
   /// Executes the request and describes the first of `replies` that it cannot have had; empty if there is none. Where
   /// the server chooses (SPOP, RANDOMKEY, ...RANDMEMBER, a page of a cursor), any existing elements are accepted.
+  /// The MEMORY USAGE of a sorted set, which also depends on chance, only has to be positive.
   /// Requires: a reply for each command; in a scan, COUNT directly follows the cursor.
   std::string Check(const RedisRequest& request, const std::vector<RedisAnswer>& replies, uint64_t now_ms);
   /// All elements that such a choosing command could return, without their values.
