@@ -14,7 +14,7 @@ orrery_library(orrery_workloads
           txn/protocol_client.cc txn/protocol_reads.cc txn/protocol_writes.cc txn/stepwise_workload.cc txn/version_ledger.cc
           admin/admin_workload.cc admin/gc_client.cc admin/key_limit_workload.cc admin/metadata_workload.cc
           admin/region_audit.cc admin/routing_workload.cc admin/safe_point_workload.cc admin/topology_checks.cc
-  LIBRARIES orrery_client orrery_check orrery_pd_api orrery_region_proto orrery_sql_proto orrery_tikv_proto
+  LIBRARIES orrery_client orrery_check orrery_pd_api orrery_redis orrery_region_proto orrery_sql_proto orrery_tikv_proto
             nlohmann_json::nlohmann_json)
 orrery_test(orrery_workloads_test
   SOURCES ${redis_workload_tests} timestamp_workload_test.cc txn/package_row_test.cc values_test.cc

@@ -124,7 +124,8 @@ std::vector<OperationKind> OperationKindsOf(std::string_view workload) {
   if (workload == "redis") {
     return {OperationKind::kIncrement, OperationKind::kClaim,    OperationKind::kAdd,        OperationKind::kDelete,
             OperationKind::kPut,       OperationKind::kReadAll,  OperationKind::kWriteGroup, OperationKind::kReadGroup,
-            OperationKind::kSwitch,    OperationKind::kTransact, OperationKind::kSwap};
+            OperationKind::kSwitch,    OperationKind::kTransact, OperationKind::kSwap,       OperationKind::kResume,
+            OperationKind::kResend,    OperationKind::kImport,   OperationKind::kAssert};
   }
   return {};
 }

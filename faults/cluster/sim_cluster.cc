@@ -128,6 +128,7 @@ void SimCluster::AddStore(StoreId store) {
     config.placement.replicas = shape_.replicas();
     oracle_.WatchDisk(store, world_.DiskOf(NodeIdOf(store)));
     if (shape_.redis) config.doors[kRedisDoor] = RedisAddressOf(world_, store);
+    config.redis_password = RedisPassword();
     if (shape_.tikv_clients) {
       const TikvAddresses doors = TikvAddressesOf(world_, NodeIdOf(store));
       config.doors[kTikvDoor] = doors.store;

@@ -77,6 +77,8 @@ class SimCluster {
   static NodeId ClientNode(uint32_t index) { return ClientNodeOf(index); }
   /// Where stores serve Redis' clients, if they do.
   std::vector<std::string> RedisAddresses() const;
+  /// The password that they require there.
+  static std::string RedisPassword() { return "simulated"; }
   /// Where the store serves TiKV's clients, if it does.
   TikvAddresses GrpcAddressesOf(StoreId store) const;
   /// Empty unless the shape has labels.

@@ -98,7 +98,7 @@ class Simulation {
         recording->SetRunContext({.workload = NameOf(workloads_.size() - 1), .now = [this] { return world_.Now(); }});
       }
       if (workload.name != RedisWorkload::kName) continue;
-      static_cast<RedisWorkload&>(*workloads_.back()).ServedAt(cluster_.RedisAddresses());
+      static_cast<RedisWorkload&>(*workloads_.back()).ServedAt(cluster_.RedisAddresses(), SimCluster::RedisPassword());
     }
     if (options_.recording != nullptr) options_.recording->Begin(plan_);
     if (options_.glance != nullptr) *options_.glance = [this](SimulationReport& report) { FillCounts(report); };
