@@ -86,9 +86,10 @@ Status RereadWorkload::ScanOwnWrites(WorkloadClient& client, Random draw, Deadli
       ORRERY_RETURN_IF_ERROR(txn->Put(name, "own", deadline));
     }
   }
+  const auto limit = static_cast<uint32_t>(draw.Between(1, 6));
   const TxnRange range{.begin = Key(kPrefix, 0),
                        .end = Key(kPrefix, options().keys - 1) + '\0',
-                       .limit = static_cast<uint32_t>(draw.Between(1, 6)),
+                       .limit = limit,
                        .reverse = draw.Chance(0.5)};
   ORRERY_ASSIGN_OR_RETURN(const std::vector<KeyValue> pairs, txn->Scan(range, deadline));
   while (rows.size() > range.limit) rows.erase(range.reverse ? rows.begin() : std::prev(rows.end()));
