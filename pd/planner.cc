@@ -31,17 +31,23 @@ bool CanChange(const Outlook& outlook, const RegionReport& report, Reasons& reas
   return false;
 }
 
+/// A repair takes the place of a split, which may never come: a region without two keys cannot be halved.
+bool AwaitsOperator(const Outlook& outlook, RegionId region) {
+  const Operator* what = outlook.OperatorOf(region);
+  return what != nullptr && what->steps.front().kind != Step::Kind::kSplit;
+}
+
 /// Rule by rule, so that the most urgent operators get the room that stores have.
 void PlanRepairs(Outlook& outlook) {
   Reasons nobody_asks;
   std::vector<const RegionReport*> regions;
   for (const RegionReport* report : outlook.in_need()) {
-    if (outlook.OperatorOf(report->region.id) != nullptr) continue;
+    if (AwaitsOperator(outlook, report->region.id)) continue;
     if (CanChange(outlook, *report, nobody_asks)) regions.push_back(report);
   }
   for (const Rule rule : kRules) {
     for (const RegionReport* report : regions) {
-      if (outlook.OperatorOf(report->region.id) != nullptr) continue;
+      if (AwaitsOperator(outlook, report->region.id)) continue;
       if (std::optional<Operator> made = rule(outlook, *report, nobody_asks)) outlook.Add(*std::move(made));
     }
   }

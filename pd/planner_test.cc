@@ -53,6 +53,20 @@ TEST_CASE("Planner: a missing replica comes as a learner, and then votes") {
   CHECK(Says(cluster, 2, "it has 2 replicas of 3"));
 }
 
+TEST_CASE("Planner: a repair does not wait for a split that was asked for") {
+  ViewBuilder cluster;
+  cluster.Store(1).Store(2).Store(3).Region(2, {1, 2}).Region(3, {1, 2, 3});
+  Operators operators;
+  for (const RegionId id : {RegionId(2), RegionId(3)}) {
+    const Region& region = cluster.view.regions().Find(id)->region;
+    REQUIRE(operators.Start(RequestSplit(cluster.view, id, {}).value(), region, Instant()).ok());
+  }
+  const Plan plan = MakePlan(cluster.view, operators.under_way());
+  REQUIRE(plan.start.size() == 1);
+  CHECK(plan.start[0].steps == StepList{AddLearner(On(3)), Promote(On(3))});
+  CHECK(operators.Start(plan.start[0], cluster.view.regions().Find(RegionId(2))->region, Instant()).ok());
+}
+
 TEST_CASE("Planner: nothing is ordered where all is well, and it says so") {
   ViewBuilder cluster;
   cluster.Store(1).Store(2).Store(3).Region(2, {1, 2, 3});
