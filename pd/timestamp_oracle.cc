@@ -36,6 +36,7 @@ Result<TimestampBatch> TimestampOracle::Take(uint32_t count, uint64_t wall_ms) {
   // A little behind the clock is better than late, if the log is slow. (Much behind it would make new sessions old.)
   const bool log_is_late = next_ms_ < below_ms_ && physical >= below_ms_ && physical - below_ms_ < kWindowMs;
   if (log_is_late) physical = below_ms_ - 1;
+  ORRERY_ASSERT(physical >= next_ms_);  // An earlier leader may have used everything below.
   uint64_t first = physical == next_ms_ ? next_number_ : 0;
   if (first + count > kBatchMax) {
     ++physical;

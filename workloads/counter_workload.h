@@ -8,6 +8,7 @@ namespace orrery {
 /// increment: no two acknowledged increments claim the same step, and every value read lies between the
 /// acknowledged increments and those plus the unknown ones. A write that took effect twice breaks it, and
 /// so does a lost one. Recorded as r and as inc with the value reached; judged by check::CheckCounterLaw.
+/// An operation with a `detail` sends a chain of swaps, that many microseconds apart.
 class CounterWorkload final : public RecordingWorkload {
  public:
   static constexpr std::string_view kName = "counter";
@@ -27,7 +28,7 @@ class CounterWorkload final : public RecordingWorkload {
   /// What is stored under the counter.
   Result<std::optional<Bytes>> Read(WorkloadClient& client, uint64_t key, Deadline deadline);
   void Increment(WorkloadClient& client, uint64_t key, const std::optional<Bytes>& current, uint64_t next,
-                 Deadline deadline);
+                 Deadline deadline, bool beside);
 };
 
 }  // namespace orrery

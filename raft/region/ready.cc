@@ -131,6 +131,7 @@ void Peer::OnSoftState(const raft::SoftState& state) {
   }
   proposals_.Abandon(Status(StatusCode::kUnknownOutcome, "leadership was lost before the command was committed"),
                      NotLeader());
+  ORRERY_ASSERT(!proposals_.splitting());  // Else its next leadership would propose nothing.
   reads_.Fail(NotLeader());
   EndLeadership();
 }
