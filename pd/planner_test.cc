@@ -55,7 +55,8 @@ TEST_CASE("Planner: a missing replica comes as a learner, and then votes") {
 
 TEST_CASE("Planner: a repair does not wait for a split that was asked for") {
   ViewBuilder cluster;
-  cluster.Store(1).Store(2).Store(3).Region(2, {1, 2}).Region(3, {1, 2, 3});
+  cluster.Store(1).Store(2).Store(3).Region(2, {1, 2});
+  cluster.Region(3, {1, 2, 3});
   Operators operators;
   for (const RegionId id : {RegionId(2), RegionId(3)}) {
     const Region& region = cluster.view.regions().Find(id)->region;
