@@ -8,7 +8,7 @@ namespace orrery {
 namespace {
 
 RedisRequest Only(RedisWords words) {
-  return {.commands = RedisCommands(1, std::move(words))};
+  return {.commands = RedisCommands(1, words)};
 }
 
 RedisAnswer Reply(const Bytes& line) {
