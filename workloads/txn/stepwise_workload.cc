@@ -1,6 +1,7 @@
 #include "workloads/txn/stepwise_workload.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "client/transaction.h"
 #include "runtime/base/probe.h"
@@ -106,9 +107,10 @@ Status StepwiseWorkload::Prewrite(Attempt& attempt, const Bytes& key) {
     return refusal.status;
   }
   const uint64_t answer = response.min_commit_ts();
-  const uint64_t first = attempt.answers.emplace(key, answer).first->second;
-  if (answer != first && (txn.commit == Timestamp() || answer != txn.commit.value())) {
-    return wrong("was first answered with " + std::to_string(first));
+  // Before the commit the answer may change: a secondary is rolled back without a record, and can be locked again.
+  const uint64_t earlier = std::exchange(attempt.answers[key], answer);
+  if (txn.commit != Timestamp() && answer != earlier && answer != txn.commit.value()) {
+    return wrong("was answered with " + std::to_string(earlier) + " before");
   }
   if (!decides) return Status::Ok();
   const auto by_answer = [](const auto& left, const auto& right) { return left.second < right.second; };
