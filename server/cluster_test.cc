@@ -94,6 +94,25 @@ void KeepLittleLog(StoreOptions& options) {
   options.region.log_gc_ticks = 1;
 }
 
+TEST_CASE("Cluster: a follower that stalls for less than an election timeout needs no snapshot") {
+  Cluster cluster({.tune = [](StoreOptions& options) {
+    KeepLittleLog(options);
+    options.region.tick = milliseconds(100);
+    options.region.raft.election_ticks = 10;
+    options.region.raft.inflight_messages_max = 1;
+  }});
+  REQUIRE(cluster.Initialise().ok());
+  const NodeId follower(cluster.AwaitLeader().value() % 3 + 1);
+  cluster.PutMany(0, 5);
+  cluster.world().RunFor(seconds(3));
+  cluster.world().Pause(follower);
+  cluster.PutMany(5, 60);
+  cluster.world().RunFor(milliseconds(400));
+  cluster.world().Resume(follower);
+  CHECK(cluster.AwaitEqual({StoreId(1), StoreId(2), StoreId(3)}));
+  CHECK(cluster.ProbeCount("raft.snapshot.sent") == 0);
+}
+
 TEST_CASE("Cluster: a store behind the log's beginning gets a snapshot") {
   Cluster cluster({.tune = [](StoreOptions& options) {
     KeepLittleLog(options);

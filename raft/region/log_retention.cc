@@ -21,9 +21,10 @@ void LogRetention::OnCompacted(LogIndex index) {
 }
 
 std::optional<LogIndex> LogRetention::Tick(const raft::Raft& raft, LogIndex first, LogIndex applied) {
-  if (++ticks_ < options_.log_gc_ticks) return std::nullopt;
-  ticks_ = 0;
-  claims_.Look(raft.progress(), applied);
+  if (++ticks_ % options_.log_gc_ticks != 0) return std::nullopt;
+  // However often the log is cut, a follower has an election timeout to keep up: one slow sync is worth no snapshot.
+  if (ticks_ == options_.log_gc_ticks) claims_.Look(raft.progress(), applied);
+  if (ticks_ >= options_.raft.election_ticks) ticks_ = 0;
   uint64_t keep = options_.log_entries_min;
   if (probes_.Buggify("region.log_gc.early", 0.1)) keep = 0;  // Legal: snapshots heal any gap.
   const LogIndex safe = SafeToCompact(raft, applied, keep);
