@@ -11,6 +11,8 @@ namespace {
 /// What may be under way or unread before a writer waits.
 constexpr size_t kWindowBytes = size_t{64} << 10;
 constexpr size_t kPieceBytes = size_t{16} << 10;
+/// TCP's least retransmission timeout.
+constexpr Duration kRetransmitAfter = milliseconds(200);
 }  // namespace
 
 /// Bytes from one end to the other, in order.
@@ -46,6 +48,7 @@ class StreamConnection::Pipe final : public Event {
   void Fire() override {
     WorldCore& core = connection_.core_;
     if (Blocked(core) || pieces_.empty()) return;
+    if (ReceiverIsGone()) return Retransmit(core);
     Piece piece = std::move(pieces_.front());
     pieces_.pop_front();
     bytes_ -= piece.bytes.size();
@@ -58,6 +61,21 @@ class StreamConnection::Pipe final : public Event {
  private:
   bool Blocked(const WorldCore& core) const {
     return core.network->Blocked(connection_.node(from_side_).id(), connection_.node(1 - from_side_).id());
+  }
+  bool ReceiverIsGone() const {
+    const int to = 1 - from_side_;
+    return !connection_.node(to).up() || connection_.node(to).boots() != connection_.boots_[static_cast<size_t>(to)];
+  }
+  /// The sender tries until its end is closed or broken. A machine that has restarted answers with a reset.
+  void Retransmit(WorldCore& core) {
+    const End& sender = connection_.end(from_side_);
+    if (sender.closed || sender.broken) return Drop();
+    if (connection_.node(1 - from_side_).up()) {
+      Drop();
+      return connection_.Break(from_side_, core.now() + connection_.Latency());
+    }
+    pieces_.front().due = core.now() + kRetransmitAfter.count();
+    Arm(core);
   }
   void Hand(Piece piece) {
     StreamConnection* connection = &connection_;

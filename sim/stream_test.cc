@@ -131,6 +131,30 @@ TEST_CASE("Stream: a reset, a crash and a partition end it with kClosed") {
   CHECK(EndOf(healthy, [] {}).ok());
 }
 
+TEST_CASE("Stream: what is sent to a machine without power is answered by a reset once it has restarted") {
+  StreamWorld test;
+  Status ended;
+  test.Spawn(kServer, [&](Runtime& r) {
+    auto listener = std::move(r.streams.Listen(":80")).value();
+    auto stream = std::move(listener->Accept(Deadline::Never())).value();
+    r.scheduler.SleepFor(hours(1));
+  });
+  test.Spawn(kClient, [&](Runtime& r) {
+    auto stream = std::move(r.streams.Connect("node1:80", In(r, seconds(10)))).value();
+    r.scheduler.SleepFor(seconds(2));
+    CHECK(stream->WriteAll("request", In(r, seconds(10))).ok());
+    char byte = 0;
+    ended = stream->Read({&byte, 1}, In(r, minutes(1))).status();
+  });
+  test.world.RunFor(seconds(1));
+  test.world.Crash(kServer, CrashKind::kPowerLoss);
+  test.world.RunFor(seconds(2));
+  CHECK(ended.ok());
+  test.world.Boot(kServer);
+  test.world.RunFor(seconds(1));
+  CHECK(ended.code() == StatusCode::kClosed);
+}
+
 TEST_CASE("Stream: a writer waits for a reader, and no longer than its deadline") {
   StreamWorld test;
   StatusCode code = StatusCode::kOk;
