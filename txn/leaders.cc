@@ -1,5 +1,6 @@
 #include "txn/leaders.h"
 
+#include "raft/region/await_confirmation.h"
 #include "runtime/base/assert.h"
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
@@ -85,12 +86,7 @@ Status Turn::Propose(Bytes command) {
 }
 
 Status Turn::Confirm(Deadline deadline) {
-  Promise<Unit> promise;
-  Future<Unit> future = promise.GetFuture();
-  led_->leadership->Confirm(deadline, [promise = std::move(promise)](Status confirmed) mutable {
-    promise.Set(confirmed.ok() ? Result<Unit>(Unit()) : Result<Unit>(std::move(confirmed)));
-  });
-  ORRERY_RETURN_IF_ERROR(future.Get(deadline).status());
+  ORRERY_RETURN_IF_ERROR(AwaitConfirmation(*led_->leadership, deadline));
   return Check();  // Another region may hold the keys by now.
 }
 

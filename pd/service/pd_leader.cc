@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <map>
 
+#include "raft/region/await_confirmation.h"
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/domain.h"
@@ -137,12 +138,7 @@ Status PdLeader::Propose(const PdCommand& command) {
 Status PdLeader::ConfirmLeadership() const {
   if (!leads()) return NotLeading();
   const Deadline deadline = Deadline::After(runtime_.clock.Now(), kConfirmTimeout);
-  Promise<Unit> promise;
-  Future<Unit> future = promise.GetFuture();
-  leadership_->Confirm(deadline, [promise = std::move(promise)](Status status) mutable {
-    promise.Set(status.ok() ? Result<Unit>(Unit()) : Result<Unit>(std::move(status)));
-  });
-  return future.Get(deadline).ok() ? Status::Ok() : NotLeading();
+  return AwaitConfirmation(*leadership_, deadline).ok() ? Status::Ok() : NotLeading();
 }
 
 Status PdLeader::Decide(const Decision& decision, Basis basis) {
@@ -202,12 +198,7 @@ Result<Timestamp> PdLeader::Timestamps(uint32_t count, Deadline deadline) {
     }
     ORRERY_RETURN_IF_ERROR(batch.status());
     // A successor may have begun already: it counts only if this leadership lasted until after it was taken.
-    Promise<Unit> promise;
-    Future<Unit> future = promise.GetFuture();
-    leadership_->Confirm(deadline, [promise = std::move(promise)](Status status) mutable {
-      promise.Set(status.ok() ? Result<Unit>(Unit()) : Result<Unit>(std::move(status)));
-    });
-    ORRERY_RETURN_IF_ERROR(future.Get(deadline).status());
+    ORRERY_RETURN_IF_ERROR(AwaitConfirmation(*leadership_, deadline));
     if (!leads() || leadership_->term() != batch->term) return NotLeading();
     timestamps_given_ += count;
     return batch->last;
