@@ -2,6 +2,7 @@
 
 #include "runtime/clock.h"
 #include "runtime/runtime.h"
+#include "workloads/mix.h"
 
 namespace orrery {
 
@@ -10,10 +11,7 @@ Status Require(bool holds, const std::string& violation) {
 }
 
 Operation AdminWorkload::DrawFrom(std::span<const OperationKind> mix, Random& random) const {
-  Operation operation{.kind = mix[random.Below(mix.size())]};
-  operation.key = random.Below(options_.keys);
-  operation.detail = random.Below(uint64_t{1} << 31);
-  return operation;
+  return DrawSeededOperation(mix, options_.keys, random);
 }
 
 void AdminWorkload::Run(WorkloadClient& client, const Operation& operation) {

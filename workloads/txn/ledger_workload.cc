@@ -5,6 +5,7 @@
 
 #include "runtime/clock.h"
 #include "runtime/runtime.h"
+#include "workloads/mix.h"
 #include "workloads/values.h"
 
 namespace orrery {
@@ -19,10 +20,7 @@ constexpr Timestamp kGreatestTimestamp(UINT64_MAX);
 }  // namespace
 
 Operation LedgerWorkload::DrawFrom(Mix mix, Random& random) const {
-  Operation operation{.kind = mix[random.Below(mix.size())]};
-  operation.key = random.Below(options_.keys);
-  operation.detail = random.Below(uint64_t{1} << 31);
-  return operation;
+  return DrawSeededOperation(mix, options_.keys, random);
 }
 
 std::vector<Bytes> LedgerWorkload::SharedKeys(const Step& step, uint64_t count) const {
