@@ -98,14 +98,17 @@ TEST_CASE("Stream: nobody listening is refused, a dead machine is no answer, bad
   CHECK(code == StatusCode::kTimeout);
 }
 
+/// A server that accepts one stream and neither reads nor writes.
+void AcceptAndIdle(Runtime& r) {
+  auto listener = std::move(r.streams.Listen(":80")).value();
+  auto stream = std::move(listener->Accept(Deadline::Never())).value();
+  r.scheduler.SleepFor(hours(1));
+}
+
 /// A client that reads until its stream ends; how it ended.
 Status EndOf(StreamWorld& test, const std::function<void()>& trouble) {
   Status ended;
-  test.Spawn(kServer, [&](Runtime& r) {
-    auto listener = std::move(r.streams.Listen(":80")).value();
-    auto stream = std::move(listener->Accept(Deadline::Never())).value();
-    r.scheduler.SleepFor(hours(1));
-  });
+  test.Spawn(kServer, AcceptAndIdle);
   test.Spawn(kClient, [&](Runtime& r) {
     auto stream = std::move(r.streams.Connect("node1:80", In(r, seconds(10)))).value();
     char byte = 0;
@@ -134,11 +137,7 @@ TEST_CASE("Stream: a reset, a crash and a partition end it with kClosed") {
 TEST_CASE("Stream: what is sent to a machine without power is answered by a reset once it has restarted") {
   StreamWorld test;
   Status ended;
-  test.Spawn(kServer, [&](Runtime& r) {
-    auto listener = std::move(r.streams.Listen(":80")).value();
-    auto stream = std::move(listener->Accept(Deadline::Never())).value();
-    r.scheduler.SleepFor(hours(1));
-  });
+  test.Spawn(kServer, AcceptAndIdle);
   test.Spawn(kClient, [&](Runtime& r) {
     auto stream = std::move(r.streams.Connect("node1:80", In(r, seconds(10)))).value();
     r.scheduler.SleepFor(seconds(2));
@@ -158,11 +157,7 @@ TEST_CASE("Stream: what is sent to a machine without power is answered by a rese
 TEST_CASE("Stream: a writer waits for a reader, and no longer than its deadline") {
   StreamWorld test;
   StatusCode code = StatusCode::kOk;
-  test.Spawn(kServer, [&](Runtime& r) {
-    auto listener = std::move(r.streams.Listen(":80")).value();
-    auto stream = std::move(listener->Accept(Deadline::Never())).value();
-    r.scheduler.SleepFor(hours(1));
-  });
+  test.Spawn(kServer, AcceptAndIdle);
   test.Spawn(kClient, [&](Runtime& r) {
     auto stream = std::move(r.streams.Connect("node1:80", In(r, seconds(10)))).value();
     code = stream->WriteAll(std::string(1 << 20, 'x'), In(r, seconds(2))).code();
