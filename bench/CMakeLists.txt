@@ -13,8 +13,7 @@ target_link_libraries(embedded_ycsb PRIVATE orrery_database fmt::fmt)
 find_package(Protobuf QUIET)
 find_package(gRPC CONFIG QUIET)
 find_program(ORRERY_PROTOC protoc)
-find_program(ORRERY_GRPC_PLUGIN grpc_cpp_plugin)
-if(NOT Protobuf_FOUND OR NOT gRPC_FOUND OR NOT ORRERY_PROTOC OR NOT ORRERY_GRPC_PLUGIN)
+if(NOT Protobuf_FOUND OR NOT gRPC_FOUND OR NOT ORRERY_PROTOC)
   message(STATUS "orrery_load: gRPC is not installed (ci/deps bench), not built")
   return()
 endif()
@@ -22,12 +21,11 @@ endif()
 set(generated ${CMAKE_BINARY_DIR}/gen/bench)
 file(MAKE_DIRECTORY ${generated})
 add_custom_command(
-  OUTPUT ${generated}/etcd_kv.pb.cc ${generated}/etcd_kv.grpc.pb.cc
-  COMMAND ${ORRERY_PROTOC} --proto_path=${CMAKE_SOURCE_DIR} --cpp_out=${CMAKE_BINARY_DIR}/gen
-    --grpc_out=${CMAKE_BINARY_DIR}/gen --plugin=protoc-gen-grpc=${ORRERY_GRPC_PLUGIN} bench/etcd_kv.proto
+  OUTPUT ${generated}/etcd_kv.pb.cc
+  COMMAND ${ORRERY_PROTOC} --proto_path=${CMAKE_SOURCE_DIR} --cpp_out=${CMAKE_BINARY_DIR}/gen bench/etcd_kv.proto
   WORKING_DIRECTORY ${CMAKE_SOURCE_DIR}
   DEPENDS etcd_kv.proto COMMENT "protoc bench/etcd_kv.proto" VERBATIM)
-add_library(orrery_etcd_api STATIC ${generated}/etcd_kv.pb.cc ${generated}/etcd_kv.grpc.pb.cc)
+add_library(orrery_etcd_api STATIC ${generated}/etcd_kv.pb.cc)
 target_include_directories(orrery_etcd_api SYSTEM PUBLIC ${CMAKE_BINARY_DIR}/gen)
 target_compile_options(orrery_etcd_api PRIVATE -w)
 target_link_libraries(orrery_etcd_api PUBLIC gRPC::grpc++ protobuf::libprotobuf)

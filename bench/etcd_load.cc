@@ -1,12 +1,14 @@
 #include "bench/etcd_load.h"
 
+#include <grpcpp/generic/generic_stub.h>
 #include <grpcpp/grpcpp.h>
+#include <grpcpp/impl/codegen/proto_utils.h>
 
 #include <chrono>
 #include <memory>
 #include <queue>
 
-#include "bench/etcd_kv.grpc.pb.h"
+#include "bench/etcd_kv.pb.h"
 #include "cli/kv_load.h"
 #include "runtime/base/random.h"
 
@@ -14,7 +16,6 @@ namespace orrery::bench {
 namespace {
 
 using Clock = std::chrono::steady_clock;
-using etcdserverpb::KV;
 
 constexpr auto kCallTimeout = std::chrono::seconds(10);
 
@@ -23,10 +24,10 @@ struct Client {
   uint32_t index = 0;
   Clock::time_point due;
   std::unique_ptr<grpc::ClientContext> context;
-  std::unique_ptr<grpc::ClientAsyncResponseReader<etcdserverpb::PutResponse>> put;
-  std::unique_ptr<grpc::ClientAsyncResponseReader<etcdserverpb::RangeResponse>> get;
-  etcdserverpb::PutResponse put_response;
-  etcdserverpb::RangeResponse get_response;
+  std::unique_ptr<grpc::ClientAsyncResponseReader<etcd_bench::PutResponse>> put;
+  std::unique_ptr<grpc::ClientAsyncResponseReader<etcd_bench::RangeResponse>> get;
+  etcd_bench::PutResponse put_response;
+  etcd_bench::RangeResponse get_response;
   grpc::Status status;
 };
 
@@ -40,7 +41,7 @@ class EtcdLoad {
   EtcdLoad(const std::vector<std::string>& endpoints, const LoadOptions& options)
       : options_(options), random_(7), value_(options.value_bytes, 'v') {
     for (const std::string& endpoint : endpoints) {
-      stubs_.push_back(KV::NewStub(grpc::CreateChannel(endpoint, grpc::InsecureChannelCredentials())));
+      channels_.push_back(grpc::CreateChannel(endpoint, grpc::InsecureChannelCredentials()));
     }
     clients_.resize(options.clients);
   }
@@ -75,22 +76,29 @@ class EtcdLoad {
     }
   }
 
+  template <class Request, class Response>
+  std::unique_ptr<grpc::ClientAsyncResponseReader<Response>> Start(const std::string& path, const Request& request,
+                                                                   Response& response, Client& client) {
+    grpc::TemplatedGenericStub<Request, Response> stub(channels_[client.index % channels_.size()]);
+    auto call = stub.PrepareUnaryCall(client.context.get(), path, request, &queue_);
+    call->StartCall();
+    call->Finish(&response, &client.status, &client);
+    return call;
+  }
+
   void Send(Client& client) {
-    KV::Stub& stub = *stubs_[client.index % stubs_.size()];
     client.context = std::make_unique<grpc::ClientContext>();
     client.context->set_deadline(std::chrono::system_clock::now() + kCallTimeout);
     const std::string key = cli::BenchKey(random_.Below(options_.keys));
     if (options_.operation == "put") {
-      etcdserverpb::PutRequest request;
+      etcd_bench::PutRequest request;
       request.set_key(key);
       request.set_value(value_);
-      client.put = stub.AsyncPut(client.context.get(), request, &queue_);
-      client.put->Finish(&client.put_response, &client.status, &client);
+      client.put = Start("/etcdserverpb.KV/Put", request, client.put_response, client);
     } else {
-      etcdserverpb::RangeRequest request;
+      etcd_bench::RangeRequest request;
       request.set_key(key);
-      client.get = stub.AsyncRange(client.context.get(), request, &queue_);
-      client.get->Finish(&client.get_response, &client.status, &client);
+      client.get = Start("/etcdserverpb.KV/Range", request, client.get_response, client);
     }
     ++under_way_;
   }
@@ -122,7 +130,7 @@ class EtcdLoad {
   LoadOptions options_;
   Random random_;
   std::string value_;
-  std::vector<std::unique_ptr<KV::Stub>> stubs_;
+  std::vector<std::shared_ptr<grpc::Channel>> channels_;
   std::vector<Client> clients_;
   std::priority_queue<Client*, std::vector<Client*>, LaterDue> waiting_;
   grpc::CompletionQueue queue_;
