@@ -72,7 +72,7 @@ class PdLeader final : public LeadershipListener {
   Result<Sentences> WhyRegion(RegionId region) const;
   Result<StoreDetail> ShowStore(StoreId store) const;
   /// This and ListKeyspaces are linearizable, and suspend unless the leader holds its lease.
-  Result<GcOverview> ShowGc() const;
+  Result<GcOverview> ShowGc();
   Result<GcOverview> OrderService(const ServiceOrder& order);
   Result<GcOverview> RaiseGcSafePoint(Timestamp wanted);
   /// For the cluster's own collector, which tries again anyway: Ok does not prove that this process still leads.
@@ -106,6 +106,8 @@ class PdLeader final : public LeadershipListener {
   uint64_t PresentMs();
   /// A time that the placement driver's timestamps have surely reached.
   static uint64_t GivenMs(const PdState& state);
+  /// A time that no timestamp given out so far has passed.
+  uint64_t LatestMs(const PdState& state);
   static Status NotLeading();
   void RaiseLimits();
   Status AwaitLimit(Deadline deadline);

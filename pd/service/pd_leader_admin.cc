@@ -99,10 +99,15 @@ Result<StoreDetail> PdLeader::ShowStore(StoreId store) const {
   return detail;
 }
 
-Result<GcOverview> PdLeader::ShowGc() const {
+uint64_t PdLeader::LatestMs(const PdState& state) {
+  const Result<TimestampBatch> now = timestamps_.Take(1, PresentMs());
+  return std::max(GivenMs(state), now.ok() ? PhysicalMs(now->last) : state.timestamps_below_ms());
+}
+
+Result<GcOverview> PdLeader::ShowGc() {
   if (!leads()) return NotLeading();
   const PdState& state = state_of_();
-  GcOverview overview{.now_ms = GivenMs(state), .safe_point = state.gc_safe_point(), .services = {}};
+  GcOverview overview{.now_ms = LatestMs(state), .safe_point = state.gc_safe_point(), .services = {}};
   for (const auto& [name, service] : state.services()) {
     if (service.expires_ms <= overview.now_ms) continue;
     overview.services.push_back({.service = name, .safe_point = service.safe_point, .expires_ms = service.expires_ms});
@@ -114,7 +119,9 @@ Result<GcOverview> PdLeader::ShowGc() const {
 Result<GcOverview> PdLeader::OrderService(const ServiceOrder& order) {
   ORRERY_RETURN_IF_ERROR(Decide([&](const PdState& state) {
     if (order.lifetime_ms == 0) return DecideServiceDone(state, order.service);
-    return DecideServiceSafePoint(state, order.service, order.safe_point, order.lifetime_ms, GivenMs(state));
+    // Expiry is judged by GivenMs, which lags behind the timestamps that the caller may have seen.
+    const uint64_t lag_ms = std::min(LatestMs(state) - GivenMs(state), ServiceSafePoint::kNever - order.lifetime_ms);
+    return DecideServiceSafePoint(state, order.service, order.safe_point, order.lifetime_ms + lag_ms, GivenMs(state));
   }));
   return ShowGc();
 }

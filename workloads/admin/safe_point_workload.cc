@@ -21,15 +21,13 @@ constexpr seconds kHoldTtls[] = {seconds(5), seconds(8), seconds(12)};
 constexpr Duration kHoldDurationMax = seconds(12);
 /// Holds that ask for the past, which the safe point may have passed.
 constexpr double kLateHoldShare = 0.25;
-/// The placement driver counts a TTL from a time that lags its timestamps by up to its timestamp window.
-constexpr Duration kExpiryClockLag = seconds(3);
 
 Timestamp TimestampBefore(Timestamp now, Duration age) {
   return MakeTimestamp(PhysicalMs(now) - static_cast<uint64_t>(age / milliseconds(1)), 0);
 }
 
 uint64_t ValidUntilMs(Timestamp before_request, seconds ttl) {
-  return PhysicalMs(before_request) + static_cast<uint64_t>((ttl - kExpiryClockLag) / milliseconds(1));
+  return PhysicalMs(before_request) + static_cast<uint64_t>(ttl / milliseconds(1));
 }
 
 }  // namespace
