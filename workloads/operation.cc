@@ -120,7 +120,7 @@ std::vector<OperationKind> OperationKindsOf(std::string_view workload) {
     return {OperationKind::kInspect, OperationKind::kLookUp, OperationKind::kTakeIds, OperationKind::kAdd};
   }
   if (workload == "key-limits") return {OperationKind::kInspect, OperationKind::kLimit, OperationKind::kPut};
-  if (workload == "sql") return {OperationKind::kPut, OperationKind::kReadAll};
+  if (workload == "sql" || workload == "sql-types") return {OperationKind::kPut, OperationKind::kReadAll};
   if (workload == "redis") {
     return {OperationKind::kIncrement, OperationKind::kClaim,    OperationKind::kAdd,        OperationKind::kDelete,
             OperationKind::kPut,       OperationKind::kReadAll,  OperationKind::kWriteGroup, OperationKind::kReadGroup,

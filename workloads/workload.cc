@@ -13,6 +13,7 @@
 #include "workloads/redis/redis_workload.h"
 #include "workloads/register_workload.h"
 #include "workloads/set_workload.h"
+#include "workloads/sql/types_workload.h"
 #include "workloads/timestamp_workload.h"
 #include "workloads/txn/abandon_workload.h"
 #include "workloads/txn/bank_workload.h"
@@ -70,6 +71,7 @@ std::vector<WorkloadInfo> AllWorkloads() {
   all.push_back({StepwiseWorkload::kName, StepwiseWorkload::kLaw});
   all.push_back({KeyspacesWorkload::kName, KeyspacesWorkload::kLaw});
   all.push_back({SqlWorkload::kName, SqlWorkload::kLaw});
+  all.push_back({SqlTypesWorkload::kName, SqlTypesWorkload::kLaw});
   all.push_back({RedisWorkload::kName, RedisWorkload::kLaw});
   all.push_back({SafePointWorkload::kName, SafePointWorkload::kLaw});
   all.push_back({RoutingWorkload::kName, RoutingWorkload::kLaw});
@@ -103,6 +105,7 @@ Result<std::unique_ptr<Workload>> MakeWorkload(std::string_view name, const Work
   if (name == MetadataWorkload::kName) made = std::make_unique<MetadataWorkload>(options);
   if (name == KeyLimitWorkload::kName) made = std::make_unique<KeyLimitWorkload>(options);
   if (name == SqlWorkload::kName) made = std::make_unique<SqlWorkload>(options);
+  if (name == SqlTypesWorkload::kName) made = std::make_unique<SqlTypesWorkload>(options);
   if (name == RedisWorkload::kName) made = std::make_unique<RedisWorkload>(options);
   for (const IsolationWorkload::Variant& variant : IsolationWorkload::kVariants) {
     if (name == variant.name) made = std::make_unique<IsolationWorkload>(options, variant);

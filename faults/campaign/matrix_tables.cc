@@ -30,6 +30,8 @@ std::vector<Feature> FeatureTable() {
       {.name = "grpc", .probes = {"tikv.request_sent"}},
       {.name = "redis", .workloads = {"redis"}},
       {.name = "sql", .workloads = {"sql"}},
+      {.name = "sql-types", .workloads = {"sql-types"}},
+      {.name = "commit-recovery", .workloads = {"stepwise"}},
       {.name = "service-safe-points", .probes = {"workload.safe_points.read_beyond_retention"}},
       {.name = "pd-metadata", .probes = {"workload.metadata.store_checked", "workload.routing.region_checked"}},
       {.name = "key-limits", .probes = {"workload.key_limits.limit_checked"}},

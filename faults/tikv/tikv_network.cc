@@ -52,6 +52,12 @@ Message Parse(const Bytes& bytes) {
   return message;
 }
 
+/// Of the coprocessor's requests, only a tipb.DAGRequest has a streamed form.
+bool MayBeStreamed(const TikvMethod& method, const Bytes& request) {
+  constexpr int64_t kDagRequestType = 103;
+  return method.method == StoreMethod::kCoprocessor && Parse<coprocessor::Request>(request).tp() == kDagRequestType;
+}
+
 /// Of a request that changes nothing.
 Status Unavailable(const Status& why) {
   return Status(StatusCode::kUnavailable, why.ToString());
@@ -145,7 +151,7 @@ void TikvNetwork::AskStore(Endpoint to, const RpcRequestFrame& request, Deadline
   if (batched) {
     line.AskInBatch(ToBatched(method, asked), done);
   } else if (Random draw = random_.Split("stream").Split(request.id.sequence);
-             method.method == StoreMethod::kCoprocessor && draw.Chance(kStreamedShare)) {
+             MayBeStreamed(method, asked) && draw.Chance(kStreamedShare)) {
     ORRERY_PROBE(runtime_.probes, "tikv.coprocessor_stream");
     auto in_pages = Parse<coprocessor::Request>(asked);
     in_pages.set_paging_size(draw.Below(kStreamedRowsMax));

@@ -25,15 +25,9 @@ void RereadWorkload::Run(WorkloadClient& client, const Operation& operation) {
   if (operation.kind == OperationKind::kPut) return Put(client, operation);
   const bool recalls = operation.kind == OperationKind::kRecall && !memories.empty();
   ORRERY_ASSERT(recalls || operation.kind != OperationKind::kPut);
-  if (!recalls) return Count(client, Remember(client, operation.detail));
+  if (!recalls) return CountRead(client, Remember(client, operation.detail));
   const Memory& memory = memories[operation.detail % memories.size()];
-  Count(client, Recall(client, memory, operation.detail, OperationDeadline(client)));
-}
-
-void RereadWorkload::Count(WorkloadClient& client, const Status& status) {
-  uint64_t WorkloadStats::*const what = status.ok() ? &WorkloadStats::acknowledged : &WorkloadStats::failed;
-  ++(stats_.*what);
-  ++(client.stats.*what);
+  CountRead(client, Recall(client, memory, operation.detail, OperationDeadline(client)));
 }
 
 void RereadWorkload::Put(WorkloadClient& client, const Operation& operation) {

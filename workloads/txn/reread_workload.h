@@ -39,7 +39,6 @@ class RereadWorkload final : public TransactionalWorkload {
   Status Remember(WorkloadClient& client, uint64_t detail);
   Status ScanOwnWrites(WorkloadClient& client, Random draw, Deadline deadline);
   Status Recall(WorkloadClient& client, const Memory& memory, uint64_t detail, Deadline deadline);
-  void Count(WorkloadClient& client, const Status& status);
 
   std::vector<std::deque<Memory>> memories_;  ///< Of each client, the oldest first.
   std::string difference_;                    ///< The first.

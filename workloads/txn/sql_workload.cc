@@ -36,13 +36,7 @@ Operation SqlWorkload::Draw(uint32_t, Random random) const {
 void SqlWorkload::Run(WorkloadClient& client, const Operation& operation) {
   if (operation.kind == OperationKind::kPut) return Put(client, operation);
   const SqlQuery query = SqlQuery::Draw(table_, options().keys, Random(operation.detail).Split("query"));
-  Count(client, Compare(client, query, OperationDeadline(client)));
-}
-
-void SqlWorkload::Count(WorkloadClient& client, const Status& status) {
-  uint64_t WorkloadStats::*const what = status.ok() ? &WorkloadStats::acknowledged : &WorkloadStats::failed;
-  ++(stats_.*what);
-  ++(client.stats.*what);
+  CountRead(client, Compare(client, query, OperationDeadline(client)));
 }
 
 /// Two rows at once: what is computed over several regions has to show both or neither.

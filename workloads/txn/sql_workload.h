@@ -33,7 +33,6 @@ class SqlWorkload final : public TransactionalWorkload {
   Status Compare(WorkloadClient& client, const SqlQuery& query, Deadline deadline);
   Result<std::vector<SqlRow>> AnswerByScan(WorkloadClient& client, Timestamp at, const SqlQuery& query,
                                            Deadline deadline);
-  void Count(WorkloadClient& client, const Status& status);
 
   int64_t table_;
   std::string difference_;  ///< The first.

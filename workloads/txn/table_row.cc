@@ -9,13 +9,6 @@ constexpr uint8_t kVarint = 8;
 constexpr uint8_t kNewer = 0x80;
 constexpr size_t kKeyBytes = 19;
 
-uint64_t Alternate(int64_t number) {
-  return (static_cast<uint64_t>(number) << 1) ^ static_cast<uint64_t>(number >> 63);
-}
-int64_t Straighten(uint64_t alternating) {
-  return static_cast<int64_t>(alternating >> 1) ^ -static_cast<int64_t>(alternating & 1);
-}
-
 /// Counts, the columns with a value, those without, where each value ends, the values: the amount in eight bytes, the
 /// group in one.
 Bytes Newer(const TableRow& row) {
@@ -31,6 +24,13 @@ Bytes Newer(const TableRow& row) {
 }
 
 }  // namespace
+
+uint64_t Alternate(int64_t number) {
+  return (static_cast<uint64_t>(number) << 1) ^ static_cast<uint64_t>(number >> 63);
+}
+int64_t Straighten(uint64_t alternating) {
+  return static_cast<int64_t>(alternating >> 1) ^ -static_cast<int64_t>(alternating & 1);
+}
 
 Bytes OrderedNumber(int64_t number) {
   Bytes bytes;

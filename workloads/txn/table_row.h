@@ -24,6 +24,10 @@ Bytes MakeTableRow(const TableRow& row, bool newer);
 /// What MakeTableRow has written for that key; nullopt: it did not.
 std::optional<TableRow> ParseTableRow(ByteView key, ByteView value);
 
+/// Varints of signed numbers alternate between the signs: 0, -1, 1, -2.
+uint64_t Alternate(int64_t number);
+int64_t Straighten(uint64_t alternating);
+
 /// A column's number as expressions have it: eight bytes that compare as numbers do.
 Bytes OrderedNumber(int64_t number);
 

@@ -104,6 +104,12 @@ Status TransactionalWorkload::TransactSurely(WorkloadClient& client, Micros micr
   }
 }
 
+void TransactionalWorkload::CountRead(WorkloadClient& client, const Status& status) {
+  uint64_t WorkloadStats::*const what = status.ok() ? &WorkloadStats::acknowledged : &WorkloadStats::failed;
+  ++(stats_.*what);
+  ++(client.stats.*what);
+}
+
 std::vector<Bytes> TransactionalWorkload::Rows() const {
   std::vector<Bytes> rows;
   for (uint64_t row = 0; row < options().keys; ++row) rows.push_back(Key(name(), row));

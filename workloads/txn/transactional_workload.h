@@ -44,6 +44,9 @@ class TransactionalWorkload : public RecordingWorkload {
   /// The keys that it may have written to: as many as options().keys, named after the workload.
   virtual std::vector<Bytes> Rows() const;
 
+  /// Counts an operation that writes nothing and is not recorded.
+  void CountRead(WorkloadClient& client, const Status& status);
+
   /// A seed for Operation::detail.
   static uint64_t DrawDetail(Random& random) { return 1 + random.Below(uint64_t{1} << 31); }
 
