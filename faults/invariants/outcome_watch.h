@@ -23,6 +23,11 @@ class OutcomeWatch {
   UnknownLaw::Write Begin(ClientHost& node, Duration timeout) const;
   /// After it. `before` is what the client had counted when it began.
   void End(ClientHost& node, const UnknownLaw::Write& write, const WorkloadStats& before, const WorkloadClient& client);
+  /// As ClusterObserver::LongestCalm.
+  Duration LongestCalm(Duration span) const {
+    const Duration now = cluster_.world().Now();
+    return crowded_ ? Duration(0) : law_.LongestCalm(now - span, now);
+  }
 
  private:
   UnknownLaw::Sight SightOf(ClientHost& node) const;

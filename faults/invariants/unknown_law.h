@@ -53,14 +53,14 @@ class UnknownLaw {
   /// `waited_until`, by the client's clock: until then it was not the cluster that kept the write.
   std::optional<Needless> OnUnknown(const Write& write, const Sight& ended,
                                     Instant waited_until = Instant::Min()) const;
+  /// The longest stretch without a hindrance in this span of the world's time; not positive if there is none.
+  Duration LongestCalm(Duration begin, Duration end) const;
 
  private:
   struct Span {
     Duration begin;
     Duration end;
   };
-
-  Duration LongestCalm(Duration begin, Duration end) const;
 
   Duration recovery_;
   Duration hindered_until_{0};

@@ -78,7 +78,7 @@ class Simulation {
         random_(Random(plan_.choices.seed).Split("simulation")),
         world_(MakeWorldOptions()),
         cluster_(world_, plan_.shape),
-        observer_(cluster_, plan_.shape),
+        observer_(cluster_, plan_.shape, [this](Duration span) { return outcomes_.LongestCalm(span); }),
         executor_(cluster_, [this](const FaultEntry& fault) { Witness(fault); }),
         nemesis_(cluster_, executor_, plan_.faults, random_),
         replay_(cluster_, executor_, plan_.capsule == nullptr ? std::vector<FaultEntry>() : plan_.capsule->faults),

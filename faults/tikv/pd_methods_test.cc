@@ -70,7 +70,7 @@ std::set<std::string> RegisteredPdMethods(PdTestCluster& test) {
 
 std::set<std::string> MethodsSentByWorkloads(PdTestCluster& test) {
   constexpr int kOperations = 200;
-  const SimObserver observer(test.cluster(), test.shape());
+  const SimObserver observer(test.cluster(), test.shape(), [](Duration span) { return span; });
   RecordingGateway gateway(*test.cluster().Client(0).pd_gateway());
   for (const WorkloadInfo& info : AllWorkloads()) {
     const std::unique_ptr<Workload> workload = MakeWorkload(info.name, {.clients = 1, .keys = 2}).value();

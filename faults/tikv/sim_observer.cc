@@ -4,7 +4,8 @@
 
 namespace orrery::faults {
 
-SimObserver::SimObserver(SimCluster& cluster, const ClusterShape& shape) : cluster_(cluster) {
+SimObserver::SimObserver(SimCluster& cluster, const ClusterShape& shape, std::function<Duration(Duration)> longest_calm)
+    : cluster_(cluster), longest_calm_(std::move(longest_calm)) {
   configuration_.replicas = shape.replicas();
   for (const StoreId id : cluster.stores()) {
     Store& store = configuration_.stores[id];

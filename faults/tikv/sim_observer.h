@@ -8,17 +8,19 @@ namespace orrery::faults {
 /// The ClusterObserver of a simulated cluster.
 class SimObserver final : public ClusterObserver {
  public:
-  /// `cluster` has this shape, and outlives the observer.
-  SimObserver(SimCluster& cluster, const ClusterShape& shape);
+  /// `cluster` has this shape, and outlives the observer. `longest_calm` answers LongestCalm.
+  SimObserver(SimCluster& cluster, const ClusterShape& shape, std::function<Duration(Duration)> longest_calm);
 
   const Configuration& configuration() const override { return configuration_; }
   const std::map<RegionId, Region>& regions() const override { return cluster_.oracle().region_laws().regions(); }
   uint64_t Elections() const override { return cluster_.oracle().elections(); }
   uint64_t DiskLosses(StoreId store) const override;
   uint64_t Duplicates() const override;
+  Duration LongestCalm(Duration span) const override { return longest_calm_(span); }
 
  private:
   SimCluster& cluster_;
+  std::function<Duration(Duration)> longest_calm_;
   Configuration configuration_;
 };
 

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "api/region.h"
+#include "runtime/base/time.h"
 
 namespace orrery {
 
@@ -34,6 +35,8 @@ class ClusterObserver {
   virtual uint64_t DiskLosses(StoreId store) const = 0;
   /// Grows whenever the network delivers any message a second time.
   virtual uint64_t Duplicates() const = 0;
+  /// The longest stretch within the last `span` in which no fault, and no recovery from one, hindered any request.
+  virtual Duration LongestCalm(Duration span) const = 0;
 };
 
 }  // namespace orrery

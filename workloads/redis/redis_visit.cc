@@ -2,6 +2,7 @@
 
 #include <charconv>
 
+#include "runtime/clock.h"
 #include "runtime/runtime.h"
 #include "runtime/stream.h"
 
@@ -55,12 +56,21 @@ RedisAnswer RedisVisit::Parse(Bytes bytes) {
   return visit.TakeAnswer(Deadline::Never()).value();
 }
 
+void RedisVisit::OnLostReply(Clock& clock, LostReply lost) {
+  clock_ = &clock;
+  lost_ = std::move(lost);
+}
+
 Status RedisVisit::Fill(Deadline deadline) {
   ORRERY_ASSERT(stream_ != nullptr);
   Bytes piece(kReadBytes, '\0');
+  const Instant began = lost_ ? clock_->Now() : Instant();
   const Result<size_t> got = stream_->Read(piece, deadline);
-  if (!got.ok()) return NoAnswer(got.status());
-  if (*got == 0) return NoAnswer(Status(StatusCode::kClosed, "the store hung up"));
+  if (!got.ok() || *got == 0) {
+    const Status why = got.ok() ? Status(StatusCode::kClosed, "the store hung up") : got.status();
+    if (lost_) lost_(why, clock_->Now() - began);
+    return NoAnswer(why);
+  }
   received_.append(piece, 0, *got);
   return Status::Ok();
 }

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -11,6 +12,7 @@
 
 namespace orrery {
 
+class Clock;
 class Stream;
 struct Runtime;
 
@@ -55,6 +57,9 @@ class RedisVisit {
   void set_password(Bytes password) { password_ = std::move(password); }
   /// Returns the password that has not been sent yet, and leaves authentication to the caller.
   Bytes TakePassword() { return std::exchange(password_, {}); }
+  /// `lost` is told when a reply will not come, and how long it was waited for. It must not suspend.
+  using LostReply = std::function<void(const Status& why, Duration waited)>;
+  void OnLostReply(Clock& clock, LostReply lost);
   const std::string& address() const { return address_; }
 
   /// Requires: `bytes` start with a whole reply.
@@ -70,6 +75,8 @@ class RedisVisit {
   Bytes received_;
   Bytes password_;
   bool awaits_auth_ = false;
+  Clock* clock_ = nullptr;
+  LostReply lost_;
 };
 
 }  // namespace orrery

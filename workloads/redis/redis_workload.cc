@@ -1,13 +1,18 @@
 #include "workloads/redis/redis_workload.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <charconv>
 
+#include "runtime/base/probe.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/runtime.h"
+#include "workloads/admin/cluster_observer.h"
 #include "workloads/check/laws.h"
 #include "workloads/judge.h"
+#include "workloads/redis/broadcast_check.h"
 
 namespace orrery {
 namespace {
@@ -25,6 +30,8 @@ constexpr uint64_t kScoreMax = 1000;
 constexpr Duration kConnectPatience = milliseconds(300);
 /// After an operation that nobody has acknowledged.
 constexpr Duration kSulk = milliseconds(200);
+/// Within so much time without a fault, a store replies.
+constexpr Duration kCalmPatience = seconds(3);
 
 Status Nonsense(const char* command) {
   return Status(StatusCode::kCorruption, std::string(command) + " got an answer of another kind");
@@ -85,8 +92,8 @@ Operation RedisWorkload::Draw(uint32_t client, Random random) const {
 
 void RedisWorkload::Run(WorkloadClient& client, const Operation& operation) {
   ORRERY_ASSERT(!addresses_.empty());
-  // Nobody can ask again what became of one of Redis' commands, and a client asks the store that it has chosen: neither
-  // its unknown outcomes nor its silences say that something is wrong.
+  // Nobody can ask again what became of one of Redis' commands, so the driver does not see unknown outcomes.
+  // WatchReplies judges the replies that are lost.
   WorkloadClient visitor = client;
   connections_.erase(client.index);
   // Those with long-lived connections would spend most of a run at one faulty store if they were always patient.
@@ -128,10 +135,43 @@ Result<RedisVisit> RedisWorkload::Visit(const WorkloadClient& client, const Oper
     Result<RedisVisit> visit = RedisVisit::Open(client.runtime, addresses_[chosen], patience);
     if (visit.ok()) connections_[client.index].insert(chosen);
     if (visit.ok()) visit->set_password(password_);
+    if (visit.ok()) WatchReplies(client, *visit);
     if (visit.ok()) return visit;
     last = visit.status();
   }
   return Status(StatusCode::kTimeout, "no store serves: " + last.ToString());
+}
+
+/// A lost reply needs a cause: a fault while it was awaited or, if the connection ended, since that was opened.
+void RedisWorkload::WatchReplies(const WorkloadClient& client, RedisVisit& visit) const {
+  if (client.observer == nullptr) return;
+  Runtime& runtime = client.runtime;
+  visit.OnLostReply(runtime.clock, [this, &runtime, &cluster = *client.observer, address = visit.address(),
+                                    opened = runtime.clock.Now()](const Status& why, Duration waited) {
+    ORRERY_PROBE(runtime.probes, "redis.reply.lost");
+    const bool silent = why.code() == StatusCode::kTimeout;
+    const Duration span = silent ? waited : runtime.clock.Now() - opened;
+    const Duration calm = cluster.LongestCalm(span);
+    if (calm <= Duration(0) || calm < (silent ? kCalmPatience : span) || !needless_loss_.empty()) return;
+    needless_loss_ = fmt::format("{} did not reply ({}) after {} ms without a fault", address, why.ToString(),
+                                 std::chrono::duration_cast<milliseconds>(calm).count());
+  });
+}
+
+/// Between all stores that serve. Only the simulator knows that no fault is left.
+Status RedisWorkload::Broadcast(const WorkloadClient& client, uint64_t attempt, Deadline deadline) const {
+  if (client.observer == nullptr) return Status::Ok();
+  std::vector<RedisVisit> publishers;
+  std::vector<RedisVisit> subscribers;
+  for (const std::string& address : addresses_) {
+    const Deadline patience = deadline.Earlier(Deadline::After(client.runtime.clock.Now(), kConnectPatience));
+    Result<RedisVisit> publisher = RedisVisit::Open(client.runtime, address, patience);
+    Result<RedisVisit> subscriber = RedisVisit::Open(client.runtime, address, patience);
+    if (!publisher.ok() || !subscriber.ok()) continue;  // It has left the cluster.
+    publishers.emplace_back(*std::move(publisher)).set_password(password_);
+    subscribers.emplace_back(*std::move(subscriber)).set_password(password_);
+  }
+  return CheckBroadcast(publishers, subscribers, Key("broadcast", attempt), deadline);
 }
 
 CommandOperations::Access RedisWorkload::AccessOf(const WorkloadClient& client, const Operation& operation,
@@ -296,6 +336,7 @@ Status RedisWorkload::Finish(WorkloadClient& client, Deadline deadline) {
         deadline.Earlier(Deadline::After(client.runtime.clock.Now(), options().operation_timeout * options().keys));
     Status read = commands_.Finish(AccessOf(client, operation, patience));
     if (read.ok()) read = ReadAll(client, operation, patience);
+    if (read.ok()) read = Broadcast(client, operation.ordinal, patience);
     read = read.Wrap("the final state of Redis' keys");
     Note(read);
     if (read.ok() || deadline.PassedAt(client.runtime.clock.Now())) return read;
@@ -305,6 +346,7 @@ Status RedisWorkload::Finish(WorkloadClient& client, Deadline deadline) {
 
 LawReport RedisWorkload::Judge() {
   if (!nonsense_.empty()) return LawReport::Broken("redis-answer", nonsense_);
+  if (!needless_loss_.empty()) return LawReport::Broken("redis-lost-reply", needless_loss_);
   if (const std::string shared = locks_.Judge(); !shared.empty()) return LawReport::Broken("lock-shared", shared);
   if (!boards_.Judge().empty()) return LawReport::Broken("board", boards_.Judge());
   const QueueLaw::Broken queue = queues_.Judge();

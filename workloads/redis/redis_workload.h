@@ -71,6 +71,8 @@ class RedisWorkload final : public RecordingWorkload {
 
  private:
   Result<RedisVisit> Visit(const WorkloadClient& client, const Operation& operation, Deadline deadline) const;
+  void WatchReplies(const WorkloadClient& client, RedisVisit& visit) const;
+  Status Broadcast(const WorkloadClient& client, uint64_t attempt, Deadline deadline) const;
   Result<RedisAnswer> AskOnce(const WorkloadClient& client, const Operation& operation, const std::vector<Bytes>& words,
                               Deadline deadline);
   /// `client` outlives the result.
@@ -107,9 +109,10 @@ class RedisWorkload final : public RecordingWorkload {
   BoardLaw boards_;
   std::map<uint64_t, ShelfLaw> shelves_;
   std::map<uint64_t, std::set<uint64_t>> tickets_;
-  std::string ticket_twice_;    ///< Words about the first.
-  std::string wrong_pipeline_;  ///< Likewise.
-  std::string nonsense_;        ///< The first answer that made no sense.
+  std::string ticket_twice_;           ///< Words about the first.
+  std::string wrong_pipeline_;         ///< Likewise.
+  std::string nonsense_;               ///< The first answer that made no sense.
+  mutable std::string needless_loss_;  ///< The first reply that was lost without a cause.
 };
 
 }  // namespace orrery

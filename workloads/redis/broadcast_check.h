@@ -1,0 +1,15 @@
+#pragma once
+
+#include <span>
+
+#include "workloads/redis/redis_visit.h"
+
+namespace orrery {
+
+/// For a cluster without faults: subscribes to `channel` over each of `subscribers`, and publishes a few times over
+/// each of `publishers`. Suspends. kCorruption: a subscriber got nothing from some publisher. Other errors as of
+/// RedisVisit::Ask.
+Status CheckBroadcast(std::span<RedisVisit> publishers, std::span<RedisVisit> subscribers, const Bytes& channel,
+                      Deadline deadline);
+
+}  // namespace orrery
