@@ -15,6 +15,7 @@ orrery_library(orrery_workloads
           sql/analyze.cc sql/cell.cc sql/expression.cc sql/select.cc sql/table.cc sql/types_workload.cc
           admin/admin_workload.cc admin/gc_client.cc admin/key_limit_workload.cc admin/metadata_workload.cc
           admin/region_audit.cc admin/routing_workload.cc admin/safe_point_workload.cc admin/topology_checks.cc
+          admin/v1_routing.cc
   LIBRARIES orrery_client orrery_check orrery_pd_api orrery_redis orrery_region_proto orrery_sql_proto orrery_tikv_proto
             nlohmann_json::nlohmann_json)
 orrery_test(orrery_workloads_test

@@ -52,6 +52,8 @@ struct WorkloadClient {
   const ClusterObserver* observer = nullptr;  ///< Likewise.
   RpcClient* rpc = nullptr;                   ///< For requests to single stores. Likewise.
   PdGateway* pd_gateway = nullptr;            ///< Null unless the client speaks TiKV's protocol in the simulator.
+  PdGateway* pd_v1_gateway = nullptr;         ///< For transactional clients of API V1. Likewise.
+  PdGateway* pd_v1_raw_gateway = nullptr;     ///< For raw ones. Likewise.
 
   /// Up to when the cluster was not what kept its operations: it stood still, or waited for others' transactions.
   Instant WaitedUntil() const;

@@ -38,10 +38,11 @@ RpcEnvironment EnvironmentOver(Network* network, Runtime& runtime) {
 }
 
 std::unique_ptr<GrpcPdGateway> MakePdGateway(Runtime& runtime, const std::vector<StoreId>& members,
-                                             const TikvNetwork::AddressesOf& addresses_of) {
+                                             const TikvNetwork::AddressesOf& addresses_of,
+                                             std::string TikvAddresses::*endpoint) {
   if (addresses_of == nullptr) return nullptr;
   std::map<StoreId, std::string> addresses;
-  for (const StoreId member : members) addresses[member] = addresses_of(NodeIdOf(member)).placement;
+  for (const StoreId member : members) addresses[member] = addresses_of(NodeIdOf(member)).*endpoint;
   return std::make_unique<GrpcPdGateway>(runtime, addresses);
 }
 
@@ -50,7 +51,9 @@ std::unique_ptr<GrpcPdGateway> MakePdGateway(Runtime& runtime, const std::vector
 ClientHost::ClientHost(Runtime& runtime, const std::vector<StoreId>& stores, Duration attempt_timeout,
                        TikvNetwork::AddressesOf tikv_doors, Duration attempt_timeout_max)
     : runtime_(runtime),
-      pd_gateway_(MakePdGateway(runtime, stores, tikv_doors)),
+      pd_gateway_(MakePdGateway(runtime, stores, tikv_doors, &TikvAddresses::placement)),
+      pd_v1_gateway_(MakePdGateway(runtime, stores, tikv_doors, &TikvAddresses::placement_v1)),
+      pd_v1_raw_gateway_(MakePdGateway(runtime, stores, tikv_doors, &TikvAddresses::placement_v1_raw)),
       tikv_(tikv_doors == nullptr ? nullptr : std::make_unique<TikvNetwork>(runtime, std::move(tikv_doors))),
       transport_(EnvironmentOver(tikv_.get(), runtime)),
       rpc_(transport_),

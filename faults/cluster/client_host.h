@@ -36,6 +36,8 @@ class ClientHost final : public Node {
   PdClient& pd() { return pd_; }
   /// Null unless it speaks TiKV's protocol.
   PdGateway* pd_gateway() { return pd_gateway_.get(); }
+  PdGateway* pd_v1_gateway() { return pd_v1_gateway_.get(); }
+  PdGateway* pd_v1_raw_gateway() { return pd_v1_raw_gateway_.get(); }
   RpcClient& rpc() { return rpc_; }
   /// Serves only where the stores have a placement driver.
   TransactionClient& transactions() { return transactions_; }
@@ -53,6 +55,8 @@ class ClientHost final : public Node {
  private:
   Runtime& runtime_;
   std::unique_ptr<GrpcPdGateway> pd_gateway_;
+  std::unique_ptr<GrpcPdGateway> pd_v1_gateway_;
+  std::unique_ptr<GrpcPdGateway> pd_v1_raw_gateway_;
   std::unique_ptr<TikvNetwork> tikv_;
   RpcTransport transport_;
   RpcClient rpc_;

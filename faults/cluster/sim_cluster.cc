@@ -59,7 +59,11 @@ std::string RedisAddressOf(const sim::World& world, StoreId store) {
 }
 
 TikvAddresses TikvAddressesOf(const sim::World& world, NodeId store) {
-  return {.store = world.NameOf(store) + ":20160", .placement = world.NameOf(store) + ":2379"};
+  const std::string host = world.NameOf(store);
+  return {.store = host + ":20160",
+          .placement = host + ":2379",
+          .placement_v1 = host + ":2389",
+          .placement_v1_raw = host + ":2399"};
 }
 
 }  // namespace
@@ -132,7 +136,11 @@ void SimCluster::AddStore(StoreId store) {
     if (shape_.tikv_clients) {
       const TikvAddresses doors = TikvAddressesOf(world_, NodeIdOf(store));
       config.doors[kTikvDoor] = doors.store;
-      if (store.value() <= shape_.stores) config.doors[kPdV2Door] = doors.placement;
+      if (store.value() <= shape_.stores) {
+        config.doors[kPdV2Door] = doors.placement;
+        config.doors[kPdDoor] = doors.placement_v1;
+        config.doors[kPdRawDoor] = doors.placement_v1_raw;
+      }
     }
     return CreateNode(runtime, config);
   });

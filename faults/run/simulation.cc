@@ -233,6 +233,8 @@ class Simulation {
     client.observer = &observer_;
     client.rpc = &node.rpc();
     client.pd_gateway = node.pd_gateway();
+    client.pd_v1_gateway = node.pd_v1_gateway();
+    client.pd_v1_raw_gateway = node.pd_v1_raw_gateway();
     if (plan_.shape.placement) {
       client.pd = &node.pd();
       client.transactions = &node.transactions();

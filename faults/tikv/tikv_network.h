@@ -19,8 +19,10 @@ namespace orrery::faults {
 
 /// Where a store serves TiKV's clients.
 struct TikvAddresses {
-  std::string store;      ///< tikvpb.Tikv
-  std::string placement;  ///< pdpb.PD, as clients of API V2 know it.
+  std::string store;             ///< tikvpb.Tikv
+  std::string placement;         ///< pdpb.PD, as clients of API V2 know it.
+  std::string placement_v1;      ///< The same for transactional clients of API V1,
+  std::string placement_v1_raw;  ///< and for raw ones.
 };
 
 /// The network of a client process that speaks TiKV's protocol: what our own client asks of stores, and of the

@@ -9,7 +9,8 @@
 
 namespace orrery {
 
-/// The placement driver's gRPC and HTTP endpoints for API V2, as one client process sees them. Fibers may share one.
+/// The placement driver's gRPC and HTTP endpoints for one API version, as one client process sees them. Fibers may
+/// share one.
 class PdGateway {
  public:
   struct Reply {

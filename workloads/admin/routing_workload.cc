@@ -12,6 +12,7 @@
 #include "runtime/fiber/scheduler.h"
 #include "runtime/runtime.h"
 #include "workloads/admin/pd_gateway.h"
+#include "workloads/admin/v1_routing.h"
 #include "workloads/values.h"
 
 namespace orrery {
@@ -72,7 +73,8 @@ Status RoutingWorkload::Perform(Step& step) {
   if (step.operation.kind == OperationKind::kSplit) return Split(step);
   if (step.operation.kind == OperationKind::kScatter) return Scatter(step);
   if (step.operation.kind == OperationKind::kReadAll) return step.draw.Chance(0.5) ? Scan(lookup) : BatchScan(lookup);
-  const uint64_t method = step.draw.Below(4);
+  const uint64_t method = step.draw.Below(6);
+  if (method >= 4) return GetByV1Key(step, method == 4 ? KeyMode::kRaw : KeyMode::kTransactional);
   if (method < 2) return GetByKey(lookup, method == 1);
   return method == 2 ? GetById(lookup) : Query(lookup);
 }
@@ -121,6 +123,13 @@ Status RoutingWorkload::GetByKey(Lookup& lookup, bool previous) {
   if (!response.has_region()) return Status::Ok();
   ORRERY_ASSIGN_OR_RETURN(const Region region, Audit(lookup, response));
   return CheckPosition(region, request.region_key(), previous);
+}
+
+Status RoutingWorkload::GetByV1Key(Step& step, KeyMode mode) {
+  PdGateway& gateway = mode == KeyMode::kRaw ? *step.client.pd_v1_raw_gateway : *step.client.pd_v1_gateway;
+  ORRERY_RETURN_IF_ERROR(CheckV1Lookup(gateway, mode, step.cluster, step.draw, step.deadline));
+  ORRERY_PROBE(step.client.runtime.probes, "workload.routing.v1_region_checked");
+  return Status::Ok();
 }
 
 Status RoutingWorkload::GetById(Lookup& lookup) {

@@ -2,6 +2,7 @@
 
 #include <vector>
 
+#include "api/keys.h"
 #include "workloads/admin/admin_workload.h"
 #include "workloads/admin/region_audit.h"
 
@@ -42,6 +43,7 @@ class RoutingWorkload final : public AdminWorkload {
   Result<std::vector<Region>> AuditAll(const Lookup& lookup, const Messages& messages);
   Result<std::vector<Region>> ReadOverview(Step& step);
   Status GetByKey(Lookup& lookup, bool previous);
+  static Status GetByV1Key(Step& step, KeyMode mode);
   Status GetById(Lookup& lookup);
   Status Query(Lookup& lookup);
   Status Scan(Lookup& lookup);
