@@ -89,8 +89,9 @@ enum class Moment : uint8_t {
   kPrewrite,  ///< A leader has applied a prewrite and has not replied.
   kCommit,    ///< A leader has committed some keys of a transaction and has not replied.
   kCollect,   ///< A leader begins to remove old versions from a region.
+  kIngest,    ///< A store has ingested the files of a snapshot; the record that ends the import is not durable yet.
 };
-constexpr size_t kMomentCount = 13;
+constexpr size_t kMomentCount = 14;
 
 /// Whom a fault hits that hits one store.
 enum class Aim : uint8_t {
