@@ -120,6 +120,8 @@ void WriteRun(Writer& out, const Capsule& capsule) {
     out.Line("slow_founder = {}", capsule.cluster.slow_founder.value());
     out.Line("slow_founder_factor = {}", capsule.cluster.slow_founder_factor);
   }
+  if (capsule.cluster.options_seed != 0) out.Line("options_seed = {}", capsule.cluster.options_seed);
+  if (capsule.cluster.slice_units != 0) out.Line("slice_units = {}", capsule.cluster.slice_units);
   if (capsule.cluster.knobs.empty()) return;
   out.Line("\n[cluster.knobs]");
   for (const auto& [name, number] : capsule.cluster.knobs) out.Line("{} = {}", Quoted(name), number);

@@ -6,6 +6,7 @@
 #include <memory>
 #include <utility>
 
+#include "faults/scenario/knobs.h"
 #include "redis/door_name.h"
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
@@ -120,6 +121,11 @@ void SimCluster::AddStore(StoreId store) {
     config.address = AddressOf(store);
     config.start = fresh_.contains(store) ? StartMode::kNew : StartMode::kExisting;
     config.options = shape_.options;
+    if (shape_.options_seed != 0) {
+      const Random own = Random(shape_.options_seed).Split(store.value()).Split(world_.BootCount(NodeIdOf(store)));
+      config.options = DrawOwnStoreOptions(own, shape_.options);
+      ORRERY_PROBE(runtime.probes, "faults.store.own_options");
+    }
     config.observer = oracle_.ObserverOf(store);
     config.commit_observer = durability_.Watch(store, world_.DiskOf(NodeIdOf(store)));
     config.placement.split_bytes = kSplitBytes;

@@ -46,6 +46,10 @@ struct ClusterShape {
   StoreId slow_founder;
   uint32_t slow_founder_factor = 1;
   StoreOptions options;
+  /// Not 0: at each start, a store draws its own options from this seed (DrawOwnStoreOptions).
+  uint32_t options_seed = 0;
+  /// Not 0: fibers yield after so many units of work (SliceLimit).
+  uint32_t slice_units = 0;
 
   /// Of each region, with a placement driver.
   uint32_t replicas() const { return std::min(driver.replicas, stores); }

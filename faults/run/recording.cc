@@ -17,7 +17,7 @@ void Recording::Begin(const RunPlan& plan) {
   // Taken apart, so that a new field that is not recorded does not compile. Clients are counted by the workloads,
   // which also say whether some of them speak Redis' protocol.
   const auto& [stores, spares, clients, clients_together, placement, redis, labels, large_requests, tikv_clients,
-               driver, lying_fsync, slow_founder, slow_founder_factor, options] = plan.shape;
+               driver, lying_fsync, slow_founder, slow_founder_factor, options, options_seed, slice_units] = plan.shape;
   static_cast<void>(clients);
   static_cast<void>(redis);
   static_cast<void>(labels);
@@ -31,6 +31,8 @@ void Recording::Begin(const RunPlan& plan) {
                       .lying_fsync = lying_fsync,
                       .slow_founder = slow_founder,
                       .slow_founder_factor = slow_founder_factor,
+                      .options_seed = options_seed,
+                      .slice_units = slice_units,
                       .knobs = NamedKnobs(options)};
   capsule_.safety = plan.safety;
   capsule_.liveness_limit = plan.liveness_limit;

@@ -25,6 +25,7 @@
 #include "pd/service/safe_point_notice.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/scheduler.h"
+#include "runtime/fiber/slice_limit.h"
 #include "runtime/runtime.h"
 #include "server/node_time.h"
 #include "sim/trace.h"
@@ -111,6 +112,7 @@ class Simulation {
   }
 
   SimulationReport Run() {
+    const SliceLimit slices(plan_.shape.slice_units);
     RunPhases();
     if (!failure_ && NeedsSnapshotsForEver()) NoProgress("end", "everybody is whole");
     Judge();

@@ -131,4 +131,17 @@ StoreOptions DrawStoreOptions(Random random, bool randomise) {
   return options;
 }
 
+StoreOptions DrawOwnStoreOptions(Random random, const StoreOptions& shared) {
+  StoreOptions options = DrawStoreOptions(random, true);
+  options.region.tick = shared.region.tick;
+  options.region.raft.election_ticks = shared.region.raft.election_ticks;
+  options.region.raft.heartbeat_ticks = shared.region.raft.heartbeat_ticks;
+  // A sender's patience must suffice for the receiver's files.
+  options.region.snapshot_patience = shared.region.snapshot_patience;
+  options.engine.import_table_bytes = shared.engine.import_table_bytes;
+  options.committer.queue_batches_max = shared.committer.queue_batches_max;
+  options.requests_max = shared.requests_max;
+  return options;
+}
+
 }  // namespace orrery::faults

@@ -16,6 +16,10 @@ namespace orrery::faults {
 /// probability drawn from the extremes of what it may legally be; ticks are the same on all stores of the run.
 StoreOptions DrawStoreOptions(Random random, bool randomise);
 
+/// Options of one store in a cluster whose stores differ. Timing, and the limits by which invariants decide what to
+/// expect, are those of `shared`.
+StoreOptions DrawOwnStoreOptions(Random random, const StoreOptions& shared);
+
 /// Every number and switch of StoreOptions by name ("raft.election_ticks"), as capsules write them.
 using Knobs = std::map<std::string, int64_t, std::less<>>;
 Knobs NamedKnobs(const StoreOptions& options);

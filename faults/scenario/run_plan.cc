@@ -91,6 +91,21 @@ Value OneOf(Random random, std::initializer_list<Value> values) {
   return *(values.begin() + random.Below(values.size()));
 }
 
+/// Some runs have the options that users get by default, or other options on each store, or fibers that yield early.
+void DrawVariations(const Random& random, ClusterShape& shape) {
+  constexpr double kDefaultOptionsShare = 0.05;
+  constexpr double kOwnOptionsShare = 0.15;
+  constexpr double kShortSlicesShare = 0.2;
+  if (random.Split("default options").Chance(kDefaultOptionsShare)) {
+    shape.options = StoreOptions();
+  } else if (Random own = random.Split("own options"); own.Chance(kOwnOptionsShare)) {
+    shape.options_seed = 1 + static_cast<uint32_t>(own.Below(INT32_MAX));
+  }
+  if (random.Split("short slices").Chance(kShortSlicesShare)) {
+    shape.slice_units = OneOf<uint32_t>(random.Split("slice units"), {1, 3, 10, 30});
+  }
+}
+
 /// Times so short that old versions go, and stores are given up, while faults last.
 PlacementShape DrawPlacement(const Random& random, const Scenario& scenario) {
   PlacementShape shape;
@@ -141,6 +156,9 @@ RunPlan DrawPlan(const Scenario& scenario, const sim::ChoiceOptions& choices) {
   plan.shape.lying_fsync = scenario.lying_fsync;
   for (const WorkloadPlan& workload : plan.workloads) plan.shape.clients += workload.options.clients;
   plan.shape.options = DrawStoreOptions(random.Split(own), scenario.random_knobs);
+  if (scenario.random_knobs && !scenario.cold && !scenario.lying_fsync) {
+    DrawVariations(random.Split(own).Split("variations"), plan.shape);
+  }
   Random cold = random.Split(own).Split("cold");
   const bool draws_cold = scenario.random_knobs && cold.Chance(kColdShare);
   if (scenario.cold || draws_cold) MakeCold(cold, plan);
@@ -172,6 +190,8 @@ RunPlan PlanOf(const Capsule& capsule, const sim::ChoiceOptions& choices, std::s
   plan.shape.lying_fsync = capsule.cluster.lying_fsync;
   plan.shape.slow_founder = capsule.cluster.slow_founder;
   plan.shape.slow_founder_factor = capsule.cluster.slow_founder_factor;
+  plan.shape.options_seed = capsule.cluster.options_seed;
+  plan.shape.slice_units = capsule.cluster.slice_units;
   Result<StoreOptions> options = OptionsOfKnobs(capsule.cluster.knobs);
   ORRERY_ASSERT_THAT(options.ok(), options.status().ToString());  // The capsule was validated.
   plan.shape.options = *std::move(options);

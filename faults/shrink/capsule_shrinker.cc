@@ -454,12 +454,18 @@ bool CapsuleShrinker::Operations() {
 
 bool CapsuleShrinker::PlainKnobs() {
   pass_ = "knobs";
+  bool plainer = false;
+  for (uint32_t CapsuleCluster::*const variation : {&CapsuleCluster::options_seed, &CapsuleCluster::slice_units}) {
+    Capsule without = best_;
+    if (std::exchange(without.cluster.*variation, 0) != 0) plainer |= TakeFirstOf({without});
+  }
   const std::vector<std::string> names = ChangedKnobs(best_);
-  return Reduce(names.size(), [&](const Capsule& base, const Kept& kept) {
+  plainer |= Reduce(names.size(), [&](const Capsule& base, const Kept& kept) {
     std::vector<std::string> changed;
     for (const size_t name : kept) changed.push_back(names[name]);
     return WithKnobs(base, changed);
   });
+  return plainer;
 }
 
 /// What Volume() and Limits() have made longer, where it is not needed any more.

@@ -228,8 +228,8 @@ std::string StreamsText(const Capsule& capsule) {
 
 std::string TellStory(const Capsule& capsule, const StorySources& sources) {
   std::vector<std::string> told;
-  told.push_back(Shortened(fmt::format("{}: {} faults, {} operations", sources.signature, capsule.faults.size(),
-                                       capsule.operation_count())));
+  const std::string size = fmt::format(": {} faults, {} operations", capsule.faults.size(), capsule.operation_count());
+  told.push_back(sources.signature + size);  // Never shortened: it is what known failures are matched by.
   told.push_back(Shortened(fmt::format("{} stores, {} spares, {} clients; {}", capsule.cluster.stores,
                                        capsule.cluster.spares, capsule.client_count(), StreamsText(capsule))));
   const std::vector<std::string> changed = ChangedKnobs(capsule);
@@ -237,6 +237,10 @@ std::string TellStory(const Capsule& capsule, const StorySources& sources) {
     std::string knobs = "unusual knobs:";
     for (const std::string& name : changed) knobs += fmt::format(" {}={}", name, capsule.cluster.knobs.at(name));
     told.push_back(Shortened(knobs));
+  }
+  if (capsule.cluster.options_seed != 0) told.emplace_back("each store draws its own options at each start");
+  if (capsule.cluster.slice_units != 0) {
+    told.push_back(fmt::format("fibers yield after {} units of work", capsule.cluster.slice_units));
   }
   // A report on lack of progress goes on to list every machine.
   const bool lists_all = sources.signature.starts_with("liveness/");

@@ -9,6 +9,7 @@
 #include "runtime/base/assert.h"
 #include "runtime/fiber/long_work.h"
 #include "runtime/fiber/sanitizer.h"
+#include "runtime/fiber/slice_limit.h"
 
 namespace orrery {
 namespace {
@@ -22,6 +23,7 @@ struct ThreadState {
   bool loop_runs = false;
   size_t work_units = 0;  ///< Counted since the current fiber was resumed.
   size_t slice_units = kWorkUnitsPerSlice;
+  size_t slice_units_max = SIZE_MAX;  ///< See SliceLimit.
   // The main stack, as AddressSanitizer calls it.
   const void* main_low = nullptr;
   size_t main_size = 0;
@@ -71,7 +73,15 @@ bool& FiberSwitch::LoopRuns() {
 
 void FiberSwitch::BeginSlice(size_t units) {
   thread_state.work_units = 0;
-  thread_state.slice_units = units;
+  thread_state.slice_units = std::min(units, thread_state.slice_units_max);
+}
+
+SliceLimit::SliceLimit(size_t units) : outer_(thread_state.slice_units_max) {
+  if (units > 0) thread_state.slice_units_max = units;
+}
+
+SliceLimit::~SliceLimit() {
+  thread_state.slice_units_max = outer_;
 }
 
 size_t CountedWork() {
