@@ -37,10 +37,9 @@ ApplyOutcome Peer::ApplySplit(ApplyBatch& batch, LogIndex index, const RegionCom
   Region region = region_;
   region.epoch = before.epoch;
   Result<SplitResult> result = SplitRegion(region, command);
-  if (result.ok() && before.conf.IsJoint()) result = Status(StatusCode::kConflict, "the members change jointly");
-  if (!result.ok()) {
+  if (!result.ok() || before.conf.IsJoint()) {
     ORRERY_PROBE(context_.runtime.probes, "region.split.no_effect");
-    return ApplyOutcome{.code = result.code(), .index = index};
+    return ApplyOutcome{.code = result.ok() ? StatusCode::kConflict : result.code(), .index = index};
   }
   ORRERY_PROBE(context_.runtime.probes, "region.split.applied");
   RegionRecord& record = Changed(batch);
