@@ -43,8 +43,8 @@ struct TransactionalWorkload::Manner {
   }
 };
 
-Status TransactionalWorkload::Run(WorkloadClient& client, const Manner& manner, Micros micros, Body body,
-                                  Deadline deadline) {
+Status TransactionalWorkload::RunInManner(WorkloadClient& client, const Manner& manner, Micros micros, Body body,
+                                          Deadline deadline) {
   ORRERY_ASSERT(client.transactions != nullptr);
   Recorder::Pending pending = RunsBursts() ? Recorder::Pending(recorder(), client, micros, Recorder::Pending::Beside())
                                            : Recorder::Pending(recorder(), client, micros);
@@ -93,13 +93,13 @@ Status TransactionalWorkload::Run(WorkloadClient& client, const Manner& manner, 
 }
 
 Status TransactionalWorkload::Transact(WorkloadClient& client, uint64_t detail, Micros micros, Body body) {
-  return Run(client, Manner::Of(detail, LocksReads(), RunsBursts()), std::move(micros), body,
-             OperationDeadline(client));
+  return RunInManner(client, Manner::Of(detail, LocksReads(), RunsBursts()), std::move(micros), body,
+                     OperationDeadline(client));
 }
 
 Status TransactionalWorkload::TransactSurely(WorkloadClient& client, Micros micros, Body body, Deadline deadline) {
   while (true) {
-    const Status status = Run(client, Manner(), micros, body, deadline);
+    const Status status = RunInManner(client, Manner(), micros, body, deadline);
     if (status.code() != StatusCode::kConflict || deadline.PassedAt(client.runtime.clock.Now())) return status;
   }
 }

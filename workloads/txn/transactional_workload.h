@@ -57,7 +57,7 @@ class TransactionalWorkload : public RecordingWorkload {
 
  private:
   struct Manner;
-  Status Run(WorkloadClient& client, const Manner& manner, Micros micros, Body body, Deadline deadline);
+  Status RunInManner(WorkloadClient& client, const Manner& manner, Micros micros, Body body, Deadline deadline);
   static Status AwaitNoLocks(WorkloadClient& client, Deadline deadline);
   Status AwaitNoLeftovers(WorkloadClient& client, Deadline deadline) const;
 
