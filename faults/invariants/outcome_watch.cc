@@ -31,6 +31,19 @@ OutcomeWatch::~OutcomeWatch() {
   cluster_.world().OnPause(nullptr);
 }
 
+void OutcomeWatch::OnFault(const FaultEntry& fault) {
+  const Duration now = cluster_.world().Now();
+  law_.OnFault(fault, now);
+  clocks_stepped_ |= fault.kind == FaultKind::kWallStep;
+  if (fault.kind == FaultKind::kResetConnections) closing_until_ = std::max(closing_until_, now);
+  if (fault.kind == FaultKind::kGracefulRestart) closing_until_ = now + StoreOptions().stop_patience;
+}
+
+Duration OutcomeWatch::LongestCalm(Duration span) const {
+  const Duration now = cluster_.world().Now();
+  return crowded_ || now - span <= closing_until_ ? Duration(0) : law_.LongestCalm(now - span, now);
+}
+
 UnknownLaw::Sight OutcomeWatch::SightOf(ClientHost& node) const {
   return {.now = cluster_.world().Now(),
           .clock = node.runtime().clock.Now(),

@@ -15,25 +15,20 @@ class OutcomeWatch {
   OutcomeWatch(const OutcomeWatch&) = delete;
   OutcomeWatch& operator=(const OutcomeWatch&) = delete;
 
-  void OnFault(const FaultEntry& fault) {
-    law_.OnFault(fault, cluster_.world().Now());
-    clocks_stepped_ |= fault.kind == FaultKind::kWallStep;
-  }
+  void OnFault(const FaultEntry& fault);
   /// Before a client's operation. `timeout` is what the workload gives it.
   UnknownLaw::Write Begin(ClientHost& node, Duration timeout) const;
   /// After it. `before` is what the client had counted when it began.
   void End(ClientHost& node, const UnknownLaw::Write& write, const WorkloadStats& before, const WorkloadClient& client);
   /// As ClusterObserver::LongestCalm.
-  Duration LongestCalm(Duration span) const {
-    const Duration now = cluster_.world().Now();
-    return crowded_ ? Duration(0) : law_.LongestCalm(now - span, now);
-  }
+  Duration LongestCalm(Duration span) const;
 
  private:
   UnknownLaw::Sight SightOf(ClientHost& node) const;
 
   SimCluster& cluster_;
   UnknownLaw law_;
+  Duration closing_until_{0};    ///< Until then, a fault that hinders no retry may close connections.
   bool clocks_stepped_ = false;  ///< Regions forget old sessions by the calendar of whoever leads them.
   bool crowded_;                 ///< Clients may keep each other from being heard, for as long as they like.
 };

@@ -24,6 +24,14 @@ uint64_t SimObserver::DiskLosses(StoreId store) const {
          counts.at(static_cast<size_t>(sim::DiskFault::kReadError));
 }
 
+uint64_t SimObserver::Restarts() const {
+  uint64_t changes = 0;
+  for (const StoreId store : cluster_.stores()) {
+    changes += 2 * cluster_.world().BootCount(NodeIdOf(store)) + (cluster_.world().IsUp(NodeIdOf(store)) ? 0 : 1);
+  }
+  return changes;
+}
+
 uint64_t SimObserver::Duplicates() const {
   return cluster_.world().FaultCount(sim::WorldFault::kDuplicate);
 }

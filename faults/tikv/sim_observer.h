@@ -16,6 +16,7 @@ class SimObserver final : public ClusterObserver {
   uint64_t Elections() const override { return cluster_.oracle().elections(); }
   uint64_t DiskLosses(StoreId store) const override;
   uint64_t Duplicates() const override;
+  uint64_t Restarts() const override;
   Duration LongestCalm(Duration span) const override { return longest_calm_(span); }
 
  private:

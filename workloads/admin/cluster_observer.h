@@ -35,7 +35,10 @@ class ClusterObserver {
   virtual uint64_t DiskLosses(StoreId store) const = 0;
   /// Grows whenever the network delivers any message a second time.
   virtual uint64_t Duplicates() const = 0;
-  /// The longest stretch within the last `span` in which no fault, and no recovery from one, hindered any request.
+  /// Grows whenever the process of any store ends or starts.
+  virtual uint64_t Restarts() const = 0;
+  /// The longest stretch within the last `span` in which no fault, and no recovery from one, hindered any request. Zero
+  /// if a fault closed connections.
   virtual Duration LongestCalm(Duration span) const = 0;
 };
 

@@ -142,13 +142,16 @@ Result<RedisVisit> RedisWorkload::Visit(const WorkloadClient& client, const Oper
   return Status(StatusCode::kTimeout, "no store serves: " + last.ToString());
 }
 
-/// A lost reply needs a cause: a fault while it was awaited or, if the connection ended, since that was opened.
+/// A lost reply needs a cause: a restart since the connection was opened, or a fault while the reply was awaited or, if
+/// the connection ended, since it was opened.
 void RedisWorkload::WatchReplies(const WorkloadClient& client, RedisVisit& visit) const {
   if (client.observer == nullptr) return;
   Runtime& runtime = client.runtime;
   visit.OnLostReply(runtime.clock, [this, &runtime, &cluster = *client.observer, address = visit.address(),
-                                    opened = runtime.clock.Now()](const Status& why, Duration waited) {
+                                    opened = runtime.clock.Now(),
+                                    restarts = client.observer->Restarts()](const Status& why, Duration waited) {
     ORRERY_PROBE(runtime.probes, "redis.reply.lost");
+    if (cluster.Restarts() != restarts) return;  // After a power loss, a connection stays silent for long.
     const bool silent = why.code() == StatusCode::kTimeout;
     const Duration span = silent ? waited : runtime.clock.Now() - opened;
     const Duration calm = cluster.LongestCalm(span);
