@@ -23,6 +23,22 @@ struct Responder::Link {
   RpcServerCounts counts;
   std::map<RpcMethod, RpcMethodStats> methods;
   Condition idle{"rpc server: drain"};
+  /// Since when each caller has had nothing but refusals for lack of room. Empty unless the server is overloaded.
+  std::map<NodeId, Instant> refused_since;
+
+  /// Whether a deferred request of `caller` is admitted. Callers back off further with every refusal, so the unlucky
+  /// ones would starve: one that was refused for long may use a reserve of an eighth beyond `limit`.
+  bool HasRoom(NodeId caller, size_t limit, Instant now) {
+    constexpr Duration kStarvedAfter = milliseconds(500);
+    constexpr size_t kCallersMax = 4096;
+    if (deferred >= limit) {
+      if (refused_since.size() == kCallersMax) refused_since.clear();
+      const Instant since = refused_since.try_emplace(caller, now).first->second;
+      if (now - since < kStarvedAfter || deferred > limit + limit / 8) return false;
+    }
+    refused_since.erase(caller);
+    return true;
+  }
 
   void Send(Endpoint to, const RpcCallId& id, const RpcReply& reply) {
     if (transport == nullptr) return;
@@ -164,7 +180,8 @@ Status RpcServer::Admit(const Service* service, Endpoint from) const {
   if (service == nullptr) return Status(StatusCode::kVersionMismatch, "no such rpc method");
   const bool deferred = service->deferred != nullptr;
   const size_t parked = options_.parked_requests ? options_.parked_requests() : 0;
-  if (deferred ? link_->deferred >= options_.deferred_requests_max + parked : group_.full()) {
+  const size_t limit = options_.deferred_requests_max + parked;
+  if (deferred ? !link_->HasRoom(from.node, limit, environment.scheduler.now()) : group_.full()) {
     ORRERY_PROBE(environment.probes, "rpc.server.too_many_requests");
     return Status(StatusCode::kBusy, std::string("too many requests under way for ") + service->name);
   }

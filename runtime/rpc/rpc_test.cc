@@ -143,6 +143,23 @@ TEST_CASE("RpcServer: above its bound requests are refused at once as busy") {
   CHECK(pair.probes.hits["rpc.server.too_many_requests"] == 5);
 }
 
+TEST_CASE("RpcServer: a caller that has been refused for long gets a reserved place, and the reserve is bounded") {
+  Pair pair({}, {.deferred_requests_max = 3});
+  const auto ask_after = [&](Duration wait) {
+    pair.loop.now += wait;
+    pair.loop.scheduler.FireTimers(pair.loop.now);
+    pair.client.CallThen(kService, TestMethod::kDeferred, "", Deadline::Never(), [](const RpcReply&) {});
+    pair.Settle();
+    return pair.server->deferred_requests();
+  };
+  for (size_t i = 1; i <= 3; ++i) CHECK(ask_after(Duration(0)) == i);
+  CHECK(ask_after(seconds(1)) == 3);
+  CHECK(ask_after(milliseconds(499)) == 3);
+  CHECK(ask_after(milliseconds(1)) == 4);
+  CHECK(ask_after(seconds(1)) == 4);
+  CHECK(ask_after(seconds(1)) == 4);
+}
+
 TEST_CASE("RpcServer: drops a request whose caller has given up before work begins") {
   Pair pair;
   StatusCode code = StatusCode::kOk;
