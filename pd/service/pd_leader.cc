@@ -251,7 +251,7 @@ Result<std::optional<Instruction>> PdLeader::Hear(RegionReport report) {
   const Region region = report.region;
   Result<std::optional<Instruction>> instruction = coordinator_->HearRegion(std::move(report), runtime_.clock.Now());
   if (instruction.ok() && state_of_().regions().Judge(region) == RegionMap<Region>::News::kNew) {
-    // Late or lost it changes nothing: the next report brings it again.
+    // If it is lost, the next report brings it again, or RemoveStore does.
     leadership_->Propose(EncodePdCommand(PdCommand{.decided_on = std::nullopt, .records = {region}}),
                          [](Result<ApplyOutcome>) {});
   }
@@ -271,6 +271,18 @@ Status PdLeader::RemoveStore(StoreId store) {
   if (leadership_->region().MemberOn(store) != nullptr) {
     return Status(StatusCode::kConflict, "the process of store " + ToString(store) +
                                              " holds the placement driver: take it away first, with ctl member");
+  }
+  // A region whose record was refused by the log does not report again while it sleeps.
+  constexpr size_t kRecordsMax = 256;
+  PdCommand unrecorded{.decided_on = std::nullopt, .records = {}};
+  for (const auto& [id, report] : coordinator_->view().regions().by_id()) {
+    if (state_of_().regions().Judge(report.region) != RegionMap<Region>::News::kNew) continue;
+    unrecorded.records.emplace_back(report.region);
+    if (unrecorded.records.size() == kRecordsMax) break;
+  }
+  if (!unrecorded.records.empty()) {
+    ORRERY_PROBE(runtime_.probes, "pd.regions_recorded_late");
+    ORRERY_RETURN_IF_ERROR(Propose(unrecorded));
   }
   return Decide([store](const PdState& state) { return orrery::DecideRemove(state, store); });
 }
