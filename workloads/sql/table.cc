@@ -35,12 +35,12 @@ uint32_t IdOf(Column column) {
 }
 
 Row DrawRow(int64_t row_id, uint64_t seed) {
-  Random random(seed);
+  Random draw(seed);
   Row row;
-  for (const ColumnDefinition& column : kDefinitions) row.push_back(DrawCell(column.type, random));
+  for (const ColumnDefinition& column : kDefinitions) row.push_back(DrawCell(column.type, draw));
   row[kId] = row_id;
-  row[kSerial] = row_id * kSerialsPerRow + random.Between(0, kSerialsPerRow - 1);
-  if (random.Chance(0.3)) row[kAdded] = kAddedDefault;
+  row[kSerial] = row_id * kSerialsPerRow + draw.Between(0, kSerialsPerRow - 1);
+  if (draw.Chance(0.3)) row[kAdded] = kAddedDefault;
   return row;
 }
 
