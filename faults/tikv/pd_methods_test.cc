@@ -85,7 +85,9 @@ std::set<std::string> MethodsSentByWorkloads(PdTestCluster& test) {
                             .retention = test.shape().driver.versions_kept,
                             .observer = &observer,
                             .rpc = &host.rpc(),
-                            .pd_gateway = &gateway};
+                            .pd_gateway = &gateway,
+                            .pd_v1_gateway = host.pd_v1_gateway(),
+                            .pd_v1_raw_gateway = host.pd_v1_raw_gateway()};
       for (int i = 0; i < kOperations; ++i) {
         workload->Step(client);
         host.runtime().scheduler.SleepFor(milliseconds(200));
