@@ -177,6 +177,15 @@ class Programs(Case):
             done = site.run(f"replay {capsule.name}", None)
             self.assertIn(done.returncode, (0, 16), done.stdout + done.stderr)  # 16: its fault is fixed.
 
+    def test_failing_seeds_of_00001bd_pass(self):
+        site = self.unpack("00001bd-capsules", "orrery-sim")
+        capsules = sorted(site.folder.iterdir())
+        self.assertEqual(len(capsules), 5)
+        for capsule in capsules:
+            done = site.run(f"replay {capsule.name}", None)
+            self.assertEqual(done.returncode, 16, done.stdout + done.stderr)
+            self.assertIn(": ok\n", done.stdout)
+
 
 if __name__ == "__main__":
     with reserve_addresses():

@@ -175,6 +175,17 @@ def write_format1(release: Release, killed: bool) -> None:
         release.save("killed" if killed else "clean", site)
 
 
+def write_failing_seeds(checkout: Path, folder: Path) -> None:
+    """The seeds that were known to fail at 00001bd. The checkout needs build/release/orrery-sim."""
+    folder.mkdir(exist_ok=True)
+    for scenario, seed in [("redis", 2559), ("redis", 2609), ("redis", 2639), ("redis", 2707), ("transactions", 820000098)]:
+        command = [str(checkout / "build/release/orrery-sim"), "run", "--scenario", scenario, "--seed", str(seed),
+                   "--capsule", f"{scenario}-{seed}.capsule"]
+        if subprocess.run(command, cwd=folder, capture_output=True, check=False).returncode == 0:
+            raise RuntimeError(f"{scenario} seed {seed} does not fail: is {checkout} release 00001bd?")
+    pack("00001bd-capsules", folder, folder.glob("*.capsule"))
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("old", type=Path, help="a built checkout of 6e614ba")
@@ -187,6 +198,7 @@ def main() -> None:
     subprocess.run(["cc", "-shared", "-fPIC", "-o", kill_at, HERE / "kill_at.c"], check=True)
     capsules = arguments.old.resolve() / "faults/regressions"
     pack("6e614ba-capsules", capsules, capsules.glob("*.capsule"))
+    write_failing_seeds(arguments.new.resolve(), work / "failing-seeds")
     with reserve_addresses():
         write_killed(old, new, kill_at)
         write_changed(old, new, kill_at)
