@@ -21,6 +21,7 @@ import bench
 import fuzz
 import mutants
 import regressions
+import upgrade
 from common import (BUILD, CPUS, ROOT, Failure, build, capture, choose, commit, machine, program, run_main, say, scenario_names,
                     section, simulate, start, stop, table)
 from night import Night, Stage
@@ -195,6 +196,11 @@ def clients(seconds):
     return ", ".join(CLIENTS)
 
 
+def rolling_upgrade(seconds):
+    """Each of the six steps keeps a store away for a twentieth of the time; the checks take the rest."""
+    return run_logged(["./ci/upgrade", "--seconds", f"{min(30, max(2, seconds / 20)):.1f}"], "upgrade.log", seconds + 1800)
+
+
 def models(seconds, day):
     """A model that is begun is searched to its end."""
     names = sorted(path.stem for path in (ROOT / "raft" / "models").glob("*.cc"))
@@ -264,6 +270,7 @@ def stages(night, day, seeds):
     return [
         Stage("tests", 600, 0, tests, build_tests),
         Stage("clients", 180, 0, clients, build_clients),
+        Stage("upgrade", 40, 1, rolling_upgrade, lambda _: upgrade.build_release()),
         Stage("models", 90, 5, lambda seconds: models(seconds, day)),
         Stage("checkers", 60, 7, lambda seconds: checkers(seconds, day)),
         Stage("benchmarks", 60, 10, lambda seconds: benchmarks(seconds, day), lambda _: build("release", *BENCH_TARGETS)),

@@ -1,0 +1,170 @@
+"""ci/upgrade: rolls a loaded cluster from the last release to this build and back, one store at a time.
+
+Clients of both programs run workloads throughout, and each run checks its invariant. While a store is away, more data is
+written than the logs keep, so that it returns to snapshots, which the last line counts. After every step all
+acknowledged data is read back, and Redis messages must pass between all stores. In the end the replicas must be equal.
+Stores are stopped by SIGTERM and SIGKILL in turn. Logs and data stay in build/upgrade/cluster.
+"""
+
+import argparse
+import concurrent.futures
+import itertools
+import pathlib
+import socket
+import threading
+import time
+
+from common import BUILD, Failure, Worktree, build, capture, fresh_folder, run_main, say, section
+from store_processes import PATIENCE_SECONDS, StoreProcesses, await_true
+
+RELEASE = "00001bd"
+FOLDER = BUILD / "upgrade"
+SETTINGS = "[placement]\nsplit_bytes = 262144\n[raft]\nlog_entries_max = 50\nlog_entries_min = 10\n"
+WORKLOADS = ("bank", "set", "append", "counter", "timestamps", "redis")
+KEYS_PER_STEP = 150
+EXIT_UNAVAILABLE = 3
+
+
+def build_release() -> pathlib.Path:
+    tree = Worktree(FOLDER / "tree")
+    tree.check_out(RELEASE)
+    return pathlib.Path(build("release", "orrery", source=tree.path, quiet=True)) / "orrery"
+
+
+class Ledger:
+    """Raw and Redis keys whose writes were acknowledged."""
+
+    def __init__(self, cluster: StoreProcesses) -> None:
+        self._cluster = cluster
+        self._records = cluster.folder / "records.tsv"
+        self._records.write_text("")
+        self._redis: dict[str, str] = {}
+        self._numbers = itertools.count()
+
+    def write(self, program: pathlib.Path, store: int) -> None:
+        numbers = list(itertools.islice(self._numbers, KEYS_PER_STEP))
+        lines = "".join(f"ledger/{number % 10}/{number}\t{f'{number:08}' * 100}\n" for number in numbers)
+        batch = self._cluster.folder / "batch.tsv"
+        batch.write_text(lines)
+        self._cluster.run(program, "kv", "load", "--format", "tsv", batch)
+        with self._records.open("a") as records:
+            records.write(lines)
+        replies = self._cluster.redis(store, [f"SET ledger:{number} {number}" for number in numbers])
+        acknowledged = [number for number, reply in zip(numbers, replies, strict=True) if reply == "OK"]
+        if not acknowledged:
+            raise Failure(f"store {store} acknowledged no Redis write: {replies[-1]}")
+        self._redis.update({f"ledger:{number}": str(number) for number in acknowledged})
+
+    def verify(self, program: pathlib.Path, store: int) -> int:
+        """Returns the number of keys."""
+        self._cluster.run(program, "kv", "verify", "--format", "tsv", self._records)
+        replies = self._cluster.redis(store, [f"GET {key}" for key in self._redis])
+        for (key, value), reply in zip(self._redis.items(), replies, strict=True):
+            if reply != value:
+                raise Failure(f"store {store} has '{reply}' for the Redis key {key}, written was '{value}'")
+        return len(self._redis) + len(self._records.read_text().splitlines())
+
+
+def check_messages(cluster: StoreProcesses, channel: str) -> None:
+    """A subscriber at each store gets messages from every store. Delivery is at most once, so they are repeated."""
+    for receiver in cluster.stores:
+        with socket.create_connection(("127.0.0.1", cluster.redis_port(receiver)), PATIENCE_SECONDS) as subscriber:
+            name = f"{channel}/{receiver}"
+            subscriber.sendall(f"SUBSCRIBE {name}\r\n".encode())
+            replies = subscriber.makefile("rb")
+            for sender in cluster.stores:
+                text = f"from-{sender}"
+
+                def is_counted(sender: int = sender, command: str = f"PUBLISH {name} {text}") -> bool:
+                    return cluster.redis(sender, [command]) == ["1"]
+
+                await_true(f"a message from store {sender} to store {receiver}", is_counted)
+                if not any(line.strip() == text.encode() for line in replies):
+                    raise Failure(f"store {receiver} counted a message of store {sender}, but did not deliver it")
+
+
+def run_workloads(cluster: StoreProcesses, program: pathlib.Path, first: int, seconds: float, done: threading.Event) -> int:
+    """One after the other, until `done`. Returns how many ran."""
+    runs = 0
+    while runs == 0 or not done.is_set():
+        cluster.run(program, "workload", "run", WORKLOADS[(first + runs) % len(WORKLOADS)], "--seconds", seconds, "--clients", 2)
+        runs += 1
+    return runs
+
+
+def await_equal_replicas(cluster: StoreProcesses, program: pathlib.Path) -> None:
+    """Replicas that are still catching up cannot be compared yet."""
+    def compared() -> bool:
+        done = capture([program, "ctl", "checksum", "--config", cluster.config, "--timeout", 30], PATIENCE_SECONDS)
+        if done.exit_code not in (0, EXIT_UNAVAILABLE):
+            raise Failure(f"orrery ctl checksum: exit {done.exit_code}: {done.errors.strip()}")
+        return bool(done.exit_code == 0)
+
+    await_true("comparing the replicas", compared)
+
+
+def replace_store(cluster: StoreProcesses, ledger: Ledger, store: int, before: pathlib.Path, after: pathlib.Path, kill: bool,
+                  seconds: float) -> None:
+    cluster.stop(store, kill)
+    ledger.write(before, store % len(cluster.stores) + 1)
+    time.sleep(seconds)
+    cluster.start(store, after)
+    cluster.await_serving(store)
+    ledger.write(after, store)
+    keys = ledger.verify(after, store)
+    check_messages(cluster, f"after-{keys}")
+    say(f"store {store}, after {'SIGKILL' if kill else 'SIGTERM'}: {keys} keys read back, messages pass between all stores")
+
+
+def snapshots_installed(cluster: StoreProcesses) -> int:
+    return sum(cluster.log(store).read_bytes().count(b"installed as of") for store in cluster.stores)
+
+
+def roll(old: pathlib.Path, new: pathlib.Path, seconds: float) -> str:
+    cluster = StoreProcesses(fresh_folder(FOLDER / "cluster"), 3, SETTINGS)
+    for store in cluster.stores:
+        cluster.start(store, old, "--new")
+    cluster.run(old, "ctl", "init")
+    for store in cluster.stores:
+        cluster.await_serving(store)
+    ledger = Ledger(cluster)
+    ledger.write(old, 1)
+    done = threading.Event()
+    across: dict[str, int] = {}
+    kills = itertools.cycle((False, True))
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        loads = [pool.submit(run_workloads, cluster, program, first, 2 * seconds, done)
+                 for program, first in ((old, 0), (new, len(WORKLOADS) // 2))]
+        try:
+            for title, before, after in (("upgrade", old, new), ("rollback", new, old)):
+                section(title)
+                for store in cluster.stores:
+                    snapshots = snapshots_installed(cluster)
+                    replace_store(cluster, ledger, store, before, after, next(kills), seconds)
+                    if store == cluster.stores[0]:  # Both other stores still run the other program.
+                        across[title] = snapshots_installed(cluster) - snapshots
+        finally:
+            done.set()
+        runs = sum(load.result() for load in loads)
+    for program in (old, new):
+        await_equal_replicas(cluster, program)
+    keys = ledger.verify(old, 1)
+    for store in cluster.stores:
+        cluster.stop(store, kill=False)
+    return (f"upgraded and rolled back: {keys} keys read back, {runs} workload runs held, replicas equal; "
+            f"snapshots between the versions: {across['upgrade']} up, {across['rollback']} down")
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(prog="ci/upgrade", description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
+    parser.add_argument("--old", type=pathlib.Path, help=f"the older program (default: {RELEASE}, built from the git history)")
+    parser.add_argument("--seconds", type=float, default=5, help="how long each store stays away, at least (default 5)")
+    arguments = parser.parse_args()
+    if not arguments.seconds >= 0.1:
+        raise Failure("--seconds must be at least 0.1")
+    new = pathlib.Path(build("release", "orrery")) / "orrery"
+    say(roll(arguments.old.resolve() if arguments.old else build_release(), new, arguments.seconds))
+
+
+if __name__ == "__main__":
+    run_main("ci/upgrade", main)
