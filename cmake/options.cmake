@@ -31,6 +31,8 @@ set(ORRERY_PACKAGED_OPTIONS -fPIC -fno-semantic-interposition -ftls-model=initia
 if(ORRERY_ASAN)
   add_compile_options(-fsanitize=address,undefined -fno-sanitize=vptr -fno-sanitize-recover=all)
   add_link_options(-fsanitize=address,undefined)
+  # Instrumentation makes GCC report this falsely, also inside Boost. The release build keeps the warning.
+  add_compile_options($<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
 endif()
 if(ORRERY_TSAN)
   add_compile_options(-fsanitize=thread)
