@@ -2,6 +2,7 @@
 
 #include <doctest/doctest.h>
 #include <signal.h>
+#include <spawn.h>
 #include <sys/resource.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -211,6 +212,31 @@ TEST_CASE("Readers outlive the database, and the folder is free once they are go
   CHECK(Open(folder.path())->Get("a").value() == Value("1"));
 }
 
+/// Runs this program again with only the test case "child: `name`", which gets `path` as ORRERY_CHILD_PATH and `output`
+/// as descriptor kChildOutput. A plain fork would copy locks that RocksDB's threads hold, but not the threads.
+constexpr int kChildOutput = 100;
+pid_t StartChild(const std::string& name, const std::string& path, int output = STDERR_FILENO) {
+  std::string words[] = {"/proc/self/exe", "--no-skip", "--test-case=child: " + name, "ORRERY_CHILD_PATH=" + path};
+  char* const arguments[] = {words[0].data(), words[1].data(), words[2].data(), nullptr};
+  std::vector<char*> variables = {words[3].data()};
+  for (char** variable = environ; *variable != nullptr; ++variable) variables.push_back(*variable);
+  variables.push_back(nullptr);
+  posix_spawn_file_actions_t actions;
+  ::posix_spawn_file_actions_init(&actions);
+  ::posix_spawn_file_actions_adddup2(&actions, output, kChildOutput);
+  pid_t child = 0;
+  const int error = ::posix_spawn(&child, arguments[0], &actions, nullptr, arguments, variables.data());
+  ::posix_spawn_file_actions_destroy(&actions);
+  REQUIRE(error == 0);
+  return child;
+}
+
+std::string ChildPath() {
+  const char* path = std::getenv("ORRERY_CHILD_PATH");
+  REQUIRE(path != nullptr);
+  return path;
+}
+
 /// Writes numbers from several threads until it is killed, and tells each that was acknowledged.
 [[noreturn]] void WriteUntilKilled(const std::string& path, int acknowledged) {
   Result<std::unique_ptr<Database>> db = Database::Open(path);
@@ -230,14 +256,17 @@ TEST_CASE("Readers outlive the database, and the folder is free once they are go
   ::_exit(0);
 }
 
+TEST_CASE("child: write until killed" * doctest::skip()) {
+  WriteUntilKilled(ChildPath(), kChildOutput);
+}
+
 TEST_CASE("Durability: nothing acknowledged is lost by kill -9") {
   const TestFolder folder;
   size_t found = 0;
   for (int round = 0; round < 3; ++round) {
     int ends[2];
     REQUIRE(::pipe(ends) == 0);
-    const pid_t child = ::fork();
-    if (child == 0) WriteUntilKilled(folder.path(), ends[1]);
+    const pid_t child = StartChild("write until killed", folder.path(), ends[1]);
     ::close(ends[1]);
     std::string told;
     char piece[4096];
@@ -290,14 +319,21 @@ int FillTheDisk(const std::string& path) {
   return (*db)->Put("more", "").ok() ? 0 : __LINE__;
 }
 
+constexpr int kDiskWasFilled = 42;  // Not 0, which a child without such a test case would return too.
+
+TEST_CASE("child: fill the disk" * doctest::skip()) {
+  const int line = FillTheDisk(ChildPath());
+  if (line != 0) std::fprintf(stderr, "FillTheDisk failed at line %d\n", line);
+  ::_exit(line == 0 ? kDiskWasFilled : 1);
+}
+
 TEST_CASE("A disk that takes no more: the write says so, readers go on, and the next open has everything") {
   const TestFolder folder;
-  const pid_t child = ::fork();
-  if (child == 0) ::_exit(FillTheDisk(folder.path()) % 256);
+  const pid_t child = StartChild("fill the disk", folder.path());
   int status = 0;
   ::waitpid(child, &status, 0);
   CHECK(WIFEXITED(status));
-  CHECK(WEXITSTATUS(status) == 0);
+  CHECK(WEXITSTATUS(status) == kDiskWasFilled);
 }
 
 }  // namespace
