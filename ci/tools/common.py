@@ -278,6 +278,14 @@ def repro(scenario, seed):
 
 # --- Clusters of real processes ---------------------------------------------------------------------------------------
 
+def wait_for(what, seconds, condition):
+    deadline = time.monotonic() + seconds
+    while not condition():
+        if time.monotonic() > deadline:
+            raise Failure(f"{what}: not within {seconds} s")
+        time.sleep(0.3)
+
+
 def free_ports(count):
     """The first of `count` neighbouring ports of the loopback that are free now."""
     for first in range(7801 + os.getpid() % 500, 30000, count + 7):

@@ -18,7 +18,7 @@ import time
 
 from build_time import announce
 from common import (BUILD, CPUS, ROOT, DevCluster, Failure, build, capture, configure, fresh_folder, must, program, run_main,
-                    say, section, simulate, start, stop)
+                    say, section, simulate, start, stop, wait_for)
 from demo_clients import show_clients
 from demo_data import CONCURRENCY, Load, count_packages, debian_index, generated_index
 from demo_transactions import busiest, kill, run_transactions
@@ -70,14 +70,6 @@ def kill_during(cluster, load, store):
     """Kills a store in the middle of the load and sees it come back."""
     load.await_under_way()
     kill(cluster, store, f"{time.monotonic() - load.began:.1f} s into the load")
-
-
-def wait_for(what, seconds, condition):
-    deadline = time.monotonic() + seconds
-    while not condition():
-        if time.monotonic() > deadline:
-            raise Failure(f"{what}: not within {seconds} s")
-        time.sleep(0.3)
 
 
 def grow(cluster, index, regions):

@@ -3,20 +3,10 @@
 import pathlib
 import signal
 import subprocess
-import time
-from collections.abc import Callable
 
-from common import Failure, capture, free_ports, must, start, stop
+from common import Failure, capture, free_ports, must, start, stop, wait_for
 
 PATIENCE_SECONDS = 120
-
-
-def await_true(what: str, condition: Callable[[], bool]) -> None:
-    deadline = time.monotonic() + PATIENCE_SECONDS
-    while not condition():
-        if time.monotonic() > deadline:
-            raise Failure(f"{what}: not within {PATIENCE_SECONDS} s")
-        time.sleep(0.2)
 
 
 class StoreProcesses:
@@ -65,7 +55,7 @@ class StoreProcesses:
             self.check_running()
             return capture(["redis-cli", "-p", self.redis_port(store), "EXISTS", "probe"], 30).output.strip() == "0"
 
-        await_true(f"store {store} serves", serves)
+        wait_for(f"store {store} serves", PATIENCE_SECONDS, serves)
 
     def run(self, program: pathlib.Path, *words: object) -> str:
         """The output of a client command, which must succeed."""

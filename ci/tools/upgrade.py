@@ -14,8 +14,8 @@ import socket
 import threading
 import time
 
-from common import BUILD, Failure, Worktree, build, capture, fresh_folder, run_main, say, section
-from store_processes import PATIENCE_SECONDS, StoreProcesses, await_true
+from common import BUILD, Failure, Worktree, build, capture, fresh_folder, run_main, say, section, wait_for
+from store_processes import PATIENCE_SECONDS, StoreProcesses
 
 RELEASE = "00001bd"
 FOLDER = BUILD / "upgrade"
@@ -78,7 +78,7 @@ def check_messages(cluster: StoreProcesses, channel: str) -> None:
                 def is_counted(sender: int = sender, command: str = f"PUBLISH {name} {text}") -> bool:
                     return cluster.redis(sender, [command]) == ["1"]
 
-                await_true(f"a message from store {sender} to store {receiver}", is_counted)
+                wait_for(f"a message from store {sender} to store {receiver}", PATIENCE_SECONDS, is_counted)
                 if not any(line.strip() == text.encode() for line in replies):
                     raise Failure(f"store {receiver} counted a message of store {sender}, but did not deliver it")
 
@@ -100,7 +100,7 @@ def await_equal_replicas(cluster: StoreProcesses, program: pathlib.Path) -> None
             raise Failure(f"orrery ctl checksum: exit {done.exit_code}: {done.errors.strip()}")
         return bool(done.exit_code == 0)
 
-    await_true("comparing the replicas", compared)
+    wait_for("comparing the replicas", PATIENCE_SECONDS, compared)
 
 
 def replace_store(cluster: StoreProcesses, ledger: Ledger, store: int, before: pathlib.Path, after: pathlib.Path, kill: bool,
