@@ -97,11 +97,7 @@ Status TakeNumber(Decoder& decoder, std::optional<int64_t>& number) {
   switch (decoder.Fixed8()) {
     case 0: number.reset(); break;
     case 3: number = static_cast<int64_t>(decoder.BigEndian64() ^ kSign); break;
-    case 8: {
-      const uint64_t alternating = decoder.Varint();
-      number = static_cast<int64_t>(alternating >> 1) ^ -static_cast<int64_t>(alternating & 1);
-      break;
-    }
+    case 8: number = Straighten(decoder.Varint()); break;
     default: return Status(StatusCode::kCorruption, "a store computed what is no number");
   }
   return decoder.ok() ? Status::Ok() : decoder.Finish("what a store computed");
