@@ -1,8 +1,10 @@
 """kill -9 while clients write: nothing that was acknowledged is lost."""
+import concurrent.futures
 import os
 import random
 import signal
 import subprocess
+import threading
 import time
 
 import harness
@@ -30,11 +32,17 @@ class Killed(Cluster):
             self.children[i].wait(10)
             self.start(i)
 
-    def run_under_kills(self, words, kills, given=None):
-        """Runs a client command and kills stores until it is done; at least some kills must hit it."""
-        with open(self.path("client"), "w") as out:
-            client = subprocess.Popen([harness.ORRERY, *words], stdout=out, stderr=out, stdin=subprocess.DEVNULL)
+    def run_under_kills(self, words, kills, feed=None):
+        """Runs a client command and kills stores while it runs. Returns its output and the number of kills.
+
+        `feed(pipe, killed)` writes its standard input on a thread; the event `killed` is set after the last kill.
+        """
+        killed = threading.Event()
+        with open(self.path("client"), "w") as out, concurrent.futures.ThreadPoolExecutor(1) as pool:
+            client = subprocess.Popen([harness.ORRERY, *words], stdout=out, stderr=out, text=True,
+                                      stdin=subprocess.PIPE if feed else subprocess.DEVNULL)
             self.children_of_test = client
+            fed = pool.submit(feed, client.stdin, killed) if feed else None
             done = 0
             try:
                 time.sleep(0.3)
@@ -42,6 +50,7 @@ class Killed(Cluster):
                     self.kill_all() if done == kills // 2 else self.kill_one()
                     done += 1
                     time.sleep(self.random.uniform(0.3, 0.8))
+                killed.set()
                 code = client.wait(60)
             finally:
                 if client.poll() is None:
@@ -49,29 +58,43 @@ class Killed(Cluster):
         with open(self.path("client")) as out:
             said = out.read()
         self.assertEqual(code, OK, said)
-        self.assertGreaterEqual(done, 2, f"the client was done before anything was killed: {said}")
-        return said
+        if fed:
+            fed.result()
+        return said, done
 
     def await_equal(self):
         self.await_true(lambda: run("ctl", "checksum", "-c", self.config)[0] == OK, "the replicas do not become equal", 30)
 
     def test_records_are_all_there(self):
-        records = "".join(f"key{i:06}\t{os.urandom(100).hex()}\n" for i in range(self.RECORDS))
-        file = self.write("records.tsv", records)
-        words = ["kv", "load", "-c", self.config, "--format", "tsv", "--concurrency", "4", "--timeout", "30", file]
-        self.assertIn(f"loaded {self.RECORDS} records", self.run_under_kills(words, 6))
-        self.assertIn(f"verified {self.RECORDS} records", self.ok("kv", "verify", "-c", self.config, "--format", "tsv", file,
-                                                                  "--timeout", 30, timeout=60))
+        records = []
+
+        def feed(pipe, killed):
+            """The input outlasts the kills, however fast the cluster takes it."""
+            with pipe:
+                while len(records) < self.RECORDS or not killed.is_set():
+                    records.append(f"key{len(records):06}\t{os.urandom(100).hex()}\n")
+                    pipe.write(records[-1])
+
+        words = ["kv", "load", "-c", self.config, "--format", "tsv", "--concurrency", "4", "--timeout", "30", "-"]
+        said, kills = self.run_under_kills(words, 6, feed)
+        self.assertEqual(kills, 6, said)
+        self.assertIn(f"loaded {len(records)} records", said)
+        verify = ["kv", "verify", "-c", self.config, "--format", "tsv", self.write("records.tsv", "".join(records)), "--timeout", 30]
+        self.assertIn(f"verified {len(records)} records", self.ok(*verify, timeout=60))
         self.await_equal()
         self.kill_all()  # And once more from the disks alone.
-        self.assertIn(f"verified {self.RECORDS} records", self.ok("kv", "verify", "-c", self.config, "--format", "tsv", file,
-                                                                  "--timeout", 30, timeout=60))
+        self.assertIn(f"verified {len(records)} records", self.ok(*verify, timeout=60))
 
     def test_laws_hold(self):
         for name in ("set", "counter", "register", "batch"):
-            said = self.run_under_kills(["workload", "run", name, "-c", self.config, "--seconds", "3", "--clients", "8",
-                                         "--timeout", "20"], 4)
-            self.assertIn(f"{name}: the law held", said)
+            # Slow restarts leave room for fewer kills: a run counts once two of them hit it.
+            for seconds in (3, 12, 48):
+                said, kills = self.run_under_kills(["workload", "run", name, "-c", self.config, "--seconds", str(seconds),
+                                                    "--clients", "8", "--timeout", "20"], 4)
+                self.assertIn(f"{name}: the law held", said)
+                if kills >= 2:
+                    break
+            self.assertGreaterEqual(kills, 2, f"the client was done before anything was killed: {said}")
         self.await_equal()
 
 
