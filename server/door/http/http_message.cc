@@ -41,7 +41,22 @@ struct HttpReader::Parser {
     request.header_limit(static_cast<uint32_t>(limits.header_bytes_max));
     request.body_limit(limits.body_bytes_max);
   }
+
+  /// How much of `unread` the parser is shown next; 0 if more has to arrive. What Beast refuses, and how it counts
+  /// its header limit, depends on where its input ends. So the ends are chosen by content and never by arrival: the
+  /// first byte (another protocol is refused at once), then line by line. A body of known length has no syntax.
+  size_t NextWindow(ByteView unread, size_t window_max) const {
+    if (unread.size() == shown) return 0;
+    if (!request.got_some()) return 1;
+    if (request.is_header_done() && !request.chunked()) return unread.size();
+    const size_t line_end = unread.substr(0, window_max).find('\n', shown);
+    if (line_end != ByteView::npos) return line_end + 1;
+    return unread.size() >= window_max ? window_max : 0;
+  }
+
   http::request_parser<http::string_body> request;
+  /// Bytes at the start of the unread input that the parser has seen and not consumed.
+  size_t shown = 0;
 };
 
 HttpReader::HttpReader(const HttpLimits& limits) : limits_(limits), parser_(std::make_unique<Parser>(limits)) {}
@@ -53,22 +68,25 @@ size_t HttpReader::held() const {
 }
 
 Result<std::optional<HttpRequest>> HttpReader::Next() {
-  while (!unread_.empty()) {
+  ByteView unread = unread_;
+  while (!parser_->request.is_done()) {
+    const size_t window = parser_->NextWindow(unread, limits_.header_bytes_max + 1);
+    if (window == 0) break;
     boost::system::error_code error;
-    const size_t used = parser_->request.put(boost::asio::buffer(unread_), error);
-    ORRERY_ASSERT(used <= unread_.size());
-    unread_.erase(0, used);
+    const size_t used = parser_->request.put(boost::asio::buffer(unread.data(), window), error);
+    ORRERY_ASSERT(used <= window);
+    unread.remove_prefix(used);
+    parser_->shown = window - used;
     if (error && error != http::error::need_more) {
       const bool large = error == http::error::body_limit;
       return Status(large ? StatusCode::kTooLarge : StatusCode::kInvalidArgument, "HTTP: " + error.message());
     }
-    if (parser_->request.is_done()) break;
     // The parser limits the header and the body, but not what may stand between the pieces of a body.
-    if (error && unread_.size() > limits_.header_bytes_max) {
+    if (!parser_->request.is_done() && parser_->shown > limits_.header_bytes_max) {
       return Status(StatusCode::kInvalidArgument, "HTTP: a line without an end");
     }
-    if (error || used == 0) return std::optional<HttpRequest>();
   }
+  unread_.erase(0, unread_.size() - unread.size());
   if (!parser_->request.is_done()) return std::optional<HttpRequest>();
   http::request<http::string_body> message = parser_->request.release();
   parser_ = std::make_unique<Parser>(limits_);

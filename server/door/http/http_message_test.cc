@@ -50,6 +50,32 @@ TEST_CASE("HttpReader: what has no end is refused, not collected") {
   }
 }
 
+TEST_CASE("HttpReader: the verdict does not depend on how the bytes arrive") {
+  const HttpLimits limits{.header_bytes_max = 64, .body_bytes_max = 200};
+  const std::string chunked = "POST / HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n";
+  std::string fields;
+  for (int i = 0; i < 20; ++i) fields += "A: b\r\n";
+  for (const auto& [text, verdict] : {std::pair<std::string, std::string>("GET / HTTP4.\r/0\n\r\n", "refused"),
+                                      {"\x16\x03\x01", "refused"},
+                                      {"SSH-2.0-client\r\n", "refused"},
+                                      {"GET / HTTP/1.1\r\n" + fields + "\r\n", "refused"},
+                                      {"GET / HTTP/1.1\r\nA: b\r\n c\r\n\r\n", "body of 0"},
+                                      {chunked + "c8\r\n" + std::string(200, 'x') + "\r\n0\r\n\r\n", "body of 200"},
+                                      {chunked + "1;" + std::string(100, 'x') + "\r\ny\r\n0\r\n\r\n", "refused"}}) {
+    for (size_t piece = 1; piece <= text.size(); ++piece) {
+      HttpReader reader(limits);
+      std::string found;
+      for (size_t at = 0; at < text.size() && found.empty(); at += piece) {
+        reader.Feed(ByteView(text).substr(at, piece));
+        const Result<std::optional<HttpRequest>> request = reader.Next();
+        if (!request.ok()) found = "refused";
+        if (request.ok() && *request) found = "body of " + std::to_string((*request)->body.size());
+      }
+      REQUIRE_MESSAGE(found == verdict, text << " in pieces of " << piece);
+    }
+  }
+}
+
 TEST_CASE("DecodeHttpResponse: what was encoded comes back; half of it, or more than allowed, does not") {
   const HttpResponse response{.status = 503, .content_type = "a/b", .body = "not now\n"};
   const Bytes text = EncodeHttp(response, nullptr, false);
