@@ -48,6 +48,19 @@ TEST_CASE("Sleep: a region in which nothing happens sleeps until somebody asks f
   CHECK(cluster.watch().violations().empty());
 }
 
+TEST_CASE("Sleep: a lost connection does not make a sleeping leader take its members for lagging") {
+  Cluster cluster({.tune = SleepSoon});
+  REQUIRE(cluster.Initialise().ok());
+  REQUIRE(cluster.Put("a", "1").ok());
+  REQUIRE(FallsAsleep(cluster));
+  const StoreId leader = cluster.AwaitLeader();
+  cluster.world().ResetConnection(NodeIdOf(leader), NodeIdOf(AnotherThan(leader)));
+  cluster.world().RunFor(seconds(5));  // Peer::AfterStep asserts it.
+  CHECK(cluster.ProbeCount("region.sleep.leader") == 1);
+  CHECK(cluster.Put("a", "2").ok());
+  CHECK(cluster.AwaitEqual({k1, k2, k3}));
+}
+
 TEST_CASE("Sleep: a leader that dies asleep is missed as soon as one that is awake") {
   for (const uint64_t seed : {1, 2, 3}) {
     Cluster cluster({.seed = seed, .tune = SleepSoon});

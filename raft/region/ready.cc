@@ -33,7 +33,8 @@ void Peer::Step(const StoreLife& from, const raft::Message& message) {
 }
 
 void Peer::ReportUnreachable(StoreId store) {
-  if (stopped_) return;
+  // Asleep, it has nothing in flight, and would never probe the member again: it would count as lagging for good.
+  if (stopped_ || asleep()) return;
   for (const auto& [peer, address] : members_) {
     if (address.life.store == store && peer != id()) raft_->ReportUnreachable(peer);
   }
@@ -56,6 +57,9 @@ void Peer::AfterStep() {
     if (context_.options.check_invariants) {
       RequireFacts(raft::RaftInvariants::CheckState(*raft_));
       RequireFacts(raft::RaftInvariants::CheckDelta(last_view_, view));
+      ORRERY_ASSERT(!asleep() || std::ranges::all_of(raft_->progress(), [this](const raft::Progress& member) {
+        return member.peer == id() || member.state == raft::ProgressState::kReplicate;
+      }));
     }
     if (context_.observer != nullptr) context_.observer->OnView(region_id(), view, raft_->conf());
     last_view_ = view;
