@@ -217,9 +217,13 @@ void Link::OnDown(int side, CrashKind kind) {
 }
 
 void Link::OnBoot(int side) {
-  const auto other = static_cast<size_t>(1 - side);
   if (state_ == State::kConnecting && side != initiator_ && core_.now() < connect_until_)
     return connect_->At(actor_, std::min(connect_until_, core_.now() + RoundTrip(core_.now())));
+  AnswerWithReset(side);
+}
+
+void Link::AnswerWithReset(int side) {
+  const auto other = static_cast<size_t>(1 - side);
   if (state_ != State::kClosing || !told_[other]->queued()) return;
   const int64_t soon = core_.now() + RoundTrip(core_.now());
   if (told_[other]->at() > soon && !direction(side).blocked()) told_[other]->At(actor_, soon);
@@ -233,6 +237,7 @@ void Link::OnRules() {
     } else if (state_ == State::kOpen || state_ == State::kClosing) {
       way.Arm();
     }
+    if (!open_[static_cast<size_t>(side)] && node(side).up()) AnswerWithReset(side);
   }
   if (state_ == State::kConnecting && core_.now() < connect_until_)
     connect_->At(actor_, std::min(connect_until_, core_.now() + RoundTrip(core_.now())));

@@ -127,6 +127,8 @@ class Link {
   void TellClosed(int side);
   void FinishClosing();
   void Tell(int side, bool connected_before);
+  /// `side` has forgotten the connection: the other end learns so within a round trip, unless the way is blocked.
+  void AnswerWithReset(int side);
   void ArmSilence();
   int64_t RoundTrip(int64_t sent_at);
 

@@ -157,6 +157,23 @@ TEST_CASE("Network: a killed peer is noticed at once, a powerless one by silence
   CHECK(test.recordings[kA].disconnects == std::vector<NodeId>{kB, kC});
 }
 
+TEST_CASE("Network: a machine that restarts behind a partition is reached as soon as that heals") {
+  RecorderWorld test(2);
+  test.Send(kA, kB, "open");
+  test.world.RunFor(seconds(1));
+  test.world.Crash(kB, CrashKind::kPowerLoss);
+  test.world.Partition({kA}, {kB});
+  test.world.Boot(kB);
+  test.world.RunFor(seconds(1));
+  CHECK(test.recordings[kA].disconnects.empty());
+  test.world.HealNetwork();
+  test.world.RunFor(milliseconds(100));
+  CHECK(test.recordings[kA].disconnects == std::vector<NodeId>{kB});
+  test.Send(kA, kB, "again");
+  test.world.RunFor(milliseconds(100));
+  CHECK(test.Arrived(kB).back() == "again");
+}
+
 TEST_CASE("Network: what was sent on a failed attempt never arrives; an unknown node cannot be reached") {
   RecorderWorld test(2);
   test.world.Crash(kB, CrashKind::kPowerLoss);
