@@ -3,6 +3,8 @@ orrery_protos(orrery_proto proto/metapb.proto proto/errorpb.proto proto/deadlock
 # What only TiKV's own clients say.
 orrery_protos(orrery_tikv_proto
   proto/tikvpb.proto proto/pdpb.proto proto/keyspacepb.proto proto/etcdserverpb.proto proto/tinykvpb.proto proto/schedulerpb.proto proto/meta_storagepb.proto LIBRARIES orrery_proto)
+# What Orrery's processes and `orrery ctl` say to each other.
+orrery_protos(orrery_cluster_proto proto/clusterpb.proto)
 # What SQL servers ask of a store.
 orrery_protos(orrery_sql_proto proto/tipb.proto)
 # What every gRPC server is asked.

@@ -233,8 +233,9 @@ Result<InitialiseRequest> Decode(ByteView bytes) {
 Bytes Encode(const MembersResponse& response) {
   FlatBufferBuilder builder(kBuilderBytes);
   const PackedMembers members = PackMembers(builder, response.members);
-  return Finish(builder, fb::CreateMembersResponse(builder, members, response.leader_store.value(),
-                                                   response.term.value(), response.applied.value(), response.joint));
+  return Finish(builder,
+                fb::CreateMembersResponse(builder, members, response.leader_store.value(), response.term.value(),
+                                          response.applied.value(), response.joint, response.cluster_version));
 }
 
 template <>
@@ -245,7 +246,8 @@ Result<MembersResponse> Decode(ByteView bytes) {
                          .leader_store = StoreId(table->leader_store()),
                          .term = Term(table->term()),
                          .applied = LogIndex(table->applied()),
-                         .joint = table->joint()};
+                         .joint = table->joint(),
+                         .cluster_version = table->cluster_version()};
 }
 
 Bytes Encode(const ChangeMembersRequest& request) {

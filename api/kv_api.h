@@ -98,6 +98,8 @@ struct MembersResponse {
   Term term;
   LogIndex applied;
   bool joint = false;
+  /// From the placement driver's group, the cluster's; from any other, the one that its leader is prepared for.
+  uint32_t cluster_version = 1;
 };
 
 /// Adds stores (store, incarnation and address set; peer is allotted) and removes stores, in one change. Refused with

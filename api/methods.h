@@ -69,6 +69,17 @@ enum class TrafficMethod : uint16_t {
   kLimit = 145,   ///< KeyLimit; empty answer once it is durable.
 };
 
+/// Orrery's own requests in protobuf (api/proto/clusterpb.proto). Release 00001bd answers kVersionMismatch.
+enum class ClusterMethod : uint16_t {
+  kInspect = 160,         ///< InspectRequest; ProcessInfo. Any process answers.
+  kPrepareVersion = 161,  ///< PrepareVersionRequest; empty answer once it is durable. Any process answers.
+  // The placement driver's leader answers these.
+  kFinalizeVersion = 162,  ///< FinalizeVersionRequest; empty answer.
+  kRegisterStore = 163,    ///< RegisterStoreRequest; RegisterStoreResponse.
+  kReportStore = 164,      ///< ReportStoreRequest; ReportStoreResponse.
+  kSettings = 165,         ///< Settings; Settings.
+};
+
 /// Redis messages between stores (redis/relay.h).
 enum class RedisMethod : uint16_t {
   kTell = 192,  ///< A message for the clients of the store that is asked; how many have heard it.
@@ -164,6 +175,12 @@ inline constexpr MethodInfo kMethodTable[] = {
     {TxnDriverMethod::kGcBlockers, "GcBlockers"},
     {TrafficMethod::kReport, "Traffic"},
     {TrafficMethod::kLimit, "LimitKey"},
+    {ClusterMethod::kInspect, "Inspect"},
+    {ClusterMethod::kPrepareVersion, "PrepareVersion"},
+    {ClusterMethod::kFinalizeVersion, "FinalizeVersion"},
+    {ClusterMethod::kRegisterStore, "RegisterStore"},
+    {ClusterMethod::kReportStore, "ReportStore"},
+    {ClusterMethod::kSettings, "Settings"},
     {RedisMethod::kTell, "redis: tell"},
     {StoreMethod::kRawGet, "RawGet"},
     {StoreMethod::kRawBatchGet, "RawBatchGet"},

@@ -27,6 +27,7 @@ struct StoreReport {
   uint64_t free_bytes = 0;
   uint32_t replicas = 0;
   uint32_t leaders = 0;
+  bool disk_slow = false;  ///< Travels only in clusterpb::ReportStoreRequest.
 
   friend bool operator==(const StoreReport&, const StoreReport&) = default;
 };

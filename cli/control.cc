@@ -18,7 +18,9 @@
 #include "cli/output.h"
 #include "cli/placement_control.h"
 #include "cli/table.h"
+#include "cli/upgrade_control.h"
 #include "client/await_serving.h"
+#include "runtime/base/escape.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/domain.h"
 #include "runtime/fiber/scheduler.h"
@@ -35,6 +37,7 @@ struct ControlArguments {
   bool if_new = false;
   bool no_wait = false;
   bool wait_for_all = false;
+  bool no_finalize = false;
 };
 
 /// How long `ctl init` gives a listed store to show that it is running.
@@ -82,17 +85,32 @@ Status AwaitListedStores(Session& session, bool all) {
           "the cluster is initialised but does not serve yet (repeat this command to wait longer, or give --no-wait)");
 }
 
+/// A cluster that cannot be finalized, because a store runs an older program for instance, still works.
+void FinalizeNewCluster(Session& session) {
+  const Instant now = session.runtime.clock.Now();
+  const Status finalized = FinalizeUpgrade(session, Deadline::After(now, (session.until.at() - now) / 2));
+  if (finalized.ok()) return;
+  Print(stderr, "warning: the cluster version is not final; see `ctl upgrade status`: {}\n",
+        EscapeLine(finalized.message()));
+}
+
 /// Where there is a placement driver, its members begin, and the others register with it.
 Status Init(Session& session, const ControlArguments& arguments) {
   const PlacementConfig& placement = session.cluster.placement;
   std::vector<Member> stores;
+  std::vector<StoreId> others;
   for (const ClusterStore& store : session.cluster.stores) {
-    if (!placement.members.empty() && !placement.Has(store.id)) continue;
-    stores.push_back(Member{.store = store.id, .address = store.address});
+    if (placement.members.empty() || placement.Has(store.id)) {
+      stores.push_back(Member{.store = store.id, .address = store.address});
+    } else {
+      others.push_back(store.id);
+    }
   }
+  ORRERY_ASSIGN_OR_RETURN(const bool is_new, session.admin.IsNewCluster(stores, others, session.until));
   const Status initialised = session.admin.Initialise(session.cluster.cluster, stores, session.until);
   const bool existed = arguments.if_new && initialised.code() == StatusCode::kAlreadyExists;
   if (!existed) ORRERY_RETURN_IF_ERROR(initialised);
+  if (is_new && !existed && !arguments.no_finalize) FinalizeNewCluster(session);
   if (!arguments.no_wait) ORRERY_RETURN_IF_ERROR(AwaitListedStores(session, arguments.wait_for_all));
   const uint64_t cluster = session.cluster.cluster.value();
   if (arguments.session.json) {
@@ -246,8 +264,8 @@ Status ChangeMembers(Session& session, AdminClient& admin, const MemberWish& wis
 namespace {
 
 /// How each member is. What a member's process has promised is gone with its data directory: another process of the
-/// same store is not that member, whoever counts on it.
-std::vector<std::string> StatesOf(Session& session, AdminClient& admin, const std::vector<Member>& members,
+/// same store is not that member, whoever counts on it. A member that has moved gets its present address.
+std::vector<std::string> StatesOf(Session& session, AdminClient& admin, std::vector<Member>& members,
                                   Deadline deadline) {
   std::vector<StoreId> stores;
   for (const Member& member : members) stores.push_back(member.store);
@@ -256,6 +274,7 @@ std::vector<std::string> StatesOf(Session& session, AdminClient& admin, const st
   std::vector<std::string> states;
   for (size_t i = 0; i < members.size(); ++i) {
     const bool same = answers[i].ok() && answers[i]->incarnation == members[i].incarnation;
+    if (same) members[i].address = answers[i]->address;
     states.push_back(!answers[i].ok() ? "down: " + answers[i].status().ToString()
                      : same           ? "up"
                                       : "lost: the store has another data directory since");
@@ -266,7 +285,7 @@ std::vector<std::string> StatesOf(Session& session, AdminClient& admin, const st
 }  // namespace
 
 Status PrintMembers(Session& session, AdminClient& admin, bool json, Deadline deadline) {
-  ORRERY_ASSIGN_OR_RETURN(const MembersResponse answer, admin.Members(deadline));
+  ORRERY_ASSIGN_OR_RETURN(MembersResponse answer, admin.Members(deadline));
   const std::vector<std::string> states = StatesOf(session, admin, answer.members, deadline);
   Table table({"store", "role", "leads", "peer", "incarnation", "address", "state"});
   nlohmann::json rows = nlohmann::json::array();
@@ -305,6 +324,7 @@ void AddControlCommands(CLI::App& app, Action& action) {
   init->add_flag("--wait-for-all", arguments->wait_for_all, "Also wait for stores that are not running yet");
   init->add_flag("--no-wait", arguments->no_wait, "Do not wait until it serves")->excludes("--wait-for-all");
   init->add_flag("--if-new", arguments->if_new, "Be content if they have belonged to one, with whatever members");
+  init->add_flag("--no-finalize", arguments->no_finalize, "Keep cluster version 1, so that older programs can join");
   AddCommand(
       *control, arguments, action, "members", "Who belongs to the cluster",
       [](Session& session, const ControlArguments& a) { return PrintCluster(session, a.session.json, session.until); });
@@ -313,6 +333,7 @@ void AddControlCommands(CLI::App& app, Action& action) {
       [](Session& session, const ControlArguments& a) { return PrintStatus(session, a.session.json, session.until); });
   AddPlacementCommands(*control, action);
   AddHotCommands(*control, action);
+  AddUpgradeCommands(*control, action);
   AddCommand(*control, arguments, action, "checksum", "Compare the replicas' contents", PrintChecksums);
 
   CLI::App* add = AddCommand(*control, arguments, action, "add", "Add a new store as a member", AddStore);

@@ -22,6 +22,7 @@ struct PdArguments {
   uint64_t to = 0;
   uint64_t old_store = 0;
   std::vector<std::string> keys;
+  std::vector<std::string> settings;  ///< NAME=VALUE.
   bool hex = false;
   bool wait = false;     ///< For what takes long.
   bool no_wait = false;  ///< For what takes seconds.

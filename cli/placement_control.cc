@@ -13,6 +13,7 @@ void AddPlacementCommands(CLI::App& control, Action& action) {
   AddMemberCommands(control, action, arguments);
   AddGcCommands(control, action, arguments);
   AddKeyspaceCommands(control, action, arguments);
+  AddConfigCommands(control, action, arguments);
   AddPdCommand(control, action, arguments, "tso", "Take a timestamp", [](const PdSession& session) {
     ORRERY_ASSIGN_OR_RETURN(const Timestamp timestamp, session.pd.GetTimestamp(session.until()));
     Print("{}\n", ToString(timestamp));

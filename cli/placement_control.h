@@ -6,8 +6,8 @@
 
 namespace orrery::cli {
 
-/// Adds the nouns of a cluster with a placement driver to `orrery ctl`: store, region, operator, member, gc, keyspace;
-/// and tso.
+/// Adds the nouns of a cluster with a placement driver to `orrery ctl`: store, region, operator, member, gc, keyspace,
+/// config; and tso.
 void AddPlacementCommands(CLI::App& control, Action& action);
 
 /// Hashes all replicas of all regions: kConflict if some differ, kBusy if writes kept them from being compared.
@@ -23,6 +23,7 @@ void AddRegionCommands(CLI::App& control, Action& action, const std::shared_ptr<
 void AddOperatorCommands(CLI::App& control, Action& action, const std::shared_ptr<PdArguments>& arguments);
 void AddMemberCommands(CLI::App& control, Action& action, const std::shared_ptr<PdArguments>& arguments);
 void AddGcCommands(CLI::App& control, Action& action, const std::shared_ptr<PdArguments>& arguments);
+void AddConfigCommands(CLI::App& control, Action& action, const std::shared_ptr<PdArguments>& arguments);
 void AddKeyspaceCommands(CLI::App& control, Action& action, const std::shared_ptr<PdArguments>& arguments);
 
 }  // namespace orrery::cli

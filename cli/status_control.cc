@@ -70,8 +70,21 @@ std::vector<StoreId> RegisteredStores(const PdSession& session, Deadline deadlin
   return {stores.begin(), stores.end()};
 }
 
-/// What the leaders among `answers` say of `store`: "up", or that it takes nothing.
+uint64_t Count(const StatusResponse& status, std::string_view name) {
+  for (const Counter& counter : status.counters) {
+    if (counter.name == name) return counter.value;
+  }
+  return 0;
+}
+
+/// "up"; or what `store` says of its disk; or that, as the leaders among `answers` say, it takes nothing.
 std::string StateOf(StoreId store, const Answers& answers) {
+  for (const Result<StatusResponse>& status : answers) {
+    if (!status.ok() || status->store != store || Count(*status, "disk_slow") == 0) continue;
+    const uint64_t waiting = Count(*status, "sync_waiting_ms") / 1000;
+    return waiting == 0 ? "up, but its disk is slow"
+                        : fmt::format("up, but its disk hangs: writes have waited {} s for an fsync", waiting);
+  }
   for (const Result<StatusResponse>& status : answers) {
     if (!status.ok() || status->role != PeerRole::kLeader) continue;
     for (const StuckMember& member : status->stuck) {
@@ -97,13 +110,6 @@ Table ReplicaTable(const std::vector<StoreId>& stores, const Answers& answers) {
                ToString(status->first_index) + ".." + ToString(status->last_index), StateOf(stores[i], answers)});
   }
   return table;
-}
-
-uint64_t Count(const StatusResponse& status, std::string_view name) {
-  for (const Counter& counter : status.counters) {
-    if (counter.name == name) return counter.value;
-  }
-  return 0;
 }
 
 /// For a cluster of many regions: how much of it each store has.

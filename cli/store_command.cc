@@ -2,20 +2,21 @@
 
 #include <CLI/CLI.hpp>
 #include <algorithm>
+#include <filesystem>
 #include <memory>
 
+#include "api/labels.h"
 #include "cli/checks.h"
 #include "cli/cluster_file.h"
 #include "cli/commands.h"
 #include "cli/descriptors.h"
+#include "cli/duplicate_store.h"
 #include "cli/exit_code.h"
 #include "cli/input_file.h"
 #include "cli/output.h"
-#include "cli/session.h"
 #include "cli/tikv_address.h"
-#include "client/pd_client.h"
 #include "redis/door_name.h"
-#include "runtime/address_book.h"
+#include "runtime/real/real_disk.h"
 #include "runtime/real/real_process.h"
 #include "runtime/runtime.h"
 #include "server/node.h"
@@ -30,6 +31,8 @@ struct StoreArguments {
   bool is_new = false;
   bool only_pd = false;  ///< `orrery pd`.
   std::string address;
+  std::string listen_address;
+  std::vector<std::string> labels;  ///< NAME=VALUE.
   std::string status_address;
   Doors client_addresses;  ///< Empty ones were not given.
   std::string data_directory;
@@ -62,6 +65,15 @@ Result<StoreConfig> ConfigOf(ClusterConfig cluster, const StoreArguments& argume
     if (!address.empty()) config.doors[protocol] = address;
   }
   config.listed_doors[id] = config.doors;
+  for (const std::string& label : arguments.labels) {
+    const size_t equals = label.find('=');
+    if (equals == std::string::npos || !IsLabelText(label.substr(0, equals)) ||
+        !IsLabelText(label.substr(equals + 1))) {
+      return Status(StatusCode::kInvalidArgument,
+                    fmt::format("--label \"{}\" is not NAME=VALUE; each {}", Printable(label), kLabelRule));
+    }
+    config.placement.labels[label.substr(0, equals)] = label.substr(equals + 1);
+  }
   return config;
 }
 
@@ -112,38 +124,13 @@ TlsOptions ClientTlsOptions(const StoreConfig& config) {
   return tls.addresses.empty() ? TlsOptions() : tls;  // An empty set would mean every address.
 }
 
-/// Where the store `id` is known to be; empty if it is not. Suspends.
-std::string KnownAddress(Session& session, StoreId id) {
-  const ClusterStore* listed = session.cluster.Find(id);
-  std::string address = listed == nullptr ? "" : listed->address;
-  if (session.cluster.placement.members.empty()) return address;
-  PdClient pd(session.runtime, session.rpc, session.cluster.placement.members);
-  const Result<PdOverview> overview = pd.Overview(session.until);
-  if (!overview.ok()) return address;
-  for (const StoreOverview& store : overview->stores) {
-    if (store.store == id) address = store.address;
+/// The other addresses that clients are told of are then local only by their ports.
+void ListenApart(const std::string& listen_address, const StoreConfig& config, RealOptions& options) {
+  options.listen_address = listen_address;
+  const std::string host = listen_address.substr(0, listen_address.rfind(':'));
+  for (const auto& [protocol, address] : config.doors) {
+    if (protocol != kRedisDoor) options.listen_instead[address] = host + address.substr(address.rfind(':'));
   }
-  return address;
-}
-
-/// Two processes with one id take each other's connections away. So one that joins asks first, as a client, whether
-/// somebody is there already.
-Status CheckIdIsFree(const StoreArguments& arguments) {
-  Status taken;
-  const auto ask = [&](Session& session) {
-    const StoreId id(arguments.id);
-    const std::string address = KnownAddress(session, id);
-    // At one address there is room for one: the other one cannot listen.
-    if (address.empty() || address == arguments.address) return Status::Ok();
-    session.runtime.addresses.Set(NodeIdOf(id), address);
-    if (session.admin.Identify(id, session.deadline()).ok()) {
-      taken = Status(StatusCode::kAlreadyExists, "store " + ToString(id) + " is running already, at " + address);
-    }
-    return Status::Ok();
-  };
-  const SessionOptions options{.config_path = arguments.config_path, .timeout_seconds = 1};
-  const int code = RunSession(options, ask);
-  return code == kExitOk ? taken : Status(StatusCode::kInvalidArgument, "no client could be started");
 }
 
 Status RunStore(const StoreArguments& arguments) {
@@ -155,12 +142,22 @@ Status RunStore(const StoreArguments& arguments) {
   ORRERY_ASSIGN_OR_RETURN(config.redis_password, RedisPassword(cluster));
   ORRERY_ASSIGN_OR_RETURN(RealOptions options, ProcessOptions(cluster, config, arguments));
   ORRERY_RETURN_IF_ERROR(CheckDataFormat(options.data_directory));
-  if (arguments.is_new && !arguments.address.empty()) ORRERY_RETURN_IF_ERROR(CheckIdIsFree(arguments));
+  std::string listen_address = arguments.listen_address;
+  if (const ClusterStore* listed = cluster.Find(config.store); listed != nullptr && listen_address.empty()) {
+    listen_address = listed->listen_address;
+  }
+  // That the directory itself is in use is the more precise message.
+  if (std::error_code absent; std::filesystem::is_directory(options.data_directory, absent)) {
+    ORRERY_RETURN_IF_ERROR(DirectoryLock::Take(options.data_directory).status());
+  }
+  ORRERY_RETURN_IF_ERROR(
+      CheckIdIsFree(arguments.config_path, cluster, config, listen_address.empty() ? config.address : listen_address));
   const bool lacks_tikv_address = LacksTikvAddress(cluster, config);
   if (lacks_tikv_address && !config.doors.contains(kTikvDoor)) {
     ORRERY_ASSIGN_OR_RETURN(std::string address, ChooseTikvAddress(cluster, config, options.data_directory));
     config.doors[kTikvDoor] = std::move(address);
   }
+  if (!listen_address.empty()) ListenApart(listen_address, config, options);
   options.tls = ClientTlsOptions(config);
   ORRERY_ASSIGN_OR_RETURN(const std::unique_ptr<RealProcess> process, RealProcess::Create(options));
   if (lacks_tikv_address) ORRERY_RETURN_IF_ERROR(RememberTikvAddress(config, options.data_directory));
@@ -193,6 +190,11 @@ void AddProcessCommand(CLI::App& app, Action& action, const char* name, const ch
   store->add_flag("--new", arguments->is_new, "Create the data directory; without it an empty one is refused");
   store->add_option("--address", arguments->address, "host:port, for a store that is not in the file or moved")
       ->check(AddressCheck());
+  store
+      ->add_option("--listen-address", arguments->listen_address,
+                   "host:port to listen at, if others reach the store at another address")
+      ->check(ListenCheck());
+  store->add_option("--label", arguments->labels, "NAME=VALUE, such as zone=a, rack=3 or host=db1; may be repeated");
   store
       ->add_option("--status-address", arguments->status_address,
                    "host:port for HTTP: /health, /ready, /status and /metrics; instead of status_address in the file")

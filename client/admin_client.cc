@@ -111,6 +111,32 @@ Status AdminClient::Initialise(ClusterId cluster, const std::vector<Member>& sto
   return Status::Ok();
 }
 
+Result<bool> AdminClient::IsNewCluster(const std::vector<Member>& founders, const std::vector<StoreId>& others,
+                                       Deadline deadline) {
+  // The others first: a store that gets its replicas from a concurrent initialisation does so after the founders.
+  const Deadline soon = deadline.Earlier(Deadline::After(runtime_.clock.Now(), seconds(1)));
+  std::vector<RpcCall> calls;
+  for (const StoreId store : others) {
+    calls.push_back(rpc_.CallAsync(Endpoint{NodeIdOf(store)}, KvMethod::kIdentify, Bytes(), soon));
+  }
+  StoreId holder;
+  for (RpcCall& call : calls) {
+    const RpcReply reply = call.Get();
+    const Result<IdentifyResponse> identity =
+        reply.status.ok() ? Decode<IdentifyResponse>(reply.payload) : reply.status;
+    if (identity.ok() && identity->initialised) holder = identity->store;
+  }
+  for (const Member& founder : founders) {
+    ORRERY_ASSIGN_OR_RETURN(const IdentifyResponse identity, IdentifyUntil(founder.store, deadline));
+    if (identity.initialised) return false;
+  }
+  if (!holder.valid()) return true;
+  return Status(StatusCode::kConflict,
+                "store " + ToString(holder) +
+                    " holds data of this cluster, but every member of the placement driver is empty: a new one "
+                    "would reuse ids and timestamps. Restore a member's directory, or copy the data to a new cluster");
+}
+
 void AdminClient::FindLeader(Deadline deadline) {
   const std::vector<StoreId> stores = kv_.router().stores();
   size_t silent = stores.size();
@@ -143,7 +169,10 @@ Result<MembersResponse> AdminClient::Members(Deadline deadline) {
 
 Status AdminClient::ChangeMembers(std::vector<Member> add, std::vector<StoreId> remove, Deadline deadline) {
   for (Member& member : add) {
-    if (!member.address.empty()) runtime_.addresses.Set(NodeIdOf(member.store), member.address);
+    if (!member.address.empty()) {
+      runtime_.addresses.Remove(NodeIdOf(member.store));  // It has to answer at this very address.
+      runtime_.addresses.Set(NodeIdOf(member.store), member.address);
+    }
     ORRERY_ASSIGN_OR_RETURN(const IdentifyResponse identity, IdentifyUntil(member.store, deadline));
     member.incarnation = identity.incarnation;
   }

@@ -25,6 +25,11 @@ class AdminClient {
   /// that belongs to another cluster or was initialised with another list.
   Status Initialise(ClusterId cluster, const std::vector<Member>& stores, Deadline deadline);
 
+  /// Whether none of `founders` belongs to a cluster yet. kConflict if so although one of `others` holds replicas: a
+  /// second placement driver would give out the ids and timestamps of the first again. Waits for the founders until the
+  /// deadline, and a second for the others.
+  Result<bool> IsNewCluster(const std::vector<Member>& founders, const std::vector<StoreId>& others, Deadline deadline);
+
   /// Asks all known stores at once who leads, and tells the client's router what the first says that knows, and of
   /// which members it hears: a store that hangs costs nothing. Returns when somebody knew, when all have answered, or
   /// at the deadline.

@@ -130,8 +130,7 @@ Result<PdOverview> PdClient::Overview(Deadline deadline) {
   ORRERY_ASSIGN_OR_RETURN(PdOverview overview, DecodePd<PdOverview>(answer));
   // Stores that have joined since the caller's configuration was written can be asked, too.
   for (const StoreOverview& store : overview.stores) {
-    const NodeId node = NodeIdOf(store.store);
-    if (!store.address.empty() && !runtime_.addresses.Find(node)) runtime_.addresses.Set(node, store.address);
+    if (!store.address.empty()) runtime_.addresses.AddFallback(NodeIdOf(store.store), store.address);
   }
   return overview;
 }

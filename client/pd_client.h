@@ -43,6 +43,8 @@ class PdClient {
   void set_eager(bool eager) { eager_ = eager; }
   /// Further processes that hold the placement driver.
   void Learn(const std::vector<StoreId>& members);
+  /// The same with their addresses.
+  void LearnMembers(const std::vector<Member>& members) { router_.Learn(members); }
   /// Who leads, or may: the one that is asked next.
   StoreId believed_leader() const { return router_.Target(); }
 

@@ -1,7 +1,7 @@
 # The placement driver as a value: what its log holds, and what follows from it. No network, no fibers of its own.
 orrery_library(orrery_pd
   SOURCES
-    config.cc records.cc command.cc pd_state.cc pd_machine.cc decisions.cc gc.cc
+    config.cc records.cc command.cc pd_state.cc pd_machine.cc decisions.cc gc.cc settings.cc version_decisions.cc
     timestamp_oracle.cc id_pool.cc
     cluster_view.cc operator.cc operators.cc
     outlook.cc placement.cc planner.cc requests.cc coordinator.cc
@@ -17,4 +17,5 @@ orrery_fuzz_target(orrery_pd_command_fuzz SOURCE fuzz/command_fuzz.cc LIBRARIES 
 # Its leader and its RPC services, which drive the value above.
 orrery_library(orrery_pd_service
   SOURCES service/pd_leader.cc service/pd_leader_admin.cc service/pd_service.cc service/txn_driver.cc
+    service/majority_clock.cc service/pd_leader_cluster.cc
   LIBRARIES orrery_pd orrery_client orrery_error_reply orrery_txn)

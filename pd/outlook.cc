@@ -93,13 +93,13 @@ void Outlook::Look(const StoreView& store) {
   const StoreReport& report = store.report;
   const auto used = static_cast<double>(report.capacity_bytes - std::min(report.free_bytes, report.capacity_bytes));
   const double allowed = static_cast<double>(report.capacity_bytes) * config.full_percent / 100;
-  stores_.push_back(
-      StoreOutlook{.life = store.record.life,
-                   .address = store.record.address,
-                   .is_up = store.record.state == StoreState::kUp,
-                   .is_heard = store.silent<config.silent_after, .is_down = store.silent >= config.down_after,
-                                            .is_full = report.capacity_bytes> 0 &&
-                               used >= allowed});
+  stores_.push_back(StoreOutlook{.life = store.record.life,
+                                 .address = store.record.address,
+                                 .is_up = store.record.state == StoreState::kUp,
+                                 .is_heard = (store.silent < config.silent_after),
+                                 .is_down = store.silent >= config.down_after,
+                                 .is_full = (report.capacity_bytes > 0 && used >= allowed),
+                                 .is_slow = report.disk_slow});
 }
 
 bool Outlook::IsInNeed(const RegionReport& report) const {

@@ -22,7 +22,8 @@ struct StoreOutlook {
   bool is_heard = false;  ///< Lately.
   bool is_down = false;   ///< For so long that its replicas are replaced.
   bool is_full = false;
-  double share = 1;  ///< Its space, compared with the average of all stores.
+  bool is_slow = false;  ///< Its disk.
+  double share = 1;      ///< Its space, compared with the average of all stores.
 
   uint32_t replicas = 0;
   uint32_t leaders = 0;
@@ -30,7 +31,7 @@ struct StoreOutlook {
   uint32_t arriving = 0;  ///< Replicas that it receives,
   uint32_t sending = 0;   ///< and that it sends, as leader.
 
-  bool MayLead() const { return is_up && is_heard; }
+  bool MayLead() const { return is_up && is_heard && !is_slow; }
   bool MayReceive() const { return MayLead() && !is_full; }
   /// How much it holds for its size.
   double Fill() const { return bytes / share; }

@@ -12,7 +12,15 @@ Status PdMachine::Load(EngineReader& engine) {
   for (rows->SeekToFirst(); rows->Valid(); rows->Next()) {
     ORRERY_RETURN_IF_ERROR(state_.Restore(rows->key().substr(prefix), rows->value()));
   }
-  return rows->status();
+  ORRERY_RETURN_IF_ERROR(rows->status());
+  return CheckVersion();
+}
+
+Status PdMachine::CheckVersion() const {
+  if (state_.version() <= version_max_) return Status::Ok();
+  return Status(StatusCode::kVersionMismatch, "the placement driver's log has cluster version " +
+                                                  std::to_string(state_.version()) +
+                                                  ", which this program does not support");
 }
 
 Result<ApplyOutcome> PdMachine::Apply(const LogPosition& at, ByteView command, WriteBatch& out) {
@@ -25,6 +33,7 @@ Result<ApplyOutcome> PdMachine::Apply(const LogPosition& at, ByteView command, W
       out.Delete(ColumnFamily::kMeta, key);
     }
   });
+  ORRERY_RETURN_IF_ERROR(CheckVersion());
   return ApplyOutcome{.code = code, .index = at.index};
 }
 

@@ -9,6 +9,9 @@ namespace orrery {
 /// MachineKey(kPdRegion, ...), so a change costs as much as what changed.
 class PdMachine final : public StateMachine {
  public:
+  /// Load and Apply fail with kVersionMismatch once the cluster's version is above `version_max`.
+  explicit PdMachine(uint32_t version_max = kClusterVersion) : version_max_(version_max) {}
+
   /// As of the last entry applied.
   const PdState& state() const { return state_; }
 
@@ -21,6 +24,9 @@ class PdMachine final : public StateMachine {
   std::unique_ptr<StateMachine> Split(const Region& child, WriteBatch& out) const override;
 
  private:
+  Status CheckVersion() const;
+
+  uint32_t version_max_;
   PdState state_;
 };
 

@@ -86,6 +86,12 @@ void PdState::Take(const KeyspaceRecord& keyspace, RowSink rows) {
   PutRow(keyspace, rows);
 }
 
+void PdState::Take(const ClusterVersion& record, RowSink rows) {
+  if (record.version <= version_) return;
+  version_ = record.version;
+  PutRow(record, rows);
+}
+
 Status PdState::Restore(ByteView name, ByteView value) {
   if (name == kDecidedName) {
     Decoder in(value);
@@ -112,6 +118,7 @@ void PdState::VisitRows(RowSink visit) const {
   for (const auto& [id, region] : regions_.by_id()) PutRow(region, visit);
   for (const auto& [id, store] : stores_) PutRow(store, visit);
   PutRow(TimestampsBelow{timestamps_below_ms_}, visit);
+  if (version_ > kFirstClusterVersion) PutRow(ClusterVersion{version_}, visit);  // Release 00001bd hashes no such row.
   for (const auto& [name, service] : services_) PutRow(service, visit);
 }
 

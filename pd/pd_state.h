@@ -19,6 +19,8 @@ class PdState {
 
   const ClusterFacts& cluster() const { return cluster_; }
   const PdConfig& config() const { return config_; }
+  /// See api/cluster_version.h.
+  uint32_t version() const { return version_; }
   /// No id at or above it was given out yet.
   uint64_t ids_below() const { return ids_below_; }
   /// No timestamp of this millisecond or a later one was given out yet.
@@ -55,10 +57,12 @@ class PdState {
   void Take(const TimestampsBelow& record, RowSink rows);
   void Take(const ServiceSafePoint& service, RowSink rows);
   void Take(const KeyspaceRecord& keyspace, RowSink rows);
+  void Take(const ClusterVersion& record, RowSink rows);
 
   LogIndex decided_at_;
   ClusterFacts cluster_;
   PdConfig config_;
+  uint32_t version_ = kFirstClusterVersion;
   uint64_t ids_below_ = kFirstFreeId;
   uint64_t timestamps_below_ms_ = 0;
   std::map<StoreId, StoreRecord> stores_;

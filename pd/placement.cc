@@ -11,6 +11,7 @@ const char* Obstacle(const StoreOutlook& store, const RegionMember* member) {
   if (member != nullptr && (!member->learner || member->life != store.life)) return "has one already";
   if (!store.is_up) return "is draining";
   if (!store.is_heard) return "is silent";
+  if (store.is_slow) return "has a slow disk";
   return store.is_full ? "is full" : nullptr;
 }
 
@@ -108,7 +109,7 @@ const RegionMember* ChooseLeader(const Outlook& outlook, const RegionReport& rep
     if (outlook.HealthOf(report, member) != Health::kGood) continue;
     const auto rank = [&outlook](const RegionMember& one) {
       const StoreOutlook* store = outlook.Find(one.life.store);
-      return std::make_tuple(!store->is_up, store->leaders, one.life.store);
+      return std::make_tuple(store->is_slow, !store->is_up, store->leaders, one.life.store);
     };
     if (best == nullptr || rank(member) < rank(*best)) best = &member;
   }

@@ -61,6 +61,7 @@ std::string Hopeless(const Outlook& outlook, const Operators::Course& course) {
     const StoreOutlook* store = outlook.Find(step.store.store);
     const bool is_there = store != nullptr && store->life == step.store;
     if (is_there && store->MayLead()) continue;
+    if (is_there && store->is_heard && store->is_slow) return Name(step.store.store) + " has a slow disk";
     return Name(step.store.store) + (is_there && !store->is_up ? " is draining" : " does not answer");
   }
   return "";

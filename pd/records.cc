@@ -68,6 +68,10 @@ void EncodeFields(const KeyspaceRecord& keyspace, Encoder& out) {
   out.LengthPrefixed(keyspace.name).Varint(keyspace.id);
 }
 
+void EncodeFields(const ClusterVersion& record, Encoder& out) {
+  out.Fixed32(record.version);
+}
+
 /// A range that holds keys, and an id that a region of data can have.
 bool MayBeRegion(const Region& region) {
   if (!region.id.valid() || region.id == kPdRegion) return false;
@@ -140,6 +144,7 @@ Result<PdRecord> DecodeFields(char kind, Decoder& in) {
     }
     case 's': return DecodeStore(in);
     case 't': return PdRecord(TimestampsBelow{in.Varint()});
+    case 'u': return PdRecord(ClusterVersion{in.Fixed32()});
     case 'v': {
       ServiceSafePoint service{.service = std::string(in.LengthPrefixed())};
       service.safe_point = Timestamp(in.Varint());
@@ -164,6 +169,7 @@ struct Namer {
   Bytes operator()(const Region& region) const { return RegionRecordName(region.id); }
   Bytes operator()(const StoreRecord& store) const { return Numbered('s', store.life.store.value()); }
   Bytes operator()(const TimestampsBelow&) const { return "t"; }
+  Bytes operator()(const ClusterVersion&) const { return "u"; }
   Bytes operator()(const ServiceSafePoint& service) const { return ServiceRecordName(service.service); }
   Bytes operator()(const KeyspaceRecord& keyspace) const { return Bytes(1, 'k').append(keyspace.name); }
 };

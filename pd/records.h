@@ -6,6 +6,7 @@
 #include <variant>
 #include <vector>
 
+#include "api/cluster_version.h"
 #include "api/region.h"
 #include "api/timestamp.h"
 #include "pd/config.h"
@@ -23,6 +24,7 @@
 ///   "r" region (8, big-endian)  region
 ///   "s" store (8, big-endian)   store
 ///   "t"                         timestamps below this were or may have been given out
+///   "u"                         cluster version; absent while it is 1
 ///   "v" service                 safe point of a service
 ///
 /// Formats are frozen: golden test.
@@ -90,8 +92,13 @@ struct GcSafePoint {
   friend bool operator==(const GcSafePoint&, const GcSafePoint&) = default;
 };
 
+struct ClusterVersion {
+  uint32_t version = kFirstClusterVersion;
+  friend bool operator==(const ClusterVersion&, const ClusterVersion&) = default;
+};
+
 using PdRecord = std::variant<ClusterFacts, GcSafePoint, IdsBelow, PdConfig, Region, StoreRecord, TimestampsBelow,
-                              ServiceSafePoint, KeyspaceRecord>;
+                              ServiceSafePoint, KeyspaceRecord, ClusterVersion>;
 
 Bytes RecordName(const PdRecord& record);
 Bytes EncodeRecord(const PdRecord& record);

@@ -29,6 +29,7 @@ orrery_library(orrery_server
     node.cc node_metrics.cc readiness.cc status_pages.cc
     store/admin_service.cc store/region_error.cc store/region_service.cc store/region_weight.cc store/store_agent.cc
     store/driver_placement.cc store/static_placement.cc
+    store/disk_watch.cc store/lease_settings_check.cc store/process_service.cc store/store_reporter.cc store/version_gate.cc
     store/raw/expiry_sweeper.cc store/raw/raw_keys.cc store/raw/raw_ranges.cc store/raw/raw_reader.cc store/raw/raw_service.cc
     store/traffic/key_limits.cc store/traffic/traffic.cc
     store/txn/cluster_waits.cc store/txn/coprocessor.cc store/txn/ends.cc store/txn/garbage_collector.cc store/txn/inspection.cc
@@ -60,3 +61,6 @@ orrery_test(orrery_tikv_test
     tikv/fair_locking_test.cc tikv/operator_status_test.cc tikv/refusals_test.cc tikv/request_sequences_test.cc
     tikv/timestamp_forwarding_test.cc tikv/testing/request_filler.cc tikv/testing/routing_client.cc
   LIBRARIES orrery_sim_rocks_hooks orrery_cluster_fixture orrery_coprocessor_testing orrery_grpc_test_client)
+orrery_test(orrery_operations_test
+  SOURCES operations_test.cc
+  LIBRARIES orrery_sim_rocks_hooks orrery_cluster_fixture)

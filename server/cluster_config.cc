@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <limits>
 
+#include "api/labels.h"
 #include "redis/door_name.h"
 #include "server/config_knobs.h"
 #include "server/reachable.h"
@@ -120,6 +121,7 @@ class Parser {
     if (!digits || std::stoul(port) < 1 || std::stoul(port) > std::numeric_limits<uint16_t>::max()) {
       return Error(node, key, "\"" + address + "\": the port must be a number from 1 to 65535");
     }
+    if (key == "store.listen_address") return Status::Ok();  // Local to its machine: several stores may have the same.
     const bool is_told = key != "store.status_address" && key != "store.redis_address";
     if (is_told && !IsReachable(address)) {
       return Error(node, key, "\"" + address + "\": " + kUnreachable);
@@ -179,6 +181,18 @@ class Parser {
     }
     if (*stores || *drives) return Status::Ok();
     return Error(node, "store.roles", "is empty; there are \"store\" and \"pd\"");
+  }
+
+  Status Labels(const toml::node& node, ClusterStore* store) const {
+    const toml::table* table = node.as_table();
+    if (table == nullptr) return WrongType(node, "store.labels", "a table, such as { zone = \"a\" }");
+    for (const auto& [key, value] : *table) {
+      const std::string name(key.str());
+      if (!IsLabelText(name)) return Error(value, "store.labels", "a name " + std::string(kLabelRule));
+      ORRERY_RETURN_IF_ERROR(Text(value, "store.labels." + name, &store->labels[name]));
+      if (!IsLabelText(store->labels[name])) return Error(value, "store.labels." + name, kLabelRule);
+    }
+    return Status::Ok();
   }
 
   Status Placement(const toml::node& node) {
@@ -265,6 +279,11 @@ class Parser {
         continue;  // Below, once the store's own address is known.
       } else if (key.str() == "data_dir") {
         ORRERY_RETURN_IF_ERROR(Text(value, "store.data_dir", &store.data_directory));
+      } else if (key.str() == "listen_address") {
+        ORRERY_RETURN_IF_ERROR(Text(value, "store.listen_address", &store.listen_address));
+        ORRERY_RETURN_IF_ERROR(CheckAddress(value, "store.listen_address", store.listen_address));
+      } else if (key.str() == "labels") {
+        ORRERY_RETURN_IF_ERROR(Labels(value, &store));
       } else if (key.str() == "roles") {
         ORRERY_RETURN_IF_ERROR(Roles(value, &store.stores_data, &drives));
       } else {

@@ -143,6 +143,7 @@ StoreConfig Cluster::ConfigOf(StoreId store) const {
                     {kPdRawDoor, host + ":2389"},
                     {kPdV2Door, host + ":2399"}};
   }
+  options_.configure(config);
   watch_->Observe(config);
   return config;
 }

@@ -68,6 +68,8 @@ class Cluster {
     bool tikv_doors = false;
     Duration versions_kept = minutes(10);
     std::function<void(StoreOptions&)> tune = [](StoreOptions&) {};
+    /// Has the last word on a store's configuration, each time it boots.
+    std::function<void(StoreConfig&)> configure = [](StoreConfig&) {};
   };
 
   Cluster() : Cluster(Options()) {}

@@ -76,6 +76,7 @@ void AddStorage(std::vector<ConfigKnob>& knobs, StoreOptions& o) {
       {"storage.queue_batches_max", &o.committer.queue_batches_max, "", 1, kMiB},
       {"storage.queue_bytes_max", &o.committer.queue_bytes_max, "bytes", kKiB, kGiB},
       {"storage.write_bytes_max", &o.committer.write_bytes_max, "bytes", 1, kGiB},
+      {"storage.sync_timeout_ms", &o.sync_timeout, "ms", 100, kHourMillis},
       {"storage.log_cache_bytes_max", &o.log.cache_bytes_max, "bytes", 0, kTiB}};
   knobs.insert(knobs.end(), storage.begin(), storage.end());
 }

@@ -12,6 +12,7 @@
 #include "redis/door_name.h"
 #include "redis/relay.h"
 #include "redis/service.h"
+#include "runtime/address_book.h"
 #include "runtime/base/metrics.h"
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
@@ -30,6 +31,8 @@
 #include "server/status_pages.h"
 #include "server/store/admin_service.h"
 #include "server/store/driver_placement.h"
+#include "server/store/lease_settings_check.h"
+#include "server/store/process_service.h"
 #include "server/store/raw/expiry_sweeper.h"
 #include "server/store/raw/raw_service.h"
 #include "server/store/region_service.h"
@@ -113,7 +116,8 @@ class StoreNode final : public Node {
                                             .engine = config_.options.engine,
                                             .committer = config_.options.committer,
                                             .log = config_.options.log,
-                                            .commit_observer = config_.commit_observer}));
+                                            .commit_observer = config_.commit_observer,
+                                            .format_max = config_.version_max}));
     driver_hint_ = FindDriver(runtime_, config_, directory_.logs().Groups());
     raw_reads_.emplace(runtime_.domain, "comparisons", config_.options.slow_reads_max);
     raw_.emplace(
@@ -132,7 +136,8 @@ class StoreNode final : public Node {
                           .eager_start = config_.options.eager_start,
                           .config = {.silent_after = std::chrono::floor<seconds>(config_.placement.silent_after),
                                      .down_after = std::chrono::floor<seconds>(config_.placement.down_after)}},
-          [this]() -> const PdState& { return store_->Find(kPdRegion)->machine_as<PdMachine>().state(); });
+          [this]() -> const PdState& { return store_->Find(kPdRegion)->machine_as<PdMachine>().state(); },
+          [this](const std::set<StoreId>& voters, bool waits_for_all) { return clocks_->Read(voters, waits_for_all); });
     }
     transactional_.emplace(runtime_, [this](RegionId region) -> const GarbagePoints& {
       return store_->Find(region)->machine_as<DataMachine>().garbage();
@@ -146,7 +151,7 @@ class StoreNode final : public Node {
                               .cluster = config_.cluster,
                               .self = {config_.store, directory_.ident().incarnation},
                               .make_machine = [this](RegionId region) -> std::unique_ptr<StateMachine> {
-                                if (region == kPdRegion) return std::make_unique<PdMachine>();
+                                if (region == kPdRegion) return std::make_unique<PdMachine>(config_.version_max);
                                 return std::make_unique<DataMachine>(region, runtime_.probes);
                               },
                               .leaderships = &*leaderships_,
@@ -171,16 +176,23 @@ class StoreNode final : public Node {
                                .slow_reads_max = config_.options.slow_reads_max};
     raw_service_.emplace(raw);
     sweeper_.emplace(raw);
-    admin_.emplace(config_, *store_);
     if (!rpc_transport_) rpc_transport_.emplace(RpcEnvironment::Of(runtime_));
+    rpc_client_.emplace(*rpc_transport_);
+    clocks_.emplace(runtime_, *rpc_client_, config_.store);
+    gate_.emplace(runtime_, directory_, *rpc_client_);
+    disk_watch_.emplace(runtime_, *store_, *rpc_client_, config_.options.sync_timeout);
+    process_service_.emplace(runtime_, config_, *gate_, *disk_watch_);
+    admin_.emplace(config_, *store_, *gate_, *disk_watch_);
     if (driver_hint_) {
       driver_.emplace(DriverPlacement::Parts{.runtime = runtime_,
                                              .config = config_,
                                              .hint = *driver_hint_,
-                                             .transport = *rpc_transport_,
+                                             .rpc = *rpc_client_,
                                              .store = *store_,
                                              .leader = *pd_leader_,
-                                             .time = time_});
+                                             .time = time_,
+                                             .gate = *gate_,
+                                             .disk = *disk_watch_});
     }
     RpcServerOptions options;
     options.deferred_requests_max = config_.options.requests_max;
@@ -190,6 +202,7 @@ class StoreNode final : public Node {
     raw_service_->RegisterAt(*rpc_);
     admin_->RegisterAt(*rpc_);
     traffic_->RegisterAt(*rpc_);
+    if (config_.version_max > kFirstClusterVersion) process_service_->RegisterAt(*rpc_);
     if (driver_) driver_->RegisterAt(*rpc_);
     store_->Start();
     sweeper_->Start();
@@ -199,8 +212,27 @@ class StoreNode final : public Node {
       static_placement_.emplace(runtime_, time_);
     }
     ServeTransactions();
+    lease_check_ = CheckLeaseSettings(runtime_, *rpc_client_, *process_service_, KnownPeers());
     ORRERY_LOG(runtime_.log, LogLevel::kInfo, "node", "store {} serves, incarnation {:016x}", config_.store.value(),
                store_->parts().self.incarnation.value());
+  }
+
+  /// The other processes that share a Raft group with this one, or may come to.
+  std::set<StoreId> KnownPeers() const {
+    std::set<StoreId> peers;
+    if (driver_hint_) {
+      const std::vector<StoreId>& known = driver_hint_->known.drivers;
+      for (const StoreId store : known.empty() ? driver_hint_->members : known) peers.insert(store);
+    } else if (store_->peers().empty()) {
+      for (const auto& [node, address] : runtime_.addresses.all()) {
+        if (!IsClientNode(node)) peers.emplace(node.value());
+      }
+    }
+    for (const auto& [region, peer] : store_->peers()) {
+      for (const RegionMember& member : peer->region().members) peers.insert(member.life.store);
+    }
+    peers.erase(config_.store);
+    return peers;
   }
 
   /// Null in a cluster without a placement driver.
@@ -225,11 +257,17 @@ class StoreNode final : public Node {
   }
 
   void ShowStatus() {
-    node_parts_.emplace(NodeParts{.store = *store_, .rpc = *rpc_, .traffic = *traffic_, .pd = pd_leader()});
+    node_parts_.emplace(NodeParts{.store = *store_,
+                                  .rpc = *rpc_,
+                                  .traffic = *traffic_,
+                                  .disk = *disk_watch_,
+                                  .clocks = *clocks_,
+                                  .pd = pd_leader()});
     AddNodeMetrics(metrics_, *node_parts_);
     readiness_.emplace(Readiness::Parts{.runtime = runtime_,
                                         .store = *store_,
                                         .time = time_,
+                                        .disk = *disk_watch_,
                                         .pd = pd(),
                                         .agent = driver_ ? driver_->agent() : nullptr});
     pages_.emplace(StatusPages::Parts{
@@ -321,8 +359,13 @@ class StoreNode final : public Node {
   std::optional<RegionService> regions_;
   std::optional<RawService> raw_service_;
   std::optional<ExpirySweeper> sweeper_;
-  std::optional<AdminService> admin_;
   std::optional<RpcTransport> rpc_transport_;
+  std::optional<RpcClient> rpc_client_;
+  std::optional<MajorityClock> clocks_;
+  std::optional<VersionGate> gate_;
+  std::optional<DiskWatch> disk_watch_;
+  std::optional<ProcessService> process_service_;
+  std::optional<AdminService> admin_;
   std::optional<RpcServer> rpc_;
   std::optional<DriverPlacement> driver_;  ///< A node that serves has this or the next.
   std::optional<StaticPlacement> static_placement_;
@@ -335,6 +378,7 @@ class StoreNode final : public Node {
   std::optional<TikvDoors> tikv_;
   std::optional<RedisService> redis_;
   std::optional<RedisRelay> redis_relay_;
+  Task lease_check_;
   Task main_;
   Task stopper_;
 };

@@ -10,6 +10,7 @@
 #include "runtime/process.h"
 #include "runtime/rpc/rpc_server.h"
 #include "runtime/runtime.h"
+#include "server/store/disk_watch.h"
 #include "server/store/traffic/traffic.h"
 
 namespace orrery {
@@ -72,6 +73,13 @@ void WriteSyncs(const Store& store, MetricsText& text) {
   text.Add(stats.stalls);
 }
 
+void WriteDisk(const DiskWatch& disk, MetricsText& text) {
+  text.Gauge("orrery_disk_slow", "1 while an fsync is overdue, and for 10 s afterwards.");
+  text.Add(disk.slow() ? 1 : 0);
+  text.Gauge("orrery_fsync_waiting_milliseconds", "For how long writes have waited without any fsync ending.");
+  text.Add(static_cast<uint64_t>(disk.sync_waiting() / milliseconds(1)));
+}
+
 void WriteEngine(const Store& store, MetricsText& text) {
   std::map<std::string_view, std::vector<EngineFigure>> by_name;
   for (const EngineFigure& figure : store.parts().engine.Figures()) by_name[figure.name].push_back(figure);
@@ -102,7 +110,7 @@ void WriteTraffic(Traffic& traffic, MetricsText& text) {
   text.Add(report.refused);
 }
 
-void WritePd(const PdLeader& pd, MetricsText& text) {
+void WritePd(const PdLeader& pd, const MajorityClock& clocks, MetricsText& text) {
   text.Gauge("orrery_pd_leads", "1 where the placement driver is led; only there is more to be told of it.");
   text.Add(pd.leads() ? 1 : 0);
   const Coordinator* coordinator = pd.coordinator();
@@ -121,6 +129,8 @@ void WritePd(const PdLeader& pd, MetricsText& text) {
   for (const Operators::End end : {Operators::End::kFinished, Operators::End::kCancelled, Operators::End::kTimedOut}) {
     text.Add(coordinator->operators().ended(end), {{"how", ToString(end)}});
   }
+  text.Gauge("orrery_pd_wrong_clocks", "Members whose wall clock differs from the majority's by more than 2 s.");
+  text.Add(clocks.wrong().size());
   text.Counter("orrery_pd_timestamps_total", "Timestamps given out by this process.");
   text.Add(pd.timestamps_given());
 }
@@ -136,7 +146,9 @@ void AddNodeMetrics(Metrics& metrics, const NodeParts& parts) {
     store.parts().runtime.process.WriteMetrics(text);
   });
   metrics.Add([&traffic = parts.traffic](MetricsText& text) { WriteTraffic(traffic, text); });
-  if (parts.pd != nullptr) metrics.Add([pd = parts.pd](MetricsText& text) { WritePd(*pd, text); });
+  metrics.Add([&disk = parts.disk](MetricsText& text) { WriteDisk(disk, text); });
+  if (parts.pd == nullptr) return;
+  metrics.Add([pd = parts.pd, &clocks = parts.clocks](MetricsText& text) { WritePd(*pd, clocks, text); });
 }
 
 }  // namespace orrery

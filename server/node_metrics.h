@@ -2,6 +2,8 @@
 
 namespace orrery {
 
+class DiskWatch;
+class MajorityClock;
 class Metrics;
 class PdLeader;
 class RpcServer;
@@ -13,6 +15,8 @@ struct NodeParts {
   const Store& store;
   const RpcServer& rpc;
   Traffic& traffic;
+  const DiskWatch& disk;
+  const MajorityClock& clocks;
   const PdLeader* pd = nullptr;  ///< Null if this process never holds the placement driver.
 };
 

@@ -27,6 +27,7 @@ std::string LeaderlessProblem(RegionId region) {
 }  // namespace
 
 std::string Readiness::Problem() {
+  if (parts_.disk.slow()) return "the disk is slow or hangs: an fsync took longer than storage.sync_timeout_ms";
   Runtime& runtime = parts_.runtime;
   const Deadline grace = Deadline::After(runtime.clock.Now(), kReadinessGrace);
   const Deadline deadline = Deadline::After(runtime.clock.Now(), kReadinessTimeout);

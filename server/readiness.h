@@ -6,6 +6,7 @@
 
 namespace orrery {
 
+class DiskWatch;
 class KnownTime;
 class PdClient;
 class Store;
@@ -20,6 +21,7 @@ class Readiness {
     Runtime& runtime;
     const Store& store;
     const KnownTime& time;
+    const DiskWatch& disk;
     PdClient* pd;             ///< Null in a cluster without a placement driver.
     const StoreAgent* agent;  ///< Also null in a process that holds no data.
   };

@@ -10,6 +10,7 @@ Status StoreOptions::Validate() const {
   ORRERY_RETURN_IF_ERROR(log.Validate());
   ORRERY_RETURN_IF_ERROR(CheckRange<size_t>("requests_max", requests_max, 1, 1'000'000));
   ORRERY_RETURN_IF_ERROR(CheckRange<size_t>("slow_reads_max", slow_reads_max, 1, 10'000));
+  ORRERY_RETURN_IF_ERROR(CheckRange<int64_t>("sync_timeout", sync_timeout / milliseconds(1), 100, 3'600'000, " ms"));
   return CheckRange<int64_t>("stop_patience", stop_patience.count(), 0, Duration(hours(1)).count());
 }
 
@@ -42,6 +43,7 @@ Result<StoreConfig> ClusterConfig::ForStore(StoreId id, StartMode start) const {
   config.stores_data = found->stores_data;
   config.options = options;
   config.placement = placement;
+  for (const auto& [label, value] : found->labels) config.placement.labels[label] = value;
   return config;
 }
 

@@ -6,6 +6,7 @@
 #include <string_view>
 #include <vector>
 
+#include "api/cluster_version.h"
 #include "raft/region/options.h"
 #include "runtime/base/ids.h"
 #include "runtime/base/status.h"
@@ -34,6 +35,9 @@ struct StoreOptions {
   /// Start without waiting for timers: refuse requests while the data is being opened, campaign at once in a new
   /// region, and send the first heartbeats quickly. Simulations also run without it, as stores of older releases do.
   bool eager_start = true;
+  /// Once writes have waited so long for an fsync, the disk is slow and the store hands over its leaderships.
+  /// Range [100 ms, 1 h]. Default 2 s. [storage]
+  Duration sync_timeout = seconds(2);
 
   /// kInvalidArgument naming the field, its value and its range.
   Status Validate() const;
@@ -104,6 +108,9 @@ struct StoreConfig {
   /// May be null. Outlive the node.
   StoreObserver* observer = nullptr;
   CommitObserver* commit_observer = nullptr;
+  /// The highest cluster version that it supports. With 1 it speaks and refuses as release 00001bd does, so that mixed
+  /// clusters can be simulated.
+  uint32_t version_max = kClusterVersion;
 
   Status Validate() const;
 };
@@ -115,7 +122,9 @@ struct ClusterStore {
   std::string data_directory;  ///< Empty: the caller chooses.
   std::string status_address;  ///< Empty: none.
   Doors doors;
-  bool stores_data = true;  ///< It has the role "store".
+  bool stores_data = true;          ///< It has the role "store".
+  std::string listen_address = {};  ///< Where it listens; empty: at `address`.
+  std::map<std::string, std::string> labels = {};
 };
 
 /// cluster.toml: the bootstrap list and the knobs. Membership lives in the Raft log once the cluster is initialised.

@@ -80,6 +80,8 @@ class Committer {
   void SetRoomCallback(std::function<void()> room) { on_room_ = std::move(room); }
 
   const CommitterStats& stats() const { return stats_; }
+  /// Whether some batch waits to become durable.
+  bool awaits_sync() const { return !sync_.queue.empty(); }
   /// Ok, or why nothing goes any more.
   const Status& failure() const { return failure_; }
 

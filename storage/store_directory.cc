@@ -16,6 +16,9 @@ Result<StoreIdent> OpenIdent(Runtime& runtime, const StoreDirectoryOptions& opti
   ORRERY_ASSIGN_OR_RETURN(const std::optional<StoreIdent> found, ReadStoreIdent(runtime.disk));
   if (found) {
     ORRERY_RETURN_IF_ERROR(CheckStoreIdent(*found, wanted));
+    ORRERY_RETURN_IF_ERROR(CheckStoreFormat(found->format, options.format_max));
+    // A process that was killed while raising it may have left a format that a power loss would take back.
+    if (found->format > wanted.format) ORRERY_RETURN_IF_ERROR(runtime.disk.SyncDirectory("."));
     return *found;
   }
   ORRERY_ASSIGN_OR_RETURN(const bool has_engine, runtime.disk.Exists(options.engine.folder));
@@ -41,6 +44,7 @@ Result<StoreIdent> OpenIdent(Runtime& runtime, const StoreDirectoryOptions& opti
 
 Status StoreDirectory::Open(const StoreDirectoryOptions& options) {
   ORRERY_ASSERT(engine_ == nullptr);
+  format_max_ = options.format_max;
   std::optional<Result<StoreIdent>> ident;
   runtime_.offload.Run(Lane::kBackground, [&] { ident.emplace(OpenIdent(runtime_, options)); });
   ORRERY_ASSIGN_OR_RETURN(ident_, *std::move(ident));
@@ -48,6 +52,18 @@ Status StoreDirectory::Open(const StoreDirectoryOptions& options) {
   committer_.emplace(runtime_, *engine_, options.committer, options.commit_observer);
   ORRERY_ASSIGN_OR_RETURN(logs_, LogStore::Open(runtime_, *engine_, options.log));
   return Status::Ok();
+}
+
+Status StoreDirectory::RaiseFormat(uint32_t format) {
+  ORRERY_ASSERT(format > ident_.format);
+  ORRERY_RETURN_IF_ERROR(CheckStoreFormat(format, format_max_));
+  StoreIdent raised = ident_;
+  raised.format = format;
+  Status written;
+  runtime_.offload.Run(Lane::kBackground,
+                       [&] { written = runtime_.disk.WriteFileDurably(kStoreIdentFile, EncodeStoreIdent(raised)); });
+  if (written.ok()) ident_.format = format;
+  return written;
 }
 
 Status StoreDirectory::Flush() {

@@ -23,6 +23,7 @@ struct StoreDirectoryOptions {
   CommitterOptions committer;
   LogStoreOptions log;
   CommitObserver* commit_observer = nullptr;  ///< May be null. Outlives the directory.
+  uint32_t format_max = kStoreFormatMax;      ///< A directory of a later format is refused.
 };
 
 /// The data of one store on the runtime's disk: its identity, its engine with the committer, and its Raft logs. Opening
@@ -38,6 +39,9 @@ class StoreDirectory {
   Status Open(const StoreDirectoryOptions& options);
   /// Flushes the engine if Open got that far. Errors of the disk. Suspends.
   Status Flush();
+  /// Durably sets StoreIdent::format. kVersionMismatch beyond `format_max`; errors of the disk. Suspends.
+  /// Requires: Open succeeded, `format` is above the present one, and no other call is under way.
+  Status RaiseFormat(uint32_t format);
 
   /// Require: Open succeeded.
   const StoreIdent& ident() const { return ident_; }
@@ -48,6 +52,7 @@ class StoreDirectory {
  private:
   Runtime& runtime_;
   StoreIdent ident_;
+  uint32_t format_max_ = kStoreFormatMax;
   std::unique_ptr<Engine> engine_;
   std::optional<Committer> committer_;
   std::unique_ptr<LogStore> logs_;

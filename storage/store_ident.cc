@@ -23,6 +23,13 @@ Status Corrupt(std::string_view detail) {
 
 }  // namespace
 
+Status CheckStoreFormat(uint32_t format, uint32_t format_max) {
+  if (format >= kFormat && format <= format_max) return Status::Ok();
+  return Status(StatusCode::kVersionMismatch, std::string(kWhat) + ": format " + std::to_string(format) +
+                                                  " is not known, this program supports cluster versions up to " +
+                                                  std::to_string(format_max));
+}
+
 Bytes EncodeStoreIdent(const StoreIdent& ident) {
   Bytes out;
   Encoder encoder(out);
@@ -41,11 +48,7 @@ Result<StoreIdent> DecodeStoreIdent(ByteView bytes) {
   if (tail.Fixed32() != Crc32c(body)) return Corrupt("checksum mismatch");
   StoreIdent ident;
   ident.format = in.Fixed32();
-  if (ident.format != kFormat) {
-    return Status(StatusCode::kVersionMismatch, std::string(kWhat) + ": format " + std::to_string(ident.format) +
-                                                    " is not known, this program writes format " +
-                                                    std::to_string(kFormat));
-  }
+  ORRERY_RETURN_IF_ERROR(CheckStoreFormat(ident.format, kStoreFormatMax));
   ident.cluster = Bytes(in.LengthPrefixed());
   ident.store = StoreId(in.Fixed64());
   ident.incarnation = Incarnation(in.Fixed64());

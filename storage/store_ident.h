@@ -11,17 +11,21 @@ namespace orrery {
 
 class Disk;
 
-/// Whose data directory this is: a small file written durably once, before anything else, and never changed.
+/// Whose data directory this is: a small file written durably before anything else. Only `format` ever changes.
 struct StoreIdent {
   std::string cluster;  ///< Cluster id. Up to 255 bytes, not empty.
   StoreId store;
   Incarnation incarnation;
-  uint32_t format = 1;
+  uint32_t format = 1;  ///< The cluster version that a program must support to open the directory.
 
   friend bool operator==(const StoreIdent&, const StoreIdent&) = default;
 };
 
+constexpr uint32_t kStoreFormatMax = 2;
 constexpr char kStoreIdentFile[] = "IDENT";
+
+/// kVersionMismatch unless it is from 1 to `format_max`.
+Status CheckStoreFormat(uint32_t format, uint32_t format_max);
 
 Bytes EncodeStoreIdent(const StoreIdent& ident);
 /// kCorruption, kVersionMismatch (a newer format).

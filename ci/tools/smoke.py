@@ -38,7 +38,7 @@ RUNS = [
     Run(RELEASE, "checkers --quick --no-figures --count 20 --seed 1", r"\n[1-9]\d* histories, 0 differences"),
     Run(RELEASE, "idle-regions --regions 10 --seconds 1", "written: build/results/idle_regions/"),
     Run(RELEASE, "bench transactions --seconds 1", "written: build/results/transactions/"),
-    Run(RELEASE, "upgrade --old build/release/orrery --seconds 0.5", "upgraded and rolled back: "),
+    Run(RELEASE, "upgrade --old build/release/orrery --seconds 0.5", "upgraded, rolled back and finalized: "),
     Run(STAND_IN, "nightly 1000 --only regressions,mutants,shrinking,coverage",
         r"1 regressions, 0 complaints\n(?s:.*)1 caught(?s:.*)2 of 2 reproduce(?s:.*)kv 100.0(?s:.*)\n4 passed, 0 failed\n",
         also_runs=("regressions", "mutants", "shrink-mutants", "coverage")),

@@ -3,18 +3,20 @@
 Clients of both programs run workloads throughout, and each run checks its invariant. While a store is away, more data is
 written than the logs keep, so that it returns to snapshots, which the last line counts. After every step all
 acknowledged data is read back, and Redis messages must pass between all stores. In the end the replicas must be equal.
+Then the stores are upgraded again and the version is finalized, after which the old program must be refused.
 Stores are stopped by SIGTERM and SIGKILL in turn. Logs and data stay in build/upgrade/cluster.
 """
 
 import argparse
 import concurrent.futures
 import itertools
+import json
 import pathlib
 import socket
 import threading
 import time
 
-from common import BUILD, Failure, Worktree, build, capture, fresh_folder, run_main, say, section, wait_for
+from common import BUILD, Failure, Worktree, build, capture, free_ports, fresh_folder, run_main, say, section, wait_for
 from store_processes import PATIENCE_SECONDS, StoreProcesses
 
 RELEASE = "00001bd"
@@ -23,6 +25,7 @@ SETTINGS = "[placement]\nsplit_bytes = 262144\n[raft]\nlog_entries_max = 50\nlog
 WORKLOADS = ("bank", "set", "append", "counter", "timestamps", "redis")
 KEYS_PER_STEP = 150
 EXIT_UNAVAILABLE = 3
+EXIT_REFUSED = 6
 
 
 def build_release() -> pathlib.Path:
@@ -120,11 +123,44 @@ def snapshots_installed(cluster: StoreProcesses) -> int:
     return sum(cluster.log(store).read_bytes().count(b"installed as of") for store in cluster.stores)
 
 
+def must_refuse(cluster: StoreProcesses, words: str, *command: object) -> None:
+    done = capture([*command, "--config", cluster.config], PATIENCE_SECONDS)
+    if done.exit_code != EXIT_REFUSED or words not in done.errors:
+        raise Failure(f"{' '.join(map(str, command))}: expected a refusal with '{words}', got exit {done.exit_code}: {done.errors.strip()}")
+
+
+def has_cluster_versions(program: pathlib.Path) -> bool:
+    """True if this build stands in for the release, as in the smoke test. It is never refused."""
+    return "--no-finalize" in capture([program, "ctl", "init", "--help"], PATIENCE_SECONDS).output
+
+
+def finalize(cluster: StoreProcesses, old: pathlib.Path, new: pathlib.Path) -> None:
+    """Requires that all stores run `old`; they end up running `new`."""
+    is_release = not has_cluster_versions(old)
+    for store in cluster.stores:
+        if is_release:
+            must_refuse(cluster, f"store {store} runs 0.1.0", new, "ctl", "upgrade", "finalize", "--timeout", PATIENCE_SECONDS)
+        if not json.loads(cluster.run(new, "ctl", "upgrade", "status", "-o", "json"))["can_roll_back"]:
+            raise Failure("a refused finalization has made the rollback impossible")
+        cluster.stop(store, kill=False)
+        cluster.start(store, new)
+        cluster.await_serving(store)
+    cluster.run(new, "ctl", "upgrade", "finalize")
+    last = cluster.stores[-1]
+    cluster.stop(last, kill=True)
+    if is_release:
+        must_refuse(cluster, "format 2 is not known", old, "store", "--id", last)
+        must_refuse(cluster, "the cluster has version 2", old, "store", "--id", last + 1, "--new",
+                    "--address", f"127.0.0.1:{free_ports(1)}", "--data-dir", cluster.folder / "old-joiner")
+    cluster.start(last, new)
+    cluster.await_serving(last)
+
+
 def roll(old: pathlib.Path, new: pathlib.Path, seconds: float) -> str:
     cluster = StoreProcesses(fresh_folder(FOLDER / "cluster"), 3, SETTINGS)
     for store in cluster.stores:
         cluster.start(store, old, "--new")
-    cluster.run(old, "ctl", "init")
+    cluster.run(old, "ctl", "init", *(["--no-finalize"] if has_cluster_versions(old) else []))
     for store in cluster.stores:
         cluster.await_serving(store)
     ledger = Ledger(cluster)
@@ -148,10 +184,14 @@ def roll(old: pathlib.Path, new: pathlib.Path, seconds: float) -> str:
         runs = sum(load.result() for load in loads)
     for program in (old, new):
         await_equal_replicas(cluster, program)
-    keys = ledger.verify(old, 1)
+    ledger.verify(old, 1)
+    section("finalize")
+    finalize(cluster, old, new)
+    ledger.write(old, 1)
+    keys = ledger.verify(old, cluster.stores[-1])
     for store in cluster.stores:
         cluster.stop(store, kill=False)
-    return (f"upgraded and rolled back: {keys} keys read back, {runs} workload runs held, replicas equal; "
+    return (f"upgraded, rolled back and finalized: {keys} keys read back, {runs} workload runs held, replicas equal; "
             f"snapshots between the versions: {across['upgrade']} up, {across['rollback']} down")
 
 

@@ -44,27 +44,38 @@ Status PdLeader::NotLeading() {
   return Status(StatusCode::kNotLeader, "this process does not lead the placement driver");
 }
 
-PdLeader::PdLeader(Runtime& runtime, const Facts& facts, StateOf state_of)
-    : runtime_(runtime), facts_(facts), state_of_(std::move(state_of)) {}
+PdLeader::PdLeader(Runtime& runtime, const Facts& facts, StateOf state_of, ReadClocks read_clocks)
+    : runtime_(runtime), facts_(facts), state_of_(std::move(state_of)), read_clocks_(std::move(read_clocks)) {}
 
 PdLeader::~PdLeader() = default;
 
 void PdLeader::OnLeadershipBegins(Leadership& leadership) {
   ORRERY_ASSERT(leadership.region().id == kPdRegion);
   leadership_ = &leadership;
+  term_ = leadership.term();
   const PdState& state = state_of_();
   if (!state.cluster().founding.empty()) ORRERY_PROBE(runtime_.probes, "pd.taken_over");
   coordinator_.emplace(state, runtime_.clock.Now());
   timestamps_.Begin(leadership.term(), state.timestamps_below_ms());
-  time_ = {.at = runtime_.clock.Now(), .ms = std::max(GivenMs(state), CalendarMs())};
+  // This process's own calendar counts only where it lies within what the log allows already.
+  knows_time_ = CalendarMs() >= GivenMs(state) && CalendarMs() < state.timestamps_below_ms();
+  time_ = {.at = runtime_.clock.Now(), .ms = knows_time_ ? CalendarMs() : GivenMs(state)};
+  calendar_.reset();
   ids_.Begin(state.ids_below());
   RaiseLimits();
   loop_ = runtime_.domain.Spawn({"placement driver", leadership.term().value()}, [this] { Run(); });
+  clocks_ = runtime_.domain.Spawn({"majority clock", term_.value()}, [this] { FollowMajorityClock(); });
+  if (state.cluster().cluster.valid() && state.cluster().replicas != facts_.replicas) {
+    ORRERY_LOG(runtime_.log, LogLevel::kWarn, "pd",
+               "placement.replicas = {} counts only for a new cluster; this one has {}: see ctl config",
+               facts_.replicas, state.cluster().replicas);
+  }
 }
 
 void PdLeader::OnLeadershipEnds(RegionId) {
   leadership_ = nullptr;
   loop_.Reset();
+  clocks_.Reset();
   timestamps_.End();
   ids_.End();
   coordinator_.reset();
@@ -75,12 +86,13 @@ uint64_t PdLeader::CalendarMs() const {
   return static_cast<uint64_t>(std::max<int64_t>(runtime_.clock.WallNow().nanos, 0)) / 1'000'000;
 }
 
-/// By the clock that is never set, from the calendar of when the leadership began. Had the time to follow a calendar
-/// that is set, no lock would expire for an hour, or every session would at once. It only nears one that is ahead.
+/// By the clock that is never set, from the majority's calendar of when the leadership began. Had the time to follow a
+/// calendar that is set, no lock would expire for an hour, or every session would at once. It only nears one that is
+/// ahead.
 uint64_t PdLeader::PresentMs() {
   const auto passed = static_cast<uint64_t>((runtime_.clock.Now() - time_.at) / milliseconds(1));
   const uint64_t by_clock = time_.ms + passed;
-  const uint64_t calendar = CalendarMs();
+  const uint64_t calendar = MajorityMs();
   const uint64_t behind = calendar > by_clock ? calendar - by_clock : 0;
   const uint64_t present = by_clock + std::min(behind, passed / kHastePart);
   if (passed >= kRebaseMs) time_ = {.at = time_.at + milliseconds(static_cast<int64_t>(passed)), .ms = present};
@@ -168,7 +180,7 @@ void PdLeader::RaiseLimits() {
                            limits_.NotifyAll();
                          });
   };
-  if (const std::optional<uint64_t> below = timestamps_.NextLimit(PresentMs())) {
+  if (const std::optional<uint64_t> below = knows_time_ ? timestamps_.NextLimit(PresentMs()) : std::nullopt) {
     propose(TimestampsBelow{*below},
             [this, below = *below](bool ok) { ok ? timestamps_.OnLimit(below) : timestamps_.OnLimitRefused(); });
   }
@@ -214,10 +226,6 @@ Result<uint64_t> PdLeader::Ids(uint32_t count) {
     if (first.code() != StatusCode::kBusy) return first;
     ORRERY_RETURN_IF_ERROR(AwaitLimit(deadline));
   }
-}
-
-Status PdLeader::Register(const Registration& store) {
-  return Decide([&](const PdState& state) { return DecideRegister(state, store, Alive()); }, Basis::kLocalState);
 }
 
 Result<StoreOrders> PdLeader::Hear(const StoreReport& report) {

@@ -9,6 +9,7 @@
 #include "pd/decisions.h"
 #include "pd/id_pool.h"
 #include "pd/pd_state.h"
+#include "pd/service/majority_clock.h"
 #include "pd/timestamp_oracle.h"
 #include "raft/region/leadership.h"
 #include "runtime/fiber/mutex.h"
@@ -29,6 +30,8 @@ class PdLeader final : public LeadershipListener {
  public:
   /// Finds the applied state of this process's replica.
   using StateOf = std::function<const PdState&()>;
+  /// As MajorityClock::Read.
+  using ReadClocks = std::function<std::optional<ClockReading>(const std::set<StoreId>& voters, bool waits_for_all)>;
 
   /// What a new cluster begins with.
   struct Facts {
@@ -39,19 +42,39 @@ class PdLeader final : public LeadershipListener {
     PdConfig config = {};     ///< What a new cluster is founded with.
   };
 
-  PdLeader(Runtime& runtime, const Facts& facts, StateOf state_of);
+  PdLeader(Runtime& runtime, const Facts& facts, StateOf state_of, ReadClocks read_clocks);
   ~PdLeader() override;
 
   void OnLeadershipBegins(Leadership& leadership) override;
   void OnRegionChanged(const Region&) override {}
   void OnLeadershipEnds(RegionId region) override;
 
-  bool leads() const { return leadership_ != nullptr; }
+  /// The term shows a successor even while the store's loop, held up by its disk, has not ended the leadership.
+  bool leads() const { return leadership_ != nullptr && leadership_->term() == term_; }
   /// What it believes and does; null while it does not lead. Dies with the next suspension.
   const Coordinator* coordinator() const { return coordinator_ ? &*coordinator_ : nullptr; }
   uint64_t timestamps_given() const { return timestamps_given_; }
 
-  Status Register(const Registration& store);
+  // pd_leader_cluster.cc
+  /// What a store says beside its Registration. The defaults stand for release 00001bd, which says nothing.
+  struct StoreProgram {
+    uint32_t version_max = kFirstClusterVersion;
+    uint32_t prepared_version = kFirstClusterVersion;
+    uint32_t replicas = 0;  ///< Of data regions.
+  };
+  /// 0 once the store is registered; else the version that it must prepare first. Errors of DecideRegister and
+  /// CheckStoreVersion, and kConflict for an unknown store that holds replicas.
+  Result<uint32_t> Register(const Registration& store, const StoreProgram& program);
+  /// Errors of DecideVersion; kVersionMismatch.
+  Status FinalizeVersion(uint32_t version, const std::vector<StoreLife>& prepared);
+  struct SettingsView {
+    std::map<std::string, std::string> settings;
+    LogIndex revision;
+    bool outdated = false;  ///< Nothing was changed, because the request named another revision.
+  };
+  /// Linearizable; without `changes` it only reads. Errors of DecideSettings.
+  Result<SettingsView> ChangeSettings(const std::map<std::string, std::string>& changes, LogIndex revision);
+
   Result<StoreOrders> Hear(const StoreReport& report);
   Result<std::optional<Instruction>> Hear(RegionReport report);
   /// The last of `count` timestamps in a row.
@@ -103,6 +126,8 @@ class PdLeader final : public LeadershipListener {
   void FoundFirstRegions();
   std::vector<StoreLife> Alive() const;
   uint64_t CalendarMs() const;
+  uint64_t MajorityMs() const;
+  void FollowMajorityClock();
   uint64_t PresentMs();
   /// A time that the placement driver's timestamps have surely reached.
   static uint64_t GivenMs(const PdState& state);
@@ -115,7 +140,9 @@ class PdLeader final : public LeadershipListener {
   Runtime& runtime_;
   Facts facts_;
   StateOf state_of_;
+  ReadClocks read_clocks_;
   Leadership* leadership_ = nullptr;
+  Term term_;
   std::optional<Coordinator> coordinator_;
   TimestampOracle timestamps_;
   /// The present when it was last written down, by the clock that is never set.
@@ -123,12 +150,15 @@ class PdLeader final : public LeadershipListener {
     Instant at;
     uint64_t ms = 0;
   } time_;
+  bool knows_time_ = false;  ///< Until then no timestamp is given out.
+  std::optional<ClockReading> calendar_;
   uint64_t timestamps_given_ = 0;
   IdPool ids_;
   Mutex deciding_;
   Condition limits_{"placement driver: limits"};
   uint64_t limits_heard_ = 0;
   Task loop_;
+  Task clocks_;
 };
 
 StoreCondition ConditionOf(const StoreView& store, const PdConfig& config);

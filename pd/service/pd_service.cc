@@ -1,5 +1,6 @@
 #include "pd/service/pd_service.h"
 
+#include "api/cluster_api.h"
 #include "client/pd_client.h"
 #include "raft/region/error_reply.h"
 #include "runtime/fiber/future.h"
@@ -12,6 +13,8 @@ template <class Request>
 Result<Request> DecodeRequest(ByteView bytes) {
   if constexpr (std::is_same_v<Request, Unit>) {
     return Unit();
+  } else if constexpr (std::is_base_of_v<google::protobuf::MessageLite, Request>) {
+    return ParseClusterMessage<Request>(bytes);
   } else {
     return DecodePd<Request>(bytes);
   }
@@ -24,7 +27,11 @@ Result<Bytes> Encoded(const Status& status) {
 template <class Answer>
 Result<Bytes> Encoded(const Result<Answer>& answer) {
   if (!answer.ok()) return answer.status();
-  return EncodePd(*answer);
+  if constexpr (std::is_base_of_v<google::protobuf::MessageLite, Answer>) {
+    return answer->SerializeAsString();
+  } else {
+    return EncodePd(*answer);
+  }
 }
 
 /// Serves a method: `serve` gets the context and the decoded request, and what it gives is encoded. Errors go through
@@ -39,7 +46,65 @@ void Add(RpcServer& server, MethodEnum auto method, Refused refused, Serve serve
   });
 }
 
+Result<clusterpb::RegisterStoreResponse> ServeRegisterStore(PdLeader& leader,
+                                                            const clusterpb::RegisterStoreRequest& request) {
+  ORRERY_ASSIGN_OR_RETURN(const Registration store, DecodePd<Registration>(request.registration()));
+  const PdLeader::StoreProgram program{.version_max = request.version_max(),
+                                       .prepared_version = request.prepared_version(),
+                                       .replicas = request.replicas()};
+  ORRERY_ASSIGN_OR_RETURN(const uint32_t to_prepare, leader.Register(store, program));
+  clusterpb::RegisterStoreResponse response;
+  response.set_prepare_version(to_prepare);
+  return response;
+}
+
+Result<clusterpb::ReportStoreResponse> ServeReportStore(PdLeader& leader,
+                                                        const clusterpb::ReportStoreRequest& request) {
+  ORRERY_ASSIGN_OR_RETURN(StoreReport report, DecodePd<StoreReport>(request.report()));
+  report.disk_slow = request.disk_slow();
+  ORRERY_ASSIGN_OR_RETURN(const StoreOrders orders, leader.Hear(report));
+  clusterpb::ReportStoreResponse response;
+  response.set_orders(EncodePd(orders));
+  return response;
+}
+
+Status ServeFinalizeVersion(PdLeader& leader, const clusterpb::FinalizeVersionRequest& request) {
+  std::vector<StoreLife> prepared;
+  for (const clusterpb::Process& process : request.prepared()) {
+    prepared.push_back({StoreId(process.store()), Incarnation(process.incarnation())});
+  }
+  return leader.FinalizeVersion(request.version(), prepared);
+}
+
+Result<clusterpb::Settings> ServeSettings(PdLeader& leader, const clusterpb::Settings& request) {
+  std::map<std::string, std::string> changes;
+  for (const clusterpb::Setting& setting : request.settings()) changes[setting.name()] = setting.value();
+  ORRERY_ASSIGN_OR_RETURN(const PdLeader::SettingsView view,
+                          leader.ChangeSettings(changes, LogIndex(request.revision())));
+  clusterpb::Settings response;
+  response.set_revision(view.revision.value());
+  response.set_outdated(view.outdated);
+  for (const auto& [name, value] : view.settings) {
+    clusterpb::Setting& setting = *response.add_settings();
+    setting.set_name(name);
+    setting.set_value(value);
+  }
+  return response;
+}
+
 }  // namespace
+
+void PdService::RegisterClusterMethods(RpcServer& server) {
+  const auto add = [&]<class Answer, class Request>(ClusterMethod method, Answer (*serve)(PdLeader&, const Request&)) {
+    Add<Request>(
+        server, method, [this](const Status& status) { return Refused(status); },
+        [this, serve](const RpcContext&, const Request& request) { return serve(leader_, request); });
+  };
+  add(ClusterMethod::kRegisterStore, ServeRegisterStore);
+  add(ClusterMethod::kReportStore, ServeReportStore);
+  add(ClusterMethod::kFinalizeVersion, ServeFinalizeVersion);
+  add(ClusterMethod::kSettings, ServeSettings);
+}
 
 RpcReply PdService::Refused(Status status) const {
   if (status.code() != StatusCode::kNotLeader || store_.Find(kPdRegion) != nullptr) {
@@ -50,8 +115,9 @@ RpcReply PdService::Refused(Status status) const {
 
 void PdService::RegisterAt(RpcServer& server) {
   const auto refused = [this](const Status& status) { return Refused(status); };
-  Add<Registration>(server, PdMethod::kRegister, refused,
-                    [this](const RpcContext&, const Registration& store) { return leader_.Register(store); });
+  Add<Registration>(server, PdMethod::kRegister, refused, [this](const RpcContext&, const Registration& store) {
+    return leader_.Register(store, {}).status();
+  });
   Add<StoreReport>(server, PdMethod::kStoreHeartbeat, refused,
                    [this](const RpcContext&, const StoreReport& report) { return leader_.Hear(report); });
   Add<RegionReport>(server, PdMethod::kRegionHeartbeat, refused,

@@ -16,6 +16,8 @@ class PdService {
   PdService(PdLeader& leader, Store& store, const PdClient& pd) : leader_(leader), store_(store), pd_(pd) {}
 
   void RegisterAt(RpcServer& server);
+  /// Those of ClusterMethod, which cluster version 1 does not require.
+  void RegisterClusterMethods(RpcServer& server);
 
  private:
   void RegisterAdministration(RpcServer& server);

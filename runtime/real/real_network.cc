@@ -242,14 +242,29 @@ void RealNetwork::MarkDirty(Peer& peer) {
   dirty_.push_back(&peer);
 }
 
+std::optional<std::string> RealNetwork::NextAddress(const Peer& peer) const {
+  std::vector<std::string> candidates = addresses_.Candidates(peer.endpoint.node);
+  std::erase_if(candidates,
+                [&peer](const std::string& address) { return std::ranges::count(peer.tried, address) > 0; });
+  if (candidates.empty()) return std::nullopt;
+  return std::ranges::count(candidates, peer.last_dialled) > 0 ? peer.last_dialled : candidates.front();
+}
+
 void RealNetwork::Dial(Peer& peer) {
-  const std::optional<std::string> address = addresses_.Find(peer.endpoint.node);
-  if (!address.has_value()) return EndEpoch(peer, Status(StatusCode::kUnavailable, "its address is not known"));
-  if (clock_.Now() < peer.retry_at) return EndEpoch(peer, peer.last_error.Wrap("backing off"));
+  if (!addresses_.Find(peer.endpoint.node)) {
+    return EndEpoch(peer, Status(StatusCode::kUnavailable, "its address is not known"));
+  }
+  // An address that has not failed yet need not wait for the back-off of the others.
+  if (peer.tried.empty() || !NextAddress(peer)) {
+    if (clock_.Now() < peer.retry_at) return EndEpoch(peer, peer.last_error.Wrap("backing off"));
+    peer.tried.clear();
+  }
+  const std::string address = NextAddress(peer).value();
   peer.outbound = NewConnection();
   peer.outbound->peer = peer.endpoint;
   Watch(peer.outbound, options_.connect_timeout);
-  peer.outbound->StartDial(*address);
+  peer.last_dialled = address;
+  peer.outbound->StartDial(address);
 }
 
 void RealNetwork::BackOff(Peer& peer) {
@@ -267,6 +282,8 @@ void RealNetwork::DialFailed(Peer& peer, const Status& why) {
   peer.outbound = nullptr;
   peer.twins.NotAtHome();
   peer.last_error = why;
+  peer.tried.push_back(std::exchange(peer.last_dialled, {}));
+  if (NextAddress(peer)) return MarkDirty(peer);  // It may have moved.
   BackOff(peer);
   if (peer.inbound != nullptr) return MarkDirty(peer);  // It has called us meanwhile: that way is open.
   EndEpoch(peer, why);
@@ -388,6 +405,7 @@ void RealNetwork::Establish(Connection& connection, const Hello& hello) {
   peer.boot = hello.boot;
   if (!IsClientNode(hello.node)) WatchForTwins(peer, connection, hello);
   peer.established_at = clock_.Now();
+  peer.tried.clear();
   peer.last_error = Status::Ok();
   ++counters_.connections_established;
   ORRERY_LOG(log_, IsClientNode(peer.endpoint.node) ? LogLevel::kDebug : LogLevel::kInfo, "net", "connected {} {} ({})",

@@ -85,6 +85,8 @@ class RealNetwork final : public Network, private ConnectionOwner {
     Connection* sender = nullptr;          ///< The one this epoch's messages leave on.
     uint64_t boot = 0;                     ///< Of the established connections.
     TwinWatch twins;
+    std::string last_dialled;        ///< Tried first. Empty after it has failed.
+    std::vector<std::string> tried;  ///< Candidates that have failed since the last back-off or connection.
     Instant retry_at = Instant::Min();
     Duration backoff = Duration::zero();
     Instant established_at;
@@ -123,6 +125,7 @@ class RealNetwork final : public Network, private ConnectionOwner {
   void MarkDirty(Peer& peer);
   void FlushPeer(Peer& peer);
   void ResumeReading(Peer& peer);
+  std::optional<std::string> NextAddress(const Peer& peer) const;
   void Dial(Peer& peer);
   void DialFailed(Peer& peer, const Status& why);
   void EndEpoch(Peer& peer, const Status& why);

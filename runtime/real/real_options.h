@@ -66,6 +66,8 @@ struct RealOptions {
   bool handle_signals = false;
   /// Key of Runtime::random; taken from the operating system when absent.
   std::optional<uint64_t> random_key;
+  /// Whoever listens for streams at a key listens at its value instead: for addresses that others reach through NAT.
+  std::map<std::string, std::string, std::less<>> listen_instead;
 };
 
 }  // namespace orrery

@@ -2,6 +2,8 @@
 
 #include <atomic>
 #include <boost/asio/io_context.hpp>
+#include <map>
+#include <string>
 
 #include "runtime/stream.h"
 
@@ -11,7 +13,10 @@ namespace orrery {
 class RealStreamTransport final : public StreamTransport {
  public:
   /// Once `ended` is true every call fails with kClosed. Both outlive the streams.
-  RealStreamTransport(boost::asio::io_context& io, const std::atomic<bool>& ended) : io_(io), ended_(ended) {}
+  /// `listen_instead`: as in RealOptions.
+  RealStreamTransport(boost::asio::io_context& io, const std::atomic<bool>& ended,
+                      std::map<std::string, std::string, std::less<>> listen_instead = {})
+      : io_(io), ended_(ended), listen_instead_(std::move(listen_instead)) {}
 
   Result<std::unique_ptr<StreamListener>> Listen(std::string_view address) override;
   /// A host that is a name is looked up first, without blocking the loop.
@@ -20,6 +25,7 @@ class RealStreamTransport final : public StreamTransport {
  private:
   boost::asio::io_context& io_;
   const std::atomic<bool>& ended_;
+  std::map<std::string, std::string, std::less<>> listen_instead_;
 };
 
 }  // namespace orrery

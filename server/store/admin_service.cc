@@ -1,9 +1,12 @@
 #include "server/store/admin_service.h"
 
+#include "pd/pd_machine.h"
 #include "raft/region/change_members.h"
 #include "raft/region/store.h"
 #include "runtime/fiber/future.h"
+#include "server/store/disk_watch.h"
 #include "server/store/region_service.h"
+#include "server/store/version_gate.h"
 #include "server/version.h"
 
 namespace orrery {
@@ -150,11 +153,14 @@ RpcReply AdminService::Members(const RpcContext& context, ByteView bytes) {
   peer = FindReplica(store_, region);  // It may have gone meanwhile.
   if (!peer.ok()) return peer.status();
   if (!peer.value()->is_leader()) return ErrorReply(store_, region, peer.value()->NotLeader());
+  const uint32_t version =
+      region == kPdRegion ? peer.value()->machine_as<PdMachine>().state().version() : gate_.prepared_version();
   return Encode(MembersResponse{.members = MembersOf(peer.value()->conf()),
                                 .leader_store = config_.store,
                                 .term = peer.value()->raft().term(),
                                 .applied = peer.value()->applied(),
-                                .joint = peer.value()->conf().IsJoint()});
+                                .joint = peer.value()->conf().IsJoint(),
+                                .cluster_version = version});
 }
 
 RpcReply AdminService::ChangeMembers(const RpcContext& context, ByteView bytes) {
@@ -164,7 +170,7 @@ RpcReply AdminService::ChangeMembers(const RpcContext& context, ByteView bytes) 
   if (const Result<Peer*> peer = FindReplica(store_, region); !peer.ok()) return peer.status();
   MembershipWish wish{.add = {}, .remove = request.value().remove, .as_of = request.value().as_of};
   for (const Member& member : request.value().add) wish.add.push_back(AddressOf(member));
-  const Status done = orrery::ChangeMembers(store_, region, wish, context.deadline);
+  const Status done = gate_.ChangeMembers(store_, region, wish, context.deadline);
   return done.ok() ? RpcReply(Bytes()) : ErrorReply(store_, region, done);
 }
 
@@ -233,7 +239,9 @@ RpcReply AdminService::Describe(const RpcContext&, ByteView) {
                        {"synced_batches", committer.sync_batches},
                        {"engine_writes", committer.writes},
                        {"engine_bytes", committer.bytes},
-                       {"engine_stalls", committer.stalls}};
+                       {"engine_stalls", committer.stalls},
+                       {"disk_slow", disk_.slow() ? 1U : 0U},
+                       {"sync_waiting_ms", static_cast<uint64_t>(disk_.sync_waiting() / milliseconds(1))}};
   for (Counter& share : SharesOf(store_)) response.counters.push_back(std::move(share));
   if (const Peer* peer = store_.Find(kFirstRegion)) {
     const raft::RaftView view = peer->raft().View();

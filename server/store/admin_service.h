@@ -6,13 +6,16 @@
 
 namespace orrery {
 
+class DiskWatch;
 class Store;
+class VersionGate;
 
 /// The administration of a store: who it is, founding a cluster, membership, leadership, checks. A fiber per request.
-/// Owned by the node; the store outlives it.
+/// Owned by the node; what it is given outlives it.
 class AdminService {
  public:
-  AdminService(const StoreConfig& config, Store& store) : config_(config), store_(store) {}
+  AdminService(const StoreConfig& config, Store& store, VersionGate& gate, const DiskWatch& disk)
+      : config_(config), store_(store), gate_(gate), disk_(disk) {}
 
   void RegisterAt(RpcServer& server);
 
@@ -29,6 +32,8 @@ class AdminService {
 
   const StoreConfig& config_;
   Store& store_;
+  VersionGate& gate_;
+  const DiskWatch& disk_;
 };
 
 }  // namespace orrery

@@ -34,17 +34,18 @@ std::optional<DriverHint> FindDriver(Runtime& runtime, const StoreConfig& config
 }
 
 DriverPlacement::DriverPlacement(const Parts& parts)
-    : parts_(parts),
-      rpc_(parts.transport),
-      pd_(parts.runtime, rpc_, parts.hint.members),
-      service_(parts.leader, parts.store, pd_) {
+    : parts_(parts), pd_(parts.runtime, parts.rpc, parts.hint.members), service_(parts.leader, parts.store, pd_) {
   // Members and addresses may have changed since the configuration was written.
   AddressBook& addresses = parts.runtime.addresses;
   for (const StoreAddress& store : parts.hint.known.stores) {
-    const NodeId node = NodeIdOf(store.store);
-    if (!store.address.empty() && !addresses.Find(node)) addresses.Set(node, store.address);
+    if (!store.address.empty()) addresses.AddFallback(NodeIdOf(store.store), store.address);
   }
   pd_.Learn(parts.hint.known.drivers);
+}
+
+void DriverPlacement::RegisterAt(RpcServer& server) {
+  service_.RegisterAt(server);
+  if (parts_.config.version_max > kFirstClusterVersion) service_.RegisterClusterMethods(server);
 }
 
 void DriverPlacement::Start() {
@@ -57,6 +58,8 @@ void DriverPlacement::Start() {
                                    .pd = pd_,
                                    .time = parts_.time,
                                    .config = parts_.config,
+                                   .gate = parts_.gate,
+                                   .disk = parts_.disk,
                                    .known = parts_.hint.known});
   agent_->Start();
 }

@@ -31,21 +31,23 @@ class DriverPlacement {
     Runtime& runtime;
     const StoreConfig& config;
     const DriverHint& hint;
-    RpcTransport& transport;
+    RpcClient& rpc;
     Store& store;
     PdLeader& leader;
     KnownTime& time;
+    VersionGate& gate;
+    const DiskWatch& disk;
   };
 
   explicit DriverPlacement(const Parts& parts);
 
-  void RegisterAt(RpcServer& server) { service_.RegisterAt(server); }
+  void RegisterAt(RpcServer& server);
   /// Begins to report to the driver and to keep the time by it. Requires: the store is started.
   void Start();
   /// This store's replica of `region` was removed.
   void OnReplicaRemoved(const Region& region);
 
-  RpcClient& rpc() { return rpc_; }
+  RpcClient& rpc() { return parts_.rpc; }
   PdClient& pd() { return pd_; }
   /// Null in a process that holds no data, and before Start.
   const StoreAgent* agent() const { return agent_ ? &*agent_ : nullptr; }
@@ -54,7 +56,6 @@ class DriverPlacement {
   void FollowTime();
 
   Parts parts_;
-  RpcClient rpc_;
   PdClient pd_;
   PdService service_;
   std::optional<StoreAgent> agent_;

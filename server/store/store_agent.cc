@@ -71,7 +71,10 @@ bool ShowsRemoval(const Region& known, const Peer& peer) {
 }  // namespace
 
 StoreAgent::StoreAgent(const Parts& parts)
-    : parts_(parts), jobs_(parts.runtime.domain, "jobs", kJobsMax), beat_(kBeat) {}
+    : parts_(parts),
+      reporter_(parts.pd, parts.gate, parts.config),
+      jobs_(parts.runtime.domain, "jobs", kJobsMax),
+      beat_(kBeat) {}
 
 void StoreAgent::Start() {
   loop_ = parts_.runtime.domain.Spawn("store agent", [this] { Run(); });
@@ -104,7 +107,8 @@ bool StoreAgent::Register() {
                           .address = parts_.config.address,
                           .doors = parts_.config.doors,
                           .labels = parts_.config.placement.labels};
-  const Status registered = parts_.pd.Register(self, Deadline::After(parts_.runtime.clock.Now(), kPatience));
+  const Status registered =
+      reporter_.Register(self, ShareOf(parts_.store).replicas, Deadline::After(parts_.runtime.clock.Now(), kPatience));
   const bool is_news = registered.ToString() != registration_.ToString();
   registration_ = registered;
   if (registered.ok()) return true;
@@ -138,8 +142,11 @@ void StoreAgent::ExitIfAddressIsTaken() {
 
 void StoreAgent::ReportStore() {
   const StoreShare share = ShareOf(parts_.store);
-  const StoreReport report{.life = parts_.store.parts().self, .replicas = share.replicas, .leaders = share.leaders};
-  const Result<StoreOrders> orders = parts_.pd.Report(report, Deadline::After(parts_.runtime.clock.Now(), kPatience));
+  const StoreReport report{.life = parts_.store.parts().self,
+                           .replicas = share.replicas,
+                           .leaders = share.leaders,
+                           .disk_slow = parts_.disk.slow()};
+  const Result<StoreOrders> orders = reporter_.Report(report, Deadline::After(parts_.runtime.clock.Now(), kPatience));
   if (!orders.ok()) return;  // The next beat says it again.
   parts_.time.Note(MakeTimestamp(orders->clock_ms, 0));
   pd_term_ = orders->term;

@@ -8,7 +8,9 @@
 #include "raft/region/store.h"
 #include "runtime/fiber/task.h"
 #include "runtime/fiber/task_group.h"
+#include "server/store/disk_watch.h"
 #include "server/store/known_cluster.h"
+#include "server/store/store_reporter.h"
 #include "server/store_config.h"
 
 namespace orrery {
@@ -24,6 +26,8 @@ class StoreAgent {
     PdClient& pd;
     KnownTime& time;
     const StoreConfig& config;
+    VersionGate& gate;
+    const DiskWatch& disk;
     KnownCluster known;  ///< What the last life of the process knew.
   };
 
@@ -63,6 +67,7 @@ class StoreAgent {
   std::vector<Bytes> Halve(RegionId region, uint64_t estimate);
 
   Parts parts_;
+  StoreReporter reporter_;
   Term pd_term_;  ///< Of who has heard the last report of this store.
   std::map<RegionId, LastReport> reported_;
   /// Replicas here that have no leader or no vote, and when to look next whether they are still members.

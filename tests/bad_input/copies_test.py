@@ -40,12 +40,21 @@ class Copies(harness.Cluster):
     def test_a_copy_that_runs_while_the_original_does(self):
         self.boot()
         self.put("a", 1)
+        # Store 2 hands over first, so that no entry is written that only one of the two would get.
+        self.assertEqual(self.kill(2, signal.SIGTERM), harness.OK)
+        self.put("a", 2)
+        self.start(2)
+        self.await_true(lambda: harness.run("ctl", "checksum", "-c", self.config)[0] == harness.OK, "store 2 stays behind")
         self.copy(2, "copy")
         port = harness.free_ports(1)[0]
+        # A copy that finds the original is refused. This one starts while the original is paused.
+        self.children[2].send_signal(signal.SIGSTOP)
         with open(self.path("log_copy"), "a") as log:
             self.children["copy"] = harness.subprocess.Popen(
                 [harness.ORRERY, "store", "-c", self.config, "--id", "2", "--address", f"127.0.0.1:{port}",
                  "--data-dir", self.path("copy")], stdout=log, stderr=log)
+        self.await_true(lambda: "store 2 serves" in self.log("_copy"), "the copy does not start")
+        self.children[2].send_signal(signal.SIGCONT)
         logs = lambda: self.log(1) + self.log(3)
         self.await_true(lambda: "node 2 runs twice, at 127.0.0.1:" in logs(), "nobody tells that store 2 runs twice", 60)
         # Who leads calls store 2 at the address it knows: that one is heard.

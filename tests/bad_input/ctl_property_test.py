@@ -23,6 +23,8 @@ ABSENT_ID = [0, 9, 10**18 - 1]
 STORE = [1, 2, 3, *ABSENT_ID]
 REGION = [1, 1, 2, 2, 3, 1000, *ABSENT_ID]
 HEX = ["", "00", "ff", "72", "78", "f", "ff" * 9, "7200000000000000fb", "78ffffff61000000fc", b"\xff"]
+SETTING = ["replicas=0", "replicas=9", "replicas=4294967298", "leader_moves=1", "=", "down_after_ms=1e9", b"location_labels=\xff",
+           "silent_after_ms=4294967000", "balance_leaders=false"]
 KIND = ["raw", "txn", "redis"]
 LOOK_UP = [["--region", REGION], ["--key", TEXT], ["--hex", "--key", HEX]]
 
@@ -30,13 +32,14 @@ LOOK_UP = [["--region", REGION], ["--key", TEXT], ["--hex", "--key", HEX]]
 def forms(address):
     """The forms of each command's arguments; a list stands for one of its values."""
     addresses = [address, "127.0.0.1:0", "127.0.0.1:65536", ""]
-    plain = ["members", "status", "checksum", "tso",
+    plain = ["members", "status", "checksum", "tso", "config show", "upgrade status", "upgrade finalize",
              *(f"{noun} list" for noun in ("store", "region", "operator", "member", "gc", "keyspace", "hot"))]
     by_store = ["transfer", "remove", "member add", "member remove", "store show", "store drain", "store keep", "store remove"]
     return {
         **{name: [[]] for name in plain},
         **{name: [["--store", STORE]] for name in by_store},
-        "init": [[], ["--if-new"], ["--no-wait"], ["--wait-for-all"]],
+        "init": [[], ["--if-new"], ["--no-wait"], ["--wait-for-all"], ["--no-finalize"]],
+        "config set": [[TEXT], [SETTING], [SETTING, SETTING]],
         "add": [["--store", STORE, "--address", addresses]],
         "replace": [["--old", STORE, "--store", STORE, "--address", addresses]],
         "member replace": [["--old", STORE, "--store", STORE]],

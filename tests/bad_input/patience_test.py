@@ -43,6 +43,8 @@ PLACEMENT = {
     "ctl hot limit": ["k", "5"],
     "ctl hot free": ["k"],
     "ctl tso": [],
+    "ctl config show": [],
+    "ctl config set": ["leader_moves=8"],
 }
 # What a leader that is cut off believes may still be read, and made the ground of a refusal.
 FROM_MEMORY = {"ctl store list", "ctl store show", "ctl region list", "ctl region show", "ctl region why", "ctl region move",
@@ -102,6 +104,8 @@ class Patience(Cluster):
             "ctl init": [],
             "ctl members": [],
             "ctl status": [],
+            "ctl upgrade status": [],
+            "ctl upgrade finalize": [],
             "ctl checksum": [],
             "ctl add": ["--store", "4", *spare],
             "ctl remove": ["--store", "3"],

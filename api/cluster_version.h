@@ -1,0 +1,15 @@
+#pragma once
+
+#include <cstdint>
+
+/// A cluster's version says which formats its processes may store and send (docs/upgrades.md). It only rises, and only
+/// once every process supports the new one. Gate what is proposed or sent on it, never what is applied: replicas with
+/// equal logs must stay equal.
+namespace orrery {
+
+/// Release 00001bd, and every cluster that was never finalized.
+inline constexpr uint32_t kFirstClusterVersion = 1;
+/// The highest that this program supports. Version 2 adds the placement driver's ClusterVersion record.
+inline constexpr uint32_t kClusterVersion = 2;
+
+}  // namespace orrery

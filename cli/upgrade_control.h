@@ -1,0 +1,14 @@
+#pragma once
+
+#include "cli/commands.h"
+#include "cli/session.h"
+
+namespace orrery::cli {
+
+/// Adds `upgrade status` and `upgrade finalize` to `orrery ctl`.
+void AddUpgradeCommands(CLI::App& control, Action& action);
+
+/// As UpgradeClient::Finalize, with or without a placement driver. Suspends.
+Status FinalizeUpgrade(Session& session, Deadline deadline);
+
+}  // namespace orrery::cli

@@ -1,0 +1,101 @@
+// The placement driver's leader and the cluster as a whole: its version, its settings and its time.
+
+#include <algorithm>
+
+#include "pd/service/pd_leader.h"
+#include "pd/settings.h"
+#include "pd/version_decisions.h"
+#include "runtime/base/probe.h"
+#include "runtime/clock.h"
+#include "runtime/fiber/scheduler.h"
+#include "runtime/log.h"
+#include "runtime/runtime.h"
+
+namespace orrery {
+namespace {
+
+constexpr Duration kClockPollInterval = seconds(10);
+constexpr Duration kClockPollRetry = milliseconds(200);
+
+}  // namespace
+
+Result<uint32_t> PdLeader::Register(const Registration& store, const StoreProgram& program) {
+  uint32_t to_prepare = 0;
+  const StoreId id = store.life.store;
+  const auto decide = [&](const PdState& state) -> Result<PdCommand> {
+    ORRERY_RETURN_IF_ERROR(CheckStoreVersion(state, id, program.version_max));
+    ORRERY_ASSIGN_OR_RETURN(PdCommand command, DecideRegister(state, store, Alive()));
+    to_prepare = program.prepared_version < state.version() ? state.version() : 0;
+    if (to_prepare != 0) command.records.clear();
+    return command;
+  };
+  // Replicas are given only to registered stores.
+  if (program.replicas > 0 && leads() && !state_of_().stores().contains(id)) {
+    ORRERY_RETURN_IF_ERROR(ConfirmLeadership());
+    return Status(StatusCode::kConflict,
+                  "store " + ToString(id) + " holds data, but this placement driver has never heard of it: it was " +
+                      "initialised anew after the cluster's own was lost, and would reuse ids and timestamps");
+  }
+  ORRERY_RETURN_IF_ERROR(Decide(decide, Basis::kLocalState));
+  return to_prepare;
+}
+
+Status PdLeader::FinalizeVersion(uint32_t version, const std::vector<StoreLife>& prepared) {
+  if (version > kClusterVersion) {
+    return Status(StatusCode::kVersionMismatch, "cluster version " + std::to_string(version) + " is not supported");
+  }
+  ORRERY_PROBE(runtime_.probes, "pd.version.proposed");
+  // Changes nothing. Once it is applied, so is every member that was added before this process was prepared.
+  ORRERY_RETURN_IF_ERROR(Propose(PdCommand{.decided_on = std::nullopt, .records = {TimestampsBelow()}}));
+  ORRERY_RETURN_IF_ERROR(Decide(
+      [&](const PdState& state) { return DecideVersion(state, version, prepared, leadership_->region().members); }));
+  ORRERY_LOG(runtime_.log, LogLevel::kInfo, "pd", "the cluster has version {}", version);
+  return Status::Ok();
+}
+
+Result<PdLeader::SettingsView> PdLeader::ChangeSettings(const std::map<std::string, std::string>& changes,
+                                                        LogIndex revision) {
+  SettingsView view;
+  ORRERY_RETURN_IF_ERROR(Decide([&](const PdState& state) -> Result<PdCommand> {
+    ORRERY_ASSIGN_OR_RETURN(PdCommand command, DecideSettings(state, changes));
+    view.outdated = !command.records.empty() && state.decided_at() != revision;
+    if (view.outdated) command.records.clear();
+    return command;
+  }));
+  if (!leads()) return NotLeading();
+  view.settings = SettingsOf(state_of_());
+  view.revision = state_of_().decided_at();
+  return view;
+}
+
+/// The calendar as a majority of the voters has it; 0 before the first reading.
+uint64_t PdLeader::MajorityMs() const {
+  if (!calendar_) return 0;
+  return calendar_->wall_ms + static_cast<uint64_t>((runtime_.clock.Now() - calendar_->at) / milliseconds(1));
+}
+
+/// The time that passed while nobody led is made up in one step, as soon as a majority confirms it. Never returns.
+void PdLeader::FollowMajorityClock() {
+  bool caught_up = false;
+  for (Duration retry = kClockPollRetry;; retry = std::min(2 * retry, kClockPollInterval)) {
+    std::set<StoreId> voters;
+    for (const RegionMember& member : leadership_->region().members) {
+      if (!member.learner) voters.insert(member.life.store);
+    }
+    const std::optional<ClockReading> reading = read_clocks_(voters, caught_up);
+    if (reading) calendar_ = reading;
+    if (reading && !caught_up) {
+      const uint64_t present = std::max(PresentMs(), MajorityMs());
+      time_ = {.at = runtime_.clock.Now(), .ms = present};
+      caught_up = reading->agreed;
+    }
+    // Without a majority's clocks the log's time serves, if there is one.
+    if (!knows_time_ && (reading || state_of_().timestamps_below_ms() > 0)) {
+      knows_time_ = true;
+      RaiseLimits();
+    }
+    runtime_.scheduler.SleepFor(caught_up ? kClockPollInterval : retry);
+  }
+}
+
+}  // namespace orrery

@@ -1,0 +1,65 @@
+#include "server/store/version_gate.h"
+
+#include "client/inspect.h"
+#include "raft/region/store.h"
+#include "runtime/address_book.h"
+#include "runtime/base/probe.h"
+#include "runtime/log.h"
+#include "runtime/runtime.h"
+#include "storage/store_directory.h"
+
+namespace orrery {
+namespace {
+
+static_assert(kStoreFormatMax == kClusterVersion, "a directory's format is the version that it is prepared for");
+
+/// Counts while it exists, also in a fiber that is cancelled.
+class ChangeCount {
+ public:
+  explicit ChangeCount(size_t& count) : count_(count) { ++count_; }
+  ~ChangeCount() { --count_; }
+  ChangeCount(const ChangeCount&) = delete;
+  ChangeCount& operator=(const ChangeCount&) = delete;
+
+ private:
+  size_t& count_;
+};
+
+}  // namespace
+
+Incarnation VersionGate::incarnation() const {
+  return directory_.ident().incarnation;
+}
+
+uint32_t VersionGate::prepared_version() const {
+  return directory_.ident().format;
+}
+
+Status VersionGate::Prepare(uint32_t version) {
+  const MutexLock lock(preparing_);
+  if (version <= prepared_version()) return Status::Ok();
+  if (changes_ > 0) return Status(StatusCode::kBusy, "a change of members is under way");
+  ORRERY_PROBE(runtime_.probes, "server.version.preparing");
+  ORRERY_RETURN_IF_ERROR(directory_.RaiseFormat(version));
+  ORRERY_LOG(runtime_.log, LogLevel::kInfo, "node", "prepared for cluster version {}", version);
+  return Status::Ok();
+}
+
+Status VersionGate::ChangeMembers(Store& store, RegionId region, const MembershipWish& wish, Deadline deadline) {
+  if (preparing_.locked()) return Status(StatusCode::kBusy, "the cluster version is being raised");
+  const ChangeCount count(changes_);
+  for (const PeerAddress& joiner : wish.add) {
+    const Peer* peer = store.Find(region);
+    if (prepared_version() == kFirstClusterVersion || peer == nullptr || !peer->is_leader()) break;
+    const RegionMember* member = peer->region().MemberOn(joiner.life.store);
+    if (member != nullptr && member->life == joiner.life) continue;
+    if (!joiner.address.empty()) runtime_.addresses.AddFallback(NodeIdOf(joiner.life.store), joiner.address);
+    const Status prepared = PrepareVersion(rpc_, joiner.life, prepared_version(), deadline);
+    if (prepared.code() == StatusCode::kVersionMismatch) return prepared;
+    if (!prepared.ok()) return Status(StatusCode::kUnavailable, std::string(prepared.message()));
+    ORRERY_PROBE(runtime_.probes, "server.version.joiner_prepared");
+  }
+  return orrery::ChangeMembers(store, region, wish, deadline);
+}
+
+}  // namespace orrery

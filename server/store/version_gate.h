@@ -1,0 +1,42 @@
+#pragma once
+
+#include <vector>
+
+#include "raft/region/change_members.h"
+#include "runtime/fiber/mutex.h"
+
+namespace orrery {
+
+class RpcClient;
+class StoreDirectory;
+struct Runtime;
+
+/// A process's part in raising the cluster version. Once prepared for a version, its directory refuses older programs,
+/// and it makes only such processes members that are prepared as well. Owned by the node.
+class VersionGate {
+ public:
+  /// The references outlive it. `directory` is open.
+  VersionGate(Runtime& runtime, StoreDirectory& directory, RpcClient& rpc)
+      : runtime_(runtime), directory_(directory), rpc_(rpc) {}
+
+  Incarnation incarnation() const;
+  /// Durable.
+  uint32_t prepared_version() const;
+
+  /// Ok once `version`, or a later one, is durable. kVersionMismatch: this program does not support it. kBusy while a
+  /// change of members that began earlier is under way. Errors of the disk. Suspends.
+  Status Prepare(uint32_t version);
+
+  /// As orrery::ChangeMembers, after preparing those that join. kVersionMismatch names one that runs an older program;
+  /// kUnavailable, one that does not answer. Both change nothing. Suspends.
+  Status ChangeMembers(Store& store, RegionId region, const MembershipWish& wish, Deadline deadline);
+
+ private:
+  Runtime& runtime_;
+  StoreDirectory& directory_;
+  RpcClient& rpc_;
+  Mutex preparing_;
+  size_t changes_ = 0;  ///< Of members, under way.
+};
+
+}  // namespace orrery
