@@ -28,7 +28,7 @@ orrery_library(orrery_faults
     inject/fault_replay.cc inject/fault_resolver.cc inject/garbage.cc inject/nemesis.cc inject/region_operator.cc
     inject/stranger.cc inject/table_rot.cc
     invariants/availability_law.cc invariants/catch_up_law.cc invariants/failed_write_law.cc invariants/liveness_watch.cc
-    invariants/membership_law.cc invariants/outcome_watch.cc invariants/unknown_law.cc
+    invariants/cluster_clock_invariant.cc invariants/membership_law.cc invariants/outcome_watch.cc invariants/unknown_law.cc
     run/determinism.cc run/recording.cc run/replay_verdict.cc run/signature.cc run/simulation.cc run/simulation_report.cc
     tikv/api_v2.cc tikv/grpc_line.cc tikv/grpc_pd_gateway.cc tikv/sim_observer.cc tikv/tikv_methods.cc tikv/tikv_network.cc
     scenario/run_plan.cc

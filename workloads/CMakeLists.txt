@@ -14,6 +14,7 @@ orrery_library(orrery_workloads
           txn/protocol_client.cc txn/protocol_reads.cc txn/protocol_writes.cc txn/stepwise_workload.cc txn/version_ledger.cc
           sql/analyze.cc sql/cell.cc sql/expression.cc sql/select.cc sql/table.cc sql/types_workload.cc
           admin/admin_workload.cc admin/gc_client.cc admin/key_limit_workload.cc admin/metadata_workload.cc
+          admin/settings_workload.cc admin/upgrade_workload.cc
           admin/region_audit.cc admin/routing_workload.cc admin/safe_point_workload.cc admin/topology_checks.cc
           admin/v1_routing.cc
   LIBRARIES orrery_client orrery_check orrery_pd_api orrery_redis orrery_region_proto orrery_sql_proto orrery_tikv_proto

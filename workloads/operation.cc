@@ -120,6 +120,8 @@ std::vector<OperationKind> OperationKindsOf(std::string_view workload) {
     return {OperationKind::kInspect, OperationKind::kLookUp, OperationKind::kTakeIds, OperationKind::kAdd};
   }
   if (workload == "key-limits") return {OperationKind::kInspect, OperationKind::kLimit, OperationKind::kPut};
+  if (workload == "settings") return {OperationKind::kInspect, OperationKind::kPut};
+  if (workload == "upgrade") return {OperationKind::kInspect, OperationKind::kAdvance};
   if (workload == "sql" || workload == "sql-types") return {OperationKind::kPut, OperationKind::kReadAll};
   if (workload == "redis") {
     return {OperationKind::kIncrement, OperationKind::kClaim,    OperationKind::kAdd,        OperationKind::kDelete,

@@ -8,6 +8,8 @@
 #include "workloads/admin/metadata_workload.h"
 #include "workloads/admin/routing_workload.h"
 #include "workloads/admin/safe_point_workload.h"
+#include "workloads/admin/settings_workload.h"
+#include "workloads/admin/upgrade_workload.h"
 #include "workloads/batch_workload.h"
 #include "workloads/counter_workload.h"
 #include "workloads/redis/redis_workload.h"
@@ -77,6 +79,8 @@ std::vector<WorkloadInfo> AllWorkloads() {
   all.push_back({RoutingWorkload::kName, RoutingWorkload::kLaw});
   all.push_back({MetadataWorkload::kName, MetadataWorkload::kLaw});
   all.push_back({KeyLimitWorkload::kName, KeyLimitWorkload::kLaw});
+  all.push_back({SettingsWorkload::kName, SettingsWorkload::kLaw});
+  all.push_back({UpgradeWorkload::kName, UpgradeWorkload::kLaw});
   return all;
 }
 
@@ -104,6 +108,8 @@ Result<std::unique_ptr<Workload>> MakeWorkload(std::string_view name, const Work
   if (name == RoutingWorkload::kName) made = std::make_unique<RoutingWorkload>(options);
   if (name == MetadataWorkload::kName) made = std::make_unique<MetadataWorkload>(options);
   if (name == KeyLimitWorkload::kName) made = std::make_unique<KeyLimitWorkload>(options);
+  if (name == SettingsWorkload::kName) made = std::make_unique<SettingsWorkload>(options);
+  if (name == UpgradeWorkload::kName) made = std::make_unique<UpgradeWorkload>(options);
   if (name == SqlWorkload::kName) made = std::make_unique<SqlWorkload>(options);
   if (name == SqlTypesWorkload::kName) made = std::make_unique<SqlTypesWorkload>(options);
   if (name == RedisWorkload::kName) made = std::make_unique<RedisWorkload>(options);

@@ -121,6 +121,7 @@ void WriteRun(Writer& out, const Capsule& capsule) {
     out.Line("slow_founder_factor = {}", capsule.cluster.slow_founder_factor);
   }
   if (capsule.cluster.options_seed != 0) out.Line("options_seed = {}", capsule.cluster.options_seed);
+  if (capsule.cluster.finalized) out.Line("finalized = {}", true);
   if (capsule.cluster.slice_units != 0) out.Line("slice_units = {}", capsule.cluster.slice_units);
   if (capsule.cluster.knobs.empty()) return;
   out.Line("\n[cluster.knobs]");

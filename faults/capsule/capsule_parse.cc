@@ -188,6 +188,7 @@ class CapsuleParser {
     cluster.slow_founder_factor = reader.Number<uint32_t>("slow_founder_factor", 1, 1, 10000);
     cluster.options_seed = reader.Number<uint32_t>("options_seed", 0, 0, UINT32_MAX);
     cluster.slice_units = reader.Number<uint32_t>("slice_units", 0, 0, 1000);
+    cluster.finalized = reader.Flag("finalized", false);
     if (const toml::table* knobs = reader.Table("knobs")) {
       TableReader knob_reader(*knobs, file_, "cluster.knobs.");
       for (const auto& [name, node] : *knobs) {

@@ -49,6 +49,8 @@ struct ClusterSight {
     LogIndex applied;
     uint64_t chunks = 0;  ///< Taken of the snapshot that it is being sent; never falls while one is under way.
     bool behind = false;  ///< Filled in by CatchUpLaw.
+    /// Its disk has hung for so long that it must have handed over what others can lead.
+    bool must_hand_over = false;
   };
 
   Duration now{};

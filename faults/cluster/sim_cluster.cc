@@ -6,6 +6,7 @@
 #include <memory>
 #include <utility>
 
+#include "client/upgrade_client.h"
 #include "faults/scenario/knobs.h"
 #include "redis/door_name.h"
 #include "runtime/base/probe.h"
@@ -126,6 +127,7 @@ void SimCluster::AddStore(StoreId store) {
       config.options = DrawOwnStoreOptions(own, shape_.options);
       ORRERY_PROBE(runtime.probes, "faults.store.own_options");
     }
+    config.version_max = DrawRelease(store, runtime);
     config.observer = oracle_.ObserverOf(store);
     config.commit_observer = durability_.Watch(store, world_.DiskOf(NodeIdOf(store)));
     config.placement.split_bytes = kSplitBytes;
@@ -150,6 +152,24 @@ void SimCluster::AddStore(StoreId store) {
     }
     return CreateNode(runtime, config);
   });
+}
+
+uint32_t SimCluster::DrawRelease(StoreId store, Runtime& runtime) {
+  constexpr double kOldShare = 0.15;
+  old_release_.erase(store);
+  if (!shape_.mixed_releases || healed_ || !runtime.random.Split("release").Chance(kOldShare)) return kClusterVersion;
+  ORRERY_PROBE(runtime.probes, "faults.store.old_release");
+  old_release_.insert(store);
+  return kFirstClusterVersion;
+}
+
+bool SimCluster::IsRefusedAsOld(StoreId store, const Status& reason) const {
+  if (!old_release_.contains(store)) return false;
+  // At its directory, or at the placement driver with an empty one. Never by what its log holds.
+  if (reason.code() == StatusCode::kVersionMismatch) {
+    return world_.SightingOf("server.version.preparing").count > 0 && reason.message().starts_with("store identity");
+  }
+  return reason.code() == StatusCode::kConflict && world_.SightingOf("pd.version.proposed").count > 0;
 }
 
 std::vector<std::string> SimCluster::RedisAddresses() const {
@@ -185,6 +205,11 @@ void SimCluster::Initialise() {
     for (const StoreId store : members_) fresh_.erase(store);
     // With a placement driver this goes on behind the answer.
     while (!host.admin().Members(host.DeadlineIn(seconds(5))).ok()) {
+      if (patience.PassedAt(host.runtime().clock.Now())) return;
+      host.PauseBeforeRetry();
+    }
+    UpgradeClient upgrade(host.runtime(), host.admin(), shape_.placement ? &host.pd() : nullptr);
+    while (shape_.finalized && !upgrade.Finalize(patience).ok()) {
       if (patience.PassedAt(host.runtime().clock.Now())) return;
       host.PauseBeforeRetry();
     }
@@ -267,6 +292,7 @@ void SimCluster::OnExit(const sim::NodeExit& exit) {
 
 bool SimCluster::Explains(StoreId store, const Status& reason) {
   const sim::SimDisk& disk = world_.DiskOf(NodeIdOf(store));
+  if (IsRefusedAsOld(store, reason)) return true;
   switch (reason.code()) {
     case StatusCode::kOk: return true;
     case StatusCode::kIoError:

@@ -50,6 +50,10 @@ struct ClusterShape {
   uint32_t options_seed = 0;
   /// Not 0: fibers yield after so many units of work (SliceLimit).
   uint32_t slice_units = 0;
+  /// The operator raises the cluster version right after founding, as `ctl init` does.
+  bool finalized = false;
+  /// At each start, a store may run as release 00001bd (StoreConfig::version_max), until the faults are healed.
+  bool mixed_releases = false;
 
   /// Of each region, with a placement driver.
   uint32_t replicas() const { return std::min(driver.replicas, stores); }
@@ -76,7 +80,10 @@ class SimCluster {
     oracle_.Break(std::move(law), std::move(words), std::move(kind));
   }
   /// From now on nothing fails any more.
-  void OnHealed() { oracle_.OnHealed(); }
+  void OnHealed() {
+    healed_ = true;
+    oracle_.OnHealed();
+  }
   ClientHost& Client(uint32_t index) { return *clients_.at(index); }
   static NodeId ClientNode(uint32_t index) { return ClientNodeOf(index); }
   /// Where stores serve Redis' clients, if they do.
@@ -186,6 +193,10 @@ class SimCluster {
   using Checksums = std::vector<std::pair<StoreId, ChecksumResponse>>;
 
   void AddStore(StoreId store);
+  /// For a store that is starting.
+  uint32_t DrawRelease(StoreId store, Runtime& runtime);
+  /// Whether `store` ran as the old release and was refused in one of the ways that a finalization entails.
+  bool IsRefusedAsOld(StoreId store, const Status& reason) const;
   /// With a placement driver, damage ends when no region counts on what the store has lost.
   void LookAtRepairs();
   void OnExit(const sim::NodeExit& exit);
@@ -231,6 +242,8 @@ class SimCluster {
   bool operator_busy_ = false;
   bool transferring_ = false;
   bool initialised_ = false;
+  bool healed_ = false;
+  std::set<StoreId> old_release_;  ///< As they were last started.
   uint64_t replaced_ = 0;
   /// How often each was scheduled to boot or to retire, for names: one store's shift no other's.
   std::map<StoreId, uint64_t> boots_asked_;

@@ -83,7 +83,7 @@ void AvailabilityLaw::NoteClient(const ClusterSight& sight, NodeId client, std::
     const Hearing hearing = sight.hearing(client, node);
     Way(client, node).Note(TroubleOf(hearing), sight.now);
     const bool serves = store.ails.empty() && hearing == Hearing::kWell;
-    if (serves || !(store.leads || store.leads_others) || !store.awake) continue;
+    if (serves || store.must_hand_over || !(store.leads || store.leads_others) || !store.awake) continue;
     const std::set<StoreId> around = sight.Around(store.id);
     // Which regions it leads besides, and by whose votes, is not looked at.
     const bool kept = store.leads_others ? around.size() > 1 : sight.electorate.IsQuorum(around);

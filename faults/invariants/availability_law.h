@@ -16,7 +16,8 @@ namespace orrery::faults {
 /// meanwhile.
 ///
 /// What else excuses a silence begins the time anew, too:
-///   - a leader that the others rightly keep (it hears a quorum) but that cannot serve this client;
+///   - a leader that the others rightly keep (it hears a quorum) but that cannot serve this client, unless it must
+///     hand over;
 ///   - another store fell ill while it led: the others have to miss it first;
 ///   - the operator had leadership handed over, or the voters changed;
 ///   - the client waited for a transaction of somebody else who is alive, or died a moment ago. That such waits end is

@@ -23,6 +23,10 @@ constexpr int kElectionTimeouts = 12;
 /// What clients and connections take to find the new leader.
 constexpr Duration kClientPatience = seconds(4);
 
+constexpr std::string_view kDiskHangs = "its disk stood still";
+/// The default of storage.sync_timeout_ms, a look at the disk, and asking the other stores.
+constexpr Duration kHandOverWithin = seconds(4);
+
 Duration ElectionsOf(const RegionOptions& options) {
   return options.tick * options.raft.election_ticks * kElectionTimeouts;
 }
@@ -44,7 +48,10 @@ void LivenessWatch::Look() {
   std::string behind = catch_up_.Look(sight);
   if (behind.empty()) behind = LookAtOtherRegions(sight);
   if (!behind.empty()) verdict_ = LawReport::Broken("not-caught-up", behind);
-  for (ClusterSight::Store& store : sight.stores) store.behind |= IsBehindElsewhere(store.id);
+  for (ClusterSight::Store& store : sight.stores) {
+    store.behind |= IsBehindElsewhere(store.id);
+    store.must_hand_over = MustHandOver(store.id);
+  }
   // Members that come and go while a client is away leave it with nobody to ask: its operator has to tell it.
   const std::set<StoreId>& members = sight.electorate.members;
   const bool known =
@@ -132,12 +139,23 @@ std::string_view LivenessWatch::Ails(StoreId store) const {
   if (!world_.IsUp(node)) return "down";
   if (world_.IsPaused(node)) return "paused";
   if (cluster_.damaged().contains(store)) return "damaged";
-  if (disk.stuck()) return "its disk stood still";
+  if (disk.stuck()) return kDiskHangs;
   if (disk.slow()) return "its disk was slow";
   if (disk.limited()) return "its disk was nearly full";
   if (disk.reads_fail()) return "its disk could not be read";
   if (world_.HasDelayedJob(node)) return "a job of its disk was late";
   return Busy(node) ? "busy" : "";
+}
+
+bool LivenessWatch::MustHandOver(StoreId store) {
+  const NodeId node = NodeIdOf(store);
+  const auto connected = [&](NodeId other) { return other == node || HearingOf(node, other) == Hearing::kWell; };
+  const bool only_hangs = Ails(store) == kDiskHangs && !Busy(node) && std::ranges::all_of(world_.nodes(), connected);
+  if (!only_hangs) {
+    hanging_since_.erase(store);
+    return false;
+  }
+  return world_.Now() - hanging_since_.try_emplace(store, world_.Now()).first->second > kHandOverWithin;
 }
 
 bool LivenessWatch::Serves(StoreId store, NodeId client) const {

@@ -51,6 +51,8 @@ class LivenessWatch {
   /// it: it is a member, and no help.
   bool IsBehindElsewhere(StoreId store);
   std::string_view Ails(StoreId store) const;
+  /// Whether nothing but its disk has been wrong with the store, for long enough that it must have noticed.
+  bool MustHandOver(StoreId store);
   /// The store is well, and connected to the client and to every store that is.
   bool Serves(StoreId store, NodeId client) const;
   Hearing HearingOf(NodeId a, NodeId b) const;
@@ -71,6 +73,7 @@ class LivenessWatch {
   std::map<std::pair<StoreId, RegionId>, Goal> goals_;
   std::map<AvailabilityLaw::Client, const WorkloadClient*> asking_;
   std::map<AvailabilityLaw::Client, Connections> pinned_;
+  std::map<StoreId, Duration> hanging_since_;
   Duration next_look_{};
   LawReport verdict_;
 };

@@ -17,10 +17,12 @@ void Recording::Begin(const RunPlan& plan) {
   // Taken apart, so that a new field that is not recorded does not compile. Clients are counted by the workloads,
   // which also say whether some of them speak Redis' protocol.
   const auto& [stores, spares, clients, clients_together, placement, redis, labels, large_requests, tikv_clients,
-               driver, lying_fsync, slow_founder, slow_founder_factor, options, options_seed, slice_units] = plan.shape;
+               driver, lying_fsync, slow_founder, slow_founder_factor, options, options_seed, slice_units, finalized,
+               mixed_releases] = plan.shape;
   static_cast<void>(clients);
   static_cast<void>(redis);
   static_cast<void>(labels);
+  static_cast<void>(mixed_releases);
   static_cast<void>(large_requests);
   capsule_.cluster = {.stores = stores,
                       .spares = spares,
@@ -33,6 +35,7 @@ void Recording::Begin(const RunPlan& plan) {
                       .slow_founder_factor = slow_founder_factor,
                       .options_seed = options_seed,
                       .slice_units = slice_units,
+                      .finalized = finalized,
                       .knobs = NamedKnobs(options)};
   capsule_.safety = plan.safety;
   capsule_.liveness_limit = plan.liveness_limit;

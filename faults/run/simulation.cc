@@ -16,6 +16,7 @@
 #include "faults/inject/fault_executor.h"
 #include "faults/inject/fault_replay.h"
 #include "faults/inject/nemesis.h"
+#include "faults/invariants/cluster_clock_invariant.h"
 #include "faults/invariants/liveness_watch.h"
 #include "faults/invariants/outcome_watch.h"
 #include "faults/run/recording.h"
@@ -152,6 +153,7 @@ class Simulation {
 
   void Witness(const FaultEntry& fault) {
     outcomes_.OnFault(fault);
+    clocks_.OnFault(fault);
     if (options_.recording != nullptr) options_.recording->Add(fault);
   }
 
@@ -196,6 +198,10 @@ class Simulation {
       if (const Node* node = world_.NodeOf(NodeIdOf(store))) store_times_ms_.push_back(KnownTimeMs(*node));
     }
     cluster_time_.Note(store_times_ms_);
+    // Without a placement driver, and in release 00001bd, a leader goes by its own clock.
+    if (!plan_.shape.placement || plan_.shape.mixed_releases) return;
+    const std::string words = clocks_.Look(store_times_ms_, world_.Now());
+    if (!words.empty()) cluster_.Break("time-moved-by-minority", words, "");
   }
 
   bool Initialise() {
@@ -535,6 +541,7 @@ class Simulation {
   Random random_;
   ClusterTime cluster_time_;
   std::vector<uint64_t> store_times_ms_;
+  ClusterClockInvariant clocks_{plan_.shape.stores};
   std::vector<std::unique_ptr<Workload>> workloads_;
   sim::World world_;
   SimCluster cluster_;

@@ -107,11 +107,13 @@ void VisitLog(Options& options, Visit&& visit) {
 /// Calls visit(name, field) for every knob. Names are those of the structs and of the fields.
 template <class Options, class Visit>
 void VisitKnobs(Options& options, Visit&& visit) {
-  auto& [region, engine, committer, log, requests_max, slow_reads_max, stop_patience, eager_start] = options;
+  auto& [region, engine, committer, log, requests_max, slow_reads_max, stop_patience, eager_start, sync_timeout] =
+      options;
   visit("store.requests_max", requests_max);
   visit("store.slow_reads_max", slow_reads_max);
   visit("store.stop_patience_nanoseconds", stop_patience);
   visit("store.eager_start", eager_start);
+  visit("store.sync_timeout_nanoseconds", sync_timeout);
   VisitRegion(region, visit);
   VisitEngine(engine, visit);
   VisitCommitter(committer, visit);

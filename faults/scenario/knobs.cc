@@ -113,6 +113,7 @@ void DrawStorage(KnobDraw draw, StoreOptions& options) {
   draw.OneOf<uint32_t>("queue_batches_max", options.committer.queue_batches_max, {1, 4});
   draw.OneOf<size_t>("requests_max", options.requests_max, {1, 3});
   draw.OneOf<size_t>("slow_reads_max", options.slow_reads_max, {1, 2});
+  draw.OneOf<Duration>("sync_timeout", options.sync_timeout, {milliseconds(400), seconds(1)});
   draw.OneOf<Duration>("stop_patience", options.stop_patience, {Duration(0), milliseconds(60)});
 }
 

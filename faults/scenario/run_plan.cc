@@ -6,6 +6,7 @@
 #include "faults/run/simulation.h"
 #include "faults/scenario/knobs.h"
 #include "workloads/admin/metadata_workload.h"
+#include "workloads/admin/upgrade_workload.h"
 #include "workloads/redis/redis_workload.h"
 #include "workloads/txn/bulk_workload.h"
 
@@ -14,6 +15,8 @@ namespace {
 
 /// How often the clients of a workload share one process.
 constexpr double kTogetherShare = 0.2;
+/// How often a new cluster gets the current version; the others are as upgraded ones before their finalization.
+constexpr double kFinalizedShare = 0.8;
 constexpr double kLastingShare = 1.0 / 6;
 constexpr size_t kLastingKinds = 2;
 
@@ -67,6 +70,8 @@ bool HasWorkload(const RunPlan& plan, std::string_view name) {
 void FitShapeToWorkloads(RunPlan& plan) {
   plan.shape.redis = HasWorkload(plan, RedisWorkload::kName);
   plan.shape.labels = HasWorkload(plan, MetadataWorkload::kName);
+  plan.shape.mixed_releases = HasWorkload(plan, UpgradeWorkload::kName);
+  plan.shape.finalized &= !plan.shape.mixed_releases;
   plan.shape.large_requests = HasWorkload(plan, BulkWorkload::kName);
 }
 
@@ -150,6 +155,7 @@ RunPlan DrawPlan(const Scenario& scenario, const sim::ChoiceOptions& choices) {
   plan.shape.driver = DrawPlacement(random.Split(own).Split("placement"), scenario);
   plan.shape.placement = scenario.placement;
   plan.shape.tikv_clients = scenario.tikv_clients && HasDimension(dimensions, scenario.tikv_dimension);
+  plan.shape.finalized = scenario.random_knobs && random.Split(own).Split("finalized").Chance(kFinalizedShare);
   FitShapeToWorkloads(plan);
   plan.shape.clients_together =
       scenario.random_knobs && random.Split(own).Split("clients together").Chance(kTogetherShare);
@@ -185,6 +191,7 @@ RunPlan PlanOf(const Capsule& capsule, const sim::ChoiceOptions& choices, std::s
   plan.shape.placement = capsule.cluster.placement;
   plan.shape.tikv_clients = capsule.cluster.tikv_clients;
   plan.shape.driver = capsule.cluster.driver;
+  plan.shape.finalized = capsule.cluster.finalized;
   FitShapeToWorkloads(plan);
   plan.shape.clients_together = capsule.cluster.clients_together;
   plan.shape.lying_fsync = capsule.cluster.lying_fsync;

@@ -1,0 +1,38 @@
+#include "faults/invariants/cluster_clock_invariant.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <vector>
+
+namespace orrery::faults {
+namespace {
+
+/// Each new leader may begin 3 s ahead, and a monotonic clock may run a tenth too fast.
+constexpr Duration kLeadersAhead = seconds(300);
+constexpr int64_t kDriftPart = 8;
+
+}  // namespace
+
+void ClusterClockInvariant::OnFault(const FaultEntry& fault) {
+  if (fault.kind != FaultKind::kWallStep) return;
+  Offset& offset = offsets_[fault.targets.at(0)];
+  offset.present += Duration(fault.amount);
+  offset.highest = std::max(offset.highest, offset.present);
+  std::vector<Duration> highest;
+  for (uint64_t member = 1; member <= members_; ++member) highest.push_back(offsets_[NodeId(member)].highest);
+  std::sort(highest.begin(), highest.end(), std::greater<>());
+  majority_ahead_ = highest.at(members_ / 2);
+}
+
+std::string ClusterClockInvariant::Look(std::span<const uint64_t> times_ms, Duration now) {
+  const auto latest = static_cast<int64_t>(times_ms.empty() ? 0 : std::ranges::max(times_ms));
+  if (latest == 0 || (epoch_ms_ == 0 && !offsets_.empty())) return "";
+  if (epoch_ms_ == 0) epoch_ms_ = latest - now / milliseconds(1);
+  const Duration ahead = milliseconds(latest - epoch_ms_) - now;
+  if (ahead <= majority_ahead_ + kLeadersAhead + now / kDriftPart) return "";
+  return fmt::format("the cluster's time is {} s ahead, but a majority of clocks was at most {} s ahead",
+                     ahead / seconds(1), majority_ahead_ / seconds(1));
+}
+
+}  // namespace orrery::faults

@@ -1,0 +1,56 @@
+#include "workloads/admin/settings_workload.h"
+
+#include <algorithm>
+
+#include "client/settings_client.h"
+#include "runtime/base/probe.h"
+#include "runtime/runtime.h"
+
+namespace orrery {
+namespace {
+
+constexpr OperationKind kSettingsWriterMix[] = {OperationKind::kInspect, OperationKind::kPut};
+constexpr OperationKind kSettingsReaderMix[] = {OperationKind::kInspect};
+/// Above both defaults, and within both ranges.
+constexpr uint64_t kFirstSettingValue = 17;
+constexpr uint64_t kSettingValues = 980;
+
+/// A member of an old release answers, if only to say that it cannot.
+Status UnlessOldRelease(const Status& status) {
+  return status.code() == StatusCode::kVersionMismatch ? Status::Ok() : status;
+}
+
+}  // namespace
+
+Operation SettingsWorkload::Draw(uint32_t client, Random random) const {
+  return client == 0 ? DrawFrom(kSettingsWriterMix, random) : DrawFrom(kSettingsReaderMix, random);
+}
+
+Status SettingsWorkload::Perform(Step& step) {
+  return step.operation.kind == OperationKind::kPut && step.client.index == 0 ? Change(step) : Read(step);
+}
+
+Status SettingsWorkload::Change(Step& step) {
+  const std::string value = std::to_string(kFirstSettingValue + step.operation.ordinal % kSettingValues);
+  sent_.push_back(value);
+  const Status changed =
+      ChangeSettings(*step.client.pd, {{"leader_moves", value}, {"moves_per_store", value}}, step.deadline).status();
+  if (!changed.ok()) return UnlessOldRelease(changed);
+  acknowledged_ = sent_.size();
+  ORRERY_PROBE(step.client.runtime.probes, "workload.settings.changed");
+  return Status::Ok();
+}
+
+Status SettingsWorkload::Read(Step& step) {
+  const size_t required = acknowledged_;
+  Result<ClusterSettings> settings = ReadSettings(*step.client.pd, step.deadline);
+  if (!settings.ok()) return UnlessOldRelease(settings.status());
+  const std::string value = (*settings)["leader_moves"];
+  const auto newest = std::find(sent_.rbegin(), sent_.rend(), value);
+  const auto count = static_cast<size_t>(sent_.rend() - newest);
+  ORRERY_RETURN_IF_ERROR(
+      Require(count >= required, "leader_moves is " + value + ", older than an acknowledged change"));
+  return Require(count == 0 || (*settings)["moves_per_store"] == value, "half of a change of settings is visible");
+}
+
+}  // namespace orrery

@@ -1,0 +1,35 @@
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "workloads/admin/admin_workload.h"
+
+namespace orrery {
+
+/// Client 0 changes two of the placement driver's settings together, to a new number each time; all clients read them.
+class SettingsWorkload final : public AdminWorkload {
+ public:
+  static constexpr std::string_view kName = "settings";
+  static constexpr std::string_view kLaw = "settings change together, and a read shows no less than was acknowledged";
+
+  explicit SettingsWorkload(const WorkloadOptions& options) : AdminWorkload(options, "wrong-settings") {}
+
+  std::string_view name() const override { return kName; }
+  std::string_view law() const override { return kLaw; }
+  Operation Draw(uint32_t client, Random random) const override;
+
+ protected:
+  Status Perform(Step& step) override;
+  Status CheckFinalState(Step& step) override { return Read(step); }
+
+ private:
+  // These suspend.
+  Status Read(Step& step);
+  Status Change(Step& step);
+
+  std::vector<std::string> sent_;  ///< In order.
+  size_t acknowledged_ = 0;        ///< Of these, so many have been overwritten or taken effect.
+};
+
+}  // namespace orrery
