@@ -90,7 +90,7 @@ std::vector<FaultFields> NodeFields() {
        .amount = {"percent", 1, 100},
        .how = {"wal", "table", "manifest", "all"}},
       {.kind = FaultKind::kDirectorySyncError, .targets = kOne, .lasts = true},
-      {.kind = FaultKind::kWallStep, .targets = kOne, .amount = {"step_nanoseconds", -kHourNanos, kHourNanos}},
+      {.kind = FaultKind::kWallStep, .targets = kSome, .amount = {"step_nanoseconds", -kHourNanos, kHourNanos}},
       {.kind = FaultKind::kClockDrift, .targets = kOne, .amount = {"drift_ppb", -kDriftPpbMax, kDriftPpbMax}},
       {.kind = FaultKind::kTransferLeader, .targets = kOne},
       {.kind = FaultKind::kReplaceStore, .targets = kOne, .others = kOne},

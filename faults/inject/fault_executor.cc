@@ -38,7 +38,7 @@ Status FaultExecutor::Perform(const FaultEntry& fault) {
   if (fault.kind >= FaultKind::kSplitRegion) return regions_.Begin(fault);
   if (fault.kind > FaultKind::kClockDrift) return ExecuteMembership(fault);
   if (fault.kind == FaultKind::kWallStep) {
-    world_.StepWallClock(fault.targets.at(0), Duration(fault.amount));
+    for (const NodeId node : fault.targets) world_.StepWallClock(node, Duration(fault.amount));
   } else {
     world_.SetDrift(fault.targets.at(0), fault.amount);
   }

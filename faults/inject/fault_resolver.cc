@@ -257,6 +257,11 @@ bool FaultResolver::ResolveClock(FaultEntry& fault, Random& random) const {
   fault.targets = {NodeIdOf(LeaderOrAny(random))};
   const int64_t limit = fault.kind == FaultKind::kWallStep ? kHourNanos : kDriftPpbMax;
   fault.amount = random.Between(-limit, limit);
+  // A wrong time server: only a majority's clocks move the cluster's time.
+  if (fault.kind == FaultKind::kWallStep && random.Chance(0.4)) {
+    fault.targets.clear();
+    for (const StoreId store : cluster_.stores()) fault.targets.push_back(NodeIdOf(store));
+  }
   return true;
 }
 

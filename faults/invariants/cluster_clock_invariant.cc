@@ -16,9 +16,11 @@ constexpr int64_t kDriftPart = 8;
 
 void ClusterClockInvariant::OnFault(const FaultEntry& fault) {
   if (fault.kind != FaultKind::kWallStep) return;
-  Offset& offset = offsets_[fault.targets.at(0)];
-  offset.present += Duration(fault.amount);
-  offset.highest = std::max(offset.highest, offset.present);
+  for (const NodeId node : fault.targets) {
+    Offset& offset = offsets_[node];
+    offset.present += Duration(fault.amount);
+    offset.highest = std::max(offset.highest, offset.present);
+  }
   std::vector<Duration> highest;
   for (uint64_t member = 1; member <= members_; ++member) highest.push_back(offsets_[NodeId(member)].highest);
   std::sort(highest.begin(), highest.end(), std::greater<>());

@@ -46,7 +46,7 @@ const std::vector<FaultInfo>& AllFaults() {
        "power is lost in the middle of the n-th next fsync of a log, a table, a manifest or a folder"},
       {FaultKind::kReadError, "read_error", "reads of a disk fail for a while, some or all"},
       {FaultKind::kDirectorySyncError, "directory_sync_error", "an fsync of a folder fails"},
-      {FaultKind::kWallStep, "wall_step", "a store's calendar clock jumps, either way"},
+      {FaultKind::kWallStep, "wall_step", "the calendar clock of one store, or of all, jumps either way"},
       {FaultKind::kClockDrift, "clock_drift", "a store's clock runs fast or slow within the allowed drift"},
       {FaultKind::kTransferLeader, "transfer_leader", "the operator hands leadership to another store"},
       {FaultKind::kReplaceStore, "replace_store", "the operator replaces a member by a spare store"},
