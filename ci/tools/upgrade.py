@@ -126,7 +126,8 @@ def snapshots_installed(cluster: StoreProcesses) -> int:
 def must_refuse(cluster: StoreProcesses, words: str, *command: object) -> None:
     done = capture([*command, "--config", cluster.config], PATIENCE_SECONDS)
     if done.exit_code != EXIT_REFUSED or words not in done.errors:
-        raise Failure(f"{' '.join(map(str, command))}: expected a refusal with '{words}', got exit {done.exit_code}: {done.errors.strip()}")
+        raise Failure(f"{' '.join(map(str, command))}: expected a refusal with '{words}', "
+                      f"got exit {done.exit_code}: {done.errors.strip()}")
 
 
 def has_cluster_versions(program: pathlib.Path) -> bool:

@@ -19,6 +19,9 @@ class Reconfiguration(Cluster):
     def await_finalizable(self):
         self.await_true(lambda: self.ctl("upgrade", "status")["can_finalize"], "not every store answers", 60)
 
+    def await_addresses(self, words, wanted):
+        self.await_true(lambda: [row["address"] for row in self.ctl(*words)["members"]] == wanted, "old addresses are shown")
+
     def test_a_new_cluster_is_finalized(self):
         self.boot()
         status = self.ctl("upgrade", "status")
@@ -46,7 +49,8 @@ class Reconfiguration(Cluster):
         self.refused(USAGE, ["--label", "NAME=VALUE"], "store", "-c", self.config, "--id", 1, "--label", "zone=a b")
         for code, words, settings in ((USAGE, "is not NAME=VALUE", ["replicas"]), (USAGE, "twice", ["replicas=1", "replicas=2"]),
                                       (USAGE, "no setting", ["replicas=1", "\x1b=1"]), (USAGE, "whole number", ["replicas=-1"]),
-                                      (USAGE, "true or false", ["balance_leaders="]), (REFUSED, "as many stores", ["replicas=4"])):
+                                      (USAGE, "true or false", ["balance_leaders="]),
+                                      (REFUSED, "as many stores", ["replicas=4"])):
             self.assertNotIn("\x1b", self.refused(code, [words], "ctl", "config", "set", "-c", self.config, *settings))
         self.assertEqual(self.ctl("config", "show")["replicas"], "3")
         self.assertEqual(self.ctl("config", "set", "replicas=1", "down_after_ms=60000")["down_after_ms"], "60000")
@@ -67,8 +71,7 @@ class Reconfiguration(Cluster):
                 self.assertEqual(self.get("a"), "1")
                 words = ["member", "list"] if self.placement else ["members"]
                 wanted = [f"127.0.0.1:{port}" for port in self.ports.values()]
-                self.await_true(lambda words=words, wanted=wanted: [row["address"] for row in self.ctl(*words)["members"]] == wanted,
-                                "the old addresses are shown")
+                self.await_addresses(words, wanted)
                 self.stop_all()
                 for store in self.ports:
                     shutil.rmtree(self.path(f"d{store}"))
@@ -76,7 +79,8 @@ class Reconfiguration(Cluster):
     def test_a_store_listens_apart_from_its_address(self):
         port, tikv = free_ports(2)
         self.write("c.toml", f'cluster_id = 7\n[[store]]\nid = 1\ndata_dir = "{self.dir}/d1"\nroles = ["store", "pd"]\n'
-                             f'address = "127.0.0.2:{port}"\ntikv_address = "127.0.0.2:{tikv}"\nlisten_address = "0.0.0.0:{port}"\n')
+                             f'address = "127.0.0.2:{port}"\ntikv_address = "127.0.0.2:{tikv}"\n'
+                             f'listen_address = "0.0.0.0:{port}"\n')
         self.start(1, "--new")
         self.ctl("init")
         self.assertEqual(self.ctl("store", "list")[0]["address"], f"127.0.0.2:{port}")
@@ -91,7 +95,8 @@ class Reconfiguration(Cluster):
         self.start(3, "--address", moved)
         self.await_true(lambda: self.ctl("store", "show", "--store", 3)["address"] == moved, "the move is not registered", 60)
         for store in (1, 2):  # They have heard of the move once they have saved it.
-            self.await_true(lambda store=store: moved.encode() in pathlib.Path(self.path(f"d{store}/CLUSTER")).read_bytes(), "unknown")
+            known = pathlib.Path(self.path(f"d{store}/CLUSTER"))
+            self.await_true(lambda known=known: moved.encode() in known.read_bytes(), "the move is not saved")
         for words in (["--data-dir", self.path("copy")], ["--new", "--data-dir", self.path("other")]):
             self.refused(REFUSED, ["is running already", moved], "store", "-c", self.config, "--id", 3, *words)
         self.assertFalse(os.path.exists(self.path("other")))
