@@ -184,6 +184,8 @@ void RegionWrites::OnRead(const Bytes& row_key, uint64_t version, Result<Stored>
 void RegionWrites::Decide(Request request, std::optional<ByteView> stored) {
   const Result<std::optional<ByteView>> present = Present(stored);
   if (!present.ok()) return request.done(present.status());
+  // Present may have logged a time at which the request's session is too old.
+  if (AnswerRepeat(request)) return;
   const std::optional<ByteView>& value = present.value();
   const bool matches = value ? request.expected && *request.expected == *value : !request.expected;
   if (matches) return Propose(std::move(request));

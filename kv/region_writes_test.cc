@@ -268,6 +268,19 @@ TEST_CASE("Region writes: an expired value is absent, and the time that says so 
   CHECK(f.leader().machine().memory().clock_ms() == 110'000);
 }
 
+TEST_CASE("Region writes: a comparison is refused if the time that it logs outdates its own session") {
+  Fixture f;
+  f.cluster.time(0).Note(MakeTimestamp(WriteMemory::kPatienceMs + 100'000, 0));
+  f.Put("k", "1", {}, WriteMemory::kPatienceMs / 1000 + 110);
+  f.Replicate();
+  f.cluster.time(0).Note(MakeTimestamp(WriteMemory::kPatienceMs + 110'000, 0));
+  const Answer outdated = f.Swap("k", std::nullopt, "2", Id(1, 105'000));
+  const Answer current = f.Swap("k", std::nullopt, "3", Id(1, 115'000));
+  f.Replicate();
+  CHECK(outdated == "NOT_FOUND");
+  CHECK(current == "done");
+}
+
 TEST_CASE("Region writes: a leader that has not learned the time does not count a TTL from the region's clock") {
   Fixture f;
   f.cluster.time(0).Note(MakeTimestamp(1000, 0));
