@@ -44,6 +44,9 @@ Status PdLeader::FinalizeVersion(uint32_t version, const std::vector<StoreLife>&
   if (version > kClusterVersion) {
     return Status(StatusCode::kVersionMismatch, "cluster version " + std::to_string(version) + " is not supported");
   }
+  if (!leads()) return NotLeading();
+  // A repeat must not wait for the log again: with a slow disk, every attempt would time out.
+  if (version <= state_of_().version()) return Status::Ok();
   ORRERY_PROBE(runtime_.probes, "pd.version.proposed");
   // Changes nothing. Once it is applied, so is every member that was added before this process was prepared.
   ORRERY_RETURN_IF_ERROR(Propose(PdCommand{.decided_on = std::nullopt, .records = {TimestampsBelow()}}));
