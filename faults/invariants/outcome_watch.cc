@@ -36,12 +36,16 @@ void OutcomeWatch::OnFault(const FaultEntry& fault) {
   law_.OnFault(fault, now);
   clocks_stepped_ |= fault.kind == FaultKind::kWallStep;
   if (fault.kind == FaultKind::kResetConnections) closing_until_ = std::max(closing_until_, now);
+  if (fault.kind == FaultKind::kDelayedDuplicates) {
+    for (const FaultStep& step : fault.steps) resets_.insert(now + step.after);
+  }
   if (fault.kind == FaultKind::kGracefulRestart) closing_until_ = now + StoreOptions().stop_patience;
 }
 
 Duration OutcomeWatch::LongestCalm(Duration span) const {
   const Duration now = cluster_.world().Now();
-  return crowded_ || now - span <= closing_until_ ? Duration(0) : law_.LongestCalm(now - span, now);
+  const bool reset = resets_.lower_bound(now - span) != resets_.upper_bound(now);
+  return crowded_ || reset || now - span <= closing_until_ ? Duration(0) : law_.LongestCalm(now - span, now);
 }
 
 UnknownLaw::Sight OutcomeWatch::SightOf(ClientHost& node) const {

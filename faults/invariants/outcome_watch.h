@@ -1,5 +1,7 @@
 #pragma once
 
+#include <set>
+
 #include "faults/cluster/sim_cluster.h"
 #include "faults/invariants/unknown_law.h"
 #include "workloads/workload.h"
@@ -29,6 +31,7 @@ class OutcomeWatch {
   SimCluster& cluster_;
   UnknownLaw law_;
   Duration closing_until_{0};    ///< Until then, a fault that hinders no retry may close connections.
+  std::set<Duration> resets_;    ///< When the steps of delayed_duplicates reset a store's client connections.
   bool clocks_stepped_ = false;  ///< Regions forget old sessions by the calendar of whoever leads them.
   bool crowded_;                 ///< Clients may keep each other from being heard, for as long as they like.
 };
