@@ -26,6 +26,8 @@ constexpr Duration kChangeAttempt = seconds(10);
 constexpr Duration kChangePatience = seconds(600);
 constexpr Duration kTransferPatience = seconds(5);
 constexpr Duration kRestartAfterExit = milliseconds(500);
+/// Only an injected pause within a turn makes it last so long.
+constexpr Duration kFrozenTurn = seconds(1);
 constexpr size_t kOperatorJobsMax = 4;
 /// As small as it may be, so that regions split all the time.
 constexpr uint64_t kSplitBytes = uint64_t{64} << 10;
@@ -474,8 +476,9 @@ void SimCluster::LookAtDisks() {
     const NodeId node = NodeIdOf(store);
     const sim::SimDisk& disk = world_.DiskOf(node);
     if (disk.failed_writes() == 0) continue;
+    const bool frozen = world_.IsPaused(node) || world_.BusyUntil(node) > world_.Now() + kFrozenTurn;
     const FailedWriteLaw::View view{.up = world_.IsUp(node),
-                                    .hindered = world_.IsPaused(node) || disk.stuck() || disk.slow(),
+                                    .hindered = frozen || disk.stuck() || disk.slow(),
                                     .life = disk.life(),
                                     .failed_writes = disk.failed_writes(),
                                     .told = world_.BusyUntil(node)};
