@@ -12,6 +12,7 @@
 #include "runtime/log.h"
 #include "runtime/rpc/rpc_client.h"
 #include "runtime/runtime.h"
+#include "runtime/wall_ms.h"
 
 namespace orrery {
 namespace {
@@ -56,8 +57,7 @@ std::optional<ClockReading> MajorityReading(Instant at, std::vector<uint64_t> wa
 
 std::optional<ClockReading> MajorityClock::Read(const std::set<StoreId>& voters, bool waits_for_all) {
   Clock& clock = runtime_.clock;
-  const ClockPoll::Answer own{
-      .at = clock.Now(), .wall_ms = static_cast<uint64_t>(std::max<int64_t>(clock.WallNow().nanos, 0)) / 1'000'000};
+  const ClockPoll::Answer own{.at = clock.Now(), .wall_ms = WallMs(clock)};
   const Deadline deadline = Deadline::After(own.at, kClockPollTimeout);
   const auto poll = std::make_shared<ClockPoll>();
   for (const StoreId store : voters) {

@@ -11,6 +11,7 @@
 #include "runtime/fiber/scheduler.h"
 #include "runtime/log.h"
 #include "runtime/runtime.h"
+#include "runtime/wall_ms.h"
 
 namespace orrery {
 namespace {
@@ -83,7 +84,7 @@ void PdLeader::OnLeadershipEnds(RegionId) {
 }
 
 uint64_t PdLeader::CalendarMs() const {
-  return static_cast<uint64_t>(std::max<int64_t>(runtime_.clock.WallNow().nanos, 0)) / 1'000'000;
+  return WallMs(runtime_.clock);
 }
 
 /// By the clock that is never set, from the majority's calendar of when the leadership began. Had the time to follow a

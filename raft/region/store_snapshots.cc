@@ -2,6 +2,7 @@
 #include "raft/region/observer.h"
 #include "raft/region/region_keys.h"
 #include "raft/region/store.h"
+#include "runtime/base/counted.h"
 #include "runtime/base/probe.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/log.h"
@@ -16,18 +17,6 @@ namespace {
 /// Checksums for clients at a time; more are refused.
 constexpr size_t kChecksumsMax = 4;
 constexpr Duration kLatePin = milliseconds(20);
-
-/// One more for the length of a scope.
-class [[nodiscard]] Counted {
- public:
-  explicit Counted(size_t& count) : count_(++count) {}
-  ~Counted() { --count_; }
-  Counted(const Counted&) = delete;
-  Counted& operator=(const Counted&) = delete;
-
- private:
-  size_t& count_;
-};
 
 }  // namespace
 

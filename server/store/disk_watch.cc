@@ -60,11 +60,8 @@ void DiskWatch::Run() {
   while (true) {
     runtime_.scheduler.SleepFor(interval);
     Look(interval);
-    if (waiting_ < timeout_ || std::exchange(handing_over_, true)) continue;
-    hand_over_ = runtime_.domain.Spawn("slow disk", [this] {
-      HandOver();
-      handing_over_ = false;
-    });
+    if (waiting_ < timeout_ || hand_over_.running()) continue;
+    hand_over_ = runtime_.domain.Spawn("slow disk", [this] { HandOver(); });
   }
 }
 

@@ -36,7 +36,6 @@ class DiskWatch {
   bool was_waiting_ = false;
   Duration waiting_{0};
   Duration slow_left_{0};
-  bool handing_over_ = false;
   Task hand_over_;
   Task loop_;
 };

@@ -3,6 +3,7 @@
 #include "runtime/address_book.h"
 #include "runtime/clock.h"
 #include "runtime/runtime.h"
+#include "runtime/wall_ms.h"
 #include "server/store/disk_watch.h"
 #include "server/version.h"
 
@@ -30,7 +31,7 @@ clusterpb::ProcessInfo ProcessService::Describe() const {
   info.set_version_max(config_.version_max);
   info.set_prepared_version(gate_.prepared_version());
   info.set_uptime_ms(static_cast<uint64_t>((runtime_.clock.Now() - started_) / milliseconds(1)));
-  info.set_wall_ms(static_cast<uint64_t>(std::max<int64_t>(runtime_.clock.WallNow().nanos, 0)) / 1'000'000);
+  info.set_wall_ms(WallMs(runtime_.clock));
   info.set_tick_ns(static_cast<uint64_t>(region.tick.count()));
   info.set_election_ticks(region.raft.election_ticks);
   info.set_lease_reads(region.lease_reads);

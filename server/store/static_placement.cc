@@ -8,6 +8,7 @@
 #include "runtime/fiber/domain.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/runtime.h"
+#include "runtime/wall_ms.h"
 
 namespace orrery {
 namespace {
@@ -15,8 +16,7 @@ namespace {
 /// Client sessions must expire, because a region remembers a limited number of them. Never returns.
 void FollowWallClock(Runtime& runtime, KnownTime& time) {
   while (true) {
-    const int64_t now_ms = std::max<int64_t>(runtime.clock.WallNow().nanos, 0) / 1'000'000;
-    time.Note(MakeTimestamp(static_cast<uint64_t>(now_ms), 0));
+    time.Note(MakeTimestamp(WallMs(runtime.clock), 0));
     runtime.scheduler.SleepFor(seconds(1));
   }
 }

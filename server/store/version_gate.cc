@@ -3,29 +3,15 @@
 #include "client/inspect.h"
 #include "raft/region/store.h"
 #include "runtime/address_book.h"
+#include "runtime/base/counted.h"
 #include "runtime/base/probe.h"
 #include "runtime/log.h"
 #include "runtime/runtime.h"
 #include "storage/store_directory.h"
 
 namespace orrery {
-namespace {
 
 static_assert(kStoreFormatMax == kClusterVersion, "a directory's format is the version that it is prepared for");
-
-/// Counts while it exists, also in a fiber that is cancelled.
-class ChangeCount {
- public:
-  explicit ChangeCount(size_t& count) : count_(count) { ++count_; }
-  ~ChangeCount() { --count_; }
-  ChangeCount(const ChangeCount&) = delete;
-  ChangeCount& operator=(const ChangeCount&) = delete;
-
- private:
-  size_t& count_;
-};
-
-}  // namespace
 
 Incarnation VersionGate::incarnation() const {
   return directory_.ident().incarnation;
@@ -47,7 +33,7 @@ Status VersionGate::Prepare(uint32_t version) {
 
 Status VersionGate::ChangeMembers(Store& store, RegionId region, const MembershipWish& wish, Deadline deadline) {
   if (preparing_.locked()) return Status(StatusCode::kBusy, "the cluster version is being raised");
-  const ChangeCount count(changes_);
+  const Counted count(changes_);
   for (const PeerAddress& joiner : wish.add) {
     const Peer* peer = store.Find(region);
     if (prepared_version() == kFirstClusterVersion || peer == nullptr || !peer->is_leader()) break;
