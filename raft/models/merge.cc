@@ -1,4 +1,6 @@
 #include "raft/models/check.h"
+#include "raft/models/merge_replicas.h"
+#include "raft/models/merge_state.h"
 #include "raft/models/register_law.h"
 
 /// Model F: reads and writes of one key while its region (the source) is merged into another (the target).
@@ -10,6 +12,9 @@
 /// The rule, with the runs that break without it: the target logs `absorb` only when all members of the source hold the
 /// same freeze entry, index and term, and a replica of the source has applied it (F1, F7). The source thaws only after
 /// the target has abandoned (F6), and pauses lease reads from proposing the freeze (F5).
+///
+/// The product waits for more, until all members have applied the freeze durably: merge_replicas.h. What the target
+/// takes over beside the rows is in merge_state.h.
 namespace orrery::models {
 namespace {
 
@@ -370,6 +375,19 @@ int RunAll(int argc, char** argv) {
   breaks_late("F6 the source thaws without asking", {.thaw_after_abandon = false, .lease_reads = false});
   breaks_late("F7 reports do not say which freeze is meant",
               {.absorbs = Absorbs::kAllHold, .lease_reads = false, .index_reads = false, .terms = 3});
+  std::puts("-- Replicas: crashes, orphans, snapshots and a second attempt");
+  runs.Holds("F8 as built", MergeReplicas({}));
+  runs.Breaks("F9 members report before they sync", MergeReplicas({.synced = false}));
+  runs.BreaksLate("F10 reports do not name the attempt", MergeReplicas({.names_attempt = false}));
+  runs.Breaks("F11 a thaw keeps the version", MergeReplicas({.thaw_raises_version = false}));
+  runs.Breaks("F12 an expected source is removed as an orphan", MergeReplicas({.keeps_expected = false}));
+  runs.Breaks("F13 the source is removed with its rows", MergeReplicas({.keeps_rows = false}));
+  std::puts("-- Write memory, read timestamps and the safe point");
+  runs.Holds("F14 as built", MergedState({}));
+  runs.Breaks("F15 the source's write memory is dropped", MergedState({.unites_memory = false}));
+  runs.Breaks("F16 repeated pieces are trusted", MergedState({.doubts_pieces = false}));
+  runs.Breaks("F17 the target's leadership goes on", MergedState({.learns_reads = false}));
+  runs.Breaks("F18 the collector keeps its progress", MergedState({.forgets_progress = false}));
   return runs.ExitCode();
 }
 
