@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -51,6 +52,10 @@ class Disk {
   /// Names in a folder, sorted. kNotFound if missing.
   virtual Result<std::vector<std::string>> List(std::string_view path) = 0;
   virtual Result<bool> Exists(std::string_view path) = 0;
+  /// Bytes that may still be written; nullopt if that is unknown or unlimited. Cheap: the event loop may call it.
+  virtual std::optional<uint64_t> FreeBytes() { return std::nullopt; }
+  /// Bytes of all files in the tree. Files that cannot be examined count as empty.
+  virtual uint64_t UsedBytes() { return 0; }
 
   /// The whole content of a file. kTooLarge above `bytes_max`.
   Result<Bytes> ReadFile(std::string_view path, size_t bytes_max);

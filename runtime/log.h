@@ -7,6 +7,8 @@
 namespace orrery {
 
 enum class LogLevel : unsigned char { kDebug, kInfo, kWarn, kError };
+/// By LogLevel.
+inline constexpr std::string_view kLogLevelNames[] = {"debug", "info", "warn", "error"};
 
 /// Where a node says what it does, for people. Never read back, never part of a fingerprint.
 class Log {
@@ -17,6 +19,8 @@ class Log {
   virtual bool Enabled(LogLevel level) const = 0;
   /// One line, no newline. `component` is a folder-like name ("raft", "store"). Does not suspend.
   virtual void Write(LogLevel level, std::string_view component, std::string_view message) = 0;
+  /// Lines below `level` are dropped from now on, unless the host decides that itself. Does not suspend.
+  virtual void SetLevel(LogLevel /*level*/) {}
 };
 
 /// Says nothing.

@@ -62,6 +62,8 @@ class Network {
 
   /// Bytes queued for `to` and not yet handed to the transport. Senders use it for back-pressure.
   virtual size_t QueuedBytes(Endpoint to) const = 0;
+  /// The same for all peers together. Takes time in proportion to their number.
+  virtual size_t TotalQueuedBytes() const { return 0; }
 };
 
 /// Larger messages are a bug of the sender; larger frames from outside end the connection.

@@ -11,8 +11,9 @@ enum class Lane : uint8_t {
   kCommit,      ///< Synced engine writes; the committer of storage/ is its only user.
   kRead,        ///< Cold reads.
   kBackground,  ///< Snapshots, checkpoints, bulk loads, log truncation.
+  kCompaction,  ///< Compactions that an operator asked for, which may take hours.
 };
-constexpr int kLaneCount = 3;
+constexpr int kLaneCount = 4;
 
 /// Takes blocking work off the event loop. Only storage/ and runtime/ use it.
 class Offload {

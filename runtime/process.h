@@ -1,5 +1,6 @@
 #pragma once
 
+#include <string>
 #include "runtime/base/status.h"
 
 namespace orrery {
@@ -19,6 +20,12 @@ class Process {
 
   /// Adds what the host measures about this process, if anything. Call it on the event loop; does not suspend.
   virtual void WriteMetrics(MetricsText& /*text*/) const {}
+
+  /// Begins to sample the CPU time of all threads. kBusy: a profile is being taken. kUnavailable: the host cannot.
+  /// Does not suspend.
+  virtual Status BeginCpuProfile() { return Status(StatusCode::kUnavailable, "this process cannot be profiled"); }
+  /// The samples, in a format that pprof reads. Requires: BeginCpuProfile succeeded. Does not suspend.
+  virtual std::string EndCpuProfile() { return ""; }
 };
 
 }  // namespace orrery

@@ -178,4 +178,11 @@ size_t NodeNetwork::QueuedBytes(Endpoint to) const {
   return found->second->link().WaitingBytes(found->second->side());
 }
 
+size_t NodeNetwork::TotalQueuedBytes() const {
+  size_t bytes = 0;
+  // lint: allow(unordered) a sum
+  for (const auto& [node, way] : ways_) bytes += QueuedBytes(Endpoint{NodeId(node)});
+  return bytes;
+}
+
 }  // namespace orrery::sim

@@ -71,6 +71,7 @@ class NodeNetwork final : public Network {
   void Send(Endpoint to, Channel channel, Bytes message) override;
   void Listen(Channel channel, Receiver* receiver) override;
   size_t QueuedBytes(Endpoint to) const override;
+  size_t TotalQueuedBytes() const override;
 
   void Close() { closed_ = true; }
   Receiver* ReceiverOf(Channel channel) const;

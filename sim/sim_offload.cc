@@ -13,6 +13,7 @@ std::string_view LaneName(Lane lane) {
     case Lane::kCommit: return "commit";
     case Lane::kRead: return "read";
     case Lane::kBackground: return "background";
+    case Lane::kCompaction: return "compaction";
   }
   return "unknown";
 }

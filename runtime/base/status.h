@@ -42,7 +42,7 @@ enum class StatusCode : uint8_t {
   // The store cannot go on. The process stops and is reopened (see docs/decisions).
   kCorruption = 40,  ///< Bytes do not match their checksum or their invariant.
   kIoError = 41,     ///< The disk or the network stack failed.
-  kNoSpace = 42,     ///< The disk is full.
+  kNoSpace = 42,     ///< The disk is full. From a cluster: disks are nearly full, and the write had no effect.
 
   // Nobody knows. The operation may have had its effect, may have it later, or never.
   kUnknownOutcome = 60,

@@ -13,6 +13,7 @@ namespace orrery {
 class Completion;
 class Domain;
 class Scheduler;
+class StageTimes;
 class Task;
 class TaskGroup;
 class WaitQueue;
@@ -56,6 +57,7 @@ class Fiber {
   friend class Domain;
   friend class NoSuspendScope;
   friend class Scheduler;
+  friend class StageTimes;
   friend class Task;
   friend class TaskGroup;
   friend class WaitQueue;
@@ -121,6 +123,7 @@ class Fiber {
   const FunctionRef<void()>* main_call_ = nullptr;
   void* main_context_ = nullptr;  ///< Where to go when leaving.
   void* asan_fake_stack_ = nullptr;
+  StageTimes* stage_times_ = nullptr;
 };
 
 /// Within its lifetime the current fiber must not suspend: doing so ends the process and prints `reason`.

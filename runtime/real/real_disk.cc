@@ -6,6 +6,7 @@
 #include <sys/file.h>
 #include <sys/stat.h>
 
+#include <sys/statvfs.h>
 #include <algorithm>
 #include <filesystem>
 
@@ -177,6 +178,25 @@ Result<bool> RealDisk::Exists(std::string_view path) {
   if (::stat(full.c_str(), &info) == 0) return true;
   if (errno == ENOENT || errno == ENOTDIR) return false;
   return PosixError("stat", full, errno);
+}
+
+std::optional<uint64_t> RealDisk::FreeBytes() {
+  struct statvfs info {};
+  if (::statvfs(root_.c_str(), &info) != 0 || info.f_blocks == 0) return std::nullopt;
+  return uint64_t{info.f_bavail} * info.f_frsize;
+}
+
+uint64_t RealDisk::UsedBytes() {
+  namespace fs = std::filesystem;
+  uint64_t bytes = 0;
+  std::error_code error;
+  fs::recursive_directory_iterator file(root_, fs::directory_options::skip_permission_denied, error);
+  for (; !error && file != fs::recursive_directory_iterator(); file.increment(error)) {
+    std::error_code gone;
+    const uintmax_t size = file->file_size(gone);
+    if (!gone) bytes += size;
+  }
+  return bytes;
 }
 
 Result<DirectoryLock> DirectoryLock::Take(const std::string& directory) {

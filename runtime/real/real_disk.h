@@ -23,6 +23,8 @@ class RealDisk final : public Disk {
   Status SyncDirectory(std::string_view path) override;
   Result<std::vector<std::string>> List(std::string_view path) override;
   Result<bool> Exists(std::string_view path) override;
+  std::optional<uint64_t> FreeBytes() override;
+  uint64_t UsedBytes() override;
 
   const std::string& root() const { return root_; }
 

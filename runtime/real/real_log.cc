@@ -21,6 +21,16 @@ spdlog::level::level_enum SpdLevel(LogLevel level) {
   ORRERY_UNREACHABLE("log level");
 }
 
+/// Requires: valid UTF-8 without control characters, as EscapeLine returns it.
+std::string InJsonString(std::string_view line) {
+  std::string quoted;
+  for (const char c : line) {
+    if (c == '"' || c == '\\') quoted += '\\';
+    quoted += c;
+  }
+  return quoted;
+}
+
 }  // namespace
 
 Result<std::unique_ptr<RealLog>> RealLog::Open(const LogOptions& options) {
@@ -32,12 +42,12 @@ Result<std::unique_ptr<RealLog>> RealLog::Open(const LogOptions& options) {
       sink = std::make_shared<spdlog::sinks::rotating_file_sink_mt>(options.path, options.file_bytes_max,
                                                                     options.files_max);
     }
-    sink->set_formatter(
-        std::make_unique<spdlog::pattern_formatter>("%Y-%m-%dT%H:%M:%S.%fZ %-5l %v", spdlog::pattern_time_type::utc));
+    const char* pattern = options.json ? R"({"time":"%Y-%m-%dT%H:%M:%S.%fZ",%v})" : "%Y-%m-%dT%H:%M:%S.%fZ %-5l %v";
+    sink->set_formatter(std::make_unique<spdlog::pattern_formatter>(pattern, spdlog::pattern_time_type::utc));
     auto logger = std::make_shared<spdlog::logger>("orrery", std::move(sink));
-    logger->set_level(SpdLevel(options.level));
+    logger->set_level(spdlog::level::debug);
     // Each line at once: what a process said last is what one looks for when it was killed. Only debugging says much.
-    logger->flush_on(std::max(SpdLevel(options.level), spdlog::level::info));
+    logger->flush_on(spdlog::level::info);
     return std::unique_ptr<RealLog>(new RealLog(options, std::move(logger)));
   } catch (const spdlog::spdlog_ex& error) {
     return Status(StatusCode::kIoError, "log " + options.path + ": " + error.what());
@@ -45,15 +55,24 @@ Result<std::unique_ptr<RealLog>> RealLog::Open(const LogOptions& options) {
 }
 
 RealLog::RealLog(const LogOptions& options, std::shared_ptr<spdlog::logger> logger)
-    : options_(options), name_(options.name.empty() ? "" : options.name + " "), logger_(std::move(logger)) {}
+    : options_(options),
+      level_(options.level),
+      name_(options.name.empty() ? "" : options.name + " "),
+      logger_(std::move(logger)) {}
 
 RealLog::~RealLog() {
   logger_->flush();
 }
 
 void RealLog::Write(LogLevel level, std::string_view component, std::string_view message) {
+  if (!Enabled(level)) return;
   const std::string line = EscapeLine(message);
   const std::lock_guard lock(mutex_);
+  if (options_.json) {
+    return logger_->log(SpdLevel(level), R"("level":"{}","process":"{}","component":"{}","message":"{}")",
+                        kLogLevelNames[static_cast<size_t>(level)], InJsonString(EscapeLine(options_.name)), component,
+                        InJsonString(line));
+  }
   logger_->log(SpdLevel(level), "{}[{}] {}", name_, component, line);
 }
 

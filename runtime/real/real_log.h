@@ -1,5 +1,6 @@
 #pragma once
 
+#include <atomic>
 #include <memory>
 #include <mutex>
 #include <string>
@@ -22,7 +23,8 @@ class RealLog final : public Log {
   static Result<std::unique_ptr<RealLog>> Open(const LogOptions& options);
   ~RealLog() override;
 
-  bool Enabled(LogLevel level) const override { return level >= options_.level; }
+  bool Enabled(LogLevel level) const override { return level >= level_.load(std::memory_order_relaxed); }
+  void SetLevel(LogLevel level) override { level_.store(level, std::memory_order_relaxed); }
   void Write(LogLevel level, std::string_view component, std::string_view message) override;
   /// Opens the file again by its path, for logrotate. If that fails, says so in the old file and keeps it. Blocking.
   void Reopen();
@@ -31,6 +33,7 @@ class RealLog final : public Log {
   RealLog(const LogOptions& options, std::shared_ptr<spdlog::logger> logger);
 
   const LogOptions options_;
+  std::atomic<LogLevel> level_;
   std::string name_;  ///< With a blank after it, or empty.
   std::mutex mutex_;  ///< Guards logger_.
   std::shared_ptr<spdlog::logger> logger_;

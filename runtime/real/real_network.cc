@@ -86,6 +86,12 @@ size_t RealNetwork::QueuedBytes(Endpoint to) const {
   return peer == nullptr ? 0 : peer->queue.size_bytes();
 }
 
+size_t RealNetwork::TotalQueuedBytes() const {
+  size_t bytes = 0;
+  for (const auto& [endpoint, peer] : peers_) bytes += peer->queue.size_bytes();
+  return bytes;
+}
+
 Status RealNetwork::LastConnectError(NodeId node) const {
   const auto remembered = last_errors_.find(node);
   if (remembered != last_errors_.end()) return remembered->second;

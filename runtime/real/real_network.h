@@ -58,6 +58,7 @@ class RealNetwork final : public Network, private ConnectionOwner {
   void Send(Endpoint to, Channel channel, Bytes message) override;
   void Listen(Channel channel, Receiver* receiver) override;
   size_t QueuedBytes(Endpoint to) const override;
+  size_t TotalQueuedBytes() const override;
 
   /// Hands what has arrived to the receivers, within a time budget: clients share one, in rotation; every other node
   /// has its own, so that no client delays Raft. Main stack.

@@ -46,6 +46,8 @@ struct LogOptions {
   size_t files_max = 4;
   /// In front of every line's message, to tell processes apart on one terminal; may be empty.
   std::string name;
+  /// One JSON object a line, with the keys time, level, process, component and message.
+  bool json = false;
 };
 
 /// One node process in the real world. Every field is checked by RealProcess::Create.

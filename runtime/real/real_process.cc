@@ -20,6 +20,7 @@
 #include "runtime/fiber/stack_pool.h"
 #include "runtime/fiber/turn.h"
 #include "runtime/process.h"
+#include "runtime/real/cpu_profiler.h"
 #include "runtime/real/os_random.h"
 #include "runtime/real/real_clock.h"
 #include "runtime/real/real_disk.h"
@@ -54,6 +55,8 @@ class RealExit final : public Process {
   }
 
   void WriteMetrics(MetricsText& text) const override { turns_.Write(clock_.Now(), text); }
+  Status BeginCpuProfile() override { return profiler_.Begin(); }
+  std::string EndCpuProfile() override { return profiler_.End(); }
 
   const std::atomic<bool>& ended() const { return ended_; }
   Status reason() const {
@@ -65,6 +68,7 @@ class RealExit final : public Process {
   boost::asio::io_context& io_;
   Clock& clock_;
   const TurnMeter& turns_;
+  CpuProfiler profiler_;
   mutable std::mutex mutex_;
   std::optional<Status> reason_;
   std::atomic<bool> ended_ = false;
@@ -159,7 +163,10 @@ struct RealProcess::World {
 
 Result<std::unique_ptr<RealProcess>> RealProcess::Create(const RealOptions& options) {
   ORRERY_RETURN_IF_ERROR(CheckOptions(options));
-  if (options.handle_signals) TuneAllocator();  // Only then is the whole process ours.
+  if (options.handle_signals) {  // Only then is the whole process ours.
+    TuneAllocator();
+    CpuProfiler::Prepare();
+  }
   ORRERY_ASSIGN_OR_RETURN(std::unique_ptr<RealLog> log, RealLog::Open(options.log));
   std::optional<DirectoryLock> lock;
   if (!options.data_directory.empty()) {

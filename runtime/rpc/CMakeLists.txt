@@ -1,6 +1,7 @@
 orrery_library(orrery_rpc
   SOURCES rpc_client.cc rpc_frame.cc rpc_server.cc rpc_transport.cc
-  LIBRARIES orrery_fiber orrery_runtime)
+  LIBRARIES orrery_fiber orrery_runtime
+  PACKAGED)
 orrery_test(orrery_rpc_test
   SOURCES rpc_frame_test.cc rpc_test.cc
   LIBRARIES orrery_rpc)

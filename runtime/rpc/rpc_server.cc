@@ -14,6 +14,7 @@ namespace {
 
 /// As long as short-lived requests live, for simulations.
 constexpr Duration kLateStart = milliseconds(150);
+constexpr size_t kCallerBehindBytes = size_t{256} << 10;
 
 }  // namespace
 
@@ -186,7 +187,9 @@ Status RpcServer::Admit(const Service* service, Endpoint from) const {
     return Status(StatusCode::kBusy, std::string("too many requests under way for ") + service->name);
   }
   // Legal: a request may find any amount of answers queued.
-  if (environment.network.QueuedBytes(from) > options_.queued_bytes_max ||
+  const size_t queued = environment.network.QueuedBytes(from);
+  if (queued > options_.queued_bytes_max ||
+      (queued > kCallerBehindBytes && environment.network.TotalQueuedBytes() > options_.total_queued_bytes_max) ||
       environment.probes.Buggify("rpc.server.queue_full", 0.005)) {
     ORRERY_PROBE(environment.probes, "rpc.server.send_queue_full");
     return Status(StatusCode::kBusy, "earlier answers are still queued");

@@ -25,6 +25,8 @@ struct RpcServerOptions {
   /// How many requests wait for a later request, and are bounded by their service. They do not count against
   /// `deferred_requests_max`, or they could keep out what they wait for. Does not suspend. May be empty.
   std::function<size_t()> parked_requests = nullptr;
+  /// More bytes than this queued for all callers together: those that are far behind get kBusy.
+  size_t total_queued_bytes_max = SIZE_MAX;
 };
 
 /// Never reset.

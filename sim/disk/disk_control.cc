@@ -134,6 +134,7 @@ void SimDisk::SetFaultEverywhere(DiskFault fault, FaultRate rate) {
 void SimDisk::ClearFaults() {
   rules_.Clear();
   options_.capacity_bytes = UINT64_MAX;
+  size_bytes_.reset();
   options_.latency.slow_factor = 1;
   trap_ = {};
   stuck_ = false;

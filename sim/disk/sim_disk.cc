@@ -103,6 +103,11 @@ uint64_t SimDisk::used_bytes() const {
   return total;
 }
 
+std::optional<uint64_t> SimDisk::FreeBytes() {
+  if (!size_bytes_) return std::nullopt;
+  return *size_bytes_ - std::min(*size_bytes_, used_bytes());
+}
+
 bool SimDisk::Overfull(uint64_t more_bytes) const {
   return options_.capacity_bytes != UINT64_MAX && used_bytes() + more_bytes > options_.capacity_bytes;
 }

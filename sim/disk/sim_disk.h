@@ -134,14 +134,18 @@ class SimDisk final : public Disk {
   /// Takes all rules back, and slow, stuck and the capacity limit.
   void ClearFaults();
   void SetCapacity(uint64_t bytes) { options_.capacity_bytes = bytes; }
+  /// A limit that FreeBytes() reports, unlike the capacity. Writes beyond it fail, and count as no injected fault.
+  void SetSize(std::optional<uint64_t> bytes) { size_bytes_ = bytes; }
+  std::optional<uint64_t> FreeBytes() override;
+  uint64_t UsedBytes() override { return used_bytes(); }
   uint64_t used_bytes() const;
   void SetSlowFactor(uint32_t factor);
   /// A stuck disk answers nobody: the world neither starts nor completes its jobs. Operations called anyway work.
   void SetStuck(bool stuck);
   bool stuck() const { return stuck_; }
   bool slow() const { return options_.latency.slow_factor > 1; }
-  /// Whether SetCapacity() has left it an end that may be reached.
-  bool limited() const { return options_.capacity_bytes != UINT64_MAX; }
+  /// Whether SetCapacity() or SetSize() has left it an end that may be reached.
+  bool limited() const { return options_.capacity_bytes != UINT64_MAX || size_bytes_; }
   /// Whether a rule makes reads fail.
   bool reads_fail() const { return rules_.Has(DiskFault::kReadError); }
   /// From now on every Sync and SyncDirectory says ok, takes its time and makes nothing durable, as a disk with a
@@ -266,6 +270,7 @@ class SimDisk final : public Disk {
   uint64_t life_ = 1;
   uint64_t power_losses_ = 0;
   bool frozen_ = false;
+  std::optional<uint64_t> size_bytes_;
   bool stuck_ = false;
   bool lying_sync_ = false;
   bool damaged_ = false;

@@ -80,6 +80,7 @@ bool SimFile::LacksSpace(uint64_t end, const Random& random) {
     disk_.Count(DiskFault::kNoSpace);
     return true;
   }
+  if (end > size && end - size > disk_.FreeBytes().value_or(UINT64_MAX)) return true;
   return disk_.Fires(DiskFault::kNoSpace, path_class_, random);
 }
 

@@ -1,0 +1,42 @@
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+
+#include "runtime/base/time.h"
+#include "runtime/clock.h"
+#include "runtime/log.h"
+
+namespace orrery {
+
+/// Logs requests that took long, at most ten a second. Never suspends.
+class SlowLog {
+ public:
+  /// The references outlive it. A `threshold` of 0 logs nothing.
+  SlowLog(Log& log, Clock& clock, Duration threshold) : log_(log), clock_(clock), threshold_(threshold) {}
+
+  bool IsSlow(Duration took) const { return threshold_ > Duration(0) && took >= threshold_; }
+  /// `request` says what was asked, `stages` where the time went.
+  void Write(std::string_view request, Duration took, std::string_view stages) {
+    constexpr uint32_t kLinesPerSecond = 10;
+    ++count_;
+    if (clock_.Now() >= second_ends_) {
+      second_ends_ = clock_.Now() + seconds(1);
+      lines_ = 0;
+    }
+    if (++lines_ > kLinesPerSecond) return;
+    ORRERY_LOG(log_, LogLevel::kWarn, "slow", "{} took {} ms: {}", request, took / milliseconds(1), stages);
+  }
+  /// Of all slow requests, logged or not.
+  uint64_t count() const { return count_; }
+
+ private:
+  Log& log_;
+  Clock& clock_;
+  const Duration threshold_;
+  Instant second_ends_ = Instant::Min();
+  uint32_t lines_ = 0;
+  uint64_t count_ = 0;
+};
+
+}  // namespace orrery
