@@ -4,7 +4,7 @@ orrery_library(orrery_storage
     log_recovery.cc log_store.cc pending_import.cc range_export.cc rocks_core.cc rocks_engine.cc rocks_import.cc
     rocks_iterator.cc rocks_open.cc rocks_options.cc snapshot_chunk.cc store_ident.cc table_check.cc table_layout.cc
     term_index.cc wal_check.cc wal_order_env.cc write_batch.cc
-    data_format.cc store_directory.cc
+    data_format.cc rocks_maintenance.cc store_directory.cc
   LIBRARIES orrery_runtime orrery_fiber ${ORRERY_ROCKSDB_LIBRARY}
   PACKAGED)
 

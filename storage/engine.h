@@ -98,6 +98,13 @@ struct EngineFigure {
   uint64_t value = 0;
 };
 
+/// What the engine's background jobs have not caught up with, in the family that is furthest behind.
+struct EngineBacklog {
+  uint64_t level0_files = 0;
+  uint64_t unflushed_buffers = 0;  ///< Full ones.
+  uint64_t compaction_bytes = 0;
+};
+
 class Engine : public EngineReader {
  public:
   /// Applies a batch in memory and queues it for the log: readers see it on return, it is durable after the next
@@ -121,6 +128,14 @@ class Engine : public EngineReader {
   virtual std::vector<EngineFigure> Figures() = 0;
   /// Writes everything in memory to files, so that the next open is quick. Suspends.
   virtual Status Flush() = 0;
+
+  /// Never suspends.
+  virtual EngineBacklog Backlog() { return {}; }
+  /// Grows when the deletions that an engine has been given were written out or compacted. Never suspends.
+  virtual uint64_t Reclaims() { return 0; }
+  /// Rewrites all files without what was deleted or overwritten, a few files at a time. Before each step it asks
+  /// `has_room` for the bytes that it may write, and ends with kCancelled if not. One call at a time. Suspends.
+  virtual Status Compact(FunctionRef<bool(uint64_t)> /*has_room*/) { return Status::Ok(); }
 };
 
 }  // namespace orrery

@@ -36,6 +36,7 @@ Status EngineOptions::Validate() const {
   ORRERY_RETURN_IF_ERROR(CheckRange<uint64_t>("level0_stop_files", Unsigned(level0_stop_files),
                                               Unsigned(level0_compaction_files) + 2, 256));
   ORRERY_RETURN_IF_ERROR(CheckRange<uint64_t>("iterator_rows_max", iterator_rows_max, 1, 65536));
+  ORRERY_RETURN_IF_ERROR(CheckRange<int64_t>("reclaim_after", reclaim_after / milliseconds(1), 0, 3'600'000, " ms"));
   return CheckRange<uint64_t>("iterator_bytes_max", iterator_bytes_max, 1, 64 * kMiB);
 }
 

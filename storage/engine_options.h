@@ -5,6 +5,7 @@
 #include <string>
 
 #include "runtime/base/status.h"
+#include "runtime/base/time.h"
 
 namespace orrery {
 
@@ -45,6 +46,9 @@ struct EngineOptions {
   uint32_t iterator_rows_max = 256;
   /// Bytes after which a portion ends. [1, 64 MiB].
   uint64_t iterator_bytes_max = uint64_t{256} << 10;
+  /// Deletions stay in memory for at most so long, and files that consist mostly of them are compacted, so that space
+  /// returns without further writes. [0, 1 h]. 0: only the usual compactions free space.
+  Duration reclaim_after = seconds(60);
 
   /// kInvalidArgument naming the field, its value and its range.
   Status Validate() const;

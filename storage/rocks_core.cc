@@ -32,6 +32,7 @@ Status FromRocks(const rocksdb::Status& status) {
 }
 
 RocksCore::~RocksCore() {
+  maintenance.Reset();
   watch.Reset();
   ORRERY_ASSERT(open_snapshots == 0);
   ORRERY_ASSERT(open_iterators == 0);
@@ -43,6 +44,7 @@ RocksCore::~RocksCore() {
     }
     db->Close().PermitUncheckedError();  // Everything promised is synced; a failing close loses nothing.
     db.reset();
+    block_cache.reset();
     env.reset();
     log_env.reset();
   });
@@ -95,7 +97,7 @@ Status RocksCore::ExpandRanges(const WriteBatch& batch, WriteBatch* expanded) {
 }
 
 Status RocksCore::DeleteKeys(const KeyRange& range) {
-  for (;;) {
+  for (Bytes next = range.begin;;) {
     WriteBatch batch;
     rocksdb::Status status;
     InJob(Lane::kBackground, [&] {
@@ -103,8 +105,10 @@ Status RocksCore::DeleteKeys(const KeyRange& range) {
       const rocksdb::Slice upper = ToSlice(range.end);
       if (!range.end.empty()) read.iterate_upper_bound = &upper;
       const std::unique_ptr<rocksdb::Iterator> rows(db->NewIterator(read, Handle(range.family)));
-      for (rows->Seek(ToSlice(range.begin)); rows->Valid() && batch.count() < kDeletePortion; rows->Next())
+      for (rows->Seek(ToSlice(next)); rows->Valid() && batch.count() < kDeletePortion; rows->Next()) {
         batch.Delete(range.family, ToView(rows->key()));
+        next = ToView(rows->key());
+      }
       status = rows->status();
     });
     ORRERY_RETURN_IF_ERROR(WriteStatus(FromRocks(status), "delete range"));
@@ -211,6 +215,7 @@ Status RocksCore::CheckJobs(const char* what) {
 }
 
 void RocksCore::StartWatch() {
+  StartMaintenance();
   watch = runtime.domain.Spawn("engine: watch", [this] {
     while (CheckJobs("watch").ok()) {
       if (blob_files->written() > 0) ORRERY_PROBE(runtime.probes, "storage.blob_file.written");

@@ -3,6 +3,7 @@
 #include <rocksdb/db.h>
 #include <rocksdb/env.h>
 
+#include <rocksdb/cache.h>
 #include <array>
 #include <atomic>
 #include <memory>
@@ -76,6 +77,10 @@ struct RocksCore {
   /// Stops the store soon after a background job has failed, whether or not anything is written meanwhile: it must not
   /// go on as a follower, or serve reads, on an engine that can never write again.
   void StartWatch();
+  /// Starts the fiber that writes out deletions and resizes the block cache (rocks_maintenance.cc).
+  void StartMaintenance();
+  /// An integer property of a family; 0 if it has none. Inside RocksDB.
+  uint64_t Property(ColumnFamily family, const std::string& name) const;
 
   std::string StagingFolder() const { return options.folder + ".import"; }
 
@@ -88,6 +93,7 @@ struct RocksCore {
   const std::shared_ptr<BlobFileCounts> blob_files = std::make_shared<BlobFileCounts>();
   const std::shared_ptr<WalSyncBarrier> sync_barrier = std::make_shared<WalSyncBarrier>();
   std::unique_ptr<rocksdb::DB> db;
+  std::shared_ptr<rocksdb::Cache> block_cache;  ///< May be null.
   std::array<rocksdb::ColumnFamilyHandle*, kColumnFamilyCount> handles{};
   uint64_t boot = 0;
   WalMarker marker;  ///< Every batch carries its mark (wal_check.h).
@@ -97,6 +103,9 @@ struct RocksCore {
   std::set<Bytes> imports;  ///< Keys of the unfinished ones.
   uint64_t staged_files = 0;
   Task watch;
+  Task maintenance;
+  uint64_t reclaims = 0;            ///< As Engine::Reclaims.
+  bool compacts_deletions = false;  ///< The next round of maintenance looks for tables of deletions.
 };
 
 /// Our code for RocksDB's, with its text. kBusy for a stall.

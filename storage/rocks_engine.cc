@@ -1,6 +1,7 @@
 #include "storage/rocks_engine.h"
 
 #include "runtime/base/probe.h"
+#include "runtime/fiber/stage_times.h"
 #include "storage/blob_files.h"
 #include "storage/rocks_engine_impl.h"
 #include "storage/rocks_import.h"
@@ -53,6 +54,7 @@ Result<std::optional<Bytes>> RocksGet(RocksCore& core, const rocksdb::Snapshot* 
   ORRERY_PROBE(core.runtime.probes, "storage.engine.cold_get");
   rocksdb::Status status;
   Bytes value;
+  const ScopedStage stage("disk read");
   core.InJob(Lane::kRead, [&] { status = Lookup(core, rocksdb::kReadAllTier, snapshot, family, key, &value); });
   return Answer(core, status, std::move(value));
 }

@@ -48,6 +48,9 @@ class RocksEngine final : public Engine {
   uint64_t ApproximateBytes(const KeyRange& range) override;
   std::vector<EngineFigure> Figures() override;
   Status Flush() override;
+  EngineBacklog Backlog() override;
+  uint64_t Reclaims() override { return core_->reclaims; }
+  Status Compact(FunctionRef<bool(uint64_t)> has_room) override;
 
  private:
   std::unique_ptr<RocksCore> core_;

@@ -82,6 +82,7 @@ Status OpenDb(RocksCore& core, bool created) {
   options.listeners.push_back(core.blob_files);
   options.listeners.push_back(core.sync_barrier);
   const auto cache = MakeBlockCache(core.options);
+  core.block_cache = cache;
   std::vector<rocksdb::ColumnFamilyDescriptor> families;
   for (int i = 0; i < kColumnFamilyCount; ++i) {
     const auto family = static_cast<ColumnFamily>(i);
