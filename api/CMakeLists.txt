@@ -5,18 +5,20 @@ orrery_protos(orrery_tikv_proto
   proto/tikvpb.proto proto/pdpb.proto proto/keyspacepb.proto proto/etcdserverpb.proto proto/tinykvpb.proto proto/schedulerpb.proto proto/meta_storagepb.proto LIBRARIES orrery_proto)
 # What Orrery's processes and `orrery ctl` say to each other.
 orrery_protos(orrery_cluster_proto proto/clusterpb.proto)
+set_target_properties(orrery_proto orrery_cluster_proto PROPERTIES POSITION_INDEPENDENT_CODE ON)  # For Orrery::client.
 # What SQL servers ask of a store.
 orrery_protos(orrery_sql_proto proto/tipb.proto)
 # What every gRPC server is asked.
 orrery_protos(orrery_grpc_proto proto/health.proto proto/reflection.proto)
-orrery_library(orrery_region_proto SOURCES region_proto.cc LIBRARIES orrery_api orrery_proto)
+orrery_library(orrery_region_proto SOURCES region_proto.cc LIBRARIES orrery_api orrery_proto PACKAGED)
 orrery_test(api_test SOURCES keys_test.cc limits_test.cc region_test.cc LIBRARIES orrery_api)
 
 # The client-facing messages: what clients link.
 orrery_library(orrery_kv_api
   SOURCES kv_api.cc kv_api_names.cc
   SCHEMAS kv.fbs
-  LIBRARIES orrery_api)
+  LIBRARIES orrery_api
+  PACKAGED)
 orrery_test(orrery_kv_api_test
   SOURCES kv_api_test.cc methods_test.cc
   LIBRARIES orrery_kv_api)
@@ -25,5 +27,6 @@ orrery_fuzz_target(orrery_kv_api_fuzz SOURCE fuzz/kv_api_fuzz.cc LIBRARIES orrer
 # The messages of the placement driver and of traffic reports.
 orrery_library(orrery_pd_api
   SOURCES pd_admin_api.cc pd_api.cc pd_reports.cc pd_states.cc traffic_api.cc txn_driver_api.cc
-  LIBRARIES orrery_api)
+  LIBRARIES orrery_api
+  PACKAGED)
 orrery_test(orrery_pd_api_test SOURCES text_codecs_test.cc LIBRARIES orrery_pd_api)

@@ -78,6 +78,11 @@ enum class ClusterMethod : uint16_t {
   kRegisterStore = 163,    ///< RegisterStoreRequest; RegisterStoreResponse.
   kReportStore = 164,      ///< ReportStoreRequest; ReportStoreResponse.
   kSettings = 165,         ///< Settings; Settings.
+  // Any store answers these.
+  kSpace = 166,     ///< SpaceNotice of the caller; that of the store.
+  kMerge = 167,     ///< MergeRequest; MergeResponse.
+  kCompact = 168,   ///< CompactRequest; CompactResponse.
+  kLogLevel = 169,  ///< LogLevelRequest; empty answer.
 };
 
 /// Redis messages between stores (redis/relay.h).
@@ -181,6 +186,10 @@ inline constexpr MethodInfo kMethodTable[] = {
     {ClusterMethod::kRegisterStore, "RegisterStore"},
     {ClusterMethod::kReportStore, "ReportStore"},
     {ClusterMethod::kSettings, "Settings"},
+    {ClusterMethod::kSpace, "Space"},
+    {ClusterMethod::kMerge, "Merge"},
+    {ClusterMethod::kCompact, "Compact"},
+    {ClusterMethod::kLogLevel, "LogLevel"},
     {RedisMethod::kTell, "redis: tell"},
     {StoreMethod::kRawGet, "RawGet"},
     {StoreMethod::kRawBatchGet, "RawBatchGet"},

@@ -89,7 +89,7 @@ Result<std::optional<Instruction>> DecodePd(ByteView bytes) {
   reader(message.region, message.epoch, message.by, kind, message.step.store, message.step.instead_of,
          message.step.keys, message.step.version);
   ORRERY_RETURN_IF_ERROR(reader.Finish("Instruction"));
-  if (kind > static_cast<uint8_t>(Step::Kind::kSplit)) {
+  if (kind > static_cast<uint8_t>(Step::Kind::kMerge)) {
     return Status(StatusCode::kCorruption, "Instruction message: unknown step");
   }
   message.step.kind = static_cast<Step::Kind>(kind);
@@ -127,8 +127,7 @@ Result<RegionWish> DecodePd(ByteView bytes) {
   Reader reader(bytes);
   reader(kind, message.region, message.from, message.to, message.keys);
   ORRERY_RETURN_IF_ERROR(reader.Finish("RegionWish"));
-  if (kind < static_cast<uint8_t>(RegionWish::Kind::kSplit) ||
-      kind > static_cast<uint8_t>(RegionWish::Kind::kScatter)) {
+  if (kind < static_cast<uint8_t>(RegionWish::Kind::kSplit) || kind > static_cast<uint8_t>(RegionWish::Kind::kMerge)) {
     return Status(StatusCode::kCorruption, "RegionWish message: unknown kind");
   }
   message.kind = static_cast<RegionWish::Kind>(kind);

@@ -41,6 +41,7 @@ struct RegionWish {
     kTransfer = 2,  ///< The replica on `to` leads.
     kMove = 3,      ///< The replica on `from` moves to `to`.
     kScatter = 4,   ///< A replica, or else the leadership, moves to where there are fewer.
+    kMerge = 5,     ///< The next step towards merging it into its right neighbour.
   };
   Kind kind = Kind::kSplit;
   RegionId region;

@@ -20,13 +20,14 @@ struct Step {
     kRemove,          ///< Its replica goes.
     kTransferLeader,  ///< It leads. If `instead_of` is given, anybody else than that will do.
     kSplit,           ///< The region is split at `keys`; without keys, in halves.
+    kMerge,           ///< It absorbs its left neighbour, which begins at the only key. Needs cluster version 2.
   };
 
   Kind kind = Kind::kAddLearner;
   StoreLife store{};
   StoreLife instead_of{};
   std::vector<Bytes> keys{};
-  uint64_t version = 0;  ///< kSplit: the version of the region that is split.
+  uint64_t version = 0;  ///< kSplit and kMerge: the version of the region that is changed.
 
   friend bool operator==(const Step&, const Step&) = default;
 };

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <string>
@@ -21,13 +22,38 @@ struct Registration {
   std::map<std::string, std::string> labels;
 };
 
+/// How much of its disk reserve a store has left. Travels as a number.
+enum class SpaceLevel : uint8_t {
+  kOk,
+  kLow,        ///< It has begun to use the reserve: no new replicas, and others lead where they can.
+  kCritical,   ///< Half is used: it takes entries only for regions that need it for their majority.
+  kExhausted,  ///< An eighth is left, which compactions need: even deletions must wait.
+};
+/// Numbers of later releases count as the worst level.
+inline SpaceLevel SpaceLevelOf(uint32_t number) {
+  return static_cast<SpaceLevel>(std::min<uint32_t>(number, static_cast<uint32_t>(SpaceLevel::kExhausted)));
+}
+
+/// What the leader of a region has measured over about ten seconds.
+struct RegionLoad {
+  RegionId region;
+  uint64_t version = 0;
+  uint64_t per_second = 0;  ///< Keys that were read or written, and scans.
+  Bytes split_key = {};     ///< Divides the load about evenly; empty if no key does.
+
+  friend bool operator==(const RegionLoad&, const RegionLoad&) = default;
+};
+
 struct StoreReport {
   StoreLife life;
-  uint64_t capacity_bytes = 0;  ///< Zero: not known.
-  uint64_t free_bytes = 0;
+  uint64_t capacity_bytes = 0;  ///< What it holds, plus `free_bytes`. Zero: not known.
+  uint64_t free_bytes = 0;      ///< Without the reserve.
   uint32_t replicas = 0;
   uint32_t leaders = 0;
-  bool disk_slow = false;  ///< Travels only in clusterpb::ReportStoreRequest.
+  // These travel only in clusterpb::ReportStoreRequest.
+  bool disk_slow = false;
+  SpaceLevel space = SpaceLevel::kOk;
+  std::vector<RegionLoad> loads = {};
 
   friend bool operator==(const StoreReport&, const StoreReport&) = default;
 };

@@ -88,4 +88,21 @@ bool HoldsTransactions(const Region& region) {
   return region.end.empty() || region.end > first;
 }
 
+bool Supersedes(const Region& other, const Region& region) {
+  if (other.id == region.id || other.epoch.version <= region.epoch.version || region.end.empty()) return false;
+  return other.begin < region.end && (other.end.empty() || other.end >= region.end);
+}
+
+bool HaveSameVoters(const Region& a, const Region& b) {
+  return a.members.size() == b.members.size() && std::ranges::all_of(a.members, [&b](const RegionMember& member) {
+           const RegionMember* other = b.MemberOn(member.life.store);
+           return other != nullptr && other->life == member.life && !other->learner && !member.learner;
+         });
+}
+
+bool MayMergeAt(ByteView border) {
+  const Result<RowKeyParts> parts = ParseRowKey(border);
+  return parts.ok() && parts->rest.empty();
+}
+
 }  // namespace orrery

@@ -74,4 +74,11 @@ Region DecodeRegion(Decoder& decoder);
 /// Whether the region has keys of transactional data.
 bool HoldsTransactions(const Region& region);
 
+/// Whether `other` shows that `region` was merged away. A region keeps its last key for as long as it exists.
+bool Supersedes(const Region& other, const Region& region);
+/// Whether both have the same stores, in the same incarnations, as voters, and neither has a learner.
+bool HaveSameVoters(const Region& a, const Region& b);
+/// Whether two regions that meet at `border` may become one. Raw and transactional data stay apart.
+bool MayMergeAt(ByteView border);
+
 }  // namespace orrery

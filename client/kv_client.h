@@ -132,8 +132,9 @@ class KvClient {
   /// After an error `in_doubt` says whether some of it may have taken effect.
   Status WritePortion(std::vector<BatchRow> rows, StoreMethod method, uint64_t ttl_s, Deadline deadline,
                       bool& in_doubt);
-  Outcome WritePiece(const WriteId& id, const std::vector<BatchRow>& rows, StoreMethod method, uint64_t ttl_s,
-                     Deadline deadline);
+  Result<std::vector<BatchRow>> CutPiece(std::vector<BatchRow>& rows, uint64_t& version, Deadline deadline);
+  Outcome WritePiece(const WriteId& id, uint64_t cut_at_version, const std::vector<BatchRow>& rows, StoreMethod method,
+                     uint64_t ttl_s, Deadline deadline);
 
   Runtime& runtime_;
   Random random_;  ///< Of this client alone: others in the process must not come to the same sessions.

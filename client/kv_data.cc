@@ -63,8 +63,16 @@ void Address(const Region& region, kvrpcpb::Context& context) {
   context.set_api_version(kvrpcpb::APIVersion::V2);
 }
 
-void SetName(const WriteId& id, kvrpcpb::Context& context) {
+/// The first key of a region, as stores are sent it. The next region of a walk may have been merged with the last one,
+/// so the request must say where to go on. `otherwise`: for borders at which no merge can happen.
+Bytes PlainBorder(const Bytes& border, Bytes otherwise) {
+  const Result<RowKeyParts> parts = ParseRowKey(border);
+  return MayMergeAt(border) ? PlainBound(parts->user_key) : std::move(otherwise);
+}
+
+void SetName(const WriteId& id, kvrpcpb::Context& context, uint64_t cut_at_version = UINT64_MAX) {
   kvrpcpb::WriteName& name = *context.mutable_write_name();
+  name.set_cut_at_version(cut_at_version);
   name.set_opened_ms(id.session.opened_ms);
   name.set_random(id.session.random);
   name.set_number(id.number);
@@ -247,6 +255,7 @@ Result<ScanResponse> KvClient::Scan(ScanRequest request, Deadline deadline) {
     page.more = part.more() || !ended;
     if (part.more() || ended || page.pairs.size() >= request.limit || bytes >= request.bytes_max) return page;
     place.row_key = request.reverse ? asked.begin : asked.end;
+    message.set_start_key(PlainBorder(place.row_key, message.start_key()));
   }
 }
 
@@ -283,6 +292,7 @@ Result<RangeChecksum> KvClient::Checksum(Bytes start, std::optional<Bytes> end, 
     sum.bytes += part.total_bytes();
     if (range.EndsIn(asked)) return sum;
     place.row_key = asked.end;
+    keys.set_start_key(PlainBorder(asked.end, keys.start_key()));
   }
 }
 
@@ -302,6 +312,7 @@ Status KvClient::WriteRows(const std::vector<Bytes>& rows, StoreMethod method, R
 
 Status KvClient::EndOfWrite(const std::shared_ptr<Session>& session, const Outcome& outcome) {
   if (outcome.status.ok()) return Status::Ok();
+  if (outcome.status.code() == StatusCode::kNoSpace) return outcome.status;  // The region has logged the refusal.
   if (outcome.may_be_copied && !outcome.maybe_applied && outcome.status.code() == StatusCode::kUnknownOutcome) {
     ORRERY_PROBE(runtime_.probes, "client.refusal_may_be_copied");
   }
@@ -473,48 +484,66 @@ Status KvClient::WriteEach(std::vector<BatchRow> rows, StoreMethod method, uint6
   return Status::Ok();
 }
 
-/// A portion is cut by regions, and anew when one was split meanwhile. All pieces have one number: regions remember for
-/// themselves, and the parts of a split both know what the whole did.
+/// Takes the rows that lie in the region of the first one out of `rows`, and says which version of it that is.
+Result<std::vector<KvClient::BatchRow>> KvClient::CutPiece(std::vector<BatchRow>& rows, uint64_t& version,
+                                                           Deadline deadline) {
+  ORRERY_ASSIGN_OR_RETURN(const std::shared_ptr<RegionCache::Route> route,
+                          sender_.Locate(KeyPlace{.row_key = rows.front().row_key}, deadline));
+  version = route->region.epoch.version;
+  const auto behind = std::stable_partition(rows.begin(), rows.end(),
+                                            [&](const BatchRow& row) { return route->region.Contains(row.row_key); });
+  std::vector<BatchRow> piece(std::make_move_iterator(rows.begin()), std::make_move_iterator(behind));
+  rows.erase(rows.begin(), behind);
+  return piece;
+}
+
+/// A portion is cut by regions, and each piece has a number of its own. A piece that may have had its effect before its
+/// region was split is cut again under the same number: the parts of a split both know what the whole did.
 Status KvClient::WritePortion(std::vector<BatchRow> rows, StoreMethod method, uint64_t ttl_s, Deadline deadline,
                               bool& in_doubt) {
-  ORRERY_ASSIGN_OR_RETURN(const std::shared_ptr<Session> session, AwaitRoom(rows.front().row_key, deadline));
-  const NumberGuard guard(session, room_);
-  while (!rows.empty()) {
-    ORRERY_ASSIGN_OR_RETURN(const std::shared_ptr<RegionCache::Route> route,
-                            sender_.Locate(KeyPlace{.row_key = rows.front().row_key}, deadline));
-    const auto behind = std::stable_partition(rows.begin(), rows.end(),
-                                              [&](const BatchRow& row) { return route->region.Contains(row.row_key); });
-    std::vector<BatchRow> rest(std::make_move_iterator(behind), std::make_move_iterator(rows.end()));
-    rows.erase(behind, rows.end());
-    const Outcome outcome = WritePiece(session->IdOf(guard.number()), rows, method, ttl_s, deadline);
-    if (outcome.status.code() == StatusCode::kEpochNotMatch) {
-      // An attempt before the split may have had its effect.
-      in_doubt |= outcome.may_have_effect();
-      rows.insert(rows.end(), std::make_move_iterator(rest.begin()), std::make_move_iterator(rest.end()));
+  std::shared_ptr<Session> session;
+  std::optional<NumberGuard> guard;
+  std::vector<BatchRow> doubtful;  // They keep the number.
+  uint64_t cut_at = UINT64_MAX;
+  while (!rows.empty() || !doubtful.empty()) {
+    const bool is_new = doubtful.empty();
+    if (is_new) {
+      guard.reset();
+      ORRERY_ASSIGN_OR_RETURN(session, AwaitRoom(rows.front().row_key, deadline));
+      guard.emplace(session, room_);
+      cut_at = UINT64_MAX;
+    }
+    uint64_t version = 0;
+    ORRERY_ASSIGN_OR_RETURN(std::vector<BatchRow> piece, CutPiece(is_new ? rows : doubtful, version, deadline));
+    const Outcome outcome = WritePiece(session->IdOf(guard->number()), cut_at, piece, method, ttl_s, deadline);
+    if (outcome.status.code() != StatusCode::kEpochNotMatch) {
+      ORRERY_RETURN_IF_ERROR(EndOfWrite(session, outcome));
+      in_doubt = true;
       continue;
     }
-    ORRERY_RETURN_IF_ERROR(EndOfWrite(session, outcome));
-    in_doubt = true;
-    rows = std::move(rest);
+    in_doubt |= outcome.may_have_effect();
+    cut_at = std::min(cut_at, version);
+    std::vector<BatchRow>& back = is_new && !outcome.may_have_effect() ? rows : doubtful;
+    back.insert(back.begin(), std::make_move_iterator(piece.begin()), std::make_move_iterator(piece.end()));
   }
   return Status::Ok();
 }
 
-KvClient::Outcome KvClient::WritePiece(const WriteId& id, const std::vector<BatchRow>& rows, StoreMethod method,
-                                       uint64_t ttl_s, Deadline deadline) {
+KvClient::Outcome KvClient::WritePiece(const WriteId& id, uint64_t cut_at_version, const std::vector<BatchRow>& rows,
+                                       StoreMethod method, uint64_t ttl_s, Deadline deadline) {
   const KeyPlace place{.row_key = rows.front().row_key};
   const auto holds_all = [&](const Region& region) {
     return std::all_of(rows.begin(), rows.end(), [&](const BatchRow& row) { return region.Contains(row.row_key); });
   };
   if (method == StoreMethod::kRawBatchDelete) {
     kvrpcpb::RawBatchDeleteRequest request;
-    SetName(id, *request.mutable_context());
+    SetName(id, *request.mutable_context(), cut_at_version);
     for (const BatchRow& row : rows) request.add_keys(row.key);
     kvrpcpb::RawBatchDeleteResponse response;
     return Ask(place, method, request, response, holds_all, deadline);
   }
   kvrpcpb::RawBatchPutRequest request;
-  SetName(id, *request.mutable_context());
+  SetName(id, *request.mutable_context(), cut_at_version);
   for (const BatchRow& row : rows) {
     kvrpcpb::KvPair& pair = *request.add_pairs();
     pair.set_key(row.key);
@@ -545,7 +574,7 @@ Status KvClient::DeleteRange(Bytes start, std::optional<Bytes> end, Deadline dea
     if (!status.ok() && some_took_effect) return Status(StatusCode::kUnknownOutcome, status.ToString());
     ORRERY_RETURN_IF_ERROR(status);
     if (!response.more() && range.EndsIn(asked)) return Status::Ok();
-    if (response.more()) request.set_start_key(response.next_key());
+    request.set_start_key(response.more() ? response.next_key() : PlainBorder(asked.end, request.start_key()));
     next_row = response.more() ? Memcomparable(response.next_key()) : asked.end;
   }
 }

@@ -10,6 +10,7 @@ StatusCode CodeOf(const errorpb::Error& error) {
   if (error.has_epoch_not_match() || error.has_key_not_in_region()) return StatusCode::kEpochNotMatch;
   if (error.has_region_not_found() || error.has_mismatch_peer_id()) return StatusCode::kNotMember;
   if (error.has_store_not_match()) return StatusCode::kWrongTarget;
+  if (error.has_disk_full()) return StatusCode::kNoSpace;
   if (error.has_raft_entry_too_large()) return StatusCode::kTooLarge;
   if (error.has_undetermined_result()) {
     return error.undetermined_result().forgotten() ? StatusCode::kNotFound : StatusCode::kUnknownOutcome;

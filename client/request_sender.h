@@ -28,7 +28,7 @@ struct SendOutcome {
   /// A store refused some attempt, but the network may deliver that again, to a store that has become the leader.
   bool may_be_copied = false;
   /// The same, but it was refused because the region had changed. If the keys have come to lie in several regions
-  /// since, no copy has an effect any more: regions only become smaller.
+  /// since, no copy has an effect any more: it names a version that has passed.
   bool may_fit_again = false;
 
   bool may_have_effect() const { return maybe_applied || may_be_copied || may_fit_again; }

@@ -227,7 +227,8 @@ CommitPlan Transaction::Plan() const {
                   .async_commit = options_.async_commit,
                   .one_phase = options_.one_phase,
                   .lock_life = options_.lock_life,
-                  .began = began_};
+                  .began = began_,
+                  .frees_space = frees_space_};
   for (const auto& [key, write] : buffer_.writes()) {
     YieldAfterWork(WorkOfBytes(key.size() + write.value.size()));
     kvrpcpb::Mutation mutation = MutationOf(key, write);

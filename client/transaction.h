@@ -73,6 +73,10 @@ class Transaction {
   WriteBuffer::Savepoint Save() const { return buffer_.Save(); }
   void ReturnTo(WriteBuffer::Savepoint savepoint) { buffer_.ReturnTo(savepoint); }
 
+  /// Commit fails with kNoSpace where disks are nearly full, unless the transaction only erases keys, or has said by
+  /// this call that it frees more than it writes.
+  void AllowOnFullDisk() { frees_space_ = true; }
+
   /// Ends the transaction. Returns the timestamp of its effects (its start, if it has none). kUnknownOutcome: it may
   /// have taken effect, may yet, or never. After every other error it has none.
   Result<Timestamp> Commit(Deadline deadline);
@@ -112,6 +116,7 @@ class Transaction {
   Bytes primary_;                      ///< Of a pessimistic transaction that has locked something.
   bool broken_ = false;                ///< Some locks name a primary that was not locked: it can only be rolled back.
   bool open_ = true;
+  bool frees_space_ = false;
   TransactionFailure failure_ = TransactionFailure::kNone;
   Task keeper_;  ///< Tells the primary's region that the transaction is alive.
 };

@@ -14,6 +14,7 @@ constexpr ByteView kTable = "t";
 constexpr ByteView kJournal = "j";
 constexpr ByteView kBehindJournal = "k";
 constexpr ByteView kGarbage = "g";
+constexpr ByteView kMerged = "m";
 /// The memory is stored whole once the journal has at least so many rows and as many bytes as the memory: so a write
 /// costs about twice its journal, and a start reads little.
 constexpr uint64_t kJournalRowsMin = 64;
@@ -52,6 +53,7 @@ Status DataMachine::Load(EngineReader& engine) {
   rows_.clear();
   table_bytes_ = 0;
   ORRERY_RETURN_IF_ERROR(LoadGarbage(engine));
+  ORRERY_RETURN_IF_ERROR(LoadMerged(engine));
   LogIndex table_index;
   ORRERY_ASSIGN_OR_RETURN(const std::optional<Bytes> table,
                           engine.Get(ColumnFamily::kMeta, MachineKey(region_, kTable)));
@@ -186,6 +188,7 @@ void DataMachine::AppendReplicated(Bytes& out) const {
   Encoder encoder(out);
   memory_.EncodeTo(encoder);
   encoder.Varint(garbage_.safe.value()).Varint(garbage_.removed.value());
+  if (merged_at_version_ != 0) encoder.Varint(merged_at_version_);
 }
 
 std::unique_ptr<StateMachine> DataMachine::Split(const Region& child, WriteBatch& out) const {
@@ -196,7 +199,34 @@ std::unique_ptr<StateMachine> DataMachine::Split(const Region& child, WriteBatch
   machine->PutTable(LogIndex(), out);  // Before its first entry.
   machine->garbage_ = garbage_;
   if (garbage_.safe != Timestamp()) machine->PutGarbage(out);
+  if (merged_at_version_ != 0) machine->SetMerged(merged_at_version_, out);
   return machine;
+}
+
+void DataMachine::Absorb(const StateMachine& source, LogIndex index, uint64_t version, WriteBatch& out) {
+  ORRERY_ASSERT(journal_.empty());
+  const auto& other = dynamic_cast<const DataMachine&>(source);
+  memory_.Absorb(other.memory_);
+  PutTable(index, out);
+  if (other.garbage_.safe != Timestamp()) RaiseGarbage(other.garbage_, out);
+  SetMerged(version, out);
+}
+
+void DataMachine::SetMerged(uint64_t version, WriteBatch& out) {
+  merged_at_version_ = version;
+  Bytes row;
+  Encoder(row).Varint(version);
+  out.Put(ColumnFamily::kMeta, MachineKey(region_, kMerged), row);
+}
+
+Status DataMachine::LoadMerged(EngineReader& engine) {
+  merged_at_version_ = 0;
+  ORRERY_ASSIGN_OR_RETURN(const std::optional<Bytes> row,
+                          engine.Get(ColumnFamily::kMeta, MachineKey(region_, kMerged)));
+  if (!row) return Status::Ok();
+  Decoder decoder(*row);
+  merged_at_version_ = decoder.Varint();
+  return decoder.Finish("version of the last merge");
 }
 
 }  // namespace orrery

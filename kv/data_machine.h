@@ -21,6 +21,7 @@ class Probes;
 ///   begin
 ///                                 at 0 again; rows of entries that 't' includes are left over and count for nothing.
 ///   'g'                           the region's GarbagePoints, once it has some: safe:varint removed:varint
+///   'm'                           the version of its last merge, or of an ancestor's, once there was one: varint
 class DataMachine final : public StateMachine {
  public:
   /// `probes` outlives it.
@@ -34,11 +35,14 @@ class DataMachine final : public StateMachine {
   void FinishBatch(LogIndex last, WriteBatch& out) override;
   void AppendReplicated(Bytes& out) const override;
   std::unique_ptr<StateMachine> Split(const Region& child, WriteBatch& out) const override;
+  void Absorb(const StateMachine& source, LogIndex index, uint64_t version, WriteBatch& out) override;
 
   /// As of the last entry applied.
   const WriteMemory& memory() const { return memory_; }
   /// The same. May be ahead of the rows that readers see.
   const GarbagePoints& garbage() const { return garbage_; }
+  /// The region version at which memory() last came to include another region's; 0: never.
+  uint64_t merged_at_version() const { return merged_at_version_; }
 
  private:
   StatusCode ApplyWrite();
@@ -47,6 +51,8 @@ class DataMachine final : public StateMachine {
   void RaiseGarbage(const GarbagePoints& points, WriteBatch& out);
   void PutGarbage(WriteBatch& out) const;
   Status LoadGarbage(EngineReader& engine);
+  void SetMerged(uint64_t version, WriteBatch& out);
+  Status LoadMerged(EngineReader& engine);
   void WriteRows(WriteBatch& out);
   Status LoadJournal(EngineReader& engine, LogIndex table_index);
 
@@ -54,6 +60,7 @@ class DataMachine final : public StateMachine {
   Probes& probes_;
   WriteMemory memory_;
   GarbagePoints garbage_;
+  uint64_t merged_at_version_ = 0;
 
   LogIndex entry_;        ///< The one whose commands are being applied; zero: none.
   WriteJournal journal_;  ///< Of that entry.

@@ -54,7 +54,7 @@ std::optional<std::optional<ByteView>> LogEnd::Value(ColumnFamily family, ByteVi
 uint64_t LogEnd::Append(PendingWrite write) {
   const uint64_t place = first_ + pending_.size();
   if (write.id.named()) {
-    const bool failed = write.outcome.effect == WriteOutcome::Effect::kComparisonFailed;
+    const bool failed = write.outcome.effect != WriteOutcome::Effect::kTookEffect;
     const WriteMemory::Verdict verdict = Memory().Admit(write.id, failed);
     ORRERY_ASSERT(verdict == WriteMemory::Verdict::kNew);
   }

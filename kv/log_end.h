@@ -20,7 +20,7 @@ struct WriteOutcome {
     kTookEffect,
     kComparisonFailed,  ///< It has no effect. `present` is what it found.
     /// A repeat of a write whose comparison failed: nobody remembers what it found. To learn the present value, ask
-    /// under a new number.
+    /// under a new number. Also the outcome of RegionWrites::Refuse, and of its repeats.
     kComparisonFailedBefore,
   };
   Effect effect = Effect::kTookEffect;

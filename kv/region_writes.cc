@@ -47,10 +47,20 @@ void RegionWrites::CompareAndSwap(const WriteId& id, RowSwap swap, Deadline dead
   Submit(std::move(request));
 }
 
+void RegionWrites::Refuse(const WriteId& id, Bytes row_key, Deadline deadline, WriteDone done) {
+  ORRERY_ASSERT(id.named());
+  Submit(Request{.id = id,
+                 .rows = {{.key = std::move(row_key), .value = std::nullopt}},
+                 .refused = true,
+                 .deadline = deadline,
+                 .done = std::move(done)});
+}
+
 void RegionWrites::Submit(Request request, const Stored* stored) {
   if (Status refused = Check(request); !refused.ok()) return request.done(std::move(refused));
   KeepClock();
   if (AnswerRepeat(request)) return;
+  if (request.refused) return ProposeRefusal(std::move(request));
   if (Latch* latch = FindLatch(request); latch != nullptr) {
     ORRERY_PROBE(parts_.probes, "kv.write.waits_for_latch");
     if (latch->size() < kLatchRequestsMax) return latch->push_back(std::move(request));
@@ -249,6 +259,13 @@ void RegionWrites::ProposeFailure(Request request, std::optional<Bytes> present)
                       .outcome = {.effect = Effect::kComparisonFailed, .present = std::move(present)},
                       .done = std::move(request.done)},
          std::move(command));
+}
+
+void RegionWrites::ProposeRefusal(Request request) {
+  Append(PendingWrite{.id = request.id,
+                      .outcome = {.effect = Effect::kComparisonFailedBefore, .present = std::nullopt},
+                      .done = std::move(request.done)},
+         EncodeFailedComparison(request.id));
 }
 
 void RegionWrites::Append(PendingWrite write, Bytes command) {

@@ -53,6 +53,9 @@ class RegionWrites {
   /// the answer of the first.
   void Write(const WriteId& id, std::vector<RowChange> rows, Deadline deadline, WriteDone done);
   void CompareAndSwap(const WriteId& id, RowSwap swap, Deadline deadline, WriteDone done);
+  /// Refuses a write for good, unless it is a repeat, which gets the answer of the first. It is logged like a failed
+  /// comparison, so that no copy of the request takes effect later. Requires: id.named().
+  void Refuse(const WriteId& id, Bytes row_key, Deadline deadline, WriteDone done);
 
   /// Moves the region's clock on to what this store knows now; `done` is called once it is applied. Before a read says
   /// that a row is expired which the region's clock still shows, its caller has to wait for this: else the next leader
@@ -85,6 +88,7 @@ class RegionWrites {
     WriteId id;
     std::vector<RowChange> rows;
     bool compares = false;  ///< Then there is one row.
+    bool refused = false;
     std::optional<Bytes> expected;
     Deadline deadline;
     WriteDone done;
@@ -111,6 +115,7 @@ class RegionWrites {
   void NoteExpiries(const std::vector<RowChange>& rows);
   void Propose(Request request);
   void ProposeFailure(Request request, std::optional<Bytes> present);
+  void ProposeRefusal(Request request);
   void Append(PendingWrite write, Bytes command);
   void OnFate(uint64_t place, const Result<ApplyOutcome>& outcome);
 

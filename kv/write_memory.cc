@@ -75,6 +75,18 @@ bool WriteMemory::MoveClock(uint64_t ms) {
   return true;
 }
 
+void WriteMemory::Absorb(const WriteMemory& other) {
+  MoveClock(other.clock_ms_);
+  for (const auto& [name, theirs] : other.sessions_) {
+    if (TooOld(name)) continue;
+    Session& session = sessions_[name];
+    session.ForgetBelow(theirs.lowest);
+    for (const uint64_t number : theirs.numbers) {
+      if (session.Judge(number / 2) == Verdict::kNew) session.numbers.insert(session.Find(number / 2), number);
+    }
+  }
+}
+
 void WriteMemory::EncodeTo(Encoder& encoder) const {
   encoder.Varint(clock_ms_).Varint(sessions_.size());
   for (const auto& [name, session] : sessions_) {

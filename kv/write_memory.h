@@ -40,6 +40,8 @@ class WriteMemory {
   uint64_t clock_ms() const { return clock_ms_; }
   /// False if the clock shows `ms` already, or more: it never goes back.
   bool MoveClock(uint64_t ms);
+  /// Adds what another region remembers, and takes the later clock.
+  void Absorb(const WriteMemory& other);
 
   size_t sessions() const { return sessions_.size(); }
 

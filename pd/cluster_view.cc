@@ -2,12 +2,21 @@
 
 #include <algorithm>
 #include <tuple>
+#include <utility>
 
 namespace orrery {
+namespace {
+
+/// A region with this part of PdPolicy::hot_requests is not cold.
+constexpr uint64_t kWarmPart = 10;
+
+}  // namespace
 
 void ClusterView::Learn(const PdState& state) {
   replicas_ = state.cluster().replicas;
   config_ = state.config();
+  policy_ = state.policy();
+  may_merge_ = state.version() > kFirstClusterVersion;
   for (const auto& [id, record] : state.stores()) {
     StoreView& store = stores_[id];
     if (store.record.life != record.life) store = StoreView{.report = {.life = record.life}};
@@ -27,6 +36,7 @@ void ClusterView::Advance(Instant now) {
   now_ = std::max(now_, now);
   if (passed <= Duration(0) || passed > kPause) return;
   for (auto& [id, store] : stores_) store.silent += passed;
+  activity_.Advance(passed, policy_.merge_after);
 }
 
 Status ClusterView::HearStore(const StoreReport& report) {
@@ -40,6 +50,14 @@ Status ClusterView::HearStore(const StoreReport& report) {
   }
   store.report = report;
   store.silent = Duration(0);
+  for (const RegionLoad& load : std::exchange(store.report.loads, {})) {
+    const RegionReport* region = regions_.Find(load.region);
+    const RegionMember* leader = region == nullptr ? nullptr : region->Leader();
+    if (leader == nullptr || leader->life != report.life || region->region.epoch.version != load.version) continue;
+    if (policy_.hot_requests == 0 || load.per_second * kWarmPart < policy_.hot_requests) continue;
+    activity_.NoteLoad(load);
+    activity_.NoteWarm(load.region);
+  }
   return Status::Ok();
 }
 
@@ -54,10 +72,13 @@ Status ClusterView::HearRegion(RegionReport report) {
   const RegionReport* known = regions_.Find(region.id);
   const bool same_epoch = known != nullptr && known->region.epoch == region.epoch;
   const bool older = same_epoch && std::tie(report.term, report.applied) < std::tie(known->term, known->applied);
+  const RegionId id = region.id;
+  const bool was_split = known == nullptr || region.begin > known->region.begin;
   std::vector<RegionId> displaced;
   if (older || regions_.Take(std::move(report), displaced) == RegionMap<RegionReport>::News::kOutdated) {
     return Status(StatusCode::kConflict, "something newer is known of the region or its keys");
   }
+  if (was_split) activity_.NoteWarm(id);
   return Status::Ok();
 }
 

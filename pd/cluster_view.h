@@ -4,6 +4,7 @@
 
 #include "api/pd_reports.h"
 #include "pd/pd_state.h"
+#include "pd/region_activity.h"
 #include "pd/region_map.h"
 #include "runtime/base/time.h"
 
@@ -42,12 +43,24 @@ class ClusterView {
 
   uint32_t replicas() const { return replicas_; }
   const PdConfig& config() const { return config_; }
+  const PdPolicy& policy() const { return policy_; }
+  /// Whether all stores know merges.
+  bool may_merge() const { return may_merge_; }
+  /// The size in bytes at which stores split regions.
+  uint64_t split_bytes() const { return split_bytes_; }
+  void set_split_bytes(uint64_t bytes) { split_bytes_ = bytes; }
+  const RegionActivity& activity() const { return activity_; }
+  RegionActivity& activity() { return activity_; }
   const std::map<StoreId, StoreView>& stores() const { return stores_; }
   const RegionMap<RegionReport>& regions() const { return regions_; }
 
  private:
   uint32_t replicas_ = 3;
   PdConfig config_;
+  PdPolicy policy_;
+  bool may_merge_ = false;
+  uint64_t split_bytes_ = uint64_t{96} << 20;
+  RegionActivity activity_;
   std::map<StoreId, StoreView> stores_;
   RegionMap<RegionReport> regions_;
   Instant now_ = Instant::Min();

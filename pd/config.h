@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "runtime/base/check_range.h"
 #include "runtime/base/status.h"
 #include "runtime/base/time.h"
 
@@ -35,6 +36,26 @@ struct PdConfig {
 
   /// kInvalidArgument names the field and what is allowed.
   Status Validate() const;
+};
+
+/// When regions are merged, or split and moved for their load. Replicated like PdConfig; it can be changed from cluster
+/// version 2 on.
+struct PdPolicy {
+  /// A region of at most this size is merged with a neighbour. 0: none is.
+  uint32_t merge_bytes = 20 << 20;
+  /// Both must have been cold, and not been split, for so long. 1 s to 30 days.
+  seconds merge_after{3600};
+  /// Requests a second from which a store is relieved of load; a region with a tenth of it is not cold. 0: load is
+  /// ignored.
+  uint32_t hot_requests = 3000;
+  /// Whether regions of raw data are merged, and split for load, as well. Clients of release 00001bd may repeat keys in
+  /// a scan that meets a merge, and atomic batches cannot span regions.
+  bool adapt_raw = false;
+
+  friend bool operator==(const PdPolicy&, const PdPolicy&) = default;
+
+  /// kInvalidArgument names the field and what is allowed.
+  Status Validate() const { return CheckRange("merge_after", merge_after.count(), 1, 30 * 24 * 3600, " s"); }
 };
 
 }  // namespace orrery

@@ -8,7 +8,14 @@ Coordinator::Coordinator(const PdState& state, Instant now) : view_(state) {
 
 Result<std::optional<Instruction>> Coordinator::HearRegion(RegionReport report, Instant now) {
   const RegionId region = report.region.id;
+  std::vector<RegionId> absorbed;
+  view_.regions().VisitFrom(report.region.begin, [&](const RegionReport& other) {
+    if (!Supersedes(report.region, other.region)) return false;
+    absorbed.push_back(other.region.id);
+    return true;
+  });
   ORRERY_RETURN_IF_ERROR(view_.HearRegion(std::move(report)));
+  for (const RegionId gone : absorbed) operators_.Cancel(gone, "the region was merged", now).IgnoreError();
   return operators_.Hear(*view_.regions().Find(region), now);
 }
 
@@ -27,6 +34,7 @@ void Coordinator::Tick(Instant now) {
     ORRERY_ASSERT(cancelled.ok());
   }
   for (Operator& what : plan.start) {
+    if (what.moves_load) view_.activity().NoteLoadMoved();
     const Status started = Start(std::move(what), now).status();
     ORRERY_ASSERT_THAT(started.ok(), started.ToString());
   }

@@ -19,6 +19,8 @@ class Coordinator {
 
   /// Something was decided or recorded since.
   void Learn(const PdState& state) { view_.Learn(state); }
+  /// As ClusterView::set_split_bytes.
+  void set_split_bytes(uint64_t bytes) { view_.set_split_bytes(bytes); }
 
   /// As ClusterView::HearStore.
   Status HearStore(const StoreReport& report) { return view_.HearStore(report); }

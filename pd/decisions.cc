@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cctype>
+#include <set>
 
 #include "api/keys.h"
 #include "raft/region/peer_id.h"
@@ -120,14 +121,18 @@ Result<PdCommand> DecideFounding(const PdState& state, const std::vector<StoreLi
   ClusterFacts facts = state.cluster();
   if (!facts.founding.empty()) return Decided(state, {});
   std::vector<StoreLife> founders;
+  std::set<std::string_view> hosts;
   for (const auto& [id, store] : state.stores()) {
     const bool is_alive = std::find(alive.begin(), alive.end(), store.life) != alive.end();
-    if (store.state == StoreState::kUp && is_alive && founders.size() < facts.replicas) founders.push_back(store.life);
+    if (store.state != StoreState::kUp || !is_alive || founders.size() == facts.replicas) continue;
+    const std::string_view host = HostOf(store, state.config());
+    if (host.empty() || hosts.insert(host).second) founders.push_back(store.life);
   }
   if (founders.size() < facts.replicas) {
     return Status(StatusCode::kUnavailable, "waiting for " + std::to_string(facts.replicas - founders.size()) +
                                                 " more stores to found the first regions with " +
-                                                std::to_string(facts.replicas) + " replicas");
+                                                std::to_string(facts.replicas) + " replicas" +
+                                                (hosts.empty() ? "" : ", each on a host of its own"));
   }
   const Bytes border = Memcomparable(Bytes(1, static_cast<char>(KeyMode::kTransactional)));
   facts.founding = {FirstRegion(kFirstRawRegion, "", border, founders),

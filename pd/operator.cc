@@ -62,6 +62,10 @@ Step Split(const Region& region, std::vector<Bytes> keys) {
   return Step{.kind = Step::Kind::kSplit, .keys = std::move(keys), .version = region.epoch.version};
 }
 
+Step Absorb(const Region& target, const Region& source) {
+  return Step{.kind = Step::Kind::kMerge, .keys = {source.begin}, .version = target.epoch.version};
+}
+
 StepState Judge(const Step& step, const RegionReport& report) {
   switch (step.kind) {
     case Step::Kind::kAddLearner: return JudgeAddLearner(step, report);
@@ -69,6 +73,9 @@ StepState Judge(const Step& step, const RegionReport& report) {
     case Step::Kind::kRemove: return DoneIf(Find(report, step.store) == nullptr);
     case Step::Kind::kTransferLeader: return JudgeTransfer(step, report);
     case Step::Kind::kSplit: return DoneIf(report.region.epoch.version > step.version);
+    case Step::Kind::kMerge:
+      if (report.region.begin <= step.keys.front()) return StepState::kDone;
+      return report.region.epoch.version == step.version ? StepState::kToDo : StepState::kImpossible;
   }
   ORRERY_UNREACHABLE("kind of step");
 }
@@ -81,6 +88,7 @@ std::string ToString(const Step& step) {
     case Step::Kind::kRemove: return "remove " + Name(step.store);
     case Step::Kind::kTransferLeader: return "let " + Name(step.store) + " lead" + instead;
     case Step::Kind::kSplit: return step.keys.empty() ? "split in halves" : "split at the given keys";
+    case Step::Kind::kMerge: return "absorb the region before it";
   }
   ORRERY_UNREACHABLE("kind of step");
 }

@@ -14,6 +14,7 @@ Step Promote(StoreLife store, StoreLife instead_of = {});
 Step Remove(StoreLife store);
 Step TransferLeader(StoreLife to, StoreLife instead_of = {});
 Step Split(const Region& region, std::vector<Bytes> keys);
+Step Absorb(const Region& target, const Region& source);
 
 enum class StepState : uint8_t {
   kToDo,
@@ -33,7 +34,10 @@ struct Operator {
   Purpose purpose = Purpose::kRepair;
   std::string reason;  ///< A sentence for people.
   std::vector<Step> steps;
-  bool scatters = false;  ///< Made by RequestScatter.
+  bool scatters = false;    ///< Made by RequestScatter.
+  bool moves_load = false;  ///< Made by PlanHot.
+  /// The neighbour that the region is to be merged with, which balancing leaves where it is meanwhile.
+  RegionId partner = {};
 
   friend bool operator==(const Operator&, const Operator&) = default;
 };

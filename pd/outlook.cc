@@ -38,7 +38,8 @@ void Follow(const Step& step, const RegionReport& report, Future& future) {
       return;
     case Step::Kind::kTransferLeader: future.leader = store; return;
     case Step::Kind::kPromote:
-    case Step::Kind::kSplit: return;
+    case Step::Kind::kSplit:
+    case Step::Kind::kMerge: return;
   }
 }
 
@@ -62,12 +63,14 @@ bool IsLeaderMove(const Operator& what) {
 Outlook::Outlook(const ClusterView& view, const std::map<RegionId, Operators::Course>& under_way)
     : view_(view), under_way_(under_way) {
   double capacity = 0;
+  double known = 0;
   for (const auto& [id, store] : view.stores()) {
     if (store.record.state == StoreState::kTombstone) continue;
     Look(store);
     capacity += static_cast<double>(store.report.capacity_bytes);
+    known += store.report.capacity_bytes > 0 ? 1 : 0;
   }
-  const double average = stores_.empty() ? 0 : capacity / static_cast<double>(stores_.size());
+  const double average = capacity / std::max(known, 1.0);
   for (StoreOutlook& store : stores_) {
     const auto own = static_cast<double>(view.stores().at(store.life.store).report.capacity_bytes);
     if (own > 0) store.share = own / average;
@@ -85,7 +88,10 @@ Outlook::Outlook(const ClusterView& view, const std::map<RegionId, Operators::Co
     weight_ += WeightOf(report);
     if (IsInNeed(report)) in_need_.push_back(&report);
   }
-  for (const auto& [id, course] : under_way) leader_moves_ += IsLeaderMove(course.what) ? 1 : 0;
+  for (const auto& [id, course] : under_way) {
+    leader_moves_ += IsLeaderMove(course.what) ? 1 : 0;
+    if (course.what.partner.valid()) partners_.insert(course.what.partner);
+  }
 }
 
 void Outlook::Look(const StoreView& store) {
@@ -95,11 +101,14 @@ void Outlook::Look(const StoreView& store) {
   const double allowed = static_cast<double>(report.capacity_bytes) * config.full_percent / 100;
   stores_.push_back(StoreOutlook{.life = store.record.life,
                                  .address = store.record.address,
-                                 .is_up = store.record.state == StoreState::kUp,
+                                 .host = std::string(HostOf(store.record, config)),
+                                 .is_up = store.record.state == StoreState::kUp && report.space < SpaceLevel::kCritical,
                                  .is_heard = (store.silent < config.silent_after),
                                  .is_down = store.silent >= config.down_after,
                                  .is_full = (report.capacity_bytes > 0 && used >= allowed),
-                                 .is_slow = report.disk_slow});
+                                 .is_slow = report.disk_slow,
+                                 .is_low = report.space != SpaceLevel::kOk});
+  if (report.capacity_bytes > 0) stores_.back().room = allowed - used;
 }
 
 bool Outlook::IsInNeed(const RegionReport& report) const {
@@ -138,6 +147,7 @@ void Outlook::Add(Operator what) {
   ORRERY_ASSERT(report != nullptr);
   Count(*report, OperatorOf(region), -1);
   leader_moves_ += IsLeaderMove(what) ? 1 : 0;
+  if (what.partner.valid()) partners_.insert(what.partner);
   made_[region] = std::move(what);
   Count(*report, OperatorOf(region), 1);
 }
@@ -158,7 +168,10 @@ void Outlook::Count(const RegionReport& report, const Operator* what, int sign) 
   add(future.leader, [&](StoreOutlook& store) { store.leaders += times; });
   const RegionMember* leader = report.Leader();
   for (const StoreId id : future.arriving) {
-    add(id, [&](StoreOutlook& store) { store.arriving += times; });
+    add(id, [&](StoreOutlook& store) {
+      store.arriving += times;
+      store.room -= sign * static_cast<double>(report.size_bytes);
+    });
     if (leader != nullptr) add(leader->life.store, [&](StoreOutlook& store) { store.sending += times; });
   }
 }
@@ -175,6 +188,20 @@ Health Outlook::HealthOf(const RegionReport& report, const RegionMember& member)
 double Outlook::WeightOf(const RegionReport& report) const {
   constexpr uint64_t kLeast = 1 << 20;
   return static_cast<double>(std::max(report.size_bytes, kLeast));
+}
+
+uint64_t Outlook::LoadOf(const RegionReport& report) const {
+  const auto& loads = view_.activity().loads();
+  const auto found = loads.find(report.region.id);
+  const bool is_current = found != loads.end() && found->second.load.version == report.region.epoch.version;
+  return is_current ? found->second.load.per_second : 0;
+}
+
+bool Outlook::SharesHost(const StoreOutlook& store, const std::vector<StoreId>& others) const {
+  return !store.host.empty() && std::ranges::any_of(others, [&](StoreId id) {
+    const StoreOutlook* other = Find(id);
+    return other != nullptr && other != &store && other->host == store.host;
+  });
 }
 
 Closeness Outlook::ClosenessOf(const std::vector<StoreId>& stores) const {

@@ -1,7 +1,9 @@
 #pragma once
 
 #include <array>
+#include <limits>
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -18,12 +20,16 @@ using Closeness = std::array<uint16_t, 8>;
 struct StoreOutlook {
   StoreLife life;
   std::string address;
-  bool is_up = false;     ///< Neither draining nor removed.
+  std::string host = {};  ///< As HostOf.
+  bool is_up = false;     ///< Neither draining, nor removed, nor critically short of space.
   bool is_heard = false;  ///< Lately.
   bool is_down = false;   ///< For so long that its replicas are replaced.
   bool is_full = false;
   bool is_slow = false;  ///< Its disk.
-  double share = 1;      ///< Its space, compared with the average of all stores.
+  bool is_low = false;   ///< Its disk is nearly full.
+  /// Bytes that it may take before it is full, with what is on its way there.
+  double room = std::numeric_limits<double>::infinity();
+  double share = 1;  ///< Its space, compared with the average of all stores.
 
   uint32_t replicas = 0;
   uint32_t leaders = 0;
@@ -33,6 +39,9 @@ struct StoreOutlook {
 
   bool MayLead() const { return is_up && is_heard && !is_slow; }
   bool MayReceive() const { return MayLead() && !is_full; }
+  bool HasRoomFor(const RegionReport& report) const { return room >= static_cast<double>(report.size_bytes); }
+  /// Whether it should be given leaderships.
+  bool TakesLeaders() const { return MayLead() && !is_low; }
   /// How much it holds for its size.
   double Fill() const { return bytes / share; }
 };
@@ -59,6 +68,12 @@ class Outlook {
   /// nullptr if there is none, under way or made in this round.
   const Operator* OperatorOf(RegionId region) const;
   void Add(Operator what);
+  /// Whether it has an operator, or is the partner of one.
+  bool IsBusy(RegionId region) const { return OperatorOf(region) != nullptr || partners_.contains(region); }
+  /// Operators that prepare or carry out a merge.
+  size_t merges() const { return partners_.size(); }
+  /// Requests a second; 0 for a cold region.
+  uint64_t LoadOf(const RegionReport& report) const;
   /// What this round has made so far.
   const std::map<RegionId, Operator>& made() const { return made_; }
   /// Leaders that are handed over for the sake of balance.
@@ -78,6 +93,8 @@ class Outlook {
   Closeness ClosenessOf(const std::vector<StoreId>& stores) const;
   /// How closely the replicas of a new region would stand together, were it placed as well as possible.
   const Closeness& least_closeness() const { return least_closeness_; }
+  /// Whether `store` is on the host of one of `others`.
+  bool SharesHost(const StoreOutlook& store, const std::vector<StoreId>& others) const;
 
  private:
   void Look(const StoreView& store);
@@ -95,6 +112,7 @@ class Outlook {
   std::vector<const RegionReport*> in_need_;
   double weight_ = 0;
   std::map<RegionId, Operator> made_;
+  std::set<RegionId> partners_;
   uint32_t leader_moves_ = 0;
 };
 

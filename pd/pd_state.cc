@@ -54,6 +54,11 @@ void PdState::Take(const PdConfig& config, RowSink rows) {
   PutRow(config, rows);
 }
 
+void PdState::Take(const PdPolicy& policy, RowSink rows) {
+  policy_ = policy;
+  PutRow(policy, rows);
+}
+
 void PdState::Take(const Region& region, RowSink rows) {
   std::vector<RegionId> displaced;
   if (regions_.Take(region, displaced) != RegionMap<Region>::News::kNew) return;
@@ -115,6 +120,7 @@ void PdState::VisitRows(RowSink visit) const {
   PutRow(IdsBelow{ids_below_}, visit);
   for (const auto& [name, id] : keyspaces_) PutRow(KeyspaceRecord{.name = name, .id = id}, visit);
   PutRow(config_, visit);
+  if (policy_) PutRow(*policy_, visit);
   for (const auto& [id, region] : regions_.by_id()) PutRow(region, visit);
   for (const auto& [id, store] : stores_) PutRow(store, visit);
   PutRow(TimestampsBelow{timestamps_below_ms_}, visit);

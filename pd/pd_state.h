@@ -19,6 +19,7 @@ class PdState {
 
   const ClusterFacts& cluster() const { return cluster_; }
   const PdConfig& config() const { return config_; }
+  PdPolicy policy() const { return policy_.value_or(PdPolicy()); }
   /// See api/cluster_version.h.
   uint32_t version() const { return version_; }
   /// No id at or above it was given out yet.
@@ -52,6 +53,7 @@ class PdState {
   void Take(const GcSafePoint& record, RowSink rows);
   void Take(const IdsBelow& record, RowSink rows);
   void Take(const PdConfig& config, RowSink rows);
+  void Take(const PdPolicy& policy, RowSink rows);
   void Take(const Region& region, RowSink rows);
   void Take(const StoreRecord& store, RowSink rows);
   void Take(const TimestampsBelow& record, RowSink rows);
@@ -62,6 +64,7 @@ class PdState {
   LogIndex decided_at_;
   ClusterFacts cluster_;
   PdConfig config_;
+  std::optional<PdPolicy> policy_;
   uint32_t version_ = kFirstClusterVersion;
   uint64_t ids_below_ = kFirstFreeId;
   uint64_t timestamps_below_ms_ = 0;

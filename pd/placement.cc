@@ -7,18 +7,22 @@ namespace orrery {
 namespace {
 
 /// Why the store cannot get a replica at all; nullptr if it can. A learner that is there already may stay.
-const char* Obstacle(const StoreOutlook& store, const RegionMember* member) {
+const char* Obstacle(const Outlook& outlook, const RegionReport& report, const std::vector<StoreId>& staying,
+                     const StoreOutlook& store) {
+  const RegionMember* member = report.region.MemberOn(store.life.store);
   if (member != nullptr && (!member->learner || member->life != store.life)) return "has one already";
+  if (store.is_low) return "is full";
   if (!store.is_up) return "is draining";
   if (!store.is_heard) return "is silent";
   if (store.is_slow) return "has a slow disk";
-  return store.is_full ? "is full" : nullptr;
+  if (outlook.SharesHost(store, staying)) return "is on the host of another replica";
+  return store.is_full || (member == nullptr && !store.HasRoomFor(report)) ? "is full" : nullptr;
 }
 
-std::string Obstacles(const Outlook& outlook, const Region& region) {
+std::string Obstacles(const Outlook& outlook, const RegionReport& report, const RegionMember* leaving) {
   std::string text;
   for (const StoreOutlook& store : outlook.stores()) {
-    const char* obstacle = Obstacle(store, region.MemberOn(store.life.store));
+    const char* obstacle = Obstacle(outlook, report, VotersBut(report.region, leaving), store);
     if (obstacle != nullptr) text += (text.empty() ? "" : ", ") + Name(store.life.store) + " " + obstacle;
   }
   return text;
@@ -34,12 +38,13 @@ struct Candidate {
 
 /// Those that may receive, where replicas would stand least closely together.
 std::vector<Candidate> Candidates(const Outlook& outlook, const RegionReport& report, const RegionMember* leaving) {
-  std::vector<StoreId> with = VotersBut(report.region, leaving);
+  const std::vector<StoreId> staying = VotersBut(report.region, leaving);
+  std::vector<StoreId> with = staying;
   with.emplace_back();
   std::vector<Candidate> candidates;
   for (const StoreOutlook& store : outlook.stores()) {
     const RegionMember* member = report.region.MemberOn(store.life.store);
-    if (Obstacle(store, member) != nullptr) continue;
+    if (Obstacle(outlook, report, staying, store) != nullptr) continue;
     with.back() = store.life.store;
     candidates.push_back({.store = &store, .closeness = outlook.ClosenessOf(with), .is_learner = member != nullptr});
   }
@@ -85,7 +90,7 @@ std::optional<StoreLife> ChoosePlace(const Outlook& outlook, const RegionReport&
                                      uint32_t moves, Reasons& reasons) {
   const std::vector<Candidate> candidates = Candidates(outlook, report, leaving);
   if (candidates.empty()) {
-    reasons.Add([&] { return "No store can take another replica: " + Obstacles(outlook, report.region) + "."; });
+    reasons.Add([&] { return "No store can take another replica: " + Obstacles(outlook, report, leaving) + "."; });
     return std::nullopt;
   }
   const RegionMember* leader = report.Leader();
@@ -102,6 +107,26 @@ std::optional<StoreLife> ChoosePlace(const Outlook& outlook, const RegionReport&
   return std::nullopt;
 }
 
+bool IsSettled(const Outlook& outlook, const RegionReport& report) {
+  const Census census = Count(outlook, report);
+  return !outlook.IsBusy(report.region.id) && report.Leader() != nullptr && report.pending.empty() &&
+         census.learners == 0 && census.voters == outlook.view().replicas() && census.good_voters == census.voters;
+}
+
+uint32_t MovesPerStore(const Outlook& outlook) {
+  return (outlook.view().config().moves_per_store + 1) / 2;
+}
+
+bool MayMove(const Outlook& outlook, const RegionReport& report, StoreId from, const StoreOutlook& to) {
+  if (!to.MayReceive() || !to.HasRoomFor(report) || report.region.MemberOn(to.life.store) != nullptr) return false;
+  const uint32_t moves = MovesPerStore(outlook);
+  if (to.arriving >= moves || outlook.Find(report.Leader()->life.store)->sending >= moves) return false;
+  std::vector<StoreId> then = VotersBut(report.region, report.region.MemberOn(from));
+  if (outlook.SharesHost(to, then)) return false;
+  then.push_back(to.life.store);
+  return outlook.ClosenessOf(then) <= outlook.ClosenessOf(VotersBut(report.region, nullptr));
+}
+
 const RegionMember* ChooseLeader(const Outlook& outlook, const RegionReport& report, const RegionMember& leaving) {
   const RegionMember* best = nullptr;
   for (const RegionMember& member : report.region.members) {
@@ -109,7 +134,7 @@ const RegionMember* ChooseLeader(const Outlook& outlook, const RegionReport& rep
     if (outlook.HealthOf(report, member) != Health::kGood) continue;
     const auto rank = [&outlook](const RegionMember& one) {
       const StoreOutlook* store = outlook.Find(one.life.store);
-      return std::make_tuple(store->is_slow, !store->is_up, store->leaders, one.life.store);
+      return std::make_tuple(store->is_slow, store->is_low, !store->is_up, store->leaders, one.life.store);
     };
     if (best == nullptr || rank(member) < rank(*best)) best = &member;
   }

@@ -42,6 +42,14 @@ Operator Replace(const Outlook& outlook, const RegionReport& report, const Regio
 std::optional<Operator> TakeAway(const Outlook& outlook, const RegionReport& report, const RegionMember& leaving,
                                  const std::string& why, Reasons& reasons);
 
+/// Whether nothing more urgent than balance is the matter with the region, and nothing is being done about it.
+bool IsSettled(const Outlook& outlook, const RegionReport& report);
+/// Whether the region's replica on `from` may move to `to` without need: there is room, its replicas stand no closer
+/// together afterwards, and neither store is busy with its share of other moves.
+bool MayMove(const Outlook& outlook, const RegionReport& report, StoreId from, const StoreOutlook& to);
+/// Balance takes half of what a store may receive and send.
+uint32_t MovesPerStore(const Outlook& outlook);
+
 /// "store 4".
 std::string Name(StoreId store);
 

@@ -23,18 +23,6 @@ bool IsWorthwhile(const StoreOutlook& from, const StoreOutlook& to, double weigh
   return from.Fill() - weight / from.share >= to.Fill() + weight / to.share + margin;
 }
 
-/// Balance takes half of what a store may receive and send.
-uint32_t MovesPerStore(const Outlook& outlook) {
-  return (outlook.view().config().moves_per_store + 1) / 2;
-}
-
-/// Whether nothing more urgent than balance is the matter with it.
-bool IsSettled(const Outlook& outlook, const RegionReport& report) {
-  const Census census = Count(outlook, report);
-  return outlook.OperatorOf(report.region.id) == nullptr && report.Leader() != nullptr && report.pending.empty() &&
-         census.learners == 0 && census.voters == outlook.view().replicas() && census.good_voters == census.voters;
-}
-
 class Balancer {
  public:
   explicit Balancer(Outlook& outlook)
@@ -65,21 +53,16 @@ class Balancer {
     const RegionReport* best = nullptr;
     for (const RegionReport* report : On(from)) {
       const bool leads = report->Leader()->life == from.life;
-      if ((best != nullptr && leads) || !MayMove(*report, from, to)) continue;
+      if ((best != nullptr && leads) || !ShouldMove(*report, from, to)) continue;
       best = report;
       if (!leads) break;
     }
     return best;
   }
 
-  bool MayMove(const RegionReport& report, const StoreOutlook& from, const StoreOutlook& to) const {
-    if (outlook_.OperatorOf(report.region.id) != nullptr || report.region.MemberOn(to.life.store) != nullptr)
-      return false;
-    if (!IsWorthwhile(from, to, outlook_.WeightOf(report), margin_)) return false;
-    if (outlook_.Find(report.Leader()->life.store)->sending >= moves_) return false;
-    std::vector<StoreId> then = VotersBut(report.region, report.region.MemberOn(from.life.store));
-    then.push_back(to.life.store);
-    return outlook_.ClosenessOf(then) <= outlook_.ClosenessOf(VotersBut(report.region, nullptr));
+  bool ShouldMove(const RegionReport& report, const StoreOutlook& from, const StoreOutlook& to) const {
+    return outlook_.OperatorOf(report.region.id) == nullptr &&
+           IsWorthwhile(from, to, outlook_.WeightOf(report), margin_) && MayMove(outlook_, report, from.life.store, to);
   }
 
   void Move(const RegionReport& report, const StoreOutlook& from, const StoreOutlook& to) {
@@ -87,12 +70,12 @@ class Balancer {
     outlook_.Add(Replace(outlook_, report, leaving, to.life, Purpose::kBalance, "balance of space"));
   }
 
-  /// Settled regions with a replica there.
+  /// Settled, cold regions with a replica there.
   const std::vector<const RegionReport*>& On(const StoreOutlook& store) {
     if (!sorted_) {
       sorted_ = true;
       for (const auto& [id, report] : outlook_.view().regions().by_id()) {
-        if (!IsSettled(outlook_, report)) continue;
+        if (!IsSettled(outlook_, report) || outlook_.LoadOf(report) > 0) continue;
         for (const RegionMember& member : report.region.members) on_[PlaceOf(member.life.store)].push_back(&report);
       }
     }

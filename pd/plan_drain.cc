@@ -7,7 +7,7 @@ std::optional<Operator> PlanDrain(const Outlook& outlook, const RegionReport& re
   for (const RegionMember& member : report.region.members) {
     const StoreOutlook* store = outlook.Find(member.life.store);
     if (store == nullptr || store->is_up) continue;
-    const std::string why = "the store is draining";
+    const std::string why = store->is_low ? "the store's disk is nearly full" : "the store is draining";
     const bool is_spare = member.learner || Count(outlook, report).voters > outlook.view().replicas();
     if (is_spare) return TakeAway(outlook, report, member, why, reasons);
     reasons.Add([&] { return "Its replica on " + Name(member.life.store) + " shall leave: " + why + "."; });

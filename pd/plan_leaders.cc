@@ -16,14 +16,14 @@ uint32_t Tolerance(const Outlook& outlook) {
 
 bool CouldLead(const Outlook& outlook, const RegionReport& report, const RegionMember& member) {
   if (member.learner || report.IsPending(member.peer)) return false;
-  return outlook.HealthOf(report, member) == Health::kGood && outlook.Find(member.life.store)->MayLead();
+  return outlook.HealthOf(report, member) == Health::kGood && outlook.Find(member.life.store)->TakesLeaders();
 }
 
 bool AreEven(const Outlook& outlook) {
   uint32_t least = UINT32_MAX;
   uint32_t most = 0;
   for (const StoreOutlook& store : outlook.stores()) {
-    if (!store.MayLead()) continue;
+    if (!store.TakesLeaders()) continue;
     least = std::min(least, store.leaders);
     most = std::max(most, store.leaders);
   }
@@ -38,6 +38,7 @@ class Ways {
     for (const auto& [id, report] : outlook.view().regions().by_id()) {
       const RegionMember* leader = report.Leader();
       if (leader == nullptr || outlook.OperatorOf(id) != nullptr || !CouldLead(outlook, report, *leader)) continue;
+      if (outlook.LoadOf(report) > 0) continue;  // PlanHot places it.
       for (const RegionMember& member : report.region.members) {
         if (member.peer == leader->peer || !CouldLead(outlook, report, member)) continue;
         Between(PlaceOf(leader->life.store), PlaceOf(member.life.store)).push_back(id);

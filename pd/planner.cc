@@ -31,10 +31,11 @@ bool CanChange(const Outlook& outlook, const RegionReport& report, Reasons& reas
   return false;
 }
 
-/// A repair takes the place of a split, which may never come: a region without two keys cannot be halved.
+/// A repair takes the place of a split or a merge, which may never come: a region without two keys cannot be halved.
 bool AwaitsOperator(const Outlook& outlook, RegionId region) {
   const Operator* what = outlook.OperatorOf(region);
-  return what != nullptr && what->steps.front().kind != Step::Kind::kSplit;
+  if (what == nullptr) return false;
+  return what->steps.front().kind != Step::Kind::kSplit && what->steps.front().kind != Step::Kind::kMerge;
 }
 
 /// Rule by rule, so that the most urgent operators get the room that stores have.
@@ -53,15 +54,27 @@ void PlanRepairs(Outlook& outlook) {
   }
 }
 
+bool MayStillMerge(const Outlook& outlook, const Operator& what) {
+  const RegionReport* target = outlook.view().regions().Find(what.region);
+  const RegionReport* source = outlook.view().regions().Find(what.partner);
+  return target != nullptr && source != nullptr && source->region.begin == what.steps.front().keys.front() &&
+         HaveSameVoters(source->region, target->region) &&
+         Count(outlook, *target).good_voters == target->region.members.size();
+}
+
 /// Why an operator under way will not succeed; empty if it may.
 std::string Hopeless(const Outlook& outlook, const Operators::Course& course) {
   for (size_t i = course.step; i < course.what.steps.size(); ++i) {
     const Step& step = course.what.steps[i];
     if (step.kind == Step::Kind::kRemove || step.kind == Step::Kind::kSplit) continue;
+    if (step.kind == Step::Kind::kMerge) {
+      return MayStillMerge(outlook, course.what) ? "" : "the regions have changed, or a replica is silent";
+    }
     const StoreOutlook* store = outlook.Find(step.store.store);
     const bool is_there = store != nullptr && store->life == step.store;
-    if (is_there && store->MayLead()) continue;
+    if (is_there && store->MayLead() && (!store->is_low || step.kind != Step::Kind::kAddLearner)) continue;
     if (is_there && store->is_heard && store->is_slow) return Name(step.store.store) + " has a slow disk";
+    if (is_there && store->is_low) return Name(step.store.store) + " is full";
     return Name(step.store.store) + (is_there && !store->is_up ? " is draining" : " does not answer");
   }
   return "";
@@ -70,6 +83,8 @@ std::string Hopeless(const Outlook& outlook, const Operators::Course& course) {
 Outlook PlanAll(const ClusterView& view, const UnderWay& under_way) {
   Outlook outlook(view, under_way);
   PlanRepairs(outlook);
+  PlanHot(outlook);
+  PlanMerges(outlook);
   PlanLeaders(outlook);
   PlanBalance(outlook);
   return outlook;

@@ -72,6 +72,11 @@ void EncodeFields(const ClusterVersion& record, Encoder& out) {
   out.Fixed32(record.version);
 }
 
+void EncodeFields(const PdPolicy& policy, Encoder& out) {
+  out.Fixed32(policy.merge_bytes).Fixed32(static_cast<uint32_t>(policy.merge_after.count()));
+  out.Fixed32(policy.hot_requests).Fixed8(policy.adapt_raw ? 1 : 0);
+}
+
 /// A range that holds keys, and an id that a region of data can have.
 bool MayBeRegion(const Region& region) {
   if (!region.id.valid() || region.id == kPdRegion) return false;
@@ -137,6 +142,11 @@ Result<PdRecord> DecodeFields(char kind, Decoder& in) {
       return PdRecord(std::move(keyspace));
     }
     case 'o': return DecodeConfig(in);
+    case 'p':
+      return PdRecord(PdPolicy{.merge_bytes = in.Fixed32(),
+                               .merge_after = seconds(in.Fixed32()),
+                               .hot_requests = in.Fixed32(),
+                               .adapt_raw = in.Fixed8() != 0});
     case 'r': {
       Region region = DecodeRegion(in);
       if (in.ok() && !MayBeRegion(region)) return Malformed("a region that cannot be");
@@ -166,6 +176,7 @@ struct Namer {
   Bytes operator()(const GcSafePoint&) const { return "g"; }
   Bytes operator()(const IdsBelow&) const { return "i"; }
   Bytes operator()(const PdConfig&) const { return "o"; }
+  Bytes operator()(const PdPolicy&) const { return "p"; }
   Bytes operator()(const Region& region) const { return RegionRecordName(region.id); }
   Bytes operator()(const StoreRecord& store) const { return Numbered('s', store.life.store.value()); }
   Bytes operator()(const TimestampsBelow&) const { return "t"; }
@@ -175,6 +186,12 @@ struct Namer {
 };
 
 }  // namespace
+
+std::string_view HostOf(const StoreRecord& store, const PdConfig& config) {
+  const auto host = store.labels.find("host");
+  const bool counts = host != store.labels.end() && std::ranges::count(config.location_labels, host->first) > 0;
+  return counts ? std::string_view(host->second) : std::string_view();
+}
 
 Bytes RegionRecordName(RegionId region) {
   return Numbered('r', region.value());

@@ -21,6 +21,7 @@
 ///   "i"                         ids below this were or may have been given out
 ///   "k" keyspace                its number
 ///   "o"                         configuration
+///   "p"                         policy; absent until it is first changed
 ///   "r" region (8, big-endian)  region
 ///   "s" store (8, big-endian)   store
 ///   "t"                         timestamps below this were or may have been given out
@@ -58,6 +59,9 @@ struct StoreRecord {
 
   friend bool operator==(const StoreRecord&, const StoreRecord&) = default;
 };
+
+/// The store's "host" label, if that is one of the location labels; else empty. No region has two voters on one host.
+std::string_view HostOf(const StoreRecord& store, const PdConfig& config);
 
 /// Somebody who still reads old versions, a backup say, holds garbage collection back.
 struct ServiceSafePoint {
@@ -98,7 +102,7 @@ struct ClusterVersion {
 };
 
 using PdRecord = std::variant<ClusterFacts, GcSafePoint, IdsBelow, PdConfig, Region, StoreRecord, TimestampsBelow,
-                              ServiceSafePoint, KeyspaceRecord, ClusterVersion>;
+                              ServiceSafePoint, KeyspaceRecord, ClusterVersion, PdPolicy>;
 
 Bytes RecordName(const PdRecord& record);
 Bytes EncodeRecord(const PdRecord& record);

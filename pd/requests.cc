@@ -2,6 +2,7 @@
 
 #include "pd/placement.h"
 #include "pd/planner.h"
+#include "pd/rules.h"
 
 namespace orrery {
 namespace {
@@ -19,7 +20,7 @@ Result<const RegionReport*> FindRegion(const ClusterView& view, RegionId region)
 Status CheckStore(const Outlook& outlook, StoreId id) {
   const StoreOutlook* store = outlook.Find(id);
   if (store == nullptr) return Status(StatusCode::kNotFound, Name(id) + " is not known");
-  if (!store->is_up) return Status(StatusCode::kConflict, Name(id) + " is draining");
+  if (!store->is_up) return Status(StatusCode::kConflict, Name(id) + (store->is_low ? " is full" : " is draining"));
   if (!store->is_heard) return Status(StatusCode::kConflict, Name(id) + " does not answer");
   return Status::Ok();
 }
@@ -90,6 +91,10 @@ Result<Operator> RequestMove(const ClusterView& view, RegionId region, StoreId f
   if (VoterOn(report->region, to) != nullptr) {
     return Status(StatusCode::kConflict, "region " + ToString(region) + " has a replica on " + Name(to) + " already");
   }
+  if (outlook.Find(to)->is_low) return Status(StatusCode::kConflict, Name(to) + " is full");
+  if (outlook.SharesHost(*outlook.Find(to), VotersBut(report->region, leaving))) {
+    return Status(StatusCode::kConflict, Name(to) + " is on the host of another replica");
+  }
   return Replace(outlook, *report, *leaving, outlook.Find(to)->life, Purpose::kRequest, "somebody asked for it");
 }
 
@@ -122,6 +127,24 @@ Result<Operator> RequestScatter(const ClusterView& view, const UnderWay& under_w
     what.steps = {TransferLeader(idlest->life)};
   }
   return what;
+}
+
+Result<Operator> RequestMerge(const ClusterView& view, RegionId region) {
+  if (!view.may_merge()) return Status(StatusCode::kConflict, "merges need cluster version 2: see ctl upgrade");
+  ORRERY_ASSIGN_OR_RETURN(const RegionReport* source, FindRegion(view, region));
+  if (!MayMergeAt(source->region.end)) {
+    return Status(StatusCode::kInvalidArgument,
+                  "region " + ToString(region) + " has no next region with data of its kind; merge the one before it");
+  }
+  const RegionReport* target = view.regions().FindByKey(source->region.end);
+  const UnderWay nothing;
+  const Outlook outlook(view, nothing);
+  if (target == nullptr || !IsSettled(outlook, *source) || !IsSettled(outlook, *target)) {
+    return Status(StatusCode::kUnavailable, "both regions need all their replicas, alive and up to date");
+  }
+  std::optional<Operator> next = NextMergeStep(outlook, *source, *target, Purpose::kRequest);
+  if (next) return *std::move(next);
+  return Status(StatusCode::kConflict, "the replicas of the two regions cannot be brought to the same stores");
 }
 
 }  // namespace orrery

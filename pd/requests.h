@@ -18,4 +18,8 @@ Result<Operator> RequestMove(const ClusterView& view, RegionId region, StoreId f
 /// that were just split and all stand in one place. No steps: it stands as well as it can.
 Result<Operator> RequestScatter(const ClusterView& view, const UnderWay& under_way, RegionId region);
 
+/// The next operator on the way to merging the region into its right neighbour: ask again when it has ended, until the
+/// region is gone. kUnavailable: one of the two needs repair first.
+Result<Operator> RequestMerge(const ClusterView& view, RegionId region);
+
 }  // namespace orrery

@@ -33,4 +33,15 @@ void PlanBalance(Outlook& outlook);
 /// Why the region keeps its stores.
 void ExplainBalance(const Outlook& outlook, const RegionReport& report, Reasons& reasons);
 
+/// Relieves stores with much more load than the average: by handing over or moving hot regions, else by splitting them.
+/// Adds its operators to the outlook.
+void PlanHot(Outlook& outlook);
+
+/// Merges neighbours that have been small and cold for long. Adds its operators to the outlook.
+void PlanMerges(Outlook& outlook);
+/// The merge of two settled neighbours, or else a move that brings their replicas closer to the same stores. Nothing if
+/// no replica can move now.
+std::optional<Operator> NextMergeStep(const Outlook& outlook, const RegionReport& source, const RegionReport& target,
+                                      Purpose purpose);
+
 }  // namespace orrery

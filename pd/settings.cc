@@ -14,6 +14,7 @@ namespace {
 struct SettingValues {
   uint32_t replicas;
   PdConfig config;
+  PdPolicy policy;
 };
 using SettingPlace = std::variant<uint32_t*, bool*, seconds*, std::vector<std::string>*>;
 
@@ -25,6 +26,11 @@ std::map<std::string, SettingPlace> SettingPlaces(SettingValues& values) {
           {"down_after_ms", &config.down_after},
           {"moves_per_store", &config.moves_per_store},
           {"leader_moves", &config.leader_moves},
+          {"full_percent", &config.full_percent},
+          {"merge_bytes", &values.policy.merge_bytes},
+          {"merge_after_ms", &values.policy.merge_after},
+          {"hot_requests", &values.policy.hot_requests},
+          {"adapt_raw", &values.policy.adapt_raw},
           {"balance_leaders", &config.balance_leaders},
           {"balance_regions", &config.balance_regions}};
 }
@@ -71,7 +77,7 @@ std::string_view ParseSetting(const std::string& text, std::vector<std::string>*
 }  // namespace
 
 std::map<std::string, std::string> SettingsOf(const PdState& state) {
-  SettingValues values{.replicas = state.cluster().replicas, .config = state.config()};
+  SettingValues values{.replicas = state.cluster().replicas, .config = state.config(), .policy = state.policy()};
   std::map<std::string, std::string> settings;
   for (const auto& [name, place] : SettingPlaces(values)) {
     settings[name] = std::visit([](const auto* value) { return SettingText(value); }, place);
@@ -80,7 +86,7 @@ std::map<std::string, std::string> SettingsOf(const PdState& state) {
 }
 
 Result<PdCommand> DecideSettings(const PdState& state, const std::map<std::string, std::string>& changes) {
-  SettingValues values{.replicas = state.cluster().replicas, .config = state.config()};
+  SettingValues values{.replicas = state.cluster().replicas, .config = state.config(), .policy = state.policy()};
   const std::map<std::string, SettingPlace> places = SettingPlaces(values);
   for (const auto& change : changes) {
     const auto place = places.find(change.first);
@@ -99,6 +105,12 @@ Result<PdCommand> DecideSettings(const PdState& state, const std::map<std::strin
   ORRERY_ASSIGN_OR_RETURN(PdCommand command, DecideConfig(state, values.config));
   ORRERY_ASSIGN_OR_RETURN(const PdCommand replicas, DecideReplicas(state, values.replicas));
   command.records.insert(command.records.end(), replicas.records.begin(), replicas.records.end());
+  if (values.policy == state.policy()) return command;
+  ORRERY_RETURN_IF_ERROR(values.policy.Validate());
+  if (state.version() == kFirstClusterVersion) {
+    return Status(StatusCode::kConflict, "the settings for merges and load need cluster version 2: see ctl upgrade");
+  }
+  command.records.emplace_back(values.policy);
   return command;
 }
 

@@ -5,6 +5,7 @@
 #include "redis/service.h"
 #include "runtime/base/probe.h"
 #include "runtime/fiber/scheduler.h"
+#include "runtime/fiber/stage_times.h"
 #include "runtime/runtime.h"
 
 namespace orrery {
@@ -98,7 +99,10 @@ Status RedisBatches::Run(const Job& job) {
   Entry entry{.job = job};
   const Queued queued(*this, entry);
   while (entry.stage == Stage::kWaits || entry.stage == Stage::kRuns) {
-    entry.changed.Await([&] { return entry.stage == Stage::kWaits ? Next() == &entry : entry.stage != Stage::kRuns; });
+    InStage("batch", [&] {
+      entry.changed.Await(
+          [&] { return entry.stage == Stage::kWaits ? Next() == &entry : entry.stage != Stage::kRuns; });
+    });
     if (entry.stage != Stage::kWaits) break;
     // Whoever was answered together asks together: one turn later they are all here.
     service_.runtime().scheduler.Yield();

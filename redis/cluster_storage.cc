@@ -8,6 +8,7 @@
 #include "redis/large_containers.h"
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
+#include "runtime/fiber/stage_times.h"
 #include "runtime/runtime.h"
 
 namespace orrery {
@@ -20,23 +21,30 @@ class ClusterTransaction final : public RedisStorageTransaction {
 
   Timestamp start() const override { return transaction_->start(); }
   Result<std::optional<Bytes>> Get(const Bytes& key, Deadline deadline) override {
+    const ScopedStage stage("read");
     return Checked(transaction_->Get(key, deadline));
   }
   Result<std::map<Bytes, Bytes>> BatchGet(const std::vector<Bytes>& keys, Deadline deadline) override {
+    const ScopedStage stage("read");
     return Checked(transaction_->BatchGet(keys, deadline));
   }
   Result<std::vector<KeyValue>> Scan(const RedisRange& range, Deadline deadline) override;
   Status Put(const Bytes& key, Bytes value, Deadline deadline) override {
     written_ = true;
+    put_bytes_ += key.size() + value.size();
     return transaction_->Put(key, std::move(value), deadline);
   }
   Status Erase(const Bytes& key, Deadline deadline) override {
     written_ = true;
+    rewrite_allowance_ += key.size() + kRecordBytes;
     return transaction_->Erase(key, deadline);
   }
   size_t Save() const override { return transaction_->Save(); }
   void ReturnTo(size_t savepoint) override { transaction_->ReturnTo(savepoint); }
+  void AllowOnFullDisk() override { transaction_->AllowOnFullDisk(); }
   Status Commit(const std::vector<Bytes>& read, Deadline deadline) override {
+    const ScopedStage stage("commit");
+    if (put_bytes_ <= rewrite_allowance_) transaction_->AllowOnFullDisk();
     if (written_) ORRERY_RETURN_IF_ERROR(transaction_->LockKeys(read, deadline));
     // Legal: a command's time may be nearly over by now. Few faults last long enough for that.
     if (written_ && runtime_.probes.Buggify("redis.commit_late", 0.1)) {
@@ -52,6 +60,9 @@ class ClusterTransaction final : public RedisStorageTransaction {
   }
 
  private:
+  /// Removing a member rewrites the record of its collection, which is smaller than this.
+  static constexpr size_t kRecordBytes = 96;
+
   /// That the safe point has passed the transaction is no command's own error: all of them have to begin anew.
   template <class T>
   Result<T> Checked(Result<T> read) const {
@@ -64,10 +75,13 @@ class ClusterTransaction final : public RedisStorageTransaction {
   std::unique_ptr<Transaction> transaction_;
   bool written_ = false;
   bool ended_ = false;
+  size_t put_bytes_ = 0;
+  size_t rewrite_allowance_ = 0;
 };
 
 Result<std::vector<KeyValue>> ClusterTransaction::Scan(const RedisRange& range, Deadline deadline) {
   constexpr uint32_t kFewer = 8;
+  const ScopedStage stage("read");
   constexpr uint32_t kRowsAtOnce = 256;  // One request, so that the bytes are checked after each.
   std::vector<KeyValue> all;
   TxnRange left{.begin = range.begin, .end = range.end, .reverse = range.reverse, .keys_only = range.keys_only};
@@ -96,6 +110,7 @@ class ClusterStorage final : public RedisStorage {
       : runtime_(runtime), client_(runtime, rpc, pd, std::move(options)) {}
 
   Result<std::unique_ptr<RedisStorageTransaction>> Begin(Deadline deadline) override {
+    const ScopedStage stage("timestamp");
     ORRERY_ASSIGN_OR_RETURN(std::unique_ptr<Transaction> begun, client_.Begin(TransactionOptions(), deadline));
     return std::unique_ptr<RedisStorageTransaction>(std::make_unique<ClusterTransaction>(runtime_, std::move(begun)));
   }

@@ -105,6 +105,7 @@ Bytes RedisErrorWords(const Status& status) {
     case StatusCode::kInvalidArgument: return words;
     case StatusCode::kUnknownOutcome:
       return "UNKNOWN The command may have taken effect, or may yet, or never will: " + words;
+    case StatusCode::kNoSpace: return "OOM The command had no effect: " + words;
     case StatusCode::kBusy:
     case StatusCode::kUnavailable:
     case StatusCode::kTimeout:

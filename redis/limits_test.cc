@@ -51,8 +51,8 @@ size_t TurnsOfOthers(const RedisRig& rig, const Bytes& input) {
   TirelessClient client(input);
   RedisCommandSession session(rig.service);
   const RedisConnectionOptions options;
-  size_t ahead_bytes = 0;
-  RedisConnection(rig.runtime, options, session, client, ahead_bytes).Serve();
+  RedisLoad load;
+  RedisConnection(rig.runtime, options, session, client, load).Serve();
   return turns;
 }
 

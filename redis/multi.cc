@@ -144,6 +144,7 @@ Status RedisCommandSession::ExecuteQueued(const Queued& queued, RedisTransaction
 Status RedisCommandSession::ExecuteAll(const std::vector<Order>& orders, RedisTransaction& transaction,
                                        RedisChoices& choices, RespWriter& reply,
                                        std::vector<Publication>* publications) {
+  failed_.clear();
   for (const Order& order : orders) {
     const size_t begin = reply.size();
     const size_t before = transaction.Save();
@@ -158,6 +159,7 @@ Status RedisCommandSession::ExecuteAll(const std::vector<Order>& orders, RedisTr
     }
     if (status.ok()) continue;
     if (!IsAnswer(status) || transaction.exhausted()) return status;
+    failed_.push_back(order.command);
     transaction.ReturnTo(before);
     reply.ReturnTo(begin);
     reply.Error(RedisErrorWords(status));

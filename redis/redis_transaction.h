@@ -66,6 +66,8 @@ class RedisTransaction {
 
   /// Ends it. After kConflict it had no effect, and is worth beginning anew.
   Status Commit();
+  /// Lets it commit where disks are nearly full. Requires: it has read something. Does not suspend.
+  void AllowOnFullDisk() { transaction_->AllowOnFullDisk(); }
   /// The last call, committed or not: frees its memory in steps.
   void Release();
   /// It has written or worked more than one transaction may, and must not commit. Does not suspend.

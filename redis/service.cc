@@ -11,8 +11,10 @@
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/scheduler.h"
+#include "runtime/fiber/stage_times.h"
 #include "runtime/log.h"
 #include "runtime/runtime.h"
+#include "runtime/slow_log.h"
 #include "server/door/redis/redis_door.h"
 
 namespace orrery {
@@ -44,7 +46,10 @@ RedisService::~RedisService() = default;
 
 Status RedisService::Open() {
   const auto make_session = [this] { return std::make_unique<RedisCommandSession>(*this); };
-  ORRERY_ASSIGN_OR_RETURN(door_, RedisDoor::Open(parts_.runtime, parts_.address, make_session));
+  RedisDoorOptions options;
+  options.connection.reply_total_bytes_max = parts_.reply_bytes_max;
+  options.connection.ahead_total_bytes_max = parts_.input_bytes_max;
+  ORRERY_ASSIGN_OR_RETURN(door_, RedisDoor::Open(parts_.runtime, parts_.address, make_session, options));
   sweeper_ = std::make_unique<RedisSweeper>(*this);
   sweeper_->Start();
   ORRERY_LOG(parts_.runtime.log, LogLevel::kInfo, "node", "serves Redis' clients at {}", door_->address());
@@ -63,6 +68,19 @@ void RedisService::WriteMetrics(MetricsText& text) const {
   text.Add(shared_.counts.sweep_foreign_rows);
   text.Counter("orrery_redis_sweep_failures_total", "Steps of the Redis sweeper that failed.");
   text.Add(shared_.counts.sweep_failures);
+}
+
+void RedisService::CountCommand(std::string_view name, Duration took) {
+  if (parts_.requests != nullptr) parts_.requests->Of(name).Add(took);
+}
+
+void RedisService::CountError(std::string_view name) {
+  if (parts_.requests != nullptr) ++parts_.requests->Of(name).errors;
+}
+
+void RedisService::LogIfSlow(std::string_view name, const StageTimes& stages) {
+  if (parts_.slow_log == nullptr || !parts_.slow_log->IsSlow(stages.total())) return;
+  parts_.slow_log->Write("Redis " + std::string(name), stages.total(), stages.ToString());
 }
 
 Status RedisService::AtomicallyOnce(const std::vector<Bytes>& turns, FunctionRef<Status(RedisTransaction&)> body) {

@@ -8,6 +8,7 @@
 #include "redis/batches.h"
 #include "redis/shared.h"
 #include "runtime/base/function_ref.h"
+#include "runtime/base/request_stats.h"
 #include "runtime/base/time.h"
 
 namespace orrery {
@@ -16,6 +17,8 @@ class MetricsText;
 class RedisDoor;
 class RedisStorage;
 class RedisSweeper;
+class SlowLog;
+class StageTimes;
 struct Runtime;
 
 /// Redis' commands over somebody's transactions, at one address. Owned by the node.
@@ -28,6 +31,12 @@ class RedisService {
     Bytes password = {};  ///< Empty: nobody needs one.
     /// Whether the rate of requests for a place is limited. May be empty.
     std::function<bool(const Bytes& place)> is_limited = {};
+    /// For all clients together: replies that they have not taken, and input that was not executed.
+    size_t reply_bytes_max = size_t{128} << 20;
+    size_t input_bytes_max = size_t{1} << 30;
+    /// May be null. They outlive it.
+    RequestStats* requests = nullptr;
+    SlowLog* slow_log = nullptr;
   };
 
   explicit RedisService(Parts parts);
@@ -52,6 +61,11 @@ class RedisService {
   bool IsLimited(const Bytes& place) const { return parts_.is_limited && parts_.is_limited(place); }
   Runtime& runtime() { return parts_.runtime; }
   RedisShared& shared() { return shared_; }
+  /// Counts a command that has been answered.
+  void CountCommand(std::string_view name, Duration took);
+  void CountError(std::string_view name);
+  /// Logs it if it was slow.
+  void LogIfSlow(std::string_view name, const StageTimes& stages);
 
  private:
   Parts parts_;

@@ -11,6 +11,7 @@
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/fiber.h"
+#include "runtime/fiber/stage_times.h"
 #include "runtime/log.h"
 #include "runtime/runtime.h"
 
@@ -20,6 +21,8 @@ namespace {
 /// Who waits for a key looks at it so often for what clients of other stores have put there.
 constexpr Duration kFirstLooks = milliseconds(100);
 constexpr Duration kOthersLook = seconds(5);
+/// Of Try: the command is to be run again when there is memory for its reply.
+constexpr StatusCode kReplyDeferred = StatusCode::kCancelled;
 
 /// Whether it certainly looks at the records of its keys. A guess costs time only.
 bool ReadsFirst(const RedisCommand& command, const RespCommand& words) {
@@ -91,7 +94,7 @@ bool RedisCommandSession::Answer(std::vector<RespCommand> commands, RedisClient&
     // Reads behind a write are another transaction: they would have to be checked when it commits.
     const bool joins = shares != nullptr &&
                        (together.empty() || ((together.front().command->flags ^ shares->flags) & kRedisWrites) == 0);
-    if (!joins) ExecuteTogether(std::exchange(together, {}), reply);
+    if (!joins && !ExecuteTogether(std::exchange(together, {}), reply)) return false;
     if (shares != nullptr) {
       together.push_back({.command = shares, .words = std::move(words)});
       continue;
@@ -100,7 +103,7 @@ bool RedisCommandSession::Answer(std::vector<RespCommand> commands, RedisClient&
     trash_.Free();
     if (!goes_on) break;
   }
-  ExecuteTogether(together, reply);
+  goes_on &= ExecuteTogether(together, reply);
   protocol_ = reply.protocol();
   return goes_on;
 }
@@ -114,8 +117,8 @@ const RedisCommand* RedisCommandSession::FindSharing(const RespCommand& words, c
   return shares && BytesOf(words) <= kBytesMax ? command : nullptr;
 }
 
-void RedisCommandSession::ExecuteTogether(const std::vector<Order>& orders, RespWriter& reply) {
-  if (orders.empty()) return;
+bool RedisCommandSession::ExecuteTogether(const std::vector<Order>& orders, RespWriter& reply) {
+  if (orders.empty()) return true;
   const uint32_t database = choices_.database;
   std::vector<Bytes> places;
   std::vector<Bytes> expected;
@@ -125,20 +128,44 @@ void RedisCommandSession::ExecuteTogether(const std::vector<Order>& orders, Resp
     if (ReadsFirst(*order.command, order.words)) expected.insert(expected.end(), more.begin(), more.end());
   }
   const size_t begin = reply.size();
+  const StageTimes stages(service_.runtime().scheduler);
+  bool deferred = false;
   const auto body = [&](RedisTransaction& transaction) {
     reply.ReturnTo(begin);
     std::vector<Publication> none;  // These commands say nothing.
-    return ExecuteAll(orders, transaction, choices_, reply, &none);
+    const size_t before = transaction.Save();
+    large_reply_ = LargeReply::kDefer;
+    const Status status = ExecuteAll(orders, transaction, choices_, reply, &none);
+    large_reply_ = LargeReply::kKeep;
+    deferred = status.code() == kReplyDeferred;
+    if (!deferred) return status;
+    // The others in the transaction go on without these commands.
+    transaction.ReturnTo(before);
+    reply.ReturnTo(begin);
+    client_->ReplyFits(false);
+    return Status::Ok();
   };
   const bool writes = (orders.front().command->flags & kRedisWrites) != 0;
   const Status status =
       service_.batches(writes).Run({.places = std::move(places), .expected = std::move(expected), .body = body});
+  for (size_t i = 0; deferred && i < orders.size(); ++i) {
+    large_reply_ = LargeReply::kDefer;  // Or all deferred clients would read their large values at once.
+    if (!client_->SendPart() || !Execute(orders[i], reply)) return false;
+  }
+  for (const Order& order : orders) service_.CountCommand(order.command->name, stages.total());
+  service_.LogIfSlow(orders.front().command->name, stages);
+  if (deferred) return true;
   if (!status.ok()) {
     reply.ReturnTo(begin);
-    for (size_t i = 0; i < orders.size(); ++i) reply.Error(RedisErrorWords(status));
-    return;
+    for (const Order& order : orders) {
+      service_.CountError(order.command->name);
+      reply.Error(RedisErrorWords(status));
+    }
+    return true;
   }
+  for (const RedisCommand* command : failed_) service_.CountError(command->name);
   for (const Order& order : orders) TellWaiters(order, database);
+  return true;
 }
 
 bool RedisCommandSession::Answer(RespCommand words, RespWriter& reply) {
@@ -150,6 +177,15 @@ bool RedisCommandSession::Answer(RespCommand words, RespWriter& reply) {
   }
   Order order{.command = command, .words = std::move(words)};
   const TrashOnExit free_words(trash_, order.words);
+  const StageTimes stages(service_.runtime().scheduler);
+  const bool goes_on = Dispatch(order, reply);
+  service_.CountCommand(command->name, stages.total());
+  if ((command->flags & kRedisBlocks) == 0) service_.LogIfSlow(command->name, stages);
+  return goes_on;
+}
+
+bool RedisCommandSession::Dispatch(Order& order, RespWriter& reply) {
+  const RedisCommand* const command = order.command;
   if (!MaySay(order, reply)) return true;
   if ((command->flags & kRedisControl) != 0) {
     const auto* control = std::find_if(std::begin(kControls), std::end(kControls),
@@ -194,6 +230,10 @@ Status RedisCommandSession::Try(const Order& order, RedisTransaction& transactio
   YieldAfterWork();
   ORRERY_RETURN_IF_ERROR(order.command->run(call));
   if (reply.full()) return RedisReplyTooLarge();
+  if (large_reply_ != LargeReply::kKeep && (outlet == nullptr || !outlet->begun()) &&
+      !client_->ReplyFits(large_reply_ == LargeReply::kDeferBesideOthers)) {
+    return Status(kReplyDeferred, "the reply has to wait for memory");
+  }
   *attempt = {.waits = call.waits,
               .goes_on = call.goes_on,
               .position = std::move(call.position),
@@ -214,6 +254,18 @@ bool RedisCommandSession::Fail(const Status& why, const RedisOutlet& outlet, siz
   return true;
 }
 
+Status RedisCommandSession::RunWithinReplyLimit(size_t& begin, RespWriter& reply, FunctionRef<Status()> run) {
+  const bool was_deferred = std::exchange(large_reply_, LargeReply::kDeferBesideOthers) == LargeReply::kDefer;
+  Status status = was_deferred ? Status(kReplyDeferred, "the reply has to wait for memory") : run();
+  large_reply_ = LargeReply::kKeep;
+  if (status.code() != kReplyDeferred) return status;
+  reply.ReturnTo(begin);
+  begin = 0;
+  if (!client_->SendPart()) return Status(StatusCode::kClosed, "the client has gone");
+  client_->WithReplyRoom([&] { status = run(); });
+  return status;
+}
+
 /// One command alone. Some are run several times: as long as there is more to do, or until there is something to tell.
 bool RedisCommandSession::Execute(const Order& order, RespWriter& reply) {
   size_t begin = reply.size();
@@ -230,14 +282,20 @@ bool RedisCommandSession::Execute(const Order& order, RespWriter& reply) {
   while (true) {
     const Attempt before = attempt;
     RedisChoices choices;
+    bool has_turn = false;  // Others wait for it then, so it must not wait for its client.
     if (waiter) waiter->notified = false;
-    const Status status = service_.Atomically(writes ? places : none, [&](RedisTransaction& transaction) {
+    const auto body = [&](RedisTransaction& transaction) {
       if (outlet.begun()) return Status(StatusCode::kClosed, "it would have to begin anew");
       reply.ReturnTo(begin);
       choices = choices_;
       attempt = before;
-      return Try(order, transaction, choices, reply, &attempt, writes ? nullptr : &outlet);
+      return Try(order, transaction, choices, reply, &attempt, writes || has_turn ? nullptr : &outlet);
+    };
+    const Status status = RunWithinReplyLimit(begin, reply, [&] {
+      has_turn = large_reply_ == LargeReply::kKeep;
+      return service_.Atomically(writes ? places : none, body);
     });
+    if (!status.ok()) service_.CountError(order.command->name);
     if (!status.ok()) return Fail(status, outlet, begin, reply);
     ORRERY_ASSERT(!outlet.begun() || (!attempt.goes_on && !attempt.waits));
     choices_ = choices;

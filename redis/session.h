@@ -57,6 +57,9 @@ class RedisCommandSession final : public RedisSession, private RedisListener {
   void Queue(Order order, RespWriter& reply);
   bool Answer(RespCommand words, RespWriter& reply);
   bool Execute(const Order& order, RespWriter& reply);
+  /// Runs one transaction of `order`, with `run`; once more if its reply had to wait for memory.
+  Status RunWithinReplyLimit(size_t& begin, RespWriter& reply, FunctionRef<Status()> run);
+  bool Dispatch(Order& order, RespWriter& reply);
   /// `attempt`: what the last one has found, then this one.
   Status Try(const Order& order, RedisTransaction& transaction, RedisChoices& choices, RespWriter& reply,
              Attempt* attempt, RedisOutlet* outlet = nullptr);
@@ -89,8 +92,8 @@ class RedisCommandSession final : public RedisSession, private RedisListener {
     size_t bytes = 0;
     bool broken = false;  ///< A command was refused: EXEC does nothing.
   };
-  /// Commands that came together, as if they came one after the other.
-  void ExecuteTogether(const std::vector<Order>& orders, RespWriter& reply);
+  /// Commands that came together, as if they came one after the other. False: the connection ends.
+  bool ExecuteTogether(const std::vector<Order>& orders, RespWriter& reply);
   /// Each with an answer of its own, be it an error; then it has changed nothing.
   Status ExecuteAll(const std::vector<Order>& orders, RedisTransaction& transaction, RedisChoices& choices,
                     RespWriter& reply, std::vector<Publication>* publications);
@@ -108,6 +111,9 @@ class RedisCommandSession final : public RedisSession, private RedisListener {
   std::map<Bytes, uint64_t> watched_;
   size_t watched_bytes_ = 0;
   RedisTrash trash_;  ///< Freed after each command.
+  /// What Try does about a reply that does not fit (RedisClient::ReplyFits).
+  enum class LargeReply : uint8_t { kKeep, kDeferBesideOthers, kDefer } large_reply_ = LargeReply::kKeep;
+  std::vector<const RedisCommand*> failed_;  ///< In the last run of ExecuteAll.
 
   RedisClient* client_ = nullptr;  ///< Whose session it is: known from the first command on.
   int protocol_ = 2;               ///< As of its last answer.

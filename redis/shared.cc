@@ -1,5 +1,6 @@
 #include "redis/shared.h"
 #include "runtime/fiber/fiber.h"
+#include "runtime/fiber/stage_times.h"
 
 #include <algorithm>
 #include <set>
@@ -56,6 +57,7 @@ void RedisTurns::Turn::Release() {
 }
 
 bool RedisTurns::Turn::Take(Deadline deadline) {
+  const ScopedStage stage("key wait");
   for (; taken_ < places_.size(); ++taken_) {
     YieldAfterWork(WorkOfBytes(places_[taken_].size()));
     Entry& entry = turns_.entries_[places_[taken_]];

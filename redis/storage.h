@@ -54,6 +54,8 @@ class RedisStorageTransaction {
   /// Ends it. If it has written anything, it takes effect only if nobody has changed the keys in `read` since its
   /// start. kUnknownOutcome: it may have taken effect.
   virtual Status Commit(const std::vector<Bytes>& read, Deadline deadline) = 0;
+  /// Lets it commit where disks are nearly full.
+  virtual void AllowOnFullDisk() {}
   /// The last call, committed or not: frees what would take the destructor too long. May yield.
   virtual void Release() {}
 };

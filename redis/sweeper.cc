@@ -61,6 +61,7 @@ void RedisSweeper::Run() {
     Portion portion;
     const Status taken = service_.Atomically({}, [&](RedisTransaction& transaction) -> Status {
       ORRERY_ASSIGN_OR_RETURN(portion, Take(transaction));
+      transaction.AllowOnFullDisk();
       return Status::Ok();
     });
     Duration pause = kAfterError;

@@ -5,10 +5,10 @@ add_subdirectory(door/redis)
 
 # cluster.toml.
 orrery_library(orrery_store_config
-  SOURCES store_config.cc cluster_config.cc config_knobs.cc
+  SOURCES store_config.cc cluster_config.cc config_knobs.cc machine_limits.cc
   LIBRARIES orrery_region)
 orrery_test(orrery_store_config_test
-  SOURCES cluster_config_test.cc config_knobs_test.cc
+  SOURCES cluster_config_test.cc config_knobs_test.cc machine_limits_test.cc
   LIBRARIES orrery_store_config)
 target_compile_definitions(orrery_store_config_test
   PRIVATE ORRERY_REFERENCE_FILE="${PROJECT_SOURCE_DIR}/docs/configuration.md")
@@ -30,6 +30,8 @@ orrery_library(orrery_server
     store/admin_service.cc store/region_error.cc store/region_service.cc store/region_weight.cc store/store_agent.cc
     store/driver_placement.cc store/static_placement.cc
     store/disk_watch.cc store/lease_settings_check.cc store/process_service.cc store/store_reporter.cc store/version_gate.cc
+    store/admission.cc store/maintenance_service.cc store/merge_driver.cc store/merge_service.cc store/orphan_remover.cc
+    store/space_watch.cc store/traffic/load_meter.cc
     store/raw/expiry_sweeper.cc store/raw/raw_keys.cc store/raw/raw_ranges.cc store/raw/raw_reader.cc store/raw/raw_service.cc
     store/traffic/key_limits.cc store/traffic/traffic.cc
     store/txn/cluster_waits.cc store/txn/coprocessor.cc store/txn/ends.cc store/txn/garbage_collector.cc store/txn/inspection.cc

@@ -98,7 +98,7 @@ class Parser {
     return found == knobs_.end() ? nullptr : &*found;
   }
 
-  Status Section(const toml::node& node, std::string_view name) const {
+  Status Section(const toml::node& node, std::string_view name) {
     const toml::table* table = node.as_table();
     if (table == nullptr) return WrongType(node, name, "a table");
     for (const auto& [key, value] : *table) {
@@ -106,6 +106,7 @@ class Parser {
       if (std::find(std::begin(kRemovedKeys), std::end(kRemovedKeys), path) != std::end(kRemovedKeys)) continue;
       const ConfigKnob* const knob = FindKnob(path);
       if (knob == nullptr) return Error(value, path, "unknown key");
+      config_.stated_knobs.insert(path);
       ORRERY_RETURN_IF_ERROR(Set(value, *knob));
     }
     return Status::Ok();

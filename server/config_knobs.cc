@@ -77,12 +77,19 @@ void AddStorage(std::vector<ConfigKnob>& knobs, StoreOptions& o) {
       {"storage.queue_bytes_max", &o.committer.queue_bytes_max, "bytes", kKiB, kGiB},
       {"storage.write_bytes_max", &o.committer.write_bytes_max, "bytes", 1, kGiB},
       {"storage.sync_timeout_ms", &o.sync_timeout, "ms", 100, kHourMillis},
+      {"storage.reserve_bytes", &o.reserve_bytes, "bytes", 0, kTiB},
+      {"storage.reclaim_after_ms", &o.engine.reclaim_after, "ms", 0, kHourMillis},
       {"storage.log_cache_bytes_max", &o.log.cache_bytes_max, "bytes", 0, kTiB}};
   knobs.insert(knobs.end(), storage.begin(), storage.end());
 }
 
 void AddLimits(std::vector<ConfigKnob>& knobs, StoreOptions& o) {
   const std::vector<ConfigKnob> limits = {
+      {"limits.memory_bytes", &o.memory_bytes, "bytes", 256 * kMiB, 4 * kTiB},
+      {"limits.write_bytes_max", &o.write_bytes_max, "bytes", kKiB, 64 * kGiB},
+      {"limits.reply_bytes_max", &o.reply_bytes_max, "bytes", kKiB, 64 * kGiB},
+      {"limits.buffer_bytes_max", &o.buffer_bytes_max, "bytes", kMiB, 64 * kGiB},
+      {"limits.slow_request_ms", &o.slow_request, "ms", 0, kHourMillis},
       {"limits.requests_max", &o.requests_max, "", 1, kMillion},
       {"limits.slow_reads_max", &o.slow_reads_max, "", 1, 10'000},
       {"limits.pending_bytes_max", &o.region.pending_bytes_max, "bytes", kKiB, 4 * kGiB},

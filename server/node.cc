@@ -15,6 +15,7 @@
 #include "runtime/address_book.h"
 #include "runtime/base/metrics.h"
 #include "runtime/base/probe.h"
+#include "runtime/base/request_stats.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/domain.h"
 #include "runtime/fiber/scheduler.h"
@@ -32,10 +33,12 @@
 #include "server/store/admin_service.h"
 #include "server/store/driver_placement.h"
 #include "server/store/lease_settings_check.h"
+#include "server/store/maintenance_service.h"
 #include "server/store/process_service.h"
 #include "server/store/raw/expiry_sweeper.h"
 #include "server/store/raw/raw_service.h"
 #include "server/store/region_service.h"
+#include "server/store/request_controls.h"
 #include "server/store/static_placement.h"
 #include "server/store/traffic/traffic.h"
 #include "server/store/txn/transactions.h"
@@ -76,7 +79,11 @@ class Leaderships final : public LeadershipListener {
 
 class StoreNode final : public Node {
  public:
-  StoreNode(Runtime& runtime, const StoreConfig& config) : runtime_(runtime), config_(config), directory_(runtime) {
+  StoreNode(Runtime& runtime, const StoreConfig& config)
+      : runtime_(runtime),
+        config_(config),
+        slow_log_(runtime.log, runtime.clock, config.options.slow_request),
+        directory_(runtime) {
     main_ = runtime_.domain.Spawn("node", [this] { Boot(); });
   }
 
@@ -119,6 +126,7 @@ class StoreNode final : public Node {
                                             .commit_observer = config_.commit_observer,
                                             .format_max = config_.version_max}));
     driver_hint_ = FindDriver(runtime_, config_, directory_.logs().Groups());
+    admission_.emplace(runtime_, directory_.engine(), config_.options);
     raw_reads_.emplace(runtime_.domain, "comparisons", config_.options.slow_reads_max);
     raw_.emplace(
         RegionWrites::Parts{
@@ -135,7 +143,8 @@ class StoreNode final : public Node {
                           .plans = config_.placement.plans,
                           .eager_start = config_.options.eager_start,
                           .config = {.silent_after = std::chrono::floor<seconds>(config_.placement.silent_after),
-                                     .down_after = std::chrono::floor<seconds>(config_.placement.down_after)}},
+                                     .down_after = std::chrono::floor<seconds>(config_.placement.down_after)},
+                          .split_bytes = config_.placement.split_bytes},
           [this]() -> const PdState& { return store_->Find(kPdRegion)->machine_as<PdMachine>().state(); },
           [this](const std::set<StoreId>& voters, bool waits_for_all) { return clocks_->Read(voters, waits_for_all); });
     }
@@ -143,45 +152,57 @@ class StoreNode final : public Node {
       return store_->Find(region)->machine_as<DataMachine>().garbage();
     });
     leaderships_.emplace(*raw_, *transactional_, pd_leader());
-    store_.emplace(StoreParts{.runtime = runtime_,
-                              .engine = directory_.engine(),
-                              .committer = directory_.committer(),
-                              .logs = directory_.logs(),
-                              .options = config_.options.region,
-                              .cluster = config_.cluster,
-                              .self = {config_.store, directory_.ident().incarnation},
-                              .make_machine = [this](RegionId region) -> std::unique_ptr<StateMachine> {
-                                if (region == kPdRegion) return std::make_unique<PdMachine>(config_.version_max);
-                                return std::make_unique<DataMachine>(region, runtime_.probes);
-                              },
-                              .leaderships = &*leaderships_,
-                              .observer = config_.observer,
-                              .on_removed =
-                                  [this](const Region& region) {
-                                    if (driver_) driver_->OnReplicaRemoved(region);
-                                  }});
+    store_.emplace(
+        StoreParts{.runtime = runtime_,
+                   .engine = directory_.engine(),
+                   .committer = directory_.committer(),
+                   .logs = directory_.logs(),
+                   .options = config_.options.region,
+                   .cluster = config_.cluster,
+                   .self = {config_.store, directory_.ident().incarnation},
+                   .make_machine = [this](RegionId region) -> std::unique_ptr<StateMachine> {
+                     if (region == kPdRegion) return std::make_unique<PdMachine>(config_.version_max);
+                     return std::make_unique<DataMachine>(region, runtime_.probes);
+                   },
+                   .leaderships = &*leaderships_,
+                   .observer = config_.observer,
+                   .on_removed =
+                       [this](const Region& region) {
+                         if (driver_) driver_->OnReplicaRemoved(region);
+                       },
+                   .has_room = [this](const Peer& peer, size_t bytes) { return space_->HasRoom(peer, bytes); }});
     ORRERY_RETURN_IF_ERROR(store_->Load());
     traffic_.emplace(runtime_);
     traffic_->Load();
     return config_.placement.members.empty() ? Status::Ok() : StaticPlacement::CheckNotStatic(*store_);
   }
 
+  RequestControls controls() { return {.space = *space_, .admission = *admission_, .slow_log = slow_log_}; }
+
+  void WatchProcess() {
+    if (!rpc_transport_) rpc_transport_.emplace(RpcEnvironment::Of(runtime_));
+    rpc_client_.emplace(*rpc_transport_);
+    clocks_.emplace(runtime_, *rpc_client_, config_.store);
+    gate_.emplace(runtime_, directory_, *rpc_client_);
+    disk_watch_.emplace(runtime_, *store_, *rpc_client_, config_.options.sync_timeout);
+    space_.emplace(runtime_, *store_, *rpc_client_, config_.options.reserve_bytes);
+    process_service_.emplace(runtime_, config_, *gate_, *disk_watch_);
+    maintenance_.emplace(runtime_, directory_.engine(), *space_);
+  }
+
   void Serve() {
+    WatchProcess();
     regions_.emplace(*store_, time_, pd_leader());
     const RawReader::Parts raw{.runtime = runtime_,
                                .store = *store_,
                                .raw = *raw_,
                                .time = time_,
                                .traffic = *traffic_,
-                               .slow_reads_max = config_.options.slow_reads_max};
+                               .slow_reads_max = config_.options.slow_reads_max,
+                               .controls = controls(),
+                               .is_upgraded = [this] { return gate_->prepared_version() > kFirstClusterVersion; }};
     raw_service_.emplace(raw);
     sweeper_.emplace(raw);
-    if (!rpc_transport_) rpc_transport_.emplace(RpcEnvironment::Of(runtime_));
-    rpc_client_.emplace(*rpc_transport_);
-    clocks_.emplace(runtime_, *rpc_client_, config_.store);
-    gate_.emplace(runtime_, directory_, *rpc_client_);
-    disk_watch_.emplace(runtime_, *store_, *rpc_client_, config_.options.sync_timeout);
-    process_service_.emplace(runtime_, config_, *gate_, *disk_watch_);
     admin_.emplace(config_, *store_, *gate_, *disk_watch_);
     if (driver_hint_) {
       driver_.emplace(DriverPlacement::Parts{.runtime = runtime_,
@@ -192,17 +213,24 @@ class StoreNode final : public Node {
                                              .leader = *pd_leader_,
                                              .time = time_,
                                              .gate = *gate_,
-                                             .disk = *disk_watch_});
+                                             .disk = *disk_watch_,
+                                             .space = *space_,
+                                             .loads = traffic_->loads()});
     }
     RpcServerOptions options;
     options.deferred_requests_max = config_.options.requests_max;
     options.parked_requests = [this] { return transactional_->lock_waits().size(); };
+    options.total_queued_bytes_max = config_.options.reply_bytes_max;
     rpc_.emplace(*rpc_transport_, options);
     regions_->RegisterAt(*rpc_);
     raw_service_->RegisterAt(*rpc_);
     admin_->RegisterAt(*rpc_);
     traffic_->RegisterAt(*rpc_);
-    if (config_.version_max > kFirstClusterVersion) process_service_->RegisterAt(*rpc_);
+    if (config_.version_max > kFirstClusterVersion) {
+      process_service_->RegisterAt(*rpc_);
+      space_->RegisterAt(*rpc_);
+      maintenance_->RegisterAt(*rpc_);
+    }
     if (driver_) driver_->RegisterAt(*rpc_);
     store_->Start();
     sweeper_->Start();
@@ -246,6 +274,7 @@ class StoreNode final : public Node {
                             .leaders = *transactional_,
                             .time = time_,
                             .traffic = *traffic_,
+                            .controls = controls(),
                             .server = *rpc_,
                             .rpc = driver_ ? &driver_->rpc() : nullptr,
                             .pd = pd(),
@@ -262,6 +291,9 @@ class StoreNode final : public Node {
                                   .traffic = *traffic_,
                                   .disk = *disk_watch_,
                                   .clocks = *clocks_,
+                                  .controls = controls(),
+                                  .grpc = grpc_requests_,
+                                  .redis = redis_requests_,
                                   .pd = pd_leader()});
     AddNodeMetrics(metrics_, *node_parts_);
     readiness_.emplace(Readiness::Parts{.runtime = runtime_,
@@ -291,7 +323,8 @@ class StoreNode final : public Node {
                                    .raw = *raw_service_,
                                    .transactions = transactions_->service(),
                                    .pd = pd(),
-                                   .pd_leader = pd_leader()});
+                                   .pd_leader = pd_leader(),
+                                   .requests = grpc_requests_});
     return tikv_->Open();
   }
 
@@ -307,10 +340,15 @@ class StoreNode final : public Node {
         .storage = NewClusterRedisStorage(runtime_, driver_->rpc(), driver_->pd(), driver_hint_->members),
         .address = door->second,
         .password = config_.redis_password,
-        .is_limited = [this](const Bytes& place) {
-          const KeyLimits& limits = traffic_->limits();
-          return !limits.empty() && limits.Has(RowKey(KeyMode::kTransactional, Keyspace(), place));
-        }});
+        .is_limited =
+            [this](const Bytes& place) {
+              const KeyLimits& limits = traffic_->limits();
+              return !limits.empty() && limits.Has(RowKey(KeyMode::kTransactional, Keyspace(), place));
+            },
+        .reply_bytes_max = config_.options.reply_bytes_max,
+        .input_bytes_max = config_.options.buffer_bytes_max,
+        .requests = &redis_requests_,
+        .slow_log = &slow_log_});
     metrics_.Add([this](MetricsText& text) { redis_->WriteMetrics(text); });
     redis_relay_.emplace(runtime_, NodeIdOf(config_.store), driver_->rpc(), *rpc_, redis_->shared().channels);
     return redis_->Open();
@@ -346,7 +384,11 @@ class StoreNode final : public Node {
   bool stopping_ = false;
 
   // In order of construction: each uses those above it.
+  SlowLog slow_log_;
+  RequestStats grpc_requests_;
+  RequestStats redis_requests_;
   StoreDirectory directory_;
+  std::optional<Admission> admission_;
   KnownTime time_;
   std::optional<DriverHint> driver_hint_;
   std::optional<TaskGroup> raw_reads_;
@@ -356,15 +398,17 @@ class StoreNode final : public Node {
   std::optional<Leaderships> leaderships_;
   std::optional<Store> store_;
   std::optional<Traffic> traffic_;
-  std::optional<RegionService> regions_;
-  std::optional<RawService> raw_service_;
-  std::optional<ExpirySweeper> sweeper_;
   std::optional<RpcTransport> rpc_transport_;
   std::optional<RpcClient> rpc_client_;
   std::optional<MajorityClock> clocks_;
   std::optional<VersionGate> gate_;
   std::optional<DiskWatch> disk_watch_;
+  std::optional<SpaceWatch> space_;
   std::optional<ProcessService> process_service_;
+  std::optional<MaintenanceService> maintenance_;
+  std::optional<RegionService> regions_;
+  std::optional<RawService> raw_service_;
+  std::optional<ExpirySweeper> sweeper_;
   std::optional<AdminService> admin_;
   std::optional<RpcServer> rpc_;
   std::optional<DriverPlacement> driver_;  ///< A node that serves has this or the next.

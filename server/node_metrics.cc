@@ -18,19 +18,44 @@ namespace {
 
 constexpr double kMicro = 1e-6;
 
-void WriteRequests(const RpcServer& rpc, MetricsText& text) {
+/// The native protocol's series have no "protocol" label.
+void WriteRequests(const NodeParts& parts, MetricsText& text) {
+  const RpcServer& rpc = parts.rpc;
+  const auto add_others = [&](auto RequestStats::Method::*what) {
+    for (const auto& [protocol, requests] : {std::pair("grpc", &parts.grpc), std::pair("redis", &parts.redis)}) {
+      for (const auto& [method, stats] : requests->methods())
+        text.Add(stats.*what, {{"method", method}, {"protocol", protocol}});
+    }
+  };
   text.Histograms("orrery_request_seconds", "Time from a request's arrival to its answer.", kMicro);
   for (const auto& [method, stats] : rpc.methods()) {
     if (stats.micros.count() > 0) text.Add(stats.micros, {{"method", stats.name}});
   }
+  add_others(&RequestStats::Method::micros);
   text.Counter("orrery_request_errors_total", "Requests that were answered with an error.");
   for (const auto& [method, stats] : rpc.methods()) {
     if (stats.micros.count() > 0) text.Add(stats.errors, {{"method", stats.name}});
   }
+  add_others(&RequestStats::Method::errors);
   text.Counter("orrery_requests_refused_total", "Requests that were not served, by reason.");
   text.Add(rpc.counts().busy, {{"why", "busy"}});
   text.Add(rpc.counts().expired, {{"why", "expired"}});
   text.Add(rpc.counts().unknown_methods, {{"why", "unknown method"}});
+  text.Add(parts.controls.admission.refused(), {{"why", "overload"}});
+  text.Counter("orrery_slow_requests_total", "Requests that took longer than limits.slow_request_ms.");
+  text.Add(parts.controls.slow_log.count());
+  text.Gauge("orrery_write_bytes", "Bytes of writes in work, and how many the store admits now.");
+  text.Add(parts.controls.admission.bytes(), {{"kind", "in work"}});
+  text.Add(parts.controls.admission.window(), {{"kind", "window"}});
+}
+
+void WriteSpace(const SpaceWatch& space, MetricsText& text) {
+  text.Gauge("orrery_disk_bytes", "Size of the data directory, free space of its file system, and the reserve.");
+  text.Add(space.used_bytes(), {{"kind", "used"}});
+  if (space.free_bytes()) text.Add(*space.free_bytes(), {{"kind", "free"}});
+  text.Add(space.reserve_bytes(), {{"kind", "reserve"}});
+  text.Gauge("orrery_disk_space_level", "0: there is room; 1: low; 2: critical; 3: the reserve is exhausted.");
+  text.Add(static_cast<uint64_t>(space.level()));
 }
 
 void WriteRaft(const Store& store, MetricsText& text) {
@@ -47,10 +72,12 @@ void WriteRaft(const Store& store, MetricsText& text) {
     unapplied += commit > peer->applied() ? commit - peer->applied() : 0;
     log_bytes += peer->log_bytes();
   }
-  text.Gauge("orrery_regions", "Replicas of this store, and those of them that lead or know no leader.");
+  text.Gauge("orrery_regions",
+             "Replicas of this store, and those of them that lead, know no leader or are being merged.");
   text.Add(held, {{"role", "held"}});
   text.Add(led, {{"role", "led"}});
   text.Add(without_leader, {{"role", "leaderless"}});
+  text.Add(store.merging().size(), {{"role", "merging"}});
   text.Gauge("orrery_raft_unapplied_entries", "Committed entries that wait to be applied, over all replicas.");
   text.Add(unapplied);
   text.Gauge("orrery_raft_log_bytes", "Raft logs kept, over all replicas.");
@@ -138,7 +165,10 @@ void WritePd(const PdLeader& pd, const MajorityClock& clocks, MetricsText& text)
 }  // namespace
 
 void AddNodeMetrics(Metrics& metrics, const NodeParts& parts) {
-  metrics.Add([&rpc = parts.rpc](MetricsText& text) { WriteRequests(rpc, text); });
+  metrics.Add([parts](MetricsText& text) {
+    WriteRequests(parts, text);
+    WriteSpace(parts.controls.space, text);
+  });
   metrics.Add([&store = parts.store](MetricsText& text) {
     WriteRaft(store, text);
     WriteSyncs(store, text);

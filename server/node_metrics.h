@@ -1,8 +1,10 @@
 #pragma once
 
+#include "runtime/base/request_stats.h"
+#include "server/store/request_controls.h"
+
 namespace orrery {
 
-class DiskWatch;
 class MajorityClock;
 class Metrics;
 class PdLeader;
@@ -17,6 +19,9 @@ struct NodeParts {
   Traffic& traffic;
   const DiskWatch& disk;
   const MajorityClock& clocks;
+  RequestControls controls;
+  const RequestStats& grpc;
+  const RequestStats& redis;
   const PdLeader* pd = nullptr;  ///< Null if this process never holds the placement driver.
 };
 

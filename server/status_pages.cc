@@ -2,11 +2,16 @@
 
 #include <fmt/core.h>
 
+#include <charconv>
 #include <nlohmann/json.hpp>
 
 #include "pd/service/pd_leader.h"
 #include "raft/region/store.h"
 #include "runtime/base/metrics.h"
+#include "runtime/fiber/scheduler.h"
+#include "runtime/process.h"
+#include "runtime/runtime.h"
+#include "server/config_knobs.h"
 #include "server/door/http/health_pages.h"
 #include "server/readiness.h"
 #include "server/version.h"
@@ -14,7 +19,8 @@
 namespace orrery {
 namespace {
 
-constexpr char kIndex[] = "/health\n/ready\n/status\n/metrics\n";
+constexpr char kIndex[] = "/health\n/ready\n/status\n/metrics\n/config\n/debug/pprof/profile\n";
+constexpr uint32_t kProfileSecondsMax = 300;
 
 nlohmann::json RegionsJson(const Store& store) {
   uint64_t led = 0;
@@ -40,6 +46,7 @@ nlohmann::json PdJson(const Store& store, const PdLeader* pd) {
 
 HttpResponse StatusPages::Answer(const HttpRequest& request) const {
   if (const auto refusal = RefuseUnlessRead(request)) return *refusal;
+  if (request.path == "/debug/pprof/profile") return Profile(request.query);
   return Page(request.path);
 }
 
@@ -47,6 +54,7 @@ HttpResponse StatusPages::Page(const std::string& path) const {
   if (path == "/health") return HealthResponse(parts_.stopping ? kProcessStopping : "");
   if (path == "/ready") return HealthResponse(parts_.stopping ? kProcessStopping : parts_.readiness.Problem());
   if (path == "/status") return HttpResponse{.content_type = "application/json", .body = Status()};
+  if (path == "/config") return HttpResponse{.content_type = "application/json", .body = Config()};
   if (path == "/metrics") {
     return HttpResponse{.content_type = "text/plain; version=0.0.4; charset=utf-8", .body = parts_.metrics.Text()};
   }
@@ -69,6 +77,36 @@ Bytes StatusPages::Status() const {
       {"placement_driver", PdJson(store, parts_.node.pd)},
   };
   return json.dump() + "\n";
+}
+
+/// Never the Redis password.
+Bytes StatusPages::Config() const {
+  StoreOptions options = parts_.config.options;
+  const PlacementConfig& placement = parts_.config.placement;
+  nlohmann::json json = {{"placement.split_bytes", placement.split_bytes},
+                         {"placement.versions_kept_ms", placement.versions_kept / milliseconds(1)},
+                         {"store.id", parts_.config.store.value()},
+                         {"store.labels", placement.labels}};
+  for (const ConfigKnob& knob : ConfigKnobs(options)) {
+    const uint64_t value = knob.target.Get();
+    json[std::string(knob.key)] = knob.target.is_flag() ? nlohmann::json(value != 0) : nlohmann::json(value);
+  }
+  return json.dump(2) + "\n";
+}
+
+HttpResponse StatusPages::Profile(const std::string& query) const {
+  constexpr std::string_view kSeconds = "seconds=";
+  uint32_t span = query.empty() ? 30 : 0;
+  const char* const end = query.data() + query.size();
+  if (query.starts_with(kSeconds) && std::from_chars(query.data() + kSeconds.size(), end, span).ptr != end) span = 0;
+  if (span == 0 || span > kProfileSecondsMax) {
+    return HttpResponse{.status = 400, .body = fmt::format("the query must be seconds=1 to {}\n", kProfileSecondsMax)};
+  }
+  Runtime& runtime = parts_.node.store.parts().runtime;
+  const orrery::Status begun = runtime.process.BeginCpuProfile();
+  if (!begun.ok()) return HttpResponse{.status = 503, .body = std::string(begun.message()) + "\n"};
+  runtime.scheduler.SleepFor(seconds(span));
+  return HttpResponse{.content_type = "application/octet-stream", .body = runtime.process.EndCpuProfile()};
 }
 
 }  // namespace orrery

@@ -16,8 +16,10 @@ class Readiness;
 ///   /ready    200 while clients can be served here, else 503 with the reason
 ///   /status   who it is, what it holds and leads, and the placement driver where it is led: JSON
 ///   /metrics  all that it counts
+///   /config   the settings in force, derived ones too: JSON
+///   /debug/pprof/profile?seconds=N   a CPU profile
 ///
-/// Only /ready needs a quorum and suspends. Owned by the node.
+/// Only /ready needs a quorum; it and the profile suspend. Owned by the node.
 class StatusPages {
  public:
   struct Parts {
@@ -35,6 +37,8 @@ class StatusPages {
  private:
   HttpResponse Page(const std::string& path) const;
   Bytes Status() const;
+  Bytes Config() const;
+  HttpResponse Profile(const std::string& query) const;
 
   Parts parts_;
 };

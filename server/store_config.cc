@@ -11,6 +11,14 @@ Status StoreOptions::Validate() const {
   ORRERY_RETURN_IF_ERROR(CheckRange<size_t>("requests_max", requests_max, 1, 1'000'000));
   ORRERY_RETURN_IF_ERROR(CheckRange<size_t>("slow_reads_max", slow_reads_max, 1, 10'000));
   ORRERY_RETURN_IF_ERROR(CheckRange<int64_t>("sync_timeout", sync_timeout / milliseconds(1), 100, 3'600'000, " ms"));
+  constexpr uint64_t kPoolMax = uint64_t{64} << 30;
+  if (memory_bytes != 0)
+    ORRERY_RETURN_IF_ERROR(CheckRange<uint64_t>("memory_bytes", memory_bytes, 256 << 20, 64 * kPoolMax));
+  ORRERY_RETURN_IF_ERROR(CheckRange<uint64_t>("reserve_bytes", reserve_bytes, 0, 16 * kPoolMax));
+  ORRERY_RETURN_IF_ERROR(CheckRange<uint64_t>("write_bytes_max", write_bytes_max, 1 << 10, kPoolMax));
+  ORRERY_RETURN_IF_ERROR(CheckRange<uint64_t>("reply_bytes_max", reply_bytes_max, 1 << 10, kPoolMax));
+  ORRERY_RETURN_IF_ERROR(CheckRange<uint64_t>("buffer_bytes_max", buffer_bytes_max, 1 << 20, kPoolMax));
+  ORRERY_RETURN_IF_ERROR(CheckRange<int64_t>("slow_request", slow_request / milliseconds(1), 0, 3'600'000, " ms"));
   return CheckRange<int64_t>("stop_patience", stop_patience.count(), 0, Duration(hours(1)).count());
 }
 

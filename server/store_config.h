@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <map>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -38,6 +39,19 @@ struct StoreOptions {
   /// Once writes have waited so long for an fsync, the disk is slow and the store hands over its leaderships.
   /// Range [100 ms, 1 h]. Default 2 s. [storage]
   Duration sync_timeout = seconds(2);
+  /// Free disk space that client load may not use. Range [0, 1 TiB]. 0: writes are not refused for space. [storage]
+  uint64_t reserve_bytes = 0;
+  /// What the process should use at most; FitToMachine derives other limits from it. 0, or [256 MiB, 4 TiB]. [limits]
+  uint64_t memory_bytes = 0;
+  /// Of writes in work; beyond, kBusy. It shrinks as the engine falls behind. Range [1 KiB, 64 GiB]. [limits]
+  uint64_t write_bytes_max = uint64_t{64} << 20;
+  /// Of replies that clients have not taken, for the native protocol and for Redis each. Range [1 KiB, 64 GiB].
+  /// [limits]
+  uint64_t reply_bytes_max = uint64_t{128} << 20;
+  /// Of messages that gRPC's connections hold, and of Redis' input, each. Range [1 MiB, 64 GiB]. [limits]
+  uint64_t buffer_bytes_max = uint64_t{1} << 30;
+  /// Requests that take so long are logged. Range [0, 1 h]. 0: none are. [limits]
+  Duration slow_request = seconds(1);
 
   /// kInvalidArgument naming the field, its value and its range.
   Status Validate() const;
@@ -135,7 +149,8 @@ struct ClusterConfig {
   StoreOptions options;
   PlacementConfig placement;
   TlsFiles tls;
-  std::string redis_password_file;  ///< Its first line is the password; empty: there is none. [redis]
+  std::string redis_password_file;                  ///< Its first line is the password; empty: there is none. [redis]
+  std::set<std::string, std::less<>> stated_knobs;  ///< The keys of ConfigKnobs that the file sets.
 
   /// nullptr if there is none.
   const ClusterStore* Find(StoreId id) const;

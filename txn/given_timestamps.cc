@@ -3,6 +3,7 @@
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/scheduler.h"
+#include "runtime/fiber/stage_times.h"
 #include "runtime/runtime.h"
 
 namespace orrery::txn {
@@ -28,6 +29,7 @@ Status GivenTimestamps::Check(Timestamp at, const char* what, Deadline deadline)
   if (at == kNewest || PhysicalMs(at) <= ExpectedMs() + kAheadMs) return Status::Ok();
   if (get_timestamp_) {
     ORRERY_PROBE(runtime_.probes, "txn.timestamps.asked");
+    const ScopedStage stage("timestamp");
     ORRERY_ASSIGN_OR_RETURN(const Timestamp now, get_timestamp_(deadline));
     if (at <= now) return Status::Ok();
   }

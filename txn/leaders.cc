@@ -6,6 +6,7 @@
 #include "runtime/clock.h"
 #include "runtime/fiber/future.h"
 #include "runtime/fiber/scheduler.h"
+#include "runtime/fiber/stage_times.h"
 #include "runtime/runtime.h"
 
 namespace orrery::txn {
@@ -72,6 +73,7 @@ Status Turn::RaiseGarbage(const GarbagePoints& points) {
 }
 
 Status Turn::Propose(Bytes command) {
+  const ScopedStage stage("raft");
   Promise<ApplyOutcome> promise;
   Future<ApplyOutcome> future = promise.GetFuture();
   led_->leadership->Propose(std::move(command), [promise = std::move(promise)](Result<ApplyOutcome> outcome) mutable {
@@ -86,6 +88,7 @@ Status Turn::Propose(Bytes command) {
 }
 
 Status Turn::Confirm(Deadline deadline) {
+  const ScopedStage stage("leader check");
   ORRERY_RETURN_IF_ERROR(AwaitConfirmation(*led_->leadership, deadline));
   return Check();  // Another region may hold the keys by now.
 }
@@ -113,7 +116,8 @@ Result<std::shared_ptr<Led>> Leaders::Find(RegionId region) const {
 Result<Turn> Leaders::Begin(RegionId region, std::vector<Bytes> row_keys, Deadline deadline) {
   ORRERY_RETURN_IF_ERROR(Find(region).status());
   const std::vector<Bytes> keys = row_keys;
-  ORRERY_ASSIGN_OR_RETURN(Latches::Hold hold, latches_.Take(std::move(row_keys), deadline));
+  ORRERY_ASSIGN_OR_RETURN(Latches::Hold hold,
+                          InStage("latch", [&] { return latches_.Take(std::move(row_keys), deadline); }));
   // Latches first, then the state: it has to hold what the last command at these keys did.
   ORRERY_ASSIGN_OR_RETURN(std::shared_ptr<Led> led, Find(region));
   const Region& present = led->leadership->region();

@@ -1,6 +1,7 @@
 #include "runtime/clock.h"
 #include "runtime/fiber/long_work.h"
 #include "runtime/fiber/overlap.h"
+#include "runtime/fiber/stage_times.h"
 #include "runtime/runtime.h"
 #include "txn/commands.h"
 #include "txn/decide/rollback.h"
@@ -57,6 +58,7 @@ Result<LockAnswer> Commands::Lock(RegionId region, const LockRequest& request, D
       if (locking.place->woken()) locking.baton.key = wait.row_key;
       return answer;
     }
+    const ScopedStage stage("lock wait");
     const bool unlocked = locking.place->Await(deadline.Earlier(Deadline::At(request.wait_until)));
     deadlocks_.Remove(wait);
     locking.place.reset();

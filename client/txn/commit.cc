@@ -179,6 +179,7 @@ kvrpcpb::PrewriteRequest Commit::PrewriteRequestFor(std::span<const Bytes> keys)
   const Duration life = parts_.runtime.clock.Now() - plan_->began + plan_->lock_life;
   request.set_lock_ttl(static_cast<uint64_t>(life / milliseconds(1)));
   request.set_txn_size(keys.size());
+  if (plan_->frees_space) request.mutable_context()->set_disk_full_opt(kvrpcpb::AllowedOnAlmostFull);
   if (!plan_->locked.empty()) AddPessimistic(keys, request);
   request.set_min_commit_ts(std::max({minimum_.value(), plan_->start.value(), request.for_update_ts()}) + 1);
   request.set_use_async_commit(async_);
@@ -215,6 +216,17 @@ Status Commit::TakeAnswer(const kvrpcpb::PrewriteResponse& response, std::vector
   return Status::Ok();
 }
 
+/// A copy of a refused prewrite may have been admitted, or be so later. True if the transaction can no longer commit.
+bool Commit::AcceptLackOfSpace(std::span<const Bytes> keys, Deadline deadline) {
+  asked_ = true;
+  if (!async_ && !tried_one_phase_) return true;
+  const auto is_written = [&](const Bytes& key) { return plan_->mutations.at(key).op() != kvrpcpb::CheckNotExists; };
+  const auto key = std::ranges::find_if(keys, is_written);
+  if (key == keys.end() || !Disown(*key, deadline)) return false;
+  fell_back_ = true;
+  return true;
+}
+
 Status Commit::PrewriteChunk(const Route& route, std::span<const Bytes> keys, Deadline deadline) {
   Backoff backoff = parts_.regions.NewBackoff();
   while (true) {
@@ -226,6 +238,10 @@ Status Commit::PrewriteChunk(const Route& route, std::span<const Bytes> keys, De
     const Status reached =
         parts_.regions.Ask(route, StoreMethod::kKvPrewrite, request, response, deadline, &maybe_done);
     asked_ |= reached.ok() || maybe_done;
+    if (reached.code() == StatusCode::kNoSpace && !plan_->frees_space && !AcceptLackOfSpace(keys, deadline)) {
+      plan_->frees_space = true;  // An earlier copy was admitted: the space is taken already.
+      continue;
+    }
     ORRERY_RETURN_IF_ERROR(reached);
     std::vector<kvrpcpb::LockInfo> locks;
     const Status answer = TakeAnswer(response, locks);

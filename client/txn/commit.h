@@ -31,6 +31,7 @@ struct CommitPlan {
   bool one_phase = true;
   Duration lock_life;  ///< From now on.
   Instant began;       ///< By the client's clock.
+  bool frees_space = false;
 };
 
 /// Brings one transaction from its buffer to the answer (Percolator, Peng and Dabek 2010; async and one-phase commit as
@@ -57,6 +58,7 @@ class Commit {
   void DecideHow();
   Status Prewrite(Deadline deadline);
   Status PrewritePiece(const Route& route, std::span<const Bytes> keys, Deadline deadline);
+  bool AcceptLackOfSpace(std::span<const Bytes> keys, Deadline deadline);
   Status PrewriteChunk(const Route& route, std::span<const Bytes> keys, Deadline deadline);
   kvrpcpb::PrewriteRequest PrewriteRequestFor(std::span<const Bytes> keys) const;
   void AddPessimistic(std::span<const Bytes> keys, kvrpcpb::PrewriteRequest& request) const;

@@ -57,6 +57,7 @@ void PdLeader::OnLeadershipBegins(Leadership& leadership) {
   const PdState& state = state_of_();
   if (!state.cluster().founding.empty()) ORRERY_PROBE(runtime_.probes, "pd.taken_over");
   coordinator_.emplace(state, runtime_.clock.Now());
+  coordinator_->set_split_bytes(facts_.split_bytes);
   timestamps_.Begin(leadership.term(), state.timestamps_below_ms());
   // This process's own calendar counts only where it lies within what the log allows already.
   knows_time_ = CalendarMs() >= GivenMs(state) && CalendarMs() < state.timestamps_below_ms();

@@ -37,9 +37,10 @@ class PdLeader final : public LeadershipListener {
   struct Facts {
     ClusterId cluster;
     uint32_t replicas = 3;
-    bool plans = true;        ///< False: somebody else sees to replicas and leaders.
-    bool eager_start = true;  ///< As in StoreOptions.
-    PdConfig config = {};     ///< What a new cluster is founded with.
+    bool plans = true;                          ///< False: somebody else sees to replicas and leaders.
+    bool eager_start = true;                    ///< As in StoreOptions.
+    PdConfig config = {};                       ///< What a new cluster is founded with.
+    uint64_t split_bytes = uint64_t{96} << 20;  ///< As in PlacementConfig.
   };
 
   PdLeader(Runtime& runtime, const Facts& facts, StateOf state_of, ReadClocks read_clocks);

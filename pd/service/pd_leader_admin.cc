@@ -19,6 +19,7 @@ Result<Operator> OperatorFor(const Coordinator& coordinator, const RegionWish& w
     case RegionWish::Kind::kTransfer: return RequestTransfer(view, wish.region, wish.to);
     case RegionWish::Kind::kMove: return RequestMove(view, wish.region, wish.from, wish.to);
     case RegionWish::Kind::kScatter: return RequestScatter(view, coordinator.operators().under_way(), wish.region);
+    case RegionWish::Kind::kMerge: return RequestMerge(view, wish.region);
   }
   ORRERY_UNREACHABLE("a wish of no kind");
 }
@@ -43,7 +44,7 @@ Result<uint64_t> PdLeader::ChangeRegion(const RegionWish& wish) {
   ORRERY_ASSIGN_OR_RETURN(Operator what, OperatorFor(*coordinator_, wish));
   if (what.steps.empty()) return uint64_t{0};
   const auto& under_way = coordinator_->operators().under_way();
-  const auto present = under_way.find(wish.region);
+  const auto present = under_way.find(what.region);
   // Heard twice, or asked for twice.
   if (present != under_way.end() && present->second.what.steps == what.steps) return present->second.what.id.value();
   ORRERY_ASSIGN_OR_RETURN(const OperatorId id, coordinator_->Start(std::move(what), runtime_.clock.Now()));

@@ -62,6 +62,13 @@ Result<clusterpb::ReportStoreResponse> ServeReportStore(PdLeader& leader,
                                                         const clusterpb::ReportStoreRequest& request) {
   ORRERY_ASSIGN_OR_RETURN(StoreReport report, DecodePd<StoreReport>(request.report()));
   report.disk_slow = request.disk_slow();
+  report.space = SpaceLevelOf(request.space_level());
+  for (const clusterpb::RegionLoad& load : request.loads()) {
+    report.loads.push_back({.region = RegionId(load.region()),
+                            .version = load.version(),
+                            .per_second = std::min<uint64_t>(load.per_second(), UINT32_MAX),
+                            .split_key = load.split_key()});
+  }
   ORRERY_ASSIGN_OR_RETURN(const StoreOrders orders, leader.Hear(report));
   clusterpb::ReportStoreResponse response;
   response.set_orders(EncodePd(orders));

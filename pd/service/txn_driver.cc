@@ -96,8 +96,9 @@ Result<GarbageOrders> TxnDriver::HearGarbage(const GarbageReport& report) {
   for (const GarbageReport::RegionState& state : report.regions) {
     Resolved& known = resolved_[state.region];
     if (state.version < known.version) continue;
-    // What is resolved stays so, also in a smaller region.
-    known = {.version = state.version, .up_to = std::max(known.up_to, state.resolved)};
+    // A new version may have absorbed a region whose locks are not resolved as far.
+    if (state.version > known.version) known = {.version = state.version, .up_to = Timestamp()};
+    known.up_to = std::max(known.up_to, state.resolved);
     notice_.Enforce(std::min(state.resolved, State().gc_safe_point()));  // An earlier leader has given notice of it.
   }
   // Legal: without notice, clients only get a less specific error.

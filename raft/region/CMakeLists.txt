@@ -1,10 +1,10 @@
 # Values of the shell: no engine, no fibers.
 orrery_library(orrery_region_values
-  SOURCES entry.cc region_command.cc envelope.cc hash_check.cc log_sizes.cc range_index.cc split.cc store_contacts.cc
+  SOURCES entry.cc region_command.cc envelope.cc hash_check.cc log_sizes.cc merge.cc range_index.cc split.cc store_contacts.cc
   LIBRARIES orrery_api orrery_raft_core)
 orrery_test(orrery_region_values_test
   SOURCES entry_test.cc envelope_test.cc log_sizes_test.cc range_index_test.cc split_test.cc
-    store_contacts_test.cc budget_test.cc hash_check_test.cc
+    store_contacts_test.cc budget_test.cc hash_check_test.cc merge_test.cc
   LIBRARIES orrery_region_values)
 
 # The shell of raft/core: peers, their storage, and the loop of a store.
@@ -15,6 +15,7 @@ orrery_library(orrery_region
     follower_watch.cc sleep.cc apply_queue.cc log_retention.cc
     state_hash.cc snapshot_message.cc snapshot_sender.cc snapshot_receiver.cc
     store.cc store_messages.cc store_snapshots.cc store_destroy.cc store_sleep.cc change_members.cc
+    merge_region.cc store_merge.cc
   LIBRARIES orrery_region_values orrery_storage orrery_fiber orrery_runtime)
 
 orrery_library(orrery_error_reply SOURCES error_reply.cc LIBRARIES orrery_region orrery_kv_api orrery_rpc)

@@ -30,7 +30,7 @@ void Peer::ApplyCommitted() {
   // Who was removed waits to be destroyed. Others may have split the region since: it founds no child.
   while (!stopped_ && !installing_ && (!initialised() || members_.count(id()) > 0)) {
     if (!apply_queue_.has_pending()) {
-      if (!apply_queue_.has_entries()) break;
+      if (!apply_queue_.has_entries() || AwaitsSource()) break;
       if (context_.runtime.probes.Buggify("region.apply.later", 0.3)) break;  // Legal: applying has no deadline.
       ApplyBatch batch;
       if (!BuildApplyBatch(batch)) return;
@@ -55,12 +55,15 @@ bool Peer::BuildApplyBatch(ApplyBatch& batch) {
   for (; count < entries_max && !batch.full() && status.ok(); ++count) {
     status = ApplyEntry(batch, apply_queue_.entry(count));
   }
+  if (status.ok()) {
+    machine_->FinishBatch(batch.entries.back().index, batch.writes);
+    status = PutMerge(batch);
+  }
   if (!status.ok()) {
     StopStore(status.Wrap("region " + ToString(region_id()) + ", applying"));
     return false;
   }
   const AppliedEntry& last = batch.entries.back();
-  machine_->FinishBatch(last.index, batch.writes);
   apply_queue_.PopEntries(count);
   PutChildren(batch);
   if (batch.record) storage_.PutRegion(batch.writes, *batch.record);
@@ -86,8 +89,8 @@ Status Peer::ApplyCommands(ApplyBatch& batch, AppliedEntry& applied, ByteView pa
   EntryReader reader(payload);
   applied.outcomes.reserve(reader.count());
   const LogPosition at{.index = applied.index, .term = applied.term};
-  // Only a split changes the version, and it ends its batch: region_ is right for the whole of this one.
-  const bool outdated = reader.region_version() != region_.epoch.version;
+  // Splits and steps of merges end their batch: region_ and merge_ are right for the whole of this one.
+  const bool outdated = reader.region_version() != region_.epoch.version || frozen();
   while (reader.Next()) {
     if (outdated) {
       ORRERY_PROBE(context_.runtime.probes, "region.apply.old_version");
@@ -110,6 +113,7 @@ Status Peer::ApplyShellCommand(ApplyBatch& batch, AppliedEntry& applied, ByteVie
       break;
     case RegionCommandKind::kCompactLog: batch.compact_to = std::max(batch.compact_to, command.index); break;
     case RegionCommandKind::kSplit: outcome = ApplySplit(batch, applied.index, command); break;
+    case RegionCommandKind::kMerge: outcome = ApplyMerge(batch, applied.index, command); break;
   }
   applied.outcomes.push_back(outcome);
   return Status::Ok();
@@ -155,6 +159,7 @@ void Peer::FinishApplyBatch(ApplyBatch batch) {
   }
   if (batch.record) record_ = *batch.record;
   if (batch.conf_changed) AdoptConf(batch.conf_since);
+  if (batch.merge) AdoptMerge(batch);
   if (batch.record) SetRegion();
   if (!batch.children.empty()) host_.OnSplit(*this, batch.children, std::move(batch.machines));
   if (batch.hash_state) HashState();
@@ -162,6 +167,7 @@ void Peer::FinishApplyBatch(ApplyBatch batch) {
   retention_.AllowCut(std::min(batch.compact_to, applied_));
   for (const AppliedEntry& entry : batch.entries) proposals_.Resolve(entry.index, entry.term, entry.outcomes);
   raft_->ReportApplied(applied_);
+  if (batch.absorbed.valid() || frozen()) RestartLeadership();
   if (batch.record && announced_) context_.leaderships->OnRegionChanged(region_);
   AnnounceLeadership();
   AfterStep();

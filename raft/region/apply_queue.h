@@ -8,6 +8,7 @@
 #include "raft/core/raft.h"
 #include "raft/region/group_storage.h"
 #include "raft/region/hash_check.h"
+#include "raft/region/merge.h"
 #include "raft/region/state_machine.h"
 
 namespace orrery {
@@ -31,9 +32,11 @@ struct ApplyBatch {
   std::vector<HashAt> verify;
   std::vector<Region> children;  ///< Of a split, which ends the batch.
   std::vector<std::unique_ptr<StateMachine>> machines;
-  bool removed = false;  ///< This peer is no member any more: nothing behind that concerns it.
+  bool removed = false;             ///< This peer is no member any more: nothing behind that concerns it.
+  std::optional<MergeState> merge;  ///< After a step of a merge, which ends the batch.
+  RegionId absorbed;                ///< By that step.
 
-  bool full() const { return hash_state || removed || !children.empty(); }
+  bool full() const { return hash_state || removed || !children.empty() || merge; }
 };
 
 /// What one replica has committed and not applied: entries in log order, and before them at most one batch that is

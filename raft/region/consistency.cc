@@ -26,6 +26,7 @@ Bytes Peer::ReplicatedExtras() const {
   Bytes extras;
   machine_->AppendReplicated(extras);
   raft::EncodeConfState(conf(), extras);
+  if (merge_.role != MergeRole::kNone) extras += EncodeMergeState(merge_);
   return extras;
 }
 

@@ -3,6 +3,12 @@
 #include "runtime/base/probe.h"
 
 namespace orrery {
+namespace {
+
+/// log_entries_min keeps no more than this, and a cut that frees so much is worth its entry.
+constexpr uint64_t kLogStepBytes = uint64_t{1} << 20;
+
+}  // namespace
 
 void LogRetention::Reset(LogIndex base, LogIndex last, uint64_t bytes) {
   sizes_.Reset(base, last, bytes);
@@ -31,7 +37,9 @@ std::optional<LogIndex> LogRetention::Tick(const raft::Raft& raft, LogIndex firs
   // Each cut is an entry itself: cut in steps worth it, and never for the sake of the last cut alone, or an idle region
   // would write for ever.
   const uint64_t step = std::max<uint64_t>(2, options_.log_entries_min / 2);
-  if (safe.value() + 1 < first.value() + step) return std::nullopt;
+  const bool frees_much =
+      sizes_.bytes() > 2 * kLogStepBytes && safe >= first && safe >= sizes_.CutFor(sizes_.bytes() - kLogStepBytes);
+  if (safe.value() + 1 < first.value() + step && !frees_much) return std::nullopt;
   return safe;
 }
 
@@ -45,7 +53,7 @@ LogIndex LogRetention::SafeToCompact(const raft::Raft& raft, LogIndex applied, u
   const auto behind = [applied](uint64_t entries) {
     return LogIndex(applied.value() > entries ? applied.value() - entries : 0);
   };
-  const LogIndex wanted = std::min(slowest, behind(keep_entries));
+  const LogIndex wanted = std::min(slowest, std::max(behind(keep_entries), sizes_.CutFor(kLogStepBytes)));
   const LogIndex forced =
       std::min(applied, std::max(behind(options_.log_entries_max), sizes_.CutFor(share_.Fair(options_.log_bytes_max))));
   const LogIndex allowed = claims_.Limit(forced);

@@ -120,6 +120,9 @@ Result<LogIndex> Peer::ProposeConfChange(const raft::ConfChange& change) {
   if (proposals_.splitting() || !SplitSettled()) {
     return Status(StatusCode::kConflict, "the region was just split: its members stay until each part has a leader");
   }
+  if (merge_.role == MergeRole::kExpecting || frozen()) {
+    return Status(StatusCode::kConflict, "the region is being merged: its members stay until that has ended");
+  }
   Wake(WakeCause::kRequest);
   Result<LogIndex> index = raft_->ProposeConfChange(change);
   AfterStep();

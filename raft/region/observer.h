@@ -37,6 +37,8 @@ class StoreObserver {
   /// The replica holds this range, at this epoch and with these members, as far as it has applied; told when it starts
   /// and whenever one of them changes.
   virtual void OnRegion(const Region& region, PeerId peer) = 0;
+  /// Whether the replica takes part in a merge; told after OnRegion, and whenever it changes.
+  virtual void OnMerging(RegionId /*region*/, bool /*merging*/) {}
   /// The store gives the replica up.
   virtual void OnDestroyed(RegionId region, PeerId peer) = 0;
   /// After every step of a peer. `conf` is the configuration that it counts by.

@@ -15,20 +15,22 @@ Peer::Peer(const StoreContext& context, PeerHost& host, GroupLog& log)
       host_(host),
       log_(log),
       storage_(log),
-      proposals_(context.options, context.budgets.pending_bytes, context.runtime.probes),
+      proposals_(context.options, context.budgets.pending_bytes, context.runtime.probes, context.runtime.clock),
       reads_(context.runtime, context.options, context.observer, log.region()),
       retention_(context.options, context.budgets.log_bytes, context.runtime.probes) {}
 
 Peer::~Peer() = default;
 
 void Peer::InitNew(WriteBatch& batch, PeerId id, const Region& claimed) {
-  storage_.PutRegion(batch, RegionRecord{.self = id, .begin = claimed.begin, .end = claimed.end});
+  storage_.PutRegion(batch,
+                     RegionRecord{.self = id, .epoch = claimed.epoch, .begin = claimed.begin, .end = claimed.end});
 }
 
 Status Peer::Load() {
   ORRERY_RETURN_IF_ERROR(storage_.Load());
   std::unique_ptr<StateMachine> machine = context_.make_machine(region_id());
   ORRERY_RETURN_IF_ERROR(machine->Load(context_.engine));
+  ORRERY_RETURN_IF_ERROR(LoadMerge());
   Begin(std::move(machine));
   return Status::Ok();
 }
@@ -63,7 +65,9 @@ void Peer::SetRegion() {
     region_.members.push_back(
         RegionMember{.peer = peer, .life = address.life, .learner = record_.conf.IsLearner(peer)});
   }
-  if (context_.observer != nullptr) context_.observer->OnRegion(region_, id());
+  if (context_.observer == nullptr) return;
+  context_.observer->OnRegion(region_, id());
+  context_.observer->OnMerging(region_id(), merge_.role != MergeRole::kNone);
 }
 
 void Peer::Tick() {
@@ -105,6 +109,7 @@ void Peer::ReadBarrier(Deadline deadline, ReadDone done) {
 /// The order matters: first the state, then the look at the clock. No lease counts while a split is in the log and not
 /// applied here: a child may have another leader already, which writes.
 void Peer::Read(Deadline deadline, SnapshotDone done) {
+  if (frozen()) return done(Frozen());
   if (!stopped_ && !proposals_.splitting() && reads_.MayUseLease(*raft_, applied_term_)) {
     Wake(WakeCause::kRequest);
     RegionSnapshot snapshot = Snapshot();
@@ -113,6 +118,7 @@ void Peer::Read(Deadline deadline, SnapshotDone done) {
   }
   ReadBarrier(deadline, [this, done = std::move(done)](Status status) mutable {
     if (!status.ok()) return done(std::move(status));
+    if (frozen()) return done(Frozen());  // Else no other region can hold its keys yet.
     done(Snapshot());
   });
 }
@@ -128,7 +134,7 @@ void Peer::Confirm(Deadline deadline, ReadDone done) {
 
 /// An entry of this leader's own term is applied: its state holds all that earlier leaders acknowledged.
 void Peer::AnnounceLeadership() {
-  if (announced_ || stopped_ || context_.leaderships == nullptr) return;
+  if (announced_ || stopped_ || frozen() || context_.leaderships == nullptr) return;
   if (!is_leader() || applied_term_ != raft_->term()) return;
   announced_ = true;
   context_.leaderships->OnLeadershipBegins(*this);

@@ -88,6 +88,13 @@ class PeerHost {
   /// Whether a leader of the child has committed something that this store's replica heard of, or the replica is gone.
   /// Answered at once.
   virtual bool IsSettled(RegionId child) const = 0;
+  /// Whether this store's replica of `source` is installing a snapshot: its target waits meanwhile. Answered at once.
+  virtual bool IsInstalling(RegionId source) const = 0;
+  /// The machine of the frozen source of `attempt`, whose tombstone goes into `batch`. Null if this store has no such
+  /// replica. Answered at once.
+  virtual const StateMachine* PrepareAbsorb(const MergeAttempt& attempt, WriteBatch& batch) = 0;
+  /// That batch is in the engine. Acted upon at once: the source ends, and the target holds `begin` to `end`.
+  virtual void OnAbsorbed(RegionId source, RegionId target, ByteView begin, ByteView end) = 0;
 };
 
 /// Entries of one peer in a turn's batch: tell it when they are durable.
@@ -106,7 +113,8 @@ struct LeaderHint {
 
 /// One replica of one region on one store: shell of one raft::Raft and one StateMachine. No fiber and no timer of its
 /// own; the store's loop drives it. Every method stands in the file of its operation: peer.cc, ready.cc, apply.cc,
-/// membership.cc, snapshot.cc, log_gc.cc, consistency.cc, split_region.cc. Nothing suspends, but for what says so.
+/// membership.cc, snapshot.cc, log_gc.cc, consistency.cc, split_region.cc, merge_region.cc. Nothing suspends, but for
+/// what says so.
 class Peer final : public Leadership {
  public:
   using ReadDone = Callback<void(Status)>;
@@ -144,6 +152,9 @@ class Peer final : public Leadership {
   /// Leader: divides the region: `parts` as in RegionCommand. `done` as in Leadership::Propose, and kInvalidArgument
   /// for keys and ids that do not fit, kConflict while the members change or an earlier split is not settled.
   void Split(std::vector<SplitPart> parts, ProposeDone done);
+  /// Leader: proposes a step of a merge (merge.h). `done` as in Leadership::Propose; the outcome is kConflict if the
+  /// step did not fit the region's state.
+  void ProposeMerge(MergeStep step, const MergeAttempt& attempt, ProposeDone done);
 
   /// Leader: where the next proposal will stand. What waits goes before it; holds until the next suspension.
   LogIndex NextProposalIndex();
@@ -227,6 +238,11 @@ class Peer final : public Leadership {
   bool settled() const { return !apply_queue_.has_pending(); }
   /// No split whose children could be lost with this replica's log (docs/architecture.md, "Splits and replicas").
   bool SplitSettled() const;
+  /// As of applied().
+  const MergeState& merge() const { return merge_; }
+  bool frozen() const { return merge_.role == MergeRole::kFrozen; }
+  /// While a proposer is answered: how long its command had waited before it was given to Raft.
+  Duration proposal_queued_for() const { return proposals_.queued_for(); }
   bool installing() const { return installing_; }
   bool stopped() const { return stopped_; }
   /// Encoded state of the machine and configuration as of applied(), for hashing beside the rows.
@@ -285,6 +301,15 @@ class Peer final : public Leadership {
   void PutChildren(ApplyBatch& batch);
   void LookAtSplit();
 
+  // merge_region.cc
+  Status LoadMerge();
+  ApplyOutcome ApplyMerge(ApplyBatch& batch, LogIndex index, const RegionCommand& command);
+  Status PutMerge(ApplyBatch& batch);
+  void AdoptMerge(const ApplyBatch& batch);
+  void RestartLeadership();
+  bool AwaitsSource() const;
+  static Status Frozen();
+
   // membership.cc
   void AdoptConf(LogIndex since);
   bool SenderIsKnown(const StoreLife& from, const raft::Message& message);
@@ -322,6 +347,7 @@ class Peer final : public Leadership {
   LogIndex applied_;
   Term applied_term_;
   LogIndex conf_since_;
+  MergeState merge_;
   std::map<PeerId, PeerAddress> members_;
   std::map<PeerId, StoreLife> routes_;  ///< Of peers that wrote to us from no configuration we know, or were members.
   bool announced_ = false;              ///< The listener knows of this leadership.

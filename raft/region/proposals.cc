@@ -7,7 +7,7 @@
 namespace orrery {
 
 void Proposals::Add(uint64_t version, Bytes command, Done done) {
-  Waiting waiting{.version = version, .command = std::move(command), .done = std::move(done)};
+  Waiting waiting{.version = version, .command = std::move(command), .done = std::move(done), .added = clock_.Now()};
   const uint64_t waits = waiting_bytes_.total();
   if (waits > 0 && waits + waiting.command.size() > options_.pending_bytes_max) {
     ORRERY_PROBE(probes_, "region.propose.queue_full");
@@ -19,11 +19,13 @@ void Proposals::Add(uint64_t version, Bytes command, Done done) {
 }
 
 void Proposals::AddShell(const RegionCommand& command, Done done) {
-  waiting_.push_back(Waiting{.version = command.version,
-                             .command = EncodeRegionCommand(command),
-                             .kind = raft::EntryKind::kShell,
-                             .is_split = command.kind == RegionCommandKind::kSplit,
-                             .done = std::move(done)});
+  waiting_.push_back(
+      Waiting{.version = command.version,
+              .command = EncodeRegionCommand(command),
+              .kind = raft::EntryKind::kShell,
+              .is_split = command.kind == RegionCommandKind::kSplit || command.kind == RegionCommandKind::kMerge,
+              .done = std::move(done),
+              .added = clock_.Now()});
   waiting_bytes_.Set(waiting_bytes_.used() + waiting_.back().command.size());
 }
 
@@ -64,7 +66,7 @@ Status Proposals::Propose(raft::Raft& raft, uint64_t version, size_t first, size
     index = raft.Propose(raft::Payload(head.command), head.kind);
   }
   ORRERY_RETURN_IF_ERROR(index.status());
-  InLog in_log{.index = index.value(), .term = raft.term(), .done = {}};
+  InLog in_log{.index = index.value(), .term = raft.term(), .done = {}, .queued_for = clock_.Now() - head.added};
   in_log.done.reserve(end - first);
   for (size_t i = first; i < end; ++i) in_log.done.push_back(std::move(waiting_[i].done));
   in_log_.push_back(std::move(in_log));
@@ -117,15 +119,22 @@ void Proposals::Resolve(LogIndex index, Term term, const std::vector<ApplyOutcom
   ORRERY_ASSERT(resolved.index == index);
   ORRERY_ASSERT(resolved.term == term);
   ORRERY_ASSERT(resolved.done.size() == outcomes.size());
+  queued_for_ = resolved.queued_for;
   for (size_t i = 0; i < outcomes.size(); ++i) resolved.done[i](outcomes[i]);
+}
+
+void Proposals::RefuseWaiting(const Status& why) {
+  while (!waiting_.empty()) {  // Whoever is answered may propose again.
+    std::vector<Waiting> waiting;
+    waiting.swap(waiting_);
+    waiting_bytes_.Set(0);
+    for (Waiting& command : waiting) command.done(why);
+  }
 }
 
 void Proposals::Abandon(const Status& in_log, const Status& not_in_log) {
   splitting_ = false;
-  std::vector<Waiting> waiting;
-  waiting.swap(waiting_);
-  waiting_bytes_.Set(0);
-  for (Waiting& command : waiting) command.done(not_in_log);
+  RefuseWaiting(not_in_log);
   boost::container::deque<InLog> abandoned;
   abandoned.swap(in_log_);
   if (!abandoned.empty()) ORRERY_PROBE(probes_, "region.propose.unknown_outcome");

@@ -8,6 +8,7 @@
 #include "raft/region/leadership.h"
 #include "raft/region/options.h"
 #include "raft/region/region_command.h"
+#include "runtime/clock.h"
 
 namespace orrery {
 
@@ -21,8 +22,8 @@ class Proposals {
   using Done = Leadership::ProposeDone;
 
   /// `pending` counts the bytes that wait in all regions of the store.
-  Proposals(const RegionOptions& options, Budget& pending, Probes& probes)
-      : options_(options), probes_(probes), waiting_bytes_(pending) {}
+  Proposals(const RegionOptions& options, Budget& pending, Probes& probes, Clock& clock)
+      : options_(options), probes_(probes), clock_(clock), waiting_bytes_(pending) {}
 
   /// `version` is that of the region for which the command was made.
   void Add(uint64_t version, Bytes command, Done done);
@@ -32,7 +33,7 @@ class Proposals {
   bool waiting() const { return !waiting_.empty() && !splitting_; }
   /// Whether any command waits or stands in the log without its outcome.
   bool any() const { return !waiting_.empty() || !in_log_.empty() || splitting_; }
-  /// A split stands in the log and is not applied.
+  /// A split, or a step of a merge, stands in the log and is not applied.
   bool splitting() const { return splitting_; }
 
   /// Nothing waits, and nothing will for long: gives memory back.
@@ -42,6 +43,10 @@ class Proposals {
   void Flush(raft::Raft& raft, uint64_t version, const Status& not_leader, size_t bytes_max);
   /// The entry at (index, term) was applied, with these outcomes: one for each of its commands.
   void Resolve(LogIndex index, Term term, const std::vector<ApplyOutcome>& outcomes);
+  /// Answers all commands that wait with `why`. They have no effect.
+  void RefuseWaiting(const Status& why);
+  /// How long the entry whose proposers are being answered had waited to be given to Raft.
+  Duration queued_for() const { return queued_for_; }
   /// Leadership ended. What stands in the log may still be committed by another leader: `in_log`. What only waited
   /// certainly will not: `not_in_log`.
   void Abandon(const Status& in_log, const Status& not_in_log);
@@ -54,11 +59,13 @@ class Proposals {
     bool is_split = false;
     bool refused = false;  ///< There was no room for it.
     Done done;
+    Instant added = {};
   };
   struct InLog {
     LogIndex index;
     Term term;
     std::vector<Done> done;
+    Duration queued_for{0};
   };
 
   size_t PackFrom(size_t first) const;
@@ -66,6 +73,8 @@ class Proposals {
 
   const RegionOptions& options_;
   Probes& probes_;
+  Clock& clock_;
+  Duration queued_for_{0};
   std::vector<Waiting> waiting_;
   BudgetShare waiting_bytes_;
   boost::container::deque<InLog> in_log_;

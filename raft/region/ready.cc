@@ -76,7 +76,7 @@ bool Peer::NeedsTick() const {
 bool Peer::HasWork() const {
   if (stopped_) return false;
   if (proposals_.waiting() || reads_.waiting_to_ask()) return true;
-  if (apply_queue_.has_entries() && settled() && !installing_) return true;
+  if (apply_queue_.has_entries() && settled() && !installing_ && !AwaitsSource()) return true;
   return !installing_ && raft_->HasReady();
 }
 

@@ -19,6 +19,10 @@ Bytes EncodeRegionCommand(const RegionCommand& command) {
       encoder.Varint(command.version).Varint(command.parts.size());
       for (const SplitPart& part : command.parts) encoder.Varint(part.region.value()).LengthPrefixed(part.end);
       break;
+    case RegionCommandKind::kMerge:
+      encoder.Varint(command.version).Fixed8(static_cast<uint8_t>(command.merge_step));
+      encoder.Raw(EncodeMergeAttempt(command.merge));
+      break;
   }
   return bytes;
 }
@@ -47,6 +51,15 @@ Result<RegionCommand> DecodeRegionCommand(ByteView bytes) {
         part.end = Bytes(decoder.LengthPrefixed());
         command.parts.push_back(std::move(part));
       }
+      break;
+    }
+    case RegionCommandKind::kMerge: {
+      command.version = decoder.Varint();
+      command.merge_step = static_cast<MergeStep>(decoder.Fixed8());
+      if (command.merge_step < MergeStep::kExpect || command.merge_step > MergeStep::kRelease) {
+        return Status(StatusCode::kCorruption, "region command: unknown step of a merge");
+      }
+      ORRERY_ASSIGN_OR_RETURN(command.merge, DecodeMergeAttempt(decoder.Rest()));
       break;
     }
     default: return Status(StatusCode::kCorruption, "region command: unknown kind");

@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "raft/region/merge.h"
 #include "runtime/base/bytes.h"
 #include "runtime/base/ids.h"
 
@@ -16,6 +17,7 @@ enum class RegionCommandKind : uint8_t {
   kVerifyHash = 2,  ///< index, hash: what the leader's state hashed to; a replica that differs stops itself.
   kCompactLog = 3,  ///< index: the log up to there may go.
   kSplit = 4,       ///< version, parts
+  kMerge = 5,       ///< version, merge_step, merge. Needs cluster version 2.
 };
 
 /// A new region that takes the front of the range that is left: up to `end`.
@@ -34,6 +36,8 @@ struct RegionCommand {
   uint64_t version = 0;
   /// In order of key. The region itself keeps what is behind the last one: where keys are appended, the busy end stays.
   std::vector<SplitPart> parts;
+  MergeStep merge_step = MergeStep::kExpect;
+  MergeAttempt merge = {};
 
   friend bool operator==(const RegionCommand&, const RegionCommand&) = default;
 };

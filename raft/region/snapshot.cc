@@ -29,6 +29,7 @@ Status Peer::OnInstalled(const raft::Ready& ready) {
   ORRERY_ASSERT(!apply_queue_.has_entries());
   std::unique_ptr<StateMachine> machine = context_.make_machine(region_id());
   ORRERY_RETURN_IF_ERROR(machine->Load(context_.engine));
+  ORRERY_RETURN_IF_ERROR(LoadMerge());
   machine_ = std::move(machine);
   ORRERY_PROBE(context_.runtime.probes, "region.snapshot.installed");
   record_ = storage_.record();

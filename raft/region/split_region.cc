@@ -18,6 +18,8 @@ void Peer::Split(std::vector<SplitPart> parts, ProposeDone done) {
   if (conf().IsJoint() || !SplitSettled() || proposals_.splitting()) {
     return done(Status(StatusCode::kConflict, "the members of the region change, or it was split just now: ask again"));
   }
+  if (merge_.role != MergeRole::kNone)
+    return done(Status(StatusCode::kConflict, "the region is being merged: ask again"));
   const RegionCommand command{
       .kind = RegionCommandKind::kSplit, .version = region_.epoch.version, .parts = std::move(parts)};
   for (const SplitPart& part : command.parts) {
@@ -37,7 +39,7 @@ ApplyOutcome Peer::ApplySplit(ApplyBatch& batch, LogIndex index, const RegionCom
   Region region = region_;
   region.epoch = before.epoch;
   Result<SplitResult> result = SplitRegion(region, command);
-  if (!result.ok() || before.conf.IsJoint()) {
+  if (!result.ok() || before.conf.IsJoint() || merge_.role != MergeRole::kNone) {
     ORRERY_PROBE(context_.runtime.probes, "region.split.no_effect");
     return ApplyOutcome{.code = result.ok() ? StatusCode::kConflict : result.code(), .index = index};
   }

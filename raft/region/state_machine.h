@@ -52,6 +52,12 @@ class StateMachine {
   /// The region gave the range of `child` away by the entry just applied: makes the child's machine, and writes to
   /// `out` what its Load needs. Called between two batches.
   virtual std::unique_ptr<StateMachine> Split(const Region& child, WriteBatch& out) const = 0;
+
+  /// The region has absorbed that of `source` by the entry at `index`, and now has `version`: takes over its state, and
+  /// writes to `out` what Load needs. Called between two batches. Only regions with data are merged.
+  virtual void Absorb(const StateMachine& /*source*/, LogIndex /*index*/, uint64_t /*version*/, WriteBatch& /*out*/) {
+    ORRERY_UNREACHABLE("this state machine cannot be merged");
+  }
 };
 
 }  // namespace orrery

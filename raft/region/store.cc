@@ -85,6 +85,11 @@ Store::~Store() {
 Status Store::Load() {
   ORRERY_RETURN_IF_ERROR(LoadTombstones());
   for (const RegionId region : parts_.logs.Groups()) {
+    if (WasMerged(region)) {
+      ORRERY_PROBE(parts_.runtime.probes, "region.merge.destroyed_at_start");
+      DestroyMerged(region);
+      continue;
+    }
     auto peer = std::make_unique<Peer>(context_, static_cast<PeerHost&>(*this), *parts_.logs.Find(region));
     ORRERY_RETURN_IF_ERROR(peer->Load());
     const Region& held = peer->region();
@@ -170,7 +175,13 @@ void Store::Touch(RegionId region) {
   if (peer == nullptr) {
     ticking_.erase(region);
     dirty_.erase(region);
+    merging_.erase(region);
     return;
+  }
+  if (peer->merge().role != MergeRole::kNone) {
+    merging_.insert(region);
+  } else {
+    merging_.erase(region);
   }
   if (peer->NeedsTick()) {
     if (!Ticks()) next_tick_ = parts_.runtime.clock.Now() + parts_.options.tick;

@@ -26,6 +26,9 @@ namespace orrery {
 
 /// What is left of a replica that this store has given up.
 struct Tombstone {
+  /// As `peer`: the region was merged away, and its rows belong to another one.
+  static constexpr PeerId kMerged{UINT64_MAX};
+
   PeerId peer;  ///< The largest one that there was.
   /// Its rows are still being cleared: those of this range.
   bool clearing = false;
@@ -50,6 +53,9 @@ struct StoreParts {
   /// Hears of each region that this store has just lost its replica of, as it knows it: the others may be found by
   /// that. May be empty; must not suspend.
   std::function<void(const Region&)> on_removed = {};
+  /// Whether the disk has room for so many more bytes of entries or of a snapshot for this replica. If not, they are
+  /// dropped, and Raft sends them again. May be empty; must not suspend.
+  std::function<bool(const Peer&, size_t bytes)> has_room = {};
 };
 
 /// All replicas of one store and the one fiber that drives them, a turn at a time: take what arrived (messages, ticks,
@@ -101,6 +107,10 @@ class Store final : private RaftTransport::Listener,
   /// For a store that stops: asks other members to take over what this store leads, but for what they have given back.
   /// True if there is nothing left to hand over. Does not suspend.
   bool HandOverLeaderships();
+  /// The replicas that take part in a merge.
+  const std::set<RegionId>& merging() const { return merging_; }
+  /// Whether a replica here may still absorb that of `source`, which must stay until then.
+  bool IsExpected(RegionId source) const;
   /// Turns taken; for Status.
   uint64_t turns() const { return turns_; }
   const SyncedRegions& synced_regions() const { return synced_regions_; }
@@ -138,6 +148,9 @@ class Store final : private RaftTransport::Listener,
                std::vector<std::unique_ptr<StateMachine>> machines) override;
   bool Knows(RegionId region) const override;
   bool IsSettled(RegionId child) const override;
+  bool IsInstalling(RegionId source) const override;
+  const StateMachine* PrepareAbsorb(const MergeAttempt& attempt, WriteBatch& batch) override;
+  void OnAbsorbed(RegionId source, RegionId target, ByteView begin, ByteView end) override;
 
   // SnapshotReceiver::Listener
   std::optional<KeyRange> MayReceive(const Region& state_of, PeerId to) override;
@@ -160,6 +173,7 @@ class Store final : private RaftTransport::Listener,
   void DispatchFrame(ByteView frame);
   void DispatchRaft(const StoreLife& from, const EnvelopeItem& item);
   void DispatchSnapshot(Bytes bytes);
+  bool HasRoom(const Peer* peer, size_t bytes) const;
   Peer* FindOrCreate(const EnvelopeItem& item, const raft::Message& message);
   Peer* CreatePeer(const Region& region, PeerId id);
   bool MayCreate(const Region& region, PeerId id) const;
@@ -176,7 +190,16 @@ class Store final : private RaftTransport::Listener,
   // store_snapshots.cc
   void BeginSnapshotSends();
   void StepStaged();
-  void Install(RegionId region, raft::Ready ready);
+  bool MayInstall(const Peer& peer, const KeyRange& keys);
+  void Install(RegionId region, raft::Ready ready, RegionId absorbed);
+
+  // store_merge.cc
+  Peer* FrozenSource(const MergeAttempt& attempt);
+  Peer* SourceWithin(const Peer& target, ByteView begin);
+  bool IsBeingAbsorbed(const Peer& source);
+  void RetireSource(Peer& source);
+  bool WasMerged(RegionId region) const;
+  void DestroyMerged(RegionId region);
 
   // store_destroy.cc
   void DestroyPeers();
@@ -212,6 +235,7 @@ class Store final : private RaftTransport::Listener,
   std::vector<StagedSnapshot> staged_;
   std::set<RegionId> dirty_;
   std::set<RegionId> ticking_;
+  std::set<RegionId> merging_;
   std::set<RegionId> to_destroy_;
   std::vector<std::pair<RegionId, raft::Message>> snapshots_wanted_;
 

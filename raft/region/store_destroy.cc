@@ -64,7 +64,11 @@ void Store::DestroyPeers() {
   for (const RegionId region : regions) {
     const Peer* peer = Find(region);
     if (peer == nullptr || peer->installing()) continue;  // Told again later.
-    DestroyPeer(region);
+    if (WasMerged(region)) {
+      DestroyMerged(region);
+    } else if (!peer->stopped()) {  // Else its target's snapshot is taking its place.
+      DestroyPeer(region);
+    }
   }
 }
 

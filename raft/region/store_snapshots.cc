@@ -76,11 +76,15 @@ std::optional<KeyRange> Store::MayReceive(const Region& state_of, PeerId to) {
     keys.begin = std::min(keys.begin, peer->region().begin);
     keys.end = keys.end.empty() || peer->region().end.empty() ? Bytes() : std::max(keys.end, peer->region().end);
   }
-  if (ranges_.IsTaken(keys.begin, keys.end, state_of.id)) {
+  // A source that it has absorbed is replaced as a whole, and holds its keys until then.
+  const Peer* source = SourceWithin(*peer, keys.begin);
+  const Bytes claimed = source == nullptr ? keys.begin : peer->region().begin;
+  if (source != nullptr) keys.begin = source->region().begin;
+  if (ranges_.IsTaken(claimed, keys.end, state_of.id)) {
     ORRERY_PROBE(parts_.runtime.probes, "region.snapshot.range_taken");
     return std::nullopt;
   }
-  ranges_.Set(state_of.id, keys.begin, keys.end);
+  ranges_.Set(state_of.id, claimed, keys.end);
   return keys;
 }
 
@@ -91,6 +95,14 @@ void Store::OnTaken(RegionId region, uint64_t chunks) {
 void Store::OnStaged(RegionId region, const StoreLife& from, const raft::Message& install) {
   staged_.push_back(StagedSnapshot{.region = region, .from = from, .install = install});
   Wake();
+}
+
+/// A split or a merge that was applied since the snapshot began may have changed who holds its keys.
+bool Store::MayInstall(const Peer& peer, const KeyRange& keys) {
+  if (IsBeingAbsorbed(peer) || (peer.initialised() && keys.begin > peer.region().begin)) return false;
+  const Peer* source = SourceWithin(peer, keys.begin);
+  if (source != nullptr && source->installing()) return false;
+  return !ranges_.IsTaken(source == nullptr ? keys.begin : peer.region().begin, keys.end, peer.region_id());
 }
 
 void Store::StepStaged() {
@@ -106,9 +118,7 @@ void Store::StepStaged() {
     // Raft must not accept what is no longer there to be installed.
     const raft::SnapshotMeta& meta = std::get<raft::InstallSnapshot>(snapshot.install.body).meta;
     if (!receiver_.HasStaged(snapshot.region, meta.index, meta.term)) continue;
-    // A split that was applied meanwhile gave some of these keys to another replica.
-    const KeyRange& keys = receiver_.StagedKeys(snapshot.region);
-    if (ranges_.IsTaken(keys.begin, keys.end, snapshot.region)) {
+    if (!MayInstall(*peer, receiver_.StagedKeys(snapshot.region))) {
       ORRERY_PROBE(parts_.runtime.probes, "region.snapshot.outdated_range");
       receiver_.Drop(snapshot.region);
       continue;
@@ -130,11 +140,18 @@ void Store::StepStaged() {
 void Store::WantInstalled(Peer& peer, raft::Ready ready) {
   const RegionId region = peer.region_id();
   auto shared = std::make_shared<raft::Ready>(std::move(ready));
-  helpers_.Run(FiberName("install", region.value()), [this, region, shared] { Install(region, *shared); });
+  RegionId absorbed;
+  if (Peer* source = SourceWithin(peer, receiver_.StagedKeys(region).begin)) {
+    ORRERY_PROBE(parts_.runtime.probes, "region.merge.absorbed_by_snapshot");
+    absorbed = source->region_id();
+    RetireSource(*source);
+  }
+  helpers_.Run(FiberName("install", region.value()),
+               [this, region, shared, absorbed] { Install(region, *shared, absorbed); });
 }
 
 /// The replica rests meanwhile: nothing of it is collected or applied.
-void Store::Install(RegionId region, raft::Ready ready) {
+void Store::Install(RegionId region, raft::Ready ready, RegionId absorbed) {
   const Region state_of = receiver_.StagedRegion(region);
   std::unique_ptr<RangeImport> import = receiver_.TakeStaged(region, ready.snapshot->index, ready.snapshot->term);
   ORRERY_ASSERT(import != nullptr);
@@ -147,9 +164,11 @@ void Store::Install(RegionId region, raft::Ready ready) {
   if (status.ok()) {
     WriteBatch final_batch;
     peer->PutInstalled(final_batch, ready, state_of);
+    if (absorbed.valid()) ORRERY_ASSERT(PrepareAbsorb(peer->merge().attempt, final_batch) != nullptr);
     status = import->Finish(final_batch);
   }
   import.reset();
+  if (status.ok() && absorbed.valid()) OnAbsorbed(absorbed, region, state_of.begin, state_of.end);
   if (status.ok()) status = peer->OnInstalled(ready);
   receiver_.Drop(region);
   if (!status.ok()) {

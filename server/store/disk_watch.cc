@@ -17,11 +17,8 @@ namespace {
 constexpr Duration kDiskLookInterval = milliseconds(500);
 constexpr Duration kDiskInquiryTimeout = seconds(1);
 
-/// The incarnation is invalid for a store of release 00001bd, which cannot be asked.
-using HealthyStores = std::map<StoreId, Incarnation>;
+}  // namespace
 
-/// The voter on a healthy store with the longest log. Invalid unless those can elect it without this store: a transfer
-/// that fails only adds to the outage.
 PeerId HealthySuccessor(const Peer& peer, const HealthyStores& healthy) {
   const auto is_healthy = [&](PeerId id) {
     return std::ranges::any_of(peer.region().members, [&](const RegionMember& member) {
@@ -47,8 +44,6 @@ PeerId HealthySuccessor(const Peer& peer, const HealthyStores& healthy) {
   }
   return best == nullptr ? PeerId() : best->peer;
 }
-
-}  // namespace
 
 DiskWatch::DiskWatch(Runtime& runtime, Store& store, RpcClient& rpc, Duration timeout)
     : runtime_(runtime), store_(store), rpc_(rpc), timeout_(timeout) {

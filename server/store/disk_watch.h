@@ -1,13 +1,23 @@
 #pragma once
 
+#include <map>
+#include "runtime/base/ids.h"
 #include "runtime/base/time.h"
 #include "runtime/fiber/task.h"
 
 namespace orrery {
 
+class Peer;
 class RpcClient;
 class Store;
 struct Runtime;
+
+/// The incarnation is invalid for a store of release 00001bd, which cannot be asked.
+using HealthyStores = std::map<StoreId, Incarnation>;
+
+/// The voter on a healthy store with the longest log. Invalid unless those can elect it without this store: a transfer
+/// that fails only adds to the outage. Requires: `peer` leads.
+PeerId HealthySuccessor(const Peer& peer, const HealthyStores& healthy);
 
 /// Notices a disk that hangs or is very slow, and hands the store's leaderships to stores whose disks work. It watches
 /// the fsyncs of real writes, so a store without any looks healthy until the first. Owned by the node.

@@ -8,6 +8,7 @@
 #include "runtime/log.h"
 #include "runtime/offload.h"
 #include "runtime/runtime.h"
+#include "server/store/merge_service.h"
 #include "server/store/static_placement.h"
 
 namespace orrery {
@@ -45,7 +46,9 @@ DriverPlacement::DriverPlacement(const Parts& parts)
 
 void DriverPlacement::RegisterAt(RpcServer& server) {
   service_.RegisterAt(server);
-  if (parts_.config.version_max > kFirstClusterVersion) service_.RegisterClusterMethods(server);
+  if (parts_.config.version_max == kFirstClusterVersion) return;
+  service_.RegisterClusterMethods(server);
+  ServeMerges(server, parts_.store);
 }
 
 void DriverPlacement::Start() {
@@ -53,6 +56,7 @@ void DriverPlacement::Start() {
     clock_ = parts_.runtime.domain.Spawn("driver's clock", [this] { FollowTime(); });
     return;
   }
+  merges_.emplace(parts_.runtime, parts_.store, parts_.rpc, pd_);
   agent_.emplace(StoreAgent::Parts{.runtime = parts_.runtime,
                                    .store = parts_.store,
                                    .pd = pd_,
@@ -60,6 +64,9 @@ void DriverPlacement::Start() {
                                    .config = parts_.config,
                                    .gate = parts_.gate,
                                    .disk = parts_.disk,
+                                   .space = parts_.space,
+                                   .loads = parts_.loads,
+                                   .merges = *merges_,
                                    .known = parts_.hint.known});
   agent_->Start();
 }

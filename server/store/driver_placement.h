@@ -37,6 +37,8 @@ class DriverPlacement {
     KnownTime& time;
     VersionGate& gate;
     const DiskWatch& disk;
+    const SpaceWatch& space;
+    LoadMeter& loads;
   };
 
   explicit DriverPlacement(const Parts& parts);
@@ -58,6 +60,7 @@ class DriverPlacement {
   Parts parts_;
   PdClient pd_;
   PdService service_;
+  std::optional<MergeDriver> merges_;
   std::optional<StoreAgent> agent_;
   Task clock_;
 };

@@ -109,7 +109,7 @@ errorpb::Error KeyNotInRegion(const Region& region, ByteView row_key) {
 
 bool IsRegionError(StatusCode code) {
   return IsRetryable(code) || code == StatusCode::kTooLarge || code == StatusCode::kNotFound ||
-         code == StatusCode::kUnknownOutcome;
+         code == StatusCode::kUnknownOutcome || code == StatusCode::kNoSpace;
 }
 
 errorpb::Error RegionErrorOf(const Store& store, RegionId region, const Status& status, ByteView row_key) {
@@ -140,6 +140,7 @@ errorpb::Error RegionErrorOf(const Store& store, RegionId region, const Status& 
       error.mutable_store_not_match()->set_actual_store_id(store.parts().self.store.value());
       break;
     case StatusCode::kBusy: error.mutable_server_is_busy()->set_reason(std::string(status.message())); break;
+    case StatusCode::kNoSpace: error.mutable_disk_full()->set_reason(std::string(status.message())); break;
     case StatusCode::kTooLarge: error.mutable_raft_entry_too_large()->set_region_id(region.value()); break;
     case StatusCode::kNotFound: error.mutable_undetermined_result()->set_forgotten(true); [[fallthrough]];
     case StatusCode::kUnknownOutcome:

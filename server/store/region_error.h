@@ -35,6 +35,7 @@ bool IsRegionError(StatusCode code);
 ///   from one that serves: ask again at once kBusy            server_is_busy: clients stay away for seconds, so only
 ///   too much work may be called that kTooLarge        raft_entry_too_large kUnknownOutcome, kNotFound (the write's
 ///   name is forgotten)     undetermined_result
+///   kNoSpace         disk_full
 errorpb::Error RegionErrorOf(const Store& store, RegionId region, const Status& status, ByteView row_key);
 
 }  // namespace orrery

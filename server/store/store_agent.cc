@@ -35,11 +35,8 @@ constexpr uint32_t kRefusalsBeforeExit = 15;
 constexpr Duration kPatience = seconds(5);
 /// A region of which nothing changes is reported this often.
 constexpr Duration kIdleReport = seconds(10);
-/// How long a replica goes without a leader or a vote before the placement driver is asked about it, and how many are
-/// asked about in one beat.
-constexpr Duration kOrphanAfter = seconds(5);
-constexpr size_t kOrphanQuestionsMax = 16;
 constexpr size_t kJobsMax = 4;
+constexpr size_t kReportedLoadsMax = 64;
 /// A member that lacks more entries is not ready to vote.
 constexpr uint64_t kNearEntries = 64;
 
@@ -58,21 +55,12 @@ bool HasReclaimed(const Peer* peer, const StoreLife& store) {
   return std::none_of(peer->region().members.begin(), peer->region().members.end(), is_earlier);
 }
 
-/// Whether `known`, which some replica has applied, shows that `peer` has left. Ids of peers are never used again.
-bool ShowsRemoval(const Region& known, const Peer& peer) {
-  const auto names_peer = [&](const Region& region) {
-    const auto is_peer = [&](const RegionMember& member) { return member.peer == peer.id(); };
-    return std::any_of(region.members.begin(), region.members.end(), is_peer);
-  };
-  return known.id == peer.region_id() && known.epoch.conf_version > peer.region().epoch.conf_version &&
-         !known.members.empty() && names_peer(peer.region()) && !names_peer(known);
-}
-
 }  // namespace
 
 StoreAgent::StoreAgent(const Parts& parts)
     : parts_(parts),
       reporter_(parts.pd, parts.gate, parts.config),
+      orphans_(parts.runtime, parts.store, parts.pd),
       jobs_(parts.runtime.domain, "jobs", kJobsMax),
       beat_(kBeat) {}
 
@@ -94,7 +82,7 @@ void StoreAgent::Run() {
     busy_ = false;
     ReportStore();
     ReportRegions();
-    RemoveOrphans();
+    orphans_.Run();
     parts_.runtime.scheduler.SleepFor(std::min(beat_, busy_ ? kBusyBeat : kBeat));
     beat_ = std::min(kBeat, beat_ * 3 / 2);
   }
@@ -142,10 +130,17 @@ void StoreAgent::ExitIfAddressIsTaken() {
 
 void StoreAgent::ReportStore() {
   const StoreShare share = ShareOf(parts_.store);
-  const StoreReport report{.life = parts_.store.parts().self,
-                           .replicas = share.replicas,
-                           .leaders = share.leaders,
-                           .disk_slow = parts_.disk.slow()};
+  StoreReport report{.life = parts_.store.parts().self,
+                     .replicas = share.replicas,
+                     .leaders = share.leaders,
+                     .disk_slow = parts_.disk.slow()};
+  parts_.space.Describe(report);
+  for (RegionLoad& load : parts_.loads.Take(parts_.runtime.clock.Now(), kReportedLoadsMax)) {
+    const auto last = reported_.find(load.region);
+    if (last == reported_.end()) continue;
+    load.version = last->second.epoch.version;
+    report.loads.push_back(std::move(load));
+  }
   const Result<StoreOrders> orders = reporter_.Report(report, Deadline::After(parts_.runtime.clock.Now(), kPatience));
   if (!orders.ok()) return;  // The next beat says it again.
   parts_.time.Note(MakeTimestamp(orders->clock_ms, 0));
@@ -237,16 +232,26 @@ bool StoreAgent::IsDue(const Peer& peer) {
   if (last.epoch == peer.region().epoch && last.term == peer.term()) {
     if (now < last.next) return false;
     const bool same = last.applied == peer.applied() && last.heard_by == pd_term_;
-    if (peer.asleep() && last.asleep && same) return false;
+    if (peer.asleep() && last.asleep && same && !HasShrunk(peer, last)) return false;
   }
+  if (last.epoch.version != peer.region().epoch.version) parts_.loads.Forget(peer.region_id());
   if (!(last.epoch == peer.region().epoch)) busy_ = true;  // The other parts of a split follow.
   last = LastReport{.epoch = peer.region().epoch,
                     .term = peer.term(),
                     .applied = peer.applied(),
                     .asleep = peer.asleep(),
                     .heard_by = pd_term_,
-                    .next = now + kIdleReport};
+                    .next = now + kIdleReport,
+                    .reclaims = parts_.store.parts().engine.Reclaims()};
   return true;
+}
+
+/// A region's size falls only when the engine has compacted its deletions, and by then it may sleep.
+bool StoreAgent::HasShrunk(const Peer& peer, LastReport& last) const {
+  const uint64_t reclaims = parts_.store.parts().engine.Reclaims();
+  if (std::exchange(last.reclaims, reclaims) == reclaims) return false;
+  last.next = parts_.runtime.clock.Now() + kIdleReport;
+  return ReportOf(peer).size_bytes < last.size_bytes - last.size_bytes / 16;
 }
 
 RegionReport StoreAgent::ReportOf(const Peer& peer) const {
@@ -267,10 +272,14 @@ void StoreAgent::ReportRegions() {
   for (const auto& [region, peer] : parts_.store.peers()) {
     if (region != kPdRegion && peer->is_leader()) led.push_back(region);
   }
+  const auto is_gone = [this](const auto& each) { return parts_.store.Find(each.first) == nullptr; };
+  std::erase_if(reported_, is_gone);
+  std::erase_if(overestimated_, is_gone);
   for (const RegionId region : led) {
     Peer* peer = parts_.store.Find(region);
     if (peer == nullptr || !peer->is_leader() || !IsDue(*peer)) continue;
     const RegionReport report = ReportOf(*peer);
+    reported_[region].size_bytes = report.size_bytes;
     SplitIfLarge(report);
     const Result<std::optional<Instruction>> instruction =
         parts_.pd.Report(report, Deadline::After(parts_.runtime.clock.Now(), kPatience));
@@ -287,39 +296,6 @@ void StoreAgent::ReportRegions() {
   }
 }
 
-/// A replica that was removed while this store was away learns of it from the members that it knows. If they have all
-/// left since, only the placement driver can tell, and until then the replica keeps other regions off its keys.
-/// Suspends.
-void StoreAgent::RemoveOrphans() {
-  const Instant now = parts_.runtime.clock.Now();
-  std::map<RegionId, Instant> unattached;
-  std::vector<RegionId> due;
-  for (const auto& [region, peer] : parts_.store.peers()) {
-    if (region == kPdRegion || !peer->initialised()) continue;
-    if (peer->raft().leader().valid() && !peer->conf().IsLearner(peer->id())) continue;
-    const auto known = unattached_.find(region);
-    const bool asks = known != unattached_.end() && known->second <= now && due.size() < kOrphanQuestionsMax;
-    if (asks) due.push_back(region);
-    unattached[region] = asks || known == unattached_.end() ? now + kOrphanAfter : known->second;
-  }
-  unattached_ = std::move(unattached);
-  const Deadline deadline = Deadline::After(now, kBeat);
-  for (const RegionId region : due) {
-    Peer* peer = parts_.store.Find(region);
-    if (peer == nullptr) continue;
-    const Bytes request = Encode(RegionsRequest{.begin = peer->region().begin, .end = peer->region().end});
-    const Result<Bytes> answer = parts_.pd.Ask(KvMethod::kRegions, request, deadline);
-    const Result<RegionsResponse> known = answer.ok() ? Decode<RegionsResponse>(*answer) : answer.status();
-    if (!known.ok()) return;
-    peer = parts_.store.Find(region);
-    if (peer == nullptr || !peer->initialised()) continue;
-    const auto shows_removal = [&](const KnownRegion& each) { return ShowsRemoval(each.region, *peer); };
-    if (std::none_of(known->regions.begin(), known->regions.end(), shows_removal)) continue;
-    ORRERY_PROBE(parts_.runtime.probes, "server.agent.orphan_removed");
-    peer->OnRemovedNotice();
-  }
-}
-
 void StoreAgent::Obey(const Instruction& instruction) {
   Peer* peer = parts_.store.Find(instruction.region);
   if (peer == nullptr || !peer->is_leader() || !(peer->region().epoch == instruction.epoch)) {
@@ -330,6 +306,10 @@ void StoreAgent::Obey(const Instruction& instruction) {
   ORRERY_PROBE(parts_.runtime.probes, "server.agent.instructed");
   ORRERY_LOG(parts_.runtime.log, LogLevel::kInfo, "placement", "{}: {}", ToString(peer->region()), ToString(step));
   if (step.kind == Step::Kind::kSplit) return Split(instruction.region, step.keys);
+  if (step.kind == Step::Kind::kMerge) {
+    if (!step.keys.empty()) parts_.merges.Begin(instruction.region, step.keys.front());
+    return;
+  }
   if (step.kind != Step::Kind::kTransferLeader) return ChangeMembers(*peer, step);
   const raft::Member* target = MemberOn(*peer, step.store);
   const PeerId to = target == nullptr ? peer->BestTransferTarget() : target->peer;
@@ -369,6 +349,7 @@ void StoreAgent::ChangeMembers(Peer& peer, const Step& step) {
 
 void StoreAgent::SplitIfLarge(const RegionReport& report) {
   const uint64_t limit = parts_.config.placement.split_bytes;
+  if (report.size_bytes < limit) overestimated_.erase(report.region.id);
   const auto too_high = overestimated_.find(report.region.id);
   const uint64_t from = too_high == overestimated_.end() ? limit : std::max(limit, too_high->second + limit / 4);
   if (report.size_bytes >= from) Split(report.region.id, {}, report.size_bytes);

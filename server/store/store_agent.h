@@ -10,7 +10,11 @@
 #include "runtime/fiber/task_group.h"
 #include "server/store/disk_watch.h"
 #include "server/store/known_cluster.h"
+#include "server/store/merge_driver.h"
+#include "server/store/orphan_remover.h"
+#include "server/store/space_watch.h"
 #include "server/store/store_reporter.h"
+#include "server/store/traffic/load_meter.h"
 #include "server/store_config.h"
 
 namespace orrery {
@@ -28,6 +32,9 @@ class StoreAgent {
     const StoreConfig& config;
     VersionGate& gate;
     const DiskWatch& disk;
+    const SpaceWatch& space;
+    LoadMeter& loads;
+    MergeDriver& merges;
     KnownCluster known;  ///< What the last life of the process knew.
   };
 
@@ -43,8 +50,10 @@ class StoreAgent {
     Term term;
     LogIndex applied;
     bool asleep = false;
-    Term heard_by;  ///< The placement driver's.
-    Instant next;   ///< When to report again though nothing has changed, unless the region sleeps.
+    Term heard_by;          ///< The placement driver's.
+    Instant next;           ///< When to report again though nothing has changed, unless the region sleeps.
+    uint64_t reclaims = 0;  ///< Engine::Reclaims when its size was last looked at.
+    uint64_t size_bytes = 0;
   };
 
   void Run();
@@ -56,8 +65,8 @@ class StoreAgent {
   void ReclaimDriver(const StoreOrders& orders);
   Result<bool> AskForDriver();
   void ReportRegions();
-  void RemoveOrphans();
   bool IsDue(const Peer& peer);
+  bool HasShrunk(const Peer& peer, LastReport& last) const;
   RegionReport ReportOf(const Peer& peer) const;
   void SplitIfLarge(const RegionReport& report);
 
@@ -68,10 +77,9 @@ class StoreAgent {
 
   Parts parts_;
   StoreReporter reporter_;
+  OrphanRemover orphans_;
   Term pd_term_;  ///< Of who has heard the last report of this store.
   std::map<RegionId, LastReport> reported_;
-  /// Replicas here that have no leader or no vote, and when to look next whether they are still members.
-  std::map<RegionId, Instant> unattached_;
   std::set<RegionId> at_work_;  ///< What the jobs are about: one for a region at a time.
   /// Estimates of sizes in bytes that were too high, of regions that are smaller than what is split.
   std::map<RegionId, uint64_t> overestimated_;

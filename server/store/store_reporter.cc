@@ -33,12 +33,22 @@ Status StoreReporter::Register(const Registration& store, uint32_t replicas, Dea
 }
 
 Result<StoreOrders> StoreReporter::Report(const StoreReport& report, Deadline deadline) {
-  if (config_.version_max == kFirstClusterVersion) return pd_.Report(report, deadline);
+  // Release 00001bd would average capacities with the zeros of its own stores.
+  const StoreReport old_form{.life = report.life, .replicas = report.replicas, .leaders = report.leaders};
+  if (config_.version_max == kFirstClusterVersion) return pd_.Report(old_form, deadline);
   clusterpb::ReportStoreRequest request;
   request.set_report(EncodePd(report));
   request.set_disk_slow(report.disk_slow);
+  request.set_space_level(static_cast<uint32_t>(report.space));
+  for (const RegionLoad& load : report.loads) {
+    clusterpb::RegionLoad& message = *request.add_loads();
+    message.set_region(load.region.value());
+    message.set_version(load.version);
+    message.set_per_second(load.per_second);
+    message.set_split_key(load.split_key);
+  }
   const Result<Bytes> answer = pd_.Ask(ClusterMethod::kReportStore, request.SerializeAsString(), deadline);
-  if (answer.code() == StatusCode::kVersionMismatch) return pd_.Report(report, deadline);
+  if (answer.code() == StatusCode::kVersionMismatch) return pd_.Report(old_form, deadline);
   ORRERY_RETURN_IF_ERROR(answer.status());
   ORRERY_ASSIGN_OR_RETURN(const auto response, ParseClusterMessage<clusterpb::ReportStoreResponse>(*answer));
   return DecodePd<StoreOrders>(response.orders());

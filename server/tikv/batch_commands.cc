@@ -27,6 +27,7 @@ class BatchCommands final : public GrpcHandler {
   }
   void BeforeWrite(GrpcServerCall& call) override;
   bool idle() const override { return open_ == 0; }
+  bool counts_requests() const override { return true; }
 
  private:
   /// The place of one answer. Dropped unused, it ends the stream: the client takes all that is open for unknown.
@@ -34,7 +35,12 @@ class BatchCommands final : public GrpcHandler {
   class Slot {
    public:
     Slot(BatchCommands& batch, GrpcServerCall& call, uint64_t id, Response* (Answer::*field)())
-        : batch_(&batch), call_(call.shared_from_this()), id_(id), field_(field) {}
+        : batch_(&batch),
+          call_(call.shared_from_this()),
+          id_(id),
+          field_(field),
+          stats_(batch.current_stats_),
+          began_(batch.now()) {}
     Slot(Slot&&) noexcept = default;
     Slot& operator=(Slot&&) noexcept = default;
     ~Slot() {
@@ -43,6 +49,7 @@ class BatchCommands final : public GrpcHandler {
     void operator()(Response response) {
       const std::shared_ptr<GrpcServerCall> call = std::move(call_);
       if (call->gone()) return;
+      stats_->Add(batch_->now() - began_);
       *(batch_->Add(*call, id_).*field_)() = std::move(response);
     }
 
@@ -51,7 +58,12 @@ class BatchCommands final : public GrpcHandler {
     std::shared_ptr<GrpcServerCall> call_;
     uint64_t id_;
     Response* (Answer::*field_)();
+    RequestStats::Method* stats_;
+    Instant began_;
   };
+
+  Instant now() const { return commands_.parts().clock.Now(); }
+  RequestStats::Method& StatsOf(int command);
 
   Answer& Add(GrpcServerCall& call, uint64_t id) {
     if (ready_.request_ids_size() == 0) call.AskBeforeWrite();
@@ -77,9 +89,24 @@ class BatchCommands final : public GrpcHandler {
 
   const StoreCommands& commands_;
   BatchCommandsResponse ready_;
+  std::map<int, RequestStats::Method*> stats_;     ///< By the number of the command.
+  RequestStats::Method* current_stats_ = nullptr;  ///< Of the one that is being begun.
   size_t open_ = 0;
   bool half_closed_ = false;
 };
+
+/// Under the name that the command has as a call of its own. Requires: a command that Orrery knows.
+RequestStats::Method& BatchCommands::StatsOf(int command) {
+  RequestStats::Method*& stats = stats_[command];
+  if (stats != nullptr) return *stats;
+  const auto* request = BatchCommandsRequest::Request::descriptor()->FindFieldByNumber(command)->message_type();
+  const auto* service = request->file()->pool()->FindServiceByName("tikvpb.Tikv");
+  int method = 0;
+  while (method < service->method_count() && service->method(method)->input_type() != request) ++method;
+  stats = &commands_.parts().requests.Of(method < service->method_count() ? service->method(method)->name()
+                                                                          : request->name());
+  return *stats;
+}
 
 void BatchCommands::OnMessage(GrpcServerCall& call, ByteView message) {
   alignas(std::max_align_t) char block[1024];
@@ -102,6 +129,7 @@ void BatchCommands::OnMessage(GrpcServerCall& call, ByteView message) {
       return call.Finish(GrpcCode::kResourceExhausted, "too many requests in one stream at a time");
     }
     const int number = request.cmd_case();
+    if (number != 0) current_stats_ = &StatsOf(number);
     if (number >= BatchCommandsRequest::Request::kRawGet && number <= BatchCommandsRequest::Request::kRawBatchScan) {
       BeginRaw(call, id, request);
     } else if (!AnswerOther(call, id, request)) {

@@ -2,6 +2,8 @@
 
 #include "api/proto/tikvpb.pb.h"
 #include "api/service.h"
+#include "runtime/base/request_stats.h"
+#include "runtime/clock.h"
 #include "server/store/raw/raw_service.h"
 #include "server/store/txn/bad_request.h"
 #include "server/store/txn/too_old_reply.h"
@@ -22,6 +24,8 @@ class StoreCommands {
     TxnService& transactions;
     RegionSplitter& splitter;
     StoreId store;
+    RequestStats& requests;
+    Clock& clock;
   };
   explicit StoreCommands(const Parts& parts) : parts_(parts) {}
 

@@ -33,13 +33,19 @@ void AssertMethodsAreDeclared(const GrpcMethods& methods) {
 TikvDoors::TikvDoors(const Parts& parts)
     : parts_(parts),
       splitter_(parts.runtime, parts.store, parts.pd),
-      commands_(StoreCommands::Parts{
-          .raw = parts.raw, .transactions = parts.transactions, .splitter = splitter_, .store = parts.config.store}) {
+      commands_(StoreCommands::Parts{.raw = parts.raw,
+                                     .transactions = parts.transactions,
+                                     .splitter = splitter_,
+                                     .store = parts.config.store,
+                                     .requests = parts.requests,
+                                     .clock = parts.runtime.clock}) {
   AddStoreMethods(commands_, store_methods_);
   AddTinyKvMethods(commands_, store_methods_);
 }
 
 Status TikvDoors::OpenDoor(const char* name, GrpcMethods& methods, GrpcDoorOptions options) {
+  options.connection.requests = &parts_.requests;
+  options.connection.held_bytes_max = parts_.config.options.buffer_bytes_max;
   AddHealth(methods, stopping_);
   Scheduler::CallOnMainStack([&] { AssertMethodsAreDeclared(methods); });
   AddReflection(methods);

@@ -25,6 +25,7 @@ class TikvDoors {
     TxnService& transactions;
     PdClient* pd;         ///< Null if there is no placement driver.
     PdLeader* pd_leader;  ///< Null, too, if this process cannot hold it.
+    RequestStats& requests;
   };
   explicit TikvDoors(const Parts& parts);
 

@@ -4,6 +4,7 @@
 #include <google/protobuf/io/zero_copy_stream_impl_lite.h>
 
 #include <cstring>
+#include <optional>
 
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
@@ -53,9 +54,14 @@ class GrpcConnection::Call final : public GrpcReceiver, public GrpcServerCall {
         handler_(std::move(handler)),
         heard_(connection.heard_) {}
 
+  void CountIn(RequestStats& requests, std::string_view method) {
+    if (!handler_->counts_requests()) stats_ = &requests.Of(method);
+  }
+
   void OnMessage(ByteView message) override {
     asked_ = true;
     heard_ = connection_->heard_;
+    if (!unanswered_since_) unanswered_since_ = heard_;
     CountWork(message.size() / kServedBytesPerUnit);
     handler_->OnMessage(*this, message);
   }
@@ -70,6 +76,7 @@ class GrpcConnection::Call final : public GrpcReceiver, public GrpcServerCall {
   Deadline deadline() const override { return deadline_; }
   void Send(const google::protobuf::MessageLite& message) override {
     if (gone()) return;
+    CountAnswer();
     const size_t size = message.ByteSizeLong();
     CountWork(WorkOfBytes(size));
     if (call_->encoding() == GrpcEncoding::kGzip && size >= kWorthPacking) return SendPacked(message, size);
@@ -80,6 +87,7 @@ class GrpcConnection::Call final : public GrpcReceiver, public GrpcServerCall {
   }
   void Finish(GrpcCode code, std::string_view message) override {
     if (gone()) return;
+    if (CountAnswer() && code != GrpcCode::kOk) ++stats_->errors;
     connection_->session_.Finish(*call_, code, message);
     connection_->WantWrite();
   }
@@ -105,6 +113,12 @@ class GrpcConnection::Call final : public GrpcReceiver, public GrpcServerCall {
   Instant heard() const { return heard_; }
 
  private:
+  bool CountAnswer() {
+    if (stats_ == nullptr || !unanswered_since_) return false;
+    stats_->Add(connection_->runtime_.clock.Now() - *std::exchange(unanswered_since_, std::nullopt));
+    return true;
+  }
+
   void SendPacked(const google::protobuf::MessageLite& message, size_t size) {
     Bytes plain(size, '\0');
     SerializeInKeyOrder(message, plain.data(), size);
@@ -121,6 +135,8 @@ class GrpcConnection::Call final : public GrpcReceiver, public GrpcServerCall {
   std::unique_ptr<GrpcHandler> handler_;
   bool asked_ = false;
   Instant heard_;
+  RequestStats::Method* stats_ = nullptr;
+  std::optional<Instant> unanswered_since_;
 };
 
 namespace {
@@ -153,7 +169,10 @@ GrpcConnection::~GrpcConnection() {
 std::shared_ptr<GrpcReceiver> GrpcConnection::OnCall(GrpcCall& call) {
   const Deadline deadline = call.timeout() ? Deadline::After(runtime_.clock.Now(), *call.timeout()) : Deadline::Never();
   if (const GrpcMethods::MakeHandler* make = methods_.Find(call.path())) {
-    return std::make_shared<Call>(*this, call, deadline, (*make)());
+    auto served = std::make_shared<Call>(*this, call, deadline, (*make)());
+    const std::string_view path = call.path();
+    if (options_.requests != nullptr) served->CountIn(*options_.requests, path.substr(path.rfind('/') + 1));
+    return served;
   }
   ORRERY_PROBE(runtime_.probes, "grpc.unknown_method");
   if (!std::exchange(told_unknown_, true)) {

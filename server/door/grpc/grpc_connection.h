@@ -3,6 +3,7 @@
 #include <memory>
 #include <vector>
 
+#include "runtime/base/request_stats.h"
 #include "runtime/fiber/mutex.h"
 #include "runtime/fiber/task.h"
 #include "server/door/grpc/grpc_methods.h"
@@ -24,6 +25,8 @@ struct GrpcConnectionOptions {
   /// What all connections of a door may hold of messages, in both directions. Beyond, whoever adds to it ends if it
   /// holds more than others.
   size_t held_bytes_max = size_t{1} << 30;
+  /// Gets the time from each request to the next message of its call. May be null; outlives the connection.
+  RequestStats* requests = nullptr;
 };
 
 /// What the connections of one door cost together.

@@ -49,6 +49,8 @@ class GrpcHandler {
   /// Nothing is open that the client has asked for: the call may end here when somebody has to go. Asked only once a
   /// message has come.
   virtual bool idle() const { return false; }
+  /// It counts the requests within its messages itself.
+  virtual bool counts_requests() const { return false; }
 };
 
 /// The methods that a door serves, by path: "/package.Service/Method".

@@ -36,8 +36,53 @@ constexpr size_t kWriteStepBytes = size_t{256} << 10;
 /// For the worst input: empty lines.
 constexpr size_t kParsedBytesPerWorkUnit = 32;
 constexpr size_t kWorkUnitsPerCommand = 2;
+/// Replies up to this size never wait for memory. Above kFlushBytes, so that pipelines of small ones do not either.
+constexpr size_t kSmallReplyBytes = size_t{320} << 10;
+constexpr Duration kReplyRoomPoll = milliseconds(2);
 
 }  // namespace
+
+RedisConnection::~RedisConnection() {
+  load_.input_bytes -= charged_input_bytes_;
+  load_.reply_bytes -= charged_reply_bytes_;
+}
+
+void RedisConnection::Charge() {
+  const size_t replies = reply_.size() + told_.size() + telling_bytes_;
+  load_.reply_bytes += replies - std::exchange(charged_reply_bytes_, replies);
+  load_.input_bytes += reader_.held() - std::exchange(charged_input_bytes_, reader_.held());
+}
+
+bool RedisConnection::HoldsTooMuch() const {
+  const size_t small = std::min(kSmallReplyBytes, options_.reply_total_bytes_max);
+  return charged_reply_bytes_ > small && load_.reply_bytes > options_.reply_total_bytes_max;
+}
+
+bool RedisConnection::ReplyFits(bool beside_others) {
+  Charge();
+  return !HoldsTooMuch() ||
+         (beside_others && load_.reply_bytes - charged_reply_bytes_ <= options_.reply_total_bytes_max);
+}
+
+void RedisConnection::WithReplyRoom(FunctionRef<void()> build) {
+  ORRERY_PROBE(runtime_.probes, "redis.reply_waits_for_room");
+  Charge();
+  const MutexLock lock(load_.large_reply);
+  while (load_.reply_bytes - charged_reply_bytes_ > options_.reply_total_bytes_max && !ending_) {
+    runtime_.scheduler.SleepFor(kReplyRoomPoll);
+  }
+  build();
+  Charge();
+}
+
+/// For a client that has read nothing for `overflow_timeout`. It may keep its reply while nobody needs the room.
+void RedisConnection::DropIfHoldingTooMuch() {
+  if (!HoldsTooMuch() || !load_.large_reply.locked()) return;
+  ORRERY_LOG(runtime_.log, LogLevel::kWarn, "redis",
+             "{} does not read its replies, and limits.reply_bytes_max is reached; closing the connection",
+             stream_.PeerName());
+  stream_.Close();
+}
 
 std::string RedisConnection::Name() const {
   return stream_.PeerName();
@@ -101,6 +146,11 @@ bool RedisConnection::SendPart() {
   Timer stall(runtime_.scheduler, [this, &reading] {
     reading = runtime_.domain.Spawn("redis: read ahead", [this] { ReadWhileWriteStalls(); });
   });
+  Timer drop(runtime_.scheduler, [this, &drop] {
+    DropIfHoldingTooMuch();
+    drop.Arm(runtime_.clock.Now() + options_.overflow_timeout);
+  });
+  Charge();
   if (writing_.locked()) stall.Arm(runtime_.clock.Now() + kWriteStall);
   const MutexLock lock(writing_);
   Status written;
@@ -109,11 +159,13 @@ bool RedisConnection::SendPart() {
     const Instant now = runtime_.clock.Now();
     reading.Reset();
     stall.Arm(now + kWriteStall);
+    if (reply_.size() > kSmallReplyBytes) drop.Arm(now + options_.overflow_timeout);
     written = stream_.WriteAll(piece, Deadline::After(now, options_.patience));
     sent += piece.size();
   }
   if (!written.ok()) stream_.Close();  // Nothing may follow a part of a string.
   reply_.Clear();
+  Charge();
   return written.ok();
 }
 
@@ -130,11 +182,12 @@ bool RedisConnection::Flush() {
 
 void RedisConnection::Tell(FunctionRef<void(RespWriter&)> write) {
   const NoSuspendScope whole("a message is queued as a whole");
-  if (told_.size() > options_.told_bytes_max) {
+  if (told_.size() > options_.told_bytes_max || (told_.size() > kAheadBytesMin && !ReplyFits(true))) {
     ORRERY_PROBE(runtime_.probes, "redis.deaf");
     return End();
   }
   write(told_);
+  Charge();
   if (!telling_.running()) telling_ = runtime_.domain.Spawn("redis: tell", [this] { KeepTelling(); });
   news_.NotifyAll();
 }
@@ -146,9 +199,12 @@ void RedisConnection::KeepTelling() {
     news_.Await([this] { return told_.size() > 0 && quiet(); });
     const MutexLock lock(writing_);
     const RespWriter news = std::exchange(told_, {});
+    telling_bytes_ = news.size();
     for (size_t sent = 0; written.ok() && sent < news.size(); sent += news.PieceAt(sent).size()) {
       written = stream_.WriteAll(news.PieceAt(sent), Deadline::After(runtime_.clock.Now(), options_.patience));
     }
+    telling_bytes_ = 0;
+    Charge();
   }
   End();
 }
@@ -166,6 +222,12 @@ std::vector<RespCommand> RedisConnection::TakeCommands(Status* malformed) {
     bytes += BytesOf(**command);
     commands.push_back(**std::move(command));
     YieldAfterWork(kWorkUnitsPerCommand);
+  }
+  Charge();
+  // Waiting would not help: the others' commands are incomplete as well.
+  if (commands.empty() && malformed->ok() && reader_.held() > kAheadBytesMin &&
+      load_.input_bytes - reader_.held() - ahead_.bytes() > options_.ahead_total_bytes_max) {
+    *malformed = Status(StatusCode::kTooLarge, "too many large commands at once: see limits.buffer_bytes_max");
   }
   return commands;
 }

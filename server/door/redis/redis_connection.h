@@ -51,6 +51,12 @@ class RedisClient {
   virtual void Tell(FunctionRef<void(RespWriter&)> write) = 0;
   /// Moves unsent messages of Tell() into the reply, so that they precede the next answer. May yield.
   virtual void AppendMessages() = 0;
+  /// Whether the reply so far may be kept: it is small, or all unsent replies of the process fit into their limit.
+  /// With `beside_others`, only those of other clients count. Does not suspend.
+  virtual bool ReplyFits(bool /*beside_others*/) { return true; }
+  /// Waits until the unsent replies of the process are within their limit, and then calls `build`, for one client at a
+  /// time. Suspends.
+  virtual void WithReplyRoom(FunctionRef<void()> build) { build(); }
 };
 
 struct RedisConnectionOptions {
@@ -66,21 +72,33 @@ struct RedisConnectionOptions {
   size_t ahead_total_bytes_max = size_t{1} << 30;
   /// A client that has reached either limit and reads nothing for this long gets an error and is disconnected.
   Duration overflow_timeout = seconds(5);
+  /// Of replies and messages that all clients together have not taken. Beyond, large replies wait, and a client that
+  /// holds one and reads nothing for `overflow_timeout` is disconnected.
+  size_t reply_total_bytes_max = size_t{128} << 20;
+};
+
+/// What the connections of a listener hold together.
+struct RedisLoad {
+  size_t input_bytes = 0;
+  size_t reply_bytes = 0;
+  Mutex large_reply;
 };
 
 /// One client of Redis' protocol: its commands are answered one after the other. Answers to what came together travel
 /// together.
 class RedisConnection final : private RedisClient {
  public:
-  /// All of them outlive it. `ahead_total_bytes` is shared by the connections of a listener.
+  /// All of them outlive it. `load` is shared by the connections of a listener.
   RedisConnection(Runtime& runtime, const RedisConnectionOptions& options, RedisSession& session, Stream& stream,
-                  size_t& ahead_total_bytes)
+                  RedisLoad& load)
       : runtime_(runtime),
         options_(options),
         session_(session),
         stream_(stream),
         reader_(options.limits),
-        ahead_(ahead_total_bytes) {}
+        load_(load),
+        ahead_(load.input_bytes) {}
+  ~RedisConnection() override;
 
   /// Until either side ends it. Suspends.
   void Serve();
@@ -94,6 +112,14 @@ class RedisConnection final : private RedisClient {
   bool SendPart() override;
   void Tell(FunctionRef<void(RespWriter&)> write) override;
   void AppendMessages() override;
+  bool ReplyFits(bool beside_others) override;
+  void WithReplyRoom(FunctionRef<void()> build) override;
+
+  /// Brings `load_` up to date.
+  void Charge();
+  /// Whether it holds much while all together hold too much.
+  bool HoldsTooMuch() const;
+  void DropIfHoldingTooMuch();
 
   /// No command is being answered.
   bool quiet() const { return reading_ || waiting_ != nullptr; }
@@ -115,6 +141,10 @@ class RedisConnection final : private RedisClient {
   RedisSession& session_;
   Stream& stream_;
   RespReader reader_;
+  RedisLoad& load_;
+  size_t charged_input_bytes_ = 0;
+  size_t charged_reply_bytes_ = 0;
+  size_t telling_bytes_ = 0;  ///< Taken out of told_, and being sent.
   RedisReadAhead ahead_;
   bool overflowed_ = false;  ///< Input was dropped: no further command may run.
   RespWriter reply_;

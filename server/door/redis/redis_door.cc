@@ -61,7 +61,7 @@ void RedisDoor::Accept() {
 
 void RedisDoor::Serve(uint64_t number, Stream& stream) {
   const std::unique_ptr<RedisSession> session = make_session_();
-  RedisConnection connection(runtime_, options_.connection, *session, stream, ahead_total_bytes_);
+  RedisConnection connection(runtime_, options_.connection, *session, stream, load_);
   const Listed listed(serving_, number, &connection);
   connection.Serve();
 }

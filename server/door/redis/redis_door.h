@@ -52,7 +52,7 @@ class RedisDoor {
   RedisDoorOptions options_;
   std::unique_ptr<StreamListener> listener_;
   std::map<uint64_t, RedisConnection*> serving_;
-  size_t ahead_total_bytes_ = 0;
+  RedisLoad load_;
   TaskGroup connections_;
   Task accepting_;
 };

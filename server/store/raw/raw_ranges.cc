@@ -3,6 +3,7 @@
 #include "api/limits.h"
 #include "runtime/base/probe.h"
 #include "runtime/fiber/long_work.h"
+#include "runtime/fiber/stage_times.h"
 #include "runtime/runtime.h"
 #include "server/store/raw/raw_answers.h"
 #include "server/store/raw/raw_service.h"
@@ -75,14 +76,18 @@ void RawService::InFiber(const char* name, const CallContext& call, const Reques
     return reply(busy);
   }
   // False only if the node is ending: then nobody is answered.
-  std::ignore = reader_.fibers().TrySpawn(FiberName(name, ++fibers_begun_),
-                                          [this, call, request, reply = std::move(reply), body]() mutable {
-                                            Response response;
-                                            Bytes first_row;
-                                            const Status status = (this->*body)(call, request, first_row, response);
-                                            if (status.ok()) return reply(std::move(response));
-                                            reply(Refusal<Response>(Origin(request.context()), status, first_row));
-                                          });
+  std::ignore = reader_.fibers().TrySpawn(FiberName(name, ++fibers_begun_), [this, name, call, request,
+                                                                             reply = std::move(reply), body]() mutable {
+    const StageTimes stages(parts_.runtime.scheduler);
+    Response response;
+    Bytes first_row;
+    const Status status = (this->*body)(call, request, first_row, response);
+    if (SlowLog& log = parts_.controls.slow_log; log.IsSlow(stages.total())) {
+      log.Write(fmt::format("{} in region {}", name, request.context().region_id()), stages.total(), stages.ToString());
+    }
+    if (status.ok()) return reply(std::move(response));
+    reply(Refusal<Response>(Origin(request.context()), status, first_row));
+  });
 }
 
 void RawService::RawBatchGet(const CallContext& call, const kvrpcpb::RawBatchGetRequest& request,

@@ -4,7 +4,9 @@
 #include "raft/region/observer.h"
 #include "raft/region/store.h"
 #include "runtime/base/probe.h"
+#include "runtime/clock.h"
 #include "runtime/fiber/future.h"
+#include "runtime/fiber/stage_times.h"
 #include "runtime/process.h"
 #include "runtime/runtime.h"
 #include "server/store/raw/await_done.h"
@@ -50,6 +52,7 @@ Result<RawState> RawReader::Await(const kvrpcpb::Context& context, Deadline dead
   Future<RawState> future = promise.GetFuture();
   Take({.region = RegionId(context.region_id()), .version = context.region_epoch().version()}, deadline,
        [promise = std::move(promise)](Result<RawState> state) mutable { promise.Set(std::move(state)); });
+  const ScopedStage stage("leader check");
   Result<RawState> state = future.Get(deadline);
   if (state.code() != StatusCode::kCancelled) return state;
   return Status(StatusCode::kUnavailable, "the replica has just ended");
@@ -124,7 +127,8 @@ void RawReader::Get(const kvrpcpb::Context& context, Bytes row_key, Deadline dea
                  .version = context.region_epoch().version(),
                  .row_key = std::move(row_key),
                  .deadline = deadline,
-                 .done = std::move(done)});
+                 .done = std::move(done),
+                 .began = parts_.runtime.clock.Now()});
 }
 
 void RawReader::Read(PointRead read) {
@@ -132,6 +136,7 @@ void RawReader::Read(PointRead read) {
   const Deadline deadline = read.deadline;
   Take(target, deadline, [this, read = std::move(read)](Result<RawState> state) mutable {
     if (!state.ok()) return read.Tell(state.status());
+    read.confirmed = parts_.runtime.clock.Now();
     Answer(std::move(read), *std::move(state));
   });
 }
@@ -168,6 +173,12 @@ void RawReader::AnswerWith(PointRead read, const RawState& state, const std::opt
     if (*life != Life::kExpired) value = *decoded;
   }
   OnAnswered(state);
+  const Instant now = parts_.runtime.clock.Now();
+  if (SlowLog& log = parts_.controls.slow_log; log.IsSlow(now - read.began)) {
+    log.Write("raw read in region " + ToString(read.region), now - read.began,
+              fmt::format("leader check {} ms, disk read {} ms", (read.confirmed - read.began) / milliseconds(1),
+                          (now - read.confirmed) / milliseconds(1)));
+  }
   read.Tell(value);
 }
 

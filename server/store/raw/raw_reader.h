@@ -1,5 +1,6 @@
 #pragma once
 
+#include <functional>
 #include <optional>
 #include <vector>
 
@@ -12,6 +13,7 @@
 #include "runtime/base/function_ref.h"
 #include "runtime/base/time.h"
 #include "runtime/fiber/task_group.h"
+#include "server/store/request_controls.h"
 
 namespace orrery {
 
@@ -64,6 +66,8 @@ class RawReader {
     const KnownTime& time;
     Traffic& traffic;
     size_t slow_reads_max;
+    RequestControls controls;
+    std::function<bool()> is_upgraded;  ///< Whether this store is prepared for cluster version 2.
   };
   explicit RawReader(const Parts& parts);
 
@@ -106,6 +110,8 @@ class RawReader {
     Deadline deadline;
     ValueDone done;
     bool time_logged = false;
+    Instant began = {};
+    Instant confirmed = {};  ///< When it got its state.
 
     void Tell(const Result<std::optional<RawValue>>& value) { done(value, row_key); }
   };

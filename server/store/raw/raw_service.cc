@@ -3,8 +3,13 @@
 #include <array>
 
 #include "api/limits.h"
+#include "kv/data_machine.h"
 #include "kv/raw_value.h"
 #include "raft/region/store.h"
+#include "runtime/base/probe.h"
+#include "runtime/clock.h"
+#include "runtime/fiber/stage_times.h"
+#include "runtime/runtime.h"
 #include "server/door/rpc_door.h"
 #include "server/store/raw/await_done.h"
 #include "server/store/raw/raw_answers.h"
@@ -208,6 +213,39 @@ Status RawService::AdmitWrite(const kvrpcpb::Context& context, const std::vector
   return parts_.traffic.Admit(region, Access::kWrite, row_keys, about);
 }
 
+Result<RawService::Admitted> RawService::AdmitBytes(const kvrpcpb::Context& context, size_t bytes, bool adds_data) {
+  const Peer& peer = *parts_.store.Find(RegionId(context.region_id()));
+  Status space =
+      parts_.controls.space.CheckWrite(peer, adds_data && context.disk_full_opt() == kvrpcpb::NotAllowedOnFull);
+  const bool closes_number = space.code() == StatusCode::kNoSpace && NameOf(context).named();
+  if (!space.ok() && !closes_number) return space;
+  // A leader of release 00001bd would take the logged refusal of a put for its success.
+  if (closes_number && !parts_.is_upgraded()) return Status(StatusCode::kBusy, std::string(space.message()));
+  ORRERY_ASSIGN_OR_RETURN(Admission::Ticket ticket, parts_.controls.admission.Admit(space.ok() ? bytes : 0));
+  return Admitted{.ticket = std::move(ticket), .began = parts_.runtime.clock.Now(), .refusal = std::move(space)};
+}
+
+Status RawService::Conclude(const Admitted& write, RegionId region, uint64_t cut_at_version,
+                            const Result<WriteOutcome>& outcome) {
+  ORRERY_RETURN_IF_ERROR(outcome.status());
+  const Peer* peer = parts_.store.Find(region);
+  ORRERY_ASSERT(peer != nullptr);
+  const Duration took = parts_.runtime.clock.Now() - write.began;
+  if (parts_.controls.slow_log.IsSlow(took)) {
+    const Duration queued = std::min(took, peer->proposal_queued_for());
+    parts_.controls.slow_log.Write(
+        "raw write in region " + ToString(region), took,
+        fmt::format("queue {} ms, raft {} ms", queued / milliseconds(1), (took - queued) / milliseconds(1)));
+  }
+  if (outcome->repeated && peer->machine_as<DataMachine>().merged_at_version() > cut_at_version) {
+    ORRERY_PROBE(parts_.runtime.probes, "server.raw.piece_in_doubt");
+    return Status(StatusCode::kNotFound, "another piece of the batch may have had this number before a merge");
+  }
+  if (outcome->effect != WriteOutcome::Effect::kComparisonFailedBefore) return Status::Ok();
+  return write.refusal.ok() ? Status(StatusCode::kNoSpace, "the disks were nearly full when this write first came")
+                            : write.refusal;
+}
+
 template <class Response, class Ttls>
 void RawService::Write(const CallContext& call, const kvrpcpb::Context& context, Result<std::vector<RowChange>> rows,
                        const Ttls& ttls, Reply<Response> reply) {
@@ -219,12 +257,22 @@ void RawService::Write(const CallContext& call, const kvrpcpb::Context& context,
   Status ready = writes.ok() ? SetExpiries(**writes, ttls, *rows) : writes.status();
   if (ready.ok()) ready = AdmitWrite(context, *rows, first_row);
   if (!ready.ok()) return reply(Refusal<Response>(origin, ready, first_row));
-  writes.value()->Write(NameOf(context), *std::move(rows), call.deadline,
-                        [this, origin, first_row = std::move(first_row),
-                         reply = std::move(reply)](const Result<WriteOutcome>& outcome) mutable {
-                          if (outcome.ok()) return reply(Response());
-                          reply(Refusal<Response>(origin, outcome.status(), first_row));
-                        });
+  size_t bytes = 0;
+  for (const RowChange& row : *rows) bytes += row.key.size() + (row.value ? row.value->size() : 0);
+  const bool adds_data = std::ranges::any_of(*rows, [](const RowChange& row) { return row.value.has_value(); });
+  Result<Admitted> admitted = AdmitBytes(context, bytes, adds_data);
+  if (!admitted.ok()) return reply(Refusal<Response>(origin, admitted.status(), first_row));
+  constexpr bool kIsBatch = std::is_same_v<Response, kvrpcpb::RawBatchPutResponse> ||
+                            std::is_same_v<Response, kvrpcpb::RawBatchDeleteResponse>;
+  const bool is_refused = !admitted->refusal.ok();
+  auto done = [this, origin, first_row = std::move(first_row), write = *std::move(admitted),
+               cut_at = kIsBatch ? context.write_name().cut_at_version() : UINT64_MAX,
+               reply = std::move(reply)](const Result<WriteOutcome>& outcome) mutable {
+    const Status status = Conclude(write, origin.region, cut_at, outcome);
+    reply(status.ok() ? Response() : Refusal<Response>(origin, status, first_row));
+  };
+  if (is_refused) return writes.value()->Refuse(NameOf(context), rows->front().key, call.deadline, std::move(done));
+  writes.value()->Write(NameOf(context), *std::move(rows), call.deadline, std::move(done));
 }
 
 void RawService::RawPut(const CallContext& call, const kvrpcpb::RawPutRequest& request,
@@ -273,17 +321,29 @@ void RawService::RawCompareAndSwap(const CallContext& call, const kvrpcpb::RawCA
   }
   if (ready.ok()) ready = parts_.traffic.Admit(origin.region, Access::kWrite, row_key);
   if (!ready.ok()) return reply(Refusal<Response>(origin, ready, row_key));
-  auto done = [this, origin, row_key = std::move(row_key), expected = swap->expected,
+  const size_t bytes = row_key.size() + request.value().size() + request.previous_value().size();
+  Result<Admitted> admitted = AdmitBytes(request.context(), bytes, swap->desired.has_value());
+  if (!admitted.ok()) return reply(Refusal<Response>(origin, admitted.status(), row_key));
+  const bool is_refused = !admitted->refusal.ok();
+  auto done = [this, origin, row_key = std::move(row_key), expected = swap->expected, write = *std::move(admitted),
                reply = std::move(reply)](const Result<WriteOutcome>& outcome) mutable {
-    if (!outcome.ok()) return reply(Refusal<Response>(origin, outcome.status(), row_key));
-    reply(SwapResponse(*outcome, expected));
+    const Status status = Conclude(write, origin.region, UINT64_MAX, outcome);
+    // A repeat cannot tell a refusal from a failed comparison: its client asks again under a new number.
+    if (status.ok() || (outcome.ok() && outcome->repeated)) return reply(SwapResponse(*outcome, expected));
+    reply(Refusal<Response>(origin, status, row_key));
   };
+  if (is_refused)
+    return writes.value()->Refuse(NameOf(request.context()), swap->row_key, call.deadline, std::move(done));
   writes.value()->CompareAndSwap(NameOf(request.context()), *std::move(swap), call.deadline, std::move(done));
 }
 
 Result<bool> RawService::AwaitWrite(const CallContext& call, const kvrpcpb::Context& context,
                                     std::vector<RowChange> rows) {
   ORRERY_ASSIGN_OR_RETURN(RegionWrites * writes, Writes(context));
+  size_t bytes = 0;
+  for (const RowChange& row : rows) bytes += row.key.size();
+  ORRERY_ASSIGN_OR_RETURN([[maybe_unused]] const Admitted admitted, AdmitBytes(context, bytes, false));
+  const ScopedStage stage("raft");
   const auto write = [&](WriteDone done) {
     writes->Write(NameOf(context), std::move(rows), call.deadline, std::move(done));
   };

@@ -70,6 +70,16 @@ class RawService {
   Result<RegionWrites*> Writes(const kvrpcpb::Context& context);
   /// Requires: rows, of which `about` is the first.
   Status AdmitWrite(const kvrpcpb::Context& context, const std::vector<RowChange>& rows, Bytes& about);
+  /// A write from its admission to its answer.
+  struct Admitted {
+    Admission::Ticket ticket;
+    Instant began;
+    Status refusal;  ///< Not ok: it is only logged as refused, with RegionWrites::Refuse.
+  };
+  /// Requires: this store leads the region. Errors of SpaceWatch::CheckWrite and Admission::Admit.
+  Result<Admitted> AdmitBytes(const kvrpcpb::Context& context, size_t bytes, bool adds_data);
+  /// The write's result for its client. `cut_at_version` as in kvrpcpb::WriteName.
+  Status Conclude(const Admitted& write, RegionId region, uint64_t cut_at_version, const Result<WriteOutcome>& outcome);
   /// Changes the rows, whose values are the client's. `ttls` as in RawBatchPutRequest. Requires: rows, or an error.
   template <class Response, class Ttls>
   void Write(const CallContext& call, const kvrpcpb::Context& context, Result<std::vector<RowChange>> rows,

@@ -19,7 +19,8 @@ constexpr size_t kLimitsFileBytesMax = size_t{16} << 20;
 
 }  // namespace
 
-Traffic::Traffic(Runtime& runtime) : runtime_(runtime), random_(runtime.random.Split("traffic")) {}
+Traffic::Traffic(Runtime& runtime)
+    : runtime_(runtime), random_(runtime.random.Split("traffic")), loads_(runtime.random.Split("load meter")) {}
 
 void Traffic::RegisterAt(RpcServer& server) {
   server.Register(TrafficMethod::kReport, MethodName(TrafficMethod::kReport),
@@ -84,12 +85,15 @@ Status Traffic::Admit(RegionId region, Access access, std::span<const ByteView> 
     if (!Sampled()) continue;
     keys_.Add(row_key, access, runtime_.clock.Now());
     regions_.Add(region, access, runtime_.clock.Now());
+    loads_.Add(region, row_key, kSampleEvery, runtime_.clock.Now());
   }
   return Status::Ok();
 }
 
 void Traffic::NoteWalk(RegionId region) {
-  if (Sampled()) regions_.Add(region, Access::kRead, runtime_.clock.Now());
+  if (!Sampled()) return;
+  regions_.Add(region, Access::kRead, runtime_.clock.Now());
+  loads_.Add(region, ByteView(), kSampleEvery, runtime_.clock.Now());
 }
 
 void Traffic::Explain(ByteView row_key, errorpb::Error& error) const {

@@ -9,6 +9,7 @@
 #include "runtime/fiber/mutex.h"
 #include "server/store/traffic/hot_list.h"
 #include "server/store/traffic/key_limits.h"
+#include "server/store/traffic/load_meter.h"
 
 namespace orrery {
 
@@ -51,6 +52,7 @@ class Traffic {
   /// is well.
   void Explain(ByteView row_key, errorpb::Error& error) const;
   const KeyLimits& limits() const { return limits_; }
+  LoadMeter& loads() { return loads_; }
 
   /// Durable when it returns. kInvalidArgument: it is no row's key; kConflict: there are kLimitsMax already; errors of
   /// the disk. Suspends.
@@ -72,6 +74,7 @@ class Traffic {
   uint64_t skip_ = 1;  ///< The request that is looked at next, counted from now.
   HotList<Bytes> keys_;
   HotList<RegionId> regions_;
+  LoadMeter loads_;
   KeyLimits limits_;
   Mutex limiting_;
   uint64_t refused_ = 0;

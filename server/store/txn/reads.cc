@@ -7,6 +7,7 @@
 #include "runtime/fiber/long_work.h"
 #include "runtime/fiber/overlap.h"
 #include "runtime/fiber/scheduler.h"
+#include "runtime/fiber/stage_times.h"
 #include "runtime/rpc/rpc_client.h"
 #include "runtime/runtime.h"
 #include "server/store/region_error.h"
@@ -99,6 +100,7 @@ Result<RegionSnapshot> TxnService::Read(const Call& call, Timestamp at, const st
 /// read.
 Status TxnService::AwaitCommits(const Call& call, Timestamp at, const std::vector<Range>& ranges) {
   lock_table_.Raise(at);
+  const ScopedStage stage("commit wait");
   for (const Range& range : ranges) {
     YieldAfterWork();
     if (lock_table_.AwaitFree(range.begin, range.end, at, call.deadline)) continue;
@@ -149,6 +151,8 @@ Result<RegionSnapshot> TxnService::Accept(const Call& call, Timestamp at, Presen
 /// Of this replica as it is. Requires: it was just seen to be far enough.
 Result<RegionSnapshot> TxnService::TakePresent(const Call& call, Timestamp at) {
   ORRERY_ASSIGN_OR_RETURN(Peer* const peer, FindAddressed(store_, call.context));
+  // Its rows may be being replaced, by its own snapshot or by that of the region that has absorbed it.
+  if (peer->installing() || peer->frozen()) return peer->NotLeader();
   return Accept(call, at, PresentState{.snapshot = peer->Snapshot(), .safe = SafePoint(*peer)});
 }
 
@@ -167,6 +171,7 @@ Result<RegionSnapshot> TxnService::TakeSnapshot(const Call& call, Timestamp at) 
     if (!snapshot.ok()) return promise.Set(snapshot.status());
     promise.Set(PresentState{.snapshot = *std::move(snapshot), .safe = SafePoint(*peer)});
   });
+  const ScopedStage stage("leader check");
   Result<PresentState> state = future.Get(call.deadline);
   ORRERY_RETURN_IF_ERROR(state.status());
   return Accept(call, at, *std::move(state));

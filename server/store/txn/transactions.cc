@@ -21,7 +21,8 @@ Transactions::Transactions(const Parts& parts) {
                             .rpc = parts.rpc,
                             .get_timestamp = {},
                             .waits = {},
-                            .requests_max = kRequestsMax};
+                            .requests_max = kRequestsMax,
+                            .controls = parts.controls};
   if (parts.pd != nullptr) {
     waits_.emplace(parts.runtime, *parts.pd);
     service.waits = waits_->Functions();

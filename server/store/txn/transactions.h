@@ -22,6 +22,7 @@ class Transactions {
     txn::Leaders& leaders;
     const KnownTime& time;
     Traffic& traffic;
+    RequestControls controls;
     RpcServer& server;
     RpcClient* rpc;  ///< Null, like the next two, if there is no placement driver.
     PdClient* pd;

@@ -4,6 +4,7 @@
 
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
+#include "runtime/fiber/stage_times.h"
 #include "runtime/process.h"
 #include "runtime/runtime.h"
 #include "server/door/rpc_door.h"
@@ -36,6 +37,7 @@ TxnService::TxnService(const Parts& parts)
       store_(parts.store),
       time_(parts.time),
       traffic_(parts.traffic),
+      controls_(parts.controls),
       rpc_(parts.rpc),
       leaders_(parts.leaders),
       lock_table_(parts.leaders.lock_table()),
@@ -57,7 +59,8 @@ void TxnService::Serve(const char* name, Handler<Request, Response> handler, con
     deadline = deadline.Earlier(Deadline::After(now, milliseconds(std::min<uint64_t>(limit_ms, 1 << 20))));
   }
   auto work = std::make_shared<Work>(Work{.request = request, .reply = std::move(reply)});
-  const bool spawned = requests_.TrySpawn(FiberName(name, ++served_), [this, handler, deadline, work] {
+  const bool spawned = requests_.TrySpawn(FiberName(name, ++served_), [this, name, handler, deadline, work] {
+    const StageTimes stages(runtime_.scheduler);
     Call at_work{.context = work->request.context(),
                  .deadline = deadline,
                  .keys = TxnKeys::Of(work->request.context()),
@@ -66,6 +69,10 @@ void TxnService::Serve(const char* name, Handler<Request, Response> handler, con
     Status status = CheckIsolationLevel(work->request);
     if (status.ok()) status = (this->*handler)(at_work, work->request, response);
     if (!status.ok()) Refuse(at_work, std::move(status), response);
+    if (controls_.slow_log.IsSlow(stages.total())) {
+      controls_.slow_log.Write(fmt::format("{} in region {}", name, at_work.region().value()), stages.total(),
+                               stages.ToString());
+    }
     work->reply(std::move(response));
   });
   if (spawned) return;
@@ -103,6 +110,20 @@ Status TxnService::Admit(Call& call, Access access, std::span<const ByteView> ro
   const bool serves = peer != nullptr && (peer->is_leader() || call.context.replica_read());
   if (!serves) return Status::Ok();
   return traffic_.Admit(call.region(), access, row_keys, call.row_key);
+}
+
+Result<Admission::Ticket> TxnService::AdmitBytes(const Call& call, const std::vector<txn::KeyMutation>& mutations) {
+  const Peer* const peer = store_.Find(call.region());
+  if (peer == nullptr || !peer->is_leader()) return Admission::Ticket();
+  size_t bytes = 0;
+  bool adds_data = false;
+  for (const txn::KeyMutation& mutation : mutations) {
+    bytes += mutation.row_key.size() + mutation.value.size();
+    adds_data |= mutation.kind == txn::KeyMutation::Kind::kPut || mutation.kind == txn::KeyMutation::Kind::kInsert;
+  }
+  adds_data &= call.context.disk_full_opt() == kvrpcpb::NotAllowedOnFull;
+  ORRERY_RETURN_IF_ERROR(controls_.space.CheckWrite(*peer, adds_data));
+  return controls_.admission.Admit(bytes);
 }
 
 void TxnService::RegisterAt(RpcServer& server) {

@@ -8,6 +8,7 @@
 #include "api/service.h"
 #include "raft/region/store.h"
 #include "runtime/fiber/task_group.h"
+#include "server/store/request_controls.h"
 #include "server/store/traffic/space_saving.h"
 #include "server/store/txn/messages.h"
 #include "txn/commands.h"
@@ -38,6 +39,7 @@ class TxnService {
     txn::Leaders::GetTimestamp get_timestamp;  ///< Empty: there is no placement driver.
     txn::Deadlocks::Cluster waits;             ///< May be empty.
     size_t requests_max;                       ///< In work at a time; beyond, busy.
+    RequestControls controls;
   };
 
   explicit TxnService(const Parts& parts);
@@ -142,6 +144,8 @@ class TxnService {
   Status ComputeAnalysis(const tipb::AnalyzeReq& request, const cop::OpenPairs& open, coprocessor::Response& response);
   /// Whether the request may use these rows now: Traffic::Admit, but from replicas that will not serve it.
   Status Admit(Call& call, Access access, std::span<const ByteView> row_keys);
+  /// Whether there is disk space and memory for a prewrite. Errors of SpaceWatch::CheckWrite and Admission::Admit.
+  Result<Admission::Ticket> AdmitBytes(const Call& call, const std::vector<txn::KeyMutation>& mutations);
 
   /// The rows that a read is about.
   struct Range {
@@ -179,6 +183,7 @@ class TxnService {
   Store& store_;
   const KnownTime& time_;
   Traffic& traffic_;
+  RequestControls controls_;
   RpcClient* rpc_;
   txn::Leaders& leaders_;
   txn::LockTable& lock_table_;

@@ -240,6 +240,7 @@ Status TxnService::Prewrite(Call& call, const kvrpcpb::PrewriteRequest& request,
     for (const KeyMutation& mutation : mutations) row_keys.push_back(mutation.row_key);
     ORRERY_RETURN_IF_ERROR(Admit(call, Access::kWrite, row_keys));
   }
+  ORRERY_ASSIGN_OR_RETURN([[maybe_unused]] const Admission::Ticket ticket, AdmitBytes(call, mutations));
   ORRERY_ASSIGN_OR_RETURN(const txn::PrewriteAnswer answer,
                           commands_.Prewrite(call.region(), terms, mutations, call.deadline));
   if (answer.refusals.empty()) ORRERY_PROBE(runtime_.probes, "server.txn.prewritten");

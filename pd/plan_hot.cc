@@ -1,0 +1,114 @@
+#include <fmt/core.h>
+
+#include <algorithm>
+
+#include "pd/placement.h"
+#include "pd/rules.h"
+
+namespace orrery {
+namespace {
+
+/// A store is relieved above so many times the average load.
+constexpr double kHotStoreFactor = 1.3;
+/// A move must lower the larger of the two stores' loads by this part: measurements vary.
+constexpr double kHotGainMin = 0.1;
+
+struct StoreLoad {
+  const StoreOutlook* store = nullptr;
+  double per_second = 0;
+  std::vector<const RegionReport*> regions = {};  ///< That it leads, the hottest first.
+  bool is_involved = false;                       ///< In an operator of this round.
+};
+
+/// The coolest first.
+std::vector<StoreLoad> LoadsOfStores(const Outlook& outlook) {
+  std::map<StoreId, StoreLoad> by_store;
+  for (const StoreOutlook& store : outlook.stores()) {
+    if (store.TakesLeaders()) by_store[store.life.store].store = &store;
+  }
+  for (const auto& [id, load] : outlook.view().activity().loads()) {
+    const RegionReport* report = outlook.view().regions().Find(id);
+    if (report == nullptr || report->Leader() == nullptr || outlook.LoadOf(*report) == 0) continue;
+    const auto leader = by_store.find(report->Leader()->life.store);
+    if (leader == by_store.end()) continue;
+    leader->second.per_second += static_cast<double>(outlook.LoadOf(*report));
+    leader->second.regions.push_back(report);
+  }
+  std::vector<StoreLoad> loads;
+  for (auto& [id, load] : by_store) {
+    std::ranges::stable_sort(load.regions, std::greater(), [&](const auto* report) { return outlook.LoadOf(*report); });
+    loads.push_back(std::move(load));
+  }
+  std::ranges::stable_sort(loads, {}, &StoreLoad::per_second);
+  return loads;
+}
+
+/// Makes `to` the leader of one of the regions of `from`, if that leaves it cooler than `from` is now.
+std::optional<Operator> Relieve(const Outlook& outlook, const StoreLoad& from, const StoreLoad& to,
+                                bool moves_replica) {
+  const std::string why = fmt::format("{} serves {:.0f} requests a second, {} {:.0f}", Name(from.store->life.store),
+                                      from.per_second, Name(to.store->life.store), to.per_second);
+  const double gain_min = from.per_second * kHotGainMin;
+  for (const RegionReport* report : from.regions) {
+    const auto load = static_cast<double>(outlook.LoadOf(*report));
+    if (to.per_second + load > from.per_second - gain_min || !IsSettled(outlook, *report)) continue;
+    if (!moves_replica && report->region.MemberOn(to.store->life.store) != nullptr) {
+      return Operator{.region = report->region.id,
+                      .purpose = Purpose::kBalance,
+                      .reason = "is hot: " + why,
+                      .steps = {TransferLeader(to.store->life)}};
+    }
+    if (!moves_replica || !MayMove(outlook, *report, from.store->life.store, *to.store)) continue;
+    Operator move = Replace(outlook, *report, *report->Leader(), to.store->life, Purpose::kBalance, why);
+    move.steps.push_back(TransferLeader(to.store->life));
+    return move;
+  }
+  return std::nullopt;
+}
+
+std::optional<Operator> SplitHottest(const Outlook& outlook, const StoreLoad& from) {
+  const PdPolicy& policy = outlook.view().policy();
+  for (const RegionReport* report : from.regions) {
+    const RegionLoad& load = outlook.view().activity().loads().at(report->region.id).load;
+    if (load.per_second < policy.hot_requests) break;
+    if (!IsSettled(outlook, *report) || !(policy.adapt_raw || HoldsTransactions(report->region))) continue;
+    if (load.split_key <= report->region.begin || !report->region.Contains(load.split_key)) continue;
+    return Operator{.region = report->region.id,
+                    .purpose = Purpose::kBalance,
+                    .reason = fmt::format("is too hot for one store: {} requests a second", load.per_second),
+                    .steps = {Split(report->region, {load.split_key})}};
+  }
+  return std::nullopt;
+}
+
+std::optional<Operator> CoolDown(const Outlook& outlook, const StoreLoad& from, std::vector<StoreLoad>& loads) {
+  for (const bool moves_replica : {false, true}) {
+    for (StoreLoad& to : loads) {
+      if (to.per_second >= from.per_second) break;
+      std::optional<Operator> what = to.is_involved ? std::nullopt : Relieve(outlook, from, to, moves_replica);
+      to.is_involved |= what.has_value();
+      if (what) return what;
+    }
+  }
+  return SplitHottest(outlook, from);
+}
+
+}  // namespace
+
+void PlanHot(Outlook& outlook) {
+  const ClusterView& view = outlook.view();
+  if (view.policy().hot_requests == 0 || view.activity().loads().empty() || view.activity().is_settling()) return;
+  std::vector<StoreLoad> loads = LoadsOfStores(outlook);
+  double average = 0;
+  for (const StoreLoad& load : loads) average += load.per_second / static_cast<double>(loads.size());
+  const double limit = std::max<double>(view.policy().hot_requests, average * kHotStoreFactor);
+  for (auto from = loads.rbegin(); from != loads.rend() && from->per_second >= limit; ++from) {
+    std::optional<Operator> what = from->is_involved ? std::nullopt : CoolDown(outlook, *from, loads);
+    if (!what) continue;
+    from->is_involved = true;
+    what->moves_load = true;
+    outlook.Add(*std::move(what));
+  }
+}
+
+}  // namespace orrery

@@ -1,0 +1,50 @@
+#pragma once
+
+#include <map>
+
+#include "api/pd_reports.h"
+#include "runtime/base/time.h"
+
+namespace orrery {
+
+/// The load of regions, and since when they have been cold, as far as one leadership of the placement driver has seen
+/// them. A value; never suspends.
+class RegionActivity {
+ public:
+  /// A load counts for so long after its report.
+  static constexpr Duration kLoadValidFor = seconds(25);
+  /// After a region was moved or split for its load: until its new leaders have measured and reported.
+  static constexpr Duration kSettlingTime = seconds(25);
+
+  struct Load {
+    RegionLoad load;
+    Duration reported{0};
+  };
+
+  /// Time passes. What was warm longer than `memory` ago is forgotten.
+  void Advance(Duration passed, Duration memory) {
+    now_ += passed;
+    std::erase_if(loads_, [this](const auto& each) { return now_ - each.second.reported > kLoadValidFor; });
+    std::erase_if(warm_at_, [&](const auto& each) { return now_ - each.second > memory; });
+  }
+  void NoteLoad(const RegionLoad& load) { loads_[load.region] = {.load = load, .reported = now_}; }
+  /// The region is in use, or was just split.
+  void NoteWarm(RegionId region) { warm_at_[region] = now_; }
+  void NoteLoadMoved() { settled_at_ = now_ + kSettlingTime; }
+
+  const std::map<RegionId, Load>& loads() const { return loads_; }
+  bool is_settling() const { return now_ < settled_at_; }
+  Duration observed_for() const { return now_; }
+  Duration ColdFor(RegionId region) const {
+    const auto found = warm_at_.find(region);
+    return found == warm_at_.end() ? now_ : now_ - found->second;
+  }
+
+ private:
+  Duration now_{0};
+  Duration settled_at_{0};
+  std::map<RegionId, Load> loads_;
+  std::map<RegionId, Duration> warm_at_;
+};
+
+}  // namespace orrery

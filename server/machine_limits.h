@@ -1,0 +1,23 @@
+#pragma once
+
+#include <cstdint>
+#include <set>
+#include <string>
+
+#include "server/store_config.h"
+
+namespace orrery {
+
+/// What a store process finds on its machine. Sizes are in bytes; 0: not known.
+struct Machine {
+  uint64_t memory = 0;
+  uint64_t cgroup_memory = 0;  ///< The limit of its control group.
+  uint64_t disk = 0;           ///< What its data directory holds, plus the free space.
+  uint32_t stores = 1;         ///< How many share the memory and the disk, this one included.
+};
+
+/// Sets the memory limit, the disk reserve, and the sizes of caches, buffers and files that depend on them
+/// (docs/configuration.md, "Derived values"). Keys in `stated` keep their values. Valid options stay valid. Pure.
+void FitToMachine(const Machine& machine, const std::set<std::string, std::less<>>& stated, StoreOptions& options);
+
+}  // namespace orrery

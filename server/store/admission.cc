@@ -1,0 +1,50 @@
+#include "server/store/admission.h"
+
+#include <algorithm>
+
+#include "runtime/base/probe.h"
+#include "runtime/clock.h"
+#include "runtime/runtime.h"
+
+namespace orrery {
+namespace {
+
+constexpr Duration kBacklogInterval = milliseconds(20);
+/// What a write in work costs beside its keys and values.
+constexpr uint64_t kWriteOverheadBytes = 512;
+/// RocksDB delays writes from so many bytes that wait for compaction.
+constexpr uint64_t kCompactionBytesStall = uint64_t{64} << 30;
+
+/// `window` up to `begins`, halved about ten times on the way to `stalls`.
+uint64_t Narrowed(uint64_t window, uint64_t value, uint64_t begins, uint64_t stalls) {
+  constexpr uint64_t kHalvings = 10;
+  if (value <= begins) return window;
+  return value >= stalls ? 0 : window >> (kHalvings * (value - begins) / (stalls - begins));
+}
+
+}  // namespace
+
+uint64_t WriteWindow(const EngineBacklog& backlog, const StoreOptions& options) {
+  const uint64_t window = options.write_bytes_max;
+  const auto files_stall = static_cast<uint64_t>(options.engine.level0_stop_files - 1);
+  const auto buffers_stall = static_cast<uint64_t>(std::max(options.engine.write_buffers_max - 1, 2));
+  return std::max<uint64_t>(
+      1, std::min({Narrowed(window, backlog.level0_files, files_stall / 2, files_stall),
+                   Narrowed(window, backlog.unflushed_buffers, 1, buffers_stall),
+                   Narrowed(window, backlog.compaction_bytes, kCompactionBytesStall / 2, kCompactionBytesStall)}));
+}
+
+Result<Admission::Ticket> Admission::Admit(uint64_t bytes) {
+  if (bytes_ > 0 && runtime_.clock.Now() >= next_look_) {
+    next_look_ = runtime_.clock.Now() + kBacklogInterval;
+    window_ = WriteWindow(engine_.Backlog(), options_);
+  }
+  if (bytes_ < window_) return Ticket(*this, bytes + kWriteOverheadBytes);
+  ++refused_;
+  ORRERY_PROBE(runtime_.probes, "server.admission.refused");
+  return Status(StatusCode::kBusy, window_ < options_.write_bytes_max
+                                       ? "writes come faster than the storage engine can flush and compact them"
+                                       : "too many writes are in work: see limits.write_bytes_max");
+}
+
+}  // namespace orrery

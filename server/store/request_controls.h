@@ -1,0 +1,16 @@
+#pragma once
+
+#include "runtime/slow_log.h"
+#include "server/store/admission.h"
+#include "server/store/space_watch.h"
+
+namespace orrery {
+
+/// What the raw and the transactional service ask before a write, and tell after a request. All outlive the services.
+struct RequestControls {
+  SpaceWatch& space;
+  Admission& admission;
+  SlowLog& slow_log;
+};
+
+}  // namespace orrery

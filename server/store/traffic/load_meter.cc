@@ -1,0 +1,52 @@
+#include "server/store/traffic/load_meter.h"
+
+#include <algorithm>
+
+namespace orrery {
+namespace {
+
+constexpr size_t kLoadSamplesMax = 64;
+constexpr size_t kLoadSamplesMin = 8;
+/// Where nobody takes the windows, and for requests that name regions which are not there.
+constexpr size_t kLoadWindowsMax = 4096;
+
+/// The median, unless one key has so much of the load that a part would get less than a quarter.
+Bytes BalancedSplitKey(std::vector<Bytes>& keys) {
+  if (keys.size() < kLoadSamplesMin) return Bytes();
+  std::ranges::sort(keys);
+  const auto equal = std::ranges::equal_range(keys, keys[keys.size() / 2]);
+  const auto before = static_cast<size_t>(equal.begin() - keys.begin());
+  const auto after = static_cast<size_t>(keys.end() - equal.end());
+  if (std::max(before, after) * 4 < keys.size()) return Bytes();
+  return before >= after ? *equal.begin() : *equal.end();
+}
+
+}  // namespace
+
+void LoadMeter::Add(RegionId region, ByteView row_key, uint64_t weight, Instant now) {
+  if (windows_.size() >= kLoadWindowsMax && !windows_.contains(region)) return;
+  Window& window = windows_.try_emplace(region, Window{.began = now}).first->second;
+  window.requests += weight;
+  if (row_key.empty()) return;
+  const uint64_t place = window.keys_seen++ < kLoadSamplesMax ? window.keys.size() : random_.Below(window.keys_seen);
+  if (place >= kLoadSamplesMax) return;
+  if (place == window.keys.size()) window.keys.emplace_back();
+  window.keys[place] = row_key;
+}
+
+std::vector<RegionLoad> LoadMeter::Take(Instant now, size_t most) {
+  std::vector<RegionLoad> loads;
+  for (auto& [region, window] : windows_) {
+    if (now - window.began < kWindow) continue;
+    const auto elapsed_ms = static_cast<uint64_t>((now - window.began) / milliseconds(1));
+    loads.push_back({.region = region,
+                     .per_second = window.requests * 1000 / elapsed_ms,
+                     .split_key = BalancedSplitKey(window.keys)});
+  }
+  for (const RegionLoad& load : loads) windows_.erase(load.region);
+  std::ranges::stable_sort(loads, std::greater(), &RegionLoad::per_second);
+  if (loads.size() > most) loads.resize(most);
+  return loads;
+}
+
+}  // namespace orrery

@@ -1,0 +1,38 @@
+#pragma once
+
+#include <map>
+#include <vector>
+
+#include "api/pd_reports.h"
+#include "runtime/base/random.h"
+#include "runtime/base/time.h"
+
+namespace orrery {
+
+/// Measures the load of each region over windows that begin with a request. A value; never suspends.
+class LoadMeter {
+ public:
+  static constexpr Duration kWindow = seconds(10);
+
+  explicit LoadMeter(Random random) : random_(random) {}
+
+  /// A sample that stands for `weight` requests. `row_key` is empty for a scan.
+  void Add(RegionId region, ByteView row_key, uint64_t weight, Instant now);
+  /// The region has another range or leader: its window begins anew.
+  void Forget(RegionId region) { windows_.erase(region); }
+  /// Ends the windows that are complete, and returns the `most` hottest. Versions are left to the caller.
+  std::vector<RegionLoad> Take(Instant now, size_t most);
+
+ private:
+  struct Window {
+    Instant began;
+    uint64_t requests = 0;
+    uint64_t keys_seen = 0;
+    std::vector<Bytes> keys = {};  ///< A uniform sample of those.
+  };
+
+  Random random_;
+  std::map<RegionId, Window> windows_;
+};
+
+}  // namespace orrery
