@@ -20,6 +20,10 @@ orrery_library(orrery_oracles
   LIBRARIES orrery_kv_api orrery_region orrery_sim)
 
 # A cluster in the simulated world, what breaks it, and what judges it.
+# Also for `orrery workload run --grpc`.
+orrery_library(orrery_tikv_network
+  SOURCES tikv/api_v2.cc tikv/grpc_line.cc tikv/tikv_methods.cc tikv/tikv_network.cc
+  LIBRARIES orrery_grpc_test_client orrery_server)
 orrery_library(orrery_faults
   SOURCES
     cluster/client_host.cc cluster/operation_feed.cc cluster/region_budget.cc cluster/sim_cluster.cc
@@ -30,9 +34,9 @@ orrery_library(orrery_faults
     invariants/availability_law.cc invariants/catch_up_law.cc invariants/failed_write_law.cc invariants/liveness_watch.cc
     invariants/cluster_clock_invariant.cc invariants/membership_law.cc invariants/outcome_watch.cc invariants/unknown_law.cc
     run/determinism.cc run/recording.cc run/replay_verdict.cc run/signature.cc run/simulation.cc run/simulation_report.cc
-    tikv/api_v2.cc tikv/grpc_line.cc tikv/grpc_pd_gateway.cc tikv/sim_observer.cc tikv/tikv_methods.cc tikv/tikv_network.cc
+    tikv/grpc_pd_gateway.cc tikv/sim_observer.cc
     scenario/run_plan.cc
-  LIBRARIES orrery_grpc_test_client orrery_capsule orrery_oracles orrery_process orrery_server orrery_sim nlohmann_json::nlohmann_json)
+  LIBRARIES orrery_tikv_network orrery_capsule orrery_oracles orrery_process orrery_server orrery_sim nlohmann_json::nlohmann_json)
 orrery_test(orrery_faults_test
   SOURCES
     cluster/region_budget_test.cc cluster/sim_cluster_test.cc

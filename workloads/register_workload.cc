@@ -185,6 +185,7 @@ void RegisterWorkload::PutSome(WorkloadClient& client, const Operation& operatio
     expiries_.Write(write.key, write.value, ttl_s);
   }
   const Status status = client.kv.BatchPut(std::move(pairs), OperationDeadline(client), ttl_s);
+  client.cannot_retry = client.LacksSpace(status);  // One region took its part, and another refused.
   expiries_.Advance();
   for (size_t i = 0; i < writes.size(); ++i) {
     if (status.ok()) {

@@ -4,6 +4,7 @@
 
 #include "client/transaction.h"
 #include "runtime/base/check_range.h"
+#include "workloads/admin/cluster_observer.h"
 #include "workloads/admin/key_limit_workload.h"
 #include "workloads/admin/metadata_workload.h"
 #include "workloads/admin/routing_workload.h"
@@ -33,6 +34,11 @@
 #include "workloads/txn/stepwise_workload.h"
 
 namespace orrery {
+
+bool WorkloadClient::LacksSpace(const Status& status) const {
+  const bool says_so = status.ToString().find(StatusCodeName(StatusCode::kNoSpace)) != std::string::npos;
+  return says_so && (observer == nullptr || observer->IsSpaceLow());
+}
 
 Instant WorkloadClient::WaitedUntil() const {
   return transactions == nullptr ? idle_until : std::max(idle_until, transactions->blocked_at());

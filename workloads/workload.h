@@ -55,6 +55,8 @@ struct WorkloadClient {
   PdGateway* pd_v1_gateway = nullptr;         ///< For transactional clients of API V1. Likewise.
   PdGateway* pd_v1_raw_gateway = nullptr;     ///< For raw ones. Likewise.
 
+  /// Whether `status` is a refusal for lack of space that the cluster may have reason for.
+  bool LacksSpace(const Status& status) const;
   /// Up to when the cluster was not what kept its operations: it stood still, or waited for others' transactions.
   Instant WaitedUntil() const;
 };

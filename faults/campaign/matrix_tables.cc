@@ -39,6 +39,11 @@ std::vector<Feature> FeatureTable() {
       {.name = "mixed-releases", .probes = {"workload.upgrade.mixed_cluster"}},
       {.name = "finalized-upgrade", .probes = {"workload.upgrade.finalized"}},
       {.name = "splits", .probes = {"region.split.applied"}},
+      {.name = "merges", .probes = {"region.merge.absorbed"}},
+      {.name = "merge-rollback", .probes = {"region.merge.thawed"}},
+      {.name = "space-refusal", .probes = {"server.space.write_refused"}},
+      {.name = "space-reclaim", .probes = {"storage.reclaim.deletions_compacted", "storage.reclaim.compacted"}},
+      {.name = "admission", .probes = {"server.admission.refused"}},
       {.name = "snapshots", .probes = {"region.snapshot.installed"}},
       {.name = "log-compaction", .probes = {"region.log_gc.compacted"}},
       {.name = "membership", .probes = {"region.member.removed_by_log", "region.member.removed_by_notice"}},
@@ -55,8 +60,17 @@ std::vector<ImpossibleCell> ImpossibleCellTable() {
        .fault = "disk_lying_sync",
        .reason = "no guarantee holds on a disk whose fsync lies, so only canaries inject it, and they are not counted"},
   };
-  constexpr std::string_view kWithoutPlacement[] = {
-      "raw", "ttl", "range-deletion", "large-values", "snapshots", "log-compaction", "membership", "sleeping-regions"};
+  constexpr std::string_view kWithoutPlacement[] = {"raw",
+                                                    "ttl",
+                                                    "range-deletion",
+                                                    "large-values",
+                                                    "snapshots",
+                                                    "log-compaction",
+                                                    "membership",
+                                                    "sleeping-regions",
+                                                    "space-refusal",
+                                                    "space-reclaim",
+                                                    "admission"};
   for (const Feature& feature : FeatureTable()) {
     if (std::ranges::count(kWithoutPlacement, feature.name) > 0) continue;
     for (const std::string_view fault : {"plan:replace_store", "plan:readd_store"}) {
@@ -76,7 +90,8 @@ std::vector<std::string> FaultTable() {
   }
   for (const FaultInfo& info : AllFaults()) {
     const bool has_no_counter = FamilyOf(info.kind) == FaultFamily::kOperator || info.kind == FaultKind::kStranger ||
-                                info.kind == FaultKind::kLateJob || info.kind == FaultKind::kLostStore;
+                                info.kind == FaultKind::kLateJob || info.kind == FaultKind::kLostStore ||
+                                info.kind == FaultKind::kLowSpace;
     if (has_no_counter) faults.push_back(std::string(kPlanPrefix).append(info.name));
   }
   return faults;

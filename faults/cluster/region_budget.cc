@@ -34,6 +34,7 @@ size_t RegionBudget::VotersOf(const Region& region) const {
 }
 
 void RegionBudget::OnShrinkAsked(RegionId region) {
+  if (oracle_.region_laws().WasAbsorbed(region)) return;
   shrinking_[region] = oracle_.region_laws().regions().at(region).epoch.conf_version;
 }
 

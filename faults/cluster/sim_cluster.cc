@@ -534,6 +534,7 @@ SimCluster::Positions SimCluster::Committed() const {
 
 bool SimCluster::AllApplied(const Positions& positions) const {
   return std::all_of(positions.begin(), positions.end(), [&](const auto& position) {
+    if (oracle_.region_laws().WasAbsorbed(position.first)) return true;
     const std::set<StoreId> replicas = ReplicasOf(position.first);
     return std::all_of(replicas.begin(), replicas.end(), [&](StoreId store) {
       const auto standing = oracle_.StandingOf(store, position.first).value_or(ClusterOracle::Standing());

@@ -133,6 +133,9 @@ class SimCluster {
   bool ReplacesDownStores() const;
   /// Before the operator takes a voter from a region. False: a store is damaged, so the region needs them all.
   bool TryShrink(RegionId region);
+  /// A disk reports little free space for so long. Stores may act on that for some seconds more.
+  void OnSpaceLow(Duration lasts) { space_low_until_ = std::max(space_low_until_, world_.Now() + lasts + seconds(10)); }
+  bool IsSpaceLow() const { return world_.Now() < space_low_until_; }
   /// The operator has carried out the first of two changes of the region's members.
   void OnBetweenChanges(RegionId region) { oracle_.OnBetweenChanges(region); }
   /// Empty if placement is done: every region has as many voters as configured, no learner, and nothing on a store that
@@ -245,6 +248,7 @@ class SimCluster {
   bool healed_ = false;
   std::set<StoreId> old_release_;  ///< As they were last started.
   uint64_t replaced_ = 0;
+  Duration space_low_until_{0};
   /// How often each was scheduled to boot or to retire, for names: one store's shift no other's.
   std::map<StoreId, uint64_t> boots_asked_;
   std::map<StoreId, uint64_t> retirements_;

@@ -45,6 +45,7 @@ class FaultExecutor {
   Status CrashLoop(const FaultEntry& fault);
   Status FailSync(const FaultEntry& fault);
   Status FailWrite(const FaultEntry& fault);
+  Status LimitSpace(const FaultEntry& fault);
   Status FillDisk(const FaultEntry& fault);
   Status FlipLogBit(const FaultEntry& fault);
   Status RotTables(const FaultEntry& fault);

@@ -80,6 +80,7 @@ Status FaultExecutor::ExecuteDisk(const FaultEntry& fault) {
     case FaultKind::kFsyncError: return FailSync(fault);
     case FaultKind::kWriteError: return FailWrite(fault);
     case FaultKind::kDiskFull: return FillDisk(fault);
+    case FaultKind::kLowSpace: return LimitSpace(fault);
     case FaultKind::kSlowDisk:
       world_.SetDiskSlow(node, static_cast<uint32_t>(fault.amount));
       Later(fault, fault.lasts, "fast", [this, node] { world_.SetDiskSlow(node, 1); });
@@ -156,6 +157,18 @@ Status FaultExecutor::FillDisk(const FaultEntry& fault) {
   sim::SimDisk& disk = world_.DiskOf(fault.targets.at(0));
   disk.SetCapacity(disk.used_bytes() + static_cast<uint64_t>(fault.amount));
   Later(fault, fault.lasts, "room", [&disk] { disk.SetCapacity(UINT64_MAX); });
+  return Status::Ok();
+}
+
+Status FaultExecutor::LimitSpace(const FaultEntry& fault) {
+  cluster_.OnSpaceLow(fault.lasts);
+  for (const NodeId node : fault.targets) {
+    sim::SimDisk& disk = world_.DiskOf(node);
+    if (disk.FreeBytes()) continue;  // An earlier limit stays.
+    disk.SetSize(disk.used_bytes() + static_cast<uint64_t>(fault.amount));
+    Later(fault, fault.lasts, fmt::format("room{}", node.value()),
+          [this, node] { world_.DiskOf(node).SetSize(std::nullopt); });
+  }
   return Status::Ok();
 }
 

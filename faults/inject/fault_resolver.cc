@@ -1,4 +1,5 @@
 #include "faults/inject/fault_resolver.h"
+#include "faults/scenario/knobs.h"
 
 #include <algorithm>
 
@@ -193,6 +194,14 @@ void FaultResolver::CrashLoop(FaultEntry& fault, Random& random) const {
   }
 }
 
+/// From a third of the reserve to a little more than all of it.
+void FaultResolver::LowSpace(FaultEntry& fault, Random& random) const {
+  fault.amount = static_cast<int64_t>(kSimulatedReserveBytes / 3 + random.Below(kSimulatedReserveBytes));
+  if (random.Chance(0.5)) return;
+  fault.targets.clear();
+  for (const StoreId store : cluster_.stores()) fault.targets.push_back(NodeIdOf(store));
+}
+
 bool FaultResolver::ResolveDisk(FaultEntry& fault, Random& random) const {
   const bool member = fault.kind == FaultKind::kBitFlip || fault.kind == FaultKind::kRottenSectors ||
                       fault.kind == FaultKind::kDirectorySyncError;
@@ -212,6 +221,7 @@ bool FaultResolver::ResolveDisk(FaultEntry& fault, Random& random) const {
       return true;
     }
     case FaultKind::kDiskFull: fault.amount = static_cast<int64_t>(random.Below(kRoomBytesMax)); return true;
+    case FaultKind::kLowSpace: LowSpace(fault, random); return true;
     case FaultKind::kSlowDisk: fault.amount = random.Between(5, 200); return true;
     case FaultKind::kLateJob: {
       const uint64_t lane = random.Below(10);

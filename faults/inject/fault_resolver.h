@@ -38,6 +38,7 @@ class FaultResolver {
   bool PartOneWay(FaultEntry& fault, StoreId victim) const;
   void Resets(FaultEntry& fault, const Random& random, Duration lasts) const;
   void BlackOut(FaultEntry& fault, const Random& random, Duration lasts) const;
+  void LowSpace(FaultEntry& fault, Random& random) const;
   void CrashLoop(FaultEntry& fault, Random& random) const;
 
   std::vector<NodeId> OthersThan(StoreId victim) const;

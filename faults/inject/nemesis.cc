@@ -25,6 +25,7 @@ void CountMoment(Probes& probes, Moment moment) {
     case Moment::kPrewrite: ORRERY_PROBE(probes, "faults.moment.prewrite"); return;
     case Moment::kCommit: ORRERY_PROBE(probes, "faults.moment.commit"); return;
     case Moment::kCollect: ORRERY_PROBE(probes, "faults.moment.collect"); return;
+    case Moment::kMerge: ORRERY_PROBE(probes, "faults.moment.merge"); return;
     case Moment::kIngest: ORRERY_PROBE(probes, "faults.moment.ingest"); return;
   }
 }

@@ -4,7 +4,9 @@
 #include <iterator>
 #include <utility>
 
+#include "api/cluster_api.h"
 #include "api/keys.h"
+#include "client/settings_client.h"
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/scheduler.h"
@@ -51,6 +53,40 @@ void Compact(ClientHost& host, const Region& region) {
   for (const RegionMember& member : region.members) {
     const Deadline soon = Deadline::After(host.runtime().clock.Now(), seconds(1));
     host.rpc().Call(Endpoint{NodeIdOf(member.life.store)}, KvMethod::kCompactLog, request, soon).status().IgnoreError();
+  }
+}
+
+/// As `ctl region merge`, with less patience.
+void Merge(ClientHost& host, const Region& region) {
+  const Deadline deadline = DeadlineOf(host);
+  const RegionWish wish{.kind = RegionWish::Kind::kMerge, .region = region.id};
+  while (!deadline.PassedAt(host.runtime().clock.Now())) {
+    const StatusCode code = host.pd().ChangeRegion(wish, deadline).code();
+    if (code == StatusCode::kNotFound || code == StatusCode::kInvalidArgument) return;
+    host.runtime().scheduler.SleepFor(kLookAgain);
+  }
+}
+
+void TunePlacement(ClientHost& host, Random draw) {
+  const auto one_of = [&draw](std::vector<std::string> values) { return values[draw.Below(values.size())]; };
+  const ClusterSettings changes = {{"adapt_raw", "true"},
+                                   {"merge_after_ms", one_of({"2000", "10000"})},
+                                   {"merge_bytes", one_of({"0", "4000", "1000000"})},
+                                   {"hot_requests", one_of({"0", "20", "100"})}};
+  if (!ChangeSettings(host.pd(), changes, DeadlineOf(host)).ok()) return;
+  ORRERY_PROBE(host.runtime().probes, "faults.operator.placement_tuned");
+}
+
+void CompactEngines(ClientHost& host, const Region& region) {
+  clusterpb::CompactRequest request;
+  request.set_start(true);
+  for (const RegionMember& member : region.members) {
+    const Endpoint store{NodeIdOf(member.life.store)};
+    if (host.rpc()
+            .Call(store, ClusterMethod::kCompact, request.SerializeAsString(), host.DeadlineIn(seconds(1)))
+            .ok()) {
+      ORRERY_PROBE(host.runtime().probes, "faults.operator.compaction_started");
+    }
   }
 }
 
@@ -111,6 +147,9 @@ Status RegionOperator::Begin(const FaultEntry& fault) {
       case FaultKind::kTransferRegion: return Transfer(host, region, draw);
       case FaultKind::kMoveReplica: return Move(host, region, draw);
       case FaultKind::kChangeReplicas: return ChangeMembers(host, region, draw);
+      case FaultKind::kMergeRegion: return Merge(host, region);
+      case FaultKind::kTunePlacement: return TunePlacement(host, draw);
+      case FaultKind::kCompactEngine: return CompactEngines(host, region);
       case FaultKind::kHalveRegion: return Halve(host, region);
       case FaultKind::kCompactRegion: return Compact(host, region);
       case FaultKind::kReaddReplica: return Readd(host, region, draw);

@@ -42,6 +42,9 @@ class ClusterOracle::Eyes final : public StoreObserver {
     if (now && std::exchange(life_, now->life) != now->life) oracle_.region_laws_.OnDown(store_);
     oracle_.region_laws_.OnRegion(store_, region, peer);
   }
+  void OnMerging(RegionId region, bool merging) override {
+    if (oracle_.region_laws_.OnMerging(store_, region, merging)) oracle_.Note(Moment::kMerge, store_, region);
+  }
   void OnDestroyed(RegionId region, PeerId) override {
     oracle_.Note(Moment::kDestroy, store_, region);
     oracle_.region_laws_.OnDestroyed(store_, region);
@@ -259,6 +262,7 @@ Electorate ClusterOracle::ElectorateOfAll() const {
   Electorate all;
   std::set<std::set<StoreId>> halves;
   for (const auto& [region, voters] : voters_) {
+    if (region_laws_.WasAbsorbed(region)) continue;
     all.members.insert(voters.electorate.members.begin(), voters.electorate.members.end());
     halves.insert(voters.electorate.halves.begin(), voters.electorate.halves.end());
   }

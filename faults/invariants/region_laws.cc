@@ -23,12 +23,73 @@ void RegionLaws::OnRegion(StoreId store, const Region& region, PeerId peer) {
   }
   CheckEpoch(store, region, peer);
   CheckStore(store, region);
-  held_[store][region.id] = Held{.peer = peer, .region = region};
+  Held& held = held_[store][region.id];
+  held = {.peer = peer, .region = region, .merging = held.merging && held.peer == peer};
   if (region.members.empty()) return;  // It was introduced by a leader and waits for its snapshot.
+  CheckMerge(region);
   CheckRange(region);
   CheckMembers(region);
+  if (WasAbsorbed(region.id)) return;
   const auto [known, first] = newest_.emplace(region.id, region);
   if (!first && IsNewer(region.epoch, known->second.epoch)) known->second = region;
+}
+
+bool RegionLaws::OnMerging(StoreId store, RegionId region, bool merging) {
+  const auto held = held_[store].find(region);
+  return held != held_[store].end() && std::exchange(held->second.merging, merging) != merging;
+}
+
+void RegionLaws::CheckMerge(const Region& region) {
+  if (WasAbsorbed(region.id)) {
+    const Region* last = LastBeforeMerge(region.id, region.epoch.version);
+    if (last != nullptr && !IsNewer(region.epoch, last->epoch)) return;
+    return break_("region-merge", ToString(region) + " has changed since it was merged", "revived");
+  }
+  const auto known = newest_.find(region.id);
+  if (known == newest_.end()) return;
+  const Region& target = known->second;
+  if (!IsNewer(region.epoch, target.epoch) || target.Covers(region.begin, region.end)) return;
+  const auto source = std::ranges::find_if(newest_, [&](const auto& each) {
+    return each.second.begin == region.begin && each.second.end == target.begin && !target.begin.empty();
+  });
+  if (source == newest_.end() || region.end != target.end ||
+      region.epoch.version <= std::max(target.epoch.version, source->second.epoch.version)) {
+    return break_("region-merge", ToString(target) + " became " + ToString(region) + ", which no merge does", "growth");
+  }
+  before_merge_[{target.id, target.epoch.version}] = target;
+  before_merge_[{source->first, source->second.epoch.version}] = source->second;
+  merges_.push_back({.region = region.id, .version = region.epoch.version, .begin = region.begin, .end = region.end});
+  absorbed_.insert(source->first);
+  newest_.erase(source);
+}
+
+bool RegionLaws::IsMergeBetween(const Range& earlier, const Range& later) const {
+  return std::ranges::any_of(merges_, [&](const Range& merge) {
+    return earlier.version < merge.version && merge.version <= later.version &&
+           RangesOverlap(merge.begin, merge.end, later.begin, later.end);
+  });
+}
+
+const Region* RegionLaws::LastBeforeMerge(RegionId region, uint64_t version) const {
+  const auto merged = before_merge_.lower_bound({region, version});
+  if (merged != before_merge_.end() && merged->first.first == region) return &merged->second;
+  const auto newest = newest_.find(region);
+  return newest == newest_.end() ? nullptr : &newest->second;
+}
+
+bool RegionLaws::WasMergedAt(ByteView border) const {
+  return std::ranges::any_of(before_merge_, [&](const auto& each) { return each.second.begin == border; });
+}
+
+std::string RegionLaws::MergeLeftover() const {
+  for (const auto& [store, replicas] : held_) {
+    for (const auto& [id, held] : replicas) {
+      if (!held.merging && !WasAbsorbed(id)) continue;
+      return fmt::format("store {} holds {}, which {}", store.value(), ToString(held.region),
+                         WasAbsorbed(id) ? "was merged" : "is in a merge");
+    }
+  }
+  return "";
 }
 
 void RegionLaws::CheckEpoch(StoreId store, const Region& region, PeerId peer) {
@@ -67,6 +128,7 @@ void RegionLaws::CheckRange(const Region& region) {
     const auto& [earlier, later] = other.version < range.version ? std::pair(other, range) : std::pair(range, other);
     const Region around{.id = earlier.region, .epoch = {}, .begin = earlier.begin, .end = earlier.end, .members = {}};
     if (earlier.version < later.version && around.Covers(later.begin, later.end)) continue;
+    if (IsMergeBetween(earlier, later)) continue;
     const Region inner{.id = later.region, .epoch = {}, .begin = later.begin, .end = later.end, .members = {}};
     break_("region-map",
            fmt::format("version {} of {} and version {} of {} hold the same keys", earlier.version, ToString(around),
@@ -83,14 +145,19 @@ void RegionLaws::CheckMembers(const Region& region) {
 }
 
 void RegionLaws::OnLeaseRead(StoreId store, RegionId region) {
-  const auto newest = newest_.find(region);
   const auto here = held_.find(store);
-  if (newest == newest_.end() || here == held_.end() || !here->second.contains(region)) return;
+  if (here == held_.end() || !here->second.contains(region)) return;
   const Region& held = here->second.at(region).region;
-  if (held.epoch.version >= newest->second.epoch.version) return;
+  const auto is_split = [&](const auto& later) {
+    return later.second.begin > held.begin || later.second.end != held.end;
+  };
+  if (!WasAbsorbed(region) && std::none_of(ranges_.upper_bound({region, held.epoch.version}),
+                                           ranges_.upper_bound({region, UINT64_MAX}), is_split)) {
+    return;
+  }
   break_("region-lease",
-         fmt::format("store {} answers a read by its lease from {}, while another replica has split it: {}",
-                     store.value(), ToString(held), ToString(newest->second)),
+         fmt::format("store {} answers a read by its lease from {}, while another replica has {} it", store.value(),
+                     ToString(held), WasAbsorbed(region) ? "merged" : "split"),
          "");
 }
 
@@ -123,7 +190,7 @@ std::string RegionLaws::Gap() const {
     }
     if (std::string missing = MissingReplica(region); !missing.empty()) return missing;
   }
-  return "";
+  return MergeLeftover();
 }
 
 }  // namespace orrery::faults

@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -11,15 +12,17 @@
 namespace orrery::faults {
 
 /// What holds of ranges, epochs and members, whatever splits, moves or fails. Told by the stores' observers what their
-/// replicas hold as applied; judges at once; changes nothing. Knows no merges: there are none yet.
+/// replicas hold as applied; judges at once; changes nothing.
 ///
 ///   region-map      two regions of the same version have no key in common, and of two that have, the later one lies
-///                   inside of the earlier: ranges only ever divide. Kinds: "overlap", and "one-store" if one store
-///                   holds a key twice
+///                   inside of the earlier, unless a merge came between. Kinds: "overlap", and "one-store" if one
+///                   store holds a key twice
+///   region-merge    a region grows only by the whole of its left neighbour, to a version above both ("growth"), and
+///                   that neighbour never changes again ("revived")
 ///   region-epoch    a replica's epoch never goes back ("back"), and one epoch names one range and one set of members
 ///                   ("range", "members")
 ///   region-lease    whoever answers a read by its lease has applied every split that anybody has applied: a child may
-///                   have another leader, which writes (raft/models/split.cc)
+///                   have another leader, which writes (raft/models/split.cc). Nobody does for a merged region
 ///
 /// Whether the regions cover all keys is a question for when nothing changes any more: see Gap().
 class RegionLaws {
@@ -33,6 +36,8 @@ class RegionLaws {
   void OnRegion(StoreId store, const Region& region, PeerId peer);
   /// The leader there answers a read by its lease.
   void OnLeaseRead(StoreId store, RegionId region);
+  /// Its replica takes part in a merge, or no longer. Returns whether that is news.
+  bool OnMerging(StoreId store, RegionId region, bool merging);
   /// The store gave its replica up.
   void OnDestroyed(StoreId store, RegionId region) { held_[store].erase(region); }
   /// The store's process has ended: what it holds is told again when it is back, as of what its disk has kept.
@@ -40,12 +45,17 @@ class RegionLaws {
 
   /// The newest that any replica has applied, by id; without the placement driver's group.
   const std::map<RegionId, Region>& regions() const { return newest_; }
+  bool WasAbsorbed(RegionId region) const { return absorbed_.contains(region); }
+  /// The last state of the region that followed from `version` by splits alone; nullptr if it never existed.
+  const Region* LastBeforeMerge(RegionId region, uint64_t version) const;
+  bool WasMergedAt(ByteView border) const;
   /// The placement driver's group, likewise; without members if there is none.
   const Region& driver_group() const { return driver_group_; }
   /// How many replicas the store has, without the placement driver's.
   size_t ReplicasOn(StoreId store) const;
-  /// Empty if the newest regions cover every key once, and each of their members holds exactly that. Else the first
-  /// thing that is wrong: usual while regions change or stores are behind.
+  /// Empty if the newest regions cover every key once, and each of their members holds exactly that, and no
+  /// merge has left anything behind. Else the first thing that is wrong: usual while regions change or stores are
+  /// behind.
   std::string Gap() const;
 
  private:
@@ -58,6 +68,9 @@ class RegionLaws {
 
   void CheckEpoch(StoreId store, const Region& region, PeerId peer);
   void CheckStore(StoreId store, const Region& region);
+  void CheckMerge(const Region& region);
+  bool IsMergeBetween(const Range& earlier, const Range& later) const;
+  std::string MergeLeftover() const;
   void CheckRange(const Region& region);
   void CheckMembers(const Region& region);
   std::string MissingReplica(const Region& region) const;
@@ -65,10 +78,14 @@ class RegionLaws {
   struct Held {
     PeerId peer;
     Region region;
+    bool merging = false;
   };
   Break break_;
   std::map<StoreId, std::map<RegionId, Held>> held_;
   std::map<RegionId, Region> newest_;
+  std::set<RegionId> absorbed_;
+  std::vector<Range> merges_;                                     ///< What each made of its target.
+  std::map<std::pair<RegionId, uint64_t>, Region> before_merge_;  ///< Sources and targets, by version.
   Region driver_group_;
   std::map<std::pair<RegionId, uint64_t>, Range> ranges_;  ///< By version; every one that there ever was.
   std::map<std::pair<RegionId, uint64_t>, std::vector<RegionMember>> members_;  ///< By conf_version.

@@ -111,4 +111,40 @@ TEST_CASE("RegionLaws: a gap, a member without its replica, and a store that gav
 }
 
 }  // namespace
+TEST_CASE("RegionLaws: a region may grow by its left neighbour, which then has to go") {
+  Judged judged;
+  judged.HoldAll(Make(5, 2, "", "m"));
+  judged.HoldAll(Make(2, 4, "m", ""));
+  judged.laws.OnDestroyed(StoreId(1), RegionId(5));
+  judged.Hold(1, Make(2, 5, "", ""));
+  CHECK(judged.laws.WasAbsorbed(RegionId(5)));
+  CHECK(judged.laws.LastBeforeMerge(RegionId(2), 3)->begin == "m");
+  CHECK_FALSE(judged.laws.Gap().empty());
+  for (const uint64_t store : {2, 3}) judged.laws.OnDestroyed(StoreId(store), RegionId(5));
+  judged.HoldAll(Make(2, 5, "", ""));
+  CHECK(judged.laws.Gap().empty());
+  CHECK(judged.laws.OnMerging(StoreId(1), RegionId(2), true));
+  CHECK_FALSE(judged.laws.Gap().empty());
+  judged.Hold(1, Make(2, 6, "x", ""));
+  judged.Hold(1, Make(6, 6, "", "x"));
+  CHECK(judged.broken.empty());
+  judged.Hold(4, Make(5, 3, "", "m"));
+  CHECK(judged.broken == "region-merge/revived");
+}
+
+TEST_CASE("RegionLaws: other growth, and a lease read from a merged region, are violations") {
+  const auto after = [](const Region& grown, bool reads) {
+    Judged judged;
+    judged.Hold(2, Make(5, 7, "", "m"));
+    judged.Hold(1, Make(2, 4, "m", ""));
+    judged.Hold(1, grown);
+    if (reads) judged.laws.OnLeaseRead(StoreId(2), RegionId(5));
+    return judged.broken;
+  };
+  CHECK(after(Make(2, 8, "", ""), false).empty());
+  CHECK(after(Make(2, 8, "", ""), true) == "region-lease/");
+  CHECK(after(Make(2, 8, "c", ""), false) == "region-merge/growth");
+  CHECK(after(Make(2, 7, "", ""), false) == "region-merge/growth");
+}
+
 }  // namespace orrery::faults

@@ -32,7 +32,8 @@ const std::vector<FaultInfo>& AllFaults() {
       {FaultKind::kGracefulRestart, "graceful_restart", "a store is asked to stop, and started again"},
       {FaultKind::kFsyncError, "fsync_error", "an fsync fails and its data is lost"},
       {FaultKind::kWriteError, "write_error", "a write fails, whole or in part"},
-      {FaultKind::kDiskFull, "disk_full", "a disk is full for a while"},
+      {FaultKind::kDiskFull, "disk_full", "a disk is full for a while, without warning"},
+      {FaultKind::kLowSpace, "low_space", "one disk or all have little free space for a while, and report it"},
       {FaultKind::kSlowDisk, "slow_disk", "a disk takes much longer for a while"},
       {FaultKind::kStuckDisk, "stuck_disk", "a disk does not answer for a while"},
       {FaultKind::kLateJob, "late_job", "one lane's next blocking job begins late, the other lanes overtake it"},
@@ -62,6 +63,9 @@ const std::vector<FaultInfo>& AllFaults() {
       {FaultKind::kHalveRegion, "halve_region", "the operator splits a region in the middle of its rows"},
       {FaultKind::kCompactRegion, "compact_region", "the operator makes every replica of a region compact its log"},
       {FaultKind::kReaddReplica, "readd_replica", "the operator removes a replica and adds one on the same store"},
+      {FaultKind::kMergeRegion, "merge_region", "the operator merges a region into the next one"},
+      {FaultKind::kTunePlacement, "tune_placement", "the operator changes when regions are merged or split by load"},
+      {FaultKind::kCompactEngine, "compact_engine", "the operator makes the stores of a region compact their files"},
       {FaultKind::kRemoveStore, "remove_store", "the operator drains a store, removes it and switches it off"},
       {FaultKind::kLostStore, "lost_store", "a machine fails and never comes back"},
   };
@@ -110,6 +114,7 @@ FaultLimits LimitsOf(FaultKind kind) {
     case FaultKind::kClogOneWay:
     case FaultKind::kPartitionIsolate:
     case FaultKind::kSlowLink: return {.stores_min = 2};
+    case FaultKind::kLowSpace:
     case FaultKind::kSwizzleClog:
     case FaultKind::kPartitionHalves:
     case FaultKind::kDelayedDuplicates:
@@ -132,6 +137,9 @@ FaultLimits LimitsOf(FaultKind kind) {
     case FaultKind::kTransferLeader:
     case FaultKind::kReaddStore: return {.lasts = false, .members_min = 2};
     case FaultKind::kReplaceStore: return {.lasts = false, .spares_min = 1};
+    case FaultKind::kMergeRegion:
+    case FaultKind::kTunePlacement:
+    case FaultKind::kCompactEngine:
     case FaultKind::kHalveRegion:
     case FaultKind::kCompactRegion:
     case FaultKind::kSplitRegion: return {.lasts = false, .aims = false, .placement = true};

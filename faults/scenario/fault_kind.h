@@ -38,6 +38,7 @@ enum class FaultKind : uint8_t {
   kFsyncError,
   kWriteError,
   kDiskFull,
+  kLowSpace,
   kSlowDisk,
   kStuckDisk,
   kLateJob,
@@ -65,6 +66,9 @@ enum class FaultKind : uint8_t {
   kHalveRegion,
   kCompactRegion,
   kReaddReplica,
+  kMergeRegion,
+  kTunePlacement,
+  kCompactEngine,
   kRemoveStore,
   kLostStore,
 };
@@ -90,8 +94,9 @@ enum class Moment : uint8_t {
   kCommit,    ///< A leader has committed some keys of a transaction and has not replied.
   kCollect,   ///< A leader begins to remove old versions from a region.
   kIngest,    ///< A store has ingested the files of a snapshot; the record that ends the import is not durable yet.
+  kMerge,     ///< A replica has begun or ended its part in a merge, which is not durable yet.
 };
-constexpr size_t kMomentCount = 14;
+constexpr size_t kMomentCount = 15;
 
 /// Whom a fault hits that hits one store.
 enum class Aim : uint8_t {

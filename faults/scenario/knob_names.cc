@@ -67,8 +67,8 @@ template <class Options, class Visit>
 void VisitEngine(Options& options, Visit&& visit) {
   auto& [folder, write_buffer_bytes, write_buffers_max, wal_bytes_max, block_cache_bytes, block_bytes, file_bytes,
          import_table_bytes, level_base_bytes, large_value_bytes, manifest_bytes_max, compaction_readahead_bytes,
-         background_jobs, level0_compaction_files, level0_stop_files, compress, iterator_rows_max, iterator_bytes_max] =
-      options;
+         background_jobs, level0_compaction_files, level0_stop_files, compress, iterator_rows_max, iterator_bytes_max,
+         reclaim_after] = options;
   static_cast<void>(folder);  // The same in every run.
   visit("engine.write_buffer_bytes", write_buffer_bytes);
   visit("engine.write_buffers_max", write_buffers_max);
@@ -87,6 +87,7 @@ void VisitEngine(Options& options, Visit&& visit) {
   visit("engine.compress", compress);
   visit("engine.iterator_rows_max", iterator_rows_max);
   visit("engine.iterator_bytes_max", iterator_bytes_max);
+  visit("engine.reclaim_after_nanoseconds", reclaim_after);
 }
 
 template <class Options, class Visit>
@@ -107,13 +108,19 @@ void VisitLog(Options& options, Visit&& visit) {
 /// Calls visit(name, field) for every knob. Names are those of the structs and of the fields.
 template <class Options, class Visit>
 void VisitKnobs(Options& options, Visit&& visit) {
-  auto& [region, engine, committer, log, requests_max, slow_reads_max, stop_patience, eager_start, sync_timeout] =
-      options;
+  auto& [region, engine, committer, log, requests_max, slow_reads_max, stop_patience, eager_start, sync_timeout,
+         reserve_bytes, memory_bytes, write_bytes_max, reply_bytes_max, buffer_bytes_max, slow_request] = options;
   visit("store.requests_max", requests_max);
   visit("store.slow_reads_max", slow_reads_max);
   visit("store.stop_patience_nanoseconds", stop_patience);
   visit("store.eager_start", eager_start);
   visit("store.sync_timeout_nanoseconds", sync_timeout);
+  static_cast<void>(memory_bytes);  // Only FitToMachine reads it.
+  visit("store.reserve_bytes", reserve_bytes);
+  visit("store.write_bytes_max", write_bytes_max);
+  visit("store.reply_bytes_max", reply_bytes_max);
+  visit("store.buffer_bytes_max", buffer_bytes_max);
+  visit("store.slow_request_nanoseconds", slow_request);
   VisitRegion(region, visit);
   VisitEngine(engine, visit);
   VisitCommitter(committer, visit);

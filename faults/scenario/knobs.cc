@@ -50,6 +50,8 @@ StoreOptions SmallOptions() {
   options.engine.manifest_bytes_max = uint64_t{256} << 10;
   options.engine.compaction_readahead_bytes = 0;
   options.engine.background_jobs = 2;
+  options.engine.reclaim_after = Duration(0);
+  options.reserve_bytes = kSimulatedReserveBytes;
   options.log.cache_bytes_max = uint64_t{1} << 20;
   options.stop_patience = seconds(2);
   options.eager_start = false;  // Capsules that do not name it were recorded without it.
@@ -115,6 +117,8 @@ void DrawStorage(KnobDraw draw, StoreOptions& options) {
   draw.OneOf<size_t>("slow_reads_max", options.slow_reads_max, {1, 2});
   draw.OneOf<Duration>("sync_timeout", options.sync_timeout, {milliseconds(400), seconds(1)});
   draw.OneOf<Duration>("stop_patience", options.stop_patience, {Duration(0), milliseconds(60)});
+  draw.OneOf<uint64_t>("write_bytes_max", options.write_bytes_max, {16 << 10, 64 << 10});
+  draw.OneOf<uint64_t>("reply_bytes_max", options.reply_bytes_max, {64 << 10});
 }
 
 }  // namespace
@@ -127,6 +131,7 @@ StoreOptions DrawStoreOptions(Random random, bool randomise) {
   DrawLog(KnobDraw(knobs, "log", randomise), options.region);
   DrawStorage(KnobDraw(knobs, "storage", randomise), options);
   if (randomise) options.eager_start = knobs.Split("eager_start").Chance(0.75);
+  if (randomise) options.engine.reclaim_after = seconds(knobs.Split("reclaim_after").Between(2, 20));
   const Status valid = options.Validate();
   ORRERY_ASSERT_THAT(valid.ok(), valid.ToString());
   return options;

@@ -11,6 +11,9 @@
 
 namespace orrery::faults {
 
+/// storage.reserve_bytes of simulated stores.
+constexpr uint64_t kSimulatedReserveBytes = uint64_t{8} << 20;
+
 /// Options of the stores of a simulated cluster. Without `randomise`: small buffers, so that flushes, compactions
 /// and log compactions happen within seconds, and elections in about a second. With it, every number is with some
 /// probability drawn from the extremes of what it may legally be; ticks are the same on all stores of the run.

@@ -76,7 +76,7 @@ constexpr std::pair<std::string_view, Moment> kMoments[] = {
     {"send", Moment::kSend},         {"receive", Moment::kReceive},   {"pin", Moment::kPin},
     {"new_log", Moment::kNewLog},    {"between", Moment::kBetween},   {"destroy", Moment::kDestroy},
     {"split", Moment::kSplit},       {"prewrite", Moment::kPrewrite}, {"commit", Moment::kCommit},
-    {"collect", Moment::kCollect},   {"ingest", Moment::kIngest},
+    {"collect", Moment::kCollect},   {"ingest", Moment::kIngest},     {"merge", Moment::kMerge},
 };
 constexpr std::pair<std::string_view, Aim> kAims[] = {{"usual", Aim::kUsual},
                                                       {"leader", Aim::kLeader},

@@ -13,6 +13,11 @@ class SimObserver final : public ClusterObserver {
 
   const Configuration& configuration() const override { return configuration_; }
   const std::map<RegionId, Region>& regions() const override { return cluster_.oracle().region_laws().regions(); }
+  const Region* LastBeforeMerge(RegionId region, uint64_t version) const override {
+    return cluster_.oracle().region_laws().LastBeforeMerge(region, version);
+  }
+  bool WasMergedAt(ByteView border) const override { return cluster_.oracle().region_laws().WasMergedAt(border); }
+  bool IsSpaceLow() const override { return cluster_.IsSpaceLow(); }
   uint64_t Elections() const override { return cluster_.oracle().elections(); }
   uint64_t DiskLosses(StoreId store) const override;
   uint64_t Duplicates() const override;

@@ -29,6 +29,12 @@ class ClusterObserver {
   virtual const Configuration& configuration() const = 0;
   /// The newest state of each data region that any replica has applied. Changes at the next suspension.
   virtual const std::map<RegionId, Region>& regions() const = 0;
+  /// The last state of the region that followed from `version` by splits alone; nullptr if there is none.
+  virtual const Region* LastBeforeMerge(RegionId region, uint64_t version) const = 0;
+  /// Whether a region that began at this key has taken part in a merge.
+  virtual bool WasMergedAt(ByteView border) const = 0;
+  /// Whether a disk reports little free space, or did so recently that an answer may still say so.
+  virtual bool IsSpaceLow() const = 0;
   /// Grows whenever any Raft group elects a leader.
   virtual uint64_t Elections() const = 0;
   /// Grows whenever the store's disk is wiped or fails a read.

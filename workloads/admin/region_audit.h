@@ -23,8 +23,8 @@ class RegionAudit {
 
   Time Now() const { return now_; }
 
-  /// Checks one returned region against `applied`, the newest state of every region, and against earlier answers.
-  /// `leader` is invalid if none was named. `source` is empty if an election overlapped the request.
+  /// Checks one returned region against `applied`, its newest state before any later merge, and against earlier
+  /// answers. `leader` is invalid if none was named. `source` is empty if an election overlapped the request.
   Status Check(const Region& region, StoreId leader, const std::map<RegionId, Region>& applied,
                const std::optional<Leadership>& source, Time sent);
 

@@ -30,6 +30,13 @@ Region DrawRegion(const ClusterObserver& cluster, Random& draw) {
   return std::next(regions.begin(), static_cast<std::ptrdiff_t>(draw.Below(regions.size())))->second;
 }
 
+/// What RegionAudit compares `region` with.
+std::map<RegionId, Region> AppliedState(const ClusterObserver& cluster, const Region& region) {
+  const Region* applied = cluster.LastBeforeMerge(region.id, region.epoch.version);
+  if (applied == nullptr) return {};
+  return {{region.id, *applied}};
+}
+
 /// A key at a region's border, right after it, or shortly before it.
 Bytes DrawBorderKey(const ClusterObserver& cluster, Random& draw) {
   Bytes key = DrawRegion(cluster, draw).begin;
@@ -86,7 +93,7 @@ Result<Region> RoutingWorkload::Audit(const Lookup& lookup, const Message& messa
   if (cluster.Elections() == lookup.elections) source.emplace(lookup.member, lookup.elections);
   Region region = FromProto(message.region());
   const StoreId leader(message.leader().store_id());
-  ORRERY_RETURN_IF_ERROR(audit_.Check(region, leader, cluster.regions(), source, lookup.sent));
+  ORRERY_RETURN_IF_ERROR(audit_.Check(region, leader, AppliedState(cluster, region), source, lookup.sent));
   ORRERY_PROBE(lookup.step.client.runtime.probes, "workload.routing.region_checked");
   return region;
 }
@@ -105,7 +112,8 @@ Result<std::vector<Region>> RoutingWorkload::ReadOverview(Step& step) {
   ORRERY_ASSIGN_OR_RETURN(const PdOverview overview, step.client.pd->Overview(step.deadline));
   std::vector<Region> regions;
   for (const RegionOverview& each : overview.regions) {
-    ORRERY_RETURN_IF_ERROR(audit_.Check(each.region, each.leader, step.cluster.regions(), std::nullopt, 0));
+    ORRERY_RETURN_IF_ERROR(
+        audit_.Check(each.region, each.leader, AppliedState(step.cluster, each.region), std::nullopt, 0));
     regions.push_back(each.region);
   }
   ORRERY_RETURN_IF_ERROR(RegionAudit::CheckScan(regions, "", ""));
@@ -209,7 +217,7 @@ Status RoutingWorkload::Split(Step& step) const {
   if (response.finished_percentage() < 100) return Status(StatusCode::kTimeout, "the split is not done");
   ORRERY_PROBE(step.client.runtime.probes, "workload.routing.split");
   const auto has_border = [&key](const auto& each) { return each.second.begin == key || each.second.end == key; };
-  return Require(std::ranges::any_of(step.cluster.regions(), has_border),
+  return Require(std::ranges::any_of(step.cluster.regions(), has_border) || step.cluster.WasMergedAt(key),
                  "the split at " + Printable(key) + " was acknowledged, but no region has that border");
 }
 

@@ -36,9 +36,9 @@ Bytes DrawUserKey(const ClusterObserver& cluster, KeyMode mode, Random& draw) {
 Status CheckV1Region(const Region& returned, const Bytes& key, KeyMode mode, const ClusterObserver& cluster) {
   const std::string answer = "API V1 returned " + ToString(returned) + " for " + Printable(key);
   ORRERY_RETURN_IF_ERROR(Require(returned.Contains(key), answer));
-  const auto applied = cluster.regions().find(returned.id);
-  ORRERY_RETURN_IF_ERROR(Require(applied != cluster.regions().end(), answer + ", which does not exist"));
-  const Region& region = applied->second;
+  const Region* applied = cluster.LastBeforeMerge(returned.id, returned.epoch.version);
+  ORRERY_RETURN_IF_ERROR(Require(applied != nullptr, answer + ", which does not exist"));
+  const Region& region = *applied;
   if (region.epoch.version > returned.epoch.version) return Status::Ok();  // The driver's map may lag.
   return Require(region.epoch.version == returned.epoch.version &&
                      returned.begin == OnWire(UserKeyOfBorder(region.begin, mode), mode) &&

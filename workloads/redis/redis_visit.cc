@@ -28,6 +28,7 @@ Status RedisAnswer::Outcome() const {
   if (kind != Kind::kError) return Status::Ok();
   if (text.starts_with("UNKNOWN ")) return Status(StatusCode::kUnknownOutcome, text);
   if (text.starts_with("TRYAGAIN ")) return Status(StatusCode::kTimeout, text);
+  if (text.starts_with("OOM ")) return Status(StatusCode::kTimeout, text);  // Like TRYAGAIN, it had no effect.
   return Status(StatusCode::kCorruption, "the answer was: " + text);
 }
 

@@ -17,10 +17,11 @@ void AbortAudit::Committed(Id id, Timestamp commit) {
   txns_[id].next = txns_.size();
 }
 
-void AbortAudit::Failed(Id id, const Status& status, TransactionFailure failure) {
+void AbortAudit::Failed(Id id, const Status& status, TransactionFailure failure, bool lacks_space) {
   ORRERY_ASSERT(!status.ok());
   txns_.at(id).status = status;
   txns_[id].failure = failure;
+  txns_[id].lacks_space = lacks_space;
   txns_[id].next = txns_.size();
 }
 
@@ -66,6 +67,7 @@ std::string_view AbortAudit::Unexplained(Id id) const {
     case StatusCode::kAlreadyExists:
       return HasRival(txn, [](const Txn& rival) { return !rival.aborted(); }) ? "" : "already-exists";
     case StatusCode::kInvalidArgument: return MayBeOlder(txn, txn.plan.retention) ? "" : "refused";
+    case StatusCode::kNoSpace: return txn.lacks_space ? "" : "no-space";
     case StatusCode::kConflict: break;
     default: return "error";
   }

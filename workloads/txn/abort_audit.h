@@ -41,8 +41,8 @@ class AbortAudit {
   /// It reads as of an earlier timestamp than its start.
   void ReadsAt(Id id, Timestamp at) { txns_.at(id).reads_at = at; }
   void Committed(Id id, Timestamp commit);
-  /// kCancelled: the workload itself has caused the abort.
-  void Failed(Id id, const Status& status, TransactionFailure failure);
+  /// kCancelled: the workload itself has caused the abort. `lacks_space`: WorkloadClient::LacksSpace.
+  void Failed(Id id, const Status& status, TransactionFailure failure, bool lacks_space = false);
 
   /// Broken as "needless-abort", with the kind of abort.
   LawReport Judge() const;
@@ -50,6 +50,7 @@ class AbortAudit {
  private:
   struct Txn {
     Plan plan;
+    bool lacks_space = false;
     Timestamp start = {};
     Timestamp reads_at = {};
     Timestamp commit = {};

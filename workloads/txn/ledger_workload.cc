@@ -81,6 +81,7 @@ Result<LedgerWorkload::Tracked> LedgerWorkload::Begin(ProtocolClient& protocol, 
   tracked.audit = audit_.Begin(std::move(plan));
   ORRERY_ASSIGN_OR_RETURN(tracked.txn.start, protocol.Now());
   audit_.Started(tracked.audit, tracked.txn.start);
+  tracked.client = &step.client;
   tracked.version = ledger_.Begin(tracked.txn.start, writes);
   return tracked;
 }
@@ -95,7 +96,7 @@ Status LedgerWorkload::End(const Tracked& tracked, const Status& status) {
   }
   const Status outcome = txn.may_commit ? Status(StatusCode::kUnknownOutcome, status.ToString()) : status;
   if (!txn.may_commit) ledger_.Aborted(tracked.version);
-  audit_.Failed(tracked.audit, outcome, txn.failure);
+  audit_.Failed(tracked.audit, outcome, txn.failure, tracked.client->LacksSpace(outcome));
   return outcome;
 }
 

@@ -81,7 +81,9 @@ Status TransactionalWorkload::RunInManner(WorkloadClient& client, const Manner& 
   } else if (status.ok()) {
     status = commit();
   }
-  if (!status.ok()) audit_.Failed(audited, status, txn == nullptr ? TransactionFailure::kNone : txn->failure());
+  if (!status.ok())
+    audit_.Failed(audited, status, txn == nullptr ? TransactionFailure::kNone : txn->failure(),
+                  client.LacksSpace(status));
   if (status.ok()) {
     pending.Ok(micros);
   } else if (status.code() == StatusCode::kConflict || status.code() == StatusCode::kAlreadyExists) {
