@@ -14,6 +14,7 @@ using Action = std::function<int()>;
 /// Each adds its subcommands to `app`; the one that is chosen on the command line fills `action`.
 void AddStoreCommand(CLI::App& app, Action& action);
 void AddDevCommand(CLI::App& app, Action& action);
+void AddHostCommand(CLI::App& app, Action& action);
 void AddRedisCommand(CLI::App& app, Action& action);
 void AddKvCommands(CLI::App& app, Action& action);
 void AddControlCommands(CLI::App& app, Action& action);

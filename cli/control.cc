@@ -15,11 +15,13 @@
 #include "cli/exit_code.h"
 #include "cli/hot_control.h"
 #include "cli/json_bytes.h"
+#include "cli/maintenance_control.h"
 #include "cli/output.h"
 #include "cli/placement_control.h"
 #include "cli/table.h"
 #include "cli/upgrade_control.h"
 #include "client/await_serving.h"
+#include "client/settings_client.h"
 #include "runtime/base/escape.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/domain.h"
@@ -85,11 +87,19 @@ Status AwaitListedStores(Session& session, bool all) {
           "the cluster is initialised but does not serve yet (repeat this command to wait longer, or give --no-wait)");
 }
 
+/// Upgraded clusters keep the borders of their raw regions, on which old clients may rely; a new one need not.
+void AdaptRawRegions(Session& session) {
+  if (session.cluster.placement.members.empty()) return;
+  PdClient pd(session.runtime, session.rpc, WhomToAsk(session.cluster));
+  const Status set = ChangeSettings(pd, {{"adapt_raw", "true"}}, session.until).status();
+  if (!set.ok()) Print(stderr, "warning: `ctl config set adapt_raw=true` failed: {}\n", EscapeLine(set.message()));
+}
+
 /// A cluster that cannot be finalized, because a store runs an older program for instance, still works.
 void FinalizeNewCluster(Session& session) {
   const Instant now = session.runtime.clock.Now();
   const Status finalized = FinalizeUpgrade(session, Deadline::After(now, (session.until.at() - now) / 2));
-  if (finalized.ok()) return;
+  if (finalized.ok()) return AdaptRawRegions(session);
   Print(stderr, "warning: the cluster version is not final; see `ctl upgrade status`: {}\n",
         EscapeLine(finalized.message()));
 }
@@ -333,6 +343,7 @@ void AddControlCommands(CLI::App& app, Action& action) {
       [](Session& session, const ControlArguments& a) { return PrintStatus(session, a.session.json, session.until); });
   AddPlacementCommands(*control, action);
   AddHotCommands(*control, action);
+  AddMaintenanceCommands(*control, action);
   AddUpgradeCommands(*control, action);
   AddCommand(*control, arguments, action, "checksum", "Compare the replicas' contents", PrintChecksums);
 

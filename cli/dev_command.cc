@@ -1,14 +1,11 @@
 #include <fmt/core.h>
 #include <signal.h>
-#include <sys/prctl.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include <CLI/CLI.hpp>
 #include <algorithm>
-#include <cerrno>
 #include <chrono>
-#include <cstring>
 #include <filesystem>
 #include <fstream>
 #include <memory>
@@ -18,6 +15,7 @@
 #include "cli/commands.h"
 #include "cli/exit_code.h"
 #include "cli/output.h"
+#include "cli/spawn_self.h"
 #include "redis/door_name.h"
 #include "runtime/base/status.h"
 #include "runtime/real/real_disk.h"
@@ -211,10 +209,12 @@ class DevCluster {
                                       std::to_string(child.id),
                                       "--data-dir",
                                       DataDirectory(child.id),
+                                      "--share",
+                                      std::to_string(children_.size()),
                                       "--log-file",
                                       Path("store-" + std::to_string(child.id) + ".log")};
     if (!std::filesystem::exists(DataDirectory(child.id))) words.emplace_back("--new");
-    child.pid = Spawn(std::move(words));
+    child.pid = SpawnSelf(std::move(words));
     std::ofstream(Path("store-" + std::to_string(child.id) + ".pid")) << child.pid << "\n";
   }
 
@@ -224,24 +224,7 @@ class DevCluster {
          {std::string("--config"), ConfigPath(), std::string("--timeout"), std::to_string(kInitSeconds)}) {
       words.push_back(word);
     }
-    return Spawn(std::move(words));
-  }
-
-  /// This program with other words, as a child that ends with us.
-  pid_t Spawn(std::vector<std::string> words) {
-    const pid_t parent = getpid();
-    const pid_t pid = fork();
-    if (pid != 0) return pid;
-    prctl(PR_SET_PDEATHSIG, SIGTERM);
-    if (getppid() != parent) _exit(kExitUnavailable);  // The parent died before we asked to be told.
-    sigprocmask(SIG_UNBLOCK, &signals_, nullptr);
-    words.insert(words.begin(), "orrery");
-    std::vector<char*> argv;
-    for (std::string& word : words) argv.push_back(word.data());
-    argv.push_back(nullptr);
-    execv("/proc/self/exe", argv.data());
-    Print(stderr, "orrery: cannot start {}: {}\n", words[1], std::strerror(errno));
-    _exit(kExitUnavailable);
+    return SpawnSelf(std::move(words));
   }
 
   void Announce() const {
@@ -298,7 +281,7 @@ class DevCluster {
         if (child.pid != pid) continue;
         child.pid = -1;
         child.restart_at = SteadyClock::now() + kRestartPause;
-        Print("store {} ended ({})\n", child.id, Describe(status));
+        Print("store {} ended ({})\n", child.id, DescribeExit(status));
         std::fflush(stdout);
         // Wrong configuration, a port or a directory in use: somebody has to hear of it at once while the cluster
         // starts. A store that ran has had all of that, so whatever it lacks now may come back.
@@ -308,11 +291,6 @@ class DevCluster {
       }
     }
     return kExitOk;
-  }
-
-  static std::string Describe(int status) {
-    if (WIFSIGNALED(status)) return fmt::format("signal {}", WTERMSIG(status));
-    return fmt::format("exit code {}", WEXITSTATUS(status));
   }
 
   /// Somebody's SIGKILL, or ours to stop before the store could catch it, is no failure of the stop: nothing it

@@ -56,6 +56,7 @@ int main(int argc, char** argv) {
       "5 storage; 6 refused; 10 law broken; 15 undecided.");
   orrery::cli::Action action;
   orrery::cli::AddStoreCommand(app, action);
+  orrery::cli::AddHostCommand(app, action);
   orrery::cli::AddDevCommand(app, action);
   orrery::cli::AddRedisCommand(app, action);
   orrery::cli::AddKvCommands(app, action);

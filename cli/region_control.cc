@@ -204,6 +204,26 @@ Status OrderKind(const PdSession& session) {
   return Order(session, RegionWish{.kind = kind});
 }
 
+/// Each request takes one step: a replica moves to where the next region has one, or the two are merged.
+Status MergeRegion(const PdSession& session) {
+  Scheduler& scheduler = session.session.runtime.scheduler;
+  const RegionWish wish{.kind = RegionWish::Kind::kMerge, .region = RegionId(session.arguments.region)};
+  for (bool asked = false;;) {
+    const Result<uint64_t> id = session.Ask<uint64_t>(PdMethod::kChangeRegion, EncodePd(wish));
+    if (asked && id.status().code() == StatusCode::kNotFound) break;
+    const bool may_pass = id.status().code() == StatusCode::kUnavailable || id.status().code() == StatusCode::kBusy;
+    if (!id.ok() && !may_pass && !asked) return id.status();
+    asked |= id.ok();
+    const Status step = id.ok() ? AwaitOperator(session, *id) : id.status();
+    if (session.until().PassedAt(scheduler.now() + 2 * kLookAgain)) {
+      return step.ok() ? Status(StatusCode::kTimeout, "the regions are not merged yet; repeat this command") : step;
+    }
+    if (!step.ok() || *id == 0) scheduler.SleepFor(kLookAgain);
+  }
+  Print("{}\n", session.json() ? DumpJson({{"region", wish.region.value()}, {"done", true}}) : "done");
+  return Status::Ok();
+}
+
 /// In words that people know, before a store refuses it in its own.
 Status CheckBorders(const PdSession& session, const std::vector<Bytes>& rows) {
   ORRERY_ASSIGN_OR_RETURN(const PdOverview overview, session.pd.Overview(session.until()));
@@ -287,6 +307,7 @@ void AddRegionCommands(CLI::App& control, Action& action, const std::shared_ptr<
   CLI::App* scatter = add_order("scatter", "Move a replica, or else the leadership, to where there are fewer",
                                 OrderKind<RegionWish::Kind::kScatter>);
   for (CLI::App* verb : {transfer, move, scatter}) AddRegionOption(*verb, *arguments);
+  AddRegionOption(*add("merge", "Merge a region into the next one", MergeRegion), *arguments);
   AddStoreOption(*transfer, arguments->to, "--to", "Store of the replica that shall lead");
   AddStoreOption(*move, arguments->from, "--from", "Store that the replica leaves");
   AddStoreOption(*move, arguments->to, "--to", "Store that gets it");

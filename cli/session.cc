@@ -11,6 +11,7 @@
 #include "cli/destroy_within.h"
 #include "cli/exit_code.h"
 #include "cli/output.h"
+#include "faults/tikv/tikv_network.h"
 #include "runtime/address_book.h"
 #include "runtime/base/escape.h"
 #include "runtime/clock.h"
@@ -46,9 +47,32 @@ RealOptions ClientProcessOptions(const ClusterConfig& cluster) {
   return options;
 }
 
+Result<std::unique_ptr<Network>> GrpcNetwork(Runtime& runtime, const ClusterConfig& cluster) {
+  std::map<NodeId, faults::TikvAddresses> addresses;
+  for (const ClusterStore& store : cluster.stores) {
+    if (!store.doors.contains(kTikvDoor) || !store.doors.contains(kPdV2Door)) {
+      return Status(StatusCode::kInvalidArgument,
+                    "--grpc: store " + ToString(store.id) + " lacks a tikv_address or a pd_v2_address");
+    }
+    addresses[NodeIdOf(store.id)].store = store.doors.at(kTikvDoor);
+    addresses[NodeIdOf(store.id)].placement = store.doors.at(kPdV2Door);
+  }
+  return std::unique_ptr<Network>(
+      std::make_unique<faults::TikvNetwork>(runtime, [addresses](NodeId store) mutable { return addresses[store]; }));
+}
+
 Status RunBody(Runtime& runtime, const ClusterConfig& cluster, const SessionOptions& options,
                const std::function<Status(Session&)>& body) {
-  RpcTransport transport(RpcEnvironment::Of(runtime));
+  std::unique_ptr<Network> grpc;
+  if (options.grpc) {
+    ORRERY_ASSIGN_OR_RETURN(grpc, GrpcNetwork(runtime, cluster));
+  }
+  const RpcEnvironment native = RpcEnvironment::Of(runtime);
+  RpcTransport transport({.scheduler = native.scheduler,
+                          .domain = native.domain,
+                          .network = grpc ? *grpc : native.network,
+                          .probes = native.probes,
+                          .random = native.random});
   RpcClient rpc(transport);
   ClientOptions client{.attempt_timeout_max = kAttemptTimeoutMax};
   for (const ClusterStore& store : cluster.stores) client.stores.push_back(store.id);

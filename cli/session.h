@@ -19,6 +19,7 @@ struct SessionOptions {
   std::string config_path = "cluster.toml";
   double timeout_seconds = 10;
   bool json = false;
+  bool grpc = false;  ///< What TiKV's protocol can say goes to the stores' addresses for it.
 
   Duration timeout() const { return Duration(static_cast<int64_t>(timeout_seconds * 1e9)); }
 };

@@ -14,6 +14,7 @@
 #include "cli/exit_code.h"
 #include "cli/input_file.h"
 #include "cli/output.h"
+#include "cli/this_machine.h"
 #include "cli/tikv_address.h"
 #include "redis/door_name.h"
 #include "runtime/real/real_disk.h"
@@ -38,6 +39,8 @@ struct StoreArguments {
   std::string data_directory;
   std::string log_path;
   std::string log_level = "info";
+  std::string log_format = "text";
+  uint32_t share = 0;  ///< 0: not given.
 };
 
 LogLevel LevelOf(const std::string& name) {
@@ -107,8 +110,10 @@ Result<RealOptions> ProcessOptions(const ClusterConfig& cluster, const StoreConf
                                                     arguments.config_path);
   }
   for (const ClusterStore& store : cluster.stores) options.addresses[NodeIdOf(store.id)] = store.address;
-  options.log = LogOptions{
-      .level = LevelOf(arguments.log_level), .path = arguments.log_path, .name = "store " + ToString(config.store)};
+  options.log = LogOptions{.level = LevelOf(arguments.log_level),
+                           .path = arguments.log_path,
+                           .name = "store " + ToString(config.store),
+                           .json = arguments.log_format == "json"};
   options.handle_signals = true;
   return options;
 }
@@ -131,6 +136,15 @@ void ListenApart(const std::string& listen_address, const StoreConfig& config, R
   for (const auto& [protocol, address] : config.doors) {
     if (protocol != kRedisDoor) options.listen_instead[address] = host + address.substr(address.rfind(':'));
   }
+}
+
+/// How many stores share this machine: those with the same label `host`, unless --share says otherwise.
+uint32_t StoresOnHost(const ClusterConfig& cluster, const StoreConfig& config, const StoreArguments& arguments) {
+  const auto host = config.placement.labels.find("host");
+  if (arguments.share != 0 || host == config.placement.labels.end()) return std::max(arguments.share, 1U);
+  return 1 + static_cast<uint32_t>(std::ranges::count_if(cluster.stores, [&](const ClusterStore& other) {
+           return other.id != config.store && other.labels.contains("host") && other.labels.at("host") == host->second;
+         }));
 }
 
 Status RunStore(const StoreArguments& arguments) {
@@ -161,6 +175,8 @@ Status RunStore(const StoreArguments& arguments) {
   options.tls = ClientTlsOptions(config);
   ORRERY_ASSIGN_OR_RETURN(const std::unique_ptr<RealProcess> process, RealProcess::Create(options));
   if (lacks_tikv_address) ORRERY_RETURN_IF_ERROR(RememberTikvAddress(config, options.data_directory));
+  FitToMachine(ThisMachine(options.data_directory, StoresOnHost(cluster, config, arguments)), cluster.stated_knobs,
+               config.options);
   return process->Run([&](Runtime& runtime) { return CreateNode(runtime, config); })
       .Wrap("data directory " + options.data_directory);
 }
@@ -205,6 +221,13 @@ void AddProcessCommand(CLI::App& app, Action& action, const char* name, const ch
   store->add_option("--log-level", arguments->log_level, "How much to say")
       ->check(CLI::IsMember({"debug", "info", "warn", "error"}))
       ->capture_default_str();
+  store->add_option("--log-format", arguments->log_format, "Lines of text, or one JSON object a line")
+      ->check(CLI::IsMember({"text", "json"}))
+      ->capture_default_str();
+  store
+      ->add_option("--share", arguments->share,
+                   "How many stores share this machine's memory and disk; without it, those with the same label host")
+      ->check(CLI::Range(1, 1024));
   store->callback([arguments, &action] {
     action = [arguments] {
       const Status status = RunStore(*arguments);

@@ -16,16 +16,18 @@ constexpr Duration kLookAgain = milliseconds(500);
 
 Status ListStores(const PdSession& session) {
   ORRERY_ASSIGN_OR_RETURN(const PdOverview overview, session.pd.Overview(session.until()));
-  Table table({"store", "state", "replicas", "leaders", "address"});
+  Table table({"store", "state", "replicas", "leaders", "address", "free"});
   nlohmann::json rows = nlohmann::json::array();
   for (const StoreOverview& store : overview.stores) {
     table.Add({ToString(store.store), store.state, std::to_string(store.replicas), std::to_string(store.leaders),
-               store.address});
+               store.address, store.capacity_bytes == 0 ? "-" : fmt::format("{} MiB", store.free_bytes >> 20)});
     rows.push_back({{"store", store.store.value()},
                     {"state", store.state},
                     {"replicas", store.replicas},
                     {"leaders", store.leaders},
-                    {"address", store.address}});
+                    {"address", store.address},
+                    {"capacity_bytes", store.capacity_bytes},
+                    {"free_bytes", store.free_bytes}});
   }
   Print("{}", session.json() ? DumpJson(rows) + "\n" : table.ToString());
   return Status::Ok();

@@ -197,6 +197,7 @@ void AddWorkloadCommands(CLI::App& app, Action& action) {
   AddSessionOptions(*run, arguments->session);
   run->add_option("name", arguments->name, "One of `workload list`")->required();
   run->add_option("--seconds", arguments->seconds, "How long")->check(CLI::Range(0.1, 86400.0))->capture_default_str();
+  run->add_flag("--grpc", arguments->session.grpc, "Speak TiKV's protocol; needs tikv_address and pd_v2_address");
   run->add_option("--clients", arguments->options.clients, "Clients at once")->capture_default_str();
   run->add_option("--keys", arguments->options.keys, "Registers, counters or groups")->capture_default_str();
   run->add_option("--value-bytes", arguments->options.value_bytes, "Size of values")->capture_default_str();
