@@ -5,7 +5,8 @@ orrery_library(orrery_client
     txn/region_caller.cc txn/snapshot.cc
     await_serving.cc manual_transaction.cc request_text.cc write_op.cc
     inspect.cc settings_client.cc upgrade_client.cc
-  LIBRARIES orrery_cluster_proto orrery_region_proto orrery_api orrery_kv_api orrery_pd_api orrery_rpc orrery_fiber orrery_runtime)
+  LIBRARIES orrery_cluster_proto orrery_region_proto orrery_api orrery_kv_api orrery_pd_api orrery_rpc orrery_fiber orrery_runtime
+  PACKAGED)
 # A cluster of one store, for tests of clients.
 orrery_library(orrery_client_testing
   SOURCES testing/fake_rows.cc testing/fake_store.cc
@@ -34,3 +35,9 @@ endwhile()
 list(JOIN client_libraries " " client_libraries)
 orrery_test(orrery_client_link_test SOURCES link_test.cc LIBRARIES "$<LINK_LIBRARY:WHOLE_ARCHIVE,orrery_client>")
 target_compile_definitions(orrery_client_link_test PRIVATE ORRERY_CLIENT_LIBRARIES="${client_libraries}")
+
+orrery_library(orrery_cluster_client
+  SOURCES blocking/cluster_client.cc blocking/client_loop.cc
+  LIBRARIES orrery_client orrery_real
+  PACKAGED)
+include(blocking/package.cmake)

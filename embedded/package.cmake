@@ -12,7 +12,7 @@ target_compile_features(orrery_package INTERFACE cxx_std_20)
 
 # Installed, headers lie side by side in orrery/.
 set(headers ${CMAKE_CURRENT_BINARY_DIR}/include/orrery)
-foreach(header IN ITEMS embedded/database.h runtime/base/status.h runtime/base/assert.h)
+foreach(header IN ITEMS embedded/database.h client/blocking/cluster_client.h runtime/base/status.h runtime/base/assert.h)
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/${header})
   file(READ ${PROJECT_SOURCE_DIR}/${header} text)
   string(REPLACE "#include \"runtime/base/" "#include \"orrery/" text "${text}")

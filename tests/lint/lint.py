@@ -26,7 +26,7 @@ SOURCE_SUFFIXES = (".h", ".cc")
 
 # Code that is not part of a node: it may use the operating system.
 OUTSIDE_NODES = ("runtime/real/", "bench/", "ci/", "cli/", "tests/", "sim/interpose/", "sim/rocks/hooks",
-                 "sim/rocks/measure", "embedded/database", "examples/")
+                 "sim/rocks/measure", "embedded/database", "client/blocking/", "examples/")
 OUTSIDE_NODES_SUFFIXES = ("_test.cc", "_fuzz.cc", "_bench.cc", "_main.cc")
 
 # (rule, pattern, message) for node code.
@@ -82,7 +82,7 @@ MAY_INCLUDE = {
 }
 # The real world is for programs and tests; nodes see contracts.
 REAL_WORLD = "runtime/real/"
-REAL_WORLD_USERS = ("runtime/real/", "bench/", "ci/", "cli/", "tests/", "embedded/database")
+REAL_WORLD_USERS = ("runtime/real/", "bench/", "ci/", "cli/", "tests/", "embedded/database", "client/blocking/")
 # What tests, fuzz targets and programs may include beyond their folder's row.
 EXTRA_FOR_TESTS = ("runtime/", "sim/", "storage/", "embedded/", "api/", "raft/", "kv/", "txn/", "pd/", "client/", "redis/", "server/",
                    "workloads/", "faults/", "tests/")

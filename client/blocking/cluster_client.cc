@@ -1,0 +1,162 @@
+#include "client/blocking/cluster_client.h"
+
+#include <algorithm>
+
+#include "client/blocking/client_loop.h"
+
+namespace orrery {
+namespace {
+
+using LoopClients = ClientLoop::Clients;
+using ReadPage =
+    std::function<Result<ScanResponse>(const Bytes& begin, const std::optional<Bytes>& end, uint32_t limit)>;
+
+template <class Function>
+auto RunOnLoop(ClientLoop& loop, const Function& function) {
+  std::optional<std::invoke_result_t<Function, const LoopClients&>> result;
+  loop.Run([&](const LoopClients& clients) { result.emplace(function(clients)); });
+  return *std::move(result);
+}
+
+Result<ClusterClient::Pairs> ScanPages(std::string_view begin, std::string_view end, size_t limit,
+                                       const ReadPage& read) {
+  ClusterClient::Pairs pairs;
+  const std::optional<Bytes> bound = end.empty() ? std::nullopt : std::optional<Bytes>(end);
+  for (Bytes next(begin); pairs.size() < limit && (!bound || next < *bound); next = pairs.back().first + '\0') {
+    const auto wanted = static_cast<uint32_t>(std::min<size_t>(limit - pairs.size(), kScanPairsMax));
+    ORRERY_ASSIGN_OR_RETURN(ScanResponse page, read(next, bound, wanted));
+    for (KeyValue& pair : page.pairs) pairs.emplace_back(std::move(pair.key), std::move(pair.value));
+    if (!page.more || page.pairs.empty()) break;
+  }
+  return pairs;
+}
+
+}  // namespace
+
+struct ClusterClient::Impl {
+  std::unique_ptr<ClientLoop> loop;
+  std::chrono::milliseconds timeout;
+};
+
+struct ClusterClient::Transaction::Impl {
+  Impl(std::shared_ptr<ClusterClient::Impl> of, std::unique_ptr<orrery::Transaction> begun)
+      : client(std::move(of)), transaction(std::move(begun)) {}
+  ~Impl() {
+    client->loop->Run([this](const LoopClients&) { transaction.reset(); });
+  }
+  Impl(const Impl&) = delete;
+  Impl& operator=(const Impl&) = delete;
+
+  std::shared_ptr<ClusterClient::Impl> client;
+  std::unique_ptr<orrery::Transaction> transaction;
+};
+
+Result<ClusterClient> ClusterClient::Open(const ClusterClientOptions& options) {
+  ORRERY_ASSIGN_OR_RETURN(std::unique_ptr<ClientLoop> loop, ClientLoop::Start(options));
+  return ClusterClient(std::make_shared<Impl>(Impl{.loop = std::move(loop), .timeout = options.timeout}));
+}
+
+Result<std::optional<std::string>> ClusterClient::Get(std::string_view key) const {
+  return RunOnLoop(*impl_->loop, [&](const LoopClients& use) { return use.kv.Get(Bytes(key), use.deadline); });
+}
+
+Status ClusterClient::Put(std::string_view key, std::string_view value, std::chrono::seconds ttl) const {
+  if (ttl.count() < 0) return Status(StatusCode::kInvalidArgument, "the TTL is negative");
+  return RunOnLoop(*impl_->loop, [&](const LoopClients& use) {
+    return use.kv.Put(Bytes(key), Bytes(value), use.deadline, static_cast<uint64_t>(ttl.count()));
+  });
+}
+
+Status ClusterClient::Delete(std::string_view key) const {
+  return RunOnLoop(*impl_->loop, [&](const LoopClients& use) { return use.kv.Delete(Bytes(key), use.deadline); });
+}
+
+Result<bool> ClusterClient::CompareAndSwap(std::string_view key, const std::optional<std::string>& expected,
+                                           const std::optional<std::string>& desired) const {
+  return RunOnLoop(*impl_->loop, [&](const LoopClients& use) -> Result<bool> {
+    ORRERY_ASSIGN_OR_RETURN(const auto outcome, use.kv.CompareAndSwap(Bytes(key), expected, desired, use.deadline));
+    return outcome.swapped;
+  });
+}
+
+Result<ClusterClient::Pairs> ClusterClient::Scan(std::string_view begin, std::string_view end, size_t limit) const {
+  return RunOnLoop(*impl_->loop, [&](const LoopClients& use) {
+    return ScanPages(begin, end, limit, [&](const Bytes& from, const std::optional<Bytes>& to, uint32_t wanted) {
+      return use.kv.Scan({.start = from, .end = to, .limit = wanted}, use.deadline);
+    });
+  });
+}
+
+Result<ClusterClient::Transaction> ClusterClient::Begin() const {
+  ORRERY_ASSIGN_OR_RETURN(auto begun, RunOnLoop(*impl_->loop, [](const LoopClients& use) {
+                            return use.transactions.Begin({}, use.deadline);
+                          }));
+  return Transaction(std::make_unique<Transaction::Impl>(impl_, std::move(begun)));
+}
+
+Status ClusterClient::Atomically(const std::function<Status(Transaction&)>& body) const {
+  if (!body) return Status(StatusCode::kInvalidArgument, "the function given to Atomically is empty");
+  const auto give_up = std::chrono::steady_clock::now() + impl_->timeout;
+  for (milliseconds pause(1);; pause = std::min(pause * 2, milliseconds(50))) {
+    ORRERY_ASSIGN_OR_RETURN(Transaction transaction, Begin());
+    Status status = body(transaction);
+    if (status.ok() && transaction.impl_ != nullptr) status = transaction.Commit();
+    if (status.code() != StatusCode::kConflict || std::chrono::steady_clock::now() >= give_up) return status;
+    std::this_thread::sleep_for(pause);
+  }
+}
+
+ClusterClient::Transaction::Transaction(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}
+ClusterClient::Transaction::Transaction(Transaction&&) noexcept = default;
+ClusterClient::Transaction& ClusterClient::Transaction::operator=(Transaction&&) noexcept = default;
+ClusterClient::Transaction::~Transaction() = default;
+
+template <class Function>
+auto ClusterClient::Transaction::Run(const Function& function) {
+  using Answer = std::invoke_result_t<Function, orrery::Transaction&, Deadline>;
+  const Status ended(StatusCode::kInvalidArgument, "the transaction has ended, or was moved from");
+  if (impl_ == nullptr) return Answer(ended);
+  return RunOnLoop(*impl_->client->loop, [&](const LoopClients& use) {
+    return impl_->transaction->open() ? function(*impl_->transaction, use.deadline) : Answer(ended);
+  });
+}
+
+Result<std::optional<std::string>> ClusterClient::Transaction::Get(std::string_view key) {
+  return Run([&](orrery::Transaction& inner, Deadline deadline) { return inner.Get(Bytes(key), deadline); });
+}
+
+Result<std::optional<std::string>> ClusterClient::Transaction::GetForUpdate(std::string_view key) {
+  return Run([&](orrery::Transaction& inner, Deadline deadline) -> Result<std::optional<Bytes>> {
+    ORRERY_RETURN_IF_ERROR(inner.LockKeys({Bytes(key)}, deadline));
+    return inner.Get(Bytes(key), deadline);
+  });
+}
+
+Result<ClusterClient::Pairs> ClusterClient::Transaction::Scan(std::string_view begin, std::string_view end,
+                                                              size_t limit) {
+  return Run([&](orrery::Transaction& inner, Deadline deadline) {
+    const auto read = [&](const Bytes& from, const std::optional<Bytes>& to, uint32_t wanted) -> Result<ScanResponse> {
+      ORRERY_ASSIGN_OR_RETURN(auto pairs, inner.Scan({.begin = from, .end = to, .limit = wanted}, deadline));
+      const bool more = pairs.size() == wanted;
+      return ScanResponse{.pairs = std::move(pairs), .more = more};
+    };
+    return ScanPages(begin, end, limit, read);
+  });
+}
+
+Status ClusterClient::Transaction::Put(std::string_view key, std::string_view value) {
+  return Run(
+      [&](orrery::Transaction& inner, Deadline deadline) { return inner.Put(Bytes(key), Bytes(value), deadline); });
+}
+
+Status ClusterClient::Transaction::Delete(std::string_view key) {
+  return Run([&](orrery::Transaction& inner, Deadline deadline) { return inner.Erase(Bytes(key), deadline); });
+}
+
+Status ClusterClient::Transaction::Commit() {
+  Status status = Run([](orrery::Transaction& inner, Deadline deadline) { return inner.Commit(deadline).status(); });
+  impl_.reset();
+  return status;
+}
+
+}  // namespace orrery

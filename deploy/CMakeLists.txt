@@ -1,0 +1,22 @@
+# What operators install besides the programs, and the Debian package: `cpack --config build/release/CPackConfig.cmake`.
+
+install(DIRECTORY monitoring DESTINATION share/orrery)
+install(FILES debian/cluster.toml DESTINATION share/orrery/examples)
+install(DIRECTORY ${PROJECT_SOURCE_DIR}/examples/ DESTINATION share/orrery/examples PATTERN check.cmake EXCLUDE)
+install(DIRECTORY ${PROJECT_SOURCE_DIR}/docs/ DESTINATION share/doc/orrery)
+install(FILES debian/orrery@.service DESTINATION lib/systemd/system)
+
+set(CPACK_GENERATOR DEB)
+set(CPACK_PACKAGE_CONTACT "The Orrery project")
+set(CPACK_PACKAGE_DESCRIPTION_SUMMARY "Distributed transactional key-value database, with its simulator")
+set(CPACK_PACKAGE_DESCRIPTION "The server and command-line tool, the simulator, and the C++ libraries.")
+set(CPACK_PACKAGE_DIRECTORY ${CMAKE_BINARY_DIR}/package)
+set(CPACK_DEBIAN_FILE_NAME DEB-DEFAULT)
+set(CPACK_DEBIAN_PACKAGE_SECTION database)
+set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS ON)
+set(CPACK_DEBIAN_PACKAGE_DEPENDS "adduser, tzdata")
+set(CPACK_DEBIAN_PACKAGE_RECOMMENDS libgoogle-perftools4)
+set(CPACK_DEBIAN_PACKAGE_CONTROL_EXTRA ${CMAKE_CURRENT_SOURCE_DIR}/debian/postinst)
+set(CPACK_DEBIAN_PACKAGE_CONTROL_STRICT_PERMISSION ON)
+set(CPACK_DEBIAN_COMPRESSION_TYPE zstd)
+include(CPack)

@@ -1,0 +1,59 @@
+# Prometheus alert rules. They expect the status address of every store as a target of the job "orrery".
+groups:
+  - name: orrery
+    rules:
+      - alert: OrreryStoreDown
+        expr: 'up{job="orrery"} == 0'
+        for: 1m
+        labels: {severity: critical}
+        annotations: {summary: '{{ $labels.instance }} does not answer'}
+      - alert: OrreryNoPlacementLeader
+        expr: 'max by (job) (orrery_pd_leads) == 0'
+        for: 1m
+        labels: {severity: critical}
+        annotations: {summary: 'Nobody leads the placement driver: no transaction can begin'}
+      - alert: OrreryRegionsWithoutLeader
+        expr: 'orrery_regions{role="leaderless"} > 0'
+        for: 2m
+        labels: {severity: critical}
+        annotations: {summary: '{{ $labels.instance }} has regions without a leader; see ctl region list'}
+      - alert: OrreryDiskSlow
+        expr: 'orrery_disk_slow == 1'
+        for: 30s
+        labels: {severity: critical}
+        annotations: {summary: 'The disk of {{ $labels.instance }} hangs or is slow'}
+      - alert: OrreryDiskFull
+        expr: 'orrery_disk_space_level > 0'
+        for: 30s
+        labels: {severity: critical}
+        annotations: {summary: '{{ $labels.instance }} is using its disk reserve: delete data or add a store'}
+      - alert: OrreryDiskFilling
+        expr: 'predict_linear(orrery_disk_bytes{kind="free"}[1h], 6 * 3600) < ignoring (kind) orrery_disk_bytes{kind="reserve"}'
+        for: 30m
+        labels: {severity: warning}
+        annotations: {summary: 'The disk of {{ $labels.instance }} will be full within six hours'}
+      - alert: OrreryWrongClock
+        expr: 'orrery_pd_wrong_clocks > 0'
+        for: 2m
+        labels: {severity: warning}
+        annotations: {summary: 'A member of the placement driver has a wrong clock; the log of {{ $labels.instance }} names it'}
+      - alert: OrreryOverloaded
+        expr: 'sum by (instance) (rate(orrery_requests_refused_total{why=~"busy|overload"}[5m])) > 1'
+        for: 10m
+        labels: {severity: warning}
+        annotations: {summary: '{{ $labels.instance }} refuses requests for overload'}
+      - alert: OrrerySlowRequests
+        expr: 'rate(orrery_slow_requests_total[5m]) > 1'
+        for: 10m
+        labels: {severity: warning}
+        annotations: {summary: 'Requests are slow at {{ $labels.instance }}; its log has their stages'}
+      - alert: OrreryMergeStuck
+        expr: 'min_over_time(orrery_regions{role="merging"}[10m]) > 0'
+        for: 20m
+        labels: {severity: warning}
+        annotations: {summary: '{{ $labels.instance }} has been merging regions for half an hour'}
+      - alert: OrreryGarbageCollectionBlocked
+        expr: 'orrery_gc_blocked_regions > 0'
+        for: 30m
+        labels: {severity: warning}
+        annotations: {summary: '{{ $labels.instance }} cannot remove old versions'}
