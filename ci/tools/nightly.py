@@ -201,6 +201,10 @@ def rolling_upgrade(seconds):
     return run_logged(["./ci/upgrade", "--seconds", f"{min(30, max(2, seconds / 20)):.1f}"], "upgrade.log", seconds + 1800)
 
 
+def soak(seconds, day):
+    return run_logged(["./ci/soak", "--minutes", f"{min(20, seconds / 60):.2f}", "--seed", day], "soak.log", seconds + 1800)
+
+
 def models(seconds, day):
     """A model that is begun is searched to its end."""
     names = sorted(path.stem for path in (ROOT / "raft" / "models").glob("*.cc"))
@@ -271,6 +275,7 @@ def stages(night, day, seeds):
         Stage("tests", 600, 0, tests, build_tests),
         Stage("clients", 180, 0, clients, build_clients),
         Stage("upgrade", 40, 1, rolling_upgrade, lambda _: upgrade.build_release()),
+        Stage("soak", 60, 5, lambda seconds: soak(seconds, day)),
         Stage("models", 90, 5, lambda seconds: models(seconds, day)),
         Stage("checkers", 60, 7, lambda seconds: checkers(seconds, day)),
         Stage("benchmarks", 60, 10, lambda seconds: benchmarks(seconds, day), lambda _: build("release", *BENCH_TARGETS)),

@@ -39,6 +39,7 @@ RUNS = [
     Run(RELEASE, "idle-regions --regions 10 --seconds 1", "written: build/results/idle_regions/"),
     Run(RELEASE, "bench transactions --seconds 1", "written: build/results/transactions/"),
     Run(RELEASE, "upgrade --old build/release/orrery --seconds 0.5", "upgraded, rolled back and finalized: "),
+    Run(RELEASE, "soak --minutes 0.1", "soak passed: 10 faults"),
     Run(STAND_IN, "nightly 1000 --only regressions,mutants,shrinking,coverage",
         r"1 regressions, 0 complaints\n(?s:.*)1 caught(?s:.*)2 of 2 reproduce(?s:.*)kv 100.0(?s:.*)\n4 passed, 0 failed\n",
         also_runs=("regressions", "mutants", "shrink-mutants", "coverage")),

@@ -10,30 +10,44 @@ PATIENCE_SECONDS = 120
 
 
 class StoreProcesses:
-    """Every store holds the placement driver and serves Redis. `settings` is appended to the cluster file."""
+    """Every store holds the placement driver and serves every protocol. `settings` is appended to the cluster file."""
 
     def __init__(self, folder: pathlib.Path, count: int, settings: str) -> None:
         self.folder = folder
         self.config = folder / "cluster.toml"
         self.stores = list(range(1, count + 1))
-        self._port = free_ports(2 * count)
+        self._port = free_ports(5 * count)
         self._running: dict[int, subprocess.Popen[bytes]] = {}
         self.config.write_text("cluster_id = 7\n" + "".join(
             f'[[store]]\nid = {store}\naddress = "127.0.0.1:{self._port + store - 1}"\n'
             f'redis_address = "127.0.0.1:{self.redis_port(store)}"\n'
+            f'status_address = "127.0.0.1:{self.status_port(store)}"\n'
+            f'tikv_address = "127.0.0.1:{self.status_port(store) + count}"\n'
+            f'pd_v2_address = "127.0.0.1:{self.status_port(store) + 2 * count}"\n'
             f'data_dir = "{folder}/store-{store}"\nroles = ["store", "pd"]\n'
             for store in self.stores) + settings)
 
     def redis_port(self, store: int) -> int:
         return self._port + len(self.stores) + store - 1
 
+    def status_port(self, store: int) -> int:
+        return self.redis_port(store) + len(self.stores)
+
+    def signal(self, store: int, number: int) -> None:
+        self._running[store].send_signal(number)
+
+    def peak_memory(self, store: int) -> int:
+        """The largest resident size of its process, in bytes."""
+        status = pathlib.Path(f"/proc/{self._running[store].pid}/status").read_text()
+        return int(status.split("VmHWM:")[1].split()[0]) << 10
+
     def log(self, store: int) -> pathlib.Path:
         return self.folder / f"store-{store}.log"
 
-    def start(self, store: int, program: pathlib.Path, *words: str) -> None:
+    def start(self, store: int, program: pathlib.Path, *words: str, env: dict[str, str] | None = None) -> None:
         with self.log(store).open("a") as log:
             command = [program, "store", "--config", self.config, "--id", store, *words]
-            self._running[store] = start(command, stdout=log, stderr=log)
+            self._running[store] = start(command, stdout=log, stderr=log, env=env)
 
     def stop(self, store: int, kill: bool) -> None:
         """By SIGKILL, or by SIGTERM, after which the exit code must be 0."""
@@ -44,6 +58,10 @@ class StoreProcesses:
             process.wait()
         if stop(process, PATIENCE_SECONDS) != 0 and not kill:
             raise Failure(f"store {store} stopped with exit code {process.returncode}: see {self.log(store)}")
+
+    def kill_all(self) -> None:
+        while self._running:
+            stop(self._running.popitem()[1], patience=0)
 
     def check_running(self) -> None:
         for store, process in self._running.items():

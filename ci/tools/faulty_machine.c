@@ -1,0 +1,62 @@
+// Preloaded into a store by ci/soak and by tests. Files whose names begin with $ORRERY_FAULTS say what is wrong:
+//   .hang    exists: every sync blocks
+//   .size    the size of the file system in bytes, of which the files in $ORRERY_FAULTS_DATA use their share
+//   .clock   seconds that the calendar is ahead
+#define _GNU_SOURCE
+#include <dlfcn.h>
+#include <ftw.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/statvfs.h>
+#include <sys/syscall.h>
+#include <time.h>
+#include <unistd.h>
+
+static _Thread_local long long used;
+static int (*real_clock_gettime)(clockid_t, struct timespec*);
+
+static int ReadFault(const char* kind, long long* number) {
+  char path[4096];
+  snprintf(path, sizeof path, "%s.%s", getenv("ORRERY_FAULTS"), kind);
+  FILE* file = fopen(path, "re");
+  if (file == NULL) return 0;
+  const int found = fscanf(file, "%lld", number) == 1;
+  fclose(file);
+  return found;
+}
+
+static int Sync(long call, int fd) {
+  for (long long any = 0; ReadFault("hang", &any);) usleep(50000);
+  return (int)syscall(call, fd);
+}
+int fsync(int fd) { return Sync(SYS_fsync, fd); }
+int fdatasync(int fd) { return Sync(SYS_fdatasync, fd); }
+
+static int CountFile(const char* path, const struct stat* file, int kind) {
+  (void)path;
+  if (kind == FTW_F) used += file->st_size;
+  return 0;
+}
+
+int statvfs(const char* path, struct statvfs* out) {
+  const int result = ((int (*)(const char*, struct statvfs*))dlsym(RTLD_NEXT, "statvfs"))(path, out);
+  long long size = 0;
+  if (result != 0 || !ReadFault("size", &size)) return result;
+  used = 0;
+  ftw(getenv("ORRERY_FAULTS_DATA"), CountFile, 8);
+  out->f_bavail = size > used ? (unsigned long long)(size - used) / out->f_frsize : 0;
+  return 0;
+}
+
+int clock_gettime(clockid_t clock, struct timespec* out) {
+  static _Thread_local long long ahead, read_at;
+  if (real_clock_gettime == NULL) real_clock_gettime = dlsym(RTLD_NEXT, "clock_gettime");
+  const int result = real_clock_gettime(clock, out);
+  if (result != 0 || clock != CLOCK_REALTIME) return result;
+  if (read_at != out->tv_sec) {
+    read_at = out->tv_sec;
+    if (!ReadFault("clock", &ahead)) ahead = 0;
+  }
+  out->tv_sec += ahead;
+  return 0;
+}

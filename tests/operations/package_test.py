@@ -1,0 +1,41 @@
+"""The Debian package, unpacked outside the checkout: its programs, its unit, and the example of Orrery::client."""
+
+import re
+import subprocess
+import tomllib
+
+from cluster_case import BUILD, ClusterCase, main
+from common import ROOT, capture, free_ports, must, start, stop
+
+
+class Package(ClusterCase):
+    def test_everything_works_from_the_package(self):
+        must(["cpack", "--config", BUILD / "CPackConfig.cmake", "-B", self.folder / "made"], "cpack", cwd=self.folder)
+        (package,) = (self.folder / "made").glob("orrery_*.deb")
+        self.assertIn("librocksdb", must(["dpkg-deb", "--field", package, "Depends"], "dpkg-deb"))
+        must(["dpkg-deb", "--extract", package, self.folder], "dpkg-deb")
+        prefix, port = self.folder / "usr", free_ports(6)
+        self.assertIn("orrery store", (prefix / "lib/systemd/system/orrery@.service").read_text())
+        must([prefix / "bin/orrery-sim", "run", "--scenario", "quiet", "--seed", 1], "orrery-sim", cwd=self.folder)
+        must(["cmake", "-S", prefix / "share/orrery/examples/cluster", "-B", "example", f"-DCMAKE_PREFIX_PATH={prefix}"],
+             "cmake", cwd=self.folder)
+        must(["cmake", "--build", "example"], "building the example", cwd=self.folder)
+        dev = start([prefix / "bin/orrery", "dev", "--port", port, "--tikv-port", 0, "--redis-port", 0], cwd=self.folder,
+                    stdout=subprocess.PIPE, text=True)
+        self.addCleanup(dev.stdout.close)
+        self.addCleanup(stop, dev)
+        self.assertTrue(any("Ctrl-C" in line for line in dev.stdout))
+        cluster = tomllib.loads((self.folder / "orrery-dev/cluster.toml").read_text())
+        tickets = [self.folder / "example/tickets", cluster["cluster_id"], *(store["address"] for store in cluster["store"])]
+        self.assertEqual(must(tickets, "tickets"), "8 sellers sold 20 seats\n")
+        self.assertEqual(must(tickets, "tickets"), "8 sellers sold 20 seats, as before\n")
+        self.assertIn("stores is empty", capture(tickets[:2]).errors)
+
+    def test_the_shipped_cluster_files_are_valid(self):
+        for path in ROOT.glob("deploy/*/cluster.toml"):
+            refused = capture([BUILD / "orrery", "store", "--config", path, "--id", 9])
+            self.assertRegex(refused.errors, re.escape(f"{path} lists no store 9"))
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,106 @@
+"""Disk space, memory, merges, and several stores on one machine."""
+
+import base64
+import json
+import random
+import signal
+import socket
+import subprocess
+
+from cluster_case import ORRERY, ClusterCase, main
+from common import capture, free_ports, must, start, stop
+
+MIB = 1 << 20
+
+
+class Resources(ClusterCase):
+    def records(self, count, size):
+        draw = random.Random(1)
+        path = self.folder / "records.tsv"
+        path.write_text("".join(f"key{i:06}\t{base64.b64encode(draw.randbytes(size)).decode()}\n" for i in range(count)))
+        return path
+
+    def attempt(self, *words):
+        return capture([ORRERY, *words, "--config", self.cluster.config, "--timeout", 60])
+
+    def test_full_disks_refuse_writes_until_data_is_deleted(self):
+        cluster = self.found(f"[storage]\nreserve_bytes = {64 * MIB}\nwrite_buffer_bytes = {2 * MIB}\nreclaim_after_ms = 3000\n"
+                             f"wal_bytes_max = {8 * MIB}\n[raft]\nlog_bytes_max = {2 * MIB}\n")
+        with cluster.fault("size", dict.fromkeys(cluster.stores, 110 * MIB)):
+            load = self.attempt("kv", "load", "--format", "tsv", self.records(12000, 7500))
+            self.assertNotEqual(load.exit_code, 0)
+            self.assertIn("the disk is nearly full", load.errors)
+            self.assertLess(max(map(cluster.used_bytes, cluster.stores)), 110 * MIB)
+            self.assertEqual(len(self.orrery("kv", "get", "key000001").strip()), 10000)
+            self.orrery("kv", "delete-range", "--all")
+            self.until("writes resume", lambda: self.attempt("kv", "put", "a", "b").exit_code == 0)
+            self.until("space returns", lambda: max(map(cluster.used_bytes, cluster.stores)) < 15 * MIB)
+            self.until("sizes are right", lambda: sum(region["size_bytes"] for region in self.regions()) < MIB)
+        cluster.check_running()
+
+    def test_compact_frees_what_was_deleted(self):
+        self.found("[storage]\nreclaim_after_ms = 0\n")
+        self.orrery("kv", "load", "--format", "tsv", self.records(2000, 7500))
+        full = json.loads(self.orrery("ctl", "compact", "-o", "json"))
+        self.orrery("kv", "delete-range", "--all")
+        empty = json.loads(self.orrery("ctl", "compact", "--store", 2, "-o", "json"))
+        self.assertEqual([row["store"] for row in full + empty], [1, 2, 3, 2])
+        self.assertLess(empty[0]["bytes_after"], full[1]["bytes_after"] - 12 * MIB)
+        self.assertIn("store 9 is not known", self.attempt("ctl", "compact", "--store", 9).errors)
+
+    def test_slow_readers_do_not_take_the_memory(self):
+        cluster = self.found(f"[limits]\nmemory_bytes = {512 * MIB}\n")
+        self.assertEqual(cluster.redis(1, ["SETRANGE big 4000000 x"]), ["4000001"])
+        readers = [self.enterContext(socket.create_connection(("127.0.0.1", cluster.redis_port(1)))) for _ in range(100)]
+        for reader in readers:
+            reader.sendall(b"GET big\r\n" * 8)
+        self.until("a reader is dropped", lambda: "does not read its replies" in cluster.log(1).read_text())
+        self.assertEqual(cluster.redis(1, ["SET a b"]), ["OK"])
+        self.assertLess(cluster.peak_memory(1), 512 * MIB)
+
+    def test_regions_are_merged_by_hand_and_by_themselves(self):
+        self.found()
+        records = self.records(200, 30)
+        self.orrery("kv", "load", "--format", "tsv", records)
+        self.orrery("ctl", "region", "split", *(word for i in range(5, 200, 5) for word in ("--key", f"key{i:06}")))
+        before = self.regions()
+        self.orrery("ctl", "region", "merge", "--region", before[3]["id"])
+        self.assertEqual([row["id"] for row in self.regions()], [row["id"] for row in before[:3] + before[4:]])
+        self.assertIn("no next region", self.attempt("ctl", "region", "merge", "--region", before[-1]["id"]).errors)
+        self.orrery("ctl", "config", "set", "merge_after_ms=1000")
+        self.until("the rest is merged", lambda: len(self.regions()) == 2)
+        self.orrery("kv", "verify", "--format", "tsv", records)
+
+    def test_hosts_run_their_stores_and_never_hold_a_region_twice(self):
+        port, config = free_ports(6), self.folder / "hosts.toml"
+        config.write_text("cluster_id = 7\n" + "".join(
+            f'[[store]]\nid = {i + 1}\naddress = "127.0.0.1:{port + i}"\ndata_dir = "{self.folder}/{i}"\n'
+            f'labels = {{ host = "h{i % 3}" }}\nroles = {json.dumps(["store", "pd"] if i < 3 else ["store"])}\n'
+            for i in range(6)))
+        hosts = [start([ORRERY, "host", "-c", config, "--name", f"h{i}", "--new"], stderr=subprocess.DEVNULL) for i in range(3)]
+        for host in hosts:
+            self.addCleanup(stop, host)
+
+        def control(*words):
+            return must([ORRERY, "ctl", *words, "-c", config, "--timeout", 60], "ctl")
+
+        def children():
+            with open(f"/proc/{hosts[0].pid}/task/{hosts[0].pid}/children") as listed:
+                return listed.read().split()
+
+        control("init", "--wait-for-all")
+        control("region", "split", *(word for i in range(12) for word in ("--key", f"k{i:02}")))
+        self.until("every store has replicas",
+                   lambda: all(store["replicas"] > 0 for store in json.loads(control("store", "list", "-o", "json"))))
+        for region in json.loads(control("region", "list", "-o", "json")):
+            self.assertEqual({peer["store"] % 3 for peer in region["peers"]}, {0, 1, 2})
+        victim = children()[0]
+        must(["kill", "-9", victim], "kill")
+        self.until("the store is restarted", lambda: len(children()) == 2 and victim not in children())
+        hosts[0].send_signal(signal.SIGTERM)
+        self.assertEqual(hosts[0].wait(60), 0)
+        self.assertIn("no store with the label", capture([ORRERY, "host", "-c", config, "--name", "nowhere"]).errors)
+
+
+if __name__ == "__main__":
+    main()
