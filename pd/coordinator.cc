@@ -35,6 +35,10 @@ void Coordinator::Tick(Instant now) {
   }
   for (Operator& what : plan.start) {
     if (what.moves_load) view_.activity().NoteLoadMoved();
+    if (const RegionReport* source = view_.regions().Find(what.partner);
+        source != nullptr && what.steps.front().kind == Step::Kind::kMerge) {
+      view_.activity().NoteMerge(what.region, source->region.begin, view_.policy().merge_after);
+    }
     const Status started = Start(std::move(what), now).status();
     ORRERY_ASSERT_THAT(started.ok(), started.ToString());
   }

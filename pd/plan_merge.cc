@@ -35,7 +35,8 @@ bool ShouldMerge(const Outlook& outlook, const RegionReport& source, const Regio
     return view.activity().ColdFor(report.region.id) >= policy.merge_after && IsSettled(outlook, report);
   };
   return source.region.end == target.region.begin && (policy.adapt_raw || HoldsTransactions(source.region)) &&
-         is_ready(source) && is_ready(target) && MayMergeAt(source.region.end);
+         is_ready(source) && is_ready(target) && MayMergeAt(source.region.end) &&
+         !view.activity().IsMergePaused(target.region.id, source.region.begin);
 }
 
 }  // namespace

@@ -114,4 +114,19 @@ TEST_CASE("merges: only small neighbours that have been cold, on the same stores
 }
 
 }  // namespace
+TEST_CASE("merges: one that did not last is repeated ever more rarely") {
+  ViewBuilder b(3, kWithoutBalance);
+  b.Store(1).Store(2).Store(3);
+  AddRange(b, 10, 'a', 'f', {1, 2, 3}, 1);
+  AddRange(b, 11, 'f', 'm', {1, 2, 3}, 1);
+  Finalize(b, {.merge_after = seconds(2)});
+  for (const seconds pause : {seconds(10), seconds(40), seconds(160)}) {
+    b.view.activity().NoteMerge(RegionId(11), PolicyKey('a'), seconds(2));
+    b.Silence(pause - seconds(1), {1, 2, 3});
+    CHECK(Planned(b).empty());
+    b.Silence(seconds(1), {1, 2, 3});
+    CHECK(Planned(b) == "11: absorb the region before it;");
+  }
+}
+
 }  // namespace orrery

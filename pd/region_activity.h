@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <map>
 
 #include "api/pd_reports.h"
@@ -26,11 +27,24 @@ class RegionActivity {
     now_ += passed;
     std::erase_if(loads_, [this](const auto& each) { return now_ - each.second.reported > kLoadValidFor; });
     std::erase_if(warm_at_, [&](const auto& each) { return now_ - each.second > memory; });
+    std::erase_if(merges_, [this](const auto& each) { return now_ - each.second.at > 16 * each.second.pause; });
   }
   void NoteLoad(const RegionLoad& load) { loads_[load.region] = {.load = load, .reported = now_}; }
   /// The region is in use, or was just split.
   void NoteWarm(RegionId region) { warm_at_[region] = now_; }
   void NoteLoadMoved() { settled_at_ = now_ + kSettlingTime; }
+  /// `target` is asked to grow to `begin`. That can fail, and sizes are estimates, so the result can be split again at
+  /// once: each repeat of a merge waits four times as long as the one before.
+  void NoteMerge(RegionId target, const Bytes& begin, Duration merge_after) {
+    Merge& merge = merges_[target];
+    const bool repeats = merge.pause > Duration(0) && merge.begin == begin;
+    const Duration pause = repeats ? std::min<Duration>(4 * merge.pause, hours(24)) : Duration(seconds(10));
+    merge = {.begin = begin, .at = now_, .pause = std::max(pause, merge_after)};
+  }
+  bool IsMergePaused(RegionId target, const Bytes& begin) const {
+    const auto merge = merges_.find(target);
+    return merge != merges_.end() && merge->second.begin == begin && now_ < merge->second.at + merge->second.pause;
+  }
 
   const std::map<RegionId, Load>& loads() const { return loads_; }
   bool is_settling() const { return now_ < settled_at_; }
@@ -41,10 +55,17 @@ class RegionActivity {
   }
 
  private:
+  struct Merge {
+    Bytes begin;
+    Duration at{0};
+    Duration pause{0};
+  };
+
   Duration now_{0};
   Duration settled_at_{0};
   std::map<RegionId, Load> loads_;
   std::map<RegionId, Duration> warm_at_;
+  std::map<RegionId, Merge> merges_;
 };
 
 }  // namespace orrery

@@ -211,6 +211,7 @@ void ModelCluster::Do(const Step& step, RegionReport& region) {
   const auto member = on(step.store);
   ++region.applied;
   switch (step.kind) {
+    case Step::Kind::kMerge: ORRERY_UNREACHABLE("the model is not finalized, so nothing is merged");
     case Step::Kind::kAddLearner:
       if (region.region.MemberOn(step.store.store) == nullptr) AddMember(region, step.store);
       return;
