@@ -95,6 +95,7 @@ Status LedgerWorkload::End(const Tracked& tracked, const Status& status) {
     return Status::Ok();
   }
   const Status outcome = txn.may_commit ? Status(StatusCode::kUnknownOutcome, status.ToString()) : status;
+  tracked.client->cannot_retry |= tracked.client->LacksSpace(status);  // TiKV's clients give up at once, too.
   if (!txn.may_commit) ledger_.Aborted(tracked.version);
   audit_.Failed(tracked.audit, outcome, txn.failure, tracked.client->LacksSpace(outcome));
   return outcome;

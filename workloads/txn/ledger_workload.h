@@ -38,7 +38,7 @@ class LedgerWorkload : public Workload {
     ProtocolTransaction txn;
     VersionLedger::Id version = 0;
     AbortAudit::Id audit = 0;
-    const WorkloadClient* client = nullptr;
+    WorkloadClient* client = nullptr;
   };
   /// Entries of kinds in a draw: a kind is as likely as it is frequent.
   using Mix = std::span<const OperationKind>;
