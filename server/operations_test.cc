@@ -1,5 +1,6 @@
 #include <doctest/doctest.h>
 
+#include "api/keys.h"
 #include "client/settings_client.h"
 #include "client/upgrade_client.h"
 #include "runtime/clock.h"
@@ -193,6 +194,30 @@ TEST_CASE("Hanging disk: whichever store it is, writes and timestamps are back w
     test.cluster.world().SetDiskStuck(NodeId(store), false);
     test.Pass(seconds(15));
     CHECK(test.cluster.Page(StoreId(store), "/ready").starts_with("HTTP/1.1 200"));
+  }
+}
+
+TEST_CASE("Dead store: handing it leaderships for balance does not hold up writes") {
+  for (const uint64_t store : {1, 2, 3}) {
+    CAPTURE(store);
+    OperatedCluster test({.seed = store});
+    const std::vector<Bytes> keys = {"a", "b", "c", "d", "e", "f"};
+    REQUIRE(test.cluster.Run([&](KvClient&, AdminClient& admin) {
+      uint64_t id = 1'000'000;
+      for (const Bytes& key : keys) {
+        const Deadline deadline = Deadline::After(test.cluster.Now(), seconds(10));
+        REQUIRE(admin.Split(RowKey(KeyMode::kRaw, Keyspace(), key), RegionId(++id), deadline).ok());
+      }
+    }));
+    test.Pass(seconds(8));
+    test.cluster.Crash(StoreId(store));
+    test.Pass(seconds(6));
+    for (int round = 0; round < 5; ++round) {
+      const Duration began = test.cluster.world().Now();
+      for (const Bytes& key : keys) CHECK(test.cluster.Put(key, "value").ok());
+      CHECK(test.cluster.world().Now() - began < seconds(1));
+      test.Pass(seconds(2));
+    }
   }
 }
 

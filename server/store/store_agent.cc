@@ -313,7 +313,12 @@ void StoreAgent::Obey(const Instruction& instruction) {
   if (step.kind != Step::Kind::kTransferLeader) return ChangeMembers(*peer, step);
   const raft::Member* target = MemberOn(*peer, step.store);
   const PeerId to = target == nullptr ? peer->BestTransferTarget() : target->peer;
-  if (to.valid() && to != peer->id()) peer->TransferLeader(to).IgnoreError();  // It is told again if nobody took over.
+  // Writes wait during a transfer, and the placement driver notices a dead store only much later.
+  const auto answers = [&](const raft::Progress& each) {
+    return each.peer == to && (each.recent_active || peer->asleep());
+  };
+  if (to == peer->id() || std::ranges::none_of(peer->raft().progress(), answers)) return;
+  peer->TransferLeader(to).IgnoreError();  // It is told again if nobody took over.
 }
 
 /// One change of the configuration. A voter leaves in two steps, as docs/decisions/0005 has it.
