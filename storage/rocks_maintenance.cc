@@ -55,7 +55,9 @@ class DeletionFlusher {
     if (!have_stopped && rounds_waited_ < kMaintenanceRounds) return Status::Ok();
     rounds_waited_ = 0;
     ORRERY_PROBE(core_.runtime.probes, "storage.reclaim.flushed");
-    for (const ColumnFamily family : AllFamilies()) ORRERY_RETURN_IF_ERROR(core_.FlushFamily(family));
+    for (const ColumnFamily family : AllFamilies()) {
+      if (deletions > 0 || family == ColumnFamily::kRaft) ORRERY_RETURN_IF_ERROR(core_.FlushFamily(family));
+    }
     ++core_.reclaims;
     core_.compacts_deletions = true;
     return Status::Ok();
@@ -142,7 +144,7 @@ std::vector<Bytes> CompactionBorders(RocksCore& core, ColumnFamily family) {
       borders.push_back(level.files[i].smallestkey);
     }
   }
-  std::ranges::sort(borders);
+  std::sort(borders.begin(), borders.end());
   return borders;
 }
 

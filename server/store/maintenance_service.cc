@@ -52,7 +52,9 @@ void MaintenanceService::Compact() {
   });
   result.set_bytes_after(EngineBytes());
   if (status.code() == StatusCode::kCancelled) {
-    result.set_failure("stopped, because the disk has no room for the new files");
+    result.set_failure(
+        "stopped, because the disk has no room for the new files; deleted data frees its space without this command, "
+        "too");
   } else if (!status.ok()) {
     result.set_failure(status.ToString());
   }

@@ -26,6 +26,8 @@ constexpr Duration kFileCountInterval = seconds(5);
 constexpr uint64_t kMeasureEveryPart = 64;
 /// An exhausted store still takes appends of this size, so that leaders can be elected and logs be cut.
 constexpr size_t kSmallAppendBytes = 1024;
+/// What is appended is soon on disk so many times: as log and as rows, each in the write-ahead log and in tables.
+constexpr uint64_t kWriteAmplification = 5;
 
 const char* SpaceAdvice(SpaceLevel level) {
   switch (level) {
@@ -79,6 +81,7 @@ void SpaceWatch::Run() {
       });
     }
     runtime_.scheduler.SleepFor(kSpaceInterval);
+    recent_bytes_ /= 2;
     Measure();
     const Instant now = runtime_.clock.Now();
     std::erase_if(others_, [now](const auto& each) { return now - each.second.at > kSpaceNoticeValidFor; });
@@ -207,6 +210,16 @@ bool SpaceWatch::HasRoom(const Peer& peer, size_t bytes) {
     Measure();  // Snapshots do not pass the committer.
   }
   if (level_ == SpaceLevel::kOk) return true;
+  // A replica that catches up could take more at once than the next measurement shows.
+  const bool is_burst =
+      bytes > kSmallAppendBytes && recent_bytes_ > kSmallAppendBytes &&
+      kWriteAmplification * (recent_bytes_ + bytes) + reserve_bytes_ / 8 > free_bytes_.value_or(UINT64_MAX);
+  if (is_burst || !MayUseReserve(peer, bytes)) return false;
+  if (bytes > kSmallAppendBytes) recent_bytes_ += bytes;
+  return true;
+}
+
+bool SpaceWatch::MayUseReserve(const Peer& peer, size_t bytes) const {
   if (!peer.initialised() || !peer.conf().IsVoter(peer.id()))
     return bytes <= kSmallAppendBytes && level_ == SpaceLevel::kLow;
   if (level_ == SpaceLevel::kLow) return true;

@@ -54,6 +54,7 @@ class SpaceWatch {
   void Exchange();
   void Note(StoreId store, Incarnation incarnation, SpaceLevel level);
   Bytes Notice() const;
+  bool MayUseReserve(const Peer& peer, size_t bytes) const;
   bool IsAnyShort() const;
   /// nullopt if it does not answer.
   std::optional<SpaceLevel> LevelOf(const StoreLife& store) const;
@@ -65,6 +66,7 @@ class SpaceWatch {
   const uint64_t reserve_bytes_;
   SpaceLevel level_ = SpaceLevel::kOk;
   std::optional<uint64_t> free_bytes_;
+  uint64_t recent_bytes_ = 0;  ///< That HasRoom has let into the reserve; it decays.
   uint64_t used_bytes_ = 0;
   uint64_t capacity_bytes_ = 0;
   uint64_t written_at_measure_ = 0;

@@ -39,10 +39,18 @@ constexpr size_t kWorkUnitsPerCommand = 2;
 /// Replies up to this size never wait for memory. Above kFlushBytes, so that pipelines of small ones do not either.
 constexpr size_t kSmallReplyBytes = size_t{320} << 10;
 constexpr Duration kReplyRoomPoll = milliseconds(2);
+constexpr size_t kSmallInputBytes = size_t{32} << 10;
+/// Large input counts as at least this much, because more of it may be on its way.
+constexpr size_t kAdmittedBytesMin = size_t{256} << 10;
+/// Executing a command copies its words several times, so this part of the input limit is admitted at once.
+constexpr size_t kAdmittedPart = 8;
+/// Those who were admitted may have stalled: the first in the queue waits no longer.
+constexpr Duration kAdmissionWaitMax = milliseconds(250);
 
 }  // namespace
 
 RedisConnection::~RedisConnection() {
+  load_.admitted_bytes -= admitted_bytes_;
   load_.input_bytes -= charged_input_bytes_;
   load_.reply_bytes -= charged_reply_bytes_;
 }
@@ -51,6 +59,19 @@ void RedisConnection::Charge() {
   const size_t replies = reply_.size() + told_.size() + telling_bytes_;
   load_.reply_bytes += replies - std::exchange(charged_reply_bytes_, replies);
   load_.input_bytes += reader_.held() - std::exchange(charged_input_bytes_, reader_.held());
+}
+
+void RedisConnection::AdmitInput(size_t bytes) {
+  const size_t limit = options_.ahead_total_bytes_max / kAdmittedPart;
+  if (bytes > kSmallInputBytes && admitted_bytes_ == 0) {
+    const MutexLock lock(load_.large_input);
+    const Deadline deadline = Deadline::After(runtime_.clock.Now(), kAdmissionWaitMax);
+    while (load_.admitted_bytes > limit && !ending_ && !deadline.PassedAt(runtime_.clock.Now())) {
+      runtime_.scheduler.SleepFor(kReplyRoomPoll);
+    }
+  }
+  const size_t admitted = bytes > kSmallInputBytes ? std::max(bytes, kAdmittedBytesMin) : 0;
+  load_.admitted_bytes += admitted - std::exchange(admitted_bytes_, admitted);
 }
 
 bool RedisConnection::HoldsTooMuch() const {
@@ -259,7 +280,11 @@ void RedisConnection::AnswerCommands() {
     Status malformed;
     std::vector<RespCommand> commands = TakeCommands(&malformed);
     const bool none = commands.empty();
+    size_t input_bytes = reader_.held();
+    for (const RespCommand& command : commands) input_bytes += BytesOf(command);
+    AdmitInput(input_bytes);
     if (!none && !session_.Answer(std::move(commands), *this, reply_)) break;
+    if (!none) AdmitInput(0);
     if (!malformed.ok()) {
       ORRERY_PROBE(runtime_.probes, "redis.malformed");
       ORRERY_LOG(runtime_.log, LogLevel::kWarn, "redis", "{}: {}", stream_.PeerName(), malformed.message());

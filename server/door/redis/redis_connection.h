@@ -82,6 +82,8 @@ struct RedisLoad {
   size_t input_bytes = 0;
   size_t reply_bytes = 0;
   Mutex large_reply;
+  size_t admitted_bytes = 0;  ///< Large input that is being read or executed.
+  Mutex large_input;
 };
 
 /// One client of Redis' protocol: its commands are answered one after the other. Answers to what came together travel
@@ -120,6 +122,8 @@ class RedisConnection final : private RedisClient {
   /// Whether it holds much while all together hold too much.
   bool HoldsTooMuch() const;
   void DropIfHoldingTooMuch();
+  /// Before more of `bytes` of input is read or executed. Suspends while others have too much of theirs under way.
+  void AdmitInput(size_t bytes);
 
   /// No command is being answered.
   bool quiet() const { return reading_ || waiting_ != nullptr; }
@@ -143,6 +147,7 @@ class RedisConnection final : private RedisClient {
   RespReader reader_;
   RedisLoad& load_;
   size_t charged_input_bytes_ = 0;
+  size_t admitted_bytes_ = 0;
   size_t charged_reply_bytes_ = 0;
   size_t telling_bytes_ = 0;  ///< Taken out of told_, and being sent.
   RedisReadAhead ahead_;

@@ -14,11 +14,11 @@ constexpr size_t kLoadWindowsMax = 4096;
 Bytes BalancedSplitKey(std::vector<Bytes>& keys) {
   if (keys.size() < kLoadSamplesMin) return Bytes();
   std::ranges::sort(keys);
-  const auto equal = std::ranges::equal_range(keys, keys[keys.size() / 2]);
-  const auto before = static_cast<size_t>(equal.begin() - keys.begin());
-  const auto after = static_cast<size_t>(keys.end() - equal.end());
+  const auto [first, behind] = std::equal_range(keys.begin(), keys.end(), keys[keys.size() / 2]);
+  const auto before = static_cast<size_t>(first - keys.begin());
+  const auto after = static_cast<size_t>(keys.end() - behind);
   if (std::max(before, after) * 4 < keys.size()) return Bytes();
-  return before >= after ? *equal.begin() : *equal.end();
+  return before >= after ? *first : *behind;
 }
 
 }  // namespace
