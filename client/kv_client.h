@@ -81,7 +81,7 @@ class KvClient {
   /// \deprecated Use Put, Delete or CompareAndSwap: this takes a second round trip, for WriteResponse::index.
   Result<WriteResponse> Apply(WriteOp op, Deadline deadline);
 
-  /// One page.
+  /// One page. It may be shorter than asked for, with `more` set, if stores are slow.
   Result<ScanResponse> Scan(ScanRequest request, Deadline deadline);
   /// A page of each range, one after the other.
   Result<std::vector<ScanResponse>> BatchScan(std::vector<ScanRequest> requests, Deadline deadline);

@@ -4,6 +4,7 @@
 #include "api/keys.h"
 #include "client/kv_client.h"
 #include "runtime/base/probe.h"
+#include "runtime/clock.h"
 #include "runtime/runtime.h"
 
 // The raw methods of stores, as API V2 has them: keys go with mode and keyspace in front.
@@ -62,6 +63,9 @@ void Address(const Region& region, kvrpcpb::Context& context) {
   context.mutable_region_epoch()->set_conf_ver(region.epoch.conf_version);
   context.set_api_version(kvrpcpb::APIVersion::V2);
 }
+
+/// A scan whose attempts time out asks for ever fewer rows, down to so many.
+constexpr uint32_t kShortPageRows = 100;
 
 /// The first key of a region, as stores are sent it. The next region of a walk may have been merged with the last one,
 /// so the request must say where to go on. `otherwise`: for borders at which no merge can happen.
@@ -241,7 +245,12 @@ Result<ScanResponse> KvClient::Scan(ScanRequest request, Deadline deadline) {
     message.set_limit(request.limit - static_cast<uint32_t>(page.pairs.size()));
     message.set_bytes_max(request.bytes_max - static_cast<uint32_t>(bytes));
     Region asked;
+    Instant sent = runtime_.clock.Now();
     const auto note = [&](const Region& region) {
+      // A page that takes longer to read than an attempt lasts would never arrive.
+      const bool timed_out = runtime_.clock.Now() - sent >= sender_.options().attempt_timeout;
+      if (timed_out && message.limit() >= 2 * kShortPageRows) message.set_limit(message.limit() / 2);
+      sent = runtime_.clock.Now();
       asked = region;
       return true;
     };

@@ -30,7 +30,9 @@ const errorpb::KnownLeader* LeaderOf(const errorpb::Error& error, uint64_t regio
 }  // namespace
 
 RegionRefusal RefusalOf(const errorpb::Error& error) {
-  RegionRefusal refusal{.status = Status(CodeOf(error), error.message()), .detail = {}};
+  const std::string code = std::string(StatusCodeName(CodeOf(error))) + ": ";  // Stores put it in front.
+  const std::string words = error.message().substr(error.message().starts_with(code) ? code.size() : 0);
+  RegionRefusal refusal{.status = Status(CodeOf(error), words), .detail = {}};
   if (error.has_not_leader()) {
     refusal.detail.leader_store = StoreId(error.not_leader().leader().store_id());
     const errorpb::KnownLeader* leader = LeaderOf(error, error.not_leader().region_id());

@@ -4,8 +4,10 @@
 #include <random>
 
 #include "client/pd_client.h"
+#include "runtime/address_book.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/task_group.h"
+#include "runtime/real/address.h"
 #include "runtime/real/real_process.h"
 #include "runtime/rpc/rpc_client.h"
 #include "runtime/rpc/rpc_transport.h"
@@ -23,6 +25,7 @@ Status CheckClientOptions(const ClusterClientOptions& options) {
   if (options.stores.empty()) return wrong("stores is empty");
   for (const auto& [id, address] : options.stores) {
     if (id == 0 || IsClientNode(NodeId(id))) return wrong("stores: " + std::to_string(id) + " is not a store id");
+    ORRERY_RETURN_IF_ERROR(ParseAddress(address).status().Wrap("store " + std::to_string(id)));
   }
   if (options.timeout < milliseconds(1) || options.timeout > hours(24)) return wrong("timeout must be 1 ms to 24 h");
   return Status::Ok();
@@ -69,6 +72,15 @@ void ClientLoop::Run(const Job& job) {
     changed_.NotifyOne();
   });
   finished.wait();
+}
+
+std::string ClientLoop::ConnectErrors() const {
+  std::string text;
+  for (const auto& [node, address] : process_->runtime().addresses.all()) {
+    const Status why = process_->LastConnectError(node);
+    if (!why.ok()) text += "; store " + std::to_string(node.value()) + " at " + address + ": " + why.ToString();
+  }
+  return text;
 }
 
 void ClientLoop::Serve(Runtime& runtime, const ClusterClientOptions& options) {

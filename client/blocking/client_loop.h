@@ -32,6 +32,8 @@ class ClientLoop {
 
   /// Blocks until `job`, which may suspend, has returned. From any thread but the loop's.
   void Run(const Job& job);
+  /// Why stores could not be reached, each after "; ". From a job.
+  std::string ConnectErrors() const;
 
  private:
   ClientLoop() = default;

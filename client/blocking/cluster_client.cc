@@ -1,6 +1,7 @@
 #include "client/blocking/cluster_client.h"
 
 #include <algorithm>
+#include <random>
 
 #include "client/blocking/client_loop.h"
 
@@ -14,7 +15,12 @@ using ReadPage =
 template <class Function>
 auto RunOnLoop(ClientLoop& loop, const Function& function) {
   std::optional<std::invoke_result_t<Function, const LoopClients&>> result;
-  loop.Run([&](const LoopClients& clients) { result.emplace(function(clients)); });
+  loop.Run([&](const LoopClients& clients) {
+    result.emplace(function(clients));
+    if (result->code() != StatusCode::kTimeout) return;
+    const std::string why = loop.ConnectErrors();
+    if (!why.empty()) result.emplace(Status(StatusCode::kTimeout, "no answer in time" + why));
+  });
   return *std::move(result);
 }
 
@@ -97,12 +103,14 @@ Result<ClusterClient::Transaction> ClusterClient::Begin() const {
 Status ClusterClient::Atomically(const std::function<Status(Transaction&)>& body) const {
   if (!body) return Status(StatusCode::kInvalidArgument, "the function given to Atomically is empty");
   const auto give_up = std::chrono::steady_clock::now() + impl_->timeout;
-  for (milliseconds pause(1);; pause = std::min(pause * 2, milliseconds(50))) {
+  // Random pauses that grow with the contention: otherwise the losers' attempts keep everybody from committing.
+  std::minstd_rand random(std::random_device{}());
+  for (Duration pause = milliseconds(8);; pause = std::min<Duration>(pause * 3, impl_->timeout / 4)) {
     ORRERY_ASSIGN_OR_RETURN(Transaction transaction, Begin());
     Status status = body(transaction);
     if (status.ok() && transaction.impl_ != nullptr) status = transaction.Commit();
     if (status.code() != StatusCode::kConflict || std::chrono::steady_clock::now() >= give_up) return status;
-    std::this_thread::sleep_for(pause);
+    std::this_thread::sleep_for(Duration(std::uniform_int_distribution<int64_t>(0, pause.count())(random)));
   }
 }
 

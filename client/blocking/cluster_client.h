@@ -18,7 +18,7 @@
 /// Every call blocks until it has an answer, or for the timeout. It finds leaders and retries by itself, and a write
 /// takes effect at most once. Raw keys and the keys of transactions are two separate key spaces. Errors of any call:
 ///   kInvalidArgument, kTooLarge   the caller's input; the message names it
-///   kTimeout                      the call had no effect
+///   kTimeout                      the call had no effect; the message says why stores could not be reached
 ///   kNoSpace                      (writes) disks are nearly full; the call had no effect
 ///   kUnknownOutcome               (writes) it may have taken effect, may yet, or never
 namespace orrery {
@@ -40,6 +40,10 @@ class ClusterClient {
 
   /// Connects when first used, so only the options can be wrong: kInvalidArgument.
   static Result<ClusterClient> Open(const ClusterClientOptions& options);
+  /// Copies share the connections. Moving copies, too, so no client is ever empty.
+  ClusterClient(const ClusterClient&) = default;
+  ClusterClient& operator=(const ClusterClient&) = default;
+  ~ClusterClient() = default;
 
   /// nullopt: the key is absent.
   Result<std::optional<std::string>> Get(std::string_view key) const;
