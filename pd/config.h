@@ -55,7 +55,9 @@ struct PdPolicy {
   friend bool operator==(const PdPolicy&, const PdPolicy&) = default;
 
   /// kInvalidArgument names the field and what is allowed.
-  Status Validate() const { return CheckRange("merge_after", merge_after.count(), 1, 30 * 24 * 3600, " s"); }
+  Status Validate() const {
+    return CheckRange("merge_after_ms", milliseconds(merge_after).count(), 1000, int64_t{30} * 24 * 3600 * 1000, " ms");
+  }
 };
 
 }  // namespace orrery

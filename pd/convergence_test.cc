@@ -143,6 +143,16 @@ bool CheckSettles(uint64_t seed) {
   cluster.Run(static_cast<int>(random.Below(1200)), true);
 
   REQUIRE(cluster.Settle(20'000));
+  if (HostsOf(cluster, UsableStores(cluster)) < cluster.state().cluster().replicas) {
+    // The repair waits for another host, or one machine would hold a majority.
+    for (const auto& [id, region] : cluster.regions()) {
+      std::vector<StoreId> members;
+      for (const RegionMember& member : region.region.members) members.push_back(member.life.store);
+      CHECK(HostsOf(cluster, members) == members.size());
+    }
+    cluster.AddStore(options.hosts + 1);
+    REQUIRE(cluster.Settle(20'000));
+  }
   const std::vector<StoreId> stores = UsableStores(cluster);
   CheckReplicas(cluster, HostsOf(cluster, stores));
   const bool could_be_even = LeadersCouldBeEven(cluster, stores);

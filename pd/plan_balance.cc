@@ -34,12 +34,19 @@ class Balancer {
     for (const StoreOutlook& store : outlook_.stores()) order.push_back(&store);
     std::stable_sort(order.begin(), order.end(),
                      [](const StoreOutlook* a, const StoreOutlook* b) { return a->Fill() > b->Fill(); });
+    const StoreOutlook* first = outlook_.stores().data();
     for (const StoreOutlook* from : order) {
       if (!from->MayLead()) continue;
       for (auto to = order.rbegin(); to != order.rend() && IsWorthwhile(*from, **to, 0, margin_); ++to) {
         if (!(*to)->MayReceive() || (*to)->arriving >= moves_) continue;
+        const auto pair = static_cast<size_t>(from - first) * order.size() + static_cast<size_t>(*to - first);
+        if (!exhausted_.empty() && exhausted_[pair]) continue;
         const RegionReport* report = Choose(*from, **to);
-        if (report == nullptr) continue;
+        if (report == nullptr) {
+          exhausted_.resize(order.size() * order.size());
+          exhausted_[pair] = true;
+          continue;
+        }
         Move(*report, *from, **to);
         return true;
       }
@@ -88,6 +95,7 @@ class Balancer {
   const uint32_t moves_;
   bool sorted_ = false;  // Only once there is something to move.
   std::vector<std::vector<const RegionReport*>> on_;
+  std::vector<bool> exhausted_;  // Pairs of stores that have no move left in this round.
 };
 
 std::string Holds(const StoreOutlook& store) {

@@ -134,7 +134,8 @@ Result<Operator> RequestMerge(const ClusterView& view, RegionId region) {
   ORRERY_ASSIGN_OR_RETURN(const RegionReport* source, FindRegion(view, region));
   if (!MayMergeAt(source->region.end)) {
     return Status(StatusCode::kInvalidArgument,
-                  "region " + ToString(region) + " has no next region with data of its kind; merge the one before it");
+                  "region " + ToString(region) +
+                      " has no next region with data of its kind; a region is merged into the next one");
   }
   const RegionReport* target = view.regions().FindByKey(source->region.end);
   const UnderWay nothing;
