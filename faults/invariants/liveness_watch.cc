@@ -101,11 +101,27 @@ ClusterSight LivenessWatch::Sight() const {
   return sight;
 }
 
-std::string LivenessWatch::LookAtOtherRegions(ClusterSight sight) {
+/// Until a store has applied a split, the parent holds the child's keys there, so the child cannot be given to it.
+/// Parents lie to the right of their children.
+bool LivenessWatch::IsCutOffFromParent(StoreId store, RegionId child) const {
+  const ClusterOracle& oracle = cluster_.oracle();
+  const std::map<RegionId, Region>& regions = oracle.region_laws().regions();
+  if (!regions.contains(child)) return false;
+  return std::ranges::any_of(regions, [&](const auto& parent) {
+    const StoreId leader = oracle.LeaderOf(parent.first);
+    const auto standing = oracle.StandingOf(store, parent.first);
+    return parent.second.begin > regions.at(child).begin && leader.valid() && leader != store && standing &&
+           standing->applied < cluster_.Committed(parent.first) &&
+           HearingOf(NodeIdOf(store), NodeIdOf(leader)) == Hearing::kNot;
+  });
+}
+
+std::string LivenessWatch::LookAtOtherRegions(const ClusterSight& first) {
   const ClusterOracle& oracle = cluster_.oracle();
   const uint64_t installs = oracle.installs();
   for (const RegionId region : cluster_.Regions()) {
     if (region == kFirstRegion) continue;
+    ClusterSight sight = first;
     sight.electorate = oracle.ElectorateOf(region);
     sight.leader = oracle.LeaderOf(region);
     sight.committed = cluster_.Committed(region);
@@ -114,6 +130,9 @@ std::string LivenessWatch::LookAtOtherRegions(ClusterSight sight) {
       const auto standing = oracle.StandingOf(store.id, region).value_or(ClusterOracle::Standing());
       store.leads = standing.leads;
       store.applied = standing.applied;
+      if (store.ails.empty() && standing.applied == LogIndex() && IsCutOffFromParent(store.id, region)) {
+        store.ails = "it was cut off from the leader of the parent region";
+      }
     }
     const std::string behind = other_regions_.try_emplace(region, catch_up_patience_).first->second.Look(sight);
     if (!behind.empty()) return "region " + ToString(region) + ": " + behind;

@@ -46,7 +46,8 @@ class LivenessWatch {
  private:
   ClusterSight Sight() const;
   /// Holds each region but the first to CatchUpLaw. `sight` is that of the first. Empty while it holds.
-  std::string LookAtOtherRegions(ClusterSight sight);
+  std::string LookAtOtherRegions(const ClusterSight& first);
+  bool IsCutOffFromParent(StoreId store, RegionId child) const;
   /// Whether the store has yet to get what was committed a while ago in some region other than the first, be it all of
   /// it: it is a member, and no help.
   bool IsBehindElsewhere(StoreId store);

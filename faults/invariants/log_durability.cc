@@ -27,6 +27,16 @@ std::string LogDurability::OnView(RegionId region, const raft::RaftView& view) {
                              : fmt::format("entry {}", view.persisted.value()));
 }
 
+void LogDurability::OnMerging(RegionId region, bool merging, uint64_t boot) {
+  if (merging) merging_.try_emplace(region, Mark<uint64_t>{boot, disk_.EndOfLogs()});
+  if (!merging) merging_.erase(region);
+}
+
+bool LogDurability::IsMergeLosable(RegionId region, uint64_t boot) const {
+  const auto mark = merging_.find(region);
+  return mark != merging_.end() && mark->second.number == boot && !IsDurableBeyond(mark->second.end);
+}
+
 template <class Number>
 bool LogDurability::Confirm(std::deque<Mark<Number>>& marks, Number durable) const {
   std::optional<sim::SimDisk::LogEnd> end;

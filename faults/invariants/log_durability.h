@@ -15,6 +15,7 @@ namespace orrery::faults {
 ///
 ///   durable-on-disk  when a replica calls an entry or a vote durable, the engine's log would survive a power loss up
 ///                    to some point behind where it ended when the replica took that entry or vote
+///   merge-durable    when a merge takes effect anywhere, the same holds for every member's part in it
 class LogDurability {
  public:
   /// `disk` outlives it.
@@ -24,6 +25,10 @@ class LogDurability {
   void OnStarted(RegionId region, const raft::RaftView& view);
   /// After every step of a replica. Empty while the invariant holds, else what is wrong.
   std::string OnView(RegionId region, const raft::RaftView& view);
+  /// As StoreObserver::OnMerging, in the store's `boot`.
+  void OnMerging(RegionId region, bool merging, uint64_t boot);
+  /// Whether the replica began to merge in this `boot`, and nothing has been synced since.
+  bool IsMergeLosable(RegionId region, uint64_t boot) const;
 
  private:
   /// Where the engine's log ended before something could be written to it.
@@ -46,6 +51,7 @@ class LogDurability {
 
   const sim::SimDisk& disk_;
   std::map<RegionId, Replica> replicas_;
+  std::map<RegionId, Mark<uint64_t>> merging_;  ///< With the boot.
 };
 
 }  // namespace orrery::faults

@@ -40,9 +40,28 @@ class ClusterOracle::Eyes final : public StoreObserver {
   void OnRegion(const Region& region, PeerId peer) override {
     const std::optional<RaftLaws::Moment> now = oracle_.clocks_(store_);
     if (now && std::exchange(life_, now->life) != now->life) oracle_.region_laws_.OnDown(store_);
+    const std::map<RegionId, Region>& regions = oracle_.region_laws_.regions();
+    const auto before = regions.find(region.id);
+    if (before != regions.end() && region.epoch.version > before->second.epoch.version &&
+        region.begin < before->second.begin) {
+      for (const auto& [id, other] : regions) {
+        if (id == region.id || other.begin == region.begin) CheckMergeIsDurable(other);
+      }
+    }
     oracle_.region_laws_.OnRegion(store_, region, peer);
   }
+  void CheckMergeIsDurable(const Region& region) const {
+    for (const RegionMember& member : region.members) {
+      const auto eyes = oracle_.eyes_.find(member.life.store);
+      const std::optional<RaftLaws::Moment> now = oracle_.clocks_(member.life.store);
+      if (eyes == oracle_.eyes_.end() || !eyes->second->durability || !now) continue;
+      if (!eyes->second->durability->IsMergeLosable(region.id, now->life)) continue;
+      oracle_.Break("merge-durable", fmt::format("{} is merged, but store {} has not synced its part in that",
+                                                 ToString(region), member.life.store.value()));
+    }
+  }
   void OnMerging(RegionId region, bool merging) override {
+    if (durability) durability->OnMerging(region, merging, life_);
     if (oracle_.region_laws_.OnMerging(store_, region, merging)) oracle_.Note(Moment::kMerge, store_, region);
   }
   void OnDestroyed(RegionId region, PeerId) override {
