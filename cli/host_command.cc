@@ -5,6 +5,7 @@
 #include <chrono>
 #include <csignal>
 #include <memory>
+#include <nlohmann/json.hpp>
 
 #include "cli/cluster_file.h"
 #include "cli/commands.h"
@@ -36,7 +37,7 @@ class HostSupervisor {
     sigset_t signals;
     sigemptyset(&signals);
     for (const int signal : {SIGCHLD, SIGINT, SIGTERM, SIGHUP}) sigaddset(&signals, signal);
-    sigprocmask(SIG_BLOCK, &signals, nullptr);
+    pthread_sigmask(SIG_BLOCK, &signals, nullptr);
     while (std::ranges::any_of(stores_, [](const Process& store) { return store.pid > 0 || store.wanted; })) {
       StartDueStores();
       const timespec second{.tv_sec = 1, .tv_nsec = 0};
@@ -91,8 +92,10 @@ class HostSupervisor {
       const int code = WIFEXITED(status) ? WEXITSTATUS(status) : kExitUnavailable;
       store.wanted = code != kExitUsage && code != kExitRefused;  // Trying again would not help.
       if (!store.wanted) exit_code_ = code;
-      Print(stderr, "orrery: store {} ended ({}) and {}\n", store.id.value(), DescribeExit(status),
-            store.wanted ? "is started again" : "stays down");
+      const std::string message = fmt::format("store {} ended ({}) and {}", store.id.value(), DescribeExit(status),
+                                              store.wanted ? "is started again" : "stays down");
+      const nlohmann::json line = {{"level", "warn"}, {"process", "host"}, {"message", message}};
+      Print(stderr, "{}\n", arguments_.log_format == "json" ? line.dump() : "orrery: " + message);
     }
   }
 

@@ -15,6 +15,8 @@
 #include "runtime/fiber/domain.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/fiber/task_group.h"
+#include "runtime/rpc/rpc_client.h"
+#include "runtime/runtime.h"
 #include "server/store_config.h"
 
 namespace orrery::cli {

@@ -208,16 +208,19 @@ Status OrderKind(const PdSession& session) {
 Status MergeRegion(const PdSession& session) {
   Scheduler& scheduler = session.session.runtime.scheduler;
   const RegionWish wish{.kind = RegionWish::Kind::kMerge, .region = RegionId(session.arguments.region)};
+  Status obstacle(StatusCode::kTimeout, "a store of the two regions may be down");
   for (bool asked = false;;) {
+    if (session.until().PassedAt(scheduler.now() + 2 * kLookAgain)) {
+      return Status(StatusCode::kTimeout,
+                    "the merge is not done, but may still be: " + std::string(obstacle.message()));
+    }
     const Result<uint64_t> id = session.Ask<uint64_t>(PdMethod::kChangeRegion, EncodePd(wish));
     if (asked && id.status().code() == StatusCode::kNotFound) break;
-    const bool may_pass = id.status().code() == StatusCode::kUnavailable || id.status().code() == StatusCode::kBusy;
-    if (!id.ok() && !may_pass && !asked) return id.status();
+    const bool is_late = session.until().PassedAt(scheduler.now() + 2 * kLookAgain);
+    if (!id.ok() && id.status().code() != StatusCode::kBusy && !asked && !is_late) return id.status();
     asked |= id.ok();
     const Status step = id.ok() ? AwaitOperator(session, *id) : id.status();
-    if (session.until().PassedAt(scheduler.now() + 2 * kLookAgain)) {
-      return step.ok() ? Status(StatusCode::kTimeout, "the regions are not merged yet; repeat this command") : step;
-    }
+    if (!step.ok() && !session.until().PassedAt(scheduler.now() + 2 * kLookAgain)) obstacle = step;
     if (!step.ok() || *id == 0) scheduler.SleepFor(kLookAgain);
   }
   Print("{}\n", session.json() ? DumpJson({{"region", wish.region.value()}, {"done", true}}) : "done");
@@ -238,7 +241,7 @@ Status CheckBorders(const PdSession& session, const std::vector<Bytes>& rows) {
 /// Whoever looks at the map next shall find the new region there: its first leader reports it. Suspends.
 void AwaitKnown(const PdSession& session, RegionId region) {
   Scheduler& scheduler = session.session.runtime.scheduler;
-  const Deadline patience = session.until().Earlier(Deadline::After(scheduler.now(), kReportPatience));
+  const Deadline patience = Deadline::After(scheduler.now(), std::min(kReportPatience, session.session.timeout));
   while (!patience.PassedAt(scheduler.now())) {
     const Result<PdOverview> overview = session.pd.Overview(patience);
     if (!overview.ok()) return;
@@ -257,14 +260,15 @@ Status SplitRegion(const PdSession& session) {
   if (rows.empty()) return Status(StatusCode::kInvalidArgument, "say what to split: --key, --region, or both");
   ORRERY_RETURN_IF_ERROR(CheckBorders(session, rows));
   for (const Bytes& row : rows) {
-    ORRERY_ASSIGN_OR_RETURN(const uint64_t id, session.pd.GetIds(1, session.until()));
-    ORRERY_RETURN_IF_ERROR(session.session.admin.Split(row, RegionId(id), session.until()));
+    const Deadline deadline = session.session.deadline();  // For each key: those before it stay split.
+    ORRERY_ASSIGN_OR_RETURN(const uint64_t id, session.pd.GetIds(1, deadline));
+    ORRERY_RETURN_IF_ERROR(session.session.admin.Split(row, RegionId(id), deadline));
     if (session.json()) {
       Print("{}\n", DumpJson({{"region", id}, {"end_key", Hex(row)}}));
     } else {
       Print("region {} holds what is before {}\n", id, BorderText(row));
     }
-    AwaitKnown(session, RegionId(id));
+    if (&row == &rows.back()) AwaitKnown(session, RegionId(id));
   }
   return Status::Ok();
 }

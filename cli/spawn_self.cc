@@ -6,7 +6,7 @@
 
 #include <cerrno>
 #include <csignal>
-#include <cstring>
+#include <system_error>
 
 #include "cli/exit_code.h"
 #include "cli/output.h"
@@ -21,12 +21,12 @@ pid_t SpawnSelf(std::vector<std::string> words) {
   if (getppid() != parent) _exit(kExitUnavailable);  // The parent died before we asked to be told.
   sigset_t none;
   sigemptyset(&none);
-  sigprocmask(SIG_SETMASK, &none, nullptr);
+  pthread_sigmask(SIG_SETMASK, &none, nullptr);
   words.insert(words.begin(), "orrery");
   std::vector<char*> argv(words.size() + 1, nullptr);
   for (size_t i = 0; i < words.size(); ++i) argv[i] = words[i].data();
   execv("/proc/self/exe", argv.data());
-  Print(stderr, "orrery: cannot start {}: {}\n", words[1], std::strerror(errno));
+  Print(stderr, "orrery: cannot start {}: {}\n", words[1], std::generic_category().message(errno));
   _exit(kExitUnavailable);
 }
 

@@ -16,7 +16,7 @@ constexpr Duration kLookAgain = milliseconds(500);
 
 Status ListStores(const PdSession& session) {
   ORRERY_ASSIGN_OR_RETURN(const PdOverview overview, session.pd.Overview(session.until()));
-  Table table({"store", "state", "replicas", "leaders", "address", "free"});
+  Table table({"store", "state", "replicas", "leaders", "address", "usable"});
   nlohmann::json rows = nlohmann::json::array();
   for (const StoreOverview& store : overview.stores) {
     table.Add({ToString(store.store), store.state, std::to_string(store.replicas), std::to_string(store.leaders),
