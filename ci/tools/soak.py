@@ -95,7 +95,7 @@ class Faults:
         with self._cluster.fault("size", self._full(self._cluster.stores)):
             self._await_write(self._victim(), "OOM")
             self._last()
-            self._orrery("kv", "delete", "soak/absent")
+            self._orrery("kv", "del", "soak/absent")
         self._await_write(self._victim(), "OK")
 
     def clock_jump(self) -> None:
