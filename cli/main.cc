@@ -6,6 +6,7 @@
 #include "cli/exit_code.h"
 #include "cli/migrate/command.h"
 #include "cli/output.h"
+#include "runtime/base/escape.h"
 #include "server/version.h"
 
 namespace {
@@ -51,6 +52,9 @@ int main(int argc, char** argv) {
   CLI::App app("Orrery: a replicated key-value database that also runs inside a deterministic simulator");
   app.set_version_flag("--version", orrery::VersionLine("orrery"));
   app.require_subcommand(1);
+  app.failure_message([](const CLI::App*, const CLI::Error& error) {
+    return orrery::EscapeLine(error.what()) + "\nRun with --help for more information.\n";
+  });
   app.footer(
       "Exit codes: 0 ok; 1 usage or configuration; 2 key absent; 3 unavailable, no effect; 4 outcome unknown; "
       "5 storage; 6 refused; 10 law broken; 15 undecided.");
@@ -69,7 +73,7 @@ int main(int argc, char** argv) {
   } catch (const CLI::ParseError& error) {
     const std::string unknown = error.get_exit_code() == 0 ? "" : UnknownCommand(app, argc, argv);
     if (!unknown.empty()) {
-      std::fprintf(stderr, "orrery: %s\nRun with --help for more information.\n", unknown.c_str());
+      std::fprintf(stderr, "orrery: %s\nRun with --help for more information.\n", orrery::EscapeLine(unknown).c_str());
       return orrery::cli::kExitUsage;
     }
     return app.exit(error) == 0 ? orrery::cli::kExitOk : orrery::cli::kExitUsage;

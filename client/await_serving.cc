@@ -38,8 +38,8 @@ class ServingProbe {
     ORRERY_ASSIGN_OR_RETURN(const PdOverview overview, pd_->Overview(deadline));
     for (const StoreId store : options_.stores) ORRERY_RETURN_IF_ERROR(CheckProcess(store, overview, deadline));
     if (overview.regions.empty()) {
-      return Status(StatusCode::kUnavailable,
-                    "the first regions need " + std::to_string(overview.replicas) + " stores");
+      return Status(StatusCode::kUnavailable, "the first regions need " + std::to_string(overview.replicas) +
+                                                  " stores, no two with the same label host");
     }
     for (const RegionOverview& each : overview.regions) {
       if (each.leader.valid()) continue;

@@ -12,7 +12,7 @@ from harness import ABSENT, Cluster, OK, UNAVAILABLE, UNKNOWN, free_ports, run
 TIMEOUT = 1
 # Starting the process.
 SLACK = 4
-NO_CLIENTS = {"store", "pd", "dev", "redis", "migrate", "workload list"}
+NO_CLIENTS = {"store", "pd", "host", "dev", "redis", "migrate", "workload list"}
 
 # For a cluster that has a placement driver.
 PLACEMENT = {
@@ -28,6 +28,7 @@ PLACEMENT = {
     "ctl region transfer": ["--region", "2", "--to", "3"],
     "ctl region move": ["--region", "2", "--from", "1", "--to", "3"],
     "ctl region scatter": ["--region", "2"],
+    "ctl region merge": ["--region", "2"],
     "ctl operator list": [],
     "ctl operator cancel": ["--region", "2"],
     "ctl member list": [],
@@ -49,7 +50,7 @@ PLACEMENT = {
 # What a leader that is cut off believes may still be read, and made the ground of a refusal.
 FROM_MEMORY = {"ctl store list", "ctl store show", "ctl region list", "ctl region show", "ctl region why", "ctl region move",
                "ctl region transfer", "ctl region scatter", "ctl operator list", "ctl operator cancel", "ctl gc list",
-               "ctl keyspace list", "ctl hot list"}
+               "ctl keyspace list", "ctl hot list", "ctl region merge"}
 
 
 def leaves(*words):
@@ -104,6 +105,8 @@ class Patience(Cluster):
             "ctl init": [],
             "ctl members": [],
             "ctl status": [],
+            "ctl compact": [],
+            "ctl log-level": ["info"],
             "ctl upgrade status": [],
             "ctl upgrade finalize": [],
             "ctl checksum": [],

@@ -43,9 +43,9 @@ class Reconfiguration(Cluster):
 
     def test_settings_and_labels(self):
         for store in self.ports:
-            self.start(store, "--new", "--label", f"zone=z{store}", "--label", "host=one")
+            self.start(store, "--new", "--label", f"zone=z{store}", "--label", f"host=h{store}")
         self.ctl("init")
-        self.assertEqual(self.ctl("store", "show", "--store", 2)["labels"], {"zone": "z2", "host": "one"})
+        self.assertEqual(self.ctl("store", "show", "--store", 2)["labels"], {"zone": "z2", "host": "h2"})
         self.refused(USAGE, ["--label", "NAME=VALUE"], "store", "-c", self.config, "--id", 1, "--label", "zone=a b")
         for code, words, settings in ((USAGE, "is not NAME=VALUE", ["replicas"]), (USAGE, "twice", ["replicas=1", "replicas=2"]),
                                       (USAGE, "no setting", ["replicas=1", "\x1b=1"]), (USAGE, "whole number", ["replicas=-1"]),

@@ -11,7 +11,7 @@ class CommandLine(Case):
 
     def test_commands(self):
         self.wrong(["A subcommand is required"])
-        self.wrong(['no command "nope"', "store, pd, dev, redis, kv, ctl, workload, bench"], "nope")
+        self.wrong(['no command "nope"', "store, pd, host, dev, redis, kv, ctl, workload, bench"], "nope")
         self.wrong(['no command "nope"', "get, ttl, put, del, cas, scan, checksum, delete-range, load, verify, shell"], "kv", "nope")
         self.wrong(['no command "nope"', "init, members, status"], "ctl", "nope")
         self.wrong(["A subcommand is required"], "kv")
