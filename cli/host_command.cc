@@ -10,6 +10,7 @@
 #include "cli/cluster_file.h"
 #include "cli/commands.h"
 #include "cli/exit_code.h"
+#include "cli/log_options.h"
 #include "cli/output.h"
 #include "cli/spawn_self.h"
 #include "runtime/base/bytes.h"
@@ -124,12 +125,7 @@ void AddHostCommand(CLI::App& app, Action& action) {
       ->capture_default_str();
   host->add_option("--name", arguments->host, "The value of the stores' label host")->required();
   host->add_flag("--new", arguments->is_new, "Create the data directories; without it an empty one is refused");
-  host->add_option("--log-level", arguments->log_level, "How much to say")
-      ->check(CLI::IsMember({"debug", "info", "warn", "error"}))
-      ->capture_default_str();
-  host->add_option("--log-format", arguments->log_format, "Lines of text, or one JSON object a line")
-      ->check(CLI::IsMember({"text", "json"}))
-      ->capture_default_str();
+  AddLogOptions(*host, arguments->log_level, arguments->log_format);
   host->callback([arguments, &action] {
     action = [arguments]() -> int {
       const Result<std::vector<StoreId>> stores = StoresOfHost(*arguments);

@@ -7,6 +7,7 @@
 #include "api/cluster_api.h"
 #include "cli/checks.h"
 #include "cli/json_bytes.h"
+#include "cli/log_options.h"
 #include "cli/output.h"
 #include "cli/pd_session.h"
 #include "cli/table.h"
@@ -146,7 +147,7 @@ void AddMaintenanceCommands(CLI::App& control, Action& action) {
   add("log-level", "Change how much the stores log, until they restart", SetLogLevels)
       ->add_option("level", arguments->level, "The new level")
       ->required()
-      ->check(CLI::IsMember({"debug", "info", "warn", "error"}));
+      ->check(LogLevelCheck());
 }
 
 }  // namespace orrery::cli

@@ -208,21 +208,21 @@ Status OrderKind(const PdSession& session) {
 Status MergeRegion(const PdSession& session) {
   Scheduler& scheduler = session.session.runtime.scheduler;
   const RegionWish wish{.kind = RegionWish::Kind::kMerge, .region = RegionId(session.arguments.region)};
+  const auto is_late = [&] { return session.until().PassedAt(scheduler.now() + 2 * kLookAgain); };
   Status obstacle(StatusCode::kTimeout, "a store of the two regions may be down");
   for (bool asked = false;;) {
-    if (session.until().PassedAt(scheduler.now() + 2 * kLookAgain)) {
+    if (is_late()) {
       if (!asked && obstacle.code() == StatusCode::kConflict) return obstacle;
       return Status(StatusCode::kTimeout,
                     "the merge is not done, but may still be: " + std::string(obstacle.message()));
     }
     const Result<uint64_t> id = session.Ask<uint64_t>(PdMethod::kChangeRegion, EncodePd(wish));
     if (asked && id.status().code() == StatusCode::kNotFound) break;
-    const bool is_late = session.until().PassedAt(scheduler.now() + 2 * kLookAgain);
     const bool may_pass = id.status().code() == StatusCode::kBusy || id.status().code() == StatusCode::kConflict;
-    if (!id.ok() && !may_pass && !asked && !is_late) return id.status();
+    if (!id.ok() && !may_pass && !asked && !is_late()) return id.status();
     asked |= id.ok();
     const Status step = id.ok() ? AwaitOperator(session, *id) : id.status();
-    if (!step.ok() && !session.until().PassedAt(scheduler.now() + 2 * kLookAgain)) obstacle = step;
+    if (!step.ok() && !is_late()) obstacle = step;
     if (!step.ok() || *id == 0) scheduler.SleepFor(kLookAgain);
   }
   Print("{}\n", session.json() ? DumpJson({{"region", wish.region.value()}, {"done", true}}) : "done");

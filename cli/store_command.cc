@@ -13,6 +13,7 @@
 #include "cli/duplicate_store.h"
 #include "cli/exit_code.h"
 #include "cli/input_file.h"
+#include "cli/log_options.h"
 #include "cli/output.h"
 #include "cli/this_machine.h"
 #include "cli/tikv_address.h"
@@ -218,12 +219,7 @@ void AddProcessCommand(CLI::App& app, Action& action, const char* name, const ch
   AddClientAddressOptions(*store, arguments->client_addresses);
   store->add_option("--data-dir", arguments->data_directory, "Instead of data_dir in the file");
   store->add_option("--log-file", arguments->log_path, "Instead of standard error; SIGHUP reopens it");
-  store->add_option("--log-level", arguments->log_level, "How much to say")
-      ->check(CLI::IsMember({"debug", "info", "warn", "error"}))
-      ->capture_default_str();
-  store->add_option("--log-format", arguments->log_format, "Lines of text, or one JSON object a line")
-      ->check(CLI::IsMember({"text", "json"}))
-      ->capture_default_str();
+  AddLogOptions(*store, arguments->log_level, arguments->log_format);
   store
       ->add_option("--share", arguments->share,
                    "How many stores share this machine's memory and disk; without it, those with the same label host")
