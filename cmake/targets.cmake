@@ -35,6 +35,23 @@ function(orrery_library name)
   endif()
 endfunction()
 
+# An installed shared library, Orrery::`export_name`, of the PACKAGED `library`. It shows only the symbols in the file
+# package.symbols beside the caller.
+function(orrery_shared_library name library output_name export_name soversion)
+  include(GNUInstallDirs)
+  add_library(${name} SHARED $<TARGET_OBJECTS:${library}>)
+  target_link_libraries(${name} PRIVATE ${library})
+  set(symbols ${CMAKE_CURRENT_LIST_DIR}/package.symbols)
+  target_link_options(${name} PRIVATE -Wl,--version-script=${symbols})
+  set_target_properties(${name} PROPERTIES
+    OUTPUT_NAME ${output_name} EXPORT_NAME ${export_name} LINK_DEPENDS ${symbols} LINKER_LANGUAGE CXX
+    VERSION ${PROJECT_VERSION} SOVERSION ${soversion})
+  target_compile_features(${name} INTERFACE cxx_std_20)
+  install(TARGETS ${name} EXPORT Orrery
+    LIBRARY DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT package NAMELINK_COMPONENT package
+    INCLUDES DESTINATION ${CMAKE_INSTALL_INCLUDEDIR})
+endfunction()
+
 # One main() of doctest for all test programs.
 file(CONFIGURE OUTPUT ${CMAKE_BINARY_DIR}/doctest_main.cc
   CONTENT "#define DOCTEST_CONFIG_IMPLEMENT_WITH_MAIN\n#include <doctest/doctest.h>\n")

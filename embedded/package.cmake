@@ -1,14 +1,8 @@
 # What people install: one shared library that shows database.h and nothing else, its headers, and find_package(Orrery).
 #   cmake --install build/release --prefix DIR --component package
 
-add_library(orrery_package SHARED $<TARGET_OBJECTS:orrery_database>)
-target_link_libraries(orrery_package PRIVATE orrery_database)
-set(symbols ${CMAKE_CURRENT_SOURCE_DIR}/package.symbols)
-target_link_options(orrery_package PRIVATE -Wl,--version-script=${symbols})
-set_target_properties(orrery_package PROPERTIES
-  OUTPUT_NAME orrery EXPORT_NAME orrery LINK_DEPENDS ${symbols} LINKER_LANGUAGE CXX
-  VERSION ${PROJECT_VERSION} SOVERSION 0.1)  # The name that programs linked against any release load.
-target_compile_features(orrery_package INTERFACE cxx_std_20)
+# 0.1 is the name that programs linked against any release load.
+orrery_shared_library(orrery_package orrery_database orrery orrery 0.1)
 
 # Installed, headers lie side by side in orrery/.
 set(headers ${CMAKE_CURRENT_BINARY_DIR}/include/orrery)
@@ -24,9 +18,6 @@ include(GNUInstallDirs)
 include(CMakePackageConfigHelpers)
 set(place ${CMAKE_INSTALL_LIBDIR}/cmake/Orrery)
 write_basic_package_version_file(${CMAKE_CURRENT_BINARY_DIR}/OrreryConfigVersion.cmake COMPATIBILITY AnyNewerVersion)
-install(TARGETS orrery_package EXPORT Orrery
-  LIBRARY DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT package NAMELINK_COMPONENT package
-  INCLUDES DESTINATION ${CMAKE_INSTALL_INCLUDEDIR})
 install(DIRECTORY ${headers} DESTINATION ${CMAKE_INSTALL_INCLUDEDIR} COMPONENT package)
 install(EXPORT Orrery FILE OrreryConfig.cmake NAMESPACE Orrery:: DESTINATION ${place} COMPONENT package)
 install(FILES ${CMAKE_CURRENT_BINARY_DIR}/OrreryConfigVersion.cmake DESTINATION ${place} COMPONENT package)

@@ -19,11 +19,12 @@ orrery_library(orrery_oracles
     invariants/raft_laws.cc invariants/read_law.cc invariants/region_laws.cc
   LIBRARIES orrery_kv_api orrery_region orrery_sim)
 
-# A cluster in the simulated world, what breaks it, and what judges it.
-# Also for `orrery workload run --grpc`.
+# Our client over TiKV's protocol, for the simulator and for `orrery workload run --grpc`.
 orrery_library(orrery_tikv_network
   SOURCES tikv/api_v2.cc tikv/grpc_line.cc tikv/tikv_methods.cc tikv/tikv_network.cc
   LIBRARIES orrery_grpc_test_client orrery_server)
+
+# A cluster in the simulated world, what breaks it, and what judges it.
 orrery_library(orrery_faults
   SOURCES
     cluster/client_host.cc cluster/operation_feed.cc cluster/region_budget.cc cluster/sim_cluster.cc
