@@ -5,6 +5,7 @@
 
 #include "faults/run/simulation.h"
 #include "faults/scenario/knobs.h"
+#include "server/machine_limits.h"
 #include "workloads/admin/metadata_workload.h"
 #include "workloads/admin/upgrade_workload.h"
 #include "workloads/redis/redis_workload.h"
@@ -97,12 +98,16 @@ Value OneOf(Random random, std::initializer_list<Value> values) {
 }
 
 /// Some runs have the options that users get by default, or other options on each store, or fibers that yield early.
-void DrawVariations(const Random& random, ClusterShape& shape) {
+void DrawVariations(const Random& random, const std::vector<FaultPlan>& faults, ClusterShape& shape) {
   constexpr double kDefaultOptionsShare = 0.05;
   constexpr double kOwnOptionsShare = 0.15;
   constexpr double kShortSlicesShare = 0.2;
   if (random.Split("default options").Chance(kDefaultOptionsShare)) {
     shape.options = StoreOptions();
+    // The default reserve is derived from the disk, with the sizes that it must cover. Without it, none is kept.
+    if (std::ranges::count(faults, FaultKind::kLowSpace, &FaultPlan::kind) > 0) {
+      FitToMachine({.disk = 4 * kSimulatedReserveBytes}, {}, shape.options);
+    }
   } else if (Random own = random.Split("own options"); own.Chance(kOwnOptionsShare)) {
     shape.options_seed = 1 + static_cast<uint32_t>(own.Below(INT32_MAX));
   }
@@ -163,7 +168,7 @@ RunPlan DrawPlan(const Scenario& scenario, const sim::ChoiceOptions& choices) {
   for (const WorkloadPlan& workload : plan.workloads) plan.shape.clients += workload.options.clients;
   plan.shape.options = DrawStoreOptions(random.Split(own), scenario.random_knobs);
   if (scenario.random_knobs && !scenario.cold && !scenario.lying_fsync) {
-    DrawVariations(random.Split(own).Split("variations"), plan.shape);
+    DrawVariations(random.Split(own).Split("variations"), plan.faults, plan.shape);
   }
   Random cold = random.Split(own).Split("cold");
   const bool draws_cold = scenario.random_knobs && cold.Chance(kColdShare);
