@@ -44,6 +44,7 @@ LivenessWatch::LivenessWatch(SimCluster& cluster, const RegionOptions& options)
 void LivenessWatch::Look() {
   if (world_.Now() < next_look_ || verdict_.verdict != LawReport::Verdict::kHolds) return;
   next_look_ = world_.Now() + kBetweenLooks;
+  CheckSpaceRefusals();
   ClusterSight sight = Sight();
   std::string behind = catch_up_.Look(sight);
   if (behind.empty()) behind = LookAtOtherRegions(sight);
@@ -102,18 +103,22 @@ ClusterSight LivenessWatch::Sight() const {
 }
 
 /// Until a store has applied a split, the parent holds the child's keys there, so the child cannot be given to it.
-/// Parents lie to the right of their children.
 bool LivenessWatch::IsCutOffFromParent(StoreId store, RegionId child) const {
   const ClusterOracle& oracle = cluster_.oracle();
-  const std::map<RegionId, Region>& regions = oracle.region_laws().regions();
-  if (!regions.contains(child)) return false;
-  return std::ranges::any_of(regions, [&](const auto& parent) {
-    const StoreId leader = oracle.LeaderOf(parent.first);
-    const auto standing = oracle.StandingOf(store, parent.first);
-    return parent.second.begin > regions.at(child).begin && leader.valid() && leader != store && standing &&
-           standing->applied < cluster_.Committed(parent.first) &&
-           HearingOf(NodeIdOf(store), NodeIdOf(leader)) == Hearing::kNot;
+  return std::ranges::any_of(oracle.region_laws().OtherHoldersOf(store, child), [&](RegionId parent) {
+    const StoreId leader = oracle.LeaderOf(parent);
+    return leader.valid() && leader != store && HearingOf(NodeIdOf(store), NodeIdOf(leader)) == Hearing::kNot;
   });
+}
+
+/// At the one place that refuses writes for space, so that it holds for every protocol.
+void LivenessWatch::CheckSpaceRefusals() {
+  const sim::ProbeSighting refusals = world_.SightingOf("server.space.write_refused");
+  const bool was_low = std::exchange(space_was_low_, cluster_.IsSpaceLow());
+  if (std::exchange(space_refusals_, refusals.count) == refusals.count || was_low || space_was_low_) return;
+  verdict_ = LawReport::Broken(
+      "unavailable", world_.NameOf(refusals.where) + " refused a write for lack of space, but no disk was short of it",
+      "no-space");
 }
 
 std::string LivenessWatch::LookAtOtherRegions(const ClusterSight& first) {

@@ -40,7 +40,8 @@ class LivenessWatch {
     pinned_.erase(client);
   }
 
-  /// The first law that was broken: "unavailable", of the kinds "no-leader" and "clients", or "not-caught-up".
+  /// The first law that was broken: "unavailable", of the kinds "no-leader", "clients" and "no-space", or
+  /// "not-caught-up".
   const LawReport& verdict() const { return verdict_; }
 
  private:
@@ -48,6 +49,7 @@ class LivenessWatch {
   /// Holds each region but the first to CatchUpLaw. `sight` is that of the first. Empty while it holds.
   std::string LookAtOtherRegions(const ClusterSight& first);
   bool IsCutOffFromParent(StoreId store, RegionId child) const;
+  void CheckSpaceRefusals();
   /// Whether the store has yet to get what was committed a while ago in some region other than the first, be it all of
   /// it: it is a member, and no help.
   bool IsBehindElsewhere(StoreId store);
@@ -75,6 +77,8 @@ class LivenessWatch {
   std::map<AvailabilityLaw::Client, const WorkloadClient*> asking_;
   std::map<AvailabilityLaw::Client, Connections> pinned_;
   std::map<StoreId, Duration> hanging_since_;
+  uint64_t space_refusals_ = 0;
+  bool space_was_low_ = false;
   Duration next_look_{};
   LawReport verdict_;
 };

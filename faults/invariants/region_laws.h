@@ -51,6 +51,8 @@ class RegionLaws {
   bool WasMergedAt(ByteView border) const;
   /// The placement driver's group, likewise; without members if there is none.
   const Region& driver_group() const { return driver_group_; }
+  /// The store's replicas of other regions that, as far as it has applied them, still hold keys of `region`.
+  std::vector<RegionId> OtherHoldersOf(StoreId store, RegionId region) const;
   /// How many replicas the store has, without the placement driver's.
   size_t ReplicasOn(StoreId store) const;
   /// Empty if the newest regions cover every key once, and each of their members holds exactly that, and no
