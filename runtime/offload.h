@@ -6,10 +6,10 @@
 
 namespace orrery {
 
-/// A queue of blocking jobs. Jobs of one lane run one after the other, in order; lanes run side by side.
+/// A queue of blocking jobs. Lanes run side by side. Except in kRead, the jobs of one run one at a time, in order.
 enum class Lane : uint8_t {
   kCommit,      ///< Synced engine writes; the committer of storage/ is its only user.
-  kRead,        ///< Cold reads.
+  kRead,        ///< Cold reads. Several run at once, and they end in any order.
   kBackground,  ///< Snapshots, checkpoints, bulk loads, log truncation.
   kCompaction,  ///< Compactions that an operator asked for, which may take hours.
 };

@@ -7,6 +7,12 @@
 #include "sim/sim_node.h"
 
 namespace orrery::sim {
+namespace {
+
+/// Enough for reads to overtake each other, and few enough for them to queue.
+constexpr size_t kReadQueues = 3;
+
+}  // namespace
 
 std::string_view LaneName(Lane lane) {
   switch (lane) {
@@ -21,8 +27,8 @@ std::string_view LaneName(Lane lane) {
 /// A job from Run() to the report. The queue and the report share it with the waiting fiber's frame, which may
 /// leave first (a crash): then `done` is null.
 struct SimOffload::Job {
-  Job(Lane job_lane, FunctionRef<void()> job_code) : lane(job_lane), code(job_code) {}
-  Lane lane;
+  Job(size_t job_queue, FunctionRef<void()> job_code) : queue(job_queue), code(job_code) {}
+  size_t queue;
   FunctionRef<void()> code;
   Completion* done = nullptr;
   bool took_effect = false;
@@ -114,24 +120,39 @@ SimOffload::SimOffload(WorldCore& core, SimNode& node, const Actor& boot_actor) 
   for (int i = 0; i < kLaneCount; ++i) {
     const auto lane = static_cast<Lane>(i);
     Actor& actor = core.ActorOf(fmt::format("{}/lane-{}", boot_actor.name, LaneName(lane)));
-    lanes_[static_cast<size_t>(i)] = std::make_unique<LaneQueue>(core, node, actor);
+    lanes_.push_back(std::make_unique<LaneQueue>(core, node, actor));
   }
+  for (size_t number = 2; number <= kReadQueues; ++number) {
+    Actor& actor = core.ActorOf(fmt::format("{}/lane-{}{}", boot_actor.name, LaneName(Lane::kRead), number));
+    lanes_.push_back(std::make_unique<LaneQueue>(core, node, actor));
+  }
+}
+
+/// A read takes the first idle queue, or else each in turn.
+size_t SimOffload::QueueFor(Lane lane) {
+  const auto own = static_cast<size_t>(lane);
+  if (lane != Lane::kRead) return own;
+  const auto read_queue = [own](size_t i) { return i == 0 ? own : kLaneCount + i - 1; };
+  for (size_t i = 0; i < kReadQueues; ++i) {
+    if (lanes_[read_queue(i)]->Idle()) return read_queue(i);
+  }
+  return read_queue(++reads_ % kReadQueues);
 }
 
 SimOffload::~SimOffload() = default;
 
 void SimOffload::Run(Lane lane, FunctionRef<void()> code) {
-  const auto job = std::make_shared<Job>(lane, code);
+  const auto job = std::make_shared<Job>(QueueFor(lane), code);
   Completion done([this, job] { Withdraw(job); });
   job->done = &done;
-  if (!fenced_) lanes_[static_cast<size_t>(lane)]->Push(job);
+  if (!fenced_) lanes_[job->queue]->Push(job);
   done.Wait();
   job->done = nullptr;
 }
 
 void SimOffload::Withdraw(const std::shared_ptr<Job>& job) {
   job->done = nullptr;
-  if (!fenced_) lanes_[static_cast<size_t>(job->lane)]->Hurry(job);
+  if (!fenced_) lanes_[job->queue]->Hurry(job);
 }
 
 void SimOffload::Fence() {

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <deque>
 #include <memory>
+#include <vector>
 
 #include "runtime/base/time.h"
 #include "runtime/offload.h"
@@ -15,10 +16,10 @@ class NodeBoot;
 class SimNode;
 class WorldCore;
 
-/// Offload of one boot. Each lane is a queue; the job at its head has a seeded instant at which it takes
-/// effect (it runs, whole, on the main stack), then keeps the lane busy for as long as its disk operations
-/// took, then the loop is told. So a crash may fall before the effect, between effect and report, or, by a
-/// disk that freezes at its k-th operation, inside. A stuck disk and a paused process park the lane.
+/// Offload of one boot. Each lane is a queue, Lane::kRead several; the job at its head has a seeded instant at which it
+/// takes effect (it runs, whole, on the main stack), then keeps the lane busy for as long as its disk operations took,
+/// then the loop is told. So a crash may fall before the effect, between effect and report, or, by a disk that freezes
+/// at its k-th operation, inside. A stuck disk and a paused process park the lane.
 class SimOffload final : public Offload {
  public:
   SimOffload(WorldCore& core, SimNode& node, const Actor& boot_actor);
@@ -40,12 +41,14 @@ class SimOffload final : public Offload {
   struct Job;
   class LaneQueue;
 
+  size_t QueueFor(Lane lane);
   void Withdraw(const std::shared_ptr<Job>& job);
 
   WorldCore& core_;
   SimNode& node_;
   bool fenced_ = false;
-  std::array<std::unique_ptr<LaneQueue>, kLaneCount> lanes_;
+  std::vector<std::unique_ptr<LaneQueue>> lanes_;  ///< By Lane, and then the further ones of Lane::kRead.
+  uint64_t reads_ = 0;
 };
 
 std::string_view LaneName(Lane lane);

@@ -2,11 +2,18 @@
 
 #include <algorithm>
 #include <boost/asio/post.hpp>
+#include <system_error>
 
 #include "runtime/base/assert.h"
 #include "runtime/fiber/completion.h"
 
 namespace orrery {
+namespace {
+
+/// An SSD needs several requests at once to reach its rate.
+constexpr size_t kReadThreadsMax = 8;
+
+}  // namespace
 
 /// Lives in the frame of Run().
 struct RealOffload::Job {
@@ -19,17 +26,19 @@ struct RealOffload::Job {
 
 struct RealOffload::LaneState {
   std::mutex mutex;
-  std::condition_variable changed;
+  std::condition_variable queued;
+  std::condition_variable finished;
   std::deque<Job*> queue;
   bool stopping = false;
-  std::thread thread;
+  size_t running = 0;                ///< Jobs.
+  std::vector<std::thread> threads;  ///< Only the loop changes it.
 };
 
 RealOffload::RealOffload(boost::asio::io_context& io) : io_(io) {
   for (int i = 0; i < kLaneCount; ++i) {
     lanes_.push_back(std::make_unique<LaneState>());
     LaneState* lane = lanes_.back().get();
-    lane->thread = std::thread([this, lane] { Work(*lane); });
+    lane->threads.emplace_back([this, lane] { Work(*lane); });
   }
 }
 
@@ -42,27 +51,38 @@ void RealOffload::Run(Lane lane_name, FunctionRef<void()> function) {
   Job job{.function = function, .done = nullptr};
   Completion done([&] { Withdraw(lane, job); });
   job.done = &done;
+  size_t jobs = 0;
   {
     const std::lock_guard lock(lane.mutex);
-    if (!lane.stopping) {
-      lane.queue.push_back(&job);
-      lane.changed.notify_all();
-    }
+    if (!lane.stopping) lane.queue.push_back(&job);
+    jobs = lane.stopping ? 0 : lane.queue.size() + lane.running;
   }
+  lane.queued.notify_one();
+  if (lane_name == Lane::kRead && lane.threads.size() < std::min(jobs, kReadThreadsMax)) AddThread(lane);
   done.Wait();
+}
+
+void RealOffload::AddThread(LaneState& lane) {
+  try {
+    lane.threads.emplace_back([this, &lane] { Work(lane); });
+  } catch (const std::system_error&) {
+    return;  // The process is at its limit of threads, and the lane has at least one.
+  }
 }
 
 void RealOffload::Work(LaneState& lane) {
   std::unique_lock lock(lane.mutex);
   while (true) {
-    lane.changed.wait(lock, [&] { return lane.stopping || !lane.queue.empty(); });
+    lane.queued.wait(lock, [&] { return lane.stopping || !lane.queue.empty(); });
     if (lane.stopping) return;
     Job* job = lane.queue.front();
     lane.queue.pop_front();
     job->state = Job::State::kRunning;
+    ++lane.running;
     lock.unlock();
     job->function();
     lock.lock();
+    --lane.running;
     job->state = Job::State::kFinished;
     bool first = false;
     {
@@ -71,7 +91,7 @@ void RealOffload::Work(LaneState& lane) {
       first = finished_.empty();
       finished_.push_back(job);
     }
-    lane.changed.notify_all();
+    lane.finished.notify_all();
     if (first) boost::asio::post(io_, [this] { DeliverFinished(); });
   }
 }
@@ -89,7 +109,7 @@ void RealOffload::Withdraw(LaneState& lane, Job& job) {
   {
     std::unique_lock lock(lane.mutex);
     std::erase(lane.queue, &job);
-    lane.changed.wait(lock, [&] { return job.state != Job::State::kRunning; });
+    lane.finished.wait(lock, [&] { return job.state != Job::State::kRunning; });
   }
   const std::lock_guard lock(finished_mutex_);
   std::erase(finished_, &job);
@@ -101,9 +121,11 @@ void RealOffload::Stop() {
     const std::lock_guard lock(lane->mutex);
     lane->stopping = true;
     lane->queue.clear();
-    lane->changed.notify_all();
+    lane->queued.notify_all();
   }
-  for (const auto& lane : lanes_) lane->thread.join();
+  for (const auto& lane : lanes_) {
+    for (std::thread& thread : lane->threads) thread.join();
+  }
 }
 
 }  // namespace orrery

@@ -12,7 +12,7 @@
 
 namespace orrery {
 
-/// One helper thread per lane; answers come back through the loop's io_context.
+/// One helper thread per lane, and more for Lane::kRead on demand; answers come back through the loop's io_context.
 class RealOffload final : public Offload {
  public:
   explicit RealOffload(boost::asio::io_context& io);
@@ -29,6 +29,7 @@ class RealOffload final : public Offload {
   struct Job;
   struct LaneState;
 
+  void AddThread(LaneState& lane);
   void Work(LaneState& lane);
   /// On the loop: wakes the fibers whose jobs have run.
   void DeliverFinished();

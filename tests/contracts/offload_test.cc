@@ -42,6 +42,33 @@ TEST_CASE("Offload: jobs of one lane run one after the other, in order, for howe
   });
 }
 
+TEST_CASE("Offload: reads overtake each other, and each runs once") {
+  const auto world = ContractWorld::Make(1);
+  world->Run(1, [](Runtime& runtime) {
+    std::atomic<int> ran = 0;
+    int asked = 0;
+    int answered = 0;
+    bool overtaken = false;
+    std::vector<Task> tasks;
+    for (uint64_t i = 0; i < 16; ++i) {
+      tasks.push_back(runtime.domain.Spawn({"reader", i}, [&] {
+        while (!overtaken && asked < 1'000'000) {
+          const int number = asked++;
+          runtime.offload.Run(Lane::kRead, [&] {
+            // Some take far longer than others.
+            for (std::atomic<int> work = number % 5 == 0 ? 100'000 : 0; work > 0;) --work;
+            ++ran;
+          });
+          overtaken |= number != answered++;
+        }
+      }));
+    }
+    for (Task& task : tasks) task.Join();
+    CHECK(overtaken);
+    CHECK(ran == asked);
+  });
+}
+
 TEST_CASE("Offload: the loop goes on while a job is under way") {
   const auto world = ContractWorld::Make(1);
   world->Run(1, [](Runtime& runtime) {
