@@ -5,6 +5,7 @@ orrery_library(orrery_storage
     rocks_iterator.cc rocks_open.cc rocks_options.cc snapshot_chunk.cc store_ident.cc table_check.cc table_layout.cc
     term_index.cc wal_check.cc wal_order_env.cc write_batch.cc
     data_format.cc rocks_maintenance.cc store_directory.cc
+    compaction_guard.cc
   LIBRARIES orrery_runtime orrery_fiber ${ORRERY_ROCKSDB_LIBRARY}
   PACKAGED)
 
@@ -20,6 +21,7 @@ orrery_test(orrery_storage_test
 
 orrery_test(orrery_storage_sim_test
   SOURCES engine_conformance_test.cc engine_watch_test.cc large_value_test.cc storage_sim_test.cc testing/sim_harness.cc
+    compaction_guard_test.cc
   LIBRARIES orrery_storage_testing orrery_sim_rocks orrery_sim_rocks_hooks)
 
 add_executable(orrery_commit_bench commit_bench.cc)

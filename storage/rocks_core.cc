@@ -34,6 +34,7 @@ Status FromRocks(const rocksdb::Status& status) {
 RocksCore::~RocksCore() {
   maintenance.Reset();
   watch.Reset();
+  compaction_pause.Reset();
   ORRERY_ASSERT(open_snapshots == 0);
   ORRERY_ASSERT(open_iterators == 0);
   ORRERY_ASSERT(imports.empty());
@@ -46,6 +47,7 @@ RocksCore::~RocksCore() {
     db.reset();
     block_cache.reset();
     env.reset();
+    guarded_env.reset();
     log_env.reset();
   });
 }
@@ -209,15 +211,20 @@ Status RocksCore::CheckJobs(const char* what) {
   uint64_t errors = 0;
   // Of all families: RocksDB counts them with the default one.
   Inline([&] { ORRERY_ASSERT(db->GetIntProperty(rocksdb::DB::Properties::kBackgroundErrors, &errors)); });
-  if (errors == 0) return Status::Ok();
   const rocksdb::Status why = job_errors->First();
+  if (errors == 0 || (errors <= compaction_guard->stops() && why.ok())) return Status::Ok();
   return WriteStatus(why.ok() ? Status(StatusCode::kIoError, "engine: a background job failed") : FromRocks(why), what);
 }
 
 void RocksCore::StartWatch() {
   StartMaintenance();
   watch = runtime.domain.Spawn("engine: watch", [this] {
+    uint64_t stops = 0;
     while (CheckJobs("watch").ok()) {
+      const uint64_t stops_before = std::exchange(stops, compaction_guard->stops());
+      if (stops > stops_before && !compaction_pause.running()) {
+        compaction_pause = runtime.domain.Spawn("engine: compaction pause", [this] { PauseCompactions(); });
+      }
       if (blob_files->written() > 0) ORRERY_PROBE(runtime.probes, "storage.blob_file.written");
       if (blob_files->collected() > 0) ORRERY_PROBE(runtime.probes, "storage.blob_file.collected");
       runtime.scheduler.SleepFor(kWatchPause);

@@ -16,6 +16,7 @@
 #include "runtime/rocks_host.h"
 #include "runtime/runtime.h"
 #include "storage/blob_files.h"
+#include "storage/compaction_guard.h"
 #include "storage/engine.h"
 #include "storage/engine_options.h"
 #include "storage/job_errors.h"
@@ -79,6 +80,8 @@ struct RocksCore {
   void StartWatch();
   /// Starts the fiber that writes out deletions and resizes the block cache (rocks_maintenance.cc).
   void StartMaintenance();
+  /// Turns RocksDB's own compactions off until one may find room again (rocks_maintenance.cc). Suspends.
+  void PauseCompactions();
   /// An integer property of a family; 0 if it has none. Inside RocksDB.
   uint64_t Property(ColumnFamily family, const std::string& name) const;
 
@@ -86,9 +89,13 @@ struct RocksCore {
 
   Runtime& runtime;
   const EngineOptions options;
+  /// Flushing all that the log holds needs about its size.
+  const std::shared_ptr<CompactionGuard> compaction_guard =
+      std::make_shared<CompactionGuard>(runtime.disk, options.wal_bytes_max);
   // Die behind the DB, the outer one first.
-  std::unique_ptr<rocksdb::Env> log_env;  ///< The host's, with logs begun in order.
-  std::unique_ptr<rocksdb::Env> env;      ///< That, with tables read whole before they are ingested.
+  std::unique_ptr<rocksdb::Env> log_env;      ///< The host's, with logs begun in order.
+  std::unique_ptr<rocksdb::Env> guarded_env;  ///< That, with the compaction guard.
+  std::unique_ptr<rocksdb::Env> env;          ///< That, with tables read whole before they are ingested.
   const std::shared_ptr<JobErrors> job_errors = std::make_shared<JobErrors>();
   const std::shared_ptr<BlobFileCounts> blob_files = std::make_shared<BlobFileCounts>();
   const std::shared_ptr<WalSyncBarrier> sync_barrier = std::make_shared<WalSyncBarrier>();
@@ -103,6 +110,7 @@ struct RocksCore {
   std::set<Bytes> imports;  ///< Keys of the unfinished ones.
   uint64_t staged_files = 0;
   Task watch;
+  Task compaction_pause;
   Task maintenance;
   uint64_t reclaims = 0;            ///< As Engine::Reclaims.
   bool compacts_deletions = false;  ///< The next round of maintenance looks for tables of deletions.

@@ -8,6 +8,7 @@
 
 #include "runtime/base/probe.h"
 #include "runtime/fiber/domain.h"
+#include "runtime/log.h"
 #include "storage/rocks_engine_impl.h"
 
 namespace orrery {
@@ -24,6 +25,9 @@ constexpr size_t kFilesPerCompactionStep = 4;
 constexpr uint64_t kDeletionPercent = 40;
 /// Smaller caches are left alone.
 constexpr uint64_t kResizedCacheBytesMin = uint64_t{16} << 20;
+
+/// After a compaction has lacked room, the next one waits so long, or until twice as much is free.
+constexpr int kCompactionPauseSeconds = 30;
 
 constexpr std::array<ColumnFamily, kColumnFamilyCount> AllFamilies() {
   std::array<ColumnFamily, kColumnFamilyCount> families{};
@@ -70,20 +74,25 @@ class DeletionFlusher {
   int rounds_waited_ = 0;
 };
 
+struct TableMove {
+  int from_level = 0;
+  int to_level = 0;
+};
+
 /// Tables that consist largely of deletions, each with the level to compact it into. Inside RocksDB.
-std::map<std::string, int> TablesOfDeletions(RocksCore& core, ColumnFamily family) {
+std::map<std::string, TableMove> TablesOfDeletions(RocksCore& core, ColumnFamily family) {
   rocksdb::TablePropertiesCollection tables;
   if (!core.db->GetPropertiesOfAllTables(core.Handle(family), &tables).ok()) return {};
   rocksdb::ColumnFamilyMetaData files;
   core.db->GetColumnFamilyMetaData(core.Handle(family), &files);
-  std::map<std::string, int> chosen;
+  std::map<std::string, TableMove> chosen;
   int below = 0;  // The next level that holds anything.
   for (auto level = files.levels.rbegin(); level != files.levels.rend(); ++level) {
     for (const rocksdb::SstFileMetaData& file : level->files) {
       const auto table = tables.find(file.db_path + file.name);
       if (table == tables.end() || file.being_compacted) continue;
       if (table->second->num_deletions * 100 < table->second->num_entries * kDeletionPercent) continue;
-      chosen[file.name] = std::max({below, level->level, 1});
+      chosen[file.name] = {.from_level = level->level, .to_level = std::max({below, level->level, 1})};
     }
     if (!level->files.empty()) below = level->level;
   }
@@ -96,16 +105,19 @@ void CompactDeletions(RocksCore& core) {
   options.compression = rocksdb::kDisableCompressionOption;  // As configured for the level.
   options.output_file_size_limit = core.options.file_bytes;
   for (const ColumnFamily family : AllFamilies()) {
-    std::map<std::string, int> tables;
+    std::map<std::string, TableMove> tables;
     core.InJob(Lane::kCompaction, [&] { tables = TablesOfDeletions(core, family); });
     for (const auto& table : tables) {
       rocksdb::Status status;
-      core.InJob(Lane::kCompaction,
-                 [&] { status = core.db->CompactFiles(options, core.Handle(family), {table.first}, table.second); });
+      core.InJob(Lane::kCompaction, [&] {
+        status = core.db->CompactFiles(options, core.Handle(family), {table.first}, table.second.to_level);
+      });
       if (status.ok()) {
         ORRERY_PROBE(core.runtime.probes, "storage.reclaim.deletions_compacted");
-        core.compacts_deletions = true;
+        // What stays at the last level is kept by a snapshot, and can wait for the next full round.
+        core.compacts_deletions |= table.second.to_level > table.second.from_level;
       }
+      if (CompactionGuard::IsStop(status)) continue;
       // Otherwise another compaction has taken the table.
       if (status.IsIOError() || status.IsCorruption())
         return core.WriteStatus(FromRocks(status), "compaction").IgnoreError();
@@ -178,7 +190,32 @@ rocksdb::Status CompactBetween(RocksCore& core, ColumnFamily family, const Bytes
                                last == nullptr ? nullptr : &end);
 }
 
+/// Suspends.
+Status AllowCompactions(RocksCore& core, bool allowed) {
+  rocksdb::Status status;
+  core.InJob(Lane::kBackground, [&] {
+    for (const ColumnFamily family : AllFamilies()) {
+      if (!status.ok()) return;
+      status = core.db->SetOptions(core.Handle(family), {{"disable_auto_compactions", allowed ? "false" : "true"}});
+    }
+  });
+  return core.WriteStatus(FromRocks(status), "pausing compactions");
+}
+
 }  // namespace
+
+void RocksCore::PauseCompactions() {
+  ORRERY_PROBE(runtime.probes, "storage.compaction.lacked_room");
+  if (!AllowCompactions(*this, false).ok()) return;
+  const uint64_t free_bytes = runtime.disk.FreeBytes().value_or(0);
+  ORRERY_LOG(runtime.log, LogLevel::kWarn, "storage",
+             "a compaction needs more than the {} MiB that are free, and waits", free_bytes >> 20);
+  for (int waited = 0; waited < kCompactionPauseSeconds; ++waited) {
+    runtime.scheduler.SleepFor(seconds(1));
+    if (runtime.disk.FreeBytes().value_or(UINT64_MAX) / 2 > free_bytes) break;
+  }
+  AllowCompactions(*this, true).IgnoreError();
+}
 
 uint64_t RocksCore::Property(ColumnFamily family, const std::string& name) const {
   uint64_t value = 0;
@@ -235,6 +272,7 @@ Status RocksEngine::Compact(FunctionRef<bool(uint64_t)> has_room) {
       if (!has_room(bytes)) return Status(StatusCode::kCancelled, "the compaction was stopped");
       rocksdb::Status status;
       core_->InJob(Lane::kCompaction, [&] { status = CompactBetween(*core_, family, first, last); });
+      if (CompactionGuard::IsStop(status)) return Status(StatusCode::kCancelled, "the compaction lacked room");
       if (status.IsTryAgain()) {  // Writes are stalled.
         core_->runtime.scheduler.SleepFor(milliseconds(100));
         continue;

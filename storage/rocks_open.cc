@@ -74,10 +74,12 @@ rocksdb::Status WithDamagedTable(const rocksdb::Status& status, const rocksdb::O
 /// Opens with our families. Inside RocksDB.
 Status OpenDb(RocksCore& core, bool created) {
   core.log_env = NewWalOrderEnv(core.runtime.rocks.env());
-  core.env = NewImportEnv(core.log_env.get());
+  core.guarded_env = core.compaction_guard->Wrap(core.log_env.get());
+  core.env = NewImportEnv(core.guarded_env.get());
   rocksdb::DBOptions options = MakeDbOptions(core.options, core.env.get(), core.runtime.rocks.logger());
   options.create_if_missing = !created;
   options.create_missing_column_families = true;
+  options.listeners.push_back(core.compaction_guard);
   options.listeners.push_back(core.job_errors);
   options.listeners.push_back(core.blob_files);
   options.listeners.push_back(core.sync_barrier);

@@ -1,0 +1,58 @@
+#pragma once
+
+#include <rocksdb/listener.h>
+
+#include <atomic>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <string>
+
+#include "runtime/disk.h"
+
+namespace orrery {
+
+/// Stops a compaction before it fills the disk. RocksDB then drops its output and keeps its input, so nothing is lost,
+/// and the log and flushes still have room. A compaction may always use half of what was free when it began.
+///
+/// One per open of one DB: give it to DBOptions::listeners, before any listener that takes errors seriously, and use
+/// the environment of Wrap. May be used from any thread. Nothing here suspends.
+class CompactionGuard final : public rocksdb::EventListener {
+ public:
+  /// Compactions leave `spare_bytes` free on `disk`, which outlives the DB.
+  CompactionGuard(Disk& disk, uint64_t spare_bytes) : disk_(disk), spare_bytes_(spare_bytes) {}
+
+  /// `base`, with the guard on the files of compactions. Delete it after the DB; `base` and the guard outlive it.
+  std::unique_ptr<rocksdb::Env> Wrap(rocksdb::Env* base);
+
+  /// How many compactions were stopped.
+  uint64_t stops() const { return stops_; }
+  /// Whether that is why a compaction has failed.
+  static bool IsStop(const rocksdb::Status& status) { return status.subcode() == rocksdb::Status::kSpaceLimit; }
+
+  void OnTableFileCreationStarted(const rocksdb::TableFileCreationBriefInfo& info) override;
+  void OnBlobFileCreationStarted(const rocksdb::BlobFileCreationBriefInfo& info) override;
+  void OnBackgroundError(rocksdb::BackgroundErrorReason reason, rocksdb::Status* error) override;
+
+ private:
+  class File;
+  class FileSystem;
+  struct Job {
+    std::atomic<uint64_t> written = 0;
+    std::atomic<bool> stopped = false;
+  };
+
+  void Announce(const std::string& path, int job_id);
+  /// Null if the file is no compaction's.
+  std::shared_ptr<Job> TakeJobOf(const std::string& path);
+  bool Admit(Job& job, size_t bytes);
+
+  Disk& disk_;
+  const uint64_t spare_bytes_;
+  std::atomic<uint64_t> stops_ = 0;
+  std::mutex mutex_;
+  std::map<int, std::shared_ptr<Job>> jobs_;  ///< The latest ones.
+  std::map<std::string, std::shared_ptr<Job>> announced_;
+};
+
+}  // namespace orrery
