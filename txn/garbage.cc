@@ -42,19 +42,40 @@ Result<Search> FindGarbage(const RegionSnapshot& snapshot, ByteView from, Timest
     ORRERY_ASSIGN_OR_RETURN(const CommitRecord record, DecodeCommit(row->value()));
     if (++old_records == 1 && record.kind == CommitKind::kPut) continue;
     if (search.row_keys.empty() || search.row_keys.back() != key) search.row_keys.push_back(key);
+    if (old_records < kSearchedRows) continue;
+    search.next = VersionKey(key, Timestamp());  // Behind its versions, which need not be counted.
+    break;
   }
   ORRERY_RETURN_IF_ERROR(row->status());
   return search;
 }
 
-Result<RowChanges> GarbageOf(const RegionSnapshot& snapshot, const Bytes& row_key, Timestamp removed) {
-  VersionWalk walk(snapshot, row_key, removed);
+struct KeyGarbage {
+  RowChanges rows;
+  std::optional<GarbageCursor> rest;  ///< Where to go on once the rows are removed, if the key is not done then.
+};
+
+/// Reads at most `records_max` records, so that a long history costs its length and not the square of it.
+Result<KeyGarbage> GarbageOf(const RegionSnapshot& snapshot, const GarbageCursor& at, Timestamp removed,
+                             size_t records_max) {
+  VersionWalk walk(snapshot, at.row_key, at.from == Timestamp() ? removed : at.from);
   std::vector<Version> versions;
+  std::optional<Version> next;
   while (true) {
-    ORRERY_ASSIGN_OR_RETURN(std::optional<Version> version, walk.Next());
-    if (!version) return DecideGarbage(row_key, versions);
-    versions.push_back(*std::move(version));
+    ORRERY_ASSIGN_OR_RETURN(next, walk.Next());
+    if (!next || versions.size() == records_max) break;
+    versions.push_back(*std::move(next));
   }
+  if (!next && !at.is_hidden) return KeyGarbage{.rows = DecideGarbage(at.row_key, versions), .rest = std::nullopt};
+  KeyGarbage garbage{.rows = {}, .rest = at};
+  for (const Version& version : versions) {
+    // The newest change stays for now, even if it is a delete: it hides what is still below.
+    if (version.record.changes() && !std::exchange(garbage.rest->is_hidden, true)) continue;
+    RemoveVersion(at.row_key, version, garbage.rows);
+  }
+  garbage.rest->from = next ? next->commit : Timestamp();
+  garbage.rest->is_hidden &= next.has_value();  // Else the key is looked at once more, for that delete.
+  return garbage;
 }
 
 }  // namespace
@@ -90,33 +111,45 @@ Status EnterRemoval(Leaders& leaders, RegionId region, Timestamp removed, Deadli
   return turn.RaiseGarbage({.safe = turn.garbage().safe, .removed = removed});
 }
 
-Result<Bytes> RemoveSomeGarbage(Leaders& leaders, RegionId region, ByteView from, Deadline deadline) {
-  Search search;
-  {
+Result<GarbageCursor> RemoveSomeGarbage(Leaders& leaders, RegionId region, const GarbageCursor& from,
+                                        Deadline deadline) {
+  Search search{.row_keys = {from.row_key}, .next = from.row_key};
+  if (from.from == Timestamp()) {
     ORRERY_ASSIGN_OR_RETURN(Turn look, leaders.Begin(region, {}, deadline));
-    ORRERY_ASSIGN_OR_RETURN(search, FindGarbage(look.snapshot(), from, look.garbage().removed));
+    ORRERY_ASSIGN_OR_RETURN(search, FindGarbage(look.snapshot(), from.row_key, look.garbage().removed));
     ORRERY_RETURN_IF_ERROR(look.Check());
   }
-  if (search.row_keys.empty()) return search.next;
+  GarbageCursor next{.row_key = search.next, .from = Timestamp()};
+  if (search.row_keys.empty()) return next;
   ORRERY_ASSIGN_OR_RETURN(Turn turn, leaders.Begin(region, search.row_keys, deadline));
   std::vector<RowChange> rows;
-  const size_t rows_max = leaders.runtime().probes.Buggify("txn.garbage.small_portion", 0.5) ? 2 : kPortionRows;
+  Probes& probes = leaders.runtime().probes;
+  const size_t rows_max = probes.Buggify("txn.garbage.small_portion", 0.5) ? 2 : kPortionRows;
+  const size_t records_max = probes.Buggify("txn.garbage.few_records", 0.5) ? 2 : kPortionRows;
   for (const Bytes& row_key : search.row_keys) {
-    ORRERY_ASSIGN_OR_RETURN(RowChanges garbage, GarbageOf(turn.snapshot(), row_key, turn.garbage().removed));
+    const GarbageCursor top{.row_key = row_key, .from = Timestamp()};
+    const GarbageCursor& at = row_key == from.row_key ? from : top;
+    ORRERY_ASSIGN_OR_RETURN(KeyGarbage garbage, GarbageOf(turn.snapshot(), at, turn.garbage().removed, records_max));
+    if (garbage.rest) {
+      ORRERY_PROBE(probes, "txn.garbage.long_history");
+      std::ranges::move(garbage.rows, std::back_inserter(rows));
+      next = *std::move(garbage.rest);
+      break;
+    }
     bool cut = false;
-    for (RowChange& row : garbage) {
+    for (RowChange& row : garbage.rows) {
       // Never between a record and its value.
       cut = rows.size() >= rows_max && row.family == ColumnFamily::kWrite;
       if (cut) break;
       rows.push_back(std::move(row));
     }
     if (!cut) continue;
-    search.next = row_key;  // The rest of this key comes with the next portion.
+    next = top;  // The rest of this key comes with the next portion.
     break;
   }
   ORRERY_RETURN_IF_ERROR(turn.Apply(rows, deadline));
   if (!rows.empty()) ORRERY_PROBE(leaders.runtime().probes, "txn.garbage.removed");
-  return search.next;
+  return next;
 }
 
 }  // namespace orrery::txn

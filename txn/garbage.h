@@ -25,8 +25,17 @@ Result<std::vector<OldLock>> FindOldLocks(Leaders& leaders, RegionId region, Tim
 /// left in any region.
 Status EnterRemoval(Leaders& leaders, RegionId region, Timestamp removed, Deadline deadline);
 
-/// Removes a portion of the versions up to the region's removal point, from the row key `from` on. Where the next
-/// portion begins; empty: there is none.
-Result<Bytes> RemoveSomeGarbage(Leaders& leaders, RegionId region, ByteView from, Deadline deadline);
+/// Where a portion of garbage begins. A plain value; the default one is the start of the region.
+struct GarbageCursor {
+  Bytes row_key;
+  /// Within a key that has more records than a portion: the newest one that is still to be looked at. Else zero.
+  Timestamp from;
+  bool is_hidden = false;  ///< Whether a put or delete above `from` hides the rest from all readers.
+};
+
+/// Removes a portion of the versions up to the region's removal point. Returns where the next portion begins; its key
+/// is empty if there is none.
+Result<GarbageCursor> RemoveSomeGarbage(Leaders& leaders, RegionId region, const GarbageCursor& from,
+                                        Deadline deadline);
 
 }  // namespace orrery::txn

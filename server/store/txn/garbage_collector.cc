@@ -200,10 +200,10 @@ Status GarbageCollector::ResolveBatch(const std::vector<txn::OldLock>& locks) {
 
 Status GarbageCollector::Sweep(RegionId region) {
   ORRERY_PROBE(parts_.runtime.probes, "server.garbage.swept");
-  Bytes from;
+  txn::GarbageCursor from;
   do {
     ORRERY_ASSIGN_OR_RETURN(from, txn::RemoveSomeGarbage(parts_.leaders, region, from, Soon()));
-  } while (!from.empty());
+  } while (!from.row_key.empty());
   return Status::Ok();
 }
 
