@@ -5,7 +5,7 @@ orrery_library(orrery_storage
     rocks_iterator.cc rocks_open.cc rocks_options.cc snapshot_chunk.cc store_ident.cc table_check.cc table_layout.cc
     term_index.cc wal_check.cc wal_order_env.cc write_batch.cc
     data_format.cc rocks_maintenance.cc store_directory.cc
-    compaction_guard.cc
+    compaction_guard.cc engine.cc gap_iterator.cc known_gaps.cc newest_versions.cc read_caches.cc
   LIBRARIES orrery_runtime orrery_fiber ${ORRERY_ROCKSDB_LIBRARY}
   PACKAGED)
 

@@ -50,6 +50,13 @@ class EngineIterator {
   virtual ByteView value() const = 0;
   /// Ok while the walk is sound. An iterator that ends with an error has NOT seen the end of the range.
   virtual Status status() const = 0;
+
+  /// Says how many rows the caller will probably take, so that about as many are read ahead.
+  virtual void Expect(uint32_t /*rows*/) {}
+  /// For a walk of EngineSnapshot::NewScan: reports that it has just passed all of [begin, end), `rows` rows, and that
+  /// no reader at or after the timestamp `dead_at` can see any of them. The bounds must not fall between two versions
+  /// of a key; empty ones stand for those of the walk. Never suspends.
+  virtual void NoteDead(ByteView /*begin*/, ByteView /*end*/, uint64_t /*dead_at*/, uint64_t /*rows*/) {}
 };
 
 /// Reads of one consistent state.
@@ -68,8 +75,29 @@ class EngineReader {
   virtual Status ScanNow(const KeyRange& range, FunctionRef<bool(ByteView key, ByteView value)> visit) = 0;
 };
 
+/// A key of ColumnFamily::kWrite ends with a timestamp of this size, inverted and big-endian. What stands before it is
+/// no prefix of another key.
+inline constexpr size_t kVersionBytes = 8;
+
+/// A row of ColumnFamily::kWrite.
+struct EngineVersion {
+  uint64_t at = 0;
+  Bytes value;
+
+  friend bool operator==(const EngineVersion&, const EngineVersion&) = default;
+};
+
 /// A consistent view over all families, pinned until destroyed. Long-lived ones keep old data on the disk.
-class EngineSnapshot : public EngineReader {};
+class EngineSnapshot : public EngineReader {
+ public:
+  /// As NewIterator, but remembers where it finds nothing, so that later scans need not pass the same tombstones again.
+  /// Rows that are dead by the reader's timestamp `at` (EngineIterator::NoteDead) may be left out; with 0, none are.
+  /// It changes direction only by a seek, and neither bounds nor seeks may fall between two versions of a key. Create
+  /// and destroy it on the event loop. Never suspends.
+  virtual std::unique_ptr<EngineIterator> NewScan(const KeyRange& range, uint64_t /*at*/) { return NewIterator(range); }
+  /// The newest version of a key of ColumnFamily::kWrite, if it has any. Suspends when it is not in memory.
+  virtual Result<std::optional<EngineVersion>> GetNewest(ByteView row_key);
+};
 
 /// Replaces ranges by streamed content, crash-safely. Made by Engine::BeginImport; destroying it unfinished drops what
 /// was staged.

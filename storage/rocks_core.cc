@@ -155,6 +155,7 @@ Status RocksCore::Apply(const WriteBatch& batch) {
     ORRERY_PROBE(runtime.probes, "storage.engine.write_stall");
     return FromRocks(written);
   }
+  if (written.ok()) caches.OnApplied(*applied);
   return WriteStatus(FromRocks(written), "write");
 }
 

@@ -20,6 +20,7 @@
 #include "storage/engine.h"
 #include "storage/engine_options.h"
 #include "storage/job_errors.h"
+#include "storage/read_caches.h"
 #include "storage/wal_check.h"
 #include "storage/wal_sync_barrier.h"
 
@@ -109,6 +110,8 @@ struct RocksCore {
   std::atomic<int> open_iterators = 0;
   std::set<Bytes> imports;  ///< Keys of the unfinished ones.
   uint64_t staged_files = 0;
+  ReadCaches caches{options.block_cache_bytes};
+  uint64_t read_steps = 0;  ///< Lookups, and entries that iterators have passed, of reads on behalf of the loop.
   Task watch;
   Task compaction_pause;
   Task maintenance;

@@ -3,6 +3,7 @@
 #include "runtime/base/probe.h"
 #include "runtime/fiber/stage_times.h"
 #include "storage/blob_files.h"
+#include "storage/gap_iterator.h"
 #include "storage/rocks_engine_impl.h"
 #include "storage/rocks_import.h"
 #include "storage/rocks_iterator.h"
@@ -41,6 +42,7 @@ std::optional<Result<std::optional<Bytes>>> RocksTryGet(RocksCore& core, const r
                                                         ColumnFamily family, ByteView key) {
   rocksdb::Status status;
   Bytes value;
+  ++core.read_steps;
   core.Inline([&] { status = Lookup(core, rocksdb::kBlockCacheTier, snapshot, family, key, &value); });
   if (status.IsIncomplete()) return std::nullopt;
   // "Found, empty" is also RocksDB's answer for "may exist" when it cannot look into a table.
@@ -95,6 +97,22 @@ std::optional<Result<std::optional<Bytes>>> RocksSnapshot::TryGet(ColumnFamily f
 
 std::unique_ptr<EngineIterator> RocksSnapshot::NewIterator(const KeyRange& range) {
   return std::make_unique<RocksIterator>(core_, range, snapshot_, false);
+}
+
+std::unique_ptr<EngineIterator> RocksSnapshot::NewScan(const KeyRange& range, uint64_t at) {
+  KnownGaps* const gaps = core_.caches.gaps(range.family);
+  if (gaps == nullptr) return NewIterator(range);
+  return std::make_unique<GapIterator>(core_, *gaps, range, snapshot_, KnownGaps::View{sequence_, at});
+}
+
+Result<std::optional<EngineVersion>> RocksSnapshot::GetNewest(ByteView row_key) {
+  if (const std::optional<EngineVersion>* const known = core_.caches.newest().Find(row_key, sequence_)) {
+    ORRERY_PROBE(core_.runtime.probes, "storage.newest_version.cached");
+    return *known;
+  }
+  Result<std::optional<EngineVersion>> version = EngineSnapshot::GetNewest(row_key);
+  if (version.ok()) core_.caches.newest().Remember(row_key, *version, sequence_);
+  return version;
 }
 
 Status RocksSnapshot::ScanNow(const KeyRange& range, FunctionRef<bool(ByteView, ByteView)> visit) {
@@ -175,6 +193,8 @@ std::vector<EngineFigure> RocksEngine::Figures() {
     }
     for (const auto& [name, property] : of_all) add(name, "", ColumnFamily::kMeta, *property);
   });
+  figures.push_back({.name = "read_steps", .value = core_->read_steps});
+  figures.push_back({.name = "read_cache_bytes", .value = core_->caches.bytes()});
   return figures;
 }
 

@@ -24,6 +24,8 @@ class RocksSnapshot final : public EngineSnapshot {
   std::optional<Result<std::optional<Bytes>>> TryGet(ColumnFamily family, ByteView key) override;
   std::unique_ptr<EngineIterator> NewIterator(const KeyRange& range) override;
   Status ScanNow(const KeyRange& range, FunctionRef<bool(ByteView, ByteView)> visit) override;
+  std::unique_ptr<EngineIterator> NewScan(const KeyRange& range, uint64_t at) override;
+  Result<std::optional<EngineVersion>> GetNewest(ByteView row_key) override;
 
   RocksCore& core() const { return core_; }
   const rocksdb::Snapshot* pinned() const { return snapshot_; }
@@ -31,6 +33,7 @@ class RocksSnapshot final : public EngineSnapshot {
  private:
   RocksCore& core_;
   const rocksdb::Snapshot* snapshot_ = nullptr;
+  const uint64_t sequence_ = core_.caches.sequence();
 };
 
 class RocksEngine final : public Engine {

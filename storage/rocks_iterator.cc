@@ -1,7 +1,10 @@
 #include "storage/rocks_iterator.h"
 
+#include <rocksdb/perf_context.h>
+
 #include <algorithm>
 
+#include "runtime/base/probe.h"
 #include "runtime/fiber/long_work.h"
 #include "storage/rocks_options.h"
 
@@ -10,6 +13,13 @@ namespace {
 
 constexpr uint32_t kFirstPortionRows = 16;
 constexpr size_t kSeekWorkUnits = 4;
+/// Longer walks go on in jobs, even if their rows are in memory.
+constexpr int kPortionsOnLoop = 3;
+
+/// Entries that this thread's iterators have passed, tombstones included.
+uint64_t StepsOf(const rocksdb::PerfContext& counters) {
+  return counters.internal_key_skipped_count + counters.internal_delete_skipped_count;
+}
 
 }  // namespace
 
@@ -18,7 +28,8 @@ RocksIterator::RocksIterator(RocksCore& core, const KeyRange& range, const rocks
     : core_(core), range_(range), snapshot_(snapshot), own_snapshot_(own_snapshot) {
   lower_ = ToSlice(range_.begin);
   upper_ = ToSlice(range_.end);
-  portion_rows_ = std::min(kFirstPortionRows, core_.options.iterator_rows_max);
+  first_portion_rows_ = std::min(kFirstPortionRows, core_.options.iterator_rows_max);
+  portion_rows_ = first_portion_rows_;
   ++core_.open_iterators;
 }
 
@@ -71,9 +82,14 @@ ByteView RocksIterator::value() const {
   return ByteView(buffer_).substr(row.offset + row.key_bytes, row.value_bytes);
 }
 
+void RocksIterator::Expect(uint32_t rows) {
+  first_portion_rows_ = std::clamp<uint32_t>(rows, 1, core_.options.iterator_rows_max);
+}
+
 void RocksIterator::Restart(Start start) {
   continues_ = false;
-  portion_rows_ = std::min(kFirstPortionRows, core_.options.iterator_rows_max);
+  portion_rows_ = first_portion_rows_;
+  portions_ = 0;
   forward_ = start.forward;
   Refill(start);
 }
@@ -84,12 +100,17 @@ void RocksIterator::Refill(const Start& start) {
   at_ = 0;
   ended_ = false;
   rocks_status_ = rocksdb::Status::OK();
-  const bool in_memory = start.forward && start.from == From::kEdge && source_ == nullptr && FillFromMemory();
+  // Legal: any block may have left the cache.
+  const bool tries_memory = start.forward && source_ == nullptr && ++portions_ <= kPortionsOnLoop &&
+                            !core_.runtime.probes.Buggify("storage.scan.not_in_memory", 0.3);
+  const bool in_memory = tries_memory && FillFromMemory(start);
   if (!in_memory) core_.InJob(Lane::kRead, [&] { Fill(start); });
+  core_.read_steps += std::exchange(steps_, 0);
   if (in_memory) YieldAfterWork(kSeekWorkUnits + rows_.size() + WorkOfBytes(buffer_.size()));
   portion_rows_ = std::min(portion_rows_ * 4, core_.options.iterator_rows_max);
   status_ = core_.ReadStatus(rocks_status_);
   if (status_.ok()) return;
+  empty_spans_.clear();
   rows_.clear();  // What was gathered before the error is sound, but the walk has a hole behind it.
   ended_ = true;
 }
@@ -102,7 +123,7 @@ std::unique_ptr<rocksdb::Iterator> RocksIterator::Make(rocksdb::ReadOptions read
 }
 
 /// The first rows, if no disk has to be asked for them. False: it has. Most walks go over the versions of one key.
-bool RocksIterator::FillFromMemory() {
+bool RocksIterator::FillFromMemory(const Start& start) {
   // Whoever has to pass over many deletions does so elsewhere.
   constexpr uint64_t kSkippedMax = 64;
   core_.Inline([&] {
@@ -110,18 +131,17 @@ bool RocksIterator::FillFromMemory() {
     read.read_tier = rocksdb::kBlockCacheTier;
     read.max_skippable_internal_keys = kSkippedMax;
     const std::unique_ptr<rocksdb::Iterator> rows = Make(read);
-    rows->SeekToFirst();
-    Take(*rows, true);
+    Take(*rows, start, false);
   });
   if (rocks_status_.ok()) return true;
   rows_.clear();
   buffer_.clear();
+  empty_spans_.clear();
   rocks_status_ = rocksdb::Status::OK();
   return false;
 }
 
-void RocksIterator::Position(const Start& start) {
-  rocksdb::Iterator& rows = *source_;
+void RocksIterator::Position(rocksdb::Iterator& rows, const Start& start) {
   const rocksdb::Slice key = ToSlice(start.key);
   if (start.from == From::kEdge) return start.forward ? rows.SeekToFirst() : rows.SeekToLast();
   // A key outside of the bounds is as good as the bound itself, which RocksDB leaves to the caller.
@@ -133,19 +153,43 @@ void RocksIterator::Position(const Start& start) {
 
 void RocksIterator::Fill(const Start& start) {
   if (source_ == nullptr) source_ = Make(WalkOptions());
-  if (!continues_) Position(start);
-  Take(*source_, start.forward);
-  continues_ = !ended_;
+  Take(*source_, start, continues_);
+  continues_ = !ended_ && looks_ahead_;
   if (!rocks_status_.ok()) source_.reset();
 }
 
-void RocksIterator::Take(rocksdb::Iterator& rows, bool forward) {
-  while (rows.Valid() && rows_.size() < portion_rows_ && buffer_.size() < core_.options.iterator_bytes_max) {
+/// Between the last row that was taken and where `rows` stands.
+void RocksIterator::AddEmptySpan(const rocksdb::Iterator& rows, const Start& start) {
+  std::optional<ByteView> low;
+  std::optional<ByteView> high;
+  if (start.from != From::kEdge) low = start.key;
+  if (!rows_.empty()) low = KeyOf(rows_.back());
+  if (rows.Valid()) high = ToView(rows.key());
+  if (!start.forward) std::swap(low, high);
+  if (high && high->empty()) return;
+  const auto without_version = [](ByteView key) { return key.substr(0, key.size() - kVersionBytes); };
+  if (range_.family == ColumnFamily::kWrite && low && high && without_version(*low) == without_version(*high)) return;
+  empty_spans_.push_back({low ? Bytes(*low) + '\0' : range_.begin, high ? Bytes(*high) : range_.end});
+}
+
+void RocksIterator::Take(rocksdb::Iterator& rows, const Start& start, bool is_positioned) {
+  const rocksdb::PerfContext& counters = *rocksdb::get_perf_context();
+  uint64_t steps_before = StepsOf(counters);
+  if (!is_positioned) Position(rows, start);
+  while (true) {
+    const uint64_t steps = StepsOf(counters) - steps_before;
+    steps_before += steps;
+    steps_ += std::max<uint64_t>(steps, 1);
+    if (steps >= span_steps_) AddEmptySpan(rows, start);
+    if (!rows.Valid() || rows_.size() >= portion_rows_ || buffer_.size() >= core_.options.iterator_bytes_max) break;
     const ByteView key = ToView(rows.key());
     const ByteView value = ToView(rows.value());
     rows_.push_back({buffer_.size(), key.size(), value.size()});
     buffer_.append(key).append(value);
-    forward ? rows.Next() : rows.Prev();
+    // Who wants one row does not pay for the tombstones behind it.
+    looks_ahead_ = portion_rows_ > 1;
+    if (!looks_ahead_) break;
+    start.forward ? rows.Next() : rows.Prev();
   }
   rocks_status_ = rows.status();
   ended_ = !rows.Valid() || !rocks_status_.ok();

@@ -6,6 +6,7 @@
 #include <memory>
 #include <vector>
 
+#include "storage/known_gaps.h"
 #include "storage/rocks_core.h"
 
 namespace orrery {
@@ -32,6 +33,12 @@ class RocksIterator final : public EngineIterator {
   ByteView key() const override;
   ByteView value() const override;
   Status status() const override { return status_; }
+  void Expect(uint32_t rows) override;
+
+  /// From now on, adds to empty_spans() where it has taken at least `steps` steps from one row to the next. Only for
+  /// a walk that begins at an end of its range and keeps its direction.
+  void ReportEmptySpans(uint64_t steps) { span_steps_ = steps; }
+  std::vector<KeySpan>& empty_spans() { return empty_spans_; }
 
  private:
   enum class From : uint8_t { kEdge, kKey, kBesideKey };
@@ -48,11 +55,12 @@ class RocksIterator final : public EngineIterator {
   };
   void Restart(Start start);
   void Refill(const Start& start);
-  bool FillFromMemory();
+  bool FillFromMemory(const Start& start);
   // Inside RocksDB.
   void Fill(const Start& start);
-  void Take(rocksdb::Iterator& rows, bool forward);
-  void Position(const Start& start);
+  void Take(rocksdb::Iterator& rows, const Start& start, bool is_positioned);
+  void Position(rocksdb::Iterator& rows, const Start& start);
+  void AddEmptySpan(const rocksdb::Iterator& rows, const Start& start);
   std::unique_ptr<rocksdb::Iterator> Make(rocksdb::ReadOptions read) const;
   Bytes LastKey() const { return Bytes(KeyOf(rows_.back())); }
   ByteView KeyOf(const Row& row) const { return ByteView(buffer_).substr(row.offset, row.key_bytes); }
@@ -64,14 +72,20 @@ class RocksIterator final : public EngineIterator {
   const rocksdb::Snapshot* snapshot_;
   bool own_snapshot_;
   std::unique_ptr<rocksdb::Iterator> source_;
-  bool continues_ = false;  ///< It stands where the next portion begins.
+  bool looks_ahead_ = true;  ///< The last portion ended with a step behind its last row.
+  bool continues_ = false;   ///< It stands where the next portion begins.
 
   Bytes buffer_;
   std::vector<Row> rows_;
   size_t at_ = 0;
   bool forward_ = true;
   bool ended_ = true;  ///< Nothing follows the buffered rows.
+  uint32_t first_portion_rows_;
   uint32_t portion_rows_;
+  int portions_ = 0;    ///< Since the last seek.
+  uint64_t steps_ = 0;  ///< Of this portion.
+  uint64_t span_steps_ = UINT64_MAX;
+  std::vector<KeySpan> empty_spans_;
   rocksdb::Status rocks_status_;
   Status status_;
 };

@@ -125,11 +125,12 @@ void CompactDeletions(RocksCore& core) {
   }
 }
 
-/// Indexes and filters stay in memory beside the cache, which makes room for them down to a quarter of its size.
+/// Indexes, filters and the read caches stay in memory beside the cache, which makes room for them down to a quarter of
+/// its size.
 void FitBlockCache(RocksCore& core) {
   const uint64_t limit = core.options.block_cache_bytes;
   if (limit < kResizedCacheBytesMin) return;
-  uint64_t pinned = 0;
+  uint64_t pinned = core.caches.bytes();
   // A job, because it visits every table. RocksDB's own figure depends on the allocator.
   core.InJob(Lane::kCompaction, [&] {
     for (const ColumnFamily family : AllFamilies()) {

@@ -9,6 +9,10 @@ orrery_test(orrery_txn_test
   SOURCES decide/decide_test.cc mvcc/records_test.cc mvcc/scan_test.cc store_parts_test.cc testing/one_key.cc
   LIBRARIES orrery_sim_rocks_hooks orrery_txn orrery_storage_testing)
 
+orrery_test(orrery_read_caches_test
+  SOURCES mvcc/read_caches_test.cc ../storage/testing/sim_harness.cc
+  LIBRARIES orrery_sim_rocks_hooks orrery_txn orrery_storage_testing orrery_sim_rocks)
+
 orrery_fuzz_target(orrery_txn_records_fuzz SOURCE fuzz/records_fuzz.cc LIBRARIES orrery_txn)
 
 # What SQL servers leave to the stores: pure, over pairs that somebody reads.

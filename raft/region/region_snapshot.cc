@@ -36,11 +36,23 @@ std::optional<LogIndex> RegionSnapshot::StoredApplied() const {
   return AppliedIn(*state_, region_.id);
 }
 
-std::unique_ptr<EngineIterator> RegionSnapshot::Scan(ColumnFamily family, ByteView begin, ByteView end) const {
+std::unique_ptr<EngineIterator> RegionSnapshot::Scan(ColumnFamily family, ByteView begin, ByteView end,
+                                                     uint64_t at) const {
   KeyRange range{
       .family = family, .begin = Bytes(std::max<ByteView>(begin, region_.begin)), .end = EarlierEnd(end, region_.end)};
   if (!range.end.empty() && range.end < range.begin) range.end = range.begin;
-  return state_->NewIterator(range);
+  return state_->NewScan(range, at);
+}
+
+std::unique_ptr<EngineIterator> RegionSnapshot::Versions(Bytes begin, Bytes end) const {
+  ORRERY_ASSERT_THAT(region_.Contains(begin), ToString(region_));
+  return state_->NewIterator({.family = ColumnFamily::kWrite, .begin = std::move(begin), .end = std::move(end)});
+}
+
+Result<std::optional<EngineVersion>> RegionSnapshot::GetNewest(ByteView row_key) const {
+  ORRERY_ASSERT_THAT(region_.Contains(row_key), ToString(region_));
+  YieldAfterWork();
+  return state_->GetNewest(row_key);
 }
 
 }  // namespace orrery

@@ -27,7 +27,12 @@ class RegionSnapshot {
   /// Never suspends; no value in the outer optional: only Get can tell.
   std::optional<Result<std::optional<Bytes>>> TryGet(ColumnFamily family, ByteView row_key) const;
   /// Walks the rows of [begin, end) that lie in the region; an empty `end` is "to the region's end". Dies before this.
-  std::unique_ptr<EngineIterator> Scan(ColumnFamily family, ByteView begin, ByteView end) const;
+  /// `at`, and the rules for bounds and direction, are those of EngineSnapshot::NewScan.
+  std::unique_ptr<EngineIterator> Scan(ColumnFamily family, ByteView begin, ByteView end, uint64_t at = 0) const;
+  /// Walks versions of one key. Requires: the region holds it. Dies before this.
+  std::unique_ptr<EngineIterator> Versions(Bytes begin, Bytes end) const;
+  /// As EngineSnapshot::GetNewest. Requires: the region holds `row_key`. Suspends when it is not in memory.
+  Result<std::optional<EngineVersion>> GetNewest(ByteView row_key) const;
 
  private:
   Region region_;

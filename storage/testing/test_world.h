@@ -4,6 +4,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 
 #include "runtime/address_book.h"
@@ -44,7 +45,8 @@ class TestOffload final : public Offload {
 class TestProbes final : public Probes {
  public:
   void Hit(const char* name) override { ++hits[name]; }
-  bool Buggify(const char*, double) override { return false; }
+  bool Buggify(const char* site, double) override { return bent_sites.contains(site); }
+  std::set<std::string> bent_sites;
   std::map<std::string, int> hits;
 };
 

@@ -3,6 +3,11 @@
 #include "runtime/base/assert.h"
 
 namespace orrery::txn {
+namespace {
+
+constexpr uint32_t kOlderVersionsExpected = 4;
+
+}  // namespace
 
 Result<std::optional<LockRecord>> MvccReader::Lock(ByteView row_key) const {
   ORRERY_ASSIGN_OR_RETURN(const std::optional<Bytes> stored, snapshot_.Get(ColumnFamily::kLock, row_key));
@@ -48,11 +53,20 @@ Result<Bytes> MvccReader::LongValue(ByteView row_key, Timestamp start) const {
                 "the value that transaction " + ToString(start) + " wrote to " + Printable(row_key) + " is missing");
 }
 
-VersionWalk::VersionWalk(const RegionSnapshot& snapshot, ByteView row_key, Timestamp from)
-    : row_(snapshot.Scan(ColumnFamily::kWrite, VersionKey(row_key, from), VersionKey(row_key, Timestamp()))) {}
-
 Result<std::optional<Version>> VersionWalk::Next() {
   if (!std::exchange(begun_, true)) {
+    ORRERY_ASSIGN_OR_RETURN(const std::optional<EngineVersion> newest, snapshot_.GetNewest(row_key_));
+    if (!newest) from_ = Timestamp();
+    if (newest && newest->at != 0 && Timestamp(newest->at) <= from_) {
+      from_ = Timestamp(newest->at - 1);
+      ORRERY_ASSIGN_OR_RETURN(CommitRecord record, DecodeCommit(newest->value));
+      return std::optional<Version>(Version{.commit = Timestamp(newest->at), .record = std::move(record)});
+    }
+  }
+  if (from_ == Timestamp()) return std::optional<Version>();
+  if (row_ == nullptr) {
+    row_ = snapshot_.Versions(VersionKey(row_key_, from_), VersionKey(row_key_, Timestamp()));
+    row_->Expect(kOlderVersionsExpected);
     row_->SeekToFirst();
   } else if (row_->Valid()) {
     row_->Next();

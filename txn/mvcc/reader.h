@@ -31,17 +31,21 @@ class MvccReader {
   const RegionSnapshot& snapshot_;
 };
 
-/// Walks the records of one key, newest first, from `from` downwards. The snapshot outlives it.
+/// Walks the records of one key, newest first, from `from` downwards. The snapshot and the key outlive it.
 class VersionWalk {
  public:
-  VersionWalk(const RegionSnapshot& snapshot, ByteView row_key, Timestamp from);
+  VersionWalk(const RegionSnapshot& snapshot, ByteView row_key, Timestamp from)
+      : snapshot_(snapshot), row_key_(row_key), from_(from) {}
 
   /// Nothing behind the oldest. Suspends.
   Result<std::optional<Version>> Next();
 
  private:
-  std::unique_ptr<EngineIterator> row_;
+  const RegionSnapshot& snapshot_;
+  ByteView row_key_;
+  Timestamp from_;  ///< Zero: nothing is left.
   bool begun_ = false;
+  std::unique_ptr<EngineIterator> row_;  ///< Most walks end at the newest record, which needs none.
 };
 
 }  // namespace orrery::txn

@@ -46,13 +46,14 @@ Result<std::optional<SeenRow>> ReadRow(const RegionSnapshot& snapshot, const Rea
 
 MvccScan::MvccScan(const RegionSnapshot& snapshot, ReadView view, Options options)
     : snapshot_(snapshot), reader_(snapshot), view_(std::move(view)), options_(std::move(options)) {
-  versions_ = snapshot_.Scan(ColumnFamily::kWrite, options_.begin, options_.end);
+  versions_ = snapshot_.Scan(ColumnFamily::kWrite, options_.begin, options_.end, view_.at.value());
+  if (options_.rows_expected > 0) versions_->Expect(std::max(options_.rows_expected, options_.rows_expected + 1));
   if (view_.minds_locks) locks_ = snapshot_.Scan(ColumnFamily::kLock, options_.begin, options_.end);
 }
 
 Status MvccScan::Begin() {
   if (std::exchange(begun_, true)) return Status::Ok();
-  for (EngineIterator* rows : {versions_.get(), locks_.get()}) {
+  for (EngineIterator* rows : {locks_.get(), versions_.get()}) {
     if (rows == nullptr) continue;
     options_.reverse ? rows->SeekToLast() : rows->SeekToFirst();
     ORRERY_RETURN_IF_ERROR(rows->status());
@@ -100,7 +101,10 @@ Result<std::optional<SeenRow>> MvccScan::Next() {
   if (std::optional<SeenRow> plain = TakePlainRow()) return plain;
   while (true) {
     ORRERY_ASSIGN_OR_RETURN(std::optional<Bytes> row_key, NextRowKey());
-    if (!row_key) return std::optional<SeenRow>();
+    if (!row_key) {
+      EndDeadRun(std::nullopt);
+      return std::optional<SeenRow>();
+    }
     ORRERY_ASSIGN_OR_RETURN(std::optional<SeenRow> seen, Look(*std::move(row_key)));
     if (seen) return seen;
   }
@@ -115,12 +119,39 @@ Result<std::optional<SeenRow>> MvccScan::Look(Bytes row_key) {
   }
   const LockSays says = lock ? Judge(*lock, row_key, view_) : LockSays::kPass;
   if (says == LockSays::kPass) {
+    const uint64_t steps_before = steps_;
     ORRERY_ASSIGN_OR_RETURN(std::optional<Version> version, TakeVersion(row_key));
+    if (!may_have_newer_ && (!version || version->record.kind == CommitKind::kDelete)) {
+      ExtendDeadRun(row_key, version ? version->commit : Timestamp(), steps_before);
+    } else {
+      EndDeadRun(row_key);
+    }
     return Seen(reader_, std::move(row_key), std::move(version), options_.keys_only);
   }
+  EndDeadRun(row_key);
   LeaveRow(row_key);
   if (says == LockSays::kCommitted) return SeenThroughLock(reader_, row_key, *lock, options_.keys_only);
   return std::optional<SeenRow>(SeenRow{.row_key = row_key, .lock = std::move(lock)});
+}
+
+void MvccScan::ExtendDeadRun(const Bytes& row_key, Timestamp dead_at, uint64_t steps_before) {
+  if (!dead_run_) dead_run_ = {.first_key = row_key, .dead_at = dead_at, .steps_before = steps_before};
+  dead_run_->dead_at = std::max(dead_run_->dead_at, dead_at);
+}
+
+/// Tells the engine of the keys before `next_key`, or up to the end of the scan.
+void MvccScan::EndDeadRun(std::optional<ByteView> next_key) {
+  if (!dead_run_) return;
+  const DeadRun run = *std::exchange(dead_run_, std::nullopt);
+  const uint64_t steps = steps_ - run.steps_before;
+  if (!options_.reverse) return versions_->NoteDead(run.first_key, next_key.value_or(""), run.dead_at.value(), steps);
+  versions_->NoteDead(next_key ? VersionKey(*next_key, Timestamp()) : Bytes(), VersionKey(run.first_key, Timestamp()),
+                      run.dead_at.value(), steps);
+}
+
+void MvccScan::Step() {
+  ++steps_;
+  options_.reverse ? versions_->Prev() : versions_->Next();
 }
 
 bool MvccScan::AtVersionOf(const Bytes& row_key) const {
@@ -131,6 +162,7 @@ bool MvccScan::AtVersionOf(const Bytes& row_key) const {
 
 /// The key's newest put or delete that the view shows; moves on behind the key's versions.
 Result<std::optional<Version>> MvccScan::TakeVersion(const Bytes& row_key) {
+  may_have_newer_ = false;
   Result<std::optional<Version>> found = options_.reverse ? FindBackward(row_key) : FindForward(row_key);
   ORRERY_RETURN_IF_ERROR(found.status());
   ORRERY_RETURN_IF_ERROR(versions_->status());
@@ -140,8 +172,9 @@ Result<std::optional<Version>> MvccScan::TakeVersion(const Bytes& row_key) {
 
 /// From the newest version on.
 Result<std::optional<Version>> MvccScan::FindForward(const Bytes& row_key) {
-  for (int steps = 0; AtVersionOf(row_key); versions_->Next()) {
+  for (int steps = 0; AtVersionOf(row_key); Step()) {
     ORRERY_ASSIGN_OR_RETURN(const VersionKeyParts parts, ParseVersionKey(versions_->key()));
+    may_have_newer_ |= parts.at > view_.at;
     if (++steps > kStepsMax) return reader_.ChangeAt(row_key, std::min(view_.at, parts.at));
     if (parts.at > view_.at) continue;
     const Timestamp commit = parts.at;
@@ -154,8 +187,9 @@ Result<std::optional<Version>> MvccScan::FindForward(const Bytes& row_key) {
 /// From the oldest version on.
 Result<std::optional<Version>> MvccScan::FindBackward(const Bytes& row_key) {
   std::optional<Version> found;
-  for (int steps = 0; AtVersionOf(row_key); versions_->Prev()) {
+  for (int steps = 0; AtVersionOf(row_key); Step()) {
     ORRERY_ASSIGN_OR_RETURN(const VersionKeyParts parts, ParseVersionKey(versions_->key()));
+    may_have_newer_ = parts.at > view_.at || steps >= kStepsMax;
     if (parts.at > view_.at) break;
     if (++steps > kStepsMax) return reader_.ChangeAt(row_key, view_.at);
     const Timestamp commit = parts.at;
@@ -172,7 +206,7 @@ void MvccScan::LeaveRow(const Bytes& row_key) {
       options_.reverse ? versions_->SeekForPrev(row_key) : versions_->Seek(VersionKey(row_key, Timestamp()));
       return;
     }
-    options_.reverse ? versions_->Prev() : versions_->Next();
+    Step();
   }
 }
 

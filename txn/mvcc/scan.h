@@ -20,7 +20,7 @@ struct SeenRow {
 Result<std::optional<SeenRow>> ReadRow(const RegionSnapshot& snapshot, const ReadView& view, ByteView row_key);
 
 /// Walks the keys that a view shows, and those whose locks stand in the way, in order. Long runs of versions are jumped
-/// over.
+/// over, and so are runs of deleted keys once a scan has passed them.
 class MvccScan {
  public:
   struct Options {
@@ -28,6 +28,7 @@ class MvccScan {
     Bytes end;    ///< The first row key behind; empty: the region's end.
     bool reverse = false;
     bool keys_only = false;
+    uint32_t rows_expected = 0;  ///< How many the caller will probably take; 0 if it cannot tell.
   };
 
   /// `snapshot` outlives it.
@@ -37,7 +38,17 @@ class MvccScan {
   Result<std::optional<SeenRow>> Next();
 
  private:
+  /// Consecutive keys that no reader from `dead_at` on can see.
+  struct DeadRun {
+    Bytes first_key;
+    Timestamp dead_at;
+    uint64_t steps_before = 0;
+  };
+
   Status Begin();
+  void Step();
+  void ExtendDeadRun(const Bytes& row_key, Timestamp dead_at, uint64_t steps_before);
+  void EndDeadRun(std::optional<ByteView> next_key);
   std::optional<SeenRow> TakePlainRow();
   Result<std::optional<Bytes>> NextRowKey() const;
   Result<std::optional<SeenRow>> Look(Bytes row_key);
@@ -54,6 +65,9 @@ class MvccScan {
   std::unique_ptr<EngineIterator> locks_;
   std::unique_ptr<EngineIterator> versions_;
   bool begun_ = false;
+  uint64_t steps_ = 0;           ///< Of `versions_`.
+  bool may_have_newer_ = false;  ///< Whether the key last looked at may have records above the view.
+  std::optional<DeadRun> dead_run_;
 };
 
 }  // namespace orrery::txn

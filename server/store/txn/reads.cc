@@ -234,9 +234,12 @@ Status TxnService::Scan(Call& call, const kvrpcpb::ScanRequest& request, kvrpcpb
   if (range.begin == range.end || request.limit() == 0) return Status::Ok();
   traffic_.NoteWalk(call.region());
   ORRERY_ASSIGN_OR_RETURN(const RegionSnapshot snapshot, Read(call, view.at, range));
-  txn::MvccScan scan(
-      snapshot, view,
-      {.begin = range.begin, .end = range.end, .reverse = request.reverse(), .keys_only = request.key_only()});
+  txn::MvccScan scan(snapshot, view,
+                     {.begin = range.begin,
+                      .end = range.end,
+                      .reverse = request.reverse(),
+                      .keys_only = request.key_only(),
+                      .rows_expected = request.limit()});
   size_t bytes = 0;
   while (static_cast<uint32_t>(response.pairs_size()) < request.limit()) {
     ORRERY_ASSIGN_OR_RETURN(const std::optional<SeenRow> row, scan.Next());

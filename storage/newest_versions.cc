@@ -1,0 +1,93 @@
+#include "storage/newest_versions.h"
+
+#include <algorithm>
+
+namespace orrery {
+namespace {
+
+/// Of an entry, beside its key and value.
+constexpr size_t kVersionEntryBytes = 176;
+constexpr size_t kLastWriteSlots = 4096;
+/// So many recently read entries get a second chance for each that is evicted.
+constexpr int kSecondChancesMax = 16;
+
+size_t ValueBytesOf(const std::optional<EngineVersion>& version) {
+  return version ? version->value.size() : 0;
+}
+
+uint64_t TimestampOfKey(ByteView key) {
+  return ~Decoder(key.substr(key.size() - kVersionBytes)).BigEndian64();
+}
+
+}  // namespace
+
+NewestVersions::NewestVersions(size_t bytes_max) : bytes_max_(bytes_max), last_writes_(kLastWriteSlots) {}
+
+uint64_t& NewestVersions::LastWrite(ByteView row_key) {
+  return last_writes_[Hash64(row_key) % kLastWriteSlots];
+}
+
+NewestVersions::Entry* NewestVersions::Written(ByteView key, uint64_t sequence) {
+  if (key.size() < kVersionBytes) return nullptr;
+  const ByteView row_key = key.substr(0, key.size() - kVersionBytes);
+  LastWrite(row_key) = sequence;
+  if (entries_.empty()) return nullptr;
+  const auto found = entries_.find(row_key);
+  return found == entries_.end() || found->second.since < valid_from_ ? nullptr : &found->second;
+}
+
+void NewestVersions::Set(Entry& entry, std::optional<EngineVersion> version, uint64_t since) {
+  bytes_ = bytes_ + ValueBytesOf(version) - ValueBytesOf(entry.version);
+  entry.version = std::move(version);
+  entry.since = since;
+}
+
+void NewestVersions::OnPut(ByteView key, ByteView value, uint64_t sequence) {
+  Entry* const entry = Written(key, sequence);
+  if (entry == nullptr) return;
+  const uint64_t at = TimestampOfKey(key);
+  if (entry->version && entry->version->at > at) return;
+  if (bytes_ + value.size() > bytes_max_ + ValueBytesOf(entry->version)) return Set(*entry, std::nullopt, 0);
+  Set(*entry, EngineVersion{.at = at, .value = Bytes(value)}, sequence);
+}
+
+void NewestVersions::OnDelete(ByteView key, uint64_t sequence) {
+  Entry* const entry = Written(key, sequence);
+  if (entry != nullptr && entry->version && entry->version->at == TimestampOfKey(key)) Set(*entry, std::nullopt, 0);
+}
+
+void NewestVersions::OnReplaced(uint64_t sequence) {
+  valid_from_ = sequence;
+}
+
+const std::optional<EngineVersion>* NewestVersions::Find(ByteView row_key, uint64_t sequence) {
+  const auto found = entries_.find(row_key);
+  if (found == entries_.end() || found->second.since < valid_from_ || found->second.since > sequence) return nullptr;
+  found->second.was_read = true;
+  return &found->second.version;
+}
+
+void NewestVersions::Remember(ByteView row_key, const std::optional<EngineVersion>& version, uint64_t sequence) {
+  const uint64_t since = std::max(LastWrite(row_key), valid_from_);
+  if (since > sequence) return;
+  if (entries_.empty()) entries_.reserve(bytes_max_ / kVersionEntryBytes);  // A rehash would stall the loop.
+  const auto [place, is_new] = entries_.try_emplace(Bytes(row_key));
+  if (is_new) {
+    bytes_ += kVersionEntryBytes + row_key.size();
+    eviction_order_.push_back(&*place);
+  }
+  Set(place->second, version, since);
+  // The rest is room for values that grow.
+  for (int chances = 0; bytes_ > bytes_max_ / 8 * 7;) {
+    Entries::value_type* const oldest = eviction_order_.front();
+    eviction_order_.pop_front();
+    if (std::exchange(oldest->second.was_read, false) && ++chances <= kSecondChancesMax) {
+      eviction_order_.push_back(oldest);
+      continue;
+    }
+    bytes_ -= kVersionEntryBytes + oldest->first.size() + ValueBytesOf(oldest->second.version);
+    entries_.erase(entries_.find(oldest->first));
+  }
+}
+
+}  // namespace orrery
