@@ -6,6 +6,7 @@ orrery_library(orrery_storage
     term_index.cc wal_check.cc wal_order_env.cc write_batch.cc
     data_format.cc rocks_maintenance.cc store_directory.cc
     compaction_guard.cc engine.cc gap_iterator.cc known_gaps.cc newest_versions.cc read_caches.cc
+    entry_tree.cc tree_memtable.cc
   LIBRARIES orrery_runtime orrery_fiber ${ORRERY_ROCKSDB_LIBRARY}
   PACKAGED)
 
@@ -16,7 +17,7 @@ orrery_library(orrery_storage_testing
 
 orrery_test(orrery_storage_test
   SOURCES codec_test.cc committer_test.cc engine_conformance_test.cc log_store_test.cc store_directory_test.cc
-    testing/real_harness.cc
+    testing/real_harness.cc entry_tree_test.cc
   LIBRARIES orrery_storage_testing orrery_real)
 
 orrery_test(orrery_storage_sim_test

@@ -14,6 +14,7 @@
 #include "storage/rocks_engine_impl.h"
 #include "storage/rocks_import.h"
 #include "storage/rocks_options.h"
+#include "storage/tree_memtable.h"
 #include "storage/wal_check.h"
 #include "storage/wal_order_env.h"
 
@@ -89,6 +90,7 @@ Status OpenDb(RocksCore& core, bool created) {
   for (int i = 0; i < kColumnFamilyCount; ++i) {
     const auto family = static_cast<ColumnFamily>(i);
     families.emplace_back(std::string(ColumnFamilyName(family)), MakeFamilyOptions(core.options, family, cache));
+    families.back().options.memtable_factory = NewTreeMemTableFactory();
   }
   std::vector<rocksdb::ColumnFamilyHandle*> handles;
   rocksdb::DB* db = nullptr;
