@@ -25,17 +25,34 @@ uint64_t HashEntry(const raft::Entry& entry) {
 
 }  // namespace
 
+/// Who was removed waits to be destroyed. Others may have split the region since: it founds no child.
+bool Peer::MayApply() const {
+  return !stopped_ && !installing_ && (!initialised() || members_.count(id()) > 0);
+}
+
+/// False if there is nothing to apply now.
+bool Peer::BuildPending() {
+  if (!apply_queue_.has_entries() || AwaitsSource()) return false;
+  if (context_.runtime.probes.Buggify("region.apply.later", 0.3)) return false;  // Legal: applying has no deadline.
+  ApplyBatch batch;
+  if (!BuildApplyBatch(batch)) return false;
+  apply_queue_.SetPending(std::move(batch));
+  return true;
+}
+
+const WriteBatch* Peer::OfferApplyBatch() {
+  if (!MayApply() || apply_queue_.has_pending() || !BuildPending()) return nullptr;
+  const ApplyBatch& batch = apply_queue_.pending();
+  if (batch.record || batch.full() || !batch.verify.empty()) return nullptr;
+  // Legal: as in WriteApplyBatch.
+  if (context_.runtime.probes.Buggify("region.apply.engine_full", 0.8)) return nullptr;
+  CountWork(batch.writes.count() * kAppliedRowUnits + WorkOfBytes(batch.writes.size_bytes()));
+  return &batch.writes;
+}
+
 void Peer::ApplyCommitted() {
   const size_t work_limit = CountedWork() + kWorkUnitsPerSlice;
-  // Who was removed waits to be destroyed. Others may have split the region since: it founds no child.
-  while (!stopped_ && !installing_ && (!initialised() || members_.count(id()) > 0)) {
-    if (!apply_queue_.has_pending()) {
-      if (!apply_queue_.has_entries() || AwaitsSource()) break;
-      if (context_.runtime.probes.Buggify("region.apply.later", 0.3)) break;  // Legal: applying has no deadline.
-      ApplyBatch batch;
-      if (!BuildApplyBatch(batch)) return;
-      apply_queue_.SetPending(std::move(batch));
-    }
+  while (MayApply() && (apply_queue_.has_pending() || BuildPending())) {
     if (!WriteApplyBatch()) return;
     ApplyBatch batch = apply_queue_.TakePending();
     CountWork(batch.writes.count() * kAppliedRowUnits + WorkOfBytes(batch.writes.size_bytes()));

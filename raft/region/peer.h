@@ -203,6 +203,10 @@ class Peer final : public Leadership {
   void CollectReady(WriteBatch& batch, std::vector<PersistTicket>& tickets);
   /// Applies what is committed and answers.
   void ApplyCommitted();
+  /// Builds the next batch, and returns its writes if they change only rows, so that they can reach the engine with
+  /// those of other regions; else null. Call OnOfferedApplied once they have. Otherwise ApplyCommitted writes them.
+  const WriteBatch* OfferApplyBatch();
+  void OnOfferedApplied() { FinishApplyBatch(apply_queue_.TakePending()); }
   /// Everything up to `number` is durable.
   void OnPersisted(raft::ReadyNumber number);
   bool NeedsTick() const;
@@ -286,6 +290,8 @@ class Peer final : public Leadership {
   void SendSleepNote(EnvelopeItemKind kind, PeerId to, uint64_t round);
 
   // apply.cc
+  bool MayApply() const;
+  bool BuildPending();
   bool BuildApplyBatch(ApplyBatch& batch);
   Status ApplyEntry(ApplyBatch& batch, const raft::Entry& entry);
   Status ApplyCommands(ApplyBatch& batch, AppliedEntry& applied, ByteView payload);

@@ -282,6 +282,7 @@ void Store::Turn() {
   SendPresence();
   transport_.Flush();
   (void)Submit(std::move(submission));
+  if (regions.size() > 1) ApplyTogether(regions);
   const std::vector<RegionId> postponed = VisitWithinBudget(regions, turns_, [this](RegionId region) {
     if (Peer* peer = Find(region)) peer->ApplyCommitted();
   });
@@ -290,6 +291,24 @@ void Store::Turn() {
   if (!unsubmitted_) DestroyPeers();
   BeginSnapshotSends();
   for (const RegionId region : regions) Touch(region);
+}
+
+/// One write for the next batch of many regions: with a few entries in each, the writes would cost more than the rows.
+void Store::ApplyTogether(const std::set<RegionId>& regions) {
+  WriteBatch together;
+  std::vector<Peer*> offering;
+  const size_t work_limit = CountedWork() + kWorkUnitsPerSlice;
+  for (auto region = regions.begin(); region != regions.end() && CountedWork() < work_limit; ++region) {
+    Peer* const peer = Find(*region);
+    const WriteBatch* const writes = peer == nullptr ? nullptr : peer->OfferApplyBatch();
+    if (writes == nullptr) continue;
+    together.Append(*writes);
+    offering.push_back(peer);
+  }
+  // After an error each peer tries its own batch, and acts on what it is told.
+  if (offering.size() < 2 || !parts_.committer.TryApply(together).ok()) return;
+  ORRERY_PROBE(parts_.runtime.probes, "region.apply.together");
+  for (Peer* const peer : offering) peer->OnOfferedApplied();
 }
 
 /// False if the committer's queue is full: it was kept, and nothing more may be collected before it is in.

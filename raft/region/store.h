@@ -166,6 +166,7 @@ class Store final : private RaftTransport::Listener,
   void TakeInput();
   void TickIfDue();
   void Turn();
+  void ApplyTogether(const std::set<RegionId>& regions);
   bool Submit(Submission submission);
   void Touch(RegionId region);
 
