@@ -97,6 +97,9 @@ class EngineSnapshot : public EngineReader {
   virtual std::unique_ptr<EngineIterator> NewScan(const KeyRange& range, uint64_t /*at*/) { return NewIterator(range); }
   /// The newest version of a key of ColumnFamily::kWrite, if it has any. Suspends when it is not in memory.
   virtual Result<std::optional<EngineVersion>> GetNewest(ByteView row_key);
+  /// The same, if that is known at once and the key has no row in ColumnFamily::kLock; else null. Valid until the next
+  /// call of the engine or suspension. Never suspends.
+  virtual const std::optional<EngineVersion>* TryGetNewestUnlocked(ByteView /*row_key*/) { return nullptr; }
 };
 
 /// Replaces ranges by streamed content, crash-safely. Made by Engine::BeginImport; destroying it unfinished drops what

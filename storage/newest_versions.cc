@@ -6,7 +6,7 @@ namespace orrery {
 namespace {
 
 /// Of an entry, beside its key and value.
-constexpr size_t kVersionEntryBytes = 176;
+constexpr size_t kVersionEntryBytes = 184;
 constexpr size_t kLastWriteSlots = 4096;
 /// So many recently read entries get a second chance for each that is evicted.
 constexpr int kSecondChancesMax = 16;
@@ -60,11 +60,32 @@ void NewestVersions::OnReplaced(uint64_t sequence) {
   valid_from_ = sequence;
 }
 
-const std::optional<EngineVersion>* NewestVersions::Find(ByteView row_key, uint64_t sequence) {
+void NewestVersions::OnLocked(ByteView row_key, uint64_t sequence) {
+  LastWrite(row_key) = sequence;
+  if (entries_.empty()) return;
+  if (const auto found = entries_.find(row_key); found != entries_.end()) found->second.unlocked_since = 0;
+}
+
+NewestVersions::Entry* NewestVersions::Valid(ByteView row_key, uint64_t sequence) {
   const auto found = entries_.find(row_key);
   if (found == entries_.end() || found->second.since < valid_from_ || found->second.since > sequence) return nullptr;
   found->second.was_read = true;
-  return &found->second.version;
+  return &found->second;
+}
+
+const std::optional<EngineVersion>* NewestVersions::Find(ByteView row_key, uint64_t sequence) {
+  const Entry* const entry = Valid(row_key, sequence);
+  return entry == nullptr ? nullptr : &entry->version;
+}
+
+const std::optional<EngineVersion>* NewestVersions::FindUnlocked(ByteView row_key, uint64_t sequence,
+                                                                 FunctionRef<bool()> is_unlocked) {
+  Entry* const entry = Valid(row_key, sequence);
+  if (entry == nullptr) return nullptr;
+  if (entry->unlocked_since >= valid_from_ && entry->unlocked_since <= sequence) return &entry->version;
+  if (!is_unlocked()) return nullptr;
+  if (LastWrite(row_key) <= sequence) entry->unlocked_since = sequence;
+  return &entry->version;
 }
 
 void NewestVersions::Remember(ByteView row_key, const std::optional<EngineVersion>& version, uint64_t sequence) {

@@ -22,11 +22,17 @@ class NewestVersions {
   /// Every change of the family must be reported, with the first sequence that shows it. Keys have their version.
   void OnPut(ByteView key, ByteView value, uint64_t sequence);
   void OnDelete(ByteView key, uint64_t sequence);
+  /// A put into ColumnFamily::kLock.
+  void OnLocked(ByteView row_key, uint64_t sequence);
   /// Any key may have changed.
   void OnReplaced(uint64_t sequence);
 
   /// What the state `sequence` holds, which may be no version; null if that is not known. Valid until the next call.
   const std::optional<EngineVersion>* Find(ByteView row_key, uint64_t sequence);
+  /// As Find, but null if the key may be locked. `is_unlocked` tells that for the state, and is asked only if no
+  /// earlier answer still holds. It must not change the cache.
+  const std::optional<EngineVersion>* FindUnlocked(ByteView row_key, uint64_t sequence,
+                                                   FunctionRef<bool()> is_unlocked);
   /// Notes what a read of that state has found, unless the key may have changed since.
   void Remember(ByteView row_key, const std::optional<EngineVersion>& version, uint64_t sequence);
 
@@ -35,7 +41,8 @@ class NewestVersions {
  private:
   struct Entry {
     std::optional<EngineVersion> version;
-    uint64_t since = 0;  ///< It is void if that is below `valid_from_`.
+    uint64_t since = 0;           ///< It is void if that is below `valid_from_`.
+    uint64_t unlocked_since = 0;  ///< Likewise.
     bool was_read = false;
   };
   struct KeyHash {
@@ -44,6 +51,7 @@ class NewestVersions {
   };
   using Entries = std::unordered_map<Bytes, Entry, KeyHash, std::equal_to<>>;
 
+  Entry* Valid(ByteView row_key, uint64_t sequence);
   uint64_t& LastWrite(ByteView row_key);
   /// Notes the write, and returns the key's entry if it has a valid one.
   Entry* Written(ByteView key, uint64_t sequence);

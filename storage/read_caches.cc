@@ -32,6 +32,7 @@ void ReadCaches::OnApplied(const WriteBatch& batch) {
     if (known == nullptr) return;
     const bool is_put = change.kind == WriteBatch::Kind::kPut;
     is_put ? known->OnPut(change.key, sequence_) : known->OnDelete(change.key, sequence_);
+    if (change.family == ColumnFamily::kLock && is_put) newest_.OnLocked(change.key, sequence_);
     if (change.family != ColumnFamily::kWrite) return;
     is_put ? newest_.OnPut(change.key, change.value, sequence_) : newest_.OnDelete(change.key, sequence_);
   });
@@ -40,7 +41,7 @@ void ReadCaches::OnApplied(const WriteBatch& batch) {
 void ReadCaches::OnReplaced(const KeyRange& range) {
   ++sequence_;
   if (KnownGaps* const known = gaps(range.family)) known->OnReplaced({range.begin, range.end}, sequence_);
-  if (range.family == ColumnFamily::kWrite) newest_.OnReplaced(sequence_);
+  newest_.OnReplaced(sequence_);
 }
 
 size_t ReadCaches::bytes() const {

@@ -39,6 +39,7 @@ RocksCore::~RocksCore() {
   ORRERY_ASSERT(open_iterators == 0);
   ORRERY_ASSERT(imports.empty());
   if (db == nullptr) return;
+  present.reset();
   Inline([&] {
     for (rocksdb::ColumnFamilyHandle* const handle : handles) {
       if (handle != nullptr) db->DestroyColumnFamilyHandle(handle).PermitUncheckedError();
@@ -155,6 +156,7 @@ Status RocksCore::Apply(const WriteBatch& batch) {
     ORRERY_PROBE(runtime.probes, "storage.engine.write_stall");
     return FromRocks(written);
   }
+  present.reset();
   if (written.ok()) caches.OnApplied(*applied);
   return WriteStatus(FromRocks(written), "write");
 }

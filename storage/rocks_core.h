@@ -110,6 +110,7 @@ struct RocksCore {
   std::atomic<int> open_iterators = 0;
   std::set<Bytes> imports;  ///< Keys of the unfinished ones.
   uint64_t staged_files = 0;
+  std::shared_ptr<const rocksdb::Snapshot> present;  ///< Null until it is needed, after every change.
   ReadCaches caches{options.block_cache_bytes};
   uint64_t read_steps = 0;  ///< Lookups, and entries that iterators have passed, of reads on behalf of the loop.
   Task watch;

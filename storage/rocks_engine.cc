@@ -36,6 +36,15 @@ const rocksdb::Snapshot* PinNow(RocksCore& core) {
   return snapshot;
 }
 
+/// One for all reads between two writes.
+std::shared_ptr<const rocksdb::Snapshot> SharePresent(RocksCore& core) {
+  const auto release = [&core](const rocksdb::Snapshot* snapshot) {
+    core.Inline([&] { core.db->ReleaseSnapshot(snapshot); });
+  };
+  if (core.present == nullptr) core.present.reset(PinNow(core), release);
+  return core.present;
+}
+
 }  // namespace
 
 std::optional<Result<std::optional<Bytes>>> RocksTryGet(RocksCore& core, const rocksdb::Snapshot* snapshot,
@@ -78,12 +87,12 @@ Status RocksScanNow(RocksCore& core, const rocksdb::Snapshot* snapshot, const Ke
   return core.ReadStatus(status);
 }
 
-RocksSnapshot::RocksSnapshot(RocksCore& core) : core_(core), snapshot_(PinNow(core)) {
+RocksSnapshot::RocksSnapshot(RocksCore& core) : core_(core), pin_(SharePresent(core)) {
   ++core_.open_snapshots;
 }
 
 RocksSnapshot::~RocksSnapshot() {
-  core_.Inline([&] { core_.db->ReleaseSnapshot(snapshot_); });
+  pin_.reset();
   --core_.open_snapshots;
 }
 
@@ -113,6 +122,13 @@ Result<std::optional<EngineVersion>> RocksSnapshot::GetNewest(ByteView row_key) 
   Result<std::optional<EngineVersion>> version = EngineSnapshot::GetNewest(row_key);
   if (version.ok()) core_.caches.newest().Remember(row_key, *version, sequence_);
   return version;
+}
+
+const std::optional<EngineVersion>* RocksSnapshot::TryGetNewestUnlocked(ByteView row_key) {
+  return core_.caches.newest().FindUnlocked(row_key, sequence_, [&] {
+    const auto lock = TryGet(ColumnFamily::kLock, row_key);
+    return lock && lock->ok() && !lock->value();
+  });
 }
 
 Status RocksSnapshot::ScanNow(const KeyRange& range, FunctionRef<bool(ByteView, ByteView)> visit) {

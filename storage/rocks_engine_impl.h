@@ -26,13 +26,15 @@ class RocksSnapshot final : public EngineSnapshot {
   Status ScanNow(const KeyRange& range, FunctionRef<bool(ByteView, ByteView)> visit) override;
   std::unique_ptr<EngineIterator> NewScan(const KeyRange& range, uint64_t at) override;
   Result<std::optional<EngineVersion>> GetNewest(ByteView row_key) override;
+  const std::optional<EngineVersion>* TryGetNewestUnlocked(ByteView row_key) override;
 
   RocksCore& core() const { return core_; }
   const rocksdb::Snapshot* pinned() const { return snapshot_; }
 
  private:
   RocksCore& core_;
-  const rocksdb::Snapshot* snapshot_ = nullptr;
+  std::shared_ptr<const rocksdb::Snapshot> pin_;
+  const rocksdb::Snapshot* const snapshot_ = pin_.get();
   const uint64_t sequence_ = core_.caches.sequence();
 };
 

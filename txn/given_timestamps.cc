@@ -25,8 +25,12 @@ uint64_t GivenTimestamps::ExpectedMs() {
   return heard_ms_ + static_cast<uint64_t>((now - heard_at_).count()) / 1'000'000;
 }
 
+bool GivenTimestamps::PassesUnasked(Timestamp at) {
+  return at == kNewest || PhysicalMs(at) <= ExpectedMs() + kAheadMs;
+}
+
 Status GivenTimestamps::Check(Timestamp at, const char* what, Deadline deadline) {
-  if (at == kNewest || PhysicalMs(at) <= ExpectedMs() + kAheadMs) return Status::Ok();
+  if (PassesUnasked(at)) return Status::Ok();
   if (get_timestamp_) {
     ORRERY_PROBE(runtime_.probes, "txn.timestamps.asked");
     const ScopedStage stage("timestamp");

@@ -18,6 +18,8 @@ class GivenTimestamps {
   /// ahead of what this store has heard passes unasked. Other errors: the placement driver could not be asked. Suspends
   /// if it has to ask.
   Status Check(Timestamp at, const char* what, Deadline deadline);
+  /// Whether Check would pass it without asking.
+  bool PassesUnasked(Timestamp at);
   /// Waits until whoever begins from now on sees a commit at `commit`, which a read that passed unasked may have pushed
   /// ahead of the time (the commit wait of Spanner, section 4.1.2). Suspends, for little more than two seconds at most.
   void AwaitVisible(Timestamp commit);

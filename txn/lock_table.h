@@ -54,6 +54,8 @@ class LockTable {
   [[nodiscard]] bool AwaitFree(ByteView begin, ByteView end, Timestamp at, Deadline deadline);
   /// The same for single keys.
   [[nodiscard]] bool AwaitFree(const std::vector<Bytes>& keys, Timestamp at, Deadline deadline);
+  /// Whether the key is locked here, for any commit.
+  bool Holds(const Bytes& key) const { return least_commits_.contains(key); }
 
  private:
   bool Free(ByteView begin, ByteView end, Timestamp at) const;

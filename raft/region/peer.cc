@@ -59,6 +59,7 @@ void Peer::Begin(std::unique_ptr<StateMachine> machine) {
 
 /// The record changed: so does the value that others see.
 void Peer::SetRegion() {
+  shared_region_.reset();
   region_ =
       Region{.id = region_id(), .epoch = record_.epoch, .begin = record_.begin, .end = record_.end, .members = {}};
   for (const auto& [peer, address] : members_) {
@@ -95,7 +96,8 @@ void Peer::Propose(Bytes command, ProposeDone done) {
 
 RegionSnapshot Peer::Snapshot() {
   // While a batch waits for memory the engine still holds the state before it, and so do region_ and applied_.
-  return RegionSnapshot(region_, applied_, context_.engine.TakeSnapshot());
+  if (shared_region_ == nullptr) shared_region_ = std::make_shared<const Region>(region_);
+  return RegionSnapshot(shared_region_, applied_, context_.engine.TakeSnapshot());
 }
 
 void Peer::ReadBarrier(Deadline deadline, ReadDone done) {
@@ -108,14 +110,18 @@ void Peer::ReadBarrier(Deadline deadline, ReadDone done) {
 
 /// The order matters: first the state, then the look at the clock. No lease counts while a split is in the log and not
 /// applied here: a child may have another leader already, which writes.
+std::optional<RegionSnapshot> Peer::TryRead() {
+  if (frozen() || stopped_ || proposals_.splitting() || !reads_.MayUseLease(*raft_, applied_term_)) return std::nullopt;
+  Wake(WakeCause::kRequest);
+  RegionSnapshot snapshot = Snapshot();
+  if (reads_.LeaseHolds(*raft_, applied_)) return snapshot;
+  ORRERY_PROBE(context_.runtime.probes, "region.read.lease_ran_out");
+  return std::nullopt;
+}
+
 void Peer::Read(Deadline deadline, SnapshotDone done) {
   if (frozen()) return done(Frozen());
-  if (!stopped_ && !proposals_.splitting() && reads_.MayUseLease(*raft_, applied_term_)) {
-    Wake(WakeCause::kRequest);
-    RegionSnapshot snapshot = Snapshot();
-    if (reads_.LeaseHolds(*raft_, applied_)) return done(std::move(snapshot));
-    ORRERY_PROBE(context_.runtime.probes, "region.read.lease_ran_out");
-  }
+  if (std::optional<RegionSnapshot> snapshot = TryRead()) return done(*std::move(snapshot));
   ReadBarrier(deadline, [this, done = std::move(done)](Status status) mutable {
     if (!status.ok()) return done(std::move(status));
     if (frozen()) return done(Frozen());  // Else no other region can hold its keys yet.

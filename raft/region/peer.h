@@ -148,6 +148,8 @@ class Peer final : public Leadership {
   /// Calls `done` with a state that includes everything that was acknowledged before this call: at once where the lease
   /// allows it. Errors as ReadBarrier.
   void Read(Deadline deadline, SnapshotDone done);
+  /// The state that Read would give at once; nullopt if it would not.
+  std::optional<RegionSnapshot> TryRead();
 
   /// Leader: divides the region: `parts` as in RegionCommand. `done` as in Leadership::Propose, and kInvalidArgument
   /// for keys and ids that do not fit, kConflict while the members change or an earlier split is not settled.
@@ -350,6 +352,7 @@ class Peer final : public Leadership {
 
   RegionRecord record_;  ///< As of applied_; the one in storage_ may be ahead while a batch waits.
   Region region_;        ///< The same, as everybody names it.
+  std::shared_ptr<const Region> shared_region_;  ///< A copy for snapshots, made on demand.
   LogIndex applied_;
   Term applied_term_;
   LogIndex conf_since_;

@@ -20,7 +20,7 @@ Bytes EarlierEnd(ByteView a, ByteView b) {
 }  // namespace
 
 Result<std::optional<Bytes>> RegionSnapshot::Get(ColumnFamily family, ByteView row_key) const {
-  ORRERY_ASSERT_THAT(region_.Contains(row_key), ToString(region_));
+  ORRERY_ASSERT_THAT(region_->Contains(row_key), ToString(*region_));
   YieldAfterWork(kPointReadUnits);  // Rows that are in memory never make the reader wait.
   Result<std::optional<Bytes>> value = state_->Get(family, row_key);
   if (value.ok() && value->has_value()) CountWork(WorkOfBytes((*value)->size()));
@@ -28,31 +28,37 @@ Result<std::optional<Bytes>> RegionSnapshot::Get(ColumnFamily family, ByteView r
 }
 
 std::optional<Result<std::optional<Bytes>>> RegionSnapshot::TryGet(ColumnFamily family, ByteView row_key) const {
-  ORRERY_ASSERT_THAT(region_.Contains(row_key), ToString(region_));
+  ORRERY_ASSERT_THAT(region_->Contains(row_key), ToString(*region_));
   return state_->TryGet(family, row_key);
 }
 
 std::optional<LogIndex> RegionSnapshot::StoredApplied() const {
-  return AppliedIn(*state_, region_.id);
+  return AppliedIn(*state_, region_->id);
 }
 
 std::unique_ptr<EngineIterator> RegionSnapshot::Scan(ColumnFamily family, ByteView begin, ByteView end,
                                                      uint64_t at) const {
-  KeyRange range{
-      .family = family, .begin = Bytes(std::max<ByteView>(begin, region_.begin)), .end = EarlierEnd(end, region_.end)};
+  KeyRange range{.family = family,
+                 .begin = Bytes(std::max<ByteView>(begin, region_->begin)),
+                 .end = EarlierEnd(end, region_->end)};
   if (!range.end.empty() && range.end < range.begin) range.end = range.begin;
   return state_->NewScan(range, at);
 }
 
 std::unique_ptr<EngineIterator> RegionSnapshot::Versions(Bytes begin, Bytes end) const {
-  ORRERY_ASSERT_THAT(region_.Contains(begin), ToString(region_));
+  ORRERY_ASSERT_THAT(region_->Contains(begin), ToString(*region_));
   return state_->NewIterator({.family = ColumnFamily::kWrite, .begin = std::move(begin), .end = std::move(end)});
 }
 
 Result<std::optional<EngineVersion>> RegionSnapshot::GetNewest(ByteView row_key) const {
-  ORRERY_ASSERT_THAT(region_.Contains(row_key), ToString(region_));
+  ORRERY_ASSERT_THAT(region_->Contains(row_key), ToString(*region_));
   YieldAfterWork();
   return state_->GetNewest(row_key);
+}
+
+const std::optional<EngineVersion>* RegionSnapshot::TryGetNewestUnlocked(ByteView row_key) const {
+  ORRERY_ASSERT_THAT(region_->Contains(row_key), ToString(*region_));
+  return state_->TryGetNewestUnlocked(row_key);
 }
 
 }  // namespace orrery

@@ -13,9 +13,11 @@ namespace orrery {
 class RegionSnapshot {
  public:
   RegionSnapshot(Region region, LogIndex applied, std::unique_ptr<EngineSnapshot> state)
+      : RegionSnapshot(std::make_shared<const Region>(std::move(region)), applied, std::move(state)) {}
+  RegionSnapshot(std::shared_ptr<const Region> region, LogIndex applied, std::unique_ptr<EngineSnapshot> state)
       : region_(std::move(region)), applied_(applied), state_(std::move(state)) {}
 
-  const Region& region() const { return region_; }
+  const Region& region() const { return *region_; }
   LogIndex applied() const { return applied_; }
 
   /// As applied(), but in the words of the state itself, for those who check the store; nothing if they are not in
@@ -33,9 +35,11 @@ class RegionSnapshot {
   std::unique_ptr<EngineIterator> Versions(Bytes begin, Bytes end) const;
   /// As EngineSnapshot::GetNewest. Requires: the region holds `row_key`. Suspends when it is not in memory.
   Result<std::optional<EngineVersion>> GetNewest(ByteView row_key) const;
+  /// As EngineSnapshot::TryGetNewestUnlocked. Requires: the region holds `row_key`. Never suspends.
+  const std::optional<EngineVersion>* TryGetNewestUnlocked(ByteView row_key) const;
 
  private:
-  Region region_;
+  std::shared_ptr<const Region> region_;
   LogIndex applied_;
   std::unique_ptr<EngineSnapshot> state_;
 };

@@ -18,7 +18,9 @@ void NoteAtStart(const Version& version, Timestamp start, KeyState& state) {
 Result<KeyState> ReadKeyState(const RegionSnapshot& snapshot, ByteView row_key, Timestamp start) {
   const MvccReader reader(snapshot);
   KeyState state;
-  ORRERY_ASSIGN_OR_RETURN(state.lock, reader.Lock(row_key));
+  if (snapshot.TryGetNewestUnlocked(row_key) == nullptr) {
+    ORRERY_ASSIGN_OR_RETURN(state.lock, reader.Lock(row_key));
+  }
   VersionWalk walk(snapshot, row_key, kNewest);
   uint64_t above_change = 0;
   while (true) {

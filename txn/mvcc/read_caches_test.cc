@@ -258,7 +258,7 @@ TEST_CASE("Read caches: deleted keys cost nothing, before and after they are col
   }
 }
 
-TEST_CASE("Read caches: a key that was read before takes one step, for its lock, however often it is written") {
+TEST_CASE("Read caches: a key that was read before takes no step, however often it is written") {
   testing::SimHarness(Random(1), EngineOptions()).Run([](Runtime& runtime, Engine& engine) {
     History history(runtime, engine);
     const auto read = [&](const RegionSnapshot& snapshot) {
@@ -267,7 +267,7 @@ TEST_CASE("Read caches: a key that was read before takes one step, for its lock,
     for (int round = 0; round < 100; ++round) {
       history.Commit(1, CommitKind::kPut);
       history.Apply();
-      CHECK(history.StepsOf(read) == (round == 0 ? 2 : 1));
+      CHECK(history.StepsOf(read) == (round < 2 ? 2 - round : 0));
     }
   });
 }

@@ -1,6 +1,7 @@
 #include "txn/mvcc/scan.h"
 
 #include "runtime/base/assert.h"
+#include "runtime/fiber/long_work.h"
 
 namespace orrery::txn {
 namespace {
@@ -31,6 +32,11 @@ Result<std::optional<SeenRow>> SeenThroughLock(const MvccReader& reader, Bytes r
 }  // namespace
 
 Result<std::optional<SeenRow>> ReadRow(const RegionSnapshot& snapshot, const ReadView& view, ByteView row_key) {
+  if (std::optional<std::optional<SeenRow>> row = TryReadRow(snapshot, view.at, row_key)) {
+    if (*row) (*row)->row_key = row_key;
+    YieldAfterWork(*row ? 1 + WorkOfBytes((*row)->value.size()) : 1);
+    return *std::move(row);
+  }
   const MvccReader reader(snapshot);
   if (view.minds_locks) {
     ORRERY_ASSIGN_OR_RETURN(std::optional<LockRecord> lock, reader.Lock(row_key));
@@ -42,6 +48,23 @@ Result<std::optional<SeenRow>> ReadRow(const RegionSnapshot& snapshot, const Rea
   }
   ORRERY_ASSIGN_OR_RETURN(const std::optional<Version> version, reader.ChangeAt(row_key, view.at));
   return Seen(reader, Bytes(row_key), version, false);
+}
+
+std::optional<std::optional<SeenRow>> TryReadRow(const RegionSnapshot& snapshot, Timestamp at, ByteView row_key) {
+  const std::optional<EngineVersion>* const newest = snapshot.TryGetNewestUnlocked(row_key);
+  if (newest == nullptr) return std::nullopt;
+  if (!*newest) return std::optional<SeenRow>();
+  SeenRow seen{.commit = Timestamp((*newest)->at)};
+  Result<CommitRecord> record = DecodeCommit((*newest)->value);
+  if (seen.commit > at || !record.ok() || !record->changes()) return std::nullopt;
+  if (record->kind == CommitKind::kDelete) return std::optional<SeenRow>();
+  if (!record->value) {
+    auto long_value = snapshot.TryGet(ColumnFamily::kData, VersionKey(row_key, record->start));
+    if (!long_value || !long_value->ok() || !long_value->value()) return std::nullopt;
+    record->value = std::move(long_value->value());
+  }
+  seen.value = *std::move(record->value);
+  return std::optional<SeenRow>(std::move(seen));
 }
 
 MvccScan::MvccScan(const RegionSnapshot& snapshot, ReadView view, Options options)

@@ -19,6 +19,11 @@ struct SeenRow {
 /// One key as `view` shows it; nothing if there is no value. Suspends.
 Result<std::optional<SeenRow>> ReadRow(const RegionSnapshot& snapshot, const ReadView& view, ByteView row_key);
 
+/// As ReadRow for a reader at `at`, in the usual case: the key has no lock, its newest record is a put or delete that
+/// the reader sees, and all is in memory. The row has no key. No value in the outer optional: only ReadRow can tell.
+/// Never suspends.
+std::optional<std::optional<SeenRow>> TryReadRow(const RegionSnapshot& snapshot, Timestamp at, ByteView row_key);
+
 /// Walks the keys that a view shows, and those whose locks stand in the way, in order. Long runs of versions are jumped
 /// over, and so are runs of deleted keys once a scan has passed them.
 class MvccScan {

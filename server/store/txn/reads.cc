@@ -178,6 +178,32 @@ Result<RegionSnapshot> TxnService::TakeSnapshot(const Call& call, Timestamp at) 
 }
 #pragma GCC diagnostic pop
 
+/// Keeps the order of Get: timestamp, locks in memory, state. Whatever is unusual is left to Get.
+bool TxnService::TryGet(const kvrpcpb::GetRequest& request, kvrpcpb::GetResponse& response) {
+  const kvrpcpb::Context& context = request.context();
+  const Timestamp at(request.version());
+  if (context.isolation_level() != kvrpcpb::SI || !CheckTxnKey(request.key()).ok()) return false;
+  const Result<Peer*> peer = FindAddressed(store_, context);
+  Bytes row_key = TxnKeys::Of(context).Row(request.key());
+  if (!peer.ok() || !(*peer)->region().Contains(row_key) || !given_.PassesUnasked(at)) return false;
+  lock_table_.Raise(at);
+  if (lock_table_.Holds(row_key)) return false;
+  const std::optional<RegionSnapshot> snapshot = (*peer)->TryRead();
+  if (!snapshot || at < SafePoint(**peer)) return false;
+  std::optional<std::optional<SeenRow>> row = txn::TryReadRow(*snapshot, at, row_key);
+  if (!row) return false;
+  if (const Status admitted = traffic_.Admit((*peer)->region_id(), Access::kRead, row_key); !admitted.ok()) {
+    *response.mutable_region_error() = RegionErrorOf(store_, (*peer)->region_id(), admitted, row_key);
+    traffic_.Explain(row_key, *response.mutable_region_error());
+    return true;
+  }
+  ORRERY_PROBE(runtime_.probes, "server.txn.get_at_once");
+  if (!*row) response.set_not_found(true);
+  if (*row) response.set_value(std::move((*row)->value));
+  if (*row && request.need_commit_ts()) response.set_commit_ts((*row)->commit.value());
+  return true;
+}
+
 Status TxnService::Get(Call& call, const kvrpcpb::GetRequest& request, kvrpcpb::GetResponse& response) {
   ORRERY_RETURN_IF_ERROR(CheckTxnKey(request.key()));
   call.row_key = call.keys.Row(request.key());

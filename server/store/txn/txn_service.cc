@@ -152,6 +152,7 @@ void TxnService::RegisterAt(RpcServer& server) {
 }
 
 void TxnService::KvGet(const CallContext& call, const kvrpcpb::GetRequest& request, Reply<kvrpcpb::GetResponse> reply) {
+  if (kvrpcpb::GetResponse response; TryGet(request, response)) return reply(std::move(response));
   Serve("KvGet", &TxnService::Get, call, request, std::move(reply));
 }
 

@@ -107,6 +107,9 @@ class TxnService {
   template <class Response>
   void Refuse(const Call& call, Status status, Response& response);
 
+  /// Answers the usual get without a fiber. False: it has answered nothing. Never suspends.
+  bool TryGet(const kvrpcpb::GetRequest& request, kvrpcpb::GetResponse& response);
+
   // Each fills in the response, or says why it could not; then the response is cleared. All suspend.
   Status Get(Call& call, const kvrpcpb::GetRequest& request, kvrpcpb::GetResponse& response);
   Status BatchGet(Call& call, const kvrpcpb::BatchGetRequest& request, kvrpcpb::BatchGetResponse& response);
