@@ -28,8 +28,6 @@ RocksIterator::RocksIterator(RocksCore& core, const KeyRange& range, const rocks
     : core_(core), range_(range), snapshot_(snapshot), own_snapshot_(own_snapshot) {
   lower_ = ToSlice(range_.begin);
   upper_ = ToSlice(range_.end);
-  first_portion_rows_ = std::min(kFirstPortionRows, core_.options.iterator_rows_max);
-  portion_rows_ = first_portion_rows_;
   ++core_.open_iterators;
 }
 
@@ -83,12 +81,20 @@ ByteView RocksIterator::value() const {
 }
 
 void RocksIterator::Expect(uint32_t rows) {
-  first_portion_rows_ = std::clamp<uint32_t>(rows, 1, core_.options.iterator_rows_max);
+  rows_expected_ = rows;
+}
+
+/// What is still expected; beyond that, growing portions.
+uint32_t RocksIterator::NextPortionRows() {
+  const uint32_t most = core_.options.iterator_rows_max;
+  if (rows_expected_ > 0) return std::min(rows_expected_, most);
+  unexpected_rows_ = std::min(unexpected_rows_ == 0 ? kFirstPortionRows : unexpected_rows_ * 4, most);
+  return unexpected_rows_;
 }
 
 void RocksIterator::Restart(Start start) {
   continues_ = false;
-  portion_rows_ = first_portion_rows_;
+  unexpected_rows_ = 0;
   portions_ = 0;
   forward_ = start.forward;
   Refill(start);
@@ -99,6 +105,7 @@ void RocksIterator::Refill(const Start& start) {
   buffer_.clear();
   at_ = 0;
   ended_ = false;
+  portion_rows_ = NextPortionRows();
   rocks_status_ = rocksdb::Status::OK();
   // Legal: any block may have left the cache.
   const bool tries_memory = start.forward && source_ == nullptr && ++portions_ <= kPortionsOnLoop &&
@@ -107,7 +114,7 @@ void RocksIterator::Refill(const Start& start) {
   if (!in_memory) core_.InJob(Lane::kRead, [&] { Fill(start); });
   core_.read_steps += std::exchange(steps_, 0);
   if (in_memory) YieldAfterWork(kSeekWorkUnits + rows_.size() + WorkOfBytes(buffer_.size()));
-  portion_rows_ = std::min(portion_rows_ * 4, core_.options.iterator_rows_max);
+  rows_expected_ -= std::min(rows_expected_, static_cast<uint32_t>(rows_.size()));
   status_ = core_.ReadStatus(rocks_status_);
   if (status_.ok()) return;
   empty_spans_.clear();

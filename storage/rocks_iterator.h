@@ -54,6 +54,7 @@ class RocksIterator final : public EngineIterator {
     size_t value_bytes;
   };
   void Restart(Start start);
+  uint32_t NextPortionRows();
   void Refill(const Start& start);
   bool FillFromMemory(const Start& start);
   // Inside RocksDB.
@@ -80,8 +81,9 @@ class RocksIterator final : public EngineIterator {
   size_t at_ = 0;
   bool forward_ = true;
   bool ended_ = true;  ///< Nothing follows the buffered rows.
-  uint32_t first_portion_rows_;
-  uint32_t portion_rows_;
+  uint32_t rows_expected_ = 0;
+  uint32_t unexpected_rows_ = 0;  ///< Of the last portion that nobody had asked for.
+  uint32_t portion_rows_ = 0;
   int portions_ = 0;    ///< Since the last seek.
   uint64_t steps_ = 0;  ///< Of this portion.
   uint64_t span_steps_ = UINT64_MAX;

@@ -258,6 +258,20 @@ TEST_CASE("Read caches: deleted keys cost nothing, before and after they are col
   }
 }
 
+TEST_CASE("Read caches: a page of known size reads no further ahead") {
+  testing::SimHarness(Random(1), EngineOptions()).Run([](Runtime& runtime, Engine& engine) {
+    History history(runtime, engine);
+    for (uint64_t key = 0; key < 2000; ++key) history.Commit(key, CommitKind::kPut);
+    history.Apply();
+    for (const uint32_t page : {1, 100, 256, 1000}) {
+      const uint64_t steps = history.StepsOf([&](const RegionSnapshot& snapshot) {
+        CHECK(ReadRange(snapshot, history.now, {.rows_expected = page}, page).size() == page);
+      });
+      CHECK(steps <= page + 10);
+    }
+  });
+}
+
 TEST_CASE("Read caches: a key that was read before takes no step, however often it is written") {
   testing::SimHarness(Random(1), EngineOptions()).Run([](Runtime& runtime, Engine& engine) {
     History history(runtime, engine);
