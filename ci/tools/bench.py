@@ -1,6 +1,10 @@
-"""ci/bench [embedded|etcd|grpc|loop|redis|transactions|values|ycsb ...]: what Orrery does on real processes and disks. Without a word: all.
+"""ci/bench [PART ...]: what Orrery does on real processes and disks. Without a word: all.
 
 transactions: point reads, commits of one and of ten keys, pessimistic updates, by our own client.
+overheads: transactions against raw requests, and 100 regions against one.
+scaling: a store's CPU time and engine steps for each kind of read and of Redis command, with N and 10 N members, fresh and after
+ten times as many have come and gone. N is 200 times --seconds.
+peers: Redis commands on three stores and on `orrery redis`, beside Redis and, if it is on the PATH or named by KVROCKS, Kvrocks.
 ycsb: the workloads A to F of go-ycsb, raw and transactional, by TiKV's Go client. Needs Go.
 grpc: a store's CPU time for a get, alone and in batches, in turns with nghttpd's for a file of as many bytes.
 loop: the CPU time of the longest turn of a store's event loop, for each kind of load; 2 minutes a round.
@@ -15,7 +19,7 @@ embedded: YCSB's workloads on a database within the process and on RocksDB alone
 
 ORRERY_BENCH_SECONDS (measured per point, default 5) and ORRERY_BENCH_ROUNDS (default 3, of etcd and redis) bound the time: with these etcd
 and redis take about 8 minutes each, values 3 and the others 3 together. Results go to
-build/results/{bench,embedded,grpc,loop,redis,transactions,values,ycsb}/COMMIT.json.
+build/results/PART/COMMIT.json; those of etcd are in the folder bench.
 """
 
 import argparse
@@ -29,7 +33,10 @@ import time
 import bench_clients
 import bench_grpc
 import bench_loop
+import bench_overheads
+import bench_peers
 import bench_redis
+import bench_scaling
 import bench_values
 from common import (BUILD, CPUS, ROOT, DevCluster, Failure, build, capture, choose, fresh_folder, free_ports, must, program,
                     run_main, say, section, start, stop, table, write_result)
@@ -298,7 +305,8 @@ def embedded(arguments):
 
 PARTS = {"embedded": embedded, "transactions": bench_clients.transactions, "ycsb": bench_clients.ycsb_workloads,
          "redis": bench_redis.against_redis, "etcd": against_etcd, "values": bench_values.values,
-         "grpc": bench_grpc.against_nghttpd, "loop": bench_loop.longest_turns}
+         "grpc": bench_grpc.against_nghttpd, "loop": bench_loop.longest_turns, "overheads": bench_overheads.overheads,
+         "scaling": bench_scaling.scaling, "peers": bench_peers.peers}
 
 
 def main():
