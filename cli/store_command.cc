@@ -174,10 +174,13 @@ Status RunStore(const StoreArguments& arguments) {
   }
   if (!listen_address.empty()) ListenApart(listen_address, config, options);
   options.tls = ClientTlsOptions(config);
-  ORRERY_ASSIGN_OR_RETURN(const std::unique_ptr<RealProcess> process, RealProcess::Create(options));
-  if (lacks_tikv_address) ORRERY_RETURN_IF_ERROR(RememberTikvAddress(config, options.data_directory));
+  // The memory limit sizes the network's pool, and measuring the disk needs the directory.
+  ORRERY_RETURN_IF_ERROR(DirectoryLock::Take(options.data_directory).status());
   FitToMachine(ThisMachine(options.data_directory, StoresOnHost(cluster, config, arguments)), cluster.stated_knobs,
                config.options);
+  options.network.arriving_bytes_max = config.options.buffer_bytes_max / 2;
+  ORRERY_ASSIGN_OR_RETURN(const std::unique_ptr<RealProcess> process, RealProcess::Create(options));
+  if (lacks_tikv_address) ORRERY_RETURN_IF_ERROR(RememberTikvAddress(config, options.data_directory));
   return process->Run([&](Runtime& runtime) { return CreateNode(runtime, config); })
       .Wrap("data directory " + options.data_directory);
 }

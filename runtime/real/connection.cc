@@ -6,7 +6,9 @@
 #include <algorithm>
 #include <boost/asio/buffer.hpp>
 #include <cstring>
+#include <utility>
 
+#include "runtime/clock.h"
 #include "runtime/real/address.h"
 #include "runtime/real/dialer.h"
 #include "runtime/real/posix_error.h"
@@ -104,9 +106,59 @@ void Connection::MakeRoom() {
   filled_ = false;
 }
 
+void Connection::UsePool(FramePool& pool, Clock& clock) {
+  pool_ = &pool;
+  clock_ = &clock;
+  share_.on_granted = [this] { owner_.OnActivity(*this); };
+  share_.on_stalled = [this] {
+    Fail(Status(StatusCode::kTimeout, "its request arrives too slowly, and others wait for the memory"));
+  };
+}
+
+void Connection::Resize(size_t capacity) {
+  if (capacity != capacity_) {
+    std::unique_ptr<char[]> fresh(new char[capacity]);
+    std::memcpy(fresh.get(), buffer_.get() + begin_, end_ - begin_);
+    buffer_ = std::move(fresh);
+    capacity_ = capacity;
+  } else if (begin_ > 0) {
+    std::memmove(buffer_.get(), buffer_.get() + begin_, end_ - begin_);
+  }
+  end_ -= std::exchange(begin_, 0);
+}
+
+void Connection::ReleasePooled() {
+  if (reading_ || unread().size() >= kBufferBytesMin) return;
+  Resize(kBufferBytesMin);
+  pool_->Release(share_, clock_->Now());
+}
+
+bool Connection::MakePooledRoom() {
+  if (share_.waits()) return false;
+  // Only a frame that has filled the small buffer asks for memory: a header alone takes nothing.
+  const bool is_large = unread().size() >= kBufferBytesMin;
+  if (is_large && !share_.holds_frame() && !pool_->RequestFrame(share_, awaited_bytes_, clock_->Now())) return false;
+  if (is_large) {
+    Resize(awaited_bytes_);
+    pool_->TrySetReadAhead(share_, 0);
+    share_.received_bytes = end_;
+    return true;
+  }
+  // Reading ahead takes only what the kernel already holds, so an idle connection keeps nothing.
+  boost::system::error_code ignored;
+  const size_t ready = filled_ ? socket_.available(ignored) : 0;
+  const size_t ahead = std::min(kBufferBytesUsual, unread().size() + ready);
+  Resize(ahead > kBufferBytesMin && pool_->TrySetReadAhead(share_, ahead) ? ahead : kBufferBytesMin);
+  return true;
+}
+
 void Connection::StartRead() {
-  if (reading_ || state_ == State::kClosed || failure_.has_value()) return;
-  MakeRoom();
+  if (reading_ || unprocessed_ || state_ == State::kClosed || failure_.has_value()) return;
+  if (pool_ == nullptr) {
+    MakeRoom();
+  } else if (!MakePooledRoom()) {
+    return;
+  }
   ORRERY_ASSERT(end_ < capacity_);
   reading_ = true;
   socket_.async_read_some(boost::asio::buffer(buffer_.get() + end_, std::min(capacity_ - end_, kTurnReadBytesMax)),
@@ -115,6 +167,7 @@ void Connection::StartRead() {
                             if (self->state_ == State::kClosed) return;
                             if (error) return self->FailWith("read from", error);
                             self->end_ += size;
+                            self->unprocessed_ = true;
                             self->filled_ = self->end_ == self->capacity_;
                             self->owner_.OnActivity(*self);
                           });
@@ -123,6 +176,8 @@ void Connection::StartRead() {
 bool Connection::ProcessInput(FunctionRef<bool()> is_over) {
   if (state_ == State::kGreeting) ProcessGreeting();
   if (state_ == State::kEstablished && !ProcessFrames(is_over)) return false;
+  unprocessed_ = false;
+  if (state_ == State::kEstablished && pool_ != nullptr) ReleasePooled();
   if (state_ == State::kRejected) begin_ = end_;
   if (!failure_.has_value() || state_ == State::kClosed) return true;
   const Status why = *failure_;  // Reject() drops it while the owner still speaks of it.
@@ -200,6 +255,7 @@ void Connection::Reject() {
 void Connection::Close() {
   if (state_ == State::kClosed) return;
   state_ = State::kClosed;
+  if (pool_ != nullptr) pool_->Release(share_, clock_->Now());
   if (dialer_ != nullptr) dialer_->Cancel();
   boost::system::error_code ignored;
   socket_.close(ignored);

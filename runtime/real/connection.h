@@ -11,10 +11,12 @@
 #include "runtime/base/status.h"
 #include "runtime/base/time.h"
 #include "runtime/real/frame.h"
+#include "runtime/real/frame_pool.h"
 #include "runtime/real/out_queue.h"
 
 namespace orrery {
 
+class Clock;
 class Connection;
 class Dialer;
 
@@ -52,18 +54,22 @@ class Connection : public std::enable_shared_from_this<Connection> {
   /// The turn's share of work: greeting, frames, the end. `is_over` is asked between frames. False: it stopped early;
   /// call it again before StartRead.
   bool ProcessInput(FunctionRef<bool()> is_over);
-  /// Asks the kernel for more. No effect when that has been done, or the connection has ended.
+  /// Asks the kernel for more. No effect when that has been done, the connection has ended, or it waits for its
+  /// pool: then OnActivity tells when to ask again.
   void StartRead();
   /// Writes as much of the queue as the kernel takes; OnWritable tells when there is room again.
   Status Write(OutQueue& queue);
 
   void Establish() { state_ = State::kEstablished; }
+  /// From now on, receive memory beyond a small buffer comes from `pool`. Both outlive the call of Close.
+  void UsePool(FramePool& pool, Clock& clock);
   /// Says nothing more, drops what comes, so that the other side can still read our Hello and see why.
   void Reject();
   void Close();
 
   State state() const { return state_; }
   bool established() const { return state_ == State::kEstablished; }
+  bool holds_pooled_frame() const { return share_.holds_frame(); }
   bool inbound() const { return inbound_; }
   /// "10.0.0.7:4000", for logs.
   const std::string& address() const { return address_; }
@@ -80,6 +86,12 @@ class Connection : public std::enable_shared_from_this<Connection> {
   void ProcessGreeting();
   bool ProcessFrames(FunctionRef<bool()> is_over);
   void MakeRoom();
+  /// False: it has to wait for the pool.
+  bool MakePooledRoom();
+  /// Moves the unread bytes to the front of a buffer of `capacity` bytes.
+  void Resize(size_t capacity);
+  /// Returns to the small buffer if the unread bytes allow it.
+  void ReleasePooled();
   void WaitWritable();
   ByteView unread() const { return ByteView(buffer_.get() + begin_, end_ - begin_); }
 
@@ -91,6 +103,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   State state_ = State::kConnecting;
   bool inbound_ = false;
   bool reading_ = false;
+  bool unprocessed_ = false;  ///< ProcessInput has not finished with what was read.
   bool write_blocked_ = false;
   bool filled_ = false;  ///< The last read filled the buffer.
   std::optional<Status> failure_;
@@ -100,7 +113,10 @@ class Connection : public std::enable_shared_from_this<Connection> {
   size_t capacity_ = 0;
   size_t begin_ = 0;
   size_t end_ = 0;
-  size_t awaited_bytes_ = 0;  ///< The size of the incomplete frame at begin_, as far as it is known.
+  size_t awaited_bytes_ = 0;   ///< The size of the incomplete frame at begin_, as far as it is known.
+  FramePool* pool_ = nullptr;  ///< Null: the buffer is not counted.
+  Clock* clock_ = nullptr;
+  FramePool::Share share_;
 };
 
 }  // namespace orrery

@@ -52,6 +52,7 @@ RealNetwork::RealNetwork(const RealOptions& options, const Parts& parts, uint64_
       ended_(parts.ended),
       options_(options.network),
       hello_{.shard = options.shard, .cluster = options.cluster, .node = options.node, .boot = boot},
+      arriving_(options.network.arriving_bytes_max, options.network.arrival_patience),
       timer_(parts.scheduler, [this] { OnTimer(); }) {}
 
 RealNetwork::~RealNetwork() {
@@ -146,6 +147,7 @@ void RealNetwork::Flush() {
     if (!ended_.load(std::memory_order_relaxed)) FlushPeer(*peer);
   }
   AwaitMore();
+  EvictStalledSenders();
   ForgetIdlePeers();
 }
 
@@ -187,7 +189,8 @@ void RealNetwork::AwaitMore() {
         continue;
       }
       Peer* peer = FindPeer(connection->peer);
-      if (peer != nullptr && peer->queue.size_bytes() > options_.queue_bytes_max / 2) {
+      const bool is_behind = peer != nullptr && peer->queue.size_bytes() > options_.queue_bytes_max / 2;
+      if (is_behind && !connection->holds_pooled_frame()) {
         peer->read_paused = true;
         continue;
       }
@@ -195,6 +198,15 @@ void RealNetwork::AwaitMore() {
     connection->StartRead();
   }
   await_more_.assign(later.begin(), later.end());
+}
+
+void RealNetwork::EvictStalledSenders() {
+  if (!arriving_.has_waiters()) return;
+  if (clock_.Now() >= next_stall_check_) {
+    next_stall_check_ = clock_.Now() + options_.arrival_patience / 8;
+    arriving_.EvictStalled(clock_.Now());
+  }
+  ArmTimer(next_stall_check_);  // Causes a turn.
 }
 
 void RealNetwork::ForgetIdlePeers() {
@@ -407,6 +419,7 @@ void RealNetwork::Establish(Connection& connection, const Hello& hello) {
   Unwatch(connection);
   connection.peer = peer.endpoint;
   connection.Establish();
+  if (connection.inbound() && IsClientNode(hello.node)) connection.UsePool(arriving_, clock_);
   (connection.inbound() ? peer.inbound : peer.outbound) = keep;
   peer.boot = hello.boot;
   if (!IsClientNode(hello.node)) WatchForTwins(peer, connection, hello);
@@ -435,6 +448,9 @@ void RealNetwork::OnEnd(Connection& connection, const Status& why) {
     if (damaged) {
       ++counters_.connections_damaged;
       WarnLimited(Describe(connection.peer) + " at " + connection.address() + " sent " + std::string(why.message()));
+    }
+    if (why.code() == StatusCode::kTimeout) {
+      WarnLimited("disconnected the client at " + connection.address() + ": " + std::string(why.message()));
     }
     return EndEpoch(PeerOf(connection.peer), why);
   }

@@ -16,6 +16,7 @@
 #include "runtime/fiber/timer.h"
 #include "runtime/network.h"
 #include "runtime/real/connection.h"
+#include "runtime/real/frame_pool.h"
 #include "runtime/real/network_counters.h"
 #include "runtime/real/out_queue.h"
 #include "runtime/real/rate_limit.h"
@@ -132,6 +133,7 @@ class RealNetwork final : public Network, private ConnectionOwner {
   void EndEpoch(Peer& peer, const Status& why);
   void DeliverLocal();
   void AwaitMore();
+  void EvictStalledSenders();
   void ForgetIdlePeers();
 
   /// OnConnectFailed if no message of the epoch has left, else OnDisconnect.
@@ -160,6 +162,8 @@ class RealNetwork final : public Network, private ConnectionOwner {
   std::map<NodeId, Status> last_errors_;  ///< As of Close.
 
   BufferPool pool_;
+  FramePool arriving_;
+  Instant next_stall_check_ = Instant::Min();
   std::unordered_map<Endpoint, std::unique_ptr<Peer>, EndpointHash> peers_;
   std::array<Receiver*, 256> receivers_{};
   std::vector<std::shared_ptr<Connection>> active_;

@@ -254,6 +254,76 @@ TEST_CASE(
   CHECK(home.notes.Await("1 after all 199"));
 }
 
+/// A client that sends the first half of a frame of 64 KiB, behind a small one.
+struct HalfSender : Stranger {
+  HalfSender(TestNode& server, uint64_t id) : Stranger(server.address()), name(std::to_string(kClientNodeBit | id)) {
+    const Bytes large = Framed(payload);
+    rest = large.substr(large.size() / 2);
+    Write(EncodeHello({.cluster = ClusterId(1), .node = NodeId(kClientNodeBit | id)}) + Framed("small") +
+          large.substr(0, large.size() / 2));
+    REQUIRE(server.notes.Await(name + " small"));
+    for (int turn = 0; turn < 10; ++turn) server.Counters();  // The server reads what it has room for.
+  }
+  static Bytes Framed(const Bytes& message) {
+    Bytes frame(kFrameHeaderSizeBytes, '\0');
+    EncodeFrameHeader(Channel::kRpc, message, frame.data());
+    return frame + message;
+  }
+  std::string name;
+  Bytes payload = Bytes(size_t{64} << 10, 'x');
+  Bytes rest;
+};
+
+TEST_CASE("RealNetwork: large frames of clients wait for memory; small ones and those of nodes do not") {
+  TestNode server(1, 1, {.arriving_bytes_max = 1, .arrival_patience = hours(1)});
+  HalfSender first(server, 1);
+  HalfSender second(server, 2);
+  second.Write(second.rest);
+  TestNode peer(2);
+  peer.Knows(1, server.address());
+  const Bytes large(size_t{1} << 20, 'r');
+  peer.Send(1, large);
+  CHECK(server.notes.Await("2 " + large));
+  const HalfSender third(server, 3);
+  CHECK(server.Counters().messages_received == 4);  // Three small ones and the node's.
+  first.Write(first.rest);
+  CHECK(server.notes.Await(first.name + " " + first.payload));
+  CHECK(server.notes.Await(second.name + " " + second.payload));
+}
+
+TEST_CASE("RealNetwork: a client that stalls in a frame is disconnected when another needs the memory") {
+  TestNode server(1, 1, {.arriving_bytes_max = 1, .arrival_patience = milliseconds(50)});
+  const HalfSender stalled(server, 1);
+  HalfSender next(server, 2);
+  next.Write(next.rest);
+  CHECK(server.notes.Await(stalled.name + " gone"));
+  CHECK(server.notes.Await(next.name + " " + next.payload));
+}
+
+TEST_CASE("RealNetwork: frames of all sizes from many clients pass through a small pool in order") {
+  TestNode server(1, 1, {.arriving_bytes_max = size_t{512} << 10, .arrival_patience = hours(1)});
+  std::vector<Bytes> messages;
+  for (size_t size = 1; size < (size_t{1} << 20); size += size / 2 + 1) {
+    messages.emplace_back(size, 'a');
+    messages.emplace_back(size % 20'000 + 1, 'b');
+  }
+  messages.emplace_back("last");
+  std::deque<TestNode> clients;
+  for (uint64_t id = 1; id <= 4; ++id) {
+    clients.emplace_back(kClientNodeBit | id, 1, NetworkOptions(), "").Knows(1, server.address());
+    clients.back().process.Call([&](Runtime& runtime) {
+      for (const Bytes& message : messages) runtime.network.Send({NodeId(1)}, Channel::kRpc, message);
+    });
+  }
+  for (uint64_t id = 1; id <= 4; ++id) REQUIRE(server.notes.Await(std::to_string(kClientNodeBit | id) + " last"));
+  server.process.Stop();
+  std::map<std::string, std::vector<Bytes>> received;
+  for (const std::string& line : server.notes.lines) {
+    received[line.substr(0, line.find(' '))].push_back(line.substr(line.find(' ') + 1));
+  }
+  for (const auto& [client, got] : received) CHECK((got == messages));
+}
+
 TEST_CASE("RealNetwork: a message of the largest size arrives whole, between small ones") {
   TestNode one(1, 1, {.queue_bytes_max = 2 * kMessageBytesMax});
   TestNode two(2);

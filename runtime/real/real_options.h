@@ -27,6 +27,11 @@ struct NetworkOptions {
   Duration backoff_max = seconds(1);
   /// A peer that acknowledges nothing for this long is gone (TCP_USER_TIMEOUT and keep-alive).
   Duration silence_max = seconds(10);
+  /// Of frames that are arriving from clients, beyond 16 KiB per connection. Further large frames are not read until
+  /// there is room; other nodes never wait. One frame always fits.
+  size_t arriving_bytes_max = size_t{256} << 20;
+  /// While others wait for that room, a client whose frame stalls for about this long is disconnected.
+  Duration arrival_patience = seconds(2);
 };
 
 /// Who speaks TLS, 1.2 or later, and with which PEM files. The files are read again when they change.
