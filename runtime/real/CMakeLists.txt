@@ -4,7 +4,7 @@ orrery_library(orrery_real
   SOURCES address.cc connection.cc frame.cc frame_pool.cc os_random.cc out_queue.cc posix_error.cc real_clock.cc real_disk.cc
     real_log.cc real_network.cc real_offload.cc real_process.cc real_rocks_host.cc real_stream.cc
     tls_identity.cc tls_stream.cc twin_watch.cc
-    cpu_profiler.cc dialer.cc turn_meter.cc
+    cpu_profiler.cc dialer.cc owner_only_env.cc turn_meter.cc
   LIBRARIES orrery_runtime orrery_fiber spdlog::spdlog Threads::Threads OpenSSL::SSL ${ORRERY_ROCKSDB_LIBRARY} ${CMAKE_DL_LIBS}
   PACKAGED)
 

@@ -118,7 +118,7 @@ Result<std::string> RealDisk::FullPathToChange(std::string_view path) const {
 Result<std::unique_ptr<File>> RealDisk::Open(std::string_view path, OpenMode mode) {
   const bool changes = mode != OpenMode::kRead;
   ORRERY_ASSIGN_OR_RETURN(const std::string full, changes ? FullPathToChange(path) : FullPath(path));
-  FileDescriptor fd(::open(full.c_str(), FlagsOf(mode) | O_CLOEXEC, 0644));
+  FileDescriptor fd(::open(full.c_str(), FlagsOf(mode) | O_CLOEXEC, 0600));
   if (!fd.valid()) return PosixError("open", full, errno);
   struct stat info {};
   if (::fstat(fd.get(), &info) != 0) return PosixError("stat", full, errno);
@@ -142,7 +142,7 @@ Status RealDisk::Remove(std::string_view path) {
 
 Status RealDisk::MakeDirectory(std::string_view path) {
   ORRERY_ASSIGN_OR_RETURN(const std::string full, FullPathToChange(path));
-  if (::mkdir(full.c_str(), 0755) == 0) return Status::Ok();
+  if (::mkdir(full.c_str(), 0700) == 0) return Status::Ok();
   const int error_number = errno;
   struct stat info {};
   if (error_number == EEXIST && ::stat(full.c_str(), &info) == 0 && S_ISDIR(info.st_mode)) return Status::Ok();
@@ -208,7 +208,7 @@ Result<DirectoryLock> DirectoryLock::Take(const std::string& directory) {
   }
   if (error) return Status(StatusCode::kIoError, "data directory " + directory + ": " + error.message());
   const std::string path = directory + "/process.lock";
-  FileDescriptor fd(::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0644));
+  FileDescriptor fd(::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600));
   if (!fd.valid()) return PosixError("open", path, errno);
   if (::flock(fd.get(), LOCK_EX | LOCK_NB) != 0) {
     if (errno != EWOULDBLOCK) return PosixError("lock", path, errno);

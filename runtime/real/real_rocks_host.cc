@@ -5,6 +5,8 @@
 #include <cstdarg>
 #include <cstdio>
 
+#include "runtime/real/owner_only_env.h"
+
 namespace orrery {
 namespace {
 
@@ -45,12 +47,14 @@ class RocksLogger final : public rocksdb::Logger {
 }  // namespace
 
 RealRocksHost::RealRocksHost(std::string root, Log& log)
-    : root_(std::move(root)), logger_(std::make_shared<RocksLogger>(log)) {}
+    : root_(std::move(root)),
+      env_(root_.empty() ? nullptr : NewOwnerOnlyEnv()),
+      logger_(std::make_shared<RocksLogger>(log)) {}
 
 RealRocksHost::~RealRocksHost() = default;
 
 rocksdb::Env* RealRocksHost::env() {
-  return rocksdb::Env::Default();
+  return env_ != nullptr ? env_.get() : rocksdb::Env::Default();
 }
 
 }  // namespace orrery

@@ -8,7 +8,7 @@
 
 namespace orrery {
 
-/// RocksDB's own environment, its messages in our log (component "rocksdb").
+/// RocksDB's own environment with owner-only files, its messages in our log (component "rocksdb").
 class RealRocksHost final : public RocksHost {
  public:
   /// Both outlive every DB. `root` is the root of the node's Disk.
@@ -24,6 +24,7 @@ class RealRocksHost final : public RocksHost {
   void Leave() override {}
 
   std::string root_;
+  std::unique_ptr<rocksdb::Env> env_;
   std::shared_ptr<rocksdb::Logger> logger_;
 };
 

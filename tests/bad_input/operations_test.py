@@ -1,4 +1,5 @@
 """What operators rely on: readiness, stores that join, log rotation, permissions."""
+import contextlib
 import http.client
 import json
 import os
@@ -137,6 +138,15 @@ class Operations(Cluster):
         os.chmod(self.path("d2"), 0o750)
         self.init(1, 2)
         self.assertEqual([os.stat(self.path(name)).st_mode & 0o777 for name in ("d1", "d2")], [0o700, 0o750])
+        for store in (1, 2):
+            self.assert_contents_private(f"d{store}")
+
+    def assert_contents_private(self, name):
+        paths = [os.path.join(root, each) for root, folders, files in os.walk(self.path(name)) for each in folders + files]
+        self.assertTrue(any(path.endswith(".log") for path in paths))
+        for path in paths:
+            with contextlib.suppress(FileNotFoundError):  # A running store removes files.
+                self.assertEqual(os.stat(path).st_mode & 0o077, 0, path)
 
     def test_standalone_redis_is_ready(self):
         self.children[1] = subprocess.Popen([harness.ORRERY, "redis", "--dir", self.path("r"), "--port",
@@ -144,6 +154,7 @@ class Operations(Cluster):
                                              self.address(1, "status_address")], stderr=subprocess.DEVNULL)
         self.await_ready(1)
         self.assert_redis_serves(1)
+        self.assert_contents_private("r")
 
 
 if __name__ == "__main__":

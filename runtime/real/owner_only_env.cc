@@ -1,0 +1,55 @@
+#include "runtime/real/owner_only_env.h"
+
+#include <fcntl.h>
+#include <rocksdb/env.h>
+#include <rocksdb/file_system.h>
+#include <sys/stat.h>
+
+#include <string>
+
+#include "runtime/real/file_descriptor.h"
+
+namespace orrery {
+namespace {
+
+/// RocksDB creates files with mode 0644, but keeps the mode of one that exists. Errors are left to its own attempt.
+void CreateOwnerOnly(const std::string& path) {
+  const FileDescriptor created(::open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600));
+}
+
+class OwnerOnlyFileSystem final : public rocksdb::FileSystemWrapper {
+ public:
+  OwnerOnlyFileSystem() : FileSystemWrapper(rocksdb::FileSystem::Default()) {}
+  const char* Name() const override { return "OrreryOwnerOnly"; }
+
+  rocksdb::IOStatus NewWritableFile(const std::string& path, const rocksdb::FileOptions& options,
+                                    std::unique_ptr<rocksdb::FSWritableFile>* file,
+                                    rocksdb::IODebugContext* debug) override {
+    CreateOwnerOnly(path);
+    return target()->NewWritableFile(path, options, file, debug);
+  }
+  rocksdb::IOStatus ReopenWritableFile(const std::string& path, const rocksdb::FileOptions& options,
+                                       std::unique_ptr<rocksdb::FSWritableFile>* file,
+                                       rocksdb::IODebugContext* debug) override {
+    CreateOwnerOnly(path);
+    return target()->ReopenWritableFile(path, options, file, debug);
+  }
+  rocksdb::IOStatus LockFile(const std::string& path, const rocksdb::IOOptions& options, rocksdb::FileLock** lock,
+                             rocksdb::IODebugContext* debug) override {
+    CreateOwnerOnly(path);
+    return target()->LockFile(path, options, lock, debug);
+  }
+  rocksdb::IOStatus CreateDirIfMissing(const std::string& path, const rocksdb::IOOptions& options,
+                                       rocksdb::IODebugContext* debug) override {
+    ::mkdir(path.c_str(), 0700);
+    return target()->CreateDirIfMissing(path, options, debug);
+  }
+};
+
+}  // namespace
+
+std::unique_ptr<rocksdb::Env> NewOwnerOnlyEnv() {
+  return rocksdb::NewCompositeEnv(std::make_shared<OwnerOnlyFileSystem>());
+}
+
+}  // namespace orrery
