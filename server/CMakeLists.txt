@@ -33,7 +33,7 @@ orrery_library(orrery_server
     store/admission.cc store/maintenance_service.cc store/merge_driver.cc store/merge_service.cc store/orphan_remover.cc
     store/space_watch.cc store/traffic/load_meter.cc
     store/raw/expiry_sweeper.cc store/raw/raw_keys.cc store/raw/raw_ranges.cc store/raw/raw_reader.cc store/raw/raw_service.cc
-    store/traffic/key_limits.cc store/traffic/traffic.cc
+    store/raw/read_budget.cc store/traffic/key_limits.cc store/traffic/traffic.cc
     store/txn/cluster_waits.cc store/txn/coprocessor.cc store/txn/ends.cc store/txn/garbage_collector.cc store/txn/inspection.cc
     store/txn/messages.cc store/txn/ranges.cc store/txn/reads.cc store/txn/transactions.cc store/txn/txn_service.cc
     store/txn/writes.cc
@@ -64,5 +64,5 @@ orrery_test(orrery_tikv_test
     tikv/timestamp_forwarding_test.cc tikv/testing/request_filler.cc tikv/testing/routing_client.cc
   LIBRARIES orrery_sim_rocks_hooks orrery_cluster_fixture orrery_coprocessor_testing orrery_grpc_test_client)
 orrery_test(orrery_operations_test
-  SOURCES operations_test.cc
+  SOURCES operations_test.cc store/raw/read_budget_test.cc
   LIBRARIES orrery_sim_rocks_hooks orrery_cluster_fixture)

@@ -199,6 +199,7 @@ class StoreNode final : public Node {
                                .time = time_,
                                .traffic = *traffic_,
                                .slow_reads_max = config_.options.slow_reads_max,
+                               .read_bytes_max = config_.options.reply_bytes_max,
                                .controls = controls(),
                                .is_upgraded = [this] { return gate_->prepared_version() > kFirstClusterVersion; }};
     raw_service_.emplace(raw);
@@ -221,6 +222,9 @@ class StoreNode final : public Node {
     options.deferred_requests_max = config_.options.requests_max;
     options.parked_requests = [this] { return transactional_->lock_waits().size(); };
     options.total_queued_bytes_max = config_.options.reply_bytes_max;
+    options.reading_methods = {StoreMethod::kRawGet,       StoreMethod::kRawBatchGet, StoreMethod::kRawScan,
+                               StoreMethod::kRawBatchScan, StoreMethod::kKvGet,       StoreMethod::kKvBatchGet,
+                               StoreMethod::kKvScan,       StoreMethod::kCoprocessor};
     rpc_.emplace(*rpc_transport_, options);
     regions_->RegisterAt(*rpc_);
     raw_service_->RegisterAt(*rpc_);

@@ -27,8 +27,10 @@ class FakeNetwork {
     void Send(Endpoint to, Channel, Bytes message) override { net_.packets.push_back({self_, to, std::move(message)}); }
     void Listen(Channel, Receiver* receiver) override { receiver_ = receiver; }
     size_t QueuedBytes(Endpoint) const override { return queued_bytes; }
+    size_t TotalQueuedBytes() const override { return total_queued_bytes; }
 
     size_t queued_bytes = 0;
+    size_t total_queued_bytes = 0;
 
    private:
     friend class FakeNetwork;

@@ -15,12 +15,14 @@ namespace {
 /// As long as short-lived requests live, for simulations.
 constexpr Duration kLateStart = milliseconds(150);
 constexpr size_t kCallerBehindBytes = size_t{256} << 10;
+constexpr size_t kLargeAnswerBytes = size_t{32} << 10;
 
 }  // namespace
 
 struct Responder::Link {
   RpcTransport* transport = nullptr;  ///< nullptr once the server is gone.
   size_t deferred = 0;
+  size_t total_queued_bytes_max = SIZE_MAX;
   RpcServerCounts counts;
   std::map<RpcMethod, RpcMethodStats> methods;
   Condition idle{"rpc server: drain"};
@@ -39,6 +41,13 @@ struct Responder::Link {
     }
     refused_since.erase(caller);
     return true;
+  }
+
+  /// Admission cannot bound the queues by itself: all requests of a burst find them empty. Requires: a transport.
+  bool HasRoomForLargeAnswer(Endpoint to) const {
+    const Network& network = transport->environment().network;
+    const size_t total = network.TotalQueuedBytes();
+    return total <= total_queued_bytes_max || (total / 2 <= total_queued_bytes_max && network.QueuedBytes(to) == 0);
   }
 
   void Send(Endpoint to, const RpcCallId& id, const RpcReply& reply) {
@@ -97,6 +106,10 @@ void Responder::Complete(RpcReply reply) {
   const std::shared_ptr<Link> link = link_;
   Forget();
   if (link->transport != nullptr) {
+    if (stats_->only_reads && reply.payload.size() >= kLargeAnswerBytes && !link->HasRoomForLargeAnswer(to_)) {
+      ++link->counts.busy;
+      reply = RpcReply(Status(StatusCode::kBusy, "too many answers are queued: see limits.reply_bytes_max"));
+    }
     const Duration took = link->transport->environment().scheduler.now() - came_;
     stats_->micros.Add(static_cast<uint64_t>(std::max<int64_t>(took / microseconds(1), 0)));
     stats_->errors += reply.status.ok() ? 0 : 1;
@@ -127,6 +140,7 @@ RpcServer::RpcServer(RpcTransport& transport, const RpcServerOptions& options)
   ORRERY_ASSERT(transport_.server_ == nullptr);
   transport_.server_ = this;
   link_->transport = &transport_;
+  link_->total_queued_bytes_max = options.total_queued_bytes_max;
   RegisterDeferred(RpcOwnMethod::kEcho, "echo", [](const RpcContext&, Bytes request, Responder responder) {
     responder.Complete(std::move(request));
   });
@@ -152,6 +166,7 @@ void RpcServer::RegisterDeferred(RpcMethod method, const char* name, DeferredHan
 void RpcServer::Add(RpcMethod method, Service service) {
   service.stats = &link_->methods[method];
   service.stats->name = service.name;
+  service.stats->only_reads = options_.reading_methods.contains(method);
   const char* const name = service.name;
   const bool inserted = services_.emplace(method, std::move(service)).second;
   ORRERY_ASSERT_THAT(inserted, std::string("two handlers for rpc method ") + name);

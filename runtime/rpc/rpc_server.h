@@ -5,6 +5,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
 
 #include "runtime/base/metrics.h"
 #include "runtime/fiber/task_group.h"
@@ -27,6 +28,9 @@ struct RpcServerOptions {
   std::function<size_t()> parked_requests = nullptr;
   /// More bytes than this queued for all callers together: those that are far behind get kBusy.
   size_t total_queued_bytes_max = SIZE_MAX;
+  /// Methods that only read. Beyond `total_queued_bytes_max` their large answers are replaced by kBusy: for callers
+  /// with answers queued, and from twice that limit for all.
+  std::set<RpcMethod> reading_methods = {};
 };
 
 /// Never reset.
@@ -43,7 +47,8 @@ struct RpcMethodStats {
   const char* name = nullptr;
   /// From the arrival of a request to its answer, in microseconds, as the loop's turns see it.
   Histogram micros{64, 20};
-  uint64_t errors = 0;  ///< Answered with a status that is not ok.
+  uint64_t errors = 0;      ///< Answered with a status that is not ok.
+  bool only_reads = false;  ///< One of RpcServerOptions::reading_methods.
 };
 
 /// The duty to answer one request. Move-only; may be kept anywhere on the loop and completed from a fiber or from

@@ -388,5 +388,27 @@ TEST_CASE("RpcServer: an answer too large for a frame is an unknown outcome, not
   CHECK(status.message().find("fits into no frame") != std::string::npos);
 }
 
+TEST_CASE("Rpc: a large answer to a read becomes kBusy if the queues have filled since it was admitted") {
+  const auto answer = [](TestMethod reading, size_t bytes, size_t queued, size_t total) {
+    Pair pair({}, {.total_queued_bytes_max = 1000, .reading_methods = {reading}});
+    std::optional<StatusCode> code;
+    pair.client.CallThen(kService, TestMethod::kDeferred, "", pair.In(seconds(1)),
+                         [&code](const RpcReply& reply) { code = reply.status.code(); });
+    pair.Settle();
+    pair.net.PortOf(kService).queued_bytes = queued;
+    pair.net.PortOf(kService).total_queued_bytes = total;
+    pair.responders.at(0).Complete(Bytes(bytes, 'v'));
+    pair.Settle();
+    return code;
+  };
+  constexpr size_t kLarge = size_t{1} << 20;
+  CHECK(answer(TestMethod::kDeferred, kLarge, 1000, 1000) == StatusCode::kOk);
+  CHECK(answer(TestMethod::kDeferred, kLarge, 1, 1500) == StatusCode::kBusy);
+  CHECK(answer(TestMethod::kDeferred, kLarge, 0, 1500) == StatusCode::kOk);
+  CHECK(answer(TestMethod::kDeferred, kLarge, 0, 2500) == StatusCode::kBusy);
+  CHECK(answer(TestMethod::kDeferred, 100, 2500, 2500) == StatusCode::kOk);
+  CHECK(answer(TestMethod::kUpper, kLarge, 2500, 2500) == StatusCode::kOk);  // It may have had an effect.
+}
+
 }  // namespace
 }  // namespace orrery

@@ -15,6 +15,8 @@ namespace {
 
 /// One entry of the log deletes at most this many rows of a range.
 constexpr size_t kDeletedRowsMax = 1024;
+/// What a pair of an answer takes in memory beside its key and value.
+constexpr size_t kPairOverheadBytes = 160;
 
 /// CRC-64/XZ, as TiKV has it.
 using Crc64 = boost::crc_optimal<64, 0x42F0E1EBA9EA3693, 0xFFFFFFFFFFFFFFFF, 0xFFFFFFFFFFFFFFFF, true, true>;
@@ -29,26 +31,28 @@ struct ScanLimit {
 /// Whether the scan ended at a limit.
 template <class Response>
 Result<bool> ScanRows(RawView& view, const RawKeys& keys, const RowRange& range, bool reverse, const ScanLimit& limit,
-                      size_t& bytes, Response& response) {
+                      ReadBudget::Ticket& ticket, size_t& bytes, Response& response) {
   uint64_t pairs = 0;
   bool more = false;
-  Status malformed;
+  Status failed;
   ORRERY_RETURN_IF_ERROR(view.Walk(range.begin, range.end, reverse, [&](ByteView row_key, ByteView value) {
     more = pairs >= limit.pairs || bytes >= limit.bytes;
     if (more) return false;
     Result<Bytes> key = keys.KeyOf(row_key);
     if (!key.ok()) {
-      malformed = key.status();
+      failed = key.status();
       return false;
     }
     ++pairs;
     bytes += key->size() + (limit.keys_only ? 0 : value.size());
+    failed = ticket.Grow(bytes + static_cast<size_t>(response.kvs_size()) * kPairOverheadBytes);
+    if (!failed.ok()) return false;
     kvrpcpb::KvPair& pair = *response.add_kvs();
     pair.set_key(*std::move(key));
     if (!limit.keys_only) pair.set_value(value.data(), value.size());
     return true;
   }));
-  ORRERY_RETURN_IF_ERROR(malformed);
+  ORRERY_RETURN_IF_ERROR(failed);
   return more;
 }
 
@@ -112,6 +116,8 @@ Status RawService::GetAll(const CallContext& call, const kvrpcpb::RawBatchGetReq
   ORRERY_RETURN_IF_ERROR(reader_.Admit(request.context(), rows, first_row));
   return reader_.Read(request.context(), call.deadline, [&](RawView& view) -> Status {
     response.Clear();
+    ReadBudget::Ticket ticket(reader_.range_budget(), call.deadline);
+    ORRERY_RETURN_IF_ERROR(ticket.Begin());
     size_t bytes = 0;
     for (size_t i = 0; i < rows.size(); ++i) {
       if (!view.region().Contains(rows[i])) {
@@ -122,6 +128,7 @@ Status RawService::GetAll(const CallContext& call, const kvrpcpb::RawBatchGetReq
       if (!value) continue;
       bytes += value->size();
       if (bytes > kAnswerBytesMax) return TooMuch(first_row);
+      ORRERY_RETURN_IF_ERROR(ticket.Grow(bytes));
       kvrpcpb::KvPair& pair = *response.add_pairs();
       pair.set_key(request.keys(static_cast<int>(i)));
       pair.set_value(*std::move(value));
@@ -151,8 +158,10 @@ Status RawService::Scan(const CallContext& call, const kvrpcpb::RawScanRequest& 
   return reader_.Read(request.context(), call.deadline, [&](RawView& view) -> Status {
     response.Clear();
     ORRERY_RETURN_IF_ERROR(CheckRange(view.region(), range));
+    ReadBudget::Ticket ticket(reader_.range_budget(), call.deadline);
+    ORRERY_RETURN_IF_ERROR(ticket.Begin());
     size_t bytes = 0;
-    ORRERY_ASSIGN_OR_RETURN(const bool more, ScanRows(view, keys, range, reverse, limit, bytes, response));
+    ORRERY_ASSIGN_OR_RETURN(const bool more, ScanRows(view, keys, range, reverse, limit, ticket, bytes, response));
     // Whoever sets no limit of bytes takes a short answer for the region's end.
     if (more && request.bytes_max() == 0 && bytes >= limit.bytes) return TooMuch(first_row);
     response.set_more(more);
@@ -181,10 +190,12 @@ Status RawService::ScanAll(const CallContext& call, const kvrpcpb::RawBatchScanR
   const ScanLimit limit{.pairs = request.each_limit(), .bytes = kAnswerBytesMax, .keys_only = request.key_only()};
   return reader_.Read(request.context(), call.deadline, [&](RawView& view) -> Status {
     response.Clear();
+    ReadBudget::Ticket ticket(reader_.range_budget(), call.deadline);
+    ORRERY_RETURN_IF_ERROR(ticket.Begin());
     size_t bytes = 0;
     for (const RowRange& range : ranges) {
       ORRERY_RETURN_IF_ERROR(CheckRange(view.region(), range));
-      ORRERY_RETURN_IF_ERROR(ScanRows(view, keys, range, request.reverse(), limit, bytes, response).status());
+      ORRERY_RETURN_IF_ERROR(ScanRows(view, keys, range, request.reverse(), limit, ticket, bytes, response).status());
       if (bytes >= limit.bytes) return TooMuch(first_row);
     }
     return Status::Ok();

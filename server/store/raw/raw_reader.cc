@@ -16,7 +16,10 @@
 namespace orrery {
 
 RawReader::RawReader(const Parts& parts)
-    : parts_(parts), fibers_(parts.runtime.domain, "slow reads", parts.slow_reads_max) {}
+    : point_budget_(parts.read_bytes_max),
+      range_budget_(parts.read_bytes_max),
+      parts_(parts),
+      fibers_(parts.runtime.domain, "slow reads", parts.slow_reads_max) {}
 
 template <class Done>
 void RawReader::Take(const Target& target, Deadline deadline, Done done) {
@@ -156,8 +159,11 @@ void RawReader::AnswerSlowly(PointRead read, RawState state) {
   const FiberName name("slow read", Hash64(read.row_key));
   // False only if the node is ending: then nobody is answered.
   std::ignore = fibers_.TrySpawn(name, [this, read = std::move(read), state = std::move(state)]() mutable {
+    ReadBudget::Ticket ticket(point_budget_, read.deadline);
+    if (const Status begun = ticket.Begin(); !begun.ok()) return read.Tell(begun);
     const Result<std::optional<Bytes>> stored = state.snapshot.Get(ColumnFamily::kData, read.row_key);
     if (!stored.ok()) return read.Tell(StopStore(stored.status().Wrap("reading a value")));
+    ticket.Finish(*stored ? (*stored)->size() : 0);
     AnswerWith(std::move(read), state, *stored);
   });
 }

@@ -13,6 +13,7 @@
 #include "runtime/base/function_ref.h"
 #include "runtime/base/time.h"
 #include "runtime/fiber/task_group.h"
+#include "server/store/raw/read_budget.h"
 #include "server/store/request_controls.h"
 
 namespace orrery {
@@ -66,6 +67,7 @@ class RawReader {
     const KnownTime& time;
     Traffic& traffic;
     size_t slow_reads_max;
+    size_t read_bytes_max;  ///< Of point reads that wait for the disk, and of scans and batches, each.
     RequestControls controls;
     std::function<bool()> is_upgraded;  ///< Whether this store is prepared for cluster version 2.
   };
@@ -101,6 +103,8 @@ class RawReader {
 
   /// For reads that may wait for the disk.
   TaskGroup& fibers() { return fibers_; }
+  /// For scans and batches. Point reads have their own, so that they never wait behind a long scan.
+  ReadBudget& range_budget() { return range_budget_; }
 
  private:
   struct PointRead {
@@ -129,6 +133,8 @@ class RawReader {
   void AnswerWith(PointRead read, const RawState& state, const std::optional<Bytes>& stored);
   void ReadBehindTime(PointRead read);
 
+  ReadBudget point_budget_;
+  ReadBudget range_budget_;
   Parts parts_;
   TaskGroup fibers_;
 };

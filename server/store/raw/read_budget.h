@@ -1,0 +1,56 @@
+#pragma once
+
+#include <cstddef>
+
+#include "runtime/base/status.h"
+#include "runtime/base/time.h"
+#include "runtime/fiber/mutex.h"
+#include "runtime/fiber/semaphore.h"
+
+namespace orrery {
+
+/// Bounds the bytes that reads in progress hold. A read's size is known only afterwards, so each reserves as much as
+/// recent ones needed. One read at a time may exceed the budget; it never waits, so the others cannot deadlock.
+/// Must outlive its tickets.
+class ReadBudget {
+ public:
+  /// At most this many reads run at once, however small the recent ones were.
+  static constexpr size_t kReadsMax = 32;
+
+  /// Requires: `bytes_max` >= kReadsMax.
+  explicit ReadBudget(size_t bytes_max) : bytes_max_(bytes_max), expected_bytes_(bytes_max / 8), free_(bytes_max) {}
+
+  /// One read, in one fiber. Gives its bytes back when it is destroyed. Errors are kBusy: the deadline has passed.
+  class Ticket {
+   public:
+    Ticket(ReadBudget& budget, Deadline deadline) : budget_(budget), deadline_(deadline) {}
+    ~Ticket();
+    Ticket(const Ticket&) = delete;
+    Ticket& operator=(const Ticket&) = delete;
+
+    /// Call once, before reading. Suspends while the budget is used up.
+    Status Begin();
+    /// The read is about to hold `bytes` in all. Suspends if that exceeds the budget while another read does.
+    Status Grow(size_t bytes);
+    /// The read has ended with `bytes`, which it hands on at once. Does not suspend.
+    void Finish(size_t bytes) { bytes_ = bytes; }
+
+   private:
+    ReadBudget& budget_;
+    Deadline deadline_;
+    size_t reserved_bytes_ = 0;
+    size_t bytes_ = 0;
+    bool exceeds_ = false;
+  };
+
+  size_t reserved_bytes() const { return bytes_max_ - free_.available(); }
+
+ private:
+  size_t bytes_max_;
+  size_t expected_bytes_;  ///< The largest recent read; it fades by an eighth with each smaller one.
+  Semaphore free_;
+  Mutex turn_;  ///< Held by the read that is next to begin.
+  Mutex excess_;
+};
+
+}  // namespace orrery
