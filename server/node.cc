@@ -241,7 +241,7 @@ class StoreNode final : public Node {
     if (driver_) {
       driver_->Start();
     } else {
-      static_placement_.emplace(runtime_, time_);
+      static_placement_.emplace(runtime_, *store_, *clocks_, time_);
     }
     ServeTransactions();
     lease_check_ = CheckLeaseSettings(runtime_, *rpc_client_, *process_service_, KnownPeers());

@@ -7,6 +7,7 @@
 #include "runtime/fiber/scheduler.h"
 #include "runtime/runtime.h"
 #include "server/cluster_fixture.h"
+#include "server/node_time.h"
 
 // Upgrades, hanging disks, wrong clocks and settings, as an operator meets them. All times are simulated.
 
@@ -247,6 +248,48 @@ TEST_CASE("Clocks: one of three that is a day off does not move the time, and do
     CHECK(std::chrono::abs(test.TimeAhead()) < seconds(5));
     CHECK(test.cluster.Page(StoreId(wrong), "/metrics").find("\norrery_pd_wrong_clocks 1") != std::string::npos);
   }
+}
+
+TEST_CASE("Clocks: the stores outvote a placement driver of one member") {
+  OperatedCluster test({.stores = 3, .founders = 1});
+  test.cluster.world().StepWallClock(NodeId(1), hours(24));
+  test.Pass(minutes(2));
+  CHECK(std::chrono::abs(test.TimeAhead()) < seconds(5));
+  test.cluster.Crash(StoreId(1));
+  test.Pass(minutes(10));
+  test.cluster.Boot(StoreId(1));
+  test.Pass(seconds(6));
+  CHECK(std::chrono::abs(test.TimeAhead()) < seconds(5));
+  CHECK(test.cluster.Page(StoreId(1), "/metrics").find("\norrery_pd_wrong_clocks 1") != std::string::npos);
+
+  // Alone, it goes on from the time in its log.
+  for (const uint64_t store : {2, 3}) test.cluster.Crash(StoreId(store));
+  test.Restart(1);
+  CHECK(std::chrono::abs(test.TimeAhead()) < seconds(15));
+}
+
+TEST_CASE("Clocks: without a placement driver, every store takes the majority's time") {
+  OperatedCluster test({.placement = false});
+  const auto check_all = [&test] {
+    const Duration wall(test.cluster.world().RuntimeOf(NodeId(3)).clock.WallNow().nanos);
+    for (const uint64_t store : {1, 2, 3}) {
+      const auto known_ms = static_cast<int64_t>(KnownTimeMs(*test.cluster.world().NodeOf(NodeId(store))));
+      CHECK(std::chrono::abs(milliseconds(known_ms) - wall) < seconds(3));
+    }
+  };
+  test.cluster.world().StepWallClock(NodeId(1), hours(24));
+  test.Pass(seconds(20));
+  check_all();
+  test.Restart(1);
+  check_all();
+  test.cluster.world().StepWallClock(NodeId(3), hours(24));  // Now they are the majority.
+  test.Pass(seconds(20));
+  check_all();
+}
+
+TEST_CASE("Clocks: a store among those of release 00001bd still has a time") {
+  OperatedCluster test({.placement = false, .old = {2, 3}});
+  CHECK(KnownTimeMs(*test.cluster.world().NodeOf(NodeId(1))) > 0);
 }
 
 TEST_CASE("Lease settings: a store with another tick ends, unless nobody reads under a lease") {

@@ -14,6 +14,16 @@ constexpr int64_t kDriftPart = 8;
 
 }  // namespace
 
+ClusterClockInvariant::ClusterClockInvariant(uint32_t founders) {
+  std::set<NodeId> voters;
+  for (uint64_t id = 1; id <= founders; ++id) voters.emplace(id);
+  OnVoters(voters);
+}
+
+void ClusterClockInvariant::OnVoters(const std::set<NodeId>& voters) {
+  if (!voters.empty() && memberships_.insert(voters).second) UpdateBound();
+}
+
 void ClusterClockInvariant::OnFault(const FaultEntry& fault) {
   if (fault.kind != FaultKind::kWallStep) return;
   for (const NodeId node : fault.targets) {
@@ -21,10 +31,19 @@ void ClusterClockInvariant::OnFault(const FaultEntry& fault) {
     offset.present += Duration(fault.amount);
     offset.highest = std::max(offset.highest, offset.present);
   }
-  std::vector<Duration> highest;
-  for (uint64_t member = 1; member <= members_; ++member) highest.push_back(offsets_[NodeId(member)].highest);
-  std::sort(highest.begin(), highest.end(), std::greater<>());
-  majority_ahead_ = highest.at(members_ / 2);
+  UpdateBound();
+}
+
+void ClusterClockInvariant::UpdateBound() {
+  for (const std::set<NodeId>& voters : memberships_) {
+    std::vector<Duration> highest;
+    highest.reserve(voters.size());
+    for (const NodeId voter : voters) {
+      highest.push_back(offsets_.contains(voter) ? offsets_.at(voter).highest : Duration());
+    }
+    std::sort(highest.begin(), highest.end(), std::greater<>());
+    majority_ahead_ = std::max(majority_ahead_, highest.at(voters.size() / 2));
+  }
 }
 
 std::string ClusterClockInvariant::Look(std::span<const uint64_t> times_ms, Duration now) {

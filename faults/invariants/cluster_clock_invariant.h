@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <map>
+#include <set>
 #include <span>
 #include <string>
 
@@ -9,13 +10,15 @@
 
 namespace orrery::faults {
 
-/// The cluster's time gets no further ahead than the wall clocks of a majority of the placement driver's members have
-/// ever been. Pure.
+/// The cluster's time gets no further ahead than the wall clocks of a majority of its voters have ever been: those of
+/// the placement driver or, in a cluster without one, those of the only region. Pure.
 class ClusterClockInvariant {
  public:
-  /// Stores 1 to `members` hold the placement driver.
-  explicit ClusterClockInvariant(uint32_t members) : members_(members) {}
+  /// Stores 1 to `founders` are the first voters.
+  explicit ClusterClockInvariant(uint32_t founders);
 
+  /// From now on a majority of these counts, too: a store may go by any membership that it has applied.
+  void OnVoters(const std::set<NodeId>& voters);
   void OnFault(const FaultEntry& fault);
   /// `times_ms`: the cluster's time as the running stores know it at the world's time `now`. The first that is not 0
   /// must come before any clock is set. Empty while the invariant holds, else what is wrong.
@@ -27,7 +30,9 @@ class ClusterClockInvariant {
     Duration highest{};
   };
 
-  uint32_t members_;
+  void UpdateBound();
+
+  std::set<std::set<NodeId>> memberships_;
   std::map<NodeId, Offset> offsets_;
   Duration majority_ahead_{};
   int64_t epoch_ms_ = 0;  ///< The true calendar when the world began; 0: not known yet.

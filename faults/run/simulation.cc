@@ -198,10 +198,22 @@ class Simulation {
       if (const Node* node = world_.NodeOf(NodeIdOf(store))) store_times_ms_.push_back(KnownTimeMs(*node));
     }
     cluster_time_.Note(store_times_ms_);
-    // Without a placement driver, and in release 00001bd, a leader goes by its own clock.
-    if (!plan_.shape.placement || plan_.shape.mixed_releases) return;
+    // A store of release 00001bd cannot be asked for its clock.
+    if (plan_.shape.mixed_releases) return;
+    if (!plan_.shape.placement) NoteStaticVoters();
     const std::string words = clocks_.Look(store_times_ms_, world_.Now());
     if (!words.empty()) cluster_.Break("time-moved-by-minority", words, "");
+  }
+
+  void NoteStaticVoters() {
+    for (const auto& [id, region] : cluster_.oracle().region_laws().regions()) {
+      if (region.epoch.conf_version == std::exchange(noted_conf_version_, region.epoch.conf_version)) continue;
+      std::set<NodeId> voters;
+      for (const RegionMember& member : region.members) {
+        if (!member.learner) voters.insert(NodeIdOf(member.life.store));
+      }
+      clocks_.OnVoters(voters);
+    }
   }
 
   bool Initialise() {
@@ -542,6 +554,7 @@ class Simulation {
   ClusterTime cluster_time_;
   std::vector<uint64_t> store_times_ms_;
   ClusterClockInvariant clocks_{plan_.shape.stores};
+  uint64_t noted_conf_version_ = 0;
   std::vector<std::unique_ptr<Workload>> workloads_;
   sim::World world_;
   SimCluster cluster_;

@@ -25,7 +25,7 @@ inline constexpr uint64_t kClockToleranceMs = 2000;
 /// `walls_ms`: what some of `voters` many clocks show at the instant `at`. Nothing if they are no majority. Pure.
 std::optional<ClockReading> MajorityReading(Instant at, std::vector<uint64_t> walls_ms, size_t voters);
 
-/// Compares the wall clocks of the placement driver's members, and logs which of them are wrong.
+/// Compares the wall clocks of stores, and logs which of them are wrong.
 class MajorityClock {
  public:
   /// The references outlive it.

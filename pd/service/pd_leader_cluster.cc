@@ -16,6 +16,18 @@ namespace {
 
 constexpr Duration kClockPollInterval = seconds(10);
 constexpr Duration kClockPollRetry = milliseconds(200);
+/// Fewer clocks cannot outvote one of them.
+constexpr size_t kClockVotersMin = 3;
+
+/// Whose clocks count: those of the members, and of all stores if the members are too few and that makes enough.
+std::set<StoreId> ClockVoters(const std::set<StoreId>& members, const PdState& state) {
+  if (members.size() >= kClockVotersMin) return members;
+  std::set<StoreId> all = members;
+  for (const auto& [id, store] : state.stores()) {
+    if (store.state != StoreState::kTombstone) all.insert(id);
+  }
+  return all.size() >= kClockVotersMin ? all : members;
+}
 
 }  // namespace
 
@@ -85,7 +97,7 @@ void PdLeader::FollowMajorityClock() {
     for (const RegionMember& member : leadership_->region().members) {
       if (!member.learner) voters.insert(member.life.store);
     }
-    const std::optional<ClockReading> reading = read_clocks_(voters, caught_up);
+    const std::optional<ClockReading> reading = read_clocks_(ClockVoters(voters, state_of_()), caught_up);
     if (reading) calendar_ = reading;
     if (reading && !caught_up) {
       const uint64_t present = std::max(PresentMs(), MajorityMs());

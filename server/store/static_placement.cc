@@ -1,6 +1,7 @@
 #include "server/store/static_placement.h"
 
 #include <algorithm>
+#include <set>
 
 #include "kv/known_time.h"
 #include "raft/region/store.h"
@@ -8,17 +9,27 @@
 #include "runtime/fiber/domain.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/runtime.h"
-#include "runtime/wall_ms.h"
 
 namespace orrery {
 namespace {
 
-/// Client sessions must expire, because a region remembers a limited number of them. Never returns.
-void FollowWallClock(Runtime& runtime, KnownTime& time) {
-  while (true) {
-    time.Note(MakeTimestamp(WallMs(runtime.clock), 0));
-    runtime.scheduler.SleepFor(seconds(1));
+constexpr Duration kStaticClockInterval = seconds(5);
+constexpr Duration kStaticClockRetryMin = milliseconds(20);
+constexpr Duration kStaticClockRetryMax = milliseconds(500);
+
+/// Empty while the store has no replica.
+std::set<StoreId> FirstRegionVoters(Store& store) {
+  std::set<StoreId> voters;
+  const Peer* peer = store.Find(kFirstRawRegion);
+  if (peer == nullptr || !peer->initialised()) return voters;
+  for (const RegionMember& member : peer->region().members) {
+    if (!member.learner) voters.insert(member.life.store);
   }
+  return voters;
+}
+
+uint64_t ReadingMsAt(const ClockReading& reading, Instant now) {
+  return reading.wall_ms + static_cast<uint64_t>((now - reading.at) / milliseconds(1));
 }
 
 }  // namespace
@@ -35,7 +46,32 @@ Status StaticPlacement::CheckNotStatic(Store& store) {
                 "\"pd\": leave out \"roles\" and [placement], or load the data into a new cluster");
 }
 
-StaticPlacement::StaticPlacement(Runtime& runtime, KnownTime& time)
-    : clock_(runtime.domain.Spawn("calendar", [&runtime, &time] { FollowWallClock(runtime, time); })) {}
+StaticPlacement::StaticPlacement(Runtime& runtime, Store& store, MajorityClock& clocks, KnownTime& time) {
+  poll_ = runtime.domain.Spawn("majority clock",
+                               [this, &runtime, &store, &clocks, &time] { PollClocks(runtime, store, clocks, time); });
+  // Client sessions must expire, because a region remembers a limited number of them.
+  clock_ = runtime.domain.Spawn("calendar", [this, &runtime, &time] {
+    while (true) {
+      runtime.scheduler.SleepFor(seconds(1));
+      if (reading_) time.Note(MakeTimestamp(ReadingMsAt(*reading_, runtime.clock.Now()), 0));
+    }
+  });
+}
+
+/// Never returns.
+void StaticPlacement::PollClocks(Runtime& runtime, Store& store, MajorityClock& clocks, KnownTime& time) {
+  for (Duration retry = kStaticClockRetryMin;;) {
+    const std::set<StoreId> voters = FirstRegionVoters(store);
+    const std::optional<ClockReading> reading =
+        voters.empty() ? std::nullopt : clocks.Read(voters, reading_.has_value());
+    // A reading that no majority agrees with may be that of a clock which is behind.
+    if (reading && (reading->agreed || !reading_ || reading->wall_ms > ReadingMsAt(*reading_, reading->at))) {
+      reading_ = reading;
+      time.Note(MakeTimestamp(reading->wall_ms, 0));
+    }
+    runtime.scheduler.SleepFor(reading_ && reading_->agreed ? kStaticClockInterval : retry);
+    if (!voters.empty()) retry = std::min(2 * retry, kStaticClockRetryMax);
+  }
+}
 
 }  // namespace orrery
