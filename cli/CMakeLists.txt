@@ -6,7 +6,7 @@ orrery_library(orrery_cli
     member_control.cc operator_control.cc pd_session.cc placement_control.cc progress.cc record_pass.cc records.cc
     redis_command.cc region_control.cc scan.cc session.cc session_transactions.cc shell.cc shell_transaction.cc
     status_control.cc store_command.cc store_control.cc table.cc text_input.cc workload_commands.cc
-    config_control.cc duplicate_store.cc text_decoder.cc tikv_address.cc upgrade_control.cc
+    config_control.cc duplicate_store.cc duplicate_watch.cc text_decoder.cc tikv_address.cc upgrade_control.cc
     host_command.cc maintenance_control.cc spawn_self.cc this_machine.cc
     migrate/baseline.cc migrate/command.cc migrate/convert.cc migrate/election.cc migrate/format0.cc
     migrate/format0_sessions.cc migrate/migration.cc migrate/store_directory.cc

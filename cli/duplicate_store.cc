@@ -16,31 +16,29 @@ namespace {
 
 constexpr Duration kDuplicateInquiryTimeout = milliseconds(500);
 
-/// Where the placement driver's members believe `id` to be. It needs no leader, which may be that very store.
-std::set<std::string> BelievedAddresses(Session& session, StoreId id) {
-  const Deadline deadline = Deadline::After(session.runtime.clock.Now(), kDuplicateInquiryTimeout);
+}  // namespace
+
+std::vector<std::vector<std::string>> BelievedAddresses(RpcClient& rpc, const std::vector<StoreId>& stores, StoreId id,
+                                                        Deadline deadline) {
   clusterpb::InspectRequest request;
   request.set_locate_store(id.value());
   std::vector<RpcCall> calls;
-  for (const StoreId member : session.cluster.placement.members) {
-    const Endpoint to{NodeIdOf(member)};
-    calls.push_back(session.rpc.CallAsync(to, ClusterMethod::kInspect, request.SerializeAsString(), deadline));
+  for (const StoreId store : stores) {
+    const Endpoint to{NodeIdOf(store)};
+    calls.push_back(rpc.CallAsync(to, ClusterMethod::kInspect, request.SerializeAsString(), deadline));
   }
-  std::set<std::string> addresses;
+  std::vector<std::vector<std::string>> beliefs;
   for (RpcCall& call : calls) {
     const Result<clusterpb::ProcessInfo> info = ProcessInfoOf(call.Get());
-    if (info.ok()) addresses.insert(info->located().begin(), info->located().end());
+    if (info.ok() && !info->located().empty()) beliefs.emplace_back(info->located().begin(), info->located().end());
   }
-  return addresses;
+  return beliefs;
 }
 
-/// The same from the placement driver's leader, which knows it even if it runs release 00001bd or holds no data.
-/// Each member is asked once: when the whole cluster starts, there is no leader to wait for.
-std::string RegisteredAddress(Session& session, StoreId id) {
-  const Deadline deadline = Deadline::After(session.runtime.clock.Now(), kDuplicateInquiryTimeout);
+std::string RegisteredAddress(RpcClient& rpc, const std::vector<StoreId>& members, StoreId id, Deadline deadline) {
   std::vector<RpcCall> calls;
-  for (const StoreId member : session.cluster.placement.members) {
-    calls.push_back(session.rpc.CallAsync(Endpoint{NodeIdOf(member)}, PdMethod::kOverview, Bytes(), deadline));
+  for (const StoreId member : members) {
+    calls.push_back(rpc.CallAsync(Endpoint{NodeIdOf(member)}, PdMethod::kOverview, Bytes(), deadline));
   }
   for (RpcCall& call : calls) {
     const RpcReply reply = call.Get();
@@ -53,8 +51,6 @@ std::string RegisteredAddress(Session& session, StoreId id) {
   return "";
 }
 
-}  // namespace
-
 Status CheckIdIsFree(const std::string& config_path, const ClusterConfig& cluster, const StoreConfig& config,
                      const std::string& listen_address) {
   std::set<std::string> addresses{config.address};
@@ -64,15 +60,18 @@ Status CheckIdIsFree(const std::string& config_path, const ClusterConfig& cluste
   if (addresses.empty() && cluster.placement.members.empty()) return Status::Ok();
   Status taken;
   const auto ask = [&](Session& session) {
-    const std::string registered = RegisteredAddress(session, config.store);
+    const auto soon = [&session] { return Deadline::After(session.runtime.clock.Now(), kDuplicateInquiryTimeout); };
+    const std::vector<StoreId>& members = session.cluster.placement.members;
+    const std::string registered = RegisteredAddress(session.rpc, members, config.store, soon());
     if (!registered.empty()) addresses.insert(registered);
-    addresses.merge(BelievedAddresses(session, config.store));
+    for (const std::vector<std::string>& believed : BelievedAddresses(session.rpc, members, config.store, soon())) {
+      addresses.insert(believed.begin(), believed.end());
+    }
     addresses.erase(listen_address);
     if (addresses.empty()) return Status::Ok();
     session.runtime.addresses.Remove(NodeIdOf(config.store));
     for (const std::string& address : addresses) session.runtime.addresses.AddFallback(NodeIdOf(config.store), address);
-    const Result<IdentifyResponse> other =
-        session.admin.Identify(config.store, Deadline::After(session.runtime.clock.Now(), kDuplicateInquiryTimeout));
+    const Result<IdentifyResponse> other = session.admin.Identify(config.store, soon());
     if (other.ok()) {
       taken = Status(StatusCode::kAlreadyExists,
                      "store " + ToString(config.store) + " is running already, at " + other->address);

@@ -11,6 +11,7 @@
 #include "cli/commands.h"
 #include "cli/descriptors.h"
 #include "cli/duplicate_store.h"
+#include "cli/duplicate_watch.h"
 #include "cli/exit_code.h"
 #include "cli/input_file.h"
 #include "cli/log_options.h"
@@ -181,6 +182,8 @@ Status RunStore(const StoreArguments& arguments) {
   options.network.arriving_bytes_max = config.options.buffer_bytes_max / 2;
   ORRERY_ASSIGN_OR_RETURN(const std::unique_ptr<RealProcess> process, RealProcess::Create(options));
   if (lacks_tikv_address) ORRERY_RETURN_IF_ERROR(RememberTikvAddress(config, options.data_directory));
+  ORRERY_ASSIGN_OR_RETURN(const std::unique_ptr<DuplicateWatch> duplicates,
+                          DuplicateWatch::Start(cluster, config, options.listen_address, *process));
   return process->Run([&](Runtime& runtime) { return CreateNode(runtime, config); })
       .Wrap("data directory " + options.data_directory);
 }

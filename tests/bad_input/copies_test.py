@@ -61,6 +61,52 @@ class Copies(harness.Cluster):
         heard = f"the one at 127.0.0.1:{self.ports[2]} is heard"
         self.await_true(lambda: heard in logs(), "nobody refuses the copy", 60)
         self.put("b", 1)
+        self.assertEqual(self.children["copy"].wait(60), harness.REFUSED)
+        self.assertIn(f"the cluster uses the one at 127.0.0.1:{self.ports[2]}", self.log("_copy"))
+
+
+class Moves(harness.Cluster):
+    """A store moves to another address, with a copy of its directory."""
+
+    placement = True
+
+    def await_registered(self, address):
+        self.await_true(lambda: address in harness.run("ctl", "store", "list", "-c", self.config)[1],
+                        f"{address} is not registered", 60)
+
+    def move_while_paused(self, i):
+        """Returns the new address and the old process, which runs again."""
+        old = self.children["old"] = self.children[i]
+        old.send_signal(signal.SIGSTOP)
+        os.waitpid(old.pid, os.WUNTRACED)
+        shutil.copytree(self.path(f"d{i}"), self.path("copy"), symlinks=True)
+        moved = f"127.0.0.1:{harness.free_ports(1)[0]}"
+        self.start(i, "--address", moved, "--data-dir", self.path("copy"))
+        self.await_registered(moved)
+        self.put("b", 1)
+        old.send_signal(signal.SIGCONT)
+        return moved, old
+
+    def test_the_old_process_ends_if_it_was_only_paused(self):
+        self.boot()
+        self.put("a", 1)
+        # Without replicas, Raft cannot notice that the old process is outdated.
+        self.ok("ctl", "config", "set", "-c", self.config, "balance_regions=false")
+        first = f"127.0.0.1:{harness.free_ports(1)[0]}"
+        self.start(4, "--new", "--address", first, "--data-dir", self.path("d4"))
+        self.await_registered(first)
+        moved, old = self.move_while_paused(4)
+        self.assertEqual(old.wait(60), harness.REFUSED)
+        self.assertIn(f"store 4 runs twice: this process ends because the cluster uses the one at {moved}", self.log(4))
+        self.assert_alive(1, 2, 3, 4)
+
+    def test_of_two_that_hold_replicas_the_moved_one_stays(self):
+        self.boot()
+        self.put("a", 1)
+        _, old = self.move_while_paused(3)
+        self.assertIn(old.wait(60), (harness.REFUSED, harness.STORAGE))  # Raft may notice first.
+        self.put("c", 1)
+        self.assert_alive()
 
 
 if __name__ == "__main__":
