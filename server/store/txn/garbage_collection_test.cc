@@ -243,6 +243,35 @@ TEST_CASE("Garbage collection: a service can hold the last hour of a new cluster
   });
 }
 
+TEST_CASE("Garbage collection: a long history is read about once") {
+  constexpr uint64_t kVersions = 12'000;
+  GcCluster gc(minutes(5));
+  const auto steps = [&gc] {
+    const std::string name = "\norrery_rocksdb_read_steps ";
+    uint64_t sum = 0;
+    for (const uint64_t store : {1, 2, 3}) {
+      const std::string page = gc.cluster.Page(StoreId(store), "/metrics");
+      sum += std::stoull(page.substr(page.find(name) + name.size()));
+    }
+    return sum;
+  };
+  gc.Run([](GcClient& client) {
+    for (uint64_t i = 0; i < kVersions; ++i) {
+      const ManualTransaction txn = client.Begin(0, "k");
+      kvrpcpb::PrewriteRequest request;
+      request.add_mutations()->set_key("k");
+      request.set_primary_lock("k");
+      request.set_start_version(txn.start.value());
+      request.set_try_one_pc(true);
+      REQUIRE(txn.Send<kvrpcpb::PrewriteResponse>(StoreMethod::kKvPrewrite, "k", request, client.Soon()).ok());
+    }
+  });
+  const uint64_t before = steps();
+  gc.Run([](GcClient& client) { client.Sleep(minutes(8)); });
+  CHECK(steps() - before < 6 * kVersions);
+  gc.Run([](GcClient& client) { CHECK(client.State(0, "k") == "1"); });
+}
+
 TEST_CASE("Garbage collection: clients can poll a safe point before stores enforce it") {
   GcCluster().Run([](GcClient& client) {
     const Timestamp snapshot = client.Now();
