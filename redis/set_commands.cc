@@ -56,15 +56,12 @@ void Tell(RedisCall& call, const Members& members) {
   for (const Bytes& member : members) call.reply.Bulk(member);
 }
 
-Result<Members> MembersOf(RedisCall& call, size_t index) {
-  ORRERY_ASSIGN_OR_RETURN(const std::optional<RedisCollection> set,
-                          RedisCollection::Find(call, index, RedisType::kSet));
+Result<Members> MembersOf(RedisCall& call, const RedisCollection& set) {
   Members members;
-  if (!set) return members;
-  ORRERY_ASSIGN_OR_RETURN(std::vector<KeyValue> rows, set->All());
+  ORRERY_ASSIGN_OR_RETURN(std::vector<KeyValue> rows, set.All());
   const TrashOnExit free_rows(call.trash(), rows);
   for (const KeyValue& row : rows) {
-    members.insert(members.end(), set->MemberOf(row.key));
+    members.insert(members.end(), set.MemberOf(row.key));
     YieldAfterWork(WorkOfBytes(row.key.size()));
   }
   return members;
@@ -121,24 +118,51 @@ Status Move(RedisCall& call) {
 
 enum class Operation : uint8_t { kIntersect, kUnite, kSubtract };
 
+/// Keeps the members that are in `other`, or those that are not. It looks them up if that reads fewer rows.
+Status Filter(RedisCall& call, const RedisCollection& other, bool keeps_common, Members& members) {
+  constexpr uint64_t kRowsPerLookup = 2;
+  Members present;
+  const TrashOnExit free_present(call.trash(), present);
+  if (other.size() <= members.size() * kRowsPerLookup) {
+    ORRERY_ASSIGN_OR_RETURN(present, MembersOf(call, other));
+  } else {
+    for (auto next = members.begin(); next != members.end();) {
+      std::vector<Bytes> asked;
+      while (next != members.end() && asked.size() < kRedisRowsPerRead) asked.push_back(*next++);
+      ORRERY_ASSIGN_OR_RETURN(const auto found, other.GetMany(asked));
+      for (const auto& [member, value] : found) present.insert(present.end(), member);
+    }
+  }
+  std::erase_if(members, [&](const Bytes& member) {
+    YieldAfterWork();
+    return present.contains(member) != keeps_common;
+  });
+  return Status::Ok();
+}
+
 /// Of the keys from word `first` on, up to the word `end`.
 Result<Members> Combine(RedisCall& call, Operation operation, size_t first, size_t end) {
-  ORRERY_ASSIGN_OR_RETURN(Members result, MembersOf(call, first));
+  std::vector<RedisCollection> sets;
+  bool is_empty = false;
+  for (size_t i = first; i < end; ++i) {
+    ORRERY_ASSIGN_OR_RETURN(std::optional<RedisCollection> set, RedisCollection::Find(call, i, RedisType::kSet));
+    is_empty |= !set && (operation == Operation::kIntersect || (operation == Operation::kSubtract && i == first));
+    if (set) sets.push_back(*std::move(set));
+  }
+  if (is_empty || sets.empty()) return Members();
+  if (operation == Operation::kIntersect) std::ranges::stable_sort(sets, {}, &RedisCollection::size);
+  ORRERY_ASSIGN_OR_RETURN(Members result, MembersOf(call, sets.front()));
   const TrashOnExit free_result(call.trash(), result);
-  for (size_t i = first + 1; i < end; ++i) {
-    ORRERY_ASSIGN_OR_RETURN(Members other, MembersOf(call, i));
+  for (size_t i = 1; i < sets.size(); ++i) {
+    if (operation != Operation::kUnite) {
+      ORRERY_RETURN_IF_ERROR(Filter(call, sets[i], operation == Operation::kIntersect, result));
+      continue;
+    }
+    ORRERY_ASSIGN_OR_RETURN(Members other, MembersOf(call, sets[i]));
     const TrashOnExit free_other(call.trash(), other);
-    if (operation == Operation::kUnite) {
-      while (!other.empty()) {
-        result.insert(other.extract(other.begin()));
-        YieldAfterWork();
-      }
-    } else if (operation == Operation::kIntersect || !other.empty()) {
-      const bool kept = operation == Operation::kIntersect;
-      std::erase_if(result, [&](const Bytes& member) {
-        YieldAfterWork();
-        return other.contains(member) != kept;
-      });
+    while (!other.empty()) {
+      result.insert(other.extract(other.begin()));
+      YieldAfterWork();
     }
   }
   return result;
