@@ -279,6 +279,7 @@ class StoreNode final : public Node {
                             .time = time_,
                             .traffic = *traffic_,
                             .controls = controls(),
+                            .read_bytes_max = config_.options.reply_bytes_max,
                             .server = *rpc_,
                             .rpc = driver_ ? &driver_->rpc() : nullptr,
                             .pd = pd(),

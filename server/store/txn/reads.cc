@@ -212,7 +212,10 @@ Status TxnService::Get(Call& call, const kvrpcpb::GetRequest& request, kvrpcpb::
   const ByteView row_key = call.row_key;
   ORRERY_RETURN_IF_ERROR(Admit(call, Access::kRead, std::span(&row_key, 1)));
   ORRERY_ASSIGN_OR_RETURN(const RegionSnapshot snapshot, Read(call, view.at, std::vector<Bytes>{call.row_key}));
+  ReadBudget::Ticket ticket(read_budget_, call.deadline);
+  ORRERY_RETURN_IF_ERROR(ticket.Begin());
   ORRERY_ASSIGN_OR_RETURN(std::optional<SeenRow> row, txn::ReadRow(snapshot, view, call.row_key));
+  ticket.Finish(row ? row->value.size() : 0);
   if (!row) {
     response.set_not_found(true);
   } else if (row->lock) {
@@ -230,12 +233,19 @@ Status TxnService::BatchGet(Call& call, const kvrpcpb::BatchGetRequest& request,
   if (request.need_commit_ts()) WantCommits(view);
   ORRERY_RETURN_IF_ERROR(Admit(call, Access::kRead, std::vector<ByteView>(row_keys.begin(), row_keys.end())));
   ORRERY_ASSIGN_OR_RETURN(const RegionSnapshot snapshot, Read(call, view.at, row_keys));
+  ReadBudget::Ticket ticket(read_budget_, call.deadline);
+  ORRERY_RETURN_IF_ERROR(ticket.Begin());
+  Mutex growing;  // The ticket serves one fiber at a time.
   size_t bytes = 0;
   const auto read = [&](const Bytes& row_key) -> Result<std::optional<SeenRow>> {
     ORRERY_ASSIGN_OR_RETURN(std::optional<SeenRow> row, txn::ReadRow(snapshot, view, row_key));
     if (row) bytes += row->row_key.size() + row->value.size();
-    if (bytes <= kAnswerBytesMax) return row;
-    return Status(StatusCode::kTooLarge, "the answer would be too large: ask for fewer keys at a time");
+    if (bytes > kAnswerBytesMax) {
+      return Status(StatusCode::kTooLarge, "the answer would be too large: ask for fewer keys at a time");
+    }
+    const MutexLock lock(growing);
+    ORRERY_RETURN_IF_ERROR(ticket.Grow(bytes));
+    return row;
   };
   ORRERY_ASSIGN_OR_RETURN(auto rows, ReadOverlapped<std::optional<SeenRow>>(runtime_.domain, row_keys, read));
   for (std::optional<SeenRow>& found : rows) {
@@ -260,6 +270,8 @@ Status TxnService::Scan(Call& call, const kvrpcpb::ScanRequest& request, kvrpcpb
   if (range.begin == range.end || request.limit() == 0) return Status::Ok();
   traffic_.NoteWalk(call.region());
   ORRERY_ASSIGN_OR_RETURN(const RegionSnapshot snapshot, Read(call, view.at, range));
+  ReadBudget::Ticket ticket(read_budget_, call.deadline);
+  ORRERY_RETURN_IF_ERROR(ticket.Begin());
   txn::MvccScan scan(snapshot, view,
                      {.begin = range.begin,
                       .end = range.end,
@@ -277,6 +289,7 @@ Status TxnService::Scan(Call& call, const kvrpcpb::ScanRequest& request, kvrpcpb
       return Status(StatusCode::kInvalidArgument, "the answer would be too large: ask for fewer than " +
                                                       std::to_string(request.limit()) + " keys at a time");
     }
+    ORRERY_RETURN_IF_ERROR(ticket.Grow(bytes));
   }
   return Status::Ok();
 }

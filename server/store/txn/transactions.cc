@@ -22,6 +22,7 @@ Transactions::Transactions(const Parts& parts) {
                             .get_timestamp = {},
                             .waits = {},
                             .requests_max = kRequestsMax,
+                            .read_bytes_max = parts.read_bytes_max,
                             .controls = parts.controls};
   if (parts.pd != nullptr) {
     waits_.emplace(parts.runtime, *parts.pd);

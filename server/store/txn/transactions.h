@@ -23,6 +23,7 @@ class Transactions {
     const KnownTime& time;
     Traffic& traffic;
     RequestControls controls;
+    size_t read_bytes_max;  ///< Of gets and scans in progress.
     RpcServer& server;
     RpcClient* rpc;  ///< Null, like the next two, if there is no placement driver.
     PdClient* pd;

@@ -8,6 +8,7 @@
 #include "api/service.h"
 #include "raft/region/store.h"
 #include "runtime/fiber/task_group.h"
+#include "server/store/raw/read_budget.h"
 #include "server/store/request_controls.h"
 #include "server/store/traffic/space_saving.h"
 #include "server/store/txn/messages.h"
@@ -39,6 +40,7 @@ class TxnService {
     txn::Leaders::GetTimestamp get_timestamp;  ///< Empty: there is no placement driver.
     txn::Deadlocks::Cluster waits;             ///< May be empty.
     size_t requests_max;                       ///< In work at a time; beyond, busy.
+    size_t read_bytes_max;                     ///< Of gets and scans in progress.
     RequestControls controls;
   };
 
@@ -193,6 +195,7 @@ class TxnService {
   txn::Deadlocks deadlocks_;
   txn::Commands commands_;
   txn::GivenTimestamps given_;
+  ReadBudget read_budget_;
   uint64_t served_ = 0;  ///< Names fibers.
   TaskGroup requests_;
 };
