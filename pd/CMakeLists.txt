@@ -3,8 +3,8 @@ orrery_library(orrery_pd
   SOURCES
     config.cc records.cc command.cc pd_state.cc pd_machine.cc decisions.cc gc.cc settings.cc version_decisions.cc
     timestamp_oracle.cc id_pool.cc
-    cluster_view.cc operator.cc operators.cc
-    outlook.cc placement.cc planner.cc requests.cc coordinator.cc
+    topology.cc region_index.cc cluster_view.cc operator.cc operators.cc
+    outlook.cc placement.cc repair_queue.cc planner.cc requests.cc coordinator.cc
     plan_lost.cc plan_missing.cc plan_down.cc plan_drain.cc plan_surplus.cc plan_labels.cc plan_leaders.cc plan_balance.cc
     plan_hot.cc plan_merge.cc
   LIBRARIES orrery_region orrery_pd_api orrery_api orrery_base)
@@ -12,9 +12,9 @@ orrery_test(orrery_pd_test
   SOURCES
     records_test.cc region_map_test.cc pd_state_test.cc decisions_test.cc timestamp_oracle_test.cc
     operators_test.cc planner_test.cc convergence_test.cc testing/model_cluster.cc
-    policy_test.cc
+    policy_test.cc region_index_test.cc scale_test.cc testing/large_cluster.cc
   LIBRARIES orrery_pd orrery_storage_testing)
-add_executable(orrery_planner_bench planner_bench.cc)
+add_executable(orrery_planner_bench planner_bench.cc testing/large_cluster.cc)
 target_link_libraries(orrery_planner_bench PRIVATE orrery_pd)
 add_test(NAME orrery_planner_settles COMMAND orrery_planner_bench 60 6000)
 orrery_fuzz_target(orrery_pd_command_fuzz SOURCE fuzz/command_fuzz.cc LIBRARIES orrery_pd)

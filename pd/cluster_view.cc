@@ -22,12 +22,35 @@ void ClusterView::Learn(const PdState& state) {
     if (store.record.life != record.life) store = StoreView{.report = {.life = record.life}};
     store.record = record;
   }
-  std::vector<RegionId> displaced;
+  index_.Relocate(state.stores(), config_.location_labels, regions_);
+  // Both maps are in the order of ids, and nearly all regions are the same in both.
+  auto known = regions_.by_id().begin();
   for (const auto& [id, region] : state.regions().by_id()) {
-    if (regions_.Judge(region) == RegionMap<RegionReport>::News::kNew) {
-      regions_.Take(RegionReport{.region = region}, displaced);
-    }
+    while (known != regions_.by_id().end() && known->first < id) ++known;
+    if (known != regions_.by_id().end() && known->first == id && known->second.region.epoch == region.epoch) continue;
+    const auto news = regions_.Judge(region);
+    if (news != RegionMap<RegionReport>::News::kNew) continue;
+    Take(RegionReport{.region = region}, news);
+    known = regions_.by_id().upper_bound(id);
   }
+}
+
+void ClusterView::Take(RegionReport report, RegionMap<RegionReport>::News news) {
+  const Region& region = report.region;
+  if (news == RegionMap<RegionReport>::News::kNew) {
+    regions_.VisitFrom(region.begin, [&](const RegionReport& other) {
+      if (!RangesOverlap(region.begin, region.end, other.region.begin, other.region.end)) return false;
+      if (other.region.id != region.id) index_.Remove(other);
+      return true;
+    });
+  }
+  if (const RegionReport* known = regions_.Find(region.id)) {
+    index_.Replace(*known, report);
+  } else {
+    index_.Add(report);
+  }
+  std::vector<RegionId> displaced;
+  regions_.Take(std::move(report), displaced);
 }
 
 void ClusterView::Advance(Instant now) {
@@ -74,10 +97,11 @@ Status ClusterView::HearRegion(RegionReport report) {
   const bool older = same_epoch && std::tie(report.term, report.applied) < std::tie(known->term, known->applied);
   const RegionId id = region.id;
   const bool was_split = known == nullptr || region.begin > known->region.begin;
-  std::vector<RegionId> displaced;
-  if (older || regions_.Take(std::move(report), displaced) == RegionMap<RegionReport>::News::kOutdated) {
+  const auto news = regions_.Judge(region);
+  if (older || news == RegionMap<RegionReport>::News::kOutdated) {
     return Status(StatusCode::kConflict, "something newer is known of the region or its keys");
   }
+  Take(std::move(report), news);
   if (was_split) activity_.NoteWarm(id);
   return Status::Ok();
 }

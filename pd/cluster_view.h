@@ -5,6 +5,7 @@
 #include "api/pd_reports.h"
 #include "pd/pd_state.h"
 #include "pd/region_activity.h"
+#include "pd/region_index.h"
 #include "pd/region_map.h"
 #include "runtime/base/time.h"
 
@@ -53,8 +54,13 @@ class ClusterView {
   RegionActivity& activity() { return activity_; }
   const std::map<StoreId, StoreView>& stores() const { return stores_; }
   const RegionMap<RegionReport>& regions() const { return regions_; }
+  /// regions(), by store.
+  const RegionIndex& index() const { return index_; }
 
  private:
+  /// Puts the report into regions_ and index_. Requires: `news` is how regions_ judges it, and not kOutdated.
+  void Take(RegionReport report, RegionMap<RegionReport>::News news);
+
   uint32_t replicas_ = 3;
   PdConfig config_;
   PdPolicy policy_;
@@ -63,6 +69,7 @@ class ClusterView {
   RegionActivity activity_;
   std::map<StoreId, StoreView> stores_;
   RegionMap<RegionReport> regions_;
+  RegionIndex index_;
   Instant now_ = Instant::Min();
 };
 

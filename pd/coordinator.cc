@@ -28,7 +28,8 @@ Result<OperatorId> Coordinator::Start(Operator what, Instant now) {
 void Coordinator::Tick(Instant now) {
   view_.Advance(now);
   operators_.Tick(now);
-  Plan plan = MakePlan(view_, operators_.under_way());
+  Plan plan = MakePlan(view_, operators_.under_way(), std::move(bookmark_));
+  bookmark_ = std::move(plan.bookmark);
   for (Plan::Cancel& cancel : plan.cancel) {
     const Status cancelled = operators_.Cancel(cancel.region, std::move(cancel.why), now);
     ORRERY_ASSERT(cancelled.ok());

@@ -21,6 +21,8 @@ class Coordinator {
   void Learn(const PdState& state) { view_.Learn(state); }
   /// As ClusterView::set_split_bytes.
   void set_split_bytes(uint64_t bytes) { view_.set_split_bytes(bytes); }
+  /// As RegionActivity::set_load_window.
+  void set_load_window(Duration window) { view_.activity().set_load_window(window); }
 
   /// As ClusterView::HearStore.
   Status HearStore(const StoreReport& report) { return view_.HearStore(report); }
@@ -41,6 +43,7 @@ class Coordinator {
  private:
   ClusterView view_;
   Operators operators_;
+  PlanBookmark bookmark_;
 };
 
 }  // namespace orrery

@@ -7,18 +7,6 @@
 namespace orrery {
 namespace {
 
-/// How many of the widest location labels two stores have in common.
-uint8_t SharedLabels(const std::vector<std::string>& labels, const StoreRecord& a, const StoreRecord& b) {
-  const auto value = [](const StoreRecord& store, const std::string& label) {
-    const auto found = store.labels.find(label);
-    return found == store.labels.end() ? std::string_view() : std::string_view(found->second);
-  };
-  const size_t count = std::min(labels.size(), Closeness().size());
-  uint8_t shared = 0;
-  while (shared < count && value(a, labels[shared]) == value(b, labels[shared])) ++shared;
-  return shared;
-}
-
 /// Where a region will stand.
 struct Future {
   std::vector<StoreId> replicas;
@@ -75,20 +63,13 @@ Outlook::Outlook(const ClusterView& view, const std::map<RegionId, Operators::Co
     const auto own = static_cast<double>(view.stores().at(store.life.store).report.capacity_bytes);
     if (own > 0) store.share = own / average;
   }
-  shared_labels_.reserve(stores_.size() * stores_.size());
-  for (const StoreOutlook& a : stores_) {
-    for (const StoreOutlook& b : stores_) {
-      shared_labels_.push_back(SharedLabels(view.config().location_labels, view.stores().at(a.life.store).record,
-                                            view.stores().at(b.life.store).record));
-    }
-  }
   least_closeness_ = FindLeastCloseness();
-  for (const auto& [id, report] : view.regions().by_id()) {
-    Count(report, OperatorOf(id), 1);
-    weight_ += WeightOf(report);
-    if (IsInNeed(report)) in_need_.push_back(&report);
-  }
+  Spend(stores_.size() + under_way.size() * kStepsPerRegion);
   for (const auto& [id, course] : under_way) {
+    if (const RegionReport* report = view.regions().Find(id)) {
+      Count(*report, nullptr, -1);
+      Count(*report, &course.what, 1);
+    }
     leader_moves_ += IsLeaderMove(course.what) ? 1 : 0;
     if (course.what.partner.valid()) partners_.insert(course.what.partner);
   }
@@ -102,25 +83,26 @@ void Outlook::Look(const StoreView& store) {
   stores_.push_back(StoreOutlook{.life = store.record.life,
                                  .address = store.record.address,
                                  .host = std::string(HostOf(store.record, config)),
+                                 .location = *view_.index().topology().Find(store.record.life.store),
                                  .is_up = store.record.state == StoreState::kUp && report.space < SpaceLevel::kCritical,
                                  .is_heard = (store.silent < config.silent_after),
                                  .is_down = store.silent >= config.down_after,
                                  .is_full = (report.capacity_bytes > 0 && used >= allowed),
                                  .is_slow = report.disk_slow,
                                  .is_low = report.space != SpaceLevel::kOk});
-  if (report.capacity_bytes > 0) stores_.back().room = allowed - used;
+  StoreOutlook& added = stores_.back();
+  if (report.capacity_bytes > 0) added.room = allowed - used;
+  const RegionIndex::Holdings& holdings = view_.index().Of(added.life.store);
+  added.replicas = holdings.replicas;
+  added.leaders = holdings.leaders;
+  added.bytes = static_cast<double>(holdings.weight);
 }
 
-bool Outlook::IsInNeed(const RegionReport& report) const {
-  const std::vector<RegionMember>& members = report.region.members;
-  if (members.size() != view_.replicas()) return true;
-  std::vector<StoreId> stores;
-  stores.reserve(members.size());
-  for (const RegionMember& member : members) {
-    if (member.learner || HealthOf(report, member) != Health::kGood || !Find(member.life.store)->is_up) return true;
-    stores.push_back(member.life.store);
-  }
-  return ClosenessOf(stores) > least_closeness_;
+const RegionReport& Outlook::ReportOf(RegionId region) const {
+  Spend(kStepsPerRegion);
+  const RegionReport* report = view_.regions().Find(region);
+  ORRERY_ASSERT(report != nullptr);
+  return *report;
 }
 
 const StoreOutlook* Outlook::Find(StoreId store) const {
@@ -129,6 +111,11 @@ const StoreOutlook* Outlook::Find(StoreId store) const {
 }
 
 size_t Outlook::PlaceOf(StoreId store) const {
+  Spend(1);
+  // Stores are usually numbered from 1 without gaps.
+  if (const uint64_t guess = store.value() - 1; guess < stores_.size() && stores_[guess].life.store == store) {
+    return guess;
+  }
   const auto found = std::lower_bound(stores_.begin(), stores_.end(), store,
                                       [](const StoreOutlook& a, StoreId b) { return a.life.store < b; });
   if (found == stores_.end() || found->life.store != store) return stores_.size();
@@ -145,6 +132,7 @@ void Outlook::Add(Operator what) {
   const RegionId region = what.region;
   const RegionReport* report = view_.regions().Find(region);
   ORRERY_ASSERT(report != nullptr);
+  Spend(kStepsPerOperator);
   Count(*report, OperatorOf(region), -1);
   leader_moves_ += IsLeaderMove(what) ? 1 : 0;
   if (what.partner.valid()) partners_.insert(what.partner);
@@ -186,8 +174,7 @@ Health Outlook::HealthOf(const RegionReport& report, const RegionMember& member)
 }
 
 double Outlook::WeightOf(const RegionReport& report) const {
-  constexpr uint64_t kLeast = 1 << 20;
-  return static_cast<double>(std::max(report.size_bytes, kLeast));
+  return static_cast<double>(BalanceWeight(report));
 }
 
 uint64_t Outlook::LoadOf(const RegionReport& report) const {
@@ -211,8 +198,7 @@ Closeness Outlook::ClosenessOf(const std::vector<StoreId>& stores) const {
       const size_t a = PlaceOf(stores[i]);
       const size_t b = PlaceOf(stores[j]);
       if (a == stores_.size() || b == stores_.size()) continue;
-      const uint8_t shared = shared_labels_[a * stores_.size() + b];
-      for (uint8_t label = 0; label < shared; ++label) ++closeness[label];
+      AddPair(stores_[a].location, stores_[b].location, closeness);
     }
   }
   return closeness;

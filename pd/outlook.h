@@ -1,6 +1,5 @@
 #pragma once
 
-#include <array>
 #include <limits>
 #include <map>
 #include <set>
@@ -9,18 +8,16 @@
 
 #include "pd/cluster_view.h"
 #include "pd/operators.h"
+#include "pd/plan_budget.h"
 
 namespace orrery {
-
-/// How closely replicas stand together, the less the better: how many pairs of them share the widest location label,
-/// the two widest, and so on. Compares lexicographically: first zones, then racks, then hosts.
-using Closeness = std::array<uint16_t, 8>;
 
 /// A store as it will be once the operators under way are finished.
 struct StoreOutlook {
   StoreLife life;
   std::string address;
   std::string host = {};  ///< As HostOf.
+  Location location = {};
   bool is_up = false;     ///< Neither draining, nor removed, nor critically short of space.
   bool is_heard = false;  ///< Lately.
   bool is_down = false;   ///< For so long that its replicas are replaced.
@@ -64,6 +61,14 @@ class Outlook {
   const std::vector<StoreOutlook>& stores() const { return stores_; }
   /// nullptr if it is not known.
   const StoreOutlook* Find(StoreId store) const;
+  /// Its index in stores(); their number if it is not known.
+  size_t PlaceOf(StoreId store) const;
+  /// Counts kStepsPerRegion. Requires: the region is known.
+  const RegionReport& ReportOf(RegionId region) const;
+
+  /// Counts work of this round: see pd/plan_budget.h.
+  void Spend(uint64_t steps) const { steps_ += steps; }
+  uint64_t steps() const { return steps_; }
 
   /// nullptr if there is none, under way or made in this round.
   const Operator* OperatorOf(RegionId region) const;
@@ -74,6 +79,7 @@ class Outlook {
   size_t merges() const { return partners_.size(); }
   /// Requests a second; 0 for a cold region.
   uint64_t LoadOf(const RegionReport& report) const;
+  const std::map<RegionId, Operators::Course>& under_way() const { return under_way_; }
   /// What this round has made so far.
   const std::map<RegionId, Operator>& made() const { return made_; }
   /// Leaders that are handed over for the sake of balance.
@@ -83,11 +89,8 @@ class Outlook {
   /// What a region counts at least, so that empty ones are spread, too.
   double WeightOf(const RegionReport& report) const;
 
-  /// Regions that a rule about single regions could have something to say of: most have all their replicas, alive and
-  /// where they should be, and are looked at once in a round.
-  const std::vector<const RegionReport*>& in_need() const { return in_need_; }
   /// What all regions weigh, each counted once.
-  double weight() const { return weight_; }
+  double weight() const { return static_cast<double>(view_.index().weight()); }
 
   /// How closely `stores` stand together.
   Closeness ClosenessOf(const std::vector<StoreId>& stores) const;
@@ -98,19 +101,15 @@ class Outlook {
 
  private:
   void Look(const StoreView& store);
-  bool IsInNeed(const RegionReport& report) const;
   /// Adds `sign` times what the region means for its stores, once `what` (if any) is finished.
   void Count(const RegionReport& report, const Operator* what, int sign);
-  size_t PlaceOf(StoreId store) const;
   Closeness FindLeastCloseness() const;
 
   const ClusterView& view_;
   const std::map<RegionId, Operators::Course>& under_way_;
   std::vector<StoreOutlook> stores_;
-  std::vector<uint8_t> shared_labels_;  ///< How many labels two stores share, by their places in stores_.
   Closeness least_closeness_{};
-  std::vector<const RegionReport*> in_need_;
-  double weight_ = 0;
+  mutable uint64_t steps_ = 0;
   std::map<RegionId, Operator> made_;
   std::set<RegionId> partners_;
   uint32_t leader_moves_ = 0;

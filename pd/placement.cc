@@ -46,11 +46,12 @@ std::vector<Candidate> Candidates(const Outlook& outlook, const RegionReport& re
     const RegionMember* member = report.region.MemberOn(store.life.store);
     if (Obstacle(outlook, report, staying, store) != nullptr) continue;
     with.back() = store.life.store;
-    candidates.push_back({.store = &store, .closeness = outlook.ClosenessOf(with), .is_learner = member != nullptr});
+    const Closeness closeness = outlook.ClosenessOf(with);
+    if (!candidates.empty() && closeness > candidates.front().closeness) continue;
+    if (!candidates.empty() && closeness < candidates.front().closeness) candidates.clear();
+    candidates.push_back({.store = &store, .closeness = closeness, .is_learner = member != nullptr});
   }
-  std::sort(candidates.begin(), candidates.end(),
-            [](const Candidate& a, const Candidate& b) { return a.Rank() < b.Rank(); });
-  while (!candidates.empty() && candidates.back().closeness != candidates.front().closeness) candidates.pop_back();
+  outlook.Spend(outlook.stores().size());
   return candidates;
 }
 
@@ -95,12 +96,16 @@ std::optional<StoreLife> ChoosePlace(const Outlook& outlook, const RegionReport&
   }
   const RegionMember* leader = report.Leader();
   const StoreOutlook* sender = leader == nullptr ? nullptr : outlook.Find(leader->life.store);
+  const bool may_send = sender != nullptr && sender->sending < moves;
+  const Candidate* best = nullptr;
   for (const Candidate& candidate : candidates) {
-    if (candidate.is_learner) return candidate.store->life;
-    if (candidate.store->arriving < moves && sender != nullptr && sender->sending < moves) return candidate.store->life;
+    if (!candidate.is_learner && (!may_send || candidate.store->arriving >= moves)) continue;
+    if (best == nullptr || candidate.Rank() < best->Rank()) best = &candidate;
   }
+  if (best != nullptr) return best->store->life;
   reasons.Add([&] {
-    return "Its new replica must wait: " + Name(candidates.front().store->life.store) + ", which shall take it, or " +
+    const StoreId first = std::ranges::min(candidates, {}, &Candidate::Rank).store->life.store;
+    return "Its new replica must wait: " + Name(first) + ", which shall take it, or " +
            (sender == nullptr ? "its leader" : Name(sender->life.store)) +
            ", which shall send it, is busy with others.";
   });

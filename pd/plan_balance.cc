@@ -1,4 +1,7 @@
 #include <algorithm>
+#include <array>
+#include <set>
+#include <utility>
 
 #include "pd/placement.h"
 #include "pd/rules.h"
@@ -23,79 +26,122 @@ bool IsWorthwhile(const StoreOutlook& from, const StoreOutlook& to, double weigh
   return from.Fill() - weight / from.share >= to.Fill() + weight / to.share + margin;
 }
 
+/// Whether a replica of this shape could change zones without bringing its region's replicas closer together.
+bool MayChangeZone(const RegionIndex::Shape& shape, size_t from, size_t to) {
+  return from == to || shape.in_zone[to] < shape.in_zone[from];
+}
+
+/// Orders moves, each from as full to as empty a store as possible.
 class Balancer {
  public:
-  explicit Balancer(Outlook& outlook)
-      : outlook_(outlook), margin_(Margin(outlook)), moves_(MovesPerStore(outlook)), on_(outlook.stores().size()) {}
+  /// `balanced` are the stores that earlier rounds found nothing to move from. It must outlive the balancer.
+  Balancer(Outlook& outlook, std::set<StoreId>& balanced)
+      : outlook_(outlook), balanced_(balanced), margin_(Margin(outlook)), moves_(MovesPerStore(outlook)) {
+    for (const StoreOutlook& store : outlook.stores()) Enter(store);
+  }
 
-  /// Orders one move, from as full to as empty a store as possible. False if there is none.
-  bool MoveOne() {
-    std::vector<const StoreOutlook*> order;
-    for (const StoreOutlook& store : outlook_.stores()) order.push_back(&store);
-    std::stable_sort(order.begin(), order.end(),
-                     [](const StoreOutlook* a, const StoreOutlook* b) { return a->Fill() > b->Fill(); });
-    const StoreOutlook* first = outlook_.stores().data();
-    for (const StoreOutlook* from : order) {
-      if (!from->MayLead()) continue;
-      for (auto to = order.rbegin(); to != order.rend() && IsWorthwhile(*from, **to, 0, margin_); ++to) {
-        if (!(*to)->MayReceive() || (*to)->arriving >= moves_) continue;
-        const auto pair = static_cast<size_t>(from - first) * order.size() + static_cast<size_t>(*to - first);
-        if (!exhausted_.empty() && exhausted_[pair]) continue;
-        const RegionReport* report = Choose(*from, **to);
-        if (report == nullptr) {
-          exhausted_.resize(order.size() * order.size());
-          exhausted_[pair] = true;
-          continue;
-        }
-        Move(*report, *from, **to);
-        return true;
+  /// False if it ran out of steps.
+  bool Run() {
+    const uint64_t limit = outlook_.steps() + kStepsPerRule;
+    while (!givers_.empty()) {
+      if (outlook_.steps() >= limit) return false;
+      const StoreOutlook& from = *outlook_.Find(givers_.begin()->second);
+      if (const std::optional<Move> move = BestMove(from)) {
+        Order(from, *move);
+      } else {
+        givers_.erase(givers_.begin());
+        balanced_.insert(from.life.store);
       }
     }
-    return false;
+    return true;
   }
 
  private:
-  /// The region to move, rather one that `from` does not lead; nullptr if there is none.
-  const RegionReport* Choose(const StoreOutlook& from, const StoreOutlook& to) {
-    const RegionReport* best = nullptr;
-    for (const RegionReport* report : On(from)) {
-      const bool leads = report->Leader()->life == from.life;
-      if ((best != nullptr && leads) || !ShouldMove(*report, from, to)) continue;
-      best = report;
-      if (!leads) break;
+  struct Move {
+    const RegionReport* report;
+    const StoreOutlook* to;
+  };
+  struct Choice {
+    const RegionReport* report = nullptr;
+    bool may_suit_another = false;  ///< Whether another receiver in the same zone could get a different answer.
+  };
+  using Ranking = std::set<std::pair<double, StoreId>>;
+
+  void Enter(const StoreOutlook& store) {
+    const StoreId id = store.life.store;
+    if (store.MayLead() && !balanced_.contains(id)) givers_.emplace(-store.Fill(), id);
+    if (store.MayReceive() && store.arriving < moves_) receivers_[store.location.zone].emplace(store.Fill(), id);
+  }
+
+  void Order(const StoreOutlook& from, const Move& move) {
+    for (const StoreOutlook* store : {&from, move.to}) {
+      givers_.erase({-store->Fill(), store->life.store});
+      receivers_[store->location.zone].erase({store->Fill(), store->life.store});
+    }
+    const RegionMember& leaving = *move.report->region.MemberOn(from.life.store);
+    outlook_.Add(Replace(outlook_, *move.report, leaving, move.to->life, Purpose::kBalance, "balance of space"));
+    Enter(from);
+    Enter(*move.to);
+  }
+
+  std::optional<Move> BestMove(const StoreOutlook& from) const {
+    const RegionIndex::Holdings& holdings = outlook_.view().index().Of(from.life.store);
+    const uint64_t limit = outlook_.steps() + kStepsPerRule;
+    std::optional<Move> best;
+    for (const Ranking& zone : receivers_) {
+      for (const auto& [fill, id] : zone) {
+        const StoreOutlook& to = *outlook_.Find(id);
+        if (!IsWorthwhile(from, to, 0, margin_) || (best && best->to->Fill() <= fill)) break;
+        const Choice choice = Choose(from, holdings, to);
+        if (choice.report != nullptr) best = Move{.report = choice.report, .to = &to};
+        if (choice.report != nullptr || !choice.may_suit_another || outlook_.steps() >= limit) break;
+      }
     }
     return best;
   }
 
-  bool ShouldMove(const RegionReport& report, const StoreOutlook& from, const StoreOutlook& to) const {
-    return outlook_.OperatorOf(report.region.id) == nullptr &&
-           IsWorthwhile(from, to, outlook_.WeightOf(report), margin_) && MayMove(outlook_, report, from.life.store, to);
-  }
-
-  void Move(const RegionReport& report, const StoreOutlook& from, const StoreOutlook& to) {
-    const RegionMember& leaving = *report.region.MemberOn(from.life.store);
-    outlook_.Add(Replace(outlook_, report, leaving, to.life, Purpose::kBalance, "balance of space"));
-  }
-
-  /// Settled, cold regions with a replica there.
-  const std::vector<const RegionReport*>& On(const StoreOutlook& store) {
-    if (!sorted_) {
-      sorted_ = true;
-      for (const auto& [id, report] : outlook_.view().regions().by_id()) {
-        if (!IsSettled(outlook_, report) || outlook_.LoadOf(report) > 0) continue;
-        for (const RegionMember& member : report.region.members) on_[PlaceOf(member.life.store)].push_back(&report);
+  /// A settled, cold region to move, rather one that `from` does not lead.
+  Choice Choose(const StoreOutlook& from, const RegionIndex::Holdings& holdings, const StoreOutlook& to) const {
+    const auto gains = [&](uint64_t weight) { return IsWorthwhile(from, to, static_cast<double>(weight), margin_); };
+    Choice choice;
+    for (const auto& [shape, group] : holdings.groups) {
+      outlook_.Spend(1);
+      if (shape.members != outlook_.view().replicas() || (shape.leads && from.sending >= moves_)) continue;
+      if (!MayChangeZone(shape, from.location.zone, to.location.zone)) continue;
+      if (!gains(group.lightest)) {
+        choice.may_suit_another = true;  // A larger store, which the same bytes fill less.
+        continue;
+      }
+      for (const RegionIndex::Entry& entry : group.entries) {
+        outlook_.Spend(1);
+        if (!gains(entry.weight)) {
+          choice.may_suit_another = true;
+          continue;
+        }
+        const RegionReport* report = FindMovable(entry.region);
+        if (report == nullptr) continue;
+        if (MayMove(outlook_, *report, from.life.store, to)) return {.report = report};
+        choice.may_suit_another = true;
       }
     }
-    return on_[PlaceOf(store.life.store)];
+    return choice;
   }
-  size_t PlaceOf(StoreId store) const { return static_cast<size_t>(outlook_.Find(store) - outlook_.stores().data()); }
+
+  /// nullptr if the region cannot move now, wherever to.
+  const RegionReport* FindMovable(RegionId region) const {
+    if (outlook_.IsBusy(region)) return nullptr;
+    const RegionReport& report = outlook_.ReportOf(region);
+    const bool is_movable = IsSettled(outlook_, report) && outlook_.LoadOf(report) == 0 &&
+                            outlook_.Find(report.Leader()->life.store)->sending < moves_;
+    return is_movable ? &report : nullptr;
+  }
 
   Outlook& outlook_;
+  std::set<StoreId>& balanced_;
   const double margin_;
   const uint32_t moves_;
-  bool sorted_ = false;  // Only once there is something to move.
-  std::vector<std::vector<const RegionReport*>> on_;
-  std::vector<bool> exhausted_;  // Pairs of stores that have no move left in this round.
+  Ranking givers_;                                      // The fullest first.
+  std::array<Ranking, Location::kZonesMax> receivers_;  // By zone, the emptiest first.
 };
 
 std::string Holds(const StoreOutlook& store) {
@@ -104,11 +150,8 @@ std::string Holds(const StoreOutlook& store) {
 
 }  // namespace
 
-void PlanBalance(Outlook& outlook) {
-  if (!outlook.view().config().balance_regions) return;
-  Balancer balancer(outlook);
-  while (balancer.MoveOne()) {
-  }
+void PlanBalance(Outlook& outlook, PlanBookmark& bookmark) {
+  if (!outlook.view().config().balance_regions || Balancer(outlook, bookmark.balanced).Run()) bookmark.balanced.clear();
 }
 
 void ExplainBalance(const Outlook& outlook, const RegionReport& report, Reasons& reasons) {

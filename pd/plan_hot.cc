@@ -13,11 +13,16 @@ constexpr double kHotStoreFactor = 1.3;
 /// A move must lower the larger of the two stores' loads by this part: measurements vary.
 constexpr double kHotGainMin = 0.1;
 
+struct LoadedRegion {
+  const RegionReport* report = nullptr;
+  const RegionLoad* load = nullptr;
+};
+
 struct StoreLoad {
   const StoreOutlook* store = nullptr;
   double per_second = 0;
-  std::vector<const RegionReport*> regions = {};  ///< That it leads, the hottest first.
-  bool is_involved = false;                       ///< In an operator of this round.
+  std::vector<LoadedRegion> regions = {};  ///< That it leads, the hottest first.
+  bool is_involved = false;                ///< In an operator of this round.
 };
 
 /// The coolest first.
@@ -28,15 +33,17 @@ std::vector<StoreLoad> LoadsOfStores(const Outlook& outlook) {
   }
   for (const auto& [id, load] : outlook.view().activity().loads()) {
     const RegionReport* report = outlook.view().regions().Find(id);
-    if (report == nullptr || report->Leader() == nullptr || outlook.LoadOf(*report) == 0) continue;
+    outlook.Spend(kStepsPerRegion);
+    if (report == nullptr || report->Leader() == nullptr || report->region.epoch.version != load.load.version) continue;
     const auto leader = by_store.find(report->Leader()->life.store);
     if (leader == by_store.end()) continue;
-    leader->second.per_second += static_cast<double>(outlook.LoadOf(*report));
-    leader->second.regions.push_back(report);
+    leader->second.per_second += static_cast<double>(load.load.per_second);
+    leader->second.regions.push_back({.report = report, .load = &load.load});
   }
   std::vector<StoreLoad> loads;
   for (auto& [id, load] : by_store) {
-    std::ranges::stable_sort(load.regions, std::greater(), [&](const auto* report) { return outlook.LoadOf(*report); });
+    std::ranges::stable_sort(load.regions, std::greater(),
+                             [](const LoadedRegion& each) { return each.load->per_second; });
     loads.push_back(std::move(load));
   }
   std::ranges::stable_sort(loads, {}, &StoreLoad::per_second);
@@ -46,20 +53,22 @@ std::vector<StoreLoad> LoadsOfStores(const Outlook& outlook) {
 /// Makes `to` the leader of one of the regions of `from`, if that leaves it cooler than `from` is now.
 std::optional<Operator> Relieve(const Outlook& outlook, const StoreLoad& from, const StoreLoad& to,
                                 bool moves_replica) {
-  const std::string why = fmt::format("{} serves {:.0f} requests a second, {} {:.0f}", Name(from.store->life.store),
-                                      from.per_second, Name(to.store->life.store), to.per_second);
+  const auto why = [&] {
+    return fmt::format("{} serves {:.0f} requests a second, {} {:.0f}", Name(from.store->life.store), from.per_second,
+                       Name(to.store->life.store), to.per_second);
+  };
   const double gain_min = from.per_second * kHotGainMin;
-  for (const RegionReport* report : from.regions) {
-    const auto load = static_cast<double>(outlook.LoadOf(*report));
-    if (to.per_second + load > from.per_second - gain_min || !IsSettled(outlook, *report)) continue;
+  outlook.Spend(from.regions.size());
+  for (const auto& [report, load] : from.regions) {
+    if (to.per_second + static_cast<double>(load->per_second) > from.per_second - gain_min) continue;
     if (!moves_replica && report->region.MemberOn(to.store->life.store) != nullptr) {
       return Operator{.region = report->region.id,
                       .purpose = Purpose::kBalance,
-                      .reason = "is hot: " + why,
+                      .reason = "is hot: " + why(),
                       .steps = {TransferLeader(to.store->life)}};
     }
     if (!moves_replica || !MayMove(outlook, *report, from.store->life.store, *to.store)) continue;
-    Operator move = Replace(outlook, *report, *report->Leader(), to.store->life, Purpose::kBalance, why);
+    Operator move = Replace(outlook, *report, *report->Leader(), to.store->life, Purpose::kBalance, why());
     move.steps.push_back(TransferLeader(to.store->life));
     return move;
   }
@@ -68,10 +77,11 @@ std::optional<Operator> Relieve(const Outlook& outlook, const StoreLoad& from, c
 
 std::optional<Operator> SplitHottest(const Outlook& outlook, const StoreLoad& from) {
   const PdPolicy& policy = outlook.view().policy();
-  for (const RegionReport* report : from.regions) {
-    const RegionLoad& load = outlook.view().activity().loads().at(report->region.id).load;
+  for (const LoadedRegion& each : from.regions) {
+    const RegionReport* report = each.report;
+    const RegionLoad& load = *each.load;
     if (load.per_second < policy.hot_requests) break;
-    if (!IsSettled(outlook, *report) || !(policy.adapt_raw || HoldsTransactions(report->region))) continue;
+    if (!policy.adapt_raw && !HoldsTransactions(report->region)) continue;
     if (load.split_key <= report->region.begin || !report->region.Contains(load.split_key)) continue;
     return Operator{.region = report->region.id,
                     .purpose = Purpose::kBalance,
@@ -81,10 +91,13 @@ std::optional<Operator> SplitHottest(const Outlook& outlook, const StoreLoad& fr
   return std::nullopt;
 }
 
-std::optional<Operator> CoolDown(const Outlook& outlook, const StoreLoad& from, std::vector<StoreLoad>& loads) {
+std::optional<Operator> CoolDown(const Outlook& outlook, StoreLoad& from, std::vector<StoreLoad>& loads) {
+  std::erase_if(from.regions, [&](const LoadedRegion& each) { return !IsSettled(outlook, *each.report); });
+  if (from.regions.empty()) return std::nullopt;
+  const auto least = static_cast<double>(from.regions.back().load->per_second);
   for (const bool moves_replica : {false, true}) {
     for (StoreLoad& to : loads) {
-      if (to.per_second >= from.per_second) break;
+      if (to.per_second + least >= from.per_second) break;
       std::optional<Operator> what = to.is_involved ? std::nullopt : Relieve(outlook, from, to, moves_replica);
       to.is_involved |= what.has_value();
       if (what) return what;

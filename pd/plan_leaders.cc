@@ -1,5 +1,6 @@
 #include <algorithm>
-#include <deque>
+#include <set>
+#include <utility>
 
 #include "pd/placement.h"
 #include "pd/rules.h"
@@ -30,74 +31,114 @@ bool AreEven(const Outlook& outlook) {
   return most <= least || most - least <= Tolerance(outlook);
 }
 
-/// Which store can hand the leadership of which regions to which other store.
+/// Finds the stores that can hand the leadership of a region to one that leads fewer.
 class Ways {
  public:
-  explicit Ways(const Outlook& outlook)
-      : outlook_(outlook), count_(outlook.stores().size()), regions_(count_ * count_) {
-    for (const auto& [id, report] : outlook.view().regions().by_id()) {
-      const RegionMember* leader = report.Leader();
-      if (leader == nullptr || outlook.OperatorOf(id) != nullptr || !CouldLead(outlook, report, *leader)) continue;
-      if (outlook.LoadOf(report) > 0) continue;  // PlanHot places it.
-      for (const RegionMember& member : report.region.members) {
-        if (member.peer == leader->peer || !CouldLead(outlook, report, member)) continue;
-        Between(PlaceOf(leader->life.store), PlaceOf(member.life.store)).push_back(id);
-      }
-    }
-  }
-
   struct Hop {
-    size_t from;
-    size_t to;
+    const StoreOutlook* from;
+    const StoreOutlook* to;
     RegionId region;
   };
 
+  explicit Ways(Outlook& outlook)
+      : outlook_(outlook), tolerance_(Tolerance(outlook)), is_dead_end_(outlook.stores().size()) {
+    for (const StoreOutlook& store : outlook.stores()) Enter(store);
+  }
+
   /// The next hand-over. A store with too many leaders may have no region in common with one that has too few, but both
   /// with a third: then that one gives first, and is given to afterwards. Nothing if no such chain is left.
-  std::optional<Hop> Next(uint32_t tolerance) {
-    std::vector<size_t> sources(count_);
-    for (size_t i = 0; i < count_; ++i) sources[i] = i;
-    std::stable_sort(sources.begin(), sources.end(), [this](size_t a, size_t b) { return Leaders(a) > Leaders(b); });
-    for (const size_t source : sources) {
-      if (Leaders(source) <= Leaders(sources.back()) + tolerance) break;
-      if (const std::optional<Hop> hop = LastHopFrom(source, tolerance)) return hop;
+  std::optional<Hop> Next() {
+    for (; !givers_.empty() && !takers_.empty(); givers_.erase(givers_.begin())) {
+      const StoreOutlook& source = *outlook_.Find(givers_.begin()->second);
+      if (source.leaders <= takers_.begin()->first + tolerance_) break;
+      if (const std::optional<Hop> hop = LastHopFrom(source)) return hop;
     }
     return std::nullopt;
   }
 
- private:
-  uint32_t Leaders(size_t place) const { return outlook_.stores()[place].leaders; }
-  size_t PlaceOf(StoreId store) const { return static_cast<size_t>(outlook_.Find(store) - outlook_.stores().data()); }
-  std::vector<RegionId>& Between(size_t from, size_t to) { return regions_[from * count_ + to]; }
-
-  /// A region without an operator that `from` leads and `to` could lead; invalid if there is none.
-  RegionId Carrier(size_t from, size_t to) {
-    std::vector<RegionId>& regions = Between(from, to);
-    while (!regions.empty() && outlook_.OperatorOf(regions.back()) != nullptr) regions.pop_back();
-    return regions.empty() ? RegionId() : regions.back();
+  void Order(const Hop& hop, std::string reason) {
+    for (const StoreOutlook* store : {hop.from, hop.to}) {
+      givers_.erase({-int64_t{store->leaders}, store->life.store});
+      takers_.erase({store->leaders, store->life.store});
+    }
+    outlook_.Add(Operator{.region = hop.region,
+                          .purpose = Purpose::kBalance,
+                          .reason = std::move(reason),
+                          .steps = {TransferLeader(hop.to->life, hop.from->life)}});
+    Enter(*hop.from);
+    Enter(*hop.to);
   }
 
-  /// Breadth first, so the chain is as short as can be.
-  std::optional<Hop> LastHopFrom(size_t source, uint32_t tolerance) {
-    std::vector<bool> seen(count_);
-    std::deque<size_t> next{source};
-    seen[source] = true;
-    for (; !next.empty(); next.pop_front()) {
-      const size_t from = next.front();
-      for (size_t to = 0; to < count_; ++to) {
-        const RegionId region = seen[to] ? RegionId() : Carrier(from, to);
-        if (!region.valid()) continue;
-        if (Leaders(to) + tolerance < Leaders(source)) return Hop{.from = from, .to = to, .region = region};
-        seen[to] = true;
-        next.push_back(to);
+ private:
+  using Followers = std::vector<std::pair<StoreId, RegionId>>;
+
+  void Enter(const StoreOutlook& store) {
+    if (!store.TakesLeaders()) return;
+    givers_.emplace(-int64_t{store.leaders}, store.life.store);
+    const RegionIndex::Holdings& holdings = outlook_.view().index().Of(store.life.store);
+    if (holdings.replicas > holdings.leaders) takers_.emplace(store.leaders, store.life.store);
+  }
+
+  const Followers& FollowersOf(const StoreOutlook& store) const {
+    return outlook_.view().index().Of(store.life.store).followers;
+  }
+
+  /// Whether the region's leader could hand it to `to` now.
+  bool MayCarry(RegionId region, StoreId to) const {
+    if (outlook_.OperatorOf(region) != nullptr) return false;
+    const RegionReport& report = outlook_.ReportOf(region);
+    return outlook_.LoadOf(report) == 0 &&  // PlanHot places the others.
+           CouldLead(outlook_, report, *report.Leader()) && CouldLead(outlook_, report, *report.region.MemberOn(to));
+  }
+
+  /// From `from` to the store with the fewest leaders among those that have clearly fewer than `source`.
+  std::optional<Hop> DirectHop(const StoreOutlook& from, const StoreOutlook& source) const {
+    const Followers& followers = FollowersOf(from);
+    for (const auto& [leaders, to] : takers_) {
+      if (leaders + tolerance_ >= source.leaders) break;
+      outlook_.Spend(1);
+      auto at = std::ranges::upper_bound(followers, to, {}, &Followers::value_type::first);
+      while (at != followers.begin() && (--at)->first == to) {
+        outlook_.Spend(1);
+        if (MayCarry(at->second, to)) return Hop{.from = &from, .to = outlook_.Find(to), .region = at->second};
       }
     }
     return std::nullopt;
   }
 
-  const Outlook& outlook_;
-  const size_t count_;
-  std::vector<std::vector<RegionId>> regions_;
+  /// Breadth first, so the chain is as short as can be.
+  std::optional<Hop> LastHopFrom(const StoreOutlook& source) {
+    if (is_dead_end_[outlook_.PlaceOf(source.life.store)]) return std::nullopt;
+    if (const std::optional<Hop> hop = DirectHop(source, source)) return hop;
+    std::vector<bool> seen = is_dead_end_;
+    seen[outlook_.PlaceOf(source.life.store)] = true;
+    std::vector<const StoreOutlook*> reached{&source};
+    // Only these can lie within a chain; the others end it.
+    const auto links = static_cast<size_t>(std::ranges::count_if(outlook_.stores(), [&](const StoreOutlook& store) {
+      return store.TakesLeaders() && store.leaders + tolerance_ >= source.leaders;
+    }));
+    outlook_.Spend(outlook_.stores().size());
+    for (size_t next = 0; next < reached.size() && reached.size() < links; ++next) {
+      for (const auto& [to, region] : FollowersOf(*reached[next])) {
+        const size_t place = outlook_.PlaceOf(to);
+        if (place == seen.size() || seen[place]) continue;
+        const StoreOutlook& store = outlook_.stores()[place];
+        if (!store.TakesLeaders() || !MayCarry(region, to)) continue;
+        if (const std::optional<Hop> hop = DirectHop(store, source)) return hop;
+        seen[place] = true;
+        reached.push_back(&store);
+      }
+    }
+    // Later sources lead no more than this one, so these stores are of no use to them either.
+    is_dead_end_ = std::move(seen);
+    return std::nullopt;
+  }
+
+  Outlook& outlook_;
+  const uint32_t tolerance_;
+  std::set<std::pair<int64_t, StoreId>> givers_;   // The most leaders first.
+  std::set<std::pair<uint32_t, StoreId>> takers_;  // The fewest first.
+  std::vector<bool> is_dead_end_;                  // By place in the outlook.
 };
 
 std::string Leads(const StoreOutlook& store) {
@@ -110,15 +151,11 @@ void PlanLeaders(Outlook& outlook) {
   const PdConfig& config = outlook.view().config();
   if (!config.balance_leaders || outlook.leader_moves() >= config.leader_moves || AreEven(outlook)) return;
   Ways ways(outlook);
-  while (outlook.leader_moves() < config.leader_moves) {
-    const std::optional<Ways::Hop> hop = ways.Next(Tolerance(outlook));
+  const uint64_t limit = outlook.steps() + kStepsPerRule;
+  while (outlook.leader_moves() < config.leader_moves && outlook.steps() < limit) {
+    const std::optional<Ways::Hop> hop = ways.Next();
     if (!hop) return;
-    const StoreOutlook& from = outlook.stores()[hop->from];
-    const StoreOutlook& to = outlook.stores()[hop->to];
-    outlook.Add(Operator{.region = hop->region,
-                         .purpose = Purpose::kBalance,
-                         .reason = "balance of leaders: " + Leads(from) + ", " + Leads(to),
-                         .steps = {TransferLeader(to.life, from.life)}});
+    ways.Order(*hop, "balance of leaders: " + Leads(*hop->from) + ", " + Leads(*hop->to));
   }
 }
 

@@ -39,6 +39,26 @@ bool ShouldMerge(const Outlook& outlook, const RegionReport& source, const Regio
          !view.activity().IsMergePaused(target.region.id, source.region.begin);
 }
 
+void PlanMerge(Outlook& outlook, const RegionReport& source, const RegionReport& target) {
+  outlook.Spend(kStepsPerRegion);
+  if (!ShouldMerge(outlook, source, target)) return;
+  if (auto next = NextMergeStep(outlook, source, target, Purpose::kBalance)) outlook.Add(*std::move(next));
+}
+
+/// The first keys of the pairs that have an operator.
+std::set<Bytes> PairsInProgress(const Outlook& outlook) {
+  std::set<Bytes> pairs;
+  const auto note = [&](const Operator& what) {
+    if (!what.partner.valid()) return;
+    const RegionReport* region = outlook.view().regions().Find(what.region);
+    const RegionReport* partner = outlook.view().regions().Find(what.partner);
+    if (region != nullptr && partner != nullptr) pairs.insert(std::min(region->region.begin, partner->region.begin));
+  };
+  for (const auto& [id, course] : outlook.under_way()) note(course.what);
+  for (const auto& [id, what] : outlook.made()) note(what);
+  return pairs;
+}
+
 }  // namespace
 
 std::optional<Operator> NextMergeStep(const Outlook& outlook, const RegionReport& source, const RegionReport& target,
@@ -55,18 +75,32 @@ std::optional<Operator> NextMergeStep(const Outlook& outlook, const RegionReport
                                                 : MoveTowards(outlook, target, source, purpose);
 }
 
-void PlanMerges(Outlook& outlook) {
+void PlanMerges(Outlook& outlook, PlanBookmark& bookmark) {
+  const Bytes from = std::exchange(bookmark.merge_from, {});
+  const std::set<Bytes> merging = std::exchange(bookmark.merging, {});
   const ClusterView& view = outlook.view();
   const PdPolicy& policy = view.policy();
   if (!view.may_merge() || policy.merge_bytes == 0 || view.activity().observed_for() < policy.merge_after) return;
+  // These cannot wait until the search comes round again: balancing might move them apart meanwhile.
+  for (const Bytes& key : merging) {
+    const RegionReport* source = view.regions().FindByKey(key);
+    const RegionReport* target = source == nullptr ? nullptr : view.regions().FindByKey(source->region.end);
+    if (target == nullptr || target == source || outlook.merges() >= kMergesAtOnce) continue;
+    PlanMerge(outlook, *source, *target);
+  }
+  const uint64_t limit = outlook.steps() + kStepsPerRule;
   const RegionReport* previous = nullptr;
-  view.regions().VisitFrom("", [&](const RegionReport& target) {
-    if (outlook.merges() >= kMergesAtOnce) return false;
+  view.regions().VisitFrom(from, [&](const RegionReport& target) {
     const RegionReport* source = std::exchange(previous, &target);
-    if (source == nullptr || !ShouldMerge(outlook, *source, target)) return true;
-    if (auto next = NextMergeStep(outlook, *source, target, Purpose::kBalance)) outlook.Add(*std::move(next));
+    if (source == nullptr) return true;
+    if (outlook.merges() >= kMergesAtOnce || outlook.steps() >= limit) {
+      bookmark.merge_from = source->region.begin;
+      return false;
+    }
+    PlanMerge(outlook, *source, target);
     return true;
   });
+  bookmark.merging = PairsInProgress(outlook);
 }
 
 }  // namespace orrery

@@ -1,8 +1,10 @@
 #include "pd/planner.h"
 
+#include <algorithm>
 #include <array>
 
 #include "pd/placement.h"
+#include "pd/repair_queue.h"
 #include "pd/rules.h"
 
 namespace orrery {
@@ -39,18 +41,40 @@ bool AwaitsOperator(const Outlook& outlook, RegionId region) {
 }
 
 /// Rule by rule, so that the most urgent operators get the room that stores have.
-void PlanRepairs(Outlook& outlook) {
+void Repair(Outlook& outlook, const std::vector<RegionId>& batch) {
   Reasons nobody_asks;
   std::vector<const RegionReport*> regions;
-  for (const RegionReport* report : outlook.in_need()) {
-    if (AwaitsOperator(outlook, report->region.id)) continue;
-    if (CanChange(outlook, *report, nobody_asks)) regions.push_back(report);
+  for (const RegionId region : batch) {
+    if (AwaitsOperator(outlook, region)) continue;
+    const RegionReport& report = outlook.ReportOf(region);
+    if (CanChange(outlook, report, nobody_asks)) regions.push_back(&report);
   }
   for (const Rule rule : kRules) {
     for (const RegionReport* report : regions) {
       if (AwaitsOperator(outlook, report->region.id)) continue;
       if (std::optional<Operator> made = rule(outlook, *report, nobody_asks)) outlook.Add(*std::move(made));
     }
+  }
+}
+
+/// Every need gets at least one batch, so that a repair that is impossible does not hold up the others.
+void PlanRepairs(Outlook& outlook, PlanBookmark& bookmark) {
+  const uint64_t limit = outlook.steps() + kStepsPerRule;
+  const uint64_t replicas = outlook.view().replicas();
+  // A repair weighs each store against each pair of replicas.
+  const uint64_t steps_per_repair = kStepsPerRegion + outlook.stores().size() * replicas * replicas;
+  const size_t batch_size = std::max<uint64_t>(kStepsPerRule / 2 / steps_per_repair, 1);
+  for (const Need need : kNeeds) {
+    RegionId& last = bookmark.repaired_to[static_cast<size_t>(need)];
+    RepairQueue queue(outlook, need, last);
+    while (!queue.empty()) {
+      std::vector<RegionId> batch;
+      while (!queue.empty() && batch.size() < batch_size) batch.push_back(queue.Pop());
+      Repair(outlook, batch);
+      last = batch.back();
+      if (outlook.steps() >= limit) break;
+    }
+    if (queue.empty()) last = RegionId();
   }
 }
 
@@ -80,13 +104,13 @@ std::string Hopeless(const Outlook& outlook, const Operators::Course& course) {
   return "";
 }
 
-Outlook PlanAll(const ClusterView& view, const UnderWay& under_way) {
+Outlook PlanAll(const ClusterView& view, const UnderWay& under_way, PlanBookmark& bookmark) {
   Outlook outlook(view, under_way);
-  PlanRepairs(outlook);
+  PlanRepairs(outlook, bookmark);
   PlanHot(outlook);
-  PlanMerges(outlook);
+  PlanMerges(outlook, bookmark);
   PlanLeaders(outlook);
-  PlanBalance(outlook);
+  PlanBalance(outlook, bookmark);
   return outlook;
 }
 
@@ -97,9 +121,11 @@ std::string Sentence(std::string_view begin, const Operator& what) {
 
 }  // namespace
 
-Plan MakePlan(const ClusterView& view, const UnderWay& under_way) {
-  const Outlook outlook = PlanAll(view, under_way);
+Plan MakePlan(const ClusterView& view, const UnderWay& under_way, PlanBookmark bookmark) {
+  const Outlook outlook = PlanAll(view, under_way, bookmark);
   Plan plan;
+  plan.bookmark = std::move(bookmark);
+  plan.steps = outlook.steps();
   for (const auto& [region, course] : under_way) {
     std::string why = Hopeless(outlook, course);
     if (!why.empty()) plan.cancel.push_back({.region = region, .why = std::move(why)});
@@ -114,12 +140,16 @@ std::vector<std::string> Why(const ClusterView& view, const UnderWay& under_way,
   if (const auto found = under_way.find(region); found != under_way.end()) {
     return {Sentence("An operator is under way.", found->second.what)};
   }
-  const Outlook planned = PlanAll(view, under_way);
+  PlanBookmark from_the_start;
+  const Outlook planned = PlanAll(view, under_way, from_the_start);
   if (const Operator* next = planned.OperatorOf(region)) return {Sentence("An operator comes next.", *next)};
   std::vector<std::string> sentences;
   Reasons reasons(sentences);
   if (!CanChange(planned, *report, reasons)) return sentences;
-  for (const Rule rule : kRules) rule(planned, *report, reasons);
+  for (const Rule rule : kRules) {
+    // The round may have ended before it came to this region.
+    if (const auto due = rule(planned, *report, reasons)) return {Sentence("An operator comes soon.", *due)};
+  }
   if (sentences.empty()) sentences.push_back("It has all its replicas, and each answers.");
   ExplainLeader(planned, *report, reasons);
   ExplainBalance(planned, *report, reasons);
@@ -128,8 +158,7 @@ std::vector<std::string> Why(const ClusterView& view, const UnderWay& under_way,
 
 DrainProgress DrainProgressOf(const ClusterView& view, const UnderWay& under_way, StoreId store) {
   DrainProgress progress;
-  for (const auto& [id, report] : view.regions().by_id()) {
-    if (report.region.MemberOn(store) == nullptr) continue;
+  for (const RegionId id : view.index().RegionsOn(store)) {
     ++progress.replicas;
     if (under_way.count(id) > 0) {
       ++progress.moving;

@@ -5,6 +5,7 @@
 
 #include "pd/cluster_view.h"
 #include "pd/operators.h"
+#include "pd/plan_budget.h"
 
 /// What shall be done next, as a function of what is known and under way: a round of the planner. Pure. The rules stand
 /// in pd/rules.h.
@@ -18,11 +19,15 @@ struct Plan {
 
   std::vector<Cancel> cancel;   ///< Operators that have lost their sense.
   std::vector<Operator> start;  ///< At most one for a region, and none where one is under way.
+  PlanBookmark bookmark;        ///< For the next round.
+  uint64_t steps = 0;           ///< The work that the round took: see pd/plan_budget.h.
 };
 
 using UnderWay = std::map<RegionId, Operators::Course>;
 
-Plan MakePlan(const ClusterView& view, const UnderWay& under_way);
+/// One round, of bounded work. Pass the last round's bookmark, or a large cluster is only ever searched in part. Never
+/// suspends.
+Plan MakePlan(const ClusterView& view, const UnderWay& under_way, PlanBookmark bookmark = {});
 
 /// Why the region has an operator, would get one, or would not: whole sentences.
 std::vector<std::string> Why(const ClusterView& view, const UnderWay& under_way, RegionId region);

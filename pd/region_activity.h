@@ -12,27 +12,25 @@ namespace orrery {
 /// them. A value; never suspends.
 class RegionActivity {
  public:
-  /// A load counts for so long after its report.
-  static constexpr Duration kLoadValidFor = seconds(25);
-  /// After a region was moved or split for its load: until its new leaders have measured and reported.
-  static constexpr Duration kSettlingTime = seconds(25);
-
   struct Load {
     RegionLoad load;
     Duration reported{0};
   };
 
+  /// How long stores measure a load before they report it.
+  void set_load_window(Duration window) { load_window_ = window; }
+
   /// Time passes. What was warm longer than `memory` ago is forgotten.
   void Advance(Duration passed, Duration memory) {
     now_ += passed;
-    std::erase_if(loads_, [this](const auto& each) { return now_ - each.second.reported > kLoadValidFor; });
+    std::erase_if(loads_, [this](const auto& each) { return now_ - each.second.reported > ReportTime(); });
     std::erase_if(warm_at_, [&](const auto& each) { return now_ - each.second > memory; });
     std::erase_if(merges_, [this](const auto& each) { return now_ - each.second.at > 16 * each.second.pause; });
   }
   void NoteLoad(const RegionLoad& load) { loads_[load.region] = {.load = load, .reported = now_}; }
   /// The region is in use, or was just split.
   void NoteWarm(RegionId region) { warm_at_[region] = now_; }
-  void NoteLoadMoved() { settled_at_ = now_ + kSettlingTime; }
+  void NoteLoadMoved() { settled_at_ = now_ + ReportTime(); }
   /// `target` is asked to grow to `begin`. That can fail, and sizes are estimates, so the result can be split again at
   /// once: each repeat of a merge waits four times as long as the one before.
   void NoteMerge(RegionId target, const Bytes& begin, Duration merge_after) {
@@ -61,6 +59,11 @@ class RegionActivity {
     Duration pause{0};
   };
 
+  /// Within this time a region's leader, even a new one, reports its load. An older load no longer counts, and after a
+  /// move or a split for load the next one waits so long.
+  Duration ReportTime() const { return load_window_ * 5 / 2; }
+
+  Duration load_window_ = seconds(10);
   Duration now_{0};
   Duration settled_at_{0};
   std::map<RegionId, Load> loads_;

@@ -29,7 +29,7 @@ void PlanLeaders(Outlook& outlook);
 void ExplainLeader(const Outlook& outlook, const RegionReport& report, Reasons& reasons);
 
 /// Moves replicas from the fullest stores to the emptiest. Adds its operators to the outlook.
-void PlanBalance(Outlook& outlook);
+void PlanBalance(Outlook& outlook, PlanBookmark& bookmark);
 /// Why the region keeps its stores.
 void ExplainBalance(const Outlook& outlook, const RegionReport& report, Reasons& reasons);
 
@@ -38,7 +38,7 @@ void ExplainBalance(const Outlook& outlook, const RegionReport& report, Reasons&
 void PlanHot(Outlook& outlook);
 
 /// Merges neighbours that have been small and cold for long. Adds its operators to the outlook.
-void PlanMerges(Outlook& outlook);
+void PlanMerges(Outlook& outlook, PlanBookmark& bookmark);
 /// The merge of two settled neighbours, or else a move that brings their replicas closer to the same stores. Nothing if
 /// no replica can move now.
 std::optional<Operator> NextMergeStep(const Outlook& outlook, const RegionReport& source, const RegionReport& target,
