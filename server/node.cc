@@ -144,7 +144,8 @@ class StoreNode final : public Node {
                           .eager_start = config_.options.eager_start,
                           .config = {.silent_after = std::chrono::floor<seconds>(config_.placement.silent_after),
                                      .down_after = std::chrono::floor<seconds>(config_.placement.down_after)},
-                          .split_bytes = config_.placement.split_bytes},
+                          .split_bytes = config_.placement.split_bytes,
+                          .load_window = config_.options.load_window},
           [this]() -> const PdState& { return store_->Find(kPdRegion)->machine_as<PdMachine>().state(); },
           [this](const std::set<StoreId>& voters, bool waits_for_all) { return clocks_->Read(voters, waits_for_all); });
     }

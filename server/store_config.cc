@@ -11,6 +11,7 @@ Status StoreOptions::Validate() const {
   ORRERY_RETURN_IF_ERROR(CheckRange<size_t>("requests_max", requests_max, 1, 1'000'000));
   ORRERY_RETURN_IF_ERROR(CheckRange<size_t>("slow_reads_max", slow_reads_max, 1, 10'000));
   ORRERY_RETURN_IF_ERROR(CheckRange<int64_t>("sync_timeout", sync_timeout / milliseconds(1), 100, 3'600'000, " ms"));
+  ORRERY_RETURN_IF_ERROR(CheckRange<int64_t>("load_window", load_window / milliseconds(1), 1000, 3'600'000, " ms"));
   constexpr uint64_t kPoolMax = uint64_t{64} << 30;
   if (memory_bytes != 0)
     ORRERY_RETURN_IF_ERROR(CheckRange<uint64_t>("memory_bytes", memory_bytes, 256 << 20, 64 * kPoolMax));

@@ -52,6 +52,9 @@ struct StoreOptions {
   uint64_t buffer_bytes_max = uint64_t{1} << 30;
   /// Requests that take so long are logged. Range [0, 1 h]. 0: none are. [limits]
   Duration slow_request = seconds(1);
+  /// How long a region's load is measured before it is reported. Range [1 s, 1 h]. Not in cluster.toml: simulations
+  /// shorten it, so that regions get hot between two faults.
+  Duration load_window = seconds(10);
 
   /// kInvalidArgument naming the field, its value and its range.
   Status Validate() const;

@@ -72,7 +72,7 @@ void TunePlacement(ClientHost& host, Random draw) {
   const ClusterSettings changes = {{"adapt_raw", "true"},
                                    {"merge_after_ms", one_of({"2000", "10000"})},
                                    {"merge_bytes", one_of({"0", "4000", "1000000"})},
-                                   {"hot_requests", one_of({"0", "20", "100"})}};
+                                   {"hot_requests", one_of({"0", "1", "2", "5", "20", "100"})}};
   if (!ChangeSettings(host.pd(), changes, DeadlineOf(host)).ok()) return;
   ORRERY_PROBE(host.runtime().probes, "faults.operator.placement_tuned");
 }

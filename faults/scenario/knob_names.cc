@@ -109,7 +109,8 @@ void VisitLog(Options& options, Visit&& visit) {
 template <class Options, class Visit>
 void VisitKnobs(Options& options, Visit&& visit) {
   auto& [region, engine, committer, log, requests_max, slow_reads_max, stop_patience, eager_start, sync_timeout,
-         reserve_bytes, memory_bytes, write_bytes_max, reply_bytes_max, buffer_bytes_max, slow_request] = options;
+         reserve_bytes, memory_bytes, write_bytes_max, reply_bytes_max, buffer_bytes_max, slow_request, load_window] =
+      options;
   visit("store.requests_max", requests_max);
   visit("store.slow_reads_max", slow_reads_max);
   visit("store.stop_patience_nanoseconds", stop_patience);
@@ -121,6 +122,7 @@ void VisitKnobs(Options& options, Visit&& visit) {
   visit("store.reply_bytes_max", reply_bytes_max);
   visit("store.buffer_bytes_max", buffer_bytes_max);
   visit("store.slow_request_nanoseconds", slow_request);
+  visit("store.load_window_nanoseconds", load_window);
   VisitRegion(region, visit);
   VisitEngine(engine, visit);
   VisitCommitter(committer, visit);

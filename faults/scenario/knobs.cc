@@ -132,6 +132,7 @@ StoreOptions DrawStoreOptions(Random random, bool randomise) {
   DrawStorage(KnobDraw(knobs, "storage", randomise), options);
   if (randomise) options.eager_start = knobs.Split("eager_start").Chance(0.75);
   if (randomise) options.engine.reclaim_after = seconds(knobs.Split("reclaim_after").Between(2, 20));
+  if (randomise) options.load_window = seconds(knobs.Split("load_window").Between(1, 2));
   const Status valid = options.Validate();
   ORRERY_ASSERT_THAT(valid.ok(), valid.ToString());
   return options;

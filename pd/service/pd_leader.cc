@@ -25,6 +25,17 @@ constexpr uint64_t kHastePart = 8;
 constexpr uint64_t kRebaseMs = 1000;
 constexpr Duration kConfirmTimeout = seconds(2);
 
+void NoteFinished(Runtime& runtime, const Operator& what) {
+  if (!what.moves_load) return;
+  if (what.steps.front().kind == Step::Kind::kSplit) {
+    ORRERY_PROBE(runtime.probes, "pd.hot.split");
+  } else {
+    ORRERY_PROBE(runtime.probes, "pd.hot.moved");
+  }
+  ORRERY_LOG(runtime.log, LogLevel::kInfo, "pd", "region {} {}; done: {}", ToString(what.region), what.reason,
+             ToString(what.steps));
+}
+
 }  // namespace
 
 StoreCondition ConditionOf(const StoreView& store, const PdConfig& config) {
@@ -64,6 +75,7 @@ void PdLeader::OnLeadershipBegins(Leadership& leadership) {
   time_ = {.at = runtime_.clock.Now(), .ms = knows_time_ ? CalendarMs() : GivenMs(state)};
   calendar_.reset();
   ids_.Begin(state.ids_below());
+  coordinator_->set_load_window(facts_.load_window);
   RaiseLimits();
   loop_ = runtime_.domain.Spawn({"placement driver", leadership.term().value()}, [this] { Run(); });
   clocks_ = runtime_.domain.Spawn({"majority clock", term_.value()}, [this] { FollowMajorityClock(); });
@@ -258,12 +270,17 @@ Result<StoreOrders> PdLeader::Hear(const StoreReport& report) {
 
 Result<std::optional<Instruction>> PdLeader::Hear(RegionReport report) {
   if (!leads()) return NotLeading();
+  const Operators& operators = coordinator_->operators();
+  const uint64_t finished = operators.ended(Operators::End::kFinished);
   const Region region = report.region;
   Result<std::optional<Instruction>> instruction = coordinator_->HearRegion(std::move(report), runtime_.clock.Now());
   if (instruction.ok() && state_of_().regions().Judge(region) == RegionMap<Region>::News::kNew) {
     // If it is lost, the next report brings it again, or RemoveStore does.
     leadership_->Propose(EncodePdCommand(PdCommand{.decided_on = std::nullopt, .records = {region}}),
                          [](Result<ApplyOutcome>) {});
+  }
+  if (operators.ended(Operators::End::kFinished) > finished) {
+    NoteFinished(runtime_, operators.history().back().course.what);
   }
   return instruction;
 }

@@ -41,6 +41,7 @@ class PdLeader final : public LeadershipListener {
     bool eager_start = true;                    ///< As in StoreOptions.
     PdConfig config = {};                       ///< What a new cluster is founded with.
     uint64_t split_bytes = uint64_t{96} << 20;  ///< As in PlacementConfig.
+    Duration load_window = seconds(10);         ///< As in StoreOptions.
   };
 
   PdLeader(Runtime& runtime, const Facts& facts, StateOf state_of, ReadClocks read_clocks);

@@ -135,7 +135,8 @@ void StoreAgent::ReportStore() {
                      .leaders = share.leaders,
                      .disk_slow = parts_.disk.slow()};
   parts_.space.Describe(report);
-  for (RegionLoad& load : parts_.loads.Take(parts_.runtime.clock.Now(), kReportedLoadsMax)) {
+  const Duration window = parts_.config.options.load_window;
+  for (RegionLoad& load : parts_.loads.Take(parts_.runtime.clock.Now(), window, kReportedLoadsMax)) {
     const auto last = reported_.find(load.region);
     if (last == reported_.end()) continue;
     load.version = last->second.epoch.version;

@@ -34,10 +34,10 @@ void LoadMeter::Add(RegionId region, ByteView row_key, uint64_t weight, Instant 
   window.keys[place] = row_key;
 }
 
-std::vector<RegionLoad> LoadMeter::Take(Instant now, size_t most) {
+std::vector<RegionLoad> LoadMeter::Take(Instant now, Duration length, size_t most) {
   std::vector<RegionLoad> loads;
   for (auto& [region, window] : windows_) {
-    if (now - window.began < kWindow) continue;
+    if (now - window.began < length) continue;
     const auto elapsed_ms = static_cast<uint64_t>((now - window.began) / milliseconds(1));
     loads.push_back({.region = region,
                      .per_second = window.requests * 1000 / elapsed_ms,

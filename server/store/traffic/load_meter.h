@@ -12,16 +12,15 @@ namespace orrery {
 /// Measures the load of each region over windows that begin with a request. A value; never suspends.
 class LoadMeter {
  public:
-  static constexpr Duration kWindow = seconds(10);
-
   explicit LoadMeter(Random random) : random_(random) {}
 
   /// A sample that stands for `weight` requests. `row_key` is empty for a scan.
   void Add(RegionId region, ByteView row_key, uint64_t weight, Instant now);
   /// The region has another range or leader: its window begins anew.
   void Forget(RegionId region) { windows_.erase(region); }
-  /// Ends the windows that are complete, and returns the `most` hottest. Versions are left to the caller.
-  std::vector<RegionLoad> Take(Instant now, size_t most);
+  /// Ends the windows that have lasted `length` (at least 1 ms), and returns the `most` hottest. Versions are left to
+  /// the caller.
+  std::vector<RegionLoad> Take(Instant now, Duration length, size_t most);
 
  private:
   struct Window {
