@@ -5,6 +5,7 @@ overheads: transactions against raw requests, and 100 regions against one.
 scaling: a store's CPU time and engine steps for each kind of read and of Redis command, with N and 10 N members, fresh and after
 ten times as many have come and gone. N is 200 times --seconds.
 peers: Redis commands on three stores and on `orrery redis`, beside Redis and, if it is on the PATH or named by KVROCKS, Kvrocks.
+cold: gets from the disk, with ten times as much data as the block cache holds.
 ycsb: the workloads A to F of go-ycsb, raw and transactional, by TiKV's Go client. Needs Go.
 grpc: a store's CPU time for a get, alone and in batches, in turns with nghttpd's for a file of as many bytes.
 loop: the CPU time of the longest turn of a store's event loop, for each kind of load; 2 minutes a round.
@@ -31,6 +32,7 @@ import sys
 import time
 
 import bench_clients
+import bench_cold
 import bench_grpc
 import bench_loop
 import bench_overheads
@@ -306,7 +308,7 @@ def embedded(arguments):
 PARTS = {"embedded": embedded, "transactions": bench_clients.transactions, "ycsb": bench_clients.ycsb_workloads,
          "redis": bench_redis.against_redis, "etcd": against_etcd, "values": bench_values.values,
          "grpc": bench_grpc.against_nghttpd, "loop": bench_loop.longest_turns, "overheads": bench_overheads.overheads,
-         "scaling": bench_scaling.scaling, "peers": bench_peers.peers}
+         "scaling": bench_scaling.scaling, "peers": bench_peers.peers, "cold": bench_cold.cold_reads}
 
 
 def main():

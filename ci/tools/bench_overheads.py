@@ -2,6 +2,8 @@
 
 import argparse
 import json
+import pathlib
+import re
 import shutil
 import statistics
 
@@ -11,6 +13,7 @@ from cpu_meter import CpuMeter
 WARMUP_SECONDS = 2.0
 KEYS = 100000
 REGIONS = 100
+VALUE_BYTES = 256
 # Writes come first, so that the reads find their keys.
 LOADS = [("put", 64), ("get", 64), ("put", 256), ("txn-put", 64), ("txn-get", 64), ("txn-put", 256)]
 RATIOS = [("server CPU of a one-key commit, against a raw put", "cpu_us", "txn-put/64", "put/64"),
@@ -19,14 +22,23 @@ RATIOS = [("server CPU of a one-key commit, against a raw put", "cpu_us", "txn-p
           (f"puts a second over {REGIONS} regions, against one", "per_second", "put/256/regions", "put/256")]
 
 
+def written_bytes(cluster: DevCluster) -> float:
+    """What a store has handed to the disk, on average. A page that is synced twice counts twice."""
+    counters = (pathlib.Path(f"/proc/{pid}/io").read_text() for pid in cluster.pids())
+    return statistics.mean(int(re.findall(r"^write_bytes: (\d+)", text, re.MULTILINE)[0]) for text in counters)
+
+
 def measure(cluster: DevCluster, mix: str, clients: int, seconds: float) -> dict[str, float]:
+    written = written_bytes(cluster)
     meter = CpuMeter(cluster.pids(), seconds, WARMUP_SECONDS)
     result = json.loads(must([cluster.orrery, "bench", mix, "--config", cluster.config, "--clients", clients, "--keys", KEYS,
-                              "--seconds", seconds, "--warmup", WARMUP_SECONDS, "-o", "json"], f"orrery bench {mix}",
-                             timeout=WARMUP_SECONDS + seconds + 60))
+                              "--value-bytes", VALUE_BYTES, "--seconds", seconds, "--warmup", WARMUP_SECONDS, "-o", "json"],
+                             f"orrery bench {mix}", timeout=WARMUP_SECONDS + seconds + 60))
     figures = result["get" if mix.endswith("get") else "put"]
+    value_bytes = figures["per_second"] * (WARMUP_SECONDS + seconds) * VALUE_BYTES
     return {"per_second": figures["per_second"], "p99_us": figures["p99_us"], "errors": result["errors"],
-            "cpu_us": meter.result() / figures["per_second"] * 1e6}
+            "cpu_us": meter.result() / figures["per_second"] * 1e6,
+            "written_per_byte": (written_bytes(cluster) - written) / value_bytes}
 
 
 def split_evenly(cluster: DevCluster) -> None:
@@ -51,13 +63,13 @@ def one_round(seconds: float) -> dict[str, dict[str, float]]:
 def overheads(arguments: argparse.Namespace) -> None:
     section("building")
     build("release", "orrery")
-    section(f"three stores, {KEYS} keys, 256-byte values, {CPUS} CPUs for clients and servers")
+    section(f"three stores, {KEYS} keys, {VALUE_BYTES}-byte values, {CPUS} CPUs for clients and servers")
     rounds = [one_round(arguments.seconds) for _ in range(arguments.rounds)]
     medians = {load: {name: statistics.median(each[load][name] for each in rounds) for name in figures}
                for load, figures in rounds[0].items()}
-    say(table(["load/clients (medians)", "a second", "p99 us", "server CPU us", "errors"],
-              [[load, f"{row['per_second']:.0f}", f"{row['p99_us']:.0f}", f"{row['cpu_us']:.1f}", f"{row['errors']:.0f}"]
-               for load, row in medians.items()]))
+    say(table(["load/clients (medians)", "a second", "p99 us", "server CPU us", "written per byte and store", "errors"],
+              [[load, f"{row['per_second']:.0f}", f"{row['p99_us']:.0f}", f"{row['cpu_us']:.1f}",
+                f"{row['written_per_byte']:.1f}", f"{row['errors']:.0f}"] for load, row in medians.items()]))
     ratios = {words: medians[load][name] / medians[base][name] for words, name, load, base in RATIOS}
     say("\n" + table(["ratio", ""], [[words, f"{ratio:.2f}x"] for words, ratio in ratios.items()]))
     write_result("overheads", {"command": f"ci/bench overheads --seconds {arguments.seconds:g} --rounds {arguments.rounds}",
