@@ -87,6 +87,12 @@ struct EngineVersion {
   friend bool operator==(const EngineVersion&, const EngineVersion&) = default;
 };
 
+/// What an engine has cached of a key of ColumnFamily::kWrite.
+struct CachedKey {
+  std::optional<EngineVersion> newest;
+  Bytes long_value;  ///< As given to EngineSnapshot::CacheLongValue for that version; empty if none was.
+};
+
 /// A consistent view over all families, pinned until destroyed. Long-lived ones keep old data on the disk.
 class EngineSnapshot : public EngineReader {
  public:
@@ -99,7 +105,9 @@ class EngineSnapshot : public EngineReader {
   virtual Result<std::optional<EngineVersion>> GetNewest(ByteView row_key);
   /// The same, if that is known at once and the key has no row in ColumnFamily::kLock; else null. Valid until the next
   /// call of the engine or suspension. Never suspends.
-  virtual const std::optional<EngineVersion>* TryGetNewestUnlocked(ByteView /*row_key*/) { return nullptr; }
+  virtual const CachedKey* TryGetNewestUnlocked(ByteView /*row_key*/) { return nullptr; }
+  /// Offers the value that the version `at` refers to, to be kept while that version is the newest. Never suspends.
+  virtual void CacheLongValue(ByteView /*row_key*/, uint64_t /*at*/, ByteView /*value*/) {}
 };
 
 /// Replaces ranges by streamed content, crash-safely. Made by Engine::BeginImport; destroying it unfinished drops what

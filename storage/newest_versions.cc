@@ -6,13 +6,14 @@ namespace orrery {
 namespace {
 
 /// Of an entry, beside its key and value.
-constexpr size_t kVersionEntryBytes = 184;
+constexpr size_t kVersionEntryBytes = 216;
+constexpr size_t kCachedLongValueBytesMax = 2048;
 constexpr size_t kLastWriteSlots = 4096;
 /// So many recently read entries get a second chance for each that is evicted.
 constexpr int kSecondChancesMax = 16;
 
-size_t ValueBytesOf(const std::optional<EngineVersion>& version) {
-  return version ? version->value.size() : 0;
+size_t ValueBytesOf(const CachedKey& cached) {
+  return (cached.newest ? cached.newest->value.size() : 0) + cached.long_value.size();
 }
 
 uint64_t TimestampOfKey(ByteView key) {
@@ -37,8 +38,10 @@ NewestVersions::Entry* NewestVersions::Written(ByteView key, uint64_t sequence) 
 }
 
 void NewestVersions::Set(Entry& entry, std::optional<EngineVersion> version, uint64_t since) {
-  bytes_ = bytes_ + ValueBytesOf(version) - ValueBytesOf(entry.version);
-  entry.version = std::move(version);
+  bytes_ -= ValueBytesOf(entry.cached);
+  entry.cached.newest = std::move(version);
+  Bytes().swap(entry.cached.long_value);
+  bytes_ += ValueBytesOf(entry.cached);
   entry.since = since;
 }
 
@@ -46,14 +49,15 @@ void NewestVersions::OnPut(ByteView key, ByteView value, uint64_t sequence) {
   Entry* const entry = Written(key, sequence);
   if (entry == nullptr) return;
   const uint64_t at = TimestampOfKey(key);
-  if (entry->version && entry->version->at > at) return;
-  if (bytes_ + value.size() > bytes_max_ + ValueBytesOf(entry->version)) return Set(*entry, std::nullopt, 0);
+  if (entry->cached.newest && entry->cached.newest->at > at) return;
+  if (bytes_ + value.size() > bytes_max_ + ValueBytesOf(entry->cached)) return Set(*entry, std::nullopt, 0);
   Set(*entry, EngineVersion{.at = at, .value = Bytes(value)}, sequence);
 }
 
 void NewestVersions::OnDelete(ByteView key, uint64_t sequence) {
   Entry* const entry = Written(key, sequence);
-  if (entry != nullptr && entry->version && entry->version->at == TimestampOfKey(key)) Set(*entry, std::nullopt, 0);
+  if (entry != nullptr && entry->cached.newest && entry->cached.newest->at == TimestampOfKey(key))
+    Set(*entry, std::nullopt, 0);
 }
 
 void NewestVersions::OnReplaced(uint64_t sequence) {
@@ -75,17 +79,16 @@ NewestVersions::Entry* NewestVersions::Valid(ByteView row_key, uint64_t sequence
 
 const std::optional<EngineVersion>* NewestVersions::Find(ByteView row_key, uint64_t sequence) {
   const Entry* const entry = Valid(row_key, sequence);
-  return entry == nullptr ? nullptr : &entry->version;
+  return entry == nullptr ? nullptr : &entry->cached.newest;
 }
 
-const std::optional<EngineVersion>* NewestVersions::FindUnlocked(ByteView row_key, uint64_t sequence,
-                                                                 FunctionRef<bool()> is_unlocked) {
+const CachedKey* NewestVersions::FindUnlocked(ByteView row_key, uint64_t sequence, FunctionRef<bool()> is_unlocked) {
   Entry* const entry = Valid(row_key, sequence);
   if (entry == nullptr) return nullptr;
-  if (entry->unlocked_since >= valid_from_ && entry->unlocked_since <= sequence) return &entry->version;
+  if (entry->unlocked_since >= valid_from_ && entry->unlocked_since <= sequence) return &entry->cached;
   if (!is_unlocked()) return nullptr;
   if (LastWrite(row_key) <= sequence) entry->unlocked_since = sequence;
-  return &entry->version;
+  return &entry->cached;
 }
 
 void NewestVersions::Remember(ByteView row_key, const std::optional<EngineVersion>& version, uint64_t sequence) {
@@ -98,6 +101,19 @@ void NewestVersions::Remember(ByteView row_key, const std::optional<EngineVersio
     eviction_order_.push_back(&*place);
   }
   Set(place->second, version, since);
+  Evict();
+}
+
+void NewestVersions::RememberLongValue(ByteView row_key, uint64_t at, ByteView value) {
+  if (value.size() > kCachedLongValueBytesMax) return;
+  Entry* const entry = Valid(row_key, UINT64_MAX);
+  if (entry == nullptr || !entry->cached.newest || entry->cached.newest->at != at) return;
+  bytes_ = bytes_ + value.size() - entry->cached.long_value.size();
+  entry->cached.long_value = value;
+  Evict();
+}
+
+void NewestVersions::Evict() {
   // The rest is room for values that grow.
   for (int chances = 0; bytes_ > bytes_max_ / 8 * 7;) {
     Entries::value_type* const oldest = eviction_order_.front();
@@ -106,7 +122,7 @@ void NewestVersions::Remember(ByteView row_key, const std::optional<EngineVersio
       eviction_order_.push_back(oldest);
       continue;
     }
-    bytes_ -= kVersionEntryBytes + oldest->first.size() + ValueBytesOf(oldest->second.version);
+    bytes_ -= kVersionEntryBytes + oldest->first.size() + ValueBytesOf(oldest->second.cached);
     entries_.erase(entries_.find(oldest->first));
   }
 }

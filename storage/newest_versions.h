@@ -31,16 +31,17 @@ class NewestVersions {
   const std::optional<EngineVersion>* Find(ByteView row_key, uint64_t sequence);
   /// As Find, but null if the key may be locked. `is_unlocked` tells that for the state, and is asked only if no
   /// earlier answer still holds. It must not change the cache.
-  const std::optional<EngineVersion>* FindUnlocked(ByteView row_key, uint64_t sequence,
-                                                   FunctionRef<bool()> is_unlocked);
+  const CachedKey* FindUnlocked(ByteView row_key, uint64_t sequence, FunctionRef<bool()> is_unlocked);
   /// Notes what a read of that state has found, unless the key may have changed since.
   void Remember(ByteView row_key, const std::optional<EngineVersion>& version, uint64_t sequence);
+  /// As EngineSnapshot::CacheLongValue. Values of more than a few KiB are not kept.
+  void RememberLongValue(ByteView row_key, uint64_t at, ByteView value);
 
   size_t bytes() const { return bytes_; }
 
  private:
   struct Entry {
-    std::optional<EngineVersion> version;
+    CachedKey cached;
     uint64_t since = 0;           ///< It is void if that is below `valid_from_`.
     uint64_t unlocked_since = 0;  ///< Likewise.
     bool was_read = false;
@@ -55,6 +56,7 @@ class NewestVersions {
   uint64_t& LastWrite(ByteView row_key);
   /// Notes the write, and returns the key's entry if it has a valid one.
   Entry* Written(ByteView key, uint64_t sequence);
+  void Evict();
   void Set(Entry& entry, std::optional<EngineVersion> version, uint64_t since);
 
   const size_t bytes_max_;

@@ -124,7 +124,7 @@ Result<std::optional<EngineVersion>> RocksSnapshot::GetNewest(ByteView row_key) 
   return version;
 }
 
-const std::optional<EngineVersion>* RocksSnapshot::TryGetNewestUnlocked(ByteView row_key) {
+const CachedKey* RocksSnapshot::TryGetNewestUnlocked(ByteView row_key) {
   return core_.caches.newest().FindUnlocked(row_key, sequence_, [&] {
     const auto lock = TryGet(ColumnFamily::kLock, row_key);
     return lock && lock->ok() && !lock->value();

@@ -26,7 +26,10 @@ class RocksSnapshot final : public EngineSnapshot {
   Status ScanNow(const KeyRange& range, FunctionRef<bool(ByteView, ByteView)> visit) override;
   std::unique_ptr<EngineIterator> NewScan(const KeyRange& range, uint64_t at) override;
   Result<std::optional<EngineVersion>> GetNewest(ByteView row_key) override;
-  const std::optional<EngineVersion>* TryGetNewestUnlocked(ByteView row_key) override;
+  const CachedKey* TryGetNewestUnlocked(ByteView row_key) override;
+  void CacheLongValue(ByteView row_key, uint64_t at, ByteView value) override {
+    core_.caches.newest().RememberLongValue(row_key, at, value);
+  }
 
   RocksCore& core() const { return core_; }
   const rocksdb::Snapshot* pinned() const { return snapshot_; }

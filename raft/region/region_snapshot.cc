@@ -56,7 +56,7 @@ Result<std::optional<EngineVersion>> RegionSnapshot::GetNewest(ByteView row_key)
   return state_->GetNewest(row_key);
 }
 
-const std::optional<EngineVersion>* RegionSnapshot::TryGetNewestUnlocked(ByteView row_key) const {
+const CachedKey* RegionSnapshot::TryGetNewestUnlocked(ByteView row_key) const {
   ORRERY_ASSERT_THAT(region_->Contains(row_key), ToString(*region_));
   return state_->TryGetNewestUnlocked(row_key);
 }

@@ -36,7 +36,11 @@ class RegionSnapshot {
   /// As EngineSnapshot::GetNewest. Requires: the region holds `row_key`. Suspends when it is not in memory.
   Result<std::optional<EngineVersion>> GetNewest(ByteView row_key) const;
   /// As EngineSnapshot::TryGetNewestUnlocked. Requires: the region holds `row_key`. Never suspends.
-  const std::optional<EngineVersion>* TryGetNewestUnlocked(ByteView row_key) const;
+  const CachedKey* TryGetNewestUnlocked(ByteView row_key) const;
+  /// As EngineSnapshot::CacheLongValue.
+  void CacheLongValue(ByteView row_key, uint64_t at, ByteView value) const {
+    state_->CacheLongValue(row_key, at, value);
+  }
 
  private:
   std::shared_ptr<const Region> region_;

@@ -31,7 +31,10 @@ class History {
   void Commit(uint64_t key, CommitKind kind) { Record(key, now += 2, kind); }
   void Record(uint64_t key, uint64_t at, CommitKind kind) {
     CommitRecord record{.kind = kind, .start = Timestamp(at - 1)};
-    if (kind == CommitKind::kPut) record.value = std::to_string(at);
+    if (kind == CommitKind::kPut && !has_long_values) record.value = std::to_string(at);
+    if (kind == CommitKind::kPut && has_long_values) {
+      batch.Put(ColumnFamily::kData, VersionKey(KeyOf(key), record.start), std::to_string(at));
+    }
     batch.Put(ColumnFamily::kWrite, VersionKey(KeyOf(key), Timestamp(at)), Encode(record));
     versions[KeyOf(key)][at] = kind;
   }
@@ -67,6 +70,7 @@ class History {
   Versions versions;
   std::set<Bytes> locks;
   uint64_t now = 10;
+  bool has_long_values = false;
 
  private:
   uint64_t Steps() {
@@ -178,6 +182,7 @@ TEST_CASE("Read caches: old and new states read the same as without them, while 
     if (seed % 3 != 0) harness.probes().bent_sites = {"storage.scan.short_gaps"};
     harness.Run([&](Runtime& runtime, Engine& engine) {
       History history(runtime, engine);
+      history.has_long_values = seed % 4 < 2;
       std::deque<State> states;
       std::unique_ptr<EngineSnapshot> early;
       std::pair<History::Versions, std::set<Bytes>> early_rows;

@@ -51,17 +51,19 @@ Result<std::optional<SeenRow>> ReadRow(const RegionSnapshot& snapshot, const Rea
 }
 
 std::optional<std::optional<SeenRow>> TryReadRow(const RegionSnapshot& snapshot, Timestamp at, ByteView row_key) {
-  const std::optional<EngineVersion>* const newest = snapshot.TryGetNewestUnlocked(row_key);
-  if (newest == nullptr) return std::nullopt;
-  if (!*newest) return std::optional<SeenRow>();
-  SeenRow seen{.commit = Timestamp((*newest)->at)};
-  Result<CommitRecord> record = DecodeCommit((*newest)->value);
+  const CachedKey* const cached = snapshot.TryGetNewestUnlocked(row_key);
+  if (cached == nullptr) return std::nullopt;
+  if (!cached->newest) return std::optional<SeenRow>();
+  SeenRow seen{.commit = Timestamp(cached->newest->at)};
+  Result<CommitRecord> record = DecodeCommit(cached->newest->value);
   if (seen.commit > at || !record.ok() || !record->changes()) return std::nullopt;
   if (record->kind == CommitKind::kDelete) return std::optional<SeenRow>();
+  if (!record->value && !cached->long_value.empty()) record->value = cached->long_value;
   if (!record->value) {
     auto long_value = snapshot.TryGet(ColumnFamily::kData, VersionKey(row_key, record->start));
     if (!long_value || !long_value->ok() || !long_value->value()) return std::nullopt;
     record->value = std::move(long_value->value());
+    snapshot.CacheLongValue(row_key, seen.commit.value(), *record->value);
   }
   seen.value = *std::move(record->value);
   return std::optional<SeenRow>(std::move(seen));
