@@ -79,9 +79,15 @@ enum RedisFlag : uint32_t {
   kRedisPushes = 8,    ///< Others may wait for it.
   kRedisNoAuth = 16,   ///< Also for clients that have not said the password.
   kRedisControl = 32,  ///< Done by the session itself, outside of transactions.
-  /// Needs nothing but the records of its keys, and so may share a transaction with others (batches.h).
+  /// Needs nothing but the records of its keys and the members that the flags below name, and so may share a
+  /// transaction with others (batches.h).
   kRedisRecords = 64,
   kRedisBlind = 128,  ///< Writes without having read, unless its options ask for it.
+  // Which members of its first key it reads. They are prefetched; a wrong guess costs time only.
+  kRedisMembers = 256,      ///< Every word after the key.
+  kRedisFieldPairs = 512,   ///< The first word of each pair after the key.
+  kRedisScorePairs = 1024,  ///< The second word of each pair that ends the command.
+  kRedisPops = 2048,        ///< An end of a list. It shares a transaction only without a count.
 };
 
 struct RedisCommand {

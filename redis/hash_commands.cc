@@ -142,20 +142,20 @@ Status Scan(RedisCall& call) {
 }
 
 constexpr RedisCommand kCommands[] = {
-    {"hdel", -3, kRedisWrites, Delete, 1, 1, 1},
-    {"hexists", 3, kRedisReads, Measure, 1, 1, 1},
-    {"hget", 3, kRedisReads, Get, 1, 1, 1},
+    {"hdel", -3, kRedisWrites | kRedisRecords | kRedisMembers, Delete, 1, 1, 1},
+    {"hexists", 3, kRedisReads | kRedisRecords | kRedisMembers, Measure, 1, 1, 1},
+    {"hget", 3, kRedisReads | kRedisRecords | kRedisMembers, Get, 1, 1, 1},
     {"hgetall", 2, kRedisReads, GetAll, 1, 1, 1},
-    {"hincrby", 4, kRedisWrites, IncrementBy, 1, 1, 1},
-    {"hincrbyfloat", 4, kRedisWrites, IncrementByFloat, 1, 1, 1},
+    {"hincrby", 4, kRedisWrites | kRedisRecords | kRedisFieldPairs, IncrementBy, 1, 1, 1},
+    {"hincrbyfloat", 4, kRedisWrites | kRedisRecords | kRedisFieldPairs, IncrementByFloat, 1, 1, 1},
     {"hkeys", 2, kRedisReads, Fields, 1, 1, 1},
     {"hlen", 2, kRedisReads | kRedisRecords, Count, 1, 1, 1},
-    {"hmget", -3, kRedisReads, GetMany, 1, 1, 1},
-    {"hmset", -4, kRedisWrites, Set, 1, 1, 1},
+    {"hmget", -3, kRedisReads | kRedisRecords | kRedisMembers, GetMany, 1, 1, 1},
+    {"hmset", -4, kRedisWrites | kRedisRecords | kRedisFieldPairs, Set, 1, 1, 1},
     {"hscan", -3, kRedisReads, Scan, 1, 1, 1},
-    {"hset", -4, kRedisWrites, Set, 1, 1, 1},
-    {"hsetnx", 4, kRedisWrites, SetIfNew, 1, 1, 1},
-    {"hstrlen", 3, kRedisReads, Measure, 1, 1, 1},
+    {"hset", -4, kRedisWrites | kRedisRecords | kRedisFieldPairs, Set, 1, 1, 1},
+    {"hsetnx", 4, kRedisWrites | kRedisRecords | kRedisFieldPairs, SetIfNew, 1, 1, 1},
+    {"hstrlen", 3, kRedisReads | kRedisRecords | kRedisMembers, Measure, 1, 1, 1},
     {"hvals", 2, kRedisReads, Values, 1, 1, 1},
 };
 

@@ -12,6 +12,9 @@ constexpr Duration kExtensionPerWorkUnit = microseconds(200);
 /// Minutes of CPU. The embedded storage has no deadlines, and one command can name a large key a million times.
 constexpr uint64_t kTransactionWorkMax = 200'000'000;
 constexpr size_t kScanSeekWork = 5;
+/// Sizes are unknown in advance: one read of the largest values stays within kRedisMemoryBytesMax, and is the last.
+constexpr std::ptrdiff_t kPrefetchRowsPerRead = kRedisMemoryBytesMax / kValueBytesMax;
+constexpr size_t kPrefetchedBytesMax = size_t{4} << 20;
 
 Status InvalidRecordAt(const Bytes& place, const Status& why) {
   return RedisError("ERR invalid record at '" + Printable(place) + "': " + std::string(why.message()));
@@ -26,6 +29,18 @@ StatusOrResult FromStorage(StatusOrResult result) {
   } else {
     return FromStorage(result.status());
   }
+}
+
+/// The row that a hint means; nullopt if there is none. An element of a list is taken off `record`, so that the next
+/// hint means its neighbor.
+std::optional<Bytes> HintedRow(const RedisMemberHint& hint, RedisRecord& record) {
+  if (record.type == RedisType::kString) return std::nullopt;
+  Bytes row = RedisRows(hint.place, record.incarnation);
+  if (hint.kind == RedisMemberHint::Kind::kNamed) return row.append(hint.member);
+  if (record.type != RedisType::kList || record.count == 0) return std::nullopt;
+  --record.count;
+  const bool left = hint.kind == RedisMemberHint::Kind::kNextFromLeft;
+  return row.append(NumberBytes(left ? record.first++ : record.first + record.count));
 }
 
 }  // namespace
@@ -83,10 +98,49 @@ std::optional<RedisRecord> RedisTransaction::Unexpired(RedisRecord record) const
 Status RedisTransaction::Expect(const std::vector<Bytes>& places) {
   if (places.empty()) return Status::Ok();
   ORRERY_RETURN_IF_ERROR(Begin());
-  ORRERY_ASSIGN_OR_RETURN(auto found, FromStorage(transaction_->BatchGet(places, deadline_)));
-  for (const Bytes& place : places) expected_.try_emplace(place);
-  for (auto& [place, bytes] : found) expected_[place] = std::move(bytes);
+  return Prefetch(places, expected_);
+}
+
+Status RedisTransaction::Prefetch(const std::vector<Bytes>& keys, std::map<Bytes, std::optional<Bytes>>& into) {
+  for (auto next = keys.begin(); next != keys.end() && prefetched_bytes_ < kPrefetchedBytesMax;) {
+    const auto first = std::exchange(next, next + std::min(kPrefetchRowsPerRead, keys.end() - next));
+    std::vector<Bytes> some(first, next);
+    ORRERY_ASSIGN_OR_RETURN(auto found, FromStorage(transaction_->BatchGet(some, deadline_)));
+    for (auto& [key, value] : found) {
+      prefetched_bytes_ += value.size();
+      into[key] = std::move(value);
+    }
+    for (Bytes& key : some) into.try_emplace(std::move(key));
+  }
   return Status::Ok();
+}
+
+Status RedisTransaction::PrefetchMembers(const std::vector<RedisMemberHint>& hints) {
+  ORRERY_ASSERT(written_.empty());
+  std::map<ByteView, RedisRecord> records;
+  std::vector<Bytes> stored;
+  for (const RedisMemberHint& hint : hints) {
+    YieldAfterWork(WorkOfBytes(hint.place.size() + hint.member.size()));
+    const auto expected = expected_.find(hint.place);
+    if (expected == expected_.end()) continue;
+    const uint64_t start = transaction_->start().value();
+    const auto [record, first] = records.try_emplace(hint.place);
+    if (first) {
+      const RedisRecord created{.type = RedisType::kSet, .incarnation = start};
+      // An invalid record stays a string, which has no members: the command reports the error.
+      Result<std::optional<RedisRecord>> decoded = Decode(hint.place, expected->second);
+      if (decoded.ok()) record->second = std::move(*decoded).value_or(created);
+      Bytes().swap(record->second.value);
+    }
+    std::optional<Bytes> row = HintedRow(hint, record->second);
+    if (!row || row->size() > kKeyBytesMax) continue;
+    if (record->second.incarnation == start) {
+      members_.try_emplace(*std::move(row));  // A collection that this transaction creates has no stored rows.
+    } else {
+      stored.push_back(*std::move(row));
+    }
+  }
+  return Prefetch(stored, members_);
 }
 
 Result<std::optional<RedisRecord>> RedisTransaction::Decode(const Bytes& place,
@@ -174,14 +228,34 @@ Status RedisTransaction::Remove(const Bytes& place, const RedisRecord& record) {
 }
 
 Result<std::optional<Bytes>> RedisTransaction::GetRow(const Bytes& key) {
-  ORRERY_ASSIGN_OR_RETURN(std::optional<Bytes> value, FromStorage(transaction_->Get(key, deadline_)));
+  std::optional<Bytes> value;
+  if (const auto member = members_.find(key); member != members_.end()) {
+    value = member->second;
+  } else {
+    ORRERY_ASSIGN_OR_RETURN(value, FromStorage(transaction_->Get(key, deadline_)));
+  }
   ORRERY_RETURN_IF_ERROR(CountRow(key.size() + (value ? value->size() : 0)));
   return value;
 }
 
 Result<std::map<Bytes, Bytes>> RedisTransaction::GetRows(const std::vector<Bytes>& keys) {
-  for (const Bytes& key : keys) ORRERY_RETURN_IF_ERROR(CountRow(key.size()));
-  ORRERY_ASSIGN_OR_RETURN(auto found, FromStorage(transaction_->BatchGet(keys, deadline_)));
+  std::map<Bytes, Bytes> found;
+  std::vector<Bytes> others;
+  for (const Bytes& key : keys) {
+    ORRERY_RETURN_IF_ERROR(CountRow(key.size()));
+    if (members_.empty()) continue;
+    const auto member = members_.find(key);
+    if (member == members_.end()) {
+      others.push_back(key);
+    } else if (member->second && found.try_emplace(key, *member->second).second) {
+      CountWork(WorkOfBytes(member->second->size()));
+    }
+  }
+  if (const std::vector<Bytes>& wanted = members_.empty() ? keys : others; !wanted.empty()) {
+    ORRERY_ASSIGN_OR_RETURN(auto read, FromStorage(transaction_->BatchGet(wanted, deadline_)));
+    read.merge(found);
+    found = std::move(read);
+  }
   for (const auto& [key, value] : found) ORRERY_RETURN_IF_ERROR(CountRow(value.size()));
   return found;
 }
@@ -189,11 +263,13 @@ Result<std::map<Bytes, Bytes>> RedisTransaction::GetRows(const std::vector<Bytes
 Status RedisTransaction::PutRow(const Bytes& key, Bytes value) {
   ORRERY_RETURN_IF_ERROR(Begin());
   ORRERY_RETURN_IF_ERROR(CountWrite(key.size() + value.size()));
+  members_.erase(key);
   return FromStorage(transaction_->Put(key, std::move(value), deadline_));
 }
 
 Status RedisTransaction::EraseRow(const Bytes& key) {
   ORRERY_RETURN_IF_ERROR(CountWrite(key.size()));
+  members_.erase(key);
   return FromStorage(transaction_->Erase(key, deadline_));
 }
 
@@ -242,6 +318,8 @@ void RedisTransaction::Release() {
   trash_.Free();
   ClearInSlices(read_);
   ClearInSlices(written_);
+  ClearInSlices(expected_);
+  ClearInSlices(members_);
   if (transaction_ != nullptr) transaction_->Release();
 }
 

@@ -19,6 +19,14 @@ inline constexpr size_t kRedisMemoryBytesMax = size_t{1} << 30;
 /// About what a row costs in memory besides its bytes.
 inline constexpr size_t kRedisRowOverheadBytes = 128;
 
+/// A member of a collection that a command is about to read.
+struct RedisMemberHint {
+  enum class Kind : uint8_t { kNamed, kNextFromLeft, kNextFromRight };
+  Bytes place;  ///< Of the collection's record.
+  Kind kind = Kind::kNamed;
+  Bytes member = {};  ///< For kNamed.
+};
+
 /// One transaction as Redis' commands see it: keys with types that expire. It begins with its first read or write.
 /// Whatever is read is as of its start; if it writes anything, nobody has changed a key that it read by the time it
 /// commits. So it is serializable, but for walks over keys that are not there. Every function suspends. Errors as of
@@ -38,8 +46,10 @@ class RedisTransaction {
   /// When it began by everybody's clock, in milliseconds since 1970: what expires by then is gone.
   Result<uint64_t> NowMs();
 
-  /// Reads records ahead, all at once, for those who will ask for them.
+  /// Reads records ahead, many at once, for those who will ask for them. It stops early at large values.
   Status Expect(const std::vector<Bytes>& places);
+  /// The same for members of collections whose records Expect() has read. Requires: nothing was written.
+  Status PrefetchMembers(const std::vector<RedisMemberHint>& hints);
   /// nullopt: there is no such key, or it has expired. `place`: RedisPlace.
   Result<std::optional<RedisRecord>> Find(const Bytes& place);
   /// Those that are there. `for_removal`: an invalid record is no error, and is returned as an empty string.
@@ -77,6 +87,7 @@ class RedisTransaction {
 
  private:
   Status Begin();
+  Status Prefetch(const std::vector<Bytes>& keys, std::map<Bytes, std::optional<Bytes>>& into);
   std::optional<RedisRecord> Unexpired(RedisRecord record) const;
   Result<std::optional<RedisRecord>> Decode(const Bytes& place, const std::optional<Bytes>& bytes) const;
   Status CheckLimits() const;
@@ -88,11 +99,13 @@ class RedisTransaction {
   Deadline deadline_;
   uint64_t work_ = 0;  ///< In the units of WorkOfBytes.
   size_t written_bytes_ = 0;
+  size_t prefetched_bytes_ = 0;
   RedisTrash trash_;
   std::unique_ptr<RedisStorageTransaction> transaction_;
   std::set<Bytes> read_;  ///< Records, there or not.
   std::set<Bytes> written_;
   std::map<Bytes, std::optional<Bytes>> expected_;  ///< Read ahead, and not written since.
+  std::map<Bytes, std::optional<Bytes>> members_;   ///< The same for rows of collections.
 };
 
 /// The rows of a collection.

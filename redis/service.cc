@@ -83,16 +83,12 @@ void RedisService::LogIfSlow(std::string_view name, const StageTimes& stages) {
   parts_.slow_log->Write("Redis " + std::string(name), stages.total(), stages.ToString());
 }
 
-Status RedisService::AtomicallyOnce(const std::vector<Bytes>& turns, FunctionRef<Status(RedisTransaction&)> body) {
-  const Deadline deadline = Deadline::After(parts_.runtime.clock.Now(), kRedisPatience);
-  RedisTurns::Turn turn(shared_.turns, turns);
-  if (!turn.Take(deadline)) return TurnsTakeTooLong();
-  RedisTransaction transaction(*parts_.storage, deadline);
-  ORRERY_RETURN_IF_ERROR(body(transaction));
-  return transaction.Commit();
+Status RedisService::Atomically(const std::vector<Bytes>& turns, FunctionRef<Status(RedisTransaction&)> body) {
+  return Atomically(turns, body, [](const Status&) { return true; });
 }
 
-Status RedisService::Atomically(const std::vector<Bytes>& turns, FunctionRef<Status(RedisTransaction&)> body) {
+Status RedisService::Atomically(const std::vector<Bytes>& turns, FunctionRef<Status(RedisTransaction&)> body,
+                                FunctionRef<bool(const Status&)> may_retry) {
   const Deadline deadline = Deadline::After(parts_.runtime.clock.Now(), kRedisPatience);
   std::optional<RedisTurns::Turn> turn(std::in_place, shared_.turns, turns);
   if (!turn->Take(deadline)) return TurnsTakeTooLong();
@@ -104,7 +100,7 @@ Status RedisService::Atomically(const std::vector<Bytes>& turns, FunctionRef<Sta
     if (status.ok()) status = transaction.Commit();
     // Busy: somebody's lock was in the way, or too much was going on.
     const bool again = status.code() == StatusCode::kConflict || status.code() == StatusCode::kBusy;
-    if (!again || deadline.PassedAt(parts_.runtime.clock.Now())) {
+    if (!again || deadline.PassedAt(parts_.runtime.clock.Now()) || !may_retry(status)) {
       turn->Release();
       transaction.Release();
       ClearInSlices(wanted);

@@ -54,8 +54,9 @@ class RedisService {
   /// Runs `body` in a transaction and commits that; again, as long as it meets others. `turns`: places that it writes
   /// to. Suspends. Errors: those of `body`; kTimeout and kConflict: it had no effect; kUnknownOutcome.
   Status Atomically(const std::vector<Bytes>& turns, FunctionRef<Status(RedisTransaction&)> body);
-  /// The same, but it does not try again.
-  Status AtomicallyOnce(const std::vector<Bytes>& turns, FunctionRef<Status(RedisTransaction&)> body);
+  /// The same, but it tries again only after errors that `may_retry` accepts.
+  Status Atomically(const std::vector<Bytes>& turns, FunctionRef<Status(RedisTransaction&)> body,
+                    FunctionRef<bool(const Status&)> may_retry);
   /// For commands with kRedisRecords: of those that write, or of those that only read.
   RedisBatches& batches(bool writes) { return writes ? writes_ : reads_; }
   bool IsLimited(const Bytes& place) const { return parts_.is_limited && parts_.is_limited(place); }

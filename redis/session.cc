@@ -32,6 +32,22 @@ bool ReadsFirst(const RedisCommand& command, const RespCommand& words) {
   });
 }
 
+/// Appends the members that a command reads of the collection at `place`.
+void AppendMemberHints(const RedisCommand& command, const RespCommand& words, const Bytes& place,
+                       std::vector<RedisMemberHint>& hints) {
+  using Kind = RedisMemberHint::Kind;
+  if ((command.flags & kRedisPops) != 0) {
+    hints.push_back({.place = place, .kind = command.name == "lpop" ? Kind::kNextFromLeft : Kind::kNextFromRight});
+  }
+  if ((command.flags & (kRedisMembers | kRedisFieldPairs | kRedisScorePairs)) == 0) return;
+  const size_t first = (command.flags & kRedisScorePairs) != 0 ? 3 + words.size() % 2 : 2;
+  const size_t step = (command.flags & kRedisMembers) != 0 ? 1 : 2;
+  for (size_t i = first; i < words.size() && place.size() + words[i].size() <= kKeyBytesMax; i += step) {
+    hints.push_back({.place = place, .member = words[i]});
+    YieldAfterWork(WorkOfBytes(place.size() + words[i].size()));
+  }
+}
+
 }  // namespace
 
 const RedisCommandSession::ControlEntry RedisCommandSession::kControls[] = {
@@ -89,6 +105,7 @@ bool RedisCommandSession::Answer(std::vector<RespCommand> commands, RedisClient&
   }
   bool goes_on = true;
   std::vector<Order> together;
+  together.reserve(commands.size());
   for (RespCommand& words : commands) {
     const RedisCommand* shares = FindSharing(words, reply);
     // Reads behind a write are another transaction: they would have to be checked when it commits.
@@ -114,6 +131,7 @@ const RedisCommand* RedisCommandSession::FindSharing(const RespCommand& words, c
   if (queued_ || !choices_.authenticated || OnlyListens(reply) || words.size() > kWordsMax) return nullptr;
   const RedisCommand* command = service_.shared().Find(ToLower(words.front()));
   const bool shares = command != nullptr && (command->flags & kRedisRecords) != 0 && command->TakesWords(words.size());
+  if (shares && (command->flags & kRedisPops) != 0 && words.size() > 2) return nullptr;
   return shares && BytesOf(words) <= kBytesMax ? command : nullptr;
 }
 
@@ -122,10 +140,16 @@ bool RedisCommandSession::ExecuteTogether(const std::vector<Order>& orders, Resp
   const uint32_t database = choices_.database;
   std::vector<Bytes> places;
   std::vector<Bytes> expected;
+  std::vector<RedisMemberHint> members;
+  places.reserve(orders.size());
   for (const Order& order : orders) {
-    const std::vector<Bytes> more = PlacesOf(order, database);
-    places.insert(places.end(), more.begin(), more.end());
-    if (ReadsFirst(*order.command, order.words)) expected.insert(expected.end(), more.begin(), more.end());
+    const bool reads = ReadsFirst(*order.command, order.words);
+    for (const size_t key : order.command->KeysIn(order.words)) {
+      places.push_back(RedisPlace(database, order.words[key]));
+      // Reading a longer key is an error, and only of the command that names it.
+      if (reads && places.back().size() <= kKeyBytesMax) expected.push_back(places.back());
+    }
+    AppendMemberHints(*order.command, order.words, places.back(), members);
   }
   const size_t begin = reply.size();
   const StageTimes stages(service_.runtime().scheduler);
@@ -146,8 +170,8 @@ bool RedisCommandSession::ExecuteTogether(const std::vector<Order>& orders, Resp
     return Status::Ok();
   };
   const bool writes = (orders.front().command->flags & kRedisWrites) != 0;
-  const Status status =
-      service_.batches(writes).Run({.places = std::move(places), .expected = std::move(expected), .body = body});
+  const Status status = service_.batches(writes).Run(
+      {.places = std::move(places), .expected = std::move(expected), .members = std::move(members), .body = body});
   for (size_t i = 0; deferred && i < orders.size(); ++i) {
     large_reply_ = LargeReply::kDefer;  // Or all deferred clients would read their large values at once.
     if (!client_->SendPart() || !Execute(orders[i], reply)) return false;

@@ -206,19 +206,19 @@ Status Scan(RedisCall& call) {
 }
 
 constexpr RedisCommand kCommands[] = {
-    {"sadd", -3, kRedisWrites, Add, 1, 1, 1},
+    {"sadd", -3, kRedisWrites | kRedisRecords | kRedisMembers, Add, 1, 1, 1},
     {"scard", 2, kRedisReads | kRedisRecords, Count, 1, 1, 1},
     {"sdiff", -2, kRedisReads, TellCombined<Operation::kSubtract>, 1, -1, 1},
     {"sdiffstore", -3, kRedisWrites, StoreCombined<Operation::kSubtract>, 1, -1, 1},
     {"sinter", -2, kRedisReads, TellCombined<Operation::kIntersect>, 1, -1, 1},
     {"sintercard", -3, kRedisReads, CountCommon, 0, 0, 0, 1},
     {"sinterstore", -3, kRedisWrites, StoreCombined<Operation::kIntersect>, 1, -1, 1},
-    {"sismember", 3, kRedisReads, IsMember, 1, 1, 1},
+    {"sismember", 3, kRedisReads | kRedisRecords | kRedisMembers, IsMember, 1, 1, 1},
     {"smembers", 2, kRedisReads, TellMembers, 1, 1, 1},
-    {"smismember", -3, kRedisReads, IsMember, 1, 1, 1},
+    {"smismember", -3, kRedisReads | kRedisRecords | kRedisMembers, IsMember, 1, 1, 1},
     {"smove", 4, kRedisWrites, Move, 1, 2, 1},
     {"spop", -2, kRedisWrites, Pop, 1, 1, 1},
-    {"srem", -3, kRedisWrites, Remove, 1, 1, 1},
+    {"srem", -3, kRedisWrites | kRedisRecords | kRedisMembers, Remove, 1, 1, 1},
     {"sscan", -3, kRedisReads, Scan, 1, 1, 1},
     {"sunion", -2, kRedisReads, TellCombined<Operation::kUnite>, 1, -1, 1},
     {"sunionstore", -3, kRedisWrites, StoreCombined<Operation::kUnite>, 1, -1, 1},

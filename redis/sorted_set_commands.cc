@@ -228,18 +228,18 @@ constexpr RedisCommand kCommands[] = {
     {"bzmpop", -5, kWaits, PopMany, 0, 0, 0, 2},
     {"bzpopmax", -3, kWaits, PopFirst, 1, -2, 1},
     {"bzpopmin", -3, kWaits, PopFirst, 1, -2, 1},
-    {"zadd", -4, kPushes, AddMany, 1, 1, 1},
+    {"zadd", -4, kPushes | kRedisRecords | kRedisScorePairs, AddMany, 1, 1, 1},
     {"zcard", 2, kRedisReads | kRedisRecords, Count, 1, 1, 1},
-    {"zincrby", 4, kPushes, IncrementBy, 1, 1, 1},
-    {"zmscore", -3, kRedisReads, Scores, 1, 1, 1},
+    {"zincrby", 4, kPushes | kRedisRecords | kRedisScorePairs, IncrementBy, 1, 1, 1},
+    {"zmscore", -3, kRedisReads | kRedisRecords | kRedisMembers, Scores, 1, 1, 1},
     {"zmpop", -4, kRedisWrites, PopMany, 0, 0, 0, 1},
     {"zpopmax", -2, kRedisWrites, Pop, 1, 1, 1},
     {"zpopmin", -2, kRedisWrites, Pop, 1, 1, 1},
     {"zrank", -3, kRedisReads, Rank, 1, 1, 1},
-    {"zrem", -3, kRedisWrites, Remove, 1, 1, 1},
+    {"zrem", -3, kRedisWrites | kRedisRecords | kRedisMembers, Remove, 1, 1, 1},
     {"zrevrank", -3, kRedisReads, Rank, 1, 1, 1},
     {"zscan", -3, kRedisReads, Scan, 1, 1, 1},
-    {"zscore", 3, kRedisReads, Scores, 1, 1, 1},
+    {"zscore", 3, kRedisReads | kRedisRecords | kRedisMembers, Scores, 1, 1, 1},
 };
 
 }  // namespace
