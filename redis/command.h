@@ -76,7 +76,7 @@ enum RedisFlag : uint32_t {
   kRedisWrites = 1,
   kRedisReads = 2,
   kRedisBlocks = 4,    ///< May wait for others.
-  kRedisPushes = 8,    ///< Others may wait for it.
+  kRedisPushes = 8,    ///< Adds to a key that others may wait for.
   kRedisNoAuth = 16,   ///< Also for clients that have not said the password.
   kRedisControl = 32,  ///< Done by the session itself, outside of transactions.
   /// Needs nothing but the records of its keys and the members that the flags below name, and so may share a

@@ -194,10 +194,6 @@ bool RedisCommandSession::Exec(const Order&, RespWriter& reply) {
     choices = choices_;
     return ExecuteQueued(queued, transaction, choices, reply, &publications);
   });
-  for (const Order& order : queued.orders) {
-    if (status.ok()) TellWaiters(order, choices_.database);
-    YieldAfterWork();
-  }
   Forget();
   if (!status.ok()) {
     reply.ReturnTo(begin);

@@ -205,6 +205,10 @@ Status RedisTransaction::Put(const Bytes& place, RedisRecord& record) {
   record.changed = transaction_->start().value();
   // The record that was read may not have matched its rows.
   if (const Status valid = ValidateRedisRecord(record); !valid.ok()) return InvalidRecordAt(place, valid);
+  if (record.type == RedisType::kList || record.type == RedisType::kSortedSet || record.type == RedisType::kStream) {
+    const RedisDigest key = RedisDigestOf(place);
+    if (pushed_.empty() || pushed_.back() != key) pushed_.push_back(key);
+  }
   YieldAfterWork(WorkOfBytes(record.value.size()));
   expected_.erase(place);
   written_.insert(place);

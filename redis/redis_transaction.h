@@ -6,6 +6,7 @@
 #include <set>
 #include <vector>
 
+#include "redis/key_digest.h"
 #include "redis/large_containers.h"
 #include "redis/layout.h"
 #include "redis/storage.h"
@@ -73,6 +74,10 @@ class RedisTransaction {
 
   /// Records that it has written, were it undone since or not.
   const std::set<Bytes>& written() const { return written_; }
+  /// Records that it has looked for.
+  const std::set<Bytes>& read() const { return read_; }
+  /// Lists, sorted sets and streams among those written: clients may be blocked on them.
+  const std::vector<RedisDigest>& pushed() const { return pushed_; }
 
   /// Ends it. After kConflict it had no effect, and is worth beginning anew.
   Status Commit();
@@ -104,6 +109,7 @@ class RedisTransaction {
   std::unique_ptr<RedisStorageTransaction> transaction_;
   std::set<Bytes> read_;  ///< Records, there or not.
   std::set<Bytes> written_;
+  std::vector<RedisDigest> pushed_;
   std::map<Bytes, std::optional<Bytes>> expected_;  ///< Read ahead, and not written since.
   std::map<Bytes, std::optional<Bytes>> members_;   ///< The same for rows of collections.
 };

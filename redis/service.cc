@@ -4,6 +4,8 @@
 #include <set>
 
 #include "client/backoff.h"
+#include "redis/coordination.h"
+#include "redis/push_follower.h"
 #include "redis/session.h"
 #include "redis/storage.h"
 #include "redis/sweeper.h"
@@ -22,6 +24,8 @@ namespace {
 
 constexpr Duration kBackoffMin = milliseconds(2);
 constexpr Duration kBackoffMax = milliseconds(200);
+/// One conflict may be chance, and is announced to other stores only if the attempt has cost so much.
+constexpr Duration kCostlyAttempt = milliseconds(50);
 
 template <class Places>
 void InsertPlaces(const Places& places, std::set<Bytes>& into) {
@@ -40,7 +44,11 @@ Status TurnsTakeTooLong() {
 RedisService::RedisService(Parts parts)
     : parts_(std::move(parts)),
       random_(parts_.runtime.random.Split("redis")),
-      shared_(random_.Split("shared"), parts_.password, parts_.address) {}
+      shared_(random_.Split("shared"), parts_.password, parts_.address) {
+  if (const RedisCoordination* stores = parts_.coordination; stores != nullptr) {
+    follower_ = std::make_unique<RedisPushFollower>(parts_.runtime, stores->self, stores->rpc, shared_.waits);
+  }
+}
 
 RedisService::~RedisService() = default;
 
@@ -83,6 +91,43 @@ void RedisService::LogIfSlow(std::string_view name, const StageTimes& stages) {
   parts_.slow_log->Write("Redis " + std::string(name), stages.total(), stages.ToString());
 }
 
+void RedisService::FollowPushes() {
+  if (follower_ != nullptr) follower_->Start();
+}
+
+void RedisService::WakeBlockedClients(const std::vector<RedisDigest>& keys) {
+  if (parts_.coordination != nullptr) parts_.coordination->pushes.Append(keys);
+  for (size_t i = 0; i < keys.size() && !shared_.waits.empty(); ++i) {
+    shared_.waits.Wake(keys[i]);
+    YieldAfterWork();
+  }
+}
+
+Status RedisService::Attempt(const std::vector<Bytes>& places, RedisTransaction& transaction,
+                             FunctionRef<Status(RedisTransaction&)> body, Deadline deadline, Losses& losses) {
+  std::optional<RedisClusterTurns::Turn> turn;
+  if (parts_.coordination != nullptr && !places.empty()) {
+    RedisClusterTurns& turns = parts_.coordination->turns;
+    // Legal: turns are advisory, and any key may be taken for contended.
+    if (losses.count > 1 || losses.last_took >= kCostlyAttempt ||
+        parts_.runtime.probes.Buggify("redis.announce_early", 0.3)) {
+      turns.Announce(places, losses.last_took);
+    }
+    // Half of the time that is left is kept for the transaction.
+    const Instant now = parts_.runtime.clock.Now();
+    turn.emplace(turns).Take(places, losses.last_took, Deadline::After(now, (deadline.at() - now) / 2));
+  }
+  const Instant began = parts_.runtime.clock.Now();
+  Status status = body(transaction);
+  if (status.ok()) status = transaction.Commit();
+  if (status.code() == StatusCode::kConflict) {
+    // To lose within a turn means that some store does not know of the contention.
+    losses = {.count = losses.count + (turn && turn->asked() ? 2 : 1), .last_took = parts_.runtime.clock.Now() - began};
+  }
+  if (status.ok() || status.code() == StatusCode::kUnknownOutcome) WakeBlockedClients(transaction.pushed());
+  return status;
+}
+
 Status RedisService::Atomically(const std::vector<Bytes>& turns, FunctionRef<Status(RedisTransaction&)> body) {
   return Atomically(turns, body, [](const Status&) { return true; });
 }
@@ -93,17 +138,19 @@ Status RedisService::Atomically(const std::vector<Bytes>& turns, FunctionRef<Sta
   std::optional<RedisTurns::Turn> turn(std::in_place, shared_.turns, turns);
   if (!turn->Take(deadline)) return TurnsTakeTooLong();
   Backoff backoff(kBackoffMin, kBackoffMax, random_.Split("backoff").Split(++operations_));
-  std::set<Bytes> wanted;  // Its turns, once there was a conflict.
+  std::set<Bytes> wanted;         // Its turns, once there was a conflict.
+  std::vector<Bytes> more_turns;  // The same, if they are more than `turns`.
+  Losses losses;
   while (true) {
     RedisTransaction transaction(*parts_.storage, deadline);
-    Status status = body(transaction);
-    if (status.ok()) status = transaction.Commit();
+    const Status status = Attempt(more_turns.empty() ? turns : more_turns, transaction, body, deadline, losses);
     // Busy: somebody's lock was in the way, or too much was going on.
     const bool again = status.code() == StatusCode::kConflict || status.code() == StatusCode::kBusy;
     if (!again || deadline.PassedAt(parts_.runtime.clock.Now()) || !may_retry(status)) {
       turn->Release();
       transaction.Release();
       ClearInSlices(wanted);
+      ClearInSlices(more_turns);
       return status;
     }
     ORRERY_PROBE(parts_.runtime.probes, "redis.conflict");
@@ -112,14 +159,15 @@ Status RedisService::Atomically(const std::vector<Bytes>& turns, FunctionRef<Sta
     InsertPlaces(turns, wanted);
     const size_t known = wanted.size();
     InsertPlaces(transaction.written(), wanted);
+    // A key that it only reads conflicts as well.
+    if (!transaction.written().empty()) InsertPlaces(transaction.read(), wanted);
     transaction.Release();
     if (wanted.size() == known) continue;
     ORRERY_PROBE(parts_.runtime.probes, "redis.more_turns");
     turn->Release();  // Nobody who holds one waits for another.
-    std::vector<Bytes> places;
-    for (const Bytes& place : wanted) PushInSlices(places, place);
-    turn.emplace(shared_.turns, places);
-    ClearInSlices(places);
+    ClearInSlices(more_turns);
+    for (const Bytes& place : wanted) PushInSlices(more_turns, place);
+    turn.emplace(shared_.turns, more_turns);
     if (!turn->Take(deadline)) return TurnsTakeTooLong();
   }
 }

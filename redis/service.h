@@ -15,10 +15,12 @@ namespace orrery {
 
 class MetricsText;
 class RedisDoor;
+class RedisPushFollower;
 class RedisStorage;
 class RedisSweeper;
 class SlowLog;
 class StageTimes;
+struct RedisCoordination;
 struct Runtime;
 
 /// Redis' commands over somebody's transactions, at one address. Owned by the node.
@@ -37,6 +39,7 @@ class RedisService {
     /// May be null. They outlive it.
     RequestStats* requests = nullptr;
     SlowLog* slow_log = nullptr;
+    RedisCoordination* coordination = nullptr;  ///< Null: no other process serves the same data.
   };
 
   explicit RedisService(Parts parts);
@@ -59,6 +62,8 @@ class RedisService {
                     FunctionRef<bool(const Status&)> may_retry);
   /// For commands with kRedisRecords: of those that write, or of those that only read.
   RedisBatches& batches(bool writes) { return writes ? writes_ : reads_; }
+  /// Called whenever a client begins to wait for a key. Does not suspend.
+  void FollowPushes();
   bool IsLimited(const Bytes& place) const { return parts_.is_limited && parts_.is_limited(place); }
   Runtime& runtime() { return parts_.runtime; }
   RedisShared& shared() { return shared_; }
@@ -69,12 +74,24 @@ class RedisService {
   void LogIfSlow(std::string_view name, const StageTimes& stages);
 
  private:
+  /// The conflicts that one call of Atomically has lost.
+  struct Losses {
+    int count = 0;
+    Duration last_took = {};
+  };
+
+  /// One attempt, within the cluster's turn at `places` if they are contended.
+  Status Attempt(const std::vector<Bytes>& places, RedisTransaction& transaction,
+                 FunctionRef<Status(RedisTransaction&)> body, Deadline deadline, Losses& losses);
+  void WakeBlockedClients(const std::vector<RedisDigest>& keys);
+
   Parts parts_;
   Random random_;
   RedisShared shared_;
   uint64_t operations_ = 0;
   RedisBatches reads_{*this, false};
   RedisBatches writes_{*this, true};
+  std::unique_ptr<RedisPushFollower> follower_;
   std::unique_ptr<RedisSweeper> sweeper_;
   std::unique_ptr<RedisDoor> door_;
 };

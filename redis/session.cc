@@ -18,8 +18,10 @@
 namespace orrery {
 namespace {
 
-/// Who waits for a key looks at it so often for what clients of other stores have put there.
-constexpr Duration kFirstLooks = milliseconds(100);
+/// Blocked clients are woken by pushes. They poll for what came without notice: through other protocols, or from a
+/// store that cannot be reached.
+constexpr Duration kFirstLooks = seconds(2);
+constexpr Duration kTruncatedLooks = milliseconds(100);
 constexpr Duration kOthersLook = seconds(5);
 /// Of Try: the command is to be run again when there is memory for its reply.
 constexpr StatusCode kReplyDeferred = StatusCode::kCancelled;
@@ -30,6 +32,11 @@ bool ReadsFirst(const RedisCommand& command, const RespCommand& words) {
   return std::any_of(words.begin() + 3, words.end(), [](const Bytes& word) {
     return IsWord(word, "NX") || IsWord(word, "XX") || IsWord(word, "GET") || IsWord(word, "KEEPTTL");
   });
+}
+
+RedisType AwaitedType(const RedisCommand& command) {
+  if ((command.flags & kRedisWrites) == 0) return RedisType::kStream;
+  return command.name.starts_with("bz") ? RedisType::kSortedSet : RedisType::kList;
 }
 
 /// Appends the members that a command reads of the collection at `place`.
@@ -188,7 +195,6 @@ bool RedisCommandSession::ExecuteTogether(const std::vector<Order>& orders, Resp
     return true;
   }
   for (const RedisCommand* command : failed_) service_.CountError(command->name);
-  for (const Order& order : orders) TellWaiters(order, database);
   return true;
 }
 
@@ -228,14 +234,6 @@ std::vector<Bytes> RedisCommandSession::PlacesOf(const Order& order, uint32_t da
     PushInSlices(places, RedisPlace(database, order.words[key]));
   }
   return places;
-}
-
-/// Once it has taken effect.
-void RedisCommandSession::TellWaiters(const Order& order, uint32_t database) {
-  if ((order.command->flags & kRedisPushes) == 0) return;
-  for (const size_t key : order.command->KeysIn(order.words)) {
-    service_.shared().waits.Notify(RedisPlace(database, order.words[key]), order.words.size());
-  }
 }
 
 Status RedisCommandSession::Try(const Order& order, RedisTransaction& transaction, RedisChoices& choices,
@@ -299,7 +297,11 @@ bool RedisCommandSession::Execute(const Order& order, RespWriter& reply) {
   const std::vector<Bytes> none;
   const bool writes = (order.command->flags & kRedisWrites) != 0;
   std::optional<RedisWaits::Waiter> waiter;
-  if ((order.command->flags & kRedisBlocks) != 0) waiter.emplace(service_.shared().waits, places);
+  if ((order.command->flags & kRedisBlocks) != 0) {
+    // BLMOVE and BRPOPLPUSH do not wait for their destination, and must not take a wakeup from those who do.
+    const size_t awaited = (order.command->flags & kRedisPushes) != 0 ? 1 : places.size();
+    waiter.emplace(service_.shared().waits, std::span(places).first(awaited), AwaitedType(*order.command));
+  }
   std::optional<Deadline> gives_up;
   Attempt attempt;
   RedisOutlet outlet(service_.runtime(), *client_);
@@ -330,8 +332,9 @@ bool RedisCommandSession::Execute(const Order& order, RespWriter& reply) {
     if (gives_up->PassedAt(now)) return true;
     reply.ReturnTo(begin);  // It is said once there is no more time, or something else.
     // Who takes nothing away (XREAD) may be served by what leaves the first one waiting.
-    const Deadline look =
-        gives_up->Earlier(Deadline::After(now, waiter->first() || !writes ? kFirstLooks : kOthersLook));
+    const Duration pause = waiter->first() || !writes ? kFirstLooks : kOthersLook;
+    const Deadline look = gives_up->Earlier(Deadline::After(now, waiter->truncated() ? kTruncatedLooks : pause));
+    service_.FollowPushes();
     const auto notified = [&waiter] { return waiter->notified; };
     ++service_.shared().counts.blocked;
     const bool stays = client_->WaitFor(waiter->changed, notified, look);
@@ -339,7 +342,6 @@ bool RedisCommandSession::Execute(const Order& order, RespWriter& reply) {
     if (!stays) return false;
     begin = reply.size();
   }
-  TellWaiters(order, database);
   if (attempt.publishes) reply.Integer(static_cast<int64_t>(service_.shared().channels.Publish(*attempt.publishes)));
   return true;
 }

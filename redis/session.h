@@ -66,7 +66,6 @@ class RedisCommandSession final : public RedisSession, private RedisListener {
   /// Ends a reply that began at `begin` with an error. False: the connection has to end instead.
   bool Fail(const Status& why, const RedisOutlet& outlet, size_t begin, RespWriter& reply);
   std::vector<Bytes> PlacesOf(const Order& order, uint32_t database) const;
-  void TellWaiters(const Order& order, uint32_t database);
 
   bool Multi(const Order& order, RespWriter& reply);
   bool Exec(const Order& order, RespWriter& reply);

@@ -68,42 +68,49 @@ bool RedisTurns::Turn::Take(Deadline deadline) {
   return true;
 }
 
-RedisWaits::Waiter::Waiter(RedisWaits& waits, const std::vector<Bytes>& places)
-    : waits_(waits),
-      truncated_(places.size() > kRedisSmallContainer),
-      places_(places.begin(), truncated_ ? places.begin() + kRedisSmallContainer : places.end()) {
-  std::sort(places_.begin(), places_.end());
-  places_.erase(std::unique(places_.begin(), places_.end()), places_.end());
-  for (const Bytes& place : places_) waits_.waiters_[place].push_back(this);
+RedisWaits::Waiter::Waiter(RedisWaits& waits, std::span<const Bytes> places, RedisType type)
+    : waits_(waits), type_(type), truncated_(places.size() > kRedisSmallContainer) {
+  for (size_t i = 0; i < std::min(places.size(), kRedisSmallContainer); ++i) keys_.push_back(RedisDigestOf(places[i]));
+  std::sort(keys_.begin(), keys_.end());
+  keys_.erase(std::unique(keys_.begin(), keys_.end()), keys_.end());
+  for (const RedisDigest key : keys_) waits_.waiters_[key].push_back(this);
 }
 
 RedisWaits::Waiter::~Waiter() {
-  for (const Bytes& place : places_) {
-    const auto queue = waits_.waiters_.find(place);
+  for (const RedisDigest key : keys_) {
+    const auto queue = waits_.waiters_.find(key);
     std::erase(queue->second, this);
     if (queue->second.empty()) {
       waits_.waiters_.erase(queue);
-    } else {
-      waits_.Notify(place, 1);  // It may be the first now; and this one may have left something.
+    } else if (type_ != RedisType::kStream) {
+      WakeFirst(queue->second, type_);  // This one may have left something.
     }
   }
 }
 
 bool RedisWaits::Waiter::first() const {
-  return truncated_ || std::any_of(places_.begin(), places_.end(),
-                                   [this](const Bytes& place) { return waits_.waiters_.at(place).front() == this; });
+  return std::ranges::any_of(keys_, [this](RedisDigest key) { return waits_.waiters_.at(key).front() == this; });
 }
 
-void RedisWaits::Notify(const Bytes& place, size_t count) {
-  const auto queue = waiters_.find(place);
-  if (queue == waiters_.end()) return;
-  for (Waiter* waiter : queue->second) {
-    if (count == 0) return;
-    if (waiter->notified) continue;
-    waiter->notified = true;
+void RedisWaits::WakeFirst(const Queue& queue, RedisType type) {
+  for (Waiter* waiter : queue) {
+    if (waiter->type_ != type || std::exchange(waiter->notified, true)) continue;
     waiter->changed.NotifyAll();
-    --count;
+    if (type != RedisType::kStream) return;
   }
+}
+
+bool RedisWaits::Wake(RedisDigest key) {
+  const auto queue = waiters_.find(key);
+  if (queue == waiters_.end()) return false;
+  for (const RedisType type : {RedisType::kList, RedisType::kSortedSet, RedisType::kStream}) {
+    WakeFirst(queue->second, type);
+  }
+  return true;
+}
+
+void RedisWaits::WakeAll() {
+  for (const auto& [key, queue] : waiters_) Wake(key);
 }
 
 RedisShared::RedisShared(Random shared_draws, Bytes password_wanted, std::string address_served)

@@ -4,9 +4,11 @@
 #include <deque>
 #include <map>
 #include <optional>
+#include <span>
 #include <vector>
 
 #include "redis/command.h"
+#include "redis/key_digest.h"
 #include "runtime/base/bytes.h"
 #include "runtime/base/random.h"
 #include "runtime/fiber/mutex.h"
@@ -66,30 +68,42 @@ class RedisWaits {
  public:
   class Waiter {
    public:
-    /// `waits` outlives it.
-    Waiter(RedisWaits& waits, const std::vector<Bytes>& places);
+    /// `waits` outlives it. `type`: what it waits for. Those who wait for a stream take nothing away.
+    Waiter(RedisWaits& waits, std::span<const Bytes> places, RedisType type);
     ~Waiter();
     Waiter(const Waiter&) = delete;
     Waiter& operator=(const Waiter&) = delete;
 
-    /// Nobody else of this process waited for one of its keys before. Who comes first also looks for what other
-    /// processes have put there.
+    /// Nobody else of this process waited for one of its keys before. Who comes first also looks for what was put
+    /// there without notice.
     bool first() const;
+    /// It has too many keys to be registered for all, and has to poll.
+    bool truncated() const { return truncated_; }
 
     Condition changed{"redis: a key"};
     bool notified = false;  ///< Since its user last said that it is not.
 
    private:
+    friend class RedisWaits;
+
     RedisWaits& waits_;
-    bool truncated_;  ///< It has too many keys to be registered for all, and polls instead.
-    std::vector<Bytes> places_;
+    RedisType type_;
+    bool truncated_;
+    std::vector<RedisDigest> keys_;
   };
 
-  /// Tells at most `count` of those who wait for the key, the longest waiter first.
-  void Notify(const Bytes& place, size_t count);
+  /// Wakes all who wait for a stream at the key, and for each other type the longest waiter that is not awake yet, who
+  /// wakes the next when it leaves. Returns whether anybody waits. Does not suspend.
+  bool Wake(RedisDigest key);
+  /// The same for all keys.
+  void WakeAll();
+  bool empty() const { return waiters_.empty(); }
 
  private:
-  std::map<Bytes, std::deque<Waiter*>> waiters_;
+  using Queue = std::deque<Waiter*>;
+  static void WakeFirst(const Queue& queue, RedisType type);
+
+  std::map<RedisDigest, Queue> waiters_;
 };
 
 struct RedisCounts {

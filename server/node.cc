@@ -9,6 +9,7 @@
 #include "pd/pd_machine.h"
 #include "raft/region/store.h"
 #include "redis/cluster_storage.h"
+#include "redis/coordination.h"
 #include "redis/door_name.h"
 #include "redis/relay.h"
 #include "redis/service.h"
@@ -221,7 +222,9 @@ class StoreNode final : public Node {
     }
     RpcServerOptions options;
     options.deferred_requests_max = config_.options.requests_max;
-    options.parked_requests = [this] { return transactional_->lock_waits().size(); };
+    options.parked_requests = [this] {
+      return transactional_->lock_waits().size() + (redis_coordination_ ? redis_coordination_->held_requests() : 0);
+    };
     options.total_queued_bytes_max = config_.options.reply_bytes_max;
     options.reading_methods = {StoreMethod::kRawGet,       StoreMethod::kRawBatchGet, StoreMethod::kRawScan,
                                StoreMethod::kRawBatchScan, StoreMethod::kKvGet,       StoreMethod::kKvBatchGet,
@@ -335,6 +338,7 @@ class StoreNode final : public Node {
   }
 
   Status ServeRedisClients() {
+    if (driver_) redis_coordination_.emplace(runtime_, NodeIdOf(config_.store), driver_->rpc(), *rpc_);
     const auto door = config_.doors.find(kRedisDoor);
     if (door == config_.doors.end()) return Status::Ok();
     if (!driver_) {
@@ -354,7 +358,8 @@ class StoreNode final : public Node {
         .reply_bytes_max = config_.options.reply_bytes_max,
         .input_bytes_max = config_.options.buffer_bytes_max,
         .requests = &redis_requests_,
-        .slow_log = &slow_log_});
+        .slow_log = &slow_log_,
+        .coordination = &*redis_coordination_});
     metrics_.Add([this](MetricsText& text) { redis_->WriteMetrics(text); });
     redis_relay_.emplace(runtime_, NodeIdOf(config_.store), driver_->rpc(), *rpc_, redis_->shared().channels);
     return redis_->Open();
@@ -371,6 +376,7 @@ class StoreNode final : public Node {
         runtime_.scheduler.SleepFor(config_.options.region.tick);
       }
       rpc_->Stop();
+      if (redis_coordination_) redis_coordination_->pushes.AnswerAll();
       Task doors = runtime_.domain.Spawn("doors", [this, patience] {
         if (tikv_) tikv_->Drain(patience);
       });
@@ -426,6 +432,7 @@ class StoreNode final : public Node {
   std::optional<StatusPages> pages_;
   std::unique_ptr<HttpDoor> http_;
   std::optional<TikvDoors> tikv_;
+  std::optional<RedisCoordination> redis_coordination_;
   std::optional<RedisService> redis_;
   std::optional<RedisRelay> redis_relay_;
   Task lease_check_;

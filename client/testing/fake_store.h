@@ -37,6 +37,8 @@ class FakeStore final : public Node {
  public:
   FakeStore(Runtime& runtime, FakeCluster& cluster);
   void RequestStop() override {}
+  /// For tests that add methods of their own.
+  RpcServer& server() { return server_; }
 
  private:
   template <class Request, class Response>
