@@ -37,6 +37,14 @@ struct Type {
 constexpr Type kTypes[] = {
     {"string", kOfStrings}, {"hash", kOfHashes}, {"set", kOfSets}, {"list", kOfLists}, {"scores", kOfScores}};
 
+/// The first form reads all of a key, and the second fills it.
+constexpr const char* kOfFields[] = {"HGETALL a", "HSET a m n m n", "HINCRBY a m n", "HDEL a m"};
+constexpr const char* kOfSetMembers[] = {"SMEMBERS a", "SADD a m m", "SREM a m"};
+constexpr const char* kOfListEnds[] = {"LRANGE a 0 -1", "RPUSH a m m", "LPUSH a m", "LPOP a"};
+constexpr const char* kOfScoredMembers[] = {"ZRANGE a 0 -1 WITHSCORES", "ZADD a n m n m", "ZREM a m"};
+constexpr Type kMemberTypes[] = {
+    {"hash", kOfFields}, {"set", kOfSetMembers}, {"list", kOfListEnds}, {"scores", kOfScoredMembers}};
+
 constexpr uint64_t kMembers = 6;
 constexpr uint64_t kNumberMax = 20;
 constexpr uint64_t kFarMs = 100'000'000'000'000;
@@ -86,6 +94,19 @@ RedisCommands DrawShelfCommands(const Bytes& shelf, Random& random) {
 
 RedisCommands DrawStringCommands(const Bytes& shelf, Random& random) {
   return DrawCommands(shelf, std::span(kTypes, 1), random);
+}
+
+RedisCommands DrawMemberCommands(const Bytes& shelf, Random& random) {
+  const Type& type = kMemberTypes[random.Below(std::size(kMemberTypes))];
+  RedisCommands commands;
+  const auto add = [&](const char* form) { commands.push_back(Fill(form, shelf, type, 0, random)); };
+  for (const size_t form : {1u, 1u, 0u}) add(type.forms[form]);
+  for (uint64_t i = 0; i < kCommandsMax; ++i) {
+    const bool deletes = random.Chance(0.05);
+    add(deletes ? "DEL a" : type.forms[1 + random.Below(type.forms.size() - 1)]);
+  }
+  add(type.forms.front());
+  return commands;
 }
 
 RedisCommands ShelfReads(const Bytes& shelf) {

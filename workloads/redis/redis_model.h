@@ -45,6 +45,9 @@ class RedisModel {
 RedisCommands DrawShelfCommands(const Bytes& shelf, Random& random);
 /// The same about its strings: such commands share transactions.
 RedisCommands DrawStringCommands(const Bytes& shelf, Random& random);
+/// The same about the members of one of its collections: some fill it, a read ends their transaction, and the others
+/// change what was stored.
+RedisCommands DrawMemberCommands(const Bytes& shelf, Random& random);
 /// Commands that read each of its keys as a whole.
 RedisCommands ShelfReads(const Bytes& shelf);
 

@@ -13,6 +13,7 @@
 #include "workloads/check/laws.h"
 #include "workloads/judge.h"
 #include "workloads/redis/broadcast_check.h"
+#include "workloads/redis/wakeup_check.h"
 
 namespace orrery {
 namespace {
@@ -174,7 +175,8 @@ Status RedisWorkload::Broadcast(const WorkloadClient& client, uint64_t attempt, 
     publishers.emplace_back(*std::move(publisher)).set_password(password_);
     subscribers.emplace_back(*std::move(subscriber)).set_password(password_);
   }
-  return CheckBroadcast(publishers, subscribers, Key("broadcast", attempt), deadline);
+  ORRERY_RETURN_IF_ERROR(CheckBroadcast(publishers, subscribers, Key("broadcast", attempt), deadline));
+  return CheckWakeups(client.runtime, publishers, subscribers, Key("wakeup", attempt), deadline);
 }
 
 CommandOperations::Access RedisWorkload::AccessOf(const WorkloadClient& client, const Operation& operation,

@@ -31,7 +31,7 @@ namespace orrery {
 ///   write-group  MULTI with commands about the keys of a shelf, which are of all types but streams (ShelfLaw)
 ///   read-group   one of these keys as a whole, or all of them together
 ///   switch       has a region split between them
-///   transact     pipelines over several connections at once (JudgePipeline)
+///   transact     pipelines over several connections at once (JudgePipeline); then, at times, a race for one field
 ///   swap         WATCH of two keys, SET of one: no number is drawn twice
 ///
 /// One client of six covers the rest of the command table: see CommandOperations.
@@ -97,6 +97,7 @@ class RedisWorkload final : public RecordingWorkload {
   Status LookAtShelf(const WorkloadClient& client, const Operation& operation, Deadline deadline);
   Status SplitShelf(const WorkloadClient& client, const Operation& operation, Deadline deadline);
   Status SendPipelines(const WorkloadClient& client, const Operation& operation, Deadline deadline);
+  Status RaceForField(const WorkloadClient& client, const Operation& operation, Deadline deadline);
   Status DrawTickets(const WorkloadClient& client, const Operation& operation, Deadline deadline);
   Status FinishShelf(RedisVisit& visit, uint64_t number, Deadline deadline);
 

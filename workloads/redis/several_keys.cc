@@ -13,9 +13,10 @@ namespace {
 
 constexpr std::string_view kShelf = "shelf";
 constexpr std::string_view kTicket = "ticket";
+constexpr std::string_view kRace = "race";
 constexpr std::string_view kPipeline = "pipe";
 /// So many connections send their pipelines to one store at the same moment, which has them share transactions.
-constexpr size_t kPipelines = 3;
+constexpr size_t kPipelines = 4;
 /// See "Where the data lies" in docs/redis.md.
 constexpr char kFirstDatabase[] = "redis/00/";
 
@@ -132,8 +133,8 @@ Status RedisWorkload::SendPipelines(const WorkloadClient& client, const Operatio
   for (size_t i = 0; i < kPipelines; ++i) {
     ORRERY_ASSIGN_OR_RETURN(RedisVisit visit, Visit(client, operation, deadline));
     const Bytes shelf = Key(kPipeline, ValueNumber(client.index, operation.ordinal) * kPipelines + i);
-    pipelines.emplace_back(std::move(visit),
-                           i == 0 ? DrawShelfCommands(shelf, draws) : DrawStringCommands(shelf, draws));
+    const auto draw = i == 0 ? DrawShelfCommands : i == 1 ? DrawMemberCommands : DrawStringCommands;
+    pipelines.emplace_back(std::move(visit), draw(shelf, draws));
   }
   for (auto& [visit, commands] : pipelines) ORRERY_RETURN_IF_ERROR(visit.Send(commands, deadline));
   for (auto& [visit, commands] : pipelines) {
@@ -142,6 +143,35 @@ Status RedisWorkload::SendPipelines(const WorkloadClient& client, const Operatio
       answers.push_back(std::move(answer));
       if (wrong_pipeline_.empty()) wrong_pipeline_ = JudgePipeline(commands, answers);
     }
+  }
+  return draws.Chance(0.5) ? RaceForField(client, operation, deadline) : Status::Ok();
+}
+
+/// Clients of two stores increment one field at the same time, so that their batches conflict.
+Status RedisWorkload::RaceForField(const WorkloadClient& client, const Operation& operation, Deadline deadline) {
+  constexpr size_t kRacers = 6;
+  constexpr size_t kRounds = 3;
+  const Bytes key = Key(kRace, ValueNumber(client.index, operation.ordinal));
+  const RedisCommands increment = {{"HINCRBY", key, "field", "1"}};
+  std::vector<RedisVisit> racers;
+  while (racers.size() < kRacers) {
+    ORRERY_ASSIGN_OR_RETURN(RedisVisit visit,
+                            Visit(client, {.ordinal = operation.ordinal + racers.size() % 2}, deadline));
+    racers.push_back(std::move(visit));
+  }
+  for (RedisVisit& racer : racers) ORRERY_RETURN_IF_ERROR(racer.Send(increment, deadline));
+  std::set<int64_t> reached;
+  for (size_t i = 0; i < kRounds * kRacers; ++i) {
+    RedisVisit& racer = racers[i % kRacers];
+    ORRERY_ASSIGN_OR_RETURN(const RedisAnswer answer, racer.TakeAnswer(deadline));
+    ORRERY_RETURN_IF_ERROR(answer.Outcome());
+    const auto sent = static_cast<int64_t>(std::min(i + kRacers, kRounds * kRacers));
+    if ((answer.number < 1 || answer.number > sent || !reached.insert(answer.number).second) &&
+        wrong_pipeline_.empty()) {
+      wrong_pipeline_ = "one of " + std::to_string(sent) + " increments of " + key + " returned " + answer.ToString() +
+                        ", which is out of range or was returned before";
+    }
+    if (i + kRacers < kRounds * kRacers) ORRERY_RETURN_IF_ERROR(racer.Send(increment, deadline));
   }
   return Status::Ok();
 }
