@@ -13,8 +13,8 @@ namespace {
 
 /// So many transactions are under way before others gather.
 constexpr size_t kAtOnceMax = 8;
-/// A transaction costs as much as ten commands in it, so jobs gather behind a few batches. Those that have run for
-/// kRecent do not count: a slow region must not hold up the others.
+/// A remote transaction costs far more than a command in it, so jobs gather behind a few batches. Those that have run
+/// for kRecent do not count: a slow region must not hold up the others.
 constexpr size_t kRecentMax = 2;
 constexpr Duration kRecent = milliseconds(20);
 constexpr size_t kJobsMax = 256;
@@ -165,7 +165,8 @@ RedisBatches::Entry* RedisBatches::Next() const {
 }
 
 Instant RedisBatches::GathersUntil() const {
-  return running_.size() < kRecentMax ? Instant::Min() : running_[running_.size() - kRecentMax]->began() + kRecent;
+  if (running_.size() < kRecentMax || !service_.storage().remote()) return Instant::Min();
+  return running_[running_.size() - kRecentMax]->began() + kRecent;
 }
 
 void RedisBatches::WakeNext() {
@@ -198,7 +199,7 @@ Status RedisBatches::RunTogether(Running& running) {
   const auto body = [&](RedisTransaction& transaction) -> Status {
     // It may have waited for other stores, or lost to one.
     if (service_.runtime().scheduler.now() > running.began()) running.TakeLateJobs();
-    ORRERY_RETURN_IF_ERROR(Prefetch(batch, transaction));
+    if (service_.storage().remote()) ORRERY_RETURN_IF_ERROR(Prefetch(batch, transaction));
     for (const Entry* entry : batch) {
       if (entry != nullptr) ORRERY_RETURN_IF_ERROR(entry->job.body(transaction));
     }

@@ -114,6 +114,7 @@ class ClusterStorage final : public RedisStorage {
     ORRERY_ASSIGN_OR_RETURN(std::unique_ptr<Transaction> begun, client_.Begin(TransactionOptions(), deadline));
     return std::unique_ptr<RedisStorageTransaction>(std::make_unique<ClusterTransaction>(runtime_, std::move(begun)));
   }
+  bool remote() const override { return true; }
 
  private:
   Runtime& runtime_;

@@ -65,6 +65,7 @@ class RedisService {
   /// Called whenever a client begins to wait for a key. Does not suspend.
   void FollowPushes();
   bool IsLimited(const Bytes& place) const { return parts_.is_limited && parts_.is_limited(place); }
+  const RedisStorage& storage() const { return *parts_.storage; }
   Runtime& runtime() { return parts_.runtime; }
   RedisShared& shared() { return shared_; }
   /// Counts a command that has been answered.

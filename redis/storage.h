@@ -66,6 +66,8 @@ class RedisStorage {
 
   /// It sees whatever was acknowledged before. Suspends.
   virtual Result<std::unique_ptr<RedisStorageTransaction>> Begin(Deadline deadline) = 0;
+  /// Whether reads and commits are requests over a network, so that fewer and larger ones pay.
+  virtual bool remote() const { return false; }
 };
 
 }  // namespace orrery
