@@ -85,9 +85,14 @@ enum class ClusterMethod : uint16_t {
   kLogLevel = 169,  ///< LogLevelRequest; empty answer.
 };
 
-/// Redis messages between stores (redis/relay.h).
+/// Redis messages between stores (redis/relay.h, redis/coordination.h).
 enum class RedisMethod : uint16_t {
   kTell = 192,  ///< A message for the clients of the store that is asked; how many have heard it.
+  // 00001bd answers these with kVersionMismatch.
+  kContended = 193,  ///< RedisTurnRequest without a ticket, or empty as a probe; empty answer.
+  kTakeTurn = 194,   ///< RedisTurnRequest; RedisTurnReply.
+  kEndTurn = 195,    ///< The ticket; empty answer.
+  kPushes = 196,     ///< RedisPushes; RedisPushes, once there are any.
 };
 
 /// The methods of tikvpb.Tikv; requests and replies travel as protobuf bytes (api/service.h).
@@ -191,6 +196,10 @@ inline constexpr MethodInfo kMethodTable[] = {
     {ClusterMethod::kCompact, "Compact"},
     {ClusterMethod::kLogLevel, "LogLevel"},
     {RedisMethod::kTell, "redis: tell"},
+    {RedisMethod::kContended, "redis: contended"},
+    {RedisMethod::kTakeTurn, "redis: take turn"},
+    {RedisMethod::kEndTurn, "redis: end turn"},
+    {RedisMethod::kPushes, "redis: pushes"},
     {StoreMethod::kRawGet, "RawGet"},
     {StoreMethod::kRawBatchGet, "RawBatchGet"},
     {StoreMethod::kRawPut, "RawPut"},

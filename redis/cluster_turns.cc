@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "redis/methods.h"
+#include "api/methods.h"
 #include "redis/turn_arbiter.h"
 #include "runtime/address_book.h"
 #include "runtime/base/probe.h"
@@ -42,7 +42,7 @@ RedisClusterTurns::RedisClusterTurns(Runtime& runtime, NodeId self, RpcClient& r
     MarkContended(request->keys, request->lease);
     responder.Complete(Bytes());
   };
-  server.RegisterDeferred(RedisHintMethod::kContended, "redis: contended", receive);
+  server.RegisterDeferred(RedisMethod::kContended, MethodName(RedisMethod::kContended), receive);
 }
 
 void RedisClusterTurns::Announce(const std::vector<Bytes>& places, Duration expected) {
@@ -58,7 +58,7 @@ void RedisClusterTurns::Announce(const std::vector<Bytes>& places, Duration expe
   const Deadline deadline = Deadline::After(runtime_.clock.Now(), kArbiterTimeout);
   for (const auto& [node, address] : runtime_.addresses.all()) {
     if (node == self_ || IsClientNode(node)) continue;
-    rpc_.CallThen(Endpoint{node}, RedisHintMethod::kContended, bytes, deadline, [](const RpcReply&) {});
+    rpc_.CallThen(Endpoint{node}, RedisMethod::kContended, bytes, deadline, [](const RpcReply&) {});
   }
 }
 
@@ -99,7 +99,7 @@ NodeId RedisClusterTurns::ChooseArbiter() {
     if (failed == failed_->end()) return node;
     if (now < failed->second) continue;
     failed->second = now + kArbiterProbePause;
-    rpc_.CallThen(Endpoint{node}, RedisHintMethod::kContended, "", Deadline::After(now, kArbiterTimeout),
+    rpc_.CallThen(Endpoint{node}, RedisMethod::kContended, "", Deadline::After(now, kArbiterTimeout),
                   [all = failed_, probed = node](const RpcReply& reply) {
                     if (reply.ok()) all->erase(probed);
                   });
@@ -117,7 +117,7 @@ void RedisClusterTurns::Turn::Take(const std::vector<Bytes>& places, Duration ex
   const Bytes bytes = request.Encode();
   deadline = deadline.Earlier(Deadline::After(runtime.clock.Now(), kTurnWaitMax));
   while (!deadline.PassedAt(runtime.clock.Now())) {
-    const Result<Bytes> reply = turns_.rpc_.Call(Endpoint{arbiter}, RedisHintMethod::kTakeTurn, bytes,
+    const Result<Bytes> reply = turns_.rpc_.Call(Endpoint{arbiter}, RedisMethod::kTakeTurn, bytes,
                                                  Deadline::After(runtime.clock.Now(), kArbiterTimeout));
     if (!reply.ok() || reply->size() != 1) {
       ORRERY_PROBE(runtime.probes, "redis.turn.arbiter_failed");
@@ -138,7 +138,7 @@ RedisClusterTurns::Turn::~Turn() {
   Bytes bytes;
   Encoder(bytes).Fixed64(ticket_);
   // If this is lost, the lease expires.
-  turns_.rpc_.CallThen(Endpoint{*arbiter_}, RedisHintMethod::kEndTurn, bytes,
+  turns_.rpc_.CallThen(Endpoint{*arbiter_}, RedisMethod::kEndTurn, bytes,
                        Deadline::After(turns_.runtime_.clock.Now(), kArbiterTimeout), [](const RpcReply&) {});
 }
 

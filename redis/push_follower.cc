@@ -1,6 +1,6 @@
 #include "redis/push_follower.h"
 
-#include "redis/methods.h"
+#include "api/methods.h"
 #include "redis/shared.h"
 #include "runtime/address_book.h"
 #include "runtime/base/probe.h"
@@ -37,7 +37,7 @@ void RedisPushFollower::Start() {
 void RedisPushFollower::Follow(NodeId store, RedisPushes& seen) {
   bool reachable = false;
   while (!waits_.empty() && runtime_.addresses.all().contains(store)) {
-    const Result<Bytes> reply = rpc_.Call(Endpoint{store}, RedisHintMethod::kPushes, seen.Encode(),
+    const Result<Bytes> reply = rpc_.Call(Endpoint{store}, RedisMethod::kPushes, seen.Encode(),
                                           Deadline::After(runtime_.clock.Now(), kFollowTimeout));
     if (reply.code() == StatusCode::kVersionMismatch) {
       WakeAll();

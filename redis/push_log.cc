@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "redis/methods.h"
+#include "api/methods.h"
 #include "runtime/clock.h"
 #include "runtime/runtime.h"
 
@@ -36,7 +36,7 @@ RedisPushLog::RedisPushLog(Runtime& runtime, RpcServer& server)
   const auto receive = [this](const RpcContext& context, const Bytes& request, Responder responder) {
     Receive(context.from.node, request, std::move(responder));
   };
-  server.RegisterDeferred(RedisHintMethod::kPushes, "redis: pushes", receive);
+  server.RegisterDeferred(RedisMethod::kPushes, MethodName(RedisMethod::kPushes), receive);
 }
 
 void RedisPushLog::Append(std::span<const RedisDigest> keys) {

@@ -5,11 +5,11 @@
 #include <functional>
 #include <optional>
 
+#include "api/methods.h"
 #include "client/pd_client.h"
 #include "client/testing/fake_store.h"
 #include "redis/cluster_storage.h"
 #include "redis/coordination.h"
-#include "redis/methods.h"
 #include "redis/service.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/domain.h"
@@ -295,7 +295,7 @@ TEST_CASE("Redis stores: turns are granted in order, and end with their lease") 
   stores.Run([&] {
     const auto take = [&](uint64_t ticket, std::vector<RedisDigest> keys) {
       const RedisTurnRequest request{.ticket = ticket, .lease = seconds(1), .keys = std::move(keys)};
-      return static_cast<RedisTurnReply>(stores.Call(2, RedisHintMethod::kTakeTurn, request.Encode()).value().at(0));
+      return static_cast<RedisTurnReply>(stores.Call(2, RedisMethod::kTakeTurn, request.Encode()).value().at(0));
     };
     CHECK(take(1, {10}) == RedisTurnReply::kGranted);
     CHECK(take(2, {10, 11}) == RedisTurnReply::kQueued);
@@ -303,13 +303,13 @@ TEST_CASE("Redis stores: turns are granted in order, and end with their lease") 
     CHECK(take(4, {12}) == RedisTurnReply::kGranted);
     Bytes first;
     Encoder(first).Fixed64(1);
-    CHECK(stores.Call(2, RedisHintMethod::kEndTurn, first).ok());
+    CHECK(stores.Call(2, RedisMethod::kEndTurn, first).ok());
     CHECK(take(2, {10, 11}) == RedisTurnReply::kGrantedAfterWait);
     CHECK(take(3, {11}) == RedisTurnReply::kQueued);
     stores.Sleep(seconds(1));
     CHECK(take(5, {10, 11, 12}) == RedisTurnReply::kGranted);
-    for (const RpcMethod method : {RedisHintMethod::kContended, RedisHintMethod::kTakeTurn, RedisHintMethod::kEndTurn,
-                                   RedisHintMethod::kPushes}) {
+    for (const RpcMethod method :
+         {RedisMethod::kContended, RedisMethod::kTakeTurn, RedisMethod::kEndTurn, RedisMethod::kPushes}) {
       for (const size_t size : {3u, 12u, 100'001u}) {
         CHECK(stores.Call(2, method, Bytes(size, 'x')).code() == StatusCode::kCorruption);
       }

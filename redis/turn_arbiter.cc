@@ -4,7 +4,7 @@
 #include <set>
 #include <utility>
 
-#include "redis/methods.h"
+#include "api/methods.h"
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
 #include "runtime/runtime.h"
@@ -44,10 +44,10 @@ Result<RedisTurnRequest> RedisTurnRequest::Decode(ByteView bytes) {
 RedisTurnArbiter::RedisTurnArbiter(Runtime& runtime, RpcServer& server)
     : runtime_(runtime), tick_(runtime.scheduler, [this] { Tick(); }) {
   server.RegisterDeferred(
-      RedisHintMethod::kTakeTurn, "redis: take turn",
+      RedisMethod::kTakeTurn, MethodName(RedisMethod::kTakeTurn),
       [this](const RpcContext&, const Bytes& request, Responder responder) { Take(request, std::move(responder)); });
   server.RegisterDeferred(
-      RedisHintMethod::kEndTurn, "redis: end turn",
+      RedisMethod::kEndTurn, MethodName(RedisMethod::kEndTurn),
       [this](const RpcContext&, const Bytes& request, Responder responder) { End(request, std::move(responder)); });
 }
 
