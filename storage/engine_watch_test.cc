@@ -72,6 +72,36 @@ TEST_CASE("Engine: whichever job finds the disk full, the store ends saying so")
   CHECK(ended > 10);
 }
 
+TEST_CASE("Engine: it opens again after a compaction of deletions has failed to write the manifest") {
+  int ended = 0;
+  for (uint64_t seed = 1; seed <= 30; ++seed) {
+    CAPTURE(seed);
+    EngineOptions options = OneSmallBuffer();
+    options.write_buffer_bytes = options.wal_bytes_max = 1 << 20;
+    options.manifest_bytes_max = 4096;
+    options.reclaim_after = seconds(1);
+    SimHarness harness{Random(seed), options};
+    const auto story = [&](Runtime& runtime, Engine& engine) {
+      for (int round = 0; round < 40; ++round) {
+        WriteBatch batch = Rows(round, 1);
+        if (round == 0) batch.Put(CF::kMeta, Bytes(4096, 'k'), "v");  // So every change begins a new manifest.
+        for (int i = 0; i < 10; ++i) batch.Delete(CF::kData, "gone" + std::to_string(i));
+        harness.disk().ClearFaults();
+        if (!engine.Apply(batch).ok() || !engine.Flush().ok()) return;
+        harness.disk().SetFault(sim::DiskFault::kNoSpace, sim::PathClass::kManifest, {.probability = 0.05});
+        runtime.scheduler.SleepFor(seconds(2));
+      }
+    };
+    harness.RunAndCrash(story, false).IgnoreError();
+    ended += harness.exit_reason().message().starts_with("compaction: ") ? 1 : 0;
+    harness.disk().ClearFaults();
+    const Status opened =
+        harness.RunAndCrash([](Runtime&, Engine& engine) { CHECK(engine.Get(CF::kData, "row0")->has_value()); }, false);
+    CHECK_MESSAGE(opened.ok(), opened.ToString());
+  }
+  CHECK(ended > 10);
+}
+
 TEST_CASE("Engine: a compaction that finds rot ends the store as corruption, so that it is replaced") {
   int found = 0;
   for (uint64_t seed = 1; seed <= 20; ++seed) {

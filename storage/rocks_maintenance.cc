@@ -99,6 +99,19 @@ std::map<std::string, TableMove> TablesOfDeletions(RocksCore& core, ColumnFamily
   return chosen;
 }
 
+bool EndsTheStore(const rocksdb::Status& status) {
+  return (status.IsIOError() && !CompactionGuard::IsStop(status)) || status.IsCorruption();
+}
+
+/// After a failed write of the manifest nobody knows which files are live, so RocksDB stops deleting any. It forgets to
+/// in CompactFiles and SetOptions (7.8), and then removes the manifest that CURRENT names. Inside RocksDB.
+rocksdb::Status KeepingFilesOnError(RocksCore& core, FunctionRef<rocksdb::Status()> change) {
+  rocksdb::Status status = core.db->DisableFileDeletions();
+  if (status.ok()) status = change();
+  if (!EndsTheStore(status)) core.db->EnableFileDeletions(false).PermitUncheckedError();
+  return status;
+}
+
 /// RocksDB can mark such tables itself, but then picks among them by a memory address. Suspends.
 void CompactDeletions(RocksCore& core) {
   rocksdb::CompactionOptions options;
@@ -109,18 +122,17 @@ void CompactDeletions(RocksCore& core) {
     core.InJob(Lane::kCompaction, [&] { tables = TablesOfDeletions(core, family); });
     for (const auto& table : tables) {
       rocksdb::Status status;
-      core.InJob(Lane::kCompaction, [&] {
-        status = core.db->CompactFiles(options, core.Handle(family), {table.first}, table.second.to_level);
-      });
+      const auto compact = [&] {
+        return core.db->CompactFiles(options, core.Handle(family), {table.first}, table.second.to_level);
+      };
+      core.InJob(Lane::kCompaction, [&] { status = KeepingFilesOnError(core, compact); });
       if (status.ok()) {
         ORRERY_PROBE(core.runtime.probes, "storage.reclaim.deletions_compacted");
         // What stays at the last level is kept by a snapshot, and can wait for the next full round.
         core.compacts_deletions |= table.second.to_level > table.second.from_level;
       }
-      if (CompactionGuard::IsStop(status)) continue;
-      // Otherwise another compaction has taken the table.
-      if (status.IsIOError() || status.IsCorruption())
-        return core.WriteStatus(FromRocks(status), "compaction").IgnoreError();
+      // Otherwise it lacked room, or another compaction has taken the table.
+      if (EndsTheStore(status)) return core.WriteStatus(FromRocks(status), "compaction").IgnoreError();
     }
   }
 }
@@ -197,7 +209,9 @@ Status AllowCompactions(RocksCore& core, bool allowed) {
   core.InJob(Lane::kBackground, [&] {
     for (const ColumnFamily family : AllFamilies()) {
       if (!status.ok()) return;
-      status = core.db->SetOptions(core.Handle(family), {{"disable_auto_compactions", allowed ? "false" : "true"}});
+      status = KeepingFilesOnError(core, [&] {
+        return core.db->SetOptions(core.Handle(family), {{"disable_auto_compactions", allowed ? "false" : "true"}});
+      });
     }
   });
   return core.WriteStatus(FromRocks(status), "pausing compactions");
