@@ -14,6 +14,15 @@ orrery_library(orrery_cli
     orrery_server orrery_client orrery_workloads orrery_tikv_network orrery_database orrery_real nlohmann_json::nlohmann_json OpenSSL::Crypto)
 add_executable(orrery main.cc)
 target_link_libraries(orrery PRIVATE orrery_cli orrery_version)
+# The sanitizers have allocators of their own.
+find_library(ORRERY_JEMALLOC_LIBRARY jemalloc)
+if(ORRERY_JEMALLOC_LIBRARY AND NOT ORRERY_ASAN AND NOT ORRERY_TSAN)
+  target_sources(orrery PRIVATE allocator.cc)
+  target_link_libraries(orrery PRIVATE ${ORRERY_JEMALLOC_LIBRARY})
+  target_link_options(orrery PRIVATE LINKER:--export-dynamic-symbol=malloc_conf)
+elseif(NOT ORRERY_JEMALLOC_LIBRARY)
+  message(STATUS "orrery: jemalloc is not installed, so Redis commands will be slower")
+endif()
 install(TARGETS orrery RUNTIME DESTINATION bin)
 
 orrery_test(orrery_cli_test
