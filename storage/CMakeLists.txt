@@ -17,7 +17,7 @@ orrery_library(orrery_storage_testing
 
 orrery_test(orrery_storage_test
   SOURCES codec_test.cc committer_test.cc engine_conformance_test.cc log_store_test.cc store_directory_test.cc
-    testing/real_harness.cc entry_tree_test.cc
+    testing/real_harness.cc entry_tree_test.cc known_gaps_test.cc
   LIBRARIES orrery_storage_testing orrery_real)
 
 orrery_test(orrery_storage_sim_test

@@ -12,6 +12,8 @@ namespace {
 constexpr size_t kGapEntryBytes = 128;
 /// A longer chain of adjoining gaps is shortened by the scan that meets it.
 constexpr size_t kGapChainMax = 32;
+/// At most so many of them stay apart.
+constexpr size_t kNewGapsKept = 8;
 
 bool IsBeforeEnd(ByteView key, ByteView end) {
   return end.empty() || key < end;
@@ -21,10 +23,10 @@ bool HoldsFor(KnownGaps::View gap, KnownGaps::View reader) {
   return gap.sequence <= reader.sequence && gap.at <= reader.at;
 }
 
-uint64_t MedianOf(std::vector<uint64_t>& numbers) {
-  const auto middle = numbers.begin() + static_cast<ptrdiff_t>(numbers.size() / 2);
-  std::nth_element(numbers.begin(), middle, numbers.end());
-  return *middle;
+uint64_t NthSmallest(std::vector<uint64_t>& numbers, size_t index) {
+  const auto nth = numbers.begin() + static_cast<ptrdiff_t>(index);
+  std::nth_element(numbers.begin(), nth, numbers.end());
+  return *nth;
 }
 
 }  // namespace
@@ -172,11 +174,11 @@ std::optional<KeySpan> KnownGaps::LastStretch(KeySpan span, View view, uint64_t&
   return is_covered ? std::nullopt : std::optional(std::move(span));
 }
 
-/// A joined gap holds only from the later of its parts, so the newer half stays apart for readers that are under way.
+/// A joined gap holds only from the later of its parts, so the newest stay apart for readers that are under way.
 void KnownGaps::JoinOlder(Gaps::iterator first, size_t count) {
   std::vector<uint64_t> sequences;
   for (auto gap = first; sequences.size() < count; ++gap) sequences.push_back(gap->second.from.sequence);
-  const uint64_t old = MedianOf(sequences);
+  const uint64_t old = NthSmallest(sequences, count - std::min(count, kNewGapsKept + 1));
   for (auto gap = first; count > 1; --count) {
     const auto next = std::next(gap);
     Gap& left = gap->second;
@@ -199,7 +201,7 @@ void KnownGaps::Shrink() {
   while (bytes_ > bytes_max_ / 8 * 7) {
     std::vector<uint64_t> uses;
     for (const auto& [begin, gap] : gaps_) uses.push_back(gap.used);
-    const uint64_t stale = MedianOf(uses);
+    const uint64_t stale = NthSmallest(uses, uses.size() / 2);
     for (auto gap = gaps_.begin(); gap != gaps_.end();) gap = gap->second.used <= stale ? Erase(gap) : std::next(gap);
   }
 }
