@@ -5,6 +5,7 @@
 #include "runtime/clock.h"
 #include "runtime/fiber/domain.h"
 #include "runtime/fiber/long_work.h"
+#include "runtime/fiber/scheduler.h"
 #include "runtime/network.h"
 #include "runtime/rpc/rpc_client.h"
 #include "runtime/runtime.h"
@@ -17,6 +18,7 @@ constexpr uint8_t kVersion = 2;
 constexpr uint8_t kUnnumberedVersion = 1;
 /// Who publishes waits for a store that says nothing, but not for long.
 constexpr Duration kPatience = milliseconds(500);
+constexpr Duration kBusyPause = milliseconds(2);
 constexpr size_t kRelayDeliveriesMax = 10'000;
 /// Every restart of a store adds a sender.
 constexpr size_t kSendersMax = 4096;
@@ -126,6 +128,13 @@ uint64_t RedisRelay::TellOthers(const RedisMessage& message) {
   uint64_t heard = 0;
   for (auto& [store, call] : calls) {
     RpcReply reply = call.Get();
+    // A busy store has not delivered it. A repeat that a later message has overtaken is dropped there.
+    for (Duration pause = kBusyPause; reply.status.code() == StatusCode::kBusy; pause *= 2) {
+      if (deadline.PassedAt(runtime_.clock.Now() + pause)) break;
+      ORRERY_PROBE(runtime_.probes, "redis.message_repeated");
+      runtime_.scheduler.SleepFor(pause);
+      reply = rpc_.CallForReply(store, RedisMethod::kTell, request, deadline);
+    }
     if (reply.status.code() == StatusCode::kCorruption) {
       // With a deadline of its own: waiting for an unreachable store may have used up the first.
       const Deadline again = Deadline::After(runtime_.clock.Now(), kPatience);

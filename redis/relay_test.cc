@@ -151,6 +151,17 @@ TEST_CASE("RedisRelay: a restarted store's messages are delivered although their
   CHECK(stores.received == std::vector{1, 2, 3, 4});
 }
 
+TEST_CASE("RedisRelay: a message is sent again to a store that was too busy for it") {
+  TwoStores stores({.choices = {.seed = 1}}, /*serves=*/false);
+  int asked = 0;
+  stores.nodes[1]->server().Register(RedisMethod::kTell, "tell", [&](const RpcContext&, ByteView) {
+    return ++asked <= 3 ? RpcReply(Status(StatusCode::kBusy, "too many requests")) : RpcReply(Bytes("\5"));
+  });
+  stores.Publish(7, 7);
+  stores.world.RunFor(seconds(2));
+  CHECK(stores.receivers == 5);
+}
+
 TEST_CASE("RedisRelay: messages pass to and from a store that knows only the unnumbered format") {
   const Bytes unnumbered = "\1\4news\0017";
   TwoStores stores({.choices = {.seed = 1}}, /*serves=*/false);
