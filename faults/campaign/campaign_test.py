@@ -21,7 +21,7 @@ SCENARIOS = {
     # Long enough to be interrupted and killed.
     "long": 'title = "t"\n[run]\nsafety_seconds = 120\n[[workload]]\nname = "set"\nclients = 4\n',
     # Runs out of its events, always.
-    "fails": 'title = "t"\n[run]\nsafety_seconds = 2\nevents_max = 1000\n[[workload]]\nname = "set"\nclients = 1\n',
+    "fails": 'title = "t"\n[run]\nsafety_seconds = 60\nevents_max = 8000\n[[workload]]\nname = "set"\nclients = 1\n',
     # The same after a second or so: time to kill it.
     "slow-fails": 'title = "t"\n[run]\nsafety_seconds = 120\nevents_max = 300000\n[[workload]]\nname = "set"\nclients = 4\n',
     "canary": 'title = "t"\n[cluster]\nlying_fsync = true\n[run]\nsafety_seconds = 10\n[[workload]]\nname = "set"\n'
