@@ -331,7 +331,9 @@ Status KvClient::EndOfWrite(const std::shared_ptr<Session>& session, const Outco
     if (session_ == session) session_.reset();
     return Status(StatusCode::kUnknownOutcome, outcome.status.ToString());
   }
-  if (outcome.may_have_effect()) return Status(StatusCode::kUnknownOutcome, outcome.status.ToString());
+  if (outcome.may_have_effect() && outcome.status.code() != StatusCode::kUnknownOutcome) {
+    return Status(StatusCode::kUnknownOutcome, outcome.status.ToString());
+  }
   return outcome.status;
 }
 
