@@ -6,7 +6,7 @@ orrery_library(orrery_storage
     term_index.cc wal_check.cc wal_order_env.cc write_batch.cc
     data_format.cc rocks_maintenance.cc store_directory.cc
     compaction_guard.cc engine.cc gap_iterator.cc known_gaps.cc newest_versions.cc read_caches.cc
-    entry_tree.cc tree_memtable.cc
+    entry_tree.cc read_cache_audit.cc tree_memtable.cc
   LIBRARIES orrery_runtime orrery_fiber ${ORRERY_ROCKSDB_LIBRARY}
   PACKAGED)
 

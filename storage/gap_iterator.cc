@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "runtime/base/probe.h"
+#include "storage/read_cache_audit.h"
 
 namespace orrery {
 namespace {
@@ -22,6 +23,7 @@ GapIterator::GapIterator(RocksCore& core, KnownGaps& gaps, const KeyRange& range
       view_(view),
       // Legal: every gap is as true as a long one.
       gap_steps_(core.runtime.probes.Buggify("storage.scan.short_gaps", 0.5) ? 0 : kGapStepsMin) {
+  AuditGaps(core_, family_, span_, snapshot_, view_);
   gaps_.AddLearner();
   ++core_.open_iterators;
 }
@@ -82,13 +84,18 @@ void GapIterator::Walk(bool forward, KeySpan span) {
     forward ? rows_->SeekToFirst() : rows_->SeekToLast();
     LearnEmptySpans();
     if (rows_->Valid() || !rows_->status().ok()) return;
-    if (gaps_.Touches(stretch_)) gaps_.Learn(stretch_, {.sequence = view_.sequence});
+    if (gaps_.Touches(stretch_)) Learn(stretch_, 0);
   }
+}
+
+void GapIterator::Learn(const KeySpan& span, uint64_t dead_at) {
+  gaps_.Learn(span, {.sequence = view_.sequence, .at = dead_at});
+  AuditGaps(core_, family_, span, nullptr, {.sequence = core_.caches.sequence(), .at = UINT64_MAX});
 }
 
 void GapIterator::LearnEmptySpans() {
   std::vector<KeySpan>& spans = rows_->empty_spans();
-  for (const KeySpan& span : spans) gaps_.Learn(span, {.sequence = view_.sequence});
+  for (const KeySpan& span : spans) Learn(span, 0);
   spans.clear();
 }
 
@@ -98,7 +105,7 @@ void GapIterator::NoteDead(ByteView begin, ByteView end, uint64_t dead_at, uint6
   if (rows < gap_steps_ && !gaps_.Touches(span)) return;
   ORRERY_PROBE(core_.runtime.probes, "storage.scan.dead_rows_noted");
   // The caller has not seen what was jumped over, and those gaps may have been forgotten since.
-  gaps_.Learn(span, {.sequence = view_.sequence, .at = std::max({dead_at, jumped_at_, uint64_t{1}})});
+  Learn(span, std::max({dead_at, jumped_at_, uint64_t{1}}));
 }
 
 }  // namespace orrery

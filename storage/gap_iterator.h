@@ -36,6 +36,7 @@ class GapIterator final : public EngineIterator {
   void Stepped();
   /// What lies behind the present stretch.
   std::optional<KeySpan> Rest() const;
+  void Learn(const KeySpan& span, uint64_t dead_at);
   void LearnEmptySpans();
   KeySpan Within(ByteView begin, ByteView end) const;
 

@@ -16,11 +16,11 @@ size_t ValueBytesOf(const CachedKey& cached) {
   return (cached.newest ? cached.newest->value.size() : 0) + cached.long_value.size();
 }
 
-uint64_t TimestampOfKey(ByteView key) {
+}  // namespace
+
+uint64_t TimestampOfVersion(ByteView key) {
   return ~Decoder(key.substr(key.size() - kVersionBytes)).BigEndian64();
 }
-
-}  // namespace
 
 NewestVersions::NewestVersions(size_t bytes_max) : bytes_max_(bytes_max), last_writes_(kLastWriteSlots) {}
 
@@ -48,7 +48,7 @@ void NewestVersions::Set(Entry& entry, std::optional<EngineVersion> version, uin
 void NewestVersions::OnPut(ByteView key, ByteView value, uint64_t sequence) {
   Entry* const entry = Written(key, sequence);
   if (entry == nullptr) return;
-  const uint64_t at = TimestampOfKey(key);
+  const uint64_t at = TimestampOfVersion(key);
   if (entry->cached.newest && entry->cached.newest->at > at) return;
   if (bytes_ + value.size() > bytes_max_ + ValueBytesOf(entry->cached)) return Set(*entry, std::nullopt, 0);
   Set(*entry, EngineVersion{.at = at, .value = Bytes(value)}, sequence);
@@ -56,7 +56,7 @@ void NewestVersions::OnPut(ByteView key, ByteView value, uint64_t sequence) {
 
 void NewestVersions::OnDelete(ByteView key, uint64_t sequence) {
   Entry* const entry = Written(key, sequence);
-  if (entry != nullptr && entry->cached.newest && entry->cached.newest->at == TimestampOfKey(key))
+  if (entry != nullptr && entry->cached.newest && entry->cached.newest->at == TimestampOfVersion(key))
     Set(*entry, std::nullopt, 0);
 }
 

@@ -4,6 +4,7 @@
 #include "runtime/fiber/stage_times.h"
 #include "storage/blob_files.h"
 #include "storage/gap_iterator.h"
+#include "storage/read_cache_audit.h"
 #include "storage/rocks_engine_impl.h"
 #include "storage/rocks_import.h"
 #include "storage/rocks_iterator.h"
@@ -117,6 +118,7 @@ std::unique_ptr<EngineIterator> RocksSnapshot::NewScan(const KeyRange& range, ui
 Result<std::optional<EngineVersion>> RocksSnapshot::GetNewest(ByteView row_key) {
   if (const std::optional<EngineVersion>* const known = core_.caches.newest().Find(row_key, sequence_)) {
     ORRERY_PROBE(core_.runtime.probes, "storage.newest_version.cached");
+    AuditNewest(core_, snapshot_, row_key, *known, false);
     return *known;
   }
   Result<std::optional<EngineVersion>> version = EngineSnapshot::GetNewest(row_key);
@@ -125,10 +127,12 @@ Result<std::optional<EngineVersion>> RocksSnapshot::GetNewest(ByteView row_key) 
 }
 
 const CachedKey* RocksSnapshot::TryGetNewestUnlocked(ByteView row_key) {
-  return core_.caches.newest().FindUnlocked(row_key, sequence_, [&] {
+  const CachedKey* const cached = core_.caches.newest().FindUnlocked(row_key, sequence_, [&] {
     const auto lock = TryGet(ColumnFamily::kLock, row_key);
     return lock && lock->ok() && !lock->value();
   });
+  if (cached != nullptr) AuditNewest(core_, snapshot_, row_key, cached->newest, true);
+  return cached;
 }
 
 Status RocksSnapshot::ScanNow(const KeyRange& range, FunctionRef<bool(ByteView, ByteView)> visit) {

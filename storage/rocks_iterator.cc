@@ -173,10 +173,12 @@ void RocksIterator::AddEmptySpan(const rocksdb::Iterator& rows, const Start& sta
   if (!rows_.empty()) low = KeyOf(rows_.back());
   if (rows.Valid()) high = ToView(rows.key());
   if (!start.forward) std::swap(low, high);
-  if (high && high->empty()) return;
-  const auto without_version = [](ByteView key) { return key.substr(0, key.size() - kVersionBytes); };
-  if (range_.family == ColumnFamily::kWrite && low && high && without_version(*low) == without_version(*high)) return;
-  empty_spans_.push_back({low ? Bytes(*low) + '\0' : range_.begin, high ? Bytes(*high) : range_.end});
+  // Only whole keys: an older state may have versions where this one has none, and a gap must not part them.
+  const size_t version_bytes = range_.family == ColumnFamily::kWrite ? kVersionBytes : 0;
+  const auto without_version = [&](ByteView key) { return Bytes(key.substr(0, key.size() - version_bytes)); };
+  KeySpan span{low ? without_version(*low).append(version_bytes, '\xff') + '\0' : range_.begin,
+               high ? without_version(*high) : range_.end};
+  if (span.begin < span.end || (!high && span.end.empty())) empty_spans_.push_back(std::move(span));
 }
 
 void RocksIterator::Take(rocksdb::Iterator& rows, const Start& start, bool is_positioned) {

@@ -179,7 +179,7 @@ TEST_CASE("Read caches: old and new states read the same as without them, while 
     EngineOptions options = testing::SmallEngineOptions(random.Split("options"));
     if (seed % 2 == 0) options.block_cache_bytes = 8 << 20;
     testing::SimHarness harness(random.Split("harness"), options);
-    if (seed % 3 != 0) harness.probes().bent_sites = {"storage.scan.short_gaps"};
+    if (seed % 3 != 0) harness.probes().bent_sites = {"storage.scan.short_gaps", "storage.read_caches.audit"};
     harness.Run([&](Runtime& runtime, Engine& engine) {
       History history(runtime, engine);
       history.has_long_values = seed % 4 < 2;

@@ -147,7 +147,7 @@ Result<std::optional<SeenRow>> MvccScan::Look(Bytes row_key) {
     const uint64_t steps_before = steps_;
     ORRERY_ASSIGN_OR_RETURN(std::optional<Version> version, TakeVersion(row_key));
     if (!may_have_newer_ && (!version || version->record.kind == CommitKind::kDelete)) {
-      ExtendDeadRun(row_key, version ? version->commit : Timestamp(), steps_before);
+      ExtendDeadRun(row_key, newest_record_, steps_before);
     } else {
       EndDeadRun(row_key);
     }
@@ -188,6 +188,7 @@ bool MvccScan::AtVersionOf(const Bytes& row_key) const {
 /// The key's newest put or delete that the view shows; moves on behind the key's versions.
 Result<std::optional<Version>> MvccScan::TakeVersion(const Bytes& row_key) {
   may_have_newer_ = false;
+  newest_record_ = Timestamp();
   Result<std::optional<Version>> found = options_.reverse ? FindBackward(row_key) : FindForward(row_key);
   ORRERY_RETURN_IF_ERROR(found.status());
   ORRERY_RETURN_IF_ERROR(versions_->status());
@@ -199,6 +200,7 @@ Result<std::optional<Version>> MvccScan::TakeVersion(const Bytes& row_key) {
 Result<std::optional<Version>> MvccScan::FindForward(const Bytes& row_key) {
   for (int steps = 0; AtVersionOf(row_key); Step()) {
     ORRERY_ASSIGN_OR_RETURN(const VersionKeyParts parts, ParseVersionKey(versions_->key()));
+    newest_record_ = std::max(newest_record_, parts.at);
     may_have_newer_ |= parts.at > view_.at;
     if (++steps > kStepsMax) return reader_.ChangeAt(row_key, std::min(view_.at, parts.at));
     if (parts.at > view_.at) continue;
@@ -219,6 +221,7 @@ Result<std::optional<Version>> MvccScan::FindBackward(const Bytes& row_key) {
     if (++steps > kStepsMax) return reader_.ChangeAt(row_key, view_.at);
     const Timestamp commit = parts.at;
     ORRERY_ASSIGN_OR_RETURN(CommitRecord record, DecodeCommit(versions_->value()));
+    newest_record_ = commit;
     if (record.changes()) found = Version{.commit = commit, .record = std::move(record)};
   }
   return found;

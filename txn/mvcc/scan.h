@@ -72,6 +72,7 @@ class MvccScan {
   bool begun_ = false;
   uint64_t steps_ = 0;           ///< Of `versions_`.
   bool may_have_newer_ = false;  ///< Whether the key last looked at may have records above the view.
+  Timestamp newest_record_;      ///< Of that key, if it has none.
   std::optional<DeadRun> dead_run_;
 };
 
