@@ -1,5 +1,6 @@
 #pragma once
 
+#include <rocksdb/env.h>
 #include <rocksdb/listener.h>
 
 #include <atomic>

@@ -178,6 +178,7 @@ EntryTree::Cursor EntryTree::At(const Node* leaf, uint32_t index) {
 }
 
 EntryTree::Cursor EntryTree::Before(const Node* leaf, uint32_t index) {
+  ORRERY_ASSERT(leaf != nullptr);
   if (index > 0) return At(leaf, index - 1);
   return leaf->previous == nullptr ? Cursor() : At(leaf->previous, leaf->previous->count - 1);
 }
@@ -213,6 +214,7 @@ EntryTree::Cursor EntryTree::Refreshed(Cursor cursor) const {
 EntryTree::Cursor EntryTree::Next(Cursor cursor) const {
   constexpr uint32_t kPrefetchDistance = 4;
   const Cursor here = Refreshed(cursor);
+  ORRERY_ASSERT(here.leaf != nullptr);
   if (here.index + kPrefetchDistance < here.leaf->count) {
     __builtin_prefetch(here.leaf->entries[here.index + kPrefetchDistance]);
   }
