@@ -59,10 +59,12 @@ class Copies(harness.Cluster):
         self.await_true(lambda: "node 2 runs twice, at 127.0.0.1:" in logs(), "nobody tells that store 2 runs twice", 60)
         # Who leads calls store 2 at the address it knows: that one is heard.
         heard = f"the one at 127.0.0.1:{self.ports[2]} is heard"
-        self.await_true(lambda: heard in logs(), "nobody refuses the copy", 60)
+        # That is logged when the copy calls again, unless it has ended by then.
+        self.await_true(lambda: heard in logs() or self.children["copy"].poll() is not None, "nobody refuses the copy", 60)
         self.put("b", 1)
         self.assertEqual(self.children["copy"].wait(60), harness.REFUSED)
         self.assertIn(f"the cluster uses the one at 127.0.0.1:{self.ports[2]}", self.log("_copy"))
+        self.assert_alive(1, 2, 3)
 
 
 class Moves(harness.Cluster):
