@@ -14,14 +14,6 @@ orrery_library(orrery_cli
     orrery_server orrery_client orrery_workloads orrery_tikv_network orrery_database orrery_real nlohmann_json::nlohmann_json OpenSSL::Crypto)
 add_executable(orrery main.cc)
 target_link_libraries(orrery PRIVATE orrery_cli orrery_version)
-# glibc's allocator takes a third of the CPU time of pipelined Redis commands. jemalloc is as fast as this one, but hangs
-# at start under libfaketime. The sanitizers have allocators of their own.
-find_library(ORRERY_TCMALLOC_LIBRARY NAMES tcmalloc_minimal libtcmalloc_minimal.so.4)
-if(ORRERY_TCMALLOC_LIBRARY AND NOT ORRERY_ASAN AND NOT ORRERY_TSAN)
-  target_link_libraries(orrery PRIVATE ${ORRERY_TCMALLOC_LIBRARY})
-elseif(NOT ORRERY_TCMALLOC_LIBRARY)
-  message(STATUS "orrery: tcmalloc is not installed, so Redis commands will be slower")
-endif()
 install(TARGETS orrery RUNTIME DESTINATION bin)
 
 orrery_test(orrery_cli_test
