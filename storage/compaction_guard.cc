@@ -5,6 +5,8 @@
 
 #include <algorithm>
 
+#include "storage/file_system_env.h"
+
 namespace orrery {
 namespace {
 
@@ -15,14 +17,6 @@ constexpr size_t kGuardedJobsMax = 128;
 rocksdb::IOStatus NoRoomForCompaction() {
   return rocksdb::status_to_io_status(rocksdb::Status::SpaceLimit("the compaction would fill the disk"));
 }
-
-class GuardedEnv final : public rocksdb::EnvWrapper {
- public:
-  GuardedEnv(rocksdb::Env* base, std::shared_ptr<rocksdb::FileSystem> files) : EnvWrapper(base) {
-    file_system_ = std::move(files);
-  }
-  const char* Name() const override { return "OrreryCompactionGuard"; }
-};
 
 }  // namespace
 
@@ -68,7 +62,7 @@ class CompactionGuard::FileSystem final : public rocksdb::FileSystemWrapper {
 };
 
 std::unique_ptr<rocksdb::Env> CompactionGuard::Wrap(rocksdb::Env* base) {
-  return std::make_unique<GuardedEnv>(base, std::make_shared<FileSystem>(base->GetFileSystem(), *this));
+  return std::make_unique<FileSystemEnv>(base, std::make_shared<FileSystem>(base->GetFileSystem(), *this));
 }
 
 void CompactionGuard::OnTableFileCreationStarted(const rocksdb::TableFileCreationBriefInfo& info) {

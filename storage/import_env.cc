@@ -7,6 +7,7 @@
 #include <string>
 #include <utility>
 
+#include "storage/file_system_env.h"
 #include "storage/table_check.h"
 
 namespace orrery {
@@ -69,18 +70,10 @@ class ImportFileSystem final : public rocksdb::FileSystemWrapper {
   }
 };
 
-class ImportEnv final : public rocksdb::EnvWrapper {
- public:
-  explicit ImportEnv(rocksdb::Env* base) : EnvWrapper(base) {
-    file_system_ = std::make_shared<ImportFileSystem>(base->GetFileSystem());
-  }
-  const char* Name() const override { return "OrreryImport"; }
-};
-
 }  // namespace
 
 std::unique_ptr<rocksdb::Env> NewImportEnv(rocksdb::Env* base) {
-  return std::make_unique<ImportEnv>(base);
+  return std::make_unique<FileSystemEnv>(base, std::make_shared<ImportFileSystem>(base->GetFileSystem()));
 }
 
 }  // namespace orrery

@@ -7,6 +7,8 @@
 #include <string>
 #include <utility>
 
+#include "storage/file_system_env.h"
+
 namespace orrery {
 namespace {
 
@@ -90,18 +92,10 @@ class WalOrderFileSystem final : public rocksdb::FileSystemWrapper {
   std::string newest_;
 };
 
-class WalOrderEnv final : public rocksdb::EnvWrapper {
- public:
-  explicit WalOrderEnv(rocksdb::Env* base) : EnvWrapper(base) {
-    file_system_ = std::make_shared<WalOrderFileSystem>(base->GetFileSystem());
-  }
-  const char* Name() const override { return "OrreryWalOrder"; }
-};
-
 }  // namespace
 
 std::unique_ptr<rocksdb::Env> NewWalOrderEnv(rocksdb::Env* base) {
-  return std::make_unique<WalOrderEnv>(base);
+  return std::make_unique<FileSystemEnv>(base, std::make_shared<WalOrderFileSystem>(base->GetFileSystem()));
 }
 
 }  // namespace orrery
