@@ -1,10 +1,11 @@
 #include "storage/engine.h"
 
+#include "storage/version_keys.h"
+
 namespace orrery {
 
 Result<std::optional<EngineVersion>> EngineSnapshot::GetNewest(ByteView row_key) {
-  KeyRange versions{.family = ColumnFamily::kWrite, .begin = Bytes(row_key), .end = Bytes(row_key)};
-  versions.end.append(kVersionBytes, '\xff').push_back('\0');
+  const KeyRange versions{.family = ColumnFamily::kWrite, .begin = Bytes(row_key), .end = BehindVersions(row_key)};
   const std::unique_ptr<EngineIterator> row = NewIterator(versions);
   row->Expect(1);
   row->SeekToFirst();

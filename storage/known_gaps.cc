@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "runtime/base/assert.h"
+#include "storage/version_keys.h"
 
 namespace orrery {
 namespace {
@@ -61,10 +62,10 @@ void KnownGaps::Cut(ByteView begin, ByteView end) {
 /// With all its versions: a gap that kept only the older ones would hide the deletion and not what it deleted.
 void KnownGaps::CutKey(ByteView key) {
   const size_t version_bytes = key.size() < version_bytes_ ? 0 : version_bytes_;
-  const ByteView begin = key.substr(0, key.size() - version_bytes);
+  const ByteView begin = WithoutVersion(key, version_bytes);
   const auto gap = FirstEndingAfter(begin);
   if (gap == gaps_.end() || (gap->first > begin && !gap->first.starts_with(begin))) return;
-  Cut(begin, Bytes(begin).append(version_bytes, '\xff') + '\0');
+  Cut(begin, BehindVersions(begin, version_bytes));
 }
 
 void KnownGaps::OnPut(ByteView key, uint64_t sequence) {

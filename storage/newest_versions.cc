@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "storage/version_keys.h"
+
 namespace orrery {
 namespace {
 
@@ -18,10 +20,6 @@ size_t ValueBytesOf(const CachedKey& cached) {
 
 }  // namespace
 
-uint64_t TimestampOfVersion(ByteView key) {
-  return ~Decoder(key.substr(key.size() - kVersionBytes)).BigEndian64();
-}
-
 NewestVersions::NewestVersions(size_t bytes_max) : bytes_max_(bytes_max), last_writes_(kLastWriteSlots) {}
 
 uint64_t& NewestVersions::LastWrite(ByteView row_key) {
@@ -30,7 +28,7 @@ uint64_t& NewestVersions::LastWrite(ByteView row_key) {
 
 NewestVersions::Entry* NewestVersions::Written(ByteView key, uint64_t sequence) {
   if (key.size() < kVersionBytes) return nullptr;
-  const ByteView row_key = key.substr(0, key.size() - kVersionBytes);
+  const ByteView row_key = WithoutVersion(key);
   LastWrite(row_key) = sequence;
   if (entries_.empty()) return nullptr;
   const auto found = entries_.find(row_key);

@@ -12,9 +12,6 @@
 
 namespace orrery {
 
-/// Of a key of ColumnFamily::kWrite. Requires: it has at least kVersionBytes.
-uint64_t TimestampOfVersion(ByteView key);
-
 /// The newest version of recently read keys of ColumnFamily::kWrite, kept up to date by every write, so that a point
 /// read needs no iterator (docs/decisions/0015-read-caches.md). Sequences are those of KnownGaps. Used on the event
 /// loop only; nothing here suspends.

@@ -2,6 +2,7 @@
 
 #include "runtime/base/probe.h"
 #include "storage/rocks_options.h"
+#include "storage/version_keys.h"
 
 namespace orrery {
 namespace {
@@ -17,10 +18,6 @@ std::unique_ptr<rocksdb::Iterator> AuditedRows(RocksCore& core, ColumnFamily fam
   read.snapshot = snapshot;
   read.fill_cache = false;
   return std::unique_ptr<rocksdb::Iterator>(core.db->NewIterator(read, core.Handle(family)));
-}
-
-ByteView WithoutVersion(ByteView key) {
-  return key.substr(0, key.size() - kVersionBytes);
 }
 
 /// Inside RocksDB.

@@ -3,13 +3,13 @@
 #include <algorithm>
 
 #include "runtime/base/assert.h"
+#include "storage/version_keys.h"
 
 namespace orrery {
 namespace {
 
 KnownGaps GapsFor(ColumnFamily family, uint64_t block_cache_bytes) {
-  return {std::clamp<uint64_t>(block_cache_bytes / 128, 2 << 10, 4 << 20),
-          family == ColumnFamily::kWrite ? kVersionBytes : 0};
+  return {std::clamp<uint64_t>(block_cache_bytes / 128, 2 << 10, 4 << 20), VersionBytesOf(family)};
 }
 
 }  // namespace

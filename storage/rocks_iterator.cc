@@ -7,6 +7,7 @@
 #include "runtime/base/probe.h"
 #include "runtime/fiber/long_work.h"
 #include "storage/rocks_options.h"
+#include "storage/version_keys.h"
 
 namespace orrery {
 namespace {
@@ -174,10 +175,9 @@ void RocksIterator::AddEmptySpan(const rocksdb::Iterator& rows, const Start& sta
   if (rows.Valid()) high = ToView(rows.key());
   if (!start.forward) std::swap(low, high);
   // Only whole keys: an older state may have versions where this one has none, and a gap must not part them.
-  const size_t version_bytes = range_.family == ColumnFamily::kWrite ? kVersionBytes : 0;
-  const auto without_version = [&](ByteView key) { return Bytes(key.substr(0, key.size() - version_bytes)); };
-  KeySpan span{low ? without_version(*low).append(version_bytes, '\xff') + '\0' : range_.begin,
-               high ? without_version(*high) : range_.end};
+  const size_t version_bytes = VersionBytesOf(range_.family);
+  KeySpan span{low ? BehindVersions(WithoutVersion(*low, version_bytes), version_bytes) : range_.begin,
+               high ? Bytes(WithoutVersion(*high, version_bytes)) : range_.end};
   if (span.begin < span.end || (!high && span.end.empty())) empty_spans_.push_back(std::move(span));
 }
 
