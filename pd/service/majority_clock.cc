@@ -5,6 +5,7 @@
 #include <memory>
 #include <tuple>
 
+#include "api/region.h"
 #include "client/inspect.h"
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
@@ -42,6 +43,14 @@ struct ClockPoll {
 };
 
 }  // namespace
+
+std::set<StoreId> VotingStores(const Region& region) {
+  std::set<StoreId> voters;
+  for (const RegionMember& member : region.members) {
+    if (!member.learner) voters.insert(member.life.store);
+  }
+  return voters;
+}
 
 std::optional<ClockReading> MajorityReading(Instant at, std::vector<uint64_t> walls_ms, size_t voters) {
   const size_t majority = voters / 2 + 1;

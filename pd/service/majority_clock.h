@@ -10,6 +10,7 @@
 namespace orrery {
 
 class RpcClient;
+struct Region;
 struct Runtime;
 
 /// A wall-clock time that a majority of the voters' clocks have reached, so that no minority can move it ahead.
@@ -18,9 +19,15 @@ struct ClockReading {
   uint64_t wall_ms = 0;
   /// A majority is within kClockToleranceMs of it. If not, it may be a clock that is behind.
   bool agreed = false;
+
+  /// What those clocks show at `now`, if they run like the monotonic one.
+  uint64_t WallMsAt(Instant now) const { return wall_ms + static_cast<uint64_t>((now - at) / milliseconds(1)); }
 };
 
 inline constexpr uint64_t kClockToleranceMs = 2000;
+
+/// The stores of the members that are no learners. Pure.
+std::set<StoreId> VotingStores(const Region& region);
 
 /// `walls_ms`: what some of `voters` many clocks show at the instant `at`. Nothing if they are no majority. Pure.
 std::optional<ClockReading> MajorityReading(Instant at, std::vector<uint64_t> walls_ms, size_t voters);

@@ -86,17 +86,14 @@ Result<PdLeader::SettingsView> PdLeader::ChangeSettings(const std::map<std::stri
 /// The calendar as a majority of the voters has it; 0 before the first reading.
 uint64_t PdLeader::MajorityMs() const {
   if (!calendar_) return 0;
-  return calendar_->wall_ms + static_cast<uint64_t>((runtime_.clock.Now() - calendar_->at) / milliseconds(1));
+  return calendar_->WallMsAt(runtime_.clock.Now());
 }
 
 /// The time that passed while nobody led is made up in one step, as soon as a majority confirms it. Never returns.
 void PdLeader::FollowMajorityClock() {
   bool caught_up = false;
   for (Duration retry = kClockPollRetry;; retry = std::min(2 * retry, kClockPollInterval)) {
-    std::set<StoreId> voters;
-    for (const RegionMember& member : leadership_->region().members) {
-      if (!member.learner) voters.insert(member.life.store);
-    }
+    const std::set<StoreId> voters = VotingStores(leadership_->region());
     const std::optional<ClockReading> reading = read_clocks_(ClockVoters(voters, state_of_()), caught_up);
     if (reading) calendar_ = reading;
     if (reading && !caught_up) {

@@ -19,17 +19,9 @@ constexpr Duration kStaticClockRetryMax = milliseconds(500);
 
 /// Empty while the store has no replica.
 std::set<StoreId> FirstRegionVoters(Store& store) {
-  std::set<StoreId> voters;
   const Peer* peer = store.Find(kFirstRawRegion);
-  if (peer == nullptr || !peer->initialised()) return voters;
-  for (const RegionMember& member : peer->region().members) {
-    if (!member.learner) voters.insert(member.life.store);
-  }
-  return voters;
-}
-
-uint64_t ReadingMsAt(const ClockReading& reading, Instant now) {
-  return reading.wall_ms + static_cast<uint64_t>((now - reading.at) / milliseconds(1));
+  if (peer == nullptr || !peer->initialised()) return {};
+  return VotingStores(peer->region());
 }
 
 }  // namespace
@@ -53,7 +45,7 @@ StaticPlacement::StaticPlacement(Runtime& runtime, Store& store, MajorityClock& 
   clock_ = runtime.domain.Spawn("calendar", [this, &runtime, &time] {
     while (true) {
       runtime.scheduler.SleepFor(seconds(1));
-      if (reading_) time.Note(MakeTimestamp(ReadingMsAt(*reading_, runtime.clock.Now()), 0));
+      if (reading_) time.Note(MakeTimestamp(reading_->WallMsAt(runtime.clock.Now()), 0));
     }
   });
 }
@@ -65,7 +57,7 @@ void StaticPlacement::PollClocks(Runtime& runtime, Store& store, MajorityClock& 
     const std::optional<ClockReading> reading =
         voters.empty() ? std::nullopt : clocks.Read(voters, reading_.has_value());
     // A reading that no majority agrees with may be that of a clock which is behind.
-    if (reading && (reading->agreed || !reading_ || reading->wall_ms > ReadingMsAt(*reading_, reading->at))) {
+    if (reading && (reading->agreed || !reading_ || reading->wall_ms > reading_->WallMsAt(reading->at))) {
       reading_ = reading;
       time.Note(MakeTimestamp(reading->wall_ms, 0));
     }
