@@ -91,18 +91,9 @@ void Connection::MakeRoom() {
   }
   const bool too_small = capacity_ < kBufferBytesMin || (filled_ && (begin_ == 0 && end_ == capacity_)) ||
                          (filled_ && capacity_ < kBufferBytesUsual);
-  if (too_small) {
-    // A large frame gets its full size in one step, once its sender has filled a usual buffer.
-    const size_t larger = std::max(capacity_ * 2, capacity_ < kBufferBytesUsual ? kBufferBytesMin : awaited_bytes_);
-    std::unique_ptr<char[]> fresh(new char[larger]);
-    if (end_ > begin_) std::memcpy(fresh.get(), buffer_.get() + begin_, end_ - begin_);
-    buffer_ = std::move(fresh);
-    capacity_ = larger;
-  } else if (begin_ > 0) {
-    std::memmove(buffer_.get(), buffer_.get() + begin_, end_ - begin_);
-  }
-  end_ -= begin_;
-  begin_ = 0;
+  // A large frame gets its full size in one step, once its sender has filled a usual buffer.
+  const size_t larger = std::max(capacity_ * 2, capacity_ < kBufferBytesUsual ? kBufferBytesMin : awaited_bytes_);
+  Resize(too_small ? larger : capacity_);
   filled_ = false;
 }
 
@@ -118,7 +109,7 @@ void Connection::UsePool(FramePool& pool, Clock& clock) {
 void Connection::Resize(size_t capacity) {
   if (capacity != capacity_) {
     std::unique_ptr<char[]> fresh(new char[capacity]);
-    std::memcpy(fresh.get(), buffer_.get() + begin_, end_ - begin_);
+    if (end_ > begin_) std::memcpy(fresh.get(), buffer_.get() + begin_, end_ - begin_);
     buffer_ = std::move(fresh);
     capacity_ = capacity;
   } else if (begin_ > 0) {
