@@ -44,6 +44,17 @@ void AddPair(const SeenRow& row, const TxnKeys& keys, kvrpcpb::KvPair& pair) {
   pair.set_value(row.value);
 }
 
+void AnswerGet(const kvrpcpb::GetRequest& request, std::optional<SeenRow> row, kvrpcpb::GetResponse& response) {
+  if (!row) {
+    response.set_not_found(true);
+  } else if (row->lock) {
+    *response.mutable_error()->mutable_locked() = ToProto(*row->lock, row->row_key, TxnKeys::Of(request.context()));
+  } else {
+    response.set_value(std::move(row->value));
+    if (request.need_commit_ts()) response.set_commit_ts(row->commit.value());
+  }
+}
+
 /// A lock tells what its transaction has written, but not when it was committed: who asks for that waits until the lock
 /// is gone.
 void WantCommits(txn::ReadView& view) {
@@ -198,9 +209,7 @@ bool TxnService::TryGet(const kvrpcpb::GetRequest& request, kvrpcpb::GetResponse
     return true;
   }
   ORRERY_PROBE(runtime_.probes, "server.txn.get_at_once");
-  if (!*row) response.set_not_found(true);
-  if (*row) response.set_value(std::move((*row)->value));
-  if (*row && request.need_commit_ts()) response.set_commit_ts((*row)->commit.value());
+  AnswerGet(request, *std::move(row), response);
   return true;
 }
 
@@ -216,14 +225,7 @@ Status TxnService::Get(Call& call, const kvrpcpb::GetRequest& request, kvrpcpb::
   ORRERY_RETURN_IF_ERROR(ticket.Begin());
   ORRERY_ASSIGN_OR_RETURN(std::optional<SeenRow> row, txn::ReadRow(snapshot, view, call.row_key));
   ticket.Finish(row ? row->value.size() : 0);
-  if (!row) {
-    response.set_not_found(true);
-  } else if (row->lock) {
-    *response.mutable_error()->mutable_locked() = ToProto(*row->lock, row->row_key, call.keys);
-  } else {
-    response.set_value(std::move(row->value));
-    if (request.need_commit_ts()) response.set_commit_ts(row->commit.value());
-  }
+  AnswerGet(request, std::move(row), response);
   return Status::Ok();
 }
 
