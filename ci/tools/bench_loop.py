@@ -28,6 +28,14 @@ def resp(*words: bytes) -> bytes:
     return b"*%d\r\n" % len(words) + b"".join(b"$%d\r\n%s\r\n" % (len(word), word) for word in words)
 
 
+def read_metrics(status_address: str, prefix: str) -> dict[str, float]:
+    connection = http.client.HTTPConnection(status_address, timeout=60)
+    connection.request("GET", "/metrics")
+    page = connection.getresponse().read().decode()
+    connection.close()
+    return {name: float(value) for name, value in re.findall(rf"^({prefix}\S+) (\S+)$", page, re.MULTILINE)}
+
+
 class Clients:
     """Loads the only store of a cluster. Every method raises Failure if the store does not do the work."""
 
@@ -36,11 +44,7 @@ class Clients:
         self.store = tomllib.loads(cluster.config.read_text())["store"][0]
 
     def metrics(self) -> dict[str, float]:
-        connection = http.client.HTTPConnection(self.store["status_address"], timeout=60)
-        connection.request("GET", "/metrics")
-        page = connection.getresponse().read().decode()
-        connection.close()
-        return {name: float(value) for name, value in re.findall(r"^(orrery_loop_\S+) (\S+)$", page, re.MULTILINE)}
+        return read_metrics(self.store["status_address"], "orrery_loop_")
 
     def pipeline(self, address: str, requests: bytes, reply: bytes, count: int) -> None:
         """Sends without waiting for replies; the last request closes the connection."""

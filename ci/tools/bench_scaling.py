@@ -2,9 +2,7 @@
 
 import argparse
 import dataclasses
-import http.client
 import pathlib
-import re
 import shutil
 import socket
 import subprocess
@@ -12,7 +10,7 @@ import time
 import tomllib
 from collections.abc import Callable, Iterable, Iterator, Sequence
 
-from bench_loop import resp
+from bench_loop import read_metrics, resp
 from common import BUILD, DevCluster, Failure, build, fresh_folder, say, section, table, write_result
 
 KEYS_PER_SECOND = 200  # N is this many times --seconds.
@@ -99,11 +97,7 @@ class Store:
         return sum(int(thread.read_text().split()[0]) for thread in threads) / 1000
 
     def steps(self) -> int:
-        connection = http.client.HTTPConnection(self.status_address, timeout=60)
-        connection.request("GET", "/metrics")
-        page = connection.getresponse().read().decode()
-        connection.close()
-        return int(re.findall(r"^orrery_rocksdb_read_steps (\d+)$", page, re.MULTILINE)[0])
+        return int(read_metrics(self.status_address, "orrery_rocksdb_read_")["orrery_rocksdb_read_steps"])
 
 
 def add(store: Store, keys: Sequence[str], score: Callable[[str], int]) -> None:
