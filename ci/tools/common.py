@@ -1,9 +1,11 @@
 """What the scripts of ci/ share: building, children that never outlive us, simulation runs, dev clusters."""
 
 import atexit
+import contextlib
 import json
 import os
 import pathlib
+import random
 import re
 import shutil
 import signal
@@ -286,21 +288,28 @@ def wait_for(what, seconds, condition):
         time.sleep(0.3)
 
 
+# Above the programs' default ports, and below those of tests/releases and of outgoing connections.
+TEST_PORTS = range(10_000, 26_000)
+PORTS_PER_CLAIM = 32
+_port_claims = []
+
+
 def free_ports(count):
-    """The first of `count` neighbouring ports of the loopback that are free now."""
-    for first in range(7801 + os.getpid() % 500, 30000, count + 7):
-        sockets = []
-        try:
+    """The first of `count` neighbouring ports of the loopback. No other call, in any process, gets them while this process lives.
+
+    That a port is free is not enough: its owner may not have bound it yet, or may be restarting. A claim on a block of ports is an
+    abstract socket, which has the ports' scope, needs no shared folder, and ends with the process."""
+    firsts = list(range(TEST_PORTS.start, TEST_PORTS.stop - count, PORTS_PER_CLAIM))
+    random.SystemRandom().shuffle(firsts)
+    for first in firsts:
+        with contextlib.ExitStack() as claims, contextlib.suppress(OSError):
+            for block in range(first, first + count, PORTS_PER_CLAIM):
+                claims.enter_context(socket.socket(socket.AF_UNIX)).bind(f"\0orrery-test-ports-{block}")
             for port in range(first, first + count):
-                probe = socket.socket()
-                sockets.append(probe)
-                probe.bind(("127.0.0.1", port))
+                with socket.socket() as probe:
+                    probe.bind(("127.0.0.1", port))
+            _port_claims.append(claims.pop_all())
             return first
-        except OSError:
-            continue
-        finally:
-            for probe in sockets:
-                probe.close()
     raise Failure("no free ports on the loopback")
 
 

@@ -1,10 +1,8 @@
 """What the tests of bad input share: running the programs, a cluster of real processes, files to damage."""
 import glob
 import os
-import random
 import shutil
 import signal
-import socket
 import subprocess
 import sys
 import tempfile
@@ -14,6 +12,9 @@ import unittest
 ORRERY = ""
 SIMULATOR = ""
 SOURCE = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+
+sys.path.append(os.path.join(SOURCE, "ci", "tools"))
+import common  # noqa: E402
 
 # cli/exit_code.h
 OK, USAGE, ABSENT, UNAVAILABLE, UNKNOWN, STORAGE, REFUSED = 0, 1, 2, 3, 4, 5, 6
@@ -27,24 +28,9 @@ def main(module):
 
 
 def free_ports(count):
-    """Neighbouring ports of the loopback that are free now. Below those that the system gives to outgoing connections, so
-    that none of these takes the port of a store that is down for a while."""
-    with open("/proc/sys/net/ipv4/ip_local_port_range") as limits:
-        end = int(limits.read().split()[0])
-    while True:
-        first = random.randrange(10_000, end - count)
-        ports = list(range(first, first + count))
-        if all(map(is_free, ports)):
-            return ports
-
-
-def is_free(port):
-    with socket.socket() as probe:
-        try:
-            probe.bind(("127.0.0.1", port))
-        except OSError:
-            return False
-    return True
+    """Neighbouring ports of the loopback, which no other test gets."""
+    first = common.free_ports(count)
+    return list(range(first, first + count))
 
 
 def make_certificates(folder):
