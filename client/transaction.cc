@@ -107,6 +107,11 @@ Result<std::optional<Bytes>> Transaction::Get(const Bytes& key, Deadline deadlin
 }
 
 Result<std::map<Bytes, Bytes>> Transaction::BatchGet(const std::vector<Bytes>& keys, Deadline deadline) {
+  return BatchGetHeads(keys, {}, deadline);
+}
+
+Result<std::map<Bytes, Bytes>> Transaction::BatchGetHeads(const std::vector<Bytes>& keys, ValueHeads heads,
+                                                          Deadline deadline) {
   ORRERY_ASSERT(open_);
   std::map<Bytes, Bytes> found;
   std::vector<Bytes> unknown;
@@ -123,7 +128,7 @@ Result<std::map<Bytes, Bytes>> Transaction::BatchGet(const std::vector<Bytes>& k
     ORRERY_ASSIGN_OR_RETURN(std::optional<Bytes> value, Get(key, deadline));
     if (value) found[key] = *std::move(value);
   }
-  auto read = snapshot_.BatchGet(unknown, deadline);
+  auto read = snapshot_.BatchGetHeads(unknown, heads, deadline);
   ClearInSlices(unknown);
   while (read.ok() && !found.empty()) {
     YieldAfterWork();

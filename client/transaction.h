@@ -58,6 +58,8 @@ class Transaction {
   Result<std::optional<Bytes>> Get(const Bytes& key, Deadline deadline);
   /// Those that exist.
   Result<std::map<Bytes, Bytes>> BatchGet(const std::vector<Bytes>& keys, Deadline deadline);
+  /// As BatchGet, but long values may be cut.
+  Result<std::map<Bytes, Bytes>> BatchGetHeads(const std::vector<Bytes>& keys, ValueHeads heads, Deadline deadline);
   /// In the order of the scan, at most range.limit.
   Result<std::vector<KeyValue>> Scan(const TxnRange& range, Deadline deadline);
 

@@ -28,6 +28,13 @@ class ClusterTransaction final : public RedisStorageTransaction {
     const ScopedStage stage("read");
     return Checked(transaction_->BatchGet(keys, deadline));
   }
+  Result<std::map<Bytes, Bytes>> BatchGetHeads(const std::vector<Bytes>& keys, uint32_t head_bytes,
+                                               uint32_t whole_bytes, Deadline deadline) override {
+    const ScopedStage stage("read");
+    // Legal: the values may be larger.
+    if (runtime_.probes.Buggify("redis.no_whole_values", 0.3)) whole_bytes = 0;
+    return Checked(transaction_->BatchGetHeads(keys, {.head_bytes = head_bytes, .whole_bytes = whole_bytes}, deadline));
+  }
   Result<std::vector<KeyValue>> Scan(const RedisRange& range, Deadline deadline) override;
   Status Put(const Bytes& key, Bytes value, Deadline deadline) override {
     written_ = true;
@@ -84,7 +91,11 @@ Result<std::vector<KeyValue>> ClusterTransaction::Scan(const RedisRange& range, 
   const ScopedStage stage("read");
   constexpr uint32_t kRowsAtOnce = 256;  // One request, so that the bytes are checked after each.
   std::vector<KeyValue> all;
-  TxnRange left{.begin = range.begin, .end = range.end, .reverse = range.reverse, .keys_only = range.keys_only};
+  TxnRange left{.begin = range.begin,
+                .end = range.end,
+                .reverse = range.reverse,
+                .keys_only = range.keys_only,
+                .head_bytes = range.head_bytes};
   uint32_t at_once = kRowsAtOnce;
   size_t bytes = 0;
   while (true) {
@@ -115,8 +126,14 @@ class ClusterStorage final : public RedisStorage {
     return std::unique_ptr<RedisStorageTransaction>(std::make_unique<ClusterTransaction>(runtime_, std::move(begun)));
   }
   bool remote() const override { return true; }
+  uint32_t HeadBytes() override {
+    // Legal: any record may be longer than its head.
+    return runtime_.probes.Buggify("redis.short_heads", 0.5) ? kShortHeadBytes : RedisStorage::HeadBytes();
+  }
 
  private:
+  static constexpr uint32_t kShortHeadBytes = 18;
+
   Runtime& runtime_;
   TransactionClient client_;
 };

@@ -19,13 +19,17 @@ class EmbeddedTransaction final : public RedisStorageTransaction {
   Timestamp start() const override { return buffer_.moment().at; }
   Result<std::optional<Bytes>> Get(const Bytes& key, Deadline) override { return buffer_.Get(reader(), key); }
   Result<std::map<Bytes, Bytes>> BatchGet(const std::vector<Bytes>& keys, Deadline deadline) override {
+    return BatchGetHeads(keys, UINT32_MAX, 0, deadline);
+  }
+  Result<std::map<Bytes, Bytes>> BatchGetHeads(const std::vector<Bytes>& keys, uint32_t head_bytes,
+                                               uint32_t /*whole_bytes*/, Deadline deadline) override {
     std::map<Bytes, Bytes> found;
     for (const Bytes& key : keys) {
       YieldAfterWork(kEngineReadWork);
       if (found.contains(key)) continue;
       ORRERY_ASSIGN_OR_RETURN(std::optional<Bytes> value, Get(key, deadline));
       if (value) YieldAfterWork(WorkOfBytes(value->size()));
-      if (value) found.emplace(key, *std::move(value));
+      if (value) found.emplace(key, value->size() > head_bytes ? value->substr(0, head_bytes) : *std::move(value));
     }
     return found;
   }

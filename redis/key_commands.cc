@@ -21,7 +21,7 @@ constexpr uint64_t kRenamedRowsMax = 100'000;
 Status Delete(RedisCall& call) {
   std::vector<Bytes> places = call.Places(1);
   const TrashOnExit free_places(call.trash(), places);
-  ORRERY_ASSIGN_OR_RETURN(auto records, call.transaction.FindAll(places, /*for_removal=*/true));
+  ORRERY_ASSIGN_OR_RETURN(auto records, call.transaction.FindAll(places, RedisTransaction::Need::kRemoval));
   const TrashOnExit free_records(call.trash(), records);
   for (const auto& [place, record] : records) ORRERY_RETURN_IF_ERROR(call.transaction.Remove(place, record));
   call.reply.Integer(static_cast<int64_t>(records.size()));
@@ -32,7 +32,7 @@ Status Delete(RedisCall& call) {
 Status Exists(RedisCall& call) {
   std::vector<Bytes> places = call.Places(1);
   const TrashOnExit free_places(call.trash(), places);
-  ORRERY_ASSIGN_OR_RETURN(auto records, call.transaction.FindAll(places));
+  ORRERY_ASSIGN_OR_RETURN(auto records, call.transaction.FindAll(places, RedisTransaction::Need::kHeads));
   const TrashOnExit free_records(call.trash(), records);
   const auto there = [&records](const Bytes& place) {
     YieldAfterWork();

@@ -12,9 +12,9 @@ RedisKeyWalk::RedisKeyWalk(RedisTransaction& transaction, uint32_t database, Byt
 Result<std::vector<RedisKeyWalk::Found>> RedisKeyWalk::Next(uint32_t places) {
   ORRERY_ASSIGN_OR_RETURN(const uint64_t now_ms, transaction_.NowMs());
   const RedisRange range{.begin = position_, .end = end_, .limit = places, .bytes_enough = kScanBytesMax};
-  ORRERY_ASSIGN_OR_RETURN(const std::vector<KeyValue> rows, transaction_.Scan(range));
+  ORRERY_ASSIGN_OR_RETURN(const RedisTransaction::Heads heads, transaction_.ScanHeads(range));
   std::vector<Found> found;
-  for (const KeyValue& row : rows) {
+  for (const KeyValue& row : heads.rows) {
     YieldAfterWork(WorkOfBytes(4 * row.key.size() + row.value.size()));
     position_ = row.key + '\0';
     std::optional<RedisPlaceParts> parts = ParseRedisPlace(row.key);
@@ -27,10 +27,11 @@ Result<std::vector<RedisKeyWalk::Found>> RedisKeyWalk::Next(uint32_t places) {
     Result<RedisRecord> decoded = DecodeRedisRecord(row.value);
     if (!decoded.ok()) continue;
     RedisRecord& record = *decoded;
+    Bytes().swap(record.value);
     const bool there = record.expires_ms == 0 || record.expires_ms > now_ms;
     if (there) found.push_back({.key = std::move(parts->key), .place = row.key, .record = std::move(record)});
   }
-  ended_ = ReachedEnd(range, rows);
+  ended_ = heads.ended;
   return found;
 }
 

@@ -12,7 +12,7 @@ class RedisKeyWalk {
   struct Found {
     Bytes key;
     Bytes place;
-    RedisRecord record;
+    RedisRecord record;  ///< Without the value of a string.
   };
 
   /// From `from` on, which is a place, or at the beginning if empty. `transaction` outlives it.

@@ -73,7 +73,7 @@ bool RedisCommandSession::Watch(const Order& order, RespWriter& reply) {
   std::map<Bytes, RedisRecord> found;
   const TrashOnExit free_keys(trash_, places, found);
   const Status read = service_.Atomically({}, [&](RedisTransaction& transaction) -> Status {
-    ORRERY_ASSIGN_OR_RETURN(found, transaction.FindAll(places));
+    ORRERY_ASSIGN_OR_RETURN(found, transaction.FindAll(places, RedisTransaction::Need::kHeads));
     return Status::Ok();
   });
   if (!read.ok()) {
@@ -120,7 +120,7 @@ Result<bool> RedisCommandSession::WatchedChanged(RedisTransaction& transaction) 
   std::vector<Bytes> places;
   for (const auto& [place, changed] : watched_) PushInSlices(places, place);
   if (places.empty()) return false;
-  ORRERY_ASSIGN_OR_RETURN(auto found, transaction.FindAll(places));
+  ORRERY_ASSIGN_OR_RETURN(auto found, transaction.FindAll(places, RedisTransaction::Need::kHeads));
   const TrashOnExit free_found(transaction.trash(), found, places);
   return std::any_of(watched_.begin(), watched_.end(), [&found](const auto& watched) {
     YieldAfterWork();

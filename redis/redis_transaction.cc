@@ -12,7 +12,7 @@ constexpr Duration kExtensionPerWorkUnit = microseconds(200);
 /// Minutes of CPU. The embedded storage has no deadlines, and one command can name a large key a million times.
 constexpr uint64_t kTransactionWorkMax = 200'000'000;
 constexpr size_t kScanSeekWork = 5;
-/// Sizes are unknown in advance: one read of the largest values stays within kRedisMemoryBytesMax, and is the last.
+/// Older stores cut no values: one read of the largest ones stays within kRedisMemoryBytesMax, and is the last.
 constexpr std::ptrdiff_t kPrefetchRowsPerRead = kRedisMemoryBytesMax / kValueBytesMax;
 constexpr size_t kPrefetchedBytesMax = size_t{4} << 20;
 
@@ -105,12 +105,17 @@ Status RedisTransaction::Prefetch(const std::vector<Bytes>& keys, std::map<Bytes
   for (auto next = keys.begin(); next != keys.end() && prefetched_bytes_ < kPrefetchedBytesMax;) {
     const auto first = std::exchange(next, next + std::min(kPrefetchRowsPerRead, keys.end() - next));
     std::vector<Bytes> some(first, next);
-    ORRERY_ASSIGN_OR_RETURN(auto found, FromStorage(transaction_->BatchGet(some, deadline_)));
+    const uint32_t head_bytes = storage_.HeadBytes();
+    const auto whole_bytes = static_cast<uint32_t>(kPrefetchedBytesMax - prefetched_bytes_);
+    ORRERY_ASSIGN_OR_RETURN(auto found,
+                            FromStorage(transaction_->BatchGetHeads(some, head_bytes, whole_bytes, deadline_)));
+    for (Bytes& key : some) {
+      if (!found.contains(key)) into.try_emplace(std::move(key));
+    }
     for (auto& [key, value] : found) {
       prefetched_bytes_ += value.size();
-      into[key] = std::move(value);
+      if (value.size() != head_bytes) into[key] = std::move(value);  // Else its command reads it.
     }
-    for (Bytes& key : some) into.try_emplace(std::move(key));
   }
   return Status::Ok();
 }
@@ -160,16 +165,47 @@ Result<std::optional<RedisRecord>> RedisTransaction::Find(const Bytes& place) {
   return Decode(place, bytes);
 }
 
-Result<std::map<Bytes, RedisRecord>> RedisTransaction::FindAll(const std::vector<Bytes>& places, bool for_removal) {
+Status RedisTransaction::CompleteHead(const Bytes& place, Bytes& head, uint32_t head_bytes) {
+  if (head.size() != head_bytes || head.front() == static_cast<char>(RedisType::kString)) return Status::Ok();
+  ORRERY_ASSIGN_OR_RETURN(std::optional<Bytes> whole, GetRow(place));
+  head = std::move(whole).value_or(Bytes());
+  return Status::Ok();
+}
+
+Result<std::map<Bytes, Bytes>> RedisTransaction::GetHeads(const std::vector<Bytes>& places) {
+  for (const Bytes& place : places) ORRERY_RETURN_IF_ERROR(CountRow(place.size()));
+  const uint32_t head_bytes = storage_.HeadBytes();
+  ORRERY_ASSIGN_OR_RETURN(auto found, FromStorage(transaction_->BatchGetHeads(places, head_bytes, 0, deadline_)));
+  for (auto& [place, head] : found) {
+    ORRERY_RETURN_IF_ERROR(CountRow(head.size()));
+    ORRERY_RETURN_IF_ERROR(CompleteHead(place, head, head_bytes));
+  }
+  return found;
+}
+
+Result<RedisTransaction::Heads> RedisTransaction::ScanHeads(RedisRange range) {
+  range.head_bytes = storage_.HeadBytes();
+  ORRERY_ASSIGN_OR_RETURN(std::vector<KeyValue> rows, Scan(range));
+  const bool ended = ReachedEnd(range, rows);
+  for (KeyValue& row : rows) {
+    if (row.value.size() != range.head_bytes) continue;
+    YieldAfterWork(WorkOfBytes(4 * row.key.size()));
+    const std::optional<RedisPlaceParts> parts = ParseRedisPlace(row.key);
+    if (parts && parts->rest.empty()) ORRERY_RETURN_IF_ERROR(CompleteHead(row.key, row.value, range.head_bytes));
+  }
+  return Heads{.rows = std::move(rows), .ended = ended};
+}
+
+Result<std::map<Bytes, RedisRecord>> RedisTransaction::FindAll(const std::vector<Bytes>& places, Need need) {
   ORRERY_RETURN_IF_ERROR(Begin());
   std::map<Bytes, RedisRecord> records;
   const TrashOnExit free_records(trash_, records);
   size_t held_bytes = 0;
   const auto add = [&](const Bytes& place, const std::optional<Bytes>& bytes) -> Status {
     Result<std::optional<RedisRecord>> decoded = Decode(place, bytes);
-    if (!decoded.ok() && !for_removal) return decoded.status();
+    if (!decoded.ok() && need != Need::kRemoval) return decoded.status();
     std::optional<RedisRecord> record = std::move(decoded).value_or(RedisRecord());
-    if (record && for_removal) Bytes().swap(record->value);
+    if (record && need != Need::kValues) Bytes().swap(record->value);
     const size_t size = record ? record->value.size() : 0;
     if (record && records.emplace(place, *std::move(record)).second) held_bytes += size;
     return held_bytes > kRedisMemoryBytesMax ? RedisNeedsTooMuchMemory() : Status::Ok();
@@ -188,7 +224,7 @@ Result<std::map<Bytes, RedisRecord>> RedisTransaction::FindAll(const std::vector
       }
     }
     if (others.empty()) continue;
-    ORRERY_ASSIGN_OR_RETURN(auto found, GetRows(others));
+    ORRERY_ASSIGN_OR_RETURN(auto found, need == Need::kValues ? GetRows(others) : GetHeads(others));
     for (auto& [place, bytes] : found) ORRERY_RETURN_IF_ERROR(add(place, std::move(bytes)));
   }
   return records;

@@ -43,6 +43,8 @@ class RedisTransaction {
   /// For what it does from now on. Does not suspend.
   void set_deadline(Deadline deadline) { deadline_ = deadline; }
 
+  /// Whether its snapshot is fixed. Does not suspend.
+  bool begun() const { return transaction_ != nullptr; }
   Result<Timestamp> Start();
   /// When it began by everybody's clock, in milliseconds since 1970: what expires by then is gone.
   Result<uint64_t> NowMs();
@@ -53,8 +55,14 @@ class RedisTransaction {
   Status PrefetchMembers(const std::vector<RedisMemberHint>& hints);
   /// nullopt: there is no such key, or it has expired. `place`: RedisPlace.
   Result<std::optional<RedisRecord>> Find(const Bytes& place);
-  /// Those that are there. `for_removal`: an invalid record is no error, and is returned as an empty string.
-  Result<std::map<Bytes, RedisRecord>> FindAll(const std::vector<Bytes>& places, bool for_removal = false);
+  /// What FindAll() is needed for.
+  enum class Need : uint8_t {
+    kValues,
+    kHeads,    ///< Strings are returned empty, and long ones are never held.
+    kRemoval,  ///< Likewise, and an invalid record is no error but an empty string.
+  };
+  /// Those that are there.
+  Result<std::map<Bytes, RedisRecord>> FindAll(const std::vector<Bytes>& places, Need need = Need::kValues);
   /// Sets `changed`.
   Status Put(const Bytes& place, RedisRecord& record);
   /// Its rows are left for the sweeper. Requires: `record` was found there.
@@ -67,6 +75,14 @@ class RedisTransaction {
   Status EraseRow(const Bytes& key);
   /// In the order of the scan, at most range.limit: fewer only at the end of the range, or with bytes enough.
   Result<std::vector<KeyValue>> Scan(const RedisRange& range);
+
+  struct Heads {
+    std::vector<KeyValue> rows;
+    bool ended = false;  ///< The range has no more.
+  };
+  /// For walks over keys: as Scan, but only the records of collections are sure to be whole. That of a string may lack
+  /// the end of its value.
+  Result<Heads> ScanHeads(RedisRange range);
 
   /// A moment to return to: what was written since is undone. Save() does not suspend.
   size_t Save() const;
@@ -93,6 +109,10 @@ class RedisTransaction {
  private:
   Status Begin();
   Status Prefetch(const std::vector<Bytes>& keys, std::map<Bytes, std::optional<Bytes>>& into);
+  /// As ScanHeads, for records by name.
+  Result<std::map<Bytes, Bytes>> GetHeads(const std::vector<Bytes>& places);
+  /// Reads the record again if it may have been cut and is no string.
+  Status CompleteHead(const Bytes& place, Bytes& head, uint32_t head_bytes);
   std::optional<RedisRecord> Unexpired(RedisRecord record) const;
   Result<std::optional<RedisRecord>> Decode(const Bytes& place, const std::optional<Bytes>& bytes) const;
   Status CheckLimits() const;

@@ -21,6 +21,7 @@ struct RedisRange {
   bool reverse = false;         ///< From the end backwards.
   bool keys_only = false;
   size_t bytes_enough = SIZE_MAX;  ///< Of keys and values: a scan that has found so many may end there.
+  uint32_t head_bytes = 0;         ///< Longer values may be cut to this length. 0: none is.
 };
 
 /// Whether a scan of `range` that returned `rows` reached the end of the range.
@@ -42,6 +43,11 @@ class RedisStorageTransaction {
   virtual Result<std::optional<Bytes>> Get(const Bytes& key, Deadline deadline) = 0;
   /// Those that exist.
   virtual Result<std::map<Bytes, Bytes>> BatchGet(const std::vector<Bytes>& keys, Deadline deadline) = 0;
+  /// As BatchGet, but values that do not fit into `whole_bytes` together may be cut to `head_bytes`.
+  virtual Result<std::map<Bytes, Bytes>> BatchGetHeads(const std::vector<Bytes>& keys, uint32_t /*head_bytes*/,
+                                                       uint32_t /*whole_bytes*/, Deadline deadline) {
+    return BatchGet(keys, deadline);
+  }
   /// In the order of the scan, at most range.limit: fewer only at the end of the range, or with bytes enough.
   virtual Result<std::vector<KeyValue>> Scan(const RedisRange& range, Deadline deadline) = 0;
   virtual Status Put(const Bytes& key, Bytes value, Deadline deadline) = 0;
@@ -68,6 +74,8 @@ class RedisStorage {
   virtual Result<std::unique_ptr<RedisStorageTransaction>> Begin(Deadline deadline) = 0;
   /// Whether reads and commits are requests over a network, so that fewer and larger ones pay.
   virtual bool remote() const { return false; }
+  /// What to ask for of a value whose beginning may do. At least the 17 bytes that all records begin with.
+  virtual uint32_t HeadBytes() { return 4096; }
 };
 
 }  // namespace orrery

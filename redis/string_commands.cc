@@ -143,7 +143,7 @@ Status SetMany(RedisCall& call) {
   if (only_new) {
     std::vector<Bytes> places = call.Places(1, 2);
     const TrashOnExit free_places(call.trash(), places);
-    ORRERY_ASSIGN_OR_RETURN(auto records, call.transaction.FindAll(places));
+    ORRERY_ASSIGN_OR_RETURN(auto records, call.transaction.FindAll(places, RedisTransaction::Need::kHeads));
     const TrashOnExit free_records(call.trash(), records);
     if (!records.empty()) {
       call.reply.Integer(0);

@@ -98,9 +98,10 @@ Result<RedisSweeper::Portion> RedisSweeper::Take(RedisTransaction& transaction) 
   if (portion.next_ms > portion.now_ms) return portion;
   if (position.empty()) position = RedisDatabase(0);
   const RedisRange range{.begin = position, .end = kTurn, .limit = kPortionRows, .bytes_enough = kScanBytesMax};
-  ORRERY_ASSIGN_OR_RETURN(const std::vector<KeyValue> rows, transaction.Scan(range));
+  ORRERY_ASSIGN_OR_RETURN(const RedisTransaction::Heads heads, transaction.ScanHeads(range));
+  const std::vector<KeyValue>& rows = heads.rows;
   ORRERY_ASSIGN_OR_RETURN(position, Sweep(transaction, rows, portion));
-  const bool ended = ReachedEnd(range, rows) && position > (rows.empty() ? Bytes() : rows.back().key);
+  const bool ended = heads.ended && position > (rows.empty() ? Bytes() : rows.back().key);
   if (ended) position.clear();
   // Legal: sooner is more work.
   const bool rests = ended && !service_.runtime().probes.Buggify("redis.sweep_on", 0.9);

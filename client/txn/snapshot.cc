@@ -86,6 +86,11 @@ Result<std::optional<Bytes>> Snapshot::Get(const Bytes& key, Deadline deadline) 
 }
 
 Result<std::map<Bytes, Bytes>> Snapshot::BatchGet(const std::vector<Bytes>& keys, Deadline deadline) {
+  return BatchGetHeads(keys, {}, deadline);
+}
+
+Result<std::map<Bytes, Bytes>> Snapshot::BatchGetHeads(const std::vector<Bytes>& keys, ValueHeads heads,
+                                                       Deadline deadline) {
   std::map<Bytes, Bytes> found;
   std::vector<Bytes> left;
   left.reserve(keys.size());
@@ -101,6 +106,8 @@ Result<std::map<Bytes, Bytes>> Snapshot::BatchGet(const std::vector<Bytes>& keys
       known_.WriteTo(*request.mutable_context());
       for (const Bytes& key : piece) request.add_keys(key);
       request.set_version(at_.value());
+      request.set_head_bytes(heads.head_bytes);
+      request.set_whole_bytes(static_cast<uint32_t>(heads.whole_bytes * piece.size() / keys.size()));
       kvrpcpb::BatchGetResponse response;
       const Status asked = regions_.Ask(route, StoreMethod::kKvBatchGet, request, response, deadline);
       if (asked.code() == StatusCode::kTooLarge && piece.size() > 1) {
@@ -142,6 +149,7 @@ Status Snapshot::ScanPage(const RegionCaller::Route& route, const TxnRange& part
     request.set_version(at_.value());
     request.set_key_only(part.keys_only);
     request.set_reverse(part.reverse);
+    request.set_head_bytes(part.head_bytes);
     kvrpcpb::ScanResponse response;
     ORRERY_RETURN_IF_ERROR(regions_.Ask(route, StoreMethod::kKvScan, request, response, deadline));
     if (response.has_error()) return Note(response.error(), locks);

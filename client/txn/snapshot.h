@@ -17,6 +17,14 @@ struct TxnRange {
   uint32_t limit = kScanPairsMax;  ///< At least 1.
   bool reverse = false;            ///< From the end of the range backwards.
   bool keys_only = false;
+  uint32_t head_bytes = 0;  ///< As in ValueHeads.
+};
+
+/// Lets stores cut long values, for readers who need only their beginning. A value of exactly `head_bytes` may have
+/// been cut; any other is whole. Older stores cut nothing.
+struct ValueHeads {
+  uint32_t head_bytes = 0;   ///< 0: nothing is cut.
+  uint32_t whole_bytes = 0;  ///< Values stay whole while they fit into so many bytes together.
 };
 
 /// What stores compute over the keys themselves: see coprocessor.Request.
@@ -49,6 +57,8 @@ class Snapshot {
   Result<std::optional<Bytes>> Get(const Bytes& key, Deadline deadline);
   /// Those that exist.
   Result<std::map<Bytes, Bytes>> BatchGet(const std::vector<Bytes>& keys, Deadline deadline);
+  /// As BatchGet, but long values may be cut.
+  Result<std::map<Bytes, Bytes>> BatchGetHeads(const std::vector<Bytes>& keys, ValueHeads heads, Deadline deadline);
   /// In the order of the scan, at most range.limit.
   Result<std::vector<KeyValue>> Scan(TxnRange range, Deadline deadline);
   /// One answer for each region, by key.

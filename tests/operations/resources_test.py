@@ -58,6 +58,16 @@ class Resources(ClusterCase):
         self.assertEqual(cluster.redis(1, ["SET a b"]), ["OK"])
         self.assertLess(cluster.peak_memory(1), 512 * MIB)
 
+    def test_commands_on_many_keys_do_not_hold_their_strings(self):
+        cluster = self.found(f"[limits]\nmemory_bytes = {256 * MIB}\n")
+        keys = [f"big{i:02}" for i in range(24)]
+        self.assertEqual(cluster.redis(1, [f"SETRANGE {key} 8000000 x" for key in keys]), ["8000001"] * 24)
+        named = " ".join(keys)
+        replies = cluster.redis(1, [f"EXISTS {named}", "DBSIZE", "KEYS big07", "SCAN 0 MATCH big08 COUNT 100", f"WATCH {named}",
+                                    f"MSETNX {' v '.join(keys)} v", "DEL " + " ".join(keys[:12]), "FLUSHDB", "DBSIZE"])
+        self.assertEqual(replies, ["24", "24", "big07", '0","big08', "OK", "0", "12", "OK", "0"])
+        self.assertLess(max(map(cluster.peak_memory, cluster.stores)), 1.2 * 256 * MIB)
+
     def test_regions_are_merged_by_hand_and_by_themselves(self):
         self.found()
         records = self.records(200, 30)

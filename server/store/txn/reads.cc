@@ -55,6 +55,11 @@ void AnswerGet(const kvrpcpb::GetRequest& request, std::optional<SeenRow> row, k
   }
 }
 
+/// Frees the rest of the value. `head_bytes` 0: it stays whole.
+void CutToHead(SeenRow& row, uint32_t head_bytes) {
+  if (head_bytes != 0 && row.value.size() > head_bytes) Bytes(row.value, 0, head_bytes).swap(row.value);
+}
+
 /// A lock tells what its transaction has written, but not when it was committed: who asks for that waits until the lock
 /// is gone.
 void WantCommits(txn::ReadView& view) {
@@ -239,14 +244,22 @@ Status TxnService::BatchGet(Call& call, const kvrpcpb::BatchGetRequest& request,
   ORRERY_RETURN_IF_ERROR(ticket.Begin());
   Mutex growing;  // The ticket serves one fiber at a time.
   size_t bytes = 0;
+  size_t whole_bytes_left = request.whole_bytes();
   const auto read = [&](const Bytes& row_key) -> Result<std::optional<SeenRow>> {
     ORRERY_ASSIGN_OR_RETURN(std::optional<SeenRow> row, txn::ReadRow(snapshot, view, row_key));
+    const size_t read_bytes = row ? row->value.size() : 0;
+    if (read_bytes > whole_bytes_left) {
+      CutToHead(*row, request.head_bytes());
+    } else {
+      whole_bytes_left -= read_bytes;
+    }
     if (row) bytes += row->row_key.size() + row->value.size();
+    const size_t cut_bytes = row ? read_bytes - row->value.size() : 0;  // The next value may be as long.
     if (bytes > kAnswerBytesMax) {
       return Status(StatusCode::kTooLarge, "the answer would be too large: ask for fewer keys at a time");
     }
     const MutexLock lock(growing);
-    ORRERY_RETURN_IF_ERROR(ticket.Grow(bytes));
+    ORRERY_RETURN_IF_ERROR(ticket.Grow(bytes + cut_bytes));
     return row;
   };
   ORRERY_ASSIGN_OR_RETURN(auto rows, ReadOverlapped<std::optional<SeenRow>>(runtime_.domain, row_keys, read));
@@ -282,8 +295,10 @@ Status TxnService::Scan(Call& call, const kvrpcpb::ScanRequest& request, kvrpcpb
                       .rows_expected = request.limit()});
   size_t bytes = 0;
   while (static_cast<uint32_t>(response.pairs_size()) < request.limit()) {
-    ORRERY_ASSIGN_OR_RETURN(const std::optional<SeenRow> row, scan.Next());
+    ORRERY_ASSIGN_OR_RETURN(std::optional<SeenRow> row, scan.Next());
     if (!row) break;
+    const size_t read_bytes = row->value.size();
+    CutToHead(*row, request.head_bytes());
     AddPair(*row, call.keys, *response.add_pairs());
     bytes += row->row_key.size() + row->value.size();
     // Clients take a short answer for the end of the region: less than asked for would be wrong.
@@ -291,7 +306,7 @@ Status TxnService::Scan(Call& call, const kvrpcpb::ScanRequest& request, kvrpcpb
       return Status(StatusCode::kInvalidArgument, "the answer would be too large: ask for fewer than " +
                                                       std::to_string(request.limit()) + " keys at a time");
     }
-    ORRERY_RETURN_IF_ERROR(ticket.Grow(bytes));
+    ORRERY_RETURN_IF_ERROR(ticket.Grow(bytes + read_bytes - row->value.size()));
   }
   return Status::Ok();
 }
