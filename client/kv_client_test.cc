@@ -7,6 +7,8 @@
 
 #include "runtime/clock.h"
 #include "runtime/fiber/domain.h"
+#include "runtime/fiber/mutex.h"
+#include "runtime/fiber/scheduler.h"
 #include "runtime/node.h"
 #include "runtime/rpc/rpc_client.h"
 #include "runtime/rpc/rpc_server.h"
@@ -25,6 +27,7 @@ constexpr uint64_t kOtherStore = 3;
 struct Script {
   std::vector<Status> answers;  ///< Further writes succeed.
   uint64_t member = kStore;     ///< Whom the store believes to hold the region.
+  Duration write_time = {};     ///< Of each write; they take turns.
   size_t writes = 0;
   std::vector<WriteSession> sessions = {};  ///< Of each write.
 };
@@ -50,7 +53,9 @@ class ScriptedStore final : public Node {
       const Region region{.id = kFirstRegion, .members = {{.peer = PeerId(1), .life = {.store = member}}}};
       return RpcReply(Encode(RegionsResponse{.regions = {{.region = region, .leader = member}}}));
     });
-    server_.Register(StoreMethod::kRawPut, "write", [&script](const RpcContext&, ByteView bytes) {
+    server_.Register(StoreMethod::kRawPut, "write", [this, &runtime, &script](const RpcContext&, ByteView bytes) {
+      const MutexLock one_at_a_time(writing_);
+      if (script.write_time > Duration()) runtime.scheduler.SleepFor(script.write_time);
       kvrpcpb::RawPutRequest request;
       REQUIRE(request.ParseFromArray(bytes.data(), static_cast<int>(bytes.size())));
       const kvrpcpb::WriteName& name = request.context().write_name();
@@ -64,6 +69,7 @@ class ScriptedStore final : public Node {
   void RequestStop() override {}
 
  private:
+  Mutex writing_;
   RpcTransport transport_;
   RpcServer server_;
 };
@@ -91,6 +97,31 @@ class Writer final : public Node {
   KvClient client_;
   KvClient other_client_;
   Task writer_;
+};
+
+/// Many fibers of one client that write large values without a pause.
+class LargeWriters final : public Node {
+ public:
+  LargeWriters(Runtime& runtime, size_t count, size_t& acknowledged)
+      : transport_(RpcEnvironment::Of(runtime)),
+        rpc_(transport_),
+        client_(runtime, rpc_, ClientOptions{.stores = {StoreId(kStore)}}) {
+    while (writers_.size() < count) {
+      writers_.push_back(runtime.domain.Spawn("writer", [this, &runtime, &acknowledged] {
+        while (true) {
+          if (client_.Put("key", Bytes(256 << 10, 'v'), Deadline::After(runtime.clock.Now(), seconds(10))).ok())
+            ++acknowledged;
+        }
+      }));
+    }
+  }
+  void RequestStop() override {}
+
+ private:
+  RpcTransport transport_;
+  RpcClient rpc_;
+  KvClient client_;
+  std::vector<Task> writers_;
 };
 
 /// What a put ends with whose attempts are answered so; by `other`, if the client asks the other store.
@@ -135,6 +166,22 @@ TEST_CASE("KvClient: if no known member of a region serves, other stores are ask
   Script successor{.member = kOtherStore};
   CHECK(PutAnswered(replaced, 1, &successor) == StatusCode::kOk);
   CHECK(successor.writes == 1);
+}
+
+TEST_CASE("KvClient: under overload a store spends its time on large writes that are still awaited") {
+  sim::WorldOptions options;
+  options.choices.buggify_active = 0;
+  sim::World world(options);
+  Script script{.write_time = milliseconds(20)};
+  size_t acknowledged = 0;
+  world.AddNode(NodeId(kStore), [&](Runtime& r) { return std::make_unique<ScriptedStore>(r, script); },
+                {.has_engine = false});
+  world.AddNode(NodeId(kClient), [&](Runtime& r) { return std::make_unique<LargeWriters>(r, 600, acknowledged); },
+                {.has_engine = false});
+  world.BootAll();
+  world.RunFor(seconds(25));
+  CHECK(script.writes > 1000);
+  CHECK(acknowledged >= script.writes * 9 / 10);
 }
 
 TEST_CASE("KvClient: two clients of one process have different sessions") {

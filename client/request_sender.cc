@@ -114,9 +114,25 @@ SendOutcome RequestSender::Retry(FunctionRef<Next(SendOutcome&)> step, Deadline 
   return outcome;
 }
 
+/// Waits no longer than an attempt, because the leader may change meanwhile, and for at most half the time that is
+/// left: under overload the turn then goes to requests that can still be answered in time.
+bool RequestSender::AwaitWindow(StoreId store, size_t bytes, Deadline deadline, SendWindows::Slot& slot) {
+  const Instant now = runtime_.clock.Now();
+  Duration patience = options_.attempt_timeout;
+  if (!deadline.never()) patience = std::min(patience, (deadline.at() - now) / 2);
+  return rpc_.windows().Take(NodeIdOf(store), bytes, Deadline::After(now, patience), slot);
+}
+
 /// Sends one attempt and records in `outcome` what it may have done. nullopt: its answer settles the request.
 std::optional<RequestSender::Failure> RequestSender::Call(Router& router, StoreId store, const Request& request,
                                                           const Bytes& bytes, Deadline deadline, SendOutcome& outcome) {
+  SendWindows::Slot slot;
+  if (rpc_.windows().IsLarge(bytes.size()) && !AwaitWindow(store, bytes.size(), deadline, slot)) {
+    ORRERY_PROBE(runtime_.probes, "client.window_full");
+    outcome.status = Status(StatusCode::kBusy, "too many large requests of this process are under way to store " +
+                                                   std::to_string(store.value()));
+    return Failure{.store = store, .code = StatusCode::kBusy, .detail = {}, .in_response = false, .was_sent = false};
+  }
   const Duration patience = std::max(request.patience, options_.AttemptTimeout(outcome.timeouts, bytes.size()));
   const Deadline attempt = deadline.Earlier(Deadline::After(runtime_.clock.Now(), patience));
   ORRERY_LOG(runtime_.log, LogLevel::kDebug, "client", "send {}", RequestText(request.method, store, bytes));
@@ -152,6 +168,7 @@ std::optional<RequestSender::Failure> RequestSender::Call(Router& router, StoreI
 
 /// Takes over what a failure says about where to send next.
 RequestSender::Next RequestSender::Redirect(Router& router, const Failure& failure) {
+  if (!failure.was_sent) return Next::kRetryLater;
   const std::optional<ErrorDetail>& detail = failure.detail;
   if (failure.code == StatusCode::kEpochNotMatch) {
     return detail && regions_.known().Learn(detail->regions) ? Next::kRetryNow : Next::kRetryLater;

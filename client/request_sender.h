@@ -10,6 +10,7 @@
 #include "runtime/base/function_ref.h"
 #include "runtime/base/random.h"
 #include "runtime/rpc/rpc_types.h"
+#include "runtime/rpc/send_windows.h"
 
 namespace orrery {
 
@@ -86,11 +87,13 @@ class RequestSender {
     StatusCode code;
     std::optional<ErrorDetail> detail;
     bool in_response;  ///< The RPC succeeded, and its response holds a refusal.
+    bool was_sent = true;
   };
 
   SendOutcome Retry(FunctionRef<Next(SendOutcome&)> step, Deadline deadline);
   std::optional<Failure> Call(Router& router, StoreId store, const Request& request, const Bytes& bytes,
                               Deadline deadline, SendOutcome& outcome);
+  bool AwaitWindow(StoreId store, size_t bytes, Deadline deadline, SendWindows::Slot& slot);
   Next Redirect(Router& router, const Failure& failure);
   Next TryPlace(const KeyPlace& place, const Request& request, Deadline deadline, SendOutcome& outcome);
   Next TryRegion(const Route& route, const Request& request, Deadline deadline, SendOutcome& outcome);

@@ -1,5 +1,5 @@
 orrery_library(orrery_rpc
-  SOURCES rpc_client.cc rpc_frame.cc rpc_server.cc rpc_transport.cc
+  SOURCES rpc_client.cc rpc_frame.cc rpc_server.cc rpc_transport.cc send_windows.cc
   LIBRARIES orrery_fiber orrery_runtime
   PACKAGED)
 orrery_test(orrery_rpc_test

@@ -34,7 +34,10 @@ RpcClient::RpcClient(RpcTransport& transport, const RpcClientOptions& options)
     : transport_(transport),
       options_(options),
       nonce_(transport.environment().random.Split("client nonce").NextU64()),
-      timer_(transport.environment().scheduler, [this] { OnTimer(); }) {
+      timer_(transport.environment().scheduler, [this] { OnTimer(); }),
+      // Legal: the requests may be larger.
+      windows_(transport.environment().probes.Buggify("rpc.client.small_window", 0.3) ? SendWindows::kBytesMax / 512
+                                                                                      : SendWindows::kBytesMax) {
   ORRERY_ASSERT(transport_.client_ == nullptr);
   transport_.client_ = this;
 }

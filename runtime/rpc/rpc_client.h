@@ -13,6 +13,7 @@
 #include "runtime/fiber/timer.h"
 #include "runtime/rpc/rpc_frame.h"
 #include "runtime/rpc/rpc_types.h"
+#include "runtime/rpc/send_windows.h"
 
 namespace orrery {
 
@@ -87,6 +88,8 @@ class RpcClient {
   /// Counts up from 1. Tells apart the objects that share this client, where each needs randomness of its own.
   uint64_t NextUser() { return ++users_; }
 
+  /// Shared by all its users, as its connections are. Calls do not take room by themselves.
+  SendWindows& windows() { return windows_; }
   const RpcClientCounts& counts() const { return counts_; }
   size_t pending() const { return pending_.size(); }
 
@@ -124,6 +127,7 @@ class RpcClient {
   Timer timer_;                                       ///< At the first of deadlines_.
   Instant armed_at_;
   RpcClientCounts counts_;
+  SendWindows windows_;
 };
 
 }  // namespace orrery
