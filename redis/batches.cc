@@ -59,8 +59,9 @@ class RedisBatches::Running {
   Running& operator=(const Running&) = delete;
 
   /// Adds the jobs that have come meanwhile and write only keys of this batch. Does not suspend. Requires: the
-  /// transaction that runs them has not begun, or it could miss a write that was acknowledged before they came.
-  void TakeLateJobs() {
+  /// `transaction` that runs them has not begun, or it could miss a write that was acknowledged before they came.
+  void TakeLateJobs(const RedisTransaction& transaction) {
+    ORRERY_ASSERT(!transaction.begun());
     if (!batches_.writes_ || batches_.waiting_.empty()) return;
     std::set<ByteView> own(writes_.begin(), writes_.end());
     const size_t before = batch_.size();
@@ -198,7 +199,7 @@ Status RedisBatches::RunTogether(Running& running) {
   const Batch& batch = running.batch();
   const auto body = [&](RedisTransaction& transaction) -> Status {
     // It may have waited for other stores, or lost to one.
-    if (service_.runtime().scheduler.now() > running.began()) running.TakeLateJobs();
+    if (service_.runtime().scheduler.now() > running.began()) running.TakeLateJobs(transaction);
     if (service_.storage().remote()) ORRERY_RETURN_IF_ERROR(Prefetch(batch, transaction));
     for (const Entry* entry : batch) {
       if (entry != nullptr) ORRERY_RETURN_IF_ERROR(entry->job.body(transaction));

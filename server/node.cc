@@ -38,6 +38,7 @@
 #include "server/store/process_service.h"
 #include "server/store/raw/expiry_sweeper.h"
 #include "server/store/raw/raw_service.h"
+#include "server/store/raw/read_budget.h"
 #include "server/store/region_service.h"
 #include "server/store/request_controls.h"
 #include "server/store/static_placement.h"
@@ -48,6 +49,11 @@
 
 namespace orrery {
 namespace {
+
+size_t ReadBytesMax(Runtime& runtime, const StoreOptions& options) {
+  // Legal: one answer may be larger than the whole budget.
+  return runtime.probes.Buggify("server.small_read_budget", 0.3) ? 4 * ReadBudget::kReadsMax : options.reply_bytes_max;
+}
 
 /// Tells each leadership to whoever decides for that region.
 class Leaderships final : public LeadershipListener {
@@ -201,7 +207,7 @@ class StoreNode final : public Node {
                                .time = time_,
                                .traffic = *traffic_,
                                .slow_reads_max = config_.options.slow_reads_max,
-                               .read_bytes_max = config_.options.reply_bytes_max,
+                               .read_bytes_max = ReadBytesMax(runtime_, config_.options),
                                .controls = controls(),
                                .is_upgraded = [this] { return gate_->prepared_version() > kFirstClusterVersion; }};
     raw_service_.emplace(raw);
@@ -283,7 +289,7 @@ class StoreNode final : public Node {
                             .time = time_,
                             .traffic = *traffic_,
                             .controls = controls(),
-                            .read_bytes_max = config_.options.reply_bytes_max,
+                            .read_bytes_max = ReadBytesMax(runtime_, config_.options),
                             .server = *rpc_,
                             .rpc = driver_ ? &driver_->rpc() : nullptr,
                             .pd = pd(),

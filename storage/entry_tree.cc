@@ -214,7 +214,7 @@ EntryTree::Cursor EntryTree::Refreshed(Cursor cursor) const {
 EntryTree::Cursor EntryTree::Next(Cursor cursor) const {
   constexpr uint32_t kPrefetchDistance = 4;
   const Cursor here = Refreshed(cursor);
-  ORRERY_ASSERT(here.leaf != nullptr);
+  ORRERY_ASSERT(here.leaf != nullptr && here.leaf->entries[here.index] == cursor.entry);
   if (here.index + kPrefetchDistance < here.leaf->count) {
     __builtin_prefetch(here.leaf->entries[here.index + kPrefetchDistance]);
   }
@@ -223,6 +223,7 @@ EntryTree::Cursor EntryTree::Next(Cursor cursor) const {
 
 EntryTree::Cursor EntryTree::Previous(Cursor cursor) const {
   const Cursor here = Refreshed(cursor);
+  ORRERY_ASSERT(here.leaf != nullptr && here.leaf->entries[here.index] == cursor.entry);
   return Before(here.leaf, here.index);
 }
 

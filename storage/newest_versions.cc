@@ -111,6 +111,12 @@ void NewestVersions::RememberLongValue(ByteView row_key, uint64_t at, ByteView v
   Evict();
 }
 
+void NewestVersions::ForEach(FunctionRef<void(ByteView, const std::optional<EngineVersion>&)> visit) const {
+  for (const Entries::value_type* const entry : eviction_order_) {
+    if (entry->second.since >= valid_from_) visit(entry->first, entry->second.cached.newest);
+  }
+}
+
 void NewestVersions::Evict() {
   // The rest is room for values that grow.
   for (int chances = 0; bytes_ > bytes_max_ / 8 * 7;) {

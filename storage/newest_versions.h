@@ -37,6 +37,9 @@ class NewestVersions {
   /// As EngineSnapshot::CacheLongValue. Values of more than a few KiB are not kept.
   void RememberLongValue(ByteView row_key, uint64_t at, ByteView value);
 
+  /// Visits what Find would return for the present state, oldest entry first. `visit` must not change the cache.
+  void ForEach(FunctionRef<void(ByteView row_key, const std::optional<EngineVersion>&)> visit) const;
+
   size_t bytes() const { return bytes_; }
 
  private:

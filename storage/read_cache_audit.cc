@@ -71,4 +71,17 @@ void AuditNewest(RocksCore& core, const rocksdb::Snapshot* snapshot, ByteView ro
   });
 }
 
+void AuditImported(RocksCore& core, const KeyRange& range) {
+  if (!IsAuditWanted(core) || core.caches.gaps(range.family) == nullptr) return;
+  const rocksdb::Snapshot* present = nullptr;
+  core.Inline([&] { present = core.db->GetSnapshot(); });
+  AuditGaps(core, range.family, {range.begin, range.end}, present,
+            {.sequence = core.caches.sequence(), .at = UINT64_MAX});
+  core.caches.newest().ForEach([&](ByteView row_key, const std::optional<EngineVersion>& newest) {
+    const bool is_inside = row_key >= range.begin && (range.end.empty() || row_key < range.end);
+    if (is_inside && range.family == ColumnFamily::kWrite) AuditNewest(core, present, row_key, newest, false);
+  });
+  core.Inline([&] { core.db->ReleaseSnapshot(present); });
+}
+
 }  // namespace orrery

@@ -13,5 +13,7 @@ void AuditGaps(RocksCore& core, ColumnFamily family, const KeySpan& span, const 
 /// `newest` is the key's newest version, and with `is_unlocked` the key has no lock.
 void AuditNewest(RocksCore& core, const rocksdb::Snapshot* snapshot, ByteView row_key,
                  const std::optional<EngineVersion>& newest, bool is_unlocked);
+/// All that the caches know about `range` holds for the present state, although an import of it is still open.
+void AuditImported(RocksCore& core, const KeyRange& range);
 
 }  // namespace orrery

@@ -10,6 +10,7 @@
 #include "runtime/disk.h"
 #include "storage/import_env.h"
 #include "storage/key_codec.h"
+#include "storage/read_cache_audit.h"
 #include "storage/rocks_options.h"
 
 namespace orrery {
@@ -292,6 +293,7 @@ Status CompleteImport(RocksCore& core, ByteView import_key, const PendingImport&
   Result<WriteBatch> batch = WriteBatch::Decode(pending.final_batch);
   ORRERY_ASSERT(batch.ok());
   batch.value().Delete(ColumnFamily::kMeta, PendingKey(import_key));
+  for (const KeyRange& range : RangesOf(pending)) AuditImported(core, range);
   ORRERY_RETURN_IF_ERROR(core.ApplyDurably(batch.value()));
   core.InJob(Lane::kBackground, [&] { RemoveStaged(core, pending.files); });
   return Status::Ok();

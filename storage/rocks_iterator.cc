@@ -6,6 +6,7 @@
 
 #include "runtime/base/probe.h"
 #include "runtime/fiber/long_work.h"
+#include "runtime/fiber/scheduler.h"
 #include "storage/rocks_options.h"
 #include "storage/version_keys.h"
 
@@ -16,6 +17,7 @@ constexpr uint32_t kFirstPortionRows = 16;
 constexpr size_t kSeekWorkUnits = 4;
 /// Longer walks go on in jobs, even if their rows are in memory.
 constexpr int kPortionsOnLoop = 3;
+constexpr Duration kSlowPortion = milliseconds(40);
 
 /// Entries that this thread's iterators have passed, tombstones included.
 uint64_t StepsOf(const rocksdb::PerfContext& counters) {
@@ -112,6 +114,12 @@ void RocksIterator::Refill(const Start& start) {
   const bool tries_memory = start.forward && source_ == nullptr && ++portions_ <= kPortionsOnLoop &&
                             !core_.runtime.probes.Buggify("storage.scan.not_in_memory", 0.3);
   const bool in_memory = tries_memory && FillFromMemory(start);
+  // Legal: the job may wait behind others, while rows are written around the iterator. Only once, or a walk in small
+  // portions would be a slow disk that never heals.
+  if (!in_memory && !was_slow_ && core_.runtime.probes.Buggify("storage.scan.slow_portion", 0.05)) {
+    was_slow_ = true;
+    core_.runtime.scheduler.SleepFor(kSlowPortion);
+  }
   if (!in_memory) core_.InJob(Lane::kRead, [&] { Fill(start); });
   core_.read_steps += std::exchange(steps_, 0);
   if (in_memory) YieldAfterWork(kSeekWorkUnits + rows_.size() + WorkOfBytes(buffer_.size()));

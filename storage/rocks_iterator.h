@@ -74,6 +74,7 @@ class RocksIterator final : public EngineIterator {
   bool own_snapshot_;
   std::unique_ptr<rocksdb::Iterator> source_;
   bool looks_ahead_ = true;  ///< The last portion ended with a step behind its last row.
+  bool was_slow_ = false;    ///< Buggify has delayed a portion.
   bool continues_ = false;   ///< It stands where the next portion begins.
 
   Bytes buffer_;

@@ -1,6 +1,7 @@
 #include "txn/garbage.h"
 
 #include <algorithm>
+#include <set>
 
 #include "runtime/base/probe.h"
 #include "runtime/runtime.h"
@@ -78,6 +79,33 @@ Result<KeyGarbage> GarbageOf(const RegionSnapshot& snapshot, const GarbageCursor
   return garbage;
 }
 
+/// The commit of the put that a read at `at` would see without the records in `gone`; zero if it would see none.
+Result<Timestamp> SeenPut(const RegionSnapshot& snapshot, ByteView row_key, Timestamp at,
+                          const std::set<ByteView>& gone) {
+  VersionWalk walk(snapshot, row_key, at);
+  while (true) {
+    ORRERY_ASSIGN_OR_RETURN(const std::optional<Version> version, walk.Next());
+    if (!version) return Timestamp();
+    if (!version->record.changes() || gone.contains(VersionKey(row_key, version->commit))) continue;
+    return version->record.kind == CommitKind::kPut ? version->commit : Timestamp();
+  }
+}
+
+/// Asserts that no read which is still allowed can tell whether the portion `rows` has been removed.
+Status AuditPortion(const RegionSnapshot& snapshot, const std::vector<Bytes>& row_keys, Timestamp removed,
+                    const RowChanges& rows) {
+  std::set<ByteView> gone;
+  for (const RowChange& row : rows) {
+    if (row.family == ColumnFamily::kWrite) gone.insert(row.key);
+  }
+  for (const Bytes& row_key : row_keys) {
+    ORRERY_ASSIGN_OR_RETURN(const Timestamp before, SeenPut(snapshot, row_key, removed, {}));
+    ORRERY_ASSIGN_OR_RETURN(const Timestamp after, SeenPut(snapshot, row_key, removed, gone));
+    ORRERY_ASSERT_THAT(before == after, Printable(row_key));
+  }
+  return Status::Ok();
+}
+
 }  // namespace
 
 Status EnterSafePoint(Leaders& leaders, RegionId region, Timestamp safe, Deadline deadline) {
@@ -146,6 +174,9 @@ Result<GarbageCursor> RemoveSomeGarbage(Leaders& leaders, RegionId region, const
     if (!cut) continue;
     next = top;  // The rest of this key comes with the next portion.
     break;
+  }
+  if (probes.Buggify("txn.garbage.audit", 1)) {  // Legal: it only reads.
+    ORRERY_RETURN_IF_ERROR(AuditPortion(turn.snapshot(), search.row_keys, turn.garbage().removed, rows));
   }
   ORRERY_RETURN_IF_ERROR(turn.Apply(rows, deadline));
   if (!rows.empty()) ORRERY_PROBE(leaders.runtime().probes, "txn.garbage.removed");

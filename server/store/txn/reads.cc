@@ -24,6 +24,7 @@ using txn::SeenRow;
 
 /// Between two looks whether a replica has caught up.
 constexpr Duration kCatchUpPause = milliseconds(1);
+constexpr Duration kSlowRead = milliseconds(40);
 
 Status Moved(const Region& region) {
   return Status(StatusCode::kEpochNotMatch, ToString(region) + " does not hold the keys");
@@ -109,7 +110,10 @@ Result<RegionSnapshot> TxnService::Read(const Call& call, Timestamp at, const st
     }
   }
   ORRERY_RETURN_IF_ERROR(AwaitCommits(call, at, ranges));
-  return TakeSnapshot(call, at);
+  Result<RegionSnapshot> snapshot = TakeSnapshot(call, at);
+  // Legal: a read may wait for its budget or for the disk, while newer states are written and read.
+  if (runtime_.probes.Buggify("server.txn.slow_read", 0.1)) runtime_.scheduler.SleepFor(kSlowRead);
+  return snapshot;
 }
 
 /// Whoever commits at or before `at` without asking the placement driver is done when this returns, or knows of the
