@@ -14,6 +14,9 @@ TEST_CASE("Memcomparable keys: the bytes are those of TiKV and MyRocks") {
   CHECK(Memcomparable("abc") == Bytes("abc\0\0\0\0\0\xfa", 9));
   CHECK(Memcomparable("12345678") == Bytes("12345678\xff\0\0\0\0\0\0\0\0\xf7", 18));
   CHECK(RowKey(KeyMode::kRaw, {0x010203}, "k") == Bytes("r\x01\x02\x03k\0\0\0\xfc", 9));
+  for (Bytes key; key.size() < 30; key += static_cast<char>(key.size())) {
+    CHECK(RowKey(KeyMode::kRaw, {7}, key) == Memcomparable(PlainKey(KeyMode::kRaw, {7}, key)));
+  }
 }
 
 std::vector<Bytes> AwkwardKeys() {

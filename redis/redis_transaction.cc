@@ -110,11 +110,13 @@ Status RedisTransaction::Prefetch(const std::vector<Bytes>& keys, std::map<Bytes
     ORRERY_ASSIGN_OR_RETURN(auto found,
                             FromStorage(transaction_->BatchGetHeads(some, head_bytes, whole_bytes, deadline_)));
     for (Bytes& key : some) {
-      if (!found.contains(key)) into.try_emplace(std::move(key));
-    }
-    for (auto& [key, value] : found) {
-      prefetched_bytes_ += value.size();
-      if (value.size() != head_bytes) into[key] = std::move(value);  // Else its command reads it.
+      const auto value = found.find(key);
+      if (value == found.end()) {
+        into.try_emplace(std::move(key));
+      } else if (value->second.size() != head_bytes) {  // Else its command reads it.
+        prefetched_bytes_ += value->second.size();
+        into.try_emplace(std::move(key), std::move(value->second));
+      }
     }
   }
   return Status::Ok();

@@ -122,7 +122,7 @@ Result<std::map<Bytes, Bytes>> Snapshot::BatchGetHeads(const std::vector<Bytes>&
       }
       for (kvrpcpb::KvPair& pair : *response.mutable_pairs()) {
         if (!pair.has_error()) {
-          found[pair.key()] = std::move(*pair.mutable_value());
+          found[std::move(*pair.mutable_key())] = std::move(*pair.mutable_value());
           continue;
         }
         ORRERY_RETURN_IF_ERROR(Note(pair.error(), locks));

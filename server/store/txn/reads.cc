@@ -35,14 +35,14 @@ Timestamp SafePoint(const Peer& peer) {
   return peer.machine_as<DataMachine>().garbage().safe;
 }
 
-/// A row, or the lock that stands in its way.
-void AddPair(const SeenRow& row, const TxnKeys& keys, kvrpcpb::KvPair& pair) {
+/// A row, whose value it takes, or the lock that stands in its way.
+void AddPair(SeenRow& row, const TxnKeys& keys, kvrpcpb::KvPair& pair) {
   pair.set_key(keys.ClientKey(row.row_key));
   if (row.lock) {
     *pair.mutable_error()->mutable_locked() = ToProto(*row.lock, row.row_key, keys);
     return;
   }
-  pair.set_value(row.value);
+  pair.set_value(std::move(row.value));
 }
 
 void AnswerGet(const kvrpcpb::GetRequest& request, std::optional<SeenRow> row, kvrpcpb::GetResponse& response) {
@@ -80,9 +80,12 @@ Result<txn::ReadView> TxnService::ViewOf(const Call& call, uint64_t version) {
 
 Result<RegionSnapshot> TxnService::Read(const Call& call, Timestamp at, const std::vector<Bytes>& row_keys) {
   std::vector<Range> ranges;
-  ranges.reserve(row_keys.size());
+  // A key that is locked in memory after this commits above the read. Only the leader knows the others.
+  lock_table_.Raise(at);
+  const bool may_follow = call.context.replica_read() || call.context.stale_read();
   for (const Bytes& row_key : row_keys) {
     YieldAfterWork(WorkOfBytes(row_key.size()));
+    if (!may_follow && !lock_table_.Holds(row_key)) continue;
     ranges.push_back({.begin = row_key, .end = row_key + '\0'});
   }
   ORRERY_ASSIGN_OR_RETURN(RegionSnapshot snapshot, Read(call, at, ranges));
@@ -268,7 +271,7 @@ Status TxnService::BatchGet(Call& call, const kvrpcpb::BatchGetRequest& request,
   };
   ORRERY_ASSIGN_OR_RETURN(auto rows, ReadOverlapped<std::optional<SeenRow>>(runtime_.domain, row_keys, read));
   for (std::optional<SeenRow>& found : rows) {
-    const std::optional<SeenRow> row = std::exchange(found, std::nullopt);
+    std::optional<SeenRow> row = std::exchange(found, std::nullopt);
     if (!row) continue;
     YieldAfterWork(WorkOfBytes(row->value.size()));
     kvrpcpb::KvPair& pair = *response.add_pairs();
@@ -303,14 +306,15 @@ Status TxnService::Scan(Call& call, const kvrpcpb::ScanRequest& request, kvrpcpb
     if (!row) break;
     const size_t read_bytes = row->value.size();
     CutToHead(*row, request.head_bytes());
-    AddPair(*row, call.keys, *response.add_pairs());
+    const size_t cut_bytes = read_bytes - row->value.size();
     bytes += row->row_key.size() + row->value.size();
+    AddPair(*row, call.keys, *response.add_pairs());
     // Clients take a short answer for the end of the region: less than asked for would be wrong.
     if (bytes > kAnswerBytesMax) {
       return Status(StatusCode::kInvalidArgument, "the answer would be too large: ask for fewer than " +
                                                       std::to_string(request.limit()) + " keys at a time");
     }
-    ORRERY_RETURN_IF_ERROR(ticket.Grow(bytes + read_bytes - row->value.size()));
+    ORRERY_RETURN_IF_ERROR(ticket.Grow(bytes + cut_bytes));
   }
   return Status::Ok();
 }
