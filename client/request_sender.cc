@@ -129,8 +129,10 @@ std::optional<RequestSender::Failure> RequestSender::Call(Router& router, StoreI
   SendWindows::Slot slot;
   if (rpc_.windows().IsLarge(bytes.size()) && !AwaitWindow(store, bytes.size(), deadline, slot)) {
     ORRERY_PROBE(runtime_.probes, "client.window_full");
-    outcome.status = Status(StatusCode::kBusy, "too many large requests of this process are under way to store " +
-                                                   std::to_string(store.value()));
+    if (!outcome.may_have_effect()) {  // Else the last answer says why the outcome is unknown.
+      outcome.status = Status(StatusCode::kBusy, "too many large requests of this process are under way to store " +
+                                                     std::to_string(store.value()));
+    }
     return Failure{.store = store, .code = StatusCode::kBusy, .detail = {}, .in_response = false, .was_sent = false};
   }
   const Duration patience = std::max(request.patience, options_.AttemptTimeout(outcome.timeouts, bytes.size()));

@@ -32,7 +32,7 @@ class ClusterTransaction final : public RedisStorageTransaction {
                                                uint32_t whole_bytes, Deadline deadline) override {
     const ScopedStage stage("read");
     // Legal: the values may be larger.
-    if (runtime_.probes.Buggify("redis.no_whole_values", 0.3)) whole_bytes = 0;
+    if (runtime_.probes.Buggify("redis.few_whole_values", 0.3)) whole_bytes = PhysicalMs(start()) % 128;
     return Checked(transaction_->BatchGetHeads(keys, {.head_bytes = head_bytes, .whole_bytes = whole_bytes}, deadline));
   }
   Result<std::vector<KeyValue>> Scan(const RedisRange& range, Deadline deadline) override;
@@ -144,6 +144,7 @@ std::unique_ptr<RedisStorage> NewClusterRedisStorage(Runtime& runtime, RpcClient
                                                      std::vector<StoreId> stores) {
   ClientOptions options;
   options.stores = std::move(stores);
+  options.attempt_timeout_max = seconds(4);  // A short request may make a store read hundreds of large values.
   return std::make_unique<ClusterStorage>(runtime, rpc, pd, std::move(options));
 }
 

@@ -9,6 +9,9 @@ namespace {
 constexpr uint64_t kWorkWithinDeadline = 10'000;
 constexpr uint64_t kWorkExtendingDeadline = kWorkWithinDeadline + 1'500'000;
 constexpr Duration kExtensionPerWorkUnit = microseconds(200);
+/// So does each value that was cut, by as much again: the store has read all of it.
+constexpr uint64_t kHeadsExtendingDeadline = 6000;
+constexpr Duration kExtensionPerCutHead = milliseconds(50);
 /// Minutes of CPU. The embedded storage has no deadlines, and one command can name a large key a million times.
 constexpr uint64_t kTransactionWorkMax = 200'000'000;
 constexpr size_t kScanSeekWork = 5;
@@ -168,7 +171,9 @@ Result<std::optional<RedisRecord>> RedisTransaction::Find(const Bytes& place) {
 }
 
 Status RedisTransaction::CompleteHead(const Bytes& place, Bytes& head, uint32_t head_bytes) {
-  if (head.size() != head_bytes || head.front() == static_cast<char>(RedisType::kString)) return Status::Ok();
+  if (head.size() != head_bytes) return Status::Ok();
+  if (++heads_cut_ <= kHeadsExtendingDeadline) deadline_ = Deadline::After(deadline_.at(), kExtensionPerCutHead);
+  if (head.front() == static_cast<char>(RedisType::kString)) return Status::Ok();
   ORRERY_ASSIGN_OR_RETURN(std::optional<Bytes> whole, GetRow(place));
   head = std::move(whole).value_or(Bytes());
   return Status::Ok();

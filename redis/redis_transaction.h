@@ -123,6 +123,7 @@ class RedisTransaction {
   RedisStorage& storage_;
   Deadline deadline_;
   uint64_t work_ = 0;  ///< In the units of WorkOfBytes.
+  uint64_t heads_cut_ = 0;
   size_t written_bytes_ = 0;
   size_t prefetched_bytes_ = 0;
   RedisTrash trash_;

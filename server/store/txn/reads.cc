@@ -25,6 +25,11 @@ using txn::SeenRow;
 /// Between two looks whether a replica has caught up.
 constexpr Duration kCatchUpPause = milliseconds(1);
 constexpr Duration kSlowRead = milliseconds(40);
+constexpr size_t kLargeValueBytes = size_t{256} << 10;
+
+Status ReadAbandoned() {
+  return Status(StatusCode::kTimeout, "reading large values took longer than the client waits");
+}
 
 Status Moved(const Region& region) {
   return Status(StatusCode::kEpochNotMatch, ToString(region) + " does not hold the keys");
@@ -252,9 +257,17 @@ Status TxnService::BatchGet(Call& call, const kvrpcpb::BatchGetRequest& request,
   Mutex growing;  // The ticket serves one fiber at a time.
   size_t bytes = 0;
   size_t whole_bytes_left = request.whole_bytes();
+  Mutex reading;  // Held once a value was large: the ticket covers only one that is being read.
+  bool has_large = false;
   const auto read = [&](const Bytes& row_key) -> Result<std::optional<SeenRow>> {
+    std::optional<MutexLock> alone;
+    if (has_large) {
+      alone.emplace(reading);
+      if (call.deadline.PassedAt(runtime_.clock.Now())) return ReadAbandoned();
+    }
     ORRERY_ASSIGN_OR_RETURN(std::optional<SeenRow> row, txn::ReadRow(snapshot, view, row_key));
     const size_t read_bytes = row ? row->value.size() : 0;
+    has_large |= read_bytes >= kLargeValueBytes;
     if (read_bytes > whole_bytes_left) {
       CutToHead(*row, request.head_bytes());
     } else {
@@ -305,6 +318,7 @@ Status TxnService::Scan(Call& call, const kvrpcpb::ScanRequest& request, kvrpcpb
     ORRERY_ASSIGN_OR_RETURN(std::optional<SeenRow> row, scan.Next());
     if (!row) break;
     const size_t read_bytes = row->value.size();
+    if (read_bytes >= kLargeValueBytes && call.deadline.PassedAt(runtime_.clock.Now())) return ReadAbandoned();
     CutToHead(*row, request.head_bytes());
     const size_t cut_bytes = read_bytes - row->value.size();
     bytes += row->row_key.size() + row->value.size();
