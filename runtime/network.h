@@ -3,6 +3,7 @@
 #include <compare>
 #include <cstddef>
 #include <cstdint>
+#include <string>
 
 #include "runtime/base/bytes.h"
 #include "runtime/base/ids.h"
@@ -21,6 +22,14 @@ enum class Channel : uint8_t {
   kRpc = 1,       ///< Requests and responses of runtime/rpc.
   kRaft = 2,      ///< Batches of Raft messages between stores.
   kSnapshot = 3,  ///< Chunks of range snapshots between stores.
+};
+
+/// Whom a certificate names: a store or a user, never both.
+struct PeerIdentity {
+  StoreId store;
+  std::string user;
+
+  bool is_user() const { return !user.empty(); }
 };
 
 /// Takes the messages of one channel. Called on the event loop's main stack: must not suspend.
@@ -64,6 +73,10 @@ class Network {
   virtual size_t QueuedBytes(Endpoint to) const = 0;
   /// The same for all peers together. Takes time in proportion to their number.
   virtual size_t TotalQueuedBytes() const { return 0; }
+
+  /// Who `peer` has proved to be. Null if it is not connected, or connected without authentication. Ask from within
+  /// OnMessage: the answer belongs to the network and ends with the connection.
+  virtual const PeerIdentity* IdentityOf(Endpoint /*peer*/) const { return nullptr; }
 };
 
 /// Larger messages are a bug of the sender; larger frames from outside end the connection.

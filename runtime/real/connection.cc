@@ -10,9 +10,11 @@
 
 #include "runtime/clock.h"
 #include "runtime/real/address.h"
+#include "runtime/real/cluster_tls.h"
 #include "runtime/real/dialer.h"
 #include "runtime/real/posix_error.h"
 #include "runtime/real/socket_options.h"
+#include "runtime/real/tls_channel.h"
 
 namespace orrery {
 namespace {
@@ -37,8 +39,10 @@ void SetOptions(int fd, Duration silence_max) {
 }  // namespace
 
 Connection::Connection(boost::asio::io_context& io, ConnectionOwner& owner, const Hello& our_hello,
-                       Duration silence_max)
-    : socket_(io), owner_(owner), our_hello_(our_hello), silence_max_(silence_max) {}
+                       Duration silence_max, ClusterTls* cluster_tls)
+    : socket_(io), owner_(owner), our_hello_(our_hello), silence_max_(silence_max), cluster_tls_(cluster_tls) {}
+
+Connection::~Connection() = default;
 
 void Connection::StartAccepted(tcp::socket socket) {
   inbound_ = true;
@@ -68,10 +72,33 @@ void Connection::Greet() {
   socket_.non_blocking(true, error);
   if (error) return FailWith("greet", error);
   SetOptions(socket_.native_handle(), silence_max_);
-  const Bytes hello = EncodeHello(our_hello_);
-  const ssize_t sent = ::send(socket_.native_handle(), hello.data(), hello.size(), MSG_NOSIGNAL | MSG_DONTWAIT);
-  if (sent != static_cast<ssize_t>(hello.size())) return Fail(PosixError("greet", address_, sent < 0 ? errno : EIO));
+  if (cluster_tls_ != nullptr && inbound_) {
+    undecided_ = true;
+  } else if (cluster_tls_ != nullptr && cluster_tls_->dials()) {
+    tls_ = cluster_tls_->NewChannel(false);
+    has_more_input_ = true;  // The first attempt to decrypt begins the handshake.
+  } else {
+    Introduce(EncodeHello(our_hello_));
+  }
   StartRead();
+}
+
+void Connection::Introduce(ByteView words) {
+  ORRERY_ASSERT(!introduced_);
+  introduced_ = true;
+  if (tls_ != nullptr) {
+    Status status = tls_->Encrypt(words);
+    if (status.ok()) status = SendCiphertext();
+    if (!status.ok()) Fail(std::move(status));
+    return;
+  }
+  const ssize_t sent = ::send(socket_.native_handle(), words.data(), words.size(), MSG_NOSIGNAL | MSG_DONTWAIT);
+  if (sent != static_cast<ssize_t>(words.size())) Fail(PosixError("greet", address_, sent < 0 ? errno : EIO));
+}
+
+void Connection::Establish() {
+  state_ = State::kEstablished;
+  if (tls_ != nullptr && tls_->is_open() && !introduced_) Introduce(EncodeHello(our_hello_));
 }
 
 void Connection::Fail(Status why) {
@@ -151,6 +178,7 @@ void Connection::StartRead() {
     return;
   }
   ORRERY_ASSERT(end_ < capacity_);
+  if (tls_ != nullptr || undecided_) return AwaitReadable();
   reading_ = true;
   socket_.async_read_some(boost::asio::buffer(buffer_.get() + end_, std::min(capacity_ - end_, kTurnReadBytesMax)),
                           [self = shared_from_this()](const boost::system::error_code& error, size_t size) {
@@ -165,6 +193,7 @@ void Connection::StartRead() {
 }
 
 bool Connection::ProcessInput(FunctionRef<bool()> is_over) {
+  if (tls_ != nullptr || undecided_) ProcessTls();
   if (state_ == State::kGreeting) ProcessGreeting();
   if (state_ == State::kEstablished && !ProcessFrames(is_over)) return false;
   unprocessed_ = false;
@@ -178,7 +207,8 @@ bool Connection::ProcessInput(FunctionRef<bool()> is_over) {
 
 void Connection::ProcessGreeting() {
   if (failure_.has_value() && unread().empty()) return;
-  const Result<std::optional<Hello>> hello = DecodeHello(unread());
+  if (tls_ != nullptr && !tls_->is_open()) return;
+  const Result<std::optional<Hello>> hello = inbound_ ? DecodeHello(unread()) : DecodeAnswerToHello(unread());
   if (!hello.ok()) {
     failure_ = hello.status();
     return;
@@ -206,6 +236,7 @@ bool Connection::ProcessFrames(FunctionRef<bool()> is_over) {
 
 Status Connection::Write(OutQueue& queue) {
   if (write_blocked_) return Status::Ok();
+  if (tls_ != nullptr) return WriteTls(queue);
   iovec parts[kGatherMax];
   while (!queue.empty()) {
     msghdr message{};
@@ -218,24 +249,37 @@ Status Connection::Write(OutQueue& queue) {
       WaitWritable();
       return Status::Ok();
     } else if (errno != EINTR) {
-      const int error_number = errno;
-      return Status(StatusCode::kUnavailable,
-                    "write to " + address_ + ": " + std::generic_category().message(error_number));
+      return WriteError(errno);
     }
   }
   return Status::Ok();
+}
+
+Status Connection::WriteError(int error_number) const {
+  return Status(StatusCode::kUnavailable,
+                "write to " + address_ + ": " + std::generic_category().message(error_number));
 }
 
 void Connection::WaitWritable() {
   write_blocked_ = true;
   socket_.async_wait(tcp::socket::wait_write, [self = shared_from_this()](const boost::system::error_code&) {
     self->write_blocked_ = false;
-    if (self->state_ != State::kClosed) self->owner_.OnWritable(*self);
+    if (self->state_ == State::kClosed) return;
+    self->owner_.OnWritable(*self);
+    // Ciphertext of the handshake and of the greeting is in no queue.
+    if (self->tls_ != nullptr && self->encrypted_bytes_ == 0 && !self->tls_->unsent().empty()) {
+      self->owner_.OnActivity(*self);
+    }
   });
 }
 
-void Connection::Reject() {
+void Connection::Reject(std::string_view reason) {
   if (state_ == State::kClosed) return;
+  if (tls_ != nullptr && tls_->is_open() && !introduced_) {
+    Introduce(reason.empty() ? EncodeHello(our_hello_) : EncodeRefusal(reason));
+  }
+  tls_.reset();
+  undecided_ = false;
   state_ = State::kRejected;
   failure_.reset();
   begin_ = end_;
@@ -246,6 +290,8 @@ void Connection::Reject() {
 void Connection::Close() {
   if (state_ == State::kClosed) return;
   state_ = State::kClosed;
+  tls_.reset();
+  undecided_ = false;
   if (pool_ != nullptr) pool_->Release(share_, clock_->Now());
   if (dialer_ != nullptr) dialer_->Cancel();
   boost::system::error_code ignored;

@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 
 #include "runtime/base/function_ref.h"
@@ -17,8 +18,10 @@
 namespace orrery {
 
 class Clock;
+class ClusterTls;
 class Connection;
 class Dialer;
+class TlsChannel;
 
 /// Who made a Connection. Connections speak to it only from ProcessInput, except OnActivity and OnWritable,
 /// which come from I/O handlers and must only take a note.
@@ -34,17 +37,24 @@ class ConnectionOwner {
   virtual void OnHello(Connection& connection, const Hello& hello) = 0;
   virtual void OnFrame(Connection& connection, Channel channel, ByteView payload) = 0;
   /// It ended by itself: refused, closed, reset, or the other side sent something wrong (kInvalidArgument,
-  /// kVersionMismatch, kCorruption, kTooLarge). Called once; call Close or Reject.
+  /// kVersionMismatch, kCorruption, kTooLarge), or one side does not admit the other (kWrongTarget). Called once; call
+  /// Close or Reject.
   virtual void OnEnd(Connection& connection, const Status& why) = 0;
 };
 
 /// One TCP connection of RealNetwork: connects, greets, reads into one buffer that holds many frames, and writes
 /// from an OutQueue. Held by shared_ptr: an I/O operation under way keeps it alive after Close().
+///
+/// In plain text both sides greet at once, except that a side which also accepts TLS first waits for one byte. With TLS
+/// the caller greets after the handshake, and the other side answers with its Hello or with a refusal.
 class Connection : public std::enable_shared_from_this<Connection> {
  public:
   enum class State { kConnecting, kGreeting, kEstablished, kRejected, kClosed };
 
-  Connection(boost::asio::io_context& io, ConnectionOwner& owner, const Hello& our_hello, Duration silence_max);
+  /// `cluster_tls` outlives the call of Close; null: plain text only.
+  Connection(boost::asio::io_context& io, ConnectionOwner& owner, const Hello& our_hello, Duration silence_max,
+             ClusterTls* cluster_tls = nullptr);
+  ~Connection();
 
   /// Begins as the side that was called.
   void StartAccepted(boost::asio::ip::tcp::socket socket);
@@ -57,30 +67,40 @@ class Connection : public std::enable_shared_from_this<Connection> {
   /// Asks the kernel for more. No effect when that has been done, the connection has ended, or it waits for its
   /// pool: then OnActivity tells when to ask again.
   void StartRead();
-  /// Writes as much of the queue as the kernel takes; OnWritable tells when there is room again.
+  /// Writes as much of the queue as the kernel takes; OnWritable tells when there is room again. Requires: the same
+  /// queue every time, from which nobody else has removed anything.
   Status Write(OutQueue& queue);
 
-  void Establish() { state_ = State::kEstablished; }
+  void Establish();
   /// From now on, receive memory beyond a small buffer comes from `pool`. Both outlive the call of Close.
   void UsePool(FramePool& pool, Clock& clock);
-  /// Says nothing more, drops what comes, so that the other side can still read our Hello and see why.
-  void Reject();
+  /// Says nothing more, drops what comes, so that the other side can still read our Hello and see why. A caller
+  /// with TLS is told `reason` instead, if there is one.
+  void Reject(std::string_view reason = {});
   void Close();
 
   State state() const { return state_; }
   bool established() const { return state_ == State::kEstablished; }
   bool holds_pooled_frame() const { return share_.holds_frame(); }
   bool inbound() const { return inbound_; }
+  /// Null: plain text, rejected or closed.
+  const TlsChannel* tls() const { return tls_.get(); }
+  /// A caller that is not admitted yet, and whose next step may be an expensive one of a TLS handshake.
+  bool may_be_handshaking() const { return cluster_tls_ != nullptr && inbound_ && state_ == State::kGreeting; }
   /// "10.0.0.7:4000", for logs.
   const std::string& address() const { return address_; }
 
   // Notes of the owner.
-  Endpoint peer;              ///< Expected (dialled) or introduced.
-  Instant give_up_at;         ///< For states before kEstablished, and kRejected.
-  bool active_noted = false;  ///< In the owner's list.
+  Endpoint peer;                         ///< Expected (dialled) or introduced.
+  Instant give_up_at;                    ///< For states before kEstablished, and kRejected.
+  bool active_noted = false;             ///< In the owner's list.
+  std::optional<PeerIdentity> identity;  ///< What its certificate has proved.
 
  private:
   void Greet();
+  /// Sends our first words: a Hello or a refusal.
+  void Introduce(ByteView words);
+  Status WriteError(int error_number) const;
   void Fail(Status why);
   void FailWith(const char* what, const boost::system::error_code& error);
   void ProcessGreeting();
@@ -94,6 +114,16 @@ class Connection : public std::enable_shared_from_this<Connection> {
   void ReleasePooled();
   void WaitWritable();
   ByteView unread() const { return ByteView(buffer_.get() + begin_, end_ - begin_); }
+
+  // In connection_tls.cc. With TLS the I/O handler only notes that the socket is readable, and ProcessInput reads.
+  void AwaitReadable();
+  /// 0: nothing is there, or the connection has failed.
+  size_t ReceiveNow(std::span<char> out, int flags);
+  void ChooseProtocol();
+  void ProcessTls();
+  Status DecryptInput();
+  Status SendCiphertext();
+  Status WriteTls(OutQueue& queue);
 
   boost::asio::ip::tcp::socket socket_;
   std::shared_ptr<Dialer> dialer_;
@@ -117,6 +147,15 @@ class Connection : public std::enable_shared_from_this<Connection> {
   FramePool* pool_ = nullptr;  ///< Null: the buffer is not counted.
   Clock* clock_ = nullptr;
   FramePool::Share share_;
+
+  ClusterTls* cluster_tls_;
+  std::unique_ptr<TlsChannel> tls_;
+  bool undecided_ = false;  ///< The caller's first byte will tell whether it speaks TLS.
+  bool introduced_ = false;
+  bool readable_ = false;
+  bool has_more_input_ = false;  ///< The channel may yield more without a word from the socket.
+  /// At the front of the queue. They stay there until their ciphertext has left, so that the owner keeps writing.
+  size_t encrypted_bytes_ = 0;
 };
 
 }  // namespace orrery

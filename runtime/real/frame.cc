@@ -6,6 +6,9 @@ namespace orrery {
 namespace {
 
 constexpr size_t kMagicAndVersionBytes = 8 + 4;
+constexpr ByteView kRefusalPrefix = "Refused: ";
+constexpr size_t kRefusalReasonBytesMax = 300;
+constexpr ByteView kTlsRecordStart = "\x16\x03";
 
 Bytes MagicBytes() {
   Bytes magic;
@@ -46,7 +49,8 @@ Result<std::optional<Hello>> DecodeHello(ByteView in) {
   const Bytes magic = MagicBytes();
   const size_t comparable = std::min(in.size(), magic.size());
   if (in.substr(0, comparable) != ByteView(magic).substr(0, comparable)) {
-    return Status(StatusCode::kInvalidArgument, "not an Orrery node: it says \"" + Printable(in, 24) + "\"");
+    const char* hint = in.starts_with(kTlsRecordStart) ? "; that is TLS, which needs [cluster_tls] on this side" : "";
+    return Status(StatusCode::kInvalidArgument, "not an Orrery node: it says \"" + Printable(in, 24) + "\"" + hint);
   }
   if (in.size() < kMagicAndVersionBytes) return std::optional<Hello>();
   Decoder decoder(in);
@@ -67,6 +71,20 @@ Result<std::optional<Hello>> DecodeHello(ByteView in) {
     return Status(StatusCode::kCorruption, "its greeting is damaged (checksum)");
   }
   return std::optional<Hello>(hello);
+}
+
+Bytes EncodeRefusal(std::string_view reason) {
+  return Bytes(kRefusalPrefix) + Bytes(reason.substr(0, kRefusalReasonBytesMax)) + "\n";
+}
+
+Result<std::optional<Hello>> DecodeAnswerToHello(ByteView in) {
+  if (kRefusalPrefix.starts_with(in)) return std::optional<Hello>();
+  if (!in.starts_with(kRefusalPrefix)) return DecodeHello(in);
+  in.remove_prefix(kRefusalPrefix.size());
+  const ByteView reason = in.substr(0, in.find('\n'));
+  if (reason.size() == in.size() && in.size() <= kRefusalReasonBytesMax) return std::optional<Hello>();
+  const char* hint = reason == kTlsRequired ? "; configure a certificate on this side, as with [cluster_tls]" : "";
+  return Status(StatusCode::kWrongTarget, "it refuses us: " + Printable(reason, kRefusalReasonBytesMax) + hint);
 }
 
 void EncodeFrameHeader(Channel channel, ByteView payload, char* out) {

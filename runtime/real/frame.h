@@ -39,6 +39,13 @@ Bytes EncodeHello(const Hello& hello);
 /// Tells garbage from the first differing byte on, so that a talkative stranger is not waited for.
 Result<std::optional<Hello>> DecodeHello(ByteView in);
 
+/// What a side that was called may send instead of its Hello: "Refused: ", the reason, a newline. Long reasons are cut.
+Bytes EncodeRefusal(std::string_view reason);
+/// The reason for a caller without TLS. Releases that know no refusals show just enough bytes for it.
+constexpr std::string_view kTlsRequired = "TLS is required";
+/// DecodeHello for the caller. kWrongTarget: a refusal, with its reason in printable form.
+Result<std::optional<Hello>> DecodeAnswerToHello(ByteView in);
+
 /// Header of a frame: length u32 (of the payload), crc32c u32 (of channel and payload), channel u8.
 constexpr size_t kFrameHeaderSizeBytes = 4 + 4 + 1;
 

@@ -11,7 +11,7 @@ struct NetworkCounters {
   uint64_t bytes_received = 0;     ///< Payload.
   uint64_t connections_established = 0;
   uint64_t strangers = 0;            ///< Connections that did not begin with our Hello.
-  uint64_t hellos_refused = 0;       ///< Another version, cluster or node than expected.
+  uint64_t hellos_refused = 0;       ///< Another version, cluster or node than expected, or a refusal over TLS.
   uint64_t connections_damaged = 0;  ///< Ended by a frame with a wrong checksum, length or channel.
   uint64_t connections_over_limit = 0;
   uint64_t epochs_ended = 0;

@@ -35,6 +35,9 @@ std::string Describe(Endpoint endpoint) {
 
 Result<std::unique_ptr<RealNetwork>> RealNetwork::Open(const RealOptions& options, const Parts& parts) {
   std::unique_ptr<RealNetwork> network(new RealNetwork(options, parts, parts.random.Split("boot").NextU64()));
+  if (options.cluster_tls.mode != ClusterTlsMode::kOff) {
+    ORRERY_ASSIGN_OR_RETURN(network->tls_, ClusterTls::Load(options.cluster_tls, options.node, parts.clock, parts.log));
+  }
   if (!options.listen_address.empty()) {
     ORRERY_ASSIGN_OR_RETURN(network->acceptor_, BindAndListen(parts.io, options.listen_address));
     network->listen_address_ = ToString(network->acceptor_->local_endpoint());
@@ -93,6 +96,18 @@ size_t RealNetwork::TotalQueuedBytes() const {
   return bytes;
 }
 
+const PeerIdentity* RealNetwork::IdentityOf(Endpoint endpoint) const {
+  const Peer* peer = FindPeer(endpoint);
+  if (peer == nullptr) return nullptr;
+  const PeerIdentity* identity = nullptr;
+  for (const Connection* connection : {peer->outbound.get(), peer->inbound.get()}) {
+    if (connection == nullptr || !connection->established()) continue;
+    if (!connection->identity.has_value()) return nullptr;  // A message may have come this way.
+    identity = &*connection->identity;
+  }
+  return identity;
+}
+
 Status RealNetwork::LastConnectError(NodeId node) const {
   const auto remembered = last_errors_.find(node);
   if (remembered != last_errors_.end()) return remembered->second;
@@ -109,7 +124,7 @@ void RealNetwork::Deliver() {
   Duration left_for_clients = kNetworkStepBudget;
   for (const auto& connection : active) {
     if (ended_.load(std::memory_order_relaxed)) return;
-    const bool client = IsClientConnection(*connection);
+    const bool client = IsClientConnection(*connection) || connection->may_be_handshaking();
     if (client && left_for_clients <= Duration::zero()) {
       active_.push_back(connection);
       continue;
@@ -358,6 +373,12 @@ void RealNetwork::OnWritable(Connection& connection) {
 }
 
 void RealNetwork::OnFrame(Connection& connection, Channel channel, ByteView payload) {
+  if (channel != Channel::kRpc && connection.identity.has_value() && connection.identity->is_user()) {
+    const Status why(StatusCode::kWrongTarget, "Raft and snapshot messages need a store's certificate");
+    WarnLimited("disconnected user " + connection.identity->user + " at " + connection.address() + ": " +
+                std::string(why.message()));
+    return EndEpoch(PeerOf(connection.peer), why);
+  }
   ++counters_.messages_received;
   counters_.bytes_received += payload.size();
   Receiver* receiver = receivers_[static_cast<uint8_t>(channel)];
@@ -367,6 +388,16 @@ void RealNetwork::OnFrame(Connection& connection, Channel channel, ByteView payl
 
 void RealNetwork::OnHello(Connection& connection, const Hello& hello) {
   Status checked = CheckHello(connection, hello);
+  if (checked.ok() && connection.tls() != nullptr) {
+    const Result<PeerIdentity> holder = ClusterTls::Authenticate(*connection.tls(), hello.node);
+    if (!holder.ok()) return Refuse(connection, holder.status(), holder.status().message());
+    connection.identity = *holder;
+    if (connection.inbound() && IsClientNode(hello.node)) {
+      Hello bound = hello;
+      bound.node = tls_->BindClient(hello.node, *holder);
+      return Establish(connection, bound);
+    }
+  }
   if (checked.ok() && connection.inbound() && !IsClientNode(hello.node)) {
     Peer& peer = PeerOf(hello.endpoint());
     checked = peer.twins.Admit(hello.boot, connection.address(), clock_.Now());
@@ -396,13 +427,13 @@ Status RealNetwork::CheckHello(const Connection& connection, const Hello& hello)
   return Status::Ok();
 }
 
-void RealNetwork::Refuse(Connection& connection, const Status& why) {
+void RealNetwork::Refuse(Connection& connection, const Status& why, std::string_view told) {
   ++counters_.hellos_refused;
   WarnLimited("refused the connection " + std::string(connection.inbound() ? "from " : "to ") + connection.address() +
               ": " + std::string(why.message()));
   Unwatch(connection);
   Watch(connection.shared_from_this(), kRefusalPatience);
-  connection.Reject();
+  connection.Reject(told);
   if (!connection.inbound()) DialFailed(PeerOf(connection.peer), why.Wrap(connection.address()));
 }
 
@@ -427,8 +458,9 @@ void RealNetwork::Establish(Connection& connection, const Hello& hello) {
   peer.tried.clear();
   peer.last_error = Status::Ok();
   ++counters_.connections_established;
-  ORRERY_LOG(log_, IsClientNode(peer.endpoint.node) ? LogLevel::kDebug : LogLevel::kInfo, "net", "connected {} {} ({})",
-             connection.inbound() ? "from" : "to", Describe(peer.endpoint), connection.address());
+  ORRERY_LOG(log_, IsClientNode(peer.endpoint.node) ? LogLevel::kDebug : LogLevel::kInfo, "net",
+             "connected {} {} ({}){}", connection.inbound() ? "from" : "to", Describe(peer.endpoint),
+             connection.address(), connection.identity.has_value() ? " with TLS" : "");
   if (!peer.queue.empty()) MarkDirty(peer);
 }
 
@@ -455,7 +487,8 @@ void RealNetwork::OnEnd(Connection& connection, const Status& why) {
     return EndEpoch(PeerOf(connection.peer), why);
   }
   if (connection.state() == Connection::State::kRejected) return CloseConnection(connection);
-  if (why.code() == StatusCode::kVersionMismatch) return Refuse(connection, why);
+  if (why.code() == StatusCode::kVersionMismatch || why.code() == StatusCode::kWrongTarget)
+    return Refuse(connection, why);
   if (damaged || why.code() == StatusCode::kInvalidArgument) {
     ++counters_.strangers;
     WarnLimited(connection.address() + ": " + std::string(why.message()));
@@ -491,7 +524,8 @@ void RealNetwork::OnAccepted(const boost::system::error_code& error, tcp::socket
 
 std::shared_ptr<Connection> RealNetwork::NewConnection() {
   ++connections_;
-  return std::make_shared<Connection>(io_, static_cast<ConnectionOwner&>(*this), hello_, options_.silence_max);
+  return std::make_shared<Connection>(io_, static_cast<ConnectionOwner&>(*this), hello_, options_.silence_max,
+                                      tls_.get());
 }
 
 void RealNetwork::Watch(const std::shared_ptr<Connection>& connection, Duration patience) {

@@ -15,6 +15,7 @@
 #include "runtime/base/random.h"
 #include "runtime/fiber/timer.h"
 #include "runtime/network.h"
+#include "runtime/real/cluster_tls.h"
 #include "runtime/real/connection.h"
 #include "runtime/real/frame_pool.h"
 #include "runtime/real/network_counters.h"
@@ -51,7 +52,7 @@ class RealNetwork final : public Network, private ConnectionOwner {
     /// Once true, nothing is sent or delivered any more.
     const std::atomic<bool>& ended;
   };
-  /// Listens on options.listen_address unless that is empty.
+  /// Listens on options.listen_address unless that is empty. Errors name the address or a file of options.cluster_tls.
   static Result<std::unique_ptr<RealNetwork>> Open(const RealOptions& options, const Parts& parts);
   ~RealNetwork() override;
 
@@ -60,6 +61,7 @@ class RealNetwork final : public Network, private ConnectionOwner {
   void Listen(Channel channel, Receiver* receiver) override;
   size_t QueuedBytes(Endpoint to) const override;
   size_t TotalQueuedBytes() const override;
+  const PeerIdentity* IdentityOf(Endpoint endpoint) const override;
 
   /// Hands what has arrived to the receivers, within a time budget: clients share one, in rotation; every other node
   /// has its own, so that no client delays Raft. Main stack.
@@ -118,7 +120,8 @@ class RealNetwork final : public Network, private ConnectionOwner {
   void Accept();
   void OnAccepted(const boost::system::error_code& error, boost::asio::ip::tcp::socket socket);
   Status CheckHello(const Connection& connection, const Hello& hello) const;
-  void Refuse(Connection& connection, const Status& why);
+  /// `told` goes to a caller with TLS, if our Hello would not show it why.
+  void Refuse(Connection& connection, const Status& why, std::string_view told = {});
   void Establish(Connection& connection, const Hello& hello);
   void WatchForTwins(Peer& peer, const Connection& connection, const Hello& hello);
 
@@ -155,6 +158,7 @@ class RealNetwork final : public Network, private ConnectionOwner {
   const std::atomic<bool>& ended_;
   NetworkOptions options_;
   Hello hello_;
+  std::unique_ptr<ClusterTls> tls_;  ///< Null: plain text only.
   std::string listen_address_;
   std::optional<boost::asio::ip::tcp::acceptor> acceptor_;
   bool accept_paused_ = false;  ///< Out of file descriptors; the timer tries again.

@@ -9,6 +9,7 @@
 
 #include "runtime/base/ids.h"
 #include "runtime/base/time.h"
+#include "runtime/cluster_tls_mode.h"
 #include "runtime/log.h"
 
 namespace orrery {
@@ -43,6 +44,14 @@ struct TlsOptions {
   std::set<std::string> addresses;
 };
 
+/// Mutual TLS 1.3 for the Network, with PEM files that are read again when they change. See docs/security.md.
+struct ClusterTlsOptions {
+  ClusterTlsMode mode = ClusterTlsMode::kOff;  ///< Any other mode needs all three files.
+  std::string ca;                              ///< The other side must have a certificate that one of these signed.
+  std::string certificate;                     ///< A store's names that store; a client's names a user or any store.
+  std::string key;
+};
+
 struct LogOptions {
   LogLevel level = LogLevel::kInfo;
   /// Empty: standard error. Else a file, kept in `files_max` pieces of at most `file_bytes_max`.
@@ -75,6 +84,7 @@ struct RealOptions {
   std::optional<uint64_t> random_key;
   /// Whoever listens for streams at a key listens at its value instead: for addresses that others reach through NAT.
   std::map<std::string, std::string, std::less<>> listen_instead;
+  ClusterTlsOptions cluster_tls = {};
 };
 
 }  // namespace orrery

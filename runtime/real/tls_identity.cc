@@ -3,6 +3,8 @@
 #include <openssl/err.h>
 #include <sys/stat.h>
 
+#include <system_error>
+
 #include "runtime/base/assert.h"
 #include "runtime/clock.h"
 #include "runtime/log.h"
@@ -14,8 +16,13 @@ constexpr Duration kLookInterval = seconds(1);
 
 /// With what the library says of its last error, if anything.
 Status Unusable(const std::string& file) {
+  const unsigned long first = ERR_peek_error();
   const char* reason = ERR_reason_error_string(ERR_peek_last_error());
   ERR_clear_error();
+  if (ERR_SYSTEM_ERROR(first)) {
+    return Status(StatusCode::kInvalidArgument,
+                  "TLS: " + file + ": cannot be read: " + std::generic_category().message(ERR_GET_REASON(first)));
+  }
   return Status(StatusCode::kInvalidArgument, "TLS: " + file + ": " + (reason == nullptr ? "cannot be used" : reason));
 }
 
@@ -29,9 +36,18 @@ int ChooseProtocol(SSL*, const uint8_t** chosen, uint8_t* chosen_size, const uin
   return found == OPENSSL_NPN_NEGOTIATED ? SSL_TLSEXT_ERR_OK : SSL_TLSEXT_ERR_NOACK;
 }
 
+Status RequirePeerCertificates(SSL_CTX* tls, const std::string& ca) {
+  if (SSL_CTX_load_verify_locations(tls, ca.c_str(), nullptr) != 1) return Unusable(ca);
+  // Every certificate in the file is trusted, also an intermediate one without its root.
+  X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(tls), X509_V_FLAG_PARTIAL_CHAIN);
+  SSL_CTX_set_client_CA_list(tls, SSL_load_client_CA_file(ca.c_str()));
+  SSL_CTX_set_verify(tls, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, nullptr);
+  return Status::Ok();
+}
+
 }  // namespace
 
-Result<TlsIdentity::Context> TlsIdentity::Read(const TlsOptions& options) {
+Result<TlsIdentity::Context> TlsIdentity::Read(const TlsOptions& options, const Finish& finish) {
   ERR_clear_error();
   Context context(SSL_CTX_new(TLS_method()), &SSL_CTX_free);
   ORRERY_ASSERT(context != nullptr);
@@ -46,19 +62,16 @@ Result<TlsIdentity::Context> TlsIdentity::Read(const TlsOptions& options) {
   // Else it would ask whoever sits at the terminal.
   SSL_CTX_set_default_passwd_cb(tls, [](char*, int, int, void*) { return 0; });
   if (SSL_CTX_use_certificate_chain_file(tls, options.certificate.c_str()) != 1) return Unusable(options.certificate);
-  if (SSL_CTX_use_PrivateKey_file(tls, options.key.c_str(), SSL_FILETYPE_PEM) != 1) return Unusable(options.key);
+  const bool has_key = SSL_CTX_use_PrivateKey_file(tls, options.key.c_str(), SSL_FILETYPE_PEM) == 1;
+  if (!has_key && ERR_GET_REASON(ERR_peek_last_error()) != X509_R_KEY_VALUES_MISMATCH) return Unusable(options.key);
   // Loading compares the two only if they are of the same type.
-  if (SSL_CTX_check_private_key(tls) != 1) {
+  if (!has_key || SSL_CTX_check_private_key(tls) != 1) {
     ERR_clear_error();
     return Status(StatusCode::kInvalidArgument,
                   "TLS: " + options.key + ": the key does not match the certificate in " + options.certificate);
   }
-  if (options.ca.empty()) return context;
-  if (SSL_CTX_load_verify_locations(tls, options.ca.c_str(), nullptr) != 1) return Unusable(options.ca);
-  // Every certificate in the file is trusted, also an intermediate one without its root.
-  X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(tls), X509_V_FLAG_PARTIAL_CHAIN);
-  SSL_CTX_set_client_CA_list(tls, SSL_load_client_CA_file(options.ca.c_str()));
-  SSL_CTX_set_verify(tls, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, nullptr);
+  if (!options.ca.empty()) ORRERY_RETURN_IF_ERROR(RequirePeerCertificates(tls, options.ca));
+  if (finish) ORRERY_RETURN_IF_ERROR(finish(*tls));
   return context;
 }
 
@@ -76,10 +89,12 @@ TlsIdentity::Stamps TlsIdentity::Look(const TlsOptions& options) {
   return stamps;
 }
 
-Result<std::unique_ptr<TlsIdentity>> TlsIdentity::Load(const TlsOptions& options, Clock& clock, Log& log) {
+Result<std::unique_ptr<TlsIdentity>> TlsIdentity::Load(const TlsOptions& options, Clock& clock, Log& log,
+                                                       Finish finish) {
   const Stamps stamps = Look(options);  // First: what changes meanwhile is read again.
-  ORRERY_ASSIGN_OR_RETURN(Context context, Read(options));
-  return std::unique_ptr<TlsIdentity>(new TlsIdentity(options, clock, log, std::move(context), stamps));
+  ORRERY_ASSIGN_OR_RETURN(Context context, Read(options, finish));
+  return std::unique_ptr<TlsIdentity>(
+      new TlsIdentity(options, clock, log, std::move(context), stamps, std::move(finish)));
 }
 
 void TlsIdentity::Refresh() {
@@ -89,7 +104,7 @@ void TlsIdentity::Refresh() {
   const bool changed = stamps != stamps_;
   if (!changed && !reload_failed_) return;
   stamps_ = stamps;
-  Result<Context> context = Read(options_);
+  Result<Context> context = Read(options_, finish_);
   reload_failed_ = !context.ok();
   if (reload_failed_) {
     if (!changed) return;  // Logged already.

@@ -4,6 +4,7 @@
 
 #include <array>
 #include <cstdint>
+#include <functional>
 #include <memory>
 
 #include "runtime/base/status.h"
@@ -19,8 +20,14 @@ class Log;
 /// told to the log, and those before them stay in use until a retry succeeds (at most one a second).
 class TlsIdentity {
  public:
+  /// Adjusts and checks each context that has been read; an error means that the files cannot be used. May be empty.
+  using Finish = std::function<Status(SSL_CTX&)>;
+
   /// kInvalidArgument names the file.
-  static Result<std::unique_ptr<TlsIdentity>> Load(const TlsOptions& options, Clock& clock, Log& log);
+  static Result<std::unique_ptr<TlsIdentity>> Load(const TlsOptions& options, Clock& clock, Log& log,
+                                                   Finish finish = {});
+  /// Whether Load would succeed.
+  static Status Check(const TlsOptions& options, const Finish& finish) { return Read(options, finish).status(); }
 
   using Session = std::unique_ptr<SSL, decltype(&SSL_free)>;
   /// One side of a new connection.
@@ -37,14 +44,20 @@ class TlsIdentity {
   };
   using Stamps = std::array<Stamp, 3>;
 
-  TlsIdentity(const TlsOptions& options, Clock& clock, Log& log, Context context, const Stamps& stamps)
-      : options_(options), clock_(clock), log_(log), context_(std::move(context)), stamps_(stamps) {}
+  TlsIdentity(const TlsOptions& options, Clock& clock, Log& log, Context context, const Stamps& stamps, Finish finish)
+      : options_(options),
+        finish_(std::move(finish)),
+        clock_(clock),
+        log_(log),
+        context_(std::move(context)),
+        stamps_(stamps) {}
 
-  static Result<Context> Read(const TlsOptions& options);
+  static Result<Context> Read(const TlsOptions& options, const Finish& finish);
   static Stamps Look(const TlsOptions& options);
   void Refresh();
 
   TlsOptions options_;
+  Finish finish_;
   Clock& clock_;
   Log& log_;
   Context context_;

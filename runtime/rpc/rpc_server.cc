@@ -167,6 +167,7 @@ void RpcServer::Add(RpcMethod method, Service service) {
   service.stats = &link_->methods[method];
   service.stats->name = service.name;
   service.stats->only_reads = options_.reading_methods.contains(method);
+  service.for_stores = options_.store_methods.contains(method);
   const char* const name = service.name;
   const bool inserted = services_.emplace(method, std::move(service)).second;
   ORRERY_ASSERT_THAT(inserted, std::string("two handlers for rpc method ") + name);
@@ -194,6 +195,11 @@ Status RpcServer::Admit(const Service* service, Endpoint from) const {
   RpcEnvironment& environment = transport_.environment();
   if (stopped_) return Status(StatusCode::kUnavailable, "the server is stopping");
   if (service == nullptr) return Status(StatusCode::kVersionMismatch, "no such rpc method");
+  const PeerIdentity* const caller = service->for_stores ? environment.network.IdentityOf(from) : nullptr;
+  if (caller != nullptr && caller->is_user()) {
+    return Status(StatusCode::kInvalidArgument,
+                  std::string(service->name) + " needs a store's certificate, not that of user " + caller->user);
+  }
   const bool deferred = service->deferred != nullptr;
   const size_t parked = options_.parked_requests ? options_.parked_requests() : 0;
   const size_t limit = options_.deferred_requests_max + parked;

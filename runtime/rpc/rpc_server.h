@@ -31,6 +31,8 @@ struct RpcServerOptions {
   /// Methods that only read. Beyond `total_queued_bytes_max` their large answers are replaced by kBusy: for callers
   /// with answers queued, and from twice that limit for all.
   std::set<RpcMethod> reading_methods = {};
+  /// Methods that only stores call. A caller that has authenticated as a user gets kInvalidArgument.
+  std::set<RpcMethod> store_methods = {};
 };
 
 /// Never reset.
@@ -123,6 +125,7 @@ class RpcServer {
     Handler handler;
     DeferredHandler deferred;  ///< Exactly one of the two is set.
     RpcMethodStats* stats = nullptr;
+    bool for_stores = false;  ///< One of RpcServerOptions::store_methods.
   };
 
   void Add(RpcMethod method, Service service);

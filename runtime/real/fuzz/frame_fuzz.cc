@@ -14,6 +14,11 @@ void FuzzHello(ByteView in) {
   ORRERY_ASSERT(EncodeHello(*hello.value()) == in.substr(0, kHelloSizeBytes));
 }
 
+/// A caller reads a Hello as the other side does, and nothing else as one.
+void FuzzAnswer(ByteView in) {
+  ORRERY_ASSERT(DecodeAnswerToHello(in).value_or(std::nullopt) == DecodeHello(in).value_or(std::nullopt));
+}
+
 void FuzzFrames(ByteView in) {
   while (true) {
     Result<FrameView> frame = DecodeFrame(in);
@@ -37,6 +42,7 @@ void FuzzFrames(ByteView in) {
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   const orrery::ByteView in(reinterpret_cast<const char*>(data), size);
   orrery::FuzzHello(in);
+  orrery::FuzzAnswer(in);
   orrery::FuzzFrames(in);
   return 0;
 }
