@@ -253,6 +253,40 @@ class Parser {
     return Status::Ok();
   }
 
+  Status ClusterTls(const toml::node& node) {
+    const toml::table* table = node.as_table();
+    if (table == nullptr) return WrongType(node, "cluster_tls", "a table");
+    ClusterTlsConfig& tls = config_.cluster_tls;
+    std::string mode = "require";
+    const std::map<std::string_view, std::string*> keys = {
+        {"mode", &mode}, {"directory", &tls.directory},     {"user", &tls.user},
+        {"ca", &tls.ca}, {"certificate", &tls.certificate}, {"key", &tls.key}};
+    for (const auto& [key, value] : *table) {
+      const std::string path = "cluster_tls." + std::string(key.str());
+      const auto found = keys.find(key.str());
+      if (found == keys.end()) return Error(value, path, "unknown key");
+      ORRERY_RETURN_IF_ERROR(Text(value, path, found->second));
+      if (found->second->empty()) return Error(value, path, "is empty");
+    }
+    const std::map<std::string_view, ClusterTlsMode> modes = {
+        {"accept", ClusterTlsMode::kAccept}, {"dial", ClusterTlsMode::kDial}, {"require", ClusterTlsMode::kRequire}};
+    if (!modes.contains(mode)) {
+      return Error(*table->get("mode"), "cluster_tls.mode",
+                   "\"" + Printable(mode) + "\" is no mode; there are \"accept\", \"dial\" and \"require\"");
+    }
+    tls.mode = modes.at(mode);
+    if (tls.certificate.empty() != tls.key.empty()) {
+      return Error(node, tls.key.empty() ? "cluster_tls.key" : "cluster_tls.certificate", "is missing");
+    }
+    if (tls.directory.empty() && (tls.ca.empty() || tls.certificate.empty())) {
+      return Error(node, "cluster_tls.directory", "is missing; without it, give ca, certificate and key");
+    }
+    if (table->contains("user") && !tls.certificate.empty()) {
+      return Error(*table->get("user"), "cluster_tls.user", "has no effect beside cluster_tls.certificate");
+    }
+    return Status::Ok();
+  }
+
   Status Redis(const toml::node& node) {
     const toml::table* table = node.as_table();
     if (table == nullptr) return WrongType(node, "redis", "a table");
@@ -325,6 +359,8 @@ class Parser {
         ORRERY_RETURN_IF_ERROR(Placement(value));
       } else if (key.str() == "tls") {
         ORRERY_RETURN_IF_ERROR(Tls(value));
+      } else if (key.str() == "cluster_tls") {
+        ORRERY_RETURN_IF_ERROR(ClusterTls(value));
       } else if (key.str() == "redis") {
         ORRERY_RETURN_IF_ERROR(Redis(value));
       } else if (key.str() == "raft" || key.str() == "storage" || key.str() == "limits") {

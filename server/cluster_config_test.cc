@@ -95,6 +95,26 @@ TEST_CASE("Cluster configuration: TLS needs a certificate and its key") {
   CHECK(parse("[tls]\ncert = \"c\"\n").status().message() == "c.toml:6: tls.cert: unknown key");
 }
 
+TEST_CASE("Cluster configuration: [cluster_tls] needs a directory or all three files, and requires TLS by default") {
+  const std::string store = "cluster_id = 7\n[[store]]\nid = 1\naddress = \"a:1\"\n";
+  const auto parse = [&](const std::string& keys) { return ParseClusterConfig(store + "[cluster_tls]\n" + keys, "c"); };
+  const auto error_of = [&](const std::string& keys) { return std::string(parse(keys).status().message()); };
+  CHECK(ParseClusterConfig(store, "c")->cluster_tls.mode == ClusterTlsMode::kOff);
+  CHECK(parse("directory = 'd'")->cluster_tls.mode == ClusterTlsMode::kRequire);
+  CHECK(parse("directory = 'd'\nmode = 'accept'")->cluster_tls.mode == ClusterTlsMode::kAccept);
+  CHECK(parse("directory = 'd'\nmode = 'dial'")->cluster_tls.mode == ClusterTlsMode::kDial);
+  CHECK(parse("directory = 'd'\nuser = 'u'")->cluster_tls.user == "u");
+  const ClusterTlsConfig files = parse("ca = 'a'\ncertificate = 'c'\nkey = 'k'")->cluster_tls;
+  CHECK(files.ca + files.certificate + files.key == "ack");
+  CHECK(error_of("").starts_with("c:5: cluster_tls.directory: is missing"));
+  CHECK(error_of("certificate = 'c'\nkey = 'k'").starts_with("c:5: cluster_tls.directory: is missing"));
+  CHECK(error_of("directory = 'd'\ncertificate = 'c'") == "c:5: cluster_tls.key: is missing");
+  CHECK(error_of("directory = ''") == "c:6: cluster_tls.directory: is empty");
+  CHECK(error_of("dir = 'd'") == "c:6: cluster_tls.dir: unknown key");
+  CHECK(error_of("directory = 'd'\nmode = 'on'").starts_with("c:7: cluster_tls.mode: \"on\" is no mode"));
+  CHECK(error_of("user = 'u'\nca = 'a'\ncertificate = 'c'\nkey = 'k'").starts_with("c:6: cluster_tls.user: has no"));
+}
+
 TEST_CASE("Cluster configuration: a door for Redis' clients") {
   const std::string text = "cluster_id = 7\n[[store]]\nid = 1\naddress = \"a:1\"\nredis_address = \"a:6379\"\n";
   const Result<ClusterConfig> config = ParseClusterConfig(text, "cluster.toml");

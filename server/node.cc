@@ -84,6 +84,15 @@ class Leaderships final : public LeadershipListener {
   std::array<LeadershipListener*, 1> pd_;
 };
 
+/// What no client calls, and what a user's certificate therefore does not permit.
+std::set<RpcMethod> MethodsBetweenStores() {
+  return {PdMethod::kRegister,           PdMethod::kStoreHeartbeat,   PdMethod::kRegionHeartbeat,
+          TxnDriverMethod::kWait,        TxnDriverMethod::kGarbage,   TxnDriverMethod::kReportGcBlockers,
+          ClusterMethod::kRegisterStore, ClusterMethod::kReportStore, ClusterMethod::kSpace,
+          ClusterMethod::kMerge,         RedisMethod::kTell,          RedisMethod::kContended,
+          RedisMethod::kTakeTurn,        RedisMethod::kEndTurn,       RedisMethod::kPushes};
+}
+
 class StoreNode final : public Node {
  public:
   StoreNode(Runtime& runtime, const StoreConfig& config)
@@ -235,6 +244,7 @@ class StoreNode final : public Node {
     options.reading_methods = {StoreMethod::kRawGet,       StoreMethod::kRawBatchGet, StoreMethod::kRawScan,
                                StoreMethod::kRawBatchScan, StoreMethod::kKvGet,       StoreMethod::kKvBatchGet,
                                StoreMethod::kKvScan,       StoreMethod::kCoprocessor};
+    options.store_methods = MethodsBetweenStores();
     rpc_.emplace(*rpc_transport_, options);
     regions_->RegisterAt(*rpc_);
     raw_service_->RegisterAt(*rpc_);

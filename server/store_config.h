@@ -11,6 +11,7 @@
 #include "raft/region/options.h"
 #include "runtime/base/ids.h"
 #include "runtime/base/status.h"
+#include "runtime/cluster_tls_mode.h"
 #include "storage/committer.h"
 #include "storage/engine_options.h"
 #include "storage/log_store.h"
@@ -104,6 +105,17 @@ struct TlsFiles {
   bool wanted() const { return !certificate.empty(); }
 };
 
+/// TLS for the native protocol. Either `directory` or all three files are set, unless the mode is kOff. [cluster_tls]
+struct ClusterTlsConfig {
+  ClusterTlsMode mode = ClusterTlsMode::kOff;
+  std::string directory;      ///< Holds the files under the names that `orrery cert` gives them.
+  std::string user = "root";  ///< Whose certificate in `directory` the command line presents.
+  // Instead of those in `directory`.
+  std::string ca;
+  std::string certificate;
+  std::string key;
+};
+
 /// One store process.
 struct StoreConfig {
   ClusterId cluster;
@@ -154,6 +166,7 @@ struct ClusterConfig {
   TlsFiles tls;
   std::string redis_password_file;                  ///< Its first line is the password; empty: there is none. [redis]
   std::set<std::string, std::less<>> stated_knobs;  ///< The keys of ConfigKnobs that the file sets.
+  ClusterTlsConfig cluster_tls = {};
 
   /// nullptr if there is none.
   const ClusterStore* Find(StoreId id) const;
