@@ -13,6 +13,7 @@
 
 #include "cli/cluster_file.h"
 #include "cli/commands.h"
+#include "cli/dev_security.h"
 #include "cli/exit_code.h"
 #include "cli/output.h"
 #include "cli/spawn_self.h"
@@ -33,6 +34,7 @@ struct DevArguments {
   std::optional<uint16_t> redis_port;  ///< 0: nor are those of Redis.
   uint64_t split_bytes = 0;
   bool restart = true;
+  bool secure = false;
   std::string shape;  ///< The options given that a cluster which stands in the directory has its own answer to.
 };
 
@@ -96,6 +98,11 @@ class DevCluster {
             arguments_.shape, ConfigPath());
     }
     ORRERY_ASSIGN_OR_RETURN(cluster_, LoadClusterFile(ConfigPath()));
+    if (arguments_.secure && !GuardsAllData(cluster_)) {
+      return Status(StatusCode::kInvalidArgument, "--secure: " + ConfigPath() +
+                                                      " leaves ports open without credentials: choose another --dir, "
+                                                      "or set cluster_tls.mode = \"require\" and tls.ca there");
+    }
     for (const ClusterStore& store : cluster_.stores) {
       ORRERY_RETURN_IF_ERROR(CheckDataFormat(DataDirectory(store.id.value())));
     }
@@ -103,6 +110,10 @@ class DevCluster {
   }
 
   Status WriteConfig() const {
+    std::string security;
+    if (arguments_.secure) {
+      ORRERY_ASSIGN_OR_RETURN(security, SecureDevCluster(Path("certs"), arguments_.stores));
+    }
     std::ofstream config(ConfigPath());
     config << "# A local cluster made by `orrery dev`.\ncluster_id = "
            << (uint64_t{0xd0000000} | static_cast<uint64_t>(getpid())) << "\nname = \"dev\"\n";
@@ -114,6 +125,7 @@ class DevCluster {
       if (id <= arguments_.pds) config << "roles = [\"store\", \"pd\"]\n";
     }
     if (arguments_.split_bytes > 0) config << "\n[placement]\nsplit_bytes = " << arguments_.split_bytes << "\n";
+    config << security;
     config.close();
     return config ? Status::Ok() : Status(StatusCode::kIoError, "cannot write " + ConfigPath());
   }
@@ -237,6 +249,7 @@ class DevCluster {
         Print("           http://{}/  health, ready, status, metrics\n", store.status_address);
     }
     AnnounceDoors();
+    AnnounceCredentials(cluster_);
     Print("try: orrery kv put hello world --config {}\nstop with Ctrl-C\n", ConfigPath());
     std::fflush(stdout);
   }
@@ -372,6 +385,7 @@ void AddDevCommand(CLI::App& app, Action& action) {
                   "Without it: 200 above --port")
       ->check(CLI::Range(0, 65000));
   dev->add_option("--split-bytes", arguments->split_bytes, "Size at which regions are split; see [placement]");
+  dev->add_flag("--secure", arguments->secure, "Create certificates in --dir, and require one at every data port");
   dev->add_flag("!--no-restart", arguments->restart, "Stop when a store dies instead of restarting it");
   dev->callback([arguments, dev, &action] {
     for (const char* option : {"--stores", "--pds", "--port", "--tikv-port", "--redis-port", "--split-bytes"}) {

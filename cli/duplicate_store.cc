@@ -78,7 +78,7 @@ Status CheckIdIsFree(const std::string& config_path, const ClusterConfig& cluste
     }
     return Status::Ok();
   };
-  const int code = RunSession({.config_path = config_path, .timeout_seconds = 0.2}, ask);
+  const int code = RunSession({.config_path = config_path, .timeout_seconds = 0.2, .store = config.store}, ask);
   return code == kExitOk ? taken : Status(StatusCode::kInvalidArgument, "no client could be started");
 }
 

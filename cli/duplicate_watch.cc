@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "api/kv_api.h"
+#include "cli/certificate_files.h"
 #include "cli/destroy_within.h"
 #include "cli/duplicate_store.h"
 #include "client/inspect.h"
@@ -131,6 +132,7 @@ Result<std::unique_ptr<DuplicateWatch>> DuplicateWatch::Start(const ClusterConfi
   const bool asks_all = self.witnesses.empty();
   RealOptions options{.cluster = cluster.cluster, .node = NodeId(kClientNodeBit | OsRandomU64())};
   options.log.level = LogLevel::kError;
+  options.cluster_tls = DialerTlsOptionsOf(cluster.cluster_tls, {.store = config.store});
   for (const ClusterStore& listed : cluster.stores) {
     if (listed.id == self.id) {
       self.listed_address = listed.address;

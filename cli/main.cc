@@ -67,6 +67,7 @@ int main(int argc, char** argv) {
   orrery::cli::AddControlCommands(app, action);
   orrery::cli::AddWorkloadCommands(app, action);
   orrery::cli::AddBenchCommand(app, action);
+  orrery::cli::AddCertCommand(app, action);
   AddMigrateCommand(app, action);
   try {
     app.parse(argc, argv);

@@ -6,6 +6,7 @@
 #include "cli/descriptors.h"
 #include "cli/exit_code.h"
 #include "cli/input_file.h"
+#include "cli/open_ports.h"
 #include "cli/output.h"
 #include "embedded/database_path.h"
 #include "redis/redis_node.h"
@@ -44,6 +45,10 @@ Status RunRedis(const RedisArguments& arguments) {
   options.log.name = "redis";
   options.handle_signals = true;
   ORRERY_ASSIGN_OR_RETURN(const std::unique_ptr<RealProcess> process, RealProcess::Create(options));
+  Log& log = process->runtime().log;
+  if (node.password.empty())
+    WarnIfOpen(log, "--address", node.address, "can read and change all data; see --password-file");
+  WarnIfOpen(log, "--status-address", node.status_address, "can read its health");
   return process->Run([&](Runtime& runtime) { return CreateRedisNode(runtime, node); }).Wrap(arguments.directory);
 }
 

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <cmath>
 
+#include "cli/certificate_files.h"
 #include "cli/cluster_file.h"
 #include "cli/commands.h"
 #include "cli/destroy_within.h"
@@ -16,6 +17,7 @@
 #include "runtime/base/escape.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/scheduler.h"
+#include "runtime/real/certificate_name.h"
 #include "runtime/real/real_process.h"
 #include "runtime/rpc/rpc_client.h"
 #include "runtime/rpc/rpc_transport.h"
@@ -36,7 +38,18 @@ int Complain(const Status& status) {
   return ExitCodeOf(status);
 }
 
-RealOptions ClientProcessOptions(const ClusterConfig& cluster) {
+Result<ClusterTlsOptions> SessionTls(const ClusterTlsConfig& config, const SessionOptions& session) {
+  if (session.store.valid()) return DialerTlsOptionsOf(config, {.store = session.store});
+  if (!session.user.empty() && (config.directory.empty() || !config.certificate.empty())) {
+    return Status(StatusCode::kInvalidArgument,
+                  "--user needs cluster_tls.directory, and no cluster_tls.certificate, in " + session.config_path);
+  }
+  const std::string& user = session.user.empty() ? config.user : session.user;
+  ORRERY_RETURN_IF_ERROR(CheckUserName(user).Wrap(session.user.empty() ? "cluster_tls.user" : "--user"));
+  return DialerTlsOptionsOf(config, {.user = user});
+}
+
+Result<RealOptions> ClientProcessOptions(const ClusterConfig& cluster, const SessionOptions& session) {
   RealOptions options{.cluster = cluster.cluster};
   // A client's node id only has to differ from those of other clients: the process id and the time do.
   const auto ticks = static_cast<uint64_t>(std::chrono::steady_clock::now().time_since_epoch().count());
@@ -44,6 +57,10 @@ RealOptions ClientProcessOptions(const ClusterConfig& cluster) {
   for (const ClusterStore& store : cluster.stores) options.addresses[NodeIdOf(store.id)] = store.address;
   options.log.level = LogLevel::kError;
   options.handle_signals = true;
+  ORRERY_ASSIGN_OR_RETURN(options.cluster_tls, SessionTls(cluster.cluster_tls, session));
+  if (const ClusterTlsOptions& own = options.cluster_tls; session.grpc && cluster.tls.wanted()) {
+    options.tls = {.certificate = own.certificate, .key = own.key, .ca = own.ca};
+  }
   return options;
 }
 
@@ -127,7 +144,9 @@ ClientOptions Session::client_options() const {
 int RunSession(const SessionOptions& options, const std::function<Status(Session&)>& body) {
   const Result<ClusterConfig> cluster = LoadClusterFile(options.config_path);
   if (!cluster.ok()) return Complain(cluster.status());
-  Result<std::unique_ptr<RealProcess>> process = RealProcess::Create(ClientProcessOptions(*cluster));
+  const Result<RealOptions> real = ClientProcessOptions(*cluster, options);
+  if (!real.ok()) return Complain(real.status());
+  Result<std::unique_ptr<RealProcess>> process = RealProcess::Create(*real);
   if (!process.ok()) return Complain(process.status());
   const Status status =
       (*process)->RunFiber([&](Runtime& runtime) { return RunBody(runtime, *cluster, options, body); });
@@ -141,6 +160,7 @@ void AddSessionOptions(CLI::App& command, SessionOptions& options) {
   options.config_path = DefaultClusterFile();
   command.add_option("-c,--config", options.config_path, "The cluster's file; without it what ORRERY_CONFIG names")
       ->capture_default_str();
+  command.add_option("--user", options.user, "Whose certificate to present; instead of cluster_tls.user in the file");
   command.add_option("--timeout", options.timeout_seconds, "Seconds to wait for an answer")
       ->check(CLI::Range(0.1, 86400.0))
       ->check([](const std::string& word) {

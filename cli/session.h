@@ -19,7 +19,9 @@ struct SessionOptions {
   std::string config_path = "cluster.toml";
   double timeout_seconds = 10;
   bool json = false;
-  bool grpc = false;  ///< What TiKV's protocol can say goes to the stores' addresses for it.
+  bool grpc = false;      ///< What TiKV's protocol can say goes to the stores' addresses for it.
+  std::string user = {};  ///< Whose certificate to present; empty: as the cluster's file says.
+  StoreId store = {};     ///< If valid, a store is asking, and presents its own certificate.
 
   Duration timeout() const { return Duration(static_cast<int64_t>(timeout_seconds * 1e9)); }
 };

@@ -6,6 +6,7 @@
 #include <memory>
 
 #include "api/labels.h"
+#include "cli/certificate_files.h"
 #include "cli/checks.h"
 #include "cli/cluster_file.h"
 #include "cli/commands.h"
@@ -15,10 +16,12 @@
 #include "cli/exit_code.h"
 #include "cli/input_file.h"
 #include "cli/log_options.h"
+#include "cli/open_ports.h"
 #include "cli/output.h"
 #include "cli/this_machine.h"
 #include "cli/tikv_address.h"
 #include "redis/door_name.h"
+#include "runtime/real/cluster_tls.h"
 #include "runtime/real/real_disk.h"
 #include "runtime/real/real_process.h"
 #include "runtime/runtime.h"
@@ -117,6 +120,8 @@ Result<RealOptions> ProcessOptions(const ClusterConfig& cluster, const StoreConf
                            .name = "store " + ToString(config.store),
                            .json = arguments.log_format == "json"};
   options.handle_signals = true;
+  options.cluster_tls = TlsOptionsOf(cluster.cluster_tls, {.store = config.store});
+  ORRERY_RETURN_IF_ERROR(CheckClusterTls(options.cluster_tls, options.node));  // Before it asks others with them.
   return options;
 }
 
@@ -181,6 +186,7 @@ Status RunStore(const StoreArguments& arguments) {
                config.options);
   options.network.arriving_bytes_max = config.options.buffer_bytes_max / 2;
   ORRERY_ASSIGN_OR_RETURN(const std::unique_ptr<RealProcess> process, RealProcess::Create(options));
+  WarnOfOpenPorts(process->runtime().log, config, options);
   if (lacks_tikv_address) ORRERY_RETURN_IF_ERROR(RememberTikvAddress(config, options.data_directory));
   ORRERY_ASSIGN_OR_RETURN(const std::unique_ptr<DuplicateWatch> duplicates,
                           DuplicateWatch::Start(cluster, config, options.listen_address, *process));

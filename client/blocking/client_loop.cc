@@ -40,6 +40,12 @@ Result<std::unique_ptr<ClientLoop>> ClientLoop::Start(const ClusterClientOptions
                    .node = NodeId(kClientNodeBit | std::uniform_int_distribution<uint64_t>()(entropy))};
   for (const auto& [id, address] : options.stores) real.addresses[NodeId(id)] = address;
   real.log.level = LogLevel::kError;
+  if (!options.tls_ca.empty() || !options.tls_certificate.empty() || !options.tls_key.empty()) {
+    real.cluster_tls = {.mode = ClusterTlsMode::kRequire,
+                        .ca = options.tls_ca,
+                        .certificate = options.tls_certificate,
+                        .key = options.tls_key};
+  }
   std::unique_ptr<ClientLoop> loop(new ClientLoop());
   ORRERY_ASSIGN_OR_RETURN(loop->process_, RealProcess::Create(real));
   loop->thread_ = std::thread([&self = *loop, options] {

@@ -30,6 +30,10 @@ struct ClusterClientOptions {
   std::map<uint64_t, std::string> stores;
   /// Of each call. 1 ms to 24 h.
   std::chrono::milliseconds timeout = std::chrono::seconds(10);
+  /// Paths of PEM files for mutual TLS: all three, or none for plain text. They are read again when they change.
+  std::string tls_ca = {};           ///< The CAs that sign the stores' certificates.
+  std::string tls_certificate = {};  ///< A user's, as `orrery cert user` creates it.
+  std::string tls_key = {};
 };
 
 /// Any number of threads may share one. It owns a thread, which ends when it and its transactions are gone.
@@ -38,7 +42,7 @@ class ClusterClient {
   class Transaction;
   using Pairs = std::vector<std::pair<std::string, std::string>>;
 
-  /// Connects when first used, so only the options can be wrong: kInvalidArgument.
+  /// Connects when first used, so only the options and the files that they name can be wrong: kInvalidArgument.
   static Result<ClusterClient> Open(const ClusterClientOptions& options);
   /// Copies share the connections. Moving copies, too, so no client is ever empty.
   ClusterClient(const ClusterClient&) = default;

@@ -1,8 +1,13 @@
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 
-# Clusters of real processes that run short of space or memory, get hot, are observed, and are installed from the package.
-foreach(name IN ITEMS resources hot_regions observe package)
+# Clusters of real processes that run short of space or memory, get hot, are observed, use TLS, and are installed from the package.
+foreach(name IN ITEMS resources hot_regions observe package tls)
   add_test(NAME operations_${name}
            COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py ${CMAKE_BINARY_DIR})
-  set_tests_properties(operations_${name} PROPERTIES TIMEOUT 600 ENVIRONMENT PYTHONPATH=${PROJECT_SOURCE_DIR}/ci/tools)
+  set_tests_properties(operations_${name} PROPERTIES TIMEOUT 600 ENVIRONMENT
+                       PYTHONPATH=${PROJECT_SOURCE_DIR}/ci/tools:${PROJECT_SOURCE_DIR}/tests/bad_input)
 endforeach()
+
+add_executable(orrery_tls_client tls_client.cc)
+target_include_directories(orrery_tls_client PRIVATE ${PROJECT_SOURCE_DIR})
+target_link_libraries(orrery_tls_client PRIVATE orrery_client_package)
