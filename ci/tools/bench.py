@@ -2,6 +2,7 @@
 
 transactions: point reads, commits of one and of ten keys, pessimistic updates, by our own client.
 overheads: transactions against raw requests, and 100 regions against one.
+tls: native clients on `orrery dev --secure` and on `orrery dev`, in turns.
 scaling: a store's CPU time and engine steps for each kind of read and of Redis command, with N and 10 N members, fresh and after
 ten times as many have come and gone. N is 200 times --seconds.
 peers: Redis commands on three stores and on `orrery redis`, beside Redis and, if it is on the PATH or named by KVROCKS, Kvrocks.
@@ -39,6 +40,7 @@ import bench_overheads
 import bench_peers
 import bench_redis
 import bench_scaling
+import bench_tls
 import bench_values
 from common import (BUILD, CPUS, ROOT, DevCluster, Failure, build, capture, choose, fresh_folder, free_ports, must, program,
                     run_main, say, section, start, stop, table, write_result)
@@ -308,7 +310,8 @@ def embedded(arguments):
 PARTS = {"embedded": embedded, "transactions": bench_clients.transactions, "ycsb": bench_clients.ycsb_workloads,
          "redis": bench_redis.against_redis, "etcd": against_etcd, "values": bench_values.values,
          "grpc": bench_grpc.against_nghttpd, "loop": bench_loop.longest_turns, "overheads": bench_overheads.overheads,
-         "scaling": bench_scaling.scaling, "peers": bench_peers.peers, "cold": bench_cold.cold_reads}
+         "scaling": bench_scaling.scaling, "peers": bench_peers.peers, "cold": bench_cold.cold_reads,
+         "tls": bench_tls.against_plain_text}
 
 
 def main():
