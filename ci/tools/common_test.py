@@ -29,8 +29,8 @@ class RunMain(unittest.TestCase):
 class FreePorts(unittest.TestCase):
     def test_processes_never_share_a_port_that_is_not_bound_yet(self):
         script = "import common\nprint(*(common.free_ports(40) for _ in range(10)), flush=True)\ninput()"
-        takers = [subprocess.Popen([sys.executable, "-c", script], cwd=TOOLS, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
-                  for _ in range(3)]
+        takers = [subprocess.Popen([sys.executable, "-c", script], cwd=TOOLS, stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+                                   text=True) for _ in range(3)]
         ports = {int(first) + offset for taker in takers for first in taker.stdout.readline().split() for offset in range(40)}
         for taker in takers:
             taker.communicate("\n")
