@@ -118,7 +118,7 @@ class KvClient {
   /// Under a name of its own. kEpochNotMatch: no region holds all of the rows.
   template <class Request, class Response>
   Status WriteRows(const std::vector<Bytes>& rows, StoreMethod method, Request& request, Response& response, Fits fits,
-                   Deadline deadline);
+                   Deadline deadline, Duration patience = {});
   /// Of the region that holds `row_key`; zero if its leader does not answer.
   LogIndex AppliedIndexAt(const Bytes& row_key, Deadline deadline);
   Status EndOfWrite(const std::shared_ptr<Session>& session, const Outcome& outcome);

@@ -3,6 +3,7 @@
 #include <doctest/doctest.h>
 
 #include <optional>
+#include <set>
 #include <vector>
 
 #include "runtime/clock.h"
@@ -65,11 +66,26 @@ class ScriptedStore final : public Node {
       if (turn < script.answers.size()) *response.mutable_region_error() = ErrorOf(script.answers[turn]);
       return RpcReply(response.SerializeAsString());
     });
+    server_.Register(StoreMethod::kRawDeleteRange, "delete",
+                     [this, &runtime, &script](const RpcContext&, ByteView bytes) {
+                       kvrpcpb::RawDeleteRangeRequest request;
+                       REQUIRE(request.ParseFromArray(bytes.data(), static_cast<int>(bytes.size())));
+                       kvrpcpb::RawDeleteRangeResponse response;
+                       if (deletions_.insert(request.context().write_name().number()).second) {
+                         ++script.writes;
+                         runtime.scheduler.SleepFor(script.write_time);
+                       } else {
+                         response.set_more(true);
+                         response.set_next_key(request.start_key());
+                       }
+                       return RpcReply(response.SerializeAsString());
+                     });
   }
   void RequestStop() override {}
 
  private:
   Mutex writing_;
+  std::set<uint64_t> deletions_;  ///< By their numbers.
   RpcTransport transport_;
   RpcServer server_;
 };
@@ -122,6 +138,25 @@ class LargeWriters final : public Node {
   RpcClient rpc_;
   KvClient client_;
   std::vector<Task> writers_;
+};
+
+class RangeDeleter final : public Node {
+ public:
+  RangeDeleter(Runtime& runtime, std::optional<Status>& outcome)
+      : transport_(RpcEnvironment::Of(runtime)),
+        rpc_(transport_),
+        client_(runtime, rpc_, ClientOptions{.stores = {StoreId(kStore)}}) {
+    deleter_ = runtime.domain.Spawn("deleter", [this, &runtime, &outcome] {
+      outcome = client_.DeleteRange("a", "z", Deadline::After(runtime.clock.Now(), seconds(30)));
+    });
+  }
+  void RequestStop() override {}
+
+ private:
+  RpcTransport transport_;
+  RpcClient rpc_;
+  KvClient client_;
+  Task deleter_;
 };
 
 /// What a put ends with whose attempts are answered so; by `other`, if the client asks the other store.
@@ -182,6 +217,23 @@ TEST_CASE("KvClient: under overload a store spends its time on large writes that
   world.RunFor(seconds(25));
   CHECK(script.writes > 1000);
   CHECK(acknowledged >= script.writes * 9 / 10);
+}
+
+TEST_CASE("KvClient: a range deletion ends although the store is slower than an attempt") {
+  sim::WorldOptions options;
+  options.choices.buggify_active = 0;
+  sim::World world(options);
+  Script script{.write_time = seconds(3)};
+  std::optional<Status> outcome;
+  world.AddNode(NodeId(kStore), [&](Runtime& r) { return std::make_unique<ScriptedStore>(r, script); },
+                {.has_engine = false});
+  world.AddNode(NodeId(kClient), [&](Runtime& r) { return std::make_unique<RangeDeleter>(r, outcome); },
+                {.has_engine = false});
+  world.BootAll();
+  world.RunFor(seconds(40));
+  REQUIRE(outcome.has_value());
+  CHECK(outcome->ok());
+  CHECK(script.writes == 3);
 }
 
 TEST_CASE("KvClient: two clients of one process have different sessions") {

@@ -307,7 +307,7 @@ Result<RangeChecksum> KvClient::Checksum(Bytes start, std::optional<Bytes> end, 
 
 template <class Request, class Response>
 Status KvClient::WriteRows(const std::vector<Bytes>& rows, StoreMethod method, Request& request, Response& response,
-                           Fits fits, Deadline deadline) {
+                           Fits fits, Deadline deadline, Duration patience) {
   ORRERY_ASSIGN_OR_RETURN(const std::shared_ptr<Session> session, AwaitRoom(rows.front(), deadline));
   const NumberGuard guard(session, room_);
   SetName(session->IdOf(guard.number()), *request.mutable_context());
@@ -315,7 +315,8 @@ Status KvClient::WriteRows(const std::vector<Bytes>& rows, StoreMethod method, R
     const auto held = [&region](const Bytes& row) { return region.Contains(row); };
     return std::all_of(rows.begin(), rows.end(), held) && fits(region);
   };
-  const Outcome outcome = Ask(KeyPlace{.row_key = rows.front()}, method, request, response, holds_all, deadline);
+  const Outcome outcome =
+      Ask(KeyPlace{.row_key = rows.front()}, method, request, response, holds_all, deadline, patience);
   return EndOfWrite(session, outcome);
 }
 
@@ -574,6 +575,7 @@ Status KvClient::DeleteRange(Bytes start, std::optional<Bytes> end, Deadline dea
   request.set_start_key(range.first);
   request.set_end_key(range.behind);
   Bytes next_row = range.first_row;
+  Duration patience = {};
   for (bool some_took_effect = false;; some_took_effect = true) {
     Region asked;
     const auto note = [&](const Region& region) {
@@ -581,10 +583,16 @@ Status KvClient::DeleteRange(Bytes start, std::optional<Bytes> end, Deadline dea
       return true;
     };
     kvrpcpb::RawDeleteRangeResponse response;
-    const Status status = WriteRows({next_row}, StoreMethod::kRawDeleteRange, request, response, note, deadline);
+    const Status status =
+        WriteRows({next_row}, StoreMethod::kRawDeleteRange, request, response, note, deadline, patience);
     if (!status.ok() && some_took_effect) return Status(StatusCode::kUnknownOutcome, status.ToString());
     ORRERY_RETURN_IF_ERROR(status);
     if (!response.more() && range.EndsIn(asked)) return Status::Ok();
+    // A store cannot tell a repeated request how far the first one came. One that is slower than the attempts would
+    // be asked for the same portion until the deadline.
+    if (response.more() && response.next_key() == request.start_key()) {
+      patience = std::min<Duration>(2 * std::max(patience, sender_.options().attempt_timeout), minutes(1));
+    }
     request.set_start_key(response.more() ? response.next_key() : PlainBorder(asked.end, request.start_key()));
     next_row = response.more() ? Memcomparable(response.next_key()) : asked.end;
   }
