@@ -108,7 +108,10 @@ uint64_t PdLeader::LatestMs(const PdState& state) {
 Result<GcOverview> PdLeader::ShowGc() {
   if (!leads()) return NotLeading();
   const PdState& state = state_of_();
-  GcOverview overview{.now_ms = LatestMs(state), .safe_point = state.gc_safe_point(), .services = {}};
+  // Not LatestMs, which may guess too late a time, and would hide holds that still count.
+  const Result<TimestampBatch> now = timestamps_.Take(1, PresentMs());
+  GcOverview overview{
+      .now_ms = now.ok() ? PhysicalMs(now->last) : GivenMs(state), .safe_point = state.gc_safe_point(), .services = {}};
   for (const auto& [name, service] : state.services()) {
     if (service.expires_ms <= overview.now_ms) continue;
     overview.services.push_back({.service = name, .safe_point = service.safe_point, .expires_ms = service.expires_ms});
