@@ -14,8 +14,9 @@ orrery_library(orrery_cli
   LIBRARIES
     orrery_server orrery_client orrery_workloads orrery_tikv_network orrery_database orrery_real nlohmann_json::nlohmann_json OpenSSL::Crypto
     orrery_certificate_authority)
+add_subdirectory(inspect)
 add_executable(orrery main.cc)
-target_link_libraries(orrery PRIVATE orrery_cli orrery_version)
+target_link_libraries(orrery PRIVATE orrery_inspect orrery_cli orrery_version)
 install(TARGETS orrery RUNTIME DESTINATION bin)
 
 orrery_test(orrery_cli_test

@@ -4,6 +4,7 @@
 
 #include "cli/commands.h"
 #include "cli/exit_code.h"
+#include "cli/inspect/command.h"
 #include "cli/migrate/command.h"
 #include "cli/output.h"
 #include "runtime/base/escape.h"
@@ -25,6 +26,7 @@ std::string UnknownCommand(const CLI::App& app, int argc, char** argv) {
     }
     if (next == nullptr) return "no command \"" + std::string(argv[i]) + "\"; there are " + names;
     at = next;
+    if (at->get_option_no_throw("DIR") != nullptr && ++i < argc && argv[i][0] == '-') return "";  // DIR is no command.
   }
   return "";
 }
@@ -69,6 +71,7 @@ int main(int argc, char** argv) {
   orrery::cli::AddBenchCommand(app, action);
   orrery::cli::AddCertCommand(app, action);
   AddMigrateCommand(app, action);
+  orrery::inspect::AddInspectCommand(app, action);
   try {
     app.parse(argc, argv);
   } catch (const CLI::ParseError& error) {

@@ -7,6 +7,7 @@
 #include "api/keys.h"
 #include "cli/checks.h"
 #include "cli/json_bytes.h"
+#include "cli/key_text.h"
 #include "cli/output.h"
 #include "cli/placement_control.h"
 #include "cli/table.h"
@@ -20,12 +21,6 @@ constexpr Duration kReportPatience = seconds(5);
 constexpr Duration kStoreSilentAfter = seconds(5);
 constexpr Duration kLookAgain = milliseconds(100);
 
-std::string Hex(ByteView bytes) {
-  std::string hex;
-  for (const char byte : bytes) hex += fmt::format("{:02x}", static_cast<uint8_t>(byte));
-  return hex;
-}
-
 Result<Bytes> FromHex(const std::string& text) {
   const bool digits = text.find_first_not_of("0123456789abcdefABCDEF") == std::string::npos;
   if (!digits || text.size() % 2 != 0) {
@@ -34,15 +29,6 @@ Result<Bytes> FromHex(const std::string& text) {
   Bytes bytes;
   for (size_t i = 0; i < text.size(); i += 2) bytes += static_cast<char>(std::stoi(text.substr(i, 2), nullptr, 16));
   return bytes;
-}
-
-/// A region's border as people read it: "raw" or "txn" and the user key.
-std::string BorderText(ByteView border) {
-  const Result<RowKeyParts> parts = ParseRowKey(border);
-  if (border == Memcomparable(Bytes(1, static_cast<char>(KeyMode::kTransactional)))) return "txn";
-  if (!parts.ok()) return border.empty() ? "" : "0x" + Hex(border);
-  const std::string keyspace = parts->keyspace.id == 0 ? "" : fmt::format(" (keyspace {})", parts->keyspace.id);
-  return (parts->mode == KeyMode::kRaw ? "raw " : "txn ") + Printable(parts->user_key, 32) + keyspace;
 }
 
 std::string StoresOf(const Region& region) {

@@ -42,3 +42,5 @@ endif()
 orrery_test(orrery_write_stall_test
   SOURCES write_stall_test.cc
   LIBRARIES orrery_sim_rocks_hooks orrery_storage orrery_sim)
+
+add_subdirectory(offline)

@@ -61,8 +61,8 @@ Result<bool> ProbeForFormat0(const rocksdb::DBOptions& options, const std::strin
 
 }  // namespace
 
-Result<DataFormat> DetectDataFormat(const std::string& directory) {
-  rocksdb::Env* const env = rocksdb::Env::Default();
+Result<DataFormat> DetectDataFormat(const std::string& directory, rocksdb::Env* env) {
+  if (env == nullptr) env = rocksdb::Env::Default();
   const auto has = [&](const std::string& name) { return env->FileExists(directory + "/" + name).ok(); };
   if (has(std::string(kFormat0Folder) + "/engine") && has(std::string(kMigrationFolder) + "/engine")) {
     return DataFormat::kSwitching;
@@ -82,8 +82,8 @@ Result<DataFormat> DetectDataFormat(const std::string& directory) {
   return is_old ? DataFormat::kFormat0 : DataFormat::kCurrent;
 }
 
-Status CheckDataFormat(const std::string& directory) {
-  const DataFormat format = DetectDataFormat(directory).value_or(DataFormat::kCurrent);
+Status CheckDataFormat(const std::string& directory, rocksdb::Env* env) {
+  const DataFormat format = DetectDataFormat(directory, env).value_or(DataFormat::kCurrent);
   if (format == DataFormat::kCurrent) return Status::Ok();
   if (format == DataFormat::kSwitching) {
     return Status(StatusCode::kVersionMismatch,

@@ -5,6 +5,10 @@
 
 #include "runtime/base/status.h"
 
+namespace rocksdb {
+class Env;
+}
+
 /// Which release wrote a data directory (docs/upgrades.md). Programs ask before they lock the directory and start a
 /// node, because opening the engine changes it. These functions read the operating system's files, block, and write
 /// nothing; do not call them on a fiber.
@@ -20,11 +24,11 @@ enum class DataFormat : uint8_t {
   kSwitching,  ///< `orrery migrate` has moved the old engine away, and the new one is not in place yet.
 };
 
-/// kCorruption or kIoError if the engine's files cannot be read.
-Result<DataFormat> DetectDataFormat(const std::string& directory);
+/// kCorruption or kIoError if the engine's files cannot be read. They are read through `env`; null: RocksDB's default.
+Result<DataFormat> DetectDataFormat(const std::string& directory, rocksdb::Env* env = nullptr);
 
 /// kVersionMismatch, naming the directory and `orrery migrate`, unless a node may open it. Damage and formats of later
 /// releases are left to the node, which names the file before it changes anything.
-Status CheckDataFormat(const std::string& directory);
+Status CheckDataFormat(const std::string& directory, rocksdb::Env* env = nullptr);
 
 }  // namespace orrery

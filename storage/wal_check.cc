@@ -10,46 +10,22 @@
 #include <vector>
 
 #include "runtime/disk.h"
+#include "storage/log_fragment.h"
 
 namespace orrery {
 namespace {
 
+using rocks_log::Fragment;
+using rocks_log::FragmentAt;
+using rocks_log::kBlockBytes;
+using rocks_log::kFirst;
+using rocks_log::kFull;
+using rocks_log::kHeaderBytes;
+using rocks_log::kLast;
+
 constexpr uint32_t kMarkMagic = 0x314d574f;  // "OWM1"; on disk, never change.
 
-// RocksDB's log format (the LevelDB log): blocks of 32 KiB; a record is checksum (4), length (2), type (1), payload,
-// never across a block; what does not fit is split into first, middle..., last.
-constexpr uint64_t kBlockBytes = 32768;
-constexpr uint64_t kHeaderBytes = 7;
 constexpr uint64_t kLogBytesMax = uint64_t{1} << 34;
-enum : uint8_t { kFull = 1, kFirst = 2, kMiddle = 3, kLast = 4 };
-
-/// The stored checksum is rotated, so that a checksum of checksummed data is not a fixed point.
-uint32_t Masked(uint32_t crc) {
-  return ((crc >> 15) | (crc << 17)) + 0xa282ead8u;
-}
-
-struct Fragment {
-  uint8_t type = 0;
-  ByteView payload;
-  uint64_t end = 0;
-};
-
-/// The intact fragment at `offset`, if there is one.
-std::optional<Fragment> FragmentAt(ByteView log, uint64_t offset) {
-  const uint64_t block_end = (offset / kBlockBytes + 1) * kBlockBytes;
-  const uint64_t limit = std::min<uint64_t>(block_end, log.size());
-  if (offset + kHeaderBytes > limit) return std::nullopt;
-  Decoder header(log.substr(offset, kHeaderBytes));
-  const uint32_t stored = header.Fixed32();
-  const uint64_t length_low = header.Fixed8();
-  const uint64_t length = length_low | (static_cast<uint64_t>(header.Fixed8()) << 8);
-  const uint8_t type = header.Fixed8();
-  if (type < kFull || type > kLast) return std::nullopt;
-  const uint64_t end = offset + kHeaderBytes + length;
-  if (end > limit) return std::nullopt;
-  if (Masked(Crc32c(log.substr(offset + 6, 1 + length))) != stored) return std::nullopt;
-  return Fragment{type, log.substr(offset + kHeaderBytes, length), end};
-}
 
 /// Where reading may go on after damage at `offset`: behind the damaged fragment if its length survived, else at the
 /// next place that reads as one, else at the next block.

@@ -1,0 +1,33 @@
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "runtime/base/bytes.h"
+#include "storage/column_family.h"
+
+namespace orrery::offline {
+
+/// A table or blob file that the engine needs, as its manifest describes it.
+struct LiveFile {
+  std::string name;  ///< Within the engine's folder.
+  ColumnFamily family = ColumnFamily::kMeta;
+  uint64_t bytes = 0;
+
+  // Of a table.
+  int level = 0;
+  Bytes first_key;
+  Bytes last_key;
+
+  // Of a blob file.
+  uint64_t blobs = 0;
+  uint64_t garbage_blobs = 0;
+  uint64_t garbage_bytes = 0;
+};
+
+/// By family, with tables by level before blob files. Also lists files that are damaged or missing. `directory` is a
+/// data directory. kCorruption if the manifest is damaged or names a log that is missing; kIoError. Blocks.
+Result<std::vector<LiveFile>> ListLiveFiles(const std::string& directory);
+
+}  // namespace orrery::offline

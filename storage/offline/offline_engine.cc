@@ -1,0 +1,117 @@
+#include "storage/offline/offline_engine.h"
+
+#include <utility>
+
+#include "runtime/disk.h"
+#include "storage/key_codec.h"
+#include "storage/offline/manifest.h"
+#include "storage/offline/read_only_db.h"
+#include "storage/offline/read_only_env.h"
+#include "storage/rocks_core.h"
+#include "storage/rocks_options.h"
+#include "storage/wal_check.h"
+
+namespace orrery::offline {
+namespace {
+
+class OfflineIterator final : public EngineIterator {
+ public:
+  OfflineIterator(std::shared_ptr<const ReadOnlyDb> db, KeyRange range)
+      : db_(std::move(db)), range_(std::move(range)), lower_(ToSlice(range_.begin)), upper_(ToSlice(range_.end)) {
+    rocksdb::ReadOptions read = WalkOptions();
+    read.iterate_lower_bound = &lower_;
+    if (!range_.end.empty()) read.iterate_upper_bound = &upper_;
+    rows_.reset(db_->db().NewIterator(read, db_->Handle(range_.family)));
+  }
+
+  void SeekToFirst() override { rows_->SeekToFirst(); }
+  void SeekToLast() override { rows_->SeekToLast(); }
+  void Seek(ByteView key) override { rows_->Seek(ToSlice(key)); }
+  void SeekForPrev(ByteView key) override { rows_->SeekForPrev(ToSlice(key)); }
+  void Next() override { rows_->Next(); }
+  void Prev() override { rows_->Prev(); }
+  bool Valid() const override { return rows_->Valid(); }
+  ByteView key() const override { return ToView(rows_->key()); }
+  ByteView value() const override { return ToView(rows_->value()); }
+  Status status() const override { return ReadFailure(rows_->status()); }
+
+ private:
+  const std::shared_ptr<const ReadOnlyDb> db_;
+  const KeyRange range_;
+  const rocksdb::Slice lower_;
+  const rocksdb::Slice upper_;
+  std::unique_ptr<rocksdb::Iterator> rows_;
+};
+
+}  // namespace
+
+Status CheckLogsBeforeOpen(Disk& disk) {
+  WalCheckReport report;
+  ORRERY_RETURN_IF_ERROR(CheckWalFolder(disk, kEngineFolder, &report));
+  if (report.files > 0) return Status::Ok();
+  return Status(StatusCode::kCorruption, std::string(kEngineFolder) + "/*.log: the write-ahead log is missing");
+}
+
+Result<OfflineEngine> OfflineEngine::Open(Disk& disk, const std::string& directory) {
+  ORRERY_RETURN_IF_ERROR(ReadManifest(disk, [](const ManifestEdit&) { return Status::Ok(); }).status());
+  ORRERY_RETURN_IF_ERROR(CheckLogsBeforeOpen(disk));
+  ORRERY_ASSIGN_OR_RETURN(std::unique_ptr<ReadOnlyDb> db, ReadOnlyDb::Open(directory, ReadOnlyDb::Depth::kRows));
+  OfflineEngine engine(std::move(db));
+  ORRERY_ASSIGN_OR_RETURN(const uint64_t format, engine.ReadNumber(kFormatKey));
+  if (format > kStorageFormat) {
+    return Status(StatusCode::kVersionMismatch, "the engine has storage format " + std::to_string(format) +
+                                                    ", this program knows up to " + std::to_string(kStorageFormat));
+  }
+  ORRERY_ASSIGN_OR_RETURN(engine.boots_, engine.ReadNumber(kBootKey));
+  return engine;
+}
+
+/// An engine that was ever complete has both of its numbers.
+Result<uint64_t> OfflineEngine::ReadNumber(ByteView key) {
+  ORRERY_ASSIGN_OR_RETURN(const std::optional<Bytes> value, Get(ColumnFamily::kMeta, key));
+  const std::string what = "engine record " + std::string(key);
+  if (!value) {
+    return Status(StatusCode::kCorruption, what + " is missing: the first write-ahead log (engine/*.log) is cut short");
+  }
+  Decoder in(*value);
+  const uint64_t number = in.Fixed64();
+  ORRERY_RETURN_IF_ERROR(in.Finish(what));
+  return number;
+}
+
+Result<std::optional<Bytes>> OfflineEngine::Get(ColumnFamily family, ByteView key) {
+  Bytes value;
+  const rocksdb::Status status = db_->db().Get(rocksdb::ReadOptions(), db_->Handle(family), ToSlice(key), &value);
+  if (status.IsNotFound()) return std::optional<Bytes>();
+  ORRERY_RETURN_IF_ERROR(ReadFailure(status));
+  return std::optional<Bytes>(std::move(value));
+}
+
+std::optional<Result<std::optional<Bytes>>> OfflineEngine::TryGet(ColumnFamily family, ByteView key) {
+  return Get(family, key);
+}
+
+std::unique_ptr<EngineIterator> OfflineEngine::NewIterator(const KeyRange& range) {
+  return std::make_unique<OfflineIterator>(db_, range);
+}
+
+Status OfflineEngine::ScanNow(const KeyRange& range, FunctionRef<bool(ByteView key, ByteView value)> visit) {
+  OfflineIterator rows(db_, range);
+  rows.SeekToFirst();
+  while (rows.Valid() && visit(rows.key(), rows.value())) rows.Next();
+  return rows.status();
+}
+
+uint64_t OfflineEngine::last_sequence() const {
+  return db_->db().GetLatestSequenceNumber();
+}
+
+uint64_t OfflineEngine::UnflushedChanges(ColumnFamily family) const {
+  uint64_t changes = 0;
+  const bool known =
+      db_->db().GetIntProperty(db_->Handle(family), rocksdb::DB::Properties::kNumEntriesActiveMemTable, &changes);
+  ORRERY_ASSERT(known);
+  return changes;
+}
+
+}  // namespace orrery::offline

@@ -1,0 +1,55 @@
+#include "storage/offline/read_only_db.h"
+
+#include "storage/blob_files.h"
+#include "storage/offline/read_only_env.h"
+#include "storage/rocks_options.h"
+
+namespace orrery::offline {
+namespace {
+
+/// With the indexes and filters of the open tables, these bound the memory of a read however large the engine is.
+constexpr int kOpenFilesMax = 64;
+constexpr uint64_t kBlockCacheBytes = uint64_t{16} << 20;
+
+class NoReplay final : public rocksdb::WalFilter {
+ public:
+  const char* Name() const override { return "NoReplay"; }
+  WalProcessingOption LogRecord(const rocksdb::WriteBatch&, rocksdb::WriteBatch*, bool*) const override {
+    return WalProcessingOption::kStopReplay;
+  }
+};
+
+}  // namespace
+
+Result<std::unique_ptr<ReadOnlyDb>> ReadOnlyDb::Open(const std::string& directory, Depth depth) {
+  std::unique_ptr<ReadOnlyDb> opened(new ReadOnlyDb());
+  opened->env_ = NewReadOnlyEnv();
+  const EngineOptions engine{.block_cache_bytes = kBlockCacheBytes};
+  rocksdb::DBOptions options = MakeDbOptions(engine, opened->env_.get(), nullptr);
+  options.max_open_files = kOpenFilesMax;
+  if (depth == Depth::kManifest) {
+    opened->wal_filter_ = std::make_unique<NoReplay>();
+    options.wal_filter = opened->wal_filter_.get();
+    options.paranoid_checks = false;
+  }
+  const auto cache = MakeBlockCache(engine);
+  std::vector<rocksdb::ColumnFamilyDescriptor> families;
+  for (int i = 0; i < kColumnFamilyCount; ++i) {
+    const auto family = static_cast<ColumnFamily>(i);
+    families.emplace_back(std::string(ColumnFamilyName(family)), MakeFamilyOptions(engine, family, cache));
+  }
+  rocksdb::DB* db = nullptr;
+  const rocksdb::Status status =
+      rocksdb::DB::OpenForReadOnly(options, directory + "/" + kEngineFolder, families, &opened->handles_, &db);
+  opened->db_.reset(db);
+  ORRERY_RETURN_IF_ERROR(ReadFailure(status));
+  if (depth == Depth::kRows) ORRERY_RETURN_IF_ERROR(ReadFailure(CheckBlobFiles(*db, opened->handles_)));
+  return opened;
+}
+
+ReadOnlyDb::~ReadOnlyDb() {
+  if (db_ == nullptr) return;
+  for (rocksdb::ColumnFamilyHandle* handle : handles_) db_->DestroyColumnFamilyHandle(handle).PermitUncheckedError();
+}
+
+}  // namespace orrery::offline

@@ -1,0 +1,39 @@
+#pragma once
+
+#include <rocksdb/db.h>
+#include <rocksdb/wal_filter.h>
+
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "runtime/base/status.h"
+#include "storage/column_family.h"
+
+namespace orrery::offline {
+
+/// RocksDB, opened for reading with the engine's families and options. Internal.
+class ReadOnlyDb {
+ public:
+  enum class Depth : uint8_t {
+    kManifest,  ///< Only which files there should be. Opens although tables are damaged or missing.
+    kRows,      ///< Also checks the sizes of the files, and replays the write-ahead log into memory.
+  };
+
+  /// `directory` is a data directory. kCorruption, kIoError.
+  static Result<std::unique_ptr<ReadOnlyDb>> Open(const std::string& directory, Depth depth);
+  ~ReadOnlyDb();
+
+  rocksdb::DB& db() const { return *db_; }
+  rocksdb::ColumnFamilyHandle* Handle(ColumnFamily family) const { return handles_.at(static_cast<size_t>(family)); }
+
+ private:
+  ReadOnlyDb() = default;
+
+  std::shared_ptr<rocksdb::Env> env_;
+  std::unique_ptr<rocksdb::WalFilter> wal_filter_;
+  std::unique_ptr<rocksdb::DB> db_;
+  std::vector<rocksdb::ColumnFamilyHandle*> handles_;
+};
+
+}  // namespace orrery::offline

@@ -1,0 +1,65 @@
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "runtime/base/bytes.h"
+#include "runtime/base/function_ref.h"
+#include "storage/column_family.h"
+
+namespace rocksdb {
+class Env;
+class SstFileReader;
+}  // namespace rocksdb
+
+namespace orrery::offline {
+
+/// What a table says of itself.
+struct TableSummary {
+  std::optional<ColumnFamily> family;  ///< None if it came with a snapshot, or from another program.
+  uint64_t entries = 0;                ///< Deletions included.
+  uint64_t deletions = 0;
+  uint64_t data_bytes = 0;
+  uint64_t index_bytes = 0;
+  uint64_t filter_bytes = 0;
+  std::string compression;
+};
+
+/// Views die when the visit returns.
+struct TableEntry {
+  enum class Kind : uint8_t { kPut, kDelete, kBlob, kOther };
+
+  Kind kind = Kind::kPut;
+  uint64_t sequence = 0;
+  ByteView key;
+  ByteView value;  ///< Of kPut and kOther.
+
+  // Of kBlob: where the value lies.
+  uint64_t blob_file = 0;
+  uint64_t blob_offset = 0;
+  uint64_t blob_bytes = 0;
+};
+
+/// One table (SST file), read without its engine. Errors are kCorruption and kIoError; the caller adds the file's name.
+/// Everything blocks.
+class TableFile {
+ public:
+  static Result<std::unique_ptr<TableFile>> Open(const std::string& path);
+  ~TableFile();
+
+  TableSummary Summary() const;
+  /// Compares the checksum of every block.
+  Status Verify() const;
+  /// Gives the newest entry of each key to `visit`, in order, until it answers false.
+  Status ForEach(FunctionRef<bool(const TableEntry&)> visit) const;
+
+ private:
+  TableFile();
+
+  std::shared_ptr<rocksdb::Env> env_;
+  std::unique_ptr<rocksdb::SstFileReader> reader_;
+};
+
+}  // namespace orrery::offline
