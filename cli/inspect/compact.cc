@@ -4,6 +4,7 @@
 
 #include <cerrno>
 
+#include "cli/inspect/engine_files.h"
 #include "cli/inspect/verify.h"
 #include "runtime/real/posix_error.h"
 #include "runtime/real/real_process.h"
@@ -26,6 +27,16 @@ Status CheckOwner(const std::string& path) {
                                               ", who must own the new files: run the command as that user");
 }
 
+/// The recovery writes the write-ahead log to tables, and no guard stops it before the disk is full.
+Status CheckRoomForRecovery(StoppedDirectory& directory) {
+  ORRERY_ASSIGN_OR_RETURN(const std::vector<EngineFile> files, ListFilesOnDisk(directory));
+  uint64_t needed = kSpareBytes;
+  for (const EngineFile& file : files) needed += file.kind == FileKind::kWal ? file.bytes : 0;
+  if (directory.disk().FreeBytes().value_or(UINT64_MAX) >= needed) return Status::Ok();
+  return Status(StatusCode::kNoSpace, "the disk has less than the " + std::to_string(needed) +
+                                          " free bytes that are needed to begin; nothing was changed");
+}
+
 /// Only reads. Returns the options to compact with.
 Result<EngineOptions> PrepareCompaction(const std::string& path, CompactedBytes& bytes) {
   ORRERY_ASSIGN_OR_RETURN(const auto directory, StoppedDirectory::Open(path));
@@ -34,6 +45,7 @@ Result<EngineOptions> PrepareCompaction(const std::string& path, CompactedBytes&
   VerifyEngineFiles(*directory, verdict);
   ORRERY_RETURN_IF_ERROR(verdict.ToStatus());
   ORRERY_RETURN_IF_ERROR(directory->OpenEngine().status());
+  ORRERY_RETURN_IF_ERROR(CheckRoomForRecovery(*directory));
   ORRERY_ASSIGN_OR_RETURN(EngineOptions options, offline::ReadStoredOptions(path));
   options.block_cache_bytes = kCompactionCacheBytes;
   options.reclaim_after = Duration::zero();

@@ -51,8 +51,7 @@ Result<std::vector<EngineFile>> ListFilesOnDisk(StoppedDirectory& directory) {
 
 Result<std::vector<EngineFile>> ListEngineFiles(StoppedDirectory& directory) {
   ORRERY_ASSIGN_OR_RETURN(const std::vector<EngineFile> on_disk, ListFilesOnDisk(directory));
-  ORRERY_RETURN_IF_ERROR(
-      offline::ReadManifest(directory.disk(), [](const offline::ManifestEdit&) { return Status::Ok(); }).status());
+  ORRERY_RETURN_IF_ERROR(offline::CheckManifest(directory.disk()).status());
   ORRERY_ASSIGN_OR_RETURN(const std::vector<offline::LiveFile> live_files, offline::ListLiveFiles(directory.path()));
   std::map<std::string, EngineFile> others;
   for (const EngineFile& file : on_disk) others[file.name] = file;

@@ -4,6 +4,7 @@
 #include <filesystem>
 
 #include "embedded/folder.h"
+#include "storage/offline/manifest.h"
 #include "storage/offline/read_only_env.h"
 
 namespace orrery::inspect {
@@ -26,9 +27,11 @@ Status StoppedDirectory::Load() {
   if (!ident) return ExplainMissingIdent();
   ident_ = *ident;
   is_embedded_ = embedded::CheckFolder(disk_, false).ok();
-  ORRERY_RETURN_IF_ERROR(offline::CheckDataFormatReadOnly(path()));
   ORRERY_ASSIGN_OR_RETURN(const bool was_created, disk_.Exists("engine.created"));
   ORRERY_ASSIGN_OR_RETURN(const bool has_engine, disk_.Exists("engine/CURRENT"));
+  const Status format = offline::CheckDataFormatReadOnly(path());
+  // A manifest that is cut short can look like that of an earlier format. Whoever reads on is told of the damage.
+  if (!format.ok() && (!has_engine || offline::CheckManifest(disk_).ok())) return format;
   if (was_created || has_engine) return Status::Ok();
   return Status(StatusCode::kInvalidArgument, "the directory holds no data: its first start did not finish");
 }

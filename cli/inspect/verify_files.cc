@@ -34,7 +34,7 @@ Status NoteTornWal(StoppedDirectory& directory, const EngineFile& file, Verdict&
 }
 
 bool VerifyManifest(StoppedDirectory& directory, Verdict& verdict) {
-  const auto manifest = offline::ReadManifest(directory.disk(), [](const auto&) { return Status::Ok(); });
+  const auto manifest = offline::CheckManifest(directory.disk());
   if (!verdict.Expect(manifest.status())) return false;
   verdict.file_bytes += manifest->bytes;
   if (!manifest->torn_at) return true;

@@ -202,4 +202,8 @@ Result<ManifestSummary> ReadManifest(Disk& disk, FunctionRef<Status(const Manife
   return summary;
 }
 
+Result<ManifestSummary> CheckManifest(Disk& disk) {
+  return ReadManifest(disk, [](const ManifestEdit&) { return Status::Ok(); });
+}
+
 }  // namespace orrery::offline

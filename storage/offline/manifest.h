@@ -48,5 +48,7 @@ struct ManifestSummary {
 /// directory. Holds the file in memory. kCorruption, naming the file, after the records before the damage; also if it
 /// lacks records that the write-ahead logs prove to have existed. kIoError. Blocks.
 Result<ManifestSummary> ReadManifest(Disk& disk, FunctionRef<Status(const ManifestEdit&)> visit);
+/// The same without a visitor.
+Result<ManifestSummary> CheckManifest(Disk& disk);
 
 }  // namespace orrery::offline

@@ -53,7 +53,7 @@ Status CheckLogsBeforeOpen(Disk& disk) {
 }
 
 Result<OfflineEngine> OfflineEngine::Open(Disk& disk, const std::string& directory) {
-  ORRERY_RETURN_IF_ERROR(ReadManifest(disk, [](const ManifestEdit&) { return Status::Ok(); }).status());
+  ORRERY_RETURN_IF_ERROR(CheckManifest(disk).status());
   ORRERY_RETURN_IF_ERROR(CheckLogsBeforeOpen(disk));
   ORRERY_ASSIGN_OR_RETURN(std::unique_ptr<ReadOnlyDb> db, ReadOnlyDb::Open(directory, ReadOnlyDb::Depth::kRows));
   OfflineEngine engine(std::move(db));

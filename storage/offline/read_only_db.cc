@@ -1,5 +1,7 @@
 #include "storage/offline/read_only_db.h"
 
+#include <fmt/core.h>
+
 #include "storage/blob_files.h"
 #include "storage/offline/read_only_env.h"
 #include "storage/rocks_options.h"
@@ -18,6 +20,18 @@ class NoReplay final : public rocksdb::WalFilter {
     return WalProcessingOption::kStopReplay;
   }
 };
+
+/// Adds the file where RocksDB only hints at it.
+Status OpenFailure(const rocksdb::Status& status) {
+  constexpr std::string_view kLogHint = "log number: ";
+  const Status failure = ReadFailure(status);
+  if (status.IsInvalidArgument()) return failure.Wrap(fmt::format("{}/MANIFEST-* is cut short", kEngineFolder));
+  const size_t hint = failure.message().find(kLogHint);
+  if (hint == std::string_view::npos) return failure;
+  const std::string_view rest = failure.message().substr(hint + kLogHint.size());
+  return failure.Wrap(
+      fmt::format("{}/{:0>6}.log", kEngineFolder, rest.substr(0, rest.find_first_not_of("0123456789"))));
+}
 
 }  // namespace
 
@@ -42,7 +56,7 @@ Result<std::unique_ptr<ReadOnlyDb>> ReadOnlyDb::Open(const std::string& director
   const rocksdb::Status status =
       rocksdb::DB::OpenForReadOnly(options, directory + "/" + kEngineFolder, families, &opened->handles_, &db);
   opened->db_.reset(db);
-  ORRERY_RETURN_IF_ERROR(ReadFailure(status));
+  ORRERY_RETURN_IF_ERROR(OpenFailure(status));
   if (depth == Depth::kRows) ORRERY_RETURN_IF_ERROR(ReadFailure(CheckBlobFiles(*db, opened->handles_)));
   return opened;
 }

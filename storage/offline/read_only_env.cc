@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "storage/data_format.h"
-#include "storage/file_system_env.h"
 #include "storage/table_check.h"
 
 namespace orrery::offline {
@@ -70,7 +69,8 @@ class ReadOnlyFileSystem final : public rocksdb::FileSystemWrapper {
 }  // namespace
 
 std::shared_ptr<rocksdb::Env> NewReadOnlyEnv() {
-  return std::make_shared<FileSystemEnv>(rocksdb::Env::Default(), std::make_shared<ReadOnlyFileSystem>());
+  // Not FileSystemEnv: RocksDB also calls the file functions of Env itself, which that one passes to its base.
+  return rocksdb::NewCompositeEnv(std::make_shared<ReadOnlyFileSystem>());
 }
 
 Status ReadFailure(const rocksdb::Status& status) {
