@@ -310,6 +310,7 @@ class Reading(InspectCase):
         self.assertEqual(pairs_of([found["put", "raw key0007"]]), [(row_key(b"r", b"key0007"), PAIRS[b"key0007"] + b"\0")])
         table = self.live_file("table", "data")
         whole = self.lines("sst", table)
+        self.assertEqual(self.lines("sst", os.path.relpath(self.data / table, ROOT)), whole)
         self.data = shutil.copy(self.data / table, self.folder / "alone")
         self.assertEqual(self.lines("sst"), whole)
 
@@ -466,7 +467,7 @@ class Damage(InspectCase):
         for cause, change in [
                 (f"entry {last - 1} should come next", (RAFT, entry_key(2, last - 1), None)),
                 (f"entry {last - 1}: checksum mismatch", (RAFT, entry_key(2, last - 1), b"other bytes")),
-                (f"{last + 1} is applied, but the log ends", group_record(2, APPLY_STATE, b"\2" + varint(last + 1) + varint(term))),
+                ("is applied, but the log ends", group_record(2, APPLY_STATE, b"\2" + varint(last + 1) + varint(term))),
                 ("was applied with term 99", group_record(2, APPLY_STATE, b"\2" + varint(last) + varint(99))),
                 ("is committed, but the log ends", group_record(2, HARD_STATE, b"\1" + varint(term) + b"\1" + varint(last + 1))),
                 ("but the stored term is 1", group_record(2, HARD_STATE, b"\1\1\1" + varint(last))),
@@ -477,7 +478,7 @@ class Damage(InspectCase):
                 ("key txn account: the value .* is missing", (DATA, version_key(b"account", newest["start_ts"]), None)),
                 ("transaction 30 is committed at 20", (WRITE, version_key(b"early", 20), commit_record(30, b"v"))),
                 ("family lock, key txn account", (LOCK, row_key(b"x", b"account"), b"\1")),
-                ("holds the lock, but has committed", (LOCK, row_key(b"x", b"account"), put_lock(b"a", newest["start_ts"], b"v")))]:
+                ("but has committed the key", (LOCK, row_key(b"x", b"account"), put_lock(b"a", newest["start_ts"], b"v")))]:
             with self.subTest(cause=cause):
                 self.copy()
                 self.inject(change)
