@@ -175,7 +175,7 @@ Result<GarbageCursor> RemoveSomeGarbage(Leaders& leaders, RegionId region, const
     next = top;  // The rest of this key comes with the next portion.
     break;
   }
-  if (probes.Buggify("txn.garbage.audit", 1)) {  // Legal: it only reads.
+  if (std::min(rows_max, records_max) < kPortionRows) {  // Only where Buggify has cut histories apart.
     ORRERY_RETURN_IF_ERROR(AuditPortion(turn.snapshot(), search.row_keys, turn.garbage().removed, rows));
   }
   ORRERY_RETURN_IF_ERROR(turn.Apply(rows, deadline));
