@@ -25,6 +25,8 @@ GapIterator::GapIterator(RocksCore& core, KnownGaps& gaps, const KeyRange& range
       gap_steps_(core.runtime.probes.Buggify("storage.scan.short_gaps", 0.5) ? 0 : kGapStepsMin) {
   AuditGaps(core_, family_, span_, snapshot_, view_);
   gaps_.AddLearner();
+  // Legal: another scan may stay open for ever. Recent puts are then kept, and older states can still teach gaps.
+  if (core.runtime.probes.Buggify("storage.scan.lasting_learner", 0.1)) gaps_.AddLearner();
   ++core_.open_iterators;
 }
 
