@@ -53,6 +53,21 @@ TEST_CASE("Placement: once enough stores have registered the first two regions a
   CHECK(overview.regions.back().region.end.empty());
 }
 
+TEST_CASE("Placement: a new leader of the placement driver soon knows who leads every region") {
+  for (uint64_t store = 1; store <= 3; ++store) {
+    CAPTURE(store);
+    Cluster cluster({.placement = true});
+    REQUIRE(cluster.Initialise().ok());
+    REQUIRE(cluster.Put("a", "1").ok());
+    cluster.world().RunFor(seconds(3));  // The next idle report is as far off as can be.
+    cluster.Crash(StoreId(store));
+    cluster.world().RunFor(seconds(5));
+    const PdOverview overview = cluster.Overview();
+    REQUIRE(overview.regions.size() == 2);
+    for (const RegionOverview& region : overview.regions) CHECK(region.leader.valid());
+  }
+}
+
 TEST_CASE("Placement: a store that lost its disk is replaced without anybody asking") {
   Cluster cluster({.stores = 4, .placement = true});
   REQUIRE(cluster.Initialise().ok());

@@ -225,13 +225,13 @@ Result<bool> StoreAgent::AskForDriver() {
   return true;
 }
 
-/// At once when its range, members or leader have changed, and now and then. One that sleeps has nothing to tell until
-/// it is asked for.
+/// At once when its range, members or leader or the placement driver's leader have changed, and now and then. One that
+/// sleeps has nothing to tell until it is asked for.
 bool StoreAgent::IsDue(const Peer& peer) {
   const Instant now = parts_.runtime.clock.Now();
   LastReport& last = reported_[peer.region_id()];
   if (last.epoch == peer.region().epoch && last.term == peer.term()) {
-    if (now < last.next) return false;
+    if (now < last.next && last.heard_by == pd_term_) return false;
     const bool same = last.applied == peer.applied() && last.heard_by == pd_term_;
     if (peer.asleep() && last.asleep && same && !HasShrunk(peer, last)) return false;
   }
