@@ -12,7 +12,7 @@ from harness import ABSENT, Cluster, OK, UNAVAILABLE, UNKNOWN, free_ports, run
 TIMEOUT = 1
 # Starting the process.
 SLACK = 4
-NO_CLIENTS = {"store", "pd", "host", "dev", "redis", "migrate", "workload list"}
+NO_CLIENTS = {"store", "pd", "host", "dev", "redis", "migrate", "workload list", "cert", "inspect"}
 
 # For a cluster that has a placement driver.
 PLACEMENT = {
@@ -56,7 +56,7 @@ FROM_MEMORY = {"ctl store list", "ctl store show", "ctl region list", "ctl regio
 def leaves(*words):
     """Every command that has none below it, as the program itself lists them."""
     below = re.search(r"Subcommands:\n((?:  .*\n)+)", run(*words, "--help")[1])
-    if not below:
+    if not below or " ".join(words) in NO_CLIENTS:
         return [" ".join(words)]
     names = re.findall(r"^  (\S+)", below.group(1), re.M)
     return [leaf for name in names for leaf in leaves(*words, name)]
