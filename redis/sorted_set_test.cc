@@ -315,6 +315,18 @@ TEST_CASE("Redis' sorted sets: whatever is removed and added, all others are fou
   }
 }
 
+TEST_CASE("Redis' sets: an intersection walks only the smallest set") {
+  Client client;
+  RespCommand add = {"sadd", "large"};
+  for (int i = 0; i < 10'000; ++i) add.push_back(std::to_string(i));
+  client(add);
+  client({"sadd", "small", "7", "none"});
+  client.storage.steps = 0;
+  CHECK(client({"sinter", "large", "small"}) == "*1\r\n$1\r\n7\r\n");
+  CHECK(client({"sinter", "small", "large"}) == "*1\r\n$1\r\n7\r\n");
+  CHECK(client.storage.steps == 4);
+}
+
 TEST_CASE("Redis' sorted sets: a queue costs the same after many jobs were taken, whichever way") {
   constexpr int kJobs = 10'000;
   constexpr uint64_t kFewSteps = 500;
