@@ -3,6 +3,7 @@
 
 #include "api/keys.h"
 #include "client/kv_client.h"
+#include "client/raw_keys.h"
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
 #include "runtime/runtime.h"
@@ -12,45 +13,14 @@
 namespace orrery {
 namespace {
 
-constexpr Keyspace kKeyspace;
+using raw_keys::Plain;
+using raw_keys::PlainBorder;
+using raw_keys::PlainRange;
+using raw_keys::RowOf;
+
 constexpr size_t kPrefixBytes = 4;
 /// Reading a whole region takes longer than a point read.
 constexpr Duration kChecksumPatience = seconds(30);
-
-Bytes Plain(ByteView user_key) {
-  return PlainKey(KeyMode::kRaw, kKeyspace, user_key);
-}
-
-Bytes RowOf(ByteView user_key) {
-  return RowKey(KeyMode::kRaw, kKeyspace, user_key);
-}
-
-/// A bound may be longer than any key: a scan continues at its last key plus a zero byte. Stores are sent the first
-/// possible key after such a bound, or the end of the keyspace.
-Bytes PlainBound(ByteView bound) {
-  Bytes plain = Plain(bound.substr(0, kKeyBytesMax));
-  if (bound.size() <= kKeyBytesMax) return plain;
-  while (plain.back() == '\xff') plain.pop_back();
-  plain.back() = static_cast<char>(static_cast<uint8_t>(plain.back()) + 1);
-  return plain;
-}
-
-/// A range as it is sent, and as regions are compared with it.
-struct PlainRange {
-  PlainRange(ByteView start, const std::optional<Bytes>& end)
-      : first(PlainBound(start)),
-        behind(end ? PlainBound(*end) : PlainKey(KeyMode::kRaw, Keyspace{kKeyspace.id + 1}, ByteView())),
-        first_row(Memcomparable(first)),
-        end_row(Memcomparable(behind)) {}
-
-  /// Whether nothing of it lies behind `region`.
-  bool EndsIn(const Region& region) const { return region.end.empty() || region.end >= end_row; }
-
-  Bytes first;
-  Bytes behind;
-  Bytes first_row;
-  Bytes end_row;
-};
 
 Status CheckOrder(ByteView start, const std::optional<Bytes>& end) {
   if (!end || *end >= start) return Status::Ok();
@@ -66,13 +36,6 @@ void Address(const Region& region, kvrpcpb::Context& context) {
 
 /// A scan whose attempts time out asks for ever fewer rows, down to so many.
 constexpr uint32_t kShortPageRows = 100;
-
-/// The first key of a region, as stores are sent it. The next region of a walk may have been merged with the last one,
-/// so the request must say where to go on. `otherwise`: for borders at which no merge can happen.
-Bytes PlainBorder(const Bytes& border, Bytes otherwise) {
-  const Result<RowKeyParts> parts = ParseRowKey(border);
-  return MayMergeAt(border) ? PlainBound(parts->user_key) : std::move(otherwise);
-}
 
 void SetName(const WriteId& id, kvrpcpb::Context& context, uint64_t cut_at_version = UINT64_MAX) {
   kvrpcpb::WriteName& name = *context.mutable_write_name();
