@@ -29,6 +29,16 @@ std::set<StoreId> ClockVoters(const std::set<StoreId>& members, const PdState& s
   return all.size() >= kClockVotersMin ? all : members;
 }
 
+/// Of the placement driver's own group, or of a region that has reported to it.
+bool IsKnownMember(const StoreLife& life, const Region& driver, const ClusterView& view) {
+  const auto has_it = [&life](const Region& region) {
+    const RegionMember* member = region.MemberOn(life.store);
+    return member != nullptr && member->life == life;
+  };
+  return has_it(driver) ||
+         std::ranges::any_of(view.regions().by_id(), [&](const auto& each) { return has_it(each.second.region); });
+}
+
 }  // namespace
 
 Result<uint32_t> PdLeader::Register(const Registration& store, const StoreProgram& program) {
@@ -41,8 +51,9 @@ Result<uint32_t> PdLeader::Register(const Registration& store, const StoreProgra
     if (to_prepare != 0) command.records.clear();
     return command;
   };
-  // Replicas are given only to registered stores.
-  if (program.replicas > 0 && leads() && !state_of_().stores().contains(id)) {
+  // The placement driver gives replicas only to registered stores. An operator may not have waited for that.
+  if (program.replicas > 0 && leads() && !state_of_().stores().contains(id) &&
+      !IsKnownMember(store.life, leadership_->region(), coordinator_->view())) {
     ORRERY_RETURN_IF_ERROR(ConfirmLeadership());
     return Status(StatusCode::kConflict,
                   "store " + ToString(id) + " holds data, but this placement driver has never heard of it: it was " +
