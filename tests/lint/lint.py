@@ -64,6 +64,7 @@ MAY_INCLUDE = {
     "txn/": ["runtime/", "storage/", "raft/region/", "api/", "kv/"],
     "pd/": ["runtime/", "storage/", "raft/region/", "api/"],
     "embedded/": ["runtime/", "storage/", "api/", "client/txn/write_buffer.h"],
+    "backup/": ["runtime/", "api/", "client/"],
     "client/": ["runtime/", "api/"],
     "pd/service/": ["runtime/", "storage/", "raft/region/", "api/", "client/", "txn/", "pd/"],
     "server/door/": ["runtime/", "api/"],
