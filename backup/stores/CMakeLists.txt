@@ -1,0 +1,2 @@
+orrery_library(orrery_object_store SOURCES ../disk_object_store.cc ../object_name.cc LIBRARIES orrery_runtime fmt::fmt)
+orrery_test(orrery_object_store_test SOURCES disk_object_store_test.cc LIBRARIES orrery_object_store orrery_sim_disk)
