@@ -14,6 +14,7 @@ orrery_library(orrery_cli
   LIBRARIES
     orrery_server orrery_client orrery_workloads orrery_tikv_network orrery_database orrery_real nlohmann_json::nlohmann_json OpenSSL::Crypto
     orrery_certificate_authority)
+include(backup/location.cmake)
 add_subdirectory(inspect)
 add_executable(orrery main.cc)
 target_link_libraries(orrery PRIVATE orrery_inspect orrery_cli orrery_version)
