@@ -37,8 +37,9 @@ inline void CheckContents(ObjectStore& store) {
     CHECK((Read(store, "contents/object", content.size()) == content));
     if (!content.empty()) CHECK(store.Get("contents/object", content.size() - 1).code() == StatusCode::kTooLarge);
   }
-  for (const char* absent : {"absent", "contents", "contents/absent", "contents/object/below", "no/such/folder"}) {
-    CAPTURE(absent);
+  for (const std::string_view absent :
+       {"absent", "contents", "contents/absent", "contents/object/below", "no/such/folder"}) {
+    INFO(std::string(absent));
     const Status status = store.Get(absent, 0).status();
     CHECK(status.code() == StatusCode::kNotFound);
     CHECK(status.message().find(absent) != std::string_view::npos);

@@ -4,6 +4,7 @@
 #include <string>
 
 #include "backup/object_store.h"
+#include "cli/backup/s3_patience.h"
 
 namespace CLI {
 class App;
@@ -13,7 +14,11 @@ namespace orrery::cli {
 
 /// A backup location as the command line gives it.
 struct LocationOptions {
-  std::string location;  ///< A directory, or s3://BUCKET[/PREFIX].
+  std::string location;     ///< A directory, or s3://BUCKET[/PREFIX].
+  std::string s3_endpoint;  ///< Empty: AWS_ENDPOINT_URL, else AWS itself.
+  std::string s3_region;    ///< Empty: AWS_REGION, else AWS_DEFAULT_REGION, else us-east-1.
+  std::string s3_ca_file;   ///< Empty: the system's certificate authorities.
+  S3Patience s3_patience;
 };
 
 /// Adds the flags that an S3 location needs. The caller adds the argument that fills `options.location`.

@@ -1,0 +1,30 @@
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "runtime/base/status.h"
+
+namespace orrery::cli {
+
+/// Where the requests for an S3 location go.
+struct S3Address {
+  std::string scheme;  ///< "http" or "https".
+  std::string host;    ///< With the port, unless that is the scheme's default.
+  std::string bucket;
+  bool bucket_in_path = true;  ///< Otherwise it is part of `host`.
+  std::string prefix;          ///< Without a slash at either end; may be empty.
+  std::string region;
+
+  std::string Origin() const { return scheme + "://" + host; }
+  /// The URL path of a key, or of the bucket for "".
+  std::string PathOf(std::string_view key) const;
+  /// s3://BUCKET[/PREFIX].
+  std::string Location() const;
+};
+
+/// Parses s3://BUCKET[/PREFIX]. An empty `endpoint` means the one of AWS for `region`. Touches no network.
+/// kInvalidArgument names the malformed part, but does not repeat a URL that may hold a password.
+Result<S3Address> ParseS3Address(std::string_view location, std::string_view endpoint, std::string_view region);
+
+}  // namespace orrery::cli
