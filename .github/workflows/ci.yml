@@ -24,6 +24,11 @@ jobs:
         with:
           go-version-file: tests/clients/go/go.mod
           cache-dependency-path: tests/clients/go/go.sum
+      - name: micromamba, with which the S3 tests install SeaweedFS
+        uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+          generate-run-shell: false
       - uses: actions/cache@v4
         with:
           path: |

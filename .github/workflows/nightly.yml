@@ -29,6 +29,11 @@ jobs:
         with:
           go-version-file: tests/clients/go/go.mod
           cache-dependency-path: tests/clients/go/go.sum
+      - name: micromamba, with which the S3 tests install SeaweedFS
+        uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+          generate-run-shell: false
       - name: toolchains of the Rust and Java clients
         run: ./ci/deps clients
       - uses: actions/cache@v4
