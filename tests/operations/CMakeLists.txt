@@ -12,3 +12,11 @@ endforeach()
 add_executable(orrery_tls_client tls_client.cc)
 target_include_directories(orrery_tls_client PRIVATE ${PROJECT_SOURCE_DIR})
 target_link_libraries(orrery_tls_client PRIVATE orrery_client_package)
+
+# The S3 location of backups against a mock, and against SeaweedFS, which the first run installs.
+foreach(name IN ITEMS s3_faults s3_server)
+  add_test(NAME operations_${name}
+           COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py ${CMAKE_BINARY_DIR})
+  set_tests_properties(operations_${name} PROPERTIES TIMEOUT 900 SKIP_RETURN_CODE 77 ENVIRONMENT
+                       PYTHONPATH=${PROJECT_SOURCE_DIR}/ci/tools:${PROJECT_SOURCE_DIR}/tests/bad_input)
+endforeach()
