@@ -6,6 +6,7 @@
 #include <memory>
 
 #include "backup/object_name.h"
+#include "runtime/base/bytes.h"
 
 namespace orrery::cli {
 namespace {
