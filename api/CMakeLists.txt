@@ -1,4 +1,4 @@
-orrery_library(orrery_api SOURCES keys.cc limits.cc region.cc txn_value.cc LIBRARIES orrery_base PACKAGED)
+orrery_library(orrery_api SOURCES fence.cc keys.cc limits.cc region.cc txn_value.cc LIBRARIES orrery_base PACKAGED)
 orrery_protos(orrery_proto proto/metapb.proto proto/errorpb.proto proto/deadlock.proto proto/kvrpcpb.proto proto/coprocessor.proto)
 # What only TiKV's own clients say.
 orrery_protos(orrery_tikv_proto
@@ -6,12 +6,14 @@ orrery_protos(orrery_tikv_proto
 # What Orrery's processes and `orrery ctl` say to each other.
 orrery_protos(orrery_cluster_proto proto/clusterpb.proto)
 set_target_properties(orrery_proto orrery_cluster_proto PROPERTIES POSITION_INDEPENDENT_CODE ON)  # For Orrery::client.
+# Backup and restore.
+orrery_protos(orrery_backup_proto proto/backuppb.proto LIBRARIES orrery_proto)
 # What SQL servers ask of a store.
 orrery_protos(orrery_sql_proto proto/tipb.proto)
 # What every gRPC server is asked.
 orrery_protos(orrery_grpc_proto proto/health.proto proto/reflection.proto)
 orrery_library(orrery_region_proto SOURCES region_proto.cc LIBRARIES orrery_api orrery_proto PACKAGED)
-orrery_test(api_test SOURCES keys_test.cc limits_test.cc region_test.cc LIBRARIES orrery_api)
+orrery_test(api_test SOURCES fence_test.cc keys_test.cc limits_test.cc region_test.cc LIBRARIES orrery_api)
 
 # The client-facing messages: what clients link.
 orrery_library(orrery_kv_api

@@ -134,6 +134,15 @@ enum class StoreMethod : uint16_t {
   kGetStoreSafeTs = 307,
   kGetLockWaitInfo = 308,
   kCoprocessor = 309,
+
+  // Not TiKV's: backup and restore (api/proto/backuppb.proto). 00001bd answers kVersionMismatch.
+  kExport = 320,
+  kPin = 321,
+  kHoldPins = 322,
+  kFence = 323,
+  kIngest = 324,
+  kFindOccupied = 325,
+  kEraseIngested = 326,
 };
 
 template <class T>
@@ -235,6 +244,13 @@ inline constexpr MethodInfo kMethodTable[] = {
     {StoreMethod::kGetStoreSafeTs, "GetStoreSafeTS"},
     {StoreMethod::kGetLockWaitInfo, "GetLockWaitInfo"},
     {StoreMethod::kCoprocessor, "Coprocessor"},
+    {StoreMethod::kExport, "Export"},
+    {StoreMethod::kPin, "Pin"},
+    {StoreMethod::kHoldPins, "HoldPins"},
+    {StoreMethod::kFence, "Fence"},
+    {StoreMethod::kIngest, "Ingest"},
+    {StoreMethod::kFindOccupied, "FindOccupied"},
+    {StoreMethod::kEraseIngested, "EraseIngested"},
 };
 static_assert(std::adjacent_find(std::begin(kMethodTable), std::end(kMethodTable),
                                  [](const MethodInfo& a, const MethodInfo& b) { return a.number >= b.number; }) ==

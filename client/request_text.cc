@@ -72,6 +72,13 @@ Prototypes PrototypesOf(RpcMethod method) {
     case StoreMethod::kGetStoreSafeTs: return Both<kv::StoreSafeTSRequest, kv::StoreSafeTSResponse>();
     case StoreMethod::kGetLockWaitInfo: return Both<kv::GetLockWaitInfoRequest, kv::GetLockWaitInfoResponse>();
     case StoreMethod::kCoprocessor: return Both<coprocessor::Request, coprocessor::Response>();
+    case StoreMethod::kExport:
+    case StoreMethod::kPin:
+    case StoreMethod::kHoldPins:
+    case StoreMethod::kFence:
+    case StoreMethod::kIngest:
+    case StoreMethod::kFindOccupied:
+    case StoreMethod::kEraseIngested: break;  // Their messages are not part of the client.
   }
   return {};
 }

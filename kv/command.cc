@@ -105,6 +105,14 @@ Bytes EncodeGarbage(const GarbagePoints& points) {
   return bytes;
 }
 
+Bytes EncodeFenceChange(const Fence& change) {
+  ORRERY_ASSERT(change.Validate().ok());
+  Bytes bytes;
+  Encoder encoder = Begin(DataCommandKind::kFence, bytes);
+  EncodeFence(change, encoder);
+  return bytes;
+}
+
 Status DecodeDataCommand(ByteView bytes, DataCommand& command) {
   command.id = WriteId();
   command.comparison_failed = false;
@@ -128,6 +136,10 @@ Status DecodeDataCommand(ByteView bytes, DataCommand& command) {
       command.garbage.removed = Timestamp(decoder.Varint());
       if (command.garbage.removed > command.garbage.safe) return Malformed("removes what is needed");
       break;
+    case DataCommandKind::kFence: {
+      ORRERY_ASSIGN_OR_RETURN(command.fence, DecodeFence(decoder));
+      break;
+    }
     default: return Malformed("unknown kind");
   }
   return decoder.Finish("data command");

@@ -5,6 +5,7 @@
 #include <span>
 #include <vector>
 
+#include "api/fence.h"
 #include "api/timestamp.h"
 #include "api/write_id.h"
 #include "runtime/base/bytes.h"
@@ -19,12 +20,14 @@
 ///   row     := (family * 2 + deleted):u8 key:length-prefixed [value:length-prefixed]
 ///   clock   := milliseconds:varint
 ///   garbage := safe:varint removed:varint
+///   fence   := as in api/fence.h
 namespace orrery {
 
 enum class DataCommandKind : uint8_t {
   kWrite = 1,    ///< Changes rows and remembers the write's name.
   kClock = 2,    ///< Moves the region's clock on.
   kGarbage = 3,  ///< Moves the region's GarbagePoints on.
+  kFence = 4,    ///< Changes the region's Fences. Needs cluster version 2.
 };
 
 /// Up to where old versions of transactional data are not needed any more. Both only grow.
@@ -60,6 +63,8 @@ Bytes EncodeFailedComparison(const WriteId& id);
 Bytes EncodeClock(uint64_t ms);
 /// Requires: points.removed <= points.safe.
 Bytes EncodeGarbage(const GarbagePoints& points);
+/// Requires: `change` is valid.
+Bytes EncodeFenceChange(const Fence& change);
 
 /// A decoded command. Views point into its bytes.
 struct DataCommand {
@@ -71,6 +76,7 @@ struct DataCommand {
 
   uint64_t clock_ms = 0;  ///< kClock
   GarbagePoints garbage;  ///< kGarbage
+  Fence fence;            ///< kFence
 };
 /// Replaces `command`, whose memory is used again. kCorruption if malformed, kVersionMismatch for an unknown version.
 Status DecodeDataCommand(ByteView bytes, DataCommand& command);

@@ -15,6 +15,7 @@ constexpr ByteView kJournal = "j";
 constexpr ByteView kBehindJournal = "k";
 constexpr ByteView kGarbage = "g";
 constexpr ByteView kMerged = "m";
+constexpr ByteView kFences = "f";
 /// The memory is stored whole once the journal has at least so many rows and as many bytes as the memory: so a write
 /// costs about twice its journal, and a start reads little.
 constexpr uint64_t kJournalRowsMin = 64;
@@ -54,6 +55,7 @@ Status DataMachine::Load(EngineReader& engine) {
   table_bytes_ = 0;
   ORRERY_RETURN_IF_ERROR(LoadGarbage(engine));
   ORRERY_RETURN_IF_ERROR(LoadMerged(engine));
+  ORRERY_RETURN_IF_ERROR(LoadFences(engine));
   LogIndex table_index;
   ORRERY_ASSIGN_OR_RETURN(const std::optional<Bytes> table,
                           engine.Get(ColumnFamily::kMeta, MachineKey(region_, kTable)));
@@ -105,6 +107,12 @@ Result<ApplyOutcome> DataMachine::Apply(const LogPosition& at, ByteView command,
       if (memory_.MoveClock(command_.clock_ms)) journal_.AddClock(command_.clock_ms);
       break;
     case DataCommandKind::kGarbage: RaiseGarbage(command_.garbage, out); break;
+    case DataCommandKind::kFence: {
+      Fences fences = fences_ ? *fences_ : Fences();
+      fences.Apply(command_.fence);
+      SetFences(std::move(fences), out);
+      break;
+    }
   }
   return outcome;
 }
@@ -133,6 +141,7 @@ StatusCode DataMachine::ApplyWrite() {
     }
     journal_.AddWrite(command_.id, command_.comparison_failed);
   }
+  if (!command_.rows.empty()) ++row_writes_;
   rows_.insert(rows_.end(), command_.rows.begin(), command_.rows.end());
   return StatusCode::kOk;
 }
@@ -189,6 +198,7 @@ void DataMachine::AppendReplicated(Bytes& out) const {
   memory_.EncodeTo(encoder);
   encoder.Varint(garbage_.safe.value()).Varint(garbage_.removed.value());
   if (merged_at_version_ != 0) encoder.Varint(merged_at_version_);
+  if (fences_) encoder.Raw(fences_->Encode());
 }
 
 std::unique_ptr<StateMachine> DataMachine::Split(const Region& child, WriteBatch& out) const {
@@ -200,7 +210,32 @@ std::unique_ptr<StateMachine> DataMachine::Split(const Region& child, WriteBatch
   machine->garbage_ = garbage_;
   if (garbage_.safe != Timestamp()) machine->PutGarbage(out);
   if (merged_at_version_ != 0) machine->SetMerged(merged_at_version_, out);
+  machine->fences_ = fences_;
+  machine->Shrink(child.begin, child.end, out);
   return machine;
+}
+
+void DataMachine::Shrink(ByteView begin, ByteView end, WriteBatch& out) {
+  if (!fences_) return;
+  if (!fences_->jobs().empty()) ORRERY_PROBE(probes_, "kv.fence.split");
+  Fences fences = *fences_;
+  fences.KeepWithin(begin, end);
+  SetFences(std::move(fences), out);
+}
+
+void DataMachine::SetFences(Fences fences, WriteBatch& out) {
+  out.Put(ColumnFamily::kMeta, MachineKey(region_, kFences), fences.Encode());
+  fences_ = std::make_shared<const Fences>(std::move(fences));
+}
+
+Status DataMachine::LoadFences(EngineReader& engine) {
+  fences_ = nullptr;
+  ORRERY_ASSIGN_OR_RETURN(const std::optional<Bytes> row,
+                          engine.Get(ColumnFamily::kMeta, MachineKey(region_, kFences)));
+  if (!row) return Status::Ok();
+  ORRERY_ASSIGN_OR_RETURN(Fences fences, Fences::Decode(*row));
+  fences_ = std::make_shared<const Fences>(std::move(fences));
+  return Status::Ok();
 }
 
 void DataMachine::Absorb(const StateMachine& source, LogIndex index, uint64_t version, WriteBatch& out) {
@@ -210,6 +245,11 @@ void DataMachine::Absorb(const StateMachine& source, LogIndex index, uint64_t ve
   PutTable(index, out);
   if (other.garbage_.safe != Timestamp()) RaiseGarbage(other.garbage_, out);
   SetMerged(version, out);
+  if (!other.fences_) return;
+  if (!other.fences_->jobs().empty()) ORRERY_PROBE(probes_, "kv.fence.merged");
+  Fences fences = fences_ ? *fences_ : Fences();
+  fences.Absorb(*other.fences_);
+  SetFences(std::move(fences), out);
 }
 
 void DataMachine::SetMerged(uint64_t version, WriteBatch& out) {

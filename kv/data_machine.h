@@ -22,6 +22,7 @@ class Probes;
 ///                                 at 0 again; rows of entries that 't' includes are left over and count for nothing.
 ///   'g'                           the region's GarbagePoints, once it has some: safe:varint removed:varint
 ///   'm'                           the version of its last merge, or of an ancestor's, once there was one: varint
+///   'f'                           its Fences, once it has had any
 class DataMachine final : public StateMachine {
  public:
   /// `probes` outlives it.
@@ -36,6 +37,8 @@ class DataMachine final : public StateMachine {
   void AppendReplicated(Bytes& out) const override;
   std::unique_ptr<StateMachine> Split(const Region& child, WriteBatch& out) const override;
   void Absorb(const StateMachine& source, LogIndex index, uint64_t version, WriteBatch& out) override;
+  void Shrink(ByteView begin, ByteView end, WriteBatch& out) override;
+  std::shared_ptr<const Fences> fences() const override { return fences_; }
 
   /// As of the last entry applied.
   const WriteMemory& memory() const { return memory_; }
@@ -43,6 +46,8 @@ class DataMachine final : public StateMachine {
   const GarbagePoints& garbage() const { return garbage_; }
   /// The region version at which memory() last came to include another region's; 0: never.
   uint64_t merged_at_version() const { return merged_at_version_; }
+  /// Grows with every applied command that changes rows. Not replicated: comparable within one leadership only.
+  uint64_t row_writes() const { return row_writes_; }
 
  private:
   StatusCode ApplyWrite();
@@ -53,6 +58,8 @@ class DataMachine final : public StateMachine {
   Status LoadGarbage(EngineReader& engine);
   void SetMerged(uint64_t version, WriteBatch& out);
   Status LoadMerged(EngineReader& engine);
+  void SetFences(Fences fences, WriteBatch& out);
+  Status LoadFences(EngineReader& engine);
   void WriteRows(WriteBatch& out);
   Status LoadJournal(EngineReader& engine, LogIndex table_index);
 
@@ -61,6 +68,8 @@ class DataMachine final : public StateMachine {
   WriteMemory memory_;
   GarbagePoints garbage_;
   uint64_t merged_at_version_ = 0;
+  std::shared_ptr<const Fences> fences_;  ///< Replaced, never changed: snapshots share it.
+  uint64_t row_writes_ = 0;
 
   LogIndex entry_;        ///< The one whose commands are being applied; zero: none.
   WriteJournal journal_;  ///< Of that entry.

@@ -61,6 +61,9 @@ void RegionWrites::Submit(Request request, const Stored* stored) {
   KeepClock();
   if (AnswerRepeat(request)) return;
   if (request.refused) return ProposeRefusal(std::move(request));
+  for (const RowChange& row : request.rows) {
+    if (Status closed = CheckOpen(row.key); !closed.ok()) return request.done(std::move(closed));
+  }
   if (Latch* latch = FindLatch(request); latch != nullptr) {
     ORRERY_PROBE(parts_.probes, "kv.write.waits_for_latch");
     if (latch->size() < kLatchRequestsMax) return latch->push_back(std::move(request));
@@ -78,6 +81,21 @@ Status RegionWrites::Check(const Request& request) const {
     return Status(StatusCode::kEpochNotMatch, ToString(region) + " does not hold the row");
   }
   return Status::Ok();
+}
+
+Status RegionWrites::CheckOpen(ByteView row_key) const {
+  if (!pause_.expired()) {
+    ORRERY_PROBE(parts_.probes, "kv.write.paused");
+    return Status(StatusCode::kUnavailable, "raw writes are paused for a backup");
+  }
+  const Fences* const fences = leadership_.fences();
+  return fences == nullptr ? Status::Ok() : fences->CheckOpen(row_key);
+}
+
+std::shared_ptr<void> RegionWrites::Pause() {
+  std::shared_ptr<void> pause = pause_.lock();
+  if (pause == nullptr) pause_ = pause = std::make_shared<bool>();
+  return pause;
 }
 
 /// The clock moves while the region is written to, so that it forgets old sessions.
@@ -230,7 +248,7 @@ void RegionWrites::RemoveExpired(std::vector<Bytes> row_keys, WriteDone done) {
 bool RegionWrites::HasExpired(const RegionSnapshot& state, const Bytes& row_key) {
   // Who holds the latch has yet to decide what the row will be.
   if (!state.region().Contains(row_key) || latches_.contains(row_key)) return false;
-  if (log_end_.Value(ColumnFamily::kData, row_key)) return false;
+  if (log_end_.Value(ColumnFamily::kData, row_key) || !CheckOpen(row_key).ok()) return false;
   const auto stored = state.TryGet(ColumnFamily::kData, row_key);
   if (!stored || !stored->ok() || !stored->value()) return false;
   const Result<RawValue> value = DecodeRawValue(*stored->value());

@@ -31,10 +31,10 @@ struct RowSwap {
 /// Nothing suspends. Plain writes read nothing. A comparison builds on what is in flight, else on the applied state; if
 /// that is not in memory, a fiber reads it from the disk while a latch keeps all other writes of the row waiting.
 ///
-/// Answers may come from within the call. Errors: kBusy (too much is under way), kUnavailable (the region is just
-/// changing, or its leader), kNotLeader, kEpochNotMatch (the region does not hold all of the rows), kInvalidArgument (a
-/// name that no write can have): certainly no effect by this request; kNotFound (the name is forgotten) and
-/// kUnknownOutcome.
+/// Answers may come from within the call. Errors: kBusy (too much is under way, or a fence), kUnavailable (a pause;
+/// the region is just changing, or its leader), kNotLeader, kEpochNotMatch (the region does not hold all of the rows),
+/// kInvalidArgument (a name that no write can have): certainly no effect by this request; kNotFound (the name is
+/// forgotten) and kUnknownOutcome.
 class RegionWrites {
  public:
   struct Parts {
@@ -75,6 +75,11 @@ class RegionWrites {
   void ForgetExpiries() { first_expiry_s_ = UINT64_MAX; }
   void NoteExpiry(uint64_t expires_s) { first_expiry_s_ = std::min(first_expiry_s_, expires_s); }
 
+  /// Refuses new writes with kUnavailable for as long as the result, or that of another call, is kept.
+  [[nodiscard]] std::shared_ptr<void> Pause();
+  /// Whether no write is in flight.
+  bool idle() const { return log_end_.in_flight() == 0; }
+
   /// How many writes wait for a value from the disk.
   size_t waiting() const;
 
@@ -100,6 +105,7 @@ class RegionWrites {
   /// `stored` is the row's value if it was just read under a latch.
   void Submit(Request request, const Stored* stored = nullptr);
   Status Check(const Request& request) const;
+  Status CheckOpen(ByteView row_key) const;
   void KeepClock();
   void ProposeClock(uint64_t ms, WriteDone done);
   bool AnswerRepeat(Request& request);
@@ -123,6 +129,7 @@ class RegionWrites {
   Parts parts_;
   LogEnd log_end_;
   uint64_t first_expiry_s_ = 0;
+  std::weak_ptr<void> pause_;
   std::map<Bytes, Latch, std::less<>> latches_;
   /// Fibers that read hold on to it weakly: they may outlive the leadership.
   std::shared_ptr<RegionWrites*> self_ = std::make_shared<RegionWrites*>(this);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "api/txn_value.h"
 #include "redis/service.h"
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
@@ -14,7 +15,7 @@ namespace orrery {
 namespace {
 
 /// Behind all databases: when the next portion is due (eight bytes), and the place where it begins.
-constexpr char kTurn[] = "redis/sweep";
+constexpr const char* kTurn = kRedisSweepKey;
 
 constexpr uint32_t kPortionRows = 512;
 /// Between two portions of a walk, and from its end to the next one.

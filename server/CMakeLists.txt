@@ -32,6 +32,8 @@ orrery_library(orrery_server
     store/disk_watch.cc store/lease_settings_check.cc store/process_service.cc store/store_reporter.cc store/version_gate.cc
     store/admission.cc store/maintenance_service.cc store/merge_driver.cc store/merge_service.cc store/orphan_remover.cc
     store/space_watch.cc store/traffic/load_meter.cc
+    store/backup/backup_reads.cc store/backup/backup_service.cc store/backup/backup_writes.cc store/backup/pages.cc
+    store/backup/raw_pins.cc
     store/raw/expiry_sweeper.cc store/raw/raw_keys.cc store/raw/raw_ranges.cc store/raw/raw_reader.cc store/raw/raw_service.cc
     store/raw/read_budget.cc store/traffic/key_limits.cc store/traffic/traffic.cc
     store/txn/cluster_waits.cc store/txn/coprocessor.cc store/txn/ends.cc store/txn/garbage_collector.cc store/txn/inspection.cc
@@ -41,7 +43,7 @@ orrery_library(orrery_server
     tikv/tikv_pd.cc tikv/tikv_pd_garbage.cc tikv/tikv_pd_pages.cc tikv/tikv_pd_regions.cc tikv/tinykv_methods.cc
     tikv/v2_keys.cc tikv/visible_errors.cc
   LIBRARIES
-    orrery_region_proto orrery_store_config orrery_known_cluster orrery_pd_service orrery_client orrery_txn orrery_coprocessor
+    orrery_backup_proto orrery_region_proto orrery_store_config orrery_known_cluster orrery_pd_service orrery_client orrery_txn orrery_coprocessor
     orrery_kv orrery_error_reply orrery_rpc orrery_http orrery_grpc orrery_redis orrery_tikv_proto nlohmann_json::nlohmann_json)
 
 orrery_fuzz_target(orrery_cluster_config_fuzz SOURCE fuzz/cluster_config_fuzz.cc LIBRARIES orrery_store_config)

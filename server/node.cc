@@ -32,6 +32,7 @@
 #include "server/readiness.h"
 #include "server/status_pages.h"
 #include "server/store/admin_service.h"
+#include "server/store/backup/backup_service.h"
 #include "server/store/driver_placement.h"
 #include "server/store/lease_settings_check.h"
 #include "server/store/maintenance_service.h"
@@ -264,6 +265,7 @@ class StoreNode final : public Node {
       static_placement_.emplace(runtime_, *store_, *clocks_, time_);
     }
     ServeTransactions();
+    if (config_.version_max > kFirstClusterVersion) ServeBackups();
     lease_check_ = CheckLeaseSettings(runtime_, *rpc_client_, *process_service_, KnownPeers());
     ORRERY_LOG(runtime_.log, LogLevel::kInfo, "node", "store {} serves, incarnation {:016x}", config_.store.value(),
                store_->parts().self.incarnation.value());
@@ -308,6 +310,19 @@ class StoreNode final : public Node {
                             .versions_kept = config_.placement.versions_kept,
                             .tikv_clients = config_.doors.contains(kPdDoor) || config_.doors.contains(kPdV2Door),
                             .metrics = &metrics_});
+  }
+
+  void ServeBackups() {
+    backups_.emplace(
+        BackupService::Parts{.runtime = runtime_,
+                             .store = *store_,
+                             .raw = *raw_,
+                             .leaders = *transactional_,
+                             .transactions = transactions_->service(),
+                             .time = time_,
+                             .controls = controls(),
+                             .is_upgraded = [this] { return gate_->prepared_version() > kFirstClusterVersion; }});
+    backups_->RegisterAt(*rpc_);
   }
 
   void ShowStatus() {
@@ -443,6 +458,7 @@ class StoreNode final : public Node {
   std::optional<StaticPlacement> static_placement_;
   Metrics metrics_;
   std::optional<Transactions> transactions_;
+  std::optional<BackupService> backups_;
   std::optional<NodeParts> node_parts_;
   std::optional<Readiness> readiness_;
   std::optional<StatusPages> pages_;

@@ -18,6 +18,10 @@ constexpr size_t kCommandBytesMax = size_t{10} << 20;
 constexpr Duration kTimestampPatience = seconds(2);
 constexpr Duration kTimestampPause = milliseconds(200);
 
+ByteView RowKeyOf(const RowChange& row) {
+  return row.family == ColumnFamily::kLock ? ByteView(row.key) : ParseVersionKey(row.key)->row_key;
+}
+
 }  // namespace
 
 Turn::Turn(std::shared_ptr<Led> led, Latches::Hold hold, LockWaits& lock_waits)
@@ -50,6 +54,26 @@ Status Turn::CheckRemembered(Timestamp start) const {
 Status Turn::Apply(const std::vector<RowChange>& rows, Deadline deadline) {
   ORRERY_RETURN_IF_ERROR(Check());
   if (rows.empty()) return Confirm(deadline);
+  if (const Fences* const fences = led_->leadership->fences()) {
+    for (const RowChange& row : rows) ORRERY_RETURN_IF_ERROR(fences->CheckOpen(RowKeyOf(row)));
+  }
+  return Write(rows);
+}
+
+Status Turn::ChangeFence(const Fence& change) {
+  ORRERY_RETURN_IF_ERROR(Check());
+  return Propose(EncodeFenceChange(change));
+}
+
+Status Turn::ApplyForJob(const Fence& fence, FencePhase phase, const std::vector<RowChange>& rows) {
+  ORRERY_RETURN_IF_ERROR(Check());
+  const Fences* const fences = led_->leadership->fences();
+  const Fence* const present = fences == nullptr ? nullptr : fences->Find(fence.job);
+  if (present != nullptr && *present == fence && fence.phase == phase) return Write(rows);
+  return Status(StatusCode::kConflict, fence.ToString() + " is not " + FencePhaseName(phase));
+}
+
+Status Turn::Write(const std::vector<RowChange>& rows) {
   for (const RowChange& row : rows) ORRERY_ASSERT_THAT(snapshot_.region().Contains(row.key), Printable(row.key));
   Bytes command = EncodeWrite(WriteId(), rows);
   if (command.size() > kCommandBytesMax) {

@@ -52,12 +52,18 @@ class Turn {
   /// Makes the changes, all or none, and returns once they are applied. Checks and proposes before it suspends. An
   /// answer that changes nothing is a read: without rows it makes sure that this store led after the command had come.
   /// Errors certainly had no effect, but for kUnknownOutcome. kTooLarge: no entry of the log may be as large.
+  /// kBusy: a fence closes one of the keys.
   Status Apply(const std::vector<RowChange>& rows, Deadline deadline);
   /// Moves the region's garbage points on, in the same way.
   Status RaiseGarbage(const GarbagePoints& points);
+  /// Proposes a change of the region's fences, in the same way. Requires: it is valid.
+  Status ChangeFence(const Fence& change);
+  /// As Apply, for rows within the fence of a job. kConflict unless that is still as in `fence`, and in `phase`.
+  Status ApplyForJob(const Fence& fence, FencePhase phase, const std::vector<RowChange>& rows);
 
  private:
   Status Confirm(Deadline deadline);
+  Status Write(const std::vector<RowChange>& rows);
   Status Propose(Bytes command);
 
   std::shared_ptr<Led> led_;

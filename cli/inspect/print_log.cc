@@ -55,6 +55,10 @@ Status AddDataEffects(const DataCommand& command, std::vector<Effect>& effects) 
     const uint64_t removed = command.garbage.removed.value();
     effects.push_back({fmt::format("garbage collection: safe point {}, removal up to {}", safe, removed),
                        {{"type", "gc"}, {"safe_ts", safe}, {"removed_ts", removed}}});
+  } else if (command.kind == DataCommandKind::kFence) {
+    const char* const phase = FencePhaseName(command.fence.phase);
+    effects.push_back({fmt::format("fence of {}: {}", command.fence.ToString(), phase),
+                       {{"type", "fence"}, {"job", fmt::format("{:016x}", command.fence.job)}, {"phase", phase}}});
   } else if (command.comparison_failed) {
     effects.push_back({"failed compare-and-swap", {{"type", "failed_cas"}}});
   }

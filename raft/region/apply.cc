@@ -34,6 +34,7 @@ bool Peer::MayApply() const {
 bool Peer::BuildPending() {
   if (!apply_queue_.has_entries() || AwaitsSource()) return false;
   if (context_.runtime.probes.Buggify("region.apply.later", 0.3)) return false;  // Legal: applying has no deadline.
+  fences_before_batch_ = machine_->fences();
   ApplyBatch batch;
   if (!BuildApplyBatch(batch)) return false;
   apply_queue_.SetPending(std::move(batch));
@@ -83,6 +84,7 @@ bool Peer::BuildApplyBatch(ApplyBatch& batch) {
   const AppliedEntry& last = batch.entries.back();
   apply_queue_.PopEntries(count);
   PutChildren(batch);
+  if (!batch.children.empty()) machine_->Shrink(batch.record->begin, batch.record->end, batch.writes);
   if (batch.record) storage_.PutRegion(batch.writes, *batch.record);
   storage_.PutApplied(batch.writes, ApplyRecord{.applied = last.index, .term = last.term});
   return true;

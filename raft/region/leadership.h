@@ -23,6 +23,9 @@ class Leadership {
   /// The applied state. It may lack entries that are in the log already.
   virtual RegionSnapshot Snapshot() = 0;
 
+  /// Those of Snapshot(). Null if there never were any. Valid until the loop's next turn.
+  virtual const Fences* fences() const { return nullptr; }
+
   /// Appends a command to the region's log. `done` is called once, never from within this call: with the outcome once
   /// it is applied; kEpochNotMatch, kNotLeader or kBusy (certainly no effect); kUnknownOutcome (the term was lost
   /// first). Commands take effect in the order of the calls, and if one has certainly no effect, none of those proposed

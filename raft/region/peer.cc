@@ -97,7 +97,11 @@ void Peer::Propose(Bytes command, ProposeDone done) {
 RegionSnapshot Peer::Snapshot() {
   // While a batch waits for memory the engine still holds the state before it, and so do region_ and applied_.
   if (shared_region_ == nullptr) shared_region_ = std::make_shared<const Region>(region_);
-  return RegionSnapshot(shared_region_, applied_, context_.engine.TakeSnapshot());
+  return RegionSnapshot(shared_region_, applied_, context_.engine.TakeSnapshot(), AppliedFences());
+}
+
+std::shared_ptr<const Fences> Peer::AppliedFences() const {
+  return settled() ? machine_->fences() : fences_before_batch_;
 }
 
 void Peer::ReadBarrier(Deadline deadline, ReadDone done) {

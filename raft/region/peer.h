@@ -221,6 +221,7 @@ class Peer final : public Leadership {
   const Region& region() const override { return region_; }
   Term term() const override { return raft_->term(); }
   RegionSnapshot Snapshot() override;
+  const Fences* fences() const override { return AppliedFences().get(); }
   void Confirm(Deadline deadline, ReadDone done) override;
 
   RegionId region_id() const { return log_.region(); }
@@ -294,6 +295,7 @@ class Peer final : public Leadership {
   // apply.cc
   bool MayApply() const;
   bool BuildPending();
+  std::shared_ptr<const Fences> AppliedFences() const;
   bool BuildApplyBatch(ApplyBatch& batch);
   Status ApplyEntry(ApplyBatch& batch, const raft::Entry& entry);
   Status ApplyCommands(ApplyBatch& batch, AppliedEntry& applied, ByteView payload);
@@ -366,6 +368,7 @@ class Peer final : public Leadership {
   FollowerWatch followers_;
 
   bool installing_ = false;
+  std::shared_ptr<const Fences> fences_before_batch_;  ///< While a batch is pending, the machine is ahead of the rows.
   bool stopped_ = false;
   raft::RaftView last_view_;
 };

@@ -3,6 +3,7 @@
 #include <memory>
 #include <optional>
 
+#include "api/fence.h"
 #include "api/region.h"
 #include "storage/engine.h"
 
@@ -14,11 +15,20 @@ class RegionSnapshot {
  public:
   RegionSnapshot(Region region, LogIndex applied, std::unique_ptr<EngineSnapshot> state)
       : RegionSnapshot(std::make_shared<const Region>(std::move(region)), applied, std::move(state)) {}
-  RegionSnapshot(std::shared_ptr<const Region> region, LogIndex applied, std::unique_ptr<EngineSnapshot> state)
-      : region_(std::move(region)), applied_(applied), state_(std::move(state)) {}
+  RegionSnapshot(std::shared_ptr<const Region> region, LogIndex applied, std::unique_ptr<EngineSnapshot> state,
+                 std::shared_ptr<const Fences> fences = nullptr)
+      : region_(std::move(region)), applied_(applied), state_(std::move(state)), fences_(std::move(fences)) {}
 
   const Region& region() const { return *region_; }
   LogIndex applied() const { return applied_; }
+
+  /// Null if the region never had any.
+  const Fences* fences() const { return fences_.get(); }
+  /// As Fences::CheckOpen. Whoever reads for a client asks first: a closed range may hold half of a restore.
+  Status CheckOpen(ByteView row_key) const { return fences_ ? fences_->CheckOpen(row_key) : Status::Ok(); }
+  Status CheckOpen(ByteView begin, ByteView end, uint64_t except_job = 0) const {
+    return fences_ ? fences_->CheckOpen(begin, end, except_job) : Status::Ok();
+  }
 
   /// As applied(), but in the words of the state itself, for those who check the store; nothing if they are not in
   /// memory.
@@ -46,6 +56,7 @@ class RegionSnapshot {
   std::shared_ptr<const Region> region_;
   LogIndex applied_;
   std::unique_ptr<EngineSnapshot> state_;
+  std::shared_ptr<const Fences> fences_;
 };
 
 }  // namespace orrery

@@ -2,6 +2,7 @@
 
 #include <memory>
 
+#include "api/fence.h"
 #include "api/region.h"
 #include "runtime/base/bytes.h"
 #include "runtime/base/ids.h"
@@ -52,6 +53,12 @@ class StateMachine {
   /// The region gave the range of `child` away by the entry just applied: makes the child's machine, and writes to
   /// `out` what its Load needs. Called between two batches.
   virtual std::unique_ptr<StateMachine> Split(const Region& child, WriteBatch& out) const = 0;
+
+  /// After all children of a split were made: the region keeps [begin, end). Called between two batches.
+  virtual void Shrink(ByteView /*begin*/, ByteView /*end*/, WriteBatch& /*out*/) {}
+
+  /// The keys that are closed to clients, as of the last entry applied. Null if none ever were.
+  virtual std::shared_ptr<const Fences> fences() const { return nullptr; }
 
   /// The region has absorbed that of `source` by the entry at `index`, and now has `version`: takes over its state, and
   /// writes to `out` what Load needs. Called between two batches. Only regions with data are merged.

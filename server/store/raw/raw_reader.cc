@@ -86,6 +86,7 @@ Result<std::optional<ByteView>> RawView::Present(ByteView stored) {
 }
 
 Result<std::optional<Bytes>> RawView::Get(ByteView row_key) {
+  ORRERY_RETURN_IF_ERROR(state_.snapshot.CheckOpen(row_key));
   const Result<std::optional<Bytes>> stored = state_.snapshot.Get(ColumnFamily::kData, row_key);
   if (!stored.ok()) return reader_.StopStore(stored.status().Wrap("reading a value"));
   if (!*stored) return std::optional<Bytes>();
@@ -94,6 +95,7 @@ Result<std::optional<Bytes>> RawView::Get(ByteView row_key) {
 }
 
 Status RawView::Walk(ByteView begin, ByteView end, bool reverse, FunctionRef<bool(ByteView, ByteView)> visit) {
+  ORRERY_RETURN_IF_ERROR(state_.snapshot.CheckOpen(begin, end));
   const std::unique_ptr<EngineIterator> row = state_.snapshot.Scan(ColumnFamily::kData, begin, end);
   if (reverse) {
     row->SeekToLast();
@@ -148,6 +150,7 @@ void RawReader::Answer(PointRead read, RawState state) {
   if (!state.snapshot.region().Contains(read.row_key)) {
     return read.Tell(Status(StatusCode::kEpochNotMatch, ToString(state.snapshot.region()) + " does not hold the key"));
   }
+  if (const Status open = state.snapshot.CheckOpen(read.row_key); !open.ok()) return read.Tell(open);
   const auto stored = state.snapshot.TryGet(ColumnFamily::kData, read.row_key);
   if (!stored || !stored->ok()) return AnswerSlowly(std::move(read), std::move(state));
   AnswerWith(std::move(read), state, stored->value());

@@ -31,7 +31,8 @@ struct RawState {
   LogIndex came;  ///< Of StoreObserver::OnReadCame.
 };
 
-/// The rows of one state that are present. For fibers: all suspends. Errors are those of the disk, and end the process.
+/// The rows of one state that are present. For fibers: all suspends. Errors are those of the disk, and end the process;
+/// or kBusy, where a fence closes the keys.
 class RawView {
  public:
   Result<std::optional<Bytes>> Get(ByteView row_key);

@@ -93,10 +93,11 @@ Result<RegionSnapshot> TxnService::Read(const Call& call, Timestamp at, const st
     if (!may_follow && !lock_table_.Holds(row_key)) continue;
     ranges.push_back({.begin = row_key, .end = row_key + '\0'});
   }
-  ORRERY_ASSIGN_OR_RETURN(RegionSnapshot snapshot, Read(call, at, ranges));
+  ORRERY_ASSIGN_OR_RETURN(RegionSnapshot snapshot, AwaitState(call, at, ranges));
   for (const Bytes& row_key : row_keys) {
     YieldAfterWork();
     if (!snapshot.region().Contains(row_key)) return Moved(snapshot.region());
+    ORRERY_RETURN_IF_ERROR(snapshot.CheckOpen(row_key));
   }
   ClearInSlices(ranges);
   return snapshot;
@@ -110,6 +111,21 @@ Result<RegionSnapshot> TxnService::Read(const Call& call, Timestamp at, const Ra
 }
 
 Result<RegionSnapshot> TxnService::Read(const Call& call, Timestamp at, const std::vector<Range>& ranges) {
+  ORRERY_ASSIGN_OR_RETURN(RegionSnapshot snapshot, AwaitState(call, at, ranges));
+  for (const Range& range : ranges) ORRERY_RETURN_IF_ERROR(snapshot.CheckOpen(range.begin, range.end));
+  return snapshot;
+}
+
+Result<RegionSnapshot> TxnService::ReadRange(const kvrpcpb::Context& context, Timestamp at, const RowInterval& range,
+                                             uint64_t job, Deadline deadline) {
+  const Call call{.context = context, .deadline = deadline, .keys = {}, .row_key = range.begin};
+  ORRERY_RETURN_IF_ERROR(CheckGiven(call, at.value(), "the version to read"));
+  ORRERY_ASSIGN_OR_RETURN(RegionSnapshot snapshot, AwaitState(call, at, {{.begin = range.begin, .end = range.end}}));
+  ORRERY_RETURN_IF_ERROR(snapshot.CheckOpen(range.begin, range.end, job));
+  return snapshot;
+}
+
+Result<RegionSnapshot> TxnService::AwaitState(const Call& call, Timestamp at, const std::vector<Range>& ranges) {
   if (call.context.replica_read() || call.context.stale_read()) {
     ORRERY_ASSIGN_OR_RETURN(const Peer* const peer, FindAddressed(store_, call.context));
     if (!peer->is_leader()) {
@@ -217,7 +233,7 @@ bool TxnService::TryGet(const kvrpcpb::GetRequest& request, kvrpcpb::GetResponse
   lock_table_.Raise(at);
   if (lock_table_.Holds(row_key)) return false;
   const std::optional<RegionSnapshot> snapshot = (*peer)->TryRead();
-  if (!snapshot || at < SafePoint(**peer)) return false;
+  if (!snapshot || at < SafePoint(**peer) || !snapshot->CheckOpen(row_key).ok()) return false;
   std::optional<std::optional<SeenRow>> row = txn::TryReadRow(*snapshot, at, row_key);
   if (!row) return false;
   if (const Status admitted = traffic_.Admit((*peer)->region_id(), Access::kRead, row_key); !admitted.ok()) {

@@ -90,6 +90,11 @@ class TxnService {
                       Reply<kvrpcpb::StoreSafeTSResponse> reply);
   void Coprocessor(const CallContext& call, const coprocessor::Request& request, Reply<coprocessor::Response> reply);
 
+  /// The state from which a scan of `range` at `at` would be answered, for a backup. The fence of `job` does not count.
+  /// Errors as region errors, and kInvalidArgument for a timestamp that is too old or was not given out. Suspends.
+  Result<RegionSnapshot> ReadRange(const kvrpcpb::Context& context, Timestamp at, const RowInterval& range,
+                                   uint64_t job, Deadline deadline);
+
  private:
   /// One request at work.
   struct Call {
@@ -163,6 +168,8 @@ class TxnService {
   Result<RegionSnapshot> Read(const Call& call, Timestamp at, const std::vector<Bytes>& row_keys);
   Result<RegionSnapshot> Read(const Call& call, Timestamp at, const Range& range);
   Result<RegionSnapshot> Read(const Call& call, Timestamp at, const std::vector<Range>& ranges);
+  /// As Read, whatever fences the state has.
+  Result<RegionSnapshot> AwaitState(const Call& call, Timestamp at, const std::vector<Range>& ranges);
   Status AwaitCommits(const Call& call, Timestamp at, const std::vector<Range>& ranges);
   Status CatchUp(const Call& call, Timestamp at, const std::vector<Range>& ranges);
   struct PresentState {

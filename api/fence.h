@@ -1,0 +1,101 @@
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "api/timestamp.h"
+#include "runtime/base/bytes.h"
+
+/// A restore or an import closes its key ranges to clients while it fills them (docs/decisions/0017-backup.md).
+///
+///   fence  := job:u64 phase:u8 start:varint commit:varint source:length-prefixed count:varint { begin end }
+///   fences := count:varint { fence } count:varint { finished job:u64 }
+namespace orrery {
+
+/// The row keys [begin, end). `end` is never empty.
+struct RowInterval {
+  Bytes begin;
+  Bytes end;
+
+  bool Contains(ByteView row_key) const { return begin <= row_key && row_key < end; }
+  /// An empty `other_end` is the end of all keys.
+  bool Overlaps(ByteView other_begin, ByteView other_end) const {
+    return other_begin < end && (other_end.empty() || begin < other_end);
+  }
+  friend bool operator==(const RowInterval&, const RowInterval&) = default;
+};
+
+/// A job's phase only grows. Stored: never renumber.
+enum class FencePhase : uint8_t {
+  kClosed = 1,    ///< The ranges may still turn out to hold data.
+  kFilling = 2,   ///< They were empty, and take the job's rows.
+  kAborted = 3,   ///< The job's rows are to be erased.
+  kComplete = 4,  ///< All rows are there.
+  kOpen = 5,      ///< Only in changes: ends a job that is aborted or complete.
+};
+/// "closed", "filling" and so on.
+const char* FencePhaseName(FencePhase phase);
+
+/// The state of one job in one region, or a change of it.
+struct Fence {
+  static constexpr size_t kRangesMax = 4;
+  static constexpr size_t kSourceBytesMax = 256;
+
+  uint64_t job = 0;
+  FencePhase phase = FencePhase::kClosed;
+  std::string source = {};               ///< What is being written, for people and for resuming.
+  std::vector<RowInterval> ranges = {};  ///< All of the job's, in order; some may lie outside of the region.
+  /// Of all transactional rows that the job writes. Not zero once it was filling.
+  Timestamp start = {};
+  Timestamp commit = {};
+
+  bool Overlaps(ByteView begin, ByteView end) const;
+  bool Overlaps(const Fence& other) const;
+  /// "job 00000000000004d2 (backup ...)".
+  std::string ToString() const;
+  /// kInvalidArgument naming the field.
+  Status Validate() const;
+  friend bool operator==(const Fence&, const Fence&) = default;
+};
+
+void EncodeFence(const Fence& fence, Encoder& encoder);
+/// kCorruption if malformed or invalid.
+Result<Fence> DecodeFence(Decoder& decoder);
+
+/// The fences of one region: replicated, and a function of its log. Pure.
+class Fences {
+ public:
+  static constexpr size_t kJobsMax = 16;
+  /// So many ended jobs are remembered, so that late copies of their requests close nothing.
+  static constexpr size_t kFinishedMax = 32;
+
+  /// Has no effect unless the job's phase may follow from its present one. Requires: `change` is valid.
+  void Apply(const Fence& change);
+  /// Drops the jobs that have no range in [begin, end). An empty `end` is the end of all keys.
+  void KeepWithin(ByteView begin, ByteView end);
+  /// Takes over the fences of a merged region. The later phase of a job wins.
+  void Absorb(const Fences& other);
+
+  /// kBusy naming a job other than `except_job` that has closed any of [begin, end).
+  Status CheckOpen(ByteView begin, ByteView end, uint64_t except_job = 0) const;
+  Status CheckOpen(ByteView row_key) const;
+  /// Null if the job holds no fence here. Valid until the next change.
+  const Fence* Find(uint64_t job) const;
+  bool HasFinished(uint64_t job) const;
+  const std::vector<Fence>& jobs() const { return jobs_; }
+
+  Bytes Encode() const;
+  /// kCorruption if malformed.
+  static Result<Fences> Decode(ByteView bytes);
+  friend bool operator==(const Fences&, const Fences&) = default;
+
+ private:
+  bool MeetsOther(const Fence& fence) const;
+  void Finish(uint64_t job);
+
+  std::vector<Fence> jobs_;
+  std::vector<uint64_t> finished_;  ///< The oldest first.
+};
+
+}  // namespace orrery

@@ -1,0 +1,173 @@
+#include "api/backup_rows.h"
+#include "api/keys.h"
+#include "api/limits.h"
+#include "api/txn_value.h"
+#include "kv/raw_store.h"
+#include "kv/raw_value.h"
+#include "raft/region/store.h"
+#include "runtime/base/probe.h"
+#include "runtime/fiber/long_work.h"
+#include "runtime/runtime.h"
+#include "server/store/backup/backup_service.h"
+#include "server/store/backup/pages.h"
+#include "server/store/region_error.h"
+#include "server/store/txn/messages.h"
+#include "txn/leaders.h"
+
+// What a restore or an import asks of a store.
+
+namespace orrery {
+namespace {
+
+Status InvalidIngest(std::string_view why) {
+  return Status(StatusCode::kInvalidArgument, "ingest: " + std::string(why));
+}
+
+/// kConflict if the job has no fence in the state.
+Result<Fence> FenceOf(const RegionSnapshot& snapshot, uint64_t job) {
+  const Fence* const fence = snapshot.fences() == nullptr ? nullptr : snapshot.fences()->Find(job);
+  if (fence != nullptr) return *fence;
+  return Status(StatusCode::kConflict, fmt::format("job {:016x} has ended, or has not closed these keys", job));
+}
+
+bool Covers(const Fence& fence, ByteView begin, ByteView end) {
+  return std::any_of(fence.ranges.begin(), fence.ranges.end(),
+                     [&](const RowInterval& range) { return range.Contains(begin) && end <= range.end; });
+}
+
+Status AddRawRow(const BackupRow& row, const RowKeyParts& parts, std::vector<RowChange>& rows) {
+  ORRERY_RETURN_IF_ERROR(ValidateValue(*row.value));
+  if (parts.user_key.size() > kKeyBytesMax) return ValidateKey(parts.user_key);
+  const RawValue value{.value = *row.value, .expires_s = row.expires_ms / 1000 + (row.expires_ms % 1000 == 0 ? 0 : 1)};
+  rows.push_back({.family = ColumnFamily::kData, .key = Bytes(row.key), .value = EncodeRawValue(value)});
+  return Status::Ok();
+}
+
+Status AddVersion(const BackupRow& row, const RowKeyParts& parts, const Fence& fence, std::vector<RowChange>& rows) {
+  ORRERY_RETURN_IF_ERROR(CheckTxnKey(parts.user_key));
+  ORRERY_RETURN_IF_ERROR(ValidateTxnValue(parts.user_key, *row.value));
+  if (row.expires_ms != 0) return InvalidIngest("a transactional key cannot expire");
+  txn::CommitRecord record;
+  record.start = fence.start;
+  if (row.value->size() <= txn::kShortValueMax) {
+    record.value = *row.value;
+  } else {
+    rows.push_back(
+        {.family = ColumnFamily::kData, .key = txn::VersionKey(row.key, fence.start), .value = Bytes(*row.value)});
+  }
+  rows.push_back(
+      {.family = ColumnFamily::kWrite, .key = txn::VersionKey(row.key, fence.commit), .value = txn::Encode(record)});
+  return Status::Ok();
+}
+
+struct IngestedRows {
+  std::vector<RowChange> rows;
+  uint64_t first_expiry_s = UINT64_MAX;
+};
+
+/// Suspends.
+Result<IngestedRows> RowsToIngest(ByteView block, const Region& region, const Fence& fence) {
+  IngestedRows ingested;
+  BackupRowReader reader(block);
+  size_t count = 0;
+  while (const std::optional<BackupRow> row = reader.Next()) {
+    if (++count > kPieceRowsMax) return InvalidIngest("too many rows in one request");
+    const Result<RowKeyParts> parts = ParseRowKey(row->key);
+    if (!parts.ok() || !parts->rest.empty() || !row->value) return InvalidIngest("a row is malformed");
+    if (!Covers(fence, row->key, row->key)) return InvalidIngest("a key lies outside of the job's ranges");
+    if (!region.Contains(row->key)) return Status(StatusCode::kEpochNotMatch, ToString(region) + " lacks a key");
+    ORRERY_RETURN_IF_ERROR(parts->mode == KeyMode::kRaw ? AddRawRow(*row, *parts, ingested.rows)
+                                                        : AddVersion(*row, *parts, fence, ingested.rows));
+    if (row->expires_ms != 0) ingested.first_expiry_s = std::min(ingested.first_expiry_s, row->expires_ms / 1000);
+    YieldAfterWork(WorkOfBytes(row->value->size()));
+  }
+  if (!reader.status().ok()) return InvalidIngest("the rows are truncated");
+  return ingested;
+}
+
+}  // namespace
+
+Result<txn::Turn> BackupService::BeginTurn(const kvrpcpb::Context& context, Deadline deadline) {
+  ORRERY_RETURN_IF_ERROR(FindAddressed(parts_.store, context).status());
+  return parts_.leaders.Begin(RegionId(context.region_id()), {}, deadline);
+}
+
+Status BackupService::ChangeFence(const backuppb::FenceRequest& request, Deadline deadline,
+                                  backuppb::FenceResponse& response) {
+  if (!request.change().empty()) {
+    Decoder decoder(request.change());
+    const Result<Fence> change = DecodeFence(decoder);
+    if (!change.ok()) return Status(StatusCode::kInvalidArgument, std::string(change.status().message()));
+    if (!parts_.is_upgraded()) {
+      return Status(StatusCode::kVersionMismatch, "restoring needs cluster version 2: see `orrery ctl upgrade`");
+    }
+    ORRERY_ASSIGN_OR_RETURN(txn::Turn turn, BeginTurn(request.context(), deadline));
+    const Region& region = turn.snapshot().region();
+    if (!change->Overlaps(region.begin, region.end)) {
+      return Status(StatusCode::kInvalidArgument, "the job has no keys in " + ToString(region));
+    }
+    ORRERY_RETURN_IF_ERROR(turn.ChangeFence(*change));
+    // Writes were admitted by the earlier phase until that was applied. They stand before this second entry.
+    ORRERY_RETURN_IF_ERROR(turn.ChangeFence(*change));
+  }
+  ORRERY_ASSIGN_OR_RETURN(const RawPin state, ReadPresent(request.context(), deadline));
+  const Fences* const fences = state.snapshot.fences();
+  response.set_fences(fences == nullptr ? Fences().Encode() : fences->Encode());
+  return Status::Ok();
+}
+
+Status BackupService::Ingest(const backuppb::IngestRequest& request, Deadline deadline,
+                             backuppb::IngestResponse& /*response*/) {
+  // First, so that a deposed leader's old fences refuse nothing for good.
+  ORRERY_RETURN_IF_ERROR(ReadPresent(request.context(), deadline).status());
+  ORRERY_ASSIGN_OR_RETURN(txn::Turn turn, BeginTurn(request.context(), deadline));
+  const RegionId region(request.context().region_id());
+  ORRERY_ASSIGN_OR_RETURN(const Fence fence, FenceOf(turn.snapshot(), request.job()));
+  ORRERY_ASSIGN_OR_RETURN(const Peer* const peer, FindAddressed(parts_.store, request.context()));
+  ORRERY_RETURN_IF_ERROR(parts_.controls.space.CheckWrite(*peer, true));
+  ORRERY_ASSIGN_OR_RETURN([[maybe_unused]] const Admission::Ticket ticket,
+                          parts_.controls.admission.Admit(request.rows().size()));
+  ORRERY_ASSIGN_OR_RETURN(const IngestedRows ingested, RowsToIngest(request.rows(), turn.snapshot().region(), fence));
+  const Status applied = turn.ApplyForJob(fence, FencePhase::kFilling, ingested.rows);
+  if (applied.code() == StatusCode::kConflict) ORRERY_PROBE(parts_.runtime.probes, "server.backup.late_ingest");
+  ORRERY_RETURN_IF_ERROR(applied);
+  ORRERY_PROBE(parts_.runtime.probes, "server.backup.ingested");
+  if (const Result<RegionWrites*> writes = parts_.raw.Find(region); writes.ok()) {
+    writes.value()->NoteExpiry(ingested.first_expiry_s);
+  }
+  return Status::Ok();
+}
+
+Status BackupService::FindOccupied(const backuppb::FencedStepRequest& request, Deadline deadline,
+                                   backuppb::FencedStepResponse& response) {
+  ORRERY_ASSIGN_OR_RETURN(const RawPin state, ReadPresent(request.context(), deadline));
+  ORRERY_RETURN_IF_ERROR(FenceOf(state.snapshot, request.job()).status());
+  ORRERY_ASSIGN_OR_RETURN(const RowInterval range, Clip(state.snapshot.region(), request.begin(), request.end()));
+  ORRERY_ASSIGN_OR_RETURN(Occupancy found, IsRaw(range.begin) ? FindRawRow(state.snapshot, range, state.now_ms)
+                                                              : FindVersionOrLock(state.snapshot, range));
+  response.set_next(std::move(found.next));
+  response.set_occupied(std::move(found.occupied));
+  response.set_newest_record(found.newest_record.value());
+  return Status::Ok();
+}
+
+Status BackupService::EraseIngested(const backuppb::FencedStepRequest& request, Deadline deadline,
+                                    backuppb::FencedStepResponse& response) {
+  ORRERY_RETURN_IF_ERROR(ReadPresent(request.context(), deadline).status());
+  ORRERY_ASSIGN_OR_RETURN(txn::Turn turn, BeginTurn(request.context(), deadline));
+  const RegionSnapshot& state = turn.snapshot();
+  ORRERY_ASSIGN_OR_RETURN(const RowInterval range, Clip(state.region(), request.begin(), request.end()));
+  response.set_next(range.end);
+  const Result<Fence> fence = FenceOf(state, request.job());
+  // Without timestamps the range was never found empty: what it holds is not the job's.
+  if (!fence.ok() || fence->commit == Timestamp()) return Status::Ok();
+  if (!Covers(*fence, range.begin, range.end)) return InvalidIngest("the keys lie outside of the job's ranges");
+  ORRERY_ASSIGN_OR_RETURN(Erasure erasure,
+                          IsRaw(range.begin) ? EraseRawRows(state, range) : EraseVersionsOf(state, range, *fence));
+  response.set_next(std::move(erasure.next));
+  if (erasure.rows.empty()) return Status::Ok();
+  ORRERY_PROBE(parts_.runtime.probes, "server.backup.erased");
+  return turn.ApplyForJob(*fence, FencePhase::kAborted, erasure.rows);
+}
+
+}  // namespace orrery

@@ -1,0 +1,94 @@
+#include "server/store/backup/raw_pins.h"
+
+#include <algorithm>
+
+#include "runtime/base/probe.h"
+#include "runtime/clock.h"
+#include "runtime/fiber/domain.h"
+#include "runtime/fiber/scheduler.h"
+#include "runtime/runtime.h"
+
+namespace orrery {
+namespace {
+
+constexpr Duration kUnconfirmedPinHold = seconds(10);
+constexpr Duration kPinExpiryTick = milliseconds(100);
+constexpr size_t kReleasedCutsMax = 64;
+
+}  // namespace
+
+RawPins::RawPins(Runtime& runtime) : runtime_(runtime), random_(runtime.random.Split("raw pins")) {}
+
+Result<uint64_t> RawPins::Add(uint64_t cut, RawPin pin, std::shared_ptr<void> pause, Instant pause_ends) {
+  if (held_.size() >= kPinsMax) return Status(StatusCode::kBusy, "too many regions are pinned for backups");
+  const uint64_t id = random_.NextU64() | 1;
+  held_[id] = Held{.cut = cut,
+                   .pin = std::make_shared<const RawPin>(std::move(pin)),
+                   .pause = std::move(pause),
+                   .pause_ends = pause_ends,
+                   .expires = runtime_.clock.Now() + kUnconfirmedPinHold};
+  if (!std::exchange(is_expiring_, true)) expiring_ = runtime_.domain.Spawn("raw pins", [this] { Expire(); });
+  added_.NotifyAll();
+  return id;
+}
+
+uint64_t RawPins::FindOf(uint64_t cut, const Region& region) const {
+  for (const auto& [id, held] : held_) {
+    const Region& pinned = held.pin->snapshot.region();
+    if (held.cut == cut && pinned.id == region.id && pinned.epoch.version == region.epoch.version) return id;
+  }
+  return 0;
+}
+
+std::shared_ptr<const RawPin> RawPins::Find(uint64_t id) const {
+  const auto found = held_.find(id);
+  return found == held_.end() ? nullptr : found->second.pin;
+}
+
+bool RawPins::IsConfirmed(uint64_t id) const {
+  const auto found = held_.find(id);
+  return found != held_.end() && found->second.confirmed;
+}
+
+bool RawPins::WasReleased(uint64_t cut) const {
+  return std::find(released_.begin(), released_.end(), cut) != released_.end();
+}
+
+void RawPins::Confirm(uint64_t id, Duration hold) {
+  const auto found = held_.find(id);
+  if (found == held_.end()) return;
+  found->second.confirmed = true;
+  found->second.pause.reset();
+  found->second.expires = runtime_.clock.Now() + hold;
+}
+
+void RawPins::Renew(uint64_t cut, Duration hold) {
+  for (auto& [id, held] : held_) {
+    if (held.cut == cut && held.confirmed) held.expires = runtime_.clock.Now() + hold;
+  }
+}
+
+void RawPins::Release(uint64_t cut) {
+  std::erase_if(held_, [cut](const auto& entry) { return entry.second.cut == cut; });
+  if (WasReleased(cut)) return;
+  if (released_.size() >= kReleasedCutsMax) released_.pop_front();
+  released_.push_back(cut);
+}
+
+void RawPins::Expire() {
+  while (true) {
+    added_.Await([this] { return !held_.empty(); });
+    runtime_.scheduler.SleepFor(kPinExpiryTick);
+    const Instant now = runtime_.clock.Now();
+    if (std::erase_if(held_, [now](const auto& entry) { return entry.second.expires <= now; }) > 0) {
+      ORRERY_PROBE(runtime_.probes, "server.backup.pin_expired");
+    }
+    for (auto& [id, held] : held_) {
+      if (held.pause == nullptr || now + kPinExpiryTick <= held.pause_ends) continue;
+      ORRERY_PROBE(runtime_.probes, "server.backup.pause_expired");
+      held.pause.reset();
+    }
+  }
+}
+
+}  // namespace orrery
