@@ -1,1 +1,10 @@
 add_subdirectory(stores)
+
+# The format, and the copying of any source. Needs no cluster.
+orrery_library(orrery_backup_core
+  SOURCES copier.cc job.cc layers.cc manifest.cc repository.cc verify.cc
+  LIBRARIES orrery_api orrery_fiber orrery_runtime PkgConfig::zstd)
+# Backups and restores of a cluster.
+orrery_library(orrery_backup
+  SOURCES cluster.cc create.cc fence_job.cc raw_cut.cc restore.cc spread.cc
+  LIBRARIES orrery_backup_core orrery_backup_proto orrery_client)

@@ -2,6 +2,7 @@
 #include <cstdio>
 #include <memory>
 
+#include "cli/backup/commands.h"
 #include "cli/commands.h"
 #include "cli/exit_code.h"
 #include "cli/inspect/command.h"
@@ -70,6 +71,8 @@ int main(int argc, char** argv) {
   orrery::cli::AddWorkloadCommands(app, action);
   orrery::cli::AddBenchCommand(app, action);
   orrery::cli::AddCertCommand(app, action);
+  orrery::cli::AddBackupCommands(app, action);
+  orrery::cli::AddRestoreCommand(app, action);
   AddMigrateCommand(app, action);
   orrery::inspect::AddInspectCommand(app, action);
   try {

@@ -73,6 +73,7 @@ MAY_INCLUDE = {
                       "server/store_config.h", "server/version.h"],
     "server/": ["runtime/", "embedded/", "client/", "storage/", "raft/", "api/", "kv/", "txn/", "pd/", "redis/", "server/"],
     "workloads/": ["runtime/", "client/", "api/"],
+    "workloads/backup/": ["runtime/", "client/", "api/", "workloads/", "backup/"],
     "workloads/redis/": ["runtime/", "client/", "api/", "workloads/", "redis/"],
     "faults/": ["runtime/", "sim/", "workloads/", "server/", "client/", "embedded/", "storage/", "raft/", "api/", "kv/", "pd/",
                 "redis/"],

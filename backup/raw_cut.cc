@@ -1,0 +1,177 @@
+#include "backup/raw_cut.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <set>
+
+#include "runtime/base/probe.h"
+#include "runtime/clock.h"
+#include "runtime/fiber/scheduler.h"
+
+namespace orrery::backup {
+namespace {
+
+constexpr size_t kPinsAtOnce = 48;
+/// For all pins of an attempt. Idle regions stay unchanged even when their pause has ended.
+constexpr Duration kCutPatience = seconds(5);
+/// Between attempts, so that clients are not paused most of the time.
+constexpr Duration kCutRetryMin = milliseconds(100);
+constexpr Duration kCutRetryMax = seconds(2);
+constexpr Duration kHoldPatience = seconds(1);
+/// A store that is silent for so long has probably restarted, and so lost its pins.
+constexpr Duration kPinnedReadPatience = seconds(10);
+constexpr Duration kPinnedReadRetry = milliseconds(100);
+
+struct Pinning {
+  PinnedRange pinned;
+  Cluster::Route route;
+};
+
+class CutAttempt {
+ public:
+  CutAttempt(Cluster& cluster, Duration hold)
+      : cluster_(cluster),
+        hold_(hold),
+        deadline_(cluster.Soon().Earlier(Deadline::After(cluster.runtime().clock.Now(), kCutPatience))) {
+    cut_.id = cluster.NewId();
+  }
+
+  Result<RawCut> Run(const std::vector<RowInterval>& pieces) {
+    const Status status = PinAndConfirm(pieces);
+    for (const Pinning& pinning : pinnings_) cut_.pins.push_back(pinning.pinned);
+    if (!status.ok()) {
+      HoldPins(cluster_, cut_.id, cut_.pins, Duration());
+      return status;
+    }
+    std::sort(cut_.pins.begin(), cut_.pins.end(),
+              [](const PinnedRange& a, const PinnedRange& b) { return a.range.begin < b.range.begin; });
+    return std::move(cut_);
+  }
+
+ private:
+  Status PinAndConfirm(const std::vector<RowInterval>& pieces) {
+    Runtime& runtime = cluster_.runtime();
+    ORRERY_RETURN_IF_ERROR(ForEachIndex(runtime, pieces.size(), kPinsAtOnce, [&](size_t index) {
+      return cluster_.Walk(pieces[index], [&](const Cluster::Route& route, const Bytes& at) {
+        return Pin(route, {.begin = at, .end = Cluster::EndWithin(route, pieces[index].end)});
+      });
+    }));
+    // Legal: this process may stand still at any time.
+    if (runtime.probes.Buggify("backup.slow_cut", 0.5)) runtime.scheduler.SleepFor(kCutRetryMin);
+    if (cluster_.pd() != nullptr) {
+      ORRERY_ASSIGN_OR_RETURN(cut_.at, TakeTimestamp(*cluster_.pd(), deadline_));
+    }
+    return ForEachIndex(runtime, pinnings_.size(), kPinsAtOnce,
+                        [&](size_t index) { return Confirm(pinnings_[index]); });
+  }
+
+  Result<Bytes> Pin(const Cluster::Route& route, const RowInterval& range) {
+    backuppb::PinRequest request;
+    request.set_cut(cut_.id);
+    backuppb::PinResponse response;
+    ORRERY_RETURN_IF_ERROR(cluster_.Ask(route, StoreMethod::kPin, request, response, deadline_));
+    pinnings_.push_back({.pinned = {.range = range, .store = response.store(), .pin = response.pin()}, .route = route});
+    return range.end;
+  }
+
+  Status Confirm(const Pinning& pinning) {
+    backuppb::PinRequest request;
+    request.set_cut(cut_.id);
+    request.set_confirm(pinning.pinned.pin);
+    request.set_hold_ms(static_cast<uint64_t>(hold_ / milliseconds(1)));
+    backuppb::PinResponse response;
+    return cluster_.Ask(pinning.route, StoreMethod::kPin, request, response, deadline_);
+  }
+
+  Cluster& cluster_;
+  Duration hold_;
+  Deadline deadline_;
+  RawCut cut_;
+  std::vector<Pinning> pinnings_;
+};
+
+std::vector<RowInterval> RawPieces(const std::vector<RowInterval>& ranges, const std::vector<Bytes>& borders) {
+  std::vector<RowInterval> pieces;
+  for (const RowInterval& range : ranges) {
+    if (!IsRawRange(range)) continue;
+    Bytes at = range.begin;
+    for (const Bytes& border : borders) {
+      if (at < border && border < range.end) pieces.push_back({.begin = std::exchange(at, border), .end = border});
+    }
+    pieces.push_back({.begin = std::move(at), .end = range.end});
+  }
+  return pieces;
+}
+
+}  // namespace
+
+Result<RawCut> TakeRawCut(Cluster& cluster, const std::vector<RowInterval>& ranges, const std::vector<Bytes>& borders,
+                          Duration hold) {
+  Runtime& runtime = cluster.runtime();
+  const std::vector<RowInterval> pieces = RawPieces(ranges, borders);
+  const Deadline deadline = cluster.Soon();
+  for (Duration pause = kCutRetryMin;; pause = std::min(2 * pause, kCutRetryMax)) {
+    Result<RawCut> cut = CutAttempt(cluster, hold).Run(pieces);
+    if (cut.ok() || (cut.code() != StatusCode::kConflict && !IsRetryable(cut.code()))) return cut;
+    ORRERY_PROBE(runtime.probes, "backup.cut_retried");
+    if (deadline.PassedAt(runtime.clock.Now() + pause)) {
+      return Status(StatusCode::kTimeout, fmt::format("found no moment at which all raw regions were pinned ({}); "
+                                                      "`--raw per-key` needs none",
+                                                      cut.status().message()));
+    }
+    runtime.scheduler.SleepFor(pause);
+  }
+}
+
+void HoldPins(Cluster& cluster, uint64_t cut, const std::vector<PinnedRange>& pins, Duration hold) {
+  std::set<uint64_t> distinct;
+  for (const PinnedRange& pinned : pins) distinct.insert(pinned.store);
+  const std::vector<uint64_t> stores(distinct.begin(), distinct.end());
+  backuppb::HoldPinsRequest request;
+  request.set_cut(cut);
+  request.set_hold_ms(static_cast<uint64_t>(hold / milliseconds(1)));
+  const auto tell = [&](size_t index) {
+    backuppb::HoldPinsResponse response;
+    const Deadline deadline = Deadline::After(cluster.runtime().clock.Now(), kHoldPatience);
+    // A pin that is not released expires, and one that is not renewed is found missing.
+    cluster.AskStore(stores[index], StoreMethod::kHoldPins, request, response, deadline).IgnoreError();
+    return Status::Ok();
+  };
+  ForEachIndex(cluster.runtime(), stores.size(), kPinsAtOnce, tell).IgnoreError();
+}
+
+Result<RowSource::Page> ReadPinned(Cluster& cluster, const std::vector<PinnedRange>& pins, const RowInterval& range,
+                                   size_t bytes_max) {
+  const auto pinned = std::partition_point(pins.begin(), pins.end(),
+                                           [&](const PinnedRange& one) { return one.range.end <= range.begin; });
+  if (pinned == pins.end() || !pinned->range.Contains(range.begin)) {
+    return Status(StatusCode::kCompacted, "the raw data is not pinned any more");
+  }
+  backuppb::ExportRequest request;
+  request.set_begin(range.begin);
+  request.set_end(std::min(range.end, pinned->range.end));
+  request.set_bytes_max(static_cast<uint32_t>(bytes_max));
+  request.set_pin(pinned->pin);
+  Runtime& runtime = cluster.runtime();
+  const Deadline deadline = cluster.Soon().Earlier(Deadline::After(runtime.clock.Now(), kPinnedReadPatience));
+  while (true) {
+    backuppb::ExportResponse response;
+    const Status asked = cluster.AskStore(pinned->store, StoreMethod::kExport, request, response, deadline);
+    if (asked.ok() && !response.has_region_error()) {
+      ORRERY_RETURN_IF_ERROR(Cluster::StatusOf(response.failure()));
+      if (response.next() <= range.begin || response.next() > range.end) {
+        return Status(StatusCode::kCorruption, "a store's answer does not move on");
+      }
+      return RowSource::Page{.rows = std::move(*response.mutable_rows()), .next = response.next()};
+    }
+    if (deadline.PassedAt(runtime.clock.Now())) {
+      return Status(StatusCode::kCompacted,
+                    fmt::format("store {}, which has pinned raw data, does not answer: {}", pinned->store,
+                                asked.ok() ? response.region_error().message() : asked.ToString()));
+    }
+    runtime.scheduler.SleepFor(kPinnedReadRetry);
+  }
+}
+
+}  // namespace orrery::backup

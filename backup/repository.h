@@ -1,0 +1,54 @@
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "backup/manifest.h"
+#include "backup/object_store.h"
+
+namespace orrery::backup {
+
+struct BackupName {
+  std::string id;
+  bool finished = false;
+};
+
+/// The backups at one location:
+///
+///   manifests/ID          written last: the backup is whole
+///   unfinished/ID         how far an unfinished one has come
+///   data/ID/DIGEST.zst    the chunks that it added
+///
+/// Every call blocks, and several threads may call at once. Errors are those of the store, and as stated.
+class Repository {
+ public:
+  /// `store` outlives it.
+  explicit Repository(ObjectStore& store) : store_(store) {}
+
+  /// The oldest first.
+  Result<std::vector<BackupName>> List();
+  /// kNotFound; kCorruption and kVersionMismatch as DecodeManifest.
+  Result<Manifest> Load(const BackupName& name);
+  /// A finished backup; the newest if `id` is empty. kNotFound says what there is instead.
+  Result<Manifest> LoadFinished(const std::string& id);
+  Status SaveUnfinished(const Manifest& manifest);
+  Status SaveFinished(const Manifest& manifest);
+  /// Removes a backup, finished or not. kNotFound; kConflict names a backup that needs it. May be repeated.
+  Status Remove(const std::string& id);
+
+  Result<Chunk> WriteChunk(const std::string& backup, ByteView rows);
+  /// The rows of a segment, checked against its digest. kCorruption names the object that is missing or damaged.
+  Result<Bytes> ReadSegment(const Segment& segment);
+  /// kCorruption unless every backup that `manifest` needs is there, and every chunk with its size. Reads no chunk.
+  Status CheckPresent(const Manifest& manifest);
+
+  std::string Describe() const { return store_.Describe(); }
+
+ private:
+  Result<Bytes> ReadChunk(const Chunk& chunk);
+  Status CheckNotNeeded(const std::vector<BackupName>& names, const std::string& id);
+
+  ObjectStore& store_;
+};
+
+}  // namespace orrery::backup

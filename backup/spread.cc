@@ -1,0 +1,63 @@
+#include "backup/spread.h"
+
+#include <algorithm>
+
+#include "client/pd_client.h"
+#include "runtime/base/probe.h"
+#include "runtime/clock.h"
+#include "runtime/fiber/scheduler.h"
+
+namespace orrery::backup {
+namespace {
+
+constexpr size_t kKeysPerSplitMax = 32;
+constexpr Duration kSpreadPoll = milliseconds(20);
+constexpr Duration kSpreadPatience = seconds(3);
+constexpr Duration kSpreadPatiencePerKey = milliseconds(50);
+/// Each round moves one replica of a region, or its leadership.
+constexpr int kScatterRounds = 3;
+
+/// Those of `row_keys` that lie inside of the region, or an even choice of them.
+std::vector<Bytes> SplitKeysIn(const Region& region, const std::vector<Bytes>& row_keys) {
+  const auto first = std::upper_bound(row_keys.begin(), row_keys.end(), region.begin);
+  const auto last = region.end.empty() ? row_keys.end() : std::lower_bound(first, row_keys.end(), region.end);
+  const auto count = static_cast<size_t>(last - first);
+  const size_t taken = std::min(count, kKeysPerSplitMax);
+  std::vector<Bytes> keys;
+  keys.reserve(taken);
+  for (size_t i = 0; i < taken; ++i) keys.push_back(first[static_cast<ptrdiff_t>(i * count / taken)]);
+  return keys;
+}
+
+}  // namespace
+
+void SpreadRegions(Cluster& cluster, const std::vector<Bytes>& row_keys) {
+  if (row_keys.empty()) return;
+  Runtime& runtime = cluster.runtime();
+  const Deadline deadline = Deadline::After(
+      runtime.clock.Now(), kSpreadPatience + kSpreadPatiencePerKey * static_cast<int64_t>(row_keys.size()));
+  for (int scattered = 0; !deadline.PassedAt(runtime.clock.Now()); runtime.scheduler.SleepFor(kSpreadPoll)) {
+    const Result<PdOverview> overview = cluster.pd()->Overview(deadline);
+    if (!overview.ok()) return;
+    bool is_settled = true;
+    std::vector<RegionId> made;
+    for (const RegionOverview& one : overview->regions) {
+      if (one.region.id == kPdRegion) continue;
+      RegionWish split{.region = one.region.id, .from = {}, .to = {}, .keys = SplitKeysIn(one.region, row_keys)};
+      const bool is_made = std::binary_search(row_keys.begin(), row_keys.end(), one.region.end);
+      if (is_made) made.push_back(one.region.id);
+      if (split.keys.empty() && (!is_made || one.doing.empty())) continue;
+      is_settled = false;
+      if (one.doing.empty()) cluster.pd()->ChangeRegion(split, deadline).IgnoreError();  // The next look tells.
+    }
+    if (!is_settled) continue;
+    ORRERY_PROBE(runtime.probes, "backup.regions_spread");
+    if (scattered++ == kScatterRounds) return;
+    for (const RegionId region : made) {
+      const RegionWish scatter{.kind = RegionWish::Kind::kScatter, .region = region, .from = {}, .to = {}, .keys = {}};
+      cluster.pd()->ChangeRegion(scatter, deadline).IgnoreError();  // Then it stays where it is.
+    }
+  }
+}
+
+}  // namespace orrery::backup

@@ -1,0 +1,238 @@
+#include <CLI/CLI.hpp>
+#include <nlohmann/json.hpp>
+
+#include "backup/create.h"
+#include "backup/verify.h"
+#include "cli/backup/commands.h"
+#include "cli/backup/location.h"
+#include "cli/backup/reporting.h"
+#include "cli/json_bytes.h"
+#include "cli/output.h"
+#include "cli/table.h"
+#include "runtime/base/escape.h"
+#include "server/store_config.h"
+
+namespace orrery::cli {
+namespace {
+
+using backup::Manifest;
+using backup::OffLoop;
+using backup::Repository;
+
+struct BackupArguments {
+  SessionOptions session = {.timeout_seconds = kJobTimeoutSeconds};
+  LocationOptions location;
+  backup::JobOptions job;
+  backup::BackupChoice choice;
+  std::string id;
+  std::string keyspace;
+  std::string raw = "consistent";
+  uint32_t hold_seconds = 600;
+  bool all = false;
+};
+using BackupArgumentsPtr = std::shared_ptr<BackupArguments>;
+
+const char* KindText(const Manifest& manifest) {
+  return manifest.parent.empty() ? "full" : "incremental";
+}
+
+nlohmann::json BackupJson(const Manifest& manifest, bool finished) {
+  const backup::BackupSizes sizes = backup::SizesOf(manifest);
+  nlohmann::json keyspaces = nlohmann::json::array();
+  for (const auto& [id, name] : manifest.keyspaces) keyspaces.push_back(name);
+  return {{"id", manifest.id},
+          {"state", finished ? "finished" : "unfinished"},
+          {"kind", KindText(manifest)},
+          {"source_kind", manifest.kind == backup::SourceKind::kCluster ? "cluster" : "embedded"},
+          {"source", manifest.source},
+          {"parent", manifest.parent.empty() ? nlohmann::json() : nlohmann::json(manifest.parent)},
+          {"needs", manifest.Needs()},
+          {"taken_ms", manifest.taken_ms},
+          {"timestamp", manifest.at.value()},
+          {"raw", manifest.raw_per_key ? "per-key" : "consistent"},
+          {"keyspaces", keyspaces},
+          {"rows", sizes.rows},
+          {"bytes", sizes.bytes},
+          {"stored_bytes", sizes.added_bytes}};
+}
+
+void PrintCreated(const Manifest& manifest, double seconds, bool json) {
+  if (json) return Print("{}\n", DumpJson(BackupJson(manifest, true)));
+  const backup::BackupSizes sizes = backup::SizesOf(manifest);
+  Print("backup {}: {}, as of {}; {} rows, {}; stored {} in {:.1f} s\n", manifest.id, KindText(manifest),
+        UtcText(manifest.taken_ms), sizes.rows, SizeText(sizes.bytes), SizeText(sizes.added_bytes), seconds);
+}
+
+Status CreateOfCluster(Session& session, backup::Cluster& cluster, const BackupArguments& arguments) {
+  std::optional<Keyspace> keyspace;
+  if (!arguments.keyspace.empty()) {
+    ORRERY_ASSIGN_OR_RETURN(const auto names, cluster.Keyspaces());
+    ORRERY_ASSIGN_OR_RETURN(keyspace, FindKeyspace(names, arguments.keyspace, "the cluster"));
+  }
+  ORRERY_ASSIGN_OR_RETURN(const auto store, OffLoop(session.runtime, [&] {
+                            return OpenLocation(arguments.location, LocationUse::kWrite);
+                          }));
+  Repository repository(*store);
+  backup::CreateOptions options{.job = arguments.job,
+                                .choice = arguments.choice,
+                                .source = ToString(session.cluster.cluster),
+                                .scope = backup::ScopeOf(keyspace, cluster.pd() != nullptr),
+                                .with_access = !keyspace,
+                                .raw_per_key = arguments.raw == "per-key",
+                                .hold = seconds(arguments.hold_seconds)};
+  JobDisplay display(session.runtime, options.job);
+  options.notice = [&display](const std::string& text) { display.Notice(text); };
+  ORRERY_ASSIGN_OR_RETURN(const Manifest manifest, backup::CreateBackup(cluster, repository, options));
+  PrintCreated(manifest, display.End(), session.json);
+  return Status::Ok();
+}
+
+/// A backup that cannot be read has a row too, and makes the command fail.
+Status ListBackups(Runtime& runtime, Repository& repository, const BackupArguments& arguments) {
+  ORRERY_ASSIGN_OR_RETURN(const auto names, OffLoop(runtime, [&] { return repository.List(); }));
+  nlohmann::json all = nlohmann::json::array();
+  Table table({"backup", "kind", "as of", "rows", "data", "stored", "parent"});
+  Status first_error;
+  for (const backup::BackupName& name : names) {
+    const Result<Manifest> manifest = OffLoop(runtime, [&] { return repository.Load(name); });
+    if (!manifest.ok()) {
+      if (first_error.ok()) first_error = manifest.status();
+      all.push_back({{"id", name.id}, {"state", "unreadable"}, {"error", manifest.status().ToString()}});
+      table.Add({name.id, "unreadable", "", "", "", "", ""});
+      continue;
+    }
+    const backup::BackupSizes sizes = backup::SizesOf(*manifest);
+    all.push_back(BackupJson(*manifest, name.finished));
+    table.Add({name.id, name.finished ? KindText(*manifest) : "unfinished", UtcText(manifest->taken_ms),
+               std::to_string(sizes.rows), SizeText(sizes.bytes), SizeText(sizes.added_bytes), manifest->parent});
+  }
+  Print("{}", arguments.session.json ? DumpJson(all) + "\n" : table.ToString());
+  return first_error;
+}
+
+Status VerifyOne(Runtime& runtime, Repository& repository, const BackupArguments& arguments, const std::string& id) {
+  ORRERY_ASSIGN_OR_RETURN(const Manifest manifest, OffLoop(runtime, [&] { return repository.LoadFinished(id); }));
+  backup::JobOptions options = arguments.job;
+  JobDisplay display(runtime, options);
+  ORRERY_RETURN_IF_ERROR(backup::VerifyBackup(runtime, repository, manifest, options).Wrap("backup " + manifest.id));
+  const double seconds = display.End();
+  const backup::BackupSizes sizes = backup::SizesOf(manifest);
+  if (arguments.session.json) {
+    Print("{}\n", DumpJson(BackupJson(manifest, true)));
+  } else {
+    Print("backup {} is intact: read {} rows, {}, in {:.1f} s\n", manifest.id, sizes.rows, SizeText(sizes.bytes),
+          seconds);
+  }
+  return Status::Ok();
+}
+
+Status VerifyBackups(Runtime& runtime, Repository& repository, const BackupArguments& arguments) {
+  if (!arguments.all) return VerifyOne(runtime, repository, arguments, arguments.id);
+  ORRERY_ASSIGN_OR_RETURN(auto names, OffLoop(runtime, [&] { return repository.List(); }));
+  std::erase_if(names, [](const backup::BackupName& name) { return !name.finished; });
+  if (names.empty()) return VerifyOne(runtime, repository, arguments, "");
+  Status first_error;
+  size_t failed = 0;
+  for (const backup::BackupName& name : names) {
+    const Status verified = VerifyOne(runtime, repository, arguments, name.id);
+    if (verified.ok()) continue;
+    Print(stderr, "{}\n", EscapeLine(verified.ToString()));
+    if (failed++ == 0) first_error = verified;
+  }
+  if (failed == 0) return Status::Ok();
+  return {first_error.code(), fmt::format("{} of {} backups cannot be restored", failed, names.size())};
+}
+
+Status RemoveBackup(Runtime& runtime, Repository& repository, const BackupArguments& arguments) {
+  ORRERY_RETURN_IF_ERROR(OffLoop(runtime, [&] { return repository.Remove(arguments.id); }));
+  Print("{}\n", arguments.session.json ? DumpJson({{"removed", arguments.id}}) : "removed backup " + arguments.id);
+  return Status::Ok();
+}
+
+CLI::App* AddLocationCommand(CLI::App& noun, BackupArguments& arguments, const char* name, const char* help) {
+  CLI::App* command = noun.add_subcommand(name, help);
+  command->add_option("location", arguments.location.location, "A directory, or s3://BUCKET[/PREFIX]")->required();
+  AddLocationFlags(*command, arguments.location);
+  return command;
+}
+
+using LocalCommand = Status (*)(Runtime&, Repository&, const BackupArguments&);
+
+/// A command that needs no cluster.
+void RunLocally(CLI::App& command, const BackupArgumentsPtr& arguments, Action& action, LocationUse use,
+                LocalCommand function) {
+  command
+      .add_option_function<std::string>(
+          "-o,--output", [arguments](const std::string& format) { arguments->session.json = format == "json"; },
+          "table or json")
+      ->check(CLI::IsMember({"table", "json"}));
+  command.callback([arguments, &action, use, function] {
+    action = [arguments, use, function] {
+      return RunWithoutCluster([&](Runtime& runtime) -> Status {
+        // Reading first: a mistyped directory is not created.
+        ORRERY_ASSIGN_OR_RETURN(auto store, OffLoop(runtime, [&] {
+                                  auto readable = OpenLocation(arguments->location, LocationUse::kRead);
+                                  if (!readable.ok() || use == LocationUse::kRead) return readable;
+                                  return OpenLocation(arguments->location, use);
+                                }));
+        Repository repository(*store);
+        return function(runtime, repository, *arguments);
+      });
+    };
+  });
+}
+
+void AddCreate(CLI::App& noun, const BackupArgumentsPtr& arguments, Action& action) {
+  CLI::App* create = AddLocationCommand(noun, *arguments, "create", "Back up a running cluster, or resume its backup");
+  AddSessionOptions(*create, arguments->session);
+  AddJobFlags(*create, arguments->job);
+  create->add_flag("--incremental", arguments->choice.incremental, "Store only what changed since the newest backup");
+  create->add_option("--parent", arguments->choice.parent, "Store only what changed since this backup")
+      ->type_name("ID");
+  create->add_flag("--restart", arguments->choice.restart, "Begin a new backup instead of resuming an unfinished one");
+  create->add_option("--keyspace", arguments->keyspace, "Only this keyspace, without users and roles");
+  create
+      ->add_option(
+          "--raw", arguments->raw,
+          "consistent pauses raw writes for a moment; per-key does not, and reads each raw key at its own time")
+      ->check(CLI::IsMember({"consistent", "per-key"}))
+      ->capture_default_str();
+  create
+      ->add_option("--hold", arguments->hold_seconds,
+                   "Seconds for which the cluster keeps an interrupted backup's state")
+      ->check(CLI::Range(1, 86400))
+      ->capture_default_str();
+  create->callback([arguments, &action] {
+    action = [arguments] {
+      return RunSession(arguments->session, [&](Session& session) {
+        return WithBackupCluster(
+            session, [&](backup::Cluster& cluster) { return CreateOfCluster(session, cluster, *arguments); });
+      });
+    };
+  });
+}
+
+}  // namespace
+
+void AddBackupCommands(CLI::App& app, Action& action) {
+  CLI::App* noun = app.add_subcommand("backup", "Create, list, verify and remove backups");
+  noun->require_subcommand(1);
+  noun->footer("See docs/backup.md.");
+  const auto arguments = std::make_shared<BackupArguments>();
+  AddCreate(*noun, arguments, action);
+
+  RunLocally(*AddLocationCommand(*noun, *arguments, "list", "List the backups at a location, the oldest first"),
+             arguments, action, LocationUse::kRead, ListBackups);
+
+  CLI::App* verify = AddLocationCommand(*noun, *arguments, "verify", "Read all that a restore needs, and check it");
+  CLI::Option* one = verify->add_option("--backup", arguments->id, "Which one; without it the newest")->type_name("ID");
+  verify->add_flag("--all", arguments->all, "Every finished backup")->excludes(one);
+  AddJobFlags(*verify, arguments->job);
+  RunLocally(*verify, arguments, action, LocationUse::kRead, VerifyBackups);
+
+  CLI::App* remove = AddLocationCommand(*noun, *arguments, "remove", "Remove a backup that no other one needs");
+  remove->add_option("--backup", arguments->id, "Which one")->type_name("ID")->required();
+  RunLocally(*remove, arguments, action, LocationUse::kWrite, RemoveBackup);
+}
+
+}  // namespace orrery::cli

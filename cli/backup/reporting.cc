@@ -1,0 +1,76 @@
+#include "cli/backup/reporting.h"
+
+#include <fmt/chrono.h>
+#include <unistd.h>
+
+#include <CLI/CLI.hpp>
+#include <array>
+
+#include "cli/output.h"
+#include "runtime/base/escape.h"
+#include "runtime/clock.h"
+
+namespace orrery::cli {
+namespace {
+
+constexpr Duration kProgressLineEvery = seconds(2);
+constexpr int kMibShift = 20;
+constexpr uint64_t kRateMin = 1024;
+
+}  // namespace
+
+std::string SizeText(uint64_t bytes) {
+  constexpr std::array kUnits = {"KiB", "MiB", "GiB", "TiB"};
+  if (bytes < 1024) return fmt::format("{} B", bytes);
+  double size = static_cast<double>(bytes) / 1024;
+  size_t unit = 0;
+  for (; size >= 1024 && unit + 1 < kUnits.size(); ++unit) size /= 1024;
+  return fmt::format("{:.1f} {}", size, kUnits.at(unit));
+}
+
+std::string UtcText(uint64_t ms_since_1970) {
+  constexpr uint64_t kLastSecond = 253'402'300'799;  // Of the year 9999.
+  const auto second = static_cast<std::time_t>(std::min(ms_since_1970 / 1000, kLastSecond));
+  return fmt::format("{:%Y-%m-%d %H:%M:%S} UTC", fmt::gmtime(second));
+}
+
+void AddJobFlags(CLI::App& command, backup::JobOptions& options) {
+  command.add_option("--rate", options.bytes_per_second, "At most so many uncompressed bytes a second, such as 20MiB")
+      ->transform(CLI::AsSizeValue(true))
+      ->check(CLI::Range(kRateMin, uint64_t{1} << 40))
+      ->type_name("SIZE");
+  command.add_option("--concurrency", options.concurrency, "Segments in work at a time; each takes up to 40 MiB")
+      ->check(CLI::Range(1, 32))
+      ->capture_default_str();
+}
+
+JobDisplay::JobDisplay(Runtime& runtime, backup::JobOptions& options)
+    : runtime_(runtime), began_(runtime.clock.Now()), next_line_(began_ + kProgressLineEvery) {
+  options.progress = [this](const char* stage, uint64_t done, uint64_t total) { Update(stage, done, total); };
+}
+
+void JobDisplay::Notice(const std::string& text) {
+  bar_.reset();
+  Print(stderr, "{}\n", EscapeLine(text));
+}
+
+double JobDisplay::End() {
+  bar_.reset();
+  return static_cast<double>((runtime_.clock.FreshNow() - began_).count()) / 1e9;
+}
+
+void JobDisplay::Update(const char* stage, uint64_t done_bytes, uint64_t total_bytes) {
+  if (done_bytes > total_bytes) total_bytes = 0;  // It was an estimate.
+  const Instant now = runtime_.clock.Now();
+  if (!bar_ || stage != stage_ || total_bytes != total_bytes_) {
+    stage_ = stage;
+    total_bytes_ = total_bytes;
+    bar_.emplace(stage_ + " MiB", total_bytes >> kMibShift);
+  }
+  bar_->Update(done_bytes >> kMibShift, now);
+  if (now < next_line_ || isatty(STDERR_FILENO) == 1) return;
+  next_line_ = now + kProgressLineEvery;
+  Print(stderr, "{}: {}{}\n", stage, SizeText(done_bytes), total_bytes == 0 ? "" : " of " + SizeText(total_bytes));
+}
+
+}  // namespace orrery::cli

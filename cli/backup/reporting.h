@@ -1,0 +1,47 @@
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "backup/job.h"
+#include "cli/progress.h"
+
+namespace CLI {
+class App;
+}
+
+namespace orrery::cli {
+
+/// "812 B", "3.4 MiB".
+std::string SizeText(uint64_t bytes);
+/// "2026-12-26 18:37:28 UTC".
+std::string UtcText(uint64_t ms_since_1970);
+
+/// Adds --rate and --concurrency.
+void AddJobFlags(CLI::App& command, backup::JobOptions& options);
+
+/// Shows a job's progress on standard error: a bar on a terminal, else a line every few seconds.
+class JobDisplay {
+ public:
+  /// Sets options.progress, which must not be called after this object has ended.
+  JobDisplay(Runtime& runtime, backup::JobOptions& options);
+  JobDisplay(const JobDisplay&) = delete;
+  JobDisplay& operator=(const JobDisplay&) = delete;
+
+  void Notice(const std::string& text);
+  /// Ends the bar. Returns the seconds since construction.
+  double End();
+
+ private:
+  void Update(const char* stage, uint64_t done_bytes, uint64_t total_bytes);
+
+  Runtime& runtime_;
+  Instant began_;
+  Instant next_line_;
+  std::string stage_;
+  uint64_t total_bytes_ = 0;
+  std::optional<Progress> bar_;
+};
+
+}  // namespace orrery::cli

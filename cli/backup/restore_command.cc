@@ -1,0 +1,180 @@
+#include <CLI/CLI.hpp>
+#include <nlohmann/json.hpp>
+
+#include "api/pd_admin_api.h"
+#include "backup/fence_job.h"
+#include "backup/restore.h"
+#include "backup/verify.h"
+#include "cli/backup/commands.h"
+#include "cli/backup/location.h"
+#include "cli/backup/reporting.h"
+#include "cli/json_bytes.h"
+#include "cli/output.h"
+#include "cli/table.h"
+#include "client/pd_client.h"
+
+namespace orrery::cli {
+namespace {
+
+using backup::Cluster;
+using backup::Manifest;
+using backup::OffLoop;
+
+struct RestoreArguments {
+  SessionOptions session = {.timeout_seconds = kJobTimeoutSeconds};
+  LocationOptions location;
+  backup::JobOptions job;
+  std::string id;
+  std::string keyspace;
+  std::string into;
+  bool skip_verify = false;
+  bool list = false;
+  bool abort = false;
+  std::string abort_job;
+};
+
+std::string JobText(const Fence& fence) {
+  return fmt::format("{:016x}", fence.job);
+}
+
+Result<std::vector<Fence>> AllFences(Cluster& cluster) {
+  return cluster.ListFences(backup::ScopeOf(std::nullopt, cluster.pd() != nullptr));
+}
+
+Status ListJobs(Cluster& cluster, const RestoreArguments& arguments) {
+  ORRERY_ASSIGN_OR_RETURN(const std::vector<Fence> fences, AllFences(cluster));
+  nlohmann::json all = nlohmann::json::array();
+  Table table({"job", "phase", "source"});
+  for (const Fence& fence : fences) {
+    all.push_back({{"job", JobText(fence)}, {"phase", FencePhaseName(fence.phase)}, {"source", fence.source}});
+    table.Add({JobText(fence), FencePhaseName(fence.phase), Printable(fence.source, Fence::kSourceBytesMax)});
+  }
+  Print("{}", arguments.session.json ? DumpJson(all) + "\n" : table.ToString());
+  return Status::Ok();
+}
+
+Status AbortJob(Cluster& cluster, const RestoreArguments& arguments) {
+  ORRERY_ASSIGN_OR_RETURN(std::vector<Fence> fences, AllFences(cluster));
+  if (!arguments.abort_job.empty()) {
+    std::erase_if(fences, [&](const Fence& fence) { return JobText(fence) != arguments.abort_job; });
+  }
+  if (fences.empty()) return {StatusCode::kNotFound, "there is no such unfinished restore or import"};
+  if (fences.size() > 1) {
+    return {StatusCode::kInvalidArgument,
+            "several jobs are unfinished: name one of `orrery restore --list` with --job"};
+  }
+  const Fence& fence = fences.front();
+  backup::FenceJob job(cluster, fence);
+  const bool is_complete = fence.phase == FencePhase::kComplete;
+  ORRERY_RETURN_IF_ERROR(is_complete ? job.Complete() : job.Abort());
+  if (arguments.session.json) {
+    Print("{}\n", DumpJson({{"job", JobText(fence)}, {"outcome", is_complete ? "complete" : "aborted"}}));
+  } else {
+    Print("{} {}; its keys are open\n", fence.ToString(),
+          is_complete ? "had written all its rows, which stay" : "is aborted and its rows are erased");
+  }
+  return Status::Ok();
+}
+
+/// Sets what is restored of one keyspace. A missing keyspace is created only for a backup that is intact.
+Status ChooseKeyspace(Cluster& cluster, backup::Repository& repository, const Manifest& manifest,
+                      const std::string& name, const std::string& into, backup::RestoreOptions& options) {
+  ORRERY_ASSIGN_OR_RETURN(options.only, FindKeyspace(manifest.keyspaces, name, "backup " + manifest.id));
+  ORRERY_ASSIGN_OR_RETURN(auto names, cluster.Keyspaces());
+  if (!FindKeyspace(names, into, "").ok() && cluster.pd() != nullptr) {
+    ORRERY_RETURN_IF_ERROR(cluster.CheckUpgraded());
+    if (std::exchange(options.verify_first, false)) {
+      backup::JobOptions verifying = options.job;
+      verifying.bytes_per_second = 0;
+      ORRERY_RETURN_IF_ERROR(backup::VerifyBackup(cluster.runtime(), repository, manifest, verifying));
+    }
+    const Bytes request = EncodePd(KeyspaceOverview{.name = into});
+    const Status created = cluster.pd()->Ask(PdAdminMethod::kCreateKeyspace, request, cluster.Soon()).status();
+    if (created.code() != StatusCode::kAlreadyExists) ORRERY_RETURN_IF_ERROR(created);
+    ORRERY_ASSIGN_OR_RETURN(names, cluster.Keyspaces());
+  }
+  ORRERY_ASSIGN_OR_RETURN(options.into, FindKeyspace(names, into, "the cluster"));
+  options.source += fmt::format(", keyspace {} as {}", Printable(name), Printable(into)).substr(0, 200);
+  options.target = backup::ScopeOf(options.into, cluster.pd() != nullptr);
+  options.with_access = false;
+  return Status::Ok();
+}
+
+void PrintRestored(const Manifest& manifest, const backup::RestoreReport& report, double seconds, bool json) {
+  if (json) {
+    return Print("{}\n", DumpJson({{"backup", manifest.id},
+                                   {"rows", report.rows},
+                                   {"bytes", report.bytes},
+                                   {"expired_rows", report.expired_rows},
+                                   {"resumed", report.resumed}}));
+  }
+  Print("restored backup {} as of {}: wrote {} rows, {}, in {:.1f} s{}\n", manifest.id, UtcText(manifest.taken_ms),
+        report.rows, SizeText(report.bytes), seconds,
+        report.expired_rows == 0 ? "" : fmt::format("; {} rows had expired", report.expired_rows));
+}
+
+Status RestoreIntoCluster(Cluster& cluster, const RestoreArguments& arguments) {
+  Runtime& runtime = cluster.runtime();
+  ORRERY_ASSIGN_OR_RETURN(const auto store,
+                          OffLoop(runtime, [&] { return OpenLocation(arguments.location, LocationUse::kRead); }));
+  backup::Repository repository(*store);
+  ORRERY_ASSIGN_OR_RETURN(const Manifest manifest,
+                          OffLoop(runtime, [&] { return repository.LoadFinished(arguments.id); }));
+  backup::RestoreOptions options{.job = arguments.job,
+                                 .source = "backup " + manifest.id,
+                                 .target = backup::ScopeOf(std::nullopt, cluster.pd() != nullptr),
+                                 .with_access = true,
+                                 .verify_first = !arguments.skip_verify};
+  JobDisplay display(runtime, options.job);
+  options.notice = [&display](const std::string& text) { display.Notice(text); };
+  std::string keyspace = arguments.keyspace;
+  const bool is_of_cluster = manifest.kind == backup::SourceKind::kCluster;
+  const bool is_of_one_keyspace = is_of_cluster && manifest.keyspaces.size() == 1 && !manifest.scope.empty() &&
+                                  manifest.scope.front() != options.target.front();
+  if (keyspace.empty() && is_of_one_keyspace) keyspace = manifest.keyspaces.begin()->second;
+  if (keyspace.empty() && !arguments.into.empty()) return {StatusCode::kInvalidArgument, "--as needs --keyspace"};
+  if (!keyspace.empty() && is_of_cluster) {
+    const std::string& into = arguments.into.empty() ? keyspace : arguments.into;
+    ORRERY_RETURN_IF_ERROR(ChooseKeyspace(cluster, repository, manifest, keyspace, into, options));
+  }
+  ORRERY_ASSIGN_OR_RETURN(const backup::RestoreReport report, backup::Restore(cluster, repository, manifest, options));
+  PrintRestored(manifest, report, display.End(), arguments.session.json);
+  return Status::Ok();
+}
+
+Status RunRestore(Cluster& cluster, const RestoreArguments& arguments) {
+  if (arguments.list) return ListJobs(cluster, arguments);
+  return arguments.abort ? AbortJob(cluster, arguments) : RestoreIntoCluster(cluster, arguments);
+}
+
+}  // namespace
+
+void AddRestoreCommand(CLI::App& app, Action& action) {
+  const auto arguments = std::make_shared<RestoreArguments>();
+  CLI::App* restore = app.add_subcommand("restore", "Write a backup into an empty cluster or keyspace, or resume that");
+  CLI::Option* location =
+      restore->add_option("location", arguments->location.location, "A directory, or s3://BUCKET[/PREFIX]");
+  AddLocationFlags(*restore, arguments->location);
+  AddSessionOptions(*restore, arguments->session);
+  AddJobFlags(*restore, arguments->job);
+  restore->add_option("--backup", arguments->id, "Which one; without it the newest")->type_name("ID");
+  restore->add_option("--keyspace", arguments->keyspace, "Only this keyspace, without users and roles");
+  restore->add_option("--as", arguments->into, "Into this keyspace, which is created if it is missing");
+  restore->add_flag("--skip-verify", arguments->skip_verify, "Do not read the whole backup once before writing it");
+  CLI::Option* list = restore->add_flag("--list", arguments->list, "List unfinished restores and imports");
+  CLI::Option* abort = restore->add_flag("--abort", arguments->abort, "Erase what an unfinished one wrote, and end it");
+  list->excludes(location, abort);
+  abort->excludes(location);
+  restore->add_option("--job", arguments->abort_job, "Which one to abort, if there are several")->needs(abort);
+  restore->footer("See docs/backup.md.");
+  restore->callback([arguments, location, &action] {
+    if (location->empty() && !arguments->list && !arguments->abort) throw CLI::RequiredError("location");
+    action = [arguments] {
+      return RunSession(arguments->session, [&](Session& session) {
+        return WithBackupCluster(session, [&](Cluster& cluster) { return RunRestore(cluster, *arguments); });
+      });
+    };
+  });
+}
+
+}  // namespace orrery::cli
