@@ -12,12 +12,13 @@ orrery_library(orrery_workloads
           txn/abandon_workload.cc txn/abort_audit.cc txn/bulk_workload.cc txn/foreign_workload.cc
           txn/hot_lock_workload.cc txn/keyspaces_workload.cc txn/ledger_workload.cc txn/overtaken_workload.cc
           txn/protocol_client.cc txn/protocol_reads.cc txn/protocol_writes.cc txn/stepwise_workload.cc txn/version_ledger.cc
+          backup/backup_operator.cc backup/backup_workload.cc backup/raw_history.cc
           sql/analyze.cc sql/cell.cc sql/expression.cc sql/select.cc sql/table.cc sql/types_workload.cc
           admin/admin_workload.cc admin/gc_client.cc admin/key_limit_workload.cc admin/metadata_workload.cc
           admin/settings_workload.cc admin/upgrade_workload.cc
           admin/region_audit.cc admin/routing_workload.cc admin/safe_point_workload.cc admin/topology_checks.cc
           admin/v1_routing.cc
-  LIBRARIES orrery_client orrery_check orrery_pd_api orrery_redis orrery_region_proto orrery_sql_proto orrery_tikv_proto
+  LIBRARIES orrery_backup orrery_client orrery_check orrery_pd_api orrery_redis orrery_region_proto orrery_sql_proto orrery_tikv_proto
             nlohmann_json::nlohmann_json)
 orrery_test(orrery_workloads_test
   SOURCES ${redis_workload_tests} timestamp_workload_test.cc txn/package_row_test.cc values_test.cc

@@ -8,7 +8,7 @@
 namespace orrery {
 namespace {
 
-constexpr std::array<std::pair<OperationKind, std::string_view>, 36> kNames = {{
+constexpr std::array<std::pair<OperationKind, std::string_view>, 37> kNames = {{
     {OperationKind::kGet, "get"},
     {OperationKind::kPut, "put"},
     {OperationKind::kDelete, "delete"},
@@ -45,6 +45,7 @@ constexpr std::array<std::pair<OperationKind, std::string_view>, 36> kNames = {{
     {OperationKind::kSplit, "split"},
     {OperationKind::kScatter, "scatter"},
     {OperationKind::kLimit, "limit"},
+    {OperationKind::kBackUp, "back-up"},
 }};
 
 }  // namespace
@@ -98,6 +99,7 @@ std::vector<OperationKind> OperationKindsOf(std::string_view workload) {
   if (workload == "reread") return {OperationKind::kPut, OperationKind::kRemember, OperationKind::kRecall};
   if (workload == "index") return {OperationKind::kImport, OperationKind::kLookUp};
   if (workload == "bulk") return {OperationKind::kGet, OperationKind::kWriteGroup, OperationKind::kReadGroup};
+  if (workload == "backup") return {OperationKind::kBackUp, OperationKind::kPut, OperationKind::kAdd};
   if (workload == "keyspaces") return {OperationKind::kPut, OperationKind::kGet};
   if (workload == "overtaken") {
     return {OperationKind::kPut, OperationKind::kRecall, OperationKind::kResend, OperationKind::kSuspend,

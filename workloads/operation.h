@@ -49,6 +49,7 @@ enum class OperationKind : uint8_t {
   kSplit,    ///< routing: split a region at a key.
   kScatter,  ///< routing: scatter a region.
   kLimit,    ///< key-limits: set limits, and remove the oldest.
+  kBackUp,   ///< backup: the operator's next step in backing up and restoring.
 };
 /// False if it only reads.
 bool ChangesState(OperationKind kind);

@@ -11,6 +11,7 @@
 #include "workloads/admin/safe_point_workload.h"
 #include "workloads/admin/settings_workload.h"
 #include "workloads/admin/upgrade_workload.h"
+#include "workloads/backup/backup_workload.h"
 #include "workloads/batch_workload.h"
 #include "workloads/counter_workload.h"
 #include "workloads/redis/redis_workload.h"
@@ -78,6 +79,7 @@ std::vector<WorkloadInfo> AllWorkloads() {
   all.push_back({ForeignWorkload::kName, ForeignWorkload::kLaw});
   all.push_back({StepwiseWorkload::kName, StepwiseWorkload::kLaw});
   all.push_back({KeyspacesWorkload::kName, KeyspacesWorkload::kLaw});
+  all.push_back({BackupWorkload::kName, BackupWorkload::kLaw});
   all.push_back({SqlWorkload::kName, SqlWorkload::kLaw});
   all.push_back({SqlTypesWorkload::kName, SqlTypesWorkload::kLaw});
   all.push_back({RedisWorkload::kName, RedisWorkload::kLaw});
@@ -109,6 +111,7 @@ Result<std::unique_ptr<Workload>> MakeWorkload(std::string_view name, const Work
   if (name == OvertakenWorkload::kName) made = std::make_unique<OvertakenWorkload>(options);
   if (name == ForeignWorkload::kName) made = std::make_unique<ForeignWorkload>(options);
   if (name == StepwiseWorkload::kName) made = std::make_unique<StepwiseWorkload>(options);
+  if (name == BackupWorkload::kName) made = std::make_unique<BackupWorkload>(options);
   if (name == KeyspacesWorkload::kName) made = std::make_unique<KeyspacesWorkload>(options);
   if (name == SafePointWorkload::kName) made = std::make_unique<SafePointWorkload>(options);
   if (name == RoutingWorkload::kName) made = std::make_unique<RoutingWorkload>(options);

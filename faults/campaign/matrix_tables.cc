@@ -26,6 +26,8 @@ std::vector<Feature> FeatureTable() {
       {.name = "gc-sweep", .probes = {"server.garbage.swept"}},
       {.name = "gc-removal", .probes = {"txn.garbage.removed"}},
       {.name = "keyspaces", .probes = {"server.garbage.lock_in_other_keyspace", "workload.keyspaces.read"}},
+      {.name = "backup", .probes = {"workload.backup.compared"}},
+      {.name = "restore", .probes = {"server.backup.ingested"}},
       {.name = "replica-reads", .probes = {"server.txn.follower_read"}},
       {.name = "grpc", .probes = {"tikv.request_sent"}},
       {.name = "redis", .workloads = {"redis"}},

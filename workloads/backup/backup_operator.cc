@@ -1,0 +1,198 @@
+#include <fmt/core.h>
+
+#include "api/backup_rows.h"
+#include "backup/fence_job.h"
+#include "client/kv_client.h"
+#include "client/transaction.h"
+#include "runtime/base/probe.h"
+#include "runtime/clock.h"
+#include "workloads/backup/backup_workload.h"
+#include "workloads/values.h"
+
+// The operator's cycle: back up, compare the backup with the history, restore it, compare the restore with the backup.
+
+namespace orrery {
+namespace {
+
+/// Far from those that tenants and other workloads get.
+constexpr uint32_t kFirstTargetKeyspace = 0x700000;
+constexpr double kInterruptShare = 0.35;
+constexpr double kAbortShare = 0.3;
+/// Short, so that interrupted backups also find their state gone.
+constexpr std::array<Duration, 2> kBackupHolds = {seconds(1), seconds(4)};
+constexpr std::array<uint64_t, 3> kRowsPerRequest = {1, 2, 8};
+
+}  // namespace
+
+std::vector<RowInterval> BackupWorkload::ScopeIn(Keyspace keyspace) const {
+  Bytes behind = Prefix();
+  ++behind.back();
+  std::vector<RowInterval> scope;
+  for (const KeyMode mode : {KeyMode::kRaw, KeyMode::kTransactional}) {
+    scope.push_back({.begin = RowKey(mode, keyspace, Prefix()), .end = RowKey(mode, keyspace, behind)});
+  }
+  return scope;
+}
+
+Status BackupWorkload::Operate(Step& step, bool is_disturbed) {
+  WorkloadClient& client = step.client;
+  backup::Cluster cluster(client.runtime, *client.rpc, client.kv, client.pd, {.stores = client.kv.router().stores()},
+                          options().operation_timeout);
+  const size_t row_bytes = options().value_bytes + 32;
+  uint64_t steps_left = is_disturbed && step.draw.Chance(kInterruptShare) ? 1 + step.draw.Below(12) : UINT64_MAX;
+  backup::JobOptions job;
+  job.concurrency = static_cast<uint32_t>(1 + step.draw.Below(3));
+  job.segment_bytes = 5 * row_bytes;
+  job.request_bytes = row_bytes * kRowsPerRequest.at(step.draw.Below(kRowsPerRequest.size()));
+  // Slow jobs meet more faults.
+  if (is_disturbed && step.draw.Chance(0.5)) job.bytes_per_second = 40 * row_bytes;
+  job.is_interrupted = [&] {
+    if (steps_left > 0) --steps_left;
+    return steps_left == 0 || step.deadline.PassedAt(client.runtime.clock.Now());
+  };
+  objects_.FailPuts(is_disturbed && step.draw.Chance(0.2) ? 0.1 : 0, step.draw.Split("puts"));
+
+  Status status;
+  if (restoring_ == nullptr) {
+    status = BackUp(step, cluster, job);
+  } else if (is_disturbed && restoring_->may_be_restored && step.draw.Chance(kAbortShare)) {
+    status = AbortRestore(step, cluster);
+  } else {
+    status = RestoreTarget(step, cluster, job);
+  }
+  const StatusCode code = status.code();
+  if (code == StatusCode::kCancelled || status.message() == "the object store failed") return Status::Ok();
+  if (IsRetryable(code) || code == StatusCode::kUnknownOutcome) return DeadlinePassed(status);
+  if (status.ok() || code == StatusCode::kVersionMismatch || client.LacksSpace(status)) return status;
+  return Violation("a backup or restore failed for good: " + status.ToString());
+}
+
+Status BackupWorkload::BackUp(Step& step, backup::Cluster& cluster, const backup::JobOptions& job) {
+  if (backup_began_ == Timestamp()) {
+    ORRERY_ASSIGN_OR_RETURN(backup_began_, cluster.Now());
+    is_per_key_ = step.draw.Chance(0.15);
+  }
+  const backup::CreateOptions create{.job = job,
+                                     .choice = {.incremental = has_backup_ && step.draw.Chance(0.85)},
+                                     .source = "simulated",
+                                     .scope = ScopeIn(Keyspace()),
+                                     .raw_per_key = is_per_key_,
+                                     .hold = kBackupHolds.at(step.draw.Below(kBackupHolds.size()))};
+  ORRERY_ASSIGN_OR_RETURN(backup::Manifest manifest, backup::CreateBackup(cluster, repository_, create));
+  has_backup_ = true;
+  const Timestamp began = std::exchange(backup_began_, Timestamp());
+  if (manifest.at < began) return Violation("backup " + manifest.id + " shows a time before it was asked for");
+  Timestamp latest = manifest.at;
+  if (manifest.raw_per_key) {
+    ORRERY_ASSIGN_OR_RETURN(latest, cluster.Now());
+  }
+  auto target = std::make_shared<Target>();
+  target->keyspace = Keyspace{kFirstTargetKeyspace + static_cast<uint32_t>(targets_.size())};
+  ORRERY_RETURN_IF_ERROR(Examine(manifest, manifest.at, latest, target->expected));
+  ORRERY_PROBE(step.client.runtime.probes, "workload.backup.compared");
+  if (!manifest.Needs().empty()) ORRERY_PROBE(step.client.runtime.probes, "workload.backup.incremental");
+  target->manifest = std::move(manifest);
+  restoring_ = targets_.emplace_back(std::move(target));
+  return Status::Ok();
+}
+
+Status BackupWorkload::Examine(const backup::Manifest& manifest, Timestamp earliest, Timestamp latest,
+                               Contents& contents) {
+  const std::string subject = "backup " + manifest.id + ": ";
+  std::map<Bytes, uint64_t> raw;
+  std::map<Bytes, uint64_t> transactional;
+  for (const backup::Segment& segment : manifest.segments) {
+    ORRERY_ASSIGN_OR_RETURN(const Bytes rows, repository_.ReadSegment(segment));
+    BackupRowReader reader(rows);
+    while (const std::optional<BackupRow> row = reader.Next()) {
+      ORRERY_ASSIGN_OR_RETURN(const RowKeyParts parts, ParseRowKey(row->key));
+      const ByteView value = row->value.value_or("");
+      const std::optional<uint64_t> number = ParseValue(value);
+      if (!number) return Violation(subject + Printable(parts.user_key) + " has a damaged value");
+      const bool is_raw = parts.mode == KeyMode::kRaw;
+      if ((row->expires_ms != 0) != (is_raw && expiring_values_.contains(*number))) {
+        return Violation(subject + Printable(parts.user_key) + " has gained or lost its TTL");
+      }
+      (is_raw ? raw : transactional)[parts.user_key] = *number;
+      (is_raw ? contents.raw : contents.transactional)[parts.user_key] = value;
+    }
+  }
+  for (const Bytes& key : TransactionalKeys()) {
+    const auto found = transactional.extract(key);
+    ledger().Add({.key = LedgerKey(Keyspace(), key),
+                  .at = manifest.at,
+                  .found = found.empty() ? VersionLedger::Content() : found.mapped()});
+  }
+  if (!transactional.empty())
+    return Violation(subject + Printable(transactional.begin()->first) + " was never written");
+  const std::string wrong = raw_history_.Judge(raw, earliest, latest);
+  return wrong.empty() ? Status::Ok() : Violation(subject + wrong);
+}
+
+Status BackupWorkload::RestoreTarget(Step& step, backup::Cluster& cluster, const backup::JobOptions& job) {
+  Target& target = *restoring_;
+  const backup::RestoreOptions restore{.job = job,
+                                       .source = target.manifest.id,
+                                       .target = ScopeIn(target.keyspace),
+                                       .only = Keyspace(),
+                                       .into = target.keyspace,
+                                       .verify_first = step.draw.Chance(0.2),
+                                       .region_bytes = job.segment_bytes * (step.draw.Chance(0.25) ? 3 : 1000)};
+  const bool was_occupied = target.is_intruded && !target.may_be_restored;
+  const bool was_tried = std::exchange(target.may_be_restored, true);
+  const Status restored = backup::Restore(cluster, repository_, target.manifest, restore).status();
+  if (restored.ok() && was_occupied) return Violation("a restore has accepted a target that is not empty");
+  if (restored.code() != StatusCode::kAlreadyExists) ORRERY_RETURN_IF_ERROR(restored);
+  if (!restored.ok()) target.may_be_restored = was_tried;
+  return CheckTarget(step, !restored.ok());
+}
+
+/// A refusal is right if a client came first, or if an earlier attempt has restored everything.
+Status BackupWorkload::CheckTarget(Step& step, bool was_refused) {
+  Target& target = *restoring_;
+  const Deadline deadline = Deadline::After(step.client.runtime.clock.Now(), options().operation_timeout);
+  Result<Contents> contents = ReadContents(step.client, target.keyspace, deadline);
+  if (contents.code() == StatusCode::kInvalidArgument) return DeadlinePassed(contents.status());  // It was too old.
+  ORRERY_RETURN_IF_ERROR(contents.status());
+  const bool is_restored = target.may_be_restored && *contents == target.expected;
+  const bool is_untouched = was_refused && target.may_be_intruded && !target.was_seen && *contents == Contents();
+  if (!is_restored && !is_untouched) {
+    return Violation(
+        fmt::format("keyspace {} has {} raw and {} transactional keys after a restore that was {}; they "
+                    "differ from the {} and {} of backup {}",
+                    target.keyspace.id, contents->raw.size(), contents->transactional.size(),
+                    was_refused ? "refused" : "acknowledged", target.expected.raw.size(),
+                    target.expected.transactional.size(), target.manifest.id));
+  }
+  restoring_ = nullptr;
+  if (!is_restored) {
+    ORRERY_PROBE(step.client.runtime.probes, "workload.backup.target_not_empty");
+    return Status::Ok();
+  }
+  ORRERY_PROBE(step.client.runtime.probes, "workload.backup.restored");
+  if (target.expected.raw.empty()) return Status::Ok();
+  // A late copy of the restore's requests must not undo this.
+  ORRERY_RETURN_IF_ERROR(PutRaw(step.client, target.keyspace, target.expected.raw.begin()->first, deadline));
+  target.is_marked = true;
+  return Status::Ok();
+}
+
+Status BackupWorkload::AbortRestore(Step& step, backup::Cluster& cluster) {
+  Target& target = *restoring_;
+  ORRERY_ASSIGN_OR_RETURN(const std::vector<Fence> fences, cluster.ListFences(ScopeIn(target.keyspace)));
+  if (fences.size() != 1 || fences.front().phase == FencePhase::kComplete) return Status::Ok();
+  const Status aborted = backup::FenceJob(cluster, fences.front()).Abort();
+  if (aborted.code() == StatusCode::kConflict) return Status::Ok();  // A late request has completed it.
+  ORRERY_RETURN_IF_ERROR(aborted);
+  // Only a job that has found the keyspace empty shows that no earlier one has filled it.
+  if (fences.front().commit == Timestamp()) return Status::Ok();
+  ORRERY_PROBE(step.client.runtime.probes, "workload.backup.aborted");
+  target.may_be_restored = false;
+  if (target.was_seen) return Violation("a client has read rows of a restore that was aborted");
+  const Deadline deadline = Deadline::After(step.client.runtime.clock.Now(), options().operation_timeout);
+  const Result<Contents> contents = ReadContents(step.client, target.keyspace, deadline);
+  if (!contents.ok()) return DeadlinePassed(contents.status());
+  return *contents == Contents() ? Status::Ok() : Violation("an aborted restore has left rows behind");
+}
+
+}  // namespace orrery

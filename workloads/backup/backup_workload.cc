@@ -1,0 +1,198 @@
+#include "workloads/backup/backup_workload.h"
+
+#include <algorithm>
+
+#include "client/kv_client.h"
+#include "client/transaction.h"
+#include "runtime/base/probe.h"
+#include "runtime/clock.h"
+#include "runtime/fiber/scheduler.h"
+#include "workloads/values.h"
+
+// The clients that write and read while the operator is at work.
+
+namespace orrery {
+namespace {
+
+constexpr std::array kBackupWriterMix = {OperationKind::kPut, OperationKind::kPut, OperationKind::kAdd,
+                                         OperationKind::kAdd, OperationKind::kAdd};
+constexpr std::array kBackupOperatorMix = {OperationKind::kBackUp};
+constexpr double kLookShare = 0.2;
+constexpr double kIntrudeShare = 0.02;
+/// A closed keyspace answers nobody.
+constexpr Duration kTargetPatience = milliseconds(150);
+constexpr uint64_t kLongTtlSeconds = 3600;
+constexpr char kLaterValue[] = "written by a client";
+
+template <class Request, class Response>
+Status AskRaw(WorkloadClient& client, Keyspace keyspace, const Bytes& key, StoreMethod method, Request& request,
+              Response& response, Deadline deadline) {
+  request.mutable_context()->set_api_version(kvrpcpb::APIVersion::V2);
+  request.set_key(PlainKey(KeyMode::kRaw, keyspace, key));
+  RegionCaller& regions = client.transactions->regions();
+  Backoff backoff = regions.NewBackoff();
+  while (true) {
+    ORRERY_ASSIGN_OR_RETURN(const RegionCaller::Route route,
+                            regions.Locate({.row_key = RowKey(KeyMode::kRaw, keyspace, key)}, deadline));
+    const Status status = regions.Ask(route, method, request, response, deadline);
+    if (status.ok() && !response.error().empty()) return {StatusCode::kCorruption, response.error()};
+    if (status.code() != StatusCode::kEpochNotMatch) return status;
+    if (deadline.PassedAt(client.runtime.clock.Now())) return DeadlinePassed(status);
+    regions.Pause(backoff, deadline);
+  }
+}
+
+}  // namespace
+
+Operation BackupWorkload::Draw(uint32_t client, Random random) const {
+  return client == 0 ? DrawFrom(kBackupOperatorMix, random) : DrawFrom(kBackupWriterMix, random);
+}
+
+Status BackupWorkload::Perform(Step& step) {
+  if (step.operation.kind == OperationKind::kBackUp) {
+    return step.client.index == 0 ? Operate(step, true) : Status::Ok();
+  }
+  ProtocolClient protocol(step.client, Keyspace(), step.deadline, nullptr);
+  const Status written = step.operation.kind == OperationKind::kPut
+                             ? Write(protocol, step, SharedKeys(step, 1 + step.draw.Below(4)))
+                             : WriteRaw(step);
+  if (!written.ok() || targets_.empty()) return written;
+  Status visited;
+  if (step.draw.Chance(kLookShare)) {
+    visited = LookAtTarget(step);
+  } else if (step.draw.Chance(kIntrudeShare)) {
+    visited = Intrude(step);
+  }
+  if (visited.code() == StatusCode::kTimeout && visited.message().find("closed by") != std::string_view::npos) {
+    ORRERY_PROBE(step.client.runtime.probes, "workload.backup.kept_out");
+  }
+  return visited.code() == StatusCode::kCorruption ? visited : written;
+}
+
+Status BackupWorkload::WriteRaw(Step& step) {
+  WorkloadClient& client = step.client;
+  const Bytes key = NumberedKey(Prefix() + NumberedKey("raw", step.operation.key), client.index);
+  const bool deletes = step.draw.Chance(kDeleteShare);
+  const bool expires = step.draw.Chance(0.3);
+  if (expires) expiring_values_.insert(step.number());
+  raw_keys_.insert(key);
+  ORRERY_ASSIGN_OR_RETURN(const Timestamp before, client.transactions->Now(step.deadline));
+  RawHistory::Write& write =
+      raw_history_.Begin(key, {.content = deletes ? RawHistory::Content() : step.number(), .before = before});
+  const Status status = deletes ? client.kv.Delete(key, step.deadline)
+                                : client.kv.Put(key, MakeValue(step.number(), options().value_bytes), step.deadline,
+                                                expires ? kLongTtlSeconds : 0);
+  write.is_acknowledged = status.ok();
+  write.has_failed = !status.ok() && status.code() != StatusCode::kUnknownOutcome;
+  if (status.ok()) write.after = client.transactions->Now(step.deadline).value_or(Timestamp());
+  return status;
+}
+
+std::vector<Bytes> BackupWorkload::TransactionalKeys() const {
+  std::vector<Bytes> keys;
+  keys.reserve(options().keys);
+  for (uint64_t key = 0; key < options().keys; ++key) keys.push_back(options().key_prefix + NumberedKey(kName, key));
+  return keys;
+}
+
+Status BackupWorkload::PutRaw(WorkloadClient& client, Keyspace keyspace, const Bytes& key, Deadline deadline) {
+  kvrpcpb::RawPutRequest request;
+  request.set_value(kLaterValue);
+  kvrpcpb::RawPutResponse response;
+  return AskRaw(client, keyspace, key, StoreMethod::kRawPut, request, response, deadline);
+}
+
+Result<std::optional<Bytes>> BackupWorkload::GetRaw(WorkloadClient& client, Keyspace keyspace, const Bytes& key,
+                                                    Deadline deadline) {
+  kvrpcpb::RawGetRequest request;
+  kvrpcpb::RawGetResponse response;
+  ORRERY_RETURN_IF_ERROR(AskRaw(client, keyspace, key, StoreMethod::kRawGet, request, response, deadline));
+  return response.not_found() ? std::optional<Bytes>() : response.value();
+}
+
+Result<std::map<Bytes, Bytes>> BackupWorkload::ReadTransactional(WorkloadClient& client, Keyspace keyspace,
+                                                                 Deadline deadline) {
+  ProtocolClient protocol(client, keyspace, deadline, nullptr);
+  ORRERY_ASSIGN_OR_RETURN(const Timestamp now, protocol.Now());
+  Random draw(now.value());
+  ProtocolRead how{.shape = DrawShape(draw)};
+  if (draw.Chance(0.3)) how.replica = draw.NextU64();
+  return protocol.Read(TransactionalKeys(), now, how);
+}
+
+Result<BackupWorkload::Contents> BackupWorkload::ReadContents(WorkloadClient& client, Keyspace keyspace,
+                                                              Deadline deadline) {
+  Contents contents;
+  ORRERY_ASSIGN_OR_RETURN(contents.transactional, ReadTransactional(client, keyspace, deadline));
+  const std::vector<Bytes> keys(raw_keys_.begin(), raw_keys_.end());
+  ORRERY_RETURN_IF_ERROR(backup::ForEachIndex(client.runtime, keys.size(), 8, [&](size_t index) -> Status {
+    ORRERY_ASSIGN_OR_RETURN(const std::optional<Bytes> value, GetRaw(client, keyspace, keys[index], deadline));
+    if (value) contents.raw[keys[index]] = *value;
+    return Status::Ok();
+  }));
+  return contents;
+}
+
+Status BackupWorkload::LookAtTarget(Step& step) {
+  const TargetPtr target = targets_.back();
+  const Deadline deadline = Deadline::After(step.client.runtime.clock.Now(), kTargetPatience);
+  const std::string subject = "keyspace " + std::to_string(target->keyspace.id);
+  if (step.draw.Chance(0.5)) {
+    ORRERY_ASSIGN_OR_RETURN(const auto rows, ReadTransactional(step.client, target->keyspace, deadline));
+    if (rows.empty()) return Status::Ok();
+    target->was_seen = true;
+    return rows == target->expected.transactional ? Status::Ok() : Violation(subject + " shows a part of a restore");
+  }
+  // Once the first raw key is there, all are.
+  if (target->expected.raw.empty()) return Status::Ok();
+  const Bytes& first = target->expected.raw.begin()->first;
+  ORRERY_ASSIGN_OR_RETURN(const std::optional<Bytes> found, GetRaw(step.client, target->keyspace, first, deadline));
+  if (!found) return Status::Ok();
+  target->was_seen = true;
+  const Bytes& last = target->expected.raw.rbegin()->first;
+  ORRERY_ASSIGN_OR_RETURN(const std::optional<Bytes> behind, GetRaw(step.client, target->keyspace, last, deadline));
+  return behind ? Status::Ok() : Violation(subject + " shows a part of a restore's raw keys");
+}
+
+Status BackupWorkload::Intrude(Step& step) {
+  const TargetPtr target = targets_.back();
+  target->may_be_intruded = true;
+  const Deadline deadline = Deadline::After(step.client.runtime.clock.Now(), kTargetPatience);
+  ORRERY_RETURN_IF_ERROR(PutRaw(step.client, target->keyspace, IntruderKey(), deadline));
+  target->is_intruded = true;
+  return Status::Ok();
+}
+
+Status BackupWorkload::CheckLaterWrites(WorkloadClient& client, const Target& target, Deadline deadline) {
+  std::vector<Bytes> keys;
+  if (target.is_intruded) keys.push_back(IntruderKey());
+  if (target.is_marked) keys.push_back(target.expected.raw.begin()->first);
+  for (const Bytes& key : keys) {
+    ORRERY_ASSIGN_OR_RETURN(const std::optional<Bytes> value, GetRaw(client, target.keyspace, key, deadline));
+    if (value == kLaterValue) continue;
+    return Violation(
+        fmt::format("a restore into keyspace {} has lost a client's write of {}", target.keyspace.id, key));
+  }
+  return Status::Ok();
+}
+
+Status BackupWorkload::Finish(WorkloadClient& client, Deadline deadline) {
+  const Operation operation{.kind = OperationKind::kBackUp};
+  Step step{.client = client, .operation = operation, .draw = client.random, .deadline = deadline};
+  const size_t targets_before = targets_.size();
+  while (restoring_ != nullptr || targets_.size() == targets_before) {
+    const Status status = Operate(step, false);
+    // The cluster has not been upgraded, so nothing was closed.
+    if (status.code() == StatusCode::kVersionMismatch) return LedgerWorkload::Finish(client, deadline);
+    if (status.code() == StatusCode::kCorruption) return Violation(std::string(status.message()));
+    if (status.ok()) continue;
+    if (deadline.PassedAt(client.runtime.clock.Now())) return status.Wrap("the last backup and restore");
+    client.runtime.scheduler.SleepFor(seconds(1));
+  }
+  for (const TargetPtr& target : targets_) {
+    ORRERY_RETURN_IF_ERROR(CheckLaterWrites(client, *target, deadline));
+  }
+  return LedgerWorkload::Finish(client, deadline);
+}
+
+}  // namespace orrery

@@ -1,0 +1,36 @@
+#pragma once
+
+#include <map>
+#include <optional>
+#include <vector>
+
+#include "api/timestamp.h"
+#include "runtime/base/bytes.h"
+
+namespace orrery {
+
+/// Raw writes, placed in time by timestamps that their client took before and after them. Each key has one client,
+/// which writes it one request after the other. Nothing here suspends.
+class RawHistory {
+ public:
+  /// The number of a value (values.h); empty: the key is absent.
+  using Content = std::optional<uint64_t>;
+
+  struct Write {
+    Content content;
+    Timestamp before;      ///< Received before the write began.
+    Timestamp after = {};  ///< Asked for after it was acknowledged. Zero: none.
+    bool is_acknowledged = false;
+    bool has_failed = false;  ///< It certainly had no effect.
+  };
+
+  /// Valid until the key's next write.
+  Write& Begin(const Bytes& key, Write write) { return writes_[key].emplace_back(write); }
+  /// Why `found` is not the state of any moment from `earliest` to `latest`, key by key; empty if it is.
+  std::string Judge(const std::map<Bytes, uint64_t>& found, Timestamp earliest, Timestamp latest) const;
+
+ private:
+  std::map<Bytes, std::vector<Write>> writes_;
+};
+
+}  // namespace orrery
