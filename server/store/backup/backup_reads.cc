@@ -92,6 +92,7 @@ Status BackupService::ExportRaw(const backuppb::ExportRequest& request, Deadline
 Result<RawPin> BackupService::ReadPresent(const kvrpcpb::Context& context, Deadline deadline) {
   while (true) {
     ORRERY_ASSIGN_OR_RETURN(Peer* const peer, FindAddressed(parts_.store, context));
+    if (peer->frozen()) return peer->NotLeader();  // Its lease does not cover keys that may have been merged away.
     Promise<bool> promise;
     Future<bool> confirmed = promise.GetFuture();
     peer->Confirm(deadline, [promise = std::move(promise)](Status status) mutable {
