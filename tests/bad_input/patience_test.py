@@ -12,7 +12,8 @@ from harness import ABSENT, Cluster, OK, UNAVAILABLE, UNKNOWN, free_ports, run
 TIMEOUT = 1
 # Starting the process.
 SLACK = 4
-NO_CLIENTS = {"store", "pd", "host", "dev", "redis", "migrate", "workload list", "cert", "inspect"}
+NO_CLIENTS = {"store", "pd", "host", "dev", "redis", "migrate", "workload list", "cert", "inspect", "backup list",
+              "backup verify", "backup remove"}
 
 # For a cluster that has a placement driver.
 PLACEMENT = {
@@ -102,6 +103,8 @@ class Patience(Cluster):
             "kv load": ["--format", "tsv", records],
             "kv verify": ["--format", "tsv", records],
             "kv shell": [],
+            "backup create": [self.path("backups")],
+            "restore": ["--list"],
             "ctl init": [],
             "ctl members": [],
             "ctl status": [],

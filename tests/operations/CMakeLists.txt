@@ -2,7 +2,7 @@ find_package(Python3 REQUIRED COMPONENTS Interpreter)
 
 # Clusters of real processes that run short of space or memory, get hot, are observed, use TLS, are installed from the
 # package, and are inspected once stopped.
-foreach(name IN ITEMS resources hot_regions observe package tls inspect)
+foreach(name IN ITEMS resources hot_regions observe package tls inspect backup)
   add_test(NAME operations_${name}
            COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py ${CMAKE_BINARY_DIR})
   set_tests_properties(operations_${name} PROPERTIES TIMEOUT 600 ENVIRONMENT
@@ -14,7 +14,7 @@ target_include_directories(orrery_tls_client PRIVATE ${PROJECT_SOURCE_DIR})
 target_link_libraries(orrery_tls_client PRIVATE orrery_client_package)
 
 # The S3 location of backups against a mock, and against SeaweedFS, which the first run installs.
-foreach(name IN ITEMS s3_faults s3_server)
+foreach(name IN ITEMS s3_faults s3_server backup_s3)
   add_test(NAME operations_${name}
            COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py ${CMAKE_BINARY_DIR})
   set_tests_properties(operations_${name} PROPERTIES TIMEOUT 900 SKIP_RETURN_CODE 77 ENVIRONMENT
