@@ -131,12 +131,13 @@ Status BackupWorkload::Examine(const backup::Manifest& manifest, Timestamp earli
 
 Status BackupWorkload::RestoreTarget(Step& step, backup::Cluster& cluster, const backup::JobOptions& job) {
   Target& target = *restoring_;
+  const bool verifies = step.draw.Chance(0.2);
   const backup::RestoreOptions restore{.job = job,
                                        .source = target.manifest.id,
                                        .target = ScopeIn(target.keyspace),
                                        .only = Keyspace(),
                                        .into = target.keyspace,
-                                       .verify_first = step.draw.Chance(0.2),
+                                       .verify_first = verifies,
                                        .region_bytes = job.segment_bytes * (step.draw.Chance(0.25) ? 3 : 1000)};
   const bool was_occupied = target.is_intruded && !target.may_be_restored;
   const bool was_tried = std::exchange(target.may_be_restored, true);
