@@ -10,6 +10,8 @@
 
 namespace orrery {
 
+struct PeerIdentity;
+
 /// A byte stream, for front doors that speak somebody else's protocol. One fiber reads and one writes.
 class Stream {
  public:
@@ -28,6 +30,9 @@ class Stream {
   virtual void Close() = 0;
   /// For logs.
   virtual std::string PeerName() const = 0;
+  /// Whom the verified certificate of an accepted stream's client names; null if nobody. Known once Read has returned
+  /// bytes, and owned by the stream.
+  virtual const PeerIdentity* Identity() const { return nullptr; }
 };
 
 /// Accepts streams on one address.

@@ -10,6 +10,7 @@ orrery_library(orrery_real
   PACKAGED)
 
 orrery_library(orrery_certificate_authority SOURCES certificate_authority.cc LIBRARIES orrery_real)
+orrery_library(orrery_password_key SOURCES password_key.cc LIBRARIES orrery_real)
 orrery_library(orrery_test_certificates SOURCES test_certificates.cc LIBRARIES orrery_real)
 
 orrery_test(orrery_real_test

@@ -6,6 +6,7 @@
 #include <spdlog/sinks/stdout_sinks.h>
 
 #include <algorithm>
+#include "runtime/audit_component.h"
 #include "runtime/base/escape.h"
 
 namespace orrery {
@@ -65,7 +66,7 @@ RealLog::~RealLog() {
 }
 
 void RealLog::Write(LogLevel level, std::string_view component, std::string_view message) {
-  if (!Enabled(level)) return;
+  if (!Enabled(level) && component != kAuditComponent) return;
   const std::string line = EscapeLine(message);
   const std::lock_guard lock(mutex_);
   if (options_.json) {

@@ -97,6 +97,8 @@ size_t RealNetwork::TotalQueuedBytes() const {
 }
 
 const PeerIdentity* RealNetwork::IdentityOf(Endpoint endpoint) const {
+  // What a store sends to itself passes no connection, and no connection may claim its endpoint.
+  if (endpoint == self() && tls_ != nullptr && !IsClientNode(endpoint.node)) return &own_identity_;
   const Peer* peer = FindPeer(endpoint);
   if (peer == nullptr) return nullptr;
   const PeerIdentity* identity = nullptr;

@@ -159,6 +159,7 @@ class RealNetwork final : public Network, private ConnectionOwner {
   NetworkOptions options_;
   Hello hello_;
   std::unique_ptr<ClusterTls> tls_;  ///< Null: plain text only.
+  const PeerIdentity own_identity_{.store = StoreId(hello_.endpoint().node.value()), .user = {}};
   std::string listen_address_;
   std::optional<boost::asio::ip::tcp::acceptor> acceptor_;
   bool accept_paused_ = false;  ///< Out of file descriptors; the timer tries again.

@@ -4,12 +4,14 @@
 #include <openssl/x509_vfy.h>
 
 #include <array>
+#include <optional>
 
 #include "runtime/base/assert.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/mutex.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/log.h"
+#include "runtime/real/certificate_name.h"
 #include "runtime/stream_work.h"
 
 namespace orrery {
@@ -72,6 +74,7 @@ class TlsStream final : public Stream {
 
   void Close() override { below_->Close(); }
   std::string PeerName() const override { return below_->PeerName(); }
+  const PeerIdentity* Identity() const override { return identity_ ? &*identity_ : nullptr; }
 
  private:
   struct Step {
@@ -125,12 +128,19 @@ class TlsStream final : public Stream {
       const Step step = Do([](SSL* tls) { return SSL_do_handshake(tls); });
       const Status sent = Send(deadline);  // If it failed, why.
       greeted_ = step.result == 1;
+      if (greeted_ && accepts_) Scheduler::CallOnMainStack([this] { Identify(); });
       if (greeted_) return sent;
       if (step.error != SSL_ERROR_WANT_READ) return Refuse(step.reason, deadline);
       ORRERY_RETURN_IF_ERROR(sent);
       ORRERY_RETURN_IF_ERROR(Hear(deadline));
     }
     return Status::Ok();
+  }
+
+  void Identify() {
+    const X509* certificate = SSL_get0_peer_certificate(session_.get());
+    if (certificate == nullptr || SSL_get_verify_result(session_.get()) != X509_V_OK) return;
+    if (Result<PeerIdentity> holder = HolderOf(*certificate); holder.ok()) identity_ = std::move(holder).value();
   }
 
   Status Hear(Deadline deadline) {
@@ -179,6 +189,7 @@ class TlsStream final : public Stream {
   bool accepts_;
   bool heard_ = false;
   bool greeted_ = false;
+  std::optional<PeerIdentity> identity_;
   Mutex greeting_;
   Mutex sending_;
 };

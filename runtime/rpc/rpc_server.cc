@@ -232,8 +232,14 @@ void RpcServer::OnRequest(Endpoint from, const RpcRequestFrame& frame, Bytes mes
   }
   ORRERY_ASSERT(service != nullptr);  // Admitted.
   const Instant now = transport_.environment().scheduler.now();
-  const RpcContext context{from, frame.method,
-                           frame.budget.has_value() ? Deadline::After(now, *frame.budget) : Deadline::Never()};
+  RpcContext context{from, frame.method,
+                     frame.budget.has_value() ? Deadline::After(now, *frame.budget) : Deadline::Never()};
+  if (options_.authorize) {
+    if (const PeerIdentity* caller = transport_.environment().network.IdentityOf(from)) context.caller = *caller;
+    if (Status refused = options_.authorize(context, frame.payload); !refused.ok()) {
+      return link_->Send(from, frame.id, RpcReply(std::move(refused)));
+    }
+  }
   const bool deferred = service->deferred != nullptr;
   Responder responder(link_, from, frame.id, service->stats, deferred);
   const RpcCallId id = frame.id;

@@ -33,6 +33,8 @@ struct RpcServerOptions {
   std::set<RpcMethod> reading_methods = {};
   /// Methods that only stores call. A caller that has authenticated as a user gets kInvalidArgument.
   std::set<RpcMethod> store_methods = {};
+  /// Sees every admitted request before its handler does; an error is the answer. Does not suspend. May be empty.
+  std::function<Status(const RpcContext& context, ByteView request)> authorize = nullptr;
 };
 
 /// Never reset.

@@ -2,6 +2,7 @@
 
 #include <compare>
 #include <cstdint>
+#include <optional>
 #include <type_traits>
 #include <utility>
 
@@ -64,6 +65,8 @@ struct RpcContext {
   Endpoint from;
   RpcMethod method;
   Deadline deadline;
+  /// Whom the caller's certificate names. Set only by servers with RpcServerOptions::authorize.
+  std::optional<PeerIdentity> caller = std::nullopt;
 };
 
 }  // namespace orrery

@@ -1,0 +1,13 @@
+#pragma once
+
+#include <cstdint>
+
+#include "runtime/base/bytes.h"
+
+namespace orrery {
+
+/// PBKDF2-HMAC-SHA256: 32 bytes. Blocking, in proportion to `iterations`; any thread may call it. Requires: 1 to
+/// INT_MAX iterations, and arguments shorter than 2 GiB.
+Bytes DerivePasswordKey(ByteView password, ByteView salt, uint32_t iterations);
+
+}  // namespace orrery
