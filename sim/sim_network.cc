@@ -178,6 +178,11 @@ size_t NodeNetwork::QueuedBytes(Endpoint to) const {
   return found->second->link().WaitingBytes(found->second->side());
 }
 
+const PeerIdentity* NodeNetwork::IdentityOf(Endpoint peer) const {
+  const SimNode* node = core_.FindNode(peer.node);
+  return node == nullptr ? nullptr : node->identity();
+}
+
 size_t NodeNetwork::TotalQueuedBytes() const {
   size_t bytes = 0;
   // lint: allow(unordered) a sum

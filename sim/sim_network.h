@@ -72,6 +72,7 @@ class NodeNetwork final : public Network {
   void Listen(Channel channel, Receiver* receiver) override;
   size_t QueuedBytes(Endpoint to) const override;
   size_t TotalQueuedBytes() const override;
+  const PeerIdentity* IdentityOf(Endpoint peer) const override;
 
   void Close() { closed_ = true; }
   Receiver* ReceiverOf(Channel channel) const;

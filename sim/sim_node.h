@@ -9,6 +9,7 @@
 #include <string>
 
 #include "runtime/base/function_ref.h"
+#include "runtime/network.h"
 #include "runtime/node.h"
 #include "sim/inside_node.h"
 #include "sim/node_clock.h"
@@ -40,6 +41,9 @@ class SimNode final : public NodeContext {
   bool paused() const { return paused_; }
   /// False between a power loss and the next boot: nobody answers for this machine.
   bool powered() const { return powered_; }
+  /// Whom its certificate names; null if it has none.
+  const PeerIdentity* identity() const { return identity_ ? &*identity_ : nullptr; }
+  void SetIdentity(PeerIdentity identity) { identity_ = std::move(identity); }
   void SetFactory(NodeFactory factory) { factory_ = std::move(factory); }
 
   void Boot();
@@ -113,6 +117,7 @@ class SimNode final : public NodeContext {
   const NodeOptions options_;
   Actor& actor_;
   NodeFactory factory_;
+  std::optional<PeerIdentity> identity_;
   NodeClock clock_;
   SimProbes disk_probes_;  ///< The disk outlives boots, whose probes do not.
   std::unique_ptr<SimDisk> disk_;

@@ -72,6 +72,7 @@ class SimStream final : public Stream {
   Status FinishWriting() override { return connection_->FinishWriting(side_); }
   void Close() override { connection_->Close(side_); }
   std::string PeerName() const override { return connection_->node(1 - side_).actor().name; }
+  const PeerIdentity* Identity() const override { return connection_->node(1 - side_).identity(); }
 
  private:
   std::shared_ptr<StreamConnection> connection_;

@@ -48,6 +48,9 @@ void World::AddNode(NodeId node, NodeFactory factory, NodeOptions options) {
 void World::SetFactory(NodeId node, NodeFactory factory) {
   Find(*core_, node).SetFactory(std::move(factory));
 }
+void World::SetIdentity(NodeId node, PeerIdentity identity) {
+  Find(*core_, node).SetIdentity(std::move(identity));
+}
 void World::Boot(NodeId node) {
   Find(*core_, node).Boot();
 }

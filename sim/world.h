@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "runtime/base/function_ref.h"
+#include "runtime/network.h"
 #include "runtime/node.h"
 #include "runtime/offload.h"
 #include "sim/disk/disk_fault.h"
@@ -63,6 +64,8 @@ class World {
   void AddNode(NodeId node, NodeFactory factory, NodeOptions options = {});
   /// From the next boot on (another version of the code, another configuration).
   void SetFactory(NodeId node, NodeFactory factory);
+  /// Gives the node a certificate: its messages and streams arrive with this identity. TLS itself is not simulated.
+  void SetIdentity(NodeId node, PeerIdentity identity);
   /// Requires: !IsUp(node).
   void Boot(NodeId node);
   void BootAll();
