@@ -5,7 +5,8 @@ orrery_protos(orrery_tikv_proto
   proto/tikvpb.proto proto/pdpb.proto proto/keyspacepb.proto proto/etcdserverpb.proto proto/tinykvpb.proto proto/schedulerpb.proto proto/meta_storagepb.proto LIBRARIES orrery_proto)
 # What Orrery's processes and `orrery ctl` say to each other.
 orrery_protos(orrery_cluster_proto proto/clusterpb.proto)
-set_target_properties(orrery_proto orrery_cluster_proto PROPERTIES POSITION_INDEPENDENT_CODE ON)  # For Orrery::client.
+orrery_protos(orrery_access_proto proto/accesspb.proto)
+set_target_properties(orrery_proto orrery_cluster_proto orrery_access_proto PROPERTIES POSITION_INDEPENDENT_CODE ON)  # For Orrery::client.
 # Backup and restore.
 orrery_protos(orrery_backup_proto proto/backuppb.proto LIBRARIES orrery_proto)
 # What SQL servers ask of a store.
@@ -14,6 +15,10 @@ orrery_protos(orrery_sql_proto proto/tipb.proto)
 orrery_protos(orrery_grpc_proto proto/health.proto proto/reflection.proto)
 orrery_library(orrery_region_proto SOURCES region_proto.cc LIBRARIES orrery_api orrery_proto PACKAGED)
 orrery_test(api_test SOURCES fence_test.cc keys_test.cc limits_test.cc region_test.cc LIBRARIES orrery_api)
+
+# Users, roles and what they may do.
+orrery_library(orrery_access_api SOURCES access_policy.cc rights.cc LIBRARIES orrery_api orrery_access_proto)
+orrery_test(orrery_access_api_test SOURCES rights_test.cc LIBRARIES orrery_access_api)
 
 # The client-facing messages: what clients link.
 orrery_library(orrery_kv_api

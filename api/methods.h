@@ -95,6 +95,15 @@ enum class RedisMethod : uint16_t {
   kPushes = 196,     ///< RedisPushes; RedisPushes, once there are any.
 };
 
+/// Users and roles (api/proto/accesspb.proto). Release 00001bd answers kVersionMismatch.
+enum class AccessMethod : uint16_t {
+  // The placement driver's leader answers these.
+  kRead = 208,    ///< FetchRequest; FetchResponse.
+  kChange = 209,  ///< ChangeRequest; ChangeResponse.
+  // Any process answers this.
+  kSync = 210,  ///< SyncRequest; SyncResponse once the revision is durable there.
+};
+
 /// The methods of tikvpb.Tikv; requests and replies travel as protobuf bytes (api/service.h).
 enum class StoreMethod : uint16_t {
   kRawGet = 256,
@@ -209,6 +218,9 @@ inline constexpr MethodInfo kMethodTable[] = {
     {RedisMethod::kTakeTurn, "redis: take turn"},
     {RedisMethod::kEndTurn, "redis: end turn"},
     {RedisMethod::kPushes, "redis: pushes"},
+    {AccessMethod::kRead, "ReadAccess"},
+    {AccessMethod::kChange, "ChangeAccess"},
+    {AccessMethod::kSync, "SyncAccess"},
     {StoreMethod::kRawGet, "RawGet"},
     {StoreMethod::kRawBatchGet, "RawBatchGet"},
     {StoreMethod::kRawPut, "RawPut"},

@@ -15,9 +15,13 @@
 /// stand in the response: of routing in `region_error`, others in the field that the message has for them.
 namespace orrery {
 
+struct PeerIdentity;
+
 struct CallContext {
   /// In this node's clock: afterwards nobody waits for the answer. Deadline::Never() if the caller named none.
   Deadline deadline;
+  /// Whose certificate the request came with; may be null. Valid until the service's function returns.
+  const PeerIdentity* caller = nullptr;
 };
 
 /// Called once with the answer, from within the call or later. Dropping it uncalled tells the caller that the outcome
