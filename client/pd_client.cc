@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <iterator>
 
+#include "api/access_denied.h"
 #include "client/backoff.h"
 #include "runtime/address_book.h"
 #include "runtime/clock.h"
@@ -38,6 +39,8 @@ Result<Bytes> PdClient::Ask(RpcMethod method, const Bytes& request, Deadline dea
       return std::move(reply.payload);
     }
     maybe_done |= code == StatusCode::kUnknownOutcome;
+    // An earlier attempt may have been allowed.
+    if (maybe_done && IsAccessDenied(reply.status)) return Status(StatusCode::kUnknownOutcome, reply.status.ToString());
     if (!IsRetryable(code) && code != StatusCode::kUnknownOutcome) return reply.status;
     if (code != StatusCode::kBusy) {
       const Result<ErrorDetail> hint = Decode<ErrorDetail>(reply.payload);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "api/access_denied.h"
 #include "api/keys.h"
 #include "client/request_text.h"
 #include "runtime/base/probe.h"
@@ -71,6 +72,7 @@ Result<RequestSender::Route> RequestSender::Locate(const KeyPlace& place, Deadli
     if (Route route = regions_.known().Find(place)) return route;
     if (deadline.PassedAt(runtime_.clock.Now())) return DeadlinePassed(found);
     found = regions_.Find(place, deadline);
+    if (IsAccessDenied(found)) return found;
     if (!found.ok()) Pause(backoff, deadline);
   }
 }
@@ -191,7 +193,7 @@ RequestSender::Next RequestSender::TryPlace(const KeyPlace& place, const Request
     const Status found = regions_.Find(place, deadline);
     if (found.ok()) return Next::kRetryNow;
     outcome.status = found;
-    return Next::kRetryLater;
+    return IsAccessDenied(found) ? Next::kDone : Next::kRetryLater;
   }
   const StoreId store = route->router.Target();
   const std::optional<Bytes> bytes = request.encode({route->region, store, outcome.failures > 0});
