@@ -2,12 +2,12 @@
 orrery_library(orrery_pd
   SOURCES
     config.cc records.cc command.cc pd_state.cc pd_machine.cc decisions.cc gc.cc settings.cc version_decisions.cc
-    timestamp_oracle.cc id_pool.cc
+    access_decisions.cc timestamp_oracle.cc id_pool.cc
     topology.cc region_index.cc cluster_view.cc operator.cc operators.cc
     outlook.cc placement.cc repair_queue.cc planner.cc requests.cc coordinator.cc
     plan_lost.cc plan_missing.cc plan_down.cc plan_drain.cc plan_surplus.cc plan_labels.cc plan_leaders.cc plan_balance.cc
     plan_hot.cc plan_merge.cc
-  LIBRARIES orrery_region orrery_pd_api orrery_api orrery_base)
+  LIBRARIES orrery_region orrery_access_api orrery_pd_api orrery_api orrery_base)
 orrery_test(orrery_pd_test
   SOURCES
     records_test.cc region_map_test.cc pd_state_test.cc decisions_test.cc timestamp_oracle_test.cc
@@ -22,5 +22,5 @@ orrery_fuzz_target(orrery_pd_command_fuzz SOURCE fuzz/command_fuzz.cc LIBRARIES 
 # Its leader and its RPC services, which drive the value above.
 orrery_library(orrery_pd_service
   SOURCES service/pd_leader.cc service/pd_leader_admin.cc service/pd_service.cc service/txn_driver.cc
-    service/majority_clock.cc service/pd_leader_cluster.cc
+    service/majority_clock.cc service/pd_leader_cluster.cc service/pd_leader_access.cc
   LIBRARIES orrery_pd orrery_client orrery_error_reply orrery_txn)

@@ -32,6 +32,11 @@ StatusCode PdState::Apply(LogIndex at, const PdCommand& command, RowSink rows) {
   return StatusCode::kOk;
 }
 
+void PdState::Take(const AccessRecord& record, RowSink rows) {
+  access_ = record;
+  PutRow(record, rows);
+}
+
 void PdState::Take(const ClusterFacts& facts, RowSink rows) {
   cluster_ = facts;
   PutRow(facts, rows);
@@ -114,6 +119,7 @@ Status PdState::Restore(ByteView name, ByteView value) {
 }
 
 void PdState::VisitRows(RowSink visit) const {
+  if (access_.revision > 0) PutRow(access_, visit);
   PutRow(cluster_, visit);
   visit(kDecidedName, EncodeDecided(decided_at_));
   PutRow(GcSafePoint{gc_safe_point_}, visit);

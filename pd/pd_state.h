@@ -36,6 +36,9 @@ class PdState {
   /// Numbers of keyspaces by name, but for the default one.
   const std::map<std::string, uint32_t>& keyspaces() const { return keyspaces_; }
 
+  /// Users and roles; revision 0 until they are first changed.
+  const AccessRecord& access() const { return access_; }
+
   /// Where in the log something was last decided: a command that replaces records names it.
   LogIndex decided_at() const { return decided_at_; }
 
@@ -49,6 +52,7 @@ class PdState {
   void VisitRows(RowSink visit) const;
 
  private:
+  void Take(const AccessRecord& record, RowSink rows);
   void Take(const ClusterFacts& facts, RowSink rows);
   void Take(const GcSafePoint& record, RowSink rows);
   void Take(const IdsBelow& record, RowSink rows);
@@ -73,6 +77,7 @@ class PdState {
   Timestamp gc_safe_point_;
   std::map<std::string, ServiceSafePoint> services_;
   std::map<std::string, uint32_t> keyspaces_;
+  AccessRecord access_;
 };
 
 }  // namespace orrery

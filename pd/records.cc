@@ -77,6 +77,10 @@ void EncodeFields(const PdPolicy& policy, Encoder& out) {
   out.Fixed32(policy.hot_requests).Fixed8(policy.adapt_raw ? 1 : 0);
 }
 
+void EncodeFields(const AccessRecord& record, Encoder& out) {
+  out.Varint(record.revision).LengthPrefixed(record.policy);
+}
+
 /// A range that holds keys, and an id that a region of data can have.
 bool MayBeRegion(const Region& region) {
   if (!region.id.valid() || region.id == kPdRegion) return false;
@@ -131,6 +135,7 @@ Result<PdRecord> DecodeStore(Decoder& in) {
 
 Result<PdRecord> DecodeFields(char kind, Decoder& in) {
   switch (kind) {
+    case 'a': return PdRecord(AccessRecord{.revision = in.Varint(), .policy = Bytes(in.LengthPrefixed())});
     case 'c': return DecodeCluster(in);
     case 'g': return PdRecord(GcSafePoint{Timestamp(in.Varint())});
     case 'i': return PdRecord(IdsBelow{in.Varint()});
@@ -172,6 +177,7 @@ Bytes Numbered(char kind, uint64_t number) {
 }
 
 struct Namer {
+  Bytes operator()(const AccessRecord&) const { return "a"; }
   Bytes operator()(const ClusterFacts&) const { return "c"; }
   Bytes operator()(const GcSafePoint&) const { return "g"; }
   Bytes operator()(const IdsBelow&) const { return "i"; }

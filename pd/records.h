@@ -16,6 +16,7 @@
 /// the same form: a name and a value.
 ///
 ///   name                        value := version(1) fields
+///   "a"                         users and roles; absent until they are first changed
 ///   "c"                         cluster
 ///   "g"                         safe point of garbage collection
 ///   "i"                         ids below this were or may have been given out
@@ -101,8 +102,15 @@ struct ClusterVersion {
   friend bool operator==(const ClusterVersion&, const ClusterVersion&) = default;
 };
 
+/// Users and roles. Proposed only from cluster version 2 on.
+struct AccessRecord {
+  uint64_t revision = 0;  ///< That of the policy.
+  Bytes policy;           ///< A serialized accesspb.Policy, which replicas do not parse.
+  friend bool operator==(const AccessRecord&, const AccessRecord&) = default;
+};
+
 using PdRecord = std::variant<ClusterFacts, GcSafePoint, IdsBelow, PdConfig, Region, StoreRecord, TimestampsBelow,
-                              ServiceSafePoint, KeyspaceRecord, ClusterVersion, PdPolicy>;
+                              ServiceSafePoint, KeyspaceRecord, ClusterVersion, PdPolicy, AccessRecord>;
 
 Bytes RecordName(const PdRecord& record);
 Bytes EncodeRecord(const PdRecord& record);

@@ -16,6 +16,13 @@
 #include "runtime/fiber/task.h"
 #include "runtime/fiber/wait_queue.h"
 
+namespace accesspb {
+class ChangeRequest;
+class ChangeResponse;
+class FetchRequest;
+class FetchResponse;
+}  // namespace accesspb
+
 namespace orrery {
 
 struct Runtime;
@@ -76,6 +83,12 @@ class PdLeader final : public LeadershipListener {
   };
   /// Linearizable; without `changes` it only reads. Errors of DecideSettings.
   Result<SettingsView> ChangeSettings(const std::map<std::string, std::string>& changes, LogIndex revision);
+
+  // pd_leader_access.cc
+  /// A snapshot that it returns is linearizable.
+  Result<accesspb::FetchResponse> FetchAccess(const accesspb::FetchRequest& known) const;
+  /// Errors of DecideAccess. `caller` is for the audit log.
+  Result<accesspb::ChangeResponse> ChangeAccess(const accesspb::ChangeRequest& request, const std::string& caller);
 
   Result<StoreOrders> Hear(const StoreReport& report);
   Result<std::optional<Instruction>> Hear(RegionReport report);

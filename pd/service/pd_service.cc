@@ -1,6 +1,7 @@
 #include "pd/service/pd_service.h"
 
 #include "api/cluster_api.h"
+#include "api/proto/accesspb.pb.h"
 #include "client/pd_client.h"
 #include "raft/region/error_reply.h"
 #include "runtime/fiber/future.h"
@@ -99,6 +100,11 @@ Result<clusterpb::Settings> ServeSettings(PdLeader& leader, const clusterpb::Set
   return response;
 }
 
+std::string CallerText(const RpcContext& context) {
+  if (!context.caller) return "an unidentified caller";
+  return context.caller->is_user() ? "user " + context.caller->user : "store " + ToString(context.caller->store);
+}
+
 }  // namespace
 
 void PdService::RegisterClusterMethods(RpcServer& server) {
@@ -111,6 +117,14 @@ void PdService::RegisterClusterMethods(RpcServer& server) {
   add(ClusterMethod::kReportStore, ServeReportStore);
   add(ClusterMethod::kFinalizeVersion, ServeFinalizeVersion);
   add(ClusterMethod::kSettings, ServeSettings);
+  const auto refused = [this](const Status& status) { return Refused(status); };
+  Add<accesspb::FetchRequest>(
+      server, AccessMethod::kRead, refused,
+      [this](const RpcContext&, const accesspb::FetchRequest& known) { return leader_.FetchAccess(known); });
+  Add<accesspb::ChangeRequest>(server, AccessMethod::kChange, refused,
+                               [this](const RpcContext& context, const accesspb::ChangeRequest& request) {
+                                 return leader_.ChangeAccess(request, CallerText(context));
+                               });
 }
 
 RpcReply PdService::Refused(Status status) const {

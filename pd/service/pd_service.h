@@ -16,7 +16,7 @@ class PdService {
   PdService(PdLeader& leader, Store& store, const PdClient& pd) : leader_(leader), store_(store), pd_(pd) {}
 
   void RegisterAt(RpcServer& server);
-  /// Those of ClusterMethod, which cluster version 1 does not require.
+  /// Those of ClusterMethod and AccessMethod, which cluster version 1 does not require.
   void RegisterClusterMethods(RpcServer& server);
 
  private:
