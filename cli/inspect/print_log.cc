@@ -70,6 +70,9 @@ Status AddDataEffects(const DataCommand& command, std::vector<Effect>& effects) 
 
 /// Names the records of the placement driver.
 struct PdRecordText {
+  std::string operator()(const AccessRecord& record) const {
+    return "users and roles, revision " + std::to_string(record.revision);
+  }
   std::string operator()(const ClusterFacts&) const { return "cluster"; }
   std::string operator()(const GcSafePoint& record) const { return "safe point " + ToString(record.safe_point); }
   std::string operator()(const IdsBelow& record) const { return "ids below " + std::to_string(record.id); }
