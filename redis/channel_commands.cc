@@ -1,3 +1,4 @@
+#include "redis/access.h"
 #include "redis/arguments.h"
 #include "redis/shared.h"
 
@@ -6,7 +7,13 @@
 namespace orrery {
 namespace {
 
+Status CheckChannel(const RedisCall& call, const Bytes& channel, Permissions wanted) {
+  const Rights* limits = call.transaction.limits();
+  return limits == nullptr ? Status::Ok() : AsRedisRefusal(limits->CheckKey(kRedisChannels, channel, wanted));
+}
+
 Status Publish(RedisCall& call) {
+  ORRERY_RETURN_IF_ERROR(CheckChannel(call, call[1], kMayWrite));
   call.publishes = {.channel = call[1], .text = call[2]};
   YieldAfterWork(WorkOfBytes(call[1].size() + call[2].size()));
   return Status::Ok();
@@ -21,7 +28,8 @@ Status Tell(RedisCall& call) {
     for (auto next = all.channels().begin(); next != all.channels().end();) {
       const Bytes name = next->first;  // Channels come and go while this yields.
       YieldAfterWork(WorkOfBytes(name.size()));
-      if (call.size() == 2 || MatchesGlob(call[2], name)) PushInSlices(names, name);
+      const bool visible = CheckChannel(call, name, kMayRead).ok();
+      if (visible && (call.size() == 2 || MatchesGlob(call[2], name))) PushInSlices(names, name);
       next = all.channels().upper_bound(name);
     }
     call.reply.Array(names.size());
@@ -29,6 +37,7 @@ Status Tell(RedisCall& call) {
   } else if (IsWord(call[1], "NUMSUB")) {
     call.reply.Array((call.size() - 2) * 2);
     for (size_t i = 2; i < call.size(); ++i) {
+      ORRERY_RETURN_IF_ERROR(CheckChannel(call, call[i], kMayRead));
       call.reply.Bulk(call[i]);
       const auto found = all.channels().find(call[i]);
       call.reply.Integer(found == all.channels().end() ? 0 : static_cast<int64_t>(found->second.size()));

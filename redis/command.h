@@ -6,6 +6,7 @@
 #include <string_view>
 #include <vector>
 
+#include "api/authority.h"
 #include "api/limits.h"
 #include "redis/channels.h"
 #include "redis/redis_transaction.h"
@@ -21,8 +22,9 @@ struct RedisCommand;
 /// What a connection has chosen.
 struct RedisChoices {
   uint32_t database = 0;
-  Bytes name;  ///< By CLIENT SETNAME.
+  Bytes name = {};  ///< By CLIENT SETNAME.
   bool authenticated = false;
+  Principal principal = {};  ///< Who it is, where access control is on.
 };
 
 /// One attempt at one command.

@@ -1,6 +1,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "redis/access.h"
 #include "redis/service.h"
 #include "redis/session.h"
 
@@ -105,7 +106,7 @@ bool RedisCommandSession::Reset(const Order&, RespWriter& reply) {
   Forget();
   LeaveAll();
   client_->AppendMessages();
-  choices_ = {.authenticated = service_.shared().password.empty()};
+  choices_ = FirstChoices();
   reply.set_protocol(2);
   reply.Simple("RESET");
   return true;
@@ -159,6 +160,7 @@ Status RedisCommandSession::ExecuteAll(const std::vector<Order>& orders, RedisTr
     }
     if (status.ok()) continue;
     if (!IsAnswer(status) || transaction.exhausted()) return status;
+    if (queued_ && IsRedisRefusal(status)) return status;  // As in Redis, none of the transaction takes effect.
     failed_.push_back(order.command);
     transaction.ReturnTo(before);
     reply.ReturnTo(begin);

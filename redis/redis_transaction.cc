@@ -1,5 +1,6 @@
 #include "redis/redis_transaction.h"
 #include <algorithm>
+#include "redis/access.h"
 #include "redis/command.h"
 
 namespace orrery {
@@ -83,6 +84,14 @@ Status RedisTransaction::Begin() {
   return Status::Ok();
 }
 
+Status RedisTransaction::MayRead(const Bytes& row) const {
+  return limits_ == nullptr ? Status::Ok() : CheckRedisRow(*limits_, row, kMayRead);
+}
+
+Status RedisTransaction::MayWrite(const Bytes& row) const {
+  return limits_ == nullptr ? Status::Ok() : CheckRedisRow(*limits_, row, kMayWrite);
+}
+
 Result<Timestamp> RedisTransaction::Start() {
   ORRERY_RETURN_IF_ERROR(Begin());
   return transaction_->start();
@@ -163,6 +172,7 @@ Result<std::optional<RedisRecord>> RedisTransaction::Decode(const Bytes& place,
 }
 
 Result<std::optional<RedisRecord>> RedisTransaction::Find(const Bytes& place) {
+  ORRERY_RETURN_IF_ERROR(MayRead(place));
   ORRERY_RETURN_IF_ERROR(Begin());
   read_.insert(place);
   if (const auto expected = expected_.find(place); expected != expected_.end()) return Decode(place, expected->second);
@@ -222,6 +232,7 @@ Result<std::map<Bytes, RedisRecord>> RedisTransaction::FindAll(const std::vector
     for (; next < places.size() && others.size() < kRedisRowsPerRead; ++next) {
       const Bytes& place = places[next];
       YieldAfterWork(1 + WorkOfBytes(place.size()));
+      ORRERY_RETURN_IF_ERROR(MayRead(place));
       read_.insert(place);
       if (records.contains(place)) continue;
       if (const auto expected = expected_.find(place); expected != expected_.end()) {
@@ -238,6 +249,8 @@ Result<std::map<Bytes, RedisRecord>> RedisTransaction::FindAll(const std::vector
 }
 
 Status RedisTransaction::Put(const Bytes& place, RedisRecord& record) {
+  ORRERY_RETURN_IF_ERROR(MayWrite(place));
+  const Restriction own_reads(*this, nullptr);  // What follows stays within the key, and tells nothing of it.
   ORRERY_RETURN_IF_ERROR(Begin());
   if (record.type == RedisType::kString && written_.contains(place)) {
     // Strings are written without a look at what was there, which may be a collection that this transaction has made.
@@ -259,6 +272,7 @@ Status RedisTransaction::Put(const Bytes& place, RedisRecord& record) {
 }
 
 Status RedisTransaction::Remove(const Bytes& place, const RedisRecord& record) {
+  ORRERY_RETURN_IF_ERROR(MayWrite(place));
   expected_.erase(place);
   written_.insert(place);
   if (record.type != RedisType::kString && record.incarnation == transaction_->start().value()) {
@@ -275,6 +289,7 @@ Status RedisTransaction::Remove(const Bytes& place, const RedisRecord& record) {
 }
 
 Result<std::optional<Bytes>> RedisTransaction::GetRow(const Bytes& key) {
+  ORRERY_RETURN_IF_ERROR(MayRead(key));
   std::optional<Bytes> value;
   if (const auto member = members_.find(key); member != members_.end()) {
     value = member->second;
@@ -289,6 +304,7 @@ Result<std::map<Bytes, Bytes>> RedisTransaction::GetRows(const std::vector<Bytes
   std::map<Bytes, Bytes> found;
   std::vector<Bytes> others;
   for (const Bytes& key : keys) {
+    ORRERY_RETURN_IF_ERROR(MayRead(key));
     ORRERY_RETURN_IF_ERROR(CountRow(key.size()));
     if (members_.empty()) continue;
     const auto member = members_.find(key);
@@ -308,6 +324,7 @@ Result<std::map<Bytes, Bytes>> RedisTransaction::GetRows(const std::vector<Bytes
 }
 
 Status RedisTransaction::PutRow(const Bytes& key, Bytes value) {
+  ORRERY_RETURN_IF_ERROR(MayWrite(key));
   ORRERY_RETURN_IF_ERROR(Begin());
   ORRERY_RETURN_IF_ERROR(CountWrite(key.size() + value.size()));
   members_.erase(key);
@@ -315,12 +332,14 @@ Status RedisTransaction::PutRow(const Bytes& key, Bytes value) {
 }
 
 Status RedisTransaction::EraseRow(const Bytes& key) {
+  ORRERY_RETURN_IF_ERROR(MayWrite(key));
   ORRERY_RETURN_IF_ERROR(CountWrite(key.size()));
   members_.erase(key);
   return FromStorage(transaction_->Erase(key, deadline_));
 }
 
 Result<std::vector<KeyValue>> RedisTransaction::Scan(const RedisRange& range) {
+  if (limits_ != nullptr) ORRERY_RETURN_IF_ERROR(CheckRedisRange(*limits_, range));
   ORRERY_RETURN_IF_ERROR(Begin());
   trash_.Free();
   std::vector<KeyValue> all;

@@ -4,6 +4,7 @@
 #include <memory>
 #include <optional>
 #include <set>
+#include <utility>
 #include <vector>
 
 #include "redis/key_digest.h"
@@ -12,6 +13,8 @@
 #include "redis/storage.h"
 
 namespace orrery {
+
+class Rights;
 
 /// How many rows a command with many arguments reads in one request.
 inline constexpr size_t kRedisRowsPerRead = 1024;
@@ -39,6 +42,24 @@ class RedisTransaction {
   RedisTransaction(RedisStorage& storage, Deadline deadline) : storage_(storage), deadline_(deadline) {}
   RedisTransaction(const RedisTransaction&) = delete;
   RedisTransaction& operator=(const RedisTransaction&) = delete;
+
+  /// While it lives, rows outside of `limits` are refused with NOPERM. The commands of several users share a
+  /// transaction, so each has its own. Only reading ahead is not checked.
+  class Restriction {
+   public:
+    /// `limits` outlives it; null lifts the restriction.
+    Restriction(RedisTransaction& transaction, const Rights* limits)
+        : transaction_(transaction), before_(std::exchange(transaction.limits_, limits)) {}
+    ~Restriction() { transaction_.limits_ = before_; }
+    Restriction(const Restriction&) = delete;
+    Restriction& operator=(const Restriction&) = delete;
+
+   private:
+    RedisTransaction& transaction_;
+    const Rights* before_;
+  };
+  /// Of the present command; null: it may do everything. Does not suspend.
+  const Rights* limits() const { return limits_; }
 
   /// For what it does from now on. Does not suspend.
   void set_deadline(Deadline deadline) { deadline_ = deadline; }
@@ -108,6 +129,8 @@ class RedisTransaction {
 
  private:
   Status Begin();
+  Status MayRead(const Bytes& row) const;
+  Status MayWrite(const Bytes& row) const;
   Status Prefetch(const std::vector<Bytes>& keys, std::map<Bytes, std::optional<Bytes>>& into);
   /// As ScanHeads, for records by name.
   Result<std::map<Bytes, Bytes>> GetHeads(const std::vector<Bytes>& places);
@@ -122,6 +145,7 @@ class RedisTransaction {
 
   RedisStorage& storage_;
   Deadline deadline_;
+  const Rights* limits_ = nullptr;
   uint64_t work_ = 0;  ///< In the units of WorkOfBytes.
   uint64_t heads_cut_ = 0;
   size_t written_bytes_ = 0;

@@ -45,6 +45,7 @@ RedisService::RedisService(Parts parts)
     : parts_(std::move(parts)),
       random_(parts_.runtime.random.Split("redis")),
       shared_(random_.Split("shared"), parts_.password, parts_.address) {
+  shared_.authority = parts_.authority;
   if (const RedisCoordination* stores = parts_.coordination; stores != nullptr) {
     follower_ = std::make_unique<RedisPushFollower>(parts_.runtime, stores->self, stores->rpc, shared_.waits);
   }

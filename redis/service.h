@@ -40,6 +40,7 @@ class RedisService {
     RequestStats* requests = nullptr;
     SlowLog* slow_log = nullptr;
     RedisCoordination* coordination = nullptr;  ///< Null: no other process serves the same data.
+    Authority* authority = nullptr;             ///< Null: access control is off.
   };
 
   explicit RedisService(Parts parts);

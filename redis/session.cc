@@ -4,6 +4,8 @@
 #include <iterator>
 #include <utility>
 
+#include "api/access_denied.h"
+#include "redis/access.h"
 #include "redis/arguments.h"
 #include "redis/large_containers.h"
 #include "redis/long_reply.h"
@@ -69,7 +71,7 @@ const RedisCommandSession::ControlEntry RedisCommandSession::kControls[] = {
 RedisCommandSession::RedisCommandSession(RedisService& service)
     : service_(service), number_(++service.shared().counts.connections) {
   ++service.shared().counts.connected;
-  choices_.authenticated = service.shared().password.empty();
+  choices_ = FirstChoices();
 }
 
 void RedisCommandSession::Close() {
@@ -96,6 +98,7 @@ const RedisCommand* RedisCommandSession::Check(const RespCommand& words, RespWri
   } else if (!command->TakesWords(words.size())) {
     reply.Error(RedisWrongCount(*command).message());
   } else if (!choices_.authenticated && (command->flags & kRedisNoAuth) == 0) {
+    AuditRefusal(*command, AccessDenied("the client has not authenticated"));
     reply.Error("NOAUTH Authentication required.");
   } else {
     return command;
@@ -218,6 +221,13 @@ bool RedisCommandSession::Dispatch(Order& order, RespWriter& reply) {
   const RedisCommand* const command = order.command;
   if (!MaySay(order, reply)) return true;
   if ((command->flags & kRedisControl) != 0) {
+    if (const Status refused = AuthorizeControl(order); !refused.ok()) {
+      if (IsRedisRefusal(refused)) AuditRefusal(*command, refused);
+      if (queued_) queued_->broken = true;
+      if (command->name == "exec" || command->name == "discard") Forget();
+      reply.Error(RedisErrorWords(refused));
+      return true;
+    }
     const auto* control = std::find_if(std::begin(kControls), std::end(kControls),
                                        [&](const ControlEntry& entry) { return entry.name == command->name; });
     ORRERY_ASSERT(control != std::end(kControls));
@@ -236,6 +246,18 @@ std::vector<Bytes> RedisCommandSession::PlacesOf(const Order& order, uint32_t da
   return places;
 }
 
+Status RedisCommandSession::RunAuthorized(const Order& order, RedisCall& call) const {
+  if (call.shared.authority == nullptr) return order.command->run(call);
+  const Result<std::shared_ptr<const Rights>> limits = Authorize(order, call.choices);
+  Status status = limits.status();
+  if (limits.ok()) {
+    const RedisTransaction::Restriction restriction(call.transaction, limits->get());
+    status = order.command->run(call);
+  }
+  if (IsRedisRefusal(status)) AuditRefusal(*order.command, status);
+  return status;
+}
+
 Status RedisCommandSession::Try(const Order& order, RedisTransaction& transaction, RedisChoices& choices,
                                 RespWriter& reply, Attempt* attempt, RedisOutlet* outlet) {
   RedisCall call{.command = *order.command,
@@ -250,7 +272,7 @@ Status RedisCommandSession::Try(const Order& order, RedisTransaction& transactio
                  .has_waited = attempt->waits.has_value()};
   transaction.trash().Free();
   YieldAfterWork();
-  ORRERY_RETURN_IF_ERROR(order.command->run(call));
+  ORRERY_RETURN_IF_ERROR(RunAuthorized(order, call));
   if (reply.full()) return RedisReplyTooLarge();
   if (large_reply_ != LargeReply::kKeep && (outlet == nullptr || !outlet->begun()) &&
       !client_->ReplyFits(large_reply_ == LargeReply::kDeferBesideOthers)) {

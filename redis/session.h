@@ -20,6 +20,7 @@ class RedisCommandSession final : public RedisSession, private RedisListener {
   ~RedisCommandSession() override;
 
   bool Answer(std::vector<RespCommand> commands, RedisClient& client, RespWriter& reply) override;
+  void OnCertificate(const PeerIdentity& holder) override;
   bool authenticated() const override { return choices_.authenticated; }
   bool subscribed() const override { return !channels_.empty() || !patterns_.empty(); }
   void Close() override;
@@ -60,6 +61,8 @@ class RedisCommandSession final : public RedisSession, private RedisListener {
   /// Runs one transaction of `order`, with `run`; once more if its reply had to wait for memory.
   Status RunWithinReplyLimit(size_t& begin, RespWriter& reply, FunctionRef<Status()> run);
   bool Dispatch(Order& order, RespWriter& reply);
+  /// Runs the command within its user's rights.
+  Status RunAuthorized(const Order& order, RedisCall& call) const;
   /// `attempt`: what the last one has found, then this one.
   Status Try(const Order& order, RedisTransaction& transaction, RedisChoices& choices, RespWriter& reply,
              Attempt* attempt, RedisOutlet* outlet = nullptr);
@@ -74,6 +77,17 @@ class RedisCommandSession final : public RedisSession, private RedisListener {
   bool Unwatch(const Order& order, RespWriter& reply);
   bool Reset(const Order& order, RespWriter& reply);
   bool Quit(const Order& order, RespWriter& reply);
+
+  // session_access.cc
+  /// Of a new connection.
+  RedisChoices FirstChoices() const;
+  /// What the command is restricted to; null: nothing. NOPERM for its user or a key that it names; kUnavailable.
+  Result<std::shared_ptr<const Rights>> Authorize(const Order& order, const RedisChoices& choices) const;
+  /// The whole check of a command with kRedisControl.
+  Status AuthorizeControl(const Order& order) const;
+  /// Asked for each message, so that a revocation reaches subscribers. Does not suspend.
+  bool MayReceive(const Bytes& channel) const;
+  void AuditRefusal(const RedisCommand& command, const Status& why) const;
 
   // subscriptions.cc
   bool OnlyListens(const RespWriter& reply) const;
@@ -104,6 +118,7 @@ class RedisCommandSession final : public RedisSession, private RedisListener {
 
   RedisService& service_;
   const uint64_t number_;
+  std::optional<Principal> certified_;  ///< Whom its certificate names.
   RedisChoices choices_;
   std::optional<Queued> queued_;
   /// By place: when it was changed last, as of WATCH; 0: it was not there.

@@ -1,5 +1,7 @@
 #include <algorithm>
 
+#include "api/access_denied.h"
+#include "redis/access.h"
 #include "redis/arguments.h"
 #include "redis/shared.h"
 
@@ -24,9 +26,24 @@ bool SamePassword(ByteView given, ByteView wanted) {
 }
 
 Status Authenticate(RedisCall& call, ByteView user, ByteView password) {
-  if (user == "default" && (call.shared.password.empty() || SamePassword(password, call.shared.password))) {
+  Authority* const authority = call.shared.authority;
+  const Bytes& configured = call.shared.password;
+  if (user == "default" && (configured.empty() ? authority == nullptr : SamePassword(password, configured))) {
     call.choices.authenticated = true;
+    call.choices.principal = {.user = "default"};
     return Status::Ok();
+  }
+  if (authority != nullptr) {
+    const std::string from = call.shared.peers.at(call.client).address;
+    if (user == "default") {
+      authority->AuditRefusal("login from " + from, AccessDenied("wrong password for user default"));
+    } else if (Result<Principal> proved = authority->LogIn(user, password, from); proved.ok()) {
+      call.choices.authenticated = true;
+      call.choices.principal = std::move(proved).value();
+      return Status::Ok();
+    } else if (!IsAccessDenied(proved.status())) {
+      return Status(StatusCode::kUnavailable, std::string(proved.status().message()));
+    }
   }
   return RedisError("WRONGPASS invalid username-password pair or user is disabled.");
 }
@@ -139,6 +156,9 @@ Status Client(RedisCall& call) {
   } else if (IsWord(what, "INFO") && call.size() == 2) {
     call.reply.Verbatim(DescribeClient(call) + "\n");
   } else if (IsWord(what, "LIST") && call.size() == 2) {
+    if (const Rights* limits = call.transaction.limits(); limits != nullptr) {
+      ORRERY_RETURN_IF_ERROR(AsRedisRefusal(limits->CheckPrefix({.kind = DataKind::kRedis}, "", kMayAdminister)));
+    }
     Bytes lines;
     for (auto peer = call.shared.peers.begin(); peer != call.shared.peers.end();) {
       const uint64_t number = peer->first;  // Clients come and go while this yields.

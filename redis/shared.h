@@ -134,6 +134,7 @@ class RedisShared {
 
   const Bytes password;  ///< Empty: nobody needs one.
   const std::string address;
+  Authority* authority = nullptr;  ///< Null: access control is off.
   RedisCounts counts;
   Random draws;  ///< For commands that choose something.
   RedisCursors cursors;

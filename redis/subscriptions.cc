@@ -41,6 +41,7 @@ bool RedisCommandSession::MaySay(const Order& order, RespWriter& reply) {
 }
 
 void RedisCommandSession::Hear(const RedisMessage& message, const Bytes* pattern) {
+  if (!MayReceive(message.channel)) return;
   client_->Tell([&](RespWriter& told) {
     told.set_protocol(protocol_);
     told.Push(pattern == nullptr ? 3 : 4);

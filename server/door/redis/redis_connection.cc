@@ -112,6 +112,9 @@ std::string RedisConnection::Name() const {
 Bytes RedisConnection::Receive(Deadline deadline) {
   Bytes piece(std::max(read_bytes_, kIdleReadBytes), '\0');
   const size_t got = stream_.Read(piece, deadline).value_or(0);
+  if (got > 0 && !std::exchange(has_received_, true) && stream_.Identity() != nullptr) {
+    session_.OnCertificate(*stream_.Identity());
+  }
   const bool busy = got == piece.size() && session_.authenticated();
   read_bytes_ = busy ? std::min(piece.size() * kReadGrowth, kBusyReadBytes) : 0;
   piece.resize(got);

@@ -15,6 +15,7 @@ namespace orrery {
 
 class RedisClient;
 class Stream;
+struct PeerIdentity;
 struct Runtime;
 
 /// Answers the commands of one connection.
@@ -25,6 +26,8 @@ class RedisSession {
   /// Writes the answers to commands that came together, one for each. False: the connection ends behind the last one
   /// that was answered. Suspends.
   virtual bool Answer(std::vector<RespCommand> commands, RedisClient& client, RespWriter& reply) = 0;
+  /// Called before the first command if the client's certificate names somebody. Does not suspend.
+  virtual void OnCertificate(const PeerIdentity& /*holder*/) {}
   /// False while the client still has to give a password: it is then allowed little memory.
   virtual bool authenticated() const { return true; }
   /// A subscriber is never idle, however long it sends nothing.
@@ -154,6 +157,7 @@ class RedisConnection final : private RedisClient {
   bool overflowed_ = false;  ///< Input was dropped: no further command may run.
   RespWriter reply_;
   size_t read_bytes_ = 0;  ///< At the next time; 0: it is not known to send much.
+  bool has_received_ = false;
   bool gone_ = false;
   bool ending_ = false;
   bool reading_ = false;          ///< It waits for the client.
