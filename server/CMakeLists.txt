@@ -42,6 +42,9 @@ orrery_library(orrery_server
     tikv/batch_commands.cc tikv/coprocessor_stream.cc tikv/region_splitter.cc tikv/store_methods.cc tikv/tikv_doors.cc tikv/tikv_keys.cc
     tikv/tikv_pd.cc tikv/tikv_pd_garbage.cc tikv/tikv_pd_pages.cc tikv/tikv_pd_regions.cc tikv/tinykv_methods.cc
     tikv/v2_keys.cc tikv/visible_errors.cc
+    page_access.cc store/access/access_control.cc store/access/audit_log.cc store/access/method_rules.cc
+    store/access/password_checker.cc store/access/policy_keeper.cc store/access/request_keys.cc
+    store/access/user_directory.cc store/txn/foreign_locks.cc tikv/guarded_methods.cc
   LIBRARIES
     orrery_backup_proto orrery_region_proto orrery_store_config orrery_known_cluster orrery_pd_service orrery_client orrery_txn orrery_coprocessor
     orrery_kv orrery_error_reply orrery_rpc orrery_http orrery_grpc orrery_redis orrery_tikv_proto nlohmann_json::nlohmann_json)
@@ -68,3 +71,6 @@ orrery_test(orrery_tikv_test
 orrery_test(orrery_operations_test
   SOURCES operations_test.cc store/raw/read_budget_test.cc
   LIBRARIES orrery_sim_rocks_hooks orrery_cluster_fixture)
+orrery_test(orrery_access_test
+  SOURCES store/access/access_test.cc
+  LIBRARIES orrery_sim_rocks_hooks orrery_cluster_fixture orrery_grpc_test_client)

@@ -287,6 +287,34 @@ class Parser {
     return Status::Ok();
   }
 
+  Status Auth(const toml::node& node) {
+    const toml::table* table = node.as_table();
+    if (table == nullptr) return WrongType(node, "auth", "a table");
+    for (const auto& [key, value] : *table) {
+      const std::string path = "auth." + std::string(key.str());
+      if (key.str() != "required") return Error(value, path, "unknown key");
+      if (!value.is_boolean()) return WrongType(value, path, "true or false");
+      config_.auth.required = value.as_boolean()->get();
+    }
+    return Status::Ok();
+  }
+
+  Status CheckAuth(const toml::table& table) const {
+    if (!config_.auth.required) return Status::Ok();
+    const toml::node& node = *table.at_path("auth.required").node();
+    if (config_.cluster_tls.mode != ClusterTlsMode::kRequire) {
+      return Error(node, "auth.required", "needs [cluster_tls] with mode = \"require\": certificates identify users");
+    }
+    if (config_.placement.members.empty()) {
+      return Error(node, "auth.required", "needs a store with the role \"pd\": the placement driver keeps the users");
+    }
+    const auto serves_grpc = [](const ClusterStore& store) {
+      return store.doors.size() > store.doors.count(kRedisDoor);
+    };
+    if (!config_.tls.ca.empty() || std::ranges::none_of(config_.stores, serves_grpc)) return Status::Ok();
+    return Error(node, "auth.required", "needs tls.ca where TiKV clients are served: certificates identify them");
+  }
+
   Status Redis(const toml::node& node) {
     const toml::table* table = node.as_table();
     if (table == nullptr) return WrongType(node, "redis", "a table");
@@ -361,6 +389,8 @@ class Parser {
         ORRERY_RETURN_IF_ERROR(Tls(value));
       } else if (key.str() == "cluster_tls") {
         ORRERY_RETURN_IF_ERROR(ClusterTls(value));
+      } else if (key.str() == "auth") {
+        ORRERY_RETURN_IF_ERROR(Auth(value));
       } else if (key.str() == "redis") {
         ORRERY_RETURN_IF_ERROR(Redis(value));
       } else if (key.str() == "raft" || key.str() == "storage" || key.str() == "limits") {
@@ -385,6 +415,7 @@ class Parser {
         config_.stores.begin(), config_.stores.end(), [](const ClusterStore& store) { return store.stores_data; }));
     if (listed == 0) return Error(table, "store.roles", "no [[store]] has the role \"store\", so nobody holds data");
     if (!has_replicas_) config_.placement.replicas = std::min(config_.placement.replicas, listed);
+    ORRERY_RETURN_IF_ERROR(CheckAuth(table));
     for (const ConfigKnob& knob : knobs_) ORRERY_RETURN_IF_ERROR(CheckBound(table, knob));
     const Status options = config_.options.Validate();
     return options.ok() ? options : Error(table, "options", options.message());

@@ -29,8 +29,10 @@
 #include "server/door/http/http_door.h"
 #include "server/node_metrics.h"
 #include "server/node_time.h"
+#include "server/page_access.h"
 #include "server/readiness.h"
 #include "server/status_pages.h"
+#include "server/store/access/access_control.h"
 #include "server/store/admin_service.h"
 #include "server/store/backup/backup_service.h"
 #include "server/store/driver_placement.h"
@@ -85,22 +87,14 @@ class Leaderships final : public LeadershipListener {
   std::array<LeadershipListener*, 1> pd_;
 };
 
-/// What no client calls, and what a user's certificate therefore does not permit.
-std::set<RpcMethod> MethodsBetweenStores() {
-  return {PdMethod::kRegister,           PdMethod::kStoreHeartbeat,   PdMethod::kRegionHeartbeat,
-          TxnDriverMethod::kWait,        TxnDriverMethod::kGarbage,   TxnDriverMethod::kReportGcBlockers,
-          ClusterMethod::kRegisterStore, ClusterMethod::kReportStore, ClusterMethod::kSpace,
-          ClusterMethod::kMerge,         RedisMethod::kTell,          RedisMethod::kContended,
-          RedisMethod::kTakeTurn,        RedisMethod::kEndTurn,       RedisMethod::kPushes};
-}
-
 class StoreNode final : public Node {
  public:
   StoreNode(Runtime& runtime, const StoreConfig& config)
       : runtime_(runtime),
         config_(config),
         slow_log_(runtime.log, runtime.clock, config.options.slow_request),
-        directory_(runtime) {
+        directory_(runtime),
+        policy_(runtime, config.cluster, config.auth.required) {
     main_ = runtime_.domain.Spawn("node", [this] { Boot(); });
   }
 
@@ -192,7 +186,28 @@ class StoreNode final : public Node {
     ORRERY_RETURN_IF_ERROR(store_->Load());
     traffic_.emplace(runtime_);
     traffic_->Load();
+    LoadAccessControl();
     return config_.placement.members.empty() ? Status::Ok() : StaticPlacement::CheckNotStatic(*store_);
+  }
+
+  /// Suspends.
+  void LoadAccessControl() {
+    if (!config_.auth.required) return;
+    policy_.Load();
+    access_.emplace(runtime_, config_.auth, policy_);
+    metrics_.Add([this](MetricsText& text) {
+      text.Counter("orrery_access_refusals_total", "Requests and logins that access control refused.");
+      text.Add(access_->refusals());
+    });
+  }
+
+  /// Null where access control is off.
+  AccessControl* access() { return access_ ? &*access_ : nullptr; }
+
+  void FollowAccessPolicy() {
+    if (!driver_ || config_.version_max == kFirstClusterVersion) return;
+    policy_.RegisterAt(*rpc_, driver_->pd());
+    if (access_) policy_follower_ = policy_.Follow(driver_->pd());
   }
 
   RequestControls controls() { return {.space = *space_, .admission = *admission_, .slow_log = slow_log_}; }
@@ -246,6 +261,7 @@ class StoreNode final : public Node {
                                StoreMethod::kRawBatchScan, StoreMethod::kKvGet,       StoreMethod::kKvBatchGet,
                                StoreMethod::kKvScan,       StoreMethod::kCoprocessor};
     options.store_methods = MethodsBetweenStores();
+    if (access_) options.authorize = std::bind_front(&AccessControl::CheckRpc, &*access_);
     rpc_.emplace(*rpc_transport_, options);
     regions_->RegisterAt(*rpc_);
     raw_service_->RegisterAt(*rpc_);
@@ -266,6 +282,7 @@ class StoreNode final : public Node {
     }
     ServeTransactions();
     if (config_.version_max > kFirstClusterVersion) ServeBackups();
+    FollowAccessPolicy();
     lease_check_ = CheckLeaseSettings(runtime_, *rpc_client_, *process_service_, KnownPeers());
     ORRERY_LOG(runtime_.log, LogLevel::kInfo, "node", "store {} serves, incarnation {:016x}", config_.store.value(),
                store_->parts().self.incarnation.value());
@@ -309,7 +326,8 @@ class StoreNode final : public Node {
                             .drivers = driver_hint_ ? driver_hint_->members : std::vector<StoreId>(),
                             .versions_kept = config_.placement.versions_kept,
                             .tikv_clients = config_.doors.contains(kPdDoor) || config_.doors.contains(kPdV2Door),
-                            .metrics = &metrics_});
+                            .metrics = &metrics_,
+                            .access = access()});
   }
 
   void ServeBackups() {
@@ -349,7 +367,9 @@ class StoreNode final : public Node {
   Status OpenStatusAddress() {
     if (config_.status_address.empty()) return Status::Ok();
     ORRERY_ASSIGN_OR_RETURN(http_, HttpDoor::Open(runtime_, config_.status_address, [this](const HttpRequest& request) {
-                              return pages_ ? pages_->Answer(request) : HealthResponse(kProcessStarting);
+                              if (!pages_) return HealthResponse(kProcessStarting);
+                              const std::optional<HttpResponse> refusal = RefusePage(access(), request);
+                              return refusal ? *refusal : pages_->Answer(request);
                             }));
     ORRERY_LOG(runtime_.log, LogLevel::kInfo, "node", "status at http://{}/", http_->address());
     return Status::Ok();
@@ -364,7 +384,8 @@ class StoreNode final : public Node {
                                    .transactions = transactions_->service(),
                                    .pd = pd(),
                                    .pd_leader = pd_leader(),
-                                   .requests = grpc_requests_});
+                                   .requests = grpc_requests_,
+                                   .access = access()});
     return tikv_->Open();
   }
 
@@ -390,7 +411,8 @@ class StoreNode final : public Node {
         .input_bytes_max = config_.options.buffer_bytes_max,
         .requests = &redis_requests_,
         .slow_log = &slow_log_,
-        .coordination = &*redis_coordination_});
+        .coordination = &*redis_coordination_,
+        .authority = access()});
     metrics_.Add([this](MetricsText& text) { redis_->WriteMetrics(text); });
     redis_relay_.emplace(runtime_, NodeIdOf(config_.store), driver_->rpc(), *rpc_, redis_->shared().channels);
     return redis_->Open();
@@ -431,6 +453,8 @@ class StoreNode final : public Node {
   RequestStats grpc_requests_;
   RequestStats redis_requests_;
   StoreDirectory directory_;
+  PolicyKeeper policy_;
+  std::optional<AccessControl> access_;
   std::optional<Admission> admission_;
   KnownTime time_;
   std::optional<DriverHint> driver_hint_;
@@ -467,6 +491,7 @@ class StoreNode final : public Node {
   std::optional<RedisCoordination> redis_coordination_;
   std::optional<RedisService> redis_;
   std::optional<RedisRelay> redis_relay_;
+  Task policy_follower_;
   Task lease_check_;
   Task main_;
   Task stopper_;

@@ -27,6 +27,9 @@ Status StoreConfig::Validate() const {
   if (!cluster.valid()) return Status(StatusCode::kInvalidArgument, "cluster is 0");
   if (!store.valid()) return Status(StatusCode::kInvalidArgument, "store is 0");
   if (IsClientNode(NodeIdOf(store))) return Status(StatusCode::kInvalidArgument, "store is beyond 2^63 - 1");
+  if (auth.required && auth.derive_key == nullptr) {
+    return Status(StatusCode::kInvalidArgument, "auth.required is set without a function to check passwords");
+  }
   return options.Validate();
 }
 
@@ -48,6 +51,7 @@ Result<StoreConfig> ClusterConfig::ForStore(StoreId id, StartMode start) const {
   config.doors = found->doors;
   for (const ClusterStore& store : stores) config.listed_doors[store.id] = store.doors;
   config.tls = tls;
+  config.auth = auth;
   config.start = start;
   config.stores_data = found->stores_data;
   config.options = options;

@@ -116,6 +116,17 @@ struct ClusterTlsConfig {
   std::string key;
 };
 
+/// Access control. [auth]
+struct AuthConfig {
+  /// The key of a password hash. Blocking, and called on helper threads.
+  using DeriveKey = std::string (*)(std::string_view password, std::string_view salt, uint32_t iterations);
+
+  /// Every request needs a user with the right grants.
+  bool required = false;
+  /// Supplied by the program that runs the store. Must be set if `required`.
+  DeriveKey derive_key = nullptr;
+};
+
 /// One store process.
 struct StoreConfig {
   ClusterId cluster;
@@ -140,6 +151,7 @@ struct StoreConfig {
   /// The highest cluster version that it supports. With 1 it speaks and refuses as release 00001bd does, so that mixed
   /// clusters can be simulated.
   uint32_t version_max = kClusterVersion;
+  AuthConfig auth = {};
 
   Status Validate() const;
 };
@@ -167,6 +179,7 @@ struct ClusterConfig {
   std::string redis_password_file;                  ///< Its first line is the password; empty: there is none. [redis]
   std::set<std::string, std::less<>> stated_knobs;  ///< The keys of ConfigKnobs that the file sets.
   ClusterTlsConfig cluster_tls = {};
+  AuthConfig auth = {};
 
   /// nullptr if there is none.
   const ClusterStore* Find(StoreId id) const;

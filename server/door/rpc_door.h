@@ -31,7 +31,7 @@ void ServeOverRpc(RpcServer& server, StoreMethod method, Service& service,
           return responder.Complete(Status(StatusCode::kInvalidArgument, std::string(name) + ": malformed request"));
         }
         (service.*call)(
-            CallContext{.deadline = context.deadline}, request,
+            CallContext{.deadline = context.deadline, .caller = context.caller ? &*context.caller : nullptr}, request,
             [responder = std::move(responder), name](const Response& response) mutable {
               Bytes answer = response.SerializeAsString();
               if (answer.size() <= kRpcPayloadBytesMax) return responder.Complete(std::move(answer));

@@ -78,7 +78,7 @@ class BatchCommands final : public GrpcHandler {
   template <class Service, class Request, class Response>
   void Begin(GrpcServerCall& call, uint64_t id, const Request& request, Response* (Answer::*field)(),
              void (Service::*method)(const CallContext&, const Request&, Reply<Response>)) {
-    commands_.Call(method, CallContext{.deadline = call.deadline()}, request,
+    commands_.Call(method, CallContext{.deadline = call.deadline(), .caller = call.caller()}, request,
                    Reply<Response>(Slot<Response>(*this, call, id, field)));
   }
 

@@ -70,7 +70,8 @@ class CoprocessorStream final : public GrpcHandler {
     Reply<coprocessor::Response> reply = [this, held = call.shared_from_this()](coprocessor::Response page) {
       SendPage(*held, page);
     };
-    commands_.Call(&TxnService::Coprocessor, CallContext{.deadline = call.deadline()}, left_, std::move(reply));
+    commands_.Call(&TxnService::Coprocessor, CallContext{.deadline = call.deadline(), .caller = call.caller()}, left_,
+                   std::move(reply));
   }
 
   void SendPage(GrpcServerCall& call, coprocessor::Response& page) {

@@ -48,7 +48,7 @@ void AddUnary(GrpcMethods& methods, std::string path, Serve serve) {
       if (!request.ParseFromArray(message.data(), static_cast<int>(message.size()))) {
         return call.Finish(GrpcCode::kInvalidArgument, "malformed " + request.GetTypeName());
       }
-      serve_(CallContext{.deadline = call.deadline()}, request, UnaryReply<Response>(call));
+      serve_(CallContext{.deadline = call.deadline(), .caller = call.caller()}, request, UnaryReply<Response>(call));
     }
     void OnHalfClose(GrpcServerCall& call) override {
       if (!asked_) call.Finish(GrpcCode::kInvalidArgument, "no request came");

@@ -4,6 +4,7 @@
 #include "api/service.h"
 #include "runtime/base/request_stats.h"
 #include "runtime/clock.h"
+#include "server/store/access/access_control.h"
 #include "server/store/raw/raw_service.h"
 #include "server/store/txn/bad_request.h"
 #include "server/store/txn/too_old_reply.h"
@@ -26,6 +27,7 @@ class StoreCommands {
     StoreId store;
     RequestStats& requests;
     Clock& clock;
+    AccessControl* access = nullptr;  ///< Null: access control is off.
   };
   explicit StoreCommands(const Parts& parts) : parts_(parts) {}
 
@@ -35,7 +37,8 @@ class StoreCommands {
   template <class Request, class Response>
   void Call(void (RawService::*method)(const CallContext&, const Request&, Reply<Response>), const CallContext& call,
             const Request& request, Reply<Response> reply) const {
-    (parts_.raw.*method)(call, request, WithVisibleErrors(std::move(reply)));
+    reply = WithVisibleErrors(std::move(reply));
+    if (Allows(call, request, reply)) (parts_.raw.*method)(call, request, std::move(reply));
   }
 
   /// Calls a method of the transactional service. Does not suspend.
@@ -49,6 +52,7 @@ class StoreCommands {
         const Result<Keyspace> keyspace = TakeV2Prefixes(plain, Keyspace{request.context().keyspace_id()});
         if (!keyspace.ok()) return Refuse(std::string(keyspace.status().message()), std::move(reply));
         plain.mutable_context()->set_keyspace_id(keyspace->id);
+        if (!Allows(call, plain, reply)) return;
         auto tell = [reply = std::move(reply), of = *keyspace](Response response) mutable {
           AddV2Prefixes(response, of);
           reply(std::move(response));
@@ -56,6 +60,7 @@ class StoreCommands {
         return (parts_.transactions.*method)(call, plain, std::move(tell));
       }
     }
+    if (!Allows(call, request, reply)) return;
     (parts_.transactions.*method)(call, request, [this, reply = std::move(reply)](Response response) mutable {
       if constexpr (requires { response.region_error(); }) {
         if (response.has_region_error()) keys_.Translate(*response.mutable_region_error());
@@ -65,6 +70,25 @@ class StoreCommands {
   }
 
  private:
+  /// Answers the request if access control refuses it.
+  template <class Request, class Response>
+  bool Allows(const CallContext& call, const Request& request, Reply<Response>& reply) const {
+    if (parts_.access == nullptr) return true;
+    const Status allowed = parts_.access->CheckRequest(call.caller, request);
+    if (allowed.ok()) return true;
+    Response response;
+    if constexpr (requires { response.region_error(); }) {
+      const std::string why(allowed.message());
+      // An earlier attempt may have taken effect, and clients take a key error for proof that none has.
+      if (!request.context().is_retry_request()) TellBadRequest(why, response);
+      if (response.has_region_error() || response.ByteSizeLong() == 0) {
+        *response.mutable_region_error() = FinalRegionError(why);
+      }
+    }
+    std::exchange(reply, {})(std::move(response));
+    return false;
+  }
+
   template <class Response>
   static Reply<Response> WithVisibleErrors(Reply<Response> reply) {
     if constexpr (HasOverlookedError<Response>) {

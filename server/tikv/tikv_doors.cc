@@ -9,6 +9,8 @@
 #include "runtime/log.h"
 #include "runtime/runtime.h"
 #include "server/door/grpc/grpc_services.h"
+#include "server/page_access.h"
+#include "server/tikv/guarded_methods.h"
 #include "server/tikv/store_methods.h"
 #include "server/tikv/tinykv_methods.h"
 
@@ -38,7 +40,8 @@ TikvDoors::TikvDoors(const Parts& parts)
                                      .splitter = splitter_,
                                      .store = parts.config.store,
                                      .requests = parts.requests,
-                                     .clock = parts.runtime.clock}) {
+                                     .clock = parts.runtime.clock,
+                                     .access = parts.access}) {
   AddStoreMethods(commands_, store_methods_);
   AddTinyKvMethods(commands_, store_methods_);
 }
@@ -49,6 +52,7 @@ Status TikvDoors::OpenDoor(const char* name, GrpcMethods& methods, GrpcDoorOptio
   AddHealth(methods, stopping_);
   Scheduler::CallOnMainStack([&] { AssertMethodsAreDeclared(methods); });
   AddReflection(methods);
+  if (parts_.access != nullptr) GuardMethods(*parts_.access, methods);
   const std::string& address = parts_.config.doors.at(name);
   ORRERY_ASSIGN_OR_RETURN(std::unique_ptr<GrpcDoor> door,
                           GrpcDoor::Open(parts_.runtime, address, methods, std::move(options)));
@@ -77,7 +81,10 @@ Status TikvDoors::Open() {
     pd.service->AddMethods(pd.methods);
     GrpcDoorOptions options;
     options.connection.limits.message_bytes_max = kPdMessageBytesMax;
-    options.http = [&service = *pd.service](const HttpRequest& request) { return service.Page(request); };
+    options.http = [&service = *pd.service, access = parts_.access](const HttpRequest& request) {
+      const std::optional<HttpResponse> refusal = RefusePage(access, request);
+      return refusal ? *refusal : service.Page(request);
+    };
     ORRERY_RETURN_IF_ERROR(OpenDoor(name, pd.methods, std::move(options)));
   }
   return Status::Ok();

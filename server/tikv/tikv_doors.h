@@ -26,6 +26,7 @@ class TikvDoors {
     PdClient* pd;         ///< Null if there is no placement driver.
     PdLeader* pd_leader;  ///< Null, too, if this process cannot hold it.
     RequestStats& requests;
+    AccessControl* access = nullptr;  ///< Null: access control is off.
   };
   explicit TikvDoors(const Parts& parts);
 

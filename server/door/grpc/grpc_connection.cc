@@ -74,6 +74,7 @@ class GrpcConnection::Call final : public GrpcReceiver, public GrpcServerCall {
 
   bool gone() const override { return call_ == nullptr; }
   Deadline deadline() const override { return deadline_; }
+  const PeerIdentity* caller() const override { return gone() ? nullptr : connection_->stream_.Identity(); }
   void Send(const google::protobuf::MessageLite& message) override {
     if (gone()) return;
     CountAnswer();

@@ -16,6 +16,8 @@
 /// What services see of gRPC: calls, and who answers them. All of it runs on the node's loop.
 namespace orrery {
 
+struct PeerIdentity;
+
 /// A call as those see it who answer it: shared, and harmless once the client has gone.
 class GrpcServerCall : public std::enable_shared_from_this<GrpcServerCall> {
  public:
@@ -25,6 +27,8 @@ class GrpcServerCall : public std::enable_shared_from_this<GrpcServerCall> {
   virtual bool gone() const = 0;
   /// In this node's clock.
   virtual Deadline deadline() const = 0;
+  /// As Stream::Identity; null once the client has gone.
+  virtual const PeerIdentity* caller() const = 0;
   /// Does not suspend; has no effect once the call is over.
   virtual void Send(const google::protobuf::MessageLite& message) = 0;
   /// Likewise. Only the first time counts.

@@ -41,10 +41,12 @@ void HttpConnection::Serve(ByteView received) {
   HttpReader reader(options_.limits);
   reader.Feed(received);
   for (uint32_t left = options_.requests_max; left > 0; --left) {
-    const Result<std::optional<HttpRequest>> request = Read(reader);
+    Result<std::optional<HttpRequest>> request = Read(reader);
     if (!request.ok()) return Refuse(request.status());
     if (!*request) return;
     answering_ = true;
+    (*request)->peer = stream_.PeerName();
+    (*request)->certificate = stream_.Identity();
     const HttpResponse response = handler_(**request);
     CountWork(response.body.size() / kRenderedBytesPerUnit);
     const bool keep_alive = (*request)->keep_alive && left > 1 && !ending_;

@@ -10,11 +10,38 @@ namespace orrery {
 
 namespace http = boost::beast::http;
 
+namespace {
+
+std::optional<HttpLogin> ParseBasicLogin(std::string_view header) {
+  constexpr std::string_view kScheme = "Basic ";
+  constexpr std::string_view kBase64 = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
+  if (!boost::beast::iequals(header.substr(0, kScheme.size()), kScheme)) return std::nullopt;
+  header.remove_prefix(kScheme.size());
+  Bytes text;
+  uint32_t bits = 0;
+  int count = 0;
+  for (const char digit : header.substr(0, header.find('='))) {
+    const size_t value = kBase64.find(digit);
+    if (value == std::string_view::npos) return std::nullopt;
+    bits = bits << 6 | static_cast<uint32_t>(value);
+    count += 6;
+    if (count < 8) continue;
+    count -= 8;
+    text.push_back(static_cast<char>(bits >> count & 0xff));
+  }
+  const size_t colon = text.find(':');
+  if (colon == Bytes::npos) return std::nullopt;
+  return HttpLogin{.user = text.substr(0, colon), .password = text.substr(colon + 1)};
+}
+
+}  // namespace
+
 Bytes EncodeHttp(const HttpResponse& response, const HttpRequest* request, bool keep_alive) {
   const std::string_view reason = http::obsolete_reason(http::int_to_status(static_cast<unsigned>(response.status)));
   Bytes text = "HTTP/1.1 " + std::to_string(response.status) + " ";
   text.append(reason).append("\r\nContent-Type: ").append(response.content_type);
   text.append("\r\nContent-Length: ").append(std::to_string(response.body.size()));
+  if (response.status == 401) text.append("\r\nWWW-Authenticate: Basic realm=\"orrery\"");
   if (!keep_alive) text.append("\r\nConnection: close");
   text.append("\r\n\r\n");
   if (request == nullptr || request->method != "HEAD") text.append(response.body);
@@ -94,7 +121,8 @@ Result<std::optional<HttpRequest>> HttpReader::Next() {
                       .path = std::string(message.target()),
                       .query = {},
                       .body = std::move(message.body()),
-                      .keep_alive = message.keep_alive()};
+                      .keep_alive = message.keep_alive(),
+                      .login = ParseBasicLogin(message[http::field::authorization])};
   if (const size_t mark = request.path.find('?'); mark != std::string::npos) {
     request.query = request.path.substr(mark + 1);
     request.path.resize(mark);

@@ -10,6 +10,14 @@
 /// HTTP/1.1 as text: requests are found in bytes, responses become bytes. No I/O.
 namespace orrery {
 
+struct PeerIdentity;
+
+/// Of the header "Authorization: Basic".
+struct HttpLogin {
+  Bytes user;
+  Bytes password;
+};
+
 struct HttpRequest {
   std::string method;  ///< "GET"; anything that may stand there.
   std::string path;    ///< As it was sent, up to the "?".
@@ -17,6 +25,10 @@ struct HttpRequest {
   Bytes body;
   /// The client wants to ask more on this connection.
   bool keep_alive = false;
+  std::optional<HttpLogin> login = std::nullopt;  ///< A malformed header counts as none.
+  // Set by HttpConnection.
+  std::string peer = {};                      ///< As Stream::PeerName.
+  const PeerIdentity* certificate = nullptr;  ///< As Stream::Identity.
 };
 
 struct HttpResponse {

@@ -59,6 +59,7 @@ Status TxnService::Cleanup(Call& call, const kvrpcpb::CleanupRequest& request, k
   ORRERY_RETURN_IF_ERROR(CheckGiven(call, request.current_ts(), "the current timestamp"));
   call.row_key = call.keys.Row(request.key());
   ORRERY_RETURN_IF_ERROR(FindAddressed(store_, call.context).status());
+  if (!call.MayWrite(call.row_key)) return CleanUpForeignLock(call, Timestamp(request.start_version()), response);
   ORRERY_ASSIGN_OR_RETURN(const std::optional<Refusal> refusal,
                           commands_.Cleanup(call.region(), Timestamp(request.start_version()),
                                             Timestamp(request.current_ts()), call.row_key, call.deadline));
@@ -84,8 +85,7 @@ Status TxnService::CheckTxnStatus(Call& call, const kvrpcpb::CheckTxnStatusReque
                                .roll_back_if_missing = request.rollback_if_not_exist(),
                                .ignore_async_commit = request.force_sync_commit(),
                                .pessimistic = request.resolving_pessimistic_lock()};
-  ORRERY_ASSIGN_OR_RETURN(const txn::Decided<TransactionStatus> decided,
-                          commands_.CheckStatus(call.region(), terms, call.row_key, call.deadline));
+  ORRERY_ASSIGN_OR_RETURN(const txn::Decided<TransactionStatus> decided, CheckStatusAs(call, terms));
   if (const Refusal* refusal = std::get_if<Refusal>(&decided)) {
     *response.mutable_error() = ToProto(*refusal, call.keys);
     return Status::Ok();
@@ -134,7 +134,7 @@ Status TxnService::ResolveLock(Call& call, const kvrpcpb::ResolveLockRequest& re
   if (rows.empty()) {
     ORRERY_RETURN_IF_ERROR(ResolveRegion(call, fates, refusal));
   } else {
-    ORRERY_ASSIGN_OR_RETURN(refusal, commands_.Resolve(call.region(), fates, rows, call.deadline));
+    ORRERY_ASSIGN_OR_RETURN(refusal, ResolveRows(call, fates, rows));
   }
   if (refusal) *response.mutable_error() = ToProto(*refusal, call.keys);
   return Status::Ok();
@@ -159,7 +159,7 @@ Status TxnService::ResolveRegion(Call& call, const txn::Fates& fates, std::optio
     }
     if (rows.empty()) return Status::Ok();
     next = rows.back() + '\0';
-    ORRERY_ASSIGN_OR_RETURN(refusal, commands_.Resolve(call.region(), fates, rows, call.deadline));
+    ORRERY_ASSIGN_OR_RETURN(refusal, ResolveRows(call, fates, rows));
   }
   return Status::Ok();
 }

@@ -16,6 +16,7 @@ class TxnKeys {
   /// Of API V2 a request names its keyspace; all others have the default one.
   static TxnKeys Of(const kvrpcpb::Context& context);
 
+  Keyspace keyspace() const { return keyspace_; }
   /// Whether a row key is of the keyspace.
   bool Holds(ByteView row_key) const;
   Bytes Row(ByteView key) const { return RowKey(KeyMode::kTransactional, keyspace_, key); }

@@ -23,11 +23,16 @@ Transactions::Transactions(const Parts& parts) {
                             .waits = {},
                             .requests_max = kRequestsMax,
                             .read_bytes_max = parts.read_bytes_max,
-                            .controls = parts.controls};
+                            .controls = parts.controls,
+                            .access = parts.access};
   if (parts.pd != nullptr) {
     waits_.emplace(parts.runtime, *parts.pd);
     service.waits = waits_->Functions();
     service.get_timestamp = [pd = parts.pd](Deadline deadline) { return pd->GetTimestamp(deadline); };
+  }
+  if (parts.pd != nullptr && parts.access != nullptr) {
+    settler_.emplace(parts.runtime, *parts.rpc, *parts.pd, parts.drivers);
+    service.settle_lock = std::bind_front(&LockSettler::Settle, &*settler_);
   }
   service_.emplace(service);
   service_->RegisterAt(parts.server);

@@ -6,6 +6,7 @@
 #include "runtime/fiber/task.h"
 #include "server/store/txn/cluster_waits.h"
 #include "server/store/txn/garbage_collector.h"
+#include "server/store/txn/lock_settler.h"
 #include "server/store/txn/txn_service.h"
 
 namespace orrery {
@@ -32,6 +33,7 @@ class Transactions {
     Duration versions_kept;
     bool tikv_clients = false;   ///< Whether this process offers the placement driver to transactional TiKV clients.
     Metrics* metrics = nullptr;  ///< Gets the metrics of garbage collection. May be null.
+    const AccessControl* access = nullptr;  ///< Null: access control is off.
   };
 
   explicit Transactions(const Parts& parts);
@@ -41,6 +43,7 @@ class Transactions {
 
  private:
   std::optional<ClusterWaits> waits_;
+  std::optional<LockSettler> settler_;
   std::optional<TxnService> service_;
   std::optional<TxnDriver> driver_;
   std::optional<GarbageCollector> garbage_;

@@ -34,6 +34,8 @@ Status CheckIsolationLevel(const Request& request) {
 
 TxnService::TxnService(const Parts& parts)
     : runtime_(parts.runtime),
+      access_(parts.access),
+      settle_lock_(parts.settle_lock),
       store_(parts.store),
       time_(parts.time),
       traffic_(parts.traffic),
@@ -53,19 +55,21 @@ void TxnService::Serve(const char* name, Handler<Request, Response> handler, con
   struct Work {
     Request request;
     Reply<Response> reply;
+    std::shared_ptr<const Rights> limits;
   };
   const Instant now = runtime_.clock.Now();
   Deadline deadline = call.deadline.Earlier(Deadline::After(now, kPatienceMax));
   if (const uint64_t limit_ms = request.context().max_execution_duration_ms(); limit_ms != 0) {
     deadline = deadline.Earlier(Deadline::After(now, milliseconds(std::min<uint64_t>(limit_ms, 1 << 20))));
   }
-  auto work = std::make_shared<Work>(Work{.request = request, .reply = std::move(reply)});
+  auto work = std::make_shared<Work>(Work{.request = request, .reply = std::move(reply), .limits = LimitsOf(call)});
   const bool spawned = requests_.TrySpawn(FiberName(name, ++served_), [this, name, handler, deadline, work] {
     const StageTimes stages(runtime_.scheduler);
     Call at_work{.context = work->request.context(),
                  .deadline = deadline,
                  .keys = TxnKeys::Of(work->request.context()),
-                 .row_key = {}};
+                 .row_key = {},
+                 .limits = std::move(work->limits)};
     Response response;
     Status status = CheckIsolationLevel(work->request);
     if (status.ok()) status = (this->*handler)(at_work, work->request, response);

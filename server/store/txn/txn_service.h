@@ -19,6 +19,8 @@
 
 namespace orrery {
 
+class AccessControl;
+class Rights;
 class RpcClient;
 class RpcServer;
 class Traffic;
@@ -30,6 +32,9 @@ class Traffic;
 /// then says stale_command, and clients ask again.
 class TxnService {
  public:
+  /// As LockSettler::Settle.
+  using SettleLock = std::function<Status(const kvrpcpb::LockInfo& lock, Keyspace keyspace, Deadline deadline)>;
+
   struct Parts {
     Runtime& runtime;
     Store& store;
@@ -42,6 +47,8 @@ class TxnService {
     size_t requests_max;                       ///< In work at a time; beyond, busy.
     size_t read_bytes_max;                     ///< Of gets and scans in progress.
     RequestControls controls;
+    const AccessControl* access = nullptr;  ///< Null, and the next empty, where access control is off.
+    SettleLock settle_lock = {};
   };
 
   explicit TxnService(const Parts& parts);
@@ -101,8 +108,10 @@ class TxnService {
     const kvrpcpb::Context& context;
     Deadline deadline;
     TxnKeys keys;
-    Bytes row_key;  ///< What the request is about, for errors of routing.
+    Bytes row_key;                                   ///< What the request is about, for errors of routing.
+    std::shared_ptr<const Rights> limits = nullptr;  ///< Null: the caller may do everything.
 
+    bool MayWrite(ByteView row) const;
     RegionId region() const { return RegionId(context.region_id()); }
   };
   template <class Request, class Response>
@@ -191,7 +200,20 @@ class TxnService {
   Status CheckStart(const Call& call, uint64_t start);
   Status CheckCommit(const Call& call, uint64_t start, uint64_t commit);
 
+  // foreign_locks.cc. All but the first suspend.
+  std::shared_ptr<const Rights> LimitsOf(const CallContext& call) const;
+  /// As Commands::Resolve, but `fates` count only for the rows that the caller may write.
+  Result<std::optional<txn::Refusal>> ResolveRows(const Call& call, const txn::Fates& fates,
+                                                  const std::vector<Bytes>& rows);
+  /// Resolves the lock at `row` by its true outcome, if it belongs to one of `transactions`. Requires: call.limits.
+  Status SettleForeignLock(const Call& call, const txn::Fates& transactions, const Bytes& row);
+  /// As Commands::CheckStatus, at call.row_key.
+  Result<txn::Decided<txn::TransactionStatus>> CheckStatusAs(const Call& call, txn::StatusTerms terms);
+  Status CleanUpForeignLock(const Call& call, Timestamp start, kvrpcpb::CleanupResponse& response);
+
   Runtime& runtime_;
+  const AccessControl* access_;
+  SettleLock settle_lock_;
   Store& store_;
   const KnownTime& time_;
   Traffic& traffic_;

@@ -301,6 +301,8 @@ Status TxnService::PessimisticRollback(Call& call, const kvrpcpb::PessimisticRol
     }
     if (rows.empty()) return Status::Ok();
     next = rows.back() + '\0';
+    std::erase_if(rows, [&call](const Bytes& row) { return !call.MayWrite(row); });
+    if (rows.empty()) continue;
     ORRERY_RETURN_IF_ERROR(commands_.Unlock(call.region(), start, for_update, rows, call.deadline));
   }
 }

@@ -1,0 +1,295 @@
+#include "server/store/access/method_rules.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <span>
+
+#include "api/cluster_api.h"
+#include "api/kv_api.h"
+#include "api/pd_admin_api.h"
+#include "api/traffic_api.h"
+#include "server/store/access/request_keys.h"
+
+namespace orrery {
+namespace {
+
+template <class Request, Status (*Check)(const Rights&, const Request&) = CheckKeys>
+Status CheckSerialized(const Rights& rights, ByteView bytes) {
+  ORRERY_ASSIGN_OR_RETURN(const Request request, ParseClusterMessage<Request>(bytes));
+  return Check(rights, request);
+}
+
+// Arguments for the audit log. A malformed request has none, and its handler refuses it.
+
+std::string AuditNoArguments(ByteView /*request*/) {
+  return "";
+}
+
+template <class Message>
+std::string AuditMessage(ByteView request) {
+  const Result<Message> message = ParseClusterMessage<Message>(request);
+  return message.ok() ? message->ShortDebugString() : "";
+}
+
+std::string AuditNumber(ByteView request) {
+  const Result<uint64_t> number = DecodePd<uint64_t>(request);
+  return number.ok() ? std::to_string(*number) : "";
+}
+
+template <class Request>
+std::string AuditRegion(ByteView request) {
+  const Result<Request> decoded = Decode<Request>(request);
+  return decoded.ok() ? "region " + ToString(decoded->region) : "";
+}
+
+std::string AuditRegionWish(ByteView request) {
+  const Result<RegionWish> wish = DecodePd<RegionWish>(request);
+  return wish.ok() ? "region " + ToString(wish->region) : "";
+}
+
+std::string AuditService(ByteView request) {
+  const Result<ServiceOrder> order = DecodePd<ServiceOrder>(request);
+  return order.ok() ? fmt::format("{} at {}", Printable(order->service), order->safe_point.value()) : "";
+}
+
+std::string AuditKeyspace(ByteView request) {
+  const Result<KeyspaceOverview> keyspace = DecodePd<KeyspaceOverview>(request);
+  return keyspace.ok() ? Printable(keyspace->name) : "";
+}
+
+std::string AuditKeyLimit(ByteView request) {
+  const Result<KeyLimit> limit = DecodeKeyLimit(request);
+  return limit.ok() ? fmt::format("{} to {} a second", Printable(limit->row_key), limit->per_second) : "";
+}
+
+constexpr MethodRule kForAnybody{.needs = Needs::kNothing};
+constexpr MethodRule kForUsers{.needs = Needs::kUser};
+constexpr MethodRule kForAdmins{.needs = Needs::kAdmin};
+constexpr MethodRule kForStores{.needs = Needs::kStore};
+
+/// For administrators, and written to the audit log.
+constexpr MethodRule Audited(std::string (*arguments)(ByteView) = AuditNoArguments) {
+  return {.needs = Needs::kAdmin, .audit = arguments};
+}
+
+template <class Request>
+constexpr MethodRule kByKeys{.needs = Needs::kGrants, .check_keys = CheckSerialized<Request>};
+template <class Request>
+constexpr MethodRule kByKeysAudited{
+    .needs = Needs::kGrants, .check_keys = CheckSerialized<Request>, .audit = AuditMessage<Request>};
+
+struct RpcRuleRow {
+  RpcMethod method;
+  MethodRule rule;
+};
+
+/// By number. The methods of StoreMethod have these rules in gRPC too.
+constexpr RpcRuleRow kRpcRules[] = {
+    {RpcOwnMethod::kEcho, kForUsers},
+    {KvMethod::kRegions, kForUsers},
+    {KvMethod::kIdentify, kForUsers},
+    {KvMethod::kInitialise, Audited()},
+    {KvMethod::kMembers, kForUsers},
+    {KvMethod::kChangeMembers, Audited(AuditRegion<ChangeMembersRequest>)},
+    {KvMethod::kTransferLeader, Audited(AuditRegion<TransferLeaderRequest>)},
+    {KvMethod::kChecksum, kForAdmins},
+    {KvMethod::kStatus, kForUsers},
+    {KvMethod::kCompactLog, Audited(AuditRegion<ChecksumRequest>)},
+    {KvMethod::kSplit, Audited(AuditRegion<SplitRequest>)},
+    {PdMethod::kRegister, kForStores},
+    {PdMethod::kStoreHeartbeat, kForStores},
+    {PdMethod::kRegionHeartbeat, kForStores},
+    {PdMethod::kTimestamps, kForUsers},
+    {PdMethod::kIds, kForUsers},
+    {PdMethod::kOverview, kForAdmins},
+    {PdMethod::kDrainStore, Audited(AuditNumber)},
+    {PdMethod::kKeepStore, Audited(AuditNumber)},
+    {PdMethod::kRemoveStore, Audited(AuditNumber)},
+    {PdMethod::kChangeRegion, Audited(AuditRegionWish)},
+    {PdAdminMethod::kCancel, Audited(AuditNumber)},
+    {PdAdminMethod::kOperators, kForAdmins},
+    {PdAdminMethod::kWhy, kForAdmins},
+    {PdAdminMethod::kShowStore, kForAdmins},
+    {PdAdminMethod::kGc, kForAdmins},
+    {PdAdminMethod::kServiceSafePoint, Audited(AuditService)},
+    {PdAdminMethod::kGcSafePoint, Audited(AuditNumber)},
+    {PdAdminMethod::kKeyspaces, kForUsers},
+    {PdAdminMethod::kCreateKeyspace, Audited(AuditKeyspace)},
+    {TxnDriverMethod::kWait, kForStores},
+    {TxnDriverMethod::kGarbage, kForStores},
+    {TxnDriverMethod::kReportGcBlockers, kForStores},
+    {TxnDriverMethod::kGcBlockers, kForAdmins},
+    {TrafficMethod::kReport, kForAdmins},
+    {TrafficMethod::kLimit, Audited(AuditKeyLimit)},
+    {ClusterMethod::kInspect, kForAdmins},
+    {ClusterMethod::kPrepareVersion, Audited(AuditMessage<clusterpb::PrepareVersionRequest>)},
+    {ClusterMethod::kFinalizeVersion, Audited()},
+    {ClusterMethod::kRegisterStore, kForStores},
+    {ClusterMethod::kReportStore, kForStores},
+    {ClusterMethod::kSettings, Audited(AuditMessage<clusterpb::Settings>)},
+    {ClusterMethod::kSpace, kForStores},
+    {ClusterMethod::kMerge, kForStores},
+    {ClusterMethod::kCompact, Audited(AuditMessage<clusterpb::CompactRequest>)},
+    {ClusterMethod::kLogLevel, Audited(AuditMessage<clusterpb::LogLevelRequest>)},
+    {RedisMethod::kTell, kForStores},
+    {RedisMethod::kContended, kForStores},
+    {RedisMethod::kTakeTurn, kForStores},
+    {RedisMethod::kEndTurn, kForStores},
+    {RedisMethod::kPushes, kForStores},
+    {AccessMethod::kRead, Audited()},
+    {AccessMethod::kChange, kForAdmins},  // The placement driver audits it, with its outcome.
+    {AccessMethod::kSync, kForAdmins},
+    {StoreMethod::kRawGet, kByKeys<kvrpcpb::RawGetRequest>},
+    {StoreMethod::kRawBatchGet, kByKeys<kvrpcpb::RawBatchGetRequest>},
+    {StoreMethod::kRawPut, kByKeys<kvrpcpb::RawPutRequest>},
+    {StoreMethod::kRawBatchPut, kByKeys<kvrpcpb::RawBatchPutRequest>},
+    {StoreMethod::kRawDelete, kByKeys<kvrpcpb::RawDeleteRequest>},
+    {StoreMethod::kRawBatchDelete, kByKeys<kvrpcpb::RawBatchDeleteRequest>},
+    {StoreMethod::kRawScan, kByKeys<kvrpcpb::RawScanRequest>},
+    {StoreMethod::kRawBatchScan, kByKeys<kvrpcpb::RawBatchScanRequest>},
+    {StoreMethod::kRawDeleteRange, kByKeys<kvrpcpb::RawDeleteRangeRequest>},
+    {StoreMethod::kRawGetKeyTtl, kByKeys<kvrpcpb::RawGetKeyTTLRequest>},
+    {StoreMethod::kRawCompareAndSwap, kByKeys<kvrpcpb::RawCASRequest>},
+    {StoreMethod::kRawChecksum, kByKeys<kvrpcpb::RawChecksumRequest>},
+    {StoreMethod::kRawMutate,
+     {.needs = Needs::kGrants, .check_keys = CheckSerialized<kvrpcpb::PrewriteRequest, CheckRawMutations>}},
+    {StoreMethod::kKvGet, kByKeys<kvrpcpb::GetRequest>},
+    {StoreMethod::kKvBatchGet, kByKeys<kvrpcpb::BatchGetRequest>},
+    {StoreMethod::kKvScan, kByKeys<kvrpcpb::ScanRequest>},
+    {StoreMethod::kKvPrewrite, kByKeys<kvrpcpb::PrewriteRequest>},
+    {StoreMethod::kKvCommit, kByKeys<kvrpcpb::CommitRequest>},
+    {StoreMethod::kKvCleanup, kByKeys<kvrpcpb::CleanupRequest>},
+    {StoreMethod::kKvBatchRollback, kByKeys<kvrpcpb::BatchRollbackRequest>},
+    {StoreMethod::kKvCheckTxnStatus, kByKeys<kvrpcpb::CheckTxnStatusRequest>},
+    {StoreMethod::kKvCheckSecondaryLocks, kByKeys<kvrpcpb::CheckSecondaryLocksRequest>},
+    {StoreMethod::kKvResolveLock, kByKeys<kvrpcpb::ResolveLockRequest>},
+    {StoreMethod::kKvScanLock, kByKeys<kvrpcpb::ScanLockRequest>},
+    {StoreMethod::kKvTxnHeartBeat, kByKeys<kvrpcpb::TxnHeartBeatRequest>},
+    {StoreMethod::kKvPessimisticLock, kByKeys<kvrpcpb::PessimisticLockRequest>},
+    {StoreMethod::kKvPessimisticRollback, kByKeys<kvrpcpb::PessimisticRollbackRequest>},
+    {StoreMethod::kKvDeleteRange, kByKeysAudited<kvrpcpb::DeleteRangeRequest>},
+    {StoreMethod::kUnsafeDestroyRange, kByKeysAudited<kvrpcpb::UnsafeDestroyRangeRequest>},
+    {StoreMethod::kMvccGetByKey, kByKeys<kvrpcpb::MvccGetByKeyRequest>},
+    {StoreMethod::kMvccGetByStartTs, kByKeys<kvrpcpb::MvccGetByStartTsRequest>},
+    {StoreMethod::kReadIndex, kForAdmins},
+    {StoreMethod::kGetStoreSafeTs, kForUsers},
+    {StoreMethod::kGetLockWaitInfo, kByKeys<kvrpcpb::GetLockWaitInfoRequest>},
+    {StoreMethod::kCoprocessor, kByKeys<coprocessor::Request>},
+};
+static_assert(std::ranges::is_sorted(kRpcRules, {}, &RpcRuleRow::method), "rules are searched by number");
+static_assert(std::ranges::all_of(kMethodTable,
+                                  [](const MethodInfo& method) {
+                                    return std::ranges::binary_search(kRpcRules, RpcMethod(method.number), {},
+                                                                      &RpcRuleRow::method);
+                                  }),
+              "every method of api/methods.h needs a row in kRpcRules");
+
+struct PathRuleRow {
+  std::string_view path;
+  MethodRule rule;
+};
+
+/// StoreCommands checks the keys of each request within.
+constexpr MethodRule kByKeysWithin{.needs = Needs::kGrants};
+
+/// The gRPC methods that are not in StoreMethod.
+constexpr PathRuleRow kGrpcRules[] = {
+    {"/grpc.health.v1.Health/Check", kForAnybody},
+    {"/grpc.health.v1.Health/Watch", kForAnybody},
+    {"/grpc.reflection.v1.ServerReflection/ServerReflectionInfo", kForUsers},
+    {"/grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo", kForUsers},
+    {"/tikvpb.Tikv/BatchCommands", kByKeysWithin},
+    {"/tikvpb.Tikv/CoprocessorStream", kByKeysWithin},
+    {"/tikvpb.Tikv/KVPessimisticRollback", kByKeysWithin},
+    {"/tikvpb.Tikv/IsAlive", kForUsers},
+    {"/tikvpb.Tikv/SplitRegion", Audited()},
+    {"/etcdserverpb.Cluster/MemberList", kForUsers},
+    {"/etcdserverpb.KV/Range", kForUsers},
+    {"/keyspacepb.Keyspace/LoadKeyspace", kForUsers},
+    {"/meta_storagepb.MetaStorage/Get", kForUsers},
+    {"/pdpb.PD/AllocID", kForUsers},
+    {"/pdpb.PD/BatchScanRegions", kForUsers},
+    {"/pdpb.PD/GetAllStores", kForUsers},
+    {"/pdpb.PD/GetClusterConfig", kForUsers},
+    {"/pdpb.PD/GetClusterInfo", kForUsers},
+    {"/pdpb.PD/GetGCSafePoint", kForUsers},
+    {"/pdpb.PD/GetGCState", kForUsers},
+    {"/pdpb.PD/GetMembers", kForUsers},
+    {"/pdpb.PD/GetMinTS", kForUsers},
+    {"/pdpb.PD/GetPrevRegion", kForUsers},
+    {"/pdpb.PD/GetRegion", kForUsers},
+    {"/pdpb.PD/GetRegionByID", kForUsers},
+    {"/pdpb.PD/GetStore", kForUsers},
+    {"/pdpb.PD/IsBootstrapped", kForUsers},
+    {"/pdpb.PD/QueryRegion", kForUsers},
+    {"/pdpb.PD/ScanRegions", kForUsers},
+    {"/pdpb.PD/Tso", kForUsers},
+    {"/pdpb.PD/GetOperator", kForAdmins},
+    {"/pdpb.PD/AdvanceGCSafePoint", Audited()},
+    {"/pdpb.PD/AdvanceTxnSafePoint", Audited()},
+    {"/pdpb.PD/DeleteGCBarrier", Audited()},
+    {"/pdpb.PD/ScatterRegion", Audited()},
+    {"/pdpb.PD/SetGCBarrier", Audited()},
+    {"/pdpb.PD/SplitRegions", Audited()},
+    {"/pdpb.PD/UpdateGCSafePoint", Audited()},
+    {"/pdpb.PD/UpdateServiceGCSafePoint", Audited()},
+};
+
+constexpr PathRuleRow kPageRules[] = {
+    {"/health", kForAnybody},
+    {"/ready", kForAnybody},
+    {"/", kForUsers},
+    {"/status", kForUsers},
+    {"/metrics", kForUsers},
+    {"/config", kForAdmins},
+    {"/debug/pprof/profile", Audited()},
+    {"/pd/api/v1/ping", kForAnybody},
+    {"/pd/api/v1/health", kForUsers},
+    {"/pd/api/v1/members", kForUsers},
+    {"/pd/api/v1/min-resolved-ts", kForUsers},
+    {"/pd/api/v1/regions", kForUsers},
+    {"/pd/api/v1/status", kForUsers},
+    {"/pd/api/v1/stores", kForUsers},
+    {"/pd/api/v1/version", kForUsers},
+};
+
+const MethodRule* FindPathRule(std::span<const PathRuleRow> rows, std::string_view path) {
+  const auto found = std::ranges::find(rows, path, &PathRuleRow::path);
+  return found == rows.end() ? nullptr : &found->rule;
+}
+
+}  // namespace
+
+const MethodRule* RuleOfRpc(RpcMethod method) {
+  const RpcRuleRow* found = std::ranges::lower_bound(kRpcRules, method, {}, &RpcRuleRow::method);
+  return found == std::end(kRpcRules) || found->method != method ? nullptr : &found->rule;
+}
+
+const MethodRule* RuleOfGrpc(std::string_view path) {
+  const std::string_view service = path.substr(0, path.rfind('/') + 1);
+  const std::string_view name = path.substr(service.size());
+  if (service == "/schedulerpb.Scheduler/") return FindPathRule(kGrpcRules, "/pdpb.PD/" + std::string(name));
+  if (const MethodRule* rule = FindPathRule(kGrpcRules, path)) return rule;
+  if (service != "/tikvpb.Tikv/" && service != "/tinykvpb.TinyKv/") return nullptr;
+  for (const MethodInfo& method : kMethodTable) {
+    if (method.number < static_cast<uint16_t>(StoreMethod::kRawGet) || method.name != name) continue;
+    const MethodRule* rule = RuleOfRpc(RpcMethod(method.number));
+    return rule->needs == Needs::kGrants ? &kByKeysWithin : rule;
+  }
+  return nullptr;
+}
+
+const MethodRule* RuleOfPage(std::string_view path) {
+  return FindPathRule(kPageRules, path);
+}
+
+std::set<RpcMethod> MethodsBetweenStores() {
+  std::set<RpcMethod> methods;
+  for (const RpcRuleRow& row : kRpcRules) {
+    if (row.rule.needs == Needs::kStore) methods.insert(row.method);
+  }
+  return methods;
+}
+
+}  // namespace orrery
