@@ -6,7 +6,7 @@ orrery_library(orrery_cli
     member_control.cc operator_control.cc pd_session.cc placement_control.cc progress.cc record_pass.cc records.cc
     redis_command.cc region_control.cc scan.cc session.cc session_transactions.cc shell.cc shell_transaction.cc
     status_control.cc store_command.cc store_control.cc table.cc text_input.cc workload_commands.cc
-    cert_command.cc certificate_files.cc dev_security.cc open_ports.cc
+    access_control.cc cert_command.cc certificate_files.cc dev_security.cc open_ports.cc
     config_control.cc duplicate_store.cc duplicate_watch.cc text_decoder.cc tikv_address.cc upgrade_control.cc
     backup/backup_command.cc backup/job_session.cc backup/reporting.cc backup/restore_command.cc
     host_command.cc maintenance_control.cc spawn_self.cc this_machine.cc
@@ -14,7 +14,7 @@ orrery_library(orrery_cli
     migrate/format0_sessions.cc migrate/migration.cc migrate/store_directory.cc
   LIBRARIES
     orrery_server orrery_client orrery_workloads orrery_tikv_network orrery_database orrery_real nlohmann_json::nlohmann_json OpenSSL::Crypto
-    orrery_certificate_authority orrery_backup orrery_backup_location)
+    orrery_certificate_authority orrery_password_key orrery_backup orrery_backup_location)
 include(backup/location.cmake)
 add_subdirectory(inspect)
 add_executable(orrery main.cc)
