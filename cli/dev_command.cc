@@ -113,6 +113,7 @@ class DevCluster {
     std::string security;
     if (arguments_.secure) {
       ORRERY_ASSIGN_OR_RETURN(security, SecureDevCluster(Path("certs"), arguments_.stores));
+      if (arguments_.pds > 0) security += "\n[auth]\nrequired = true\n";  // The placement driver keeps the users.
     }
     std::ofstream config(ConfigPath());
     config << "# A local cluster made by `orrery dev`.\ncluster_id = "
@@ -385,7 +386,8 @@ void AddDevCommand(CLI::App& app, Action& action) {
                   "Without it: 200 above --port")
       ->check(CLI::Range(0, 65000));
   dev->add_option("--split-bytes", arguments->split_bytes, "Size at which regions are split; see [placement]");
-  dev->add_flag("--secure", arguments->secure, "Create certificates in --dir, and require one at every data port");
+  dev->add_flag("--secure", arguments->secure,
+                "Create certificates in --dir, require one at every data port, and turn access control on");
   dev->add_flag("!--no-restart", arguments->restart, "Stop when a store dies instead of restarting it");
   dev->callback([arguments, dev, &action] {
     for (const char* option : {"--stores", "--pds", "--port", "--tikv-port", "--redis-port", "--split-bytes"}) {

@@ -73,6 +73,8 @@ void AnnounceCredentials(const ClusterConfig& cluster) {
     Print("  redis-cli -h {} -p {} --tls --cacert {} --cert {} --key {}\n", ShellWord(redis->second.substr(0, colon)),
           redis->second.substr(colon + 1), ShellWord(user.ca), ShellWord(user.certificate), ShellWord(user.key));
   }
+  if (!cluster.auth.required) return;
+  Print("access control is on: root may do everything, others what `orrery ctl user` and `orrery ctl role` grant\n");
 }
 
 }  // namespace orrery::cli

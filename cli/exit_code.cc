@@ -1,8 +1,11 @@
 #include "cli/exit_code.h"
 
+#include "api/access_denied.h"
+
 namespace orrery::cli {
 
 int ExitCodeOf(const Status& status) {
+  if (IsAccessDenied(status)) return kExitRefused;
   switch (status.code()) {
     case StatusCode::kOk: return kExitOk;
     case StatusCode::kInvalidArgument:

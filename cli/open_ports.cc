@@ -26,6 +26,7 @@ void WarnIfOpen(Log& log, std::string_view setting, const std::string& address, 
 }
 
 void WarnOfOpenPorts(Log& log, const StoreConfig& config, const RealOptions& options) {
+  if (config.auth.required) return;  // Every port asks for credentials.
   const auto check = [&](std::string_view key, const std::string& address, std::string_view consequence) {
     const auto instead = options.listen_instead.find(address);
     WarnIfOpen(log, key, instead == options.listen_instead.end() ? address : instead->second, consequence);

@@ -1,6 +1,7 @@
 #include "cli/placement_control.h"
 
 #include "api/timestamp.h"
+#include "cli/access_control.h"
 #include "cli/output.h"
 
 namespace orrery::cli {
@@ -13,6 +14,7 @@ void AddPlacementCommands(CLI::App& control, Action& action) {
   AddMemberCommands(control, action, arguments);
   AddGcCommands(control, action, arguments);
   AddKeyspaceCommands(control, action, arguments);
+  AddAccessCommands(control, action, arguments);
   AddConfigCommands(control, action, arguments);
   AddPdCommand(control, action, arguments, "tso", "Take a timestamp", [](const PdSession& session) {
     ORRERY_ASSIGN_OR_RETURN(const Timestamp timestamp, session.pd.GetTimestamp(session.until()));

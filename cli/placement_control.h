@@ -7,7 +7,7 @@
 namespace orrery::cli {
 
 /// Adds the nouns of a cluster with a placement driver to `orrery ctl`: store, region, operator, member, gc, keyspace,
-/// config; and tso.
+/// user, role, config; and tso.
 void AddPlacementCommands(CLI::App& control, Action& action);
 
 /// Hashes all replicas of all regions: kConflict if some differ, kBusy if writes kept them from being compared.

@@ -22,6 +22,7 @@
 #include "cli/tikv_address.h"
 #include "redis/door_name.h"
 #include "runtime/real/cluster_tls.h"
+#include "runtime/real/password_key.h"
 #include "runtime/real/real_disk.h"
 #include "runtime/real/real_process.h"
 #include "runtime/runtime.h"
@@ -161,6 +162,7 @@ Status RunStore(const StoreArguments& arguments) {
   ORRERY_RETURN_IF_ERROR(CheckRoles(config, arguments));
   if (arguments.only_pd) config.stores_data = false;
   ORRERY_ASSIGN_OR_RETURN(config.redis_password, RedisPassword(cluster));
+  config.auth.derive_key = DerivePasswordKey;
   ORRERY_ASSIGN_OR_RETURN(RealOptions options, ProcessOptions(cluster, config, arguments));
   ORRERY_RETURN_IF_ERROR(CheckDataFormat(options.data_directory));
   std::string listen_address = arguments.listen_address;
