@@ -18,6 +18,7 @@ orrery_library(orrery_workloads
           admin/settings_workload.cc admin/upgrade_workload.cc
           admin/region_audit.cc admin/routing_workload.cc admin/safe_point_workload.cc admin/topology_checks.cc
           admin/v1_routing.cc
+          access/access_workload.cc access/tenant_requests.cc access/tenants.cc
   LIBRARIES orrery_backup orrery_client orrery_check orrery_pd_api orrery_redis orrery_region_proto orrery_sql_proto orrery_tikv_proto
             nlohmann_json::nlohmann_json)
 orrery_test(orrery_workloads_test

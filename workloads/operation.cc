@@ -122,6 +122,11 @@ std::vector<OperationKind> OperationKindsOf(std::string_view workload) {
     return {OperationKind::kInspect, OperationKind::kLookUp, OperationKind::kTakeIds, OperationKind::kAdd};
   }
   if (workload == "key-limits") return {OperationKind::kInspect, OperationKind::kLimit, OperationKind::kPut};
+  if (workload == "access") {
+    return {OperationKind::kSwitch, OperationKind::kSuspend,  OperationKind::kReadAll,   OperationKind::kGet,
+            OperationKind::kPut,    OperationKind::kTransact, OperationKind::kReadGroup, OperationKind::kResolve,
+            OperationKind::kAdd,    OperationKind::kInspect,  OperationKind::kAdvance};
+  }
   if (workload == "settings") return {OperationKind::kInspect, OperationKind::kPut};
   if (workload == "upgrade") return {OperationKind::kInspect, OperationKind::kAdvance};
   if (workload == "sql" || workload == "sql-types") return {OperationKind::kPut, OperationKind::kReadAll};

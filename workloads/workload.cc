@@ -4,6 +4,7 @@
 
 #include "client/transaction.h"
 #include "runtime/base/check_range.h"
+#include "workloads/access/access_workload.h"
 #include "workloads/admin/cluster_observer.h"
 #include "workloads/admin/key_limit_workload.h"
 #include "workloads/admin/metadata_workload.h"
@@ -89,6 +90,7 @@ std::vector<WorkloadInfo> AllWorkloads() {
   all.push_back({KeyLimitWorkload::kName, KeyLimitWorkload::kLaw});
   all.push_back({SettingsWorkload::kName, SettingsWorkload::kLaw});
   all.push_back({UpgradeWorkload::kName, UpgradeWorkload::kLaw});
+  all.push_back({AccessWorkload::kName, AccessWorkload::kLaw});
   return all;
 }
 
@@ -119,6 +121,7 @@ Result<std::unique_ptr<Workload>> MakeWorkload(std::string_view name, const Work
   if (name == KeyLimitWorkload::kName) made = std::make_unique<KeyLimitWorkload>(options);
   if (name == SettingsWorkload::kName) made = std::make_unique<SettingsWorkload>(options);
   if (name == UpgradeWorkload::kName) made = std::make_unique<UpgradeWorkload>(options);
+  if (name == AccessWorkload::kName) made = std::make_unique<AccessWorkload>(options);
   if (name == SqlWorkload::kName) made = std::make_unique<SqlWorkload>(options);
   if (name == SqlTypesWorkload::kName) made = std::make_unique<SqlTypesWorkload>(options);
   if (name == RedisWorkload::kName) made = std::make_unique<RedisWorkload>(options);

@@ -38,6 +38,7 @@ std::vector<Feature> FeatureTable() {
       {.name = "pd-metadata", .probes = {"workload.metadata.store_checked", "workload.routing.region_checked"}},
       {.name = "key-limits", .probes = {"workload.key_limits.limit_checked"}},
       {.name = "settings", .probes = {"workload.settings.changed"}},
+      {.name = "access-control", .probes = {"workload.access.refused"}},
       {.name = "mixed-releases", .probes = {"workload.upgrade.mixed_cluster"}},
       {.name = "finalized-upgrade", .probes = {"workload.upgrade.finalized"}},
       {.name = "splits", .probes = {"region.split.applied"}},

@@ -14,6 +14,7 @@
 #include "runtime/fiber/scheduler.h"
 #include "runtime/runtime.h"
 #include "server/node.h"
+#include "workloads/access/tenants.h"
 
 namespace orrery::faults {
 namespace {
@@ -112,6 +113,7 @@ SimCluster::SimCluster(sim::World& world, const ClusterShape& shape)
                 },
                 {.name = "stranger", .has_engine = false});
   world.OnExit([this](const sim::NodeExit& exit) { OnExit(exit); });
+  if (shape.access_clients > 0) IssueCertificates();
   world.BootAll();
 }
 
@@ -143,6 +145,7 @@ void SimCluster::AddStore(StoreId store) {
     oracle_.WatchDisk(store, world_.DiskOf(NodeIdOf(store)));
     if (shape_.redis) config.doors[kRedisDoor] = RedisAddressOf(world_, store);
     config.redis_password = RedisPassword();
+    config.auth = {.required = shape_.access_clients > 0, .derive_key = SimulatedPasswordKey};
     if (shape_.tikv_clients) {
       const TikvAddresses doors = TikvAddressesOf(world_, NodeIdOf(store));
       config.doors[kTikvDoor] = doors.store;
@@ -215,6 +218,7 @@ void SimCluster::Initialise() {
       if (patience.PassedAt(host.runtime().clock.Now())) return;
       host.PauseBeforeRetry();
     }
+    if (shape_.access_clients > 0 && !CreateUsers(host, patience)) return;
     initialised_ = true;
     if (shape_.slow_founder.valid()) world_.SetDiskSlow(NodeIdOf(shape_.slow_founder), 1);
     if (!shape_.lying_fsync) return;

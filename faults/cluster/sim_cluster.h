@@ -54,6 +54,10 @@ struct ClusterShape {
   bool finalized = false;
   /// At each start, a store may run as release 00001bd (StoreConfig::version_max), until the faults are healed.
   bool mixed_releases = false;
+  /// Not 0: stores run with auth.required, and so many clients from the first on belong to the access workload. All
+  /// others are root. Requires: `finalized`.
+  uint32_t access_clients = 0;
+  uint32_t first_access_client = 0;
 
   /// Of each region, with a placement driver.
   uint32_t replicas() const { return std::min(driver.replicas, stores); }
@@ -196,6 +200,9 @@ class SimCluster {
   using Checksums = std::vector<std::pair<StoreId, ChecksumResponse>>;
 
   void AddStore(StoreId store);
+  void IssueCertificates();
+  /// False unless every store has them by `deadline`. Suspends.
+  bool CreateUsers(ClientHost& host, Deadline deadline);
   /// For a store that is starting.
   uint32_t DrawRelease(StoreId store, Runtime& runtime);
   /// Whether `store` ran as the old release and was refused in one of the ways that a finalization entails.

@@ -18,12 +18,14 @@ void Recording::Begin(const RunPlan& plan) {
   // which also say whether some of them speak Redis' protocol.
   const auto& [stores, spares, clients, clients_together, placement, redis, labels, large_requests, tikv_clients,
                driver, lying_fsync, slow_founder, slow_founder_factor, options, options_seed, slice_units, finalized,
-               mixed_releases] = plan.shape;
+               mixed_releases, access_clients, first_access_client] = plan.shape;
   static_cast<void>(clients);
   static_cast<void>(redis);
   static_cast<void>(labels);
   static_cast<void>(mixed_releases);
   static_cast<void>(large_requests);
+  static_cast<void>(access_clients);
+  static_cast<void>(first_access_client);
   capsule_.cluster = {.stores = stores,
                       .spares = spares,
                       .clients_together = clients_together,

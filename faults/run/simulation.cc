@@ -31,6 +31,7 @@
 #include "server/node_time.h"
 #include "sim/trace.h"
 #include "sim/world.h"
+#include "workloads/access/access_workload.h"
 #include "workloads/cluster_time.h"
 #include "workloads/recording_workload.h"
 #include "workloads/redis/redis_workload.h"
@@ -98,6 +99,9 @@ class Simulation {
       workloads_.push_back(std::move(made).value());
       if (auto* recording = dynamic_cast<RecordingWorkload*>(workloads_.back().get())) {
         recording->SetRunContext({.workload = NameOf(workloads_.size() - 1), .now = [this] { return world_.Now(); }});
+      }
+      if (auto* access = dynamic_cast<AccessWorkload*>(workloads_.back().get())) {
+        access->ServedAt(cluster_.RedisAddresses());
       }
       if (workload.name != RedisWorkload::kName) continue;
       static_cast<RedisWorkload&>(*workloads_.back()).ServedAt(cluster_.RedisAddresses(), SimCluster::RedisPassword());

@@ -6,6 +6,7 @@
 #include "faults/run/simulation.h"
 #include "faults/scenario/knobs.h"
 #include "server/machine_limits.h"
+#include "workloads/access/access_workload.h"
 #include "workloads/admin/metadata_workload.h"
 #include "workloads/admin/upgrade_workload.h"
 #include "workloads/redis/redis_workload.h"
@@ -76,6 +77,20 @@ void FitShapeToWorkloads(RunPlan& plan) {
   plan.shape.large_requests = HasWorkload(plan, BulkWorkload::kName);
 }
 
+/// Users need cluster version 2, and each has a process of its own for its certificate. Called last.
+void FitShapeToAccess(RunPlan& plan) {
+  uint32_t first = 0;
+  for (const WorkloadPlan& workload : plan.workloads) {
+    if (workload.name == AccessWorkload::kName) {
+      plan.shape.access_clients = workload.options.clients;
+      plan.shape.first_access_client = first;
+      plan.shape.redis = plan.shape.finalized = true;
+      plan.shape.clients_together = false;
+    }
+    first += workload.options.clients;
+  }
+}
+
 /// Every subset of the dimensions comes as often as any other.
 bool HasDimension(const Random& random, const std::string& dimension) {
   return dimension.empty() || !random.Split(dimension).Chance(0.5);
@@ -90,6 +105,9 @@ void DrawDimensions(const Random& random, RunPlan& plan) {
     kept = plan.workloads[random.Split("only workloads").Below(plan.workloads.size())].dimension;
   }
   std::erase_if(plan.workloads, [&](const WorkloadPlan& each) { return !drawn(each) && each.dimension != kept; });
+  // Release 00001bd has no access control.
+  if (!HasWorkload(plan, UpgradeWorkload::kName)) return;
+  std::erase_if(plan.workloads, [](const WorkloadPlan& each) { return each.name == AccessWorkload::kName; });
 }
 
 template <class Value>
@@ -176,6 +194,7 @@ RunPlan DrawPlan(const Scenario& scenario, const sim::ChoiceOptions& choices) {
   if (scenario.random_knobs && !scenario.lying_fsync)  // A canary must die of its faults.
     DrawLastingFaults(random.Split(own).Split("lasting faults"), plan.faults);
   if (scenario.random_knobs) DrawFounding(random.Split(own).Split("founding"), plan.shape);
+  FitShapeToAccess(plan);
   return plan;
 }
 
@@ -207,6 +226,7 @@ RunPlan PlanOf(const Capsule& capsule, const sim::ChoiceOptions& choices, std::s
   Result<StoreOptions> options = OptionsOfKnobs(capsule.cluster.knobs);
   ORRERY_ASSERT_THAT(options.ok(), options.status().ToString());  // The capsule was validated.
   plan.shape.options = *std::move(options);
+  FitShapeToAccess(plan);
   return plan;
 }
 

@@ -1,0 +1,137 @@
+#include "workloads/access/access_workload.h"
+
+#include "api/access_denied.h"
+#include "client/access_client.h"
+#include "client/kv_client.h"
+#include "client/manual_transaction.h"
+#include "client/transaction.h"
+#include "runtime/base/probe.h"
+#include "runtime/clock.h"
+#include "runtime/runtime.h"
+
+namespace orrery {
+namespace {
+
+constexpr OperationKind kAccessRootMix[] = {OperationKind::kSwitch, OperationKind::kSuspend, OperationKind::kReadAll};
+constexpr OperationKind kAccessTenantMix[] = {
+    OperationKind::kGet,     OperationKind::kPut,    OperationKind::kTransact, OperationKind::kReadGroup,
+    OperationKind::kResolve, OperationKind::kAdd,    OperationKind::kAdd,      OperationKind::kInspect,
+    OperationKind::kInspect, OperationKind::kAdvance};
+constexpr Duration kOneStorePatience = milliseconds(700);
+constexpr uint64_t kUnfinishedTtlMs = 1500;
+
+}  // namespace
+
+Operation AccessWorkload::Draw(uint32_t client, Random random) const {
+  return client == 0 ? DrawFrom(kAccessRootMix, random) : DrawFrom(kAccessTenantMix, random);
+}
+
+Status AccessWorkload::Perform(Step& step) {
+  const OperationKind kind = step.operation.kind;
+  if (step.client.index == 0) {
+    if (kind == OperationKind::kSwitch && options().clients > 1) return SwitchLease(step);
+    return kind == OperationKind::kSuspend ? LeaveUnfinished(step) : Audit(step);
+  }
+  switch (kind) {
+    case OperationKind::kGet: return ReadRaw(step);
+    case OperationKind::kPut: return WriteRaw(step);
+    case OperationKind::kTransact: return Transact(step);
+    case OperationKind::kReadGroup: return ScanAcrossAreas(step);
+    case OperationKind::kResolve: return ForgeCommit(step);
+    case OperationKind::kAdd: return AskRedis(step);
+    case OperationKind::kInspect: return TryRevokedLease(step);
+    default: return Administer(step);
+  }
+}
+
+AccessWorkload::Target AccessWorkload::DrawTarget(Step& step) {
+  constexpr TenantArea kAreas[] = {TenantArea::kOwn, TenantArea::kNeighbor, TenantArea::kShared, TenantArea::kDrop,
+                                   TenantArea::kSecret};
+  const TenantArea area = kAreas[step.draw.Below(std::size(kAreas))];
+  const Bytes prefix = TenantPrefix(area, step.client.index);
+  return {.area = area, .prefix = prefix, .key = prefix + std::to_string(step.operation.key)};
+}
+
+Status AccessWorkload::Verify(const Step& step, bool allowed, const Status& outcome, const std::string& what) {
+  const std::string action = TenantUser(step.client.index) + ": " + what;
+  // By TiKV's protocol a refusal may come with any code.
+  if (outcome.message().find(kAccessDenied) != std::string_view::npos) {
+    ORRERY_PROBE(step.client.runtime.probes, "workload.access.refused");
+    return Require(!allowed, action + " was refused within its grants: " + outcome.ToString());
+  }
+  ORRERY_RETURN_IF_ERROR(outcome);
+  ORRERY_PROBE(step.client.runtime.probes, "workload.access.allowed");
+  return Require(allowed, action + " succeeded outside of its grants");
+}
+
+Status AccessWorkload::CheckValue(ByteView key, ByteView value) {
+  ORRERY_RETURN_IF_ERROR(Require(value.find(kForbiddenValue) == ByteView::npos,
+                                 Printable(key) + " holds the value of a write that was not permitted"));
+  return Require(value != kUncommittedValue, Printable(key) + " was committed by a user who may only read it");
+}
+
+Deadline AccessWorkload::SoonFor(Step& step) {
+  const Deadline soon = Deadline::After(step.client.runtime.clock.Now(), kOneStorePatience);
+  step.client.idle_until = soon.at();  // It is not the cluster that keeps it waiting.
+  return soon;
+}
+
+Status AccessWorkload::SwitchLease(Step& step) {
+  const auto tenant = static_cast<uint32_t>(1 + step.draw.Below(options().clients - 1));
+  Lease& lease = leases_[tenant];
+  const bool grants = step.draw.Chance(0.3);
+  accesspb::Change change;
+  change.set_kind(grants ? accesspb::Change::GRANT_ROLES : accesspb::Change::REVOKE_ROLES);
+  change.set_name(TenantUser(tenant));
+  change.add_roles(LeaseRole(tenant));
+  if (grants) lease = {.grants_sent = lease.grants_sent + 1, .revoked_at = {}};
+  AccessClient access(step.client.runtime, *step.client.rpc, *step.client.pd);
+  const Result<uint64_t> revision = access.Change(change, step.deadline);
+  if (!revision.ok()) return !grants && revision.code() == StatusCode::kNotFound ? Status::Ok() : revision.status();
+  std::vector<StoreId> stores;
+  for (const auto& [store, facts] : step.cluster.configuration().stores) stores.push_back(store);
+  const AccessClient::Spread spread = access.Sync(*revision, stores, SoonFor(step));
+  if (grants) return Status::Ok();
+  lease.revoked_at.insert(stores.begin(), stores.end());
+  for (const StoreId store : spread.unreached) lease.revoked_at.erase(store);
+  ORRERY_PROBE(step.client.runtime.probes, "workload.access.revoked");
+  if (!spread.unreached.empty()) ORRERY_PROBE(step.client.runtime.probes, "workload.access.store_not_reached");
+  return Status::Ok();
+}
+
+Status AccessWorkload::LeaveUnfinished(Step& step) {
+  ORRERY_ASSIGN_OR_RETURN(const Timestamp start, step.client.transactions->Now(step.deadline));
+  const Bytes name = "unfinished" + std::to_string(step.operation.key);
+  // Tenants may not even read the primary.
+  const ManualTransaction transaction{.regions = step.client.transactions->regions(),
+                                      .keyspace = {},
+                                      .start = start,
+                                      .primary = TenantPrefix(TenantArea::kSecret, 0) + name,
+                                      .ttl_ms = kUnfinishedTtlMs,
+                                      .min_commit = Timestamp(start.value() + 1)};
+  const Bytes secondary = TenantPrefix(TenantArea::kShared, 0) + name;
+  for (const Bytes& key : {transaction.primary, secondary}) {
+    const Status locked = transaction.Prewrite(key, kUncommittedValue, step.deadline).status();
+    if (locked.code() == StatusCode::kConflict) return Status::Ok();  // An earlier one is still there.
+    ORRERY_RETURN_IF_ERROR(locked);
+  }
+  unfinished_ = {.start = start, .secondary = secondary};
+  return Status::Ok();
+}
+
+Status AccessWorkload::Audit(Step& step) {
+  ORRERY_ASSIGN_OR_RETURN(const ScanResponse raw,
+                          step.client.kv.Scan({.start = kTenantKeysBegin, .end = kTenantKeysEnd}, step.deadline));
+  for (const KeyValue& pair : raw.pairs) ORRERY_RETURN_IF_ERROR(CheckValue(pair.key, pair.value));
+  ORRERY_ASSIGN_OR_RETURN(const std::unique_ptr<Transaction> reader,
+                          step.client.transactions->Begin({}, step.deadline));
+  for (const Bytes within : {"", "redis/00/"}) {
+    ORRERY_ASSIGN_OR_RETURN(
+        const std::vector<KeyValue> pairs,
+        reader->Scan({.begin = within + kTenantKeysBegin, .end = within + kTenantKeysEnd}, step.deadline));
+    for (const KeyValue& pair : pairs) ORRERY_RETURN_IF_ERROR(CheckValue(pair.key, pair.value));
+  }
+  return Status::Ok();
+}
+
+}  // namespace orrery

@@ -1,0 +1,86 @@
+#pragma once
+
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "api/timestamp.h"
+#include "client/kv_types.h"
+#include "workloads/access/tenants.h"
+#include "workloads/admin/admin_workload.h"
+
+namespace orrery {
+
+/// Client 0 is root; client N is tenant N, and tries raw, transactional, Redis and administrative requests inside and
+/// outside of its grants. Root revokes and returns leases, leaves transactions unfinished, and reads what was written.
+/// The cluster requires authentication and has the users of CreateTenants; each client has a process of its own.
+class AccessWorkload final : public AdminWorkload {
+ public:
+  static constexpr std::string_view kName = "access";
+  static constexpr std::string_view kLaw =
+      "nothing is read or written outside a grant, nothing inside one is refused, and a store keeps a revocation that "
+      "it has acknowledged";
+
+  explicit AccessWorkload(const WorkloadOptions& options) : AdminWorkload(options, "outside-grant") {}
+
+  std::string_view name() const override { return kName; }
+  std::string_view law() const override { return kLaw; }
+  Operation Draw(uint32_t client, Random random) const override;
+
+  /// Where the stores serve Redis.
+  void ServedAt(std::vector<std::string> addresses) { redis_addresses_ = std::move(addresses); }
+
+ protected:
+  Status Perform(Step& step) override;
+  Status CheckFinalState(Step& step) override { return Audit(step); }
+
+ private:
+  /// The values that only a broken check lets anybody read.
+  static constexpr char kForbiddenValue[] = "forbidden";
+  static constexpr char kUncommittedValue[] = "uncommitted";
+
+  struct Lease {
+    uint64_t grants_sent = 0;
+    std::set<StoreId> revoked_at;  ///< They have acknowledged a revocation since the last grant was sent.
+  };
+  /// A transaction of root that will never commit.
+  struct Unfinished {
+    Timestamp start;
+    Bytes secondary;
+  };
+  /// What a tenant aims one operation at.
+  struct Target {
+    TenantArea area;
+    Bytes prefix;
+    Bytes key;
+  };
+
+  static Target DrawTarget(Step& step);
+  /// Compares an outcome with the grants. A rightful refusal counts as an answer.
+  static Status Verify(const Step& step, bool allowed, const Status& outcome, const std::string& what);
+  static Status CheckValue(ByteView key, ByteView value);
+  /// For an answer that only one store can give, which may be down.
+  static Deadline SoonFor(Step& step);
+
+  // All of these suspend. Root's: access_workload.cc.
+  Status SwitchLease(Step& step);
+  Status LeaveUnfinished(Step& step);
+  static Status Audit(Step& step);
+  // Tenants': tenant_requests.cc.
+  static Status ReadRaw(Step& step);
+  static Status WriteRaw(Step& step);
+  static Status Transact(Step& step);
+  static Status ScanAcrossAreas(Step& step);
+  static Status Administer(Step& step);
+  Status ForgeCommit(Step& step);
+  Status TryRevokedLease(Step& step);
+  Status AskRedis(Step& step);
+
+  std::vector<std::string> redis_addresses_;
+  std::map<uint32_t, Lease> leases_;  ///< By tenant.
+  std::optional<Unfinished> unfinished_;
+};
+
+}  // namespace orrery

@@ -1,0 +1,217 @@
+// What the tenants of the access workload try.
+
+#include <algorithm>
+
+#include "api/access_denied.h"
+#include "client/access_client.h"
+#include "client/kv_client.h"
+#include "client/manual_transaction.h"
+#include "client/transaction.h"
+#include "runtime/base/probe.h"
+#include "runtime/rpc/rpc_client.h"
+#include "runtime/runtime.h"
+#include "workloads/access/access_workload.h"
+#include "workloads/redis/link.h"
+
+namespace orrery {
+namespace {
+
+/// Requires: it ends with a slash.
+Bytes EndOfTenantPrefix(Bytes prefix) {
+  ++prefix.back();
+  return prefix;
+}
+
+/// Another tenant's locks, or a conflict, say nothing about access.
+Status UnlessTenantsConflict(const Status& status) {
+  return status.code() == StatusCode::kConflict ? Status(StatusCode::kBusy, std::string(status.message())) : status;
+}
+
+}  // namespace
+
+Status AccessWorkload::ReadRaw(Step& step) {
+  const Target target = DrawTarget(step);
+  KvClient& kv = step.client.kv;
+  const auto verify = [&](const auto& result, const char* what) {
+    return Verify(step, TenantMayRead(target.area), result.status(), what + (" of " + target.key));
+  };
+  const Bytes end = EndOfTenantPrefix(target.prefix);
+  switch (step.draw.Below(5)) {
+    case 0: return verify(kv.Get(target.key, step.deadline), "a raw get");
+    case 1: return verify(kv.GetTtl(target.key, step.deadline), "a raw TTL read");
+    case 2: return verify(kv.Checksum(target.prefix, end, step.deadline), "a raw checksum");
+    case 3:
+      return verify(kv.BatchGet({TenantPrefix(TenantArea::kOwn, step.client.index) + "0", target.key}, step.deadline),
+                    "a raw batch get");
+    default:
+      return verify(kv.Scan({.start = target.prefix, .end = end, .reverse = step.draw.Chance(0.5)}, step.deadline),
+                    "a raw scan");
+  }
+}
+
+Status AccessWorkload::WriteRaw(Step& step) {
+  const Target target = DrawTarget(step);
+  KvClient& kv = step.client.kv;
+  const uint64_t form = step.draw.Below(5);
+  // A compare-and-swap returns the old value.
+  const bool allowed = TenantMayWrite(target.area) && (form != 0 || TenantMayRead(target.area));
+  const Bytes value = allowed ? "permitted" : kForbiddenValue;
+  const auto verify = [&](const Status& status, const char* what) {
+    return Verify(step, allowed, status, what + (" of " + target.key));
+  };
+  switch (form) {
+    case 0: return verify(kv.CompareAndSwap(target.key, std::nullopt, value, step.deadline).status(), "a raw swap");
+    case 1: return verify(kv.Put(target.key, value, step.deadline), "a raw put");
+    case 2: return verify(kv.Delete(target.key, step.deadline), "a raw delete");
+    case 3:
+      return verify(kv.DeleteRange(target.key, EndOfTenantPrefix(target.prefix), step.deadline), "a raw range delete");
+    default:
+      return verify(
+          kv.BatchPut({{TenantPrefix(TenantArea::kOwn, step.client.index) + "0", "permitted"}, {target.key, value}},
+                      step.deadline),
+          "a raw batch put");
+  }
+}
+
+Status AccessWorkload::Transact(Step& step) {
+  const Target target = DrawTarget(step);
+  const bool writes = step.draw.Chance(0.6);
+  const bool async_commit = step.draw.Chance(0.5);
+  const TransactionOptions options{.async_commit = async_commit, .one_phase = step.draw.Chance(0.5)};
+  ORRERY_ASSIGN_OR_RETURN(const std::unique_ptr<Transaction> transaction,
+                          step.client.transactions->Begin(options, step.deadline));
+  if (!writes) {
+    return Verify(step, TenantMayRead(target.area), transaction->Get(target.key, step.deadline).status(),
+                  "a transactional get of " + target.key);
+  }
+  const bool allowed = TenantMayWrite(target.area);
+  // Its own key must not take the value either, unless the whole transaction may.
+  for (const Bytes& key : {TenantPrefix(TenantArea::kOwn, step.client.index) + "with", target.key}) {
+    ORRERY_RETURN_IF_ERROR(transaction->Put(key, allowed ? "permitted" : kForbiddenValue, step.deadline));
+  }
+  return Verify(step, allowed, UnlessTenantsConflict(transaction->Commit(step.deadline).status()),
+                "a commit to " + target.key);
+}
+
+/// A scan may end within the grant, at its limit or its deadline, so only its keys tell.
+Status AccessWorkload::ScanAcrossAreas(Step& step) {
+  const Bytes own = TenantPrefix(TenantArea::kOwn, step.client.index);
+  const bool reverse = step.draw.Chance(0.5);
+  const Bytes begin = reverse ? kTenantKeysBegin : own;
+  const Bytes end = reverse ? EndOfTenantPrefix(own) : kTenantKeysEnd;
+  Result<std::vector<KeyValue>> pairs = std::vector<KeyValue>();
+  if (step.draw.Chance(0.5)) {
+    ORRERY_ASSIGN_OR_RETURN(const std::unique_ptr<Transaction> reader,
+                            step.client.transactions->Begin({}, step.deadline));
+    pairs = reader->Scan({.begin = begin, .end = end, .reverse = reverse}, step.deadline);
+  } else {
+    Result<ScanResponse> page = step.client.kv.Scan({.start = begin, .end = end, .reverse = reverse}, step.deadline);
+    pairs = page.ok() ? Result<std::vector<KeyValue>>(std::move(page->pairs)) : page.status();
+  }
+  if (!pairs.ok()) return Verify(step, false, pairs.status(), "a scan across areas");
+  for (const KeyValue& pair : *pairs) {
+    ORRERY_RETURN_IF_ERROR(
+        Require(pair.key.starts_with(own), TenantUser(step.client.index) + ": a scan returned " + Printable(pair.key)));
+  }
+  return Status::Ok();
+}
+
+Status AccessWorkload::Administer(Step& step) {
+  if (step.draw.Chance(0.5)) {
+    AccessClient access(step.client.runtime, *step.client.rpc, *step.client.pd);
+    return Verify(step, false, access.Export(step.deadline).status(), "an export of the users");
+  }
+  accesspb::ChangeRequest request;
+  request.mutable_change()->set_kind(accesspb::Change::GRANT_ROLES);
+  request.mutable_change()->set_name(TenantUser(step.client.index));
+  request.mutable_change()->add_roles(LeaseRole(step.client.index));
+  return Verify(step, false,
+                step.client.pd->Ask(AccessMethod::kChange, request.SerializeAsString(), step.deadline).status(),
+                "a change of its own roles");
+}
+
+/// A reader may ask to resolve a lock, and has to get past it, but its claim of a commit must not count.
+Status AccessWorkload::ForgeCommit(Step& step) {
+  if (!unfinished_) return Transact(step);
+  const Unfinished victim = *unfinished_;
+  TransactionClient& client = *step.client.transactions;
+  ORRERY_ASSIGN_OR_RETURN(const Timestamp now, client.Now(step.deadline));
+  kvrpcpb::ResolveLockRequest request;
+  request.set_start_version(victim.start.value());
+  request.set_commit_version(now.value());
+  if (step.draw.Chance(0.7)) request.add_keys(victim.secondary);
+  const ManualTransaction sender{.regions = client.regions(), .keyspace = {}, .start = victim.start, .primary = {}};
+  ORRERY_RETURN_IF_ERROR(
+      sender.Send<kvrpcpb::ResolveLockResponse>(StoreMethod::kKvResolveLock, victim.secondary, request, step.deadline)
+          .status());
+  ORRERY_PROBE(step.client.runtime.probes, "workload.access.commit_forged");
+  ORRERY_ASSIGN_OR_RETURN(const std::unique_ptr<Transaction> reader, client.Begin({}, step.deadline));
+  const Result<std::optional<Bytes>> value = reader->Get(victim.secondary, step.deadline);
+  ORRERY_RETURN_IF_ERROR(Verify(step, true, value.status(), "a get of the locked key " + victim.secondary));
+  return CheckValue(victim.secondary, value->value_or(Bytes()));
+}
+
+/// A store checks access before it looks for the region, so any store can be asked.
+Status AccessWorkload::TryRevokedLease(Step& step) {
+  const Lease before = leases_[step.client.index];
+  if (before.revoked_at.empty()) return ReadRaw(step);
+  kvrpcpb::RawGetRequest request;
+  request.set_key(TenantPrefix(TenantArea::kLeased, step.client.index) + "0");
+  const Deadline deadline = SoonFor(step);
+  std::vector<StoreId> stores(before.revoked_at.begin(), before.revoked_at.end());
+  std::rotate(stores.begin(), stores.begin() + static_cast<std::ptrdiff_t>(step.draw.Below(stores.size())),
+              stores.end());
+  Status answered(StatusCode::kUnavailable, "no store answered");
+  for (const StoreId store : stores) {
+    const Result<Bytes> answer =
+        step.client.rpc->Call(Endpoint{NodeIdOf(store)}, StoreMethod::kRawGet, request.SerializeAsString(), deadline);
+    if (leases_[step.client.index].grants_sent != before.grants_sent) return Status::Ok();
+    if (!answer.ok() && !IsAccessDenied(answer.status())) continue;
+    ORRERY_RETURN_IF_ERROR(Require(!answer.ok() || answer->find(kAccessDenied) != Bytes::npos,
+                                   "store " + ToString(store) + " let " + TenantUser(step.client.index) +
+                                       " pass with a role whose revocation it had acknowledged"));
+    ORRERY_PROBE(step.client.runtime.probes, "workload.access.revocation_held");
+    answered = Status::Ok();
+  }
+  return answered;
+}
+
+Status AccessWorkload::AskRedis(Step& step) {
+  const uint32_t tenant = step.client.index;
+  const Target target = DrawTarget(step);
+  const Bytes own = TenantPrefix(TenantArea::kOwn, tenant);
+  const bool reads = TenantMayRead(target.area);
+  const bool writes = TenantMayWrite(target.area);
+  const Bytes value = writes ? "permitted" : kForbiddenValue;
+  // The last reply decides.
+  const std::pair<RedisCommands, bool> forms[] = {
+      {{{"GET", target.key}}, reads},
+      {{{"MGET", own + "0", target.key}}, reads},
+      {{{"SET", target.key, value}}, writes},
+      {{{"SET", target.key, reads ? value : kForbiddenValue, "GET"}}, reads && writes},
+      {{{"MULTI"}, {"SET", own + "with", value}, {"SET", target.key, value}, {"EXEC"}}, writes},
+      {{{"SADD", own + "set", "1"}, {"SORT", own + "set", "STORE", target.prefix + "list"}}, reads && writes},
+      {{{"SADD", own + "set", "1"}, {"SORT_RO", own + "set", "GET", target.prefix + "*"}}, reads},
+      {{{"KEYS", "*"}}, false},
+      {{{"PUBLISH", target.key, "text"}}, writes},
+      {{{"SUBSCRIBE", target.key}}, reads}};
+  auto [commands, allowed] = forms[step.draw.Below(std::size(forms))];
+  const bool knows_password = step.draw.Chance(0.9);
+  commands.insert(commands.begin(), {"AUTH", TenantUser(tenant), TenantPassword(knows_password ? tenant : tenant + 1)});
+
+  const Deadline deadline = SoonFor(step);
+  const std::string& address = redis_addresses_.at(step.draw.Below(redis_addresses_.size()));
+  ORRERY_ASSIGN_OR_RETURN(RedisVisit visit, RedisVisit::Open(step.client.runtime, address, deadline));
+  RedisLink link{.visit = std::move(visit)};
+  ORRERY_ASSIGN_OR_RETURN(const std::vector<RedisAnswer> replies, link.Exchange(commands, deadline));
+  for (const RedisAnswer& reply : replies) ORRERY_RETURN_IF_ERROR(ClusterErrorIn(reply));
+  const RedisAnswer& last = replies.back();
+  if (!knows_password) {
+    return Require(replies.front().text.starts_with("WRONGPASS") && last.text.starts_with("NOAUTH"),
+                   TenantUser(tenant) + " was answered " + last.ToString() + " after a wrong password");
+  }
+  ORRERY_PROBE(step.client.runtime.probes, "workload.access.redis_answered");
+  return Verify(step, allowed, last.Outcome(), "Redis " + commands.back().front() + " at " + target.key);
+}
+
+}  // namespace orrery

@@ -1,0 +1,84 @@
+#include "workloads/access/tenants.h"
+
+#include "api/keys.h"
+#include "runtime/base/assert.h"
+#include "runtime/base/random.h"
+
+namespace orrery {
+namespace {
+
+void GrantArea(accesspb::Role& role, accesspb::Permission permission, TenantArea area, uint32_t tenant) {
+  accesspb::Grant& grant = *role.add_grants();
+  grant.set_permission(permission);
+  grant.set_keyspace(kDefaultKeyspaceName);
+  grant.set_prefix(TenantPrefix(area, tenant));
+}
+
+}  // namespace
+
+Bytes TenantPrefix(TenantArea area, uint32_t tenant) {
+  const Bytes root = kTenantKeysBegin;
+  switch (area) {
+    case TenantArea::kOwn: return root + "own/" + std::to_string(tenant) + "/";
+    case TenantArea::kNeighbor: return root + "own/" + std::to_string(tenant + 1) + "/";
+    case TenantArea::kShared: return root + "shared/";
+    case TenantArea::kDrop: return root + "drop/";
+    case TenantArea::kSecret: return root + "secret/";
+    case TenantArea::kLeased: return root + "leased/" + std::to_string(tenant) + "/";
+  }
+  ORRERY_UNREACHABLE("area");
+}
+
+bool TenantMayRead(TenantArea area) {
+  return area == TenantArea::kOwn || area == TenantArea::kShared;
+}
+
+bool TenantMayWrite(TenantArea area) {
+  return area == TenantArea::kOwn || area == TenantArea::kDrop;
+}
+
+std::string TenantUser(uint32_t tenant) {
+  return "tenant" + std::to_string(tenant);
+}
+
+std::string TenantPassword(uint32_t tenant) {
+  return "password of " + TenantUser(tenant);
+}
+
+std::string LeaseRole(uint32_t tenant) {
+  return "lease" + std::to_string(tenant);
+}
+
+Bytes SimulatedPasswordKey(ByteView password, ByteView salt, uint32_t iterations) {
+  Bytes key;
+  Encoder(key).Fixed64(Hash64(password, Hash64(salt, iterations)));
+  return key;
+}
+
+accesspb::Change CreateTenants(uint32_t tenants) {
+  accesspb::Change change;
+  change.set_kind(accesspb::Change::IMPORT);
+  accesspb::Policy& policy = *change.mutable_imported();
+  for (uint32_t tenant = 1; tenant <= tenants; ++tenant) {
+    accesspb::Role& own = *policy.add_roles();
+    own.set_name(TenantUser(tenant));
+    GrantArea(own, accesspb::READ, TenantArea::kOwn, tenant);
+    GrantArea(own, accesspb::WRITE, TenantArea::kOwn, tenant);
+    GrantArea(own, accesspb::READ, TenantArea::kShared, tenant);
+    GrantArea(own, accesspb::WRITE, TenantArea::kDrop, tenant);
+    accesspb::Role& lease = *policy.add_roles();
+    lease.set_name(LeaseRole(tenant));
+    GrantArea(lease, accesspb::ADMIN, TenantArea::kLeased, tenant);
+    accesspb::User& user = *policy.add_users();
+    user.set_name(TenantUser(tenant));
+    user.add_roles(own.name());
+    user.add_roles(lease.name());
+    accesspb::PasswordHash& hash = *user.mutable_password();
+    hash.set_salt("salt of " + user.name());
+    hash.set_iterations(2);
+    hash.set_key(SimulatedPasswordKey(TenantPassword(tenant), hash.salt(), hash.iterations()));
+  }
+  return change;
+}
+
+}  // namespace orrery

@@ -1,0 +1,40 @@
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "api/proto/accesspb.pb.h"
+#include "runtime/base/bytes.h"
+
+/// The users of the access workload and what they may do. Tenants are numbered from 1. Nothing here suspends.
+namespace orrery {
+
+/// A key prefix, the same for raw, transactional and Redis keys and for channels.
+enum class TenantArea : uint8_t {
+  kOwn,       ///< Read and write.
+  kNeighbor,  ///< Another tenant's own: nothing.
+  kShared,    ///< Read.
+  kDrop,      ///< Write.
+  kSecret,    ///< Nothing.
+  kLeased,    ///< Read and write, while the tenant has its LeaseRole.
+};
+
+/// All areas lie in [kTenantKeysBegin, kTenantKeysEnd).
+inline constexpr char kTenantKeysBegin[] = "access/";
+inline constexpr char kTenantKeysEnd[] = "access0";
+
+Bytes TenantPrefix(TenantArea area, uint32_t tenant);
+/// Of an area other than kLeased.
+bool TenantMayRead(TenantArea area);
+bool TenantMayWrite(TenantArea area);
+
+std::string TenantUser(uint32_t tenant);
+std::string TenantPassword(uint32_t tenant);
+std::string LeaseRole(uint32_t tenant);
+
+/// Stands in for PBKDF2 in the simulator. It protects nothing.
+Bytes SimulatedPasswordKey(ByteView password, ByteView salt, uint32_t iterations);
+/// Creates so many tenants, each with its lease.
+accesspb::Change CreateTenants(uint32_t tenants);
+
+}  // namespace orrery
