@@ -1,0 +1,316 @@
+"""Users and roles on real processes. Walks every Redis command and HTTP page with no, wrong and right credentials; the
+native and gRPC methods are walked in server/store/access/access_test.cc."""
+
+import base64
+import http.client
+import json
+import re
+import socket
+import ssl
+import tomllib
+
+from cluster_case import ORRERY, ClusterCase, main
+from common import DevCluster, capture, must
+from store_processes import PATIENCE_SECONDS, StoreProcesses
+
+USAGE, ABSENT, UNAVAILABLE, REFUSED = 1, 2, 3, 6
+PASSWORD = "correct horse"
+AUTH = "[auth]\nrequired = true\n"
+
+NEEDS_NO_LOGIN = {"auth", "hello", "quit", "reset"}
+NEEDS_NO_GRANT = {"client", "command", "config", "discard", "echo", "exec", "info", "multi", "ping", "punsubscribe", "select",
+                  "time", "unsubscribe", "unwatch"}
+NEEDS_DATABASE = {"dbsize", "flushall", "flushdb", "keys", "randomkey", "scan"}
+# Where a key in every position is not enough to get to the data.
+ARGUMENTS = {
+    "blmpop": "0.01 1 app:k LEFT", "bzmpop": "0.01 1 app:k MIN", "lmpop": "1 app:k LEFT", "zmpop": "1 app:k MIN",
+    "sintercard": "1 app:k", "zintercard": "1 app:k", "zdiff": "1 app:k", "zinter": "1 app:k", "zunion": "1 app:k",
+    "xread": "STREAMS app:k 0", "memory": "USAGE app:k", "pubsub": "NUMSUB app:k", "scan": "0"}
+
+
+class Redis:
+    """One connection. An error reply is a str that begins with "-"."""
+
+    def __init__(self, port, context=None):
+        self.socket = socket.create_connection(("127.0.0.1", port), PATIENCE_SECONDS)
+        if context:
+            self.socket = context.wrap_socket(self.socket)
+        self.input = self.socket.makefile("rb")
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        self.input.close()
+        self.socket.close()
+
+    def __call__(self, *words):
+        encoded = [str(word).encode() for word in words]
+        self.socket.sendall(b"*%d\r\n" % len(words) + b"".join(b"$%d\r\n%s\r\n" % (len(w), w) for w in encoded))
+        return self.reply()
+
+    def reply(self):
+        line = self.input.readline().decode().rstrip("\r\n")
+        if line[0] in "+-":
+            return line.removeprefix("+")
+        number = int(line[1:])
+        if line[0] == ":":
+            return number
+        if number < 0:
+            return None
+        return self.input.read(number + 2)[:-2].decode() if line[0] == "$" else [self.reply() for _ in range(number)]
+
+
+def status_of(connection, path, headers=None):
+    try:
+        connection.request("GET", path, headers=headers or {})
+        return connection.getresponse().status
+    finally:
+        connection.close()
+
+
+class AccessCase(ClusterCase):
+    def run_orrery(self, line, *more):
+        return capture([ORRERY, *line.split(), *more, "--config", self.config, "--timeout", 60], PATIENCE_SECONDS)
+
+    def ok(self, line, *more):
+        done = self.run_orrery(line, *more)
+        self.assertEqual(done.exit_code, 0, f"{line}: {done.errors}")
+        return done
+
+    def refused(self, code, words, line, *more):
+        done = self.run_orrery(line, *more)
+        self.assertEqual((done.exit_code, words in done.errors), (code, True), f"{line}: {done.errors}")
+
+    def add_user(self, name, *grants):
+        """With a role of the same name, a certificate and a password."""
+        password = self.folder / "password"
+        password.write_text(PASSWORD + "\n")
+        must([ORRERY, "cert", "user", name, "--dir", self.certs], "orrery cert")
+        self.ok(f"ctl role create {name}")
+        for grant in grants:
+            self.ok(f"ctl role grant {name} {grant}")
+        return self.ok(f"ctl user create {name} --role {name} --password-file", password)
+
+
+class SecureDev(AccessCase):
+    def context(self, user):
+        context = ssl.create_default_context(cafile=self.certs / "ca.pem")
+        context.check_hostname = False
+        context.load_cert_chain(self.certs / f"user-{user}.pem", self.certs / f"user-{user}.key")
+        return context
+
+    def test_certificates_are_users_on_every_port(self):
+        with DevCluster(self.folder / "dev", orrery=ORRERY, more=["--secure"], tikv=True, redis=True) as dev:
+            self.config, self.certs = dev.config, dev.folder / "certs"
+            self.assertIn("on all stores", self.add_user("app", "read,write --prefix app/", "read --prefix public/").output)
+            must([ORRERY, "cert", "user", "stranger", "--dir", self.certs], "orrery cert")
+            self.check_native()
+            self.check_grpc()
+            self.check_pd_pages(int(tomllib.loads(dev.config.read_text())["store"][0]["pd_address"].split(":")[1]))
+            with Redis(dev.redis_port, self.context("app")) as app:
+                self.assertEqual(app("SET", "app/large", "x" * 100_000), "OK")
+                self.assertRegex(app("GET", "secret"), '^-NOPERM access denied: user app has no grant on "secret"')
+                self.ok("ctl user delete app")
+                self.assertEqual(app("GET", "app/large"), "-NOPERM access denied: there is no user app")
+            self.refused(REFUSED, "there is no user app", "kv get app/a --user app")
+            self.check_bad_input()
+            self.assertEqual([line for line in dev.lines if " ended " in line], [])
+
+    def check_native(self):
+        for line in ("kv put public/a 1", "kv put secret 2", "kv put app/a 3 --user app"):
+            self.ok(line)
+        self.assertEqual(self.ok("kv get public/a --user app").output.strip(), "1")
+        self.assertIn("app/a", self.ok("kv scan --prefix app/ --user app").output)
+        self.refused(REFUSED, 'user app lacks read on "secret"', "kv get secret --user app")
+        self.refused(REFUSED, 'user app lacks write on "public/a"', "kv put public/a 0 --user app")
+        self.refused(REFUSED, "user app lacks read on all keys", "kv scan --user app")
+        self.refused(REFUSED, "user app lacks write on all keys", "kv delete-range --all --user app")
+        self.refused(REFUSED, "there is no user stranger", "kv get app/a --user stranger")
+        for line in ("ctl keyspace create x", "ctl user list", "ctl role grant app admin", "ctl store drain --store 3"):
+            self.refused(REFUSED, "user app is not a cluster administrator", line, "--user", "app")
+        self.assertEqual([self.ok(f"kv get {key}").output.strip() for key in ("public/a", "secret")], ["1", "2"])
+        self.add_user("ops", "admin --keyspace *")
+        self.assertEqual(json.loads(self.ok("ctl user list -o json --user ops").output)[0],
+                         {"user": "app", "password": True, "roles": ["app"]})
+
+    def check_grpc(self):
+        self.add_user("banker", "read,write --mode txn")
+        self.ok("workload run bank --seconds 1 --grpc --user banker")
+        done = self.run_orrery("workload run bank --seconds 1 --grpc --user app")
+        self.assertNotEqual(done.exit_code, 0)
+        self.assertIn("access denied: user app lacks", done.output + done.errors)
+
+    def check_pd_pages(self, port):
+        def status(user, page):
+            connection = http.client.HTTPSConnection("127.0.0.1", port, timeout=60, context=self.context(user))
+            return status_of(connection, "/pd/api/v1/" + page)
+
+        self.assertEqual(status("stranger", "ping"), 200)
+        for page in ("version", "status", "members", "health", "min-resolved-ts", "stores", "regions"):
+            self.assertEqual((status("stranger", page), status("app", page)), (403, 200), page)
+
+    def check_bad_input(self):
+        before = self.ok("ctl role list").output + self.ok("ctl user list").output
+        (self.folder / "empty").write_text("\n")
+        for code, words, line in (
+                (USAGE, "is not a valid user name", "user create a/b"),
+                (USAGE, "is built in", "user create root"),
+                (USAGE, "is built in", "user delete default"),
+                (REFUSED, "user ops exists", "user create ops"),
+                (ABSENT, 'there is no role "none"', "user create new --role ops --role none"),
+                (ABSENT, 'there is no user "none"', "user grant none ops"),
+                (ABSENT, 'does not have the role "app"', "user revoke ops ops app"),
+                (USAGE, "must have 1 to 1024 bytes", f"user password ops --password-file {self.folder}/empty"),
+                (USAGE, "--password-file FILE, or --remove", "user password ops"),
+                (USAGE, '"all" is not a permission', "role grant app read,all"),
+                (ABSENT, 'there is no keyspace "none"', "role grant app read --keyspace none"),
+                (USAGE, "a database needs the mode redis", "role grant app read --database 1"),
+                (USAGE, "is not between 0 and 15", "role grant app read --mode redis --database 16"),
+                (USAGE, "--prefix-base64", "role grant app read --prefix-base64 %"),
+                (ABSENT, "does not have the grant", "role revoke app read --prefix app")):
+            self.refused(code, words, "ctl " + line)
+        self.assertEqual(self.ok("ctl role list").output + self.ok("ctl user list").output, before)
+
+
+class Passwords(AccessCase):
+    """Redis and the status port without TLS, in a cluster that turns access control on while it runs."""
+
+    def setUp(self):
+        super().setUp()
+        self.certs = self.folder / "certs"
+        for words in (["ca"], ["user", "root"], *(["store", "--id", store] for store in (1, 2, 3))):
+            must([ORRERY, "cert", *words, "--dir", self.certs], "orrery cert")
+        self.cluster = StoreProcesses(self.folder, 3, f'[cluster_tls]\ndirectory = "{self.certs}"\n')
+        self.addCleanup(self.cluster.kill_all)
+        self.config = self.cluster.config
+
+    def login(self, user, store=1):
+        redis = Redis(self.cluster.redis_port(store))
+        if user:
+            self.assertEqual(redis("AUTH", user, PASSWORD), "OK")
+        return redis
+
+    def page(self, path, login=None, store=1):
+        headers = {"Authorization": "Basic " + base64.b64encode(login.encode()).decode()} if login else {}
+        return status_of(http.client.HTTPConnection("127.0.0.1", self.cluster.status_port(store), timeout=60), path, headers)
+
+    def restart(self, store, *words):
+        def ready():
+            self.cluster.check_running()
+            try:
+                return self.page("/ready", store=store) == 200
+            except OSError:
+                return False
+
+        self.cluster.start(store, ORRERY, *words)
+        self.until(f"store {store} is ready", ready)
+
+    def test_a_configuration_that_cannot_identify_users_is_refused(self):
+        text = self.config.read_text()
+        for words, broken in (("needs tls.ca", text + AUTH), ('mode = "require"', text + 'mode = "dial"\n' + AUTH),
+                              ("true or false", text + '[auth]\nrequired = "yes"\n'),
+                              ('the role "pd"', text.replace(', "pd"', "").replace("pd_v2_", "#") + AUTH)):
+            self.config.write_text(broken)
+            self.refused(USAGE, words, "ctl status")
+
+    def test_redis_commands_and_pages(self):
+        self.config.write_text(re.sub(r"(tikv|pd_v2)_address.*\n", "", self.config.read_text()))
+        for store in self.cluster.stores:
+            self.cluster.start(store, ORRERY, "--new")
+        self.ok("ctl init")
+        self.assertIn("auth.required is not set on stores 1, 2, 3", self.add_user("app", "read,write --prefix app:").errors)
+        self.add_user("other", "read,write --prefix other:")
+        self.add_user("reader", "read --prefix app:")
+        self.add_user("ops", "admin --keyspace *")
+        self.add_user("all-redis", "read,write --mode redis")
+        self.add_user("first-db", "read,write --mode redis --database 0")
+        self.add_user("writer", "write --prefix app:")
+        self.ok("kv put anything 1 --user other")
+        self.config.write_text(self.config.read_text() + AUTH)
+        for store in self.cluster.stores:
+            self.cluster.stop(store, kill=False)
+            self.restart(store, "--log-level", "error")
+        self.refused(REFUSED, "access denied", "kv get anything --user other")
+        self.check_rows_and_channels()
+        self.check_pages()
+        self.check_every_command()  # Last: the audit log lists only so many refusals a second.
+        self.check_revocation()
+        self.check_audit_log()
+
+    def check_every_command(self):
+        with self.login("app") as redis:
+            commands = {entry[0]: entry[1] for entry in redis("COMMAND")}
+        self.assertGreater(len(commands), 150)
+        for name, arity in commands.items():
+            words = [name, *(ARGUMENTS[name].split() if name in ARGUMENTS else ["app:k"] * (abs(arity) - 1))]
+            answers = {}
+            for user in (None, "other", "app", "all-redis"):
+                with self.login(user) as redis:
+                    answers[user] = str(redis(*words)).split()[0]
+            with self.subTest(name, answers=answers):
+                self.assertEqual(answers[None] == "-NOAUTH", name not in NEEDS_NO_LOGIN or name == "hello")
+                self.assertEqual(answers["other"] == "-NOPERM", name not in NEEDS_NO_LOGIN | NEEDS_NO_GRANT)
+                self.assertEqual(answers["app"] == "-NOPERM", name in NEEDS_DATABASE)
+                self.assertEqual(answers["all-redis"] == "-NOPERM", name in {"publish", "pubsub", "subscribe", "psubscribe"})
+
+    def check_rows_and_channels(self):
+        with self.login("app") as app, self.login("reader", 2) as reader, self.login("other") as other:
+            self.assertEqual((other("SET", "other:1", "hidden"), app("RPUSH", "app:list", 1)), ("OK", 1))
+            for words in (["SORT", "app:list", "STORE", "other:1"], ["SORT", "app:list", "GET", "other:*"],
+                          ["RENAME", "app:list", "other:1"], ["CLIENT", "LIST"], ["PSUBSCRIBE", "app*"]):
+                self.assertRegex(app(*words), "^-NOPERM ", words)
+            with self.login("first-db") as first, self.login("writer") as writer:
+                self.assertRegex(first("FLUSHALL"), "^-NOPERM .*database 1")
+                self.assertRegex(first("MOVE", "other:1", 1), "^-NOPERM .*database 1")
+                self.assertEqual(writer("MSET", "app:a", 1, "app:a", 2), "OK")
+                self.assertRegex(writer("SET", "app:a", 3, "GET"), "^-NOPERM .*lacks read")
+            self.assertRegex(reader("LPOP", "app:list"), "^-NOPERM .*lacks write")
+            self.assertEqual([app("MULTI"), app("DEL", "app:list"), app("DEL", "other:1")], ["OK", "QUEUED", "QUEUED"])
+            self.assertRegex(app("EXEC"), "^-NOPERM ")
+            self.assertEqual((reader("LRANGE", "app:list", 0, -1), other("GET", "other:1")), (["1"], "hidden"))
+            self.assertEqual(reader("PSUBSCRIBE", "app:*"), ["psubscribe", "app:*", 1])
+            app("PUBLISH", "app:news", "first")
+            self.assertEqual(reader.reply()[-1], "first")
+            self.ok("ctl user revoke reader reader")
+            app("PUBLISH", "app:news", "second")
+            self.assertEqual(reader("PING"), ["pong", ""])
+            for words in (["app", "wrong secret"], ["mistyped secret", PASSWORD], ["root", ""], ["default", ""]):
+                self.assertRegex(other("AUTH", *words), "^-WRONGPASS ")
+            self.assertEqual(other("RESET"), "RESET")
+            self.assertRegex(other("GET", "other:1"), "^-NOAUTH ")
+
+    def check_pages(self):
+        self.assertEqual([self.page("/health"), self.page("/ready")], [200, 200])
+        for path in ("/", "/status", "/metrics", "/config", "/debug/pprof/profile?seconds=1"):
+            statuses = [self.page(path, login) for login in (None, "app:wrong secret", f"app:{PASSWORD}", f"ops:{PASSWORD}")]
+            self.assertEqual(statuses, [401, 401, 200 if path in ("/", "/status", "/metrics") else 403, 200], path)
+        self.assertEqual(self.page("/unlisted", f"ops:{PASSWORD}"), 403)
+
+    def check_revocation(self):
+        with self.login("app") as app:
+            self.ok("ctl user password app --password-file", self.folder / "password")
+            self.assertRegex(app("GET", "app:k"), "^-NOPERM .*authenticate again")
+        self.cluster.stop(3, kill=True)
+        done = self.ok("ctl user revoke app app -o json")
+        self.assertEqual(json.loads(done.output)["unreached"], [3])
+        self.assertIn("not reached: store 3", done.errors)
+        waited = capture([ORRERY, "ctl", "user", "sync", "--config", self.config, "--timeout", 5], PATIENCE_SECONDS)
+        self.assertEqual(waited.exit_code, UNAVAILABLE, waited.errors)
+        self.restart(3)
+        self.assertIn("on all stores", self.ok("ctl user sync").output)
+        with self.login("app", 3) as app:
+            self.assertRegex(app("GET", "app:k"), "^-NOPERM ")
+
+    def check_audit_log(self):
+        text = "".join(self.cluster.log(store).read_text() for store in self.cluster.stores)
+        for line in ("user root: revoke from user app the roles app: revision", "wrong password for user app", "unknown user",
+                     'RawGet: access denied: user other lacks read on "anything"', "Redis sort from 127.0.0.1",
+                     "user ops: /debug/pprof/profile", "/config: access denied: user app is not a cluster administrator"):
+            self.assertTrue(re.search(r"\[audit\] .*" + re.escape(line), text), line)
+        for secret in (PASSWORD, "wrong secret", "mistyped secret", "hidden"):
+            self.assertFalse(secret in text, secret)
+
+
+if __name__ == "__main__":
+    main()
