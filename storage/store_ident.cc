@@ -1,6 +1,7 @@
 #include "storage/store_ident.h"
 
 #include "runtime/disk.h"
+#include "storage/recovery_mark.h"
 
 namespace orrery {
 namespace {
@@ -81,6 +82,11 @@ Status WriteStoreIdent(Disk& disk, const StoreIdent& ident) {
 Status CheckStoreIdent(const StoreIdent& found, const StoreIdent& expected) {
   const bool same_life = !expected.incarnation.valid() || found.incarnation == expected.incarnation;
   if (found.cluster == expected.cluster && found.store == expected.store && same_life) return Status::Ok();
+  if (found.cluster.starts_with(kRecoveryMark)) {
+    return Status(StatusCode::kWrongTarget,
+                  "`orrery recover apply` did not finish in this directory: run it again with the plan for cluster " +
+                      Printable(found.cluster.substr(kRecoveryMark.size())));
+  }
   return Status(StatusCode::kWrongTarget, "the data directory belongs to " + Describe(found) +
                                               ", but this process was started as " + Describe(expected));
 }
