@@ -1,0 +1,28 @@
+#pragma once
+
+#include <map>
+#include <optional>
+
+#include "raft/region/store.h"
+#include "storage/store_directory.h"
+
+/// What a survey and the application of a plan both read of a store that serves nothing.
+namespace orrery::recovery {
+
+/// kNotFound: the directory is empty. kCorruption, kVersionMismatch, errors of the disk. Suspends.
+Result<StoreIdent> ReadIdent(Runtime& runtime);
+
+/// Opens the directory as whatever `ident` says. Errors as StoreDirectory::Open. Suspends.
+Status OpenAs(StoreDirectory& directory, const StoreIdent& ident, const EngineOptions& engine);
+
+using Tombstones = std::map<RegionId, Tombstone>;
+/// kCorruption, kVersionMismatch, errors of the engine. Suspends.
+Result<Tombstones> ReadTombstones(Engine& engine);
+
+/// Changes whenever a replica votes, appends, applies, comes or goes, but not by opening the directory.
+uint64_t DigestOf(LogStore& logs, const Tombstones& tombstones);
+
+/// Calls `visit` for each row in order until it fails. It may suspend. Errors of the engine. Suspends.
+Status ForEachRow(EngineReader& engine, const KeyRange& range, FunctionRef<Status(ByteView key, ByteView value)> visit);
+
+}  // namespace orrery::recovery
