@@ -1,0 +1,10 @@
+#pragma once
+
+#include "cli/commands.h"
+
+namespace orrery::recovery {
+
+/// Adds `orrery recover`. Parsing it sets `action`.
+void AddRecoverCommand(CLI::App& app, cli::Action& action);
+
+}  // namespace orrery::recovery

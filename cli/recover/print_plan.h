@@ -1,0 +1,17 @@
+#pragma once
+
+#include <string>
+
+#include "recovery/plan.h"
+
+namespace orrery::recovery {
+
+/// For people: what may be lost, and what each store will do. Ends with a newline.
+std::string PlanText(const Plan& plan);
+/// One JSON object on one line; docs/recovery.md lists its members.
+std::string PlanJson(const Plan& plan);
+
+/// A border of a range or a row key, as people read it. Unlike in `ctl region list`, long keys are not cut.
+std::string KeyText(ByteView row_key);
+
+}  // namespace orrery::recovery
