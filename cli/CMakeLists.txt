@@ -17,8 +17,9 @@ orrery_library(orrery_cli
     orrery_certificate_authority orrery_password_key orrery_backup orrery_backup_location)
 include(backup/location.cmake)
 add_subdirectory(inspect)
+add_subdirectory(recover)
 add_executable(orrery main.cc)
-target_link_libraries(orrery PRIVATE orrery_inspect orrery_cli orrery_version)
+target_link_libraries(orrery PRIVATE orrery_inspect orrery_recover_command orrery_cli orrery_version)
 install(TARGETS orrery RUNTIME DESTINATION bin)
 
 orrery_test(orrery_cli_test

@@ -8,6 +8,7 @@
 #include "cli/inspect/command.h"
 #include "cli/migrate/command.h"
 #include "cli/output.h"
+#include "cli/recover/command.h"
 #include "runtime/base/escape.h"
 #include "server/version.h"
 
@@ -75,6 +76,7 @@ int main(int argc, char** argv) {
   orrery::cli::AddRestoreCommand(app, action);
   AddMigrateCommand(app, action);
   orrery::inspect::AddInspectCommand(app, action);
+  orrery::recovery::AddRecoverCommand(app, action);
   try {
     app.parse(argc, argv);
   } catch (const CLI::ParseError& error) {
