@@ -34,10 +34,12 @@ orrery_library(orrery_faults
     inject/stranger.cc inject/table_rot.cc
     invariants/availability_law.cc invariants/catch_up_law.cc invariants/failed_write_law.cc invariants/liveness_watch.cc
     invariants/cluster_clock_invariant.cc invariants/membership_law.cc invariants/outcome_watch.cc invariants/unknown_law.cc
+    recovery/offline_tool.cc recovery/recovered_cluster.cc recovery/recovery_drill.cc recovery/write_ledger.cc
     run/determinism.cc run/recording.cc run/replay_verdict.cc run/signature.cc run/simulation.cc run/simulation_report.cc
     tikv/grpc_pd_gateway.cc tikv/sim_observer.cc
     scenario/run_plan.cc
-  LIBRARIES orrery_tikv_network orrery_capsule orrery_oracles orrery_process orrery_server orrery_sim nlohmann_json::nlohmann_json)
+  LIBRARIES orrery_tikv_network orrery_capsule orrery_oracles orrery_process orrery_recovery orrery_server orrery_sim
+    nlohmann_json::nlohmann_json)
 orrery_test(orrery_faults_test
   SOURCES
     cluster/region_budget_test.cc cluster/sim_cluster_test.cc

@@ -53,6 +53,7 @@ struct CapsuleCluster {
   uint32_t options_seed = 0;         ///< Stores differ in their options (ClusterShape).
   uint32_t slice_units = 0;          ///< Fibers yield early (ClusterShape).
   bool finalized = false;            ///< The cluster version is raised at the founding (ClusterShape).
+  bool loses_majority = false;       ///< The run ends with a RecoveryDrill. Needs `placement`.
   /// Every knob of the stores by name, as faults/scenario/knobs.h lists them. A knob that is left out is what
   /// DrawStoreOptions gives without drawing.
   std::map<std::string, int64_t, std::less<>> knobs;

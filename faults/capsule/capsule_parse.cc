@@ -189,6 +189,10 @@ class CapsuleParser {
     cluster.options_seed = reader.Number<uint32_t>("options_seed", 0, 0, UINT32_MAX);
     cluster.slice_units = reader.Number<uint32_t>("slice_units", 0, 0, 1000);
     cluster.finalized = reader.Flag("finalized", false);
+    cluster.loses_majority = reader.Flag("loses_majority", false);
+    if (cluster.loses_majority && !cluster.placement) {
+      reader.Complain(reader.NodeOf("loses_majority"), "loses_majority", "needs placement");
+    }
     if (const toml::table* knobs = reader.Table("knobs")) {
       TableReader knob_reader(*knobs, file_, "cluster.knobs.");
       for (const auto& [name, node] : *knobs) {

@@ -38,6 +38,7 @@ void Recording::Begin(const RunPlan& plan) {
                       .options_seed = options_seed,
                       .slice_units = slice_units,
                       .finalized = finalized,
+                      .loses_majority = plan.loses_majority,
                       .knobs = NamedKnobs(options)};
   capsule_.safety = plan.safety;
   capsule_.liveness_limit = plan.liveness_limit;

@@ -19,6 +19,8 @@
 #include "faults/invariants/cluster_clock_invariant.h"
 #include "faults/invariants/liveness_watch.h"
 #include "faults/invariants/outcome_watch.h"
+#include "faults/recovery/recovery_drill.h"
+#include "faults/run/failure.h"
 #include "faults/run/recording.h"
 #include "faults/run/signature.h"
 #include "faults/scenario/run_plan.h"
@@ -164,6 +166,7 @@ class Simulation {
   void RunPhases() {
     if (!Initialise()) return;
     StartWorkloads();
+    if (plan_.loses_majority) drill_.StartClients();
     nemesis_.Start();
     replay_.Start();
     const RunOutcome outcome = world_.RunUntil(
@@ -176,6 +179,10 @@ class Simulation {
     if (!Expect(outcome, "safety") || Broken()) return;
     probes_during_faults_ = world_.ProbeHits();
     nemesis_.Stop();
+    if (plan_.loses_majority) {
+      failure_ = drill_.Run(plan_.liveness_limit);
+      return;
+    }
     executor_.StopAndHeal();
     cluster_.OnHealed();
     stop_clients_ = true;
@@ -416,14 +423,6 @@ class Simulation {
     }
   }
 
-  /// What went wrong.
-  struct Failure {
-    ExitCode code;
-    std::string outcome;
-    std::string symptom;
-    std::string words;
-  };
-
   bool Expect(RunOutcome outcome, std::string_view phase) {
     if (outcome == RunOutcome::kTimeLimit) return true;
     return Progressed(outcome, phase, "the " + std::string(phase) + " phase ended early");
@@ -569,6 +568,7 @@ class Simulation {
   OutcomeWatch outcomes_;
   LivenessWatch watch_;
   SteadyWriter writer_;
+  RecoveryDrill drill_{cluster_, executor_, plan_.shape, random_.Split("recovery")};
   bool stop_clients_ = false;
   bool violation_traced_ = false;
   uint32_t running_clients_ = 0;

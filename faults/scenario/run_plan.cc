@@ -159,6 +159,7 @@ RunPlan DrawPlan(const Scenario& scenario, const sim::ChoiceOptions& choices) {
                .safety = scenario.safety,
                .liveness_limit = scenario.liveness_limit,
                .events_max = scenario.events_max,
+               .loses_majority = scenario.loses_majority,
                .workloads = scenario.workloads,
                .faults = scenario.faults};
   // Of its own for each scenario, so that one seed of seven scenarios is seven clusters, not one seven times.
@@ -205,6 +206,7 @@ RunPlan PlanOf(const Capsule& capsule, const sim::ChoiceOptions& choices, std::s
                .safety = capsule.safety,
                .liveness_limit = capsule.liveness_limit,
                .events_max = capsule.events_max,
+               .loses_majority = capsule.cluster.loses_majority,
                .capsule = &capsule};
   for (const CapsuleWorkload& workload : capsule.workloads) {
     plan.workloads.push_back(WorkloadPlan{.name = workload.name, .options = workload.options});

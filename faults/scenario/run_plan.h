@@ -19,6 +19,7 @@ struct RunPlan {
   Duration safety{};
   Duration liveness_limit{};
   uint64_t events_max = 0;
+  bool loses_majority = false;  ///< A RecoveryDrill takes the place of the liveness phase.
   std::vector<WorkloadPlan> workloads;
   /// Drawn anew while it runs; empty for a capsule.
   std::vector<FaultPlan> faults;

@@ -36,6 +36,10 @@ Status ReadCluster(TableReader& root, std::string_view file, Scenario& scenario)
   if (scenario.other_replicas && !scenario.placement) {
     reader.Complain(*table, "other_replicas", "has no effect without cluster.placement");
   }
+  scenario.loses_majority = reader.Flag("loses_majority", scenario.loses_majority);
+  if (scenario.loses_majority && !scenario.placement) {
+    reader.Complain(*table, "loses_majority", "needs cluster.placement");
+  }
   scenario.lying_fsync = reader.Flag("lying_fsync", scenario.lying_fsync);
   return reader.Finish();
 }

@@ -69,6 +69,7 @@ struct Scenario {
   bool random_knobs = true;               ///< Ticks, batch and buffer sizes get extremes drawn per seed.
   bool cold = false;                      ///< In every run most reads wait for the disk, not only in some.
   bool lying_fsync = false;               ///< Disks whose fsync does nothing: a canary, a run that must fail.
+  bool loses_majority = false;            ///< The run ends with a RecoveryDrill. Needs `placement`.
   std::vector<WorkloadPlan> workloads;
   std::vector<FaultPlan> faults;
 };

@@ -1,0 +1,52 @@
+#pragma once
+
+#include <set>
+#include <string>
+
+#include "faults/cluster/sim_cluster.h"
+#include "recovery/plan.h"
+
+namespace orrery::faults {
+
+/// The processes of the cluster that a plan describes, on the machines of the survivors and on new ones, with a client
+/// and invariants of their own. Between events only.
+class RecoveredCluster {
+ public:
+  /// Adds the new machines and boots nothing. `old` outlives it; it outlives the world's processes.
+  RecoveredCluster(SimCluster& old, const ClusterShape& shape, const recovery::Plan& plan, Random random);
+
+  /// Starts a store with the new cluster's configuration. Requires: it is down.
+  void Boot(StoreId store);
+  /// Starts all stores that are down, and the client.
+  void BootAll();
+  /// Starts the lost stores as they were configured, so that they may form a majority of the old cluster again.
+  void BringBackLostStores();
+
+  /// Runs `body` in a fiber of the client. Requires: BootAll.
+  void RunOnClient(std::function<void(ClientHost&)> body);
+
+  const ClusterOracle& oracle() const { return oracle_; }
+  const std::set<StoreId>& stores() const { return stores_; }
+  /// Empty if the regions cover every key once, each with all its voters on running stores. Else what is wrong.
+  std::string Unsettled() const;
+  /// Empty unless one of its stores has ended itself since BootAll without having been removed.
+  std::string UnexplainedExit() const;
+
+ private:
+  StoreConfig ConfigOf(StoreId store, ClusterId cluster) const;
+  NodeFactory FactoryOf(StoreId store);
+
+  sim::World& world_;
+  const ClusterShape shape_;
+  const recovery::Plan plan_;
+  ClusterOracle oracle_;
+  uint32_t replicas_ = 0;
+  std::set<StoreId> stores_;
+  std::set<StoreId> added_;
+  std::set<StoreId> removed_;  ///< Survivors that the placement driver had removed, and refuses.
+  NodeId client_node_;
+  ClientHost* client_ = nullptr;
+  size_t earlier_exits_ = 0;
+};
+
+}  // namespace orrery::faults

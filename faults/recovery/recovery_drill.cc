@@ -1,0 +1,371 @@
+#include "faults/recovery/recovery_drill.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+
+#include "faults/recovery/offline_tool.h"
+#include "raft/region/group_storage.h"
+#include "recovery/apply_plan.h"
+#include "recovery/files.h"
+#include "recovery/make_plan.h"
+#include "recovery/stopped_store.h"
+#include "recovery/take_survey.h"
+#include "runtime/base/probe.h"
+#include "runtime/clock.h"
+#include "runtime/fiber/scheduler.h"
+#include "runtime/runtime.h"
+
+namespace orrery::faults {
+namespace {
+
+using sim::CrashKind;
+using sim::ExitCode;
+
+constexpr Duration kRequestPatience = seconds(2);
+/// How long a store is given to refuse a directory.
+constexpr Duration kRefusalPatience = seconds(2);
+/// An application makes some dozen changes to the disk, more with many regions.
+constexpr uint64_t kCrashPointMax = 90;
+constexpr int kCrashesMax = 3;
+
+CrashKind DrawCrash(Random& random) {
+  return random.Chance(0.5) ? CrashKind::kPowerLoss : CrashKind::kProcessKill;
+}
+
+/// Runs the world until the probe has been hit so many more times, or for a few seconds.
+void AwaitProbe(sim::World& world, std::string_view probe, uint64_t hits) {
+  const uint64_t awaited = world.SightingOf(probe).count + hits;
+  world.RunUntil([&] { return world.SightingOf(probe).count >= awaited; }, seconds(8));
+}
+
+void CountPlan(const recovery::Plan& plan, Probes& probes) {
+  if (!plan.kept.empty() && !plan.pieces.empty()) ORRERY_PROBE(probes, "faults.recovery.some_regions_kept");
+  if (!plan.pd.source.valid()) ORRERY_PROBE(probes, "faults.recovery.pd_without_replica");
+  if (plan.pd.complete) ORRERY_PROBE(probes, "faults.recovery.pd_had_majority");
+  for (const recovery::Piece& piece : plan.pieces) {
+    if (piece.complete) ORRERY_PROBE(probes, "faults.recovery.rebuilt_without_loss");
+    if (!piece.source.valid()) ORRERY_PROBE(probes, "faults.recovery.empty_region");
+  }
+}
+
+}  // namespace
+
+RecoveryDrill::RecoveryDrill(SimCluster& cluster, FaultExecutor& executor, const ClusterShape& shape, Random random)
+    : cluster_(cluster), world_(cluster.world()), executor_(executor), shape_(shape), random_(random) {}
+
+void RecoveryDrill::StartClients() {
+  for (uint32_t writer = 0; writer < WriteLedger::kWriters; ++writer) {
+    cluster_.RunOnOperator({"ledger", writer}, [this, writer](ClientHost& host) {
+      ledger_.RunWriter(host, writer, random_.Split("writer").Split(writer));
+    });
+  }
+  cluster_.RunOnOperator("reshaper", [this](ClientHost& host) { Reshape(host, random_.Split("reshaper")); });
+}
+
+/// Splits between the ledger's keys, and merges. Unlike the faults, it goes on until the stores are lost.
+void RecoveryDrill::Reshape(ClientHost& host, Random random) {
+  constexpr uint64_t kRegionsMax = 24;
+  while (true) {
+    host.runtime().scheduler.SleepFor(milliseconds(random.Between(50, 700)));
+    const Deadline deadline = host.DeadlineIn(kRequestPatience);
+    const std::map<RegionId, Region>& regions = cluster_.oracle().region_laws().regions();
+    if (random.Below(kRegionsMax) < regions.size()) {
+      const RegionId source = std::next(regions.begin(), static_cast<ptrdiff_t>(random.Below(regions.size())))->first;
+      host.pd().ChangeRegion({.kind = RegionWish::Kind::kMerge, .region = source}, deadline).IgnoreError();
+    } else if (const Result<uint64_t> id = host.pd().GetIds(1, deadline); id.ok()) {
+      newest_id_ = std::max(newest_id_, *id);
+      host.admin().Split(ledger_.DrawRowKey(random), RegionId(*id), deadline).IgnoreError();  // It may not be possible.
+    }
+  }
+}
+
+std::optional<Failure> RecoveryDrill::Run(Duration patience) {
+  LoseStores();
+  StopEverything();
+  if (!SurveyAndPlan() || !CheckPlan()) return failure_;
+  recovered_.emplace(cluster_, shape_, plan_, random_.Split("new stores"));
+  const auto apply = [this](const recovery::Survivor& survivor) { return Apply(survivor.store.store); };
+  if (std::ranges::all_of(plan_.survivors, apply) && CheckLostStoreIsRefused() && CheckNewCluster(patience)) {
+    ORRERY_PROBE(world_.probes(), "faults.recovery.finished");
+  }
+  return failure_;
+}
+
+/// In many runs the survivors are cut off first and fall behind, or the loss comes in the middle of a change.
+void RecoveryDrill::LoseStores() {
+  Random random = random_.Split("loss");
+  std::vector<StoreId> candidates = cluster_.stores();
+  const uint64_t count = 1 + random.Below(std::max<size_t>(candidates.size(), 2) - 1);
+  sim::NodeSet doomed;
+  sim::NodeSet spared;
+  while (!candidates.empty()) {
+    const auto drawn = candidates.begin() + static_cast<ptrdiff_t>(random.Below(candidates.size()));
+    (doomed.size() < count ? doomed : spared).push_back(NodeIdOf(*drawn));
+    candidates.erase(drawn);
+  }
+  if (!spared.empty() && random.Chance(0.45)) {
+    AwaitProbe(world_, "server.txn.prewritten", 3);
+    // One that is cut off from the other survivors too keeps locks whose outcome they forget.
+    sim::NodeSet others = doomed;
+    const bool alone = random.Chance(0.6);
+    if (alone) others.insert(others.end(), spared.begin() + 1, spared.end());
+    world_.Partition(alone ? sim::NodeSet{spared.front()} : spared, others);
+    world_.RunFor(milliseconds(random.Between(0, 12'000)));
+  }
+  if (random.Chance(0.8)) {
+    constexpr std::array kMoments = {"region.split.applied",  "region.merge.frozen",       "region.merge.absorbed",
+                                     "region.merge.absorbed", "region.snapshot.installed", "server.agent.instructed"};
+    const char* const moment = kMoments[random.Below(kMoments.size())];
+    AwaitProbe(world_, moment, 1 + random.Below(2));
+  }
+  for (const NodeId node : doomed) {
+    lost_.insert(StoreOf(node));
+    cluster_.HoldDown(StoreOf(node), true);
+    world_.Crash(node, CrashKind::kPowerLoss);
+  }
+  if (random.Chance(0.3)) world_.RunFor(milliseconds(random.Between(0, 3000)));
+}
+
+void RecoveryDrill::StopEverything() {
+  Random random = random_.Split("stop");
+  for (const NodeId node : world_.nodes()) {
+    if (!IsClientNode(node)) world_.Crash(node, DrawCrash(random));
+  }
+  executor_.StopAndHeal();  // It wipes rotten disks, and boots what it finds down.
+  world_.OnExit([](const sim::NodeExit&) {});
+  for (const StoreId store : cluster_.stores()) {
+    cluster_.HoldDown(store, true);
+    world_.ForgetCrashInDisk(NodeIdOf(store));
+    if (!cluster_.Holders().contains(store)) lost_.insert(store);
+  }
+  for (const NodeId node : world_.nodes()) world_.Crash(node, CrashKind::kProcessKill);
+  for (const auto& [id, region] : cluster_.oracle().region_laws().regions()) {
+    newest_id_ = std::max(newest_id_, id.value());
+  }
+}
+
+bool RecoveryDrill::SurveyAndPlan() {
+  std::vector<recovery::Survey> surveys;
+  for (const StoreId store : cluster_.stores()) {
+    if (lost_.contains(store)) continue;
+    const std::optional<Status> surveyed = RunOfflineTool(world_, NodeIdOf(store), [&](Runtime& runtime) {
+      ORRERY_ASSIGN_OR_RETURN(const recovery::Survey survey, recovery::TakeSurvey(runtime, shape_.options.engine));
+      ORRERY_ASSIGN_OR_RETURN(surveys.emplace_back(), recovery::DecodeSurvey(recovery::EncodeSurvey(survey)));
+      return Status::Ok();
+    });
+    const Status status = surveyed.value_or(Status(StatusCode::kCancelled, "the process crashed"));
+    if (status.code() == StatusCode::kNotFound) {
+      lost_.insert(store);  // A fault has taken its disk.
+    } else if (!status.ok()) {
+      return Fail(ExitCode::kSafety, "recovery-refused", "inspect",
+                  "store " + ToString(store) + ": " + status.ToString());
+    }
+  }
+  return Plan(std::move(surveys));
+}
+
+/// Gives up further stores until a majority is lost.
+bool RecoveryDrill::Plan(std::vector<recovery::Survey> surveys) {
+  Random random = random_.Split("further losses");
+  const auto holds_data = [](const recovery::Survey& survey) { return survey.maxima.region_id > kPdRegion.value(); };
+  while (std::ranges::any_of(surveys, holds_data)) {
+    Result<recovery::Plan> plan = recovery::MakePlan(surveys, {.lost = lost_, .allow_empty = true});
+    if (plan.ok()) plan = recovery::DecodePlan(recovery::EncodePlan(*plan));
+    if (plan.ok()) {
+      plan_ = *std::move(plan);
+      if (surveys.size() == 1) NoteSurvivingLogs(surveys.front().store.store);
+      return true;
+    }
+    const bool all_were_removed = plan.status().message().starts_with("no surviving store");
+    if (all_were_removed) break;
+    if (plan.code() != StatusCode::kAlreadyExists) {
+      return Fail(ExitCode::kSafety, "recovery-refused", "plan", plan.status().ToString());
+    }
+    ORRERY_PROBE(world_.probes(), "faults.recovery.not_needed");
+    const auto drawn = surveys.begin() + static_cast<ptrdiff_t>(random.Below(surveys.size()));
+    lost_.insert(drawn->store.store);
+    surveys.erase(drawn);
+  }
+  ORRERY_PROBE(world_.probes(), "faults.recovery.nothing_survived");
+  return false;
+}
+
+/// With one survivor there is no choice of logs, so everything that it has not applied yet must be replayed.
+void RecoveryDrill::NoteSurvivingLogs(StoreId store) {
+  const std::optional<Status> read = RunOfflineTool(world_, NodeIdOf(store), [&](Runtime& runtime) {
+    ORRERY_ASSIGN_OR_RETURN(const StoreIdent ident, recovery::ReadIdent(runtime));
+    StoreDirectory directory(runtime);
+    ORRERY_RETURN_IF_ERROR(recovery::OpenAs(directory, ident, shape_.options.engine));
+    for (const RegionId region : directory.logs().Groups()) {
+      GroupStorage log(*directory.logs().Find(region));
+      ORRERY_RETURN_IF_ERROR(log.Load());
+      if (log.applied().applied == log.LastIndex()) continue;
+      std::vector<raft::Entry> entries;
+      ORRERY_RETURN_IF_ERROR(log.Entries(log.applied().applied.Next(), log.LastIndex().Next(), SIZE_MAX, entries));
+      for (const raft::Entry& entry : entries) ledger_.NoteSurvivingEntry(entry.payload.view());
+    }
+    return Status::Ok();
+  });
+  ORRERY_ASSERT(read && read->ok());  // The survey has read the same.
+}
+
+bool RecoveryDrill::CheckPlan() {
+  CountPlan(plan_, world_.probes());
+  std::vector<Region> regions = plan_.kept;
+  for (const recovery::Piece& piece : plan_.pieces) {
+    regions.push_back(piece.region);
+    if (piece.region.id.value() > newest_id_) continue;
+    return Fail(ExitCode::kSafety, "recovery-reissued", "id",
+                fmt::format("{} is new, but ids up to {} were issued before", ToString(piece.region), newest_id_));
+  }
+  std::ranges::sort(regions, {}, &Region::begin);
+  for (size_t i = 0; i < regions.size(); ++i) {
+    const bool follows = regions[i].begin == (i == 0 ? Bytes() : regions[i - 1].end);
+    if (follows && regions[i].end.empty() == (i + 1 == regions.size())) continue;
+    return Fail(ExitCode::kSafety, "recovery-coverage", "",
+                "the plan has a gap or an overlap at " + ToString(regions[i]));
+  }
+  return true;
+}
+
+bool RecoveryDrill::Apply(StoreId store) {
+  Random random = random_.Split("apply").Split(store.value());
+  const NodeId node = NodeIdOf(store);
+  recovery::Applied applied = recovery::Applied::kNow;
+  const auto apply = [&](Runtime& runtime) {
+    const auto count_lock = [&](ByteView, Timestamp) {
+      ORRERY_PROBE(runtime.probes, "faults.recovery.old_lock_removed");
+    };
+    ORRERY_ASSIGN_OR_RETURN(applied, recovery::ApplyPlan(runtime, shape_.options.engine, plan_, count_lock));
+    return Status::Ok();
+  };
+  std::optional<Status> status;
+  bool started = false;
+  for (int crashes = 0; !status; ++crashes) {
+    status = RunOfflineTool(world_, node, apply, [&] {
+      if (crashes == kCrashesMax || !random.Chance(0.6)) return;
+      const uint64_t point = 1 + random.Below(kCrashPointMax);
+      world_.CrashAtDiskMutation(node, point, DrawCrash(random));
+    });
+    if (!status && !CheckRefusedWhileUnfinished(store, started)) return false;
+  }
+  if (!status->ok()) {
+    return Fail(ExitCode::kSafety, "recovery-refused", "apply", "store " + ToString(store) + ": " + status->ToString());
+  }
+  if (started && applied != recovery::Applied::kBefore) {
+    return Fail(ExitCode::kSafety, "recovery-unfinished-start", "",
+                "store " + ToString(store) + " started on a directory to which the plan was not yet applied");
+  }
+  world_.Crash(node, CrashKind::kPowerLoss);  // What was reported as done must be durable.
+  return true;
+}
+
+/// Sets `started` if the store accepts the directory, which is right only if the crash came after the last step.
+bool RecoveryDrill::CheckRefusedWhileUnfinished(StoreId store, bool& started) {
+  ORRERY_PROBE(world_.probes(), "faults.recovery.apply_crashed");
+  const NodeId node = NodeIdOf(store);
+  const std::optional<Status> opened = RunOfflineTool(world_, node, [&](Runtime& runtime) {
+    return StoreDirectory(runtime).Open(
+        {.cluster = ToString(plan_.new_cluster), .store = store, .engine = shape_.options.engine});
+  });
+  const Status status = opened.value_or(Status(StatusCode::kCancelled, "the process crashed"));
+  started = started || status.ok();
+  if (status.ok() || status.code() == StatusCode::kWrongTarget) return true;
+  return Fail(ExitCode::kSafety, "recovery-unfinished-start", "error",
+              "store " + ToString(store) + ": " + status.ToString());
+}
+
+/// An operator may give a returning machine the new cluster's file.
+bool RecoveryDrill::CheckLostStoreIsRefused() {
+  for (const StoreId store : lost_) {
+    recovered_->Boot(store);
+    const auto ended = [&] { return !world_.IsUp(NodeIdOf(store)); };
+    if (world_.RunUntil(ended, kRefusalPatience) == sim::RunOutcome::kConditionMet) continue;
+    return Fail(ExitCode::kSafety, "recovery-old-store", "",
+                "the lost store " + ToString(store) + " joined the new cluster");
+  }
+  return true;
+}
+
+Result<LawReport> RecoveryDrill::CheckNumbers(ClientHost& host, Deadline deadline) const {
+  ORRERY_ASSIGN_OR_RETURN(const Timestamp timestamp, host.pd().GetTimestamp(deadline));
+  ORRERY_ASSIGN_OR_RETURN(const uint64_t id, host.pd().GetIds(1, deadline));
+  // Once clocks were set, only lost stores may have known the time. Then the reads show whether stored commits are
+  // visible.
+  const bool clocks_were_right = world_.FaultCount(sim::WorldFault::kClockStepForward) == 0 &&
+                                 world_.FaultCount(sim::WorldFault::kClockStepBack) == 0;
+  if (clocks_were_right && timestamp <= ledger_.newest_timestamp()) {
+    return LawReport::Broken("recovery-reissued",
+                             fmt::format("the first timestamp is {}, but {} was issued before", timestamp.value(),
+                                         ledger_.newest_timestamp().value()),
+                             "timestamp");
+  }
+  uint64_t newest_id = newest_id_;
+  for (const recovery::Piece& piece : plan_.pieces) newest_id = std::max(newest_id, piece.region.id.value());
+  if (id > newest_id) return LawReport::Holds();
+  return LawReport::Broken("recovery-reissued", fmt::format("id {} is issued, but {} was before", id, newest_id), "id");
+}
+
+Result<LawReport> RecoveryDrill::CheckData(ClientHost& host, Deadline deadline) {
+  Result<LawReport> report = CheckNumbers(host, deadline);
+  while (!report.ok() && !deadline.PassedAt(host.runtime().clock.Now())) {
+    host.PauseBeforeRetry();
+    report = CheckNumbers(host, deadline);
+  }
+  const auto holds = [&] { return report.ok() && report->verdict == LawReport::Verdict::kHolds; };
+  if (holds()) report = ledger_.Judge(host, recovery::LossRanges(plan_), deadline);
+  if (!holds()) return report;
+  // Transactions of the old cluster are all dead, torn ones included.
+  while (host.transactions().ClearLocks(host.DeadlineIn(kRequestPatience)).value_or(1) != 0) {
+    if (deadline.PassedAt(host.runtime().clock.Now())) return Status(StatusCode::kTimeout, "old locks remain");
+    host.PauseBeforeRetry();
+  }
+  ORRERY_RETURN_IF_ERROR(ledger_.Overwrite(host, deadline));
+  return ledger_.Judge(host, {}, deadline);
+}
+
+bool RecoveryDrill::CheckNewCluster(Duration patience) {
+  Random random = random_.Split("restart");
+  recovered_->BootAll();
+  recovered_->BringBackLostStores();
+  if (random.Chance(0.4)) {
+    world_.RunFor(milliseconds(random.Between(0, 4000)));
+    for (const StoreId store : recovered_->stores()) {
+      if (random.Chance(0.6)) world_.Crash(NodeIdOf(store), DrawCrash(random));
+    }
+    recovered_->BootAll();
+  }
+  recovered_->RunOnClient(
+      [this, patience](ClientHost& host) { checked_ = CheckData(host, host.DeadlineIn(patience)); });
+  const auto unchecked = [] { return std::string("the checks do not end"); };
+  if (!Await([this] { return checked_.has_value(); }, 2 * patience, "serve", unchecked)) return false;
+  const Result<LawReport>& checked = checked_.value();
+  if (!checked.ok()) return Fail(ExitCode::kLiveness, "recovery-no-progress", "serve", checked.status().ToString());
+  if (checked->verdict == LawReport::Verdict::kBroken) {
+    return Fail(ExitCode::kSafety, checked->law, checked->kind, checked->words);
+  }
+  const auto unsettled = [this] { return recovered_->Unsettled(); };
+  return Await([&] { return unsettled().empty(); }, patience, "replicate", unsettled);
+}
+
+bool RecoveryDrill::Await(const std::function<bool()>& condition, Duration patience, const char* phase,
+                          const std::function<std::string()>& complaint) {
+  const LawReport& verdict = recovered_->oracle().verdict();
+  const auto is_broken = [&] { return verdict.verdict == LawReport::Verdict::kBroken; };
+  const sim::RunOutcome outcome =
+      world_.RunUntil([&] { return is_broken() || !recovered_->UnexplainedExit().empty() || condition(); }, patience);
+  if (is_broken()) return Fail(ExitCode::kSafety, verdict.law, verdict.kind, "after the recovery: " + verdict.words);
+  if (std::string exit = recovered_->UnexplainedExit(); !exit.empty()) {
+    return Fail(ExitCode::kNodeCrashed, "unexplained-exit", "recovery", std::move(exit));
+  }
+  if (outcome == sim::RunOutcome::kConditionMet) return true;
+  return Fail(ExitCode::kLiveness, "recovery-no-progress", phase, complaint() + "\n" + world_.Describe());
+}
+
+bool RecoveryDrill::Fail(ExitCode code, std::string outcome, std::string symptom, std::string words) {
+  failure_ = {.code = code, .outcome = std::move(outcome), .symptom = std::move(symptom), .words = std::move(words)};
+  return false;
+}
+
+}  // namespace orrery::faults

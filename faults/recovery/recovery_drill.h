@@ -1,0 +1,62 @@
+#pragma once
+
+#include <optional>
+#include <set>
+#include <string>
+
+#include "faults/inject/fault_executor.h"
+#include "faults/recovery/recovered_cluster.h"
+#include "faults/recovery/write_ledger.h"
+#include "faults/run/failure.h"
+
+namespace orrery::faults {
+
+/// Ends a run with the loss of a majority instead of the liveness phase: stores fail for good while faults are in force
+/// and clients write, `orrery recover` runs on the disks of the others, with crashes, and the new cluster is judged.
+/// docs/simulation.md lists the invariants. Everything is drawn from `random`. Between events only.
+class RecoveryDrill {
+ public:
+  /// The references outlive the drill, which outlives the world's processes. Requires: a placement driver.
+  RecoveryDrill(SimCluster& cluster, FaultExecutor& executor, const ClusterShape& shape, Random random);
+
+  /// Starts its own clients, as the safety phase begins.
+  void StartClients();
+  /// Runs the world to the end of the drill. `patience` limits each wait for the new cluster. Call it once.
+  std::optional<Failure> Run(Duration patience);
+
+ private:
+  // The steps. False: the drill is over, and failure_ says whether it failed.
+  bool SurveyAndPlan();
+  bool Plan(std::vector<recovery::Survey> surveys);
+  bool CheckPlan();
+  bool Apply(StoreId store);
+  bool CheckRefusedWhileUnfinished(StoreId store, bool& started);
+  bool CheckLostStoreIsRefused();
+  bool CheckNewCluster(Duration patience);
+
+  void Reshape(ClientHost& host, Random random);
+  void LoseStores();
+  void StopEverything();
+  void NoteSurvivingLogs(StoreId store);
+  /// Suspends.
+  Result<LawReport> CheckNumbers(ClientHost& host, Deadline deadline) const;
+  Result<LawReport> CheckData(ClientHost& host, Deadline deadline);
+  bool Await(const std::function<bool()>& condition, Duration patience, const char* phase,
+             const std::function<std::string()>& complaint);
+  bool Fail(sim::ExitCode code, std::string outcome, std::string symptom, std::string words);
+
+  SimCluster& cluster_;
+  sim::World& world_;
+  FaultExecutor& executor_;
+  const ClusterShape& shape_;
+  Random random_;
+  WriteLedger ledger_;
+  uint64_t newest_id_ = 0;  ///< That the old cluster is known to have issued.
+  std::set<StoreId> lost_;
+  recovery::Plan plan_;
+  std::optional<RecoveredCluster> recovered_;
+  std::optional<Result<LawReport>> checked_;
+  std::optional<Failure> failure_;
+};
+
+}  // namespace orrery::faults

@@ -1,0 +1,17 @@
+#pragma once
+
+#include <string>
+
+#include "sim/exit_codes.h"
+
+namespace orrery::faults {
+
+/// What went wrong in a run. The fields become those of its SimulationReport.
+struct Failure {
+  sim::ExitCode code = sim::ExitCode::kSafety;
+  std::string outcome;
+  std::string symptom;
+  std::string words;
+};
+
+}  // namespace orrery::faults
