@@ -4,6 +4,7 @@
 
 #include "api/pd_admin_api.h"
 #include "api/txn_value.h"
+#include "client/access_client.h"
 #include "client/kv_client.h"
 #include "client/upgrade_client.h"
 #include "runtime/clock.h"
@@ -184,6 +185,14 @@ Result<std::map<uint32_t, std::string>> Cluster::Keyspaces() {
   ORRERY_ASSIGN_OR_RETURN(const KeyspaceList list, pd_->Call<KeyspaceList>(PdAdminMethod::kKeyspaces, Bytes(), Soon()));
   for (const KeyspaceOverview& keyspace : list.keyspaces) names[keyspace.id] = keyspace.name;
   return names;
+}
+
+Result<Bytes> Cluster::ExportAccess() {
+  return pd_ == nullptr ? Bytes() : AccessClient(runtime_, rpc_, *pd_).Export(Soon());
+}
+
+Status Cluster::ImportAccess(ByteView exported) {
+  return AccessClient(runtime_, rpc_, *pd_).Import(exported, Soon());
 }
 
 Status Cluster::CheckUpgraded() {

@@ -65,6 +65,10 @@ class Cluster {
   Result<Timestamp> Now() { return TakeTimestamp(*pd_, Soon()); }
   /// Names by id; only the default keyspace without a placement driver.
   Result<std::map<uint32_t, std::string>> Keyspaces();
+  /// As AccessClient::Export. Empty without a placement driver.
+  Result<Bytes> ExportAccess();
+  /// As AccessClient::Import. Requires: pd().
+  Status ImportAccess(ByteView exported);
   /// kVersionMismatch unless the cluster's version allows fences.
   Status CheckUpgraded();
   /// Not zero, and unlike any other that this or another process draws.

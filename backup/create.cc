@@ -75,7 +75,9 @@ class ClusterBackup final : public RowSource {
     }
     ORRERY_ASSIGN_OR_RETURN(auto keyspaces, cluster_.Keyspaces());
     std::erase_if(keyspaces, [this](const auto& keyspace) { return !IsInScope(Keyspace{keyspace.first}); });
+    ORRERY_ASSIGN_OR_RETURN(Bytes access, options_.with_access ? cluster_.ExportAccess() : Bytes());
     copier_.Restart();
+    draft_.access = std::move(access);
     draft_.at = cut.at;
     draft_.taken_ms = cut.at == Timestamp() ? WallMs(runtime_) : PhysicalMs(cut.at);
     draft_.cut = cut.id;

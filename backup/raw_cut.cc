@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <set>
 
+#include "api/access_denied.h"
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/scheduler.h"
@@ -165,6 +166,7 @@ Result<RowSource::Page> ReadPinned(Cluster& cluster, const std::vector<PinnedRan
       }
       return RowSource::Page{.rows = std::move(*response.mutable_rows()), .next = response.next()};
     }
+    if (IsAccessDenied(asked)) return asked;
     if (deadline.PassedAt(runtime.clock.Now())) {
       return Status(StatusCode::kCompacted,
                     fmt::format("store {}, which has pinned raw data, does not answer: {}", pinned->store,

@@ -100,6 +100,28 @@ class SecureDev(AccessCase):
         context.load_cert_chain(self.certs / f"user-{user}.pem", self.certs / f"user-{user}.key")
         return context
 
+    def test_a_backup_needs_an_administrator_and_carries_the_users(self):
+        backups = self.folder / "backups"
+        with DevCluster(self.folder / "old", orrery=ORRERY, more=["--secure"], redis=True) as dev:
+            self.config, self.certs = dev.config, dev.folder / "certs"
+            self.ok("ctl keyspace create tenant")
+            self.add_user("app", "read,write --prefix app/", "read --keyspace tenant")
+            self.ok("kv put app/a 1 --user app")
+            self.refused(USAGE, "not a cluster administrator", "backup create --user app", backups)
+            self.ok("backup create", backups)
+            users = [self.ok(f"ctl {noun} list").output for noun in ("user", "role")]
+        with DevCluster(self.folder / "new", orrery=ORRERY, more=["--secure"], redis=True) as dev:
+            self.config, self.certs = dev.config, dev.folder / "certs"
+            self.ok("restore", backups)
+            self.ok("ctl user sync")
+            self.assertEqual([self.ok(f"ctl {noun} list").output for noun in ("user", "role")], users)
+            must([ORRERY, "cert", "user", "app", "--dir", self.certs], "orrery cert")
+            self.assertEqual(self.ok("kv get app/a --user app").output, "1\n")
+            self.refused(USAGE, "access denied", "kv get other --user app")
+            port = int(tomllib.loads(dev.config.read_text())["store"][0]["redis_address"].split(":")[1])
+            with Redis(port, self.context("root")) as redis:
+                self.assertEqual(redis("AUTH", "app", PASSWORD), "OK")
+
     def test_certificates_are_users_on_every_port(self):
         with DevCluster(self.folder / "dev", orrery=ORRERY, more=["--secure"], tikv=True, redis=True) as dev:
             self.config, self.certs = dev.config, dev.folder / "certs"

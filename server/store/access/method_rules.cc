@@ -6,8 +6,10 @@
 #include <span>
 
 #include "api/cluster_api.h"
+#include "api/fence.h"
 #include "api/kv_api.h"
 #include "api/pd_admin_api.h"
+#include "api/proto/backuppb.pb.h"
 #include "api/traffic_api.h"
 #include "server/store/access/request_keys.h"
 
@@ -61,6 +63,15 @@ std::string AuditKeyspace(ByteView request) {
 std::string AuditKeyLimit(ByteView request) {
   const Result<KeyLimit> limit = DecodeKeyLimit(request);
   return limit.ok() ? fmt::format("{} to {} a second", Printable(limit->row_key), limit->per_second) : "";
+}
+
+std::string AuditFence(ByteView bytes) {
+  const Result<backuppb::FenceRequest> request = ParseClusterMessage<backuppb::FenceRequest>(bytes);
+  if (!request.ok()) return "";
+  Decoder decoder(request->change());
+  const Result<Fence> change = DecodeFence(decoder);
+  return fmt::format("region {}: {}", request->context().region_id(),
+                     change.ok() ? change->ToString() + " to " + FencePhaseName(change->phase) : "read");
 }
 
 constexpr MethodRule kForAnybody{.needs = Needs::kNothing};
@@ -176,6 +187,13 @@ constexpr RpcRuleRow kRpcRules[] = {
     {StoreMethod::kGetStoreSafeTs, kForUsers},
     {StoreMethod::kGetLockWaitInfo, kByKeys<kvrpcpb::GetLockWaitInfoRequest>},
     {StoreMethod::kCoprocessor, kByKeys<coprocessor::Request>},
+    {StoreMethod::kExport, kForAdmins},
+    {StoreMethod::kPin, kForAdmins},
+    {StoreMethod::kHoldPins, Audited(AuditMessage<backuppb::HoldPinsRequest>)},
+    {StoreMethod::kFence, Audited(AuditFence)},
+    {StoreMethod::kIngest, kForAdmins},
+    {StoreMethod::kFindOccupied, kForAdmins},
+    {StoreMethod::kEraseIngested, kForAdmins},
 };
 static_assert(std::ranges::is_sorted(kRpcRules, {}, &RpcRuleRow::method), "rules are searched by number");
 static_assert(std::ranges::all_of(kMethodTable,
