@@ -110,7 +110,7 @@ Result<ApplyOutcome> DataMachine::Apply(const LogPosition& at, ByteView command,
     case DataCommandKind::kFence: {
       Fences fences = fences_ ? *fences_ : Fences();
       fences.Apply(command_.fence);
-      SetFences(std::move(fences), out);
+      if (!fences_ || fences != *fences_) SetFences(std::move(fences), out);
       break;
     }
   }

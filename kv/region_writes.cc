@@ -179,14 +179,16 @@ void RegionWrites::ReadUnderLatch(Request request, RegionSnapshot snapshot) {
   ORRERY_PROBE(parts_.probes, "kv.compare.from_disk");
   const Bytes row_key = request.rows.front().key;
   auto state = std::make_unique<RegionSnapshot>(std::move(snapshot));
-  const bool spawned =
-      parts_.reads.TrySpawn(FiberName("comparison", Hash64(row_key)),
-                            [self = std::weak_ptr<RegionWrites*>(self_), row_key, state = std::move(state)]() mutable {
-                              const uint64_t version = state->region().epoch.version;
-                              Result<Stored> stored = state->Get(ColumnFamily::kData, row_key);
-                              state.reset();
-                              if (const auto alive = self.lock()) (*alive)->OnRead(row_key, version, std::move(stored));
-                            });
+  auto read = [self = std::weak_ptr<RegionWrites*>(self_), row_key, state = std::move(state)]() mutable {
+    uint64_t version = state->region().epoch.version;
+    Result<Stored> stored = state->Get(ColumnFamily::kData, row_key);
+    const auto alive = self.lock();
+    // A restore takes no latches: it may have written the row meanwhile. No region has version 0.
+    if (alive && (*alive)->leadership_.fences() != state->fences()) version = 0;
+    state.reset();
+    if (alive) (*alive)->OnRead(row_key, version, std::move(stored));
+  };
+  const bool spawned = parts_.reads.TrySpawn(FiberName("comparison", Hash64(row_key)), std::move(read));
   if (!spawned) return request.done(Status(StatusCode::kBusy, "too many comparisons wait for the disk"));
   latches_[row_key].push_back(std::move(request));
 }

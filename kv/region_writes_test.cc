@@ -161,6 +161,27 @@ TEST_CASE("Region writes: a value on the disk is read under a latch, others wait
   CHECK(elsewhere == "done");
 }
 
+TEST_CASE("Region writes: a value that was read before a restore decides nothing after it") {
+  Fixture f;
+  f.cluster.cold = 1;
+  const Answer swap = f.Swap("k", std::nullopt, "mine");
+  const auto log = [&f](Bytes command) {
+    f.leader().Propose(std::move(command), [](const Result<ApplyOutcome>& outcome) { CHECK(outcome.ok()); });
+    REQUIRE((f.leader().Flush() && f.group().Commit() && f.leader().Apply()));
+  };
+  Fence fence{.job = 1, .ranges = {{.begin = "a", .end = "z"}}, .start = Timestamp(1), .commit = Timestamp(2)};
+  for (const FencePhase phase : {FencePhase::kClosed, FencePhase::kFilling, FencePhase::kComplete, FencePhase::kOpen}) {
+    fence.phase = phase;
+    log(EncodeFenceChange(fence));
+    if (phase != FencePhase::kFilling) continue;
+    log(EncodeWrite(WriteId(), std::vector{RowChange{.key = "k", .value = Stored("restored")}}));
+    CHECK(f.Put("other", "x") == "BUSY");
+  }
+  REQUIRE(swap == "waits");
+  f.Replicate();
+  CHECK(swap == "failed: restored");
+}
+
 TEST_CASE("Region writes: the leadership ends during a read from the disk, nothing was proposed") {
   Fixture f;
   f.cluster.cold = 1;

@@ -40,6 +40,10 @@ Status Turn::Check() const {
   if (leadership->region().epoch.version != snapshot_.region().epoch.version) {
     return Status(StatusCode::kEpochNotMatch, "the region was changed before the command was decided");
   }
+  // A restore takes no latches: it may have filled the keys since they were read.
+  if (leadership->fences() != snapshot_.fences()) {
+    return Status(StatusCode::kUnavailable, "keys were closed or opened before the command was decided");
+  }
   // Else an old transaction might lock a key behind the back of those who resolve old locks.
   if (garbage_ == *led_->garbage) return Status::Ok();
   return Status(StatusCode::kUnavailable, "old versions were given up before the command was decided");

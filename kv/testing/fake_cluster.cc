@@ -39,7 +39,8 @@ FakePeer::FakePeer(FakeCluster& cluster, size_t store, Region region, std::uniqu
 
 RegionSnapshot FakePeer::Snapshot() {
   auto state = std::make_unique<SlowSnapshot>(cluster_, cluster_.engine(store_).TakeSnapshot());
-  return RegionSnapshot(region_, LogIndex(applied_), std::move(state));
+  return RegionSnapshot(std::make_shared<const Region>(region_), LogIndex(applied_), std::move(state),
+                        machine_->fences());
 }
 
 void FakePeer::Propose(Bytes command, ProposeDone done) {

@@ -33,6 +33,7 @@ class FakePeer final : public Leadership {
   const Region& region() const override { return region_; }
   Term term() const override { return term_; }
   RegionSnapshot Snapshot() override;
+  const Fences* fences() const override { return machine_->fences().get(); }
   void Propose(Bytes command, ProposeDone done) override;
   void Confirm(Deadline deadline, Callback<void(Status)> done) override;
 

@@ -101,14 +101,15 @@ Status BackupService::ChangeFence(const backuppb::FenceRequest& request, Deadlin
     if (!parts_.is_upgraded()) {
       return Status(StatusCode::kVersionMismatch, "restoring needs cluster version 2: see `orrery ctl upgrade`");
     }
-    ORRERY_ASSIGN_OR_RETURN(txn::Turn turn, BeginTurn(request.context(), deadline));
-    const Region& region = turn.snapshot().region();
-    if (!change->Overlaps(region.begin, region.end)) {
-      return Status(StatusCode::kInvalidArgument, "the job has no keys in " + ToString(region));
+    // Twice: the earlier phase admits writes until the first entry is applied. They stand before the second.
+    for (int entries = 0; entries < 2; ++entries) {
+      ORRERY_ASSIGN_OR_RETURN(txn::Turn turn, BeginTurn(request.context(), deadline));
+      const Region& region = turn.snapshot().region();
+      if (!change->Overlaps(region.begin, region.end)) {
+        return Status(StatusCode::kInvalidArgument, "the job has no keys in " + ToString(region));
+      }
+      ORRERY_RETURN_IF_ERROR(turn.ChangeFence(*change));
     }
-    ORRERY_RETURN_IF_ERROR(turn.ChangeFence(*change));
-    // Writes were admitted by the earlier phase until that was applied. They stand before this second entry.
-    ORRERY_RETURN_IF_ERROR(turn.ChangeFence(*change));
   }
   ORRERY_ASSIGN_OR_RETURN(const RawPin state, ReadPresent(request.context(), deadline));
   const Fences* const fences = state.snapshot.fences();
