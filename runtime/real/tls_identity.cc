@@ -23,6 +23,7 @@ Status Unusable(const std::string& file) {
     return Status(StatusCode::kInvalidArgument,
                   "TLS: " + file + ": cannot be read: " + std::generic_category().message(ERR_GET_REASON(first)));
   }
+  if (reason != nullptr && std::string_view(reason) == "PEM lib") reason = "holds nothing readable in PEM format";
   return Status(StatusCode::kInvalidArgument, "TLS: " + file + ": " + (reason == nullptr ? "cannot be used" : reason));
 }
 
@@ -43,6 +44,16 @@ Status RequirePeerCertificates(SSL_CTX* tls, const std::string& ca) {
   SSL_CTX_set_client_CA_list(tls, SSL_load_client_CA_file(ca.c_str()));
   SSL_CTX_set_verify(tls, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, nullptr);
   return Status::Ok();
+}
+
+bool IsValidNow(const SSL_CTX& tls) {
+  const X509* const certificate = SSL_CTX_get0_certificate(&tls);
+  return X509_cmp_current_time(X509_get0_notBefore(certificate)) < 0 &&
+         X509_cmp_current_time(X509_get0_notAfter(certificate)) > 0;
+}
+
+Status OutOfValidity(const std::string& file) {
+  return Status(StatusCode::kInvalidArgument, "TLS: " + file + ": the certificate has expired, or is not yet valid");
 }
 
 }  // namespace
@@ -105,6 +116,7 @@ void TlsIdentity::Refresh() {
   if (!changed && !reload_failed_) return;
   stamps_ = stamps;
   Result<Context> context = Read(options_, finish_);
+  if (context.ok() && !IsValidNow(**context)) context = OutOfValidity(options_.certificate);
   reload_failed_ = !context.ok();
   if (reload_failed_) {
     if (!changed) return;  // Logged already.

@@ -57,6 +57,14 @@ class TlsFiles(harness.Cluster):
         os.replace(self.path("next.key"), self.path("server.key"))
         self.await_true(lambda: self.certificate() == new, "the new pair is used")
 
+    def test_an_expired_certificate_does_not_replace_a_valid_one(self):
+        old = self.issue("server")
+        self.serve()
+        subprocess.run(["openssl", "x509", "-in", "server.pem", "-signkey", "server.key", "-days", "-1", "-out", "next.pem"],
+                       cwd=self.dir, check=True, capture_output=True)
+        os.replace(self.path("next.pem"), self.path("server.pem"))
+        self.await_failed_reload(old, "has expired")
+
     def test_an_intermediate_authority_admits_its_own_clients_only(self):
         own = self.issue("server")
         for name, issuer in (("root", None), ("team", "root"), ("member", "team"), ("outsider", "root")):
