@@ -1,3 +1,5 @@
+#include <set>
+
 #include "cli/input_file.h"
 #include "cli/inspect/keyspaces.h"
 #include "cli/inspect/print_rows.h"
@@ -35,6 +37,17 @@ nlohmann::json PairJson(const StoredPair& pair, bool keys_only) {
   return line;
 }
 
+void NoteFences(const StoreReplicas& store, const PairQuery& query) {
+  const auto rows = query.rows();
+  std::set<std::string> jobs;
+  for (const Replica& replica : store.replicas) {
+    for (const Fence& fence : replica.fences) {
+      if (fence.Overlaps(rows.begin, rows.end)) jobs.insert(fence.ToString());
+    }
+  }
+  for (const std::string& job : jobs) PrintNote("keys may be missing: they are closed by the unfinished " + job);
+}
+
 /// The pair of the key that `query` starts at, if there is one.
 Result<Caveats> VisitOneKey(const StoppedDirectory& directory, offline::OfflineEngine& engine, PairQuery query,
                             PairVisitor visit) {
@@ -46,6 +59,7 @@ Result<Caveats> VisitOneKey(const StoppedDirectory& directory, offline::OfflineE
   ORRERY_ASSIGN_OR_RETURN(const StoreReplicas store, ReadReplicas(engine));
   ORRERY_RETURN_IF_ERROR(ReplicaOfRow(store, query.rows().begin).status());
   ORRERY_ASSIGN_OR_RETURN(Caveats caveats, ScanStore(engine, store, query, visit));
+  NoteFences(store, query);
   caveats.has_gaps = false;  // A border may lie between the key and its successor.
   return caveats;
 }
@@ -121,6 +135,7 @@ Status PrintPairs(StoppedDirectory& directory, const InspectArguments& arguments
     ORRERY_ASSIGN_OR_RETURN(const StoreReplicas store, ReadReplicas(engine));
     ORRERY_ASSIGN_OR_RETURN(const Caveats caveats, ScanStore(engine, store, query, print));
     PrintCaveats(caveats);
+    NoteFences(store, query);
   }
   return limit.Finish();
 }

@@ -37,6 +37,7 @@ std::vector<std::string> ReplicaCells(const Replica& replica) {
   const RegionRecord& record = replica.record;
   std::string state = StateName(replica.state);
   if (replica.merge.role != MergeRole::kNone) state += fmt::format(" ({})", MergeRoleName(replica.merge.role));
+  if (!replica.fences.empty()) state += " (closed)";
   const auto border = [&](ByteView key) { return key.empty() || replica.id == kPdRegion ? "-" : cli::BorderText(key); };
   const bool has_entries = replica.last_index > replica.log.base;
   return {ToString(replica.id) + (replica.id == kPdRegion ? " (PD)" : ""),
@@ -71,6 +72,8 @@ nlohmann::json ReplicaJson(const Replica& replica) {
                              {"role", raft::MemberRoleName(member.role)}});
   }
   json["merge"] = MergeRoleName(replica.merge.role);
+  json["closed_by"] = nlohmann::json::array();
+  for (const Fence& fence : replica.fences) json["closed_by"].push_back(fence.ToString());
   json["term"] = replica.hard_state.term.value();
   json["vote"] = replica.hard_state.vote.value();
   json["commit"] = replica.known_commit().value();

@@ -61,6 +61,12 @@ Status ReadReplica(EngineReader& engine, Replica& replica) {
   if (merge) {
     ORRERY_ASSIGN_OR_RETURN(replica.merge, DecodeMergeState(*merge));
   }
+  ORRERY_ASSIGN_OR_RETURN(const std::optional<Bytes> fences,
+                          engine.Get(ColumnFamily::kMeta, MachineKey(replica.id, "f")));
+  if (fences && replica.id != kPdRegion) {
+    ORRERY_ASSIGN_OR_RETURN(const Fences decoded, Fences::Decode(*fences));
+    replica.fences = decoded.jobs();
+  }
   return ReadLogEnd(engine, replica);
 }
 

@@ -36,6 +36,7 @@ struct Replica {
   RegionRecord record;
   std::vector<ReplicaMember> members;  ///< record.conf, decoded.
   MergeState merge;
+  std::vector<Fence> fences;  ///< Of unfinished restores: the rows in their ranges are incomplete.
   raft::HardState hard_state;
   ApplyRecord applied;
   LogState log;  ///< The log begins behind log.base.
