@@ -54,11 +54,14 @@ Result<Manifest> FindParent(Repository& repository, const std::vector<BackupName
 /// Blocks.
 std::optional<Manifest> FindResumable(Repository& repository, const std::vector<BackupName>& names,
                                       const Manifest& wanted) {
-  if (names.empty() || names.back().finished) return std::nullopt;
-  Result<Manifest> draft = repository.Load(names.back());
-  const bool fits = draft.ok() && HasSameSource(*draft, wanted) && draft->parent == wanted.parent &&
-                    draft->raw_per_key == wanted.raw_per_key && repository.CheckPresent(*draft).ok();
-  return fits ? std::optional(*std::move(draft)) : std::nullopt;
+  for (auto name = names.rbegin(); name != names.rend(); ++name) {
+    Result<Manifest> draft = repository.Load(*name);
+    if (!draft.ok() || !HasSameSource(*draft, wanted)) continue;
+    const bool fits = !name->finished && draft->parent == wanted.parent && draft->raw_per_key == wanted.raw_per_key &&
+                      repository.CheckPresent(*draft).ok();
+    return fits ? std::optional(*std::move(draft)) : std::nullopt;
+  }
+  return std::nullopt;
 }
 
 /// Stores `rows`, as a layer on `base` if that is worth it. Blocks.
@@ -84,7 +87,7 @@ Result<Segment> WriteSegment(Repository& repository, const std::string& id, cons
 
 Result<std::unique_ptr<Copier>> Copier::Open(Runtime& runtime, Repository& repository, Manifest wanted,
                                              const BackupChoice& choice, const JobOptions& options) {
-  ORRERY_ASSERT(options.concurrency > 0 && options.segment_bytes <= Manifest::kSegmentBytesMax / 4);
+  ORRERY_ASSERT(options.concurrency > 0 && options.segment_bytes <= Manifest::kSegmentBytesMax / 8);
   ORRERY_ASSIGN_OR_RETURN(const std::vector<BackupName> names, OffLoop(runtime, [&] { return repository.List(); }));
   ORRERY_ASSIGN_OR_RETURN(Manifest parent,
                           OffLoop(runtime, [&] { return FindParent(repository, names, wanted, choice); }));
@@ -181,11 +184,10 @@ Status Copier::CopyPiece(RowSource& source, const Piece& piece) {
   Bytes rows;
   while (rest.begin < rest.end) {
     const Bytes begin = rest.begin;
-    // A segment may grow to twice its size before it is divided, and so loses its parent's chunks.
-    const size_t bytes_max = base == nullptr
-                                 ? options_.segment_bytes
-                                 : std::min<size_t>(2 * std::max<size_t>(options_.segment_bytes, base->bytes),
-                                                    Manifest::kSegmentBytesMax / 2);
+    // A segment may grow to twice the size before it is divided, and so loses its parent's chunks. One that a large
+    // value has made larger stays whole too.
+    const size_t usual = options_.segment_bytes;
+    const size_t bytes_max = base == nullptr ? usual : std::clamp<size_t>(base->bytes + 1, 2 * usual, 4 * usual);
     rows.clear();
     while (rest.begin < rest.end && rows.size() < bytes_max) {
       ORRERY_ASSIGN_OR_RETURN(RowSource::Page page, source.Read(rest, pace.request_bytes()));

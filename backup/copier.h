@@ -36,8 +36,8 @@ class Copier {
  public:
   static constexpr Duration kSaveEvery = seconds(1);
 
-  /// Resumes the newest backup if it is unfinished and has the kind, source, scope and raw_per_key of `wanted`, and
-  /// the same parent; else begins one. kNotFound: there is no parent. kCorruption: it is damaged. The references
+  /// Resumes the newest backup of the kind, source and scope of `wanted` if it is unfinished and has the same
+  /// raw_per_key and parent; else begins one. kNotFound: there is no parent. kCorruption: it is damaged. The references
   /// outlive the copier.
   static Result<std::unique_ptr<Copier>> Open(Runtime& runtime, Repository& repository, Manifest wanted,
                                               const BackupChoice& choice, const JobOptions& options);

@@ -10,6 +10,10 @@ namespace {
 /// A restore waits this long at most for the cluster's timestamps to pass those of its data.
 constexpr uint64_t kClockWaitMaxMs = 60'000;
 
+Status EndedElsewhere(const Fence& fence) {
+  return {StatusCode::kConflict, fence.ToString() + " was ended by another process"};
+}
+
 }  // namespace
 
 Result<Fence> NewFence(Cluster& cluster, const std::string& source, const std::vector<RowInterval>& ranges) {
@@ -30,13 +34,14 @@ Status NotEmpty(ByteView row_key) {
 }
 
 Status FenceJob::BeginFilling(Timestamp after) {
+  if (fence_.phase == FencePhase::kClosed) ORRERY_RETURN_IF_ERROR(Advance(FencePhase::kClosed));
   if (fence_.phase == FencePhase::kClosed) {
-    ORRERY_RETURN_IF_ERROR(Advance(FencePhase::kClosed));
-  }
-  // Another process may have gone ahead, and its rows are the job's own.
-  if (fence_.phase == FencePhase::kClosed) {
-    ORRERY_ASSIGN_OR_RETURN(const Timestamp newest, CheckEmpty());
-    ORRERY_RETURN_IF_ERROR(ChooseTimestamps(std::max(after, newest)));
+    const Result<Timestamp> newest = CheckEmpty();
+    // Another process may have gone ahead with the same job: then what was found are the job's own rows.
+    if (newest.code() == StatusCode::kAlreadyExists) ORRERY_RETURN_IF_ERROR(Advance(FencePhase::kClosed));
+    if (fence_.phase == FencePhase::kClosed) {
+      ORRERY_RETURN_IF_ERROR(newest.ok() ? ChooseTimestamps(std::max(after, *newest)) : newest.status());
+    }
   }
   return Advance(FencePhase::kFilling);
 }
@@ -48,6 +53,8 @@ Status FenceJob::Complete() {
 
 Status FenceJob::Abort() {
   ORRERY_RETURN_IF_ERROR(Advance(FencePhase::kAborted));
+  // No region had the job any more, so it may as well have been completed.
+  if (fence_.phase == FencePhase::kFilling) return EndedElsewhere(fence_);
   ORRERY_RETURN_IF_ERROR(Step(StoreMethod::kEraseIngested, [](const auto&) { return Status::Ok(); }));
   return Advance(FencePhase::kOpen);
 }
@@ -82,7 +89,7 @@ Status FenceJob::Judge(const Fences& fences, FencePhase phase) {
       return Status::Ok();
     }
     if (fences.jobs().size() >= Fences::kJobsMax) return {StatusCode::kConflict, "too many jobs have closed keys"};
-    return {StatusCode::kConflict, fence_.ToString() + " was ended by another process"};
+    return EndedElsewhere(fence_);
   }
   if (own->phase > fence_.phase) fence_ = *own;
   if (own->phase == phase || (phase == FencePhase::kClosed && own->phase == FencePhase::kFilling)) return Status::Ok();

@@ -21,7 +21,7 @@ class FenceJob {
   Status BeginFilling(Timestamp after);
   /// Opens the ranges with their rows. Requires: all rows were acknowledged.
   Status Complete();
-  /// Erases the job's rows and opens the ranges. kConflict if the job is complete.
+  /// Erases the job's rows and opens the ranges. kConflict if the job is complete, or may have been.
   Status Abort();
 
  private:

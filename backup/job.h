@@ -16,7 +16,7 @@ namespace orrery::backup {
 struct JobOptions {
   uint32_t concurrency = 4;                ///< Segments in work at a time; at least 1.
   uint64_t bytes_per_second = 0;           ///< Of uncompressed rows; 0: no limit.
-  size_t segment_bytes = size_t{4} << 20;  ///< At most 16 MiB.
+  size_t segment_bytes = size_t{4} << 20;  ///< At most 8 MiB.
   size_t request_bytes = size_t{1} << 20;  ///< About so many travel in one request; at least 1.
   /// Told as work goes on. `total_bytes` is 0 where it is unknown. Must not suspend. May be empty.
   std::function<void(const char* stage, uint64_t done_bytes, uint64_t total_bytes)> progress = {};

@@ -114,6 +114,17 @@ std::string Digest::ToString() const {
   return fmt::format("{:016x}{:016x}", high, low);
 }
 
+bool Manifest::IsPartial() const {
+  const Bytes first_row(1, static_cast<char>(KeyMode::kRaw));
+  return kind == SourceKind::kCluster && !scope.empty() && scope.front().begin != first_row;
+}
+
+std::string Manifest::Subject() const {
+  const std::string whole = (kind == SourceKind::kCluster ? "cluster " : "database ") + Printable(source, SIZE_MAX);
+  if (!IsPartial()) return whole;
+  return whole + (keyspaces.size() == 1 ? ", keyspace " + Printable(keyspaces.begin()->second) : ", some keys");
+}
+
 std::set<std::string> Manifest::Needs() const {
   std::set<std::string> others;
   for (const std::vector<Segment>* list : {&segments, &outdated}) {

@@ -81,6 +81,10 @@ struct Manifest {
   std::vector<PinnedRange> pins;
   std::vector<Segment> outdated;  ///< Done for an earlier state. They serve like a parent's.
 
+  /// What it is a backup of, for people: "cluster 7", "cluster 7, keyspace shop", "database /var/lib/shop".
+  std::string Subject() const;
+  /// Whether it holds less than its source.
+  bool IsPartial() const;
   /// The other backups whose chunks it uses.
   std::set<std::string> Needs() const;
   friend bool operator==(const Manifest&, const Manifest&) = default;

@@ -59,12 +59,30 @@ Result<Manifest> Repository::LoadFinished(const std::string& id) {
   ORRERY_ASSIGN_OR_RETURN(const std::vector<BackupName> names, List());
   const auto found = std::find_if(names.rbegin(), names.rend(),
                                   [&id](const BackupName& name) { return id.empty() ? name.finished : name.id == id; });
-  if (found != names.rend() && found->finished) return Load(*found);
+  if (found != names.rend() && found->finished) {
+    ORRERY_ASSIGN_OR_RETURN(Manifest manifest, Load(*found));
+    if (id.empty()) ORRERY_RETURN_IF_ERROR(CheckOneSubject(names, manifest));
+    return manifest;
+  }
   if (found != names.rend()) {
     return Status(StatusCode::kNotFound, "backup " + id + " is unfinished: `orrery backup create` goes on with it");
   }
   if (!id.empty()) return Status(StatusCode::kNotFound, Describe() + " holds no backup " + Printable(id));
   return Status(StatusCode::kNotFound, Describe() + (names.empty() ? " holds no backup" : " holds no finished backup"));
+}
+
+Status Repository::CheckOneSubject(const std::vector<BackupName>& names, const Manifest& newest) {
+  for (auto name = names.rbegin(); name != names.rend(); ++name) {
+    if (!name->finished || name->id == newest.id) continue;
+    const Result<Manifest> other = Load(*name);
+    if (other.code() == StatusCode::kCorruption) continue;  // Nobody can mean that one.
+    ORRERY_RETURN_IF_ERROR(other.status());
+    if (other->Subject() == newest.Subject()) continue;
+    return {StatusCode::kInvalidArgument,
+            fmt::format("{} holds backups of different data, such as {} of {} and {} of {}: name one with --backup",
+                        Describe(), newest.id, newest.Subject(), other->id, other->Subject())};
+  }
+  return Status::Ok();
 }
 
 Status Repository::SaveUnfinished(const Manifest& manifest) {

@@ -29,7 +29,8 @@ class Repository {
   Result<std::vector<BackupName>> List();
   /// kNotFound; kCorruption and kVersionMismatch as DecodeManifest.
   Result<Manifest> Load(const BackupName& name);
-  /// A finished backup; the newest if `id` is empty. kNotFound says what there is instead.
+  /// A finished backup; the newest if `id` is empty. kNotFound says what there is instead. kInvalidArgument: `id` is
+  /// empty, and the backups are not all of the same data.
   Result<Manifest> LoadFinished(const std::string& id);
   Status SaveUnfinished(const Manifest& manifest);
   Status SaveFinished(const Manifest& manifest);
@@ -46,6 +47,7 @@ class Repository {
 
  private:
   Result<Bytes> ReadChunk(const Chunk& chunk);
+  Status CheckOneSubject(const std::vector<BackupName>& names, const Manifest& newest);
   Status CheckNotNeeded(const std::vector<BackupName>& names, const std::string& id);
 
   ObjectStore& store_;

@@ -2,6 +2,7 @@
 
 #include <fmt/core.h>
 
+#include "api/access_denied.h"
 #include "api/backup_rows.h"
 #include "api/limits.h"
 #include "api/pd_admin_api.h"
@@ -19,6 +20,10 @@ constexpr size_t kRowPrefixBytes = 4;
 
 Status Unfit(std::string why) {
   return {StatusCode::kInvalidArgument, std::move(why)};
+}
+
+Status LeftClosed(const Status& cause) {
+  return {cause.code(), fmt::format("{}; {}", cause.message(), kRestoreLeftClosed)};
 }
 
 class Restoration {
@@ -47,7 +52,7 @@ class Restoration {
     ORRERY_RETURN_IF_ERROR(fence.status());
     FenceJob job(cluster_, *std::move(fence));
     if (job.fence().phase != FencePhase::kComplete) ORRERY_RETURN_IF_ERROR(FillOrAbort(job));
-    ORRERY_RETURN_IF_ERROR(job.Complete());
+    if (const Status completed = job.Complete(); !completed.ok()) return LeftClosed(completed);
     return report_;
   }
 
@@ -56,12 +61,13 @@ class Restoration {
     if (manifest_.kind != SourceKind::kCluster) {
       return Unfit("backup " + manifest_.id + " is of an embedded database: restore it with --embedded DIR");
     }
-    if (cluster_.pd() != nullptr || manifest_.segments.empty()) return Status::Ok();
-    if (IsRawRange(manifest_.segments.back().range) && (options_.only || manifest_.keyspaces.size() <= 1)) {
-      return Status::Ok();
-    }
-    return Unfit("the backup has transactional data or keyspaces, which need a cluster with a placement driver");
+    const bool is_raw = manifest_.segments.empty() || IsRawRange(manifest_.segments.back().range);
+    const bool has_one_keyspace = options_.only || manifest_.keyspaces.size() <= 1;
+    if (cluster_.pd() != nullptr || (is_raw && has_one_keyspace && !RestoresAccess())) return Status::Ok();
+    return Unfit("the backup has transactional data, keyspaces or users, which need a cluster with a placement driver");
   }
+
+  bool RestoresAccess() const { return options_.with_access && !manifest_.access.empty(); }
 
   /// A job that was being aborted is ended, so that a new one can begin.
   Result<std::optional<Fence>> FindUnfinished() {
@@ -106,11 +112,16 @@ class Restoration {
     Status status = job.BeginFilling(manifest_.at);
     bool is_final = status.code() == StatusCode::kAlreadyExists || status.code() == StatusCode::kConflict;
     if (status.ok()) status = Fill(job.fence());
-    is_final |= status.code() == StatusCode::kInvalidArgument;
-    if (!is_final || job.fence().phase == FencePhase::kComplete) return status;
+    // Last, because an abort does not undo it.
+    if (status.ok() && RestoresAccess()) status = cluster_.ImportAccess(manifest_.access);
+    if (status.ok()) return status;
+    // Credentials may be renewed, of the location and of the cluster.
+    is_final |= status.code() == StatusCode::kInvalidArgument && !has_read_failed_ && !IsAccessDenied(status);
+    if (!is_final || job.fence().phase == FencePhase::kComplete) return LeftClosed(status);
     ORRERY_PROBE(runtime_.probes, "backup.restore_refused_behind_fence");
     const Status aborted = job.Abort();
-    return aborted.ok() ? status : aborted.Wrap(std::string(status.message()) + "; opening the keys again");
+    if (aborted.ok() || aborted.code() == StatusCode::kConflict) return status;
+    return LeftClosed(aborted.Wrap(std::string(status.message()) + "; aborting the job"));
   }
 
   Status Fill(const Fence& fence) {
@@ -216,8 +227,10 @@ class Restoration {
       pace.Skipped(segment.bytes);
       return Status::Ok();
     }
-    ORRERY_ASSIGN_OR_RETURN(const Bytes rows, OffLoop(runtime_, [&] { return repository_.ReadSegment(segment); }));
-    for (ByteView rest = rows; !rest.empty();) {
+    const Result<Bytes> rows = OffLoop(runtime_, [&] { return repository_.ReadSegment(segment); });
+    has_read_failed_ |= !rows.ok();
+    ORRERY_RETURN_IF_ERROR(rows.status());
+    for (ByteView rest = *rows; !rest.empty();) {
       ORRERY_ASSIGN_OR_RETURN(const size_t taken, SendFirstRows(rest, fence.job, pace.request_bytes()));
       rest.remove_prefix(taken);
       ORRERY_RETURN_IF_ERROR(pace.Moved(taken));
@@ -285,6 +298,7 @@ class Restoration {
   std::map<uint32_t, std::string> target_keyspaces_;
   std::map<uint32_t, uint32_t> keyspace_ids_;  ///< From the backup's to the cluster's.
   uint64_t now_ms_ = 0;
+  bool has_read_failed_ = false;
   RestoreReport report_;
 };
 

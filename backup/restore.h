@@ -4,6 +4,10 @@
 
 namespace orrery::backup {
 
+/// Ends the message of each error after which keys may be closed.
+inline constexpr std::string_view kRestoreLeftClosed =
+    "the keys may stay closed: run the command again to resume, or `orrery restore --abort`";
+
 struct RestoreOptions {
   JobOptions job = {};
   /// Names the data in the job's fence, in at most Fence::kSourceBytesMax. A job of the same name and ranges is

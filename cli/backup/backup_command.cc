@@ -59,8 +59,9 @@ nlohmann::json BackupJson(const Manifest& manifest, bool finished) {
 void PrintCreated(const Manifest& manifest, double seconds, bool json) {
   if (json) return Print("{}\n", DumpJson(BackupJson(manifest, true)));
   const backup::BackupSizes sizes = backup::SizesOf(manifest);
-  Print("backup {}: {}, as of {}; {} rows, {}; stored {} in {:.1f} s\n", manifest.id, KindText(manifest),
-        UtcText(manifest.taken_ms), sizes.rows, SizeText(sizes.bytes), SizeText(sizes.added_bytes), seconds);
+  Print("backup {} of {}: {}, as of {}; {} rows, {}; stored {} in {:.1f} s\n", manifest.id, manifest.Subject(),
+        KindText(manifest), UtcText(manifest.taken_ms), sizes.rows, SizeText(sizes.bytes), SizeText(sizes.added_bytes),
+        seconds);
 }
 
 Status CreateOfCluster(Session& session, backup::Cluster& cluster, const BackupArguments& arguments) {
@@ -82,6 +83,7 @@ Status CreateOfCluster(Session& session, backup::Cluster& cluster, const BackupA
                                 .hold = seconds(arguments.hold_seconds)};
   JobDisplay display(session.runtime, options.job);
   options.notice = [&display](const std::string& text) { display.Notice(text); };
+  const StopHint hint("the same command resumes the backup");
   ORRERY_ASSIGN_OR_RETURN(const Manifest manifest, backup::CreateBackup(cluster, repository, options));
   PrintCreated(manifest, display.End(), session.json);
   return Status::Ok();
@@ -91,20 +93,21 @@ Status CreateOfCluster(Session& session, backup::Cluster& cluster, const BackupA
 Status ListBackups(Runtime& runtime, Repository& repository, const BackupArguments& arguments) {
   ORRERY_ASSIGN_OR_RETURN(const auto names, OffLoop(runtime, [&] { return repository.List(); }));
   nlohmann::json all = nlohmann::json::array();
-  Table table({"backup", "kind", "as of", "rows", "data", "stored", "parent"});
+  Table table({"backup", "kind", "of", "as of", "rows", "data", "stored", "parent"});
   Status first_error;
   for (const backup::BackupName& name : names) {
     const Result<Manifest> manifest = OffLoop(runtime, [&] { return repository.Load(name); });
     if (!manifest.ok()) {
       if (first_error.ok()) first_error = manifest.status();
       all.push_back({{"id", name.id}, {"state", "unreadable"}, {"error", manifest.status().ToString()}});
-      table.Add({name.id, "unreadable", "", "", "", "", ""});
+      table.Add({name.id, "unreadable", "", "", "", "", "", ""});
       continue;
     }
     const backup::BackupSizes sizes = backup::SizesOf(*manifest);
     all.push_back(BackupJson(*manifest, name.finished));
-    table.Add({name.id, name.finished ? KindText(*manifest) : "unfinished", UtcText(manifest->taken_ms),
-               std::to_string(sizes.rows), SizeText(sizes.bytes), SizeText(sizes.added_bytes), manifest->parent});
+    table.Add({name.id, name.finished ? KindText(*manifest) : "unfinished", manifest->Subject(),
+               UtcText(manifest->taken_ms), std::to_string(sizes.rows), SizeText(sizes.bytes),
+               SizeText(sizes.added_bytes), manifest->parent});
   }
   Print("{}", arguments.session.json ? DumpJson(all) + "\n" : table.ToString());
   return first_error;
@@ -188,9 +191,11 @@ void AddCreate(CLI::App& noun, const BackupArgumentsPtr& arguments, Action& acti
   AddJobFlags(*create, arguments->job);
   create->add_flag("--incremental", arguments->choice.incremental, "Store only what changed since the newest backup");
   create->add_option("--parent", arguments->choice.parent, "Store only what changed since this backup")
-      ->type_name("ID");
+      ->type_name("ID")
+      ->check(NotEmptyCheck());
   create->add_flag("--restart", arguments->choice.restart, "Begin a new backup instead of resuming an unfinished one");
-  create->add_option("--keyspace", arguments->keyspace, "Only this keyspace, without users and roles");
+  create->add_option("--keyspace", arguments->keyspace, "Only this keyspace, without users and roles")
+      ->check(NotEmptyCheck());
   create
       ->add_option(
           "--raw", arguments->raw,
@@ -225,13 +230,15 @@ void AddBackupCommands(CLI::App& app, Action& action) {
              arguments, action, LocationUse::kRead, ListBackups);
 
   CLI::App* verify = AddLocationCommand(*noun, *arguments, "verify", "Read all that a restore needs, and check it");
-  CLI::Option* one = verify->add_option("--backup", arguments->id, "Which one; without it the newest")->type_name("ID");
+  CLI::Option* one = verify->add_option("--backup", arguments->id, "Which one; without it the newest")
+                         ->type_name("ID")
+                         ->check(NotEmptyCheck());
   verify->add_flag("--all", arguments->all, "Every finished backup")->excludes(one);
   AddJobFlags(*verify, arguments->job);
   RunLocally(*verify, arguments, action, LocationUse::kRead, VerifyBackups);
 
   CLI::App* remove = AddLocationCommand(*noun, *arguments, "remove", "Remove a backup that no other one needs");
-  remove->add_option("--backup", arguments->id, "Which one")->type_name("ID")->required();
+  remove->add_option("--backup", arguments->id, "Which one")->type_name("ID")->check(NotEmptyCheck())->required();
   RunLocally(*remove, arguments, action, LocationUse::kWrite, RemoveBackup);
 }
 

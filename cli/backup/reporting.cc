@@ -15,7 +15,8 @@ namespace {
 
 constexpr Duration kProgressLineEvery = seconds(2);
 constexpr int kMibShift = 20;
-constexpr uint64_t kRateMin = 1024;
+constexpr double kRateMin = 1024;
+constexpr double kRateMax = 1e12;
 
 }  // namespace
 
@@ -35,13 +36,26 @@ std::string UtcText(uint64_t ms_since_1970) {
 }
 
 void AddJobFlags(CLI::App& command, backup::JobOptions& options) {
-  command.add_option("--rate", options.bytes_per_second, "At most so many uncompressed bytes a second, such as 20MiB")
-      ->transform(CLI::AsSizeValue(true))
-      ->check(CLI::Range(kRateMin, uint64_t{1} << 40))
+  const std::map<std::string, double> units = {{"b", 1},         {"kb", 1e3},      {"mb", 1e6},     {"gb", 1e9},
+                                               {"kib", 1 << 10}, {"mib", 1 << 20}, {"gib", 1 << 30}};
+  const auto set_rate = [&options](double rate) {
+    if (!(rate >= kRateMin && rate <= kRateMax)) throw CLI::ValidationError("--rate", "not from 1KiB to 1000GB");
+    options.bytes_per_second = static_cast<uint64_t>(rate);
+  };
+  command.add_option_function<double>("--rate", set_rate, "At most so many uncompressed bytes a second, such as 20MiB")
+      ->transform(CLI::AsNumberWithUnit(units).description(""))
       ->type_name("SIZE");
   command.add_option("--concurrency", options.concurrency, "Segments in work at a time; each takes up to 40 MiB")
       ->check(CLI::Range(1, 32))
       ->capture_default_str();
+}
+
+CLI::Validator NotEmptyCheck() {
+  return {[](const std::string& word) { return word.empty() ? "the value is empty" : ""; }, ""};
+}
+
+StopHint::~StopHint() {
+  if (std::uncaught_exceptions() > 0) Print(stderr, "\n({})\n", hint_);
 }
 
 JobDisplay::JobDisplay(Runtime& runtime, backup::JobOptions& options)

@@ -9,7 +9,8 @@
 
 namespace CLI {
 class App;
-}
+class Validator;
+}  // namespace CLI
 
 namespace orrery::cli {
 
@@ -20,6 +21,21 @@ std::string UtcText(uint64_t ms_since_1970);
 
 /// Adds --rate and --concurrency.
 void AddJobFlags(CLI::App& command, backup::JobOptions& options);
+
+/// Refuses an empty value, as of an unset shell variable, which would silently mean the default.
+CLI::Validator NotEmptyCheck();
+
+/// Prints a hint if a signal ends the fiber while this object lives. The hint outlives it.
+class StopHint {
+ public:
+  explicit StopHint(std::string_view hint) : hint_(hint) {}
+  ~StopHint();
+  StopHint(const StopHint&) = delete;
+  StopHint& operator=(const StopHint&) = delete;
+
+ private:
+  std::string_view hint_;
+};
 
 /// Shows a job's progress on standard error: a bar on a terminal, else a line every few seconds.
 class JobDisplay {

@@ -108,8 +108,8 @@ void PrintRestored(const Manifest& manifest, const backup::RestoreReport& report
                                    {"expired_rows", report.expired_rows},
                                    {"resumed", report.resumed}}));
   }
-  Print("restored backup {} as of {}: wrote {} rows, {}, in {:.1f} s{}\n", manifest.id, UtcText(manifest.taken_ms),
-        report.rows, SizeText(report.bytes), seconds,
+  Print("restored backup {} of {}, as of {}: wrote {} rows, {}, in {:.1f} s{}\n", manifest.id, manifest.Subject(),
+        UtcText(manifest.taken_ms), report.rows, SizeText(report.bytes), seconds,
         report.expired_rows == 0 ? "" : fmt::format("; {} rows had expired", report.expired_rows));
 }
 
@@ -129,14 +129,14 @@ Status RestoreIntoCluster(Cluster& cluster, const RestoreArguments& arguments) {
   options.notice = [&display](const std::string& text) { display.Notice(text); };
   std::string keyspace = arguments.keyspace;
   const bool is_of_cluster = manifest.kind == backup::SourceKind::kCluster;
-  const bool is_of_one_keyspace = is_of_cluster && manifest.keyspaces.size() == 1 && !manifest.scope.empty() &&
-                                  manifest.scope.front() != options.target.front();
-  if (keyspace.empty() && is_of_one_keyspace) keyspace = manifest.keyspaces.begin()->second;
+  if (keyspace.empty() && manifest.IsPartial() && manifest.keyspaces.size() == 1)
+    keyspace = manifest.keyspaces.begin()->second;
   if (keyspace.empty() && !arguments.into.empty()) return {StatusCode::kInvalidArgument, "--as needs --keyspace"};
   if (!keyspace.empty() && is_of_cluster) {
     const std::string& into = arguments.into.empty() ? keyspace : arguments.into;
     ORRERY_RETURN_IF_ERROR(ChooseKeyspace(cluster, repository, manifest, keyspace, into, options));
   }
+  const StopHint hint(backup::kRestoreLeftClosed);
   ORRERY_ASSIGN_OR_RETURN(const backup::RestoreReport report, backup::Restore(cluster, repository, manifest, options));
   PrintRestored(manifest, report, display.End(), arguments.session.json);
   return Status::Ok();
@@ -157,15 +157,21 @@ void AddRestoreCommand(CLI::App& app, Action& action) {
   AddLocationFlags(*restore, arguments->location);
   AddSessionOptions(*restore, arguments->session);
   AddJobFlags(*restore, arguments->job);
-  restore->add_option("--backup", arguments->id, "Which one; without it the newest")->type_name("ID");
-  restore->add_option("--keyspace", arguments->keyspace, "Only this keyspace, without users and roles");
-  restore->add_option("--as", arguments->into, "Into this keyspace, which is created if it is missing");
+  restore->add_option("--backup", arguments->id, "Which one; without it the newest")
+      ->type_name("ID")
+      ->check(NotEmptyCheck());
+  restore->add_option("--keyspace", arguments->keyspace, "Only this keyspace, without users and roles")
+      ->check(NotEmptyCheck());
+  restore->add_option("--as", arguments->into, "Into this keyspace, which is created if it is missing")
+      ->check(NotEmptyCheck());
   restore->add_flag("--skip-verify", arguments->skip_verify, "Do not read the whole backup once before writing it");
   CLI::Option* list = restore->add_flag("--list", arguments->list, "List unfinished restores and imports");
   CLI::Option* abort = restore->add_flag("--abort", arguments->abort, "Erase what an unfinished one wrote, and end it");
   list->excludes(location, abort);
   abort->excludes(location);
-  restore->add_option("--job", arguments->abort_job, "Which one to abort, if there are several")->needs(abort);
+  restore->add_option("--job", arguments->abort_job, "Which one to abort, if there are several")
+      ->check(NotEmptyCheck())
+      ->needs(abort);
   restore->footer("See docs/backup.md.");
   restore->callback([arguments, location, &action] {
     if (location->empty() && !arguments->list && !arguments->abort) throw CLI::RequiredError("location");

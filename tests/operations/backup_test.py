@@ -1,11 +1,15 @@
 """`orrery backup` and `orrery restore` with real processes: whole round trips, interruptions and bad input."""
 
 import json
+import os
 import random
 import shutil
+import signal
 import subprocess
 import threading
+from unittest import mock
 
+import s3_mock
 from backup_case import ABSENT, REFUSED, STORAGE, UNAVAILABLE, USAGE, BackupCase, records
 from cluster_case import ORRERY, main
 from common import capture, start, stop
@@ -54,9 +58,12 @@ class RoundTrip(BackupCase):
 
         # Through another keyspace of the live cluster, and from there into a default one.
         source.run(ORRERY, "restore", self.location, "--backup", full["id"], "--keyspace", "DEFAULT", "--as", "copy")
-        self.assertEqual(self.back_up(source, "--keyspace", "copy")["rows"], full["rows"])
+        partial = self.back_up(source, "--keyspace", "copy")
+        self.assertEqual(partial["rows"], full["rows"])
         third = self.cluster_of(1)
-        third.run(ORRERY, "restore", self.location, "--as", "DEFAULT")
+        self.refused(third, USAGE, "keyspace copy and", "restore", self.location)
+        self.refused(third, USAGE, "--as: the value is empty", "restore", self.location, "--as", "")
+        third.run(ORRERY, "restore", self.location, "--backup", partial["id"], "--as", "DEFAULT")
         self.assertEqual(third.run(ORRERY, "kv", "get", "key0000100").strip(), records(6000)["key0000100"])
         self.assertEqual(third.redis(1, ["HGET hash a"]), ["1"])
 
@@ -79,7 +86,7 @@ class RoundTrip(BackupCase):
         writer.start()
         try:
             self.until("the client writes", lambda: source.redis(2, ["EXISTS n"]) == ["1"])
-            self.back_up(source, "--rate", "500KB", "--concurrency", 1)
+            self.back_up(source, "--rate", "0.5MB", "--concurrency", 1)
         finally:
             done.set()
             writer.join()
@@ -161,6 +168,8 @@ class Interruptions(BackupCase):
     def test_a_killed_restore_keeps_clients_out_and_resumes(self):
         target = self.begin_restore()
         target.stop(1, kill=True)
+        self.assertIn("closed by the unfinished job", capture([ORRERY, "inspect", target.data(1), "get", "key0002999"]).errors)
+        self.assertIn("normal (closed)", capture([ORRERY, "inspect", target.data(1), "regions"]).output)
         target.boot(1)
         self.assertEqual(len(self.jobs(target)), 1)
         self.refused(target, UNAVAILABLE, "closed by job", "kv", "get", "key0000000", "--timeout", 1)
@@ -168,6 +177,40 @@ class Interruptions(BackupCase):
         report = json.loads(target.run(ORRERY, "restore", self.location, "-o", "json"))
         self.assertTrue(report["resumed"] and 0 < report["rows"] < 3000, report)
         self.assertEqual((self.dump(target), self.jobs(target)), (self.expected, []))
+
+    def test_a_location_that_fails_midway_costs_no_progress(self):
+        self.back_up(self.source)
+        target = self.cluster_of(1)
+        chunk = next(path for path in self.location.rglob("*.zst"))
+        content = chunk.read_bytes()
+        chunk.write_bytes(bytes(len(content)))
+        self.refused(target, STORAGE, "the keys may stay closed", "restore", self.location, "--skip-verify")
+        chunk.write_bytes(content)
+        self.assertTrue(json.loads(target.run(ORRERY, "restore", self.location, "-o", "json"))["resumed"])
+        self.assertEqual(self.dump(target), self.expected)
+
+    def test_expired_credentials_do_not_abort_a_restore(self):
+        backup = self.back_up(self.source)["id"]
+        target = self.cluster_of(1)
+
+        def listing(folder):
+            paths = (self.location / folder).iterdir()
+            return s3_mock.listing({f"{folder}/{path.name}": path.stat().st_size for path in paths})
+
+        with s3_mock.S3Mock() as s3:
+            names = [listing("unfinished"), listing("manifests")]
+            manifest = s3_mock.answer(200, (self.location / "manifests" / backup).read_bytes())
+            s3.script = [s3_mock.listing({}), *names, manifest, *names, listing(f"data/{backup}"), s3_mock.error(400, "ExpiredToken")]
+            keys = {"AWS_ACCESS_KEY_ID": s3_mock.KEY_ID, "AWS_SECRET_ACCESS_KEY": s3_mock.SECRET}
+            with mock.patch.dict(os.environ, keys, clear=True):
+                self.refused(target, USAGE, "AWS_SESSION_TOKEN has expired", "restore", "s3://bucket", "--s3-endpoint", s3.endpoint,
+                             "--skip-verify", "--concurrency", 1)
+        self.assertEqual([job["phase"] for job in self.jobs(target)], ["filling"])
+
+    def test_ctrl_c_says_how_to_go_on(self):
+        process = self.begin_backup()
+        process.send_signal(signal.SIGINT)
+        self.assertIn("the same command resumes", process.communicate(timeout=60)[1])
 
     def test_an_aborted_restore_leaves_nothing(self):
         target = self.begin_restore()

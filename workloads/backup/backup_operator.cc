@@ -61,7 +61,7 @@ Status BackupWorkload::Operate(Step& step, bool is_disturbed) {
     status = RestoreTarget(step, cluster, job);
   }
   const StatusCode code = status.code();
-  if (code == StatusCode::kCancelled || status.message() == "the object store failed") return Status::Ok();
+  if (code == StatusCode::kCancelled || status.message().starts_with("the object store failed")) return Status::Ok();
   if (IsRetryable(code) || code == StatusCode::kUnknownOutcome) return DeadlinePassed(status);
   if (status.ok() || code == StatusCode::kVersionMismatch || client.LacksSpace(status)) return status;
   return Violation("a backup or restore failed for good: " + status.ToString());
