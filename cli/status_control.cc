@@ -6,6 +6,7 @@
 #include <nlohmann/json.hpp>
 #include <set>
 
+#include "api/access_denied.h"
 #include "cli/ask_each.h"
 #include "cli/control.h"
 #include "cli/json_bytes.h"
@@ -57,7 +58,8 @@ std::vector<StoreId> RegisteredStores(const PdSession& session, Deadline deadlin
   for (const ClusterStore& store : session.session.cluster.stores) stores.insert(store.id);
   const Result<PdOverview> overview = session.pd.Overview(deadline);
   if (!overview.ok()) {
-    Print(stderr, "the placement driver does not answer: stores that are not in the cluster's file may be missing\n");
+    Print(stderr, "{}: stores that are not in the cluster's file may be missing\n",
+          IsAccessDenied(overview.status()) ? overview.status().message() : "the placement driver does not answer");
     return {stores.begin(), stores.end()};
   }
   for (const StoreOverview& store : overview->stores) {
