@@ -106,8 +106,8 @@ class SecureDev(TlsCase):
 
     def check_clients_with_certificates(self, dev, cluster, certs):
         cert("user", "alice", "--dir", certs)
-        for words in (["role", "create", "data"], ["role", "grant", "data", "read,write"], ["user", "create", "alice", "--role", "data"]):
-            dev.ctl(*words)
+        for line in ("role create data", "role grant data read,write", "user create alice --role data"):
+            dev.ctl(*line.split())
         for words in (["kv", "put", "a", "kept", "--user", "alice"], ["bench", "mixed", "--seconds", 1, "--warmup", 0],
                       ["workload", "run", "bank", "--seconds", 1], ["workload", "run", "bank", "--seconds", 1, "--grpc"]):
             must([ORRERY, *words, "--config", dev.config, "--timeout", 60], str(words), 2 * PATIENCE_SECONDS)
