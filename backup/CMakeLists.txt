@@ -8,3 +8,6 @@ orrery_library(orrery_backup_core
 orrery_library(orrery_backup
   SOURCES cluster.cc create.cc fence_job.cc raw_cut.cc restore.cc spread.cc
   LIBRARIES orrery_backup_core orrery_backup_proto orrery_client)
+
+orrery_test(orrery_backup_test SOURCES format_test.cc LIBRARIES orrery_backup_core)
+orrery_fuzz_target(orrery_backup_manifest_fuzz SOURCE fuzz/manifest_fuzz.cc LIBRARIES orrery_backup_core)
