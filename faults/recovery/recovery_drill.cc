@@ -33,12 +33,6 @@ CrashKind DrawCrash(Random& random) {
   return random.Chance(0.5) ? CrashKind::kPowerLoss : CrashKind::kProcessKill;
 }
 
-/// Runs the world until the probe has been hit so many more times, or for a few seconds.
-void AwaitProbe(sim::World& world, std::string_view probe, uint64_t hits) {
-  const uint64_t awaited = world.SightingOf(probe).count + hits;
-  world.RunUntil([&] { return world.SightingOf(probe).count >= awaited; }, seconds(8));
-}
-
 void CountPlan(const recovery::Plan& plan, Probes& probes) {
   if (!plan.kept.empty() && !plan.pieces.empty()) ORRERY_PROBE(probes, "faults.recovery.some_regions_kept");
   if (!plan.pd.source.valid()) ORRERY_PROBE(probes, "faults.recovery.pd_without_replica");
@@ -80,7 +74,8 @@ void RecoveryDrill::Reshape(ClientHost& host, Random random) {
   }
 }
 
-std::optional<Failure> RecoveryDrill::Run(Duration patience) {
+std::optional<Failure> RecoveryDrill::Run(Duration patience, std::function<void()> after_event) {
+  after_event_ = std::move(after_event);
   LoseStores();
   StopEverything();
   if (!SurveyAndPlan() || !CheckPlan()) return failure_;
@@ -90,6 +85,21 @@ std::optional<Failure> RecoveryDrill::Run(Duration patience) {
     ORRERY_PROBE(world_.probes(), "faults.recovery.finished");
   }
   return failure_;
+}
+
+void RecoveryDrill::RunOldCluster(Duration span, const std::function<bool()>& until) {
+  world_.RunUntil(
+      [&] {
+        after_event_();
+        return until && until();
+      },
+      span);
+}
+
+/// Until the probe has been hit so many more times, or for a few seconds.
+void RecoveryDrill::AwaitProbe(std::string_view probe, uint64_t hits) {
+  const uint64_t awaited = world_.SightingOf(probe).count + hits;
+  RunOldCluster(seconds(8), [&] { return world_.SightingOf(probe).count >= awaited; });
 }
 
 /// In many runs the survivors are cut off first and fall behind, or the loss comes in the middle of a change.
@@ -105,26 +115,32 @@ void RecoveryDrill::LoseStores() {
     candidates.erase(drawn);
   }
   if (!spared.empty() && random.Chance(0.45)) {
-    AwaitProbe(world_, "server.txn.prewritten", 3);
+    AwaitProbe("server.txn.prewritten", 3);
     // One that is cut off from the other survivors too keeps locks whose outcome they forget.
     sim::NodeSet others = doomed;
     const bool alone = random.Chance(0.6);
     if (alone) others.insert(others.end(), spared.begin() + 1, spared.end());
     world_.Partition(alone ? sim::NodeSet{spared.front()} : spared, others);
-    world_.RunFor(milliseconds(random.Between(0, 12'000)));
+    RunOldCluster(milliseconds(random.Between(0, 12'000)));
   }
   if (random.Chance(0.8)) {
-    constexpr std::array kMoments = {"region.split.applied",  "region.merge.frozen",       "region.merge.absorbed",
-                                     "region.merge.absorbed", "region.snapshot.installed", "server.agent.instructed"};
+    constexpr std::array kMoments = {"region.split.applied",
+                                     "region.merge.frozen",
+                                     "region.merge.absorbed",
+                                     "region.merge.absorbed",
+                                     "region.snapshot.installed",
+                                     "server.agent.instructed",
+                                     "faults.recovery.raw_acknowledged",
+                                     "faults.recovery.raw_acknowledged"};
     const char* const moment = kMoments[random.Below(kMoments.size())];
-    AwaitProbe(world_, moment, 1 + random.Below(2));
+    AwaitProbe(moment, 1 + random.Below(2));
   }
   for (const NodeId node : doomed) {
     lost_.insert(StoreOf(node));
     cluster_.HoldDown(StoreOf(node), true);
     world_.Crash(node, CrashKind::kPowerLoss);
   }
-  if (random.Chance(0.3)) world_.RunFor(milliseconds(random.Between(0, 3000)));
+  if (random.Chance(0.3)) RunOldCluster(milliseconds(random.Between(0, 3000)));
 }
 
 void RecoveryDrill::StopEverything() {

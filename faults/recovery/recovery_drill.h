@@ -21,8 +21,9 @@ class RecoveryDrill {
 
   /// Starts its own clients, as the safety phase begins.
   void StartClients();
-  /// Runs the world to the end of the drill. `patience` limits each wait for the new cluster. Call it once.
-  std::optional<Failure> Run(Duration patience);
+  /// Runs the world to the end of the drill. `patience` limits each wait for the new cluster. `after_event` is called
+  /// for as long as the old cluster serves, because workloads judge TTLs by the stores' times. Call it once.
+  std::optional<Failure> Run(Duration patience, std::function<void()> after_event);
 
  private:
   // The steps. False: the drill is over, and failure_ says whether it failed.
@@ -35,6 +36,8 @@ class RecoveryDrill {
   bool CheckNewCluster(Duration patience);
 
   void Reshape(ClientHost& host, Random random);
+  void RunOldCluster(Duration span, const std::function<bool()>& until = {});
+  void AwaitProbe(std::string_view probe, uint64_t hits);
   void LoseStores();
   void StopEverything();
   void NoteSurvivingLogs(StoreId store);
@@ -50,6 +53,7 @@ class RecoveryDrill {
   FaultExecutor& executor_;
   const ClusterShape& shape_;
   Random random_;
+  std::function<void()> after_event_;
   WriteLedger ledger_;
   uint64_t newest_id_ = 0;  ///< That the old cluster is known to have issued.
   std::set<StoreId> lost_;

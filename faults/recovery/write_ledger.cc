@@ -62,6 +62,9 @@ Status WriteLedger::WriteOnce(ClientHost& host, size_t first, size_t second, Ran
                       ? host.kv().Put(keys_[first].name, value, deadline)
                       : Commit(host, {{keys_[first].name, value}, {keys_[second].name, value}}, random, deadline);
   if (status.code() == StatusCode::kUnknownOutcome) return status;
+  if (status.ok() && keys_[first].mode == KeyMode::kRaw) {
+    ORRERY_PROBE(host.runtime().probes, "faults.recovery.raw_acknowledged");
+  }
   for (const size_t key : {first, second}) {
     keys_[key].writes[number].outcome = status.ok() ? Outcome::kAcknowledged : Outcome::kFailed;
   }

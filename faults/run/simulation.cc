@@ -180,7 +180,7 @@ class Simulation {
     probes_during_faults_ = world_.ProbeHits();
     nemesis_.Stop();
     if (plan_.loses_majority) {
-      failure_ = drill_.Run(plan_.liveness_limit);
+      failure_ = drill_.Run(plan_.liveness_limit, [this] { NoteStoreTimes(); });
       return;
     }
     executor_.StopAndHeal();
