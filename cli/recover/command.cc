@@ -1,5 +1,8 @@
 #include "cli/recover/command.h"
 
+#include <fcntl.h>
+#include <unistd.h>
+
 #include <CLI/CLI.hpp>
 #include <filesystem>
 #include <fstream>
@@ -17,6 +20,7 @@
 #include "recovery/make_plan.h"
 #include "recovery/take_survey.h"
 #include "runtime/base/escape.h"
+#include "runtime/real/file_descriptor.h"
 
 namespace orrery::recovery {
 namespace {
@@ -57,6 +61,14 @@ Status WritePlanFile(const std::string& path, const Plan& plan) {
                   path + " exists and is not this plan. Remove it if no store has applied it, or use --out");
   }
   return cli::WriteWholeFile(path, EncodePlan(plan));
+}
+
+/// After a power loss only this plan can finish the directory. It may be on a medium that cannot be synced.
+void TrySyncPlanFile(const std::filesystem::path& path) {
+  for (const std::filesystem::path& each : {path, path.has_parent_path() ? path.parent_path() : "."}) {
+    const FileDescriptor file(::open(each.c_str(), O_RDONLY | O_CLOEXEC));
+    if (file.valid()) ::fsync(file.get());
+  }
 }
 
 Status InspectSurvivor(const RecoverArguments& arguments) {
@@ -107,6 +119,7 @@ Status ShowPlan(const RecoverArguments& arguments) {
 
 Status ApplyToSurvivor(const RecoverArguments& arguments) {
   ORRERY_ASSIGN_OR_RETURN(const Plan plan, ReadRecoveryFile(arguments.plan_file, DecodePlan));
+  TrySyncPlanFile(arguments.plan_file);
   const auto print_lock = [](ByteView row_key, Timestamp start) {
     cli::Print("Rolling back the lock of transaction {} on {}\n", start.value(), KeyText(row_key));
     std::fflush(stdout);

@@ -130,8 +130,8 @@ class OtherClusters(RecoverCase):
         self.addCleanup(cluster.kill_all)
         first, *others = re.sub(r"pd_v2_address.*\n", "", cluster.config.read_text()).split("[[store]]")[1:]
         data_only = [table.replace(', "pd"', "") for table in others]
-        cluster.config.write_text("[[store]]".join(["cluster_id = 7\n", re.sub(r"(redis|tikv)_address.*\n|\"store\", ", "", first),
-                                                    *data_only]))
+        pd_only = re.sub(r'(redis|tikv)_address.*\n|"store", ', "", first)
+        cluster.config.write_text("[[store]]".join(["cluster_id = 7\n", pd_only, *data_only]))
         for store in cluster.stores:
             cluster.start(store, ORRERY, "--new")
         self.orrery("ctl", "init", "--wait-for-all")
