@@ -3,7 +3,8 @@ add_subdirectory(stores)
 # The format, and the copying of any source. Needs no cluster.
 orrery_library(orrery_backup_core
   SOURCES copier.cc job.cc layers.cc manifest.cc repository.cc verify.cc
-  LIBRARIES orrery_api orrery_fiber orrery_runtime PkgConfig::zstd)
+  LIBRARIES orrery_api orrery_fiber orrery_runtime PkgConfig::zstd
+  PACKAGED)
 # Backups and restores of a cluster.
 orrery_library(orrery_backup
   SOURCES cluster.cc create.cc fence_job.cc raw_cut.cc restore.cc spread.cc
