@@ -1,78 +1,12 @@
 #include "cli/backup/directory_store.h"
 
-#include <fcntl.h>
-#include <sys/file.h>
-#include <sys/stat.h>
-
-#include <cerrno>
-#include <filesystem>
-
-#include "backup/disk_object_store.h"
-#include "runtime/real/posix_error.h"
-#include "runtime/real/real_disk.h"
+#include "backup/stores/directory_store.h"
 
 namespace orrery::cli {
-namespace {
-
-/// Owns what a store on a real directory needs.
-class DirectoryStore final : public backup::ObjectStore {
- public:
-  DirectoryStore(const std::string& path, FileDescriptor lock)
-      : lock_(std::move(lock)), disk_(path, &ended_), files_(backup::NewDiskObjectStore(disk_, "")) {}
-
-  Status Put(std::string_view name, ByteView content) override { return files_->Put(name, content); }
-  Result<Bytes> Get(std::string_view name, size_t bytes_max) override { return files_->Get(name, bytes_max); }
-  Result<std::vector<backup::ObjectInfo>> List(std::string_view folder) override { return files_->List(folder); }
-  Status Remove(std::string_view name) override { return files_->Remove(name); }
-  std::string Describe() const override { return disk_.root(); }
-
- private:
-  FileDescriptor lock_;
-  const std::atomic<bool> ended_ = false;
-  RealDisk disk_;
-  std::unique_ptr<backup::ObjectStore> files_;
-};
-
-FileDescriptor OpenDirectory(const std::filesystem::path& path) {
-  return FileDescriptor(::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
-}
-
-/// Creates what is missing of `path`, durably. A file in the way is left for the caller to find.
-Status MakePrivateDirectories(const std::filesystem::path& path) {
-  std::filesystem::path made;
-  for (const std::filesystem::path& segment : path) {
-    const std::filesystem::path parent = made.empty() ? "." : made;
-    made /= segment;
-    if (::faccessat(AT_FDCWD, made.c_str(), F_OK, AT_EACCESS) == 0) continue;
-    if (::mkdir(made.c_str(), 0700) != 0) {
-      if (errno == EEXIST || errno == ENOTDIR) continue;
-      return PosixError("cannot create the directory", made.native(), errno);
-    }
-    const FileDescriptor fd = OpenDirectory(parent);  // Fails in a directory that may be written but not read.
-    if (fd.valid() && ::fsync(fd.get()) != 0) return PosixError("cannot sync the directory", parent.native(), errno);
-  }
-  return Status::Ok();
-}
-
-}  // namespace
 
 Result<std::unique_ptr<backup::ObjectStore>> OpenDirectoryStore(const std::string& path, LocationUse use) {
   const bool writes = use == LocationUse::kWrite;
-  if (writes) ORRERY_RETURN_IF_ERROR(MakePrivateDirectories(path));
-  FileDescriptor directory = OpenDirectory(path);
-  if (!directory.valid()) {
-    if (errno == ENOTDIR) return Status(StatusCode::kInvalidArgument, path + " is not a directory");
-    return PosixError("cannot open the backup directory", path, errno);
-  }
-  if (::faccessat(AT_FDCWD, path.c_str(), writes ? W_OK | X_OK : X_OK, AT_EACCESS) != 0) {
-    return PosixError(writes ? "cannot write to the backup directory" : "cannot read the backup directory", path,
-                      errno);
-  }
-  if (writes && ::flock(directory.get(), LOCK_EX | LOCK_NB) != 0) {
-    if (errno != EWOULDBLOCK) return PosixError("cannot lock the backup directory", path, errno);
-    return Status(StatusCode::kConflict, "the backup directory " + path + " is in use by another writer");
-  }
-  return std::unique_ptr<backup::ObjectStore>(std::make_unique<DirectoryStore>(path, std::move(directory)));
+  return backup::OpenDirectoryStore(path, writes ? backup::DirectoryUse::kWrite : backup::DirectoryUse::kRead);
 }
 
 }  // namespace orrery::cli

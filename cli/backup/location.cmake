@@ -2,7 +2,7 @@
 orrery_library(orrery_backup_location
   SOURCES backup/directory_store.cc backup/location.cc backup/s3_address.cc backup/s3_http.cc backup/s3_listing.cc
     backup/s3_refusal.cc backup/s3_signature.cc backup/s3_store.cc
-  LIBRARIES orrery_object_store orrery_real PkgConfig::curl pugixml::pugixml OpenSSL::Crypto)
+  LIBRARIES orrery_directory_store PkgConfig::curl pugixml::pugixml OpenSSL::Crypto)
 
 orrery_test(orrery_backup_location_test
   SOURCES backup/directory_store_test.cc backup/s3_address_test.cc backup/s3_signature_test.cc

@@ -26,7 +26,7 @@ SOURCE_SUFFIXES = (".h", ".cc")
 
 # Code that is not part of a node: it may use the operating system.
 OUTSIDE_NODES = ("runtime/real/", "bench/", "ci/", "cli/", "tests/", "sim/interpose/", "sim/rocks/hooks",
-                 "sim/rocks/measure", "embedded/database", "client/blocking/", "examples/")
+                 "sim/rocks/measure", "embedded/database", "client/blocking/", "examples/", "backup/stores/directory_store")
 OUTSIDE_NODES_SUFFIXES = ("_test.cc", "_fuzz.cc", "_bench.cc", "_main.cc")
 
 # (rule, pattern, message) for node code.
@@ -63,7 +63,7 @@ MAY_INCLUDE = {
     "kv/": ["runtime/", "storage/", "raft/region/", "api/"],
     "txn/": ["runtime/", "storage/", "raft/region/", "api/", "kv/"],
     "pd/": ["runtime/", "storage/", "raft/region/", "api/"],
-    "embedded/": ["runtime/", "storage/", "api/", "client/txn/write_buffer.h"],
+    "embedded/": ["runtime/", "storage/", "api/", "client/txn/write_buffer.h", "backup/"],
     "backup/": ["runtime/", "api/", "client/"],
     "client/": ["runtime/", "api/"],
     "pd/service/": ["runtime/", "storage/", "raft/region/", "api/", "client/", "txn/", "pd/"],
@@ -85,7 +85,8 @@ MAY_INCLUDE = {
 }
 # The real world is for programs and tests; nodes see contracts.
 REAL_WORLD = "runtime/real/"
-REAL_WORLD_USERS = ("runtime/real/", "bench/", "ci/", "cli/", "tests/", "embedded/database", "client/blocking/")
+REAL_WORLD_USERS = ("runtime/real/", "bench/", "ci/", "cli/", "tests/", "embedded/database", "client/blocking/",
+                    "backup/stores/directory_store")
 # What tests, fuzz targets and programs may include beyond their folder's row.
 EXTRA_FOR_TESTS = ("runtime/", "sim/", "storage/", "embedded/", "api/", "raft/", "kv/", "txn/", "pd/", "client/", "redis/", "server/",
                    "workloads/", "faults/", "tests/")
