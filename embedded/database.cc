@@ -6,7 +6,10 @@
 #include <thread>
 
 #include "api/limits.h"
+#include "backup/stores/directory_store.h"
+#include "backup/verify.h"
 #include "embedded/buffered_transaction.h"
+#include "embedded/database_backup.h"
 #include "embedded/database_loop.h"
 #include "embedded/layout.h"
 #include "storage/blocking_reader.h"
@@ -74,6 +77,7 @@ struct Database::Impl {
 
   std::unique_ptr<embedded::DatabaseLoop> loop;
   bool keeps_versions = true;
+  std::string backup_source;  ///< Taken at the open: the working directory may change.
 };
 
 struct Database::Snapshot::Impl {
@@ -131,6 +135,7 @@ Result<std::unique_ptr<Database>> Database::Open(const std::string& path, const 
   auto impl = std::make_shared<Impl>();
   ORRERY_ASSIGN_OR_RETURN(impl->loop, embedded::DatabaseLoop::Start(path, CoreOptionsOf(options)));
   impl->keeps_versions = options.retention > milliseconds::zero();
+  impl->backup_source = embedded::BackupSourceOf(path);
   return std::unique_ptr<Database>(new Database(std::move(impl)));
 }
 
@@ -222,6 +227,37 @@ Status Database::Atomically(const std::function<Status(Transaction&)>& body) {
     if (status.code() != StatusCode::kConflict) return status;
     std::this_thread::sleep_for(pause);
   }
+}
+
+Result<DatabaseBackupInfo> Database::Backup(const std::string& directory, const DatabaseBackupOptions& options) const {
+  ORRERY_RETURN_IF_ERROR(embedded::CheckBackupDirectory(directory, impl_->backup_source));
+  ORRERY_ASSIGN_OR_RETURN(const auto store, backup::OpenDirectoryStore(directory, backup::DirectoryUse::kWrite));
+  backup::Repository repository(*store);
+  embedded::BackupRequest request{.source = impl_->backup_source, .choice = {.incremental = options.incremental}};
+  request.job.bytes_per_second = options.bytes_per_second;
+  request.job.is_interrupted = [&options] { return options.cancel != nullptr && options.cancel->load(); };
+  const embedded::Moment now = impl_->loop->Now();
+  backup::Manifest manifest;
+  ORRERY_RETURN_IF_ERROR(embedded::RunBesideDatabase([&](Runtime& runtime) -> Status {
+    ORRERY_ASSIGN_OR_RETURN(manifest, embedded::BackUp(runtime, now, repository, request));
+    return Status::Ok();
+  }));
+  const backup::BackupSizes sizes = backup::SizesOf(manifest);
+  return DatabaseBackupInfo{.id = manifest.id,
+                            .parent = manifest.parent,
+                            .version = manifest.at.value(),
+                            .keys = sizes.rows,
+                            .stored_bytes = sizes.added_bytes};
+}
+
+Status Database::Restore(const std::string& directory, const std::string& path, const std::string& id) {
+  ORRERY_RETURN_IF_ERROR(embedded::CheckBackupDirectory(directory, path));
+  ORRERY_ASSIGN_OR_RETURN(const auto store, backup::OpenDirectoryStore(directory, backup::DirectoryUse::kRead));
+  backup::Repository repository(*store);
+  ORRERY_ASSIGN_OR_RETURN(const backup::Manifest manifest, repository.LoadFinished(id));
+  return embedded::BuildDatabase(path, embedded::Signals::kLeave, [&](embedded::Core& core) {
+    return embedded::RestoreInto(core, repository, manifest, {}).status();
+  });
 }
 
 Status Database::failure() const {

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <atomic>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -47,6 +48,24 @@ struct DatabaseOptions {
 
 /// A point in the order of all commits; larger is later. Its upper bits are the time, see AtTime.
 using DatabaseVersion = uint64_t;
+
+struct DatabaseBackupOptions {
+  /// Store only what differs from the newest backup of this database in the directory.
+  bool incremental = false;
+  /// Of keys and values that are read; 0: no limit.
+  uint64_t bytes_per_second = 0;
+  /// Once another thread sets it, the backup ends with kCancelled. Outlives the call. May be null.
+  const std::atomic<bool>* cancel = nullptr;
+};
+
+/// A finished backup.
+struct DatabaseBackupInfo {
+  std::string id;
+  std::string parent;           ///< The id of the backup that it builds on; empty: it is a full one.
+  DatabaseVersion version = 0;  ///< It holds the database as it was then.
+  uint64_t keys = 0;
+  uint64_t stored_bytes = 0;  ///< Compressed, without what it shares with earlier backups.
+};
 
 /// What is written together: all or nothing. A later change of the same key counts.
 class DatabaseBatch {
@@ -107,6 +126,18 @@ class Database {
   /// Runs `body` in a transaction and commits that, again as long as it conflicts with others. Returns what `body`
   /// does.
   Status Atomically(const std::function<Status(Transaction&)>& body);
+
+  /// Adds a backup of Now() to `directory`, which is created if it is missing: all keys with their values and TTLs,
+  /// without the history that AsOf reads. Other threads may read and write meanwhile. Blocks until the backup is
+  /// durable. After an error, the next call reuses what this one has stored. kConflict: another backup is being
+  /// written there. kNotFound: an incremental backup has no parent. kInvalidArgument: `directory` lies in the
+  /// database's.
+  Result<DatabaseBackupInfo> Backup(const std::string& directory, const DatabaseBackupOptions& options = {}) const;
+  /// Creates the database `path` from the backup `id` in `directory`; from the newest if `id` is empty. It appears
+  /// whole or not at all, and its versions are later than the backup's. Blocks. kAlreadyExists: `path` is not empty.
+  /// kNotFound: there is no such backup. kCorruption: it is damaged, or lacks its parent. kInvalidArgument: it is a
+  /// cluster's. kConflict: another restore to `path` is under way.
+  static Status Restore(const std::string& directory, const std::string& path, const std::string& id = {});
 
   /// Ok, or why nothing can be written any more.
   Status failure() const;

@@ -73,6 +73,12 @@ void Timeline::Publish(std::shared_ptr<const State> state) {
   state.reset();  // Unpins the old one, unless somebody reads it: not under the lock.
 }
 
+void Timeline::SkipTo(Timestamp at) {
+  const std::lock_guard lock(mutex_);
+  newest_ = std::max(newest_, at);
+  present_ = std::max(present_, WallTime{static_cast<int64_t>(PhysicalMs(at)) * kNanosPerMs});
+}
+
 Duration Timeline::ClockBehind(const ClockReading& clocks) {
   const std::lock_guard lock(mutex_);
   Present(clocks);

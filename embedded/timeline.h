@@ -71,6 +71,9 @@ class Timeline {
   /// Readers see it from now on.
   void Publish(std::shared_ptr<const State> state);
 
+  /// From now on no timestamp is before `at`, whatever the wall clock says. The next commit makes that durable.
+  void SkipTo(Timestamp at);
+
   /// By how much the wall clock is behind the time. Zero where all is well.
   Duration ClockBehind(const ClockReading& clocks);
 
