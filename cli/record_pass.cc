@@ -53,11 +53,29 @@ Status RecordPass::Run(const Work& work) {
   }
   tasks.JoinAll();
   bytes_ = input.bytes();
+  PrintWarnings(reader);
+  return error_;
+}
+
+Status RecordPass::RunInOrder(const Work& work) {
+  ORRERY_ASSIGN_OR_RETURN(TextInput input, TextInput::Open(options_.path, session_.runtime.scheduler));
+  RecordReader reader(input, options_.format);
+  for (;; ++records_) {
+    const Result<std::optional<Record>> next = reader.Next();
+    if (!next.ok()) return ReadError(next.status(), options_.path);
+    if (!next->has_value()) break;
+    ORRERY_RETURN_IF_ERROR(work(**next));
+  }
+  bytes_ = input.bytes();
+  PrintWarnings(reader);
+  return Status::Ok();
+}
+
+void RecordPass::PrintWarnings(const RecordReader& reader) const {
   for (const auto& [warning, line] : reader.warnings()) {
     Print(stderr, "orrery: warning: {}: line {}: {}\n", options_.path, line, warning);
   }
   if (reader.cut()) Print(stderr, "({} was cut short by a limit when it was made)\n", options_.path);
-  return error_;
 }
 
 void RecordPass::AwaitTurn(const Record& record) {

@@ -24,6 +24,8 @@ class RecordPass {
   /// The first error of the text or of `work`, except that an unknown outcome goes before others: all that was begun is
   /// waited for. Suspends.
   Status Run(const Work& work);
+  /// One record at a time, in a single pass over the text. The first error of the text or of `work`. Suspends.
+  Status RunInOrder(const Work& work);
 
   uint64_t records() const { return records_; }  ///< For which `work` returned ok.
   uint64_t bytes() const { return bytes_; }      ///< Of the text, as far as it was read.
@@ -31,6 +33,7 @@ class RecordPass {
  private:
   /// How many records a file holds, all of them well-formed; 0 for what can be read only once. Suspends.
   Result<uint64_t> Count();
+  void PrintWarnings(const RecordReader& reader) const;
   void AwaitTurn(const Record& record);
   void Do(const Work& work, const Record& record);
   void Note(const Status& status);

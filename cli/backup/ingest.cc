@@ -1,0 +1,145 @@
+#include "cli/backup/ingest.h"
+
+#include <cstdlib>
+#include <nlohmann/json.hpp>
+
+#include "api/backup_rows.h"
+#include "backup/layers.h"
+#include "backup/restore.h"
+#include "backup/verify.h"
+#include "cli/backup/commands.h"
+#include "cli/backup/record_sorter.h"
+#include "cli/backup/reporting.h"
+#include "cli/backup/spill_store.h"
+#include "cli/json_bytes.h"
+#include "cli/output.h"
+#include "cli/record_pass.h"
+
+namespace orrery::cli {
+namespace {
+
+/// The records of an input in the form of a backup.
+struct Import {
+  backup::Manifest manifest;
+  Bytes first_key;
+  Bytes last_key;
+  uint64_t records = 0;  ///< Of the input, where a key may have several.
+  uint64_t input_bytes = 0;
+};
+
+std::string TempDirectory(const IngestOptions& options) {
+  if (!options.temp_directory.empty()) return options.temp_directory;
+  const char* const named = std::getenv("TMPDIR");  // NOLINT(concurrency-mt-unsafe): nothing sets the environment.
+  return named != nullptr && *named != '\0' ? named : "/tmp";
+}
+
+/// Adds the next segment to the import. False: it was the last. Blocks.
+Result<bool> PackSegment(RecordSorter& sorter, backup::Repository& repository, size_t segment_bytes, Import& import) {
+  Bytes rows;
+  const auto add = [&](ByteView key, ByteView value) {
+    if (import.first_key.empty()) import.first_key = key;
+    import.last_key = key;
+    AppendBackupRow({.key = RowKey(KeyMode::kRaw, {}, key), .value = value}, rows);
+  };
+  bool more = true;
+  while (more && rows.size() < segment_bytes) {
+    ORRERY_ASSIGN_OR_RETURN(more, sorter.Next(add));
+  }
+  if (rows.empty()) return false;
+  std::vector<backup::Segment>& segments = import.manifest.segments;
+  const RowInterval range{
+      .begin = segments.empty() ? RowKey(KeyMode::kRaw, {}, import.first_key) : segments.back().range.end,
+      .end = RowKey(KeyMode::kRaw, {}, import.last_key + '\0')};
+  ORRERY_ASSIGN_OR_RETURN(backup::Segment segment, backup::Summarize(range, rows));
+  ORRERY_ASSIGN_OR_RETURN(backup::Chunk chunk, repository.WriteChunk(import.manifest.id, rows));
+  segment.layers.push_back(std::move(chunk));
+  segments.push_back(std::move(segment));
+  return more;
+}
+
+/// Reads and sorts the input into `repository`. Suspends.
+Result<Import> PrepareImport(Session& session, const LoadOptions& load, const std::string& directory,
+                             const backup::JobOptions& job, backup::Repository& repository) {
+  Runtime& runtime = session.runtime;
+  ORRERY_ASSIGN_OR_RETURN(SpillFile file, SpillFile::Create(directory));
+  RecordSorter sorter(std::move(file), {});
+  RecordPass pass(session, load, "reading");
+  backup::Pace reading(runtime, job, "reading", 0);
+  ORRERY_RETURN_IF_ERROR(pass.RunInOrder([&](const Record& record) {
+    reading.Skipped(record.key.size() + record.value.size());
+    return sorter.Add(record.key, record.value);
+  }));
+  ORRERY_RETURN_IF_ERROR(backup::OffLoop(runtime, [&] { return sorter.Finish(); }));
+
+  Import import;
+  import.records = pass.records();
+  import.input_bytes = pass.bytes();
+  import.manifest.id = backup::MakeBackupId(0, 0);
+  backup::Pace sorting(runtime, job, "sorting", 0);
+  for (bool more = true; more;) {
+    ORRERY_ASSIGN_OR_RETURN(
+        more, backup::OffLoop(runtime, [&] { return PackSegment(sorter, repository, job.segment_bytes, import); }));
+    if (more) sorting.Skipped(import.manifest.segments.back().bytes);
+  }
+  return import;
+}
+
+/// Depends only on the keys and their last values.
+std::string SourceOf(const backup::Manifest& manifest) {
+  backup::Digest digest;
+  for (const backup::Segment& segment : manifest.segments) {
+    digest = backup::Digest::Of(digest.ToString() + segment.digest.ToString());
+  }
+  return "import " + digest.ToString();
+}
+
+Result<backup::RestoreReport> WriteImport(Session& session, backup::Repository& repository, const Import& import,
+                                          backup::RestoreOptions options) {
+  const std::vector<backup::Segment>& segments = import.manifest.segments;
+  backup::RestoreReport report;
+  if (segments.empty()) return report;
+  options.source = SourceOf(import.manifest);
+  options.target = {{.begin = segments.front().range.begin, .end = segments.back().range.end}};
+  options.only = Keyspace{};
+  options.verify_first = false;  // This process has just written it.
+  const Status status = WithBackupCluster(session, [&](backup::Cluster& cluster) -> Status {
+    ORRERY_ASSIGN_OR_RETURN(report, backup::Restore(cluster, repository, import.manifest, options));
+    return Status::Ok();
+  });
+  if (status.ok()) return report;
+  if (status.code() != StatusCode::kAlreadyExists) return status;
+  return Status(status.code(),
+                fmt::format("{}; --ingest needs all keys from {} to {} to be absent, a plain load does not",
+                            status.message(), Printable(import.first_key), Printable(import.last_key)));
+}
+
+}  // namespace
+
+Status IngestFile(Session& session, const LoadOptions& load, const IngestOptions& options) {
+  const std::string directory = TempDirectory(options);
+  ORRERY_ASSIGN_OR_RETURN(SpillFile file, SpillFile::Create(directory));
+  SpillStore store(std::move(file));
+  backup::Repository repository(store);
+  backup::RestoreOptions restore{.job = options.job, .target = {}};
+  restore.job.concurrency = std::min(restore.job.concurrency, load.concurrency);
+  JobDisplay display(session.runtime, restore.job);
+  restore.notice = [&display](const std::string& text) { display.Notice(text); };
+
+  ORRERY_ASSIGN_OR_RETURN(const Import import, PrepareImport(session, load, directory, restore.job, repository));
+  ORRERY_ASSIGN_OR_RETURN(const backup::RestoreReport report, WriteImport(session, repository, import, restore));
+  const double seconds = display.End();
+  const uint64_t keys = backup::SizesOf(import.manifest).rows;
+  if (session.json) {
+    Print("{}\n", DumpJson({{"records", import.records},
+                            {"bytes", import.input_bytes},
+                            {"keys", keys},
+                            {"written_keys", report.rows},
+                            {"resumed", report.resumed}}));
+  } else {
+    Print("ingested {} records with {} keys, {} bytes, in {:.1f} s{}\n", import.records, keys, import.input_bytes,
+          seconds, report.resumed ? fmt::format("; this run wrote {} of the keys", report.rows) : "");
+  }
+  return Status::Ok();
+}
+
+}  // namespace orrery::cli
