@@ -1,0 +1,68 @@
+#include "cli/backup/embedded_commands.h"
+
+#include "cli/backup/reporting.h"
+#include "cli/exit_code.h"
+#include "cli/output.h"
+#include "embedded/database_backup.h"
+#include "runtime/base/escape.h"
+
+namespace orrery::cli {
+namespace {
+
+int ExitWith(const Status& status) {
+  if (!status.ok()) Print(stderr, "orrery: {}\n", EscapeLine(status.ToString()));
+  return ExitCodeOf(status);
+}
+
+Result<std::unique_ptr<backup::ObjectStore>> OpenApartFrom(const std::string& path, const LocationOptions& location,
+                                                           LocationUse use) {
+  if (location.location.find("://") == std::string::npos) {
+    ORRERY_RETURN_IF_ERROR(embedded::CheckBackupDirectory(location.location, path));
+  }
+  return OpenLocation(location, use);
+}
+
+}  // namespace
+
+int BackUpEmbedded(const std::string& path, const LocationOptions& location, const backup::BackupChoice& choice,
+                   const backup::JobOptions& job, const std::function<void(const backup::Manifest&, double)>& print) {
+  const auto back_up = [&](Runtime& runtime, const embedded::Moment& moment) -> Status {
+    ORRERY_ASSIGN_OR_RETURN(
+        const auto store, backup::OffLoop(runtime, [&] { return OpenApartFrom(path, location, LocationUse::kWrite); }));
+    backup::Repository repository(*store);
+    embedded::BackupRequest request{.source = embedded::BackupSourceOf(path), .choice = choice, .job = job};
+    JobDisplay display(runtime, request.job);
+    ORRERY_ASSIGN_OR_RETURN(const backup::Manifest manifest, embedded::BackUp(runtime, moment, repository, request));
+    print(manifest, display.End());
+    return Status::Ok();
+  };
+  const Status status = embedded::WithClosedDatabase(path, embedded::Signals::kHandle, back_up);
+  if (status.code() != StatusCode::kAlreadyExists) return ExitWith(status);
+  return ExitWith(Status(status.code(), std::string(status.message()) +
+                                            ": stop it, or let it take the backup (BGSAVE, Database::Backup)"));
+}
+
+int RestoreEmbedded(const std::string& path, const LocationOptions& location, const std::string& id,
+                    const backup::JobOptions& job,
+                    const std::function<void(const backup::Manifest&, const backup::RestoreReport&, double)>& print) {
+  const auto store = OpenApartFrom(path, location, LocationUse::kRead);
+  if (!store.ok()) return ExitWith(store.status());
+  backup::Repository repository(**store);
+  const Result<backup::Manifest> manifest = repository.LoadFinished(id);
+  if (!manifest.ok()) return ExitWith(manifest.status());
+  embedded::RestoredRows restored;
+  double seconds = 0;
+  const Status status = embedded::BuildDatabase(path, embedded::Signals::kHandle, [&](embedded::Core& core) -> Status {
+    backup::JobOptions options = job;
+    JobDisplay display(core.runtime(), options);
+    ORRERY_ASSIGN_OR_RETURN(restored, embedded::RestoreInto(core, repository, *manifest, options));
+    seconds = display.End();
+    return Status::Ok();
+  });
+  if (status.ok()) {
+    print(*manifest, {.rows = restored.rows, .bytes = restored.bytes, .expired_rows = restored.expired_rows}, seconds);
+  }
+  return ExitWith(status);
+}
+
+}  // namespace orrery::cli

@@ -1,0 +1,20 @@
+#pragma once
+
+#include <functional>
+#include <string>
+
+#include "backup/restore.h"
+#include "cli/backup/location.h"
+
+/// `--embedded DIR` of `backup create` and `restore`. Both block, print their error and return the exit code. On
+/// success `print` is told of the result, and of the seconds it took.
+namespace orrery::cli {
+
+int BackUpEmbedded(const std::string& path, const LocationOptions& location, const backup::BackupChoice& choice,
+                   const backup::JobOptions& job, const std::function<void(const backup::Manifest&, double)>& print);
+/// An empty `id` stands for the newest backup.
+int RestoreEmbedded(const std::string& path, const LocationOptions& location, const std::string& id,
+                    const backup::JobOptions& job,
+                    const std::function<void(const backup::Manifest&, const backup::RestoreReport&, double)>& print);
+
+}  // namespace orrery::cli
