@@ -9,6 +9,8 @@ orrery_library(orrery_cli
     access_control.cc cert_command.cc certificate_files.cc dev_security.cc open_ports.cc
     config_control.cc duplicate_store.cc duplicate_watch.cc text_decoder.cc tikv_address.cc upgrade_control.cc
     backup/backup_command.cc backup/job_session.cc backup/reporting.cc backup/restore_command.cc
+    backup/embedded_commands.cc
+    backup/ingest.cc backup/record_sorter.cc backup/spill_file.cc backup/spill_store.cc
     host_command.cc maintenance_control.cc spawn_self.cc this_machine.cc
     migrate/baseline.cc migrate/command.cc migrate/convert.cc migrate/election.cc migrate/format0.cc
     migrate/format0_sessions.cc migrate/migration.cc migrate/store_directory.cc
@@ -24,5 +26,5 @@ install(TARGETS orrery RUNTIME DESTINATION bin)
 
 orrery_test(orrery_cli_test
   SOURCES cli_test.cc open_ports_test.cc records_test.cc this_machine_test.cc
-    migrate/migrate_test.cc
+    backup/record_sorter_test.cc migrate/migrate_test.cc
   LIBRARIES orrery_cli)

@@ -4,6 +4,7 @@
 #include "backup/create.h"
 #include "backup/verify.h"
 #include "cli/backup/commands.h"
+#include "cli/backup/embedded_commands.h"
 #include "cli/backup/location.h"
 #include "cli/backup/reporting.h"
 #include "cli/json_bytes.h"
@@ -26,6 +27,7 @@ struct BackupArguments {
   backup::BackupChoice choice;
   std::string id;
   std::string keyspace;
+  std::string embedded;
   std::string raw = "consistent";
   uint32_t hold_seconds = 600;
   bool all = false;
@@ -207,8 +209,17 @@ void AddCreate(CLI::App& noun, const BackupArgumentsPtr& arguments, Action& acti
                    "Seconds for which the cluster keeps an interrupted backup's state")
       ->check(CLI::Range(1, 86400))
       ->capture_default_str();
-  create->callback([arguments, &action] {
-    action = [arguments] {
+  const CLI::Option* embedded =
+      create->add_option("--embedded", arguments->embedded, "Back up this embedded database, which nobody has open")
+          ->type_name("DIR")
+          ->excludes("--config", "--user", "--keyspace", "--raw", "--hold");
+  create->callback([arguments, embedded, &action] {
+    action = [arguments, embedded] {
+      if (!embedded->empty()) {
+        return BackUpEmbedded(
+            arguments->embedded, arguments->location, arguments->choice, arguments->job,
+            [&](const Manifest& made, double seconds) { PrintCreated(made, seconds, arguments->session.json); });
+      }
       return RunSession(arguments->session, [&](Session& session) {
         return WithBackupCluster(
             session, [&](backup::Cluster& cluster) { return CreateOfCluster(session, cluster, *arguments); });

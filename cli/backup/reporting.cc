@@ -35,16 +35,21 @@ std::string UtcText(uint64_t ms_since_1970) {
   return fmt::format("{:%Y-%m-%d %H:%M:%S} UTC", fmt::gmtime(second));
 }
 
-void AddJobFlags(CLI::App& command, backup::JobOptions& options) {
+CLI::Option* AddRateFlag(CLI::App& command, const char* name, uint64_t& bytes_per_second) {
   const std::map<std::string, double> units = {{"b", 1},         {"kb", 1e3},      {"mb", 1e6},     {"gb", 1e9},
                                                {"kib", 1 << 10}, {"mib", 1 << 20}, {"gib", 1 << 30}};
-  const auto set_rate = [&options](double rate) {
-    if (!(rate >= kRateMin && rate <= kRateMax)) throw CLI::ValidationError("--rate", "not from 1KiB to 1000GB");
-    options.bytes_per_second = static_cast<uint64_t>(rate);
+  const auto set_rate = [name, &bytes_per_second](double rate) {
+    if (!(rate >= kRateMin && rate <= kRateMax)) throw CLI::ValidationError(name, "not from 1KiB to 1000GB");
+    bytes_per_second = static_cast<uint64_t>(rate);
   };
-  command.add_option_function<double>("--rate", set_rate, "At most so many uncompressed bytes a second, such as 20MiB")
+  return command
+      .add_option_function<double>(name, set_rate, "At most so many uncompressed bytes a second, such as 20MiB")
       ->transform(CLI::AsNumberWithUnit(units).description(""))
       ->type_name("SIZE");
+}
+
+void AddJobFlags(CLI::App& command, backup::JobOptions& options) {
+  AddRateFlag(command, "--rate", options.bytes_per_second);
   command.add_option("--concurrency", options.concurrency, "Segments in work at a time; each takes up to 40 MiB")
       ->check(CLI::Range(1, 32))
       ->capture_default_str();

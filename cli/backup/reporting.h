@@ -9,6 +9,7 @@
 
 namespace CLI {
 class App;
+class Option;
 class Validator;
 }  // namespace CLI
 
@@ -19,6 +20,7 @@ std::string SizeText(uint64_t bytes);
 /// "2026-12-26 18:37:28 UTC".
 std::string UtcText(uint64_t ms_since_1970);
 
+CLI::Option* AddRateFlag(CLI::App& command, const char* name, uint64_t& bytes_per_second);
 /// Adds --rate and --concurrency.
 void AddJobFlags(CLI::App& command, backup::JobOptions& options);
 

@@ -6,6 +6,7 @@
 #include "backup/restore.h"
 #include "backup/verify.h"
 #include "cli/backup/commands.h"
+#include "cli/backup/embedded_commands.h"
 #include "cli/backup/location.h"
 #include "cli/backup/reporting.h"
 #include "cli/json_bytes.h"
@@ -27,6 +28,7 @@ struct RestoreArguments {
   std::string id;
   std::string keyspace;
   std::string into;
+  std::string embedded;
   bool skip_verify = false;
   bool list = false;
   bool abort = false;
@@ -172,10 +174,20 @@ void AddRestoreCommand(CLI::App& app, Action& action) {
   restore->add_option("--job", arguments->abort_job, "Which one to abort, if there are several")
       ->check(NotEmptyCheck())
       ->needs(abort);
+  const CLI::Option* embedded =
+      restore->add_option("--embedded", arguments->embedded, "Create this embedded database; must be missing or empty")
+          ->type_name("DIR")
+          ->excludes("--config", "--user", "--keyspace", "--as", "--list", "--abort");
   restore->footer("See docs/backup.md.");
-  restore->callback([arguments, location, &action] {
+  restore->callback([arguments, location, embedded, &action] {
     if (location->empty() && !arguments->list && !arguments->abort) throw CLI::RequiredError("location");
-    action = [arguments] {
+    action = [arguments, embedded] {
+      if (!embedded->empty()) {
+        return RestoreEmbedded(arguments->embedded, arguments->location, arguments->id, arguments->job,
+                               [&](const Manifest& manifest, const backup::RestoreReport& report, double seconds) {
+                                 PrintRestored(manifest, report, seconds, arguments->session.json);
+                               });
+      }
       return RunSession(arguments->session, [&](Session& session) {
         return WithBackupCluster(session, [&](Cluster& cluster) { return RunRestore(cluster, *arguments); });
       });
