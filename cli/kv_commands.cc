@@ -4,6 +4,9 @@
 #include <memory>
 #include <nlohmann/json.hpp>
 
+#include "cli/backup/commands.h"
+#include "cli/backup/ingest.h"
+#include "cli/backup/reporting.h"
 #include "cli/commands.h"
 #include "cli/exit_code.h"
 #include "cli/input_file.h"
@@ -36,6 +39,8 @@ struct KvArguments {
   uint64_t ttl_s = 0;
   std::string file;  ///< Of a value.
   LoadOptions load;
+  bool ingests = false;
+  IngestOptions ingest;
 };
 
 /// Keys and values as bytes, whichever way they stand on the command line.
@@ -214,6 +219,24 @@ void AddLoadOptions(CLI::App& command, LoadOptions& load) {
       ->capture_default_str();
 }
 
+void AddLoadCommand(CLI::App& kv, const Arguments& arguments, Action& action) {
+  CLI::App* load = AddCommand(kv, arguments, action, "load", "Write every record of a file",
+                              [](Session& session, const KvArguments& a) {
+                                return a.ingests ? IngestFile(session, a.load, a.ingest) : LoadFile(session, a.load);
+                              });
+  AddLoadOptions(*load, arguments->load);
+  CLI::Option* ingest =
+      load->add_flag("--ingest", arguments->ingests,
+                     "Sort the records and write them in bulk, all or none; their key range must be empty");
+  AddRateFlag(*load, arguments->ingest.job)->needs(ingest);
+  load->add_option("--temp-dir", arguments->ingest.temp_directory, "Where to sort; without it TMPDIR, else /tmp")
+      ->type_name("DIR")
+      ->needs(ingest);
+  load->parse_complete_callback([arguments, load] {
+    if (arguments->ingests && load->count("--timeout") == 0) arguments->session.timeout_seconds = kJobTimeoutSeconds;
+  });
+}
+
 /// What is about one key.
 void AddKeyCommands(CLI::App& kv, const Arguments& arguments, Action& action) {
   CLI::App* get = AddCommand(kv, arguments, action, "get", "Print the value of a key", Get);
@@ -284,9 +307,7 @@ void AddKvCommands(CLI::App& app, Action& action) {
     command->add_flag("--base64", arguments->base64, "Keys and values on the command line are base64");
   }
 
-  AddLoadOptions(*AddCommand(*kv, arguments, action, "load", "Write every record of a file",
-                             [](Session& session, const KvArguments& a) { return LoadFile(session, a.load); }),
-                 arguments->load);
+  AddLoadCommand(*kv, arguments, action);
   AddLoadOptions(*AddCommand(*kv, arguments, action, "verify", "Read every record of a file back and compare",
                              [](Session& session, const KvArguments& a) { return VerifyFile(session, a.load); }),
                  arguments->load);
