@@ -1,6 +1,7 @@
 #include <CLI/CLI.hpp>
 #include <memory>
 
+#include "backup/stores/directory_store.h"
 #include "cli/checks.h"
 #include "cli/commands.h"
 #include "cli/descriptors.h"
@@ -8,6 +9,7 @@
 #include "cli/input_file.h"
 #include "cli/open_ports.h"
 #include "cli/output.h"
+#include "embedded/database_backup.h"
 #include "embedded/database_path.h"
 #include "redis/redis_node.h"
 #include "runtime/real/real_process.h"
@@ -21,6 +23,8 @@ struct RedisArguments {
   uint16_t port = 6379;
   std::string password_file;
   std::string status_address;
+  std::string backup_directory;
+  uint64_t backup_rate = 0;
 };
 
 /// The first line of the file.
@@ -32,6 +36,19 @@ Result<Bytes> ReadPassword(const std::string& path) {
   return password;
 }
 
+Result<RedisBackupOptions> BackupOptionsOf(const RedisArguments& arguments) {
+  const std::string& directory = arguments.backup_directory;
+  if (directory.empty()) return RedisBackupOptions();
+  if (directory.find("://") != std::string::npos) {
+    return Status(StatusCode::kInvalidArgument, "--backup-dir takes a directory, not " + directory);
+  }
+  ORRERY_RETURN_IF_ERROR(embedded::CheckBackupDirectory(directory, arguments.directory));
+  return RedisBackupOptions{
+      .open_location = [directory] { return backup::OpenDirectoryStore(directory, backup::DirectoryUse::kWrite); },
+      .source = embedded::BackupSourceOf(arguments.directory),
+      .bytes_per_second = arguments.backup_rate};
+}
+
 Status RunRedis(const RedisArguments& arguments) {
   TakeAllDescriptors();
   const bool ipv6 = arguments.address.find(':') != std::string::npos;
@@ -41,6 +58,7 @@ Status RunRedis(const RedisArguments& arguments) {
   node.status_address = arguments.status_address;
   node.database.retention = Duration::zero();  // Nobody could ask for what was there.
   ORRERY_RETURN_IF_ERROR(embedded::CheckDatabasePath(arguments.directory, true));
+  ORRERY_ASSIGN_OR_RETURN(node.backup, BackupOptionsOf(arguments));
   RealOptions options{.cluster = ClusterId(1), .node = NodeId(1), .data_directory = arguments.directory};
   options.log.name = "redis";
   options.handle_signals = true;
@@ -65,6 +83,14 @@ void AddRedisCommand(CLI::App& app, Action& action) {
                     "Clients must know the first line of this file; without it whoever reaches the port is served");
   redis->add_option("--status-address", arguments->status_address, "host:port for HTTP: /health and /ready")
       ->check(ListenCheck());
+  CLI::Option* backups = redis->add_option("--backup-dir", arguments->backup_directory, "Where BGSAVE adds backups");
+  redis
+      ->add_option("--backup-rate", arguments->backup_rate,
+                   "At most so many uncompressed bytes a second, such as 20MiB")
+      ->transform(CLI::AsSizeValue(true))
+      ->check(CLI::Range(uint64_t{1} << 10, uint64_t{1} << 40))
+      ->type_name("SIZE")
+      ->needs(backups);
   redis->callback([arguments, &action] {
     action = [arguments] {
       const Status status = RunRedis(*arguments);

@@ -3,7 +3,7 @@ orrery_library(orrery_redis
   SOURCES
     arguments.cc batches.cc bit_commands.cc bit_field_commands.cc channel_commands.cc
     channels.cc cluster_storage.cc cluster_turns.cc collection.cc command.cc common_string_command.cc
-    counter_commands.cc embedded_storage.cc gaps.cc hash_commands.cc key_commands.cc key_walk.cc
+    counter_commands.cc embedded_backups.cc embedded_storage.cc gaps.cc hash_commands.cc key_commands.cc key_walk.cc
     layout.cc list.cc list_commands.cc long_reply.cc multi.cc
     push_follower.cc push_log.cc random_commands.cc redis_node.cc
     redis_transaction.cc relay.cc scan.cc score_range_commands.cc server_commands.cc

@@ -75,20 +75,22 @@ class EmbeddedTransaction final : public RedisStorageTransaction {
 
 class EmbeddedStorage final : public RedisStorage {
  public:
-  explicit EmbeddedStorage(embedded::Core& core) : core_(core) {}
+  EmbeddedStorage(embedded::Core& core, RedisBackups* backups) : core_(core), backups_(backups) {}
 
   Result<std::unique_ptr<RedisStorageTransaction>> Begin(Deadline) override {
     return std::unique_ptr<RedisStorageTransaction>(std::make_unique<EmbeddedTransaction>(core_));
   }
+  RedisBackups* backups() override { return backups_; }
 
  private:
   embedded::Core& core_;
+  RedisBackups* backups_;
 };
 
 }  // namespace
 
-std::unique_ptr<RedisStorage> NewEmbeddedRedisStorage(embedded::Core& core) {
-  return std::make_unique<EmbeddedStorage>(core);
+std::unique_ptr<RedisStorage> NewEmbeddedRedisStorage(embedded::Core& core, RedisBackups* backups) {
+  return std::make_unique<EmbeddedStorage>(core, backups);
 }
 
 }  // namespace orrery

@@ -10,7 +10,8 @@ namespace embedded {
 class Core;
 }  // namespace embedded
 
-/// The transactions of a database within this process. `core` outlives it, and it outlives its transactions.
-std::unique_ptr<RedisStorage> NewEmbeddedRedisStorage(embedded::Core& core);
+/// The transactions of a database within this process. `core` and `backups`, which may be null, outlive it, and it
+/// outlives its transactions.
+std::unique_ptr<RedisStorage> NewEmbeddedRedisStorage(embedded::Core& core, RedisBackups* backups = nullptr);
 
 }  // namespace orrery

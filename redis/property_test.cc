@@ -22,6 +22,8 @@ client ID|INFO|LIST|GETNAME|SETNAME,%text|SETINFO,%text,%text|%text
 command COUNT|LIST|INFO,%text|GETKEYS,zunion,%int,%key|GETKEYS,xread,a,b,STREAMS|%text
 config GET %glob
 info|ping ?%text
+bgsave ?SCHEDULE|INCREMENTAL|%text
+lastsave
 echo %text
 select %int
 subscribe|psubscribe|unsubscribe|punsubscribe %glob

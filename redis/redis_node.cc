@@ -49,8 +49,12 @@ class RedisNode final : public Node {
       ORRERY_ASSIGN_OR_RETURN(http_, HttpDoor::Open(runtime_, options_.status_address, page));
     }
     ORRERY_ASSIGN_OR_RETURN(core_, embedded::Core::Open(runtime_, options_.database));
+    if (options_.backup.open_location) {
+      backups_ = std::make_unique<EmbeddedRedisBackups>(*core_, options_.backup);
+      ORRERY_RETURN_IF_ERROR(backups_->Open());
+    }
     redis_.emplace(RedisService::Parts{.runtime = runtime_,
-                                       .storage = NewEmbeddedRedisStorage(*core_),
+                                       .storage = NewEmbeddedRedisStorage(*core_, backups_.get()),
                                        .address = options_.address,
                                        .password = options_.password});
     return redis_->Open();
@@ -59,6 +63,7 @@ class RedisNode final : public Node {
   Runtime& runtime_;
   const RedisNodeOptions options_;
   std::unique_ptr<embedded::Core> core_;
+  std::unique_ptr<EmbeddedRedisBackups> backups_;
   std::optional<RedisService> redis_;
   std::unique_ptr<HttpDoor> http_;
   Task main_;

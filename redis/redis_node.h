@@ -4,6 +4,7 @@
 #include <string>
 
 #include "embedded/core.h"
+#include "redis/embedded_backups.h"
 #include "runtime/node.h"
 
 namespace orrery {
@@ -13,6 +14,7 @@ struct RedisNodeOptions {
   Bytes password = {};  ///< Empty: nobody needs one.
   embedded::CoreOptions database;
   std::string status_address = {};  ///< Where /health and /ready are served over HTTP; empty: nowhere.
+  RedisBackupOptions backup = {};   ///< For BGSAVE.
 };
 
 /// Redis' commands over a database within this process: no cluster, no configuration. Its data directory is an embedded

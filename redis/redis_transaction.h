@@ -66,6 +66,8 @@ class RedisTransaction {
 
   /// Whether its snapshot is fixed. Does not suspend.
   bool begun() const { return transaction_ != nullptr; }
+  /// Of its storage; may be null. Does not suspend.
+  RedisBackups* backups() const { return storage_.backups(); }
   Result<Timestamp> Start();
   /// When it began by everybody's clock, in milliseconds since 1970: what expires by then is gone.
   Result<uint64_t> NowMs();

@@ -1,6 +1,7 @@
 #include <fmt/core.h>
 
 #include "redis/arguments.h"
+#include "redis/backups.h"
 #include "redis/shared.h"
 
 // What people and libraries ask about the server.
@@ -89,13 +90,44 @@ Status Command(RedisCall& call) {
   return Status::Ok();
 }
 
+Status NoBackupsHere() {
+  return RedisError("ERR backups need `orrery redis --backup-dir`; for a cluster, use `orrery backup create`");
+}
+
+/// SCHEDULE, which some libraries always send, changes nothing: no other work could hold a backup up.
+Status BackgroundSave(RedisCall& call) {
+  const bool incremental = call.size() == 2 && IsWord(call[1], "INCREMENTAL");
+  if (call.size() > 2 || (call.size() == 2 && !incremental && !IsWord(call[1], "SCHEDULE"))) return RedisSyntaxError();
+  RedisBackups* const backups = call.transaction.backups();
+  if (backups == nullptr) return NoBackupsHere();
+  if (backups->state().is_running) return RedisError("ERR Background save already in progress");
+  backups->Begin(incremental);
+  call.reply.Simple("Background saving started");
+  return Status::Ok();
+}
+
+Status LastSave(RedisCall& call) {
+  const RedisBackups* const backups = call.transaction.backups();
+  if (backups == nullptr) return NoBackupsHere();
+  call.reply.Integer(static_cast<int64_t>(backups->state().taken_ms / 1000));
+  return Status::Ok();
+}
+
+std::string BackupLines(const RedisBackups* backups) {
+  if (backups == nullptr) return "";
+  const RedisBackups::State& state = backups->state();
+  return fmt::format(
+      "rdb_bgsave_in_progress:{}\r\nrdb_last_save_time:{}\r\nrdb_last_bgsave_status:{}\r\nlast_backup_id:{}\r\n",
+      state.is_running ? 1 : 0, state.taken_ms / 1000, state.has_failed ? "err" : "ok", state.id);
+}
+
 Status Info(RedisCall& call) {
   const RedisCounts& counts = call.shared.counts;
   const std::pair<std::string_view, std::string> sections[] = {
       {"Server", fmt::format("redis_version:7.0.0\r\nredis_mode:standalone\r\nserver_name:orrery\r\ntcp_address:{}\r\n",
                              call.shared.address)},
       {"Clients", fmt::format("connected_clients:{}\r\nblocked_clients:{}\r\n", counts.connected, counts.blocked)},
-      {"Persistence", "loading:0\r\naof_enabled:1\r\n"},
+      {"Persistence", "loading:0\r\naof_enabled:1\r\n" + BackupLines(call.transaction.backups())},
       {"Stats", fmt::format("total_connections_received:{}\r\ntotal_commands_processed:{}\r\n"
                             "sweep_removed_rows:{}\r\nsweep_foreign_rows:{}\r\nsweep_failures:{}\r\n",
                             counts.connections, counts.commands, counts.sweep_removed_rows, counts.sweep_foreign_rows,
@@ -126,10 +158,8 @@ Status Time(RedisCall& call) {
 }
 
 constexpr RedisCommand kCommands[] = {
-    {"command", -1, 0, Command},
-    {"config", -2, 0, Config},
-    {"info", -1, 0, Info},
-    {"time", 1, 0, Time},
+    {"bgsave", -1, 0, BackgroundSave}, {"command", -1, 0, Command}, {"config", -2, 0, Config}, {"info", -1, 0, Info},
+    {"lastsave", 1, 0, LastSave},      {"time", 1, 0, Time},
 };
 
 }  // namespace

@@ -5,6 +5,7 @@
 #include "client/pd_client.h"
 #include "client/testing/fake_store.h"
 #include "embedded/core.h"
+#include "redis/backups.h"
 #include "redis/cluster_storage.h"
 #include "redis/embedded_storage.h"
 #include "runtime/clock.h"
@@ -20,6 +21,26 @@ namespace {
 
 constexpr StoreId kRigStore{1};
 
+/// Lets BGSAVE and LASTSAVE succeed on either backend. Its backups end at once and store nothing.
+class StorageWithBackups final : public RedisStorage, private RedisBackups {
+ public:
+  explicit StorageWithBackups(std::unique_ptr<RedisStorage> storage) : storage_(std::move(storage)) {}
+
+  Result<std::unique_ptr<RedisStorageTransaction>> Begin(Deadline deadline) override {
+    return storage_->Begin(deadline);
+  }
+  bool remote() const override { return storage_->remote(); }
+  uint32_t HeadBytes() override { return storage_->HeadBytes(); }
+  RedisBackups* backups() override { return this; }
+
+ private:
+  void Begin(bool /*incremental*/) override {}
+  const State& state() const override { return state_; }
+
+  std::unique_ptr<RedisStorage> storage_;
+  State state_;
+};
+
 class RigNode final : public Node {
  public:
   RigNode(Runtime& runtime, RedisBackend backend, const Bytes& password,
@@ -29,7 +50,8 @@ class RigNode final : public Node {
       if (backend == RedisBackend::kEmbedded) core_ = embedded::Core::Open(runtime, {}).value();
       service_.emplace(RedisService::Parts{
           .runtime = runtime,
-          .storage = core_ ? NewEmbeddedRedisStorage(*core_) : NewClusterRedisStorage(runtime, rpc_, pd_, {kRigStore}),
+          .storage = std::make_unique<StorageWithBackups>(
+              core_ ? NewEmbeddedRedisStorage(*core_) : NewClusterRedisStorage(runtime, rpc_, pd_, {kRigStore})),
           .address = "0.0.0.0:6379",
           .password = password});
       REQUIRE(service_->Open().ok());

@@ -13,6 +13,8 @@
 /// so has a database within this process.
 namespace orrery {
 
+class RedisBackups;
+
 /// Places from `begin` up to `end`.
 struct RedisRange {
   Bytes begin;
@@ -76,6 +78,8 @@ class RedisStorage {
   virtual bool remote() const { return false; }
   /// What to ask for of a value whose beginning may do. At least the 17 bytes that all records begin with.
   virtual uint32_t HeadBytes() { return 4096; }
+  /// Null: this process takes none.
+  virtual RedisBackups* backups() { return nullptr; }
 };
 
 }  // namespace orrery
