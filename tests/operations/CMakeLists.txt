@@ -9,6 +9,16 @@ foreach(name IN ITEMS resources hot_regions observe package tls inspect access b
                        PYTHONPATH=${PROJECT_SOURCE_DIR}/ci/tools:${PROJECT_SOURCE_DIR}/tests/bad_input)
 endforeach()
 
+# Bulk imports, and backups of embedded databases.
+add_test(NAME operations_ingest COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/ingest_test.py ${CMAKE_BINARY_DIR})
+add_test(NAME operations_embedded_backup
+         COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/embedded_backup_test.py ${CMAKE_BINARY_DIR} Closed Online)
+add_test(NAME operations_embedded_backup_s3
+         COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/embedded_backup_test.py ${CMAKE_BINARY_DIR} Bucket)
+set_tests_properties(operations_embedded_backup_s3 PROPERTIES SKIP_RETURN_CODE 77)
+set_tests_properties(operations_ingest operations_embedded_backup operations_embedded_backup_s3
+                     PROPERTIES TIMEOUT 900 ENVIRONMENT PYTHONPATH=${PROJECT_SOURCE_DIR}/ci/tools)
+
 add_executable(orrery_tls_client tls_client.cc)
 target_include_directories(orrery_tls_client PRIVATE ${PROJECT_SOURCE_DIR})
 target_link_libraries(orrery_tls_client PRIVATE orrery_client_package)

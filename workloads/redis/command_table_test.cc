@@ -14,6 +14,8 @@ namespace {
 
 /// The commands that the workload does not send, and why.
 const std::map<Bytes, std::string> kNotSent = {
+    {"bgsave", "only `orrery redis` takes backups; tests/operations/embedded_backup_test.py sends it"},
+    {"lastsave", "as bgsave"},
     {"flushall", "it would delete the keys of every other client; FLUSHDB runs the same function"},
 };
 
