@@ -3,6 +3,8 @@
 transactions: point reads, commits of one and of ten keys, pessimistic updates, by our own client.
 overheads: transactions against raw requests, and 100 regions against one.
 tls: native clients on `orrery dev --secure` and on `orrery dev`, in turns.
+backup: a backup of --megabytes of records against `tar | zstd`, its memory, clients' p99 beside a rate-limited one, and restore and
+`kv load --ingest` against `kv load`. One round.
 scaling: a store's CPU time and engine steps for each kind of read and of Redis command, with N and 10 N members, fresh and after
 ten times as many have come and gone. N is 200 times --seconds.
 peers: Redis commands on three stores and on `orrery redis`, beside Redis and, if it is on the PATH or named by KVROCKS, Kvrocks.
@@ -32,6 +34,7 @@ import statistics
 import sys
 import time
 
+import bench_backup
 import bench_clients
 import bench_cold
 import bench_grpc
@@ -311,7 +314,7 @@ PARTS = {"embedded": embedded, "transactions": bench_clients.transactions, "ycsb
          "redis": bench_redis.against_redis, "etcd": against_etcd, "values": bench_values.values,
          "grpc": bench_grpc.against_nghttpd, "loop": bench_loop.longest_turns, "overheads": bench_overheads.overheads,
          "scaling": bench_scaling.scaling, "peers": bench_peers.peers, "cold": bench_cold.cold_reads,
-         "tls": bench_tls.against_plain_text}
+         "tls": bench_tls.against_plain_text, "backup": bench_backup.backup_and_restore}
 
 
 def main():
@@ -319,9 +322,12 @@ def main():
     parser.add_argument("parts", nargs="*", metavar="PART", help=", ".join(PARTS))
     parser.add_argument("--seconds", type=float, default=float(os.environ.get("ORRERY_BENCH_SECONDS", "5")))
     parser.add_argument("--rounds", type=int, default=int(os.environ.get("ORRERY_BENCH_ROUNDS", "3")))
+    parser.add_argument("--megabytes", type=int, default=1000, help="of the part backup")
     arguments = parser.parse_args([word.removeprefix("--") if word.removeprefix("--") in PARTS else word for word in sys.argv[1:]])
     if arguments.seconds < 1 or arguments.rounds < 1:
         raise Failure("at least one round of one second")
+    if arguments.megabytes < 1:
+        raise Failure("at least one megabyte")
     FOLDER.mkdir(parents=True, exist_ok=True)
     for part in choose(list(PARTS), str, ",".join(arguments.parts), "part"):
         PARTS[part](arguments)

@@ -3,7 +3,8 @@
 Loads this machine's Debian package index into four store processes, until it has split into 20 regions and more; adds a
 store and drains another while the load goes on and stores are killed with SIGKILL; reads every record back, shows where
 everything is; moves money between accounts and keeps an index of the packages in transactions, while a store and the
-placement driver's leader are killed; and runs the same kinds of workload twice in the simulator.
+placement driver's leader are killed; backs the cluster up under load, restores it into a smaller one and reads every record
+back there; and runs the same kinds of workload twice in the simulator.
 
 ci/demo --clients shows programs written for TiKV instead: go-ycsb and one of ours in Go.
 """
@@ -19,6 +20,7 @@ import time
 from build_time import announce
 from common import (BUILD, CPUS, ROOT, DevCluster, Failure, build, capture, configure, fresh_folder, must, program, run_main,
                     say, section, simulate, start, stop, wait_for)
+from demo_backup import back_up_and_restore
 from demo_clients import show_clients
 from demo_data import CONCURRENCY, Load, count_packages, debian_index, generated_index
 from demo_transactions import busiest, kill, run_transactions
@@ -223,6 +225,7 @@ def main():
         say("\n".join(line for line in cluster.lines if line.startswith(("cluster", "  store"))))
         newcomer = real_cluster(cluster, index, share // split_bytes)
         run_transactions(cluster, index, size.clients, size.seconds)
+        back_up_and_restore(cluster, index, folder)
         if simulator_build:
             section("building the rest of the simulator")
             simulator_build.finish()

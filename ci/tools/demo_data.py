@@ -45,10 +45,10 @@ class Load:
 
     `repeat`: go through the file again and again. Every pass is completed, because the last record of a key counts."""
 
-    def __init__(self, cluster: DevCluster, path: pathlib.Path, repeat: bool = False) -> None:
+    def __init__(self, cluster: DevCluster, path: pathlib.Path, repeat: bool = False, prefix: str = "") -> None:
         self.began = time.monotonic()
         self._process = start([cluster.orrery, "kv", "load", "-", "--config", cluster.config, "--concurrency", CONCURRENCY,
-                               "--timeout", 120], stdin=subprocess.PIPE, stdout=subprocess.PIPE)
+                               "--timeout", 120, "--prefix", prefix], stdin=subprocess.PIPE, stdout=subprocess.PIPE)
         self._under_way = threading.Event()
         self._finishing = threading.Event()
         threading.Thread(target=self._feed, args=(path.read_bytes() + b"\n", repeat), daemon=True).start()

@@ -38,6 +38,7 @@ RUNS = [
     Run(RELEASE, "checkers --quick --no-figures --count 20 --seed 1", r"\n[1-9]\d* histories, 0 differences"),
     Run(RELEASE, "idle-regions --regions 10 --seconds 1", "written: build/results/idle_regions/"),
     Run(RELEASE, "bench transactions --seconds 1", "written: build/results/transactions/"),
+    Run(RELEASE, "bench backup --megabytes 2 --seconds 1", "written: build/results/backup/"),
     Run(RELEASE, "upgrade --old build/release/orrery --seconds 0.5", "upgraded, rolled back and finalized: "),
     Run(RELEASE, "soak --minutes 0.1", "soak passed: 10 faults"),
     Run(STAND_IN, "nightly 1000 --only regressions,mutants,shrinking,coverage",
