@@ -146,6 +146,7 @@ void CheckRestore(backup::Repository& repository, const backup::Manifest& manife
       CHECK(RestoreInto(core, repository, manifest, {.request_bytes = 300}).status().ToString() == "OK");
     } else {
       const Moment now = core.Now();
+      CHECK(backup::WallMs(core.runtime()) < manifest.taken_ms);
       CHECK(now.at > manifest.at);
       std::erase_if(expected, [&](const auto& row) { return Row{{}, row.second.second, {}}.ExpiredAt(now.at); });
       CHECK((ContentsAt(now).value() == expected));
