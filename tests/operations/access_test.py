@@ -19,7 +19,8 @@ AUTH = "[auth]\nrequired = true\n"
 
 NEEDS_NO_LOGIN = {"auth", "hello", "quit", "reset"}
 NEEDS_NO_GRANT = {"client", "command", "config", "discard", "echo", "exec", "info", "multi", "ping", "punsubscribe", "select",
-                  "time", "unsubscribe", "unwatch"}
+                  "time", "unsubscribe", "unwatch",
+                  "bgsave", "lastsave"}  # A cluster serves these two to nobody.
 NEEDS_DATABASE = {"dbsize", "flushall", "flushdb", "keys", "randomkey", "scan"}
 # Where a key in every position is not enough to get to the data.
 ARGUMENTS = {
