@@ -228,7 +228,7 @@ void AddLoadCommand(CLI::App& kv, const Arguments& arguments, Action& action) {
   CLI::Option* ingest =
       load->add_flag("--ingest", arguments->ingests,
                      "Sort the records and write them in bulk, all or none; their key range must be empty");
-  AddRateFlag(*load, arguments->ingest.job)->needs(ingest);
+  AddRateFlag(*load, "--rate", arguments->ingest.job.bytes_per_second)->needs(ingest);
   load->add_option("--temp-dir", arguments->ingest.temp_directory, "Where to sort; without it TMPDIR, else /tmp")
       ->type_name("DIR")
       ->needs(ingest);

@@ -2,6 +2,7 @@
 #include <memory>
 
 #include "backup/stores/directory_store.h"
+#include "cli/backup/reporting.h"
 #include "cli/checks.h"
 #include "cli/commands.h"
 #include "cli/descriptors.h"
@@ -84,13 +85,7 @@ void AddRedisCommand(CLI::App& app, Action& action) {
   redis->add_option("--status-address", arguments->status_address, "host:port for HTTP: /health and /ready")
       ->check(ListenCheck());
   CLI::Option* backups = redis->add_option("--backup-dir", arguments->backup_directory, "Where BGSAVE adds backups");
-  redis
-      ->add_option("--backup-rate", arguments->backup_rate,
-                   "At most so many uncompressed bytes a second, such as 20MiB")
-      ->transform(CLI::AsSizeValue(true))
-      ->check(CLI::Range(uint64_t{1} << 10, uint64_t{1} << 40))
-      ->type_name("SIZE")
-      ->needs(backups);
+  AddRateFlag(*redis, "--backup-rate", arguments->backup_rate)->needs(backups);
   redis->callback([arguments, &action] {
     action = [arguments] {
       const Status status = RunRedis(*arguments);

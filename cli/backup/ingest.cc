@@ -102,6 +102,7 @@ Result<backup::RestoreReport> WriteImport(Session& session, backup::Repository& 
   options.target = {{.begin = segments.front().range.begin, .end = segments.back().range.end}};
   options.only = Keyspace{};
   options.verify_first = false;  // This process has just written it.
+  const StopHint hint(backup::kRestoreLeftClosed);
   const Status status = WithBackupCluster(session, [&](backup::Cluster& cluster) -> Status {
     ORRERY_ASSIGN_OR_RETURN(report, backup::Restore(cluster, repository, import.manifest, options));
     return Status::Ok();

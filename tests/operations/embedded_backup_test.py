@@ -129,8 +129,8 @@ class Closed(EmbeddedCase):
         self.assertEqual(self.leftovers(), [])
         self.assertIn("orrery backup create", cluster.redis(1, ["BGSAVE"])[0])
         self.change(self.data, *FILL)
-        self.back_up()
-        self.refused(USAGE, "--embedded DIR", "restore", self.location, "-c", cluster.config)
+        embedded = self.back_up()["id"]
+        self.refused(USAGE, "--embedded DIR", "restore", self.location, "--backup", embedded, "-c", cluster.config)
         self.refused(REFUSED, "belongs to store 1", "backup", "create", self.location, "--embedded", cluster.data(1))
 
     @contextlib.contextmanager
