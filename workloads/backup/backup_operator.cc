@@ -110,10 +110,8 @@ Status BackupWorkload::Examine(const backup::Manifest& manifest, Timestamp earli
       const std::optional<uint64_t> number = ParseValue(value);
       if (!number) return Violation(subject + Printable(parts.user_key) + " has a damaged value");
       const bool is_raw = parts.mode == KeyMode::kRaw;
-      if ((row->expires_ms != 0) != (is_raw && expiring_values_.contains(*number))) {
-        return Violation(subject + Printable(parts.user_key) + " has gained or lost its TTL");
-      }
-      (is_raw ? raw : transactional)[parts.user_key] = *number;
+      (is_raw ? raw : transactional)[parts.user_key] =
+          is_raw ? RawHistory::ContentOf(*number, row->expires_ms != 0) : *number;
       (is_raw ? contents.raw : contents.transactional)[parts.user_key] = value;
     }
   }
@@ -173,7 +171,8 @@ Status BackupWorkload::CheckTarget(Step& step, bool was_refused) {
   ORRERY_PROBE(step.client.runtime.probes, "workload.backup.restored");
   if (target.expected.raw.empty()) return Status::Ok();
   // A late copy of the restore's requests must not undo this.
-  ORRERY_RETURN_IF_ERROR(PutRaw(step.client, target.keyspace, target.expected.raw.begin()->first, deadline));
+  ORRERY_RETURN_IF_ERROR(
+      PutRaw(step.client, target.keyspace, target.expected.raw.begin()->first, kLaterValue, deadline));
   target.is_marked = true;
   return Status::Ok();
 }

@@ -22,7 +22,8 @@ constexpr double kIntrudeShare = 0.02;
 /// A closed keyspace answers nobody.
 constexpr Duration kTargetPatience = milliseconds(150);
 constexpr uint64_t kLongTtlSeconds = 3600;
-constexpr char kLaterValue[] = "written by a client";
+constexpr double kUnnamedShare = 0.3;
+constexpr uint32_t kUnnamedValueBytes = 16;
 
 template <class Request, class Response>
 Status AskRaw(WorkloadClient& client, Keyspace keyspace, const Bytes& key, StoreMethod method, Request& request,
@@ -70,22 +71,38 @@ Status BackupWorkload::Perform(Step& step) {
 }
 
 Status BackupWorkload::WriteRaw(Step& step) {
+  if (step.draw.Chance(kUnnamedShare)) return WriteUnnamed(step);
   WorkloadClient& client = step.client;
   const Bytes key = NumberedKey(Prefix() + NumberedKey("raw", step.operation.key), client.index);
   const bool deletes = step.draw.Chance(kDeleteShare);
-  const bool expires = step.draw.Chance(0.3);
-  if (expires) expiring_values_.insert(step.number());
-  raw_keys_.insert(key);
+  const bool expires = step.draw.Chance(0.4);
+  // Some puts change nothing but the TTL.
+  uint64_t& number = raw_keys_[key];
+  if (number == 0 || step.draw.Chance(0.7)) number = step.number();
   ORRERY_ASSIGN_OR_RETURN(const Timestamp before, client.transactions->Now(step.deadline));
-  RawHistory::Write& write =
-      raw_history_.Begin(key, {.content = deletes ? RawHistory::Content() : step.number(), .before = before});
+  RawHistory::Write& write = raw_history_.Begin(
+      key, {.content = deletes ? RawHistory::Content() : RawHistory::ContentOf(number, expires), .before = before});
   const Status status = deletes ? client.kv.Delete(key, step.deadline)
-                                : client.kv.Put(key, MakeValue(step.number(), options().value_bytes), step.deadline,
+                                : client.kv.Put(key, MakeValue(number, options().value_bytes), step.deadline,
                                                 expires ? kLongTtlSeconds : 0);
   write.is_acknowledged = status.ok();
   write.has_failed = !status.ok() && status.code() != StatusCode::kUnknownOutcome;
   if (status.ok()) write.after = client.transactions->Now(step.deadline).value_or(Timestamp());
   return status;
+}
+
+/// As TiKV's clients write. Copies of such a request take effect again, so each has a key of its own.
+Status BackupWorkload::WriteUnnamed(Step& step) {
+  WorkloadClient& client = step.client;
+  const Bytes key = NumberedKey(Prefix() + "unnamed", step.number());
+  raw_keys_[key] = step.number();
+  ORRERY_ASSIGN_OR_RETURN(const Timestamp before, client.transactions->Now(step.deadline));
+  RawHistory::Write& write =
+      raw_history_.Begin(key, {.content = RawHistory::ContentOf(step.number(), false), .before = before});
+  ORRERY_RETURN_IF_ERROR(PutRaw(client, Keyspace(), key, MakeValue(step.number(), kUnnamedValueBytes), step.deadline));
+  write.is_acknowledged = true;
+  write.after = client.transactions->Now(step.deadline).value_or(Timestamp());
+  return Status::Ok();
 }
 
 std::vector<Bytes> BackupWorkload::TransactionalKeys() const {
@@ -95,9 +112,10 @@ std::vector<Bytes> BackupWorkload::TransactionalKeys() const {
   return keys;
 }
 
-Status BackupWorkload::PutRaw(WorkloadClient& client, Keyspace keyspace, const Bytes& key, Deadline deadline) {
+Status BackupWorkload::PutRaw(WorkloadClient& client, Keyspace keyspace, const Bytes& key, ByteView value,
+                              Deadline deadline) {
   kvrpcpb::RawPutRequest request;
-  request.set_value(kLaterValue);
+  request.set_value(Bytes(value));
   kvrpcpb::RawPutResponse response;
   return AskRaw(client, keyspace, key, StoreMethod::kRawPut, request, response, deadline);
 }
@@ -124,7 +142,9 @@ Result<BackupWorkload::Contents> BackupWorkload::ReadContents(WorkloadClient& cl
                                                               Deadline deadline) {
   Contents contents;
   ORRERY_ASSIGN_OR_RETURN(contents.transactional, ReadTransactional(client, keyspace, deadline));
-  const std::vector<Bytes> keys(raw_keys_.begin(), raw_keys_.end());
+  std::vector<Bytes> keys;
+  keys.reserve(raw_keys_.size());
+  for (const auto& [key, number] : raw_keys_) keys.push_back(key);
   ORRERY_RETURN_IF_ERROR(backup::ForEachIndex(client.runtime, keys.size(), 8, [&](size_t index) -> Status {
     ORRERY_ASSIGN_OR_RETURN(const std::optional<Bytes> value, GetRaw(client, keyspace, keys[index], deadline));
     if (value) contents.raw[keys[index]] = *value;
@@ -158,7 +178,7 @@ Status BackupWorkload::Intrude(Step& step) {
   const TargetPtr target = targets_.back();
   target->may_be_intruded = true;
   const Deadline deadline = Deadline::After(step.client.runtime.clock.Now(), kTargetPatience);
-  ORRERY_RETURN_IF_ERROR(PutRaw(step.client, target->keyspace, IntruderKey(), deadline));
+  ORRERY_RETURN_IF_ERROR(PutRaw(step.client, target->keyspace, IntruderKey(), kLaterValue, deadline));
   target->is_intruded = true;
   return Status::Ok();
 }

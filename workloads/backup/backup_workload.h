@@ -31,6 +31,8 @@ class BackupWorkload final : public LedgerWorkload {
   Status Perform(Step& step) override;
 
  private:
+  static constexpr ByteView kLaterValue = "written by a client";
+
   /// Values by key.
   struct Contents {
     std::map<Bytes, Bytes> raw;
@@ -52,12 +54,13 @@ class BackupWorkload final : public LedgerWorkload {
 
   // backup_workload.cc: the writers. All suspend.
   Status WriteRaw(Step& step);
+  Status WriteUnnamed(Step& step);
   Status LookAtTarget(Step& step);
   Status Intrude(Step& step);
   Status CheckLaterWrites(WorkloadClient& client, const Target& target, Deadline deadline);
   Result<std::map<Bytes, Bytes>> ReadTransactional(WorkloadClient& client, Keyspace keyspace, Deadline deadline);
   Result<Contents> ReadContents(WorkloadClient& client, Keyspace keyspace, Deadline deadline);
-  static Status PutRaw(WorkloadClient& client, Keyspace keyspace, const Bytes& key, Deadline deadline);
+  static Status PutRaw(WorkloadClient& client, Keyspace keyspace, const Bytes& key, ByteView value, Deadline deadline);
   static Result<std::optional<Bytes>> GetRaw(WorkloadClient& client, Keyspace keyspace, const Bytes& key,
                                              Deadline deadline);
   Bytes Prefix() const { return options().key_prefix + Bytes(kName) + "/"; }
@@ -77,9 +80,8 @@ class BackupWorkload final : public LedgerWorkload {
   MemoryObjectStore objects_;
   backup::Repository repository_{objects_};
   RawHistory raw_history_;
-  std::set<Bytes> raw_keys_;
-  std::set<uint64_t> expiring_values_;
-  Timestamp backup_began_;  ///< Before the first attempt at the backup under way; zero: none is.
+  std::map<Bytes, uint64_t> raw_keys_;  ///< With the number of the value that was put last.
+  Timestamp backup_began_;              ///< Before the first attempt at the backup under way; zero: none is.
   bool has_backup_ = false;
   bool is_per_key_ = false;
   std::vector<TargetPtr> targets_;

@@ -28,7 +28,10 @@ std::string RawHistory::Judge(const std::map<Bytes, uint64_t>& found, Timestamp 
     const Content content = row == found.end() ? Content() : row->second;
     if (MayHold(writes, content, earliest, latest)) continue;
     return fmt::format("raw key {} {}, which is not its state at any time from {} to {}", Printable(key),
-                       content ? fmt::format("has value {}", *content) : "is absent", earliest.value(), latest.value());
+                       content
+                           ? fmt::format("has value {} {} a TTL", *content / 2, *content % 2 == 1 ? "with" : "without")
+                           : "is absent",
+                       earliest.value(), latest.value());
   }
   return "";
 }

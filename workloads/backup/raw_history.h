@@ -13,8 +13,10 @@ namespace orrery {
 /// which writes it one request after the other. Nothing here suspends.
 class RawHistory {
  public:
-  /// The number of a value (values.h); empty: the key is absent.
+  /// Empty: the key is absent.
   using Content = std::optional<uint64_t>;
+  /// Of the value with that number (values.h).
+  static uint64_t ContentOf(uint64_t number, bool has_ttl) { return 2 * number + (has_ttl ? 1 : 0); }
 
   struct Write {
     Content content;
