@@ -5,6 +5,7 @@
 
 #include "api/access_policy.h"
 #include "api/keys.h"
+#include "cli/checks.h"
 #include "cli/input_file.h"
 #include "cli/json_bytes.h"
 #include "cli/output.h"
@@ -249,8 +250,11 @@ void AddGrantOptions(CLI::App& verb, AccessArguments& arguments) {
   verb.add_option("--mode", arguments.mode, "Which data")
       ->check(CLI::IsMember({"all", "raw", "txn", "redis", "channel"}))
       ->capture_default_str();
-  CLI::Option* text = verb.add_option("--prefix", arguments.prefix, "Only keys that begin so; without it, all");
-  verb.add_option("--prefix-base64", arguments.prefix_base64, "The same for binary keys")->excludes(text);
+  CLI::Option* text =
+      verb.add_option("--prefix", arguments.prefix, "Only keys that begin so; without it, all")->check(NotEmptyCheck());
+  verb.add_option("--prefix-base64", arguments.prefix_base64, "The same for binary keys")
+      ->excludes(text)
+      ->check(NotEmptyCheck());
   verb.add_option("--database", arguments.database, "With --mode redis: only this one, 0 to 15");
 }
 

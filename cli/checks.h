@@ -26,6 +26,11 @@ inline CLI::Validator RegionIdCheck() {
   return IdCheck("region");
 }
 
+/// Refuses an empty value, as of an unset shell variable, which would silently mean the default.
+inline CLI::Validator NotEmptyCheck() {
+  return CLI::Validator([](const std::string& word) { return word.empty() ? "the value is empty" : ""; }, "");
+}
+
 /// What is wrong with "host:port" to listen at, with a port that is known to others; empty: nothing.
 inline std::string WrongAddress(const std::string& word) {
   const Result<HostPort> parts = ParseAddress(word);

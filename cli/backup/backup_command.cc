@@ -1,3 +1,5 @@
+#include <sys/resource.h>
+
 #include <CLI/CLI.hpp>
 #include <nlohmann/json.hpp>
 
@@ -7,6 +9,7 @@
 #include "cli/backup/embedded_commands.h"
 #include "cli/backup/location.h"
 #include "cli/backup/reporting.h"
+#include "cli/checks.h"
 #include "cli/json_bytes.h"
 #include "cli/output.h"
 #include "cli/table.h"
@@ -19,6 +22,8 @@ namespace {
 using backup::Manifest;
 using backup::OffLoop;
 using backup::Repository;
+
+constexpr int kLowestPriority = 19;
 
 struct BackupArguments {
   SessionOptions session = {.timeout_seconds = kJobTimeoutSeconds};
@@ -215,6 +220,8 @@ void AddCreate(CLI::App& noun, const BackupArgumentsPtr& arguments, Action& acti
           ->excludes("--config", "--user", "--keyspace", "--raw", "--hold");
   create->callback([arguments, embedded, &action] {
     action = [arguments, embedded] {
+      // On a store's machine, compression must not take the processor from it. Threads inherit this.
+      if (arguments->job.bytes_per_second != 0) std::ignore = setpriority(PRIO_PROCESS, 0, kLowestPriority);
       if (!embedded->empty()) {
         return BackUpEmbedded(
             arguments->embedded, arguments->location, arguments->choice, arguments->job,

@@ -55,10 +55,6 @@ void AddJobFlags(CLI::App& command, backup::JobOptions& options) {
       ->capture_default_str();
 }
 
-CLI::Validator NotEmptyCheck() {
-  return {[](const std::string& word) { return word.empty() ? "the value is empty" : ""; }, ""};
-}
-
 StopHint::~StopHint() {
   if (std::uncaught_exceptions() > 0) Print(stderr, "\n({})\n", hint_);
 }

@@ -10,7 +10,6 @@
 namespace CLI {
 class App;
 class Option;
-class Validator;
 }  // namespace CLI
 
 namespace orrery::cli {
@@ -23,9 +22,6 @@ std::string UtcText(uint64_t ms_since_1970);
 CLI::Option* AddRateFlag(CLI::App& command, const char* name, uint64_t& bytes_per_second);
 /// Adds --rate and --concurrency.
 void AddJobFlags(CLI::App& command, backup::JobOptions& options);
-
-/// Refuses an empty value, as of an unset shell variable, which would silently mean the default.
-CLI::Validator NotEmptyCheck();
 
 /// Prints a hint if a signal ends the fiber while this object lives. The hint outlives it.
 class StopHint {

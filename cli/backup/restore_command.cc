@@ -9,6 +9,7 @@
 #include "cli/backup/embedded_commands.h"
 #include "cli/backup/location.h"
 #include "cli/backup/reporting.h"
+#include "cli/checks.h"
 #include "cli/json_bytes.h"
 #include "cli/output.h"
 #include "cli/table.h"
