@@ -15,6 +15,7 @@ namespace orrery::backup {
 namespace {
 
 constexpr size_t kResolvingMax = 64;
+constexpr Duration kAccessSyncPatience = seconds(5);
 
 RowInterval RangeOf(KeyMode mode, std::optional<Keyspace> keyspace) {
   RowInterval range{.begin = Bytes(1, static_cast<char>(mode)), .end = Bytes(1, static_cast<char>(mode) + 1)};
@@ -191,8 +192,12 @@ Result<Bytes> Cluster::ExportAccess() {
   return pd_ == nullptr ? Bytes() : AccessClient(runtime_, rpc_, *pd_).Export(Soon());
 }
 
-Status Cluster::ImportAccess(ByteView exported) {
-  return AccessClient(runtime_, rpc_, *pd_).Import(exported, Soon());
+Result<std::vector<StoreId>> Cluster::ImportAccess(ByteView exported) {
+  AccessClient access(runtime_, rpc_, *pd_);
+  ORRERY_RETURN_IF_ERROR(access.Import(exported, Soon()));
+  ORRERY_ASSIGN_OR_RETURN(const accesspb::Policy policy, access.Read(Soon()));
+  ORRERY_ASSIGN_OR_RETURN(const std::vector<StoreId> stores, access.Processes(Soon()));
+  return access.Sync(policy.revision(), stores, Deadline::After(runtime_.clock.Now(), kAccessSyncPatience)).unreached;
 }
 
 Status Cluster::CheckUpgraded() {

@@ -67,8 +67,8 @@ class Cluster {
   Result<std::map<uint32_t, std::string>> Keyspaces();
   /// As AccessClient::Export. Empty without a placement driver.
   Result<Bytes> ExportAccess();
-  /// As AccessClient::Import. Requires: pd().
-  Status ImportAccess(ByteView exported);
+  /// As AccessClient::Import, then has the stores fetch the result. Returns those not reached. Requires: pd().
+  Result<std::vector<StoreId>> ImportAccess(ByteView exported);
   /// kVersionMismatch unless the cluster's version allows fences.
   Status CheckUpgraded();
   /// Not zero, and unlike any other that this or another process draws.

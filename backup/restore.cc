@@ -113,7 +113,7 @@ class Restoration {
     bool is_final = status.code() == StatusCode::kAlreadyExists || status.code() == StatusCode::kConflict;
     if (status.ok()) status = Fill(job.fence());
     // Last, because an abort does not undo it.
-    if (status.ok() && RestoresAccess()) status = cluster_.ImportAccess(manifest_.access);
+    if (status.ok() && RestoresAccess()) status = RestoreAccess();
     if (status.ok()) return status;
     // Credentials may be renewed, of the location and of the cluster.
     is_final |= status.code() == StatusCode::kInvalidArgument && !has_read_failed_ && !IsAccessDenied(status);
@@ -138,6 +138,16 @@ class Restoration {
     Pace pace(runtime_, options_.job, "restoring", total_bytes);
     return ForEachIndex(runtime_, segments.size(), options_.job.concurrency,
                         [&](size_t index) { return RestoreSegment(*segments[index], fence, pace); });
+  }
+
+  /// Before the keys open, so that their first readers meet the restored grants.
+  Status RestoreAccess() {
+    ORRERY_ASSIGN_OR_RETURN(const std::vector<StoreId> unreached, cluster_.ImportAccess(manifest_.access));
+    if (!options_.notice) return Status::Ok();
+    for (const StoreId store : unreached) {
+      options_.notice("store " + ToString(store) + " has not received the restored users: see `orrery ctl user sync`");
+    }
+    return Status::Ok();
   }
 
   Status MapKeyspaces() {

@@ -108,17 +108,18 @@ class SecureDev(AccessCase):
             self.ok("ctl keyspace create tenant")
             self.add_user("app", "read,write --prefix app/", "read --keyspace tenant")
             self.ok("kv put app/a 1 --user app")
-            self.refused(USAGE, "not a cluster administrator", "backup create --user app", backups)
+            self.refused(REFUSED, "not a cluster administrator", "backup create --user app", backups)
             self.ok("backup create", backups)
             users = [self.ok(f"ctl {noun} list").output for noun in ("user", "role")]
         with DevCluster(self.folder / "new", orrery=ORRERY, more=["--secure"], redis=True) as dev:
             self.config, self.certs = dev.config, dev.folder / "certs"
-            self.ok("restore", backups)
-            self.ok("ctl user sync")
-            self.assertEqual([self.ok(f"ctl {noun} list").output for noun in ("user", "role")], users)
             must([ORRERY, "cert", "user", "app", "--dir", self.certs], "orrery cert")
+            self.ok("restore", backups)
             self.assertEqual(self.ok("kv get app/a --user app").output, "1\n")
-            self.refused(USAGE, "access denied", "kv get other --user app")
+            self.assertEqual([self.ok(f"ctl {noun} list").output for noun in ("user", "role")], users)
+            for option in ("--prefix", "--prefix-base64"):
+                self.refused(USAGE, "the value is empty", "ctl role grant app read", option, "")
+            self.refused(REFUSED, "access denied", "kv get other --user app")
             port = int(tomllib.loads(dev.config.read_text())["store"][0]["redis_address"].split(":")[1])
             with Redis(port, self.context("root")) as redis:
                 self.assertEqual(redis("AUTH", "app", PASSWORD), "OK")
