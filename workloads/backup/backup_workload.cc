@@ -21,7 +21,8 @@ constexpr double kLookShare = 0.2;
 constexpr double kIntrudeShare = 0.02;
 /// A closed keyspace answers nobody.
 constexpr Duration kTargetPatience = milliseconds(150);
-constexpr uint64_t kLongTtlSeconds = 3600;
+/// Ten years: no fault steps the clocks that far, so these keys never expire.
+constexpr uint64_t kLongTtlSeconds = uint64_t{10} * 365 * 24 * 3600;
 constexpr double kUnnamedShare = 0.3;
 constexpr uint32_t kUnnamedValueBytes = 16;
 
