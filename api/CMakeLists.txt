@@ -9,6 +9,7 @@ orrery_protos(orrery_access_proto proto/accesspb.proto)
 set_target_properties(orrery_proto orrery_cluster_proto orrery_access_proto PROPERTIES POSITION_INDEPENDENT_CODE ON)  # For Orrery::client.
 # Backup and restore.
 orrery_protos(orrery_backup_proto proto/backuppb.proto LIBRARIES orrery_proto)
+set_target_properties(orrery_backup_proto PROPERTIES POSITION_INDEPENDENT_CODE ON)  # For Orrery::client.
 # What SQL servers ask of a store.
 orrery_protos(orrery_sql_proto proto/tipb.proto)
 # What every gRPC server is asked.

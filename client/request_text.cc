@@ -10,6 +10,7 @@
 #include <string_view>
 
 #include "api/methods.h"
+#include "api/proto/backuppb.pb.h"
 #include "api/proto/coprocessor.pb.h"
 #include "api/proto/kvrpcpb.pb.h"
 
@@ -72,13 +73,13 @@ Prototypes PrototypesOf(RpcMethod method) {
     case StoreMethod::kGetStoreSafeTs: return Both<kv::StoreSafeTSRequest, kv::StoreSafeTSResponse>();
     case StoreMethod::kGetLockWaitInfo: return Both<kv::GetLockWaitInfoRequest, kv::GetLockWaitInfoResponse>();
     case StoreMethod::kCoprocessor: return Both<coprocessor::Request, coprocessor::Response>();
-    case StoreMethod::kExport:
-    case StoreMethod::kPin:
-    case StoreMethod::kHoldPins:
-    case StoreMethod::kFence:
-    case StoreMethod::kIngest:
-    case StoreMethod::kFindOccupied:
-    case StoreMethod::kEraseIngested: break;  // Their messages are not part of the client.
+    case StoreMethod::kExport: return Both<backuppb::ExportRequest, backuppb::ExportResponse>();
+    case StoreMethod::kPin: return Both<backuppb::PinRequest, backuppb::PinResponse>();
+    case StoreMethod::kHoldPins: return Both<backuppb::HoldPinsRequest, backuppb::HoldPinsResponse>();
+    case StoreMethod::kFence: return Both<backuppb::FenceRequest, backuppb::FenceResponse>();
+    case StoreMethod::kIngest: return Both<backuppb::IngestRequest, backuppb::IngestResponse>();
+    case StoreMethod::kFindOccupied: return Both<backuppb::FencedStepRequest, backuppb::FencedStepResponse>();
+    case StoreMethod::kEraseIngested: return Both<backuppb::FencedStepRequest, backuppb::FencedStepResponse>();
   }
   return {};
 }
@@ -178,7 +179,7 @@ class FieldPrinter {
       }
       case ProtoField::CPPTYPE_STRING: {
         const std::string bytes = get(&Reflection::GetString, &Reflection::GetRepeatedString);
-        const bool is_value = HasName(field, {"value", "values", "previous_value", "short_value", "data"});
+        const bool is_value = HasName(field, {"value", "values", "previous_value", "short_value", "data", "rows"});
         return is_value ? fmt::format("{}B", bytes.size()) : QuotedText(bytes);
       }
       case ProtoField::CPPTYPE_MESSAGE: break;
