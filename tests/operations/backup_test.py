@@ -200,11 +200,12 @@ class Interruptions(BackupCase):
         with s3_mock.S3Mock() as s3:
             names = [listing("unfinished"), listing("manifests")]
             manifest = s3_mock.answer(200, (self.location / "manifests" / backup).read_bytes())
-            s3.script = [s3_mock.listing({}), *names, manifest, *names, listing(f"data/{backup}"), s3_mock.error(400, "ExpiredToken")]
+            s3.script = [s3_mock.listing({}), *names, manifest, *names, listing(f"data/{backup}"),
+                         s3_mock.error(400, "ExpiredToken")]
             keys = {"AWS_ACCESS_KEY_ID": s3_mock.KEY_ID, "AWS_SECRET_ACCESS_KEY": s3_mock.SECRET}
             with mock.patch.dict(os.environ, keys, clear=True):
-                self.refused(target, USAGE, "AWS_SESSION_TOKEN has expired", "restore", "s3://bucket", "--s3-endpoint", s3.endpoint,
-                             "--skip-verify", "--concurrency", 1)
+                self.refused(target, USAGE, "AWS_SESSION_TOKEN has expired", "restore", "s3://bucket",
+                             "--s3-endpoint", s3.endpoint, "--skip-verify", "--concurrency", 1)
         self.assertEqual([job["phase"] for job in self.jobs(target)], ["filling"])
 
     def test_ctrl_c_says_how_to_go_on(self):
