@@ -1,6 +1,7 @@
 #include "workloads/access/access_workload.h"
 
 #include "api/access_denied.h"
+#include "api/pd_admin_api.h"
 #include "client/access_client.h"
 #include "client/kv_client.h"
 #include "client/manual_transaction.h"
@@ -77,6 +78,9 @@ Deadline AccessWorkload::SoonFor(Step& step) {
 }
 
 Status AccessWorkload::SwitchLease(Step& step) {
+  const Bytes other = EncodePd(KeyspaceOverview{.name = kTenantsOtherKeyspace});
+  const Status created = step.client.pd->Ask(PdAdminMethod::kCreateKeyspace, other, step.deadline).status();
+  if (created.code() != StatusCode::kAlreadyExists) ORRERY_RETURN_IF_ERROR(created);
   const auto tenant = static_cast<uint32_t>(1 + step.draw.Below(options().clients - 1));
   Lease& lease = leases_[tenant];
   const bool grants = step.draw.Chance(0.3);

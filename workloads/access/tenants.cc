@@ -66,6 +66,11 @@ accesspb::Change CreateTenants(uint32_t tenants) {
     GrantArea(own, accesspb::WRITE, TenantArea::kOwn, tenant);
     GrantArea(own, accesspb::READ, TenantArea::kShared, tenant);
     GrantArea(own, accesspb::WRITE, TenantArea::kDrop, tenant);
+    for (const accesspb::Permission permission : {accesspb::READ, accesspb::WRITE}) {
+      accesspb::Grant& grant = *own.add_grants();
+      grant.set_permission(permission);
+      grant.set_keyspace(kTenantsOtherKeyspace);
+    }
     accesspb::Role& lease = *policy.add_roles();
     lease.set_name(LeaseRole(tenant));
     GrantArea(lease, accesspb::ADMIN, TenantArea::kLeased, tenant);

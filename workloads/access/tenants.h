@@ -23,6 +23,9 @@ enum class TenantArea : uint8_t {
 inline constexpr char kTenantKeysBegin[] = "access/";
 inline constexpr char kTenantKeysEnd[] = "access0";
 
+/// Tenants may read and write all of it, which gives them nothing in the default keyspace.
+inline constexpr char kTenantsOtherKeyspace[] = "access-other";
+
 Bytes TenantPrefix(TenantArea area, uint32_t tenant);
 /// Of an area other than kLeased.
 bool TenantMayRead(TenantArea area);
