@@ -78,7 +78,7 @@ Prototypes PrototypesOf(RpcMethod method) {
     case StoreMethod::kHoldPins: return Both<backuppb::HoldPinsRequest, backuppb::HoldPinsResponse>();
     case StoreMethod::kFence: return Both<backuppb::FenceRequest, backuppb::FenceResponse>();
     case StoreMethod::kIngest: return Both<backuppb::IngestRequest, backuppb::IngestResponse>();
-    case StoreMethod::kFindOccupied: return Both<backuppb::FencedStepRequest, backuppb::FencedStepResponse>();
+    case StoreMethod::kFindOccupied:
     case StoreMethod::kEraseIngested: return Both<backuppb::FencedStepRequest, backuppb::FencedStepResponse>();
   }
   return {};

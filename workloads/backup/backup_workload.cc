@@ -1,5 +1,7 @@
 #include "workloads/backup/backup_workload.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 
 #include "client/kv_client.h"
