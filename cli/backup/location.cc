@@ -7,6 +7,7 @@
 #include <cerrno>
 #include <cstdlib>
 
+#include "cli/backup/curl_library.h"
 #include "cli/backup/directory_store.h"
 #include "cli/backup/read_only_store.h"
 #include "cli/backup/s3_store.h"
@@ -37,6 +38,7 @@ Result<std::unique_ptr<backup::ObjectStore>> OpenBucket(const LocationOptions& o
   const std::string region = options.s3_region.empty()
                                  ? VariableOr("AWS_REGION", VariableOr("AWS_DEFAULT_REGION", "us-east-1"))
                                  : options.s3_region;
+  ORRERY_RETURN_IF_ERROR(LoadCurl());
   S3StoreOptions s3{.ca_file = options.s3_ca_file, .patience = options.s3_patience};
   ORRERY_ASSIGN_OR_RETURN(s3.address, ParseS3Address(options.location, endpoint, region));
   ORRERY_ASSIGN_OR_RETURN(s3.credentials.access_key_id, CredentialFrom("AWS_ACCESS_KEY_ID", true));

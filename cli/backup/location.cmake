@@ -1,8 +1,9 @@
 # The places where backups are kept. Included by cli/CMakeLists.txt.
 orrery_library(orrery_backup_location
-  SOURCES backup/directory_store.cc backup/location.cc backup/s3_address.cc backup/s3_http.cc backup/s3_listing.cc
+  SOURCES backup/curl_library.cc backup/directory_store.cc backup/location.cc backup/s3_address.cc backup/s3_http.cc backup/s3_listing.cc
     backup/s3_refusal.cc backup/s3_signature.cc backup/s3_store.cc
-  LIBRARIES orrery_directory_store PkgConfig::curl pugixml::pugixml OpenSSL::Crypto)
+  LIBRARIES orrery_directory_store ${CMAKE_DL_LIBS} pugixml::pugixml OpenSSL::Crypto)
+target_include_directories(orrery_backup_location SYSTEM PRIVATE ${curl_INCLUDE_DIRS})  # Loaded at its first use.
 
 orrery_test(orrery_backup_location_test
   SOURCES backup/directory_store_test.cc backup/s3_address_test.cc backup/s3_signature_test.cc

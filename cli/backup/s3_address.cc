@@ -1,12 +1,13 @@
 #include "cli/backup/s3_address.h"
 
-#include <curl/curl.h>
 #include <fmt/format.h>
 
 #include <memory>
 
 #include "backup/object_name.h"
 #include "runtime/base/bytes.h"
+
+#include "cli/backup/curl_library.h"
 
 namespace orrery::cli {
 namespace {
@@ -24,16 +25,17 @@ bool IsHostLabel(std::string_view text) {
 /// Empty if the URL has no such part.
 std::string UrlPart(CURLU* url, CURLUPart part, unsigned flags = 0) {
   char* text = nullptr;
-  if (curl_url_get(url, part, &text, flags) != CURLUE_OK) return "";
+  if (ORRERY_CURL(curl_url_get)(url, part, &text, flags) != CURLUE_OK) return "";
   std::string copy = text;
-  curl_free(text);
+  ORRERY_CURL(curl_free)(text);
   return copy;
 }
 
 Status UseEndpoint(std::string_view endpoint, S3Address& address) {
-  const std::unique_ptr<CURLU, void (*)(CURLU*)> url(curl_url(), &curl_url_cleanup);
-  const bool parsed = (endpoint.starts_with("http://") || endpoint.starts_with("https://")) &&
-                      curl_url_set(url.get(), CURLUPART_URL, std::string(endpoint).c_str(), 0) == CURLUE_OK;
+  const std::unique_ptr<CURLU, void (*)(CURLU*)> url(ORRERY_CURL(curl_url)(), ORRERY_CURL(curl_url_cleanup));
+  const bool parsed =
+      (endpoint.starts_with("http://") || endpoint.starts_with("https://")) &&
+      ORRERY_CURL(curl_url_set)(url.get(), CURLUPART_URL, std::string(endpoint).c_str(), 0) == CURLUE_OK;
   if (!parsed || UrlPart(url.get(), CURLUPART_PATH) != "/" || endpoint.find_first_of("?#") != std::string_view::npos) {
     return BadAddress("the S3 endpoint must be http://HOST[:PORT] or https://HOST[:PORT], without a path");
   }

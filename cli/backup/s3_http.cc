@@ -1,10 +1,11 @@
 #include "cli/backup/s3_http.h"
 
-#include <curl/curl.h>
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <utility>
+
+#include "cli/backup/curl_library.h"
 
 namespace orrery::cli {
 namespace {
@@ -26,19 +27,19 @@ struct Transfer {
 
   long Info(CURLINFO what) const {
     long value = 0;
-    curl_easy_getinfo(curl, what, &value);
+    ORRERY_CURL(curl_easy_getinfo)(curl, what, &value);
     return value;
   }
   bool Succeeds() const { return Info(CURLINFO_RESPONSE_CODE) / 100 == 2; }
   /// Negative if the answer has no Content-Length.
   curl_off_t AnnouncedBytes() const {
     curl_off_t bytes = -1;
-    curl_easy_getinfo(curl, CURLINFO_CONTENT_LENGTH_DOWNLOAD_T, &bytes);
+    ORRERY_CURL(curl_easy_getinfo)(curl, CURLINFO_CONTENT_LENGTH_DOWNLOAD_T, &bytes);
     return bytes;
   }
   std::string Header(const char* name) const {
     curl_header* header = nullptr;
-    return curl_easy_header(curl, name, 0, CURLH_HEADER, -1, &header) == CURLHE_OK ? header->value : "";
+    return ORRERY_CURL(curl_easy_header)(curl, name, 0, CURLH_HEADER, -1, &header) == CURLHE_OK ? header->value : "";
   }
 };
 
@@ -81,38 +82,39 @@ int OnProgress(void* context, curl_off_t, curl_off_t received, curl_off_t, curl_
 
 void SetRequestOptions(Transfer& transfer) {
   CURL* curl = transfer.curl;
-  curl_easy_setopt(curl, CURLOPT_URL, transfer.request.url.c_str());
-  curl_easy_setopt(curl, CURLOPT_CUSTOMREQUEST, transfer.request.method.c_str());
-  curl_easy_setopt(curl, CURLOPT_ERRORBUFFER, transfer.error);
-  curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, &OnReceive);
-  curl_easy_setopt(curl, CURLOPT_WRITEDATA, &transfer);
-  curl_easy_setopt(curl, CURLOPT_XFERINFOFUNCTION, &OnProgress);
-  curl_easy_setopt(curl, CURLOPT_XFERINFODATA, &transfer);
-  curl_easy_setopt(curl, CURLOPT_NOPROGRESS, 0L);
+  ORRERY_CURL(curl_easy_setopt)(curl, CURLOPT_URL, transfer.request.url.c_str());
+  ORRERY_CURL(curl_easy_setopt)(curl, CURLOPT_CUSTOMREQUEST, transfer.request.method.c_str());
+  ORRERY_CURL(curl_easy_setopt)(curl, CURLOPT_ERRORBUFFER, transfer.error);
+  ORRERY_CURL(curl_easy_setopt)(curl, CURLOPT_WRITEFUNCTION, &OnReceive);
+  ORRERY_CURL(curl_easy_setopt)(curl, CURLOPT_WRITEDATA, &transfer);
+  ORRERY_CURL(curl_easy_setopt)(curl, CURLOPT_XFERINFOFUNCTION, &OnProgress);
+  ORRERY_CURL(curl_easy_setopt)(curl, CURLOPT_XFERINFODATA, &transfer);
+  ORRERY_CURL(curl_easy_setopt)(curl, CURLOPT_NOPROGRESS, 0L);
   if (transfer.request.method != "PUT") return;
-  curl_easy_setopt(curl, CURLOPT_UPLOAD, 1L);
-  curl_easy_setopt(curl, CURLOPT_INFILESIZE_LARGE, static_cast<curl_off_t>(transfer.request.body.size()));
-  curl_easy_setopt(curl, CURLOPT_READFUNCTION, &OnSend);
-  curl_easy_setopt(curl, CURLOPT_READDATA, &transfer);
-  curl_easy_setopt(curl, CURLOPT_SEEKFUNCTION, &OnRewind);
-  curl_easy_setopt(curl, CURLOPT_SEEKDATA, &transfer);
+  ORRERY_CURL(curl_easy_setopt)(curl, CURLOPT_UPLOAD, 1L);
+  ORRERY_CURL(curl_easy_setopt)(curl, CURLOPT_INFILESIZE_LARGE, static_cast<curl_off_t>(transfer.request.body.size()));
+  ORRERY_CURL(curl_easy_setopt)(curl, CURLOPT_READFUNCTION, &OnSend);
+  ORRERY_CURL(curl_easy_setopt)(curl, CURLOPT_READDATA, &transfer);
+  ORRERY_CURL(curl_easy_setopt)(curl, CURLOPT_SEEKFUNCTION, &OnRewind);
+  ORRERY_CURL(curl_easy_setopt)(curl, CURLOPT_SEEKDATA, &transfer);
 }
 
 void SetConnectionOptions(CURL* curl, const std::string& ca_file, std::chrono::milliseconds connect) {
-  curl_easy_setopt(curl, CURLOPT_PROTOCOLS_STR, "http,https");
-  curl_easy_setopt(curl, CURLOPT_HTTP_VERSION, static_cast<long>(CURL_HTTP_VERSION_1_1));
-  curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);
-  curl_easy_setopt(curl, CURLOPT_USERAGENT, "orrery");
-  curl_easy_setopt(curl, CURLOPT_CONNECTTIMEOUT_MS, static_cast<long>(connect.count()));
-  curl_easy_setopt(curl, CURLOPT_BUFFERSIZE, kCurlBufferBytes);
-  curl_easy_setopt(curl, CURLOPT_UPLOAD_BUFFERSIZE, kCurlBufferBytes);
+  ORRERY_CURL(curl_easy_setopt)(curl, CURLOPT_PROTOCOLS_STR, "http,https");
+  ORRERY_CURL(curl_easy_setopt)(curl, CURLOPT_HTTP_VERSION, static_cast<long>(CURL_HTTP_VERSION_1_1));
+  ORRERY_CURL(curl_easy_setopt)(curl, CURLOPT_NOSIGNAL, 1L);
+  ORRERY_CURL(curl_easy_setopt)(curl, CURLOPT_USERAGENT, "orrery");
+  ORRERY_CURL(curl_easy_setopt)(curl, CURLOPT_CONNECTTIMEOUT_MS, static_cast<long>(connect.count()));
+  ORRERY_CURL(curl_easy_setopt)(curl, CURLOPT_BUFFERSIZE, kCurlBufferBytes);
+  ORRERY_CURL(curl_easy_setopt)(curl, CURLOPT_UPLOAD_BUFFERSIZE, kCurlBufferBytes);
   if (ca_file.empty()) return;
-  curl_easy_setopt(curl, CURLOPT_CAINFO, ca_file.c_str());
-  curl_easy_setopt(curl, CURLOPT_CAPATH, nullptr);
+  ORRERY_CURL(curl_easy_setopt)(curl, CURLOPT_CAINFO, ca_file.c_str());
+  ORRERY_CURL(curl_easy_setopt)(curl, CURLOPT_CAPATH, nullptr);
 }
 
 Status TransferError(const Transfer& transfer, CURLcode code) {
-  const std::string cause = Printable(transfer.error[0] != '\0' ? transfer.error : curl_easy_strerror(code), 300);
+  const std::string cause =
+      Printable(transfer.error[0] != '\0' ? transfer.error : ORRERY_CURL(curl_easy_strerror)(code), 300);
   if (code == CURLE_PEER_FAILED_VERIFICATION) {
     return Status(StatusCode::kInvalidArgument,
                   fmt::format("the server's certificate is not trusted ({}); see --s3-ca-file", cause));
@@ -145,20 +147,21 @@ Result<S3HttpAnswer> AnswerOf(Transfer& transfer, CURLcode code) {
                       .body = std::move(transfer.received),
                       .etag = transfer.Header("etag"),
                       .bucket_region = transfer.Header("x-amz-bucket-region")};
-  if (const std::time_t date = curl_getdate(transfer.Header("date").c_str(), nullptr); date > 0) answer.date = date;
+  if (const std::time_t date = ORRERY_CURL(curl_getdate)(transfer.Header("date").c_str(), nullptr); date > 0)
+    answer.date = date;
   return answer;
 }
 
 }  // namespace
 
 S3Http::S3Http(std::string ca_file, const S3Patience& patience) : ca_file_(std::move(ca_file)), patience_(patience) {
-  static const CURLcode initialized = curl_global_init(CURL_GLOBAL_DEFAULT);
+  static const CURLcode initialized = ORRERY_CURL(curl_global_init)(CURL_GLOBAL_DEFAULT);
   ORRERY_ASSERT(initialized == CURLE_OK);
 }
 
 S3Http::Handle S3Http::TakeHandle() {
   const std::lock_guard lock(mutex_);
-  if (idle_.empty()) return Handle(curl_easy_init(), &curl_easy_cleanup);
+  if (idle_.empty()) return Handle(ORRERY_CURL(curl_easy_init)(), ORRERY_CURL(curl_easy_cleanup));
   Handle handle = std::move(idle_.back());
   idle_.pop_back();
   return handle;
@@ -169,16 +172,16 @@ Result<S3HttpAnswer> S3Http::Send(const S3HttpRequest& request) {
   ORRERY_ASSERT(handle != nullptr);
   curl_slist* headers = nullptr;
   for (const std::string& line : request.headers) {
-    headers = curl_slist_append(headers, line.c_str());
+    headers = ORRERY_CURL(curl_slist_append)(headers, line.c_str());
     ORRERY_ASSERT(headers != nullptr);
   }
   Transfer transfer{.curl = handle.get(), .request = request, .stall = patience_.stall};
   SetConnectionOptions(handle.get(), ca_file_, patience_.connect);
   SetRequestOptions(transfer);
-  curl_easy_setopt(handle.get(), CURLOPT_HTTPHEADER, headers);
-  Result<S3HttpAnswer> answer = AnswerOf(transfer, curl_easy_perform(handle.get()));
-  curl_easy_reset(handle.get());  // Forgets the pointers into this frame and keeps the connection.
-  curl_slist_free_all(headers);
+  ORRERY_CURL(curl_easy_setopt)(handle.get(), CURLOPT_HTTPHEADER, headers);
+  Result<S3HttpAnswer> answer = AnswerOf(transfer, ORRERY_CURL(curl_easy_perform)(handle.get()));
+  ORRERY_CURL(curl_easy_reset)(handle.get());  // Forgets the pointers into this frame and keeps the connection.
+  ORRERY_CURL(curl_slist_free_all)(headers);
   const std::lock_guard lock(mutex_);
   idle_.push_back(std::move(handle));
   return answer;
