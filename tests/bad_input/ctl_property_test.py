@@ -33,7 +33,8 @@ def forms(address):
     """The forms of each command's arguments; a list stands for one of its values."""
     addresses = [address, "127.0.0.1:0", "127.0.0.1:65536", ""]
     plain = ["members", "status", "checksum", "tso", "config show", "upgrade status", "upgrade finalize",
-             *(f"{noun} list" for noun in ("store", "region", "operator", "member", "gc", "keyspace", "hot"))]
+             *(f"{noun} list" for noun in ("store", "region", "operator", "member", "gc", "keyspace", "hot", "user", "role")),
+             "user sync"]
     by_store = ["transfer", "remove", "member add", "member remove", "store show", "store drain", "store keep", "store remove"]
     return {
         **{name: [[]] for name in plain},
@@ -59,6 +60,11 @@ def forms(address):
                    ["--safe-point", NUMBER + NAMES]],
         "gc remove": [["--service", TEXT]],
         "keyspace create": [[TEXT]],
+        **{name: [[TEXT], ["a"]] for name in ("user create", "user delete", "role create", "role delete")},
+        **{name: [[TEXT, "a"], ["a", TEXT]] for name in ("user grant", "user revoke")},
+        **{name: [[TEXT, "read"], ["a", TEXT], ["a", "read", "--prefix", TEXT], ["a", "admin", "--keyspace", TEXT],
+                  ["a", "write", "--mode", "redis", "--database", NUMBER]] for name in ("role grant", "role revoke")},
+        "user password": [[TEXT, "--remove"]],
         "hot limit": [[TEXT, NUMBER], [TEXT, 1, "--kind", KIND], [TEXT, 1, "--kind", KIND, "--keyspace", NUMBER]],
         "hot free": [[TEXT, "--kind", KIND, "--database", NUMBER]],
     }
