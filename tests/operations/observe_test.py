@@ -76,7 +76,7 @@ class Observe(ClusterCase):
         cluster = self.found("[limits]\nmemory_bytes = 1073741824\n")
         self.assertRegex(cluster.page(1, "/config").decode(), r"block_cache_bytes\W+268435456\b")
         with concurrent.futures.ThreadPoolExecutor() as pool:
-            load = pool.submit(self.orrery, "workload", "run", "register", "--seconds", 4, "--clients", 16)
+            load = pool.submit(self.orrery, "workload", "run", "register", "--seconds", 4, "--clients", 16, "--keys", 128)
             (self.folder / "profile").write_bytes(cluster.page(1, "/debug/pprof/profile?seconds=3"))
             load.result()
         self.assertIn("orrery::", must(["google-pprof", "--text", "--cum", ORRERY, self.folder / "profile"], "pprof"))
