@@ -46,6 +46,8 @@ struct RedisCall {
   Bytes position = {};
   /// To be told once the transaction has taken effect. The answer is then how many have heard it.
   std::optional<RedisMessage> publishes = {};
+  /// Likewise, of a script. They have no part in the answer.
+  std::vector<RedisMessage> script_publishes = {};
   /// It has waited for its keys before: one that holds something else now is still waited for.
   bool has_waited = false;
 
@@ -90,6 +92,8 @@ enum RedisFlag : uint32_t {
   kRedisFieldPairs = 512,   ///< The first word of each pair after the key.
   kRedisScorePairs = 1024,  ///< The second word of each pair that ends the command.
   kRedisPops = 2048,        ///< An end of a list. It shares a transaction only without a count.
+  kRedisNoScript = 4096,    ///< Scripts may not call it. Nor may they call those with kRedisControl.
+  kRedisScript = 8192,      ///< Runs a script.
 };
 
 struct RedisCommand {
@@ -133,6 +137,10 @@ std::span<const RedisCommand> RedisRandomCommands();
 std::span<const RedisCommand> RedisSortCommands();
 std::span<const RedisCommand> RedisStreamCommands();
 std::span<const RedisCommand> RedisChannelCommands();
+std::span<const RedisCommand> RedisTopologyCommands();
+std::span<const RedisCommand> RedisScriptCommands();
+std::span<const RedisCommand> RedisHyperLogLogCommands();
+std::span<const RedisCommand> RedisGroupCommands();
 
 // Errors in Redis' words, which begin with their kind ("ERR"). Every kInvalidArgument of a command is one of them:
 // RedisTransaction converts those of the storage.

@@ -158,6 +158,9 @@ Status RedisCommandSession::ExecuteAll(const std::vector<Order>& orders, RedisTr
     if (attempt.publishes) {
       PushInSlices(*publications, {.answer = reply.size(), .message = *std::move(attempt.publishes)});
     }
+    for (RedisMessage& message : attempt.script_publishes) {
+      PushInSlices(*publications, {.answer = reply.size(), .message = std::move(message), .counted = false});
+    }
     if (status.ok()) continue;
     if (!IsAnswer(status) || transaction.exhausted()) return status;
     if (queued_ && IsRedisRefusal(status)) return status;  // As in Redis, none of the transaction takes effect.

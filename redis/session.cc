@@ -37,7 +37,7 @@ bool ReadsFirst(const RedisCommand& command, const RespCommand& words) {
 }
 
 RedisType AwaitedType(const RedisCommand& command) {
-  if ((command.flags & kRedisWrites) == 0) return RedisType::kStream;
+  if ((command.flags & kRedisWrites) == 0 || command.name == "xreadgroup") return RedisType::kStream;
   return command.name.starts_with("bz") ? RedisType::kSortedSet : RedisType::kList;
 }
 
@@ -281,7 +281,8 @@ Status RedisCommandSession::Try(const Order& order, RedisTransaction& transactio
   *attempt = {.waits = call.waits,
               .goes_on = call.goes_on,
               .position = std::move(call.position),
-              .publishes = std::move(call.publishes)};
+              .publishes = std::move(call.publishes),
+              .script_publishes = std::move(call.script_publishes)};
   return Status::Ok();
 }
 
@@ -364,6 +365,7 @@ bool RedisCommandSession::Execute(const Order& order, RespWriter& reply) {
     if (!stays) return false;
     begin = reply.size();
   }
+  for (const RedisMessage& message : attempt.script_publishes) service_.shared().channels.Publish(message);
   if (attempt.publishes) reply.Integer(static_cast<int64_t>(service_.shared().channels.Publish(*attempt.publishes)));
   return true;
 }

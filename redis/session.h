@@ -37,11 +37,13 @@ class RedisCommandSession final : public RedisSession, private RedisListener {
     bool goes_on = false;
     Bytes position;
     std::optional<RedisMessage> publishes;
+    std::vector<RedisMessage> script_publishes;
   };
   /// To be told once the transaction has taken effect.
   struct Publication {
     size_t answer = 0;  ///< Where it belongs in the reply.
     RedisMessage message;
+    bool counted = true;  ///< The number of receivers goes into the reply.
   };
   /// False: the connection ends.
   using Control = bool (RedisCommandSession::*)(const Order& order, RespWriter& reply);

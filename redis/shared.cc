@@ -118,11 +118,14 @@ RedisShared::RedisShared(Random shared_draws, Bytes password_wanted, std::string
       address(std::move(address_served)),
       draws(shared_draws.Split("choices")),
       cursors(shared_draws.Split("cursors")) {
-  for (const auto& commands : {RedisSessionCommands(), RedisServerCommands(), RedisKeyCommands(), RedisStringCommands(),
-                               RedisCounterCommands(), RedisHashCommands(), RedisSetCommands(), RedisListCommands(),
-                               RedisSortedSetCommands(), RedisScoreRangeCommands(), RedisSortedSetUnionCommands(),
-                               RedisBitCommands(), RedisBitFieldCommands(), RedisRandomCommands(), RedisSortCommands(),
-                               RedisStreamCommands(), RedisChannelCommands(), RedisCommonStringCommands()}) {
+  for (const auto& commands : {RedisSessionCommands(),    RedisServerCommands(),         RedisKeyCommands(),
+                               RedisStringCommands(),     RedisCounterCommands(),        RedisHashCommands(),
+                               RedisSetCommands(),        RedisListCommands(),           RedisSortedSetCommands(),
+                               RedisScoreRangeCommands(), RedisSortedSetUnionCommands(), RedisBitCommands(),
+                               RedisBitFieldCommands(),   RedisRandomCommands(),         RedisSortCommands(),
+                               RedisStreamCommands(),     RedisChannelCommands(),        RedisCommonStringCommands(),
+                               RedisTopologyCommands(),   RedisScriptCommands(),         RedisHyperLogLogCommands(),
+                               RedisGroupCommands()}) {
     for (const RedisCommand& command : commands) commands_.emplace(command.name, &command);
   }
 }

@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <deque>
 #include <map>
+#include <memory>
 #include <optional>
 #include <span>
 #include <vector>
@@ -14,6 +15,8 @@
 #include "runtime/fiber/mutex.h"
 
 namespace orrery {
+
+class RedisScripts;
 
 /// Where walks stand, by the numbers that clients are given for it (SCAN). Those that were given long ago are
 /// forgotten.
@@ -141,7 +144,8 @@ class RedisShared {
   RedisTurns turns;
   RedisWaits waits;
   RedisChannels channels;
-  std::map<uint64_t, RedisPeer> peers;  ///< By the numbers of their connections.
+  std::shared_ptr<RedisScripts> scripts;  ///< Made for the first script.
+  std::map<uint64_t, RedisPeer> peers;    ///< By the numbers of their connections.
 
  private:
   std::map<std::string_view, const RedisCommand*> commands_;

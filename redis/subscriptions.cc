@@ -121,7 +121,8 @@ void RedisCommandSession::Publish(const std::vector<Publication>& publications, 
   for (const Publication& publication : publications) {
     reply.Append(rest, copied, publication.answer - begin);
     copied = publication.answer - begin;
-    reply.Integer(static_cast<int64_t>(service_.shared().channels.Publish(publication.message)));
+    const uint64_t receivers = service_.shared().channels.Publish(publication.message);
+    if (publication.counted) reply.Integer(static_cast<int64_t>(receivers));
   }
   reply.Append(rest, copied, rest.size());
   rest.Clear();

@@ -1,0 +1,9 @@
+#include "redis/command.h"
+
+namespace orrery {
+
+std::span<const RedisCommand> RedisGroupCommands() {
+  return {};
+}
+
+}  // namespace orrery

@@ -1,0 +1,9 @@
+#include "redis/command.h"
+
+namespace orrery {
+
+std::span<const RedisCommand> RedisHyperLogLogCommands() {
+  return {};
+}
+
+}  // namespace orrery

@@ -1,0 +1,1 @@
+target_sources(orrery_redis PRIVATE lua/script_commands.cc)
