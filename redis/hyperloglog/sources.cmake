@@ -1,1 +1,1 @@
-target_sources(orrery_redis PRIVATE hyperloglog/hyperloglog_commands.cc)
+target_sources(orrery_redis PRIVATE hyperloglog/hyperloglog.cc hyperloglog/hyperloglog_commands.cc)
