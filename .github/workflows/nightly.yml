@@ -29,6 +29,9 @@ jobs:
         with:
           go-version-file: tests/clients/go/go.mod
           cache-dependency-path: tests/clients/go/go.sum
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 20
       - name: micromamba, with which the S3 tests install SeaweedFS
         uses: mamba-org/setup-micromamba@v2
         with:

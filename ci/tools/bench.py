@@ -14,6 +14,7 @@ grpc: a store's CPU time for a get, alone and in batches, in turns with nghttpd'
 loop: the CPU time of the longest turn of a store's event loop, for each kind of load; 2 minutes a round.
 values: bytes written to disk per byte put, with values of 64 KiB that lie with their keys or apart from them, in turns.
 redis: SET and GET of redis-benchmark on three replicas and on one Redis that syncs each write, in turns. `--redis` is the same word.
+jobs: jobs a second of BullMQ and Celery on the same two, with one producer and one worker. Needs Node.js.
 etcd: Orrery against etcd, and against RocksDB alone. Three members of etcd and three stores of Orrery, in turns, on the
 loopback and the same disk, both with fsync on, are driven by one load generator: 256-byte values, 64 and 512 clients, puts
 and linearizable gets, closed loop; then both at one offered rate for the tail of the latencies. RocksDB's own group commit
@@ -38,6 +39,7 @@ import bench_backup
 import bench_clients
 import bench_cold
 import bench_grpc
+import bench_jobs
 import bench_loop
 import bench_overheads
 import bench_peers
@@ -314,7 +316,7 @@ PARTS = {"embedded": embedded, "transactions": bench_clients.transactions, "ycsb
          "redis": bench_redis.against_redis, "etcd": against_etcd, "values": bench_values.values,
          "grpc": bench_grpc.against_nghttpd, "loop": bench_loop.longest_turns, "overheads": bench_overheads.overheads,
          "scaling": bench_scaling.scaling, "peers": bench_peers.peers, "cold": bench_cold.cold_reads,
-         "tls": bench_tls.against_plain_text, "backup": bench_backup.backup_and_restore}
+         "tls": bench_tls.against_plain_text, "backup": bench_backup.backup_and_restore, "jobs": bench_jobs.job_queues}
 
 
 def main():
@@ -323,7 +325,12 @@ def main():
     parser.add_argument("--seconds", type=float, default=float(os.environ.get("ORRERY_BENCH_SECONDS", "5")))
     parser.add_argument("--rounds", type=int, default=int(os.environ.get("ORRERY_BENCH_ROUNDS", "3")))
     parser.add_argument("--megabytes", type=int, default=1000, help="of the part backup")
-    arguments = parser.parse_args([word.removeprefix("--") if word.removeprefix("--") in PARTS else word for word in sys.argv[1:]])
+    parser.add_argument("--jobs", type=int, default=0, help="of the part jobs (default: 1,000 times --seconds)")
+    parser.add_argument("--queues", default="", help="of the part jobs: bullmq or celery (default: both)")
+    as_flags = {f"--{part}": part for part in PARTS if part != "jobs"}
+    arguments = parser.parse_args([as_flags.get(word, word) for word in sys.argv[1:]])
+    if arguments.jobs < 0:
+        raise Failure("--jobs must not be negative")
     if arguments.seconds < 1 or arguments.rounds < 1:
         raise Failure("at least one round of one second")
     if arguments.megabytes < 1:
