@@ -1,55 +1,12 @@
 #include <algorithm>
-#include <charconv>
 
 #include "redis/arguments.h"
-#include "redis/stream.h"
+#include "redis/stream_reads.h"
 
-// Streams: entries with ids that grow. Groups of consumers are not there.
+// Streams: entries with ids that grow. Consumer groups are in groups/.
 
 namespace orrery {
 namespace {
-
-constexpr uint64_t kNumberMax = std::numeric_limits<uint64_t>::max();
-
-Status InvalidId() {
-  return RedisError("ERR Invalid stream ID specified as stream command argument");
-}
-
-std::optional<uint64_t> ParseNumber(ByteView text) {
-  constexpr size_t kDigitsMax = 127;
-  if (text.size() > kDigitsMax) return std::nullopt;
-  YieldAfterWork();
-  uint64_t number = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  return error == std::errc() && end == text.data() + text.size() ? std::optional(number) : std::nullopt;
-}
-
-/// "5-3", or "5", which means 5-`sequence`.
-Result<RedisStreamId> ParseId(ByteView text, uint64_t sequence) {
-  const size_t dash = text.find('-');
-  const std::optional<uint64_t> ms = ParseNumber(text.substr(0, dash));
-  const std::optional<uint64_t> behind = dash == ByteView::npos ? sequence : ParseNumber(text.substr(dash + 1));
-  if (!ms || !behind) return InvalidId();
-  return RedisStreamId{.ms = *ms, .sequence = *behind};
-}
-
-RedisStreamId Next(const RedisStreamId& id) {
-  return id.sequence == kNumberMax ? RedisStreamId{.ms = id.ms + 1} : RedisStreamId{id.ms, id.sequence + 1};
-}
-
-Bytes ToText(const RedisStreamId& id) {
-  return std::to_string(id.ms) + "-" + std::to_string(id.sequence);
-}
-
-void TellEntries(RespWriter& reply, const std::vector<RedisStream::Entry>& entries) {
-  reply.Array(entries.size());
-  for (const RedisStream::Entry& entry : entries) {
-    reply.Array(2);
-    reply.Bulk(ToText(entry.id));
-    reply.Array(entry.word_count);
-    for (Decoder words(entry.words); !words.AtEnd() && !reply.full();) reply.Bulk(words.LengthPrefixed());
-  }
-}
 
 /// What XTRIM and XADD leave.
 struct Rest {
@@ -58,33 +15,65 @@ struct Rest {
   uint32_t limit = UINT32_MAX;  ///< Of the entries that are removed.
 };
 
-/// MAXLEN or MINID and what belongs to it, from word `*at` on, which moves behind it. "~" allows for more to stay: here
-/// only LIMIT makes use of that.
-Result<Rest> ParseRest(const RedisCall& call, size_t* at) {
+/// The options of XADD and XTRIM.
+struct StreamOptions {
   Rest rest;
-  const bool by_size = IsWord(call[*at], "MAXLEN");
-  if (!by_size && !IsWord(call[*at], "MINID")) return rest;
-  ++*at;
-  const bool roughly = *at < call.size() && call[*at] == "~";
-  if (roughly || (*at < call.size() && call[*at] == "=")) ++*at;
-  if (*at == call.size()) return RedisSyntaxError();
-  const Bytes& threshold = call[(*at)++];
-  if (by_size) {
-    const std::optional<int64_t> size = ParseInteger(threshold);
-    if (!size) return RedisNotAnInteger();
-    if (*size < 0) return RedisError("ERR The MAXLEN argument must be >= 0.");
-    rest.size_max = static_cast<uint64_t>(*size);
-  } else {
-    ORRERY_ASSIGN_OR_RETURN(rest.oldest, ParseId(threshold, 0));
+  bool roughly = false;  ///< "~" allows for more to stay: here only LIMIT makes use of that.
+  std::optional<int64_t> limit;
+  bool only_old = false;
+  size_t end = 2;  ///< The word behind them.
+};
+
+/// MAXLEN or MINID at word `options.end`, which moves to the threshold.
+Status ParseThreshold(const RedisCall& call, StreamOptions& options) {
+  if (options.rest.size_max || options.rest.oldest) {
+    return RedisError("ERR syntax error, MAXLEN and MINID options at the same time are not compatible");
   }
-  if (*at + 1 >= call.size() || !IsWord(call[*at], "LIMIT")) return rest;
-  if (!roughly) return RedisError("ERR syntax error, LIMIT cannot be used without the special ~ option");
-  const std::optional<int64_t> limit = ParseInteger(call[*at + 1]);
-  if (!limit) return RedisNotAnInteger();
-  if (*limit < 0) return RedisError("ERR The LIMIT argument must be >= 0.");
-  if (*limit > 0) rest.limit = static_cast<uint32_t>(std::min<int64_t>(*limit, UINT32_MAX));
-  *at += 2;
-  return rest;
+  size_t& at = options.end;
+  const bool by_size = IsWord(call[at++], "MAXLEN");
+  if (at + 1 < call.size() && (call[at] == "~" || call[at] == "=")) options.roughly = call[at++] == "~";
+  if (!by_size) {
+    ORRERY_ASSIGN_OR_RETURN(options.rest.oldest, ParseStreamId(call[at]));
+    return Status::Ok();
+  }
+  const std::optional<int64_t> size = ParseInteger(call[at]);
+  if (!size) return RedisNotAnInteger();
+  if (*size < 0) return RedisError("ERR The MAXLEN argument must be >= 0.");
+  options.rest.size_max = static_cast<uint64_t>(*size);
+  return Status::Ok();
+}
+
+/// Up to the first word that is no option.
+Result<StreamOptions> ParseStreamOptions(const RedisCall& call) {
+  StreamOptions options;
+  for (size_t& at = options.end; at < call.size(); ++at) {
+    const bool has_value = at + 1 < call.size();
+    if (has_value && (IsWord(call[at], "MAXLEN") || IsWord(call[at], "MINID"))) {
+      ORRERY_RETURN_IF_ERROR(ParseThreshold(call, options));
+    } else if (has_value && IsWord(call[at], "LIMIT")) {
+      options.limit = ParseInteger(call[++at]);
+      if (!options.limit) return RedisNotAnInteger();
+      if (*options.limit < 0) return RedisError("ERR The LIMIT argument must be >= 0.");
+    } else if (call.command.name == "xadd" && IsWord(call[at], "NOMKSTREAM")) {
+      options.only_old = true;
+    } else {
+      break;
+    }
+  }
+  if (options.limit > 0) options.rest.limit = static_cast<uint32_t>(std::min<int64_t>(*options.limit, UINT32_MAX));
+  return options;
+}
+
+Status CheckStreamOptions(const RedisCall& call, const StreamOptions& options) {
+  if (!options.rest.size_max && !options.rest.oldest) {
+    if (options.limit > 0) {
+      return RedisError("ERR syntax error, LIMIT cannot be used without specifying a trimming strategy");
+    }
+    if (call.command.name == "xtrim")
+      return RedisError("ERR syntax error, XTRIM must be called with a trimming strategy");
+  }
+  if (!options.limit || options.roughly) return Status::Ok();
+  return RedisError("ERR syntax error, LIMIT cannot be used without the special ~ option");
 }
 
 Result<uint64_t> Trim(RedisStream& stream, const Rest& rest) {
@@ -92,54 +81,65 @@ Result<uint64_t> Trim(RedisStream& stream, const Rest& rest) {
   return rest.oldest ? stream.TrimTo(*rest.oldest, rest.limit) : Result<uint64_t>(0);
 }
 
-/// "*", "5-*" or a whole one.
-Result<RedisStreamId> NewId(RedisCall& call, ByteView text, const RedisStreamId& last) {
+/// The ID that XADD is given.
+struct WantedId {
+  enum class Kind : uint8_t { kAny, kAnySequence, kExact };
+  Kind kind = Kind::kAny;
   RedisStreamId id;
+};
+
+/// "*", "5-*" or a whole one.
+Result<WantedId> ParseWantedId(ByteView text) {
+  if (text == "*") return WantedId();
   const bool chooses = text.ends_with("-*") && text.find('-') == text.size() - 2;
-  if (text != "*") {
-    ORRERY_ASSIGN_OR_RETURN(id, ParseId(chooses ? text.substr(0, text.size() - 2) : text, 0));
-    if (!chooses && id == RedisStreamId()) return RedisError("ERR The ID specified in XADD must be greater than 0-0");
-  }
-  if (last == RedisStreamId{kNumberMax, kNumberMax}) {
+  ORRERY_ASSIGN_OR_RETURN(const RedisStreamId id, ParseStreamId(chooses ? text.substr(0, text.size() - 2) : text));
+  return WantedId{.kind = chooses ? WantedId::Kind::kAnySequence : WantedId::Kind::kExact, .id = id};
+}
+
+Result<RedisStreamId> NewId(RedisCall& call, const WantedId& wanted, const RedisStreamId& last) {
+  if (last == kRedisStreamIdMax) {
     return RedisError("ERR The stream has exhausted the last possible ID, unable to add more items");
   }
-  if (text == "*") {
+  RedisStreamId id = wanted.id;
+  if (wanted.kind == WantedId::Kind::kAny) {
     ORRERY_ASSIGN_OR_RETURN(id.ms, call.transaction.NowMs());
-    return id > last ? id : Next(last);
+    return id > last ? id : NextStreamId(last);
   }
-  if (chooses && id.ms == last.ms && last.sequence < kNumberMax) id = Next(last);
+  const bool chooses = wanted.kind == WantedId::Kind::kAnySequence;
+  if (chooses && id.ms == last.ms && last.sequence < UINT64_MAX) id = NextStreamId(last);
   if (id > last) return id;
   return RedisError("ERR The ID specified in XADD is equal or smaller than the target stream top item");
 }
 
 Status Add(RedisCall& call) {
-  size_t at = 2;
-  bool only_old = IsWord(call[at], "NOMKSTREAM");
-  if (only_old) ++at;
-  ORRERY_ASSIGN_OR_RETURN(const Rest rest, ParseRest(call, &at));
-  for (; at < call.size() && IsWord(call[at], "NOMKSTREAM"); ++at) only_old = true;
-  const size_t id = at++;
+  ORRERY_ASSIGN_OR_RETURN(const StreamOptions options, ParseStreamOptions(call));
+  ORRERY_ASSIGN_OR_RETURN(const WantedId wanted, ParseWantedId(options.end < call.size() ? call[options.end] : "*"));
+  ORRERY_RETURN_IF_ERROR(CheckStreamOptions(call, options));
+  const size_t at = options.end + 1;
   if (at >= call.size() || (call.size() - at) % 2 != 0) return RedisWrongCount(call.command);
+  if (wanted.kind == WantedId::Kind::kExact && wanted.id == RedisStreamId()) {
+    return RedisError("ERR The ID specified in XADD must be greater than 0-0");
+  }
   ORRERY_ASSIGN_OR_RETURN(RedisStream stream, RedisStream::FindOrMake(call, 1));
-  if (only_old && stream.last() == RedisStreamId()) {
+  if (options.only_old && stream.is_new()) {
     call.reply.Null();
     return Status::Ok();
   }
-  ORRERY_ASSIGN_OR_RETURN(const RedisStreamId added, NewId(call, call[id], stream.last()));
+  ORRERY_ASSIGN_OR_RETURN(const RedisStreamId added, NewId(call, wanted, stream.last()));
   ORRERY_RETURN_IF_ERROR(stream.Add(added, std::span(call.words).subspan(at)));
-  ORRERY_RETURN_IF_ERROR(Trim(stream, rest).status());
-  call.reply.Bulk(ToText(added));
+  ORRERY_RETURN_IF_ERROR(Trim(stream, options.rest).status());
+  call.reply.Bulk(StreamIdText(added));
   return stream.Save();
 }
 
 Status TrimAlone(RedisCall& call) {
-  size_t at = 2;
-  ORRERY_ASSIGN_OR_RETURN(const Rest rest, ParseRest(call, &at));
-  if (at != call.size() || (!rest.size_max && !rest.oldest)) return RedisSyntaxError();
+  ORRERY_ASSIGN_OR_RETURN(const StreamOptions options, ParseStreamOptions(call));
+  if (options.end != call.size()) return RedisSyntaxError();
+  ORRERY_RETURN_IF_ERROR(CheckStreamOptions(call, options));
   ORRERY_ASSIGN_OR_RETURN(std::optional<RedisStream> stream, RedisStream::Find(call, 1));
   uint64_t trimmed = 0;
   if (stream) {
-    ORRERY_ASSIGN_OR_RETURN(trimmed, Trim(*stream, rest));
+    ORRERY_ASSIGN_OR_RETURN(trimmed, Trim(*stream, options.rest));
   }
   call.reply.Integer(static_cast<int64_t>(trimmed));
   return trimmed == 0 ? Status::Ok() : stream->Save();
@@ -152,15 +152,10 @@ Status Length(RedisCall& call) {
 }
 
 Status Delete(RedisCall& call) {
-  std::vector<RedisStreamId> ids;
-  for (size_t i = 2; i < call.size(); ++i) {
-    ORRERY_ASSIGN_OR_RETURN(const RedisStreamId id, ParseId(call[i], 0));
-    PushInSlices(ids, id);
-  }
   ORRERY_ASSIGN_OR_RETURN(std::optional<RedisStream> stream, RedisStream::Find(call, 1));
   int64_t deleted = 0;
-  for (const RedisStreamId& id : ids) {
-    if (!stream) break;
+  for (size_t i = 2; stream && i < call.size(); ++i) {
+    ORRERY_ASSIGN_OR_RETURN(const RedisStreamId id, ParseStreamId(call[i]));
     ORRERY_ASSIGN_OR_RETURN(const bool was_there, stream->Erase(id));
     if (was_there) ++deleted;
   }
@@ -168,29 +163,67 @@ Status Delete(RedisCall& call) {
   return deleted == 0 ? Status::Ok() : stream->Save();
 }
 
-/// "-", "+", an id, or "(" and an id: then that one is left out.
-Result<RedisStreamId> ParseEnd(ByteView text, bool is_last) {
-  if (text == "-") return RedisStreamId();
-  if (text == "+") return RedisStreamId{kNumberMax, kNumberMax};
-  const bool without = text.starts_with('(');
-  ORRERY_ASSIGN_OR_RETURN(const RedisStreamId id, ParseId(text.substr(without ? 1 : 0), is_last ? kNumberMax : 0));
-  if (!without) return id;
-  if (id == (is_last ? RedisStreamId() : RedisStreamId{kNumberMax, kNumberMax})) {
-    return RedisError(is_last ? "ERR invalid end ID for the interval" : "ERR invalid start ID for the interval");
+/// What XSETID is given.
+struct StreamReset {
+  RedisStreamId last;
+  std::optional<uint64_t> added;
+  RedisStreamId max_deleted;  ///< 0-0: it stays.
+};
+
+Result<StreamReset> ParseStreamReset(const RedisCall& call) {
+  StreamReset reset;
+  ORRERY_ASSIGN_OR_RETURN(reset.last, ParseStreamId(call[2]));
+  for (size_t at = 3; at < call.size(); at += 2) {
+    if (at + 1 == call.size()) return RedisSyntaxError();
+    if (IsWord(call[at], "ENTRIESADDED")) {
+      const std::optional<int64_t> added = ParseInteger(call[at + 1]);
+      if (!added) return RedisNotAnInteger();
+      if (*added < 0) return RedisError("ERR entries_added must be positive");
+      reset.added = static_cast<uint64_t>(*added);
+    } else if (IsWord(call[at], "MAXDELETEDID")) {
+      ORRERY_ASSIGN_OR_RETURN(reset.max_deleted, ParseStreamId(call[at + 1]));
+      if (reset.last < reset.max_deleted) {
+        return RedisError("ERR The ID specified in XSETID is smaller than the provided max_deleted_entry_id");
+      }
+    } else {
+      return RedisSyntaxError();
+    }
   }
-  if (!is_last) return Next(id);
-  return id.sequence == 0 ? RedisStreamId{id.ms - 1, kNumberMax} : RedisStreamId{id.ms, id.sequence - 1};
+  return reset;
+}
+
+Status SetLastId(RedisCall& call) {
+  ORRERY_ASSIGN_OR_RETURN(const StreamReset reset, ParseStreamReset(call));
+  ORRERY_ASSIGN_OR_RETURN(std::optional<RedisStream> stream, RedisStream::Find(call, 1));
+  if (!stream) return RedisError("ERR no such key");
+  ORRERY_ASSIGN_OR_RETURN(RedisStream::Counters counters, stream->ReadCounters());
+  if (reset.last < counters.max_deleted) {
+    return RedisError("ERR The ID specified in XSETID is smaller than current max_deleted_entry_id");
+  }
+  if (reset.last < stream->last()) {
+    ORRERY_ASSIGN_OR_RETURN(const auto greater, stream->Entries({.first = NextStreamId(reset.last), .limit = 1}));
+    if (!greater.empty())
+      return RedisError("ERR The ID specified in XSETID is smaller than the target stream top item");
+  }
+  if (reset.added && *reset.added < stream->size()) {
+    return RedisError("ERR The entries_added specified in XSETID is smaller than the target stream length");
+  }
+  counters.added = reset.added.value_or(counters.added);
+  if (reset.max_deleted != RedisStreamId()) counters.max_deleted = reset.max_deleted;
+  stream->Reset(reset.last, counters);
+  call.reply.Ok();
+  return stream->Save();
 }
 
 /// XRANGE and XREVRANGE.
 Status Range(RedisCall& call) {
   RedisStream::Query query{.reverse = call.command.name == "xrevrange"};
-  ORRERY_ASSIGN_OR_RETURN(query.first, ParseEnd(call[query.reverse ? 3 : 2], false));
-  ORRERY_ASSIGN_OR_RETURN(query.last, ParseEnd(call[query.reverse ? 2 : 3], true));
+  ORRERY_ASSIGN_OR_RETURN(query.first, ParseStreamRangeEnd(call[query.reverse ? 3 : 2], false));
+  ORRERY_ASSIGN_OR_RETURN(query.last, ParseStreamRangeEnd(call[query.reverse ? 2 : 3], true));
   std::optional<int64_t> count;
-  if (call.size() > 4) {
-    if (call.size() != 6 || !IsWord(call[4], "COUNT")) return RedisSyntaxError();
-    count = ParseInteger(call[5]);
+  for (size_t at = 4; at < call.size(); at += 2) {
+    if (at + 1 == call.size() || !IsWord(call[at], "COUNT")) return RedisSyntaxError();
+    count = ParseInteger(call[at + 1]);
     if (!count) return RedisNotAnInteger();
   }
   ORRERY_ASSIGN_OR_RETURN(const std::optional<RedisStream> stream, RedisStream::Find(call, 1));
@@ -201,54 +234,19 @@ Status Range(RedisCall& call) {
     ORRERY_ASSIGN_OR_RETURN(entries, stream->Entries(query));
   }
   if (!stream || count.value_or(1) > 0) {
-    TellEntries(call.reply, entries);
+    ReplyStreamEntries(call.reply, entries);
   } else {
     call.reply.NullArray();
   }
   return Status::Ok();
 }
 
-/// What stands before and behind STREAMS.
-struct Reading {
-  uint32_t count = std::numeric_limits<uint32_t>::max();
-  std::optional<Duration> patience;
-  size_t keys = 0;       ///< The word that is the first of them.
-  size_t key_count = 0;  ///< Behind them stand as many ids.
-};
-
-Result<Reading> ParseReading(const RedisCall& call) {
-  Reading reading;
-  size_t at = 1;
-  for (; at + 1 < call.size() && !IsWord(call[at], "STREAMS"); at += 2) {
-    const std::optional<int64_t> number = ParseInteger(call[at + 1]);
-    if (IsWord(call[at], "COUNT")) {
-      if (!number) return RedisNotAnInteger();
-      if (*number > 0) reading.count = static_cast<uint32_t>(std::min<int64_t>(*number, reading.count));
-    } else if (IsWord(call[at], "BLOCK")) {
-      if (!number) return RedisError("ERR timeout is not an integer or out of range");
-      if (*number < 0) return RedisError("ERR timeout is negative");
-      // Nanoseconds cannot hold more than 292 years, which is as good as for ever.
-      reading.patience = milliseconds(std::min<int64_t>(*number, Duration::max() / milliseconds(1)));
-    } else {
-      return RedisSyntaxError();
-    }
-  }
-  if (at + 1 >= call.size()) return RedisSyntaxError();
-  reading.keys = at + 1;
-  reading.key_count = (call.size() - reading.keys) / 2;
-  if ((call.size() - reading.keys) % 2 == 0) return reading;
-  return RedisError(
-      "ERR Unbalanced 'xread' list of streams: for each stream key an ID, '+', or '$' must be specified.");
-}
-
 /// XREAD: what came behind the given ids. "$": from now on, also if it has to wait.
 Status Read(RedisCall& call) {
-  ORRERY_ASSIGN_OR_RETURN(const Reading reading, ParseReading(call));
+  ORRERY_ASSIGN_OR_RETURN(const RedisStreamRead reading, ParseStreamRead(call));
   const bool begins = call.position.empty();  // The ids, as words, are kept there while it waits.
   Bytes kept;
-  const bool maps = call.reply.protocol() == 3;
-  size_t found = 0;
-  RespWriter streams;  // Their number comes first, and is known last.
+  RedisReplyItems streams(call.reply);
   Decoder decoder(call.position);
   for (size_t i = 0; i < reading.key_count; ++i) {
     const size_t key = reading.keys + i;
@@ -258,34 +256,23 @@ Status Read(RedisCall& call) {
     if (!begins) {
       after.ms = decoder.Fixed64();
       after.sequence = decoder.Fixed64();
+    } else if (from == ">") {
+      return RedisError(
+          "ERR The > ID can be specified only when calling XREADGROUP using the GROUP <group> <consumer> option.");
     } else if (from != "$") {
-      ORRERY_ASSIGN_OR_RETURN(after, ParseId(from, 0));
+      ORRERY_ASSIGN_OR_RETURN(after, ParseStreamId(from));
     }
     Encoder(kept).Fixed64(after.ms).Fixed64(after.sequence);
     if (!stream || stream->last() <= after) continue;
     ORRERY_ASSIGN_OR_RETURN(std::vector<RedisStream::Entry> entries,
-                            stream->Entries({.first = Next(after), .limit = reading.count}));
+                            stream->Entries({.first = NextStreamId(after), .limit = reading.count}));
     const TrashOnExit free_entries(call.trash(), entries);
     if (entries.empty()) continue;
-    ++found;
-    if (!maps) streams.Array(2);
-    streams.Bulk(call[key]);
-    TellEntries(streams, entries);
-    if (!streams.full()) continue;
-    streams.Clear();
-    return RedisReplyTooLarge();
+    ReplyStreamEntries(streams.AddStream(call[key]), entries);
+    if (streams.full()) break;
   }
   call.position = kept;
-  if (found == 0) {
-    call.reply.NullArray();
-    call.waits = reading.patience;
-    return Status::Ok();
-  }
-
-  maps ? call.reply.Map(found) : call.reply.Array(found);
-  call.reply.Append(streams, 0, streams.size());
-  streams.Clear();
-  return Status::Ok();
+  return FinishStreamRead(call, reading, streams);
 }
 
 constexpr RedisCommand kCommands[] = {
@@ -295,6 +282,7 @@ constexpr RedisCommand kCommands[] = {
     {"xrange", -4, kRedisReads, Range, 1, 1, 1},
     {"xread", -4, kRedisReads | kRedisBlocks, Read, 0, 0, 0, 0, "STREAMS"},
     {"xrevrange", -4, kRedisReads, Range, 1, 1, 1},
+    {"xsetid", -3, kRedisWrites, SetLastId, 1, 1, 1},
     {"xtrim", -4, kRedisWrites, TrimAlone, 1, 1, 1},
 };
 
