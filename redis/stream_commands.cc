@@ -197,9 +197,6 @@ Status SetLastId(RedisCall& call) {
   ORRERY_ASSIGN_OR_RETURN(std::optional<RedisStream> stream, RedisStream::Find(call, 1));
   if (!stream) return RedisError("ERR no such key");
   ORRERY_ASSIGN_OR_RETURN(RedisStream::Counters counters, stream->ReadCounters());
-  if (reset.last < counters.max_deleted) {
-    return RedisError("ERR The ID specified in XSETID is smaller than current max_deleted_entry_id");
-  }
   if (reset.last < stream->last()) {
     ORRERY_ASSIGN_OR_RETURN(const auto greater, stream->Entries({.first = NextStreamId(reset.last), .limit = 1}));
     if (!greater.empty())

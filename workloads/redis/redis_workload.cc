@@ -27,6 +27,8 @@ constexpr uint64_t kLockLifeMs = 400;
 /// How long a lock is held at most: some expire before they are given back.
 constexpr uint64_t kHoldMs = 500;
 constexpr uint64_t kScoreMax = 1000;
+constexpr double kApplicationShare = 0.3;
+constexpr uint64_t kApplicationSeeds = 1'000'000;
 /// How long a store may take before the next is asked, as long as nothing has been sent.
 constexpr Duration kConnectPatience = milliseconds(300);
 /// After an operation that nobody has acknowledged.
@@ -81,6 +83,9 @@ Operation RedisWorkload::Draw(uint32_t client, Random random) const {
   const uint32_t role = (client + client / 6) % 6;  // Rotates, so that the patient clients have all roles.
   if (role == 5) return CommandOperations::Draw(random);
   if (role >= 3) return DrawAboutSeveralKeys(options().keys, random);
+  if (Random application = random.Split("application"); application.Chance(kApplicationShare)) {
+    return {.kind = GroupOperations::kKind, .detail = application.Below(kApplicationSeeds)};
+  }
   constexpr OperationKind kKinds[] = {OperationKind::kIncrement, OperationKind::kClaim, OperationKind::kAdd,
                                       OperationKind::kDelete,    OperationKind::kPut,   OperationKind::kReadAll};
   Operation operation{.kind = kKinds[random.Below(std::size(kKinds))]};
@@ -118,6 +123,7 @@ void RedisWorkload::Run(WorkloadClient& client, const Operation& operation) {
     case OperationKind::kSwitch: end(SplitShelf(visitor, operation, deadline)); break;
     case OperationKind::kTransact: end(SendPipelines(visitor, operation, deadline)); break;
     case OperationKind::kSwap: end(DrawTickets(visitor, operation, deadline)); break;
+    case GroupOperations::kKind: end(groups_.Run(AccessOf(visitor, operation, deadline), operation)); break;
     default: end(commands_.Run(AccessOf(visitor, operation, deadline), operation));
   }
   const bool acknowledged = visitor.stats.acknowledged > client.stats.acknowledged;
@@ -340,6 +346,7 @@ Status RedisWorkload::Finish(WorkloadClient& client, Deadline deadline) {
     const Deadline patience =
         deadline.Earlier(Deadline::After(client.runtime.clock.Now(), options().operation_timeout * options().keys));
     Status read = commands_.Finish(AccessOf(client, operation, patience));
+    if (read.ok()) read = groups_.Finish(AccessOf(client, operation, patience));
     if (read.ok()) read = ReadAll(client, operation, patience);
     if (read.ok()) read = Broadcast(client, operation.ordinal, patience);
     read = read.Wrap("the final state of Redis' keys");
@@ -363,6 +370,7 @@ LawReport RedisWorkload::Judge() {
   if (!wrong_pipeline_.empty()) return LawReport::Broken("pipeline", wrong_pipeline_);
   if (!ticket_twice_.empty()) return LawReport::Broken("ticket-twice", ticket_twice_);
   if (LawReport report = commands_.Judge(); report.verdict != LawReport::Verdict::kHolds) return report;
+  if (LawReport report = groups_.Judge(); report.verdict != LawReport::Verdict::kHolds) return report;
   return ToLawReport(check::CheckCounterLaw(history()));
 }
 

@@ -9,6 +9,7 @@
 #include "workloads/recording_workload.h"
 #include "workloads/redis/board_law.h"
 #include "workloads/redis/command_operations.h"
+#include "workloads/redis/group_operations.h"
 #include "workloads/redis/lock_law.h"
 #include "workloads/redis/queue_law.h"
 #include "workloads/redis/redis_visit.h"
@@ -25,6 +26,8 @@ namespace orrery {
 ///   delete     LPOP, or BLPOP if `detail` is 1
 ///   put        ZADD GT raises the client's score on a board to `detail` (BoardLaw)
 ///   read-all   ZREVRANGE and ZCARD of a board together
+///
+/// Between these, they work on a consumer group: see GroupOperations.
 ///
 /// Two clients of six do these instead, which draw what they need from `detail`:
 ///
@@ -105,6 +108,7 @@ class RedisWorkload final : public RecordingWorkload {
   Bytes password_;
   mutable std::map<uint32_t, std::set<size_t>> connections_;  ///< For observers only.
   CommandOperations commands_{options().key_prefix};
+  GroupOperations groups_{options().key_prefix};
   LockLaw locks_;
   QueueLaw queues_;
   BoardLaw boards_;
