@@ -58,7 +58,7 @@ Result<RedisVisit> GroupOperations::Connect(const Access& access) {
 }
 
 Status GroupOperations::Run(const Access& access, const Operation& operation) {
-  Random random(operation.detail);
+  Random random = Random(operation.detail);
   ORRERY_ASSIGN_OR_RETURN(RedisVisit visit, Connect(access));
   const uint64_t percent = random.Below(100);
   if (percent < 10) return Inspect(access, visit);
@@ -71,8 +71,8 @@ Status GroupOperations::Run(const Access& access, const Operation& operation) {
 }
 
 Status GroupOperations::Read(const Access& access, RedisVisit& visit, Random& random) {
-  const RedisWords read = {"XREADGROUP", "GROUP", kGroupName, ConsumerOf(access), "COUNT", "2",
-                           "BLOCK",      "100",   "STREAMS",  key_,               ">"};
+  const RedisWords read = {"XREADGROUP", "GROUP", kGroupName, ConsumerOf(access), "COUNT", "2", "BLOCK", "100",
+                           "STREAMS",    key_,    ">"};
   ORRERY_ASSIGN_OR_RETURN(const RedisAnswer reply, visit.Ask(read, access.deadline));
   if (reply.kind == RedisAnswer::Kind::kNothing) return Status::Ok();
   if (reply.parts.size() != 1 || reply.parts[0].parts.size() != 2) return MalformedGroupReply(reply);
