@@ -1,6 +1,7 @@
 #include "redis/access.h"
 #include "redis/arguments.h"
 #include "redis/shared.h"
+#include "redis/topology/queries.h"
 
 // What is told to channels. Those who listen: subscriptions.cc.
 
@@ -19,31 +20,30 @@ Status Publish(RedisCall& call) {
   return Status::Ok();
 }
 
-/// PUBSUB: about the clients of this store.
+/// PUBSUB: about the clients of all stores.
 Status Tell(RedisCall& call) {
-  const RedisChannels& all = call.shared.channels;
   if (IsWord(call[1], "CHANNELS") && call.size() <= 3) {
-    std::vector<Bytes> names;
+    std::set<Bytes> names = ListRedisSubscriptions(call.shared, false);
     const TrashOnExit free_names(call.trash(), names);
-    for (auto next = all.channels().begin(); next != all.channels().end();) {
-      const Bytes name = next->first;  // Channels come and go while this yields.
+    std::erase_if(names, [&call](const Bytes& name) {
       YieldAfterWork(WorkOfBytes(name.size()));
-      const bool visible = CheckChannel(call, name, kMayRead).ok();
-      if (visible && (call.size() == 2 || MatchesGlob(call[2], name))) PushInSlices(names, name);
-      next = all.channels().upper_bound(name);
-    }
+      return !CheckChannel(call, name, kMayRead).ok() || (call.size() == 3 && !MatchesGlob(call[2], name));
+    });
     call.reply.Array(names.size());
     for (const Bytes& name : names) call.reply.Bulk(name);
   } else if (IsWord(call[1], "NUMSUB")) {
-    call.reply.Array((call.size() - 2) * 2);
-    for (size_t i = 2; i < call.size(); ++i) {
-      ORRERY_RETURN_IF_ERROR(CheckChannel(call, call[i], kMayRead));
-      call.reply.Bulk(call[i]);
-      const auto found = all.channels().find(call[i]);
-      call.reply.Integer(found == all.channels().end() ? 0 : static_cast<int64_t>(found->second.size()));
+    const std::span<const Bytes> names = std::span(call.words).subspan(2);
+    const std::vector<uint64_t> counts = CountRedisSubscribers(call.shared, names);
+    call.reply.Array(names.size() * 2);
+    for (size_t i = 0; i < names.size(); ++i) {
+      ORRERY_RETURN_IF_ERROR(CheckChannel(call, names[i], kMayRead));
+      call.reply.Bulk(names[i]);
+      call.reply.Integer(static_cast<int64_t>(counts[i]));
     }
   } else if (IsWord(call[1], "NUMPAT") && call.size() == 2) {
-    call.reply.Integer(static_cast<int64_t>(all.patterns().size()));
+    std::set<Bytes> patterns = ListRedisSubscriptions(call.shared, true);
+    const TrashOnExit free_patterns(call.trash(), patterns);
+    call.reply.Integer(static_cast<int64_t>(patterns.size()));
   } else {
     return RedisError("ERR unknown subcommand or wrong number of arguments for '" + EchoedWord(call[1]) +
                       "'. Try PUBSUB HELP.");

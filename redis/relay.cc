@@ -1,5 +1,6 @@
 #include "redis/relay.h"
 
+#include "redis/topology/roster.h"
 #include "runtime/address_book.h"
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
@@ -67,13 +68,17 @@ Bytes EncodeReceivers(uint64_t count) {
 
 }  // namespace
 
-RedisRelay::RedisRelay(Runtime& runtime, NodeId self, RpcClient& rpc, RpcServer& server, RedisChannels& channels)
+RedisRelay::RedisRelay(Runtime& runtime, NodeId self, RpcClient& rpc, RpcServer& server, RedisChannels& channels,
+                       RedisRoster* roster)
     : runtime_(runtime),
+      roster_(roster),
       self_(self),
       rpc_(rpc),
       channels_(channels),
       sender_(runtime.random.Split("redis relay").NextU64()) {
-  const auto receive = [this](const RpcContext&, const Bytes& request, Responder responder) {
+  const auto receive = [this](const RpcContext& context, const Bytes& request, Responder responder) {
+    const bool is_query = !request.empty() && static_cast<RedisQuery>(request.front()) >= RedisQuery::kStatus;
+    if (is_query && roster_ != nullptr) return roster_->Receive(context.from.node, request, std::move(responder));
     Receive(request, std::move(responder));
   };
   server.RegisterDeferred(RedisMethod::kTell, MethodName(RedisMethod::kTell), receive);
@@ -123,11 +128,14 @@ uint64_t RedisRelay::TellOthers(const RedisMessage& message) {
     if (node == self_ || IsClientNode(node)) continue;
     CountWork(WorkOfBytes(request.size()));
     const Endpoint store{.node = node};
-    calls.emplace_back(store, rpc_.CallAsync(store, RedisMethod::kTell, request, deadline));
+    RpcCall call = rpc_.CallAsync(store, RedisMethod::kTell, request, deadline);
+    // A silent store still gets the message, in case it is only slow.
+    if (roster_ == nullptr || !roster_->IsSilent(node)) calls.emplace_back(store, std::move(call));
   }
   uint64_t heard = 0;
   for (auto& [store, call] : calls) {
     RpcReply reply = call.Get();
+    if (roster_ != nullptr) roster_->RecordOutcome(store.node, reply.status, deadline);
     // A busy store has not delivered it. A repeat that a later message has overtaken is dropped there.
     for (Duration pause = kBusyPause; reply.status.code() == StatusCode::kBusy; pause *= 2) {
       if (deadline.PassedAt(runtime_.clock.Now() + pause)) break;

@@ -12,6 +12,7 @@
 
 namespace orrery {
 
+class RedisRoster;
 class RpcClient;
 struct Runtime;
 
@@ -21,8 +22,10 @@ struct Runtime;
 /// messages, and a receiver drops one that is not newer than all it has accepted from that process.
 class RedisRelay {
  public:
-  /// From now on `channels` reach the clients of all stores. `self`: this one.
-  RedisRelay(Runtime& runtime, NodeId self, RpcClient& rpc, RpcServer& server, RedisChannels& channels);
+  /// From now on `channels` reach the clients of all stores. `self`: this one. `roster` gets the queries among the
+  /// requests and says which stores not to wait for; it may be null.
+  RedisRelay(Runtime& runtime, NodeId self, RpcClient& rpc, RpcServer& server, RedisChannels& channels,
+             RedisRoster* roster = nullptr);
 
  private:
   struct Delivery {
@@ -39,6 +42,7 @@ class RedisRelay {
   void DeliverAll();
 
   Runtime& runtime_;
+  RedisRoster* roster_;
   NodeId self_;
   RpcClient& rpc_;
   RedisChannels& channels_;

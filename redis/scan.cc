@@ -5,6 +5,7 @@
 
 #include "redis/arguments.h"
 #include "redis/shared.h"
+#include "redis/topology/queries.h"
 
 namespace orrery {
 namespace {
@@ -20,7 +21,7 @@ Result<RedisScan> ParseScan(const RedisCall& call, size_t cursor, ByteView scope
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
   if (error != std::errc() || end != text.data() + text.size()) return RedisError("ERR invalid cursor");
   if (number != 0) {
-    const std::optional<Bytes> position = call.shared.cursors.Find(number);
+    const std::optional<Bytes> position = FindRedisCursor(call.shared, number);
     if (!position) {
       return RedisError("ERR invalid cursor: this store has not given it, or long ago; begin again with 0");
     }

@@ -9,6 +9,7 @@
 #include "redis/session.h"
 #include "redis/storage.h"
 #include "redis/sweeper.h"
+#include "redis/topology/monitor.h"
 #include "runtime/base/metrics.h"
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
@@ -46,6 +47,8 @@ RedisService::RedisService(Parts parts)
       random_(parts_.runtime.random.Split("redis")),
       shared_(random_.Split("shared"), parts_.password, parts_.address) {
   shared_.authority = parts_.authority;
+  monitor_ = std::make_unique<RedisMonitor>(*this, parts_.requests);
+  shared_.monitor = monitor_.get();
   if (const RedisCoordination* stores = parts_.coordination; stores != nullptr) {
     follower_ = std::make_unique<RedisPushFollower>(parts_.runtime, stores->self, stores->rpc, shared_.waits);
   }
@@ -80,11 +83,11 @@ void RedisService::WriteMetrics(MetricsText& text) const {
 }
 
 void RedisService::CountCommand(std::string_view name, Duration took) {
-  if (parts_.requests != nullptr) parts_.requests->Of(name).Add(took);
+  monitor_->requests.Of(name).Add(took);
 }
 
 void RedisService::CountError(std::string_view name) {
-  if (parts_.requests != nullptr) ++parts_.requests->Of(name).errors;
+  ++monitor_->requests.Of(name).errors;
 }
 
 void RedisService::LogIfSlow(std::string_view name, const StageTimes& stages) {

@@ -93,6 +93,7 @@ class RedisService {
   uint64_t operations_ = 0;
   RedisBatches reads_{*this, false};
   RedisBatches writes_{*this, true};
+  std::unique_ptr<RedisMonitor> monitor_;
   std::unique_ptr<RedisPushFollower> follower_;
   std::unique_ptr<RedisSweeper> sweeper_;
   std::unique_ptr<RedisDoor> door_;

@@ -4,6 +4,7 @@
 #include "redis/access.h"
 #include "redis/arguments.h"
 #include "redis/shared.h"
+#include "redis/topology/commands.h"
 
 // What a connection chooses: who it is, which version of the protocol it speaks, which database it uses. MULTI and its
 // like are the session's own (session.cc).
@@ -60,17 +61,6 @@ Status Auth(RedisCall& call) {
   return Status::Ok();
 }
 
-Status SetName(RedisCall& call, const Bytes& name) {
-  constexpr size_t kNameBytesMax = 4096;
-  if (name.size() > kNameBytesMax) return RedisError("ERR Client names cannot be longer than 4096 bytes.");
-  const auto printable = [](char byte) { return byte > ' ' && byte <= '~'; };
-  if (!std::all_of(name.begin(), name.end(), printable)) {
-    return RedisError("ERR Client names cannot contain spaces, newlines or special characters.");
-  }
-  call.choices.name = name;
-  return Status::Ok();
-}
-
 void Greet(RedisCall& call) {
   RespWriter& reply = call.reply;
   reply.Map(7);
@@ -100,7 +90,7 @@ Status Hello(RedisCall& call) {
       ORRERY_RETURN_IF_ERROR(Authenticate(call, call[i + 1], call[i + 2]));
       i += 3;
     } else if (IsWord(call[i], "SETNAME") && i + 1 < call.size()) {
-      ORRERY_RETURN_IF_ERROR(SetName(call, call[i + 1]));
+      ORRERY_RETURN_IF_ERROR(SetRedisClientName(call, call[i + 1]));
       i += 2;
     } else {
       return RedisError("ERR Syntax error in HELLO option '" + EchoedWord(call[i]) + "'");
@@ -137,52 +127,6 @@ Status Select(RedisCall& call) {
   return Status::Ok();
 }
 
-Bytes DescribeClient(uint64_t number, const RedisPeer& peer) {
-  return "id=" + std::to_string(number) + " addr=" + peer.address + " name=" + peer.choices->name +
-         " db=" + std::to_string(peer.choices->database);
-}
-
-Bytes DescribeClient(const RedisCall& call) {
-  return DescribeClient(call.client, {.address = call.shared.peers.at(call.client).address, .choices = &call.choices}) +
-         " resp=" + std::to_string(call.reply.protocol());
-}
-
-Status Client(RedisCall& call) {
-  const Bytes& what = call[1];
-  if (IsWord(what, "ID") && call.size() == 2) {
-    call.reply.Integer(static_cast<int64_t>(call.client));
-  } else if (IsWord(what, "GETNAME") && call.size() == 2) {
-    call.choices.name.empty() ? call.reply.Null() : call.reply.Bulk(call.choices.name);
-  } else if (IsWord(what, "INFO") && call.size() == 2) {
-    call.reply.Verbatim(DescribeClient(call) + "\n");
-  } else if (IsWord(what, "LIST") && call.size() == 2) {
-    if (const Rights* limits = call.transaction.limits(); limits != nullptr) {
-      ORRERY_RETURN_IF_ERROR(AsRedisRefusal(limits->CheckPrefix({.kind = DataKind::kRedis}, "", kMayAdminister)));
-    }
-    Bytes lines;
-    for (auto peer = call.shared.peers.begin(); peer != call.shared.peers.end();) {
-      const uint64_t number = peer->first;  // Clients come and go while this yields.
-      lines += DescribeClient(number, peer->second) + "\n";
-      YieldAfterWork(WorkOfBytes(peer->second.choices->name.size()));
-      peer = call.shared.peers.upper_bound(number);
-    }
-    call.reply.Verbatim(lines);
-  } else if (IsWord(what, "SETNAME") && call.size() == 3) {
-    ORRERY_RETURN_IF_ERROR(SetName(call, call[2]));
-    call.reply.Ok();
-  } else if (IsWord(what, "SETINFO") && call.size() == 4) {
-    // Libraries name themselves and their version. Nobody here asks for it, so that it is only checked.
-    if (!IsWord(call[2], "LIB-NAME") && !IsWord(call[2], "LIB-VER")) {
-      return RedisError("ERR Unrecognized option '" + EchoedWord(call[2]) + "'");
-    }
-    call.reply.Ok();
-  } else {
-    return RedisError("ERR unknown subcommand or wrong number of arguments for '" + EchoedWord(what) +
-                      "'. Try CLIENT HELP.");
-  }
-  return Status::Ok();
-}
-
 /// EXEC has looked at the watched keys by then, and forgets them anyway.
 Status UnwatchQueued(RedisCall& call) {
   call.reply.Ok();
@@ -190,12 +134,12 @@ Status UnwatchQueued(RedisCall& call) {
 }
 
 constexpr RedisCommand kCommands[] = {
-    {"auth", -2, kRedisNoAuth, Auth},
-    {"client", -2, 0, Client},
+    {"auth", -2, kRedisNoAuth | kRedisNoScript, Auth},
+    {"client", -2, kRedisNoScript, RunRedisClient},
     {"discard", 1, kRedisControl},
     {"echo", 2, 0, Echo},
     {"exec", 1, kRedisControl},
-    {"hello", -1, kRedisNoAuth, Hello},
+    {"hello", -1, kRedisNoAuth | kRedisNoScript, Hello},
     {"multi", 1, kRedisControl},
     {"ping", -1, 0, Ping},
     {"psubscribe", -2, kRedisControl},

@@ -14,22 +14,29 @@ constexpr uint64_t kCursorMax = uint64_t{1} << 53;
 
 }  // namespace
 
-uint64_t RedisCursors::Keep(Bytes position) {
+uint64_t RedisCursors::Keep(const Bytes& position) {
   uint64_t cursor = 0;
   do cursor = 1 + random_.Below(kCursorMax - 1);
-  while (positions_.contains(cursor));
-  positions_.emplace(cursor, std::move(position));
-  kept_.push_back(cursor);
-  if (kept_.size() > kCursorsMax) {
-    positions_.erase(kept_.front());
-    kept_.pop_front();
-  }
+  while (Find(cursor));
+  own_.Add(cursor, position);
+  if (replicate) replicate(cursor, position);
   return cursor;
 }
 
+void RedisCursors::Recent::Add(uint64_t cursor, Bytes position) {
+  if (!positions.emplace(cursor, std::move(position)).second) return;
+  order.push_back(cursor);
+  if (order.size() > kCursorsMax) {
+    positions.erase(order.front());
+    order.pop_front();
+  }
+}
+
 std::optional<Bytes> RedisCursors::Find(uint64_t cursor) const {
-  const auto found = positions_.find(cursor);
-  return found == positions_.end() ? std::nullopt : std::optional(found->second);
+  for (const Recent* recent : {&own_, &copies_}) {
+    if (const auto found = recent->positions.find(cursor); found != recent->positions.end()) return found->second;
+  }
+  return std::nullopt;
 }
 
 RedisTurns::Turn::Turn(RedisTurns& turns, const std::vector<Bytes>& places) : turns_(turns) {

@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -16,7 +17,11 @@
 
 namespace orrery {
 
+class RedisClient;
+class RedisMonitor;
+class RedisRoster;
 class RedisScripts;
+class RedisSession;
 
 /// Where walks stand, by the numbers that clients are given for it (SCAN). Those that were given long ago are
 /// forgotten.
@@ -24,14 +29,27 @@ class RedisCursors {
  public:
   explicit RedisCursors(Random random) : random_(random) {}
 
-  uint64_t Keep(Bytes position);
-  /// nullopt: it was not given by this process, or is forgotten.
+  /// Suspends.
+  uint64_t Keep(const Bytes& position);
+  /// A cursor that another store has issued.
+  void KeepCopy(uint64_t cursor, Bytes position) { copies_.Add(cursor, std::move(position)); }
+  /// nullopt: it is not known to this process, or is forgotten.
   std::optional<Bytes> Find(uint64_t cursor) const;
 
+  /// Passes a new cursor on to another store. Suspends. Empty: there is none.
+  std::function<void(uint64_t cursor, const Bytes& position)> replicate;
+
  private:
+  struct Recent {
+    std::map<uint64_t, Bytes> positions;
+    std::deque<uint64_t> order;  ///< Oldest first.
+
+    void Add(uint64_t cursor, Bytes position);
+  };
+
   Random random_;
-  std::map<uint64_t, Bytes> positions_;
-  std::deque<uint64_t> kept_;  ///< Oldest first.
+  Recent own_;
+  Recent copies_;
 };
 
 /// Writers of one process take turns at a key, instead of running into each other's transactions.
@@ -85,6 +103,8 @@ class RedisWaits {
 
     Condition changed{"redis: a key"};
     bool notified = false;  ///< Since its user last said that it is not.
+    /// Set by CLIENT UNBLOCK: the error to reply with, or Ok for the reply of a timeout.
+    std::optional<Status> unblocked;
 
    private:
     friend class RedisWaits;
@@ -114,6 +134,8 @@ struct RedisCounts {
   uint64_t connected = 0;    ///< Now.
   uint64_t commands = 0;
   uint64_t blocked = 0;  ///< Clients that wait for a key now.
+  uint64_t hits = 0;     ///< Keys that read-only commands have found.
+  uint64_t misses = 0;
   uint64_t sweep_removed_rows = 0;
   uint64_t sweep_foreign_rows = 0;  ///< Counted again on each pass.
   uint64_t sweep_failures = 0;
@@ -123,6 +145,10 @@ struct RedisCounts {
 struct RedisPeer {
   std::string address;
   const RedisChoices* choices;
+  const RedisSession* session = nullptr;
+  RedisClient* connection = nullptr;
+  RedisWaits::Waiter* waiter = nullptr;  ///< While a blocking command runs.
+  bool killed = false;
 };
 
 /// What the connections of one process share.
@@ -137,7 +163,9 @@ class RedisShared {
 
   const Bytes password;  ///< Empty: nobody needs one.
   const std::string address;
-  Authority* authority = nullptr;  ///< Null: access control is off.
+  Authority* authority = nullptr;   ///< Null: access control is off.
+  RedisRoster* roster = nullptr;    ///< Null: no other process serves the same data.
+  RedisMonitor* monitor = nullptr;  ///< Null outside of a RedisService.
   RedisCounts counts;
   Random draws;  ///< For commands that choose something.
   RedisCursors cursors;

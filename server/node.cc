@@ -13,6 +13,7 @@
 #include "redis/door_name.h"
 #include "redis/relay.h"
 #include "redis/service.h"
+#include "redis/topology/roster.h"
 #include "runtime/address_book.h"
 #include "runtime/base/metrics.h"
 #include "runtime/base/probe.h"
@@ -414,7 +415,12 @@ class StoreNode final : public Node {
         .coordination = &*redis_coordination_,
         .authority = access()});
     metrics_.Add([this](MetricsText& text) { redis_->WriteMetrics(text); });
-    redis_relay_.emplace(runtime_, NodeIdOf(config_.store), driver_->rpc(), *rpc_, redis_->shared().channels);
+    const auto has_quorum = [this](Deadline deadline) {
+      return driver_->pd().Ask(PdMethod::kTimestamps, EncodePd(TakeRequest()), deadline).ok();
+    };
+    redis_roster_.emplace(runtime_, NodeIdOf(config_.store), driver_->rpc(), redis_->shared(), has_quorum);
+    redis_relay_.emplace(runtime_, NodeIdOf(config_.store), driver_->rpc(), *rpc_, redis_->shared().channels,
+                         &*redis_roster_);
     return redis_->Open();
   }
 
@@ -490,6 +496,7 @@ class StoreNode final : public Node {
   std::optional<TikvDoors> tikv_;
   std::optional<RedisCoordination> redis_coordination_;
   std::optional<RedisService> redis_;
+  std::optional<RedisRoster> redis_roster_;
   std::optional<RedisRelay> redis_relay_;
   Task policy_follower_;
   Task lease_check_;

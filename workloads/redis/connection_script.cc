@@ -43,6 +43,14 @@ Script SettingsScript() {
           {{"HELLO", "4"}, "NOPROTO*"},
           {{"HELLO"}, "[server redis version 7.0.0 proto 2 *"},
           {{"SELECT", "16"}, "ERR DB index is out of range"},
+          {{"ROLE"}, "[master 0 []]"},
+          {{"ASKING"}, "OK"},
+          {{"READONLY"}, "OK"},
+          {{"READWRITE"}, "OK"},
+          {{"CLUSTER", "KEYSLOT", "{123456789}"}, "12739"},
+          {{"SENTINEL", "MYID"}, "0000*"},
+          {{"LATENCY", "LATEST"}, "[]"},
+          {{"SLOWLOG", "GET", "0"}, "[]"},
           {{"INFO", "cluster"}, "# Cluster\r\ncluster_enabled:0\r\n"}};
 }
 

@@ -309,7 +309,7 @@ void RedisConnection::End() {
 }
 
 bool RedisConnection::WaitFor(Condition& changed, FunctionRef<bool()> done, Deadline deadline) {
-  if (!Flush()) return false;
+  if (!Flush() || ending_) return false;
   // Reads on while the command waits, to notice when the client hangs up.
   const Task listening = runtime_.domain.Spawn("redis: listen", [this, &changed] {
     if (ReadAhead()) return;

@@ -54,6 +54,8 @@ class RedisClient {
   virtual void Tell(FunctionRef<void(RespWriter&)> write) = 0;
   /// Moves unsent messages of Tell() into the reply, so that they precede the next answer. May yield.
   virtual void AppendMessages() = 0;
+  /// As RedisConnection::End().
+  virtual void End() = 0;
   /// Whether the reply so far may be kept: it is small, or all unsent replies of the process fit into their limit.
   /// With `beside_others`, only those of other clients count. Does not suspend.
   virtual bool ReplyFits(bool /*beside_others*/) { return true; }
@@ -109,7 +111,7 @@ class RedisConnection final : private RedisClient {
   void Serve();
   /// Takes no further command: ends once the present one is answered, at once if it waits for something. Does not
   /// suspend.
-  void End();
+  void End() override;
 
  private:
   std::string Name() const override;

@@ -1,0 +1,97 @@
+#pragma once
+
+#include <functional>
+#include <map>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "runtime/base/ids.h"
+#include "runtime/fiber/task.h"
+#include "runtime/fiber/task_group.h"
+#include "runtime/rpc/rpc_server.h"
+
+namespace orrery {
+
+class RedisShared;
+class RpcClient;
+struct Runtime;
+
+/// The first byte of a query. Queries share RedisMethod::kTell with messages, whose first byte is their version, so a
+/// store of an earlier release refuses them with kCorruption.
+enum class RedisQuery : uint8_t { kStatus = 128, kKeepCursor, kFindCursor, kChannels, kPatterns, kSubscribers };
+
+/// The names in SENTINEL MASTERS. Subcommands that take a name accept any.
+inline constexpr std::string_view kRedisServiceNames[] = {"mymaster", "orrery"};
+
+/// A store that serves Redis clients.
+struct RedisStore {
+  uint64_t id = 0;
+  std::string host = {};  ///< Without brackets. Empty: it listens on all interfaces and has no known name.
+  int64_t port = 0;
+  bool up = true;         ///< It answers, and is not cut off from the cluster.
+  uint64_t since_ms = 0;  ///< By its own clock, since when it has been up.
+
+  /// The store that listens at "host:port". A wildcard host is replaced by that of `node_address`.
+  static RedisStore At(uint64_t id, std::string_view address, std::string_view node_address = "");
+};
+
+/// Tracks which stores serve Redis clients and are up, and carries queries to them. It only directs clients: any store
+/// may serve any command, so stores need not agree. Owned by the node.
+class RedisRoster {
+ public:
+  using Replies = std::vector<std::pair<NodeId, Bytes>>;
+
+  /// Starts probing, and enters itself in `shared`. The references outlive it. `has_quorum` is asked, and may suspend,
+  /// only while most stores do not answer.
+  RedisRoster(Runtime& runtime, NodeId self, RpcClient& rpc, RedisShared& shared,
+              std::function<bool(Deadline)> has_quorum);
+
+  NodeId self() const { return self_; }
+  /// All known stores. Those that are up come first, the longest-running first: that one is the primary, so a store
+  /// that returns does not displace it. Probes them again, and suspends for at most 50 ms.
+  std::vector<RedisStore> Survey();
+
+  /// The replies of the other stores, leaving out those that are silent or fail. Suspends for at most 0.5 s.
+  Replies AskAll(ByteView query);
+  Result<Bytes> Ask(NodeId store, ByteView query);
+  /// Sends the query to one other store that is up, if there is one. Suspends.
+  void AskAny(ByteView query);
+  /// Answers a query of another store. Does not suspend.
+  void Receive(NodeId from, Bytes query, Responder responder);
+
+  /// A request has timed out, and the store has not answered since. Nobody should wait for it. Neither suspends.
+  bool IsSilent(NodeId store) const;
+  void RecordOutcome(NodeId store, const Status& outcome, Deadline deadline);
+
+ private:
+  struct Peer {
+    std::optional<RedisStore> store;  ///< As it described itself last.
+    bool reachable = false;
+    bool silent = false;
+    Task prober;
+  };
+
+  Bytes EncodeStatus() const;
+  Status RecordStatus(NodeId from, ByteView status);
+  void RecordProbe(NodeId store, const RpcReply& reply);
+  void Probe(NodeId store);
+  void Watch();
+  bool IsCutOff() const;
+  std::vector<RedisStore> Stores() const;
+  void AnnouncePrimary();
+
+  Runtime& runtime_;
+  const NodeId self_;
+  RpcClient& rpc_;
+  RedisShared& shared_;
+  const std::function<bool(Deadline)> has_quorum_;
+  uint64_t since_ms_;
+  Instant connected_at_;
+  std::optional<RedisStore> primary_;
+  std::map<NodeId, Peer> peers_;
+  TaskGroup answers_;
+  Task watcher_;
+};
+
+}  // namespace orrery
