@@ -20,8 +20,9 @@ orrery_library(orrery_cli
 include(backup/location.cmake)
 add_subdirectory(inspect)
 add_subdirectory(recover)
+add_subdirectory(redis_import)
 add_executable(orrery main.cc)
-target_link_libraries(orrery PRIVATE orrery_inspect orrery_recover_command orrery_cli orrery_version)
+target_link_libraries(orrery PRIVATE orrery_inspect orrery_recover_command orrery_redis_import orrery_cli orrery_version)
 install(TARGETS orrery RUNTIME DESTINATION bin)
 
 orrery_test(orrery_cli_test

@@ -9,6 +9,7 @@
 #include "cli/migrate/command.h"
 #include "cli/output.h"
 #include "cli/recover/command.h"
+#include "cli/redis_import/command.h"
 #include "runtime/base/escape.h"
 #include "server/version.h"
 
@@ -67,6 +68,7 @@ int main(int argc, char** argv) {
   orrery::cli::AddHostCommand(app, action);
   orrery::cli::AddDevCommand(app, action);
   orrery::cli::AddRedisCommand(app, action);
+  orrery::redis_import::AddRedisImportCommand(app, action);
   orrery::cli::AddKvCommands(app, action);
   orrery::cli::AddControlCommands(app, action);
   orrery::cli::AddWorkloadCommands(app, action);

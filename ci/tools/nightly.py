@@ -33,6 +33,7 @@ LEDGER = BUILD / "ledger"
 NO_RESULT = ("cpu-limit", "wall-limit", "out-of-memory", "killed", "no-report", "harness-crashed", "not-reproduced")
 WEIGHTS = {"everything": 3, "demo": 0.25, "quiet": 0}  # Shares of the campaign's CPU time; the others have 1.
 CLIENTS = ("go-idle", "rust", "java")  # ci/test has the others.
+REDIS_CLIENTS = ("redis_apps", "redis_jobs")
 BENCH_TARGETS = ("orrery_load", "embedded_ycsb", "orrery_value_bench")
 THREAD_TESTS = ("orrery_real_test", "orrery_database_test")  # Most other tests run on one thread.
 # With so many seconds a stage takes its full form.
@@ -189,11 +190,14 @@ def build_clients(_):
 
 
 def clients(seconds):
-    """A client that idles for minutes, and languages whose packages take long to build."""
+    """A client that idles for minutes, languages whose packages take long to build, and Redis applications."""
     for language in CLIENTS:
         command = [sys.executable, ROOT / "tests" / "clients" / "clients_test.py", program("orrery"), BUILD / "clients", language]
         run_logged(command, f"clients-{language}.log", seconds + 2400)
-    return ", ".join(CLIENTS)
+    for name in REDIS_CLIENTS:
+        command = [sys.executable, ROOT / "tests" / "clients" / f"{name}_test.py", program("orrery"), BUILD / "clients"]
+        run_logged(command, f"clients-{name}.log", seconds + 2400)
+    return ", ".join(CLIENTS + REDIS_CLIENTS)
 
 
 def rolling_upgrade(seconds):

@@ -11,3 +11,12 @@ endforeach()
 add_test(NAME clients_redis
          COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/redis_test.py $<TARGET_FILE:orrery> ${CMAKE_BINARY_DIR}/clients)
 set_tests_properties(clients_redis PROPERTIES TIMEOUT 300 SKIP_RETURN_CODE 77)
+
+# Imports and HyperLogLog beside a real redis-server, and a few of the library checks; ci/nightly runs them all.
+add_test(NAME clients_redis_reference
+         COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/redis_reference_test.py $<TARGET_FILE:orrery> ${CMAKE_BINARY_DIR}/clients)
+add_test(NAME clients_redis_apps
+         COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/redis_apps_test.py $<TARGET_FILE:orrery> ${CMAKE_BINARY_DIR}/clients
+           --only bullmq,celery,django_redis_incr,redis_py_lock)
+set_tests_properties(clients_redis_reference clients_redis_apps PROPERTIES TIMEOUT 900 SKIP_RETURN_CODE 77)
+set_tests_properties(clients_redis clients_redis_reference PROPERTIES RESOURCE_LOCK redis_py_environment)
