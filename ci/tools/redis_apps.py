@@ -1,5 +1,6 @@
 """Installs the libraries that the programs in tests/clients/redis_apps use, and runs those programs."""
 
+import fcntl
 import json
 import os
 import pathlib
@@ -54,11 +55,18 @@ class Libraries:
         return "node"
 
     def _install(self, language: str, lists: list[str], commands: list[list[object]]) -> None:
-        marker = self._folder / f"{language}.installed"
-        wanted = "".join((APPS / name).read_text() for name in lists)
-        if self._ready or marker.exists() and marker.read_text() == wanted:
+        if self._ready:
             return
         self._folder.mkdir(parents=True, exist_ok=True)
+        with (self._folder / "lock").open("w") as lock:
+            fcntl.flock(lock, fcntl.LOCK_EX)  # Tests that run at the same time share the folder.
+            self._install_locked(language, lists, commands)
+
+    def _install_locked(self, language: str, lists: list[str], commands: list[list[object]]) -> None:
+        marker = self._folder / f"{language}.installed"
+        wanted = "".join((APPS / name).read_text() for name in lists)
+        if marker.exists() and marker.read_text() == wanted:
+            return
         for name in lists:
             shutil.copyfile(APPS / name, self._folder / name)
         try:
