@@ -65,6 +65,7 @@ def main():
         try:
             for store in cluster.stores:
                 cluster.start(store, orrery, "--new")
+            cluster.run(orrery, "ctl", "init", "--wait-for-all")
             for store in cluster.stores:
                 cluster.await_serving(store)
             say("; ".join([run_queue(cluster, orrery, libraries, queue, arguments.jobs) for queue in queues]))
