@@ -58,6 +58,8 @@ bitpos %string 0|1 ?%int|%int,%int|%int,%int,BIT
 bitop AND|OR|XOR|NOT %key %string ?%string
 bitfield %string ?OVERFLOW,SAT|OVERFLOW,FAIL SET|INCRBY i1|i64|u1|u63 %int|#1|#9223372036854775807 %int
 bitfield_ro %string GET i1|i64|u63 %int
+pfadd %string|sketch ?%text ?%int
+pfcount|pfmerge %string|sketch ?sketch|%key
 hlen|hgetall|hkeys|hvals %hash
 hget|hexists|hstrlen %hash %text
 hdel|hmget %hash %text ?%text

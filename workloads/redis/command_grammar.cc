@@ -10,6 +10,7 @@
 // arguments of an alternative; an empty alternative has none. An argument is a literal or one of these:
 //
 //   $s $n $h $m $l $z $x   a key that usually holds a string, number, hash, set, list, sorted set or stream
+//   $p                     likewise, a HyperLogLog
 //   $k                     any key
 //   $*                     a glob for all keys
 //   %name                  a word of kArgumentClasses
@@ -22,7 +23,7 @@ namespace {
 using namespace std::string_view_literals;
 
 /// The first letter is the type.
-constexpr std::string_view kKeyNames[] = {"s1", "s2", "n1", "h1", "m1", "m2", "l1", "l2", "z1", "z2", "x1"};
+constexpr std::string_view kKeyNames[] = {"s1", "s2", "n1", "h1", "m1", "m2", "l1", "l2", "z1", "z2", "x1", "p1", "p2"};
 constexpr double kOtherTypeShare = 0.04;
 constexpr double kRefillShare = 0.5;
 
@@ -84,6 +85,9 @@ constexpr std::string_view kAnywhere[] = {
     "SETBIT $s %offset 0|1|1|2",
     "BITFIELD $s |OVERFLOW,SAT|OVERFLOW,FAIL SET|INCRBY %field %offset %index |GET,%field,#1",
     "BITFIELD_RO $s GET %field %offset",
+    // HyperLogLog.
+    "PFADD $p |%member|%member,%value",
+    "PFCOUNT|PFMERGE $p |$p|$p,$k",
     // Keys.
     "COPY $h,$k|$m,$m|$l,$l|$z,$z|$x,$x|$s,$s |REPLACE |DB,%other",
     "DEL|UNLINK $k |$k",
