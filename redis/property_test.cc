@@ -18,9 +18,14 @@ constexpr char kCommandGrammar[] = R"(
 dbsize|randomkey|time|discard|exec|multi|unwatch|reset|quit
 auth default %text
 hello ?2|2,SETNAME,%text|2,%text
-client ID|INFO|LIST|GETNAME|SETNAME,%text|SETINFO,%text,%text|%text
-command COUNT|LIST|INFO,%text|GETKEYS,zunion,%int,%key|GETKEYS,xread,a,b,STREAMS|%text
+client KILL,ID,%int|UNBLOCK,%int|ID|INFO|LIST|GETNAME|SETNAME,%text|SETINFO,%text,%text|%text
+command DOCS,%text|COUNT|LIST|INFO,%text|GETKEYS,zunion,%int,%key|GETKEYS,xread,a,b,STREAMS|%text
 config GET %glob
+asking|readonly|readwrite|role
+cluster SLOTS|SHARDS|NODES|INFO|MYID|KEYSLOT,%text|%text
+sentinel MYID|MASTERS|MASTER,%text|REPLICAS,%text|%text
+slowlog LEN|RESET|GET|GET,%int|%text
+latency LATEST|RESET|HISTORY,%text|%text
 info|ping ?%text
 bgsave ?SCHEDULE|INCREMENTAL|%text
 lastsave

@@ -175,9 +175,14 @@ Result<std::optional<RedisRecord>> RedisTransaction::Find(const Bytes& place) {
   ORRERY_RETURN_IF_ERROR(MayRead(place));
   ORRERY_RETURN_IF_ERROR(Begin());
   read_.insert(place);
-  if (const auto expected = expected_.find(place); expected != expected_.end()) return Decode(place, expected->second);
-  ORRERY_ASSIGN_OR_RETURN(const std::optional<Bytes> bytes, GetRow(place));
-  return Decode(place, bytes);
+  const auto expected = expected_.find(place);
+  std::optional<Bytes> fetched;
+  if (expected == expected_.end()) {
+    ORRERY_ASSIGN_OR_RETURN(fetched, GetRow(place));
+  }
+  Result<std::optional<RedisRecord>> record = Decode(place, expected == expected_.end() ? fetched : expected->second);
+  if (record.ok()) ++(record->has_value() ? lookups_.hits : lookups_.misses);
+  return record;
 }
 
 Status RedisTransaction::CompleteHead(const Bytes& place, Bytes& head, uint32_t head_bytes) {
@@ -245,6 +250,8 @@ Result<std::map<Bytes, RedisRecord>> RedisTransaction::FindAll(const std::vector
     ORRERY_ASSIGN_OR_RETURN(auto found, need == Need::kValues ? GetRows(others) : GetHeads(others));
     for (auto& [place, bytes] : found) ORRERY_RETURN_IF_ERROR(add(place, std::move(bytes)));
   }
+  lookups_.hits += records.size();
+  lookups_.misses += places.size() - records.size();
   return records;
 }
 

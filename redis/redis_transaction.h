@@ -115,6 +115,12 @@ class RedisTransaction {
   const std::set<Bytes>& written() const { return written_; }
   /// Records that it has looked for.
   const std::set<Bytes>& read() const { return read_; }
+  struct Lookups {
+    uint64_t hits = 0;
+    uint64_t misses = 0;
+  };
+  /// Of Find() and FindAll().
+  const Lookups& lookups() const { return lookups_; }
   /// Lists, sorted sets and streams among those written: clients may be blocked on them.
   const std::vector<RedisDigest>& pushed() const { return pushed_; }
 
@@ -150,6 +156,7 @@ class RedisTransaction {
   const Rights* limits_ = nullptr;
   uint64_t work_ = 0;  ///< In the units of WorkOfBytes.
   uint64_t heads_cut_ = 0;
+  Lookups lookups_;
   size_t written_bytes_ = 0;
   size_t prefetched_bytes_ = 0;
   RedisTrash trash_;

@@ -10,6 +10,7 @@
 #include "redis/large_containers.h"
 #include "redis/long_reply.h"
 #include "redis/service.h"
+#include "redis/topology/monitor.h"
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/fiber.h"
@@ -111,7 +112,8 @@ bool RedisCommandSession::Answer(std::vector<RespCommand> commands, RedisClient&
   shared.counts.commands += commands.size();
   if (client_ == nullptr) {
     client_ = &client;
-    shared.peers.emplace(number_, RedisPeer{.address = client.Name(), .choices = &choices_});
+    shared.peers.emplace(
+        number_, RedisPeer{.address = client.Name(), .choices = &choices_, .session = this, .connection = &client});
   }
   bool goes_on = true;
   std::vector<Order> together;
@@ -128,6 +130,7 @@ bool RedisCommandSession::Answer(std::vector<RespCommand> commands, RedisClient&
     }
     goes_on = Answer(std::move(words), reply);
     trash_.Free();
+    goes_on &= !shared.peers.at(number_).killed;
     if (!goes_on) break;
   }
   goes_on &= ExecuteTogether(together, reply);
@@ -188,6 +191,8 @@ bool RedisCommandSession::ExecuteTogether(const std::vector<Order>& orders, Resp
   }
   for (const Order& order : orders) service_.CountCommand(order.command->name, stages.total());
   service_.LogIfSlow(orders.front().command->name, stages);
+  service_.shared().monitor->RecordIfSlow(orders.front().command->name, orders.front().words, stages.total(),
+                                          service_.shared().peers.at(number_));
   if (deferred) return true;
   if (!status.ok()) {
     reply.ReturnTo(begin);
@@ -213,7 +218,11 @@ bool RedisCommandSession::Answer(RespCommand words, RespWriter& reply) {
   const StageTimes stages(service_.runtime().scheduler);
   const bool goes_on = Dispatch(order, reply);
   service_.CountCommand(command->name, stages.total());
-  if ((command->flags & kRedisBlocks) == 0) service_.LogIfSlow(command->name, stages);
+  RedisPeer& peer = service_.shared().peers.at(number_);
+  peer.waiter = nullptr;
+  if ((command->flags & kRedisBlocks) != 0) return goes_on;
+  service_.LogIfSlow(command->name, stages);
+  service_.shared().monitor->RecordIfSlow(command->name, order.words, stages.total(), peer);
   return goes_on;
 }
 
@@ -272,7 +281,12 @@ Status RedisCommandSession::Try(const Order& order, RedisTransaction& transactio
                  .has_waited = attempt->waits.has_value()};
   transaction.trash().Free();
   YieldAfterWork();
+  const RedisTransaction::Lookups before = transaction.lookups();
   ORRERY_RETURN_IF_ERROR(RunAuthorized(order, call));
+  if ((order.command->flags & (kRedisReads | kRedisWrites)) == kRedisReads) {
+    call.shared.counts.hits += transaction.lookups().hits - before.hits;
+    call.shared.counts.misses += transaction.lookups().misses - before.misses;
+  }
   if (reply.full()) return RedisReplyTooLarge();
   if (large_reply_ != LargeReply::kKeep && (outlet == nullptr || !outlet->begun()) &&
       !client_->ReplyFits(large_reply_ == LargeReply::kDeferBesideOthers)) {
@@ -324,6 +338,7 @@ bool RedisCommandSession::Execute(const Order& order, RespWriter& reply) {
     // BLMOVE and BRPOPLPUSH do not wait for their destination, and must not take a wakeup from those who do.
     const size_t awaited = (order.command->flags & kRedisPushes) != 0 ? 1 : places.size();
     waiter.emplace(service_.shared().waits, std::span(places).first(awaited), AwaitedType(*order.command));
+    service_.shared().peers.at(number_).waiter = &*waiter;
   }
   std::optional<Deadline> gives_up;
   Attempt attempt;
@@ -352,6 +367,7 @@ bool RedisCommandSession::Execute(const Order& order, RespWriter& reply) {
     if (!attempt.waits) break;
     const Instant now = service_.runtime().clock.Now();
     if (!gives_up) gives_up = *attempt.waits == Duration(0) ? Deadline::Never() : Deadline::After(now, *attempt.waits);
+    if (waiter->unblocked) return waiter->unblocked->ok() || Fail(*waiter->unblocked, outlet, begin, reply);
     if (gives_up->PassedAt(now)) return true;
     reply.ReturnTo(begin);  // It is said once there is no more time, or something else.
     // Who takes nothing away (XREAD) may be served by what leaves the first one waiting.

@@ -2,6 +2,7 @@
 
 #include <malloc.h>
 #include <unistd.h>
+#include <fstream>
 
 #include <atomic>
 #include <boost/asio/executor_work_guard.hpp>
@@ -39,6 +40,20 @@ namespace {
 constexpr Duration kFiberBudget = milliseconds(2);
 constexpr Duration kHandlerBudget = milliseconds(1);
 
+void WriteMemoryMetrics(MetricsText& text) {
+  std::ifstream status("/proc/self/status");
+  for (std::string field; status >> field;) {
+    uint64_t kib = 0;
+    if ((field != "VmRSS:" && field != "VmHWM:") || !(status >> kib)) continue;
+    if (field == "VmRSS:") {
+      text.Gauge("orrery_resident_memory_bytes", "Resident memory of the process.");
+    } else {
+      text.Gauge("orrery_resident_memory_peak_bytes", "The most resident memory that the process has had.");
+    }
+    text.Add(kib << 10);
+  }
+}
+
 /// The first reason to end; from any thread.
 class RealExit final : public Process {
  public:
@@ -54,7 +69,10 @@ class RealExit final : public Process {
     boost::asio::post(io_, [] {});  // Wakes the loop.
   }
 
-  void WriteMetrics(MetricsText& text) const override { turns_.Write(clock_.Now(), text); }
+  void WriteMetrics(MetricsText& text) const override {
+    turns_.Write(clock_.Now(), text);
+    WriteMemoryMetrics(text);
+  }
   Status BeginCpuProfile() override { return profiler_.Begin(); }
   std::string EndCpuProfile() override { return profiler_.End(); }
 

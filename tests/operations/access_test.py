@@ -19,9 +19,9 @@ AUTH = "[auth]\nrequired = true\n"
 
 NEEDS_NO_LOGIN = {"auth", "hello", "quit", "reset"}
 NEEDS_NO_GRANT = {"client", "command", "config", "discard", "echo", "exec", "info", "multi", "ping", "punsubscribe", "select",
-                  "time", "unsubscribe", "unwatch",
+                  "time", "unsubscribe", "unwatch", "asking", "cluster", "latency", "readonly", "readwrite", "role", "sentinel",
                   "bgsave", "lastsave"}  # A cluster serves these two to nobody.
-NEEDS_DATABASE = {"dbsize", "flushall", "flushdb", "keys", "randomkey", "scan"}
+NEEDS_DATABASE = {"dbsize", "flushall", "flushdb", "keys", "randomkey", "scan", "slowlog"}
 # Where a key in every position is not enough to get to the data.
 ARGUMENTS = {
     "blmpop": "0.01 1 app:k LEFT", "bzmpop": "0.01 1 app:k MIN", "lmpop": "1 app:k LEFT", "zmpop": "1 app:k MIN",
@@ -276,7 +276,8 @@ class Passwords(AccessCase):
                 self.assertEqual(answers[None] == "-NOAUTH", name not in NEEDS_NO_LOGIN or name == "hello")
                 self.assertEqual(answers["other"] == "-NOPERM", name not in NEEDS_NO_LOGIN | NEEDS_NO_GRANT)
                 self.assertEqual(answers["app"] == "-NOPERM", name in NEEDS_DATABASE)
-                self.assertEqual(answers["all-redis"] == "-NOPERM", name in {"publish", "pubsub", "subscribe", "psubscribe"})
+                self.assertEqual(answers["all-redis"] == "-NOPERM",
+                                 name in {"publish", "pubsub", "subscribe", "psubscribe", "slowlog"})
 
     def check_rows_and_channels(self):
         with self.login("app") as app, self.login("reader", 2) as reader, self.login("other") as other:
