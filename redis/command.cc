@@ -22,8 +22,11 @@ std::vector<size_t> RedisCommand::KeysIn(std::span<const Bytes> words) const {
     }
   }
   if (!halved_behind.empty()) {
-    const auto behind =
-        std::find_if(words.begin(), words.end(), [this](const Bytes& word) { return IsWord(word, halved_behind); });
+    auto behind = words.begin();
+    while (behind != words.end() && !IsWord(*behind, halved_behind)) {
+      // The group and the consumer of XREADGROUP may have any name.
+      behind += IsWord(*behind, "GROUP") && words.end() - behind > 3 ? 3 : 1;
+    }
     const auto begin = static_cast<size_t>(behind - words.begin()) + 1;
     for (size_t at = begin; at < begin + (words.size() - std::min(begin, words.size())) / 2; ++at)
       PushInSlices(found, at);

@@ -121,6 +121,14 @@ zdiff 2|%int %zset %zset
 zdiffstore %key 2|%int %zset %zset
 zintercard 2|%int %zset %zset ?LIMIT,%int
 xlen %stream
+xsetid %stream %id ?ENTRIESADDED,%int ?MAXDELETEDID,%id
+xgroup CREATE,%stream,%text,%id|SETID,%stream,a,%id,ENTRIESREAD,%int|DESTROY,%stream,a|DELCONSUMER,%stream,a,%text
+xreadgroup GROUP a %text ?COUNT,%int ?BLOCK,%int ?NOACK STREAMS %stream %id|>
+xack %stream a %id ?%id
+xpending %stream a ?-,+,%int|IDLE,%int,%id,%id,%int,%text
+xclaim %stream a %text %int %id ?IDLE,%int|TIME,%int|RETRYCOUNT,%int ?FORCE ?JUSTID ?LASTID,%id
+xautoclaim %stream a %text %int %id ?COUNT,%int ?JUSTID
+xinfo STREAM,%stream|STREAM,%stream,FULL,COUNT,%int|GROUPS,%stream|CONSUMERS,%stream,a
 xadd %stream ?NOMKSTREAM ?MAXLEN,%int|MINID,~,%id,LIMIT,%int *|*|%id|5-*|18446744073709551615-* %text %text
 xdel %stream %id ?%id
 xtrim %stream MAXLEN,%int|MINID,%id|MAXLEN,~,%int,LIMIT,%int
@@ -257,7 +265,8 @@ RedisAnswer Exchange(const RedisRig& rig, const RedisWords& words, bool within_m
   RedisAnswer answer = queued && reply->parts.size() == 1 ? reply->parts.front() : *reply;
   if (answer.kind == RedisAnswer::Kind::kError) {
     INFO(answer.text);
-    CHECK((answer.text.starts_with("ERR ") || answer.text.starts_with("WRONGTYPE ")));
+    CHECK((answer.text.starts_with("ERR ") || answer.text.starts_with("WRONGTYPE ") ||
+           answer.text.starts_with("NOGROUP ") || answer.text.starts_with("BUSYGROUP ")));
     CHECK(std::ranges::all_of(answer.text, [](char byte) { return byte >= ' ' && byte <= '~'; }));
   }
   return answer;
@@ -270,6 +279,9 @@ void Refill(const RedisRig& rig, const Bytes& key, Random& random) {
     if (SplitGrammar(line, ' ')[1] != key) continue;
     rig.Ask({"DEL", key});
     rig.Ask(DrawCommand(line, random));
+    if (key != "stream1") continue;
+    rig.Ask({"XGROUP", "CREATE", key, "a", "0"});
+    rig.Ask({"XREADGROUP", "GROUP", "a", "a", "STREAMS", key, ">"});
   }
 }
 

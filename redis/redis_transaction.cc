@@ -292,6 +292,7 @@ Status RedisTransaction::Remove(const Bytes& place, const RedisRecord& record) {
       for (const KeyValue& row : rows) ORRERY_RETURN_IF_ERROR(EraseRow(row.key));
     }
   }
+  if (record.type == RedisType::kStream) pushed_.push_back(RedisDigestOf(place));  // It ends a blocked XREADGROUP.
   return EraseRow(place);
 }
 

@@ -26,6 +26,7 @@ NEEDS_DATABASE = {"dbsize", "flushall", "flushdb", "keys", "randomkey", "scan", 
 ARGUMENTS = {
     "blmpop": "0.01 1 app:k LEFT", "bzmpop": "0.01 1 app:k MIN", "lmpop": "1 app:k LEFT", "zmpop": "1 app:k MIN",
     "sintercard": "1 app:k", "zintercard": "1 app:k", "zdiff": "1 app:k", "zinter": "1 app:k", "zunion": "1 app:k",
+    "xreadgroup": "GROUP g c STREAMS app:k 0", "xgroup": "DESTROY app:k g", "xinfo": "GROUPS app:k",
     "xread": "STREAMS app:k 0", "memory": "USAGE app:k", "pubsub": "NUMSUB app:k", "scan": "0"}
 
 

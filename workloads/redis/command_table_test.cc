@@ -16,6 +16,14 @@ namespace {
 const std::map<Bytes, std::string> kNotSent = {
     {"bgsave", "only `orrery redis` takes backups; tests/operations/embedded_backup_test.py sends it"},
     {"lastsave", "as bgsave"},
+    {"xgroup", "an inventory does not see groups; GroupOperations sends it"},
+    {"xack", "as xgroup"},
+    {"xautoclaim", "as xgroup"},
+    {"xinfo", "as xgroup"},
+    {"xpending", "as xgroup"},
+    {"xreadgroup", "as xgroup"},
+    {"xclaim", "an inventory does not see groups; XAUTOCLAIM claims by the same function"},
+    {"xsetid", "an inventory does not see the counters of a stream"},
     {"flushall", "it would delete the keys of every other client; FLUSHDB runs the same function"},
 };
 
