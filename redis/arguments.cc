@@ -107,6 +107,14 @@ std::optional<double> ParseDouble(ByteView text) {
   return number;
 }
 
+std::optional<double> ParseLenientDouble(ByteView text) {
+  text = text.substr(0, kNumberBytesMax + 1);
+  text = text.substr(0, text.find('\0'));
+  if (text.empty()) return 0;
+  if (text.size() > kNumberBytesMax) return std::nullopt;
+  return ParseDouble(text.substr(std::min(text.find_first_not_of(" \t\n\v\f\r"), text.size())));
+}
+
 std::optional<RedisMoment> RedisMoment::Named(ByteView word) {
   if (IsWord(word, "EX")) return RedisMoment{.ms_per_unit = 1000};
   if (IsWord(word, "PX")) return RedisMoment{};

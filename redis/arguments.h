@@ -24,6 +24,8 @@ std::string EchoedWord(ByteView word);
 std::optional<int64_t> ParseInteger(ByteView text);
 /// Not NaN.
 std::optional<double> ParseDouble(ByteView text);
+/// As SORT and score ranges read numbers: white space may come first, a zero byte ends it, and nothing at all is 0.
+std::optional<double> ParseLenientDouble(ByteView text);
 
 /// The sum of two decimal numbers as Redis prints it: "10.6", not "10.59999999999999964". kInvalidArgument with Redis'
 /// words.

@@ -85,9 +85,15 @@ Status Locate(RedisCall& call) {
   const std::optional<int64_t> wanted = ParseInteger(call[2]);
   if (!wanted) return RedisNotAnInteger();
   if (*wanted != 0 && *wanted != 1) return RedisError("ERR The bit argument must be 1 or 0.");
-  ORRERY_ASSIGN_OR_RETURN(const BitRange range, ParseBitRange(call, 3));
+  ORRERY_ASSIGN_OR_RETURN(BitRange range, ParseBitRange(call, 3));
   ORRERY_ASSIGN_OR_RETURN(const std::optional<RedisRecord> record, call.Find(1, RedisType::kString));
   int64_t found = record || *wanted == 1 ? -1 : 0;
+  if (record && range.first < 0 && range.last < 0) {
+    // Unlike BITCOUNT, it moves both indexes into the string before it compares them.
+    const auto units = static_cast<int64_t>(record->value.size() * (range.in_bits ? kByteBits : 1));
+    range.first = std::max(range.first, -units);
+    range.last = std::max(range.last, -units);
+  }
   const Slice slice = record ? range.In(record->value) : Slice();
   if (slice.size() > 0) {
     const auto end = static_cast<uint64_t>(slice.end);

@@ -122,14 +122,10 @@ bool Apply(const Order& order, Bytes& value, RespWriter& reply) {
   // A negative number is a very large one where there are none.
   const Wide given = order.field.is_signed || !sets ? Wide{order.number} : Wide{static_cast<uint64_t>(order.number)};
   const std::optional<int64_t> number = Fit(sets ? given : given + old, order.field, order.overflow);
-  if (!number) {
-    reply.Null();
-    return false;
-  }
-  reply.Integer(sets ? old : *number);
+  number ? reply.Integer(sets ? old : *number) : reply.Null();
   const size_t size = value.size();
-  Write(value, order.field, *number);
-  return *number != old || value.size() != size;
+  Write(value, order.field, number.value_or(old));  // The string grows even if the number does not fit.
+  return number.value_or(old) != old || value.size() != size;
 }
 
 /// BITFIELD and BITFIELD_RO.

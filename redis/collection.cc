@@ -8,6 +8,20 @@
 #include "redis/shared.h"
 
 namespace orrery {
+namespace {
+
+/// The stored key at which a scan goes on. `position`: the length of what all rows began with, then the rest of a key.
+Bytes ResumeAt(const RedisCollection& collection, ByteView position) {
+  const size_t prefix = collection.Rows().size();
+  const uint64_t old_prefix = NumberOf(position);
+  position.remove_prefix(std::min(position.size(), sizeof(uint64_t)));
+  // Under a name of another length stems end elsewhere, and only the order up to the shorter one is the same.
+  const uint64_t longer = std::max<uint64_t>(prefix, old_prefix);
+  if (prefix != old_prefix && longer < kRedisStemBytes) position = position.substr(0, kRedisStemBytes - longer);
+  return collection.Row(position);
+}
+
+}  // namespace
 
 Result<std::optional<RedisCollection>> RedisCollection::Find(RedisCall& call, size_t index, RedisType type) {
   ORRERY_ASSIGN_OR_RETURN(std::optional<RedisRecord> record, call.Find(index, type));
@@ -35,19 +49,11 @@ Result<RedisCollection> RedisCollection::Replace(RedisCall& call, const Bytes& p
 }
 
 Result<std::optional<Bytes>> RedisCollection::Get(ByteView member) const {
-  return call_->transaction.GetRow(Row(member));
+  return GetMemberRow(call_->transaction, Row(member));
 }
 
 Result<std::map<Bytes, Bytes>> RedisCollection::GetMany(const std::vector<Bytes>& members) const {
-  std::vector<Bytes> rows;
-  for (const Bytes& member : members) {
-    rows.push_back(Row(member));
-    YieldAfterWork(WorkOfBytes(rows.back().size()));
-  }
-  ORRERY_ASSIGN_OR_RETURN(auto found, call_->transaction.GetRows(rows));
-  std::map<Bytes, Bytes> values;
-  for (auto& [row, value] : found) values.emplace(MemberOf(row), std::move(value));
-  return values;
+  return GetMemberRows(call_->transaction, Rows(), members);
 }
 
 Status RedisCollection::Save(uint64_t count, uint64_t first) {
@@ -56,18 +62,34 @@ Status RedisCollection::Save(uint64_t count, uint64_t first) {
   return count == 0 ? call_->transaction.Remove(place_, record_) : call_->transaction.Put(place_, record_);
 }
 
-Result<std::vector<KeyValue>> DrawRows(RedisCall& call, const RedisCollection& collection, uint64_t count) {
-  RedisRange range = collection.Range();
-  range.limit =
-      static_cast<uint32_t>(std::min<uint64_t>({std::max(count, kRedisDrawnFrom), collection.size(), UINT32_MAX}));
-  ORRERY_ASSIGN_OR_RETURN(std::vector<KeyValue> rows, call.transaction.Scan(range));
-  const size_t drawn = std::min<uint64_t>(count, rows.size());
-  for (size_t i = 0; i < drawn; ++i) {
-    std::swap(rows[i], rows[i + call.shared.draws.Below(rows.size() - i)]);
-    YieldAfterWork();
+Status RedisCollection::SaveAdded(uint64_t count, uint64_t new_rows) {
+  // A collection that stays small loses as many rows as it gains. Removals do not pay for the move, because they must
+  // succeed on a full disk.
+  constexpr uint64_t kMovedRowsMax = 512;
+  constexpr size_t kMovedBytesMax = size_t{256} << 10;
+  constexpr uint64_t kNewRowsPerMove = 512;
+  constexpr uint64_t kNewRowsPerMovedRow = 16;
+  RedisTransaction& transaction = call_->transaction;
+  ORRERY_ASSIGN_OR_RETURN(const Timestamp start, transaction.Start());
+  if (new_rows == 0 || count > kMovedRowsMax || record_.incarnation == start.value() ||
+      call_->shared.draws.Below(kNewRowsPerMove + kNewRowsPerMovedRow * record_.count) >= new_rows) {
+    return Save(count);
   }
-  rows.resize(drawn);
-  return rows;
+  RedisRange range = Range();
+  range.limit = kMovedRowsMax + 1;
+  range.bytes_enough = kMovedBytesMax;
+  ORRERY_ASSIGN_OR_RETURN(std::vector<KeyValue> rows, transaction.Scan(range));
+  if (!ReachedEnd(range, rows)) return Save(count);
+  record_.incarnation = start.value();
+  for (KeyValue& row : rows) {
+    ORRERY_RETURN_IF_ERROR(ExpandRow(row));
+    const ByteView member = ByteView(row.key).substr(range.begin.size());
+    if (type() == RedisType::kSortedSet) {
+      ORRERY_RETURN_IF_ERROR(PutMemberRow(transaction, Row(row.value, kRedisScore).append(member), kRedisMember));
+    }
+    ORRERY_RETURN_IF_ERROR(Put(member, std::move(row.value)));
+  }
+  return Save(count);
 }
 
 Status TellSize(RedisCall& call, RedisType type) {
@@ -99,12 +121,13 @@ Status ScanCollection(RedisCall& call, RedisType type, size_t per_row,
   if (found) {
     RedisRange range = found->Range();
     range.limit = scan.count;
-    if (!scan.position.empty()) range.begin = found->Row(scan.position.substr(scope.size()));
+    if (!scan.position.empty()) range.begin = ResumeAt(*found, ByteView(scan.position).substr(scope.size()));
     range.bytes_enough = kScanBytesMax;
     ORRERY_ASSIGN_OR_RETURN(rows, call.transaction.Scan(range));
     more = !ReachedEnd(range, rows);
   }
-  const Bytes last = more ? scope + found->MemberOf(rows.back().key) : Bytes();
+  const Bytes last = more ? scope + NumberBytes(found->Rows().size()) + found->MemberOf(rows.back().key) : Bytes();
+  for (KeyValue& row : rows) ORRERY_RETURN_IF_ERROR(ExpandRow(row));
   std::erase_if(rows, [&](const KeyValue& row) { return !MatchesGlob(scan.pattern, found->MemberOf(row.key)); });
   call.reply.Array(2);
   call.reply.Bulk(more ? std::to_string(call.shared.cursors.Keep(last + '\0')) : "0");

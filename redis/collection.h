@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "redis/command.h"
+#include "redis/members/member_rows.h"
 #include "runtime/base/function_ref.h"
 
 namespace orrery {
@@ -21,6 +22,7 @@ class RedisCollection {
   /// An empty one in the place of whatever is there. Suspends.
   static Result<RedisCollection> Replace(RedisCall& call, const Bytes& place, RedisType type);
 
+  RedisType type() const { return record_.type; }
   uint64_t size() const { return record_.count; }
   bool empty() const { return record_.count == 0; }
   uint64_t first() const { return record_.first; }
@@ -28,7 +30,7 @@ class RedisCollection {
   RedisGaps& gaps() { return record_.gaps; }
   const RedisGaps& gaps() const { return record_.gaps; }
 
-  /// Where a member's row lies, and what all of one kind begin with.
+  /// The full key of a member's row (members/member_rows.h), and what all of one kind begin with.
   Bytes Row(ByteView member, char kind = kRedisRow) const { return Rows(kind).append(member); }
   Bytes Rows(char kind = kRedisRow) const { return RedisRows(place_, record_.incarnation, kind); }
   /// All rows of one kind.
@@ -36,18 +38,23 @@ class RedisCollection {
   /// The member that a row belongs to.
   Bytes MemberOf(const Bytes& row) const { return row.substr(Rows().size()); }
 
-  /// All of them, by row. Suspends.
-  Result<std::vector<KeyValue>> All() const { return call_->transaction.Scan(Range()); }
+  /// All of them, as full rows in their stored order. Suspends.
+  Result<std::vector<KeyValue>> All() const { return ScanMemberRows(call_->transaction, Range()); }
   /// What is stored with a member. Suspends.
   Result<std::optional<Bytes>> Get(ByteView member) const;
   /// Of several; those that are there, by member. Suspends.
   Result<std::map<Bytes, Bytes>> GetMany(const std::vector<Bytes>& members) const;
-  Status Put(ByteView member, Bytes value) const { return call_->transaction.PutRow(Row(member), std::move(value)); }
-  Status Erase(ByteView member) const { return call_->transaction.EraseRow(Row(member)); }
+  Status Put(ByteView member, Bytes value) const {
+    return PutMemberRow(call_->transaction, Row(member), std::move(value));
+  }
+  Status Erase(ByteView member) const { return EraseMemberRow(call_->transaction, Row(member)); }
 
   /// Says how many members it has now, and for a list where it begins. Without members the key is gone. The last step
   /// of a change. Suspends.
   Status Save(uint64_t count, uint64_t first = 0);
+  /// As Save(), after a change that wrote `new_rows` rows of a kind. Now and then it moves a small collection to a new
+  /// incarnation, so that scans no longer step over the rows that were erased from it. Not for lists. Suspends.
+  Status SaveAdded(uint64_t count, uint64_t new_rows);
 
  private:
   RedisCollection(RedisCall& call, Bytes place, RedisRecord record)
@@ -60,11 +67,6 @@ class RedisCollection {
 
 /// Members of a set have nothing to store; some clients take an empty value for none.
 inline constexpr char kRedisMember[] = "1";
-
-/// Chance chooses among so many members at least: of a larger collection from the first, in the order of bytes.
-inline constexpr uint64_t kRedisDrawnFrom = 4096;
-/// `count` different rows in no order, or all if there are fewer. Suspends.
-Result<std::vector<KeyValue>> DrawRows(RedisCall& call, const RedisCollection& collection, uint64_t count);
 
 /// Answers HLEN, LLEN, SCARD and ZCARD. Suspends.
 Status TellSize(RedisCall& call, RedisType type);

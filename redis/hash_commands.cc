@@ -31,7 +31,7 @@ Status Set(RedisCall& call) {
       ORRERY_RETURN_IF_ERROR(hash.Put(fields[i], call[first + 2 * i + 1]));
     }
   }
-  ORRERY_RETURN_IF_ERROR(hash.Save(hash.size() + added));
+  ORRERY_RETURN_IF_ERROR(hash.SaveAdded(hash.size() + added, added));
   call.command.name == "hset" ? call.reply.Integer(static_cast<int64_t>(added)) : call.reply.Ok();
   return Status::Ok();
 }
@@ -42,7 +42,7 @@ Status SetIfNew(RedisCall& call) {
   call.reply.Integer(old ? 0 : 1);
   if (old) return Status::Ok();
   ORRERY_RETURN_IF_ERROR(hash.Put(call[2], call[3]));
-  return hash.Save(hash.size() + 1);
+  return hash.SaveAdded(hash.size() + 1, 1);
 }
 
 Status Get(RedisCall& call) {
@@ -104,7 +104,7 @@ Status Measure(RedisCall& call) {
 /// Puts a new number in a field's place.
 Status Replace(Hash& hash, const Bytes& field, bool was_there, Bytes value) {
   ORRERY_RETURN_IF_ERROR(hash.Put(field, std::move(value)));
-  return hash.Save(hash.size() + (was_there ? 0 : 1));
+  return was_there ? hash.Save(hash.size()) : hash.SaveAdded(hash.size() + 1, 1);
 }
 
 Status IncrementBy(RedisCall& call) {

@@ -34,16 +34,20 @@ class RedisOutlet {
   bool begun_ = false;
 };
 
-/// Some rows of a collection.
+/// Some full rows of a collection (members/member_rows.h).
 struct RedisSelection {
   std::vector<RedisRange> parts;  ///< In the order of the reply. Their own limits do not count.
   uint64_t skip = 0;
   uint64_t limit = UINT64_MAX;  ///< Of those that are not skipped.
   bool exact = false;           ///< The collection's record says that there are `limit` of them.
+  bool sorted = false;          ///< By full key; else long members with the same stem come in any order.
 };
 
+/// All of them. Suspends. Errors as of the transaction; kInvalidArgument also beyond kRedisMemoryBytesMax.
+Result<std::vector<KeyValue>> CollectRows(RedisCall& call, const RedisSelection& selection);
+
 /// How many there are. Holds one page at a time. Suspends. Errors as of the transaction.
-Result<uint64_t> CountRows(RedisCall& call, const RedisSelection& selection);
+Result<uint64_t> CountRows(RedisCall& call, RedisSelection selection);
 
 /// Answers with rows: `begin` writes how many there are, `tell` one of them. RESP wants the number first, so a long
 /// selection that is not exact is read twice. Suspends. Errors as of the transaction and the outlet; kCorruption: rows

@@ -1,8 +1,8 @@
-#include <algorithm>
+#include <cstdlib>
 
 #include "redis/arguments.h"
 #include "redis/collection.h"
-#include "redis/shared.h"
+#include "redis/members/random_members.h"
 
 // Members that chance chooses: SRANDMEMBER, HRANDFIELD and ZRANDMEMBER.
 
@@ -43,23 +43,20 @@ Status Choose(RedisCall& call, RedisType type, std::string_view values) {
   ORRERY_ASSIGN_OR_RETURN(const Wish wish, ParseWish(call, values));
   ORRERY_ASSIGN_OR_RETURN(const std::optional<RedisCollection> found, RedisCollection::Find(call, 1, type));
   const int64_t count = wish.count.value_or(1);
-  std::vector<KeyValue> rows;
-  const TrashOnExit free_rows(call.trash(), rows);
-  if (found && count != 0) {
-    const uint64_t drawn = count < 0 ? found->size() : static_cast<uint64_t>(count);
-    ORRERY_ASSIGN_OR_RETURN(rows, DrawRows(call, *found, count < 0 ? std::min(drawn, kRedisDrawnFrom) : drawn));
+  RedisDrawnRows drawn;
+  const TrashOnExit free_rows(call.trash(), drawn.rows);
+  if (found) {
+    ORRERY_ASSIGN_OR_RETURN(drawn, DrawRows(call, *found, static_cast<uint64_t>(std::abs(count)), count < 0));
   }
-  const bool scores = type == RedisType::kSortedSet;
-  if (!wish.count) {
-    rows.empty() ? call.reply.Null() : TellOne(call, *found, wish, rows.front(), scores);
-    return Status::Ok();
+  if (wish.count) {
+    const bool flat = wish.values && call.reply.protocol() != 3;
+    call.reply.Array(drawn.order.size() * (flat ? 2 : 1));
+  } else if (drawn.order.empty()) {
+    call.reply.Null();
   }
-  const bool repeats = count < 0 && !rows.empty();
-  const size_t told = repeats ? static_cast<size_t>(-count) : rows.size();
-  const bool flat = wish.values && call.reply.protocol() != 3;
-  call.reply.Array(flat ? told * 2 : told);
-  for (size_t i = 0; i < told; ++i) {
-    TellOne(call, *found, wish, rows[repeats ? call.shared.draws.Below(rows.size()) : i], scores);
+  for (const size_t index : drawn.order) {
+    if (call.reply.full()) return RedisReplyTooLarge();
+    TellOne(call, *found, wish, drawn.rows[index], type == RedisType::kSortedSet);
   }
   return Status::Ok();
 }

@@ -31,7 +31,7 @@ struct Edge {
 
 Result<Edge> ParseEdge(ByteView text) {
   const bool without = text.starts_with('(');
-  const std::optional<double> score = ParseDouble(text.substr(without ? 1 : 0));
+  const std::optional<double> score = ParseLenientDouble(text.substr(without ? 1 : 0));
   if (!score) return RedisError("ERR min or max is not a float");
   return Edge{.score = *score, .without = without};
 }

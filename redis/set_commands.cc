@@ -3,6 +3,7 @@
 
 #include "redis/arguments.h"
 #include "redis/collection.h"
+#include "redis/members/random_members.h"
 #include "redis/shared.h"
 
 // Sets: a row for each member.
@@ -25,7 +26,7 @@ Status Add(RedisCall& call) {
     }
   }
   call.reply.Integer(static_cast<int64_t>(added));
-  return added == 0 ? Status::Ok() : set.Save(set.size() + added);
+  return added == 0 ? Status::Ok() : set.SaveAdded(set.size() + added, added);
 }
 
 Status Remove(RedisCall& call) {
@@ -80,9 +81,9 @@ Status Pop(RedisCall& call) {
   Members popped;
   const TrashOnExit free_popped(call.trash(), popped);
   if (set) {
-    ORRERY_ASSIGN_OR_RETURN(std::vector<KeyValue> rows, DrawRows(call, *set, static_cast<uint64_t>(*count)));
-    const TrashOnExit free_rows(call.trash(), rows);
-    for (const KeyValue& row : rows) {
+    ORRERY_ASSIGN_OR_RETURN(RedisDrawnRows drawn, DrawRows(call, *set, static_cast<uint64_t>(*count), false));
+    const TrashOnExit free_rows(call.trash(), drawn.rows);
+    for (const KeyValue& row : drawn.rows) {
       popped.insert(set->MemberOf(row.key));
       YieldAfterWork(WorkOfBytes(row.key.size()));
     }
@@ -100,9 +101,9 @@ Status Pop(RedisCall& call) {
 Status Move(RedisCall& call) {
   const Bytes& member = call[3];
   ORRERY_ASSIGN_OR_RETURN(std::optional<RedisCollection> source, RedisCollection::Find(call, 1, RedisType::kSet));
-  ORRERY_ASSIGN_OR_RETURN(const std::optional<RedisCollection> there, RedisCollection::Find(call, 2, RedisType::kSet));
   std::optional<Bytes> found;
   if (source) {
+    ORRERY_RETURN_IF_ERROR(call.Find(2, RedisType::kSet).status());
     ORRERY_ASSIGN_OR_RETURN(found, source->Get(member));
   }
   call.reply.Integer(found ? 1 : 0);
@@ -113,7 +114,7 @@ Status Move(RedisCall& call) {
   ORRERY_ASSIGN_OR_RETURN(const std::optional<Bytes> old, target.Get(member));
   if (old) return Status::Ok();
   ORRERY_RETURN_IF_ERROR(target.Put(member, kRedisMember));
-  return target.Save(target.size() + 1);
+  return target.SaveAdded(target.size() + 1, 1);
 }
 
 enum class Operation : uint8_t { kIntersect, kUnite, kSubtract };
@@ -128,7 +129,9 @@ Status Filter(RedisCall& call, const RedisCollection& other, bool keeps_common, 
   } else {
     for (auto next = members.begin(); next != members.end();) {
       std::vector<Bytes> asked;
-      while (next != members.end() && asked.size() < kRedisRowsPerRead) asked.push_back(*next++);
+      for (size_t bytes = 0; next != members.end() && asked.size() < kRedisRowsPerRead && bytes < kScanBytesMax;) {
+        bytes += asked.emplace_back(*next++).size();
+      }
       ORRERY_ASSIGN_OR_RETURN(const auto found, other.GetMany(asked));
       for (const auto& [member, value] : found) present.insert(present.end(), member);
     }
@@ -153,6 +156,7 @@ Result<Members> Combine(RedisCall& call, Operation operation, size_t first, size
   if (operation == Operation::kIntersect) std::ranges::stable_sort(sets, {}, &RedisCollection::size);
   ORRERY_ASSIGN_OR_RETURN(Members result, MembersOf(call, sets.front()));
   const TrashOnExit free_result(call.trash(), result);
+  size_t added_bytes = 0;
   for (size_t i = 1; i < sets.size(); ++i) {
     if (operation != Operation::kUnite) {
       ORRERY_RETURN_IF_ERROR(Filter(call, sets[i], operation == Operation::kIntersect, result));
@@ -161,8 +165,10 @@ Result<Members> Combine(RedisCall& call, Operation operation, size_t first, size
     ORRERY_ASSIGN_OR_RETURN(Members other, MembersOf(call, sets[i]));
     const TrashOnExit free_other(call.trash(), other);
     while (!other.empty()) {
-      result.insert(other.extract(other.begin()));
-      YieldAfterWork();
+      const auto added = result.insert(other.extract(other.begin()));
+      if (added.inserted) added_bytes += added.position->size();
+      if (added_bytes > kRedisMemoryBytesMax) return RedisNeedsTooMuchMemory();
+      YieldAfterWork(WorkOfBytes(added.position->size()));
     }
   }
   return result;

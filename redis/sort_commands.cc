@@ -98,29 +98,36 @@ Status LookUpBatch(RedisCall& call, const Pattern& pattern, std::span<const Byte
   std::vector<Bytes> wanted;
   for (const Bytes& element : elements) {
     Bytes& place = places.emplace_back();
-    if (pattern.before.size() + element.size() + pattern.behind.size() + pattern.field.size() > kKeyBytesMax) continue;
+    if (pattern.before.size() + element.size() + pattern.behind.size() > kKeyBytesMax) continue;
     place = RedisPlace(call.choices.database, pattern.before + element + pattern.behind);
     if (place.size() <= kKeyBytesMax) wanted.push_back(place);
   }
   ORRERY_ASSIGN_OR_RETURN(const auto records, call.transaction.FindAll(wanted));
   const RedisType type = pattern.field.empty() ? RedisType::kString : RedisType::kHash;
-  const auto row_of = [&](const Bytes& place) {
-    return RedisRows(place, records.at(place).incarnation) + pattern.field;
-  };
+  std::map<Bytes, Bytes> row_of;  // By place.
   wanted.clear();
   for (const auto& [place, record] : records) {
-    if (type == RedisType::kHash && record.type == type) wanted.push_back(row_of(place));
+    if (type != RedisType::kHash || record.type != type) continue;
+    Bytes row = StoredRowKey(RedisRows(place, record.incarnation) + pattern.field);
+    if (row.size() > kKeyBytesMax) continue;
+    wanted.push_back(row);
+    row_of.emplace(place, std::move(row));
   }
   std::map<Bytes, Bytes> rows;
   if (!wanted.empty()) {
     ORRERY_ASSIGN_OR_RETURN(rows, call.transaction.GetRows(wanted));
+  }
+  for (auto& [key, value] : rows) {
+    KeyValue row{.key = key, .value = std::move(value)};
+    ORRERY_RETURN_IF_ERROR(ExpandRow(row));
+    value = std::move(row.value);
   }
   for (const Bytes& place : places) {
     const Bytes* value = nullptr;
     if (const auto record = records.find(place); record != records.end() && record->second.type == type) {
       if (type == RedisType::kString) {
         value = &record->second.value;
-      } else if (const auto row = rows.find(row_of(place)); row != rows.end()) {
+      } else if (const auto row = rows.find(row_of[place]); row != rows.end()) {
         value = &row->second;
       }
     }
@@ -167,7 +174,7 @@ Result<Elements> Sort(RedisCall& call, const Options& options, Elements elements
     if (options.as_text) {
       one.text = std::move(weights[i]);
     } else if (weights[i]) {
-      const std::optional<double> number = ParseDouble(*weights[i]);
+      const std::optional<double> number = ParseLenientDouble(*weights[i]);
       if (!number) return RedisError("ERR One or more scores can't be converted into double");
       one.number = *number;
     }
@@ -180,20 +187,26 @@ Result<Elements> Sort(RedisCall& call, const Options& options, Elements elements
   return sorted;
 }
 
-/// Of the key that is word 1, in their own order. That of a sorted set may be asked for from its end.
+/// Of the key that is word 1, in their own order. That of a list or a sorted set may be asked for from its end.
 Result<Elements> ElementsOf(RedisCall& call, bool descending) {
   Elements elements;
   ORRERY_ASSIGN_OR_RETURN(const std::optional<RedisRecord> record, call.transaction.Find(call.Place(1)));
   if (!record) return elements;
   if (record->type == RedisType::kList) {
     ORRERY_ASSIGN_OR_RETURN(const RedisList list, RedisList::FindOrMake(call, 1));
-    return list.Range({.begin = 0, .end = list.size()});
+    ORRERY_ASSIGN_OR_RETURN(elements, list.Range({.begin = 0, .end = list.size()}));
+    if (descending) ReverseInSlices(elements);
+    return elements;
   }
   if (record->type == RedisType::kSet) {
     ORRERY_ASSIGN_OR_RETURN(const RedisCollection set, RedisCollection::FindOrMake(call, 1, RedisType::kSet));
     ORRERY_ASSIGN_OR_RETURN(std::vector<KeyValue> rows, set.All());
     const TrashOnExit free_rows(call.trash(), rows);
     for (const KeyValue& row : rows) PushInSlices(elements, set.MemberOf(row.key));
+    // Long members with the same stem are stored in an order of their own.
+    if (std::ranges::any_of(rows, [](const KeyValue& row) { return row.key.size() > kRedisStemBytes; })) {
+      SortInSlices(elements);
+    }
     return elements;
   }
   ORRERY_ASSIGN_OR_RETURN(const RedisSortedSet set, RedisSortedSet::FindOrMake(call, 1));

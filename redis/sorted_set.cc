@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <iterator>
-#include <limits>
 
 #include "redis/shared.h"
 
@@ -63,6 +62,7 @@ Result<std::optional<double>> RedisSortedSet::ScoreOfWord(size_t index, size_t s
 
 Status RedisSortedSet::Set(const Bytes& member, std::optional<double> old, double score) {
   if (old == score) return Status::Ok();
+  ++written_;
   if (ahead_end_ > 0) ahead_[member] = OrderedScore(score);
   if (old) {
     ORRERY_RETURN_IF_ERROR(EraseScore({.member = member, .score = *old}));
@@ -71,7 +71,7 @@ Status RedisSortedSet::Set(const Bytes& member, std::optional<double> old, doubl
   }
   rows_.gaps().Fill(ScorePlace({.member = member, .score = score}));
   ORRERY_RETURN_IF_ERROR(rows_.Put(member, OrderedScore(score)));
-  return call_->transaction.PutRow(ScoreRow({.member = member, .score = score}), kRedisMember);
+  return PutMemberRow(call_->transaction, ScoreRow({.member = member, .score = score}), kRedisMember);
 }
 
 Status RedisSortedSet::Erase(const Entry& entry) {
@@ -85,14 +85,14 @@ Status RedisSortedSet::EraseScore(const Entry& entry) {
   ++erased_;
   last_erased_ = ScorePlace(entry);
   rows_.gaps().Clear(last_erased_, last_erased_ + '\0', 1);
-  return call_->transaction.EraseRow(ScoreRow(entry));
+  return EraseMemberRow(call_->transaction, ScoreRow(entry));
 }
 
 Status RedisSortedSet::Save() {
   if (erased_ > 0 && size_ > 0 && call_->shared.draws.Below(kLookEvery) < erased_) {
     ORRERY_RETURN_IF_ERROR(FindEnds());
   }
-  return rows_.Save(size_);
+  return rows_.SaveAdded(size_, written_);
 }
 
 Status RedisSortedSet::FindEnds() {
@@ -105,7 +105,12 @@ Status RedisSortedSet::FindEnds() {
     range.limit = static_cast<uint32_t>(std::min(erased_ + 1, kAtOnce));  // Erased ones are sent along, too.
     ORRERY_ASSIGN_OR_RETURN(const std::vector<KeyValue> rows, Scan(range));
     if (rows.empty()) continue;
-    const Bytes row = rows.front().key.substr(prefix);
+    Bytes row = rows.front().key;
+    if (row.size() > kRedisStemBytes && prefix + sizeof(double) <= kRedisStemBytes) {
+      row.resize(kRedisStemBytes);  // Any row of this stem may be the outermost.
+      if (reverse) row.resize(kKeyBytesMax, '\xff');
+    }
+    row.erase(0, prefix);
     const uint64_t removed = std::max(erased_, kLookEvery);
     // A gap need not reach farther than rows were erased: the next job of a queue comes right behind it.
     reverse ? rows_.gaps().Clear(std::max(row + '\0', last_erased_), RedisGaps::End(), removed)
@@ -143,16 +148,13 @@ Result<std::vector<KeyValue>> RedisSortedSet::Scan(const RedisRange& range) cons
   return found;
 }
 
-Result<std::vector<Entry>> RedisSortedSet::Entries(Query query) const {
+Result<std::vector<Entry>> RedisSortedSet::Entries(const Query& query) const {
   std::vector<Entry> entries;
-  if (query.limit <= 0 || query.skip >= size()) return entries;
-  const int64_t wanted = query.limit > size() - query.skip ? size() : query.skip + query.limit;
-  query.range.limit = static_cast<uint32_t>(std::min<int64_t>(wanted, std::numeric_limits<uint32_t>::max()));
-  ORRERY_ASSIGN_OR_RETURN(std::vector<KeyValue> rows, Scan(query.range));
+  ORRERY_ASSIGN_OR_RETURN(std::vector<KeyValue> rows, CollectRows(*call_, Select(query)));
   const TrashOnExit free_rows(call_->trash(), rows);
-  for (size_t i = static_cast<size_t>(query.skip); i < rows.size(); ++i) {
-    CountWork(WorkOfBytes(rows[i].key.size()));
-    PushInSlices(entries, EntryOf(rows[i], query.by_member));
+  for (KeyValue& row : rows) {
+    CountWork(WorkOfBytes(row.key.size()));
+    PushInSlices(entries, EntryOf(std::exchange(row, {}), query.by_member));
   }
   return entries;
 }
@@ -169,7 +171,8 @@ RedisSelection RedisSortedSet::Select(const Query& query) const {
   return {.parts = PartsOf(query.range),
           .skip = static_cast<uint64_t>(query.skip),
           .limit = static_cast<uint64_t>(std::min(query.limit, size() - query.skip)),
-          .exact = query.range.begin == all.begin && query.range.end == all.end};
+          .exact = query.range.begin == all.begin && query.range.end == all.end,
+          .sorted = true};
 }
 
 Status RedisSortedSet::Tell(const Query& query, bool scores) const {

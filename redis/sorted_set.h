@@ -44,7 +44,7 @@ class RedisSortedSet {
     int64_t skip = 0;
     int64_t limit = INT64_MAX;
   };
-  Result<std::vector<Entry>> Entries(Query query) const;
+  Result<std::vector<Entry>> Entries(const Query& query) const;
   /// How many Entries() would return.
   Result<uint64_t> Count(const Query& query) const { return CountRows(*call_, Select(query)); }
   /// Answers with them as TellEntries does, without holding them all.
@@ -74,7 +74,7 @@ class RedisSortedSet {
   RedisSelection Select(const Query& query) const;
   /// What the gaps leave of a range, in its direction.
   std::vector<RedisRange> PartsOf(RedisRange range) const;
-  /// As RedisTransaction's.
+  /// As RedisTransaction's: stored rows.
   Result<std::vector<KeyValue>> Scan(const RedisRange& range) const;
   Status FindEnds();
 
@@ -84,6 +84,7 @@ class RedisSortedSet {
   std::map<Bytes, Bytes> ahead_;  ///< Stored scores of the words that were read ahead, kept up to date.
   size_t ahead_end_ = 0;          ///< The first word that was not.
   // Of rows by score.
+  uint64_t written_ = 0;
   uint64_t erased_ = 0;  ///< Those of which nobody knows whether they were the first or the last.
   Bytes last_erased_;    ///< Without what all of them begin with.
 };

@@ -154,6 +154,7 @@ class Story {
       CHECK(client_({"zrevrange", key, "0", "0", "WITHSCORES"}) == Told({all.back()}));
       const size_t rank = random_.Below(all.size());
       CHECK(client_({"zrank", key, all[rank].member}) == ":" + std::to_string(rank) + "\r\n");
+      CheckMemberRange(key);
       const double low = Score();
       const double high = low + 2;
       std::vector<Entry> part = all;
@@ -163,13 +164,34 @@ class Story {
   }
 
  private:
+  void CheckMemberRange(const Bytes& key) {
+    const Bytes low = OldMember(key);
+    const Bytes high = Member();
+    std::vector<Entry> part;
+    for (const auto& [member, score] : model_[key]) {
+      if (member > low && member <= high) part.push_back({.member = member});
+    }
+    CHECK(client_({"zlexcount", key, "(" + low, "[" + high}) == ":" + std::to_string(part.size()) + "\r\n");
+    std::reverse(part.begin(), part.end());
+    part.resize(std::min<size_t>(part.size(), 3));
+    RespWriter last;
+    TellEntries(last, part, false);
+    CHECK(client_({"zrevrangebylex", key, "[" + high, "(" + low, "LIMIT", "0", "3"}) == last.out());
+  }
+
   Bytes Key() { return Bytes(1, static_cast<char>('a' + random_.Below(3))); }
   double Score() {
     if (random_.Below(20) == 0) return random_.Below(2) == 0 ? -HUGE_VAL : HUGE_VAL;
     return static_cast<double>(random_.Between(-2, 22)) / 2;
   }
   Bytes Member() {
-    switch (random_.Below(4)) {
+    switch (random_.Below(6)) {
+      // Around the lengths at which rows are shortened, and far beyond.
+      case 4: {
+        const Bytes shared(4010 + random_.Below(80), 'm');
+        return shared + std::to_string(random_.Below(4));
+      }
+      case 5: return Bytes(5000, 'm') + std::to_string(random_.Below(40));
       case 0: return Bytes(random_.Below(60), '\xff');
       case 1: return Bytes(45, 'm') + std::to_string(random_.Below(4));
       default: return "m" + std::to_string(random_.Below(6000));
@@ -325,6 +347,45 @@ TEST_CASE("Redis' sets: an intersection walks only the smallest set") {
   CHECK(client({"sinter", "large", "small"}) == "*1\r\n$1\r\n7\r\n");
   CHECK(client({"sinter", "small", "large"}) == "*1\r\n$1\r\n7\r\n");
   CHECK(client.storage.steps == 4);
+}
+
+TEST_CASE("Redis' sets and hashes: a small one costs the same after many members came and went") {
+  for (const bool hash : {false, true}) {
+    Client client;
+    const auto add = [&](const Bytes& member) {
+      client(hash ? RespCommand{"hset", "k", member, "1"} : RespCommand{"sadd", "k", member});
+    };
+    add("stays");
+    for (int i = 0; i < 30'000; ++i) {
+      add(std::to_string(i));
+      client({hash ? "hdel" : "srem", "k", std::to_string(i)});
+    }
+    client.storage.steps = 0;
+    CHECK(client({hash ? "hkeys" : "smembers", "k"}) == "*1\r\n$5\r\nstays\r\n");
+    CHECK(client.storage.steps < 5000);
+  }
+}
+
+TEST_CASE("Redis' sets: random members of a large set follow its skew, at a fraction of a scan") {
+  constexpr int kDraws = 1000;
+  Client client;
+  RespCommand add = {"sadd", "k", "", "\xff"};
+  for (int i = 0; i < 10'000; ++i) add.push_back("admin:" + std::to_string(i));
+  for (int i = 0; i < 90'000; ++i) add.push_back("user:" + std::to_string(10'000 + i));
+  for (size_t i = 1; i < 20; ++i) add.push_back(Bytes(i, 'u'));
+  client(add);
+  client.storage.steps = 0;
+  std::map<Bytes, int> drawn;  // By kind and first digit.
+  for (int i = 0; i < kDraws; ++i) {
+    const Bytes reply = client({"srandmember", "k"});
+    const size_t user = reply.find("user:");
+    ++drawn[user != Bytes::npos ? reply.substr(user, 6) : reply.find("admin:") != Bytes::npos ? "admin" : "other"];
+  }
+  CHECK(client.storage.steps / kDraws < 4000);
+  CHECK(drawn["other"] < 5);
+  drawn.erase("other");
+  CHECK(drawn.size() == 10);
+  for (const auto& [tenth, times] : drawn) CHECK_MESSAGE((times > 50 && times < 250), tenth, " ", times);
 }
 
 TEST_CASE("Redis' sorted sets: a queue costs the same after many jobs were taken, whichever way") {

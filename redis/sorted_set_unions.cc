@@ -76,7 +76,7 @@ Result<Scores> ScoresOf(RedisCall& call, size_t index) {
   if (!record) return scores;
   if (record->type != RedisType::kSet && record->type != RedisType::kSortedSet) return RedisWrongType();
   const RedisRange range = RowsOf(call.Place(index), *record);
-  ORRERY_ASSIGN_OR_RETURN(std::vector<KeyValue> rows, call.transaction.Scan(range));
+  ORRERY_ASSIGN_OR_RETURN(std::vector<KeyValue> rows, ScanMemberRows(call.transaction, range));
   const TrashOnExit free_rows(call.trash(), rows);
   for (const KeyValue& row : rows) {
     const double score = record->type == RedisType::kSet ? 1 : ScoreOf(row.value);
@@ -92,12 +92,13 @@ double Join(Aggregate aggregate, double a, double b) {
   return std::isnan(a + b) ? 0 : a + b;  // Of both infinities.
 }
 
-/// Takes `other` into `result`.
-void Combine(Operation operation, Aggregate aggregate, const Scores& other, Scores& result) {
+/// Takes `other` into `result`. `added_bytes` grows by the members that are new there.
+void Combine(Operation operation, Aggregate aggregate, const Scores& other, Scores& result, size_t& added_bytes) {
   if (operation == Operation::kUnite) {
     for (const auto& [member, score] : other) {
       YieldAfterWork(WorkOfBytes(member.size()));
       const auto [at, is_new] = result.emplace(member, score);
+      if (is_new) added_bytes += member.size();
       if (!is_new) at->second = Join(aggregate, at->second, score);
     }
     return;
@@ -112,19 +113,41 @@ void Combine(Operation operation, Aggregate aggregate, const Scores& other, Scor
   }
 }
 
+/// Indexes of the inputs in the order in which Redis combines them, on which rounding and infinities depend: the
+/// smallest first, unless they are subtracted.
+Result<std::vector<size_t>> InputOrder(RedisCall& call, Operation operation, const Options& options) {
+  std::vector<std::pair<uint64_t, size_t>> sizes;
+  for (size_t i = 0; i < options.weights.size(); ++i) {
+    std::optional<RedisRecord> record;
+    if (operation != Operation::kSubtract) {
+      ORRERY_ASSIGN_OR_RETURN(record, call.transaction.Find(call.Place(options.keys.begin + i)));
+    }
+    PushInSlices(sizes, {record ? record->count : 0, i});
+  }
+  SortInSlices(sizes);
+  std::vector<size_t> order;
+  for (const auto& [size, index] : sizes) PushInSlices(order, index);
+  return order;
+}
+
 /// In the order of scores, and of members where these are the same.
 Result<std::vector<Entry>> Collect(RedisCall& call, Operation operation, const Options& options) {
   Scores result;
   const TrashOnExit free_result(call.trash(), result);
-  for (size_t i = 0; i < options.weights.size(); ++i) {
+  size_t added_bytes = 0;
+  ORRERY_ASSIGN_OR_RETURN(const std::vector<size_t> order, InputOrder(call, operation, options));
+  for (const size_t i : order) {
+    const bool first = i == order.front();
     ORRERY_ASSIGN_OR_RETURN(Scores scores, ScoresOf(call, options.keys.begin + i));
     const TrashOnExit free_scores(call.trash(), scores);
     for (auto& [member, score] : scores) {
       YieldAfterWork();
       score *= options.weights[i];
-      if (std::isnan(score)) score = 0;  // Nothing times infinity.
+      // Nothing times infinity. An intersection leaves that to Join().
+      if (std::isnan(score) && (first || operation != Operation::kIntersect)) score = 0;
     }
-    i == 0 ? result.swap(scores) : Combine(operation, options.aggregate, scores, result);
+    first ? result.swap(scores) : Combine(operation, options.aggregate, scores, result, added_bytes);
+    if (added_bytes > kRedisMemoryBytesMax) return RedisNeedsTooMuchMemory();
   }
   std::vector<Entry> entries;
   entries.reserve(result.size());

@@ -179,7 +179,7 @@ Status GetRange(RedisCall& call) {
   if (!first || !last) return RedisNotAnInteger();
   ORRERY_ASSIGN_OR_RETURN(const std::optional<RedisRecord> record, call.Find(1, RedisType::kString));
   const ByteView value = record ? ByteView(record->value) : ByteView();
-  const Slice slice = SliceOf(*first, *last, static_cast<int64_t>(value.size()));
+  const Slice slice = StringSliceOf(*first, *last, static_cast<int64_t>(value.size()));
   const bool some = slice.size() > 0;
   call.reply.Bulk(some ? value.substr(static_cast<size_t>(slice.begin), static_cast<size_t>(slice.size()))
                        : ByteView());

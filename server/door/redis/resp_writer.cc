@@ -29,7 +29,10 @@ Bytes FormatDouble(double value) {
     return value == 0 && std::signbit(value) ? "-0" : std::to_string(static_cast<int64_t>(value));
   }
   std::array<char, 32> text{};
-  const auto [end, error] = std::to_chars(text.data(), text.data() + text.size(), value);
+  // Redis writes an exponent from 1e17 on, where the shortest form could still be one with all digits.
+  const auto [end, error] = std::abs(value) >= 1e17 ? std::to_chars(text.data(), text.data() + text.size(), value,
+                                                                    std::chars_format::scientific)
+                                                    : std::to_chars(text.data(), text.data() + text.size(), value);
   static_cast<void>(error);  // No double needs more.
   return Bytes(text.data(), end);
 }
