@@ -248,6 +248,7 @@ void LockResolver::RemoveBehind(const kvrpcpb::LockInfo& lock, const Fate& fate)
 Result<bool> LockResolver::ClearForRead(const std::vector<kvrpcpb::LockInfo>& locks, Timestamp reader,
                                         KnownLocks& known, Deadline deadline) {
   bool clear = true;
+  std::set<uint64_t> removing;
   for (const kvrpcpb::LockInfo& lock : locks) {
     ORRERY_ASSIGN_OR_RETURN(const Fate fate, FateOf(lock, reader, deadline));
     if (fate.kind == Fate::Kind::kAlive) {
@@ -258,7 +259,8 @@ Result<bool> LockResolver::ClearForRead(const std::vector<kvrpcpb::LockInfo>& lo
     }
     const bool seen = fate.kind == Fate::Kind::kCommitted && fate.commit <= reader;
     (seen ? known.committed : known.ignored).insert(lock.lock_version());
-    RemoveBehind(lock, fate);
+    // One request removes all locks of a large transaction in the region: one for each lock would flood the store.
+    if (lock.txn_size() < kManyLocks || removing.insert(lock.lock_version()).second) RemoveBehind(lock, fate);
   }
   return clear;
 }
