@@ -102,6 +102,10 @@ Status RedisBadExpiry(const RedisCommand& command) {
   return RedisError("ERR invalid expire time in '" + Bytes(command.name) + "' command");
 }
 
+bool IsRedisAnswer(const Status& status) {
+  return status.code() == StatusCode::kInvalidArgument || status.code() == StatusCode::kTooLarge;
+}
+
 Bytes RedisErrorWords(const Status& status) {
   const std::string words(status.message());
   switch (status.code()) {

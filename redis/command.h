@@ -50,6 +50,10 @@ struct RedisCall {
   std::vector<RedisMessage> script_publishes = {};
   /// It has waited for its keys before: one that holds something else now is still waited for.
   bool has_waited = false;
+  /// Other clients' commands run in the same transaction, and wait for this one.
+  bool shares_transaction = false;
+  /// Set together with an error by one that takes too long for that: it runs again, alone.
+  bool needs_own_transaction = false;
 
   /// Requires: there is such a word.
   const Bytes& operator[](size_t index) const { return words[index]; }
@@ -153,6 +157,8 @@ Status RedisReplyTooLarge();
 Status RedisNeedsTooMuchMemory();
 Status RedisWrongCount(const RedisCommand& command);
 Status RedisBadExpiry(const RedisCommand& command);
+/// Whether it is the answer of one command among others, which go on.
+bool IsRedisAnswer(const Status& status);
 /// How a command's error is told.
 Bytes RedisErrorWords(const Status& status);
 

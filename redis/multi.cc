@@ -19,11 +19,6 @@ void ClearOrders(Orders& orders) {
   for (; !orders.empty(); orders.pop_back()) ClearInSlices(orders.back().words);
 }
 
-/// An answer of its own to one command among others; the others go on.
-bool IsAnswer(const Status& status) {
-  return status.code() == StatusCode::kInvalidArgument || status.code() == StatusCode::kTooLarge;
-}
-
 }  // namespace
 
 void RedisCommandSession::Forget() {
@@ -162,7 +157,7 @@ Status RedisCommandSession::ExecuteAll(const std::vector<Order>& orders, RedisTr
       PushInSlices(*publications, {.answer = reply.size(), .message = std::move(message), .counted = false});
     }
     if (status.ok()) continue;
-    if (!IsAnswer(status) || transaction.exhausted()) return status;
+    if (!IsRedisAnswer(status) || transaction.exhausted()) return status;
     if (queued_ && IsRedisRefusal(status)) return status;  // As in Redis, none of the transaction takes effect.
     failed_.push_back(order.command);
     transaction.ReturnTo(before);

@@ -5,6 +5,7 @@
 
 #include "client/backoff.h"
 #include "redis/coordination.h"
+#include "redis/lua/scripts.h"
 #include "redis/push_follower.h"
 #include "redis/session.h"
 #include "redis/storage.h"
@@ -49,6 +50,8 @@ RedisService::RedisService(Parts parts)
   shared_.authority = parts_.authority;
   monitor_ = std::make_unique<RedisMonitor>(*this, parts_.requests);
   shared_.monitor = monitor_.get();
+  scripts_ = std::make_unique<RedisScripts>(parts_.runtime);
+  shared_.scripts = scripts_.get();
   if (const RedisCoordination* stores = parts_.coordination; stores != nullptr) {
     follower_ = std::make_unique<RedisPushFollower>(parts_.runtime, stores->self, stores->rpc, shared_.waits);
   }

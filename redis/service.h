@@ -63,6 +63,8 @@ class RedisService {
                     FunctionRef<bool(const Status&)> may_retry);
   /// For commands with kRedisRecords: of those that write, or of those that only read.
   RedisBatches& batches(bool writes) { return writes ? writes_ : reads_; }
+  /// For scripts, which no other command should wait for.
+  RedisBatches& script_batches() { return script_batches_; }
   /// Called whenever a client begins to wait for a key. Does not suspend.
   void FollowPushes();
   bool IsLimited(const Bytes& place) const { return parts_.is_limited && parts_.is_limited(place); }
@@ -93,6 +95,8 @@ class RedisService {
   uint64_t operations_ = 0;
   RedisBatches reads_{*this, false};
   RedisBatches writes_{*this, true};
+  RedisBatches script_batches_{*this, true};
+  std::unique_ptr<RedisScripts> scripts_;
   std::unique_ptr<RedisMonitor> monitor_;
   std::unique_ptr<RedisPushFollower> follower_;
   std::unique_ptr<RedisSweeper> sweeper_;

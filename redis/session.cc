@@ -26,7 +26,7 @@ namespace {
 constexpr Duration kFirstLooks = seconds(2);
 constexpr Duration kTruncatedLooks = milliseconds(100);
 constexpr Duration kOthersLook = seconds(5);
-/// Of Try: the command is to be run again when there is memory for its reply.
+/// Of Try: the command is to be run again, alone or when there is memory for its reply.
 constexpr StatusCode kReplyDeferred = StatusCode::kCancelled;
 
 /// Whether it certainly looks at the records of its keys. A guess costs time only.
@@ -35,6 +35,11 @@ bool ReadsFirst(const RedisCommand& command, const RespCommand& words) {
   return std::any_of(words.begin() + 3, words.end(), [](const Bytes& word) {
     return IsWord(word, "NX") || IsWord(word, "XX") || IsWord(word, "GET") || IsWord(word, "KEEPTTL");
   });
+}
+
+bool SharesTransactions(const RedisCommand& command) {
+  constexpr uint32_t kWritingScript = kRedisScript | kRedisWrites;
+  return (command.flags & kRedisRecords) != 0 || (command.flags & kWritingScript) == kWritingScript;
 }
 
 RedisType AwaitedType(const RedisCommand& command) {
@@ -121,8 +126,9 @@ bool RedisCommandSession::Answer(std::vector<RespCommand> commands, RedisClient&
   for (RespCommand& words : commands) {
     const RedisCommand* shares = FindSharing(words, reply);
     // Reads behind a write are another transaction: they would have to be checked when it commits.
-    const bool joins = shares != nullptr &&
-                       (together.empty() || ((together.front().command->flags ^ shares->flags) & kRedisWrites) == 0);
+    const bool joins =
+        shares != nullptr &&
+        (together.empty() || ((together.front().command->flags ^ shares->flags) & (kRedisWrites | kRedisScript)) == 0);
     if (!joins && !ExecuteTogether(std::exchange(together, {}), reply)) return false;
     if (shares != nullptr) {
       together.push_back({.command = shares, .words = std::move(words)});
@@ -143,50 +149,58 @@ const RedisCommand* RedisCommandSession::FindSharing(const RespCommand& words, c
   constexpr size_t kBytesMax = size_t{64} << 10;
   if (queued_ || !choices_.authenticated || OnlyListens(reply) || words.size() > kWordsMax) return nullptr;
   const RedisCommand* command = service_.shared().Find(ToLower(words.front()));
-  const bool shares = command != nullptr && (command->flags & kRedisRecords) != 0 && command->TakesWords(words.size());
+  const bool shares = command != nullptr && SharesTransactions(*command) && command->TakesWords(words.size());
   if (shares && (command->flags & kRedisPops) != 0 && words.size() > 2) return nullptr;
   return shares && BytesOf(words) <= kBytesMax ? command : nullptr;
 }
 
-bool RedisCommandSession::ExecuteTogether(const std::vector<Order>& orders, RespWriter& reply) {
-  if (orders.empty()) return true;
-  const uint32_t database = choices_.database;
-  std::vector<Bytes> places;
-  std::vector<Bytes> expected;
-  std::vector<RedisMemberHint> members;
-  places.reserve(orders.size());
+RedisBatches::Job RedisCommandSession::JobOf(const std::vector<Order>& orders,
+                                             FunctionRef<Status(RedisTransaction&)> body) const {
+  RedisBatches::Job job{.body = body};
+  job.places.reserve(orders.size());
   for (const Order& order : orders) {
     const bool reads = ReadsFirst(*order.command, order.words);
     for (const size_t key : order.command->KeysIn(order.words)) {
-      places.push_back(RedisPlace(database, order.words[key]));
+      job.places.push_back(RedisPlace(choices_.database, order.words[key]));
       // Reading a longer key is an error, and only of the command that names it.
-      if (reads && places.back().size() <= kKeyBytesMax) expected.push_back(places.back());
+      if (reads && job.places.back().size() <= kKeyBytesMax) job.expected.push_back(job.places.back());
     }
-    AppendMemberHints(*order.command, order.words, places.back(), members);
+    if (!job.places.empty()) AppendMemberHints(*order.command, order.words, job.places.back(), job.members);
   }
+  return job;
+}
+
+bool RedisCommandSession::ExecuteTogether(const std::vector<Order>& orders, RespWriter& reply) {
+  if (orders.empty()) return true;
+  std::vector<Publication> publications;
   const size_t begin = reply.size();
   const StageTimes stages(service_.runtime().scheduler);
   bool deferred = false;
   const auto body = [&](RedisTransaction& transaction) {
     reply.ReturnTo(begin);
-    std::vector<Publication> none;  // These commands say nothing.
+    publications.clear();
+    needs_own_transaction_ = false;
     const size_t before = transaction.Save();
     large_reply_ = LargeReply::kDefer;
-    const Status status = ExecuteAll(orders, transaction, choices_, reply, &none);
+    shares_transaction_ = true;
+    const Status status = ExecuteAll(orders, transaction, choices_, reply, &publications);
+    shares_transaction_ = false;
     large_reply_ = LargeReply::kKeep;
     deferred = status.code() == kReplyDeferred;
     if (!deferred) return status;
     // The others in the transaction go on without these commands.
     transaction.ReturnTo(before);
     reply.ReturnTo(begin);
-    client_->ReplyFits(false);
+    if (!needs_own_transaction_) client_->ReplyFits(false);
     return Status::Ok();
   };
-  const bool writes = (orders.front().command->flags & kRedisWrites) != 0;
-  const Status status = service_.batches(writes).Run(
-      {.places = std::move(places), .expected = std::move(expected), .members = std::move(members), .body = body});
+  const uint32_t flags = orders.front().command->flags;
+  RedisBatches& batches =
+      (flags & kRedisScript) != 0 ? service_.script_batches() : service_.batches((flags & kRedisWrites) != 0);
+  const Status status = batches.Run(JobOf(orders, body));
   for (size_t i = 0; deferred && i < orders.size(); ++i) {
-    large_reply_ = LargeReply::kDefer;  // Or all deferred clients would read their large values at once.
+    // Or all deferred clients would read their large values at once.
+    if (!needs_own_transaction_) large_reply_ = LargeReply::kDefer;
     if (!client_->SendPart() || !Execute(orders[i], reply)) return false;
   }
   for (const Order& order : orders) service_.CountCommand(order.command->name, stages.total());
@@ -203,6 +217,7 @@ bool RedisCommandSession::ExecuteTogether(const std::vector<Order>& orders, Resp
     return true;
   }
   for (const RedisCommand* command : failed_) service_.CountError(command->name);
+  Publish(publications, reply);
   return true;
 }
 
@@ -278,11 +293,17 @@ Status RedisCommandSession::Try(const Order& order, RedisTransaction& transactio
                  .reply = reply,
                  .outlet = outlet,
                  .position = std::move(attempt->position),
-                 .has_waited = attempt->waits.has_value()};
+                 .has_waited = attempt->waits.has_value(),
+                 .shares_transaction = shares_transaction_};
   transaction.trash().Free();
   YieldAfterWork();
   const RedisTransaction::Lookups before = transaction.lookups();
-  ORRERY_RETURN_IF_ERROR(RunAuthorized(order, call));
+  const Status status = RunAuthorized(order, call);
+  if (call.needs_own_transaction) {
+    needs_own_transaction_ = true;
+    return Status(kReplyDeferred, "the command needs a transaction of its own");
+  }
+  ORRERY_RETURN_IF_ERROR(status);
   if ((order.command->flags & (kRedisReads | kRedisWrites)) == kRedisReads) {
     call.shared.counts.hits += transaction.lookups().hits - before.hits;
     call.shared.counts.misses += transaction.lookups().misses - before.misses;

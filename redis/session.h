@@ -5,6 +5,7 @@
 #include <set>
 #include <vector>
 
+#include "redis/batches.h"
 #include "redis/command.h"
 #include "server/door/redis/redis_connection.h"
 
@@ -107,6 +108,7 @@ class RedisCommandSession final : public RedisSession, private RedisListener {
     size_t bytes = 0;
     bool broken = false;  ///< A command was refused: EXEC does nothing.
   };
+  RedisBatches::Job JobOf(const std::vector<Order>& orders, FunctionRef<Status(RedisTransaction&)> body) const;
   /// Commands that came together, as if they came one after the other. False: the connection ends.
   bool ExecuteTogether(const std::vector<Order>& orders, RespWriter& reply);
   /// Each with an answer of its own, be it an error; then it has changed nothing.
@@ -129,6 +131,8 @@ class RedisCommandSession final : public RedisSession, private RedisListener {
   RedisTrash trash_;  ///< Freed after each command.
   /// What Try does about a reply that does not fit (RedisClient::ReplyFits).
   enum class LargeReply : uint8_t { kKeep, kDeferBesideOthers, kDefer } large_reply_ = LargeReply::kKeep;
+  bool shares_transaction_ = false;  ///< As in RedisCall.
+  bool needs_own_transaction_ = false;
   std::vector<const RedisCommand*> failed_;  ///< In the last run of ExecuteAll.
 
   RedisClient* client_ = nullptr;  ///< Whose session it is: known from the first command on.

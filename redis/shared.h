@@ -4,7 +4,6 @@
 #include <deque>
 #include <functional>
 #include <map>
-#include <memory>
 #include <optional>
 #include <span>
 #include <vector>
@@ -166,14 +165,14 @@ class RedisShared {
   Authority* authority = nullptr;   ///< Null: access control is off.
   RedisRoster* roster = nullptr;    ///< Null: no other process serves the same data.
   RedisMonitor* monitor = nullptr;  ///< Null outside of a RedisService.
+  RedisScripts* scripts = nullptr;  ///< Likewise.
   RedisCounts counts;
   Random draws;  ///< For commands that choose something.
   RedisCursors cursors;
   RedisTurns turns;
   RedisWaits waits;
   RedisChannels channels;
-  std::shared_ptr<RedisScripts> scripts;  ///< Made for the first script.
-  std::map<uint64_t, RedisPeer> peers;    ///< By the numbers of their connections.
+  std::map<uint64_t, RedisPeer> peers;  ///< By the numbers of their connections.
 
  private:
   std::map<std::string_view, const RedisCommand*> commands_;

@@ -1,9 +1,148 @@
-#include "redis/command.h"
+#include <fmt/format.h>
+
+#include "redis/access.h"
+#include "redis/arguments.h"
+#include "redis/lua/script_run.h"
+#include "redis/lua/script_store.h"
+#include "redis/lua/sha1.h"
+#include "redis/shared.h"
 
 namespace orrery {
+namespace {
+
+constexpr size_t kScriptBytesMax = size_t{4} << 20;
+constexpr size_t kShaDigits = 40;
+/// For so long a cached script is taken to be in the database. SCRIPT FLUSH reaches other stores within that time.
+constexpr uint64_t kScriptRecheckMs = 1000;
+
+using ScriptPointer = std::shared_ptr<const RedisScript>;
+
+Status NoSuchScript() {
+  return RedisError("NOSCRIPT No matching script. Please use EVAL.");
+}
+
+Result<Bytes> DigestOfScript(const Bytes& text) {
+  if (text.size() <= kScriptBytesMax) return lua::Sha1Hex(text);
+  return RedisError(fmt::format("ERR a script may have at most {} MiB", kScriptBytesMax >> 20));
+}
+
+/// The script, compiled. If it is not stored, `text` is stored; without that it is NOSCRIPT.
+/// `loads`: it is to stay until SCRIPT FLUSH.
+Result<ScriptPointer> ObtainScript(RedisCall& call, const Bytes& sha, const Bytes* text, bool loads) {
+  ORRERY_ASSIGN_OR_RETURN(const uint64_t now_ms, call.transaction.NowMs());
+  RedisScripts::Cached cached = call.shared.scripts->Find(sha);
+  if (!loads && cached.stored_at_ms != 0 && now_ms < cached.stored_at_ms + kScriptRecheckMs) return cached.script;
+  ORRERY_ASSIGN_OR_RETURN(const std::optional<StoredScript> stored, ReadScript(call.transaction, sha));
+  if (!stored && text == nullptr) return NoSuchScript();
+  if (cached.script == nullptr) {
+    ORRERY_ASSIGN_OR_RETURN(cached.script, ScriptRun(call).Compile(sha, stored ? stored->text : *text));
+  }
+  if (!stored || (loads && !stored->loaded)) ORRERY_RETURN_IF_ERROR(WriteScript(call.transaction, sha, *text, loads));
+  cached.stored_at_ms = stored && !stored->uncommitted ? now_ms : 0;
+  call.shared.scripts->Remember(cached);
+  return cached.script;
+}
+
+Status Evaluate(RedisCall& call) {
+  const bool by_digest = call.command.name.starts_with("evalsha");
+  if (by_digest && call[1].size() != kShaDigits) return NoSuchScript();
+  const std::optional<int64_t> key_count = ParseInteger(call[2]);
+  if (!key_count) return RedisNotAnInteger();
+  if (*key_count > static_cast<int64_t>(call.size()) - 3) {
+    return RedisError("ERR Number of keys can't be greater than number of args");
+  }
+  if (*key_count < 0) return RedisError("ERR Number of keys can't be negative");
+  ORRERY_ASSIGN_OR_RETURN(const Bytes sha, by_digest ? Result<Bytes>(ToLower(call[1])) : DigestOfScript(call[1]));
+  ORRERY_ASSIGN_OR_RETURN(const ScriptPointer script, ObtainScript(call, sha, by_digest ? nullptr : &call[1], false));
+  return ScriptRun(call).Run(*script, static_cast<size_t>(*key_count), (call.command.flags & kRedisWrites) == 0);
+}
+
+Status LoadScript(RedisCall& call) {
+  ORRERY_ASSIGN_OR_RETURN(const Bytes sha, DigestOfScript(call[2]));
+  ORRERY_RETURN_IF_ERROR(ObtainScript(call, sha, &call[2], true).status());
+  call.reply.Bulk(sha);
+  return Status::Ok();
+}
+
+Status ScriptsExist(RedisCall& call) {
+  call.reply.Array(call.size() - 2);
+  for (size_t i = 2; i < call.size(); ++i) {
+    std::optional<StoredScript> stored;
+    if (call[i].size() == kShaDigits) {
+      ORRERY_ASSIGN_OR_RETURN(stored, ReadScript(call.transaction, ToLower(call[i])));
+    }
+    call.reply.Integer(stored ? 1 : 0);
+  }
+  return Status::Ok();
+}
+
+/// FLUSH and KILL reach the scripts of all users.
+Status CheckMayStopScripts(const RedisCall& call) {
+  const Rights* limits = call.transaction.limits();
+  return limits == nullptr ? Status::Ok() : AsRedisRefusal(limits->CheckClusterAdmin());
+}
+
+Status FlushScripts(RedisCall& call) {
+  if (call.size() > 3 || (call.size() == 3 && !IsWord(call[2], "SYNC") && !IsWord(call[2], "ASYNC"))) {
+    return RedisError("ERR SCRIPT FLUSH only support SYNC|ASYNC option");
+  }
+  ORRERY_RETURN_IF_ERROR(CheckMayStopScripts(call));
+  ORRERY_RETURN_IF_ERROR(EraseScripts(call.transaction));
+  call.shared.scripts->ForgetAll();
+  call.reply.Ok();
+  return Status::Ok();
+}
+
+Status KillScripts(RedisCall& call) {
+  ORRERY_RETURN_IF_ERROR(CheckMayStopScripts(call));
+  if (!call.shared.scripts->KillLongRunning()) return RedisError("NOTBUSY No scripts in execution right now.");
+  call.reply.Ok();
+  return Status::Ok();
+}
+
+Status DebugScripts(RedisCall& call) {
+  if (!IsWord(call[2], "NO")) return RedisError("ERR the Lua debugger is not supported");
+  call.reply.Ok();
+  return Status::Ok();
+}
+
+Status ScriptHelp(RedisCall& call) {
+  constexpr std::string_view kLines[] = {"SCRIPT <subcommand> [<arg> ...]. Subcommands are:",
+                                         "EXISTS <sha1> [<sha1> ...]: whether these scripts are stored.",
+                                         "FLUSH [ASYNC|SYNC]: remove all scripts.",
+                                         "KILL: stop the long-running scripts of this store, without effect.",
+                                         "LOAD <script>: store a script for EVALSHA at any store."};
+  call.reply.Array(std::size(kLines));
+  for (const std::string_view line : kLines) call.reply.Simple(line);
+  return Status::Ok();
+}
+
+Status ManageScripts(RedisCall& call) {
+  static constexpr RedisCommand kSubcommands[] = {{"debug", 3, 0, DebugScripts},  {"exists", -3, 0, ScriptsExist},
+                                                  {"flush", -2, 0, FlushScripts}, {"help", 2, 0, ScriptHelp},
+                                                  {"kill", 2, 0, KillScripts},    {"load", 3, 0, LoadScript}};
+  const Bytes name = ToLower(call[1]);
+  for (const RedisCommand& subcommand : kSubcommands) {
+    if (subcommand.name != name) continue;
+    if (subcommand.TakesWords(call.size())) return subcommand.run(call);
+    return RedisError("ERR wrong number of arguments for 'script|" + name + "' command");
+  }
+  return RedisError("ERR unknown subcommand '" + EchoedWord(call[1]) + "'. Try SCRIPT HELP.");
+}
+
+constexpr uint32_t kEvaluates = kRedisScript | kRedisNoScript;
+constexpr RedisCommand kScriptCommands[] = {
+    {"eval", -3, kEvaluates | kRedisWrites, Evaluate, 0, 0, 0, 2},
+    {"evalsha", -3, kEvaluates | kRedisWrites, Evaluate, 0, 0, 0, 2},
+    {"eval_ro", -3, kEvaluates | kRedisReads, Evaluate, 0, 0, 0, 2},
+    {"evalsha_ro", -3, kEvaluates | kRedisReads, Evaluate, 0, 0, 0, 2},
+    {"script", -2, kRedisNoScript, ManageScripts},
+};
+
+}  // namespace
 
 std::span<const RedisCommand> RedisScriptCommands() {
-  return {};
+  return kScriptCommands;
 }
 
 }  // namespace orrery

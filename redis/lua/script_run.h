@@ -1,0 +1,52 @@
+#pragma once
+
+#include <memory>
+
+#include "redis/command.h"
+#include "redis/lua/scripts.h"
+
+namespace orrery {
+
+/// Compiles or runs one script for a command, within its transaction, rights and limits.
+class ScriptRun final : private lua::Host {
+ public:
+  /// `call` outlives it. Requires: it is a RedisService's.
+  explicit ScriptRun(RedisCall& call);
+
+  /// Redis errors for syntax and limits; kTimeout. Suspends.
+  Result<std::shared_ptr<const RedisScript>> Compile(const Bytes& sha, ByteView text);
+  /// Writes the script's reply. As in Redis, an error that the script raises is a reply, and its writes stay. Errors,
+  /// after which they must not: Redis errors for limits, and those of the transaction. Suspends.
+  Status Run(const RedisScript& script, size_t key_count, bool read_only);
+
+ private:
+  Status Spend(uint64_t instructions, size_t work) override;
+  Status AdmitLargeMemory() override;
+  Status Call(const RespCommand& words, RespWriter& answer) override;
+  void CheckAccess(const RespCommand& words, RespWriter& answer) override;
+  void Log(int level, ByteView text) override;
+  uint32_t DrawSeed() override;
+
+  Result<lua::Interpreter*> TakeInterpreter();
+  /// A Redis error unless the script may call this.
+  Result<const RedisCommand*> Admit(const RespCommand& words) const;
+  Status CheckKeys(const RedisCommand& command, const RespCommand& words) const;
+  Status RunCommand(const RedisCommand& command, const RespCommand& words, RespWriter& answer);
+  Status Publish(RedisMessage message, RespWriter& answer);
+  /// Ends the attempt, so that the script does not hold up those who share its transaction.
+  Status RunAlone();
+
+  RedisCall& call_;
+  Runtime& runtime_;
+  RedisScripts::Loan loan_;
+  RedisChoices choices_;  ///< A script's SELECT is its own.
+  bool read_only_ = false;
+  Instant began_;
+  Duration waited_ = {};  ///< For commands and memory.
+  uint64_t instructions_ = 0;
+  size_t work_ = 0;
+  size_t published_bytes_ = 0;
+  int logged_lines_ = 0;
+};
+
+}  // namespace orrery
