@@ -134,7 +134,8 @@ std::vector<OperationKind> OperationKindsOf(std::string_view workload) {
     return {OperationKind::kIncrement, OperationKind::kClaim,    OperationKind::kAdd,        OperationKind::kDelete,
             OperationKind::kPut,       OperationKind::kReadAll,  OperationKind::kWriteGroup, OperationKind::kReadGroup,
             OperationKind::kSwitch,    OperationKind::kTransact, OperationKind::kSwap,       OperationKind::kResume,
-            OperationKind::kResend,    OperationKind::kImport,   OperationKind::kAssert,     OperationKind::kResolve};
+            OperationKind::kResend,    OperationKind::kImport,   OperationKind::kAssert,     OperationKind::kResolve,
+            OperationKind::kTransfer};
   }
   return {};
 }

@@ -27,7 +27,7 @@ constexpr uint64_t kLockLifeMs = 400;
 /// How long a lock is held at most: some expire before they are given back.
 constexpr uint64_t kHoldMs = 500;
 constexpr uint64_t kScoreMax = 1000;
-constexpr double kApplicationShare = 0.3;
+constexpr double kApplicationShare = 0.4;
 constexpr uint64_t kApplicationSeeds = 1'000'000;
 /// How long a store may take before the next is asked, as long as nothing has been sent.
 constexpr Duration kConnectPatience = milliseconds(300);
@@ -84,7 +84,8 @@ Operation RedisWorkload::Draw(uint32_t client, Random random) const {
   if (role == 5) return CommandOperations::Draw(random);
   if (role >= 3) return DrawAboutSeveralKeys(options().keys, random);
   if (Random application = random.Split("application"); application.Chance(kApplicationShare)) {
-    return {.kind = GroupOperations::kKind, .detail = application.Below(kApplicationSeeds)};
+    const OperationKind kind = application.Chance(0.5) ? GroupOperations::kKind : ScriptOperations::kKind;
+    return {.kind = kind, .detail = application.Below(kApplicationSeeds)};
   }
   constexpr OperationKind kKinds[] = {OperationKind::kIncrement, OperationKind::kClaim, OperationKind::kAdd,
                                       OperationKind::kDelete,    OperationKind::kPut,   OperationKind::kReadAll};
@@ -124,6 +125,7 @@ void RedisWorkload::Run(WorkloadClient& client, const Operation& operation) {
     case OperationKind::kTransact: end(SendPipelines(visitor, operation, deadline)); break;
     case OperationKind::kSwap: end(DrawTickets(visitor, operation, deadline)); break;
     case GroupOperations::kKind: end(groups_.Run(AccessOf(visitor, operation, deadline), operation)); break;
+    case ScriptOperations::kKind: end(scripts_.Run(AccessOf(visitor, operation, deadline), operation)); break;
     default: end(commands_.Run(AccessOf(visitor, operation, deadline), operation));
   }
   const bool acknowledged = visitor.stats.acknowledged > client.stats.acknowledged;
@@ -347,6 +349,7 @@ Status RedisWorkload::Finish(WorkloadClient& client, Deadline deadline) {
         deadline.Earlier(Deadline::After(client.runtime.clock.Now(), options().operation_timeout * options().keys));
     Status read = commands_.Finish(AccessOf(client, operation, patience));
     if (read.ok()) read = groups_.Finish(AccessOf(client, operation, patience));
+    if (read.ok()) read = scripts_.Finish(AccessOf(client, operation, patience));
     if (read.ok()) read = ReadAll(client, operation, patience);
     if (read.ok()) read = Broadcast(client, operation.ordinal, patience);
     read = read.Wrap("the final state of Redis' keys");
@@ -371,6 +374,7 @@ LawReport RedisWorkload::Judge() {
   if (!ticket_twice_.empty()) return LawReport::Broken("ticket-twice", ticket_twice_);
   if (LawReport report = commands_.Judge(); report.verdict != LawReport::Verdict::kHolds) return report;
   if (LawReport report = groups_.Judge(); report.verdict != LawReport::Verdict::kHolds) return report;
+  if (LawReport report = scripts_.Judge(); report.verdict != LawReport::Verdict::kHolds) return report;
   return ToLawReport(check::CheckCounterLaw(history()));
 }
 

@@ -13,6 +13,7 @@
 #include "workloads/redis/lock_law.h"
 #include "workloads/redis/queue_law.h"
 #include "workloads/redis/redis_visit.h"
+#include "workloads/redis/script_operations.h"
 #include "workloads/redis/shelf_law.h"
 
 namespace orrery {
@@ -27,7 +28,7 @@ namespace orrery {
 ///   put        ZADD GT raises the client's score on a board to `detail` (BoardLaw)
 ///   read-all   ZREVRANGE and ZCARD of a board together
 ///
-/// Between these, they work on a consumer group: see GroupOperations.
+/// Between these, they work on a consumer group (GroupOperations) and run scripts (ScriptOperations).
 ///
 /// Two clients of six do these instead, which draw what they need from `detail`:
 ///
@@ -109,6 +110,7 @@ class RedisWorkload final : public RecordingWorkload {
   mutable std::map<uint32_t, std::set<size_t>> connections_;  ///< For observers only.
   CommandOperations commands_{options().key_prefix};
   GroupOperations groups_{options().key_prefix};
+  ScriptOperations scripts_{options().key_prefix};
   LockLaw locks_;
   QueueLaw queues_;
   BoardLaw boards_;
