@@ -4,6 +4,8 @@
 #include "redis/access.h"
 #include "redis/arguments.h"
 #include "redis/key_walk.h"
+#include "redis/members/member_rows.h"
+#include "redis/members/row_sampler.h"
 #include "redis/scan.h"
 #include "redis/shared.h"
 
@@ -112,7 +114,7 @@ Status TellExpiry(RedisCall& call) {
     const bool in_ms = call.command.name.starts_with('p');
     const bool absolute = call.command.name.ends_with("expiretime");
     const uint64_t ms = std::min<uint64_t>(record->expires_ms, INT64_MAX) - (absolute ? 0 : now_ms);
-    answer = static_cast<int64_t>(in_ms ? ms : absolute ? ms / 1000 : (ms + 500) / 1000);
+    answer = static_cast<int64_t>(in_ms ? ms : (ms + 500) / 1000);
   }
   call.reply.Integer(answer);
   return Status::Ok();
@@ -135,6 +137,11 @@ Status CopyRows(RedisCall& call, const Bytes& from, const Bytes& to, const Redis
                       std::to_string(kRenamedRowsMax) + " can get another name at a time");
   }
   for (const char kind : {kRedisRow, kRedisScore}) {
+    if (old.type != RedisType::kStream) {
+      const Bytes target = RedisRows(to, made.incarnation, kind);
+      ORRERY_RETURN_IF_ERROR(CopyMemberRows(call.transaction, RowsOf(from, old, kind), target));
+      continue;
+    }
     ORRERY_ASSIGN_OR_RETURN(std::vector<KeyValue> rows, call.transaction.Scan(RowsOf(from, old, kind)));
     const TrashOnExit free_rows(call.trash(), rows);
     const size_t prefix = RedisRows(from, old.incarnation, kind).size();
@@ -279,16 +286,19 @@ Status Keys(RedisCall& call) {
   return Status::Ok();
 }
 
-/// One of the first few hundred behind a place drawn from the alphabet: some are found more often than others.
+/// The first key that exists from a random place on.
 Status RandomKey(RedisCall& call) {
-  constexpr uint32_t kPlaces = 256;
-  const auto first = static_cast<char>(call.shared.draws.Below(256));
-  for (const Bytes& from : {RedisDatabase(call.choices.database) + first, Bytes()}) {
+  constexpr uint32_t kPlaces = 32;
+  RedisRange all{.begin = RedisDatabase(call.choices.database), .end = RedisDatabase(call.choices.database)};
+  ++all.end.back();
+  RedisRowSampler sampler(call.transaction, call.shared.draws, all, RedisRowSampler::Unit::kKey, std::nullopt);
+  ORRERY_ASSIGN_OR_RETURN(const std::optional<Bytes> place, sampler.Draw());
+  for (const Bytes& from : {place.value_or(Bytes()), Bytes()}) {
     RedisKeyWalk walk(call.transaction, call.choices.database, from);
     while (!walk.ended()) {
       ORRERY_ASSIGN_OR_RETURN(const auto found, walk.Next(kPlaces));
       if (found.empty()) continue;
-      call.reply.Bulk(found[call.shared.draws.Below(found.size())].key);
+      call.reply.Bulk(found.front().key);
       return Status::Ok();
     }
   }

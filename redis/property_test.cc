@@ -5,6 +5,7 @@
 #include <map>
 #include <set>
 
+#include "redis/members/member_rows.h"
 #include "redis/service_fixture.h"
 
 // Seeded sequences with boundary values through every command. ORRERY_SEEDS says how many seeds to run.
@@ -204,7 +205,7 @@ std::map<Bytes, Bytes> Generators() {
 /// Checks that a collection's record agrees with its rows, and appends those to `contents`.
 void CheckCollection(RedisTransaction& transaction, const Bytes& place, const RedisRecord& record, Bytes& contents) {
   const RedisRange range = RowsOf(place, record);
-  const std::vector<KeyValue> rows = transaction.Scan(range).value();
+  const std::vector<KeyValue> rows = ScanMemberRows(transaction, range).value();
   CHECK(rows.size() == record.count);
   std::set<Bytes> by_score;
   uint64_t position = record.first;
@@ -217,7 +218,7 @@ void CheckCollection(RedisTransaction& transaction, const Bytes& place, const Re
     if (record.type == RedisType::kSortedSet) by_score.insert(row.value + member);
   }
   if (record.type != RedisType::kSortedSet) return;
-  const std::vector<KeyValue> scores = transaction.Scan(RowsOf(place, record, kRedisScore)).value();
+  const std::vector<KeyValue> scores = ScanMemberRows(transaction, RowsOf(place, record, kRedisScore)).value();
   CHECK(scores.size() == by_score.size());
   for (const KeyValue& row : scores) {
     const Bytes entry = row.key.substr(range.begin.size());

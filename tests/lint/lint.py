@@ -98,7 +98,7 @@ LIBRARY_USERS = {
     "spdlog/": ("runtime/real/", "cli/"),
     "boost/beast": ("server/door/http/",),
     "nghttp2/": ("server/door/grpc/",),
-    "openssl/": ("runtime/real/", "cli/"),
+    "openssl/": ("runtime/real/", "cli/", "redis/members/"),
 }
 
 WAIVER = re.compile(r"lint:\s*allow\((\w+)\)\s*(\S?)")

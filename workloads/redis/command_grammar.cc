@@ -4,6 +4,7 @@
 #include <span>
 #include <utility>
 
+#include "api/limits.h"
 #include "runtime/base/assert.h"
 
 // A pattern is a list of words. In a word, `|` separates alternatives, of which one is drawn, and `,` separates the
@@ -33,7 +34,7 @@ constexpr std::pair<std::string_view, std::string_view> kArgumentClasses[] = {
     {"count", "0|1|1|2|2|3|100|-1|%edge"},
     {"offset", "0|1|7|8|9|63|300|-1|%edge"},
     {"float", "0|1|2|3|-1|2.5|0.1|1e300|inf|-inf|nan|%edge"},
-    {"member", "a|b|c|d|e|f|1|2|10|_|a\0b|\xff"sv},
+    {"member", "a|b|c|d|e|f|1|2|10|_|a\0b|\xff|%payload"sv},
     {"value", "%member|%member|41|-7|9223372036854775807|two\r\nlines|%long"},
     {"min", "-inf|-inf|0|1|(1|2.5|%float"},
     {"max", "+inf|+inf|2|3|(3|%float"},
@@ -248,6 +249,8 @@ void CommandGrammar::ExpandWord(std::string_view word, RedisWords& words) {
       words.emplace_back();
     } else if (argument == "%long") {
       words.emplace_back(kLongValueBytes, 'v');
+    } else if (argument == "%payload") {  // Too long for a row's key, and alike up to the last byte.
+      words.push_back(Bytes(kKeyBytesMax, 'c') + std::to_string(random_.Below(3)));
     } else if (argument == "%other") {
       words.push_back(std::to_string(kOtherDatabase));
     } else if (argument.front() == '%') {
