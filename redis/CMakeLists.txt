@@ -21,5 +21,5 @@ orrery_test(orrery_redis_limits_test
   SOURCES limits_test.cc property_test.cc service_fixture.cc stores_test.cc
   LIBRARIES orrery_sim_rocks_hooks orrery_redis orrery_client_testing orrery_sim orrery_workloads)
 foreach(part IN ITEMS groups hyperloglog lua members topology)
-  include(${part}/sources.cmake OPTIONAL)
+  include(${part}/sources.cmake)
 endforeach()

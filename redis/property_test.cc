@@ -30,6 +30,9 @@ latency LATEST|RESET|HISTORY,%text|%text
 info|ping ?%text
 bgsave ?SCHEDULE|INCREMENTAL|%text
 lastsave
+eval|eval_ro return{KEYS[1]}|%text 1|%int %key ?%text
+evalsha|evalsha_ro 930269f31393d0be681588b6ab08dccee7d6bb67|%text 0|%int ?%key
+script LOAD,return(1)|LOAD,%text|EXISTS,%text|FLUSH|HELP|%text
 echo %text
 select %int
 subscribe|psubscribe|unsubscribe|punsubscribe %glob

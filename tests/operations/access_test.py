@@ -20,6 +20,7 @@ AUTH = "[auth]\nrequired = true\n"
 NEEDS_NO_LOGIN = {"auth", "hello", "quit", "reset"}
 NEEDS_NO_GRANT = {"client", "command", "config", "discard", "echo", "exec", "info", "multi", "ping", "punsubscribe", "select",
                   "time", "unsubscribe", "unwatch", "asking", "cluster", "latency", "readonly", "readwrite", "role", "sentinel",
+                  "script",
                   "bgsave", "lastsave"}  # A cluster serves these two to nobody.
 NEEDS_DATABASE = {"dbsize", "flushall", "flushdb", "keys", "randomkey", "scan", "slowlog"}
 # Where a key in every position is not enough to get to the data.
@@ -27,6 +28,7 @@ ARGUMENTS = {
     "blmpop": "0.01 1 app:k LEFT", "bzmpop": "0.01 1 app:k MIN", "lmpop": "1 app:k LEFT", "zmpop": "1 app:k MIN",
     "sintercard": "1 app:k", "zintercard": "1 app:k", "zdiff": "1 app:k", "zinter": "1 app:k", "zunion": "1 app:k",
     "xreadgroup": "GROUP g c STREAMS app:k 0", "xgroup": "DESTROY app:k g", "xinfo": "GROUPS app:k",
+    "eval": "return 1 app:k", "eval_ro": "return 1 app:k", "evalsha": "0 1 app:k", "evalsha_ro": "0 1 app:k",
     "xread": "STREAMS app:k 0", "memory": "USAGE app:k", "pubsub": "NUMSUB app:k", "scan": "0"}
 
 
@@ -286,6 +288,13 @@ class Passwords(AccessCase):
             for words in (["SORT", "app:list", "STORE", "other:1"], ["SORT", "app:list", "GET", "other:*"],
                           ["RENAME", "app:list", "other:1"], ["CLIENT", "LIST"], ["PSUBSCRIBE", "app*"]):
                 self.assertRegex(app(*words), "^-NOPERM ", words)
+            script = "return redis.call(unpack(ARGV))"
+            self.assertEqual(app("EVAL", script, 0, "LLEN", "app:list"), 1)
+            for words in (["GET", "other:1"], ["KEYS", "*"], ["SORT", "app:list", "GET", "other:*"], ["PUBLISH", "other", "x"]):
+                self.assertRegex(app("EVAL", script, 0, *words), "^-NOPERM ", words)
+            self.assertRegex(reader("EVAL", script, 0, "DEL", "app:list"), "^-NOPERM ")
+            for word in ("FLUSH", "KILL"):
+                self.assertRegex(app("SCRIPT", word), "^-NOPERM ")
             with self.login("first-db") as first, self.login("writer") as writer:
                 self.assertRegex(first("FLUSHALL"), "^-NOPERM .*database 1")
                 self.assertRegex(first("MOVE", "other:1", 1), "^-NOPERM .*database 1")

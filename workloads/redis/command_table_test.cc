@@ -16,6 +16,11 @@ namespace {
 const std::map<Bytes, std::string> kNotSent = {
     {"bgsave", "only `orrery redis` takes backups; tests/operations/embedded_backup_test.py sends it"},
     {"lastsave", "as bgsave"},
+    {"eval", "the reference has no interpreter; ScriptOperations sends it"},
+    {"eval_ro", "as eval"},
+    {"evalsha", "as eval"},
+    {"script", "as eval"},
+    {"evalsha_ro", "it runs the same function as EVALSHA and EVAL_RO"},
     {"xgroup", "an inventory does not see groups; GroupOperations sends it"},
     {"xack", "as xgroup"},
     {"xautoclaim", "as xgroup"},
