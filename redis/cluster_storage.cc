@@ -6,6 +6,7 @@
 
 #include "client/transaction.h"
 #include "redis/large_containers.h"
+#include "redis/read_cache.h"
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/stage_times.h"
@@ -17,17 +18,17 @@ namespace {
 class ClusterTransaction final : public RedisStorageTransaction {
  public:
   ClusterTransaction(Runtime& runtime, std::unique_ptr<Transaction> transaction)
-      : runtime_(runtime), transaction_(std::move(transaction)) {}
+      : runtime_(runtime), transaction_(std::move(transaction)), cache_(transaction_->start()) {}
 
   Timestamp start() const override { return transaction_->start(); }
   Result<std::optional<Bytes>> Get(const Bytes& key, Deadline deadline) override {
+    if (const RedisReadCache::Row* known = cache_.Find(key); known != nullptr) return *known;
     const ScopedStage stage("read");
-    return Checked(transaction_->Get(key, deadline));
+    Result<std::optional<Bytes>> row = Checked(transaction_->Get(key, deadline));
+    if (row.ok()) cache_.OnRead(key, *row);
+    return row;
   }
-  Result<std::map<Bytes, Bytes>> BatchGet(const std::vector<Bytes>& keys, Deadline deadline) override {
-    const ScopedStage stage("read");
-    return Checked(transaction_->BatchGet(keys, deadline));
-  }
+  Result<std::map<Bytes, Bytes>> BatchGet(const std::vector<Bytes>& keys, Deadline deadline) override;
   Result<std::map<Bytes, Bytes>> BatchGetHeads(const std::vector<Bytes>& keys, uint32_t head_bytes,
                                                uint32_t whole_bytes, Deadline deadline) override {
     const ScopedStage stage("read");
@@ -38,11 +39,13 @@ class ClusterTransaction final : public RedisStorageTransaction {
   Result<std::vector<KeyValue>> Scan(const RedisRange& range, Deadline deadline) override;
   Status Put(const Bytes& key, Bytes value, Deadline deadline) override {
     written_ = true;
+    cache_.OnWrite(key);
     put_bytes_ += key.size() + value.size();
     return transaction_->Put(key, std::move(value), deadline);
   }
   Status Erase(const Bytes& key, Deadline deadline) override {
     written_ = true;
+    cache_.OnWrite(key);
     rewrite_allowance_ += key.size() + kRecordBytes;
     return transaction_->Erase(key, deadline);
   }
@@ -80,11 +83,33 @@ class ClusterTransaction final : public RedisStorageTransaction {
 
   Runtime& runtime_;
   std::unique_ptr<Transaction> transaction_;
+  RedisReadCache cache_;
   bool written_ = false;
   bool ended_ = false;
   size_t put_bytes_ = 0;
   size_t rewrite_allowance_ = 0;
 };
+
+Result<std::map<Bytes, Bytes>> ClusterTransaction::BatchGet(const std::vector<Bytes>& keys, Deadline deadline) {
+  constexpr size_t kCachedKeysMax = 64;
+  const ScopedStage stage("read");
+  if (keys.size() > kCachedKeysMax) return Checked(transaction_->BatchGet(keys, deadline));
+  std::map<Bytes, Bytes> found;
+  std::vector<Bytes> unknown;
+  for (const Bytes& key : keys) {
+    const RedisReadCache::Row* known = cache_.Find(key);
+    if (known == nullptr) unknown.push_back(key);
+    if (known != nullptr && *known) found.emplace(key, **known);
+  }
+  if (unknown.empty()) return found;
+  ORRERY_ASSIGN_OR_RETURN(auto read, Checked(transaction_->BatchGet(unknown, deadline)));
+  for (const Bytes& key : unknown) {
+    const auto row = read.find(key);
+    cache_.OnRead(key, row == read.end() ? std::nullopt : std::optional<ByteView>(row->second));
+  }
+  found.merge(read);
+  return found;
+}
 
 Result<std::vector<KeyValue>> ClusterTransaction::Scan(const RedisRange& range, Deadline deadline) {
   constexpr uint32_t kFewer = 8;
