@@ -197,7 +197,9 @@ def clients(seconds):
     for name in REDIS_CLIENTS:
         command = [sys.executable, ROOT / "tests" / "clients" / f"{name}_test.py", program("orrery"), BUILD / "clients"]
         run_logged(command, f"clients-{name}.log", seconds + 2400)
-    return ", ".join(CLIENTS + REDIS_CLIENTS)
+    differential = ROOT / "tests" / "clients" / "redis_differential" / "differential_test.py"
+    run_logged([sys.executable, differential, program("orrery"), "--rounds", "1000"], "clients-redis_differential.log", seconds + 2400)
+    return ", ".join(CLIENTS + REDIS_CLIENTS + ("redis_differential",))
 
 
 def rolling_upgrade(seconds):
