@@ -53,6 +53,22 @@ TEST_CASE("Lua: an error keeps earlier writes, and a limit undoes them") {
   });
 }
 
+TEST_CASE("Lua: a script reads its own writes, and not those of a command that was undone") {
+  WithEachRedis([](const RedisRig& rig) {
+    rig.Ask({"HSET", "h", "f", "old"});
+    CHECK(Eval(rig,
+               "local r = {redis.call('hget', 'h', 'f')} redis.call('hset', 'h', 'f', 'new') r[2] = redis.call('hget', "
+               "'h', "
+               "'f') redis.call('hset', 'fresh', 'f', 1) r[3] = redis.call('hmget', 'fresh', 'f', 'g') return r") ==
+          "[old new [1 nil]]");
+    RedisVisit client = rig.Connect();
+    const Bytes undone = "redis.call('hset', 'h', 'f', 'lost') redis.call('hget', 'h', 'f') return ('x'):rep(1e12)";
+    REQUIRE(client.Send({{"MULTI"}, {"EVAL", undone, "0"}, {"HGET", "h", "f"}, {"EXEC"}}, rig.After()).ok());
+    for (int i = 0; i < 3; ++i) Answer(rig, client);
+    CHECK(Answer(rig, client).parts.at(1).Is("new"));
+  });
+}
+
 TEST_CASE("Lua: scripts cannot leave the sandbox, outrun their limits or affect the next script") {
   const std::pair<const char*, const char*> cases[] = {
       {"while true do pcall(function() while true do end end) end", "Script killed"},
@@ -73,6 +89,7 @@ TEST_CASE("Lua: scripts cannot leave the sandbox, outrun their limits or affect 
       {"return io.open('f')", "nonexistent global variable 'io'"},
       {"return newproxy(true)", "nonexistent global variable"},
       {"a = 1", "readonly table"},
+      {"getmetatable(_G).__index = {}", "readonly table"},
       {"redis.call = nil", "readonly table"},
       {"getmetatable('').__index.upper = nil error({})", "unknown error"},
       {"return redis.call('eval', 'return 1', 0)", "not allowed from script"},

@@ -294,6 +294,12 @@ void OpenSandbox(lua_State* state) {
   lua_setfield(state, -2, "__index");
   lua_setmetatable(state, -2);
   ReplaceByView(state);
+  // getmetatable(_G) is read-only too.
+  lua_getmetatable(state, -1);
+  lua_newtable(state);
+  ReplaceByView(state);
+  lua_setfield(state, -2, "__metatable");
+  lua_pop(state, 1);
   lua_pushvalue(state, -1);
   SetGlobal(state, "_G");
   lua_replace(state, LUA_GLOBALSINDEX);
