@@ -89,6 +89,12 @@ std::vector<RedisDigest> RedisClusterTurns::Contended(const std::vector<Bytes>& 
   return keys;
 }
 
+bool RedisClusterTurns::AnyContended(const std::set<Bytes>& places) {
+  if (contended_.empty()) return false;
+  const auto count = static_cast<std::ptrdiff_t>(std::min(places.size(), kRedisTurnKeysMax));
+  return !Contended({places.begin(), std::next(places.begin(), count)}).empty();
+}
+
 /// No command waits for a store again that has failed once: it is probed on the side.
 NodeId RedisClusterTurns::ChooseArbiter() {
   const Instant now = runtime_.clock.Now();

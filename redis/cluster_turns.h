@@ -4,6 +4,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <vector>
 
 #include "redis/key_digest.h"
@@ -55,6 +56,8 @@ class RedisClusterTurns {
   /// Tells all stores that `places` are contended, for long enough to cover an attempt that takes `expected`. Waits for
   /// no answer. May yield.
   void Announce(const std::vector<Bytes>& places, Duration expected);
+  /// May yield.
+  bool AnyContended(const std::set<Bytes>& places);
 
  private:
   void MarkContended(const std::vector<RedisDigest>& keys, Duration lease);

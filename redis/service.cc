@@ -1,5 +1,6 @@
 #include "redis/service.h"
 
+#include <algorithm>
 #include <optional>
 #include <set>
 
@@ -35,6 +36,13 @@ void InsertPlaces(const Places& places, std::set<Bytes>& into) {
     into.insert(place);
     YieldAfterWork(WorkOfBytes(place.size()));
   }
+}
+
+/// False also if there are too many places to look through.
+bool WritesUndeclared(const RedisTransaction& transaction, const std::vector<Bytes>& places) {
+  if (std::max(places.size(), transaction.written().size()) > kRedisSmallContainer) return false;
+  const std::set<ByteView> declared(places.begin(), places.end());
+  return std::ranges::any_of(transaction.written(), [&](const Bytes& place) { return !declared.contains(place); });
 }
 
 Status TurnsTakeTooLong() {
@@ -126,10 +134,18 @@ Status RedisService::Attempt(const std::vector<Bytes>& places, RedisTransaction&
   }
   const Instant began = parts_.runtime.clock.Now();
   Status status = body(transaction);
+  // A script may write keys that it has not declared. Without their turn, the nearest store would win every conflict.
+  if (status.ok() && parts_.coordination != nullptr && !(turn && turn->asked()) && !losses.gave_way &&
+      parts_.coordination->turns.AnyContended(transaction.written()) && WritesUndeclared(transaction, places)) {
+    ORRERY_PROBE(parts_.runtime.probes, "redis.turn.found_late");
+    losses.gave_way = true;
+    return Status(StatusCode::kConflict, "other stores wait for their turn at a key");
+  }
   if (status.ok()) status = transaction.Commit();
   if (status.code() == StatusCode::kConflict) {
     // To lose within a turn means that some store does not know of the contention.
-    losses = {.count = losses.count + (turn && turn->asked() ? 2 : 1), .last_took = parts_.runtime.clock.Now() - began};
+    losses.count += turn && turn->asked() ? 2 : 1;
+    losses.last_took = parts_.runtime.clock.Now() - began;
   }
   if (status.ok() || status.code() == StatusCode::kUnknownOutcome) WakeBlockedClients(transaction.pushed());
   return status;

@@ -82,6 +82,7 @@ class RedisService {
   struct Losses {
     int count = 0;
     Duration last_took = {};
+    bool gave_way = false;  ///< Once, at a contended key that it had not declared.
   };
 
   /// One attempt, within the cluster's turn at `places` if they are contended.

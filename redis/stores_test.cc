@@ -146,12 +146,12 @@ class Stores {
     group.JoinAll();
   }
   /// Eight clients of each server increment one key for two seconds. Returns how often, by server.
-  std::vector<int> Race(const std::vector<uint64_t>& servers) const {
+  std::vector<int> Race(const std::vector<uint64_t>& servers, const RedisWords& command = {"INCR", "hot"}) const {
     std::vector<int> counts(servers.size());
     const Deadline end = After(seconds(2));
     Together(8 * servers.size(), [&](size_t client) {
       RedisVisit visit = Connect(servers[client % servers.size()]);
-      for (; !Passed(end); ++counts[client % servers.size()]) REQUIRE(visit.Ask({"INCR", "hot"}, After()).ok());
+      for (; !Passed(end); ++counts[client % servers.size()]) REQUIRE(visit.Ask(command, After()).ok());
     });
     return counts;
   }
@@ -246,6 +246,17 @@ TEST_CASE("Redis stores: a key that is written through three stores is shared fa
     CHECK(2 * std::ranges::min(counts) >= std::ranges::max(counts));
     CHECK(stores.prewrites() <= total / 6);
     CHECK(stores.Ask(2, {"GET", "hot"}) == std::to_string(total));
+  });
+}
+
+TEST_CASE("Redis stores: scripts share a key fairly that they do not declare") {
+  Stores stores;
+  stores.world().SlowLink({NodeId(4)}, {NodeIdOf(kDataStore)}, 4);
+  stores.Run([&] {
+    const std::vector<int> counts = stores.Race({2, 3, 4}, {"EVAL", "return redis.call('incr', 'hot')", "0"});
+    INFO(counts[0], " ", counts[1], " ", counts[2]);
+    CHECK(2 * std::ranges::min(counts) >= std::ranges::max(counts));
+    CHECK(stores.Ask(2, {"GET", "hot"}) == std::to_string(counts[0] + counts[1] + counts[2]));
   });
 }
 
