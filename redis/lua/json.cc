@@ -8,7 +8,7 @@
 #include "redis/lua/libraries.h"
 
 extern "C" {
-#include <lua-cjson.h>
+#include <lua5.1/lua-cjson.h>
 }
 
 namespace orrery::lua {

@@ -1,6 +1,6 @@
 #pragma once
 
-#include <lua.hpp>
+#include <lua5.1/lua.hpp>
 
 #include "runtime/base/bytes.h"
 

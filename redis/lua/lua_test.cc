@@ -1,6 +1,6 @@
 #include <doctest/doctest.h>
 
-#include <lua.hpp>
+#include <lua5.1/lua.hpp>
 
 #include "redis/lua/sha1.h"
 #include "redis/service_fixture.h"

@@ -10,7 +10,7 @@
 #include "redis/lua/libraries.h"
 
 extern "C" {
-#include <lua-bitop.h>
+#include <lua5.1/lua-bitop.h>
 }
 
 namespace orrery::lua {
