@@ -3,6 +3,7 @@
 
 #include <unistd.h>
 
+#include <algorithm>
 #include <cstdio>
 
 namespace orrery::cli {
@@ -10,6 +11,7 @@ namespace {
 
 constexpr uint64_t kBarCells = 30;
 constexpr Duration kRedrawEvery = milliseconds(100);
+constexpr Duration kLineEvery = seconds(10);
 
 }  // namespace
 
@@ -21,8 +23,12 @@ Progress::~Progress() {
 }
 
 void Progress::Update(uint64_t done, Instant now) {
-  if (!on_terminal_) return;
   if (started_ == Instant::Min()) started_ = now;
+  if (!on_terminal_) {
+    if (!writes_lines_ || now < std::max(next_, started_ + kLineEvery)) return;
+    next_ = now + kLineEvery;
+    return Print(stderr, "{} {}\n", what_, done);
+  }
   if (now < next_ && done != total_) return;
   next_ = now + kRedrawEvery;
   Draw(done, now);

@@ -17,6 +17,8 @@ class Progress {
   Progress(const Progress&) = delete;
   Progress& operator=(const Progress&) = delete;
 
+  /// Without a terminal it then writes a line every ten seconds.
+  void AlsoWithoutTerminal() { writes_lines_ = true; }
   /// Draws at most ten times a second. `now` is the caller's clock.
   void Update(uint64_t done, Instant now);
 
@@ -26,6 +28,7 @@ class Progress {
   std::string what_;
   uint64_t total_;
   bool on_terminal_;
+  bool writes_lines_ = false;
   bool drawn_ = false;
   Instant started_ = Instant::Min();
   Instant next_ = Instant::Min();

@@ -108,6 +108,7 @@ class Importer {
   Status Pass(int64_t database, const std::string& what, const Endpoint& scanned, Step step) {
     Connection scanner(scanned, database);
     cli::Progress progress(fmt::format("database {}: {}", database, what), 0);
+    progress.AlsoWithoutTerminal();
     RealClock clock;
     std::mutex mutex;  // Guards the scanner, the progress and what follows.
     Status status;
