@@ -248,6 +248,43 @@ TEST_CASE("Transaction: who gives up says which lock was in the way") {
   });
 }
 
+TEST_CASE("Transaction: who gives up at a lock learns that a late copy of its prewrite got through") {
+  for (const bool one_phase : {true, false}) {
+    FakeCluster cluster;
+    Run(cluster, [one_phase](const Client& client) {
+      const auto holder = client.Begin({.pessimistic = true});
+      CHECK(holder->LockKeys({"a"}, client.In(seconds(5))).ok());
+      const auto txn = client.Begin();
+      CHECK(txn->Put("a", "1", client.In(seconds(5))).ok());
+      bool copied = false;
+      client.cluster.before_request = [&](StoreMethod method) {
+        if (method != StoreMethod::kKvCheckSecondaryLocks || std::exchange(copied, true)) return;
+        kvrpcpb::BatchRollbackRequest rollback;
+        rollback.set_start_version(holder->start().value());
+        rollback.add_keys("a");
+        kvrpcpb::BatchRollbackResponse rolled_back;
+        client.cluster.rows.BatchRollback(rollback, rolled_back);
+        kvrpcpb::PrewriteRequest copy;
+        kvrpcpb::Mutation& put = *copy.add_mutations();
+        put.set_key("a");
+        put.set_value("1");
+        copy.set_primary_lock("a");
+        copy.set_start_version(txn->start().value());
+        copy.set_min_commit_ts(txn->start().value() + 1);
+        copy.set_lock_ttl(10'000);
+        copy.set_use_async_commit(true);
+        copy.set_try_one_pc(one_phase);
+        kvrpcpb::PrewriteResponse prewritten;
+        client.cluster.rows.Prewrite(copy, prewritten);
+      };
+      CHECK(txn->Commit(client.In(seconds(1))).status().ToString() == Status::Ok().ToString());
+      client.cluster.before_request = {};
+      CHECK(copied);
+      CHECK(client.Get("a") == "1");
+    });
+  }
+}
+
 TEST_CASE("Transaction: pessimistic ones wait for each other, and read what the other has written") {
   FakeCluster cluster;
   cluster.Split("m");

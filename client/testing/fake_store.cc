@@ -57,6 +57,7 @@ void FakeStore::Serve(StoreMethod method, void (FakeRows::*call)(const Request&,
       return RpcReply(Status(StatusCode::kInvalidArgument, "malformed"));
     }
     ++cluster_.requests[method];
+    if (cluster_.before_request) cluster_.before_request(method);
     Response response;
     if (std::optional<errorpb::Error> error = RoutingError(cluster_, request.context())) {
       *response.mutable_region_error() = *std::move(error);

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <functional>
 #include <map>
 #include <vector>
 
@@ -22,7 +23,8 @@ struct FakeCluster {
   std::vector<Bytes> borders;  ///< User keys at which regions begin, besides the first. Ascending.
   /// So many times the next requests of a method have their effect, and the answer is lost.
   std::map<StoreMethod, int> lost_answers;
-  std::map<StoreMethod, int> requests;  ///< How many came.
+  std::map<StoreMethod, int> requests;                   ///< How many came.
+  std::function<void(StoreMethod)> before_request = {};  ///< May be empty.
 
   /// Regions are cut anew; requests that name the old ones are refused.
   void Split(Bytes border);

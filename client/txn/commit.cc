@@ -110,9 +110,16 @@ Result<Timestamp> Commit::Run(Deadline deadline) {
     // Whatever was answered before this began is older than the commit: stores choose nothing at or below it.
     ORRERY_ASSIGN_OR_RETURN(minimum_, TakeTimestamp(parts_.pd, deadline));
   }
-  const Status prewritten = Prewrite(deadline);
-  if (one_phase_commit_.value() != 0) return one_phase_commit_;
-  if (!prewritten.ok()) return GiveUp(prewritten, deadline);
+  while (true) {
+    const Status prewritten = Prewrite(deadline);
+    const Status outcome = prewritten.ok() || known_commit_.value() != 0 ? prewritten : GiveUp(prewritten, deadline);
+    if (known_commit_.value() != 0) return known_commit_;
+    if (outcome.ok()) break;
+    if (outcome.code() != StatusCode::kUnknownOutcome || !std::exchange(found_own_lock_, false)) return outcome;
+    // A copy of the prewrite has locked the key at which it gave up. The other keys can still tell the outcome.
+    blocked_.clear();
+    gave_way_ = Status::Ok();
+  }
   std::vector<Bytes> locked = LockedKeys();
   if (locked.empty()) return plan_->start;
   if (async_ && !fell_back_) {
@@ -208,7 +215,7 @@ Status Commit::TakeAnswer(const kvrpcpb::PrewriteResponse& response, std::vector
   }
   if (!locks.empty()) return Status(StatusCode::kBusy, "key " + Printable(locks.front().key()) + " is locked");
   if (response.one_pc_commit_ts() != 0) {
-    one_phase_commit_ = Timestamp(response.one_pc_commit_ts());
+    known_commit_ = Timestamp(response.one_pc_commit_ts());
   } else if (response.min_commit_ts() == 0) {
     fell_back_ = true;
   }
@@ -282,7 +289,10 @@ bool Commit::Disown(const Bytes& key, Deadline deadline) {
     return parts_.regions.Ask(route, StoreMethod::kKvCheckSecondaryLocks, request, response, deadline);
   };
   const Status asked = parts_.regions.ForEachRegion({key}, ask, deadline);
-  return asked.ok() && !response.has_error() && response.locks().empty() && response.commit_ts() == 0;
+  if (!asked.ok() || response.has_error()) return false;
+  if (response.commit_ts() != 0) known_commit_ = Timestamp(response.commit_ts());
+  found_own_lock_ = !response.locks().empty();
+  return !found_own_lock_ && response.commit_ts() == 0;
 }
 
 /// The prewrites failed. Rolling back is for those who know that nobody can find all keys locked under async commit:

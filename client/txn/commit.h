@@ -80,10 +80,11 @@ class Commit {
   bool one_phase_ = false;
   Timestamp minimum_;  ///< No commit at or below it, where a store chooses the timestamp.
   bool tried_one_phase_ = false;
-  bool asked_ = false;          ///< Some prewrite may have had its effect.
-  bool fell_back_ = false;      ///< Some key was locked in the ordinary way: only the primary's commit commits.
-  Timestamp greatest_;          ///< Of the least timestamps that stores allow.
-  Timestamp one_phase_commit_;  ///< Committed by the prewrite itself.
+  bool asked_ = false;           ///< Some prewrite may have had its effect.
+  bool fell_back_ = false;       ///< Some key was locked in the ordinary way: only the primary's commit commits.
+  Timestamp greatest_;           ///< Of the least timestamps that stores allow.
+  Timestamp known_commit_;       ///< Committed by a prewrite itself, or by others who found all keys locked.
+  bool found_own_lock_ = false;  ///< By Disown.
   TransactionFailure failure_ = TransactionFailure::kNone;
 };
 
