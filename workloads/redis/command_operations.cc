@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "api/limits.h"
 #include "redis/arguments.h"
 #include "runtime/base/probe.h"
 #include "runtime/fiber/domain.h"
@@ -41,6 +42,31 @@ Result<std::vector<StreamInvariant::Entry>> StreamEntriesIn(const RedisAnswer& r
 
 RedisCommands SelectionOf(const KeyspaceClient& keyspace) {
   return {{"SELECT", std::to_string(keyspace.database())}};
+}
+
+/// Members that differ only beyond the length of a row's key are stored in the order of their digests. The reference of
+/// KeyspaceClient shares the code that sorts them again, so this check knows their order by itself. `key` is fresh.
+Status CheckOrderOfLongMembers(const CommandOperations::Access& access, const Bytes& key, Random& random) {
+  const auto count = static_cast<size_t>(random.Between(2, 6));
+  const size_t wanted = 1 + random.Below(count);
+  const Bytes common = Bytes(kKeyBytesMax, 'c') + std::to_string(random.Below(1000));
+  RedisWords members;
+  RedisWords add = {"ZADD", key};
+  while (members.size() < count) {
+    members.push_back(common + std::to_string(members.size()));
+    add.insert(add.end(), {"0", members.back()});
+  }
+  const bool reverse = random.Chance(0.5);
+  if (reverse) std::ranges::reverse(members);
+  members.resize(wanted);
+  const RedisWords read = {reverse ? "ZREVRANGE" : "ZRANGE", key, "0", std::to_string(wanted - 1)};
+  ORRERY_ASSIGN_OR_RETURN(RedisVisit visit, access.connect(0));
+  RedisLink link{.visit = std::move(visit)};
+  ORRERY_ASSIGN_OR_RETURN(const auto replies, link.Transact({add, read, {"DEL", key}}, access.deadline));
+  for (const RedisAnswer& reply : replies) ORRERY_RETURN_IF_ERROR(reply.Outcome());
+  ORRERY_PROBE(access.client.runtime.probes, "redis.long_members.ordered");
+  if (std::ranges::equal(replies[1].parts, members, {}, &RedisAnswer::text)) return Status::Ok();
+  return Status(StatusCode::kCorruption, DescribeRedisWords(read) + " returned long members in the wrong order");
 }
 
 }  // namespace
@@ -107,7 +133,10 @@ Status CommandOperations::Run(const Access& access, const Operation& operation) 
   Client& client = ClientOf(access.client.index);
   const uint64_t id = ValueNumber(access.client.index, operation.ordinal);
   Random random = Random(operation.detail);
-  if (operation.kind == OperationKind::kAssert) return PlayScript(access, id, random);
+  if (operation.kind == OperationKind::kAssert) {
+    ORRERY_RETURN_IF_ERROR(PlayScript(access, id, random));
+    return CheckOrderOfLongMembers(access, prefix_ + "long/" + std::to_string(id), random);
+  }
   if (operation.kind == OperationKind::kImport) {
     return random.Chance(0.6) ? AddToStream(access, id) : ReadStream(access, client.stream_position);
   }
