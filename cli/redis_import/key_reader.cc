@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <array>
 #include <charconv>
 #include <cstdlib>
 #include <map>
@@ -237,9 +238,14 @@ void KeyReader::AcceptGroups(std::span<const Reply> consumers, Page& page) {
 
 void KeyReader::AcceptPending(const Bytes& group, const std::vector<Reply>& pending, Page& page) const {
   if (pending.empty()) return;
-  for (const Reply& p : pending) {
-    page.writes.push_back({"XCLAIM", key_, group, p[1].text, "0", p[0].text, "IDLE", p[2].text, "RETRYCOUNT", p[3].text,
-                           "FORCE", "JUSTID"});
+  // Each command is a transaction, so entries that were delivered together are claimed together.
+  std::map<std::array<Bytes, 3>, std::vector<Bytes>> deliveries;
+  for (const Reply& p : pending) deliveries[{p[1].text, p[2].text, p[3].text}].push_back(p[0].text);
+  for (const auto& [delivery, ids] : deliveries) {
+    Command claim = {"XCLAIM", key_, group, delivery[0], "0"};
+    claim.insert(claim.end(), ids.begin(), ids.end());
+    claim.insert(claim.end(), {"IDLE", delivery[1], "RETRYCOUNT", delivery[2], "FORCE", "JUSTID"});
+    page.writes.push_back(std::move(claim));
   }
   page.checks.push_back(EachEqual(
       {"XPENDING", key_, group, pending.front()[0].text, pending.back()[0].text, std::to_string(pending.size())},
