@@ -95,9 +95,10 @@ TEST_CASE("Lua: scripts cannot leave the sandbox, outrun their limits or affect 
       {"return redis.call('eval', 'return 1', 0)", "not allowed from script"},
       {"\x1bLua", "Error compiling"}};
   WithRedis(RedisBackend::kEmbedded, [&cases](const RedisRig& rig) {
-    for (const auto& [script, error] : cases) {
-      const Bytes told = ErrorOf(rig, script);
-      CHECK_MESSAGE(told.find(error) != Bytes::npos, (script + (": " + told)));
+    for (const auto& expected : cases) {
+      const Bytes told = ErrorOf(rig, expected.first);
+      INFO(Bytes(expected.first), ": ", told);
+      CHECK(told.find(expected.second) != Bytes::npos);
       CHECK(Eval(rig, "return ('a'):upper() .. cjson.decode_max_depth()") == "A1000");
     }
   });
@@ -205,7 +206,7 @@ TEST_CASE("Lua: patterns match as those of Lua's own library") {
       lua_pushstring(plain.get(), text.c_str());
       lua_pushstring(plain.get(), pattern.c_str());
       REQUIRE(lua_pcall(plain.get(), 2, 1, 0) == 0);
-      INFO((text + " / " + pattern));
+      INFO(text, " / ", pattern);
       REQUIRE(client.Ask({"EVAL", kPatternScript, "0", text, pattern}, rig.After()).value().text ==
               Bytes(lua_tostring(plain.get(), -1)));
       lua_pop(plain.get(), 1);
