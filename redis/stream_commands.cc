@@ -18,7 +18,7 @@ struct Rest {
 /// The options of XADD and XTRIM.
 struct StreamOptions {
   Rest rest;
-  bool roughly = false;  ///< "~" allows for more to stay: here only LIMIT makes use of that.
+  bool roughly = false;  ///< "~" allows for more to stay: see Trim.
   std::optional<int64_t> limit;
   bool only_old = false;
   size_t end = 2;  ///< The word behind them.
@@ -76,7 +76,13 @@ Status CheckStreamOptions(const RedisCall& call, const StreamOptions& options) {
   return RedisError("ERR syntax error, LIMIT cannot be used without the special ~ option");
 }
 
-Result<uint64_t> Trim(RedisStream& stream, const Rest& rest) {
+Result<uint64_t> Trim(RedisStream& stream, const StreamOptions& options) {
+  // A capped stream would otherwise pay one scan for each entry that is added.
+  constexpr uint64_t kRoughStep = 100;
+  const Rest& rest = options.rest;
+  if (options.roughly && rest.size_max && *rest.size_max >= kRoughStep && stream.size() < *rest.size_max + kRoughStep) {
+    return uint64_t{0};
+  }
   if (rest.size_max) return stream.TrimTo(*rest.size_max, rest.limit);
   return rest.oldest ? stream.TrimTo(*rest.oldest, rest.limit) : Result<uint64_t>(0);
 }
@@ -127,7 +133,7 @@ Status Add(RedisCall& call) {
   }
   ORRERY_ASSIGN_OR_RETURN(const RedisStreamId added, NewId(call, wanted, stream.last()));
   ORRERY_RETURN_IF_ERROR(stream.Add(added, std::span(call.words).subspan(at)));
-  ORRERY_RETURN_IF_ERROR(Trim(stream, options.rest).status());
+  ORRERY_RETURN_IF_ERROR(Trim(stream, options).status());
   call.reply.Bulk(StreamIdText(added));
   return stream.Save();
 }
@@ -139,7 +145,7 @@ Status TrimAlone(RedisCall& call) {
   ORRERY_ASSIGN_OR_RETURN(std::optional<RedisStream> stream, RedisStream::Find(call, 1));
   uint64_t trimmed = 0;
   if (stream) {
-    ORRERY_ASSIGN_OR_RETURN(trimmed, Trim(*stream, options.rest));
+    ORRERY_ASSIGN_OR_RETURN(trimmed, Trim(*stream, options));
   }
   call.reply.Integer(static_cast<int64_t>(trimmed));
   return trimmed == 0 ? Status::Ok() : stream->Save();

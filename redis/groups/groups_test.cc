@@ -48,6 +48,16 @@ TEST_CASE("Redis groups: an entry that is never acknowledged does not keep the h
   CHECK(scanned < 1000);
 }
 
+TEST_CASE("Redis streams: a roughly capped stream is trimmed in steps") {
+  WithEachRedis([](const RedisRig& rig) {
+    for (int64_t added = 1; added <= 350; ++added) {
+      rig.Ask({"XADD", "s", "MAXLEN", "~", "100", "*", "a", "b"});
+      REQUIRE(rig.Ask({"XLEN", "s"}).number == (added < 100 ? added : 100 + added % 100));
+    }
+    CHECK(rig.Ask({"XTRIM", "s", "MAXLEN", "100"}).number == 50);
+  });
+}
+
 TEST_CASE("Redis groups: a blocked reader gets a new entry, or learns that its group or key is gone") {
   WithEachRedis([](const RedisRig& rig) {
     const std::pair<RedisWords, std::string> cases[] = {{{"XADD", "s", "7", "a", "b"}, "7-0"},
