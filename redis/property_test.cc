@@ -5,6 +5,7 @@
 #include <map>
 #include <set>
 
+#include "redis/lua/sha1.h"
 #include "redis/members/member_rows.h"
 #include "redis/service_fixture.h"
 
@@ -270,14 +271,16 @@ RedisAnswer Exchange(const RedisRig& rig, const RedisWords& words, bool within_m
   if (answer.kind == RedisAnswer::Kind::kError) {
     INFO(answer.text);
     CHECK((answer.text.starts_with("ERR ") || answer.text.starts_with("WRONGTYPE ") ||
-           answer.text.starts_with("NOGROUP ") || answer.text.starts_with("BUSYGROUP ")));
+           answer.text.starts_with("NOGROUP ") || answer.text.starts_with("BUSYGROUP ") ||
+           answer.text.starts_with("NOSCRIPT ")));
     CHECK(std::ranges::all_of(answer.text, [](char byte) { return byte >= ' ' && byte <= '~'; }));
   }
   return answer;
 }
 
-/// Gives a key such as "list1" new contents of the type in its name.
+/// Gives a key such as "list1" new contents of the type in its name, and loads the script that a digest names.
 void Refill(const RedisRig& rig, const Bytes& key, Random& random) {
+  if (key == lua::Sha1Hex("return(1)")) rig.Ask({"SCRIPT", "LOAD", "return(1)"});
   for (const Bytes line : {"set string1 %int", "hset hash1 a %int b 1", "sadd set1 a b 1", "rpush list1 1 %int a|2 1",
                            "zadd zset1 %float a %float b 1 1", "xadd stream1 %id a b"}) {
     if (SplitGrammar(line, ' ')[1] != key) continue;

@@ -113,7 +113,7 @@ Status Interpreter::Enter(Host& host, FunctionRef<void(lua_State*)> body) {
     };
     if (lua_cpcall(state_, call_body, &body) == 0) return;
     const ByteView message = BytesAt(state_, -1).substr(0, kErrorBytesMax);
-    Outside([message] { return Status(StatusCode::kInvalidArgument, "ERR " + Bytes(message)); });
+    Outside([message] { return Status(StatusCode::kInvalidArgument, "ERR " + Printable(message, kErrorBytesMax)); });
   });
   return stopped_;
 }
