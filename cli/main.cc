@@ -68,7 +68,6 @@ int main(int argc, char** argv) {
   orrery::cli::AddHostCommand(app, action);
   orrery::cli::AddDevCommand(app, action);
   orrery::cli::AddRedisCommand(app, action);
-  orrery::redis_import::AddRedisImportCommand(app, action);
   orrery::cli::AddKvCommands(app, action);
   orrery::cli::AddControlCommands(app, action);
   orrery::cli::AddWorkloadCommands(app, action);
@@ -76,6 +75,7 @@ int main(int argc, char** argv) {
   orrery::cli::AddCertCommand(app, action);
   orrery::cli::AddBackupCommands(app, action);
   orrery::cli::AddRestoreCommand(app, action);
+  orrery::redis_import::AddRedisImportCommand(app, action);
   AddMigrateCommand(app, action);
   orrery::inspect::AddInspectCommand(app, action);
   orrery::recovery::AddRecoverCommand(app, action);

@@ -2,6 +2,7 @@
 import concurrent.futures
 import re
 import signal
+import socket
 import subprocess
 import threading
 import time
@@ -159,7 +160,14 @@ class Patience(Cluster):
             self.assertRegex(err, "TIMEOUT|UNAVAILABLE|UNKNOWN_OUTCOME", name)
 
     def test_no_command_is_forgotten(self):
-        self.assertEqual(set(leaves()) - NO_CLIENTS, set(self.commands) | set(PLACEMENT))
+        self.assertEqual(set(leaves()) - NO_CLIENTS, set(self.commands) | set(PLACEMENT) | {"redis-import"})
+
+    def test_an_import_ends_when_its_servers_hang(self):
+        with socket.create_server(("127.0.0.1", 0)) as source, socket.create_server(("127.0.0.1", 0)) as target:
+            addresses = [f"127.0.0.1:{server.getsockname()[1]}" for server in (source, target)]
+            code, _, err = run("redis-import", "--from", addresses[0], "--to", addresses[1], "--timeout", TIMEOUT)
+        self.assertEqual(code, UNAVAILABLE, err)
+        self.assertIn(addresses[0], err)
 
     def test_no_store_runs(self):
         ended = self.run_all()
