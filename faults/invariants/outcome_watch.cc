@@ -39,7 +39,11 @@ void OutcomeWatch::OnFault(const FaultEntry& fault) {
   if (fault.kind == FaultKind::kDelayedDuplicates) {
     for (const FaultStep& step : fault.steps) resets_.insert(now + step.after);
   }
-  if (fault.kind == FaultKind::kGracefulRestart) closing_until_ = now + StoreOptions().stop_patience;
+  if (fault.kind == FaultKind::kGracefulRestart) OnGracefulStop();
+}
+
+void OutcomeWatch::OnGracefulStop() {
+  closing_until_ = cluster_.world().Now() + StoreOptions().stop_patience;
 }
 
 Duration OutcomeWatch::LongestCalm(Duration span) const {

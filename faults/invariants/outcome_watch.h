@@ -18,6 +18,8 @@ class OutcomeWatch {
   OutcomeWatch& operator=(const OutcomeWatch&) = delete;
 
   void OnFault(const FaultEntry& fault);
+  /// A store is asked to stop, by a fault or otherwise, and so closes its connections.
+  void OnGracefulStop();
   /// Before a client's operation. `timeout` is what the workload gives it.
   UnknownLaw::Write Begin(ClientHost& node, Duration timeout) const;
   /// After it. `before` is what the client had counted when it began.

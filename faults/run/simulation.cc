@@ -360,7 +360,10 @@ class Simulation {
       executor_.regions().DrainForGood(drained);
       // Somebody restarts it meanwhile, as people do with what they want to replace.
       const Duration soon(draw.Between(Duration(seconds(1)).count(), Duration(seconds(15)).count()));
-      world_.Schedule(world_.Now() + soon, "maintenance", [this, drained] { world_.RequestStop(NodeIdOf(drained)); });
+      world_.Schedule(world_.Now() + soon, "maintenance", [this, drained] {
+        outcomes_.OnGracefulStop();
+        world_.RequestStop(NodeIdOf(drained));
+      });
     }
     const RegionLaws& laws = cluster_.oracle().region_laws();
     const auto emptied = [&] { return !drained.valid() || laws.ReplicasOn(drained) == 0; };
