@@ -81,6 +81,11 @@ Status FinalizeUpgrade(Session& session, Deadline deadline) {
   return CallUpgradeClient(session, &UpgradeClient::Finalize, deadline);
 }
 
+bool IsKnownFinalized(Session& session, Deadline deadline) {
+  const Result<UpgradeStatus> status = CallUpgradeClient(session, &UpgradeClient::Show, deadline);
+  return status.ok() && IsFinalized(*status);
+}
+
 void AddUpgradeCommands(CLI::App& control, Action& action) {
   CLI::App* noun =
       control.add_subcommand("upgrade", "The cluster version, which decides whether a rollback is possible");

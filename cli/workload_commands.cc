@@ -15,6 +15,7 @@
 #include "cli/session.h"
 #include "cli/session_transactions.h"
 #include "cli/table.h"
+#include "cli/upgrade_control.h"
 #include "redis/door_name.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/scheduler.h"
@@ -152,6 +153,10 @@ Status RunWorkload(Session& session, const WorkloadArguments& arguments, int& ex
   }
   if (arguments.name == RedisWorkload::kName) {
     ORRERY_RETURN_IF_ERROR(ServeRedis(session.cluster, static_cast<RedisWorkload&>(*workload)));
+    if (!IsKnownFinalized(session, Deadline::After(session.runtime.clock.Now(), seconds(2)))) {
+      Print(stderr, "the upgrade is not known to be finalized: only commands that earlier releases have are sent\n");
+      static_cast<RedisWorkload&>(*workload).KeepToEarlierRelease();
+    }
   }
   std::unique_ptr<SessionTransactions> transactions;
   if (workload->needs_placement()) {

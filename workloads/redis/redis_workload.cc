@@ -81,9 +81,9 @@ Operation DrawAboutSeveralKeys(uint32_t keys, Random& random) {
 
 Operation RedisWorkload::Draw(uint32_t client, Random random) const {
   const uint32_t role = (client + client / 6) % 6;  // Rotates, so that the patient clients have all roles.
-  if (role == 5) return CommandOperations::Draw(random);
+  if (role == 5 && !earlier_release_) return CommandOperations::Draw(random);
   if (role >= 3) return DrawAboutSeveralKeys(options().keys, random);
-  if (Random application = random.Split("application"); application.Chance(kApplicationShare)) {
+  if (Random application = random.Split("application"); !earlier_release_ && application.Chance(kApplicationShare)) {
     const OperationKind kind = application.Chance(0.5) ? GroupOperations::kKind : ScriptOperations::kKind;
     return {.kind = kind, .detail = application.Below(kApplicationSeeds)};
   }
@@ -348,8 +348,8 @@ Status RedisWorkload::Finish(WorkloadClient& client, Deadline deadline) {
     const Deadline patience =
         deadline.Earlier(Deadline::After(client.runtime.clock.Now(), options().operation_timeout * options().keys));
     Status read = commands_.Finish(AccessOf(client, operation, patience));
-    if (read.ok()) read = groups_.Finish(AccessOf(client, operation, patience));
-    if (read.ok()) read = scripts_.Finish(AccessOf(client, operation, patience));
+    if (read.ok() && !earlier_release_) read = groups_.Finish(AccessOf(client, operation, patience));
+    if (read.ok() && !earlier_release_) read = scripts_.Finish(AccessOf(client, operation, patience));
     if (read.ok()) read = ReadAll(client, operation, patience);
     if (read.ok()) read = Broadcast(client, operation.ordinal, patience);
     read = read.Wrap("the final state of Redis' keys");

@@ -58,6 +58,9 @@ class RedisWorkload final : public RecordingWorkload {
     addresses_ = std::move(addresses);
     password_ = std::move(password);
   }
+  /// Sends only what stores of 00001bd know: no scripts, groups or walk of the command table. Call it before anything
+  /// runs.
+  void KeepToEarlierRelease() { earlier_release_ = true; }
   /// The addresses, by their positions in ServedAt, that the client's latest operation is connected to. A client cannot
   /// take a command that it has sent to another store.
   std::set<size_t> ConnectionsOf(uint32_t client) const {
@@ -108,6 +111,7 @@ class RedisWorkload final : public RecordingWorkload {
   std::vector<std::string> addresses_;
   Bytes password_;
   mutable std::map<uint32_t, std::set<size_t>> connections_;  ///< For observers only.
+  bool earlier_release_ = false;
   CommandOperations commands_{options().key_prefix};
   GroupOperations groups_{options().key_prefix};
   ScriptOperations scripts_{options().key_prefix};
