@@ -1,0 +1,30 @@
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "faults/explain/timeline.h"
+#include "runtime/base/status.h"
+
+namespace CLI {
+class App;
+}
+
+namespace orrery::faults {
+
+/// Which run a command is about: a file for `orrery-sim replay`, or else a scenario and a seed.
+struct RunSource {
+  std::string file;  ///< A capsule, or a recording of `serve`.
+  std::string scenario = "everything";
+  uint64_t seed = 1;
+  std::string scenario_folder;
+};
+
+/// Adds [FILE], --scenario, --seed and --scenarios-dir. `source` outlives `command`.
+void AddRunSource(CLI::App& command, const std::string& scenario_folder, RunSource& source);
+
+/// Repeats the run in a child process, so that a node's crash ends only that, and marks the violation and its witness.
+/// Blocks until the run has ended. Fails with the child's message if the run cannot start.
+Result<Timeline> LoadTimeline(const RunSource& source);
+
+}  // namespace orrery::faults
