@@ -35,6 +35,26 @@ function(orrery_library name)
   endif()
 endfunction()
 
+# orrery_embed_text(target kName file): defines `const std::string_view orrery::kName` in `target` as the text of `file`.
+# Declare it `extern` in a header.
+function(orrery_embed_text target name file)
+  get_filename_component(input ${file} ABSOLUTE)
+  set(output ${CMAKE_BINARY_DIR}/gen/text/${name}.cc)
+  set(script ${CMAKE_SOURCE_DIR}/cmake/embed_text.cmake)
+  add_custom_command(OUTPUT ${output}
+    COMMAND ${CMAKE_COMMAND} -DNAME=${name} -DINPUT=${input} -DOUTPUT=${output} -P ${script}
+    DEPENDS ${input} ${script} COMMENT "embedding ${file}" VERBATIM)
+  target_sources(${target} PRIVATE ${output})
+endfunction()
+
+# orrery_browser_test(name script ARGUMENT...): a Python test that imports tests/browser/browser.py, registered with ctest.
+find_program(ORRERY_BROWSER_PYTHON python3 HINTS /usr/bin DOC "A Python that has selenium, as Debian's own does")
+function(orrery_browser_test name script)
+  add_test(NAME ${name} COMMAND ${ORRERY_BROWSER_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/${script} ${ARGN})
+  set_tests_properties(${name} PROPERTIES TIMEOUT 600 ENVIRONMENT
+    PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/browser:${CMAKE_SOURCE_DIR}/ci/tools:${CMAKE_SOURCE_DIR}/tests/bad_input)
+endfunction()
+
 # An installed shared library, Orrery::`export_name`, of the PACKAGED `library`. It shows only the symbols in the file
 # package.symbols beside the caller.
 function(orrery_shared_library name library output_name export_name soversion)

@@ -1,9 +1,11 @@
-"""ci/lint [TOOL...]: clang-tidy, ruff and mypy on the files added after release 00001bd. ci/test runs it too.
+"""ci/lint [TOOL...]: clang-tidy, ruff, mypy and tsc on the files added after release 00001bd. ci/test runs it too.
 
-clang-tidy and ruff check tests as well; mypy does not. Older files are exempt, also after a move. Exit code 1 on any finding.
+clang-tidy and ruff check tests as well; mypy and tsc do not. Older files are exempt, also after a move.
+Exit code 1 on any finding.
 """
 
 import argparse
+import os
 import sys
 
 import clang_tidy
@@ -11,6 +13,9 @@ from added_files import added_files, is_test
 from common import BUILD, CPUS, ROOT, capture, choose, must, run_main, say
 
 RUFF = "ruff==0.6.9"  # Debian 12 has no package of it.
+TSC = ["tsc", "--noEmit", "--allowJs", "--checkJs", "--strict", "--target", "es2022", "--lib", "es2022,dom,dom.iterable",
+       "--typeRoots", "none", "--noUnusedLocals", "--noUnusedParameters", "--noImplicitReturns", "--noFallthroughCasesInSwitch",
+       "--allowUnreachableCode", "false"]
 
 
 def complaints_of(command: list[str], files: list[str]) -> list[str]:
@@ -34,11 +39,20 @@ def run_mypy(files: list[str]) -> list[str]:
                          [path for path in files if path.endswith(".py") and not is_test(path)])
 
 
+def run_tsc(files: list[str]) -> list[str]:
+    """The scripts of one folder make one page, so they are checked together."""
+    pages: dict[str, list[str]] = {}
+    for path in files:
+        if path.endswith(".js") and not is_test(path):
+            pages.setdefault(os.path.dirname(path), []).append(path)
+    return [complaint for scripts in pages.values() for complaint in complaints_of(TSC, scripts)]
+
+
 def run_clang_tidy(files: list[str]) -> list[str]:
     return clang_tidy.Checker([path for path in files if path.endswith((".cc", ".h"))], clang_tidy.prepare()).findings(CPUS)
 
 
-TOOLS = {"ruff": run_ruff, "mypy": run_mypy, "clang-tidy": run_clang_tidy}
+TOOLS = {"ruff": run_ruff, "mypy": run_mypy, "tsc": run_tsc, "clang-tidy": run_clang_tidy}
 
 
 def is_clean(tool: str) -> bool:

@@ -82,6 +82,11 @@ class Tools(InFolder):
         self.assertIn("no-untyped-def", "".join(static_checks.run_mypy([self.write("a.py", untyped)])))
         self.assertEqual(static_checks.run_mypy([self.write("a_test.py", untyped)]), [])
 
+    def test_tsc_wants_types_and_checks_them_across_a_folder(self):
+        self.assertIn("TS7006", "".join(static_checks.run_tsc([self.write("a.js", "function f(x) { return x; }\n")])))
+        typed = self.write("a.js", "/** @param {number} x */\nfunction f(x) { return x; }\n")
+        self.assertRegex("".join(static_checks.run_tsc([typed, self.write("b.js", "f('text');\n")])), r"^\S*b.js\S* error TS2345")
+
     def test_clang_tidy_reports_on_chosen_files_only_and_sees_changes(self):
         header = self.write("a.h", "inline double Half(int x) { return x / 2.0; }\n")
         source = self.write("a.cc", '#include "a.h"\n')
