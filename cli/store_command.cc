@@ -121,6 +121,8 @@ Result<RealOptions> ProcessOptions(const ClusterConfig& cluster, const StoreConf
                            .name = "store " + ToString(config.store),
                            .json = arguments.log_format == "json"};
   options.handle_signals = true;
+  // The placement driver keeps the process that registers last, so Raft must not count the other's acknowledgements.
+  options.network.prefer_successor = !cluster.placement.members.empty();
   options.cluster_tls = TlsOptionsOf(cluster.cluster_tls, {.store = config.store});
   ORRERY_RETURN_IF_ERROR(CheckClusterTls(options.cluster_tls, options.node));  // Before it asks others with them.
   return options;

@@ -325,9 +325,10 @@ void RealNetwork::DialFailed(Peer& peer, const Status& why) {
 }
 
 void RealNetwork::EndEpoch(Peer& peer, const Status& why) {
-  const bool was_established = peer.inbound != nullptr || (peer.outbound != nullptr && peer.outbound->established());
+  const bool was_established = peer.connected();
   const Endpoint endpoint = peer.endpoint;
   if (was_established) {
+    peer.disconnected_at = clock_.Now();
     ORRERY_LOG(log_, IsClientNode(endpoint.node) ? LogLevel::kDebug : LogLevel::kInfo, "net",
                "connection to {} ended: {}", Describe(endpoint), why.message());
     if (clock_.Now() - peer.established_at >= kSoundEpoch) {
@@ -400,6 +401,7 @@ void RealNetwork::OnHello(Connection& connection, const Hello& hello) {
       return Establish(connection, bound);
     }
   }
+  if (checked.ok()) checked = CheckNotSuperseded(hello);
   if (checked.ok() && connection.inbound() && !IsClientNode(hello.node)) {
     Peer& peer = PeerOf(hello.endpoint());
     checked = peer.twins.Admit(hello.boot, connection.address(), clock_.Now());
@@ -429,6 +431,14 @@ Status RealNetwork::CheckHello(const Connection& connection, const Hello& hello)
   return Status::Ok();
 }
 
+Status RealNetwork::CheckNotSuperseded(const Hello& hello) const {
+  const Peer* peer = FindPeer(hello.endpoint());
+  if (!options_.prefer_successor || peer == nullptr || !peer->twins.IsSuperseded(hello.boot)) return Status::Ok();
+  if (!peer->connected() && clock_.Now() >= peer->disconnected_at + options_.successor_patience) return Status::Ok();
+  return Status(StatusCode::kWrongTarget,
+                Describe(hello.endpoint()) + " runs twice: a later process has taken the place of this one");
+}
+
 void RealNetwork::Refuse(Connection& connection, const Status& why, std::string_view told) {
   ++counters_.hellos_refused;
   WarnLimited("refused the connection " + std::string(connection.inbound() ? "from " : "to ") + connection.address() +
@@ -442,8 +452,7 @@ void RealNetwork::Refuse(Connection& connection, const Status& why, std::string_
 void RealNetwork::Establish(Connection& connection, const Hello& hello) {
   const std::shared_ptr<Connection> keep = connection.shared_from_this();
   Peer& peer = PeerOf(hello.endpoint());
-  const bool known = peer.inbound != nullptr || (peer.outbound != nullptr && peer.outbound->established());
-  if (known && peer.boot != hello.boot) {
+  if (peer.connected() && peer.boot != hello.boot) {
     if (!connection.inbound()) peer.outbound = nullptr;
     EndEpoch(peer, Status(StatusCode::kClosed, "it was restarted"));
   } else if (connection.inbound() && peer.inbound != nullptr) {

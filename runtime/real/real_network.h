@@ -82,6 +82,8 @@ class RealNetwork final : public Network, private ConnectionOwner {
  private:
   struct Peer {
     Peer(Endpoint to, BufferPool& pool) : endpoint(to), queue(pool) {}
+    bool connected() const { return inbound != nullptr || (outbound != nullptr && outbound->established()); }
+
     Endpoint endpoint;
     OutQueue queue;
     std::shared_ptr<Connection> outbound;  ///< Dialling or established.
@@ -94,6 +96,7 @@ class RealNetwork final : public Network, private ConnectionOwner {
     Instant retry_at = Instant::Min();
     Duration backoff = Duration::zero();
     Instant established_at;
+    Instant disconnected_at = Instant::Min();
     Status last_error;
     bool dirty = false;
     bool overflowed = false;
@@ -120,6 +123,8 @@ class RealNetwork final : public Network, private ConnectionOwner {
   void Accept();
   void OnAccepted(const boost::system::error_code& error, boost::asio::ip::tcp::socket socket);
   Status CheckHello(const Connection& connection, const Hello& hello) const;
+  /// kWrongTarget: a later process of the same node has taken this one's place.
+  Status CheckNotSuperseded(const Hello& hello) const;
   /// `told` goes to a caller with TLS, if our Hello would not show it why.
   void Refuse(Connection& connection, const Status& why, std::string_view told = {});
   void Establish(Connection& connection, const Hello& hello);

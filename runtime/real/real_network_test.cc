@@ -213,6 +213,62 @@ TEST_CASE("RealNetwork: a peer that does not read fills its queue, the epoch end
   CHECK(queued == 0);
 }
 
+/// Node 2 has moved, and both of its processes run. Node 1 still knows the old address.
+struct MovedNode {
+  explicit MovedNode(Duration patience) : server(1, 1, {.prefer_successor = true, .successor_patience = patience}) {
+    server.Knows(2, old.address());
+    old.Knows(1, server.address());
+    old.Send(1, "from the old one");
+    REQUIRE(server.notes.Await("2 from the old one"));
+    moved->Knows(1, server.address());
+    moved->Send(1, "from the moved one");
+    REQUIRE(server.notes.Await("2 from the moved one"));
+    REQUIRE(old.notes.Await("1 gone"));
+  }
+  /// Repeats `send` until the server has refused or accepted a connection. True: refused.
+  bool IsRefused(const std::function<void()>& send) {
+    const NetworkCounters before = server.Counters();
+    while (true) {
+      send();
+      std::this_thread::sleep_for(milliseconds(5));
+      const NetworkCounters now = server.Counters();
+      if (now.connections_established > before.connections_established) return false;
+      if (now.hellos_refused > before.hellos_refused) return true;
+    }
+  }
+  void StopMoved() {
+    const uint64_t ended = server.Counters().epochs_ended;
+    moved.reset();
+    while (server.Counters().epochs_ended == ended) std::this_thread::yield();
+  }
+
+  TestNode server;
+  TestNode old{2};
+  std::optional<TestNode> moved{std::in_place, 2};
+};
+
+TEST_CASE("RealNetwork: a process that was superseded is refused while its successor is connected") {
+  MovedNode nodes(Duration::zero());
+  CHECK(nodes.IsRefused([&] { nodes.old.Send(1, "acknowledged"); }));
+  nodes.server.Send(2, "append");
+  CHECK(nodes.moved->notes.Await("1 append"));
+  const uint64_t established = nodes.server.Counters().connections_established;
+  nodes.StopMoved();
+  // A call from before may still be refused.
+  while (nodes.server.Counters().connections_established == established) {
+    nodes.old.Send(1, "alone again");
+    std::this_thread::sleep_for(milliseconds(5));
+  }
+  CHECK(nodes.server.notes.Await("2 alone again"));
+}
+
+TEST_CASE("RealNetwork: a superseded process is not used at its known address while the successor may call again") {
+  MovedNode nodes(seconds(3600));
+  nodes.StopMoved();
+  CHECK(nodes.IsRefused([&] { nodes.server.Send(2, "append"); }));
+  CHECK(nodes.server.LastError(2).message().find("a later process has taken the place") != std::string::npos);
+}
+
 TEST_CASE("RealNetwork: a restarted peer ends the old epoch even if the old connection looks alive") {
   TestNode server(1);
   const Hello first_boot{.cluster = ClusterId(1), .node = NodeId(9), .boot = 1};

@@ -33,6 +33,11 @@ struct NetworkOptions {
   size_t arriving_bytes_max = size_t{256} << 20;
   /// While others wait for that room, a client whose frame stalls for about this long is disconnected.
   Duration arrival_patience = seconds(2);
+  /// Of two processes that run as one node, refuse the earlier one while the later one is connected, and for
+  /// `successor_patience` afterwards. Otherwise the one at the known address is preferred.
+  bool prefer_successor = false;
+  /// Longer than `backoff_max`, so that a successor whose connection broke can call again.
+  Duration successor_patience = seconds(3);
 };
 
 /// Who speaks TLS, 1.2 or later, and with which PEM files. The files are read again when they change.

@@ -1,5 +1,6 @@
 #include "runtime/real/twin_watch.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace orrery {
@@ -10,10 +11,13 @@ namespace {
 constexpr uint32_t kReturnsOfOne = 2;
 /// Two processes that disturb each other call at least this often.
 constexpr Duration kRestMax = seconds(10);
+constexpr size_t kRememberedBootsMax = 16;
 
 }  // namespace
 
 std::optional<std::string> TwinWatch::Greeted(uint64_t boot, const std::string& address, bool at_home, Instant now) {
+  if (std::ranges::count(boots_, boot) == 0) boots_.push_back(boot);
+  if (boots_.size() > kRememberedBootsMax) boots_.erase(boots_.begin());
   if (at_home) home_ = {boot, address};
   if (now > returned_at_ + kRestMax) two_ = false, returns_ = 0;
   if (boot == last_.boot) return std::nullopt;
@@ -26,6 +30,10 @@ std::optional<std::string> TwinWatch::Greeted(uint64_t boot, const std::string& 
   two_ = true;
   home_asked_ = false;
   return last_.address + " and " + before_.address;
+}
+
+bool TwinWatch::IsSuperseded(uint64_t boot) const {
+  return std::ranges::find(boots_, boot) < std::ranges::find(boots_, last_.boot);
 }
 
 Status TwinWatch::Admit(uint64_t boot, const std::string& address, Instant now) {

@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "runtime/base/status.h"
 #include "runtime/base/time.h"
@@ -26,6 +27,8 @@ class TwinWatch {
   bool knows_home() const { return home_.boot != 0; }
   /// Whether to hear a process that calls. kWrongTarget: it is the copy; says where both are.
   Status Admit(uint64_t boot, const std::string& address, Instant now);
+  /// Whether the process that was greeted last first appeared after the one of `boot`.
+  bool IsSuperseded(uint64_t boot) const;
 
  private:
   struct Seen {
@@ -33,6 +36,7 @@ class TwinWatch {
     std::string address;
   };
 
+  std::vector<uint64_t> boots_;  ///< The most recent ones, in order of first appearance.
   Seen last_;
   Seen before_;
   Seen home_;

@@ -1,5 +1,6 @@
 """Data directories that were copied: put back when they are old, or started while the original runs."""
 import os
+import re
 import shutil
 import signal
 
@@ -83,8 +84,14 @@ class Moves(harness.Cluster):
         os.waitpid(old.pid, os.WUNTRACED)
         shutil.copytree(self.path(f"d{i}"), self.path("copy"), symlinks=True)
         moved = f"127.0.0.1:{harness.free_ports(1)[0]}"
+        before = {other: len(self.log(other)) for other in self.ports if other != i}
         self.start(i, "--address", moved, "--data-dir", self.path("copy"))
         self.await_registered(moved)
+        if i in self.ports:
+            # A store that has never met the new process cannot know that the old one is superseded.
+            met = re.compile(f"connected (to|from) node {i} ")
+            self.await_true(lambda: all(met.search(self.log(other), at) for other, at in before.items()),
+                            "the moved store does not reach the others", 60)
         self.put("b", 1)
         old.send_signal(signal.SIGCONT)
         return moved, old
@@ -106,7 +113,11 @@ class Moves(harness.Cluster):
         self.boot()
         self.put("a", 1)
         _, old = self.move_while_paused(3)
-        self.assertIn(old.wait(60), (harness.REFUSED, harness.STORAGE))  # Raft may notice first.
+        # Each write is an entry that the old process could acknowledge in the name of both.
+        for n in range(20):
+            self.put(f"during{n}", 1)
+        self.assertEqual(old.wait(60), harness.REFUSED)
+        self.assertNotIn("acknowledged entries are missing", self.log(3))
         self.put("c", 1)
         self.assert_alive()
 
