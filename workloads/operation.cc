@@ -125,7 +125,7 @@ std::vector<OperationKind> OperationKindsOf(std::string_view workload) {
   if (workload == "access") {
     return {OperationKind::kSwitch, OperationKind::kSuspend,  OperationKind::kReadAll,   OperationKind::kGet,
             OperationKind::kPut,    OperationKind::kTransact, OperationKind::kReadGroup, OperationKind::kResolve,
-            OperationKind::kAdd,    OperationKind::kInspect,  OperationKind::kAdvance};
+            OperationKind::kAdd,    OperationKind::kInspect,  OperationKind::kAdvance,   OperationKind::kLookUp};
   }
   if (workload == "settings") return {OperationKind::kInspect, OperationKind::kPut};
   if (workload == "upgrade") return {OperationKind::kInspect, OperationKind::kAdvance};
