@@ -9,8 +9,6 @@ namespace {
 
 constexpr int64_t kBillion = 1'000'000'000;
 constexpr int64_t kMillion = 1'000'000;
-/// 2026-01-01, when a world begins.
-constexpr int64_t kWallEpochNanos = 1'767'225'600 * kBillion;
 constexpr int64_t kDriftPpbMax = 100'000;
 /// Within these bounds products of span and drift fit into 64 bits.
 constexpr int64_t kShortSpanNanos = int64_t{1} << 46;
@@ -38,14 +36,14 @@ int64_t Symmetric(uint64_t word, int64_t limit) {
 
 }  // namespace
 
-NodeClock::NodeClock(const ClockOptions& options, const Choices& choices, uint64_t actor_hash)
+NodeClock::NodeClock(const ClockOptions& options, const Choices& choices, uint64_t actor_hash, WallTime wall_epoch)
     : options_(options), choices_(choices), actor_hash_(actor_hash) {
   const bool calm = choices.calm(ChoiceStream::kClock);
   const uint64_t drift_word = choices.Word(ChoiceStream::kClock, actor_hash, Hash64("drift"));
   const uint64_t skew_word = choices.Word(ChoiceStream::kClock, actor_hash, Hash64("skew"));
   drift_ppb_ = options.drift_ppb.value_or(calm ? 0 : Symmetric(drift_word, kDriftPpbMax));
   wall_offset_nanos_ =
-      kWallEpochNanos + options.wall_skew.value_or(Duration(calm ? 0 : Symmetric(skew_word, kSkewNanosMax))).count();
+      wall_epoch.nanos + options.wall_skew.value_or(Duration(calm ? 0 : Symmetric(skew_word, kSkewNanosMax))).count();
 }
 
 void NodeClock::StartMachine(uint64_t machine_life, int64_t now_nanos) {

@@ -13,7 +13,8 @@ namespace orrery::sim {
 class NodeClock {
  public:
   /// `machine_life` counts the boots of the machine: a power loss starts the monotonic clock anew.
-  NodeClock(const ClockOptions& options, const Choices& choices, uint64_t actor_hash);
+  NodeClock(const ClockOptions& options, const Choices& choices, uint64_t actor_hash,
+            WallTime wall_epoch = kDefaultWallEpoch);
 
   /// The monotonic clock starts anew at virtual time `now_nanos`.
   void StartMachine(uint64_t machine_life, int64_t now_nanos);

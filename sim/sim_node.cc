@@ -68,7 +68,7 @@ SimNode::SimNode(WorldCore& core, NodeId id, NodeFactory factory, NodeOptions op
       options_(std::move(options)),
       actor_(core.ActorOf(options_.name)),
       factory_(std::move(factory)),
-      clock_(options_.clock, core.choices, actor_.hash),
+      clock_(options_.clock, core.choices, actor_.hash, core.options.wall_epoch),
       disk_probes_(core.choices, id_, actor_.hash, core.probe_hits, core.bends),
       disk_(MakeDisk(core, actor_, options_, disk_probes_)),
       wake_(std::make_unique<WakeEvent>(*this)),

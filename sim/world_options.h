@@ -83,10 +83,15 @@ struct NodeExit {
   Status reason;
 };
 
+/// 2026-01-01.
+inline constexpr WallTime kDefaultWallEpoch{int64_t{1'767'225'600} * 1'000'000'000};
+
 struct WorldOptions {
   ChoiceOptions choices;
   NetworkOptions network;
   OffloadOptions offload;
+  /// What a calendar clock without skew shows when the world begins.
+  WallTime wall_epoch = kDefaultWallEpoch;
   /// The run ends with RunOutcome::kEventBudget after this many events.
   uint64_t events_max = UINT64_MAX;
   /// Null: none. Both outlive the World.

@@ -204,6 +204,7 @@ Result<FaultStep> ParseFaultStep(std::string_view text, Steps fields) {
 std::string NodeText(NodeId node) {
   if (node == kOperatorNode) return "operator";
   if (node == kStrangerNode) return "stranger";
+  if (node == kProgramNode) return "program";
   if (IsClientNode(node)) return fmt::format("client{}", (node.value() & ~kClientNodeBit) - 2);
   return fmt::format("store{}", node.value());
 }

@@ -113,11 +113,13 @@ constexpr NodeId ClientNodeOf(uint32_t index) {
 constexpr NodeId kOperatorNode{kClientNodeBit | 1};
 /// A process that belongs to no cluster. Behind every client: it shifts no order by id.
 constexpr NodeId kStrangerNode{kClientNodeBit | (uint64_t{1} << 32)};
+/// Stands for the real program of `orrery-sim serve`. Never in a capsule.
+constexpr NodeId kProgramNode{kStrangerNode.value() + 1};
 /// Requires: a store's node.
 constexpr StoreId StoreOf(NodeId node) {
   return StoreId(node.value());
 }
-/// "store2", "client0", "operator", "stranger".
+/// "store2", "client0", "operator", "stranger", "program".
 std::string NodeText(NodeId node);
 std::optional<NodeId> NodeByText(std::string_view text);
 

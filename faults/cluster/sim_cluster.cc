@@ -134,7 +134,6 @@ void SimCluster::AddStore(StoreId store) {
     config.version_max = DrawRelease(store, runtime);
     config.observer = oracle_.ObserverOf(store);
     config.commit_observer = durability_.Watch(store, world_.DiskOf(NodeIdOf(store)));
-    config.placement.split_bytes = kSplitBytes;
     config.placement.versions_kept = shape_.driver.versions_kept;
     config.placement.silent_after = shape_.driver.silent_after;
     config.placement.down_after = shape_.driver.down_after;
@@ -144,7 +143,12 @@ void SimCluster::AddStore(StoreId store) {
     config.placement.replicas = shape_.replicas();
     oracle_.WatchDisk(store, world_.DiskOf(NodeIdOf(store)));
     if (shape_.redis) config.doors[kRedisDoor] = RedisAddressOf(world_, store);
-    config.redis_password = RedisPassword();
+    if (shape_.public_addresses.empty()) {
+      config.placement.split_bytes = kSplitBytes;
+      config.redis_password = RedisPassword();
+    } else {
+      config.doors = shape_.public_addresses.at(store);
+    }
     config.auth = {.required = shape_.access_clients > 0, .derive_key = SimulatedPasswordKey};
     if (shape_.tikv_clients) {
       const TikvAddresses doors = TikvAddressesOf(world_, NodeIdOf(store));

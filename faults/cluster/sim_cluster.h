@@ -58,6 +58,9 @@ struct ClusterShape {
   /// others are root. Requires: `finalized`.
   uint32_t access_clients = 0;
   uint32_t first_access_client = 0;
+  /// Not empty: the cluster serves a real program. Stores listen on and advertise these addresses, ask for no password,
+  /// and split regions at the default size. Requires: an entry for every store, and neither `redis` nor `tikv_clients`.
+  std::map<StoreId, Doors> public_addresses;
 
   /// Of each region, with a placement driver.
   uint32_t replicas() const { return std::min(driver.replicas, stores); }

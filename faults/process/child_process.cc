@@ -6,6 +6,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <cstring>
 
@@ -19,10 +20,22 @@ std::vector<char*> Pointers(std::vector<std::string>& words) {
   return pointers;
 }
 
+/// Each name appears once: of two entries, getenv() takes the first and shells take the last.
+std::vector<std::string> WithInherited(const std::vector<std::string>& own) {
+  std::vector<std::string> all = own;
+  for (char** entry = environ; *entry != nullptr; ++entry) {
+    const std::string_view inherited = *entry;
+    const std::string_view name = inherited.substr(0, inherited.find('=') + 1);
+    const auto replaces = [name](const std::string& variable) { return variable.starts_with(name); };
+    if (std::ranges::none_of(own, replaces)) all.emplace_back(inherited);
+  }
+  return all;
+}
+
 }  // namespace
 
 Result<int> SpawnProcess(std::vector<std::string> arguments, SpawnOptions options) {
-  for (char** entry = environ; *entry != nullptr; ++entry) options.environment.emplace_back(*entry);
+  options.environment = WithInherited(options.environment);
   posix_spawn_file_actions_t actions;
   posix_spawn_file_actions_init(&actions);
   if (options.output >= 0) posix_spawn_file_actions_adddup2(&actions, options.output, STDOUT_FILENO);
@@ -35,8 +48,9 @@ Result<int> SpawnProcess(std::vector<std::string> arguments, SpawnOptions option
     posix_spawnattr_setpgroup(&attributes, 0);
   }
   pid_t pid = -1;
-  const int error = posix_spawn(&pid, arguments.at(0).c_str(), &actions, &attributes, Pointers(arguments).data(),
-                                Pointers(options.environment).data());
+  const auto spawn = options.search_path ? posix_spawnp : posix_spawn;
+  const int error = spawn(&pid, arguments.at(0).c_str(), &actions, &attributes, Pointers(arguments).data(),
+                          Pointers(options.environment).data());
   posix_spawnattr_destroy(&attributes);
   posix_spawn_file_actions_destroy(&actions);
   if (error == 0) return pid;

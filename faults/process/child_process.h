@@ -9,10 +9,11 @@ namespace orrery::faults {
 
 /// How a child differs from this process, whose environment it inherits.
 struct SpawnOptions {
-  std::vector<std::string> environment;  ///< "NAME=value"; precedes the inherited variables.
+  std::vector<std::string> environment;  ///< "NAME=value"; replaces an inherited variable.
   int output = -1;                       ///< The descriptor that becomes its standard output; -1: shared.
   int errors = -1;                       ///< The same for standard error.
   bool detached = false;                 ///< It leads a process group of its own, and reads /dev/null.
+  bool search_path = false;              ///< A program name without a slash is looked up in PATH.
 };
 
 /// Starts the program at `arguments[0]` and returns its process id, which the caller waits for. kIoError.

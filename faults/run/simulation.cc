@@ -16,10 +16,10 @@
 #include "faults/inject/fault_executor.h"
 #include "faults/inject/fault_replay.h"
 #include "faults/inject/nemesis.h"
-#include "faults/invariants/cluster_clock_invariant.h"
 #include "faults/invariants/liveness_watch.h"
 #include "faults/invariants/outcome_watch.h"
 #include "faults/recovery/recovery_drill.h"
+#include "faults/run/clock_watch.h"
 #include "faults/run/failure.h"
 #include "faults/run/recording.h"
 #include "faults/run/signature.h"
@@ -30,11 +30,9 @@
 #include "runtime/fiber/scheduler.h"
 #include "runtime/fiber/slice_limit.h"
 #include "runtime/runtime.h"
-#include "server/node_time.h"
 #include "sim/trace.h"
 #include "sim/world.h"
 #include "workloads/access/access_workload.h"
-#include "workloads/cluster_time.h"
 #include "workloads/recording_workload.h"
 #include "workloads/redis/redis_workload.h"
 
@@ -131,6 +129,7 @@ class Simulation {
  private:
   sim::WorldOptions MakeWorldOptions() const {
     return sim::WorldOptions{.choices = plan_.choices,
+                             .wall_epoch = options_.wall_epoch,
                              .events_max = plan_.events_max,
                              .trace = options_.trace,
                              .events = options_.events,
@@ -167,20 +166,21 @@ class Simulation {
     if (!Initialise()) return;
     StartWorkloads();
     if (plan_.loses_majority) drill_.StartClients();
+    if (options_.external != nullptr) options_.external->Start(world_);
     nemesis_.Start();
     replay_.Start();
     const RunOutcome outcome = world_.RunUntil(
         [this] {
           nemesis_.Look();
           replay_.Look();
-          return Broken();
+          return Broken() || (options_.external != nullptr && options_.external->finished());
         },
         plan_.safety);
     if (!Expect(outcome, "safety") || Broken()) return;
     probes_during_faults_ = world_.ProbeHits();
     nemesis_.Stop();
     if (plan_.loses_majority) {
-      failure_ = drill_.Run(plan_.liveness_limit, [this] { NoteStoreTimes(); });
+      failure_ = drill_.Run(plan_.liveness_limit, [this] { clocks_.Look(cluster_); });
       return;
     }
     executor_.StopAndHeal();
@@ -193,7 +193,7 @@ class Simulation {
 
   /// Something went wrong that no later event can mend. Asked after every event.
   bool Broken() {
-    NoteStoreTimes();
+    clocks_.Look(cluster_);
     cluster_.LookAtDisks();
     watch_.Look();
     const LawReport& first = IsBroken(cluster_.oracle().verdict()) ? cluster_.oracle().verdict() : watch_.verdict();
@@ -201,30 +201,6 @@ class Simulation {
       TraceLine("invariant", "violation", first.law + ": " + first.words);
     }
     return !cluster_.unexplained_exit().empty() || IsBroken(first);
-  }
-
-  void NoteStoreTimes() {
-    store_times_ms_.clear();
-    for (const StoreId store : cluster_.stores()) {
-      if (const Node* node = world_.NodeOf(NodeIdOf(store))) store_times_ms_.push_back(KnownTimeMs(*node));
-    }
-    cluster_time_.Note(store_times_ms_);
-    // A store of release 00001bd cannot be asked for its clock.
-    if (plan_.shape.mixed_releases) return;
-    if (!plan_.shape.placement) NoteStaticVoters();
-    const std::string words = clocks_.Look(store_times_ms_, world_.Now());
-    if (!words.empty()) cluster_.Break("time-moved-by-minority", words, "");
-  }
-
-  void NoteStaticVoters() {
-    for (const auto& [id, region] : cluster_.oracle().region_laws().regions()) {
-      if (region.epoch.conf_version == std::exchange(noted_conf_version_, region.epoch.conf_version)) continue;
-      std::set<NodeId> voters;
-      for (const RegionMember& member : region.members) {
-        if (!member.learner) voters.insert(NodeIdOf(member.life.store));
-      }
-      clocks_.OnVoters(voters);
-    }
   }
 
   bool Initialise() {
@@ -260,7 +236,7 @@ class Simulation {
 
   WorkloadClient ClientOf(ClientHost& node, uint32_t index, Random random) const {
     WorkloadClient client{node.runtime(), node.kv(), index, random};
-    client.cluster_time = &cluster_time_;
+    client.cluster_time = &clocks_.cluster_time();
     client.observer = &observer_;
     client.rpc = &node.rpc();
     client.pd_gateway = node.pd_gateway();
@@ -557,10 +533,7 @@ class Simulation {
   const RunPlan plan_;
   const SimulationOptions& options_;
   Random random_;
-  ClusterTime cluster_time_;
-  std::vector<uint64_t> store_times_ms_;
-  ClusterClockInvariant clocks_{plan_.shape.stores};
-  uint64_t noted_conf_version_ = 0;
+  ClockWatch clocks_{plan_.shape};
   std::vector<std::unique_ptr<Workload>> workloads_;
   sim::World world_;
   SimCluster cluster_;
@@ -589,6 +562,10 @@ std::string ReproLine(const std::string& scenario, uint64_t seed) {
 SimulationReport RunSimulation(const Scenario& scenario, const SimulationOptions& options) {
   RunPlan plan = DrawPlan(scenario, options.choices);
   if (!options.repro.empty()) plan.repro = options.repro;
+  return Simulation(std::move(plan), options).Run();
+}
+
+SimulationReport RunPlanned(RunPlan plan, const SimulationOptions& options) {
   return Simulation(std::move(plan), options).Run();
 }
 

@@ -11,20 +11,34 @@
 #include "sim/choices.h"
 #include "sim/exit_codes.h"
 #include "sim/fingerprint.h"
+#include "sim/world_options.h"
 
 namespace orrery::sim {
 class EventSink;
 class Trace;
+class World;
 }  // namespace orrery::sim
 
 namespace orrery::faults {
 
 struct Capsule;
+struct RunPlan;
 struct SimulationReport;
 class Recording;
 
 /// Fills in what a run that is going on has counted so far. Empty while none is.
 using Glance = std::function<void(SimulationReport&)>;
+
+/// Clients that are no workload, such as the program of `orrery-sim serve`.
+class ExternalClients {
+ public:
+  virtual ~ExternalClients() = default;
+
+  /// Called once, when the cluster is initialised and before faults begin. May add nodes and run the world.
+  virtual void Start(sim::World& world) = 0;
+  /// Asked after every event; true ends the safety phase.
+  virtual bool finished() const = 0;
+};
 
 /// What one run is besides its scenario.
 struct SimulationOptions {
@@ -32,10 +46,12 @@ struct SimulationOptions {
   sim::Trace* trace = nullptr;
   sim::EventSink* events = nullptr;
   std::optional<unsigned char> stack_fill;
-  std::string history_folder;      ///< Histories of the workloads are written there, if not empty.
-  std::string repro;               ///< The line that repeats the run; empty: the scenario and its seed.
-  Recording* recording = nullptr;  ///< Gets every fault and operation; may be null. Outlives the run.
-  Glance* glance = nullptr;        ///< For whoever survives a crash of the run; may be null. Outlives the run.
+  std::string history_folder;           ///< Histories of the workloads are written there, if not empty.
+  std::string repro;                    ///< The line that repeats the run; empty: the scenario and its seed.
+  Recording* recording = nullptr;       ///< Gets every fault and operation; may be null. Outlives the run.
+  Glance* glance = nullptr;             ///< For whoever survives a crash of the run; may be null. Outlives the run.
+  ExternalClients* external = nullptr;  ///< May be null. Outlives the run.
+  WallTime wall_epoch = sim::kDefaultWallEpoch;
 };
 
 /// An entry of a capsule that did not happen.
@@ -96,6 +112,9 @@ std::string ReproLine(const std::string& scenario, uint64_t seed);
 /// everything is healed and must make progress; then the laws are judged. Deterministic: a function of scenario and
 /// choices.
 SimulationReport RunSimulation(const Scenario& scenario, const SimulationOptions& options);
+
+/// The same for a plan that the caller has drawn and adapted; options.choices and options.repro are not used.
+SimulationReport RunPlanned(RunPlan plan, const SimulationOptions& options);
 
 /// Runs what a capsule lists, under options.choices (usually the capsule's own): no fault and no operation is drawn. A
 /// run that was recorded and is replayed under its own choices by the same build has the same fingerprint.

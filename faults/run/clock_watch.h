@@ -1,0 +1,58 @@
+#pragma once
+
+#include <cstdint>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "faults/cluster/sim_cluster.h"
+#include "faults/invariants/cluster_clock_invariant.h"
+#include "server/node_time.h"
+#include "workloads/cluster_time.h"
+
+namespace orrery::faults {
+
+/// Follows the time that the stores know, for workloads and for ClusterClockInvariant. Changes nothing in the world.
+class ClockWatch {
+ public:
+  /// `shape` outlives the watch.
+  explicit ClockWatch(const ClusterShape& shape) : shape_(shape), invariant_(shape.stores) {}
+
+  const ClusterTime& cluster_time() const { return cluster_time_; }
+  void OnFault(const FaultEntry& fault) { invariant_.OnFault(fault); }
+
+  /// After every event. Reports a violation to `cluster`.
+  void Look(SimCluster& cluster) {
+    store_times_ms_.clear();
+    for (const StoreId store : cluster.stores()) {
+      if (const Node* node = cluster.world().NodeOf(NodeIdOf(store))) store_times_ms_.push_back(KnownTimeMs(*node));
+    }
+    cluster_time_.Note(store_times_ms_);
+    // A store of release 00001bd cannot be asked for its clock.
+    if (shape_.mixed_releases) return;
+    if (!shape_.placement) NoteStaticVoters(cluster);
+    const std::string words = invariant_.Look(store_times_ms_, cluster.world().Now());
+    if (!words.empty()) cluster.Break("time-moved-by-minority", words, "");
+  }
+
+ private:
+  void NoteStaticVoters(const SimCluster& cluster) {
+    for (const auto& [id, region] : cluster.oracle().region_laws().regions()) {
+      if (region.epoch.conf_version == std::exchange(noted_conf_version_, region.epoch.conf_version)) continue;
+      std::set<NodeId> voters;
+      for (const RegionMember& member : region.members) {
+        if (!member.learner) voters.insert(NodeIdOf(member.life.store));
+      }
+      invariant_.OnVoters(voters);
+    }
+  }
+
+  const ClusterShape& shape_;
+  ClusterTime cluster_time_;
+  std::vector<uint64_t> store_times_ms_;
+  ClusterClockInvariant invariant_;
+  uint64_t noted_conf_version_ = 0;
+};
+
+}  // namespace orrery::faults
