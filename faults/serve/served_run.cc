@@ -1,0 +1,101 @@
+#include "faults/serve/served_run.h"
+
+#include <fmt/core.h>
+
+#include <memory>
+#include <optional>
+
+#include "faults/serve/gateway.h"
+#include "faults/serve/traffic_trace.h"
+#include "sim/world.h"
+
+namespace orrery::faults {
+namespace {
+
+/// Carries traffic between the program and the gateway, in an event of its own at every tick. The events are the same
+/// whether the program is live or recorded.
+class TrafficPump final : public ExternalClients {
+ public:
+  TrafficPump(const std::vector<ServeEndpoint>& endpoints, Program& program)
+      : endpoints_(endpoints), program_(program) {}
+
+  void Start(sim::World& world) override {
+    world_ = &world;
+    if (world.Now() < kServeWarmUp) world.RunFor(kServeWarmUp - world.Now());
+    if (world.trace() != nullptr) trace_.emplace(world, endpoints_);
+    std::vector<std::string> addresses;
+    for (const ServeEndpoint& endpoint : endpoints_) {
+      addresses.push_back(fmt::format("{}:{}", world.NameOf(NodeIdOf(endpoint.store)), endpoint.port));
+    }
+    world.AddNode(
+        kProgramNode,
+        [this, addresses](Runtime& runtime) { return std::make_unique<Gateway>(runtime, addresses, output_); },
+        {.name = NodeText(kProgramNode), .has_engine = false});
+    world.Boot(kProgramNode);
+    ScheduleTick(0);
+  }
+
+  bool finished() const override { return finished_; }
+
+ private:
+  void ScheduleTick(uint64_t tick) {
+    world_->Schedule(world_->Now() + kServeTick, "serve/pump", [this, tick] { Tick(tick); });
+  }
+
+  void Tick(uint64_t tick) {
+    input_.clear();
+    finished_ = !program_.Exchange(tick, output_, input_);
+    if (trace_) {
+      for (const ClusterOutput& output : output_) trace_->Add(output);
+      for (const ProgramInput& input : input_) trace_->Add(input);
+    }
+    output_.clear();
+    if (finished_) {
+      // Closes what the program left open, so that nothing waits for it while the cluster is checked.
+      return world_->Crash(kProgramNode, sim::CrashKind::kProcessKill);
+    }
+    if (!input_.empty()) {
+      auto& gateway = static_cast<Gateway&>(*world_->NodeOf(kProgramNode));
+      world_->RunInNode(kProgramNode, [&](Runtime&) {
+        for (const ProgramInput& input : input_) gateway.Inject(input);
+      });
+    }
+    ScheduleTick(tick + 1);
+  }
+
+  const std::vector<ServeEndpoint>& endpoints_;
+  Program& program_;
+  sim::World* world_ = nullptr;
+  std::optional<TrafficTrace> trace_;
+  std::vector<ProgramInput> input_;
+  std::vector<ClusterOutput> output_;
+  bool finished_ = false;
+};
+
+}  // namespace
+
+SimulationReport RunServed(const ServePlan& plan, Program& program, SimulationOptions options) {
+  TrafficPump pump(plan.endpoints, program);
+  options.external = &pump;
+  return RunPlanned(plan.run, options);
+}
+
+std::string ServedReportText(const SimulationReport& report) {
+  uint64_t faults = 0;
+  for (const auto& [kind, count] : report.plans) faults += count;
+  std::string text = fmt::format(
+      "{} seed {}: cluster {}\n"
+      "  {} stores, {:.1f} virtual s, {} faults of {} kinds, {} restarts, {} elections, fingerprint {}\n",
+      report.scenario, report.seed, report.exit_code == sim::ExitCode::kOk ? "ok" : "FAILED: " + report.outcome,
+      report.stores, report.virtual_seconds, faults, report.plans.size(), report.restarts, report.elections,
+      report.fingerprint.ToString());
+  return report.words.empty() ? text : text + report.words + "\n";
+}
+
+bool RecordedProgram::Exchange(uint64_t tick, const std::vector<ClusterOutput>& /*output*/,
+                               std::vector<ProgramInput>& input) {
+  if (next_ < recording_.ticks.size() && recording_.ticks[next_].tick == tick) input = recording_.ticks[next_++].input;
+  return tick < recording_.ending.last_tick;
+}
+
+}  // namespace orrery::faults
