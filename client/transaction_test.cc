@@ -237,6 +237,40 @@ TEST_CASE("Transaction: the locks of one dead client cost as much as one lock") 
   }
 }
 
+TEST_CASE("Transaction: the locks of a large transaction are resolved once, however many keys or readers meet them") {
+  constexpr size_t kKeys = 100;
+  for (const bool writes : {false, true}) {
+    CAPTURE(writes);
+    FakeCluster cluster;
+    kvrpcpb::PrewriteRequest dead;
+    dead.set_primary_lock("0");
+    dead.set_txn_size(kKeys);
+    for (size_t i = 0; i < kKeys; ++i) dead.add_mutations()->set_key(std::to_string(i));
+    Run(cluster, [&](const Client& client) {
+      dead.set_start_version(client.Begin()->start().value());
+      kvrpcpb::PrewriteResponse unused;
+      cluster.rows.Prewrite(dead, unused);
+      REQUIRE(cluster.rows.locks() == kKeys);
+      if (writes) {
+        const auto writer = client.Begin();
+        for (size_t i = 0; i < kKeys; ++i) CHECK(writer->Put(std::to_string(i), "v", client.In(seconds(5))).ok());
+        CHECK(writer->Commit(client.In(seconds(5))).ok());
+      } else {
+        // The first resolution is still under way when the last reader learns the outcome.
+        cluster.lost_answers[StoreMethod::kKvResolveLock] = 1;
+        TaskGroup readers(client.runtime.domain, "readers", kKeys);
+        for (size_t i = 0; i < kKeys; ++i) {
+          readers.Spawn({"reader", i}, [&client, i] { CHECK(client.Get(std::to_string(i)) == "(absent)"); });
+        }
+        readers.JoinAll();
+      }
+      CHECK(client.txns.Settle(client.In(seconds(5))));
+      CHECK(cluster.rows.locks() == 0);
+      CHECK(cluster.requests[StoreMethod::kKvResolveLock] == (writes ? 1 : 2));
+    });
+  }
+}
+
 TEST_CASE("Transaction: who gives up says which lock was in the way") {
   FakeCluster cluster;
   Run(cluster, [](const Client& client) {

@@ -30,6 +30,11 @@ bool IsPessimistic(const kvrpcpb::LockInfo& lock) {
   return lock.lock_type() == kvrpcpb::PessimisticLock;
 }
 
+/// Whether the request that removes it removes all prewritten locks of its transaction in the region.
+bool IsResolvedByRegion(const kvrpcpb::LockInfo& lock) {
+  return !IsPessimistic(lock) && lock.txn_size() >= kManyLocks;
+}
+
 /// Of the pessimistic locks of one transaction only the one that was taken last: whoever removes it removes all. The
 /// other locks as they are.
 std::vector<kvrpcpb::LockInfo> WithoutCompanions(const std::vector<kvrpcpb::LockInfo>& locks) {
@@ -240,7 +245,15 @@ Status LockResolver::Remove(const kvrpcpb::LockInfo& lock, const Fate& fate, Dea
 void LockResolver::RemoveBehind(const kvrpcpb::LockInfo& lock, const Fate& fate) {
   const bool begun = behind_.TrySpawn({"resolve", lock.lock_version()}, [this, lock, fate] {
     const Deadline patience = Deadline::After(regions_.runtime().clock.Now(), kBehindPatience);
-    Remove(lock, fate, patience).IgnoreError();  // Whoever meets the lock next tries again.
+    // Whoever meets the lock next tries again.
+    if (!IsResolvedByRegion(lock)) return Remove(lock, fate, patience).IgnoreError();
+    const Result<RegionCaller::Route> route =
+        regions_.Locate({.row_key = RowKey(KeyMode::kTransactional, keyspace_, lock.key())}, patience);
+    if (!route.ok()) return;
+    const std::pair sweep(lock.lock_version(), (*route)->region.id);
+    if (!sweeps_.insert(sweep).second) return;
+    Remove(lock, fate, patience).IgnoreError();
+    sweeps_.erase(sweep);
   });
   if (!begun) ORRERY_PROBE(regions_.runtime().probes, "client.txn.lock_left_to_others");
 }
@@ -268,12 +281,13 @@ Result<bool> LockResolver::ClearForRead(const std::vector<kvrpcpb::LockInfo>& lo
 /// `locks` lie in one region.
 Result<bool> LockResolver::ClearForWrite(const std::vector<kvrpcpb::LockInfo>& locks, Deadline deadline) {
   bool clear = true;
+  std::set<uint64_t> removed;
   for (const kvrpcpb::LockInfo& lock : WithoutCompanions(locks)) {
     ORRERY_ASSIGN_OR_RETURN(const Fate fate, FateOf(lock, Timestamp(), deadline));
     if (fate.kind == Fate::Kind::kAlive) {
       blocked_at_ = regions_.runtime().clock.Now();
       clear = false;
-    } else {
+    } else if (!IsResolvedByRegion(lock) || removed.insert(lock.lock_version()).second) {
       ORRERY_RETURN_IF_ERROR(Remove(lock, fate, deadline));
     }
   }

@@ -84,6 +84,8 @@ class LockResolver {
   Keyspace keyspace_;
   std::map<uint64_t, Fate> fates_;  ///< Final ones, by start timestamp.
   std::deque<uint64_t> remembered_;
+  /// The regions from which all locks of a transaction are being removed in the background, by its start timestamp.
+  std::set<std::pair<uint64_t, RegionId>> sweeps_;
   Instant blocked_at_ = Instant::Min();
 };
 
