@@ -31,6 +31,8 @@ std::vector<Feature> FeatureTable() {
       {.name = "replica-reads", .probes = {"server.txn.follower_read"}},
       {.name = "grpc", .probes = {"tikv.request_sent"}},
       {.name = "redis", .workloads = {"redis"}},
+      {.name = "redis-scripts", .probes = {"redis.script.transferred"}},
+      {.name = "redis-groups", .probes = {"redis.group.delivered"}},
       {.name = "sql", .workloads = {"sql"}},
       {.name = "sql-types", .workloads = {"sql-types"}},
       {.name = "commit-recovery", .workloads = {"stepwise"}},
