@@ -23,6 +23,7 @@ struct RedisArguments {
   std::string address = "127.0.0.1";
   uint16_t port = 6379;
   std::string password_file;
+  std::vector<std::string> redeliver_prefixes;
   std::string status_address;
   std::string backup_directory;
   uint64_t backup_rate = 0;
@@ -56,6 +57,7 @@ Status RunRedis(const RedisArguments& arguments) {
   RedisNodeOptions node{.address = (ipv6 ? "[" + arguments.address + "]" : arguments.address) + ":" +
                                    std::to_string(arguments.port)};
   ORRERY_ASSIGN_OR_RETURN(node.password, ReadPassword(arguments.password_file));
+  node.redeliver_prefixes = arguments.redeliver_prefixes;
   node.status_address = arguments.status_address;
   node.database.retention = Duration::zero();  // Nobody could ask for what was there.
   ORRERY_RETURN_IF_ERROR(embedded::CheckDatabasePath(arguments.directory, true));
@@ -82,6 +84,8 @@ void AddRedisCommand(CLI::App& app, Action& action) {
       ->capture_default_str();
   redis->add_option("--password-file", arguments->password_file,
                     "Clients must know the first line of this file; without it whoever reaches the port is served");
+  redis->add_option("--redeliver-prefix", arguments->redeliver_prefixes,
+                    "BLPOP and BRPOP deliver at least once from lists whose keys begin with this; may be repeated");
   redis->add_option("--status-address", arguments->status_address, "host:port for HTTP: /health and /ready")
       ->check(ListenCheck());
   CLI::Option* backups = redis->add_option("--backup-dir", arguments->backup_directory, "Where BGSAVE adds backups");

@@ -10,7 +10,7 @@ orrery_library(orrery_redis
     service.cc session.cc session_commands.cc set_commands.cc shared.cc sort_commands.cc
     sorted_set.cc sorted_set_commands.cc sorted_set_unions.cc stream.cc stream_commands.cc
     string_commands.cc subscriptions.cc sweeper.cc turn_arbiter.cc
-    access.cc read_cache.cc session_access.cc
+    access.cc read_cache.cc redelivery.cc session_access.cc subcommands.cc
   LIBRARIES orrery_access_api orrery_client orrery_embedded orrery_redis_door orrery_http fmt::fmt)
 orrery_test(orrery_redis_test
   SOURCES

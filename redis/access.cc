@@ -45,12 +45,17 @@ Status CheckRedisRange(const Rights& rights, const RedisRange& range) {
   return AsRedisRefusal(rights.CheckClusterAdmin());
 }
 
-Status CheckNamedRedisKey(const Rights& rights, uint32_t database, ByteView key) {
-  YieldAfterWork();
+Status CheckNamedRedisKeys(const Rights& rights, uint32_t database, const RedisCommand& command,
+                           std::span<const Bytes> words) {
   const DataScope scope = RedisDatabaseScope(database);
-  if (rights.AllowsKey(scope, key, kMayRead) || rights.AllowsKey(scope, key, kMayWrite)) return Status::Ok();
-  return AsRedisRefusal(AccessDenied("user " + rights.user() + " has no grant on \"" + Printable(key) +
-                                     "\" (Redis database " + std::to_string(database) + ")"));
+  for (const size_t index : command.KeysIn(words)) {
+    YieldAfterWork();
+    const Bytes& key = words[index];
+    if (rights.AllowsKey(scope, key, kMayRead) || rights.AllowsKey(scope, key, kMayWrite)) continue;
+    return AsRedisRefusal(AccessDenied("user " + rights.user() + " has no grant on \"" + Printable(key) +
+                                       "\" (Redis database " + std::to_string(database) + ")"));
+  }
+  return Status::Ok();
 }
 
 Status CheckRedisPattern(const Rights& rights, ByteView pattern) {

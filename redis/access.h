@@ -1,11 +1,15 @@
 #pragma once
 
+#include <span>
+
 #include "api/authority.h"
 #include "redis/storage.h"
 
 /// Access control in Redis' terms. Commands reach the stores with the rights of a store, so RedisTransaction checks
 /// every row that a command touches. The Check functions return Ok or a NOPERM error. They may yield.
 namespace orrery {
+
+struct RedisCommand;
 
 /// AccessDenied as a Redis error. Other statuses are unchanged.
 Status AsRedisRefusal(const Status& status);
@@ -15,8 +19,10 @@ bool IsRedisRefusal(const Status& status);
 Status CheckRedisRow(const Rights& rights, ByteView row, Permissions wanted);
 /// For reading. A range that leaves one key needs the whole database.
 Status CheckRedisRange(const Rights& rights, const RedisRange& range);
-/// That the user may read or write the key: a command is refused for its keys even if it would not get to touch them.
-Status CheckNamedRedisKey(const Rights& rights, uint32_t database, ByteView key);
+/// That the user may read or write each key among `words`: a command is refused even for keys it would not get to
+/// touch.
+Status CheckNamedRedisKeys(const Rights& rights, uint32_t database, const RedisCommand& command,
+                           std::span<const Bytes> words);
 
 inline constexpr DataScope kRedisChannels{.kind = DataKind::kChannel};
 /// For subscribing: all channels that begin as the pattern does before its first special character.

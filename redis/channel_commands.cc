@@ -1,6 +1,7 @@
 #include "redis/access.h"
 #include "redis/arguments.h"
 #include "redis/shared.h"
+#include "redis/subcommands.h"
 #include "redis/topology/queries.h"
 
 // What is told to channels. Those who listen: subscriptions.cc.
@@ -15,7 +16,7 @@ Status CheckChannel(const RedisCall& call, const Bytes& channel, Permissions wan
 
 Status Publish(RedisCall& call) {
   ORRERY_RETURN_IF_ERROR(CheckChannel(call, call[1], kMayWrite));
-  call.publishes = {.channel = call[1], .text = call[2]};
+  call.publishes.push_back({.channel = call[1], .text = call[2]});
   YieldAfterWork(WorkOfBytes(call[1].size() + call[2].size()));
   return Status::Ok();
 }
@@ -45,8 +46,7 @@ Status Tell(RedisCall& call) {
     const TrashOnExit free_patterns(call.trash(), patterns);
     call.reply.Integer(static_cast<int64_t>(patterns.size()));
   } else {
-    return RedisError("ERR unknown subcommand or wrong number of arguments for '" + EchoedWord(call[1]) +
-                      "'. Try PUBSUB HELP.");
+    return RedisBadSubcommand(call);
   }
   return Status::Ok();
 }

@@ -32,14 +32,32 @@ uint64_t RedisChannels::Deliver(const RedisMessage& message, const Bytes* patter
   }
 }
 
-uint64_t RedisChannels::Tell(const RedisMessage& message) const {
+std::vector<Bytes> RedisChannels::PatternsMatching(const Bytes& channel) const {
   std::vector<Bytes> matching;
   for (auto next = patterns_.begin(); next != patterns_.end();) {
     const Bytes pattern = next->first;
     YieldAfterWork(WorkOfBytes(pattern.size()));
-    if (MatchesGlob(pattern, message.channel)) PushInSlices(matching, pattern);
+    if (MatchesGlob(pattern, channel)) PushInSlices(matching, pattern);
     next = patterns_.upper_bound(pattern);
   }
+  return matching;
+}
+
+uint64_t RedisChannels::CountListeners(bool patterns, const Bytes& name) const {
+  YieldAfterWork(1 + WorkOfBytes(name.size()));
+  const std::map<Bytes, Listeners>& all = patterns ? patterns_ : channels_;
+  const auto found = all.find(name);
+  return found == all.end() ? 0 : found->second.size();
+}
+
+uint64_t RedisChannels::CountReceivers(const Bytes& channel) const {
+  uint64_t count = CountListeners(false, channel);
+  for (const Bytes& pattern : PatternsMatching(channel)) count += CountListeners(true, pattern);
+  return count;
+}
+
+uint64_t RedisChannels::Tell(const RedisMessage& message) const {
+  const std::vector<Bytes> matching = PatternsMatching(message.channel);
   const MutexLock lock(delivering_);
   uint64_t heard = Deliver(message, nullptr);
   for (const Bytes& pattern : matching) heard += Deliver(message, &pattern);

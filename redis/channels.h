@@ -38,6 +38,10 @@ class RedisChannels {
   void Leave(bool patterns, const Bytes& name, uint64_t client);
   /// Tells everybody here. Returns how many have heard it; who listens twice counts twice. Suspends.
   uint64_t Tell(const RedisMessage& message) const;
+  /// Of those here who listen to this name. May yield.
+  uint64_t CountListeners(bool patterns, const Bytes& name) const;
+  /// How many Tell would reach. May yield.
+  uint64_t CountReceivers(const Bytes& channel) const;
 
   /// Those with listeners, by name.
   const std::map<Bytes, Listeners>& channels() const { return channels_; }
@@ -49,6 +53,8 @@ class RedisChannels {
   uint64_t Publish(const RedisMessage& message) const;
 
  private:
+  /// May yield.
+  std::vector<Bytes> PatternsMatching(const Bytes& channel) const;
   /// To the listeners of the channel, or of `pattern` if it is not null. Returns how many. May yield.
   uint64_t Deliver(const RedisMessage& message, const Bytes* pattern) const;
 

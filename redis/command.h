@@ -15,6 +15,7 @@
 
 namespace orrery {
 
+class RedisConsumer;
 class RedisOutlet;
 class RedisShared;
 struct RedisCommand;
@@ -44,16 +45,15 @@ struct RedisCall {
   bool goes_on = false;
   /// Where it stands, if it runs again.
   Bytes position = {};
-  /// To be told once the transaction has taken effect. The answer is then how many have heard it.
-  std::optional<RedisMessage> publishes = {};
-  /// Likewise, of a script. They have no part in the answer.
-  std::vector<RedisMessage> script_publishes = {};
+  /// To be told once the transaction has taken effect. Unless it is a script, the answer is then how many have heard
+  /// it.
+  std::vector<RedisMessage> publishes = {};
   /// It has waited for its keys before: one that holds something else now is still waited for.
   bool has_waited = false;
-  /// Other clients' commands run in the same transaction, and wait for this one.
-  bool shares_transaction = false;
-  /// Set together with an error by one that takes too long for that: it runs again, alone.
-  bool needs_own_transaction = false;
+  /// Not null if other clients' commands run in the same transaction, and wait for this one. One that takes too long
+  /// for that sets it and returns an error: it runs again, alone.
+  bool* needs_own_transaction = nullptr;
+  RedisConsumer* consumer = nullptr;  ///< For kRedisRedelivers. Null: this pop is final.
 
   /// Requires: there is such a word.
   const Bytes& operator[](size_t index) const { return words[index]; }
@@ -98,6 +98,10 @@ enum RedisFlag : uint32_t {
   kRedisPops = 2048,        ///< An end of a list. It shares a transaction only without a count.
   kRedisNoScript = 4096,    ///< Scripts may not call it. Nor may they call those with kRedisControl.
   kRedisScript = 8192,      ///< Runs a script.
+  // What a command with kRedisBlocks waits for, unless it is a list.
+  kRedisAwaitsSortedSet = 16384,
+  kRedisAwaitsStream = 32768,
+  kRedisRedelivers = 65536,  ///< A pop that can be undone if its client does not confirm it (redelivery.h).
 };
 
 struct RedisCommand {

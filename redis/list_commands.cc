@@ -4,6 +4,7 @@
 
 #include "redis/arguments.h"
 #include "redis/list.h"
+#include "redis/redelivery.h"
 
 // Lists: see list.h.
 
@@ -211,7 +212,9 @@ Status PopFirst(RedisCall& call) {
   for (size_t i = 1; i + 1 < call.size(); ++i) {
     ORRERY_ASSIGN_OR_RETURN(std::optional<List> list, List::Find(call, i));
     if (!list) continue;
-    ORRERY_ASSIGN_OR_RETURN(const Elements popped, list->Pop(call.command.name == "blpop", 1));
+    const bool left = call.command.name == "blpop";
+    ORRERY_ASSIGN_OR_RETURN(const Elements popped, list->Pop(left, 1));
+    if (call.consumer != nullptr) ORRERY_RETURN_IF_ERROR(call.consumer->Record(call, i, left, popped.front()));
     call.reply.Array(2);
     call.reply.Bulk(call[i]);
     call.reply.Bulk(popped.front());
@@ -311,8 +314,8 @@ constexpr uint32_t kPushes = kRedisWrites | kRedisPushes;
 constexpr RedisCommand kCommands[] = {
     {"blmove", 6, kWaits | kRedisPushes, Move, 1, 2, 1},
     {"blmpop", -5, kWaits, PopMany, 0, 0, 0, 2},
-    {"blpop", -3, kWaits, PopFirst, 1, -2, 1},
-    {"brpop", -3, kWaits, PopFirst, 1, -2, 1},
+    {"blpop", -3, kWaits | kRedisRedelivers, PopFirst, 1, -2, 1},
+    {"brpop", -3, kWaits | kRedisRedelivers, PopFirst, 1, -2, 1},
     {"brpoplpush", 4, kWaits | kRedisPushes, PopAndPush, 1, 2, 1},
     {"lindex", 3, kRedisReads, At, 1, 1, 1},
     {"linsert", 5, kRedisWrites, Insert, 1, 1, 1},

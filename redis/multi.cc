@@ -150,11 +150,9 @@ Status RedisCommandSession::ExecuteAll(const std::vector<Order>& orders, RedisTr
       reply.ReturnTo(begin);
       status = Try(order, transaction, choices, reply, &attempt);
     }
-    if (attempt.publishes) {
-      PushInSlices(*publications, {.answer = reply.size(), .message = *std::move(attempt.publishes)});
-    }
-    for (RedisMessage& message : attempt.script_publishes) {
-      PushInSlices(*publications, {.answer = reply.size(), .message = std::move(message), .counted = false});
+    const bool counted = (order.command->flags & kRedisScript) == 0;
+    for (RedisMessage& message : attempt.publishes) {
+      PushInSlices(*publications, {.answer = reply.size(), .message = std::move(message), .counted = counted});
     }
     if (status.ok()) continue;
     if (!IsRedisAnswer(status) || transaction.exhausted()) return status;

@@ -56,7 +56,8 @@ class RedisNode final : public Node {
     redis_.emplace(RedisService::Parts{.runtime = runtime_,
                                        .storage = NewEmbeddedRedisStorage(*core_, backups_.get()),
                                        .address = options_.address,
-                                       .password = options_.password});
+                                       .password = options_.password,
+                                       .redeliver_prefixes = options_.redeliver_prefixes});
     return redis_->Open();
   }
 

@@ -2,6 +2,7 @@
 
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "embedded/core.h"
 #include "redis/embedded_backups.h"
@@ -10,8 +11,9 @@
 namespace orrery {
 
 struct RedisNodeOptions {
-  std::string address;  ///< Where it is served.
-  Bytes password = {};  ///< Empty: nobody needs one.
+  std::string address;                               ///< Where it is served.
+  Bytes password = {};                               ///< Empty: nobody needs one.
+  std::vector<std::string> redeliver_prefixes = {};  ///< As of RedisService.
   embedded::CoreOptions database;
   std::string status_address = {};  ///< Where /health and /ready are served over HTTP; empty: nowhere.
   RedisBackupOptions backup = {};   ///< For BGSAVE.

@@ -8,6 +8,7 @@
 #include "redis/coordination.h"
 #include "redis/lua/scripts.h"
 #include "redis/push_follower.h"
+#include "redis/redelivery.h"
 #include "redis/session.h"
 #include "redis/storage.h"
 #include "redis/sweeper.h"
@@ -69,6 +70,8 @@ RedisService::~RedisService() = default;
 
 Status RedisService::Open() {
   const auto make_session = [this] { return std::make_unique<RedisCommandSession>(*this); };
+  if (!parts_.redeliver_prefixes.empty())
+    redelivery_ = std::make_unique<RedisRedelivery>(*this, parts_.redeliver_prefixes);
   RedisDoorOptions options;
   options.connection.reply_total_bytes_max = parts_.reply_bytes_max;
   options.connection.ahead_total_bytes_max = parts_.input_bytes_max;

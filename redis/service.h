@@ -16,6 +16,7 @@ namespace orrery {
 class MetricsText;
 class RedisDoor;
 class RedisPushFollower;
+class RedisRedelivery;
 class RedisStorage;
 class RedisSweeper;
 class SlowLog;
@@ -31,6 +32,8 @@ class RedisService {
     std::unique_ptr<RedisStorage> storage;
     std::string address;  ///< Where it is served.
     Bytes password = {};  ///< Empty: nobody needs one.
+    /// BLPOP and BRPOP deliver at least once from lists whose keys begin with one of these.
+    std::vector<std::string> redeliver_prefixes = {};
     /// Whether the rate of requests for a place is limited. May be empty.
     std::function<bool(const Bytes& place)> is_limited = {};
     /// For all clients together: replies that they have not taken, and input that was not executed.
@@ -71,6 +74,8 @@ class RedisService {
   const RedisStorage& storage() const { return *parts_.storage; }
   Runtime& runtime() { return parts_.runtime; }
   RedisShared& shared() { return shared_; }
+  /// Null: every pop is final.
+  RedisRedelivery* redelivery() { return redelivery_.get(); }
   /// Counts a command that has been answered.
   void CountCommand(std::string_view name, Duration took);
   void CountError(std::string_view name);
@@ -101,6 +106,7 @@ class RedisService {
   std::unique_ptr<RedisMonitor> monitor_;
   std::unique_ptr<RedisPushFollower> follower_;
   std::unique_ptr<RedisSweeper> sweeper_;
+  std::unique_ptr<RedisRedelivery> redelivery_;
   std::unique_ptr<RedisDoor> door_;
 };
 

@@ -43,8 +43,8 @@ bool SharesTransactions(const RedisCommand& command) {
 }
 
 RedisType AwaitedType(const RedisCommand& command) {
-  if ((command.flags & kRedisWrites) == 0 || command.name == "xreadgroup") return RedisType::kStream;
-  return command.name.starts_with("bz") ? RedisType::kSortedSet : RedisType::kList;
+  if ((command.flags & kRedisAwaitsStream) != 0) return RedisType::kStream;
+  return (command.flags & kRedisAwaitsSortedSet) != 0 ? RedisType::kSortedSet : RedisType::kList;
 }
 
 /// Appends the members that a command reads of the collection at `place`.
@@ -78,6 +78,7 @@ RedisCommandSession::RedisCommandSession(RedisService& service)
     : service_(service), number_(++service.shared().counts.connections) {
   ++service.shared().counts.connected;
   choices_ = FirstChoices();
+  if (service.redelivery() != nullptr) consumer_.emplace(*service.redelivery());
 }
 
 void RedisCommandSession::Close() {
@@ -117,13 +118,14 @@ bool RedisCommandSession::Answer(std::vector<RespCommand> commands, RedisClient&
   shared.counts.commands += commands.size();
   if (client_ == nullptr) {
     client_ = &client;
-    shared.peers.emplace(
-        number_, RedisPeer{.address = client.Name(), .choices = &choices_, .session = this, .connection = &client});
+    peer_ = &shared.peers[number_];
+    *peer_ = {.address = client.Name(), .choices = &choices_, .session = this, .connection = &client};
   }
   bool goes_on = true;
   std::vector<Order> together;
   together.reserve(commands.size());
   for (RespCommand& words : commands) {
+    ConfirmPopBefore(words);
     const RedisCommand* shares = FindSharing(words, reply);
     // Reads behind a write are another transaction: they would have to be checked when it commits.
     const bool joins =
@@ -136,12 +138,22 @@ bool RedisCommandSession::Answer(std::vector<RespCommand> commands, RedisClient&
     }
     goes_on = Answer(std::move(words), reply);
     trash_.Free();
-    goes_on &= !shared.peers.at(number_).killed;
+    goes_on &= !peer_->killed;
     if (!goes_on) break;
   }
   goes_on &= ExecuteTogether(together, reply);
   protocol_ = reply.protocol();
   return goes_on;
+}
+
+void RedisCommandSession::ConfirmPopBefore(const RespCommand& words) {
+  if (!consumer_ || !consumer_->unconfirmed()) return;
+  const RedisCommand* command = service_.shared().Find(ToLower(words.front()));
+  if (command == nullptr || ConsumerFor(*command) == nullptr) consumer_->Confirm();
+}
+
+RedisConsumer* RedisCommandSession::ConsumerFor(const RedisCommand& command) {
+  return consumer_ && !queued_ && (command.flags & kRedisRedelivers) != 0 ? &*consumer_ : nullptr;
 }
 
 const RedisCommand* RedisCommandSession::FindSharing(const RespCommand& words, const RespWriter& reply) const {
@@ -205,8 +217,7 @@ bool RedisCommandSession::ExecuteTogether(const std::vector<Order>& orders, Resp
   }
   for (const Order& order : orders) service_.CountCommand(order.command->name, stages.total());
   service_.LogIfSlow(orders.front().command->name, stages);
-  service_.shared().monitor->RecordIfSlow(orders.front().command->name, orders.front().words, stages.total(),
-                                          service_.shared().peers.at(number_));
+  service_.shared().monitor->RecordIfSlow(orders.front().command->name, orders.front().words, stages.total(), *peer_);
   if (deferred) return true;
   if (!status.ok()) {
     reply.ReturnTo(begin);
@@ -233,11 +244,10 @@ bool RedisCommandSession::Answer(RespCommand words, RespWriter& reply) {
   const StageTimes stages(service_.runtime().scheduler);
   const bool goes_on = Dispatch(order, reply);
   service_.CountCommand(command->name, stages.total());
-  RedisPeer& peer = service_.shared().peers.at(number_);
-  peer.waiter = nullptr;
+  peer_->waiter = nullptr;
   if ((command->flags & kRedisBlocks) != 0) return goes_on;
   service_.LogIfSlow(command->name, stages);
-  service_.shared().monitor->RecordIfSlow(command->name, order.words, stages.total(), peer);
+  service_.shared().monitor->RecordIfSlow(command->name, order.words, stages.total(), *peer_);
   return goes_on;
 }
 
@@ -294,13 +304,14 @@ Status RedisCommandSession::Try(const Order& order, RedisTransaction& transactio
                  .outlet = outlet,
                  .position = std::move(attempt->position),
                  .has_waited = attempt->waits.has_value(),
-                 .shares_transaction = shares_transaction_};
+                 .needs_own_transaction = shares_transaction_ ? &needs_own_transaction_ : nullptr,
+                 .consumer = ConsumerFor(*order.command)};
+  if (call.consumer != nullptr) ORRERY_RETURN_IF_ERROR(call.consumer->BeginPop(transaction));
   transaction.trash().Free();
   YieldAfterWork();
   const RedisTransaction::Lookups before = transaction.lookups();
   const Status status = RunAuthorized(order, call);
-  if (call.needs_own_transaction) {
-    needs_own_transaction_ = true;
+  if (shares_transaction_ && needs_own_transaction_) {
     return Status(kReplyDeferred, "the command needs a transaction of its own");
   }
   ORRERY_RETURN_IF_ERROR(status);
@@ -316,8 +327,7 @@ Status RedisCommandSession::Try(const Order& order, RedisTransaction& transactio
   *attempt = {.waits = call.waits,
               .goes_on = call.goes_on,
               .position = std::move(call.position),
-              .publishes = std::move(call.publishes),
-              .script_publishes = std::move(call.script_publishes)};
+              .publishes = std::move(call.publishes)};
   return Status::Ok();
 }
 
@@ -359,7 +369,7 @@ bool RedisCommandSession::Execute(const Order& order, RespWriter& reply) {
     // BLMOVE and BRPOPLPUSH do not wait for their destination, and must not take a wakeup from those who do.
     const size_t awaited = (order.command->flags & kRedisPushes) != 0 ? 1 : places.size();
     waiter.emplace(service_.shared().waits, std::span(places).first(awaited), AwaitedType(*order.command));
-    service_.shared().peers.at(number_).waiter = &*waiter;
+    peer_->waiter = &*waiter;
   }
   std::optional<Deadline> gives_up;
   Attempt attempt;
@@ -380,6 +390,7 @@ bool RedisCommandSession::Execute(const Order& order, RespWriter& reply) {
       has_turn = large_reply_ == LargeReply::kKeep;
       return service_.Atomically(writes ? places : none, body);
     });
+    if (RedisConsumer* consumer = ConsumerFor(*order.command); consumer != nullptr) consumer->EndPop(status);
     if (!status.ok()) service_.CountError(order.command->name);
     if (!status.ok()) return Fail(status, outlet, begin, reply);
     ORRERY_ASSERT(!outlet.begun() || (!attempt.goes_on && !attempt.waits));
@@ -402,8 +413,10 @@ bool RedisCommandSession::Execute(const Order& order, RespWriter& reply) {
     if (!stays) return false;
     begin = reply.size();
   }
-  for (const RedisMessage& message : attempt.script_publishes) service_.shared().channels.Publish(message);
-  if (attempt.publishes) reply.Integer(static_cast<int64_t>(service_.shared().channels.Publish(*attempt.publishes)));
+  for (const RedisMessage& message : attempt.publishes) {
+    const uint64_t receivers = service_.shared().channels.Publish(message);
+    if ((order.command->flags & kRedisScript) == 0) reply.Integer(static_cast<int64_t>(receivers));
+  }
   return true;
 }
 

@@ -7,11 +7,13 @@
 
 #include "redis/batches.h"
 #include "redis/command.h"
+#include "redis/redelivery.h"
 #include "server/door/redis/redis_connection.h"
 
 namespace orrery {
 
 class RedisService;
+struct RedisPeer;
 
 /// One client's commands: each a transaction, or those between MULTI and EXEC together.
 class RedisCommandSession final : public RedisSession, private RedisListener {
@@ -37,8 +39,7 @@ class RedisCommandSession final : public RedisSession, private RedisListener {
     std::optional<Duration> waits;
     bool goes_on = false;
     Bytes position;
-    std::optional<RedisMessage> publishes;
-    std::vector<RedisMessage> script_publishes;
+    std::vector<RedisMessage> publishes;
   };
   /// To be told once the transaction has taken effect.
   struct Publication {
@@ -60,6 +61,10 @@ class RedisCommandSession final : public RedisSession, private RedisListener {
   const RedisCommand* FindSharing(const RespCommand& words, const RespWriter& reply) const;
   void Queue(Order order, RespWriter& reply);
   bool Answer(RespCommand words, RespWriter& reply);
+  /// Any command confirms the pop before it. A pop does so in its own transaction, which saves a commit. Suspends.
+  void ConfirmPopBefore(const RespCommand& words);
+  /// Null unless the command is a pop that may be redelivered.
+  RedisConsumer* ConsumerFor(const RedisCommand& command);
   bool Execute(const Order& order, RespWriter& reply);
   /// Runs one transaction of `order`, with `run`; once more if its reply had to wait for memory.
   Status RunWithinReplyLimit(size_t& begin, RespWriter& reply, FunctionRef<Status()> run);
@@ -125,17 +130,19 @@ class RedisCommandSession final : public RedisSession, private RedisListener {
   std::optional<Principal> certified_;  ///< Whom its certificate names.
   RedisChoices choices_;
   std::optional<Queued> queued_;
+  std::optional<RedisConsumer> consumer_;  ///< If the service redelivers.
   /// By place: when it was changed last, as of WATCH; 0: it was not there.
   std::map<Bytes, uint64_t> watched_;
   size_t watched_bytes_ = 0;
   RedisTrash trash_;  ///< Freed after each command.
   /// What Try does about a reply that does not fit (RedisClient::ReplyFits).
   enum class LargeReply : uint8_t { kKeep, kDeferBesideOthers, kDefer } large_reply_ = LargeReply::kKeep;
-  bool shares_transaction_ = false;  ///< As in RedisCall.
-  bool needs_own_transaction_ = false;
+  bool shares_transaction_ = false;
+  bool needs_own_transaction_ = false;       ///< As in RedisCall.
   std::vector<const RedisCommand*> failed_;  ///< In the last run of ExecuteAll.
 
   RedisClient* client_ = nullptr;  ///< Whose session it is: known from the first command on.
+  RedisPeer* peer_ = nullptr;      ///< Likewise.
   int protocol_ = 2;               ///< As of its last answer.
   std::set<Bytes> channels_;       ///< That it listens to.
   std::set<Bytes> patterns_;       ///< Of names of channels.

@@ -27,9 +27,7 @@ Result<std::shared_ptr<const Rights>> RedisCommandSession::Authorize(const Order
   Result<std::shared_ptr<const Rights>> rights = authority->RightsOf(choices.principal);
   if (!rights.ok()) return AsRedisRefusal(rights.status());
   if ((*rights)->cluster_admin()) return std::shared_ptr<const Rights>();
-  for (const size_t key : order.command->KeysIn(order.words)) {
-    ORRERY_RETURN_IF_ERROR(CheckNamedRedisKey(**rights, choices.database, order.words[key]));
-  }
+  ORRERY_RETURN_IF_ERROR(CheckNamedRedisKeys(**rights, choices.database, *order.command, order.words));
   return rights;
 }
 

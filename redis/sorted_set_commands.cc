@@ -222,7 +222,7 @@ Status Scan(RedisCall& call) {
 }
 
 constexpr uint32_t kPushes = kRedisWrites | kRedisPushes;
-constexpr uint32_t kWaits = kRedisWrites | kRedisBlocks;
+constexpr uint32_t kWaits = kRedisWrites | kRedisBlocks | kRedisAwaitsSortedSet;
 
 constexpr RedisCommand kCommands[] = {
     {"bzmpop", -5, kWaits, PopMany, 0, 0, 0, 2},

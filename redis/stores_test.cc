@@ -4,6 +4,7 @@
 #include <array>
 #include <functional>
 #include <optional>
+#include <set>
 
 #include "api/methods.h"
 #include "client/pd_client.h"
@@ -42,16 +43,18 @@ class DataNode final : public Node {
 
 class RedisServerNode final : public Node {
  public:
-  RedisServerNode(Runtime& runtime, NodeId self, bool earlier_release)
+  RedisServerNode(Runtime& runtime, NodeId self, bool earlier_release, bool redelivers)
       : transport_(RpcEnvironment::Of(runtime)),
         server_(transport_),
         rpc_(transport_),
         pd_(runtime, rpc_, {kDataStore}) {
     if (!earlier_release) coordination_.emplace(runtime, self, rpc_, server_);
-    service_.emplace(RedisService::Parts{.runtime = runtime,
-                                         .storage = NewClusterRedisStorage(runtime, rpc_, pd_, {kDataStore}),
-                                         .address = "0.0.0.0:6379",
-                                         .coordination = coordination_ ? &*coordination_ : nullptr});
+    service_.emplace(RedisService::Parts{
+        .runtime = runtime,
+        .storage = NewClusterRedisStorage(runtime, rpc_, pd_, {kDataStore}),
+        .address = "0.0.0.0:6379",
+        .redeliver_prefixes = redelivers ? std::vector<std::string>{"jobs"} : std::vector<std::string>(),
+        .coordination = coordination_ ? &*coordination_ : nullptr});
     REQUIRE(service_->Open().ok());
   }
   void RequestStop() override {}
@@ -80,12 +83,13 @@ class ClientsNode final : public Node {
 class Stores {
  public:
   /// `earlier_release`: the server, if any, that knows nothing of turns and pushes.
-  explicit Stores(uint64_t earlier_release = 0) : world_(Calm()) {
+  /// `redelivers`: from lists whose keys begin with "jobs".
+  explicit Stores(uint64_t earlier_release = 0, bool redelivers = false) : world_(Calm()) {
     const auto add = [&](NodeId node, auto make) { world_.AddNode(node, make, {.has_engine = false}); };
     add(NodeIdOf(kDataStore), [this](Runtime& runtime) { return std::make_unique<DataNode>(runtime, cluster_); });
     for (const uint64_t server : kServers) {
       add(NodeId(server), [=](Runtime& runtime) {
-        return std::make_unique<RedisServerNode>(runtime, NodeId(server), server == earlier_release);
+        return std::make_unique<RedisServerNode>(runtime, NodeId(server), server == earlier_release, redelivers);
       });
     }
     add(kClients, [this](Runtime& runtime) {
@@ -156,6 +160,7 @@ class Stores {
     return counts;
   }
 
+  void LosePrewriteAnswers(int count) { cluster_.lost_answers[StoreMethod::kKvPrewrite] = count; }
   void ResetCounts() { cluster_.requests.clear(); }
   int prewrites() { return cluster_.requests[StoreMethod::kKvPrewrite]; }
   int reads() { return cluster_.requests[StoreMethod::kKvGet] + cluster_.requests[StoreMethod::kKvBatchGet]; }
@@ -392,6 +397,79 @@ TEST_CASE("Redis stores: a push is noticed among more than the log holds, and wi
     stores.Sleep(seconds(5));
     CHECK(stores.Ask(3, {"RPUSH", "l", "b"}) == "1");
     CHECK(stores.Reply(blocked, seconds(2) + kAtOnce) == "[l b]");
+  });
+}
+
+/// Longer than a receipt lasts.
+constexpr Duration kRedelivered = seconds(15);
+
+TEST_CASE("Redis redelivery: what a dead store's clients have not confirmed returns once, to the end it came from") {
+  Stores stores(0, true);
+  std::vector<RedisVisit> consumers;
+  stores.Run([&] {
+    CHECK(stores.Ask(3, {"RPUSH", "jobs", "a", "b", "c", "d"}) == "4");
+    CHECK(stores.Ask(3, {"RPUSH", "other", "x"}) == "1");
+    for (int i = 0; i < 3; ++i) consumers.push_back(stores.Connect(2));
+    CHECK(stores.Ask(consumers[0], {{"BRPOP", "jobs", "0"}}) == "[jobs d]");
+    CHECK(stores.Ask(consumers[0], {{"BRPOP", "jobs", "0"}}) == "[jobs c]");
+    CHECK(stores.Ask(consumers[1], {{"BLPOP", "jobs", "0"}}) == "[jobs a]");
+    CHECK(stores.Ask(consumers[2], {{"BLPOP", "other", "0"}}) == "[other x]");
+    stores.Sleep(4 * kRedelivered);
+    CHECK(stores.Ask(3, {"LRANGE", "jobs", "0", "-1"}) == "[b]");  // Slow consumers keep theirs.
+  });
+  stores.world().Crash(NodeId(2), sim::CrashKind::kPowerLoss);
+  stores.Run([&] {
+    stores.Sleep(kRedelivered);
+    CHECK(stores.Ask(3, {"LRANGE", "jobs", "0", "-1"}) == "[a b c]");
+    CHECK(stores.Ask(3, {"EXISTS", "other"}) == "0");
+    consumers.clear();
+  });
+}
+
+TEST_CASE("Redis redelivery: any command confirms a pop, a closed connection does not, and EXEC is final") {
+  Stores stores(0, true);
+  stores.Run([&] {
+    CHECK(stores.Ask(3, {"RPUSH", "jobs", "a", "b", "c", "d"}) == "4");
+    for (const RedisWords& next : {RedisWords{"PING"}, RedisWords{"BLPOP", "jobs:empty", "0.1"}}) {
+      RedisVisit visit = stores.Connect(2);
+      CHECK(stores.Ask(visit, {{"BLPOP", "jobs", "0"}}).starts_with("[jobs "));
+      stores.Ask(visit, {next});
+    }
+    {
+      RedisVisit visit = stores.Connect(2);
+      CHECK(stores.Ask(visit, {{"MULTI"}, {"BLPOP", "jobs", "0"}, {"EXEC"}}) == "[[jobs c]]");
+    }
+    CHECK(stores.Ask(2, {"BLPOP", "jobs", "0"}) == "[jobs d]");
+    RedisVisit blocked = stores.Block(4, {"BLPOP", "jobs", "0"});
+    CHECK(stores.Reply(blocked, kRedelivered) == "[jobs d]");
+    stores.Sleep(kRedelivered);
+    CHECK(stores.Ask(3, {"EXISTS", "jobs"}) == "0");
+  });
+}
+
+TEST_CASE("Redis redelivery: a pop with an unknown outcome is not confirmed by the next one") {
+  Stores stores(0, true);
+  stores.Run([&] {
+    CHECK(stores.Ask(3, {"RPUSH", "jobs", "a", "b"}) == "2");
+    RedisVisit visit = stores.Connect(2);
+    stores.LosePrewriteAnswers(1'000'000);
+    CHECK(stores.Ask(visit, {{"BLPOP", "jobs", "0"}}).find("UNKNOWN") != std::string::npos);
+    stores.LosePrewriteAnswers(0);
+    std::set<std::string> popped;
+    for (int i = 0; i < 2; ++i) popped.insert(stores.Ask(visit, {{"BLPOP", "jobs", "30"}}));
+    CHECK(popped == std::set<std::string>{"[jobs a]", "[jobs b]"});
+  });
+}
+
+TEST_CASE("Redis redelivery: a consumer's pops take one commit each") {
+  Stores stores(0, true);
+  stores.Run([&] {
+    CHECK(stores.Ask(3, {"RPUSH", "jobs", "a", "b", "c"}) == "3");
+    RedisVisit visit = stores.Connect(2);
+    stores.Sleep(seconds(1));
+    stores.ResetCounts();
+    for (int i = 0; i < 3; ++i) CHECK(stores.Ask(visit, {{"BLPOP", "jobs", "0"}}).starts_with("[jobs "));
+    CHECK(stores.prewrites() == 3);
   });
 }
 

@@ -283,7 +283,7 @@ constexpr RedisCommand kCommands[] = {
     {"xdel", -3, kRedisWrites, Delete, 1, 1, 1},
     {"xlen", 2, kRedisReads, Length, 1, 1, 1},
     {"xrange", -4, kRedisReads, Range, 1, 1, 1},
-    {"xread", -4, kRedisReads | kRedisBlocks, Read, 0, 0, 0, 0, "STREAMS"},
+    {"xread", -4, kRedisReads | kRedisBlocks | kRedisAwaitsStream, Read, 0, 0, 0, 0, "STREAMS"},
     {"xrevrange", -4, kRedisReads, Range, 1, 1, 1},
     {"xsetid", -3, kRedisWrites, SetLastId, 1, 1, 1},
     {"xtrim", -4, kRedisWrites, TrimAlone, 1, 1, 1},

@@ -1,6 +1,7 @@
 #include "redis/arguments.h"
 #include "redis/groups/group.h"
 #include "redis/groups/group_commands.h"
+#include "redis/subcommands.h"
 
 // XGROUP: creates, moves and removes groups and consumers. Word 2 is the key, and word 3 the group.
 
@@ -23,7 +24,7 @@ Result<GroupOptions> ParseGroupOptions(const RedisCall& call) {
       if (*read < -1) return RedisError("ERR value for ENTRIESREAD must be positive or -1");
       options.entries_read = *read < 0 ? std::nullopt : std::optional<uint64_t>(*read);
     } else {
-      return BadStreamSubcommandOptions(call);
+      return RedisBadSubcommand(call);
     }
   }
   return options;
@@ -46,7 +47,7 @@ Result<RedisGroup> GroupOfXgroup(const RedisCall& call, RedisStream& stream) {
 Status CreateGroup(RedisCall& call) {
   ORRERY_ASSIGN_OR_RETURN(const GroupOptions options, ParseGroupOptions(call));
   ORRERY_ASSIGN_OR_RETURN(RedisStream stream, StreamOfXgroup(call, options.makes_stream));
-  if (call.size() > 8) return BadStreamSubcommandOptions(call);
+  if (call.size() > 8) return RedisBadSubcommand(call);
   ORRERY_ASSIGN_OR_RETURN(const RedisStreamId id, call[4] == "$" ? Result(stream.last()) : ParseStreamId(call[4]));
   ORRERY_ASSIGN_OR_RETURN(const std::optional<RedisGroup> existing, RedisGroup::Find(stream, call[3]));
   if (existing) return RedisError("BUSYGROUP Consumer Group name already exists");
@@ -60,7 +61,7 @@ Status SetGroupPosition(RedisCall& call) {
   ORRERY_ASSIGN_OR_RETURN(const GroupOptions options, ParseGroupOptions(call));
   ORRERY_ASSIGN_OR_RETURN(RedisStream stream, StreamOfXgroup(call));
   ORRERY_ASSIGN_OR_RETURN(RedisGroup group, GroupOfXgroup(call, stream));
-  if (call.size() > 7) return BadStreamSubcommandOptions(call);
+  if (call.size() > 7) return RedisBadSubcommand(call);
   ORRERY_ASSIGN_OR_RETURN(const RedisStreamId id, call[4] == "$" ? Result(stream.last()) : ParseStreamBound(call[4]));
   group.position() = {.last_delivered = id, .entries_read = options.entries_read};
   call.reply.Ok();
@@ -93,7 +94,7 @@ Status DeleteConsumer(RedisCall& call) {
   return group.consumer_count() == consumers ? Status::Ok() : group.Save();
 }
 
-constexpr RedisStreamSubcommand kXgroupSubcommands[] = {
+constexpr RedisSubcommand kXgroupSubcommands[] = {
     {"CREATE", -5, CreateGroup, "key group id|$ [MKSTREAM] [ENTRIESREAD count]",
      "Adds a group that is given the entries after the ID."},
     {"CREATECONSUMER", 5, CreateConsumer, "key group consumer", "Adds a consumer to a group."},
@@ -105,7 +106,7 @@ constexpr RedisStreamSubcommand kXgroupSubcommands[] = {
 }  // namespace
 
 Status RunXgroup(RedisCall& call) {
-  return RunStreamSubcommand(call, kXgroupSubcommands);
+  return RunRedisSubcommand(call, kXgroupSubcommands);
 }
 
 }  // namespace orrery

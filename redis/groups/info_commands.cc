@@ -4,6 +4,7 @@
 #include "redis/groups/group_commands.h"
 #include "redis/groups/progress.h"
 #include "redis/stream_reads.h"
+#include "redis/subcommands.h"
 
 // XINFO. Word 2 is the key.
 
@@ -128,7 +129,7 @@ Status ReplyStreamCounters(RespWriter& reply, RedisStream& stream) {
 /// FULL [COUNT n]: how long each list may be.
 Result<uint32_t> ParseFullInfoCount(const RedisCall& call) {
   const bool counted = call.size() == 6 && IsWord(call[4], "COUNT");
-  if (!IsWord(call[3], "FULL") || (call.size() != 4 && !counted)) return BadStreamSubcommandOptions(call);
+  if (!IsWord(call[3], "FULL") || (call.size() != 4 && !counted)) return RedisBadSubcommand(call);
   const std::optional<int64_t> count = counted ? ParseInteger(call[5]) : -1;
   if (!count) return RedisNotAnInteger();
   if (*count < 0) return kFullInfoCount;
@@ -163,7 +164,7 @@ Status DescribeStream(RedisCall& call) {
   return Status::Ok();
 }
 
-constexpr RedisStreamSubcommand kXinfoSubcommands[] = {
+constexpr RedisSubcommand kXinfoSubcommands[] = {
     {"CONSUMERS", 4, DescribeConsumers, "key group", "Lists the consumers of a group."},
     {"GROUPS", 3, DescribeGroups, "key", "Lists the groups of a stream."},
     {"STREAM", -3, DescribeStream, "key [FULL [COUNT count]]", "Describes a stream; FULL adds entries and groups."},
@@ -172,7 +173,7 @@ constexpr RedisStreamSubcommand kXinfoSubcommands[] = {
 }  // namespace
 
 Status RunXinfo(RedisCall& call) {
-  return RunStreamSubcommand(call, kXinfoSubcommands);
+  return RunRedisSubcommand(call, kXinfoSubcommands);
 }
 
 }  // namespace orrery

@@ -6,6 +6,7 @@
 #include "redis/lua/script_store.h"
 #include "redis/lua/sha1.h"
 #include "redis/shared.h"
+#include "redis/subcommands.h"
 
 namespace orrery {
 namespace {
@@ -106,28 +107,16 @@ Status DebugScripts(RedisCall& call) {
   return Status::Ok();
 }
 
-Status ScriptHelp(RedisCall& call) {
-  constexpr std::string_view kLines[] = {"SCRIPT <subcommand> [<arg> ...]. Subcommands are:",
-                                         "EXISTS <sha1> [<sha1> ...]: whether these scripts are stored.",
-                                         "FLUSH [ASYNC|SYNC]: remove all scripts.",
-                                         "KILL: stop the long-running scripts of this store, without effect.",
-                                         "LOAD <script>: store a script for EVALSHA at any store."};
-  call.reply.Array(std::size(kLines));
-  for (const std::string_view line : kLines) call.reply.Simple(line);
-  return Status::Ok();
-}
+constexpr RedisSubcommand kScriptSubcommands[] = {
+    {"DEBUG", 3, DebugScripts, "NO", "Does nothing: there is no debugger."},
+    {"EXISTS", -3, ScriptsExist, "sha1 [sha1 ...]", "Reports whether these scripts are stored."},
+    {"FLUSH", -2, FlushScripts, "[ASYNC|SYNC]", "Removes all scripts."},
+    {"KILL", 2, KillScripts, "", "Stops the long-running scripts of this store, without effect."},
+    {"LOAD", 3, LoadScript, "script", "Stores a script for EVALSHA at any store."},
+};
 
 Status ManageScripts(RedisCall& call) {
-  static constexpr RedisCommand kSubcommands[] = {{"debug", 3, 0, DebugScripts},  {"exists", -3, 0, ScriptsExist},
-                                                  {"flush", -2, 0, FlushScripts}, {"help", 2, 0, ScriptHelp},
-                                                  {"kill", 2, 0, KillScripts},    {"load", 3, 0, LoadScript}};
-  const Bytes name = ToLower(call[1]);
-  for (const RedisCommand& subcommand : kSubcommands) {
-    if (subcommand.name != name) continue;
-    if (subcommand.TakesWords(call.size())) return subcommand.run(call);
-    return RedisError("ERR wrong number of arguments for 'script|" + name + "' command");
-  }
-  return RedisError("ERR unknown subcommand '" + EchoedWord(call[1]) + "'. Try SCRIPT HELP.");
+  return RunRedisSubcommand(call, kScriptSubcommands);
 }
 
 constexpr uint32_t kEvaluates = kRedisScript | kRedisNoScript;

@@ -103,14 +103,14 @@ Status ScriptRun::Run(const RedisScript& script, size_t key_count, bool read_onl
 
 Status ScriptRun::RunAlone() {
   ORRERY_PROBE(runtime_.probes, "redis.script.runs_alone");
-  call_.needs_own_transaction = true;
+  *call_.needs_own_transaction = true;
   return Status(StatusCode::kCancelled, "the script needs a transaction of its own");
 }
 
 Status ScriptRun::Spend(uint64_t instructions, size_t work) {
   instructions_ += instructions;
   work_ += work;
-  if (call_.shares_transaction && work_ > kSharedScriptWork) return RunAlone();
+  if (shares_transaction() && work_ > kSharedScriptWork) return RunAlone();
   if (instructions_ > kScriptInstructionsMax) {
     return ScriptKilled(fmt::format(": it ran more than {} instructions", kScriptInstructionsMax));
   }
@@ -124,7 +124,7 @@ Status ScriptRun::Spend(uint64_t instructions, size_t work) {
 }
 
 Status ScriptRun::AdmitLargeMemory() {
-  if (call_.shares_transaction) return RunAlone();
+  if (shares_transaction()) return RunAlone();
   const Instant before = runtime_.clock.Now();
   Status status = loan_.Enlarge(Deadline::After(before, kRedisPatience));
   waited_ += runtime_.clock.Now() - before;
@@ -145,24 +145,17 @@ Result<const RedisCommand*> ScriptRun::Admit(const RespCommand& words) const {
   if (HasBlockOption(*command, words)) {
     return RedisError(fmt::format("ERR {} command is not allowed with BLOCK option from scripts", command->name));
   }
-  ORRERY_RETURN_IF_ERROR(CheckKeys(*command, words));
-  return command;
-}
-
-Status ScriptRun::CheckKeys(const RedisCommand& command, const RespCommand& words) const {
-  const Rights* limits = call_.transaction.limits();
-  if (limits == nullptr) return Status::Ok();
-  for (const size_t key : command.KeysIn(words)) {
-    ORRERY_RETURN_IF_ERROR(CheckNamedRedisKey(*limits, choices_.database, words[key]));
+  if (const Rights* limits = call_.transaction.limits(); limits != nullptr) {
+    ORRERY_RETURN_IF_ERROR(CheckNamedRedisKeys(*limits, choices_.database, *command, words));
   }
-  return Status::Ok();
+  return command;
 }
 
 Status ScriptRun::Call(const RespCommand& words, RespWriter& answer) {
   const Result<const RedisCommand*> command = Admit(words);
   const bool walks_keys =
       command.ok() && ((*command)->flags & (kRedisReads | kRedisWrites)) != 0 && (*command)->KeysIn(words).empty();
-  if (walks_keys && call_.shares_transaction) return RunAlone();
+  if (walks_keys && shares_transaction()) return RunAlone();
   const Instant before = runtime_.clock.Now();
   const size_t savepoint = call_.transaction.Save();
   Status status = command.ok() ? RunCommand(**command, words, answer) : command.status();
@@ -192,7 +185,7 @@ Status ScriptRun::RunCommand(const RedisCommand& command, const RespCommand& wor
     call_.trash().Free();
     ORRERY_RETURN_IF_ERROR(command.run(inner));
     if (answer.full()) return RedisReplyTooLarge();
-    if (inner.publishes) return Publish(*std::move(inner.publishes), answer);
+    if (!inner.publishes.empty()) return Publish(std::move(inner.publishes.front()), answer);
     if (!inner.goes_on) return Status::Ok();
     position = std::move(inner.position);
     answer.Clear();
@@ -205,19 +198,8 @@ Status ScriptRun::Publish(RedisMessage message, RespWriter& answer) {
   if (published_bytes_ > kScriptMessageBytesMax) {
     return RedisError(fmt::format("ERR a script may publish at most {} MiB", kScriptMessageBytesMax >> 20));
   }
-  const auto& channels = call_.shared.channels.channels();
-  const auto& patterns = call_.shared.channels.patterns();
-  const auto direct = channels.find(message.channel);
-  size_t subscribers = direct == channels.end() ? 0 : direct->second.size();
-  for (auto next = patterns.begin(); next != patterns.end();) {
-    const Bytes pattern = next->first;  // Patterns come and go while this yields.
-    const size_t count = next->second.size();
-    if (MatchesGlob(pattern, message.channel)) subscribers += count;
-    YieldAfterWork();
-    next = patterns.upper_bound(pattern);
-  }
-  answer.Integer(static_cast<int64_t>(subscribers));
-  PushInSlices(call_.script_publishes, std::move(message));
+  answer.Integer(static_cast<int64_t>(call_.shared.channels.CountReceivers(message.channel)));
+  PushInSlices(call_.publishes, std::move(message));
   return Status::Ok();
 }
 

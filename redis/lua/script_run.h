@@ -30,9 +30,9 @@ class ScriptRun final : private lua::Host {
   Result<lua::Interpreter*> TakeInterpreter();
   /// A Redis error unless the script may call this.
   Result<const RedisCommand*> Admit(const RespCommand& words) const;
-  Status CheckKeys(const RedisCommand& command, const RespCommand& words) const;
   Status RunCommand(const RedisCommand& command, const RespCommand& words, RespWriter& answer);
   Status Publish(RedisMessage message, RespWriter& answer);
+  bool shares_transaction() const { return call_.needs_own_transaction != nullptr; }
   /// Ends the attempt, so that the script does not hold up those who share its transaction.
   Status RunAlone();
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "redis/shared.h"
+#include "redis/subcommands.h"
 #include "redis/topology/commands.h"
 #include "server/door/redis/redis_connection.h"
 
@@ -153,7 +154,7 @@ Status RunRedisClient(RedisCall& call) {
     }
     call.reply.Ok();
   } else {
-    return RedisBadSubcommand(call, "CLIENT");
+    return RedisBadSubcommand(call);
   }
   return Status::Ok();
 }

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "redis/shared.h"
+#include "redis/subcommands.h"
 #include "redis/topology/commands.h"
 
 // COMMAND: cluster clients find the keys of commands with it.
@@ -113,7 +114,7 @@ Status RunRedisCommand(RedisCall& call) {
   } else if (IsWord(call[1], "GETKEYS")) {
     return TellKeys(call);
   } else {
-    return RedisBadSubcommand(call, "COMMAND");
+    return RedisBadSubcommand(call);
   }
   return Status::Ok();
 }

@@ -15,11 +15,6 @@ Status RunRedisSlowLog(RedisCall& call);
 /// CLIENT SETNAME without a reply. kInvalidArgument for a bad name.
 Status SetRedisClientName(RedisCall& call, const Bytes& name);
 
-inline Status RedisBadSubcommand(const RedisCall& call, std::string_view command) {
-  return RedisError("ERR unknown subcommand or wrong number of arguments for '" + EchoedWord(call[1]) + "'. Try " +
-                    std::string(command) + " HELP.");
-}
-
 /// NOPERM unless the user may see and disturb other clients.
 inline Status CheckRedisAdministrator(const RedisCall& call) {
   const Rights* limits = call.transaction.limits();

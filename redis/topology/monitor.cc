@@ -4,10 +4,12 @@
 
 #include "redis/key_walk.h"
 #include "redis/service.h"
+#include "redis/subcommands.h"
 #include "redis/topology/commands.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/domain.h"
 #include "runtime/runtime.h"
+#include "runtime/wall_ms.h"
 
 namespace orrery {
 namespace {
@@ -21,10 +23,6 @@ constexpr int kCountPauseFactor = 50;
 
 }  // namespace
 
-uint64_t RedisWallMs(Runtime& runtime) {
-  return static_cast<uint64_t>(std::max<int64_t>(runtime.clock.WallNow().nanos, 0) / 1'000'000);
-}
-
 RedisMonitor::RedisMonitor(RedisService& service, RequestStats* shared_requests)
     : runtime(service.runtime()),
       requests(shared_requests == nullptr ? own_requests_ : *shared_requests),
@@ -34,7 +32,7 @@ RedisMonitor::RedisMonitor(RedisService& service, RequestStats* shared_requests)
 void RedisMonitor::RecordIfSlow(std::string_view command, std::span<const Bytes> words, Duration took,
                                 const RedisPeer& peer) {
   if (took < kRedisSlowCommand || words.empty()) return;
-  SlowEntry entry{.id = slow_count_++, .at_ms = RedisWallMs(runtime), .took = took};
+  SlowEntry entry{.id = slow_count_++, .at_ms = WallMs(runtime.clock), .took = took};
   entry.address = peer.address;
   entry.name = peer.choices->name;
   const size_t kept = words.size() > kSlowWordsMax ? kSlowWordsMax - 1 : words.size();
@@ -117,7 +115,7 @@ Status RunRedisSlowLog(RedisCall& call) {
       reply.Bulk(entry.name);
     }
   } else {
-    return RedisBadSubcommand(call, "SLOWLOG");
+    return RedisBadSubcommand(call);
   }
   return Status::Ok();
 }
@@ -129,7 +127,7 @@ Status RunRedisLatency(RedisCall& call) {
   } else if (IsWord(call[1], "RESET")) {
     call.reply.Integer(0);
   } else {
-    return RedisBadSubcommand(call, "LATENCY");
+    return RedisBadSubcommand(call);
   }
   return Status::Ok();
 }

@@ -19,9 +19,6 @@ struct Runtime;
 inline constexpr Duration kRedisSlowCommand = milliseconds(10);
 inline constexpr size_t kRedisSlowEntriesMax = 128;
 
-/// Calendar time in milliseconds since 1970. Does not suspend.
-uint64_t RedisWallMs(Runtime& runtime);
-
 /// What INFO and SLOWLOG report of one process. Owned by the service.
 class RedisMonitor {
  public:

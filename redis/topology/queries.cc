@@ -57,12 +57,6 @@ void CollectNames(NamesPage page, FunctionRef<NamesPage(const Bytes& from)> next
   }
 }
 
-uint64_t LocalSubscribers(const RedisShared& shared, const Bytes& channel) {
-  YieldAfterWork(1 + WorkOfBytes(channel.size()));
-  const auto found = shared.channels.channels().find(channel);
-  return found == shared.channels.channels().end() ? 0 : found->second.size();
-}
-
 }  // namespace
 
 void ReplicateRedisCursor(RedisRoster& roster, uint64_t cursor, const Bytes& position) {
@@ -107,7 +101,7 @@ std::vector<uint64_t> CountRedisSubscribers(const RedisShared& shared, std::span
     for (size_t bytes = 0; counts.size() < channels.size() && bytes < kPageBytes && page.names.size() < kPageNames;) {
       page.names.push_back(channels[counts.size()]);
       bytes += page.names.back().size();
-      PushInSlices(counts, LocalSubscribers(shared, page.names.back()));
+      PushInSlices(counts, shared.channels.CountListeners(false, page.names.back()));
     }
     if (shared.roster == nullptr) continue;
     for (const auto& [store, answer] : shared.roster->AskAll(BeginQuery(RedisQuery::kSubscribers) + page.Encode())) {
@@ -134,7 +128,7 @@ Result<Bytes> AnswerRedisQuery(RedisShared& shared, ByteView query) {
     case RedisQuery::kSubscribers: {
       Bytes counts;
       for (const Bytes& name : NamesPage::Decode(query.substr(1)).names) {
-        Encoder(counts).Varint(LocalSubscribers(shared, name));
+        Encoder(counts).Varint(shared.channels.CountListeners(false, name));
       }
       return counts;
     }

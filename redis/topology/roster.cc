@@ -17,6 +17,7 @@
 #include "runtime/network.h"
 #include "runtime/rpc/rpc_client.h"
 #include "runtime/runtime.h"
+#include "runtime/wall_ms.h"
 
 namespace orrery {
 namespace {
@@ -54,7 +55,7 @@ RedisRoster::RedisRoster(Runtime& runtime, NodeId self, RpcClient& rpc, RedisSha
       rpc_(rpc),
       shared_(shared),
       has_quorum_(std::move(has_quorum)),
-      since_ms_(RedisWallMs(runtime)),
+      since_ms_(WallMs(runtime.clock)),
       connected_at_(runtime.clock.Now()),
       answers_(runtime.domain, "redis queries", kAnswersMax) {
   shared.roster = this;
@@ -135,7 +136,7 @@ void RedisRoster::Watch() {
     const auto reached = std::ranges::count_if(peers_, [](const auto& peer) { return peer.second.reachable; });
     const bool has_majority = 2 * (static_cast<size_t>(reached) + 1) > peers_.size() + 1;
     if (!has_majority && !has_quorum_(Deadline::After(runtime_.clock.Now(), kProbeTimeout))) continue;
-    if (IsCutOff()) since_ms_ = RedisWallMs(runtime_);  // Also after a pause of this process: clients have moved on.
+    if (IsCutOff()) since_ms_ = WallMs(runtime_.clock);  // Also after a pause of this process: clients have moved on.
     connected_at_ = runtime_.clock.Now();
     AnnouncePrimary();
   }

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "redis/shared.h"
+#include "redis/subcommands.h"
 #include "redis/topology/commands.h"
 #include "redis/topology/roster.h"
 
@@ -85,7 +86,7 @@ Status Sentinel(RedisCall& call) {
       WriteInstance(reply, "", store, sentinels ? "sentinel" : "slave", stores);
     }
   } else {
-    return RedisBadSubcommand(call, "SENTINEL");
+    return RedisBadSubcommand(call);
   }
   return Status::Ok();
 }
@@ -178,7 +179,7 @@ Status Cluster(RedisCall& call) {
                      : IsWord(call[1], "NODES")  ? WriteNodes
                      : IsWord(call[1], "INFO")   ? WriteClusterInfo
                                                  : nullptr;
-  if (write == nullptr || call.size() != 2) return RedisBadSubcommand(call, "CLUSTER");
+  if (write == nullptr || call.size() != 2) return RedisBadSubcommand(call);
   std::vector<RedisStore> stores = SurveyStores(call);
   std::erase_if(stores, [](const RedisStore& store) { return !store.up; });
   if (stores.empty() && write != WriteClusterInfo) return RedisError("CLUSTERDOWN The cluster is down");
