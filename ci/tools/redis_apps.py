@@ -82,7 +82,7 @@ class JobProgram:
 
     The program's arguments are the addresses and a Sentinel service name; with an empty name it connects to the first address.
     Each line of its input is the number of jobs to have submitted. It keeps printing the number of finished jobs. When the input
-    ends it awaits all jobs, checks their results and prints a JSON object: `verified` jobs, `repeated` runs and `resent` jobs.
+    ends it awaits all jobs, checks their results and prints a JSON object: `verified` jobs and `repeated` runs.
     """
 
     def __init__(self, libraries: Libraries, queue: str, ports: list[int], service: str, log: pathlib.Path) -> None:

@@ -50,7 +50,7 @@ async function main() {
     const jobs = await retried(() => Promise.all(numbers.map((n) => queue.getJob(`job${n}`))));
     deepEqual(jobs.map((job) => job?.returnvalue), numbers.map((n) => 2 * n));
   }
-  console.log(JSON.stringify({ verified: added, repeated: runs - added, resent: 0 }));
+  console.log(JSON.stringify({ verified: added, repeated: runs - added }));
 }
 
 main().then(() => process.exit(0), (error) => {

@@ -1,7 +1,7 @@
 """A Celery producer and worker. JobProgram in ci/tools/redis_apps.py describes the arguments, input and output.
 
 Celery takes a task with BRPOP and only then records it as unacknowledged. If its server dies in between, be it Redis or a store,
-the task is gone. Such tasks are sent again at the end, and counted.
+the task is gone, unless the stores redeliver from lists whose keys begin with "celery".
 """
 import json
 import multiprocessing
@@ -17,7 +17,8 @@ from common import ADDRESSES, NAME, URL
 
 SERVICE = sys.argv[2]
 RESULTS, UNACKED = f"{NAME}:results", f"{NAME}:unacked"
-QUIET_SECONDS = 5
+QUEUE = f"celery:{NAME}"
+QUIET_SECONDS = 30  # Longer than a redelivery takes.
 
 if SERVICE:
     sentinels = [(host, int(port)) for host, port in (address.split(":") for address in ADDRESSES)]
@@ -25,7 +26,7 @@ if SERVICE:
 else:
     client = redis.from_url(URL)
 app = Celery(NAME, broker=";".join(f"sentinel://{address}" for address in ADDRESSES) if SERVICE else URL)
-app.conf.update(task_default_queue=NAME, task_acks_late=True, task_ignore_result=True, broker_transport_options={
+app.conf.update(task_default_queue=QUEUE, task_acks_late=True, task_ignore_result=True, broker_transport_options={
     "master_name": SERVICE, "visibility_timeout": 10, "unacked_key": UNACKED, "unacked_index_key": UNACKED + ":index",
     "unacked_restore_interval": 2, "unacked_restore_throttle": 1, "unacked_mutex_expire": 5})
 runs = multiprocessing.Value("i")
@@ -58,7 +59,7 @@ def await_missing(count):
     """The tasks that have no result once all have one, or the broker has been empty for a while."""
     busy = time.monotonic()
     while retried(client.hlen, RESULTS) < count and time.monotonic() - busy < QUIET_SECONDS:
-        if retried(client.exists, NAME, UNACKED):
+        if retried(client.exists, QUEUE, UNACKED):
             busy = time.monotonic()
         time.sleep(0.1)
     return set(range(count)) - set(map(int, retried(client.hkeys, RESULTS)))
@@ -71,20 +72,18 @@ stopped = threading.Event()
 reporter = threading.Thread(target=report_progress, args=(stopped,), daemon=True)
 reporter.start()
 try:
-    added = resent = 0
+    added = 0
     for line in sys.stdin:
         for number in range(added, int(line)):
             retried(double.delay, number)
         added = int(line)
-    while missing := await_missing(added):
-        resent += len(missing)
-        for number in missing:
-            retried(double.delay, number)
+    missing = await_missing(added)
+    assert not missing, f"these tasks are lost: {sorted(missing)}"
     results = {int(number): int(result) for number, result in retried(client.hgetall, RESULTS).items()}
     assert results == {number: 2 * number for number in range(added)}, "some results are wrong"
     stopped.set()
     reporter.join()
-    print(json.dumps({"verified": added, "repeated": runs.value - added, "resent": resent}), flush=True)
+    print(json.dumps({"verified": added, "repeated": runs.value - added}), flush=True)
 finally:
     worker.terminate()
     worker.join(10)
