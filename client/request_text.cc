@@ -20,8 +20,6 @@ namespace {
 using ProtoField = google::protobuf::FieldDescriptor;
 using ProtoMessage = google::protobuf::Message;
 
-constexpr size_t kTextBytesShownMax = 200;
-
 /// Empty messages of one method; both null if it does not use protobuf.
 struct Prototypes {
   const ProtoMessage* request = nullptr;
@@ -96,15 +94,15 @@ bool HasName(const ProtoField& field, std::initializer_list<std::string_view> na
   return std::find(names.begin(), names.end(), field.name()) != names.end();
 }
 
-std::string QuotedText(ByteView bytes) {
-  std::string text = "\"";
-  for (const char c : Printable(bytes, kTextBytesShownMax)) text += c == '"' ? "\\x22" : std::string(1, c);
-  return text + '"';
+std::string SizeText(ByteView value) {
+  return fmt::format("{}B", value.size());
 }
 
 /// Prints messages by reflection, so that a new field needs no code here. No message type contains itself.
 class FieldPrinter {
  public:
+  explicit FieldPrinter(ValuePrinter values) : values_(values) {}
+
   /// The fields that are set, each after a blank.
   std::string Fields(const ProtoMessage& message) {
     if (message.GetDescriptor() == kvrpcpb::Context::descriptor()) {
@@ -180,7 +178,7 @@ class FieldPrinter {
       case ProtoField::CPPTYPE_STRING: {
         const std::string bytes = get(&Reflection::GetString, &Reflection::GetRepeatedString);
         const bool is_value = HasName(field, {"value", "values", "previous_value", "short_value", "data", "rows"});
-        return is_value ? fmt::format("{}B", bytes.size()) : QuotedText(bytes);
+        return is_value ? values_(bytes) : QuotedText(bytes);
       }
       case ProtoField::CPPTYPE_MESSAGE: break;
     }
@@ -189,6 +187,7 @@ class FieldPrinter {
     return "{" + inner.substr(inner.empty() ? 0 : 1) + "}";
   }
 
+  ValuePrinter values_;
   bool saw_error_ = false;
 };
 
@@ -199,7 +198,7 @@ std::string RequestText(RpcMethod method, StoreId store, ByteView request) {
   const std::string name = info == nullptr ? fmt::format("method {}", method.number()) : info->name;
   const std::unique_ptr<ProtoMessage> message = ParsedAs(PrototypesOf(method).request, request);
   return fmt::format("{} store {}{}", name, store.value(),
-                     message == nullptr ? fmt::format(" {}B", request.size()) : FieldPrinter().Fields(*message));
+                     message == nullptr ? fmt::format(" {}B", request.size()) : FieldsText(*message, SizeText));
 }
 
 std::string ReplyText(RpcMethod method, const RpcReply& reply) {
@@ -207,9 +206,29 @@ std::string ReplyText(RpcMethod method, const RpcReply& reply) {
   const ProtoMessage* prototype = PrototypesOf(method).response;
   const std::unique_ptr<ProtoMessage> message = ParsedAs(prototype, reply.payload);
   if (message == nullptr) return fmt::format("{} {}B", prototype == nullptr ? "ok" : "malformed", reply.payload.size());
-  FieldPrinter printer;
-  const std::string fields = printer.Fields(*message);
+  return ResponseText(*message, SizeText);
+}
+
+std::string FieldsText(const ProtoMessage& request, ValuePrinter values) {
+  return FieldPrinter(values).Fields(request);
+}
+
+std::string ResponseText(const ProtoMessage& response, ValuePrinter values) {
+  FieldPrinter printer(values);
+  const std::string fields = printer.Fields(response);
   return (printer.saw_error() ? "refused" : "ok") + fields;
+}
+
+std::string QuotedText(ByteView bytes, size_t bytes_max) {
+  std::string text = "\"";
+  for (const char c : Printable(bytes, bytes_max)) {
+    if (c == '"') {
+      text += "\\x22";
+    } else {
+      text += c;
+    }
+  }
+  return text + '"';
 }
 
 }  // namespace orrery

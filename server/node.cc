@@ -7,6 +7,7 @@
 #include "kv/data_machine.h"
 #include "kv/raw_store.h"
 #include "pd/pd_machine.h"
+#include "raft/region/observer.h"
 #include "raft/region/store.h"
 #include "redis/cluster_storage.h"
 #include "redis/coordination.h"
@@ -211,7 +212,10 @@ class StoreNode final : public Node {
     if (access_) policy_follower_ = policy_.Follow(driver_->pd());
   }
 
-  RequestControls controls() { return {.space = *space_, .admission = *admission_, .slow_log = slow_log_}; }
+  RequestControls controls() {
+    RequestObserver* const observer = config_.observer == nullptr ? nullptr : config_.observer->requests();
+    return {.space = *space_, .admission = *admission_, .slow_log = slow_log_, .observer = observer};
+  }
 
   void WatchProcess() {
     if (!rpc_transport_) rpc_transport_.emplace(RpcEnvironment::Of(runtime_));

@@ -1,5 +1,6 @@
 #include "sim/trace.h"
 
+#include <algorithm>
 #include <cerrno>
 #include <cstring>
 
@@ -34,8 +35,10 @@ void Trace::Line(int64_t time_nanos, uint64_t number, std::string_view actor, st
       actor = renamed;
     }
   }
+  while (text.ends_with('\n')) text.remove_suffix(1);
   std::string line = fmt::format("{:>15} {:>9} {:<18} {:<10} {}\n", FormatSeconds(time_nanos),
                                  number == 0 ? "-" : std::to_string(number), actor, kind, text);
+  std::replace(line.begin(), line.end() - 1, '\n', ' ');  // Users' text must not begin a line of its own.
   if (text_ != nullptr) {
     text_->append(line);
   } else {

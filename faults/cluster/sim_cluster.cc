@@ -132,7 +132,7 @@ void SimCluster::AddStore(StoreId store) {
       ORRERY_PROBE(runtime.probes, "faults.store.own_options");
     }
     config.version_max = DrawRelease(store, runtime);
-    config.observer = oracle_.ObserverOf(store);
+    config.observer = tracer_.Around(store, oracle_.ObserverOf(store));
     config.commit_observer = durability_.Watch(store, world_.DiskOf(NodeIdOf(store)));
     config.placement.versions_kept = shape_.driver.versions_kept;
     config.placement.silent_after = shape_.driver.silent_after;

@@ -17,6 +17,7 @@
 #include "faults/invariants/membership_law.h"
 #include "faults/invariants/oracles.h"
 #include "faults/scenario/placement_shape.h"
+#include "faults/trace/cluster_tracer.h"
 #include "server/store_config.h"
 #include "sim/world.h"
 
@@ -235,6 +236,7 @@ class SimCluster {
   sim::World& world_;
   ClusterShape shape_;
   ClusterOracle oracle_;
+  ClusterTracer tracer_{world_};
   DurabilityOracle durability_;
   RegionBudget budget_;
   MembershipLaw membership_law_;

@@ -117,6 +117,10 @@ Status Peer::ApplyCommands(ApplyBatch& batch, AppliedEntry& applied, ByteView pa
       continue;
     }
     ORRERY_ASSIGN_OR_RETURN(ApplyOutcome outcome, machine_->Apply(at, reader.command(), batch.writes));
+    if (context_.observer != nullptr) {
+      context_.observer->OnCommand(region_id(), at.index, at.term, applied.outcomes.size(), reader.command(),
+                                   outcome.code);
+    }
     applied.outcomes.push_back(outcome);
   }
   return reader.status();

@@ -3,6 +3,7 @@
 #include <cstdint>
 
 #include "raft/region/state_hash.h"
+#include "runtime/base/bytes.h"
 #include "runtime/base/ids.h"
 #include "runtime/base/time.h"
 
@@ -13,6 +14,7 @@ struct RaftView;
 
 namespace orrery {
 
+class RequestObserver;
 struct Region;
 
 /// Watches one store from outside: for oracles that compare replicas. Must not change anything, nor suspend.
@@ -24,6 +26,12 @@ class StoreObserver {
   /// The entry at `index` took effect in this store's replica. `entry_hash` covers kind and payload. Called in order
   /// of index within one life of a peer; after a restart it may begin again anywhere at or below where it was.
   virtual void OnApplied(RegionId region, PeerId peer, LogIndex index, Term term, uint64_t entry_hash) = 0;
+  /// Command number `place` of the committed entry at `index` went through the state machine, with `outcome` as in
+  /// ApplyOutcome. Called before OnApplied, and again by every replica and after restarts.
+  virtual void OnCommand(RegionId /*region*/, LogIndex /*index*/, Term /*term*/, size_t /*place*/, ByteView /*command*/,
+                         StatusCode /*outcome*/) {}
+  /// Who sees the store's requests (server/door/request_observer.h); may be null.
+  virtual RequestObserver* requests() { return nullptr; }
   /// The replica's state was replaced by a snapshot as of `index`.
   virtual void OnSnapshotInstalled(RegionId region, PeerId peer, LogIndex index, Term term) = 0;
   /// This store begins to send its replica's state to the replica on store `to`. Nothing of it has left yet.

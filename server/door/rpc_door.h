@@ -8,6 +8,7 @@
 #include "api/service.h"
 #include "runtime/rpc/rpc_frame.h"
 #include "runtime/rpc/rpc_server.h"
+#include "server/door/request_observer.h"
 
 namespace orrery {
 
@@ -16,13 +17,15 @@ namespace orrery {
 ///   ServeOverRpc(server, StoreMethod::kRawGet, service, &RawService::RawGet);
 ///
 /// Answers kInvalidArgument to what is no such message, and kTooLarge where the answer is.
-/// `service` outlives the server.
+/// `service` outlives the server, and so does `observer`, which may be null.
 template <class Service, class Request, class Response>
 void ServeOverRpc(RpcServer& server, StoreMethod method, Service& service,
-                  void (Service::*call)(const CallContext&, const Request&, Reply<Response>)) {
+                  void (Service::*call)(const CallContext&, const Request&, Reply<Response>),
+                  RequestObserver* observer = nullptr) {
   const char* const name = MethodName(method);
   server.RegisterDeferred(
-      method, name, [&service, call, name](const RpcContext& context, const Bytes& bytes, Responder responder) {
+      method, name,
+      [&service, call, name, observer](const RpcContext& context, const Bytes& bytes, Responder responder) {
         // Usual requests need no memory beyond this.
         alignas(std::max_align_t) char block[1024];
         google::protobuf::Arena arena(block, sizeof(block));
@@ -32,13 +35,14 @@ void ServeOverRpc(RpcServer& server, StoreMethod method, Service& service,
         }
         (service.*call)(
             CallContext{.deadline = context.deadline, .caller = context.caller ? &*context.caller : nullptr}, request,
-            [responder = std::move(responder), name](const Response& response) mutable {
-              Bytes answer = response.SerializeAsString();
-              if (answer.size() <= kRpcPayloadBytesMax) return responder.Complete(std::move(answer));
-              responder.Complete(
-                  Status(StatusCode::kTooLarge, std::string(name) + ": the answer of " + std::to_string(answer.size()) +
-                                                    " bytes fits into no message: ask for less at a time"));
-            });
+            Observed<Response>(
+                observer, name, request, [responder = std::move(responder), name](const Response& response) mutable {
+                  Bytes answer = response.SerializeAsString();
+                  if (answer.size() <= kRpcPayloadBytesMax) return responder.Complete(std::move(answer));
+                  responder.Complete(Status(StatusCode::kTooLarge,
+                                            std::string(name) + ": the answer of " + std::to_string(answer.size()) +
+                                                " bytes fits into no message: ask for less at a time"));
+                }));
       });
 }
 

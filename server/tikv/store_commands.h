@@ -4,6 +4,7 @@
 #include "api/service.h"
 #include "runtime/base/request_stats.h"
 #include "runtime/clock.h"
+#include "server/door/request_observer.h"
 #include "server/store/access/access_control.h"
 #include "server/store/raw/raw_service.h"
 #include "server/store/txn/bad_request.h"
@@ -38,7 +39,12 @@ class StoreCommands {
   void Call(void (RawService::*method)(const CallContext&, const Request&, Reply<Response>), const CallContext& call,
             const Request& request, Reply<Response> reply) const {
     reply = WithVisibleErrors(std::move(reply));
-    if (Allows(call, request, reply)) (parts_.raw.*method)(call, request, std::move(reply));
+    if (!Allows(call, request, reply)) return;
+    if (RequestObserver* observer = parts_.raw.observer()) {
+      const std::string& type = Request::descriptor()->name();
+      reply = Observed(observer, type.substr(0, type.rfind("Request")), request, std::move(reply));
+    }
+    (parts_.raw.*method)(call, request, std::move(reply));
   }
 
   /// Calls a method of the transactional service. Does not suspend.

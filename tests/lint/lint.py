@@ -79,7 +79,7 @@ MAY_INCLUDE = {
     "workloads/backup/": ["runtime/", "client/", "api/", "workloads/", "backup/"],
     "workloads/redis/": ["runtime/", "client/", "api/", "workloads/", "redis/"],
     "faults/": ["runtime/", "sim/", "workloads/", "server/", "client/", "embedded/", "storage/", "raft/", "api/", "kv/", "pd/",
-                "redis/", "recovery/", "web/"],
+                "redis/", "recovery/", "txn/mvcc/", "web/"],
     "bench/": [""],
     "ci/": [""],
     "cli/": [""],

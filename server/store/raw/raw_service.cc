@@ -146,7 +146,7 @@ kvrpcpb::RawCASResponse SwapResponse(const WriteOutcome& outcome, const std::opt
 RawService::RawService(const RawReader::Parts& parts) : parts_(parts), reader_(parts) {}
 
 void RawService::RegisterAt(RpcServer& server) {
-  const auto serve = [&](StoreMethod method, auto call) { ServeOverRpc(server, method, *this, call); };
+  const auto serve = [&](StoreMethod method, auto call) { ServeOverRpc(server, method, *this, call, observer()); };
   serve(StoreMethod::kRawGet, &RawService::RawGet);
   serve(StoreMethod::kRawBatchGet, &RawService::RawBatchGet);
   serve(StoreMethod::kRawPut, &RawService::RawPut);

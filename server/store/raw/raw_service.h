@@ -29,6 +29,8 @@ class RawService {
   explicit RawService(const RawReader::Parts& parts);
 
   void RegisterAt(RpcServer& server);
+  /// Callers of the methods below show it their requests. May be null.
+  RequestObserver* observer() const { return parts_.controls.observer; }
 
   void RawGet(const CallContext& call, const kvrpcpb::RawGetRequest& request, Reply<kvrpcpb::RawGetResponse> reply);
   void RawBatchGet(const CallContext& call, const kvrpcpb::RawBatchGetRequest& request,

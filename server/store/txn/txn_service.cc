@@ -62,6 +62,7 @@ void TxnService::Serve(const char* name, Handler<Request, Response> handler, con
   if (const uint64_t limit_ms = request.context().max_execution_duration_ms(); limit_ms != 0) {
     deadline = deadline.Earlier(Deadline::After(now, milliseconds(std::min<uint64_t>(limit_ms, 1 << 20))));
   }
+  reply = Observed(controls_.observer, name, request, std::move(reply));
   auto work = std::make_shared<Work>(Work{.request = request, .reply = std::move(reply), .limits = LimitsOf(call)});
   const bool spawned = requests_.TrySpawn(FiberName(name, ++served_), [this, name, handler, deadline, work] {
     const StageTimes stages(runtime_.scheduler);
@@ -157,7 +158,9 @@ void TxnService::RegisterAt(RpcServer& server) {
 }
 
 void TxnService::KvGet(const CallContext& call, const kvrpcpb::GetRequest& request, Reply<kvrpcpb::GetResponse> reply) {
-  if (kvrpcpb::GetResponse response; TryGet(request, response)) return reply(std::move(response));
+  if (kvrpcpb::GetResponse response; TryGet(request, response)) {
+    return Observed(controls_.observer, "KvGet", request, std::move(reply))(std::move(response));
+  }
   Serve("KvGet", &TxnService::Get, call, request, std::move(reply));
 }
 

@@ -1,0 +1,158 @@
+#include "faults/trace/cluster_tracer.h"
+
+#include <fmt/core.h>
+
+#include <map>
+
+#include "client/request_text.h"
+#include "faults/trace/key_text.h"
+#include "faults/trace/region_tracer.h"
+#include "faults/trace/row_tracer.h"
+#include "faults/trace/snapshot_read.h"
+#include "raft/core/raft.h"
+#include "server/door/request_observer.h"
+#include "sim/inside_node.h"
+#include "sim/trace.h"
+#include "sim/world.h"
+
+namespace orrery::faults {
+
+/// What the tracers of all stores share.
+class ClusterTracer::State {
+ public:
+  class StoreTracer;
+
+  explicit State(sim::World& traced) : world(traced) {}
+
+  void Line(std::string_view kind, const std::string& text) const {
+    const sim::OutsideNode harness;
+    const NodeId node = NodeIdOf(speaker);
+    world.trace()->Line(world.Now().count(), 0, fmt::format("{}/boot{}", world.NameOf(node), world.BootCount(node)),
+                        kind, text);
+  }
+
+  sim::World& world;
+  StoreId speaker;  ///< The store that the next lines are about.
+  uint64_t calls = 0;
+  TraceWriter write = [this](std::string_view kind, const std::string& text) { Line(kind, text); };
+  RegionTracer regions{write};
+  VersionAudit audit{write};
+  RowTracer rows{write, audit};
+  std::map<StoreId, std::unique_ptr<StoreObserver>> stores;
+};
+
+class ClusterTracer::State::StoreTracer final : public StoreObserver, public RequestObserver {
+ public:
+  StoreTracer(State& state, StoreId store, StoreObserver& inner) : state_(state), store_(store), inner_(inner) {}
+
+  RequestObserver* requests() override { return this; }
+  OnReply OnRequest(std::string_view method, const google::protobuf::Message& request) override {
+    if (auto range = DeletedRangeOf(request)) state_.audit.Exempt(std::move(range->first), std::move(range->second));
+    std::string text = fmt::format("call {} {}{}", ++state_.calls, method, FieldsText(request, TracedValue));
+    Mine().Line("request", text);
+    const std::shared_ptr<google::protobuf::Message> copy(request.New());
+    copy->CopyFrom(request);
+    return [this, copy, name = std::string(method), text = std::move(text)](const google::protobuf::Message& response) {
+      Mine().Line("reply", text + " -> " + ResponseText(response, TracedValue));
+      if (const auto read = SnapshotReadOf(name, *copy, response, state_.regions)) state_.audit.OnRead(*read);
+    };
+  }
+  void OnCommand(RegionId region, LogIndex index, Term term, size_t place, ByteView command,
+                 StatusCode outcome) override {
+    if (region != kPdRegion) Mine().rows.OnCommand(region, {.index = index, .term = term}, place, command, outcome);
+    inner_.OnCommand(region, index, term, place, command, outcome);
+  }
+  void OnRegion(const Region& region, PeerId peer) override {
+    Mine().regions.OnRegion(region);
+    RegionEpoch& known = epochs_[region.id];
+    if (std::exchange(known, region.epoch) != region.epoch) {
+      Replica(region.id,
+              fmt::format("peer {} has [{}, {}) epoch {}.{}", peer.value(), TracedBorder(region.begin, "start"),
+                          TracedBorder(region.end, "end"), region.epoch.version, region.epoch.conf_version));
+    }
+    inner_.OnRegion(region, peer);
+  }
+  void OnLeader(RegionId region, PeerId peer, Term term) override {
+    Mine().Line("leader", fmt::format("region {} term {} peer {}", region.value(), term.value(), peer.value()));
+    inner_.OnLeader(region, peer, term);
+  }
+  void OnStarted(RegionId region, const raft::RaftView& view) override {
+    Replica(region, fmt::format("peer {} starts in term {} with vote {}, log {} to {}, commit {}, applied {}",
+                                view.id.value(), view.term.value(), view.vote.value(), view.first_index.value(),
+                                view.last_index.value(), view.commit.value(), view.applied.value()));
+    inner_.OnStarted(region, view);
+  }
+  void OnMerging(RegionId region, bool merging) override {
+    if (std::exchange(merging_[region], merging) != merging)
+      Replica(region, merging ? "enters a merge" : "leaves the merge");
+    inner_.OnMerging(region, merging);
+  }
+  void OnDestroyed(RegionId region, PeerId peer) override {
+    Replica(region, fmt::format("peer {} is destroyed", peer.value()));
+    inner_.OnDestroyed(region, peer);
+  }
+  void OnSnapshotSending(RegionId region, StoreId to) override {
+    Mine().Line("snapshot", fmt::format("region {} is being sent to node{}", region.value(), to.value()));
+    inner_.OnSnapshotSending(region, to);
+  }
+  void OnSnapshotInstalled(RegionId region, PeerId peer, LogIndex index, Term term) override {
+    Mine().Line("snapshot",
+                fmt::format("region {} is installed at index {} term {}", region.value(), index.value(), term.value()));
+    inner_.OnSnapshotInstalled(region, peer, index, term);
+  }
+
+  void OnApplied(RegionId region, PeerId peer, LogIndex index, Term term, uint64_t entry_hash) override {
+    inner_.OnApplied(region, peer, index, term, entry_hash);
+  }
+  void OnSnapshotTaken(RegionId region, uint64_t chunks) override { inner_.OnSnapshotTaken(region, chunks); }
+  void OnView(RegionId region, const raft::RaftView& view, const raft::ConfState& conf) override {
+    inner_.OnView(region, view, conf);
+  }
+  void OnLease(RegionId region, PeerId peer, Term term, Instant until) override {
+    inner_.OnLease(region, peer, term, until);
+  }
+  void OnReadAsked(RegionId region, PeerId peer, uint64_t context) override {
+    inner_.OnReadAsked(region, peer, context);
+  }
+  void OnReadServed(RegionId region, PeerId peer, uint64_t context, LogIndex applied) override {
+    inner_.OnReadServed(region, peer, context, applied);
+  }
+  void OnLeaseRead(RegionId region, PeerId peer, Term term, LogIndex applied) override {
+    inner_.OnLeaseRead(region, peer, term, applied);
+  }
+  LogIndex OnReadCame(RegionId region) override { return inner_.OnReadCame(region); }
+  void OnReadAnswered(RegionId region, LogIndex came, LogIndex applied) override {
+    inner_.OnReadAnswered(region, came, applied);
+  }
+  void OnStateHash(RegionId region, PeerId peer, LogIndex index, const StateHash& state) override {
+    inner_.OnStateHash(region, peer, index, state);
+  }
+
+ private:
+  State& Mine() {
+    state_.speaker = store_;
+    return state_;
+  }
+  void Replica(RegionId region, const std::string& text) {
+    Mine().Line("replica", fmt::format("region {}: {}", region.value(), text));
+  }
+
+  State& state_;
+  StoreId store_;
+  StoreObserver& inner_;
+  std::map<RegionId, RegionEpoch> epochs_;
+  std::map<RegionId, bool> merging_;
+};
+
+ClusterTracer::ClusterTracer(sim::World& world)
+    : state_(world.trace() == nullptr ? nullptr : std::make_unique<State>(world)) {}
+ClusterTracer::~ClusterTracer() = default;
+
+StoreObserver* ClusterTracer::Around(StoreId store, StoreObserver* inner) {
+  if (state_ == nullptr) return inner;
+  std::unique_ptr<StoreObserver>& tracer = state_->stores[store];
+  if (tracer == nullptr) tracer = std::make_unique<State::StoreTracer>(*state_, store, *inner);
+  return tracer.get();
+}
+
+}  // namespace orrery::faults

@@ -1,0 +1,148 @@
+#include "faults/trace/row_tracer.h"
+
+#include <fmt/core.h>
+
+#include "api/keys.h"
+#include "client/request_text.h"
+#include "faults/trace/key_text.h"
+#include "kv/raw_value.h"
+#include "txn/mvcc/version_key.h"
+
+namespace orrery::faults {
+namespace {
+
+bool IsRawRow(ByteView key) {
+  return key.starts_with(static_cast<char>(KeyMode::kRaw));
+}
+
+std::string WriteName(const WriteId& id) {
+  return id.named() ? fmt::format("write {:x}#{}", id.session.random, id.number) : "unnamed write";
+}
+
+std::string LockDetails(const txn::LockRecord& lock, ByteView row_key) {
+  const Result<RowKeyParts> primary = ParseRowKey(lock.primary);
+  std::string text =
+      lock.primary == row_key ? "is primary" : "primary " + QuotedText(primary.ok() ? primary->user_key : lock.primary);
+  text += fmt::format(", ttl {} ms", lock.ttl_ms);
+  if (lock.for_update != Timestamp()) text += ", for_update_ts " + ToString(lock.for_update);
+  if (lock.min_commit != Timestamp()) text += ", min_commit_ts " + ToString(lock.min_commit);
+  return lock.async_commit ? text + ", async commit" : text;
+}
+
+}  // namespace
+
+void RowTracer::OnCommand(RegionId region, LogPosition at, size_t place, ByteView bytes, StatusCode outcome) {
+  const auto [first, is_new] = applied_.try_emplace({region, at.index, place}, at.term, outcome);
+  if (!is_new && first->second == std::pair(at.term, outcome)) return;
+  DataCommand command;
+  if (!DecodeDataCommand(bytes, command).ok()) return;
+  position_ = fmt::format("region {} index {}", region.value(), at.index.value());
+  if (!is_new && first->second.first == at.term) {
+    return Line("anomaly",
+                fmt::format("this replica applies {} with outcome {}, another did with {}", WriteName(command.id),
+                            StatusCodeName(outcome), StatusCodeName(first->second.second)));
+  }
+  // Committed entries were lost, as when a lost majority is recovered: what the audit knows is void.
+  if (!is_new) audit_.Exempt("", "");
+  first->second = {at.term, outcome};
+  if (command.kind == DataCommandKind::kGarbage) {
+    audit_.OnGarbagePoints(command.garbage);
+    Line("safe_point", fmt::format("safe point {}, versions may be collected up to {}", command.garbage.safe.value(),
+                                   command.garbage.removed.value()));
+  } else if (command.kind == DataCommandKind::kFence) {
+    for (const RowInterval& range : command.fence.ranges) audit_.Exempt(range.begin, range.end);
+    Line("fence", command.fence.ToString() + " " + FencePhaseName(command.fence.phase));
+  } else if (command.kind == DataCommandKind::kWrite && outcome == StatusCode::kOk) {
+    TraceWrite(command);
+  } else if (!command.rows.empty()) {
+    Line("write", fmt::format("{}: {} has no effect: {}", TracedKey(command.rows.front().key), WriteName(command.id),
+                              StatusCodeName(outcome)));
+  }
+}
+
+/// Long values come before the records that refer to them, and commit records before the locks that they end.
+void RowTracer::TraceWrite(const DataCommand& command) {
+  std::map<ByteView, const RowChangeView*> raw;  // Of several changes of one row, the last counts.
+  for (const RowChangeView& row : command.rows) {
+    if (IsRawRow(row.key)) {
+      raw[row.key] = &row;
+    } else if (row.family == ColumnFamily::kData && row.value) {
+      audit_.OnLongValue(row.key, *row.value);
+    }
+  }
+  for (const auto& [key, row] : raw) TraceRaw(command.id, *row);
+  for (const RowChangeView& row : command.rows) {
+    if (row.family == ColumnFamily::kWrite) TraceVersion(row);
+  }
+  for (const RowChangeView& row : command.rows) {
+    if (row.family == ColumnFamily::kLock) TraceLock(row);
+  }
+  audit_.OnCommandEnd();
+}
+
+void RowTracer::TraceRaw(const WriteId& id, const RowChangeView& row) {
+  std::string change = "delete";
+  if (row.value) {
+    const Result<RawValue> raw = DecodeRawValue(*row.value);
+    change = "put " + TracedValue(raw.ok() ? raw->value : *row.value);
+    if (raw.ok() && raw->expires_s != 0) change += fmt::format(", expires at {}", raw->expires_s);
+  }
+  Line("write", fmt::format("{}: {}, {}", TracedKey(row.key), change, WriteName(id)));
+  if (id.named() && !raw_writes_.emplace(id.session, id.number, row.key).second && !audit_.IsExempt(row.key)) {
+    Line("anomaly", fmt::format("{}: {} takes effect a second time", TracedKey(row.key), WriteName(id)));
+  }
+}
+
+void RowTracer::TraceLock(const RowChangeView& row) {
+  if (!row.value) {
+    // The line of its commit or rollback has said that the lock ends.
+    if (const txn::LockRecord* lock = audit_.UndecidedLock(row.key)) {
+      Line("unlock", fmt::format("{} start_ts {}: the {} lock is removed", TracedKey(row.key), lock->start.value(),
+                                 lock->prewritten() ? "prewritten" : "pessimistic"));
+    }
+    return audit_.OnUnlock(row.key);
+  }
+  const Result<txn::LockRecord> lock = txn::DecodeLock(*row.value);
+  if (!lock.ok()) return;
+  constexpr const char* kKinds[] = {"put", "delete", "lock only", "pessimistic"};
+  const std::string change = lock->kind == txn::LockKind::kPut ? PutText(row.key, lock->start, lock->value)
+                                                               : kKinds[static_cast<size_t>(lock->kind)];
+  Line("lock", fmt::format("{} start_ts {}: {}, {}", TracedKey(row.key), lock->start.value(), change,
+                           LockDetails(*lock, row.key)));
+  audit_.OnLock(row.key, *lock);
+}
+
+void RowTracer::TraceVersion(const RowChangeView& row) {
+  const Result<txn::VersionKeyParts> parts = txn::ParseVersionKey(row.key);
+  if (!parts.ok()) return;
+  const auto describe = [&](const txn::CommitRecord& record) {
+    const std::string subject = fmt::format("{} start_ts {}", TracedKey(parts->row_key), record.start.value());
+    if (record.kind == txn::CommitKind::kRollback) return subject + ": rollback record";
+    const std::string change = record.kind == txn::CommitKind::kPut
+                                   ? PutText(parts->row_key, record.start, record.value)
+                               : record.changes() ? "delete"
+                                                  : "lock only";
+    const std::string also = record.overlapped_rollback ? "; rolls back start_ts " + ToString(parts->at) : "";
+    return fmt::format("{} commit_ts {}: {}{}", subject, parts->at.value(), change, also);
+  };
+  if (!row.value) {
+    if (const txn::CommitRecord* record = audit_.RecordAt(parts->row_key, parts->at))
+      Line("collect", describe(*record));
+    return audit_.OnRemoved(parts->row_key, parts->at);
+  }
+  const Result<txn::CommitRecord> record = txn::DecodeCommit(*row.value);
+  if (!record.ok()) return;
+  Line(record->kind == txn::CommitKind::kRollback ? "rollback" : "commit", describe(*record));
+  audit_.OnRecord(parts->row_key, parts->at, *record);
+}
+
+std::string RowTracer::PutText(ByteView row_key, Timestamp start, const std::optional<Bytes>& short_value) const {
+  const Bytes* value = short_value ? &*short_value : audit_.LongValue(row_key, start);
+  return value == nullptr ? "put" : "put " + TracedValue(*value);
+}
+
+void RowTracer::Line(std::string_view kind, const std::string& text) const {
+  write_(kind, fmt::format("{} ({})", text, position_));
+}
+
+}  // namespace orrery::faults

@@ -1,0 +1,24 @@
+#pragma once
+
+#include <optional>
+#include <string_view>
+
+#include "faults/trace/region_tracer.h"
+#include "faults/trace/version_audit.h"
+
+namespace google::protobuf {
+class Message;
+}
+
+namespace orrery::faults {
+
+/// What a get, batch get or scan of transactional data claims of its snapshot. Nothing for other requests, for refused
+/// ones, and for those that read the newest data or ignore locks.
+std::optional<VersionAudit::Read> SnapshotReadOf(std::string_view method, const google::protobuf::Message& request,
+                                                 const google::protobuf::Message& response,
+                                                 const RegionTracer& regions);
+
+/// The row keys [begin, end) that a request deletes outside of any transaction; nothing for other requests.
+std::optional<std::pair<Bytes, Bytes>> DeletedRangeOf(const google::protobuf::Message& request);
+
+}  // namespace orrery::faults

@@ -1,0 +1,225 @@
+#include "faults/trace/version_audit.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+
+#include "faults/trace/key_text.h"
+#include "txn/mvcc/version_key.h"
+
+namespace orrery::faults {
+namespace {
+
+using txn::CommitKind;
+
+bool InRange(ByteView key, const std::pair<Bytes, Bytes>& range) {
+  return key >= range.first && (range.second.empty() || key < range.second);
+}
+
+std::string OutcomeText(Timestamp commit) {
+  return commit == Timestamp() ? "rolled back" : "committed with commit_ts " + ToString(commit);
+}
+
+}  // namespace
+
+bool VersionAudit::IsExempt(ByteView key) const {
+  return std::any_of(exempt_.begin(), exempt_.end(), [key](const auto& range) { return InRange(key, range); });
+}
+
+const VersionAudit::StoredVersion* VersionAudit::RecordOf(const KeyHistory& history, Timestamp start) {
+  for (auto version = history.versions.lower_bound(start); version != history.versions.end(); ++version) {
+    const txn::CommitRecord& record = version->second.record;
+    if (record.start == start || (version->first == start && record.overlapped_rollback)) return &version->second;
+  }
+  return nullptr;
+}
+
+std::map<Timestamp, VersionAudit::StoredVersion>::const_iterator VersionAudit::ChangeAt(const KeyHistory& history,
+                                                                                        Timestamp at) {
+  for (auto version = history.versions.upper_bound(at); version != history.versions.begin();) {
+    if ((--version)->second.record.changes()) return version;
+  }
+  return history.versions.end();
+}
+
+const txn::LockRecord* VersionAudit::UndecidedLock(ByteView key) const {
+  const auto found = keys_.find(key);
+  if (found == keys_.end() || !found->second.lock) return nullptr;
+  return RecordOf(found->second, found->second.lock->start) == nullptr ? &*found->second.lock : nullptr;
+}
+
+const txn::CommitRecord* VersionAudit::RecordAt(ByteView key, Timestamp at) const {
+  const auto found = keys_.find(key);
+  if (found == keys_.end()) return nullptr;
+  const auto version = found->second.versions.find(at);
+  return version == found->second.versions.end() || version->second.collected ? nullptr : &version->second.record;
+}
+
+const Bytes* VersionAudit::LongValue(ByteView key, Timestamp start) const {
+  const auto found = long_values_.find(txn::VersionKey(key, start));
+  return found == long_values_.end() ? nullptr : &found->second;
+}
+
+void VersionAudit::OnRecord(ByteView key, Timestamp at, const txn::CommitRecord& record) {
+  KeyHistory& history = keys_[Bytes(key)];
+  const txn::CommitRecord* present = RecordAt(key, at);
+  if (present != nullptr && present->start != record.start && present->changes()) {
+    Report(key, fmt::format("the record of start_ts {} overwrites the commit of start_ts {}", record.start.value(),
+                            present->start.value()));
+  }
+  if (record.kind == CommitKind::kRollback || record.overlapped_rollback) {
+    // A rollback record alone only bars a late prewrite. It decides a transaction where it ends a prewritten lock.
+    if (history.lock && history.lock->start == at && history.lock->prewritten()) CheckOutcome(key, at, Timestamp());
+  }
+  if (record.kind != CommitKind::kRollback && (present == nullptr || present->start != record.start)) {
+    CheckCommit(key, history, at, record);
+  }
+  history.versions[at] = {.record = record};
+}
+
+void VersionAudit::CheckCommit(ByteView key, const KeyHistory& history, Timestamp at, const txn::CommitRecord& record) {
+  const std::string subject = fmt::format("start_ts {} commits with commit_ts {}", record.start.value(), at.value());
+  CheckOutcome(key, record.start, at);
+  if (const StoredVersion* earlier = RecordOf(history, record.start)) {
+    const bool rolled_back = earlier->record.kind == CommitKind::kRollback || earlier->record.start != record.start;
+    Report(key, subject + (rolled_back ? ", although it was rolled back here" : " a second time"));
+  }
+  if (history.lock && history.lock->start != record.start) {
+    Report(key, subject + " while the key is locked by start_ts " + ToString(history.lock->start));
+  } else if (history.lock && at < history.lock->min_commit) {
+    Report(key, subject + ", below its lock's min_commit_ts " + ToString(history.lock->min_commit));
+  }
+  if (!record.changes()) return;
+  if (const auto newest = ChangeAt(history, txn::kNewest); newest != history.versions.end() && newest->first > at) {
+    Report(key, fmt::format("{}, below commit_ts {} of start_ts {}", subject, newest->first.value(),
+                            newest->second.record.start.value()));
+  }
+  if (const Timestamp read = NewestRead(key, history); read >= at) {
+    Report(key,
+           fmt::format("{}, but a read at version {} was answered before and did not show it", subject, read.value()));
+  }
+}
+
+Timestamp VersionAudit::NewestRead(ByteView key, const KeyHistory& history) const {
+  // Reads of a key that has a lock are checked one by one, because some readers know that the lock is committed.
+  if (history.lock) return history.newest_read;
+  Timestamp newest = history.newest_read;
+  for (const auto& [range, at] : range_reads_) {
+    if (at > newest && InRange(key, range)) newest = at;
+  }
+  return newest;
+}
+
+void VersionAudit::CheckOutcome(ByteView key, Timestamp start, Timestamp commit) {
+  const Outcome& first = outcomes_.try_emplace(start, Outcome{.commit = commit, .key = Bytes(key)}).first->second;
+  if (first.commit == commit || IsExempt(first.key)) return;
+  Report(key, fmt::format("start_ts {} is {} here, but was {} on {}", start.value(), OutcomeText(commit),
+                          OutcomeText(first.commit), TracedKey(first.key)));
+}
+
+void VersionAudit::OnLock(ByteView key, const txn::LockRecord& lock) {
+  KeyHistory& history = keys_[Bytes(key)];
+  const std::string subject = "the lock of start_ts " + ToString(lock.start);
+  const bool renewed = history.lock && history.lock->start == lock.start;
+  if (const txn::LockRecord* other = UndecidedLock(key); other != nullptr && !renewed) {
+    Report(key, subject + " replaces that of start_ts " + ToString(other->start));
+  } else if (renewed && history.lock->prewritten() && !lock.prewritten()) {
+    Report(key, subject + " was prewritten and becomes pessimistic again");
+  } else if (renewed && lock.min_commit < history.lock->min_commit) {
+    Report(key, subject + " has its min_commit_ts lowered from " + ToString(history.lock->min_commit));
+  }
+  if (!renewed) {
+    const auto newest = ChangeAt(history, txn::kNewest);
+    const Timestamp read_at = std::max(lock.start, lock.for_update);
+    if (const StoredVersion* own = RecordOf(history, lock.start); own != nullptr && lock.prewritten()) {
+      const bool committed = own->record.kind != CommitKind::kRollback && own->record.start == lock.start;
+      Report(key, fmt::format("{} is prewritten after its {} here{}", subject, committed ? "commit" : "rollback",
+                              own->collected ? ", whose record was collected" : ""));
+    } else if (newest != history.versions.end() && newest->first > read_at && lock.for_update == Timestamp()) {
+      Report(key, fmt::format("{} is granted although start_ts {} committed later, with commit_ts {}", subject,
+                              newest->second.record.start.value(), newest->first.value()));
+    }
+    history.lock.reset();
+    history.newest_read = NewestRead(key, history);
+  }
+  history.lock = lock;
+}
+
+void VersionAudit::OnUnlock(ByteView key) {
+  if (const txn::LockRecord* lock = UndecidedLock(key); lock != nullptr && lock->prewritten()) {
+    Report(key, "the prewritten lock of start_ts " + ToString(lock->start) +
+                    " is removed with no commit or rollback record");
+  }
+  keys_[Bytes(key)].lock.reset();
+}
+
+void VersionAudit::OnRemoved(ByteView key, Timestamp at) {
+  if (RecordAt(key, at) == nullptr) return;
+  keys_.find(key)->second.versions.at(at).collected = true;
+  removed_.emplace_back(key, at);
+}
+
+void VersionAudit::OnCommandEnd() {
+  for (const auto& [key, at] : std::exchange(removed_, {})) CheckCollection(key, at);
+}
+
+void VersionAudit::CheckCollection(const Bytes& key, Timestamp at) {
+  const KeyHistory& history = keys_.at(key);
+  const txn::CommitRecord& record = history.versions.at(at).record;
+  if (record.kind == CommitKind::kRollback) return;  // A newer one may stand in for it.
+  const std::string subject =
+      fmt::format("the version of start_ts {} with commit_ts {} is collected", record.start.value(), at.value());
+  const auto visible = ChangeAt(history, collectable_);
+  if (at > collectable_) return Report(key, subject + ", but the safe point is only " + ToString(collectable_));
+  if (visible == history.versions.end() || visible->first != at) return;
+  if (record.kind == CommitKind::kPut) {
+    return Report(key, subject + ", but it is the newest at the safe point " + ToString(collectable_));
+  }
+  for (const auto& [commit, older] : history.versions) {
+    if (commit >= at || older.collected || older.record.kind != CommitKind::kPut) continue;
+    return Report(key,
+                  subject + ", a delete, but the put below it with commit_ts " + ToString(commit) + " is still there");
+  }
+}
+
+void VersionAudit::Report(ByteView key, const std::string& text) {
+  if (!IsExempt(key)) write_("anomaly", TracedKey(key) + ": " + text);
+}
+
+void VersionAudit::OnRead(const Read& read) {
+  for (const auto& [key, value] : read.found) keys_.try_emplace(key);
+  for (const auto& range : read.ranges) {
+    const bool one_key = range.second == range.first + '\0';
+    if (one_key) keys_.try_emplace(range.first);
+    if (!one_key && read.blocked.empty()) range_reads_[range] = std::max(range_reads_[range], read.at);
+    for (auto key = keys_.lower_bound(range.first); key != keys_.end() && InRange(key->first, range); ++key) {
+      if (!read.blocked.contains(key->first)) CheckRow(read, key->first, key->second);
+    }
+  }
+}
+
+void VersionAudit::CheckRow(const Read& read, const Bytes& key, KeyHistory& history) {
+  if (history.lock && read.committed_locks.contains(history.lock->start)) return;
+  history.newest_read = std::max(history.newest_read, read.at);
+  const auto version = ChangeAt(history, read.at);
+  const bool exists = version != history.versions.end() && version->second.record.kind == CommitKind::kPut;
+  const Bytes* expected = nullptr;
+  if (exists) {
+    const txn::CommitRecord& record = version->second.record;
+    expected = record.value ? &*record.value : LongValue(key, record.start);
+  }
+  const auto found = read.found.find(key);
+  if (found == read.found.end() ? !exists
+                                : expected != nullptr && (read.whole_values ? *expected == found->second
+                                                                            : expected->starts_with(found->second))) {
+    return;
+  }
+  std::string text = fmt::format("{} at version {} finds {}, but ", read.method, read.at.value(),
+                                 found == read.found.end() ? "nothing" : TracedValue(found->second));
+  if (version == history.versions.end()) return Report(key, text + "nothing was committed by then");
+  text += fmt::format("start_ts {} {} with commit_ts {}", version->second.record.start.value(),
+                      expected != nullptr ? "put " + TracedValue(*expected) : "deleted it", version->first.value());
+  Report(key, version->second.collected ? text + ", a version that was collected since" : text);
+}
+
+}  // namespace orrery::faults
