@@ -11,6 +11,8 @@ orrery_fuzz_target(orrery_scenario_fuzz SOURCE fuzz/scenario_fuzz.cc LIBRARIES o
 add_subdirectory(process)
 add_subdirectory(capsule)
 add_subdirectory(shrink)
+add_subdirectory(trace)
+add_subdirectory(explain)
 
 # The safety invariants of replicas, for simulated runs and for story tests alike.
 orrery_library(orrery_oracles
@@ -38,7 +40,7 @@ orrery_library(orrery_faults
     run/determinism.cc run/recording.cc run/replay_verdict.cc run/signature.cc run/simulation.cc run/simulation_report.cc
     tikv/grpc_pd_gateway.cc tikv/sim_observer.cc
     scenario/run_plan.cc
-  LIBRARIES orrery_tikv_network orrery_capsule orrery_oracles orrery_process orrery_recovery orrery_server orrery_sim
+  LIBRARIES orrery_tikv_network orrery_capsule orrery_oracles orrery_process orrery_recovery orrery_server orrery_sim orrery_tracer
     nlohmann_json::nlohmann_json)
 orrery_test(orrery_faults_test
   SOURCES
@@ -62,7 +64,7 @@ add_executable(orrery-sim
 orrery_unity(orrery-sim)
 orrery_precompiled(orrery-sim orrery_precompiled)
 target_compile_definitions(orrery-sim PRIVATE ORRERY_SCENARIO_FOLDER="${CMAKE_SOURCE_DIR}/workloads/scenarios")
-target_link_libraries(orrery-sim PRIVATE orrery_sim_interpose orrery_sim_rocks_hooks orrery_campaign orrery_shrink orrery_faults
+target_link_libraries(orrery-sim PRIVATE orrery_sim_interpose orrery_sim_rocks_hooks orrery_campaign orrery_explain orrery_shrink orrery_faults
   orrery_check_cli orrery_raft_explore_command)
 install(TARGETS orrery-sim RUNTIME DESTINATION bin)
 install(DIRECTORY ${CMAKE_SOURCE_DIR}/workloads/scenarios DESTINATION share/orrery)  # Where commands/sim_main.cc looks.

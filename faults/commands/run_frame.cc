@@ -2,6 +2,7 @@
 
 #include <CLI/CLI.hpp>
 
+#include "faults/explain/debugger.h"
 #include "faults/run/signature.h"
 #include "sim/crash_report.h"
 #include "sim/event_log.h"
@@ -36,12 +37,15 @@ void AddOutputs(CLI::App& command, RunOutputs& outputs) {
   command.add_flag("--debug", outputs.debug, "With --trace: debug lines too, with clients' requests and replies");
   command.add_option("--events", outputs.events_path, "Write every event's hash to this file");
   command.add_option("--histories", outputs.history_folder, "Write the workloads' histories into this folder");
+  command.add_option("--break-at", outputs.break_at, "Run under gdb and stop at the event with this number")
+      ->check(CLI::PositiveNumber);
 }
 
 RunFrame::RunFrame() = default;
 RunFrame::~RunFrame() = default;
 
 Status RunFrame::Open(const RunOutputs& outputs, SimulationOptions& options) {
+  if (outputs.break_at != 0) ORRERY_RETURN_IF_ERROR(EnsureDebugger());
   options.history_folder = outputs.history_folder;
   options.stack_fill = stack_fill;
   options.glance = &glance_;
@@ -53,6 +57,10 @@ Status RunFrame::Open(const RunOutputs& outputs, SimulationOptions& options) {
   if (!outputs.events_path.empty()) {
     ORRERY_ASSIGN_OR_RETURN(events_, sim::EventFile::Create(outputs.events_path));
     options.events = events_.get();
+  }
+  if (outputs.break_at != 0) {
+    break_at_ = std::make_unique<BreakAtEvent>(outputs.break_at, options.events);
+    options.events = break_at_.get();
   }
   const Status proven = ProveSimulator();
   return proven.ok() ? proven : Status(StatusCode::kIoError, std::string(proven.message()));
@@ -76,7 +84,8 @@ void RunFrame::OnCrash(const std::string& scenario, uint64_t seed,
 Status RunFrame::Close() {
   const Status events = events_ == nullptr ? Status::Ok() : events_->Close();
   const Status trace = trace_ == nullptr ? Status::Ok() : trace_->Close();
-  return events.ok() ? trace : events;
+  ORRERY_RETURN_IF_ERROR(events.ok() ? trace : events);
+  return break_at_ == nullptr ? Status::Ok() : break_at_->CheckReached();
 }
 
 }  // namespace orrery::faults

@@ -19,6 +19,8 @@ class Trace;
 
 namespace orrery::faults {
 
+class BreakAtEvent;
+
 /// Where a run of this process writes what it does.
 struct RunOutputs {
   bool json = false;
@@ -26,9 +28,10 @@ struct RunOutputs {
   bool debug = false;
   std::string events_path;
   std::string history_folder;
+  uint64_t break_at = 0;  ///< An event's number; 0: none.
 };
 
-/// --json, --trace, --debug, --events and --histories.
+/// --json, --trace, --debug, --events, --histories and --break-at.
 void AddOutputs(CLI::App& command, RunOutputs& outputs);
 
 /// What surrounds a run in a process of its own: its files, the proof that nothing reaches the operating system behind
@@ -45,13 +48,14 @@ class RunFrame {
   Status Open(const RunOutputs& outputs, SimulationOptions& options);
   /// From now on a crash ends with `tell`, which gets what is known of the run and returns the code to end with.
   void OnCrash(const std::string& scenario, uint64_t seed, std::function<sim::ExitCode(const SimulationReport&)> tell);
-  /// Ends the files. kIoError or kNoSpace if one of them is not whole.
+  /// Ends the files. kIoError or kNoSpace if one of them is not whole, kNotFound if --break-at was never reached.
   Status Close();
 
  private:
   Glance glance_;
   std::unique_ptr<sim::Trace> trace_;
   std::unique_ptr<sim::EventFile> events_;
+  std::unique_ptr<BreakAtEvent> break_at_;
 };
 
 /// How dead stack is filled before each event; set by main() before anything runs.

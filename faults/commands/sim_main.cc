@@ -11,6 +11,7 @@
 #include "faults/commands/mutants_command.h"
 #include "faults/commands/run_command.h"
 #include "faults/commands/run_frame.h"
+#include "faults/explain/explain_command.h"
 #include "faults/run/determinism.h"
 #include "faults/scenario/fault_kind.h"
 #include "faults/scenario/scenario.h"
@@ -168,6 +169,7 @@ int main(int argc, char** argv) {
   orrery::faults::AddVerifyFix(app, action);
   orrery::faults::AddMutants(app, orrery::faults::DefaultScenarioFolder(), action);
   orrery::faults::AddShrink(app, orrery::faults::DefaultScenarioFolder(), action);
+  orrery::faults::AddExplain(app, orrery::faults::DefaultScenarioFolder(), action);
   orrery::faults::AddCheck(app, action);
   orrery::faults::AddExplore(app, action);
   if (const std::string unknown = orrery::faults::UnknownCommand(app, argc, argv); !unknown.empty()) {

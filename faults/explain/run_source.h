@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <string>
+#include <vector>
 
 #include "faults/explain/timeline.h"
 #include "runtime/base/status.h"
@@ -22,6 +23,11 @@ struct RunSource {
 
 /// Adds [FILE], --scenario, --seed and --scenarios-dir. `source` outlives `command`.
 void AddRunSource(CLI::App& command, const std::string& scenario_folder, RunSource& source);
+
+/// The command of this program that repeats the run.
+std::vector<std::string> RunCommand(const RunSource& source);
+/// What names the run on a command line, for people: "--scenario redis --seed 7".
+std::string RunArguments(const RunSource& source);
 
 /// Repeats the run in a child process, so that a node's crash ends only that, and marks the violation and its witness.
 /// Blocks until the run has ended. Fails with the child's message if the run cannot start.

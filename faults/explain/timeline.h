@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -13,17 +14,30 @@ struct TimelineEvent {
   int64_t time_nanos = 0;  ///< Virtual time.
   uint64_t event = 0;      ///< The number of the event during which it happened: what --break-at takes.
   std::string actor;       ///< As in the trace: "node2/boot3", "bank0/client1", "network".
-  std::string lane;        ///< The machine or client: "node2", "bank0/client1", "network", "invariant".
-  /// "begin" and "client" (start and end of an operation), "request", "reply", "lock", "unlock", "commit", "rollback",
-  /// "collect", "write", "leader", "region", "split", "merge", "snapshot", "fault", "crash", "boot", "exit", "log",
-  /// "note", "violation", "verdict".
+  std::string lane;        ///< The machine or client: "node2", "bank0/client1", "network", "nemesis", "invariant".
+  /// "begin" and "client" (start and end of an operation), "request", "reply", "no_reply", "lock", "unlock", "commit",
+  /// "rollback", "collect", "write", "safe_point", "fence", "leader", "region", "split", "merge", "replica",
+  /// "snapshot", "raft", "fault", "crash", "boot", "exit", "log", "note", "anomaly", "violation", "verdict".
   std::string kind;
   std::string text;  ///< One line of printable ASCII; other bytes are escaped.
-  /// Escaped as in `text`, without the quotes: txn:bank/7.
+  /// Escaped as in `text`, without the quotes: account/000007. The rows of a Redis key have that key's name.
   std::vector<std::string> keys;
-  std::vector<uint64_t> txns;  ///< Start timestamps. `text` writes them as T and the number.
+  std::vector<uint64_t> txns;  ///< Start timestamps.
   std::vector<uint64_t> regions;
   bool witness = false;  ///< Part of the evidence for the violation.
+};
+
+/// What an explanation is about.
+struct Subject {
+  std::set<std::string> keys;
+  std::set<uint64_t> txns;
+  std::set<uint64_t> regions;
+  std::set<std::string> lanes;
+
+  bool HasKeyOf(const TimelineEvent& event) const;
+  bool HasTxnOf(const TimelineEvent& event) const;
+  bool HasRegionOf(const TimelineEvent& event) const;
+  bool empty() const { return keys.empty() && txns.empty() && regions.empty() && lanes.empty(); }
 };
 
 /// A run as `explain` and `view` show it. Messages, timers, jobs and disk operations are left out.
@@ -35,9 +49,22 @@ struct Timeline {
   std::vector<TimelineEvent> events;  ///< In order.
   /// Index into `events` of the first moment at which the invariant was false. Nothing if the run passed.
   std::optional<size_t> violation;
+  /// Index of the first "anomaly" up to then that concerns the witness, else of the first at all.
+  std::optional<size_t> anomaly;
+  Subject subject;  ///< Of the anomaly if there is one, else of the witness.
 };
 
-/// The events of a trace's text. Malformed lines are skipped.
+/// The events of a trace's text. Malformed lines are skipped. With the trace's debug lines, operations get the keys
+/// and transactions of their requests.
 std::vector<TimelineEvent> ParseTrace(std::string_view trace);
+
+/// The ordinal of a "begin" or "client" event; 0 if it has none.
+uint64_t OrdinalOf(const TimelineEvent& event);
+
+/// The name under which events list the escaped key `key`: itself, or for a row of a Redis key that key's name.
+std::string_view ListedKey(std::string_view key);
+
+/// The numbers that directly follow `prefix` at the start of a word, outside of quotes, in order.
+std::vector<uint64_t> NumbersAfter(std::string_view text, std::string_view prefix);
 
 }  // namespace orrery::faults

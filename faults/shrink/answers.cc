@@ -3,8 +3,10 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <filesystem>
 #include <span>
 
+#include "faults/capsule/files.h"
 #include "runtime/base/bytes.h"
 #include "workloads/check/history_json.h"
 
@@ -104,6 +106,30 @@ std::string Answers::Of(const std::string& client, uint64_t ordinal) const {
     if (next < steps.size()) text += history_.operation(steps[next]).invoke > first.ret ? ", then " : "; ";
   }
   return text;
+}
+
+Answers::Touched Answers::TouchedBy(const std::string& client, uint64_t ordinal) const {
+  Touched touched;
+  const auto found = steps_.find({client, ordinal});
+  if (found == steps_.end()) return touched;
+  for (const check::OpIndex step : found->second) {
+    if (const uint64_t start = history_.origin(step).start_ts; start != 0) touched.starts.push_back(start);
+    for (const MicroOp& micro : history_.micros(step)) {
+      if (!history_.values().AsInt(micro.key)) touched.keys.push_back(ValueText(history_, micro.key));
+    }
+  }
+  return touched;
+}
+
+std::map<std::string, std::string> ReadHistories(const std::string& folder) {
+  std::map<std::string, std::string> histories;
+  std::error_code unused;
+  for (const std::filesystem::directory_entry& entry : std::filesystem::directory_iterator(folder, unused)) {
+    if (entry.path().extension() != ".jsonl") continue;
+    if (Result<std::string> text = ReadWholeFile(entry.path().string()); text.ok())
+      histories[entry.path().stem().string()] = *std::move(text);
+  }
+  return histories;
 }
 
 }  // namespace orrery::faults

@@ -22,9 +22,19 @@ class Answers {
   /// hold the operation. Keys and values are escaped.
   std::string Of(const std::string& client, uint64_t ordinal) const;
 
+  /// The keys of that operation that are texts, escaped, and the start timestamps of its transactions.
+  struct Touched {
+    std::vector<std::string> keys;
+    std::vector<uint64_t> starts;
+  };
+  Touched TouchedBy(const std::string& client, uint64_t ordinal) const;
+
  private:
   check::History history_;
   std::map<std::pair<std::string, uint64_t>, std::vector<check::OpIndex>> steps_;
 };
+
+/// The files that --histories wrote to `folder`, by workload ("register0"). Unreadable ones are left out.
+std::map<std::string, std::string> ReadHistories(const std::string& folder);
 
 }  // namespace orrery::faults

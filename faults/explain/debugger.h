@@ -1,0 +1,36 @@
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "runtime/base/status.h"
+#include "sim/event_log.h"
+
+namespace orrery::faults {
+
+/// Stops the process in its debugger when one event is recorded, which is before the event is handled.
+class BreakAtEvent final : public sim::EventSink {
+ public:
+  /// `event` counts from 1, as in traces. `next` gets all events; it may be null, else it outlives this.
+  BreakAtEvent(uint64_t event, sim::EventSink* next) : event_(event), next_(next) {}
+
+  void Append(const sim::EventRecord& event, const sim::Actor& actor) override;
+  void Flush() override;
+  /// kNotFound if the run has ended before the event.
+  Status CheckReached() const;
+
+ private:
+  uint64_t event_;
+  uint64_t seen_ = 0;
+  sim::EventSink* next_;
+};
+
+/// Returns Ok if a debugger is attached. Otherwise replaces this process by gdb, which runs the same command line;
+/// kNotFound if there is no gdb.
+Status EnsureDebugger();
+
+/// Replaces this process by `command`, which is looked for in PATH. Returns only if that fails.
+Status ReplaceProcess(std::vector<std::string> command);
+
+}  // namespace orrery::faults

@@ -1,0 +1,75 @@
+#include "faults/explain/explain_command.h"
+
+#include <fmt/core.h>
+
+#include <CLI/CLI.hpp>
+#include <memory>
+
+#include "client/request_text.h"
+#include "faults/explain/debugger.h"
+#include "faults/explain/explanation.h"
+#include "faults/explain/run_source.h"
+
+namespace orrery::faults {
+namespace {
+
+struct ExplainArguments {
+  RunSource source;
+  ExplainOptions options;
+  std::vector<std::string> keys;
+  uint64_t break_at = 0;
+};
+
+/// A key may be given as it is, or escaped as explanations print it.
+std::string EscapedKey(const std::string& key) {
+  const std::string quoted = QuotedText(key);
+  return std::string(ListedKey(key.find("\\x") != std::string::npos ? key : quoted.substr(1, quoted.size() - 2)));
+}
+
+Status RunExplain(ExplainArguments& arguments) {
+  if (arguments.break_at != 0) {
+    std::vector<std::string> command = RunCommand(arguments.source);
+    command.insert(command.end(), {"--break-at", std::to_string(arguments.break_at)});
+    return ReplaceProcess(std::move(command));
+  }
+  for (const std::string& key : arguments.keys) arguments.options.asked.keys.insert(EscapedKey(key));
+  arguments.options.arguments = RunArguments(arguments.source);
+  ORRERY_ASSIGN_OR_RETURN(const Timeline timeline, LoadTimeline(arguments.source));
+  ORRERY_ASSIGN_OR_RETURN(const std::string text, Explain(timeline, arguments.options));
+  fmt::print("{}", text);
+  return Status::Ok();
+}
+
+}  // namespace
+
+void AddExplain(CLI::App& app, const std::string& scenario_folder, std::function<sim::ExitCode()>& action) {
+  const auto arguments = std::make_shared<ExplainArguments>();
+  ExplainOptions& options = arguments->options;
+  CLI::App* command =
+      app.add_subcommand("explain", "Show when a run first went wrong, and what led there: docs/explain.md");
+  AddRunSource(*command, scenario_folder, arguments->source);
+  command->add_option("--key", arguments->keys, "Show the history of this key instead; may be repeated")
+      ->allow_extra_args(false);
+  command->add_option("--txn", options.asked.txns, "Likewise of the transaction with this start timestamp")
+      ->check(CLI::NonNegativeNumber)
+      ->allow_extra_args(false);
+  command->add_option("--region", options.asked.regions, "Likewise of this region")
+      ->check(CLI::NonNegativeNumber)
+      ->allow_extra_args(false);
+  command->add_option("--lines", options.lines, "Size of the history: 40 around a violation, else 0, which means all")
+      ->check(CLI::NonNegativeNumber);
+  command->add_option("--until", options.until_event, "End the history at this event")->check(CLI::PositiveNumber);
+  command->add_flag("--full", options.full, "Shorten no line");
+  command->add_option("--break-at", arguments->break_at, "Instead, replay under gdb and stop at this event")
+      ->check(CLI::PositiveNumber);
+  command->callback([arguments, &action] {
+    action = [arguments] {
+      const Status status = RunExplain(*arguments);
+      if (status.ok()) return sim::ExitCode::kOk;
+      fmt::print(stderr, "orrery-sim: {}\n", status.message());
+      return sim::ExitCode::kUsage;
+    };
+  });
+}
+
+}  // namespace orrery::faults

@@ -1,0 +1,224 @@
+#include "faults/explain/explanation.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <map>
+#include <sstream>
+
+#include "faults/explain/excerpt.h"
+#include "faults/shrink/story_names.h"
+
+namespace orrery::faults {
+namespace {
+
+constexpr size_t kUsualLines = 40;
+constexpr size_t kListElementsMax = 3;
+constexpr size_t kLineBytesMax = 600;
+constexpr size_t kWitnessLinesShownMax = 24;
+constexpr size_t kOtherAnomaliesMax = 4;
+constexpr size_t kSimilarKeysMax = 8;
+
+std::string Cut(std::string text) {
+  if (text.size() > kLineBytesMax) text.replace(kLineBytesMax * 2 / 3, text.size() - kLineBytesMax, " ... ");
+  return text;
+}
+
+/// Takes one element of a list, or the list's end, off `text`.
+std::string_view TakeElement(std::string_view& text) {
+  size_t end = 0;
+  bool quoted = false;
+  for (int depth = 0; end < text.size() && (quoted || depth > 0 || (text[end] != ' ' && text[end] != ']')); ++end) {
+    quoted ^= text[end] == '"';
+    if (!quoted)
+      depth += static_cast<int>(text[end] == '{' || text[end] == '[') -
+               static_cast<int>(text[end] == '}' || text[end] == ']');
+  }
+  const std::string_view element = text.substr(0, end);
+  text.remove_prefix(end + static_cast<size_t>(end < text.size() && text[end] == ' '));
+  return element;
+}
+
+bool NamesKey(std::string_view element, const std::set<std::string>& keys) {
+  const size_t open = element.find('"');
+  if (open == std::string_view::npos) return false;
+  return keys.contains(std::string(ListedKey(element.substr(open + 1, element.find('"', open + 1) - open - 1))));
+}
+
+std::string ShortList(const std::vector<std::string_view>& elements, const std::set<std::string>& keys) {
+  if (elements.size() <= kListElementsMax) return fmt::format("{}", fmt::join(elements, " "));
+  std::vector<std::string_view> shown;
+  for (const std::string_view element : elements) {
+    if (shown.size() < kListElementsMax && NamesKey(element, keys)) shown.push_back(element);
+  }
+  if (shown.empty()) shown.push_back(elements.front());
+  return fmt::format("{} and {} more", fmt::join(shown, " "), elements.size() - shown.size());
+}
+
+class Explainer {
+ public:
+  Explainer(const Timeline& timeline, const ExplainOptions& options)
+      : timeline_(timeline), options_(options), subject_(options.asked.empty() ? timeline.subject : options.asked) {}
+
+  std::string Text() {
+    text_ = fmt::format("{}: {}\n", timeline_.title, timeline_.outcome);
+    if (timeline_.violation) AddViolation();
+    AddAnomalies();
+    if (timeline_.violation || !options_.asked.empty()) {
+      AddExcerpt();
+    } else {
+      text_ += "Every invariant held. Ask for the history of a --key, --txn or --region.\n";
+    }
+    return std::move(text_);
+  }
+
+ private:
+  std::string Shown(const std::string& text) const {
+    return options_.full ? text : Cut(WithShortLists(WithReadableBorders(text), subject_.keys));
+  }
+
+  void AddEvent(size_t index, std::string_view mark = "") {
+    const TimelineEvent& event = timeline_.events[index];
+    text_ +=
+        fmt::format("{:2}{:>4}.{:06} {:>8} {:<15} {:<9} {}\n", mark, event.time_nanos / 1'000'000'000,
+                    event.time_nanos % 1'000'000'000 / 1000, event.event, event.lane, event.kind, Shown(event.text));
+  }
+
+  void AddViolation() {
+    if (options_.asked.empty()) {
+      std::istringstream words(timeline_.words);
+      size_t count = 0;
+      for (std::string line; std::getline(words, line) && (options_.full || count < kWitnessLinesShownMax); ++count) {
+        text_ += "  " + Shown(line) + "\n";
+      }
+    }
+    const bool at_end = timeline_.events[*timeline_.violation].kind == "verdict";
+    text_ += at_end ? "\nThe failure shows only at the end of the run:\n" : "\nThe invariant was first false here:\n";
+    AddEvent(*timeline_.violation);
+  }
+
+  void AddAnomalies() {
+    if (timeline_.anomaly) {
+      text_ += "\nThe first anomaly that led there, where the stores contradicted the protocol:\n";
+      AddEvent(*timeline_.anomaly);
+    }
+    std::vector<size_t> others;
+    for (size_t i = 0; i < timeline_.events.size(); ++i) {
+      if (timeline_.events[i].kind == "anomaly" && i != timeline_.anomaly) others.push_back(i);
+    }
+    if (others.empty()) return;
+    text_ += fmt::format("\n{}nomalies: {}{}\n", timeline_.anomaly ? "Other a" : "A", others.size(),
+                         others.size() > kOtherAnomaliesMax ? ", first these" : "");
+    for (size_t i = 0; i < std::min(others.size(), kOtherAnomaliesMax); ++i) AddEvent(others[i]);
+  }
+
+  size_t Pivot() const {
+    if (options_.until_event) {
+      const auto behind =
+          std::partition_point(timeline_.events.begin(), timeline_.events.end(),
+                               [&](const TimelineEvent& event) { return event.event <= *options_.until_event; });
+      return static_cast<size_t>(std::max<ptrdiff_t>(behind - timeline_.events.begin(), 1) - 1);
+    }
+    if (!options_.asked.empty()) return timeline_.events.size() - 1;
+    return timeline_.anomaly.value_or(*timeline_.violation);
+  }
+
+  std::string SubjectText() const {
+    std::vector<std::string> names;
+    for (const std::string& key : subject_.keys) names.push_back("key \"" + key + "\"");
+    for (const uint64_t txn : subject_.txns) names.push_back(fmt::format("start_ts {}", txn));
+    for (const uint64_t region : subject_.regions) names.push_back(fmt::format("region {}", region));
+    names.insert(names.end(), subject_.lanes.begin(), subject_.lanes.end());
+    return names.empty() ? "the cluster" : fmt::format("{}", fmt::join(names, ", "));
+  }
+
+  void AddExcerpt() {
+    const size_t pivot = Pivot();
+    std::vector<size_t> chosen = ChooseExcerpt(timeline_.events, subject_, pivot,
+                                               options_.lines.value_or(options_.asked.empty() ? kUsualLines : 0));
+    if (options_.until_event) std::erase_if(chosen, [pivot](size_t i) { return i > pivot; });
+    text_ += fmt::format("\nHistory of {}:\n{:>13} {:>8} {:<15} {:<9} what\n", SubjectText(), "seconds", "event", "who",
+                         "kind");
+    for (const size_t i : chosen) AddEvent(i, i == timeline_.anomaly || i == timeline_.violation ? ">>" : "");
+    AddOwners(chosen);
+    if (!options_.asked.empty()) return;
+    text_ += fmt::format(
+        "\nMore: orrery-sim explain {} [--key KEY | --txn START_TS | --region ID] [--lines N] [--full]\n"
+        "Debug: orrery-sim explain {} --break-at {}\n",
+        options_.arguments, options_.arguments, timeline_.events[pivot].event);
+  }
+
+  /// Says whose the transactions are that changed something in the excerpt.
+  void AddOwners(const std::vector<size_t>& chosen) {
+    Subject shown{.txns = subject_.txns};
+    for (const size_t i : chosen) {
+      const TimelineEvent& event = timeline_.events[i];
+      if (event.kind == "lock" || event.kind == "commit") shown.txns.insert(event.txns.begin(), event.txns.end());
+    }
+    std::map<uint64_t, std::string> owners;
+    for (const TimelineEvent& event : timeline_.events) {
+      if (event.kind != "client") continue;
+      for (const uint64_t txn : event.txns) {
+        if (shown.txns.contains(txn))
+          owners.emplace(txn, event.lane + " " + event.text.substr(0, event.text.find(',')));
+      }
+    }
+    if (!owners.empty()) text_ += "\nTransactions:\n";
+    for (const auto& [txn, owner] : owners) text_ += fmt::format("  start_ts {}: {}\n", txn, owner);
+  }
+
+  const Timeline& timeline_;
+  const ExplainOptions& options_;
+  const Subject& subject_;
+  std::string text_;
+};
+
+Status CheckAsked(const Timeline& timeline, const Subject& asked) {
+  Subject known;
+  for (const TimelineEvent& event : timeline.events) {
+    known.keys.insert(event.keys.begin(), event.keys.end());
+    known.txns.insert(event.txns.begin(), event.txns.end());
+    known.regions.insert(event.regions.begin(), event.regions.end());
+  }
+  for (const std::string& key : asked.keys) {
+    if (known.keys.contains(key)) continue;
+    auto near = known.keys.lower_bound(key);
+    for (size_t i = 0; i < kSimilarKeysMax / 2 && near != known.keys.begin(); ++i) --near;
+    std::string similar;
+    for (size_t i = 0; i < kSimilarKeysMax && near != known.keys.end(); ++i) similar += " \"" + *near++ + "\"";
+    return {StatusCode::kNotFound, fmt::format("no event of the run names key \"{}\"{}{}", key,
+                                               similar.empty() ? "" : "; nearby are", similar)};
+  }
+  for (const uint64_t txn : asked.txns) {
+    if (!known.txns.contains(txn))
+      return {StatusCode::kNotFound, fmt::format("no transaction of the run has start_ts {}", txn)};
+  }
+  for (const uint64_t region : asked.regions) {
+    if (known.regions.contains(region)) continue;
+    return {StatusCode::kNotFound,
+            Cut(fmt::format("the run has no region {}; it has {}", region, fmt::join(known.regions, ", ")))};
+  }
+  return Status::Ok();
+}
+
+}  // namespace
+
+std::string WithShortLists(std::string_view text, const std::set<std::string>& keys) {
+  std::string shortened;
+  for (size_t open = text.find("=["); open != std::string_view::npos; open = text.find("=[")) {
+    shortened += text.substr(0, open + 2);
+    text.remove_prefix(open + 2);
+    if (std::count(shortened.begin(), shortened.end(), '"') % 2 != 0) continue;  // Part of a key.
+    std::vector<std::string_view> elements;
+    while (!text.empty() && text.front() != ']') elements.push_back(TakeElement(text));
+    shortened += ShortList(elements, keys);
+  }
+  return shortened += text;
+}
+
+Result<std::string> Explain(const Timeline& timeline, const ExplainOptions& options) {
+  ORRERY_RETURN_IF_ERROR(CheckAsked(timeline, options.asked));
+  return Explainer(timeline, options).Text();
+}
+
+}  // namespace orrery::faults

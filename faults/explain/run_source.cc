@@ -1,0 +1,155 @@
+#include "faults/explain/run_source.h"
+
+#include <fmt/core.h>
+
+#include <CLI/CLI.hpp>
+#include <algorithm>
+#include <cerrno>
+#include <cstdlib>
+#include <filesystem>
+#include <nlohmann/json.hpp>
+
+#include "faults/capsule/files.h"
+#include "faults/explain/witness.h"
+#include "faults/process/interrupt.h"
+#include "faults/shrink/answers.h"
+#include "faults/shrink/process_runner.h"
+
+namespace orrery::faults {
+namespace {
+
+/// Raft's messages are many, and explain something only just before a violation in their region.
+constexpr size_t kRaftMessagesKept = 40;
+constexpr size_t kCrashReportLinesMax = 24;
+
+/// A folder for the files of one run, removed with all that is in it.
+class ScratchFolder {
+ public:
+  ScratchFolder() {
+    std::error_code unused;
+    const std::filesystem::path parent = std::filesystem::temp_directory_path(unused);
+    path_ = ((parent.empty() ? "/tmp" : parent) / "orrery-sim-XXXXXX").string();
+    if (mkdtemp(path_.data()) == nullptr) status_ = SystemError(path_, errno);
+  }
+  ~ScratchFolder() {
+    std::error_code unused;
+    if (status_.ok()) std::filesystem::remove_all(path_, unused);
+  }
+  ScratchFolder(const ScratchFolder&) = delete;
+  ScratchFolder& operator=(const ScratchFolder&) = delete;
+
+  const Status& status() const { return status_; }
+  const std::string& path() const { return path_; }
+
+ private:
+  std::string path_;
+  Status status_;
+};
+
+std::string FirstLines(const std::string& text, size_t count) {
+  size_t end = 0;
+  for (; count > 0 && end < text.size(); --count) end = std::min(text.find('\n', end), text.size() - 1) + 1;
+  return text.substr(0, text.substr(0, end).find_last_not_of('\n') + 1);
+}
+
+/// The run's report. That of a crash has what the crash printed as its "words".
+Result<nlohmann::json> RunChild(const RunSource& source, const std::vector<std::string>& more) {
+  std::vector<std::string> command = RunCommand(source);
+  command.emplace_back("--json");
+  command.insert(command.end(), more.begin(), more.end());
+  ORRERY_ASSIGN_OR_RETURN(const WorkerResult ended, RunToEnd(command, {}));
+  if (Interrupted()) return Status(StatusCode::kUnavailable, "interrupted");
+  nlohmann::json report = nlohmann::json::parse(ended.output, nullptr, false);
+  std::string errors = FirstLines(ended.errors, kCrashReportLinesMax);
+  const bool from_harness = errors.starts_with("orrery-sim: ");
+  if (from_harness) errors.erase(0, errors.find(' ') + 1);
+  if (!report.is_object() || (from_harness && errors.find("cannot write") != std::string::npos)) {
+    return Status(StatusCode::kInvalidArgument,
+                  errors.empty() ? fmt::format("the run was ended by signal {}", ended.signal) : errors);
+  }
+  if (report.value("words", "").empty() && report.value("outcome", "") != "ok") report["words"] = errors;
+  return report;
+}
+
+/// The number of the event after which the failed workload's check first fails in the same way; 0 if it only does at
+/// the end.
+uint64_t Locate(const RunSource& source, const Timeline& timeline) {
+  const std::string workload = timeline.words.substr(0, timeline.words.find(": "));
+  const Result<nlohmann::json> report = RunChild(source, {"--stop-at", workload + ":" + timeline.outcome});
+  return report.ok() && report->value("outcome", "") == "stopped" ? report->value("events", uint64_t{0}) : 0;
+}
+
+bool IsOfWorkload(const nlohmann::json& report) {
+  const nlohmann::json workloads = report.value("workloads", nlohmann::json::array());
+  return std::any_of(workloads.begin(), workloads.end(), [&](const nlohmann::json& workload) {
+    return report.value("words", "") == workload.value("name", "") + ": " + workload.value("words", "");
+  });
+}
+
+void DropRaftMessages(Timeline& timeline) {
+  std::vector<bool> dropped(timeline.events.size());
+  size_t kept = 0;
+  for (size_t i = timeline.events.size(); i-- > 0;) {
+    const TimelineEvent& event = timeline.events[i];
+    if (event.kind != "raft" || i == timeline.violation) continue;
+    dropped[i] = !timeline.violation || i > *timeline.violation || !timeline.subject.HasRegionOf(event) ||
+                 ++kept > kRaftMessagesKept;
+  }
+  for (std::optional<size_t>* index : {&timeline.violation, &timeline.anomaly}) {
+    if (*index)
+      **index -=
+          static_cast<size_t>(std::count(dropped.begin(), dropped.begin() + static_cast<ptrdiff_t>(**index), true));
+  }
+  std::erase_if(timeline.events, [&, first = timeline.events.data()](const TimelineEvent& event) {
+    return dropped[static_cast<size_t>(&event - first)];
+  });
+}
+
+}  // namespace
+
+void AddRunSource(CLI::App& command, const std::string& scenario_folder, RunSource& source) {
+  source.scenario_folder = scenario_folder;
+  CLI::Option* file = command.add_option("file", source.file, "A capsule, or a recording of `serve`");
+  command.add_option("--scenario", source.scenario, "Name or file")->capture_default_str()->excludes(file);
+  command.add_option("--seed", source.seed)->check(CLI::NonNegativeNumber)->capture_default_str()->excludes(file);
+  command.add_option("--scenarios-dir", source.scenario_folder, "Where scenarios are looked for by name")
+      ->capture_default_str();
+}
+
+std::vector<std::string> RunCommand(const RunSource& source) {
+  std::error_code unused;
+  const std::string program = std::filesystem::read_symlink("/proc/self/exe", unused).string();
+  if (!source.file.empty()) return {program, "replay", source.file.starts_with('-') ? "./" + source.file : source.file};
+  return {program,           "run",
+          "--scenario",      source.scenario,
+          "--seed",          std::to_string(source.seed),
+          "--scenarios-dir", source.scenario_folder};
+}
+
+std::string RunArguments(const RunSource& source) {
+  return source.file.empty() ? fmt::format("--scenario {} --seed {}", source.scenario, source.seed) : source.file;
+}
+
+Result<Timeline> LoadTimeline(const RunSource& source) {
+  const InterruptWatch interrupts;  // So that the folder is removed.
+  const ScratchFolder folder;
+  ORRERY_RETURN_IF_ERROR(folder.status());
+  const std::string trace_path = folder.path() + "/trace.txt";
+  ORRERY_ASSIGN_OR_RETURN(const nlohmann::json report,
+                          RunChild(source, {"--trace", trace_path, "--debug", "--histories", folder.path()}));
+  Timeline timeline{
+      .title = fmt::format("{} seed {}", report.value("scenario", ""), report.value("seed", uint64_t{0})),
+      .outcome = report.value("outcome", ""),
+      .words = report.value("words", ""),
+      .repro = fmt::format("orrery-sim {} {}", source.file.empty() ? "run" : "replay", RunArguments(source))};
+  ORRERY_ASSIGN_OR_RETURN(const std::string trace, ReadWholeFile(trace_path));
+  timeline.events = ParseTrace(trace);
+  AddAnswers(timeline, ReadHistories(folder.path()));
+  if (timeline.outcome != "ok") {
+    MarkWitness(timeline, IsOfWorkload(report) && !IsViolationDated(timeline) ? Locate(source, timeline) : 0);
+  }
+  DropRaftMessages(timeline);
+  return timeline;
+}
+
+}  // namespace orrery::faults

@@ -1,0 +1,153 @@
+#include "faults/explain/witness.h"
+
+#include <algorithm>
+#include <sstream>
+
+#include "faults/shrink/answers.h"
+
+namespace orrery::faults {
+namespace {
+
+/// A witness may list every key of its workload; those that it names first are the suspects.
+constexpr size_t kSubjectKeysMax = 3;
+constexpr size_t kSubjectTxnsMax = 6;
+
+bool IsNamedOperation(const std::string& words, const TimelineEvent& event) {
+  if (event.kind != "client") return false;
+  const std::vector<uint64_t> named = NumbersAfter(words, event.lane + " #");
+  return std::find(named.begin(), named.end(), OrdinalOf(event)) != named.end();
+}
+
+template <class Predicate>
+std::optional<size_t> FindLast(const std::vector<TimelineEvent>& events, Predicate matches) {
+  const auto found = std::find_if(events.rbegin(), events.rend(), matches);
+  return found == events.rend() ? std::nullopt : std::optional<size_t>(events.rend() - found - 1);
+}
+
+std::optional<size_t> DatedViolation(const Timeline& timeline) {
+  if (const auto fired =
+          FindLast(timeline.events, [](const TimelineEvent& event) { return event.kind == "violation"; }))
+    return fired;
+  if (timeline.words.find("/final") != std::string::npos) return std::nullopt;
+  // An unknown outcome is only a client that gave up: it adds nothing to the evidence.
+  return FindLast(timeline.events, [&](const TimelineEvent& event) {
+    return IsNamedOperation(timeline.words, event) && !event.text.ends_with("outcome unknown");
+  });
+}
+
+/// What the witness names, in its order.
+struct Named {
+  std::vector<std::string> keys;
+  std::vector<uint64_t> txns;
+};
+
+Named NamedIn(const Timeline& timeline) {
+  std::set<std::string_view> keys;
+  std::map<std::string, uint64_t> txns;
+  for (const TimelineEvent& event : timeline.events) {
+    if (event.lane == "invariant") continue;
+    keys.insert(event.keys.begin(), event.keys.end());
+    for (const uint64_t txn : event.txns) txns.emplace(std::to_string(txn), txn);
+  }
+  Named named;
+  std::istringstream words(timeline.words);
+  for (std::string word; words >> word;) {
+    constexpr std::string_view kPunctuation = ".,;:()[]\"'";
+    word.erase(0, word.find_first_not_of(kPunctuation));
+    word.erase(word.find_last_not_of(kPunctuation) + 1);
+    if (keys.contains(word)) named.keys.push_back(word);
+    if (const auto txn = txns.find(word); txn != txns.end()) named.txns.push_back(txn->second);
+  }
+  for (auto event = timeline.events.rbegin(); event != timeline.events.rend(); ++event) {
+    if (!IsNamedOperation(timeline.words, *event)) continue;
+    named.keys.insert(named.keys.end(), event->keys.begin(), event->keys.end());
+    named.txns.insert(named.txns.end(), event->txns.begin(), event->txns.end());
+  }
+  return named;
+}
+
+template <class Item>
+std::set<Item> FirstOf(const std::vector<Item>& items, size_t count) {
+  std::set<Item> first;
+  for (size_t i = 0; i < items.size() && first.size() < count; ++i) first.insert(items[i]);
+  return first;
+}
+
+Subject SubjectOfEvent(const TimelineEvent& event) {
+  return {.keys = FirstOf(event.keys, kSubjectKeysMax), .txns = FirstOf(event.txns, kSubjectTxnsMax)};
+}
+
+Subject SubjectOfWitness(const Timeline& timeline, const Named& named) {
+  Subject subject{.keys = FirstOf(named.keys, kSubjectKeysMax), .txns = FirstOf(named.txns, kSubjectTxnsMax)};
+  // A report on lack of progress goes on to list every machine.
+  const std::string words = timeline.words.substr(0, timeline.words.find("\nscenario "));
+  for (const uint64_t region : NumbersAfter(words, "region ")) subject.regions.insert(region);
+  for (const std::string_view prefix : {"store ", "store", "node"}) {
+    for (const uint64_t store : NumbersAfter(words, prefix)) subject.lanes.insert("node" + std::to_string(store));
+  }
+  if (!subject.keys.empty() || !subject.txns.empty() || !subject.regions.empty()) return subject;
+  // As after an assertion: what was being done last is the best guess.
+  const uint64_t last = timeline.events[*timeline.violation].event;
+  for (size_t i = *timeline.violation + 1; i-- > 0 && timeline.events[i].event == last;) {
+    const TimelineEvent& event = timeline.events[i];
+    subject.regions.insert(event.regions.begin(), event.regions.end());
+    if (subject.keys.empty()) subject.keys = SubjectOfEvent(event).keys;
+    if (subject.txns.empty()) subject.txns = SubjectOfEvent(event).txns;
+    if (event.lane != "invariant") subject.lanes.insert(event.lane);
+  }
+  return subject;
+}
+
+std::optional<size_t> FirstAnomaly(const Timeline& timeline, const Named& named) {
+  const Subject all{.keys = {named.keys.begin(), named.keys.end()}, .txns = {named.txns.begin(), named.txns.end()}};
+  std::optional<size_t> first;
+  for (size_t i = 0; i <= *timeline.violation; ++i) {
+    const TimelineEvent& event = timeline.events[i];
+    if (event.kind != "anomaly") continue;
+    if (all.HasKeyOf(event) || all.HasTxnOf(event)) return i;
+    if (!first) first = i;
+  }
+  return first;
+}
+
+}  // namespace
+
+void AddAnswers(Timeline& timeline, const std::map<std::string, std::string>& histories) {
+  std::map<std::string, Answers> answers;
+  for (const auto& [name, history] : histories) answers.emplace(name, Answers(history));
+  for (TimelineEvent& event : timeline.events) {
+    if (event.kind != "client") continue;
+    const auto own = answers.find(event.lane.substr(0, event.lane.find('/')));
+    if (own == answers.end()) continue;
+    const uint64_t ordinal = OrdinalOf(event);
+    const std::string answer = own->second.Of(event.lane, ordinal);
+    if (!answer.empty()) event.text = event.text.substr(0, event.text.find(':')) + ": " + answer;
+    const Answers::Touched touched = own->second.TouchedBy(event.lane, ordinal);
+    if (!touched.starts.empty()) event.txns = touched.starts;
+    if (event.keys.empty()) event.keys = touched.keys;
+  }
+}
+
+bool IsViolationDated(const Timeline& timeline) {
+  return DatedViolation(timeline).has_value();
+}
+
+void MarkWitness(Timeline& timeline, uint64_t located) {
+  if (timeline.events.empty()) return;
+  timeline.violation =
+      located == 0 ? DatedViolation(timeline) : FindLast(timeline.events, [located](const TimelineEvent& event) {
+        return event.kind == "client" && event.event <= located;
+      });
+  if (!timeline.violation) timeline.violation = timeline.events.size() - 1;
+  const Named named = NamedIn(timeline);
+  timeline.anomaly = FirstAnomaly(timeline, named);
+  timeline.subject =
+      timeline.anomaly ? SubjectOfEvent(timeline.events[*timeline.anomaly]) : SubjectOfWitness(timeline, named);
+  for (size_t i = 0; i < timeline.events.size(); ++i) {
+    TimelineEvent& event = timeline.events[i];
+    event.witness = i == timeline.violation || i == timeline.anomaly || IsNamedOperation(timeline.words, event) ||
+                    (timeline.subject.HasTxnOf(event) && timeline.subject.HasKeyOf(event) && event.kind != "request");
+  }
+}
+
+}  // namespace orrery::faults
