@@ -240,15 +240,28 @@ class DevCluster {
     return SpawnSelf(std::move(words));
   }
 
+  std::string StatusUrl(const ClusterStore& store) const {
+    return (cluster_.tls.status ? "https://" : "http://") + store.status_address;
+  }
+
+  void AnnouncePage() const {
+    const auto serving =
+        std::ranges::find_if(cluster_.stores, [](const ClusterStore& store) { return !store.status_address.empty(); });
+    if (serving == cluster_.stores.end()) return;
+    const bool is_guarded = cluster_.cluster_tls.mode == ClusterTlsMode::kRequire;
+    Print("cluster page: {}/ui{}\n", StatusUrl(*serving),
+          is_guarded ? "  (needs credentials: see \"The cluster page\" in docs/security.md)" : "");
+  }
+
   void Announce() const {
     Print("cluster of {} stores in {}\n", children_.size(), arguments_.directory);
     for (const Child& child : children_) {
       const ClusterStore& store = *cluster_.Find(StoreId(child.id));
       Print("  store {}  {}  pid {}  {}\n", child.id, store.address, child.pid,
             Path("store-" + std::to_string(child.id) + ".log"));
-      if (!store.status_address.empty())
-        Print("           http://{}/  health, ready, status, metrics\n", store.status_address);
+      if (!store.status_address.empty()) Print("           {}/  health, ready, status, metrics\n", StatusUrl(store));
     }
+    AnnouncePage();
     AnnounceDoors();
     AnnounceCredentials(cluster_);
     Print("try: orrery kv put hello world --config {}\nstop with Ctrl-C\n", ConfigPath());

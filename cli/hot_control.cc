@@ -19,6 +19,7 @@
 #include "runtime/fiber/task_group.h"
 #include "runtime/rpc/rpc_client.h"
 #include "runtime/runtime.h"
+#include "server/cluster_heat.h"
 #include "server/store_config.h"
 
 namespace orrery::cli {
@@ -37,64 +38,9 @@ struct HotArguments {
   uint32_t per_second = 0;
 };
 
-/// A row key as people know it.
-struct KeyName {
-  std::string kind;  ///< "raw", "txn", "redis".
-  Bytes key;
-  uint32_t database = 0;  ///< Of Redis.
-  uint32_t keyspace = 0;
-
-  auto operator<=>(const KeyName&) const = default;
-};
-
-KeyName NameOf(const Bytes& row_key) {
-  const Result<RowKeyParts> parts = ParseRowKey(row_key);
-  if (!parts.ok()) return {.kind = "unknown", .key = row_key};
-  const uint32_t keyspace = parts->keyspace.id;
-  if (parts->mode == KeyMode::kRaw) return {.kind = "raw", .key = parts->user_key, .keyspace = keyspace};
-  const std::optional<RedisPlaceParts> place = ParseRedisPlace(parts->user_key);
-  if (!place || keyspace != 0) return {.kind = "txn", .key = parts->user_key, .keyspace = keyspace};
-  return {.kind = "redis", .key = place->key, .database = place->database};
-}
-
-Bytes RowOf(const HotArguments& arguments) {
-  const Bytes& key = arguments.key;
-  if (arguments.kind == "raw") return RowKey(KeyMode::kRaw, Keyspace{arguments.keyspace}, key);
-  return RowKey(KeyMode::kTransactional, Keyspace{arguments.keyspace},
-                arguments.kind == "redis" ? RedisPlace(arguments.database, key) : key);
-}
-
-std::string Text(const KeyName& name) {
+std::string Text(const DataKey& name) {
   return Printable(name.key, 60) + (name.database == 0 ? "" : fmt::format(" (database {})", name.database)) +
          (name.keyspace == 0 ? "" : fmt::format(" (keyspace {})", name.keyspace));
-}
-
-/// Requests a second.
-struct Rate {
-  double reads = 0;
-  double writes = 0;
-  double sum() const { return reads + writes; }
-};
-
-/// What all stores together say.
-struct Heat {
-  std::map<KeyName, Rate> keys;
-  std::map<RegionId, Rate> regions;
-  std::map<KeyName, uint32_t> limits;
-  uint64_t refused = 0;
-};
-
-void Add(const TrafficReport& report, Heat& heat) {
-  const auto window = static_cast<double>(report.window.count());
-  const auto add = [window](const auto& hot, Rate& rate) {
-    rate.reads += static_cast<double>(hot.reads) / window;
-    rate.writes += static_cast<double>(hot.writes) / window;
-  };
-  // What stands behind a key of Redis counts with it.
-  for (const HotKey& key : report.keys) add(key, heat.keys[NameOf(key.row_key)]);
-  for (const HotRegion& region : report.regions) add(region, heat.regions[region.region]);
-  for (const KeyLimit& limit : report.limits) heat.limits[NameOf(limit.row_key)] = limit.per_second;
-  heat.refused += report.refused;
 }
 
 /// Every store that belongs to the cluster, with its address learnt. Suspends.
@@ -132,27 +78,18 @@ std::vector<Result<Bytes>> AskAll(Session& session, const std::vector<StoreId>& 
 }
 
 /// Of the stores that answer soon. Suspends.
-Result<Heat> Measure(Session& session) {
+Result<ClusterHeat> Measure(Session& session) {
   ORRERY_ASSIGN_OR_RETURN(const std::vector<StoreId> stores, StoresOf(session));
-  Heat heat;
+  ClusterHeat heat;
   for (const Result<Bytes>& answer : AskAll(session, stores, TrafficMethod::kReport, Bytes())) {
     if (!answer.ok()) continue;
     ORRERY_ASSIGN_OR_RETURN(const TrafficReport report, DecodeTrafficReport(*answer));
-    Add(report, heat);
+    heat.Add(report);
   }
   return heat;
 }
 
-template <class Key>
-std::vector<std::pair<Key, Rate>> Hottest(const std::map<Key, Rate>& rates) {
-  std::vector<std::pair<Key, Rate>> hottest(rates.begin(), rates.end());
-  std::stable_sort(hottest.begin(), hottest.end(),
-                   [](const auto& a, const auto& b) { return a.second.sum() > b.second.sum(); });
-  if (hottest.size() > kShown) hottest.resize(kShown);
-  return hottest;
-}
-
-nlohmann::json Json(const KeyName& name) {
+nlohmann::json Json(const DataKey& name) {
   nlohmann::json json = {{"kind", name.kind}};
   SetBytes(json, "key", name.key);
   if (name.kind == "redis") json["database"] = name.database;
@@ -160,19 +97,19 @@ nlohmann::json Json(const KeyName& name) {
   return json;
 }
 
-nlohmann::json Json(nlohmann::json json, const Rate& rate) {
+nlohmann::json Json(nlohmann::json json, const RequestRate& rate) {
   json["reads_per_second"] = rate.reads;
   json["writes_per_second"] = rate.writes;
   return json;
 }
 
-void PrintJson(const Heat& heat) {
+void PrintJson(const ClusterHeat& heat) {
   nlohmann::json all = {{"keys", nlohmann::json::array()},
                         {"regions", nlohmann::json::array()},
                         {"limits", nlohmann::json::array()},
                         {"refused", heat.refused}};
-  for (const auto& [name, rate] : Hottest(heat.keys)) all["keys"].push_back(Json(Json(name), rate));
-  for (const auto& [region, rate] : Hottest(heat.regions)) {
+  for (const auto& [name, rate] : Hottest(heat.keys, kShown)) all["keys"].push_back(Json(Json(name), rate));
+  for (const auto& [region, rate] : Hottest(heat.regions, kShown)) {
     all["regions"].push_back(Json({{"region", region.value()}}, rate));
   }
   for (const auto& [name, per_second] : heat.limits) {
@@ -187,14 +124,14 @@ std::string PerSecond(double rate) {
 }
 
 Status ListHot(Session& session, const HotArguments& arguments) {
-  ORRERY_ASSIGN_OR_RETURN(const Heat heat, Measure(session));
+  ORRERY_ASSIGN_OR_RETURN(const ClusterHeat heat, Measure(session));
   if (arguments.session.json) {
     PrintJson(heat);
     return Status::Ok();
   }
-  std::map<KeyName, uint32_t> cold = heat.limits;
+  std::map<DataKey, uint32_t> cold = heat.limits;
   Table keys({"kind", "key", "reads/s", "writes/s", "limit/s"});
-  for (const auto& [name, rate] : Hottest(heat.keys)) {
+  for (const auto& [name, rate] : Hottest(heat.keys, kShown)) {
     const auto limit = heat.limits.find(name);
     const bool limited = limit != heat.limits.end();
     keys.Add({name.kind, Text(name), PerSecond(rate.reads), PerSecond(rate.writes),
@@ -205,7 +142,7 @@ Status ListHot(Session& session, const HotArguments& arguments) {
     keys.Add({name.kind, Text(name), "-", "-", std::to_string(per_second)});
   }
   Table regions({"region", "reads/s", "writes/s"});
-  for (const auto& [region, rate] : Hottest(heat.regions)) {
+  for (const auto& [region, rate] : Hottest(heat.regions, kShown)) {
     regions.Add({ToString(region), PerSecond(rate.reads), PerSecond(rate.writes)});
   }
   Print("{}\n{}", keys.ToString(), regions.ToString());
@@ -219,7 +156,9 @@ Status SetLimit(Session& session, const HotArguments& arguments, uint32_t per_se
     return Status(StatusCode::kInvalidArgument, "--keyspace: Redis keys are always in keyspace 0");
   }
   ORRERY_ASSIGN_OR_RETURN(const std::vector<StoreId> stores, StoresOf(session));
-  const Bytes request = EncodeKeyLimit({.row_key = RowOf(arguments), .per_second = per_second});
+  const DataKey key{
+      .kind = arguments.kind, .key = arguments.key, .database = arguments.database, .keyspace = arguments.keyspace};
+  const Bytes request = EncodeKeyLimit({.row_key = key.Row(), .per_second = per_second});
   const std::vector<Result<Bytes>> answers = AskAll(session, stores, TrafficMethod::kLimit, request);
   for (size_t i = 0; i < stores.size(); ++i) {
     if (answers[i].ok()) continue;

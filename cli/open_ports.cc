@@ -44,7 +44,11 @@ void WarnOfOpenPorts(Log& log, const StoreConfig& config, const RealOptions& opt
           is_redis ? "can read and change all Redis data; see tls.ca or redis.password_file"
                    : "can read and change all data; see tls.ca");
   }
-  check("status_address", config.status_address, "can read status, metrics and settings, and take CPU profiles");
+  if (asks_for_certificates && config.tls.status) return;
+  check("status_address", config.status_address,
+        config.requires_certificates
+            ? "can read status, metrics and settings, and take CPU profiles"
+            : "can read status, metrics, settings, hot keys and region borders, and take CPU profiles");
 }
 
 }  // namespace orrery::cli

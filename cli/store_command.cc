@@ -136,6 +136,7 @@ TlsOptions ClientTlsOptions(const StoreConfig& config) {
   for (const auto& [store, addresses] : config.listed_doors) {
     for (const auto& [protocol, address] : addresses) tls.addresses.insert(address);
   }
+  if (config.tls.status && !config.status_address.empty()) tls.addresses.insert(config.status_address);
   return tls.addresses.empty() ? TlsOptions() : tls;  // An empty set would mean every address.
 }
 

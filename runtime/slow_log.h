@@ -1,6 +1,8 @@
 #pragma once
 
 #include <cstdint>
+#include <deque>
+#include <string>
 #include <string_view>
 
 #include "runtime/base/time.h"
@@ -9,9 +11,17 @@
 
 namespace orrery {
 
-/// Logs requests that took long, at most ten a second. Never suspends.
+/// Logs requests that took long, at most ten a second, and remembers the latest of those. Never suspends.
 class SlowLog {
  public:
+  struct Entry {
+    Instant ended;
+    Duration took;
+    std::string request;
+    std::string stages;
+  };
+  static constexpr size_t kRecentMax = 20;
+
   /// The references outlive it. A `threshold` of 0 logs nothing.
   SlowLog(Log& log, Clock& clock, Duration threshold) : log_(log), clock_(clock), threshold_(threshold) {}
 
@@ -25,10 +35,14 @@ class SlowLog {
       lines_ = 0;
     }
     if (++lines_ > kLinesPerSecond) return;
+    if (recent_.size() == kRecentMax) recent_.pop_front();
+    recent_.push_back({clock_.Now(), took, std::string(request), std::string(stages)});
     ORRERY_LOG(log_, LogLevel::kWarn, "slow", "{} took {} ms: {}", request, took / milliseconds(1), stages);
   }
   /// Of all slow requests, logged or not.
   uint64_t count() const { return count_; }
+  /// The oldest first.
+  const std::deque<Entry>& recent() const { return recent_; }
 
  private:
   Log& log_;
@@ -37,6 +51,7 @@ class SlowLog {
   Instant second_ends_ = Instant::Min();
   uint32_t lines_ = 0;
   uint64_t count_ = 0;
+  std::deque<Entry> recent_;
 };
 
 }  // namespace orrery

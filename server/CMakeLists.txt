@@ -23,6 +23,10 @@ add_dependencies(orrery_version orrery_build_id_text)
 
 orrery_library(orrery_known_cluster SOURCES store/known_cluster.cc LIBRARIES orrery_pd_api orrery_runtime)
 
+# The traffic of all stores together, and the page that shows the whole cluster.
+orrery_library(orrery_cluster_heat SOURCES cluster_heat.cc LIBRARIES orrery_pd_api orrery_redis)
+add_subdirectory(page)
+
 # The services of a store, and the node that assembles them.
 orrery_library(orrery_server
   SOURCES
@@ -46,7 +50,7 @@ orrery_library(orrery_server
     store/access/password_checker.cc store/access/policy_keeper.cc store/access/request_keys.cc
     store/access/user_directory.cc store/txn/foreign_locks.cc tikv/guarded_methods.cc
   LIBRARIES
-    orrery_backup_proto orrery_region_proto orrery_store_config orrery_known_cluster orrery_pd_service orrery_client orrery_txn orrery_coprocessor
+    orrery_cluster_page orrery_backup_proto orrery_region_proto orrery_store_config orrery_known_cluster orrery_pd_service orrery_client orrery_txn orrery_coprocessor
     orrery_kv orrery_error_reply orrery_rpc orrery_http orrery_grpc orrery_redis orrery_tikv_proto nlohmann_json::nlohmann_json)
 
 orrery_fuzz_target(orrery_cluster_config_fuzz SOURCE fuzz/cluster_config_fuzz.cc LIBRARIES orrery_store_config)

@@ -243,6 +243,11 @@ class Parser {
         {"certificate", &config_.tls.certificate}, {"key", &config_.tls.key}, {"ca", &config_.tls.ca}};
     for (const auto& [key, value] : *table) {
       const std::string path = "tls." + std::string(key.str());
+      if (key.str() == "status") {
+        if (!value.is_boolean()) return WrongType(value, path, "true or false");
+        config_.tls.status = value.as_boolean()->get();
+        continue;
+      }
       const auto found =
           std::find_if(std::begin(keys), std::end(keys), [name = key.str()](const auto& k) { return k.first == name; });
       if (found == std::end(keys)) return Error(value, path, "unknown key");

@@ -31,6 +31,7 @@
 #include "server/door/http/http_door.h"
 #include "server/node_metrics.h"
 #include "server/node_time.h"
+#include "server/page/cluster_page.h"
 #include "server/page_access.h"
 #include "server/readiness.h"
 #include "server/status_pages.h"
@@ -224,7 +225,7 @@ class StoreNode final : public Node {
     gate_.emplace(runtime_, directory_, *rpc_client_);
     disk_watch_.emplace(runtime_, *store_, *rpc_client_, config_.options.sync_timeout);
     space_.emplace(runtime_, *store_, *rpc_client_, config_.options.reserve_bytes);
-    process_service_.emplace(runtime_, config_, *gate_, *disk_watch_);
+    process_service_.emplace(runtime_, config_, *gate_, *disk_watch_, *space_, slow_log_);
     maintenance_.emplace(runtime_, directory_.engine(), *space_);
   }
 
@@ -365,8 +366,14 @@ class StoreNode final : public Node {
                                         .disk = *disk_watch_,
                                         .pd = pd(),
                                         .agent = driver_ ? driver_->agent() : nullptr});
-    pages_.emplace(StatusPages::Parts{
-        .config = config_, .node = *node_parts_, .metrics = metrics_, .readiness = *readiness_, .stopping = stopping_});
+    cluster_page_.emplace(ClusterSurvey::Parts{.runtime = runtime_, .store = *store_, .rpc = *rpc_client_, .pd = pd()},
+                          config_.requires_certificates && !config_.auth.required);
+    pages_.emplace(StatusPages::Parts{.config = config_,
+                                      .node = *node_parts_,
+                                      .metrics = metrics_,
+                                      .readiness = *readiness_,
+                                      .cluster_page = *cluster_page_,
+                                      .stopping = stopping_});
   }
 
   Status OpenStatusAddress() {
@@ -376,7 +383,8 @@ class StoreNode final : public Node {
                               const std::optional<HttpResponse> refusal = RefusePage(access(), request);
                               return refusal ? *refusal : pages_->Answer(request);
                             }));
-    ORRERY_LOG(runtime_.log, LogLevel::kInfo, "node", "status at http://{}/", http_->address());
+    ORRERY_LOG(runtime_.log, LogLevel::kInfo, "node", "status at {}://{}/", config_.tls.status ? "https" : "http",
+               http_->address());
     return Status::Ok();
   }
 
@@ -495,6 +503,7 @@ class StoreNode final : public Node {
   std::optional<BackupService> backups_;
   std::optional<NodeParts> node_parts_;
   std::optional<Readiness> readiness_;
+  std::optional<ClusterPage> cluster_page_;
   std::optional<StatusPages> pages_;
   std::unique_ptr<HttpDoor> http_;
   std::optional<TikvDoors> tikv_;

@@ -13,13 +13,14 @@
 #include "runtime/runtime.h"
 #include "server/config_knobs.h"
 #include "server/door/http/health_pages.h"
+#include "server/page/cluster_page.h"
 #include "server/readiness.h"
 #include "server/version.h"
 
 namespace orrery {
 namespace {
 
-constexpr char kIndex[] = "/health\n/ready\n/status\n/metrics\n/config\n/debug/pprof/profile\n";
+constexpr char kIndex[] = "/health\n/ready\n/status\n/metrics\n/config\n/debug/pprof/profile\n/ui\n";
 constexpr uint32_t kProfileSecondsMax = 300;
 
 nlohmann::json RegionsJson(const Store& store) {
@@ -47,6 +48,7 @@ nlohmann::json PdJson(const Store& store, const PdLeader* pd) {
 HttpResponse StatusPages::Answer(const HttpRequest& request) const {
   if (const auto refusal = RefuseUnlessRead(request)) return *refusal;
   if (request.path == "/debug/pprof/profile") return Profile(request.query);
+  if (auto response = parts_.cluster_page.Answer(request)) return std::move(*response);
   return Page(request.path);
 }
 

@@ -7,6 +7,7 @@
 
 namespace orrery {
 
+class ClusterPage;
 class Metrics;
 class Readiness;
 
@@ -18,8 +19,9 @@ class Readiness;
 ///   /metrics  all that it counts
 ///   /config   the settings in force, derived ones too: JSON
 ///   /debug/pprof/profile?seconds=N   a CPU profile
+///   /ui       the whole cluster, for a browser: see ClusterPage
 ///
-/// Only /ready needs a quorum; it and the profile suspend. Owned by the node.
+/// Only /ready needs a quorum; it, the profile and /ui suspend. Owned by the node.
 class StatusPages {
  public:
   struct Parts {
@@ -27,6 +29,7 @@ class StatusPages {
     const NodeParts& node;
     const Metrics& metrics;
     Readiness& readiness;
+    ClusterPage& cluster_page;
     const bool& stopping;
   };
 

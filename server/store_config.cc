@@ -52,6 +52,7 @@ Result<StoreConfig> ClusterConfig::ForStore(StoreId id, StartMode start) const {
   for (const ClusterStore& store : stores) config.listed_doors[store.id] = store.doors;
   config.tls = tls;
   config.auth = auth;
+  config.requires_certificates = cluster_tls.mode == ClusterTlsMode::kRequire;
   config.start = start;
   config.stores_data = found->stores_data;
   config.options = options;

@@ -100,7 +100,8 @@ inline constexpr char kPdV2Door[] = "pd-v2";    ///< and for both of API V2.
 struct TlsFiles {
   std::string certificate;  ///< With those that lead to one that clients trust. Empty: TLS is not spoken.
   std::string key;
-  std::string ca;  ///< Clients must have a certificate that it signed. Empty: anybody is served.
+  std::string ca;       ///< Clients must have a certificate that it signed. Empty: anybody is served.
+  bool status = false;  ///< The status address speaks TLS too.
 
   bool wanted() const { return !certificate.empty(); }
 };
@@ -152,6 +153,8 @@ struct StoreConfig {
   /// clusters can be simulated.
   uint32_t version_max = kClusterVersion;
   AuthConfig auth = {};
+  /// The cluster's mode is ClusterTlsMode::kRequire, so `ctl` answers nobody without a certificate.
+  bool requires_certificates = false;
 
   Status Validate() const;
 };

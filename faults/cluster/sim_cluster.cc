@@ -150,6 +150,7 @@ void SimCluster::AddStore(StoreId store) {
       config.doors = shape_.public_addresses.at(store);
     }
     config.auth = {.required = shape_.access_clients > 0, .derive_key = SimulatedPasswordKey};
+    if (config.auth.required) config.status_address = world_.NameOf(NodeIdOf(store)) + kSimulatedStatusPort;
     if (shape_.tikv_clients) {
       const TikvAddresses doors = TikvAddressesOf(world_, NodeIdOf(store));
       config.doors[kTikvDoor] = doors.store;

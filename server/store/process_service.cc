@@ -3,14 +3,23 @@
 #include "runtime/address_book.h"
 #include "runtime/clock.h"
 #include "runtime/runtime.h"
+#include "runtime/slow_log.h"
 #include "runtime/wall_ms.h"
 #include "server/store/disk_watch.h"
+#include "server/store/space_watch.h"
 #include "server/version.h"
 
 namespace orrery {
 
-ProcessService::ProcessService(Runtime& runtime, const StoreConfig& config, VersionGate& gate, const DiskWatch& disk)
-    : runtime_(runtime), config_(config), gate_(gate), disk_(disk), started_(runtime.clock.Now()) {}
+ProcessService::ProcessService(Runtime& runtime, const StoreConfig& config, VersionGate& gate, const DiskWatch& disk,
+                               const SpaceWatch& space, const SlowLog& slow_log)
+    : runtime_(runtime),
+      config_(config),
+      gate_(gate),
+      disk_(disk),
+      space_(space),
+      slow_log_(slow_log),
+      started_(runtime.clock.Now()) {}
 
 void ProcessService::RegisterAt(RpcServer& server) {
   server.Register(ClusterMethod::kInspect, MethodName(ClusterMethod::kInspect),
@@ -46,7 +55,26 @@ RpcReply ProcessService::Inspect(ByteView request) const {
   for (const std::string& address : runtime_.addresses.Candidates(NodeId(inspect->locate_store()))) {
     info.add_located(address);
   }
+  if (inspect->activity()) *info.mutable_activity() = DescribeActivity();
   return info.SerializeAsString();
+}
+
+clusterpb::Activity ProcessService::DescribeActivity() const {
+  StoreReport report;
+  space_.Describe(report);
+  clusterpb::Activity activity;
+  activity.set_disk_slow(disk_.slow());
+  activity.set_space_level(static_cast<uint32_t>(report.space));
+  activity.set_capacity_bytes(report.capacity_bytes);
+  activity.set_free_bytes(report.free_bytes);
+  for (const SlowLog::Entry& entry : slow_log_.recent()) {
+    clusterpb::SlowRequest& slow = *activity.add_slow_requests();
+    slow.set_request(entry.request);
+    slow.set_stages(entry.stages);
+    slow.set_took_ms(static_cast<uint64_t>(entry.took / milliseconds(1)));
+    slow.set_age_ms(static_cast<uint64_t>((runtime_.clock.Now() - entry.ended) / milliseconds(1)));
+  }
+  return activity;
 }
 
 Status ProcessService::Prepare(ByteView request) {

@@ -76,6 +76,7 @@ MAY_INCLUDE = {
                 "web/"],
     "recovery/": ["runtime/", "storage/", "raft/", "api/", "kv/", "txn/mvcc/", "pd/", "server/store/known_cluster.h"],
     "workloads/": ["runtime/", "client/", "api/"],
+    "workloads/access/": ["runtime/", "client/", "api/", "workloads/", "server/door/http/"],
     "workloads/backup/": ["runtime/", "client/", "api/", "workloads/", "backup/"],
     "workloads/redis/": ["runtime/", "client/", "api/", "workloads/", "redis/"],
     "faults/": ["runtime/", "sim/", "workloads/", "server/", "client/", "embedded/", "storage/", "raft/", "api/", "kv/", "pd/",

@@ -9,6 +9,9 @@ foreach(name IN ITEMS resources hot_regions observe package tls inspect access b
                        PYTHONPATH=${PROJECT_SOURCE_DIR}/ci/tools:${PROJECT_SOURCE_DIR}/tests/bad_input)
 endforeach()
 
+# The cluster page, in a browser.
+orrery_browser_test(operations_cluster_page cluster_page_test.py ${CMAKE_BINARY_DIR})
+
 # Bulk imports, and backups of embedded databases.
 add_test(NAME operations_ingest COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/ingest_test.py ${CMAKE_BINARY_DIR})
 add_test(NAME operations_embedded_backup

@@ -317,9 +317,10 @@ class Passwords(AccessCase):
 
     def check_pages(self):
         self.assertEqual([self.page("/health"), self.page("/ready")], [200, 200])
-        for path in ("/", "/status", "/metrics", "/config", "/debug/pprof/profile?seconds=1"):
+        for path in ("/", "/status", "/metrics", "/config", "/debug/pprof/profile?seconds=1",
+                     "/ui", "/ui/cluster", "/ui/regions", "/ui/locate?key=61"):
             statuses = [self.page(path, login) for login in (None, "app:wrong secret", f"app:{PASSWORD}", f"ops:{PASSWORD}")]
-            self.assertEqual(statuses, [401, 401, 200 if path in ("/", "/status", "/metrics") else 403, 200], path)
+            self.assertEqual(statuses, [401, 401, 200 if path in ("/", "/status", "/metrics", "/ui") else 403, 200], path)
         self.assertEqual(self.page("/unlisted", f"ops:{PASSWORD}"), 403)
 
     def check_revocation(self):

@@ -1,5 +1,7 @@
 #include "workloads/access/access_workload.h"
 
+#include <nlohmann/json.hpp>
+
 #include "api/access_denied.h"
 #include "api/pd_admin_api.h"
 #include "client/access_client.h"
@@ -8,18 +10,40 @@
 #include "client/transaction.h"
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
+#include "runtime/fiber/scheduler.h"
 #include "runtime/runtime.h"
+#include "server/door/http/http_fetch.h"
 
 namespace orrery {
 namespace {
 
-constexpr OperationKind kAccessRootMix[] = {OperationKind::kSwitch, OperationKind::kSuspend, OperationKind::kReadAll};
+constexpr OperationKind kAccessRootMix[] = {OperationKind::kSwitch, OperationKind::kSuspend, OperationKind::kReadAll,
+                                            OperationKind::kLookUp};
 constexpr OperationKind kAccessTenantMix[] = {
-    OperationKind::kGet,     OperationKind::kPut,    OperationKind::kTransact, OperationKind::kReadGroup,
-    OperationKind::kResolve, OperationKind::kAdd,    OperationKind::kAdd,      OperationKind::kInspect,
-    OperationKind::kInspect, OperationKind::kAdvance};
+    OperationKind::kGet,     OperationKind::kPut,     OperationKind::kTransact, OperationKind::kReadGroup,
+    OperationKind::kResolve, OperationKind::kAdd,     OperationKind::kAdd,      OperationKind::kInspect,
+    OperationKind::kInspect, OperationKind::kAdvance, OperationKind::kLookUp};
 constexpr Duration kOneStorePatience = milliseconds(700);
 constexpr uint64_t kUnfinishedTtlMs = 1500;
+constexpr size_t kClusterPageBytesMax = size_t{16} << 20;
+
+/// Compares one element of /ui/regions with what the replicas have applied.
+Status CheckShownRegion(const ClusterObserver& cluster, const nlohmann::json& shown) {
+  const std::string what = "the cluster page shows " + shown.dump();
+  const RegionEpoch epoch{.version = shown.at("version"), .conf_version = shown.at("conf_version")};
+  const Region* applied =
+      cluster.LastBeforeMerge(RegionId(std::stoull(shown.at("id").get<std::string>())), epoch.version);
+  ORRERY_RETURN_IF_ERROR(Require(applied != nullptr, what + ", which no replica has"));
+  ORRERY_RETURN_IF_ERROR(
+      Require(epoch.version <= applied->epoch.version && epoch.conf_version <= applied->epoch.conf_version,
+              what + ", which is no earlier state of " + ToString(*applied)));
+  if (epoch.conf_version != applied->epoch.conf_version) return Status::Ok();
+  std::multiset<std::string> expected;
+  for (const RegionMember& member : applied->members) expected.insert(ToString(member.life.store));
+  auto stores = shown.value("learners", std::multiset<std::string>());
+  stores.merge(shown.at("voters").get<std::multiset<std::string>>());
+  return Require(stores == expected, what + ", but that epoch has other members");
+}
 
 }  // namespace
 
@@ -31,6 +55,7 @@ Status AccessWorkload::Perform(Step& step) {
   const OperationKind kind = step.operation.kind;
   if (step.client.index == 0) {
     if (kind == OperationKind::kSwitch && options().clients > 1) return SwitchLease(step);
+    if (kind == OperationKind::kLookUp) return ReadClusterPage(step);
     return kind == OperationKind::kSuspend ? LeaveUnfinished(step) : Audit(step);
   }
   switch (kind) {
@@ -41,8 +66,14 @@ Status AccessWorkload::Perform(Step& step) {
     case OperationKind::kResolve: return ForgeCommit(step);
     case OperationKind::kAdd: return AskRedis(step);
     case OperationKind::kInspect: return TryRevokedLease(step);
+    case OperationKind::kLookUp: return TryClusterPage(step);
     default: return Administer(step);
   }
+}
+
+Status AccessWorkload::CheckFinalState(Step& step) {
+  ORRERY_RETURN_IF_ERROR(Audit(step));
+  return AwaitFreshClusterPage(step);
 }
 
 AccessWorkload::Target AccessWorkload::DrawTarget(Step& step) {
@@ -136,6 +167,40 @@ Status AccessWorkload::Audit(Step& step) {
     for (const KeyValue& pair : pairs) ORRERY_RETURN_IF_ERROR(CheckValue(pair.key, pair.value));
   }
   return Status::Ok();
+}
+
+Result<Bytes> AccessWorkload::FetchFromAnyStore(Step& step, std::string_view target, Deadline deadline) const {
+  const std::string& redis = redis_addresses_.at(step.draw.Below(redis_addresses_.size()));
+  const std::string address = redis.substr(0, redis.rfind(':')) + kSimulatedStatusPort;
+  ORRERY_ASSIGN_OR_RETURN(HttpResponse page,
+                          FetchPage(step.client.runtime, address, target, kClusterPageBytesMax, deadline));
+  if (page.status != 200) return Status(StatusCode::kUnavailable, page.body);
+  return std::move(page.body);
+}
+
+Status AccessWorkload::ReadClusterPage(Step& step) const {
+  const Result<Bytes> body = FetchFromAnyStore(step, "/ui/regions", SoonFor(step));
+  ORRERY_RETURN_IF_ERROR(Verify(step, true, body.status(), "the cluster page"));
+  const auto regions = nlohmann::json::parse(*body, nullptr, false);
+  ORRERY_RETURN_IF_ERROR(Require(regions.is_array(), "the cluster page's regions are malformed: " + Printable(*body)));
+  for (const nlohmann::json& region : regions) {
+    ORRERY_RETURN_IF_ERROR(CheckShownRegion(step.cluster, region));
+    ORRERY_PROBE(step.client.runtime.probes, "workload.access.page_region_checked");
+  }
+  return Status::Ok();
+}
+
+Status AccessWorkload::AwaitFreshClusterPage(Step& step) const {
+  Runtime& runtime = step.client.runtime;
+  while (!step.deadline.PassedAt(runtime.clock.Now())) {
+    if (const Result<Bytes> body = FetchFromAnyStore(step, "/ui/cluster", step.deadline); body.ok()) {
+      auto page = nlohmann::json::parse(*body, nullptr, false);
+      ORRERY_RETURN_IF_ERROR(Require(page.is_object(), "the cluster page is malformed: " + Printable(*body)));
+      if (page["survey"]["pd"]["error"] == "") return Status::Ok();
+    }
+    runtime.scheduler.SleepFor(kOneStorePatience);
+  }
+  return Status(StatusCode::kTimeout, "no store's cluster page reaches the placement driver");
 }
 
 }  // namespace orrery

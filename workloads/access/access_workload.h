@@ -15,6 +15,7 @@ namespace orrery {
 
 /// Client 0 is root; client N is tenant N, and tries raw, transactional, Redis and administrative requests inside and
 /// outside of its grants. Root revokes and returns leases, leaves transactions unfinished, and reads what was written.
+/// All ask for the cluster page, which must refuse tenants and show root only regions that have existed.
 /// The cluster requires authentication and has the users of CreateTenants; each client has a process of its own.
 class AccessWorkload final : public AdminWorkload {
  public:
@@ -34,7 +35,7 @@ class AccessWorkload final : public AdminWorkload {
 
  protected:
   Status Perform(Step& step) override;
-  Status CheckFinalState(Step& step) override { return Audit(step); }
+  Status CheckFinalState(Step& step) override;
 
  private:
   /// The values that only a broken check lets anybody read.
@@ -68,6 +69,8 @@ class AccessWorkload final : public AdminWorkload {
   Status SwitchLease(Step& step);
   Status LeaveUnfinished(Step& step);
   static Status Audit(Step& step);
+  Status ReadClusterPage(Step& step) const;
+  Status AwaitFreshClusterPage(Step& step) const;
   // Tenants': tenant_requests.cc.
   static Status ReadRaw(Step& step);
   static Status WriteRaw(Step& step);
@@ -77,6 +80,10 @@ class AccessWorkload final : public AdminWorkload {
   Status ForgeCommit(Step& step);
   Status TryRevokedLease(Step& step);
   Status AskRedis(Step& step);
+  Status TryClusterPage(Step& step) const;
+  // Both.
+  /// The body of a page of any store. An HTTP error becomes kUnavailable, with the body as its message.
+  Result<Bytes> FetchFromAnyStore(Step& step, std::string_view target, Deadline deadline) const;
 
   std::vector<std::string> redis_addresses_;
   std::map<uint32_t, Lease> leases_;  ///< By tenant.

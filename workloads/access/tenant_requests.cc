@@ -130,6 +130,12 @@ Status AccessWorkload::Administer(Step& step) {
                 "a change of its own roles");
 }
 
+Status AccessWorkload::TryClusterPage(Step& step) const {
+  constexpr const char* kTargets[] = {"/ui/cluster", "/ui/regions", "/ui/locate?key=61"};
+  const char* target = kTargets[step.draw.Below(std::size(kTargets))];
+  return Verify(step, false, FetchFromAnyStore(step, target, SoonFor(step)).status(), target);
+}
+
 /// A reader may ask to resolve a lock, and has to get past it, but its claim of a commit must not count.
 Status AccessWorkload::ForgeCommit(Step& step) {
   if (!unfinished_) return Transact(step);

@@ -26,6 +26,9 @@ inline constexpr char kTenantKeysEnd[] = "access0";
 /// Tenants may read and write all of it, which gives them nothing in the default keyspace.
 inline constexpr char kTenantsOtherKeyspace[] = "access-other";
 
+/// Where each store serves its status pages, behind its host name.
+inline constexpr char kSimulatedStatusPort[] = ":7702";
+
 Bytes TenantPrefix(TenantArea area, uint32_t tenant);
 /// Of an area other than kLeased.
 bool TenantMayRead(TenantArea area);

@@ -49,7 +49,7 @@ void HttpConnection::Serve(ByteView received) {
     (*request)->certificate = stream_.Identity();
     const HttpResponse response = handler_(**request);
     CountWork(response.body.size() / kRenderedBytesPerUnit);
-    const bool keep_alive = (*request)->keep_alive && left > 1 && !ending_;
+    const bool keep_alive = (*request)->keep_alive && left > 1 && !ending_ && !response.closes;
     if (!stream_.WriteAll(EncodeHttp(response, &**request, keep_alive), Patience()).ok()) {
       ORRERY_PROBE(runtime_.probes, "http.door.slow_reader");
       return;

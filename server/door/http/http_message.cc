@@ -43,7 +43,7 @@ Bytes EncodeHttp(const HttpResponse& response, const HttpRequest* request, bool 
   text.append("\r\nContent-Length: ").append(std::to_string(response.body.size()));
   if (response.status == 401) text.append("\r\nWWW-Authenticate: Basic realm=\"orrery\"");
   if (!keep_alive) text.append("\r\nConnection: close");
-  text.append("\r\n\r\n");
+  text.append("\r\n").append(response.headers).append("\r\n");
   if (request == nullptr || request->method != "HEAD") text.append(response.body);
   return text;
 }

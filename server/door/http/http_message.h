@@ -35,6 +35,8 @@ struct HttpResponse {
   int status = 200;
   std::string content_type = "text/plain; charset=utf-8";
   Bytes body;
+  std::string headers = {};  ///< Further header lines, each ending in "\r\n". Never a client's text.
+  bool closes = false;       ///< The connection ends after it, even if the client wants to keep it.
 };
 
 /// With the body's length; the body itself is left out in answer to HEAD. `keep_alive`: more may be asked.

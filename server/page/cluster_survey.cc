@@ -1,0 +1,123 @@
+#include "server/page/cluster_survey.h"
+
+#include <algorithm>
+
+#include "client/pd_client.h"
+#include "raft/region/store.h"
+#include "runtime/address_book.h"
+#include "runtime/clock.h"
+#include "runtime/rpc/rpc_client.h"
+#include "runtime/runtime.h"
+
+namespace orrery {
+
+RegionId ClusterFindings::RegionOf(ByteView row_key) const {
+  const auto begin_of = [](const RegionOverview& each) { return ByteView(each.region.begin); };
+  const auto behind = std::ranges::upper_bound(regions, row_key, {}, begin_of);
+  if (behind == regions.begin() || !std::prev(behind)->region.Contains(row_key)) return {};
+  return std::prev(behind)->region.id;
+}
+
+ClusterSurvey::ClusterSurvey(const Parts& parts) : parts_(parts) {
+  findings_.cluster = parts.store.parts().cluster;
+  findings_.self = parts.store.parts().self.store;
+  findings_.has_pd = parts.pd != nullptr;
+}
+
+Deadline ClusterSurvey::Patience() const {
+  return Deadline::After(parts_.runtime.clock.Now(), kPatience);
+}
+
+void ClusterSurvey::Run() {
+  if (findings_.has_pd) {
+    findings_.pd_reached = AskPd();
+  } else {
+    ReadOwnReplica();
+  }
+  AskStores();
+}
+
+Status ClusterSurvey::AskPd() {
+  findings_.operators.clear();
+  findings_.pd_leader = StoreId();
+  ORRERY_ASSIGN_OR_RETURN(OperatorList list,
+                          parts_.pd->Call<OperatorList>(PdAdminMethod::kOperators, Bytes(), Patience()));
+  findings_.operators = std::move(list.operators);
+  findings_.pd_leader = parts_.pd->believed_leader();
+  const Instant now = parts_.runtime.clock.Now();
+  if (now < regions_due_) return regions_listed_;
+  Result<PdOverview> overview = parts_.pd->Overview(Patience());
+  regions_listed_ = overview.status();
+  if (overview.ok()) {
+    stores_ = std::move(overview->stores);
+    findings_.regions = std::move(overview->regions);
+    findings_.regions_at = now;
+  }
+  regions_due_ = now + kRestPerRegion * static_cast<int64_t>(findings_.regions.size());
+  return regions_listed_;
+}
+
+void ClusterSurvey::ReadOwnReplica() {
+  stores_.clear();
+  findings_.regions.clear();
+  findings_.regions_at = parts_.runtime.clock.Now();
+  for (const auto& [id, peer] : parts_.store.peers()) {
+    if (!peer->initialised()) continue;
+    const StoreId leader = peer->Leader().store;
+    findings_.regions.push_back({.region = peer->region(), .leader = leader});
+  }
+  std::ranges::sort(findings_.regions, {}, [](const RegionOverview& each) { return ByteView(each.region.begin); });
+  std::map<StoreId, StoreOverview> stores;
+  for (const RegionOverview& each : findings_.regions) {
+    for (const RegionMember& member : each.region.members) {
+      StoreOverview& store = stores[member.life.store];
+      store.store = member.life.store;
+      store.address = parts_.runtime.addresses.Find(NodeIdOf(store.store)).value_or("");
+      ++store.replicas;
+      store.leaders += store.store == each.leader ? 1 : 0;
+    }
+  }
+  for (auto& [id, store] : stores) stores_.push_back(std::move(store));
+}
+
+std::vector<StoreFindings> ClusterSurvey::KnownStores() const {
+  std::vector<StoreFindings> known;
+  for (const StoreOverview& store : stores_) {
+    if (store.condition() != StoreCondition::kTombstone) known.push_back({.overview = store});
+  }
+  if (!known.empty()) return known;
+  // Nobody has described the cluster yet, which is when it matters most who still runs.
+  for (const auto& [node, address] : parts_.runtime.addresses.all()) {
+    if (!IsClientNode(node)) known.push_back({.overview = {.store = StoreId(node.value()), .address = address}});
+  }
+  return known;
+}
+
+void ClusterSurvey::AskStores() {
+  std::vector<StoreFindings> stores = KnownStores();
+  clusterpb::InspectRequest inspect;
+  inspect.set_activity(true);
+  const Deadline deadline = Patience();
+  std::vector<RpcCall> traffic_calls;
+  std::vector<RpcCall> inspect_calls;
+  for (const StoreFindings& store : stores) {
+    const Endpoint to{NodeIdOf(store.overview.store)};
+    traffic_calls.push_back(parts_.rpc.CallAsync(to, TrafficMethod::kReport, Bytes(), deadline));
+    inspect_calls.push_back(parts_.rpc.CallAsync(to, ClusterMethod::kInspect, inspect.SerializeAsString(), deadline));
+  }
+  ClusterHeat heat;
+  for (size_t i = 0; i < stores.size(); ++i) {
+    const RpcReply traffic = traffic_calls[i].Get();
+    const Result<TrafficReport> report = traffic.status.ok() ? DecodeTrafficReport(traffic.payload) : traffic.status;
+    stores[i].reached = report.status();
+    if (report.ok()) heat.Add(*report);
+    const RpcReply inspected = inspect_calls[i].Get();
+    if (!inspected.status.ok()) continue;
+    auto process = ParseClusterMessage<clusterpb::ProcessInfo>(inspected.payload);
+    if (process.ok()) stores[i].process = std::move(process).value();
+  }
+  findings_.stores = std::move(stores);
+  findings_.heat = std::move(heat);
+}
+
+}  // namespace orrery

@@ -1,0 +1,80 @@
+#pragma once
+
+#include <optional>
+#include <vector>
+
+#include "api/cluster_api.h"
+#include "api/pd_admin_api.h"
+#include "server/cluster_heat.h"
+
+namespace orrery {
+
+class PdClient;
+class RpcClient;
+class Store;
+struct Runtime;
+
+/// One store, as the placement driver last described it and as it has answered itself.
+struct StoreFindings {
+  StoreOverview overview;  ///< Its state is empty if no placement driver has described it.
+  Status reached = {};
+  std::optional<clusterpb::ProcessInfo> process = {};  ///< Release 00001bd gives none.
+};
+
+/// What one store has found out about its cluster.
+struct ClusterFindings {
+  ClusterId cluster;
+  StoreId self;
+  bool has_pd = false;
+  /// Not ok: `pd_leader` and `operators` are empty, or `regions` and the stores' overviews are of an earlier survey.
+  Status pd_reached;
+  StoreId pd_leader;
+  std::vector<StoreFindings> stores;  ///< By id, without removed ones.
+  std::vector<OperatorOverview> operators;
+  ClusterHeat heat;                     ///< Of the stores that were reached.
+  std::vector<RegionOverview> regions;  ///< By key.
+  std::optional<Instant> regions_at;    ///< When they were asked for; nullopt if they never came.
+
+  /// Invalid if no known region has the key.
+  RegionId RegionOf(ByteView row_key) const;
+};
+
+/// Asks the placement driver and all stores what `ctl` would. Without a placement driver, the one region is described
+/// by this store's replica. Holds no task: it costs nothing between calls.
+class ClusterSurvey {
+ public:
+  /// All outlive it.
+  struct Parts {
+    Runtime& runtime;
+    const Store& store;
+    RpcClient& rpc;
+    PdClient* pd = nullptr;  ///< Null in a cluster without a placement driver.
+  };
+
+  /// For each of the three steps: operators, regions, stores.
+  static constexpr Duration kPatience = seconds(2);
+  /// Listing the regions occupies the placement driver's loop, so it waits so long for each before it asks again.
+  static constexpr Duration kRestPerRegion = milliseconds(1);
+
+  explicit ClusterSurvey(const Parts& parts);
+
+  /// Renews the findings; failures become part of them. Suspends. One call at a time.
+  void Run();
+  /// During Run its parts may be of different surveys.
+  const ClusterFindings& findings() const { return findings_; }
+
+ private:
+  Status AskPd();
+  void ReadOwnReplica();
+  std::vector<StoreFindings> KnownStores() const;
+  void AskStores();
+  Deadline Patience() const;
+
+  Parts parts_;
+  ClusterFindings findings_;
+  std::vector<StoreOverview> stores_;  ///< Of the same moment as the regions.
+  Instant regions_due_ = Instant::Min();
+  Status regions_listed_;
+};
+
+}  // namespace orrery

@@ -1,0 +1,227 @@
+"""The cluster page in headless Chromium, against real stores. Its data in the simulator: server/page/cluster_page_test.cc."""
+
+import base64
+import hashlib
+import http.client
+import json
+import os
+import ssl
+
+from selenium.webdriver.common.keys import Keys
+from selenium.webdriver.support.select import Select
+
+from browser import Browser
+from cluster_case import ORRERY, ClusterCase, main
+from common import DevCluster, must
+from store_processes import StoreProcesses
+
+MARKUP = "<img src=x onerror=alert(1)></td><script>alert(2)</script>&amp;"
+ODD = "z\"'\\ \n\u202e\u00e9"
+ODD_SHOWN = "z\"'\\x5c \\x0a\\xe2\\x80\\xae\\xc3\\xa9"
+LONG = "w" * 3000
+DATA_PATHS = ("/ui/cluster", "/ui/regions", "/ui/locate?key=61")
+
+
+def fetch(connection, path):
+    try:
+        connection.request("GET", path)
+        response = connection.getresponse()
+        return response, response.read().decode()
+    finally:
+        connection.close()
+
+
+class PageCase(ClusterCase):
+    def open(self, url, flags=()):
+        self.browser = self.enterContext(Browser(1400, 1500, flags))
+        self.browser.open(url)
+
+    def find_key(self, text, kind="raw"):
+        Select(self.browser.find("#kind")).select_by_value(kind)
+        self.browser.find("#key").clear()
+        self.browser.find("#key").send_keys(text, Keys.ENTER)
+
+    def until_selected(self, region):
+        self.browser.until(f"region {region['id']}", lambda: self.browser.text("#region h3") == f"Region {region['id']}")
+
+
+class Open(PageCase):
+    def test_a_cluster_from_its_keys_to_its_failure(self):
+        cluster = self.found("[limits]\nslow_request_ms = 1\n")
+        borders = [MARKUP, ODD, LONG, *(f"user/{number:02}" for number in range(0, 60, 3))]
+        self.orrery("ctl", "region", "split", *(word for key in borders for word in ("--key", key)))
+        for number in range(4):
+            self.orrery("kv", "put", f"user/30/{number}", os.urandom(50_000).hex())
+        self.open(f"http://127.0.0.1:{cluster.status_port(1)}/ui/")
+        self.browser.until_text("#shown", f"{len(borders) + 2} regions")
+        self.assertEqual(self.browser.text("#freshness"), "Live")
+        self.assertEqual(self.browser.text("#stores").count(" free of "), 3)
+        self.check_map(self.regions())
+        self.check_traffic()
+        self.check_metrics()
+        self.check_theme_and_policy()
+        self.check_failures()
+
+    def check_map(self, regions):
+        browser = self.browser
+        size = browser.find("#map").size
+        browser.click_at("#map", size["width"] - 4, size["height"] - 10)
+        self.until_selected(regions[-1])
+        self.assertIn("the end of all keys", browser.text("#region"))
+        browser.press(Keys.HOME, Keys.ARROW_RIGHT)
+        self.until_selected(regions[1])
+        self.assertIn(MARKUP, browser.text("#region"))
+        self.assertIn(f"version {regions[1]['epoch']['version']}, conf_ver", browser.text("#region"))
+        browser.press("+")
+        browser.until_text("#shown", f"1 to 8 of {len(regions)}")
+        browser.press(Keys.END)
+        browser.until_text("#shown", f"to {len(regions)} of {len(regions)}")
+        browser.click("#zoom-out")
+        self.assertEqual(browser.text("#shown").split(",")[0], f"{len(regions)} regions")
+
+        self.find_key(ODD_SHOWN)
+        self.until_selected(regions[-2])
+        self.assertIn(ODD_SHOWN, browser.text("#region"))
+        self.find_key(ODD_SHOWN[:-4])
+        self.until_selected(regions[-3])
+        self.assertIn("w...(3000 bytes)", browser.text("#region"))
+        self.find_key("anything", "redis")
+        self.until_selected(regions[-1])
+
+    def check_traffic(self):
+        browser = self.browser
+        self.cluster.redis(2, [f'INCR "{MARKUP}"'] * 150 + ["GET counter"] * 200)
+        self.orrery("ctl", "hot", "limit", "user/07", "50")
+        self.orrery("ctl", "region", "transfer", "--region", 2, "--to", self.regions()[-2]["leader"] % 3 + 1)
+        browser.until_text("#hot", MARKUP)
+        browser.until_text("#hot", "user/07")
+        browser.until_text("#operators", "finished")
+        browser.until_text("#slow", " ms")
+        browser.click("#pause")
+        browser.until_text("#freshness", "Paused")
+        browser.click("#hot tr:last-child button")
+        browser.until_text("#region", "user/06")
+        browser.click("#pause")
+        browser.until_text("#freshness", "Live")
+        browser.screenshots("cluster")
+
+    def check_metrics(self):
+        """One region has most of the bytes and another most of the requests, so each in turn covers the map's middle."""
+        browser = self.browser
+        size = browser.find("#map").size
+
+        def middle_shows(text):
+            browser.click_at("#map", size["width"] / 2, size["height"] * 0.6)
+            return text in browser.text("#region")
+
+        browser.click("[data-metric=load]")
+        browser.until("the hottest region", lambda: middle_shows("Region 3\n"))
+        self.assertIn("writes/s", browser.text("#region"))
+        browser.click("[data-metric=size]")
+        browser.until("the largest region", lambda: middle_shows("user/30"))
+
+    def check_theme_and_policy(self):
+        browser = self.browser
+        backgrounds = []
+        for scheme, theme in (("light", ""), ("dark", ""), ("dark", "light"), ("light", "dark")):
+            browser.prefer(scheme)
+            Select(browser.find("#theme")).select_by_value(theme)
+            backgrounds.append(browser.find("body").value_of_css_property("background-color"))
+        self.assertNotEqual(backgrounds[0], backgrounds[1])
+        self.assertEqual(backgrounds[:2], backgrounds[2:])
+        Select(browser.find("#theme")).select_by_value("")
+        self.assertEqual((browser.all("body img, body script"), browser.errors()), ([], []))
+        response, _ = fetch(http.client.HTTPConnection("127.0.0.1", self.cluster.status_port(2), timeout=60), "/ui")
+        self.assertRegex(response.headers["Content-Security-Policy"], "^default-src 'none'; script-src 'self';")
+        self.assertEqual(response.headers["Connection"], "close")
+
+    def check_failures(self):
+        browser = self.browser
+        self.cluster.stop(3, kill=True)
+        browser.until_text("#problems", "Store 3 is unreachable")
+        self.assertIn("3 (unreachable)", browser.text("#region"))
+        browser.screenshots("cluster-store-lost")
+        self.cluster.stop(2, kill=True)
+        browser.until_text("#problems", "The placement driver is unreachable from store 1")
+        browser.until_text("#region", "no majority")
+        browser.screenshots("cluster-majority-lost")
+        self.cluster.stop(1, kill=True)
+        browser.until_text("#freshness", "Stale: data from")
+        self.assertIn("does not answer", browser.text("#problems"))
+        browser.screenshots("cluster-stale")
+        for store in self.cluster.stores:
+            self.cluster.boot(store)
+        browser.until("recovery", lambda: (browser.text("#freshness"), browser.text("#problems")) == ("Live", ""))
+
+
+class Secured(PageCase):
+    def secure(self, settings):
+        """One store with mutual TLS. `settings` continues its [tls] table."""
+        self.certs = self.folder / "certs"
+        for words in (["ca"], ["user", "root"], ["store", "--id", 1, "--host", "127.0.0.1"]):
+            must([ORRERY, "cert", *words, "--dir", self.certs], "orrery cert")
+        self.cluster = StoreProcesses(self.folder, 1, f"""[placement]\nreplicas = 1\n[cluster_tls]\ndirectory = "{self.certs}"
+[tls]\ncertificate = "{self.certs}/store-1.pem"\nkey = "{self.certs}/store-1.key"\nstatus = true\n{settings}""")
+        self.addCleanup(self.cluster.kill_all)
+        # With these addresses, access control would demand a certificate of the browser.
+        config = self.cluster.config
+        config.write_text(config.read_text().replace("tikv_address", "#").replace("pd_v2_address", "#"))
+        self.cluster.start(1, ORRERY, "--new")
+        self.orrery("ctl", "init", "--wait-for-all")
+        self.address = f"127.0.0.1:{self.cluster.status_port(1)}"
+
+    def get(self, path, user=None):
+        context = ssl.create_default_context(cafile=self.certs / "ca.pem")
+        if user:
+            context.load_cert_chain(self.certs / f"user-{user}.pem", self.certs / f"user-{user}.key")
+        response, body = fetch(http.client.HTTPSConnection(self.address, context=context, timeout=60), path)
+        return response.status, body
+
+    def trust_in_the_store(self):
+        """Chromium's flag for accepting this one key."""
+        pem = must(["openssl", "x509", "-in", self.certs / "store-1.pem", "-pubkey", "-noout"], "openssl")
+        digest = hashlib.sha256(base64.b64decode("".join(pem.strip().splitlines()[1:-1]))).digest()
+        return "--ignore-certificate-errors-spki-list=" + base64.b64encode(digest).decode()
+
+    def test_only_administrators_see_data_and_only_while_they_are(self):
+        self.secure("[auth]\nrequired = true\n")
+        (self.folder / "password").write_text("secret\n")
+        for line in ("role create admins", "role grant admins admin --keyspace *", "region split --key private",
+                     f"user create ops --role admins --password-file {self.folder}/password"):
+            self.orrery("ctl", *line.split())
+        self.assertEqual([self.get(path)[0] for path in ("/ui", *DATA_PATHS)], [401] * 4)
+        self.open(f"https://ops:secret@{self.address}/ui#region=2", [self.trust_in_the_store()])
+        self.browser.until_text("#region", "private")
+        self.assertEqual(self.browser.errors(), [])
+        self.orrery("ctl", "user", "revoke", "ops", "admins")
+        self.browser.until_text("#freshness", "Access denied")
+        self.assertNotIn("private", self.browser.text("body"))
+        self.browser.driver.refresh()
+        self.browser.until_text("#problems", "access denied: user ops")
+        self.assertNotIn("private", self.browser.driver.page_source)
+        self.browser.screenshots("cluster-denied")
+
+    def test_mutual_tls_alone_keeps_keys_from_clients_without_a_certificate(self):
+        self.secure("")
+        self.assertEqual(self.get("/status")[0], 200)
+        for path in DATA_PATHS:
+            status, body = self.get(path)
+            self.assertEqual((status, "tls.ca" in body), (403, True), path)
+        self.cluster.stop(1, kill=False)
+        self.cluster.config.write_text(self.cluster.config.read_text() + f'ca = "{self.certs}/ca.pem"\n')
+        self.cluster.start(1, ORRERY)
+        self.orrery("kv", "put", "serves", "again")
+        self.assertEqual([self.get(path, "root")[0] for path in DATA_PATHS], [200] * 3)
+
+
+class Dev(ClusterCase):
+    def test_dev_prints_the_address(self):
+        with DevCluster(self.folder, stores=1, orrery=ORRERY) as dev:
+            address = f"127.0.0.1:{dev.port + 1}"
+            self.assertIn(f"cluster page: http://{address}/ui", dev.lines)
+            _, body = fetch(http.client.HTTPConnection(address, timeout=60), "/ui/cluster")
+            self.assertEqual([store["id"] for store in json.loads(body)["survey"]["stores"]], ["1"])
+
+
+if __name__ == "__main__":
+    main()
