@@ -189,8 +189,8 @@ def build_clients(_):
         capture([sys.executable, "-c", script, language, BUILD / "clients"], timeout=3600, cwd=ROOT / "tests" / "clients")
 
 
-def clients(seconds):
-    """A client that idles for minutes, languages whose packages take long to build, and Redis applications."""
+def clients(seconds, day):
+    """A client that idles for minutes, languages whose packages take long to build, Redis applications, and clients of `serve`."""
     for language in CLIENTS:
         command = [sys.executable, ROOT / "tests" / "clients" / "clients_test.py", program("orrery"), BUILD / "clients", language]
         run_logged(command, f"clients-{language}.log", seconds + 2400)
@@ -199,7 +199,10 @@ def clients(seconds):
         run_logged(command, f"clients-{name}.log", seconds + 2400)
     differential = ROOT / "tests" / "clients" / "redis_differential" / "differential_test.py"
     run_logged([sys.executable, differential, program("orrery"), "--rounds", "1000"], "clients-redis_differential.log", seconds + 2400)
-    return ", ".join(CLIENTS + REDIS_CLIENTS + ("redis_differential",))
+    served = ROOT / "tests" / "clients" / "served_test.py"
+    run_logged([sys.executable, served, program("orrery-sim"), BUILD / "clients", "--seed", day], "clients-served.log",
+               seconds + 2400)
+    return ", ".join(CLIENTS + REDIS_CLIENTS + ("redis_differential", "served"))
 
 
 def rolling_upgrade(seconds):
@@ -279,7 +282,7 @@ def stages(night, day, seeds):
     """Those that cannot stop early come first, so that the later ones make up for an overrun."""
     return [
         Stage("tests", 600, 0, tests, build_tests),
-        Stage("clients", 180, 0, clients, build_clients),
+        Stage("clients", 180, 0, lambda seconds: clients(seconds, day), build_clients),
         Stage("upgrade", 40, 1, rolling_upgrade, lambda _: upgrade.build_release()),
         Stage("soak", 60, 5, lambda seconds: soak(seconds, day)),
         Stage("models", 90, 5, lambda seconds: models(seconds, day)),

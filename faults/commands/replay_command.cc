@@ -9,9 +9,11 @@
 #include "faults/capsule/capsule.h"
 #include "faults/commands/run_command.h"
 #include "faults/commands/run_frame.h"
+#include "faults/commands/serve_command.h"
 #include "faults/run/recording.h"
 #include "faults/run/replay_verdict.h"
 #include "faults/run/simulation.h"
+#include "faults/serve/recording_file.h"
 
 namespace orrery::faults {
 namespace {
@@ -64,6 +66,13 @@ ExitCode Tell(const ReplayArguments& arguments, const Capsule& capsule, const Re
 }
 
 ExitCode Replay(const ReplayArguments& arguments) {
+  if (IsServeRecording(arguments.path)) {
+    if (arguments.own_choices() && arguments.capsule_path.empty()) {
+      return ReplayServeRecording(arguments.path, arguments.outputs);
+    }
+    const std::string why = " is a recording of serve: --salt, --calm and --capsule apply only to capsules";
+    return Complain(Status(StatusCode::kInvalidArgument, arguments.path + why), ExitCode::kUsage);
+  }
   const Result<Capsule> capsule = ReadCapsule(arguments.path);
   if (!capsule.ok()) return Complain(capsule.status(), ExitCode::kUsage);
   SimulationOptions options;
@@ -98,7 +107,7 @@ void AddReplay(CLI::App& app, std::function<ExitCode()>& action) {
       "replay",
       "Run a capsule again: ends with the code of the failure it promises, 16 if it does not come, 14 or 15 if the "
       "run shows nothing");
-  replay->add_option("capsule", arguments->path, "The file")->required();
+  replay->add_option("capsule", arguments->path, "The capsule, or a recording of serve")->required();
   replay
       ->add_option("--salt", arguments->salt, "Other choices that are no fault and no operation; 0: the capsule's own")
       ->check(CLI::NonNegativeNumber);

@@ -11,6 +11,7 @@
 #include "faults/commands/mutants_command.h"
 #include "faults/commands/run_command.h"
 #include "faults/commands/run_frame.h"
+#include "faults/commands/serve_command.h"
 #include "faults/explain/explain_command.h"
 #include "faults/run/determinism.h"
 #include "faults/scenario/fault_kind.h"
@@ -163,6 +164,7 @@ int main(int argc, char** argv) {
   orrery::faults::Action action;
   orrery::faults::AddRun(app, orrery::faults::DefaultScenarioFolder(), action);
   orrery::faults::AddReplay(app, action);
+  orrery::faults::AddServe(app, orrery::faults::DefaultScenarioFolder(), action);
   orrery::faults::AddList(app, action);
   orrery::faults::AddDeterminism(app, action);
   orrery::faults::AddCampaign(app, orrery::faults::DefaultScenarioFolder(), action);

@@ -121,11 +121,7 @@ void DrawVariations(const Random& random, const std::vector<FaultPlan>& faults, 
   constexpr double kOwnOptionsShare = 0.15;
   constexpr double kShortSlicesShare = 0.2;
   if (random.Split("default options").Chance(kDefaultOptionsShare)) {
-    shape.options = StoreOptions();
-    // The default reserve is derived from the disk, with the sizes that it must cover. Without it, none is kept.
-    if (std::ranges::count(faults, FaultKind::kLowSpace, &FaultPlan::kind) > 0) {
-      FitToMachine({.disk = 4 * kSimulatedReserveBytes}, {}, shape.options);
-    }
+    shape.options = ProductionOptions(faults);
   } else if (Random own = random.Split("own options"); own.Chance(kOwnOptionsShare)) {
     shape.options_seed = 1 + static_cast<uint32_t>(own.Below(INT32_MAX));
   }
@@ -149,6 +145,15 @@ PlacementShape DrawPlacement(const Random& random, const Scenario& scenario) {
 }
 
 }  // namespace
+
+StoreOptions ProductionOptions(const std::vector<FaultPlan>& faults) {
+  StoreOptions options;
+  // The default reserve is derived from the disk, with the sizes that it must cover. Without it, none is kept.
+  if (std::ranges::count(faults, FaultKind::kLowSpace, &FaultPlan::kind) > 0) {
+    FitToMachine({.disk = 4 * kSimulatedReserveBytes}, {}, options);
+  }
+  return options;
+}
 
 RunPlan DrawPlan(const Scenario& scenario, const sim::ChoiceOptions& choices) {
   const Random random = Random(choices.seed).Split("simulation");

@@ -27,6 +27,8 @@ struct RunPlan {
   const Capsule* capsule = nullptr;
 };
 
+/// The options that users get by default, for stores that suffer `faults`.
+StoreOptions ProductionOptions(const std::vector<FaultPlan>& faults);
 /// What the seed makes of a scenario.
 RunPlan DrawPlan(const Scenario& scenario, const sim::ChoiceOptions& choices);
 /// What a capsule says, but for its choices, which `choices` replace. Requires: capsule.Validate().

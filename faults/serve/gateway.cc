@@ -58,7 +58,7 @@ void Gateway::Open(uint64_t id, const std::string& address) {
 
 void Gateway::ForwardInput(const std::shared_ptr<Link>& link, const std::string& address) {
   Result<std::unique_ptr<Stream>> stream = runtime_.streams.Connect(address, Deadline::Never());
-  if (!stream.ok()) return Fail(*link, stream.status());
+  if (!stream.ok()) return Fail(*link, stream.status().message());
   if (link->gone) return;
   link->stream = std::move(stream).value();
   tasks_.Spawn({"output", link->id}, [this, link] { ForwardOutput(*link); });
@@ -67,10 +67,10 @@ void Gateway::ForwardInput(const std::shared_ptr<Link>& link, const std::string&
     if (link->gone) return;
     if (link->input.empty()) break;
     const Bytes bytes = std::exchange(link->input, {});
-    if (const Status sent = link->stream->WriteAll(bytes, Deadline::Never()); !sent.ok()) {
+    if (!link->stream->WriteAll(bytes, Deadline::Never()).ok()) {
       // What the store wrote before it closed the connection, such as an error reply, is still delivered.
       while (!link->gone && link->directions_open == 2) link->changed.Wait();
-      return Fail(*link, sent);
+      return Fail(*link);
     }
     output_.push_back({.kind = ClusterOutput::Kind::kDrained, .connection = link->id, .amount = bytes.size()});
   }
@@ -84,7 +84,7 @@ void Gateway::ForwardOutput(Link& link) {
     while (!link.gone && link.output_without_credit >= kServeWindowBytes) link.changed.Wait();
     const Result<size_t> got = link.stream->Read(buffer, Deadline::Never());
     if (link.gone) return;
-    if (!got.ok()) return Fail(link, got.status());
+    if (!got.ok()) return Fail(link);
     if (*got == 0) break;
     link.output_without_credit += *got;
     output_.push_back({.kind = ClusterOutput::Kind::kBytes, .connection = link.id, .bytes = buffer.substr(0, *got)});
@@ -94,9 +94,9 @@ void Gateway::ForwardOutput(Link& link) {
   if (--link.directions_open == 0) Drop(link);
 }
 
-void Gateway::Fail(Link& link, const Status& why) {
+void Gateway::Fail(Link& link, std::string_view connect_error) {
   if (link.gone) return;
-  output_.push_back({.kind = ClusterOutput::Kind::kReset, .connection = link.id, .bytes = Bytes(why.message())});
+  output_.push_back({.kind = ClusterOutput::Kind::kReset, .connection = link.id, .bytes = Bytes(connect_error)});
   Drop(link);
 }
 

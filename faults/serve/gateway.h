@@ -4,6 +4,7 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "faults/serve/traffic.h"
@@ -32,7 +33,7 @@ class Gateway final : public Node {
   void ForwardInput(const std::shared_ptr<Link>& link, const std::string& address);
   void ForwardOutput(Link& link);
   /// Reports a reset, unless the link is gone already.
-  void Fail(Link& link, const Status& why);
+  void Fail(Link& link, std::string_view connect_error = "");
   void Drop(Link& link);
 
   Runtime& runtime_;

@@ -23,12 +23,6 @@ constexpr ServedProtocol kServedProtocols[] = {{kRedisDoor, "ORRERY_REDIS", fals
 /// Stands for "until the program ends".
 constexpr Duration kServeForever = seconds(int64_t{3650} * 24 * 3600);
 
-void UseProductionSettings(ClusterShape& shape) {
-  const PlacementConfig defaults;
-  shape.options = StoreOptions();
-  shape.driver.versions_kept = defaults.versions_kept;
-}
-
 }  // namespace
 
 std::string ServeEndpoint::address() const {
@@ -75,11 +69,12 @@ Result<ServePlan> DrawServePlan(const ServeSetup& setup, const std::string& file
   scenario.events_max = UINT64_MAX;
   sim::ChoiceOptions choices;
   choices.seed = setup.seed;
-  choices.calm[static_cast<size_t>(sim::ChoiceStream::kBuggify)] = scenario.faults.empty();
+  choices.calm[static_cast<size_t>(sim::ChoiceStream::kBuggify)] = !scenario.random_knobs;
   ServePlan plan{.run = DrawPlan(scenario, choices), .endpoints = {}};
   ClusterShape& shape = plan.run.shape;
   shape.finalized = true;
-  if (!scenario.random_knobs && !scenario.cold) UseProductionSettings(shape);
+  if (!scenario.random_knobs) shape.driver.versions_kept = PlacementConfig().versions_kept;
+  if (!scenario.random_knobs && !scenario.cold) shape.options = ProductionOptions(plan.run.faults);
   for (const ServedProtocol& protocol : kServedProtocols) {
     const uint32_t stores = shape.stores + (protocol.founders_only ? 0 : shape.spares);
     for (uint64_t id = 1; id <= stores; ++id)

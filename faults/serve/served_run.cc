@@ -7,6 +7,8 @@
 
 #include "faults/serve/gateway.h"
 #include "faults/serve/traffic_trace.h"
+#include "runtime/process.h"
+#include "runtime/runtime.h"
 #include "sim/world.h"
 
 namespace orrery::faults {
@@ -52,7 +54,8 @@ class TrafficPump final : public ExternalClients {
     output_.clear();
     if (finished_) {
       // Closes what the program left open, so that nothing waits for it while the cluster is checked.
-      return world_->Crash(kProgramNode, sim::CrashKind::kProcessKill);
+      world_->RunInNode(kProgramNode, [](Runtime& runtime) { runtime.process.Exit(Status::Ok()); });
+      return;
     }
     if (!input_.empty()) {
       auto& gateway = static_cast<Gateway&>(*world_->NodeOf(kProgramNode));

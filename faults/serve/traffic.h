@@ -35,7 +35,7 @@ struct ClusterOutput {
     kBytes,
     kDrained,  ///< The simulated network has taken `amount` more bytes of input.
     kClose,    ///< No more bytes follow.
-    kReset,    ///< The connection is gone, or could not be made. `bytes` says why.
+    kReset,    ///< The connection is gone. If it could not be made, `bytes` says why.
   };
   Kind kind = Kind::kBytes;
   uint64_t connection = 0;

@@ -33,7 +33,9 @@ void TrafficTrace::Add(const ClusterOutput& output) {
   const auto found = connections_.find(output.connection);
   if (found == connections_.end()) return;
   if (output.kind == Kind::kClose) return End(output.connection, "closed by the store");
-  if (output.kind == Kind::kReset) return End(output.connection, "reset (" + output.bytes + ")");
+  if (output.kind == Kind::kReset) {
+    return End(output.connection, output.bytes.empty() ? "reset" : "reset: cannot connect to " + output.bytes);
+  }
   if (output.kind != Kind::kBytes || !found->second) return;
   for (const std::string& line : found->second->OnReplyBytes(output.bytes)) Write(output.connection, "reply", line);
 }

@@ -1,0 +1,183 @@
+"""`orrery-sim serve` and the replay of its recordings, as a user runs them: serve_command_test.py ORRERY ORRERY-SIM"""
+
+import json
+import os
+import pathlib
+import re
+import signal
+import socket
+import struct
+import subprocess
+import sys
+
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+sys.path.insert(0, str(ROOT / "tests" / "bad_input"))
+import harness  # noqa: E402
+
+EXAMPLE = ROOT / "examples" / "serve" / "counter.py"
+PATIENCE = 300
+LYING_DISKS = """title = "All machines lose power, and their disks have not synced what they confirmed"
+[cluster]
+placement = true
+random_knobs = false
+lying_fsync = true
+[[fault]]
+kind = "power_loss_all"
+every_seconds = 1
+lasts_seconds = [0.05, 0.1]
+"""
+
+
+def crc32c(data):
+    crc = 0xFFFFFFFF
+    for byte in data:
+        crc ^= byte
+        for _ in range(8):
+            crc = (crc >> 1) ^ (0x82F63B78 if crc & 1 else 0)
+    return crc ^ 0xFFFFFFFF
+
+
+def with_frame_edited(content, index, edit):
+    """The recording with `edit` applied to the payload of one frame, and valid checksums."""
+    at = content.index(b"\n") + 1
+    head, payloads = content[:at], []
+    while at < len(content):
+        end = at + 16 + struct.unpack_from("<Q", content, at)[0]
+        payloads.append(content[at + 16:end])
+        at = end
+    payloads[index] = edit(payloads[index])
+    for payload in payloads:
+        length = struct.pack("<Q", len(payload))
+        head += length + struct.pack("<II", crc32c(length), crc32c(payload)) + payload
+    return head
+
+
+class Serve(harness.Case):
+    def setUp(self):
+        super().setUp()
+        self.recording = self.path("run.recording")
+
+    def simulator(self, *words, **options):
+        return harness.run(*words, program=harness.SIMULATOR, timeout=PATIENCE, **options)
+
+    def serve(self, *words, **options):
+        """The exit code, the command's output, and the report."""
+        code, out, err = self.simulator("serve", "--json", "--record", self.recording, *words, **options)
+        self.assertTrue(out.endswith("}\n"), out + err)
+        *lines, report = out.splitlines()
+        return code, "\n".join(lines), json.loads(report)
+
+    def replay(self, served, *words):
+        code, out, err = self.simulator("replay", self.recording, "--json", *words)
+        self.assertEqual(code, served["exit_code"], out + err)
+        replayed = json.loads(out)
+        for field in ("fingerprint", "events", "signature", "command_exit_code"):
+            self.assertEqual(replayed[field], served[field], field)
+
+    def wrong(self, code, names, *words):
+        self.refused(code, names, *words, program=harness.SIMULATOR, timeout=PATIENCE)
+
+    def start(self, *words):
+        process = self.enterContext(subprocess.Popen(
+            [harness.SIMULATOR, "serve", "--json", "--record", self.recording, "--scenario", "serve/calm", *words],
+            stdout=subprocess.PIPE, text=True))
+        self.addCleanup(process.kill)
+        return process
+
+    def test_the_example_counts_twice_and_the_trace_shows_why(self):
+        # When input arrives depends on real time. Nearly every run loses the reply to an INCR that took effect.
+        for seed in range(7, 12):
+            code, out, report = self.serve("--seed", seed, "--", sys.executable, EXAMPLE)
+            if code != 0:
+                break
+        self.assertEqual((code, report["outcome"]), (1, "ok"), out)
+        key, counted, views = re.search(r"WRONG: (\S+) is (\d+) after (\d+) views", out).groups()
+        self.assertGreater(int(counted), int(views))
+        self.replay(report, "--trace", self.path("trace"), "--debug")
+        trace = pathlib.Path(self.path("trace")).read_text(errors="replace")
+        replies = re.findall(rf'program/conn\d+ +reply +INCR key "{key}" -> (.*)', trace)
+        lost = [reply for reply in replies if reply.startswith(("no reply", "error UNKNOWN"))]
+        self.assertGreaterEqual(len(lost), int(counted) - int(views))
+        self.assertEqual(replies[-1], counted)
+        self.assertEqual(len(re.findall(rf'program/conn\d+ +request +INCR key "{key}"', trace)), len(replies))
+
+    def test_the_fixed_example_passes_although_it_retries(self):
+        for seed in range(7, 12):
+            code, out, report = self.serve("--seed", seed, "--trace", self.path("trace"), "--", sys.executable, EXAMPLE, "--fixed")
+            self.assertEqual((code, out.count("ok: ")), (0, 3), out)
+            if "retrying EVAL" in out:
+                break
+        self.assertIn("retrying EVAL", out)
+        self.replay(report)
+
+    def test_the_command_gets_the_addresses_and_its_exit_code_is_returned(self):
+        port = harness.free_ports(15)[0]
+        code, out, report = self.serve("--port", port, "--", "sh", "-c", "echo $REDIS_URL $ORRERY_PD; exit 42",
+                                       variables={"REDIS_URL": "inherited"})
+        drivers = ",".join(f"127.0.0.1:{port + i}" for i in (3, 4, 5))
+        self.assertEqual((code, out), (42, f"redis://127.0.0.1:{port} {drivers}"))
+        self.assertEqual(os.stat(self.recording).st_mode & 0o777, 0o600)
+        self.replay(report)
+
+    def test_a_failure_of_the_cluster_outranks_exit_code_0(self):
+        program = "import signal, sys; signal.signal(signal.SIGTERM, lambda *_: sys.exit(0)); signal.pause()"
+        code, _, report = self.serve("--scenario", self.write("lying.toml", LYING_DISKS), "--", sys.executable, "-c", program)
+        self.assertIn(code, (10, 12))
+        self.assertEqual(code, report["exit_code"])
+        self.assertIsNotNone(report["command_exit_code"])
+        self.replay(report)
+
+    def test_without_a_command_it_serves_until_interrupted(self):
+        process = self.start()
+        first = re.fullmatch(r"export ORRERY_REDIS=([\d.]+):(\d+),.*\n", process.stdout.readline())
+        self.wrong(1, [self.recording, "another process"], "serve", "--record", self.recording)
+        value, copies = bytes(range(256)) * 2048, 20  # More than all windows and socket buffers hold.
+        with socket.create_connection((first[1], int(first[2])), PATIENCE) as client, client.makefile("rb") as replies:
+            client.sendall(b"TIME\r\n")
+            cluster_time = int([replies.readline() for _ in range(5)][2])
+            client.sendall(b"*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$%d\r\n%s\r\n" % (len(value), value) + b"GET k\r\n" * copies)
+            client.shutdown(socket.SHUT_WR)
+            self.assertTrue(replies.read() == b"+OK\r\n" + b"$%d\r\n%s\r\n" % (len(value), value) * copies)
+        self.assertAlmostEqual(cluster_time, os.stat(self.recording).st_mtime, delta=PATIENCE)
+        process.send_signal(signal.SIGINT)
+        report = json.loads(process.stdout.read().splitlines()[-1])
+        self.assertEqual((process.wait(PATIENCE), report["command_exit_code"]), (0, None))
+        self.replay(report)
+
+    def test_a_signal_ends_the_command(self):
+        process = self.start("--", "sh", "-c", "echo started; exec sleep 1000")
+        self.assertEqual(process.stdout.readline(), "started\n")
+        process.terminate()
+        self.assertEqual(process.wait(PATIENCE), 128 + signal.SIGTERM)
+
+    def test_what_cannot_be_served_is_named(self):
+        record = ("serve", "--record", self.recording)
+        with socket.create_server(("127.0.0.1", 0)) as taken:
+            port = taken.getsockname()[1]
+            self.wrong(1, [f"port {port} is in use"], *record, "--port", port, "--", "true")
+        self.wrong(1, ["--port 65530 is too high"], *record, "--port", 65530)
+        self.wrong(1, ["static.toml", "cluster.placement"], *record, "--scenario", "static")
+        self.wrong(1, ["cannot record", self.path("none/r")], "serve", "--record", self.path("none/r"))
+        self.wrong(14, ["cannot record", "No space"], "serve", "--record", "/dev/full")
+        self.wrong(127, ["cannot start no-such-program: No such file"], *record, "--", "no-such-program")
+
+    def test_what_cannot_be_replayed_is_named(self):
+        _, _, report = self.serve("--", "true")
+        self.wrong(1, ["only to capsules"], "replay", self.recording, "--salt", 1)
+        file = pathlib.Path(self.recording)
+        whole = file.read_bytes()
+        fingerprint = report["fingerprint"].encode()
+        for content, code, words in [
+                (whole[:5], 1, "cut off after 5 bytes"),
+                (whole[:-1], 1, "cut off"),
+                (whole.replace(b"title", b"Title"), 1, "damaged at byte"),
+                (with_frame_edited(whole, 0, lambda setup: setup[:2] + b"~" + setup[3:]), 1, "recorded by another build (~"),
+                (with_frame_edited(whole, -1, lambda end: end.replace(fingerprint, fingerprint[::-1])), 13, "not reproduced")]:
+            file.write_bytes(content)
+            got, out, err = self.simulator("replay", file)
+            self.assertEqual(got, code, words)
+            self.assertIn(words, out + err)
+
+
+if __name__ == "__main__":
+    harness.main(__name__)
