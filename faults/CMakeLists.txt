@@ -57,6 +57,7 @@ orrery_test(orrery_pd_cluster_test
   LIBRARIES orrery_sim_interpose orrery_sim_rocks_hooks orrery_faults)
 
 add_subdirectory(campaign)
+add_subdirectory(view)
 add_subdirectory(serve)
 
 # The simulator. The hooks are linked directly, so that their symbols win over the libraries'.
@@ -67,6 +68,6 @@ orrery_unity(orrery-sim)
 orrery_precompiled(orrery-sim orrery_precompiled)
 target_compile_definitions(orrery-sim PRIVATE ORRERY_SCENARIO_FOLDER="${CMAKE_SOURCE_DIR}/workloads/scenarios")
 target_link_libraries(orrery-sim PRIVATE orrery_sim_interpose orrery_sim_rocks_hooks orrery_campaign orrery_explain orrery_shrink orrery_faults
-  orrery_check_cli orrery_raft_explore_command orrery_serve)
+  orrery_check_cli orrery_raft_explore_command orrery_serve orrery_view)
 install(TARGETS orrery-sim RUNTIME DESTINATION bin)
 install(DIRECTORY ${CMAKE_SOURCE_DIR}/workloads/scenarios DESTINATION share/orrery)  # Where commands/sim_main.cc looks.

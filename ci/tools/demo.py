@@ -5,6 +5,7 @@ store and drains another while the load goes on and stores are killed with SIGKI
 everything is; moves money between accounts and keeps an index of the packages in transactions, while a store and the
 placement driver's leader are killed; backs the cluster up under load, restores it into a smaller one and reads every record
 back there; and runs the same kinds of workload twice in the simulator.
+The last line is the path of a page that shows that run.
 
 ci/demo --clients shows programs written for TiKV instead: go-ycsb and one of ours in Go.
 """
@@ -179,6 +180,13 @@ def simulated():
     say("equal: the whole cluster, RocksDB included, went the same way twice")
 
 
+def write_page(folder):
+    page = folder / "simulated-run.html"
+    must([program("orrery-sim"), "view", "--scenario", "demo", "--scenarios-dir", ROOT / "workloads" / "scenarios",
+          "--seed", SEED, "-o", page], "orrery-sim view", timeout=300)
+    return page
+
+
 def next_steps(folder):
     section("what to try next")
     say(f"""  ./ci/demo --stay                                             the cluster stays up, with a shell
@@ -230,11 +238,13 @@ def main():
             section("building the rest of the simulator")
             simulator_build.finish()
         simulated()
+        page = write_page(folder)
         next_steps(folder / "cluster")
         if arguments.stay:
             shell(cluster)
         stop(newcomer)
     section("done: every record came back, fingerprints equal")
+    say(f"open this page in a browser to see the simulated run:\n{page}")
     return 0
 
 

@@ -15,6 +15,7 @@
 #include "faults/campaign/seed_runner.h"
 #include "faults/campaign/shrink_step.h"
 #include "faults/campaign/summary.h"
+#include "faults/campaign/view_step.h"
 #include "faults/capsule/capsule.h"
 #include "faults/process/interrupt.h"
 #include "faults/process/worker_pool.h"
@@ -297,6 +298,11 @@ class Campaign {
     const std::set<std::string> existing = ExistingNames();
     summary_.silent = ledger_.Silent(summary_.sightings, existing);
     FinishSummary(summary_, existing);
+    if (folder_ && !changed) {
+      WriteFailurePages(
+          program_, options_, summary_, [this](const std::string& line) { progress_.Print(line); },
+          [this] { return watch_.interrupted(); });
+    }
     const Status written = WriteReports(existing, changed);
     if (!written.ok()) summary_.verdict = ExitCode::kHarness;
     fmt::print("{}", ToText(summary_));

@@ -6,6 +6,7 @@ usage: campaign_test.py ORRERY_SIM WORK_DIR
 import json
 import os
 import pathlib
+import re
 import resource
 import shutil
 import signal
@@ -244,6 +245,9 @@ def failing(lab):
         done = subprocess.run([lab.program, *pasted.split(), "--json"], capture_output=True, text=True, timeout=60)
         check("such a line works where it is pasted", done.returncode == 11 and
               json.loads(done.stdout)["signature"] == signature, (pasted, done.stdout, done.stderr))
+    pages = re.findall(r'<a href="([^"]+)">View the timeline', (out / "report.html").read_text())
+    check("the report links to a page of the group's run", len(pages) == 1 and
+          f'"title":"fails seed {pages[0].removeprefix("fails-").removesuffix(".html")}"' in (out / pages[0]).read_text(), text)
     code, text = lab.run(*base, "--label", "two")
     check("the next night it is known", code == 11 and f"2 x {signature} (known)" in text, text)
     code, text = lab.run("--scenarios", "tiny", "--seeds", 2, "--ledger", ledger, "--label", "three")

@@ -25,6 +25,7 @@ struct FailureKind {
   std::string story;
   std::string capsule;
   std::vector<size_t> seeds;  ///< Indices of results, the cheapest first.
+  std::string page;           ///< The file of `orrery-sim view` beside the report, or empty.
 };
 
 /// Failures with one symptom.

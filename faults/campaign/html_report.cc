@@ -1,6 +1,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <cctype>
 
 #include "faults/campaign/escape.h"
 #include "faults/campaign/summary.h"
@@ -29,6 +30,15 @@ std::string Row(const std::vector<std::string>& cells, std::string_view tag) {
   return row + "</tr>\n";
 }
 
+std::string RelativeUrl(std::string_view file_name) {
+  std::string url;
+  for (const char c : file_name) {
+    const auto byte = static_cast<unsigned char>(c);
+    url += std::isalnum(byte) != 0 || c == '-' || c == '.' ? std::string(1, c) : fmt::format("%{:02X}", byte);
+  }
+  return url;
+}
+
 std::string ScenarioTable(const CampaignSummary& summary) {
   std::string text =
       "<h2>Scenarios</h2>\n<table>\n" + Row({"scenario", "seeds", "failures", "no result", "run twice", "differences",
@@ -52,6 +62,9 @@ std::string KindPart(const CampaignSummary& summary, const FailureKind& kind) {
                         Escape(kind.kinds));
   }
   text += "<pre>" + Escape(CommandFor(summary, cheapest, kind.capsule)) + "</pre>\n";
+  if (!kind.page.empty()) {
+    text += fmt::format("<p><a href=\"{}\">View the timeline of this run</a></p>\n", RelativeUrl(kind.page));
+  }
   if (!kind.story.empty()) {
     text += "<pre>" + Escape(kind.story) + "</pre>\n";
   } else if (!cheapest.words.empty()) {

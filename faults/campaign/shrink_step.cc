@@ -4,9 +4,9 @@
 
 #include <algorithm>
 #include <chrono>
-#include <filesystem>
 #include <nlohmann/json.hpp>
 
+#include "faults/campaign/follow_up.h"
 #include "faults/capsule/capsule.h"
 #include "faults/capsule/cause_hint.h"
 #include "faults/capsule/files.h"
@@ -19,28 +19,12 @@ using sim::ExitCode;
 using Clock = std::chrono::steady_clock;  // lint: allow(clock) the harness measures real time
 
 constexpr size_t kPerGroup = 2;
-constexpr std::chrono::milliseconds kPatience{250};
-constexpr std::chrono::seconds kPatienceToEnd{5};
 constexpr double kReplaySeconds = 300;
 
 bool CanBeShrunk(const SeedResult& result) {
   const auto code = static_cast<ExitCode>(result.exit_code);
   return result.confirmed && result.finished() &&
          (code == ExitCode::kSafety || code == ExitCode::kLiveness || code == ExitCode::kNodeCrashed);
-}
-
-/// To its end, or until it is killed at the limit. When `stop` says so the child is asked to end, so that it ends its
-/// own children; one that does not is killed.
-Result<WorkerResult> RunChild(const std::vector<std::string>& command, double wall_seconds,
-                              const std::function<bool()>& stop) {
-  WorkerPool pool;
-  ORRERY_RETURN_IF_ERROR(pool.Start(command, {}, {.wall_seconds = wall_seconds}).status());
-  while (!stop()) {
-    if (auto ended = pool.WaitAny(kPatience)) return std::move(ended->second);
-  }
-  pool.InterruptAll();
-  pool.WaitAny(kPatienceToEnd);
-  return Status(StatusCode::kCancelled, "interrupted");
 }
 
 /// One shrink as a child process; it may stop earlier by itself.
@@ -53,22 +37,15 @@ Result<WorkerResult> RunShrink(const ShrinkStepOptions& options, const SeedResul
                                             "--minutes",       fmt::format("{:.3f}", minutes),
                                             "--jobs",          std::to_string(options.jobs),
                                             "--out",           capsule};
-  return RunChild(command, minutes * 60 * 1.5 + 60, stop);
+  return RunChild(command, {.wall_seconds = minutes * 60 * 1.5 + 60}, stop);
 }
 
 /// What a replay of the small capsule, in a process of its own, hints at. "unknown" if it gives no report.
 std::string HintOf(const ShrinkStepOptions& options, const std::string& capsule, const std::function<bool()>& stop) {
-  const auto worker = RunChild({options.program, "replay", capsule, "--json"}, kReplaySeconds, stop);
+  const auto worker = RunChild({options.program, "replay", capsule, "--json"}, {.wall_seconds = kReplaySeconds}, stop);
   if (!worker.ok()) return "unknown";
   const auto report = nlohmann::json::parse(worker->output, nullptr, false);
   return report.is_object() ? report.value("cause_hint", "unknown") : "unknown";
-}
-
-std::string FileNameOf(const SeedResult& result) {
-  // All of its path: two folders may hold scenarios of one name.
-  std::string name = std::filesystem::path(result.scenario).replace_extension().string();
-  std::replace(name.begin(), name.end(), '/', '_');
-  return fmt::format("{}-{}.capsule", name, result.seed);
 }
 
 }  // namespace
@@ -105,7 +82,7 @@ std::vector<MinimalRun> ShrinkFailures(const ShrinkStepOptions& options, const s
       break;
     }
     const SeedResult& result = results[chosen[i]];
-    const std::string path = options.out + "/" + FileNameOf(result);
+    const std::string path = options.out + "/" + FileStemOf(result) + ".capsule";
     const double minutes = left / 60 / static_cast<double>(chosen.size() - i);
     const auto worker = RunShrink(options, result, path, minutes, stop);
     const Result<Capsule> capsule = ReadCapsule(path);

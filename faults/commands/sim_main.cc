@@ -17,6 +17,7 @@
 #include "faults/scenario/fault_kind.h"
 #include "faults/scenario/scenario.h"
 #include "faults/shrink/shrink_command.h"
+#include "faults/view/view_command.h"
 #include "raft/core/explorer/explore_command.h"
 #include "server/version.h"
 #include "sim/exit_codes.h"
@@ -172,6 +173,7 @@ int main(int argc, char** argv) {
   orrery::faults::AddMutants(app, orrery::faults::DefaultScenarioFolder(), action);
   orrery::faults::AddShrink(app, orrery::faults::DefaultScenarioFolder(), action);
   orrery::faults::AddExplain(app, orrery::faults::DefaultScenarioFolder(), action);
+  orrery::faults::AddView(app, orrery::faults::DefaultScenarioFolder(), action);
   orrery::faults::AddCheck(app, action);
   orrery::faults::AddExplore(app, action);
   if (const std::string unknown = orrery::faults::UnknownCommand(app, argc, argv); !unknown.empty()) {
