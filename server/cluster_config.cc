@@ -325,6 +325,13 @@ class Parser {
     if (table == nullptr) return WrongType(node, "redis", "a table");
     for (const auto& [key, value] : *table) {
       const std::string path = "redis." + std::string(key.str());
+      if (key.str() == "redeliver_prefixes") {
+        if (!value.is_array()) return WrongType(value, path, "an array of strings");
+        for (const toml::node& prefix : *value.as_array()) {
+          ORRERY_RETURN_IF_ERROR(Text(prefix, path, &config_.redis_redeliver_prefixes.emplace_back()));
+        }
+        continue;
+      }
       if (key.str() != "password_file") return Error(value, path, "unknown key");
       ORRERY_RETURN_IF_ERROR(Text(value, path, &config_.redis_password_file));
       if (config_.redis_password_file.empty()) return Error(value, path, "is empty");

@@ -122,6 +122,9 @@ TEST_CASE("Cluster configuration: a door for Redis' clients") {
   const StoreConfig store = config.value().ForStore(StoreId(1), StartMode::kNew).value();
   CHECK(store.doors.at(kRedisDoor) == "a:6379");
   CHECK(ParseClusterConfig(text + "[redis]\npassword_file = \"p\"\n", "c")->redis_password_file == "p");
+  const auto redelivers = ParseClusterConfig(text + "[redis]\nredeliver_prefixes = [\"a\", \"b\"]\n", "c");
+  CHECK(redelivers->redis_redeliver_prefixes == std::vector<std::string>{"a", "b"});
+  CHECK(ErrorOf(text + "[redis]\nredeliver_prefixes = \"a\"\n").ends_with("must be an array of strings"));
   CHECK(ErrorOf(text + "[redis]\npassword = \"p\"\n") == "cluster.toml:7: redis.password: unknown key");
   CHECK(ErrorOf(text + "[redis]\npassword_file = \"\"\n") == "cluster.toml:7: redis.password_file: is empty");
 }

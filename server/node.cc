@@ -415,6 +415,7 @@ class StoreNode final : public Node {
         .storage = NewClusterRedisStorage(runtime_, driver_->rpc(), driver_->pd(), driver_hint_->members),
         .address = door->second,
         .password = config_.redis_password,
+        .redeliver_prefixes = config_.redis_redeliver_prefixes,
         .is_limited =
             [this](const Bytes& place) {
               const KeyLimits& limits = traffic_->limits();

@@ -53,6 +53,7 @@ Result<StoreConfig> ClusterConfig::ForStore(StoreId id, StartMode start) const {
   config.tls = tls;
   config.auth = auth;
   config.requires_certificates = cluster_tls.mode == ClusterTlsMode::kRequire;
+  config.redis_redeliver_prefixes = redis_redeliver_prefixes;
   config.start = start;
   config.stores_data = found->stores_data;
   config.options = options;

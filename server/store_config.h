@@ -155,6 +155,7 @@ struct StoreConfig {
   AuthConfig auth = {};
   /// The cluster's mode is ClusterTlsMode::kRequire, so `ctl` answers nobody without a certificate.
   bool requires_certificates = false;
+  std::vector<std::string> redis_redeliver_prefixes = {};
 
   Status Validate() const;
 };
@@ -183,6 +184,7 @@ struct ClusterConfig {
   std::set<std::string, std::less<>> stated_knobs;  ///< The keys of ConfigKnobs that the file sets.
   ClusterTlsConfig cluster_tls = {};
   AuthConfig auth = {};
+  std::vector<std::string> redis_redeliver_prefixes = {};
 
   /// nullptr if there is none.
   const ClusterStore* Find(StoreId id) const;
