@@ -20,7 +20,7 @@ import threading
 import time
 
 HERE = pathlib.Path(__file__).resolve().parent
-sys.path.insert(0, str(HERE.parent / "bad_input"))
+sys.path.append(str(HERE.parent / "bad_input"))  # Last: it has a redis_test.py too.
 from harness import free_ports, make_certificates  # noqa: E402
 
 PREPARE_SECONDS = 600
