@@ -3,7 +3,11 @@ import pathlib
 import re
 import subprocess
 import sys
+import tempfile
 import unittest
+from unittest import mock
+
+import store_processes
 
 TOOLS = pathlib.Path(__file__).resolve().parent
 
@@ -35,6 +39,18 @@ class FreePorts(unittest.TestCase):
         for taker in takers:
             taker.communicate("\n")
         self.assertEqual(len(ports), 3 * 10 * 40)
+
+
+class RedisCommands(unittest.TestCase):
+    def test_overlapping_calls_keep_their_own_commands(self):
+        def echo(command, _what, _timeout, stdin):
+            if command[2] == cluster.redis_port(1):
+                self.assertEqual(cluster.redis(2, ["EXISTS n"]), ["EXISTS n"])
+            return stdin.read()
+
+        with tempfile.TemporaryDirectory() as folder, mock.patch.object(store_processes, "must", echo):
+            cluster = store_processes.StoreProcesses(pathlib.Path(folder), 2, "")
+            self.assertEqual(cluster.redis(1, ["SET n 6"]), ["SET n 6"])
 
 
 if __name__ == "__main__":

@@ -3,6 +3,7 @@
 import pathlib
 import signal
 import subprocess
+import tempfile
 
 from common import Failure, capture, free_ports, must, start, stop, wait_for
 
@@ -81,9 +82,9 @@ class StoreProcesses:
                         " ".join(map(str, ["orrery", *words])), 2 * PATIENCE_SECONDS))
 
     def redis(self, store: int, commands: list[str]) -> list[str]:
-        """One line for each reply; an empty one for nil. Errors are replies too."""
-        script = self.folder / "redis-commands.txt"
-        script.write_text("\n".join(commands) + "\n")
-        with script.open() as given:
+        """One line for each reply; an empty one for nil. Errors are replies too. Threads may call it at once."""
+        with tempfile.TemporaryFile("w+", dir=self.folder) as given:
+            given.write("\n".join(commands) + "\n")
+            given.seek(0)
             output = must(["redis-cli", "-p", self.redis_port(store), "--csv"], "redis-cli", 2 * PATIENCE_SECONDS, stdin=given)
         return ["" if line == "NULL" else line.strip('"') for line in output.splitlines()]

@@ -7,6 +7,7 @@ import shutil
 import signal
 import subprocess
 import threading
+from concurrent.futures import ThreadPoolExecutor
 from unittest import mock
 
 import s3_mock
@@ -74,22 +75,25 @@ class RoundTrip(BackupCase):
         source.run(ORRERY, "ctl", "region", "split", "--key", "key0001500")
         done = threading.Event()
 
+        def set_n(number):
+            self.until(f"SET n {number} is acknowledged", lambda: source.redis(1, [f"SET n {number}"]) == ["OK"])
+
         def write():
             number = 0
             while not done.is_set():
                 number += 1
                 source.run(ORRERY, "kv", "put", "a", number)
                 source.run(ORRERY, "kv", "put", "z", number)
-                source.redis(1, [f"SET n {number}"])
+                set_n(number)
 
-        writer = threading.Thread(target=write)
-        writer.start()
-        try:
-            self.until("the client writes", lambda: source.redis(2, ["EXISTS n"]) == ["1"])
-            self.back_up(source, "--rate", "0.5MB", "--concurrency", 1)
-        finally:
-            done.set()
-            writer.join()
+        with ThreadPoolExecutor(1) as pool:
+            writer = pool.submit(write)
+            try:
+                self.until("the client writes", lambda: source.redis(2, ["EXISTS n"]) == ["1"])
+                self.back_up(source, "--rate", "0.5MB", "--concurrency", 1)
+            finally:
+                done.set()
+                writer.result()
         target = self.cluster_of(1)
         target.run(ORRERY, "restore", self.location)
         a, z = (int(target.run(ORRERY, "kv", "get", key)) for key in "az")
