@@ -15,7 +15,7 @@
 
 namespace orrery {
 
-class RedisConsumer;
+class RedisPopConsumer;
 class RedisOutlet;
 class RedisShared;
 struct RedisCommand;
@@ -53,7 +53,7 @@ struct RedisCall {
   /// Not null if other clients' commands run in the same transaction, and wait for this one. One that takes too long
   /// for that sets it and returns an error: it runs again, alone.
   bool* needs_own_transaction = nullptr;
-  RedisConsumer* consumer = nullptr;  ///< For kRedisRedelivers. Null: this pop is final.
+  RedisPopConsumer* consumer = nullptr;  ///< For kRedisRedelivers. Null: this pop is final.
 
   /// Requires: there is such a word.
   const Bytes& operator[](size_t index) const { return words[index]; }

@@ -48,12 +48,12 @@ Status EraseReceipt(RedisTransaction& transaction, const Bytes& slot) {
 
 }  // namespace
 
-Status RedisConsumer::BeginPop(RedisTransaction& transaction) {
+Status RedisPopConsumer::BeginPop(RedisTransaction& transaction) {
   recorded_ = false;
   return unconfirmed() ? EraseReceipt(transaction, slot_) : Status::Ok();
 }
 
-Status RedisConsumer::Record(RedisCall& call, size_t key, bool left, const Bytes& element) {
+Status RedisPopConsumer::Record(RedisCall& call, size_t key, bool left, const Bytes& element) {
   const auto matches = [&](const std::string& prefix) { return call[key].starts_with(prefix); };
   if (std::ranges::none_of(redelivery_.prefixes_, matches)) return Status::Ok();
   RedisTransaction& transaction = call.transaction;
@@ -68,7 +68,7 @@ Status RedisConsumer::Record(RedisCall& call, size_t key, bool left, const Bytes
   return transaction.PutRow(Bytes(kReceiptElementRows) + slot_, element);
 }
 
-void RedisConsumer::EndPop(const Status& outcome) {
+void RedisPopConsumer::EndPop(const Status& outcome) {
   // The client gets an error instead of the element, so its next command must not confirm anything.
   if (outcome.code() == StatusCode::kUnknownOutcome) return Abandon();
   if (!outcome.ok()) return;
@@ -79,13 +79,13 @@ void RedisConsumer::EndPop(const Status& outcome) {
   }
 }
 
-void RedisConsumer::Confirm() {
+void RedisPopConsumer::Confirm() {
   const auto erase = [this](RedisTransaction& transaction) { return EraseReceipt(transaction, slot_); };
   if (!redelivery_.service_.Atomically({}, erase).ok()) return Abandon();
   redelivery_.held_.erase(slot_);
 }
 
-void RedisConsumer::Abandon() {
+void RedisPopConsumer::Abandon() {
   redelivery_.held_.erase(std::exchange(slot_, {}));
 }
 

@@ -21,7 +21,7 @@ class RedisRedelivery {
   RedisRedelivery(RedisService& service, std::vector<std::string> prefixes);
 
  private:
-  friend class RedisConsumer;
+  friend class RedisPopConsumer;
 
   void Run();
   /// Renews the receipts that this process holds, and finds the slots of expired ones. Suspends.
@@ -36,13 +36,13 @@ class RedisRedelivery {
 };
 
 /// The pops of one connection. It has at most one receipt.
-class RedisConsumer {
+class RedisPopConsumer {
  public:
   /// `redelivery` outlives it.
-  explicit RedisConsumer(RedisRedelivery& redelivery) : redelivery_(redelivery) {}
-  ~RedisConsumer() { Abandon(); }
-  RedisConsumer(const RedisConsumer&) = delete;
-  RedisConsumer& operator=(const RedisConsumer&) = delete;
+  explicit RedisPopConsumer(RedisRedelivery& redelivery) : redelivery_(redelivery) {}
+  ~RedisPopConsumer() { Abandon(); }
+  RedisPopConsumer(const RedisPopConsumer&) = delete;
+  RedisPopConsumer& operator=(const RedisPopConsumer&) = delete;
 
   bool unconfirmed() const { return redelivery_.held_.contains(slot_); }
   /// Begins each attempt at a pop, whose transaction confirms the pop before. Suspends.

@@ -152,7 +152,7 @@ void RedisCommandSession::ConfirmPopBefore(const RespCommand& words) {
   if (command == nullptr || ConsumerFor(*command) == nullptr) consumer_->Confirm();
 }
 
-RedisConsumer* RedisCommandSession::ConsumerFor(const RedisCommand& command) {
+RedisPopConsumer* RedisCommandSession::ConsumerFor(const RedisCommand& command) {
   return consumer_ && !queued_ && (command.flags & kRedisRedelivers) != 0 ? &*consumer_ : nullptr;
 }
 
@@ -390,7 +390,7 @@ bool RedisCommandSession::Execute(const Order& order, RespWriter& reply) {
       has_turn = large_reply_ == LargeReply::kKeep;
       return service_.Atomically(writes ? places : none, body);
     });
-    if (RedisConsumer* consumer = ConsumerFor(*order.command); consumer != nullptr) consumer->EndPop(status);
+    if (RedisPopConsumer* consumer = ConsumerFor(*order.command); consumer != nullptr) consumer->EndPop(status);
     if (!status.ok()) service_.CountError(order.command->name);
     if (!status.ok()) return Fail(status, outlet, begin, reply);
     ORRERY_ASSERT(!outlet.begun() || (!attempt.goes_on && !attempt.waits));

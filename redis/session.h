@@ -64,7 +64,7 @@ class RedisCommandSession final : public RedisSession, private RedisListener {
   /// Any command confirms the pop before it. A pop does so in its own transaction, which saves a commit. Suspends.
   void ConfirmPopBefore(const RespCommand& words);
   /// Null unless the command is a pop that may be redelivered.
-  RedisConsumer* ConsumerFor(const RedisCommand& command);
+  RedisPopConsumer* ConsumerFor(const RedisCommand& command);
   bool Execute(const Order& order, RespWriter& reply);
   /// Runs one transaction of `order`, with `run`; once more if its reply had to wait for memory.
   Status RunWithinReplyLimit(size_t& begin, RespWriter& reply, FunctionRef<Status()> run);
@@ -130,7 +130,7 @@ class RedisCommandSession final : public RedisSession, private RedisListener {
   std::optional<Principal> certified_;  ///< Whom its certificate names.
   RedisChoices choices_;
   std::optional<Queued> queued_;
-  std::optional<RedisConsumer> consumer_;  ///< If the service redelivers.
+  std::optional<RedisPopConsumer> consumer_;  ///< If the service redelivers.
   /// By place: when it was changed last, as of WATCH; 0: it was not there.
   std::map<Bytes, uint64_t> watched_;
   size_t watched_bytes_ = 0;
