@@ -5,6 +5,22 @@
 #include <cstring>
 
 namespace orrery::sim {
+namespace {
+
+/// Replaces the words that are keys of `names`, unless they follow a slash.
+std::string Renamed(std::string_view text, const std::map<std::string, std::string, std::less<>>& names) {
+  std::string renamed;
+  while (!text.empty()) {
+    const size_t end = std::min(text.find_first_of(" ,/>-"), text.size());
+    const auto name = renamed.ends_with('/') ? names.end() : names.find(text.substr(0, end));
+    renamed += name == names.end() ? text.substr(0, end) : name->second;
+    renamed += text.substr(end, 1);
+    text.remove_prefix(std::min(end + 1, text.size()));
+  }
+  return renamed;
+}
+
+}  // namespace
 
 std::string FormatSeconds(int64_t nanos) {
   return fmt::format("{}.{:09}", nanos / 1'000'000'000, nanos % 1'000'000'000);
@@ -28,12 +44,12 @@ void Trace::Note(bool written) {
 
 void Trace::Line(int64_t time_nanos, uint64_t number, std::string_view actor, std::string_view kind,
                  std::string_view text) {
-  std::string renamed;
-  if (const size_t slash = actor.find('/'); slash != std::string_view::npos) {
-    if (const auto name = process_names_.find(actor.substr(0, slash)); name != process_names_.end()) {
-      renamed = name->second + std::string(actor.substr(slash));
-      actor = renamed;
-    }
+  const std::string renamed_actor = Renamed(actor, process_names_);
+  actor = renamed_actor;
+  std::string renamed_text;
+  if (kind == "delivery" || kind == "disconnect" || kind == "fault" || actor == "nemesis") {
+    renamed_text = Renamed(text, process_names_);
+    text = renamed_text;
   }
   while (text.ends_with('\n')) text.remove_suffix(1);
   std::string line = fmt::format("{:>15} {:>9} {:<18} {:<10} {}\n", FormatSeconds(time_nanos),

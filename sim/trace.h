@@ -28,7 +28,7 @@ class Trace {
 
   /// `number` is the event's number in the run, 0 for lines that are no event (log, probe).
   void Line(int64_t time_nanos, uint64_t number, std::string_view actor, std::string_view kind, std::string_view text);
-  /// From now on the processes of `machine` appear under `name`: "client5/boot1" as "bank1/client2/boot1".
+  /// From now on `machine` appears under `name`, in links and faults too: "client5/boot1" as "bank1/client2/boot1".
   void NameProcesses(std::string machine, std::string name) { process_names_[std::move(machine)] = std::move(name); }
   void Flush();
   /// Ends it. kNoSpace or kIoError, with the path and the system's words, if any line could not be written.

@@ -39,6 +39,10 @@ void AddOutputs(CLI::App& command, RunOutputs& outputs) {
   command.add_option("--histories", outputs.history_folder, "Write the workloads' histories into this folder");
   command.add_option("--break-at", outputs.break_at, "Run under gdb and stop at the event with this number")
       ->check(CLI::PositiveNumber);
+  command
+      .add_option("--stop-at", outputs.stop_at, "End the run after the first operation that violates this invariant")
+      ->type_name("WORKLOAD:INVARIANT")
+      ->check([](const std::string& text) { return text.find(':') == std::string::npos ? "has no colon" : ""; });
 }
 
 RunFrame::RunFrame() = default;
@@ -48,6 +52,7 @@ Status RunFrame::Open(const RunOutputs& outputs, SimulationOptions& options) {
   if (outputs.break_at != 0) ORRERY_RETURN_IF_ERROR(EnsureDebugger());
   options.history_folder = outputs.history_folder;
   options.stack_fill = stack_fill;
+  options.stop_at = outputs.stop_at;
   options.glance = &glance_;
   if (!outputs.trace_path.empty()) {
     const LogLevel level = outputs.debug ? LogLevel::kDebug : LogLevel::kInfo;

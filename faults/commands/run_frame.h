@@ -29,9 +29,10 @@ struct RunOutputs {
   std::string events_path;
   std::string history_folder;
   uint64_t break_at = 0;  ///< An event's number; 0: none.
+  std::string stop_at;    ///< See SimulationOptions.
 };
 
-/// --json, --trace, --debug, --events, --histories and --break-at.
+/// --json, --trace, --debug, --events, --histories, --break-at and --stop-at.
 void AddOutputs(CLI::App& command, RunOutputs& outputs);
 
 /// What surrounds a run in a process of its own: its files, the proof that nothing reaches the operating system behind

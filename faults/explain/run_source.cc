@@ -72,11 +72,12 @@ Result<nlohmann::json> RunChild(const RunSource& source, const std::vector<std::
 }
 
 /// The number of the event after which the failed workload's check first fails in the same way; 0 if it only does at
-/// the end.
-uint64_t Locate(const RunSource& source, const Timeline& timeline) {
+/// the end, which is after `events`.
+uint64_t Locate(const RunSource& source, const Timeline& timeline, uint64_t events) {
   const std::string workload = timeline.words.substr(0, timeline.words.find(": "));
   const Result<nlohmann::json> report = RunChild(source, {"--stop-at", workload + ":" + timeline.outcome});
-  return report.ok() && report->value("outcome", "") == "stopped" ? report->value("events", uint64_t{0}) : 0;
+  const uint64_t stopped = report.ok() ? report->value("events", events) : events;
+  return stopped < events ? stopped : 0;
 }
 
 bool IsOfWorkload(const nlohmann::json& report) {
@@ -146,7 +147,9 @@ Result<Timeline> LoadTimeline(const RunSource& source) {
   timeline.events = ParseTrace(trace);
   AddAnswers(timeline, ReadHistories(folder.path()));
   if (timeline.outcome != "ok") {
-    MarkWitness(timeline, IsOfWorkload(report) && !IsViolationDated(timeline) ? Locate(source, timeline) : 0);
+    MarkWitness(timeline, IsOfWorkload(report) && !IsViolationDated(timeline)
+                              ? Locate(source, timeline, report.value("events", uint64_t{0}))
+                              : 0);
   }
   DropRaftMessages(timeline);
   return timeline;

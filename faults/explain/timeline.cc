@@ -55,9 +55,11 @@ std::string AsciiOnly(std::string_view text) {
 }
 
 std::string LaneOf(std::string_view actor) {
-  if (actor.find('>') != std::string_view::npos) return "network";
-  if (actor.find('/') == std::string_view::npos && actor.find('-') != std::string_view::npos) return "network";
-  return std::string(actor.substr(0, std::min(actor.find("/boot"), actor.find("/disk"))));
+  const std::string_view machine = actor.substr(0, std::min(actor.find("/boot"), actor.find("/disk")));
+  // "node1>node2" is a link, "node1-bank0/client1" a connection; a workload's name may hold a dash too.
+  const bool is_link = machine.find('>') != std::string_view::npos ||
+                       (machine.starts_with("node") && machine.find('-') != std::string_view::npos);
+  return is_link ? "network" : std::string(machine);
 }
 
 /// The quoted texts after `key `, `key=` and `primary_key=`, and those in `keys=[...]`.
@@ -108,7 +110,8 @@ class TraceParser {
     if (uint64_t number = 0; ParseWhole(TakeWord(line), number)) number_ = number;
     const std::string_view actor = TakeWord(line);
     std::string_view kind = TakeWord(line);
-    if (IsOneOf(kind, {"", "delivery", "disk", "job", "job_done", "timer", "disconnect", "background", "stream"}))
+    if (IsOneOf(kind,
+                {"", "delivery", "disk", "job", "job_done", "timer", "disconnect", "background", "stream", "machine"}))
       return;
     if (kind == "log" && TakePrefix(line, "debug ")) kind = KindOfDebugLine(actor, line);
     if (kind.empty() || (kind == "log" && line.find(" leads in term ") != std::string_view::npos)) return;

@@ -19,6 +19,7 @@
 #include "faults/invariants/liveness_watch.h"
 #include "faults/invariants/outcome_watch.h"
 #include "faults/recovery/recovery_drill.h"
+#include "faults/run/client_names.h"
 #include "faults/run/clock_watch.h"
 #include "faults/run/failure.h"
 #include "faults/run/recording.h"
@@ -63,13 +64,17 @@ bool IsBroken(const LawReport& law) {
   return law.verdict == LawReport::Verdict::kBroken;
 }
 
+std::string Describe(const Operation& operation) {
+  return fmt::format("{} key {} #{}", OperationKindName(operation.kind), operation.key, operation.ordinal);
+}
+
 /// For traces: "put key 3 #17: acknowledged". The outcome is that which the client counted meanwhile, if any.
 std::string Describe(const Operation& operation, const WorkloadStats& before, const WorkloadStats& after) {
   const std::string_view outcome = after.unknown > before.unknown             ? ": outcome unknown"
                                    : after.failed > before.failed             ? ": failed"
                                    : after.acknowledged > before.acknowledged ? ": acknowledged"
                                                                               : "";
-  return fmt::format("{} key {} #{}{}", OperationKindName(operation.kind), operation.key, operation.ordinal, outcome);
+  return Describe(operation) + std::string(outcome);
 }
 
 /// One run, phase by phase. The first thing that goes wrong is what the report says.
@@ -147,15 +152,6 @@ class Simulation {
     options_.trace->Line(world_.Now().count(), 0, actor, kind, text.substr(0, text.find('\n')));
   }
 
-  /// Gives a client's process the name that its operations have.
-  void NameInTrace(size_t workload, uint32_t client, uint32_t host) const {
-    if (options_.trace == nullptr) return;
-    const std::string machine = NodeText(SimCluster::ClientNode(host));
-    const std::string name = fmt::format("{}/client{}", NameOf(workload), client);
-    TraceLine(name, "note", "runs on machine " + machine);
-    options_.trace->NameProcesses(machine, plan_.shape.clients_together ? NameOf(workload) + "/clients" : name);
-  }
-
   void Witness(const FaultEntry& fault) {
     outcomes_.OnFault(fault);
     clocks_.OnFault(fault);
@@ -198,9 +194,13 @@ class Simulation {
     watch_.Look();
     const LawReport& first = IsBroken(cluster_.oracle().verdict()) ? cluster_.oracle().verdict() : watch_.verdict();
     if (IsBroken(first) && !std::exchange(violation_traced_, true)) {
-      TraceLine("invariant", "violation", first.law + ": " + first.words);
+      TraceLine("invariant", "violation", first.law + ": " + client_names_.InWitness(first.words));
     }
-    return !cluster_.unexplained_exit().empty() || IsBroken(first);
+    if (Workload* workload = std::exchange(check_due_, nullptr)) {
+      const LawReport law = workload->Judge();
+      stopped_ = stopped_ || (IsBroken(law) && options_.stop_at.ends_with(":" + law.law));
+    }
+    return !cluster_.unexplained_exit().empty() || IsBroken(first) || stopped_;
   }
 
   bool Initialise() {
@@ -215,7 +215,6 @@ class Simulation {
       for (uint32_t client = 0; client < plan_.workloads[i].options.clients; ++client) {
         const uint32_t host = plan_.shape.clients_together ? first : first + client;
         ++running_clients_;
-        NameInTrace(i, client, host);
         world_.RunInNode(SimCluster::ClientNode(host), [this, i, client, host, first](Runtime&) {
           const AvailabilityLaw::Client self{SimCluster::ClientNode(host), first + client};
           cluster_.Client(host).Spawn({"workload", HashCombine(i, client)},
@@ -254,7 +253,7 @@ class Simulation {
   void RunClient(ClientHost& node, size_t workload_index, uint32_t client_index, const AvailabilityLaw::Client& self) {
     Workload& workload = *workloads_[workload_index];
     WorkloadClient client = ClientOf(node, client_index, random_.Split("client").Split(client_index));
-    const std::string name = fmt::format("{}{}/client{}", workload.name(), workload_index, client_index);
+    const std::string& name = client_names_.Of(self.number);
     const std::unique_ptr<OperationFeed> feed = MakeFeed(workload_index, client_index);
     if (workload.name() == RedisWorkload::kName) {
       watch_.Pin(self, [this, &redis = static_cast<RedisWorkload&>(workload), client_index] {
@@ -274,7 +273,9 @@ class Simulation {
       watch_.OnAsked(self, &client);
       client.cannot_retry = false;
       client.steps = entry->operation.ordinal;
+      if (options_.trace != nullptr) TraceLine(name, "begin", Describe(entry->operation));
       workload.Run(client, entry->operation);
+      if (options_.stop_at.starts_with(std::string(workload.name()) + ":")) check_due_ = &workload;
       watch_.OnAnswered(self, client.stats.acknowledged > before.acknowledged);
       outcomes_.End(node, write, before, client);
       const WorkloadStats& stats = workload.stats();
@@ -450,7 +451,8 @@ class Simulation {
             cluster_.unexplained_exit()});
     }
     const LawReport& liveness = watch_.verdict();
-    if (IsBroken(liveness)) Fail({ExitCode::kLiveness, liveness.law, liveness.kind, liveness.words});
+    if (IsBroken(liveness))
+      Fail({ExitCode::kLiveness, liveness.law, liveness.kind, client_names_.InWitness(liveness.words)});
     if (earlier) Fail(*earlier);
     if (undecided) Fail({ExitCode::kUndecided, "undecided", "", "a checker's budget ran out"});
   }
@@ -534,6 +536,7 @@ class Simulation {
   const SimulationOptions& options_;
   Random random_;
   ClockWatch clocks_{plan_.shape};
+  ClientNames client_names_{plan_, options_.trace};
   std::vector<std::unique_ptr<Workload>> workloads_;
   sim::World world_;
   SimCluster cluster_;
@@ -547,6 +550,8 @@ class Simulation {
   RecoveryDrill drill_{cluster_, executor_, plan_.shape, random_.Split("recovery")};
   bool stop_clients_ = false;
   bool violation_traced_ = false;
+  Workload* check_due_ = nullptr;  ///< For SimulationOptions::stop_at.
+  bool stopped_ = false;
   uint32_t running_clients_ = 0;
   std::optional<std::map<std::string, uint64_t>> probes_during_faults_;
   std::optional<Failure> failure_;

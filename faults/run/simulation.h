@@ -52,6 +52,8 @@ struct SimulationOptions {
   Glance* glance = nullptr;             ///< For whoever survives a crash of the run; may be null. Outlives the run.
   ExternalClients* external = nullptr;  ///< May be null. Outlives the run.
   WallTime wall_epoch = sim::kDefaultWallEpoch;
+  /// "bank:wrong-total": checks that workload after each of its operations, and ends the run once it fails like that.
+  std::string stop_at;
 };
 
 /// An entry of a capsule that did not happen.
