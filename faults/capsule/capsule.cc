@@ -7,6 +7,7 @@
 
 #include "faults/capsule/capsule_check.h"
 #include "faults/capsule/files.h"
+#include "faults/capsule/serve_magic.h"
 #include "faults/scenario/knobs.h"
 #include "server/version.h"
 #include "sim/rocks/rocks_version.h"
@@ -57,6 +58,10 @@ Result<Capsule> ReadCapsule(const std::string& path) {
   }
   const Result<std::string> text = ReadWholeFile(path);
   if (!text.ok()) return Status(StatusCode::kInvalidArgument, "cannot read " + path);
+  if (text->starts_with(kServeRecordingMagic)) {
+    return Status(StatusCode::kInvalidArgument,
+                  path + " is a recording of serve, not a capsule: only replay, explain and view take it");
+  }
   return ParseCapsule(*text, path);
 }
 

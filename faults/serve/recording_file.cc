@@ -11,11 +11,11 @@
 #include <fstream>
 
 #include "faults/capsule/files.h"
+#include "faults/capsule/serve_magic.h"
 
 namespace orrery::faults {
 namespace {
 
-constexpr std::string_view kRecordingMagic = "orrery-sim recording ";
 constexpr std::string_view kRecordingFirstLine = "orrery-sim recording 1\n";
 /// 2200-01-01. Leaves room for virtual time and clock steps in 63 bits.
 constexpr uint64_t kWallEpochMax = uint64_t{7'258'118'400} * 1'000'000'000;
@@ -170,10 +170,10 @@ bool IsServeRecording(const std::string& path) {
   std::error_code error;
   if (!std::filesystem::is_regular_file(path, error)) return false;
   std::ifstream file(path, std::ios::binary);
-  std::string start(kRecordingMagic.size(), '\0');
+  std::string start(kServeRecordingMagic.size(), '\0');
   file.read(start.data(), static_cast<std::streamsize>(start.size()));
   start.resize(static_cast<size_t>(file.gcount()));
-  return !start.empty() && kRecordingMagic.starts_with(start);
+  return !start.empty() && kServeRecordingMagic.starts_with(start);
 }
 
 Result<std::unique_ptr<RecordingWriter>> RecordingWriter::Create(const std::string& path) {
