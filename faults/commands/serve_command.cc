@@ -81,7 +81,8 @@ ExitCode FinishServing(const ServeArguments& arguments, const SimulationReport& 
   recording.Append(EncodeEnding(ending));
   if (!program.start_error().ok()) return ServeError(program.start_error(), kCommandNotStarted);
   if (arguments.outputs.json) {
-    fmt::print("{}", ServedReportJson(report, ending, {{"recording", arguments.recording_path}}));
+    // The command's output may not end with a line break.
+    fmt::print("\n{}", ServedReportJson(report, ending, {{"recording", arguments.recording_path}}));
     (void)std::fflush(stdout);
   } else {
     fmt::print(stderr, "{}{}{}\n", crashed ? "" : ServedReportText(report), ProgramLine(ending),
@@ -162,7 +163,11 @@ void AddServe(CLI::App& app, const std::string& scenario_folder, std::function<E
   arguments->folder = scenario_folder;
   CLI::App* serve =
       app.add_subcommand("serve", "Serve real Redis and TiKV clients from a simulated cluster with faults");
-  serve->add_option("command", arguments->command, "After --: the program to run. Without one, serve until Ctrl-C");
+  // As an ordinary list option, CLI11 would split a word such as "[1,2]" into elements.
+  serve->add_option("command", arguments->command, "After --: the program to run. Without one, serve until Ctrl-C")
+      ->expected(CLI::detail::expected_max_vector_size, -1)
+      ->allow_extra_args(false)
+      ->take_all();
   serve->add_option("--scenario", arguments->scenario, "Name or file; serve/calm has no faults")->capture_default_str();
   serve->add_option("--seed", arguments->seed)->check(CLI::NonNegativeNumber)->capture_default_str();
   serve->add_option("--port", arguments->port, "First of consecutive ports, Redis' first; default: any free ones");

@@ -88,9 +88,9 @@ std::string ServedReportText(const SimulationReport& report) {
   for (const auto& [kind, count] : report.plans) faults += count;
   std::string text = fmt::format(
       "{} seed {}: cluster {}\n"
-      "  {} stores, {:.1f} virtual s, {} faults of {} kinds, {} restarts, {} elections, fingerprint {}\n",
+      "  {:.1f} virtual s, stores {}, faults {}, restarts {}, elections {}, fingerprint {}\n",
       report.scenario, report.seed, report.exit_code == sim::ExitCode::kOk ? "ok" : "FAILED: " + report.outcome,
-      report.stores, report.virtual_seconds, faults, report.plans.size(), report.restarts, report.elections,
+      report.virtual_seconds, report.stores, faults, report.restarts, report.elections,
       report.fingerprint.ToString());
   return report.words.empty() ? text : text + report.words + "\n";
 }
