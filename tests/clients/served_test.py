@@ -1,7 +1,7 @@
 """client-go and redis-py through `orrery-sim serve`, and the replay of each run.
 
-Their acceptance checks run on the cluster without faults. Under faults run the programs that handle unknown outcomes: redis-py's
-checks, and transfers in client-go whose total must not change. Exits with 77 where a toolchain or package is missing.
+Their acceptance checks run on the cluster without faults. Under faults each library moves money between accounts, whose total
+must not change. Exits with 77 where a toolchain or package is missing.
 """
 import argparse
 import json
@@ -19,7 +19,7 @@ def report_of(command):
     """The exit code, and the JSON object that ends the output."""
     done = subprocess.run(list(map(str, command)), stdout=subprocess.PIPE, text=True, timeout=RUN_SECONDS)
     *output, last = done.stdout.splitlines() or ["{}"]
-    print("".join(f"  {line}\n" for line in output), end="")
+    print("".join(f"  {line}\n" for line in output if line), end="")
     return done.returncode, json.loads(last)
 
 
@@ -48,12 +48,13 @@ def main():
     checks = dict(checks)
     money = arguments.folder / "money"
     compile_program(["go", "build", "-o", money, "./money"], "Go", cwd=HERE / "go")
-    redis_py = [python_with_redis(arguments.folder), HERE / "redis" / "accept.py"]
+    python = python_with_redis(arguments.folder)
     runs = [("go-raw", "serve/calm", "ORRERY_PD_RAW", [*go, *checks["raw"]]),
             ("go-txn", "serve/calm", "ORRERY_PD", [*go, *checks["transactional"]]),
             ("go-v2", "serve/calm", "ORRERY_PD_V2", [*go, *checks["API V2"]]),
             ("go-money", "serve/faults", "ORRERY_PD", [money, "-accounts", 100, "-workers", 4, "-seconds", 30]),
-            ("redis-py", "serve/faults", "ORRERY_REDIS", redis_py)]
+            ("redis-py", "serve/calm", "ORRERY_REDIS", [python, HERE / "redis" / "accept.py"]),
+            ("redis-py-money", "serve/faults", "ORRERY_REDIS", [python, HERE / "redis" / "transfers.py", 30])]
     results = [passes(arguments, *run) for run in runs]
     print(f"{results.count(True)} passed, {results.count(False)} failed")
     return int(not all(results))
