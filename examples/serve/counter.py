@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
-"""Counts page views in Redis, retrying on errors, and checks the total. Needs only Python's standard library.
+"""Counts page views in Redis, retrying on errors, and checks the count. Needs only Python's standard library.
 
-    orrery-sim serve --seed 7 -- python3 counter.py            # counts some views twice, and exits with 1
+    orrery-sim serve --seed 7 -- python3 counter.py            # counts a view twice, and exits with 1
     orrery-sim serve --seed 7 -- python3 counter.py --fixed    # passes
 
 A lost connection does not mean that the command failed: the store may have executed it. Repeating INCR then counts
@@ -9,15 +9,16 @@ twice. The fix gives each view an id and counts it in a script that ignores an i
 """
 
 import argparse
-import concurrent.futures
 import os
 import socket
 import sys
 import time
 
-VIEWS_PER_STORE = 500
 RETRY_SECONDS = 60
-COUNT_ONCE = "if redis.call('SET', KEYS[2], 1, 'NX', 'EX', 3600) then redis.call('INCR', KEYS[1]) end return 1"
+COUNT_ONCE = """
+if redis.call('SET', KEYS[2], 1, 'NX', 'EX', 3600) then return redis.call('INCR', KEYS[1]) end
+return redis.call('GET', KEYS[1])
+"""
 
 
 class RetryingClient:
@@ -36,7 +37,7 @@ class RetryingClient:
             except OSError as error:
                 if time.monotonic() > give_up:
                     raise
-                print(f"retrying {words[0]}: {error}\n", end="", flush=True)
+                print(f"retrying {words[0]}: {error}", flush=True)
                 self.close()
                 time.sleep(0.2)
 
@@ -61,32 +62,29 @@ class RetryingClient:
         self.connection = None
 
 
-def count_views(address: str, key: str, fixed: bool) -> bool:
-    """Returns whether the counter ends at the number of views."""
-    client = RetryingClient(address)
-    client.call("SET", key, "0")
-    for view in range(VIEWS_PER_STORE):
+def count_views(client: RetryingClient, views: int, fixed: bool) -> bool:
+    """Returns whether the counter always equalled the number of views. The cluster starts empty."""
+    for view in range(1, views + 1):
         if fixed:
-            client.call("EVAL", COUNT_ONCE, "2", key, f"{key}:seen:{view}")
+            counted = client.call("EVAL", COUNT_ONCE, "2", "counter", f"seen:{view}")
         else:
-            client.call("INCR", key)  # The bug: this is not safe to repeat.
-    counted = int(client.call("GET", key))
-    client.close()
-    verdict = "ok" if counted == VIEWS_PER_STORE else "WRONG"
-    print(f"{verdict}: {key} is {counted} after {VIEWS_PER_STORE} views\n", end="", flush=True)
-    return counted == VIEWS_PER_STORE
+            counted = client.call("INCR", "counter")  # The bug: this is not safe to repeat.
+        if int(counted) != view:
+            print(f"WRONG: counter is {counted} after {view} views")
+            return False
+    print(f"ok: counter is {views} after {views} views")
+    return True
 
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--fixed", action="store_true", help="make the retry idempotent")
-    fixed = parser.parse_args().fixed
+    parser.add_argument("--views", type=int, default=2000, help="how many views to count (default: %(default)s)")
+    arguments = parser.parse_args()
     if "ORRERY_REDIS" not in os.environ:
         parser.error("ORRERY_REDIS is not set: run this program under `orrery-sim serve --`")
-    addresses = os.environ["ORRERY_REDIS"].split(",")
-    with concurrent.futures.ThreadPoolExecutor(len(addresses)) as pool:
-        counters = [pool.submit(count_views, address, f"views:{n}", fixed) for n, address in enumerate(addresses, 1)]
-        return 0 if all(counter.result() for counter in counters) else 1
+    client = RetryingClient(os.environ["ORRERY_REDIS"].split(",")[-1])  # Any store will do.
+    return 0 if count_views(client, arguments.views, arguments.fixed) else 1
 
 
 if __name__ == "__main__":

@@ -1,5 +1,6 @@
 """`orrery-sim serve` and the replay of its recordings, as a user runs them: serve_command_test.py ORRERY ORRERY-SIM"""
 
+import itertools
 import json
 import os
 import pathlib
@@ -64,8 +65,8 @@ class Serve(harness.Case):
         """The exit code, the command's output, and the report."""
         code, out, err = self.simulator("serve", "--json", "--record", self.recording, *words, **options)
         self.assertTrue(out.endswith("}\n"), out + err)
-        *lines, report = out.splitlines()
-        return code, "\n".join(lines), json.loads(report)
+        output, report = out.rstrip().rsplit("\n", 1)
+        return code, output.rstrip(), json.loads(report)
 
     def replay(self, served, *words):
         code, out, err = self.simulator("replay", self.recording, "--json", *words)
@@ -84,31 +85,41 @@ class Serve(harness.Case):
         self.addCleanup(process.kill)
         return process
 
-    def test_the_example_counts_twice_and_the_trace_shows_why(self):
-        # When input arrives depends on real time. Nearly every run loses the reply to an INCR that took effect.
-        for seed in range(7, 12):
-            code, out, report = self.serve("--seed", seed, "--", sys.executable, EXAMPLE)
-            if code != 0:
-                break
+    def test_the_example_counts_twice_and_explain_and_view_show_why(self):
+        # Real time decides which lost reply is the first whose INCR took effect. The example runs until then.
+        code, out, report = self.serve("--seed", 7, "--", sys.executable, EXAMPLE, "--views", 10**9)
         self.assertEqual((code, report["outcome"]), (1, "ok"), out)
-        key, counted, views = re.search(r"WRONG: (\S+) is (\d+) after (\d+) views", out).groups()
-        self.assertGreater(int(counted), int(views))
-        self.replay(report, "--trace", self.path("trace"), "--debug")
-        trace = pathlib.Path(self.path("trace")).read_text(errors="replace")
-        replies = re.findall(rf'program/conn\d+ +reply +INCR key "{key}" -> (.*)', trace)
-        lost = [reply for reply in replies if reply.startswith(("no reply", "error UNKNOWN"))]
-        self.assertGreaterEqual(len(lost), int(counted) - int(views))
-        self.assertEqual(replies[-1], counted)
-        self.assertEqual(len(re.findall(rf'program/conn\d+ +request +INCR key "{key}"', trace)), len(replies))
-
-    def test_the_fixed_example_passes_although_it_retries(self):
-        for seed in range(7, 12):
-            code, out, report = self.serve("--seed", seed, "--trace", self.path("trace"), "--", sys.executable, EXAMPLE, "--fixed")
-            self.assertEqual((code, out.count("ok: ")), (0, 3), out)
-            if "retrying EVAL" in out:
-                break
-        self.assertIn("retrying EVAL", out)
+        counted, views = map(int, re.search(r"WRONG: counter is (\d+) after (\d+) views", out).groups())
+        self.assertGreater(counted, views)
         self.replay(report)
+
+        code, history, err = self.simulator("explain", self.recording, "--key", "counter")
+        self.assertEqual(code, 0, err)
+        replies = re.findall(r'program/conn\d+ +reply +INCR key "counter" -> (.*)', history)
+        self.assertEqual(replies[-1], str(counted))
+        lost = [reply for reply in replies if reply.startswith(("no reply", "error UNKNOWN"))]
+        self.assertGreaterEqual(len(lost), counted - views)
+        commits = set(re.findall(r" commit .*start_ts[ =](\d+)", history))
+        self.assertGreaterEqual(len(commits), counted)
+
+        code, _, err = self.simulator("view", self.recording, "--out", self.path("page.html"))
+        self.assertEqual(code, 0, err)
+        self.assertTrue("program/conn1" in pathlib.Path(self.path("page.html")).read_text())
+
+    def test_the_fixed_example_passes_although_it_repeats_what_took_effect(self):
+        # Every run must pass. They go on until the script has met an id twice: it then replies with a string.
+        trace = pathlib.Path(self.path("trace"))
+        for seed in itertools.count(7):
+            code, out, report = self.serve("--seed", seed, "--trace", trace, "--", sys.executable, EXAMPLE, "--fixed", "--views", 400)
+            self.assertEqual((code, out.splitlines()[-1]), (0, "ok: counter is 400 after 400 views"), out)
+            if re.search(rb'reply +EVAL key "counter" key "seen:(\d+)" -> "\1"', trace.read_bytes()):
+                break
+        self.replay(report)
+
+    def test_the_words_of_the_command_arrive_unchanged(self):
+        words = ["[1,2]", "[]", "", "--", "--seed", "run", "{}", "a b"]
+        code, out, _ = self.serve("--", "printf", "<%s>", *words)
+        self.assertEqual((code, out), (0, "".join(f"<{word}>" for word in words)))
 
     def test_the_command_gets_the_addresses_and_its_exit_code_is_returned(self):
         port = harness.free_ports(15)[0]
@@ -152,9 +163,9 @@ class Serve(harness.Case):
 
     def test_what_cannot_be_served_is_named(self):
         record = ("serve", "--record", self.recording)
-        with socket.create_server(("127.0.0.1", 0)) as taken:
-            port = taken.getsockname()[1]
-            self.wrong(1, [f"port {port} is in use"], *record, "--port", port, "--", "true")
+        port = harness.free_ports(15)[0]
+        with socket.create_server(("127.0.0.1", port + 2)):
+            self.wrong(1, [f"port {port + 2} is in use"], *record, "--port", port, "--", "true")
         self.wrong(1, ["--port 65530 is too high"], *record, "--port", 65530)
         self.wrong(1, ["static.toml", "cluster.placement"], *record, "--scenario", "static")
         self.wrong(1, ["cannot record", self.path("none/r")], "serve", "--record", self.path("none/r"))
@@ -164,6 +175,7 @@ class Serve(harness.Case):
     def test_what_cannot_be_replayed_is_named(self):
         _, _, report = self.serve("--", "true")
         self.wrong(1, ["only to capsules"], "replay", self.recording, "--salt", 1)
+        self.wrong(1, ["a recording of serve, not a capsule"], "shrink", self.recording)
         file = pathlib.Path(self.recording)
         whole = file.read_bytes()
         fingerprint = report["fingerprint"].encode()
@@ -177,6 +189,8 @@ class Serve(harness.Case):
             got, out, err = self.simulator("replay", file)
             self.assertEqual(got, code, words)
             self.assertIn(words, out + err)
+            if code == 1:
+                self.wrong(1, [words], "explain", file)
 
 
 if __name__ == "__main__":
