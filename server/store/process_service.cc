@@ -65,7 +65,8 @@ clusterpb::Activity ProcessService::DescribeActivity() const {
   clusterpb::Activity activity;
   activity.set_disk_slow(disk_.slow());
   activity.set_space_level(static_cast<uint32_t>(report.space));
-  activity.set_capacity_bytes(report.capacity_bytes);
+  // The report's capacity is older than its free bytes, so their difference would include what others have written.
+  if (report.capacity_bytes > 0) activity.set_capacity_bytes(space_.used_bytes() + report.free_bytes);
   activity.set_free_bytes(report.free_bytes);
   for (const SlowLog::Entry& entry : slow_log_.recent()) {
     clusterpb::SlowRequest& slow = *activity.add_slow_requests();

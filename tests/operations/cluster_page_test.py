@@ -3,9 +3,13 @@
 import base64
 import hashlib
 import http.client
+import http.server
 import json
 import os
+import pathlib
+import re
 import ssl
+import threading
 
 from selenium.webdriver.common.keys import Keys
 from selenium.webdriver.support.select import Select
@@ -20,6 +24,7 @@ ODD = "z\"'\\ \n\u202e\u00e9"
 ODD_SHOWN = "z\"'\\x5c \\x0a\\xe2\\x80\\xae\\xc3\\xa9"
 LONG = "w" * 3000
 DATA_PATHS = ("/ui/cluster", "/ui/regions", "/ui/locate?key=61")
+WEB = pathlib.Path(__file__).resolve().parents[2] / "web"
 
 
 def fetch(connection, path):
@@ -54,10 +59,11 @@ class Open(PageCase):
             self.orrery("kv", "put", f"user/30/{number}", os.urandom(50_000).hex())
         self.open(f"http://127.0.0.1:{cluster.status_port(1)}/ui/")
         self.browser.until_text("#shown", f"{len(borders) + 2} regions")
-        self.assertEqual(self.browser.text("#freshness"), "Live")
-        self.assertEqual(self.browser.text("#stores").count(" free of "), 3)
-        self.check_map(self.regions())
-        self.check_traffic()
+        self.browser.until_text("#freshness", "Live")
+        self.browser.until("the space of all stores", lambda: self.browser.text("#stores").count(" used, ") == 3)
+        regions = self.regions()
+        self.check_map(regions)
+        self.check_traffic(regions)
         self.check_metrics()
         self.check_theme_and_policy()
         self.check_failures()
@@ -71,7 +77,7 @@ class Open(PageCase):
         browser.press(Keys.HOME, Keys.ARROW_RIGHT)
         self.until_selected(regions[1])
         self.assertIn(MARKUP, browser.text("#region"))
-        self.assertIn(f"version {regions[1]['epoch']['version']}, conf_ver", browser.text("#region"))
+        browser.until_text("#region", f"version {regions[1]['epoch']['version']}, conf_ver")
         browser.press("+")
         browser.until_text("#shown", f"1 to 8 of {len(regions)}")
         browser.press(Keys.END)
@@ -88,19 +94,22 @@ class Open(PageCase):
         self.find_key("anything", "redis")
         self.until_selected(regions[-1])
 
-    def check_traffic(self):
+    def make_traffic(self):
+        """Stores only sample requests, and forget them after a while, so whoever waits for them repeats this."""
+        self.cluster.redis(2, [f'INCR "{MARKUP}"'] * 30 + ["GET counter"] * 100)
+
+    def check_traffic(self, regions):
         browser = self.browser
-        self.cluster.redis(2, [f'INCR "{MARKUP}"'] * 150 + ["GET counter"] * 200)
         self.orrery("ctl", "hot", "limit", "user/07", "50")
         self.orrery("ctl", "region", "transfer", "--region", 2, "--to", self.regions()[-2]["leader"] % 3 + 1)
-        browser.until_text("#hot", MARKUP)
-        browser.until_text("#hot", "user/07")
+        browser.until("a hot key", lambda: self.make_traffic() or MARKUP in browser.text("#hot"))
+        browser.until("a slow request", lambda: " ms" in browser.text("#slow") or self.make_traffic())
         browser.until_text("#operators", "finished")
-        browser.until_text("#slow", " ms")
+        browser.until_text("#hot", "user/07")
+        browser.click(f"#hot [data-region='{regions[4]['id']}']")
+        browser.until_text("#region", "user/06")
         browser.click("#pause")
         browser.until_text("#freshness", "Paused")
-        browser.click("#hot tr:last-child button")
-        browser.until_text("#region", "user/06")
         browser.click("#pause")
         browser.until_text("#freshness", "Live")
         browser.screenshots("cluster")
@@ -115,8 +124,8 @@ class Open(PageCase):
             return text in browser.text("#region")
 
         browser.click("[data-metric=load]")
-        browser.until("the hottest region", lambda: middle_shows("Region 3\n"))
-        self.assertIn("writes/s", browser.text("#region"))
+        browser.until("the hottest region", lambda: middle_shows("Region 3\n") or self.make_traffic())
+        browser.until_text("#region", "writes/s")
         browser.click("[data-metric=size]")
         browser.until("the largest region", lambda: middle_shows("user/30"))
 
@@ -139,19 +148,118 @@ class Open(PageCase):
         browser = self.browser
         self.cluster.stop(3, kill=True)
         browser.until_text("#problems", "Store 3 is unreachable")
-        self.assertIn("3 (unreachable)", browser.text("#region"))
+        browser.until_text("#region", "3 (unreachable)")
         browser.screenshots("cluster-store-lost")
         self.cluster.stop(2, kill=True)
         browser.until_text("#problems", "The placement driver is unreachable from store 1")
         browser.until_text("#region", "no majority")
+        browser.until_text("#notable", "Without a majority")
         browser.screenshots("cluster-majority-lost")
         self.cluster.stop(1, kill=True)
         browser.until_text("#freshness", "Stale: data from")
-        self.assertIn("does not answer", browser.text("#problems"))
+        browser.until_text("#problems", "does not answer")
         browser.screenshots("cluster-stale")
         for store in self.cluster.stores:
             self.cluster.boot(store)
         browser.until("recovery", lambda: (browser.text("#freshness"), browser.text("#problems")) == ("Live", ""))
+
+    def test_without_a_placement_driver(self):
+        self.cluster = StoreProcesses(self.folder, 1, "")
+        self.addCleanup(self.cluster.kill_all)
+        config = self.cluster.config
+        config.write_text(re.sub("tikv_address|pd_v2_address|redis_address|roles", "#", config.read_text()))
+        self.cluster.start(1, ORRERY, "--new")
+        self.orrery("ctl", "init", "--wait-for-all")
+        self.open(f"http://127.0.0.1:{self.cluster.status_port(1)}/ui")
+        self.browser.until_text("#shown", "1 region")
+        self.assertIn("no placement driver", self.browser.text("#operators"))
+        self.find_key("any")
+        self.browser.until_text("#region", "the end of all keys")
+        self.browser.screenshots("cluster-no-pd")
+        self.assertEqual(self.browser.errors(), [])
+
+
+class LargeCluster(http.server.BaseHTTPRequestHandler):
+    """The page's files, with data about more regions and stores than a test could start. Region N begins at key N."""
+
+    REGIONS = 10_000
+    STORES = 12
+
+    def region(self, number):
+        voters = [str((number * 5 + offset) % self.STORES + 1) for offset in range(3)]
+        return {"id": str(number), "start": {"kind": "txn", "key": f"shop/customers/{number:06}/orders"}, "version": 1,
+                "conf_version": 1, "leader": voters[0], "voters": voters, "bytes": (8 + number * 37 % 88) << 20,
+                **({"end": None} if number == self.REGIONS else {})}
+
+    def survey(self):
+        stores = [{"id": str(number), "address": f"store-{number}:7700", "state": "up", "error": "", "replicas": 2500,
+                   "leaders": 833, "capacity_bytes": 500 << 30, "free_bytes": number * 30 << 30, "space_level": 0}
+                  for number in range(1, self.STORES + 1)]
+        return {"cluster": "7", "self": "1", "pd": {"leader": "1", "error": ""}, "regions_version": "1", "regions_age_ms": 0,
+                "stores": stores, "operators": [], "hot_keys": [], "slow_requests": [],
+                "region_loads": {"4321": {"reads": 9000, "writes": 0}, "9000": {"reads": 0, "writes": 1000}}}
+
+    def do_GET(self):
+        if self.path == "/ui/cluster":
+            kind, body = "application/json", json.dumps({"age_ms": 0, "survey": self.survey()})
+        elif self.path == "/ui/regions":
+            kind, body = "application/json", json.dumps([self.region(number) for number in range(1, self.REGIONS + 1)])
+        else:
+            name = self.path.removeprefix("/ui").lstrip("/") or "page.html"
+            file = WEB / name if name == "style.css" else WEB / "cluster" / name
+            kind, body = "text/" + file.suffix[1:].replace("js", "javascript"), file.read_text()
+        self.send_response(200)
+        self.send_header("Content-Type", kind)
+        self.end_headers()
+        self.wfile.write(body.encode())
+
+    def log_message(self, *_):
+        pass
+
+
+class Large(PageCase):
+    def test_every_one_of_thousands_of_regions_can_be_reached(self):
+        server = self.enterContext(http.server.ThreadingHTTPServer(("127.0.0.1", 0), LargeCluster))
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        self.addCleanup(server.shutdown)
+        url = f"http://127.0.0.1:{server.server_port}/ui"
+        self.open(url)
+        browser = self.browser
+        browser.until_text("#shown", "10,000 regions")
+        browser.screenshots("cluster-large")
+        browser.click("[data-metric=load]")
+        browser.click("#notable span:last-child button")
+        self.until_selected({"id": 9000})
+        size = browser.find("#map").size
+        browser.click_at("#map", size["width"] / 2, size["height"] / 2)
+        self.until_selected({"id": 4321})
+        browser.screenshots("cluster-large-load")
+        browser.click("[data-metric=size]")
+        for _ in range(4):
+            browser.click("#zoom-in")
+        browser.until_text("#shown", "4,301 to 4,340 of 10,000")
+        browser.click("#later")
+        browser.until_text("#shown", "4,341 to 4,380 of 10,000")
+        browser.find("#map").send_keys(Keys.PAGE_UP, Keys.ARROW_LEFT)
+        self.until_selected({"id": 4320})
+        browser.open(f"{url}#region=10000")
+        browser.until_text("#region", "the end of all keys")
+        self.assertFalse(browser.find("#later").is_enabled())
+        self.check_highlight()
+        self.assertEqual(browser.errors(), [])
+
+    def check_highlight(self):
+        """By keyboard, so the button has to keep the focus although the legend is rendered again."""
+        def picture():
+            return self.browser.driver.execute_script("return document.getElementById('map').toDataURL()")
+
+        before = picture()
+        self.browser.find("#legend [data-store='3']").send_keys(Keys.ENTER)
+        self.browser.find("#legend [data-store='3'][aria-pressed=true]")
+        self.assertNotEqual(picture(), before)
+        self.browser.screenshots("cluster-large-zoomed")
+        self.browser.press(Keys.ENTER)
+        self.browser.find("#legend [data-store='3'][aria-pressed=false]")
 
 
 class Secured(PageCase):

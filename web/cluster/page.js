@@ -31,8 +31,14 @@ const state = {
   polling: false,
   metric: "size",
   /** The id of the selected region. */
-  selected: new URLSearchParams(location.hash.slice(1)).get("region") ?? "",
+  selected: linkedRegion(),
+  /** The id of the store whose leaders stand out on the map; may be empty. */
+  highlighted: "",
 };
+
+function linkedRegion() {
+  return new URLSearchParams(location.hash.slice(1)).get("region") ?? "";
+}
 
 /** @param {string} id */
 function byId(id) {
@@ -139,6 +145,8 @@ function showZoom() {
     (age > 2 * POLL_MS ? `, listed ${render.formatSpan(age)} ago` : "");
   control("zoom-in").disabled = !canZoomIn;
   control("zoom-out").disabled = count === all;
+  control("earlier").disabled = first === 0;
+  control("later").disabled = first + count === all;
 }
 
 /** @param {render.Survey} survey */
@@ -146,10 +154,18 @@ function showRegions(survey) {
   const lost = render.lostStores(survey);
   const bySize = state.metric === "size";
   const index = state.regions.findIndex((region) => region.id === state.selected);
+  const highlighted = survey.stores.some((store) => store.id === state.highlighted) ? state.highlighted : "";
   const cells = state.regions.map((region) => ({
-    region, health: render.healthOf(region, lost), weight: bySize ? region.bytes : render.total(survey.region_loads[region.id]),
+    region,
+    health: render.healthOf(region, lost),
+    weight: bySize ? region.bytes : render.total(survey.region_loads[region.id]),
+    dimmed: highlighted !== "" && region.leader !== highlighted,
   }));
-  map.show(cells, index, (weight) => (weight === 0 ? "" : bySize ? render.formatBytes(weight) : `${render.formatNumber(weight)}/s`));
+  render.update(byId("legend"), render.legend(survey, cells, highlighted));
+  /** @param {number} weight */
+  const label = (weight) => (weight === 0 ? "" : bySize ? render.formatBytes(weight) : `${render.formatNumber(weight)}/s`);
+  render.update(byId("notable"), render.notableRegions(cells, bySize ? "Largest regions" : "Busiest regions", label));
+  map.show(cells, index, label);
   showZoom();
   const hint = state.selected ? `Region ${state.selected} is not on the map. It may be new, or merged.` : "Select a region, or find a key.";
   render.update(byId("region"), index < 0 ? [render.element("p", "muted", hint)] : render.regionFacts(survey, state.regions, index));
@@ -164,7 +180,6 @@ function showData() {
   byId("identity").textContent = `cluster ${survey.cluster}, as seen from store ${survey.self}`;
   render.update(byId("totals"), render.totals(survey, state.regions));
   render.update(byId("stores"), [render.storesTable(survey)]);
-  render.update(byId("legend"), render.legend(survey));
   render.update(byId("hot"), [render.hotKeysTable(survey)]);
   render.update(byId("operators"), [render.operatorsTable(survey)]);
   render.update(byId("slow"), render.slowRequestsTable(survey));
@@ -174,8 +189,8 @@ function showData() {
 /** @param {string} id */
 function select(id) {
   state.selected = id;
-  history.replaceState(null, "", `#region=${id}`);
   if (state.survey) showRegions(state.survey);
+  history.replaceState(null, "", `#${new URLSearchParams({ region: id })}`);
 }
 
 /**
@@ -203,26 +218,33 @@ async function findKey(event) {
 
 /** @param {MouseEvent} event */
 function onClick({ target }) {
-  if (!(target instanceof HTMLElement)) return;
-  const { region, metric } = target.dataset;
+  const button = target instanceof Element ? target.closest("button") : null;
+  if (!button) return;
+  const { region, metric, store } = button.dataset;
   if (region) {
     select(region);
     byId("map").focus();
   } else if (metric) {
     state.metric = metric;
-    for (const button of document.querySelectorAll("[data-metric]")) button.setAttribute("aria-pressed", String(button === target));
+    for (const each of document.querySelectorAll("[data-metric]")) each.setAttribute("aria-pressed", String(each === button));
+    showData();
+  } else if (store) {
+    state.highlighted = store === state.highlighted ? "" : store;
     showData();
   }
 }
 
 document.addEventListener("click", onClick);
 document.addEventListener("visibilitychange", tick);
+window.addEventListener("hashchange", () => select(linkedRegion()));
 byId("find").addEventListener("submit", findKey);
 byId("kind").addEventListener("change", () => {
   byId("number-name").textContent = control("kind").value === "redis" ? "database" : "keyspace";
 });
 byId("zoom-in").addEventListener("click", () => map.zoom(1));
 byId("zoom-out").addEventListener("click", () => map.zoom(-1));
+byId("earlier").addEventListener("click", () => map.turnPage(-1));
+byId("later").addEventListener("click", () => map.turnPage(1));
 byId("pause").addEventListener("click", () => {
   state.paused = !state.paused;
   byId("pause").setAttribute("aria-pressed", String(state.paused));

@@ -44,10 +44,12 @@
  * @property {{store: string, request: string, stages: string, took_ms: number, age_ms: number}[]} slow_requests
  *
  * @typedef {"ok" | "degraded" | "unavailable"} Health
+ * @typedef {import("./region_map.js").Cell} Cell
  * @typedef {Node | string} Content
  */
 
 const CATEGORY_COLORS = 8;
+const NOTABLE_MAX = 5;
 const SPACE_LEVELS = ["", "space low", "space critical", "space exhausted"];
 /** @type {Record<string, string | undefined>} */
 const TONES = { up: "ok", draining: "warn", silent: "bad", down: "bad", "under way": "warn", finished: "ok", "timed out": "bad" };
@@ -60,6 +62,17 @@ export function element(tag, className, ...children) {
   return made;
 }
 
+/** @param {HTMLElement} to @param {HTMLElement} from */
+function copyAttributes(to, from) {
+  for (const name of new Set([...to.getAttributeNames(), ...from.getAttributeNames()])) {
+    const value = from.getAttribute(name);
+    if (value === to.getAttribute(name)) continue;
+    if (value === null) to.removeAttribute(name);
+    else if (name === "style") to.style.cssText = value; // The Content-Security-Policy forbids setting the attribute.
+    else to.setAttribute(name, value);
+  }
+}
+
 /**
  * Gives `parent` these children. Nodes that can stay do, so that focus, selected text and scrolling survive a refresh.
  * @param {Element} parent @param {Node[]} children
@@ -68,9 +81,14 @@ export function update(parent, children) {
   while (parent.childNodes.length > children.length) parent.lastChild?.remove();
   children.forEach((fresh, index) => {
     const old = parent.childNodes[index];
-    if (!old) parent.append(fresh);
-    else if (old instanceof Element && old.cloneNode().isEqualNode(fresh.cloneNode())) update(old, [...fresh.childNodes]);
-    else if (!old.isEqualNode(fresh)) old.replaceWith(fresh);
+    if (!old) {
+      parent.append(fresh);
+    } else if (old instanceof HTMLElement && fresh instanceof HTMLElement && old.tagName === fresh.tagName) {
+      copyAttributes(old, fresh);
+      update(old, [...fresh.childNodes]);
+    } else if (!old.isEqualNode(fresh)) {
+      old.replaceWith(fresh);
+    }
   });
 }
 
@@ -147,10 +165,22 @@ function storeName(id, text = id) {
 }
 
 /** @param {Key} key */
-function keyName(key) {
-  const place = key.keyspace ? ` keyspace ${key.keyspace}` : key.database ? ` database ${key.database}` : "";
-  const text = key.key ? element("span", "key", key.key) : element("i", "muted", "the empty key");
-  return element("span", "", element("span", "kind", key.kind + place), text);
+function placeOf(key) {
+  return key.kind + (key.keyspace ? ` keyspace ${key.keyspace}` : key.database ? ` database ${key.database}` : "");
+}
+
+/**
+ * The start of a region, as plain text.
+ * @param {?Key} key
+ */
+export function keyText(key) {
+  return key ? `${placeOf(key)} ${key.key || "(first key)"}` : "first key";
+}
+
+/** @param {Key} key @param {string} empty What to call the key without bytes. */
+function keyName(key, empty) {
+  const text = key.key ? element("span", "key", key.key) : element("i", "muted", empty);
+  return element("span", "", element("span", "kind", placeOf(key)), text);
 }
 
 /** @param {string} id */
@@ -191,8 +221,9 @@ function storeHealth(store, survey) {
 /** @param {Store} store */
 function storeSpace(store) {
   if (store.capacity_bytes === 0) return "";
-  return element("span", "nowrap", bar(1 - store.free_bytes / store.capacity_bytes, store.space_level ? "--bad" : "--accent"),
-    `${formatBytes(store.free_bytes)} free of ${formatBytes(store.capacity_bytes)}`);
+  const used = store.capacity_bytes - store.free_bytes;
+  return element("span", "nowrap", bar(used / store.capacity_bytes, store.space_level ? "--bad" : "--accent"),
+    `${formatBytes(used)} used, ${formatBytes(store.free_bytes)} free`);
 }
 
 /** @param {Survey} survey */
@@ -207,7 +238,7 @@ export function storesTable(survey) {
 /** @param {Survey} survey */
 export function hotKeysTable(survey) {
   const rows = survey.hot_keys.map((hot) => [
-    keyName(hot.key), regionLink(hot.region), formatNumber(hot.reads), formatNumber(hot.writes),
+    keyName(hot.key, "the empty key"), regionLink(hot.region), formatNumber(hot.reads), formatNumber(hot.writes),
     hot.limit ? badge(formatNumber(hot.limit), "warn") : ""]);
   return table(["Key", "#Region", "#Reads", "#Writes", "#Limit"], rows, "No requests were sampled.");
 }
@@ -218,7 +249,7 @@ export function operatorsTable(survey) {
     regionLink(operator.region), badge(operator.state), [operator.reason, element("div", "muted", operator.detail)],
     `${formatSpan(operator.age_ms)} ago`]);
   const empty = !survey.pd ? "This cluster has no placement driver."
-    : survey.pd.error ? "Unknown while the placement driver is unreachable." : "None under this leader of the placement driver.";
+    : survey.pd.error ? "Unknown while the placement driver is unreachable." : "None since the placement driver elected its leader.";
   return table(["Region", "State", "Change", "#Began"], rows, empty);
 }
 
@@ -237,18 +268,45 @@ export function totals(survey, regions) {
   const known = survey.regions_age_ms !== null;
   const figures = {
     "Stores up": `${survey.stores.length - lostStores(survey).size} of ${survey.stores.length}`,
-    "Regions": known ? formatNumber(regions.length) : "?",
-    "Data, one replica": known && survey.pd ? formatBytes(regions.reduce((sum, region) => sum + region.bytes, 0)) : "?",
+    "Regions": known ? formatNumber(regions.length) : "not known",
+    "Data, one replica": known && survey.pd ? formatBytes(regions.reduce((sum, region) => sum + region.bytes, 0)) : "not known",
     "Requests a second in hot regions": formatNumber(Object.values(survey.region_loads).reduce((sum, rate) => sum + total(rate), 0)),
   };
   return Object.entries(figures).map(([name, value]) => element("div", "panel", element("dt", "", name), element("dd", "", value)));
 }
 
-/** @param {Survey} survey */
-export function legend(survey) {
-  return [element("span", "", "Leader on store"), ...survey.stores.map((store) => storeName(store.id)),
-    storeName("0", "not known"), element("span", "store", colored("swatch degraded", "--surface-2"), "a voter is unreachable"),
-    element("span", "store", colored("swatch", "--bad"), "no majority")];
+/**
+ * The colours that occur on the map.
+ * @param {Survey} survey @param {Cell[]} cells
+ * @param {string} highlighted The store whose leaders stand out; may be empty.
+ */
+export function legend(survey, cells, highlighted) {
+  const entries = [element("span", "", "Leader on store")];
+  for (const { id } of survey.stores) {
+    const button = element("button", "", storeName(id));
+    button.dataset.store = id;
+    button.title = `Highlight the regions that store ${id} leads`;
+    button.setAttribute("aria-pressed", String(id === highlighted));
+    entries.push(button);
+  }
+  if (cells.some((cell) => cell.region.leader === "0")) entries.push(storeName("0", "not known"));
+  if (cells.some((cell) => cell.health === "degraded")) {
+    entries.push(element("span", "store", colored("swatch degraded", "--surface-2"), "a voter is unreachable"));
+  }
+  if (cells.some((cell) => cell.health === "unavailable")) entries.push(element("span", "store", colored("swatch", "--bad"), "no majority"));
+  return entries;
+}
+
+/**
+ * Links to the heaviest regions and to the first ones without a majority, which may be too thin to see on the map.
+ * @param {Cell[]} cells @param {string} title Of the heaviest. @param {(weight: number) => string} label
+ */
+export function notableRegions(cells, title, label) {
+  /** @param {string} name @param {Cell[]} chosen */
+  const line = (name, chosen) => (chosen.length === 0 ? [] : [element("div", "toolbar", name,
+    ...chosen.slice(0, NOTABLE_MAX).map((cell) => element("span", "store", regionLink(cell.region.id), ` ${label(cell.weight)}`)))]);
+  return [...line(title, cells.filter((cell) => cell.weight > 0).sort((a, b) => b.weight - a.weight)),
+    ...line("Without a majority", cells.filter((cell) => cell.health === "unavailable"))];
 }
 
 /** @param {Survey} survey @param {Region[]} regions @param {number} index */
@@ -261,8 +319,8 @@ export function regionFacts(survey, regions, index) {
   const stores = (ids) => ids.map((id) => storeName(id, lost.has(id) ? `${id} (unreachable)` : id));
   /** @type {Record<string, Content[]>} */
   const facts = {
-    From: [region.start ? keyName(region.start) : "the first key"],
-    Before: [end ? keyName(end) : "the end of all keys"],
+    From: [region.start ? keyName(region.start, "the first key") : "the first key"],
+    Before: [end ? keyName(end, "the first key") : "the end of all keys"],
     Leader: healthOf(region, lost) === "unavailable" ? [badge("no majority", "bad")]
       : region.leader === "0" ? ["not known"] : stores([region.leader]),
     Voters: stores(region.voters),
