@@ -4,6 +4,7 @@
 
 #include <CLI/CLI.hpp>
 #include <algorithm>
+#include <cctype>
 #include <cerrno>
 #include <cstdlib>
 #include <filesystem>
@@ -12,6 +13,7 @@
 #include "faults/capsule/files.h"
 #include "faults/explain/witness.h"
 #include "faults/process/interrupt.h"
+#include "faults/scenario/scenario.h"
 #include "faults/shrink/answers.h"
 #include "faults/shrink/process_runner.h"
 
@@ -106,10 +108,20 @@ void DropRaftMessages(Timeline& timeline) {
   });
 }
 
+std::string QuoteForShell(const std::string& word) {
+  const auto plain = [](unsigned char c) {
+    return std::isalnum(c) != 0 || c == '/' || c == '.' || c == '_' || c == '-';
+  };
+  if (std::ranges::all_of(word, plain)) return word;
+  std::string quoted = "'";
+  for (const char c : word) quoted += c == '\'' ? std::string("'\\''") : std::string(1, c);
+  return quoted + "'";
+}
+
 }  // namespace
 
 void AddRunSource(CLI::App& command, const std::string& scenario_folder, RunSource& source) {
-  source.scenario_folder = scenario_folder;
+  source.scenario_folder = source.default_scenario_folder = scenario_folder;
   CLI::Option* file = command.add_option("file", source.file, "A capsule, or a recording of `serve`");
   command.add_option("--scenario", source.scenario, "Name or file")->capture_default_str()->excludes(file);
   command.add_option("--seed", source.seed)->check(CLI::NonNegativeNumber)->capture_default_str()->excludes(file);
@@ -128,7 +140,10 @@ std::vector<std::string> RunCommand(const RunSource& source) {
 }
 
 std::string RunArguments(const RunSource& source) {
-  return source.file.empty() ? fmt::format("--scenario {} --seed {}", source.scenario, source.seed) : source.file;
+  if (!source.file.empty()) return QuoteForShell(source.file);
+  const bool by_default = FolderOption(source.scenario, source.scenario_folder, source.default_scenario_folder).empty();
+  return fmt::format("--scenario {} --seed {}{}", QuoteForShell(source.scenario), source.seed,
+                     by_default ? "" : " --scenarios-dir " + QuoteForShell(source.scenario_folder));
 }
 
 Result<Timeline> LoadTimeline(const RunSource& source) {

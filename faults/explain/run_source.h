@@ -19,6 +19,7 @@ struct RunSource {
   std::string scenario = "everything";
   uint64_t seed = 1;
   std::string scenario_folder;
+  std::string default_scenario_folder;
 };
 
 /// Adds [FILE], --scenario, --seed and --scenarios-dir. `source` outlives `command`.
@@ -26,7 +27,7 @@ void AddRunSource(CLI::App& command, const std::string& scenario_folder, RunSour
 
 /// The command of this program that repeats the run.
 std::vector<std::string> RunCommand(const RunSource& source);
-/// What names the run on a command line, for people: "--scenario redis --seed 7".
+/// What names the run on a shell's command line: "--scenario redis --seed 7".
 std::string RunArguments(const RunSource& source);
 
 /// Repeats the run in a child process, so that a node's crash ends only that, and marks the violation and its witness.
