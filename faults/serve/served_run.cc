@@ -90,8 +90,7 @@ std::string ServedReportText(const SimulationReport& report) {
       "{} seed {}: cluster {}\n"
       "  {:.1f} virtual s, stores {}, faults {}, restarts {}, elections {}, fingerprint {}\n",
       report.scenario, report.seed, report.exit_code == sim::ExitCode::kOk ? "ok" : "FAILED: " + report.outcome,
-      report.virtual_seconds, report.stores, faults, report.restarts, report.elections,
-      report.fingerprint.ToString());
+      report.virtual_seconds, report.stores, faults, report.restarts, report.elections, report.fingerprint.ToString());
   return report.words.empty() ? text : text + report.words + "\n";
 }
 
