@@ -8,8 +8,9 @@ import random
 import sys
 import time
 
-import redis
 from accept import Cluster, same
+
+import redis
 
 ACCOUNTS = [f"account:{number}" for number in range(20)]
 BALANCE = 100
