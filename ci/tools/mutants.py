@@ -102,10 +102,10 @@ def check(mutants):
 
 # --- Building ---------------------------------------------------------------------------------------------------------
 
-def prepare_tree():
-    """The worktree at our commit. Its name for the cache: the hash of the source without the patches."""
-    head = must(["git", "rev-parse", "HEAD"], "git rev-parse").strip()
-    if capture(["git", "diff", "--quiet", "HEAD"]).exit_code != 0:
+def prepare_tree(revision="HEAD"):
+    """The worktree at a commit, ours by default. Its name for the cache: the hash of the source without the patches."""
+    head = must(["git", "rev-parse", "--verify", f"{revision}^{{commit}}"], "git rev-parse").strip()
+    if revision == "HEAD" and capture(["git", "diff", "--quiet", "HEAD"]).exit_code != 0:
         say("note: uncommitted changes are left out; mutants are built from the last commit")
     TREE.check_out(head)
     listing = "\n".join(line for line in TREE.git("ls-tree", "-r", "HEAD").splitlines()
@@ -302,7 +302,7 @@ def in_hunting_order(mutants, day):
     return [first, *(mutant for mutant in order if mutant is not first)]
 
 
-def hunt_all(mutants, clean, tree_hash, kept, arguments):
+def hunt_all(mutants, clean, tree_hash, kept, arguments, scenarios=ROOT / "workloads" / "scenarios"):
     """By name: what is known of each already, or is found now; nothing of those for which the time was over. `kept` grows
     with what is found, on disk too. The first hunt is never cut short, so every run judges at least one mutant."""
     results = {}
@@ -316,7 +316,7 @@ def hunt_all(mutants, clean, tree_hash, kept, arguments):
         if results and time.monotonic() > ends:
             continue
         try:
-            result = hunt(build_mutant(mutant, tree_hash), clean, own, ends=ends if results else math.inf)
+            result = hunt(build_mutant(mutant, tree_hash), clean, own, scenarios, ends=ends if results else math.inf)
         except Failure as failure:
             result = {"error": str(failure)}
         else:

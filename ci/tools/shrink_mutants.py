@@ -7,6 +7,8 @@ build/results/shrinking/COMMIT.json; what is there already is not shrunk again.
 Grouping is judged over all pairs of shrunk failures: a campaign puts two into one group if signature and hint at the cause
 are equal (CauseHint of faults/capsule/cause_hint.h); they belong together if they come of one mutant, or of two that
 faults/mutants/README.md declares indistinguishable.
+
+--goal measures ten fixed transaction and region mutants instead, which it builds and hunts itself: see docs/shrinking.md.
 """
 
 import argparse
@@ -22,10 +24,17 @@ import tomllib
 
 import mutants
 import regressions
-from common import CPUS, ROOT, Failure, capture, run_main, say, section, table, write_result
+from common import CPUS, ROOT, Failure, build, capture, fresh_folder, run_main, say, section, table, write_result
 
 SUMMARY = re.compile(r"^(\d+) faults \(of (\d+)\), (\d+) operations \(of (\d+)\), (\d+) bytes, (\d+) runs in (\d+) s, "
                      r"(\d+) CPU s(; the time is over)?", re.MULTILINE)
+# Five transaction and five region mutants. Of these, GOAL_MET_MIN must shrink to GOAL_FAULTS and GOAL_OPERATIONS in time.
+GOAL_MUTANTS = ("79-repeat-forgets-commit", "80-reads-not-noted", "84-lost-lock-forgiven", "90-blind-retry", "106-rollback-over-commit",
+                "69-child-forgets-writes", "100-children-of-old-members", "102-border-parts-versions", "199-absorb-after-majority",
+                "219-split-applied-with-others")
+GOAL_FAULTS, GOAL_OPERATIONS, GOAL_MET_MIN = 5, 50, 8
+# Those of the commit in which the bugs are planted.
+GOAL_SCENARIOS = mutants.TREE.path / "workloads" / "scenarios"
 
 
 def declared_alike():
@@ -35,19 +44,24 @@ def declared_alike():
     return [set(re.findall(r"\b\d+-[\w-]+", line)) for line in section_text.splitlines() if line.startswith("* ")]
 
 
-def shrink(mutant, found, tree_hash, minutes):
-    """A row about one failure."""
+def shrink(mutant, found, tree_hash, minutes, goal_shrinker=None):
+    """A row about one failure. `goal_shrinker`: the orrery-sim that shrinks instead of the mutant's own, and stops at the goal."""
     row = {"mutant": mutant.name, "scenario": found["scenario"], "seed": found["seed"], "signature": found["signature"]}
     folder = mutants.WORK / "small" / tree_hash / mutant.hash
+    if goal_shrinker:
+        folder = fresh_folder(mutants.WORK / "goal" / mutant.name)  # Candidates known from an earlier start would cost no time.
     folder.mkdir(parents=True, exist_ok=True)
     capsule = folder / f"{found['scenario']}-{found['seed']}.toml"
     kept = capsule.with_suffix(".json")
     if kept.exists():
         return json.loads(kept.read_text())
     program = mutants.simulator_of(tree_hash, mutant.hash)
-    done = capture([program, "shrink", "--scenario", found["scenario"], "--seed", found["seed"], "--scenarios-dir",
-                    ROOT / "workloads" / "scenarios", "--clean", mutants.simulator_of(tree_hash, "clean"), "--cpu-minutes",
-                    minutes, "--jobs", 1, "--out", capsule], timeout=minutes * 600 + 600)
+    command = [program, "shrink", "--scenarios-dir", ROOT / "workloads" / "scenarios"]
+    if goal_shrinker:
+        command = [goal_shrinker, "shrink", "--scenarios-dir", GOAL_SCENARIOS, "--program", program,
+                   "--target-faults", GOAL_FAULTS, "--target-operations", GOAL_OPERATIONS]
+    done = capture([*command, "--scenario", found["scenario"], "--seed", found["seed"], "--clean", mutants.simulator_of(tree_hash, "clean"),
+                    "--cpu-minutes", minutes, "--jobs", 1, "--out", capsule], timeout=minutes * 600 + 600)
     summary = SUMMARY.search(done.output)
     if done.exit_code != 0 or summary is None:
         words = (done.errors.strip() or done.output.strip() or "no words").splitlines()[-1]
@@ -127,6 +141,47 @@ def percent(share):
     return "-" if share is None else f"{100 * share:.0f} %"
 
 
+def meets_goal(row, minutes):
+    return ("error" not in row and row["reproduces"] and row["faults"] <= GOAL_FAULTS and row["operations"] <= GOAL_OPERATIONS
+            and row["cpu_seconds"] <= minutes * 60)
+
+
+def goal_cells(row, minutes):
+    if "error" in row:
+        return [row["mutant"], *["-"] * 6, f"MISS: {row['error']}"]
+    return [row["mutant"], f"{row['scenario']} {row['seed']}", row["signature"][:40], f"{row['faults_before']} to {row['faults']}",
+            f"{row['operations_before']} to {row['operations']}", row["runs"], row["cpu_seconds"],
+            "met" if meets_goal(row, minutes) else "MISS"]
+
+
+def measure_goal(arguments):
+    """Shrinks the first failure of each of GOAL_MUTANTS, one at a time. A mutant that is not caught is a miss."""
+    shrinker = build("release", "orrery-sim") / "orrery-sim"
+    tree_hash = mutants.prepare_tree(arguments.at)
+    by_name = {mutant.name: mutant for mutant in mutants.load_mutants("")}
+    chosen = [by_name[name] for name in GOAL_MUTANTS]
+    hunt = argparse.Namespace(mix=[], detections=1, cpu_seconds=1200, seeds=math.inf, minutes=0, jobs=arguments.jobs)
+    clean = mutants.build_simulator(tree_hash, "clean")
+    results = mutants.hunt_all(chosen, clean, tree_hash, mutants.load_results(tree_hash, []), hunt, GOAL_SCENARIOS)
+    rows = []
+    for mutant in chosen:
+        result = results[mutant.name]
+        if result.get("found"):
+            mutants.build_mutant(mutant, tree_hash)
+            rows.append(shrink(mutant, result["found"][0], tree_hash, arguments.cpu_minutes, shrinker))
+        else:
+            rows.append({"mutant": mutant.name, "error": result.get("error", "not caught")})
+        say("  ".join(map(str, goal_cells(rows[-1], arguments.cpu_minutes))))
+    section("summary")
+    say(table(["mutant", "from", "signature", "faults", "operations", "runs", "CPU s", "goal"],
+              [goal_cells(row, arguments.cpu_minutes) for row in rows]))
+    write_result("shrinking-goal", {"command": "ci/shrink-mutants " + " ".join(sys.argv[1:]), "rows": rows})
+    met = sum(1 for row in rows if meets_goal(row, arguments.cpu_minutes))
+    say(f"{met} of {len(rows)} reached {GOAL_FAULTS} faults and {GOAL_OPERATIONS} operations within {arguments.cpu_minutes:g} CPU minutes; "
+        f"the goal is {GOAL_MET_MIN}")
+    return 0 if met >= GOAL_MET_MIN else 1
+
+
 def main():
     parser = argparse.ArgumentParser(prog="ci/shrink-mutants", description=__doc__,
                                      formatter_class=argparse.RawTextHelpFormatter)
@@ -135,9 +190,17 @@ def main():
     parser.add_argument("--cpu-minutes", type=float, default=5, help="for each failure, on one core (default 5)")
     parser.add_argument("--jobs", type=int, default=CPUS, help="failures at a time (default: one for each CPU)")
     parser.add_argument("--minutes", type=float, default=0, help="of wall time; after that none is begun (default: no limit)")
+    parser.add_argument("--goal", action="store_true", help="measure the goal for transaction and region mutants")
+    parser.add_argument("--at", default="HEAD", metavar="COMMIT", help="with --goal: plant the bugs in this commit; the working tree shrinks")
     arguments = parser.parse_args()
     if arguments.jobs < 1 or arguments.detections < 1:
         raise Failure("--jobs and --detections must be at least 1")
+    if arguments.goal:
+        if arguments.only or arguments.minutes:
+            raise Failure("--goal measures all of its mutants: it takes neither --only nor --minutes")
+        return measure_goal(arguments)
+    if arguments.at != "HEAD":
+        raise Failure("--at needs --goal")
     declared_alike()  # Complains before time is spent.
     tree_hash = mutants.prepare_tree()
     known = mutants.load_results(tree_hash, [])

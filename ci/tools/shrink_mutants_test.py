@@ -126,5 +126,23 @@ class Command(unittest.TestCase):
         self.assertEqual(shrink.call_args.args[1], found)
 
 
+class Goal(unittest.TestCase):
+    def measure(self, rows):
+        """The exit code when the first mutants are shrunk to `rows` and the others are not caught."""
+        results = {name: {"found": [{}] if at < len(rows) else []} for at, name in enumerate(shrink_mutants.GOAL_MUTANTS)}
+        whole = [{"scenario": "s", "seed": 1, "faults_before": 9, "operations_before": 90, "runs": 3, **one} for one in rows]
+        with mock.patch.multiple(mutants, prepare_tree=mock.DEFAULT, build_simulator=mock.DEFAULT, build_mutant=mock.DEFAULT,
+                                 load_results=mock.DEFAULT, hunt_all=lambda *_: results), \
+                mock.patch.multiple(shrink_mutants, build=mock.DEFAULT, write_result=mock.DEFAULT, shrink=mock.Mock(side_effect=whole)), \
+                mock.patch("sys.argv", ["x", "--goal"]):
+            return shrink_mutants.main()
+
+    def test_eight_must_be_small_in_time_and_reproduce(self):
+        met = row("a", faults=5, operations=50, cpu_seconds=300)
+        self.assertEqual(self.measure([met] * 8), 0)
+        for miss in ({"faults": 6}, {"operations": 51}, {"cpu_seconds": 301}, {"reproduces": False}, {"error": "exit 14"}):
+            self.assertEqual(self.measure([met] * 7 + [{**met, **miss}]), 1)
+
+
 if __name__ == "__main__":
     unittest.main()

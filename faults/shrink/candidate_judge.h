@@ -39,7 +39,7 @@ class CandidateJudge {
   /// Both outlive the judge. `log` remembers what was tried in earlier starts too.
   CandidateJudge(CandidateRunner& runner, TriedLog& log) : runner_(runner), log_(log) {}
 
-  /// Candidate by index; nullopt is left out.
+  /// Candidate by index; nullopt is left out. Indices are asked for in ascending order, once for each variant.
   using Make = std::function<std::optional<Capsule>(size_t)>;
   struct Win {
     size_t index = 0;
@@ -50,6 +50,8 @@ class CandidateJudge {
   /// left out. Nullopt: none fails, or judging has ended.
   std::optional<Win> First(size_t count, const Make& make, uint64_t variants);
 
+  /// Ends judging as if the time were over.
+  void Stop() { ended_ = true; }
   /// There is no more time, or the runner or the log is broken: nothing fails any more.
   bool ended() const { return ended_; }
   /// Why, if something is broken.

@@ -8,6 +8,7 @@
 
 #include "faults/scenario/knobs.h"
 #include "runtime/base/assert.h"
+#include "sim/sim_probes.h"
 
 namespace orrery::faults {
 namespace {
@@ -155,6 +156,12 @@ std::vector<OperationPlace> OperationsByTime(const Capsule& capsule) {
   return places;
 }
 
+std::vector<OperationPlace> PlacesOf(const std::vector<OperationPlace>& places, const Kept& kept) {
+  std::vector<OperationPlace> chosen;
+  for (const size_t position : kept) chosen.push_back(places[position]);
+  return chosen;
+}
+
 Capsule WithOperations(const Capsule& capsule, const std::vector<OperationPlace>& kept) {
   std::vector<std::vector<size_t>> indices(capsule.workloads.size());
   for (const OperationPlace& place : kept) indices.at(place.workload).push_back(place.index);
@@ -205,6 +212,21 @@ Capsule WithoutWorkload(const Capsule& capsule, size_t workload) {
     return NodeId(node.value() - count);
   });
   return smaller;
+}
+
+Capsule WithWorkloads(Capsule capsule, const Kept& kept) {
+  for (size_t i = capsule.workloads.size(); i-- > 0;) {
+    if (std::find(kept.begin(), kept.end(), i) == kept.end()) capsule = WithoutWorkload(capsule, i);
+  }
+  return capsule;
+}
+
+Kept WorkloadsNamed(const Capsule& capsule, std::string_view name) {
+  Kept named;
+  for (size_t i = 0; i < capsule.workloads.size(); ++i) {
+    if (capsule.workloads[i].name == name) named.push_back(i);
+  }
+  return named;
 }
 
 Capsule WithoutIdleClients(const Capsule& capsule) {
@@ -419,11 +441,38 @@ std::vector<sim::ChoiceStream> StreamsNotCalm(const Capsule& capsule) {
   return streams;
 }
 
+Capsule WithSitesPinned(const Capsule& capsule) {
+  const sim::Choices choices(capsule.choices);
+  Capsule pinned = capsule;
+  pinned.choices.buggify_active = 0;
+  for (const std::string_view site : sim::AllBuggifySites()) {
+    if (choices.BuggifyActive(site)) pinned.choices.buggify_sites.emplace(site, true);
+  }
+  return pinned;
+}
+
+std::vector<std::string> PinnedSites(const Capsule& capsule) {
+  std::vector<std::string> sites;
+  for (const auto& [site, active] : capsule.choices.buggify_sites) {
+    if (active) sites.push_back(site);
+  }
+  return sites;
+}
+
+Capsule WithPinnedSites(const Capsule& capsule, const Kept& kept) {
+  const std::vector<std::string> sites = PinnedSites(capsule);
+  Capsule fewer = capsule;
+  for (const std::string& site : sites) fewer.choices.buggify_sites.erase(site);
+  for (const size_t position : kept) fewer.choices.buggify_sites.emplace(sites.at(position), true);
+  return fewer;
+}
+
 Capsule WithCalm(const Capsule& capsule, const std::vector<sim::ChoiceStream>& streams) {
   Capsule calmer = capsule;
   for (const sim::ChoiceStream stream : streams) {
     calmer.choices.calm[static_cast<size_t>(stream)] = true;
     calmer.choices.salts[static_cast<size_t>(stream)] = 0;
+    if (stream == sim::ChoiceStream::kBuggify) calmer.choices.buggify_sites.clear();
   }
   return calmer;
 }

@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "faults/capsule/capsule.h"
@@ -22,6 +23,8 @@ struct OperationPlace {
 };
 /// Every operation, by earliest start over all workloads.
 std::vector<OperationPlace> OperationsByTime(const Capsule& capsule);
+/// The places at the kept positions.
+std::vector<OperationPlace> PlacesOf(const std::vector<OperationPlace>& places, const Kept& kept);
 /// Only these operations, in any order. The others keep clients, ordinals and starts.
 Capsule WithOperations(const Capsule& capsule, const std::vector<OperationPlace>& kept);
 
@@ -32,6 +35,10 @@ Duration LastMoment(const Capsule& capsule);
 
 /// Without one workload, and without its clients in the faults' targets. Requires: it has another one.
 Capsule WithoutWorkload(const Capsule& capsule, size_t workload);
+/// Only the workloads at these positions, in any order. Requires: `kept` is not empty.
+Capsule WithWorkloads(Capsule capsule, const Kept& kept);
+/// The positions of the workloads with this name.
+Kept WorkloadsNamed(const Capsule& capsule, std::string_view name);
 /// Without the last clients of workloads that do nothing; each keeps one.
 Capsule WithoutIdleClients(const Capsule& capsule);
 
@@ -92,7 +99,14 @@ Capsule WithVariantOf(Capsule base, const Capsule& variant);
 /// The streams that a calm run does without and that are still seeded. What a power loss leaves and what nodes draw
 /// always stays seeded (sim/choices.h).
 std::vector<sim::ChoiceStream> StreamsNotCalm(const Capsule& capsule);
-/// These streams are calm and have no salt.
+/// The same run, with its active buggify sites listed by name and no others drawn: they then stay active under any
+/// salt.
+Capsule WithSitesPinned(const Capsule& capsule);
+/// The names of the buggify sites that are pinned as active.
+std::vector<std::string> PinnedSites(const Capsule& capsule);
+/// Only these positions of PinnedSites() stay pinned as active.
+Capsule WithPinnedSites(const Capsule& capsule, const Kept& kept);
+/// These streams are calm and have no salt. Calm buggify has no pinned sites.
 Capsule WithCalm(const Capsule& capsule, const std::vector<sim::ChoiceStream>& streams);
 
 }  // namespace orrery::faults

@@ -7,6 +7,7 @@
 
 #include "faults/shrink/capsule_edit.h"
 #include "faults/shrink/plainer.h"
+#include "faults/shrink/seed_search.h"
 
 namespace orrery::faults {
 namespace {
@@ -67,28 +68,6 @@ Kept Flatten(const std::vector<Kept>& groups, const Kept& kept) {
   return positions;
 }
 
-std::vector<OperationPlace> PlacesOf(const std::vector<OperationPlace>& places, const Kept& kept) {
-  std::vector<OperationPlace> chosen;
-  for (const size_t position : kept) chosen.push_back(places[position]);
-  return chosen;
-}
-
-/// Requires: `kept` is not empty.
-Capsule WithWorkloads(Capsule capsule, const Kept& kept) {
-  for (size_t i = capsule.workloads.size(); i-- > 0;) {
-    if (std::find(kept.begin(), kept.end(), i) == kept.end()) capsule = WithoutWorkload(capsule, i);
-  }
-  return capsule;
-}
-
-Kept WorkloadsNamed(const Capsule& capsule, std::string_view name) {
-  Kept named;
-  for (size_t i = 0; i < capsule.workloads.size(); ++i) {
-    if (capsule.workloads[i].name == name) named.push_back(i);
-  }
-  return named;
-}
-
 }  // namespace
 
 CapsuleShrinker::CapsuleShrinker(CandidateJudge& judge, Capsule start, Accepted accepted, std::string accused)
@@ -139,6 +118,7 @@ void CapsuleShrinker::Descend(Order order) {
   // More variants and small cuts are worth their runs only where rounds with one variant and big cuts change little.
   variants_ = 1;
   parts_max_ = kCoarseParts;
+  if (best_.cluster.placement) SearchSeeds();
   Coarse(order);
   size_t before = 0;
   do {
@@ -150,6 +130,18 @@ void CapsuleShrinker::Descend(Order order) {
     while (!over() && Fine()) {
     }
   } while (!over() && Normalise());
+}
+
+/// With a placement driver, regions and transactions, nearly every removal changes the timing of all that follows.
+void CapsuleShrinker::SearchSeeds() {
+  SeedSearch search(judge_, accused_, Random(searches_++));
+  while (!over()) {
+    pass_ = "seeds";
+    std::optional<SeedSearch::Found> found = search.Next(best_);
+    if (!found) break;
+    pass_ = found->cut;
+    Put(std::move(found->capsule));
+  }
 }
 
 /// Big cuts, and but for the accused workload, limits and volume in one variant only: every later run is then short.
@@ -180,6 +172,7 @@ void CapsuleShrinker::Coarse(Order order) {
 bool CapsuleShrinker::Fine() {
   bool changed = CutTime();
   changed |= Calm();
+  changed |= Sites();
   changed |= FaultKinds();
   changed |= Faults();
   changed |= FaultSteps();
@@ -261,6 +254,11 @@ bool CapsuleShrinker::Calm() {
   if (changed) return true;
   for (const sim::ChoiceStream stream : streams) changed |= TakeFirstOf({WithCalm(best_, {stream})});
   return changed;
+}
+
+bool CapsuleShrinker::Sites() {
+  pass_ = "buggify sites";
+  return Reduce(PinnedSites(best_).size(), WithPinnedSites);
 }
 
 bool CapsuleShrinker::FaultKinds() {

@@ -41,11 +41,13 @@ class CapsuleShrinker {
   bool BeginAnew(uint64_t number);
   void Choose();
   void Descend(Order order);
+  void SearchSeeds();
   void Coarse(Order order);
   bool Fine();
 
   bool CutTime();
   bool Calm();
+  bool Sites();
   bool FaultKinds();
   bool Faults();
   bool FaultSteps();
@@ -88,6 +90,7 @@ class CapsuleShrinker {
   Status error_;
   std::string_view pass_ = "start";
   uint64_t variants_ = 1;
+  uint64_t searches_ = 0;        ///< Each SeedSearch draws other cuts.
   size_t parts_max_ = SIZE_MAX;  ///< Of delta debugging.
 };
 

@@ -55,6 +55,12 @@ void AddShrink(CLI::App& app, const std::string& scenario_folder, std::function<
   shrink->add_option("--cpu-minutes", options->cpu_minutes, "The same, of the CPU time of all runs together")
       ->check(Amount())
       ->capture_default_str();
+  shrink->add_option("--target-faults", options->target_faults, "Stop once at most this many faults are left")
+      ->check(CLI::NonNegativeNumber);
+  shrink
+      ->add_option("--target-operations", options->target_operations,
+                   "The same for operations; if both are given, both must hold")
+      ->check(CLI::NonNegativeNumber);
   shrink->add_option("--program", options->program, "The orrery-sim that runs candidates: this one if left out")
       ->check(CLI::ExistingFile);
   shrink->add_option("--clean", options->clean, "An orrery-sim that must pass whatever fails: for planted bugs")

@@ -98,6 +98,40 @@ def check_aimed():
     raise AssertionError(f"no seed became a capsule without {words}: {left}")
 
 
+PLACED = """title = "Disks whose fsync lies, in a cluster with a placement driver"
+[cluster]
+stores = 3
+placement = true
+lying_fsync = true
+[run]
+safety_seconds = 8
+[[workload]]
+name = "set"
+clients = 3
+[[workload]]
+name = "bank"
+clients = 2
+[[fault]]
+kind = "power_loss_all"
+every_seconds = 1
+lasts_seconds = [0.05, 0.5]
+"""
+
+
+def check_placed():
+    """With a placement driver the seed search comes first. It pins buggify sites, and does not depend on --jobs."""
+    (LAB / "placed.toml").write_text(PLACED)
+    big = LAB / "placed.capsule"
+    report, _ = fails("run", "--scenario", LAB / "placed.toml", "--seed", 5, "--capsule", big)
+    outs = {jobs: LAB / f"placed{jobs}.capsule" for jobs in (1, 3)}
+    for jobs, out in outs.items():
+        done = run("shrink", big, "--out", out, "--jobs", jobs, "--target-faults", 2, "--target-operations", 10, code=0)
+        assert "; the target is reached" in done.stdout, done.stdout
+        check_small(out, report["signature"])
+    assert "[choices.buggify]" in outs[1].read_text() and "[choices.buggify]" not in big.read_text()
+    assert outs[1].read_text() == outs[3].read_text(), "who finished first made a difference"
+
+
 def main():
     shutil.rmtree(LAB, ignore_errors=True)
     LAB.mkdir(parents=True)
@@ -121,6 +155,14 @@ def main():
     run("shrink", big, "--out", straight, "--jobs", 2, code=0)
     assert straight.read_text() == small.read_text(), "who finished first made a difference"
     assert len(small.read_text()) < len(big.read_text()) / 5
+    assert "What was done:\n  from workloads " in again.stdout, again.stdout
+
+    # A target ends the shrink early, with a capsule that fails.
+    enough = LAB / "enough.toml"
+    assert "; the target is reached" in run("shrink", big, "--out", enough, "--target-faults", 5, code=0).stdout
+    assert enough.read_text().count("[[fault]]") <= 5
+    assert fails("replay", enough)[0]["signature"] == report["signature"]
+    run("shrink", big, "--target-operations", -1, code=1)
 
     # Bad input, each with the word that says what is wrong.
     cut = LAB / "cut.toml"
@@ -145,6 +187,7 @@ def main():
     run("run", "--scenario", "quiet", "--seed", 1, "--capsule", passing, code=0)
     assert "passes" in run("shrink", passing, code=1).stderr
     check_aimed()
+    check_placed()
     print("shrink: all good")
 
 

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <cstdio>
+#include <ctime>
 #include <filesystem>
 #include <fstream>
 #include <nlohmann/json.hpp>
@@ -16,6 +17,7 @@
 #include "faults/shrink/capsule_edit.h"
 #include "faults/shrink/capsule_shrinker.h"
 #include "faults/shrink/patience.h"
+#include "faults/shrink/shrink_summary.h"
 #include "faults/shrink/story.h"
 #include "runtime/base/random.h"
 
@@ -193,8 +195,12 @@ Status ShrinkJob::Shrink(Capsule start) {
                         }});
   CandidateJudge judge(runner, log);
   judge_seen = &judge;
+  if (ReachesTarget(start)) judge.Stop();
+  ShrinkSummary summary(start);
   const auto accepted = [&](const Capsule& best) {
     best_ = best;
+    summary.Add(shrinker_seen->pass(), best);
+    if (ReachesTarget(best)) judge.Stop();
     return Keep(best);
   };
   CapsuleShrinker shrinker(judge, std::move(start), accepted, accused_);
@@ -204,7 +210,7 @@ Status ShrinkJob::Shrink(Capsule start) {
   whole_ = !judge.ended();
   tried_ = judge.tried();
   Progress(true);
-  ORRERY_RETURN_IF_ERROR(Finish());
+  ORRERY_RETURN_IF_ERROR(Finish(summary.Text()));
   if (Interrupted()) {
     return Status(StatusCode::kCancelled,
                   "interrupted; the best so far is in " + options_.out + ", start again to go on");
@@ -218,8 +224,14 @@ Status ShrinkJob::Keep(const Capsule& best) const {
   return WriteCapsule(kept, options_.out);
 }
 
+bool ShrinkJob::ReachesTarget(const Capsule& capsule) const {
+  return (options_.target_faults || options_.target_operations) &&
+         capsule.faults.size() <= options_.target_faults.value_or(SIZE_MAX) &&
+         capsule.operation_count() <= options_.target_operations.value_or(SIZE_MAX);
+}
+
 /// The story, the fingerprint, the summary.
-Status ShrinkJob::Finish() {
+Status ShrinkJob::Finish(const std::string& summary) {
   if (Interrupted()) return Status::Ok();
   Capsule kept = best_;
   kept.events_max = events_max_;
@@ -234,10 +246,13 @@ Status ShrinkJob::Finish() {
   ORRERY_RETURN_IF_ERROR(WriteCapsule(kept, options_.out));
   ORRERY_RETURN_IF_ERROR(WriteFileAtomically(options_.out + ".story.txt", kept.story));
   std::error_code ignored;
-  fmt::print("{}\n{} faults (of {}), {} operations (of {}), {} bytes, {} runs in {:.0f} s, {:.0f} CPU s{}\n",
-             kept.story, kept.faults.size(), faults_before_, kept.operation_count(), operations_before_,
-             fs::file_size(options_.out, ignored), tried_, MonotonicSeconds() - began_, ChildrenCpuSeconds(),
-             whole_ ? "" : "; the time is over: start again to go on");
+  const std::string_view stopped =
+      ReachesTarget(kept) ? "; the target is reached" : "; the time is over: start again to go on";
+  const double cpu_seconds = ChildrenCpuSeconds() + static_cast<double>(std::clock()) / CLOCKS_PER_SEC;
+  fmt::print("{}\n{}\n{} faults (of {}), {} operations (of {}), {} bytes, {} runs in {:.0f} s, {:.0f} CPU s{}\n",
+             kept.story, summary, kept.faults.size(), faults_before_, kept.operation_count(), operations_before_,
+             fs::file_size(options_.out, ignored), tried_, MonotonicSeconds() - began_, cpu_seconds,
+             whole_ ? "" : stopped);
   fmt::print("repro: {} replay {}\n", program_name_, options_.out);
   return Status::Ok();
 }

@@ -22,6 +22,9 @@ struct ShrinkOptions {
   uint32_t jobs = 1;
   double minutes = 0;      ///< 0: until nothing can be left out any more.
   double cpu_minutes = 0;  ///< The same, of the CPU time of all runs.
+  /// If either is set, the shrink stops once it is within those that are set.
+  std::optional<size_t> target_faults;
+  std::optional<size_t> target_operations;
 };
 
 /// Where the small capsule goes.
@@ -46,7 +49,8 @@ class ShrinkJob {
   Status Tighten(Capsule& start, const std::string& report);
   Status Shrink(Capsule start);
   Status Keep(const Capsule& best) const;
-  Status Finish();
+  bool ReachesTarget(const Capsule& capsule) const;
+  Status Finish(const std::string& summary);
   void Progress(bool last);
 
   ShrinkOptions options_;
