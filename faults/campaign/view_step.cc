@@ -7,6 +7,9 @@
 namespace orrery::faults {
 namespace {
 
+/// Each page costs a traced run, and one fault in the product can have hundreds of signatures.
+constexpr size_t kPagesMax = 12;
+
 Status RunView(const std::string& program, const CampaignOptions& options, const SeedResult& result,
                const std::string& capsule, const std::string& path, const std::function<bool()>& stop) {
   std::vector<std::string> command = {program, "view", "--out", path};
@@ -28,10 +31,11 @@ Status RunView(const std::string& program, const CampaignOptions& options, const
 
 void WriteFailurePages(const std::string& program, const CampaignOptions& options, CampaignSummary& summary,
                        const std::function<void(const std::string&)>& say, const std::function<bool()>& stop) {
+  size_t tried = 0;
   for (FailureGroup& group : summary.groups) {
     for (FailureKind& kind : group.kinds) {
       const SeedResult& cheapest = summary.results[kind.seeds.front()];
-      if (!cheapest.finished() || stop()) continue;
+      if (!cheapest.finished() || stop() || ++tried > kPagesMax) continue;
       const std::string page = FileStemOf(cheapest) + ".html";
       const std::string path = options.out + "/" + page;
       const Status status = RunView(program, options, cheapest, kind.capsule, path, stop);

@@ -69,15 +69,15 @@ class Details {
 
   ofRun() {
     const run = this.run;
-    const kinds = groupBy([...run.times.keys()], (event) => run.kind(event));
+    const kinds = groupBy(run.all, (event) => run.kind(event));
     return [
       element("h2", "", "This run"),
       element("p", "muted", "Click a tick, a bar or a row for its details, or press j. Press ? for all keys."),
-      factList({transactions: String(run.txns.names.length), keys: String(run.keys.names.length),
+      factList({transactions: formatNumber(run.txns.names.length), keys: formatNumber(run.keys.names.length),
                 regions: this.filterLinks("region", run.regions.names)}),
-      element("h3", "", "Events"),
-      factList(Object.fromEntries([...kinds].map(([kind, events]) => [kind, events.length.toLocaleString("en-US")]))),
       element("h3", "", "Repeat and explain"), commandLine(run.data.repro), commandLine(run.data.explain),
+      element("h3", "", "Events"),
+      factList(Object.fromEntries([...kinds].map(([kind, events]) => [kind, formatNumber(events.length)]))),
     ];
   }
 
@@ -92,7 +92,7 @@ class Details {
     const lane = run.lane(event);
     return [
       element("h2", "", withSwatch(element("span", "", `${run.kind(event)} `), run.color(event)),
-              role && element("span", "badge bad", role)),
+              role && role !== run.kind(event) ? element("span", "badge bad", role) : ""),
       element("p", "key", run.text(event)),
       factList({
         "time": `${formatSeconds(run.times[event])} s`,

@@ -84,9 +84,14 @@ function formatDuration(nanos) {
   return `${Number((nanos / 1000 ** unit).toPrecision(3))} ${["ns", "µs", "ms", "s"][unit]}`;
 }
 
+/** @param {number} count */
+function formatNumber(count) {
+  return count.toLocaleString("en-US");
+}
+
 /** @param {number} count @param {string} noun */
 function formatCount(count, noun) {
-  return `${count.toLocaleString("en-US")} ${noun}${count === 1 ? "" : "s"}`;
+  return `${formatNumber(count)} ${noun}${count === 1 ? "" : "s"}`;
 }
 
 /**

@@ -35,7 +35,7 @@ class EventList {
     byId("extent").style.height = `calc(100% + ${hiddenRows * this.pixelsPerRow}px)`;
     const elsewhere = filtered.events.length - this.events.length;
     byId("count").textContent = formatCount(this.events.length, "event") +
-      (elsewhere ? `, and ${elsewhere.toLocaleString("en-US")} outside the window` : "");
+      (elsewhere ? `, and ${formatNumber(elsewhere)} outside the window` : "");
     this.revealSelection();
   }
 
@@ -73,7 +73,7 @@ class EventList {
       element("span", "", run.text(event)));
     row.id = `event-${event}`;
     row.classList.toggle("witness", run.isEvidence[event] === 1);
-    row.classList.toggle("violation", event === run.violation);
+    row.classList.toggle("alarm", event === run.violation || run.kind(event) === "anomaly");
     row.setAttribute("role", "option");
     row.setAttribute("aria-selected", String(selected));
     row.setAttribute("aria-posinset", String(index + 1));

@@ -46,9 +46,10 @@ function conditionsOf(run, filter) {
   if (filter.witnessOnly) conditions.push((event) => run.isEvidence[event] === 1);
   if (filter.text) {
     const query = filter.text.toLowerCase();
-    const columns = [run.data.texts, run.data.actors, run.data.kinds].map(({names, ids}) =>
+    const columns = [run.data.actors, run.data.kinds].map(({names, ids}) =>
       ({ids, chosen: names.map((name) => name.toLowerCase().includes(query))}));
-    conditions.push((event) => columns.some(({ids, chosen}) => chosen[ids[event]]));
+    const texts = run.lowerTexts();
+    conditions.push((event) => texts[event].includes(query) || columns.some(({ids, chosen}) => chosen[ids[event]]));
   }
   return conditions;
 }
@@ -58,22 +59,21 @@ class Filtered {
   /** @param {Run} run @param {Span[]} spans @param {Filter} filter */
   constructor(run, spans, filter) {
     const conditions = conditionsOf(run, filter);
-    const all = Array.from(run.times.keys());
-    const matches = all.filter((event) => conditions.every((holds) => holds(event)));
+    const matches = conditions.reduce((events, holds) => events.filter(holds), run.all);
     const narrowed = conditions.length > 0;
     const regions = new Set(narrowed ? matches.flatMap((event) => run.regions.namesOf(event)) : []);
-    const shown = narrowed && filter.context ? Filtered.withContext(run, all, matches, regions) : matches;
+    const shown = narrowed && filter.context ? Filtered.withContext(run, matches, regions) : matches;
     /** In order. */
     this.events = shown.filter((event) => !filter.hidden.has(run.category(event)));
     /** In the order of their beginnings. */
     this.spans = narrowed ? Filtered.touchedSpans(run, spans, matches, regions) : spans;
   }
 
-  /** @param {Run} run @param {number[]} all @param {number[]} matches @param {Set<string>} regions */
-  static withContext(run, all, matches, regions) {
+  /** @param {Run} run @param {number[]} matches @param {Set<string>} regions */
+  static withContext(run, matches, regions) {
     const matching = new Set(matches);
     const involved = run.regions.names.map((name) => regions.has(name));
-    return all.filter((event) => {
+    return run.all.filter((event) => {
       const category = CATEGORIES[run.category(event)].name;
       return matching.has(event) || category === "faults" || category === "checks" ||
         (category === "regions" && run.regions.namesAny(event, involved));

@@ -27,7 +27,10 @@ int main(int argc, char** argv) {
       if (field == "anomaly") timeline.anomaly = timeline.events.size();
       if (field == "violation") timeline.violation = timeline.events.size();
     }
-    if (event.witness) timeline.subject.keys.insert(event.keys.begin(), event.keys.end());
+    if (event.witness) {
+      timeline.subject.keys.insert(event.keys.begin(), event.keys.end());
+      timeline.subject.txns.insert(event.txns.begin(), event.txns.end());
+    }
     timeline.events.push_back(std::move(event));
   }
   std::cout << orrery::faults::RenderTimelinePage(timeline, "orrery-sim explain made-up.capsule");

@@ -16,7 +16,7 @@ const SECTIONS = ["Cluster", "Stores", "Transactions", "Clients", "Other machine
 
 /** @param {string} lane */
 function sectionOf(lane) {
-  if (lane === TRANSACTION_LANE) return "Transactions";
+  if (TRANSACTION_LANES.includes(lane)) return "Transactions";
   if (/^node\d+$/.test(lane)) return "Stores";
   if (lane.includes("/")) return "Clients";
   return /^(client\d+|stranger)$/.test(lane) ? "Other machines" : "Cluster";
@@ -44,7 +44,7 @@ function makeLane(name, run, events, spans) {
   const operations = byType.get("operation") ?? [];
   /** @type {Band[]} */
   const bands = [{spans: operations, rows: packRows(operations).rows, top: 2, height: BAR}];
-  let height = name === TRANSACTION_LANE ? 3 : LINE;
+  let height = TRANSACTION_LANES.includes(name) ? 3 : LINE;
   for (const [type, rowsMax] of Object.entries({fault: 2, leader: 2, transaction: 4})) {
     const ofType = byType.get(type);
     if (!ofType) continue;
@@ -53,11 +53,11 @@ function makeLane(name, run, events, spans) {
     height += Math.min(count, rowsMax) * BAR + 1;
   }
   return {name, heading: false, top: 0, height, events, bands, downs: byType.get("down") ?? [],
-          witness: events.some((event) => run.isEvidence[event])};
+          witness: name === TRANSACTION_LANES[0] || events.some((event) => run.isEvidence[event])};
 }
 
 /**
- * The lanes that have something to show, by section. Clients with a part in the witness come first.
+ * The lanes that have something to show, by section. Except among stores, those in the witness come first.
  * @param {Run} run @param {Filtered} filtered
  */
 function lanesBySection(run, filtered) {
@@ -68,7 +68,7 @@ function lanesBySection(run, filtered) {
   const lanes = [...new Set([...events.keys(), ...busy, ...stores])].map((name) =>
     makeLane(name, run, events.get(name) ?? [], spans.get(name) ?? []));
   const byName = new Intl.Collator("en", {numeric: true});
-  const rank = (/** @type {Lane} */ lane) => (lane.witness && sectionOf(lane.name) === "Clients" ? 0 : 1);
+  const rank = (/** @type {Lane} */ lane) => (lane.witness && sectionOf(lane.name) !== "Stores" ? 0 : 1);
   lanes.sort((a, b) => rank(a) - rank(b) || byName.compare(a.name, b.name));
   return groupBy(lanes, (lane) => sectionOf(lane.name));
 }

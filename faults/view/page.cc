@@ -1,8 +1,8 @@
 #include "faults/view/page.h"
 
-#include <map>
 #include <nlohmann/json.hpp>
 #include <string_view>
+#include <unordered_map>
 #include <vector>
 
 namespace orrery {
@@ -25,20 +25,63 @@ std::vector<std::string> Decimals(const Numbers& numbers) {
   return decimals;
 }
 
+/// Numbers distinct strings in the order of their first use.
+class Dictionary {
+ public:
+  size_t IdOf(const std::string& name) {
+    const auto [entry, is_new] = ids_.try_emplace(name, names_.size());
+    if (is_new) names_.emplace_back(name);
+    return entry->second;
+  }
+  const std::vector<std::string>& names() const { return names_; }
+
+ private:
+  std::unordered_map<std::string, size_t> ids_;
+  std::vector<std::string> names_;
+};
+
 /// Strings that repeat: each distinct one is stored once.
 class NameColumn {
  public:
-  void Add(const std::string& name) {
-    const auto [entry, is_new] = ids_by_name_.try_emplace(name, names_.size());
-    if (is_new) names_.push_back(name);
-    ids_.push_back(entry->second);
-  }
-  Json ToJson() const { return {{"names", names_}, {"ids", ids_}}; }
+  void Add(const std::string& name) { ids_.push_back(dictionary_.IdOf(name)); }
+  Json ToJson() const { return {{"names", dictionary_.names()}, {"ids", ids_}}; }
 
  private:
-  std::map<std::string, size_t> ids_by_name_;
-  std::vector<std::string> names_;
+  Dictionary dictionary_;
   std::vector<size_t> ids_;
+};
+
+/// Texts are most of a page, and differ mainly in their long numbers. Each is cut around those, and stored as the ids
+/// of its pieces: five bits a character above '?', lowest first, with the sixth bit set where more follow.
+class TextColumn {
+ public:
+  void Add(std::string_view text) {
+    std::string& code = codes_.emplace_back();
+    while (!text.empty()) {
+      const size_t length = FirstPieceLength(text);
+      size_t id = pieces_.IdOf(std::string(text.substr(0, length)));
+      for (; id >= 32; id /= 32) code += static_cast<char>('?' + 32 + id % 32);
+      code += static_cast<char>('?' + id);
+      text.remove_prefix(length);
+    }
+  }
+  Json ToJson() const { return {{"pieces", pieces_.names()}, {"codes", codes_}}; }
+
+ private:
+  static size_t FirstPieceLength(std::string_view text) {
+    constexpr size_t kLongNumberDigits = 3;
+    size_t digits = 0;
+    for (size_t i = 0; i < text.size(); ++i) {
+      const bool is_digit = text[i] >= '0' && text[i] <= '9';
+      if (!is_digit && digits >= kLongNumberDigits) return i;
+      digits = is_digit ? digits + 1 : 0;
+      if (digits == kLongNumberDigits && i >= digits) return i + 1 - digits;
+    }
+    return text.size();
+  }
+
+  Dictionary pieces_;
+  std::vector<std::string> codes_;
 };
 
 /// A list of names for each event.
@@ -76,7 +119,8 @@ class DeltaColumn {
 /// The type RunData of run.js.
 Json RunData(const Timeline& timeline, const std::string& explain_command) {
   DeltaColumn times, numbers;
-  NameColumn actors, lanes, kinds, texts;
+  NameColumn actors, lanes, kinds;
+  TextColumn texts;
   NameListColumn keys, txns, regions;
   std::vector<size_t> witness;
   for (size_t i = 0; i < timeline.events.size(); ++i) {

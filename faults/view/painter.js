@@ -11,8 +11,10 @@
  */
 
 /** @type {Map<string, string>} */
-const GLYPHS = new Map([["split", "▲"], ["merge", "▼"], ["crash", "✕"], ["exit", "✕"]]);
+const GLYPHS = new Map([["split", "▲"], ["merge", "▼"], ["crash", "✕"], ["exit", "✕"], ["anomaly", "◆"]]);
 const TRAIL_MAX = 400;
+/** In a lane with more ticks, minor events get no label. */
+const SPARSE_TICKS = 12;
 
 /** Draws on a canvas whose width stands for a range of time. */
 class Painter {
@@ -67,8 +69,26 @@ class Painter {
     return lines;
   }
 
-  violationLine() {
-    if (this.run.violation !== null) this.fill("bad", this.x(this.run.times[this.run.violation]) - 1, 0, 2, this.height);
+  /** A solid line at the violation, and a dashed one at the first anomaly. */
+  failureLines() {
+    const {violation, anomaly, times} = this.run;
+    if (violation !== null) this.fill("bad", this.x(times[violation]) - 1, 0, 2, this.height);
+    if (anomaly === null) return;
+    for (let y = 0; y < this.height; y += 8) this.fill("bad", this.x(times[anomaly]) - 1, y, 2, 4);
+  }
+
+  /**
+   * A label on the axis, on that side of an event which has room.
+   * @param {number | null} event @param {string} text @param {"left" | "right"} preferred
+   */
+  flag(event, text, preferred) {
+    if (event === null) return;
+    const x = this.x(this.run.times[event]);
+    const width = this.context.measureText(text).width + 12;
+    if (x < 0 || x > this.width) return;
+    const left = (preferred === "left" ? x >= width : x + width > this.width) ? x - width : x;
+    this.fill("bad", left, 2, width, this.height - 4);
+    this.write("on-color", text, left + 6, this.height / 2 + 1);
   }
 
   /** @param {TimeRange} range @param {string} color */
@@ -84,7 +104,9 @@ class Painter {
       this.fill("border", x, 0, 1, this.height);
       this.write("muted", label, x + 4, this.height / 2 + 1);
     }
-    this.violationLine();
+    this.failureLines();
+    this.flag(this.run.anomaly, "anomaly", "left");
+    this.flag(this.run.violation, "violation", "right");
   }
 
   /**
@@ -106,7 +128,7 @@ class Painter {
       this.fill("bad", x - 1, this.height - 5, 2, 5);
     }
     this.fill("border", 0, this.height - 1, this.width, 1);
-    this.violationLine();
+    this.failureLines();
   }
 }
 
@@ -135,7 +157,7 @@ class LanePainter extends Painter {
       for (const band of lane.bands) this.band(band, top);
       this.ticks(lane, top);
     }
-    this.violationLine();
+    this.failureLines();
     this.selection(new Map(lanes.map((lane) => [lane.name, lane.top - this.scrollTop + LINE / 2])), trail);
   }
 
@@ -193,13 +215,15 @@ class LanePainter extends Painter {
     for (const i of visible) {
       const [span, row] = [band.spans[i], band.rows[i]];
       const right = Math.floor(this.x(span.to));
-      if (previous[row]?.right === right && previous[row].color === span.color) continue;
+      const inWitness = span.type === "operation" && span.last !== null && this.run.isEvidence[span.last];
+      if (previous[row]?.right === right && previous[row].color === span.color && !inWitness) continue;
       previous[row] = {right, color: span.color};
       const top = tops.get(row) ?? 0;
       const {left, width} = this.place(span, top, height);
       const labelled = width > 36 && height >= 9;
       this.fill(span.color, left, top, width, height, labelled ? 0.24 : 0.55);
       if (width > 4) this.fill(span.color, this.x(span.from), top, 2, height);
+      if (inWitness) this.fill("bad", left, top + height - 2, width, 2);
       if (labelled) this.write("text", span.label, left + 6, top + height / 2 + 0.5, width - 9);
     }
   }
@@ -223,7 +247,9 @@ class LanePainter extends Painter {
     const hasOperations = lane.bands.some((band) => band.spans[0]?.type === "operation");
     ticks.forEach(({x, event}, i) => {
       const room = Math.min(420, (ticks[i + 1]?.x ?? this.width) - x - 16);
-      if (room > 50 && !hasOperations) this.write("muted", `${run.kind(event)} ${run.text(event)}`, x + 9, top + LINE / 2, room);
+      if (room < 50 || hasOperations || (run.category(event) < MINOR_CATEGORIES && ticks.length > SPARSE_TICKS)) return;
+      const [kind, text] = [run.kind(event), run.text(event)];
+      this.write("muted", kind === "fault" || text.startsWith(kind) ? text : `${kind} ${text}`, x + 9, top + LINE / 2, room);
     });
     for (const {x, event} of ticks.sort((a, b) => a.weight - b.weight)) this.tick(event, x, top, hasOperations);
   }
@@ -234,7 +260,7 @@ class LanePainter extends Painter {
     const glyph = GLYPHS.get(run.kind(event));
     const minor = run.category(event) < MINOR_CATEGORIES;
     const [offset, height] = low ? [LINE - 6, 4] : minor ? [6, 7] : [3, LINE - 6];
-    if (glyph) this.write(glyph === "✕" ? "bad" : "text", glyph, x - this.context.measureText(glyph).width / 2, top + LINE / 2);
+    if (glyph) this.write("✕◆".includes(glyph) ? "bad" : "text", glyph, x - this.context.measureText(glyph).width / 2, top + LINE / 2);
     else this.fill(run.color(event), x, top + offset, minor ? 1 : 2, height, minor ? 0.7 : 1);
     if (run.isEvidence[event]) this.ring("bad", x + 1, top + LINE / 2, 5.5);
     const tall = !low || run.isEvidence[event];

@@ -5,8 +5,8 @@
  * What page.cc writes. `times` and `numbers` hold differences.
  * @typedef {{title: string, outcome: string, words: string, repro: string, explain: string, violation: number | null,
  *   anomaly: number | null, suspects: Record<"key" | "txn" | "region", string[]>, witness: number[],
- *   times: number[], numbers: number[]}
- *   & Record<"actors" | "lanes" | "kinds" | "texts", NameColumn>
+ *   times: number[], numbers: number[], texts: {pieces: string[], codes: string[]}}
+ *   & Record<"actors" | "lanes" | "kinds", NameColumn>
  *   & Record<"keys" | "txns" | "regions", NameColumn & {counts: number[]}>} RunData
  */
 
@@ -72,20 +72,24 @@ class Run {
     this.times = runningSums(data.times);
     this.numbers = runningSums(data.numbers);
     this.length = this.times.length;
+    this.all = data.times.map((_, event) => event);
     this.duration = Math.max(this.times.at(-1) ?? 0, 1000);
     this.keys = new Subjects(data.keys);
     this.txns = new Subjects(data.txns);
     this.regions = new Subjects(data.regions);
     this.violation = data.violation;
-    /** The witness and the violation, in order. */
-    this.evidence = [...new Set(data.witness.concat(data.violation ?? []))].sort((a, b) => a - b);
+    this.anomaly = data.anomaly;
+    /** The witness, the first anomaly and the violation, in order. */
+    this.evidence = [...new Set(data.witness.concat(data.anomaly ?? [], data.violation ?? []))].sort((a, b) => a - b);
     this.isEvidence = new Uint8Array(this.length);
     for (const event of this.evidence) this.isEvidence[event] = 1;
+    /** @type {string[] | null} */
+    this.lowered = null;
     this.kindCategories = data.kinds.names.map((kind) =>
       Math.max(0, CATEGORIES.findIndex((category) => category.kinds.some((known) => known === kind))));
   }
 
-  /** @param {"actors" | "lanes" | "kinds" | "texts"} column @param {number} event */
+  /** @param {"actors" | "lanes" | "kinds"} column @param {number} event */
   cell(column, event) {
     const {names, ids} = this.data[column];
     return names[ids[event]];
@@ -96,9 +100,28 @@ class Run {
     return this.cell("kinds", event);
   }
 
-  /** @param {number} event */
+  /**
+   * Decodes what TextColumn in page.cc wrote.
+   * @param {number} event
+   */
   text(event) {
-    return this.cell("texts", event);
+    const {pieces, codes} = this.data.texts;
+    const code = codes[event];
+    let text = "";
+    for (let i = 0, id = 0, shift = 0; i < code.length; ++i) {
+      const digit = code.charCodeAt(i) - 63;
+      id |= (digit & 31) << shift;
+      shift += 5;
+      if (digit >= 32) continue;
+      text += pieces[id];
+      id = shift = 0;
+    }
+    return text;
+  }
+
+  /** The texts of all events in lower case, for searches. Decoded on first use. */
+  lowerTexts() {
+    return (this.lowered ??= this.data.texts.codes.map((_, event) => this.text(event).toLowerCase()));
   }
 
   /** @param {number} event */

@@ -14,8 +14,11 @@
  * @property {string} outcome Of an operation or a transaction, if it has one.
  */
 
-/** The lane of all transactions. No lane of a trace has a blank in its name. */
-const TRANSACTION_LANE = "all transactions";
+/** The lanes of transactions: those that the witness names, and the rest. No lane of a trace has a blank in its name. */
+const TRANSACTION_LANES = ["in the witness", "by start time"];
+
+/** Kinds of event that a transaction's bar covers. Others, such as "collect", may name it long after its end. */
+const TRANSACTION_STEPS = new Set(["request", "lock", "unlock", "commit", "rollback", "client"]);
 
 /** Faults of one machine: the text that begins each, and the text that ends it. */
 const MACHINE_FAULTS = [
@@ -29,6 +32,12 @@ const OPERATION_OUTCOMES = [
   {outcome: "unknown", pattern: /(:|;|, then) outcome unknown/},
   {outcome: "failed", pattern: /(:|;|, then) failed/},
   {outcome: "acknowledged", pattern: /: (ok|acknowledged)/},
+];
+
+const COMMAND_OUTCOMES = [
+  {outcome: "unknown", pattern: /^ -> (no reply|error UNKNOWN)/},
+  {outcome: "failed", pattern: /^ -> error/},
+  {outcome: "acknowledged", pattern: /^ -> /},
 ];
 
 /** @type {Record<string, string>} */
@@ -60,10 +69,15 @@ class SpanFinder {
      * @type {Map<string, number>}
      */
     this.terms = new Map();
+    /**
+     * The commands that each connection of a served program waits for.
+     * @type {Map<string, Span[]>}
+     */
+    this.commands = new Map();
     this.networkRules = 0;
     for (let event = 0; event < run.length; ++event) {
-      this.take(event, run.kind(event), run.lane(event), run.text(event));
-      for (const id of run.txns.idsOf(event)) this.extendTransaction(event, id);
+      this.take(event, run.kind(event), run.lane(event));
+      if (TRANSACTION_STEPS.has(run.kind(event))) for (const id of run.txns.idsOf(event)) this.extendTransaction(event, id);
     }
   }
 
@@ -86,16 +100,21 @@ class SpanFinder {
     span.to = this.run.times[event];
   }
 
-  /** @param {number} event @param {string} kind @param {string} lane @param {string} text */
-  take(event, kind, lane, text) {
+  /** @param {number} event @param {string} kind @param {string} lane */
+  take(event, kind, lane) {
+    const run = this.run;
+    if (lane === "nemesis") return;  // It announces faults that other lanes record.
     switch (kind) {
       case "begin":
-      case "client": return this.takeOperation(event, kind, lane, text);
-      case "leader": return this.takeLeader(event, text);
-      case "merge": return this.end(`leader ${/^region (\d+)/.exec(text)?.[1]}`, event);
-      case "fault": return lane === "network" ? this.takeNetworkFault(event, text) : this.takeMachineFault(event, lane, text);
+      case "client": return this.takeOperation(event, kind, lane, run.text(event));
+      case "request":
+      case "reply": return lane.startsWith("program/") ? this.takeCommand(event, kind, lane, run.text(event)) : undefined;
+      case "leader": return this.takeLeader(event, run.text(event));
+      case "merge": return this.end(`leader ${/^region (\d+)/.exec(run.text(event))?.[1]}`, event);
+      case "fault":
+        return lane === "network" ? this.takeNetworkFault(event, run.text(event)) : this.takeMachineFault(event, lane, run.text(event));
       case "crash":
-      case "exit": return this.takeStop(event, lane, text);
+      case "exit": return this.takeStop(event, lane, run.text(event));
       case "boot": return this.end(`down ${lane}`, event);
     }
   }
@@ -108,10 +127,33 @@ class SpanFinder {
     if (kind === "begin") {
       this.open.set(name, this.add("operation", event, text, "muted"));
     } else if (span) {
-      span.label = text;
-      span.outcome = OPERATION_OUTCOMES.find(({pattern}) => pattern.test(text))?.outcome ?? "";
-      span.color = OUTCOME_COLORS[span.outcome] ?? span.color;
+      this.conclude(span, text, OPERATION_OUTCOMES, text);
     }
+  }
+
+  /**
+   * A Redis command of a program under `serve`. Replies come in order and repeat their command; pushed messages do not.
+   * @param {number} event @param {string} kind @param {string} lane @param {string} text
+   */
+  takeCommand(event, kind, lane, text) {
+    const unanswered = this.commands.get(lane) ?? [];
+    this.commands.set(lane, unanswered);
+    if (kind === "request") {
+      unanswered.push(this.add("operation", event, text, "muted"));
+      return;
+    }
+    const index = unanswered.findIndex(({label}) => text.startsWith(`${label} -> `));
+    if (index < 0) return;
+    const [span] = unanswered.splice(index, 1);
+    Object.assign(span, {last: event, to: this.run.times[event]});
+    this.conclude(span, text, COMMAND_OUTCOMES, text.slice(span.label.length));
+  }
+
+  /** @param {Span} span @param {string} label @param {typeof OPERATION_OUTCOMES} outcomes @param {string} answer */
+  conclude(span, label, outcomes, answer) {
+    span.label = label;
+    span.outcome = outcomes.find(({pattern}) => pattern.test(answer))?.outcome ?? "";
+    span.color = OUTCOME_COLORS[span.outcome] ?? span.color;
   }
 
   /** @param {number} event @param {string} text */
@@ -162,8 +204,9 @@ class SpanFinder {
   /** @param {number} event @param {number} id */
   extendTransaction(event, id) {
     const run = this.run;
-    const span = (this.transactions[id] ??= Object.assign(this.add("transaction", event, `start_ts ${run.txns.names[id]}`, "muted"),
-                                                          {lane: TRANSACTION_LANE, subject: run.txns.names[id]}));
+    const subject = run.txns.names[id];
+    const span = (this.transactions[id] ??= Object.assign(this.add("transaction", event, `start_ts ${subject}`, "muted"),
+      {lane: TRANSACTION_LANES[run.data.suspects.txn.includes(subject) ? 0 : 1], subject}));
     span.last = event;
     span.to = run.times[event];
     const outcome = run.kind(event) === "commit" ? "committed" : run.kind(event) === "rollback" ? "rolled back" : "";

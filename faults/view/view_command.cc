@@ -3,14 +3,11 @@
 #include <fmt/core.h>
 
 #include <CLI/CLI.hpp>
-#include <algorithm>
-#include <cctype>
 #include <filesystem>
 #include <memory>
 
 #include "faults/capsule/files.h"
 #include "faults/explain/run_source.h"
-#include "faults/scenario/scenario.h"
 #include "faults/view/page.h"
 
 namespace orrery::faults {
@@ -20,35 +17,15 @@ using sim::ExitCode;
 
 struct ViewArguments {
   RunSource source;
-  std::string default_scenario_folder;
   std::string out;
 };
-
-std::string QuoteForShell(const std::string& word) {
-  const auto plain = [](unsigned char c) {
-    return std::isalnum(c) != 0 || c == '/' || c == '.' || c == '_' || c == '-';
-  };
-  if (std::ranges::all_of(word, plain)) return word;
-  std::string quoted = "'";
-  for (const char c : word) quoted += c == '\'' ? std::string("'\\''") : std::string(1, c);
-  return quoted + "'";
-}
-
-std::string ExplainCommand(const ViewArguments& arguments) {
-  const RunSource& source = arguments.source;
-  if (!source.file.empty()) return "orrery-sim explain " + QuoteForShell(source.file);
-  const bool by_default =
-      FolderOption(source.scenario, source.scenario_folder, arguments.default_scenario_folder).empty();
-  return fmt::format("orrery-sim explain --scenario {} --seed {}{}", QuoteForShell(source.scenario), source.seed,
-                     by_default ? "" : " --scenarios-dir " + QuoteForShell(source.scenario_folder));
-}
 
 std::string DefaultPageName(const RunSource& source) {
   if (!source.file.empty()) return std::filesystem::path(source.file).stem().string() + ".html";
   return fmt::format("{}-{}.html", std::filesystem::path(source.scenario).stem().string(), source.seed);
 }
 
-ExitCode FailView(ExitCode code, const std::string& message) {
+ExitCode FailView(ExitCode code, std::string_view message) {
   fmt::print(stderr, "orrery-sim: {}\n", message);
   return code;
 }
@@ -60,8 +37,8 @@ ExitCode View(const ViewArguments& arguments) {
     return FailView(ExitCode::kUsage, path + ": the page would replace its input; name another file with -o");
   }
   const Result<Timeline> timeline = LoadTimeline(arguments.source);
-  if (!timeline.ok()) return FailView(ExitCode::kUsage, timeline.status().ToString());
-  const Status written = WriteFileAtomically(path, RenderTimelinePage(*timeline, ExplainCommand(arguments)));
+  if (!timeline.ok()) return FailView(ExitCode::kUsage, timeline.status().message());
+  const Status written = WriteFileAtomically(path, RenderTimelinePage(*timeline, "orrery-sim explain " + RunArguments(arguments.source)));
   if (!written.ok()) return FailView(ExitCode::kHarness, written.ToString());
   fmt::print("{}: {}, {} events\n{}\n", timeline->title, timeline->outcome, timeline->events.size(), path);
   return ExitCode::kOk;
@@ -71,7 +48,6 @@ ExitCode View(const ViewArguments& arguments) {
 
 void AddView(CLI::App& app, const std::string& scenario_folder, std::function<ExitCode()>& action) {
   const auto arguments = std::make_shared<ViewArguments>();
-  arguments->default_scenario_folder = scenario_folder;
   CLI::App* view = app.add_subcommand("view", "Write a run as one HTML page: stores and clients over virtual time");
   AddRunSource(*view, scenario_folder, arguments->source);
   view->add_option("-o,--out", arguments->out, "The page; by default named after the run, in the current folder");

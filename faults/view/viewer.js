@@ -1,6 +1,7 @@
 // The page's state (filter, window and selection), its controls, and its start.
 
 const WINDOW_MIN = 1000;
+const LEAD_UP_EVENTS = 500;
 const SUGGESTIONS_MAX = 500;
 
 class Viewer {
@@ -99,11 +100,12 @@ class Viewer {
 
   /** @param {Target | null} target */
   select(target) {
-    const {txns, times} = this.run;
+    const {txns, all} = this.run;
     this.selected = target;
     const txn = target?.span ? target.span.type === "transaction" && target.span.subject : target && txns.namesOf(target.event)[0];
     const chosen = txns.names.map((name) => name === txn);
-    this.trail = txn ? [...times.keys()].filter((event) => txns.namesAny(event, chosen)) : [];
+    const bar = this.spans.find((span) => span.type === "transaction" && span.subject === txn);
+    this.trail = bar ? all.slice(bar.first, (bar.last ?? bar.first) + 1).filter((event) => txns.namesAny(event, chosen)) : [];
     this.details.show();
     this.list.revealSelection();
     this.repaint();
@@ -133,13 +135,13 @@ class Viewer {
     this.goTo({event: events[clamp(index, 0, events.length - 1)]});
   }
 
-  /** Shows the violation with its witness, or else with the second before it. */
+  /** Shows the violation with its witness, or else with the events that led up to it. */
   showViolation() {
     const {violation, evidence, times} = this.run;
     if (violation === null) return;
     if (!this.filtered.events.includes(violation)) this.clearFilter();
     if (times[evidence[0]] < times[evidence[evidence.length - 1]]) this.frameEvents(evidence);
-    else this.frameRange(times[violation] - 1e9, times[violation]);
+    else this.frameRange(times[Math.max(0, violation - LEAD_UP_EVENTS)], times[violation]);
     this.goTo({event: violation});
   }
 

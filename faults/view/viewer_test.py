@@ -41,6 +41,7 @@ STORY = [
     (5.2, "network", "fault", "heal the network"),
     (5.5, "node2", "merge", "region 9 -> region 4", "r=9", "r=4"),
     (5.7, "node1", "fault", "pause "),
+    (5.7, "nemesis", "fault", "pause#1 store1, 0.800 s"),
     (6, "bank0/client2", "begin", "transfer #1"),
     (6.2, "node2", "lock", f"{BAD} locks bank/70", "k=bank/70", f"t={BAD}", "r=4", "witness", "anomaly"),
     (6.5, "node1", "fault", "resume"),
@@ -48,6 +49,7 @@ STORY = [
     (7.5, "bank0/client2", "client", "transfer #1: outcome unknown"),
     (8, "invariant", "violation", "the total is 99", "violation"),
     (9, "gateway", "novelty", "a kind from the future"),
+    (9.5, "node2", "collect", f"the version of {GOOD} is removed", f"t={GOOD}"),
     (10, "invariant", "verdict", "bank: the total is 99"),
 ]
 MARKUP = "</script><!--<script>document.title='x'</script><img src=x onerror=alert(1)>&amp;'\"@DATA@"
@@ -114,11 +116,12 @@ class Story(PageTest):
 
     def test_opens_on_the_violation_and_its_witness(self):
         self.assertEqual(browser.text("#words"), "the total is 99\nnot 100")
-        self.assertIn("the total is 99", browser.text('#rows [aria-selected="true"].violation'))
+        self.assertIn("the total is 99", browser.text('#rows [aria-selected="true"].alarm'))
         self.assertEqual(self.texts("#rows .witness .swatch"), ["lock", "rollback", "violation"])
         start, length = self.window()
         self.assertTrue(6 < start < 6.2 and 8 < start + length < 8.2, (start, length))
-        self.assertEqual(browser.text("#details code"), "orrery-sim explain made-up.capsule --break-at 26")
+        self.assertEqual(browser.text("#details code"), "orrery-sim explain made-up.capsule --break-at 27")
+        self.assertNotIn("faults now", self.facts())
         browser.screenshots("viewer-story")
         browser.click("#suspects button")
         self.assertEqual(browser.text("#details p"), f"{BAD} locks bank/70")
@@ -146,8 +149,8 @@ class Story(PageTest):
                 ((9, "node2", 40), "region 4 term 6", "the end of the run"),
                 ((3.6, "network", 25), "partition node1 <-> node2 x1", "4.000000000 s, fault"),
                 ((4.8, "network", 40), "clog_send node2 -> * x1", "5.200000000 s, fault"),
-                ((1.5, "all transactions", 9), f"{GOOD}", "1.900000000 s, commit"),
-                ((6.6, "all transactions", 9), f"{BAD}", "7.000000000 s, rollback"),
+                ((1.5, "by start time", 9), f"{GOOD}", "1.900000000 s, commit"),
+                ((6.6, "in the witness", 9), f"{BAD}", "7.000000000 s, rollback"),
                 ((1.5, "bank0/client1", 9), "transfer #1: acknowledged", "2.000000000 s, client"),
                 ((7, "bank0/client2", 9), "transfer #1: outcome unknown", "7.500000000 s, client")]:
             with self.subTest(label):
@@ -158,7 +161,7 @@ class Story(PageTest):
         browser.press("0")
         for field, query, kinds in [("key", "bank/7", ["lock", "commit"]), ("key", "nk/7", ["lock", "commit", "lock", "rollback"]),
                                     ("region", "9", ["split", "leader", "merge"]), ("txn", f"start_ts {BAD}", ["lock", "rollback"]),
-                                    ("text", "CLIENT2", ["begin", "client"]), ("key", "absent", [])]:
+                                    ("text", "CLIENT2", ["begin", "client"]), ("text", "002 IS", ["rollback"]), ("key", "absent", [])]:
             with self.subTest(query):
                 browser.click(f"#{field}")
                 browser.press(query)
@@ -167,11 +170,11 @@ class Story(PageTest):
                 browser.click("#zoom-all")
                 self.assertEqual(browser.text("#count"), f"{len(STORY)} events")
         browser.click('#categories [title*="fault"]')
-        self.assertEqual(browser.text("#count"), f"{len(STORY) - 12} events")
+        self.assertEqual(browser.text("#count"), f"{len(STORY) - 13} events")
 
     def test_context_adds_faults_and_only_the_regions_involved(self):
         browser.press("0/bank/70", Keys.ENTER, "c")
-        self.assertEqual(browser.text("#count"), f"{2 + 12 + 2 + 4} events")
+        self.assertEqual(browser.text("#count"), f"{2 + 13 + 2 + 4} events")
 
     def test_by_keyboard_alone_from_the_violation_to_the_history_of_a_key(self):
         browser.press("p")
@@ -179,13 +182,13 @@ class Story(PageTest):
         browser.press(Keys.ESCAPE, Keys.ENTER, Keys.TAB, Keys.ENTER)
         self.assertEqual((browser.find("#key").get_attribute("value"), self.kinds()), ("bank/70", ["lock", "rollback"]))
         browser.press(Keys.ESCAPE, Keys.ARROW_UP)
-        self.assertEqual(self.texts("#details code"), ["orrery-sim explain made-up.capsule --break-at 22",
+        self.assertEqual(self.texts("#details code"), ["orrery-sim explain made-up.capsule --break-at 23",
                                                        "orrery-sim explain made-up.capsule --key bank/70"])
         browser.press("v")
         self.assertEqual(browser.find("#key").get_attribute("value"), "")
         browser.press("o")
         self.assertEqual(self.kinds(), ["lock", "rollback", "violation"])
-        browser.press("x0", Keys.END, "k")
+        browser.press("x0", Keys.END, "kk")
         self.assertIn("novelty", browser.text('#rows [aria-selected="true"]'))
         browser.press("?")
         self.assertTrue(browser.find("#help").is_displayed())
@@ -209,8 +212,8 @@ class Story(PageTest):
         browser.until("the wheel to zoom in", lambda: self.window()[1] < 2)
 
     def test_sections_fold(self):
-        self.assertEqual(self.texts("#labels div"), ["gateway", "invariant", "network", "node1", "node2", "all transactions",
-                                                     "bank0/client1", "bank0/client2"])
+        self.assertEqual(self.texts("#labels div"), ["invariant", "gateway", "nemesis", "network", "node1", "node2",
+                                                     "in the witness", "by start time", "bank0/client1", "bank0/client2"])
         browser.click('#labels [title="Other machines"]')
         self.assertIn("client0", self.texts("#labels div"))
         browser.press(Keys.SPACE)
@@ -235,6 +238,26 @@ class OddRuns(PageTest):
         browser.press("xj")
         browser.click('#details [data-field="key"]')
         self.assertEqual(self.kinds(), ["write"])
+
+    def test_texts_arrive_whole(self):
+        texts = ["", "1", "123", "a12b345", "0001234 56 789é\\x00", " ".join(str(1000 + i) for i in range(1100))]
+        self.show_made_up([(1, "node1", "write", text) for text in texts], outcome="ok")
+        self.assertEqual(self.texts("#rows .row > :last-child"), texts)
+
+    def test_every_anomaly_stands_out_among_events_of_the_same_moment(self):
+        self.show_made_up([(1, "node1", kind, kind) for kind in ("split", "anomaly", "commit")] + [(2, "node1", "boot", "")], outcome="ok")
+        self.assertEqual(self.texts("#rows .alarm .swatch"), ["anomaly"])
+        browser.click_at("#plot", browser.find("#plot").size["width"] / 2, 28)
+        self.assertEqual(browser.text("#details h2"), "anomaly")
+
+    def test_pipelined_commands_of_a_served_program_meet_their_replies(self):
+        lines = [("request", "INCR"), ("request", "INCR"), ("request", "GET"), ("reply", "pushed"), ("reply", "INCR -> 1"),
+                 ("reply", "INCR -> no reply, outcome unknown"), ("reply", "GET -> error WRONGTYPE")]
+        self.show_made_up([(second, "program/conn1", *line) for second, line in enumerate(lines)], outcome="ok")
+        for steps, (outcome, end) in enumerate([("acknowledged", 4), ("unknown", 5), ("failed", 6)]):
+            browser.press(Keys.ESCAPE, Keys.HOME, "j" * steps)
+            browser.click("#details dd button:last-child")
+            self.assertEqual((self.facts()["outcome"], self.facts()["to"]), (outcome, f"{end}.000000000 s, reply"))
 
     def test_the_policy_refuses_other_scripts(self):
         self.show_made_up(STORY)
@@ -265,21 +288,22 @@ class Command(PageTest):
         return done.stdout + done.stderr
 
     def test_a_failing_seed_and_its_capsule_show_the_same_run(self):
-        source = ["--scenario", ROOT / "workloads/scenarios/canary.toml", "--seed", 7]
-        self.assertEqual(self.simulator("view", *source).splitlines()[-1], "canary-7.html")
-        self.show(folder / "canary-7.html")
-        violation = browser.text("#rows .violation")
-        self.assertIn("acknowledged writes are lost", browser.text("#words"))
+        source = ["--scenario", ROOT / "workloads/scenarios/canary.toml", "--seed", 2]
+        self.assertEqual(self.simulator("view", *source).splitlines()[-1], "canary-2.html")
+        self.show(folder / "canary-2.html")
+        violation = browser.text('#rows [aria-selected="true"]')
+        self.assertIn(browser.text("#words"), self.simulator("run", *source, "--capsule", "it's lost.capsule", code=10))
+        self.assertIn(browser.text("#outcome"), violation)
         self.assertLessEqual({"node1", "node2", "node3", "set0/client0"}, set(self.texts("#labels div")))
         browser.screenshots("viewer-canary")
-        self.simulator("run", *source, "--capsule", "it's lost.capsule", code=12)
         self.simulator("view", "it's lost.capsule", "-o", "capsule.html")
         self.show(folder / "capsule.html")
-        self.assertEqual(browser.text("#rows .violation"), violation)
+        self.assertEqual(browser.text('#rows [aria-selected="true"]'), violation)
         self.assertEqual(shlex.split(browser.text("#details code"))[:4], ["orrery-sim", "explain", "it's lost.capsule", "--break-at"])
 
     def test_a_real_run_has_leaders_operations_and_transactions(self):
-        (folder / "small.toml").write_text('title = "t"\n[run]\nsafety_seconds = 1\n[[workload]]\nname = "bank"\nclients = 1\n')
+        (folder / "small.toml").write_text('title = "t"\n[cluster]\nplacement = true\n[run]\nsafety_seconds = 1\n'
+                                           '[[workload]]\nname = "bank"\nclients = 1\n')
         self.simulator("view", "--scenario", "./small.toml")
         self.show(folder / "small-1.html")
         browser.click("#text")
@@ -291,6 +315,15 @@ class Command(PageTest):
         browser.press("begin", Keys.ENTER, Keys.END)
         browser.click("#details dd button")
         self.assertEqual(self.facts()["outcome"], "acknowledged")
+
+    def test_a_recording_shows_the_commands_of_its_program(self):
+        program = ("import os, socket; host, port = os.environ['ORRERY_REDIS'].split(',')[0].rsplit(':', 1); "
+                   "store = socket.create_connection((host, port)); store.sendall(b'INCR <b>\\r\\n'); store.recv(99)")
+        self.simulator("serve", "--scenario", "serve/calm", "--record", "served.rec", "--", sys.executable, "-c", program)
+        self.simulator("view", "served.rec")
+        self.show(folder / "served.html")
+        browser.press("/<b>", Keys.ENTER, Keys.HOME)
+        self.assertRegex(self.facts()["part of"], '^INCR key "<b>" -> ')
 
     def test_bad_input_is_named_and_leaves_no_page(self):
         (folder / "cut.capsule").write_text("format = ")
