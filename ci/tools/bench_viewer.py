@@ -17,7 +17,7 @@ def write_long_page(folder: pathlib.Path) -> tuple[pathlib.Path, int]:
     """The scenario `transactions`, lengthened until it has enough events. Returns the page and their number."""
     original = (ROOT / "workloads" / "scenarios" / "transactions.toml").read_text()
     scenario, page = folder / "long.toml", folder / "long.html"
-    for seconds in (20, 30, 45, 70, 100, 150):
+    for seconds in (100, 150, 250):
         scenario.write_text(re.sub(r"(?m)^safety_seconds = .*", f"safety_seconds = {seconds}", original))
         output = must([program("orrery-sim"), "view", "--scenario", scenario, "-o", page], "orrery-sim view", timeout=900)
         events = int(re.findall(r"(\d+) events", output)[-1])

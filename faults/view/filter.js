@@ -66,7 +66,8 @@ class Filtered {
     /** In order. */
     this.events = shown.filter((event) => !filter.hidden.has(run.category(event)));
     /** In the order of their beginnings. */
-    this.spans = narrowed ? Filtered.touchedSpans(run, spans, matches, regions) : spans;
+    this.spans = (narrowed ? Filtered.touchedSpans(run, spans, matches, regions) : spans).filter((span) =>
+      span.type !== "operation" || !filter.hidden.has(run.category(span.first)));
   }
 
   /** @param {Run} run @param {number[]} matches @param {Set<string>} regions */

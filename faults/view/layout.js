@@ -5,7 +5,7 @@
  * @typedef {{spans: Span[], rows: number[], top: number, height: number}} Band
  */
 /**
- * A lane, or the heading of a section. Ticks are drawn in the first LINE pixels.
+ * A lane, or the heading of a section. `events` are drawn as ticks in the first LINE pixels.
  * @typedef {{name: string, heading: boolean, top: number, height: number, events: number[], bands: Band[], downs: Span[],
  *   witness: boolean}} Lane
  */
@@ -19,7 +19,7 @@ function sectionOf(lane) {
   if (TRANSACTION_LANES.includes(lane)) return "Transactions";
   if (/^node\d+$/.test(lane)) return "Stores";
   if (lane.includes("/")) return "Clients";
-  return /^(client\d+|stranger)$/.test(lane) ? "Other machines" : "Cluster";
+  return /^(client\d+|stranger|program)$/.test(lane) ? "Other machines" : "Cluster";
 }
 
 /**
@@ -52,7 +52,9 @@ function makeLane(name, run, events, spans) {
     bands.push({spans: ofType, rows, top: height - 1, height: Math.min(count, rowsMax) * BAR});
     height += Math.min(count, rowsMax) * BAR + 1;
   }
-  return {name, heading: false, top: 0, height, events, bands, downs: byType.get("down") ?? [],
+  const barEnds = new Set(operations.flatMap(({first, last}) => [first, last]));
+  const ticks = events.filter((event) => run.isEvidence[event] || !barEnds.has(event));
+  return {name, heading: false, top: 0, height, events: ticks, bands, downs: byType.get("down") ?? [],
           witness: name === TRANSACTION_LANES[0] || events.some((event) => run.isEvidence[event])};
 }
 

@@ -136,16 +136,27 @@ Json RunData(const Timeline& timeline, const std::string& explain_command) {
     regions.Add(Decimals(event.regions));
     if (event.witness) witness.push_back(i);
   }
-  return {{"title", timeline.title},     {"outcome", timeline.outcome},
-          {"words", timeline.words},     {"repro", timeline.repro},
-          {"explain", explain_command},  {"violation", timeline.violation ? Json(*timeline.violation) : Json()},
+  return {{"title", timeline.title},
+          {"outcome", timeline.outcome},
+          {"words", timeline.words},
+          {"repro", timeline.repro},
+          {"explain", explain_command},
+          {"violation", timeline.violation ? Json(*timeline.violation) : Json()},
           {"anomaly", timeline.anomaly ? Json(*timeline.anomaly) : Json()},
-          {"suspects", {{"key", timeline.subject.keys}, {"txn", Decimals(timeline.subject.txns)}, {"region", Decimals(timeline.subject.regions)}}},
- {"witness", witness},          {"times", times.ToJson()},
-          {"numbers", numbers.ToJson()}, {"actors", actors.ToJson()},
-          {"lanes", lanes.ToJson()},     {"kinds", kinds.ToJson()},
-          {"texts", texts.ToJson()},     {"keys", keys.ToJson()},
-          {"txns", txns.ToJson()},       {"regions", regions.ToJson()}};
+          {"suspects",
+           {{"key", timeline.subject.keys},
+            {"txn", Decimals(timeline.subject.txns)},
+            {"region", Decimals(timeline.subject.regions)}}},
+          {"witness", witness},
+          {"times", times.ToJson()},
+          {"numbers", numbers.ToJson()},
+          {"actors", actors.ToJson()},
+          {"lanes", lanes.ToJson()},
+          {"kinds", kinds.ToJson()},
+          {"texts", texts.ToJson()},
+          {"keys", keys.ToJson()},
+          {"txns", txns.ToJson()},
+          {"regions", regions.ToJson()}};
 }
 
 }  // namespace

@@ -247,8 +247,10 @@ class LanePainter extends Painter {
     const hasOperations = lane.bands.some((band) => band.spans[0]?.type === "operation");
     ticks.forEach(({x, event}, i) => {
       const room = Math.min(420, (ticks[i + 1]?.x ?? this.width) - x - 16);
-      if (room < 50 || hasOperations || (run.category(event) < MINOR_CATEGORIES && ticks.length > SPARSE_TICKS)) return;
-      const [kind, text] = [run.kind(event), run.text(event)];
+      const kind = run.kind(event);
+      const minor = run.category(event) < MINOR_CATEGORIES && ticks.length > SPARSE_TICKS;
+      if (room < 50 || hasOperations || minor || kind === "boot") return;
+      const text = run.text(event);
       this.write("muted", kind === "fault" || text.startsWith(kind) ? text : `${kind} ${text}`, x + 9, top + LINE / 2, room);
     });
     for (const {x, event} of ticks.sort((a, b) => a.weight - b.weight)) this.tick(event, x, top, hasOperations);

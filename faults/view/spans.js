@@ -132,7 +132,7 @@ class SpanFinder {
   }
 
   /**
-   * A Redis command of a program under `serve`. Replies come in order and repeat their command; pushed messages do not.
+   * A Redis command of a program under `serve`. Replies come in order and repeat its start; pushed messages do not.
    * @param {number} event @param {string} kind @param {string} lane @param {string} text
    */
   takeCommand(event, kind, lane, text) {
@@ -142,11 +142,12 @@ class SpanFinder {
       unanswered.push(this.add("operation", event, text, "muted"));
       return;
     }
-    const index = unanswered.findIndex(({label}) => text.startsWith(`${label} -> `));
+    const [, command, answer] = /^((?:[^"]|"[^"]*")*?)( -> .*)/.exec(text) ?? [];
+    const index = command ? unanswered.findIndex(({label}) => label.startsWith(command)) : -1;
     if (index < 0) return;
     const [span] = unanswered.splice(index, 1);
     Object.assign(span, {last: event, to: this.run.times[event]});
-    this.conclude(span, text, COMMAND_OUTCOMES, text.slice(span.label.length));
+    this.conclude(span, span.label + answer, COMMAND_OUTCOMES, answer);
   }
 
   /** @param {Span} span @param {string} label @param {typeof OPERATION_OUTCOMES} outcomes @param {string} answer */

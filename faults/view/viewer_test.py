@@ -10,9 +10,10 @@ import sys
 import tempfile
 import unittest
 
-from browser import Browser
 from selenium.webdriver import ActionChains, Keys
 from selenium.webdriver.common.actions.wheel_input import ScrollOrigin
+
+from browser import Browser
 
 FIXTURE, SIMULATOR = (str(pathlib.Path(path).resolve()) for path in sys.argv[1:3])
 ROOT = pathlib.Path(__file__).resolve().parents[2]
@@ -159,9 +160,10 @@ class Story(PageTest):
 
     def test_filters(self):
         browser.press("0")
-        for field, query, kinds in [("key", "bank/7", ["lock", "commit"]), ("key", "nk/7", ["lock", "commit", "lock", "rollback"]),
-                                    ("region", "9", ["split", "leader", "merge"]), ("txn", f"start_ts {BAD}", ["lock", "rollback"]),
-                                    ("text", "CLIENT2", ["begin", "client"]), ("text", "002 IS", ["rollback"]), ("key", "absent", [])]:
+        for field, query, kinds in [
+                ("key", "bank/7", ["lock", "commit"]), ("key", "nk/7", ["lock", "commit", "lock", "rollback"]),
+                ("region", "9", ["split", "leader", "merge"]), ("txn", f"start_ts {BAD}", ["lock", "rollback"]),
+                ("text", "CLIENT2", ["begin", "client"]), ("text", "002 IS", ["rollback"]), ("key", "absent", [])]:
             with self.subTest(query):
                 browser.click(f"#{field}")
                 browser.press(query)
@@ -230,7 +232,8 @@ class OddRuns(PageTest):
     def test_markup_and_invalid_bytes_stay_text(self):
         self.show_made_up([(1, MARKUP, MARKUP, MARKUP + "\udcff", f"k={MARKUP}", "violation"), (1, "node1", "write", "", "k=")],
                           MARKUP, MARKUP, MARKUP + "\udcc3")
-        self.assertEqual(self.texts("#title, #outcome, #words, #details p"), [MARKUP, MARKUP, MARKUP + "\ufffd", MARKUP + "\ufffd"])
+        self.assertEqual(self.texts("#title, #outcome, #words, #details p"),
+                         [MARKUP, MARKUP, MARKUP + "\ufffd", MARKUP + "\ufffd"])
         self.assertEqual(shlex.split(self.texts("#details code")[1])[-1], MARKUP)
         browser.click('#details [data-field="key"]')
         self.assertEqual((self.kinds(), self.texts("#labels div")[-1]), ([MARKUP], MARKUP))
@@ -245,14 +248,16 @@ class OddRuns(PageTest):
         self.assertEqual(self.texts("#rows .row > :last-child"), texts)
 
     def test_every_anomaly_stands_out_among_events_of_the_same_moment(self):
-        self.show_made_up([(1, "node1", kind, kind) for kind in ("split", "anomaly", "commit")] + [(2, "node1", "boot", "")], outcome="ok")
+        crowd = [(1, "node1", kind, kind) for kind in ("split", "anomaly", "commit")]
+        self.show_made_up([*crowd, (2, "node1", "boot", "")], outcome="ok")
         self.assertEqual(self.texts("#rows .alarm .swatch"), ["anomaly"])
         browser.click_at("#plot", browser.find("#plot").size["width"] / 2, 28)
         self.assertEqual(browser.text("#details h2"), "anomaly")
 
     def test_pipelined_commands_of_a_served_program_meet_their_replies(self):
-        lines = [("request", "INCR"), ("request", "INCR"), ("request", "GET"), ("reply", "pushed"), ("reply", "INCR -> 1"),
-                 ("reply", "INCR -> no reply, outcome unknown"), ("reply", "GET -> error WRONGTYPE")]
+        lines = [("request", "INCR"), ("request", "INCR"), ("request", 'SET key " -> " "1"'), ("reply", "pushed"),
+                 ("reply", "INCR -> 1"), ("reply", "INCR -> no reply, outcome unknown"),
+                 ("reply", 'SET key " -> " -> error OOM')]
         self.show_made_up([(second, "program/conn1", *line) for second, line in enumerate(lines)], outcome="ok")
         for steps, (outcome, end) in enumerate([("acknowledged", 4), ("unknown", 5), ("failed", 6)]):
             browser.press(Keys.ESCAPE, Keys.HOME, "j" * steps)
@@ -299,7 +304,8 @@ class Command(PageTest):
         self.simulator("view", "it's lost.capsule", "-o", "capsule.html")
         self.show(folder / "capsule.html")
         self.assertEqual(browser.text('#rows [aria-selected="true"]'), violation)
-        self.assertEqual(shlex.split(browser.text("#details code"))[:4], ["orrery-sim", "explain", "it's lost.capsule", "--break-at"])
+        self.assertEqual(shlex.split(browser.text("#details code"))[:4],
+                         ["orrery-sim", "explain", "it's lost.capsule", "--break-at"])
 
     def test_a_real_run_has_leaders_operations_and_transactions(self):
         (folder / "small.toml").write_text('title = "t"\n[cluster]\nplacement = true\n[run]\nsafety_seconds = 1\n'
