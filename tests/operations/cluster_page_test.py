@@ -180,7 +180,10 @@ class Open(PageCase):
 
 
 class LargeCluster(http.server.BaseHTTPRequestHandler):
-    """The page's files, with data about more regions and stores than a test could start. Region N begins at key N."""
+    """The page's files, with data about more regions and stores than a test could start.
+
+    Region N begins at key N. The last one has not reported to the placement driver yet.
+    """
 
     REGIONS = 10_000
     STORES = 12
@@ -189,7 +192,7 @@ class LargeCluster(http.server.BaseHTTPRequestHandler):
         voters = [str((number * 5 + offset) % self.STORES + 1) for offset in range(3)]
         return {"id": str(number), "start": {"kind": "txn", "key": f"shop/customers/{number:06}/orders"}, "version": 1,
                 "conf_version": 1, "leader": voters[0], "voters": voters, "bytes": (8 + number * 37 % 88) << 20,
-                **({"end": None} if number == self.REGIONS else {})}
+                **({"end": None, "leader": "0", "bytes": 0} if number == self.REGIONS else {})}
 
     def survey(self):
         stores = [{"id": str(number), "address": f"store-{number}:7700", "state": "up", "error": "", "replicas": 2500,
@@ -226,6 +229,7 @@ class Large(PageCase):
         self.open(url)
         browser = self.browser
         browser.until_text("#shown", "10,000 regions")
+        self.assertIn("at least 503 GiB", browser.text("#totals"))
         browser.screenshots("cluster-large")
         browser.click("[data-metric=load]")
         browser.click("#notable span:last-child button")
@@ -244,6 +248,7 @@ class Large(PageCase):
         self.until_selected({"id": 4320})
         browser.open(f"{url}#region=10000")
         browser.until_text("#region", "the end of all keys")
+        self.assertIn("Size\nnot known", browser.text("#region"))
         self.assertFalse(browser.find("#later").is_enabled())
         self.check_highlight()
         self.assertEqual(browser.errors(), [])

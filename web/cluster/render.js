@@ -263,13 +263,23 @@ export function slowRequestsTable(survey) {
   return [...notes, table(["Store", "Request", "#Took", "Stages", "#Ended"], rows, "None reported.")];
 }
 
+/**
+ * A new leader of the placement driver knows a region's size only once that region's leader has reported to it.
+ * @param {Region[]} regions
+ */
+function sizeOf(regions) {
+  const bytes = regions.reduce((sum, region) => sum + region.bytes, 0);
+  if (!regions.some((region) => region.leader === "0" && region.bytes === 0)) return formatBytes(bytes);
+  return bytes === 0 ? "not known" : `at least ${formatBytes(bytes)}`;
+}
+
 /** @param {Survey} survey @param {Region[]} regions */
 export function totals(survey, regions) {
   const known = survey.regions_age_ms !== null;
   const figures = {
     "Stores up": `${survey.stores.length - lostStores(survey).size} of ${survey.stores.length}`,
     "Regions": known ? formatNumber(regions.length) : "not known",
-    "Data, one replica": known && survey.pd ? formatBytes(regions.reduce((sum, region) => sum + region.bytes, 0)) : "not known",
+    "Data, one replica": known && survey.pd ? sizeOf(regions) : "not known",
     "Requests a second in hot regions": formatNumber(Object.values(survey.region_loads).reduce((sum, rate) => sum + total(rate), 0)),
   };
   return Object.entries(figures).map(([name, value]) => element("div", "panel", element("dt", "", name), element("dd", "", value)));
@@ -326,7 +336,7 @@ export function regionFacts(survey, regions, index) {
     Voters: stores(region.voters),
     Learners: stores(region.learners ?? []),
     Epoch: [`version ${region.version}, conf_ver ${region.conf_version}`],
-    Size: survey.pd ? [formatBytes(region.bytes)] : [],
+    Size: survey.pd ? [sizeOf([region])] : [],
     Load: [load ? `${formatNumber(load.reads)} reads/s, ${formatNumber(load.writes)} writes/s` : "not among the hottest"],
     Operator: region.doing ? [region.doing] : [],
   };
