@@ -99,7 +99,8 @@ export function formatNumber(value) {
 
 /** @param {number} bytes */
 export function formatBytes(bytes) {
-  const power = Math.min(5, Math.floor(Math.log2(Math.max(bytes, 1)) / 10));
+  let power = 0;
+  while (power < 5 && bytes / 1024 ** power >= 999.5) power++;
   return `${formatNumber(bytes / 1024 ** power)} ${["B", "KiB", "MiB", "GiB", "TiB", "PiB"][power]}`;
 }
 
@@ -314,7 +315,8 @@ export function legend(survey, cells, highlighted) {
 export function notableRegions(cells, title, label) {
   /** @param {string} name @param {Cell[]} chosen */
   const line = (name, chosen) => (chosen.length === 0 ? [] : [element("div", "toolbar", name,
-    ...chosen.slice(0, NOTABLE_MAX).map((cell) => element("span", "store", regionLink(cell.region.id), ` ${label(cell.weight)}`)))]);
+    ...chosen.slice(0, NOTABLE_MAX).map((cell) => element("span", "store", regionLink(cell.region.id),
+      cell.weight > 0 ? ` (${label(cell.weight)})` : "")))]);
   return [...line(title, cells.filter((cell) => cell.weight > 0).sort((a, b) => b.weight - a.weight)),
     ...line("Without a majority", cells.filter((cell) => cell.health === "unavailable"))];
 }
