@@ -196,7 +196,8 @@ Status AccessWorkload::AwaitFreshClusterPage(Step& step) const {
     if (const Result<Bytes> body = FetchFromAnyStore(step, "/ui/cluster", step.deadline); body.ok()) {
       auto page = nlohmann::json::parse(*body, nullptr, false);
       ORRERY_RETURN_IF_ERROR(Require(page.is_object(), "the cluster page is malformed: " + Printable(*body)));
-      if (page["survey"]["pd"]["error"] == "") return Status::Ok();
+      const nlohmann::json& error = page["survey"]["pd"]["error"];
+      if (error.is_string() && error.get<std::string>().empty()) return Status::Ok();
     }
     runtime.scheduler.SleepFor(kOneStorePatience);
   }
