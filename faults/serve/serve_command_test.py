@@ -109,8 +109,9 @@ class Serve(harness.Case):
     def test_the_fixed_example_passes_although_it_repeats_what_took_effect(self):
         # Every run must pass. They go on until the script has met an id twice: it then replies with a string.
         trace = pathlib.Path(self.path("trace"))
+        fixed = [sys.executable, EXAMPLE, "--fixed", "--views", 400]
         for seed in itertools.count(7):
-            code, out, report = self.serve("--seed", seed, "--trace", trace, "--", sys.executable, EXAMPLE, "--fixed", "--views", 400)
+            code, out, report = self.serve("--seed", seed, "--trace", trace, "--", *fixed)
             self.assertEqual((code, out.splitlines()[-1]), (0, "ok: counter is 400 after 400 views"), out)
             if re.search(rb'reply +EVAL key "counter" key "seen:(\d+)" -> "\1"', trace.read_bytes()):
                 break
