@@ -193,6 +193,7 @@ def next_steps(folder):
   build/release/orrery-sim list                                scenarios, workloads, faults
   build/release/orrery-sim run --scenario everything --seed 1  every kind of fault in one minute of cluster time
   build/release/orrery-sim run --scenario everything --seed 1 --trace trace.txt
+  build/release/orrery-sim view --scenario canary --seed 2     a run that loses data, as a page
   build/release/orrery dev --dir {folder.relative_to(ROOT)}          this cluster again
   ./ci/test                                                    every test""")
 

@@ -83,7 +83,9 @@ def run_static_checks(score):
 
 def run_demo(score):
     done = capture([sys.executable, "ci/tools/demo.py", "--short", "--no-build"], timeout=900)
-    score.add(done.exit_code == 0, f"ci/demo --short: exit {done.exit_code}\n{done.output}{done.errors}")
+    page = done.output.rstrip().rpartition("\n")[2]
+    score.add(done.exit_code == 0 and page.endswith(".html") and os.path.isfile(page),
+              f"ci/demo --short must exit with 0 and end with the path of a page: exit {done.exit_code}\n{done.output}{done.errors}")
 
 
 def check_mutants(score):

@@ -73,10 +73,11 @@ class Filtered {
   /** @param {Run} run @param {number[]} matches @param {Set<string>} regions */
   static withContext(run, matches, regions) {
     const matching = new Set(matches);
+    const inCluster = (/** @type {string} */ lane) => ["Cluster", "Stores"].includes(sectionOf(lane));
     const involved = run.regions.names.map((name) => regions.has(name));
     return run.all.filter((event) => {
       const category = CATEGORIES[run.category(event)].name;
-      return matching.has(event) || category === "faults" || category === "checks" ||
+      return matching.has(event) || category === "checks" || (category === "faults" && inCluster(run.lane(event))) ||
         (category === "regions" && run.regions.namesAny(event, involved));
     });
   }

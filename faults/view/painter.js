@@ -77,18 +77,20 @@ class Painter {
     for (let y = 0; y < this.height; y += 8) this.fill("bad", this.x(times[anomaly]) - 1, y, 2, 4);
   }
 
-  /**
-   * A label on the axis, on that side of an event which has room.
-   * @param {number | null} event @param {string} text @param {"left" | "right"} preferred
-   */
-  flag(event, text, preferred) {
-    if (event === null) return;
-    const x = this.x(this.run.times[event]);
-    const width = this.context.measureText(text).width + 12;
-    if (x < 0 || x > this.width) return;
-    const left = (preferred === "left" ? x >= width : x + width > this.width) ? x - width : x;
-    this.fill("bad", left, 2, width, this.height - 4);
-    this.write("on-color", text, left + 6, this.height / 2 + 1);
+  /** Names those lines, each on the side that has room. The violation's name wins where both do not fit. */
+  failureFlags() {
+    let limit = Infinity;
+    for (const name of /** @type {const} */ (["violation", "anomaly"])) {
+      const event = this.run[name];
+      const x = event === null ? -1 : this.x(this.run.times[event]);
+      if (x < 0 || x > this.width) continue;
+      const width = this.context.measureText(name).width + 12;
+      const left = x + width > Math.min(this.width, limit) ? x - width : x;
+      if (left < 0 || left + width > limit) continue;
+      this.fill("bad", left, 2, width, this.height - 4);
+      this.write("on-color", name, left + 6, this.height / 2 + 1);
+      limit = left;
+    }
   }
 
   /** @param {TimeRange} range @param {string} color */
@@ -105,8 +107,7 @@ class Painter {
       this.write("muted", label, x + 4, this.height / 2 + 1);
     }
     this.failureLines();
-    this.flag(this.run.anomaly, "anomaly", "left");
-    this.flag(this.run.violation, "violation", "right");
+    this.failureFlags();
   }
 
   /**
@@ -297,7 +298,7 @@ class LanePainter extends Painter {
     const box = span && this.boxes.find((drawn) => drawn.span === span);
     if (box) context.strokeRect(box.left, box.top, box.right - box.left, box.bottom - box.top);
     if (span) return;
-    this.fill("accent", this.x(run.times[event]), 0, 1, this.height, 0.5);
+    if (event !== run.violation) this.fill("accent", this.x(run.times[event]), 0, 1, this.height, 0.5);
     for (const {x, y} of pointsOf([event])) this.ring("accent", x, y, 8.5);
   }
 }

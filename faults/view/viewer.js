@@ -1,7 +1,7 @@
 // The page's state (filter, window and selection), its controls, and its start.
 
 const WINDOW_MIN = 1000;
-const LEAD_UP_EVENTS = 500;
+const LEAD_UP_EVENTS = 300;
 const SUGGESTIONS_MAX = 500;
 
 class Viewer {
@@ -135,13 +135,12 @@ class Viewer {
     this.goTo({event: events[clamp(index, 0, events.length - 1)]});
   }
 
-  /** Shows the violation with its witness, or else with the events that led up to it. */
+  /** Shows the violation with its witness and the events that led up to it. */
   showViolation() {
-    const {violation, evidence, times} = this.run;
+    const {violation, evidence} = this.run;
     if (violation === null) return;
     if (!this.filtered.events.includes(violation)) this.clearFilter();
-    if (times[evidence[0]] < times[evidence[evidence.length - 1]]) this.frameEvents(evidence);
-    else this.frameRange(times[Math.max(0, violation - LEAD_UP_EVENTS)], times[violation]);
+    this.frameEvents([clamp(violation - LEAD_UP_EVENTS, 0, evidence[0]), ...evidence]);
     this.goTo({event: violation});
   }
 
