@@ -75,8 +75,8 @@ class Serve(harness.Case):
         for field in ("fingerprint", "events", "signature", "command_exit_code"):
             self.assertEqual(replayed[field], served[field], field)
 
-    def wrong(self, code, names, *words):
-        self.refused(code, names, *words, program=harness.SIMULATOR, timeout=PATIENCE)
+    def wrong(self, code, names, *words, **options):
+        self.refused(code, names, *words, program=harness.SIMULATOR, timeout=PATIENCE, **options)
 
     def start(self, *words):
         process = self.enterContext(subprocess.Popen(
@@ -171,7 +171,8 @@ class Serve(harness.Case):
         self.wrong(1, ["static.toml", "cluster.placement"], *record, "--scenario", "static")
         self.wrong(1, ["cannot record", self.path("none/r")], "serve", "--record", self.path("none/r"))
         self.wrong(14, ["cannot record", "No space"], "serve", "--record", "/dev/full")
-        self.wrong(127, ["cannot start no-such-program: No such file"], *record, "--", "no-such-program")
+        self.wrong(127, ["cannot start no-such-program: No such file"], *record, "--", "no-such-program",
+                   variables={"PATH": self.dir})
 
     def test_what_cannot_be_replayed_is_named(self):
         _, _, report = self.serve("--", "true")
