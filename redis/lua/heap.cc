@@ -98,6 +98,15 @@ void Heap::Free(void* block, size_t bytes) {
   free = static_cast<uint32_t>(static_cast<char*>(block) - base_);
 }
 
+Heap::Image Heap::Copy() const {
+  return {.state = state_, .blocks = Bytes(base_, state_.end)};
+}
+
+void Heap::Load(const Image& image) {
+  state_ = image.state;
+  std::memcpy(base_, image.blocks.data(), image.blocks.size());
+}
+
 void Heap::TakeSnapshot() {
   ORRERY_ASSERT(state_.end < kKeptHeapBytes);
   state_.largest_bytes = 0;

@@ -36,6 +36,12 @@ class Heap {
   size_t largest_bytes() const { return state_.largest_bytes; }
   Stack stack() const;
 
+  /// A copy of the blocks, valid only for the heap that made it.
+  struct Image;
+  Image Copy() const;
+  /// Requires: the heap is at its snapshot, and `image` is a later state.
+  void Load(const Image& image);
+
   void TakeSnapshot();
   /// Returns to the snapshot, and gives memory back to the kernel if much was used. Requires: the stack is not in use.
   void Restore();
@@ -57,6 +63,11 @@ class Heap {
   State state_;
   State snapshot_state_;
   Bytes snapshot_;
+};
+
+struct Heap::Image {
+  State state;
+  Bytes blocks;
 };
 
 }  // namespace orrery::lua

@@ -21,6 +21,16 @@ constexpr size_t kWorstBytesPerWorkUnit = size_t{256} << 10;
 /// The allocator cannot shorten the period of a coroutine, so that is short from the start.
 constexpr int kCoroutineCheckPeriod = 16;
 constexpr size_t kErrorBytesMax = size_t{64} << 10;
+/// Copying a heap is faster than loading bytecode of these sizes.
+constexpr size_t kPreloadedBytecodeMin = size_t{2} << 10;
+constexpr size_t kPreloadedBytecodeMax = size_t{128} << 10;
+/// Of each interpreter.
+constexpr size_t kPreloadedBytesMax = size_t{1} << 20;
+constexpr const char* kPreloadedFunction = "preloaded";
+
+void PushFunction(lua_State* state, ByteView bytecode) {
+  if (luaL_loadbuffer(state, bytecode.data(), bytecode.size(), kChunkName) != 0) lua_error(state);
+}
 
 void SetList(lua_State* state, const char* name, std::span<const Bytes> words) {
   lua_createtable(state, static_cast<int>(words.size()), 0);
@@ -91,7 +101,7 @@ Interpreter& Interpreter::Of(lua_State* state) {
   return *static_cast<Interpreter*>(self);
 }
 
-Status Interpreter::Enter(Host& host, FunctionRef<void(lua_State*)> body) {
+Status Interpreter::Enter(Host& host, FunctionRef<void(lua_State*)> body, Heap::Image* after) {
   struct Reset {
     ~Reset() {
       self.heap_->Restore();
@@ -115,6 +125,7 @@ Status Interpreter::Enter(Host& host, FunctionRef<void(lua_State*)> body) {
     const ByteView message = BytesAt(state_, -1).substr(0, kErrorBytesMax);
     Outside([message] { return Status(StatusCode::kInvalidArgument, "ERR " + Printable(message, kErrorBytesMax)); });
   });
+  if (after != nullptr && stopped_.ok()) *after = heap_->Copy();
   return stopped_;
 }
 
@@ -134,14 +145,37 @@ Result<Bytes> Interpreter::Compile(ByteView source, Host& host) {
   return bytecode;
 }
 
+Status Interpreter::Preload(ByteView bytecode, Host& host) {
+  auto known = std::ranges::find(preloaded_, bytecode, &Preloaded::bytecode);
+  if (known == preloaded_.end()) {
+    Preloaded added{.bytecode = Bytes(bytecode), .heap = {}};
+    const auto load = [bytecode](lua_State* state) {
+      PushFunction(state, bytecode);
+      lua_setfield(state, LUA_REGISTRYINDEX, kPreloadedFunction);
+    };
+    ORRERY_RETURN_IF_ERROR(Enter(host, load, &added.heap));
+    known = preloaded_.insert(preloaded_.begin(), std::move(added));
+  }
+  heap_->Load(known->heap);
+  size_t bytes = 0;
+  std::erase_if(preloaded_, [&bytes](const Preloaded& each) {
+    bytes += each.bytecode.size() + each.heap.blocks.size();
+    return bytes > kPreloadedBytesMax;
+  });
+  return Status::Ok();
+}
+
 Status Interpreter::Run(const Script& script, Host& host, RespWriter& reply) {
+  const bool preloads =
+      script.bytecode.size() >= kPreloadedBytecodeMin && script.bytecode.size() <= kPreloadedBytecodeMax;
+  if (preloads) ORRERY_RETURN_IF_ERROR(Preload(script.bytecode, host));
   return Enter(host, [&](lua_State* state) {
     SetList(state, "KEYS", script.keys);
     SetList(state, "ARGV", script.arguments);
     int line = 0;
     lua_pushlightuserdata(state, &line);
     lua_pushcclosure(state, NoteErrorLine, 1);
-    if (luaL_loadbuffer(state, script.bytecode.data(), script.bytecode.size(), kChunkName) != 0) lua_error(state);
+    preloads ? lua_getfield(state, LUA_REGISTRYINDEX, kPreloadedFunction) : PushFunction(state, script.bytecode);
     lua_pcall(state, 0, 1, -2) == 0 ? WriteReply(state, reply) : WriteRaised(state, script.name, line, reply);
     Pay(0);
   });

@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <memory>
 #include <span>
+#include <vector>
 
 #include "redis/lua/heap.h"
 #include "runtime/fiber/side_stack.h"
@@ -37,8 +38,8 @@ class Host {
   virtual uint32_t DrawSeed() = 0;
 };
 
-/// One Lua 5.1 state with Redis' libraries. Every run begins from the same bytes, so nothing of one script reaches the
-/// next, and the same answers of the host give the same run.
+/// One Lua 5.1 state with Redis' libraries. All runs of a script begin from the same bytes, so nothing of one
+/// reaches the next, and the same answers of the host give the same run.
 class Interpreter {
  public:
   /// kBusy: there is no memory for it. Does not suspend.
@@ -93,8 +94,11 @@ class Interpreter {
 
   explicit Interpreter(std::unique_ptr<Heap> heap) : heap_(std::move(heap)), stack_(heap_->stack()) {}
 
-  /// Runs `body` as a protected C function, and resets the interpreter afterwards.
-  Status Enter(Host& host, FunctionRef<void(lua_State*)> body);
+  /// Runs `body` as a protected C function, and resets the interpreter afterwards. `after`, unless it is null, gets the
+  /// heap as a successful `body` has left it.
+  Status Enter(Host& host, FunctionRef<void(lua_State*)> body, Heap::Image* after = nullptr);
+  /// Puts the heap into the state in which the function of `bytecode` is in the registry. Suspends.
+  Status Preload(ByteView bytecode, Host& host);
   void Pay(size_t work_at_least);
   /// How many instructions may run unchecked.
   int CheckPeriod() const;
@@ -104,6 +108,11 @@ class Interpreter {
   std::unique_ptr<Heap> heap_;
   SideStack stack_;
   lua_State* state_ = nullptr;
+  struct Preloaded {
+    Bytes bytecode;
+    Heap::Image heap;
+  };
+  std::vector<Preloaded> preloaded_;
 
   // Of the present run.
   Host* host_ = nullptr;

@@ -53,6 +53,25 @@ TEST_CASE("Lua: an error keeps earlier writes, and a limit undoes them") {
   });
 }
 
+TEST_CASE("Lua: a long script runs alike whether it is loaded, was loaded before, or was evicted") {
+  constexpr int kScripts = 40;  // More than an interpreter keeps.
+  const auto script = [](int number) {
+    return "local padding = '" + Bytes(static_cast<size_t>(number) * 4000, 'p') +
+           "' local before = string.mark pcall(rawset, string, 'mark', 1)\n"
+           "if ARGV[1] == 'fail' then error('failed') end return {#padding, ARGV[1], tostring(before)}";
+  };
+  WithEachRedis([&](const RedisRig& rig) {
+    for (int round = 0; round < 2; ++round) {
+      for (int i = 0; i < kScripts; ++i) {
+        const std::string size = std::to_string(i * 4000);
+        CHECK(rig.Ask({"EVAL", script(i), "0", "a"}).ToString() == "[" + size + " a nil]");
+        CHECK(rig.Ask({"EVAL", script(i), "0", "fail"}).text.ends_with("on @user_script:2."));
+        CHECK(rig.Ask({"EVAL", script(i), "0", "b"}).ToString() == "[" + size + " b nil]");
+      }
+    }
+  });
+}
+
 TEST_CASE("Lua: a script reads its own writes, and not those of a command that was undone") {
   WithEachRedis([](const RedisRig& rig) {
     rig.Ask({"HSET", "h", "f", "old"});
