@@ -17,8 +17,14 @@ namespace {
 
 class ClusterTransaction final : public RedisStorageTransaction {
  public:
-  ClusterTransaction(Runtime& runtime, std::unique_ptr<Transaction> transaction)
-      : runtime_(runtime), transaction_(std::move(transaction)), cache_(transaction_->start()) {}
+  /// `read_ahead_from` is shared by all transactions of the storage, and outlives them. `late`: for the simulator, its
+  /// commit gets almost no time.
+  ClusterTransaction(Runtime& runtime, std::unique_ptr<Transaction> transaction, Instant& read_ahead_from, bool late)
+      : runtime_(runtime),
+        transaction_(std::move(transaction)),
+        cache_(transaction_->start()),
+        read_ahead_from_(read_ahead_from),
+        late_(late) {}
 
   Timestamp start() const override { return transaction_->start(); }
   Result<std::optional<Bytes>> Get(const Bytes& key, Deadline deadline) override {
@@ -37,6 +43,7 @@ class ClusterTransaction final : public RedisStorageTransaction {
     return Checked(transaction_->BatchGetHeads(keys, {.head_bytes = head_bytes, .whole_bytes = whole_bytes}, deadline));
   }
   Result<std::vector<KeyValue>> Scan(const RedisRange& range, Deadline deadline) override;
+  Status ReadAhead(const RedisRange& needed, const RedisRange& wider, Deadline deadline) override;
   Status Put(const Bytes& key, Bytes value, Deadline deadline) override {
     written_ = true;
     cache_.OnWrite(key);
@@ -56,8 +63,7 @@ class ClusterTransaction final : public RedisStorageTransaction {
     const ScopedStage stage("commit");
     if (put_bytes_ <= rewrite_allowance_) transaction_->AllowOnFullDisk();
     if (written_) ORRERY_RETURN_IF_ERROR(transaction_->LockKeys(read, deadline));
-    // Legal: a command's time may be nearly over by now. Few faults last long enough for that.
-    if (written_ && runtime_.probes.Buggify("redis.commit_late", 0.1)) {
+    if (written_ && late_) {
       const Duration left = microseconds(500 << PhysicalMs(start()) % 6);
       deadline = deadline.Earlier(Deadline::After(runtime_.clock.Now(), left));
     }
@@ -81,9 +87,15 @@ class ClusterTransaction final : public RedisStorageTransaction {
     return Status(StatusCode::kConflict, std::string(read.status().message()));
   }
 
+  /// nullopt: the cache does not know enough of the range.
+  Result<std::optional<std::vector<KeyValue>>> ScanCached(const RedisRange& range, Deadline deadline);
+  Result<std::vector<KeyValue>> ScanStores(const RedisRange& range, Deadline deadline);
+
   Runtime& runtime_;
   std::unique_ptr<Transaction> transaction_;
   RedisReadCache cache_;
+  Instant& read_ahead_from_;
+  const bool late_;
   bool written_ = false;
   bool ended_ = false;
   size_t put_bytes_ = 0;
@@ -111,7 +123,62 @@ Result<std::map<Bytes, Bytes>> ClusterTransaction::BatchGet(const std::vector<By
   return found;
 }
 
+Status ClusterTransaction::ReadAhead(const RedisRange& needed, const RedisRange& wider, Deadline deadline) {
+  constexpr uint32_t kLongValueBytes = 4096;
+  constexpr Duration kPauseAfterLongValue = seconds(10);
+  if (runtime_.clock.Now() < read_ahead_from_ || !cache_.has_room() || wider.begin >= wider.end) return Status::Ok();
+  const Bytes* known_end = cache_.KnownEnd(needed.begin);
+  if (known_end != nullptr && needed.end <= *known_end) return Status::Ok();
+  ORRERY_ASSIGN_OR_RETURN(const auto cached, ScanCached(needed, deadline));
+  if (cached) return Status::Ok();
+  const RedisRange heads{.begin = wider.begin,
+                         .end = wider.end,
+                         .limit = std::min(wider.limit, 4 * kRedisRowsAhead),
+                         .head_bytes = kLongValueBytes};
+  ORRERY_ASSIGN_OR_RETURN(const std::vector<KeyValue> rows, ScanStores(heads, deadline));
+  CountWork(rows.size());
+  if (std::ranges::any_of(rows, [](const KeyValue& row) { return row.value.size() >= kLongValueBytes; })) {
+    // The store has read them whole, which must not happen for each pop from a list of large elements.
+    read_ahead_from_ = runtime_.clock.Now() + kPauseAfterLongValue;
+    return Status::Ok();
+  }
+  ORRERY_PROBE(runtime_.probes, "redis.rows.read_ahead");
+  cache_.OnScan(heads.begin, ReachedEnd(heads, rows) ? heads.end : rows.back().key + '\0', rows);
+  return Status::Ok();
+}
+
+Result<std::optional<std::vector<KeyValue>>> ClusterTransaction::ScanCached(const RedisRange& range,
+                                                                            Deadline deadline) {
+  std::optional<std::vector<KeyValue>> rows;
+  const Bytes* known_end = range.reverse ? nullptr : cache_.KnownEnd(range.begin);
+  if (known_end == nullptr) return rows;
+  const Bytes end = std::min(*known_end, range.end);
+  rows.emplace();
+  size_t bytes = 0;
+  for (Bytes from = range.begin; rows->size() < range.limit && bytes < range.bytes_enough; from += '\0') {
+    const Bytes* next = cache_.NextKey(from);
+    if (next == nullptr || *next >= end) {
+      if (end < range.end) rows.reset();
+      break;
+    }
+    from = *next;
+    ORRERY_ASSIGN_OR_RETURN(std::optional<Bytes> value, Get(from, deadline));  // It knows the transaction's own writes.
+    YieldAfterWork(WorkOfBytes(from.size() + (value ? value->size() : 0)));
+    if (!value) continue;
+    rows->push_back({.key = from, .value = range.keys_only ? Bytes() : *std::move(value)});
+    bytes += from.size() + rows->back().value.size();
+  }
+  return rows;
+}
+
 Result<std::vector<KeyValue>> ClusterTransaction::Scan(const RedisRange& range, Deadline deadline) {
+  ORRERY_ASSIGN_OR_RETURN(auto cached, ScanCached(range, deadline));
+  if (!cached) return ScanStores(range, deadline);
+  ORRERY_PROBE(runtime_.probes, "redis.rows.scanned_in_cache");
+  return *std::move(cached);
+}
+
+Result<std::vector<KeyValue>> ClusterTransaction::ScanStores(const RedisRange& range, Deadline deadline) {
   constexpr uint32_t kFewer = 8;
   const ScopedStage stage("read");
   constexpr uint32_t kRowsAtOnce = 256;  // One request, so that the bytes are checked after each.
@@ -147,8 +214,14 @@ class ClusterStorage final : public RedisStorage {
 
   Result<std::unique_ptr<RedisStorageTransaction>> Begin(Deadline deadline) override {
     const ScopedStage stage("timestamp");
-    ORRERY_ASSIGN_OR_RETURN(std::unique_ptr<Transaction> begun, client_.Begin(TransactionOptions(), deadline));
-    return std::unique_ptr<RedisStorageTransaction>(std::make_unique<ClusterTransaction>(runtime_, std::move(begun)));
+    // Legal: a command's time may be nearly over when it commits. Few faults last long enough for that. The locks that
+    // it then abandons expire soon, as no fault would account for the wait of others.
+    const bool late = runtime_.probes.Buggify("redis.commit_late", 0.1);
+    TransactionOptions options;
+    if (late) options.lock_life = milliseconds(200);
+    ORRERY_ASSIGN_OR_RETURN(std::unique_ptr<Transaction> begun, client_.Begin(options, deadline));
+    return std::unique_ptr<RedisStorageTransaction>(
+        std::make_unique<ClusterTransaction>(runtime_, std::move(begun), read_ahead_from_, late));
   }
   bool remote() const override { return true; }
   uint32_t HeadBytes() override {
@@ -161,6 +234,7 @@ class ClusterStorage final : public RedisStorage {
 
   Runtime& runtime_;
   TransactionClient client_;
+  Instant read_ahead_from_ = Instant::Min();
 };
 
 }  // namespace

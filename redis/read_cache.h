@@ -3,8 +3,10 @@
 #include <map>
 #include <optional>
 #include <set>
+#include <vector>
 
 #include "api/timestamp.h"
+#include "client/kv_types.h"
 #include "runtime/base/bytes.h"
 
 namespace orrery {
@@ -22,6 +24,13 @@ class RedisReadCache {
   const Row* Find(const Bytes& key) const;
   /// `row`: what the transaction has read.
   void OnRead(const Bytes& key, std::optional<ByteView> row);
+  /// `rows`: all that the transaction has found from `begin` up to `end`. Requires: has_room(), and they are few.
+  void OnScan(const Bytes& begin, const Bytes& end, const std::vector<KeyValue>& rows);
+  bool has_room() const;
+  /// Up to where it knows which keys from `begin` on may exist; null if it does not. Valid until the next change.
+  const Bytes* KnownEnd(const Bytes& begin) const;
+  /// The first key from `from` on that it has read or that was written; null if none. Valid until the next change.
+  const Bytes* NextKey(const Bytes& from) const;
   /// The key stays unknown from now on, since the write may be undone.
   void OnWrite(const Bytes& key);
 
@@ -31,6 +40,7 @@ class RedisReadCache {
   const Bytes incarnation_;  ///< Of the collections that the transaction creates.
   const Row absent_;
   std::map<Bytes, Row> rows_;
+  std::map<Bytes, Bytes> scanned_;  ///< From begin to end. Keys in these that are not in `rows_` do not exist.
   std::set<Bytes> written_;
   size_t read_bytes_ = 0;
   size_t written_bytes_ = 0;

@@ -162,6 +162,10 @@ Status RedisTransaction::PrefetchMembers(const std::vector<RedisMemberHint>& hin
   return Prefetch(stored, members_);
 }
 
+Status RedisTransaction::ReadAhead(const RedisRange& needed, const RedisRange& wider) {
+  return FromStorage(transaction_->ReadAhead(needed, wider, deadline_));
+}
+
 Result<std::optional<RedisRecord>> RedisTransaction::Decode(const Bytes& place,
                                                             const std::optional<Bytes>& bytes) const {
   if (!bytes) return std::optional<RedisRecord>();

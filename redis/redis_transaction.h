@@ -76,6 +76,11 @@ class RedisTransaction {
   Status Expect(const std::vector<Bytes>& places);
   /// The same for members of collections whose records Expect() has read. Requires: nothing was written.
   Status PrefetchMembers(const std::vector<RedisMemberHint>& hints);
+  /// For scripts, which use neighboring rows one command at a time. Does not suspend.
+  void EnableReadAhead() { reads_ahead_ = true; }
+  bool reads_ahead() const { return reads_ahead_; }
+  /// As of RedisStorageTransaction. Requires: it has read something.
+  Status ReadAhead(const RedisRange& needed, const RedisRange& wider);
   /// nullopt: there is no such key, or it has expired. `place`: RedisPlace.
   Result<std::optional<RedisRecord>> Find(const Bytes& place);
   /// What FindAll() is needed for.
@@ -156,6 +161,7 @@ class RedisTransaction {
   const Rights* limits_ = nullptr;
   uint64_t work_ = 0;  ///< In the units of WorkOfBytes.
   uint64_t heads_cut_ = 0;
+  bool reads_ahead_ = false;
   Lookups lookups_;
   size_t written_bytes_ = 0;
   size_t prefetched_bytes_ = 0;

@@ -169,6 +169,8 @@ Status RedisService::Atomically(const std::vector<Bytes>& turns, FunctionRef<Sta
   Losses losses;
   while (true) {
     RedisTransaction transaction(*parts_.storage, deadline);
+    // Legal: reading ahead changes no reply.
+    if (parts_.runtime.probes.Buggify("redis.rows.always_ahead", 0.7)) transaction.EnableReadAhead();
     const Status status = Attempt(more_turns.empty() ? turns : more_turns, transaction, body, deadline, losses);
     // Busy: somebody's lock was in the way, or too much was going on.
     const bool again = status.code() == StatusCode::kConflict || status.code() == StatusCode::kBusy;

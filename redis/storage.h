@@ -15,6 +15,9 @@ namespace orrery {
 
 class RedisBackups;
 
+/// How many neighbors of a row a script reads along with it.
+inline constexpr uint32_t kRedisRowsAhead = 32;
+
 /// Places from `begin` up to `end`.
 struct RedisRange {
   Bytes begin;
@@ -52,6 +55,11 @@ class RedisStorageTransaction {
   }
   /// In the order of the scan, at most range.limit: fewer only at the end of the range, or with bytes enough.
   virtual Result<std::vector<KeyValue>> Scan(const RedisRange& range, Deadline deadline) = 0;
+  /// A hint that rows of `needed` are about to be read, and later probably others of `wider`. Both run forwards,
+  /// and `wider` has few rows.
+  virtual Status ReadAhead(const RedisRange& /*needed*/, const RedisRange& /*wider*/, Deadline /*deadline*/) {
+    return Status::Ok();
+  }
   virtual Status Put(const Bytes& key, Bytes value, Deadline deadline) = 0;
   virtual Status Erase(const Bytes& key, Deadline deadline) = 0;
 

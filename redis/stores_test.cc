@@ -163,6 +163,7 @@ class Stores {
   void LosePrewriteAnswers(int count) { cluster_.lost_answers[StoreMethod::kKvPrewrite] = count; }
   void ResetCounts() { cluster_.requests.clear(); }
   int prewrites() { return cluster_.requests[StoreMethod::kKvPrewrite]; }
+  int scans() { return cluster_.requests[StoreMethod::kKvScan]; }
   int reads() { return cluster_.requests[StoreMethod::kKvGet] + cluster_.requests[StoreMethod::kKvBatchGet]; }
 
  private:
@@ -397,6 +398,36 @@ TEST_CASE("Redis stores: a push is noticed among more than the log holds, and wi
     stores.Sleep(seconds(5));
     CHECK(stores.Ask(3, {"RPUSH", "l", "b"}) == "1");
     CHECK(stores.Reply(blocked, seconds(2) + kAtOnce) == "[l b]");
+  });
+}
+
+TEST_CASE("Redis stores: a script reads the fields of a small hash and the ends of lists and streams together") {
+  Stores stores;
+  stores.Run([&] {
+    const auto load = [&](const Bytes& commands) {
+      return stores.Ask(2, {"SCRIPT", "LOAD", "for i = 1, 20 do " + commands + " end return 1"});
+    };
+    const Bytes fill =
+        load("redis.call('hset', 'h', i, i) redis.call('rpush', 'l', i) redis.call('xadd', 'x', '*', i, i)");
+    const Bytes use = load(
+        "redis.call('hincrby', 'h', i, 1) redis.call('hgetall', 'h') redis.call('rpop', 'l') "
+        "redis.call('xtrim', 'x', 'maxlen', 20 - i)");
+    CHECK(stores.Ask(2, {"EVALSHA", fill, "3", "h", "l", "x"}) == "1");
+    stores.ResetCounts();
+    CHECK(stores.Ask(2, {"EVALSHA", use, "3", "h", "l", "x"}) == "1");
+    CHECK(stores.scans() == 3);
+    CHECK(stores.reads() <= 4);  // Of 80 commands.
+  });
+}
+
+TEST_CASE("Redis stores: scripts stop reading ahead for a while when they meet long values") {
+  Stores stores;
+  stores.Run([&] {
+    for (int i = 0; i < 10; ++i) stores.Ask(2, {"RPUSH", "l", Bytes(5000, 'v')});
+    const Bytes pop = stores.Ask(2, {"SCRIPT", "LOAD", "return #redis.call('rpop', 'l')"});
+    stores.ResetCounts();
+    for (int i = 0; i < 5; ++i) CHECK(stores.Ask(2, {"EVALSHA", pop, "1", "l"}) == "5000");
+    CHECK(stores.scans() == 1);
   });
 }
 

@@ -72,6 +72,33 @@ TEST_CASE("Lua: a long script runs alike whether it is loaded, was loaded before
   });
 }
 
+TEST_CASE("Lua: reading ahead changes no reply") {
+  const Bytes script = R"(
+    math.randomseed(ARGV[1])
+    local r, replies = math.random, {}
+    local function value() return ARGV[1] + 0 > 130 and r(50) == 1 and ('v'):rep(5000) or r(5) end
+    for step = 1, 60 do
+      local commands = {
+        {'hset', 'h', r(40), value()}, {'hdel', 'h', r(40)}, {'hincrby', 'h', r(40), 1}, {'hget', 'h', r(40)},
+        {'hgetall', 'h'}, {'hmget', 'h', r(40), r(40)}, {'lpush', 'l', value(), value()}, {'rpush', 'l', value(), 1},
+        {'rpop', 'l'}, {'lpop', 'l', r(2)}, {'lrem', 'l', -1, r(5)}, {'rpoplpush', 'l', 'm'}, {'lrange', 'm', 0, -1},
+        {'lrem', 'm', 1, r(5)}, {'xadd', 'x', 'maxlen', 50, ARGV[1] .. '-' .. step, 'f', value()},
+        {'xadd', 'x', ARGV[1] .. '-' .. step, 'f', 1}, {'xtrim', 'x', 'maxlen', r(20, 60)},
+        {'xrange', 'x', '-', '+', 'count', r(50)}, {r(20) == 1 and 'del' or 'exists', ({'h', 'l', 'x'})[r(3)]}}
+      replies[step] = redis.pcall(unpack(commands[r(#commands)]))
+    end
+    return replies)";
+  std::vector<std::string> replies;
+  constexpr size_t kRuns = 150;
+  WithEachRedis([&](const RedisRig& rig) {
+    for (size_t i = 1; i <= kRuns; ++i) replies.push_back(rig.Ask({"EVAL", script, "0", std::to_string(i)}).ToString());
+  });
+  for (size_t i = 0; i < kRuns; ++i) {
+    REQUIRE(replies[i].starts_with("["));
+    REQUIRE(replies[i] == replies[kRuns + i]);  // The embedded storage does not read ahead.
+  }
+}
+
 TEST_CASE("Lua: a script reads its own writes, and not those of a command that was undone") {
   WithEachRedis([](const RedisRig& rig) {
     rig.Ask({"HSET", "h", "f", "old"});
