@@ -120,7 +120,14 @@ class FieldPrinter {
     context.clear_region_id();
     context.clear_region_epoch();
     context.clear_peer();
-    return route + PlainFields(context);
+    if (!context.has_write_name()) return route + PlainFields(context);
+    const kvrpcpb::WriteName& name = context.write_name();
+    const std::string write =
+        fmt::format(" write {:x}#{} lowest_unanswered={}", name.random(), name.number(), name.lowest_unanswered());
+    const std::string cut =
+        name.cut_at_version() == UINT64_MAX ? "" : fmt::format(" cut_at_version={}", name.cut_at_version());
+    context.clear_write_name();
+    return route + write + cut + PlainFields(context);
   }
 
   std::string PlainFields(const ProtoMessage& message) {

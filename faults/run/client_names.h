@@ -27,6 +27,9 @@ class ClientNames {
         const std::string machine = NodeText(SimCluster::ClientNode(together ? first : first + client));
         trace->Line(0, 0, name, "machine", machine);
         trace->NameProcesses(machine, together ? workload + "/clients" : name);
+        if (!together || client == 0) continue;
+        trace->NameProcesses(NodeText(SimCluster::ClientNode(first + client)),
+                             fmt::format("{}/idle{}", workload, client));
       }
     }
   }

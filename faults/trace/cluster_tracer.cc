@@ -66,9 +66,7 @@ class ClusterTracer::State::StoreTracer final : public StoreObserver, public Req
     Mine().regions.OnRegion(region);
     RegionEpoch& known = epochs_[region.id];
     if (std::exchange(known, region.epoch) != region.epoch) {
-      Replica(region.id,
-              fmt::format("peer {} has [{}, {}) epoch {}.{}", peer.value(), TracedBorder(region.begin, "start"),
-                          TracedBorder(region.end, "end"), region.epoch.version, region.epoch.conf_version));
+      Replica(region.id, fmt::format("peer {} has {}", peer.value(), RegionShapeText(region)));
     }
     inner_.OnRegion(region, peer);
   }

@@ -30,8 +30,10 @@ std::string TracedBorder(ByteView border, std::string_view unbounded) {
   const Result<RowKeyParts> parts = ParseRowKey(border);
   if (!parts.ok()) return Printable(border, kBorderBytesShownMax);
   const std::string keyspace = parts->keyspace == Keyspace() ? "" : fmt::format("@{}", parts->keyspace.id);
-  return fmt::format("{}{}:{}", parts->mode == KeyMode::kRaw ? "raw" : "txn", keyspace,
-                     Printable(parts->user_key, kBorderBytesShownMax));
+  // No correct border lies among the versions of a key.
+  const std::string rest = parts->rest.empty() ? "" : "+version:" + Printable(parts->rest, kBorderBytesShownMax);
+  return fmt::format("{}{}:{}{}", parts->mode == KeyMode::kRaw ? "raw" : "txn", keyspace,
+                     Printable(parts->user_key, kBorderBytesShownMax), rest);
 }
 
 std::string TracedValue(ByteView value) {

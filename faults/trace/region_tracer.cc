@@ -5,21 +5,18 @@
 #include "faults/trace/key_text.h"
 
 namespace orrery::faults {
-namespace {
 
-std::string RegionLine(const Region& region) {
+std::string RegionShapeText(const Region& region) {
   std::string voters;
   std::string learners;
   for (const RegionMember& member : region.members) {
     (member.learner ? learners : voters) +=
         fmt::format(" node{}(peer {})", member.life.store.value(), member.peer.value());
   }
-  return fmt::format("region {} [{}, {}) epoch {}.{}, voters{}{}{}", region.id.value(),
-                     TracedBorder(region.begin, "start"), TracedBorder(region.end, "end"), region.epoch.version,
-                     region.epoch.conf_version, voters, learners.empty() ? "" : ", learners", learners);
+  return fmt::format("[{}, {}) epoch {}.{}, voters{}{}{}", TracedBorder(region.begin, "start"),
+                     TracedBorder(region.end, "end"), region.epoch.version, region.epoch.conf_version, voters,
+                     learners.empty() ? "" : ", learners", learners);
 }
-
-}  // namespace
 
 void RegionTracer::OnRegion(const Region& region) {
   if (region.members.empty()) return;  // A replica that waits for its first snapshot.
@@ -27,7 +24,7 @@ void RegionTracer::OnRegion(const Region& region) {
   if (found == regions_.end()) {
     if (region.epoch.version > 1) TraceSplit(region);
     regions_[region.id] = {.region = region, .begin_before = region.begin, .end_before = region.end};
-    return write_("region", RegionLine(region));
+    return write_("region", fmt::format("region {} {}", region.id.value(), RegionShapeText(region)));
   }
   Known& known = found->second;
   const RegionEpoch before = known.region.epoch;
@@ -38,7 +35,7 @@ void RegionTracer::OnRegion(const Region& region) {
     known.end_before = known.region.end;
   }
   known.region = region;
-  write_("region", RegionLine(region));
+  write_("region", fmt::format("region {} {}", region.id.value(), RegionShapeText(region)));
 }
 
 const Region* RegionTracer::Find(RegionId id) const {

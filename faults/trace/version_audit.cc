@@ -147,8 +147,13 @@ void VersionAudit::OnLock(ByteView key, const txn::LockRecord& lock) {
 
 void VersionAudit::OnUnlock(ByteView key) {
   if (const txn::LockRecord* lock = UndecidedLock(key); lock != nullptr && lock->prewritten()) {
-    Report(key, "the prewritten lock of start_ts " + ToString(lock->start) +
-                    " is removed with no commit or rollback record");
+    // An ordinary secondary is rolled back without a record, because its primary has one.
+    if (lock->primary != key && !lock->async_commit) {
+      CheckOutcome(key, lock->start, Timestamp());
+    } else {
+      Report(key, "the prewritten lock of start_ts " + ToString(lock->start) +
+                      " is removed with no commit or rollback record");
+    }
   }
   keys_[Bytes(key)].lock.reset();
 }

@@ -1,0 +1,125 @@
+#include "faults/trace/version_audit.h"
+
+#include <doctest/doctest.h>
+
+#include "api/keys.h"
+
+namespace orrery::faults {
+namespace {
+
+/// An audit that is told of whole steps of transactions.
+class Audited {
+ public:
+  static Bytes Row(ByteView key) { return RowKey(KeyMode::kTransactional, Keyspace(), key); }
+
+  void Lock(ByteView key, uint64_t start) { audit.OnLock(Row(key), {.primary = Row("a"), .start = Timestamp(start)}); }
+  void Commit(ByteView key, uint64_t start, uint64_t commit, std::optional<Bytes> value) {
+    const txn::CommitKind kind = value ? txn::CommitKind::kPut : txn::CommitKind::kDelete;
+    audit.OnRecord(Row(key), Timestamp(commit), {.kind = kind, .start = Timestamp(start), .value = std::move(value)});
+    audit.OnUnlock(Row(key));
+  }
+  void RollBack(ByteView key, uint64_t start) {
+    audit.OnRecord(Row(key), Timestamp(start), {.kind = txn::CommitKind::kRollback, .start = Timestamp(start)});
+    audit.OnUnlock(Row(key));
+  }
+  void Write(ByteView key, uint64_t start, uint64_t commit, std::optional<Bytes> value) {
+    Lock(key, start);
+    Commit(key, start, commit, std::move(value));
+  }
+  void Get(ByteView key, uint64_t at, const std::optional<Bytes>& value) {
+    VersionAudit::Read read{.method = "KvGet", .at = Timestamp(at), .ranges = {{Row(key), Row(key) + '\0'}}};
+    if (value) read.found[Row(key)] = *value;
+    audit.OnRead(read);
+  }
+  void Collect(ByteView key, uint64_t commit, uint64_t safe_point) {
+    audit.OnGarbagePoints({.safe = Timestamp(safe_point), .removed = Timestamp(safe_point)});
+    audit.OnRemoved(Row(key), Timestamp(commit));
+    audit.OnCommandEnd();
+  }
+
+  std::string reported;
+  VersionAudit audit{[this](std::string_view, const std::string& text) { reported += text; }};
+};
+
+TEST_CASE_FIXTURE(Audited, "VersionAudit: a correct history has no anomaly") {
+  Write("a", 10, 11, "one");
+  Get("a", 10, std::nullopt);
+  Get("a", 12, "one");
+  Lock("a", 13);
+  Lock("b", 13);
+  RollBack("a", 13);
+  audit.OnUnlock(Row("b"));
+  Write("a", 20, 21, "two");
+  Collect("a", 11, 30);
+  Get("a", 31, "two");
+  CHECK(reported.empty());
+}
+
+TEST_CASE_FIXTURE(Audited, "VersionAudit: a transaction has one outcome on all keys") {
+  Lock("a", 10);
+  Lock("b", 10);
+  Commit("a", 10, 11, "x");
+  SUBCASE("with a record") {
+    RollBack("b", 10);
+  }
+  SUBCASE("without") {
+    audit.OnUnlock(Row("b"));
+  }
+  CHECK(reported == R"(key "b": start_ts 10 is rolled back here, but was committed with commit_ts 11 on key "a")");
+}
+
+TEST_CASE_FIXTURE(Audited, "VersionAudit: a lock respects other locks, later commits and its own rollback") {
+  SUBCASE("another lock") {
+    Lock("a", 10);
+    Lock("a", 12);
+    CHECK(reported.ends_with("the lock of start_ts 12 replaces that of start_ts 10"));
+  }
+  SUBCASE("a write conflict") {
+    Write("a", 10, 13, "x");
+    Lock("a", 12);
+    CHECK(reported.ends_with("is granted although start_ts 10 committed later, with commit_ts 13"));
+  }
+  SUBCASE("a late prewrite") {
+    RollBack("a", 10);
+    Lock("a", 10);
+    CHECK(reported.ends_with("is prewritten after its rollback here"));
+  }
+}
+
+TEST_CASE_FIXTURE(Audited, "VersionAudit: a snapshot shows what was committed, and never changes") {
+  Write("a", 10, 11, "one");
+  SUBCASE("a stale value") {
+    Write("a", 12, 13, "two");
+    Get("a", 14, "one");
+    CHECK(reported.ends_with(R"(KvGet at version 14 finds "one", but start_ts 12 put "two" with commit_ts 13)"));
+  }
+  SUBCASE("a commit below a read") {
+    Lock("a", 12);
+    Get("a", 14, "one");
+    Commit("a", 12, 13, "two");
+    CHECK(reported.ends_with("but a read at version 14 was answered before and did not show it"));
+  }
+}
+
+TEST_CASE_FIXTURE(Audited, "VersionAudit: collection keeps what a reader at the safe point sees") {
+  Write("a", 10, 11, "one");
+  SUBCASE("the newest put") {
+    Collect("a", 11, 20);
+    CHECK(reported.ends_with("but it is the newest at the safe point 20"));
+  }
+  SUBCASE("a delete that hides a put") {
+    Write("a", 12, 13, std::nullopt);
+    Collect("a", 13, 20);
+    CHECK(reported.ends_with("but the put below it with commit_ts 11 is still there"));
+  }
+}
+
+TEST_CASE_FIXTURE(Audited, "VersionAudit: nothing is said of a deleted range") {
+  Write("a", 10, 11, "one");
+  audit.Exempt(Row("a"), Row("b"));
+  Get("a", 12, std::nullopt);
+  CHECK(reported.empty());
+}
+
+}  // namespace
+}  // namespace orrery::faults
