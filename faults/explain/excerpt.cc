@@ -11,11 +11,8 @@ namespace {
 
 /// Of the keys of a large transaction that are not the subject's, so many stand for all.
 constexpr size_t kOtherKeysMax = 3;
-
-bool IsRowChange(const std::string& kind) {
-  return kind == "lock" || kind == "unlock" || kind == "commit" || kind == "rollback" || kind == "collect" ||
-         kind == "write";
-}
+/// For how long after the pivot its consequences are followed.
+constexpr int64_t kAftermathNanos = 2'000'000'000;
 
 bool IsRegionChange(const std::string& kind) {
   return kind == "leader" || kind == "split" || kind == "merge" || kind == "region" || kind == "snapshot" ||
@@ -25,44 +22,38 @@ bool IsRegionChange(const std::string& kind) {
 class ExcerptChooser {
  public:
   ExcerptChooser(const std::vector<TimelineEvent>& events, const Subject& subject, size_t pivot, size_t count)
-      : events_(events), subject_(subject), pivot_(pivot), count_(count == 0 ? SIZE_MAX : count), begin_(pivot) {
+      : events_(events), subject_(subject), pivot_(pivot), count_(count == 0 ? SIZE_MAX : count) {
     for (const TimelineEvent& event : events) {
       if (event.kind == "reply" && event.text.starts_with("call ")) answered_.insert(CallOf(event));
     }
   }
 
   std::vector<size_t> Choose() {
-    chosen_.insert(pivot_);
     ChooseKeys();
     ChooseTransactions();
-    const Subject context{.regions = RegionsInvolved()};
-    const bool of_region = !subject_.regions.empty();
-    if (of_region) ChooseRegions(context);
-    if (subject_.keys.empty() && subject_.txns.empty() && !of_region) ChooseLanes();
-    begin_ = *chosen_.begin();
-    end_ = *chosen_.rbegin();
-    if (count_ == SIZE_MAX && subject_.txns.empty()) begin_ = 0;
-    TakeBefore(count_ / 2,
-               [&](const TimelineEvent& event) { return IsRegionChange(event.kind) && context.HasRegionOf(event); });
-    TakeBefore(count_ / 2, [&](const TimelineEvent& event) { return IsFault(event); });
-    if (std::any_of(chosen_.begin(), chosen_.end(), [&](size_t i) { return events_[i].kind == "collect"; })) {
-      TakeBefore(count_ / 10,
-                 [&](const TimelineEvent& event) { return event.kind == "safe_point" && context.HasRegionOf(event); });
+    if (!subject_.regions.empty()) {
+      ChooseRegions();
+    } else if (subject_.keys.empty() && subject_.txns.empty()) {
+      ChooseLanes();
     }
+    if (!chosen_.empty()) ChooseContext();
     return {chosen_.begin(), chosen_.end()};
   }
 
  private:
   using Filter = std::function<bool(const TimelineEvent&)>;
 
+  size_t IndexOf(const TimelineEvent& event) const { return static_cast<size_t>(&event - events_.data()); }
+
   static uint64_t CallOf(const TimelineEvent& event) {
     const std::vector<uint64_t> calls = NumbersAfter(event.text, "call ");
     return calls.empty() ? 0 : calls.front();
   }
 
-  /// A reply repeats its request.
+  /// A reply repeats its request, and the verdict the witness.
   bool IsRedundant(const TimelineEvent& event) const {
-    return event.kind == "begin" || (event.kind == "request" && answered_.contains(CallOf(event)));
+    return event.kind == "begin" || event.kind == "verdict" ||
+           (event.kind == "request" && answered_.contains(CallOf(event)));
   }
 
   bool IsFault(const TimelineEvent& event) const {
@@ -87,6 +78,7 @@ class ExcerptChooser {
     end_ = pivot_;
     TakeBefore(before, wanted);
     for (size_t i = pivot_ + 1; i < events_.size() && after > 0; ++i) {
+      if (events_[i].time_nanos - events_[pivot_].time_nanos > kAftermathNanos) break;
       if (!wanted(events_[i])) continue;
       chosen_.insert(i);
       --after;
@@ -96,35 +88,33 @@ class ExcerptChooser {
   /// Changes have a share of their own, so that many reads or retries do not crowd them out.
   void ChooseKeys() {
     TakeAround(count_ / 3, count_ / 20, [&](const TimelineEvent& event) {
-      return subject_.HasKeyOf(event) && (IsRowChange(event.kind) || event.kind == "anomaly");
+      return subject_.HasKeyOf(event) && (IsRowChange(event) || event.kind == "anomaly");
     });
     TakeAround(count_ / 2, count_ / 20, [&](const TimelineEvent& event) { return subject_.HasKeyOf(event); });
   }
 
   void ChooseTransactions() {
-    std::set<const TimelineEvent*> wanted;
+    std::set<size_t> wanted;
     std::map<std::pair<uint64_t, std::string>, size_t> others;
     for (const TimelineEvent& event : events_) {
       if (!subject_.HasTxnOf(event)) continue;
-      const bool of_other_key = count_ != SIZE_MAX && IsRowChange(event.kind) && !subject_.HasKeyOf(event) &&
+      const bool of_other_key = count_ != SIZE_MAX && IsRowChange(event) && !subject_.HasKeyOf(event) &&
                                 event.text.find("is primary") == std::string::npos;
-      if (!of_other_key || ++others[{event.txns.front(), event.kind}] <= kOtherKeysMax) wanted.insert(&event);
+      if (!of_other_key || ++others[{event.txns.front(), event.kind}] <= kOtherKeysMax) wanted.insert(IndexOf(event));
     }
-    // A record is collected long after its transaction, which would stretch the excerpt for nothing.
-    const auto is_step = [&](const TimelineEvent& event) {
-      return wanted.contains(&event) && (event.kind != "collect" || count_ == SIZE_MAX || &event <= &events_[pivot_]);
-    };
+    const auto is_step = [&](const TimelineEvent& event) { return wanted.contains(IndexOf(event)); };
     TakeAround(count_ / 3, count_ / 8,
-               [&](const TimelineEvent& event) { return is_step(event) && IsRowChange(event.kind); });
+               [&](const TimelineEvent& event) { return is_step(event) && IsRowChange(event); });
     TakeAround(count_, count_ / 5, is_step);
   }
 
-  void ChooseRegions(const Subject& with_relatives) {
+  void ChooseRegions() {
+    const Subject with_relatives{.regions = RegionsWithRelatives()};
     TakeAround(count_, 0, [&](const TimelineEvent& event) {
       return with_relatives.HasRegionOf(event) &&
              (IsRegionChange(event.kind) || event.kind == "replica" || event.kind == "log" || event.kind == "fault");
     });
-    TakeAround(count_ / 2, 0, [&](const TimelineEvent& event) { return event.kind == "raft"; });
+    TakeAround(count_ / 3, 0, [&](const TimelineEvent& event) { return event.kind == "raft"; });
     TakeAround(count_ / 4, 0,
                [&](const TimelineEvent& event) { return subject_.HasRegionOf(event) && event.kind != "raft"; });
     TakeAround(count_ / 8, 0,
@@ -141,8 +131,41 @@ class ExcerptChooser {
     });
   }
 
-  /// The subject's regions with those they were split from or merged with, and the regions of what is chosen.
-  std::set<uint64_t> RegionsInvolved() const {
+  /// What happened to the region of an event since the event before it, and the faults of all that time.
+  void ChooseContext() {
+    const std::vector<size_t> own(chosen_.begin(), chosen_.end());
+    // A record is collected long after its transaction, and what happened between says nothing about that.
+    const auto last = std::find_if(own.rbegin(), own.rend(),
+                                   [&](size_t i) { return !subject_.keys.empty() || events_[i].kind != "collect"; });
+    begin_ = own.front();
+    end_ = last == own.rend() ? own.front() : *last;
+    TakeBefore(count_ / 2, [&](const TimelineEvent& event) { return IsFault(event); });
+    TakeBefore(count_ / 2, [&](const TimelineEvent& event) {
+      const auto next = std::lower_bound(own.begin(), own.end(), IndexOf(event));
+      return subject_.regions.empty() && IsRegionChange(event.kind) &&
+             (ShareRegion(event, std::make_reverse_iterator(next), own.rend()) || ShareRegion(event, next, own.end()));
+    });
+    for (const size_t i : own) {
+      if (events_[i].kind != "collect") continue;
+      begin_ = 0;
+      end_ = i;
+      TakeBefore(1, [&](const TimelineEvent& event) {
+        return event.kind == "safe_point" && event.regions == events_[i].regions;
+      });
+    }
+  }
+
+  /// Whether `event` names a region of the first event in [from, to) that names any.
+  template <class Iterator>
+  bool ShareRegion(const TimelineEvent& event, Iterator from, Iterator to) const {
+    from = std::find_if(from, to, [&](size_t i) { return !events_[i].regions.empty(); });
+    if (from == to) return false;
+    const std::vector<uint64_t>& regions = events_[*from].regions;
+    return Subject{.regions = {regions.begin(), regions.end()}}.HasRegionOf(event);
+  }
+
+  /// The subject's regions with those they were split from or merged with.
+  std::set<uint64_t> RegionsWithRelatives() const {
     Subject involved{.regions = subject_.regions};
     for (const TimelineEvent& event : events_) {
       if ((event.kind == "split" || event.kind == "merge") && subject_.HasRegionOf(event)) {
@@ -151,9 +174,6 @@ class ExcerptChooser {
         involved.regions.insert(named.begin(), event.kind == "split" ? named.begin() + 1 : named.end());
       }
     }
-    for (const size_t i : chosen_) {
-      if (subject_.regions.empty()) involved.regions.insert(events_[i].regions.begin(), events_[i].regions.end());
-    }
     return involved.regions;
   }
 
@@ -161,7 +181,7 @@ class ExcerptChooser {
   const Subject& subject_;
   const size_t pivot_;
   const size_t count_;
-  size_t begin_;
+  size_t begin_ = 0;
   size_t end_ = 0;
   std::set<uint64_t> answered_;
   std::set<size_t> chosen_;

@@ -17,6 +17,7 @@ constexpr size_t kListElementsMax = 3;
 constexpr size_t kLineBytesMax = 600;
 constexpr size_t kWitnessLinesShownMax = 24;
 constexpr size_t kOtherAnomaliesMax = 4;
+constexpr size_t kUnknownOutcomesMax = 10;
 constexpr size_t kSimilarKeysMax = 8;
 
 std::string Cut(std::string text) {
@@ -68,6 +69,7 @@ class Explainer {
       AddExcerpt();
     } else {
       text_ += "Every invariant held. Ask for the history of a --key, --txn or --region.\n";
+      AddUnknownOutcomes();
     }
     return std::move(text_);
   }
@@ -99,7 +101,7 @@ class Explainer {
 
   void AddAnomalies() {
     if (timeline_.anomaly) {
-      text_ += "\nThe first anomaly that led there, where the stores contradicted the protocol:\n";
+      text_ += "\nThe first anomaly, where the stores contradicted the protocol:\n";
       AddEvent(*timeline_.anomaly);
     }
     std::vector<size_t> others;
@@ -112,6 +114,24 @@ class Explainer {
     for (size_t i = 0; i < std::min(others.size(), kOtherAnomaliesMax); ++i) AddEvent(others[i]);
   }
 
+  /// Where a program under `serve` most often goes wrong.
+  void AddUnknownOutcomes() {
+    std::vector<size_t> unknown;
+    for (size_t i = 0; i < timeline_.events.size(); ++i) {
+      const TimelineEvent& event = timeline_.events[i];
+      if (event.kind != "reply" || !event.lane.starts_with("program/")) continue;
+      if (event.text.ends_with(" -> no reply, outcome unknown") ||
+          event.text.find(" -> error UNKNOWN ") != std::string::npos)
+        unknown.push_back(i);
+    }
+    if (unknown.empty()) return;
+    text_ += fmt::format("\nRedis commands of the program that may or may not have taken effect: {}{}\n",
+                         unknown.size(), unknown.size() > kUnknownOutcomesMax ? ", last these" : "");
+    for (size_t i = unknown.size() - std::min(unknown.size(), kUnknownOutcomesMax); i < unknown.size(); ++i) {
+      AddEvent(unknown[i]);
+    }
+  }
+
   size_t Pivot() const {
     if (options_.until_event) {
       const auto behind =
@@ -120,7 +140,13 @@ class Explainer {
       return static_cast<size_t>(std::max<ptrdiff_t>(behind - timeline_.events.begin(), 1) - 1);
     }
     if (!options_.asked.empty()) return timeline_.events.size() - 1;
-    return timeline_.anomaly.value_or(*timeline_.violation);
+    if (timeline_.anomaly) return *timeline_.anomaly;
+    // An operation may go on with other transactions long after those of the witness.
+    const bool has_others = timeline_.events[*timeline_.violation].txns.size() > subject_.txns.size();
+    for (size_t i = *timeline_.violation; has_others && i-- > 0;) {
+      if (IsRowChange(timeline_.events[i]) && subject_.HasTxnOf(timeline_.events[i])) return i;
+    }
+    return *timeline_.violation;
   }
 
   std::string SubjectText() const {
@@ -136,6 +162,8 @@ class Explainer {
     const size_t pivot = Pivot();
     std::vector<size_t> chosen = ChooseExcerpt(timeline_.events, subject_, pivot,
                                                options_.lines.value_or(options_.asked.empty() ? kUsualLines : 0));
+    const auto place = std::lower_bound(chosen.begin(), chosen.end(), pivot);
+    if (options_.asked.empty() && (place == chosen.end() || *place != pivot)) chosen.insert(place, pivot);
     if (options_.until_event) std::erase_if(chosen, [pivot](size_t i) { return i > pivot; });
     text_ += fmt::format("\nHistory of {}:\n{:>13} {:>8} {:<15} {:<9} what\n", SubjectText(), "seconds", "event", "who",
                          "kind");

@@ -11,6 +11,7 @@
 #include <nlohmann/json.hpp>
 
 #include "faults/capsule/files.h"
+#include "faults/explain/backtrace.h"
 #include "faults/explain/witness.h"
 #include "faults/process/interrupt.h"
 #include "faults/scenario/scenario.h"
@@ -62,14 +63,16 @@ Result<nlohmann::json> RunChild(const RunSource& source, const std::vector<std::
   ORRERY_ASSIGN_OR_RETURN(const WorkerResult ended, RunToEnd(command, {}));
   if (Interrupted()) return Status(StatusCode::kUnavailable, "interrupted");
   nlohmann::json report = nlohmann::json::parse(ended.output, nullptr, false);
-  std::string errors = FirstLines(ended.errors, kCrashReportLinesMax);
+  std::string errors = FirstLines(WithNamedFrames(ended.errors, command.front()), kCrashReportLinesMax);
   const bool from_harness = errors.starts_with("orrery-sim: ");
   if (from_harness) errors.erase(0, errors.find(' ') + 1);
   if (!report.is_object() || (from_harness && errors.find("cannot write") != std::string::npos)) {
     return Status(StatusCode::kInvalidArgument,
                   errors.empty() ? fmt::format("the run was ended by signal {}", ended.signal) : errors);
   }
-  if (report.value("words", "").empty() && report.value("outcome", "") != "ok") report["words"] = errors;
+  if (report.value("words", "").empty() && report.value("outcome", "") != "ok") {
+    report["words"] = errors.substr(0, errors.find("\nscenario "));  // The rest lists every machine.
+  }
   return report;
 }
 

@@ -197,6 +197,18 @@ std::vector<TimelineEvent> ParseTrace(std::string_view trace) {
   return parser.Finish();
 }
 
+bool IsRowChange(const TimelineEvent& event) {
+  return IsOneOf(event.kind, {"lock", "unlock", "commit", "rollback", "collect", "write"});
+}
+
+std::set<uint64_t> StoresIn(std::string_view text) {
+  std::set<uint64_t> stores;
+  for (const std::string_view prefix : {"store ", "store", "node"}) {
+    for (const uint64_t store : NumbersAfter(text, prefix)) stores.insert(store);
+  }
+  return stores;
+}
+
 uint64_t OrdinalOf(const TimelineEvent& event) {
   const std::vector<uint64_t> ordinals = NumbersAfter(event.text, "#");
   return ordinals.empty() ? 0 : ordinals.front();

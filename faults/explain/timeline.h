@@ -58,6 +58,12 @@ struct Timeline {
 /// and transactions of their requests.
 std::vector<TimelineEvent> ParseTrace(std::string_view trace);
 
+/// Whether it is a change of one key's rows: "lock", "unlock", "commit", "rollback", "collect" or "write".
+bool IsRowChange(const TimelineEvent& event);
+
+/// The stores that `text` names as "store 2", "store2" or "node2".
+std::set<uint64_t> StoresIn(std::string_view text);
+
 /// The ordinal of a "begin" or "client" event; 0 if it has none.
 uint64_t OrdinalOf(const TimelineEvent& event);
 

@@ -1,6 +1,8 @@
 #include "faults/explain/witness.h"
 
 #include <algorithm>
+#include <cstdlib>
+#include <ranges>
 #include <sstream>
 
 #include "faults/shrink/answers.h"
@@ -8,8 +10,7 @@
 namespace orrery::faults {
 namespace {
 
-/// A witness may list every key of its workload; those that it names first are the suspects.
-constexpr size_t kSubjectKeysMax = 3;
+constexpr size_t kSubjectKeysMax = 4;
 constexpr size_t kSubjectTxnsMax = 6;
 
 bool IsNamedOperation(const std::string& words, const TimelineEvent& event) {
@@ -35,34 +36,69 @@ std::optional<size_t> DatedViolation(const Timeline& timeline) {
   });
 }
 
-/// What the witness names, in its order.
+/// What the witness names, the likeliest suspects first.
 struct Named {
   std::vector<std::string> keys;
   std::vector<uint64_t> txns;
 };
 
-Named NamedIn(const Timeline& timeline) {
-  std::set<std::string_view> keys;
-  std::map<std::string, uint64_t> txns;
-  for (const TimelineEvent& event : timeline.events) {
-    if (event.lane == "invariant") continue;
-    keys.insert(event.keys.begin(), event.keys.end());
-    for (const uint64_t txn : event.txns) txns.emplace(std::to_string(txn), txn);
-  }
+/// The keys and start timestamps among the words of one line.
+Named NamedInLine(const std::string& line, const Subject& known) {
   Named named;
-  std::istringstream words(timeline.words);
-  for (std::string word; words >> word;) {
+  std::istringstream words(line);
+  for (std::string word, before; words >> word; before = word) {
     constexpr std::string_view kPunctuation = ".,;:()[]\"'";
     word.erase(0, word.find_first_not_of(kPunctuation));
     word.erase(word.find_last_not_of(kPunctuation) + 1);
-    if (keys.contains(word)) named.keys.push_back(word);
-    if (const auto txn = txns.find(word); txn != txns.end()) named.txns.push_back(txn->second);
+    if (known.keys.contains(word)) named.keys.push_back(word);
+    const uint64_t number = std::strtoull(word.c_str(), nullptr, 10);
+    if (known.txns.contains(number) && before != "commit_ts") named.txns.push_back(number);
   }
-  for (auto event = timeline.events.rbegin(); event != timeline.events.rend(); ++event) {
-    if (!IsNamedOperation(timeline.words, *event)) continue;
-    named.keys.insert(named.keys.end(), event->keys.begin(), event->keys.end());
-    named.txns.insert(named.txns.end(), event->txns.begin(), event->txns.end());
+  return named;
+}
+
+/// Those of `keys` that changed up to the violation, the latest first.
+std::vector<std::string> LastChanged(const Timeline& timeline, std::set<std::string> keys) {
+  std::vector<std::string> changed;
+  for (size_t i = timeline.violation.value_or(0); i-- > 0;) {
+    const TimelineEvent& event = timeline.events[i];
+    if (event.kind != "commit" && event.kind != "write") continue;
+    for (const std::string& key : event.keys) {
+      if (keys.erase(key) > 0) changed.push_back(key);
+    }
   }
+  return changed;
+}
+
+Named NamedIn(const Timeline& timeline) {
+  Subject known;
+  for (const TimelineEvent& event : timeline.events) {
+    if (event.lane == "invariant") continue;
+    known.keys.insert(event.keys.begin(), event.keys.end());
+    known.txns.insert(event.txns.begin(), event.txns.end());
+  }
+  Named named;
+  std::set<std::string> many;  // As of a read of all accounts, which says nothing about which one is wrong.
+  const auto add_keys = [&](const std::vector<std::string>& keys) {
+    if (std::set(keys.begin(), keys.end()).size() > kSubjectKeysMax) return many.insert(keys.begin(), keys.end());
+    named.keys.insert(named.keys.end(), keys.begin(), keys.end());
+  };
+  // A workload's witness begins with its name, which may be a key too.
+  const size_t name_end = timeline.words.find_first_of(": ");
+  const bool has_name = name_end != std::string::npos && timeline.words[name_end] == ':';
+  std::istringstream lines(timeline.words.substr(has_name ? name_end : 0));
+  for (std::string line; std::getline(lines, line);) {
+    const Named own = NamedInLine(line, known);
+    add_keys(own.keys);
+    named.txns.insert(named.txns.end(), own.txns.begin(), own.txns.end());
+  }
+  const bool names_txns = !named.txns.empty();
+  for (const TimelineEvent& event : timeline.events | std::views::reverse) {
+    if (!IsNamedOperation(timeline.words, event)) continue;
+    add_keys(event.keys);
+    if (!names_txns) named.txns.insert(named.txns.end(), event.txns.begin(), event.txns.end());
+  }
+  for (std::string& key : LastChanged(timeline, many)) named.keys.push_back(std::move(key));
   return named;
 }
 
@@ -82,9 +118,7 @@ Subject SubjectOfWitness(const Timeline& timeline, const Named& named) {
   // A report on lack of progress goes on to list every machine.
   const std::string words = timeline.words.substr(0, timeline.words.find("\nscenario "));
   for (const uint64_t region : NumbersAfter(words, "region ")) subject.regions.insert(region);
-  for (const std::string_view prefix : {"store ", "store", "node"}) {
-    for (const uint64_t store : NumbersAfter(words, prefix)) subject.lanes.insert("node" + std::to_string(store));
-  }
+  for (const uint64_t store : StoresIn(words)) subject.lanes.insert("node" + std::to_string(store));
   if (!subject.keys.empty() || !subject.txns.empty() || !subject.regions.empty()) return subject;
   // As after an assertion: what was being done last is the best guess.
   const uint64_t last = timeline.events[*timeline.violation].event;
@@ -123,7 +157,9 @@ void AddAnswers(Timeline& timeline, const std::map<std::string, std::string>& hi
     const std::string answer = own->second.Of(event.lane, ordinal);
     if (!answer.empty()) event.text = event.text.substr(0, event.text.find(':')) + ": " + answer;
     const Answers::Touched touched = own->second.TouchedBy(event.lane, ordinal);
-    if (!touched.starts.empty()) event.txns = touched.starts;
+    for (const uint64_t start : touched.starts) {
+      if (std::ranges::find(event.txns, start) == event.txns.end()) event.txns.push_back(start);
+    }
     if (event.keys.empty()) event.keys = touched.keys;
   }
 }

@@ -102,6 +102,8 @@ class Serve(harness.Case):
         commits = set(re.findall(r" commit .*start_ts[ =](\d+)", history))
         self.assertGreaterEqual(len(commits), counted)
 
+        self.assertIn(f'INCR key "counter" -> {lost[-1]}', self.simulator("explain", self.recording)[1])
+
         code, _, err = self.simulator("view", self.recording, "--out", self.path("page.html"))
         self.assertEqual(code, 0, err)
         self.assertTrue("program/conn1" in pathlib.Path(self.path("page.html")).read_text())

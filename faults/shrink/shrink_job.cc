@@ -14,6 +14,7 @@
 #include "faults/capsule/files.h"
 #include "faults/process/interrupt.h"
 #include "faults/process/worker_pool.h"
+#include "faults/shrink/answers.h"
 #include "faults/shrink/capsule_edit.h"
 #include "faults/shrink/capsule_shrinker.h"
 #include "faults/shrink/patience.h"
@@ -276,15 +277,13 @@ Result<std::string> StoryOf(const Capsule& capsule, const std::string& program, 
   ORRERY_RETURN_IF_ERROR(WriteCapsule(capsule, file));
   ORRERY_ASSIGN_OR_RETURN(
       const ReplayResult run,
-      RunReplay(program, file, {"--trace", (told / "trace.txt").string(), "--histories", told.string()}, limits));
+      RunReplay(program, file, {"--trace", (told / "trace.txt").string(), "--debug", "--histories", told.string()},
+                limits));
   const nlohmann::json report = nlohmann::json::parse(run.report, nullptr, false);
   StorySources sources{.trace = ReadWhole(told / "trace.txt"),
-                       .histories = {},
+                       .histories = ReadHistories(told.string()),
                        .signature = run.signature,
                        .words = report.is_object() ? report.value("words", "") : ""};
-  for (const fs::directory_entry& entry : fs::directory_iterator(told, error)) {
-    if (entry.path().extension() == ".jsonl") sources.histories[entry.path().stem().string()] = ReadWhole(entry.path());
-  }
   fs::remove_all(told, error);
   return TellStory(capsule, sources);
 }

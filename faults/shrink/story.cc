@@ -1,13 +1,12 @@
 #include "faults/shrink/story.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
-#include <cstdlib>
-#include <optional>
 #include <sstream>
 
-#include "faults/shrink/answers.h"
+#include "faults/explain/timeline.h"
+#include "faults/explain/witness.h"
 #include "faults/shrink/capsule_edit.h"
 #include "faults/shrink/story_focus.h"
 #include "faults/shrink/story_names.h"
@@ -17,6 +16,7 @@ namespace {
 
 constexpr size_t kColumnsMax = 118;
 constexpr size_t kWitnessLinesMax = 8;
+constexpr size_t kAnomalyLinesMax = 3;
 /// A capsule with no more faults, or no more operations, is taken to need each of them.
 constexpr size_t kFewEntries = 10;
 constexpr std::string_view kCrashPrefix = "node_crashed/";
@@ -32,6 +32,7 @@ enum class Weight : uint8_t {
   kFault,
   kRelated,          ///< About a region of the witness, at another store.
   kNamed,            ///< About a region of the witness at its store, or a fault, exit or start of that store.
+  kOfKey,            ///< A change of a key of the witness, or an operation on it, up to the failure.
   kNeededOperation,  ///< Named by the witness, or one of few.
   kNeededFault,      ///< One of few.
   kViolation,
@@ -76,125 +77,105 @@ std::vector<std::string> Wrapped(const std::vector<std::string>& lines) {
   return wrapped;
 }
 
-/// One line of a trace: "seconds number actor kind text".
-struct TraceLine {
-  std::string seconds;  ///< Three decimals.
-  std::string actor;
-  std::string kind;
-  std::string text;
-};
-
-std::optional<TraceLine> ParseTraceLine(const std::string& line) {
-  std::istringstream words(line);
-  std::string seconds;
-  std::string number;
-  TraceLine parsed;
-  if (!(words >> seconds >> number >> parsed.actor >> parsed.kind)) return std::nullopt;
-  std::getline(words >> std::ws, parsed.text);
-  const size_t point = seconds.find('.');
-  if (point == std::string::npos) return std::nullopt;
-  parsed.seconds = seconds.substr(0, point + 4);
-  return parsed;
-}
-
 /// "node2/boot3" is "store2"; its boot is told when it matters.
 std::string StoreName(const std::string& actor) {
   const std::string machine = actor.substr(0, actor.find('/'));
   return machine.starts_with("node") ? "store" + machine.substr(4) : machine;
 }
 
-/// Turns the lines of a trace into lines of a story.
+/// Turns the events of a run into lines of a story.
 class Teller {
  public:
-  Teller(const Capsule& capsule, const StorySources& sources, StoryFocus focus)
-      : capsule_(capsule), focus_(std::move(focus)) {
-    for (const auto& [name, history] : sources.histories) answers_.emplace(name, Answers(history));
-    for (const std::string& line : LinesOf(sources.trace)) {
-      if (const auto parsed = ParseTraceLine(line)) Hear(*parsed);
-    }
+  Teller(const Capsule& capsule, const Timeline& timeline, StoryFocus focus)
+      : capsule_(capsule), timeline_(timeline), focus_(std::move(focus)) {
+    for (size_t i = 0; i < timeline.events.size(); ++i) Hear(timeline.events[i], i);
   }
 
   std::vector<Line> Take() { return std::move(lines_); }
 
  private:
-  void Hear(const TraceLine& line) {
-    if (line.kind == "crash" && line.actor.starts_with("node")) {
-      const std::string text = StoreName(line.actor) + (line.text == "power_loss" ? " loses power" : " dies");
-      ends_.push_back({OfStore(line, Weight::kLife), Told(line, text)});
-      return;
+  void Hear(const TimelineEvent& event, size_t index) {
+    const std::string who = StoreName(event.actor);
+    if (event.lane == "nemesis") return Tell(event, OfFault(event), "FAULT " + event.text);
+    if (event.kind == "violation") {
+      return Tell(event, Weight::kViolation, "VIOLATION " + event.text.substr(0, event.text.find(':')));
     }
-    if (line.actor == "nemesis") return Tell(line, OfFault(line), "FAULT " + WithClientNames(capsule_, line.text));
-    if (line.kind == "violation") {
-      return Tell(line, Weight::kViolation, "VIOLATION " + line.text.substr(0, line.text.find(':')));
+    if (index == timeline_.anomaly) return TellWhole(event, Weight::kViolation, "ANOMALY " + event.text);
+    const bool leads_there = index <= timeline_.anomaly.value_or(timeline_.violation.value_or(0));
+    const bool of_key = leads_there && timeline_.subject.HasKeyOf(event);
+    if (event.kind == "client") return Tell(event, OfOperation(event, of_key), event.actor + ": " + event.text);
+    if (!event.actor.starts_with("node")) return;
+    if (of_key && IsRowChange(event)) return Tell(event, Weight::kOfKey, event.kind + " " + event.text);
+    if (event.kind == "crash") {
+      return Tell(event, OfStore(event, Weight::kLife), who + (event.text == "power_loss" ? " loses power" : " dies"));
     }
-    if (line.kind == "client") return HearClient(line);
-    if (!line.actor.starts_with("node")) return;
-    if (line.kind == "exit")
-      return Tell(line, OfStore(line, Weight::kComplaint), StoreName(line.actor) + " ends itself: " + line.text);
-    if (line.kind == "boot" && !line.actor.ends_with("/boot1")) {
-      return Tell(line, OfStore(line, Weight::kReturn), StoreName(line.actor) + " starts again");
+    if (event.kind == "exit")
+      return Tell(event, OfStore(event, Weight::kComplaint), who + " ends itself: " + event.text);
+    if (event.kind == "boot" && !event.actor.ends_with("/boot1")) {
+      return Tell(event, OfStore(event, Weight::kReturn), who + " starts again");
     }
-    if (line.kind == "log") HearLog(line);
+    if (event.kind == "leader") {
+      const size_t term = event.text.find(" term ");  // "region 7 term 3 peer 2".
+      const std::string rest = event.text.substr(std::min(term, event.text.size()));
+      return Tell(event, OfRegion(who, event.text, Weight::kLeader),
+                  fmt::format("{} becomes leader of {},{}", who, event.text.substr(0, term),
+                              rest.substr(0, rest.find(" peer "))));
+    }
+    if (event.kind == "log") HearLog(event);
   }
 
-  Weight OfStore(const TraceLine& line, Weight usual) const {
-    return focus_.HasStoreIn(line.actor) ? Weight::kNamed : usual;
+  Weight OfStore(const TimelineEvent& event, Weight usual) const {
+    return focus_.HasStoreIn(event.actor) ? Weight::kNamed : usual;
   }
 
-  Weight OfFault(const TraceLine& line) const {
+  Weight OfRegion(const std::string& who, const std::string& words, Weight usual) const {
+    if (!focus_.HasRegionIn(words)) return usual;
+    return !focus_.has_stores() || focus_.HasStoreIn(who + " " + words) ? Weight::kNamed : Weight::kRelated;
+  }
+
+  Weight OfFault(const TimelineEvent& event) const {
     if (capsule_.faults.size() <= kFewEntries) return Weight::kNeededFault;
-    return focus_.HasRegionIn(line.text) || focus_.HasStoreIn(line.text) ? Weight::kNamed : Weight::kFault;
+    return focus_.HasRegionIn(event.text) || focus_.HasStoreIn(event.text) ? Weight::kNamed : Weight::kFault;
   }
 
-  void HearLog(const TraceLine& line) {
-    const size_t blank = line.text.find(' ');
+  Weight OfOperation(const TimelineEvent& event, bool of_key) const {
+    const bool needed = event.witness || timeline_.subject.HasTxnOf(event);
+    if (needed || capsule_.operation_count() <= kFewEntries) return Weight::kNeededOperation;
+    return of_key ? Weight::kOfKey : Weight::kOperation;
+  }
+
+  void HearLog(const TimelineEvent& event) {
+    const size_t blank = event.text.find(' ');
     if (blank == std::string::npos) return;
-    const std::string level = line.text.substr(0, blank);
-    if (level == "debug") return;
-    const std::string words = WithReadableBorders(line.text.substr(blank + 1));
-    const std::string who = StoreName(line.actor);
+    const std::string level = event.text.substr(0, blank);
+    const std::string words = WithReadableBorders(event.text.substr(blank + 1));
+    const std::string who = StoreName(event.actor);
     focus_.FollowSplit(words);
-    const bool of_region = focus_.HasRegionIn(words);
-    const bool of_store = !focus_.has_stores() || focus_.HasStoreIn(who + " " + words);
-    const auto weight = [&](Weight usual) { return !of_region ? usual : of_store ? Weight::kNamed : Weight::kRelated; };
-    // "region: region 7: peer 2 leads in term 3".
-    const std::string event = words.starts_with("region: ") ? words.substr(8) : words;
-    if (const size_t leads = event.find(" leads in term "); leads != std::string::npos) {
-      return Tell(line, weight(Weight::kLeader),
-                  fmt::format("{} becomes leader of {}, term {}", who, event.substr(0, event.find(':')),
-                              event.substr(leads + 15)));
+    if (level == "warn" || level == "error") {
+      return Tell(event, OfRegion(who, words, Weight::kComplaint), who + " says: " + words);
     }
-    if (level == "warn" || level == "error") return Tell(line, weight(Weight::kComplaint), who + " says: " + words);
-    if (of_region || words.find("snapshot: ") != std::string::npos) {
-      Tell(line, weight(Weight::kDetail), who + ": " + event);
+    if (focus_.HasRegionIn(words) || words.find("snapshot: ") != std::string::npos) {
+      Tell(event, OfRegion(who, words, Weight::kDetail),
+           who + ": " + words.substr(words.starts_with("region: ") ? 8 : 0));
     }
   }
 
-  /// "register0/client3", "put key 3 #17: acknowledged". An answer from the history replaces the outcome.
-  void HearClient(const TraceLine& line) {
-    const size_t mark = line.text.find('#');
-    const uint64_t ordinal = mark == std::string::npos ? 0 : std::strtoull(line.text.c_str() + mark + 1, nullptr, 10);
-    const auto answers = answers_.find(line.actor.substr(0, line.actor.find('/')));
-    const std::string answer = answers == answers_.end() ? "" : answers->second.Of(line.actor, ordinal);
-    const std::string text = answer.empty() ? line.text : line.text.substr(0, line.text.find(':')) + ": " + answer;
-    const bool needed = capsule_.operation_count() <= kFewEntries || focus_.HasOperation(line.actor, ordinal);
-    Tell(line, needed ? Weight::kNeededOperation : Weight::kOperation, line.actor + ": " + text);
+  static std::string Told(const TimelineEvent& event, const std::string& text) {
+    return fmt::format("  {:>5}.{:03} s  {}", event.time_nanos / 1'000'000'000, event.time_nanos / 1'000'000 % 1000,
+                       text);
   }
-
-  static std::string Told(const TraceLine& line, const std::string& text) {
-    return Shortened(fmt::format("  {:>9} s  {}", line.seconds, text));
+  void Tell(const TimelineEvent& event, Weight weight, const std::string& text) {
+    lines_.push_back({weight, Shortened(Told(event, text))});
   }
-  void Tell(const TraceLine& line, Weight weight, const std::string& text) {
-    // The end of the run ends all stores, and nothing is told behind that: it is no part of the story.
-    lines_.insert(lines_.end(), ends_.begin(), ends_.end());
-    ends_.clear();
-    lines_.push_back({weight, Told(line, text)});
+  void TellWhole(const TimelineEvent& event, Weight weight, const std::string& text) {
+    std::vector<std::string> parts = Wrapped({Told(event, text)});
+    parts.resize(std::min(parts.size(), kAnomalyLinesMax));
+    for (size_t i = 0; i < parts.size(); ++i) lines_.push_back({weight, Shortened((i == 0 ? "" : "  ") + parts[i])});
   }
 
   const Capsule& capsule_;
+  const Timeline& timeline_;
   StoryFocus focus_;
-  std::map<std::string, Answers> answers_;
-  std::vector<Line> ends_;  ///< Deaths that nothing has followed yet.
   std::vector<Line> lines_;
 };
 
@@ -208,7 +189,7 @@ size_t Thin(std::vector<Line>& lines, size_t room) {
       if (static_cast<int>(lines[i].weight) == weight) places.push_back(i);
     }
     const size_t surplus = std::min(places.size(), lines.size() - room);
-    const bool of_witness = weight == static_cast<int>(Weight::kRelated) || weight == static_cast<int>(Weight::kNamed);
+    const bool of_witness = weight >= static_cast<int>(Weight::kRelated) && weight <= static_cast<int>(Weight::kOfKey);
     const size_t first = of_witness ? 0 : (places.size() - surplus) / 2;
     for (size_t i = surplus; i-- > 0;) lines.erase(lines.begin() + static_cast<ptrdiff_t>(places[first + i]));
     gone += surplus;
@@ -238,13 +219,17 @@ std::string TellStory(const Capsule& capsule, const StorySources& sources) {
     for (const std::string& name : changed) knobs += fmt::format(" {}={}", name, capsule.cluster.knobs.at(name));
     told.push_back(Shortened(knobs));
   }
+  if (const std::vector<std::string> sites = PinnedSites(capsule); !sites.empty() && sites.size() <= kFewEntries) {
+    told.push_back(Shortened(fmt::format("buggify sites: {}", fmt::join(sites, " "))));
+  }
   if (capsule.cluster.options_seed != 0) told.emplace_back("each store draws its own options at each start");
   if (capsule.cluster.slice_units != 0) {
     told.push_back(fmt::format("fibers yield after {} units of work", capsule.cluster.slice_units));
   }
-  // A report on lack of progress goes on to list every machine.
-  const bool lists_all = sources.signature.starts_with("liveness/");
-  const StoryFocus focus(lists_all ? sources.words.substr(0, sources.words.find('\n')) : sources.words);
+  Timeline timeline{.words = sources.words, .events = ParseTrace(sources.trace)};
+  AddAnswers(timeline, sources.histories);
+  MarkWitness(timeline, 0);
+  const StoryFocus focus(timeline);
   const std::string subject = focus.ToString();
   told.push_back(Shortened(subject.empty() ? "What happened:" : "What happened, above all to " + subject + ":"));
   std::vector<std::string> witness = Wrapped(LinesOf(WithReadableBorders(sources.words)));
@@ -252,7 +237,7 @@ std::string TellStory(const Capsule& capsule, const StorySources& sources) {
   // Who aborts says nothing more; the signature knows where it was.
   if (witness.empty() && sources.signature.starts_with(kCrashPrefix))
     witness = {"what stores run ended the process itself, at " + sources.signature.substr(kCrashPrefix.size())};
-  std::vector<Line> lines = Teller(capsule, sources, focus).Take();
+  std::vector<Line> lines = Teller(capsule, timeline, focus).Take();
   // Two for what is said below.
   const size_t room = kStoryLinesMax - told.size() - witness.size() - 2;
   const size_t gone = Thin(lines, room);

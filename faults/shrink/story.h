@@ -21,8 +21,8 @@ constexpr size_t kStoryLinesMax = 30;
 
 /// At most kStoryLinesMax lines of plain text: what the run was, what happened in order (faults, ends and starts of
 /// stores, leaders, operations with their answers, what stores complained of), and why that breaks the law. Where there
-/// is too much, the least telling lines go, and the story says how many. Lines about the regions, stores and
-/// operations that the witness names stay longest.
+/// is too much, the least telling lines go, and the story says how many. Lines about the keys, regions, stores
+/// and operations that the witness names stay longest.
 std::string TellStory(const Capsule& capsule, const StorySources& sources);
 
 }  // namespace orrery::faults

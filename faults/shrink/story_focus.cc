@@ -3,34 +3,13 @@
 #include <fmt/core.h>
 
 #include <algorithm>
-#include <cctype>
-#include <charconv>
-#include <initializer_list>
-#include <utility>
 
 namespace orrery::faults {
 namespace {
 
-/// The numbers that directly follow one of `prefixes` at the start of a word.
-std::set<uint64_t> NumbersAfter(std::string_view text, std::initializer_list<std::string_view> prefixes) {
-  std::set<uint64_t> numbers;
-  for (const std::string_view prefix : prefixes) {
-    for (size_t at = text.find(prefix); at != std::string_view::npos; at = text.find(prefix, at + 1)) {
-      if (at > 0 && std::isalnum(static_cast<unsigned char>(text[at - 1])) != 0) continue;
-      const std::string_view rest = text.substr(at + prefix.size());
-      uint64_t number = 0;
-      if (std::from_chars(rest.begin(), rest.end(), number).ec == std::errc()) numbers.insert(number);
-    }
-  }
-  return numbers;
-}
-
 std::set<uint64_t> RegionsIn(std::string_view text) {
-  return NumbersAfter(text, {"region "});
-}
-
-std::set<uint64_t> StoresIn(std::string_view text) {
-  return NumbersAfter(text, {"store ", "store", "node"});
+  const std::vector<uint64_t> regions = NumbersAfter(text, "region ");
+  return {regions.begin(), regions.end()};
 }
 
 bool ShareAny(const std::set<uint64_t>& a, const std::set<uint64_t>& b) {
@@ -39,8 +18,17 @@ bool ShareAny(const std::set<uint64_t>& a, const std::set<uint64_t>& b) {
 
 }  // namespace
 
-StoryFocus::StoryFocus(std::string witness)
-    : witness_(std::move(witness)), regions_(RegionsIn(witness_)), stores_(StoresIn(witness_)) {}
+StoryFocus::StoryFocus(const Timeline& timeline) : keys_(timeline.subject.keys), regions_(timeline.subject.regions) {
+  for (const std::string& lane : timeline.subject.lanes) stores_.merge(StoresIn(lane));
+  std::set<std::string> unplaced = keys_;
+  for (size_t i = timeline.violation ? timeline.anomaly.value_or(*timeline.violation) + 1 : 0; i-- > 0;) {
+    const TimelineEvent& event = timeline.events[i];
+    if (!IsRowChange(event)) continue;
+    for (const std::string& key : event.keys) {
+      if (unplaced.erase(key) > 0) regions_.insert(event.regions.begin(), event.regions.end());
+    }
+  }
+}
 
 bool StoryFocus::HasRegionIn(std::string_view text) const {
   const std::set<uint64_t> named = RegionsIn(text);
@@ -51,10 +39,6 @@ bool StoryFocus::HasStoreIn(std::string_view text) const {
   return ShareAny(StoresIn(text), stores_);
 }
 
-bool StoryFocus::HasOperation(std::string_view client, uint64_t ordinal) const {
-  return NumbersAfter(witness_, {fmt::format("{} #", client)}).contains(ordinal);
-}
-
 void StoryFocus::FollowSplit(std::string_view log_line) {
   const size_t split = log_line.find(": split off ");
   if (split == std::string_view::npos || !ShareAny(RegionsIn(log_line.substr(0, split)), regions_)) return;
@@ -63,6 +47,7 @@ void StoryFocus::FollowSplit(std::string_view log_line) {
 
 std::string StoryFocus::ToString() const {
   std::string text;
+  for (const std::string& key : keys_) text += ", " + key;
   for (const uint64_t region : regions_) text += fmt::format(", region {}", region);
   for (const uint64_t store : stores_) text += fmt::format(", store{}", store);
   return text.empty() ? text : text.substr(2);

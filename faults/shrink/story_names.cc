@@ -1,17 +1,11 @@
 #include "faults/shrink/story_names.h"
 
-#include <fmt/core.h>
-
-#include <algorithm>
 #include <charconv>
-#include <optional>
 
-#include "api/keys.h"
+#include "faults/trace/key_text.h"
 
 namespace orrery::faults {
 namespace {
-
-constexpr size_t kBorderBytesShownMax = 24;
 
 /// `hex` itself if it is no row key.
 std::string BorderText(std::string_view hex, std::string_view unbounded) {
@@ -24,27 +18,8 @@ std::string BorderText(std::string_view hex, std::string_view unbounded) {
     }
     row.push_back(static_cast<char>(byte));
   }
-  if (row == Memcomparable(Bytes(1, static_cast<char>(KeyMode::kTransactional)))) return "txn:";
-  const Result<RowKeyParts> parts = ParseRowKey(row);
-  if (!parts.ok()) return std::string(hex);
-  const std::string keyspace = parts->keyspace == Keyspace() ? "" : fmt::format("@{}", parts->keyspace.id);
-  return fmt::format("{}{}:{}", parts->mode == KeyMode::kRaw ? "raw" : "txn", keyspace,
-                     Printable(parts->user_key, kBorderBytesShownMax));
-}
-
-std::string ClientNameOf(const Capsule& capsule, std::string_view word) {
-  const std::optional<NodeId> node = NodeByText(word);
-  uint32_t first = 0;
-  for (size_t i = 0; node && i < capsule.workloads.size(); ++i) {
-    const CapsuleWorkload& workload = capsule.workloads[i];
-    for (uint32_t client = 0; client < workload.options.clients; ++client) {
-      if (*node != ClientNodeOf(first + client)) continue;
-      if (!capsule.cluster.clients_together) return fmt::format("{}{}/client{}", workload.name, i, client);
-      if (client == 0) return fmt::format("{}{}/clients", workload.name, i);
-    }
-    first += workload.options.clients;
-  }
-  return std::string(word);
+  const std::string text = TracedBorder(row, unbounded);
+  return text.starts_with("txn") || text.starts_with("raw") ? text : std::string(hex);
 }
 
 }  // namespace
@@ -59,17 +34,6 @@ std::string WithReadableBorders(std::string text) {
                                 BorderText(text.substr(comma + 2, end - comma - 2), "end");
     text.replace(open + 1, end - open - 1, borders);
     end = open + 1 + borders.size();
-  }
-  return text;
-}
-
-std::string WithClientNames(const Capsule& capsule, std::string_view fault) {
-  std::string text;
-  while (!fault.empty()) {
-    const size_t end = std::min(fault.find_first_of(" ,"), fault.size());
-    text += ClientNameOf(capsule, fault.substr(0, end));
-    text += fault.substr(end, 1);
-    fault.remove_prefix(std::min(end + 1, fault.size()));
   }
   return text;
 }

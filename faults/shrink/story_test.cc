@@ -18,7 +18,7 @@ size_t Lines(const std::string& text) {
 
 constexpr const char* kTrace =
     "    0.000000000         1 node1/boot1        boot       clock 1 s, drift 0 ppb\n"
-    "    1.806943488         - node2/boot1        log        info region: region 1: peer 2 leads in term 2\n"
+    "    1.806943488         - node2/boot1        leader     region 1 term 2 peer 2\n"
     "    2.000000000        40 register0/client1  client     put key 3 #1\n"
     "    2.100000000        41 register0/client0  client     put key 3 #2\n"
     "    3.000000000        50 node1/boot1        crash      power_loss\n"
@@ -124,7 +124,7 @@ TEST_CASE("Story: the region, store and operation of the witness stay in a crowd
   for (int i = 0; i < 40; ++i) {
     noise += fmt::format("1.000 1 nemesis note kill#{} store12\n", i);
     noise += fmt::format("1.000 1 set1/client0 client add key 0 #{}\n", 100 + i);
-    noise += "1.000 - node2/boot1 log info region: region 40001: peer 2 leads in term 2\n";
+    noise += "1.000 - node2/boot1 leader region 40001 term 2 peer 2\n";
   }
   const std::string trace =
       noise +
@@ -152,12 +152,27 @@ TEST_CASE("Story: the region, store and operation of the witness stay in a crowd
   CHECK(!Tells(story, "region 40001"));
 }
 
-TEST_CASE("Story: a fault names a client as its operations do") {
-  Capsule capsule = BusyCapsule(1, 6);
-  CHECK(WithClientNames(capsule, "partition#1 store1 client7 | client0, 1 s") ==
-        "partition#1 store1 set1/client1 | register0/client0, 1 s");
-  capsule.cluster.clients_together = true;
-  CHECK(WithClientNames(capsule, "partition#1 client6 client99") == "partition#1 set1/clients client99");
+TEST_CASE("Story: the key of the witness, its region and the anomaly stay in a crowded run") {
+  std::string noise;
+  for (int i = 0; i < 40; ++i) {
+    noise += fmt::format("1.000 1 nemesis note kill#{} store12\n", i);
+    noise += "1.000 - node2/boot1 commit key \"other\" start_ts 5 commit_ts 6: put 1 (region 9 index 4)\n";
+    noise += "1.000 - node2/boot1 leader region 9 term 2 peer 2\n";
+  }
+  const std::string trace = noise +
+                            "2.000 - node1/boot1 leader region 7 term 3 peer 1\n"
+                            "2.000 - node1/boot1 commit key \"mine\" start_ts 7 commit_ts 8: put 1 (region 7 index 5)\n"
+                            "2.000 - node1/boot1 anomaly key \"mine\": start_ts 7 commits a second time\n" +
+                            noise + "3.000 - node1/boot1 commit key \"mine\" start_ts 9 commit_ts 10: put 2\n";
+  const std::string story =
+      TellStory(BusyCapsule(80, 60), {.trace = trace, .histories = {}, .signature = "x", .words = "mine reads 1"});
+  CHECK(Tells(story, "What happened, above all to mine, region 7:\n"));
+  CHECK(Tells(story, "store1 becomes leader of region 7, term 3\n"));
+  CHECK(Tells(story, "commit key \"mine\" start_ts 7 commit_ts 8"));
+  CHECK(Tells(story, "ANOMALY key \"mine\": start_ts 7 commits a second time\n"));
+  CHECK(!Tells(story, "other"));
+  CHECK(!Tells(story, "region 9"));
+  CHECK(!Tells(story, "start_ts 9"));
 }
 
 TEST_CASE("Story: borders that are no keys stay as they are") {

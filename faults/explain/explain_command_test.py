@@ -1,0 +1,152 @@
+"""`orrery-sim explain` on real runs, as a user calls it."""
+
+import json
+import pathlib
+import re
+import subprocess
+import sys
+import tempfile
+import unittest
+
+SIMULATOR = sys.argv.pop(1)
+
+SCENARIO = """title = "Transfers while regions split and stores die"
+[cluster]
+stores = 3
+placement = true
+[run]
+safety_seconds = 4
+[[workload]]
+name = "bank"
+clients = 3
+[[fault]]
+kind = "split_region"
+every_seconds = 0.5
+[[fault]]
+kind = "kill"
+every_seconds = 1
+[[fault]]
+kind = "partition_halves"
+every_seconds = 1
+"""
+
+
+def call(*words, **more):
+    return subprocess.run([SIMULATOR, *map(str, words)], capture_output=True, text=True, check=False, **more)
+
+
+class Case(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        folder = tempfile.TemporaryDirectory()
+        cls.addClassCleanup(folder.cleanup)
+        cls.lab = pathlib.Path(folder.name)
+
+    def explain(self, *words):
+        done = call("explain", *words)
+        self.assertEqual(done.returncode, 0, done.stderr)
+        return done.stdout
+
+    def refused(self, *words):
+        done = call("explain", *words)
+        self.assertEqual((done.returncode, done.stdout), (1, ""), done.stderr)
+        return done.stderr
+
+
+class Failing(Case):
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        cls.capsule = cls.lab / "failure.toml"
+        for seed in range(1, 21):
+            cls.source = ("--scenario", "canary", "--seed", seed)
+            report = json.loads(call("run", "--json", *cls.source, "--capsule", cls.capsule).stdout)
+            if report["outcome"] == "durable-log-kept":
+                cls.events = report["events"]
+                return
+        raise AssertionError("no seed of the canary loses a log")
+
+    def test_the_violation_comes_with_the_fault_before_it(self):
+        text = self.explain(*self.source)
+        self.assertRegex(text, rf"first false here:\n +[\d.]+ +{self.events} invariant +violation durable-log-kept")
+        self.assertRegex(text, r"(?s)History of region \d+.* crash +power_loss.* starts in term .*\n>> .* violation")
+
+    def test_a_capsule_is_explained_as_its_seed(self):
+        lines = [self.explain(*source).split("\nMore:")[0] for source in (self.source, [self.capsule])]
+        self.assertEqual(*(text.split("\n", 1)[1] for text in lines))
+
+    def test_gdb_stops_at_the_same_place_every_time(self):
+        stops = set()
+        for source in (self.source, [self.capsule]):
+            done = call("explain", *source, "--break-at", 1000, input="backtrace\nkill\nquit\n")
+            self.assertIn("SIGTRAP", done.stdout, done.stderr)
+            self.assertIn("orrery::sim::", done.stdout)
+            stops.update(re.findall(r"Stopped at event 1000: .*", done.stderr))
+        self.assertEqual(len(stops), 1, stops)
+
+    def test_bad_input_is_named(self):
+        cut = self.lab / "cut.toml"
+        cut.write_bytes(self.capsule.read_bytes()[:-200])
+        self.assertIn("cut.toml", self.refused(cut))
+        self.assertIn("absent.toml", self.refused(self.lab / "absent.toml"))
+        self.assertIn("nowhere", self.refused("--scenario", "nowhere"))
+        self.assertIn("the run has no region 77", self.refused(*self.source, "--region", 77))
+        self.assertIn("nearby are", self.refused(*self.source, "--key", "counter/"))
+        self.assertIn("needs gdb", call("explain", *self.source, "--break-at", 1, env={"PATH": str(self.lab)}).stderr)
+
+
+class Passing(Case):
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        (cls.lab / "bank.toml").write_text(SCENARIO)
+        cls.source = ("--scenario", cls.lab / "bank.toml", "--seed", 1)
+        done = call("run", *cls.source, "--histories", cls.lab, "--trace", cls.lab / "trace.txt")
+        assert done.returncode == 0, done.stdout + done.stderr
+        events = map(json.loads, (cls.lab / "bank0.jsonl").read_text().splitlines())
+        cls.transfers = [event for event in events if event.get("type") == "ok" and "commit_ts" in event]
+        assert cls.transfers
+
+    def test_a_transaction_is_told_as_the_history_has_it(self):
+        transfer = self.transfers[len(self.transfers) // 2]
+        text = self.explain(*self.source, "--txn", transfer["start_ts"])
+        self.assertIn(f"start_ts {transfer['start_ts']}: {transfer['client']} transfer ", text)
+        self.assertIn("KvPrewrite region ", text)
+        for _, account, _ in transfer["ops"]:
+            self.assertIn(f'key "{account}" start_ts {transfer["start_ts"]} commit_ts {transfer["commit_ts"]}', text)
+
+    def test_a_key_has_every_acknowledged_commit(self):
+        account = self.transfers[-1]["ops"][0][1]
+        text = self.explain(*self.source, "--key", account)
+        for transfer in self.transfers:
+            if any(key == account for _, key, _ in transfer["ops"]):
+                self.assertRegex(text, rf'commit +key "{account}" start_ts {transfer["start_ts"]} ')
+        self.assertRegex(text, r"nemesis +fault")
+
+    def test_a_region_has_its_splits_and_leaders(self):
+        text = self.explain(*self.source, "--region", 3, "--lines", 200)
+        self.assertRegex(text, r"split +region 3 -> region \d+ \[txn:")
+        self.assertRegex(text, r"leader +region 3 term \d+")
+
+    def test_checking_after_every_operation_changes_nothing(self):
+        reports = [json.loads(call("run", "--json", *self.source, *more).stdout)
+                   for more in ([], ["--stop-at", "bank:wrong-total"])]
+        self.assertEqual(*((report["outcome"], report["fingerprint"]) for report in reports))
+
+    def test_clients_have_one_name(self):
+        lines = (self.lab / "trace.txt").read_text().splitlines()
+        self.assertTrue(any(" nemesis " in line and " bank0/client" in line for line in lines))
+        self.assertEqual([line for line in lines if re.search(r"(?<!/)\bclient\d", line) and " machine " not in line], [])
+
+    def test_correct_stores_show_no_anomaly_and_tracing_changes_nothing(self):
+        for scenario in ("transactions", "redis", "tikv", "merges"):
+            run = ("run", "--json", "--scenario", scenario, "--seed", 1)
+            traced = json.loads(call(*run, "--trace", self.lab / "other.txt").stdout)
+            self.assertEqual(traced["fingerprint"], json.loads(call(*run).stdout)["fingerprint"], scenario)
+            trace = (self.lab / "other.txt").read_text()
+            self.assertIn(" reply ", trace)
+            self.assertEqual(re.findall(r"/boot\d+ +anomaly .*", trace), [], scenario)
+
+
+if __name__ == "__main__":
+    unittest.main()

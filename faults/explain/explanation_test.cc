@@ -1,0 +1,114 @@
+#include "faults/explain/explanation.h"
+
+#include <doctest/doctest.h>
+#include <fmt/core.h>
+
+#include "faults/explain/witness.h"
+
+namespace orrery::faults {
+namespace {
+
+using Texts = std::vector<std::string>;
+
+bool Shows(const Result<std::string>& explanation, std::string_view text) {
+  return explanation.value().find(text) != std::string::npos;
+}
+
+/// A transfer is committed on one key and rolled back on the other, amid much else.
+Timeline TornTransfer(bool with_anomaly) {
+  std::string noise;
+  for (int i = 0; i < 200; ++i) {
+    noise += fmt::format("1.000000000 - node2/boot1 write key \"other{}\": put 1 (region 9 index 4)\n", i);
+    noise += "1.000000000 - node2/boot1 leader region 9 term 2 peer 2\n";
+  }
+  const std::string trace =
+      noise +
+      "2.000000000 20 node1/boot1 timer\n"
+      "2.000000000 - node1/boot1 lock key \"b\" start_ts 2000000000000: put 5, primary \"a\" (region 7 index 5)\n"
+      "2.100000000 21 nemesis note kill#1 store1\n"
+      "2.200000000 - node2/boot1 leader region 7 term 3 peer 2\n"
+      "2.300000000 22 node2/boot1 delivery from node3\n"
+      "2.300000000 - node2/boot1 rollback key \"b\" start_ts 2000000000000: rollback record (region 7 index 7)\n" +
+      (with_anomaly ? "2.300000000 - node2/boot1 anomaly key \"b\": start_ts 2000000000000 is rolled back here\n"
+                    : "") +
+      noise +
+      "3.000000000 30 bank0/client1 client read_accounts key 0 #4: acknowledged\n"
+      "4.000000000 40 bank0/client1 client read_accounts key 0 #5: acknowledged\n"
+      "9.000000000 - invariant verdict wrong-total\n";
+  Timeline timeline{.title = "t", .outcome = "wrong-total", .words = "bank: b reads 0, by bank0/client1 #4"};
+  timeline.events = ParseTrace(trace);
+  MarkWitness(timeline, 0);
+  return timeline;
+}
+
+TEST_CASE("ParseTrace: an event has its lane, number, keys, transactions and regions") {
+  const std::vector<TimelineEvent> events = ParseTrace(
+      "1.000000005 7 node2/boot3 delivery from node1\n"
+      "1.000000005 - node2/boot3 request call 1 KvCommit region 4 start_version=2000000000000 "
+      R"(keys=["a" "region 9"] value="c")"
+      "\n1.5 x\n\xff\n"
+      "2.000000000 8 node1-hot-lock0/client1 fault connection_reset \xff\n"
+      "2.000000000 9 hot-lock0/client1/boot1 log warn slow\n");
+  REQUIRE(events.size() == 3);
+  CHECK(events[0].time_nanos == 1'000'000'005);
+  CHECK(events[0].event == 7);
+  CHECK(events[0].lane == "node2");
+  CHECK(events[0].keys == Texts{"a", "region 9"});
+  CHECK(events[0].txns == std::vector<uint64_t>{2'000'000'000'000});
+  CHECK(events[0].regions == std::vector<uint64_t>{4});
+  CHECK(events[1].lane == "network");
+  CHECK(events[1].text == "connection_reset \\xff");
+  CHECK(events[2].lane == "hot-lock0/client1");
+}
+
+TEST_CASE("ListedKey: the rows of a Redis key go by its name") {
+  CHECK(ListedKey(R"(redis/00/jobs\x00\x01m)") == "jobs");
+  CHECK(ListedKey(R"(redis/00/a\x00\xffb\x00\x01)") == R"(a\x00\xffb)");
+  CHECK(ListedKey("account/000007") == "account/000007");
+}
+
+TEST_CASE("Explain: the witness dates the violation, and its key's history has the leader and the fault") {
+  for (const bool with_anomaly : {false, true}) {
+    const Timeline timeline = TornTransfer(with_anomaly);
+    CHECK(timeline.events.at(timeline.violation.value()).event == 30);
+    CHECK(timeline.anomaly.has_value() == with_anomaly);
+    const Result<std::string> text = Explain(timeline, {.arguments = "x.toml"});
+    CHECK(Shows(text, "lock      key \"b\""));
+    CHECK(Shows(text, "kill#1 store1"));
+    CHECK(Shows(text, "region 7 term 3"));
+    CHECK(Shows(text, with_anomaly ? "x.toml --break-at 22\n" : "x.toml --break-at 30\n"));
+    CHECK(!Shows(text, "other"));
+    CHECK(!Shows(text, "region 9"));
+  }
+}
+
+TEST_CASE("MarkWitness: of many keys that were read, those that changed last are the suspects") {
+  Timeline timeline{.words = "a: read a b c d e f g, start_ts 2000000000007, commit_ts 2000000000001"};
+  std::string trace;
+  for (const char key : std::string_view("gfacbde")) {
+    trace += fmt::format("1.0 - node1/boot1 commit key \"{}\" start_ts 200000000000{}\n", key, key - 'a' + 1);
+  }
+  timeline.events = ParseTrace(trace + "2.0 - invariant verdict x\n");
+  MarkWitness(timeline, 0);
+  CHECK(timeline.subject.keys == std::set<std::string>{"b", "c", "d", "e"});
+  CHECK(timeline.subject.txns == std::set<uint64_t>{2'000'000'000'007});
+}
+
+TEST_CASE("Explain: other keys, transactions and regions can be asked for") {
+  const Timeline timeline = TornTransfer(true);
+  CHECK(Shows(Explain(timeline, {.asked = {.keys = {"other7"}}}), "key \"other7\": put"));
+  CHECK(Shows(Explain(timeline, {.asked = {.txns = {2'000'000'000'000}}}), "rollback record"));
+  CHECK(Shows(Explain(timeline, {.asked = {.regions = {9}}}), "region 9 term 2"));
+  CHECK(!Shows(Explain(timeline, {.asked = {.keys = {"b"}}, .until_event = 21}), "rollback record"));
+  CHECK(Explain(timeline, {.asked = {.keys = {"bb"}}}).status().message().find("nearby are \"b\"") !=
+        std::string::npos);
+  CHECK(Explain(timeline, {.asked = {.regions = {8}}}).status().message() == "the run has no region 8; it has 7, 9");
+}
+
+TEST_CASE("WithShortLists: a long list keeps the elements of the subject") {
+  CHECK(WithShortLists(R"(keys=["a" "b" "c ]" "d" "e"] x)", {"d"}) == R"(keys=["d" and 4 more] x)");
+  CHECK(WithShortLists(R"(key="x=[1 2 3 4 5]")", {}) == R"(key="x=[1 2 3 4 5]")");
+}
+
+}  // namespace
+}  // namespace orrery::faults
