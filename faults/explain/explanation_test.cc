@@ -94,6 +94,16 @@ TEST_CASE("MarkWitness: of many keys that were read, those that changed last are
   CHECK(timeline.subject.txns == std::set<uint64_t>{2'000'000'000'007});
 }
 
+TEST_CASE("MarkWitness: a wrong final read is dated by its reply") {
+  Timeline timeline{.words = "bank: T1 by bank0/final (start_ts 2000000000000)"};
+  timeline.events = ParseTrace(
+      "1.0 5 node1/boot1 reply call 1 KvScan version=2000000000000 -> ok\n"
+      "2.0 6 node1/boot1 reply call 2 KvScan version=2000000000001 -> ok\n"
+      "3.0 - invariant verdict x\n");
+  MarkWitness(timeline, 0);
+  CHECK(timeline.violation == size_t{0});
+}
+
 TEST_CASE("Explain: other keys, transactions and regions can be asked for") {
   const Timeline timeline = TornTransfer(true);
   CHECK(Shows(Explain(timeline, {.asked = {.keys = {"other7"}}}), "key \"other7\": put"));

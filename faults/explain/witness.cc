@@ -174,8 +174,15 @@ void MarkWitness(Timeline& timeline, uint64_t located) {
       located == 0 ? DatedViolation(timeline) : FindLast(timeline.events, [located](const TimelineEvent& event) {
         return event.kind == "client" && event.event <= located;
       });
-  if (!timeline.violation) timeline.violation = timeline.events.size() - 1;
+  const bool is_dated = timeline.violation.has_value();
+  if (!is_dated) timeline.violation = timeline.events.size() - 1;
   const Named named = NamedIn(timeline);
+  if (!is_dated && timeline.words.find("/final") != std::string::npos) {
+    // The final read is no operation of the trace, but its replies are there.
+    const Subject readers{.txns = {named.txns.begin(), named.txns.end()}};
+    const auto is_read = [&](const TimelineEvent& event) { return event.kind == "reply" && readers.HasTxnOf(event); };
+    timeline.violation = FindLast(timeline.events, is_read).value_or(*timeline.violation);
+  }
   timeline.anomaly = FirstAnomaly(timeline, named);
   timeline.subject =
       timeline.anomaly ? SubjectOfEvent(timeline.events[*timeline.anomaly]) : SubjectOfWitness(timeline, named);

@@ -92,6 +92,24 @@ def check_violation():
     raise AssertionError("no trace has the line of an invariant")
 
 
+def check_story():
+    """The story of a run that is left as it is gives each operation the time and the value of the history."""
+    checked = 0
+    for seed in range(1, 4):
+        capsule = LAB / f"story{seed}.toml"
+        subprocess.run([SIMULATOR, "shrink", "--scenario", "canary", "--seed", str(seed), "--target-operations", "1000000",
+                        "--out", capsule], capture_output=True, check=True)
+        subprocess.run([SIMULATOR, "replay", capsule, "--histories", LAB], capture_output=True, check=False)
+        history = {(event["client"], event["ordinal"]): event for event in acknowledged("set0")}
+        story = pathlib.Path(f"{capsule}.story.txt").read_text()
+        for seconds, client, ordinal, added in re.findall(r"([\d.]+) s  (set0/\w+): add key 0 #(\d+): ok, (\d+) added", story):
+            event = history[client, int(ordinal)]
+            assert int(seconds.replace(".", "")) == event["time"] // 1_000_000, (seconds, event)
+            assert int(added) == event["ops"][0][-1], (added, event)
+            checked += 1
+    assert checked > 10, checked
+
+
 def main():
     shutil.rmtree(LAB, ignore_errors=True)
     LAB.mkdir(parents=True)
@@ -105,6 +123,7 @@ def main():
     check_requests(trace)
     check_faults(trace)
     check_violation()
+    check_story()
 
 
 main()
