@@ -33,6 +33,7 @@ std::vector<Feature> FeatureTable() {
       {.name = "redis", .workloads = {"redis"}},
       {.name = "redis-scripts", .probes = {"redis.script.transferred"}},
       {.name = "redis-groups", .probes = {"redis.group.delivered"}},
+      {.name = "redis-redelivery", .probes = {"redis.pop.redelivered"}},
       {.name = "sql", .workloads = {"sql"}},
       {.name = "sql-types", .workloads = {"sql-types"}},
       {.name = "commit-recovery", .workloads = {"stepwise"}},

@@ -15,6 +15,7 @@
 #include "runtime/runtime.h"
 #include "server/node.h"
 #include "workloads/access/tenants.h"
+#include "workloads/redis/redelivery_operations.h"
 
 namespace orrery::faults {
 namespace {
@@ -146,6 +147,7 @@ void SimCluster::AddStore(StoreId store) {
     if (shape_.public_addresses.empty()) {
       config.placement.split_bytes = kSplitBytes;
       config.redis_password = RedisPassword();
+      config.redis_redeliver_prefixes = {std::string(RedeliveryOperations::kRedeliveredPrefix)};
     } else {
       config.doors = shape_.public_addresses.at(store);
     }

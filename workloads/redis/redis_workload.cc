@@ -27,7 +27,8 @@ constexpr uint64_t kLockLifeMs = 400;
 /// How long a lock is held at most: some expire before they are given back.
 constexpr uint64_t kHoldMs = 500;
 constexpr uint64_t kScoreMax = 1000;
-constexpr double kApplicationShare = 0.4;
+constexpr double kApplicationShare = 0.5;
+constexpr double kRedeliveryShare = 0.2;  ///< Of those.
 constexpr uint64_t kApplicationSeeds = 1'000'000;
 /// How long a store may take before the next is asked, as long as nothing has been sent.
 constexpr Duration kConnectPatience = milliseconds(300);
@@ -84,7 +85,8 @@ Operation RedisWorkload::Draw(uint32_t client, Random random) const {
   if (role == 5 && !earlier_release_) return CommandOperations::Draw(random);
   if (role >= 3) return DrawAboutSeveralKeys(options().keys, random);
   if (Random application = random.Split("application"); !earlier_release_ && application.Chance(kApplicationShare)) {
-    const OperationKind kind = application.Chance(0.5) ? GroupOperations::kKind : ScriptOperations::kKind;
+    OperationKind kind = application.Chance(0.5) ? GroupOperations::kKind : ScriptOperations::kKind;
+    if (application.Chance(kRedeliveryShare)) kind = RedeliveryOperations::kKind;
     return {.kind = kind, .detail = application.Below(kApplicationSeeds)};
   }
   constexpr OperationKind kKinds[] = {OperationKind::kIncrement, OperationKind::kClaim, OperationKind::kAdd,
@@ -126,6 +128,7 @@ void RedisWorkload::Run(WorkloadClient& client, const Operation& operation) {
     case OperationKind::kSwap: end(DrawTickets(visitor, operation, deadline)); break;
     case GroupOperations::kKind: end(groups_.Run(AccessOf(visitor, operation, deadline), operation)); break;
     case ScriptOperations::kKind: end(scripts_.Run(AccessOf(visitor, operation, deadline), operation)); break;
+    case RedeliveryOperations::kKind: end(redelivery_.Run(AccessOf(visitor, operation, deadline), operation)); break;
     default: end(commands_.Run(AccessOf(visitor, operation, deadline), operation));
   }
   const bool acknowledged = visitor.stats.acknowledged > client.stats.acknowledged;
@@ -347,7 +350,8 @@ Status RedisWorkload::Finish(WorkloadClient& client, Deadline deadline) {
   for (Operation operation;; ++operation.ordinal) {
     const Deadline patience =
         deadline.Earlier(Deadline::After(client.runtime.clock.Now(), options().operation_timeout * options().keys));
-    Status read = commands_.Finish(AccessOf(client, operation, patience));
+    Status read = redelivery_.Finish(AccessOf(client, operation, patience));
+    if (read.ok()) read = commands_.Finish(AccessOf(client, operation, patience));
     if (read.ok() && !earlier_release_) read = groups_.Finish(AccessOf(client, operation, patience));
     if (read.ok() && !earlier_release_) read = scripts_.Finish(AccessOf(client, operation, patience));
     if (read.ok()) read = ReadAll(client, operation, patience);
@@ -375,6 +379,7 @@ LawReport RedisWorkload::Judge() {
   if (LawReport report = commands_.Judge(); report.verdict != LawReport::Verdict::kHolds) return report;
   if (LawReport report = groups_.Judge(); report.verdict != LawReport::Verdict::kHolds) return report;
   if (LawReport report = scripts_.Judge(); report.verdict != LawReport::Verdict::kHolds) return report;
+  if (LawReport report = redelivery_.Judge(); report.verdict != LawReport::Verdict::kHolds) return report;
   return ToLawReport(check::CheckCounterLaw(history()));
 }
 
