@@ -11,6 +11,10 @@ namespace {
 
 /// Of the keys of a large transaction that are not the subject's, so many stand for all.
 constexpr size_t kOtherKeysMax = 3;
+constexpr size_t kRepeatsShownMax = 3;
+constexpr std::string_view kRepeatKind = "repeat";
+/// A reply follows the changes of its request within so many events.
+constexpr size_t kReplyDistanceMax = 40;
 /// For how long after the pivot its consequences are followed.
 constexpr int64_t kAftermathNanos = 2'000'000'000;
 
@@ -19,12 +23,24 @@ bool IsRegionChange(const std::string& kind) {
          kind == "fence";
 }
 
+/// The text of a call without the numbers in which its attempts differ.
+std::string WithoutAttempt(std::string text) {
+  for (const std::string_view field : {"call ", "current_ts=", "caller_start_ts=", "lock_ttl="}) {
+    for (size_t at = text.find(field); at != std::string::npos; at = text.find(field, at + 1)) {
+      const size_t digits = at + field.size();
+      text.erase(digits, text.find_first_not_of("0123456789", digits) - digits);
+    }
+  }
+  return text;
+}
+
 class ExcerptChooser {
  public:
   ExcerptChooser(const std::vector<TimelineEvent>& events, const Subject& subject, size_t pivot, size_t count)
       : events_(events), subject_(subject), pivot_(pivot), count_(count == 0 ? SIZE_MAX : count) {
     for (const TimelineEvent& event : events) {
-      if (event.kind == "reply" && event.text.starts_with("call ")) answered_.insert(CallOf(event));
+      if ((event.kind == "reply" || event.kind == kRepeatKind) && event.text.starts_with("call "))
+        answered_.insert(CallOf(event));
     }
   }
 
@@ -36,6 +52,7 @@ class ExcerptChooser {
     } else if (subject_.keys.empty() && subject_.txns.empty()) {
       ChooseLanes();
     }
+    ChooseCauses();
     if (!chosen_.empty()) ChooseContext();
     return {chosen_.begin(), chosen_.end()};
   }
@@ -52,7 +69,7 @@ class ExcerptChooser {
 
   /// A reply repeats its request, and the verdict the witness.
   bool IsRedundant(const TimelineEvent& event) const {
-    return event.kind == "begin" || event.kind == "verdict" ||
+    return event.kind == "begin" || event.kind == "verdict" || event.kind == kRepeatKind ||
            (event.kind == "request" && answered_.contains(CallOf(event)));
   }
 
@@ -131,6 +148,21 @@ class ExcerptChooser {
     });
   }
 
+  /// Another transaction's request may have removed a lock: the next reply of that store about the key.
+  void ChooseCauses() {
+    for (const size_t i : std::set(chosen_)) {
+      const TimelineEvent& removal = events_[i];
+      if (removal.kind != "unlock" && removal.kind != "rollback") continue;
+      const Subject key{.keys = {removal.keys.begin(), removal.keys.end()}};
+      for (size_t next = i + 1; next < std::min(events_.size(), i + kReplyDistanceMax); ++next) {
+        const TimelineEvent& event = events_[next];
+        if (event.kind != "reply" || event.lane != removal.lane || !key.HasKeyOf(event)) continue;
+        chosen_.insert(next);
+        break;
+      }
+    }
+  }
+
   /// What happened to the region of an event since the event before it, and the faults of all that time.
   void ChooseContext() {
     const std::vector<size_t> own(chosen_.begin(), chosen_.end());
@@ -188,6 +220,20 @@ class ExcerptChooser {
 };
 
 }  // namespace
+
+void FoldRepeats(std::vector<TimelineEvent>& events) {
+  std::map<std::string, std::vector<size_t>> calls;
+  for (size_t i = 0; i < events.size(); ++i) {
+    const TimelineEvent& event = events[i];
+    const bool is_call = (event.kind == "reply" && event.text.starts_with("call ")) || event.kind == "no_reply";
+    if (is_call) calls[event.lane + WithoutAttempt(event.text)].push_back(i);
+  }
+  for (const auto& [text, same] : calls) {
+    if (same.size() <= kRepeatsShownMax) continue;
+    for (size_t i = kRepeatsShownMax - 1; i + 1 < same.size(); ++i) events[same[i]].kind = kRepeatKind;
+    events[same.back()].text += " [the last of " + std::to_string(same.size()) + " like it]";
+  }
+}
 
 std::vector<size_t> ChooseExcerpt(const std::vector<TimelineEvent>& events, const Subject& subject, size_t pivot,
                                   size_t count) {

@@ -7,6 +7,10 @@
 
 namespace orrery::faults {
 
+/// Of many calls with the same request and reply, excerpts then have only the first two and the last, which says how
+/// many there were.
+void FoldRepeats(std::vector<TimelineEvent>& events);
+
 /// The events that tell what happened to `subject` up to the event at index `pivot` and shortly after: changes of its
 /// keys and the requests for them, all steps of its transactions, what happened meanwhile to the regions that hold
 /// them, and the faults of that time. About `count` of the subject's own events are chosen, the nearest to the pivot,

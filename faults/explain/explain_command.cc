@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include <CLI/CLI.hpp>
+#include <charconv>
 #include <memory>
 
 #include "client/request_text.h"
@@ -26,6 +27,17 @@ std::string EscapedKey(const std::string& key) {
   return std::string(ListedKey(key.find("\\x") != std::string::npos ? key : quoted.substr(1, quoted.size() - 2)));
 }
 
+/// CLI's own checks of signs print the range of a double.
+CLI::Validator WholeNumber(uint64_t least) {
+  const auto check = [least](const std::string& text) {
+    uint64_t number = 0;
+    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
+    const bool fits = error == std::errc() && end == text.data() + text.size() && number >= least;
+    return fits ? std::string() : fmt::format("{} is no whole number of at least {}", QuotedText(text), least);
+  };
+  return {check, ""};
+}
+
 Status RunExplain(ExplainArguments& arguments) {
   if (arguments.break_at != 0) {
     std::vector<std::string> command = RunCommand(arguments.source);
@@ -34,8 +46,8 @@ Status RunExplain(ExplainArguments& arguments) {
   }
   for (const std::string& key : arguments.keys) arguments.options.asked.keys.insert(EscapedKey(key));
   arguments.options.arguments = RunArguments(arguments.source);
-  ORRERY_ASSIGN_OR_RETURN(const Timeline timeline, LoadTimeline(arguments.source));
-  ORRERY_ASSIGN_OR_RETURN(const std::string text, Explain(timeline, arguments.options));
+  ORRERY_ASSIGN_OR_RETURN(Timeline timeline, LoadTimeline(arguments.source));
+  ORRERY_ASSIGN_OR_RETURN(const std::string text, Explain(std::move(timeline), arguments.options));
   fmt::print("{}", text);
   return Status::Ok();
 }
@@ -51,17 +63,17 @@ void AddExplain(CLI::App& app, const std::string& scenario_folder, std::function
   command->add_option("--key", arguments->keys, "Show the history of this key instead; may be repeated")
       ->allow_extra_args(false);
   command->add_option("--txn", options.asked.txns, "Likewise of the transaction with this start timestamp")
-      ->check(CLI::NonNegativeNumber)
+      ->check(WholeNumber(0))
       ->allow_extra_args(false);
   command->add_option("--region", options.asked.regions, "Likewise of this region")
-      ->check(CLI::NonNegativeNumber)
+      ->check(WholeNumber(0))
       ->allow_extra_args(false);
   command->add_option("--lines", options.lines, "Size of the history: 40 around a violation, else 0, which means all")
-      ->check(CLI::NonNegativeNumber);
-  command->add_option("--until", options.until_event, "End the history at this event")->check(CLI::PositiveNumber);
+      ->check(WholeNumber(0));
+  command->add_option("--until", options.until_event, "End the history at this event")->check(WholeNumber(1));
   command->add_flag("--full", options.full, "Shorten no line");
   command->add_option("--break-at", arguments->break_at, "Instead, replay under gdb and stop at this event")
-      ->check(CLI::PositiveNumber);
+      ->check(WholeNumber(1));
   command->callback([arguments, &action] {
     action = [arguments] {
       const Status status = RunExplain(*arguments);

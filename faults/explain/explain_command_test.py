@@ -89,6 +89,9 @@ class Failing(Case):
         cut.write_bytes(self.capsule.read_bytes()[:-200])
         self.assertIn("cut.toml", self.refused(cut))
         self.assertIn("absent.toml", self.refused(self.lab / "absent.toml"))
+        (self.lab / "bank.toml").write_text(SCENARIO)
+        self.assertIn("name it with --scenario", self.refused(self.lab / "bank.toml"))
+        self.assertIn('"abc" is no whole number', self.refused(self.capsule, "--txn", "abc"))
         self.assertIn("nowhere", self.refused("--scenario", "nowhere"))
         self.assertIn("the run has no region 77", self.refused(*self.source, "--region", 77))
         self.assertIn("nearby are", self.refused(*self.source, "--key", "counter/"))
@@ -141,10 +144,10 @@ class Passing(Case):
     def test_correct_stores_show_no_anomaly_and_tracing_changes_nothing(self):
         for scenario in ("transactions", "redis", "tikv", "merges"):
             run = ("run", "--json", "--scenario", scenario, "--seed", 1)
-            traced = json.loads(call(*run, "--trace", self.lab / "other.txt").stdout)
+            traced = json.loads(call(*run, "--trace", self.lab / "other.txt", "--debug").stdout)
             self.assertEqual(traced["fingerprint"], json.loads(call(*run).stdout)["fingerprint"], scenario)
             trace = (self.lab / "other.txt").read_text()
-            self.assertIn(" reply ", trace)
+            self.assertTrue((" redis client: " if scenario == "redis" else " reply ") in trace, scenario)
             self.assertEqual(re.findall(r"/boot\d+ +anomaly .*", trace), [], scenario)
 
 

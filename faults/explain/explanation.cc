@@ -18,6 +18,7 @@ constexpr size_t kLineBytesMax = 600;
 constexpr size_t kWitnessLinesShownMax = 24;
 constexpr size_t kOtherAnomaliesMax = 4;
 constexpr size_t kUnknownOutcomesMax = 10;
+constexpr size_t kLongKeyBytes = 100;
 constexpr size_t kSimilarKeysMax = 8;
 
 std::string Cut(std::string text) {
@@ -125,9 +126,11 @@ class Explainer {
         unknown.push_back(i);
     }
     if (unknown.empty()) return;
+    const size_t lines = options_.lines.value_or(kUnknownOutcomesMax);
+    const size_t first = lines == 0 ? 0 : unknown.size() - std::min(unknown.size(), lines);
     text_ += fmt::format("\nRedis commands of the program that may or may not have taken effect: {}{}\n",
-                         unknown.size(), unknown.size() > kUnknownOutcomesMax ? ", last these" : "");
-    for (size_t i = unknown.size() - std::min(unknown.size(), kUnknownOutcomesMax); i < unknown.size(); ++i) {
+                         unknown.size(), first > 0 ? ", last these" : "");
+    for (size_t i = first; i < unknown.size(); ++i) {
       AddEvent(unknown[i]);
     }
   }
@@ -201,6 +204,24 @@ class Explainer {
   std::string text_;
 };
 
+/// Traces cut long keys, and a Redis key at another place in a command than in a row.
+void MatchLongKeys(const Timeline& timeline, std::set<std::string>& keys) {
+  for (const std::string& key : std::set(keys)) {
+    if (key.size() < kLongKeyBytes) continue;
+    std::set<std::string> matches;
+    for (const TimelineEvent& event : timeline.events) {
+      for (const std::string& known : event.keys) {
+        const size_t cut = known.rfind("...(");
+        if (cut >= kLongKeyBytes && cut != std::string::npos && key.starts_with(known.substr(0, cut)))
+          matches.insert(known);
+        if (known == key) matches.insert(known);
+      }
+    }
+    if (!matches.empty()) keys.erase(key);
+    keys.merge(matches);
+  }
+}
+
 Status CheckAsked(const Timeline& timeline, const Subject& asked) {
   Subject known;
   for (const TimelineEvent& event : timeline.events) {
@@ -244,7 +265,9 @@ std::string WithShortLists(std::string_view text, const std::set<std::string>& k
   return shortened += text;
 }
 
-Result<std::string> Explain(const Timeline& timeline, const ExplainOptions& options) {
+Result<std::string> Explain(Timeline timeline, ExplainOptions options) {
+  MatchLongKeys(timeline, options.asked.keys);
+  if (!options.full) FoldRepeats(timeline.events);
   ORRERY_RETURN_IF_ERROR(CheckAsked(timeline, options.asked));
   return Explainer(timeline, options).Text();
 }

@@ -19,7 +19,7 @@ struct ExplainOptions {
 
 /// The text of `orrery-sim explain` (docs/explain.md). kNotFound if the run has nothing about a key, transaction or
 /// region that is asked for; the message suggests similar keys.
-Result<std::string> Explain(const Timeline& timeline, const ExplainOptions& options);
+Result<std::string> Explain(Timeline timeline, ExplainOptions options);
 
 /// `text` with each long list cut down to the elements that name one of `keys`, or else to its first ones.
 std::string WithShortLists(std::string_view text, const std::set<std::string>& keys);

@@ -115,6 +115,37 @@ TEST_CASE("Explain: other keys, transactions and regions can be asked for") {
   CHECK(Explain(timeline, {.asked = {.regions = {8}}}).status().message() == "the run has no region 8; it has 7, 9");
 }
 
+TEST_CASE("Explain: retries are folded, and a lock's removal comes with the request that caused it") {
+  std::string trace =
+      "1.0 - node1/boot1 unlock key \"a\" start_ts 2000000000000: the pessimistic lock is removed\n"
+      "1.0 - node1/boot1 reply call 1 KvBatchRollback start_version=2000000000009 keys=[\"a\"] -> ok\n";
+  for (int i = 10; i < 60; ++i) {
+    trace +=
+        fmt::format("2.0 - node1/boot1 request call {0} KvCheckTxnStatus lock_ts=2000000000000 current_ts={0}\n", i);
+    trace += fmt::format("2.0 - node1/boot1 reply call {0} KvCheckTxnStatus lock_ts=2000000000000 current_ts={0}\n", i);
+  }
+  const Timeline timeline{.events = ParseTrace(trace)};
+  const Subject asked{.txns = {2'000'000'000'000}};
+  CHECK(Shows(Explain(timeline, {.asked = asked}), "KvBatchRollback"));
+  CHECK(Shows(Explain(timeline, {.asked = asked}), "current_ts=59 [the last of 50 like it]"));
+  CHECK(!Shows(Explain(timeline, {.asked = asked}), "call 30"));
+  CHECK(Shows(Explain(timeline, {.asked = asked, .full = true}), "call 30"));
+}
+
+TEST_CASE("Explain: a Redis key has its commands, and is found although the trace has cut it") {
+  const std::string cut = std::string(150, 'j') + "...(300 bytes)";
+  const Timeline timeline{
+      .events = ParseTrace("1.0 - node1/boot1 commit key \"redis/00/k\\x00\" start_ts 5\n"
+                           "1.0 - node1/boot1 commit key \"redis/00/" +
+                           cut +
+                           "\" start_ts 6\n"
+                           "1.0 - redis0/client1/boot1 log debug redis client: SADD \"k\" \"m\" at s1 -> \"1\"\n"
+                           "1.0 7 redis0/client1 client add key 0 #1\n")};
+  CHECK(timeline.events.at(2).keys == Texts{"k"});
+  CHECK(timeline.events.at(3).keys == Texts{"k"});
+  CHECK(Shows(Explain(timeline, {.asked = {.keys = {std::string(300, 'j')}}}), "start_ts 6"));
+}
+
 TEST_CASE("WithShortLists: a long list keeps the elements of the subject") {
   CHECK(WithShortLists(R"(keys=["a" "b" "c ]" "d" "e"] x)", {"d"}) == R"(keys=["d" and 4 more] x)");
   CHECK(WithShortLists(R"(key="x=[1 2 3 4 5]")", {}) == R"(key="x=[1 2 3 4 5]")");

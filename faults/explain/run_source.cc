@@ -66,6 +66,8 @@ Result<nlohmann::json> RunChild(const RunSource& source, const std::vector<std::
   std::string errors = FirstLines(WithNamedFrames(ended.errors, command.front()), kCrashReportLinesMax);
   const bool from_harness = errors.starts_with("orrery-sim: ");
   if (from_harness) errors.erase(0, errors.find(' ') + 1);
+  if (!report.is_object() && !source.file.empty() && LoadScenario(source.file, source.scenario_folder).ok())
+    errors = source.file + " is a scenario: name it with --scenario, and add a --seed";
   if (!report.is_object() || (from_harness && errors.find("cannot write") != std::string::npos)) {
     return Status(StatusCode::kInvalidArgument,
                   errors.empty() ? fmt::format("the run was ended by signal {}", ended.signal) : errors);

@@ -129,13 +129,40 @@ class TraceParser {
   std::vector<TimelineEvent> Finish() {
     // The end of the run ends all processes.
     while (!events_.empty() && events_.back().kind == "crash") events_.pop_back();
+    AddRedisKeys();
     return std::move(events_);
   }
 
  private:
+  /// The keys of a Redis command are those of its words for which the stores were asked. Its operation gets them too.
+  void AddRedisKeys() {
+    std::set<std::string, std::less<>> known;
+    for (const TimelineEvent& event : events_) known.insert(event.keys.begin(), event.keys.end());
+    std::map<std::string, std::vector<std::string>> used;  // By lane, since its last operation ended.
+    for (TimelineEvent& event : events_) {
+      if (event.kind == "client") {
+        for (std::string& key : std::exchange(used[event.lane], {})) event.keys.push_back(std::move(key));
+        SortUnique(event.keys);
+      }
+      if (event.kind != "redis") continue;
+      if (event.text.starts_with("EXEC ")) event.keys = used[event.lane];
+      std::string_view words = std::string_view(event.text).substr(0, event.text.rfind(" -> "));
+      while (!words.empty()) {
+        const std::string_view word = TakeWord(words);
+        const auto key =
+            word.size() > 2 && word.front() == '"' ? known.find(word.substr(1, word.size() - 2)) : known.end();
+        if (key == known.end()) continue;
+        event.keys.push_back(*key);
+        used[event.lane].push_back(*key);
+      }
+      SortUnique(event.keys);
+    }
+  }
+
   /// Empty if the line is left out.
   std::string_view KindOfDebugLine(std::string_view actor, std::string_view& line) {
     if (TakePrefix(line, "raft: ")) return "raft";
+    if (TakePrefix(line, "redis client: ")) return "redis";
     if (TakePrefix(line, "client: done ")) return line.find(" -> failed ") == std::string_view::npos ? "" : "no_reply";
     if (actor.starts_with("node") || !TakePrefix(line, "client: send ")) return "";
     // Other requests may be about an earlier transaction, or about that of another client.

@@ -17,7 +17,7 @@ struct TimelineEvent {
   std::string lane;        ///< The machine or client: "node2", "bank0/client1", "network", "nemesis", "invariant".
   /// "begin" and "client" (start and end of an operation), "request", "reply", "no_reply", "lock", "unlock", "commit",
   /// "rollback", "collect", "write", "safe_point", "fence", "leader", "region", "split", "merge", "replica",
-  /// "snapshot", "raft", "fault", "crash", "boot", "exit", "log", "note", "anomaly", "violation", "verdict".
+  /// "snapshot", "raft", "redis", "fault", "crash", "boot", "exit", "log", "note", "anomaly", "violation", "verdict".
   std::string kind;
   std::string text;  ///< One line of printable ASCII; other bytes are escaped.
   /// Escaped as in `text`, without the quotes: account/000007. The rows of a Redis key have that key's name.

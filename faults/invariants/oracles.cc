@@ -345,9 +345,12 @@ void ClusterOracle::OnStateHash(StoreId store, Place place, const StateHash& sta
   Break(
       "replica-divergence",
       fmt::format("region {} index {}: the state of store {} has {} pairs and hash {:016x}, that of store {} {} pairs "
-                  "and hash {:016x}",
+                  "and hash {:016x}{}",
                   place.first.value(), place.second.value(), other_store.value(), other.pairs, other.hash,
-                  store.value(), state.pairs, state.hash),
+                  store.value(), state.pairs, state.hash,
+                  kind == "beside-data" ? "; the pairs are equal, so the state beside them differs, such as that of "
+                                          "retries, garbage collection or a merge"
+                                        : ""),
       std::string(kind));
 }
 

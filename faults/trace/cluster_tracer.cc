@@ -90,7 +90,8 @@ class ClusterTracer::State::StoreTracer final : public StoreObserver, public Req
     inner_.OnDestroyed(region, peer);
   }
   void OnSnapshotSending(RegionId region, StoreId to) override {
-    Mine().Line("snapshot", fmt::format("region {} is being sent to node{}", region.value(), to.value()));
+    Mine().Line("snapshot", fmt::format("region {} is being sent to node{}{}", region.value(), to.value(),
+                                        merging_[region] ? ", in a merge" : ""));
     inner_.OnSnapshotSending(region, to);
   }
   void OnSnapshotInstalled(RegionId region, PeerId peer, LogIndex index, Term term) override {

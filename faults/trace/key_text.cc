@@ -12,7 +12,7 @@ namespace orrery::faults {
 namespace {
 
 constexpr size_t kBorderBytesShownMax = 40;
-constexpr size_t kValueBytesShownMax = 32;
+constexpr size_t kValueBytesShownMax = 48;
 constexpr size_t kListEndShownMax = 6;
 
 }  // namespace

@@ -77,8 +77,29 @@ void VersionAudit::OnRecord(ByteView key, Timestamp at, const txn::CommitRecord&
   history.versions[at] = {.record = record};
 }
 
+std::map<ByteView, const txn::LockRecord*> VersionAudit::PrewritesOf(Timestamp start) const {
+  std::map<ByteView, const txn::LockRecord*> locks;
+  const auto keys = locked_.find(start);
+  if (keys == locked_.end()) return locks;
+  for (const Bytes& key : keys->second) {
+    const txn::LockRecord* lock = UndecidedLock(key);
+    if (lock != nullptr && lock->start == start && lock->prewritten() && !IsExempt(key)) locks[key] = lock;
+  }
+  return locks;
+}
+
+void VersionAudit::CheckFirstCommit(ByteView key, Timestamp start, Timestamp at) {
+  for (const auto& [other, lock] : PrewritesOf(start)) {
+    if (other == key || !lock->async_commit || at >= lock->min_commit) continue;
+    return Report(key,
+                  fmt::format("start_ts {} commits with commit_ts {}, below the min_commit_ts {} of its lock on {}",
+                              start.value(), at.value(), lock->min_commit.value(), TracedKey(other)));
+  }
+}
+
 void VersionAudit::CheckCommit(ByteView key, const KeyHistory& history, Timestamp at, const txn::CommitRecord& record) {
   const std::string subject = fmt::format("start_ts {} commits with commit_ts {}", record.start.value(), at.value());
+  if (!outcomes_.contains(record.start)) CheckFirstCommit(key, record.start, at);
   CheckOutcome(key, record.start, at);
   if (const StoredVersion* earlier = RecordOf(history, record.start)) {
     const bool rolled_back = earlier->record.kind == CommitKind::kRollback || earlier->record.start != record.start;
@@ -143,6 +164,7 @@ void VersionAudit::OnLock(ByteView key, const txn::LockRecord& lock) {
     history.newest_read = NewestRead(key, history);
   }
   history.lock = lock;
+  locked_[lock.start].emplace(key);
 }
 
 void VersionAudit::OnUnlock(ByteView key) {
@@ -174,6 +196,10 @@ void VersionAudit::CheckCollection(const Bytes& key, Timestamp at) {
   if (record.kind == CommitKind::kRollback) return;  // A newer one may stand in for it.
   const std::string subject =
       fmt::format("the version of start_ts {} with commit_ts {} is collected", record.start.value(), at.value());
+  for (const auto& [secondary, lock] : PrewritesOf(record.start)) {
+    if (lock->primary != key) continue;
+    return Report(key, subject + ", but it is the primary of the lock that remains on " + TracedKey(secondary));
+  }
   const auto visible = ChangeAt(history, collectable_);
   if (at > collectable_) return Report(key, subject + ", but the safe point is only " + ToString(collectable_));
   if (visible == history.versions.end() || visible->first != at) return;

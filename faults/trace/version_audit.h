@@ -73,6 +73,9 @@ class VersionAudit {
   static const StoredVersion* RecordOf(const KeyHistory& history, Timestamp start);
   /// The newest put or delete at or before `at`; history.versions.end() if there is none.
   static std::map<Timestamp, StoredVersion>::const_iterator ChangeAt(const KeyHistory& history, Timestamp at);
+  /// The prewritten locks that the transaction still has, by key.
+  std::map<ByteView, const txn::LockRecord*> PrewritesOf(Timestamp start) const;
+  void CheckFirstCommit(ByteView key, Timestamp start, Timestamp at);
   void CheckCommit(ByteView key, const KeyHistory& history, Timestamp at, const txn::CommitRecord& record);
   void CheckOutcome(ByteView key, Timestamp start, Timestamp commit);
   void CheckCollection(const Bytes& key, Timestamp at);
@@ -82,6 +85,7 @@ class VersionAudit {
 
   TraceWriter write_;
   std::map<Bytes, KeyHistory, std::less<>> keys_;
+  std::map<Timestamp, std::set<Bytes>> locked_;  ///< By start timestamp: the keys that it has ever locked.
   std::map<Bytes, Bytes> long_values_;
   std::map<Timestamp, Outcome> outcomes_;                     ///< By start timestamp.
   std::map<std::pair<Bytes, Bytes>, Timestamp> range_reads_;  ///< The newest read of each range.

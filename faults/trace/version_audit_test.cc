@@ -114,6 +114,22 @@ TEST_CASE_FIXTURE(Audited, "VersionAudit: collection keeps what a reader at the 
   }
 }
 
+TEST_CASE_FIXTURE(Audited, "VersionAudit: a transaction's other locks bind its commit, and keep its primary") {
+  Lock("a", 10);
+  audit.OnLock(Row("b"),
+               {.primary = Row("a"), .start = Timestamp(10), .min_commit = Timestamp(12), .async_commit = true});
+  SUBCASE("an early commit") {
+    Commit("a", 10, 11, "x");
+    CHECK(reported.ends_with(R"(below the min_commit_ts 12 of its lock on key "b")"));
+  }
+  SUBCASE("an early collection") {
+    Commit("a", 10, 12, "x");
+    Write("a", 13, 14, "y");
+    Collect("a", 12, 20);
+    CHECK(reported.ends_with(R"(it is the primary of the lock that remains on key "b")"));
+  }
+}
+
 TEST_CASE_FIXTURE(Audited, "VersionAudit: nothing is said of a deleted range") {
   Write("a", 10, 11, "one");
   audit.Exempt(Row("a"), Row("b"));

@@ -5,6 +5,7 @@
 #include "runtime/clock.h"
 #include "runtime/runtime.h"
 #include "runtime/stream.h"
+#include "workloads/redis/visit_log.h"
 
 namespace orrery {
 namespace {
@@ -48,7 +49,9 @@ RedisVisit::RedisVisit(RedisVisit&&) noexcept = default;
 
 Result<RedisVisit> RedisVisit::Open(Runtime& runtime, const std::string& address, Deadline deadline) {
   ORRERY_ASSIGN_OR_RETURN(std::unique_ptr<Stream> stream, runtime.streams.Connect(address, deadline));
-  return RedisVisit(std::move(stream), address);
+  RedisVisit visit(std::move(stream), address);
+  if (runtime.log.Enabled(LogLevel::kDebug)) visit.log_ = std::make_unique<RedisVisitLog>(runtime.log, address);
+  return visit;
 }
 
 RedisAnswer RedisVisit::Parse(Bytes bytes) {
@@ -89,6 +92,12 @@ Result<RedisAnswer> RedisVisit::TakeAnswer(Deadline deadline) {
     ORRERY_ASSIGN_OR_RETURN(const RedisAnswer auth, TakeAnswer(deadline));
     if (!auth.Is("OK")) return Status(StatusCode::kCorruption, "AUTH returned " + auth.ToString());
   }
+  Result<RedisAnswer> answer = TakeValue(deadline);
+  if (log_ != nullptr) log_->OnReply(answer);
+  return answer;
+}
+
+Result<RedisAnswer> RedisVisit::TakeValue(Deadline deadline) {
   while (received_.empty()) ORRERY_RETURN_IF_ERROR(Fill(deadline));
   const char type = received_.front();
   received_.erase(0, 1);
@@ -111,7 +120,7 @@ Result<RedisAnswer> RedisVisit::TakeAnswer(Deadline deadline) {
   }
   RedisAnswer answer{.kind = RedisAnswer::Kind::kList};
   for (int64_t i = 0; i < (type == '%' ? 2 * number : number); ++i) {
-    ORRERY_ASSIGN_OR_RETURN(RedisAnswer part, TakeAnswer(deadline));
+    ORRERY_ASSIGN_OR_RETURN(RedisAnswer part, TakeValue(deadline));
     answer.parts.push_back(std::move(part));
   }
   return answer;
@@ -126,6 +135,7 @@ Status RedisVisit::Send(const RedisCommands& commands, Deadline deadline) {
   }
   Bytes all;
   for (const RedisWords& words : commands) {
+    if (log_ != nullptr) log_->OnCommand(words);
     all += "*" + std::to_string(words.size()) + "\r\n";
     for (const Bytes& word : words) all += "$" + std::to_string(word.size()) + "\r\n" + word + "\r\n";
   }

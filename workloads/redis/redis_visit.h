@@ -13,6 +13,7 @@
 namespace orrery {
 
 class Clock;
+class RedisVisitLog;
 class Stream;
 struct Runtime;
 
@@ -67,6 +68,7 @@ class RedisVisit {
 
  private:
   RedisVisit(std::unique_ptr<Stream> stream, std::string address);
+  Result<RedisAnswer> TakeValue(Deadline deadline);
   Status Fill(Deadline deadline);
   Result<Bytes> TakeLine(Deadline deadline);
 
@@ -77,6 +79,7 @@ class RedisVisit {
   bool awaits_auth_ = false;
   Clock* clock_ = nullptr;
   LostReply lost_;
+  std::unique_ptr<RedisVisitLog> log_;  ///< Null unless the log level is debug.
 };
 
 }  // namespace orrery
