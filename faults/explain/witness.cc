@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <cstdlib>
-#include <ranges>
 #include <sstream>
 
 #include "faults/shrink/answers.h"
@@ -93,7 +92,8 @@ Named NamedIn(const Timeline& timeline) {
     named.txns.insert(named.txns.end(), own.txns.begin(), own.txns.end());
   }
   const bool names_txns = !named.txns.empty();
-  for (const TimelineEvent& event : timeline.events | std::views::reverse) {
+  for (size_t i = timeline.events.size(); i-- > 0;) {
+    const TimelineEvent& event = timeline.events[i];
     if (!IsNamedOperation(timeline.words, event)) continue;
     add_keys(event.keys);
     if (!names_txns) named.txns.insert(named.txns.end(), event.txns.begin(), event.txns.end());
