@@ -41,6 +41,16 @@ function commandLine(command) {
   return element("div", "command", code, copy);
 }
 
+/**
+ * Explains the faults that the simulator adds on its own. Empty for others.
+ * @param {string} text
+ */
+function faultNote(text) {
+  if (!text.startsWith("fresh_jump")) return "";
+  return "The process stalled for this long just before it read the clock. The simulator adds such stalls to some runs, " +
+    "whatever the scenario asks for, to test leases and deadlines.";
+}
+
 class Details {
   /** @param {Viewer} viewer */
   constructor(viewer) {
@@ -90,10 +100,12 @@ class Details {
     /** @param {(span: Span) => boolean} holds */
     const links = (holds) => linkList(around.filter(holds), (span) => this.spanLink(span));
     const lane = run.lane(event);
+    const note = run.kind(event) === "fault" ? faultNote(run.text(event)) : "";
     return [
       element("h2", "", withSwatch(element("span", "", `${run.kind(event)} `), run.color(event)),
               role && role !== run.kind(event) ? element("span", "badge bad", role) : ""),
       element("p", "key", run.text(event)),
+      ...(note ? [element("p", "muted", note)] : []),
       factList({
         "time": `${formatSeconds(run.times[event])} s`,
         "actor": run.cell("actors", event),

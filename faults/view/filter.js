@@ -9,13 +9,30 @@
 /** @type {Field[]} */
 const FIELDS = ["key", "region", "txn", "text"];
 
+/** Traces cut longer keys. */
+const KEY_BYTES_SHOWN = 200;
+
+/**
+ * As traces write a key: printable ASCII, and \xNN for other bytes, quotes and backslashes. `text` may have \xNN already.
+ * @param {string} text
+ */
+function escapeKey(text) {
+  const bytes = text.split(/\\x([0-9a-f]{2})/i).flatMap((piece, index) =>
+    (index % 2 ? [parseInt(piece, 16)] : [...new TextEncoder().encode(piece)]));
+  const shown = String.fromCharCode(...bytes.slice(0, KEY_BYTES_SHOWN))
+    .replace(/[^ -~]|["\\]/g, (byte) => `\\x${byte.charCodeAt(0).toString(16).padStart(2, "0")}`);
+  return bytes.length > KEY_BYTES_SHOWN ? `${shown}...(${bytes.length} bytes)` : shown;
+}
+
 /**
  * The key itself if the run has it, else every key that contains it.
  * @param {string[]} names @param {string} query
  */
 function chooseKeys(names, query) {
-  const exact = [query, query.replace(/^"(.*)"$/, "$1")].find((key) => names.includes(key));
-  return names.map((name) => (exact === undefined ? name.includes(query) : name === exact));
+  const escaped = escapeKey(query);
+  const unquoted = query.replace(/^"(.*)"$/, "$1");
+  const exact = [query, escaped, unquoted, escapeKey(unquoted)].find((key) => names.includes(key));
+  return names.map((name) => (exact === undefined ? name.includes(query) || name.includes(escaped) : name === exact));
 }
 
 /**
@@ -45,7 +62,7 @@ function conditionsOf(run, filter) {
   require(run.txns, filter.txn.trim(), chooseNumbers);
   if (filter.witnessOnly) conditions.push((event) => run.isEvidence[event] === 1);
   if (filter.text) {
-    const query = filter.text.toLowerCase();
+    const query = filter.text.replace(/[^ -~]+/g, escapeKey).toLowerCase();
     const columns = [run.data.actors, run.data.kinds].map(({names, ids}) =>
       ({ids, chosen: names.map((name) => name.toLowerCase().includes(query))}));
     const texts = run.lowerTexts();

@@ -45,6 +45,15 @@ const OUTCOME_COLORS = {
   "acknowledged": "cat-0", "failed": "cat-3", "unknown": "cat-2", "committed": "ok", "rolled back": "cat-3",
 };
 
+/**
+ * What the reply to a served program's command repeats of it: the name and the keys.
+ * @param {string} request
+ */
+function nameAndKeys(request) {
+  const [name, ...words] = request.match(/key "[^"]*"|"[^"]*"|\S+/g) ?? [];
+  return [name, ...words.filter((word) => word.startsWith('key "'))].join(" ");
+}
+
 class SpanFinder {
   /** @param {Run} run */
   constructor(run) {
@@ -132,7 +141,7 @@ class SpanFinder {
   }
 
   /**
-   * A Redis command of a program under `serve`. Replies come in order and repeat its start; pushed messages do not.
+   * A Redis command of a program under `serve`. Replies come in order and repeat its name and keys; pushed messages do not.
    * @param {number} event @param {string} kind @param {string} lane @param {string} text
    */
   takeCommand(event, kind, lane, text) {
@@ -143,7 +152,7 @@ class SpanFinder {
       return;
     }
     const [, command, answer] = /^((?:[^"]|"[^"]*")*?)( -> .*)/.exec(text) ?? [];
-    const index = command ? unanswered.findIndex(({label}) => label.startsWith(command)) : -1;
+    const index = command ? unanswered.findIndex(({label}) => nameAndKeys(label) === command) : -1;
     if (index < 0) return;
     const [span] = unanswered.splice(index, 1);
     Object.assign(span, {last: event, to: this.run.times[event]});

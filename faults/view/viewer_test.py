@@ -264,6 +264,32 @@ class OddRuns(PageTest):
             browser.click("#details dd button:last-child")
             self.assertEqual((self.facts()["outcome"], self.facts()["to"]), (outcome, f"{end}.000000000 s, reply"))
 
+    def test_replies_that_repeat_only_the_keys_end_their_commands(self):
+        for request, reply in [('EVAL "return key" "1" key "a"', 'EVAL key "a"'),
+                               ('MSET key "a" "1" key "b" "2" and 4 more', 'MSET key "a" key "b"'),
+                               ("AUTH (credentials hidden)", "AUTH"), ('"no such" "1"', '"no such"')]:
+            with self.subTest(request):
+                self.show_made_up([(1, "program/conn1", "request", request), (2, "program/conn1", "reply", f"{reply} -> 1")],
+                                  outcome="ok")
+                browser.press(Keys.ESCAPE, Keys.HOME)
+                browser.click("#details dd button")
+                self.assertEqual(self.facts()["to"], "2.000000000 s, reply")
+
+    def test_filters_take_keys_as_the_program_wrote_them(self):
+        keys = {"write": r"\xc3\xbc\xc3\xb1\xc3\xad", "lock": r"a\x22\x5cb", "commit": "k" * 200 + "...(201 bytes)"}
+        self.show_made_up([(1, "node1", kind, f'key "{key}"', f"k={key}") for kind, key in keys.items()], outcome="ok")
+        for field, query, kind in [("key", "üñí", "write"), ("key", r"\xc3\xbcñ", "write"), ("text", 'key "üñ', "write"),
+                                   ("key", 'a"\\b', "lock"), ("key", "k" * 201, "commit")]:
+            with self.subTest(query):
+                browser.find(f"#{field}").send_keys(query)
+                self.assertEqual(self.kinds(), [kind])
+                browser.click("#clear")
+
+    def test_a_stall_that_no_scenario_asked_for_is_explained(self):
+        self.show_made_up([(1, "node1", "fault", "fresh_jump 4 ms within a turn")], outcome="ok")
+        browser.press(Keys.ESCAPE, Keys.HOME)
+        self.assertIn("The process stalled", browser.text("#details"))
+
     def test_the_policy_refuses_other_scripts(self):
         self.show_made_up(STORY)
         page = folder / "tampered.html"
