@@ -66,6 +66,8 @@ ExitCode Tell(const ReplayArguments& arguments, const Capsule& capsule, const Re
 }
 
 ExitCode Replay(const ReplayArguments& arguments) {
+  const Status kept = CheckInputIsKept(arguments.path, arguments.outputs, arguments.capsule_path);
+  if (!kept.ok()) return Complain(kept, ExitCode::kUsage);
   if (IsServeRecording(arguments.path)) {
     if (arguments.own_choices() && arguments.capsule_path.empty()) {
       return ReplayServeRecording(arguments.path, arguments.outputs);

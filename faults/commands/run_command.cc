@@ -44,6 +44,9 @@ ExitCode Tell(const RunArguments& arguments, const Recording& recording, const S
 ExitCode Run(const RunArguments& arguments) {
   const Result<Scenario> scenario = LoadScenario(arguments.scenario, arguments.folder);
   if (!scenario.ok()) return Complain(scenario.status(), ExitCode::kUsage);
+  const Status kept =
+      CheckInputIsKept(ScenarioPath(arguments.scenario, arguments.folder), arguments.outputs, arguments.capsule_path);
+  if (!kept.ok()) return Complain(kept, ExitCode::kUsage);
   SimulationOptions options;
   options.choices.seed = arguments.seed;
   options.repro = ReproLine(arguments.scenario, arguments.seed) + arguments.folder_option;

@@ -1,6 +1,7 @@
 #include "faults/commands/run_frame.h"
 
 #include <CLI/CLI.hpp>
+#include <filesystem>
 
 #include "faults/explain/debugger.h"
 #include "faults/run/signature.h"
@@ -43,6 +44,16 @@ void AddOutputs(CLI::App& command, RunOutputs& outputs) {
       .add_option("--stop-at", outputs.stop_at, "End the run after the first operation that violates this invariant")
       ->type_name("WORKLOAD:INVARIANT")
       ->check([](const std::string& text) { return text.find(':') == std::string::npos ? "has no colon" : ""; });
+}
+
+Status CheckInputIsKept(const std::string& input, const RunOutputs& outputs, const std::string& other_output) {
+  for (const std::string& output : {outputs.trace_path, outputs.events_path, other_output}) {
+    std::error_code ignored;
+    if (std::filesystem::equivalent(output, input, ignored)) {
+      return {StatusCode::kInvalidArgument, output + ": the output would replace its input; name another file"};
+    }
+  }
+  return Status::Ok();
 }
 
 RunFrame::RunFrame() = default;

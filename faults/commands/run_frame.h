@@ -35,6 +35,9 @@ struct RunOutputs {
 /// --json, --trace, --debug, --events, --histories, --break-at and --stop-at.
 void AddOutputs(CLI::App& command, RunOutputs& outputs);
 
+/// kInvalidArgument if one of `outputs`, or `other_output`, is the file `input` under any name.
+Status CheckInputIsKept(const std::string& input, const RunOutputs& outputs, const std::string& other_output);
+
 /// What surrounds a run in a process of its own: its files, the proof that nothing reaches the operating system behind
 /// the simulator's back, and the report of a crash. For main(); one per process.
 class RunFrame {

@@ -5,6 +5,7 @@
 #include <CLI/CLI.hpp>
 #include <chrono>
 #include <cstdio>
+#include <filesystem>
 #include <memory>
 #include <nlohmann/json.hpp>
 
@@ -43,6 +44,8 @@ ExitCode FrameError(const Status& status) {
 }
 
 std::string ReplayLine(const std::string& path) {
+  std::error_code ignored;
+  if (std::filesystem::is_character_file(path, ignored)) return "no recording was kept";
   return "repro: orrery-sim replay " + path;
 }
 
@@ -96,7 +99,10 @@ ExitCode FinishServing(const ServeArguments& arguments, const SimulationReport& 
 ExitCode Serve(const ServeArguments& arguments) {
   Result<ServeSetup> setup = SetupOf(arguments);
   if (!setup.ok()) return ServeError(setup.status(), ExitCode::kUsage);
-  Result<ServePlan> plan = DrawServePlan(*setup, ScenarioPath(arguments.scenario, arguments.folder));
+  const std::string scenario_path = ScenarioPath(arguments.scenario, arguments.folder);
+  const Status kept = CheckInputIsKept(scenario_path, arguments.outputs, arguments.recording_path);
+  if (!kept.ok()) return ServeError(kept, ExitCode::kUsage);
+  Result<ServePlan> plan = DrawServePlan(*setup, scenario_path);
   if (!plan.ok()) return ServeError(plan.status(), ExitCode::kUsage);
   Result<Loopback> loopback = Loopback::Listen(plan->endpoints.size(), arguments.port);
   if (!loopback.ok()) return ServeError(loopback.status(), ExitCode::kUsage);

@@ -6,6 +6,7 @@
 #include <cctype>
 #include <utility>
 
+#include "client/request_text.h"
 #include "faults/capsule/plain_text.h"
 #include "redis/arguments.h"
 #include "redis/command.h"
@@ -13,7 +14,6 @@
 namespace orrery::faults {
 namespace {
 
-constexpr size_t kShownKeyBytes = 128;
 constexpr size_t kShownValueBytes = 48;
 constexpr size_t kShownErrorBytes = 160;
 constexpr size_t kShownWords = 12;
@@ -71,8 +71,7 @@ std::string RespTranscript::Describe(const RespCommand& words) {
   const size_t secret = FirstSecret(name, words);
   for (size_t i = 1; i < std::min({words.size(), secret, kShownWords}); ++i) {
     const bool is_key = std::ranges::find(keys, i) != keys.end();
-    const std::string word =
-        is_key ? " key " + InQuotes(words[i], kShownKeyBytes) : " " + InQuotes(words[i], kShownValueBytes);
+    const std::string word = is_key ? " key " + QuotedText(words[i]) : " " + InQuotes(words[i], kShownValueBytes);
     line += word;
     if (is_key) brief += word;
   }

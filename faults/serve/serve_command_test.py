@@ -164,6 +164,44 @@ class Serve(harness.Case):
         process.terminate()
         self.assertEqual(process.wait(PATIENCE), 128 + signal.SIGTERM)
 
+    def test_a_signal_ends_what_the_command_started_except_daemons(self):
+        process = self.start("--", "sh", "-c", """setsid sh -c 'echo daemon $$; exec sleep 1000' &
+                                                  sh -c 'trap "" TERM; sleep 1000 & echo worker $!; wait' & wait""")
+        pids = {name: int(pid) for name, pid in (process.stdout.readline().split() for _ in range(2))}
+        self.addCleanup(os.kill, pids["daemon"], signal.SIGKILL)
+        process.terminate()
+        self.assertEqual(process.wait(PATIENCE), 128 + signal.SIGTERM)
+        self.assertRaises(ProcessLookupError, os.kill, pids["worker"], signal.SIGKILL)
+        self.assertEqual(os.getsid(pids["daemon"]), pids["daemon"])
+
+    def test_without_a_recording_no_replay_is_offered(self):
+        code, _, err = self.simulator("serve", "--record", "/dev/null", "--", "true")
+        self.assertEqual((code, err.splitlines()[-1]), (0, "no recording was kept"))
+
+    def test_a_calm_run_has_no_faults_and_its_long_keys_can_be_explained(self):
+        key = "k" * 150
+        program = ("import os, socket; host, port = os.environ['ORRERY_REDIS'].split(',')[0].rsplit(':', 1); "
+                   f"store = socket.create_connection((host, port)); store.sendall(b'SET {key} 1\\r\\n'); store.recv(99)")
+        _, _, report = self.serve("--scenario", "serve/calm", "--", sys.executable, "-c", program)
+        self.assertEqual(report["faults"], {})
+        history = self.simulator("explain", self.recording, "--key", key)[1]
+        self.assertRegex(history, r"program/conn1 +request +SET key")
+
+    def test_no_output_replaces_the_input(self):
+        self.serve("--", "true")
+        scenario = self.write("short.toml", 'title = "t"\n[cluster]\nplacement = true\n[run]\nsafety_seconds = 1\n')
+        capsule = self.path("short.capsule")
+        self.assertEqual(self.simulator("run", "--scenario", scenario, "--capsule", capsule)[0], 0)
+        for command, file, own in [(["replay"], self.recording, "--capsule"), (["replay"], capsule, "--capsule"),
+                                   (["run", "--scenario"], scenario, "--capsule"),
+                                   (["serve", "--scenario"], scenario, "--record")]:
+            link = pathlib.Path(self.path(command[0] + os.path.basename(file)))
+            link.symlink_to(file)
+            content = link.read_bytes()
+            for option in ("--trace", "--events", own):
+                self.wrong(1, ["would replace its input"], *command, file, option, link)
+                self.assertEqual(link.read_bytes(), content)
+
     def test_what_cannot_be_served_is_named(self):
         record = ("serve", "--record", self.recording)
         port = harness.free_ports(15)[0]

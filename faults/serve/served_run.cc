@@ -80,7 +80,11 @@ class TrafficPump final : public ExternalClients {
 SimulationReport RunServed(const ServePlan& plan, Program& program, SimulationOptions options) {
   TrafficPump pump(plan.endpoints, program);
   options.external = &pump;
-  return RunPlanned(plan.run, options);
+  SimulationReport report = RunPlanned(plan.run, options);
+  // A disk counts every end of a process as a kill, but the gateway's exit is no fault.
+  const auto kills = report.faults.find("disk_process_kill");
+  if (pump.finished() && kills != report.faults.end() && --kills->second == 0) report.faults.erase(kills);
+  return report;
 }
 
 std::string ServedReportText(const SimulationReport& report) {

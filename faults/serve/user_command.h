@@ -1,6 +1,7 @@
 #pragma once
 
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -10,6 +11,7 @@
 namespace orrery::faults {
 
 /// The process of the user's command. It shares this one's terminal, standard streams and process group.
+/// This process adopts the command's orphans, and must not wait for children of its own.
 class UserCommand {
  public:
   UserCommand() = default;
@@ -22,12 +24,17 @@ class UserCommand {
   /// Does not block.
   bool Running();
   /// Sends SIGTERM if it runs, and SIGKILL if it still does 3 s later. Blocks until it has ended.
+  /// If it ran, or a signal has interrupted this process, the same goes for its descendants, except daemons.
   void Stop();
   /// 128 + n if signal n ended it. Nothing unless it was started and has ended.
   std::optional<int> exit_code() const { return exit_code_; }
 
  private:
+  /// The command and the orphans it has left, as far as they are in this session and can be signalled.
+  std::set<int> Processes() const;
+
   int pid_ = -1;
+  std::set<int> inherited_;  ///< Children from before the command, such as a shell's `>(tee log)`.
   std::optional<int> exit_code_;
 };
 
