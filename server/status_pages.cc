@@ -87,6 +87,7 @@ Bytes StatusPages::Config() const {
   const PlacementConfig& placement = parts_.config.placement;
   nlohmann::json json = {{"placement.split_bytes", placement.split_bytes},
                          {"placement.versions_kept_ms", placement.versions_kept / milliseconds(1)},
+                         {"redis.redeliver_prefixes", parts_.config.redis_redeliver_prefixes},
                          {"store.id", parts_.config.store.value()},
                          {"store.labels", placement.labels}};
   for (const ConfigKnob& knob : ConfigKnobs(options)) {

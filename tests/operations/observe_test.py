@@ -73,8 +73,10 @@ class Observe(ClusterCase):
             self.await_alert(name)
 
     def test_config_shows_derived_values_and_pprof_reads_the_profile(self):
-        cluster = self.found("[limits]\nmemory_bytes = 1073741824\n")
-        self.assertRegex(cluster.page(1, "/config").decode(), r"block_cache_bytes\W+268435456\b")
+        cluster = self.found("[limits]\nmemory_bytes = 1073741824\n[redis]\nredeliver_prefixes = ['jobs']\n")
+        config = cluster.page(1, "/config").decode()
+        self.assertRegex(config, r"block_cache_bytes\W+268435456\b")
+        self.assertEqual(json.loads(config)["redis.redeliver_prefixes"], ["jobs"])
         with concurrent.futures.ThreadPoolExecutor() as pool:
             load = pool.submit(self.orrery, "workload", "run", "register", "--seconds", 4, "--clients", 16, "--keys", 128)
             (self.folder / "profile").write_bytes(cluster.page(1, "/debug/pprof/profile?seconds=3"))

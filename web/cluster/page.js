@@ -7,6 +7,8 @@ const POLL_MS = 2000;
 /** Longer than the store's own patience with the placement driver and the other stores. */
 const TIMEOUT_MS = 10000;
 const STALE_AFTER_MS = 10000;
+/** In hexadecimal, with the browser's headers, this fits into the 8 KiB that the store reads of a request. */
+const FIND_BYTES_MAX = 3000;
 
 /** The store has answered with an error. */
 class Refusal extends Error {
@@ -186,8 +188,14 @@ function showData() {
   showRegions(survey);
 }
 
+/** @param {string} problem Empty: none. */
+function showFindProblem(problem) {
+  Object.assign(byId("find-error"), { textContent: problem, hidden: !problem });
+}
+
 /** @param {string} id */
 function select(id) {
+  showFindProblem("");
   state.selected = id;
   if (state.survey) showRegions(state.survey);
   history.replaceState(null, "", `#${new URLSearchParams({ region: id })}`);
@@ -206,14 +214,15 @@ function keyToHex(text) {
 /** @param {Event} event */
 async function findKey(event) {
   event.preventDefault();
-  const query = new URLSearchParams({ kind: control("kind").value, number: control("number").value, key: keyToHex(control("key").value) });
-  let problem = "";
+  const hex = keyToHex(control("key").value);
+  const key = hex.slice(0, 2 * FIND_BYTES_MAX);
+  const query = new URLSearchParams({ kind: control("kind").value, number: control("number").value, key });
   try {
     select((await get(`locate?${query}`)).region);
+    if (key !== hex) showFindProblem(`This is the region of the key's first ${render.formatNumber(FIND_BYTES_MAX)} bytes.`);
   } catch (error) {
-    problem = describe(error);
+    showFindProblem(describe(error));
   }
-  Object.assign(byId("find-error"), { textContent: problem, hidden: !problem });
 }
 
 /** @param {MouseEvent} event */

@@ -222,6 +222,8 @@ function storeHealth(store, survey) {
 /** @param {Store} store */
 function storeSpace(store) {
   if (store.capacity_bytes === 0) return "";
+  // The placement driver's capacity is older than its free bytes, so their difference is not what the store uses.
+  if (store.space_level === undefined) return element("span", "nowrap muted", `${formatBytes(store.free_bytes)} free when last reported`);
   const used = store.capacity_bytes - store.free_bytes;
   return element("span", "nowrap", bar(used / store.capacity_bytes, store.space_level ? "--bad" : "--accent"),
     `${formatBytes(used)} used, ${formatBytes(store.free_bytes)} free`);
