@@ -45,6 +45,8 @@ void Router::Reject(StoreId store, const std::optional<ErrorDetail>& hint) {
   leader_.reset();
   following_hint_ = false;
   ++next_;
+  // It may have been asked out of turn, as the leader. If it is silent, asking it again costs another timeout.
+  if (!hinted && Target() == store) ++next_;
   ++rejected_;
 }
 

@@ -30,6 +30,16 @@ TEST_CASE("Router: many callers that fail at one store move on by one store") {
   CHECK_FALSE(router.AskedAll());
 }
 
+TEST_CASE("Router: a leader that stops answering is not the next to be asked") {
+  for (uint64_t leader = 1; leader <= 3; ++leader) {
+    AddressBook addresses;
+    Router router({StoreId(1), StoreId(2), StoreId(3)}, addresses);
+    router.Confirm(StoreId(leader));
+    router.Reject(StoreId(leader), std::nullopt);
+    CHECK(router.Target() != StoreId(leader));
+  }
+}
+
 TEST_CASE("Router: a hint is followed, its address learnt") {
   AddressBook addresses;
   Router router({StoreId(1)}, addresses);
