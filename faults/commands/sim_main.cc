@@ -165,17 +165,17 @@ int main(int argc, char** argv) {
   orrery::faults::Action action;
   orrery::faults::AddRun(app, orrery::faults::DefaultScenarioFolder(), action);
   orrery::faults::AddReplay(app, action);
-  orrery::faults::AddServe(app, orrery::faults::DefaultScenarioFolder(), action);
   orrery::faults::AddList(app, action);
   orrery::faults::AddDeterminism(app, action);
   orrery::faults::AddCampaign(app, orrery::faults::DefaultScenarioFolder(), action);
   orrery::faults::AddVerifyFix(app, action);
   orrery::faults::AddMutants(app, orrery::faults::DefaultScenarioFolder(), action);
   orrery::faults::AddShrink(app, orrery::faults::DefaultScenarioFolder(), action);
-  orrery::faults::AddExplain(app, orrery::faults::DefaultScenarioFolder(), action);
-  orrery::faults::AddView(app, orrery::faults::DefaultScenarioFolder(), action);
   orrery::faults::AddCheck(app, action);
   orrery::faults::AddExplore(app, action);
+  orrery::faults::AddExplain(app, orrery::faults::DefaultScenarioFolder(), action);
+  orrery::faults::AddView(app, orrery::faults::DefaultScenarioFolder(), action);
+  orrery::faults::AddServe(app, orrery::faults::DefaultScenarioFolder(), action);
   if (const std::string unknown = orrery::faults::UnknownCommand(app, argc, argv); !unknown.empty()) {
     fmt::print(stderr, "orrery-sim: {}\nRun with --help for more information.\n", unknown);
     return static_cast<int>(orrery::sim::ExitCode::kUsage);

@@ -10,6 +10,7 @@
 #include "faults/tikv/sim_observer.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/runtime.h"
+#include "workloads/access/access_workload.h"
 #include "workloads/workload.h"
 
 namespace orrery::faults {
@@ -75,6 +76,7 @@ std::set<std::string> MethodsSentByWorkloads(PdTestCluster& test) {
   for (const WorkloadInfo& info : AllWorkloads()) {
     const std::unique_ptr<Workload> workload = MakeWorkload(info.name, {.clients = 1, .keys = 2}).value();
     if (!workload->needs_simulator()) continue;
+    if (auto* access = dynamic_cast<AccessWorkload*>(workload.get())) access->ServedAt(test.cluster().RedisAddresses());
     test.RunClient([&](ClientHost& host) {
       WorkloadClient client{.runtime = host.runtime(),
                             .kv = host.kv(),
