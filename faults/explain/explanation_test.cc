@@ -104,6 +104,17 @@ TEST_CASE("MarkWitness: a wrong final read is dated by its reply") {
   CHECK(timeline.violation == size_t{0});
 }
 
+TEST_CASE("MarkWitness: a client that waits is followed by the keys of its operation") {
+  Timeline timeline{.words = "w0/client3 has had no success since store 3 stopped"};
+  timeline.events = ParseTrace(
+      "1.0 - w0/client3/boot1 log debug client: done KvGet key=\"old\" -> failed x\n"
+      "2.0 - w0/client3 begin get key 1 #2\n"
+      "3.0 - w0/client3/boot1 log debug client: done KvGet key=\"new\" -> failed x\n"
+      "4.0 - invariant violation unavailable\n");
+  MarkWitness(timeline, 0);
+  CHECK(timeline.subject.keys == std::set<std::string>{"new"});
+}
+
 TEST_CASE("Explain: other keys, transactions and regions can be asked for") {
   const Timeline timeline = TornTransfer(true);
   CHECK(Shows(Explain(timeline, {.asked = {.keys = {"other7"}}}), "key \"other7\": put"));

@@ -113,12 +113,26 @@ Subject SubjectOfEvent(const TimelineEvent& event) {
   return {.keys = FirstOf(event.keys, kSubjectKeysMax), .txns = FirstOf(event.txns, kSubjectTxnsMax)};
 }
 
+/// If the witness begins with a client's name: the keys that its unfinished operation has named, the latest first.
+std::vector<std::string> KeysOfWaitingClient(const Timeline& timeline) {
+  const std::string client = timeline.words.substr(0, timeline.words.find(' '));
+  std::vector<std::string> keys;
+  for (size_t i = timeline.violation.value_or(0); i-- > 0;) {
+    const TimelineEvent& event = timeline.events[i];
+    if (event.lane != client) continue;
+    if (event.kind == "begin") break;
+    keys.insert(keys.end(), event.keys.begin(), event.keys.end());
+  }
+  return keys;
+}
+
 Subject SubjectOfWitness(const Timeline& timeline, const Named& named) {
   Subject subject{.keys = FirstOf(named.keys, kSubjectKeysMax), .txns = FirstOf(named.txns, kSubjectTxnsMax)};
   // A report on lack of progress goes on to list every machine.
   const std::string words = timeline.words.substr(0, timeline.words.find("\nscenario "));
   for (const uint64_t region : NumbersAfter(words, "region ")) subject.regions.insert(region);
   for (const uint64_t store : StoresIn(words)) subject.lanes.insert("node" + std::to_string(store));
+  if (subject.keys.empty()) subject.keys = FirstOf(KeysOfWaitingClient(timeline), kSubjectKeysMax);
   if (!subject.keys.empty() || !subject.txns.empty() || !subject.regions.empty()) return subject;
   // As after an assertion: what was being done last is the best guess.
   const uint64_t last = timeline.events[*timeline.violation].event;
