@@ -128,7 +128,12 @@ void RedisWorkload::Run(WorkloadClient& client, const Operation& operation) {
     case OperationKind::kSwap: end(DrawTickets(visitor, operation, deadline)); break;
     case GroupOperations::kKind: end(groups_.Run(AccessOf(visitor, operation, deadline), operation)); break;
     case ScriptOperations::kKind: end(scripts_.Run(AccessOf(visitor, operation, deadline), operation)); break;
-    case RedeliveryOperations::kKind: end(redelivery_.Run(AccessOf(visitor, operation, deadline), operation)); break;
+    case RedeliveryOperations::kKind: {
+      // Only a simulated cluster is known to be configured to redeliver from the workload's list.
+      const auto access = AccessOf(visitor, operation, deadline);
+      end(client.observer != nullptr ? redelivery_.Run(access, operation) : scripts_.Run(access, operation));
+      break;
+    }
     default: end(commands_.Run(AccessOf(visitor, operation, deadline), operation));
   }
   const bool acknowledged = visitor.stats.acknowledged > client.stats.acknowledged;
