@@ -309,8 +309,8 @@ void RealNetwork::BackOff(Peer& peer) {
 }
 
 void RealNetwork::DialFailed(Peer& peer, const Status& why) {
-  ORRERY_LOG(log_, peer.backoff == Duration::zero() ? LogLevel::kInfo : LogLevel::kDebug, "net", "no way to {}: {}",
-             Describe(peer.endpoint), why.message());
+  ORRERY_LOG(log_, peer.backoff == Duration::zero() ? LogLevel::kInfo : LogLevel::kDebug, "net",
+             "cannot connect to {}: {}", Describe(peer.endpoint), why.message());
   if (peer.outbound != nullptr && peer.outbound->state() != Connection::State::kRejected) {
     CloseConnection(*peer.outbound);
   }
@@ -421,8 +421,8 @@ Status RealNetwork::CheckHello(const Connection& connection, const Hello& hello)
     return Status(StatusCode::kWrongTarget, "another cluster: it is " + them + ", we are " + us);
   }
   if (hello.endpoint() == self()) {
-    return Status(StatusCode::kWrongTarget, hello.boot == hello_.boot ? "the address leads back to ourselves, " + us
-                                                                      : "it claims to be us, " + us);
+    return Status(StatusCode::kWrongTarget, hello.boot == hello_.boot ? "the address is that of this process, " + us
+                                                                      : "it claims the id of this process, " + us);
   }
   if (!hello.node.valid()) return Status(StatusCode::kWrongTarget, "it has no node id");
   if (!connection.inbound() && hello.endpoint() != connection.peer) {

@@ -26,7 +26,7 @@ NOT_A_GREETING = {
     "a damaged greeting": (wire.hello()[:-1] + b"\0", "its greeting is damaged (checksum)"),
     "another cluster": (wire.hello(cluster=8), "another cluster: it is client 9223372036854788153 of cluster 8"),
     "no node id": (wire.hello(node=0), "it has no node id"),
-    "claims to be the store itself": (wire.hello(node=1), "it claims to be us"),
+    "claims to be the store itself": (wire.hello(node=1), "it claims the id of this process"),
     "an older version": (wire.hello(version=0), "it speaks protocol version 0, we speak version 1"),
     "a newer version": (wire.hello(version=2), "it speaks protocol version 2, we speak version 1"),
 }
