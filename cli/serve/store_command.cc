@@ -20,6 +20,7 @@
 #include "cli/serve/this_machine.h"
 #include "cli/serve/tikv_address.h"
 #include "redis/cluster/door_name.h"
+#include "runtime/real/allocator.h"
 #include "runtime/real/cluster_tls.h"
 #include "runtime/real/os_random.h"
 #include "runtime/real/password_key.h"
@@ -212,6 +213,7 @@ Status RunStore(const StoreArguments& arguments) {
                config.options);
   options.network.arriving_bytes_max = config.options.buffer_bytes_max / 2;
   ORRERY_ASSIGN_OR_RETURN(const std::unique_ptr<RealProcess> process, RealProcess::Create(options));
+  TuneAllocator(config.options.memory_bytes);
   WarnOfOpenPorts(process->runtime().log, config, options);
   if (lacks_tikv_address) ORRERY_RETURN_IF_ERROR(RememberTikvAddress(config, options.data_directory));
   ORRERY_ASSIGN_OR_RETURN(Runtime* const client, process->AddClient(SearchOptions(cluster, config.store)));

@@ -1,6 +1,5 @@
 #include "runtime/real/real_process.h"
 
-#include <malloc.h>
 #include <unistd.h>
 #include <fstream>
 
@@ -21,6 +20,7 @@
 #include "runtime/fiber/stack_pool.h"
 #include "runtime/fiber/turn.h"
 #include "runtime/process.h"
+#include "runtime/real/allocator.h"
 #include "runtime/real/cpu_profiler.h"
 #include "runtime/real/os_random.h"
 #include "runtime/real/real_clock.h"
@@ -104,16 +104,6 @@ class FiberNode final : public Node {
   Process& process_;
   Task task_;
 };
-
-/// Keeps glibc's allocator from lengthening turns. Its fast bins are merged in one step, however many blocks they hold;
-/// and a large buffer that goes back to the kernel is faulted in again, page by page, for the next copy of a value.
-void TuneAllocator() {
-#if defined(__GLIBC__)
-  mallopt(M_MXFAST, 0);
-  mallopt(M_MMAP_THRESHOLD, 32 << 20);
-  mallopt(M_TRIM_THRESHOLD, 128 << 20);
-#endif
-}
 
 Status CheckOptions(const RealOptions& options) {
   const auto invalid = [](const char* what) { return Status(StatusCode::kInvalidArgument, what); };
