@@ -8,8 +8,6 @@ foreach(name IN ITEMS resources hot_regions observe prometheus package tls inspe
   set_tests_properties(operations_${name} PROPERTIES TIMEOUT 600 ENVIRONMENT
                        PYTHONPATH=${PROJECT_SOURCE_DIR}/ci/tools:${PROJECT_SOURCE_DIR}/tests/bad_input)
 endforeach()
-# A store that is short of CPU takes more memory, and this test bounds the peak.
-set_tests_properties(operations_resources PROPERTIES RUN_SERIAL TRUE)
 
 # The cluster page, in a browser.
 orrery_browser_test(operations_cluster_page cluster_page_test.py ${CMAKE_BINARY_DIR})
