@@ -16,9 +16,11 @@ inline void TuneAllocator([[maybe_unused]] uint64_t memory_bytes = 0) {
 #if defined(__GLIBC__)
   constexpr uint64_t kAmple = uint64_t{4} << 30;  // Gives the largest threshold that glibc accepts.
   const uint64_t limit = memory_bytes == 0 ? kAmple : std::min(memory_bytes, kAmple);
+  // NOLINTBEGIN(concurrency-mt-unsafe): mallopt takes the lock of the main arena, and its settings are single words.
   mallopt(M_MXFAST, 0);  // Fast bins are merged in one step, however many blocks they hold.
   mallopt(M_MMAP_THRESHOLD, static_cast<int>(limit / 128));
   mallopt(M_TRIM_THRESHOLD, static_cast<int>(limit / 32));
+  // NOLINTEND(concurrency-mt-unsafe)
 #endif
 }
 
