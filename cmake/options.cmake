@@ -2,7 +2,7 @@
 
 option(ORRERY_ASAN "AddressSanitizer and UndefinedBehaviorSanitizer" OFF)
 option(ORRERY_TSAN "ThreadSanitizer" OFF)
-option(ORRERY_COVERAGE "Line coverage instrumentation" OFF)
+option(ORRERY_COVERAGE "Line and branch coverage instrumentation" OFF)
 option(ORRERY_FUZZERS "libFuzzer targets (clang only)" OFF)
 option(ORRERY_WERROR "Warnings are errors: for CI, since a newer compiler brings new ones" OFF)
 
@@ -38,6 +38,8 @@ if(ORRERY_TSAN)
 endif()
 if(ORRERY_COVERAGE)
   add_compile_options(--coverage -fprofile-update=atomic)
+  # Else GCC turns simple conditions, and operands of && and ||, into code without branches before it counts them.
+  add_compile_options("$<$<CXX_COMPILER_ID:GNU>:--param=logical-op-non-short-circuit=0;-fno-ssa-phiopt>")
   add_link_options(--coverage)
 endif()
 if(ORRERY_FUZZERS)

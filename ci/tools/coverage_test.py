@@ -2,6 +2,7 @@
 import unittest
 from unittest import mock
 
+import branch_coverage
 import coverage
 from common import Failure
 
@@ -33,6 +34,27 @@ class Coverage(unittest.TestCase):
         with mock.patch.object(coverage, "simulate", return_value=(0, {})) as simulate:
             self.assertEqual(coverage.run_seeds("sim", ["a", "b", "c"], 100, 1, seconds=0), (3, []))
         self.assertEqual(sorted(call.args[1] for call in simulate.call_args_list), ["a", "b", "c"])
+
+    def test_seeds_start_where_they_are_told(self):
+        with mock.patch.object(coverage, "simulate", return_value=(0, {})) as simulate:
+            coverage.run_seeds("sim", ["a", "b"], 100, 1, seconds=0, first_seed=501)
+        self.assertEqual([call.args[1:] for call in simulate.call_args_list], [("b", 501), ("a", 502)])
+
+
+class Branches(unittest.TestCase):
+    def decisions(self, source, *counts):
+        """Every line has the same branches; None stands for one that an exception takes."""
+        branches = [{"count": count or 0, "throw": count is None} for count in counts]
+        entry = {"lines": [{"line_number": number + 1, "branches": branches} for number in range(source.count("\n") + 1)]}
+        return [(one.line, one.taken, one.outcomes) for one in branch_coverage.decisions(entry, source)]
+
+    def test_a_call_that_may_throw_is_no_branch(self):
+        self.assertEqual(self.decisions("if (F() && b) return;", 5, None, 3, 2, 3, 0), [(1, 3, 4)])
+
+    def test_only_conditions_count_and_not_those_that_propagate_errors(self):
+        source = ("Text a = F(b);  // if (x)\nORRERY_RETURN_IF_ERROR(F(a || b));\nif (!read.ok()) return read.status();\n"
+                  "return a ||\n  b;\nif (!read.ok()) Retry();")
+        self.assertEqual(self.decisions(source, 1, 0), [(4, 1, 2), (5, 1, 2), (6, 1, 2)])
 
 
 if __name__ == "__main__":
