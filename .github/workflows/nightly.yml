@@ -24,6 +24,7 @@ jobs:
           - {debian: 12, name: benchmarks, stages: benchmarks, minutes: 30}
           - {debian: 12, name: sanitizers, stages: sanitizers, minutes: 45}
           - {debian: 12, name: mutants, stages: "regressions,mutants,shrinking", minutes: 120}
+          - {debian: 12, name: mutation, stages: mutation, minutes: 45}
           - {debian: 12, name: coverage, stages: coverage, minutes: 20}
           - {debian: 12, name: fuzzing, stages: fuzzing, minutes: 30}
           - {debian: 12, name: campaign, stages: campaign, minutes: 120}

@@ -1,8 +1,8 @@
 """ci/nightly [MINUTES]: everything that takes long, within a budget of minutes (default 360; building comes on top).
 
 The stages are listed in docs/contributing.md. 45 minutes admit all of them. A stage with more work than time does another part
-of it each day, and says how much. A stage that fails does not stop the next ones. One that does not fit into the budget is
-reported as left out, and is not counted as passed.
+of it each day, and says how much. Every start uses new seeds, and prints the options that repeat them. A stage that fails does
+not stop the next ones. One that does not fit into the budget is reported as left out, and is not counted as passed.
 Writes build/nightly/summary.md and the logs beside it; what was there goes to build/nightly.previous.
 build/ledger/ledger.json remembers all nights. Exit code 1 if a stage failed or none ran.
 """
@@ -19,6 +19,7 @@ import time
 
 import bench
 import fuzz
+import mix
 import mutants
 import regressions
 import upgrade
@@ -31,7 +32,6 @@ FOLDER = BUILD / "nightly"
 LEDGER = BUILD / "ledger"
 # Seeds without a result: as SeedResult::finished() has it.
 NO_RESULT = ("cpu-limit", "wall-limit", "out-of-memory", "killed", "no-report", "harness-crashed", "not-reproduced")
-WEIGHTS = {"everything": 3, "demo": 0.25, "quiet": 0}  # Shares of the campaign's CPU time; the others have 1.
 CLIENTS = ("go-idle", "rust", "java")  # ci/test has the others.
 REDIS_CLIENTS = ("redis_apps", "redis_jobs")
 BENCH_TARGETS = ("orrery_load", "embedded_ycsb", "orrery_value_bench")
@@ -40,6 +40,7 @@ THREAD_TESTS = ("orrery_real_test", "orrery_database_test")  # Most other tests 
 FULL_SANITIZERS = 900
 FULL_BENCHMARKS = 900
 FULL_CHECKERS = 600
+FULL_MUTATION = 900
 
 
 def read(name):
@@ -76,12 +77,12 @@ def run_logged(command, log, timeout, quoted=25):
     return last
 
 
-def campaign(night, seconds, day, seeds=0):
-    """Other seeds every day, said in the report; every seed in two processes with different memory."""
-    first = 1 + day * 100000
+def campaign(night, seconds, seed, seeds=0):
+    """Every seed runs in two processes with different memory."""
+    first = mix.first_seed(seed)
     out = FOLDER / "campaign"
-    mix = ",".join(f"{name}:{WEIGHTS.get(name, 1)}" for name in scenario_names() if WEIGHTS.get(name, 1))
-    command = [program("orrery-sim"), "campaign", "--scenarios", mix, "--first-seed", first, "--minutes",
+    shares = ",".join(f"{name}:{weight}" for name, weight in mix.weights(scenario_names()).items())
+    command = [program("orrery-sim"), "campaign", "--scenarios", shares, "--first-seed", first, "--minutes",
                f"{seconds / 60:.2f}", "--shrink-minutes", f"{seconds / 240:.2f}", "--double-run", "--jobs", CPUS, "--out", out,
                "--known-failures", ROOT / "faults" / "known_failures.toml", "--ledger", LEDGER, "--label", commit(),
                "--scenarios-dir", ROOT / "workloads" / "scenarios", "--seeds", seeds]
@@ -157,6 +158,27 @@ def hunt_mutants(seconds, day):
                        "--minutes", f"{seconds / 60:.2f}", "--day", day], "mutants.log", seconds + 5400)
 
 
+def mutation_command(seconds, seed):
+    """A third of the CPU time goes to the clean pass. On average a mutant uses half of its budget."""
+    cpu_seconds = seconds * CPUS
+    clean = min(400, cpu_seconds / 3)
+    each = 30 if seconds >= FULL_MUTATION else 10
+    return ["./ci/mutate", "--seed", seed, "--sample", min(200, max(10, int((cpu_seconds - clean) / (each / 2)))),
+            "--clean-seconds", f"{clean:.1f}", "--cpu-seconds", each, "--minutes", f"{seconds / 60:.2f}"]
+
+
+def mutation(night, seconds, seed):
+    """The first-try score of a new sample of generated mutants. It is reported, and has no threshold."""
+    try:
+        return run_logged(mutation_command(seconds, seed), "mutation.log", seconds + 3600)
+    finally:
+        night.notes.append("## Generated mutants\n\n```\n" + read("mutation.log").rpartition("\nwritten: ")[2].strip() + "\n```\n")
+
+
+def build_mutation(seconds, seed):
+    run_logged([*mutation_command(seconds, seed), "--build-only"], "mutation-build.log", 7200)
+
+
 def shrinking(seconds):
     """What the stage before has caught. The last shrink begins in time to end within the stage."""
     each = min(5, seconds / 120)
@@ -164,9 +186,9 @@ def shrinking(seconds):
                       "shrinking.log", seconds + 1800)
 
 
-def checkers(seconds, day):
+def checkers(seconds, day, seed):
     """Other histories every night; of the checkers' mutants a twelfth."""
-    command = ["./ci/checkers", "--count", min(1000000, max(1000, int(seconds * 2000))), "--seed", day]
+    command = ["./ci/checkers", "--count", min(1000000, max(1000, int(seconds * 2000))), "--seed", seed]
     if seconds < 300:
         command.append("--quick")
     if seconds >= FULL_CHECKERS:
@@ -190,7 +212,7 @@ def build_clients(_):
         capture([sys.executable, "-c", script, language, BUILD / "clients"], timeout=3600, cwd=ROOT / "tests" / "clients")
 
 
-def clients(seconds, day):
+def clients(seconds, seed):
     """A client that idles for minutes, languages whose packages take long to build, Redis applications, and clients of `serve`."""
     for language in CLIENTS:
         command = [sys.executable, ROOT / "tests" / "clients" / "clients_test.py", program("orrery"), BUILD / "clients", language]
@@ -201,7 +223,7 @@ def clients(seconds, day):
     differential = ROOT / "tests" / "clients" / "redis_differential" / "differential_test.py"
     run_logged([sys.executable, differential, program("orrery"), "--rounds", "1000"], "clients-redis_differential.log", seconds + 2400)
     served = ROOT / "tests" / "clients" / "served_test.py"
-    run_logged([sys.executable, served, program("orrery-sim"), BUILD / "clients", "--seed", day], "clients-served.log",
+    run_logged([sys.executable, served, program("orrery-sim"), BUILD / "clients", "--seed", seed], "clients-served.log",
                seconds + 2400)
     return ", ".join(CLIENTS + REDIS_CLIENTS + ("redis_differential", "served"))
 
@@ -211,8 +233,8 @@ def rolling_upgrade(seconds):
     return run_logged(["./ci/upgrade", "--seconds", f"{min(30, max(2, seconds / 60)):.1f}"], "upgrade.log", seconds + 1800)
 
 
-def soak(seconds, day):
-    return run_logged(["./ci/soak", "--minutes", f"{min(20, seconds / 60):.2f}", "--seed", day], "soak.log", seconds + 1800)
+def soak(seconds, seed):
+    return run_logged(["./ci/soak", "--minutes", f"{min(20, seconds / 60):.2f}", "--seed", seed], "soak.log", seconds + 1800)
 
 
 def models(seconds, day):
@@ -225,9 +247,10 @@ def models(seconds, day):
     return part_words(done, names, "models")
 
 
-def coverage(seconds):
+def coverage(seconds, seed):
     """A quarter of the time is kept for gcovr."""
-    return run_logged(["./ci/coverage", "--seeds", 1000, "--minutes", f"{seconds / 80:.2f}"], "coverage.log", seconds + 3600)
+    return run_logged(["./ci/coverage", "--seeds", 1000, "--first-seed", mix.first_seed(seed), "--minutes", f"{seconds / 80:.2f}"],
+                      "coverage.log", seconds + 3600)
 
 
 def build_sanitizers(seconds):
@@ -244,15 +267,15 @@ def sanitized_tests(preset, names, timeout):
     return f"{preset}: " + "; ".join(re.findall(r"^\d+% tests passed.*$", read(log), re.MULTILINE))
 
 
-def sanitizers(seconds, day):
+def sanitizers(seconds, day, seed):
     """In the short form: the tests with threads under TSan, and seeds under ASan."""
     began = time.monotonic()
     if seconds >= FULL_SANITIZERS:
         verdicts = [sanitized_tests(preset, (), seconds + 1800) for preset in ("asan", "tsan")]
-        runs = [("everything", seed) for seed in range(1, 11)]
+        runs = [("everything", mix.first_seed(seed) + number) for number in range(10)]
     else:
         verdicts = ["short form, no unit tests under asan", sanitized_tests("tsan", THREAD_TESTS, seconds + 1800)]
-        runs = within([(name, day) for name in rotated(scenario_names(), day)], seconds - (time.monotonic() - began))
+        runs = within([(name, seed) for name in rotated(scenario_names(), day)], seconds - (time.monotonic() - began))
     return "; ".join([*verdicts, f"asan and release: {compare_builds(program('orrery-sim', 'asan'), runs)} fingerprints equal"])
 
 
@@ -279,26 +302,27 @@ def benchmarks(seconds, day):
     return ("short form, " if short else "") + part_words(done, bench.PARTS, "benchmarks")
 
 
-def stages(night, day, seeds):
+def stages(night, day, seed, seeds):
     """Those that cannot stop early come first, so that the later ones make up for an overrun."""
     return [
         Stage("tests", 600, 0, tests, build_tests),
-        Stage("clients", 180, 0, lambda seconds: clients(seconds, day), build_clients),
+        Stage("clients", 180, 0, lambda seconds: clients(seconds, seed), build_clients),
         Stage("upgrade", 40, 1, rolling_upgrade, lambda _: upgrade.build_releases()),
-        Stage("soak", 60, 5, lambda seconds: soak(seconds, day)),
+        Stage("soak", 60, 5, lambda seconds: soak(seconds, seed)),
         Stage("models", 90, 5, lambda seconds: models(seconds, day)),
-        Stage("checkers", 60, 7, lambda seconds: checkers(seconds, day)),
+        Stage("checkers", 60, 7, lambda seconds: checkers(seconds, day, seed)),
         Stage("benchmarks", 60, 10, lambda seconds: benchmarks(seconds, day), lambda _: build("release", *BENCH_TARGETS)),
-        Stage("sanitizers", 90, 15, lambda seconds: sanitizers(seconds, day), build_sanitizers),
+        Stage("sanitizers", 90, 15, lambda seconds: sanitizers(seconds, day, seed), build_sanitizers),
         Stage("regressions", 90, 5, lambda seconds: replay_regressions(seconds, day), build_regressions),
-        Stage("mutants", 180, 25, lambda seconds: hunt_mutants(seconds, day),
+        Stage("mutants", 60, 10, lambda seconds: hunt_mutants(seconds, day),
               lambda _: mutants.build_simulator(mutants.prepare_tree(), "clean")),
         Stage("shrinking", 60, 5, shrinking),
-        Stage("coverage", 300, 5, coverage, lambda _: build("coverage", "orrery-sim")),
+        Stage("mutation", 140, 25, lambda seconds: mutation(night, seconds, seed), lambda seconds: build_mutation(seconds, seed)),
+        Stage("coverage", 300, 5, lambda seconds: coverage(seconds, seed), lambda _: build("coverage", "orrery-sim")),
         Stage("fuzzing", 50, 10, fuzzing, lambda _: fuzz.build_targets("")),
         Stage("explorer", 20, 5, explorer),
         # It ends early by a twentieth: seeds that have begun, and the reports, take some time more.
-        Stage("campaign", 300, 35, lambda seconds: campaign(night, 0.95 * seconds, day, seeds)),
+        Stage("campaign", 300, 35, lambda seconds: campaign(night, 0.95 * seconds, seed, seeds)),
     ]
 
 
@@ -313,7 +337,7 @@ def keep_last_night():
     FOLDER.mkdir(parents=True)
 
 
-def write_summary(night, day):
+def write_summary(night, options):
     header = ["stage", "result", "minutes", "building", "detail"]
     rows = [[one.name, one.status, f"{one.run_seconds / 60:.1f}", f"{one.build_seconds / 60:.1f}", one.detail.replace("|", "/")]
             for one in night.outcomes]
@@ -321,7 +345,7 @@ def write_summary(night, day):
     say(table(header, rows))  # First: the disk may be full.
     say(night.time_line())
     lines = [f"# Nightly run: {night.last_line()}", "",
-             f"Commit {commit()}, `--day {day}`, {night.time_line()}, {json.dumps(machine())}", "",
+             f"Commit {commit()}, `{options}`, {night.time_line()}, {json.dumps(machine())}", "",
              *(f"| {' | '.join(row)} |" for row in [header, ["---"] * len(header), *rows]), "", *night.notes]
     path = FOLDER / "summary.md"
     path.write_text("\n".join(lines))
@@ -329,22 +353,33 @@ def write_summary(night, day):
     say(night.last_line())
 
 
+def day_and_seed(day, seed):
+    """With the defaults of the options. --day alone repeats a night."""
+    if seed is None:
+        seed = mix.fresh_seed() if day is None else day
+    return today() if day is None else day, seed
+
+
 def main():
     parser = argparse.ArgumentParser(prog="ci/nightly", description=__doc__,
                                      formatter_class=argparse.RawTextHelpFormatter)
     parser.add_argument("minutes", type=float, nargs="?", default=360)
     parser.add_argument("--only", default="", help="stages whose names contain one of these words, comma-separated")
-    parser.add_argument("--day", type=int, default=today(), help="chooses seeds and starting points (default: days since 1970)")
+    parser.add_argument("--day", type=int, help="chooses where stages start in their lists (default: days since 1970)")
+    parser.add_argument("--seed", type=int, help="chooses all seeds (default: the value of --day if it is given, else a new one)")
     parser.add_argument("--seeds", type=int, default=0, help="of each scenario in the campaign, at most (default: no limit)")
     arguments = parser.parse_args()
-    if not arguments.minutes > 0 or arguments.day < 0 or arguments.seeds < 0:
-        raise Failure("MINUTES must be above 0, --day and --seeds at least 0")
+    day, seed = day_and_seed(arguments.day, arguments.seed)
+    if not arguments.minutes > 0 or min(day, seed, arguments.seeds) < 0:
+        raise Failure("MINUTES must be above 0, --day, --seed and --seeds at least 0")
     night = Night(arguments.minutes)
-    chosen = choose(stages(night, arguments.day, arguments.seeds), lambda stage: stage.name, arguments.only, "stage")
+    chosen = choose(stages(night, day, seed, arguments.seeds), lambda stage: stage.name, arguments.only, "stage")
+    options = f"--day {day} --seed {seed}"
+    say(f"to repeat this night: {options}")
     build("release")
     keep_last_night()
     night.run(chosen)
-    write_summary(night, arguments.day)
+    write_summary(night, options)
     return 0 if night.is_green() else 1
 
 

@@ -71,7 +71,7 @@ class Budget(unittest.TestCase):
             clock[0] += 3600
 
         made = night.Night(minutes)
-        self.stages = choose(nightly.stages(made, 0, 0), lambda stage: stage.name, only, "stage")
+        self.stages = choose(nightly.stages(made, 0, 0, 0), lambda stage: stage.name, only, "stage")
         with quietly(), mock.patch.object(night.time, "monotonic", lambda: clock[0]):
             made.run([dataclasses.replace(stage, run=lambda seconds, name=stage.name: take(name, seconds), build=build)
                       for stage in self.stages])
@@ -90,8 +90,8 @@ class Budget(unittest.TestCase):
 
     def test_a_stage_that_is_left_out_is_not_passed(self):
         made = self.night(8)
-        self.assertEqual(list(self.given), ["mutants", "campaign"])
-        self.assertEqual(made.last_line(), f"2 passed, 0 failed, {len(self.stages) - 2} left out")
+        self.assertEqual(list(self.given), ["mutation", "explorer", "campaign"])
+        self.assertEqual(made.last_line(), f"3 passed, 0 failed, {len(self.stages) - 3} left out")
         self.assertFalse(self.night(0.1).is_green())
 
     def test_the_workflow_s_jobs_run_every_stage_once_and_in_its_full_form(self):
@@ -101,17 +101,32 @@ class Budget(unittest.TestCase):
         for only, minutes in jobs:
             self.night(int(minutes), only=only)
             given += self.given.items()
-        self.assertCountEqual([name for name, _ in given], [stage.name for stage in nightly.stages(night.Night(1), 0, 0)])
+        self.assertCountEqual([name for name, _ in given], [stage.name for stage in nightly.stages(night.Night(1), 0, 0, 0)])
         self.given = dict(given)
         self.assertGreaterEqual(self.given["sanitizers"], nightly.FULL_SANITIZERS)
         self.assertGreaterEqual(self.given["benchmarks"], nightly.FULL_BENCHMARKS)
         self.assertGreaterEqual(self.given["checkers"], nightly.FULL_CHECKERS)
+        self.assertGreaterEqual(self.given["mutation"], nightly.FULL_MUTATION)
 
     def test_every_target_that_a_stage_names_exists(self):
         listing = "".join(path.read_text() for folder in ("bench", "storage", "runtime", "embedded")
                           for path in (nightly.ROOT / folder).rglob("CMakeLists.txt"))
         for target in (*nightly.BENCH_TARGETS, *nightly.THREAD_TESTS):
             self.assertRegex(listing, rf"(orrery_program|orrery_test)\({target}\s")
+
+
+class Seeds(unittest.TestCase):
+    def test_every_start_has_new_seeds_and_can_be_repeated(self):
+        self.assertGreater(len({nightly.day_and_seed(None, None)[1] for _ in range(3)}), 1)
+        self.assertEqual(nightly.day_and_seed(5, 9), (5, 9))
+        self.assertEqual(nightly.day_and_seed(5, None), (5, 5))
+
+    def test_the_stages_that_draw_inputs_are_given_the_seed(self):
+        stages = {stage.name: stage for stage in nightly.stages(night.Night(1), 3, 777, 0)}
+        for name in ("clients", "soak", "checkers", "mutation", "coverage"):
+            with mock.patch.object(nightly, "run_logged") as run_logged, mock.patch.object(nightly, "program"):
+                stages[name].run(60)
+            self.assertTrue({777, 77700001} & set(run_logged.call_args.args[0]), name)
 
 
 class Only(unittest.TestCase):
@@ -198,7 +213,7 @@ class Campaign(Folder):
         (self.folder / "campaign").mkdir(exist_ok=True)
         (self.folder / "campaign" / "results.jsonl").write_text("".join(json.dumps(one) + "\n" for one in results))
         with mock.patch.object(nightly, "program", lambda name: program):
-            return nightly.campaign(self.night, 60, day=3)
+            return nightly.campaign(self.night, 60, seed=3)
 
     def why(self, script):
         with self.assertRaises(Failure) as failed:

@@ -41,8 +41,12 @@ RUNS = [
     Run(RELEASE, "upgrade --old build/release/orrery --seconds 0.5", "upgraded, rolled back and finalized: "),
     Run(RELEASE, "soak --minutes 0.1", "soak passed: 10 faults"),
     Run(STAND_IN, "nightly 1000 --only regressions,mutants,shrinking,coverage",
-        r"1 regressions, 0 complaints\n(?s:.*)1 caught(?s:.*)2 of 2 reproduce(?s:.*)kv 100.0(?s:.*)\n4 passed, 0 failed\n",
+        r"1 regressions, 0 complaints\n(?s:.*)1 caught(?s:.*)2 of 2 reproduce(?s:.*)kv 100.0.*"
+        r"branches: 66.7 % of 6\n(?s:.*)\n4 passed, 0 failed\n",
         also_runs=("regressions", "mutants", "shrink-mutants", "coverage")),
+    Run(STAND_IN, "mutate --paths kv/clamp.cc --clean-seconds 3",
+        r"\n6 mutants: 2 caught, 1 same fingerprint, 3 never differs; caught 100 %"),
+    Run(STAND_IN, "nightly 0.5 --only mutation", r"mutation: passed: 1\d mutants: ", also_runs=("mutate",)),
     Run(STAND_IN, "nightly 0.01 --only fuzzing", "fuzzing: passed: 1 passed, 0 failed", also_runs=("fuzz",)),
     Run(STAND_IN, "bisect faults/regressions/lost.capsule --good main --bad broken", r"came with:\n +\w+ plant the bug"),
     Run(STAND_IN, "tidy simulator.cc", "1 sources, 0 findings"),

@@ -17,6 +17,8 @@ SIMULATOR = r"""#include <stdio.h>
 
 #include "bug.h"
 
+int Clamp(int value, bool limited);
+
 int main(int argc, char** argv) {
   if (argc > 1 && strcmp(argv[1], "shrink") == 0) {
     FILE* capsule = fopen(argv[argc - 1], "w");
@@ -25,21 +27,33 @@ int main(int argc, char** argv) {
     puts("1 faults (of 9), 2 operations (of 90), 40 bytes, 3 runs in 0 s, 0 CPU s");
     return 0;
   }
+  const bool fails = kBug || Clamp(12, true) != 9 || Clamp(-9, true) != -9;
   printf("{\"signature\": \"%s\", \"outcome\": \"x\", \"fingerprint\": \"f\", \"cpu_seconds\": 1, \"kinds\": [], "
-         "\"cause_hint\": \"\"}\n", kBug ? "safety/lost" : "ok");
-  return kBug ? 10 : 0;
+         "\"cause_hint\": \"\"}\n", fails ? "safety/lost" : "ok");
+  return fails ? 10 : 0;
 }
 """
 
 # Like the product's sources, it runs code of a header that the build generates.
 PRODUCT_SOURCE = """#include "generated.h"
-__attribute__((constructor)) static void Start() {
+namespace {
+__attribute__((constructor)) void Start() {
   Count();
+}
+}  // namespace
+"""
+
+# The simulator catches two of its six mutants, and takes four of its six branches.
+CLAMP_SOURCE = """int Clamp(int value, bool limited) {
+  if (limited && value > 9) return 9;
+  if (value < -9) return -9;
+  return value;
 }
 """
 
 BUILD_FILE = r"""cmake_minimum_required(VERSION 3.25)
 project(stand_in CXX)
+set(CMAKE_CXX_STANDARD 20)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 include(options.cmake)
 file(GLOB product %s)
@@ -58,6 +72,7 @@ FILES = {
     "CMakeLists.txt": BUILD_FILE % " ".join(f"{folder}/*.cc" for folder in PRODUCT_FOLDERS),
     "bug.h": BUG_OFF,
     "simulator.cc": SIMULATOR,
+    "kv/clamp.cc": CLAMP_SOURCE,
     "fuzz.cc": 'extern "C" int LLVMFuzzerTestOneInput(const unsigned char*, unsigned long) { return 0; }\n',
     "corpus/empty": "x",
     "workloads/scenarios/everything.toml": "",

@@ -16,6 +16,7 @@ from pool import Check, labels_of_tests, run_pool
 from score import Score
 
 SEEDS, SEEDS_IF_FULL = 3, 20
+CLANG_PYTHON = os.environ.get("ORRERY_CLANG_PYTHON", "/usr/bin/python3")  # As in ci/mutate.
 # The longest come first, so that none of them is left to run alone at the end.
 FIRST = ["smoke_.*", "clients_.*", "bad_input_ctl_property", "operations_(backup|access|cluster_page|resources)",
          "orrery_.*_command_test", "demo", "releases", "orrery_(cluster|tikv|redis|faults).*", "operations_.*", "bad_input_.*",
@@ -29,6 +30,7 @@ def script(name, *words):
 def own_checks(seeds, double_runs):
     return [
         Check("demo", script("demo_test"), computes=False),
+        Check("ci_mutate_test", script("mutate_test")),
         Check("mutants_apply", script("mutants", "--check")),
         *(Check(f"regression_{one.name}", ["env", "ORRERY_NO_BUILD=1", *script("regressions", "--clean-only", "--only", one.name)])
           for one in regressions.load()),
@@ -57,6 +59,7 @@ def main():
     checks = own_checks(seeds, 2 if arguments.full else 1) if own else []
     if outside:
         checks += [Check(f"smoke_{project}", script("smoke", "--project", project), computes=False) for project in smoke.PROJECTS]
+        checks.append(Check("ci_mutant_sites_test", [CLANG_PYTHON, "ci/tools/mutant_sites_test.py"]))
     score = Score(may_skip=not arguments.no_skips)
     with stage(f"{len(tests) + len(checks)} tests"):
         run_pool(score, BUILD / "release", tests, checks, FIRST)
