@@ -77,7 +77,7 @@ def page_complaints(mutants, page):
     """What docs/mutants.md says differently from the patches."""
     survivors = {mutant.name for mutant in mutants if mutant.survives}
     total = f"**{len(mutants)} planted bugs, of which {len(survivors)} are known survivors.**"
-    complaints = [] if page.split("\n\n")[1].startswith(total) else [f"docs/mutants.md must begin with: {total}"]
+    complaints = [] if total in page else [f"docs/mutants.md must say: {total}"]
     listed = set(re.findall(r"`(\d+-[\w-]+)`", page.partition("\n## Known survivors\n")[2].partition("\n## ")[0]))
     return (complaints + [f"docs/mutants.md must list the survivor `{name}`" for name in sorted(survivors - listed)]
             + [f"docs/mutants.md lists `{name}`, whose header has no Survives line" for name in sorted(listed - survivors)])

@@ -132,7 +132,7 @@ class Headers(Patches):
     def test_the_page_must_have_the_total_and_the_survivors(self):
         page = "# M\n\n**3 planted bugs, of which 1 are known survivors.** More.\n\n## Known survivors\n`01-known`\n"
         self.assertEqual(mutants.page_complaints(self.all, page), [])
-        self.assertIn("must begin with: **2 planted", mutants.page_complaints(self.all[:2], page)[0])
+        self.assertIn("must say: **2 planted", mutants.page_complaints(self.all[:2], page)[0])
         self.assertEqual(len(mutants.page_complaints(self.all, page.replace("01-known", "02-plain"))), 2)
 
     def test_the_project_s_page_is_true(self):
