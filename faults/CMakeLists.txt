@@ -1,9 +1,9 @@
 # Scenarios: pure.
 orrery_library(orrery_scenario
-  SOURCES scenario/fault_kind.cc scenario/scenario.cc
+  SOURCES scenario/fault_kind.cc scenario/generator.cc scenario/scenario.cc
   LIBRARIES orrery_table_reader orrery_workloads)
 orrery_test(orrery_scenario_test
-  SOURCES scenario/scenario_test.cc
+  SOURCES scenario/generator_test.cc scenario/scenario_test.cc
   LIBRARIES orrery_scenario)
 
 orrery_fuzz_target(orrery_scenario_fuzz SOURCE fuzz/scenario_fuzz.cc LIBRARIES orrery_scenario)

@@ -55,12 +55,13 @@ std::string Nemesis::IdOf(size_t plan_index, uint64_t ordinal) const {
 
 void Nemesis::ScheduleNext(size_t plan_index, uint64_t ordinal) {
   const FaultPlan& plan = plans_[plan_index];
+  if (plan.times != 0 && ordinal > plan.times) return;
   const std::string id = IdOf(plan_index, ordinal);
   Random draw = random_.Split(id).Split("gap");
   const Duration gap(draw.Between(plan.every.count() / 4, plan.every.count() * 7 / 4));
   // A fault that waits for a moment is begun by a later event, which has the id to itself.
   const std::string name = plan.moment ? id + "/armed" : id;
-  world_.Schedule(world_.Now() + gap, name, [this, plan_index, ordinal] {
+  world_.Schedule(std::max(world_.Now(), started_ + plan.start) + gap, name, [this, plan_index, ordinal] {
     if (stopped_) return;
     const std::optional<Moment> moment = plans_[plan_index].moment;
     if (moment) {

@@ -11,6 +11,7 @@
 #include "workloads/admin/upgrade_workload.h"
 #include "workloads/redis/redis_workload.h"
 #include "workloads/txn/bulk_workload.h"
+#include "faults/scenario/generator.h"
 
 namespace orrery::faults {
 namespace {
@@ -155,7 +156,8 @@ StoreOptions ProductionOptions(const std::vector<FaultPlan>& faults) {
   return options;
 }
 
-RunPlan DrawPlan(const Scenario& scenario, const sim::ChoiceOptions& choices) {
+RunPlan DrawPlan(const Scenario& written, const sim::ChoiceOptions& choices) {
+  const Scenario scenario = written.generation ? Generate(written, choices.seed) : written;
   const Random random = Random(choices.seed).Split("simulation");
   Random draw = random.Split("shape");
   RunPlan plan{.scenario = scenario.name,
@@ -197,7 +199,8 @@ RunPlan DrawPlan(const Scenario& scenario, const sim::ChoiceOptions& choices) {
   Random cold = random.Split(own).Split("cold");
   const bool draws_cold = scenario.random_knobs && cold.Chance(kColdShare);
   if (scenario.cold || draws_cold) MakeCold(cold, plan);
-  if (scenario.random_knobs && !scenario.lying_fsync)  // A canary must die of its faults.
+  // A canary must die of its faults, and a generated run draws its own lasting one.
+  if (scenario.random_knobs && !scenario.lying_fsync && !written.generation)
     DrawLastingFaults(random.Split(own).Split("lasting faults"), plan.faults);
   if (scenario.random_knobs) DrawFounding(random.Split(own).Split("founding"), plan.shape);
   FitShapeToAccess(plan);

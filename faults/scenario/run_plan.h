@@ -30,7 +30,7 @@ struct RunPlan {
 /// The options that users get by default, for stores that suffer `faults`.
 StoreOptions ProductionOptions(const std::vector<FaultPlan>& faults);
 /// What the seed makes of a scenario.
-RunPlan DrawPlan(const Scenario& scenario, const sim::ChoiceOptions& choices);
+RunPlan DrawPlan(const Scenario& written, const sim::ChoiceOptions& choices);
 /// What a capsule says, but for its choices, which `choices` replace. Requires: capsule.Validate().
 RunPlan PlanOf(const Capsule& capsule, const sim::ChoiceOptions& choices, std::string repro);
 

@@ -54,6 +54,19 @@ Status ReadRun(TableReader& root, std::string_view file, Scenario& scenario) {
   return reader.Finish();
 }
 
+Status ReadGeneration(TableReader& root, std::string_view file, Scenario& scenario) {
+  const toml::table* table = root.Table("generate");
+  if (table == nullptr) return Status::Ok();
+  TableReader reader(*table, file, "generate.");
+  Generation& generation = scenario.generation.emplace();
+  generation.from = reader.Text("from", "");
+  if (reader.Has("workloads")) generation.workloads = reader.NumberRange<uint32_t>("workloads", 1, 1, 10);
+  if (reader.Has("faults")) generation.faults = reader.NumberRange<uint32_t>("faults", 0, 0, 20);
+  if (reader.Has("past")) generation.past = reader.NumberRange<uint32_t>("past", 0, 0, 20);
+  if (!scenario.placement) reader.Complain(*table, "from", "generated runs need cluster.placement");
+  return reader.Finish();
+}
+
 Status ReadWorkload(const toml::table& table, std::string_view file, Scenario& scenario) {
   TableReader reader(table, file, "workload.");
   WorkloadPlan plan;
@@ -152,6 +165,8 @@ Status ReadFault(const toml::table& table, std::string_view file, Scenario& scen
   std::tie(plan.lasts.low, plan.lasts.high) =
       reader.SecondsRange("lasts_seconds", {plan.lasts.low, plan.lasts.high}, 0, kHour);
   plan.dimension = reader.Text("dimension", "");
+  plan.start = reader.Seconds("start_seconds", plan.start, 0, 24 * kHour);
+  plan.times = reader.Number<uint32_t>("times", plan.times, 1, 1'000'000);
   ReadAim(reader, table, plan);
   const std::optional<FaultKind> known = FaultByName(kind);
   if (known) {
@@ -187,6 +202,7 @@ Result<Scenario> ParseScenario(std::string_view text, std::string_view file) {
   scenario.title = root.Text("title", "");
   ORRERY_RETURN_IF_ERROR(ReadCluster(root, file, scenario));
   ORRERY_RETURN_IF_ERROR(ReadRun(root, file, scenario));
+  ORRERY_RETURN_IF_ERROR(ReadGeneration(root, file, scenario));
   for (const toml::table* workload : root.Tables("workload")) {
     ORRERY_RETURN_IF_ERROR(ReadWorkload(*workload, file, scenario));
   }
@@ -221,7 +237,9 @@ std::string ScenarioPath(const std::string& name_or_path, const std::string& fol
   return IsPath(name_or_path) ? name_or_path : (std::filesystem::path(folder) / (name_or_path + ".toml")).string();
 }
 
-Result<Scenario> LoadScenario(const std::string& name_or_path, const std::string& folder) {
+namespace {
+
+Result<Scenario> LoadOneFile(const std::string& name_or_path, const std::string& folder) {
   const std::filesystem::path path = ScenarioPath(name_or_path, folder);
   if (!std::filesystem::exists(path)) {
     ORRERY_ASSIGN_OR_RETURN(const std::vector<std::string> names, ListScenarios(folder));
@@ -232,6 +250,26 @@ Result<Scenario> LoadScenario(const std::string& name_or_path, const std::string
   ORRERY_ASSIGN_OR_RETURN(const std::string text, ReadText(path));
   ORRERY_ASSIGN_OR_RETURN(Scenario scenario, ParseScenario(text, path.string()));
   scenario.name = path.stem().string();
+  return scenario;
+}
+
+}  // namespace
+
+Result<Scenario> LoadScenario(const std::string& name_or_path, const std::string& folder) {
+  ORRERY_ASSIGN_OR_RETURN(Scenario scenario, LoadOneFile(name_or_path, folder));
+  if (!scenario.generation) return scenario;
+  const std::filesystem::path path = ScenarioPath(name_or_path, folder);
+  const auto wrong = [&](const std::string& what) {
+    return Status(StatusCode::kInvalidArgument, path.string() + ": generate.from: " + what);
+  };
+  if (const std::string& from = scenario.generation->from; !from.empty()) {
+    const Result<Scenario> pool = LoadOneFile(from, path.has_parent_path() ? path.parent_path().string() : ".");
+    if (!pool.ok()) return wrong(std::string(pool.status().message()));
+    if (pool->generation) return wrong(from + " is generated itself");
+    scenario.workloads.insert(scenario.workloads.end(), pool->workloads.begin(), pool->workloads.end());
+    scenario.faults.insert(scenario.faults.end(), pool->faults.begin(), pool->faults.end());
+  }
+  if (scenario.workloads.empty()) return wrong("there is no workload to draw from");
   return scenario;
 }
 

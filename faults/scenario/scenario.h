@@ -6,6 +6,7 @@
 #include <string>
 #include <string_view>
 #include <vector>
+#include <utility>
 
 #include "faults/scenario/fault_kind.h"
 #include "runtime/base/status.h"
@@ -42,6 +43,18 @@ struct FaultPlan {
   /// Faults of one dimension come together or not at all: half of the runs have them, drawn for each dimension. Empty:
   /// all runs do.
   std::string dimension;
+  /// Nothing of this plan begins earlier, counted from the beginning of the safety phase. 0 to 1 day.
+  Duration start{};
+  uint32_t times = 0;  ///< How often it is tried; 0: until the safety phase ends.
+};
+
+/// Makes a scenario a pool from which each seed draws a small, dense run (generator.h).
+struct Generation {
+  /// The scenario, in the same folder, whose workloads and faults join the pool; empty: none.
+  std::string from;
+  std::pair<uint32_t, uint32_t> workloads{2, 2};  ///< How many a run has. 1 to 10.
+  std::pair<uint32_t, uint32_t> faults{3, 3};     ///< Likewise, besides splits, merges and transfers. 0 to 20.
+  std::pair<uint32_t, uint32_t> past{0, 4};       ///< Operator actions before the first fault. 0 to 20.
 };
 
 /// Founding stores of clusters that few people run: a sole voter, and quorums of an even number. Ascending.
@@ -72,6 +85,7 @@ struct Scenario {
   bool loses_majority = false;            ///< The run ends with a RecoveryDrill. Needs `placement`.
   std::vector<WorkloadPlan> workloads;
   std::vector<FaultPlan> faults;
+  std::optional<Generation> generation;
 };
 
 /// kInvalidArgument "file:line: key: what is wrong" for syntax, unknown keys and kinds, wrong types, values
@@ -80,7 +94,8 @@ Result<Scenario> ParseScenario(std::string_view text, std::string_view file);
 
 /// The file of a scenario: NAME.toml in `folder`; what ends in .toml is a path already.
 std::string ScenarioPath(const std::string& name_or_path, const std::string& folder);
-/// A scenario by name or by path, see ScenarioPath. kNotFound lists the names there are.
+/// A scenario by name or by path, see ScenarioPath. kNotFound lists the names there are. Adds the pool
+/// that Generation::from names.
 Result<Scenario> LoadScenario(const std::string& name_or_path, const std::string& folder);
 /// What a line to paste says about where scenarios are found by name: " --scenarios-dir FOLDER"; nothing if that is the
 /// same place as `usual`, or if `scenario` is a path.
