@@ -21,6 +21,7 @@
 #include "faults/process/worker_pool.h"
 #include "faults/scenario/scenario.h"
 #include "runtime/base/random.h"
+#include "faults/scenario/generator.h"
 
 namespace orrery::faults {
 namespace {
@@ -48,6 +49,12 @@ Result<std::string> ScenariosOf(const CampaignOptions& options) {
   std::string text;
   std::vector<std::string> scenarios = options.canaries;
   for (const ScenarioShare& share : options.shares) scenarios.push_back(share.scenario);
+  for (const ScenarioShare& share : options.shares) {
+    const Result<Scenario> scenario = LoadScenario(share.scenario, options.scenario_folder);
+    if (!scenario.ok() || !scenario->generation || scenario->generation->from.empty()) continue;
+    const std::filesystem::path path = ScenarioPath(share.scenario, options.scenario_folder);
+    scenarios.push_back(ScenarioPath(scenario->generation->from, path.parent_path().string()));
+  }
   for (const std::string& name : scenarios) {
     ORRERY_ASSIGN_OR_RETURN(const std::string scenario, ReadWholeFile(ScenarioPath(name, options.scenario_folder)));
     text += fmt::format("scenario {} {:016x}\n", name, Hash64(scenario));
@@ -109,6 +116,11 @@ class Campaign {
       summary_.mix += fmt::format("{}{}:{}", summary_.mix.empty() ? "" : ", ", share.scenario, share.weight);
     }
     ORRERY_ASSIGN_OR_RETURN(scenarios_, ScenariosOf(options_));
+    for (const ScenarioShare& share : options_.shares) {
+      ORRERY_ASSIGN_OR_RETURN(Scenario pool, LoadScenario(share.scenario, options_.scenario_folder));
+      if (!pool.generation) continue;
+      schedule_.Select(share.scenario, [pool = std::move(pool)](uint64_t seed) { return IngredientsOf(pool, seed); });
+    }
     if (!options_.out.empty()) {
       ORRERY_ASSIGN_OR_RETURN(ResultsFolder folder, ResultsFolder::Open(options_.out));
       folder_.emplace(std::move(folder));
@@ -262,6 +274,7 @@ class Campaign {
 
   /// What the summary needs of a result, and the ledger if it is new to it: its counts are summed up and dropped.
   void Keep(SeedResult result, bool for_ledger) {
+    schedule_.Learn(result.scenario, result.seed, result.probes, result.cpu_seconds);
     AddSightings(summary_.sightings, result);
     AddToNight(summary_.night, result);
     summary_.matrix.Add(result);

@@ -60,12 +60,27 @@ Schedule::Lane* Schedule::Find(std::string_view scenario) {
   return found == lanes_.end() ? nullptr : &*found;
 }
 
+void Schedule::Select(std::string_view scenario, SeedSelector::Ingredients ingredients) {
+  Lane* const lane = Find(scenario);
+  if (lane != nullptr && seeds_max_ == 0) lane->selector.emplace(std::move(ingredients));
+}
+
+void Schedule::Learn(std::string_view scenario, uint64_t seed, const std::map<std::string, uint64_t>& probes,
+                     double cpu_seconds) {
+  Lane* const lane = Find(scenario);
+  if (lane != nullptr && lane->selector) lane->selector->Learn(seed, probes, cpu_seconds);
+}
+
 void Schedule::SkipDone(std::string_view scenario, uint64_t seed, double cpu_seconds) {
   Lane* const lane = Find(scenario);
   const bool ours = lane != nullptr && seed >= first_seed_ && (seeds_max_ == 0 || seed - first_seed_ < seeds_max_);
   if (!ours) return;
   ++lane->done;
   lane->spent_seconds += cpu_seconds;
+  if (lane->selector) {  // It goes on behind the last seed that was run.
+    lane->next_seed = std::max(lane->next_seed, seed + 1);
+    return;
+  }
   lane->skipped.insert(std::lower_bound(lane->skipped.begin(), lane->skipped.end(), seed), seed);
 }
 
@@ -91,7 +106,9 @@ std::optional<Schedule::Next> Schedule::Take() {
   if (best == nullptr) return std::nullopt;
   ++best->under_way;
   --best->seeds_left;
-  return Next{best->scenario, best->next_seed++};
+  const uint64_t seed = best->selector ? best->selector->Choose(best->next_seed) : best->next_seed;
+  best->next_seed += best->selector ? SeedSelector::kWindow : 1;
+  return Next{best->scenario, seed};
 }
 
 void Schedule::Done(std::string_view scenario, double cpu_seconds) {

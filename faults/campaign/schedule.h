@@ -5,8 +5,10 @@
 #include <string>
 #include <string_view>
 #include <vector>
+#include <map>
 
 #include "runtime/base/status.h"
+#include "faults/campaign/seed_selector.h"
 
 namespace orrery::faults {
 
@@ -32,6 +34,11 @@ class Schedule {
   /// Seeds first, first + 1, ... `seeds_max` of each scenario, 0: without end.
   Schedule(const std::vector<ScenarioShare>& shares, uint64_t first_seed, uint64_t seeds_max);
 
+  /// Lets a SeedSelector skip seeds of a generated scenario. No effect if the number of seeds is limited: then each of
+  /// them is run. Requires: nothing was given out or skipped.
+  void Select(std::string_view scenario, SeedSelector::Ingredients ingredients);
+  /// Tells the scenario's selector, if it has one, what a seed has reached.
+  void Learn(std::string_view scenario, uint64_t seed, const std::map<std::string, uint64_t>& probes, double cpu_seconds);
   /// A seed that an earlier part of the same campaign has finished: never given out. Requires: nothing was given out.
   void SkipDone(std::string_view scenario, uint64_t seed, double cpu_seconds);
   /// Nothing if every seed was given out.
@@ -49,6 +56,7 @@ class Schedule {
     uint64_t under_way = 0;
     double spent_seconds = 0;
     std::vector<uint64_t> skipped;  ///< Sorted before the first Take.
+    std::optional<SeedSelector> selector;
   };
 
   Lane* Find(std::string_view scenario);
