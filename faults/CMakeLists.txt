@@ -24,7 +24,7 @@ orrery_library(orrery_oracles
 # A cluster in the simulated world, what breaks it, and what judges it.
 orrery_library(orrery_faults
   SOURCES
-    cluster/client_host.cc cluster/operation_feed.cc cluster/region_budget.cc cluster/sim_cluster.cc
+    cluster/client_host.cc cluster/operation_feed.cc cluster/region_budget.cc cluster/region_tap.cc cluster/sim_cluster.cc
     cluster/sim_cluster_access.cc cluster/sim_cluster_compare.cc cluster/sim_cluster_placement.cc
     cluster/sim_cluster_progress.cc cluster/steady_writer.cc
     inject/anchor_watch.cc inject/fault_executor.cc inject/fault_executor_network.cc inject/fault_executor_node.cc
@@ -32,6 +32,7 @@ orrery_library(orrery_faults
     inject/stranger.cc inject/table_rot.cc
     invariants/availability_law.cc invariants/catch_up_law.cc invariants/failed_write_law.cc invariants/liveness_watch.cc
     invariants/cluster_clock_invariant.cc invariants/membership_law.cc invariants/outcome_watch.cc invariants/unknown_law.cc
+    invariants/request_invariant.cc invariants/trouble_log.cc
     recovery/offline_tool.cc recovery/recovered_cluster.cc recovery/recovery_drill.cc recovery/write_ledger.cc
     run/determinism.cc run/recording.cc run/replay_verdict.cc run/signature.cc run/simulation.cc run/simulation_report.cc
     cluster/sim_observer.cc scenario/run_plan.cc
@@ -43,7 +44,7 @@ orrery_test(orrery_faults_test
     inject/fault_resolver_test.cc inject/garbage_test.cc
     invariants/failed_write_law_test.cc invariants/liveness_laws_test.cc invariants/liveness_watch_test.cc
     invariants/membership_law_test.cc invariants/oracles_test.cc invariants/raft_laws_test.cc invariants/read_law_test.cc
-    invariants/region_laws_test.cc invariants/unknown_law_test.cc
+    invariants/region_laws_test.cc invariants/request_invariant_test.cc invariants/unknown_law_test.cc
     run/capsule_replay_test.cc run/signature_test.cc
     invariants/log_durability_test.cc scenario/run_plan_test.cc
   LIBRARIES orrery_sim_interpose orrery_sim_rocks_hooks orrery_faults)

@@ -33,7 +33,6 @@ Instant SimClock::FreshNow() {
     node_.JumpAhead(span);
     core_.RecordFault(WorldFault::kFreshJump, node_.actor(), static_cast<uint64_t>(span.count()),
                       fmt::format("{} ms within a turn", span.count()));
-    if (core_.on_pause) core_.on_pause(span);
   }
   return node_.MonotonicNow();
 }

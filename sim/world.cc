@@ -169,10 +169,6 @@ void World::OnExit(std::function<void(const NodeExit&)> handler) {
   core_->on_exit = std::move(handler);
 }
 
-void World::OnPause(std::function<void(Duration)> handler) {
-  core_->on_pause = std::move(handler);
-}
-
 std::string World::DumpFibers(NodeId node) {
   SimNode& machine = Find(*core_, node);
   return machine.up() ? machine.boot()->scheduler.DumpFibers() : std::string("down\n");

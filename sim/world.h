@@ -119,8 +119,6 @@ class World {
   const std::vector<NodeExit>& exits() const;
   /// Called between events after each of them. The usual policy is to boot again.
   void OnExit(std::function<void(const NodeExit&)> handler);
-  /// Tells how long a node does nothing from now on, whenever the world itself pauses one (WorldFault::kFreshJump).
-  void OnPause(std::function<void(Duration)> handler);
   /// The fibers of a node, with what they wait for. For reports.
   std::string DumpFibers(NodeId node);
 

@@ -103,7 +103,6 @@ class WorldCore {
   std::set<std::string, std::less<>> latencies_used;  ///< Of those given by name.
   std::vector<NodeExit> exits;
   std::function<void(const NodeExit&)> on_exit;
-  std::function<void(Duration)> on_pause;
   size_t exits_told = 0;
   std::map<NodeId, std::unique_ptr<SimNode>> nodes;
   std::unique_ptr<SimNetwork> network;

@@ -278,6 +278,7 @@ class Campaign {
     AddSightings(summary_.sightings, result);
     AddToNight(summary_.night, result);
     summary_.matrix.Add(result);
+    for (const auto& [name, share] : result.judged) summary_.judged[name] += share;
     if (for_ledger && !IsWorthAnotherRun(result)) {
       AddSightings(for_ledger_, result);
       AddToNight(night_for_ledger_, result);
@@ -285,6 +286,7 @@ class Campaign {
     result.probes.clear();
     result.faults.clear();
     result.plans.clear();
+    result.judged.clear();
     result.probes_during_faults.reset();
     result.acknowledged_by_workload.clear();
     summary_.results.push_back(std::move(result));

@@ -96,6 +96,11 @@ SeedResult FromObject(const json& object) {
   result.plans = fields.Counts("plans");
   if (object.contains("probes_during_faults")) result.probes_during_faults = fields.Counts("probes_during_faults");
   result.acknowledged_by_workload = AcknowledgedByWorkload(object);
+  if (const auto judged = object.find("judged"); judged != object.end() && judged->is_object()) {
+    for (const auto& [name, share] : judged->items()) {
+      result.judged[name] = {.judged = Fields(share).Count("judged"), .total = Fields(share).Count("total")};
+    }
+  }
   return result;
 }
 

@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "runtime/base/status.h"
+#include "faults/invariants/judged_share.h"
 
 namespace orrery::faults {
 
@@ -43,6 +44,7 @@ struct SeedResult {
   /// Hits until the faults were healed. Nothing if the report does not say.
   std::optional<std::map<std::string, uint64_t>> probes_during_faults;
   std::map<std::string, uint64_t> acknowledged_by_workload;
+  std::map<std::string, JudgedShare> judged;  ///< By liveness invariant.
 
   bool ok() const { return exit_code == 0; }
   /// False for a seed that has no result: a limit, a kill or a crash of the harness cut it off, or its two runs do not

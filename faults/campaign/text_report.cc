@@ -61,6 +61,7 @@ std::string ToText(const CampaignSummary& summary) {
                       summary.wall_seconds, summary.jobs,
                       static_cast<double>(summary.seeds_of_this_part) / std::max(summary.wall_seconds, 1e-9),
                       summary.stopped.empty() ? "" : "; ", summary.stopped);
+  if (const std::string shares = ToString(summary.judged); !shares.empty()) text += shares + "\n";
   text += MatrixText(summary.matrix);
   text += GroupLines(summary);
   text += Names(summary, "probe ", "probes never hit");

@@ -28,11 +28,11 @@ ClientOptions OptionsFor(std::vector<StoreId> stores, Duration attempt_timeout, 
   return options;
 }
 
-RpcEnvironment EnvironmentOver(Network* network, Runtime& runtime) {
+RpcEnvironment EnvironmentOver(Network& network, Runtime& runtime) {
   const RpcEnvironment usual = RpcEnvironment::Of(runtime);
   return RpcEnvironment{.scheduler = usual.scheduler,
                         .domain = usual.domain,
-                        .network = network == nullptr ? usual.network : *network,
+                        .network = network,
                         .probes = usual.probes,
                         .random = usual.random};
 }
@@ -63,7 +63,8 @@ ClientHost::ClientHost(Runtime& runtime, const std::vector<StoreId>& drivers, Ti
       pd_v1_gateway_(MakePdGateway(runtime, drivers, tikv_doors, &TikvAddresses::placement_v1)),
       pd_v1_raw_gateway_(MakePdGateway(runtime, drivers, tikv_doors, &TikvAddresses::placement_v1_raw)),
       tikv_(tikv_doors == nullptr ? nullptr : std::make_unique<TikvNetwork>(runtime, std::move(tikv_doors))),
-      transport_(EnvironmentOver(tikv_.get(), runtime)),
+      tap_(tikv_ == nullptr ? runtime.network : *tikv_),
+      transport_(EnvironmentOver(tap_, runtime)),
       rpc_(transport_),
       kv_(runtime, rpc_, std::move(raw)),
       admin_(runtime, rpc_, kv_),

@@ -14,6 +14,7 @@
 #include "runtime/rpc/rpc_transport.h"
 #include "workloads/tikv/grpc_pd_gateway.h"
 #include "workloads/tikv/tikv_network.h"
+#include "faults/cluster/region_tap.h"
 
 namespace orrery::faults {
 
@@ -46,6 +47,7 @@ class ClientHost final : public Node {
   /// Serves only where the stores have a placement driver.
   TransactionClient& transactions() { return transactions_; }
 
+  const RegionTap& tap() const { return tap_; }
   /// How many requests have left by TiKV's protocol.
   uint64_t tikv_requests() const { return tikv_ == nullptr ? 0 : tikv_->sent(); }
 
@@ -65,6 +67,7 @@ class ClientHost final : public Node {
   std::unique_ptr<GrpcPdGateway> pd_v1_gateway_;
   std::unique_ptr<GrpcPdGateway> pd_v1_raw_gateway_;
   std::unique_ptr<TikvNetwork> tikv_;
+  RegionTap tap_;
   RpcTransport transport_;
   RpcClient rpc_;
   KvClient kv_;

@@ -7,6 +7,7 @@
 #include <string>
 #include <string_view>
 #include <vector>
+#include <map>
 
 #include "runtime/base/ids.h"
 #include "runtime/base/time.h"
@@ -45,10 +46,9 @@ struct ClusterSight {
     bool awake = true;          ///< Its process runs, however badly.
     uint64_t life = 0;          ///< Changes with every start of the process.
     bool leads = false;         ///< The region that is watched, as it believes itself.
-    bool leads_others = false;  ///< Some other region.
     LogIndex applied;
     uint64_t chunks = 0;  ///< Taken of the snapshot that it is being sent; never falls while one is under way.
-    bool behind = false;  ///< Filled in by CatchUpLaw.
+    bool behind = false;  ///< It lacks what was committed a while ago.
     /// Its disk has hung for so long that it must have handed over what others can lead.
     bool must_hand_over = false;
   };
@@ -56,19 +56,19 @@ struct ClusterSight {
   Duration now{};
   std::vector<Store> stores;
   Electorate electorate;  ///< The newest in force anywhere.
-  /// Clients need a quorum of each region; empty: there is only the one that is watched.
-  Electorate of_all;
   StoreId leader;      ///< Who won the latest election; invalid before the first.
   LogIndex committed;  ///< The highest position that anybody knew to be committed.
-  /// How many snapshots of other regions were installed: stores send and receive few at a time.
-  uint64_t other_installs = 0;
+  /// For each store, how many snapshots of other regions it has sent or taken: stores do few at a time.
+  std::map<StoreId, uint64_t> other_installs;
   bool transferring = false;  ///< The operator has leadership handed over: writes wait for it.
   std::function<Hearing(NodeId, NodeId)> hearing;
 
   const Store* Find(StoreId store) const;
-  const Electorate& needed() const { return of_all.halves.empty() ? electorate : of_all; }
   /// The voters that could decide together with `store`: awake and heard both ways, however late, and `store` itself.
   std::set<StoreId> Around(StoreId store) const;
 };
+
+/// One sight of each region, all of one moment. What is said of processes and links is the same in each.
+using RegionSights = std::map<RegionId, ClusterSight>;
 
 }  // namespace orrery::faults

@@ -35,7 +35,7 @@ void SteadyWriter::Run(ClientHost& host) {
   const AvailabilityLaw::Client self{SimCluster::ClientNode(0), std::numeric_limits<uint64_t>::max()};
   Clock& clock = host.runtime().clock;
   for (uint64_t ordinal = 1; !stopping_; ++ordinal) {
-    watch_.OnAsked(self);
+    watch_.OnAsked(self, {.tap = &host.tap()});
     const Status status = host.kv().Put(NumberedKey("steady", ordinal % kKeys), MakeValue(ordinal, pace_.value_bytes),
                                         Deadline::After(clock.Now(), kPatience));
     watch_.OnAnswered(self, status.ok());

@@ -4,8 +4,6 @@
 
 #include <algorithm>
 
-#include "runtime/base/assert.h"
-
 namespace orrery::faults {
 namespace {
 
@@ -16,35 +14,30 @@ double Seconds(Duration span) {
   return static_cast<double>(span.count()) / 1e9;
 }
 
-std::string_view TroubleOf(Hearing hearing) {
-  switch (hearing) {
-    case Hearing::kNot: return "cut off";
-    case Hearing::kLate: return "slow";
-    case Hearing::kWell: return "";
-  }
-  ORRERY_UNREACHABLE("hearing");
-}
-
 std::string Names(const std::set<StoreId>& stores) {
   std::string names;
   for (const StoreId store : stores) names += (names.empty() ? "" : ", ") + ToString(store);
   return names;
 }
 
-}  // namespace
-
-void AvailabilityLaw::Spell::Note(std::string_view trouble_now, Duration now) {
-  if (!trouble_now.empty()) {
-    if (!ill) fell = now;
-    trouble = trouble_now;
-    since = now;
+/// Why a leader that the others rightly keep cannot serve the client; empty if there is none.
+std::string_view Obstruction(const TroubleLog& log, const ClusterSight& sight, NodeId client) {
+  for (const ClusterSight::Store& store : sight.stores) {
+    if (!store.leads || !store.awake || store.must_hand_over) continue;
+    if (store.ails.empty() && !log.Between(client, NodeIdOf(store.id)).ill) continue;
+    if (sight.electorate.IsQuorum(sight.Around(store.id))) return store.ails.empty() ? "cut off" : store.ails;
   }
-  ill = !trouble_now.empty();
+  return "";
 }
+
+}  // namespace
 
 void AvailabilityLaw::OnAsked(const Client& client, Duration now) {
   Wait& wait = waits_[client];
-  if (!wait.waits || now - wait.ended > kPauseMax) wait.since = now;
+  if (!wait.waits || now - wait.ended > kPauseMax) {
+    wait.since = now;
+    wait.regions.clear();
+  }
   wait.waits = true;
 }
 
@@ -54,78 +47,53 @@ void AvailabilityLaw::OnAnswered(const Client& client, bool succeeded, Duration 
   if (succeeded) wait.waits = false;
 }
 
-void AvailabilityLaw::NoteStores(const ClusterSight& sight) {
-  for (const ClusterSight::Store& store : sight.stores) {
-    const NodeId node = NodeIdOf(store.id);
-    const bool restarted = std::exchange(lives_[store.id], store.life) != store.life;
-    Spell& own = nodes_[node];
-    if (restarted) own.ill = false;  // Another trouble, even right behind the last one.
-    own.Note(restarted ? "restarted" : !store.ails.empty() ? store.ails : store.behind ? "behind" : "", sight.now);
-    bool fell = own.ill && own.fell == sight.now;
-    for (const ClusterSight::Store& other : sight.stores) {
-      if (other.id == store.id) continue;
-      Spell& way = Way(node, NodeIdOf(other.id));
-      if (store.id < other.id) way.Note(TroubleOf(sight.hearing(node, NodeIdOf(other.id))), sight.now);
-      fell |= way.ill && way.fell == sight.now;
-    }
-    if (fell && (sight.leader == store.id || store.leads_others)) lost_[store.id] = sight.now;
-  }
-  const bool changed = !(sight.needed() == electorate_);
-  if (changed) electorate_ = sight.needed();
-  operator_.Note(changed ? "voters changed" : sight.transferring ? "leadership handed over" : "", sight.now);
-}
-
-void AvailabilityLaw::NoteClient(const ClusterSight& sight, NodeId client, std::string_view ails) {
-  nodes_[client].Note(ails, sight.now);
-  std::string_view obstructed;
-  for (const ClusterSight::Store& store : sight.stores) {
-    const NodeId node = NodeIdOf(store.id);
-    const Hearing hearing = sight.hearing(client, node);
-    Way(client, node).Note(TroubleOf(hearing), sight.now);
-    const bool serves = store.ails.empty() && hearing == Hearing::kWell;
-    if (serves || store.must_hand_over || !(store.leads || store.leads_others) || !store.awake) continue;
-    const std::set<StoreId> around = sight.Around(store.id);
-    // Which regions it leads besides, and by whose votes, is not looked at.
-    const bool kept = store.leads_others ? around.size() > 1 : sight.electorate.IsQuorum(around);
-    if (kept) obstructed = store.ails.empty() ? "cut off" : store.ails;
-  }
-  obstructed_[client].Note(obstructed, sight.now);
-}
-
-AvailabilityLaw::Core AvailabilityLaw::Judge(const ClusterSight& sight, NodeId client,
-                                             const std::set<StoreId>& stores) const {
+AvailabilityLaw::Core AvailabilityLaw::Judge(const TroubleLog& log, NodeId client, const Wait& wait,
+                                             const std::set<StoreId>& stores) {
   Core core;
   const auto excuse = [&core](Duration at, auto&& words) {
     if (at < core.since) return;
     core = {at, words()};
   };
-  const auto spell = [&](const Spell& own, auto&& whose) {
+  const auto spell = [&](const TroubleLog::Spell& own, auto&& whose) {
     excuse(own.since, [&] { return fmt::format("{}: {}", whose(), own.trouble); });
   };
   for (const StoreId store : stores) {
     const NodeId node = NodeIdOf(store);
-    spell(nodes_.at(node), [&] { return "store " + ToString(store); });
-    spell(Way(client, node), [&] { return "the client and store " + ToString(store); });
+    spell(log.Of(node), [&] { return "store " + ToString(store); });
+    spell(log.Between(client, node), [&] { return "the client and store " + ToString(store); });
     for (const StoreId other : stores) {
       if (store >= other) continue;
-      spell(Way(node, NodeIdOf(other)), [&] { return "stores " + ToString(store) + " and " + ToString(other); });
+      spell(log.Between(node, NodeIdOf(other)), [&] { return "stores " + ToString(store) + " and " + ToString(other); });
     }
   }
-  for (const auto& [store, at] : lost_) {
-    if (stores.contains(store)) continue;
-    excuse(at, [&, id = store] { return "store " + ToString(id) + " became unhealthy while it led"; });
+  for (const auto& [id, region] : log.regions()) {
+    if (!wait.regions.contains(id)) continue;
+    const std::string name = "region " + ToString(id);
+    for (const auto& [store, behind] : region.behind) {
+      if (stores.contains(store)) spell(behind, [&, who = store] { return name + " on store " + ToString(who); });
+    }
+    for (const auto& [store, at] : region.lost) {
+      if (stores.contains(store)) continue;
+      excuse(at, [&, who = store] { return "store " + ToString(who) + " became unhealthy while it led"; });
+    }
+    spell(region.voters, [&] { return name; });
   }
-  spell(nodes_.at(client), [] { return "the client"; });
-  spell(obstructed_.at(client), [] { return "a leader that reaches a quorum cannot serve the client"; });
-  spell(operator_, [] { return "the operator"; });
-  (void)sight;
+  spell(log.Of(client), [] { return "the client"; });
+  spell(wait.obstructed, [] { return "a leader that reaches a quorum cannot serve the client"; });
   return core;
 }
 
-std::pair<std::set<StoreId>, AvailabilityLaw::Core> AvailabilityLaw::BestCore(const ClusterSight& sight,
-                                                                              NodeId client) const {
+std::pair<std::set<StoreId>, AvailabilityLaw::Core> AvailabilityLaw::BestCore(const TroubleLog& log, NodeId client,
+                                                                              const Wait& wait) {
+  Electorate needed;
   std::set<StoreId> all;
-  for (const std::set<StoreId>& half : sight.needed().halves) all.insert(half.begin(), half.end());
+  for (const auto& [id, region] : log.regions()) {
+    if (!wait.regions.contains(id)) continue;
+    for (const std::set<StoreId>& half : region.electorate.halves) {
+      if (std::ranges::count(needed.halves, half) == 0) needed.halves.push_back(half);
+      all.insert(half.begin(), half.end());
+    }
+  }
   const std::vector<StoreId> voters(all.begin(), all.end());
   std::pair<std::set<StoreId>, Core> best;
   for (uint64_t chosen = 1; chosen < uint64_t{1} << voters.size(); ++chosen) {
@@ -133,22 +101,22 @@ std::pair<std::set<StoreId>, AvailabilityLaw::Core> AvailabilityLaw::BestCore(co
     for (size_t i = 0; i < voters.size(); ++i) {
       if ((chosen >> i & 1) != 0) stores.insert(voters[i]);
     }
-    if (!sight.needed().IsQuorum(stores)) continue;
-    Core core = Judge(sight, client, stores);
+    if (!needed.IsQuorum(stores)) continue;
+    Core core = Judge(log, client, wait, stores);
     if (best.first.empty() || core.since < best.second.since) best = {std::move(stores), std::move(core)};
   }
   return best;
 }
 
-std::string AvailabilityLaw::Look(const ClusterSight& sight, const std::function<std::string_view(NodeId)>& ails) {
-  NoteStores(sight);
-  for (auto at = waits_.begin(); at != waits_.end(); ++at) {
-    if (at != waits_.begin() && std::prev(at)->first.node == at->first.node) continue;  // They share a process.
-    NoteClient(sight, at->first.node, ails(at->first.node));
-  }
-  for (const auto& [client, wait] : waits_) {
-    if (!wait.waits || sight.now - wait.since <= patience_) continue;
-    const auto [stores, core] = BestCore(sight, client.node);
+std::string AvailabilityLaw::Look(const TroubleLog& log, const RegionSights& sights) {
+  const ClusterSight& sight = sights.begin()->second;
+  for (auto& [client, wait] : waits_) {
+    if (!wait.waits) continue;
+    for (const auto& [id, own] : sights) {
+      if (wait.regions.contains(id)) wait.obstructed.Note(Obstruction(log, own, client.node), sight.now);
+    }
+    if (sight.now - wait.since <= patience_) continue;
+    const auto [stores, core] = BestCore(log, client.node, wait);
     if (stores.empty() || sight.now - core.since <= patience_) continue;
     return fmt::format(
         "client {} has had no success for {:.1f} s, though stores {} form a quorum and have been healthy and connected "

@@ -8,9 +8,6 @@
 namespace orrery::faults {
 namespace {
 
-/// Who has not applied after this long what was committed is behind; before, it is on its way.
-constexpr Duration kBehindAfter = seconds(1);
-
 double Seconds(Duration span) {
   return static_cast<double>(span.count()) / 1e9;
 }
@@ -35,11 +32,10 @@ std::string_view CatchUpLaw::Advance(Member& member, const ClusterSight& sight, 
   member.applied = store.applied;
   if (store.applied < member.goal) return moved ? "it had applied more" : "";
   member.goal = sight.committed;
-  member.goal_at = sight.now;
   return "it had caught up";
 }
 
-std::string CatchUpLaw::Look(ClusterSight& sight) {
+std::string CatchUpLaw::Look(const ClusterSight& sight) {
   // Who waits until another was sent its snapshot gets on with that one.
   bool chunk_taken = false;
   for (const ClusterSight::Store& store : sight.stores) {
@@ -49,19 +45,24 @@ std::string CatchUpLaw::Look(ClusterSight& sight) {
     chunk_taken |= store.chunks > member.chunks;
     member.chunks = std::max(member.chunks, store.chunks);
   }
-  const bool others_served = std::exchange(other_installs_, sight.other_installs) != sight.other_installs;
+  std::set<StoreId> occupied;
+  for (const auto& [store, installs] : sight.other_installs) {
+    if (std::exchange(other_installs_[store], installs) != installs) occupied.insert(store);
+  }
   std::string wrong;
-  for (ClusterSight::Store& store : sight.stores) {
+  for (const ClusterSight::Store& store : sight.stores) {
     Member& member = members_[store.id];
     std::string_view excuse = Hindrance(sight, store);
+    if (sight.electorate.members.contains(store.id)) judged_.Count(excuse.empty());
     if (excuse.empty()) {
       excuse = Advance(member, sight, store);
       if (excuse.empty() && chunk_taken) excuse = "more of a snapshot had been taken than ever";
-      if (excuse.empty() && others_served) excuse = "a snapshot of another region had been installed";
+      if (excuse.empty() && (occupied.contains(store.id) || occupied.contains(sight.leader))) {
+        excuse = "it or its leader had finished a snapshot of another region";
+      }
     } else {
-      member = Member{.goal = sight.committed, .goal_at = sight.now, .applied = store.applied};
+      member = Member{.goal = sight.committed, .applied = store.applied};
     }
-    store.behind = store.applied < member.goal && sight.now - member.goal_at > kBehindAfter;
     if (!excuse.empty()) {
       member.since = sight.now;
       member.excuse = excuse;

@@ -4,6 +4,7 @@
 #include <string>
 
 #include "faults/cluster/cluster_sight.h"
+#include "faults/invariants/judged_share.h"
 
 namespace orrery::faults {
 
@@ -15,13 +16,14 @@ class CatchUpLaw {
   /// A member may stand still for `patience`.
   explicit CatchUpLaw(Duration patience) : patience_(patience) {}
 
-  /// A moment later than the last one. Says in `sight` who is behind. Empty while the law holds, else what is wrong.
-  std::string Look(ClusterSight& sight);
+  /// A moment later than the last one. Empty while the law holds, else what is wrong.
+  std::string Look(const ClusterSight& sight);
+  /// Of the looks at members, those at which nothing held the member up.
+  const JudgedShare& judged() const { return judged_; }
 
  private:
   struct Member {
     LogIndex goal;       ///< To be applied next.
-    Duration goal_at{};  ///< When that was committed.
     LogIndex applied;
     uint64_t chunks = 0;  ///< The most that were taken of one snapshot since it was last held up.
     Duration since{};     ///< Nothing has held it up since, and it has not got on.
@@ -38,7 +40,8 @@ class CatchUpLaw {
   std::map<StoreId, Member> members_;
   std::map<StoreId, uint64_t> chunks_seen_;  ///< At the last look.
   StoreId leader_;
-  uint64_t other_installs_ = 0;
+  std::map<StoreId, uint64_t> other_installs_;  ///< At the last look.
+  JudgedShare judged_;
 };
 
 }  // namespace orrery::faults

@@ -1,57 +1,35 @@
 #include <doctest/doctest.h>
 
-#include <algorithm>
-#include <functional>
 #include <set>
-#include <utility>
 
 #include "faults/invariants/availability_law.h"
 #include "faults/invariants/catch_up_law.h"
+#include "faults/invariants/sight_scene.h"
 
 namespace orrery::faults {
 namespace {
 
-constexpr StoreId kOne{1};
-constexpr StoreId kTwo{2};
-constexpr StoreId kThree{3};
-constexpr NodeId kClientNode{kClientNodeBit | 1};
+constexpr StoreId kOne = SightScene::kOne;
+constexpr StoreId kTwo = SightScene::kTwo;
+constexpr StoreId kThree = SightScene::kThree;
+constexpr NodeId kClientNode = SightScene::kClientNode;
 constexpr AvailabilityLaw::Client kClient{kClientNode, 7};
 constexpr Duration kPatience = seconds(5);
 
-/// Three stores and a client. Store 1 leads; all is well until a test says otherwise.
-struct Scene {
-  std::set<std::pair<NodeId, NodeId>> cut;
-  ClusterSight sight;
-
-  Scene() {
-    sight.stores = {{.id = kOne, .leads = true}, {.id = kTwo}, {.id = kThree}};
-    sight.electorate = {.members = {kOne, kTwo, kThree}, .halves = {{kOne, kTwo, kThree}}};
-    sight.leader = kOne;
-    sight.hearing = [this](NodeId a, NodeId b) {
-      return cut.contains(std::minmax(a, b)) ? Hearing::kNot : Hearing::kWell;
-    };
-  }
-  Scene(const Scene&) = delete;
-  Scene& operator=(const Scene&) = delete;
-
-  ClusterSight::Store& Store(StoreId id) { return sight.stores.at(id.value() - 1); }
-  void Cut(NodeId a, NodeId b) { cut.insert(std::minmax(a, b)); }
-
-  /// Looks ten times a second for so long, or until a law is broken: says by how.
-  std::string Pass(Duration span, const std::function<std::string()>& look) {
-    const Duration end = sight.now + span;
-    while (sight.now < end) {
-      sight.now += milliseconds(100);
-      if (const std::string words = look(); !words.empty()) return words;
-    }
-    return "";
-  }
-};
+using Scene = SightScene;
 
 struct ServiceScene : Scene {
   AvailabilityLaw law{kPatience};
+  TroubleLog log{seconds(3)};
+  RegionSights others;
+  std::set<RegionId> asked = {kFirstRegion};
   std::string Wait(Duration span) {
-    return Pass(span, [this] { return law.Look(sight, [](NodeId) { return std::string_view(); }); });
+    return Pass(span, [this] {
+      const RegionSights sights = With(others);
+      log.Look(sights, {{kClientNode, ""}});
+      law.OnRegions(kClient, asked);
+      return law.Look(log, sights);
+    });
   }
 };
 
@@ -151,10 +129,25 @@ TEST_CASE("AvailabilityLaw: a change of the voters, or a transfer, begins the ti
   SUBCASE("change") {
     scene.sight.electorate.halves = {{kOne, kTwo}};
     CHECK(scene.Wait(seconds(4)).empty());
-    CHECK(scene.Wait(seconds(2)).ends_with("the operator: voters changed"));
+    CHECK(scene.Wait(seconds(2)).ends_with("region 1: voters changed"));
   }
   SUBCASE("transfer") {
     scene.sight.transferring = true;
+    CHECK(scene.Wait(seconds(20)).empty());
+  }
+}
+
+TEST_CASE("AvailabilityLaw: trouble in a region excuses only those who ask it") {
+  ServiceScene scene;
+  const RegionId other(9);
+  scene.others[other].electorate = {.members = {kThree}, .halves = {{kThree}}};
+  scene.Store(kThree) = {.id = kThree, .ails = "down", .awake = false};
+  scene.law.OnAsked(kClient, scene.sight.now);
+  SUBCASE("it does not") {
+    CHECK_FALSE(scene.Wait(seconds(6)).empty());
+  }
+  SUBCASE("it does") {
+    scene.asked.insert(other);
     CHECK(scene.Wait(seconds(20)).empty());
   }
 }
@@ -176,9 +169,7 @@ TEST_CASE("CatchUpLaw: a member that stands still though its leader hears it is 
   CHECK(scene.Wait(seconds(10)).empty());
   scene.Commit(100);
   CHECK(scene.Wait(milliseconds(900)).empty());
-  CHECK_FALSE(scene.Store(kThree).behind);
   CHECK(scene.Wait(seconds(3)).empty());
-  CHECK(scene.Store(kThree).behind);
   SUBCASE("it stands still, while others are away or not") {
     scene.Store(kTwo) = {.id = kTwo, .ails = "down", .awake = false};
     CHECK(scene.Wait(seconds(3)).starts_with("store 3 has applied 0 of 100 and has made no progress for 5.1 s"));
@@ -188,11 +179,18 @@ TEST_CASE("CatchUpLaw: a member that stands still though its leader hears it is 
       scene.Store(kThree).applied = LogIndex(applied);
       CHECK(scene.Wait(seconds(4)).empty());
     }
-    CHECK_FALSE(scene.Store(kThree).behind);
   }
   SUBCASE("a store that is down was sent a snapshot long ago") {
     scene.sight.stores.push_back({.id = StoreId(4), .ails = "down", .awake = false, .chunks = 7});
     CHECK_FALSE(scene.Wait(seconds(6)).empty());
+  }
+  SUBCASE("snapshots of other regions excuse it only if they occupy it or its leader") {
+    for (const StoreId occupied : {kOne, kThree, kOne}) {
+      ++scene.sight.other_installs[occupied];
+      CHECK(scene.Wait(seconds(4)).empty());
+    }
+    ++scene.sight.other_installs[kTwo];
+    CHECK_FALSE(scene.Wait(seconds(2)).empty());
   }
   SUBCASE("it is sent a snapshot") {
     for (uint64_t chunk = 1; chunk < 10; ++chunk) {

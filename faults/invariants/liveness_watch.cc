@@ -14,7 +14,7 @@ namespace {
 constexpr Duration kBetweenLooks = milliseconds(100);
 /// Two looks may see one turn that takes long.
 constexpr Duration kBusyMax = milliseconds(100);
-/// As CatchUpLaw has it.
+/// Who has not applied after this long what was committed is behind; before, it is on its way.
 constexpr Duration kBehindAfter = seconds(1);
 
 /// A deaf leader steps down within two election timeouts and is missed within two more; a split vote costs two, and
@@ -31,75 +31,140 @@ Duration ElectionsOf(const RegionOptions& options) {
   return options.tick * options.raft.election_ticks * kElectionTimeouts;
 }
 
+/// After a fault: a few elections, however unlucky, and clients that find the new leader.
+Duration RecoveryOf(const RegionOptions& region) {
+  return region.tick * (4 * region.raft.election_ticks) + seconds(2);
+}
+
 }  // namespace
 
 LivenessWatch::LivenessWatch(SimCluster& cluster, const RegionOptions& options)
     : cluster_(cluster),
       world_(cluster.world()),
+      log_(RecoveryOf(options)),
       availability_(ElectionsOf(options) + kClientPatience),
+      crowded_(cluster.shape().options.requests_max <= cluster.shape().clients),
       // A sender that was cut off gives up once before it begins anew.
-      catch_up_patience_(ElectionsOf(options) + kClientPatience + options.snapshot_patience * 2),
-      catch_up_(catch_up_patience_) {}
+      catch_up_patience_(ElectionsOf(options) + kClientPatience + options.snapshot_patience * 2) {}
+
+void LivenessWatch::OnAsked(const AvailabilityLaw::Client& client, const Asker& asker) {
+  availability_.OnAsked(client, world_.Now());
+  asking_[client] = {
+      .asker = asker,
+      .mark = asker.tap == nullptr ? 0 : asker.tap->mark(),
+      .under_way = true,
+      .request = {.process = client.node, .client = client.number, .workload = asker.workload, .began = world_.Now()}};
+}
+
+void LivenessWatch::OnAnswered(const AvailabilityLaw::Client& client, bool succeeded) {
+  Asking& asking = asking_.at(client);
+  asking.under_way = false;
+  NoteRegions(client, asking);
+  availability_.OnAnswered(client, succeeded, world_.Now());
+  RequestInvariant::Request& request = asking.request;
+  if (const WorkloadClient* asks = asking.asker.client) {
+    // A wait that fell between two looks. One that lies ahead belongs to the next operation.
+    const Instant now = asks->runtime.clock.Now();
+    const Instant until = asks->WaitedUntil();
+    if (until <= now && until >= now - (world_.Now() - request.began)) request.waited = std::max(request.waited, request.began);
+  }
+  LawReport report = requests_.OnAnswered(request, succeeded, cluster_.IsSpaceLow());
+  if (verdict_.verdict == LawReport::Verdict::kHolds) verdict_ = std::move(report);
+}
+
+/// Any request may need the placement driver, and any region may have taken the place of one that is gone.
+void LivenessWatch::NoteRegions(const AvailabilityLaw::Client& client, Asking& asking) {
+  const RegionTap* tap = asking.asker.tap;
+  std::optional<std::set<RegionId>> named = tap == nullptr ? std::nullopt : tap->RegionsSince(asking.mark);
+  const auto is_known = [&](RegionId region) { return log_.regions().contains(region); };
+  std::set<RegionId>& regions = asking.request.regions;
+  if (named && cluster_.shape().placement && std::ranges::all_of(*named, is_known)) {
+    regions.insert(kPdRegion);
+    regions.merge(*named);
+  } else {
+    for (const auto& [id, region] : log_.regions()) regions.insert(id);
+  }
+  availability_.OnRegions(client, regions);
+}
+
+std::map<std::string, JudgedShare> LivenessWatch::Judged() const {
+  JudgedShare catch_up;
+  for (const auto& [region, law] : catch_up_) catch_up += law.judged();
+  JudgedShare timeouts = requests_.judged_for_timeouts();
+  if (crowded_) timeouts.judged = 0;
+  return {{"timeouts", timeouts}, {"failures", requests_.judged_for_failures()}, {"catch_up", catch_up}};
+}
 
 void LivenessWatch::Look() {
   if (world_.Now() < next_look_ || verdict_.verdict != LawReport::Verdict::kHolds) return;
   next_look_ = world_.Now() + kBetweenLooks;
   CheckSpaceRefusals();
-  ClusterSight sight = Sight();
-  std::string behind = catch_up_.Look(sight);
-  if (behind.empty()) behind = LookAtOtherRegions(sight);
-  if (!behind.empty()) verdict_ = LawReport::Broken("not-caught-up", behind);
-  for (ClusterSight::Store& store : sight.stores) {
-    store.behind |= IsBehindElsewhere(store.id);
-    store.must_hand_over = MustHandOver(store.id);
+  RegionSights sights = Sights();
+  if (const std::string behind = LookAtReplicas(sights); !behind.empty()) {
+    verdict_ = LawReport::Broken("not-caught-up", behind);
+    return;
   }
   // Members that come and go while a client is away leave it with nobody to ask: its operator has to tell it.
-  const std::set<StoreId>& members = sight.electorate.members;
-  const bool known =
-      std::any_of(members.begin(), members.end(), [&](StoreId store) { return cluster_.KnownToClients(store); });
-  const auto ails = [&](NodeId client) -> std::string_view {
-    if (Busy(client)) return "paused";
-    return known ? "" : "every store that it was told of has left";
+  const bool known = std::ranges::any_of(cluster_.oracle().electorate().members,
+                                         [&](StoreId store) { return cluster_.KnownToClients(store); });
+  std::map<NodeId, std::string_view> clients;
+  for (uint32_t i = 0; i < cluster_.shape().clients; ++i) {
+    const NodeId node = SimCluster::ClientNode(i);
+    clients[node] = !known ? "every store that it was told of has left" : Busy(node) ? "paused" : "";
+  }
+  log_.Look(sights, clients);
+  LookAtClients();
+  const std::string silent = availability_.Look(log_, sights);
+  if (silent.empty()) return;
+  const auto is_led = [](const auto& region) {
+    return std::ranges::any_of(region.second.stores, [](const auto& store) { return store.awake && store.leads; });
   };
-  for (const auto& [client, asks] : asking_) {
-    if (asks->WaitedUntil() > asks->runtime.clock.FreshNow() - kBetweenLooks) {
-      availability_.OnWaits(client, sight.now);
-    }
-  }
-  for (const auto& [client, connections] : pinned_) {
-    for (const StoreId store : connections()) {
-      if (!Serves(store, client.node)) availability_.OnWaits(client, sight.now);
-    }
-  }
-  const std::string silent = availability_.Look(sight, ails);
-  if (silent.empty() || !behind.empty()) return;
-  const bool led = std::any_of(sight.stores.begin(), sight.stores.end(),
-                               [](const ClusterSight::Store& store) { return store.awake && store.leads; });
-  verdict_ = LawReport::Broken("unavailable", silent, led ? "clients" : "no-leader");
+  verdict_ = LawReport::Broken("unavailable", silent, std::ranges::all_of(sights, is_led) ? "clients" : "no-leader");
 }
 
-ClusterSight LivenessWatch::Sight() const {
+void LivenessWatch::LookAtClients() {
+  for (auto& [client, asking] : asking_) {
+    const WorkloadClient* asks = asking.asker.client;
+    bool waits = asks != nullptr && asks->WaitedUntil() > asks->runtime.clock.FreshNow() - kBetweenLooks;
+    if (const auto pinned = pinned_.find(client); !waits && pinned != pinned_.end()) {
+      const NodeId process = client.node;
+      waits = !std::ranges::all_of(pinned->second(), [&](StoreId store) { return Serves(store, process); });
+    }
+    if (waits) availability_.OnWaits(client, world_.Now());
+    if (!asking.under_way) continue;
+    if (waits) asking.request.waited = world_.Now();
+    NoteRegions(client, asking);
+    if (!crowded_) requests_.Look(asking.request, world_.Now());
+  }
+}
+
+RegionSights LivenessWatch::Sights() {
   const ClusterOracle& oracle = cluster_.oracle();
-  ClusterSight sight{.now = world_.Now(),
-                     .electorate = oracle.electorate(),
-                     .of_all = oracle.ElectorateOfAll(),
-                     .leader = oracle.leader(),
-                     .committed = cluster_.Committed(kFirstRegion),
-                     .transferring = cluster_.Transferring(),
-                     .hearing = [this](NodeId a, NodeId b) { return HearingOf(a, b); }};
+  ClusterSight common{.now = world_.Now(),
+                      .transferring = cluster_.Transferring(),
+                      .hearing = [this](NodeId a, NodeId b) { return HearingOf(a, b); }};
   for (const StoreId store : cluster_.stores()) {
     const NodeId node = NodeIdOf(store);
-    const ClusterOracle::Standing standing = oracle.StandingOf(store).value_or(ClusterOracle::Standing());
-    sight.stores.push_back({.id = store,
-                            .ails = Ails(store),
-                            .awake = world_.IsUp(node) && !world_.IsPaused(node),
-                            .life = world_.BootCount(node),
-                            .leads = standing.leads,
-                            .leads_others = oracle.LeadsOthers(store),
-                            .applied = standing.applied,
-                            .chunks = oracle.ChunksTakenBy(store)});
+    common.stores.push_back({.id = store,
+                             .ails = Ails(store),
+                             .awake = world_.IsUp(node) && !world_.IsPaused(node),
+                             .life = world_.BootCount(node),
+                             .chunks = oracle.ChunksTakenBy(store),
+                             .must_hand_over = MustHandOver(store)});
   }
-  return sight;
+  RegionSights sights;
+  for (const RegionId region : cluster_.Regions()) {
+    ClusterSight& sight = sights[region] = common;
+    sight.electorate = oracle.ElectorateOf(region);
+    sight.leader = oracle.LeaderOf(region);
+    sight.committed = cluster_.Committed(region);
+    for (ClusterSight::Store& store : sight.stores) {
+      const auto standing = oracle.StandingOf(store.id, region).value_or(ClusterOracle::Standing());
+      store.leads = standing.leads;
+      store.applied = standing.applied;
+    }
+  }
+  return sights;
 }
 
 /// Until a store has applied a split, the parent holds the child's keys there, so the child cannot be given to it.
@@ -121,40 +186,49 @@ void LivenessWatch::CheckSpaceRefusals() {
       "no-space");
 }
 
-std::string LivenessWatch::LookAtOtherRegions(const ClusterSight& first) {
-  const ClusterOracle& oracle = cluster_.oracle();
-  const uint64_t installs = oracle.installs();
-  for (const RegionId region : cluster_.Regions()) {
-    if (region == kFirstRegion) continue;
-    ClusterSight sight = first;
-    sight.electorate = oracle.ElectorateOf(region);
-    sight.leader = oracle.LeaderOf(region);
-    sight.committed = cluster_.Committed(region);
-    sight.other_installs = installs - oracle.InstallsOf(region);
+/// The sender of a snapshot is the region's leader, and its receiver a member that was behind.
+void LivenessWatch::CountInstalls(const RegionSights& sights) {
+  for (const auto& [region, sight] : sights) {
+    const uint64_t installs = cluster_.oracle().InstallsOf(region);
+    if (std::exchange(installs_seen_[region], installs) == installs) continue;
+    ++installs_[sight.leader][region];
+    for (const StoreId member : sight.electorate.members) {
+      const Goal& goal = goals_[{member, region}];
+      if (goal.missed || goal.index == LogIndex()) ++installs_[member][region];
+    }
+  }
+}
+
+std::string LivenessWatch::LookAtReplicas(RegionSights& sights) {
+  CountInstalls(sights);
+  for (auto& [region, sight] : sights) {
+    for (const auto& [store, by_region] : installs_) {
+      for (const auto& [other, installs] : by_region) sight.other_installs[store] += other == region ? 0 : installs;
+    }
+    const std::vector<ClusterSight::Store> stores = sight.stores;
     for (ClusterSight::Store& store : sight.stores) {
-      const auto standing = oracle.StandingOf(store.id, region).value_or(ClusterOracle::Standing());
-      store.leads = standing.leads;
-      store.applied = standing.applied;
-      if (store.ails.empty() && standing.applied == LogIndex() && IsCutOffFromParent(store.id, region)) {
+      if (store.ails.empty() && store.applied == LogIndex() && sight.electorate.members.contains(store.id) &&
+          IsCutOffFromParent(store.id, region)) {
         store.ails = "it was cut off from the leader of the parent region";
       }
     }
-    const std::string behind = other_regions_.try_emplace(region, catch_up_patience_).first->second.Look(sight);
-    if (!behind.empty()) return "region " + ToString(region) + ": " + behind;
+    const std::string behind = catch_up_.try_emplace(region, catch_up_patience_).first->second.Look(sight);
+    if (!behind.empty()) return region == kFirstRegion ? behind : "region " + ToString(region) + ": " + behind;
+    sight.stores = stores;
+    for (ClusterSight::Store& store : sight.stores) store.behind = IsBehind(region, sight, store);
   }
   return "";
 }
 
-bool LivenessWatch::IsBehindElsewhere(StoreId store) {
-  bool behind = false;
-  for (const RegionId region : cluster_.Regions()) {
-    if (region == kFirstRegion || !cluster_.ReplicasOf(region).contains(store)) continue;
-    const auto standing = cluster_.oracle().StandingOf(store, region).value_or(ClusterOracle::Standing());
-    Goal& goal = goals_[{store, region}];
-    if (standing.applied >= goal.index) goal = {.index = cluster_.Committed(region), .at = world_.Now()};
-    behind |= standing.applied < goal.index && world_.Now() - goal.at > kBehindAfter;
+bool LivenessWatch::IsBehind(RegionId region, const ClusterSight& sight, const ClusterSight::Store& store) {
+  if (!sight.electorate.members.contains(store.id)) {
+    goals_.erase({store.id, region});
+    return false;
   }
-  return behind;
+  Goal& goal = goals_[{store.id, region}];
+  if (store.applied >= goal.index) goal = {.index = sight.committed, .at = sight.now};
+  goal.missed = store.applied < goal.index;
+  return goal.missed && sight.now - goal.at > kBehindAfter;
 }
 
 std::string_view LivenessWatch::Ails(StoreId store) const {

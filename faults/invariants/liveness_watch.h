@@ -4,16 +4,18 @@
 #include <map>
 #include <utility>
 #include <vector>
+#include <string>
 
 #include "faults/cluster/sim_cluster.h"
 #include "faults/invariants/availability_law.h"
 #include "faults/invariants/catch_up_law.h"
 #include "workloads/workload.h"
+#include "faults/invariants/request_invariant.h"
 
 namespace orrery::faults {
 
-/// Holds a cluster to the laws of liveness that do not wait until everything is well again: AvailabilityLaw and
-/// CatchUpLaw. Looks at the world, changes nothing, and is no part of the run's fingerprint.
+/// Holds a cluster to the laws of liveness that do not wait until everything is well again: AvailabilityLaw,
+/// RequestInvariant and CatchUpLaw. Looks at the world, changes nothing, and is no part of the run's fingerprint.
 class LivenessWatch {
  public:
   /// `cluster` outlives the watch; `options` are those of its stores.
@@ -22,37 +24,50 @@ class LivenessWatch {
   /// After every event: looks now and then. Nobody is accused before the first look.
   void Look();
   /// What clients do, told by whoever runs them.
-  /// `asks` tells while the client is there for how long it waits for others; null: for nobody.
-  void OnAsked(const AvailabilityLaw::Client& client, const WorkloadClient* asks = nullptr) {
-    availability_.OnAsked(client, world_.Now());
-    if (asks != nullptr) asking_.insert_or_assign(client, asks);
-  }
+  struct Asker {
+    /// Tells while the client is there for how long it waits for others; null: for nobody.
+    const WorkloadClient* client = nullptr;
+    const RegionTap* tap = nullptr;  ///< Tells which regions it needs; null: all.
+    size_t workload = SIZE_MAX;
+  };
+  void OnAsked(const AvailabilityLaw::Client& client, const Asker& asker);
+  void OnAsked(const AvailabilityLaw::Client& client) { OnAsked(client, Asker()); }
   /// Names the stores that a client cannot leave during its present operation. The cluster owes it an answer only while
   /// these are well and connected.
   using Connections = std::function<std::vector<StoreId>()>;
   void Pin(const AvailabilityLaw::Client& client, Connections connections) { pinned_[client] = std::move(connections); }
-  void OnAnswered(const AvailabilityLaw::Client& client, bool succeeded) {
-    availability_.OnAnswered(client, succeeded, world_.Now());
-  }
+  void OnAnswered(const AvailabilityLaw::Client& client, bool succeeded);
   void OnLeft(const AvailabilityLaw::Client& client) {
     availability_.OnLeft(client);
     asking_.erase(client);
     pinned_.erase(client);
   }
 
-  /// The first law that was broken: "unavailable", of the kinds "no-leader", "clients" and "no-space", or
-  /// "not-caught-up".
+  /// The first law that was broken: "unavailable", of the kinds "no-leader", "clients", "no-space" and those of
+  /// RequestInvariant, or "not-caught-up".
   const LawReport& verdict() const { return verdict_; }
+  /// How often each invariant was in force so far: "timeouts", "failures" and "catch_up".
+  std::map<std::string, JudgedShare> Judged() const;
+  const TroubleLog& troubles() const { return log_; }
 
  private:
-  ClusterSight Sight() const;
-  /// Holds each region but the first to CatchUpLaw. `sight` is that of the first. Empty while it holds.
-  std::string LookAtOtherRegions(const ClusterSight& first);
+  struct Asking {
+    Asker asker;
+    uint64_t mark = 0;  ///< Of the tap, when the operation began.
+    bool under_way = false;
+    RequestInvariant::Request request;
+  };
+
+  RegionSights Sights();
+  /// Holds each region to CatchUpLaw, and says in `sights` who is behind. Empty while it holds.
+  std::string LookAtReplicas(RegionSights& sights);
+  void CountInstalls(const RegionSights& sights);
+  void LookAtClients();
+  void NoteRegions(const AvailabilityLaw::Client& client, Asking& asking);
   bool IsCutOffFromParent(StoreId store, RegionId child) const;
   void CheckSpaceRefusals();
-  /// Whether the store has yet to get what was committed a while ago in some region other than the first, be it all of
-  /// it: it is a member, and no help.
-  bool IsBehindElsewhere(StoreId store);
+  /// Whether the store has yet to get what was committed a while ago, be it all of it: it is a member, and no help.
+  bool IsBehind(RegionId region, const ClusterSight& sight, const ClusterSight::Store& store);
   std::string_view Ails(StoreId store) const;
   /// Whether nothing but its disk has been wrong with the store, for long enough that it must have noticed.
   bool MustHandOver(StoreId store);
@@ -64,17 +79,24 @@ class LivenessWatch {
 
   SimCluster& cluster_;
   sim::World& world_;
+  TroubleLog log_;
   AvailabilityLaw availability_;
+  RequestInvariant requests_{log_};
+  /// Stores admit fewer requests than there are clients, who may keep each other waiting for as long as they like.
+  bool crowded_;
   Duration catch_up_patience_;
-  CatchUpLaw catch_up_;
-  std::map<RegionId, CatchUpLaw> other_regions_;
+  std::map<RegionId, CatchUpLaw> catch_up_;
+  std::map<RegionId, uint64_t> installs_seen_;
+  /// Snapshots that a store has sent or taken, by region.
+  std::map<StoreId, std::map<RegionId, uint64_t>> installs_;
   /// What a replica shall apply next, and when that was committed.
   struct Goal {
     LogIndex index;
     Duration at{};
+    bool missed = false;  ///< At the last look.
   };
   std::map<std::pair<StoreId, RegionId>, Goal> goals_;
-  std::map<AvailabilityLaw::Client, const WorkloadClient*> asking_;
+  std::map<AvailabilityLaw::Client, Asking> asking_;
   std::map<AvailabilityLaw::Client, Connections> pinned_;
   std::map<StoreId, Duration> hanging_since_;
   uint64_t space_refusals_ = 0;

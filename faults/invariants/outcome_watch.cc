@@ -9,31 +9,17 @@
 namespace orrery::faults {
 namespace {
 
-/// After a fault: a few elections, however unlucky, and clients that find the new leader.
-Duration RecoveryOf(const RegionOptions& region) {
-  return region.tick * (4 * region.raft.election_ticks) + seconds(2);
-}
-
 NodeId ProcessOf(ClientHost& node) {
   return node.runtime().network.self().node;
 }
 
 }  // namespace
 
-OutcomeWatch::OutcomeWatch(SimCluster& cluster, const ClusterShape& shape)
-    : cluster_(cluster), law_(RecoveryOf(shape.options.region)), crowded_(shape.options.requests_max <= shape.clients) {
-  cluster_.world().OnPause([this, tick = shape.options.region.tick](Duration pause) {
-    if (pause >= tick) law_.OnHindrance(pause, cluster_.world().Now());  // Shorter ones cost no leader its office.
-  });
-}
-
-OutcomeWatch::~OutcomeWatch() {
-  cluster_.world().OnPause(nullptr);
-}
+OutcomeWatch::OutcomeWatch(SimCluster& cluster, const TroubleLog& troubles)
+    : cluster_(cluster), troubles_(troubles), crowded_(cluster.shape().options.requests_max <= cluster.shape().clients) {}
 
 void OutcomeWatch::OnFault(const FaultEntry& fault) {
   const Duration now = cluster_.world().Now();
-  law_.OnFault(fault, now);
   clocks_stepped_ |= fault.kind == FaultKind::kWallStep;
   if (fault.kind == FaultKind::kResetConnections) closing_until_ = std::max(closing_until_, now);
   if (fault.kind == FaultKind::kDelayedDuplicates) {
@@ -49,12 +35,11 @@ void OutcomeWatch::OnGracefulStop() {
 Duration OutcomeWatch::LongestCalm(Duration span) const {
   const Duration now = cluster_.world().Now();
   const bool reset = resets_.lower_bound(now - span) != resets_.upper_bound(now);
-  return crowded_ || reset || now - span <= closing_until_ ? Duration(0) : law_.LongestCalm(now - span, now);
+  return crowded_ || reset || now - span <= closing_until_ ? Duration(0) : troubles_.LongestCalm(now - span, now);
 }
 
 UnknownLaw::Sight OutcomeWatch::SightOf(ClientHost& node) const {
-  return {.now = cluster_.world().Now(),
-          .clock = node.runtime().clock.Now(),
+  return {.clock = node.runtime().clock.Now(),
           .left = cluster_.world().MessagesLeft(ProcessOf(node)) + node.tikv_requests(),
           .waits = cluster_.world().MessagesWait(ProcessOf(node))};
 }
@@ -66,8 +51,8 @@ UnknownLaw::Write OutcomeWatch::Begin(ClientHost& node, Duration timeout) const 
 void OutcomeWatch::End(ClientHost& node, const UnknownLaw::Write& write, const WorkloadStats& before,
                        const WorkloadClient& client) {
   if (client.stats.unknown == before.unknown) return;
-  const std::optional<UnknownLaw::Needless> needless = law_.OnUnknown(write, SightOf(node), client.WaitedUntil());
-  if (!needless || (crowded_ && needless->kind == "calm")) return;
+  const std::optional<UnknownLaw::Needless> needless = UnknownLaw::OnUnknown(write, SightOf(node));
+  if (!needless) return;
   if (client.cannot_retry && needless->kind == "early") return;
   // Once a calendar was ahead by which regions go, sessions that were open are too old.
   if (clocks_stepped_ && needless->kind == "early") return;

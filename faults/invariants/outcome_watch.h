@@ -5,15 +5,15 @@
 #include "faults/cluster/sim_cluster.h"
 #include "faults/invariants/unknown_law.h"
 #include "workloads/workload.h"
+#include "faults/invariants/trouble_log.h"
 
 namespace orrery::faults {
 
 /// Holds the clients of a simulated run to UnknownLaw. Changes nothing.
 class OutcomeWatch {
  public:
-  /// `cluster` outlives it. `shape` is that of the cluster.
-  OutcomeWatch(SimCluster& cluster, const ClusterShape& shape);
-  ~OutcomeWatch();
+  /// Both outlive it.
+  OutcomeWatch(SimCluster& cluster, const TroubleLog& troubles);
   OutcomeWatch(const OutcomeWatch&) = delete;
   OutcomeWatch& operator=(const OutcomeWatch&) = delete;
 
@@ -31,7 +31,7 @@ class OutcomeWatch {
   UnknownLaw::Sight SightOf(ClientHost& node) const;
 
   SimCluster& cluster_;
-  UnknownLaw law_;
+  const TroubleLog& troubles_;
   Duration closing_until_{0};    ///< Until then, a fault that hinders no retry may close connections.
   std::set<Duration> resets_;    ///< When the steps of delayed_duplicates reset a store's client connections.
   bool clocks_stepped_ = false;  ///< Regions forget old sessions by the calendar of whoever leads them.

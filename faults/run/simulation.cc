@@ -90,8 +90,8 @@ class Simulation {
         executor_(cluster_, [this](const FaultEntry& fault) { Witness(fault); }),
         nemesis_(cluster_, executor_, plan_.faults, random_),
         replay_(cluster_, executor_, plan_.capsule == nullptr ? std::vector<FaultEntry>() : plan_.capsule->faults),
-        outcomes_(cluster_, plan_.shape),
         watch_(cluster_, plan_.shape.options.region),
+        outcomes_(cluster_, watch_.troubles()),
         writer_(cluster_, watch_, SteadyWriter::DrawPace(random_.Split("steady writer"))) {
     for (const WorkloadPlan& workload : plan_.workloads) {
       WorkloadOptions own = workload.options;
@@ -174,6 +174,7 @@ class Simulation {
         plan_.safety);
     if (!Expect(outcome, "safety") || Broken()) return;
     probes_during_faults_ = world_.ProbeHits();
+    judged_during_faults_ = watch_.Judged();
     nemesis_.Stop();
     if (plan_.loses_majority) {
       failure_ = drill_.Run(plan_.liveness_limit, [this] { clocks_.Look(cluster_); });
@@ -262,6 +263,8 @@ class Simulation {
         return stores;
       });
     }
+    // The stores ask the regions on behalf of Redis' clients.
+    const bool uses_redis = workload.name() == RedisWorkload::kName || workload.name() == AccessWorkload::kName;
     Clock& clock = node.runtime().clock;
     const Instant began = clock.Now();
     while (const std::optional<OperationEntry> entry = feed->Next(clock.Now() - began)) {
@@ -270,13 +273,13 @@ class Simulation {
       if (stop_clients_) break;
       const WorkloadStats before = client.stats;
       const UnknownLaw::Write write = outcomes_.Begin(node, plan_.workloads[workload_index].options.operation_timeout);
-      watch_.OnAsked(self, &client);
+      watch_.OnAsked(self, {.client = &client, .tap = uses_redis ? nullptr : &node.tap(), .workload = workload_index});
       client.cannot_retry = false;
       client.steps = entry->operation.ordinal;
       if (options_.trace != nullptr) TraceLine(name, "begin", Describe(entry->operation));
       workload.Run(client, entry->operation);
       if (options_.stop_at.starts_with(std::string(workload.name()) + ":")) check_due_ = &workload;
-      watch_.OnAnswered(self, client.stats.acknowledged > before.acknowledged);
+      watch_.OnAnswered(self, client.stats.acknowledged > before.acknowledged && !options_.deny_successes);
       outcomes_.End(node, write, before, client);
       const WorkloadStats& stats = workload.stats();
       const std::string words =
@@ -495,6 +498,7 @@ class Simulation {
     report.left_out = tally.left_out;
     report.probes = world_.ProbeHits();
     report.probes_during_faults = probes_during_faults_.value_or(report.probes);
+    report.judged = judged_during_faults_ ? *judged_during_faults_ : watch_.Judged();
   }
 
   void FillReport() {
@@ -544,8 +548,8 @@ class Simulation {
   FaultExecutor executor_;
   Nemesis nemesis_;
   FaultReplay replay_;
-  OutcomeWatch outcomes_;
   LivenessWatch watch_;
+  OutcomeWatch outcomes_;
   SteadyWriter writer_;
   RecoveryDrill drill_{cluster_, executor_, plan_.shape, random_.Split("recovery")};
   bool stop_clients_ = false;
@@ -554,6 +558,7 @@ class Simulation {
   bool stopped_ = false;
   uint32_t running_clients_ = 0;
   std::optional<std::map<std::string, uint64_t>> probes_during_faults_;
+  std::optional<std::map<std::string, JudgedShare>> judged_during_faults_;
   std::optional<Failure> failure_;
   SimulationReport report_;
 };

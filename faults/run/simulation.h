@@ -12,6 +12,7 @@
 #include "sim/exit_codes.h"
 #include "sim/fingerprint.h"
 #include "sim/world_options.h"
+#include "faults/invariants/judged_share.h"
 
 namespace orrery::sim {
 class EventSink;
@@ -54,6 +55,8 @@ struct SimulationOptions {
   WallTime wall_epoch = sim::kDefaultWallEpoch;
   /// "bank:wrong-total": checks that workload after each of its operations, and ends the run once it fails like that.
   std::string stop_at;
+  /// Tells the liveness invariants that every operation of a workload failed: a run that still passes was not judged.
+  bool deny_successes = false;
 };
 
 /// An entry of a capsule that did not happen.
@@ -99,6 +102,7 @@ struct SimulationReport {
   std::map<std::string, uint64_t> left_out;  ///< What the budget forbade.
   std::map<std::string, uint64_t> probes;
   std::map<std::string, uint64_t> probes_during_faults;  ///< Those of them that were hit before the healing.
+  std::map<std::string, JudgedShare> judged;  ///< By liveness invariant, before the healing (LivenessWatch::Judged).
   std::vector<StaleEntry> stale;  ///< Replays: faults of the capsule that did not happen, latencies that were not used.
 
   /// One JSON object on one line.

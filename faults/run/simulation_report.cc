@@ -32,6 +32,7 @@ std::string SimulationReport::ToJson() const {
                          {"left_out", left_out},
                          {"probes", probes},
                          {"probes_during_faults", probes_during_faults}};
+  for (const auto& [name, share] : judged) json["judged"][name] = {{"judged", share.judged}, {"total", share.total}};
   for (const WorkloadReport& workload : workloads) {
     json["workloads"].push_back({{"name", workload.name},
                                  {"law", workload.law.law},
@@ -52,6 +53,7 @@ std::string SimulationReport::ToText() const {
       "  {} acknowledged, {} failed, {} unknown; {} faults of {} kinds, {} restarts, {} replaced, {} elections\n",
       scenario, seed, outcome, stores, virtual_seconds, cpu_seconds, events, fingerprint.ToString(), acknowledged,
       failed, unknown, fault_count, plans.size(), restarts, replaced, elections);
+  if (const std::string shares = ToString(judged); !shares.empty()) text += "  " + shares + "\n";
   if (!words.empty()) text += words + "\n";
   if (exit_code != sim::ExitCode::kOk) text += repro + "\n";
   return text;

@@ -1,0 +1,54 @@
+#include "faults/cluster/region_tap.h"
+
+#include <google/protobuf/io/coded_stream.h>
+
+#include <utility>
+
+#include "api/methods.h"
+#include "runtime/rpc/rpc_frame.h"
+
+namespace orrery::faults {
+namespace {
+
+bool IsForPlacementDriver(uint16_t method) {
+  return method == static_cast<uint16_t>(KvMethod::kRegions) ||
+         (method >= static_cast<uint16_t>(PdMethod::kRegister) && method < static_cast<uint16_t>(TrafficMethod::kReport));
+}
+
+/// Every StoreMethod's request begins with its context, and that with the region's id. Invalid if there is none.
+RegionId RegionOf(const RpcRequestFrame& request) {
+  constexpr uint32_t kFirstMessageTag = 0x0a;
+  constexpr uint32_t kFirstNumberTag = 0x08;
+  if (request.method.number() < static_cast<uint16_t>(StoreMethod::kRawGet)) return {};
+  google::protobuf::io::CodedInputStream input(reinterpret_cast<const uint8_t*>(request.payload.data()),
+                                               static_cast<int>(request.payload.size()));
+  uint32_t context_bytes = 0;
+  uint64_t id = 0;
+  const bool found = input.ReadTag() == kFirstMessageTag && input.ReadVarint32(&context_bytes) && context_bytes > 0 &&
+                     input.ReadTag() == kFirstNumberTag && input.ReadVarint64(&id);
+  return found ? RegionId(id) : RegionId();
+}
+
+}  // namespace
+
+void RegionTap::Send(Endpoint to, Channel channel, Bytes message) {
+  ++sent_;
+  const Result<RpcRequestFrame> request = DecodeRpcRequest(message);
+  if (const RegionId region = request.ok() ? RegionOf(*request) : RegionId(); region.valid()) {
+    last_named_[region] = sent_;
+  } else if (!request.ok() || !IsForPlacementDriver(request->method.number())) {
+    last_unplaced_ = sent_;
+  }
+  inner_.Send(to, channel, std::move(message));
+}
+
+std::optional<std::set<RegionId>> RegionTap::RegionsSince(uint64_t mark) const {
+  if (sent_ == mark || last_unplaced_ > mark) return std::nullopt;
+  std::set<RegionId> regions;
+  for (const auto& [region, at] : last_named_) {
+    if (at > mark) regions.insert(region);
+  }
+  return regions;
+}
+
+}  // namespace orrery::faults

@@ -1,0 +1,73 @@
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <set>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "faults/cluster/cluster_sight.h"
+
+namespace orrery::faults {
+
+/// When each process, link and region was last under the effect of a fault. The liveness invariants take their excuses
+/// from here alone, so an excuse reaches only as far as the fault did, and ends with the repair. Times are the world's.
+class TroubleLog {
+ public:
+  /// Since when something has been as it should be, and what was wrong before.
+  struct Spell {
+    Duration since{};  ///< The last moment of trouble.
+    Duration fell{};   ///< When that trouble began.
+    std::string_view trouble = "not looked at";
+    bool ill = false;
+
+    void Note(std::string_view trouble_now, Duration now);
+  };
+  struct RegionLog {
+    Electorate electorate;
+    Spell voters;                      ///< They changed, or the operator had leadership handed over.
+    std::map<StoreId, Spell> behind;   ///< By member.
+    std::map<StoreId, Duration> lost;  ///< When each store last fell ill while it led.
+    StoreId server;                    ///< The last healthy leader of a healthy quorum.
+    /// It has had no such leader since a fault touched a member. Losing one for another reason does not count.
+    Spell unserved;
+  };
+
+  /// A fault may still cost a region its leader for `recovery` after it has ended.
+  explicit TroubleLog(Duration recovery) : recovery_(recovery) {}
+
+  /// A moment later than the last one. `clients` says why each client process cannot ask now; empty: it can.
+  /// Requires: a region.
+  void Look(const RegionSights& sights, const std::map<NodeId, std::string_view>& clients);
+
+  const Spell& Of(NodeId node) const;
+  const Spell& Between(NodeId a, NodeId b) const;
+  /// The regions of the last look.
+  const std::map<RegionId, RegionLog>& regions() const { return regions_; }
+  Duration recovery() const { return recovery_; }
+  /// The last moment at which one of `stores`, or a link between two of them, was in trouble.
+  Duration LastTrouble(const std::set<StoreId>& stores) const;
+  /// The same for the client and its links to them.
+  Duration LastTrouble(NodeId client, const std::set<StoreId>& stores) const;
+  /// The longest stretch between `begin` and `end` in which nothing at all was in trouble, or recovering from it; not
+  /// positive if there is none. A store that is down and a member of no region is no trouble.
+  Duration LongestCalm(Duration begin, Duration end) const;
+
+ private:
+  void NoteStores(const ClusterSight& sight);
+  void NoteRegion(const ClusterSight& sight, RegionLog& region);
+  void NoteCalm(const ClusterSight& sight);
+
+  Duration recovery_;
+  std::map<NodeId, Spell> nodes_;
+  std::map<std::pair<NodeId, NodeId>, Spell> ways_;
+  std::map<StoreId, uint64_t> boots_;
+  std::set<StoreId> just_fell_;  ///< They or one of their links, at the last look.
+  std::map<RegionId, RegionLog> regions_;
+  Spell never_seen_;
+  Duration calm_from_{};
+  std::vector<std::pair<Duration, Duration>> calms_;  ///< Those that are over.
+};
+
+}  // namespace orrery::faults
