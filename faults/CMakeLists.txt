@@ -28,24 +28,25 @@ orrery_library(orrery_faults
     cluster/sim_cluster_access.cc cluster/sim_cluster_compare.cc cluster/sim_cluster_placement.cc
     cluster/sim_cluster_progress.cc cluster/steady_writer.cc
     inject/anchor_watch.cc inject/fault_executor.cc inject/fault_executor_network.cc inject/fault_executor_node.cc
-    inject/fault_replay.cc inject/fault_resolver.cc inject/garbage.cc inject/nemesis.cc inject/region_operator.cc
+    inject/fault_replay.cc inject/fault_resolver.cc inject/garbage.cc inject/message_filters.cc
+    inject/nemesis.cc inject/region_operator.cc
     inject/stranger.cc inject/table_rot.cc
     invariants/availability_law.cc invariants/catch_up_law.cc invariants/failed_write_law.cc invariants/liveness_watch.cc
     invariants/cluster_clock_invariant.cc invariants/membership_law.cc invariants/outcome_watch.cc invariants/unknown_law.cc
     invariants/request_invariant.cc invariants/trouble_log.cc
     recovery/offline_tool.cc recovery/recovered_cluster.cc recovery/recovery_drill.cc recovery/write_ledger.cc
     run/determinism.cc run/recording.cc run/replay_verdict.cc run/signature.cc run/simulation.cc run/simulation_report.cc
-    cluster/sim_observer.cc scenario/run_plan.cc
+    run/cost_meter.cc cluster/sim_observer.cc scenario/run_plan.cc
   LIBRARIES orrery_tikv_network orrery_capsule orrery_oracles orrery_process orrery_recovery orrery_server orrery_sim orrery_tracer
     nlohmann_json::nlohmann_json)
 orrery_test(orrery_faults_test
   SOURCES
     cluster/region_budget_test.cc cluster/sim_cluster_test.cc
-    inject/fault_resolver_test.cc inject/garbage_test.cc
+    inject/fault_resolver_test.cc inject/garbage_test.cc inject/message_filters_test.cc
     invariants/failed_write_law_test.cc invariants/liveness_laws_test.cc invariants/liveness_watch_test.cc
     invariants/membership_law_test.cc invariants/oracles_test.cc invariants/raft_laws_test.cc invariants/read_law_test.cc
     invariants/region_laws_test.cc invariants/request_invariant_test.cc invariants/unknown_law_test.cc
-    run/capsule_replay_test.cc run/signature_test.cc
+    run/capsule_replay_test.cc run/cost_meter_test.cc run/signature_test.cc
     invariants/log_durability_test.cc scenario/run_plan_test.cc
   LIBRARIES orrery_sim_interpose orrery_sim_rocks_hooks orrery_faults)
 

@@ -68,7 +68,15 @@ void Direction::Push(Channel channel, Bytes payload, int64_t sent_at) {
 
 void Direction::Arm() {
   if (queued() || on_the_way_.empty() || blocked()) return;
-  core_.Schedule(this, actor_, std::max(on_the_way_.front().due, core_.now()));
+  const Message& head = on_the_way_.front();
+  const int64_t on_wire = core_.network->TimeOnWire(from_.id(), to_.id(), head.payload.size());
+  throttled_ = on_wire > 0;
+  const int64_t due = throttled_ ? std::max(head.due, last_arrival_) + on_wire : head.due;
+  core_.Schedule(this, actor_, std::max(due, core_.now()));
+}
+
+void Direction::OnRules() {
+  if (throttled_) core_.queue.Cancel(this);  // Who changes the rules arms it again.
 }
 
 void Direction::Fire() {
@@ -76,6 +84,7 @@ void Direction::Fire() {
   Message message = std::move(on_the_way_.front());
   on_the_way_.pop_front();
   bytes_ -= message.payload.size();
+  last_arrival_ = core_.now();
   if (!on_the_way_.empty()) on_the_way_.front().due = std::max(on_the_way_.front().due, core_.now() + 1);
   Arm();
   Hand(message.channel, std::move(message.payload));

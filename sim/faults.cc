@@ -28,6 +28,8 @@ std::string_view WorldFaultName(WorldFault fault) {
     case WorldFault::kClockDrift: return "clock_drift";
     case WorldFault::kFreshJump: return "fresh_jump";
     case WorldFault::kLateTurn: return "late_turn";
+    case WorldFault::kThinLink: return "thin_link";
+    case WorldFault::kFilter: return "message_filter";
   }
   return "unknown";
 }

@@ -33,8 +33,10 @@ enum class WorldFault : uint8_t {
   kClockDrift,  ///< A rate was changed while running.
   kFreshJump,   ///< FreshNow() ran ahead within a turn.
   kLateTurn,    ///< A pause fell between a turn's look at the clock and its work.
+  kThinLink,    ///< Links carry few bytes per second.
+  kFilter,      ///< Some kinds of messages vanish.
 };
-constexpr int kWorldFaultCount = 24;
+constexpr int kWorldFaultCount = 26;
 
 /// Stable name for traces, JSON and plans ("clog_send").
 std::string_view WorldFaultName(WorldFault fault);

@@ -49,6 +49,8 @@ class Direction final : public Event {
 
   /// How much longer than usual messages take. When it becomes less, those on the way gain by it, too.
   void SetSlowness(uint32_t factor);
+  /// A message that a thin link holds back is timed again.
+  void OnRules();
 
   bool clogged = false;
   bool partitioned = false;
@@ -82,6 +84,8 @@ class Direction final : public Event {
   std::vector<Copy> copies_;
   size_t bytes_ = 0;
   int64_t last_due_ = 0;
+  int64_t last_arrival_ = 0;
+  bool throttled_ = false;  ///< The head was armed on a thin link.
   uint64_t drawn_ = 0;
   uint32_t slow_factor_ = 1;
 };

@@ -346,6 +346,32 @@ TEST_CASE("Network: a slow link is slower by its factor") {
   CHECK(delay() == usual);
 }
 
+TEST_CASE("Network: messages share the bandwidth of a thin link, and arrive at once when it is healed") {
+  RecorderWorld test(2, Seeded(1));
+  const RuleId thin = test.world.ThinLink({kA}, {}, 10'000);
+  for (int i = 0; i < 100; ++i) test.Send(kA, kB, std::string(1000, 'x'));
+  test.world.RunFor(milliseconds(2050));
+  CHECK(test.Arrived(kB).size() == 20);
+  CHECK(test.world.Reachable(kA, kB));
+  CHECK(test.world.Impaired(kB, kA));
+  test.world.Heal(thin);
+  test.world.RunFor(milliseconds(30));
+  CHECK(test.Arrived(kB).size() == 100);
+  CHECK(test.world.CostOf(kA).bytes_sent == 100'000);
+  CHECK(test.world.CostOf(kB).bytes_sent == 0);
+}
+
+TEST_CASE("Network: a filter drops or changes messages, and their connection goes on") {
+  RecorderWorld test(2, Seeded(1));
+  const RuleId rule = test.world.Filter({kA}, {kB}, [](Channel, Bytes& message) { return (message += "!") != "1!"; });
+  SendNumbers(test, kA, kB, 0, 3);
+  test.world.Heal(rule);
+  SendNumbers(test, kA, kB, 3, 1);
+  test.world.RunFor(seconds(1));
+  CHECK(test.Arrived(kB) == std::vector<std::string>{"0!", "2!", "3"});
+  CHECK(test.recordings[kA].disconnects.empty());
+}
+
 TEST_CASE("Network: what is on a slow link when it is mended arrives as if it were sent then, in order") {
   WorldOptions options;
   options.choices.calm.fill(true);

@@ -53,7 +53,7 @@ bool SimNetwork::Partitioned(NodeId from, NodeId to) const {
 
 bool SimNetwork::Blocked(NodeId from, NodeId to) const {
   return std::any_of(rules_.begin(), rules_.end(), [&](const auto& entry) {
-    return entry.second.kind != RuleKind::kSlow && entry.second.Covers(from, to);
+    return (entry.second.kind == RuleKind::kClog || entry.second.kind == RuleKind::kPartition) && entry.second.Covers(from, to);
   });
 }
 
@@ -65,12 +65,33 @@ uint32_t SimNetwork::SlowFactor(NodeId from, NodeId to) const {
   return factor;
 }
 
+bool SimNetwork::Impaired(NodeId from, NodeId to) const {
+  return std::ranges::any_of(rules_, [&](const auto& entry) { return entry.second.Covers(from, to); });
+}
+
+int64_t SimNetwork::TimeOnWire(NodeId from, NodeId to, size_t size_bytes) const {
+  uint64_t nanos = 0;
+  for (const auto& [id, rule] : rules_) {
+    if (rule.kind != RuleKind::kThin || !rule.Covers(from, to)) continue;
+    nanos = std::max<uint64_t>(nanos, size_bytes * 1'000'000'000 / rule.bytes_per_second);
+  }
+  return static_cast<int64_t>(nanos);
+}
+
+bool SimNetwork::Passes(NodeId from, NodeId to, Channel channel, Bytes& message) const {
+  return std::ranges::all_of(rules_, [&](const auto& entry) {
+    const NetworkRule& rule = entry.second;
+    return rule.kind != RuleKind::kFilter || !rule.Covers(from, to) || rule.filter(channel, message);
+  });
+}
+
 void SimNetwork::ApplyRulesTo(Direction& way) {
   const NodeId from = way.from().id();
   const NodeId to = way.to().id();
   way.partitioned = Partitioned(from, to);
   way.clogged = !way.partitioned && Blocked(from, to);
   way.SetSlowness(SlowFactor(from, to));
+  way.OnRules();
 }
 
 void SimNetwork::ApplyRules() {
@@ -133,6 +154,11 @@ void NodeNetwork::Send(Endpoint to, Channel channel, Bytes message) {
   if (way == nullptr || to.shard != 0) return FailSend(to);
   if (way->link().state() == Link::State::kClosed && to.node != node.id() && !boot_.addresses.Find(to.node))
     return FailSend(to);
+  node.CountSent(message.size());
+  if (!core_.network->Passes(node.id(), to.node, channel, message)) {
+    core_.CountFault(WorldFault::kLostMessage);
+    return node.CountLeft(1);
+  }
   way->link().Send(way->side(), channel, std::move(message), node.turn_now());
 }
 

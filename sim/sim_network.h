@@ -16,7 +16,7 @@ namespace orrery::sim {
 class NodeBoot;
 class SimNode;
 
-enum class RuleKind : uint8_t { kClog, kPartition, kSlow };
+enum class RuleKind : uint8_t { kClog, kPartition, kSlow, kThin, kFilter };
 
 /// A network fault in force, from every node of one set to every node of another.
 struct NetworkRule {
@@ -25,6 +25,8 @@ struct NetworkRule {
   std::vector<NodeId> to;
   bool both_ways = false;
   uint32_t slow_factor = 1;
+  uint64_t bytes_per_second = 0;
+  MessageFilter filter = nullptr;
 
   bool Covers(NodeId sender, NodeId receiver) const;
 };
@@ -45,6 +47,11 @@ class SimNetwork {
   bool Blocked(NodeId from, NodeId to) const;
   bool Partitioned(NodeId from, NodeId to) const;
   uint32_t SlowFactor(NodeId from, NodeId to) const;
+  bool Impaired(NodeId from, NodeId to) const;
+  /// How long so many bytes occupy a thin link, in nanoseconds; 0 if it is not thin.
+  int64_t TimeOnWire(NodeId from, NodeId to, size_t size_bytes) const;
+  /// Shows the message to the filters in force. False: it vanishes.
+  bool Passes(NodeId from, NodeId to, Channel channel, Bytes& message) const;
 
   /// The way from one node to another; made at first use. nullptr if there is no such node.
   Direction* DirectionTo(SimNode& from, NodeId to);

@@ -24,8 +24,9 @@ std::unique_ptr<SimDisk> MakeDisk(WorldCore& core, const Actor& actor, const Nod
                                                   .probes = &probes});
 }
 
-void ObserveDisk(WorldCore& core, SimDisk& disk, Actor& actor) {
-  disk.SetObserver([&core, &actor](const DiskOp& op) {
+void ObserveDisk(WorldCore& core, SimDisk& disk, Actor& actor, uint64_t& bytes_written) {
+  disk.SetObserver([&core, &actor, &bytes_written](const DiskOp& op) {
+    if (op.kind == DiskOpKind::kWrite) bytes_written += op.length;
     uint64_t content = HashCombine(static_cast<uint64_t>(op.kind), op.path_hash);
     content = HashCombine(HashCombine(content, op.offset), op.length);
     content = HashCombine(HashCombine(content, op.content_hash), static_cast<uint64_t>(op.outcome));
@@ -73,11 +74,20 @@ SimNode::SimNode(WorldCore& core, NodeId id, NodeFactory factory, NodeOptions op
       disk_(MakeDisk(core, actor_, options_, disk_probes_)),
       wake_(std::make_unique<WakeEvent>(*this)),
       background_(std::make_unique<BackgroundEvent>(*this)) {
-  ObserveDisk(core, *disk_, core.ActorOf(actor_.name + "/disk"));
+  ObserveDisk(core, *disk_, core.ActorOf(actor_.name + "/disk"), bytes_written_);
 }
 
 SimNode::~SimNode() {
   ORRERY_ASSERT(!up());
+}
+
+NodeCost SimNode::Cost() const {
+  return {.bytes_written = bytes_written_,
+          .bytes_sent = bytes_sent_,
+          .heap_bytes = heap_.held_bytes(),
+          .heap_bytes_peak = heap_.peak_bytes(),
+          .queued_bytes = up() ? boot_->network.TotalQueuedBytes() : 0,
+          .waiting_events = backlog_.size()};
 }
 
 void SimNode::Boot() {
@@ -125,6 +135,7 @@ void SimNode::RunTurn(FunctionRef<void()> code) {
   looked_at_.reset();
   {
     const InsideNode inside(this);
+    const HeapAccount::Scope heap(heap_.id());
     FireTimers();
     code();
     boot_->scheduler.RunReady();
@@ -141,6 +152,7 @@ Duration SimNode::RunBeside(FunctionRef<void()> code) {
   const Duration of_loop = disk_->TakeDebt();
   {
     const InsideNode inside(this);
+    const HeapAccount::Scope heap(heap_.id());
     code();
   }
   const Duration cost = disk_->TakeDebt();

@@ -15,6 +15,7 @@
 #include "sim/node_clock.h"
 #include "sim/sim_probes.h"
 #include "sim/world_core.h"
+#include "sim/heap_account.h"
 
 namespace orrery::sim {
 
@@ -85,6 +86,8 @@ class SimNode final : public NodeContext {
   bool in_turn() const { return in_turn_; }
   /// So many more of its messages have left it, or it cannot know that they have not.
   void CountLeft(uint64_t messages) { messages_left_ += messages; }
+  void CountSent(uint64_t bytes) { bytes_sent_ += bytes; }
+  NodeCost Cost() const;
   uint64_t messages_left() const { return messages_left_; }
   /// When the process will have heard of everything that its disk has done so far.
   int64_t busy_until() const { return std::max(busy_until_, jobs_until_); }
@@ -133,6 +136,9 @@ class SimNode final : public NodeContext {
   bool background_parked_ = false;
   uint64_t background_choices_ = 0;
   uint64_t messages_left_ = 0;
+  uint64_t bytes_sent_ = 0;
+  uint64_t bytes_written_ = 0;
+  HeapAccount heap_;
   int64_t turn_offset_ = 0;
   int64_t busy_until_ = 0;
   int64_t jobs_until_ = 0;  ///< The ends of its jobs, beside the loop.

@@ -33,12 +33,15 @@ class StreamConnection::Pipe final : public Event {
     const int64_t sent_at = connection_.node(from_side_).turn_now();
     piece.due = last_due_ = std::max(last_due_ + 1, sent_at + connection_.Latency());
     bytes_ += piece.bytes.size();
+    connection_.node(from_side_).CountSent(piece.bytes.size());
     pieces_.push_back(std::move(piece));
     if (!queued()) Arm(core);
   }
   void Arm(WorldCore& core) {
     if (queued() || pieces_.empty() || Blocked(core)) return;
-    core.Schedule(this, connection_.actor_, std::max(core.now(), pieces_.front().due));
+    const int64_t on_wire = core.network->TimeOnWire(connection_.node(from_side_).id(), connection_.node(1 - from_side_).id(),
+                                                     pieces_.front().bytes.size());
+    core.Schedule(this, connection_.actor_, std::max(core.now(), pieces_.front().due) + on_wire);
   }
   void Drop() {
     connection_.core_.queue.Cancel(this);

@@ -127,6 +127,10 @@ bool World::MessagesWait(NodeId node) const {
   return core_->network->Waits(node);
 }
 
+NodeCost World::CostOf(NodeId node) const {
+  return Find(*core_, node).Cost();
+}
+
 uint64_t World::BootCount(NodeId node) const {
   return Find(*core_, node).boots();
 }

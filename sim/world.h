@@ -103,6 +103,7 @@ class World {
   uint64_t MessagesLeft(NodeId node) const;
   /// Whether a message of its process waits for a connection: it may leave yet.
   bool MessagesWait(NodeId node) const;
+  NodeCost CostOf(NodeId node) const;
   /// How often it was booted.
   uint64_t BootCount(NodeId node) const;
   std::vector<NodeId> nodes() const;
@@ -130,11 +131,18 @@ class World {
   /// Like a clog, but connections die of silence and new ones cannot be made.
   RuleId Partition(const NodeSet& from, const NodeSet& to, Symmetry symmetry = Symmetry::kBothWays);
   RuleId SlowLink(const NodeSet& from, const NodeSet& to, uint32_t factor, Symmetry symmetry = Symmetry::kBothWays);
+  /// Each way between the sets carries at most so many bytes per second of messages, and as many of each stream. The
+  /// rest queues. An empty set is everybody. Requires: bytes_per_second > 0.
+  RuleId ThinLink(const NodeSet& from, const NodeSet& to, uint64_t bytes_per_second);
+  /// Applies to messages, not to streams. An empty set is everybody.
+  RuleId Filter(const NodeSet& from, const NodeSet& to, MessageFilter filter, Symmetry symmetry = Symmetry::kBothWays);
   /// Harmless if healed before.
   void Heal(RuleId rule);
   void HealNetwork();
   /// True if no rule keeps messages from `from` to `to` (slow is reachable).
   bool Reachable(NodeId from, NodeId to) const;
+  /// True if any rule applies to messages from `from` to `to`.
+  bool Impaired(NodeId from, NodeId to) const;
   /// How many times longer than usual messages travel from `from` to `to`.
   uint32_t Slowness(NodeId from, NodeId to) const;
   /// Cuts the connections, message and stream, between two nodes: a suffix in each direction is lost.

@@ -63,6 +63,21 @@ RuleId World::SlowLink(const NodeSet& from, const NodeSet& to, uint32_t factor, 
               .slow_factor = factor});
 }
 
+RuleId World::ThinLink(const NodeSet& from, const NodeSet& to, uint64_t bytes_per_second) {
+  ORRERY_ASSERT(bytes_per_second > 0);
+  return Add(*core_, WorldFault::kThinLink,
+             {.kind = RuleKind::kThin, .from = from, .to = to, .both_ways = true, .bytes_per_second = bytes_per_second});
+}
+
+RuleId World::Filter(const NodeSet& from, const NodeSet& to, MessageFilter filter, Symmetry symmetry) {
+  return Add(*core_, WorldFault::kFilter,
+             {.kind = RuleKind::kFilter, .from = from, .to = to, .both_ways = symmetry == Symmetry::kBothWays, .filter = std::move(filter)});
+}
+
+bool World::Impaired(NodeId from, NodeId to) const {
+  return core_->network->Impaired(from, to);
+}
+
 void World::Heal(RuleId rule) {
   if (core_->network->RemoveRule(rule)) RecordHeal(*core_, rule, fmt::format("heal rule {}", rule));
 }

@@ -11,6 +11,7 @@
 #include "sim/choices.h"
 #include "sim/disk/sim_disk.h"
 #include "sim/faults.h"
+#include "runtime/network.h"
 
 namespace orrery::sim {
 
@@ -74,6 +75,21 @@ struct NodeOptions {
   /// How long one turn keeps the loop busy.
   Duration turn_cost = microseconds(1);
 };
+
+/// What a node has cost since the world began, over all its boots.
+struct NodeCost {
+  uint64_t bytes_written = 0;  ///< To its disk.
+  uint64_t bytes_sent = 0;     ///< Payloads of messages and streams.
+  /// By HeapAccount. With its engine, its messages until they are dropped, and what observers record during its turns;
+  /// without the contents of its disk and the stacks of its fibers.
+  uint64_t heap_bytes = 0;
+  uint64_t heap_bytes_peak = 0;
+  uint64_t queued_bytes = 0;    ///< Now: Network::TotalQueuedBytes.
+  uint64_t waiting_events = 0;  ///< Now: they have arrived, and its loop is busy or paused.
+};
+
+/// Sees a message as it is sent, and may change it. False: it vanishes, and its connection goes on.
+using MessageFilter = std::function<bool(Channel channel, Bytes& message)>;
 
 /// A node has ended itself (Process::Exit).
 struct NodeExit {

@@ -33,7 +33,7 @@ Electorate ElectorateOf(const raft::ConfState& conf);
 /// How one process hears another.
 enum class Hearing : uint8_t {
   kNot,   ///< Not at all, in one direction or both.
-  kLate,  ///< Both ways, but slower than usual.
+  kLate,  ///< Both ways, but slower than usual, or not every message.
   kWell,
 };
 

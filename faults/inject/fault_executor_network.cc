@@ -2,6 +2,7 @@
 
 #include "faults/inject/fault_executor.h"
 #include "faults/inject/stranger.h"
+#include "faults/inject/message_filters.h"
 
 namespace orrery::faults {
 
@@ -26,6 +27,16 @@ Status FaultExecutor::ExecuteNetwork(const FaultEntry& fault) {
       for (const NodeId peer : world_.nodes()) {
         if (peer != targets.at(0)) world_.ResetConnection(targets.at(0), peer);
       }
+      break;
+    case FaultKind::kThinLink: HealLater(fault, world_.ThinLink(targets, {}, static_cast<uint64_t>(fault.amount))); break;
+    case FaultKind::kDropRegion: {
+      NodeSet stores;
+      for (const StoreId store : cluster_.stores()) stores.push_back(NodeIdOf(store));
+      HealLater(fault, world_.Filter(targets, stores, DropRegion(RegionId(static_cast<uint64_t>(fault.amount)))));
+      break;
+    }
+    case FaultKind::kDropMethod:
+      HealLater(fault, world_.Filter({}, targets, DropMethod(static_cast<uint16_t>(fault.amount)), Symmetry::kOneWay));
       break;
     case FaultKind::kSlowLink:
       HealLater(fault, world_.SlowLink(targets, others, static_cast<uint32_t>(fault.amount)));

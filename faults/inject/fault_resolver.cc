@@ -2,6 +2,10 @@
 #include "faults/scenario/knobs.h"
 
 #include <algorithm>
+#include <iterator>
+
+#include "api/methods.h"
+#include "runtime/rpc/rpc_types.h"
 
 namespace orrery::faults {
 namespace {
@@ -11,6 +15,17 @@ constexpr uint64_t kRoomBytesMax = 20'000;
 constexpr uint64_t kDiskOperationsMax = 60;
 constexpr uint64_t kLogSyncsMax = 30;
 constexpr uint64_t kOtherSyncsMax = 4;
+constexpr int64_t kThinnestBytesPerSecond = 16'000;
+constexpr uint64_t kThinLinkDoublings = 7;
+
+/// Half of the draws take one that nearly every run sends all the time.
+uint16_t AnyMethod(Random& random) {
+  constexpr RpcMethod kFrequent[] = {PdMethod::kStoreHeartbeat, PdMethod::kRegionHeartbeat, PdMethod::kTimestamps,
+                                     ClusterMethod::kReportStore, KvMethod::kRegions, TxnDriverMethod::kGarbage,
+                                     StoreMethod::kKvCommit, StoreMethod::kKvCheckTxnStatus};
+  if (random.Chance(0.5)) return kFrequent[random.Below(std::size(kFrequent))].number();
+  return kMethodTable[random.Below(std::size(kMethodTable))].number;
+}
 
 }  // namespace
 
@@ -90,6 +105,9 @@ bool FaultResolver::ResolveNetwork(FaultEntry& fault, Random& random, Duration l
   const StoreId other = AnyStore(random);
   fault.targets = {NodeIdOf(victim)};
   if (fault.kind == FaultKind::kSlowLink) fault.amount = random.Between(10, 1000);
+  if (fault.kind == FaultKind::kThinLink) fault.amount = kThinnestBytesPerSecond << random.Below(kThinLinkDoublings);
+  if (fault.kind == FaultKind::kDropRegion) fault.amount = static_cast<int64_t>(AnyRegion(random).value());
+  if (fault.kind == FaultKind::kDropMethod) fault.amount = AnyMethod(random);
   if (fault.kind == FaultKind::kStranger) {
     const std::vector<std::string_view>& how = FaultFieldsOf(fault.kind).how;
     fault.how = how[random.Split("how").Below(how.size())];

@@ -270,8 +270,8 @@ bool LivenessWatch::Busy(NodeId node) const {
 }
 
 Hearing LivenessWatch::HearingOf(NodeId a, NodeId b) const {
-  if (!world_.Reachable(a, b) || !world_.Reachable(b, a)) return Hearing::kNot;
-  return world_.Slowness(a, b) > 1 || world_.Slowness(b, a) > 1 ? Hearing::kLate : Hearing::kWell;
+  if (!world_.Impaired(a, b) && !world_.Impaired(b, a)) return Hearing::kWell;
+  return world_.Reachable(a, b) && world_.Reachable(b, a) ? Hearing::kLate : Hearing::kNot;
 }
 
 }  // namespace orrery::faults

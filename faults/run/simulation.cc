@@ -36,6 +36,7 @@
 #include "workloads/access/access_workload.h"
 #include "workloads/recording_workload.h"
 #include "workloads/redis/redis_workload.h"
+#include "faults/run/cost_meter.h"
 
 namespace orrery::faults {
 namespace {
@@ -193,6 +194,7 @@ class Simulation {
     clocks_.Look(cluster_);
     cluster_.LookAtDisks();
     watch_.Look();
+    costs_.Look();
     const LawReport& first = IsBroken(cluster_.oracle().verdict()) ? cluster_.oracle().verdict() : watch_.verdict();
     if (IsBroken(first) && !std::exchange(violation_traced_, true)) {
       TraceLine("invariant", "violation", first.law + ": " + client_names_.InWitness(first.words));
@@ -507,6 +509,7 @@ class Simulation {
     report_.repro = plan_.repro;
     report_.seed = plan_.choices.seed;
     report_.fingerprint = world_.fingerprint();
+    report_.costs = costs_.Costs();
     report_.stale = replay_.Stale();
     for (const std::string& name : world_.UnusedLatencies()) {
       report_.stale.push_back({name, "nothing was sent on this way and channel then"});
@@ -552,6 +555,7 @@ class Simulation {
   OutcomeWatch outcomes_;
   SteadyWriter writer_;
   RecoveryDrill drill_{cluster_, executor_, plan_.shape, random_.Split("recovery")};
+  CostMeter costs_{cluster_, options_.wall_epoch};
   bool stop_clients_ = false;
   bool violation_traced_ = false;
   Workload* check_due_ = nullptr;  ///< For SimulationOptions::stop_at.

@@ -23,6 +23,9 @@ const std::vector<FaultInfo>& AllFaults() {
       {FaultKind::kSlowLink, "slow_link", "messages between two stores take much longer"},
       {FaultKind::kDelayedDuplicates, "delayed_duplicates", "messages of an ended connection arrive again, late"},
       {FaultKind::kQueueFull, "queue_full", "a store's send queues shrink to almost nothing"},
+      {FaultKind::kThinLink, "thin_link", "the links of a store carry few bytes per second"},
+      {FaultKind::kDropRegion, "drop_region", "the Raft messages of one region to and from a store vanish"},
+      {FaultKind::kDropMethod, "drop_method", "requests of one native method to a store vanish"},
       {FaultKind::kStranger, "stranger", "a process outside the cluster sends a store invalid messages"},
       {FaultKind::kKill, "kill", "a process dies; the disk keeps everything that was written"},
       {FaultKind::kPowerLoss, "power_loss", "a machine loses power: unsynced data is lost or torn"},
@@ -99,6 +102,8 @@ FaultLimits LimitsOf(FaultKind kind) {
     case FaultKind::kClogSend:
     case FaultKind::kClogReceive:
     case FaultKind::kPartitionOneWay:
+    case FaultKind::kThinLink:
+    case FaultKind::kDropMethod:
     case FaultKind::kStranger:
     case FaultKind::kKill:
     case FaultKind::kPowerLoss:
@@ -114,6 +119,7 @@ FaultLimits LimitsOf(FaultKind kind) {
     case FaultKind::kClogPair:
     case FaultKind::kClogOneWay:
     case FaultKind::kPartitionIsolate:
+    case FaultKind::kDropRegion:
     case FaultKind::kSlowLink: return {.stores_min = 2};
     case FaultKind::kLowSpace:
     case FaultKind::kSwizzleClog:

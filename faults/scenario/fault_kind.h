@@ -25,6 +25,9 @@ enum class FaultKind : uint8_t {
   kSlowLink,
   kDelayedDuplicates,
   kQueueFull,
+  kThinLink,
+  kDropRegion,
+  kDropMethod,
   kStranger,
   // Process.
   kKill,

@@ -182,7 +182,7 @@ class SpanFinder {
    * @param {number} event @param {string} text
    */
   takeNetworkFault(event, text) {
-    if (/^(clog|partition|slow_link)/.test(text)) {
+    if (/^(clog|partition|slow_link|thin_link|message_filter)/.test(text)) {
       this.open.set(`rule ${++this.networkRules}`, this.add("fault", event, text, "warn"));
     } else if (text.startsWith("heal rule ")) {
       this.end(text.slice("heal ".length), event);

@@ -1,4 +1,5 @@
 #include "sim/disk/sim_file.h"
+#include "sim/heap_account.h"
 
 #include <limits>
 
@@ -51,6 +52,7 @@ Status SimFile::Append(ByteView data) {
 }
 
 Status SimFile::WriteAt(uint64_t offset, ByteView data) {
+  const HeapAccount::Scope of_the_disk(0);
   if (!writable_) return Fail(StatusCode::kInvalidArgument, "opened for reading");
   if (offset > kFileBytesMax - data.size()) return Fail(StatusCode::kTooLarge, "larger than a simulated file may be");
   if (Dead()) return disk_.Refused(path_);
@@ -91,6 +93,7 @@ Status SimFile::WritePart(uint64_t offset, ByteView data, Status outcome) {
 }
 
 Status SimFile::Truncate(uint64_t size_bytes) {
+  const HeapAccount::Scope of_the_disk(0);
   if (!writable_) return Fail(StatusCode::kInvalidArgument, "opened for reading");
   if (size_bytes > kFileBytesMax) return Fail(StatusCode::kTooLarge, "larger than a simulated file may be");
   if (Dead()) return disk_.Refused(path_);
@@ -114,6 +117,7 @@ Status SimFile::Truncate(uint64_t size_bytes) {
 }
 
 Status SimFile::Sync() {
+  const HeapAccount::Scope of_the_disk(0);
   if (Dead()) return disk_.Refused(path_);
   const Random random = OperationKey();
   const SimDisk::Admission admission = disk_.Admit(DiskOpKind::kSync, path_class_);

@@ -14,6 +14,7 @@
 
 #include "sim/exit_codes.h"
 #include "sim/interpose/interpose.h"
+#include "sim/heap_account.h"
 
 #if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
 #define ORRERY_NO_INTERPOSE 1
@@ -66,7 +67,8 @@ constexpr uintptr_t kNeverReuseBase = uintptr_t{0x0000'2000'0000'0000};
 
 /// In front of every block.
 struct Header {
-  uint64_t size;
+  uint64_t size : 48;
+  uint64_t account : 16;
   uint32_t magic_and_placement;
   uint16_t offset_units;    ///< From the start of the raw block to the user's bytes, in 16 bytes.
   uint16_t alignment_log2;  ///< 0 unless asked for.
@@ -242,7 +244,7 @@ size_t RawSize(size_t size, size_t alignment) {
 
 void* Allocate(size_t size, size_t alignment) noexcept {
   const Placement placement = placement_now;
-  if (size > SIZE_MAX / 2) return nullptr;
+  if (size >> 48 != 0) return nullptr;
   char* raw = nullptr;
   if (placement == Placement::kPlain) {
     raw = static_cast<char*>(std::malloc(RawSize(size, alignment)));
@@ -255,6 +257,7 @@ void* Allocate(size_t size, size_t alignment) noexcept {
   if (alignment > kHeaderBytes) user = (user + alignment - 1) / alignment * alignment;
   auto* header = reinterpret_cast<Header*>(user - kHeaderBytes);
   header->size = size;
+  header->account = HeapAccount::Charge(size);
   header->magic_and_placement = kMagic + static_cast<uint32_t>(placement);
   header->offset_units = static_cast<uint16_t>((user - reinterpret_cast<uintptr_t>(raw)) / kHeaderBytes);
   header->alignment_log2 = static_cast<uint16_t>(alignment == 0 ? 0 : __builtin_ctzll(alignment));
@@ -270,6 +273,7 @@ void Deallocate(void* block) noexcept {
   if (kind > 2) std::abort();  // Not ours, or freed twice, or its header was overwritten.
   const auto placement = static_cast<Placement>(kind);
   const size_t size = header->size;
+  HeapAccount::Release(header->account, size);
   char* raw = static_cast<char*>(block) - header->offset_units * kHeaderBytes;
   const size_t raw_size = RawSize(size, size_t{1} << header->alignment_log2);
   header->magic_and_placement = 0;
