@@ -193,6 +193,8 @@ RunPlan DrawPlan(const Scenario& written, const sim::ChoiceOptions& choices) {
   plan.shape.lying_fsync = scenario.lying_fsync;
   for (const WorkloadPlan& workload : plan.workloads) plan.shape.clients += workload.options.clients;
   plan.shape.options = DrawStoreOptions(random.Split(own), scenario.random_knobs);
+  // No setting turns it off: only stores of release 00001bd start without it.
+  if (!plan.shape.mixed_releases) plan.shape.options.eager_start = true;
   if (scenario.random_knobs && !scenario.cold && !scenario.lying_fsync) {
     DrawVariations(random.Split(own).Split("variations"), plan.faults, plan.shape);
   }
