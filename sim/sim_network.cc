@@ -53,7 +53,8 @@ bool SimNetwork::Partitioned(NodeId from, NodeId to) const {
 
 bool SimNetwork::Blocked(NodeId from, NodeId to) const {
   return std::any_of(rules_.begin(), rules_.end(), [&](const auto& entry) {
-    return (entry.second.kind == RuleKind::kClog || entry.second.kind == RuleKind::kPartition) && entry.second.Covers(from, to);
+    return (entry.second.kind == RuleKind::kClog || entry.second.kind == RuleKind::kPartition) &&
+           entry.second.Covers(from, to);
   });
 }
 

@@ -11,11 +11,11 @@
 #include "runtime/base/function_ref.h"
 #include "runtime/network.h"
 #include "runtime/node.h"
+#include "sim/heap_account.h"
 #include "sim/inside_node.h"
 #include "sim/node_clock.h"
 #include "sim/sim_probes.h"
 #include "sim/world_core.h"
-#include "sim/heap_account.h"
 
 namespace orrery::sim {
 

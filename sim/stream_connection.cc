@@ -39,8 +39,8 @@ class StreamConnection::Pipe final : public Event {
   }
   void Arm(WorldCore& core) {
     if (queued() || pieces_.empty() || Blocked(core)) return;
-    const int64_t on_wire = core.network->TimeOnWire(connection_.node(from_side_).id(), connection_.node(1 - from_side_).id(),
-                                                     pieces_.front().bytes.size());
+    const int64_t on_wire = core.network->TimeOnWire(
+        connection_.node(from_side_).id(), connection_.node(1 - from_side_).id(), pieces_.front().bytes.size());
     core.Schedule(this, connection_.actor_, std::max(core.now(), pieces_.front().due) + on_wire);
   }
   void Drop() {

@@ -65,13 +65,18 @@ RuleId World::SlowLink(const NodeSet& from, const NodeSet& to, uint32_t factor, 
 
 RuleId World::ThinLink(const NodeSet& from, const NodeSet& to, uint64_t bytes_per_second) {
   ORRERY_ASSERT(bytes_per_second > 0);
-  return Add(*core_, WorldFault::kThinLink,
-             {.kind = RuleKind::kThin, .from = from, .to = to, .both_ways = true, .bytes_per_second = bytes_per_second});
+  return Add(
+      *core_, WorldFault::kThinLink,
+      {.kind = RuleKind::kThin, .from = from, .to = to, .both_ways = true, .bytes_per_second = bytes_per_second});
 }
 
 RuleId World::Filter(const NodeSet& from, const NodeSet& to, MessageFilter filter, Symmetry symmetry) {
   return Add(*core_, WorldFault::kFilter,
-             {.kind = RuleKind::kFilter, .from = from, .to = to, .both_ways = symmetry == Symmetry::kBothWays, .filter = std::move(filter)});
+             {.kind = RuleKind::kFilter,
+              .from = from,
+              .to = to,
+              .both_ways = symmetry == Symmetry::kBothWays,
+              .filter = std::move(filter)});
 }
 
 bool World::Impaired(NodeId from, NodeId to) const {

@@ -8,10 +8,10 @@
 #include "runtime/base/ids.h"
 #include "runtime/base/status.h"
 #include "runtime/base/time.h"
+#include "runtime/network.h"
 #include "sim/choices.h"
 #include "sim/disk/sim_disk.h"
 #include "sim/faults.h"
-#include "runtime/network.h"
 
 namespace orrery::sim {
 

@@ -19,9 +19,9 @@
 #include "faults/capsule/capsule.h"
 #include "faults/process/interrupt.h"
 #include "faults/process/worker_pool.h"
+#include "faults/scenario/generator.h"
 #include "faults/scenario/scenario.h"
 #include "runtime/base/random.h"
-#include "faults/scenario/generator.h"
 
 namespace orrery::faults {
 namespace {

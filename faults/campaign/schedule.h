@@ -1,14 +1,14 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
-#include <map>
 
-#include "runtime/base/status.h"
 #include "faults/campaign/seed_selector.h"
+#include "runtime/base/status.h"
 
 namespace orrery::faults {
 
@@ -38,7 +38,8 @@ class Schedule {
   /// them is run. Requires: nothing was given out or skipped.
   void Select(std::string_view scenario, SeedSelector::Ingredients ingredients);
   /// Tells the scenario's selector, if it has one, what a seed has reached.
-  void Learn(std::string_view scenario, uint64_t seed, const std::map<std::string, uint64_t>& probes, double cpu_seconds);
+  void Learn(std::string_view scenario, uint64_t seed, const std::map<std::string, uint64_t>& probes,
+             double cpu_seconds);
   /// A seed that an earlier part of the same campaign has finished: never given out. Requires: nothing was given out.
   void SkipDone(std::string_view scenario, uint64_t seed, double cpu_seconds);
   /// Nothing if every seed was given out.

@@ -6,8 +6,8 @@
 #include <string>
 #include <string_view>
 
-#include "runtime/base/status.h"
 #include "faults/invariants/judged_share.h"
+#include "runtime/base/status.h"
 
 namespace orrery::faults {
 

@@ -16,7 +16,8 @@ std::vector<std::string> OddOrPlain(uint64_t seed) {
 
 int OddChoices(SeedSelector& selector) {
   int odd = 0;
-  for (uint64_t first = 100; first < 500; first += SeedSelector::kWindow) odd += selector.Choose(first) % 4 == 3 ? 1 : 0;
+  for (uint64_t first = 100; first < 500; first += SeedSelector::kWindow)
+    odd += selector.Choose(first) % 4 == 3 ? 1 : 0;
   return odd;
 }
 

@@ -52,7 +52,7 @@ struct CampaignSummary {
   std::vector<SeedResult> results;  ///< Without their counts.
   SightingsByScenario sightings;
   std::map<std::string, JudgedShare> judged;  ///< By liveness invariant, over all seeds.
-  FeatureMatrix matrix;  ///< Without the canaries.
+  FeatureMatrix matrix;                       ///< Without the canaries.
   std::vector<MinimalRun> minimal_runs;
   std::vector<KnownFailure> known;
   std::vector<CanaryRun> canaries;

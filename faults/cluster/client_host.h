@@ -8,13 +8,13 @@
 #include "client/kv_client.h"
 #include "client/pd_client.h"
 #include "client/transaction.h"
+#include "faults/cluster/region_tap.h"
 #include "runtime/fiber/task_group.h"
 #include "runtime/node.h"
 #include "runtime/rpc/rpc_client.h"
 #include "runtime/rpc/rpc_transport.h"
 #include "workloads/tikv/grpc_pd_gateway.h"
 #include "workloads/tikv/tikv_network.h"
-#include "faults/cluster/region_tap.h"
 
 namespace orrery::faults {
 

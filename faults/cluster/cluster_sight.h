@@ -3,11 +3,11 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <set>
 #include <string>
 #include <string_view>
 #include <vector>
-#include <map>
 
 #include "runtime/base/ids.h"
 #include "runtime/base/time.h"
@@ -43,9 +43,9 @@ struct ClusterSight {
     StoreId id;
     /// Why it cannot do its part now ("down", "slow disk"); empty: it can. The words live for ever.
     std::string_view ails;
-    bool awake = true;          ///< Its process runs, however badly.
-    uint64_t life = 0;          ///< Changes with every start of the process.
-    bool leads = false;         ///< The region that is watched, as it believes itself.
+    bool awake = true;   ///< Its process runs, however badly.
+    uint64_t life = 0;   ///< Changes with every start of the process.
+    bool leads = false;  ///< The region that is watched, as it believes itself.
     LogIndex applied;
     uint64_t chunks = 0;  ///< Taken of the snapshot that it is being sent; never falls while one is under way.
     bool behind = false;  ///< It lacks what was committed a while ago.
@@ -56,8 +56,8 @@ struct ClusterSight {
   Duration now{};
   std::vector<Store> stores;
   Electorate electorate;  ///< The newest in force anywhere.
-  StoreId leader;      ///< Who won the latest election; invalid before the first.
-  LogIndex committed;  ///< The highest position that anybody knew to be committed.
+  StoreId leader;         ///< Who won the latest election; invalid before the first.
+  LogIndex committed;     ///< The highest position that anybody knew to be committed.
   /// For each store, how many snapshots of other regions it has sent or taken: stores do few at a time.
   std::map<StoreId, uint64_t> other_installs;
   bool transferring = false;  ///< The operator has leadership handed over: writes wait for it.

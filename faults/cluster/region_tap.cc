@@ -12,7 +12,8 @@ namespace {
 
 bool IsForPlacementDriver(uint16_t method) {
   return method == static_cast<uint16_t>(KvMethod::kRegions) ||
-         (method >= static_cast<uint16_t>(PdMethod::kRegister) && method < static_cast<uint16_t>(TrafficMethod::kReport));
+         (method >= static_cast<uint16_t>(PdMethod::kRegister) &&
+          method < static_cast<uint16_t>(TrafficMethod::kReport));
 }
 
 /// Every StoreMethod's request begins with its context, and that with the region's id. Invalid if there is none.

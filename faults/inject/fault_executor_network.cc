@@ -1,8 +1,8 @@
 #include <fmt/core.h>
 
 #include "faults/inject/fault_executor.h"
-#include "faults/inject/stranger.h"
 #include "faults/inject/message_filters.h"
+#include "faults/inject/stranger.h"
 
 namespace orrery::faults {
 
@@ -28,7 +28,9 @@ Status FaultExecutor::ExecuteNetwork(const FaultEntry& fault) {
         if (peer != targets.at(0)) world_.ResetConnection(targets.at(0), peer);
       }
       break;
-    case FaultKind::kThinLink: HealLater(fault, world_.ThinLink(targets, {}, static_cast<uint64_t>(fault.amount))); break;
+    case FaultKind::kThinLink:
+      HealLater(fault, world_.ThinLink(targets, {}, static_cast<uint64_t>(fault.amount)));
+      break;
     case FaultKind::kDropRegion: {
       NodeSet stores;
       for (const StoreId store : cluster_.stores()) stores.push_back(NodeIdOf(store));

@@ -20,9 +20,9 @@ constexpr uint64_t kThinLinkDoublings = 7;
 
 /// Half of the draws take one that nearly every run sends all the time.
 uint16_t AnyMethod(Random& random) {
-  constexpr RpcMethod kFrequent[] = {PdMethod::kStoreHeartbeat, PdMethod::kRegionHeartbeat, PdMethod::kTimestamps,
-                                     ClusterMethod::kReportStore, KvMethod::kRegions, TxnDriverMethod::kGarbage,
-                                     StoreMethod::kKvCommit, StoreMethod::kKvCheckTxnStatus};
+  constexpr RpcMethod kFrequent[] = {
+      PdMethod::kStoreHeartbeat, PdMethod::kRegionHeartbeat, PdMethod::kTimestamps,  ClusterMethod::kReportStore,
+      KvMethod::kRegions,        TxnDriverMethod::kGarbage,  StoreMethod::kKvCommit, StoreMethod::kKvCheckTxnStatus};
   if (random.Chance(0.5)) return kFrequent[random.Below(std::size(kFrequent))].number();
   return kMethodTable[random.Below(std::size(kMethodTable))].number;
 }

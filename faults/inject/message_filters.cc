@@ -11,7 +11,8 @@ namespace {
 void Add(const EnvelopeItem& item, EnvelopeWriter& writer) {
   switch (item.kind) {
     case EnvelopeItemKind::kRaft: return writer.AddRaft(item.region, item.message);
-    case EnvelopeItemKind::kIntroduction: return writer.AddIntroduction(item.introduced.value_or(Region()), item.message);
+    case EnvelopeItemKind::kIntroduction:
+      return writer.AddIntroduction(item.introduced.value_or(Region()), item.message);
     case EnvelopeItemKind::kRemoved: return writer.AddRemoved(item.region, item.removed);
     case EnvelopeItemKind::kQuestion: return writer.AddQuestion(item.region, item.removed);
     case EnvelopeItemKind::kPresence: return writer.AddPresence(item.asks, item.note.boot);
@@ -27,7 +28,9 @@ sim::MessageFilter DropRegion(RegionId region) {
   return [region](Channel channel, Bytes& message) {
     if (channel != Channel::kRaft) return true;
     Result<Envelope> envelope = DecodeEnvelope(message);
-    const auto is_dropped = [region](const EnvelopeItem& item) { return item.region == region && !item.message.empty(); };
+    const auto is_dropped = [region](const EnvelopeItem& item) {
+      return item.region == region && !item.message.empty();
+    };
     if (!envelope.ok() || std::erase_if(envelope->items, is_dropped) == 0) return true;
     EnvelopeWriter writer(envelope->cluster, envelope->from, envelope->to);
     for (const EnvelopeItem& item : envelope->items) Add(item, writer);

@@ -63,7 +63,8 @@ AvailabilityLaw::Core AvailabilityLaw::Judge(const TroubleLog& log, NodeId clien
     spell(log.Between(client, node), [&] { return "the client and store " + ToString(store); });
     for (const StoreId other : stores) {
       if (store >= other) continue;
-      spell(log.Between(node, NodeIdOf(other)), [&] { return "stores " + ToString(store) + " and " + ToString(other); });
+      spell(log.Between(node, NodeIdOf(other)),
+            [&] { return "stores " + ToString(store) + " and " + ToString(other); });
     }
   }
   for (const auto& [id, region] : log.regions()) {

@@ -1,11 +1,11 @@
 #pragma once
 
 #include <map>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
-#include <set>
 
 #include "faults/cluster/cluster_sight.h"
 #include "faults/invariants/trouble_log.h"
@@ -13,8 +13,8 @@
 namespace orrery::faults {
 
 /// The law of availability, judged while faults last: if stores that are a quorum of each region that a client asks
-/// have been well, and have heard each other and a client, without a break for `patience`, then one of the client's operations has succeeded
-/// meanwhile.
+/// have been well, and have heard each other and a client, without a break for `patience`, then one of the client's
+/// operations has succeeded meanwhile.
 ///
 /// What else excuses a silence begins the time anew, too:
 ///   - a leader that the others rightly keep (it hears a quorum) but that cannot serve this client, unless it must
@@ -54,7 +54,7 @@ class AvailabilityLaw {
     Duration since{};  ///< Asks since then and has got nothing, pauses between operations included.
     Duration ended{};  ///< The last operation.
     bool waits = false;
-    std::set<RegionId> regions;  ///< Of all operations since then.
+    std::set<RegionId> regions;    ///< Of all operations since then.
     TroubleLog::Spell obstructed;  ///< By a leader that cannot serve it.
   };
   /// A quorum that should have served, and what excused it last.

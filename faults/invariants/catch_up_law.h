@@ -23,7 +23,7 @@ class CatchUpLaw {
 
  private:
   struct Member {
-    LogIndex goal;       ///< To be applied next.
+    LogIndex goal;  ///< To be applied next.
     LogIndex applied;
     uint64_t chunks = 0;  ///< The most that were taken of one snapshot since it was last held up.
     Duration since{};     ///< Nothing has held it up since, and it has not got on.

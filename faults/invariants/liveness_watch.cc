@@ -66,7 +66,8 @@ void LivenessWatch::OnAnswered(const AvailabilityLaw::Client& client, bool succe
     // A wait that fell between two looks. One that lies ahead belongs to the next operation.
     const Instant now = asks->runtime.clock.Now();
     const Instant until = asks->WaitedUntil();
-    if (until <= now && until >= now - (world_.Now() - request.began)) request.waited = std::max(request.waited, request.began);
+    if (until <= now && until >= now - (world_.Now() - request.began))
+      request.waited = std::max(request.waited, request.began);
   }
   LawReport report = requests_.OnAnswered(request, succeeded, cluster_.IsSpaceLow());
   if (verdict_.verdict == LawReport::Verdict::kHolds) verdict_ = std::move(report);

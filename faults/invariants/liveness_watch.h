@@ -2,15 +2,15 @@
 
 #include <functional>
 #include <map>
+#include <string>
 #include <utility>
 #include <vector>
-#include <string>
 
 #include "faults/cluster/sim_cluster.h"
 #include "faults/invariants/availability_law.h"
 #include "faults/invariants/catch_up_law.h"
-#include "workloads/workload.h"
 #include "faults/invariants/request_invariant.h"
+#include "workloads/workload.h"
 
 namespace orrery::faults {
 

@@ -16,7 +16,9 @@ NodeId ProcessOf(ClientHost& node) {
 }  // namespace
 
 OutcomeWatch::OutcomeWatch(SimCluster& cluster, const TroubleLog& troubles)
-    : cluster_(cluster), troubles_(troubles), crowded_(cluster.shape().options.requests_max <= cluster.shape().clients) {}
+    : cluster_(cluster),
+      troubles_(troubles),
+      crowded_(cluster.shape().options.requests_max <= cluster.shape().clients) {}
 
 void OutcomeWatch::OnFault(const FaultEntry& fault) {
   const Duration now = cluster_.world().Now();

@@ -3,9 +3,9 @@
 #include <set>
 
 #include "faults/cluster/sim_cluster.h"
+#include "faults/invariants/trouble_log.h"
 #include "faults/invariants/unknown_law.h"
 #include "workloads/workload.h"
-#include "faults/invariants/trouble_log.h"
 
 namespace orrery::faults {
 

@@ -62,8 +62,9 @@ LawReport RequestInvariant::OnAnswered(const Request& request, bool succeeded, b
   if (request.longest_stall >= kPatience) {
     return LawReport::Broken(
         "unavailable",
-        fmt::format("client {} failed after a wait of {:.1f} s in which no fault touched its regions ({})", request.client,
-                    std::chrono::duration<double>(request.longest_stall).count(), Names(request.regions)),
+        fmt::format("client {} failed after a wait of {:.1f} s in which no fault touched its regions ({})",
+                    request.client, std::chrono::duration<double>(request.longest_stall).count(),
+                    Names(request.regions)),
         "timeout");
   }
   if (!served || ++failures < kFailuresMax) return LawReport::Holds();

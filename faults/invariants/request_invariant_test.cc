@@ -119,7 +119,8 @@ TEST_CASE("Liveness: runs of everything fail if no operation counts as a success
   REQUIRE(scenario.ok());
   int noticed = 0;
   for (uint64_t seed = 1; seed <= 12; ++seed) {
-    noticed += RunSimulation(*scenario, {.choices = {.seed = seed}, .deny_successes = true}).outcome == "unavailable" ? 1 : 0;
+    noticed +=
+        RunSimulation(*scenario, {.choices = {.seed = seed}, .deny_successes = true}).outcome == "unavailable" ? 1 : 0;
   }
   MESSAGE(noticed, " of 12 seeds fail");
   CHECK(noticed >= 11);

@@ -26,7 +26,9 @@ struct SightScene {
     sight.stores = {{.id = kOne, .leads = true}, {.id = kTwo}, {.id = kThree}};
     sight.electorate = {.members = {kOne, kTwo, kThree}, .halves = {{kOne, kTwo, kThree}}};
     sight.leader = kOne;
-    sight.hearing = [this](NodeId a, NodeId b) { return cut.contains(std::minmax(a, b)) ? Hearing::kNot : Hearing::kWell; };
+    sight.hearing = [this](NodeId a, NodeId b) {
+      return cut.contains(std::minmax(a, b)) ? Hearing::kNot : Hearing::kWell;
+    };
   }
   SightScene(const SightScene&) = delete;
   SightScene& operator=(const SightScene&) = delete;

@@ -12,7 +12,9 @@ namespace {
 SimulationReport RunRegisters(uint32_t value_bytes, const std::string& more = "") {
   const Result<Scenario> scenario = ParseScenario(
       "title = \"x\"\n[cluster]\nplacement = true\nrandom_knobs = false\n[run]\nsafety_seconds = 4\n[[workload]]\n"
-      "name = \"register\"\nvalue_bytes = " + std::to_string(value_bytes) + "\n" + more, "s.toml");
+      "name = \"register\"\nvalue_bytes = " +
+          std::to_string(value_bytes) + "\n" + more,
+      "s.toml");
   REQUIRE_MESSAGE(scenario.ok(), scenario.status().ToString());
   sim::ChoiceOptions choices{.seed = 5};
   choices.calm.fill(true);

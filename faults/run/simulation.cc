@@ -22,6 +22,7 @@
 #include "faults/recovery/recovery_drill.h"
 #include "faults/run/client_names.h"
 #include "faults/run/clock_watch.h"
+#include "faults/run/cost_meter.h"
 #include "faults/run/failure.h"
 #include "faults/run/recording.h"
 #include "faults/run/signature.h"
@@ -36,7 +37,6 @@
 #include "workloads/access/access_workload.h"
 #include "workloads/recording_workload.h"
 #include "workloads/redis/redis_workload.h"
-#include "faults/run/cost_meter.h"
 
 namespace orrery::faults {
 namespace {

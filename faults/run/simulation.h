@@ -7,12 +7,12 @@
 #include <string>
 #include <vector>
 
+#include "faults/invariants/judged_share.h"
 #include "faults/scenario/scenario.h"
 #include "sim/choices.h"
 #include "sim/exit_codes.h"
 #include "sim/fingerprint.h"
 #include "sim/world_options.h"
-#include "faults/invariants/judged_share.h"
 
 namespace orrery::sim {
 class EventSink;
@@ -103,7 +103,7 @@ struct SimulationReport {
   std::map<std::string, uint64_t> probes;
   std::map<std::string, uint64_t> probes_during_faults;  ///< Those of them that were hit before the healing.
   std::map<std::string, JudgedShare> judged;  ///< By liveness invariant, before the healing (LivenessWatch::Judged).
-  std::map<std::string, uint64_t> costs;  ///< As CostMeter names them.
+  std::map<std::string, uint64_t> costs;      ///< As CostMeter names them.
   std::vector<StaleEntry> stale;  ///< Replays: faults of the capsule that did not happen, latencies that were not used.
 
   /// One JSON object on one line.

@@ -28,7 +28,7 @@ std::string SimulationReport::ToJson() const {
                          {"replaced", replaced},
                          {"snapshots_since_healing", snapshots_since_healing},
                          {"costs", costs},
-{"faults", faults},
+                         {"faults", faults},
                          {"plans", plans},
                          {"left_out", left_out},
                          {"probes", probes},

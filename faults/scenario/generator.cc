@@ -105,9 +105,11 @@ Scenario Generate(const Scenario& pool, uint64_t seed) {
   const Random random = Random(seed).Split("generator").Split(pool.name);
   Scenario run = pool;
   run.generation.reset();
-  run.workloads = DrawWorkloads(pool, CountIn(generation.workloads, random.Split("workload count")), random.Split("workloads"));
+  run.workloads =
+      DrawWorkloads(pool, CountIn(generation.workloads, random.Split("workload count")), random.Split("workloads"));
   run.faults.clear();
-  const Duration start = AddPast(CountIn(generation.past, random.Split("past count")), random.Split("past"), run.faults);
+  const Duration start =
+      AddPast(CountIn(generation.past, random.Split("past count")), random.Split("past"), run.faults);
   run.safety += start;
   for (const FaultKind kind : kChurnKinds) {
     if (!random.Split("churn").Split(FaultName(kind)).Chance(kChurnShare)) continue;

@@ -30,7 +30,8 @@ TEST_CASE("Generator: runs are small, and together they use the whole pool") {
   CHECK(missing == std::set<std::string>{"readd_store", "replace_store"});
 }
 
-TEST_CASE("Generator: the past comes first, one action at a time, and some runs have a fault that outlasts every timeout") {
+TEST_CASE(
+    "Generator: the past comes first, one action at a time, and some runs have a fault that outlasts every timeout") {
   const Scenario pool = DensePool();
   int with_past = 0;
   int with_long_fault = 0;
@@ -54,9 +55,12 @@ TEST_CASE("Generator: the past comes first, one action at a time, and some runs 
 }
 
 TEST_CASE("Generator: what cannot be generated is refused") {
-  const auto error = [](std::string_view text) { return std::string(ParseScenario(text, "s.toml").status().message()); };
+  const auto error = [](std::string_view text) {
+    return std::string(ParseScenario(text, "s.toml").status().message());
+  };
   CHECK(error("title = \"x\"\n[generate]\n") == "s.toml:2: generate.from: generated runs need cluster.placement");
-  CHECK(error("title = \"x\"\n[cluster]\nplacement = true\n[generate]\nworkloads = 0").starts_with("s.toml:5: generate.workloads"));
+  CHECK(error("title = \"x\"\n[cluster]\nplacement = true\n[generate]\nworkloads = 0")
+            .starts_with("s.toml:5: generate.workloads"));
 }
 
 }  // namespace

@@ -4,6 +4,7 @@
 #include <iterator>
 
 #include "faults/run/simulation.h"
+#include "faults/scenario/generator.h"
 #include "faults/scenario/knobs.h"
 #include "server/machine_limits.h"
 #include "workloads/access/access_workload.h"
@@ -11,7 +12,6 @@
 #include "workloads/admin/upgrade_workload.h"
 #include "workloads/redis/redis_workload.h"
 #include "workloads/txn/bulk_workload.h"
-#include "faults/scenario/generator.h"
 
 namespace orrery::faults {
 namespace {

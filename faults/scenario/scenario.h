@@ -5,8 +5,8 @@
 #include <optional>
 #include <string>
 #include <string_view>
-#include <vector>
 #include <utility>
+#include <vector>
 
 #include "faults/scenario/fault_kind.h"
 #include "runtime/base/status.h"

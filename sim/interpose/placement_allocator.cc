@@ -13,8 +13,8 @@
 #include <string_view>
 
 #include "sim/exit_codes.h"
-#include "sim/interpose/interpose.h"
 #include "sim/heap_account.h"
+#include "sim/interpose/interpose.h"
 
 #if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
 #define ORRERY_NO_INTERPOSE 1
