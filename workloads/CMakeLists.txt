@@ -19,12 +19,20 @@ orrery_library(orrery_workloads
           admin/region_audit.cc admin/routing_workload.cc admin/safe_point_workload.cc admin/topology_checks.cc
           admin/v1_routing.cc
           access/access_workload.cc access/tenant_requests.cc access/tenants.cc
+          requests/admin_requests.cc requests/episode.cc requests/episode_runner.cc requests/grant_model.cc
+          requests/message_fields.cc requests/modelled_methods.cc requests/raw_model.cc requests/region_channel.cc
+          requests/request_generator.cc requests/requests_workload.cc requests/response_check.cc requests/txn_model.cc
+          requests/txn_model_ends.cc requests/txn_model_locks.cc requests/txn_model_reads.cc
   LIBRARIES orrery_backup orrery_client orrery_check orrery_pd_api orrery_redis orrery_resp_client orrery_region_proto orrery_sql_proto orrery_tikv_proto
             nlohmann_json::nlohmann_json)
 orrery_test(orrery_workloads_test
   SOURCES ${redis_workload_tests} timestamp_workload_test.cc txn/package_row_test.cc values_test.cc
           txn/abort_audit_test.cc txn/version_ledger_test.cc vanishing_values_test.cc admin/region_audit_test.cc
   LIBRARIES orrery_workloads)
+
+orrery_test(orrery_requests_test
+  SOURCES requests/response_check_test.cc ../tests/cluster/generated_requests_test.cc
+  LIBRARIES orrery_sim_rocks_hooks orrery_cluster_fixture)
 
 # Our client over TiKV's protocol, for the simulator and for `orrery workload run --grpc`.
 orrery_library(orrery_tikv_network

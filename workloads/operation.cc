@@ -110,6 +110,7 @@ std::vector<OperationKind> OperationKindsOf(std::string_view workload) {
             OperationKind::kReadCommitted, OperationKind::kAssert,      OperationKind::kCleanUp,
             OperationKind::kResolve,       OperationKind::kDelete,      OperationKind::kClaim};
   }
+  if (workload == "requests") return {OperationKind::kTransact, OperationKind::kPut, OperationKind::kInspect};
   if (workload == "stepwise") return {OperationKind::kTransact};
   if (workload == "safe-points") {
     return {OperationKind::kInspect, OperationKind::kPut, OperationKind::kRecall, OperationKind::kHold,
@@ -125,7 +126,8 @@ std::vector<OperationKind> OperationKindsOf(std::string_view workload) {
   if (workload == "access") {
     return {OperationKind::kSwitch, OperationKind::kSuspend,  OperationKind::kReadAll,   OperationKind::kGet,
             OperationKind::kPut,    OperationKind::kTransact, OperationKind::kReadGroup, OperationKind::kResolve,
-            OperationKind::kAdd,    OperationKind::kInspect,  OperationKind::kAdvance,   OperationKind::kLookUp};
+            OperationKind::kAdd,    OperationKind::kInspect,  OperationKind::kAdvance,   OperationKind::kLookUp,
+            OperationKind::kImport};
   }
   if (workload == "settings") return {OperationKind::kInspect, OperationKind::kPut};
   if (workload == "upgrade") return {OperationKind::kInspect, OperationKind::kAdvance};

@@ -17,6 +17,7 @@
 #include "workloads/counter_workload.h"
 #include "workloads/redis/redis_workload.h"
 #include "workloads/register_workload.h"
+#include "workloads/requests/requests_workload.h"
 #include "workloads/set_workload.h"
 #include "workloads/sql/types_workload.h"
 #include "workloads/timestamp_workload.h"
@@ -78,6 +79,7 @@ std::vector<WorkloadInfo> AllWorkloads() {
   all.push_back({BulkWorkload::kName, BulkWorkload::kLaw});
   all.push_back({OvertakenWorkload::kName, OvertakenWorkload::kLaw});
   all.push_back({ForeignWorkload::kName, ForeignWorkload::kLaw});
+  all.push_back({RequestsWorkload::kName, RequestsWorkload::kLaw});
   all.push_back({StepwiseWorkload::kName, StepwiseWorkload::kLaw});
   all.push_back({KeyspacesWorkload::kName, KeyspacesWorkload::kLaw});
   all.push_back({BackupWorkload::kName, BackupWorkload::kLaw});
@@ -112,6 +114,7 @@ Result<std::unique_ptr<Workload>> MakeWorkload(std::string_view name, const Work
   if (name == BulkWorkload::kName) made = std::make_unique<BulkWorkload>(options);
   if (name == OvertakenWorkload::kName) made = std::make_unique<OvertakenWorkload>(options);
   if (name == ForeignWorkload::kName) made = std::make_unique<ForeignWorkload>(options);
+  if (name == RequestsWorkload::kName) made = std::make_unique<RequestsWorkload>(options);
   if (name == StepwiseWorkload::kName) made = std::make_unique<StepwiseWorkload>(options);
   if (name == BackupWorkload::kName) made = std::make_unique<BackupWorkload>(options);
   if (name == KeyspacesWorkload::kName) made = std::make_unique<KeyspacesWorkload>(options);

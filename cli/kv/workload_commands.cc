@@ -40,7 +40,8 @@ struct WorkloadArguments {
 };
 
 /// `transactions` may be null.
-void Equip(WorkloadClient& client, SessionTransactions* transactions) {
+void Equip(WorkloadClient& client, Session& session, SessionTransactions* transactions) {
+  client.rpc = &session.rpc;
   if (transactions == nullptr) return;
   client.pd = &transactions->pd();
   client.transactions = &transactions->client();
@@ -56,7 +57,7 @@ void RunClients(Session& session, Workload& workload, SessionTransactions* trans
     clients.Spawn({"client", i}, [&, i] {
       KvClient kv(session.runtime, session.rpc, session.client_options());
       WorkloadClient client{session.runtime, kv, i, session.runtime.random.Split("workload").Split(i)};
-      Equip(client, transactions);
+      Equip(client, session, transactions);
       while (session.runtime.clock.Now() < end) {
         workload.Step(client);
         progress.Update(workload.stats().total(), session.runtime.clock.Now());
@@ -166,7 +167,7 @@ Status RunWorkload(Session& session, const WorkloadArguments& arguments, int& ex
   ORRERY_RETURN_IF_ERROR(WriteHistory("", arguments.history_path));  // Not only after all the work.
   RunClients(session, *workload, transactions.get(), arguments);
   WorkloadClient finisher{session.runtime, session.kv, 0, session.runtime.random.Split("finish")};
-  Equip(finisher, transactions.get());
+  Equip(finisher, session, transactions.get());
   const Status finished = workload->Finish(finisher, session.deadline());
   ORRERY_RETURN_IF_ERROR(WriteHistory(workload->HistoryText(), arguments.history_path));
   if (IsAccessDenied(finished)) return finished;  // The checkers would take the refusals for violations.

@@ -22,7 +22,7 @@ constexpr OperationKind kAccessRootMix[] = {OperationKind::kSwitch, OperationKin
 constexpr OperationKind kAccessTenantMix[] = {
     OperationKind::kGet,     OperationKind::kPut,     OperationKind::kTransact, OperationKind::kReadGroup,
     OperationKind::kResolve, OperationKind::kAdd,     OperationKind::kAdd,      OperationKind::kInspect,
-    OperationKind::kInspect, OperationKind::kAdvance, OperationKind::kLookUp};
+    OperationKind::kInspect, OperationKind::kAdvance, OperationKind::kLookUp,   OperationKind::kImport};
 constexpr Duration kOneStorePatience = milliseconds(700);
 constexpr uint64_t kUnfinishedTtlMs = 1500;
 constexpr size_t kClusterPageBytesMax = size_t{16} << 20;
@@ -67,11 +67,13 @@ Status AccessWorkload::Perform(Step& step) {
     case OperationKind::kAdd: return AskRedis(step);
     case OperationKind::kInspect: return TryRevokedLease(step);
     case OperationKind::kLookUp: return TryClusterPage(step);
+    case OperationKind::kImport: return Generate(step);
     default: return Administer(step);
   }
 }
 
 Status AccessWorkload::CheckFinalState(Step& step) {
+  ORRERY_RETURN_IF_ERROR(episodes_.Finish(step.client, step.deadline));
   ORRERY_RETURN_IF_ERROR(Audit(step));
   return AwaitFreshClusterPage(step);
 }

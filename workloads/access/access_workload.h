@@ -10,6 +10,7 @@
 #include "client/kv_types.h"
 #include "workloads/access/tenants.h"
 #include "workloads/admin/admin_workload.h"
+#include "workloads/requests/episode_runner.h"
 
 namespace orrery {
 
@@ -77,6 +78,7 @@ class AccessWorkload final : public AdminWorkload {
   static Status Transact(Step& step);
   static Status ScanAcrossAreas(Step& step);
   static Status Administer(Step& step);
+  Status Generate(Step& step);
   Status ForgeCommit(Step& step);
   Status TryRevokedLease(Step& step);
   Status AskRedis(Step& step);
@@ -88,6 +90,7 @@ class AccessWorkload final : public AdminWorkload {
   std::vector<std::string> redis_addresses_;
   std::map<uint32_t, Lease> leases_;  ///< By tenant.
   std::optional<Unfinished> unfinished_;
+  EpisodeRunner episodes_;
 };
 
 }  // namespace orrery

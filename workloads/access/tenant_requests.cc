@@ -29,6 +29,14 @@ Status UnlessTenantsConflict(const Status& status) {
 
 }  // namespace
 
+Status AccessWorkload::Generate(Step& step) {
+  const Bytes granted = TenantEpisodePrefix(step.client.index);
+  const EpisodePlan plan{.area = {.mode = step.draw.Chance(0.4) ? KeyMode::kRaw : KeyMode::kTransactional,
+                                  .prefix = granted + std::to_string(step.operation.ordinal) + "/"},
+                         .granted = granted};
+  return episodes_.Run(step.client, plan, step.draw, step.deadline);
+}
+
 Status AccessWorkload::ReadRaw(Step& step) {
   const Target target = DrawTarget(step);
   KvClient& kv = step.client.kv;

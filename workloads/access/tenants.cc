@@ -3,15 +3,16 @@
 #include "api/keys.h"
 #include "runtime/base/assert.h"
 #include "runtime/base/random.h"
+#include "workloads/requests/episode.h"
 
 namespace orrery {
 namespace {
 
-void GrantArea(accesspb::Role& role, accesspb::Permission permission, TenantArea area, uint32_t tenant) {
+void GrantPrefix(accesspb::Role& role, accesspb::Permission permission, const Bytes& prefix) {
   accesspb::Grant& grant = *role.add_grants();
   grant.set_permission(permission);
   grant.set_keyspace(kDefaultKeyspaceName);
-  grant.set_prefix(TenantPrefix(area, tenant));
+  grant.set_prefix(prefix);
 }
 
 }  // namespace
@@ -27,6 +28,10 @@ Bytes TenantPrefix(TenantArea area, uint32_t tenant) {
     case TenantArea::kLeased: return root + "leased/" + std::to_string(tenant) + "/";
   }
   ORRERY_UNREACHABLE("area");
+}
+
+Bytes TenantEpisodePrefix(uint32_t tenant) {
+  return kGeneratedKeyPrefix + TenantUser(tenant) + "/";
 }
 
 bool TenantMayRead(TenantArea area) {
@@ -62,10 +67,11 @@ accesspb::Change CreateTenants(uint32_t tenants) {
   for (uint32_t tenant = 1; tenant <= tenants; ++tenant) {
     accesspb::Role& own = *policy.add_roles();
     own.set_name(TenantUser(tenant));
-    GrantArea(own, accesspb::READ, TenantArea::kOwn, tenant);
-    GrantArea(own, accesspb::WRITE, TenantArea::kOwn, tenant);
-    GrantArea(own, accesspb::READ, TenantArea::kShared, tenant);
-    GrantArea(own, accesspb::WRITE, TenantArea::kDrop, tenant);
+    GrantPrefix(own, accesspb::READ, TenantPrefix(TenantArea::kOwn, tenant));
+    GrantPrefix(own, accesspb::WRITE, TenantPrefix(TenantArea::kOwn, tenant));
+    GrantPrefix(own, accesspb::READ, TenantPrefix(TenantArea::kShared, tenant));
+    GrantPrefix(own, accesspb::WRITE, TenantPrefix(TenantArea::kDrop, tenant));
+    GrantPrefix(own, accesspb::ADMIN, TenantEpisodePrefix(tenant));
     for (const accesspb::Permission permission : {accesspb::READ, accesspb::WRITE}) {
       accesspb::Grant& grant = *own.add_grants();
       grant.set_permission(permission);
@@ -73,7 +79,7 @@ accesspb::Change CreateTenants(uint32_t tenants) {
     }
     accesspb::Role& lease = *policy.add_roles();
     lease.set_name(LeaseRole(tenant));
-    GrantArea(lease, accesspb::ADMIN, TenantArea::kLeased, tenant);
+    GrantPrefix(lease, accesspb::ADMIN, TenantPrefix(TenantArea::kLeased, tenant));
     accesspb::User& user = *policy.add_users();
     user.set_name(TenantUser(tenant));
     user.add_roles(own.name());

@@ -30,6 +30,8 @@ inline constexpr char kTenantsOtherKeyspace[] = "access-other";
 inline constexpr char kSimulatedStatusPort[] = ":7702";
 
 Bytes TenantPrefix(TenantArea area, uint32_t tenant);
+/// A tenant may administer these keys, and sends generated requests to them.
+Bytes TenantEpisodePrefix(uint32_t tenant);
 /// Of an area other than kLeased.
 bool TenantMayRead(TenantArea area);
 bool TenantMayWrite(TenantArea area);

@@ -108,11 +108,12 @@ Bytes FromBatched(const TikvMethod& method, const Bytes& response) {
   return batched.GetReflection()->GetMessage(batched, &field).SerializeAsString();
 }
 
-Keyspace KeyspaceOf(const TikvMethod& method, ByteView request) {
+std::optional<Keyspace> KeyspaceOf(const TikvMethod& method, ByteView request) {
   const std::unique_ptr<Message> message = Parse(InProtocol(method).input_type(), request);
   const FieldDescriptor* field = message->GetDescriptor()->FindFieldByName("context");
   ORRERY_ASSERT(field != nullptr);
-  return {static_cast<const kvrpcpb::Context&>(message->GetReflection()->GetMessage(*message, field)).keyspace_id()};
+  const auto& context = static_cast<const kvrpcpb::Context&>(message->GetReflection()->GetMessage(*message, field));
+  return context.api_version() == kvrpcpb::V2 ? std::optional(Keyspace{context.keyspace_id()}) : std::nullopt;
 }
 
 Bytes ToApiV2(const TikvMethod& method, Keyspace keyspace, ByteView request) {

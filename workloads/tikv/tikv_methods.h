@@ -27,8 +27,8 @@ const TikvMethod* FindTikvMethod(RpcMethod method);
 Bytes ToBatched(const TikvMethod& method, ByteView request);
 Bytes FromBatched(const TikvMethod& method, const Bytes& response);
 
-/// The keyspace that the context of a transactional request names.
-Keyspace KeyspaceOf(const TikvMethod& method, ByteView request);
+/// The keyspace that the context of a transactional request names; nullopt unless it names API V2.
+std::optional<Keyspace> KeyspaceOf(const TikvMethod& method, ByteView request);
 
 /// A request of a transactional method as clients of API V2 send it, and the answer to it as one of V1 gets it.
 Bytes ToApiV2(const TikvMethod& method, Keyspace keyspace, ByteView request);

@@ -14,6 +14,7 @@
 #include "runtime/clock.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/runtime.h"
+#include "workloads/requests/region_channel.h"
 #include "workloads/tikv/tikv_methods.h"
 
 namespace orrery {
@@ -130,14 +131,14 @@ void TikvNetwork::AskStore(Endpoint to, const RpcRequestFrame& request, Deadline
   const bool batched = method.batched != nullptr && random_.Split(request.id.sequence).Chance(kBatchedShare);
   const bool transactional = IsTransactional(method.method);                           // Raw clients speak V2 anyway.
   const bool speaks_v2 = transactional && method.method != StoreMethod::kCoprocessor;  // TiDB asks that by V1.
-  const Keyspace keyspace = speaks_v2 ? KeyspaceOf(method, request.payload) : Keyspace();
-  const bool v2 =
-      keyspace != Keyspace() || (speaks_v2 && random_.Split("v2").Split(request.id.sequence).Chance(kV2Share));
+  const std::optional<Keyspace> named = speaks_v2 ? KeyspaceOf(method, request.payload) : std::nullopt;
+  const Keyspace keyspace = named.value_or(Keyspace());
+  const bool v2 = named || (speaks_v2 && random_.Split("v2").Split(request.id.sequence).Chance(kV2Share));
   Bytes asked(request.payload);
   if (method.method == StoreMethod::kKvResolveLock &&
       random_.Split("whole").Split(request.id.sequence).Chance(kWholeRegionShare)) {
     auto all = Parse<kvrpcpb::ResolveLockRequest>(asked);
-    all.clear_keys();
+    if (all.context().request_source() != kGeneratedRequestSource) all.clear_keys();
     asked = all.SerializeAsString();
   }
   if (v2) asked = ToApiV2(method, keyspace, asked);

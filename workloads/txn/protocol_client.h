@@ -35,7 +35,6 @@ struct ProtocolTransaction {
   Timestamp commit = {};    ///< Set once it is committed.
   bool locked = false;      ///< It may have left locks.
   bool may_commit = false;  ///< A request that could commit it was sent, and nothing rules that out.
-  bool assertion_failed = false;
   TransactionFailure failure = TransactionFailure::kNone;
 
   const Bytes& primary() const { return mutations.begin()->first; }

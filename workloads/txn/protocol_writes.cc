@@ -14,7 +14,6 @@ constexpr size_t kCopiesMax = 1024;
 /// A refusal that no copy of the request can get past: the transaction will never commit.
 Status Refuse(const kvrpcpb::KeyError& error, ProtocolTransaction& txn) {
   const KeyFailure refusal = FailureOf(error);
-  txn.assertion_failed |= error.has_assertion_failed();
   txn.failure = refusal.failure;
   txn.may_commit = false;
   return refusal.status;

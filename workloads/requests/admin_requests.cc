@@ -1,0 +1,221 @@
+#include "workloads/requests/admin_requests.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+
+#include "api/cluster_api.h"
+#include "api/kv_api.h"
+#include "api/pd_admin_api.h"
+#include "api/proto/accesspb.pb.h"
+#include "api/proto/backuppb.pb.h"
+#include "api/traffic_api.h"
+#include "client/pd_client.h"
+#include "runtime/base/probe.h"
+#include "runtime/clock.h"
+#include "runtime/rpc/rpc_client.h"
+#include "runtime/runtime.h"
+#include "workloads/admin/cluster_observer.h"
+#include "workloads/requests/episode.h"
+#include "workloads/requests/message_fields.h"
+
+namespace orrery {
+namespace {
+
+/// The store that is asked may be down.
+constexpr Duration kAdminPatience = milliseconds(500);
+
+/// What the arguments of one request are drawn from.
+struct AdminDraw {
+  Random random;
+  Region region;  ///< One that exists, and one of its stores.
+  StoreId store;
+  RequestVocabulary vocabulary;  ///< Of row keys.
+  bool by_grpc;
+
+  uint64_t UnknownId() { return DrawNumberOf(random, {uint64_t{1} << 62, INT64_MAX, UINT64_MAX}); }
+  uint64_t AnyId(uint64_t known) {
+    if (random.Chance(0.6)) return known;
+    return random.Chance(0.5) ? DrawNumberOf(random, {0, 1, 2}) : UnknownId();
+  }
+  Bytes AnyRow() { return DrawOneOf(random, random.Chance(0.5) ? vocabulary.keys : vocabulary.boundary_keys); }
+};
+
+struct AdminMethod {
+  enum class To : uint8_t { kStore, kDriver };
+
+  RpcMethod method;
+  To to;
+  Bytes (*request)(AdminDraw&);
+  /// Whether the answer is well-formed. Null: the request must fail.
+  bool (*accepts)(ByteView);
+};
+
+Bytes NoArguments(AdminDraw& /*draw*/) {
+  return {};
+}
+
+Bytes UnknownIdArgument(AdminDraw& draw) {
+  return EncodePd(draw.UnknownId());
+}
+
+Bytes AnyRegionArgument(AdminDraw& draw) {
+  return Encode(ChecksumRequest{.region = RegionId(draw.AnyId(draw.region.id.value()))});
+}
+
+Bytes RangeArgument(AdminDraw& draw) {
+  const Bytes begin = draw.AnyRow();
+  return Encode(RegionsRequest{.begin = begin, .end = draw.AnyRow()});
+}
+
+Bytes CountArgument(AdminDraw& draw) {
+  if (draw.by_grpc) return EncodePd(TakeRequest{.count = 100});  // Our gRPC client takes a refusal for a new leader.
+  return EncodePd(TakeRequest{.count = static_cast<uint32_t>(DrawNumberOf(draw.random, {0, 1, 100, UINT32_MAX}))});
+}
+
+template <class Request>
+Bytes Generated(AdminDraw& draw) {
+  Request request;
+  RequestGenerator(draw.random.Split("generator"), draw.vocabulary).Fill(request);
+  if (kvrpcpb::Context* context = MutableContextOf(request)) {
+    context->set_region_id(draw.AnyId(draw.region.id.value()));
+    context->mutable_region_epoch()->set_version(draw.AnyId(draw.region.epoch.version));
+  }
+  return request.SerializeAsString();
+}
+
+template <class Answer>
+bool IsStoreAnswer(ByteView bytes) {
+  return Decode<Answer>(bytes).ok();
+}
+template <class Answer>
+bool IsDriverAnswer(ByteView bytes) {
+  return DecodePd<Answer>(bytes).ok();
+}
+template <class Answer>
+bool IsMessage(ByteView bytes) {
+  return ParseClusterMessage<Answer>(bytes).ok();
+}
+
+constexpr auto kToStore = AdminMethod::To::kStore;
+constexpr auto kToDriver = AdminMethod::To::kDriver;
+
+constexpr AdminMethod kAdminMethods[] = {
+    {KvMethod::kRegions, kToStore, RangeArgument, IsStoreAnswer<RegionsResponse>},
+    {KvMethod::kIdentify, kToStore, NoArguments, IsStoreAnswer<IdentifyResponse>},
+    {KvMethod::kMembers, kToStore, AnyRegionArgument, IsStoreAnswer<MembersResponse>},
+    {KvMethod::kChecksum, kToStore, AnyRegionArgument, IsStoreAnswer<ChecksumResponse>},
+    {KvMethod::kStatus, kToStore, NoArguments, IsStoreAnswer<StatusResponse>},
+    {KvMethod::kCompactLog, kToStore,
+     [](AdminDraw& draw) { return Encode(ChecksumRequest{.region = RegionId(draw.UnknownId())}); }, nullptr},
+    {KvMethod::kTransferLeader, kToStore,
+     [](AdminDraw& draw) {
+       return Encode(TransferLeaderRequest{.region = RegionId(draw.UnknownId()), .to_store = draw.store});
+     },
+     nullptr},
+    {KvMethod::kChangeMembers, kToStore,
+     [](AdminDraw& draw) {
+       return Encode(ChangeMembersRequest{.region = RegionId(draw.UnknownId()), .remove = {draw.store}});
+     },
+     nullptr},
+    {KvMethod::kSplit, kToStore,
+     [](AdminDraw& draw) {
+       const SplitPoint point{.row_key = draw.AnyRow(), .id = draw.region.id};
+       return Encode(SplitRequest{.region = RegionId(draw.UnknownId()), .points = {point}});
+     },
+     nullptr},
+    {AccessMethod::kSync, kToStore, Generated<accesspb::SyncRequest>, IsMessage<accesspb::SyncResponse>},
+    {TrafficMethod::kReport, kToStore, NoArguments, [](ByteView bytes) { return DecodeTrafficReport(bytes).ok(); }},
+    {ClusterMethod::kInspect, kToStore, Generated<clusterpb::InspectRequest>, IsMessage<clusterpb::ProcessInfo>},
+    {ClusterMethod::kCompact, kToStore, NoArguments, IsMessage<clusterpb::CompactResponse>},
+    // No generated name is that of a level.
+    {ClusterMethod::kLogLevel, kToStore, Generated<clusterpb::LogLevelRequest>, nullptr},
+    {StoreMethod::kReadIndex, kToStore, Generated<kvrpcpb::ReadIndexRequest>, IsMessage<kvrpcpb::ReadIndexResponse>},
+    {StoreMethod::kGetStoreSafeTs, kToStore, Generated<kvrpcpb::StoreSafeTSRequest>,
+     IsMessage<kvrpcpb::StoreSafeTSResponse>},
+    {StoreMethod::kGetLockWaitInfo, kToStore, Generated<kvrpcpb::GetLockWaitInfoRequest>,
+     IsMessage<kvrpcpb::GetLockWaitInfoResponse>},
+    {StoreMethod::kExport, kToStore, Generated<backuppb::ExportRequest>, IsMessage<backuppb::ExportResponse>},
+    {StoreMethod::kFindOccupied, kToStore, Generated<backuppb::FencedStepRequest>,
+     IsMessage<backuppb::FencedStepResponse>},
+    // Jobs have random ids, so these name none. Nor are the generated bytes a fence or rows.
+    {StoreMethod::kEraseIngested, kToStore, Generated<backuppb::FencedStepRequest>,
+     IsMessage<backuppb::FencedStepResponse>},
+    {StoreMethod::kIngest, kToStore, Generated<backuppb::IngestRequest>, IsMessage<backuppb::IngestResponse>},
+    {StoreMethod::kFence, kToStore, Generated<backuppb::FenceRequest>, IsMessage<backuppb::FenceResponse>},
+    {StoreMethod::kHoldPins, kToStore, Generated<backuppb::HoldPinsRequest>, IsMessage<backuppb::HoldPinsResponse>},
+
+    {PdMethod::kIds, kToDriver, CountArgument, IsDriverAnswer<uint64_t>},
+    {PdMethod::kTimestamps, kToDriver, CountArgument, IsDriverAnswer<uint64_t>},
+    {PdMethod::kChangeRegion, kToDriver,
+     [](AdminDraw& draw) { return EncodePd(RegionWish{.region = RegionId(draw.UnknownId())}); }, nullptr},
+    {AccessMethod::kRead, kToDriver, Generated<accesspb::FetchRequest>, IsMessage<accesspb::FetchResponse>},
+    {PdMethod::kOverview, kToDriver, NoArguments, IsDriverAnswer<PdOverview>},
+    {PdMethod::kDrainStore, kToDriver, UnknownIdArgument, nullptr},
+    {PdMethod::kKeepStore, kToDriver, UnknownIdArgument, nullptr},
+    {PdMethod::kRemoveStore, kToDriver, UnknownIdArgument, nullptr},
+    {PdAdminMethod::kCancel, kToDriver, UnknownIdArgument, nullptr},
+    {PdAdminMethod::kOperators, kToDriver, NoArguments, IsDriverAnswer<OperatorList>},
+    {PdAdminMethod::kWhy, kToDriver, [](AdminDraw& draw) { return EncodePd(draw.AnyId(draw.region.id.value())); },
+     IsDriverAnswer<Sentences>},
+    {PdAdminMethod::kShowStore, kToDriver, [](AdminDraw& draw) { return EncodePd(draw.AnyId(draw.store.value())); },
+     IsDriverAnswer<StoreDetail>},
+    {PdAdminMethod::kGc, kToDriver, NoArguments, IsDriverAnswer<GcOverview>},
+    {PdAdminMethod::kKeyspaces, kToDriver, NoArguments, IsDriverAnswer<KeyspaceList>},
+    {TxnDriverMethod::kGcBlockers, kToDriver, NoArguments, IsDriverAnswer<Sentences>},
+};
+
+RequestVocabulary RowVocabulary(const Region& region, KeyMode mode, uint64_t now) {
+  const Bytes begin = RowKey(mode, Keyspace(), kGeneratedKeyPrefix);
+  const Bytes end = RowKey(mode, Keyspace(), Bytes(kGeneratedKeyPrefix) + "\xff");
+  const std::vector<Bytes> odd = {"", "\xff", begin.substr(0, 5), begin + "\x01", region.begin, region.end};
+  return {.keys = {begin, end},
+          .boundary_keys = odd,
+          .begin = begin,
+          .end = end,
+          .boundary_begins = odd,
+          .boundary_ends = odd,
+          .timestamps = {now, now}};
+}
+
+}  // namespace
+
+std::vector<RpcMethod> GeneratedAdminMethods() {
+  std::vector<RpcMethod> methods;
+  for (const AdminMethod& each : kAdminMethods) methods.push_back(each.method);
+  return methods;
+}
+
+Status SendAdminRequest(WorkloadClient& client, RpcMethod method, Random random, Deadline deadline) {
+  const AdminMethod& how = *std::ranges::find(kAdminMethods, method, &AdminMethod::method);
+  ORRERY_ASSIGN_OR_RETURN(const Timestamp now, client.pd->GetTimestamp(deadline));
+  if (client.observer->regions().empty()) return {StatusCode::kTimeout, "there is no region yet"};
+  AdminDraw draw{.random = random.Split("arguments"),
+                 .region = DrawOneOf(random, client.observer->regions()).second,
+                 .store = {},
+                 .vocabulary = {},
+                 .by_grpc = client.pd_gateway != nullptr};
+  draw.store = DrawOneOf(random, draw.region.members).life.store;
+  draw.vocabulary =
+      RowVocabulary(draw.region, random.Chance(0.5) ? KeyMode::kRaw : KeyMode::kTransactional, now.value());
+  const Bytes request = how.request(draw);
+
+  const Deadline soon = deadline.Earlier(Deadline::After(client.runtime.clock.Now(), kAdminPatience));
+  RpcReply reply = how.to == kToDriver
+                       ? RpcReply(client.pd->Ask(method, request, deadline))
+                       : client.rpc->CallForReply(Endpoint{NodeIdOf(draw.store)}, method, request, soon);
+  const StatusCode code = reply.status.code();
+  if (!reply.answered && (IsRetryable(code) || code == StatusCode::kUnknownOutcome))
+    return DeadlinePassed(reply.status);
+  const Result<Bytes> answer = std::move(reply).ToResult();
+  const bool fits = answer.ok() ? how.accepts != nullptr && how.accepts(*answer) : !answer.status().message().empty();
+  if (fits) {
+    ORRERY_PROBE(client.runtime.probes, "workload.requests.admin_answered");
+    return Status::Ok();
+  }
+  return {StatusCode::kCorruption,
+          fmt::format("{} with the request {} has the answer {}", FindMethod(method.number())->name, Printable(request),
+                      answer.ok() ? Printable(*answer) : answer.status().ToString())};
+}
+
+}  // namespace orrery

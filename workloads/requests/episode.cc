@@ -1,0 +1,293 @@
+#include "workloads/requests/episode.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+
+#include "api/access_denied.h"
+#include "api/limits.h"
+#include "api/txn_key.h"
+#include "client/pd_client.h"
+#include "runtime/base/probe.h"
+#include "runtime/clock.h"
+#include "runtime/fiber/scheduler.h"
+#include "runtime/runtime.h"
+#include "workloads/admin/cluster_observer.h"
+#include "workloads/requests/grant_model.h"
+#include "workloads/requests/message_fields.h"
+
+namespace orrery {
+namespace {
+
+using google::protobuf::Message;
+
+/// Timestamps come in two batches with this pause between them, so that locks can expire.
+constexpr Duration kTimestampGap = milliseconds(3);
+constexpr uint32_t kTimestampsPerBatch = 2 * RequestVocabulary::kTimestampsPerTransaction;
+constexpr double kRepeatShare = 0.08;
+constexpr double kForbiddenShare = 0.2;
+
+/// What precedes the user key in requests. The network adds it to transactional keys where a protocol needs it.
+Bytes FrontOf(const EpisodeArea& area) {
+  return area.mode == KeyMode::kRaw && area.v2 ? PlainKey(area.mode, area.keyspace, "") : Bytes();
+}
+
+Bytes BehindPrefix(Bytes prefix) {
+  ++prefix.back();
+  return prefix;
+}
+
+RequestVocabulary VocabularyOf(const EpisodeArea& area, std::vector<uint64_t> timestamps) {
+  const Bytes front = FrontOf(area);
+  const Bytes begin = front + area.prefix;
+  const auto padded = [&](size_t size) { return begin + Bytes(size - area.prefix.size(), 'k'); };
+  const size_t longest = area.mode == KeyMode::kRaw ? kKeyBytesMax : kTxnKeyBytesMax;
+  // Row keys encode mode, keyspace and user key in groups of eight bytes.
+  const Bytes fills_its_group = padded((area.prefix.size() + 12) / 8 * 8 - 4);
+  RequestVocabulary vocabulary{.keys = {begin + "a", begin + "a" + '\0', fills_its_group, begin + "\xff"},
+                               .boundary_keys = {"", front, padded(longest), padded(longest + 1)},
+                               .begin = begin,
+                               .end = BehindPrefix(begin),
+                               .boundary_begins = {begin, begin + "a", padded(longest + 1)},
+                               .boundary_ends = {BehindPrefix(begin), begin + "\xff", padded(longest + 6)},
+                               .timestamps = std::move(timestamps)};
+  if (!front.empty()) vocabulary.boundary_keys.push_back(area.prefix + "without a keyspace");
+  if (area.keyspace == Keyspace()) return vocabulary;
+  for (const Bytes& unbounded : {Bytes(), front}) {
+    vocabulary.boundary_begins.push_back(unbounded);
+    vocabulary.boundary_ends.push_back(unbounded);
+  }
+  return vocabulary;
+}
+
+bool HasAnyError(const StoreAnswer& answer) {
+  bool found = answer.rejection.has_value();
+  ForEachMessage(*answer.response, [&found](const Message& part) {
+    found = found || part.GetDescriptor() == kvrpcpb::KeyError::descriptor();
+  });
+  return found;
+}
+
+/// Moves the generator on as a client would, some of the time. Returns the method that such a client would send next.
+std::optional<StoreMethod> Proceed(StoreMethod sent, const StoreAnswer& answer, RequestGenerator& generator,
+                                   Random& random) {
+  const bool succeeded = !HasAnyError(answer);
+  bool committed = succeeded && sent == StoreMethod::kKvCommit;
+  if (const auto* prewritten = dynamic_cast<const kvrpcpb::PrewriteResponse*>(answer.response.get())) {
+    generator.Learn(std::max(prewritten->min_commit_ts(), prewritten->one_pc_commit_ts()));
+    committed = prewritten->one_pc_commit_ts() != 0;
+  }
+  if (random.Chance(committed ? 0.7 : 0.1)) {
+    generator.NextTransaction();
+    return random.Chance(0.6) ? StoreMethod::kKvPrewrite : StoreMethod::kKvPessimisticLock;
+  }
+  if (random.Chance(0.1)) generator.AnyTransaction();
+  if (succeeded && sent == StoreMethod::kKvPrewrite && !committed) return StoreMethod::kKvCommit;
+  if (succeeded && sent == StoreMethod::kKvPessimisticLock) return StoreMethod::kKvPrewrite;
+  return std::nullopt;
+}
+
+void MakeLockIndependent(Message& request) {
+  const auto keep_first = [](auto* locking) {
+    if (locking == nullptr || locking->mutations().empty()) return;
+    locking->mutable_mutations()->DeleteSubrange(1, locking->mutations_size() - 1);
+    locking->set_primary_lock(locking->mutations(0).key());
+    if constexpr (requires { locking->clear_secondaries(); }) locking->clear_secondaries();
+  };
+  keep_first(dynamic_cast<kvrpcpb::PrewriteRequest*>(&request));
+  keep_first(dynamic_cast<kvrpcpb::PessimisticLockRequest*>(&request));
+}
+
+/// With long runs of one byte shortened.
+std::string Abridged(const std::string& text) {
+  constexpr size_t kRunMax = 24;
+  std::string abridged;
+  for (size_t at = 0; at < text.size();) {
+    const size_t run = std::min(text.find_first_not_of(text[at], at), text.size()) - at;
+    abridged += run > kRunMax ? fmt::format("<{} times {}>", run, text[at]) : text.substr(at, run);
+    at += run;
+  }
+  return abridged;
+}
+
+std::unique_ptr<Message> CopyOfMessage(const Message& message) {
+  std::unique_ptr<Message> copy(message.New());
+  copy->CopyFrom(message);
+  return copy;
+}
+
+}  // namespace
+
+Episode::Episode(WorkloadClient& client, RegionChannel& channel, const EpisodePlan& plan, Random random,
+                 Deadline deadline, PossibleLocks& locks)
+    : client_(client),
+      channel_(channel),
+      plan_(plan),
+      random_(random),
+      deadline_(deadline),
+      locks_(locks),
+      check_(FrontOf(plan.area)),
+      duplicates_before_(Duplicates()) {}
+
+Status Episode::Run() {
+  Status status = SendAll();
+  for (auto& [start, keys] : locks_) {
+    if (status.ok()) std::erase_if(keys, [&, at = start](const Bytes& key) { return check_.IsSettled(key, at); });
+  }
+  if (status.code() == StatusCode::kCorruption) status = UnlessExplained(status);
+  if (status.code() == StatusCode::kCancelled) return Status::Ok();
+  if (status.ok()) ORRERY_PROBE(client_.runtime.probes, "workload.requests.episode_completed");
+  if (status.code() != StatusCode::kCorruption) return status;
+  std::string report = fmt::format("the last of these requests has a wrong response: {}", status.message());
+  for (Logged& logged : log_) {
+    const StoreAnswer answer{.response = std::move(logged.response), .rejection = logged.rejection};
+    report +=
+        fmt::format("\n  {} {{{}}}{}\n    -> {}", MethodName(logged.method->method), logged.request->ShortDebugString(),
+                    logged.had_unknown_attempt ? ", after an attempt with an unknown outcome" : "", answer.ToString());
+  }
+  return {StatusCode::kCorruption, Abridged(report)};
+}
+
+Result<std::vector<uint64_t>> Episode::TakeTimestamps() {
+  std::vector<uint64_t> timestamps;
+  if (plan_.area.mode == KeyMode::kRaw) return std::vector<uint64_t>{1, 2, 3, 4};  // For fields that nothing reads.
+  for (int batch = 0; batch < 2; ++batch) {
+    if (batch > 0) client_.runtime.scheduler.SleepFor(kTimestampGap);
+    const Result<uint64_t> last = client_.pd->Call<uint64_t>(
+        PdMethod::kTimestamps, EncodePd(TakeRequest{.count = kTimestampsPerBatch}), deadline_);
+    if (!last.ok()) return DeadlinePassed(last.status());
+    for (uint64_t below = kTimestampsPerBatch; below-- > 0;) timestamps.push_back(*last - below);
+  }
+  first_timestamp_ = timestamps.front();
+  return timestamps;
+}
+
+const ModelledMethod& Episode::DrawMethod(std::optional<StoreMethod> successor) {
+  const KeyMode mode = plan_.area.mode;
+  if (successor && mode == KeyMode::kTransactional && random_.Chance(0.5)) return ModelledMethodOf(*successor);
+  if (plan_.focus && random_.Chance(0.3)) return ModelledMethodOf(*plan_.focus);
+  std::vector<const ModelledMethod*> weighted;
+  for (const ModelledMethod& method : ModelledMethods()) {
+    if (method.mode != mode || (method.method == StoreMethod::kUnsafeDestroyRange && !plan_.single_store)) continue;
+    weighted.insert(weighted.end(), method.weight, &method);
+  }
+  return *DrawOneOf(random_, weighted);
+}
+
+Status Episode::SendAll() {
+  const Instant began = client_.runtime.clock.Now();
+  const Instant half_time = began + (deadline_.at() - began) / 2;
+  ORRERY_ASSIGN_OR_RETURN(std::vector<uint64_t> timestamps, TakeTimestamps());
+  RequestGenerator generator(random_.Split("generator"), VocabularyOf(plan_.area, std::move(timestamps)));
+  if (plan_.area.mode == KeyMode::kTransactional) ORRERY_RETURN_IF_ERROR(ClearRange(generator.vocabulary()));
+  const Bytes forbidden = plan_.granted.empty() ? Bytes() : BehindPrefix(plan_.granted) + "forbidden";
+  std::optional<StoreMethod> successor = StoreMethod::kKvPrewrite;
+  for (uint32_t i = 0; i < plan_.requests; ++i) {
+    if (client_.runtime.clock.Now() >= half_time) return ModelUndefined("its time is up");
+    const bool repeats = i > 0 && random_.Chance(kRepeatShare);
+    const Logged* repeated = repeats ? &log_[log_.size() - 1 - random_.Below(i)] : nullptr;
+    const ModelledMethod& method = repeated != nullptr ? *repeated->method : DrawMethod(successor);
+    std::unique_ptr<Message> request = NewMessage(method.request);
+    if (repeated != nullptr) {
+      request->CopyFrom(*repeated->request);
+    } else {
+      const bool trespasses =
+          !forbidden.empty() && !ResolvesForeignLocks(method.method) && random_.Chance(kForbiddenShare);
+      generator.Fill(*request, trespasses ? &forbidden : nullptr);
+      if (plan_.independent_locks) MakeLockIndependent(*request);
+    }
+    ORRERY_ASSIGN_OR_RETURN(const StoreAnswer answer, Exchange(method, *request));
+    successor = Proceed(method.method, answer, generator, random_);
+  }
+  return ReadFinalState(generator.vocabulary());
+}
+
+/// A range deletion also tells the simulator's audit of versions to leave the range alone. That audit relies on clients
+/// to take each commit timestamp after the prewrite, and generated requests do not.
+Status Episode::ClearRange(const RequestVocabulary& vocabulary) {
+  kvrpcpb::DeleteRangeRequest request;
+  request.set_start_key(vocabulary.begin);
+  request.set_end_key(vocabulary.end);
+  return Exchange(ModelledMethodOf(StoreMethod::kKvDeleteRange), request).status();
+}
+
+Status Episode::ReadFinalState(const RequestVocabulary& vocabulary) {
+  if (plan_.area.mode == KeyMode::kRaw) {
+    kvrpcpb::RawScanRequest scan;
+    scan.set_start_key(vocabulary.begin);
+    scan.set_end_key(vocabulary.end);
+    scan.set_limit(UINT32_MAX);
+    return Exchange(ModelledMethodOf(StoreMethod::kRawScan), scan).status();
+  }
+  for (const Bytes& key : vocabulary.keys) {
+    kvrpcpb::MvccGetByKeyRequest inspect;
+    inspect.set_key(key);
+    ORRERY_RETURN_IF_ERROR(Exchange(ModelledMethodOf(StoreMethod::kMvccGetByKey), inspect).status());
+  }
+  return Status::Ok();
+}
+
+void Episode::NoteLocks(const Message& request) {
+  const auto note = [this](const auto* locking) {
+    if (locking == nullptr || locking->start_version() == 0 || locking->start_version() >= kUnissuedTimestamp) return;
+    for (const kvrpcpb::Mutation& mutation : locking->mutations()) {
+      if (!mutation.key().starts_with(plan_.area.prefix) || mutation.key().size() > kTxnKeyBytesMax) continue;
+      locks_[locking->start_version()].insert(mutation.key());
+    }
+  };
+  if (plan_.area.mode == KeyMode::kRaw) return;
+  note(dynamic_cast<const kvrpcpb::PrewriteRequest*>(&request));
+  note(dynamic_cast<const kvrpcpb::PessimisticLockRequest*>(&request));
+}
+
+Result<StoreAnswer> Episode::Exchange(const ModelledMethod& method, Message& request) {
+  const EpisodeArea& area = plan_.area;
+  NoteLocks(request);
+  Logged& logged = log_.emplace_back(Logged{.method = &method,
+                                            .request = CopyOfMessage(request),
+                                            .response = NewMessage(method.response),
+                                            .rejection = std::nullopt,
+                                            .had_unknown_attempt = false});
+  const bool has_keyspace = area.keyspace != Keyspace();
+  RegionChannel::Delivery delivery =
+      channel_.Send(method, request, RowKey(area.mode, area.keyspace, has_keyspace ? "" : area.prefix),
+                    RowKey(area.mode, area.keyspace, has_keyspace ? "\xff" : BehindPrefix(area.prefix)));
+  logged.had_unknown_attempt = delivery.had_unknown_attempt;
+  const Status& failure = delivery.answer.status();
+  if (failure.code() == StatusCode::kTimeout || failure.code() == StatusCode::kCancelled) return failure;
+  if (failure.code() == StatusCode::kVersionMismatch && method.method == StoreMethod::kRawMutate) {
+    return ModelUndefined("the store is of release 0.1.0");
+  }
+  if (failure.code() == StatusCode::kNoSpace && client_.LacksSpace(failure)) return ModelUndefined("disks are full");
+  if (!failure.ok()) return Status(StatusCode::kCorruption, "it failed with " + failure.ToString());
+
+  const StoreAnswer& answer = *delivery.answer;
+  logged.response->CopyFrom(*answer.response);
+  logged.rejection = answer.rejection;
+  if (!plan_.granted.empty() && !IsWithinGrant(plan_.granted, method, request)) {
+    if (!answer.rejection) return Status(StatusCode::kCorruption, "expected a rejection by access control");
+    ORRERY_PROBE(client_.runtime.probes, "workload.requests.denied");
+  } else {
+    if (delivery.had_unknown_attempt) ORRERY_RETURN_IF_ERROR(check_.AddUnanswered(method, request));
+    ORRERY_RETURN_IF_ERROR(check_.Check(method, request, answer));
+    ORRERY_PROBE(client_.runtime.probes, "workload.requests.checked");
+    if (delivery.had_unknown_attempt) ORRERY_PROBE(client_.runtime.probes, "workload.requests.checked_after_retry");
+  }
+  if (plan_.listener) plan_.listener(method, request, answer);
+  return std::move(delivery.answer);
+}
+
+uint64_t Episode::Duplicates() const {
+  return client_.observer == nullptr ? 0 : client_.observer->Duplicates();
+}
+
+Status Episode::UnlessExplained(const Status& mismatch) {
+  if (Duplicates() != duplicates_before_) return ModelUndefined("the network has delivered a message twice");
+  if (first_timestamp_ == 0) return mismatch;
+  const Result<Timestamp> now = client_.pd->GetTimestamp(deadline_);
+  if (!now.ok()) return DeadlinePassed(now.status());
+  if (milliseconds(PhysicalMs(*now) - PhysicalMs(Timestamp(first_timestamp_))) < client_.retention) return mismatch;
+  return ModelUndefined("garbage collection may have overtaken the episode");
+}
+
+}  // namespace orrery

@@ -1,0 +1,86 @@
+#pragma once
+
+#include <functional>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "workloads/requests/region_channel.h"
+#include "workloads/requests/request_generator.h"
+
+namespace orrery {
+
+/// The user keys of episodes begin with this, behind a workload's own prefix. Their transactions break the protocol on
+/// purpose.
+inline constexpr char kGeneratedKeyPrefix[] = "generated/";
+
+/// One short sequence of generated requests, on keys and timestamps that nothing else uses.
+struct EpisodePlan {
+  using Listener = std::function<void(const ModelledMethod&, const google::protobuf::Message&, const StoreAnswer&)>;
+
+  /// Outside the default keyspace, the episode must have the whole keyspace to itself: its ranges may be unbounded.
+  EpisodeArea area;
+  uint32_t requests = 16;
+  std::optional<StoreMethod> focus = std::nullopt;  ///< A method to send more often.
+  /// If not empty, the client may use only the keys that begin with this, and some requests name others.
+  Bytes granted = {};
+  /// There is only one store. Else UnsafeDestroyRange, which clients send to all of them, is left out.
+  bool single_store = false;
+  /// Each lock is its own primary, so that garbage collection can resolve whatever a killed client leaves.
+  bool independent_locks = false;
+  Listener listener = nullptr;  ///< Sees each request whose answer agreed with the model.
+};
+
+/// The keys that an episode may have locked, or may still lock with a request that is under way; by start timestamp.
+using PossibleLocks = std::map<uint64_t, std::set<Bytes>>;
+
+/// Sends the requests of an episode one after the other, and checks each answer.
+class Episode {
+ public:
+  /// The references outlive it. It keeps `locks` up to date, also if it is cancelled.
+  Episode(WorkloadClient& client, RegionChannel& channel, const EpisodePlan& plan, Random random, Deadline deadline,
+          PossibleLocks& locks);
+
+  /// Ok also if it had to stop because the model could not follow. Starts no request once half of its time is used up.
+  /// kCorruption: a wrong response, with the requests that led to it. kTimeout. Suspends.
+  Status Run();
+
+ private:
+  using Message = google::protobuf::Message;
+
+  /// All of these suspend. kCancelled ends the episode without a verdict.
+  Result<std::vector<uint64_t>> TakeTimestamps();
+  Status SendAll();
+  Status ClearRange(const RequestVocabulary& vocabulary);
+  Status ReadFinalState(const RequestVocabulary& vocabulary);
+  Result<StoreAnswer> Exchange(const ModelledMethod& method, Message& request);
+  /// `mismatch`, unless something outside the model explains it.
+  Status UnlessExplained(const Status& mismatch);
+
+  const ModelledMethod& DrawMethod(std::optional<StoreMethod> successor);
+  void NoteLocks(const Message& request);
+  uint64_t Duplicates() const;
+
+  WorkloadClient& client_;
+  RegionChannel& channel_;
+  const EpisodePlan& plan_;
+  Random random_;
+  Deadline deadline_;
+  PossibleLocks& locks_;
+  ResponseCheck check_;
+  uint64_t duplicates_before_;
+  uint64_t first_timestamp_ = 0;
+  /// Rendered only for a report.
+  struct Logged {
+    const ModelledMethod* method;
+    std::unique_ptr<Message> request;
+    std::unique_ptr<Message> response;
+    std::optional<std::string> rejection;
+    bool had_unknown_attempt;
+  };
+  std::vector<Logged> log_;
+};
+
+}  // namespace orrery

@@ -1,0 +1,147 @@
+#include "workloads/requests/region_channel.h"
+
+#include <algorithm>
+
+#include "api/access_denied.h"
+#include "client/kv_client.h"
+#include "client/transaction.h"
+#include "runtime/base/probe.h"
+#include "runtime/clock.h"
+#include "runtime/rpc/rpc_client.h"
+#include "runtime/runtime.h"
+#include "workloads/requests/message_fields.h"
+
+namespace orrery {
+namespace {
+
+using google::protobuf::Message;
+
+constexpr Duration kLongestAttempt = milliseconds(1500);
+constexpr size_t kRememberedRegionsMax = 8;
+/// A follower that does not answer in this time is left for the leader.
+constexpr Duration kReplicaPatience = milliseconds(200);
+
+ClientOptions ChannelOptions(WorkloadClient& client, StoreId first) {
+  ClientOptions options;
+  options.stores = client.kv.router().stores();
+  std::ranges::rotate(options.stores, std::ranges::find(options.stores, first));
+  options.attempt_timeout = client.transactions->regions().patience();
+  options.attempt_timeout_max = kLongestAttempt;
+  return options;
+}
+
+/// The least time for one attempt. A store waits up to 1 s for a lock.
+Duration PatienceFor(const Message& request) {
+  const auto* locking = dynamic_cast<const kvrpcpb::PessimisticLockRequest*>(&request);
+  const bool waits_long = locking != nullptr && (locking->wait_timeout() == 0 || locking->wait_timeout() > 1);
+  return waits_long ? kLongestAttempt : Duration(0);
+}
+
+/// These errors promise that the attempt had no effect, apart from portions of a range, which a retry completes.
+bool IsCleanRefusal(const errorpb::Error& error) {
+  return error.has_not_leader() || error.has_epoch_not_match() || error.has_key_not_in_region() ||
+         error.has_region_not_found() || error.has_mismatch_peer_id() || error.has_store_not_match() ||
+         error.has_server_is_busy() || error.has_disk_full();
+}
+
+}  // namespace
+
+RegionChannel::RegionChannel(WorkloadClient& client, Routes& routes, EpisodeArea area, Random random, Deadline deadline)
+    : client_(client),
+      routes_(routes),
+      area_(std::move(area)),
+      random_(random),
+      deadline_(deadline),
+      sender_(client.runtime, *client.rpc, ChannelOptions(client, routes.answered), random.Split("sender")) {
+  for (const auto& [id, known] : routes_.known) sender_.regions().known().Learn(std::vector{known});
+}
+
+Bytes RegionChannel::Addressed(Message& request, const Region& region, const RegionMember& member) {
+  kvrpcpb::Context& context = *MutableContextOf(request);
+  context.set_region_id(region.id.value());
+  context.mutable_region_epoch()->set_version(region.epoch.version);
+  context.mutable_region_epoch()->set_conf_ver(region.epoch.conf_version);
+  context.mutable_peer()->set_id(member.peer.value());
+  context.mutable_peer()->set_store_id(member.life.store.value());
+  return request.SerializeAsString();
+}
+
+RegionChannel::Delivery RegionChannel::Send(const ModelledMethod& method, Message& request, const Bytes& first_row,
+                                            const Bytes& last_row) {
+  kvrpcpb::Context& context = *MutableContextOf(request);
+  context.set_request_source(kGeneratedRequestSource);
+  if (area_.v2) context.set_api_version(kvrpcpb::V2);
+  if (area_.v2) context.set_keyspace_id(area_.keyspace.id);
+  const bool may_follow = !method.writes && (context.replica_read() || context.stale_read());
+  Delivery delivery{.answer = DeadlinePassed(Status::Ok())};
+  for (Backoff backoff = sender_.NewBackoff(); !deadline_.PassedAt(client_.runtime.clock.Now());) {
+    const Result<RequestSender::Route> route = sender_.Locate({.row_key = first_row}, deadline_);
+    if (!route.ok()) break;
+    const Region& region = (*route)->region;
+    routes_.known.erase(region.id);  // Until it has answered.
+    if (!region.Contains(last_row)) {
+      sender_.regions().known().Forget(**route);
+      delivery.answer = Status(StatusCode::kCancelled, "a region border divides the keys");
+      return delivery;
+    }
+    std::optional<StoreAnswer> early = may_follow ? AskAnyReplica(method, request, region) : std::nullopt;
+    delivery.answer = early ? Result<StoreAnswer>(*std::move(early)) : AskLeader(method, request, *route, delivery);
+    if (delivery.answer.ok()) Remember(**route);
+    if (delivery.answer.code() != StatusCode::kEpochNotMatch) return delivery;
+    sender_.Pause(backoff, deadline_);
+  }
+  delivery.answer = DeadlinePassed(Status::Ok());
+  return delivery;
+}
+
+void RegionChannel::Remember(const RegionCache::Route& route) {
+  if (routes_.known.size() >= kRememberedRegionsMax) routes_.known.erase(routes_.known.begin());
+  routes_.answered = route.router.Target();
+  routes_.known[route.region.id] = {.region = route.region, .leader = routes_.answered, .leader_address = {}};
+}
+
+std::optional<StoreAnswer> RegionChannel::AskAnyReplica(const ModelledMethod& method, Message& request,
+                                                        const Region& region) {
+  const RegionMember& member = region.members[random_.Below(region.members.size())];
+  const Deadline soon = deadline_.Earlier(Deadline::After(client_.runtime.clock.Now(), kReplicaPatience));
+  const Result<Bytes> bytes =
+      client_.rpc->Call(Endpoint{NodeIdOf(member.life.store)}, method.method, Addressed(request, region, member), soon);
+  std::unique_ptr<Message> response = NewMessage(method.response);
+  if (!bytes.ok() || !response->ParseFromString(*bytes) || RegionErrorIn(*response) != nullptr) return std::nullopt;
+  ORRERY_PROBE(client_.runtime.probes, "workload.requests.replica_answered");
+  return StoreAnswer::Of(std::move(response));
+}
+
+Result<StoreAnswer> RegionChannel::AskLeader(const ModelledMethod& method, Message& request,
+                                             const RequestSender::Route& route, Delivery& delivery) {
+  std::unique_ptr<Message> response = NewMessage(method.response);
+  const auto encode = [&request](const RequestSender::Attempt& to) -> std::optional<Bytes> {
+    const RegionMember* member = to.region.MemberOn(to.store);
+    return member == nullptr ? std::nullopt : std::optional(Addressed(request, to.region, *member));
+  };
+  const auto refusal_in = [&](const Bytes& payload) -> std::optional<RegionRefusal> {
+    if (!response->ParseFromString(payload)) {
+      return RegionRefusal{.status = Status(StatusCode::kCorruption, "the response is malformed")};
+    }
+    const errorpb::Error* error = RegionErrorIn(*response);
+    if (error == nullptr || error->has_raft_entry_too_large()) return std::nullopt;
+    delivery.had_unknown_attempt |= !IsCleanRefusal(*error);
+    RegionRefusal refusal = RefusalOf(*error);
+    refusal.detail.regions.clear();  // Each API version spells their borders differently.
+    return refusal;
+  };
+  const SendOutcome outcome = sender_.SendToRegion(
+      route, {.method = method.method, .encode = encode, .refusal_in = refusal_in, .patience = PatienceFor(request)},
+      deadline_);
+  delivery.had_unknown_attempt |= outcome.maybe_applied;
+  // It may have waited for a lock of its own episode.
+  if (outcome.status.ok() && PatienceFor(request) != Duration(0)) client_.idle_until = client_.runtime.clock.Now();
+  if (IsAccessDenied(outcome.status)) {
+    return StoreAnswer{.response = NewMessage(method.response), .rejection = std::string(outcome.status.message())};
+  }
+  if (outcome.status.code() == StatusCode::kUnknownOutcome) return DeadlinePassed(outcome.status);
+  ORRERY_RETURN_IF_ERROR(outcome.status);
+  return StoreAnswer::Of(std::move(response));
+}
+
+}  // namespace orrery

@@ -1,0 +1,244 @@
+#include "workloads/requests/request_generator.h"
+
+#include <google/protobuf/descriptor.h>
+#include <google/protobuf/unknown_field_set.h>
+
+#include <algorithm>
+#include <array>
+
+#include "api/proto/kvrpcpb.pb.h"
+#include "api/timestamp.h"
+#include "runtime/base/assert.h"
+
+namespace orrery {
+namespace {
+
+/// The share of a request's fields that take a boundary value. Most requests have none, so that state builds up.
+constexpr double kBoundaryShares[] = {0, 0, 0, 0.05, 0.05, 0.3};
+/// Values of up to 255 bytes are stored inside their lock or commit record.
+constexpr size_t kGeneratedValueSizes[] = {0, 1, 8, 8, 8, 255, 256, 300};
+/// Longer than any run, whatever its clocks do.
+constexpr uint64_t kLastingTtlS = uint64_t{30} * 24 * 3600;
+
+bool NameIsOneOf(std::string_view name, std::initializer_list<std::string_view> names) {
+  return std::ranges::find(names, name) != names.end();
+}
+
+}  // namespace
+
+RequestGenerator::RequestGenerator(Random random, RequestVocabulary vocabulary)
+    : random_(random), vocabulary_(std::move(vocabulary)) {
+  for (size_t at = 0; at < vocabulary_.timestamps.size(); at += RequestVocabulary::kTimestampsPerTransaction) {
+    Transaction& transaction = transactions_.emplace_back(Transaction{.position = at, .keys = DrawKeys()});
+    transaction.for_update = vocabulary_.timestamps.at(at + random_.Below(2));
+    transaction.pessimistic = random_.Chance(0.4);
+  }
+  ORRERY_ASSERT(!transactions_.empty());
+}
+
+bool RequestGenerator::Skips(const Field& field) {
+  if (field.containing_type() != kvrpcpb::Context::descriptor()) return field.name() == "error";
+  // A write name needs a session, which the client library manages.
+  return NameIsOneOf(field.name(), {"region_id", "region_epoch", "peer", "cluster_id", "api_version", "keyspace_id",
+                                    "request_source", "write_name"});
+}
+
+void RequestGenerator::NextTransaction() {
+  current_ = (current_ + 1) % transactions_.size();
+}
+
+void RequestGenerator::AnyTransaction() {
+  current_ = random_.Below(transactions_.size());
+}
+
+void RequestGenerator::Learn(uint64_t timestamp) {
+  if (timestamp == 0) return;
+  learned_.push_back(timestamp);
+  transactions_[current_].chosen_commit = timestamp;
+}
+
+/// One to three different keys, in any order.
+std::vector<Bytes> RequestGenerator::DrawKeys() {
+  std::vector<Bytes> keys;
+  for (uint64_t draws = 1 + random_.Below(3); draws > 0; --draws) {
+    Bytes key = DrawOneOf(random_, vocabulary_.keys);
+    if (std::ranges::find(keys, key) == keys.end()) keys.push_back(std::move(key));
+  }
+  return keys;
+}
+
+void RequestGenerator::Fill(google::protobuf::Message& request, const Bytes* forbidden) {
+  const google::protobuf::Descriptor& type = *request.GetDescriptor();
+  boundary_share_ = DrawOneOf(random_, kBoundaryShares);
+  reverse_ = type.FindFieldByName("reverse") != nullptr && random_.Chance(0.5);
+  locks_pessimistically_ = &type == kvrpcpb::PessimisticLockRequest::descriptor();
+  keys_ = random_.Chance(0.7) ? current().keys : DrawKeys();
+  forbidden_ = forbidden;
+  FillMessage(request, 0);
+}
+
+void RequestGenerator::FillMessage(google::protobuf::Message& message, size_t index) {
+  const google::protobuf::Descriptor& type = *message.GetDescriptor();
+  const google::protobuf::Reflection& fields = *message.GetReflection();
+  google::protobuf::UnknownFieldSet scalars;  // The wire format is the same for numbers of all types.
+  for (int i = 0; i < type.field_count(); ++i) {
+    const Field& field = *type.field(i);
+    for (size_t n = 0, count = CountOf(field); n < count; ++n) {
+      if (field.cpp_type() == Field::CPPTYPE_MESSAGE) {
+        FillMessage(
+            field.is_repeated() ? *fields.AddMessage(&message, &field) : *fields.MutableMessage(&message, &field), n);
+      } else if (field.cpp_type() == Field::CPPTYPE_STRING) {
+        scalars.AddLengthDelimited(field.number(), BytesOf(field, index + n));
+      } else {
+        scalars.AddVarint(field.number(), NumberOf(field, index + n));
+      }
+    }
+  }
+  Bytes wire;
+  const bool merged = scalars.SerializeToString(&wire) && message.MergeFromString(wire);
+  ORRERY_ASSERT_THAT(merged, type.full_name());
+}
+
+/// A list that is longer than the request's keys repeats a key.
+size_t RequestGenerator::CountOf(const Field& field) {
+  const std::string& name = field.name();
+  if (Skips(field)) return 0;
+  if (!field.is_repeated()) return 1;
+  if (AtBoundary()) return random_.Below(5);
+  if (NameIsOneOf(name, {"resolved_locks", "committed_locks", "for_update_ts_constraints"})) {
+    return random_.Chance(0.25) ? 1 : 0;
+  }
+  if (name == "txn_infos") return DrawNumberOf(random_, {0, 0, 1, 2, 3});
+  if (name == "ranges") return 1 + random_.Below(2);
+  if (name == "ttls") return DrawNumberOf(random_, {0, 1, keys_.size()});
+  if (name == "secondaries") return current().keys.size() - 1;
+  const bool may_mean_region =
+      NameIsOneOf(field.containing_type()->name(), {"ResolveLockRequest", "PessimisticRollbackRequest"});
+  return may_mean_region && random_.Chance(0.4) ? 0 : keys_.size();
+}
+
+uint64_t RequestGenerator::NumberOf(const Field& field, size_t index) {
+  const std::string& name = field.name();
+  if (field.cpp_type() == Field::CPPTYPE_ENUM) return EnumOf(field);
+  if (field.cpp_type() == Field::CPPTYPE_BOOL) return FlagOf(name) ? 1 : 0;
+  if (NameIsOneOf(name, {"start_version", "start_ts", "lock_ts"})) return StartTimestamp(false);
+  if (NameIsOneOf(name, {"txn", "resolved_locks", "committed_locks"})) return StartTimestamp(index > 0);
+  if (name.ends_with("version") || name.ends_with("_ts") || name == "status") return TimestampOf(name);
+  if (name.ends_with("lock_ttl")) return LockTtl();
+  if (NameIsOneOf(name, {"ttl", "ttls"})) {
+    if (AtBoundary()) return DrawNumberOf(random_, {kRawTtlMaxS, kRawTtlMaxS + 1, UINT64_MAX});
+    return DrawNumberOf(random_, {0, kLastingTtlS, 2 * kLastingTtlS});
+  }
+  // These two are the exception: a time limit of 1 ms would fail every attempt, and most waits for a lock take 1 s.
+  if (name == "max_execution_duration_ms") return DrawNumberOf(random_, {0, 0, 60'000, UINT64_MAX});
+  if (name == "wait_timeout" && (!AtBoundary() || random_.Chance(0.8))) return DrawNumberOf(random_, {UINT64_MAX, 1});
+  if (AtBoundary()) {
+    return DrawNumberOf(random_, {0, 1, INT32_MAX, UINT32_MAX, INT64_MAX, uint64_t{1} << 63, UINT64_MAX});
+  }
+  if (name == "index") return random_.Below(keys_.size());
+  if (name.ends_with("limit")) return DrawNumberOf(random_, {1, 2, 3, 100, 100});
+  if (name.find("bytes") != std::string::npos) return DrawNumberOf(random_, {0, 0, 0, 1, 8, 255, 256, 600});
+  return random_.Below(4);
+}
+
+bool RequestGenerator::FlagOf(std::string_view name) {
+  if (name == "reverse") return reverse_ != AtBoundary();
+  const bool seldom = NameIsOneOf(name, {"skip_constraint_check", "try_one_pc", "replica_read", "stale_read"});
+  return random_.Chance(seldom ? 0.15 : 0.35);
+}
+
+uint64_t RequestGenerator::EnumOf(const Field& field) {
+  const std::string& name = field.name();
+  const auto values = static_cast<uint64_t>(field.enum_type()->value_count());
+  if (AtBoundary()) return random_.Below(values + 1);
+  if (name == "isolation_level") return random_.Chance(0.2) ? kvrpcpb::RC : kvrpcpb::SI;
+  if (name == "assertion" && random_.Chance(0.7)) return kvrpcpb::None;
+  if (name != "op") return random_.Below(values);
+  if (locks_pessimistically_) return kvrpcpb::PessimisticLock;
+  if (random_.Chance(0.6)) return random_.Chance(0.75) ? kvrpcpb::Put : kvrpcpb::Del;
+  return DrawOneOf(random_, std::array{kvrpcpb::Put, kvrpcpb::Lock, kvrpcpb::Insert, kvrpcpb::CheckNotExists});
+}
+
+/// Never a valid timestamp that somebody else may have started at: requests can end a transaction in a whole region.
+uint64_t RequestGenerator::StartTimestamp(bool of_any) {
+  const bool at_boundary = AtBoundary();
+  if (at_boundary && random_.Chance(0.5)) return DrawNumberOf(random_, {0, kUnissuedTimestamp, UINT64_MAX});
+  return StartOf(at_boundary || of_any ? transactions_[random_.Below(transactions_.size())] : current());
+}
+
+uint64_t RequestGenerator::AfterStart(size_t span) {
+  const size_t position = current().position + 1 + random_.Below(span);
+  return vocabulary_.timestamps[std::min(position, vocabulary_.timestamps.size() - 1)];
+}
+
+uint64_t RequestGenerator::TimestampOf(std::string_view name) {
+  // A commit may fall on the start of the next transaction, or behind it.
+  constexpr size_t kCommitSpan = RequestVocabulary::kTimestampsPerTransaction + 1;
+  const uint64_t start = StartOf(current());
+  if (AtBoundary()) {
+    if (random_.Chance(0.5)) return DrawOneOf(random_, vocabulary_.timestamps);
+    return DrawNumberOf(random_, {0, start, kUnissuedTimestamp, UINT64_MAX - 1, UINT64_MAX});
+  }
+  if (name.ends_with("for_update_ts")) {
+    if (random_.Chance(0.15)) return AfterStart(kCommitSpan);
+    return current().pessimistic || locks_pessimistically_ ? current().for_update : 0;
+  }
+  if (name == "min_commit_ts") return random_.Chance(0.3) ? 0 : AfterStart(2);
+  if (name == "max_commit_ts") return random_.Chance(0.7) ? 0 : AfterStart(kCommitSpan);
+  if (name == "commit_version" || name == "status") {
+    if (random_.Chance(name == "status" ? 0.4 : 0.15)) return 0;
+    return current().chosen_commit != 0 && random_.Chance(0.8) ? current().chosen_commit : AfterStart(kCommitSpan);
+  }
+  if (!learned_.empty() && random_.Chance(0.3)) {
+    const uint64_t chosen = DrawOneOf(random_, learned_);
+    return chosen - random_.Below(2);
+  }
+  if (random_.Chance(0.25)) return DrawNumberOf(random_, {vocabulary_.timestamps.back(), UINT64_MAX});
+  return random_.Chance(0.6) ? AfterStart(2 * kCommitSpan) : DrawOneOf(random_, vocabulary_.timestamps);
+}
+
+/// In milliseconds: mostly such that the lock just expires within the episode's timestamps, or just does not.
+uint64_t RequestGenerator::LockTtl() {
+  if (AtBoundary()) return DrawNumberOf(random_, {0, INT64_MAX, UINT64_MAX});
+  const uint64_t age = PhysicalMs(Timestamp(vocabulary_.timestamps.back())) - PhysicalMs(Timestamp(StartOf(current())));
+  return DrawNumberOf(random_, {std::max<uint64_t>(age, 1) - 1, age, 3000});
+}
+
+Bytes RequestGenerator::BytesOf(const Field& field, size_t index) {
+  const std::string& name = field.name();
+  if (name.ends_with("value")) return ValueOf(name);
+  if (NameIsOneOf(name, {"start_key", "start", "begin"})) return BoundOf(!reverse_);
+  if (NameIsOneOf(name, {"end_key", "end"})) return BoundOf(reverse_);
+  if (NameIsOneOf(name, {"key", "keys", "primary_key", "primary_lock", "secondaries"})) return KeyOf(name, index);
+  if (!AtBoundary()) return name == "cf" && random_.Chance(0.3) ? "default" : "";
+  if (field.type() == Field::TYPE_STRING) return "text";
+  return DrawOneOf(random_, std::array<Bytes, 3>{"lock", "\xff\xfe\"\n", Bytes(257, '\x80')});
+}
+
+Bytes RequestGenerator::KeyOf(std::string_view name, size_t index) {
+  if (forbidden_ != nullptr && random_.Chance(0.4)) return *forbidden_;
+  if (AtBoundary()) return DrawOneOf(random_, random_.Chance(0.5) ? vocabulary_.boundary_keys : vocabulary_.keys);
+  const std::vector<Bytes>& all = current().keys;
+  if (name.starts_with("primary")) return all.front();
+  return name == "secondaries" ? all[(index + 1) % all.size()] : keys_[index % keys_.size()];
+}
+
+Bytes RequestGenerator::BoundOf(bool lower) {
+  if (forbidden_ != nullptr && random_.Chance(0.4)) return *forbidden_;
+  if (AtBoundary() || random_.Chance(0.2)) {
+    return DrawOneOf(random_, lower ? vocabulary_.boundary_begins : vocabulary_.boundary_ends);
+  }
+  if (random_.Chance(0.6)) return lower ? vocabulary_.begin : vocabulary_.end;
+  const Bytes key = DrawOneOf(random_, vocabulary_.keys);
+  return random_.Chance(0.3) ? key + '\0' : key;
+}
+
+/// Values that are not empty differ from each other, as far as their size allows.
+Bytes RequestGenerator::ValueOf(std::string_view name) {
+  if (name == "previous_value") return DrawOneOf(random_, values_);
+  Bytes value(1, static_cast<char>('0' + values_.size()));
+  value.resize(DrawOneOf(random_, kGeneratedValueSizes), '.');
+  return values_.emplace_back(std::move(value));
+}
+
+}  // namespace orrery
