@@ -24,7 +24,7 @@ constexpr Duration kReplicaPatience = milliseconds(200);
 ClientOptions ChannelOptions(WorkloadClient& client, StoreId first) {
   ClientOptions options;
   options.stores = client.kv.router().stores();
-  std::ranges::rotate(options.stores, std::ranges::find(options.stores, first));
+  std::rotate(options.stores.begin(), std::ranges::find(options.stores, first), options.stores.end());
   options.attempt_timeout = client.transactions->regions().patience();
   options.attempt_timeout_max = kLongestAttempt;
   return options;
