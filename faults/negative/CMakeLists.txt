@@ -1,1 +1,9 @@
-# Tests in which each invariant fails.
+# Tests in which each invariant fails. tests/lint/tested_invariants.py checks that none is without one.
+orrery_library(orrery_saboteur
+  SOURCES sabotaged_run.cc saboteur.cc
+  LIBRARIES orrery_faults)
+orrery_test(orrery_negative_test
+  SOURCES
+    cluster_invariants_test.cc recovery_drill_test.cc redis_sabotage_test.cc replica_invariants_test.cc
+    workload_sabotage_test.cc
+  LIBRARIES orrery_sim_interpose orrery_sim_rocks_hooks orrery_saboteur)

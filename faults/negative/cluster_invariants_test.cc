@@ -1,0 +1,121 @@
+// The checks of a whole cluster and of a whole run fail when something happens that no fault accounts for.
+
+#include <doctest/doctest.h>
+
+#include <memory>
+#include <utility>
+
+#include "faults/cluster/sim_cluster.h"
+#include "faults/run/simulation.h"
+#include "faults/scenario/knobs.h"
+#include "faults/scenario/run_plan.h"
+#include "runtime/process.h"
+#include "runtime/runtime.h"
+#include "sim/disk/sim_file.h"
+
+namespace orrery::faults {
+namespace {
+
+struct FoundedCluster {
+  FoundedCluster() {
+    cluster.Initialise();
+    AwaitOperator();
+  }
+  ~FoundedCluster() {
+    for (const NodeId node : world.nodes()) world.Crash(node, sim::CrashKind::kProcessKill);
+  }
+
+  void AwaitOperator() {
+    REQUIRE(world.RunUntil([this] { return cluster.OperatorIdle(); }, seconds(60)) == sim::RunOutcome::kConditionMet);
+  }
+  const std::string& violation() const { return cluster.oracle().verdict().law; }
+
+  sim::World world{{.choices = {.seed = 1}}};
+  SimCluster cluster{world, {.spares = 1, .options = DrawStoreOptions(Random(1), false)}};
+};
+
+TEST_CASE_FIXTURE(FoundedCluster, "Cluster invariants: the members change without the operator's request") {
+  for (const uint64_t store : {2, 3}) {
+    cluster.AskToReadd(StoreId(store));
+    AwaitOperator();
+  }
+  CHECK(violation().empty());
+  cluster.RunOnStranger("add", [](ClientHost& host) {
+    CHECK(host.admin().ChangeMembers({SimCluster::AsMember(StoreId(4))}, {}, host.DeadlineIn(seconds(10))).ok());
+  });
+  world.RunFor(seconds(10));
+  cluster.AskToReadd(StoreId(2));
+  AwaitOperator();
+  CHECK(violation() == "membership-kept");
+}
+
+TEST_CASE_FIXTURE(FoundedCluster, "Cluster invariants: a store keeps running after a write to a table has failed") {
+  // The test writes the table itself, so the store does not learn of the error.
+  sim::SimDisk& disk = world.DiskOf(NodeIdOf(StoreId(1)));
+  const auto table = disk.OpenFile("engine/999999.sst", OpenMode::kCreate).value();
+  disk.SetFault(sim::DiskFault::kWriteError, sim::PathClass::kTable, {.probability = 1, .times_max = 1});
+  REQUIRE_FALSE(table->Append("block").ok());
+  const auto after = [&](Duration span) {
+    world.RunFor(span);
+    cluster.LookAtDisks();
+    return violation();
+  };
+  CHECK(after(seconds(0)).empty());
+  CHECK(after(seconds(2)).empty());
+  CHECK(after(seconds(2)) == "failed-write-ends-store");
+}
+
+/// Acts once, when the cluster is initialised.
+class Intervention final : public ExternalClients {
+ public:
+  explicit Intervention(std::function<void(sim::World&)> action) : action_(std::move(action)) {}
+
+  void Start(sim::World& world) override { action_(world); }
+  bool finished() const override { return false; }
+
+ private:
+  std::function<void(sim::World&)> action_;
+};
+
+RunPlan FaultlessPlan(bool placement) {
+  Scenario scenario{.placement = placement, .safety = seconds(1), .liveness_limit = seconds(5), .random_knobs = false};
+  if (!placement) scenario.workloads.push_back({.name = "register", .options = {.clients = 1}});
+  return DrawPlan(scenario, {.seed = 1});
+}
+
+std::string OutcomeAfter(std::function<void(sim::World&)> action) {
+  Intervention intervention(std::move(action));
+  return RunPlanned(FaultlessPlan(false), {.external = &intervention}).outcome;
+}
+
+TEST_CASE("Run invariants: the runs of these tests pass without sabotage") {
+  CHECK(RunPlanned(FaultlessPlan(false), {}).outcome == "ok");
+  CHECK(RunPlanned(FaultlessPlan(true), {}).outcome == "ok");
+}
+
+TEST_CASE("Run invariants: a store exits without a fault") {
+  const auto exit = [](sim::World& world) {
+    world.RunInNode(NodeId(3), [](Runtime& store) { store.process.Exit(Status(StatusCode::kIoError, "made up")); });
+  };
+  CHECK(OutcomeAfter(exit) == "unexplained-exit");
+}
+
+TEST_CASE("Run invariants: a store that is up never catches up") {
+  struct Idle final : Node {
+    void RequestStop() override {}
+  };
+  const auto replace = [](sim::World& world) {
+    world.SetFactory(NodeId(3), [](Runtime&) { return std::make_unique<Idle>(); });
+    world.Restart(NodeId(3), sim::CrashKind::kProcessKill);
+  };
+  CHECK(OutcomeAfter(replace) == "no-progress");
+}
+
+TEST_CASE("Run invariants: regions keep fewer replicas than the run has configured") {
+  RunPlan plan = FaultlessPlan(true);
+  plan.shape.configure = [](StoreConfig& config) { config.placement.replicas = 1; };
+  CHECK(RunPlanned(std::move(plan), {}).outcome == "regions-unsettled");
+}
+
+}  // namespace
+}  // namespace orrery::faults

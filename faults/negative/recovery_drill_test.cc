@@ -1,0 +1,181 @@
+// Each invariant of the recovery drill fails when the disks or the data are tampered with behind its back.
+
+#include "faults/recovery/recovery_drill.h"
+
+#include <doctest/doctest.h>
+
+#include <memory>
+#include <utility>
+
+#include "faults/scenario/knobs.h"
+#include "sim/disk/sim_disk.h"
+#include "sim/event_log.h"
+
+namespace orrery::faults {
+namespace {
+
+/// Three stores whose drill has been writing for a second. One of them will survive.
+class DrillScene final : private sim::EventSink {
+ public:
+  explicit DrillScene(uint64_t seed = 1)
+      : world({.choices = {.seed = seed}, .events = this}), drill(cluster, executor, shape, Random(seed)) {
+    cluster.Initialise();
+    REQUIRE(world.RunUntil([this] { return cluster.initialised(); }, seconds(60)) == sim::RunOutcome::kConditionMet);
+    drill.StartClients();
+    world.RunFor(seconds(1));
+  }
+  ~DrillScene() override {
+    for (const NodeId node : world.nodes()) world.Crash(node, sim::CrashKind::kProcessKill);
+  }
+
+  /// Runs `sabotage` once, inside the first event at which `condition` holds.
+  void When(std::function<bool()> condition, std::function<void()> sabotage) {
+    condition_ = std::move(condition);
+    sabotage_ = std::move(sabotage);
+  }
+  std::string Outcome() {
+    return drill.Run(seconds(30), [] {}).value_or(Failure{.outcome = "ok"}).outcome;
+  }
+
+  void ForEachDisk(const std::function<void(StoreId, sim::SimDisk&)>& visit) {
+    for (const StoreId store : cluster.stores()) visit(store, world.DiskOf(NodeIdOf(store)));
+  }
+  void KillStores() {
+    for (const StoreId store : cluster.stores()) world.Crash(NodeIdOf(store), sim::CrashKind::kProcessKill);
+  }
+  bool IsUp(StoreId store) const { return world.IsUp(NodeIdOf(store)); }
+  /// The new cluster gets its client as soon as there is a plan.
+  bool HasPlan() const { return std::ranges::count(world.nodes(), NewClient()) > 0; }
+  static NodeId NewClient() { return SimCluster::ClientNode(0); }
+
+ private:
+  void Append(const sim::EventRecord&, const sim::Actor&) override {
+    if (sabotage_ && condition_()) std::exchange(sabotage_, nullptr)();
+  }
+
+  std::function<bool()> condition_;
+  std::function<void()> sabotage_;
+
+ public:
+  const ClusterShape shape{.placement = true, .options = DrawStoreOptions(Random(1), false)};
+  sim::World world;
+  SimCluster cluster{world, shape};
+  FaultExecutor executor{cluster, nullptr};
+  RecoveryDrill drill;
+};
+
+TEST_CASE("Recovery drill: it passes without sabotage") {
+  DrillScene scene;
+  CHECK(scene.Outcome() == "ok");
+  CHECK(scene.world.SightingOf("faults.recovery.finished").count == 1);
+}
+
+TEST_CASE("Recovery drill: a survivor cannot be inspected") {
+  DrillScene scene;
+  scene.KillStores();
+  scene.ForEachDisk([](StoreId, sim::SimDisk& disk) {
+    disk.Boot();
+    REQUIRE(disk.Remove("engine/CURRENT").ok());
+    disk.KillProcess();
+  });
+  CHECK(scene.Outcome() == "recovery-refused");
+}
+
+TEST_CASE("Recovery drill: no disk remembers an id that was in use") {
+  DrillScene scene;
+  std::map<StoreId, std::unique_ptr<sim::SimDisk>> backups;
+  scene.ForEachDisk([&](StoreId store, sim::SimDisk& disk) { backups[store] = disk.CrashClone(Random(1)); });
+  std::optional<Status> split;
+  scene.cluster.RunOnOperator("split", [&](ClientHost& host) {
+    const Bytes key = RowKey(KeyMode::kRaw, Keyspace(), "elsewhere");
+    split = host.admin().Split(key, RegionId(uint64_t{1} << 50), host.DeadlineIn(seconds(10)));
+  });
+  scene.world.RunUntil([&] { return split.has_value(); }, seconds(20));
+  REQUIRE((split && split->ok()));
+  scene.KillStores();
+  scene.ForEachDisk([&](StoreId store, sim::SimDisk& disk) { disk.PutBack(*backups.at(store)); });
+  CHECK(scene.Outcome() == "recovery-reissued");
+}
+
+TEST_CASE("Recovery drill: a half-applied directory is refused for another reason") {
+  std::string outcome = "ok";
+  // Only some seeds crash while they apply the plan.
+  for (uint64_t seed = 1; seed <= 20 && outcome == "ok"; ++seed) {
+    DrillScene scene(seed);
+    const auto fail_reads = [](StoreId, sim::SimDisk& disk) {
+      disk.SetFaultEverywhere(sim::DiskFault::kReadError, {.probability = 1});
+    };
+    scene.When([&] { return scene.world.SightingOf("faults.recovery.apply_crashed").count > 0; },
+               [&] { scene.ForEachDisk(fail_reads); });
+    outcome = scene.Outcome();
+  }
+  CHECK(outcome == "recovery-unfinished-start");
+}
+
+TEST_CASE("Recovery drill: a lost store keeps running with the new cluster's id") {
+  DrillScene scene;
+  const auto survivor_applies = [&] {
+    return scene.HasPlan() && std::ranges::any_of(scene.cluster.stores(), [&](StoreId id) { return scene.IsUp(id); });
+  };
+  // Without its disk, a lost store never learns which cluster it belongs to.
+  const auto stall_lost = [&](StoreId store, sim::SimDisk& disk) { disk.SetStuck(!scene.IsUp(store)); };
+  scene.When(survivor_applies, [&] { scene.ForEachDisk(stall_lost); });
+  CHECK(scene.Outcome() == "recovery-old-store");
+}
+
+TEST_CASE("Recovery drill: the new cluster does not serve") {
+  DrillScene scene;
+  scene.When([&] { return scene.HasPlan() && scene.world.IsUp(DrillScene::NewClient()); },
+             [&] { scene.ForEachDisk([](StoreId, sim::SimDisk& disk) { disk.SetStuck(true); }); });
+  CHECK(scene.Outcome() == "recovery-no-progress");
+}
+
+// No state of the disks makes the planner leave a gap, so the test hands the drill a plan of its own. Access checks do
+// not apply to the arguments of an explicit instantiation.
+std::optional<Failure> CheckPlanOf(RecoveryDrill& drill, const recovery::Plan& plan);
+template <auto kPlan, auto kCheck, auto kFailure>
+struct PlanCheck {
+  friend std::optional<Failure> CheckPlanOf(RecoveryDrill& drill, const recovery::Plan& plan) {
+    drill.*kPlan = plan;
+    return (drill.*kCheck)() ? std::nullopt : drill.*kFailure;
+  }
+};
+template struct PlanCheck<&RecoveryDrill::plan_, &RecoveryDrill::CheckPlan, &RecoveryDrill::failure_>;
+
+TEST_CASE("Recovery drill: the plan has a gap or an overlap") {
+  DrillScene scene;
+  const auto outcome = [&](const Bytes& left_end, const Bytes& right_begin, const Bytes& right_end) {
+    const recovery::Plan plan{.kept = {{.end = left_end}, {.begin = right_begin, .end = right_end}}};
+    return CheckPlanOf(scene.drill, plan).value_or(Failure{.outcome = "ok"}).outcome;
+  };
+  CHECK(outcome("m", "m", "") == "ok");
+  CHECK(outcome("m", "n", "") == "recovery-coverage");
+  CHECK(outcome("n", "m", "") == "recovery-coverage");
+  CHECK(outcome("m", "m", "z") == "recovery-coverage");
+}
+
+TEST_CASE("Write ledger: a value that is gone or was never written is reported, unless its loss is listed") {
+  sim::World world({.choices = {.seed = 1}});
+  SimCluster cluster(world, {.placement = true, .options = DrawStoreOptions(Random(1), false)});
+  cluster.Initialise();
+  REQUIRE(world.RunUntil([&] { return cluster.initialised(); }, seconds(60)) == sim::RunOutcome::kConditionMet);
+  bool done = false;
+  cluster.RunOnOperator("ledger", [&](ClientHost& host) {
+    const Deadline deadline = host.DeadlineIn(seconds(60));
+    const std::vector<recovery::LossRange> everything(1);
+    WriteLedger ledger;
+    CHECK(ledger.Overwrite(host, deadline).ok());
+    CHECK(ledger.Judge(host, {}, deadline)->law == "");
+    CHECK(host.kv().Delete("ledger/00", deadline).ok());
+    CHECK(ledger.Judge(host, {}, deadline)->law == "recovery-lost-write");
+    CHECK(ledger.Judge(host, everything, deadline)->law == "");
+    CHECK(host.kv().Put("ledger/00", "foreign", deadline).ok());
+    CHECK(ledger.Judge(host, everything, deadline)->law == "recovery-phantom-write");
+    done = true;
+  });
+  CHECK(world.RunUntil([&] { return done; }, seconds(60)) == sim::RunOutcome::kConditionMet);
+  for (const NodeId node : world.nodes()) world.Crash(node, sim::CrashKind::kProcessKill);
+}
+
+}  // namespace
+}  // namespace orrery::faults
