@@ -14,12 +14,15 @@ over the size limits with their size (they may shrink, not grow), and rules that
 import argparse
 import graphlib
 import os
+import pathlib
 import re
 import shutil
 import subprocess
 import sys
 from collections import namedtuple
 from collections.abc import Iterable, Iterator
+
+import tested_invariants
 
 Offence = namedtuple("Offence", "path line rule message")
 
@@ -439,6 +442,13 @@ def load(root, path):
     return Source(path, read(root, path), sibling)
 
 
+def check_invariants(root: str, sources: Iterable[Source]) -> Iterator[Offence]:
+    listing = pathlib.Path(root, tested_invariants.UNTESTED)
+    untested = listing.read_text() if listing.exists() else ""
+    for path, line, message in tested_invariants.check({source.path: source.text for source in sources}, untested):
+        yield Offence(path, line, "untested_invariant", message)
+
+
 def main():
     parser = argparse.ArgumentParser(description="Checks the house rules.")
     parser.add_argument("--root", default=os.path.join(os.path.dirname(os.path.abspath(__file__)), "../.."))
@@ -451,6 +461,8 @@ def main():
     sources = [load(root, path) for path in paths]
     offences = [offence for source in sources for offence in check_source(source, ratchet)]
     offences += check_cycles(sources)
+    if not options.files:
+        offences += check_invariants(root, sources)
     if not options.no_format:
         offences += check_format(root, paths)
     for offence in offences:
