@@ -195,6 +195,13 @@ TEST_CASE("KvClient: a refused write is sent again under its name until it is an
   CHECK(script.writes == 4);
 }
 
+TEST_CASE("KvClient: a write that is refused until its deadline has an unknown outcome") {
+  // The network may deliver a refused request again, to a store that leads by then.
+  Script script{.answers = std::vector<Status>(1000, Status(StatusCode::kNotLeader, ""))};
+  CHECK(PutAnswered(script) == StatusCode::kUnknownOutcome);
+  CHECK(script.writes < script.answers.size());
+}
+
 TEST_CASE("KvClient: if no known member of a region serves, other stores are asked who holds it") {
   // The only member was replaced, lost its disk, and says merely that it cannot serve.
   Script replaced{.answers = std::vector<Status>(1000, Status(StatusCode::kUnavailable, "not initialised"))};

@@ -51,6 +51,17 @@ TEST_CASE("Engine: a store whose flush fails while it rests ends within a second
   CHECK(whole.disk().done(sim::DiskOpKind::kCreate, sim::PathClass::kTable) > 0);
 }
 
+TEST_CASE("Engine: a write that finds the disk full fails as such, not as one to retry") {
+  SimHarness harness{Random(7), OneSmallBuffer()};
+  Status written;
+  const auto story = [&](Runtime&, Engine& engine) {
+    harness.disk().SetFault(sim::DiskFault::kNoSpace, sim::PathClass::kWal, {.probability = 1});
+    written = engine.Apply(Rows(0, 1));
+  };
+  harness.RunAndCrash(story, false).IgnoreError();
+  CHECK_MESSAGE(written.code() == StatusCode::kNoSpace, written.ToString());
+}
+
 TEST_CASE("Engine: whichever job finds the disk full, the store ends saying so") {
   // A compaction that fails so does not stop writes: RocksDB itself then names no cause to anybody.
   int ended = 0;

@@ -2,7 +2,8 @@
 
 faults/regressions/NAME.capsule is a run that showed a bug, NAME.patch puts the bug back. On the clean build the run must
 pass and hit the probes that the patch's header names: else it shows nothing any more. With the patch it must fail as the
-capsule says. Builds with patches are made in a worktree of its own, build/regressions, and kept by tree and patch.
+capsule says. The header also names a directed test, which must exist.
+Builds with patches are made in a worktree of its own, build/regressions, and kept by tree and patch.
 """
 
 import argparse
@@ -19,8 +20,20 @@ from rotation import rotated, within
 FOLDER = ROOT / "faults" / "regressions"
 WORK = BUILD / "regressions"
 TREE = Worktree(WORK / "tree")
-FIELDS = ("Regression", "Bug", "Found", "Probes")
+FIELDS = ("Regression", "Bug", "Found", "Probes", "Test")
 REPLAY_TIMEOUT = 300
+
+
+def complaint_of_test(named):
+    """What is wrong with a header's `FILE "TITLE"`, or None. A file that is not C++ is a test as a whole."""
+    file, _, title = named.partition(" ")
+    if not (ROOT / file).is_file():
+        return f"the test file {file} does not exist"
+    if not file.endswith(".cc") and not title:
+        return None
+    if not title or not re.search(r"TEST_CASE\w*\(\s*(\w+,\s*)?" + re.escape(title) + r"\)", (ROOT / file).read_text()):
+        return f"{file} has no test case {title or 'without a title'}"
+    return None
 
 
 class Regression:
@@ -38,6 +51,8 @@ class Regression:
             raise Failure(f"{self.patch.relative_to(ROOT)}: the header lacks {', '.join(missing)}")
         if fields["Regression"] != self.name:
             raise Failure(f"{self.patch.relative_to(ROOT)}: the header names another one: {fields['Regression']}")
+        if complaint := complaint_of_test(fields["Test"]):
+            raise Failure(f"{self.patch.relative_to(ROOT)}: {complaint}")
         self.probes = [word for word in re.split(r"[,\s]+", fields["Probes"]) if word != "none"]
         self.signature = expected_signature(capsule)
         self.hash = hashlib.sha256(text.encode()).hexdigest()[:12]

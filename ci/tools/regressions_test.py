@@ -8,7 +8,8 @@ import unittest
 import regressions
 from common import Failure
 
-HEADER = "Regression: {name}\nBug: b\nFound: by a seed\nProbes: {probes}\n\ndiff --git a/x b/x\nProbes: not a header\n"
+HEADER = ('Regression: {name}\nBug: b\nFound: by a seed\nProbes: {probes}\nTest: a_test.cc "A: it holds"\n\n'
+          "diff --git a/x b/x\nProbes: not a header\n")
 
 
 class Verdicts(unittest.TestCase):
@@ -33,6 +34,7 @@ class Loading(unittest.TestCase):
         self.folder = pathlib.Path(self.temporary.name) / "faults" / "regressions"
         self.folder.mkdir(parents=True)
         regressions.FOLDER, regressions.ROOT = self.folder, pathlib.Path(self.temporary.name)
+        (regressions.ROOT / "a_test.cc").write_text('TEST_CASE(\n    "A: it holds") {\n  CHECK(Say() == "A: words");\n}\n')
 
     def tearDown(self):
         regressions.FOLDER, regressions.ROOT = self.keep
@@ -60,7 +62,7 @@ class Loading(unittest.TestCase):
         with self.assertRaisesRegex(Failure, r"one\.patch is missing"):
             regressions.load()
         self.write("one", "Regression: one\nBug: b\n\ndiff --git a/x b/x\nFound: no header\n")
-        with self.assertRaisesRegex(Failure, "the header lacks Found, Probes"):
+        with self.assertRaisesRegex(Failure, "the header lacks Found, Probes, Test"):
             regressions.load()
         self.write("one", HEADER.format(name="other", probes="none"))
         with self.assertRaisesRegex(Failure, "names another one: other"):
@@ -68,6 +70,16 @@ class Loading(unittest.TestCase):
         self.write("one", HEADER.format(name="one", probes="none"))
         self.write("alone", HEADER.format(name="alone", probes="none"), capsule=None)
         with self.assertRaisesRegex(Failure, "without a capsule: alone.patch"):
+            regressions.load()
+
+    def test_the_directed_test_must_exist(self):
+        (regressions.ROOT / "script.txt").write_text("")
+        self.assertIsNone(regressions.complaint_of_test("script.txt"))
+        self.assertIn("does not exist", regressions.complaint_of_test('b_test.cc "A: it holds"'))
+        for named in ("a_test.cc", 'a_test.cc "A: it"', 'a_test.cc "A: words"'):
+            self.assertIn("has no test case", regressions.complaint_of_test(named))
+        self.write("one", HEADER.format(name="one", probes="none").replace("holds", "was renamed"))
+        with self.assertRaisesRegex(Failure, 'one.patch: a_test.cc has no test case "A: it was renamed"'):
             regressions.load()
 
     def test_every_regression_of_the_project_can_be_read(self):

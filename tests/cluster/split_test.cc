@@ -1,6 +1,8 @@
 #include <doctest/doctest.h>
 
 #include "api/keys.h"
+#include "raft/core/codec.h"
+#include "raft/region/snapshot_message.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/runtime.h"
 #include "tests/cluster/cluster_fixture.h"
@@ -184,6 +186,53 @@ TEST_CASE("Split: a replica without data that was removed while its store was do
   cluster.world().RunFor(seconds(20));
   CHECK(cluster.ProbeCount("region.member.asks_after_restart") > 0);
   CHECK(cluster.Checksum(fourth).code() == StatusCode::kNotMember);
+}
+
+/// Sends `to` the first chunk of a snapshot of `region`, as `from` would.
+void BeginSnapshot(Cluster& cluster, ClusterId id, const Region& region, StoreId from, StoreId to) {
+  const RegionMember& sender = *region.MemberOn(from);
+  const RegionMember& receiver = *region.MemberOn(to);
+  raft::SnapshotMeta meta{.index = raft::kBootstrapIndex, .term = raft::kBootstrapTerm};
+  meta.conf.members = {{.peer = receiver.peer, .role = raft::MemberRole::kVoter}};
+  Bytes install;
+  raft::EncodeMessage(
+      {.from = sender.peer, .to = receiver.peer, .term = meta.term, .body = raft::InstallSnapshot{meta}}, install);
+  const Bytes chunk = EncodeSnapshotMessage({.cluster = id,
+                                             .from = sender.life,
+                                             .to = receiver.life,
+                                             .region = region.id,
+                                             .stream = 1,
+                                             .install = install,
+                                             .state_of = {.id = region.id, .epoch = region.epoch}});
+  cluster.world().RunInNode(NodeIdOf(from), [&](Runtime& runtime) {
+    runtime.network.Send(Endpoint{NodeIdOf(to)}, Channel::kSnapshot, chunk);
+  });
+}
+
+TEST_CASE("Split: a late snapshot from before it does not keep the child from returning to a store") {
+  const StoreId third(3);
+  const RegionId child(10);
+  Cluster cluster;
+  REQUIRE(cluster.Initialise().ok());
+  const Region whole = AllRegions(cluster).at(0).region;
+  REQUIRE(SplitAt(cluster, "m", child.value()).ok());
+  ClusterId id;
+  const auto change_child = [&](const std::vector<Member>& add, const std::vector<StoreId>& remove) {
+    cluster.world().RunFor(seconds(2));
+    cluster.Run([&](KvClient& kv, AdminClient& admin) {
+      const Deadline deadline = Deadline::After(cluster.Now(), seconds(30));
+      id = admin.Identify(third, deadline)->cluster;
+      AdminClient of_child(cluster.world().RuntimeOf(NodeId(kClientNodeBit | 1)), admin.rpc(), kv, child);
+      CHECK(of_child.ChangeMembers(add, remove, deadline).ToString() == "OK");
+    });
+    cluster.world().RunFor(seconds(2));
+  };
+  change_child({}, {third});
+  REQUIRE(cluster.Checksum(third, child).code() == StatusCode::kNotMember);
+  BeginSnapshot(cluster, id, whole, StoreId(1), third);
+  change_child({cluster.AsMember(third)}, {});
+  CHECK(cluster.AwaitEqual({StoreId(1), StoreId(2), third}, child));
+  CHECK(cluster.ProbeCount("region.snapshot.before_split") == 1);
 }
 
 TEST_CASE("Split: keys and ids that do not fit are refused, naming them") {

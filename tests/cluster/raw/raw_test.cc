@@ -190,6 +190,40 @@ TEST_CASE("Raw: a checksum is what the protocol says: CRC-64/XZ of key and value
   });
 }
 
+TEST_CASE("Raw: a leader that got a write by a snapshot recognises its repetition") {
+  Cluster cluster({.tune = [](StoreOptions& options) {
+    options.region.log_entries_max = 2;
+    options.region.log_entries_min = 0;
+  }});
+  REQUIRE(cluster.Initialise().ok());
+  const StoreId behind(3);
+  cluster.Crash(behind);
+  kvrpcpb::RawPutRequest put = PutOf("a", "first");
+  kvrpcpb::WriteName& name = *put.mutable_context()->mutable_write_name();
+  name.set_opened_ms(UINT32_MAX * uint64_t{1000});
+  name.set_number(1);
+  name.set_lowest_unanswered(1);
+  const auto send = [&] {
+    const auto response = Stranger(cluster).Ask<kvrpcpb::RawPutResponse>(StoreMethod::kRawPut, put);
+    CHECK(response.ShortDebugString() == "");
+  };
+  send();
+  CHECK(cluster.Get("a") == "first");
+  REQUIRE(cluster.Put("a", "second").ok());
+  cluster.PutMany(0, 40);
+  cluster.world().RunFor(seconds(5));  // The logs are compacted.
+  cluster.Boot(behind);
+  cluster.world().RunFor(seconds(2));
+  REQUIRE(cluster.watch().snapshots() > 0);
+  cluster.Run([&](KvClient&, AdminClient& admin) {
+    CHECK(admin.TransferLeader(behind, Deadline::After(cluster.Now(), seconds(5))).ok());
+  });
+  cluster.world().RunFor(seconds(1));
+  REQUIRE(cluster.AwaitLeader() == behind);
+  send();
+  CHECK(cluster.Get("a") == "second");
+}
+
 TEST_CASE("Raw: a deletion of a range that is repeated later deletes nothing that came since") {
   Cluster cluster;
   REQUIRE(cluster.Initialise().ok());

@@ -1,0 +1,127 @@
+#include "pd/service/pd_leader.h"
+
+#include <doctest/doctest.h>
+
+#include <memory>
+#include <utility>
+
+#include "runtime/fiber/domain.h"
+#include "runtime/fiber/scheduler.h"
+#include "runtime/runtime.h"
+#include "sim/world.h"
+
+// The placement driver's leader over a log that the test controls.
+
+namespace orrery {
+namespace {
+
+constexpr ClusterId kLedCluster{7};
+
+RegionMember VoterOn(uint64_t store) {
+  return {.peer = PeerId(store), .life = {StoreId(store), Incarnation(1)}};
+}
+
+/// A placement driver on stores 1 and 2 that keeps one replica of each region. Its log commits at once.
+class LedDriver final : public Node, private Leadership {
+ public:
+  LedDriver(Runtime& runtime, const std::function<void(LedDriver&)>& story)
+      : leader(
+            runtime, {.cluster = kLedCluster, .replicas = 1, .plans = false},
+            [this]() -> const PdState& { return state; },
+            [](const std::set<StoreId>&, bool) { return std::optional<ClockReading>(); }),
+        runtime_(runtime) {
+    tasks_.push_back(runtime.domain.Spawn("story", [this, story] {
+      leader.OnLeadershipBegins(*this);
+      Sleep();
+      story(*this);
+    }));
+  }
+
+  /// Registers a store that says that it holds so many replicas.
+  Status Register(uint64_t store, uint32_t replicas, Incarnation incarnation = Incarnation(1)) {
+    const Registration registration{
+        .cluster = kLedCluster, .life = {StoreId(store), incarnation}, .address = "store" + std::to_string(store)};
+    return leader.Register(registration, {.replicas = replicas}).status();
+  }
+  /// Reports a region that holds every key and has its only replica on `store`.
+  void ReportRegionOn(uint64_t store, uint64_t conf_version) {
+    const Region region{
+        .id = RegionId(1000), .epoch = {.version = 9, .conf_version = conf_version}, .members = {VoterOn(store)}};
+    CHECK(leader.Hear(RegionReport{.region = region, .leader = PeerId(store)}).ok());
+    Sleep();
+  }
+
+  PdState state;
+  PdLeader leader;
+  bool log_is_full = false;
+
+ private:
+  void Sleep() { runtime_.scheduler.SleepFor(milliseconds(10)); }
+  void RequestStop() override {}
+
+  const Region& region() const override { return group_; }
+  Term term() const override { return Term(1); }
+  RegionSnapshot Snapshot() override { ORRERY_UNREACHABLE("the leader reads the state directly"); }
+  void Propose(Bytes command, ProposeDone done) override {
+    Result<ApplyOutcome> outcome = Status(StatusCode::kBusy, "the log is full");
+    if (!log_is_full) {
+      last_ = last_.Next();
+      const auto ignore_row = [](ByteView, std::optional<ByteView>) {};
+      outcome = ApplyOutcome{.code = state.Apply(last_, DecodePdCommand(command).value(), ignore_row), .index = last_};
+    }
+    Later([outcome, done = std::move(done)]() mutable { done(outcome); });
+  }
+  void Confirm(Deadline, Callback<void(Status)> done) override {
+    Later([done = std::move(done)]() mutable { done(Status::Ok()); });
+  }
+  void Later(auto callback) { tasks_.push_back(runtime_.domain.Spawn({"log", tasks_.size()}, std::move(callback))); }
+
+  Runtime& runtime_;
+  const Region group_{.id = kPdRegion, .members = {VoterOn(1), VoterOn(2)}};
+  LogIndex last_;
+  std::vector<Task> tasks_;
+};
+
+void LeadDriver(const std::function<void(LedDriver&)>& story) {
+  sim::WorldOptions options;
+  options.choices.calm.fill(true);
+  sim::World world(options);
+  bool ended = false;
+  const auto whole_story = [&](LedDriver& driver) {
+    story(driver);
+    ended = true;
+  };
+  world.AddNode(NodeId(1), [&](Runtime& runtime) { return std::make_unique<LedDriver>(runtime, whole_story); },
+                {.has_engine = false});
+  world.BootAll();
+  CHECK(world.RunUntil([&] { return ended; }, seconds(10)) == sim::RunOutcome::kConditionMet);
+}
+
+TEST_CASE("PdLeader: a store that holds replicas before it registers is accepted only if a group names it") {
+  LeadDriver([](LedDriver& driver) {
+    CHECK(driver.Register(1, 0).ok());
+    CHECK(driver.Register(2, 1).ok());  // A member of the driver's own group.
+    CHECK(driver.Register(3, 1).code() == StatusCode::kConflict);
+    driver.ReportRegionOn(3, 1);
+    CHECK(driver.Register(3, 1, Incarnation(2)).code() == StatusCode::kConflict);
+    CHECK(driver.Register(3, 1).ok());
+  });
+}
+
+TEST_CASE("PdLeader: a drained store can be removed although the log refused the last report of its region") {
+  LeadDriver([](LedDriver& driver) {
+    const StoreId drained(3);
+    for (const uint64_t store : {1, 2, 3}) CHECK(driver.Register(store, 0).ok());
+    driver.ReportRegionOn(3, 1);
+    CHECK(driver.leader.DrainStore(drained).ok());
+    CHECK(driver.leader.RemoveStore(drained).code() == StatusCode::kConflict);
+    driver.log_is_full = true;
+    driver.ReportRegionOn(1, 2);  // Then the region sleeps, and reports no more.
+    driver.log_is_full = false;
+    CHECK(driver.state.regions().Find(RegionId(1000))->MemberOn(drained) != nullptr);
+    CHECK(driver.leader.RemoveStore(drained).ToString() == "OK");
+  });
+}
+
+}  // namespace
+}  // namespace orrery
