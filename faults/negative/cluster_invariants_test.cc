@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "faults/cluster/sim_cluster.h"
+#include "faults/invariants/outcome_watch.h"
 #include "faults/run/simulation.h"
 #include "faults/scenario/knobs.h"
 #include "faults/scenario/run_plan.h"
@@ -65,6 +66,22 @@ TEST_CASE_FIXTURE(FoundedCluster, "Cluster invariants: a store keeps running aft
   CHECK(after(seconds(2)) == "failed-write-ends-store");
 }
 
+TEST_CASE_FIXTURE(FoundedCluster,
+                  "Cluster invariants: a client reports an unknown outcome without having sent anything") {
+  const TroubleLog troubles(seconds(1));
+  OutcomeWatch outcomes(cluster, troubles);
+  cluster.RunOnStranger("write", [&](ClientHost& host) {
+    WorkloadClient client{host.runtime(), host.kv(), 0, Random(1)};
+    client.stats = {.failed = 1};
+    outcomes.End(host, outcomes.Begin(host, seconds(5)), {}, client);
+    CHECK(violation().empty());
+    client.stats = {.unknown = 1};
+    outcomes.End(host, outcomes.Begin(host, seconds(5)), {}, client);
+  });
+  world.RunFor(seconds(1));
+  CHECK(violation() == "needless-unknown");
+}
+
 /// Acts once, when the cluster is initialised.
 class Intervention final : public ExternalClients {
  public:
@@ -83,9 +100,9 @@ RunPlan FaultlessPlan(bool placement) {
   return DrawPlan(scenario, {.seed = 1});
 }
 
-std::string OutcomeAfter(std::function<void(sim::World&)> action) {
+std::string OutcomeAfter(std::function<void(sim::World&)> action, RunPlan plan = FaultlessPlan(false)) {
   Intervention intervention(std::move(action));
-  return RunPlanned(FaultlessPlan(false), {.external = &intervention}).outcome;
+  return RunPlanned(std::move(plan), {.external = &intervention}).outcome;
 }
 
 TEST_CASE("Run invariants: the runs of these tests pass without sabotage") {
@@ -109,6 +126,20 @@ TEST_CASE("Run invariants: a store that is up never catches up") {
     world.Restart(NodeId(3), sim::CrashKind::kProcessKill);
   };
   CHECK(OutcomeAfter(replace) == "no-progress");
+}
+
+TEST_CASE("Run invariants: the cluster's time jumps although no fault has set a clock") {
+  const auto jump_later = [](sim::World& world) {
+    world.Schedule(world.Now() + seconds(3), "jump", [&world] {
+      for (const uint64_t store : {1, 2, 3}) {
+        world.StepWallClock(NodeId(store), minutes(60));
+        world.Restart(NodeId(store), sim::CrashKind::kProcessKill);
+      }
+    });
+  };
+  RunPlan plan = FaultlessPlan(true);
+  plan.safety = seconds(20);
+  CHECK(OutcomeAfter(jump_later, std::move(plan)) == "time-moved-by-minority");
 }
 
 TEST_CASE("Run invariants: regions keep fewer replicas than the run has configured") {

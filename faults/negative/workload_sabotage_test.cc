@@ -114,6 +114,11 @@ TEST_CASE("Sabotage: an acknowledged commit is dropped") {
         "abandoned-transaction");
 }
 
+TEST_CASE("Sabotage: a generated request is acknowledged without effect") {
+  CHECK(ViolationUnder({.workload = "requests", .operations = 8}, AnswerWithoutEffect(StoreMethod::kKvPrewrite)) ==
+        "wrong-response");
+}
+
 TEST_CASE("Sabotage: a transaction without a rival gets a write conflict") {
   kvrpcpb::PrewriteResponse conflict;
   conflict.add_errors()->mutable_conflict()->set_reason(kvrpcpb::WriteConflict::Optimistic);
