@@ -19,7 +19,8 @@ from common import EXIT_CODES, ROOT, Failure, start, stop
 
 CLASSES = CAUGHT, UNNOTICED, SAME_FINGERPRINT, NEVER_DIFFERS, NEVER_REACHED, UNDECIDED, REJECTED = (
     "caught", "differs unnoticed", "same fingerprint", "never differs", "never reached", "undecided", "does not compile")
-DATA_BYTES_MAX = 6 << 30  # RLIMIT_DATA. RLIMIT_AS would also count the address space that Lua's heaps only reserve.
+# Watched, since RLIMIT_AS and RLIMIT_DATA count the untouched pages of Lua's heaps, and make clean seeds fail.
+RESIDENT_BYTES_MAX = 4 << 30
 SCENARIOS = ROOT / "workloads" / "scenarios"
 CLEAN_CPU_SECONDS_MAX = 300
 USAGE_EXIT, UNDECIDED_EXIT = 1, 15
@@ -57,7 +58,7 @@ def read_report(output: str) -> dict[str, object]:
         return {}
 
 
-def failure_of(code: int, report: Mapping[str, object], output: str) -> tuple[str, bool]:
+def failure_of(code: int, report: Mapping[str, object], output: str, peak_bytes: int) -> tuple[str, bool]:
     """Run.failure and Run.decided. `code` is negative for a signal."""
     if code == 0 and report:
         return "", True
@@ -65,11 +66,20 @@ def failure_of(code: int, report: Mapping[str, object], output: str) -> tuple[st
         raise Failure(f"the simulator cannot be run: {output.strip()[-500:]}")
     if code == -signal.SIGXCPU:
         return "runaway/cpu", True
-    if "bad_alloc" in output:
+    if "bad_alloc" in output or peak_bytes > 0.95 * RESIDENT_BYTES_MAX:  # The kernel's two counts differ a little.
         return "runaway/memory", True
     if code < 0:
         return f"signal/{signal.Signals(-code).name}", -code not in (signal.SIGKILL, signal.SIGTERM, signal.SIGINT)
     return str(report.get("signature") or f"no-report/{EXIT_CODES.get(code, code)}"), code != UNDECIDED_EXIT
+
+
+def watch(pid: int, seconds: float, ended: threading.Event) -> None:
+    """Kills a child that holds too much memory, or blocks. The child must not be reaped before this returns."""
+    deadline = time.monotonic() + seconds
+    while not ended.wait(0.1):
+        pages = int(pathlib.Path(f"/proc/{pid}/statm").read_text().split()[1])
+        if pages * os.sysconf("SC_PAGE_SIZE") > RESIDENT_BYTES_MAX or time.monotonic() > deadline:
+            os.kill(pid, signal.SIGKILL)
 
 
 def runner_of(simulator: pathlib.Path, mutants: int) -> Runner:
@@ -79,14 +89,16 @@ def runner_of(simulator: pathlib.Path, mutants: int) -> Runner:
             file.truncate(16 * mutants)
             active = mutants if mutant is None else mutant
             environment = {**os.environ, "ORRERY_MUTANT_COUNTS": file.name, "ORRERY_MUTANT": str(active)}
-            process = start(["prlimit", f"--cpu={limit}:{limit + 5}", f"--data={DATA_BYTES_MAX}", "--core=0", simulator, "run",
+            process = start(["prlimit", f"--cpu={limit}:{limit + 5}", "--core=0", simulator, "run",
                              "--json", "--scenario", scenario, "--seed", seed, "--scenarios-dir", SCENARIOS],
                             env=environment, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, errors="replace")
-            watchdog = threading.Timer(20 * limit + 60, os.kill, (process.pid, signal.SIGKILL))  # For a run that blocks.
+            ended = threading.Event()
+            watchdog = threading.Thread(target=watch, args=(process.pid, 20 * limit + 60, ended), daemon=True)
             watchdog.start()
             with process.stdout:
                 output = process.stdout.read()
-            watchdog.cancel()
+            ended.set()
+            watchdog.join()
             _, status, usage = os.wait4(process.pid, 0)
             process.returncode = os.waitstatus_to_exitcode(status)
             stop(process)
@@ -94,8 +106,8 @@ def runner_of(simulator: pathlib.Path, mutants: int) -> Runner:
         report = read_report(output)
         spent = max(usage.ru_utime + usage.ru_stime, float(str(report.get("cpu_seconds", 0))))
         reached, differed = (frozenset(number for number in range(mutants) if counts[2 * number + which]) for which in (0, 1))
-        return Run(scenario, seed, spent, *failure_of(process.returncode, report, output), str(report.get("fingerprint", "")),
-                   reached, differed)
+        failure, decided = failure_of(process.returncode, report, output, 1024 * usage.ru_maxrss)
+        return Run(scenario, seed, spent, failure, decided, str(report.get("fingerprint", "")), reached, differed)
 
     return run
 

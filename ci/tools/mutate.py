@@ -118,6 +118,10 @@ def score_line(verdicts: Iterable[Verdict], failed_seeds: int) -> str:
     return words + (f"; {failed_seeds} CLEAN SEEDS FAILED" if failed_seeds else "")
 
 
+def failed_seeds(clean: Sequence[Run]) -> list[str]:
+    return [f"{one.failure}: {repro(one.scenario, one.seed)}" for one in clean if one.failure]
+
+
 def detail_of(verdict: Verdict) -> str:
     run = verdict.witness
     return f"{run.failure} --scenario {run.scenario} --seed {run.seed}".strip() if run else ""
@@ -125,7 +129,7 @@ def detail_of(verdict: Verdict) -> str:
 
 def report(sample: Sequence[Mutant], verdicts: Mapping[int, Verdict], clean: Sequence[Run], command: str) -> int:
     """Prints the summary and writes the results. Returns the exit code."""
-    failed = [f"{one.failure}: {repro(one.scenario, one.seed)}" for one in clean if one.failure]
+    failed = failed_seeds(clean)
     last_line = score_line(verdicts.values(), len(failed))
     counts = collections.Counter((sample[number].path.split("/")[0], verdict.status) for number, verdict in verdicts.items())
     folders = table(["folder", *CLASSES], [[folder, *(counts[folder, name] for name in CLASSES)]
@@ -182,8 +186,8 @@ def try_mutants(sample: Sequence[Mutant], rejected: set[int], arguments: argpars
     run = mutant_trial.runner_of(WORK / "orrery-sim", len(sample))
     with stage(f"the clean pass, {arguments.clean_seconds:g} CPU s"):
         clean = mutant_trial.clean_pass(run, weights, mix.first_seed(seed), arguments.clean_seconds, arguments.jobs)
-        failed = sum(bool(one.failure) for one in clean)
-        say(f"{len(clean)} seeds of {len({one.scenario for one in clean})} scenarios, {failed} failed")
+        failed = failed_seeds(clean)
+        say("\n".join([f"{len(clean)} seeds of {len({one.scenario for one in clean})} scenarios, {len(failed)} failed", *failed]))
         check_switches_are_neutral(clean, BUILD / "release" / "orrery-sim")
 
     def judge(number: int) -> Verdict:

@@ -110,11 +110,12 @@ class Processes(unittest.TestCase):
         run = self.run_program("while True: pass", cpu_seconds=1)
         self.assertEqual((run.failure, run.decided), ("runaway/cpu", True))
 
-    def test_memory_is_limited_and_reserved_addresses_are_not(self):
-        mapping = f"mmap.mmap(-1, {2 * mutant_trial.DATA_BYTES_MAX}, mmap.MAP_PRIVATE, %s)"
-        self.assertEqual(self.run_program(mapping % 0 + """\nprint('{"fingerprint": "f"}')""").failure, "")
-        greedy = f"try: {mapping % 'mmap.PROT_WRITE'}\nexcept OSError: print('std::bad_alloc', flush=True); os.abort()"
-        self.assertEqual(self.run_program(greedy).failure, "runaway/memory")
+    def test_resident_memory_is_limited_and_untouched_pages_are_not(self):
+        heaps = "heaps = [mmap.mmap(-1, 1 << 28, mmap.MAP_PRIVATE) for _ in range(64)]"
+        self.assertEqual(self.run_program(heaps + """\nprint('{"fingerprint": "f"}')""").failure, "")
+        with mock.patch.object(mutant_trial, "RESIDENT_BYTES_MAX", 100 << 20):
+            run = self.run_program("held = b'x' * (200 << 20)\nwhile True: pass")
+        self.assertEqual((run.failure, run.decided), ("runaway/memory", True))
 
     def test_a_kill_decides_nothing_and_a_usage_error_ends_the_trial(self):
         self.assertFalse(self.run_program("os.kill(os.getpid(), 9)").decided)
