@@ -129,7 +129,7 @@ TEST_CASE("AvailabilityLaw: a change of the voters, or a transfer, begins the ti
   SUBCASE("change") {
     scene.sight.electorate.halves = {{kOne, kTwo}};
     CHECK(scene.Wait(seconds(4)).empty());
-    CHECK(scene.Wait(seconds(2)).ends_with("region 1: voters changed"));
+    CHECK(scene.Wait(seconds(2)).ends_with("region " + ToString(kFirstRegion) + ": voters changed"));
   }
   SUBCASE("transfer") {
     scene.sight.transferring = true;
