@@ -50,7 +50,6 @@ orrery_test(orrery_faults_test
     invariants/log_durability_test.cc scenario/run_plan_test.cc
   LIBRARIES orrery_sim_interpose orrery_sim_rocks_hooks orrery_faults)
 
-add_subdirectory(state)
 add_subdirectory(negative)
 add_subdirectory(campaign)
 add_subdirectory(view)

@@ -143,8 +143,6 @@ class World {
   bool Reachable(NodeId from, NodeId to) const;
   /// True if any rule applies to messages from `from` to `to`.
   bool Impaired(NodeId from, NodeId to) const;
-  /// How many times longer than usual messages travel from `from` to `to`.
-  uint32_t Slowness(NodeId from, NodeId to) const;
   /// Cuts the connections, message and stream, between two nodes: a suffix in each direction is lost.
   void ResetConnection(NodeId a, NodeId b);
   /// Ends the connection as a full send queue would.

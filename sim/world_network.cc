@@ -96,10 +96,6 @@ bool World::Reachable(NodeId from, NodeId to) const {
   return !core_->network->Blocked(from, to);
 }
 
-uint32_t World::Slowness(NodeId from, NodeId to) const {
-  return core_->network->SlowFactor(from, to);
-}
-
 void World::ResetConnection(NodeId a, NodeId b) {
   if (Link* link = core_->network->FindLink(a, b)) link->Reset(WorldFault::kReset);
   core_->streams->Reset(a, b);

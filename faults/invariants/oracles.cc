@@ -127,9 +127,6 @@ class ClusterOracle::Eyes final : public StoreObserver {
     const auto found = replicas_.find(region);
     return found == replicas_.end() ? std::nullopt : found->second.standing;
   }
-  bool LeadsOthers() const {
-    return std::any_of(led_.begin(), led_.end(), [](RegionId region) { return region != kFirstRegion; });
-  }
 
   /// What was known of replicas went with the disk.
   void OnDiskLost() {
@@ -250,11 +247,6 @@ std::optional<ClusterOracle::Standing> ClusterOracle::StandingOf(StoreId store, 
   return found == eyes_.end() ? std::nullopt : found->second->StandingOf(region);
 }
 
-bool ClusterOracle::LeadsOthers(StoreId store) const {
-  const auto found = eyes_.find(store);
-  return found != eyes_.end() && found->second->LeadsOthers();
-}
-
 StoreId ClusterOracle::LeaderOf(RegionId region) const {
   const auto found = led_.find(region);
   return found == led_.end() ? StoreId() : found->second.leader;
@@ -275,18 +267,6 @@ const Electorate& ClusterOracle::ElectorateOf(RegionId region) const {
   static const Electorate kNobody;
   const auto found = voters_.find(region);
   return found == voters_.end() ? kNobody : found->second.electorate;
-}
-
-Electorate ClusterOracle::ElectorateOfAll() const {
-  Electorate all;
-  std::set<std::set<StoreId>> halves;
-  for (const auto& [region, voters] : voters_) {
-    if (region_laws_.WasAbsorbed(region)) continue;
-    all.members.insert(voters.electorate.members.begin(), voters.electorate.members.end());
-    halves.insert(voters.electorate.halves.begin(), voters.electorate.halves.end());
-  }
-  all.halves.assign(halves.begin(), halves.end());
-  return all;
 }
 
 void ClusterOracle::ForbidToRun(StoreId store, bool forbidden) {

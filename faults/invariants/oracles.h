@@ -96,8 +96,6 @@ class ClusterOracle {
     LogIndex applied;
   };
   std::optional<Standing> StandingOf(StoreId store, RegionId region = kFirstRegion) const;
-  /// It leads some region other than the first, as it believes.
-  bool LeadsOthers(StoreId store) const;
   /// How many snapshots of this region, and of all, were installed anywhere.
   uint64_t InstallsOf(RegionId region) const;
   uint64_t installs() const;
@@ -112,8 +110,6 @@ class ClusterOracle {
   /// The newest that any replica counts by; empty before there is one.
   const Electorate& electorate() const { return ElectorateOf(kFirstRegion); }
   const Electorate& ElectorateOf(RegionId region) const;
-  /// Whoever wants to use all regions needs these: a quorum of each.
-  Electorate ElectorateOfAll() const;
   const RegionLaws& region_laws() const { return region_laws_; }
 
  private:
