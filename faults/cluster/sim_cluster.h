@@ -72,6 +72,8 @@ struct ClusterShape {
 
   /// Of each region, with a placement driver.
   uint32_t replicas() const { return std::min(driver.replicas, stores); }
+  /// Stores admit no more requests than there are clients, who may keep each other waiting for as long as they like.
+  bool crowded() const { return options.requests_max <= clients; }
 };
 
 /// A cluster in a simulated world: its stores, an operator, client processes, and a stranger who belongs to nobody.

@@ -14,12 +14,6 @@ double Seconds(Duration span) {
   return static_cast<double>(span.count()) / 1e9;
 }
 
-std::string Names(const std::set<StoreId>& stores) {
-  std::string names;
-  for (const StoreId store : stores) names += (names.empty() ? "" : ", ") + ToString(store);
-  return names;
-}
-
 /// Why a leader that the others rightly keep cannot serve the client; empty if there is none.
 std::string_view Obstruction(const TroubleLog& log, const ClusterSight& sight, NodeId client) {
   for (const ClusterSight::Store& store : sight.stores) {

@@ -43,7 +43,6 @@ LivenessWatch::LivenessWatch(SimCluster& cluster, const RegionOptions& options)
       world_(cluster.world()),
       log_(RecoveryOf(options)),
       availability_(ElectionsOf(options) + kClientPatience),
-      crowded_(cluster.shape().options.requests_max <= cluster.shape().clients),
       // A sender that was cut off gives up once before it begins anew.
       catch_up_patience_(ElectionsOf(options) + kClientPatience + options.snapshot_patience * 2) {}
 
@@ -92,7 +91,7 @@ std::map<std::string, JudgedShare> LivenessWatch::Judged() const {
   JudgedShare catch_up;
   for (const auto& [region, law] : catch_up_) catch_up += law.judged();
   JudgedShare timeouts = requests_.judged_for_timeouts();
-  if (crowded_) timeouts.judged = 0;
+  if (cluster_.shape().crowded()) timeouts.judged = 0;
   return {{"timeouts", timeouts}, {"failures", requests_.judged_for_failures()}, {"catch_up", catch_up}};
 }
 
@@ -135,7 +134,7 @@ void LivenessWatch::LookAtClients() {
     if (!asking.under_way) continue;
     if (waits) asking.request.waited = world_.Now();
     NoteRegions(client, asking);
-    if (!crowded_) requests_.Look(asking.request, world_.Now());
+    if (!cluster_.shape().crowded()) requests_.Look(asking.request, world_.Now());
   }
 }
 

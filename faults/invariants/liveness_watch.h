@@ -82,8 +82,6 @@ class LivenessWatch {
   TroubleLog log_;
   AvailabilityLaw availability_;
   RequestInvariant requests_{log_};
-  /// Stores admit fewer requests than there are clients, who may keep each other waiting for as long as they like.
-  bool crowded_;
   Duration catch_up_patience_;
   std::map<RegionId, CatchUpLaw> catch_up_;
   std::map<RegionId, uint64_t> installs_seen_;

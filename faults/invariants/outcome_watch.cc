@@ -15,10 +15,7 @@ NodeId ProcessOf(ClientHost& node) {
 
 }  // namespace
 
-OutcomeWatch::OutcomeWatch(SimCluster& cluster, const TroubleLog& troubles)
-    : cluster_(cluster),
-      troubles_(troubles),
-      crowded_(cluster.shape().options.requests_max <= cluster.shape().clients) {}
+OutcomeWatch::OutcomeWatch(SimCluster& cluster, const TroubleLog& troubles) : cluster_(cluster), troubles_(troubles) {}
 
 void OutcomeWatch::OnFault(const FaultEntry& fault) {
   const Duration now = cluster_.world().Now();
@@ -37,7 +34,8 @@ void OutcomeWatch::OnGracefulStop() {
 Duration OutcomeWatch::LongestCalm(Duration span) const {
   const Duration now = cluster_.world().Now();
   const bool reset = resets_.lower_bound(now - span) != resets_.upper_bound(now);
-  return crowded_ || reset || now - span <= closing_until_ ? Duration(0) : troubles_.LongestCalm(now - span, now);
+  return cluster_.shape().crowded() || reset || now - span <= closing_until_ ? Duration(0)
+                                                                             : troubles_.LongestCalm(now - span, now);
 }
 
 UnknownLaw::Sight OutcomeWatch::SightOf(ClientHost& node) const {

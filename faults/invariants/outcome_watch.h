@@ -35,7 +35,6 @@ class OutcomeWatch {
   Duration closing_until_{0};    ///< Until then, a fault that hinders no retry may close connections.
   std::set<Duration> resets_;    ///< When the steps of delayed_duplicates reset a store's client connections.
   bool clocks_stepped_ = false;  ///< Regions forget old sessions by the calendar of whoever leads them.
-  bool crowded_;                 ///< Clients may keep each other from being heard, for as long as they like.
 };
 
 }  // namespace orrery::faults

@@ -13,12 +13,6 @@ constexpr Duration kLastAttempt = seconds(1);
 /// The log may have seen a trouble for the last time so long before it ended.
 constexpr Duration kSamplingError = milliseconds(200);
 
-std::string Names(const std::set<RegionId>& regions) {
-  std::string names;
-  for (const RegionId region : regions) names += (names.empty() ? "" : ", ") + ToString(region);
-  return names;
-}
-
 }  // namespace
 
 Duration RequestInvariant::UnexcusedSince(const Request& request) const {

@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <map>
 #include <set>
+#include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -10,6 +11,14 @@
 #include "faults/cluster/cluster_sight.h"
 
 namespace orrery::faults {
+
+/// "1, 3", for the words of a violation.
+template <class Id>
+std::string Names(const std::set<Id>& ids) {
+  std::string names;
+  for (const Id id : ids) names += (names.empty() ? "" : ", ") + ToString(id);
+  return names;
+}
 
 /// When each process, link and region was last under the effect of a fault. The liveness invariants take their excuses
 /// from here alone, so an excuse reaches only as far as the fault did, and ends with the repair. Times are the world's.

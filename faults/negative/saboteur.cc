@@ -1,30 +1,15 @@
 #include "faults/negative/saboteur.h"
 
+#include <optional>
 #include <string>
 #include <utility>
 
+#include "protocol/resp/redis_visit.h"
+#include "protocol/resp/resp_reader.h"
 #include "runtime/base/status_wire.h"
 
 namespace orrery::faults {
 namespace {
-
-/// Removes a line such as "*3\r\n" from the front of `text`, and returns its number.
-size_t TakeRespLength(ByteView& text) {
-  const size_t end = text.find("\r\n");
-  const size_t length = std::stoul(Bytes(text.substr(1, end - 1)));
-  text.remove_prefix(end + 2);
-  return length;
-}
-
-RedisWords TakeRespCommand(ByteView& text) {
-  RedisWords words(TakeRespLength(text));
-  for (Bytes& word : words) {
-    const size_t length = TakeRespLength(text);
-    word = text.substr(0, length);
-    text.remove_prefix(length + 2);
-  }
-  return words;
-}
 
 /// Requires: each write consists of whole commands, as those of RedisVisit do.
 class SabotagedRedisStream final : public Stream {
@@ -34,12 +19,11 @@ class SabotagedRedisStream final : public Stream {
 
   Status WriteAll(ByteView data, Deadline deadline) override {
     Bytes rewritten;
-    while (!data.empty()) {
-      RedisWords words = TakeRespCommand(data);
-      sabotage_.command(words);
-      if (words.empty()) continue;
-      rewritten += "*" + std::to_string(words.size()) + "\r\n";
-      for (const Bytes& word : words) rewritten += "$" + std::to_string(word.size()) + "\r\n" + word + "\r\n";
+    RespReader reader({});
+    reader.Feed(data);
+    while (std::optional<RespCommand> words = reader.Next().value()) {
+      sabotage_.command(*words);
+      if (!words->empty()) AppendCommand(*words, rewritten);
     }
     return honest_->WriteAll(rewritten, deadline);
   }

@@ -126,6 +126,11 @@ Result<RedisAnswer> RedisVisit::TakeValue(Deadline deadline) {
   return answer;
 }
 
+void AppendCommand(const RedisWords& words, Bytes& out) {
+  out += "*" + std::to_string(words.size()) + "\r\n";
+  for (const Bytes& word : words) out += "$" + std::to_string(word.size()) + "\r\n" + word + "\r\n";
+}
+
 Status RedisVisit::Send(const RedisCommands& commands, Deadline deadline) {
   if (!password_.empty()) {
     RedisCommands with_auth = commands;
@@ -136,8 +141,7 @@ Status RedisVisit::Send(const RedisCommands& commands, Deadline deadline) {
   Bytes all;
   for (const RedisWords& words : commands) {
     if (log_ != nullptr) log_->OnCommand(words);
-    all += "*" + std::to_string(words.size()) + "\r\n";
-    for (const Bytes& word : words) all += "$" + std::to_string(word.size()) + "\r\n" + word + "\r\n";
+    AppendCommand(words, all);
   }
   const Status sent = stream_->WriteAll(all, deadline);
   return sent.ok() ? sent : NoAnswer(sent);

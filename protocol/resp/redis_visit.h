@@ -21,6 +21,9 @@ struct Runtime;
 using RedisWords = std::vector<Bytes>;
 using RedisCommands = std::vector<RedisWords>;
 
+/// Appends a command as it travels: an array of strings.
+void AppendCommand(const RedisWords& words, Bytes& out);
+
 /// What a server of Redis' protocol has said.
 struct RedisAnswer {
   enum class Kind : uint8_t { kText, kError, kNumber, kNothing, kList };
