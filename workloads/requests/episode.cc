@@ -116,6 +116,22 @@ std::unique_ptr<Message> CopyOfMessage(const Message& message) {
   return copy;
 }
 
+/// For the campaign's matrix: features that only generated requests use.
+void CountFeatures(Probes& probes, const google::protobuf::Message& request,
+                   const google::protobuf::Message& response) {
+  if (const auto* locked = dynamic_cast<const kvrpcpb::PessimisticLockResponse*>(&response)) {
+    const auto is_fair = [](const auto& result) { return result.type() == kvrpcpb::LockResultLockedWithConflict; };
+    if (std::any_of(locked->results().begin(), locked->results().end(), is_fair)) {
+      ORRERY_PROBE(probes, "workload.requests.locked_fairly");
+    }
+  }
+  const auto* resolving = dynamic_cast<const kvrpcpb::ResolveLockRequest*>(&request);
+  if (resolving != nullptr && resolving->txn_infos_size() > 0 &&
+      !dynamic_cast<const kvrpcpb::ResolveLockResponse&>(response).has_error()) {
+    ORRERY_PROBE(probes, "workload.requests.batch_resolved");
+  }
+}
+
 }  // namespace
 
 Episode::Episode(WorkloadClient& client, RegionChannel& channel, const EpisodePlan& plan, Random random,
@@ -271,6 +287,7 @@ Result<StoreAnswer> Episode::Exchange(const ModelledMethod& method, Message& req
     if (delivery.had_unknown_attempt) ORRERY_RETURN_IF_ERROR(check_.AddUnanswered(method, request));
     ORRERY_RETURN_IF_ERROR(check_.Check(method, request, answer));
     ORRERY_PROBE(client_.runtime.probes, "workload.requests.checked");
+    if (!answer.rejection) CountFeatures(client_.runtime.probes, request, *answer.response);
     if (delivery.had_unknown_attempt) ORRERY_PROBE(client_.runtime.probes, "workload.requests.checked_after_retry");
   }
   if (plan_.listener) plan_.listener(method, request, answer);
