@@ -22,7 +22,7 @@ TEST_CASE("Generator: runs are small, and together they use the whole pool") {
   for (uint64_t seed = 1; seed <= 500; ++seed) {
     const Scenario run = Generate(pool, seed);
     CHECK_FALSE(run.generation.has_value());
-    CHECK((run.workloads.size() >= 1 && run.workloads.size() <= 3));
+    CHECK((!run.workloads.empty() && run.workloads.size() <= 3));
     for (const WorkloadPlan& workload : run.workloads) CHECK(workload.options.keys <= 8);
     for (const std::string& name : IngredientsOf(pool, seed)) missing.erase(name);
   }
