@@ -50,7 +50,7 @@ LawReport RequestInvariant::OnAnswered(const Request& request, bool succeeded, b
   failures_.Count(served);
   uint32_t& failures = failures_in_a_row_[request.workload];
   if (succeeded) {
-    failures = 0;
+    failures = failures_of_all_in_a_row_ = 0;
     return LawReport::Holds();
   }
   if (request.longest_stall >= kPatience) {
@@ -61,12 +61,16 @@ LawReport RequestInvariant::OnAnswered(const Request& request, bool succeeded, b
                     Names(request.regions)),
         "timeout");
   }
-  if (!served || ++failures < kFailuresMax) return LawReport::Holds();
+  if (!served) return LawReport::Holds();
+  ++failures;
+  ++failures_of_all_in_a_row_;
+  if (std::max(failures, failures_of_all_in_a_row_) < kFailuresMax) return LawReport::Holds();
   return LawReport::Broken(
       "unavailable",
-      fmt::format("client {} failed, as {} operations of its workload have since the last success, though the regions "
+      fmt::format("client {} failed, as {} operations of {} have since the last success, though the regions "
                   "of each (now {}) had a healthy leader of a healthy quorum",
-                  request.client, failures, Names(request.regions)),
+                  request.client, kFailuresMax, failures < kFailuresMax ? "all workloads" : "its workload",
+                  Names(request.regions)),
       "failures");
 }
 

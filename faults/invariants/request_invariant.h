@@ -16,7 +16,8 @@ namespace orrery::faults {
 ///
 ///   timeout   it failed after it had waited for kPatience on end while no member of these regions, no link between
 ///             them and none to the client was in trouble or recovering from it
-///   failures  kFailuresMax operations of one workload failed with no success between, though throughout each of them
+///   failures  kFailuresMax operations of one workload, or of all, failed with no success between, though throughout
+///   each of them
 ///             its regions had a healthy leader of a healthy quorum that the client could reach
 ///
 /// Elections, splits, merges and moves that no fault caused excuse nothing. Time that a client stalls, or waits for
@@ -55,6 +56,7 @@ class RequestInvariant {
 
   const TroubleLog& log_;
   std::map<size_t, uint32_t> failures_in_a_row_;  ///< By workload.
+  uint32_t failures_of_all_in_a_row_ = 0;
   JudgedShare timeouts_;
   JudgedShare failures_;
 };

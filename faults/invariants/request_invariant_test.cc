@@ -89,6 +89,15 @@ TEST_CASE("RequestInvariant: operations that had a healthy leader and quorum do 
   SUBCASE("one more") {
     CHECK(scene.Fail(1) == "failures");
   }
+  SUBCASE("one more, of another workload") {
+    scene.request.workload = 1;
+    CHECK(scene.invariant.OnAnswered(scene.request, false, false).kind == "failures");
+  }
+  SUBCASE("a success of another workload excuses nothing") {
+    scene.request.workload = 1;
+    CHECK(scene.invariant.OnAnswered(scene.request, true, false).kind.empty());
+    CHECK(scene.Fail(1) == "failures");
+  }
   SUBCASE("a success") {
     CHECK(scene.invariant.OnAnswered(scene.request, true, false).kind.empty());
     CHECK(scene.Fail(kMax - 1).empty());
