@@ -78,7 +78,8 @@ FILES = {
     "workloads/scenarios/everything.toml": "",
     "faults/mutants/README.md": "# Mutants\n\n## Indistinguishable\n",
     "faults/mutants/01-lost.patch": "Mutant: lost\nBreaks: lost\nRe-creates: nothing\nMarker: none\n" + DIFF,
-    "faults/regressions/lost.patch": "Regression: lost\nBug: lost\nFound: here\nProbes: none\n" + DIFF,
+    "faults/regressions/lost.patch": "Regression: lost\nBug: lost\nFound: here\nProbes: none\nTest: lost_test.py\n" + DIFF,
+    "lost_test.py": "",
     "faults/regressions/lost.capsule": '[expected]\nsignature = "safety/lost"\n',
     **{f"{folder}/part.cc": PRODUCT_SOURCE for folder in PRODUCT_FOLDERS},
 }
