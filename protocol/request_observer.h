@@ -11,7 +11,7 @@
 namespace orrery {
 
 /// Sees the raw and transactional requests of one store, whichever protocol they came by. Must not change anything,
-/// nor suspend. Outlives the node. Only a traced simulation has one.
+/// nor suspend. Outlives the node. Only a simulation has one.
 class RequestObserver {
  public:
   using OnReply = std::function<void(const google::protobuf::Message& response)>;

@@ -209,9 +209,12 @@ class SimCluster {
   /// compared before `deadline`).
   void CompareReplicas(Duration patience, std::function<void(LawReport)> done);
 
-  /// After every event: holds the stores to FailedWriteLaw, and notes which damage has been repaired. Cheap.
+  /// After every event: holds the stores to FailedWriteLaw, and notes which damage has been repaired.
+  /// Cheap.
   void LookAtDisks();
 
+  /// For tests whose clients make up timestamps and outcomes: from now on VersionAudit reports nothing.
+  void ExpectForgedRequests() { tracer_.ExemptAllKeys(); }
   /// From now on the store may end itself with this code.
   void ExpectExit(StoreId store, StatusCode code) { expected_exits_.emplace(store, code); }
   /// A store ended itself without a fault that explains it. Empty if that never happened.
@@ -258,7 +261,7 @@ class SimCluster {
   sim::World& world_;
   ClusterShape shape_;
   ClusterOracle oracle_;
-  ClusterTracer tracer_{world_};
+  ClusterTracer tracer_{world_, std::bind_front(&ClusterOracle::Break, &oracle_)};
   DurabilityOracle durability_;
   RegionBudget budget_;
   MembershipLaw membership_law_;

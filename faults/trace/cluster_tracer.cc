@@ -11,6 +11,7 @@
 #include "faults/trace/snapshot_read.h"
 #include "protocol/request_observer.h"
 #include "raft/core/raft.h"
+#include "sim/heap_account.h"
 #include "sim/inside_node.h"
 #include "sim/trace.h"
 #include "sim/world.h"
@@ -22,9 +23,11 @@ class ClusterTracer::State {
  public:
   class StoreTracer;
 
-  explicit State(sim::World& traced) : world(traced) {}
+  State(sim::World& traced, ViolationSink sink) : world(traced), fail(std::move(sink)) {}
 
+  bool has_trace() const { return world.trace() != nullptr; }
   void Line(std::string_view kind, const std::string& text) const {
+    if (!has_trace()) return;
     const sim::OutsideNode harness;
     const NodeId node = NodeIdOf(speaker);
     world.trace()->Line(world.Now().count(), 0, fmt::format("{}/boot{}", world.NameOf(node), world.BootCount(node)),
@@ -32,12 +35,17 @@ class ClusterTracer::State {
   }
 
   sim::World& world;
+  ViolationSink fail;
   StoreId speaker;  ///< The store that the next lines are about.
   uint64_t calls = 0;
   TraceWriter write = [this](std::string_view kind, const std::string& text) { Line(kind, text); };
+  ViolationSink report = [this](std::string invariant, const std::string& words, std::string kind) {
+    Line("anomaly", words);
+    fail(std::move(invariant), fmt::format("at store {}, {}", speaker.value(), words), std::move(kind));
+  };
   RegionTracer regions{write};
-  VersionAudit audit{write};
-  RowTracer rows{write, audit};
+  VersionAudit audit{report};
+  RowTracer rows{has_trace() ? write : nullptr, report, audit};
   std::map<StoreId, std::unique_ptr<StoreObserver>> stores;
 };
 
@@ -47,19 +55,22 @@ class ClusterTracer::State::StoreTracer final : public StoreObserver, public Req
 
   RequestObserver* requests() override { return this; }
   OnReply OnRequest(std::string_view method, const google::protobuf::Message& request) override {
-    if (auto range = DeletedRangeOf(request)) state_.audit.Exempt(std::move(range->first), std::move(range->second));
+    if (const auto range = DeletedRangeOf(request)) state_.audit.Exempt(range->first, range->second);
+    OnReply audit = AuditOfReply(method, request);
+    if (!state_.has_trace()) return audit;
     std::string text = fmt::format("call {} {}{}", ++state_.calls, method, FieldsText(request, TracedValue));
     Mine().Line("request", text);
-    const std::shared_ptr<google::protobuf::Message> copy(request.New());
-    copy->CopyFrom(request);
-    return [this, copy, name = std::string(method), text = std::move(text)](const google::protobuf::Message& response) {
+    return [this, audit = std::move(audit), text = std::move(text)](const google::protobuf::Message& response) {
       Mine().Line("reply", text + " -> " + ResponseText(response, TracedValue));
-      if (const auto read = SnapshotReadOf(name, *copy, response, state_.regions)) state_.audit.OnRead(*read);
+      audit(response);
     };
   }
   void OnCommand(RegionId region, LogIndex index, Term term, size_t place, ByteView command,
                  StatusCode outcome) override {
-    if (region != kPdRegion) Mine().rows.OnCommand(region, {.index = index, .term = term}, place, command, outcome);
+    if (region != kPdRegion) {
+      const sim::HeapAccount::Scope not_the_stores(0);
+      Mine().rows.OnCommand(region, {.index = index, .term = term}, place, command, outcome);
+    }
     inner_.OnCommand(region, index, term, place, command, outcome);
   }
   void OnRegion(const Region& region, PeerId peer) override {
@@ -128,6 +139,15 @@ class ClusterTracer::State::StoreTracer final : public StoreObserver, public Req
   }
 
  private:
+  OnReply AuditOfReply(std::string_view method, const google::protobuf::Message& request) {
+    if (!IsSnapshotRead(request)) return [](const google::protobuf::Message&) {};
+    const std::shared_ptr<google::protobuf::Message> copy(request.New());
+    copy->CopyFrom(request);
+    return [this, copy, name = std::string(method)](const google::protobuf::Message& response) {
+      const sim::HeapAccount::Scope not_the_stores(0);
+      if (const auto read = SnapshotReadOf(name, *copy, response, state_.regions)) Mine().audit.OnRead(*read);
+    };
+  }
   State& Mine() {
     state_.speaker = store_;
     return state_;
@@ -143,12 +163,15 @@ class ClusterTracer::State::StoreTracer final : public StoreObserver, public Req
   std::map<RegionId, bool> merging_;
 };
 
-ClusterTracer::ClusterTracer(sim::World& world)
-    : state_(world.trace() == nullptr ? nullptr : std::make_unique<State>(world)) {}
+ClusterTracer::ClusterTracer(sim::World& world, ViolationSink report)
+    : state_(std::make_unique<State>(world, std::move(report))) {}
 ClusterTracer::~ClusterTracer() = default;
 
+void ClusterTracer::ExemptAllKeys() {
+  state_->audit.Exempt("", "");
+}
+
 StoreObserver* ClusterTracer::Around(StoreId store, StoreObserver* inner) {
-  if (state_ == nullptr) return inner;
   std::unique_ptr<StoreObserver>& tracer = state_->stores[store];
   if (tracer == nullptr) tracer = std::make_unique<State::StoreTracer>(*state_, store, *inner);
   return tracer.get();

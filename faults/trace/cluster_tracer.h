@@ -2,6 +2,7 @@
 
 #include <memory>
 
+#include "faults/trace/trace_writer.h"
 #include "raft/region/observer.h"
 
 namespace orrery::sim {
@@ -10,21 +11,23 @@ class World;
 
 namespace orrery::faults {
 
-/// Writes to a world's trace what its stores are asked, answer and apply (docs/explain.md). It makes no event, so the
-/// fingerprint is the same with and without it.
+/// Follows what a world's stores are asked, answer and apply. Checks it (VersionAudit, RowTracer), and writes it to the
+/// trace if the world has one (docs/explain.md). It makes no event, so the fingerprint is the same with and without it.
 class ClusterTracer {
  public:
-  /// `world` outlives it.
-  explicit ClusterTracer(sim::World& world);
+  /// `world` outlives it. `report` gets the anomalies.
+  ClusterTracer(sim::World& world, ViolationSink report);
   ~ClusterTracer();
 
-  /// An observer for `store` that passes everything on to `inner`; `inner` itself if the world has no trace. Both live
-  /// as long as the tracer. Requires: the same `inner` at each call for one store.
+  /// An observer for `store` that passes everything on to `inner`. Both live as long as the tracer. Requires: the same
+  /// `inner` at each call for one store.
   StoreObserver* Around(StoreId store, StoreObserver* inner);
+  /// As VersionAudit::Exempt, for all keys.
+  void ExemptAllKeys();
 
  private:
   class State;
-  std::unique_ptr<State> state_;  ///< Null without a trace.
+  std::unique_ptr<State> state_;
 };
 
 }  // namespace orrery::faults

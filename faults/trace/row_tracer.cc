@@ -19,6 +19,13 @@ std::string WriteName(const WriteId& id) {
   return id.named() ? fmt::format("write {:x}#{}", id.session.random, id.number) : "unnamed write";
 }
 
+std::string RawChangeText(const RowChangeView& row) {
+  if (!row.value) return "delete";
+  const Result<RawValue> raw = DecodeRawValue(*row.value);
+  const std::string put = "put " + TracedValue(raw.ok() ? raw->value : *row.value);
+  return raw.ok() && raw->expires_s != 0 ? fmt::format("{}, expires at {}", put, raw->expires_s) : put;
+}
+
 std::string LockDetails(const txn::LockRecord& lock, ByteView row_key) {
   const Result<RowKeyParts> primary = ParseRowKey(lock.primary);
   std::string text =
@@ -36,27 +43,34 @@ void RowTracer::OnCommand(RegionId region, LogPosition at, size_t place, ByteVie
   if (!is_new && first->second == std::pair(at.term, outcome)) return;
   DataCommand command;
   if (!DecodeDataCommand(bytes, command).ok()) return;
-  position_ = fmt::format("region {} index {}", region.value(), at.index.value());
+  region_ = region;
+  index_ = at.index;
   if (!is_new && first->second.first == at.term) {
-    return Line("anomaly",
-                fmt::format("this replica applies {} with outcome {}, another did with {}", WriteName(command.id),
-                            StatusCodeName(outcome), StatusCodeName(first->second.second)));
+    return report_(
+        "replica-divergence",
+        Placed(fmt::format("this replica applies {} with outcome {}, another did with {}", WriteName(command.id),
+                           StatusCodeName(outcome), StatusCodeName(first->second.second))),
+        "beside-data");
   }
   // Committed entries were lost, as when a lost majority is recovered: what the audit knows is void.
   if (!is_new) audit_.Exempt("", "");
   first->second = {at.term, outcome};
   if (command.kind == DataCommandKind::kGarbage) {
+    Line("safe_point", [&] {
+      return fmt::format("safe point {}, versions may be collected up to {}", command.garbage.safe.value(),
+                         command.garbage.removed.value());
+    });
     audit_.OnGarbagePoints(command.garbage);
-    Line("safe_point", fmt::format("safe point {}, versions may be collected up to {}", command.garbage.safe.value(),
-                                   command.garbage.removed.value()));
   } else if (command.kind == DataCommandKind::kFence) {
     for (const KeySpan& range : command.fence.ranges) audit_.Exempt(range.begin, range.end);
-    Line("fence", command.fence.ToString() + " " + FencePhaseName(command.fence.phase));
+    Line("fence", [&] { return command.fence.ToString() + " " + FencePhaseName(command.fence.phase); });
   } else if (command.kind == DataCommandKind::kWrite && outcome == StatusCode::kOk) {
     TraceWrite(command);
   } else if (!command.rows.empty()) {
-    Line("write", fmt::format("{}: {} has no effect: {}", TracedKey(command.rows.front().key), WriteName(command.id),
-                              StatusCodeName(outcome)));
+    Line("write", [&] {
+      return fmt::format("{}: {} has no effect: {}", TracedKey(command.rows.front().key), WriteName(command.id),
+                         StatusCodeName(outcome));
+    });
   }
 }
 
@@ -81,15 +95,10 @@ void RowTracer::TraceWrite(const DataCommand& command) {
 }
 
 void RowTracer::TraceRaw(const WriteId& id, const RowChangeView& row) {
-  std::string change = "delete";
-  if (row.value) {
-    const Result<RawValue> raw = DecodeRawValue(*row.value);
-    change = "put " + TracedValue(raw.ok() ? raw->value : *row.value);
-    if (raw.ok() && raw->expires_s != 0) change += fmt::format(", expires at {}", raw->expires_s);
-  }
-  Line("write", fmt::format("{}: {}, {}", TracedKey(row.key), change, WriteName(id)));
+  Line("write", [&] { return fmt::format("{}: {}, {}", TracedKey(row.key), RawChangeText(row), WriteName(id)); });
   if (id.named() && !raw_writes_.emplace(id.session, id.number, row.key).second && !audit_.IsExempt(row.key)) {
-    Line("anomaly", fmt::format("{}: {} takes effect a second time", TracedKey(row.key), WriteName(id)));
+    report_("write-repeated",
+            Placed(fmt::format("{}: {} takes effect a second time", TracedKey(row.key), WriteName(id))), "");
   }
 }
 
@@ -97,18 +106,22 @@ void RowTracer::TraceLock(const RowChangeView& row) {
   if (!row.value) {
     // The line of its commit or rollback has said that the lock ends.
     if (const txn::LockRecord* lock = audit_.UndecidedLock(row.key)) {
-      Line("unlock", fmt::format("{} start_ts {}: the {} lock is removed", TracedKey(row.key), lock->start.value(),
-                                 lock->prewritten() ? "prewritten" : "pessimistic"));
+      Line("unlock", [&] {
+        return fmt::format("{} start_ts {}: the {} lock is removed", TracedKey(row.key), lock->start.value(),
+                           lock->prewritten() ? "prewritten" : "pessimistic");
+      });
     }
     return audit_.OnUnlock(row.key);
   }
   const Result<txn::LockRecord> lock = txn::DecodeLock(*row.value);
   if (!lock.ok()) return;
-  constexpr const char* kKinds[] = {"put", "delete", "lock only", "pessimistic"};
-  const std::string change = lock->kind == txn::LockKind::kPut ? PutText(row.key, lock->start, lock->value)
-                                                               : kKinds[static_cast<size_t>(lock->kind)];
-  Line("lock", fmt::format("{} start_ts {}: {}, {}", TracedKey(row.key), lock->start.value(), change,
-                           LockDetails(*lock, row.key)));
+  Line("lock", [&] {
+    constexpr const char* kKinds[] = {"put", "delete", "lock only", "pessimistic"};
+    const std::string change = lock->kind == txn::LockKind::kPut ? PutText(row.key, lock->start, lock->value)
+                                                                 : kKinds[static_cast<size_t>(lock->kind)];
+    return fmt::format("{} start_ts {}: {}, {}", TracedKey(row.key), lock->start.value(), change,
+                       LockDetails(*lock, row.key));
+  });
   audit_.OnLock(row.key, *lock);
 }
 
@@ -126,13 +139,14 @@ void RowTracer::TraceVersion(const RowChangeView& row) {
     return fmt::format("{} commit_ts {}: {}{}", subject, parts->at.value(), change, also);
   };
   if (!row.value) {
-    if (const txn::CommitRecord* record = audit_.RecordAt(parts->row_key, parts->at))
-      Line("collect", describe(*record));
+    if (const txn::CommitRecord* record = audit_.RecordAt(parts->row_key, parts->at)) {
+      Line("collect", [&] { return describe(*record); });
+    }
     return audit_.OnRemoved(parts->row_key, parts->at);
   }
   const Result<txn::CommitRecord> record = txn::DecodeCommit(*row.value);
   if (!record.ok()) return;
-  Line(record->kind == txn::CommitKind::kRollback ? "rollback" : "commit", describe(*record));
+  Line(record->kind == txn::CommitKind::kRollback ? "rollback" : "commit", [&] { return describe(*record); });
   audit_.OnRecord(parts->row_key, parts->at, *record);
 }
 
@@ -141,8 +155,12 @@ std::string RowTracer::PutText(ByteView row_key, Timestamp start, const std::opt
   return value == nullptr ? "put" : "put " + TracedValue(*value);
 }
 
-void RowTracer::Line(std::string_view kind, const std::string& text) const {
-  write_(kind, fmt::format("{} ({})", text, position_));
+std::string RowTracer::Placed(const std::string& text) const {
+  return fmt::format("{} (region {} index {})", text, region_.value(), index_.value());
+}
+
+void RowTracer::Line(std::string_view kind, FunctionRef<std::string()> text) const {
+  if (write_) write_(kind, Placed(text()));
 }
 
 }  // namespace orrery::faults

@@ -9,15 +9,18 @@
 #include "faults/trace/version_audit.h"
 #include "kv/command.h"
 #include "raft/region/state_machine.h"
+#include "runtime/base/function_ref.h"
 
 namespace orrery::faults {
 
 /// Turns the commands of data regions into the lines "lock", "unlock", "commit", "rollback", "collect" and "write":
-/// each once, when the first replica applies it. Feeds the audit.
+/// each once, when the first replica applies it. Feeds the audit, and reports a raw write that takes effect twice
+/// ("write-repeated") and a command whose outcome differs between replicas ("replica-divergence").
 class RowTracer {
  public:
-  /// `audit` outlives it.
-  RowTracer(TraceWriter write, VersionAudit& audit) : write_(std::move(write)), audit_(audit) {}
+  /// `audit` outlives it. With an empty `write` it only checks, and builds no text.
+  RowTracer(TraceWriter write, ViolationSink report, VersionAudit& audit)
+      : write_(std::move(write)), report_(std::move(report)), audit_(audit) {}
 
   /// As StoreObserver::OnCommand.
   void OnCommand(RegionId region, LogPosition at, size_t place, ByteView bytes, StatusCode outcome);
@@ -29,11 +32,15 @@ class RowTracer {
   void TraceVersion(const RowChangeView& row);
   std::string PutText(ByteView row_key, Timestamp start, const std::optional<Bytes>& short_value) const;
   /// Adds the region and the index of the current command.
-  void Line(std::string_view kind, const std::string& text) const;
+  std::string Placed(const std::string& text) const;
+  /// Calls `text` only if there is a trace.
+  void Line(std::string_view kind, FunctionRef<std::string()> text) const;
 
   TraceWriter write_;
+  ViolationSink report_;
   VersionAudit& audit_;
-  std::string position_;  ///< Of the current command: "region 3 index 57".
+  RegionId region_;  ///< Of the current command, like the next.
+  LogIndex index_;
   std::map<std::tuple<RegionId, LogIndex, size_t>, std::pair<Term, StatusCode>> applied_;
   std::set<std::tuple<WriteSession, uint64_t, Bytes>> raw_writes_;
 };

@@ -103,6 +103,12 @@ std::optional<Read> SnapshotReadOf(std::string_view method, const google::protob
   return read;
 }
 
+bool IsSnapshotRead(const google::protobuf::Message& request) {
+  const google::protobuf::Descriptor* type = request.GetDescriptor();
+  return type == kvrpcpb::GetRequest::descriptor() || type == kvrpcpb::BatchGetRequest::descriptor() ||
+         type == kvrpcpb::ScanRequest::descriptor();
+}
+
 std::optional<std::pair<Bytes, Bytes>> DeletedRangeOf(const google::protobuf::Message& request) {
   const auto range = RangeIfIs<kvrpcpb::DeleteRangeRequest>(request);
   return range ? range : RangeIfIs<kvrpcpb::UnsafeDestroyRangeRequest>(request);

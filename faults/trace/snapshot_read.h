@@ -18,6 +18,9 @@ std::optional<VersionAudit::Read> SnapshotReadOf(std::string_view method, const 
                                                  const google::protobuf::Message& response,
                                                  const RegionTracer& regions);
 
+/// Whether SnapshotReadOf can make anything of an answer to `request`.
+bool IsSnapshotRead(const google::protobuf::Message& request);
+
 /// The row keys [begin, end) that a request deletes outside of any transaction; nothing for other requests.
 std::optional<std::pair<Bytes, Bytes>> DeletedRangeOf(const google::protobuf::Message& request);
 

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "api/keys.h"
 #include "faults/trace/key_text.h"
 #include "txn/mvcc/version_key.h"
 
@@ -16,15 +17,22 @@ bool InRange(ByteView key, const std::pair<Bytes, Bytes>& range) {
   return key >= range.first && (range.second.empty() || key < range.second);
 }
 
+bool IsUncoordinated(ByteView key) {
+  const Result<RowKeyParts> parts = ParseRowKey(key);
+  return parts.ok() && parts->user_key.starts_with(VersionAudit::kUncoordinatedPrefix);
+}
+
+/// Locks are resolved within their keyspace, so one start timestamp names another transaction in each.
+uint32_t KeyspaceIdOf(ByteView key) {
+  const Result<RowKeyParts> parts = ParseRowKey(key);
+  return parts.ok() ? parts->keyspace.id : 0;
+}
+
 std::string OutcomeText(Timestamp commit) {
   return commit == Timestamp() ? "rolled back" : "committed with commit_ts " + ToString(commit);
 }
 
 }  // namespace
-
-bool VersionAudit::IsExempt(ByteView key) const {
-  return std::any_of(exempt_.begin(), exempt_.end(), [key](const auto& range) { return InRange(key, range); });
-}
 
 const VersionAudit::StoredVersion* VersionAudit::RecordOf(const KeyHistory& history, Timestamp start) {
   for (auto version = history.versions.lower_bound(start); version != history.versions.end(); ++version) {
@@ -60,12 +68,30 @@ const Bytes* VersionAudit::LongValue(ByteView key, Timestamp start) const {
   return found == long_values_.end() ? nullptr : &found->second;
 }
 
+/// Removal is allowed on the word of all regions that they have no older lock, whose outcome might be removed.
+void VersionAudit::OnGarbagePoints(const GarbagePoints& points) {
+  if (points.removed <= collectable_) return;
+  collectable_ = points.removed;
+  const auto younger = locked_.upper_bound(collectable_);
+  for (auto old = locked_.begin(); old != younger; ++old) {
+    for (const Bytes& key : old->second) {
+      const std::optional<txn::LockRecord>& lock = keys_.at(key).lock;
+      if (!lock || lock->start != old->first) continue;
+      Report("collection", key,
+             fmt::format("the lock of start_ts {} remains, but versions may be collected up to {}", lock->start.value(),
+                         collectable_.value()));
+    }
+  }
+  locked_.erase(locked_.begin(), younger);
+}
+
 void VersionAudit::OnRecord(ByteView key, Timestamp at, const txn::CommitRecord& record) {
   KeyHistory& history = keys_[Bytes(key)];
   const txn::CommitRecord* present = RecordAt(key, at);
   if (present != nullptr && present->start != record.start && present->changes()) {
-    Report(key, fmt::format("the record of start_ts {} overwrites the commit of start_ts {}", record.start.value(),
-                            present->start.value()));
+    Report("commit", key,
+           fmt::format("the record of start_ts {} overwrites the commit of start_ts {}", record.start.value(),
+                       present->start.value()));
   }
   if (record.kind == CommitKind::kRollback || record.overlapped_rollback) {
     // A rollback record alone only bars a late prewrite. It decides a transaction where it ends a prewritten lock.
@@ -77,21 +103,22 @@ void VersionAudit::OnRecord(ByteView key, Timestamp at, const txn::CommitRecord&
   history.versions[at] = {.record = record};
 }
 
-std::map<ByteView, const txn::LockRecord*> VersionAudit::PrewritesOf(Timestamp start) const {
+std::map<ByteView, const txn::LockRecord*> VersionAudit::PrewritesBeside(ByteView key, Timestamp start) const {
   std::map<ByteView, const txn::LockRecord*> locks;
   const auto keys = locked_.find(start);
-  if (keys == locked_.end()) return locks;
-  for (const Bytes& key : keys->second) {
-    const txn::LockRecord* lock = UndecidedLock(key);
-    if (lock != nullptr && lock->start == start && lock->prewritten() && !IsExempt(key)) locks[key] = lock;
+  if (keys == locked_.end() || IsUncoordinated(key)) return locks;
+  for (const Bytes& other : keys->second) {
+    const txn::LockRecord* lock = UndecidedLock(other);
+    if (other == key || lock == nullptr || lock->start != start || !lock->prewritten()) continue;
+    if (!IsExempt(other) && !IsUncoordinated(other) && KeyspaceIdOf(other) == KeyspaceIdOf(key)) locks[other] = lock;
   }
   return locks;
 }
 
 void VersionAudit::CheckFirstCommit(ByteView key, Timestamp start, Timestamp at) {
-  for (const auto& [other, lock] : PrewritesOf(start)) {
-    if (other == key || !lock->async_commit || at >= lock->min_commit) continue;
-    return Report(key,
+  for (const auto& [other, lock] : PrewritesBeside(key, start)) {
+    if (!lock->async_commit || at >= lock->min_commit) continue;
+    return Report("commit", key,
                   fmt::format("start_ts {} commits with commit_ts {}, below the min_commit_ts {} of its lock on {}",
                               start.value(), at.value(), lock->min_commit.value(), TracedKey(other)));
   }
@@ -99,24 +126,25 @@ void VersionAudit::CheckFirstCommit(ByteView key, Timestamp start, Timestamp at)
 
 void VersionAudit::CheckCommit(ByteView key, const KeyHistory& history, Timestamp at, const txn::CommitRecord& record) {
   const std::string subject = fmt::format("start_ts {} commits with commit_ts {}", record.start.value(), at.value());
-  if (!outcomes_.contains(record.start)) CheckFirstCommit(key, record.start, at);
+  if (!outcomes_.contains({KeyspaceIdOf(key), record.start})) CheckFirstCommit(key, record.start, at);
   CheckOutcome(key, record.start, at);
   if (const StoredVersion* earlier = RecordOf(history, record.start)) {
     const bool rolled_back = earlier->record.kind == CommitKind::kRollback || earlier->record.start != record.start;
-    Report(key, subject + (rolled_back ? ", although it was rolled back here" : " a second time"));
+    Report("commit", key, subject + (rolled_back ? ", although it was rolled back here" : " a second time"));
   }
   if (history.lock && history.lock->start != record.start) {
-    Report(key, subject + " while the key is locked by start_ts " + ToString(history.lock->start));
+    Report("commit", key, subject + " while the key is locked by start_ts " + ToString(history.lock->start));
   } else if (history.lock && at < history.lock->min_commit) {
-    Report(key, subject + ", below its lock's min_commit_ts " + ToString(history.lock->min_commit));
+    Report("commit", key, subject + ", below its lock's min_commit_ts " + ToString(history.lock->min_commit));
   }
   if (!record.changes()) return;
   if (const auto newest = ChangeAt(history, txn::kNewest); newest != history.versions.end() && newest->first > at) {
-    Report(key, fmt::format("{}, below commit_ts {} of start_ts {}", subject, newest->first.value(),
-                            newest->second.record.start.value()));
+    Report("commit", key,
+           fmt::format("{}, below commit_ts {} of start_ts {}", subject, newest->first.value(),
+                       newest->second.record.start.value()));
   }
   if (const Timestamp read = NewestRead(key, history); read >= at) {
-    Report(key,
+    Report("commit", key,
            fmt::format("{}, but a read at version {} was answered before and did not show it", subject, read.value()));
   }
 }
@@ -124,18 +152,17 @@ void VersionAudit::CheckCommit(ByteView key, const KeyHistory& history, Timestam
 Timestamp VersionAudit::NewestRead(ByteView key, const KeyHistory& history) const {
   // Reads of a key that has a lock are checked one by one, because some readers know that the lock is committed.
   if (history.lock) return history.newest_read;
-  Timestamp newest = history.newest_read;
-  for (const auto& [range, at] : range_reads_) {
-    if (at > newest && InRange(key, range)) newest = at;
-  }
-  return newest;
+  return std::max(history.newest_read, range_reads_.At(key));
 }
 
 void VersionAudit::CheckOutcome(ByteView key, Timestamp start, Timestamp commit) {
-  const Outcome& first = outcomes_.try_emplace(start, Outcome{.commit = commit, .key = Bytes(key)}).first->second;
+  if (IsUncoordinated(key)) return;
+  const Outcome& first =
+      outcomes_.try_emplace({KeyspaceIdOf(key), start}, Outcome{.commit = commit, .key = Bytes(key)}).first->second;
   if (first.commit == commit || IsExempt(first.key)) return;
-  Report(key, fmt::format("start_ts {} is {} here, but was {} on {}", start.value(), OutcomeText(commit),
-                          OutcomeText(first.commit), TracedKey(first.key)));
+  Report("outcome", key,
+         fmt::format("start_ts {} is {} here, but was {} on {}", start.value(), OutcomeText(commit),
+                     OutcomeText(first.commit), TracedKey(first.key)));
 }
 
 void VersionAudit::OnLock(ByteView key, const txn::LockRecord& lock) {
@@ -143,22 +170,27 @@ void VersionAudit::OnLock(ByteView key, const txn::LockRecord& lock) {
   const std::string subject = "the lock of start_ts " + ToString(lock.start);
   const bool renewed = history.lock && history.lock->start == lock.start;
   if (const txn::LockRecord* other = UndecidedLock(key); other != nullptr && !renewed) {
-    Report(key, subject + " replaces that of start_ts " + ToString(other->start));
+    Report("lock", key, subject + " replaces that of start_ts " + ToString(other->start));
   } else if (renewed && history.lock->prewritten() && !lock.prewritten()) {
-    Report(key, subject + " was prewritten and becomes pessimistic again");
+    Report("lock", key, subject + " was prewritten and becomes pessimistic again");
   } else if (renewed && lock.min_commit < history.lock->min_commit) {
-    Report(key, subject + " has its min_commit_ts lowered from " + ToString(history.lock->min_commit));
+    Report("lock", key, subject + " has its min_commit_ts lowered from " + ToString(history.lock->min_commit));
+  }
+  if (lock.start <= collectable_) {
+    Report("lock", key, subject + " is written, but versions may be collected up to " + ToString(collectable_));
   }
   if (!renewed) {
     const auto newest = ChangeAt(history, txn::kNewest);
     const Timestamp read_at = std::max(lock.start, lock.for_update);
     if (const StoredVersion* own = RecordOf(history, lock.start); own != nullptr && lock.prewritten()) {
       const bool committed = own->record.kind != CommitKind::kRollback && own->record.start == lock.start;
-      Report(key, fmt::format("{} is prewritten after its {} here{}", subject, committed ? "commit" : "rollback",
-                              own->collected ? ", whose record was collected" : ""));
+      Report("lock", key,
+             fmt::format("{} is prewritten after its {} here{}", subject, committed ? "commit" : "rollback",
+                         own->collected ? ", whose record was collected" : ""));
     } else if (newest != history.versions.end() && newest->first > read_at && lock.for_update == Timestamp()) {
-      Report(key, fmt::format("{} is granted although start_ts {} committed later, with commit_ts {}", subject,
-                              newest->second.record.start.value(), newest->first.value()));
+      Report("lock", key,
+             fmt::format("{} is granted although start_ts {} committed later, with commit_ts {}", subject,
+                         newest->second.record.start.value(), newest->first.value()));
     }
     history.lock.reset();
     history.newest_read = NewestRead(key, history);
@@ -173,8 +205,9 @@ void VersionAudit::OnUnlock(ByteView key) {
     if (lock->primary != key && !lock->async_commit) {
       CheckOutcome(key, lock->start, Timestamp());
     } else {
-      Report(key, "the prewritten lock of start_ts " + ToString(lock->start) +
-                      " is removed with no commit or rollback record");
+      Report(
+          "lock", key,
+          "the prewritten lock of start_ts " + ToString(lock->start) + " is removed with no commit or rollback record");
     }
   }
   keys_[Bytes(key)].lock.reset();
@@ -196,25 +229,22 @@ void VersionAudit::CheckCollection(const Bytes& key, Timestamp at) {
   if (record.kind == CommitKind::kRollback) return;  // A newer one may stand in for it.
   const std::string subject =
       fmt::format("the version of start_ts {} with commit_ts {} is collected", record.start.value(), at.value());
-  for (const auto& [secondary, lock] : PrewritesOf(record.start)) {
-    if (lock->primary != key) continue;
-    return Report(key, subject + ", but it is the primary of the lock that remains on " + TracedKey(secondary));
-  }
   const auto visible = ChangeAt(history, collectable_);
-  if (at > collectable_) return Report(key, subject + ", but the safe point is only " + ToString(collectable_));
+  if (at > collectable_)
+    return Report("collection", key, subject + ", but the safe point is only " + ToString(collectable_));
   if (visible == history.versions.end() || visible->first != at) return;
   if (record.kind == CommitKind::kPut) {
-    return Report(key, subject + ", but it is the newest at the safe point " + ToString(collectable_));
+    return Report("collection", key, subject + ", but it is the newest at the safe point " + ToString(collectable_));
   }
   for (const auto& [commit, older] : history.versions) {
     if (commit >= at || older.collected || older.record.kind != CommitKind::kPut) continue;
-    return Report(key,
+    return Report("collection", key,
                   subject + ", a delete, but the put below it with commit_ts " + ToString(commit) + " is still there");
   }
 }
 
-void VersionAudit::Report(ByteView key, const std::string& text) {
-  if (!IsExempt(key)) write_("anomaly", TracedKey(key) + ": " + text);
+void VersionAudit::Report(const char* kind, ByteView key, const std::string& text) {
+  if (!IsExempt(key)) report_(kInvariant, TracedKey(key) + ": " + text, kind);
 }
 
 void VersionAudit::OnRead(const Read& read) {
@@ -222,7 +252,9 @@ void VersionAudit::OnRead(const Read& read) {
   for (const auto& range : read.ranges) {
     const bool one_key = range.second == range.first + '\0';
     if (one_key) keys_.try_emplace(range.first);
-    if (!one_key && read.blocked.empty()) range_reads_[range] = std::max(range_reads_[range], read.at);
+    if (!one_key && read.blocked.empty()) {
+      range_reads_.Update(range.first, range.second, [&](ByteView, Timestamp& at) { at = std::max(at, read.at); });
+    }
     for (auto key = keys_.lower_bound(range.first); key != keys_.end() && InRange(key->first, range); ++key) {
       if (!read.blocked.contains(key->first)) CheckRow(read, key->first, key->second);
     }
@@ -247,10 +279,10 @@ void VersionAudit::CheckRow(const Read& read, const Bytes& key, KeyHistory& hist
   }
   std::string text = fmt::format("{} at version {} finds {}, but ", read.method, read.at.value(),
                                  found == read.found.end() ? "nothing" : TracedValue(found->second));
-  if (version == history.versions.end()) return Report(key, text + "nothing was committed by then");
+  if (version == history.versions.end()) return Report("read", key, text + "nothing was committed by then");
   text += fmt::format("start_ts {} {} with commit_ts {}", version->second.record.start.value(),
                       expected != nullptr ? "put " + TracedValue(*expected) : "deleted it", version->first.value());
-  Report(key, version->second.collected ? text + ", a version that was collected since" : text);
+  Report("read", key, version->second.collected ? text + ", a version that was collected since" : text);
 }
 
 }  // namespace orrery::faults

@@ -7,27 +7,36 @@
 #include <utility>
 #include <vector>
 
+#include "faults/state/key_range_map.h"
 #include "faults/trace/trace_writer.h"
 #include "kv/command.h"
 #include "txn/mvcc/records.h"
 
 namespace orrery::faults {
 
-/// Keeps its own copy of all locks and versions, collected ones too, and writes an "anomaly" line wherever a change or
-/// a read contradicts the transaction protocol. That is usually long before a workload can see a wrong result. It
-/// explains failures and decides no run. Keys are row keys (api/keys.h). Nothing suspends.
+/// Keeps its own copy of all locks and versions, collected ones too, and reports an anomaly wherever a change or a read
+/// contradicts the transaction protocol. That is usually long before a workload can see a wrong result. Keys are row
+/// keys (api/keys.h). Nothing suspends.
 class VersionAudit {
  public:
-  explicit VersionAudit(TraceWriter write) : write_(std::move(write)) {}
+  /// The invariant that anomalies violate. Their kinds are "outcome", "lock", "commit", "read" and "collection".
+  static constexpr const char* kInvariant = "transaction-protocol";
+  /// User keys that begin like this belong to clients that give one transaction different outcomes on purpose. Each
+  /// such key is checked by itself, and never compared with another.
+  static constexpr ByteView kUncoordinatedPrefix = "generated/";
+
+  explicit VersionAudit(ViolationSink report) : report_(std::move(report)) {}
 
   /// Rows in [begin, end) change outside of transactions, by a range deletion or a restore: nothing is said of them
   /// any more. An empty `end` is the end of all keys.
-  void Exempt(Bytes begin, Bytes end) { exempt_.emplace(std::move(begin), std::move(end)); }
-  bool IsExempt(ByteView key) const;
+  void Exempt(ByteView begin, ByteView end) {
+    exempt_.Update(begin, end, [](ByteView, bool& exempt) { exempt = true; });
+  }
+  bool IsExempt(ByteView key) const { return exempt_.At(key); }
 
   // ---- Changes, in the order of RowTracer. ----
 
-  void OnGarbagePoints(const GarbagePoints& points) { collectable_ = std::max(collectable_, points.removed); }
+  void OnGarbagePoints(const GarbagePoints& points);
   void OnLongValue(ByteView version_key, ByteView value) { long_values_[Bytes(version_key)] = value; }
   void OnRecord(ByteView key, Timestamp at, const txn::CommitRecord& record);
   void OnRemoved(ByteView key, Timestamp at);
@@ -73,23 +82,24 @@ class VersionAudit {
   static const StoredVersion* RecordOf(const KeyHistory& history, Timestamp start);
   /// The newest put or delete at or before `at`; history.versions.end() if there is none.
   static std::map<Timestamp, StoredVersion>::const_iterator ChangeAt(const KeyHistory& history, Timestamp at);
-  /// The prewritten locks that the transaction still has, by key.
-  std::map<ByteView, const txn::LockRecord*> PrewritesOf(Timestamp start) const;
+  /// The prewritten locks that the transaction still has and that must agree with `key`, by key.
+  std::map<ByteView, const txn::LockRecord*> PrewritesBeside(ByteView key, Timestamp start) const;
   void CheckFirstCommit(ByteView key, Timestamp start, Timestamp at);
   void CheckCommit(ByteView key, const KeyHistory& history, Timestamp at, const txn::CommitRecord& record);
   void CheckOutcome(ByteView key, Timestamp start, Timestamp commit);
   void CheckCollection(const Bytes& key, Timestamp at);
   void CheckRow(const Read& read, const Bytes& key, KeyHistory& history);
   Timestamp NewestRead(ByteView key, const KeyHistory& history) const;
-  void Report(ByteView key, const std::string& text);
+  void Report(const char* kind, ByteView key, const std::string& text);
 
-  TraceWriter write_;
+  ViolationSink report_;
   std::map<Bytes, KeyHistory, std::less<>> keys_;
-  std::map<Timestamp, std::set<Bytes>> locked_;  ///< By start timestamp: the keys that it has ever locked.
+  std::map<Timestamp, std::set<Bytes>>
+      locked_;  ///< By start timestamp: the keys that it has ever locked. Dropped once it is collectable.
   std::map<Bytes, Bytes> long_values_;
-  std::map<Timestamp, Outcome> outcomes_;                     ///< By start timestamp.
-  std::map<std::pair<Bytes, Bytes>, Timestamp> range_reads_;  ///< The newest read of each range.
-  std::set<std::pair<Bytes, Bytes>> exempt_;
+  std::map<std::pair<uint32_t, Timestamp>, Outcome> outcomes_;  ///< By keyspace and start timestamp.
+  KeyRangeMap<Timestamp> range_reads_;                          ///< The newest scan of each key.
+  KeyRangeMap<bool> exempt_;
   std::vector<std::pair<Bytes, Timestamp>> removed_;  ///< By the current command.
   Timestamp collectable_;
 };

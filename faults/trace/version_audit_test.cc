@@ -3,6 +3,7 @@
 #include <doctest/doctest.h>
 
 #include "api/keys.h"
+#include "faults/trace/row_tracer.h"
 
 namespace orrery::faults {
 namespace {
@@ -14,8 +15,8 @@ class Audited {
 
   void Lock(ByteView key, uint64_t start) { audit.OnLock(Row(key), {.primary = Row("a"), .start = Timestamp(start)}); }
   void Commit(ByteView key, uint64_t start, uint64_t commit, std::optional<Bytes> value) {
-    const txn::CommitKind kind = value ? txn::CommitKind::kPut : txn::CommitKind::kDelete;
-    audit.OnRecord(Row(key), Timestamp(commit), {.kind = kind, .start = Timestamp(start), .value = std::move(value)});
+    const txn::CommitKind change = value ? txn::CommitKind::kPut : txn::CommitKind::kDelete;
+    audit.OnRecord(Row(key), Timestamp(commit), {.kind = change, .start = Timestamp(start), .value = std::move(value)});
     audit.OnUnlock(Row(key));
   }
   void RollBack(ByteView key, uint64_t start) {
@@ -38,7 +39,14 @@ class Audited {
   }
 
   std::string reported;
-  VersionAudit audit{[this](std::string_view, const std::string& text) { reported += text; }};
+  std::string invariant;  ///< Of the last report, like its kind.
+  std::string kind;
+  const ViolationSink sink = [this](const std::string& name, const std::string& words, const std::string& of_kind) {
+    reported += words;
+    invariant = name;
+    kind = of_kind;
+  };
+  VersionAudit audit{sink};
 };
 
 TEST_CASE_FIXTURE(Audited, "VersionAudit: a correct history has no anomaly") {
@@ -66,6 +74,8 @@ TEST_CASE_FIXTURE(Audited, "VersionAudit: a transaction has one outcome on all k
     audit.OnUnlock(Row("b"));
   }
   CHECK(reported == R"(key "b": start_ts 10 is rolled back here, but was committed with commit_ts 11 on key "a")");
+  CHECK(invariant == "transaction-protocol");
+  CHECK(kind == "outcome");
 }
 
 TEST_CASE_FIXTURE(Audited, "VersionAudit: a lock respects other locks, later commits and its own rollback") {
@@ -84,6 +94,7 @@ TEST_CASE_FIXTURE(Audited, "VersionAudit: a lock respects other locks, later com
     Lock("a", 10);
     CHECK(reported.ends_with("is prewritten after its rollback here"));
   }
+  CHECK(kind == "lock");
 }
 
 TEST_CASE_FIXTURE(Audited, "VersionAudit: a snapshot shows what was committed, and never changes") {
@@ -92,6 +103,7 @@ TEST_CASE_FIXTURE(Audited, "VersionAudit: a snapshot shows what was committed, a
     Write("a", 12, 13, "two");
     Get("a", 14, "one");
     CHECK(reported.ends_with(R"(KvGet at version 14 finds "one", but start_ts 12 put "two" with commit_ts 13)"));
+    CHECK(kind == "read");
   }
   SUBCASE("a commit below a read") {
     Lock("a", 12);
@@ -112,6 +124,7 @@ TEST_CASE_FIXTURE(Audited, "VersionAudit: collection keeps what a reader at the 
     Collect("a", 13, 20);
     CHECK(reported.ends_with("but the put below it with commit_ts 11 is still there"));
   }
+  CHECK(kind == "collection");
 }
 
 TEST_CASE_FIXTURE(Audited, "VersionAudit: a transaction's other locks bind its commit, and keep its primary") {
@@ -121,13 +134,55 @@ TEST_CASE_FIXTURE(Audited, "VersionAudit: a transaction's other locks bind its c
   SUBCASE("an early commit") {
     Commit("a", 10, 11, "x");
     CHECK(reported.ends_with(R"(below the min_commit_ts 12 of its lock on key "b")"));
+    CHECK(kind == "commit");
   }
   SUBCASE("an early collection") {
     Commit("a", 10, 12, "x");
     Write("a", 13, 14, "y");
     Collect("a", 12, 20);
-    CHECK(reported.ends_with(R"(it is the primary of the lock that remains on key "b")"));
+    CHECK(reported.ends_with(R"(key "b": the lock of start_ts 10 remains, but versions may be collected up to 20)"));
   }
+}
+
+TEST_CASE_FIXTURE(Audited, "VersionAudit: a transaction whose records may be gone locks nothing") {
+  audit.OnGarbagePoints({.safe = Timestamp(20), .removed = Timestamp(20)});
+  Lock("a", 21);
+  CHECK(reported.empty());
+  Lock("b", 20);
+  CHECK(reported.ends_with("the lock of start_ts 20 is written, but versions may be collected up to 20"));
+}
+
+TEST_CASE_FIXTURE(Audited, "VersionAudit: a scan binds the keys that it did not find, and no others") {
+  audit.OnRead({.method = "KvScan", .at = Timestamp(14), .ranges = {{Row("b"), Row("d")}}});
+  Write("a", 10, 11, "x");
+  Write("d", 12, 13, "x");
+  CHECK(reported.empty());
+  Write("c", 8, 14, "x");
+  CHECK(reported.ends_with("but a read at version 14 was answered before and did not show it"));
+}
+
+TEST_CASE_FIXTURE(Audited, "RowTracer: a raw write takes effect once, and alike on all replicas") {
+  RowTracer tracer({}, sink, audit);
+  const std::vector<RowChange> rows = {{.key = RowKey(KeyMode::kRaw, Keyspace(), "a"), .value = std::nullopt}};
+  const auto apply = [&](uint64_t index, StatusCode outcome) {
+    tracer.OnCommand(RegionId(2), {.index = LogIndex(index), .term = Term(1)}, 0,
+                     EncodeWrite({.number = 1, .lowest_unanswered = 1}, rows), outcome);
+    return invariant;
+  };
+  CHECK(apply(5, StatusCode::kOk).empty());
+  CHECK(apply(5, StatusCode::kOk).empty());  // Another replica.
+  CHECK(apply(6, StatusCode::kOk) == "write-repeated");
+  CHECK(apply(5, StatusCode::kNotFound) == "replica-divergence");
+}
+
+TEST_CASE_FIXTURE(Audited, "VersionAudit: generated keys are checked, but each by itself") {
+  for (const char* key : {"a", "generated/a", "generated/b"}) Lock(key, 10);
+  Commit("generated/a", 10, 11, "x");
+  RollBack("generated/b", 10);
+  Commit("a", 10, 12, "x");
+  CHECK(reported.empty());
+  Lock("generated/b", 10);
+  CHECK(reported.ends_with("is prewritten after its rollback here"));
 }
 
 TEST_CASE_FIXTURE(Audited, "VersionAudit: nothing is said of a deleted range") {

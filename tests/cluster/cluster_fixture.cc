@@ -100,6 +100,10 @@ void Cluster::ExpectExit(StoreId store, StatusCode code) {
   simulated_->ExpectExit(store, code);
 }
 
+void Cluster::ExpectForgedRequests() {
+  simulated_->ExpectForgedRequests();
+}
+
 Cluster::Watch Cluster::watch() const {
   return Watch(simulated_->oracle());
 }

@@ -77,6 +77,8 @@ class Cluster {
   ~Cluster();
   void ExpectViolation() { expects_violation_ = true; }
   void ExpectExit(StoreId store, StatusCode code);
+  /// As SimCluster::ExpectForgedRequests.
+  void ExpectForgedRequests();
 
   /// What a client did: runs as a fiber of the client node until it returns. False, and killed, if it did
   /// not within `limit`.

@@ -166,6 +166,7 @@ void AskAtRandom(uint64_t seed) {
   RequestDraw draw(seed);
   Tell(
       [&](Cluster& cluster, KvClient& kv) {
+        cluster.ExpectForgedRequests();
         for (int round = 0; round < kRounds; ++round) {
           Visitor pd(cluster, LeaderOf(cluster, faults::kPdV2Port));
           const KeyMode mode = round % 3 == 0 ? KeyMode::kRaw : KeyMode::kTransactional;

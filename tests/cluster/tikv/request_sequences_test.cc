@@ -276,6 +276,7 @@ void RunSequences(uint64_t seed, const Bytes& plan) {
   constexpr int kTransactionsPerClient = 30;
   CAPTURE(seed);
   Cluster cluster({.seed = seed, .placement = true, .tikv_doors = true});
+  cluster.ExpectForgedRequests();
   SequenceRun run(cluster, seed, plan);
   const auto with_clients = [&](size_t count, const std::function<void(RoutingClient&)>& story) {
     const Cluster::Story one = [&](KvClient&, AdminClient&) {

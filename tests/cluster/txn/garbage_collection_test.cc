@@ -173,6 +173,7 @@ TEST_CASE("Garbage collection: errors name no key of another keyspace") {
 
 TEST_CASE("Garbage collection: a lock that cannot be resolved is reported until it is gone") {
   GcCluster gc;
+  gc.cluster.ExpectForgedRequests();
   Timestamp start;
   gc.Run([&](GcClient& client) {
     ManualTransaction txn = client.Begin(7, "a");
