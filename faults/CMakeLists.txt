@@ -51,6 +51,7 @@ orrery_test(orrery_faults_test
   LIBRARIES orrery_sim_interpose orrery_sim_rocks_hooks orrery_faults)
 
 add_subdirectory(negative)
+add_subdirectory(state)
 add_subdirectory(campaign)
 add_subdirectory(view)
 add_subdirectory(serve)

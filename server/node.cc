@@ -14,6 +14,7 @@
 #include "server/node/store_data.h"
 #include "server/node/store_protocols.h"
 #include "server/node/store_services.h"
+#include "server/node_layers.h"
 #include "server/node_time.h"
 #include "server/store/duplicate_search.h"
 #include "storage/store_directory.h"
@@ -34,6 +35,10 @@ class StoreNode final : public Node {
   }
 
   uint64_t known_time_ms() const { return time_.ms(); }
+  std::optional<NodeLayers> layers() {
+    if (!serving_) return std::nullopt;
+    return NodeLayers{.data = *data_, .services = serving_->services, .protocols = serving_->protocols};
+  }
 
   void RequestStop() override {
     if (stopping_) return;
@@ -136,6 +141,11 @@ std::unique_ptr<Node> CreateNode(Runtime& runtime, const StoreConfig& config, Ru
   auto node = std::make_unique<StoreNode>(runtime, config);
   node->ExitIfDuplicate({.client = client, .listen_address = listen_address});
   return node;
+}
+
+std::optional<NodeLayers> LayersOf(Node& node) {
+  auto* const store = dynamic_cast<StoreNode*>(&node);
+  return store == nullptr ? std::nullopt : store->layers();
 }
 
 uint64_t KnownTimeMs(const Node& node) {

@@ -126,6 +126,7 @@ SimCluster::SimCluster(sim::World& world, const ClusterShape& shape)
 
 void SimCluster::AddStore(StoreId store) {
   fresh_.insert(store);
+  state_checker_.Watch(store);
   world_.AddNode(NodeIdOf(store), [this, store](Runtime& runtime) {
     StoreConfig config = ConfigOf(store, runtime);
     const sim::SimDisk& disk = world_.DiskOf(NodeIdOf(store));
@@ -504,6 +505,7 @@ void SimCluster::AskToCompact(StoreId store) {
 }
 
 void SimCluster::LookAtDisks() {
+  state_checker_.Look();
   if (shape_.placement) LookAtRepairs();
   for (const StoreId store : stores_) {
     const NodeId node = NodeIdOf(store);

@@ -18,6 +18,7 @@
 #include "faults/invariants/membership_law.h"
 #include "faults/invariants/oracles.h"
 #include "faults/scenario/placement_shape.h"
+#include "faults/state/state_checker.h"
 #include "faults/trace/cluster_tracer.h"
 #include "server/store_config.h"
 #include "sim/world.h"
@@ -206,10 +207,10 @@ class SimCluster {
   /// "operator" (it has a change of members under way), "clients".
   std::string_view Standstill(Duration patience);
   /// Compares the replicas' contents through the operator; `done` gets the verdict (kUndecided: it could not be
-  /// compared before `deadline`).
+  /// compared before `deadline`). First runs every check of StateChecker. Between events only.
   void CompareReplicas(Duration patience, std::function<void(LawReport)> done);
 
-  /// After every event: holds the stores to FailedWriteLaw, and notes which damage has been repaired.
+  /// After every event: holds the stores to FailedWriteLaw and StateChecker, and notes which damage has been repaired.
   /// Cheap.
   void LookAtDisks();
 
@@ -262,6 +263,7 @@ class SimCluster {
   ClusterShape shape_;
   ClusterOracle oracle_;
   ClusterTracer tracer_{world_, std::bind_front(&ClusterOracle::Break, &oracle_)};
+  StateChecker state_checker_{world_, oracle_};
   DurabilityOracle durability_;
   RegionBudget budget_;
   MembershipLaw membership_law_;

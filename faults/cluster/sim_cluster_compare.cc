@@ -22,6 +22,7 @@ StateHash StateOf(const ChecksumResponse& answer) {
 }  // namespace
 
 void SimCluster::CompareReplicas(Duration patience, std::function<void(LawReport)> done) {
+  state_checker_.LookAtEverything();
   Enqueue([this, patience, done = std::move(done)](ClientHost& host) {
     const Instant give_up = host.runtime().clock.Now() + patience;
     LawReport report;

@@ -17,8 +17,12 @@ class ClusterOracle::Eyes final : public StoreObserver {
 
   void OnApplied(RegionId region, PeerId, LogIndex index, Term term, uint64_t entry_hash) override {
     replicas_[region].applied = index;
+    oracle_.on_replica_change_(store_, region);
     oracle_.OnApplied(store_, {region, index}, term, entry_hash);
     if (led_.contains(region)) oracle_.read_law_.OnLeaderApplied(region, index);
+  }
+  void OnCommand(RegionId region, LogIndex, Term, size_t, ByteView, StatusCode) override {
+    oracle_.on_replica_change_(store_, region);
   }
   void OnSnapshotInstalled(RegionId region, PeerId, LogIndex index, Term term) override {
     replicas_[region].applied = index;
@@ -38,6 +42,7 @@ class ClusterOracle::Eyes final : public StoreObserver {
     ++oracle_.snapshots_since_healing_[{to, region}];
   }
   void OnRegion(const Region& region, PeerId peer) override {
+    oracle_.on_replica_change_(store_, region.id);
     const std::optional<RaftLaws::Moment> now = oracle_.clocks_(store_);
     if (now && std::exchange(life_, now->life) != now->life) oracle_.region_laws_.OnDown(store_);
     const std::map<RegionId, Region>& regions = oracle_.region_laws_.regions();

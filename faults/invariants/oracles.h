@@ -1,6 +1,7 @@
 #pragma once
 
 #include <array>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -58,6 +59,10 @@ class ClusterOracle {
   void OnDiskLost(StoreId store);
   /// Holds what the store's replicas call durable to its disk, which outlives the run (LogDurability).
   void WatchDisk(StoreId store, const sim::SimDisk& disk);
+
+  /// `listener` is told, from within node code, whenever a replica starts, runs a command, applies an entry or installs
+  /// a snapshot.
+  void OnReplicaChange(std::function<void(StoreId, RegionId)> listener) { on_replica_change_ = std::move(listener); }
 
   /// The first contradiction is what counts, whoever saw it.
   void Break(std::string law, std::string words, std::string kind = "");
@@ -151,6 +156,7 @@ class ClusterOracle {
     PeerId peer;
   };
   std::map<RegionId, Led> led_;
+  std::function<void(StoreId, RegionId)> on_replica_change_ = [](StoreId, RegionId) {};
   uint64_t hashes_ = 0;
   LawReport verdict_;
   RaftLaws::Clocks clocks_;

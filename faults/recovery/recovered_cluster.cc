@@ -41,6 +41,7 @@ RecoveredCluster::RecoveredCluster(SimCluster& old, const ClusterShape& shape, c
     added_.emplace(id);
     world_.AddNode(NodeIdOf(StoreId(id)), FactoryOf(StoreId(id)));
   }
+  for (const StoreId store : stores_) state_checker_.Watch(store);
   world_.AddNode(client_node_,
                  [this](Runtime& runtime) {
                    auto host = std::make_unique<ClientHost>(runtime, DriversOf(plan_), seconds(1));

@@ -4,6 +4,7 @@
 #include <string>
 
 #include "faults/cluster/sim_cluster.h"
+#include "faults/state/state_checker.h"
 #include "recovery/plan.h"
 
 namespace orrery::faults {
@@ -25,6 +26,9 @@ class RecoveredCluster {
   /// Runs `body` in a fiber of the client. Requires: BootAll.
   void RunOnClient(std::function<void(ClientHost&)> body);
 
+  /// After every event: checks the state inside its stores, and reports to oracle().
+  void CheckState() { state_checker_.Look(); }
+
   const ClusterOracle& oracle() const { return oracle_; }
   const std::set<StoreId>& stores() const { return stores_; }
   /// Empty if the regions cover every key once, each with all its voters on running stores. Else what is wrong.
@@ -40,6 +44,7 @@ class RecoveredCluster {
   const ClusterShape shape_;
   const recovery::Plan plan_;
   ClusterOracle oracle_;
+  StateChecker state_checker_{world_, oracle_};
   uint32_t replicas_ = 0;
   std::set<StoreId> stores_;
   std::set<StoreId> added_;

@@ -369,8 +369,11 @@ bool RecoveryDrill::Await(const std::function<bool()>& condition, Duration patie
                           const std::function<std::string()>& complaint) {
   const LawReport& verdict = recovered_->oracle().verdict();
   const auto is_broken = [&] { return verdict.verdict == LawReport::Verdict::kBroken; };
-  const sim::RunOutcome outcome =
-      world_.RunUntil([&] { return is_broken() || !recovered_->UnexplainedExit().empty() || condition(); }, patience);
+  const auto has_ended = [&] {
+    recovered_->CheckState();
+    return is_broken() || !recovered_->UnexplainedExit().empty() || condition();
+  };
+  const sim::RunOutcome outcome = world_.RunUntil(has_ended, patience);
   if (is_broken()) return Fail(ExitCode::kSafety, verdict.law, verdict.kind, "after the recovery: " + verdict.words);
   if (std::string exit = recovered_->UnexplainedExit(); !exit.empty()) {
     return Fail(ExitCode::kNodeCrashed, "unexplained-exit", "recovery", std::move(exit));

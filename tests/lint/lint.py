@@ -97,6 +97,8 @@ MAY_INCLUDE = {
     "workloads/tikv/": ["runtime/", "client/", "api/", "workloads/", "protocol/", "server/tikv/tikv_keys.h"],
     "faults/": ["runtime/", "sim/", "workloads/", "server/", "client/", "embedded/", "storage/", "raft/", "api/", "kv/", "pd/",
                 "protocol/", "redis/", "recovery/", "txn/mvcc/", "web/"],
+    "faults/state/": ["runtime/", "sim/", "server/", "storage/", "raft/", "api/", "kv/", "txn/", "pd/", "protocol/", "redis/",
+                      "faults/"],
     "bench/": [""],
     "ci/": [""],
     "cli/": [""],

@@ -8,6 +8,7 @@
 #include "runtime/clock.h"
 #include "runtime/fiber/domain.h"
 #include "runtime/fiber/scheduler.h"
+#include "runtime/fiber/wait_queue.h"
 #include "runtime/log.h"
 #include "runtime/process.h"
 #include "runtime/runtime.h"
@@ -69,8 +70,10 @@ Deadline GarbageCollector::Soon() const {
 }
 
 void GarbageCollector::Run() {
+  WaitQueue between_rounds("next round");  // Nobody wakes it: the name tells this wait from those within a round.
   while (true) {
-    parts_.runtime.scheduler.SleepFor(std::clamp<Duration>(parts_.retention / 2, seconds(1), kBeat));
+    const Duration pause = std::clamp<Duration>(parts_.retention / 2, seconds(1), kBeat);
+    (void)between_rounds.WaitUntil(Deadline::After(parts_.runtime.clock.Now(), pause));
     const Result<Bytes> answer = parts_.pd.Ask(TxnDriverMethod::kGarbage, Encode(Report()), Soon());
     const Result<GarbageOrders> orders = answer.ok() ? DecodeGarbageOrders(*answer) : answer.status();
     if (!orders.ok() || orders->safe == Timestamp()) continue;

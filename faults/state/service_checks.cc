@@ -1,0 +1,71 @@
+// The budgets, pins and copies of a store's services: server/store/.
+
+#include <algorithm>
+
+#include "faults/state/component_checks.h"
+#include "server/node/store_services.h"
+
+namespace orrery::faults {
+namespace {
+
+void CheckReadBudget(const Inspection& at, const char* item, const ReadBudget& budget, size_t readers) {
+  const bool is_locked = budget.turn_.locked() || budget.excess_.locked();
+  at.rules.Held(item, budget.reserved_bytes() + (is_locked ? 1 : 0), readers);
+}
+
+/// Returns how many writes are in flight or wait.
+size_t CheckRawWrites(const Inspection& at, size_t pausers) {
+  size_t writes = 0;
+  for (const auto& [region, led] : at.layers.data.raw().led_) {
+    at.rules.About(at.store, region);
+    const LogEnd& end = led.log_end_;
+    at.rules.Held("raw-latches", led.latches_.size(), at.layers.data.raw_reads_.count());
+    at.rules.Held("log-end-index", end.rows_.size() + end.names_.size() + end.clocks_.size(), end.in_flight());
+    at.rules.Held("write-pause", static_cast<uint64_t>(led.pause_.use_count()), pausers);
+    // A repeat of an applied write waits among the reads.
+    writes += end.in_flight() + led.latches_.size() + at.layers.data.store().Find(region)->reads_.count_;
+  }
+  at.rules.About(at.store);
+  return writes;
+}
+
+/// Returns how many requests and pins may keep writes paused.
+size_t CheckBackups(const Inspection& at) {
+  const std::optional<BackupService>& backups = at.layers.services.backups_;
+  if (!backups) return 0;
+  const RawPins& pins = backups->pins_;
+  at.rules.Held("backup-pins", pins.held_.size(), pins.expiring_.running() ? 1 : 0);
+  const auto is_open = [](const auto& entry) { return !entry.second.confirmed; };
+  return backups->requests_.count() + static_cast<size_t>(std::ranges::count_if(pins.held_, is_open));
+}
+
+}  // namespace
+
+bool WaitsIn(const Task& task, std::string_view wait) {
+  return task.running() && task.fiber_->state() == Fiber::State::kWaiting && task.fiber_->waiting_in() == wait;
+}
+
+void CheckServices(const Inspection& at) {
+  StoreData& data = at.layers.data;
+  StoreServices& services = at.layers.services;
+  at.rules.About(at.store);
+  const RawReader& reader = services.raw().reader_;
+  const size_t raw_requests = reader.fibers_.count();
+  const size_t txn_requests = services.transactions().requests_.count();
+  CheckReadBudget(at, "point-read-budget", reader.point_budget_, raw_requests);
+  CheckReadBudget(at, "range-read-budget", reader.range_budget_, raw_requests);
+  CheckReadBudget(at, "txn-read-budget", services.transactions().read_budget_, txn_requests);
+  const size_t raw_writes = CheckRawWrites(at, CheckBackups(at));
+  const size_t backup_requests = services.backups_ ? services.backups_->requests_.count() : 0;
+  at.rules.Held("admitted-bytes", data.admission().bytes(), raw_writes + raw_requests + txn_requests + backup_requests);
+
+  at.rules.Monotonic("known-time", data.time().ms(), at.process.known_time_ms);
+  if (at.cluster.logged.is_complete) {
+    at.rules.ClaimedAtMost("known-time", data.time().ms(), at.cluster.logged.timestamps_below_ms);
+  }
+  const UserDirectory* const users = data.policy().users();
+  at.rules.Monotonic("policy-revision", users == nullptr ? 0 : users->snapshot().policy().revision(),
+                     at.process.policy_revision);
+}
+
+}  // namespace orrery::faults

@@ -1,0 +1,114 @@
+#include "faults/state/state_checker.h"
+
+#include <set>
+
+#include "faults/invariants/oracles.h"
+#include "faults/state/component_checks.h"
+#include "server/node/store_data.h"
+#include "sim/world.h"
+
+namespace orrery::faults {
+namespace {
+
+/// A store with up to so many replicas has them all visited after each of its events, a larger one less often.
+constexpr size_t kReplicaVisitsPerEvent = 4;
+/// Caches and indexes are rebuilt after so many visits.
+constexpr uint64_t kVisitsPerRebuild = 64;
+
+}  // namespace
+
+class StateChecker::State {
+ public:
+  State(sim::World& world, ViolationSink report) : world_(world), rules_(std::move(report)) {}
+
+  void Watch(StoreId store) { processes_.try_emplace(store); }
+
+  void OnReplicaChange(StoreId store, RegionId region) {
+    const auto process = processes_.find(store);
+    if (process == processes_.end()) return;
+    process->second.changed.insert(region);
+    // At once, because the process may tell others what it has applied and then crash within the same event.
+    if (region != kPdRegion) return;
+    if (const std::optional<NodeLayers> layers = LayersOfStore(store)) NoteDriverLog(layers->data, cluster_.logged);
+  }
+
+  void Look(bool at_everything) {
+    cluster_.next_timestamp_before = cluster_.next_timestamp;
+    for (auto& [store, process] : processes_) {
+      const Duration busy_until = world_.BusyUntil(NodeIdOf(store));
+      const bool has_run = std::exchange(process.busy_until, busy_until) != busy_until;
+      if (!has_run && process.changed.empty() && !at_everything) continue;
+      const std::optional<NodeLayers> layers = LayersOfStore(store);
+      if (!layers) continue;
+      const uint64_t boot = world_.BootCount(NodeIdOf(store));
+      const bool has_started = std::exchange(process.boot, boot) != boot;
+      if (has_started) process.history = {};
+      Check({store, *layers, rules_, cluster_, process.history}, process, at_everything || has_started);
+    }
+  }
+
+ private:
+  struct Process {
+    uint64_t boot = 0;
+    Duration busy_until{0};  ///< Moves whenever the process runs.
+    std::set<RegionId> changed;
+    size_t visit_credit = 0;
+    uint64_t visits = 0;
+    ProcessHistory history;
+  };
+
+  /// Nothing unless the store serves.
+  std::optional<NodeLayers> LayersOfStore(StoreId store) {
+    Node* const node = world_.NodeOf(NodeIdOf(store));
+    return node == nullptr ? std::nullopt : LayersOf(*node);
+  }
+
+  static void Check(const Inspection& at, Process& process, bool everything) {
+    Store& store = at.layers.data.store();
+    if (everything) {
+      for (const auto& [region, peer] : store.peers()) process.changed.insert(region);
+    }
+    CheckPlacementDriver(at);
+    for (const RegionId region : std::exchange(process.changed, {})) {
+      if (const Peer* peer = store.Find(region)) CheckReplica(at, *peer);
+    }
+    CheckTransactions(at);
+    CheckServices(at);
+
+    process.visit_credit += kReplicaVisitsPerEvent;
+    if (!everything && process.visit_credit < store.peers().size()) return;
+    process.visit_credit = 0;
+    CheckRegions(at);
+    CheckRedis(at);
+
+    if (!everything && ++process.visits % kVisitsPerRebuild != 0) return;
+    CheckLogCache(at);
+    CheckPlacementIndex(at);
+  }
+
+  sim::World& world_;
+  StateRules rules_;
+  ClusterHistory cluster_;
+  std::map<StoreId, Process> processes_;
+};
+
+StateChecker::StateChecker(sim::World& world, ClusterOracle& oracle)
+    : state_(std::make_unique<State>(world, std::bind_front(&ClusterOracle::Break, &oracle))) {
+  oracle.OnReplicaChange(std::bind_front(&State::OnReplicaChange, state_.get()));
+}
+
+StateChecker::~StateChecker() = default;
+
+void StateChecker::Watch(StoreId store) {
+  state_->Watch(store);
+}
+
+void StateChecker::Look() {
+  state_->Look(false);
+}
+
+void StateChecker::LookAtEverything() {
+  state_->Look(true);
+}
+
+}  // namespace orrery::faults

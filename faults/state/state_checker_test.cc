@@ -1,0 +1,209 @@
+// Damages each piece of state in a running cluster, and expects its check to fail.
+
+#include "faults/state/state_checker.h"
+
+#include <doctest/doctest.h>
+
+#include "faults/cluster/sim_cluster.h"
+#include "kv/data_machine.h"
+#include "pd/pd_machine.h"
+#include "protocol/resp/redis_door.h"
+#include "server/node/store_protocols.h"
+#include "server/node/store_services.h"
+#include "server/node_layers.h"
+#include "storage/store_directory.h"
+
+namespace orrery::faults {
+namespace {
+
+constexpr uint64_t kHuge = UINT64_MAX / 2;
+
+/// One store that leads everything, has collected garbage, and is idle.
+class InspectedStore {
+ public:
+  InspectedStore() {
+    cluster.Initialise();
+    const auto has_collected = [&] {
+      cluster.LookAtDisks();
+      if (!cluster.initialised()) return false;
+      const Peer* const peer = store().FindByKey(TxnRow("k"));
+      return peer != nullptr && peer->machine_as<DataMachine>().garbage().removed != Timestamp() &&
+             services().transactions_.garbage_->loop_.fiber_->waiting_in_ == std::string_view("next round") &&
+             store().loop_.fiber_->waiting_in_ == std::string_view("store loop") && store().dirty_.empty();
+    };
+    REQUIRE(world.RunUntil(has_collected, seconds(120)) == sim::RunOutcome::kConditionMet);
+    REQUIRE(cluster.oracle().verdict().words == "");
+  }
+  ~InspectedStore() {
+    for (const NodeId node : world.nodes()) world.Crash(node, sim::CrashKind::kProcessKill);
+  }
+
+  static std::string Signature(const ClusterOracle& oracle) {
+    const LawReport& verdict = oracle.verdict();
+    return verdict.verdict == LawReport::Verdict::kHolds ? "" : verdict.law + "/" + verdict.kind;
+  }
+
+  /// What a new checker reports that looks before `damage` and after it.
+  std::string After(const std::function<void()>& damage) {
+    ClusterOracle oracle(ClocksOf(world));
+    StateChecker checker(world, oracle);
+    checker.Watch(kStore);
+    checker.LookAtEverything();
+    REQUIRE(Signature(oracle).empty());
+    damage();
+    checker.LookAtEverything();
+    return Signature(oracle);
+  }
+  /// The same for a field that is set to `value`, and then back.
+  template <class Field>
+  std::string With(Field& field, std::type_identity_t<Field> value) {
+    std::string signature = After([&] { std::swap(field, value); });
+    std::swap(field, value);
+    return signature;
+  }
+  /// The same for an entry that is added to a map, and then removed.
+  template <class Map>
+  std::string WithEntry(Map& map, const typename Map::key_type& key) {
+    std::string signature = After([&] { map[key]; });
+    map.erase(key);
+    return signature;
+  }
+
+  NodeLayers layers() { return LayersOf(*world.NodeOf(NodeIdOf(kStore))).value(); }
+  StoreData& data() { return layers().data; }
+  StoreServices& services() { return layers().services; }
+  Store& store() { return data().store(); }
+  Peer& peer() { return *store().FindByKey(TxnRow("k")); }
+  DataMachine& machine() { return dynamic_cast<DataMachine&>(*peer().machine_); }
+
+  static constexpr StoreId kStore{1};
+  sim::World world{{.choices = {.seed = 3}}};
+  SimCluster cluster{
+      world,
+      {.stores = 1, .placement = true, .redis = true, .driver = {.versions_kept = seconds(2)}, .finalized = true}};
+};
+
+TEST_CASE_FIXTURE(InspectedStore, "StateChecker: a leak fails the run at the store's next event") {
+  const Admission::Ticket leaked(data().admission(), 100);
+  const Duration busy_until = world.BusyUntil(NodeIdOf(kStore));
+  world.RunUntil([&] { return world.BusyUntil(NodeIdOf(kStore)) != busy_until; }, seconds(10));
+  cluster.LookAtDisks();
+  CHECK(cluster.oracle().verdict().words ==
+        "store 1: admitted-bytes is 100, but nothing is in progress that could release it");
+}
+
+TEST_CASE_FIXTURE(InspectedStore, "StateChecker: replicated state of data regions") {
+  GarbagePoints& garbage = machine().garbage_;
+  uint64_t& clock_ms = machine().memory_.clock_ms_;
+  CHECK(With(garbage.safe, Timestamp(1)) == "state-monotonic/safe-point");
+  CHECK(With(garbage.removed, Timestamp(1)) == "state-monotonic/removal-point");
+  CHECK(With(garbage.safe, Timestamp(kHuge)) == "state-claimed/safe-point");
+  CHECK(With(garbage.removed, Timestamp(kHuge)) == "state-claimed/removal-point");
+  CHECK(With(clock_ms, kHuge) == "state-claimed/expiry-clock");
+  CHECK(WithEntry(machine().memory_.sessions_, WriteSession()) == "replica-divergence/beside-data");
+
+  clock_ms = std::max<uint64_t>(clock_ms, 2);
+  CHECK(With(clock_ms, 1) == "state-monotonic/expiry-clock");
+  machine().merged_at_version_ = 1;
+  CHECK(With(machine().merged_at_version_, 0) == "state-monotonic/merge-version");
+  Fences fences;
+  fences.Apply({.job = 7, .ranges = {{TxnRow("a"), TxnRow("b")}}});
+  machine().fences_ = std::make_shared<const Fences>(fences);
+  CHECK(With(machine().fences_, nullptr) == "state-monotonic/fence-phase");
+}
+
+TEST_CASE_FIXTURE(InspectedStore, "StateChecker: the placement driver") {
+  PdState& state = dynamic_cast<PdMachine&>(*store().Find(kPdRegion)->machine_).state_;
+  PdLeader& leader = *data().pd_leader();
+  CHECK(With(leader.timestamps_.next_ms_, 1) == "state-monotonic/next-timestamp");
+  CHECK(With(leader.ids_.next_, 1) == "state-monotonic/next-id");
+  CHECK(With(leader.timestamps_.next_ms_, state.timestamps_below_ms() + 1) == "state-claimed/next-timestamp");
+  CHECK(With(leader.ids_.next_, kHuge) == "state-claimed/next-id");
+  CHECK(With(leader.timestamps_.below_ms_, kHuge) == "state-claimed/timestamp-window");
+  CHECK(With(leader.ids_.below_, kHuge) == "state-claimed/id-window");
+  RegionIndex& index = leader.coordinator_->view_.index_;
+  CHECK(With(index.weight_, 1) == "state-derived/placement-weight");
+  CHECK(With(index.stores_.at(kStore).leaders, 99) == "state-derived/placement-index-stores");
+
+  CHECK(With(state.gc_safe_point_, Timestamp()) == "state-monotonic/pd-safe-point");
+  CHECK(With(state.version_, kFirstClusterVersion) == "state-monotonic/pd-cluster-version");
+  ++state.access_.revision;
+  CHECK(With(state.access_.revision, 0) == "state-monotonic/pd-access-revision");
+  const uint64_t timestamp_limit = state.timestamps_below_ms_++;
+  CHECK(With(state.timestamps_below_ms_, timestamp_limit) == "state-monotonic/pd-timestamp-limit");
+  const uint64_t id_limit = state.ids_below_++;
+  CHECK(With(state.ids_below_, id_limit) == "state-monotonic/pd-id-limit");
+}
+
+TEST_CASE_FIXTURE(InspectedStore, "StateChecker: transactions") {
+  txn::Leaders& leaders = data().transactional();
+  CHECK(WithEntry(leaders.latches_.latches_, "k") == "state-held/latches");
+  CHECK(WithEntry(leaders.lock_table_.least_commits_, "k") == "state-held/memory-locks");
+  CHECK(With(leaders.lock_waits_.size_, 1) == "state-held/lock-waiters");
+  CHECK(With(leaders.lock_waits_.keys_, {{"k", {{{Timestamp(1), 1}, nullptr}}}}) == "state-derived/lock-waiter-count");
+  CHECK(WithEntry(services().transactions().deadlocks_.here_.waits_, {Timestamp(1), "k"}) ==
+        "state-held/deadlock-edges");
+  CHECK(With(leaders.lock_table_.largest_, Timestamp(1)) == "state-monotonic/largest-read");
+  CHECK(With(services().transactions_.garbage_->progress_.at(peer().region_id()).resolved, Timestamp(kHuge)) ==
+        "state-claimed/resolved-point");
+
+  // New leaderships that say that they know of earlier reads, but have not asked for a timestamp.
+  std::shared_ptr<txn::Led>& led = leaders.led_.at(peer().region_id());
+  REQUIRE(led->knows_reads);
+  leaders.lock_table_.largest_ = Timestamp(1);
+  CHECK(With(led, std::make_shared<txn::Led>(*led)) == "state-claimed/largest-read");
+  leaders.lock_table_.Raise(Timestamp(kHuge));
+  CHECK(With(led, std::make_shared<txn::Led>(*led)) == "state-claimed/newest-version");
+}
+
+TEST_CASE_FIXTURE(InspectedStore, "StateChecker: the services of a store") {
+  RawReader& reader = services().raw().reader_;
+  CHECK(With(reader.point_budget_.free_.available_, 0) == "state-held/point-read-budget");
+  CHECK(With(reader.range_budget_.excess_.locked_, true) == "state-held/range-read-budget");
+  CHECK(With(services().transactions().read_budget_.turn_.locked_, true) == "state-held/txn-read-budget");
+  RegionWrites& writes = data().raw().led_.begin()->second;
+  CHECK(WithEntry(writes.latches_, "k") == "state-held/raw-latches");
+  CHECK(WithEntry(writes.log_end_.names_, {}) == "state-held/log-end-index");
+  const std::shared_ptr<void> pause = std::make_shared<int>();
+  CHECK(With(writes.pause_, pause) == "state-held/write-pause");
+  CHECK(WithEntry(services().backups_->pins_.held_, 1) == "state-held/backup-pins");
+  CHECK(With(data().time().ms_, 1) == "state-monotonic/known-time");
+  CHECK(With(data().time().ms_, kHuge) == "state-claimed/known-time");
+  accesspb::Snapshot snapshot;
+  snapshot.mutable_policy()->set_revision(1);
+  data().policy().users_ = std::make_unique<UserDirectory>(snapshot);
+  CHECK(With(data().policy().users_, nullptr) == "state-monotonic/policy-revision");
+}
+
+TEST_CASE_FIXTURE(InspectedStore, "StateChecker: replicas and logs") {
+  const RegionId region = peer().region_id();
+  CHECK(With(store().ranges_, {}) == "state-derived/in-range-index");
+  CHECK(With(store().merging_, {region}) == "state-derived/in-merging-list");
+  CHECK(With(store().ticking_, {}) == "state-derived/in-ticking-list");
+  CHECK(With(store().budgets_.pending_bytes.used_, kHuge) == "state-held/proposal-bytes");
+  CHECK(With(store().budgets_.log_bytes.used_, kHuge) == "state-held/log-bytes");
+  CHECK(With(peer().announced_, false) == "state-derived/raw-leaderships");
+  CHECK(With(data().transactional().led_, {}) == "state-derived/txn-leaderships");
+  CHECK(With(store().tombstones_, {{RegionId(kHuge), {.clearing = true}}}) == "state-held/uncleared-replicas");
+  CHECK(With(peer().installing_, true) == "state-held/installing-replicas");
+  CHECK(WithEntry(store().ranges_.by_begin_, "nobody's") == "state-held/claimed-ranges");
+  CHECK(With(data().directory().committer().queue_bytes_, kHuge) == "state-held/commit-queue-bytes");
+  LogStore& logs = data().directory().logs();
+  CHECK(With(logs.cache_bytes_, kHuge) == "state-derived/log-cache-bytes");
+  CHECK(With(logs.Find(kPdRegion)->cache_.first_, LogIndex(kHuge)) == "state-derived/log-cache-end");
+}
+
+TEST_CASE_FIXTURE(InspectedStore, "StateChecker: Redis") {
+  RedisService& redis = layers().protocols.redis_.value();
+  CHECK(With(redis.door_->load_.input_bytes, 1) == "state-held/redis-input-bytes");
+  CHECK(With(redis.door_->load_.reply_bytes, 1) == "state-held/redis-reply-bytes");
+  CHECK(With(redis.door_->load_.admitted_bytes, 1) == "state-held/redis-admitted-bytes");
+  CHECK(With(redis.shared().counts.connected, 1) == "state-held/redis-sessions");
+  CHECK(WithEntry(redis.shared().waits.waiters_, {}) == "state-held/redis-waiters");
+  CHECK(With(redis.writes_.busy_, {"k"}) == "state-held/redis-batch-keys");
+  CHECK(With(redis.reads_.waiting_, {nullptr}) == "state-held/redis-batch-jobs");
+  CHECK(With(services().redis_coordination()->arbiter.keys_, 1) == "state-held/redis-arbiter-keys");
+}
+
+}  // namespace
+}  // namespace orrery::faults

@@ -1,0 +1,71 @@
+#pragma once
+
+#include <compare>
+#include <cstdint>
+#include <map>
+#include <string>
+#include <utility>
+
+#include "faults/state/key_range_map.h"
+#include "faults/trace/trace_writer.h"
+#include "runtime/base/ids.h"
+
+namespace orrery::faults {
+
+/// When a state was reached, in an order that all stores agree on: a region's version and log index, say.
+struct StatePosition {
+  uint64_t epoch = 0;
+  uint64_t step = 0;
+  friend auto operator<=>(const StatePosition&, const StatePosition&) = default;
+};
+
+/// A value, and where it was seen.
+struct StateMark {
+  StatePosition position;
+  uint64_t value = 0;
+  friend bool operator==(const StateMark&, const StateMark&) = default;
+};
+
+/// For each key, the latest mark of one monotonic value.
+using Watermarks = KeyRangeMap<StateMark>;
+
+/// The five kinds of checks of state (docs/state-checks.md). `item` names the state, and becomes the kind of the
+/// violation. Nothing suspends.
+class StateRules {
+ public:
+  explicit StateRules(ViolationSink report) : report_(std::move(report)) {}
+
+  /// Whose state the next calls are about. An invalid `region`: the store's as a whole.
+  void About(StoreId store, RegionId region = RegionId()) {
+    store_ = store;
+    region_ = region;
+  }
+
+  /// "state-derived" unless what a component keeps up to date equals a recomputation.
+  void Derived(const char* item, uint64_t kept, uint64_t recomputed) const;
+  /// "state-held" if some `amount` is taken, but nobody is at work who could give it back.
+  void Held(const char* item, uint64_t amount, uint64_t holders) const;
+  /// "state-held" unless what is `taken` of a budget is the sum of its holders' shares.
+  void HeldExactly(const char* item, uint64_t taken, uint64_t shares) const;
+  /// "state-claimed" unless a component's value is within the `bound` that the cluster's true state sets.
+  void ClaimedAtMost(const char* item, uint64_t value, uint64_t bound) const;
+  void ClaimedAtLeast(const char* item, uint64_t value, uint64_t bound) const;
+  /// "state-monotonic" if `value` is below `last`, which it replaces.
+  void Monotonic(const char* item, uint64_t value, uint64_t& last) const;
+  /// "state-monotonic" unless, for each key in [begin, end), `mark` and the latest one of `marks` have their values in
+  /// the order of their positions. States may be shown in any order, as lagging replicas reach them.
+  void Monotonic(const char* item, ByteView begin, ByteView end, const StateMark& mark, Watermarks& marks) const;
+  /// "replica-divergence" unless every replica of the region has this `digest` at `index`, whether it got there by its
+  /// log, a restart or a snapshot.
+  void Recovered(LogIndex index, uint64_t digest);
+
+ private:
+  void Report(const char* invariant, const char* item, const std::string& words) const;
+
+  ViolationSink report_;
+  StoreId store_;
+  RegionId region_;
+  std::map<std::pair<RegionId, LogIndex>, std::pair<uint64_t, StoreId>> digests_;
+};
+
+}  // namespace orrery::faults
