@@ -5,13 +5,14 @@
 #include "backup/layers.h"
 #include "backup/verify.h"
 #include "runtime/base/probe.h"
+#include "runtime/base/tunable_size.h"
 #include "runtime/clock.h"
 
 namespace orrery::backup {
 namespace {
 
 /// A restore reads all layers of a segment. Beyond these bounds the segment is stored whole again.
-constexpr size_t kLayersMax = 16;
+constexpr TunableSize kLayersMax("size.backup.layers", 16);
 constexpr uint64_t kLayerBytesPerRowByteMax = 2;
 /// Saving takes at most about a tenth of the time, however long the manifest is.
 constexpr int kWorkPerSave = 10;
@@ -71,7 +72,7 @@ Result<Segment> WriteSegment(Repository& repository, const std::string& id, cons
   if (rows.empty()) return segment;
   if (base != nullptr && base->digest == segment.digest) return *base;
   Bytes layer;
-  if (base != nullptr && !base->layers.empty() && base->layers.size() < kLayersMax) {
+  if (base != nullptr && !base->layers.empty() && !kLayersMax.ReachedBy(base->layers.size())) {
     ORRERY_ASSIGN_OR_RETURN(const Bytes before, repository.ReadSegment(*base));
     ORRERY_ASSIGN_OR_RETURN(layer, Difference(before, rows));
     uint64_t bytes = layer.size();

@@ -4,13 +4,14 @@
 
 #include "client/pd_client.h"
 #include "runtime/base/probe.h"
+#include "runtime/base/tunable_size.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/scheduler.h"
 
 namespace orrery::backup {
 namespace {
 
-constexpr size_t kKeysPerSplitMax = 32;
+constexpr TunableSize kKeysPerSplitMax("size.backup.keys_per_split", 32);
 constexpr Duration kSpreadPoll = milliseconds(20);
 constexpr Duration kSpreadPatience = seconds(3);
 constexpr Duration kSpreadPatiencePerKey = milliseconds(50);
@@ -22,7 +23,7 @@ std::vector<Bytes> SplitKeysIn(const Region& region, const std::vector<Bytes>& r
   const auto first = std::upper_bound(row_keys.begin(), row_keys.end(), region.begin);
   const auto last = region.end.empty() ? row_keys.end() : std::lower_bound(first, row_keys.end(), region.end);
   const auto count = static_cast<size_t>(last - first);
-  const size_t taken = std::min(count, kKeysPerSplitMax);
+  const size_t taken = kKeysPerSplitMax.Cap(count);
   std::vector<Bytes> keys;
   keys.reserve(taken);
   for (size_t i = 0; i < taken; ++i) keys.push_back(first[static_cast<ptrdiff_t>(i * count / taken)]);

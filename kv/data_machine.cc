@@ -5,6 +5,7 @@
 
 #include "raft/region/region_keys.h"
 #include "runtime/base/probe.h"
+#include "runtime/base/tunable_size.h"
 
 namespace orrery {
 namespace {
@@ -18,7 +19,7 @@ constexpr ByteView kMerged = "m";
 constexpr ByteView kFences = "f";
 /// The memory is stored whole once the journal has at least so many rows and as many bytes as the memory: so a write
 /// costs about twice its journal, and a start reads little.
-constexpr uint64_t kJournalRowsMin = 64;
+constexpr TunableSize kJournalRowsMin("size.kv.journal_rows", 64);
 
 Bytes JournalKey(RegionId region, uint64_t ordinal) {
   Bytes key = MachineKey(region, kJournal);
@@ -161,7 +162,7 @@ void DataMachine::FinishEntry(WriteBatch& out) {
   out.Put(ColumnFamily::kMeta, JournalKey(region_, journal_rows_), row);
   ++journal_rows_;
   journal_bytes_ += row.size();
-  if (journal_rows_ >= kJournalRowsMin && journal_bytes_ >= table_bytes_) PutTable(entry_, out);
+  if (journal_bytes_ >= table_bytes_ && kJournalRowsMin.ReachedBy(journal_rows_)) PutTable(entry_, out);
 }
 
 void DataMachine::PutTable(LogIndex index, WriteBatch& out) {

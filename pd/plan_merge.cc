@@ -2,11 +2,12 @@
 
 #include "pd/placement.h"
 #include "pd/rules.h"
+#include "runtime/base/tunable_size.h"
 
 namespace orrery {
 namespace {
 
-constexpr size_t kMergesAtOnce = 32;
+constexpr TunableSize kMergesAtOnce("size.pd.merges", 32);
 
 std::optional<Operator> MoveTowards(const Outlook& outlook, const RegionReport& moving, const RegionReport& staying,
                                     Purpose purpose) {
@@ -85,7 +86,7 @@ void PlanMerges(Outlook& outlook, PlanBookmark& bookmark) {
   for (const Bytes& key : merging) {
     const RegionReport* source = view.regions().FindByKey(key);
     const RegionReport* target = source == nullptr ? nullptr : view.regions().FindByKey(source->region.end);
-    if (target == nullptr || target == source || outlook.merges() >= kMergesAtOnce) continue;
+    if (target == nullptr || target == source || kMergesAtOnce.ReachedBy(outlook.merges())) continue;
     PlanMerge(outlook, *source, *target);
   }
   const uint64_t limit = outlook.steps() + kStepsPerRule;
@@ -93,7 +94,7 @@ void PlanMerges(Outlook& outlook, PlanBookmark& bookmark) {
   view.regions().VisitFrom(from, [&](const RegionReport& target) {
     const RegionReport* source = std::exchange(previous, &target);
     if (source == nullptr) return true;
-    if (outlook.merges() >= kMergesAtOnce || outlook.steps() >= limit) {
+    if (kMergesAtOnce.ReachedBy(outlook.merges()) || outlook.steps() >= limit) {
       bookmark.merge_from = source->region.begin;
       return false;
     }

@@ -5,6 +5,7 @@
 #include "raft/region/group_storage.h"
 #include "raft/region/region_keys.h"
 #include "recovery/stopped_store.h"
+#include "runtime/base/tunable_size.h"
 #include "storage/for_each_row.h"
 #include "storage/snapshot_chunk.h"
 #include "txn/mvcc/records.h"
@@ -15,7 +16,7 @@ namespace {
 
 /// Above every peer, and unlike Tombstone::kMerged it claims no merge.
 constexpr PeerId kRetiredPeer{UINT64_MAX - 1};
-constexpr size_t kRemovalBatchBytes = size_t{1} << 20;
+constexpr TunableSize kRemovalBatchBytes("size.recovery.removal_bytes", size_t{1} << 20);
 
 void PutTombstone(RegionId region, PeerId peer, WriteBatch& batch) {
   batch.Put(ColumnFamily::kMeta, TombstoneKey(region), EncodeTombstone({.peer = peer}));
@@ -101,7 +102,7 @@ Status RollBackOldLocks(StoreDirectory& directory, const Region& region, Timesta
     batch.Delete(ColumnFamily::kLock, key);
     if (lock.kind == txn::LockKind::kPut && !lock.value)
       batch.Delete(ColumnFamily::kData, txn::VersionKey(key, lock.start));
-    if (batch.size_bytes() < kRemovalBatchBytes) return Status::Ok();
+    if (!kRemovalBatchBytes.ReachedBy(batch.size_bytes())) return Status::Ok();
     return directory.committer().Commit(std::exchange(batch, WriteBatch()), Durability::kBuffered);
   }));
   return batch.empty() ? Status::Ok() : directory.committer().Commit(batch, Durability::kBuffered);

@@ -8,12 +8,13 @@
 #include "raft/region/region_keys.h"
 #include "recovery/log_replay.h"
 #include "runtime/base/probe.h"
+#include "runtime/base/tunable_size.h"
 #include "storage/store_directory.h"
 
 namespace orrery::recovery {
 namespace {
 
-constexpr size_t kReplayBatchBytes = size_t{1} << 20;
+constexpr TunableSize kReplayBatchBytes("size.recovery.replay_bytes", size_t{1} << 20);
 
 raft::Member VoterOn(PeerId peer, const StoreLife& life, const std::string& address) {
   return {.peer = peer, .context = raft::Payload(EncodePeerAddress({.life = life, .address = address}))};
@@ -51,7 +52,7 @@ Status ReplayRows(StoreDirectory& directory, Probes& probes, std::span<const Pie
     ORRERY_RETURN_IF_ERROR(machine.Apply(at, command, changes).status());
     machine.FinishBatch(at.index, changes);
     changes.ForEach(keep_rows);
-    if (rows.size_bytes() < kReplayBatchBytes) return Status::Ok();
+    if (!kReplayBatchBytes.ReachedBy(rows.size_bytes())) return Status::Ok();
     return directory.committer().Commit(std::exchange(rows, WriteBatch()), Durability::kBuffered);
   };
   const auto absorb = [&](RegionId region, LogIndex index, uint64_t version) {

@@ -8,12 +8,13 @@
 #include "raft/region/group_storage.h"
 #include "raft/region/region_keys.h"
 #include "raft/region/split.h"
+#include "runtime/base/tunable_size.h"
 #include "storage/store_directory.h"
 
 namespace orrery::recovery {
 namespace {
 
-constexpr size_t kReadBytes = size_t{4} << 20;
+constexpr TunableSize kReadBytes("size.recovery.read_bytes", size_t{4} << 20);
 
 Result<Configuration> ConfigurationOf(LogIndex since, const raft::ConfState& conf) {
   Configuration configuration{.since = since};
@@ -50,7 +51,7 @@ class LogWalk {
     while (!stopped_ && replica_.last_index < storage_.LastIndex()) {
       std::vector<raft::Entry> entries;
       ORRERY_RETURN_IF_ERROR(
-          storage_.Entries(replica_.last_index.Next(), storage_.LastIndex().Next(), kReadBytes, entries));
+          storage_.Entries(replica_.last_index.Next(), storage_.LastIndex().Next(), kReadBytes.Get(), entries));
       for (const raft::Entry& entry : entries) {
         ORRERY_RETURN_IF_ERROR(Step(entry).Wrap("entry " + ToString(entry.index)));
         if (stopped_) break;

@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "runtime/base/assert.h"
+#include "runtime/base/tunable_size.h"
 #include "storage/version_keys.h"
 
 namespace orrery {
@@ -12,7 +13,7 @@ namespace {
 /// Of a map entry, beside its keys.
 constexpr size_t kGapEntryBytes = 128;
 /// A longer chain of adjoining gaps is shortened by the scan that meets it.
-constexpr size_t kGapChainMax = 32;
+constexpr TunableSize kGapChainMax("size.storage.gap_chain", 32);
 /// At most so many of them stay apart.
 constexpr size_t kNewGapsKept = 8;
 
@@ -146,7 +147,7 @@ std::optional<KeySpan> KnownGaps::FirstStretch(KeySpan span, View view, uint64_t
     span.begin = gap->second.end;
     is_covered = span.begin.empty() || !IsBeforeEnd(span.begin, span.end);
   }
-  if (jumped > kGapChainMax) JoinOlder(first, jumped);
+  if (kGapChainMax.Cap(jumped) < jumped) JoinOlder(first, jumped);
   return is_covered ? std::nullopt : std::optional(std::move(span));
 }
 
@@ -171,7 +172,7 @@ std::optional<KeySpan> KnownGaps::LastStretch(KeySpan span, View view, uint64_t&
     span.end = gap->first;
     is_covered = span.end <= span.begin;
   }
-  if (jumped > kGapChainMax) JoinOlder(first, jumped);
+  if (kGapChainMax.Cap(jumped) < jumped) JoinOlder(first, jumped);
   return is_covered ? std::nullopt : std::optional(std::move(span));
 }
 

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "runtime/base/probe.h"
+#include "runtime/base/tunable_size.h"
 #include "runtime/fiber/long_work.h"
 #include "runtime/fiber/scheduler.h"
 #include "storage/rocks_options.h"
@@ -13,7 +14,7 @@
 namespace orrery {
 namespace {
 
-constexpr uint32_t kFirstPortionRows = 16;
+constexpr TunableSize kFirstPortionRows("size.storage.first_rows", 16);
 constexpr size_t kSeekWorkUnits = 4;
 /// Longer walks go on in jobs, even if their rows are in memory.
 constexpr int kPortionsOnLoop = 3;
@@ -91,7 +92,7 @@ void RocksIterator::Expect(uint32_t rows) {
 uint32_t RocksIterator::NextPortionRows() {
   const uint32_t most = core_.options.iterator_rows_max;
   if (rows_expected_ > 0) return std::min(rows_expected_, most);
-  unexpected_rows_ = std::min(unexpected_rows_ == 0 ? kFirstPortionRows : unexpected_rows_ * 4, most);
+  unexpected_rows_ = std::min(unexpected_rows_ == 0 ? kFirstPortionRows.Cap(most) : unexpected_rows_ * 4, most);
   return unexpected_rows_;
 }
 
@@ -141,11 +142,11 @@ std::unique_ptr<rocksdb::Iterator> RocksIterator::Make(rocksdb::ReadOptions read
 /// The first rows, if no disk has to be asked for them. False: it has. Most walks go over the versions of one key.
 bool RocksIterator::FillFromMemory(const Start& start) {
   // Whoever has to pass over many deletions does so elsewhere.
-  constexpr uint64_t kSkippedMax = 64;
+  constexpr TunableSize kSkippedMax("size.storage.skipped_keys", 64);
   core_.Inline([&] {
     rocksdb::ReadOptions read = WalkOptions();
     read.read_tier = rocksdb::kBlockCacheTier;
-    read.max_skippable_internal_keys = kSkippedMax;
+    read.max_skippable_internal_keys = kSkippedMax.Get();
     const std::unique_ptr<rocksdb::Iterator> rows = Make(read);
     Take(*rows, start, false);
   });

@@ -7,6 +7,7 @@
 #include <map>
 
 #include "runtime/base/probe.h"
+#include "runtime/base/tunable_size.h"
 #include "runtime/fiber/domain.h"
 #include "runtime/log.h"
 #include "storage/rocks_compat.h"
@@ -21,7 +22,7 @@ using RocksProperties = rocksdb::DB::Properties;
 constexpr int kMaintenanceRounds = 12;
 /// Deletions that are worth a flush as soon as they stop coming.
 constexpr uint64_t kMassDeletion = 1000;
-constexpr size_t kFilesPerCompactionStep = 4;
+constexpr TunableSize kFilesPerCompactionStep("size.storage.compacted_files", 4);
 /// A table moves down a level if so much of it are deletions. Where live rows dilute them, that ends by itself.
 constexpr uint64_t kDeletionPercent = 40;
 /// Smaller caches are left alone.
@@ -165,8 +166,9 @@ std::vector<Bytes> CompactionBorders(RocksCore& core, ColumnFamily family) {
   rocksdb::ColumnFamilyMetaData files;
   core.db->GetColumnFamilyMetaData(core.Handle(family), &files);
   std::vector<Bytes> borders;
+  const size_t step = kFilesPerCompactionStep.Get();
   for (const rocksdb::LevelMetaData& level : files.levels) {
-    for (size_t i = kFilesPerCompactionStep; level.level > 0 && i < level.files.size(); i += kFilesPerCompactionStep) {
+    for (size_t i = step; level.level > 0 && i < level.files.size(); i += step) {
       borders.push_back(level.files[i].smallestkey);
     }
   }

@@ -4,6 +4,7 @@
 #include <set>
 
 #include "runtime/base/probe.h"
+#include "runtime/base/tunable_size.h"
 #include "runtime/runtime.h"
 #include "txn/decide/garbage.h"
 #include "txn/mvcc/reader.h"
@@ -11,8 +12,8 @@
 namespace orrery::txn {
 namespace {
 
-constexpr size_t kSearchedRows = 4096;
-constexpr size_t kPortionKeys = 256;
+constexpr TunableSize kSearchedRows("size.txn.garbage.searched_rows", 4096);
+constexpr TunableSize kPortionKeys("size.txn.garbage.keys", 256);
 constexpr size_t kPortionRows = 1024;
 
 /// Keys that have something to be removed, as far as a look can tell.
@@ -31,7 +32,7 @@ Result<Search> FindGarbage(const RegionSnapshot& snapshot, ByteView from, Timest
   for (row->SeekToFirst(); row->Valid(); row->Next()) {
     ORRERY_ASSIGN_OR_RETURN(const VersionKeyParts parts, ParseVersionKey(row->key()));
     if (parts.row_key != key) {
-      if (rows >= kSearchedRows || search.row_keys.size() >= kPortionKeys) {
+      if (kSearchedRows.ReachedBy(rows) || kPortionKeys.ReachedBy(search.row_keys.size())) {
         search.next = parts.row_key;
         break;
       }
@@ -43,7 +44,7 @@ Result<Search> FindGarbage(const RegionSnapshot& snapshot, ByteView from, Timest
     ORRERY_ASSIGN_OR_RETURN(const CommitRecord record, DecodeCommit(row->value()));
     if (++old_records == 1 && record.kind == CommitKind::kPut) continue;
     if (search.row_keys.empty() || search.row_keys.back() != key) search.row_keys.push_back(key);
-    if (old_records < kSearchedRows) continue;
+    if (!kSearchedRows.ReachedBy(old_records)) continue;
     search.next = VersionKey(key, Timestamp());  // Behind its versions, which need not be counted.
     break;
   }

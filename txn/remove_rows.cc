@@ -3,12 +3,13 @@
 #include <array>
 #include <set>
 
+#include "runtime/base/tunable_size.h"
 #include "txn/mvcc/version_key.h"
 
 namespace orrery::txn {
 namespace {
 
-constexpr size_t kPortionRows = 1024;
+constexpr TunableSize kPortionRows("size.txn.removed_rows", 1024);
 constexpr size_t kPortionBytes = size_t{256} << 10;
 
 /// Values go last: whoever finds a version or a lock must find its value.
@@ -19,7 +20,7 @@ struct Portion {
   std::vector<RowChange> rows;
   size_t bytes = 0;
 
-  bool full() const { return rows.size() >= kPortionRows || bytes >= kPortionBytes; }
+  bool full() const { return kPortionRows.ReachedBy(rows.size()) || bytes >= kPortionBytes; }
 };
 
 /// `only`: if not null, other keys are left out. Suspends.

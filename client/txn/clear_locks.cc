@@ -2,13 +2,14 @@
 
 #include "client/transaction.h"
 #include "runtime/base/status_wire.h"
+#include "runtime/base/tunable_size.h"
 
 // Whoever wants no lock to be left: tests, and those who delete old versions.
 
 namespace orrery {
 namespace {
 
-constexpr uint32_t kLocksMax = 256;
+constexpr TunableSize kLocksMax("size.client.scanned_locks", 256);
 
 std::string LeftoverIn(const kvrpcpb::MvccInfo& info, bool collected) {
   for (const kvrpcpb::MvccValue& value : info.values()) {
@@ -38,7 +39,7 @@ Result<size_t> TransactionClient::ClearLocks(Deadline deadline) {
     kvrpcpb::ScanLockRequest request;
     request.set_max_version(now.value());
     request.set_start_key(*next);
-    request.set_limit(kLocksMax);
+    request.set_limit(kLocksMax.Cap(UINT32_MAX));
     kvrpcpb::ScanLockResponse response;
     const Status asked = regions_.Ask(route, StoreMethod::kKvScanLock, request, response, deadline);
     if (asked.code() == StatusCode::kEpochNotMatch) {
@@ -52,7 +53,7 @@ Result<size_t> TransactionClient::ClearLocks(Deadline deadline) {
       ORRERY_ASSIGN_OR_RETURN(const bool clear, resolver_.ClearForWrite({lock}, deadline));
       held += clear ? 0 : 1;
     }
-    next = locks.size() < kLocksMax ? UserKeyAt(route->region.end) : std::optional(locks.back().key() + '\0');
+    next = locks.size() < request.limit() ? UserKeyAt(route->region.end) : std::optional(locks.back().key() + '\0');
   }
   return held;
 }

@@ -4,6 +4,7 @@
 
 #include "client/pd_client.h"
 #include "runtime/base/probe.h"
+#include "runtime/base/tunable_size.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/long_work.h"
 #include "runtime/runtime.h"
@@ -15,8 +16,8 @@ namespace {
 constexpr size_t kAsyncKeysMax = 256;
 constexpr size_t kAsyncKeyBytesMax = 4096;
 /// More of one region goes in several requests.
-constexpr size_t kChunkKeysMax = RegionCaller::kRequestKeysMax;
-constexpr size_t kChunkBytesMax = RegionCaller::kRequestBytesMax;
+constexpr TunableSize kChunkKeysMax("size.client.commit_keys", RegionCaller::kRequestKeysMax);
+constexpr TunableSize kChunkBytesMax("size.client.commit_bytes", RegionCaller::kRequestBytesMax);
 constexpr Duration kBehindPatience = seconds(20);
 
 Status CommitKeys(RegionCaller& regions, const CommitPlan& plan, Timestamp commit, std::vector<Bytes> keys,
@@ -152,7 +153,7 @@ Status Commit::PrewritePiece(const Route& route, std::span<const Bytes> keys, De
   while (!keys.empty()) {
     size_t count = 0;
     size_t bytes = 0;
-    for (; count < std::min(keys.size(), kChunkKeysMax) && (count == 0 || bytes < kChunkBytesMax); ++count) {
+    for (; count < keys.size() && !kChunkKeysMax.ReachedBy(count) && !kChunkBytesMax.ReachedBy(bytes); ++count) {
       bytes += keys[count].size() + plan_->mutations.at(keys[count]).value().size();
     }
     ORRERY_RETURN_IF_ERROR(PrewriteChunk(route, keys.first(count), deadline));
@@ -333,7 +334,7 @@ Result<Timestamp> Commit::CommitPrimary(Deadline deadline) {
       YieldAfterWork();
       if (key == plan_->primary) continue;
       const bool together =
-          request.keys_size() < static_cast<int>(kChunkKeysMax) && route->region.Contains(TxnRow(key));
+          !kChunkKeysMax.ReachedBy(static_cast<size_t>(request.keys_size())) && route->region.Contains(TxnRow(key));
       if (together) request.add_keys(key);
       if (!together) rest.push_back(std::move(key));
     }

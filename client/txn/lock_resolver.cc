@@ -7,13 +7,14 @@
 #include "client/pd_client.h"
 #include "client/txn/failure.h"
 #include "runtime/base/probe.h"
+#include "runtime/base/tunable_size.h"
 #include "runtime/clock.h"
 #include "runtime/runtime.h"
 
 namespace orrery {
 namespace {
 
-constexpr size_t kFatesMax = 2048;
+constexpr TunableSize kFatesMax("size.client.remembered_outcomes", 2048);
 /// A transaction of so many locks in one region is resolved there as a whole.
 constexpr uint64_t kManyLocks = 16;
 constexpr Duration kBehindPatience = seconds(20);
@@ -83,7 +84,7 @@ void LockResolver::Remember(uint64_t start, const Fate& fate) {
   ORRERY_ASSERT(known->second.kind == fate.kind);  // What is final stays.
   if (!added) return;
   remembered_.push_back(start);
-  if (remembered_.size() <= kFatesMax) return;
+  if (!kFatesMax.ReachedBy(remembered_.size() - 1)) return;
   fates_.erase(remembered_.front());
   remembered_.pop_front();
 }

@@ -5,6 +5,7 @@
 #include "api/keys.h"
 #include "client/request_text.h"
 #include "runtime/base/probe.h"
+#include "runtime/base/tunable_size.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/long_work.h"
 #include "runtime/fiber/task_group.h"
@@ -21,6 +22,7 @@ constexpr size_t kRoutesSearchedPerUnit = 64;
 /// A store may have to read every key from its disk. An attempt that is given up too early is done all the same, and
 /// its repetition waits for it.
 constexpr size_t kKeysPerAllowance = 64;
+constexpr TunableSize kKeysPerRequest("size.client.request_keys", RegionCaller::kRequestKeysMax);
 constexpr Duration kKeysAllowance = milliseconds(64);
 
 void Name(const Region& region, const RegionMember& member, kvrpcpb::Context& context) {
@@ -114,7 +116,7 @@ Result<std::vector<RegionCaller::Piece>> RegionCaller::Cut(std::vector<Bytes>& k
       pieces.push_back(Piece{.route = std::move(route)});
       piece = pieces.rbegin();
     }
-    if (piece->requests.empty() || piece->requests.back().size() == kRequestKeysMax ||
+    if (piece->requests.empty() || kKeysPerRequest.ReachedBy(piece->requests.back().size()) ||
         piece->last_request_bytes >= kRequestBytesMax) {
       piece->requests.emplace_back();
       piece->last_request_bytes = 0;

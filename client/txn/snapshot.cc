@@ -7,6 +7,7 @@
 #include "api/keys.h"
 #include "client/txn/failure.h"
 #include "runtime/base/probe.h"
+#include "runtime/base/tunable_size.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/long_work.h"
 #include "runtime/runtime.h"
@@ -14,7 +15,7 @@
 namespace orrery {
 namespace {
 
-constexpr uint32_t kPagePairs = 256;
+constexpr TunableSize kPagePairs("size.client.scan_pairs", 256);
 
 /// The part of the range that lies in the region.
 TxnRange Clip(TxnRange range, const Region& region) {
@@ -145,7 +146,7 @@ Status Snapshot::ScanPage(const RegionCaller::Route& route, const TxnRange& part
     known_.WriteTo(*request.mutable_context());
     request.set_start_key(part.reverse ? part.end.value_or("") : part.begin);
     request.set_end_key(part.reverse ? part.begin : part.end.value_or(""));
-    request.set_limit(std::min(part.limit, kPagePairs));
+    request.set_limit(kPagePairs.Cap(part.limit));
     request.set_version(at_.value());
     request.set_key_only(part.keys_only);
     request.set_reverse(part.reverse);

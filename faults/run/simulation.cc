@@ -32,6 +32,7 @@
 #include "runtime/fiber/scheduler.h"
 #include "runtime/fiber/slice_limit.h"
 #include "runtime/runtime.h"
+#include "sim/sim_sizes.h"
 #include "sim/trace.h"
 #include "sim/world.h"
 #include "workloads/access/access_workload.h"
@@ -124,6 +125,7 @@ class Simulation {
 
   SimulationReport Run() {
     const SliceLimit slices(plan_.shape.slice_units);
+    sim::SimSizes sizes(world_);
     RunPhases();
     if (!failure_ && NeedsSnapshotsForEver()) NoProgress("end", "all stores are healthy");
     Judge();

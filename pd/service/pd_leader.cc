@@ -5,6 +5,7 @@
 
 #include "raft/region/await_confirmation.h"
 #include "runtime/base/probe.h"
+#include "runtime/base/tunable_size.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/domain.h"
 #include "runtime/fiber/future.h"
@@ -300,12 +301,12 @@ Status PdLeader::RemoveStore(StoreId store) {
                                              " holds the placement driver: take it away first, with ctl member");
   }
   // A region whose record was refused by the log does not report again while it sleeps.
-  constexpr size_t kRecordsMax = 256;
+  constexpr TunableSize kRecordsMax("size.pd.late_records", 256);
   PdCommand unrecorded{.decided_on = std::nullopt, .records = {}};
   for (const auto& [id, report] : coordinator_->view().regions().by_id()) {
     if (state_of_().regions().Judge(report.region) != RegionMap<Region>::News::kNew) continue;
     unrecorded.records.emplace_back(report.region);
-    if (unrecorded.records.size() == kRecordsMax) break;
+    if (kRecordsMax.ReachedBy(unrecorded.records.size())) break;
   }
   if (!unrecorded.records.empty()) {
     ORRERY_PROBE(runtime_.probes, "pd.regions_recorded_late");

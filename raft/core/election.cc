@@ -4,12 +4,13 @@
 
 #include "raft/core/quorum.h"
 #include "raft/core/raft.h"
+#include "runtime/base/tunable_size.h"
 
 namespace orrery::raft {
 namespace {
 
 /// How much log is looked at in one piece when searching for configuration changes.
-constexpr size_t kScanBytes = 1 << 20;
+constexpr TunableSize kScanBytes("size.raft.scan_bytes", 1 << 20);
 /// An election lasts at most so many doublings longer than usual.
 constexpr uint32_t kDoublingsMax = 2;
 
@@ -74,7 +75,7 @@ bool Raft::HasUnappliedConfChange() {
   if (!handed_confs_.empty()) return true;
   LogIndex next = log_.handed().Next();
   while (next <= log_.commit()) {
-    const Result<std::vector<Entry>> entries = log_.Slice(next, log_.commit().Next(), kScanBytes);
+    const Result<std::vector<Entry>> entries = log_.Slice(next, log_.commit().Next(), kScanBytes.Get());
     if (!entries.ok()) {
       Fail(entries.status());
       return true;

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "runtime/base/assert.h"
+#include "runtime/base/tunable_size.h"
 
 namespace orrery::raft {
 
@@ -40,11 +41,11 @@ void Inflights::Clear() {
 }
 
 void Inflights::Shrink() {
-  static constexpr uint32_t kSlackMax = 32;
+  static constexpr TunableSize kSlackMax("size.raft.inflight_slack", 32);
   if (begin_ == window_.size()) {
     window_.clear();
     begin_ = 0;
-  } else if (begin_ >= kSlackMax && begin_ * 2 >= window_.size()) {
+  } else if (kSlackMax.ReachedBy(begin_) && begin_ * 2 >= window_.size()) {
     window_.erase(window_.begin(), window_.begin() + begin_);
     begin_ = 0;
   }

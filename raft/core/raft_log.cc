@@ -3,12 +3,14 @@
 #include <algorithm>
 #include <utility>
 
+#include "runtime/base/tunable_size.h"
+
 namespace orrery::raft {
 namespace {
 
 /// An empty cache gives back its memory beyond this many entries, so that an idle group is small.
 constexpr size_t kIdleCapacity = 8;
-constexpr size_t kSlackMax = 64;
+constexpr TunableSize kSlackMax("size.raft.log_slack", 64);
 
 Status Compacted(LogIndex index) {
   return Status(StatusCode::kCompacted, "log position " + ToString(index) + " is compacted");
@@ -195,7 +197,7 @@ void RaftLog::PopMemoryFront() {
   if (memory_size() == 0) {
     memory_.clear();
     memory_begin_ = 0;
-  } else if (memory_begin_ >= kSlackMax && memory_begin_ * 2 >= memory_.size()) {
+  } else if (kSlackMax.ReachedBy(memory_begin_) && memory_begin_ * 2 >= memory_.size()) {
     memory_.erase(memory_.begin(), memory_.begin() + memory_begin_);
     memory_begin_ = 0;
   }

@@ -3,12 +3,13 @@
 #include <utility>
 
 #include "runtime/base/assert.h"
+#include "runtime/base/tunable_size.h"
 
 namespace orrery {
 namespace {
 
 /// A batch ends with the entry that brings it to this size.
-constexpr size_t kApplyBatchBytes = size_t{32} << 10;
+constexpr TunableSize kApplyBatchBytes("size.raft.apply_bytes", size_t{32} << 10);
 
 }  // namespace
 
@@ -30,7 +31,7 @@ void ApplyQueue::Rest() {
 
 size_t ApplyQueue::EntriesOfOneBatch() const {
   size_t count = 0;
-  for (size_t bytes = 0; count < entries_.size() && bytes < kApplyBatchBytes; ++count) {
+  for (size_t bytes = 0; count < entries_.size() && !kApplyBatchBytes.ReachedBy(bytes); ++count) {
     bytes += entries_[count].payload.view().size();
   }
   return count;

@@ -2,6 +2,7 @@
 #include "raft/region/peer_id.h"
 #include "raft/region/store.h"
 #include "runtime/base/probe.h"
+#include "runtime/base/tunable_size.h"
 #include "runtime/log.h"
 #include "runtime/process.h"
 #include "runtime/runtime.h"
@@ -12,7 +13,7 @@ namespace orrery {
 namespace {
 
 /// Early messages kept, at most.
-constexpr size_t kEarlyMax = 1024;
+constexpr TunableSize kEarlyMax("size.raft.early_messages", 1024);
 
 }  // namespace
 
@@ -160,7 +161,7 @@ void Store::KeepEarly(const StoreLife& from, const EnvelopeItem& item, const raf
   const bool founder = AddedAt(message.to) == LogIndex(0) && AddedAt(message.from) == LogIndex(0);
   if (!founder || !std::holds_alternative<raft::VoteRequest>(message.body)) return;
   if (Find(item.region) != nullptr || tombstones_.contains(item.region)) return;
-  if (early_.size() >= kEarlyMax && !early_.contains(item.region)) early_.erase(early_.begin());
+  if (kEarlyMax.ReachedBy(early_.size()) && !early_.contains(item.region)) early_.erase(early_.begin());
   early_[item.region] = EarlyMessage{.from = from, .message = message};
 }
 

@@ -9,6 +9,7 @@
 #include "redis/data/large_containers.h"
 #include "redis/data/redis_transaction.h"
 #include "runtime/base/probe.h"
+#include "runtime/base/tunable_size.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/stage_times.h"
 #include "runtime/runtime.h"
@@ -17,7 +18,7 @@ namespace orrery {
 namespace {
 
 /// Older stores cut no values: one read of the largest ones stays within kRedisMemoryBytesMax, and is the last.
-constexpr size_t kPrefetchRowsPerRead = kRedisMemoryBytesMax / kValueBytesMax;
+constexpr TunableSize kPrefetchRowsPerRead("size.redis.prefetched_rows", kRedisMemoryBytesMax / kValueBytesMax);
 constexpr size_t kPrefetchedBytesMax = size_t{4} << 20;
 
 class ClusterTransaction final : public RedisStorageTransaction {
@@ -153,7 +154,7 @@ Result<std::map<Bytes, Bytes>> ClusterTransaction::BatchGetHeads(const std::vect
 Status ClusterTransaction::Prefetch(const std::vector<Bytes>& keys, uint32_t head_bytes, Deadline deadline) {
   for (size_t next = 0; next < keys.size() && prefetched_bytes_ < kPrefetchedBytesMax && cache_.knows_writes();) {
     std::vector<Bytes> some;
-    for (; next < keys.size() && some.size() < kPrefetchRowsPerRead; ++next) {
+    for (; next < keys.size() && !kPrefetchRowsPerRead.ReachedBy(some.size()); ++next) {
       YieldAfterWork(WorkOfBytes(keys[next].size()));
       if (!IsCached(keys[next])) some.push_back(keys[next]);
     }
@@ -230,14 +231,15 @@ Result<std::vector<KeyValue>> ClusterTransaction::Scan(const RedisRange& range, 
 Result<std::vector<KeyValue>> ClusterTransaction::ScanStores(const RedisRange& range, Deadline deadline) {
   constexpr uint32_t kFewer = 8;
   const ScopedStage stage("read");
-  constexpr uint32_t kRowsAtOnce = 256;  // One request, so that the bytes are checked after each.
+  constexpr TunableSize kRowsAtOnce("size.redis.scanned_rows",
+                                    256);  // One request, so that the bytes are checked after each.
   std::vector<KeyValue> all;
   TxnRange left{.begin = range.begin,
                 .end = range.end,
                 .reverse = range.reverse,
                 .keys_only = range.keys_only,
                 .head_bytes = range.head_bytes};
-  uint32_t at_once = kRowsAtOnce;
+  uint32_t at_once = kRowsAtOnce.Cap(range.limit);
   size_t bytes = 0;
   while (true) {
     left.limit = std::min(at_once, range.limit - static_cast<uint32_t>(all.size()));

@@ -4,6 +4,7 @@
 
 #include "redis/commands/arguments.h"
 #include "redis/data/access.h"
+#include "runtime/base/tunable_size.h"
 
 namespace orrery {
 
@@ -59,8 +60,9 @@ std::vector<Bytes> RedisCall::Places(size_t first, size_t step) const {
 }
 
 std::vector<Bytes> RedisCall::Batch(size_t first, size_t step) const {
+  constexpr TunableSize kBatchWords("size.redis.words_per_read", kRedisRowsPerRead);
   std::vector<Bytes> batch;
-  for (size_t i = first; i < size() && batch.size() < kRedisRowsPerRead; i += step) {
+  for (size_t i = first; i < size() && !kBatchWords.ReachedBy(batch.size()); i += step) {
     batch.push_back(words[i]);
     YieldAfterWork(WorkOfBytes(words[i].size()));
   }

@@ -9,6 +9,7 @@
 #include "redis/data/key_walk.h"
 #include "redis/data/member_rows.h"
 #include "redis/data/row_sampler.h"
+#include "runtime/base/tunable_size.h"
 
 // Keys of whatever type.
 
@@ -16,6 +17,7 @@ namespace orrery {
 namespace {
 
 constexpr uint32_t kWalkPlaces = 1024;
+constexpr TunableSize kWalkPage("size.redis.walked_keys", kWalkPlaces);
 /// FLUSHDB removes so many keys in one transaction.
 constexpr size_t kFlushKeys = 4096;
 /// The rows of a collection move with its name, all in one transaction.
@@ -261,7 +263,7 @@ Status Count(RedisCall& call) {
   RedisKeyWalk walk(call.transaction, call.choices.database, "");
   int64_t count = 0;
   while (!walk.ended()) {
-    ORRERY_ASSIGN_OR_RETURN(const auto found, walk.Next(kWalkPlaces));
+    ORRERY_ASSIGN_OR_RETURN(const auto found, walk.Next(kWalkPage.Cap(kWalkPlaces)));
     count += static_cast<int64_t>(found.size());
   }
   call.reply.Integer(count);
@@ -274,7 +276,7 @@ Status Keys(RedisCall& call) {
   const TrashOnExit free_keys(call.trash(), keys);
   size_t bytes = 0;
   while (!walk.ended()) {
-    ORRERY_ASSIGN_OR_RETURN(auto found, walk.Next(kWalkPlaces));
+    ORRERY_ASSIGN_OR_RETURN(auto found, walk.Next(kWalkPage.Cap(kWalkPlaces)));
     for (RedisKeyWalk::Found& one : found) {
       if (!MatchesGlob(call[1], one.key)) continue;
       bytes += one.key.size() + sizeof(Bytes);
@@ -341,7 +343,7 @@ Status Flush(RedisCall& call) {
     // What is removed is still passed over for a while: nobody should do so again and again.
     RedisKeyWalk walk(call.transaction, database, begun ? call.position : Bytes());
     while (!walk.ended()) {
-      ORRERY_ASSIGN_OR_RETURN(const auto found, walk.Next(kWalkPlaces));
+      ORRERY_ASSIGN_OR_RETURN(const auto found, walk.Next(kWalkPage.Cap(kWalkPlaces)));
       for (const RedisKeyWalk::Found& one : found) {
         ORRERY_RETURN_IF_ERROR(call.transaction.Remove(one.place, one.record));
       }

@@ -8,6 +8,7 @@
 #include <array>
 
 #include "redis/data/errors.h"
+#include "runtime/base/tunable_size.h"
 
 namespace orrery {
 namespace {
@@ -186,10 +187,10 @@ Status RedisRowReader::ReadPage(RedisRange& stored, std::vector<KeyValue>& rows)
 }
 
 Status RedisRowReader::FinishStem(ByteView stem, std::vector<KeyValue>& rows) {
-  constexpr uint32_t kStemPageRows = 32;
+  constexpr TunableSize kStemPageRows("size.redis.stem_rows", 32);
   RedisRange& left = left_.back();
   RedisRange rest = left;
-  rest.limit = kStemPageRows;
+  rest.limit = kStemPageRows.Cap(UINT32_MAX);
   if (left.reverse) {
     left.end = rest.begin = std::max(left.begin, Bytes(stem));
   } else {
@@ -221,8 +222,9 @@ void RedisRowReader::SortAndTrim(std::vector<KeyValue>& rows) const {
 }
 
 Result<std::vector<KeyValue>> RedisRowReader::Next(uint32_t rows, size_t bytes) {
+  constexpr TunableSize kReaderPageRows("size.redis.reader_rows", UINT32_MAX);
   RedisRange& left = left_.back();
-  left.limit = static_cast<uint32_t>(std::min<uint64_t>(rows, wanted_));
+  left.limit = static_cast<uint32_t>(kReaderPageRows.Cap(std::min<uint64_t>(rows, wanted_)));
   left.bytes_enough = bytes;
   std::vector<KeyValue> found;
   const TrashOnExit free_found(transaction_.trash(), found);

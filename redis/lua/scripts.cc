@@ -1,10 +1,12 @@
 #include "redis/lua/scripts.h"
 
+#include "runtime/base/tunable_size.h"
+
 namespace orrery {
 namespace {
 
 constexpr size_t kScriptCacheBytesMax = size_t{32} << 20;
-constexpr size_t kIdleInterpretersMax = 32;
+constexpr TunableSize kIdleInterpretersMax("size.redis.idle_interpreters", 32);
 
 size_t CachedBytes(const RedisScript& script) {
   return script.bytecode.size() + 256;
@@ -13,7 +15,7 @@ size_t CachedBytes(const RedisScript& script) {
 }  // namespace
 
 RedisScripts::Loan::~Loan() {
-  if (interpreter_ != nullptr && scripts_.idle_.size() < kIdleInterpretersMax) {
+  if (interpreter_ != nullptr && !kIdleInterpretersMax.ReachedBy(scripts_.idle_.size())) {
     scripts_.idle_.push_back(std::move(interpreter_));
   }
   if (taken_) scripts_.interpreters_.Release();

@@ -4,6 +4,7 @@
 
 #include "redis/session/service.h"
 #include "runtime/base/probe.h"
+#include "runtime/base/tunable_size.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/fiber/stage_times.h"
 #include "runtime/runtime.h"
@@ -17,8 +18,8 @@ constexpr size_t kAtOnceMax = 8;
 /// for kRecent do not count: a slow region must not hold up the others.
 constexpr size_t kRecentMax = 2;
 constexpr Duration kRecent = milliseconds(20);
-constexpr size_t kJobsMax = 256;
-constexpr size_t kPlacesMax = 512;
+constexpr TunableSize kJobsMax("size.redis.batch_jobs", 256);
+constexpr TunableSize kPlacesMax("size.redis.batch_keys", 512);
 /// After so many conflicts its jobs run alone, because one key may be the cause of all.
 constexpr int kBatchConflictsMax = 4;
 
@@ -82,7 +83,7 @@ class RedisBatches::Running {
   /// Takes the waiting jobs that are `wanted`, in order, until the batch is full.
   void TakeWaiting(FunctionRef<bool(const Job&)> wanted) {
     std::erase_if(batches_.waiting_, [&](Entry* entry) {
-      if (batch_.size() >= kJobsMax || places_ >= kPlacesMax || !wanted(entry->job)) return false;
+      if (kJobsMax.ReachedBy(batch_.size()) || kPlacesMax.ReachedBy(places_) || !wanted(entry->job)) return false;
       entry->stage = Stage::kRuns;
       places_ += entry->job.places.size() + entry->job.members.size();
       batch_.push_back(entry);

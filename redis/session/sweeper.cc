@@ -5,6 +5,7 @@
 #include "api/txn_value.h"
 #include "redis/session/service.h"
 #include "runtime/base/probe.h"
+#include "runtime/base/tunable_size.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/domain.h"
 #include "runtime/fiber/scheduler.h"
@@ -17,7 +18,7 @@ namespace {
 /// Behind all databases: when the next portion is due (eight bytes), and the place where it begins.
 constexpr const char* kTurn = kRedisSweepKey;
 
-constexpr uint32_t kPortionRows = 512;
+constexpr TunableSize kPortionRows("size.redis.swept_rows", 512);
 /// Between two portions of a walk, and from its end to the next one.
 constexpr uint64_t kPauseMs = 100;
 constexpr uint64_t kRestMs = 300'000;
@@ -98,7 +99,8 @@ Result<RedisSweeper::Portion> RedisSweeper::Take(RedisTransaction& transaction) 
   }
   if (portion.next_ms > portion.now_ms) return portion;
   if (position.empty()) position = RedisDatabase(0);
-  const RedisRange range{.begin = position, .end = kTurn, .limit = kPortionRows, .bytes_enough = kScanBytesMax};
+  const RedisRange range{
+      .begin = position, .end = kTurn, .limit = kPortionRows.Cap(UINT32_MAX), .bytes_enough = kScanBytesMax};
   ORRERY_ASSIGN_OR_RETURN(const RedisTransaction::Heads heads, transaction.ScanHeads(range));
   const std::vector<KeyValue>& rows = heads.rows;
   ORRERY_ASSIGN_OR_RETURN(position, Sweep(transaction, rows, portion));

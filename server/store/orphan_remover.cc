@@ -6,6 +6,7 @@
 #include "client/pd_client.h"
 #include "raft/region/store.h"
 #include "runtime/base/probe.h"
+#include "runtime/base/tunable_size.h"
 #include "runtime/clock.h"
 #include "runtime/runtime.h"
 
@@ -15,7 +16,7 @@ namespace {
 /// How long a replica goes without a leader or a vote before the placement driver is asked about it, and how many are
 /// asked about at a time.
 constexpr Duration kOrphanAfter = seconds(5);
-constexpr size_t kOrphanQuestionsMax = 16;
+constexpr TunableSize kOrphanQuestionsMax("size.server.orphan_queries", 16);
 constexpr Duration kOrphanQuestionsTimeout = seconds(1);
 
 /// Whether `known`, which some replica has applied, shows that `peer` has left. Ids of peers are never used again.
@@ -53,7 +54,7 @@ std::vector<RegionId> OrphanRemover::TakeDue() {
   for (const auto& [region, peer] : store_.peers()) {
     if (region == kPdRegion || !MayBeOrphan(*peer)) continue;
     const auto known = suspects_.find(region);
-    const bool asks = known != suspects_.end() && known->second <= now && due.size() < kOrphanQuestionsMax;
+    const bool asks = known != suspects_.end() && known->second <= now && !kOrphanQuestionsMax.ReachedBy(due.size());
     if (asks) due.push_back(region);
     suspects[region] = asks || known == suspects_.end() ? now + kOrphanAfter : known->second;
   }

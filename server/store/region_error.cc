@@ -4,12 +4,13 @@
 
 #include "api/region_proto.h"
 #include "raft/region/store.h"
+#include "runtime/base/tunable_size.h"
 
 namespace orrery {
 namespace {
 
 /// A region may have been split into more parts than an answer should carry; then it tells what holds the row.
-constexpr size_t kRegionsMax = 64;
+constexpr TunableSize kRegionsMax("size.server.regions_in_error", 64);
 
 std::string Named(const Store& store) {
   return "store " + ToString(store.parts().self.store);
@@ -48,7 +49,7 @@ void TellRegions(const Store& store, const Peer* peer, ByteView row_key, errorpb
     const Region& region = peer->region();
     const Bytes end = region.end.empty() ? Bytes() : std::max(region.end, behind_row);
     std::vector<Region> all = store.RegionsIn(std::min<ByteView>(row_key, region.begin), end);
-    if (all.size() <= kRegionsMax) regions = std::move(all);
+    if (kRegionsMax.Cap(all.size()) == all.size()) regions = std::move(all);
   }
   for (const Region& region : regions) {
     *present.add_current_regions() = ToProto(region);

@@ -5,13 +5,14 @@
 
 #include "api/proto/tipb.pb.h"
 #include "runtime/base/assert.h"
+#include "runtime/base/tunable_size.h"
 #include "txn/coprocessor/dag.h"
 
 namespace orrery {
 namespace {
 
 /// Unless the request names a number.
-constexpr uint64_t kPageRows = 1024;
+constexpr TunableSize kPageRows("size.server.tikv.stream_rows", 1024);
 
 /// A tipb.SelectResponse of datums as a tipb.StreamResponse.
 Bytes ToStreamed(const Bytes& page) {
@@ -56,7 +57,7 @@ class CoprocessorStream final : public GrpcHandler {
     if (!dag.ok()) return call.Finish(GrpcCode::kInvalidArgument, dag.status().message());
     (*dag)->set_encode_type(tipb::TypeDefault);  // Readers of streams know no other.
     left_.set_data((*dag)->SerializeAsString());
-    if (left_.paging_size() == 0) left_.set_paging_size(kPageRows);
+    if (left_.paging_size() == 0) left_.set_paging_size(kPageRows.Get());
     ComputePage(call);
   }
   void OnHalfClose(GrpcServerCall& call) override {

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <bit>
 
+#include "runtime/base/tunable_size.h"
 #include "runtime/fiber/long_work.h"
 #include "txn/coprocessor/decimal.h"
 #include "txn/coprocessor/expression.h"
@@ -14,7 +15,7 @@ namespace {
 
 using Kind = Value::Kind;
 
-constexpr uint32_t kRowsInChunk = 1024;
+constexpr TunableSize kRowsInChunk("size.txn.coprocessor.chunk_rows", 1024);
 
 bool HoldsBytes(ColumnType type) {
   return IsString(type) || type == ColumnType::kJson;
@@ -113,7 +114,7 @@ Status ChunkWriter::Add(const Row& row, Context& context, tipb::SelectResponse& 
     ORRERY_RETURN_IF_ERROR(context.TakeMemory(column.size() - before));
     YieldAfterWork(WorkOfBytes(column.size() - before));
   }
-  if (++rows_ == kRowsInChunk) Finish(response);
+  if (kRowsInChunk.ReachedBy(++rows_)) Finish(response);
   return Status::Ok();
 }
 

@@ -1,13 +1,14 @@
 #include "txn/mvcc/scan.h"
 
 #include "runtime/base/assert.h"
+#include "runtime/base/tunable_size.h"
 #include "runtime/fiber/long_work.h"
 
 namespace orrery::txn {
 namespace {
 
 /// So many steps are cheaper than one jump: the iterator has read ahead.
-constexpr int kStepsMax = 16;
+constexpr TunableSize kStepsMax("size.txn.steps_before_seek", 16);
 
 Result<std::optional<SeenRow>> Seen(const MvccReader& reader, Bytes row_key, std::optional<Version> version,
                                     bool keys_only) {
@@ -198,11 +199,11 @@ Result<std::optional<Version>> MvccScan::TakeVersion(const Bytes& row_key) {
 
 /// From the newest version on.
 Result<std::optional<Version>> MvccScan::FindForward(const Bytes& row_key) {
-  for (int steps = 0; AtVersionOf(row_key); Step()) {
+  for (size_t steps = 0; AtVersionOf(row_key); Step()) {
     ORRERY_ASSIGN_OR_RETURN(const VersionKeyParts parts, ParseVersionKey(versions_->key()));
     newest_record_ = std::max(newest_record_, parts.at);
     may_have_newer_ |= parts.at > view_.at;
-    if (++steps > kStepsMax) return reader_.ChangeAt(row_key, std::min(view_.at, parts.at));
+    if (kStepsMax.ReachedBy(steps++)) return reader_.ChangeAt(row_key, std::min(view_.at, parts.at));
     if (parts.at > view_.at) continue;
     const Timestamp commit = parts.at;
     ORRERY_ASSIGN_OR_RETURN(CommitRecord record, DecodeCommit(versions_->value()));
@@ -214,11 +215,12 @@ Result<std::optional<Version>> MvccScan::FindForward(const Bytes& row_key) {
 /// From the oldest version on.
 Result<std::optional<Version>> MvccScan::FindBackward(const Bytes& row_key) {
   std::optional<Version> found;
-  for (int steps = 0; AtVersionOf(row_key); Step()) {
+  for (size_t steps = 0; AtVersionOf(row_key); Step()) {
     ORRERY_ASSIGN_OR_RETURN(const VersionKeyParts parts, ParseVersionKey(versions_->key()));
-    may_have_newer_ = parts.at > view_.at || steps >= kStepsMax;
+    const bool seeks = kStepsMax.ReachedBy(steps++);
+    may_have_newer_ = parts.at > view_.at || seeks;
     if (parts.at > view_.at) break;
-    if (++steps > kStepsMax) return reader_.ChangeAt(row_key, view_.at);
+    if (seeks) return reader_.ChangeAt(row_key, view_.at);
     const Timestamp commit = parts.at;
     ORRERY_ASSIGN_OR_RETURN(CommitRecord record, DecodeCommit(versions_->value()));
     newest_record_ = commit;
@@ -228,8 +230,8 @@ Result<std::optional<Version>> MvccScan::FindBackward(const Bytes& row_key) {
 }
 
 void MvccScan::LeaveRow(const Bytes& row_key) {
-  for (int steps = 0; AtVersionOf(row_key); ++steps) {
-    if (steps == kStepsMax) {
+  for (size_t steps = 0; AtVersionOf(row_key); ++steps) {
+    if (kStepsMax.ReachedBy(steps)) {
       // No version is at timestamp zero, and a row key alone has no version: both fall between two keys.
       options_.reverse ? versions_->SeekForPrev(row_key) : versions_->Seek(VersionKey(row_key, Timestamp()));
       return;

@@ -111,8 +111,10 @@ Status TellSize(RedisCall& call, RedisType type) {
 Status RemoveMembers(RedisCall& call, RedisType type) {
   ORRERY_ASSIGN_OR_RETURN(std::optional<RedisCollection> collection, RedisCollection::Find(call, 1, type));
   uint64_t removed = 0;
-  for (size_t first = 2; collection && first < call.size(); first += kRedisRowsPerRead) {
-    ORRERY_ASSIGN_OR_RETURN(const auto found, collection->GetMany(call.Batch(first)));
+  for (size_t first = 2; collection && first < call.size();) {
+    const std::vector<Bytes> members = call.Batch(first);
+    first += members.size();
+    ORRERY_ASSIGN_OR_RETURN(const auto found, collection->GetMany(members));
     for (const auto& [member, value] : found) ORRERY_RETURN_IF_ERROR(collection->Erase(member));
     removed += found.size();
   }

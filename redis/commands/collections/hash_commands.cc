@@ -23,13 +23,14 @@ Status Set(RedisCall& call) {
   }
   ORRERY_ASSIGN_OR_RETURN(Hash hash, Hash::FindOrMake(call, 1, RedisType::kHash));
   uint64_t added = 0;
-  for (size_t first = 2; first < call.size(); first += 2 * kRedisRowsPerRead) {
+  for (size_t first = 2; first < call.size();) {
     const std::vector<Bytes> fields = call.Batch(first, 2);
     ORRERY_ASSIGN_OR_RETURN(auto present, hash.GetMany(fields));
     for (size_t i = 0; i < fields.size(); ++i) {
       if (present.try_emplace(fields[i]).second) ++added;
       ORRERY_RETURN_IF_ERROR(hash.Put(fields[i], call[first + 2 * i + 1]));
     }
+    first += 2 * fields.size();
   }
   ORRERY_RETURN_IF_ERROR(hash.SaveAdded(hash.size() + added, added));
   call.command.name == "hset" ? call.reply.Integer(static_cast<int64_t>(added)) : call.reply.Ok();
@@ -54,8 +55,9 @@ Status Get(RedisCall& call) {
 Status GetMany(RedisCall& call) {
   ORRERY_ASSIGN_OR_RETURN(const std::optional<Hash> hash, Hash::Find(call, 1, RedisType::kHash));
   call.reply.Array(call.size() - 2);
-  for (size_t first = 2; first < call.size() && !call.reply.full(); first += kRedisRowsPerRead) {
+  for (size_t first = 2; first < call.size() && !call.reply.full();) {
     const std::vector<Bytes> fields = call.Batch(first);
+    first += fields.size();
     std::map<Bytes, Bytes> found;
     if (hash) {
       ORRERY_ASSIGN_OR_RETURN(found, hash->GetMany(fields));

@@ -6,6 +6,7 @@
 #include "redis/commands/shared.h"
 #include "redis/data/member_rows.h"
 #include "redis/data/row_sampler.h"
+#include "runtime/base/tunable_size.h"
 
 namespace orrery {
 namespace {
@@ -30,9 +31,10 @@ class DrawCollector {
 
   /// Reads the values of the rows, which were added without them. Those of a set say nothing unless they hold a tail.
   Status LookUpValues(bool is_set) {
-    constexpr size_t kAtOnce = kRedisMemoryBytesMax / kValueBytesMax;
-    for (size_t first = 0; first < drawn_.rows.size(); first += kAtOnce) {
-      const auto some = std::span(drawn_.rows).subspan(first, std::min(kAtOnce, drawn_.rows.size() - first));
+    constexpr TunableSize kAtOnce("size.redis.random_values", kRedisMemoryBytesMax / kValueBytesMax);
+    const size_t at_once = kAtOnce.Cap(drawn_.rows.size());
+    for (size_t first = 0; first < drawn_.rows.size(); first += at_once) {
+      const auto some = std::span(drawn_.rows).subspan(first, std::min(at_once, drawn_.rows.size() - first));
       std::vector<Bytes> keys;
       for (const KeyValue& row : some) {
         if (!is_set || IsShortenedRow(row.key)) keys.push_back(row.key);

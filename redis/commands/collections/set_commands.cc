@@ -16,8 +16,9 @@ using Members = std::set<Bytes>;
 Status Add(RedisCall& call) {
   ORRERY_ASSIGN_OR_RETURN(RedisCollection set, RedisCollection::FindOrMake(call, 1, RedisType::kSet));
   uint64_t added = 0;
-  for (size_t first = 2; first < call.size(); first += kRedisRowsPerRead) {
+  for (size_t first = 2; first < call.size();) {
     const std::vector<Bytes> members = call.Batch(first);
+    first += members.size();
     ORRERY_ASSIGN_OR_RETURN(auto present, set.GetMany(members));
     for (const Bytes& member : members) {
       if (!present.try_emplace(member).second) continue;
@@ -37,8 +38,9 @@ Status Remove(RedisCall& call) {
 Status IsMember(RedisCall& call) {
   ORRERY_ASSIGN_OR_RETURN(const std::optional<RedisCollection> set, RedisCollection::Find(call, 1, RedisType::kSet));
   if (call.command.name == "smismember") call.reply.Array(call.size() - 2);
-  for (size_t first = 2; first < call.size(); first += kRedisRowsPerRead) {
+  for (size_t first = 2; first < call.size();) {
     const std::vector<Bytes> asked = call.Batch(first);
+    first += asked.size();
     std::map<Bytes, Bytes> found;
     if (set) {
       ORRERY_ASSIGN_OR_RETURN(found, set->GetMany(asked));

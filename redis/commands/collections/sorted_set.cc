@@ -4,6 +4,7 @@
 #include <iterator>
 
 #include "redis/commands/shared.h"
+#include "runtime/base/tunable_size.h"
 
 namespace orrery {
 
@@ -53,8 +54,9 @@ Result<std::optional<double>> RedisSortedSet::ScoreOfWord(size_t index, size_t s
   constexpr size_t kWordsReadSingly = 8;
   if (call_->size() <= kWordsReadSingly) return ScoreOf((*call_)[index]);
   if (index >= ahead_end_) {
-    ORRERY_ASSIGN_OR_RETURN(ahead_, rows_.GetMany(call_->Batch(index, step)));
-    ahead_end_ = index + step * kRedisRowsPerRead;
+    const std::vector<Bytes> members = call_->Batch(index, step);
+    ORRERY_ASSIGN_OR_RETURN(ahead_, rows_.GetMany(members));
+    ahead_end_ = index + step * members.size();
   }
   const auto score = ahead_.find((*call_)[index]);
   return score == ahead_.end() ? std::nullopt : std::optional(orrery::ScoreOf(score->second));
@@ -96,13 +98,13 @@ Status RedisSortedSet::Save() {
 }
 
 Status RedisSortedSet::FindEnds() {
-  constexpr uint64_t kAtOnce = 1024;
+  constexpr TunableSize kAtOnce("size.redis.sorted_set_ends", 1024);
   const size_t prefix = rows_.Rows(kRedisScore).size();
   for (const bool reverse : {false, true}) {
     RedisRange range = Everything().range;
     range.reverse = reverse;
     range.keys_only = true;
-    range.limit = static_cast<uint32_t>(std::min(erased_ + 1, kAtOnce));  // Erased ones are sent along, too.
+    range.limit = static_cast<uint32_t>(kAtOnce.Cap(erased_ + 1));  // Erased ones are sent along, too.
     ORRERY_ASSIGN_OR_RETURN(const std::vector<KeyValue> rows, Scan(range));
     if (rows.empty()) continue;
     Bytes row = rows.front().key;

@@ -129,11 +129,12 @@ Status RunXack(RedisCall& call) {
     ORRERY_ASSIGN_OR_RETURN(group, RedisGroup::Find(*stream, call[2]));
   }
   size_t acknowledged = 0;
-  for (size_t at = 3; group && at < call.size(); at += kRedisRowsPerRead) {
+  for (size_t at = 3; group && at < call.size();) {
     std::vector<RedisStreamId> ids;
     for (const Bytes& word : call.Batch(at)) {
       ORRERY_ASSIGN_OR_RETURN(ids.emplace_back(), ParseStreamId(word));
     }
+    at += ids.size();
     ORRERY_ASSIGN_OR_RETURN(const auto pending, group->FindPending(ids));
     for (const auto& [id, entry] : pending) ORRERY_RETURN_IF_ERROR(group->ErasePending(entry));
     acknowledged += pending.size();

@@ -4,6 +4,7 @@
 
 #include "redis/commands/arguments.h"
 #include "redis/commands/collections/collection.h"
+#include "runtime/base/tunable_size.h"
 
 namespace orrery {
 namespace {
@@ -212,8 +213,9 @@ Result<std::vector<RedisPending>> RedisGroup::ListPending(const RedisStreamQuery
 
 Status RedisGroup::VisitPending(RedisStreamQuery query, RedisConsumer* consumer, uint32_t page_size,
                                 FunctionRef<Result<bool>(std::vector<RedisPending>& page)> visit) {
+  constexpr TunableSize kPendingPage("size.redis.pending_rows", kRedisRowsPerRead);
   for (uint32_t left = query.limit; left > 0; left -= query.limit) {
-    query.limit = std::min(left, page_size);
+    query.limit = kPendingPage.Cap(std::min(left, page_size));
     ORRERY_ASSIGN_OR_RETURN(std::vector<RedisPending> page, ListPending(query, consumer));
     if (page.empty()) break;
     const bool ended = page.size() < query.limit || page.back().id >= query.last;

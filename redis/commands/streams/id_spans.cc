@@ -2,15 +2,18 @@
 
 #include <algorithm>
 
+#include "runtime/base/tunable_size.h"
+
 namespace orrery {
 namespace {
 
 /// A span stops growing at so many rows: one entry that is never acknowledged keeps only these in later scans.
-constexpr uint64_t kSpanRows = 128;
+constexpr TunableSize kSpanRows("size.redis.span_rows", 128);
 /// Bounds the encoded size, to about 700 bytes.
 constexpr size_t kSpansMax = 32;
+constexpr TunableSize kSpansKept("size.redis.pending_spans", kSpansMax);
 /// To pass over so many removed rows costs about as much as another request.
-constexpr uint64_t kRowsPerRequest = 512;
+constexpr TunableSize kRowsPerRequest("size.redis.span_distance", 512);
 
 }  // namespace
 
@@ -32,7 +35,7 @@ bool RedisIdSpans::MayContain(const RedisStreamId& id) const {
 std::vector<RedisIdSpans::Part> RedisIdSpans::PartsOf(const RedisStreamId& first, const RedisStreamId& last) const {
   std::vector<Part> parts;
   for (size_t i = IndexOf(first); first <= last && i < spans_.size() && spans_[i].first <= last; ++i) {
-    if (parts.empty() || spans_[i - 1].removed_after >= kRowsPerRequest) {
+    if (parts.empty() || kRowsPerRequest.ReachedBy(spans_[i - 1].removed_after)) {
       parts.push_back({.first = std::max(first, spans_[i].first)});
     }
     parts.back().last = std::min(last, spans_[i].last);
@@ -49,15 +52,15 @@ void RedisIdSpans::Add(const RedisStreamId& id) {
     return;
   }
   // Nothing is known of the rows before the first span.
-  const uint64_t removed = index == 0 ? kRowsPerRequest : spans_[index - 1].removed_after;
-  if (index > 0 && spans_[index - 1].rows + removed < kSpanRows) {
+  const uint64_t removed = index == 0 ? kRowsPerRequest.Get() : spans_[index - 1].removed_after;
+  if (index > 0 && !kSpanRows.ReachedBy(spans_[index - 1].rows + removed)) {
     Span& before = spans_[index - 1];
     before = {.first = before.first, .last = id, .live = before.live + 1, .rows = before.rows + removed + 1};
     return;
   }
   const Span added{.first = id, .last = id, .live = 1, .rows = 1, .removed_after = index < spans_.size() ? removed : 0};
   spans_.insert(spans_.begin() + static_cast<std::ptrdiff_t>(index), added);
-  if (spans_.size() > kSpansMax) MergeCheapestPair();
+  if (kSpansKept.ReachedBy(spans_.size() - 1)) MergeCheapestPair();
 }
 
 void RedisIdSpans::Remove(const RedisStreamId& id) {

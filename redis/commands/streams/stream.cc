@@ -3,13 +3,14 @@
 #include <algorithm>
 
 #include "redis/commands/shared.h"
+#include "runtime/base/tunable_size.h"
 
 namespace orrery {
 namespace {
 
 constexpr std::string_view kRemovalsRow = "c";
 /// After about so many entries that were deleted one by one, the lower bound on the IDs moves up to the oldest entry.
-constexpr uint64_t kErasuresPerLookup = 32;
+constexpr TunableSize kErasuresPerLookup("size.redis.stream_erasures", 32);
 
 Result<Bytes> EncodeWords(std::span<const Bytes> words) {
   Bytes bytes;
@@ -139,7 +140,7 @@ void RedisStream::Reset(const RedisStreamId& last, const Counters& counters) {
 
 Status RedisStream::Save() {
   // Scans pass over deleted rows until those are collected, and a queue deletes nearly all of its rows.
-  if (erased_ > 0 && (size() == 0 || call_->shared.draws.Below(kErasuresPerLookup) < erased_)) {
+  if (erased_ > 0 && (size() == 0 || call_->shared.draws.Below(kErasuresPerLookup.Get()) < erased_)) {
     ORRERY_ASSIGN_OR_RETURN(const RedisStreamId first, FirstId());
     record_.begin = size() == 0 ? record_.last : first;
   }

@@ -4,17 +4,18 @@
 
 #include "api/backup_rows.h"
 #include "kv/raw_value.h"
+#include "runtime/base/tunable_size.h"
 #include "runtime/fiber/long_work.h"
 
 namespace orrery {
 namespace {
 
 /// Rows that one step may pass, visible or not.
-constexpr size_t kPageStepsMax = 16384;
-constexpr size_t kPageLocksMax = 256;
-constexpr size_t kErasedRowsMax = 2048;
+constexpr TunableSize kPageStepsMax("size.server.backup.page_steps", 16384);
+constexpr TunableSize kPageLocksMax("size.server.backup.page_locks", 256);
+constexpr TunableSize kErasedRowsMax("size.server.backup.erased_rows", 2048);
 /// So many steps of an iterator are cheaper than one seek.
-constexpr int kStepsBeforeSeek = 8;
+constexpr TunableSize kStepsBeforeSeek("size.server.backup.steps_before_seek", 8);
 
 /// The first lock that blocks the reader, and some behind it. If there are too many locks to look at, lowers `end`.
 Result<std::vector<LockedRow>> BlockingLocks(const RegionSnapshot& snapshot, ByteView begin, const txn::ReadView& view,
@@ -22,8 +23,8 @@ Result<std::vector<LockedRow>> BlockingLocks(const RegionSnapshot& snapshot, Byt
   std::vector<LockedRow> locks;
   const std::unique_ptr<EngineIterator> row = snapshot.Scan(ColumnFamily::kLock, begin, end);
   size_t steps = 0;
-  for (row->SeekToFirst(); row->Valid() && locks.size() < kPageLocksMax; row->Next()) {
-    if (++steps > kPageStepsMax) {
+  for (row->SeekToFirst(); row->Valid() && !kPageLocksMax.ReachedBy(locks.size()); row->Next()) {
+    if (kPageStepsMax.ReachedBy(steps++)) {
       end = row->key();
       break;
     }
@@ -45,7 +46,8 @@ class LongValues {
   /// Valid until the next call, which must be for a later key.
   Result<ByteView> Of(ByteView row_key, Timestamp start) {
     const Bytes key = txn::VersionKey(row_key, start);
-    for (int steps = 0; steps < kStepsBeforeSeek && rows_->Valid() && rows_->key() < key; ++steps) rows_->Next();
+    for (size_t steps = 0; !kStepsBeforeSeek.ReachedBy(steps) && rows_->Valid() && rows_->key() < key; ++steps)
+      rows_->Next();
     ORRERY_RETURN_IF_ERROR(rows_->status());
     if (!rows_->Valid() || rows_->key() < key) rows_->Seek(row_key);
     while (rows_->Valid() && rows_->key() < key) rows_->Next();
@@ -68,8 +70,8 @@ class KeyVersions {
 
   /// Moves to the next key. False at the end.
   Result<bool> NextKey() {
-    for (int steps = 0; AtKey(); ++steps, ++steps_) {
-      steps < kStepsBeforeSeek ? rows_->Next() : rows_->Seek(txn::VersionKey(key_, Timestamp()));
+    for (size_t steps = 0; AtKey(); ++steps, ++steps_) {
+      kStepsBeforeSeek.ReachedBy(steps) ? rows_->Seek(txn::VersionKey(key_, Timestamp())) : rows_->Next();
     }
     ORRERY_RETURN_IF_ERROR(rows_->status());
     if (!rows_->Valid()) return false;
@@ -93,7 +95,7 @@ class KeyVersions {
 
   const Bytes& key() const { return key_; }
   Timestamp newest() const { return newest_; }
-  bool exhausted() const { return steps_ >= kPageStepsMax; }
+  bool exhausted() const { return kPageStepsMax.ReachedBy(steps_); }
 
  private:
   bool AtKey() const { return !key_.empty() && rows_->Valid() && rows_->key().starts_with(key_); }
@@ -112,7 +114,7 @@ Result<ExportPage> ExportRawRows(const RegionSnapshot& snapshot, const KeySpan& 
   const std::unique_ptr<EngineIterator> row = snapshot.Scan(ColumnFamily::kData, range.begin, range.end);
   size_t steps = 0;
   for (row->SeekToFirst(); row->Valid(); row->Next()) {
-    if (page.rows.size() >= bytes_max || ++steps > kPageStepsMax) {
+    if (page.rows.size() >= bytes_max || kPageStepsMax.ReachedBy(steps++)) {
       page.next = row->key();
       break;
     }
@@ -189,7 +191,7 @@ Result<Occupancy> FindVersionOrLock(const RegionSnapshot& snapshot, const KeySpa
 Result<Erasure> EraseRawRows(const RegionSnapshot& snapshot, const KeySpan& range) {
   Erasure erasure{.rows = {}, .next = range.end};
   const std::unique_ptr<EngineIterator> row = snapshot.Scan(ColumnFamily::kData, range.begin, range.end);
-  for (row->SeekToFirst(); row->Valid() && erasure.rows.size() < kErasedRowsMax / 2; row->Next()) {
+  for (row->SeekToFirst(); row->Valid() && !kErasedRowsMax.ReachedBy(2 * erasure.rows.size()); row->Next()) {
     erasure.rows.push_back({.family = ColumnFamily::kData, .key = Bytes(row->key()), .value = std::nullopt});
   }
   ORRERY_RETURN_IF_ERROR(row->status());
@@ -203,7 +205,7 @@ Result<Erasure> EraseVersionsOf(const RegionSnapshot& snapshot, const KeySpan& r
   while (true) {
     ORRERY_ASSIGN_OR_RETURN(const bool has_key, versions.NextKey());
     if (!has_key) return erasure;
-    if (versions.exhausted() || erasure.rows.size() >= kErasedRowsMax) {
+    if (versions.exhausted() || kErasedRowsMax.ReachedBy(erasure.rows.size())) {
       erasure.next = versions.key();
       return erasure;
     }

@@ -3,6 +3,7 @@
 #include "api/keys.h"
 #include "raft/region/store.h"
 #include "runtime/base/probe.h"
+#include "runtime/base/tunable_size.h"
 #include "runtime/fiber/domain.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/log.h"
@@ -18,7 +19,7 @@ constexpr Duration kLookEvery = seconds(5);
 constexpr Duration kPause = seconds(1);
 /// Rows that expire one after the other are removed together.
 constexpr uint64_t kPatienceS = 60;
-constexpr size_t kPortionRows = 1024;
+constexpr TunableSize kPortionRows("size.server.raw.expired_rows", 1024);
 
 /// Everything whose key begins with the raw mode.
 constexpr ByteView kFirstRow = "r";
@@ -72,7 +73,7 @@ Status ExpirySweeper::Sweep(RegionId region) {
     if (value->expires_s != 0) next_s = std::min(next_s, value->expires_s);
     if (!value->ExpiredAt(now_ms)) continue;
     expired.emplace_back(row->key());
-    if (expired.size() >= kPortionRows) ORRERY_RETURN_IF_ERROR(Remove(region, std::exchange(expired, {})));
+    if (kPortionRows.ReachedBy(expired.size())) ORRERY_RETURN_IF_ERROR(Remove(region, std::exchange(expired, {})));
   }
   ORRERY_RETURN_IF_ERROR(row->status());
   if (!expired.empty()) ORRERY_RETURN_IF_ERROR(Remove(region, std::move(expired)));

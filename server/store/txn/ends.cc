@@ -1,4 +1,5 @@
 #include "runtime/base/probe.h"
+#include "runtime/base/tunable_size.h"
 #include "runtime/clock.h"
 #include "runtime/runtime.h"
 #include "server/store/region_error.h"
@@ -12,7 +13,7 @@ namespace {
 using txn::Refusal;
 using txn::TransactionStatus;
 
-constexpr size_t kResolvedKeysMax = 256;
+constexpr TunableSize kResolvedKeysMax("size.server.txn.resolved_keys", 256);
 
 kvrpcpb::Action ActionOf(TransactionStatus::Action action) {
   switch (action) {
@@ -151,7 +152,7 @@ Status TxnService::ResolveRegion(Call& call, const txn::Fates& fates, std::optio
       ORRERY_ASSIGN_OR_RETURN(const RegionSnapshot snapshot, TakeSnapshot(call, txn::kNewest));
       if (next.empty()) next = snapshot.region().begin;
       const std::unique_ptr<EngineIterator> row = snapshot.Scan(ColumnFamily::kLock, next, "");
-      for (row->SeekToFirst(); row->Valid() && rows.size() < kResolvedKeysMax; row->Next()) {
+      for (row->SeekToFirst(); row->Valid() && !kResolvedKeysMax.ReachedBy(rows.size()); row->Next()) {
         ORRERY_ASSIGN_OR_RETURN(const txn::LockRecord lock, txn::DecodeLock(row->value()));
         if (fates.contains(lock.start) && (any_keyspace || call.keys.Holds(row->key()))) rows.emplace_back(row->key());
       }

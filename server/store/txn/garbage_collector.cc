@@ -5,6 +5,7 @@
 
 #include "api/pd_admin_api.h"
 #include "runtime/base/probe.h"
+#include "runtime/base/tunable_size.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/domain.h"
 #include "runtime/fiber/scheduler.h"
@@ -21,7 +22,7 @@ namespace {
 
 constexpr Duration kBeat = seconds(5);
 constexpr Duration kPatience = seconds(5);
-constexpr size_t kLocksAtOnce = 64;
+constexpr TunableSize kLocksAtOnce("size.server.garbage.locks", 64);
 constexpr size_t kResolversMax = 16;
 constexpr size_t kReportedBlockersMax = 8;
 
@@ -156,7 +157,7 @@ Status GarbageCollector::Resolve(RegionId region, Timestamp safe) {
   Status first_error;
   while (true) {
     ORRERY_ASSIGN_OR_RETURN(const std::vector<txn::OldLock> locks,
-                            txn::FindOldLocks(parts_.leaders, region, safe, from, kLocksAtOnce, Soon()));
+                            txn::FindOldLocks(parts_.leaders, region, safe, from, kLocksAtOnce.Get(), Soon()));
     if (locks.empty()) break;
     from = locks.back().row_key + '\0';
     Status resolved = ResolveBatch(locks);

@@ -3,6 +3,7 @@
 
 #include "api/txn_value.h"
 #include "runtime/base/probe.h"
+#include "runtime/base/tunable_size.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/long_work.h"
 #include "runtime/runtime.h"
@@ -118,7 +119,7 @@ bool HasAllKeys(const PrewriteTerms& terms, const std::vector<KeyMutation>& muta
   return all;
 }
 
-constexpr size_t kUnlockedAtOnce = 256;
+constexpr TunableSize kUnlockedAtOnce("size.server.txn.unlocked_keys", 256);
 
 /// Clients wait longer by asking again: in between they look whether whoever has the lock is still alive.
 constexpr Duration kLockPatience = seconds(1);
@@ -179,7 +180,7 @@ Result<std::vector<Bytes>> PessimisticLocksOf(Timestamp start, Timestamp for_upd
                                               const Bytes& next) {
   std::vector<Bytes> rows;
   const std::unique_ptr<EngineIterator> row = snapshot.Scan(ColumnFamily::kLock, next, "");
-  for (row->SeekToFirst(); row->Valid() && rows.size() < kUnlockedAtOnce; row->Next()) {
+  for (row->SeekToFirst(); row->Valid() && !kUnlockedAtOnce.ReachedBy(rows.size()); row->Next()) {
     ORRERY_ASSIGN_OR_RETURN(const txn::LockRecord lock, txn::DecodeLock(row->value()));
     if (lock.start == start && !lock.prewritten() && lock.for_update <= for_update) rows.emplace_back(row->key());
   }
