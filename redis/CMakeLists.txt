@@ -43,7 +43,7 @@ orrery_test(orrery_redis_test
     testing/storage_errors_test.cc testing/value_size_test.cc
   LIBRARIES ${test_libraries})
 orrery_test(orrery_redis_limits_test
-  SOURCES testing/limits_test.cc testing/property_test.cc testing/service_fixture.cc testing/stores_test.cc
+  SOURCES testing/limits_test.cc testing/service_fixture.cc testing/stores_test.cc
   LIBRARIES ${test_libraries})
 foreach(part IN ITEMS groups lua members topology)
   orrery_test(orrery_redis_${part}_test

@@ -43,17 +43,18 @@ class StorageWithBackups final : public RedisStorage, private RedisBackups {
 
 class RigNode final : public Node {
  public:
-  RigNode(Runtime& runtime, RedisBackend backend, const Bytes& password,
+  RigNode(Runtime& runtime, RedisBackend backend, const Bytes& password, Authority* authority,
           const std::function<void(const RedisRig&)>& story)
       : transport_(RpcEnvironment::Of(runtime)), rpc_(transport_), pd_(runtime, rpc_, {kRigStore}) {
-    task_ = runtime.domain.Spawn("story", [this, &runtime, backend, password, story] {
+    task_ = runtime.domain.Spawn("story", [this, &runtime, backend, password, authority, story] {
       if (backend == RedisBackend::kEmbedded) core_ = embedded::Core::Open(runtime, {}).value();
       service_.emplace(RedisService::Parts{
           .runtime = runtime,
           .storage = std::make_unique<StorageWithBackups>(
               core_ ? NewEmbeddedRedisStorage(*core_) : NewClusterRedisStorage(runtime, rpc_, pd_, {kRigStore})),
           .address = "0.0.0.0:6379",
-          .password = password});
+          .password = password,
+          .authority = authority});
       REQUIRE(service_->Open().ok());
       story({.runtime = runtime, .service = *service_});
     });
@@ -99,7 +100,8 @@ std::vector<KeyValue> RedisRig::Rows() const {
   return rows;
 }
 
-void WithRedis(RedisBackend backend, const std::function<void(const RedisRig&)>& story, const Bytes& password) {
+void WithRedis(RedisBackend backend, const std::function<void(const RedisRig&)>& story, const Bytes& password,
+               Authority* authority) {
   INFO("embedded: ", (backend == RedisBackend::kEmbedded));
   FakeCluster cluster;
   cluster.Split("redis/00/m");
@@ -113,8 +115,9 @@ void WithRedis(RedisBackend backend, const std::function<void(const RedisRig&)>&
   sim::World world(options);
   world.AddNode(NodeIdOf(kRigStore), [&](Runtime& runtime) { return std::make_unique<FakeStore>(runtime, cluster); },
                 {.has_engine = false});
-  world.AddNode(NodeId(2),
-                [&](Runtime& runtime) { return std::make_unique<RigNode>(runtime, backend, password, run); });
+  world.AddNode(NodeId(2), [&](Runtime& runtime) {
+    return std::make_unique<RigNode>(runtime, backend, password, authority, run);
+  });
   world.BootAll();
   world.RunUntil([&] { return done; }, hours(24));
   CHECK(done);

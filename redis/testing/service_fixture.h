@@ -25,8 +25,9 @@ struct RedisRig {
   std::vector<KeyValue> Rows() const;
 };
 
-/// Runs `story` in the process of a new service without data.
-void WithRedis(RedisBackend backend, const std::function<void(const RedisRig&)>& story, const Bytes& password = "");
+/// Runs `story` in the process of a new service without data. `authority`: null turns access control off.
+void WithRedis(RedisBackend backend, const std::function<void(const RedisRig&)>& story, const Bytes& password = "",
+               Authority* authority = nullptr);
 /// The same, once for each backend.
 void WithEachRedis(const std::function<void(const RedisRig&)>& story);
 

@@ -8,8 +8,9 @@
 
 namespace orrery {
 
-/// Draws commands about a few keys with a common prefix: mostly valid ones, and some with boundary arguments or a key
-/// of another type. No command blocks for longer than 10 ms. Nothing suspends.
+/// Draws commands from command_patterns.h about a few keys with a common prefix. Arguments take ordinary and boundary
+/// values, keys sometimes hold another type, and some commands then have a word dropped, replaced or repeated.
+/// Nothing suspends.
 class CommandGrammar {
  public:
   /// MOVE and COPY also write to this database.
@@ -17,16 +18,29 @@ class CommandGrammar {
   /// DrawFlush() empties this one.
   static constexpr uint32_t kScratchDatabase = 15;
 
+  enum class Scope : uint8_t {
+    /// Commands have a valid number of words, name only Keys(), and block for at most 10 ms.
+    kPrivateKeys,
+    /// The caller has the server to itself. Nothing is guaranteed, and boundary values are frequent.
+    kWholeServer,
+  };
+
   /// Absolute expiry times are drawn around `now_ms`, in milliseconds since 1970. `random` outlives the grammar.
-  CommandGrammar(Bytes prefix, uint64_t now_ms, Random& random);
+  CommandGrammar(Bytes prefix, uint64_t now_ms, Random& random, Scope scope = Scope::kPrivateKeys);
 
   /// Every key that a command may write.
   static std::vector<Bytes> Keys(const Bytes& prefix);
+  /// The commands that have a pattern, in capitals and sorted.
+  static std::vector<Bytes> Names();
 
+  /// Requires: Scope::kWholeServer, and one of Names().
+  RedisWords Draw(const Bytes& name);
   /// A command to send on its own. It depends on the time only through keys that expire.
   RedisWords DrawSingle();
   /// Commands for one transaction. Their effect is determined by the state and the time.
   RedisCommands DrawTransaction();
+  /// Commands that give `key` a value of its type, if it is absent. Empty for a word that is not one of Keys().
+  RedisCommands DrawFill(const Bytes& key);
   /// Commands that give every key a value of its type.
   RedisCommands DrawPopulation();
   /// A transaction with the commands that concern a whole database. It empties kScratchDatabase first, so that its
@@ -38,13 +52,28 @@ class CommandGrammar {
   RedisWords DrawChangeOf(const RedisWords& scan);
 
  private:
-  RedisWords Expand(std::string_view pattern);
-  void ExpandWord(std::string_view word, RedisWords& words);
+  struct Argument {
+    Bytes text;
+    bool guarded = false;  ///< In Scope::kPrivateKeys, it must stay as it is.
+  };
+  using Arguments = std::vector<Argument>;
+
+  /// `key`: if not empty, it stands for every key of the pattern.
+  Arguments ExpandArguments(std::string_view pattern, const Bytes& key = {});
+  RedisWords Expand(std::string_view pattern, const Bytes& key = {});
+  void ExpandWord(std::string_view word, const Bytes& key, Arguments& arguments);
+  void ExpandClass(std::string_view name, const Bytes& key, Arguments& arguments);
+  Bytes ExpandLiteral(std::string_view argument);
   Bytes DrawKey(char type);
+  /// Like Expand(), but some results are malformed.
+  RedisWords ExpandAndMutate(std::string_view pattern);
+  void Mutate(Arguments& arguments);
+  bool IsInScope(const RedisWords& words) const;
 
   Bytes prefix_;
   uint64_t now_ms_;
   Random& random_;
+  Scope scope_;
 };
 
 /// A glob pattern that matches exactly the names that start with `prefix`.

@@ -12,23 +12,15 @@
 namespace orrery {
 namespace {
 
-/// The commands that the workload does not send, and why.
+/// The commands that the workload does not compare with its reference, and why. property_test.cc sends them all.
 const std::map<Bytes, std::string> kNotSent = {
     {"bgsave", "only `orrery redis` takes backups; tests/operations/embedded_backup_test.py sends it"},
     {"lastsave", "as bgsave"},
-    {"eval", "the reference has no interpreter; ScriptOperations sends it"},
+    {"eval", "the reference has no interpreter; KeyspaceClient sends drawn commands through it"},
     {"eval_ro", "as eval"},
     {"evalsha", "as eval"},
-    {"script", "as eval"},
-    {"evalsha_ro", "it runs the same function as EVALSHA and EVAL_RO"},
-    {"xgroup", "an inventory does not see groups; GroupOperations sends it"},
-    {"xack", "as xgroup"},
-    {"xautoclaim", "as xgroup"},
-    {"xinfo", "as xgroup"},
-    {"xpending", "as xgroup"},
-    {"xreadgroup", "as xgroup"},
-    {"xclaim", "an inventory does not see groups; XAUTOCLAIM claims by the same function"},
-    {"xsetid", "an inventory does not see the counters of a stream"},
+    {"evalsha_ro", "as eval"},
+    {"script", "the reference has no interpreter; ScriptOperations sends it"},
     {"flushall", "it would delete the keys of every other client; FLUSHDB runs the same function"},
 };
 

@@ -89,6 +89,16 @@ TEST_CASE("KeyspaceInvariant: the server may choose any existing member, and SPO
   }
 }
 
+TEST_CASE("KeyspaceInvariant: a pipeline runs in order, and is undecided if a key expires meanwhile") {
+  const RedisRequest pipeline{.commands = {{"SET", "p", "1"}, {"INCR", "p"}}};
+  KeyspaceInvariant invariant = Populated();
+  CHECK(invariant.OnPipeline(pipeline, {Reply("+OK"), Reply(":2")}, 1100, 1200));
+  CHECK(invariant.violation().empty());
+  CHECK(invariant.OnPipeline(pipeline, {Reply("+OK"), Reply(":3")}, 1200, 1300));
+  CHECK(invariant.violation().starts_with("INCR p returned '3'"));
+  CHECK_FALSE(Populated().OnPipeline(pipeline, {Reply("+OK"), Reply(":2")}, 1900, 2100));
+}
+
 TEST_CASE("ChannelInvariant: messages may be lost, but not invented, repeated, reordered or miscounted") {
   ChannelInvariant invariant;
   for (const char* text : {"a", "b", "c"}) invariant.OnSent(text, 1);

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "redis/commands/arguments.h"
+#include "redis/lua/sha1.h"
 #include "runtime/base/probe.h"
 #include "workloads/redis/command_grammar.h"
 
@@ -14,6 +15,19 @@ namespace {
 /// transaction ran, even if its reply is lost.
 constexpr int64_t kStampTtlMs = int64_t{100} * 365 * 24 * 3600 * 1000;
 constexpr int kSinglesPerStep = 3;
+constexpr int64_t kPipelinedMax = 8;
+constexpr double kScriptedShare = 0.35;
+constexpr double kOtherDatabaseShare = 0.1;
+
+/// ARGV holds commands, each behind its number of words.
+constexpr const char* kRelayScript = R"(
+  local replies, at = {}, 1
+  while at <= #ARGV do
+    local count = tonumber(ARGV[at])
+    replies[#replies + 1] = redis.pcall(unpack(ARGV, at + 1, at + count))
+    at = at + count + 1
+  end
+  return replies)";
 
 Result<uint64_t> TimeIn(const RedisAnswer& reply) {
   ORRERY_RETURN_IF_ERROR(reply.Outcome());
@@ -32,7 +46,7 @@ RedisWords ReadOfType(const Bytes& type, const Bytes& key) {
   if (type == "set") return {"SMEMBERS", key};
   if (type == "list") return {"LRANGE", key, "0", "-1"};
   if (type == "zset") return {"ZRANGE", key, "0", "-1", "WITHSCORES"};
-  if (type == "stream") return {"XRANGE", key, "-", "+"};
+  if (type == "stream") return {"XINFO", "STREAM", key, "FULL", "COUNT", "0"};
   return {};
 }
 
@@ -57,20 +71,65 @@ Status KeyspaceClient::Step(const Context& context, Random random, bool may_flus
   if (percent < 4) return TakeInventory(context);
   if (percent < 8 && may_flush) return SendTransaction(context, grammar.DrawFlush(database_)).status();
   if (percent < 16) return Iterate(context, grammar);
-  if (percent < 65) return SendTransaction(context, grammar.DrawTransaction()).status();
+  if (percent < 68) {
+    RedisCommands commands = grammar.DrawTransaction();
+    if (random.Chance(kOtherDatabaseShare)) {
+      commands.insert(commands.begin(), RedisWords{"SELECT", std::to_string(CommandGrammar::kOtherDatabase)});
+      commands.push_back({"SELECT", std::to_string(database_)});
+    }
+    return SendTransaction(context, std::move(commands), random.Chance(kScriptedShare) ? &random : nullptr).status();
+  }
+  if (percent < 80) {
+    RedisCommands commands;
+    for (int64_t left = random.Between(2, kPipelinedMax); left > 0; --left) commands.push_back(grammar.DrawSingle());
+    return SendPipeline(context, commands);
+  }
   for (int i = 0; i < kSinglesPerStep && invariant_.settled(); ++i) {
     ORRERY_RETURN_IF_ERROR(SendSingle(context, grammar.DrawSingle()));
   }
   return Status::Ok();
 }
 
-Result<RedisAnswer> KeyspaceClient::SendTransaction(const Context& context, RedisCommands commands) {
+/// By text or digest, with or without declared keys, alone or within MULTI, and read-only if it can be.
+Result<std::vector<RedisAnswer>> KeyspaceClient::RunScript(const Context& context, const RedisCommands& commands,
+                                                           Random& random) {
+  const Bytes suffix = !invariant_.reference().Writes(commands) && random.Chance(0.5) ? "_RO" : "";
+  const std::set<Bytes> keys = random.Chance(0.7) ? invariant_.reference().KeysOf(commands) : std::set<Bytes>();
+  RedisWords eval = {"EVALSHA" + suffix, lua::Sha1Hex(kRelayScript), std::to_string(keys.size())};
+  eval.insert(eval.end(), keys.begin(), keys.end());
+  for (const RedisWords& words : commands) {
+    eval.push_back(std::to_string(words.size()));
+    eval.insert(eval.end(), words.begin(), words.end());
+  }
+  const bool within_multi = random.Chance(0.2);
+  for (bool by_text = random.Chance(0.5);; by_text = true) {
+    if (by_text) eval[0] = "EVAL" + suffix;
+    if (by_text) eval[1] = kRelayScript;
+    ORRERY_ASSIGN_OR_RETURN(std::vector<RedisAnswer> replies, within_multi
+                                                                  ? context.link.Transact({eval}, context.deadline)
+                                                                  : context.link.Exchange({eval}, context.deadline));
+    RedisAnswer& reply = replies.front();
+    if (!by_text && reply.text.starts_with("NOSCRIPT ")) continue;
+    ORRERY_RETURN_IF_ERROR(reply.Outcome());
+    if (reply.parts.size() != commands.size()) {
+      return Status(StatusCode::kCorruption, "a script returned " + Printable(reply.ToString()));
+    }
+    ORRERY_PROBE(context.probes, "redis.keyspace.script");
+    return std::move(reply.parts);
+  }
+}
+
+Result<RedisAnswer> KeyspaceClient::SendTransaction(const Context& context, RedisCommands commands, Random* script) {
+  const bool scripted = script != nullptr;
+  if (scripted) commands = invariant_.reference().Scriptable(std::move(commands));
   if (invariant_.reference().Writes(commands)) {
     commands.insert(commands.begin(), RedisWords{"SET", StampKey(), "", "PX", std::to_string(kStampTtlMs)});
   }
   commands.insert(commands.begin(), RedisWords{"TIME"});
-  const RedisRequest request{.commands = std::move(commands), .protocol = context.link.protocol};
-  const Result<std::vector<RedisAnswer>> replies = context.link.Transact(request.commands, context.deadline);
+  const RedisRequest request{
+      .commands = std::move(commands), .protocol = scripted ? 2 : context.link.protocol, .scripted = scripted};
+  const Result<std::vector<RedisAnswer>> replies = scripted ? RunScript(context, request.commands, *script)
+                                                            : context.link.Transact(request.commands, context.deadline);
   if (replies.code() == StatusCode::kUnknownOutcome) invariant_.OnUnknown(request);
   if (replies.code() == StatusCode::kTimeout) ORRERY_PROBE(context.probes, "redis.keyspace.refused");
   ORRERY_RETURN_IF_ERROR(replies.status());
@@ -93,6 +152,42 @@ Status KeyspaceClient::SendSingle(const Context& context, const RedisWords& word
   ORRERY_PROBE(context.probes, "redis.keyspace.single_command");
   invariant_.OnCommand(request, replies->front(), until_ms.ok() ? std::optional(*until_ms) : std::nullopt);
   return until_ms.status();
+}
+
+/// Consecutive commands of a pipeline may share a transaction. A command that is refused has no effect.
+Status KeyspaceClient::SendPipeline(const Context& context, const RedisCommands& commands) {
+  RedisCommands timed = {RedisWords{"TIME"}};
+  timed.insert(timed.end(), commands.begin(), commands.end());
+  timed.push_back({"TIME"});
+  const auto check = [&]() -> Result<bool> {
+    ORRERY_ASSIGN_OR_RETURN(const std::vector<RedisAnswer> replies, context.link.Exchange(timed, context.deadline));
+    RedisRequest executed{.commands = {}, .protocol = context.link.protocol};
+    std::vector<RedisAnswer> results;
+    for (size_t i = 0; i < commands.size(); ++i) {
+      const Status outcome = ClusterErrorIn(replies[i + 1]);
+      if (outcome.code() == StatusCode::kTimeout) continue;
+      ORRERY_RETURN_IF_ERROR(outcome);
+      executed.commands.push_back(commands[i]);
+      results.push_back(replies[i + 1]);
+    }
+    ORRERY_ASSIGN_OR_RETURN(const uint64_t from_ms, TimeIn(replies.front()));
+    ORRERY_ASSIGN_OR_RETURN(const uint64_t until_ms, TimeIn(replies.back()));
+    return invariant_.OnPipeline(executed, results, from_ms, until_ms);
+  };
+  const Result<bool> checked = check();
+  if (checked.ok() && *checked) {
+    ORRERY_PROBE(context.probes, "redis.keyspace.pipeline");
+  } else {
+    MoveToFreshKeys();
+  }
+  return checked.status();
+}
+
+void KeyspaceClient::MoveToFreshKeys() {
+  if (violation_.empty()) violation_ = invariant_.violation();
+  ++generation_;
+  populated_ = false;
+  invariant_ = KeyspaceInvariant(database_);
 }
 
 /// Each page shares a transaction with a change, which also tells exactly what was present at that page.
@@ -153,10 +248,7 @@ Status KeyspaceClient::TakeInventory(const Context& context) {
     return Status::Ok();
   }
   ORRERY_PROBE(context.probes, "redis.keyspace.unknown_not_applied");
-  if (violation_.empty()) violation_ = invariant_.violation();
-  ++generation_;
-  populated_ = false;
-  invariant_ = KeyspaceInvariant(database_);
+  MoveToFreshKeys();
   return Status::Ok();
 }
 

@@ -27,7 +27,7 @@ class KeyspaceClient {
   /// Nobody else writes keys that start with `prefix`.
   KeyspaceClient(Bytes prefix, uint32_t client);
 
-  /// Sends single commands, a transaction or a cursor iteration. `may_flush`: it may empty
+  /// Sends single commands, a pipeline, a transaction, a script or a cursor iteration. `may_flush`: it may empty
   /// CommandGrammar::kScratchDatabase. Suspends. Errors as of RedisVisit::Ask; a wrong reply is a violation() instead.
   Status Step(const Context& context, Random random, bool may_flush);
   /// Reads and checks all keys. Suspends. Errors as of Step().
@@ -42,8 +42,11 @@ class KeyspaceClient {
   Bytes StampKey() const { return Prefix() + "stamp"; }
   /// Reads the type and expiry of every key, and its content as of `types`, which may be empty.
   RedisCommands InventoryCommands(const std::vector<Bytes>& types, std::vector<size_t>& type_indexes) const;
-  /// Returns the reply to the last command.
-  Result<RedisAnswer> SendTransaction(const Context& context, RedisCommands commands);
+  /// Runs the commands atomically: by a script if `script` is not null, which draws how. Returns the last reply.
+  Result<RedisAnswer> SendTransaction(const Context& context, RedisCommands commands, Random* script = nullptr);
+  Result<std::vector<RedisAnswer>> RunScript(const Context& context, const RedisCommands& commands, Random& random);
+  Status SendPipeline(const Context& context, const RedisCommands& commands);
+  void MoveToFreshKeys();
   Status SendSingle(const Context& context, const RedisWords& words);
   Status Iterate(const Context& context, CommandGrammar& grammar);
 

@@ -39,6 +39,18 @@ void KeyspaceInvariant::OnCommand(const RedisRequest& request, const RedisAnswer
   Advance(*until_ms);
 }
 
+bool KeyspaceInvariant::OnPipeline(const RedisRequest& request, const std::vector<RedisAnswer>& replies,
+                                   uint64_t from_ms, uint64_t until_ms) {
+  ORRERY_ASSERT(settled());
+  Advance(from_ms);
+  for (size_t i = 0; i < replies.size(); ++i) {
+    if (!reference_.ExpiriesIn(from_ms, until_ms).empty()) return false;
+    Report(reference_.Check({.commands = {request.commands[i]}, .protocol = request.protocol}, {replies[i]}, from_ms));
+  }
+  Advance(until_ms);
+  return true;
+}
+
 void KeyspaceInvariant::OnUnknown(const RedisRequest& request) {
   ORRERY_ASSERT(settled());
   if (reference_.Writes(request.commands)) pending_ = Pending{.request = request, .reply = std::nullopt};

@@ -26,6 +26,10 @@ class KeyspaceInvariant {
   /// A single command ran no later than `until_ms`, if that is known. Its reply and effect must depend on the time only
   /// through keys that expire. Requires: settled().
   void OnCommand(const RedisRequest& request, const RedisAnswer& reply, std::optional<uint64_t> until_ms);
+  /// Commands as for OnCommand() ran one by one from `from_ms` to `until_ms`. Returns false if a key expires in that
+  /// time: the state is then unknown, so the keys cannot be used again. Requires: settled().
+  bool OnPipeline(const RedisRequest& request, const std::vector<RedisAnswer>& replies, uint64_t from_ms,
+                  uint64_t until_ms);
   /// The request may have taken effect, or may still. Requires: settled().
   void OnUnknown(const RedisRequest& request);
 

@@ -5,6 +5,9 @@
 #include "redis/commands/arguments.h"
 #include "redis/commands/shared.h"
 #include "redis/session/all_commands.h"
+#include "runtime/base/tunable_size.h"
+#include "runtime/fiber/fiber.h"
+#include "workloads/redis/row_check.h"
 
 namespace orrery {
 namespace {
@@ -38,6 +41,13 @@ RedisWords ListingOf(RedisWords words) {
 void AppendLeaves(const RedisAnswer& reply, RedisWords& leaves) {
   if (reply.kind == RedisAnswer::Kind::kText) leaves.push_back(reply.text);
   for (const RedisAnswer& part : reply.parts) AppendLeaves(part, leaves);
+}
+
+/// Lua holds integers as doubles, and returns one that is out of range as the least integer.
+void RoundAsInLua(RedisAnswer& reply) {
+  const auto number = static_cast<double>(reply.number);
+  reply.number = number < 0x1p63 ? static_cast<int64_t>(number) : INT64_MIN;
+  for (RedisAnswer& part : reply.parts) RoundAsInLua(part);
 }
 
 const RedisCommand& CommandOf(const RedisShared& shared, const RedisWords& words) {
@@ -103,16 +113,14 @@ class RedisReference::Execution {
   }
 
   /// What was expected instead of `reply`; empty if it is right.
-  std::string Check(RedisWords words, const RedisAnswer& reply) {
+  std::string Check(RedisWords words, const RedisAnswer& reply, bool scripted) {
     const RedisWords listing = ListingOf(words);
     const bool pops = PopsOne(words);
     const size_t cursor = CursorIndex(words);
     if (pops) words[0] = "SRANDMEMBER";
-    const RedisAnswer expected = Run(cursor != 0 ? listing : words);
-    if (words[0] == "MEMORY" && expected.number > 0 && Run({"TYPE", words[2]}).Is("zset")) {
-      // Its record holds gaps, which the server looks for at random (RedisSortedSet::Save).
-      return reply.number > 0 ? "" : "a size";
-    }
+    RedisAnswer expected = Run(cursor != 0 ? listing : words);
+    if (scripted) RoundAsInLua(expected);
+    if (words[0] == "MEMORY" && expected.number > 0 && StoresHints(words[2])) return reply.number > 0 ? "" : "a size";
     if (listing.empty() || expected.kind == RedisAnswer::Kind::kError) {
       return reply == expected ? "" : "'" + expected.ToString() + "'";
     }
@@ -137,6 +145,13 @@ class RedisReference::Execution {
   }
 
  private:
+  /// The gaps of a sorted set depend on chance (RedisSortedSet::Save), and the spans of a group on tunable sizes.
+  bool StoresHints(const Bytes& key) {
+    return Run({"TYPE", key}).Is("zset") || !Run({"XINFO", "GROUPS", key}).parts.empty();
+  }
+
+  NoSuspendScope no_suspend_{"other fibers must not see the reference's sizes"};
+  UniformSizes usual_sizes_{0};
   RedisShared& shared_;
   RedisTransaction transaction_;
   RedisChoices choices_;
@@ -160,13 +175,17 @@ std::string RedisReference::Check(const RedisRequest& request, const std::vector
   ORRERY_ASSERT(replies.size() == request.commands.size());
   Execution execution(*this, request.protocol, now_ms);
   for (size_t i = 0; i < replies.size(); ++i) {
-    const std::string expected = execution.Check(request.commands[i], replies[i]);
+    const std::string expected = execution.Check(request.commands[i], replies[i], request.scripted);
     if (expected.empty()) continue;
     return DescribeRedisWords(request.commands[i]) + " returned '" + Printable(replies[i].ToString()) + "' at " +
            std::to_string(now_ms) + " ms, expected " + Printable(expected);
   }
   execution.Commit();
-  return "";
+  const std::string inconsistent = Writes(request.commands) ? CheckRedisRows(storage_.rows()) : "";
+  if (inconsistent.empty()) return "";
+  std::string commands;
+  for (const RedisWords& words : request.commands) commands += " [" + DescribeRedisWords(words) + "]";
+  return inconsistent + ", after" + commands;
 }
 
 std::set<Bytes> RedisReference::Candidates(const RedisWords& words, uint64_t now_ms) {
@@ -182,6 +201,21 @@ bool RedisReference::Writes(const RedisCommands& commands) const {
   return std::any_of(commands.begin(), commands.end(), [this](const RedisWords& words) {
     return (CommandOf(*shared_, words).flags & kRedisWrites) != 0;
   });
+}
+
+RedisCommands RedisReference::Scriptable(RedisCommands commands) const {
+  std::erase_if(commands, [this](const RedisWords& words) {
+    return (CommandOf(*shared_, words).flags & kRedisNoScript) != 0 || std::ranges::count(words, "BLOCK") > 0;
+  });
+  return commands;
+}
+
+std::set<Bytes> RedisReference::KeysOf(const RedisCommands& commands) const {
+  std::set<Bytes> keys;
+  for (const RedisWords& words : commands) {
+    for (const size_t index : CommandOf(*shared_, words).KeysIn(words)) keys.insert(words[index]);
+  }
+  return keys;
 }
 
 std::set<uint64_t> RedisReference::ExpiriesIn(uint64_t after_ms, uint64_t until_ms) const {

@@ -15,17 +15,19 @@ struct RedisShared;
 /// The commands of one transaction: those between MULTI and EXEC, or a single one. Names are in capitals.
 struct RedisRequest {
   RedisCommands commands;
-  int protocol = 2;  ///< Of the connection: 2 or 3.
+  int protocol = 2;       ///< Of the connection: 2 or 3.
+  bool scripted = false;  ///< A script sent them, so integer replies have passed through a double.
 };
 
 /// The server's own command functions on rows in memory, without sessions, batches, retries or a cluster.
 ///
 /// A comparison with it finds faults in what lies around those functions: sessions, shared commits, retries, streamed
 /// replies, the sweeper, the transaction client, regions and recovery. It cannot find a command that is wrong in the
-/// same way on every storage; redis/testing/transcripts and the independent model in redis_model.h are there for that.
+/// same way on every storage, unless it leaves rows that CheckRedisRows rejects; redis/testing/transcripts and the
+/// independent model in redis_model.h are there for that. Tunable sizes have their usual values here.
 ///
-/// A copy has rows of its own. Times are the cluster's, in milliseconds since 1970. Functions that run commands may
-/// yield, and require commands that are not the session's own (kRedisControl) and have a valid number of words.
+/// A copy has rows of its own. Times are the cluster's, in milliseconds since 1970. Functions may yield, and
+/// require commands that are not the session's own (kRedisControl) and have a valid number of words.
 class RedisReference {
  public:
   /// Every request starts in `database`.
@@ -35,16 +37,22 @@ class RedisReference {
   std::vector<RedisAnswer> Run(const RedisRequest& request, uint64_t now_ms);
   /// Executes the request and describes the first of `replies` that it cannot have had; empty if there is none. Where
   /// the server chooses (SPOP, RANDOMKEY, ...RANDMEMBER, a page of a cursor), any existing elements are accepted.
-  /// The MEMORY USAGE of a sorted set, which also depends on chance, only has to be positive.
+  /// The MEMORY USAGE of a sorted set or of a stream with groups, which store hints, only has to be positive.
+  /// After a write, it also describes what CheckRedisRows finds.
   /// Requires: a reply for each command; in a scan, COUNT directly follows the cursor.
   std::string Check(const RedisRequest& request, const std::vector<RedisAnswer>& replies, uint64_t now_ms);
   /// All elements that such a choosing command could return, without their values.
   std::set<Bytes> Candidates(const RedisWords& words, uint64_t now_ms);
 
-  /// Whether one of the commands may write. Does not yield.
+  /// Whether one of the commands may write.
   bool Writes(const RedisCommands& commands) const;
+  /// The commands that a script may call.
+  RedisCommands Scriptable(RedisCommands commands) const;
+  /// The keys that the commands name.
+  std::set<Bytes> KeysOf(const RedisCommands& commands) const;
   /// The times in (`after_ms`, `until_ms`] at which a key expires.
   std::set<uint64_t> ExpiriesIn(uint64_t after_ms, uint64_t until_ms) const;
+  const std::map<Bytes, Bytes>& rows() const { return storage_.rows(); }
 
  private:
   class Execution;

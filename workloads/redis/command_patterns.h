@@ -1,0 +1,49 @@
+#pragma once
+
+#include <span>
+#include <string_view>
+
+/// The syntax of every Redis command, as CommandGrammar draws it.
+///
+/// A pattern is a list of words. In a word, `|` separates alternatives, of which one is drawn, and `,` separates the
+/// arguments of an alternative; an empty alternative has none. An argument is a literal or one of these:
+///
+///   $s $n $h $m $l $z $x   a key that usually holds a string, number, hash, set, list, sorted set or stream
+///   $p                     likewise, a HyperLogLog
+///   $k                     any key
+///   $*                     a glob for all keys
+///   $text                  `text` behind the prefix of the keys
+///   %name                  a word of an ArgumentClass
+///   #long #stem #edge      a long value; one of three members too long for a row's key; a word about as long as a key
+///   @s @ms                 a time near the present, in seconds or milliseconds since 1970
+///   _                      the empty string
+namespace orrery::command_patterns {
+
+/// Both sets of values are words of a pattern.
+struct ArgumentClass {
+  std::string_view name;
+  std::string_view ordinary;
+  std::string_view boundary;
+  /// Other values than the ordinary ones could block for long or reach another client's database.
+  bool guarded = false;
+};
+
+using Patterns = std::span<const std::string_view>;
+
+/// Requires: the class exists.
+const ArgumentClass& ClassNamed(std::string_view name);
+
+/// Each gives a key, its second word, a value of its type.
+Patterns Fills();
+/// Follow a fill of a stream, with that stream for `$x`.
+Patterns GroupFills();
+/// They concern only their keys, and depend on the time only through keys that expire.
+Patterns Untimed();
+/// They concern only their keys, but their reply or effect depends on the exact time.
+Patterns Timed();
+/// The first commands of cursor iterations, with COUNT directly behind the cursor.
+Patterns Scans();
+/// They concern the connection or the whole server, or the server chooses their effect.
+Patterns Others();
+
+}  // namespace orrery::command_patterns

@@ -1,0 +1,151 @@
+#include "workloads/redis/row_check.h"
+
+#include <algorithm>
+#include <set>
+
+#include "redis/commands/streams/stream_ids.h"
+#include "redis/data/layout.h"
+#include "redis/data/member_rows.h"
+
+// The formats are those of docs/redis.md and docs/redis-streams.md. Groups are decoded here, not by the server's code.
+
+namespace orrery {
+namespace {
+
+using RowMap = std::map<Bytes, Bytes>;
+using IdSet = std::set<RedisStreamId>;
+
+Status Differs(const std::string& what) {
+  return Status(StatusCode::kCorruption, what);
+}
+
+/// The full rows that start with `prefix`, without it.
+Result<RowMap> RowsBehind(const RowMap& rows, const Bytes& prefix) {
+  RowMap found;
+  for (auto stored = rows.lower_bound(prefix); stored != rows.end() && stored->first.starts_with(prefix); ++stored) {
+    KeyValue row{.key = stored->first, .value = stored->second};
+    ORRERY_RETURN_IF_ERROR(ExpandRow(row));
+    if (!found.emplace(row.key.substr(prefix.size()), std::move(row.value)).second) return Differs("a row is repeated");
+  }
+  return found;
+}
+
+Status CheckListRows(const RedisRecord& record, const RowMap& members) {
+  uint64_t position = record.first;
+  for (const auto& member : members) {
+    if (member.first != NumberBytes(position++)) return Differs("its positions do not count up from the first one");
+  }
+  return Status::Ok();
+}
+
+Status CheckScoreIndex(const RedisRecord& record, const RowMap& members, const RowMap& index) {
+  if (index.size() != members.size()) return Differs("its score index has " + std::to_string(index.size()) + " rows");
+  for (const auto& [member, score] : members) {
+    const Bytes entry = score + member;
+    if (!index.contains(entry)) return Differs("its score index lacks '" + Printable(member) + "'");
+    for (const RedisGap& gap : record.gaps.all()) {
+      if (gap.begin <= entry && entry < gap.end) return Differs("'" + Printable(member) + "' lies in a gap");
+    }
+  }
+  return Status::Ok();
+}
+
+/// Reads the spans that end a row. They must be in order, cover all of `ids`, and count those within them.
+Status CheckSpans(Decoder& decoder, const IdSet& ids) {
+  auto next = ids.begin();
+  for (uint64_t spans = decoder.Varint(); spans > 0 && decoder.ok(); --spans) {
+    const RedisStreamId first = DecodeStreamId(decoder);
+    const RedisStreamId last = DecodeStreamId(decoder);
+    const uint64_t live = decoder.Varint();
+    decoder.Varint();  // Two estimates.
+    decoder.Varint();
+    const auto end = ids.upper_bound(last);
+    if (first > last || ids.lower_bound(first) != next || static_cast<uint64_t>(std::distance(next, end)) != live) {
+      return Differs("the span from " + StreamIdText(first) + " disagrees with the pending entries");
+    }
+    next = end;
+  }
+  if (next != ids.end()) return Differs("no span covers the pending entry " + StreamIdText(*next));
+  return decoder.Finish("spans");
+}
+
+/// Takes the rows that start with `kind` and the length-prefixed `name` out of `state`, and returns them without that.
+RowMap TakeRowsOf(RowMap& state, ByteView kind, ByteView name) {
+  Bytes prefix(kind);
+  Encoder(prefix).LengthPrefixed(name);
+  RowMap taken;
+  for (auto row = state.lower_bound(prefix); row != state.end() && row->first.starts_with(prefix);) {
+    taken.emplace(row->first.substr(prefix.size()), std::move(row->second));
+    row = state.erase(row);
+  }
+  return taken;
+}
+
+/// Takes the group's rows out of `state`.
+Status CheckGroupRows(const Bytes& name, ByteView value, RowMap& state) {
+  IdSet pending;
+  std::map<Bytes, IdSet> by_consumer;
+  for (const auto& [id, entry] : TakeRowsOf(state, "p", name)) {
+    pending.insert(StreamIdOf(id));
+    by_consumer[Bytes(Decoder(entry).LengthPrefixed())].insert(StreamIdOf(id));
+  }
+  const RowMap consumers = TakeRowsOf(state, "m", name);
+  RowMap owners = TakeRowsOf(state, "o", name);
+  for (const auto& [consumer, row] : consumers) {
+    IdSet owned;
+    for (const auto& entry : TakeRowsOf(owners, "", consumer)) owned.insert(StreamIdOf(entry.first));
+    if (owned != by_consumer[consumer]) return Differs("the owner index of '" + Printable(consumer) + "' is wrong");
+    by_consumer.erase(consumer);
+    Decoder decoder(row);
+    decoder.Varint();  // When it was seen.
+    ORRERY_RETURN_IF_ERROR(CheckSpans(decoder, owned).Wrap("consumer '" + Printable(consumer) + "'"));
+  }
+  if (!by_consumer.empty() || !owners.empty()) return Differs("an entry is pending for a consumer that does not exist");
+  Decoder decoder(value);
+  DecodeStreamId(decoder);  // The group's position, in two forms.
+  decoder.Varint();
+  if (decoder.Varint() != consumers.size()) return Differs("its count of consumers is wrong");
+  return CheckSpans(decoder, pending);
+}
+
+Status CheckStreamRows(const RedisRecord& record, const RowMap& entries, RowMap state) {
+  for (const auto& entry : entries) {
+    const RedisStreamId id = StreamIdOf(entry.first);
+    if (id < record.begin || id > record.last) return Differs("entry " + StreamIdText(id) + " is outside its bounds");
+  }
+  state.erase("c");
+  while (!state.empty() && state.begin()->first.starts_with('g')) {
+    const auto group = state.extract(state.begin());
+    const Bytes name = group.key().substr(1);
+    ORRERY_RETURN_IF_ERROR(CheckGroupRows(name, group.mapped(), state).Wrap("group '" + Printable(name) + "'"));
+  }
+  return state.empty() ? Status::Ok() : Differs("row '" + Printable(state.begin()->first) + "' belongs to no group");
+}
+
+Status CheckKeyRows(const RowMap& rows, const Bytes& place, ByteView value) {
+  ORRERY_ASSIGN_OR_RETURN(const RedisRecord record, DecodeRedisRecord(value));
+  if (record.type == RedisType::kString) return Status::Ok();
+  ORRERY_ASSIGN_OR_RETURN(const RowMap members, RowsBehind(rows, RedisRows(place, record.incarnation, kRedisRow)));
+  ORRERY_ASSIGN_OR_RETURN(RowMap others, RowsBehind(rows, RedisRows(place, record.incarnation, kRedisScore)));
+  if (members.size() != record.count) {
+    return Differs("it counts " + std::to_string(record.count) + " members and has " + std::to_string(members.size()));
+  }
+  if (record.type == RedisType::kSortedSet) return CheckScoreIndex(record, members, others);
+  if (record.type == RedisType::kStream) return CheckStreamRows(record, members, std::move(others));
+  if (!others.empty()) return Differs("it has rows of another type");
+  return record.type == RedisType::kList ? CheckListRows(record, members) : Status::Ok();
+}
+
+}  // namespace
+
+std::string CheckRedisRows(const std::map<Bytes, Bytes>& rows) {
+  for (const auto& [place, value] : rows) {
+    const std::optional<RedisPlaceParts> parts = ParseRedisPlace(place);
+    if (!parts || !parts->rest.empty()) continue;
+    const Status checked = CheckKeyRows(rows, place, value);
+    if (!checked.ok()) return "key '" + Printable(parts->key) + "': " + std::string(checked.message());
+  }
+  return "";
+}
+
+}  // namespace orrery
