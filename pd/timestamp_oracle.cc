@@ -52,6 +52,8 @@ std::optional<uint64_t> TimestampOracle::NextLimit(uint64_t wall_ms) {
   if (term_ == Term()) return std::nullopt;
   const uint64_t now = std::max(next_ms_, std::min(wall_ms, kPhysicalMax));
   if (now + kWindowMs / 2 < asked_ms_) return std::nullopt;
+  // Two limits at most are under way. More would only lengthen the queue of a log that is slower than they come.
+  if (asked_ms_ >= below_ms_ + kWindowMs) return std::nullopt;
   asked_ms_ = now + kWindowMs;
   return asked_ms_;
 }

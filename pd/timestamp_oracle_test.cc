@@ -176,6 +176,18 @@ TEST_CASE("Timestamps: none at or above the limit in the log; it is raised early
   CHECK(oracle.Take(1, kNow).code() == StatusCode::kNotLeader);
 }
 
+TEST_CASE("Timestamps: a log that takes no limit is offered two, and the next when it has caught up") {
+  Leader leader(kNow);
+  std::vector<uint64_t> offered;
+  uint64_t now = kNow;
+  for (; now < kNow + 60'000; now += 100) {
+    if (const std::optional<uint64_t> limit = leader.oracle.NextLimit(now)) offered.push_back(*limit);
+  }
+  REQUIRE(offered.size() == 2);
+  for (const uint64_t limit : offered) leader.oracle.OnLimit(limit);
+  CHECK(leader.oracle.NextLimit(now) == now + TimestampOracle::kWindowMs);
+}
+
 TEST_CASE("Timestamps: one that is asked for after another was received is larger, whoever leads") {
   int answered = 0;
   int without_term = 0;

@@ -9,17 +9,25 @@
 
 namespace orrery {
 
-void Peer::ProposeOwn(const RegionCommand& command) {
+void Peer::ProposeOwn(const RegionCommand& command, Proposals::Done done) {
   if (!is_leader()) return;
   Wake(WakeCause::kMessage);
   // Nobody waits for it, and a lost one is proposed again at its next occasion.
-  proposals_.AddShell(command, [](Result<ApplyOutcome>) {});
+  proposals_.AddShell(command, std::move(done));
   host_.MarkDirty(*this);
+}
+
+/// One of each kind at a time: a log that is slower than the period would otherwise fill with them.
+void Peer::ProposePeriodic(const RegionCommand& command) {
+  const auto kind = static_cast<uint8_t>(1U << static_cast<unsigned>(command.kind));
+  if (!is_leader() || (periodic_kinds_ & kind) != 0) return;
+  periodic_kinds_ |= kind;
+  ProposeOwn(command, [this, kind](const Result<ApplyOutcome>&) { periodic_kinds_ ^= kind; });
 }
 
 void Peer::TickConsistency() {
   if (!is_leader() || !hash_check_.Tick(context_.options.consistency_check_ticks)) return;
-  ProposeOwn({.kind = RegionCommandKind::kHashState});
+  ProposePeriodic({.kind = RegionCommandKind::kHashState});
 }
 
 Bytes Peer::ReplicatedExtras() const {

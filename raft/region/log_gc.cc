@@ -13,11 +13,16 @@ namespace {
 /// Not cut away before a region sleeps: the cut is an entry itself.
 constexpr uint64_t kSleepersEntriesMax = 16;
 
+RegionCommand CompactCommand(LogIndex index) {
+  return {.kind = RegionCommandKind::kCompactLog, .index = index};
+}
+
 }  // namespace
 
 void Peer::TickLogGc() {
   if (!is_leader()) return;
-  if (const std::optional<LogIndex> cut = retention_.Tick(*raft_, log_.FirstIndex(), applied_)) ProposeCompact(*cut);
+  if (const std::optional<LogIndex> cut = retention_.Tick(*raft_, log_.FirstIndex(), applied_))
+    ProposePeriodic(CompactCommand(*cut));
 }
 
 /// Before the region sleeps: nobody lacks anything, so its log only takes room and is read at the next start. True if
@@ -26,12 +31,8 @@ bool Peer::CompactForSleep() {
   const LogIndex safe = retention_.SafeToCompact(*raft_, applied_, 0);
   if (safe.value() + 1 < log_.FirstIndex().value() + kSleepersEntriesMax) return false;
   ORRERY_PROBE(context_.runtime.probes, "region.log_gc.before_sleep");
-  ProposeCompact(safe);
+  ProposePeriodic(CompactCommand(safe));
   return true;
-}
-
-void Peer::ProposeCompact(LogIndex index) {
-  ProposeOwn({.kind = RegionCommandKind::kCompactLog, .index = index});
 }
 
 Status Peer::ForceCompact() {
@@ -39,7 +40,7 @@ Status Peer::ForceCompact() {
   if (!is_leader()) return NotLeader();
   Wake(WakeCause::kRequest);
   const LogIndex safe = retention_.SafeToCompact(*raft_, applied_, 0);
-  if (safe >= log_.FirstIndex()) ProposeCompact(safe);
+  if (safe >= log_.FirstIndex()) ProposeOwn(CompactCommand(safe));
   return Status::Ok();
 }
 

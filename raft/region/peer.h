@@ -329,7 +329,6 @@ class Peer final : public Leadership {
 
   // log_gc.cc
   void TickLogGc();
-  void ProposeCompact(LogIndex index);
   bool CompactForSleep();
   void CompactIfWanted(WriteBatch& batch);
 
@@ -337,7 +336,9 @@ class Peer final : public Leadership {
   void TickConsistency();
   void HashState();
   void VerifyHash(const HashAt& verify);
-  void ProposeOwn(const RegionCommand& command);
+  void ProposeOwn(
+      const RegionCommand& command, Proposals::Done done = [](Result<ApplyOutcome>) {});
+  void ProposePeriodic(const RegionCommand& command);
 
   const StoreContext& context_;
   PeerHost& host_;
@@ -361,6 +362,7 @@ class Peer final : public Leadership {
   MergeState merge_;
   std::map<PeerId, PeerAddress> members_;
   std::map<PeerId, StoreLife> routes_;  ///< Of peers that wrote to us from no configuration we know, or were members.
+  uint8_t periodic_kinds_ = 0;          ///< One bit for each RegionCommandKind that ProposePeriodic has under way.
   bool announced_ = false;              ///< The listener knows of this leadership.
 
   raft::ReadyNumber persisted_;  ///< The last one Raft was told of.
