@@ -7,6 +7,10 @@
 namespace orrery {
 namespace {
 
+constexpr size_t kTimeoutsPerDoubling = 3;
+constexpr size_t kDoublingsMax = 13;
+constexpr Duration kDefaultAttemptMax = seconds(4);
+
 Status CheckSpan(std::string_view field, Duration value, Duration low, Duration high) {
   return CheckRange<int64_t>(field, value.count(), low.count(), high.count(), " ns");
 }
@@ -14,8 +18,13 @@ Status CheckSpan(std::string_view field, Duration value, Duration low, Duration 
 }  // namespace
 
 Duration ClientOptions::AttemptTimeout(size_t timeouts, size_t request_bytes) const {
-  const auto factor = static_cast<int64_t>((1 + (request_bytes >> 20)) << std::min<size_t>(timeouts, 13));
-  return std::min(attempt_timeout * factor, std::max(attempt_timeout, attempt_timeout_max));
+  if (attempt_timeout_max <= attempt_timeout) {
+    // Slowly, because the first timeouts more likely come from a dead store than from a slow one.
+    const Duration grown = attempt_timeout * (int64_t{1} << std::min(timeouts / kTimeoutsPerDoubling, kDoublingsMax));
+    return std::min(grown, std::max(attempt_timeout, kDefaultAttemptMax));
+  }
+  const auto factor = static_cast<int64_t>((1 + (request_bytes >> 20)) << std::min(timeouts, kDoublingsMax));
+  return std::min(attempt_timeout * factor, attempt_timeout_max);
 }
 
 Status ClientOptions::Validate() const {

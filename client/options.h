@@ -25,7 +25,8 @@ struct ClientOptions {
   Duration backoff_min = milliseconds(5);
   Duration backoff_max = milliseconds(500);
   /// If larger than attempt_timeout, attempts grow up to this, so that slow stores can answer: each one that timed out
-  /// doubles the next, and a request gets another attempt_timeout for each MiB. 0 to 60 s.
+  /// doubles the next, and a request gets another attempt_timeout for each MiB. Otherwise only every third timeout of a
+  /// request doubles its attempts, up to 4 s. 0 to 60 s.
   Duration attempt_timeout_max = {};
 
   /// The time for one attempt at a request of which `timeouts` earlier attempts have timed out.

@@ -5,6 +5,7 @@
 
 #include "api/access_denied.h"
 #include "client/backoff.h"
+#include "client/options.h"
 #include "runtime/address_book.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/scheduler.h"
@@ -15,7 +16,6 @@
 namespace orrery {
 namespace {
 
-constexpr Duration kAttempt = seconds(1);
 constexpr Duration kBackoffMin = milliseconds(10);
 constexpr Duration kBackoffMax = milliseconds(500);
 constexpr Duration kEagerBackoffMax = milliseconds(50);
@@ -29,10 +29,13 @@ Result<Bytes> PdClient::Ask(RpcMethod method, const Bytes& request, Deadline dea
   Backoff backoff(kBackoffMin, eager_ ? kEagerBackoffMax : kBackoffMax,
                   runtime_.random.Split("pd backoff").Split(++asked_));
   bool maybe_done = false;
+  size_t timeouts = 0;
   while (true) {
     const StoreId target = router_.Target();
-    RpcReply reply = rpc_.CallForReply(Endpoint{NodeIdOf(target)}, method, request,
-                                       deadline.Earlier(Deadline::After(runtime_.clock.Now(), kAttempt)));
+    const Deadline attempt =
+        Deadline::After(runtime_.clock.Now(), ClientOptions().AttemptTimeout(timeouts, request.size()));
+    RpcReply reply = rpc_.CallForReply(Endpoint{NodeIdOf(target)}, method, request, deadline.Earlier(attempt));
+    if (attempt.PassedAt(runtime_.clock.Now())) ++timeouts;
     const StatusCode code = reply.status.code();
     if (code == StatusCode::kOk) {
       router_.Confirm(target);

@@ -14,20 +14,18 @@ RegionFinder::RegionFinder(Runtime& runtime, RpcClient& rpc, std::vector<StoreId
                            Duration patience_max)
     : runtime_(runtime),
       rpc_(rpc),
-      patience_min_(patience),
-      patience_max_(std::max(patience, patience_max)),
-      patience_(patience),
+      attempts_{.attempt_timeout = patience, .attempt_timeout_max = patience_max},
       router_(std::move(stores), runtime.addresses),
       known_(runtime.addresses) {}
 
 Status RegionFinder::Ask(StoreId store, const RegionsRequest& request, Deadline deadline) {
-  const Duration patience = patience_;
-  const Deadline attempt = Deadline::After(runtime_.clock.Now(), patience);
+  const size_t timeouts = timeouts_;
+  const Deadline attempt = Deadline::After(runtime_.clock.Now(), attempts_.AttemptTimeout(timeouts, 0));
   const Result<Bytes> payload =
       rpc_.Call(Endpoint{NodeIdOf(store)}, KvMethod::kRegions, Encode(request), deadline.Earlier(attempt));
-  if (attempt.PassedAt(runtime_.clock.Now())) patience_ = std::min(2 * patience, patience_max_);
+  if (attempt.PassedAt(runtime_.clock.Now())) timeouts_ = timeouts + 1;
   ORRERY_RETURN_IF_ERROR(payload.status());
-  patience_ = patience_min_;
+  timeouts_ = 0;
   ORRERY_ASSIGN_OR_RETURN(const RegionsResponse response, Decode<RegionsResponse>(*payload));
   clock_ms_ = std::max(clock_ms_, response.clock_ms);
   known_.Learn(response);

@@ -2,6 +2,7 @@
 
 #include <vector>
 
+#include "client/options.h"
 #include "client/region_cache.h"
 #include "client/router.h"
 #include "runtime/base/time.h"
@@ -15,7 +16,7 @@ struct Runtime;
 class RegionFinder {
  public:
   /// `stores`: whom to ask; not empty. `patience`: how long one of them is given to answer. The references outlive the
-  /// finder. Each timeout doubles the patience, up to `patience_max`, until a store answers.
+  /// finder. Until a store answers, the patience grows as ClientOptions::attempt_timeout_max describes.
   RegionFinder(Runtime& runtime, RpcClient& rpc, std::vector<StoreId> stores, Duration patience,
                Duration patience_max = {});
 
@@ -36,9 +37,8 @@ class RegionFinder {
  private:
   Runtime& runtime_;
   RpcClient& rpc_;
-  const Duration patience_min_;
-  const Duration patience_max_;
-  Duration patience_;
+  const ClientOptions attempts_;
+  size_t timeouts_ = 0;  ///< Since the last answer.
   Router router_;
   RegionCache known_;
   uint64_t clock_ms_ = 0;

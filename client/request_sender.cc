@@ -230,6 +230,8 @@ RequestSender::Next RequestSender::TryRegion(const Route& route, const Request& 
     regions_.AskAnother();  // All members may have been replaced since.
     return LeaveRegion(route, outcome);
   }
+  // A member that knows its leader shows that the region is still there, though the leader may be slow.
+  if (failure->detail && failure->detail->leader_store.valid()) outcome.rpc_failures = 0;
   switch (failure->code) {
     case StatusCode::kNotLeader:
     case StatusCode::kUnavailable:

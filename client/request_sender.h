@@ -23,7 +23,7 @@ struct SendOutcome {
   Status status;
   Bytes payload;
   size_t failures = 0;         ///< Attempts that did not settle the request.
-  size_t rpc_failures = 0;     ///< Those of them that failed as RPCs, without a typed response.
+  size_t rpc_failures = 0;     ///< Those of them that failed as RPCs, since a member last named a leader.
   size_t timeouts = 0;         ///< Attempts that ran out of time.
   bool maybe_applied = false;  ///< Some attempt may have taken effect unnoticed.
   /// A store refused some attempt, but the network may deliver that again, to a store that has become the leader.
