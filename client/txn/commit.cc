@@ -49,6 +49,22 @@ void CommitBehind(TransactionParts& parts, std::shared_ptr<const CommitPlan> pla
   if (!begun) ORRERY_PROBE(parts.runtime.probes, "client.txn.commit_left_to_others");
 }
 
+/// Nobody knows whether the transaction is committed. Its client settles that as others would once its locks have
+/// expired, so that they need not wait so long.
+void ResolveBehind(TransactionParts& parts, const CommitPlan& plan, std::vector<Bytes> keys) {
+  if (keys.empty()) return;
+  kvrpcpb::LockInfo lock;
+  lock.set_lock_version(plan.start.value());
+  lock.set_primary_lock(plan.primary);
+  const bool begun =
+      parts.behind.TrySpawn({"settle", plan.start.value()}, [&parts, lock, keys = std::move(keys)]() mutable {
+        const Deadline patience = Deadline::After(parts.runtime.clock.Now(), kBehindPatience);
+        if (!parts.resolver.ForceResolve(lock, std::move(keys), patience).ok()) return;  // Locks that are left expire.
+        ORRERY_PROBE(parts.runtime.probes, "client.txn.unknown_outcome_settled");
+      });
+  if (!begun) ORRERY_PROBE(parts.runtime.probes, "client.txn.rollback_left_to_others");
+}
+
 }  // namespace
 
 Status RollBack(RegionCaller& regions, Timestamp start, std::vector<Bytes> keys, Deadline deadline) {
@@ -104,6 +120,12 @@ void Commit::DecideHow() {
 }
 
 Result<Timestamp> Commit::Run(Deadline deadline) {
+  Result<Timestamp> outcome = Decide(deadline);
+  if (outcome.code() == StatusCode::kUnknownOutcome) ResolveBehind(parts_, *plan_, LockedKeys());
+  return outcome;
+}
+
+Result<Timestamp> Commit::Decide(Deadline deadline) {
   DecideHow();
   const Instant now = parts_.runtime.clock.Now();
   lock_patience_ = Deadline::After(now, (deadline.at() - now) / 4 * 3);

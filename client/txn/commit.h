@@ -46,7 +46,8 @@ class Commit {
   Commit(TransactionParts& parts, CommitPlan plan);
 
   /// The timestamp that others see it at. After kTimeout, and after whatever failure() names, it had no effect and
-  /// never will have. kUnknownOutcome: nobody has told by the deadline.
+  /// never will have. kUnknownOutcome: nobody has told by the deadline; its locks are
+  /// then resolved in the background.
   Result<Timestamp> Run(Deadline deadline);
   TransactionFailure failure() const { return failure_; }
   /// Frees the plan's keys and values, in slices. Requires: Run has returned. May suspend.
@@ -55,6 +56,7 @@ class Commit {
  private:
   using Route = RegionCaller::Route;
 
+  Result<Timestamp> Decide(Deadline deadline);
   void DecideHow();
   Status Prewrite(Deadline deadline);
   Status PrewritePiece(const Route& route, std::span<const Bytes> keys, Deadline deadline);

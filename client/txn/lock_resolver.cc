@@ -297,9 +297,12 @@ Result<bool> LockResolver::ClearForWrite(const std::vector<kvrpcpb::LockInfo>& l
 
 Status LockResolver::ForceResolve(const std::vector<kvrpcpb::LockInfo>& locks, Deadline deadline) {
   ORRERY_ASSERT(!locks.empty());
-  const kvrpcpb::LockInfo& first = locks.front();
   std::vector<Bytes> keys;
   for (const kvrpcpb::LockInfo& lock : locks) keys.push_back(lock.key());
+  return ForceResolve(locks.front(), std::move(keys), deadline);
+}
+
+Status LockResolver::ForceResolve(const kvrpcpb::LockInfo& first, std::vector<Bytes> keys, Deadline deadline) {
   if (IsPessimistic(first)) {
     // They hold no data, so the transaction's outcome does not matter.
     const auto ask = [&](const RegionCaller::Route& route, std::span<const Bytes> piece) {

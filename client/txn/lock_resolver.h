@@ -41,6 +41,8 @@ class LockResolver {
   /// Ends `locks` whatever their TTL: commits them if their transaction has committed, and otherwise rolls it back.
   /// Requires: at least one lock; all have the same start and primary; all or none are pessimistic. kBusy: try again.
   Status ForceResolve(const std::vector<kvrpcpb::LockInfo>& locks, Deadline deadline);
+  /// The same for whatever locks like `first` are at `keys`.
+  Status ForceResolve(const kvrpcpb::LockInfo& first, std::vector<Bytes> keys, Deadline deadline);
 
   /// When somebody last heard that a transaction is alive whose lock is in the way. Instant::Min(): never.
   Instant blocked_at() const { return blocked_at_; }

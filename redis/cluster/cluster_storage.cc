@@ -265,12 +265,9 @@ class ClusterStorage final : public RedisStorage {
 
   Result<std::unique_ptr<RedisStorageTransaction>> Begin(Deadline deadline) override {
     const ScopedStage stage("timestamp");
-    // Legal: a command's time may be nearly over when it commits. Few faults last long enough for that. The locks that
-    // it then abandons expire soon, as no fault would account for the wait of others.
+    // Legal: a command's time may be nearly over when it commits. Few faults last long enough for that.
     const bool late = runtime_.probes.Buggify("redis.commit_late", 0.1);
-    TransactionOptions options;
-    if (late) options.lock_life = milliseconds(200);
-    ORRERY_ASSIGN_OR_RETURN(std::unique_ptr<Transaction> begun, client_.Begin(options, deadline));
+    ORRERY_ASSIGN_OR_RETURN(std::unique_ptr<Transaction> begun, client_.Begin(TransactionOptions(), deadline));
     return std::unique_ptr<RedisStorageTransaction>(
         std::make_unique<ClusterTransaction>(runtime_, std::move(begun), read_ahead_from_, late));
   }

@@ -98,6 +98,29 @@ TEST_CASE("Timeouts: 20 locks that a dead client took one by one expire together
       });
 }
 
+TEST_CASE("Timeouts: nobody waits for the TTL of a commit that ran out of time") {
+  for (const bool async_commit : {false, true}) {
+    Cluster cluster(AsShipped(true, 2));
+    InitialiseWithKey(cluster);
+    const auto write = [&](ClientHost& host, Duration commit_within) {
+      const Deadline deadline = host.DeadlineIn(seconds(100));
+      const auto transaction = host.transactions().Begin(
+          {.async_commit = async_commit, .one_phase = false, .lock_life = seconds(30)}, deadline);
+      REQUIRE(transaction.ok());
+      for (const Bytes& key : NumberedKeys(3)) CHECK((*transaction)->Put(key, "x", deadline).ok());
+      return (*transaction)->Commit(host.DeadlineIn(commit_within)).code();
+    };
+    int unknown = 0;
+    for (Duration within = microseconds(100); within < milliseconds(100); within += within / 4) {
+      MillisecondsOn(cluster, 0,
+                     [&](ClientHost& host) { unknown += write(host, within) == StatusCode::kUnknownOutcome; });
+      cluster.world().RunFor(milliseconds(500));
+      MillisecondsOn(cluster, 1, [&](ClientHost& host) { CHECK(write(host, seconds(2)) == StatusCode::kOk); });
+    }
+    CHECK(unknown > 0);
+  }
+}
+
 struct ClientCall {
   std::string name;
   bool has_effect = false;  ///< So its outcome may be unknown.
@@ -227,6 +250,34 @@ TEST_CASE("Timeouts: writes in flight when the quorum is lost end at their deadl
     }
     CHECK(cluster.RunAll(writers, seconds(2) + kReturnSlack));
   }
+}
+
+TEST_CASE("Timeouts: with default options, lookups, requests and timestamps succeed when each outlasts an attempt") {
+  Cluster cluster({.stores = 1, .founders = 1, .clients = 1, .placement = true, .replicas = 1});
+  InitialiseWithKey(cluster);
+  sim::NetworkOptions network = cluster.world().network_options();
+  network.latency_min = ClientOptions().attempt_timeout * 3 / 5;
+  cluster.world().SetNetworkOptions(network);
+  MillisecondsOn(cluster, 0, [](ClientHost& host) {
+    CHECK(host.kv().Get("k", host.DeadlineIn(seconds(30))).status().ToString() == "OK");
+    CHECK(host.pd().GetTimestamp(host.DeadlineIn(seconds(30))).status().ToString() == "OK");
+  });
+}
+
+TEST_CASE("Timeouts: periodic commands do not pile up in the log while the disk stands still") {
+  Cluster cluster({.stores = 1, .founders = 1, .tune = [](StoreOptions& options) {
+                     options.region.log_entries_min = 1;
+                     options.region.log_gc_ticks = 1;
+                     options.region.consistency_check_ticks = 5;
+                   }});
+  InitialiseWithKey(cluster);
+  for (const Bytes& key : NumberedKeys(3)) REQUIRE(cluster.Put(key, "v").ok());
+  const LogIndex before = cluster.StatusOf(StoreId(1)).value().last_index;
+  cluster.world().SetDiskStuck(NodeId(1), true);
+  cluster.world().RunFor(seconds(10));
+  cluster.world().SetDiskStuck(NodeId(1), false);
+  REQUIRE(cluster.Put("k", "w").ok());
+  CHECK(cluster.StatusOf(StoreId(1)).value().last_index.value() < before.value() + 10);
 }
 
 TEST_CASE("Timeouts: 40 clients that each put 8 MiB at once cause no election") {
