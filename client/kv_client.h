@@ -83,6 +83,8 @@ class KvClient {
 
   /// One page. It may be shorter than asked for, with `more` set, if stores are slow.
   Result<ScanResponse> Scan(ScanRequest request, Deadline deadline);
+  /// How often a scan has gone on in another region, and thus with another snapshot. Does not suspend.
+  uint64_t scan_continuations() const { return scan_continuations_; }
   /// A page of each range, one after the other.
   Result<std::vector<ScanResponse>> BatchScan(std::vector<ScanRequest> requests, Deadline deadline);
   Result<RangeChecksum> Checksum(Bytes start, std::optional<Bytes> end, Deadline deadline);
@@ -142,6 +144,7 @@ class KvClient {
   std::shared_ptr<Session> session_;  ///< Writes under way keep the one they began with.
   WaitQueue room_{"session window"};  ///< Writes that wait for an earlier one's answer.
   uint64_t sessions_ = 0;
+  uint64_t scan_continuations_ = 0;
 };
 
 }  // namespace orrery

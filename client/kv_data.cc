@@ -227,6 +227,7 @@ Result<ScanResponse> KvClient::Scan(ScanRequest request, Deadline deadline) {
     const bool ended = request.reverse ? asked.begin <= range.first_row : range.EndsIn(asked);
     page.more = part.more() || !ended;
     if (part.more() || ended || page.pairs.size() >= request.limit || bytes >= request.bytes_max) return page;
+    ++scan_continuations_;
     place.row_key = request.reverse ? asked.begin : asked.end;
     message.set_start_key(PlainBorder(place.row_key, message.start_key()));
   }

@@ -21,6 +21,20 @@ bool SpansRegions(WorkloadClient& client, const Bytes& group, Deadline deadline)
   return regions.ok() && regions->size() > 1;
 }
 
+/// A scan has one snapshot for each region, and between two of them the regions may merge and take a batch. So a scan
+/// of several regions counts once the next one confirms it; values are unique. Suspends.
+Result<ScanResponse> ScanAtOneMoment(KvClient& kv, const Bytes& group, bool reverse, Deadline deadline) {
+  std::optional<std::vector<KeyValue>> previous;
+  while (true) {
+    const uint64_t continuations = kv.scan_continuations();
+    // '0' follows '/'.
+    ORRERY_ASSIGN_OR_RETURN(ScanResponse page,
+                            kv.Scan({.start = group + "/", .end = group + "0", .reverse = reverse}, deadline));
+    if (kv.scan_continuations() == continuations || previous == page.pairs) return page;
+    previous = std::move(page.pairs);
+  }
+}
+
 }  // namespace
 
 Operation BatchWorkload::Draw(uint32_t, Random random) const {
@@ -60,9 +74,7 @@ void BatchWorkload::Write(WorkloadClient& client, const Operation& operation) {
 
 Status BatchWorkload::Read(WorkloadClient& client, uint64_t group, bool reverse, Deadline deadline) {
   Recorder::Pending pending(recorder(), client, GroupReads(group, {}));
-  const Bytes prefix = Key(kPrefix, group);  // '0' follows '/'.
-  const Result<ScanResponse> page =
-      client.kv.Scan(ScanRequest{.start = prefix + "/", .end = prefix + "0", .reverse = reverse}, deadline);
+  const Result<ScanResponse> page = ScanAtOneMoment(client.kv, Key(kPrefix, group), reverse, deadline);
   if (!page.ok()) {
     pending.Failed(page.status());
     return page.status();
