@@ -140,6 +140,7 @@ class Campaign {
     const auto take = [&](SeedResult result, uint64_t line) {
       if (IsWorthAnotherRun(result)) {
         ++cut_off;
+        schedule_.Repeat(result.scenario, result.seed);
         return;
       }
       schedule_.SkipDone(result.scenario, result.seed, result.spent_seconds);

@@ -77,11 +77,17 @@ void Schedule::SkipDone(std::string_view scenario, uint64_t seed, double cpu_sec
   if (!ours) return;
   ++lane->done;
   lane->spent_seconds += cpu_seconds;
-  if (lane->selector) {  // It goes on behind the last seed that was run.
-    lane->next_seed = std::max(lane->next_seed, seed + 1);
-    return;
-  }
-  lane->skipped.insert(std::lower_bound(lane->skipped.begin(), lane->skipped.end(), seed), seed);
+  const uint64_t window = WindowOf(*lane, seed);
+  lane->skipped.insert(std::lower_bound(lane->skipped.begin(), lane->skipped.end(), window), window);
+}
+
+void Schedule::Repeat(std::string_view scenario, uint64_t seed) {
+  Lane* const lane = Find(scenario);
+  if (lane != nullptr && seed >= first_seed_) lane->repeated[WindowOf(*lane, seed)] = seed;
+}
+
+uint64_t Schedule::WindowOf(const Lane& lane, uint64_t seed) const {
+  return seed - (seed - first_seed_) % lane.window();
 }
 
 double Schedule::Position(const Lane& lane) {
@@ -91,7 +97,7 @@ double Schedule::Position(const Lane& lane) {
 
 void Schedule::SkipForward(Lane& lane) {
   while (lane.seeds_left > 0 && std::binary_search(lane.skipped.begin(), lane.skipped.end(), lane.next_seed)) {
-    ++lane.next_seed;
+    lane.next_seed += lane.window();
     --lane.seeds_left;
   }
 }
@@ -106,8 +112,13 @@ std::optional<Schedule::Next> Schedule::Take() {
   if (best == nullptr) return std::nullopt;
   ++best->under_way;
   --best->seeds_left;
-  const uint64_t seed = best->selector ? best->selector->Choose(best->next_seed) : best->next_seed;
-  best->next_seed += best->selector ? SeedSelector::kWindow : 1;
+  uint64_t seed = best->next_seed;
+  if (const auto repeated = best->repeated.find(seed); repeated != best->repeated.end()) {
+    seed = repeated->second;
+  } else if (best->selector) {
+    seed = best->selector->Choose(seed);
+  }
+  best->next_seed += best->window();
   return Next{best->scenario, seed};
 }
 

@@ -42,6 +42,8 @@ class Schedule {
              double cpu_seconds);
   /// A seed that an earlier part of the same campaign has finished: never given out. Requires: nothing was given out.
   void SkipDone(std::string_view scenario, uint64_t seed, double cpu_seconds);
+  /// A seed that an earlier part has cut off: no selector skips it. Requires: nothing was given out.
+  void Repeat(std::string_view scenario, uint64_t seed);
   /// Nothing if every seed was given out.
   std::optional<Next> Take();
   /// A seed given out has ended. Requires: given out.
@@ -56,11 +58,16 @@ class Schedule {
     uint64_t done = 0;
     uint64_t under_way = 0;
     double spent_seconds = 0;
-    std::vector<uint64_t> skipped;  ///< Sorted before the first Take.
+    std::vector<uint64_t> skipped;          ///< The first seeds of windows, sorted.
+    std::map<uint64_t, uint64_t> repeated;  ///< By the first seed of its window.
     std::optional<SeedSelector> selector;
+
+    /// Of so many consecutive seeds, one is run.
+    uint64_t window() const { return selector ? SeedSelector::kWindow : 1; }
   };
 
   Lane* Find(std::string_view scenario);
+  uint64_t WindowOf(const Lane& lane, uint64_t seed) const;
   static double Position(const Lane& lane);
   void SkipForward(Lane& lane);
 

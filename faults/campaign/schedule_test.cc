@@ -64,6 +64,18 @@ TEST_CASE("Schedule: every seed is given out once, finished ones of an earlier p
   CHECK(given == expected);
 }
 
+TEST_CASE("Schedule: a generated scenario resumes with the seeds that were cut off") {
+  static_assert(SeedSelector::kWindow == 4);
+  Schedule schedule({{"a", 1}}, 10, 0);
+  schedule.Select("a", [](uint64_t) { return std::vector<std::string>(); });
+  schedule.SkipDone("a", 11, 1);
+  schedule.Repeat("a", 16);
+  schedule.SkipDone("a", 25, 1);
+  CHECK(schedule.Take()->seed == 16);
+  CHECK(schedule.Take()->seed == 18);  // Nothing of this window had ended.
+  CHECK(schedule.Take()->seed == 26);
+}
+
 TEST_CASE("Schedule: time spent before a resume counts") {
   Schedule schedule({{"a", 1}, {"b", 1}}, 1, 0);
   for (uint64_t seed = 1; seed <= 10; ++seed) schedule.SkipDone("a", seed, 1);

@@ -49,7 +49,8 @@ TEST_CASE("Schedule: a selector skips seeds only without a limit, and repeats no
   std::set<uint64_t> seeds;
   for (int i = 0; i < 20; ++i) seeds.insert(open.Take().value_or(Schedule::Next()).seed);
   CHECK(seeds.size() == 20);
-  CHECK(*seeds.begin() == 12);
+  CHECK(seeds.lower_bound(9) == seeds.upper_bound(12));  // The window of seed 11.
+  CHECK(*seeds.begin() == 1);                            // Earlier windows have no result yet.
   CHECK(*seeds.rbegin() > 80);
 }
 
