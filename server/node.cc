@@ -149,7 +149,8 @@ std::optional<NodeLayers> LayersOf(Node& node) {
 }
 
 uint64_t KnownTimeMs(const Node& node) {
-  return static_cast<const StoreNode&>(node).known_time_ms();
+  const auto* const store = dynamic_cast<const StoreNode*>(&node);
+  return store == nullptr ? 0 : store->known_time_ms();
 }
 
 }  // namespace orrery

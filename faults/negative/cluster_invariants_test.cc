@@ -94,10 +94,11 @@ class Intervention final : public ExternalClients {
   std::function<void(sim::World&)> action_;
 };
 
-RunPlan FaultlessPlan(bool placement) {
-  Scenario scenario{.placement = placement, .safety = seconds(1), .liveness_limit = seconds(5), .random_knobs = false};
+/// Without buggify, which also pauses stores.
+RunPlan FaultlessPlan(bool placement, Duration safety = seconds(1)) {
+  Scenario scenario{.placement = placement, .safety = safety, .liveness_limit = seconds(5), .random_knobs = false};
   if (!placement) scenario.workloads.push_back({.name = "register", .options = {.clients = 1}});
-  return DrawPlan(scenario, {.seed = 1});
+  return DrawPlan(scenario, {.seed = 1, .buggify_active = 0});
 }
 
 std::string OutcomeAfter(std::function<void(sim::World&)> action, RunPlan plan = FaultlessPlan(false)) {
@@ -125,7 +126,8 @@ TEST_CASE("Run invariants: a store that is up never catches up") {
     world.SetFactory(NodeId(3), [](Runtime&) { return std::make_unique<Idle>(); });
     world.Restart(NodeId(3), sim::CrashKind::kProcessKill);
   };
-  CHECK(OutcomeAfter(replace) == "no-progress");
+  CHECK(OutcomeAfter(replace) == "no-progress");  // This run ends within a follower's time to catch up.
+  CHECK(OutcomeAfter(replace, FaultlessPlan(false, seconds(120))) == "not-caught-up");
 }
 
 TEST_CASE("Run invariants: the cluster's time jumps although no fault has set a clock") {

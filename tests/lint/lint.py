@@ -14,7 +14,6 @@ over the size limits with their size (they may shrink, not grow), and rules that
 import argparse
 import graphlib
 import os
-import pathlib
 import re
 import shutil
 import subprocess
@@ -444,10 +443,8 @@ def load(root, path):
     return Source(path, read(root, path), sibling)
 
 
-def check_invariants(root: str, sources: Iterable[Source]) -> Iterator[Offence]:
-    listing = pathlib.Path(root, tested_invariants.UNTESTED)
-    untested = listing.read_text() if listing.exists() else ""
-    for path, line, message in tested_invariants.check({source.path: source.text for source in sources}, untested):
+def check_invariants(sources: Iterable[Source]) -> Iterator[Offence]:
+    for path, line, message in tested_invariants.check({source.path: source.text for source in sources}):
         yield Offence(path, line, "untested_invariant", message)
 
 
@@ -464,7 +461,7 @@ def main():
     offences = [offence for source in sources for offence in check_source(source, ratchet)]
     offences += check_cycles(sources)
     if not options.files:
-        offences += check_invariants(root, sources)
+        offences += check_invariants(sources)
     if not options.no_format:
         offences += check_format(root, paths)
     for offence in offences:

@@ -9,8 +9,6 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import NamedTuple
 
-UNTESTED = "tests/lint/untested_invariants.txt"
-
 REPORTERS = ("faults/", "workloads/")
 TESTERS = (*REPORTERS, "tests/cluster/")
 # These only process reports. Their tests use the names of invariants as data.
@@ -77,15 +75,8 @@ def expected(files: Mapping[str, str]) -> set[str]:
     return names
 
 
-def check(files: Mapping[str, str], untested: str) -> Iterator[Problem]:
-    """`untested` is the text of UNTESTED: the names that may still lack a test."""
-    listed = {line.strip(): number for number, line in enumerate(untested.split("\n"), 1)
-              if line.strip() and not line.startswith("#")}
+def check(files: Mapping[str, str]) -> Iterator[Problem]:
     tested = expected(files)
-    missing = {name: place for name, place in reported(files).items() if name not in tested}
-    for name, (path, line) in missing.items():
-        if name not in listed:
+    for name, (path, line) in reported(files).items():
+        if name not in tested:
             yield Problem(path, line, f'no test makes "{name}" fail and expects that name; see faults/negative for examples')
-    for name, number in listed.items():
-        if name not in missing:
-            yield Problem(UNTESTED, number, f'"{name}" has a test or is no invariant; remove this line')

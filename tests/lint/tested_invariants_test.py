@@ -8,8 +8,8 @@ import tested_invariants
 SOURCE = {"faults/state/a.cc": '\nreturn LawReport::Broken("lost-row", words);'}
 
 
-def problems(files, untested=""):
-    return [(problem.path, problem.line) for problem in tested_invariants.check(files, untested)]
+def problems(files):
+    return [(problem.path, problem.line) for problem in tested_invariants.check(files)]
 
 
 class Reported(unittest.TestCase):
@@ -45,11 +45,6 @@ class Expected(unittest.TestCase):
         source = {"workloads/a.cc": 'Broken("queue", words)'}
         self.assertEqual(len(problems(source | {"workloads/a_test.cc": 'Push("queue");'})), 1)
         self.assertEqual(problems(source | {"workloads/a_test.cc": 'CHECK(law == "queue");'}), [])
-
-    def test_the_list_excuses_only_names_that_lack_a_test(self):
-        self.assertEqual(problems(SOURCE, "# Comment\nlost-row\n"), [])
-        tested = SOURCE | {"faults/a_test.cc": 'CHECK(law == "lost-row");'}
-        self.assertEqual(problems(tested, "lost-row\ngone\n"), [(tested_invariants.UNTESTED, 1), (tested_invariants.UNTESTED, 2)])
 
 
 if __name__ == "__main__":
