@@ -148,6 +148,7 @@ StoreOptions DrawOwnStoreOptions(Random random, const StoreOptions& shared) {
   options.engine.import_table_bytes = shared.engine.import_table_bytes;
   options.committer.queue_batches_max = shared.committer.queue_batches_max;
   options.requests_max = shared.requests_max;
+  options.eager_start = shared.eager_start;
   return options;
 }
 
