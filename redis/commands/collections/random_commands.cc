@@ -26,7 +26,8 @@ Result<Wish> ParseWish(const RedisCall& call, std::string_view values) {
     if (values.empty() || call.size() > 4 || !IsWord(call[3], values)) return RedisSyntaxError();
     wish.values = true;
   }
-  if (*wish.count < -kRepeatedMax) return RedisError("ERR value is out of range");
+  if (*wish.count < -kRepeatedMax || (wish.values && *wish.count > INT64_MAX / 2))
+    return RedisError("ERR value is out of range");
   return wish;
 }
 
