@@ -20,6 +20,14 @@
 namespace orrery::cli {
 namespace {
 
+/// `check` with a message of our own: CLI11's prints the largest double in full.
+CLI::Validator Explained(const CLI::Validator& check, const std::string& wanted) {
+  const auto explain = [check, wanted](const std::string& word) {
+    return check(word).empty() ? std::string() : "\"" + word + "\" is not " + wanted;
+  };
+  return CLI::Validator(explain, "");
+}
+
 /// Everything the kv commands take; one object lives as long as the parser.
 struct KvArguments {
   SessionOptions session;
@@ -195,7 +203,8 @@ void AddTtlOption(CLI::App& command, KvArguments& arguments) {
 
 void AddScanOptions(CLI::App& scan, KvArguments& arguments) {
   AddRangeOptions(scan, arguments);
-  scan.add_option("--limit", arguments.limit, "Maximum number of pairs (default: all)")->check(CLI::PositiveNumber);
+  scan.add_option("--limit", arguments.limit, "Maximum number of pairs (default: all)")
+      ->check(Explained(CLI::PositiveNumber, "a number above 0"));
   scan.add_flag("--reverse", arguments.reverse, "In reverse order");
   scan.add_flag("--keys-only", arguments.keys_only, "Omit the values");
 }
@@ -211,7 +220,7 @@ void AddLoadOptions(CLI::App& command, LoadOptions& load) {
       ->capture_default_str();
   command.add_option("--prefix", load.format.prefix, "Prefix for every key");
   command.add_option("--skip-lines", load.format.skip_lines, "Number of leading lines to skip, such as a header")
-      ->check(CLI::NonNegativeNumber);
+      ->check(Explained(CLI::NonNegativeNumber, "a number from 0 on"));
   command.add_flag("--quoted", load.format.quoted, "tsv: fields may be in double quotes, as spreadsheets write them");
   command.add_flag("--trim", load.format.trim, "tsv: trim whitespace around keys and values");
   command.add_option("--concurrency", load.concurrency, "Concurrent requests")

@@ -39,7 +39,7 @@ class CommandLine(Case):
             for bad in ("0.0.0.0:7", "[::]:7"):  # Others are told to connect there.
                 self.wrong(["--address", f'"{bad}"', "must name this machine"], *words, "--address", bad)
         self.wrong(["mix", "nope"], "bench", "nope")
-        self.wrong(["--limit", "0"], "kv", "scan", "--limit", 0)
+        self.wrong(["--limit", '"0" is not a number above 0'], "kv", "scan", "--limit", 0)
         self.wrong(['"Yi" is not base64'], "kv", "get", "--base64", "Yi", "-c", self.write("c.toml", NO_CLUSTER))
         self.wrong(["--clients", "0"], "bench", "--clients", 0)
         self.wrong(["--rate", "-1"], "bench", "--rate", "-1")
