@@ -98,7 +98,7 @@ void SimNode::Boot() {
   looked_at_.reset();
   ++boots_;
   busy_until_ = core_.now();
-  jobs_until_ = core_.now();
+  jobs_until_ = slow_jobs_until_ = core_.now();
   if (boots_ > 1) core_.CountFault(WorldFault::kRestart);
   if (disk_->frozen()) disk_->Boot();  // A new disk is live.
   boot_ = std::make_unique<NodeBoot>(core_, *this, boots_);
@@ -158,6 +158,7 @@ Duration SimNode::RunBeside(FunctionRef<void()> code) {
   const Duration cost = disk_->TakeDebt();
   disk_->Charge(of_loop);
   jobs_until_ = std::max(jobs_until_, core_.now() + cost.count());
+  if (disk_->slow()) slow_jobs_until_ = std::max(slow_jobs_until_, core_.now() + cost.count());
   return cost;
 }
 

@@ -91,6 +91,8 @@ class SimNode final : public NodeContext {
   uint64_t messages_left() const { return messages_left_; }
   /// When the process will have heard of everything that its disk has done so far.
   int64_t busy_until() const { return std::max(busy_until_, jobs_until_); }
+  int64_t loop_busy_until() const { return busy_until_; }
+  int64_t stalled_until() const { return std::max(busy_until_, slow_jobs_until_); }
   Instant MonotonicNow() const { return clock_.MonotonicAt(turn_now()); }
 
   std::string DescribeForCrash() const override;
@@ -141,7 +143,8 @@ class SimNode final : public NodeContext {
   HeapAccount heap_;
   int64_t turn_offset_ = 0;
   int64_t busy_until_ = 0;
-  int64_t jobs_until_ = 0;  ///< The ends of its jobs, beside the loop.
+  int64_t jobs_until_ = 0;       ///< The ends of its jobs, beside the loop.
+  int64_t slow_jobs_until_ = 0;  ///< Of those that began on a slow disk.
   int64_t wake_at_ = 0;
   int64_t own_turns_since_ = 0;
   uint64_t own_turns_ = 0;

@@ -112,6 +112,14 @@ bool World::IsUp(NodeId node) const {
 bool World::IsPaused(NodeId node) const {
   return Find(*core_, node).paused();
 }
+Duration World::LoopBusyUntil(NodeId node) const {
+  return Duration(Find(*core_, node).loop_busy_until());
+}
+
+Duration World::StalledUntil(NodeId node) const {
+  return Duration(Find(*core_, node).stalled_until());
+}
+
 Duration World::BusyUntil(NodeId node) const {
   return Duration(Find(*core_, node).busy_until());
 }

@@ -96,6 +96,10 @@ class World {
   bool IsPaused(NodeId node) const;
   /// When the process will have heard of everything that its disk has done so far: what a slow disk did tells it late.
   Duration BusyUntil(NodeId node) const;
+  /// The same for its loop alone. It moves whenever the process runs.
+  Duration LoopBusyUntil(NodeId node) const;
+  /// The same for its loop and the jobs that began while its disk was slow, but not for other jobs, such as a flush.
+  Duration StalledUntil(NodeId node) const;
   /// What the monotonic clock of its machine shows now; nothing if the process is down.
   std::optional<Instant> ClockOf(NodeId node) const;
   /// How many messages of its processes may have left them, as far as they could know: whatever became of each,

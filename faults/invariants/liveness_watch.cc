@@ -266,7 +266,7 @@ bool LivenessWatch::Serves(StoreId store, NodeId client) const {
 }
 
 bool LivenessWatch::Busy(NodeId node) const {
-  return world_.BusyUntil(node) > world_.Now() + kBusyMax;
+  return world_.StalledUntil(node) > world_.Now() + kBusyMax;
 }
 
 Hearing LivenessWatch::HearingOf(NodeId a, NodeId b) const {

@@ -74,7 +74,7 @@ class LivenessWatch {
   /// The store is well, and connected to the client and to every store that is.
   bool Serves(StoreId store, NodeId client) const;
   Hearing HearingOf(NodeId a, NodeId b) const;
-  /// It will do nothing for a while, though it is not paused.
+  /// A fault keeps it busy for a while, though it is not paused.
   bool Busy(NodeId node) const;
 
   SimCluster& cluster_;

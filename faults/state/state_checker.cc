@@ -28,14 +28,17 @@ class StateChecker::State {
     if (process == processes_.end()) return;
     process->second.changed.insert(region);
     // At once, because the process may tell others what it has applied and then crash within the same event.
-    if (region != kPdRegion) return;
-    if (const std::optional<NodeLayers> layers = LayersOfStore(store)) NoteDriverLog(layers->data, cluster_.logged);
+    if (region == kPdRegion) NoteDriverLogOf(store);
   }
 
   void Look(bool at_everything) {
     cluster_.next_timestamp_before = cluster_.next_timestamp;
+    // First, because a store that runs without an observer reports no change of its replicas.
+    for (const auto& [store, process] : processes_) {
+      if (world_.LoopBusyUntil(NodeIdOf(store)) != process.busy_until) NoteDriverLogOf(store);
+    }
     for (auto& [store, process] : processes_) {
-      const Duration busy_until = world_.BusyUntil(NodeIdOf(store));
+      const Duration busy_until = world_.LoopBusyUntil(NodeIdOf(store));
       const bool has_run = std::exchange(process.busy_until, busy_until) != busy_until;
       if (!has_run && process.changed.empty() && !at_everything) continue;
       const std::optional<NodeLayers> layers = LayersOfStore(store);
@@ -61,6 +64,10 @@ class StateChecker::State {
   std::optional<NodeLayers> LayersOfStore(StoreId store) {
     Node* const node = world_.NodeOf(NodeIdOf(store));
     return node == nullptr ? std::nullopt : LayersOf(*node);
+  }
+
+  void NoteDriverLogOf(StoreId store) {
+    if (const std::optional<NodeLayers> layers = LayersOfStore(store)) NoteDriverLog(layers->data, cluster_.logged);
   }
 
   static void Check(const Inspection& at, Process& process, bool everything) {

@@ -85,8 +85,8 @@ class InspectedStore {
 
 TEST_CASE_FIXTURE(InspectedStore, "StateChecker: a leak fails the run at the store's next event") {
   const Admission::Ticket leaked(data().admission(), 100);
-  const Duration busy_until = world.BusyUntil(NodeIdOf(kStore));
-  world.RunUntil([&] { return world.BusyUntil(NodeIdOf(kStore)) != busy_until; }, seconds(10));
+  const Duration busy_until = world.LoopBusyUntil(NodeIdOf(kStore));
+  world.RunUntil([&] { return world.LoopBusyUntil(NodeIdOf(kStore)) != busy_until; }, seconds(10));
   cluster.LookAtDisks();
   CHECK(cluster.oracle().verdict().words ==
         "store 1: admitted-bytes is 100, but nothing is in progress that could release it");
