@@ -32,6 +32,7 @@ FINDING = re.compile(r"^(?P<path>.+?):(?P<line>\d+):(?P<column>\d+): (?P<level>w
 INCLUDE = re.compile(r'^\s*#\s*include\s*["<]([^">]+)[">]', re.MULTILINE)
 INCLUDE_FOLDERS = [".", "build/tidy/gen", "build/tidy/gen/zones", "build/tidy/embedded/include"]
 FLAGS = ["-xc++", "-std=c++20", "-w", "-ferror-limit=0", *(f"-I{folder}" for folder in INCLUDE_FOLDERS)]
+PARSER_OPTIONS = ("-D", "-I", "-fno-access-control")
 BATCH_LINES_MAX = 8000
 ENTRY_POINTS = frozenset({"main", "LLVMFuzzerTestOneInput"})
 
@@ -48,11 +49,11 @@ class Finding:
 
 
 def prepare() -> dict[str, list[str]]:
-    """Generates the headers that sources include. Returns the -D and -I options of each source of the build."""
+    """Generates the headers that sources include. Returns the options that affect parsing, for each source of the build."""
     must(["cmake", "--preset", "clang", "-B", FOLDER, "-DORRERY_PCH=OFF", "-DORRERY_UNITY=OFF"], "configuring for clang-tidy")
     targets = must(["ninja", "-C", FOLDER, "-t", "targets", "all"], "listing targets")
     must(["ninja", "-C", FOLDER, *re.findall(r"^(gen/\S+\.(?:h|inc)): ", targets, re.MULTILINE)], "generating headers")
-    return {os.path.relpath(entry["file"], ROOT): [word for word in shlex.split(entry["command"]) if word[:2] in ("-D", "-I")]
+    return {os.path.relpath(entry["file"], ROOT): [word for word in shlex.split(entry["command"]) if word.startswith(PARSER_OPTIONS)]
             for entry in json.loads((FOLDER / "compile_commands.json").read_text())}
 
 
