@@ -53,7 +53,8 @@ def prepare() -> dict[str, list[str]]:
     must(["cmake", "--preset", "clang", "-B", FOLDER, "-DORRERY_PCH=OFF", "-DORRERY_UNITY=OFF"], "configuring for clang-tidy")
     targets = must(["ninja", "-C", FOLDER, "-t", "targets", "all"], "listing targets")
     must(["ninja", "-C", FOLDER, *re.findall(r"^(gen/\S+\.(?:h|inc)): ", targets, re.MULTILINE)], "generating headers")
-    return {os.path.relpath(entry["file"], ROOT): [word for word in shlex.split(entry["command"]) if word.startswith(PARSER_OPTIONS)]
+    return {os.path.relpath(entry["file"], ROOT):
+            [word for word in shlex.split(entry["command"]) if word.startswith(PARSER_OPTIONS)]
             for entry in json.loads((FOLDER / "compile_commands.json").read_text())}
 
 
