@@ -315,7 +315,6 @@ void RealNetwork::DialFailed(Peer& peer, const Status& why) {
     CloseConnection(*peer.outbound);
   }
   peer.outbound = nullptr;
-  peer.twins.NotAtHome();
   peer.last_error = why;
   peer.tried.push_back(std::exchange(peer.last_dialled, {}));
   if (NextAddress(peer)) return MarkDirty(peer);  // It may have moved.
@@ -402,14 +401,7 @@ void RealNetwork::OnHello(Connection& connection, const Hello& hello) {
     }
   }
   if (checked.ok()) checked = CheckNotSuperseded(hello);
-  if (checked.ok() && connection.inbound() && !IsClientNode(hello.node)) {
-    Peer& peer = PeerOf(hello.endpoint());
-    checked = peer.twins.Admit(hello.boot, connection.address(), clock_.Now());
-    if (!checked.ok()) checked = checked.Wrap(Describe(hello.endpoint()));
-    // The one that we hear now may be the copy, which would keep the other one out. Whoever answers the next message
-    // at the known address decides.
-    if (!checked.ok() && !peer.twins.knows_home() && peer.inbound != nullptr) EndEpoch(peer, checked);
-  }
+  if (checked.ok() && connection.inbound()) checked = CheckNotCopy(connection, hello);
   if (!checked.ok()) return Refuse(connection, checked);
   Establish(connection, hello);
 }
@@ -439,6 +431,20 @@ Status RealNetwork::CheckNotSuperseded(const Hello& hello) const {
                 Describe(hello.endpoint()) + " runs twice: a later process has taken the place of this one");
 }
 
+/// A process that was never seen may be a restart whose old connection still looks alive, so it is let in once.
+Status RealNetwork::CheckNotCopy(const Connection& connection, const Hello& hello) {
+  Peer* peer = FindPeer(hello.endpoint());
+  if (options_.prefer_successor || peer == nullptr || peer->boot == hello.boot || !peer->twins.Knows(hello.boot) ||
+      peer->outbound == nullptr || !peer->outbound->established()) {
+    return Status::Ok();
+  }
+  ReportTwins(*peer, peer->twins.Refused(connection.address(), clock_.Now()));
+  return Status(StatusCode::kWrongTarget, Describe(peer->endpoint) + " runs twice: the one at " +
+                                              peer->outbound->address() + " is accepted, the one that calls from " +
+                                              connection.address() +
+                                              " is not: it was started from a copy of the data directory");
+}
+
 void RealNetwork::Refuse(Connection& connection, const Status& why, std::string_view told) {
   ++counters_.hellos_refused;
   WarnLimited("refused the connection " + std::string(connection.inbound() ? "from " : "to ") + connection.address() +
@@ -452,7 +458,8 @@ void RealNetwork::Refuse(Connection& connection, const Status& why, std::string_
 void RealNetwork::Establish(Connection& connection, const Hello& hello) {
   const std::shared_ptr<Connection> keep = connection.shared_from_this();
   Peer& peer = PeerOf(hello.endpoint());
-  if (peer.connected() && peer.boot != hello.boot) {
+  const bool displaces = peer.connected() && peer.boot != hello.boot;
+  if (displaces) {
     if (!connection.inbound()) peer.outbound = nullptr;
     EndEpoch(peer, Status(StatusCode::kClosed, "it was restarted"));
   } else if (connection.inbound() && peer.inbound != nullptr) {
@@ -464,7 +471,7 @@ void RealNetwork::Establish(Connection& connection, const Hello& hello) {
   if (connection.inbound() && IsClientNode(hello.node)) connection.UsePool(arriving_, clock_);
   (connection.inbound() ? peer.inbound : peer.outbound) = keep;
   peer.boot = hello.boot;
-  if (!IsClientNode(hello.node)) WatchForTwins(peer, connection, hello);
+  if (!IsClientNode(hello.node)) ReportTwins(peer, peer.twins.Greeted(hello.boot, connection.address(), clock_.Now()));
   peer.established_at = clock_.Now();
   peer.tried.clear();
   peer.last_error = Status::Ok();
@@ -473,11 +480,14 @@ void RealNetwork::Establish(Connection& connection, const Hello& hello) {
              "connected {} {} ({}){}", connection.inbound() ? "from" : "to", Describe(peer.endpoint),
              connection.address(), connection.identity.has_value() ? " with TLS" : "");
   if (!peer.queue.empty()) MarkDirty(peer);
+  // The caller may be a copy. Nothing is sent, so it can acknowledge nothing, until the known address has been tried.
+  if (displaces && connection.inbound() && !options_.prefer_successor && addresses_.Find(hello.node)) {
+    peer.retry_at = clock_.Now();
+    Dial(peer);
+  }
 }
 
-void RealNetwork::WatchForTwins(Peer& peer, const Connection& connection, const Hello& hello) {
-  const bool at_home = !connection.inbound();
-  const auto two = peer.twins.Greeted(hello.boot, connection.address(), at_home, clock_.Now());
+void RealNetwork::ReportTwins(const Peer& peer, const std::optional<std::string>& two) {
   if (!two.has_value()) return;
   ORRERY_LOG(log_, LogLevel::kError, "net",
              "{} runs twice, at {}: one of them was started from a copy of the other's data directory; stop it",

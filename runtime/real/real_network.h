@@ -125,10 +125,11 @@ class RealNetwork final : public Network, private ConnectionOwner {
   Status CheckHello(const Connection& connection, const Hello& hello) const;
   /// kWrongTarget: a later process of the same node has taken this one's place.
   Status CheckNotSuperseded(const Hello& hello) const;
+  Status CheckNotCopy(const Connection& connection, const Hello& hello);
   /// `told` goes to a caller with TLS, if our Hello would not show it why.
   void Refuse(Connection& connection, const Status& why, std::string_view told = {});
   void Establish(Connection& connection, const Hello& hello);
-  void WatchForTwins(Peer& peer, const Connection& connection, const Hello& hello);
+  void ReportTwins(const Peer& peer, const std::optional<std::string>& two);
 
   Peer& PeerOf(Endpoint endpoint);
   Peer* FindPeer(Endpoint endpoint) const;

@@ -310,6 +310,21 @@ TEST_CASE(
   CHECK(home.notes.Await("1 after all 199"));
 }
 
+TEST_CASE("RealNetwork: a copy that displaces the process at the known address is sent nothing") {
+  TestNode server(1);
+  TestNode home(2);
+  server.Knows(2, home.address());
+  server.Send(2, "first");
+  REQUIRE(home.notes.Await("1 first"));
+  TestNode copy(2);
+  copy.Knows(1, server.address());
+  copy.Send(1, "echo");
+  REQUIRE(copy.notes.Await("1 gone"));
+  CHECK(copy.Counters().messages_received == 0);
+  server.Send(2, "second");
+  CHECK(home.notes.Await("1 second"));
+}
+
 /// A client that sends the first half of a frame of 64 KiB, behind a small one.
 struct HalfSender : Stranger {
   HalfSender(TestNode& server, uint64_t id) : Stranger(server.address()), name(std::to_string(kClientNodeBit | id)) {
