@@ -1,6 +1,7 @@
 #include "server/store/admission.h"
 
 #include <algorithm>
+#include <span>
 
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
@@ -39,7 +40,12 @@ Result<Admission::Ticket> Admission::Admit(uint64_t bytes) {
     next_look_ = runtime_.clock.Now() + kBacklogInterval;
     window_ = WriteWindow(engine_.Backlog(), options_);
   }
-  if (bytes_ < window_) return Ticket(*this, bytes + kWriteOverheadBytes);
+  const uint64_t charged = bytes + kWriteOverheadBytes;
+  if (bytes_ < window_) return Ticket(*this, charged);
+  if (std::ranges::max(std::span(writes_by_width_).first(std::bit_width(charged) + 1)) == 0) {
+    ORRERY_PROBE(runtime_.probes, "server.admission.passed_larger_writes");
+    return Ticket(*this, charged);
+  }
   ++refused_;
   ORRERY_PROBE(runtime_.probes, "server.admission.refused");
   return Status(StatusCode::kBusy, window_ < options_.write_bytes_max

@@ -1,5 +1,7 @@
 #pragma once
 
+#include <array>
+#include <bit>
 #include <cstdint>
 #include <utility>
 
@@ -24,7 +26,10 @@ class Admission {
   class Ticket {
    public:
     Ticket() = default;
-    Ticket(Admission& admission, uint64_t bytes) : admission_(&admission), bytes_(bytes) { admission.bytes_ += bytes; }
+    Ticket(Admission& admission, uint64_t bytes) : admission_(&admission), bytes_(bytes) {
+      admission.bytes_ += bytes;
+      ++admission.writes_by_width_[std::bit_width(bytes)];
+    }
     Ticket(Ticket&& other) noexcept : admission_(std::exchange(other.admission_, nullptr)), bytes_(other.bytes_) {}
     Ticket& operator=(Ticket&& other) noexcept {
       std::swap(admission_, other.admission_);
@@ -32,7 +37,9 @@ class Admission {
       return *this;
     }
     ~Ticket() {
-      if (admission_ != nullptr) admission_->bytes_ -= bytes_;
+      if (admission_ == nullptr) return;
+      admission_->bytes_ -= bytes_;
+      --admission_->writes_by_width_[std::bit_width(bytes_)];
     }
 
    private:
@@ -44,7 +51,9 @@ class Admission {
   Admission(Runtime& runtime, Engine& engine, const StoreOptions& options)
       : runtime_(runtime), engine_(engine), options_(options), window_(options.write_bytes_max) {}
 
-  /// `bytes`: of its keys and values. kBusy names the limit; a write is never refused for its own size.
+  /// `bytes`: of its keys and values. kBusy names the limit; a write is never refused for its own size. Nor is it
+  /// refused if all writes in work are of a larger power of two: large writes cannot starve small ones, and those add
+  /// less than twice the smallest of them.
   Result<Ticket> Admit(uint64_t bytes);
 
   uint64_t bytes() const { return bytes_; }
@@ -58,6 +67,7 @@ class Admission {
   uint64_t window_;
   Instant next_look_ = Instant::Min();
   uint64_t bytes_ = 0;
+  std::array<uint32_t, 65> writes_by_width_{};  ///< In work, by the bit width of their size.
   uint64_t refused_ = 0;
 };
 

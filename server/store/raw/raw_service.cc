@@ -38,6 +38,10 @@ Bytes Value(const std::string& value) {
   return copy;
 }
 
+Status TimeUnknown() {
+  return Status(StatusCode::kUnavailable, "this store has not received the cluster time yet");
+}
+
 /// Makes the client's values those that are stored. One that lives for a second is there for a second at least.
 Status SetExpiry(const RegionWrites& writes, uint64_t ttl_s, RowChange& row) {
   uint64_t expires_s = 0;
@@ -46,8 +50,7 @@ Status SetExpiry(const RegionWrites& writes, uint64_t ttl_s, RowChange& row) {
       return Status(StatusCode::kInvalidArgument, "ttl is " + std::to_string(ttl_s) + " seconds, at most " +
                                                       std::to_string(kTtlMaxS) + " are allowed");
     }
-    if (writes.now_ms() == 0)
-      return Status(StatusCode::kUnavailable, "this store has not received the cluster time yet");
+    if (writes.now_ms() == 0) return TimeUnknown();
     expires_s = (writes.now_ms() + 999) / 1000 + ttl_s;
   }
   if (row.value) AppendRawSuffix(expires_s, *row.value);
@@ -193,6 +196,7 @@ void RawService::RawGetKeyTtl(const CallContext& call, const kvrpcpb::RawGetKeyT
         Response response;
         response.set_not_found(!*value);
         const uint64_t expires_s = *value ? (*value)->expires_s : 0;
+        if (expires_s != 0 && parts_.time.ms() == 0) return reply(Refusal<Response>(origin, TimeUnknown(), row_key));
         // It is present, so a second is left at least, whatever this store knows of the time.
         // Rounded as the expiry is: nobody is told of more than was asked for.
         const uint64_t now_s = (parts_.time.ms() + 999) / 1000;

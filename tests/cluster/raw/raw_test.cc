@@ -4,6 +4,7 @@
 
 #include "api/keys.h"
 #include "api/service.h"
+#include "faults/inject/message_filters.h"
 #include "runtime/rpc/rpc_client.h"
 #include "tests/cluster/cluster_fixture.h"
 
@@ -307,6 +308,24 @@ TEST_CASE("Raw: a value lives as long as it was told, is gone for everybody then
   REQUIRE(state.ok());
   CHECK(state->pairs == 2);
   CHECK(cluster.watch().violations().empty());
+}
+
+TEST_CASE("Raw: a store reports no TTL until it has received the cluster time") {
+  Cluster cluster({.placement = true});
+  REQUIRE(cluster.Initialise().ok());
+  const auto deadline = [&] { return Deadline::After(cluster.Now(), seconds(15)); };
+  cluster.Run([&](KvClient& kv, AdminClient&) { REQUIRE(kv.Put("k", "v", deadline(), 1000).ok()); });
+  const sim::NodeSet stores = {NodeId(1), NodeId(2), NodeId(3)};
+  cluster.world().Filter(stores, stores, faults::DropRegion(kPdRegion));
+  for (const NodeId store : stores) cluster.world().Restart(store, sim::CrashKind::kProcessKill);
+  cluster.world().RunFor(seconds(5));
+  kvrpcpb::RawGetKeyTTLRequest request;
+  request.set_key("k");
+  const auto response = Stranger(cluster).Ask<kvrpcpb::RawGetKeyTTLResponse>(StoreMethod::kRawGetKeyTtl, request);
+  CHECK(response.ttl() == 0);
+  CHECK(response.region_error().message().find("has not received the cluster time") != std::string::npos);
+  cluster.world().HealNetwork();
+  cluster.Run([&](KvClient& kv, AdminClient&) { CHECK(kv.GetTtl("k", deadline()).value().seconds > 900); });
 }
 
 }  // namespace
