@@ -11,7 +11,7 @@ Result<LogIndex> Raft::ProposeConfChange(const ConfChange& change) {
   ORRERY_RETURN_IF_ERROR(failure_);
   Bytes encoded;
   EncodeConfChange(change, encoded);
-  ORRERY_RETURN_IF_ERROR(CheckProposable(encoded.size() + Entry::kOverheadBytes));
+  ORRERY_RETURN_IF_ERROR(CheckProposable());
   if (!CommittedInTerm()) {
     return Status(StatusCode::kUnavailable, "this leader has not committed an entry of its term yet");
   }

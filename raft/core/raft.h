@@ -87,6 +87,8 @@ class Raft {
   /// (too much uncommitted), kUnavailable (leadership is being transferred), kTooLarge, kInvalidArgument (empty).
   /// Requires: not kConfChange, which has a function of its own.
   Result<LogIndex> Propose(Payload command, EntryKind kind = EntryKind::kCommand);
+  /// Whether a command of this size fits into the limit on uncommitted bytes. Changes of members always do.
+  bool HasRoomFor(size_t command_bytes) const;
   /// As Propose. kConflict while another change is not applied, or joint and not kLeave; kUnavailable before this
   /// leader committed an entry of its own term (Ongaro, raft-dev 2015); kInvalidArgument from ApplyConfChange.
   Result<LogIndex> ProposeConfChange(const ConfChange& change);
@@ -229,7 +231,7 @@ class Raft {
 
   // replication.cc
   void TickLeader();
-  Status CheckProposable(size_t bytes) const;
+  Status CheckProposable() const;
   LogIndex AppendAsLeader(EntryKind kind, Payload payload);
   void BroadcastAppend();
   bool SendAppend(Progress& progress, bool even_if_empty);

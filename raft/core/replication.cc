@@ -41,18 +41,22 @@ Result<LogIndex> Raft::Propose(Payload command, EntryKind kind) {
   if (command.size() > options_->command_bytes_max) {
     return Status(StatusCode::kTooLarge, "command of " + std::to_string(command.size()) + " bytes");
   }
-  ORRERY_RETURN_IF_ERROR(CheckProposable(command.size() + Entry::kOverheadBytes));
+  ORRERY_RETURN_IF_ERROR(CheckProposable());
+  if (!HasRoomFor(command.size())) {
+    return Status(StatusCode::kBusy, std::to_string(uncommitted_bytes_) + " bytes are not committed yet");
+  }
   return AppendAsLeader(kind, std::move(command));
 }
 
-Status Raft::CheckProposable(size_t bytes) const {
+bool Raft::HasRoomFor(size_t command_bytes) const {
+  return uncommitted_bytes_ == 0 ||
+         uncommitted_bytes_ + command_bytes + Entry::kOverheadBytes <= options_->uncommitted_bytes_max;
+}
+
+Status Raft::CheckProposable() const {
   if (role_ != Role::kLeader) return Status(StatusCode::kNotLeader, "leader is peer " + ToString(leader_));
   if (transferee_.valid()) {
     return Status(StatusCode::kUnavailable, "leadership is being transferred to peer " + ToString(transferee_));
-  }
-  if (uncommitted_bytes_ > 0 && uncommitted_bytes_ + bytes > options_->uncommitted_bytes_max) {
-    ORRERY_PROBE_IF(options_->probes, "raft.replication.uncommitted_limit");
-    return Status(StatusCode::kBusy, std::to_string(uncommitted_bytes_) + " bytes are not committed yet");
   }
   return Status::Ok();
 }

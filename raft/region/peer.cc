@@ -74,6 +74,7 @@ void Peer::SetRegion() {
 void Peer::Tick() {
   if (stopped_ || asleep()) return;
   reads_.Tick();
+  RepeatVoteRequests();
   AskWhetherRemoved();
   TickLogGc();
   TickConsistency();

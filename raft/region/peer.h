@@ -275,6 +275,7 @@ class Peer final : public Leadership {
   void EndLeadership();
 
   // ready.cc
+  void RepeatVoteRequests();
   void TakeOneReady(WriteBatch& batch, std::vector<PersistTicket>& tickets);
   void OnSoftState(const raft::SoftState& state);
   void SendAll(const std::vector<raft::Message>& messages);
@@ -349,6 +350,8 @@ class Peer final : public Leadership {
   Proposals proposals_;
   Reads reads_;
   SleepState sleep_;
+  std::vector<raft::Message> vote_requests_;  ///< Sent, and perhaps of an election that is still open.
+  uint32_t vote_request_ticks_ = 0;           ///< Since they were last sent.
   ApplyQueue apply_queue_;
   LogRetention retention_;
   HashCheck hash_check_;

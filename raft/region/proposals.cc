@@ -5,6 +5,12 @@
 #include "runtime/base/probe.h"
 
 namespace orrery {
+namespace {
+
+/// More than an entry's header and a command's length take together.
+constexpr size_t kFramingBytesMax = 32;
+
+}  // namespace
 
 void Proposals::Add(uint64_t version, Bytes command, Done done) {
   Waiting waiting{.version = version, .command = std::move(command), .done = std::move(done), .added = clock_.Now()};
@@ -78,13 +84,21 @@ Status Proposals::Propose(raft::Raft& raft, uint64_t version, size_t first, size
 }
 
 void Proposals::Flush(raft::Raft& raft, uint64_t version, const Status& not_leader, size_t bytes_max) {
-  if (splitting_) return;
+  if (!MayFlush(raft)) return;
+  room_needed_ = 0;
   size_t next = 0;
   size_t bytes_done = 0;
   Status refused;
   while (next < waiting_.size() && refused.ok() && !splitting_ && (next == 0 || bytes_done < bytes_max)) {
     const size_t end = PackFrom(next);
-    for (size_t i = next; i < end; ++i) bytes_done += waiting_[i].command.size();
+    size_t bytes = 0;
+    for (size_t i = next; i < end; ++i) bytes += waiting_[i].command.size();
+    if (const size_t framed = bytes + (end - next) * kFramingBytesMax; !raft.HasRoomFor(framed)) {
+      ORRERY_PROBE(probes_, "region.propose.waits_for_commit");
+      room_needed_ = framed;
+      break;
+    }
+    bytes_done += bytes;
     refused = Propose(raft, version, next, end);
     if (refused.ok()) next = end;
   }
@@ -92,7 +106,7 @@ void Proposals::Flush(raft::Raft& raft, uint64_t version, const Status& not_lead
                             std::make_move_iterator(waiting_.end()));
   waiting_.clear();
   if (refused.ok()) {
-    waiting_ = std::move(rest);  // They wait for the split or for the next turn.
+    waiting_ = std::move(rest);  // They wait for the split, a commit or the next turn.
     uint64_t bytes = 0;
     for (const Waiting& waiting : waiting_) bytes += waiting.command.size();
     return waiting_bytes_.Set(bytes);

@@ -17,6 +17,9 @@ namespace orrery {
 ///
 /// A decision may build on what was proposed before it, so if one command is refused, all that wait behind it are. For
 /// the same reason nothing goes into the log behind a split before that is applied: it would belong to the old version.
+///
+/// While too much is uncommitted, commands keep their place. If they were refused, whoever proposes right after each
+/// commit would starve the others.
 class Proposals {
  public:
   using Done = Leadership::ProposeDone;
@@ -30,7 +33,9 @@ class Proposals {
   /// A command of the shell's own; its entry holds nothing else.
   void AddShell(const RegionCommand& command, Done done);
   /// Whether Flush has something to do.
-  bool waiting() const { return !waiting_.empty() && !splitting_; }
+  bool MayFlush(const raft::Raft& raft) const {
+    return !waiting_.empty() && !splitting_ && raft.HasRoomFor(room_needed_);
+  }
   /// Whether any command waits or stands in the log without its outcome.
   bool any() const { return !waiting_.empty() || !in_log_.empty() || splitting_; }
   /// A split, or a step of a merge, stands in the log and is not applied.
@@ -78,6 +83,7 @@ class Proposals {
   std::vector<Waiting> waiting_;
   BudgetShare waiting_bytes_;
   boost::container::deque<InLog> in_log_;
+  size_t room_needed_ = 0;  ///< Bytes of the entry that did not fit at the last Flush.
   bool splitting_ = false;
   LogIndex split_at_;
 };

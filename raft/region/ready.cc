@@ -75,7 +75,7 @@ bool Peer::NeedsTick() const {
 
 bool Peer::HasWork() const {
   if (stopped_) return false;
-  if (proposals_.waiting() || reads_.waiting_to_ask()) return true;
+  if (proposals_.MayFlush(*raft_) || reads_.waiting_to_ask()) return true;
   if (apply_queue_.has_entries() && settled() && !installing_ && !AwaitsSource()) return true;
   return !installing_ && raft_->HasReady();
 }
@@ -141,7 +141,25 @@ void Peer::OnSoftState(const raft::SoftState& state) {
 }
 
 void Peer::SendAll(const std::vector<raft::Message>& messages) {
-  for (const raft::Message& message : messages) SendOne(message);
+  for (const raft::Message& message : messages) {
+    SendOne(message);
+    const auto* request = std::get_if<raft::VoteRequest>(&message.body);
+    if (request == nullptr || request->pre_vote) continue;
+    vote_requests_.push_back(message);
+    vote_request_ticks_ = 0;
+  }
+}
+
+/// Otherwise one lost request or vote costs a whole election. To Raft these are duplicates made by the network.
+void Peer::RepeatVoteRequests() {
+  if (raft_->role() != raft::Role::kCandidate) vote_requests_ = std::vector<raft::Message>();
+  std::erase_if(vote_requests_, [this](const raft::Message& request) {
+    return request.term != raft_->term() || !raft_->conf().IsVoter(request.to);
+  });
+  if (vote_requests_.empty() || ++vote_request_ticks_ <= context_.raft.heartbeat_ticks) return;
+  vote_request_ticks_ = 0;
+  ORRERY_PROBE(context_.runtime.probes, "region.election.request_repeated");
+  for (const raft::Message& request : vote_requests_) SendOne(request);
 }
 
 void Peer::SendOne(const raft::Message& message) {

@@ -30,8 +30,14 @@ Result<raft::Message> DecodeInstall(ByteView bytes) {
 }  // namespace
 
 SnapshotReceiver::SnapshotReceiver(Runtime& runtime, Engine& engine, const RegionOptions& options, ClusterId cluster,
-                                   StoreLife self, Listener& listener)
-    : runtime_(runtime), engine_(engine), options_(options), cluster_(cluster), self_(self), listener_(listener) {}
+                                   StoreLife self, const StoreRoutes& routes, Listener& listener)
+    : runtime_(runtime),
+      engine_(engine),
+      options_(options),
+      cluster_(cluster),
+      self_(self),
+      routes_(routes),
+      listener_(listener) {}
 
 SnapshotReceiver::~SnapshotReceiver() {
   for (auto& [region, incoming] : incoming_) incoming->fiber.Reset();
@@ -171,7 +177,8 @@ void SnapshotReceiver::Answer(const SnapshotMessage& message, SnapshotMessageKin
                                .stream = message.stream,
                                .sequence = taken,
                                .complete = complete};
-  runtime_.network.Send(Endpoint{NodeIdOf(message.from.store)}, Channel::kSnapshot, EncodeSnapshotMessage(answer));
+  runtime_.network.Send(Endpoint{NodeIdOf(routes_.NextHop(message.from.store))}, Channel::kSnapshot,
+                        EncodeSnapshotMessage(answer));
 }
 
 }  // namespace orrery

@@ -6,6 +6,7 @@
 #include <optional>
 
 #include "raft/region/snapshot_message.h"
+#include "raft/region/store_routes.h"
 #include "runtime/fiber/task_group.h"
 #include "runtime/fiber/wait_queue.h"
 #include "storage/engine.h"
@@ -32,7 +33,7 @@ class SnapshotReceiver {
   };
 
   SnapshotReceiver(Runtime& runtime, Engine& engine, const RegionOptions& options, ClusterId cluster, StoreLife self,
-                   Listener& listener);
+                   const StoreRoutes& routes, Listener& listener);
   ~SnapshotReceiver();
 
   /// kChunk, as it came. Does not suspend.
@@ -75,6 +76,7 @@ class SnapshotReceiver {
   const RegionOptions& options_;
   ClusterId cluster_;
   StoreLife self_;
+  const StoreRoutes& routes_;
   Listener& listener_;
   std::map<RegionId, std::unique_ptr<Incoming>> incoming_;
   std::vector<std::unique_ptr<Incoming>> finished_;  ///< Their fibers have ended, or are about to.

@@ -25,11 +25,12 @@ constexpr Duration kBackoffKept = seconds(30);
 }  // namespace
 
 SnapshotSender::SnapshotSender(Runtime& runtime, const RegionOptions& options, ClusterId cluster, StoreLife self,
-                               Done done)
+                               const StoreRoutes& routes, Done done)
     : runtime_(runtime),
       options_(options),
       cluster_(cluster),
       self_(self),
+      routes_(routes),
       done_(std::move(done)),
       next_stream_(runtime.random.Split("snapshot streams").key()),
       fibers_(runtime.domain, "snapshot senders", options.snapshot_sends_max) {}
@@ -139,7 +140,7 @@ bool SnapshotSender::AwaitProgress(Stream& stream, Instant* last_progress) {
 }
 
 void SnapshotSender::SendMessage(const Stream& stream, const Bytes& message) {
-  runtime_.network.Send(Endpoint{NodeIdOf(stream.snapshot.to.store)}, Channel::kSnapshot, message);
+  runtime_.network.Send(Endpoint{NodeIdOf(routes_.NextHop(stream.snapshot.to.store))}, Channel::kSnapshot, message);
 }
 
 void SnapshotSender::OnAnswer(const SnapshotMessage& message) {

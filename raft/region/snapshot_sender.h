@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "raft/region/snapshot_message.h"
+#include "raft/region/store_routes.h"
 #include "runtime/base/time.h"
 #include "runtime/fiber/task_group.h"
 #include "runtime/fiber/wait_queue.h"
@@ -39,7 +40,8 @@ class SnapshotSender {
   /// Told once for every snapshot begun; on a fiber, must not suspend.
   using Done = std::function<void(RegionId, PeerId, bool delivered)>;
 
-  SnapshotSender(Runtime& runtime, const RegionOptions& options, ClusterId cluster, StoreLife self, Done done);
+  SnapshotSender(Runtime& runtime, const RegionOptions& options, ClusterId cluster, StoreLife self,
+                 const StoreRoutes& routes, Done done);
   ~SnapshotSender();
 
   /// False if too many are under way, or one to this peer, or if the peer has refused the last ones and its backoff has
@@ -82,6 +84,7 @@ class SnapshotSender {
   const RegionOptions& options_;
   ClusterId cluster_;
   StoreLife self_;
+  const StoreRoutes& routes_;
   Done done_;
   uint64_t next_stream_;
   std::map<uint64_t, std::unique_ptr<Stream>> streams_;

@@ -171,9 +171,9 @@ class Store final : private RaftTransport::Listener,
   void Touch(RegionId region);
 
   // store_messages.cc
-  void DispatchFrame(ByteView frame);
+  void DispatchFrame(ByteView frame, StoreId hop);
   void DispatchRaft(const StoreLife& from, const EnvelopeItem& item);
-  void DispatchSnapshot(Bytes bytes);
+  void DispatchSnapshot(Bytes bytes, StoreId hop);
   bool HasRoom(const Peer* peer, size_t bytes) const;
   Peer* FindOrCreate(const EnvelopeItem& item, const raft::Message& message);
   Peer* CreatePeer(const Region& region, PeerId id);
@@ -182,6 +182,7 @@ class Store final : private RaftTransport::Listener,
 
   // store_sleep.cc
   bool Ticks() const { return !ticking_.empty() || !contacts_.empty(); }
+  void DispatchPresence(const StoreLife& from, StoreId hop, bool asks);
   void DispatchNote(const StoreLife& from, const EnvelopeItem& item);
   void OnStoreLost(const StoreLife& store, WakeCause cause);
   void TickContacts();
@@ -215,6 +216,7 @@ class Store final : private RaftTransport::Listener,
                         std::unique_ptr<EngineSnapshot> snapshot);
 
   StoreParts parts_;
+  StoreRoutes routes_;
   RaftTransport transport_;
   StoreContacts contacts_;
   raft::RaftOptions raft_options_;
@@ -244,8 +246,8 @@ class Store final : private RaftTransport::Listener,
   std::optional<Submission> unsubmitted_;  ///< The committer's queue was full.
   std::set<RegionId> blocked_;             ///< What they applied waits for the engine's memory.
   Instant next_tick_ = Instant::Min();
-  bool asks_presence_ = false;           ///< Of all contacts_, in the next turn.
-  std::vector<StoreLife> presence_for_;  ///< They have asked.
+  bool asks_presence_ = false;                    ///< Of all contacts_, in the next turn.
+  std::vector<StoreRoutes::Probe> presence_for_;  ///< They have asked.
   uint64_t confirm_credit_ = 0;
   RegionId confirmed_;  ///< The last one whose sleep was confirmed.
   uint64_t turns_ = 0;

@@ -107,6 +107,35 @@ TEST_CASE("Split: a batch over two regions is refused as a whole, and BatchPut w
   CHECK(cluster.Get("z") == "2");
 }
 
+TEST_CASE("Split: a store whose link to the leader stays broken gets both parts through another store") {
+  for (int variant = 0; variant < 6; ++variant) {
+    CAPTURE(variant);
+    const bool needs_snapshot = variant >= 3;
+    Cluster cluster({.tune = [needs_snapshot](StoreOptions& options) {
+      if (needs_snapshot) options.region.log_entries_max = options.region.log_entries_min = 5;
+    }});
+    REQUIRE(cluster.Initialise().ok());
+    const StoreId leader = cluster.AwaitLeader();
+    const NodeId follower(leader.value() % 3 + 1);
+    if (variant % 3 != 0) cluster.world().Partition({NodeIdOf(leader)}, {follower}, sim::Symmetry::kOneWay);
+    if (variant % 3 != 1) cluster.world().Partition({follower}, {NodeIdOf(leader)}, sim::Symmetry::kOneWay);
+    cluster.PutMany(1000, 1060);
+    REQUIRE(SplitAt(cluster, Key(20), 10).ok());
+    cluster.world().RunFor(seconds(15));
+    cluster.PutMany(1010, 1030);
+    for (const RegionId region : {kFirstRegion, RegionId(10)})
+      CHECK(cluster.AwaitEqual({StoreId(1), StoreId(2), StoreId(3)}, region));
+    if (variant > 3) CHECK(cluster.watch().snapshots() > 0);
+
+    cluster.world().HealNetwork();
+    cluster.world().RunFor(seconds(5));
+    const uint64_t forwarded = cluster.ProbeCount("region.relay.forwarded");
+    CHECK(forwarded > 0);
+    cluster.PutMany(1000, 1060);
+    CHECK(cluster.ProbeCount("region.relay.forwarded") == forwarded);
+  }
+}
+
 TEST_CASE("Split: both parts survive the loss of power of all stores") {
   Cluster cluster;
   REQUIRE(cluster.Initialise().ok());

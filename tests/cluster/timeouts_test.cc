@@ -1,11 +1,14 @@
 #include <doctest/doctest.h>
 
+#include <algorithm>
 #include <functional>
 #include <string>
 #include <vector>
 
 #include "api/limits.h"
 #include "faults/cluster/sim_cluster.h"
+#include "raft/core/codec.h"
+#include "raft/region/envelope.h"
 #include "tests/cluster/cluster_fixture.h"
 
 // How long clients wait when stores or other clients fail, and what load does to a leader. Stores have the default
@@ -311,6 +314,63 @@ TEST_CASE("Timeouts: 40 clients that each put 8 MiB at once cause no election") 
     CHECK(status->term == term);
     CHECK(status->leader_store == leader);
   }
+}
+
+TEST_CASE("Timeouts: a client that keeps a window full with large writes does not starve another") {
+  Cluster::Options options{.clients = 2};
+  SUBCASE("the store's writes in progress") {
+    options.tune = [](StoreOptions& store) { store.write_bytes_max = uint64_t{16} << 10; };
+  }
+  SUBCASE("the region's uncommitted entries") {
+    options.tune = [](StoreOptions& store) { store.region.raft.uncommitted_bytes_max = 1; };
+  }
+  options.attempt_timeout_max = seconds(60);
+  Cluster cluster(options);
+  REQUIRE(cluster.Initialise().ok());
+  REQUIRE(cluster.Put("first", "v").ok());
+  for (uint64_t store = 1; store <= 3; ++store) cluster.world().SetDiskSlow(NodeId(store), 200);
+  bool done = false;
+  const auto large = [&done](ClientHost& host) {
+    while (!done) CHECK(host.kv().Put("large", Bytes(20'000, 'v'), host.DeadlineIn(seconds(10))).ok());
+  };
+  const auto small = [&done](ClientHost& host) {
+    for (int i = 0; i < 5; ++i) {
+      host.runtime().scheduler.SleepFor(milliseconds(700));
+      CHECK(host.kv().Put("small", "v", host.DeadlineIn(seconds(2))).ToString() == "OK");
+    }
+    done = true;
+  };
+  CHECK(cluster.RunOnClients({large, small}));
+}
+
+TEST_CASE("Timeouts: lost vote requests are repeated within the same election") {
+  Cluster cluster;
+  REQUIRE(cluster.Initialise().ok());
+  const StoreId leader = cluster.AwaitLeader();
+  std::vector<Term> asked;
+  cluster.world().Filter(
+      {}, {NodeId(1), NodeId(2), NodeId(3)},
+      [&asked](Channel channel, const Bytes& frame) {
+        if (channel != Channel::kRaft) return true;
+        const Envelope envelope = DecodeEnvelope(frame).value();
+        return std::ranges::none_of(envelope.items, [&asked](const EnvelopeItem& item) {
+          const Result<raft::Message> message = raft::DecodeMessage(item.message);
+          const auto* request = message.ok() ? std::get_if<raft::VoteRequest>(&message->body) : nullptr;
+          if (request == nullptr || request->pre_vote) return false;
+          asked.push_back(message->term);
+          return asked.size() <= 4;
+        });
+      },
+      sim::Symmetry::kOneWay);
+  const StoreId next(leader.value() % 3 + 1);
+  cluster.Run([&](KvClient&, AdminClient& admin) {
+    CHECK(admin.TransferLeader(next, Deadline::After(cluster.Now(), seconds(30))).ok());
+  });
+  cluster.world().RunFor(seconds(2));
+  CHECK(cluster.AwaitLeader() == next);
+  REQUIRE(asked.size() == 6);
+  CHECK(asked.back() == asked.front());
+  cluster.world().HealNetwork();
 }
 
 }  // namespace
