@@ -78,12 +78,14 @@ Result<RequestSender::Route> RequestSender::Locate(const KeyPlace& place, Deadli
 }
 
 SendOutcome RequestSender::SendToPlace(const KeyPlace& place, const Request& request, Deadline deadline) {
-  return Retry([&](SendOutcome& outcome) { return TryPlace(place, request, deadline, outcome); }, deadline);
+  return Retry(
+      request.method, [&](SendOutcome& outcome) { return TryPlace(place, request, deadline, outcome); }, deadline);
 }
 
 SendOutcome RequestSender::SendToRegion(const Route& route, const Request& request, Deadline deadline) {
   ORRERY_ASSERT(route != nullptr);
-  return Retry([&](SendOutcome& outcome) { return TryRegion(route, request, deadline, outcome); }, deadline);
+  return Retry(
+      request.method, [&](SendOutcome& outcome) { return TryRegion(route, request, deadline, outcome); }, deadline);
 }
 
 SendOutcome RequestSender::SendToFirstRegion(RpcMethod method, const Bytes& request, Deadline deadline) {
@@ -98,16 +100,23 @@ SendOutcome RequestSender::SendToFirstRegion(RpcMethod method, const Bytes& requ
       LearnFirstRegion(regions_, failure->store, deadline);
     return next;
   };
-  return Retry(step, deadline);
+  return Retry(method, step, deadline);
 }
 
-SendOutcome RequestSender::Retry(FunctionRef<Next(SendOutcome&)> step, Deadline deadline) {
+SendOutcome RequestSender::Retry(RpcMethod method, FunctionRef<Next(SendOutcome&)> step, Deadline deadline) {
   SendOutcome outcome;
   Backoff backoff = NewBackoff();
   while (!deadline.PassedAt(runtime_.clock.Now())) {
     const Next next = step(outcome);
     if (next == Next::kDone) return outcome;
-    if (next == Next::kRetryLater) Pause(backoff, deadline);
+    const StoreId busy = std::exchange(outcome.busy_store, StoreId());
+    if (next == Next::kRetryNow) continue;
+    if (!busy.valid()) {
+      Pause(backoff, deadline);
+    } else if (refused_[{busy, method.number()}].WaitUntil(
+                   deadline.Earlier(Deadline::After(runtime_.clock.Now(), backoff.Next())))) {
+      ORRERY_PROBE(runtime_.probes, "client.busy_store_has_room");
+    }
   }
   outcome.status = DeadlinePassed(outcome.status);
   if (outcome.may_have_effect()) {
@@ -155,6 +164,11 @@ std::optional<RequestSender::Failure> RequestSender::Call(Router& router, StoreI
     }
   }
   const StatusCode code = outcome.status.code();
+  if (code == StatusCode::kBusy) {
+    outcome.busy_store = store;
+  } else if (const auto waiting = refused_.find({store, request.method.number()}); waiting != refused_.end()) {
+    waiting->second.NotifyOne();
+  }
   const bool forgotten = reply.status.ok() && code == StatusCode::kNotFound;
   if (IsFinal(code) && !(forgotten && request.retry_forgotten)) {
     router.Confirm(store);

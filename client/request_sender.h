@@ -1,7 +1,9 @@
 #pragma once
 
+#include <map>
 #include <memory>
 #include <optional>
+#include <utility>
 
 #include "client/backoff.h"
 #include "client/options.h"
@@ -9,6 +11,7 @@
 #include "client/region_finder.h"
 #include "runtime/base/function_ref.h"
 #include "runtime/base/random.h"
+#include "runtime/fiber/wait_queue.h"
 #include "runtime/rpc/rpc_types.h"
 #include "runtime/rpc/send_windows.h"
 
@@ -31,6 +34,7 @@ struct SendOutcome {
   /// The same, but it was refused because the region had changed. If the keys have come to lie in several regions
   /// since, no copy has an effect any more: it names a version that has passed.
   bool may_fit_again = false;
+  StoreId busy_store;  ///< Valid if the last attempt was refused by this store as busy.
 
   bool may_have_effect() const { return maybe_applied || may_be_copied || may_fit_again; }
 };
@@ -90,7 +94,7 @@ class RequestSender {
     bool was_sent = true;
   };
 
-  SendOutcome Retry(FunctionRef<Next(SendOutcome&)> step, Deadline deadline);
+  SendOutcome Retry(RpcMethod method, FunctionRef<Next(SendOutcome&)> step, Deadline deadline);
   std::optional<Failure> Call(Router& router, StoreId store, const Request& request, const Bytes& bytes,
                               Deadline deadline, SendOutcome& outcome);
   bool AwaitWindow(StoreId store, size_t bytes, Deadline deadline, SendWindows::Slot& slot);
@@ -105,6 +109,9 @@ class RequestSender {
   Random random_;
   RegionFinder regions_;
   uint64_t operations_ = 0;
+  /// Requests that back off from a busy store, by store and method. Often this sender's own requests have filled it, so
+  /// each of those that ends lets one retry at once.
+  std::map<std::pair<StoreId, uint16_t>, WaitQueue> refused_;
 };
 
 /// kTimeout, naming the `last` error before the deadline, if there was one.

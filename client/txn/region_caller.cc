@@ -128,45 +128,55 @@ Result<std::vector<RegionCaller::Piece>> RegionCaller::Cut(std::vector<Bytes>& k
 }
 
 Status RegionCaller::ForEachRegion(std::vector<Bytes> keys, AskPiece ask, Deadline deadline, Keyspace keyspace) {
+  ORRERY_ASSIGN_OR_RETURN(std::vector<Piece> pieces, Cut(keys, keyspace, deadline));
+  Fanout fanout{.ask = ask, .deadline = deadline, .keyspace = keyspace};
+  if (pieces.size() == 1) {
+    ORRERY_RETURN_IF_ERROR(FinishPiece(std::move(pieces[0]), fanout));
+  } else if (!pieces.empty()) {
+    AskPieces(std::move(pieces), fanout);
+  }
+  return fanout.failed;
+}
+
+void RegionCaller::AskPieces(std::vector<Piece> pieces, Fanout& fanout) {
+  TaskGroup asking(runtime_.domain, "regions", pieces.size());
+  for (size_t i = 0; i < pieces.size(); ++i) {
+    asking.Spawn({"region", i}, [&, i] {
+      const Status status = FinishPiece(std::move(pieces[i]), fanout);
+      if (fanout.failed.ok()) fanout.failed = status;
+    });
+  }
+  asking.JoinAll();
+}
+
+/// Follows the piece's keys through splits and moves. Errors of the pieces that it is cut into go to `fanout`.
+Status RegionCaller::FinishPiece(Piece piece, Fanout& fanout) {
   Backoff backoff = NewBackoff();
-  const auto ask_in_order = [&ask](Piece& piece) {
+  while (true) {
+    Status status;
+    std::vector<Bytes> left;
     for (std::vector<Bytes>& request : piece.requests) {
-      ORRERY_RETURN_IF_ERROR(ask(piece.route, request));
+      if (status.ok()) status = fanout.ask(piece.route, request);
+      if (status.code() == StatusCode::kEpochNotMatch) {
+        std::ranges::move(request, std::back_inserter(left));
+        YieldAfterWork(WorkOfBytes(request.size() * sizeof(Bytes)));
+      }
       request = std::vector<Bytes>();
     }
-    return Status::Ok();
-  };
-  while (!keys.empty()) {
-    ORRERY_ASSIGN_OR_RETURN(std::vector<Piece> pieces, Cut(keys, keyspace, deadline));
-    std::vector<Status> outcomes(pieces.size());
-    if (pieces.size() == 1) {
-      outcomes[0] = ask_in_order(pieces[0]);
-    } else {
-      TaskGroup asking(runtime_.domain, "regions", pieces.size());
-      for (size_t i = 0; i < pieces.size(); ++i) {
-        asking.Spawn({"region", i}, [&, i] { outcomes[i] = ask_in_order(pieces[i]); });
-      }
-      asking.JoinAll();
-    }
-    keys.clear();
-    Status failed;
-    for (size_t i = 0; i < pieces.size(); ++i) {
-      if (outcomes[i].code() == StatusCode::kEpochNotMatch) {
-        for (std::vector<Bytes>& request : pieces[i].requests) {
-          std::move(request.begin(), request.end(), std::back_inserter(keys));
-          YieldAfterWork(WorkOfBytes(request.size() * sizeof(Bytes)));
-        }
-      } else if (failed.ok()) {
-        failed = outcomes[i];
-      }
-    }
-    if (!failed.ok()) return failed;
-    if (keys.empty()) break;
+    if (left.empty()) return status;
     ORRERY_PROBE(runtime_.probes, "client.txn.cut_anew");
-    if (deadline.PassedAt(runtime_.clock.Now())) return DeadlinePassed(Status::Ok());
-    Pause(backoff, deadline);
+    if (fanout.deadline.PassedAt(runtime_.clock.Now())) return DeadlinePassed(Status::Ok());
+    Pause(backoff, fanout.deadline);
+    ORRERY_RETURN_IF_ERROR(fanout.failed);
+    ORRERY_ASSIGN_OR_RETURN(std::vector<Piece> pieces, Cut(left, fanout.keyspace, fanout.deadline));
+    if (pieces.size() > 1) {
+      AskPieces(std::move(pieces), fanout);
+      return Status::Ok();
+    }
+    // Backing off is for routes that stay stale, not for a region that keeps splitting.
+    if (pieces[0].route->region.epoch.version > piece.route->region.epoch.version) backoff = NewBackoff();
+    piece = std::move(pieces[0]);
   }
-  return Status::Ok();
 }
 
 }  // namespace orrery

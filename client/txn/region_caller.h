@@ -58,8 +58,8 @@ class RegionCaller {
   /// Asks about the keys of one region.
   using AskPiece = FunctionRef<Status(const Route& route, std::span<const Bytes> keys)>;
   /// Cuts `keys` by region and gives each piece to `ask`, side by side; more than kRequestKeysMax keys of one region go
-  /// in several pieces, one after the other. Where that says kEpochNotMatch, those keys are cut anew. Ends with the
-  /// first other error, once every piece has ended. kTimeout.
+  /// in several pieces, one after the other. Where that says kEpochNotMatch, those keys are cut anew, without
+  /// waiting for other pieces. Ends with the first other error, once every piece has ended. kTimeout.
   /// `keyspace` only routes: `ask` names it in its requests.
   Status ForEachRegion(std::vector<Bytes> keys, AskPiece ask, Deadline deadline, Keyspace keyspace = {});
 
@@ -85,10 +85,20 @@ class RegionCaller {
     size_t last_request_bytes = 0;
   };
 
+  /// What the pieces of one ForEachRegion share.
+  struct Fanout {
+    AskPiece ask;
+    Deadline deadline;
+    Keyspace keyspace;
+    Status failed;  ///< The first error.
+  };
+
   /// Sends a request once more, or an old one again.
   bool Repeat(StoreId target, StoreMethod method, const Bytes& request);
   Status Send(const Call& call, const Route& route, Deadline deadline, bool* maybe_done);
   Result<std::vector<Piece>> Cut(std::vector<Bytes>& keys, Keyspace keyspace, Deadline deadline);
+  void AskPieces(std::vector<Piece> pieces, Fanout& fanout);
+  Status FinishPiece(Piece piece, Fanout& fanout);
 
   Runtime& runtime_;
   RpcClient& rpc_;

@@ -36,6 +36,22 @@ TEST_CASE("Large requests: no step of a large transaction is one large log entry
   });
 }
 
+TEST_CASE("Large requests: a transaction that overfills the stores' write windows does not leave them idle") {
+  Cluster cluster({.placement = true, .split_bytes = uint64_t{64} << 10, .tune = [](StoreOptions& options) {
+                     options.write_bytes_max = uint64_t{16} << 10;
+                   }});
+  TellWith(cluster, [&](const TransactionScene& scene) {
+    for (const Duration limit : {seconds(60), seconds(2), seconds(2)}) {
+      const auto txn = scene.transactions.Begin({}, scene.In(limit));
+      REQUIRE(txn.ok());
+      for (const Bytes& key : ManyNumberedKeys(1000)) CHECK((*txn)->Put(key, Bytes(3000, 'v'), scene.In(limit)).ok());
+      CHECK((*txn)->Commit(scene.In(limit)).status().ToString() == "OK");
+      scene.runtime.scheduler.SleepFor(seconds(60));  // The regions split, and the client's routes go stale.
+    }
+  });
+  CHECK(cluster.ProbeCount("client.busy_store_has_room") > 0);
+}
+
 TEST_CASE("Large requests: an impatient client commits many keys that the stores must read from disk") {
   Cluster cluster({.placement = true, .tune = [](StoreOptions& options) {
                      options.engine.block_cache_bytes = 0;
