@@ -143,6 +143,14 @@ void StreamSwitchboard::Reset(NodeId a, NodeId b) {
   }
 }
 
+bool StreamSwitchboard::AwaitsDeadProcess(NodeId client, NodeId server) const {
+  return std::ranges::any_of(connections_, [&](const auto& weak) {
+    const auto connection = weak.lock();
+    return connection != nullptr && connection->node(0).id() == client && connection->node(1).id() == server &&
+           connection->AwaitsDeadServer();
+  });
+}
+
 Result<std::shared_ptr<StreamPort>> StreamSwitchboard::Listen(SimNode& node, std::string_view address) {
   ORRERY_ASSIGN_OR_RETURN(const HostPort wanted, ParseAddress(address));
   if (!MeansItself(wanted.host) && wanted.host != node.actor().name)

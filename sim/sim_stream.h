@@ -30,6 +30,7 @@ class StreamSwitchboard {
   void OnDown(SimNode& node, CrashKind kind);
   /// Cuts every stream between two nodes.
   void Reset(NodeId a, NodeId b);
+  bool AwaitsDeadProcess(NodeId client, NodeId server) const;
 
   // For NodeStreams.
   Result<std::shared_ptr<StreamPort>> Listen(SimNode& node, std::string_view address);

@@ -215,9 +215,14 @@ void StreamConnection::Reset() {
 }
 
 void StreamConnection::OnDown(int side, CrashKind kind) {
-  pipe(1 - side).Drop();
+  // Bytes on their way to a machine without power were not acknowledged, so their sender repeats them.
+  if (kind != CrashKind::kPowerLoss) pipe(1 - side).Drop();
   const int64_t silence = core_.options.network.silence_max.count();
   Break(1 - side, core_.now() + (kind == CrashKind::kPowerLoss ? silence : Latency()));
+}
+
+bool StreamConnection::AwaitsDeadServer() const {
+  return ends_[0].readable.HasWaiters() && (!nodes_[1]->up() || nodes_[1]->boots() != boots_[1]);
 }
 
 void StreamConnection::OnRules() {

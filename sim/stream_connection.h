@@ -35,6 +35,8 @@ class StreamConnection final : public std::enable_shared_from_this<StreamConnect
   void Reset();
   void OnDown(int side, CrashKind kind);
   void OnRules();
+  /// The server's process is gone, and the client still waits to read from it.
+  bool AwaitsDeadServer() const;
 
  private:
   class Pipe;

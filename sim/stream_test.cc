@@ -154,6 +154,40 @@ TEST_CASE("Stream: what is sent to a machine without power is answered by a rese
   CHECK(ended.code() == StatusCode::kClosed);
 }
 
+TEST_CASE("Stream: so is what was on its way when the power failed") {
+  StreamWorld test;
+  Status ended;
+  test.Spawn(kServer, AcceptAndIdle);
+  test.Spawn(kClient, [&](Runtime& r) {
+    auto stream = std::move(r.streams.Connect("node1:80", In(r, seconds(10)))).value();
+    r.scheduler.SleepFor(seconds(2));
+    CHECK(stream->WriteAll("request", In(r, seconds(10))).ok());
+    test.world.Schedule(test.world.Now() + microseconds(1), "test/power loss",
+                        [&] { test.world.Restart(kServer, CrashKind::kPowerLoss); });
+    char byte = 0;
+    ended = stream->Read({&byte, 1}, In(r, minutes(1))).status();
+  });
+  test.world.RunFor(seconds(4));
+  CHECK(ended.code() == StatusCode::kClosed);
+}
+
+TEST_CASE("Stream: a reader does not notice a loss of power until the connection times out") {
+  StreamWorld test;
+  test.Spawn(kServer, AcceptAndIdle);
+  test.Spawn(kClient, [&](Runtime& r) {
+    auto stream = std::move(r.streams.Connect("node1:80", In(r, seconds(10)))).value();
+    char byte = 0;
+    CHECK(stream->Read({&byte, 1}, In(r, minutes(1))).code() == StatusCode::kClosed);
+  });
+  test.world.RunFor(seconds(1));
+  CHECK_FALSE(test.world.AwaitsDeadProcess(kClient, kServer));
+  test.world.Restart(kServer, CrashKind::kPowerLoss);
+  test.world.RunFor(seconds(5));
+  CHECK(test.world.AwaitsDeadProcess(kClient, kServer));
+  test.world.RunFor(seconds(6));
+  CHECK_FALSE(test.world.AwaitsDeadProcess(kClient, kServer));
+}
+
 TEST_CASE("Stream: a writer waits for a reader, and no longer than its deadline") {
   StreamWorld test;
   StatusCode code = StatusCode::kOk;

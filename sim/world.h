@@ -147,6 +147,8 @@ class World {
   bool Reachable(NodeId from, NodeId to) const;
   /// True if any rule applies to messages from `from` to `to`.
   bool Impaired(NodeId from, NodeId to) const;
+  /// True while `client` reads from a stream whose server has died unnoticed, as by a loss of power.
+  bool AwaitsDeadProcess(NodeId client, NodeId server) const;
   /// Cuts the connections, message and stream, between two nodes: a suffix in each direction is lost.
   void ResetConnection(NodeId a, NodeId b);
   /// Ends the connection as a full send queue would.

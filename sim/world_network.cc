@@ -96,6 +96,10 @@ bool World::Reachable(NodeId from, NodeId to) const {
   return !core_->network->Blocked(from, to);
 }
 
+bool World::AwaitsDeadProcess(NodeId client, NodeId server) const {
+  return core_->streams->AwaitsDeadProcess(client, server);
+}
+
 void World::ResetConnection(NodeId a, NodeId b) {
   if (Link* link = core_->network->FindLink(a, b)) link->Reset(WorldFault::kReset);
   core_->streams->Reset(a, b);

@@ -45,4 +45,18 @@ std::set<StoreId> ClusterSight::Around(StoreId store) const {
   return around;
 }
 
+bool ClusterSight::HasPath(StoreId a, StoreId b) const {
+  const Hearing direct = hearing(NodeIdOf(a), NodeIdOf(b));
+  if (direct != Hearing::kNot) return direct == Hearing::kWell;
+  bool found = false;
+  for (const Store& relay : stores) {
+    if (relay.id == a || relay.id == b || !relay.awake) continue;
+    const Hearing worse = std::min(hearing(NodeIdOf(a), NodeIdOf(relay.id)), hearing(NodeIdOf(relay.id), NodeIdOf(b)));
+    if (worse == Hearing::kNot) continue;
+    if (worse == Hearing::kLate || !relay.ails.empty()) return false;
+    found = found || electorate.members.contains(relay.id);
+  }
+  return found;
+}
+
 }  // namespace orrery::faults

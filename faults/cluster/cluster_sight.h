@@ -66,6 +66,9 @@ struct ClusterSight {
   const Store* Find(StoreId store) const;
   /// The voters that could decide together with `store`: awake and heard both ways, however late, and `store` itself.
   std::set<StoreId> Around(StoreId store) const;
+  /// Whether Raft's messages must pass between two stores: their link is healthy, or it is cut, another member has
+  /// healthy links to both, and no slower relay can have been chosen instead.
+  bool HasPath(StoreId a, StoreId b) const;
 };
 
 /// One sight of each region, all of one moment. What is said of processes and links is the same in each.

@@ -23,8 +23,7 @@ std::string_view CatchUpLaw::Hindrance(const ClusterSight& sight, const ClusterS
   if (sight.leader != leader_) return "the leader was new";
   if (!sight.electorate.IsQuorum(sight.Around(leader->id))) return "the leader had no quorum";
   if (leader == &store) return "";
-  const Hearing hearing = sight.hearing(NodeIdOf(leader->id), NodeIdOf(store.id));
-  return hearing == Hearing::kWell ? "" : "its link to the leader was impaired";
+  return sight.HasPath(leader->id, store.id) ? "" : "it had no healthy path to the leader";
 }
 
 std::string_view CatchUpLaw::Advance(Member& member, const ClusterSight& sight, const ClusterSight::Store& store) {

@@ -174,6 +174,10 @@ TEST_CASE("CatchUpLaw: a member that stands still though its leader hears it is 
     scene.Store(kTwo) = {.id = kTwo, .ails = "down", .awake = false};
     CHECK(scene.Wait(seconds(3)).starts_with("store 3 has applied 0 of 100 and has made no progress for 5.1 s"));
   }
+  SUBCASE("a cut link is no excuse while another member can relay") {
+    scene.Cut(NodeIdOf(kOne), NodeIdOf(kThree));
+    CHECK(scene.Wait(seconds(3)).starts_with("store 3 has applied 0 of 100"));
+  }
   SUBCASE("it gets on") {
     for (uint64_t applied = 1; applied <= 100; applied += 9) {
       scene.Store(kThree).applied = LogIndex(applied);
@@ -216,6 +220,7 @@ TEST_CASE("CatchUpLaw: who is ill, cut off, no member or without a leader is exc
   }
   SUBCASE("cut off") {
     scene.Cut(NodeIdOf(kOne), NodeIdOf(kThree));
+    scene.Cut(NodeIdOf(kTwo), NodeIdOf(kThree));
   }
   SUBCASE("no member") {
     scene.sight.electorate.members.erase(kThree);

@@ -168,11 +168,12 @@ RegionSights LivenessWatch::Sights() {
 }
 
 /// Until a store has applied a split, the parent holds the child's keys there, so the child cannot be given to it.
-bool LivenessWatch::IsCutOffFromParent(StoreId store, RegionId child) const {
+bool LivenessWatch::IsCutOffFromParent(const RegionSights& sights, StoreId store, RegionId child) const {
   const ClusterOracle& oracle = cluster_.oracle();
   return std::ranges::any_of(oracle.region_laws().OtherHoldersOf(store, child), [&](RegionId parent) {
     const StoreId leader = oracle.LeaderOf(parent);
-    return leader.valid() && leader != store && HearingOf(NodeIdOf(store), NodeIdOf(leader)) == Hearing::kNot;
+    return leader.valid() && leader != store && HearingOf(NodeIdOf(store), NodeIdOf(leader)) == Hearing::kNot &&
+           !(sights.contains(parent) && sights.at(parent).HasPath(store, leader));
   });
 }
 
@@ -208,8 +209,8 @@ std::string LivenessWatch::LookAtReplicas(RegionSights& sights) {
     const std::vector<ClusterSight::Store> stores = sight.stores;
     for (ClusterSight::Store& store : sight.stores) {
       if (store.ails.empty() && store.applied == LogIndex() && sight.electorate.members.contains(store.id) &&
-          IsCutOffFromParent(store.id, region)) {
-        store.ails = "it was cut off from the leader of the parent region";
+          IsCutOffFromParent(sights, store.id, region)) {
+        store.ails = "no relay connected it to the leader of the parent region";
       }
     }
     const std::string behind = catch_up_.try_emplace(region, catch_up_patience_).first->second.Look(sight);
@@ -261,7 +262,7 @@ bool LivenessWatch::Serves(StoreId store, NodeId client) const {
   const auto no_obstacle = [&](StoreId other) {
     return other == store || !Ails(other).empty() || connected(NodeIdOf(other));
   };
-  return Ails(store).empty() && connected(client) &&
+  return Ails(store).empty() && connected(client) && !world_.AwaitsDeadProcess(client, NodeIdOf(store)) &&
          std::all_of(cluster_.stores().begin(), cluster_.stores().end(), no_obstacle);
 }
 

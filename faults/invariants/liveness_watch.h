@@ -64,7 +64,7 @@ class LivenessWatch {
   void CountInstalls(const RegionSights& sights);
   void LookAtClients();
   void NoteRegions(const AvailabilityLaw::Client& client, Asking& asking);
-  bool IsCutOffFromParent(StoreId store, RegionId child) const;
+  bool IsCutOffFromParent(const RegionSights& sights, StoreId store, RegionId child) const;
   void CheckSpaceRefusals();
   /// Whether the store has yet to get what was committed a while ago, be it all of it: it is a member, and no help.
   bool IsBehind(RegionId region, const ClusterSight& sight, const ClusterSight::Store& store);
