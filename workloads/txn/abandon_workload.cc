@@ -69,6 +69,7 @@ void AbandonWorkload::Run(WorkloadClient& client, const Operation& operation) {
   const Status status = RunUpTo(stage, client, txn, record, deadline);
   if (status.code() == StatusCode::kConflict) record.commits = false;  // The safe point has overtaken it.
   if (status.ok() || status.code() == StatusCode::kConflict) return count(&WorkloadStats::acknowledged);
+  client.cannot_retry = client.LacksSpace(status);  // A copy of the refused prewrite may still be admitted.
   count(record.commits.has_value() ? &WorkloadStats::failed : &WorkloadStats::unknown);
 }
 
