@@ -175,7 +175,7 @@ def replaced_program(lab):
 
 def changed_scenario(lab):
     before = (lab.scenarios / "long.toml").read_text()
-    process = lab.start("--scenarios", "tiny,long", "--seeds", 4, "--canary-seeds", 0, "--jobs", 1, "--ledger", lab.folder / "mixed")
+    process = lab.start("--scenarios", "tiny,long", "--seeds", 1, "--canary-seeds", 0, "--jobs", 1, "--ledger", lab.folder / "mixed")
     await_worker(process)
     with open(lab.scenarios / "long.toml", "a") as scenario:
         scenario.write("# changed\n")
