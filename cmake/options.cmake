@@ -22,6 +22,8 @@ add_compile_options(-Wall -Wextra -Wshadow -Wnon-virtual-dtor -Wno-missing-field
   "-ffile-prefix-map=${ORRERY_ROOT_FROM_BUILD}=")
 # GCC collects its garbage from 128 MB on, which takes a tenth of its time. A batch stays below 1.5 GB with this.
 add_compile_options($<$<CXX_COMPILER_ID:GNU>:--param=ggc-min-heapsize=900000>)
+# Some libraries add this to the targets that link them, and a precompiled header must have been made with it too.
+add_compile_options(-pthread)
 if(ORRERY_WERROR)
   add_compile_options(-Werror)
 endif()
