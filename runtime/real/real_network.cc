@@ -12,8 +12,6 @@ namespace {
 
 using boost::asio::ip::tcp;
 
-/// How long a refused side may take to read our Hello and leave.
-constexpr Duration kRefusalPatience = seconds(1);
 /// Pause after accept() ran out of file descriptors.
 constexpr Duration kAcceptPause = milliseconds(100);
 /// An epoch that lasted this long shows that the peer is well.
@@ -26,12 +24,12 @@ bool IsClientConnection(const Connection& connection) {
   return connection.established() && IsClientNode(connection.peer.node);
 }
 
-std::string Describe(Endpoint endpoint) {
+}  // namespace
+
+std::string RealNetwork::Describe(Endpoint endpoint) {
   const std::string shard = endpoint.shard == 0 ? "" : " shard " + std::to_string(endpoint.shard);
   return (IsClientNode(endpoint.node) ? "client " : "node ") + ToString(endpoint.node) + shard;
 }
-
-}  // namespace
 
 Result<std::unique_ptr<RealNetwork>> RealNetwork::Open(const RealOptions& options, const Parts& parts) {
   std::unique_ptr<RealNetwork> network(new RealNetwork(options, parts, parts.random.Split("boot").NextU64()));
@@ -386,112 +384,6 @@ void RealNetwork::OnFrame(Connection& connection, Channel channel, ByteView payl
   Receiver* receiver = receivers_[static_cast<uint8_t>(channel)];
   if (receiver == nullptr || ended_.load(std::memory_order_relaxed)) return;
   receiver->OnMessage(connection.peer, Bytes(payload));
-}
-
-void RealNetwork::OnHello(Connection& connection, const Hello& hello) {
-  Status checked = CheckHello(connection, hello);
-  if (checked.ok() && connection.tls() != nullptr) {
-    const Result<PeerIdentity> holder = ClusterTls::Authenticate(*connection.tls(), hello.node);
-    if (!holder.ok()) return Refuse(connection, holder.status(), holder.status().message());
-    connection.identity = *holder;
-    if (connection.inbound() && IsClientNode(hello.node)) {
-      Hello bound = hello;
-      bound.node = tls_->BindClient(hello.node, *holder);
-      return Establish(connection, bound);
-    }
-  }
-  if (checked.ok()) checked = CheckNotSuperseded(hello);
-  if (checked.ok() && connection.inbound()) checked = CheckNotCopy(connection, hello);
-  if (!checked.ok()) return Refuse(connection, checked);
-  Establish(connection, hello);
-}
-
-Status RealNetwork::CheckHello(const Connection& connection, const Hello& hello) const {
-  const std::string them = Describe(hello.endpoint()) + " of cluster " + ToString(hello.cluster);
-  const std::string us = Describe(self()) + " of cluster " + ToString(hello_.cluster);
-  if (hello.cluster != hello_.cluster) {
-    return Status(StatusCode::kWrongTarget, "another cluster: it is " + them + ", we are " + us);
-  }
-  if (hello.endpoint() == self()) {
-    return Status(StatusCode::kWrongTarget, hello.boot == hello_.boot ? "the address is that of this process, " + us
-                                                                      : "it claims the id of this process, " + us);
-  }
-  if (!hello.node.valid()) return Status(StatusCode::kWrongTarget, "it has no node id");
-  if (!connection.inbound() && hello.endpoint() != connection.peer) {
-    return Status(StatusCode::kWrongTarget, "it is " + them + ", we expected " + Describe(connection.peer));
-  }
-  return Status::Ok();
-}
-
-Status RealNetwork::CheckNotSuperseded(const Hello& hello) const {
-  const Peer* peer = FindPeer(hello.endpoint());
-  if (!options_.prefer_successor || peer == nullptr || !peer->twins.IsSuperseded(hello.boot)) return Status::Ok();
-  if (!peer->connected() && clock_.Now() >= peer->disconnected_at + options_.successor_patience) return Status::Ok();
-  return Status(StatusCode::kWrongTarget,
-                Describe(hello.endpoint()) + " runs twice: a later process has taken the place of this one");
-}
-
-/// A process that was never seen may be a restart whose old connection still looks alive, so it is let in once.
-Status RealNetwork::CheckNotCopy(const Connection& connection, const Hello& hello) {
-  Peer* peer = FindPeer(hello.endpoint());
-  if (options_.prefer_successor || peer == nullptr || peer->boot == hello.boot || !peer->twins.Knows(hello.boot) ||
-      peer->outbound == nullptr || !peer->outbound->established()) {
-    return Status::Ok();
-  }
-  ReportTwins(*peer, peer->twins.Refused(connection.address(), clock_.Now()));
-  return Status(StatusCode::kWrongTarget, Describe(peer->endpoint) + " runs twice: the one at " +
-                                              peer->outbound->address() + " is accepted, the one that calls from " +
-                                              connection.address() +
-                                              " is not: it was started from a copy of the data directory");
-}
-
-void RealNetwork::Refuse(Connection& connection, const Status& why, std::string_view told) {
-  ++counters_.hellos_refused;
-  WarnLimited("refused the connection " + std::string(connection.inbound() ? "from " : "to ") + connection.address() +
-              ": " + std::string(why.message()));
-  Unwatch(connection);
-  Watch(connection.shared_from_this(), kRefusalPatience);
-  connection.Reject(told);
-  if (!connection.inbound()) DialFailed(PeerOf(connection.peer), why.Wrap(connection.address()));
-}
-
-void RealNetwork::Establish(Connection& connection, const Hello& hello) {
-  const std::shared_ptr<Connection> keep = connection.shared_from_this();
-  Peer& peer = PeerOf(hello.endpoint());
-  const bool displaces = peer.connected() && peer.boot != hello.boot;
-  if (displaces) {
-    if (!connection.inbound()) peer.outbound = nullptr;
-    EndEpoch(peer, Status(StatusCode::kClosed, "it was restarted"));
-  } else if (connection.inbound() && peer.inbound != nullptr) {
-    EndEpoch(peer, Status(StatusCode::kClosed, "it has called again"));
-  }
-  Unwatch(connection);
-  connection.peer = peer.endpoint;
-  connection.Establish();
-  if (connection.inbound() && IsClientNode(hello.node)) connection.UsePool(arriving_, clock_);
-  (connection.inbound() ? peer.inbound : peer.outbound) = keep;
-  peer.boot = hello.boot;
-  if (!IsClientNode(hello.node)) ReportTwins(peer, peer.twins.Greeted(hello.boot, connection.address(), clock_.Now()));
-  peer.established_at = clock_.Now();
-  peer.tried.clear();
-  peer.last_error = Status::Ok();
-  ++counters_.connections_established;
-  ORRERY_LOG(log_, IsClientNode(peer.endpoint.node) ? LogLevel::kDebug : LogLevel::kInfo, "net",
-             "connected {} {} ({}){}", connection.inbound() ? "from" : "to", Describe(peer.endpoint),
-             connection.address(), connection.identity.has_value() ? " with TLS" : "");
-  if (!peer.queue.empty()) MarkDirty(peer);
-  // The caller may be a copy. Nothing is sent, so it can acknowledge nothing, until the known address has been tried.
-  if (displaces && connection.inbound() && !options_.prefer_successor && addresses_.Find(hello.node)) {
-    peer.retry_at = clock_.Now();
-    Dial(peer);
-  }
-}
-
-void RealNetwork::ReportTwins(const Peer& peer, const std::optional<std::string>& two) {
-  if (!two.has_value()) return;
-  ORRERY_LOG(log_, LogLevel::kError, "net",
-             "{} runs twice, at {}: one of them was started from a copy of the other's data directory; stop it",
-             Describe(peer.endpoint), *two);
 }
 
 void RealNetwork::OnEnd(Connection& connection, const Status& why) {

@@ -113,6 +113,7 @@ class RealNetwork final : public Network, private ConnectionOwner {
   };
 
   RealNetwork(const RealOptions& options, const Parts& parts, uint64_t boot);
+  static std::string Describe(Endpoint endpoint);
 
   void OnActivity(Connection& connection) override;
   void OnWritable(Connection& connection) override;
