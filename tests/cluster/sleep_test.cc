@@ -1,5 +1,6 @@
 #include <doctest/doctest.h>
 
+#include "faults/inject/message_filters.h"
 #include "tests/cluster/cluster_fixture.h"
 
 using namespace orrery;
@@ -133,7 +134,8 @@ TEST_CASE("Sleep: a follower that only its former leader reaches is woken by tha
   const StoreId next = AnotherThan(former);
   const StoreId apart = former != k3 && next != k3 ? k3 : k2;
   REQUIRE(FallsAsleep(cluster));
-  cluster.world().Partition({NodeIdOf(next)}, {NodeIdOf(apart)});
+  // Not a partition, which the stores would bypass.
+  cluster.world().Filter({NodeIdOf(next)}, {NodeIdOf(apart)}, faults::DropRegion(kFirstRegion));
   REQUIRE(cluster.Run([&](KvClient&, AdminClient& admin) {
     CHECK(admin.TransferLeader(next, Deadline::After(cluster.Now(), seconds(5))).ok());
   }));
