@@ -38,6 +38,12 @@ struct Tombstone {
 Bytes EncodeTombstone(const Tombstone& tombstone);
 Result<Tombstone> DecodeTombstone(ByteView bytes);
 
+/// Log entries, or a chunk of a snapshot, that have arrived for a replica.
+struct ReplicaInput {
+  size_t bytes = 0;
+  bool is_snapshot = false;
+};
+
 /// What a store is made on. All outlive it.
 struct StoreParts {
   Runtime& runtime;
@@ -53,9 +59,9 @@ struct StoreParts {
   /// Hears of each region that this store has just lost its replica of, as it knows it: the others may be found by
   /// that. May be empty; must not suspend.
   std::function<void(const Region&)> on_removed = {};
-  /// Whether the disk has room for so many more bytes of entries or of a snapshot for this replica. If not, they are
-  /// dropped, and Raft sends them again. May be empty; must not suspend.
-  std::function<bool(const Peer&, size_t bytes)> has_room = {};
+  /// Whether the disk has room for what has arrived for this replica. If not, it is dropped, and its sender repeats it.
+  /// May be empty; must not suspend.
+  std::function<bool(const Peer&, ReplicaInput)> has_room = {};
 };
 
 /// All replicas of one store and the one fiber that drives them, a turn at a time: take what arrived (messages, ticks,
@@ -174,7 +180,7 @@ class Store final : private RaftTransport::Listener,
   void DispatchFrame(ByteView frame, StoreId hop);
   void DispatchRaft(const StoreLife& from, const EnvelopeItem& item);
   void DispatchSnapshot(Bytes bytes, StoreId hop);
-  bool HasRoom(const Peer* peer, size_t bytes) const;
+  bool HasRoom(const Peer* peer, ReplicaInput input) const;
   Peer* FindOrCreate(const EnvelopeItem& item, const raft::Message& message);
   Peer* CreatePeer(const Region& region, PeerId id);
   bool MayCreate(const Region& region, PeerId id) const;

@@ -99,13 +99,13 @@ void Store::DispatchRaft(const StoreLife& from, const EnvelopeItem& item) {
   Peer* peer = FindOrCreate(item, message.value());
   if (peer == nullptr) return KeepEarly(from, item, message.value());
   const auto* append = std::get_if<raft::AppendRequest>(&message.value().body);
-  if (append != nullptr && !append->entries.empty() && !HasRoom(peer, item.message.size())) return;
+  if (append != nullptr && !append->entries.empty() && !HasRoom(peer, {.bytes = item.message.size()})) return;
   peer->Step(from, message.value());
   dirty_.insert(item.region);
 }
 
-bool Store::HasRoom(const Peer* peer, size_t bytes) const {
-  if (peer == nullptr || peer->region_id() == kPdRegion || !parts_.has_room || parts_.has_room(*peer, bytes))
+bool Store::HasRoom(const Peer* peer, ReplicaInput input) const {
+  if (peer == nullptr || peer->region_id() == kPdRegion || !parts_.has_room || parts_.has_room(*peer, input))
     return true;
   ORRERY_PROBE(parts_.runtime.probes, "region.store.no_room");
   return false;
@@ -186,7 +186,8 @@ void Store::DispatchSnapshot(Bytes bytes, StoreId hop) {
     return;
   }
   if (message.value().kind == SnapshotMessageKind::kChunk) {
-    if (HasRoom(Find(message.value().region), parts_.options.snapshot_chunk_bytes)) receiver_.OnChunk(std::move(bytes));
+    if (HasRoom(Find(message->region), {.bytes = bytes.size(), .is_snapshot = true}))
+      receiver_.OnChunk(std::move(bytes));
   } else {
     sender_.OnAnswer(message.value());
   }

@@ -85,7 +85,7 @@ StoreParts StoreData::MakeStoreParts() {
               [this](const Region& region) {
                 if (listener_ != nullptr) listener_->OnReplicaRemoved(region);
               },
-          .has_room = [this](const Peer& peer, size_t bytes) { return listener().HasRoom(peer, bytes); }};
+          .has_room = [this](const Peer& peer, ReplicaInput input) { return listener().HasRoom(peer, input); }};
 }
 
 StoreData::Listener& StoreData::listener() {

@@ -40,7 +40,7 @@ class StoreData {
     /// As MajorityClock::Read. Suspends.
     virtual std::optional<ClockReading> ReadClocks(const std::set<StoreId>& voters, bool waits_for_all) = 0;
     /// As SpaceWatch::HasRoom. Does not suspend.
-    virtual bool HasRoom(const Peer& peer, size_t bytes) = 0;
+    virtual bool HasRoom(const Peer& peer, ReplicaInput input) = 0;
     /// Does not suspend.
     virtual void OnReplicaRemoved(const Region& region) = 0;
 

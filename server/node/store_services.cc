@@ -179,8 +179,8 @@ std::optional<ClockReading> StoreServices::ReadClocks(const std::set<StoreId>& v
   return clocks_.Read(voters, waits_for_all);
 }
 
-bool StoreServices::HasRoom(const Peer& peer, size_t bytes) {
-  return space_.HasRoom(peer, bytes);
+bool StoreServices::HasRoom(const Peer& peer, ReplicaInput input) {
+  return space_.HasRoom(peer, input);
 }
 
 void StoreServices::OnReplicaRemoved(const Region& region) {

@@ -55,7 +55,7 @@ class StoreServices final : private StoreData::Listener {
   struct RegionsStarted {};
 
   std::optional<ClockReading> ReadClocks(const std::set<StoreId>& voters, bool waits_for_all) override;
-  bool HasRoom(const Peer& peer, size_t bytes) override;
+  bool HasRoom(const Peer& peer, ReplicaInput input) override;
   void OnReplicaRemoved(const Region& region) override;
 
   Metrics MakeMetrics();

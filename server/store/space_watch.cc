@@ -204,28 +204,29 @@ Status SpaceWatch::CheckWrite(const Peer& peer, bool adds_data) {
   return Status(StatusCode::kBusy, "the leader's disk is nearly full, and another replica is taking over");
 }
 
-bool SpaceWatch::HasRoom(const Peer& peer, size_t bytes) {
-  if (level_ == SpaceLevel::kOk && peer.initialised()) {
+bool SpaceWatch::HasRoom(const Peer& peer, ReplicaInput input) {
+  if (level_ == SpaceLevel::kOk && !input.is_snapshot) {
     MeasureIfWritten();
   } else {
     Measure();  // Snapshots do not pass the committer.
   }
   if (level_ == SpaceLevel::kOk) return true;
+  // However small a chunk is, its snapshot may be of any size.
+  const bool is_small = !input.is_snapshot && input.bytes <= kSmallAppendBytes;
   // A replica that catches up could take more at once than the next measurement shows.
   const bool is_burst =
-      bytes > kSmallAppendBytes && recent_bytes_ > kSmallAppendBytes &&
-      kWriteAmplification * (recent_bytes_ + bytes) + reserve_bytes_ / 8 > free_bytes_.value_or(UINT64_MAX);
-  if (is_burst || !MayUseReserve(peer, bytes)) return false;
-  if (bytes > kSmallAppendBytes) recent_bytes_ += bytes;
+      !is_small && recent_bytes_ > kSmallAppendBytes &&
+      kWriteAmplification * (recent_bytes_ + input.bytes) + reserve_bytes_ / 8 > free_bytes_.value_or(UINT64_MAX);
+  if (is_burst || !MayUseReserve(peer, is_small)) return false;
+  if (!is_small) recent_bytes_ += input.bytes;
   return true;
 }
 
-bool SpaceWatch::MayUseReserve(const Peer& peer, size_t bytes) const {
-  if (!peer.initialised() || !peer.conf().IsVoter(peer.id()))
-    return bytes <= kSmallAppendBytes && level_ == SpaceLevel::kLow;
+bool SpaceWatch::MayUseReserve(const Peer& peer, bool is_small) const {
+  if (!peer.initialised() || !peer.conf().IsVoter(peer.id())) return is_small && level_ == SpaceLevel::kLow;
   if (level_ == SpaceLevel::kLow) return true;
   if (has_exchanged_ && HasMajority(peer, SpaceLevel::kCritical, false)) return false;
-  return level_ == SpaceLevel::kCritical || bytes <= kSmallAppendBytes;
+  return level_ == SpaceLevel::kCritical || is_small;
 }
 
 }  // namespace orrery

@@ -12,6 +12,7 @@
 namespace orrery {
 
 class RpcServer;
+struct ReplicaInput;
 
 /// The level for so many free bytes. A store that is short of space needs some more than the reserve to recover, so
 /// that it does not alternate. Pure.
@@ -38,7 +39,7 @@ class SpaceWatch {
   /// wait for another leader, or for a compaction.
   Status CheckWrite(const Peer& peer, bool adds_data);
   /// As StoreParts::has_room.
-  bool HasRoom(const Peer& peer, size_t bytes);
+  bool HasRoom(const Peer& peer, ReplicaInput input);
   /// Reads the free space now, and returns the level.
   SpaceLevel Measure();
 
@@ -54,7 +55,7 @@ class SpaceWatch {
   void Exchange();
   void Note(StoreId store, Incarnation incarnation, SpaceLevel level);
   Bytes Notice() const;
-  bool MayUseReserve(const Peer& peer, size_t bytes) const;
+  bool MayUseReserve(const Peer& peer, bool is_small) const;
   bool IsAnyShort() const;
   /// nullopt if it does not answer.
   std::optional<SpaceLevel> LevelOf(const StoreLife& store) const;
