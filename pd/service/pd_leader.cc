@@ -177,6 +177,12 @@ Status PdLeader::Decide(const Decision& decision, Basis basis) {
       if (basis == Basis::kConfirmedState) ORRERY_RETURN_IF_ERROR(ConfirmLeadership());
       return command.status();
     }
+    if (basis == Basis::kAppliedLog) {
+      basis = Basis::kLocalState;
+      // A command that changes nothing.
+      ORRERY_RETURN_IF_ERROR(Propose(PdCommand{.decided_on = std::nullopt, .records = {TimestampsBelow()}}));
+      continue;
+    }
     const Status proposed = Propose(*command);
     if (proposed.code() != StatusCode::kConflict) return proposed;
     ORRERY_PROBE(runtime_.probes, "pd.decided_again");
@@ -275,15 +281,21 @@ Result<std::optional<Instruction>> PdLeader::Hear(RegionReport report) {
   const uint64_t finished = operators.ended(Operators::End::kFinished);
   const Region region = report.region;
   Result<std::optional<Instruction>> instruction = coordinator_->HearRegion(std::move(report), runtime_.clock.Now());
-  if (instruction.ok() && state_of_().regions().Judge(region) == RegionMap<Region>::News::kNew) {
-    // If it is lost, the next report brings it again, or RemoveStore does.
-    leadership_->Propose(EncodePdCommand(PdCommand{.decided_on = std::nullopt, .records = {region}}),
-                         [](Result<ApplyOutcome>) {});
-  }
+  if (instruction.ok()) RecordRegion(region);
   if (operators.ended(Operators::End::kFinished) > finished) {
     NoteFinished(runtime_, operators.history().back().course.what);
   }
   return instruction;
+}
+
+/// Does not suspend. If the record is lost, the next report brings it again, or RemoveStore does.
+void PdLeader::RecordRegion(const Region& region) {
+  if (state_of_().regions().Judge(region) != RegionMap<Region>::News::kNew) return;
+  if (runtime_.probes.Buggify("pd.region_record_refused", 0.5)) return;  // Legal: a full log refuses it too.
+  const std::tuple key(region.id, region.epoch.version, region.epoch.conf_version);
+  if (!recording_.insert(key).second) return;
+  leadership_->Propose(EncodePdCommand(PdCommand{.decided_on = std::nullopt, .records = {region}}),
+                       [this, key](const Result<ApplyOutcome>&) { recording_.erase(key); });
 }
 
 Status PdLeader::DrainStore(StoreId store) {
@@ -301,17 +313,18 @@ Status PdLeader::RemoveStore(StoreId store) {
                                              " holds the placement driver: take it away first, with ctl member");
   }
   // A region whose record was refused by the log does not report again while it sleeps.
-  constexpr TunableSize kRecordsMax("size.pd.late_records", 256);
-  PdCommand unrecorded{.decided_on = std::nullopt, .records = {}};
-  for (const auto& [id, report] : coordinator_->view().regions().by_id()) {
-    if (state_of_().regions().Judge(report.region) != RegionMap<Region>::News::kNew) continue;
-    unrecorded.records.emplace_back(report.region);
-    if (kRecordsMax.ReachedBy(unrecorded.records.size())) break;
-  }
-  if (!unrecorded.records.empty()) {
-    ORRERY_PROBE(runtime_.probes, "pd.regions_recorded_late");
-    ORRERY_RETURN_IF_ERROR(Propose(unrecorded));
-  }
+  const auto unrecorded = [this](const PdState& state) {
+    constexpr TunableSize kRecordsMax("size.pd.late_records", 256);
+    PdCommand command{.decided_on = std::nullopt, .records = {}};
+    for (const auto& [id, report] : coordinator_->view().regions().by_id()) {
+      if (state.regions().Judge(report.region) != RegionMap<Region>::News::kNew) continue;
+      ORRERY_PROBE(runtime_.probes, "pd.regions_recorded_late");
+      command.records.emplace_back(report.region);
+      if (kRecordsMax.ReachedBy(command.records.size())) break;
+    }
+    return command;
+  };
+  ORRERY_RETURN_IF_ERROR(Decide(unrecorded, Basis::kLocalState));
   return Decide([store](const PdState& state) { return orrery::DecideRemove(state, store); });
 }
 

@@ -3,6 +3,8 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
+#include <tuple>
 
 #include "api/pd_admin_api.h"
 #include "pd/coordinator.h"
@@ -129,14 +131,18 @@ class PdLeader final : public LeadershipListener {
   enum class Basis : uint8_t {
     kLocalState,      ///< It may be that of a deposed leader: for callers that repeat their request anyway.
     kConfirmedState,  ///< The leadership is confirmed first.
+    kAppliedLog,      ///< As kLocalState, and a change is decided again once all that was proposed before is applied.
   };
 
-  /// Decides and proposes until nobody else decided in between.
+  /// Decides and proposes until nobody else decided in between. Decisions take turns, so a repeated request adds
+  /// nothing to a slow log: it waits for the first, and then finds its work done.
   Status Decide(const Decision& decision, Basis basis = Basis::kConfirmedState);
   /// Ok if no successor had begun when it was called, so the state read before was current; else kNotLeader. Suspends
   /// unless the leader holds its lease.
   Status ConfirmLeadership() const;
+  /// For Decide alone.
   Status Propose(const PdCommand& command);
+  void RecordRegion(const Region& region);
   void Run();
   void FoundFirstRegions();
   std::vector<StoreLife> Alive() const;
@@ -170,6 +176,7 @@ class PdLeader final : public LeadershipListener {
   uint64_t timestamps_given_ = 0;
   IdPool ids_;
   Mutex deciding_;
+  std::set<std::tuple<RegionId, uint64_t, uint64_t>> recording_;  ///< Ids and epochs of region records in flight.
   Condition limits_{"placement driver: limits"};
   uint64_t limits_heard_ = 0;
   Task loop_;

@@ -68,13 +68,13 @@ Status PdLeader::FinalizeVersion(uint32_t version, const std::vector<StoreLife>&
     return Status(StatusCode::kVersionMismatch, "cluster version " + std::to_string(version) + " is not supported");
   }
   if (!leads()) return NotLeading();
-  // A repeat must not wait for the log again: with a slow disk, every attempt would time out.
-  if (version <= state_of_().version()) return Status::Ok();
+  if (version <= state_of_().version()) return Status::Ok();  // Without waiting for other decisions.
   ORRERY_PROBE(runtime_.probes, "pd.version.proposed");
-  // Changes nothing. Once it is applied, so is every member that was added before this process was prepared.
-  ORRERY_RETURN_IF_ERROR(Propose(PdCommand{.decided_on = std::nullopt, .records = {TimestampsBelow()}}));
-  ORRERY_RETURN_IF_ERROR(Decide(
-      [&](const PdState& state) { return DecideVersion(state, version, prepared, leadership_->region().members); }));
+  const auto decide = [&](const PdState& state) {
+    return DecideVersion(state, version, prepared, leadership_->region().members);
+  };
+  // The log may still hold a member that was added before this process was prepared.
+  ORRERY_RETURN_IF_ERROR(Decide(decide, Basis::kAppliedLog));
   ORRERY_LOG(runtime_.log, LogLevel::kInfo, "pd", "the cluster has version {}", version);
   return Status::Ok();
 }

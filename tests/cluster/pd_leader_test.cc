@@ -21,7 +21,8 @@ RegionMember VoterOn(uint64_t store) {
   return {.peer = PeerId(store), .life = {StoreId(store), Incarnation(1)}};
 }
 
-/// A placement driver on stores 1 and 2 that keeps one replica of each region. Its log commits at once.
+/// A placement driver on stores 1 and 2 that keeps one replica of each region. Its log commits at once, unless
+/// it is stalled.
 class LedDriver final : public Node, private Leadership {
  public:
   LedDriver(Runtime& runtime, const std::function<void(LedDriver&)>& story)
@@ -51,6 +52,18 @@ class LedDriver final : public Node, private Leadership {
     Sleep();
   }
 
+  /// Sends `request` ten times while the log is stalled. Returns how many commands were proposed.
+  size_t ProposalsOfRepeats(const std::function<void()>& request) {
+    const size_t before = proposals_;
+    log_is_stalled_ = true;
+    for (int repeat = 0; repeat < 10; ++repeat) Later(request);
+    Sleep();
+    log_is_stalled_ = false;
+    log_moves_.NotifyAll();
+    runtime_.scheduler.SleepFor(milliseconds(100));
+    return proposals_ - before;
+  }
+
   PdState state;
   PdLeader leader;
   bool log_is_full = false;
@@ -63,13 +76,14 @@ class LedDriver final : public Node, private Leadership {
   Term term() const override { return Term(1); }
   RegionSnapshot Snapshot() override { ORRERY_UNREACHABLE("the leader reads the state directly"); }
   void Propose(Bytes command, ProposeDone done) override {
-    Result<ApplyOutcome> outcome = Status(StatusCode::kBusy, "the log is full");
-    if (!log_is_full) {
+    ++proposals_;
+    Later([this, command = std::move(command), done = std::move(done), refused = log_is_full]() mutable {
+      if (refused) return done(Status(StatusCode::kBusy, "the log is full"));
+      log_moves_.Await([this] { return !log_is_stalled_; });
       last_ = last_.Next();
       const auto ignore_row = [](ByteView, std::optional<ByteView>) {};
-      outcome = ApplyOutcome{.code = state.Apply(last_, DecodePdCommand(command).value(), ignore_row), .index = last_};
-    }
-    Later([outcome, done = std::move(done)]() mutable { done(outcome); });
+      done(ApplyOutcome{.code = state.Apply(last_, DecodePdCommand(command).value(), ignore_row), .index = last_});
+    });
   }
   void Confirm(Deadline, Callback<void(Status)> done) override {
     Later([done = std::move(done)]() mutable { done(Status::Ok()); });
@@ -79,6 +93,9 @@ class LedDriver final : public Node, private Leadership {
   Runtime& runtime_;
   const Region group_{.id = kPdRegion, .members = {VoterOn(1), VoterOn(2)}};
   LogIndex last_;
+  size_t proposals_ = 0;
+  bool log_is_stalled_ = false;
+  Condition log_moves_;
   std::vector<Task> tasks_;
 };
 
@@ -120,6 +137,25 @@ TEST_CASE("PdLeader: a drained store can be removed although the log refused the
     driver.log_is_full = false;
     CHECK(driver.state.regions().Find(RegionId(1000))->MemberOn(drained) != nullptr);
     CHECK(driver.leader.RemoveStore(drained).ToString() == "OK");
+  });
+}
+
+TEST_CASE("PdLeader: repeated requests add nothing to a stalled log") {
+  LeadDriver([](LedDriver& driver) {
+    CHECK(driver.ProposalsOfRepeats([&] { CHECK(driver.Register(1, 0).ok()); }) == 1);
+    for (const uint64_t store : {2, 3}) CHECK(driver.Register(store, 0).ok());
+    CHECK(driver.ProposalsOfRepeats([&] { driver.ReportRegionOn(3, 1); }) == 1);
+    CHECK(driver.ProposalsOfRepeats([&] { CHECK(driver.leader.DrainStore(StoreId(3)).ok()); }) == 1);
+    driver.log_is_full = true;
+    driver.ReportRegionOn(1, 2);
+    driver.log_is_full = false;
+    // The region's record, then the removal.
+    CHECK(driver.ProposalsOfRepeats([&] { CHECK(driver.leader.RemoveStore(StoreId(3)).ok()); }) == 2);
+    const auto finalize = [&] {
+      CHECK(driver.leader.FinalizeVersion(kClusterVersion, {VoterOn(1).life, VoterOn(2).life}).ok());
+    };
+    CHECK(driver.ProposalsOfRepeats(finalize) == 2);  // A barrier, then the version.
+    CHECK(driver.state.version() == kClusterVersion);
   });
 }
 
