@@ -131,6 +131,7 @@ void Direction::Lose() {
   std::deque<Message> lost = std::move(on_the_way_);
   on_the_way_.clear();
   bytes_ = 0;
+  ForgetLostTimes();
   for (Message& message : lost) {
     core_.CountFault(WorldFault::kLostMessage);
     if (share > 0 && Choices::Falls(Choose(), share))
@@ -144,6 +145,7 @@ void Direction::Discard() {
   for (size_t i = 0; i < on_the_way_.size(); ++i) core_.CountFault(WorldFault::kLostMessage);
   on_the_way_.clear();
   bytes_ = 0;
+  ForgetLostTimes();
 }
 
 void Direction::ReleaseDuplicates() {
@@ -166,7 +168,12 @@ void Direction::CutSuffix() {
 void Direction::LoseLast() {
   bytes_ -= on_the_way_.back().payload.size();
   on_the_way_.pop_back();
+  ForgetLostTimes();
   core_.CountFault(WorldFault::kLostMessage);
+}
+
+void Direction::ForgetLostTimes() {
+  last_due_ = on_the_way_.empty() ? std::min(last_due_, core_.now()) : on_the_way_.back().due;
 }
 
 }  // namespace orrery::sim

@@ -70,6 +70,8 @@ class Direction final : public Event {
 
   void Hand(Channel channel, Bytes payload);
   void LoseLast();
+  /// Later messages queue only behind those that are still on the way.
+  void ForgetLostTimes();
   /// Delivers a message of an ended connection later, and in no case before it was sent.
   void HandLater(Channel channel, Bytes payload, int64_t sent_at, WorldFault fault);
   uint64_t Choose() { return core_.choices.Word(ChoiceStream::kNetwork, actor_.hash, ++drawn_); }

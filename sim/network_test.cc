@@ -251,7 +251,7 @@ std::map<std::string, Duration> SendInLongTurns(RecorderWorld& test, int count) 
   for (int i = 0; static_cast<int>(leaves.size()) < count; ++i) {
     REQUIRE(i < 10000);
     test.world.RunFor(milliseconds(1));
-    const std::string text = std::to_string(i);
+    const std::string text = std::to_string(test.world.events()) + "/" + std::to_string(i);  // Unique across calls.
     test.world.RunInNode(kA, [&](Runtime& r) {
       const Instant began = r.clock.FreshNow();
       const Duration ahead = r.clock.FreshNow() - began;
@@ -388,6 +388,26 @@ TEST_CASE("Network: what is on a slow link when it is mended arrives as if it we
   REQUIRE(arrivals.size() == 4);
   CHECK(arrivals[1].message == "first");
   CHECK(arrivals[3].message == "third");
+}
+
+TEST_CASE("Network: a message that was lost does not hold up the next connection") {
+  for (const NodeId victim : {kA, kB}) {
+    for (uint64_t seed = 1; seed <= 8; ++seed) {
+      CAPTURE(seed);
+      RecorderWorld test(2, Seeded(seed));
+      test.Send(kA, kB, "open");
+      test.world.RunFor(seconds(1));
+      const RuleId slow = test.world.SlowLink({kA}, {kB}, 100'000, Symmetry::kOneWay);
+      test.Send(kA, kB, "due in many seconds");
+      test.world.Crash(victim, CrashKind::kProcessKill);
+      test.world.Heal(slow);
+      test.world.Boot(victim);
+      test.world.RunFor(seconds(1));
+      test.Send(kA, kB, "again");
+      test.world.RunFor(seconds(1));
+      CHECK(test.Arrived(kB).back() == "again");
+    }
+  }
 }
 
 TEST_CASE("Network: without old epochs, numbers only ever rise, under random trouble") {
