@@ -205,24 +205,25 @@ Status SpaceWatch::CheckWrite(const Peer& peer, bool adds_data) {
 }
 
 bool SpaceWatch::HasRoom(const Peer& peer, ReplicaInput input) {
+  if (reserve_bytes_ == 0) return true;
   if (level_ == SpaceLevel::kOk && !input.is_snapshot) {
     MeasureIfWritten();
+    if (level_ == SpaceLevel::kOk) return true;
   } else {
     Measure();  // Snapshots do not pass the committer.
   }
-  if (level_ == SpaceLevel::kOk) return true;
   // However small a chunk is, its snapshot may be of any size.
-  const bool is_small = !input.is_snapshot && input.bytes <= kSmallAppendBytes;
+  if (!input.is_snapshot && input.bytes <= kSmallAppendBytes) return MayUseReserve(peer, true);
   // A replica that catches up could take more at once than the next measurement shows.
-  const bool is_burst =
-      !is_small && recent_bytes_ > kSmallAppendBytes &&
-      kWriteAmplification * (recent_bytes_ + input.bytes) + reserve_bytes_ / 8 > free_bytes_.value_or(UINT64_MAX);
-  if (is_burst || !MayUseReserve(peer, is_small)) return false;
-  if (!is_small) recent_bytes_ += input.bytes;
+  const bool is_burst = recent_bytes_ > kSmallAppendBytes;
+  const uint64_t needed = is_burst ? kWriteAmplification * (recent_bytes_ + input.bytes) : input.bytes;
+  if (needed + reserve_bytes_ / 8 > free_bytes_.value_or(UINT64_MAX) || !MayUseReserve(peer, false)) return false;
+  recent_bytes_ += input.bytes;
   return true;
 }
 
 bool SpaceWatch::MayUseReserve(const Peer& peer, bool is_small) const {
+  if (level_ == SpaceLevel::kOk) return true;
   if (!peer.initialised() || !peer.conf().IsVoter(peer.id())) return is_small && level_ == SpaceLevel::kLow;
   if (level_ == SpaceLevel::kLow) return true;
   if (has_exchanged_ && HasMajority(peer, SpaceLevel::kCritical, false)) return false;

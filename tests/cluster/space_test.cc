@@ -9,8 +9,6 @@
 namespace orrery {
 namespace {
 
-constexpr uint64_t kSpaceTestReserve = uint64_t{8} << 20;
-
 /// Writes `total_bytes` that do not compress, as values of `value_bytes`.
 void FillWithNoise(Cluster& cluster, size_t total_bytes, size_t value_bytes) {
   Random random(1);
@@ -24,23 +22,29 @@ void FillWithNoise(Cluster& cluster, size_t total_bytes, size_t value_bytes) {
 }
 
 TEST_CASE("Space: a snapshot that does not fit waits for room, whatever the size of its chunks") {
-  for (const size_t value_bytes : {600, 20'000}) {
-    CAPTURE(value_bytes);
+  struct Sizes {
+    size_t value, data, free;
+  };
+  constexpr size_t kMiB = size_t{1} << 20;
+  // In the last, the store has more than its reserve until the chunks that it has accepted are written.
+  for (const Sizes sizes : {Sizes{600, 2 * kMiB, 3 * kMiB / 2}, Sizes{20'000, 2 * kMiB, 3 * kMiB / 2},
+                            Sizes{6 * kMiB, 24 * kMiB, 10 * kMiB}}) {
+    CAPTURE(sizes.value);
     Cluster cluster({.tune = [](StoreOptions& options) {
-      options.reserve_bytes = kSpaceTestReserve;
+      options.reserve_bytes = 8 * kMiB;
       options.region.snapshot_chunk_bytes = 100;
       options.region.log_entries_min = 1;
-      options.region.log_entries_max = 20;
+      options.region.log_entries_max = 2;
     }});
     REQUIRE(cluster.Initialise().ok());
     const uint64_t leader = cluster.AwaitLeader().value();
     const StoreId behind(leader % 3 + 1);
     const StoreId other(behind.value() % 3 + 1);
     cluster.Crash(behind);
-    FillWithNoise(cluster, kSpaceTestReserve / 4, value_bytes);
+    FillWithNoise(cluster, sizes.data, sizes.value);
     cluster.world().RunFor(seconds(5));
     sim::SimDisk& disk = cluster.world().DiskOf(NodeIdOf(behind));
-    disk.SetSize(disk.used_bytes() + kSpaceTestReserve / 6);
+    disk.SetSize(disk.used_bytes() + sizes.free);
     cluster.Crash(other);  // The region now needs the replica, which may therefore use the reserve.
     cluster.Boot(behind);
     cluster.world().RunFor(seconds(20));
