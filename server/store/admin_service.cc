@@ -269,6 +269,11 @@ RpcReply AdminService::Split(const RpcContext& context, ByteView bytes) {
   if (!peer.ok()) return peer.status();
   std::vector<SplitPart> parts;
   for (const SplitPoint& point : request.value().points) {
+    // The request names no epoch, so this is how a caller's outdated route shows.
+    if (peer.value()->is_leader() && !peer.value()->region().Contains(point.row_key)) {
+      const std::string why = "split key " + Printable(point.row_key) + " is outside of region " + ToString(region);
+      return ErrorReply(store_, region, Status(StatusCode::kEpochNotMatch, why), point.row_key);
+    }
     parts.push_back(SplitPart{.region = point.id, .end = point.row_key});
   }
   Promise<ApplyOutcome> promise;

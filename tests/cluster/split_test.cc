@@ -1,6 +1,7 @@
 #include <doctest/doctest.h>
 
 #include "api/keys.h"
+#include "faults/cluster/client_host.h"
 #include "raft/core/codec.h"
 #include "raft/region/snapshot_message.h"
 #include "runtime/fiber/scheduler.h"
@@ -90,6 +91,18 @@ TEST_CASE("Split: a client that has not heard of it misses nothing in a scan") {
     REQUIRE(SplitAt(cluster, Key(20), 10).ok());
     CHECK(scan() == 60);
   }
+}
+
+TEST_CASE("Split: a client that has not heard of it still splits the new region") {
+  Cluster cluster({.clients = 1});
+  REQUIRE(cluster.Initialise().ok());
+  const auto on_client = [&](const Cluster::Body& body) { REQUIRE(cluster.RunOnClients({body})); };
+  on_client([](faults::ClientHost& host) { CHECK(host.kv().Put(Key(0), "v", host.DeadlineIn(seconds(5))).ok()); });
+  REQUIRE(SplitAt(cluster, Key(20), 10).ok());
+  on_client([](faults::ClientHost& host) {
+    CHECK(host.admin().Split(Row(Key(10)), RegionId(11), host.DeadlineIn(seconds(30))).ToString() == "OK");
+  });
+  CHECK(AllRegions(cluster).size() == 3);
 }
 
 TEST_CASE("Split: a batch over two regions is refused as a whole, and BatchPut writes both parts") {
