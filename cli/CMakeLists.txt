@@ -8,6 +8,8 @@ orrery_library(orrery_cli_records
     backup/ingest.cc backup/record_sorter.cc backup/spill_file.cc backup/spill_store.cc
     redis_import/connection.cc redis_import/import.cc redis_import/key_reader.cc redis_import/transfer.cc
   LIBRARIES orrery_cli)
+# Apart, so that simulated clusters can test it.
+orrery_library(orrery_current_regions SOURCES ctl/current_regions.cc LIBRARIES orrery_client COMMAND)
 orrery_library(orrery_cli
   SOURCES
     common/certificate_files.cc common/cluster_file.cc common/exit_code.cc common/input_file.cc common/pd_session.cc
@@ -31,7 +33,7 @@ orrery_library(orrery_cli
   LIBRARIES
     orrery_backup orrery_backup_location orrery_certificate_authority orrery_client orrery_database orrery_inspection
     orrery_migration orrery_password_key orrery_real orrery_recovery orrery_server orrery_tikv_network orrery_workloads
-    orrery_cli_records nlohmann_json::nlohmann_json OpenSSL::SSL ${hiredis_LINK_LIBRARIES}
+    orrery_cli_records orrery_current_regions nlohmann_json::nlohmann_json OpenSSL::SSL ${hiredis_LINK_LIBRARIES}
   COMMAND)
 orrery_program(orrery SOURCES main.cc LIBRARIES orrery_cli orrery_version COMMAND)
 install(TARGETS orrery RUNTIME DESTINATION bin)

@@ -2,10 +2,13 @@
 
 #include <map>
 #include <nlohmann/json.hpp>
+#include <set>
 
+#include "api/key_text.h"
 #include "cli/common/json_bytes.h"
 #include "cli/common/output.h"
 #include "cli/common/table.h"
+#include "cli/ctl/current_regions.h"
 #include "cli/ctl/placement_control.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/fiber/task_group.h"
@@ -32,6 +35,25 @@ struct Replicas {
     return false;
   }
 };
+
+/// A store that does not answer fails the comparison of its replicas. Suspends.
+Result<RegionMap<Region>> ListRegions(const PdSession& session) {
+  return ListCurrentRegions(session.pd, session.session.admin.rpc(), session.until());
+}
+
+/// The regions that are not among `compared`, by key. kUnavailable if some keys belong to no known region. Suspends.
+Result<std::vector<Region>> RegionsLeft(const PdSession& session, const std::set<RegionId>& compared) {
+  ORRERY_ASSIGN_OR_RETURN(const RegionMap<Region> regions, ListRegions(session));
+  if (const std::optional<Bytes> gap = regions.FirstGap()) {
+    return Status(StatusCode::kUnavailable, "no store names the region at " + BorderText(*gap) + "; try again");
+  }
+  std::vector<Region> left;
+  regions.VisitFrom("", [&](const Region& region) {
+    if (!compared.contains(region.id)) left.push_back(region);
+    return true;
+  });
+  return left;
+}
 
 /// Hashes every replica of a region, all at once. Suspends.
 Result<Replicas> Hash(const PdSession& session, const Region& region) {
@@ -63,9 +85,24 @@ Result<Replicas> HashUntilSettled(const PdSession& session, Region region) {
     if (settled || out_of_time || looks == kLooksMax) return replicas;
     session.session.runtime.scheduler.SleepFor(kPause);
     if (!moved) continue;
-    ORRERY_ASSIGN_OR_RETURN(const PdOverview overview, session.pd.Overview(session.until()));
-    for (const RegionOverview& now : overview.regions) {
-      if (now.region.id == region.id) region = now.region;
+    ORRERY_ASSIGN_OR_RETURN(const RegionMap<Region> regions, ListRegions(session));
+    if (const Region* now = regions.Find(region.id)) region = *now;
+  }
+}
+
+/// In the order of comparison. It lists the regions until none is new, because a split takes keys from a region
+/// without notice. Suspends.
+Result<std::vector<std::pair<RegionId, Replicas>>> HashAll(const PdSession& session) {
+  std::vector<std::pair<RegionId, Replicas>> all;
+  std::set<RegionId> compared;
+  while (true) {
+    ORRERY_ASSIGN_OR_RETURN(const std::vector<Region> left, RegionsLeft(session, compared));
+    if (left.empty()) return all;
+    for (const Region& region : left) {
+      const Result<Replicas> replicas = HashUntilSettled(session, region);
+      ORRERY_RETURN_IF_ERROR(replicas.status().Wrap("region " + ToString(region.id)));
+      all.emplace_back(region.id, *replicas);
+      compared.insert(region.id);
     }
   }
 }
@@ -73,27 +110,25 @@ Result<Replicas> HashUntilSettled(const PdSession& session, Region region) {
 }  // namespace
 
 Status CompareRegions(const PdSession& session) {
-  ORRERY_ASSIGN_OR_RETURN(const PdOverview overview, session.pd.Overview(session.until()));
+  ORRERY_ASSIGN_OR_RETURN(const auto all, HashAll(session));
   Table table({"region", "replicas", "pairs", "applied", "checksum"});
   nlohmann::json rows = nlohmann::json::array();
   Status verdict;
-  for (const RegionOverview& each : overview.regions) {
-    const Result<Replicas> replicas = HashUntilSettled(session, each.region);
-    ORRERY_RETURN_IF_ERROR(replicas.status().Wrap("region " + ToString(each.region.id)));
-    for (const auto& [state, count] : replicas->states) {
+  for (const auto& [region, replicas] : all) {
+    for (const auto& [state, count] : replicas.states) {
       const std::string checksum = fmt::format("{:016x}", state.second);
-      table.Add({ToString(each.region.id), std::to_string(count), std::to_string(replicas->pairs),
-                 ToString(state.first), checksum});
-      rows.push_back({{"region", each.region.id.value()},
+      table.Add(
+          {ToString(region), std::to_string(count), std::to_string(replicas.pairs), ToString(state.first), checksum});
+      rows.push_back({{"region", region.value()},
                       {"replicas", count},
-                      {"pairs", replicas->pairs},
+                      {"pairs", replicas.pairs},
                       {"applied", state.first.value()},
                       {"checksum", checksum}});
     }
-    const std::string name = "region " + ToString(each.region.id);
-    if (replicas->Differ()) {
+    const std::string name = "region " + ToString(region);
+    if (replicas.Differ()) {
       verdict = Status(StatusCode::kConflict, "replicas of " + name + " differ as of one log position");
-    } else if (!replicas->AreEqual() && verdict.ok()) {
+    } else if (!replicas.AreEqual() && verdict.ok()) {
       verdict = Status(StatusCode::kBusy, "replicas of " + name + " were at different log positions; try again");
     }
   }

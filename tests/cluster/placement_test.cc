@@ -3,7 +3,10 @@
 #include <algorithm>
 
 #include "api/keys.h"
+#include "cli/ctl/current_regions.h"
 #include "client/transaction.h"
+#include "faults/cluster/client_host.h"
+#include "faults/inject/message_filters.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/runtime.h"
 #include "tests/cluster/cluster_fixture.h"
@@ -66,6 +69,27 @@ TEST_CASE("Placement: a new leader of the placement driver soon knows who leads 
     REQUIRE(overview.regions.size() == 2);
     for (const RegionOverview& region : overview.regions) CHECK(region.leader.valid());
   }
+}
+
+TEST_CASE("Placement: the current regions include a split that the placement driver has not heard of") {
+  int unheard = 0;
+  for (uint64_t leader = 1; leader <= 3; ++leader) {  // One of them leads the placement driver too, and tells it.
+    Cluster cluster({.clients = 1, .placement = true});
+    REQUIRE(cluster.Initialise().ok());
+    REQUIRE(Await(cluster, [](const PdOverview& overview) { return overview.regions.size() == 2; }));
+    cluster.world().Filter({}, {}, faults::DropMethod(RpcMethod(PdMethod::kRegionHeartbeat).number()));
+    REQUIRE(cluster.RunOnClients({[&](faults::ClientHost& host) {
+      const Deadline deadline = host.DeadlineIn(seconds(30));
+      host.admin().TransferLeader(StoreId(leader), host.DeadlineIn(seconds(5))).IgnoreError();  // It may lead already.
+      CHECK(host.admin().Split(RowKey(KeyMode::kRaw, Keyspace(), "m"), RegionId(77), deadline).ok());
+      host.runtime().scheduler.SleepFor(seconds(3));
+      if (host.pd().Overview(deadline).value().regions.size() < 3) ++unheard;
+      const RegionMap<Region> regions = cli::ListCurrentRegions(host.pd(), host.rpc(), deadline).value();
+      CHECK(regions.size() == 3);
+      CHECK_FALSE(regions.FirstGap().has_value());
+    }}));
+  }
+  CHECK(unheard > 0);
 }
 
 TEST_CASE("Placement: a store that lost its disk is replaced without anybody asking") {
