@@ -31,6 +31,7 @@ endif()
 if(ORRERY_ASAN)
   add_compile_options(-fsanitize=address,undefined -fno-sanitize=vptr -fno-sanitize-recover=all)
   add_link_options(-fsanitize=address,undefined)
+  add_compile_options(-Og)  # With -O2 the instrumented code takes more than twice as long to compile.
   # Instrumentation makes GCC report this falsely, also inside Boost. The release build keeps the warning.
   add_compile_options($<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
 endif()

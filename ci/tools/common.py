@@ -185,9 +185,9 @@ def show(command, what, **options):
 
 # --- Building ---------------------------------------------------------------------------------------------------------
 
-def configure(preset, source=ROOT):
+def configure(preset, source=ROOT, options=()):
     strict = ["-DORRERY_WERROR=ON"] if os.environ.get("CI") == "true" else []
-    must(["cmake", "--preset", preset, "--log-level=WARNING", *strict], f"configuring {preset}", cwd=source)
+    must(["cmake", "--preset", preset, "--log-level=WARNING", *strict, *options], f"configuring {preset}", cwd=source)
 
 
 def target_names(preset, pattern, source=ROOT):
@@ -197,12 +197,12 @@ def target_names(preset, pattern, source=ROOT):
     return sorted(name for name in names if re.fullmatch(pattern, name))
 
 
-def build(preset, *targets, source=ROOT, quiet=False):
-    """Configures and builds, unless ORRERY_NO_BUILD is set; returns the folder of the programs."""
+def build(preset, *targets, source=ROOT, quiet=False, options=()):
+    """Configures, with further `options` of CMake, and builds, unless ORRERY_NO_BUILD is set; returns the folder of the programs."""
     if os.environ.get("ORRERY_NO_BUILD"):
         return pathlib.Path(source) / "build" / preset
     runner = (lambda c, w: must(c, w, cwd=source)) if quiet else (lambda c, w: show(c, w, cwd=source))
-    configure(preset, source)
+    configure(preset, source, options)
     command = ["cmake", "--build", "--preset", preset, "-j", str(CPUS)]
     if targets:
         command += ["--target", *targets]

@@ -20,6 +20,8 @@ from common import BUILD, Failure, Worktree, build, capture, free_ports, fresh_f
 from resp import Redis
 
 RELEASES = {"0.1.0": "00001bd", "0.2.0": "8c1809c"}
+# Half the time of an optimized build. Warnings are off because they differ by optimization level, and a release cannot be fixed.
+QUICK_BUILD = ("-DCMAKE_BUILD_TYPE=Quick", "-DCMAKE_CXX_FLAGS_QUICK=-Og -w")
 FOLDER = BUILD / "upgrade"
 SETTINGS = "[placement]\nsplit_bytes = 262144\n[raft]\nlog_entries_max = 50\nlog_entries_min = 10\n"
 WORKLOADS = ("bank", "set", "append", "counter", "timestamps", "redis")
@@ -31,7 +33,7 @@ EXIT_REFUSED = 6
 def build_release(version: str) -> pathlib.Path:
     tree = Worktree(FOLDER / version / "tree")
     tree.check_out(RELEASES[version])
-    return pathlib.Path(build("release", "orrery", source=tree.path, quiet=True)) / "orrery"
+    return pathlib.Path(build("release", "orrery", source=tree.path, quiet=True, options=QUICK_BUILD)) / "orrery"
 
 
 def build_releases() -> dict[str, pathlib.Path]:
