@@ -20,6 +20,7 @@ jobs:
       matrix:
         include:  # Every stage of ci/nightly is in one job on Debian 12.
           - {debian: 12, name: processes, stages: "tests,clients,upgrade,soak", minutes: 60}
+          - {debian: 12, name: analyzer, stages: analyzer, minutes: 300}
           - {debian: 12, name: searches, stages: "models,checkers,explorer", minutes: 60}
           - {debian: 12, name: benchmarks, stages: benchmarks, minutes: 30}
           - {debian: 12, name: sanitizers, stages: sanitizers, minutes: 45}

@@ -12,15 +12,18 @@ import dataclasses
 import hashlib
 import itertools
 import json
+import math
 import os
 import pathlib
 import re
 import shlex
 import sys
 import tempfile
+import time
 from collections.abc import Collection, Iterable
 
 from common import BUILD, ROOT, Failure, capture, must
+from rotation import rotated
 
 sys.path.append(str(ROOT / "cmake"))
 import unity  # noqa: E402
@@ -91,6 +94,7 @@ class Checker:
         self.files = set(files)
         self.options = options
         self.analyzed = set(analyzed)
+        self.not_begun: list[str] = []  # Sources for which findings() had no time.
         self.setup = [must(["clang-tidy", "--version"], "clang-tidy").partition("Host CPU")[0],
                       (ROOT / ".clang-tidy").read_text(), pathlib.Path(__file__).read_text()]
         self.includes = Includes()
@@ -153,12 +157,20 @@ class Checker:
             self.marker(source.path, False).touch()
         return found
 
-    def findings(self, jobs: int) -> list[str]:
-        """Each finding once."""
+    def findings(self, jobs: int, seconds: float = math.inf, day: int = 0) -> list[str]:
+        """Each finding once. After `seconds` the analyzer begins no further source; `day` chooses its first."""
+        ends = time.monotonic() + seconds
+
+        def analyze(number: int, path: str) -> set[Finding]:
+            if number > 0 and time.monotonic() >= ends:
+                self.not_begun.append(path)
+                return set()
+            return self.check_alone(path)
+
         CACHE.mkdir(parents=True, exist_ok=True)
         pending = [path for path in self.inputs if not self.marker(path, path in self.analyzed).exists()]
-        alone = [path for path in pending if path in self.analyzed]
+        alone = rotated([path for path in pending if path in self.analyzed], day)
         sources = [unity.parse(ROOT, path, ENTRY_POINTS) for path in pending if path not in self.analyzed]
         with concurrent.futures.ThreadPoolExecutor(jobs) as pool:
-            results = [pool.map(self.check_batch, unity.plan(sources, BATCH_LINES_MAX)), pool.map(self.check_alone, alone)]
+            results = [pool.map(self.check_batch, unity.plan(sources, BATCH_LINES_MAX)), pool.map(analyze, range(len(alone)), alone)]
             return sorted({str(one) for found in itertools.chain(*results) for one in found})

@@ -130,13 +130,14 @@ def part_words(done, everything, kind):
 
 def tests(seconds):
     """The campaign runs the seeds; here each scenario runs two."""
-    run_logged(["./ci/lint", "--analyze-all", "clang-tidy"], "analyzer.log", seconds + 3600)
     return run_logged(["./ci/test", "--full", "--seeds", 2], "test.log", seconds + 3600)
 
 
-def build_tests(_):
-    build("release", "all", "benchmarks")
-    capture(["./ci/lint", "--analyze-all", "clang-tidy"])  # Fills its cache, which is slower than a build.
+def analyzer(seconds, day):
+    """Clean results are cached, so each night goes on with the sources that are new, changed or left over."""
+    run_logged(["./ci/lint", "--analyze-all", "--minutes", f"{seconds / 60:.2f}", "--day", day, "clang-tidy"], "analyzer.log",
+               seconds + 3600)
+    return next(line for line in full_lines("analyzer.log") if line.startswith("analyzed"))
 
 
 def fuzzing(seconds):
@@ -305,7 +306,7 @@ def benchmarks(seconds, day):
 def stages(night, day, seed, seeds):
     """Those that cannot stop early come first, so that the later ones make up for an overrun."""
     return [
-        Stage("tests", 600, 0, tests, build_tests),
+        Stage("tests", 540, 0, tests, lambda _: build("release", "all", "benchmarks")),
         Stage("clients", 180, 0, lambda seconds: clients(seconds, seed), build_clients),
         Stage("upgrade", 40, 1, rolling_upgrade, lambda _: upgrade.build_releases()),
         Stage("soak", 60, 5, lambda seconds: soak(seconds, seed)),
@@ -320,6 +321,7 @@ def stages(night, day, seed, seeds):
         Stage("mutation", 140, 25, lambda seconds: mutation(night, seconds, seed), lambda seconds: build_mutation(seconds, seed)),
         Stage("coverage", 300, 5, lambda seconds: coverage(seconds, seed), lambda _: build("coverage", "orrery-sim")),
         Stage("fuzzing", 50, 10, fuzzing, lambda _: fuzz.build_targets("")),
+        Stage("analyzer", 60, 20, lambda seconds: analyzer(seconds, day)),
         Stage("explorer", 20, 5, explorer),
         # It ends early by a twentieth: seeds that have begun, and the reports, take some time more.
         Stage("campaign", 300, 35, lambda seconds: campaign(night, 0.95 * seconds, seed, seeds)),

@@ -8,6 +8,7 @@ clang-format checks all files. Ends with "N passed, N failed", which counts tool
 
 import argparse
 import functools
+import math
 import os
 import pathlib
 import sys
@@ -60,10 +61,14 @@ def run_clang_format(_: list[str], root: pathlib.Path = ROOT) -> list[str]:
     return complaints_of([sys.executable, str(ROOT / "tests" / "lint" / "lint.py"), "--root"], [str(root)])
 
 
-def run_clang_tidy(files: list[str], analyze_all: bool = False) -> list[str]:
+def run_clang_tidy(files: list[str], analyze_all: bool = False, seconds: float = math.inf, day: int = 0) -> list[str]:
     chosen = [path for path in files if path.endswith((".cc", ".h"))]
     analyzed = chosen if analyze_all else [path for path in recently_changed(ROOT) if not is_test(path)]
-    return clang_tidy.Checker(chosen, clang_tidy.prepare(), analyzed).findings(CPUS)
+    checker = clang_tidy.Checker(chosen, clang_tidy.prepare(), analyzed)
+    findings = checker.findings(CPUS, seconds, day)
+    if analyze_all:
+        say(f"analyzed, now or in an earlier run: {len(checker.inputs) - len(checker.not_begun)} of {len(checker.inputs)} sources")
+    return findings
 
 
 TOOLS: dict[str, Callable[[list[str]], list[str]]] = {
@@ -84,9 +89,14 @@ def check(tool: str, score: Score) -> None:
 def main() -> int:
     parser = argparse.ArgumentParser(prog="ci/lint", description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
     parser.add_argument("tools", nargs="*", help=f"any of {', '.join(TOOLS)} (default: all)")
-    parser.add_argument("--analyze-all", action="store_true", help="run the static analyzer on every file: about an hour")
+    parser.add_argument("--analyze-all", action="store_true", help="run the static analyzer on every file: hours, the first time")
+    parser.add_argument("--minutes", type=float, default=math.inf, help="with --analyze-all: begin no further source after this")
+    parser.add_argument("--day", type=int, default=0, help="with --analyze-all: each day starts at another source")
     arguments = parser.parse_args()
-    TOOLS["clang-tidy"] = functools.partial(run_clang_tidy, analyze_all=arguments.analyze_all)
+    if arguments.minutes != math.inf and not arguments.analyze_all:
+        raise Failure("--minutes needs --analyze-all")
+    TOOLS["clang-tidy"] = functools.partial(run_clang_tidy, analyze_all=arguments.analyze_all, seconds=arguments.minutes * 60,
+                                            day=arguments.day)
     score = Score(may_skip=False)
     for tool in choose(list(TOOLS), str, ",".join(arguments.tools), "tool"):
         check(tool, score)

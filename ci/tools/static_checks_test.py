@@ -145,6 +145,16 @@ class Tools(InFolder):
         self.assertEqual(self.tidy(source), "")
         self.assertIn("clang-analyzer-core.NullDereference", self.tidy(source, analyzed=[source]))
 
+    def test_an_analyzer_without_time_says_what_is_left_and_goes_on_there(self):
+        sources = self.programs(3)
+        left = []
+        with mock.patch.object(clang_tidy, "CACHE", self.folder / "cache"):
+            for _ in sources:
+                checker = clang_tidy.Checker(sources, {}, sources)
+                self.assertEqual(checker.findings(1, seconds=0), [])
+                left.append(len(checker.not_begun))
+        self.assertEqual(left, [2, 1, 0])
+
 
 if __name__ == "__main__":
     unittest.main()
