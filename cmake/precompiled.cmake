@@ -42,6 +42,10 @@ if(ORRERY_PCH)
     add_library(orrery_precompiled_${kind} OBJECT EXCLUDE_FROM_ALL ${CMAKE_BINARY_DIR}/precompiled.cc)
     target_compile_options(orrery_precompiled_${kind} PRIVATE ${ORRERY_${kind}_OPTIONS})
     target_link_libraries(orrery_precompiled_${kind} PRIVATE fmt::fmt)
+    # The cache takes an outdated precompiled header for an input of the new one. No other checkout would get the same
+    # header then, nor any object that uses it.
+    set_property(TARGET orrery_precompiled_${kind} PROPERTY CXX_COMPILER_LAUNCHER
+      sh ${CMAKE_CURRENT_LIST_DIR}/remove_output_first.sh ${CMAKE_CXX_COMPILER_LAUNCHER})
     foreach(header IN LISTS ORRERY_${kind}_HEADERS)
       # By name, not through a file in the build folder: its path would keep checkouts from sharing the compiler cache.
       target_precompile_headers(orrery_precompiled_${kind} PRIVATE "$<$<COMPILE_LANGUAGE:CXX>:<${header}$<ANGLE-R>>")
