@@ -172,5 +172,6 @@ class Checker:
         alone = rotated([path for path in pending if path in self.analyzed], day)
         sources = [unity.parse(ROOT, path, ENTRY_POINTS) for path in pending if path not in self.analyzed]
         with concurrent.futures.ThreadPoolExecutor(jobs) as pool:
-            results = [pool.map(self.check_batch, unity.plan(sources, BATCH_LINES_MAX)), pool.map(analyze, range(len(alone)), alone)]
+            results = [pool.map(self.check_batch, unity.plan(sources, BATCH_LINES_MAX)),
+                       pool.map(analyze, range(len(alone)), alone)]
             return sorted({str(one) for found in itertools.chain(*results) for one in found})

@@ -67,7 +67,8 @@ def run_clang_tidy(files: list[str], analyze_all: bool = False, seconds: float =
     checker = clang_tidy.Checker(chosen, clang_tidy.prepare(), analyzed)
     findings = checker.findings(CPUS, seconds, day)
     if analyze_all:
-        say(f"analyzed, now or in an earlier run: {len(checker.inputs) - len(checker.not_begun)} of {len(checker.inputs)} sources")
+        total = len(checker.inputs)
+        say(f"analyzed, now or in an earlier run: {total - len(checker.not_begun)} of {total} sources")
     return findings
 
 
