@@ -54,7 +54,9 @@ def comparable(name, reply):
 
 def replies(client, commands, multi=False, script=False):
     sent = [["eval", SCRIPT, 0, *words] for words in commands] if script else commands
-    got = typed(client.pipeline([["multi"], *sent, ["exec"]])[-1]) if multi else map(typed, client.pipeline(sent))
+    got = typed(client.pipeline([["multi"], *sent, ["exec"]])[-1]) if multi else list(map(typed, client.pipeline(sent)))
+    if not isinstance(got, list):  # EXEC failed as a whole.
+        got = [got] * len(commands)
     return [comparable(words[0], reply) for words, reply in zip(commands, got, strict=True)]
 
 
