@@ -10,6 +10,7 @@
 #include "cli/common/json_bytes.h"
 #include "cli/common/output.h"
 #include "cli/common/table.h"
+#include "cli/ctl/current_regions.h"
 #include "cli/ctl/placement_control.h"
 #include "runtime/base/hex.h"
 #include "runtime/fiber/scheduler.h"
@@ -231,6 +232,19 @@ void AwaitKnown(const PdSession& session, RegionId region) {
   }
 }
 
+/// Returns the region that ends at `row`, also if somebody else has just split there. Suspends.
+Result<uint64_t> SplitAt(const PdSession& session, const Bytes& row) {
+  const Deadline deadline = session.session.deadline();  // For each key: those before it stay split.
+  ORRERY_ASSIGN_OR_RETURN(const uint64_t id, session.pd.GetIds(1, deadline));
+  const Status split = session.session.admin.Split(row, RegionId(id), deadline);
+  if (split.ok()) return id;
+  if (split.code() != StatusCode::kInvalidArgument) return split;
+  const Result<RegionMap<Region>> regions = ListCurrentRegions(session.pd, session.session.admin.rpc(), deadline);
+  const Region* before = regions.ok() ? regions->FindBefore(row) : nullptr;
+  if (before == nullptr || before->end != row) return split;
+  return before->id.value();
+}
+
 /// With --region the placement driver orders it; a key alone is enough for whoever leads its region.
 Status SplitRegion(const PdSession& session) {
   ORRERY_ASSIGN_OR_RETURN(std::vector<Bytes> rows, RowKeys(session.arguments));
@@ -240,9 +254,7 @@ Status SplitRegion(const PdSession& session) {
   if (rows.empty()) return Status(StatusCode::kInvalidArgument, "specify what to split: --key, --region, or both");
   ORRERY_RETURN_IF_ERROR(CheckBorders(session, rows));
   for (const Bytes& row : rows) {
-    const Deadline deadline = session.session.deadline();  // For each key: those before it stay split.
-    ORRERY_ASSIGN_OR_RETURN(const uint64_t id, session.pd.GetIds(1, deadline));
-    ORRERY_RETURN_IF_ERROR(session.session.admin.Split(row, RegionId(id), deadline));
+    ORRERY_ASSIGN_OR_RETURN(const uint64_t id, SplitAt(session, row));
     if (session.json()) {
       Print("{}\n", DumpJson({{"region", id}, {"end_key", Hex(row)}}));
     } else {

@@ -1,4 +1,5 @@
 """Nonsense told to a cluster with a placement driver: each is refused by name, and nothing is half done."""
+import concurrent.futures
 import json
 import shutil
 import signal
@@ -212,6 +213,19 @@ class Control(Cluster):
         self.ctl("region", "split", "--key", "r")
         self.assertEqual(len(self.rows("region", "list")), 3)  # At once.
         self.no(USAGE, ["begins at raw r already"], "region", "split", "--key", "r")
+
+    def test_commands_that_split_at_the_same_keys_at_once(self):
+        self.boot()
+        keys = [word for number in range(12) for word in ("--key", f"k{number:02}")]
+        with concurrent.futures.ThreadPoolExecutor(3) as pool:
+            results = list(pool.map(lambda _: run("ctl", "region", "split", *keys, "-c", self.config), range(3)))
+        for code, output, errors in results:
+            if code == 0:
+                self.assertEqual(len(output.splitlines()), 12)
+            else:  # It came late, and did nothing.
+                self.assertEqual(output, "")
+                self.assertIn("already", errors)
+        self.assertIn(0, [code for code, _, _ in results])
 
     def test_configurations_of_other_times(self):
         """Written before the cluster had a placement driver, or for one that it never had."""
