@@ -49,7 +49,7 @@ inline Status CheckWriteId(const WriteId& id) {
   if (id.number - id.lowest_unanswered < kSessionWindow) return Status::Ok();
   return Status(StatusCode::kInvalidArgument,
                 "write " + std::to_string(id.number) + " is " + std::to_string(id.number - id.lowest_unanswered) +
-                    " ahead of the session's lowest unanswered one, allowed is less than " +
+                    " ahead of the session's lowest unanswered one; it must be less than " +
                     std::to_string(kSessionWindow));
 }
 

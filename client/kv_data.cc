@@ -92,11 +92,11 @@ constexpr auto kAnyRegion = [](const Region&) { return true; };
 Status ScanRequest::Validate() const {
   if (limit == 0 || limit > kScanPairsMax) {
     return Status(StatusCode::kInvalidArgument,
-                  "limit is " + std::to_string(limit) + ", allowed is 1 to " + std::to_string(kScanPairsMax));
+                  "limit is " + std::to_string(limit) + "; it must be 1 to " + std::to_string(kScanPairsMax));
   }
   if (bytes_max == 0 || bytes_max > kScanBytesMax) {
     return Status(StatusCode::kInvalidArgument,
-                  "bytes_max is " + std::to_string(bytes_max) + ", allowed is 1 to " + std::to_string(kScanBytesMax));
+                  "bytes_max is " + std::to_string(bytes_max) + "; it must be 1 to " + std::to_string(kScanBytesMax));
   }
   return CheckOrder(start, end);
 }

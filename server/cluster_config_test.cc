@@ -151,7 +151,7 @@ TEST_CASE("Cluster configuration: errors name file, line and key") {
   CHECK(ErrorOf("cluster_id = 1\n[raft]\npre_vote = 3") ==
         "cluster.toml:3: raft.pre_vote: is an integer, must be true or false");
   CHECK(ErrorOf("cluster_id = 1\n[raft]\ntick_ms = -3") ==
-        "cluster.toml:3: raft.tick_ms: is -3, allowed is 1 to 10000 ms");
+        "cluster.toml:3: raft.tick_ms: is -3; it must be 1 to 10000 ms");
   CHECK(ErrorOf("cluster_id = 1\n[[store]]\nid = 1\naddress = \"here\"") ==
         "cluster.toml:4: store.address: \"here\" is not host:port");
   CHECK(ErrorOf("cluster_id = 1\n[[store]]\nid = 1\naddress = \"h:70000\"") ==
@@ -172,7 +172,7 @@ TEST_CASE("Cluster configuration: one store or one address twice is refused") {
 
 TEST_CASE("Cluster configuration: values out of their range and syntax errors are refused") {
   CHECK(ErrorOf(std::string(kGood) + "requests_max = 0\n") ==
-        "cluster.toml:23: limits.requests_max: is 0, allowed is 1 to 1000000");
+        "cluster.toml:23: limits.requests_max: is 0; it must be 1 to 1000000");
   CHECK(ErrorOf("cluster_id = = 1").find("cluster.toml:1: ") == 0);
   CHECK(ErrorOf("cluster_id = 1\n[*]\n").find("cluster.toml:2: ") == 0);
 }
@@ -226,7 +226,7 @@ TEST_CASE("Cluster configuration: roles say who holds the placement driver") {
   CHECK(ErrorOf(placed(R"(["store"])", "[placement]\nreplicas = 3\n")) ==
         "cluster.toml:9: placement: no store has the role \"pd\", so there is no placement driver");
   CHECK(ErrorOf(placed(R"(["store", "pd"])", "[placement]\nreplicas = 0\n")) ==
-        "cluster.toml:10: placement.replicas: is 0, allowed is 1 to 9");
+        "cluster.toml:10: placement.replicas: is 0; it must be 1 to 9");
 }
 
 TEST_CASE("Cluster configuration: a key of an earlier release is ignored") {

@@ -86,7 +86,7 @@ TEST_CASE("Configuration knobs: the ends of every range are allowed, one step be
     const std::string place = "c.toml:5: " + std::string(knob.key) + ": is ";
     for (const std::string& value : {std::to_string(static_cast<int64_t>(knob.low) - 1), std::to_string(knob.high + 1),
                                      std::string("9223372036854775807")}) {
-      CHECK(ErrorOf(knob, value).starts_with(place + value + ", allowed is "));
+      CHECK(ErrorOf(knob, value).starts_with(place + value + "; it must be "));
     }
     CHECK(ErrorOf(knob, "1.5") == place + "a float, must be an integer");
     CHECK(ErrorOf(knob, "\"1\"") == place + "a string, must be an integer");

@@ -175,7 +175,7 @@ int64_t TableReader::CheckInteger(const toml::node& node, std::string_view key, 
     return fallback;
   }
   if (*number >= low && *number <= high) return *number;
-  Complain(node, key, fmt::format("is {}, allowed is {} to {}{}{}", *number, low, high, unit.empty() ? "" : " ", unit));
+  Complain(node, key, fmt::format("is {}; it must be {} to {}{}{}", *number, low, high, unit.empty() ? "" : " ", unit));
   return fallback;
 }
 

@@ -146,11 +146,11 @@ TEST_CASE("Capsule: unknown and missing fields are named with their line") {
 }
 
 TEST_CASE("Capsule: values out of range are named") {
-  CHECK(Contains(Complaint(With("stores = 3", "stores = 12")), "cluster.stores: is 12, allowed is 1 to 9"));
+  CHECK(Contains(Complaint(With("stores = 3", "stores = 12")), "cluster.stores: is 12; it must be 1 to 9"));
   CHECK(Contains(Complaint(With("\"store2\"]", "\"store9\"]")), "fault.kill#3: targets: there is no store9"));
   CHECK(Contains(Complaint(With("kind = \"kill\"", "kind = \"kil\"")), "fault.kind: \"kil\" is not known"));
   CHECK(Contains(Complaint(With("at_seconds = 1.5", "at_seconds = 15")), "the safety phase has 12.345678901 s"));
-  CHECK(Contains(Complaint(With("operation = 4", "operation = 0")), "fault.operation: is 0, allowed is 1 to "));
+  CHECK(Contains(Complaint(With("operation = 4", "operation = 0")), "fault.operation: is 0; it must be 1 to "));
   CHECK(Contains(Complaint(With("how = \"power_loss\"", "how = \"fire\"")), "how: is \"fire\", must be one of"));
   CHECK(Contains(Complaint(With("log_sync#3", "log_snyc#3")),
                  "fault.anchor: \"store1 boot2 log_snyc#3\" is not an anchor"));

@@ -44,7 +44,7 @@ lasts_seconds = 2
 TEST_CASE("Scenario: errors name file, line and key") {
   CHECK(ErrorOf("title = \"x\"\nsped = 1") == "s.toml:2: sped: unknown key");
   CHECK(ErrorOf("title = 3") == "s.toml:1: title: is an integer, must be a string");
-  CHECK(ErrorOf("title = \"x\"\n[cluster]\nstores = 10") == "s.toml:3: cluster.stores: is 10, allowed is 1 to 9");
+  CHECK(ErrorOf("title = \"x\"\n[cluster]\nstores = 10") == "s.toml:3: cluster.stores: is 10; it must be 1 to 9");
   CHECK(ErrorOf("title = \"x\"\n[cluster]\nstores = [5, 3]") ==
         "s.toml:3: cluster.stores: has its low end above its high end");
   CHECK(ErrorOf("title = \"x\"\n[run]\nsafety_seconds = \"long\"") ==

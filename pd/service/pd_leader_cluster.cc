@@ -57,7 +57,7 @@ Result<uint32_t> PdLeader::Register(const Registration& store, const StoreProgra
     ORRERY_RETURN_IF_ERROR(ConfirmLeadership());
     return Status(StatusCode::kConflict,
                   "store " + ToString(id) + " holds data, but this placement driver has no record of it: it was " +
-                      "initialised anew after the cluster's own was lost, and would reuse ids and timestamps");
+                      "created again after the cluster's own was lost, and would reuse ids and timestamps");
   }
   ORRERY_RETURN_IF_ERROR(Decide(decide, Basis::kLocalState));
   return to_prepare;

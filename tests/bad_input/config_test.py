@@ -33,10 +33,10 @@ class ClusterToml(Case):
 
     def test_values_out_of_range(self):
         self.wrong("cluster_id = 0\n" + STORE, 1, "cluster_id: must be at least 1")
-        self.wrong(BASE + "[raft]\nelection_ticks = 1\n", 6, "raft.election_ticks: is 1, allowed is 2 to 100000")
-        self.wrong(BASE + "[raft]\ntick_ms = -1\n", 6, "raft.tick_ms: is -1, allowed is 1 to 10000 ms")
-        self.wrong(BASE + "[storage]\nblock_bytes = 1\n", 6, "storage.block_bytes: is 1, allowed is 512 to 1048576")
-        self.wrong(BASE + "[limits]\nrequests_max = 0\n", 6, "limits.requests_max: is 0, allowed is 1 to 1000000")
+        self.wrong(BASE + "[raft]\nelection_ticks = 1\n", 6, "raft.election_ticks: is 1; it must be 2 to 100000")
+        self.wrong(BASE + "[raft]\ntick_ms = -1\n", 6, "raft.tick_ms: is -1; it must be 1 to 10000 ms")
+        self.wrong(BASE + "[storage]\nblock_bytes = 1\n", 6, "storage.block_bytes: is 1; it must be 512 to 1048576")
+        self.wrong(BASE + "[limits]\nrequests_max = 0\n", 6, "limits.requests_max: is 0; it must be 1 to 1000000")
         self.wrong(BASE + "[raft]\nheartbeat_ticks = 20\n", 6, "raft.heartbeat_ticks: is 20, must be at most 9")
         self.wrong(BASE + "[storage]\nwal_bytes_max = 65536\n", 6, "storage.wal_bytes_max: is 65536, must be at least")
 

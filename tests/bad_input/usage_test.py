@@ -60,7 +60,7 @@ class CommandLine(Case):
     def test_workloads(self):
         path = self.write("c.toml", NO_CLUSTER)
         self.wrong(['workload "nope" is not known', "register, set, counter, batch"], "workload", "run", "nope", "-c", path)
-        self.wrong(["clients is 0, allowed is 1 to 1000"], "workload", "run", "set", "--clients", 0, "-c", path)
+        self.wrong(["clients is 0; it must be 1 to 1000"], "workload", "run", "set", "--clients", 0, "-c", path)
         self.wrong(["keys is 0"], "workload", "run", "set", "--keys", 0, "-c", path)
 
     def test_input_files(self):

@@ -18,7 +18,7 @@ constexpr int32_t kSketchWidthMax = 1 << 20;
 
 Status CheckAtMost(const char* what, int64_t value, int64_t max, int64_t min = 0) {
   if (value >= min && value <= max) return Status::Ok();
-  return Status(StatusCode::kInvalidArgument, fmt::format("{} is {}, allowed is {} to {}", what, value, min, max));
+  return Status(StatusCode::kInvalidArgument, fmt::format("{} is {}; it must be {} to {}", what, value, min, max));
 }
 
 Result<std::optional<FrequencySketch>> SketchOf(int32_t depth, int32_t width, Context& context) {
