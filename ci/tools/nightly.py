@@ -222,7 +222,8 @@ def clients(seconds, seed):
         command = [sys.executable, ROOT / "tests" / "clients" / f"{name}_test.py", program("orrery"), BUILD / "clients"]
         run_logged(command, f"clients-{name}.log", seconds + 2400)
     differential = ROOT / "tests" / "clients" / "redis_differential" / "differential_test.py"
-    run_logged([sys.executable, differential, program("orrery"), "--rounds", "1000"], "clients-redis_differential.log", seconds + 2400)
+    run_logged([sys.executable, differential, program("orrery"), "--seed", seed, "--rounds", min(1000, int(seconds))],
+               "clients-redis_differential.log", seconds + 2400)
     served = ROOT / "tests" / "clients" / "served_test.py"
     run_logged([sys.executable, served, program("orrery-sim"), BUILD / "clients", "--seed", seed], "clients-served.log",
                seconds + 2400)
@@ -307,7 +308,7 @@ def stages(night, day, seed, seeds):
     """Those that cannot stop early come first, so that the later ones make up for an overrun."""
     return [
         Stage("tests", 540, 0, tests, lambda _: build("release", "all", "benchmarks")),
-        Stage("clients", 180, 0, lambda seconds: clients(seconds, seed), build_clients),
+        Stage("clients", 180, 8, lambda seconds: clients(seconds, seed), build_clients),
         Stage("upgrade", 40, 1, rolling_upgrade, lambda _: upgrade.build_releases()),
         Stage("soak", 60, 5, lambda seconds: soak(seconds, seed)),
         Stage("models", 90, 5, lambda seconds: models(seconds, day)),

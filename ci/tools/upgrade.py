@@ -20,7 +20,7 @@ from common import BUILD, Failure, Worktree, build, capture, free_ports, fresh_f
 from resp import Redis
 
 RELEASES = {"0.1.0": "00001bd", "0.2.0": "8c1809c"}
-# Half the time of an optimized build. Warnings are off because they differ by optimization level, and a release cannot be fixed.
+# Warnings are off because they differ by optimization level, and a release cannot be fixed.
 QUICK_BUILD = ("-DCMAKE_BUILD_TYPE=Quick", "-DCMAKE_CXX_FLAGS_QUICK=-Og -w")
 FOLDER = BUILD / "upgrade"
 SETTINGS = "[placement]\nsplit_bytes = 262144\n[raft]\nlog_entries_max = 50\nlog_entries_min = 10\n"

@@ -14,13 +14,15 @@ import subprocess
 import sys
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
-from commands import READ_ALL, draw
+from commands import KEYS, READ_ALL, draw
 
 from clients_test import dev_cluster, skip
 from common import free_ports, start, stop
 from resp import Redis
 
 ROUND_COMMANDS = 300
+# Scans step over the retained versions of all earlier rounds, until an EXEC with several of them meets its time limit.
+ROUNDS_PER_CLUSTER = 50
 UNORDERED = {"keys", "hkeys", "hvals", "smembers", "sinter", "sunion", "sdiff", "spop", "srandmember", "hrandfield"}
 SCRIPT = "return redis.pcall(unpack(ARGV))"
 
@@ -39,8 +41,11 @@ def pairs(items):
     return sorted(zip(items[::2], items[1::2], strict=True), key=repr)
 
 
-def comparable(name, reply):
+def comparable(words, reply):
     """Removes the differences that docs/redis.md lists, in the rows that the comments name."""
+    name = words[0]
+    if name == "sort" and "alpha" in words and isinstance(reply, str):
+        return reply.partition("\0")[0]  # "Order"
     if name[0] == "z" and isinstance(reply, str) and re.fullmatch(r"-?\d+(\.\d+)?(e.\d+)?", reply) and not reply.isdigit():
         return repr(float(reply))  # "Scores"
     if not isinstance(reply, list):
@@ -49,7 +54,7 @@ def comparable(name, reply):
         return [reply[0], pairs(reply[1]) if name == "hscan" else sorted(reply[1])]
     if name in UNORDERED or name == "hgetall":  # "Order"
         return pairs(reply) if name == "hgetall" else sorted(reply)
-    return [comparable(name, part) for part in reply]
+    return [comparable(words, part) for part in reply]
 
 
 def replies(client, commands, multi=False, script=False):
@@ -57,12 +62,19 @@ def replies(client, commands, multi=False, script=False):
     got = typed(client.pipeline([["multi"], *sent, ["exec"]])[-1]) if multi else list(map(typed, client.pipeline(sent)))
     if not isinstance(got, list):  # EXEC failed as a whole.
         got = [got] * len(commands)
-    return [comparable(words[0], reply) for words, reply in zip(commands, got, strict=True)]
+    return [comparable(words, reply) for words, reply in zip(commands, got, strict=True)]
+
+
+def with_preparation(words):
+    if "nosort" in words:  # "Order": a set comes in the server's own order, so the type is asked for first.
+        return [["type", words[1]], words]
+    if words[0] == "dbsize":  # Redis counts an expired key until a command touches it or its own sweep finds it.
+        return [["exists", *KEYS], words]
+    return [words]
 
 
 def differences(redis, store, commands, **how):
-    # "Order": SORT BY nosort returns a set in the server's own order, so the type is asked for first.
-    commands = [sent for words in commands for sent in ([["type", words[1]], words] if "nosort" in words else [words])]
+    commands = [sent for words in commands for sent in with_preparation(words)]
     wanted, got = replies(redis, commands, **how), replies(store, commands, **how)
     return [(words, wanted[at], got[at]) for at, words in enumerate(commands)
             if wanted[at] != got[at] and not ("nosort" in words and wanted[at - 1] == ("+", "set"))]
@@ -109,16 +121,7 @@ def run_round(dice, redis, stores, found, scripts, create_consumers):
             return
 
 
-def main():
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("orrery")
-    parser.add_argument("--seed", type=int, default=1)
-    parser.add_argument("--rounds", type=int, default=20, help="1000 for a nightly run")
-    parser.add_argument("--no-scripts", action="store_true", help="send nothing through EVAL")
-    options = parser.parse_args()
-    if not shutil.which("redis-server"):
-        skip("redis-server is not installed")
-    found = collections.defaultdict(list)
+def run_rounds(options, rounds, dice, found):
     with dev_cluster(options.orrery, redis=True) as cluster:
         port = free_ports(1)
         server = start(["redis-server", "--bind", "127.0.0.1", "--port", port, "--dir", cluster.folder, "--save", ""],
@@ -127,11 +130,25 @@ def main():
             redis = Redis(port, wait=True)
             stores = [Redis(cluster.redis_port(store), wait=True) for store in cluster.stores]
             create_consumers = creates_idle_consumers(redis)
-            dice = random.Random(options.seed)
-            for _ in range(options.rounds):
+            for _ in range(rounds):
                 run_round(dice, redis, stores, found, not options.no_scripts, create_consumers)
         finally:
             stop(server)
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("orrery")
+    parser.add_argument("--seed", type=int, default=1)
+    parser.add_argument("--rounds", type=int, default=20)
+    parser.add_argument("--no-scripts", action="store_true", help="send nothing through EVAL")
+    options = parser.parse_args()
+    if not shutil.which("redis-server"):
+        skip("redis-server is not installed")
+    found = collections.defaultdict(list)
+    dice = random.Random(options.seed)
+    for done in range(0, options.rounds, ROUNDS_PER_CLUSTER):
+        run_rounds(options, min(ROUNDS_PER_CLUSTER, options.rounds - done), dice, found)
     for _, examples in sorted(found.items()):
         print(f"{len(examples):4} x {min(examples, key=len)[:500]}")
     print(f"seed {options.seed}, {options.rounds} rounds: {sum(map(len, found.values()))} differences of {len(found)} kinds")
