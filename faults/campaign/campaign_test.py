@@ -122,7 +122,9 @@ def cut_off_then_resumed(lab):
     base = ["--scenarios", "tiny,long", "--seeds", 1, "--canary-seeds", 0, "--out", out]
     ledger = lab.folder / "again-nights"
     code, text = lab.run(*base, "--wall-limit", 0.6, "--label", "first", "--ledger", ledger)
-    check("one of two seeds is cut off", code == 15 and "undecided/wall-limit" in text, text)
+    # On a busy machine the tiny one is cut off too.
+    cut_off = [r["scenario"] for r in lab.results("again") if r["outcome"] == "wall-limit"]
+    check("the long seed is cut off", code == 15 and "undecided/wall-limit" in text and "long" in cut_off, text)
     pipeline = xml.etree.ElementTree.parse(out / "junit.xml").getroot()
     check("JUnit: a seed that was cut off is a failure", pipeline.find(".//testcase[@classname='long']/failure") is not None)
     code, text = lab.run(*base, "--resume", "--label", "second", "--ledger", ledger)
@@ -130,8 +132,9 @@ def cut_off_then_resumed(lab):
     nights = json.loads((ledger / "ledger.json").read_text())["nights"]
     check("the ledger has one night of it, without what was cut off",
           [(night["seeds"], night["failures"]) for night in nights] == [(2, {})], nights)
-    check("--resume runs it again, and its second line stands", code == 0 and "1 were cut off and are run again" in text and
-          "2 seeds are finished" not in text and [r["scenario"] for r in results].count("long") == 2, text)
+    check("--resume runs it again, and its second line stands", code == 0 and
+          f"{2 - len(cut_off)} seeds are finished already, {len(cut_off)} were cut off and are run again" in text and
+          sorted(r["scenario"] for r in results) == sorted(["tiny", "long", *cut_off]), text)
     folder = lab.folder / "all-in-one"
     code, text = lab.run("--scenarios", "tiny", "--seeds", 2, "--canary-seeds", 0, "--out", folder, "--ledger", folder)
     check("results and ledger may share a folder", code == 0 and (folder / "ledger.json").exists(), text)
