@@ -73,6 +73,7 @@ class StoreNode final : public Node {
                                             .log = config_.options.log,
                                             .commit_observer = config_.commit_observer,
                                             .format_max = config_.version_max}));
+    if (config_.on_directory_open) ORRERY_RETURN_IF_ERROR(config_.on_directory_open());
     StoreData& data =
         data_.emplace(StoreData::Parts{.runtime = runtime_,
                                        .config = config_,

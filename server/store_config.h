@@ -1,6 +1,7 @@
 #pragma once
 
 #include <algorithm>
+#include <functional>
 #include <map>
 #include <set>
 #include <string>
@@ -156,6 +157,8 @@ struct StoreConfig {
   /// The cluster's mode is ClusterTlsMode::kRequire, so `ctl` answers nobody without a certificate.
   bool requires_certificates = false;
   std::vector<std::string> redis_redeliver_prefixes = {};
+  /// Called once the data directory holds this store; an error ends the node. Does not suspend. May be empty.
+  std::function<Status()> on_directory_open = nullptr;
 
   Status Validate() const;
 };

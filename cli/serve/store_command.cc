@@ -38,7 +38,8 @@ struct StoreArguments {
   std::string config_path;
   uint64_t id = 0;
   bool is_new = false;
-  bool only_pd = false;  ///< `orrery pd`.
+  std::string new_marker;  ///< Empty: none.
+  bool only_pd = false;    ///< `orrery pd`.
   std::string address;
   std::string listen_address;
   std::vector<std::string> labels;  ///< NAME=VALUE.
@@ -86,6 +87,18 @@ Result<StoreConfig> ConfigOf(ClusterConfig cluster, const StoreArguments& argume
     config.placement.labels[label.substr(0, equals)] = label.substr(equals + 1);
   }
   return config;
+}
+
+/// --new-if. A start that fails before the store exists leaves the file for the next one.
+void CreateIfMarked(const std::string& marker, StoreConfig& config) {
+  if (std::error_code absent; marker.empty() || !std::filesystem::exists(marker, absent)) return;
+  config.start = StartMode::kNew;
+  config.on_directory_open = [marker]() -> Status {
+    std::error_code error;
+    std::filesystem::remove(marker, error);
+    if (!error) return Status::Ok();
+    return {StatusCode::kInvalidArgument, "--new-if: cannot remove " + marker + ": " + error.message()};
+  };
 }
 
 /// What Redis' clients must say: the first line of the file that the configuration names.
@@ -187,6 +200,7 @@ Status RunStore(const StoreArguments& arguments) {
   ORRERY_ASSIGN_OR_RETURN(StoreConfig config, ConfigOf(cluster, arguments));
   ORRERY_RETURN_IF_ERROR(CheckRoles(config, arguments));
   if (arguments.only_pd) config.stores_data = false;
+  CreateIfMarked(arguments.new_marker, config);
   ORRERY_ASSIGN_OR_RETURN(config.redis_password, RedisPassword(cluster));
   config.auth.derive_key = DerivePasswordKey;
   ORRERY_ASSIGN_OR_RETURN(RealOptions options, ProcessOptions(cluster, config, arguments));
@@ -246,6 +260,10 @@ void AddProcessCommand(CLI::App& app, Action& action, const char* name, const ch
   store->add_option("--id", arguments->id, "Id of this store")->required()->check(StoreIdCheck());
   store->add_flag("--new", arguments->is_new, "Create the data directory; without this flag, an empty one is an error");
   store
+      ->add_option("--new-if", arguments->new_marker, "As --new if this file exists; it is removed once the store does")
+      ->type_name("FILE")
+      ->check(NotEmptyCheck());
+  store
       ->add_option("--address", arguments->address,
                    "Advertised host:port, for a store that has moved or is not in the configuration")
       ->check(AddressCheck());
@@ -272,8 +290,10 @@ void AddProcessCommand(CLI::App& app, Action& action, const char* name, const ch
     action = [arguments] {
       const Status status = RunStore(*arguments);
       if (!status.ok()) Print(stderr, "orrery: store {}: {}\n", arguments->id, status.ToString());
+      // An address that the machine lacks may come later, but at a first start by hand it is a mistake.
+      if (status.code() == StatusCode::kUnavailable && arguments->is_new) return static_cast<int>(kExitUsage);
       // What is not found here is a store's data: the start is refused.
-      return status.code() == StatusCode::kNotFound ? kExitRefused : ExitCodeOf(status);
+      return status.code() == StatusCode::kNotFound ? static_cast<int>(kExitRefused) : ExitCodeOf(status);
     };
   });
 }

@@ -9,11 +9,11 @@ using boost::asio::ip::tcp;
 
 namespace {
 
-/// Somebody else is there; the address is not one of this machine, or not for us; anything else.
+/// Somebody else is there; the machine lacks the address, perhaps only while it boots; it is not for us; anything else.
 StatusCode ListenCode(const boost::system::error_code& error) {
   if (error == boost::asio::error::address_in_use) return StatusCode::kAlreadyExists;
-  const bool not_ours = error == boost::system::errc::address_not_available ||
-                        error == boost::asio::error::access_denied || error == boost::system::errc::permission_denied;
+  if (error == boost::system::errc::address_not_available) return StatusCode::kUnavailable;
+  const bool not_ours = error == boost::asio::error::access_denied || error == boost::system::errc::permission_denied;
   return not_ours ? StatusCode::kInvalidArgument : StatusCode::kIoError;
 }
 
@@ -55,9 +55,8 @@ Result<tcp::endpoint> ResolveBlocking(std::string_view address) {
   boost::system::error_code error;
   const auto found = resolver.resolve(parts.host, parts.port, error);
   if (error || found.empty()) {
-    const bool unknown = error == boost::asio::error::host_not_found || error == boost::asio::error::no_data;
-    return Status(unknown ? StatusCode::kInvalidArgument : StatusCode::kIoError,
-                  "address \"" + std::string(address) + "\": " + error.message());
+    // At boot, a name is unknown until the network is up.
+    return Status(StatusCode::kUnavailable, "address \"" + std::string(address) + "\": " + error.message());
   }
   return found.begin()->endpoint();
 }

@@ -16,14 +16,14 @@ struct HostPort {
 
 /// kInvalidArgument names the address.
 Result<HostPort> ParseAddress(std::string_view address);
-/// Looks the host up, which may block (at start-up only). kInvalidArgument or kIoError name the address.
+/// Looks the host up, which may block (at start-up only). kInvalidArgument or kUnavailable name the address.
 Result<boost::asio::ip::tcp::endpoint> ResolveBlocking(std::string_view address);
 /// The endpoint if the host is a number; else kNotFound (a name, to be looked up) or kInvalidArgument.
 Result<boost::asio::ip::tcp::endpoint> ParseNumericAddress(std::string_view address);
 std::string ToString(const boost::asio::ip::tcp::endpoint& endpoint);
 
-/// Binds and listens, non-blocking. kAlreadyExists: "listen on 127.0.0.1:80: Address already in use". kInvalidArgument:
-/// the address is not this machine's, or needs privileges. kIoError.
+/// Binds and listens, non-blocking. kAlreadyExists: "listen on 127.0.0.1:80: Address already in use". kUnavailable:
+/// the address is not this machine's, or not yet. kInvalidArgument: it needs privileges. kIoError.
 Result<boost::asio::ip::tcp::acceptor> BindAndListen(boost::asio::io_context& io, std::string_view address);
 
 }  // namespace orrery

@@ -33,10 +33,10 @@ TEST_CASE("Address: a port in use is told with its address") {
   CHECK(second.message() == "listen on " + address + ": Address already in use");
 }
 
-TEST_CASE("Address: one that is not this machine's is the caller's mistake") {
+TEST_CASE("Address: one that is not this machine's may still come") {
   boost::asio::io_context io;
   const Status status = BindAndListen(io, "192.0.2.1:0").status();  // Reserved for documentation (RFC 5737).
-  CHECK(status.code() == StatusCode::kInvalidArgument);
+  CHECK(status.code() == StatusCode::kUnavailable);
   CHECK(status.message().find("listen on 192.0.2.1:0: ") == 0);
 }
 

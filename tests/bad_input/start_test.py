@@ -9,7 +9,7 @@ import socket
 
 import harness
 from clusters import DevCluster
-from harness import ABSENT, Case, Cluster, REFUSED, STORAGE, USAGE, flip, free_ports, run
+from harness import ABSENT, Case, Cluster, REFUSED, STORAGE, UNAVAILABLE, USAGE, flip, free_ports, run
 
 SMALL = """
 [storage]
@@ -162,6 +162,17 @@ class Refused(Cluster):
         self.start(3)
         self.assertEqual(self.get("k"), "v")
         self.await_true(lambda: run("ctl", "checksum", "-c", self.config)[0] == 0, "the replicas do not become equal")
+
+    def test_a_service_survives_a_late_address_and_keeps_its_marker_until_the_store_exists(self):
+        marker = self.write("new-1", "")
+        service = ["-c", self.config, "--id", 1, "--new-if", marker]
+        for late in ("--listen-address", "--status-address"):
+            self.start_refused(UNAVAILABLE, ["listen on 192.0.2.1:1"], *service, late, "192.0.2.1:1")
+            self.assertTrue(os.path.exists(marker))
+        self.start(1, "--new-if", marker)
+        self.await_true(lambda: not os.path.exists(marker), "the marker is removed")
+        self.assertEqual(self.kill(1, signal.SIGTERM), 0)
+        self.start_refused(REFUSED, [self.path("empty")], *service, "--data-dir", self.path("empty"))
 
     def test_clients_and_init_of_another_cluster(self):
         self.boot()

@@ -15,7 +15,11 @@ class Package(ClusterCase):
         self.assertIn("librocksdb", must(["dpkg-deb", "--field", package, "Depends"], "dpkg-deb"))
         must(["dpkg-deb", "--extract", package, self.folder], "dpkg-deb")
         prefix, port = self.folder / "usr", free_ports(6)
-        self.assertIn("orrery store", (prefix / "lib/systemd/system/orrery@.service").read_text())
+        unit = "lib/systemd/system/orrery@.service"
+        self.assertIn("ExecStart=/usr/bin/orrery store", (prefix / unit).read_text())
+        self.assertIn("systemctl stop", must(["dpkg-deb", "--info", package, "prerm"], "dpkg-deb"))
+        must(["cmake", "--install", BUILD / "deploy", "--prefix", self.folder / "opt"], "cmake --install")
+        self.assertIn(f"ExecStart={self.folder}/opt/bin/orrery store", (self.folder / "opt" / unit).read_text())
         must([prefix / "bin/orrery-sim", "run", "--scenario", "quiet", "--seed", 1], "orrery-sim", cwd=self.folder)
         must(["cmake", "-S", prefix / "share/orrery/examples/cluster", "-B", "example", f"-DCMAKE_PREFIX_PATH={prefix}"],
              "cmake", cwd=self.folder)
