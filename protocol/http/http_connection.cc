@@ -41,6 +41,7 @@ void HttpConnection::Serve(ByteView received) {
   HttpReader reader(options_.limits);
   reader.Feed(received);
   for (uint32_t left = options_.requests_max; left > 0; --left) {
+    idle_since_ = runtime_.clock.Now();
     Result<std::optional<HttpRequest>> request = Read(reader);
     if (!request.ok()) return Refuse(request.status());
     if (!*request) return;

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <functional>
+#include <optional>
 #include <string_view>
 
 #include "protocol/http/http_message.h"
@@ -34,6 +35,8 @@ class HttpConnection {
   void Serve(ByteView received = {});
   /// The request under way is the last one; without one the connection ends now.
   void Shutdown();
+  /// Since when it has waited for a request, or for the rest of one; nothing while it answers.
+  std::optional<Instant> idle_since() const { return answering_ ? std::nullopt : idle_since_; }
 
  private:
   Result<std::optional<HttpRequest>> Read(HttpReader& reader) const;
@@ -44,6 +47,7 @@ class HttpConnection {
   const HttpHandler& handler_;
   const HttpConnectionOptions& options_;
   Stream& stream_;
+  std::optional<Instant> idle_since_;
   bool answering_ = false;
   bool ending_ = false;
 };

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <map>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -13,7 +14,7 @@ namespace orrery {
 class StreamListener;
 
 struct HttpDoorOptions {
-  /// Connections served at a time; further ones wait until one of these ends.
+  /// Connections served at a time; a further one takes the place of the one that has been idle longest.
   size_t connections_max = 16;
   HttpConnectionOptions connection;
 };
@@ -37,11 +38,13 @@ class HttpDoor {
            const HttpDoorOptions& options);
 
   void Accept();
+  void MakeRoom();
 
   Runtime& runtime_;
   HttpDoorOptions options_;
   HttpHandler handler_;
   std::unique_ptr<StreamListener> listener_;
+  std::map<uint64_t, HttpConnection*> serving_;
   TaskGroup connections_;
   Task accepting_;
 };

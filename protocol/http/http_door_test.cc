@@ -139,6 +139,22 @@ TEST_CASE("HttpDoor: hostile clients cost bounded memory, and keep others waitin
   }
 }
 
+TEST_CASE("HttpDoor: idle connections make room for a new one") {
+  for (const ByteView sent : {"", "GET / HTT", "GET / HTTP/1.1\r\n\r\n"}) {
+    CAPTURE(sent);
+    DoorWorld test(3);
+    for (size_t i = 0; i < 2 * kConnectionsMax; ++i) {
+      test.Spawn(kHostile, [sent](Runtime& runtime) { Ask(runtime, sent); });
+    }
+    test.world.RunFor(milliseconds(100));
+    std::string answer;
+    test.Spawn(kClient,
+               [&](Runtime& runtime) { answer = Ask(runtime, "GET / HTTP/1.1\r\nConnection: close\r\n\r\n"); });
+    test.world.RunFor(seconds(1));
+    CHECK(answer.substr(0, 15) == "HTTP/1.1 200 OK");
+  }
+}
+
 TEST_CASE("HttpDoor: what is no HTTP is told so") {
   DoorWorld test(2);
   std::string answer;
