@@ -17,9 +17,11 @@ uint64_t CgroupMemoryLimit(const std::string& membership, const std::string& roo
        std::getline(groups, id, ':') && std::getline(groups, controllers, ':') && std::getline(groups, path);) {
     if (!controllers.empty() && controllers != "memory") continue;
     for (std::filesystem::path group = path;; group = group.parent_path()) {
-      std::ifstream file(controllers.empty() ? root + group.string() + "/memory.max"
-                                             : root + "/memory" + group.string() + "/memory.limit_in_bytes");
-      if (uint64_t limit = 0; file >> limit && limit > 0) lowest = std::min(lowest, limit);
+      // Above memory.high, processes are throttled.
+      for (const char* name : {"/memory.max", "/memory.high", "/memory.limit_in_bytes"}) {
+        std::ifstream file(root + (controllers.empty() ? "" : "/memory") + group.string() + name);
+        if (uint64_t limit = 0; file >> limit && limit > 0) lowest = std::min(lowest, limit);
+      }
       if (group == group.parent_path()) break;
     }
   }

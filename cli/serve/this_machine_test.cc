@@ -21,6 +21,8 @@ TEST_CASE("CgroupMemoryLimit: the lowest limit of a group and its ancestors coun
   write("/a/memory.max", "5000\n");
   write("/memory.max", "7000\n");
   CHECK(CgroupMemoryLimit(root + "/two", root) == 5000);
+  write("/a/b/memory.high", "4000\n");
+  CHECK(CgroupMemoryLimit(root + "/two", root) == 4000);
   write("/one", "5:cpu,cpuacct:/a\n4:memory:/c\n");
   write("/memory/c/memory.limit_in_bytes", "6000\n");
   CHECK(CgroupMemoryLimit(root + "/one", root) == 6000);
