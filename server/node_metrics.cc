@@ -104,7 +104,9 @@ void WriteSyncs(const Store& store, MetricsText& text) {
 void WriteDisk(const DiskWatch& disk, MetricsText& text) {
   text.Gauge("orrery_disk_slow", "1 while an fsync is overdue, and for 10 s afterwards.");
   text.Add(disk.slow() ? 1 : 0);
-  text.Gauge("orrery_fsync_waiting_milliseconds", "How long writes have waited without any fsync completing.");
+  text.Gauge("orrery_fsync_waiting_seconds", "How long writes have waited without any fsync completing.");
+  text.AddSeconds(static_cast<uint64_t>(disk.sync_waiting() / microseconds(1)));
+  text.Gauge("orrery_fsync_waiting_milliseconds", "The same in milliseconds.");
   text.Add(static_cast<uint64_t>(disk.sync_waiting() / milliseconds(1)));
 }
 

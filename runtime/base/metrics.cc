@@ -76,6 +76,12 @@ void MetricsText::Add(uint64_t value, const Labels& labels) {
   Line("", labels, std::to_string(value));
 }
 
+void MetricsText::AddSeconds(uint64_t micros, const Labels& labels) {
+  constexpr uint64_t kPerSecond = 1'000'000;
+  const std::string fraction = std::to_string(kPerSecond + micros % kPerSecond).substr(1);
+  Line("", labels, std::to_string(micros / kPerSecond) + "." + fraction);
+}
+
 void MetricsText::Add(const Histogram& histogram, const Labels& labels) {
   uint64_t at_most = 0;
   auto bound = static_cast<double>(histogram.first_bound());

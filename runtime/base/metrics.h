@@ -47,6 +47,8 @@ class MetricsText {
 
   /// Of a counter or gauge. Values of labels may be any text.
   void Add(uint64_t value, const Labels& labels = {});
+  /// The same for a family in seconds.
+  void AddSeconds(uint64_t micros, const Labels& labels = {});
   void Add(const Histogram& histogram, const Labels& labels = {});
 
   std::string Take() && { return std::move(text_); }

@@ -5,6 +5,13 @@
 namespace orrery {
 namespace {
 
+TEST_CASE("Metrics: microseconds are written as seconds") {
+  MetricsText text;
+  text.Gauge("wait_seconds", "Help.");
+  text.AddSeconds(12'000'340);
+  CHECK(std::move(text).Take().ends_with("wait_seconds 12.000340\n"));
+}
+
 TEST_CASE("Histogram: each value falls into the first step that takes it") {
   Histogram histogram(100, 3);  // 100, 200, 400, more.
   for (const uint64_t value : {0, 1, 100, 101, 200, 201, 400, 401, 1'000'000}) histogram.Add(value);

@@ -40,10 +40,12 @@ uint64_t TurnMeter::LongestMicros(Instant now, int64_t window_seconds) const {
 }
 
 void TurnMeter::Write(Instant now, MetricsText& text) const {
-  text.Gauge("orrery_loop_longest_turn_cpu_microseconds", "CPU time of the event loop's longest turn in the window.");
-  text.Add(LongestMicros(now, 5), {{"window", "5s"}});
-  text.Add(LongestMicros(now, 60), {{"window", "1m"}});
-  text.Add(longest_micros_, {{"window", "uptime"}});
+  const std::pair<const char*, uint64_t> windows[] = {
+      {"5s", LongestMicros(now, 5)}, {"1m", LongestMicros(now, 60)}, {"uptime", longest_micros_}};
+  text.Gauge("orrery_loop_longest_turn_cpu_seconds", "CPU time of the event loop's longest turn in the window.");
+  for (const auto& [window, micros] : windows) text.AddSeconds(micros, {{"window", window}});
+  text.Gauge("orrery_loop_longest_turn_cpu_microseconds", "The same in microseconds.");
+  for (const auto& [window, micros] : windows) text.Add(micros, {{"window", window}});
   text.Histograms("orrery_loop_turn_cpu_seconds", "CPU time of one turn of the event loop.", 1e-6);
   text.Add(micros_);
 }
