@@ -14,6 +14,7 @@ struct Principal {
   bool is_store = false;
   /// Of the password that it gave: the login ends when that changes. Empty if it gave none.
   Bytes password_salt = {};
+  bool gave_redis_password = false;  ///< Only that makes it the user `default`.
 };
 
 /// A store's access control, as the front ends of its protocols see it.
@@ -29,6 +30,8 @@ class Authority {
   virtual Result<Principal> LogIn(ByteView user, ByteView password, std::string_view from) = 0;
   /// Writes a line to the audit log. `action` holds no secret. Does not suspend.
   virtual void AuditRefusal(std::string_view action, const Status& why) = 0;
+  /// The same for an administrative change that was admitted.
+  virtual void AuditChange(const Principal& principal, std::string_view action) = 0;
 };
 
 }  // namespace orrery

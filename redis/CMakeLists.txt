@@ -21,7 +21,7 @@ orrery_library(orrery_redis
     commands/collections/list_commands.cc commands/collections/random_commands.cc commands/collections/random_members.cc
     commands/collections/score_range_commands.cc commands/collections/set_commands.cc commands/collections/sorted_set.cc
     commands/collections/sorted_set_commands.cc commands/collections/sorted_set_unions.cc commands/command.cc
-    commands/key_commands.cc commands/long_reply.cc commands/scan.cc commands/sort_commands.cc
+    commands/key_commands.cc commands/long_reply.cc commands/permissions.cc commands/scan.cc commands/sort_commands.cc
     commands/streams/admin_commands.cc commands/streams/claim_commands.cc commands/streams/delivery_commands.cc
     commands/streams/group.cc commands/streams/group_commands.cc commands/streams/id_spans.cc
     commands/streams/info_commands.cc commands/streams/pending_command.cc commands/streams/progress.cc

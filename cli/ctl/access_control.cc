@@ -58,6 +58,10 @@ std::string StoresText(const std::vector<StoreId>& stores) {
 Result<accesspb::PasswordHash> HashPasswordFile(const std::string& path) {
   ORRERY_ASSIGN_OR_RETURN(std::string password, ReadInputFile(path == "-" ? "/dev/stdin" : path));
   password.resize(std::min(password.size(), password.find_first_of("\r\n")));
+  if (password.ends_with('\0')) {
+    return Status(StatusCode::kInvalidArgument,
+                  "--password-file: the first line of " + path + " ends with a zero byte");
+  }
   if (password.empty() || password.size() > kPasswordBytesMax) {
     return Status(
         StatusCode::kInvalidArgument,

@@ -1,6 +1,7 @@
 #include <CLI/CLI.hpp>
 #include <memory>
 
+#include "api/access_policy.h"
 #include "cli/common/certificate_files.h"
 #include "cli/common/checks.h"
 #include "cli/common/commands.h"
@@ -50,6 +51,10 @@ Status IssueForStore(const CertArguments& arguments) {
 
 Status IssueForUser(const CertArguments& arguments) {
   ORRERY_RETURN_IF_ERROR(CheckUserName(arguments.user));
+  if (arguments.user == kDefaultRedisUser) {
+    return {StatusCode::kInvalidArgument,
+            "the user default has no certificate: it is whoever gives the Redis password"};
+  }
   return IssueFor({.user = arguments.user}, arguments);
 }
 

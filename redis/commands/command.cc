@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "redis/commands/arguments.h"
-#include "redis/data/access.h"
 #include "runtime/base/tunable_size.h"
 
 namespace orrery {
@@ -34,15 +33,6 @@ std::vector<size_t> RedisCommand::KeysIn(std::span<const Bytes> words) const {
       PushInSlices(found, at);
   }
   return found;
-}
-
-Status CheckNamedRedisKeys(const Rights& rights, uint32_t database, const RedisCommand& command,
-                           std::span<const Bytes> words) {
-  for (const size_t index : command.KeysIn(words)) {
-    YieldAfterWork();
-    ORRERY_RETURN_IF_ERROR(CheckRedisKey(rights, database, words[index]));
-  }
-  return Status::Ok();
 }
 
 Result<std::optional<RedisRecord>> RedisCall::Find(size_t index, RedisType type) {

@@ -136,11 +136,6 @@ struct RedisCommand {
   std::vector<size_t> KeysIn(std::span<const Bytes> words) const;
 };
 
-/// That the user may read or write each key among `words`: a command is refused even for keys it would not get to
-/// touch. May yield.
-Status CheckNamedRedisKeys(const Rights& rights, uint32_t database, const RedisCommand& command,
-                           std::span<const Bytes> words);
-
 // The commands of this folder, by what it works on.
 std::span<const RedisCommand> RedisServerCommands();
 std::span<const RedisCommand> RedisSessionCommands();

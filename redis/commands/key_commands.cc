@@ -330,11 +330,6 @@ Status Flush(RedisCall& call) {
   const bool all = call.command.name == "flushall";
   const uint32_t first = all ? 0 : call.choices.database;
   const uint32_t last = all ? kRedisDatabases - 1 : first;
-  // At once, or the portions before a refusal would be gone.
-  for (uint32_t database = first; database <= last && call.transaction.limits() != nullptr; ++database) {
-    const DataScope scope{.kind = DataKind::kRedis, .id = database};
-    ORRERY_RETURN_IF_ERROR(AsRedisRefusal(call.transaction.limits()->CheckPrefix(scope, "", kMayRead | kMayWrite)));
-  }
   size_t removed = 0;
   for (uint32_t database = first; database <= last; ++database) {
     const Bytes begin = RedisDatabase(database);

@@ -50,9 +50,4 @@ Status CheckRedisKey(const Rights& rights, uint32_t database, const Bytes& key) 
                                      "\" (Redis database " + std::to_string(database) + ")"));
 }
 
-Status CheckRedisPattern(const Rights& rights, ByteView pattern) {
-  return AsRedisRefusal(
-      rights.CheckPrefix(kRedisChannels, pattern.substr(0, pattern.find_first_of("*?[\\")), kMayRead));
-}
-
 }  // namespace orrery

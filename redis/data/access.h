@@ -19,7 +19,5 @@ Status CheckRedisRange(const Rights& rights, const RedisRange& range);
 Status CheckRedisKey(const Rights& rights, uint32_t database, const Bytes& key);
 
 inline constexpr DataScope kRedisChannels{.kind = DataKind::kChannel};
-/// For subscribing: all channels that begin as the pattern does before its first special character.
-Status CheckRedisPattern(const Rights& rights, ByteView pattern);
 
 }  // namespace orrery

@@ -32,7 +32,7 @@ class Host {
   /// Runs a command and writes its answer, which may be an error. Requires: `words` is not empty.
   virtual Status Call(const RespCommand& words, RespWriter& answer) = 0;
   /// Writes 1 if the user may run the command, 0 if not, or an error.
-  virtual void CheckAccess(const RespCommand& words, RespWriter& answer) = 0;
+  virtual Status CheckAccess(const RespCommand& words, RespWriter& answer) = 0;
   /// `level`: from 0 (debug) to 3 (warning).
   virtual void Log(int level, ByteView text) = 0;
   virtual uint32_t DrawSeed() = 0;

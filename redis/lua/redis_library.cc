@@ -76,8 +76,7 @@ int CallProtected(lua_State* state) {
 
 int CheckAccess(lua_State* state) {
   const auto check = [](Host& host, const RespCommand& words, RespWriter& answer) {
-    host.CheckAccess(words, answer);
-    return Status::Ok();
+    return host.CheckAccess(words, answer);
   };
   if (!PushAnswerOf(state, check)) return lua_error(state);
   lua_pushboolean(state, static_cast<int>(lua_tointeger(state, -1)));

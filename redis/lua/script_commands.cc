@@ -5,7 +5,6 @@
 #include "redis/commands/arguments.h"
 #include "redis/commands/shared.h"
 #include "redis/commands/subcommands.h"
-#include "redis/data/access.h"
 #include "redis/lua/script_run.h"
 #include "redis/lua/script_store.h"
 #include "redis/lua/sha1.h"
@@ -79,17 +78,10 @@ Status ScriptsExist(RedisCall& call) {
   return Status::Ok();
 }
 
-/// FLUSH and KILL reach the scripts of all users.
-Status CheckMayStopScripts(const RedisCall& call) {
-  const Rights* limits = call.transaction.limits();
-  return limits == nullptr ? Status::Ok() : AsRedisRefusal(limits->CheckClusterAdmin());
-}
-
 Status FlushScripts(RedisCall& call) {
   if (call.size() > 3 || (call.size() == 3 && !IsWord(call[2], "SYNC") && !IsWord(call[2], "ASYNC"))) {
     return RedisError("ERR SCRIPT FLUSH only support SYNC|ASYNC option");
   }
-  ORRERY_RETURN_IF_ERROR(CheckMayStopScripts(call));
   ORRERY_RETURN_IF_ERROR(EraseScripts(call.transaction));
   call.shared.scripts->ForgetAll();
   call.reply.Ok();
@@ -97,7 +89,6 @@ Status FlushScripts(RedisCall& call) {
 }
 
 Status KillScripts(RedisCall& call) {
-  ORRERY_RETURN_IF_ERROR(CheckMayStopScripts(call));
   if (!call.shared.scripts->KillLongRunning()) return RedisError("NOTBUSY No scripts in execution right now.");
   call.reply.Ok();
   return Status::Ok();

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "redis/commands/arguments.h"
+#include "redis/commands/permissions.h"
 #include "redis/commands/shared.h"
 #include "redis/data/access.h"
 #include "runtime/base/probe.h"
@@ -147,7 +148,7 @@ Result<const RedisCommand*> ScriptRun::Admit(const RespCommand& words) const {
     return RedisError(fmt::format("ERR {} command is not allowed with BLOCK option from scripts", command->name));
   }
   if (const Rights* limits = call_.transaction.limits(); limits != nullptr) {
-    ORRERY_RETURN_IF_ERROR(CheckNamedRedisKeys(*limits, choices_.database, *command, words));
+    ORRERY_RETURN_IF_ERROR(CheckRedisCommand(*limits, choices_.database, *command, words));
   }
   return command;
 }
@@ -204,16 +205,33 @@ Status ScriptRun::Publish(RedisMessage message, RespWriter& answer) {
   return Status::Ok();
 }
 
-void ScriptRun::CheckAccess(const RespCommand& words, RespWriter& answer) {
-  const RedisCommand* command = call_.shared.commands.Find(ToLower(words.front()));
-  if (command == nullptr) return answer.Error("ERR Invalid command passed to redis.acl_check_cmd()");
-  if (!command->TakesWords(words.size())) return answer.Error("ERR Wrong number of args for redis.acl_check_cmd()");
+/// What a command needs of its keys depends on its options, so it is run and undone.
+Result<bool> ScriptRun::IsPermitted(const RedisCommand& command, const RespCommand& words) {
   const Rights* limits = call_.transaction.limits();
-  const Permissions wanted = (command->flags & kRedisWrites) != 0 ? kMayWrite : kMayRead;
-  const auto allowed = [&](size_t key) {
-    return limits == nullptr || CheckRedisRow(*limits, RedisPlace(choices_.database, words[key]), wanted).ok();
-  };
-  answer.Integer(std::ranges::all_of(command->KeysIn(words), allowed) ? 1 : 0);
+  if (limits == nullptr) return true;
+  if (!CheckRedisCommand(*limits, choices_.database, command, words).ok()) return false;
+  if ((command.flags & (kRedisControl | kRedisNoScript)) != 0 || command.KeysIn(words).empty()) return true;
+  const Instant before = runtime_.clock.Now();
+  const size_t savepoint = call_.transaction.Save();
+  RespWriter ignored;
+  const Status status = RunCommand(command, words, ignored);
+  waited_ += runtime_.clock.Now() - before;
+  if (!status.ok() && (!IsRedisAnswer(status) || call_.transaction.exhausted())) return status;
+  call_.transaction.ReturnTo(savepoint);
+  return !IsAccessDenied(status);
+}
+
+Status ScriptRun::CheckAccess(const RespCommand& words, RespWriter& answer) {
+  const RedisCommand* command = call_.shared.commands.Find(ToLower(words.front()));
+  if (command == nullptr) {
+    answer.Error("ERR Invalid command passed to redis.acl_check_cmd()");
+  } else if (!command->TakesWords(words.size())) {
+    answer.Error("ERR Wrong number of args for redis.acl_check_cmd()");
+  } else {
+    ORRERY_ASSIGN_OR_RETURN(const bool permitted, IsPermitted(*command, words));
+    answer.Integer(permitted ? 1 : 0);
+  }
+  return Status::Ok();
 }
 
 void ScriptRun::Log(int level, ByteView text) {

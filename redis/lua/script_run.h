@@ -23,13 +23,14 @@ class ScriptRun final : private lua::Host {
   Status Spend(uint64_t instructions, size_t work) override;
   Status AdmitLargeMemory() override;
   Status Call(const RespCommand& words, RespWriter& answer) override;
-  void CheckAccess(const RespCommand& words, RespWriter& answer) override;
+  Status CheckAccess(const RespCommand& words, RespWriter& answer) override;
   void Log(int level, ByteView text) override;
   uint32_t DrawSeed() override;
 
   Result<lua::Interpreter*> TakeInterpreter();
   /// A Redis error unless the script may call this.
   Result<const RedisCommand*> Admit(const RespCommand& words) const;
+  Result<bool> IsPermitted(const RedisCommand& command, const RespCommand& words);
   Status RunCommand(const RedisCommand& command, const RespCommand& words, RespWriter& answer);
   Status Publish(RedisMessage message, RespWriter& answer);
   bool shares_transaction() const { return call_.needs_own_transaction != nullptr; }

@@ -217,7 +217,7 @@ bool RedisCommandSession::ExecuteTogether(const std::vector<Order>& orders, Resp
   }
   for (const Order& order : orders) service_.CountCommand(order.command->name, stages.total());
   service_.LogIfSlow(orders.front().command->name, stages);
-  service_.shared().monitor->RecordIfSlow(orders.front().command->name, orders.front().words, stages.total(), *peer_);
+  service_.shared().monitor->RecordIfSlow(*orders.front().command, orders.front().words, stages.total(), *peer_);
   if (deferred) return true;
   if (!status.ok()) {
     reply.ReturnTo(begin);
@@ -247,7 +247,7 @@ bool RedisCommandSession::Answer(RespCommand words, RespWriter& reply) {
   peer_->waiter = nullptr;
   if ((command->flags & kRedisBlocks) != 0) return goes_on;
   service_.LogIfSlow(command->name, stages);
-  service_.shared().monitor->RecordIfSlow(command->name, order.words, stages.total(), *peer_);
+  service_.shared().monitor->RecordIfSlow(*command, order.words, stages.total(), *peer_);
   return goes_on;
 }
 
@@ -255,7 +255,7 @@ bool RedisCommandSession::Dispatch(Order& order, RespWriter& reply) {
   const RedisCommand* const command = order.command;
   if (!MaySay(order, reply)) return true;
   if ((command->flags & kRedisControl) != 0) {
-    if (const Status refused = AuthorizeControl(order); !refused.ok()) {
+    if (const Status refused = Authorize(order, choices_).status(); !refused.ok()) {
       if (IsAccessDenied(refused)) AuditRefusal(*command, refused);
       if (queued_) queued_->broken = true;
       if (command->name == "exec" || command->name == "discard") Forget();
@@ -278,18 +278,6 @@ std::vector<Bytes> RedisCommandSession::PlacesOf(const Order& order, uint32_t da
     PushInSlices(places, RedisPlace(database, order.words[key]));
   }
   return places;
-}
-
-Status RedisCommandSession::RunAuthorized(const Order& order, RedisCall& call) const {
-  if (call.shared.authority == nullptr) return order.command->run(call);
-  const Result<std::shared_ptr<const Rights>> limits = Authorize(order, call.choices);
-  Status status = limits.status();
-  if (limits.ok()) {
-    const RedisTransaction::Restriction restriction(call.transaction, limits->get());
-    status = order.command->run(call);
-  }
-  if (IsAccessDenied(status)) AuditRefusal(*order.command, status);
-  return status;
 }
 
 Status RedisCommandSession::Try(const Order& order, RedisTransaction& transaction, RedisChoices& choices,

@@ -69,8 +69,6 @@ class RedisCommandSession final : public RedisSession, private RedisListener {
   /// Runs one transaction of `order`, with `run`; once more if its reply had to wait for memory.
   Status RunWithinReplyLimit(size_t& begin, RespWriter& reply, FunctionRef<Status()> run);
   bool Dispatch(Order& order, RespWriter& reply);
-  /// Runs the command within its user's rights.
-  Status RunAuthorized(const Order& order, RedisCall& call) const;
   /// `attempt`: what the last one has found, then this one.
   Status Try(const Order& order, RedisTransaction& transaction, RedisChoices& choices, RespWriter& reply,
              Attempt* attempt, RedisOutlet* outlet = nullptr);
@@ -89,10 +87,11 @@ class RedisCommandSession final : public RedisSession, private RedisListener {
   // session_access.cc
   /// Of a new connection.
   RedisChoices FirstChoices() const;
-  /// What the command is restricted to; null: nothing. NOPERM for its user or a key that it names; kUnavailable.
+  /// What the command is restricted to; null: nothing. NOPERM for its user or as CheckRedisCommand; kUnavailable.
   Result<std::shared_ptr<const Rights>> Authorize(const Order& order, const RedisChoices& choices) const;
-  /// The whole check of a command with kRedisControl.
-  Status AuthorizeControl(const Order& order) const;
+  /// Runs the command within its user's rights.
+  Status RunAuthorized(const Order& order, RedisCall& call) const;
+  void AuditChange(const Order& order, const Principal& principal) const;
   /// Asked for each message, so that a revocation reaches subscribers. Does not suspend.
   bool MayReceive(const Bytes& channel) const;
   void AuditRefusal(const RedisCommand& command, const Status& why) const;

@@ -1,5 +1,6 @@
 // Who a session is, and what it may do.
 
+#include "redis/commands/permissions.h"
 #include "redis/data/access.h"
 #include "redis/session/service.h"
 #include "redis/session/session.h"
@@ -27,21 +28,28 @@ Result<std::shared_ptr<const Rights>> RedisCommandSession::Authorize(const Order
   Result<std::shared_ptr<const Rights>> rights = authority->RightsOf(choices.principal);
   if (!rights.ok()) return AsRedisRefusal(rights.status());
   if ((*rights)->cluster_admin()) return std::shared_ptr<const Rights>();
-  ORRERY_RETURN_IF_ERROR(CheckNamedRedisKeys(**rights, choices.database, *order.command, order.words));
+  ORRERY_RETURN_IF_ERROR(CheckRedisCommand(**rights, choices.database, *order.command, order.words));
   return rights;
 }
 
-Status RedisCommandSession::AuthorizeControl(const Order& order) const {
-  ORRERY_ASSIGN_OR_RETURN(const std::shared_ptr<const Rights> limits, Authorize(order, choices_));
-  if (limits == nullptr) return Status::Ok();
-  const std::string_view name = order.command->name;
-  for (const Bytes& word : std::span(order.words).subspan(1)) {
-    YieldAfterWork();
-    if (name == "watch") ORRERY_RETURN_IF_ERROR(CheckRedisRow(*limits, RedisPlace(choices_.database, word), kMayRead));
-    if (name == "subscribe") ORRERY_RETURN_IF_ERROR(AsRedisRefusal(limits->CheckKey(kRedisChannels, word, kMayRead)));
-    if (name == "psubscribe") ORRERY_RETURN_IF_ERROR(CheckRedisPattern(*limits, word));
+Status RedisCommandSession::RunAuthorized(const Order& order, RedisCall& call) const {
+  if (call.shared.authority == nullptr) return order.command->run(call);
+  const Result<std::shared_ptr<const Rights>> limits = Authorize(order, call.choices);
+  Status status = limits.status();
+  if (limits.ok()) {
+    if (IsRedisAdministrativeChange(*order.command, order.words)) AuditChange(order, call.choices.principal);
+    const RedisTransaction::Restriction restriction(call.transaction, limits->get());
+    status = order.command->run(call);
   }
-  return Status::Ok();
+  if (IsAccessDenied(status)) AuditRefusal(*order.command, status);
+  return status;
+}
+
+void RedisCommandSession::AuditChange(const Order& order, const Principal& principal) const {
+  constexpr size_t kWordsMax = 16;
+  std::string action = "Redis " + std::string(order.command->name);
+  for (size_t i = 1; i < std::min(order.words.size(), kWordsMax); ++i) action += " " + Printable(order.words[i]);
+  service_.shared().authority->AuditChange(principal, action + " from " + client_->Name());
 }
 
 bool RedisCommandSession::MayReceive(const Bytes& channel) const {

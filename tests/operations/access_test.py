@@ -98,6 +98,7 @@ class SecureDev(AccessCase):
             self.config, self.certs = dev.config, dev.folder / "certs"
             self.assertIn("on all stores", self.add_user("app", "read,write --prefix app/", "read --prefix public/").output)
             must([ORRERY, "cert", "user", "stranger", "--dir", self.certs], "orrery cert")
+            self.check_default_has_no_certificate(dev.redis_port(1))
             self.check_native()
             self.check_grpc()
             self.check_pd_pages(int(tomllib.loads(dev.config.read_text())["store"][0]["pd_address"].split(":")[1]))
@@ -109,6 +110,17 @@ class SecureDev(AccessCase):
             self.refused(REFUSED, "there is no user app", "kv get app/a --user app")
             self.check_bad_input()
             self.assertEqual([line for line in dev.lines if " ended " in line], [])
+
+    def openssl(self, line):
+        must(["openssl", *line.split()], "openssl", cwd=self.certs)
+
+    def check_default_has_no_certificate(self, redis_port):
+        self.assertIn("Redis password", capture([ORRERY, "cert", "user", "default", "--dir", self.certs]).errors)
+        (self.certs / "names").write_text("subjectAltName=URI:orrery://user/default")
+        self.openssl("req -new -newkey ed25519 -nodes -keyout user-default.key -subj /CN=default -out request")
+        self.openssl("x509 -req -in request -CA ca.pem -CAkey ca.key -extfile names -out user-default.pem")
+        with Redis(redis_port, self.context("default")) as redis:
+            self.assertRegex(redis("GET", "k"), "^-NOPERM .*only the Redis password")
 
     def check_native(self):
         for line in ("kv put public/a 1", "kv put secret 2", "kv put app/a 3 --user app"):
@@ -220,10 +232,12 @@ class Passwords(AccessCase):
         self.assertIn("auth.required is not set on stores 1, 2, 3", self.add_user("app", "read,write --prefix app:").errors)
         self.add_user("other", "read,write --prefix other:")
         self.add_user("reader", "read --prefix app:")
+        self.add_user("reader-2", "read --prefix app:")
         self.add_user("ops", "admin --keyspace *")
         self.add_user("all-redis", "read,write --mode redis")
         self.add_user("first-db", "read,write --mode redis --database 0")
         self.add_user("writer", "write --prefix app:")
+        self.add_user("first-admin", "admin --mode redis --database 0")
         self.ok("kv put anything 1 --user other")
         self.config.write_text(self.config.read_text() + AUTH)
         for store in self.cluster.stores:
@@ -231,6 +245,7 @@ class Passwords(AccessCase):
             self.restart(store, "--log-level", "error")
         self.refused(REFUSED, "access denied", "kv get anything --user other")
         self.check_rows_and_channels()
+        self.check_administration()
         self.check_pages()
         self.check_every_command()  # Last: the audit log lists only so many refusals a second.
         self.check_revocation()
@@ -242,11 +257,13 @@ class Passwords(AccessCase):
         self.assertGreater(len(commands), 150)
         for name, arity in commands.items():
             words = [name, *(ARGUMENTS[name].split() if name in ARGUMENTS else ["app:k"] * (abs(arity) - 1))]
-            answers = {}
-            for user in (None, "other", "app", "all-redis"):
+            answers, foretold = {}, {}
+            for user in (None, "other", "reader-2", "writer", "app", "all-redis"):
                 with self.login(user) as redis:
+                    foretold[user] = redis("EVAL", "return redis.acl_check_cmd(unpack(ARGV))", 0, *words) == 1
                     answers[user] = str(redis(*words)).split()[0]
             with self.subTest(name, answers=answers):
+                self.assertEqual(foretold, {user: user is not None and answer != "-NOPERM" for user, answer in answers.items()})
                 self.assertEqual(answers[None] == "-NOAUTH", name not in NEEDS_NO_LOGIN or name == "hello")
                 self.assertEqual(answers["other"] == "-NOPERM", name not in NEEDS_NO_LOGIN | NEEDS_NO_GRANT)
                 self.assertEqual(answers["app"] == "-NOPERM", name in NEEDS_DATABASE)
@@ -281,10 +298,27 @@ class Passwords(AccessCase):
             self.ok("ctl user revoke reader reader")
             app("PUBLISH", "app:news", "second")
             self.assertEqual(reader("PING"), ["pong", ""])
-            for words in (["app", "wrong secret"], ["mistyped secret", PASSWORD], ["root", ""], ["default", ""]):
+            for words in (["app", "wrong secret"], ["mistyped secret", PASSWORD], ["root", ""], ["default", ""],
+                          ["app", PASSWORD + "\0"]):
                 self.assertRegex(other("AUTH", *words), "^-WRONGPASS ")
             self.assertEqual(other("RESET"), "RESET")
             self.assertRegex(other("GET", "other:1"), "^-NOAUTH ")
+
+    def check_administration(self):
+        with self.login("all-redis") as client, self.login("first-admin") as admin, self.login("ops") as ops:
+            for database, value in ((0, "shared value"), (1, "private value")):
+                client("SELECT", database)
+
+                def is_logged_as_slow(value=value):
+                    client("MSET", "small", value, "large", "x" * 4_000_000)
+                    return value in str(ops("SLOWLOG", "GET", -1))
+
+                self.until("a slow command", is_logged_as_slow)
+                client("DEL", "small", "large")
+            seen = str(admin("SLOWLOG", "GET", -1))
+            self.assertEqual([text in seen for text in ("shared value", "private value", "(redacted)")], [True, False, True])
+            self.assertEqual([admin("SLOWLOG", "RESET"), ops("SCRIPT", "FLUSH")], ["OK", "OK"])
+            self.assertEqual(admin("CLIENT", "KILL", "USER", "all-redis"), 1)
 
     def check_pages(self):
         self.assertEqual([self.page("/health"), self.page("/ready")], [200, 200])
@@ -313,6 +347,8 @@ class Passwords(AccessCase):
         text = "".join(self.cluster.log(store).read_text() for store in self.cluster.stores)
         for line in ("user root: revoke from user app the roles app: revision", "wrong password for user app", "unknown user",
                      'RawGet: access denied: user other lacks read on "anything"', "Redis sort from 127.0.0.1",
+                     "user first-admin: Redis slowlog RESET", "user ops: Redis script FLUSH",
+                     "user first-admin: Redis client KILL USER all-redis from 127.0.0.1",
                      "user ops: /debug/pprof/profile", "/config: access denied: user app is not a cluster administrator"):
             self.assertTrue(re.search(r"\[audit\] .*" + re.escape(line), text), line)
         for secret in (PASSWORD, "wrong secret", "mistyped secret", "hidden"):

@@ -40,6 +40,7 @@ class TestUsers final : public Authority {
     return Principal{.user = std::string(user)};
   }
   void AuditRefusal(std::string_view /*action*/, const Status& /*why*/) override {}
+  void AuditChange(const Principal& /*principal*/, std::string_view /*action*/) override {}
 };
 
 bool HasUsers(const RedisRig& rig) {

@@ -71,7 +71,6 @@ struct ClientFilter {
 };
 
 Status ListClients(RedisCall& call) {
-  ORRERY_RETURN_IF_ERROR(CheckRedisAdministrator(call));
   ClientFilter filter;
   if (call.size() == 4) ORRERY_RETURN_IF_ERROR(filter.Add(call[2], call[3]));
   Bytes lines;
@@ -81,7 +80,6 @@ Status ListClients(RedisCall& call) {
 }
 
 Status KillClients(RedisCall& call) {
-  ORRERY_RETURN_IF_ERROR(CheckRedisAdministrator(call));
   const bool by_address_only = call.size() == 3;
   if (!by_address_only && call.size() % 2 != 0) return RedisSyntaxError();
   ClientFilter filter{.skips_caller = !by_address_only};
@@ -100,7 +98,6 @@ Status KillClients(RedisCall& call) {
 }
 
 Status UnblockClient(RedisCall& call) {
-  ORRERY_RETURN_IF_ERROR(CheckRedisAdministrator(call));
   const bool fails = call.size() == 4 && IsWord(call[3], "ERROR");
   if (call.size() == 4 && !fails && !IsWord(call[3], "TIMEOUT")) {
     return RedisError("ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR");

@@ -15,11 +15,4 @@ Status RunRedisSlowLog(RedisCall& call);
 /// CLIENT SETNAME without a reply. kInvalidArgument for a bad name.
 Status SetRedisClientName(RedisCall& call, const Bytes& name);
 
-/// NOPERM unless the user may see and disturb other clients.
-inline Status CheckRedisAdministrator(const RedisCall& call) {
-  const Rights* limits = call.transaction.limits();
-  if (limits == nullptr) return Status::Ok();
-  return AsRedisRefusal(limits->CheckPrefix({.kind = DataKind::kRedis}, "", kMayAdminister));
-}
-
 }  // namespace orrery

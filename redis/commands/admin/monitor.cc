@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include "redis/commands/admin/commands.h"
+#include "redis/commands/permissions.h"
 #include "redis/commands/shared.h"
 #include "redis/commands/subcommands.h"
 #include "redis/data/key_walk.h"
@@ -21,6 +22,12 @@ constexpr Duration kQuickCount = milliseconds(250);
 /// The pause after a slow count, as a multiple of its duration.
 constexpr int kCountPauseFactor = 50;
 
+/// Removes the arguments of another user's command, unless `limits`, which may be null, let it read what they name.
+void HideFrom(const Rights* limits, RedisMonitor::SlowEntry& entry) {
+  if (limits == nullptr || entry.words.size() == 1 || entry.user == limits->user()) return;
+  if (!MayReadAllRedisData(*limits, entry.database)) entry.words = {entry.words.front(), "(redacted)"};
+}
+
 }  // namespace
 
 RedisMonitor::RedisMonitor(Runtime& node_runtime, Atomically atomically, RequestStats* shared_requests)
@@ -29,15 +36,19 @@ RedisMonitor::RedisMonitor(Runtime& node_runtime, Atomically atomically, Request
       started(runtime.clock.Now()),
       atomically_(std::move(atomically)) {}
 
-void RedisMonitor::RecordIfSlow(std::string_view command, std::span<const Bytes> words, Duration took,
+void RedisMonitor::RecordIfSlow(const RedisCommand& command, std::span<const Bytes> words, Duration took,
                                 const RedisPeer& peer) {
   if (took < kRedisSlowCommand || words.empty()) return;
   SlowEntry entry{.id = slow_count_++, .at_ms = WallMs(runtime.clock), .took = took};
   entry.address = peer.address;
   entry.name = peer.choices->name;
+  entry.user = peer.choices->principal.user;
+  // A script may select another database, and COPY and MOVE name keys of one.
+  const bool stays = (command.flags & kRedisScript) == 0 && command.name != "copy" && command.name != "move";
+  if (stays && (command.flags & (kRedisReads | kRedisWrites)) != 0) entry.database = peer.choices->database;
   const size_t kept = words.size() > kSlowWordsMax ? kSlowWordsMax - 1 : words.size();
   for (const Bytes& word : words.first(kept)) {
-    const bool secret = !entry.words.empty() && (command == "auth" || command == "hello");
+    const bool secret = !entry.words.empty() && (command.name == "auth" || command.name == "hello");
     entry.words.push_back(secret ? "(redacted)" : word.substr(0, kSlowWordBytesMax));
     if (secret || word.size() <= kSlowWordBytesMax) continue;
     entry.words.back() += fmt::format("... ({} more bytes)", word.size() - kSlowWordBytesMax);
@@ -90,7 +101,6 @@ RedisMonitor::Keyspace RedisMonitor::CountKeys() {
 }
 
 Status RunRedisSlowLog(RedisCall& call) {
-  ORRERY_RETURN_IF_ERROR(CheckRedisAdministrator(call));
   std::deque<RedisMonitor::SlowEntry>& slow = call.shared.monitor->slow;
   RespWriter& reply = call.reply;
   if (IsWord(call[1], "LEN") && call.size() == 2) {
@@ -102,7 +112,8 @@ Status RunRedisSlowLog(RedisCall& call) {
     const std::optional<int64_t> count = call.size() == 3 ? ParseInteger(call[2]) : 10;
     if (!count || *count < -1) return RedisError("ERR count should be greater than or equal to -1");
     const auto shown = static_cast<std::ptrdiff_t>(std::min(slow.size(), static_cast<size_t>(*count)));
-    const std::vector entries(slow.begin(), slow.begin() + shown);  // Writing may yield.
+    std::vector entries(slow.begin(), slow.begin() + shown);  // Writing may yield.
+    for (RedisMonitor::SlowEntry& entry : entries) HideFrom(call.transaction.limits(), entry);
     reply.Array(entries.size());
     for (const RedisMonitor::SlowEntry& entry : entries) {
       reply.Array(6);

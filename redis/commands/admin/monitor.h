@@ -3,6 +3,7 @@
 #include <array>
 #include <deque>
 #include <functional>
+#include <optional>
 #include <span>
 #include <string>
 #include <vector>
@@ -15,6 +16,7 @@
 namespace orrery {
 
 class RedisTransaction;
+struct RedisCommand;
 struct RedisPeer;
 struct Runtime;
 
@@ -31,6 +33,8 @@ class RedisMonitor {
     std::vector<Bytes> words = {};  ///< Shortened, and without passwords.
     std::string address = {};
     Bytes name = {};
+    std::string user = {};
+    std::optional<uint32_t> database = {};  ///< Whose data its words are. Nothing: they may be anybody's.
   };
   struct KeyCounts {
     uint64_t keys = 0;
@@ -46,7 +50,7 @@ class RedisMonitor {
   RedisMonitor(Runtime& node_runtime, Atomically atomically, RequestStats* shared_requests);
 
   /// Keeps the command if it was slow. Does not suspend.
-  void RecordIfSlow(std::string_view command, std::span<const Bytes> words, Duration took, const RedisPeer& peer);
+  void RecordIfSlow(const RedisCommand& command, std::span<const Bytes> words, Duration took, const RedisPeer& peer);
   /// The latest complete count. Counting scans the keys: it is repeated for each call while that is quick, and
   /// otherwise runs in the background for a small share of the time. Suspends for at most 250 ms.
   Keyspace CountKeys();

@@ -31,7 +31,7 @@ Status Authenticate(RedisCall& call, ByteView user, ByteView password) {
   const Bytes& configured = call.shared.password;
   if (user == "default" && (configured.empty() ? authority == nullptr : SamePassword(password, configured))) {
     call.choices.authenticated = true;
-    call.choices.principal = {.user = "default"};
+    call.choices.principal = {.user = "default", .gave_redis_password = true};
     return Status::Ok();
   }
   if (authority != nullptr) {

@@ -57,7 +57,8 @@ AccessControl::AccessControl(Runtime& runtime, const AuthConfig& config, const P
 
 Result<std::shared_ptr<const Rights>> AccessControl::RightsOf(const Principal& principal) const {
   if (principal.is_store || principal.user == kRootUser) return all_rights_;
-  if (principal.user == kDefaultRedisUser) return all_redis_rights_;
+  if (principal.gave_redis_password) return all_redis_rights_;
+  if (principal.user == kDefaultRedisUser) return AccessDenied("only the Redis password proves the user default");
   if (principal.user.empty()) return AccessDenied("the caller has no certificate that names a user");
   const UserDirectory* users = policy_.users();
   if (users == nullptr) {
@@ -91,6 +92,10 @@ Result<Principal> AccessControl::LogIn(ByteView user, ByteView password, std::st
 void AccessControl::AuditRefusal(std::string_view action, const Status& why) {
   ORRERY_PROBE(runtime_.probes, "server.access.refused");
   audit_.Refused(action, why);
+}
+
+void AccessControl::AuditChange(const Principal& principal, std::string_view action) {
+  audit_.Allowed(principal.is_store ? "(a store)" : principal.user, action, "");
 }
 
 Status AccessControl::Decide(const Principal& principal, Needs needs, KeyCheck check_keys) const {

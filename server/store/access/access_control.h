@@ -26,6 +26,7 @@ class AccessControl final : public Authority {
   Result<std::shared_ptr<const Rights>> RightsOf(const Principal& principal) const override;
   Result<Principal> LogIn(ByteView user, ByteView password, std::string_view from) override;
   void AuditRefusal(std::string_view action, const Status& why) override;
+  void AuditChange(const Principal& principal, std::string_view action) override;
 
   /// For RpcServerOptions::authorize.
   Status CheckRpc(const RpcContext& context, ByteView request);

@@ -22,7 +22,8 @@ bool AreSameKeys(ByteView a, ByteView b) {
 }  // namespace
 
 Result<bool> PasswordChecker::Matches(ByteView password, accesspb::PasswordHash hash) {
-  if (password.size() > kPasswordBytesMax) return false;
+  // HMAC pads its key with zeros, so a password would match with any number of them appended.
+  if (password.size() > kPasswordBytesMax || password.ends_with('\0')) return false;
   Bytes quick = Scheduler::CallOnMainStack([&] { return derive_(password, hash.salt(), 1); });
   const auto has_matched = [&] {
     const auto known = matched_.find(hash.key());
