@@ -57,3 +57,7 @@ groups:
         for: 30m
         labels: {severity: warning}
         annotations: {summary: '{{ $labels.instance }} cannot remove old versions'}
+      - alert: OrreryCertificateExpires
+        expr: 'orrery_certificate_expiry_timestamp_seconds - time() < 14 * 86400'
+        labels: {severity: warning}
+        annotations: {summary: '{{ $labels.file }} of {{ $labels.instance }} expires within two weeks'}

@@ -8,7 +8,7 @@ orrery_library(orrery_real
     real_log.cc real_network.cc real_offload.cc real_process.cc real_rocks_host.cc real_stream.cc
     tls_identity.cc tls_stream.cc twin_watch.cc
     cpu_profiler.cc dialer.cc loop_thread.cc owner_only_env.cc turn_meter.cc
-    certificate_name.cc cluster_tls.cc connection_tls.cc tls_channel.cc real_network_handshake.cc
+    certificate_name.cc certificate_watch.cc cluster_tls.cc connection_tls.cc tls_channel.cc real_network_handshake.cc
   LIBRARIES orrery_runtime orrery_fiber orrery_posix spdlog::spdlog Threads::Threads OpenSSL::SSL ${ORRERY_ROCKSDB_LIBRARY} ${CMAKE_DL_LIBS}
   PACKAGED)
 

@@ -101,7 +101,7 @@ ClusterTls::ClusterTls(ClusterTlsOptions options, std::unique_ptr<TlsIdentity> i
 ClusterTls::~ClusterTls() = default;
 
 std::unique_ptr<TlsChannel> ClusterTls::NewChannel(bool accepts) {
-  return std::make_unique<TlsChannel>(identity_->NewSession(accepts), options_);
+  return std::make_unique<TlsChannel>(*identity_, accepts, options_);
 }
 
 Result<PeerIdentity> ClusterTls::Authenticate(const TlsChannel& channel, NodeId node) {

@@ -31,6 +31,7 @@ class ClusterTls {
   ClusterTls(const ClusterTls&) = delete;
   ClusterTls& operator=(const ClusterTls&) = delete;
 
+  TlsIdentity& identity() { return *identity_; }
   bool dials() const { return options_.mode >= ClusterTlsMode::kDial; }
   bool is_required() const { return options_.mode == ClusterTlsMode::kRequire; }
 

@@ -202,7 +202,7 @@ class UncheckedPeer {
   }
 
   Status Greet(bool accepts, uint64_t as) {
-    channel_.emplace(identity_->NewSession(accepts), files_);
+    channel_.emplace(*identity_, accepts, files_);
     Bytes answer;
     std::array<char, 4096> buffer{};
     for (bool greeted = false;;) {

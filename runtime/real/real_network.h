@@ -77,6 +77,8 @@ class RealNetwork final : public Network, private ConnectionOwner {
 
   const std::string& listen_address() const { return listen_address_; }
   const NetworkCounters& counters() const { return counters_; }
+  /// Null: plain text only.
+  ClusterTls* tls() { return tls_.get(); }
   Status LastConnectError(NodeId node) const;
 
  private:

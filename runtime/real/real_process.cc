@@ -21,6 +21,8 @@
 #include "runtime/fiber/turn.h"
 #include "runtime/process.h"
 #include "runtime/real/allocator.h"
+#include "runtime/real/certificate_watch.h"
+#include "runtime/real/cluster_tls.h"
 #include "runtime/real/cpu_profiler.h"
 #include "runtime/real/os_random.h"
 #include "runtime/real/real_clock.h"
@@ -57,7 +59,8 @@ void WriteMemoryMetrics(MetricsText& text) {
 /// The first reason to end; from any thread.
 class RealExit final : public Process {
  public:
-  RealExit(boost::asio::io_context& io, Clock& clock, const TurnMeter& turns) : io_(io), clock_(clock), turns_(turns) {}
+  RealExit(boost::asio::io_context& io, Clock& clock, const TurnMeter& turns, const CertificateWatch& certificates)
+      : io_(io), clock_(clock), turns_(turns), certificates_(certificates) {}
 
   void Exit(Status reason) override {
     {
@@ -72,6 +75,7 @@ class RealExit final : public Process {
   void WriteMetrics(MetricsText& text) const override {
     turns_.Write(clock_.Now(), text);
     WriteMemoryMetrics(text);
+    certificates_.WriteMetrics(text);
   }
   Status BeginCpuProfile() override { return profiler_.Begin(); }
   std::string EndCpuProfile() override { return profiler_.End(); }
@@ -86,6 +90,7 @@ class RealExit final : public Process {
   boost::asio::io_context& io_;
   Clock& clock_;
   const TurnMeter& turns_;
+  const CertificateWatch& certificates_;
   CpuProfiler profiler_;
   mutable std::mutex mutex_;
   std::optional<Status> reason_;
@@ -160,7 +165,8 @@ struct RealProcess::World {
   RealClock clock;
   Scheduler scheduler{stacks};
   TurnMeter turns;
-  RealExit process{io, clock, turns};
+  CertificateWatch certificates{scheduler, *log};
+  RealExit process{io, clock, turns, certificates};
   Domain domain;
   NoProbes probes;
   AddressBook addresses;
@@ -196,7 +202,9 @@ Result<std::unique_ptr<RealProcess>> RealProcess::Create(const RealOptions& opti
   World& w = *world;
   if (!options.tls.certificate.empty()) {
     ORRERY_ASSIGN_OR_RETURN(w.tls, TlsTransport::Open(options.tls, w.streams, w.clock, *w.log));
+    w.certificates.Add(w.tls->identity());
   }
+  if (w.network->tls() != nullptr) w.certificates.Add(w.network->tls()->identity());
   StreamTransport& streams = w.tls == nullptr ? static_cast<StreamTransport&>(w.streams) : *w.tls;
   w.runtime.emplace(Runtime{w.scheduler, w.domain, w.clock, random.Split("node"), *w.network, streams, w.disk,
                             w.offload, w.rocks, w.addresses, w.probes, *w.log, w.process});

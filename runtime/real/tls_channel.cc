@@ -20,6 +20,7 @@ const char* CertificateComplaint(int alert) {
   switch (alert) {
     case SSL_AD_CERTIFICATE_EXPIRED: return "it has expired, by the other side's clock";
     case SSL_AD_BAD_CERTIFICATE: return "it is not yet valid by the other side's clock, or is malformed";
+    case SSL_AD_CERTIFICATE_REVOKED: return "it has been revoked";
     case SSL_AD_UNKNOWN_CA:
     case SSL_AD_DECRYPT_ERROR: return "it is not signed by a CA that the other side trusts";
     case SSL_AD_UNSUPPORTED_CERTIFICATE: return "its key usage does not permit this use";
@@ -63,8 +64,8 @@ int TlsChannel::WriteUnsent(BIO* bio, const char* data, int size) {
   return size;
 }
 
-TlsChannel::TlsChannel(TlsIdentity::Session session, const ClusterTlsOptions& files)
-    : session_(std::move(session)), files_(files) {
+TlsChannel::TlsChannel(TlsIdentity& identity, bool accepts, const ClusterTlsOptions& files)
+    : identity_(identity), session_(identity.NewSession(accepts)), files_(files) {
   BIO* bio = BIO_new(MemoryMethod());
   ORRERY_ASSERT(bio != nullptr);
   BIO_set_data(bio, this);
@@ -93,7 +94,9 @@ Result<size_t> TlsChannel::Decrypt(std::span<char> out) {
   const int result = SSL_read_ex(session_.get(), out.data(), out.size(), &size);
   if (result != 1) ORRERY_RETURN_IF_ERROR(Judge(result));
   open_ = open_ || SSL_is_init_finished(session_.get()) == 1;
-  return size;
+  if (!open_ || !identity_.HasRevoked(*session_, checked_)) return size;
+  open_ = false;
+  return Status(StatusCode::kWrongTarget, "its certificate has been revoked in " + files_.ca);
 }
 
 Status TlsChannel::Encrypt(ByteView plaintext) {

@@ -21,8 +21,8 @@ constexpr char kTlsHandshakeByte = 0x16;
 /// kClosed: the other side has ended the session.
 class TlsChannel {
  public:
-  /// `files` are named in errors, and outlive the channel.
-  TlsChannel(TlsIdentity::Session session, const ClusterTlsOptions& files);
+  /// `files` are named in errors. Both outlive the channel.
+  TlsChannel(TlsIdentity& identity, bool accepts, const ClusterTlsOptions& files);
   TlsChannel(const TlsChannel&) = delete;
   TlsChannel& operator=(const TlsChannel&) = delete;
 
@@ -51,7 +51,9 @@ class TlsChannel {
   Status Judge(int result);
   Status ExplainFailure() const;
 
+  TlsIdentity& identity_;
   TlsIdentity::Session session_;
+  uint64_t checked_ = 0;  ///< As in TlsIdentity::HasRevoked.
   const ClusterTlsOptions& files_;
   Bytes received_;
   size_t taken_bytes_ = 0;

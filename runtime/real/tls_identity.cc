@@ -3,9 +3,13 @@
 #include <openssl/err.h>
 #include <sys/stat.h>
 
+#include <algorithm>
+#include <ctime>
 #include <system_error>
+#include <utility>
 
 #include "runtime/base/assert.h"
+#include "runtime/base/function_ref.h"
 #include "runtime/clock.h"
 #include "runtime/log.h"
 
@@ -37,12 +41,43 @@ int ChooseProtocol(SSL*, const uint8_t** chosen, uint8_t* chosen_size, const uin
   return found == OPENSSL_NPN_NEGOTIATED ? SSL_TLSEXT_ERR_OK : SSL_TLSEXT_ERR_NOACK;
 }
 
+/// Calls `visit` for the certificates and revocation lists of the CA's file.
+void ForEachTrusted(const SSL_CTX& tls, FunctionRef<void(X509_OBJECT&)> visit) {
+  const STACK_OF(X509_OBJECT)* objects = X509_STORE_get0_objects(SSL_CTX_get_cert_store(&tls));
+  for (int i = 0; i < sk_X509_OBJECT_num(objects); ++i) visit(*sk_X509_OBJECT_value(objects, i));
+}
+
+/// Whoever can write the lists can write the CAs beside them, so their signatures add nothing. Unlike with
+/// X509_V_FLAG_CRL_CHECK, a list that is missing or out of date locks nobody out.
+bool IsRevoked(const SSL_CTX& tls, X509& certificate) {
+  bool revoked = false;
+  ForEachTrusted(tls, [&](X509_OBJECT& object) {
+    X509_CRL* const list = X509_OBJECT_get0_X509_CRL(&object);
+    X509_REVOKED* entry = nullptr;
+    revoked |= list != nullptr && X509_CRL_get0_by_cert(list, &entry, &certificate) == 1;
+  });
+  return revoked;
+}
+
+/// Called for each certificate of the other side's chain.
+int RefuseRevoked(int verified, X509_STORE_CTX* check) {
+  const auto* session = static_cast<SSL*>(X509_STORE_CTX_get_ex_data(check, SSL_get_ex_data_X509_STORE_CTX_idx()));
+  if (verified != 1 || !IsRevoked(*SSL_get_SSL_CTX(session), *X509_STORE_CTX_get_current_cert(check))) return verified;
+  X509_STORE_CTX_set_error(check, X509_V_ERR_CERT_REVOKED);
+  return 0;
+}
+
+int64_t SecondsOf(const ASN1_TIME* time) {
+  std::tm parts{};
+  return ASN1_TIME_to_tm(time, &parts) == 1 ? std::max<int64_t>(timegm(&parts), 0) : 0;
+}
+
 Status RequirePeerCertificates(SSL_CTX* tls, const std::string& ca) {
   if (SSL_CTX_load_verify_locations(tls, ca.c_str(), nullptr) != 1) return Unusable(ca);
   // Every certificate in the file is trusted, also an intermediate one without its root.
   X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(tls), X509_V_FLAG_PARTIAL_CHAIN);
   SSL_CTX_set_client_CA_list(tls, SSL_load_client_CA_file(ca.c_str()));
-  SSL_CTX_set_verify(tls, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, nullptr);
+  SSL_CTX_set_verify(tls, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, RefuseRevoked);
   return Status::Ok();
 }
 
@@ -124,7 +159,41 @@ void TlsIdentity::Refresh() {
     return;
   }
   context_ = std::move(context).value();
+  ++loads_;
   ORRERY_LOG(log_, LogLevel::kInfo, "tls", "new certificate from {}", options_.certificate);
+}
+
+bool TlsIdentity::HasRevoked(const SSL& session, uint64_t& checked) {
+  Refresh();
+  if (std::exchange(checked, loads_) == loads_) return false;
+  const STACK_OF(X509)* chain = SSL_get0_verified_chain(&session);
+  for (int i = 0; i < sk_X509_num(chain); ++i) {
+    if (IsRevoked(*context_, *sk_X509_value(chain, i))) return true;
+  }
+  return false;
+}
+
+std::vector<TlsIdentity::Expiry> TlsIdentity::Expiries() {
+  constexpr int64_t kNearSeconds = int64_t{30} * 24 * 3600;
+  Refresh();
+  const int64_t now = clock_.WallNow().nanos / 1'000'000'000;
+  std::vector<Expiry> expiries;
+  const auto add = [&](const std::string& file, const X509* certificate) {
+    if (certificate == nullptr) return;
+    const int64_t end = SecondsOf(X509_get0_notAfter(certificate));
+    const int64_t validity = end - SecondsOf(X509_get0_notBefore(certificate));
+    const Expiry expiry{.file = file,
+                        .at_seconds = static_cast<uint64_t>(end),
+                        .is_near = end - now < std::min(kNearSeconds, validity / 3)};
+    if (expiries.empty() || expiries.back().file != file) return expiries.push_back(expiry);
+    if (expiry.at_seconds < expiries.back().at_seconds) expiries.back() = expiry;
+  };
+  add(options_.certificate, SSL_CTX_get0_certificate(context_.get()));
+  STACK_OF(X509)* chain = nullptr;
+  SSL_CTX_get0_chain_certs(context_.get(), &chain);
+  for (int i = 0; i < sk_X509_num(chain); ++i) add(options_.certificate, sk_X509_value(chain, i));
+  ForEachTrusted(*context_, [&](X509_OBJECT& object) { add(options_.ca, X509_OBJECT_get0_X509(&object)); });
+  return expiries;
 }
 
 TlsIdentity::Session TlsIdentity::NewSession(bool accepts) {

@@ -19,6 +19,7 @@ namespace {
 
 /// Encrypted at a time: what waits in memory for a slow client.
 constexpr size_t kPieceBytes = 64 << 10;
+constexpr const char* kRevoked = "certificate revoked";
 constexpr char kHandshake = 0x16;  ///< The first byte that a client of TLS says.
 
 /// The library sees memory only: bytes go between it and the stream below by hand.
@@ -42,7 +43,7 @@ class TlsStream final : public Stream {
     while (true) {
       const Step step = Do([&](SSL* tls) { return SSL_read(tls, out.data(), static_cast<int>(out.size())); });
       ORRERY_RETURN_IF_ERROR(Send(deadline));
-      if (step.result > 0) return static_cast<size_t>(step.result);
+      if (step.result > 0) return WasRevoked() ? Result<size_t>(Broken(kRevoked)) : static_cast<size_t>(step.result);
       if (step.error == SSL_ERROR_ZERO_RETURN) return size_t{0};
       if (step.error != SSL_ERROR_WANT_READ) return Broken(step.reason);
       // What comes is copied by the library, so it may stand where the answer will.
@@ -54,6 +55,7 @@ class TlsStream final : public Stream {
 
   Status WriteAll(ByteView data, Deadline deadline) override {
     ORRERY_RETURN_IF_ERROR(Greet(deadline));
+    if (WasRevoked()) return Broken(kRevoked);
     while (!data.empty()) {
       const ByteView piece = data.substr(0, kPieceBytes);
       const Step step = Do([&](SSL* tls) { return SSL_write(tls, piece.data(), static_cast<int>(piece.size())); });
@@ -96,6 +98,14 @@ class TlsStream final : public Stream {
       step.reason = reason == nullptr ? "broken" : reason;
       return step;
     });
+  }
+
+  /// Since the handshake.
+  bool WasRevoked() {
+    if (!Scheduler::CallOnMainStack([this] { return transport_.identity().HasRevoked(*session_, checked_); }))
+      return false;
+    transport_.Tell("closing the connection with " + PeerName() + ": " + kRevoked);
+    return true;
   }
 
   Status Broken(std::string_view why) {
@@ -187,6 +197,7 @@ class TlsStream final : public Stream {
   BIO* received_;  ///< Both belong to the session.
   BIO* unsent_;
   bool accepts_;
+  uint64_t checked_ = 0;  ///< As in TlsIdentity::HasRevoked.
   bool heard_ = false;
   bool greeted_ = false;
   std::optional<PeerIdentity> identity_;

@@ -25,6 +25,7 @@ class TlsTransport final : public StreamTransport {
   /// Says in the log why a connection came to nothing; not too often.
   void Tell(std::string_view why);
   Clock& clock() { return clock_; }
+  TlsIdentity& identity() { return *identity_; }
 
  private:
   TlsTransport(const TlsOptions& options, StreamTransport& below, Clock& clock, Log& log,

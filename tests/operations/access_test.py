@@ -109,6 +109,7 @@ class SecureDev(AccessCase):
                 self.assertEqual(app("GET", "app/large"), "-NOPERM access denied: there is no user app")
             self.refused(REFUSED, "there is no user app", "kv get app/a --user app")
             self.check_bad_input()
+            self.check_revocation_list(dev.redis_port(1))
             self.assertEqual([line for line in dev.lines if " ended " in line], [])
 
     def openssl(self, line):
@@ -121,6 +122,32 @@ class SecureDev(AccessCase):
         self.openssl("x509 -req -in request -CA ca.pem -CAkey ca.key -extfile names -out user-default.pem")
         with Redis(redis_port, self.context("default")) as redis:
             self.assertRegex(redis("GET", "k"), "^-NOPERM .*only the Redis password")
+
+    def check_revocation_list(self, redis_port):
+        def is_served(redis):
+            try:
+                return redis("PING") == "PONG"
+            except (OSError, EOFError):
+                return False
+
+        self.add_user("left", "read,write")
+        with Redis(redis_port, self.context("left")) as left, Redis(redis_port, self.context("root")) as root:
+            self.assertTrue(is_served(left))
+            (self.certs / "index").touch()
+            (self.certs / "ca.cnf").write_text("[ca]\ndefault_ca=own\n[own]\ndatabase=index\ndefault_md=sha256\n"
+                                               "default_crl_days=1\ncertificate=ca.pem\nprivate_key=ca.key\n")
+            self.openssl("ca -config ca.cnf -revoke user-left.pem")
+            self.openssl("ca -config ca.cnf -gencrl -out list")
+            (self.certs / "next").write_text((self.certs / "ca.pem").read_text() + (self.certs / "list").read_text())
+            (self.certs / "next").replace(self.certs / "ca.pem")
+            self.until("the established connection ends", lambda: not is_served(left))
+            self.assertTrue(is_served(root))
+        with Redis(redis_port, self.context("left")) as left:
+            self.assertFalse(is_served(left))
+        done = capture([ORRERY, "kv", "get", "secret", "--user", "left", "--config", self.config, "--timeout", 5],
+                       PATIENCE_SECONDS)
+        self.assertEqual((done.exit_code, "has been revoked" in done.errors), (REFUSED, True), done.errors)
+        self.assertEqual(self.ok("kv get secret").output.strip(), "2")
 
     def check_native(self):
         for line in ("kv put public/a 1", "kv put secret 2", "kv put app/a 3 --user app"):

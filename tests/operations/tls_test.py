@@ -9,6 +9,7 @@ import ssl
 import struct
 import subprocess
 import threading
+import time
 import tomllib
 
 import wire
@@ -342,6 +343,26 @@ class OneStore(TlsCase):
         elsewhere = self.write("other.toml", self.config.read_text().replace("cluster_id = 7", "cluster_id = 8"))
         self.turned_away("another cluster: it is node 1 of cluster 7", elsewhere, "kv", "scan")
         self.check_unharmed(self.config)
+
+    def test_a_certificate_warns_before_it_expires(self):
+        certs = make_certificates(self.folder / "expiring", [])
+        first, last = (time.strftime("%Y%m%d%H%M%SZ", time.gmtime(time.time() + days * 86400)) for days in (-355, 10))
+        (certs / "index").touch()
+        (certs / "old.cnf").write_text("[ca]\ndefault_ca=own\n[own]\ndatabase=index\nserial=serial\nnew_certs_dir=.\n"
+                                       "default_md=default\npolicy=any\n[any]\ncommonName=supplied\n")
+        for line in ("req -new -newkey ed25519 -nodes -keyout old.key -subj /CN=old -out request",
+                     "ca -config old.cnf -batch -notext -create_serial -selfsign -keyfile old.key -in request -out old.pem "
+                     f"-startdate {first} -enddate {last}"):
+            must(["openssl", *line.split()], "openssl", cwd=certs)
+        cert("store", "--id", 1, "--dir", certs)
+        with (certs / "ca.pem").open("a") as trusted:
+            trusted.write((certs / "old.pem").read_text())
+        cluster = self.define(1, f'[cluster_tls]\ndirectory = "{certs}"\n', self.folder / "warned").found()
+        self.assertEqual(re.findall(r"a certificate in \S+/(\S+) expires at", cluster.log(1).read_text()), ["ca.pem"])
+        series = re.findall(r'^orrery_certificate_expiry_timestamp_seconds{file=".*/(.*)"} (\d+)',
+                            cluster.page(1, "/metrics").decode(), re.MULTILINE)
+        days = {name: round((int(at) - time.time()) / 86400) for name, at in series}
+        self.assertEqual(days, {"ca.pem": 10, "store-1.pem": 730})
 
     def test_a_client_with_tls_is_told_that_the_store_has_none(self):
         plain = self.write("plain.toml", self.plain)
