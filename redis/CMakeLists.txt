@@ -2,9 +2,12 @@
 orrery_library(orrery_lua
   SOURCES
     lua/heap.cc lua/interpreter.cc lua/json.cc lua/message_pack.cc lua/pattern.cc lua/pattern_functions.cc
-    lua/redis_library.cc lua/replies.cc lua/sandbox.cc lua/sha1.cc lua/struct.cc
+    lua/redis_library.cc lua/replies.cc lua/sandbox.cc lua/sha1.cc lua/string_table.cc lua/struct.cc
   LIBRARIES orrery_redis_door fmt::fmt)
-target_link_libraries(orrery_lua PRIVATE PkgConfig::lua PkgConfig::md)
+# Statically, because lua/string_table.cc replaces a function inside the library.
+target_link_libraries(orrery_lua PRIVATE liblua5.1-cjson.a liblua5.1-bitop.a liblua5.1.a PkgConfig::md ${CMAKE_DL_LIBS})
+target_include_directories(orrery_lua SYSTEM PRIVATE ${lua_INCLUDE_DIRS})
+target_link_options(orrery_lua INTERFACE LINKER:--wrap=luaS_newlstr LINKER:--undefined=__wrap_luaS_newlstr)
 
 # Redis' commands over transactions. README.md gives the order of the folders.
 orrery_library(orrery_redis
@@ -48,5 +51,5 @@ orrery_test(orrery_redis_limits_test
 foreach(part IN ITEMS groups lua members topology)
   orrery_test(orrery_redis_${part}_test
     SOURCES testing/${part}_test.cc testing/service_fixture.cc
-    LIBRARIES ${test_libraries} PkgConfig::lua)
+    LIBRARIES ${test_libraries})
 endforeach()

@@ -212,7 +212,7 @@ int ChangeTable(lua_State* state) {
   return PushViewed(state, 1) ? RefuseWrite(state) : CallGuarded(state);
 }
 
-/// rawget and pairs see what is behind a view.
+/// rawget and next see what is behind a view.
 int ReadTable(lua_State* state) {
   if (PushViewed(state, 1)) lua_replace(state, 1);
   luaL_checktype(state, 1, LUA_TTABLE);
@@ -220,6 +220,16 @@ int ReadTable(lua_State* state) {
   lua_insert(state, 1);
   lua_call(state, lua_gettop(state) - 1, LUA_MULTRET);
   return lua_gettop(state);
+}
+
+/// pairs, which must not hand out the table behind a view. Its second upvalue is the guarded `next`.
+int Pairs(lua_State* state) {
+  luaL_checktype(state, 1, LUA_TTABLE);
+  if (!PushViewed(state, 1)) return ReadTable(state);
+  lua_pushvalue(state, lua_upvalueindex(2));
+  lua_pushvalue(state, 1);
+  lua_pushnil(state);
+  return 3;
 }
 
 /// Replaces the table on top of the stack by a read-only view of it. Views make a script fail where it would in Redis;
@@ -250,7 +260,7 @@ void GuardStandardLibraries(lua_State* state) {
                                       {"_G", "rawset", ChangeTable},
                                       {"_G", "setmetatable", ChangeTable},
                                       {"_G", "rawget", ReadTable},
-                                      {"_G", "pairs", ReadTable},
+                                      {"_G", "next", ReadTable},
                                       {"string", "rep", Repeat},
                                       {"table", "sort", Sort},
                                       {"table", "insert", Insert},
@@ -265,6 +275,10 @@ void GuardStandardLibraries(lua_State* state) {
     Guard(state, entry.name, entry.guard);
     lua_pop(state, 1);
   }
+  lua_getglobal(state, "pairs");
+  lua_getglobal(state, "next");
+  lua_pushcclosure(state, Pairs, 2);
+  lua_setglobal(state, "pairs");
   // newproxy would give finalizers, in which Lua counts no instructions.
   for (const char* name : {"dofile", "loadfile", "print", "newproxy", "getfenv", "setfenv"}) {
     lua_pushnil(state);

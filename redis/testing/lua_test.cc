@@ -132,6 +132,8 @@ TEST_CASE("Lua: scripts cannot leave the sandbox, outrun their limits or affect 
       {"return cmsgpack.unpack(('\\145'):rep(1e6))", "stack overflow"},
       {"local s, t = ('x'):rep(1e6), {} for i = 1, 1000 do t[i] = s end return t", "Script killed"},
       {"return loadstring(string.dump(function() end))()", "attempt to call a nil value"},
+      {"local _, globals = pairs(_G) globals.x = 1", "readonly table"},
+      {"for name in pairs(_G) do if name == 'redis' then error(next(string) and 'listed') end end", "listed"},
       {"return io.open('f')", "nonexistent global variable 'io'"},
       {"return newproxy(true)", "nonexistent global variable"},
       {"a = 1", "readonly table"},
@@ -232,6 +234,30 @@ constexpr const char* kPatternScript = R"lua(
   note(pcall(string.gsub, text, pattern, {a = 'A', b = false}, 2))
   note(pcall(function() for a, b in string.gmatch(text, pattern) do note(true, a, b) end end))
   return table.concat(out, ' '))lua";
+
+TEST_CASE("Lua: every byte of a string counts for its hash") {
+  lua_State* state = luaL_newstate();
+  luaL_openlibs(state);
+  // A table lists its keys by hash. With equal hashes, the order would only depend on that of the insertions.
+  const char* script = R"(
+      local function order(at)
+        local keys, numbers = {}, {}
+        for i = 1, 64 do keys[('a'):rep(at) .. string.char(i) .. ('a'):rep(300 - at)] = i end
+        for _, i in pairs(keys) do numbers[#numbers + 1] = i end
+        collectgarbage('step')
+        return table.concat(numbers, ' ')
+      end
+      local orders, count = {}, 0
+      for at = 0, 300 do
+        assert(order(at) == order(at))
+        if not orders[order(at)] then count = count + 1 end
+        orders[order(at)] = true
+      end
+      return count)";
+  REQUIRE(luaL_dostring(state, script) == 0);
+  CHECK(lua_tonumber(state, -1) == 301);
+  lua_close(state);
+}
 
 TEST_CASE("Lua: patterns match as those of Lua's own library") {
   WithRedis(RedisBackend::kEmbedded, [](const RedisRig& rig) {
