@@ -74,6 +74,10 @@ class Transaction {
   /// Writes since then are undone by ReturnTo, which may suspend if they are more than 1,000; locks stay.
   WriteBuffer::Savepoint Save() const { return buffer_.Save(); }
   void ReturnTo(WriteBuffer::Savepoint savepoint) { buffer_.ReturnTo(savepoint); }
+  /// As WriteBuffer::Squash.
+  void Squash(WriteBuffer::Savepoint savepoint, FunctionRef<void(ByteView, ByteView)> freed) {
+    buffer_.Squash(savepoint, freed);
+  }
 
   /// Commit fails with kNoSpace where disks are nearly full, unless the transaction only erases keys, or has said by
   /// this call that it frees more than it writes.

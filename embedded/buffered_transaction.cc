@@ -59,6 +59,14 @@ void BufferedTransaction::ReturnTo(size_t savepoint) {
   }
 }
 
+void BufferedTransaction::Squash(size_t savepoint, FunctionRef<void(ByteView, ByteView)> freed) {
+  buffer_.Squash(savepoint, [&](ByteView key, ByteView payload) {
+    const ByteView value = payload.empty() ? payload : RowOfPayload(payload).value;
+    bytes_ -= key.size() + value.size();
+    freed(key, value);
+  });
+}
+
 Write BufferedTransaction::ToWrite() const {
   Write write{.seen = moment_, .relies_on = std::vector<Bytes>()};
   write.relies_on->reserve(relies_on_.size());

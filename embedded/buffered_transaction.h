@@ -33,6 +33,8 @@ class BufferedTransaction {
   size_t Save() const { return buffer_.Save(); }
   /// Requires: `savepoint` is at most Save().
   void ReturnTo(size_t savepoint);
+  /// As WriteBuffer::Squash. What it frees no longer counts against the limit.
+  void Squash(size_t savepoint, FunctionRef<void(ByteView, ByteView)> freed);
 
   /// A copy of everything, for the writer.
   Write ToWrite() const;

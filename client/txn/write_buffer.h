@@ -3,11 +3,13 @@
 #include <deque>
 #include <map>
 #include <optional>
+#include <set>
 #include <utility>
 #include <vector>
 
 #include "runtime/base/assert.h"
 #include "runtime/base/bytes.h"
+#include "runtime/base/function_ref.h"
 #include "runtime/fiber/long_work.h"
 
 namespace orrery {
@@ -78,6 +80,26 @@ class WriteBuffer {
       }
       undo_.pop_back();
     }
+  }
+
+  /// Makes the savepoints after `savepoint` void, and frees the values that only they could have brought back. Calls
+  /// `freed(key, value)` for each. May suspend.
+  void Squash(Savepoint savepoint, FunctionRef<void(ByteView, ByteView)> freed) {
+    ORRERY_ASSERT(savepoint <= undo_.size());
+    std::set<ByteView> seen;  // Of entries that are kept, and not moved again.
+    size_t kept = savepoint;
+    for (size_t next = savepoint; next < undo_.size(); ++next) {
+      auto& [key, before] = undo_[next];
+      YieldAfterWork();
+      if (seen.contains(key)) {
+        freed(key, before ? ByteView(before->value) : ByteView());
+        continue;
+      }
+      if (kept != next) std::swap(undo_[kept], undo_[next]);
+      seen.insert(undo_[kept++].first);
+    }
+    ClearInSlices(seen);
+    for (; undo_.size() > kept; undo_.pop_back()) YieldAfterWork();
   }
 
   /// Frees everything, in slices; all savepoints become void. May suspend.

@@ -61,6 +61,9 @@ class ClusterTransaction final : public RedisStorageTransaction {
   }
   size_t Save() const override { return transaction_->Save(); }
   void ReturnTo(size_t savepoint) override { transaction_->ReturnTo(savepoint); }
+  void Squash(size_t savepoint, FunctionRef<void(ByteView, ByteView)> freed) override {
+    transaction_->Squash(savepoint, freed);
+  }
   void AllowOnFullDisk() override { transaction_->AllowOnFullDisk(); }
   Status Commit(const std::vector<Bytes>& read, Deadline deadline) override {
     const ScopedStage stage("commit");

@@ -280,7 +280,7 @@ Status Keys(RedisCall& call) {
     for (RedisKeyWalk::Found& one : found) {
       if (!MatchesGlob(call[1], one.key)) continue;
       bytes += one.key.size() + sizeof(Bytes);
-      if (bytes > kRedisMemoryBytesMax) return RedisNeedsTooMuchMemory();
+      ORRERY_RETURN_IF_ERROR(call.transaction.Hold(bytes));
       PushInSlices(keys, std::move(one.key));
     }
   }

@@ -76,7 +76,7 @@ Result<std::vector<KeyValue>> CollectRows(RedisCall& call, const RedisSelection&
   const auto keep = [&](KeyValue& row) {
     bytes += row.key.size() + row.value.size() + kRedisRowOverheadBytes;
     PushInSlices(rows, std::move(row));
-    return bytes > kRedisMemoryBytesMax ? RedisNeedsTooMuchMemory() : Status::Ok();
+    return call.transaction.Hold(bytes);
   };
   ORRERY_RETURN_IF_ERROR(Walk(call, nullptr, selection, keep).status());
   return rows;

@@ -54,6 +54,7 @@ struct RedisShared : RedisStoreState {
   Authority* authority = nullptr;   ///< Null: access control is off.
   RedisMonitor* monitor = nullptr;  ///< Null outside of a RedisService.
   RedisScripts* scripts = nullptr;  ///< Likewise.
+  MemoryAccount* memory = nullptr;  ///< Likewise.
   RedisCounts counts;
   Random draws;  ///< For commands that choose something.
   RedisTurns turns;

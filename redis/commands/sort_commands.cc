@@ -82,10 +82,10 @@ struct SortValues {
   size_t bytes = 0;
 
   /// Null: there is no value.
-  Status Add(const Bytes* value) {
+  Status Add(RedisCall& call, const Bytes* value) {
     const size_t size = value == nullptr ? 0 : value->size();
     bytes += size + kRedisRowOverheadBytes;
-    if (bytes > kRedisMemoryBytesMax) return RedisNeedsTooMuchMemory();
+    ORRERY_RETURN_IF_ERROR(call.transaction.Hold(bytes));
     CountWork(WorkOfBytes(size));
     PushInSlices(all, value == nullptr ? std::nullopt : std::optional(*value));
     return Status::Ok();
@@ -131,7 +131,7 @@ Status LookUpBatch(RedisCall& call, const Pattern& pattern, std::span<const Byte
         value = &row->second;
       }
     }
-    ORRERY_RETURN_IF_ERROR(values.Add(value));
+    ORRERY_RETURN_IF_ERROR(values.Add(call, value));
   }
   return Status::Ok();
 }
@@ -139,7 +139,7 @@ Status LookUpBatch(RedisCall& call, const Pattern& pattern, std::span<const Byte
 /// Adds what a pattern names for each element.
 Status LookUp(RedisCall& call, const Pattern& pattern, std::span<const Bytes> elements, SortValues& values) {
   if (!pattern.names) {
-    for (const Bytes& element : elements) ORRERY_RETURN_IF_ERROR(values.Add(pattern.self ? &element : nullptr));
+    for (const Bytes& element : elements) ORRERY_RETURN_IF_ERROR(values.Add(call, pattern.self ? &element : nullptr));
     return Status::Ok();
   }
   for (size_t first = 0; first < elements.size(); first += kRedisRowsPerRead) {
@@ -220,8 +220,7 @@ Result<Elements> ElementsOf(RedisCall& call, bool descending) {
 
 /// What is told of the elements: themselves, or what the patterns behind GET name.
 Result<Values> ToTell(RedisCall& call, const Options& options, std::span<const Bytes> elements) {
-  if (elements.size() * options.get.size() > kRedisMemoryBytesMax / kRedisRowOverheadBytes)
-    return RedisNeedsTooMuchMemory();
+  ORRERY_RETURN_IF_ERROR(call.transaction.Hold(elements.size() * options.get.size() * kRedisRowOverheadBytes));
   SortValues columns;
   const TrashOnExit free_columns(call.trash(), columns.all);
   if (options.get.empty()) ORRERY_RETURN_IF_ERROR(LookUp(call, {.self = true}, elements, columns));

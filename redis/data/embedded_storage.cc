@@ -56,6 +56,9 @@ class EmbeddedTransaction final : public RedisStorageTransaction {
       YieldAfterWork();
     }
   }
+  void Squash(size_t savepoint, FunctionRef<void(ByteView, ByteView)> freed) override {
+    buffer_.Squash(savepoint, freed);
+  }
   void Release() override { ReturnTo(0); }
   Status Commit(const std::vector<Bytes>& read, Deadline) override {
     if (!buffer_.writes()) return Status::Ok();

@@ -30,9 +30,14 @@ Status RedisReplyTooLarge() {
                     " MiB: request less data");
 }
 
-Status RedisNeedsTooMuchMemory() {
-  return RedisError("ERR the command would need more than " + std::to_string(kRedisMemoryBytesMax >> 20) +
-                    " MiB of memory: split it into smaller commands");
+Status ChargeRedisMemory(MemoryAccount::Charge& charge, size_t bytes) {
+  if (bytes > kRedisMemoryBytesMax) {
+    return RedisError("ERR the command would need more than " + std::to_string(kRedisMemoryBytesMax >> 20) +
+                      " MiB of memory: split it into smaller commands");
+  }
+  if (charge.Set(bytes)) return Status::Ok();
+  return RedisError("OOM The command had no effect: with it, this store's commands would hold more than " +
+                    std::to_string(charge.account()->limit_bytes() >> 20) + " MiB, a quarter of limits.memory_bytes");
 }
 
 bool IsRedisAnswer(const Status& status) {

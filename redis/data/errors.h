@@ -3,6 +3,7 @@
 #include <string_view>
 
 #include "runtime/base/bytes.h"
+#include "runtime/base/memory_account.h"
 #include "runtime/base/status.h"
 
 namespace orrery {
@@ -15,7 +16,8 @@ Status RedisSyntaxError();
 Status RedisNotAnInteger();
 Status RedisNotAFloat();
 Status RedisReplyTooLarge();
-Status RedisNeedsTooMuchMemory();
+/// Sets `charge` to `bytes`. An error that names the limit if they exceed kRedisMemoryBytesMax or its account's room.
+Status ChargeRedisMemory(MemoryAccount::Charge& charge, size_t bytes);
 /// Whether it is the answer of one command among others, which go on.
 bool IsRedisAnswer(const Status& status);
 /// How a command's error is told.

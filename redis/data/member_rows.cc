@@ -205,7 +205,7 @@ Status RedisRowReader::FinishStem(ByteView stem, std::vector<KeyValue>& rows) {
       counted = bytes = 0;
     }
     for (; counted < rows.size(); ++counted) bytes += rows[counted].key.size() + rows[counted].value.size();
-    if (bytes > kRedisMemoryBytesMax) return RedisNeedsTooMuchMemory();
+    ORRERY_RETURN_IF_ERROR(transaction_.Hold(bytes));
   }
   return Status::Ok();
 }

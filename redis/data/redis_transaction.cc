@@ -2,6 +2,7 @@
 #include <algorithm>
 #include "redis/data/access.h"
 #include "redis/data/errors.h"
+#include "runtime/base/tunable_size.h"
 
 namespace orrery {
 namespace {
@@ -47,7 +48,7 @@ std::optional<Bytes> HintedRow(const RedisMemberHint& hint, RedisRecord& record)
 }  // namespace
 
 Status RedisTransaction::CheckLimits() const {
-  if (written_bytes_ > kRedisMemoryBytesMax) return RedisNeedsTooMuchMemory();
+  ORRERY_RETURN_IF_ERROR(no_room_);
   return work_ > kTransactionWorkMax ? RedisError("ERR the command reads too much data for one transaction")
                                      : Status::Ok();
 }
@@ -64,6 +65,7 @@ Status RedisTransaction::CountRow(size_t bytes) {
 
 Status RedisTransaction::CountWrite(size_t bytes) {
   written_bytes_ += bytes + kRedisRowOverheadBytes;
+  if (no_room_.ok()) no_room_ = ChargeRedisMemory(for_writes_, written_bytes_);
   return CountRow(bytes);
 }
 
@@ -73,6 +75,22 @@ size_t RedisTransaction::Save() const {
 
 void RedisTransaction::ReturnTo(size_t savepoint) {
   if (transaction_ != nullptr) transaction_->ReturnTo(savepoint);
+}
+
+void RedisTransaction::Squash(size_t savepoint) {
+  // It passes over all writes since the savepoint, so it waits until they have doubled.
+  constexpr TunableSize kSquashedBytesMin("size.redis.squashed_bytes", size_t{4} << 20);
+  const size_t added = written_bytes_ - squashed_bytes_;
+  if (transaction_ == nullptr || added < squashed_bytes_ || !kSquashedBytesMin.ReachedBy(added)) return;
+  transaction_->Squash(savepoint, [this](ByteView key, ByteView value) {
+    written_bytes_ -= key.size() + value.size() + kRedisRowOverheadBytes;
+  });
+  squashed_bytes_ = written_bytes_;
+  if (no_room_.ok()) no_room_ = ChargeRedisMemory(for_writes_, written_bytes_);
+}
+
+Status RedisTransaction::Hold(size_t bytes) {
+  return bytes <= for_steps_.bytes() ? Status::Ok() : ChargeRedisMemory(for_steps_, bytes);
 }
 
 Status RedisTransaction::Begin() {
@@ -199,7 +217,7 @@ Result<std::map<Bytes, RedisRecord>> RedisTransaction::FindAll(const std::vector
     if (record && need != Need::kValues) Bytes().swap(record->value);
     const size_t size = record ? record->value.size() : 0;
     if (record && records.emplace(place, *std::move(record)).second) held_bytes += size;
-    return held_bytes > kRedisMemoryBytesMax ? RedisNeedsTooMuchMemory() : Status::Ok();
+    return Hold(held_bytes);
   };
   for (size_t next = 0; next < places.size();) {
     std::vector<Bytes> others;
@@ -297,7 +315,7 @@ Result<std::vector<KeyValue>> RedisTransaction::Scan(const RedisRange& range) {
   size_t bytes = 0;
   RedisRange left = range;
   while (all.size() < range.limit && bytes < range.bytes_enough && left.begin < left.end) {
-    if (bytes + all.size() * kRedisRowOverheadBytes > kRedisMemoryBytesMax) return RedisNeedsTooMuchMemory();
+    ORRERY_RETURN_IF_ERROR(Hold(bytes + all.size() * kRedisRowOverheadBytes));
     left.limit = std::min(range.limit - static_cast<uint32_t>(all.size()), kScanPairsMax);
     left.bytes_enough = std::min(range.bytes_enough - bytes, kAnswerBytesMax);
     ORRERY_ASSIGN_OR_RETURN(std::vector<KeyValue> page, FromStorage(transaction_->Scan(left, deadline_)));
@@ -335,6 +353,8 @@ void RedisTransaction::Release() {
   ClearInSlices(read_);
   ClearInSlices(written_);
   if (transaction_ != nullptr) transaction_->Release();
+  for_writes_.Clear();
+  for_steps_.Clear();
 }
 
 }  // namespace orrery

@@ -11,6 +11,7 @@
 #include "redis/data/large_containers.h"
 #include "redis/data/layout.h"
 #include "redis/data/storage.h"
+#include "runtime/base/memory_account.h"
 
 namespace orrery {
 
@@ -18,7 +19,7 @@ class Rights;
 
 /// How many rows a command with many arguments reads in one request.
 inline constexpr size_t kRedisRowsPerRead = 1024;
-/// What one transaction may write, and what one step of a command may hold in memory.
+/// What one transaction may write, and what one step of a command may hold in memory, however high the limit is.
 inline constexpr size_t kRedisMemoryBytesMax = size_t{1} << 30;
 /// About what a row costs in memory besides its bytes.
 inline constexpr size_t kRedisRowOverheadBytes = 128;
@@ -38,8 +39,9 @@ struct RedisMemberHint {
 /// as a large transaction makes progress.
 class RedisTransaction {
  public:
-  /// `storage` outlives it.
-  RedisTransaction(RedisStorage& storage, Deadline deadline) : storage_(storage), deadline_(deadline) {}
+  /// `storage` and `memory`, which may be null, outlive it.
+  RedisTransaction(RedisStorage& storage, Deadline deadline, MemoryAccount* memory = nullptr)
+      : storage_(storage), deadline_(deadline), for_writes_(memory), for_steps_(memory) {}
   RedisTransaction(const RedisTransaction&) = delete;
   RedisTransaction& operator=(const RedisTransaction&) = delete;
 
@@ -115,6 +117,12 @@ class RedisTransaction {
   /// A moment to return to: what was written since is undone. Save() does not suspend.
   size_t Save() const;
   void ReturnTo(size_t savepoint);
+  /// No later savepoint will be returned to, so values that were overwritten since may be freed.
+  void Squash(size_t savepoint);
+
+  /// A step of a command holds so many bytes. The largest is charged until Release(). An error if there is no room.
+  /// Does not suspend.
+  Status Hold(size_t bytes);
 
   /// Records that it has written, were it undone since or not.
   const std::set<Bytes>& written() const { return written_; }
@@ -163,6 +171,10 @@ class RedisTransaction {
   bool reads_ahead_ = false;
   Lookups lookups_;
   size_t written_bytes_ = 0;
+  size_t squashed_bytes_ = 0;  ///< written_bytes_ after the last Squash.
+  MemoryAccount::Charge for_writes_;
+  MemoryAccount::Charge for_steps_;
+  Status no_room_;  ///< For a write.
   RedisTrash trash_;
   std::unique_ptr<RedisStorageTransaction> transaction_;
   std::set<Bytes> read_;  ///< Records, there or not.

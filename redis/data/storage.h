@@ -7,6 +7,7 @@
 
 #include "api/timestamp.h"
 #include "client/kv_types.h"
+#include "runtime/base/function_ref.h"
 #include "runtime/base/time.h"
 
 /// What Redis' commands stand on: ordered rows and transactions over them. A cluster has them (cluster_storage.h), and
@@ -72,6 +73,9 @@ class RedisStorageTransaction {
   /// Writes since Save() are undone by ReturnTo(). Only the latter may yield.
   virtual size_t Save() const = 0;
   virtual void ReturnTo(size_t savepoint) = 0;
+  /// No later savepoint will be returned to. Calls `freed(key, value)` for each overwritten value that it need not keep
+  /// then. May yield.
+  virtual void Squash(size_t /*savepoint*/, FunctionRef<void(ByteView, ByteView)> /*freed*/) {}
 
   /// Ends it. If it has written anything, it takes effect only if nobody has changed the keys in `read` since its
   /// start. kUnknownOutcome: it may have taken effect.

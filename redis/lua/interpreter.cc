@@ -195,11 +195,16 @@ void Interpreter::Pay(size_t work_at_least) {
 }
 
 void Interpreter::Reserve(size_t bytes) {
-  if (bytes <= allowed_bytes_ && heap_->used_bytes() <= allowed_bytes_ - bytes) return;
   if (bytes > kMemoryBytesMax || heap_->used_bytes() > kMemoryBytesMax - bytes)
     Outside([] { return ScriptMemoryError(); });
-  Outside([this] { return host_->AdmitLargeMemory(); });
-  allowed_bytes_ = kMemoryBytesMax;
+  ReserveBeside(bytes);
+}
+
+void Interpreter::ReserveBeside(size_t bytes) {
+  constexpr size_t kStepBytes = size_t{1} << 20;
+  if (heap_->used_bytes() + bytes <= allowed_bytes_) return;
+  allowed_bytes_ = heap_->used_bytes() + bytes + kStepBytes;
+  Outside([this] { return host_->AdmitLargeMemory(allowed_bytes_); });
 }
 
 int Interpreter::CallUninterrupted(lua_State* state, int arguments, int results) {

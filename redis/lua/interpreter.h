@@ -27,8 +27,8 @@ class Host {
 
   /// The script has run so many more instructions, which took at most `work` units (long_work.h).
   virtual Status Spend(uint64_t instructions, size_t work) = 0;
-  /// Called once, before the script outgrows kSmallMemoryBytes.
-  virtual Status AdmitLargeMemory() = 0;
+  /// Called before the script and its reply outgrow kSmallMemoryBytes, or the `bytes` of the last call.
+  virtual Status AdmitLargeMemory(size_t bytes) = 0;
   /// Runs a command and writes its answer, which may be an error. Requires: `words` is not empty.
   virtual Status Call(const RespCommand& words, RespWriter& answer) = 0;
   /// Writes 1 if the user may run the command, 0 if not, or an error.
@@ -72,6 +72,8 @@ class Interpreter {
   }
   /// Ends the script unless it may use so much more memory.
   void Reserve(size_t bytes);
+  /// The same for memory outside the heap, which kMemoryBytesMax does not count.
+  void ReserveBeside(size_t bytes);
   /// As lua_pcall, for foreign code that holds memory outside the heap and so must not be abandoned. The caller has
   /// bounded its work and reserved its memory.
   int CallUninterrupted(lua_State* state, int arguments, int results);

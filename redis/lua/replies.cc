@@ -127,7 +127,7 @@ class ReplyWriter {
                  : Status::Ok();
     });
     // A large reply takes memory like the script itself.
-    if (reply_.size() - begin_ > kSmallMemoryBytes) interpreter_.Reserve(kSmallMemoryBytes);
+    interpreter_.ReserveBeside(reply_.size() - begin_);
   }
 
   void WriteBoolean(bool value) {

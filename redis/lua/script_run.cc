@@ -75,7 +75,11 @@ bool HasBlockOption(const RedisCommand& command, const RespCommand& words) {
 }  // namespace
 
 ScriptRun::ScriptRun(RedisCall& call)
-    : call_(call), runtime_(call.shared.scripts->runtime()), loan_(*call.shared.scripts), choices_(call.choices) {}
+    : call_(call),
+      runtime_(call.shared.scripts->runtime()),
+      loan_(*call.shared.scripts),
+      choices_(call.choices),
+      memory_(call.shared.memory) {}
 
 Result<lua::Interpreter*> ScriptRun::TakeInterpreter() {
   Result<lua::Interpreter*> interpreter = loan_.Take(Deadline::After(runtime_.clock.Now(), kRedisPatience));
@@ -94,6 +98,7 @@ Result<std::shared_ptr<const RedisScript>> ScriptRun::Compile(const Bytes& sha, 
 Status ScriptRun::Run(const RedisScript& script, size_t key_count, bool read_only) {
   read_only_ = read_only || script.read_only;
   call_.transaction.EnableReadAhead();
+  savepoint_ = call_.transaction.Save();
   ORRERY_ASSIGN_OR_RETURN(lua::Interpreter * interpreter, TakeInterpreter());
   const std::span<const Bytes> rest = std::span(call_.words).subspan(3);
   return interpreter->Run({.bytecode = script.bytecode,
@@ -125,12 +130,12 @@ Status ScriptRun::Spend(uint64_t instructions, size_t work) {
                                   kScriptComputingMax / seconds(1), kScriptDurationMax / seconds(1)));
 }
 
-Status ScriptRun::AdmitLargeMemory() {
+Status ScriptRun::AdmitLargeMemory(size_t bytes) {
   if (shares_transaction()) return RunAlone();
   const Instant before = runtime_.clock.Now();
-  Status status = loan_.Enlarge(Deadline::After(before, kRedisPatience));
+  const Status status = loan_.Enlarge(Deadline::After(before, kRedisPatience));
   waited_ += runtime_.clock.Now() - before;
-  return status;
+  return status.ok() ? ChargeRedisMemory(memory_, bytes) : status;
 }
 
 Result<const RedisCommand*> ScriptRun::Admit(const RespCommand& words) const {
@@ -158,6 +163,7 @@ Status ScriptRun::Call(const RespCommand& words, RespWriter& answer) {
   const bool walks_keys =
       command.ok() && ((*command)->flags & (kRedisReads | kRedisWrites)) != 0 && (*command)->KeysIn(words).empty();
   if (walks_keys && shares_transaction()) return RunAlone();
+  call_.transaction.Squash(savepoint_);
   const Instant before = runtime_.clock.Now();
   const size_t savepoint = call_.transaction.Save();
   Status status = command.ok() ? RunCommand(**command, words, answer) : command.status();

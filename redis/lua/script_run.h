@@ -21,7 +21,7 @@ class ScriptRun final : private lua::Host {
 
  private:
   Status Spend(uint64_t instructions, size_t work) override;
-  Status AdmitLargeMemory() override;
+  Status AdmitLargeMemory(size_t bytes) override;
   Status Call(const RespCommand& words, RespWriter& answer) override;
   Status CheckAccess(const RespCommand& words, RespWriter& answer) override;
   void Log(int level, ByteView text) override;
@@ -41,6 +41,8 @@ class ScriptRun final : private lua::Host {
   Runtime& runtime_;
   RedisScripts::Loan loan_;
   RedisChoices choices_;  ///< A script's SELECT is its own.
+  MemoryAccount::Charge memory_;
+  size_t savepoint_ = 0;  ///< Of the script as a whole.
   bool read_only_ = false;
   Instant began_;
   Duration waited_ = {};  ///< For commands and memory.

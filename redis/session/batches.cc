@@ -204,6 +204,7 @@ Status RedisBatches::RunTogether(Running& running) {
     if (service_.storage().remote()) ORRERY_RETURN_IF_ERROR(Prefetch(batch, transaction));
     for (const Entry* entry : batch) {
       if (entry != nullptr) ORRERY_RETURN_IF_ERROR(entry->job.body(transaction));
+      transaction.Squash(0);
     }
     return Status::Ok();
   };

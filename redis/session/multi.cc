@@ -1,4 +1,5 @@
 #include <algorithm>
+#include <tuple>
 #include <utility>
 
 #include "redis/data/access.h"
@@ -26,15 +27,20 @@ void RedisCommandSession::Forget() {
   queued_.reset();
   ClearInSlices(watched_);
   watched_bytes_ = 0;
+  kept_.Clear();
 }
 
 void RedisCommandSession::Queue(Order order, RespWriter& reply) {
   queued_->bytes += BytesOf(order.words);
-  if (queued_->bytes > kQueuedBytesMax) {
+  const Status room = queued_->bytes > kQueuedBytesMax
+                          ? RedisError("ERR the commands queued since MULTI exceed the total size limit")
+                          : ChargeRedisMemory(kept_, watched_bytes_ + (queued_->broken ? 0 : queued_->bytes));
+  if (!room.ok()) {
     ClearOrders(queued_->orders);
     trash_.Take(order.words);
     queued_->broken = true;
-    return reply.Error("ERR the commands queued since MULTI exceed the total size limit");
+    std::ignore = kept_.Set(watched_bytes_);  // It shrinks.
+    return reply.Error(room.message());
   }
   if (!queued_->broken) PushInSlices(queued_->orders, std::move(order));
   reply.Simple("QUEUED");
@@ -68,7 +74,9 @@ bool RedisCommandSession::Watch(const Order& order, RespWriter& reply) {
   std::vector<Bytes> places = PlacesOf(order, choices_.database);
   std::map<Bytes, RedisRecord> found;
   const TrashOnExit free_keys(trash_, places, found);
+  const size_t bytes_max = watched_bytes_ + BytesOf(order.words) + places.size() * kRedisRowOverheadBytes;
   const Status read = service_.Atomically({}, [&](RedisTransaction& transaction) -> Status {
+    ORRERY_RETURN_IF_ERROR(ChargeRedisMemory(kept_, bytes_max));
     ORRERY_ASSIGN_OR_RETURN(found, transaction.FindAll(places, RedisTransaction::Need::kHeads));
     return Status::Ok();
   });
@@ -141,7 +149,9 @@ Status RedisCommandSession::ExecuteAll(const std::vector<Order>& orders, RedisTr
                                        RedisChoices& choices, RespWriter& reply,
                                        std::vector<Publication>* publications) {
   failed_.clear();
+  const size_t first = transaction.Save();
   for (const Order& order : orders) {
+    transaction.Squash(first);
     const size_t begin = reply.size();
     const size_t before = transaction.Save();
     Attempt attempt{.goes_on = true};

@@ -56,8 +56,10 @@ Status TurnsTakeTooLong() {
 RedisService::RedisService(Parts parts)
     : parts_(std::move(parts)),
       random_(parts_.runtime.random.Split("redis")),
+      memory_(parts_.memory_bytes == 0 ? SIZE_MAX : parts_.memory_bytes / 4),
       shared_(AllRedisCommands(), random_.Split("shared"), parts_.password, parts_.address) {
   shared_.authority = parts_.authority;
+  shared_.memory = &memory_;
   const auto atomically = [this](FunctionRef<Status(RedisTransaction&)> body) { return Atomically({}, body); };
   monitor_ = std::make_unique<RedisMonitor>(parts_.runtime, atomically, parts_.requests);
   shared_.monitor = monitor_.get();
@@ -96,6 +98,8 @@ void RedisService::WriteMetrics(MetricsText& text) const {
   text.Add(shared_.counts.sweep_foreign_rows);
   text.Counter("orrery_redis_sweep_failures_total", "Steps of the Redis sweeper that failed.");
   text.Add(shared_.counts.sweep_failures);
+  text.Gauge("orrery_redis_command_memory_bytes", "Memory that commands, scripts, MULTI and WATCH hold.");
+  text.Add(memory_.held_bytes());
 }
 
 void RedisService::CountCommand(std::string_view name, Duration took) {
@@ -170,7 +174,7 @@ Status RedisService::Atomically(const std::vector<Bytes>& turns, FunctionRef<Sta
   std::vector<Bytes> more_turns;  // The same, if they are more than `turns`.
   Losses losses;
   while (true) {
-    RedisTransaction transaction(*parts_.storage, deadline);
+    RedisTransaction transaction(*parts_.storage, deadline, &memory_);
     // Legal: reading ahead changes no reply.
     if (parts_.runtime.probes.Buggify("redis.rows.always_ahead", 0.7)) transaction.EnableReadAhead();
     const Status status = Attempt(more_turns.empty() ? turns : more_turns, transaction, body, deadline, losses);

@@ -39,6 +39,8 @@ class RedisService {
     /// For all clients together: replies that they have not taken, and input that was not executed.
     size_t reply_bytes_max = size_t{128} << 20;
     size_t input_bytes_max = size_t{1} << 30;
+    /// limits.memory_bytes, of which commands in progress get a quarter. 0: there is no limit.
+    size_t memory_bytes = 0;
     /// May be null. They outlive it.
     RequestStats* requests = nullptr;
     SlowLog* slow_log = nullptr;
@@ -53,7 +55,7 @@ class RedisService {
   Status Open();
   /// Answers what was asked, and ends the connections. Suspends.
   void Drain(Deadline deadline);
-  /// Writes the sweeper's counters. Does not suspend.
+  /// Writes the sweeper's counters and the memory of commands. Does not suspend.
   void WriteMetrics(MetricsText& text) const;
 
   // For sessions.
@@ -97,6 +99,7 @@ class RedisService {
 
   Parts parts_;
   Random random_;
+  MemoryAccount memory_;
   RedisShared shared_;
   uint64_t operations_ = 0;
   RedisBatches reads_{*this, false};

@@ -75,7 +75,7 @@ const RedisCommandSession::ControlEntry RedisCommandSession::kControls[] = {
 };
 
 RedisCommandSession::RedisCommandSession(RedisService& service)
-    : service_(service), number_(++service.shared().counts.connections) {
+    : service_(service), number_(++service.shared().counts.connections), kept_(service.shared().memory) {
   ++service.shared().counts.connected;
   choices_ = FirstChoices();
   if (service.redelivery() != nullptr) consumer_.emplace(*service.redelivery());

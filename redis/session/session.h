@@ -133,7 +133,8 @@ class RedisCommandSession final : public RedisSession, private RedisListener {
   /// By place: when it was changed last, as of WATCH; 0: it was not there.
   std::map<Bytes, uint64_t> watched_;
   size_t watched_bytes_ = 0;
-  RedisTrash trash_;  ///< Freed after each command.
+  MemoryAccount::Charge kept_;  ///< For the queued commands and the watched keys.
+  RedisTrash trash_;            ///< Freed after each command.
   /// What Try does about a reply that does not fit (RedisClient::ReplyFits).
   enum class LargeReply : uint8_t { kKeep, kDeferBesideOthers, kDefer } large_reply_ = LargeReply::kKeep;
   bool shares_transaction_ = false;

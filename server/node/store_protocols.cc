@@ -87,6 +87,7 @@ Status StoreProtocols::ServeRedisClients() {
                                          },
                                      .reply_bytes_max = config_.options.reply_bytes_max,
                                      .input_bytes_max = config_.options.buffer_bytes_max,
+                                     .memory_bytes = config_.options.memory_bytes,
                                      .requests = &redis_requests_,
                                      .slow_log = &services_.controls().slow_log,
                                      .coordination = services_.redis_coordination(),

@@ -79,6 +79,27 @@ class Resources(ClusterCase):
         self.assertEqual(replies, [24, 24, ["big07"], ["0", ["big08"]], "OK", 0, 12, "OK", 0])
         self.assertLess(max(map(cluster.peak_memory, cluster.stores)), 1.2 * 256 * MIB)
 
+    def test_commands_hold_no_more_than_their_share(self):
+        cluster = self.found(f"[limits]\nmemory_bytes = {256 * MIB}\n", count=1)
+        refused = "^-OOM .*64 MiB, a quarter of limits.memory_bytes"
+        with Redis(cluster.redis_port(1)) as redis, Redis(cluster.redis_port(1)) as other:
+            redis("SETBIT", "bits", 8_000_000, 1)
+            self.assertEqual(redis("EVAL", "for i = 1, 500 do redis.call('setbit', 'bits', i, 1) end return 1", 0), 1)
+            replies = redis.pipeline([["MULTI"], *(["SETBIT", "bits", 1000 + i, 1] for i in range(500)), ["EXEC"]])
+            self.assertEqual((replies[-1].plain(), redis("BITCOUNT", "bits")), ([0] * 500, 1001))
+            for body in ("t[i] = v .. i", "t[i] = v", "redis.call('set', 'k' .. i, v)"):
+                script = f"local t, v = {{}}, ('x'):rep(1e6) for i = 1, 200 do {body} end return t"
+                self.assertRegex(redis("EVAL", script, 0), refused)
+            self.assertEqual(redis("DBSIZE"), 1)
+            for client in (redis, other):
+                client("MULTI")
+            queued = [client("SET", "k", "x" * MIB) for _ in range(40) for client in (redis, other)]
+            self.assertEqual(queued[:60], ["QUEUED"] * 60)
+            self.assertRegex(next(reply for reply in queued if reply != "QUEUED"), refused)
+            self.assertEqual([redis("DISCARD"), other("DISCARD")], ["OK", "OK"])
+        self.assertIn(b"\norrery_redis_command_memory_bytes 0\n", cluster.page(1, "/metrics"))
+        self.assertLess(cluster.peak_memory(1), 256 * MIB)
+
     def test_regions_are_merged_by_hand_and_by_themselves(self):
         self.found()
         records = self.records(200, 30)

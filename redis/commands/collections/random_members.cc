@@ -62,7 +62,7 @@ class DrawCollector {
  private:
   Status Hold(size_t bytes) {
     bytes_ += bytes;
-    return bytes_ > kRedisMemoryBytesMax ? RedisNeedsTooMuchMemory() : Status::Ok();
+    return call_.transaction.Hold(bytes_);
   }
 
   RedisCall& call_;
@@ -74,7 +74,8 @@ class DrawCollector {
 /// Draws ranks and passes over the rows up to the farthest one, from the nearer end. Requires: `count` > 0.
 Status DrawByRank(RedisCall& call, RedisRange range, uint64_t size, uint64_t count, bool repeats,
                   DrawCollector& collector) {
-  if (count > kRedisMemoryBytesMax / kRedisRowOverheadBytes) return RedisNeedsTooMuchMemory();
+  ORRERY_RETURN_IF_ERROR(
+      call.transaction.Hold(std::min<uint64_t>(count, kRedisMemoryBytesMax) * kRedisRowOverheadBytes));
   std::map<uint64_t, uint64_t> times;  // By rank.
   const TrashOnExit free_times(call.trash(), times);
   for (uint64_t i = 0; i < count; ++i) {

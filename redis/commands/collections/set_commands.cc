@@ -169,7 +169,7 @@ Result<Members> Combine(RedisCall& call, Operation operation, size_t first, size
     while (!other.empty()) {
       const auto added = result.insert(other.extract(other.begin()));
       if (added.inserted) added_bytes += added.position->size();
-      if (added_bytes > kRedisMemoryBytesMax) return RedisNeedsTooMuchMemory();
+      ORRERY_RETURN_IF_ERROR(call.transaction.Hold(added_bytes));
       YieldAfterWork(WorkOfBytes(added.position->size()));
     }
   }

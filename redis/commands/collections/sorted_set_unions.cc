@@ -147,7 +147,7 @@ Result<std::vector<Entry>> Collect(RedisCall& call, Operation operation, const O
       if (std::isnan(score) && (first || operation != Operation::kIntersect)) score = 0;
     }
     first ? result.swap(scores) : Combine(operation, options.aggregate, scores, result, added_bytes);
-    if (added_bytes > kRedisMemoryBytesMax) return RedisNeedsTooMuchMemory();
+    ORRERY_RETURN_IF_ERROR(call.transaction.Hold(added_bytes));
   }
   std::vector<Entry> entries;
   entries.reserve(result.size());
