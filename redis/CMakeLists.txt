@@ -35,7 +35,7 @@ orrery_library(orrery_redis
     lua/script_commands.cc lua/script_run.cc lua/script_store.cc lua/scripts.cc
     session/all_commands.cc session/batches.cc session/multi.cc session/redelivery.cc session/redis_node.cc
     session/service.cc session/session.cc session/session_access.cc session/subscriptions.cc session/sweeper.cc
-  LIBRARIES orrery_access_api orrery_client orrery_embedded orrery_lua orrery_redis_door orrery_http fmt::fmt)
+  LIBRARIES orrery_access_api orrery_client orrery_embedded orrery_lua orrery_redis_door orrery_http orrery_stall_watch fmt::fmt)
 target_link_libraries(orrery_redis PRIVATE OpenSSL::Crypto)
 
 set(test_libraries orrery_sim_rocks_hooks orrery_redis orrery_client_testing orrery_resp_client orrery_sim)

@@ -133,6 +133,7 @@ bool RedisConnection::Fill() {
     news_.NotifyAll();
     piece = Receive(exempt ? Deadline::Never() : Deadline::After(runtime_.clock.Now(), patience));
     reading_ = false;
+    received_at_ = runtime_.clock.Now();
   }
   reader_.Feed(piece);
   YieldAfterWork(1 + piece.size() / kParsedBytesPerWorkUnit);

@@ -43,6 +43,8 @@ class RedisClient {
 
   /// For people.
   virtual std::string Name() const = 0;
+  /// When the commands that are being answered were received, at the earliest.
+  virtual Instant received_at() const = 0;
   /// Sends what has been answered so far. Waits until `done` holds, which is asked whenever `changed` is notified, or
   /// until `deadline`, or until the client hangs up. False: it did. Suspends.
   virtual bool WaitFor(Condition& changed, FunctionRef<bool()> done, Deadline deadline) = 0;
@@ -115,6 +117,7 @@ class RedisConnection final : private RedisClient {
 
  private:
   std::string Name() const override;
+  Instant received_at() const override { return received_at_; }
   bool WaitFor(Condition& changed, FunctionRef<bool()> done, Deadline deadline) override;
   bool SendPart() override;
   void Tell(FunctionRef<void(RespWriter&)> write) override;
@@ -159,6 +162,7 @@ class RedisConnection final : private RedisClient {
   bool overflowed_ = false;  ///< Input was dropped: no further command may run.
   RespWriter reply_;
   size_t read_bytes_ = 0;  ///< At the next time; 0: it is not known to send much.
+  Instant received_at_;    ///< Of the last input that was not read ahead.
   bool has_received_ = false;
   bool gone_ = false;
   bool ending_ = false;

@@ -7,6 +7,7 @@
 #include <tuple>
 
 #include "api/methods.h"
+#include "protocol/stall_watch.h"
 #include "redis/cluster/queries.h"
 #include "redis/cluster/store_state.h"
 #include "runtime/address_book.h"
@@ -48,12 +49,13 @@ RedisStore RedisStore::At(uint64_t id, std::string_view address, std::string_vie
 }
 
 RedisRoster::RedisRoster(Runtime& runtime, NodeId self, RpcClient& rpc, RedisStoreState& shared,
-                         std::function<bool(Deadline)> has_quorum)
+                         std::function<bool(Deadline)> has_quorum, StallWatch* stalls)
     : runtime_(runtime),
       self_(self),
       rpc_(rpc),
       shared_(shared),
       has_quorum_(std::move(has_quorum)),
+      stalls_(stalls),
       since_ms_(WallMs(runtime.clock)),
       connected_at_(runtime.clock.Now()),
       answers_(runtime.domain, "redis queries", kAnswersMax) {
@@ -134,7 +136,9 @@ void RedisRoster::Watch() {
     runtime_.scheduler.SleepFor(kProbePause);
     const auto reached = std::ranges::count_if(peers_, [](const auto& peer) { return peer.second.reachable; });
     const bool has_majority = 2 * (static_cast<size_t>(reached) + 1) > peers_.size() + 1;
-    if (!has_majority && !has_quorum_(Deadline::After(runtime_.clock.Now(), kProbeTimeout))) continue;
+    const bool has_contact = has_majority || has_quorum_(Deadline::After(runtime_.clock.Now(), kProbeTimeout));
+    if (stalls_ != nullptr) has_contact ? stalls_->NoteContact() : stalls_->NoteCutOff();
+    if (!has_contact) continue;
     if (IsCutOff()) since_ms_ = WallMs(runtime_.clock);  // Also after a pause of this process: clients have moved on.
     connected_at_ = runtime_.clock.Now();
     AnnouncePrimary();

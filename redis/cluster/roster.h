@@ -15,6 +15,7 @@ namespace orrery {
 
 struct RedisStoreState;
 class RpcClient;
+class StallWatch;
 struct Runtime;
 
 /// The first byte of a query. Queries share RedisMethod::kTell with messages, whose first byte is their version, so a
@@ -43,9 +44,9 @@ class RedisRoster {
   using Replies = std::vector<std::pair<NodeId, Bytes>>;
 
   /// Starts probing, and enters itself in `shared`. The references outlive it. `has_quorum` is asked, and may suspend,
-  /// only while most stores do not answer.
+  /// only while most stores do not answer. `stalls` is told whether this store is cut off.
   RedisRoster(Runtime& runtime, NodeId self, RpcClient& rpc, RedisStoreState& shared,
-              std::function<bool(Deadline)> has_quorum);
+              std::function<bool(Deadline)> has_quorum, StallWatch* stalls = nullptr);
 
   NodeId self() const { return self_; }
   /// All known stores. Those that are up come first, the longest-running first: that one is the primary, so a store
@@ -86,6 +87,7 @@ class RedisRoster {
   RpcClient& rpc_;
   RedisStoreState& shared_;
   const std::function<bool(Deadline)> has_quorum_;
+  StallWatch* const stalls_;
   uint64_t since_ms_;
   Instant connected_at_;
   std::optional<RedisStore> primary_;

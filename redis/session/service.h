@@ -21,6 +21,7 @@ class RedisStorage;
 class RedisSweeper;
 class SlowLog;
 class StageTimes;
+class StallWatch;
 struct RedisCoordination;
 struct Runtime;
 
@@ -46,6 +47,7 @@ class RedisService {
     SlowLog* slow_log = nullptr;
     RedisCoordination* coordination = nullptr;  ///< Null: no other process serves the same data.
     Authority* authority = nullptr;             ///< Null: access control is off.
+    StallWatch* stalls = nullptr;               ///< Null: clients have no other process to turn to.
   };
 
   explicit RedisService(Parts parts);
@@ -74,6 +76,8 @@ class RedisService {
   void FollowPushes();
   bool IsLimited(const Bytes& place) const { return parts_.is_limited && parts_.is_limited(place); }
   const RedisStorage& storage() const { return *parts_.storage; }
+  /// May be null.
+  StallWatch* stalls() { return parts_.stalls; }
   Runtime& runtime() { return parts_.runtime; }
   RedisShared& shared() { return shared_; }
   /// Null: every pop is final.

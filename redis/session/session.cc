@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "api/access_denied.h"
+#include "protocol/stall_watch.h"
 #include "redis/commands/admin/monitor.h"
 #include "redis/commands/arguments.h"
 #include "redis/commands/long_reply.h"
@@ -121,6 +122,7 @@ bool RedisCommandSession::Answer(std::vector<RespCommand> commands, RedisClient&
     peer_ = &shared.peers[number_];
     *peer_ = {.address = client.Name(), .choices = &choices_, .session = this, .connection = &client};
   }
+  arrived_ = client.received_at();
   bool goes_on = true;
   std::vector<Order> together;
   together.reserve(commands.size());
@@ -308,6 +310,9 @@ Status RedisCommandSession::Try(const Order& order, RedisTransaction& transactio
     call.shared.counts.hits += transaction.lookups().hits - before.hits;
     call.shared.counts.misses += transaction.lookups().misses - before.misses;
   }
+  if ((order.command->flags & kRedisWrites) != 0 && !call.waits && transaction.begun()) {
+    ORRERY_RETURN_IF_ERROR(CheckNoStall());
+  }
   if (reply.full()) return RedisReplyTooLarge();
   if (large_reply_ != LargeReply::kKeep && (outlet == nullptr || !outlet->begun()) &&
       !client_->ReplyFits(large_reply_ == LargeReply::kDeferBesideOthers)) {
@@ -318,6 +323,16 @@ Status RedisCommandSession::Try(const Order& order, RedisTransaction& transactio
               .position = std::move(call.position),
               .publishes = std::move(call.publishes)};
   return Status::Ok();
+}
+
+/// A stall that begins later does no harm: what is written elsewhere meanwhile conflicts with the transaction.
+Status RedisCommandSession::CheckNoStall() const {
+  StallWatch* const stalls = service_.stalls();
+  if (stalls == nullptr) return Status::Ok();
+  stalls->NoteContact();  // The transaction has got a timestamp.
+  if (!stalls->StalledSince(arrived_)) return Status::Ok();
+  ORRERY_PROBE(service_.runtime().probes, "redis.stalled_command_dropped");
+  return {StatusCode::kUnavailable, "the store was paused or cut off while the command waited"};
 }
 
 bool RedisCommandSession::Fail(const Status& why, const RedisOutlet& outlet, size_t begin, RespWriter& reply) {
@@ -401,6 +416,8 @@ bool RedisCommandSession::Execute(const Order& order, RespWriter& reply) {
     const bool stays = client_->WaitFor(waiter->changed, notified, look);
     --service_.shared().counts.blocked;
     if (!stays) return false;
+    // A client that had left during a stall would be noticed by now.
+    if (service_.stalls() != nullptr && !service_.stalls()->IsSettling()) arrived_ = service_.runtime().clock.Now();
     begin = reply.size();
   }
   for (const RedisMessage& message : attempt.publishes) {

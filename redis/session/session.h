@@ -72,6 +72,8 @@ class RedisCommandSession final : public RedisSession, private RedisListener {
   /// `attempt`: what the last one has found, then this one.
   Status Try(const Order& order, RedisTransaction& transaction, RedisChoices& choices, RespWriter& reply,
              Attempt* attempt, RedisOutlet* outlet = nullptr);
+  /// For a command that is about to commit. kUnavailable: the store has stalled since it arrived.
+  Status CheckNoStall() const;
   /// Ends a reply that began at `begin` with an error. False: the connection has to end instead.
   bool Fail(const Status& why, const RedisOutlet& outlet, size_t begin, RespWriter& reply);
   std::vector<Bytes> PlacesOf(const Order& order, uint32_t database) const;
@@ -137,6 +139,7 @@ class RedisCommandSession final : public RedisSession, private RedisListener {
   RedisTrash trash_;            ///< Freed after each command.
   /// What Try does about a reply that does not fit (RedisClient::ReplyFits).
   enum class LargeReply : uint8_t { kKeep, kDeferBesideOthers, kDefer } large_reply_ = LargeReply::kKeep;
+  Instant arrived_;  ///< The present commands were wanted until then at least.
   bool shares_transaction_ = false;
   bool needs_own_transaction_ = false;       ///< As in RedisCall.
   std::vector<const RedisCommand*> failed_;  ///< In the last run of ExecuteAll.

@@ -52,7 +52,7 @@ HttpResponse StoreProtocols::Answer(const HttpRequest& request) {
 
 Status StoreProtocols::ServeTikvClients() {
   if (config_.doors.empty()) return Status::Ok();
-  tikv_.emplace(TikvDoors::Parts{.runtime = runtime_,
+  tikv_.emplace(TikvDoors::Parts{.runtime = services_.stalls().guarded(),
                                  .config = config_,
                                  .store = data_.store(),
                                  .raw = services_.raw(),
@@ -74,7 +74,7 @@ Status StoreProtocols::ServeRedisClients() {
   }
   RpcClient& client = services_.client();
   PdClient& pd = *services_.pd();
-  redis_.emplace(RedisService::Parts{.runtime = runtime_,
+  redis_.emplace(RedisService::Parts{.runtime = services_.stalls().guarded(),
                                      .storage = NewClusterRedisStorage(runtime_, client, pd, hint->members),
                                      .address = address->second,
                                      .password = config_.redis_password,
@@ -91,13 +91,14 @@ Status StoreProtocols::ServeRedisClients() {
                                      .requests = &redis_requests_,
                                      .slow_log = &services_.controls().slow_log,
                                      .coordination = services_.redis_coordination(),
-                                     .authority = data_.access()});
+                                     .authority = data_.access(),
+                                     .stalls = &services_.stalls()});
   services_.metrics().Add([this](MetricsText& text) { redis_->WriteMetrics(text); });
   const auto has_quorum = [&pd](Deadline deadline) {
     return pd.Ask(PdMethod::kTimestamps, EncodePd(TakeRequest()), deadline).ok();
   };
   const NodeId self = NodeIdOf(config_.store);
-  redis_roster_.emplace(runtime_, self, client, redis_->shared(), has_quorum);
+  redis_roster_.emplace(runtime_, self, client, redis_->shared(), has_quorum, &services_.stalls());
   redis_relay_.emplace(runtime_, self, client, services_.server(), redis_->shared().channels, &*redis_roster_);
   return redis_->Open();
 }

@@ -18,6 +18,11 @@ size_t ReadBytesMax(Runtime& runtime, const StoreOptions& options) {
   return runtime.probes.Buggify("server.small_read_budget", 0.3) ? 4 * ReadBudget::kReadsMax : options.reply_bytes_max;
 }
 
+/// An election timeout, after which clients may have moved on. Shorter pauses are usual on a busy machine.
+Duration PauseMax(const RegionOptions& options) {
+  return std::max<Duration>(options.tick * options.raft.election_ticks, seconds(1));
+}
+
 }  // namespace
 
 StoreServices::StoreServices(StoreData& data, RpcTransport& transport)
@@ -26,6 +31,7 @@ StoreServices::StoreServices(StoreData& data, RpcTransport& transport)
       config_(data.config()),
       metrics_(MakeMetrics()),
       slow_log_(runtime_.log, runtime_.clock, config_.options.slow_request),
+      stalls_(runtime_, PauseMax(config_.options.region)),
       client_(transport),
       clocks_(runtime_, client_, config_.store),
       gate_(runtime_, data.directory(), client_),
@@ -51,6 +57,10 @@ StoreServices::StoreServices(StoreData& data, RpcTransport& transport)
 
 Metrics StoreServices::MakeMetrics() {
   Metrics metrics;
+  metrics.Add([this](MetricsText& text) {
+    text.Counter("orrery_stalls_total", "Times that the store was paused or cut off, and dropped waiting requests.");
+    text.Add(stalls_.stalls());
+  });
   if (const AccessControl* access = data_.access()) {
     metrics.Add([access](MetricsText& text) {
       text.Counter("orrery_access_refusals_total", "Requests and logins that access control refused.");
@@ -88,8 +98,17 @@ RpcServerOptions StoreServices::MakeServerOptions() {
                              StoreMethod::kRawBatchScan, StoreMethod::kKvGet,       StoreMethod::kKvBatchGet,
                              StoreMethod::kKvScan,       StoreMethod::kCoprocessor};
   options.store_methods = MethodsBetweenStores();
-  if (data_.access() != nullptr) options.authorize = std::bind_front(&AccessControl::CheckRpc, data_.access());
+  options.authorize = std::bind_front(&StoreServices::AdmitRequest, this);
   return options;
+}
+
+Status StoreServices::AdmitRequest(const RpcContext& context, ByteView request) {
+  // Its deadline counts from now. A client that still waits sends it again.
+  if (IsClientNode(context.from.node) && stalls_.IsSettling()) {
+    ORRERY_PROBE(runtime_.probes, "server.stall.request_refused");
+    return {StatusCode::kBusy, "the request may have waited while the store was paused or cut off"};
+  }
+  return data_.access() == nullptr ? Status::Ok() : data_.access()->CheckRpc(context, request);
 }
 
 std::optional<DriverPlacement> StoreServices::MakeDriver() {

@@ -2,6 +2,7 @@
 
 #include <optional>
 
+#include "protocol/stall_watch.h"
 #include "redis/cluster/coordination.h"
 #include "runtime/base/metrics.h"
 #include "runtime/rpc/rpc_client.h"
@@ -42,6 +43,7 @@ class StoreServices final : private StoreData::Listener {
   RpcServer& server() { return server_; }
   const MajorityClock& clocks() const { return clocks_; }
   DiskWatch& disk() { return disk_; }
+  StallWatch& stalls() { return stalls_; }
   RawService& raw() { return raw_; }
   TxnService& transactions() { return transactions_.service(); }
   RequestControls controls();
@@ -61,6 +63,7 @@ class StoreServices final : private StoreData::Listener {
   Metrics MakeMetrics();
   RawReader::Parts MakeRawParts();
   RpcServerOptions MakeServerOptions();
+  Status AdmitRequest(const RpcContext& context, ByteView request);
   std::optional<DriverPlacement> MakeDriver();
   RegionsStarted StartRegions();
   Transactions::Parts MakeTransactionParts(RegionsStarted);
@@ -75,6 +78,7 @@ class StoreServices final : private StoreData::Listener {
   const StoreConfig& config_;
   Metrics metrics_;
   SlowLog slow_log_;
+  StallWatch stalls_;
   RpcClient client_;
   MajorityClock clocks_;
   VersionGate gate_;

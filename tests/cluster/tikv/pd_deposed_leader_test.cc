@@ -40,6 +40,8 @@ TEST_CASE("PdLeader: a deposed leader does not answer from a state that its succ
 
   std::map<std::string, StatusCode> outcomes;
   test.world().Resume(NodeIdOf(old));
+  // It admits requests again after a quarter of an election timeout, long before it finds that it has no quorum.
+  test.world().RunFor(milliseconds(300));
   test.RunClient([&](ClientHost& host) {
     std::map<std::string, RpcCall> calls;
     const auto send = [&](const std::string& name, RpcMethod method, const Bytes& request) {
