@@ -52,6 +52,8 @@ enum class PdAdminMethod : uint16_t {
   kGcSafePoint = 103,       ///< The timestamp to raise it to; GcOverview.
   kKeyspaces = 104,         ///< Empty request; KeyspaceList.
   kCreateKeyspace = 105,    ///< KeyspaceOverview with its name; KeyspaceList as it is then.
+  /// Milliseconds since 1970; a timestamp of that time or later. 8c1809c answers kVersionMismatch.
+  kAdvanceTime = 106,
 };
 
 /// Deadlock detection and garbage collection (api/txn_driver_api.h).
@@ -197,6 +199,7 @@ inline constexpr MethodInfo kMethodTable[] = {
     {PdAdminMethod::kGcSafePoint, "GcSafePoint"},
     {PdAdminMethod::kKeyspaces, "Keyspaces"},
     {PdAdminMethod::kCreateKeyspace, "CreateKeyspace"},
+    {PdAdminMethod::kAdvanceTime, "AdvanceTime"},
     {TxnDriverMethod::kWait, "Wait"},
     {TxnDriverMethod::kGarbage, "Garbage"},
     {TxnDriverMethod::kReportGcBlockers, "ReportGcBlockers"},

@@ -2,6 +2,8 @@
 
 #include <fmt/core.h>
 
+#include "api/pd_admin_api.h"
+#include "client/pd_client.h"
 #include "runtime/fiber/scheduler.h"
 
 namespace orrery::backup {
@@ -33,14 +35,14 @@ Status NotEmpty(ByteView row_key) {
   return {StatusCode::kAlreadyExists, "the target is not empty: it holds the " + DescribeRowKey(row_key)};
 }
 
-Status FenceJob::BeginFilling(Timestamp after) {
+Status FenceJob::BeginFilling(Timestamp after, bool advances_time) {
   if (fence_.phase == FencePhase::kClosed) ORRERY_RETURN_IF_ERROR(Advance(FencePhase::kClosed));
   if (fence_.phase == FencePhase::kClosed) {
     const Result<Timestamp> newest = CheckEmpty();
     // Another process may have gone ahead with the same job: then what was found are the job's own rows.
     if (newest.code() == StatusCode::kAlreadyExists) ORRERY_RETURN_IF_ERROR(Advance(FencePhase::kClosed));
     if (fence_.phase == FencePhase::kClosed) {
-      ORRERY_RETURN_IF_ERROR(newest.ok() ? ChooseTimestamps(std::max(after, *newest)) : newest.status());
+      ORRERY_RETURN_IF_ERROR(newest.ok() ? ChooseTimestamps(std::max(after, *newest), advances_time) : newest.status());
     }
   }
   return Advance(FencePhase::kFilling);
@@ -123,7 +125,7 @@ Result<Timestamp> FenceJob::CheckEmpty() {
 }
 
 /// Redis names the generations of a collection by timestamps, which therefore must not come again.
-Status FenceJob::ChooseTimestamps(Timestamp after) {
+Status FenceJob::ChooseTimestamps(Timestamp after, bool advances_time) {
   if (cluster_.pd() == nullptr) {  // Such a cluster has only raw rows.
     fence_.start = Timestamp(1);
     fence_.commit = Timestamp(2);
@@ -133,11 +135,17 @@ Status FenceJob::ChooseTimestamps(Timestamp after) {
     ORRERY_ASSIGN_OR_RETURN(fence_.start, cluster_.Now());
     if (fence_.start > after) break;
     const uint64_t behind_ms = PhysicalMs(after) - PhysicalMs(fence_.start) + 1;
-    if (behind_ms > kClockWaitMaxMs) {
+    if (behind_ms <= kClockWaitMaxMs) {
+      cluster_.runtime().scheduler.SleepFor(milliseconds(behind_ms));
+    } else if (advances_time) {
+      const Bytes request = EncodePd(PhysicalMs(after) + 1);
+      ORRERY_RETURN_IF_ERROR(cluster_.pd()->Ask(PdAdminMethod::kAdvanceTime, request, cluster_.Soon()).status());
+    } else {
       return {StatusCode::kInvalidArgument,
-              fmt::format("the cluster's clock is {} s behind the time of the backup", behind_ms / 1000)};
+              fmt::format("the cluster's clock is {} s behind the time of the backup: correct its clocks or, if the "
+                          "backup's time was ahead, add --advance-time",
+                          behind_ms / 1000)};
     }
-    cluster_.runtime().scheduler.SleepFor(milliseconds(behind_ms));
   }
   ORRERY_ASSIGN_OR_RETURN(fence_.commit, cluster_.Now());
   return Status::Ok();

@@ -17,8 +17,9 @@ class FenceJob {
   const Fence& fence() const { return fence_; }
 
   /// Closes the ranges, makes sure that they are empty, and lets them take rows at timestamps beyond `after`.
-  /// kAlreadyExists names a key that is there; kConflict, another job with these keys.
-  Status BeginFilling(Timestamp after);
+  /// kAlreadyExists names a key that is there; kConflict, another job with these keys. kInvalidArgument: `after` is
+  /// over a minute ahead of the cluster's time, unless it `advances_time`.
+  Status BeginFilling(Timestamp after, bool advances_time = false);
   /// Opens the ranges with their rows. Requires: all rows were acknowledged.
   Status Complete();
   /// Erases the job's rows and opens the ranges. kConflict if the job is complete, or may have been.
@@ -30,7 +31,7 @@ class FenceJob {
   Status Judge(const Fences& fences, FencePhase phase);
   /// The largest timestamp of a record in the ranges.
   Result<Timestamp> CheckEmpty();
-  Status ChooseTimestamps(Timestamp after);
+  Status ChooseTimestamps(Timestamp after, bool advances_time);
   /// Calls `seen` with each answer.
   Status Step(StoreMethod method, FunctionRef<Status(const backuppb::FencedStepResponse&)> seen);
 

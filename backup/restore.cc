@@ -109,7 +109,7 @@ class Restoration {
 
   /// Errors that a second run would meet again end the job.
   Status FillOrAbort(FenceJob& job) {
-    Status status = job.BeginFilling(manifest_.at);
+    Status status = job.BeginFilling(manifest_.at, options_.advances_time);
     bool is_final = status.code() == StatusCode::kAlreadyExists || status.code() == StatusCode::kConflict;
     if (status.ok()) status = Fill(job.fence());
     // Last, because an abort does not undo it.

@@ -7,8 +7,10 @@
 namespace orrery {
 namespace {
 
-/// What fits beside the logical part, about the year 4199. A clock that says more is taken to say this.
-constexpr uint64_t kPhysicalMax = (uint64_t{1} << (64 - kLogicalBits)) - 1 - TimestampOracle::kWindowMs;
+/// Large batches cannot take the turn of those up to this size.
+constexpr uint32_t kSmallBatch = 1024;
+/// Both sizes together move the timestamps at half the speed of time.
+constexpr uint64_t kRunAheadEveryMs = 4;
 
 }  // namespace
 
@@ -20,6 +22,7 @@ void TimestampOracle::Begin(Term term, uint64_t below_ms) {
   next_number_ = 0;
   below_ms_ = below_ms;
   asked_ms_ = below_ms;
+  ahead_from_ms_ = {};
 }
 
 void TimestampOracle::End() {
@@ -39,6 +42,9 @@ Result<TimestampBatch> TimestampOracle::Take(uint32_t count, uint64_t wall_ms) {
   ORRERY_ASSERT(physical >= next_ms_);  // An earlier leader may have used everything below.
   uint64_t first = physical == next_ms_ ? next_number_ : 0;
   if (first + count > kBatchMax) {
+    if (physical > wall_ms && !MayRunAhead(count, wall_ms)) {
+      return Status(StatusCode::kBusy, "timestamps are taken faster than time passes");
+    }
     ++physical;
     first = 0;
   }
@@ -48,10 +54,19 @@ Result<TimestampBatch> TimestampOracle::Take(uint32_t count, uint64_t wall_ms) {
   return TimestampBatch{.last = MakeTimestamp(physical, first + count - 1), .count = count, .term = term_};
 }
 
+bool TimestampOracle::MayRunAhead(uint32_t count, uint64_t wall_ms) {
+  uint64_t& from_ms = ahead_from_ms_[count > kSmallBatch ? 1 : 0];
+  if (wall_ms < from_ms) return false;
+  from_ms = wall_ms + kRunAheadEveryMs;
+  return true;
+}
+
+/// Counted from the present and never from the timestamps, so that the leads of successive leaders do not add up.
 std::optional<uint64_t> TimestampOracle::NextLimit(uint64_t wall_ms) {
-  if (term_ == Term()) return std::nullopt;
-  const uint64_t now = std::max(next_ms_, std::min(wall_ms, kPhysicalMax));
-  if (now + kWindowMs / 2 < asked_ms_) return std::nullopt;
+  const uint64_t now = std::min(wall_ms, kPhysicalMax);
+  if (term_ == Term() || now + kWindowMs <= asked_ms_) return std::nullopt;
+  const bool is_used_up = asked_ms_ == below_ms_ && next_ms_ + 1 >= below_ms_;
+  if (!is_used_up && now + kWindowMs / 2 < asked_ms_) return std::nullopt;
   // Two limits at most are under way. More would only lengthen the queue of a log that is slower than they come.
   if (asked_ms_ >= below_ms_ + kWindowMs) return std::nullopt;
   asked_ms_ = now + kWindowMs;

@@ -155,6 +155,35 @@ TEST_CASE("Timestamps: a full millisecond runs over into the next, and no batch 
   CHECK(leader.oracle.Take(TimestampOracle::kBatchMax + 1, kNow).code() == StatusCode::kInvalidArgument);
 }
 
+TEST_CASE("Timestamps: a flood neither carries the time ahead nor keeps small batches out") {
+  for (const uint64_t lead_ms : {uint64_t{0}, TimestampOracle::kWindowMs - 1}) {
+    Leader leader(kNow, kNow + lead_ms);
+    int small = 0;
+    for (uint64_t passed = 0; passed < 10'000; ++passed) {
+      const uint64_t now = kNow + passed;
+      for (uint32_t count = TimestampOracle::kBatchMax; count > 1024; count -= 20'000) {
+        leader.Persist(now);
+        leader.oracle.Take(count, now).status().IgnoreError();
+        if (count < 20'000) break;
+      }
+      small += leader.oracle.Take(1024, now).ok() ? 1 : 0;
+      REQUIRE(leader.oracle.next_ms() <= std::max(now, kNow + lead_ms + passed / 2) + 3);
+    }
+    CHECK(small >= 2400);
+  }
+}
+
+TEST_CASE("Timestamps: the leads of successive leaders do not add up") {
+  TimestampOracle oracle;
+  uint64_t below_ms = 0;
+  for (uint64_t term = 1; term < 100; ++term) {
+    oracle.Begin(Term(term), below_ms);
+    below_ms = oracle.NextLimit(kNow + term).value();
+    oracle.OnLimit(below_ms);
+    CHECK(PhysicalMs(oracle.Take(1, kNow + term).value().last) < kNow + term + TimestampOracle::kWindowMs);
+  }
+}
+
 TEST_CASE("Timestamps: none at or above the limit in the log; it is raised early, and asked for once") {
   TimestampOracle oracle;
   CHECK(oracle.Take(1, kNow).code() == StatusCode::kNotLeader);

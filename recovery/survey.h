@@ -56,7 +56,7 @@ struct RemovedReplica {
 struct Maxima {
   uint64_t region_id = 0;
   uint64_t region_version = 0;
-  uint64_t time_ms = 0;  ///< Since 1970: timestamps, region clocks, and the wall clock during the survey.
+  uint64_t time_ms = 0;  ///< Since 1970: timestamps and region clocks.
   Timestamp safe_point;
   Timestamp removal_point;
 };

@@ -12,7 +12,6 @@
 #include "runtime/base/parse_digits.h"
 #include "runtime/offload.h"
 #include "runtime/runtime.h"
-#include "runtime/wall_ms.h"
 #include "server/store/known_cluster.h"
 #include "storage/for_each_row.h"
 #include "txn/mvcc/records.h"
@@ -46,7 +45,6 @@ class Surveyor {
     ORRERY_RETURN_IF_ERROR(ReadRows());
     survey_.keyspaces.assign(keyspaces_.begin(), keyspaces_.end());
     ReadKnownAddresses();
-    NoteTime(WallMs(runtime_.clock));
     return Status::Ok();
   }
 

@@ -164,6 +164,8 @@ void WritePd(const PdLeader& pd, const MajorityClock& clocks, MetricsText& text)
   }
   text.Gauge("orrery_pd_wrong_clocks", "Members whose wall clock differs from the majority's by more than 2 s.");
   text.Add(clocks.wrong().size());
+  text.Gauge("orrery_pd_time_lead_seconds", "How far the cluster's time is ahead of the majority's wall clocks.");
+  text.AddSeconds(pd.LeadMs() * 1000);
   text.Counter("orrery_pd_timestamps_total", "Timestamps allocated by this process.");
   text.Add(pd.timestamps_given());
 }

@@ -33,6 +33,7 @@ struct RestoreArguments {
   std::string into;
   std::string embedded;
   bool skip_verify = false;
+  bool advance_time = false;
   bool list = false;
   bool abort = false;
   std::string abort_job;
@@ -130,7 +131,8 @@ Status RestoreIntoCluster(Cluster& cluster, const RestoreArguments& arguments) {
                                  .source = "backup " + manifest.id,
                                  .target = backup::ScopeOf(std::nullopt, cluster.pd() != nullptr),
                                  .with_access = true,
-                                 .verify_first = !arguments.skip_verify};
+                                 .verify_first = !arguments.skip_verify,
+                                 .advances_time = arguments.advance_time};
   JobDisplay display(runtime, options.job);
   options.notice = [&display](const std::string& text) { display.Notice(text); };
   std::string keyspace = arguments.keyspace;
@@ -172,6 +174,8 @@ void AddRestoreCommand(CLI::App& app, Action& action) {
   restore->add_option("--as", arguments->into, "Into this keyspace, which is created if it is missing")
       ->check(NotEmptyCheck());
   restore->add_flag("--skip-verify", arguments->skip_verify, "Do not read the whole backup once before writing it");
+  restore->add_flag("--advance-time", arguments->advance_time,
+                    "If the backup's time lies in the future, carry the whole cluster's time there");
   CLI::Option* list = restore->add_flag("--list", arguments->list, "List unfinished restores and imports");
   CLI::Option* abort =
       restore->add_flag("--abort", arguments->abort, "Abort an unfinished restore or import, and delete its data");
@@ -183,7 +187,7 @@ void AddRestoreCommand(CLI::App& app, Action& action) {
   const CLI::Option* embedded =
       restore->add_option("--embedded", arguments->embedded, "Create this embedded database; must be missing or empty")
           ->type_name("DIR")
-          ->excludes("--config", "--user", "--keyspace", "--as", "--list", "--abort");
+          ->excludes("--config", "--user", "--keyspace", "--as", "--list", "--abort", "--advance-time");
   restore->footer("See docs/backup.md.");
   restore->callback([arguments, location, embedded, &action] {
     if (location->empty() && !arguments->list && !arguments->abort) throw CLI::RequiredError("location");

@@ -37,6 +37,11 @@ groups:
         for: 2m
         labels: {severity: warning}
         annotations: {summary: 'A member of the placement driver has a wrong clock; the log of {{ $labels.instance }} names it'}
+      - alert: OrreryTimeAhead
+        expr: 'orrery_pd_time_lead_seconds > 10'
+        for: 2m
+        labels: {severity: warning}
+        annotations: {summary: 'The time of the cluster is ahead of its clocks: keys with absolute expiry times expire early'}
       - alert: OrreryOverloaded
         expr: 'sum by (instance) (rate(orrery_requests_refused_total{why=~"busy|overload"}[5m])) > 1'
         for: 10m

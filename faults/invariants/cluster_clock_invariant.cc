@@ -8,8 +8,9 @@
 namespace orrery::faults {
 namespace {
 
-/// Each new leader may begin 3 s ahead, and a monotonic clock may run a tenth too fast.
-constexpr Duration kLeadersAhead = seconds(300);
+/// A leader trusts its own clock up to 3 s ahead, its successor begins 3 s beyond that, and a monotonic clock may run a
+/// tenth too fast.
+constexpr Duration kLeadersAhead = seconds(6);
 constexpr int64_t kDriftPart = 8;
 
 }  // namespace

@@ -21,8 +21,10 @@ constexpr Duration kRound = seconds(1);
 /// A store that was not heard for longer founds nothing, and another life of it may register.
 constexpr Duration kAliveFor = seconds(5);
 constexpr Duration kAskAgain = milliseconds(20);
-/// Timestamps near a calendar that is ahead by this part of the time that passes.
+/// The present gains on the majority's calendar by this part of the time that passes,
 constexpr uint64_t kHastePart = 8;
+/// and waits for it by this part, which lengthens every TTL meanwhile.
+constexpr uint64_t kDelayPart = 25;
 constexpr uint64_t kRebaseMs = 1000;
 constexpr Duration kConfirmTimeout = seconds(2);
 
@@ -102,14 +104,15 @@ uint64_t PdLeader::CalendarMs() const {
 }
 
 /// By the clock that is never set, from the majority's calendar of when the leadership began. Had the time to follow a
-/// calendar that is set, no lock would expire for an hour, or every session would at once. It only nears one that is
-/// ahead.
-uint64_t PdLeader::PresentMs() {
+/// calendar that is set, no lock would expire for an hour, or every session would at once. It only nears it. A
+/// calendar that no majority agrees on may be a single clock that is behind, so it slows nothing down.
+uint64_t PdLeader::PresentMs() const {
   const auto passed = static_cast<uint64_t>((runtime_.clock.Now() - time_.at) / milliseconds(1));
   const uint64_t by_clock = time_.ms + passed;
   const uint64_t calendar = MajorityMs();
   const uint64_t behind = calendar > by_clock ? calendar - by_clock : 0;
-  const uint64_t present = by_clock + std::min(behind, passed / kHastePart);
+  const uint64_t ahead = calendar_ && calendar_->agreed && by_clock > calendar ? by_clock - calendar : 0;
+  const uint64_t present = by_clock + std::min(behind, passed / kHastePart) - std::min(ahead, passed / kDelayPart);
   if (passed >= kRebaseMs) time_ = {.at = time_.at + milliseconds(static_cast<int64_t>(passed)), .ms = present};
   return present;
 }
@@ -217,7 +220,8 @@ Status PdLeader::AwaitLimit(Deadline deadline) {
   const Deadline moment = deadline.Earlier(Deadline::After(runtime_.clock.Now(), kAskAgain));
   if (limits_.AwaitUntil(moment, [&] { return limits_heard_ != heard || !leads(); })) return Status::Ok();
   if (!deadline.PassedAt(runtime_.clock.Now())) return Status::Ok();
-  return Status(StatusCode::kTimeout, "the placement driver's log did not take a new limit in time");
+  return Status(StatusCode::kTimeout,
+                "the placement driver's log did not take a new limit in time, or too many timestamps are asked for");
 }
 
 Result<Timestamp> PdLeader::Timestamps(uint32_t count, Deadline deadline) {

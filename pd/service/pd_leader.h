@@ -78,6 +78,12 @@ class PdLeader final : public LeadershipListener {
   Result<uint32_t> Register(const Registration& store, const StoreProgram& program);
   /// Errors of DecideVersion; kVersionMismatch.
   Status FinalizeVersion(uint32_t version, const std::vector<StoreLife>& prepared);
+  /// How far the timestamps are ahead of the majority's clocks; 0 if they are not, or these are unknown. Does not
+  /// suspend.
+  uint64_t LeadMs() const;
+  /// Carries the cluster's time ahead, for good: later timestamps are of `ms` since 1970 at least. Returns one.
+  /// kInvalidArgument: that is over ten years ahead. kTimeout.
+  Result<uint64_t> AdvanceTime(uint64_t ms, Deadline deadline);
   struct SettingsView {
     std::map<std::string, std::string> settings;
     LogIndex revision;
@@ -149,7 +155,7 @@ class PdLeader final : public LeadershipListener {
   uint64_t CalendarMs() const;
   uint64_t MajorityMs() const;
   void FollowMajorityClock();
-  uint64_t PresentMs();
+  uint64_t PresentMs() const;
   /// A time that the placement driver's timestamps have surely reached.
   static uint64_t GivenMs(const PdState& state);
   /// A time that no timestamp given out so far has passed.
@@ -167,7 +173,7 @@ class PdLeader final : public LeadershipListener {
   std::optional<Coordinator> coordinator_;
   TimestampOracle timestamps_;
   /// The present when it was last written down, by the clock that is never set.
-  struct KnownMs {
+  mutable struct KnownMs {
     Instant at;
     uint64_t ms = 0;
   } time_;

@@ -100,6 +100,29 @@ uint64_t PdLeader::MajorityMs() const {
   return calendar_->WallMsAt(runtime_.clock.Now());
 }
 
+uint64_t PdLeader::LeadMs() const {
+  if (!leads() || !calendar_) return 0;
+  return std::max({timestamps_.next_ms(), PresentMs(), MajorityMs()}) - MajorityMs();
+}
+
+Result<uint64_t> PdLeader::AdvanceTime(uint64_t ms, Deadline deadline) {
+  constexpr uint64_t kAdvanceMaxMs = uint64_t{3650} * 24 * 3600 * 1000;
+  // With a timestamp, this leader knows the time.
+  ORRERY_ASSIGN_OR_RETURN(Timestamp now, Timestamps(1, deadline));
+  if (ms <= PhysicalMs(now)) return now.value();
+  if (ms - PhysicalMs(now) > kAdvanceMaxMs || ms > TimestampOracle::kPhysicalMax) {
+    return Status(StatusCode::kInvalidArgument, "the cluster's time cannot be advanced by more than ten years");
+  }
+  ORRERY_LOG(runtime_.log, LogLevel::kWarn, "pd", "the cluster's time is advanced by {} s on request",
+             (ms - PhysicalMs(now)) / 1000);
+  time_ = {.at = runtime_.clock.Now(), .ms = std::max(ms, PresentMs())};
+  while (PhysicalMs(now) < ms) {
+    ORRERY_RETURN_IF_ERROR(AwaitLimit(deadline));
+    ORRERY_ASSIGN_OR_RETURN(now, Timestamps(1, deadline));
+  }
+  return now.value();
+}
+
 /// The time that passed while nobody led is made up in one step, as soon as a majority confirms it. Never returns.
 void PdLeader::FollowMajorityClock() {
   bool caught_up = false;

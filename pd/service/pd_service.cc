@@ -177,6 +177,8 @@ void PdService::RegisterAdministration(RpcServer& server) {
                     [this](const RpcContext&, const ServiceOrder& order) { return leader_.OrderService(order); });
   Add<uint64_t>(server, PdAdminMethod::kGcSafePoint, refused,
                 [this](const RpcContext&, uint64_t wanted) { return leader_.RaiseGcSafePoint(Timestamp(wanted)); });
+  Add<uint64_t>(server, PdAdminMethod::kAdvanceTime, refused,
+                [this](const RpcContext& context, uint64_t ms) { return leader_.AdvanceTime(ms, context.deadline); });
   Add<Unit>(server, PdAdminMethod::kKeyspaces, refused,
             [this](const RpcContext&, Unit) { return leader_.ListKeyspaces(); });
   Add<KeyspaceOverview>(

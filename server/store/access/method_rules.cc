@@ -127,6 +127,7 @@ constexpr RpcRuleRow kRpcRules[] = {
     {PdAdminMethod::kGcSafePoint, Audited(AuditNumber)},
     {PdAdminMethod::kKeyspaces, kForUsers},
     {PdAdminMethod::kCreateKeyspace, Audited(AuditKeyspace)},
+    {PdAdminMethod::kAdvanceTime, Audited(AuditNumber)},
     {TxnDriverMethod::kWait, kForStores},
     {TxnDriverMethod::kGarbage, kForStores},
     {TxnDriverMethod::kReportGcBlockers, kForStores},
