@@ -14,7 +14,7 @@ namespace {
 /// States that one call tries before it gives up.
 constexpr int kStatesMax = 5;
 constexpr int kRenewalsPerHold = 4;
-constexpr Duration kReleasePatience = seconds(2);
+constexpr Duration kHoldChangePatience = seconds(2);
 
 class ClusterBackup final : public RowSource {
  public:
@@ -34,7 +34,7 @@ class ClusterBackup final : public RowSource {
       return copied;
     }
     ORRERY_ASSIGN_OR_RETURN(Manifest manifest, copier_.Finish());
-    HoldVersions(Timestamp(), Duration(), Deadline::After(runtime_.clock.Now(), kReleasePatience)).IgnoreError();
+    HoldVersions(Timestamp(), Duration(), Deadline::After(runtime_.clock.Now(), kHoldChangePatience)).IgnoreError();
     return manifest;
   }
 
@@ -47,7 +47,9 @@ class ClusterBackup final : public RowSource {
   Status CopyWhileHolding() {
     // Whoever runs the command a day later wants the data of that day.
     const uint64_t hold_ms = static_cast<uint64_t>(options_.hold / milliseconds(1));
-    has_state_ = copier_.resumed() && WallMs(runtime_) < draft_.saved_ms + hold_ms;
+    if (copier_.resumed() && WallMs(runtime_) < draft_.saved_ms + hold_ms) {
+      ORRERY_ASSIGN_OR_RETURN(has_state_, IsStateHeld());
+    }
     if (copier_.resumed()) {
       Notice("resuming backup " + draft_.id + (has_state_ ? "" : ", with the cluster's present state"));
     }
@@ -73,6 +75,8 @@ class ClusterBackup final : public RowSource {
     if (!draft_.raw_per_key) {
       ORRERY_ASSIGN_OR_RETURN(cut, TakeRawCut(cluster_, draft_.scope, borders_, options_.hold));
     }
+    // The cut may have outlasted the hold. A read notices if that has cost any versions.
+    HoldVersions(cut.at, options_.hold, Deadline::After(runtime_.clock.Now(), kHoldChangePatience)).IgnoreError();
     ORRERY_ASSIGN_OR_RETURN(auto keyspaces, cluster_.Keyspaces());
     std::erase_if(keyspaces, [this](const auto& keyspace) { return !IsInScope(Keyspace{keyspace.first}); });
     ORRERY_ASSIGN_OR_RETURN(Bytes access, options_.with_access ? cluster_.ExportAccess() : Bytes());
@@ -113,17 +117,31 @@ class ClusterBackup final : public RowSource {
       ORRERY_RETURN_IF_ERROR(copier_.Copy(*this, range, borders_));
     }
     ReleasePins();
-    return Status::Ok();
+    if (cluster_.pd() == nullptr) return Status::Ok();
+    ORRERY_ASSIGN_OR_RETURN(const bool is_held, IsStateHeld());
+    return is_held ? Status::Ok() : Status(StatusCode::kCompacted, "the cluster no longer holds the backup's state");
   }
+
+  /// Whether this is the very cluster whose state was taken. One that was rebuilt under the same id answers reads at
+  /// the old timestamp too, with nothing. Only the hold tells them apart; without a placement driver, the pins do when
+  /// they are read.
+  Result<bool> IsStateHeld() {
+    if (cluster_.pd() == nullptr) return !draft_.pins.empty();
+    const Timestamp at = draft_.at;
+    ORRERY_ASSIGN_OR_RETURN(const GcOverview gc,
+                            cluster_.pd()->Call<GcOverview>(PdAdminMethod::kGc, Bytes(), cluster_.Soon()));
+    return std::ranges::any_of(gc.services,
+                               [&](const auto& held) { return held.service == HoldName() && held.safe_point <= at; });
+  }
+
+  std::string HoldName() const { return "backup-" + draft_.id; }
 
   void ReleasePins() { HoldPins(cluster_, draft_.cut, std::exchange(draft_.pins, {}), Duration()); }
 
-  /// A hold that lapses loses nothing unnoticed: every read checks its timestamp against the safe point.
   Status HoldVersions(Timestamp from, Duration hold, Deadline deadline) {
     if (cluster_.pd() == nullptr) return Status::Ok();
-    const ServiceOrder order{.service = "backup-" + draft_.id,
-                             .safe_point = from,
-                             .lifetime_ms = static_cast<uint64_t>(hold / milliseconds(1))};
+    const ServiceOrder order{
+        .service = HoldName(), .safe_point = from, .lifetime_ms = static_cast<uint64_t>(hold / milliseconds(1))};
     return cluster_.pd()->Ask(PdAdminMethod::kServiceSafePoint, EncodePd(order), deadline).status();
   }
 
@@ -131,7 +149,11 @@ class ClusterBackup final : public RowSource {
     while (true) {
       if (has_state_) {
         HoldPins(cluster_, draft_.cut, draft_.pins, options_.hold);
-        HoldVersions(draft_.at, options_.hold, cluster_.Soon()).IgnoreError();
+        // Never a new hold, which would vouch for a cluster that was rebuilt meanwhile.
+        const Timestamp at = draft_.at;
+        if (IsStateHeld().value_or(false) && has_state_ && draft_.at == at) {
+          HoldVersions(at, options_.hold, Deadline::After(runtime_.clock.Now(), kHoldChangePatience)).IgnoreError();
+        }
       }
       runtime_.scheduler.SleepFor(options_.hold / kRenewalsPerHold);
     }

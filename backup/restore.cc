@@ -214,19 +214,39 @@ class Restoration {
     return keys;
   }
 
-  /// A segment's rows are written in order, so its last key tells whether an earlier run has finished it.
+  /// Whether the cluster has as many rows in the segment's range as it has. Only this job writes there, but an earlier
+  /// run may have stopped halfway, or a recovery may have lost some of its rows.
   Result<bool> IsRestored(const Segment& segment, const Fence& fence) {
-    Bytes key = segment.last_key;
-    if (!report_.resumed || !MapKey(key).value_or(false)) return false;
+    Bytes last = segment.last_key;
+    if (!report_.resumed || !MapKey(last).value_or(false)) return false;
+    // Rows of an earlier keyspace make the count too small.
+    Bytes first = std::max(segment.range.begin, segment.last_key.substr(0, kRowPrefixBytes));
+    first.replace(0, kRowPrefixBytes, last, 0, kRowPrefixBytes);
     Timestamp now;
     if (cluster_.pd() != nullptr) {
       ORRERY_ASSIGN_OR_RETURN(now, cluster_.Now());
     }
-    const Result<RowSource::Page> page = cluster_.Read({.begin = key, .end = TargetOf(key)->end}, 1, now, fence.job);
-    if (page.code() == StatusCode::kCompacted) return false;
-    ORRERY_RETURN_IF_ERROR(page.status());
-    const std::optional<BackupRow> row = BackupRowReader(page->rows).Next();
-    return row && row->key == key;
+    // The last row is the likeliest to be missing.
+    const Bytes end = TargetOf(last)->end;
+    ORRERY_ASSIGN_OR_RETURN(const uint64_t at_end, CountRows({.begin = last, .end = end}, last, 1, now, fence));
+    if (at_end == 0) return false;
+    ORRERY_ASSIGN_OR_RETURN(const uint64_t rows,
+                            CountRows({.begin = first, .end = end}, last, options_.job.request_bytes, now, fence));
+    return rows == segment.rows;
+  }
+
+  /// Those of `rest` up to and including the key `last`. 0 if they cannot be read at `now` any more.
+  Result<uint64_t> CountRows(KeySpan rest, const Bytes& last, size_t page_bytes, Timestamp now, const Fence& fence) {
+    uint64_t count = 0;
+    while (rest.begin <= last) {
+      Result<RowSource::Page> page = cluster_.Read(rest, page_bytes, now, fence.job);
+      if (page.code() == StatusCode::kCompacted) return uint64_t{0};
+      ORRERY_RETURN_IF_ERROR(page.status());
+      BackupRowReader reader(page->rows);
+      while (const std::optional<BackupRow> row = reader.Next()) count += row->key <= last ? 1 : 0;
+      rest.begin = std::move(page->next);
+    }
+    return count;
   }
 
   Status RestoreSegment(const Segment& segment, const Fence& fence, Pace& pace) {

@@ -164,6 +164,25 @@ class Interruptions(BackupCase):
         self.assertEqual((finished["id"], finished["timestamp"]), (unfinished["id"], unfinished["timestamp"]))
         self.assertEqual(self.restored(), self.expected)
 
+    def test_a_backup_does_not_resume_the_state_of_a_cluster_that_was_rebuilt(self):
+        cluster = self.cluster_of(1)
+        keys = [f"key{i}" for i in range(1000)]
+        cluster.redis(1, [["SET", key, "v" * 10_000] for key in keys])
+        self.back_up(cluster)
+        process = self.background(cluster, "backup", "create", self.location)
+        self.until("the backup has begun", lambda: len(self.listed()) == 2)
+        stop(process, 0)
+
+        def rebuild():
+            cluster.stop(1, kill=True)
+            shutil.rmtree(cluster.data(1))
+            cluster.found().run("restore", self.location)
+
+        rebuild()
+        self.assertEqual(self.back_up(cluster)["rows"], len(keys))
+        rebuild()
+        self.assertEqual(cluster.redis(1, ["DBSIZE"]), [len(keys)])
+
     def test_a_backup_survives_the_restart_of_a_store(self):
         process = self.begin_backup()
         self.source.run("kv", "put", "key0000000", "newer")
