@@ -15,6 +15,8 @@ namespace orrery::backup {
 namespace {
 
 constexpr size_t kResolvingMax = 64;
+constexpr size_t kRegionsAskedAtOnce = 256;
+constexpr Duration kGuessPatience = seconds(3);
 constexpr Duration kAccessSyncPatience = seconds(5);
 
 KeySpan RangeOf(KeyMode mode, std::optional<Keyspace> keyspace) {
@@ -40,6 +42,18 @@ std::vector<KeySpan> ScopeOf(std::optional<Keyspace> keyspace, bool transactiona
 
 bool IsRawRange(const KeySpan& range) {
   return range.begin.starts_with(static_cast<char>(KeyMode::kRaw));
+}
+
+std::vector<KeySpan> DivideAt(const std::vector<KeySpan>& ranges, const std::vector<Bytes>& borders) {
+  std::vector<KeySpan> pieces;
+  for (const KeySpan& range : ranges) {
+    Bytes at = range.begin;
+    for (const Bytes& border : borders) {
+      if (at < border && border < range.end) pieces.push_back({.begin = std::exchange(at, border), .end = border});
+    }
+    pieces.push_back({.begin = std::move(at), .end = range.end});
+  }
+  return pieces;
 }
 
 std::string DescribeRowKey(ByteView row_key) {
@@ -159,10 +173,21 @@ Result<Fences> Cluster::AskFences(const Route& route, const Fence* change) {
   return Fences::Decode(response.fences());
 }
 
+std::vector<Bytes> Cluster::GuessBorders() {
+  std::vector<Bytes> borders;
+  if (pd_ == nullptr) return borders;
+  const Result<PdOverview> known = pd_->Overview(Soon().Earlier(Deadline::After(runtime_.clock.Now(), kGuessPatience)));
+  if (!known.ok()) return borders;
+  for (const RegionOverview& each : known->regions) borders.push_back(each.region.begin);
+  return borders;
+}
+
 Result<std::vector<Fence>> Cluster::ListFences(const std::vector<KeySpan>& ranges, std::vector<Bytes>* borders) {
   std::map<uint64_t, Fence> latest;
-  for (const KeySpan& range : ranges) {
-    ORRERY_RETURN_IF_ERROR(Walk(range, [&](const Route& route, const Bytes& at) -> Result<Bytes> {
+  const std::vector<KeySpan> pieces = DivideAt(ranges, GuessBorders());
+  ORRERY_RETURN_IF_ERROR(ForEachIndex(runtime_, pieces.size(), kRegionsAskedAtOnce, [&](size_t index) {
+    const KeySpan& range = pieces[index];
+    return Walk(range, [&](const Route& route, const Bytes& at) -> Result<Bytes> {
       Bytes end = EndWithin(route, range.end);
       ORRERY_ASSIGN_OR_RETURN(const Fences fences, AskFences(route, nullptr));
       for (const Fence& fence : fences.jobs()) {
@@ -172,8 +197,9 @@ Result<std::vector<Fence>> Cluster::ListFences(const std::vector<KeySpan>& range
       }
       if (borders != nullptr) borders->push_back(end);
       return end;
-    }));
-  }
+    });
+  }));
+  if (borders != nullptr) std::ranges::sort(*borders);
   std::vector<Fence> fences;
   fences.reserve(latest.size());
   for (auto& [job, fence] : latest) fences.push_back(std::move(fence));

@@ -17,6 +17,8 @@ namespace orrery::backup {
 /// All rows of a cluster, or of one keyspace; only raw ones unless `transactional`. In key order.
 std::vector<KeySpan> ScopeOf(std::optional<Keyspace> keyspace, bool transactional);
 bool IsRawRange(const KeySpan& range);
+/// `ranges`, cut at `borders`. Both are in order.
+std::vector<KeySpan> DivideAt(const std::vector<KeySpan>& ranges, const std::vector<Bytes>& borders);
 /// "raw key apple of keyspace 0".
 std::string DescribeRowKey(ByteView row_key);
 
@@ -75,6 +77,8 @@ class Cluster {
   uint64_t NewId() { return ids_.NextU64() | 1; }
 
  private:
+  /// Where the placement driver believes that regions end, in order. Empty if it does not say.
+  std::vector<Bytes> GuessBorders();
   Status ClearLocks(const backuppb::ExportResponse& response, Timestamp at, KnownLocks& known, Deadline deadline);
 
   Runtime& runtime_;

@@ -13,7 +13,8 @@
 namespace orrery::backup {
 namespace {
 
-constexpr size_t kPinsAtOnce = 48;
+/// A phase takes one round trip, because the pauses of the first pins run out meanwhile.
+constexpr size_t kPinsAtOnce = 16384;
 /// For all pins of an attempt. Idle regions stay unchanged even when their pause has ended.
 constexpr Duration kCutPatience = seconds(5);
 /// Between attempts, so that clients are not paused most of the time.
@@ -92,25 +93,13 @@ class CutAttempt {
   std::vector<Pinning> pinnings_;
 };
 
-std::vector<KeySpan> RawPieces(const std::vector<KeySpan>& ranges, const std::vector<Bytes>& borders) {
-  std::vector<KeySpan> pieces;
-  for (const KeySpan& range : ranges) {
-    if (!IsRawRange(range)) continue;
-    Bytes at = range.begin;
-    for (const Bytes& border : borders) {
-      if (at < border && border < range.end) pieces.push_back({.begin = std::exchange(at, border), .end = border});
-    }
-    pieces.push_back({.begin = std::move(at), .end = range.end});
-  }
-  return pieces;
-}
-
 }  // namespace
 
 Result<RawCut> TakeRawCut(Cluster& cluster, const std::vector<KeySpan>& ranges, const std::vector<Bytes>& borders,
                           Duration hold) {
   Runtime& runtime = cluster.runtime();
-  const std::vector<KeySpan> pieces = RawPieces(ranges, borders);
+  std::vector<KeySpan> pieces = DivideAt(ranges, borders);
+  std::erase_if(pieces, std::not_fn(IsRawRange));
   const Deadline deadline = cluster.Soon();
   for (Duration pause = kCutRetryMin;; pause = std::min(2 * pause, kCutRetryMax)) {
     Result<RawCut> cut = CutAttempt(cluster, hold).Run(pieces);

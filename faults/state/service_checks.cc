@@ -35,8 +35,9 @@ size_t CheckBackups(const Inspection& at) {
   if (!backups) return 0;
   const RawPins& pins = backups->pins_;
   at.rules.Held("backup-pins", pins.held_.size(), pins.expiring_.running() ? 1 : 0);
+  at.rules.Derived("backup-pin-index", pins.ids_.size(), pins.held_.size());
   const auto is_open = [](const auto& entry) { return !entry.second.confirmed; };
-  return backups->requests_.count() + static_cast<size_t>(std::ranges::count_if(pins.held_, is_open));
+  return backups->region_requests_.count() + static_cast<size_t>(std::ranges::count_if(pins.held_, is_open));
 }
 
 }  // namespace

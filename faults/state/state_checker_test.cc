@@ -167,6 +167,7 @@ TEST_CASE_FIXTURE(InspectedStore, "StateChecker: the services of a store") {
   const std::shared_ptr<void> pause = std::make_shared<int>();
   CHECK(With(writes.pause_, pause) == "state-held/write-pause");
   CHECK(WithEntry(services().backups_->pins_.held_, 1) == "state-held/backup-pins");
+  CHECK(WithEntry(services().backups_->pins_.ids_, {}) == "state-derived/backup-pin-index");
   CHECK(With(data().time().ms_, 1) == "state-monotonic/known-time");
   CHECK(With(data().time().ms_, kHuge) == "state-claimed/known-time");
   accesspb::Snapshot snapshot;

@@ -11,8 +11,10 @@
 namespace orrery {
 namespace {
 
-/// An export holds up to a page and one value, so this bounds the service's memory. Pins need next to none.
+/// An export holds up to a page and one value, so this bounds the service's memory.
 constexpr size_t kBackupRequestsMax = 64;
+/// Pins and fences carry no rows, and come for all regions at once.
+constexpr size_t kRegionRequestsMax = 4096;
 constexpr Duration kBackupPatienceMax = minutes(2);
 
 bool LiesAmongVersions(ByteView bound) {
@@ -25,7 +27,8 @@ bool LiesAmongVersions(ByteView bound) {
 BackupService::BackupService(Parts parts)
     : parts_(std::move(parts)),
       pins_(parts_.runtime),
-      requests_(parts_.runtime.domain, "backup requests", kBackupRequestsMax) {}
+      requests_(parts_.runtime.domain, "backup requests", kBackupRequestsMax),
+      region_requests_(parts_.runtime.domain, "backup pins and fences", kRegionRequestsMax) {}
 
 template <class Response>
 void BackupService::Refuse(const kvrpcpb::Context& context, const Status& status, Response& response) {
@@ -56,7 +59,10 @@ void BackupService::Serve(const CallContext& call, const Request& request, Reply
   };
   const Deadline deadline = call.deadline.Earlier(Deadline::After(parts_.runtime.clock.Now(), kBackupPatienceMax));
   auto work = std::make_shared<Work>(Work{.request = request, .reply = std::move(reply)});
-  const bool spawned = requests_.TrySpawn(FiberName("backup request", ++served_), [this, deadline, work] {
+  constexpr bool kCarriesNoRows =
+      std::is_same_v<Request, backuppb::PinRequest> || std::is_same_v<Request, backuppb::FenceRequest>;
+  TaskGroup& group = kCarriesNoRows ? region_requests_ : requests_;
+  const bool spawned = group.TrySpawn(FiberName("backup request", ++served_), [this, deadline, work] {
     Response response;
     const Status status = (this->*kHandler)(work->request, deadline, response);
     if (!status.ok()) Refuse(work->request.context(), status, response);

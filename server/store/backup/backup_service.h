@@ -76,6 +76,7 @@ class BackupService {
   RawPins pins_;
   uint64_t served_ = 0;  ///< Names fibers.
   TaskGroup requests_;
+  TaskGroup region_requests_;
 };
 
 }  // namespace orrery

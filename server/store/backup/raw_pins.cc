@@ -22,6 +22,7 @@ RawPins::RawPins(Runtime& runtime) : runtime_(runtime), random_(runtime.random.S
 Result<uint64_t> RawPins::Add(uint64_t cut, RawPin pin, std::shared_ptr<void> pause, Instant pause_ends) {
   if (held_.size() >= kPinsMax) return Status(StatusCode::kBusy, "too many regions are pinned for backups");
   const uint64_t id = random_.NextU64() | 1;
+  ids_[NameOf(cut, pin.snapshot.region())] = id;
   held_[id] = Held{.cut = cut,
                    .pin = std::make_shared<const RawPin>(std::move(pin)),
                    .pause = std::move(pause),
@@ -33,11 +34,24 @@ Result<uint64_t> RawPins::Add(uint64_t cut, RawPin pin, std::shared_ptr<void> pa
 }
 
 uint64_t RawPins::FindOf(uint64_t cut, const Region& region) const {
+  const auto found = ids_.find(NameOf(cut, region));
+  return found == ids_.end() ? 0 : found->second;
+}
+
+void RawPins::Drop(uint64_t id) {
+  const auto found = held_.find(id);
+  if (found == held_.end()) return;
+  ids_.erase(NameOf(found->second.cut, found->second.pin->snapshot.region()));
+  held_.erase(found);
+}
+
+size_t RawPins::DropIf(FunctionRef<bool(const Held&)> is_dropped) {
+  std::vector<uint64_t> dropped;
   for (const auto& [id, held] : held_) {
-    const Region& pinned = held.pin->snapshot.region();
-    if (held.cut == cut && pinned.id == region.id && pinned.epoch.version == region.epoch.version) return id;
+    if (is_dropped(held)) dropped.push_back(id);
   }
-  return 0;
+  for (const uint64_t id : dropped) Drop(id);
+  return dropped.size();
 }
 
 std::shared_ptr<const RawPin> RawPins::Find(uint64_t id) const {
@@ -69,7 +83,7 @@ void RawPins::Renew(uint64_t cut, Duration hold) {
 }
 
 void RawPins::Release(uint64_t cut) {
-  std::erase_if(held_, [cut](const auto& entry) { return entry.second.cut == cut; });
+  DropIf([cut](const Held& held) { return held.cut == cut; });
   if (WasReleased(cut)) return;
   if (released_.size() >= kReleasedCutsMax) released_.pop_front();
   released_.push_back(cut);
@@ -80,7 +94,7 @@ void RawPins::Expire() {
     added_.Await([this] { return !held_.empty(); });
     runtime_.scheduler.SleepFor(kPinExpiryTick);
     const Instant now = runtime_.clock.Now();
-    if (std::erase_if(held_, [now](const auto& entry) { return entry.second.expires <= now; }) > 0) {
+    if (DropIf([now](const Held& held) { return held.expires <= now; }) > 0) {
       ORRERY_PROBE(runtime_.probes, "server.backup.pin_expired");
     }
     for (auto& [id, held] : held_) {

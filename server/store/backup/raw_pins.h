@@ -3,6 +3,7 @@
 #include <deque>
 #include <map>
 #include <memory>
+#include <tuple>
 
 #include "raft/region/region_snapshot.h"
 #include "runtime/base/random.h"
@@ -45,7 +46,7 @@ class RawPins {
 
   /// Ends the pin's pause and keeps it for `hold`.
   void Confirm(uint64_t id, Duration hold);
-  void Drop(uint64_t id) { held_.erase(id); }
+  void Drop(uint64_t id);
   /// Keeps the cut's confirmed pins for `hold` from now.
   void Renew(uint64_t cut, Duration hold);
   void Release(uint64_t cut);
@@ -60,11 +61,18 @@ class RawPins {
     bool confirmed = false;
   };
 
+  /// The cut, and the region with its version.
+  using Name = std::tuple<uint64_t, RegionId, uint64_t>;
+
+  static Name NameOf(uint64_t cut, const Region& region) { return {cut, region.id, region.epoch.version}; }
+  /// Returns how many.
+  size_t DropIf(FunctionRef<bool(const Held&)> is_dropped);
   void Expire();
 
   Runtime& runtime_;
   Random random_;
   std::map<uint64_t, Held> held_;
+  std::map<Name, uint64_t> ids_;   ///< Of those.
   std::deque<uint64_t> released_;  ///< Recent cuts: late copies of their requests must not pause writes again.
   Condition added_{"raw pins"};
   Task expiring_;  ///< Started with the first pin.
