@@ -76,7 +76,12 @@ Status Repository::CheckOneSubject(const std::vector<BackupName>& names, const M
     if (!name->finished || name->id == newest.id) continue;
     const Result<Manifest> other = Load(*name);
     if (other.code() == StatusCode::kCorruption) continue;  // Nobody can mean that one.
-    ORRERY_RETURN_IF_ERROR(other.status());
+    if (!other.ok()) {
+      return other.status().Wrap(
+          fmt::format("cannot tell whether {} is of the same data as the newest backup; "
+                      "--backup {} does not ask",
+                      name->id, newest.id));
+    }
     if (other->Subject() == newest.Subject()) continue;
     return {StatusCode::kInvalidArgument,
             fmt::format("{} holds backups of different data, such as {} of {} and {} of {}: name one with --backup",

@@ -33,7 +33,9 @@ Result<std::string> CredentialFrom(const std::string& variable, bool required) {
 }
 
 Result<std::unique_ptr<ObjectStore>> OpenBucket(const LocationOptions& options) {
-  const std::string endpoint = options.s3_endpoint.empty() ? VariableOr("AWS_ENDPOINT_URL", "") : options.s3_endpoint;
+  const std::string endpoint = options.s3_endpoint.empty()
+                                   ? VariableOr("AWS_ENDPOINT_URL_S3", VariableOr("AWS_ENDPOINT_URL", ""))
+                                   : options.s3_endpoint;
   const std::string region = options.s3_region.empty()
                                  ? VariableOr("AWS_REGION", VariableOr("AWS_DEFAULT_REGION", "us-east-1"))
                                  : options.s3_region;

@@ -11,7 +11,7 @@ namespace orrery::backup {
 /// A backup location as a user names it.
 struct LocationOptions {
   std::string location;     ///< A directory, or s3://BUCKET[/PREFIX].
-  std::string s3_endpoint;  ///< Empty: AWS_ENDPOINT_URL, else AWS itself.
+  std::string s3_endpoint;  ///< Empty: AWS_ENDPOINT_URL_S3, AWS_ENDPOINT_URL, else AWS itself.
   std::string s3_region;    ///< Empty: AWS_REGION, else AWS_DEFAULT_REGION, else us-east-1.
   std::string s3_ca_file;   ///< Empty: the system's certificate authorities.
   S3Patience s3_patience;

@@ -33,7 +33,7 @@ class Retries(MockCase):
     def test_a_put_is_sent_whole_again_after_each_transient_failure(self):
         content = bytes(range(256)) * 8192
         failures = [hang_up(), error(500, "InternalError"), error(503, "SlowDown"), answer(429), answer(502, b"<html>"),
-                    error(400, "RequestTimeout"), hang_up()]
+                    error(400, "RequestTimeout"), error(200, "InternalError"), hang_up()]
         self.assertEqual(self.call("put f/x", [OPENED, *failures, answer(200)], content), "")
         self.assertTrue(all(request[:2] == ("PUT", "/b/p/f/x") and request.body == content for request in self.mock.requests[1:]))
 
@@ -117,6 +117,11 @@ class Settings(MockCase):
         self.assertEqual(self.call("list --s3-region right", [OPENED] * 2, AWS_REGION="wrong"), "")
         self.assertEqual(self.call("list", [OPENED] * 2, AWS_REGION="right", AWS_DEFAULT_REGION="wrong"), "")
         self.assertEqual(self.call("list", [OPENED] * 2, AWS_DEFAULT_REGION="right"), "")
+
+    def test_the_endpoint_for_s3_overrides_the_general_one(self):
+        with S3Mock() as general:
+            self.assertEqual(self.call("list", [OPENED] * 2, AWS_ENDPOINT_URL=general.endpoint,
+                                       AWS_ENDPOINT_URL_S3=self.mock.endpoint), "")
 
     def test_a_certificate_must_be_trusted_and_name_the_host(self):
         folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="orrery_s3_")))

@@ -40,6 +40,7 @@ std::string_view RefusalCause(long status, std::string_view error) {
   if (error == "SignatureDoesNotMatch") return "the signature was refused; check AWS_SECRET_ACCESS_KEY";
   if (error == "ExpiredToken" || error == "InvalidToken") return "AWS_SESSION_TOKEN has expired or is invalid";
   if (error == "RequestTimeTooSkewed") return "this machine's clock differs too much from the server's";
+  if (error == "InvalidObjectState") return "the object is archived; restore it in S3 first";
   if (error == "AccessDenied") return "these credentials do not have the permission";
   if (RefusalCode(status, error) == StatusCode::kNoSpace) return "the server has no space left";
   if (status >= 500 || status == 429) return "the server is failing or overloaded";
@@ -49,6 +50,12 @@ std::string_view RefusalCause(long status, std::string_view error) {
 }
 
 }  // namespace
+
+bool IsS3ErrorDocument(std::string_view body) {
+  pugi::xml_document document;
+  document.load_buffer(body.data(), body.size());
+  return !document.child("Error").empty();
+}
 
 S3Refusal ExplainS3Refusal(const S3HttpAnswer& answer, const S3Address& address, const S3Credentials& credentials,
                            std::time_t now) {

@@ -20,4 +20,6 @@ struct S3Refusal {
 S3Refusal ExplainS3Refusal(const S3HttpAnswer& answer, const S3Address& address, const S3Credentials& credentials,
                            std::time_t now);
 
+bool IsS3ErrorDocument(std::string_view body);
+
 }  // namespace orrery::backup

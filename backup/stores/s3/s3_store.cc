@@ -145,6 +145,10 @@ class S3Store final : public ObjectStore {
     if (answer.status == 200 && call.method == "GET" && answer.body.empty() && answer.etag == R"("")") {
       return Status(StatusCode::kNotFound, "no such object");
     }
+    // S3 may fail after it has sent the status. Only an object's content can look like that.
+    if (answer.status == 200 && (call.method != "GET" || call.key.empty()) && IsS3ErrorDocument(answer.body)) {
+      answer.status = 500;
+    }
     if (answer.status == 200 || (answer.status == 204 && call.method != "GET")) return std::move(answer.body);
     const S3Refusal refusal = ExplainS3Refusal(answer, address, options_.credentials, std::time(nullptr));
     if (refusal.no_such_key && call.method == "DELETE") return Bytes();
