@@ -107,8 +107,7 @@ Status Repository::CheckNotNeeded(const std::vector<BackupName>& names, const st
     if (name.id <= id) continue;
     const Result<Manifest> other = Load(name);
     if (!other.ok()) return other.status().Wrap("cannot tell whether backup " + name.id + " needs it");
-    // An unfinished one may yet come to use its parent's chunks.
-    if (other->Needs().contains(id) || (!name.finished && other->parent == id)) {
+    if (SummaryOf(*other, name.finished).needs.contains(id)) {
       return {StatusCode::kConflict, "backup " + name.id + " needs " + id + ": remove that one first"};
     }
   }
@@ -122,6 +121,28 @@ Status Repository::Remove(const std::string& id) {
   const bool listed = std::any_of(names.begin(), names.end(), [&id](const BackupName& name) { return name.id == id; });
   if (!listed && chunks.empty()) return {StatusCode::kNotFound, Describe() + " holds no backup " + id};
   ORRERY_RETURN_IF_ERROR(CheckNotNeeded(names, id));
+  return RemoveObjects(id, chunks);
+}
+
+Result<std::vector<std::string>> Repository::Prune(const Retention& retention, bool dry_run) {
+  ORRERY_ASSIGN_OR_RETURN(const std::vector<BackupName> names, List());
+  std::vector<BackupSummary> backups;
+  for (const BackupName& name : names) {
+    const Result<Manifest> manifest = Load(name);
+    if (!manifest.ok())
+      return manifest.status().Wrap("nothing is removed: cannot tell what backup " + name.id + " needs");
+    backups.push_back(SummaryOf(*manifest, name.finished));
+  }
+  std::vector<std::string> expired = ExpiredBackups(backups, retention);
+  if (dry_run) return expired;
+  for (const std::string& id : expired) {
+    ORRERY_ASSIGN_OR_RETURN(const std::vector<ObjectInfo> chunks, store_.List("data/" + id));
+    ORRERY_RETURN_IF_ERROR(RemoveObjects(id, chunks).Wrap("removing backup " + id));
+  }
+  return expired;
+}
+
+Status Repository::RemoveObjects(const std::string& id, const std::vector<ObjectInfo>& chunks) {
   // The manifests first: nothing that is listed ever lacks a chunk.
   for (const bool finished : {false, true}) {
     ORRERY_RETURN_IF_ERROR(store_.Remove(ObjectOf(BackupName{.id = id, .finished = finished})));

@@ -5,6 +5,7 @@
 
 #include "backup/manifest.h"
 #include "backup/object_store.h"
+#include "backup/retention.h"
 
 namespace orrery::backup {
 
@@ -36,6 +37,9 @@ class Repository {
   Status SaveFinished(const Manifest& manifest);
   /// Removes a backup, finished or not. kNotFound; kConflict names a backup that needs it. May be repeated.
   Status Remove(const std::string& id);
+  /// Removes the backups that `retention` does not keep, unless it is a `dry_run`, and returns their ids. Removes
+  /// nothing if a manifest cannot be read. May be repeated.
+  Result<std::vector<std::string>> Prune(const Retention& retention, bool dry_run);
 
   Result<Chunk> WriteChunk(const std::string& backup, ByteView rows);
   /// The rows of a segment, checked against its digest. kCorruption names the object that is missing or damaged.
@@ -47,6 +51,7 @@ class Repository {
 
  private:
   Result<Bytes> ReadChunk(const Chunk& chunk);
+  Status RemoveObjects(const std::string& id, const std::vector<ObjectInfo>& chunks);
   Status CheckOneSubject(const std::vector<BackupName>& names, const Manifest& newest);
   Status CheckNotNeeded(const std::vector<BackupName>& names, const std::string& id);
 

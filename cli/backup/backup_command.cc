@@ -15,6 +15,7 @@
 #include "cli/common/output.h"
 #include "cli/common/table.h"
 #include "runtime/base/escape.h"
+#include "runtime/base/metrics.h"
 #include "runtime/base/utc_text.h"
 #include "server/store_config.h"
 
@@ -38,6 +39,10 @@ struct BackupArguments {
   std::string raw = "consistent";
   uint32_t hold_seconds = 600;
   bool all = false;
+  uint32_t keep = 1;
+  uint32_t keep_days = 0;
+  bool dry_run = false;
+  bool metrics = false;
 };
 using BackupArgumentsPtr = std::shared_ptr<BackupArguments>;
 
@@ -98,11 +103,21 @@ Status CreateOfCluster(Session& session, backup::Cluster& cluster, const BackupA
   return Status::Ok();
 }
 
+/// For Prometheus: of each subject, when the source had the state of its newest finished backup.
+void PrintBackupMetrics(const std::map<std::string, uint64_t>& newest_ms, const std::string& location) {
+  MetricsText text;
+  text.Gauge("orrery_backup_newest_timestamp_seconds", "The moment that the newest finished backup holds.");
+  for (const auto& [subject, ms] : newest_ms) text.Add(ms / 1000, {{"location", location}, {"of", subject}});
+  if (newest_ms.empty()) text.Add(0, {{"location", location}});
+  Print("{}", std::move(text).Take());
+}
+
 /// A backup that cannot be read has a row too, and makes the command fail.
 Status ListBackups(Runtime& runtime, Repository& repository, const BackupArguments& arguments) {
   ORRERY_ASSIGN_OR_RETURN(const auto names, OffLoop(runtime, [&] { return repository.List(); }));
   nlohmann::json all = nlohmann::json::array();
   Table table({"backup", "kind", "of", "as of", "rows", "data", "stored", "parent"});
+  std::map<std::string, uint64_t> newest_ms;
   Status first_error;
   for (const backup::BackupName& name : names) {
     const Result<Manifest> manifest = OffLoop(runtime, [&] { return repository.Load(name); });
@@ -113,12 +128,17 @@ Status ListBackups(Runtime& runtime, Repository& repository, const BackupArgumen
       continue;
     }
     const backup::BackupSizes sizes = backup::SizesOf(*manifest);
+    if (name.finished) newest_ms[manifest->Subject()] = manifest->taken_ms;
     all.push_back(BackupJson(*manifest, name.finished));
     table.Add({name.id, name.finished ? KindText(*manifest) : "unfinished", manifest->Subject(),
                UtcText(manifest->taken_ms), std::to_string(sizes.rows), SizeText(sizes.bytes),
                SizeText(sizes.added_bytes), manifest->parent});
   }
-  Print("{}", arguments.session.json ? DumpJson(all) + "\n" : table.ToString());
+  if (arguments.metrics) {
+    PrintBackupMetrics(newest_ms, repository.Describe());
+  } else {
+    Print("{}", arguments.session.json ? DumpJson(all) + "\n" : table.ToString());
+  }
   return first_error;
 }
 
@@ -159,6 +179,22 @@ Status VerifyBackups(Runtime& runtime, Repository& repository, const BackupArgum
 Status RemoveBackup(Runtime& runtime, Repository& repository, const BackupArguments& arguments) {
   ORRERY_RETURN_IF_ERROR(OffLoop(runtime, [&] { return repository.Remove(arguments.id); }));
   Print("{}\n", arguments.session.json ? DumpJson({{"removed", arguments.id}}) : "removed backup " + arguments.id);
+  return Status::Ok();
+}
+
+Status PruneBackups(Runtime& runtime, Repository& repository, const BackupArguments& arguments) {
+  constexpr uint64_t kDayMs = uint64_t{24} * 3600 * 1000;
+  backup::Retention retention{.newest = arguments.keep};
+  const uint64_t now_ms = backup::WallMs(runtime);
+  if (arguments.keep_days != 0) retention.taken_from_ms = now_ms - std::min(now_ms, arguments.keep_days * kDayMs);
+  ORRERY_ASSIGN_OR_RETURN(const auto ids,
+                          OffLoop(runtime, [&] { return repository.Prune(retention, arguments.dry_run); }));
+  if (arguments.session.json) {
+    Print("{}\n", DumpJson({{"removed", ids}, {"dry_run", arguments.dry_run}}));
+    return Status::Ok();
+  }
+  for (const std::string& id : ids) Print("{} backup {}\n", arguments.dry_run ? "would remove" : "removed", id);
+  if (ids.empty()) Print("no backup has expired\n");
   return Status::Ok();
 }
 
@@ -247,8 +283,10 @@ void AddBackupCommands(CLI::App& app, Action& action) {
   const auto arguments = std::make_shared<BackupArguments>();
   AddCreate(*noun, arguments, action);
 
-  RunLocally(*AddLocationCommand(*noun, *arguments, "list", "List the backups at a location, the oldest first"),
-             arguments, action, backup::LocationUse::kRead, ListBackups);
+  CLI::App* list = AddLocationCommand(*noun, *arguments, "list", "List the backups at a location, the oldest first");
+  RunLocally(*list, arguments, action, backup::LocationUse::kRead, ListBackups);
+  list->add_flag("--metrics", arguments->metrics, "Print the time of the newest backups for Prometheus instead")
+      ->excludes("--output");
 
   CLI::App* verify = AddLocationCommand(*noun, *arguments, "verify", "Verify a backup and its parents");
   CLI::Option* one = verify->add_option("--backup", arguments->id, "Which backup (default: the newest)")
@@ -264,6 +302,15 @@ void AddBackupCommands(CLI::App& app, Action& action) {
       ->check(NotEmptyCheck())
       ->required();
   RunLocally(*remove, arguments, action, backup::LocationUse::kWrite, RemoveBackup);
+
+  CLI::App* prune = AddLocationCommand(*noun, *arguments, "prune", "Remove old backups that no kept one needs");
+  CLI::App* kept = prune->add_option_group("What to keep");
+  kept->add_option("--keep", arguments->keep, "So many of the newest backups")->check(CLI::Range(1, 1'000'000));
+  kept->add_option("--keep-days", arguments->keep_days, "Those of so many days, and the newest")
+      ->check(CLI::Range(1, 36500));
+  kept->require_option(1, 2);
+  prune->add_flag("--dry-run", arguments->dry_run, "Only say what would be removed");
+  RunLocally(*prune, arguments, action, backup::LocationUse::kWrite, PruneBackups);
 }
 
 }  // namespace orrery::cli

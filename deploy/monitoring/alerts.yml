@@ -66,3 +66,7 @@ groups:
         expr: 'orrery_certificate_expiry_timestamp_seconds - time() < 14 * 86400'
         labels: {severity: warning}
         annotations: {summary: '{{ $labels.file }} of {{ $labels.instance }} expires within two weeks'}
+      - alert: OrreryBackupOld
+        expr: 'time() - orrery_backup_newest_timestamp_seconds > 26 * 3600'
+        labels: {severity: warning}
+        annotations: {summary: '{{ $labels.location }} has no backup of the last day'}

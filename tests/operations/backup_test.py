@@ -106,6 +106,24 @@ class RoundTrip(BackupCase):
         self.assertTrue(a >= z >= n >= a - 1, (a, z, n))
         self.assertGreater(int(source.run("kv", "get", "a")), a + 1)
 
+    def test_prune_keeps_the_newest_and_what_they_need(self):
+        cluster = self.cluster_of(1)
+        self.load(cluster, records(100))
+        keyspace, *made = (self.back_up(cluster, *words)["id"]
+                           for words in (["--keyspace", "DEFAULT"], [], ["--incremental"], [], ["--incremental"]))
+
+        def prune(*words):
+            return json.loads(self.local("prune", "-o", "json", *words).output)["removed"]
+
+        self.assertEqual([self.local("prune", *words).exit_code for words in ([], ["--keep", 0])], [USAGE, USAGE])
+        self.assertEqual([prune("--keep-days", 1), prune("--keep", 3)], [[], []])
+        self.assertEqual([prune("--keep", 1, "--dry-run"), prune("--keep", 1)], [[made[1], made[0]]] * 2)
+        self.assertEqual([backup["id"] for backup in self.listed()], [keyspace, made[2], made[3]])
+        self.assertEqual((list(self.location.glob(f"data/{made[0]}/*")), self.local("verify", "--all").exit_code), ([], 0))
+        self.assertIn(f'of="cluster 1"}} {self.listed()[-1]["taken_ms"] // 1000}\n', self.local("list", "--metrics").output)
+        (self.location / "manifests" / made[3]).write_bytes(b"damaged")
+        self.assertEqual(self.local("prune", "--keep", 1).exit_code, STORAGE)
+
     def test_a_cluster_without_a_placement_driver(self):
         source, target = self.cluster_of(1, pd=False), self.cluster_of(3, pd=False)
         self.load(source, records(500))
