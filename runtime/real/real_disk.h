@@ -1,6 +1,7 @@
 #pragma once
 
 #include <atomic>
+#include <ctime>
 #include <memory>
 #include <string>
 
@@ -37,17 +38,24 @@ class RealDisk final : public Disk {
   const std::atomic<bool>* ended_;
 };
 
-/// The lock of a data directory: at most one process holds it.
+/// The lock of a data directory: at most one process holds it. When root gives up the lock of another user's directory,
+/// what root has created there becomes that user's, or the owner could not open it.
 class DirectoryLock {
  public:
   /// Creates the folder (and its parents) if missing, then locks "process.lock" in it and writes our pid there.
   /// kAlreadyExists names the pid that holds it. The kernel releases it when the process ends, however it ends.
   static Result<DirectoryLock> Take(const std::string& directory);
 
+  DirectoryLock(DirectoryLock&&) = default;
+  DirectoryLock& operator=(DirectoryLock&&) = default;
+  ~DirectoryLock();
+
  private:
-  explicit DirectoryLock(FileDescriptor fd) : fd_(std::move(fd)) {}
+  DirectoryLock(FileDescriptor fd, std::string directory) : fd_(std::move(fd)), directory_(std::move(directory)) {}
 
   FileDescriptor fd_;
+  std::string directory_;
+  std::time_t taken_at_ = std::time(nullptr);
 };
 
 }  // namespace orrery

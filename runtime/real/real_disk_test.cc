@@ -1,7 +1,10 @@
 #include "runtime/real/real_disk.h"
 
 #include <doctest/doctest.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
+#include <unistd.h>
+#include <fstream>
 
 #include "runtime/real/test_folder.h"
 
@@ -36,6 +39,32 @@ TEST_CASE("RealDisk: a process without a data directory is told so") {
   const std::atomic<bool> ended = false;
   RealDisk disk("", &ended);
   CHECK(disk.Open("x", OpenMode::kCreate).status().message() == "this process has no data directory (asked for x)");
+}
+
+TEST_CASE("DirectoryLock: what root writes in another user's directory becomes that user's" *
+          doctest::skip(geteuid() != 0)) {
+  constexpr uid_t kOwner = 65534;
+  const TestFolder folder;
+  const TestFolder elsewhere;
+  const std::filesystem::path top = folder.path();
+  const std::filesystem::path outside = elsewhere.path() + "/file";
+  REQUIRE(chown(top.c_str(), kOwner, kOwner) == 0);
+  for (const std::filesystem::path& path : {top / "old", outside}) std::ofstream(path) << "x";
+  std::filesystem::last_write_time(top / "old", std::filesystem::file_time_type::clock::now() - std::chrono::hours(1));
+  {
+    const DirectoryLock lock = DirectoryLock::Take(top).value();
+    std::filesystem::create_directory(top / "engine");
+    std::ofstream(top / "engine/CURRENT") << "x";
+    std::filesystem::create_hard_link(outside, top / "hard");
+    std::filesystem::create_directory_symlink(elsewhere.path(), top / "soft");
+  }
+  const auto owner_of = [](const std::filesystem::path& path) {
+    struct stat found {};
+    REQUIRE(stat(path.c_str(), &found) == 0);
+    return found.st_uid;
+  };
+  for (const char* name : {"process.lock", "engine", "engine/CURRENT"}) CHECK(owner_of(top / name) == kOwner);
+  for (const char* name : {"old", "hard", "soft"}) CHECK(owner_of(top / name) == 0);
 }
 
 TEST_CASE("DirectoryLock: a second process learns who has the directory, and gets it after a crash") {
