@@ -6,9 +6,9 @@
 #include <string>
 #include <utility>
 
-#include "faults/state/key_range_map.h"
 #include "faults/trace/trace_writer.h"
 #include "runtime/base/ids.h"
+#include "runtime/base/key_range_map.h"
 
 namespace orrery::faults {
 

@@ -7,9 +7,9 @@
 #include <utility>
 #include <vector>
 
-#include "faults/state/key_range_map.h"
 #include "faults/trace/trace_writer.h"
 #include "kv/command.h"
+#include "runtime/base/key_range_map.h"
 #include "txn/mvcc/records.h"
 
 namespace orrery::faults {

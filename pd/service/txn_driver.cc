@@ -73,7 +73,7 @@ Status TxnDriver::Begin() {
   if (term == term_) return Status::Ok();
   term_ = term;
   waits_ = txn::WaitGraph();
-  resolved_.clear();
+  resolved_ = {};
   removable_ = Timestamp();
   progressed_ = parts_.runtime.clock.Now();
   store_blockers_.clear();
@@ -94,11 +94,11 @@ Result<WaitCircle> TxnDriver::HearWait(const WaitReport& report) {
 Result<GarbageOrders> TxnDriver::HearGarbage(const GarbageReport& report) {
   ORRERY_RETURN_IF_ERROR(Begin());
   for (const GarbageReport::RegionState& state : report.regions) {
-    Resolved& known = resolved_[state.region];
-    if (state.version < known.version) continue;
-    // A new version may have absorbed a region whose locks are not resolved as far.
-    if (state.version > known.version) known = {.version = state.version, .up_to = Timestamp()};
-    known.up_to = std::max(known.up_to, state.resolved);
+    // Only the version that was reported tells which keys are meant.
+    const RegionReport* known = parts_.leader.coordinator()->view().regions().Find(state.region);
+    if (known != nullptr && known->region.epoch.version == state.version) {
+      resolved_.Raise(known->region.begin, known->region.end, state.resolved);
+    }
     notice_.Enforce(std::min(state.resolved, State().gc_safe_point()));  // An earlier leader has given notice of it.
   }
   // Legal: without notice, clients only get a less specific error.
@@ -135,9 +135,7 @@ std::vector<std::string> TxnDriver::Blockers() const {
   }
   if (!blockers.empty() || removable_ == notice_.enforced() || now - progressed_ < kGcBlockedAfter) return blockers;
   for (const auto& [region, leader] : parts_.leader.RegionsIn("", "")) {
-    const auto known = resolved_.find(region.id);
-    const bool ahead =
-        known != resolved_.end() && known->second.version == region.epoch.version && known->second.up_to > removable_;
+    const bool ahead = resolved_.Least(region.begin, region.end) > removable_;
     if (ahead || !HoldsTransactions(region) || blockers.size() == kListedRegionsMax) continue;
     blockers.push_back(fmt::format("region {}: no leader has reported its old locks as resolved", region.id.value()));
   }
@@ -169,6 +167,8 @@ void TxnDriver::WriteMetrics(MetricsText& text) {
   const uint64_t safe_ms = std::min(now_ms, PhysicalMs(State().gc_safe_point()));
   text.Gauge("orrery_gc_safe_point_age_seconds", "Age of the safe point; 0 while there is none.");
   text.Add(safe_ms == 0 ? 0 : (now_ms - safe_ms) / 1000);
+  text.Gauge("orrery_gc_backlog_seconds", "How far the removal of old versions is behind the safe point.");
+  text.Add(removable_ == Timestamp() ? 0 : (safe_ms - std::min(safe_ms, PhysicalMs(removable_))) / 1000);
   text.Gauge("orrery_gc_held_by_service", "1 while a service keeps versions beyond the configured retention.");
   text.Add(HoldingService() == nullptr ? 0 : 1);
   text.Gauge("orrery_gc_blocked", "1 while a lock or a region prevents the removal of old versions.");
@@ -199,9 +199,7 @@ Timestamp TxnDriver::ResolvedEverywhere() const {
     if (!covered && !region.begin.empty()) return Timestamp();
     covered = region.end;
     if (!HoldsTransactions(region)) continue;
-    const auto known = resolved_.find(region.id);
-    if (known == resolved_.end() || known->second.version != region.epoch.version) return Timestamp();
-    least = std::min(least, known->second.up_to);
+    least = std::min(least, resolved_.Least(region.begin, region.end));
   }
   return covered && covered->empty() ? least : Timestamp();
 }

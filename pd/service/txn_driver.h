@@ -5,6 +5,7 @@
 #include "api/txn_driver_api.h"
 #include "pd/service/pd_leader.h"
 #include "pd/service/safe_point_notice.h"
+#include "runtime/base/key_range_map.h"
 #include "runtime/rpc/rpc_server.h"
 #include "txn/wait_graph.h"
 
@@ -35,11 +36,6 @@ class TxnDriver {
   void WriteMetrics(MetricsText& text);
 
  private:
-  struct Resolved {
-    uint64_t version = 0;
-    Timestamp up_to;
-  };
-
   struct StoreBlockers {
     Instant received;
     std::vector<std::string> sentences;
@@ -65,7 +61,7 @@ class TxnDriver {
   Instant started_;
   Term term_;
   txn::WaitGraph waits_;
-  std::map<RegionId, Resolved> resolved_;
+  KeyRangeMap<Timestamp> resolved_;  ///< By key, so that splits and merges lose nothing of it.
   Timestamp removable_;
   SafePointNotice notice_;
   Instant progressed_;  ///< When removable_ last rose, or had nothing to wait for.

@@ -106,7 +106,7 @@ void GarbageCollector::ReportBlockers(std::map<RegionId, std::string> blockers) 
   parts_.pd.Ask(TxnDriverMethod::kReportGcBlockers, EncodePd(report), Soon()).status().IgnoreError();
 }
 
-/// Begins anew where the leadership or the region is another one.
+/// Sweeping begins anew where the leadership or the region is another one.
 GarbageReport GarbageCollector::Report() {
   GarbageReport report;
   std::map<RegionId, Progress> present;
@@ -117,6 +117,7 @@ GarbageReport GarbageCollector::Report() {
     const auto known = progress_.find(region);
     const bool same = known != progress_.end() && known->second.term == progress.term;
     if (same && known->second.version == progress.version) progress = known->second;
+    progress.resolved = resolved_.Least(leadership.region().begin, leadership.region().end);
     report.regions.push_back({.region = region, .version = progress.version, .resolved = progress.resolved});
     present.emplace(region, progress);
   }
@@ -139,6 +140,7 @@ Status GarbageCollector::Collect(RegionId region, const txn::Led& led, const Gar
     ORRERY_RETURN_IF_ERROR(Resolve(region, orders.safe));
     if (!same()) return Status::Ok();
     progress.resolved = orders.safe;
+    resolved_.Raise(led.leadership->region().begin, led.leadership->region().end, orders.safe);
   }
   if (orders.removable <= progress.swept) return Status::Ok();
   // Nothing new, and everything was swept already.

@@ -7,6 +7,7 @@
 #include "client/pd_client.h"
 #include "client/txn/lock_resolver.h"
 #include "client/txn/region_caller.h"
+#include "runtime/base/key_range_map.h"
 #include "runtime/fiber/task.h"
 #include "txn/garbage.h"
 #include "txn/leaders.h"
@@ -54,6 +55,7 @@ class GarbageCollector {
   TaskGroup behind_;
   RegionCaller regions_;
   std::map<RegionId, Progress> progress_;
+  KeyRangeMap<Timestamp> resolved_;  ///< What this store has resolved stays so, in whichever region the keys are.
   std::map<RegionId, std::string> blockers_;  ///< Why regions failed in the last round.
   Task loop_;
 };

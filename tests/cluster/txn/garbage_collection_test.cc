@@ -114,6 +114,22 @@ struct GcCluster {
   Cluster cluster;
 };
 
+TEST_CASE("Garbage collection: it goes on while a region splits every few seconds") {
+  GcCluster test;
+  const auto story = [&](KvClient&, AdminClient& admin) {
+    GcClient client(test.cluster, admin);
+    client.PutTwice(0, "a");
+    for (int number = 100; number < 130; ++number) {
+      const RegionId id(client.pd.GetIds(1, client.Soon()).value());
+      const Bytes key = RowKey(KeyMode::kTransactional, Keyspace(), "z" + std::to_string(number));
+      REQUIRE(admin.Split(key, id, client.Soon()).ok());
+      client.Sleep(kGcCycle / 30);
+    }
+    CHECK(client.State(0, "a") == "1");
+  };
+  REQUIRE(test.cluster.Run(story, minutes(10)));
+}
+
 TEST_CASE("Garbage collection: locks of every kind end in every keyspace, whatever their TTL") {
   GcCluster().Run([](GcClient& client) {
     const std::vector<uint32_t> keyspaces = {0, 1, kKeyspaceMax - 1};

@@ -1,11 +1,12 @@
 #pragma once
 
+#include <algorithm>
 #include <iterator>
 #include <map>
 
 #include "runtime/base/bytes.h"
 
-namespace orrery::faults {
+namespace orrery {
 
 /// A value for every key, stored once for each range of equal ones. At first all are `Value()`. Never suspends.
 template <class Value>
@@ -13,6 +14,20 @@ class KeyRangeMap {
  public:
   /// Valid until the next Update.
   const Value& At(ByteView key) const { return std::prev(ranges_.upper_bound(key))->second; }
+
+  /// The smallest value within [begin, end), which is not empty. An empty `end` is the end of all keys.
+  Value Least(ByteView begin, ByteView end) const {
+    Value least = At(begin);
+    for (auto range = ranges_.upper_bound(begin); range != ranges_.end() && (end.empty() || range->first < end);
+         ++range) {
+      least = std::min(least, range->second);
+    }
+    return least;
+  }
+  /// Replaces the smaller values within [begin, end).
+  void Raise(ByteView begin, ByteView end, const Value& to) {
+    if (Least(begin, end) < to) Update(begin, end, [&to](ByteView, Value& value) { value = std::max(value, to); });
+  }
 
   /// Calls `change(first_key, value)` for each range of equal values within [begin, end). An empty `end` is the end of
   /// all keys.
@@ -43,4 +58,4 @@ class KeyRangeMap {
   Ranges ranges_{{Bytes(), Value()}};  ///< By first key.
 };
 
-}  // namespace orrery::faults
+}  // namespace orrery
