@@ -10,6 +10,7 @@
 #include "runtime/base/tunable_size.h"
 #include "runtime/fiber/domain.h"
 #include "runtime/log.h"
+#include "storage/blob_files.h"
 #include "storage/rocks_compat.h"
 #include "storage/rocks_engine_impl.h"
 
@@ -25,6 +26,11 @@ constexpr uint64_t kMassDeletion = 1000;
 constexpr TunableSize kFilesPerCompactionStep("size.storage.compacted_files", 4);
 /// A table moves down a level if so much of it are deletions. Where live rows dilute them, that ends by itself.
 constexpr uint64_t kDeletionPercent = 40;
+/// And if that rewrites only so many tables, or at most so many bytes for each that it can free.
+constexpr uint64_t kCheapCompactionFiles = 2;
+constexpr uint64_t kWrittenPerFreedByteMax = 10;
+/// No deletion frees more.
+constexpr uint64_t kLargestValueBytes = uint64_t{8} << 20;
 /// Smaller caches are left alone.
 constexpr uint64_t kResizedCacheBytesMin = uint64_t{16} << 20;
 
@@ -81,6 +87,23 @@ struct TableMove {
   int to_level = 0;
 };
 
+/// Whether the `deletions` of `table` may free enough to pay for merging it with the tables of `below`.
+bool IsWorthCompacting(const rocksdb::SstFileMetaData& table, uint64_t deletions, const rocksdb::LevelMetaData& below,
+                       const rocksdb::TablePropertiesCollection& tables, uint64_t file_bytes) {
+  uint64_t bytes = 0;
+  uint64_t rows = 1;
+  uint64_t blob_bytes = 0;
+  for (const rocksdb::SstFileMetaData& file : below.files) {
+    const auto known = tables.find(file.db_path + file.name);
+    if (known == tables.end() || file.largestkey < table.smallestkey || file.smallestkey > table.largestkey) continue;
+    bytes += file.size;
+    rows += known->second->num_entries;
+    blob_bytes += BlobBytesIn(known->second->user_collected_properties, "", "");
+  }
+  const uint64_t freed = deletions * (bytes / rows + 1) + std::min(blob_bytes, deletions * kLargestValueBytes);
+  return bytes <= std::max(kCheapCompactionFiles * file_bytes, kWrittenPerFreedByteMax * freed);
+}
+
 /// Tables that consist largely of deletions, each with the level to compact it into. Inside RocksDB.
 std::map<std::string, TableMove> TablesOfDeletions(RocksCore& core, ColumnFamily family) {
   rocksdb::TablePropertiesCollection tables;
@@ -94,7 +117,13 @@ std::map<std::string, TableMove> TablesOfDeletions(RocksCore& core, ColumnFamily
       const auto table = tables.find(file.db_path + file.name);
       if (table == tables.end() || file.being_compacted) continue;
       if (table->second->num_deletions * 100 < table->second->num_entries * kDeletionPercent) continue;
-      chosen[file.name] = {.from_level = level->level, .to_level = std::max({below, level->level, 1})};
+      const int to_level = std::max({below, level->level, 1});
+      const rocksdb::LevelMetaData& target = files.levels.at(static_cast<size_t>(to_level));
+      if (to_level > level->level &&
+          !IsWorthCompacting(file, table->second->num_deletions, target, tables, core.options.file_bytes)) {
+        continue;
+      }
+      chosen[file.name] = {.from_level = level->level, .to_level = to_level};
     }
     if (!level->files.empty()) below = level->level;
   }

@@ -59,6 +59,24 @@ class Resources(ClusterCase):
         self.assertLess(empty[0]["bytes_after"], full[1]["bytes_after"] - 12 * MIB)
         self.assertIn("store 9 is not known", self.attempt("ctl", "compact", "--store", 9).errors)
 
+    def test_two_deletions_do_not_rewrite_the_store(self):
+        cluster = self.found(f"[storage]\nfile_bytes = {MIB}\nreclaim_after_ms = 600\n", count=1)
+        self.orrery("kv", "load", "--format", "tsv", self.records(2000, 7500))
+        self.orrery("ctl", "compact")
+        keys = [json.loads(line)["key"] for line in self.orrery("kv", "scan", "-o", "json").splitlines()]
+
+        def tables():
+            return set(cluster.data(1).glob("engine/*.sst"))
+
+        before = tables()
+        # Each flush shows that the round before it has had its turn.
+        for number in range(3):
+            flushed = tables()
+            for key in (keys[number], keys[-1 - number]):
+                self.orrery("kv", "del", key)
+            self.until("the deletions are written", lambda flushed=flushed: tables() - flushed)
+        self.assertGreater(len(before & tables()), 10)
+
     def test_slow_readers_do_not_take_the_memory(self):
         cluster = self.found(f"[limits]\nmemory_bytes = {512 * MIB}\n")
         self.assertEqual(cluster.redis(1, ["SETRANGE big 4000000 x"]), [4000001])
