@@ -313,11 +313,19 @@ Status Scan(RedisCall& call) {
   ORRERY_ASSIGN_OR_RETURN(const RedisScan scan, ParseScan(call, 1, RedisDatabase(call.choices.database)));
   RedisKeyWalk walk(call.transaction, call.choices.database, scan.position);
   ORRERY_ASSIGN_OR_RETURN(auto found, walk.Next(scan.count));
+  // Expired keys and the rows of removed collections do not count against COUNT.
+  constexpr TunableSize kDeadPagesMax("size.redis.dead_pages", 16);
+  for (size_t pages = 0; found.empty() && !walk.ended() && !kDeadPagesMax.ReachedBy(pages); ++pages) {
+    ORRERY_ASSIGN_OR_RETURN(found, walk.Next(kWalkPage.Cap(kWalkPlaces)));
+  }
+  const bool has_more = found.size() > scan.count;
+  const Bytes position = has_more ? found[scan.count].place : walk.position();
+  if (has_more) found.resize(scan.count);
   std::erase_if(found, [&scan](const RedisKeyWalk::Found& one) {
     return !MatchesGlob(scan.pattern, one.key) || (!scan.type.empty() && RedisTypeName(one.record.type) != scan.type);
   });
   call.reply.Array(2);
-  call.reply.Bulk(walk.ended() ? "0" : std::to_string(call.shared.cursors.Keep(walk.position())));
+  call.reply.Bulk(walk.ended() && !has_more ? "0" : std::to_string(call.shared.cursors.Keep(position)));
   call.reply.Array(found.size());
   for (const RedisKeyWalk::Found& one : found) call.reply.Bulk(one.key);
   return Status::Ok();

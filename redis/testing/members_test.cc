@@ -16,6 +16,17 @@ std::vector<Bytes> TextsOf(const RedisAnswer& answer) {
   return texts;
 }
 
+TEST_CASE("Redis: SCAN passes over the rows of removed collections in one call") {
+  WithEachRedis([](const RedisRig& rig) {
+    rig.Ask({"EVAL", "for i = 1, 300 do redis.call('hset', 'job' .. i, 'a', 1, 'b', 2) end", "0"});
+    CHECK(rig.Ask({"FLUSHDB"}).Is("OK"));
+    CHECK(rig.Ask({"MSET", "x", "1", "y", "1", "z", "1"}).Is("OK"));
+    const RedisAnswer first = rig.Ask({"SCAN", "0", "COUNT", "2"});
+    CHECK(first.parts.at(1).ToString() == "[x y]");
+    CHECK(rig.Ask({"SCAN", first.parts.at(0).text}).ToString() == "[0 [z]]");
+  });
+}
+
 TEST_CASE("Redis members: 1 MiB fits into every collection, under names of any length") {
   WithEachRedis([](const RedisRig& rig) {
     const Bytes member(size_t{1} << 20, 'j');
