@@ -22,6 +22,9 @@ constexpr TunableSize kPortionRows("size.redis.swept_rows", 512);
 /// Between two portions of a walk, and from its end to the next one.
 constexpr uint64_t kPauseMs = 100;
 constexpr uint64_t kRestMs = 300'000;
+/// A store that has removed this part of a portion goes on without a pause, and the others stay out for so long.
+constexpr size_t kBusyPart = 4;
+constexpr uint64_t kClaimMs = 1000;
 /// In some simulations: walks then go on for about as long as clients work.
 constexpr uint64_t kShortRestMs = 1500;
 constexpr Duration kAfterError = seconds(10);
@@ -59,10 +62,11 @@ void RedisSweeper::Report(const Portion& portion) {
 
 void RedisSweeper::Run() {
   uint64_t failures_in_a_row = 0;
+  Bytes claim;
   while (true) {
     Portion portion;
     const Status taken = service_.Atomically({}, [&](RedisTransaction& transaction) -> Status {
-      ORRERY_ASSIGN_OR_RETURN(portion, Take(transaction));
+      ORRERY_ASSIGN_OR_RETURN(portion, Take(transaction, claim));
       transaction.AllowOnFullDisk();
       return Status::Ok();
     });
@@ -70,6 +74,8 @@ void RedisSweeper::Run() {
     if (taken.ok()) {
       failures_in_a_row = 0;
       Report(portion);
+      claim = std::move(portion.claim);
+      if (!claim.empty()) continue;
       pause = milliseconds(std::max(portion.next_ms, portion.now_ms) - portion.now_ms);
     } else {
       ++service_.shared().counts.sweep_failures;
@@ -82,7 +88,7 @@ void RedisSweeper::Run() {
   }
 }
 
-Result<RedisSweeper::Portion> RedisSweeper::Take(RedisTransaction& transaction) const {
+Result<RedisSweeper::Portion> RedisSweeper::Take(RedisTransaction& transaction, ByteView claim) const {
   Portion portion;
   ORRERY_ASSIGN_OR_RETURN(portion.now_ms, transaction.NowMs());
   ORRERY_ASSIGN_OR_RETURN(const std::optional<Bytes> found, transaction.GetRow(kTurn));
@@ -97,7 +103,7 @@ Result<RedisSweeper::Portion> RedisSweeper::Take(RedisTransaction& transaction) 
     portion.next_ms = 0;
     position.clear();
   }
-  if (portion.next_ms > portion.now_ms) return portion;
+  if (portion.next_ms > portion.now_ms && turn != claim) return portion;
   if (position.empty()) position = RedisDatabase(0);
   const RedisRange range{
       .begin = position, .end = kTurn, .limit = kPortionRows.Cap(UINT32_MAX), .bytes_enough = kScanBytesMax};
@@ -108,8 +114,11 @@ Result<RedisSweeper::Portion> RedisSweeper::Take(RedisTransaction& transaction) 
   if (ended) position.clear();
   // Legal: sooner is more work.
   const bool rests = ended && !service_.runtime().probes.Buggify("redis.sweep_on", 0.9);
-  portion.next_ms = portion.now_ms + (rests ? kRestMs : ended ? kShortRestMs : kPauseMs);
-  ORRERY_RETURN_IF_ERROR(transaction.PutRow(kTurn, NumberBytes(portion.next_ms) + position));
+  const bool is_busy = !ended && portion.removed * kBusyPart > rows.size();
+  portion.next_ms = portion.now_ms + (rests ? kRestMs : ended ? kShortRestMs : is_busy ? kClaimMs : kPauseMs);
+  const Bytes next_turn = NumberBytes(portion.next_ms) + position;
+  if (is_busy) portion.claim = next_turn;
+  ORRERY_RETURN_IF_ERROR(transaction.PutRow(kTurn, next_turn));
   if (portion.removed > 0) ORRERY_PROBE(service_.runtime().probes, "redis.swept");
   return portion;
 }

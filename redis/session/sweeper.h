@@ -27,9 +27,11 @@ class RedisSweeper {
     uint64_t now_ms = 0;
     size_t foreign = 0;  ///< Rows that are not Redis data. They are left alone.
     Bytes first_foreign;
+    /// Not empty: much was removed, and its taker goes on at once. This is the shared row as it has left it.
+    Bytes claim;
   };
-  /// Takes the next portion if it is due. Suspends.
-  Result<Portion> Take(RedisTransaction& transaction) const;
+  /// Takes the next portion if it is due, or if nobody has taken one since the portion that made `claim`. Suspends.
+  Result<Portion> Take(RedisTransaction& transaction, ByteView claim = {}) const;
 
  private:
   /// The key whose places the walk has come to.

@@ -4,6 +4,8 @@
 
 #include "redis/data/member_rows.h"
 #include "redis/testing/service_fixture.h"
+#include "runtime/fiber/scheduler.h"
+#include "runtime/runtime.h"
 
 // Long and random members, on both storages.
 
@@ -14,6 +16,16 @@ std::vector<Bytes> TextsOf(const RedisAnswer& answer) {
   std::vector<Bytes> texts;
   for (const RedisAnswer& part : answer.parts) texts.push_back(part.text);
   return texts;
+}
+
+TEST_CASE("Redis: the sweeper does not pause between portions of expired keys") {
+  WithRedis(RedisBackend::kEmbedded, [](const RedisRig& rig) {
+    rig.Ask({"EVAL", "for i = 1, 6000 do redis.call('set', 'page' .. i, 1, 'ex', 1) end", "0"});
+    const uint64_t& removed = rig.service.shared().counts.sweep_removed_rows;
+    while (removed == 0) rig.runtime.scheduler.SleepFor(milliseconds(100));
+    rig.runtime.scheduler.SleepFor(milliseconds(400));
+    CHECK(removed == 6000);
+  });
 }
 
 TEST_CASE("Redis: SCAN passes over the rows of removed collections in one call") {
