@@ -18,6 +18,16 @@ std::vector<Bytes> TextsOf(const RedisAnswer& answer) {
   return texts;
 }
 
+TEST_CASE("Redis: ZADD NX leaves a member alone before it looks at the sum") {
+  WithEachRedis([](const RedisRig& rig) {
+    rig.Ask({"ZADD", "z", "-inf", "m"});
+    CHECK(rig.Ask({"ZADD", "z", "NX", "INCR", "inf", "m"}).ToString() == "nil");
+    for (const char* option : {"XX", "GT", "LT"}) {
+      CHECK(rig.Ask({"ZADD", "z", option, "INCR", "inf", "m"}).text.ends_with("(NaN)"));
+    }
+  });
+}
+
 TEST_CASE("Redis: the sweeper does not pause between portions of expired keys") {
   WithRedis(RedisBackend::kEmbedded, [](const RedisRig& rig) {
     rig.Ask({"EVAL", "for i = 1, 6000 do redis.call('set', 'page' .. i, 1, 'ex', 1) end", "0"});

@@ -66,8 +66,8 @@ Status Add(RedisCall& call, const AddOptions& options) {
     ORRERY_ASSIGN_OR_RETURN(const std::optional<double> old, set.ScoreOfWord(i + 1, 2));
     double score = *ParseDouble(call[i]);
     if (options.increments) score += old.value_or(0);
-    if (std::isnan(score)) return RedisError("ERR resulting score is not a number (NaN)");
     if (!options.Allows(old, score)) continue;
+    if (std::isnan(score)) return RedisError("ERR resulting score is not a number (NaN)");
     result = score;
     if (old == score) continue;
     ++changes;
