@@ -22,14 +22,17 @@ class EmbeddedTransaction final : public RedisStorageTransaction {
     return BatchGetHeads(keys, UINT32_MAX, 0, deadline);
   }
   Result<std::map<Bytes, Bytes>> BatchGetHeads(const std::vector<Bytes>& keys, uint32_t head_bytes,
-                                               uint32_t /*whole_bytes*/, Deadline deadline) override {
+                                               uint32_t whole_bytes, Deadline deadline) override {
     std::map<Bytes, Bytes> found;
     for (const Bytes& key : keys) {
       YieldAfterWork(kEngineReadWork);
       if (found.contains(key)) continue;
       ORRERY_ASSIGN_OR_RETURN(std::optional<Bytes> value, Get(key, deadline));
-      if (value) YieldAfterWork(WorkOfBytes(value->size()));
-      if (value) found.emplace(key, value->size() > head_bytes ? value->substr(0, head_bytes) : *std::move(value));
+      if (!value) continue;
+      YieldAfterWork(WorkOfBytes(value->size()));
+      const bool is_cut = value->size() > std::max(head_bytes, whole_bytes);
+      if (!is_cut) whole_bytes -= std::min(whole_bytes, static_cast<uint32_t>(value->size()));
+      found.emplace(key, is_cut ? value->substr(0, head_bytes) : *std::move(value));
     }
     return found;
   }

@@ -1,5 +1,6 @@
 #include "redis/data/redis_transaction.h"
 #include <algorithm>
+#include "api/limits.h"
 #include "redis/data/access.h"
 #include "redis/data/errors.h"
 #include "runtime/base/tunable_size.h"
@@ -229,7 +230,7 @@ Result<std::map<Bytes, RedisRecord>> RedisTransaction::FindAll(const std::vector
       if (!records.contains(place)) others.push_back(place);
     }
     if (others.empty()) continue;
-    ORRERY_ASSIGN_OR_RETURN(auto found, need == Need::kValues ? GetRows(others) : GetHeads(others));
+    ORRERY_ASSIGN_OR_RETURN(auto found, need == Need::kValues ? GetRows(others, held_bytes) : GetHeads(others));
     for (auto& [place, bytes] : found) ORRERY_RETURN_IF_ERROR(add(place, std::move(bytes)));
   }
   lookups_.hits += records.size();
@@ -283,13 +284,46 @@ Result<std::optional<Bytes>> RedisTransaction::GetRow(const Bytes& key) {
   return value;
 }
 
-Result<std::map<Bytes, Bytes>> RedisTransaction::GetRows(const std::vector<Bytes>& keys) {
+/// Nobody knows their sizes before, so only as many are read whole at once as would fit if all had the largest.
+Result<std::map<Bytes, Bytes>> RedisTransaction::GetRows(const std::vector<Bytes>& keys, size_t held_bytes) {
+  constexpr TunableSize kWholeRowsMax("size.redis.whole_rows", 64);
+  constexpr uint32_t kFirstReadBytes = uint32_t{4} << 20;
   for (const Bytes& key : keys) {
     ORRERY_RETURN_IF_ERROR(MayRead(key));
     ORRERY_RETURN_IF_ERROR(CountRow(key.size()));
   }
-  ORRERY_ASSIGN_OR_RETURN(auto found, FromStorage(transaction_->BatchGet(keys, deadline_)));
-  for (const auto& [key, value] : found) ORRERY_RETURN_IF_ERROR(CountRow(value.size()));
+  const MemoryAccount* memory = for_steps_.account();
+  const size_t room = memory == nullptr ? SIZE_MAX : memory->limit_bytes() / 4;
+  const size_t at_once = kWholeRowsMax.Cap(std::max<size_t>(1, room / kValueBytesMax));
+  std::map<Bytes, Bytes> found;
+  const auto keep = [&](std::map<Bytes, Bytes>& rows) -> Status {
+    for (const auto& [key, value] : rows) {
+      held_bytes += value.size();
+      ORRERY_RETURN_IF_ERROR(CountRow(value.size()));
+    }
+    found.empty() ? found.swap(rows) : found.merge(rows);
+    return Hold(held_bytes);
+  };
+  const auto read_whole = [&](const std::vector<Bytes>& some) -> Status {
+    ORRERY_ASSIGN_OR_RETURN(auto rows, FromStorage(transaction_->BatchGet(some, deadline_)));
+    return keep(rows);
+  };
+  if (keys.size() <= at_once) {
+    ORRERY_RETURN_IF_ERROR(read_whole(keys));
+    return found;
+  }
+  const uint32_t head_bytes = storage_.HeadBytes();
+  ORRERY_ASSIGN_OR_RETURN(auto heads,
+                          FromStorage(transaction_->BatchGetHeads(keys, head_bytes, kFirstReadBytes, deadline_)));
+  std::vector<std::vector<Bytes>> cut;
+  std::erase_if(heads, [&](const auto& row) {
+    if (row.second.size() != head_bytes) return false;
+    if (cut.empty() || cut.back().size() == at_once) cut.emplace_back();
+    cut.back().push_back(row.first);
+    return true;
+  });
+  ORRERY_RETURN_IF_ERROR(keep(heads));
+  for (const std::vector<Bytes>& some : cut) ORRERY_RETURN_IF_ERROR(read_whole(some));
   return found;
 }
 

@@ -100,7 +100,8 @@ class RedisTransaction {
 
   // Rows of collections.
   Result<std::optional<Bytes>> GetRow(const Bytes& key);
-  Result<std::map<Bytes, Bytes>> GetRows(const std::vector<Bytes>& keys);
+  /// Holds their size, and the `held_bytes` that the caller has already.
+  Result<std::map<Bytes, Bytes>> GetRows(const std::vector<Bytes>& keys, size_t held_bytes = 0);
   Status PutRow(const Bytes& key, Bytes value);
   Status EraseRow(const Bytes& key);
   /// In the order of the scan, at most range.limit: fewer only at the end of the range, or with bytes enough.
