@@ -13,6 +13,7 @@ namespace {
 constexpr size_t kManifestBytesMax = size_t{1} << 30;
 /// As fast as a store reads. Higher levels would take the CPU from the cluster for a few percent.
 constexpr int kCompressionLevel = 1;
+constexpr size_t kCompressedStepBytes = ZSTD_BLOCKSIZE_MAX;
 
 std::string FolderOf(bool finished) {
   return finished ? "manifests" : "unfinished";
@@ -151,12 +152,29 @@ Status Repository::RemoveObjects(const std::string& id, const std::vector<Object
   return Status::Ok();
 }
 
+Result<size_t> Repository::Compress(ByteView rows, std::span<char> out) const {
+  const std::unique_ptr<ZSTD_CCtx, size_t (*)(ZSTD_CCtx*)> context(ZSTD_createCCtx(), &ZSTD_freeCCtx);
+  ORRERY_ASSERT(context != nullptr);
+  ZSTD_CCtx_setParameter(context.get(), ZSTD_c_compressionLevel, kCompressionLevel);
+  ZSTD_CCtx_setPledgedSrcSize(context.get(), rows.size());
+  ZSTD_outBuffer written{.dst = out.data(), .size = out.size(), .pos = 0};
+  ZSTD_inBuffer read{.src = rows.data(), .size = 0, .pos = 0};
+  while (true) {
+    read.size = std::min(rows.size(), read.pos + kCompressedStepBytes);
+    const bool is_last = read.size == rows.size();
+    const size_t left = ZSTD_compressStream2(context.get(), &written, &read, is_last ? ZSTD_e_end : ZSTD_e_continue);
+    if (ZSTD_isError(left) != 0) return Status(StatusCode::kIoError, std::string("zstd: ") + ZSTD_getErrorName(left));
+    if (is_last && left == 0) return written.pos;
+    ORRERY_ASSERT(written.pos < written.size);
+    if (between_steps_) between_steps_();
+  }
+}
+
 Result<Chunk> Repository::WriteChunk(const std::string& backup, ByteView rows) {
   ORRERY_ASSERT(rows.size() <= Manifest::kSegmentBytesMax);
   const size_t bound = ZSTD_compressBound(rows.size());
   const auto stored = std::make_unique_for_overwrite<char[]>(bound);  // NOLINT(*-avoid-c-arrays): not zeroed.
-  const size_t size = ZSTD_compress(stored.get(), bound, rows.data(), rows.size(), kCompressionLevel);
-  if (ZSTD_isError(size) != 0) return Status(StatusCode::kIoError, std::string("zstd: ") + ZSTD_getErrorName(size));
+  ORRERY_ASSIGN_OR_RETURN(const size_t size, Compress(rows, {stored.get(), bound}));
   Chunk chunk{.backup = backup, .digest = Digest::Of(rows), .bytes = rows.size(), .stored_bytes = size};
   ORRERY_RETURN_IF_ERROR(store_.Put(ObjectOf(chunk), ByteView(stored.get(), size)));
   return chunk;

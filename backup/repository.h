@@ -1,5 +1,7 @@
 #pragma once
 
+#include <functional>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -23,8 +25,9 @@ struct BackupName {
 /// Every call blocks, and several threads may call at once. Errors are those of the store, and as stated.
 class Repository {
  public:
-  /// `store` outlives it.
-  explicit Repository(ObjectStore& store) : store_(store) {}
+  /// `store` outlives it. `between_steps`, which may be empty, is called after about each millisecond of compression.
+  explicit Repository(ObjectStore& store, std::function<void()> between_steps = {})
+      : store_(store), between_steps_(std::move(between_steps)) {}
 
   /// The oldest first.
   Result<std::vector<BackupName>> List();
@@ -50,12 +53,15 @@ class Repository {
   std::string Describe() const { return store_.Describe(); }
 
  private:
+  /// Returns the compressed size. Requires: `out` has room for the worst case.
+  Result<size_t> Compress(ByteView rows, std::span<char> out) const;
   Result<Bytes> ReadChunk(const Chunk& chunk);
   Status RemoveObjects(const std::string& id, const std::vector<ObjectInfo>& chunks);
   Status CheckOneSubject(const std::vector<BackupName>& names, const Manifest& newest);
   Status CheckNotNeeded(const std::vector<BackupName>& names, const std::string& id);
 
   ObjectStore& store_;
+  const std::function<void()> between_steps_;
 };
 
 }  // namespace orrery::backup

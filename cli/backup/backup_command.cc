@@ -2,6 +2,7 @@
 
 #include <CLI/CLI.hpp>
 #include <nlohmann/json.hpp>
+#include <thread>
 
 #include "backup/create.h"
 #include "backup/stores/location.h"
@@ -27,6 +28,7 @@ using backup::OffLoop;
 using backup::Repository;
 
 constexpr int kLowestPriority = 19;
+constexpr Duration kCompressionPause = microseconds(500);
 
 struct BackupArguments {
   SessionOptions session = {.timeout_seconds = kJobTimeoutSeconds};
@@ -87,7 +89,12 @@ Status CreateOfCluster(Session& session, backup::Cluster& cluster, const BackupA
   ORRERY_ASSIGN_OR_RETURN(const auto store, OffLoop(session.runtime, [&] {
                             return backup::OpenLocation(arguments.location, backup::LocationUse::kWrite);
                           }));
-  Repository repository(*store);
+  // A low priority counts only within a session or control group. Beside the stores' own, one burst of compression
+  // would keep them from a processor for as long as it lasts.
+  const auto give_way = [is_limited = arguments.job.bytes_per_second != 0] {
+    if (is_limited) std::this_thread::sleep_for(kCompressionPause);
+  };
+  Repository repository(*store, give_way);
   backup::CreateOptions options{.job = arguments.job,
                                 .choice = arguments.choice,
                                 .source = ToString(session.cluster.cluster),
