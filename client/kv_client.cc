@@ -46,11 +46,19 @@ Result<std::shared_ptr<Session>> KvClient::AwaitRoom(const Bytes& row_key, Deadl
   Backoff backoff = sender_.NewBackoff();
   while (true) {
     if (outdated()) {
-      const Status told = sender_.regions().Find(KeyPlace{.row_key = row_key}, deadline);
+      const KeyPlace place{.row_key = row_key};
+      const Status told = sender_.regions().Find(place, deadline);
       if (!told.ok()) {
         sender_.Pause(backoff, deadline);  // First: an attempt that comes too late has nothing to tell.
         if (deadline.PassedAt(runtime_.clock.Now())) return DeadlinePassed(told);
         continue;
+      }
+      // The last one was forgotten, perhaps because the store that told its time is behind the region.
+      const RequestSender::Route route = sender_.regions().known().Find(place);
+      if (session_ == nullptr && sessions_ > 0 && route != nullptr) {
+        sender_.regions()
+            .Ask(route->router.Target(), {.begin = row_key, .end = row_key + '\0'}, deadline)
+            .IgnoreError();
       }
     }
     const Instant now = runtime_.clock.Now();

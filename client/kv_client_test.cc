@@ -29,6 +29,7 @@ struct Script {
   std::vector<Status> answers;  ///< Further writes succeed.
   uint64_t member = kStore;     ///< Whom the store believes to hold the region.
   Duration write_time = {};     ///< Of each write; they take turns.
+  uint64_t clock_ms = 0;        ///< The time that it tells.
   size_t writes = 0;
   std::vector<WriteSession> sessions = {};  ///< Of each write.
 };
@@ -52,7 +53,8 @@ class ScriptedStore final : public Node {
     server_.Register(KvMethod::kRegions, "regions", [&script](const RpcContext&, ByteView) {
       const StoreId member(script.member);
       const Region region{.id = kFirstRegion, .members = {{.peer = PeerId(1), .life = {.store = member}}}};
-      return RpcReply(Encode(RegionsResponse{.regions = {{.region = region, .leader = member}}}));
+      return RpcReply(
+          Encode(RegionsResponse{.regions = {{.region = region, .leader = member}}, .clock_ms = script.clock_ms}));
     });
     server_.Register(StoreMethod::kRawPut, "write", [this, &runtime, &script](const RpcContext&, ByteView bytes) {
       const MutexLock one_at_a_time(writing_);
@@ -90,16 +92,21 @@ class ScriptedStore final : public Node {
   RpcServer server_;
 };
 
-/// One write, or two by two clients that share all a process has.
+/// Who writes before the put in question: nobody, another client that shares all a process has, or the same one.
+enum class EarlierWriter : uint8_t { kNone, kOther, kSame };
+
 class Writer final : public Node {
  public:
-  Writer(Runtime& runtime, size_t writes, std::vector<StoreId> stores, std::optional<Status>& outcome)
+  Writer(Runtime& runtime, EarlierWriter earlier, std::vector<StoreId> stores, std::optional<Status>& outcome)
       : transport_(RpcEnvironment::Of(runtime)),
         rpc_(transport_),
         client_(runtime, rpc_, ClientOptions{.stores = stores}),
         other_client_(runtime, rpc_, ClientOptions{.stores = stores}) {
-    writer_ = runtime.domain.Spawn("writer", [this, &runtime, &outcome, writes] {
-      if (writes == 2) {
+    writer_ = runtime.domain.Spawn("writer", [this, &runtime, &outcome, earlier] {
+      if (earlier == EarlierWriter::kSame) {
+        client_.Put("key", "first", Deadline::After(runtime.clock.Now(), seconds(4))).IgnoreError();
+      }
+      if (earlier == EarlierWriter::kOther) {
         CHECK(other_client_.Put("key", "other", Deadline::After(runtime.clock.Now(), seconds(5))).ok());
       }
       outcome = client_.Put("key", "value", Deadline::After(runtime.clock.Now(), seconds(5)));
@@ -160,7 +167,7 @@ class RangeDeleter final : public Node {
 };
 
 /// What a put ends with whose attempts are answered so; by `other`, if the client asks the other store.
-StatusCode PutAnswered(Script& script, size_t writes = 1, Script* other = nullptr) {
+StatusCode PutAnswered(Script& script, EarlierWriter earlier = EarlierWriter::kNone, Script* other = nullptr) {
   sim::WorldOptions options;
   options.choices.buggify_active = 0;  // Calls may be refused at such sites.
   sim::World world(options);
@@ -173,7 +180,7 @@ StatusCode PutAnswered(Script& script, size_t writes = 1, Script* other = nullpt
     world.AddNode(NodeId(kOtherStore), [&](Runtime& r) { return std::make_unique<ScriptedStore>(r, *other); },
                   {.has_engine = false});
   }
-  world.AddNode(NodeId(kClient), [&](Runtime& r) { return std::make_unique<Writer>(r, writes, stores, outcome); },
+  world.AddNode(NodeId(kClient), [&](Runtime& r) { return std::make_unique<Writer>(r, earlier, stores, outcome); },
                 {.has_engine = false});
   world.BootAll();
   world.RunFor(seconds(10));
@@ -186,6 +193,16 @@ TEST_CASE("KvClient: once the session is forgotten nobody can tell what became o
   Script script{.answers = {Status(StatusCode::kNotFound, "no such session")}};
   CHECK(PutAnswered(script) == StatusCode::kUnknownOutcome);
   CHECK(script.writes == 1);  // A second would take effect beside the first.
+}
+
+TEST_CASE("KvClient: the session after a forgotten one begins at the leader's time") {
+  Script behind{.member = kOtherStore, .clock_ms = 1000};
+  Script leader{
+      .answers = {Status(StatusCode::kNotFound, "no such session")}, .member = kOtherStore, .clock_ms = 900'000};
+  CHECK(PutAnswered(behind, EarlierWriter::kSame, &leader) == StatusCode::kOk);
+  REQUIRE(leader.sessions.size() == 2);
+  CHECK(leader.sessions[0].opened_ms == behind.clock_ms);
+  CHECK(leader.sessions[1].opened_ms == leader.clock_ms);
 }
 
 TEST_CASE("KvClient: a refused write is sent again under its name until it is answered") {
@@ -206,7 +223,7 @@ TEST_CASE("KvClient: if no known member of a region serves, other stores are ask
   // The only member was replaced, lost its disk, and says merely that it cannot serve.
   Script replaced{.answers = std::vector<Status>(1000, Status(StatusCode::kUnavailable, "not initialised"))};
   Script successor{.member = kOtherStore};
-  CHECK(PutAnswered(replaced, 1, &successor) == StatusCode::kOk);
+  CHECK(PutAnswered(replaced, EarlierWriter::kNone, &successor) == StatusCode::kOk);
   CHECK(successor.writes == 1);
 }
 
@@ -246,7 +263,7 @@ TEST_CASE("KvClient: a range deletion ends although the store is slower than an 
 TEST_CASE("KvClient: two clients of one process have different sessions") {
   // In one session the second write would count as a repetition of the first, and be lost.
   Script script;
-  CHECK(PutAnswered(script, 2) == StatusCode::kOk);
+  CHECK(PutAnswered(script, EarlierWriter::kOther) == StatusCode::kOk);
   REQUIRE(script.sessions.size() == 2);
   CHECK(script.sessions[0] != script.sessions[1]);
 }

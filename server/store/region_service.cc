@@ -1,7 +1,9 @@
 #include "server/store/region_service.h"
 
+#include <algorithm>
 #include <set>
 
+#include "kv/data_machine.h"
 #include "pd/service/pd_leader.h"
 #include "runtime/address_book.h"
 #include "runtime/runtime.h"
@@ -66,6 +68,12 @@ void RegionService::Regions(const Bytes& bytes, Responder responder) {
   }
   RegionsResponse response{
       .regions = KnownRegions(store_, request->begin, request->end), .stores = {}, .clock_ms = time_.ms()};
+  // Sessions begin at this time, and an earlier leader may have moved a region's clock beyond this store's.
+  for (const KnownRegion& known : response.regions) {
+    const Peer* peer = store_.Find(known.region.id);
+    if (peer == nullptr || !peer->is_leader() || known.region.id == kPdRegion) continue;
+    response.clock_ms = std::max(response.clock_ms, peer->machine_as<DataMachine>().memory().clock_ms());
+  }
   if (pd_ != nullptr) {
     // Where both know of a region, the client takes what is newer.
     for (auto& [region, leader] : pd_->RegionsIn(request->begin, request->end)) {
