@@ -307,6 +307,7 @@ void SimNode::EndBoot(CrashKind kind, bool tell_network) {
   background_parked_ = false;
   backlog_.clear();
   paused_ = false;
+  stop_requested_at_.reset();
   if (tell_network) {
     core_.network->OnDown(*this, kind);
     core_.streams->OnDown(*this, kind);
@@ -331,6 +332,7 @@ void SimNode::FinishExit() {
 void SimNode::RequestStop() {
   if (!up()) return;
   core_.RecordFault(WorldFault::kGracefulStop, actor_, 0, "");
+  if (!stop_requested_at_) stop_requested_at_ = Duration(core_.now());
   const uint64_t boot = boots_;
   Deliver([this, boot] {
     if (up() && boots_ == boot && boot_->node != nullptr) boot_->node->RequestStop();

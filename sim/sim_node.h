@@ -40,6 +40,7 @@ class SimNode final : public NodeContext {
   uint64_t boots() const { return boots_; }
   bool up() const { return boot_ != nullptr; }
   bool paused() const { return paused_; }
+  std::optional<Duration> stop_requested_at() const { return stop_requested_at_; }
   /// False between a power loss and the next boot: nobody answers for this machine.
   bool powered() const { return powered_; }
   /// Whom its certificate names; null if it has none.
@@ -134,6 +135,7 @@ class SimNode final : public NodeContext {
   Instant paused_at_;  ///< By its own clock, whose rate may change meanwhile.
   /// What the next turn saw on its clock, if it looked before a pause.
   std::optional<Instant> looked_at_;
+  std::optional<Duration> stop_requested_at_;
   bool in_turn_ = false;
   bool background_parked_ = false;
   uint64_t background_choices_ = 0;

@@ -112,6 +112,9 @@ bool World::IsUp(NodeId node) const {
 bool World::IsPaused(NodeId node) const {
   return Find(*core_, node).paused();
 }
+std::optional<Duration> World::StopRequestedAt(NodeId node) const {
+  return Find(*core_, node).stop_requested_at();
+}
 Duration World::LoopBusyUntil(NodeId node) const {
   return Duration(Find(*core_, node).loop_busy_until());
 }

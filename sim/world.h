@@ -94,6 +94,8 @@ class World {
 
   bool IsUp(NodeId node) const;
   bool IsPaused(NodeId node) const;
+  /// When the running process was first asked to stop; nothing if it was not.
+  std::optional<Duration> StopRequestedAt(NodeId node) const;
   /// When the process will have heard of everything that its disk has done so far: what a slow disk did tells it late.
   Duration BusyUntil(NodeId node) const;
   /// The same for its loop alone. It moves whenever the process runs.

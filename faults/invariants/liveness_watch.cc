@@ -23,6 +23,9 @@ constexpr int kElectionTimeouts = 12;
 /// What clients and connections take to find the new leader.
 constexpr Duration kClientPatience = seconds(4);
 
+/// The default of limits.stop_patience_ms. A store that stops refuses connections from the start.
+constexpr Duration kStopWithin = seconds(5);
+
 constexpr std::string_view kDiskHangs = "its disk was stalled";
 /// The default of storage.sync_timeout_ms, a look at the disk, and asking the other stores.
 constexpr Duration kHandOverWithin = seconds(4);
@@ -243,6 +246,7 @@ std::string_view LivenessWatch::Ails(StoreId store) const {
   if (disk.limited()) return "its disk was nearly full";
   if (disk.reads_fail()) return "its disk could not be read";
   if (world_.HasDelayedJob(node)) return "a job of its disk was late";
+  if (const auto asked = world_.StopRequestedAt(node); asked && world_.Now() - *asked <= kStopWithin) return "stopping";
   return Busy(node) ? "busy" : "";
 }
 
