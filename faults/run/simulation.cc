@@ -24,6 +24,7 @@
 #include "faults/run/clock_watch.h"
 #include "faults/run/cost_meter.h"
 #include "faults/run/failure.h"
+#include "faults/run/pause_watch.h"
 #include "faults/run/recording.h"
 #include "faults/run/signature.h"
 #include "faults/scenario/run_plan.h"
@@ -208,9 +209,12 @@ class Simulation {
     return !cluster_.unexplained_exit().empty() || IsBroken(first) || stopped_;
   }
 
+  /// The watches know of no earlier trouble, so this also waits out what a store refuses after a long pause.
   bool Initialise() {
     cluster_.Initialise();
-    const RunOutcome outcome = world_.RunUntil([this] { return cluster_.initialised(); }, kInitialisationLimit);
+    PauseWatch pauses;
+    const auto is_ready = [&] { return pauses.AllSettled(cluster_) && cluster_.initialised(); };
+    const RunOutcome outcome = world_.RunUntil(is_ready, kInitialisationLimit);
     return Progressed(outcome, "initialise", "the cluster was not initialised");
   }
 
