@@ -7,6 +7,7 @@ import json
 import pathlib
 import random
 import shutil
+import statistics
 import subprocess
 import time
 from collections.abc import Iterator
@@ -18,6 +19,7 @@ from common import BUILD, CPUS, Failure, build, fresh_folder, must, say, section
 CLIENTS = 16
 OFFERED_SHARE = 0.3  # Of what the clients reach in a closed loop.
 WARMUP_SECONDS = 1.0
+LATENCY_ROUNDS = 5
 LIMITED_BYTES_PER_SECOND = 20 << 20
 PATIENCE_SECONDS = 7200
 
@@ -79,24 +81,27 @@ def clients(cluster: DevCluster, seconds: float, rate: float) -> dict[str, dict[
 
 
 def latencies(cluster: DevCluster, folder: pathlib.Path, size: int, seconds: float) -> dict[str, float]:
-    """Clients' p99 at one offered rate. The backup's rate is low enough for it to outlast their run."""
+    """Clients' p99 at one offered rate, as medians of alternating rounds. The backup is slow enough to outlast a round."""
     offered = round(OFFERED_SHARE * sum(kind["per_second"] for kind in clients(cluster, seconds, 0).values()))
-    alone = clients(cluster, seconds, offered)
     limit = min(LIMITED_BYTES_PER_SECOND, int(size / (2 * (WARMUP_SECONDS + seconds) + 3)))
-    while True:
+    runs: dict[str, list[dict[str, dict[str, float]]]] = {"alone": [], "beside": []}
+    while len(runs["beside"]) < LATENCY_ROUNDS:
+        alone = clients(cluster, seconds, offered)
         backup = start([cluster.orrery, "backup", "create", fresh_folder(folder / "limited"), "--config", cluster.config,
                         "--rate", limit], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
         beside = clients(cluster, seconds, offered)
         ended = backup.poll()
         stop(backup)
         if ended is None:
-            break
-        if ended != 0:
+            runs["alone"].append(alone)
+            runs["beside"].append(beside)
+        elif ended == 0:
+            limit //= 2
+        else:
             raise Failure(f"the rate-limited backup failed with exit code {ended}")
-        limit //= 2
     return {"offered_per_second": offered, "backup_bytes_per_second": limit,
-            **{f"{kind}_p99_us_{name}": run[kind]["p99_us"] for name, run in (("alone", alone), ("beside", beside))
-               for kind in run}}
+            **{f"{kind}_p99_us_{name}": statistics.median(run[kind]["p99_us"] for run in rounds)
+               for name, rounds in runs.items() for kind in ("put", "get")}}
 
 
 def backup_and_restore(arguments: argparse.Namespace) -> None:
