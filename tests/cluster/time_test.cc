@@ -6,6 +6,7 @@
 #include "faults/cluster/client_host.h"
 #include "pd/timestamp_oracle.h"
 #include "runtime/rpc/rpc_client.h"
+#include "runtime/runtime.h"
 #include "runtime/wall_ms.h"
 #include "tests/cluster/cluster_fixture.h"
 
