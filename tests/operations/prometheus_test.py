@@ -58,6 +58,9 @@ class Prometheus(ClusterCase):
             self.until(protocol, lambda name=protocol: self.query(f'orrery_request_seconds_count{{protocol="{name}"}} > 0'))
         panels = json.loads((MONITORING / "dashboard.json").read_text())["panels"]
         selectors = re.findall(r"orrery_\w+(?:\{[^}]*\})?", (MONITORING / "alerts.yml").read_text())
+        # This cluster has no certificates, and no store exports the other. tls_test and backup_test read them.
+        for name in ("orrery_certificate_expiry_timestamp_seconds", "orrery_backup_newest_timestamp_seconds"):
+            selectors.remove(name)
         for expression in [target["expr"] for panel in panels for target in panel["targets"]] + selectors:
             self.until(expression, lambda asked=expression: self.query(asked))
         self.assertEqual(self.query('ALERTS{severity="critical"}'), [])
