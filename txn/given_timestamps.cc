@@ -20,7 +20,7 @@ uint64_t GivenTimestamps::ExpectedMs() {
   const Instant now = runtime_.clock.Now();
   if (time_.ms() != heard_ms_) {
     heard_ms_ = time_.ms();
-    heard_at_ = now;
+    heard_at_ = std::min(now, time_.at());
   }
   return heard_ms_ + static_cast<uint64_t>((now - heard_at_).count()) / 1'000'000;
 }

@@ -85,7 +85,7 @@ void DriverPlacement::FollowTime() {
   while (true) {
     pd_.set_eager(parts_.time.ms() == 0);
     const Result<Timestamp> now = pd_.GetTimestamp(Deadline::After(runtime.clock.Now(), seconds(5)));
-    if (now.ok()) parts_.time.Note(*now);
+    if (now.ok()) parts_.time.Note(*now, parts_.runtime.clock.Now());
     runtime.scheduler.SleepFor(milliseconds(parts_.time.ms() == 0 ? 50 : 1000));
   }
 }

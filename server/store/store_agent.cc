@@ -144,7 +144,7 @@ void StoreAgent::ReportStore() {
   }
   const Result<StoreOrders> orders = reporter_.Report(report, Deadline::After(parts_.runtime.clock.Now(), kPatience));
   if (!orders.ok()) return;  // The next beat says it again.
-  parts_.time.Note(MakeTimestamp(orders->clock_ms, 0));
+  parts_.time.Note(MakeTimestamp(orders->clock_ms, 0), parts_.runtime.clock.Now());
   pd_term_ = orders->term;
   // The first regions may wait for other stores for long; when those come, this one must not be a whole beat late.
   const bool lacks_stores =
