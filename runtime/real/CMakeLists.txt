@@ -7,7 +7,7 @@ orrery_library(orrery_real
   SOURCES address.cc connection.cc frame.cc frame_pool.cc os_random.cc out_queue.cc real_clock.cc real_disk.cc
     real_log.cc real_network.cc real_offload.cc real_process.cc real_rocks_host.cc real_stream.cc
     tls_identity.cc tls_stream.cc twin_watch.cc
-    cpu_profiler.cc dialer.cc loop_thread.cc owner_only_env.cc turn_meter.cc
+    cpu_profiler.cc frame_guard.cc dialer.cc loop_thread.cc owner_only_env.cc turn_meter.cc
     certificate_name.cc certificate_watch.cc cluster_tls.cc connection_tls.cc tls_channel.cc real_network_handshake.cc
   LIBRARIES orrery_runtime orrery_fiber orrery_posix spdlog::spdlog Threads::Threads OpenSSL::SSL ${ORRERY_ROCKSDB_LIBRARY} ${CMAKE_DL_LIBS}
   PACKAGED)
@@ -29,3 +29,8 @@ orrery_fuzz_target(orrery_real_frame_fuzz SOURCE fuzz/frame_fuzz.cc LIBRARIES or
 
 # A program of its own: it replaces getaddrinfo.
 orrery_test(orrery_dialer_test SOURCES dialer_test.cc LIBRARIES orrery_real ${CMAKE_DL_LIBS} ALONE)
+
+# Likewise: it loads gperftools, which reads the environment once. Sanitizers deliver signals in their own way.
+if(CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64 AND NOT ORRERY_ASAN AND NOT ORRERY_TSAN)
+  orrery_test(orrery_cpu_profiler_test SOURCES cpu_profiler_test.cc LIBRARIES orrery_real ALONE)
+endif()

@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "runtime/fiber/scheduler.h"
+#include "runtime/real/frame_guard.h"
 #include "runtime/real/posix_error.h"
 
 namespace orrery {
@@ -45,6 +46,7 @@ Status CpuProfiler::Begin() {
       close(file);
       return Status(StatusCode::kUnavailable, "gperftools could not start a profile");
     }
+    GuardProfilerFrames();
     file_ = file;
     stop_ = reinterpret_cast<void (*)()>(stop);
     return Status::Ok();
