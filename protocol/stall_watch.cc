@@ -20,6 +20,7 @@ class StallWatch::GuardedStream final : public Stream {
   Result<size_t> Read(std::span<char> out, Deadline deadline) override {
     const Instant began = watch_.Look();
     Result<size_t> got = below_->Read(out, deadline);
+    if (got.ok() && *got > 0) watch_.LookAgain();
     const Instant now = watch_.Look();
     if (empty_at_ >= watch_.stall_ended_) return got;
     // If it had to wait after the stall, nothing had piled up.
@@ -82,13 +83,22 @@ Result<std::unique_ptr<Stream>> StallWatch::Connect(std::string_view address, De
 
 Instant StallWatch::Look() {
   const Instant now = runtime_.clock.Now();
-  const Duration pause = now - std::exchange(looked_, now);
-  if (pause <= pause_max_) return now;
+  LookAt(now);
+  return now;
+}
+
+void StallWatch::LookAgain() {
+  LookAt(runtime_.clock.FreshNow());
+}
+
+void StallWatch::LookAt(Instant now) {
+  const Duration pause = now - looked_;
+  looked_ = std::max(looked_, now);
+  if (pause <= pause_max_) return;
   ORRERY_PROBE(runtime_.probes, "server.stall.paused");
   ORRERY_LOG(runtime_.log, LogLevel::kWarn, "node",
              "the process stood still for up to {} ms: waiting requests are dropped", pause / milliseconds(1));
   EndStall();
-  return now;
 }
 
 void StallWatch::EndStall() {
@@ -97,7 +107,7 @@ void StallWatch::EndStall() {
 }
 
 bool StallWatch::StalledSince(Instant at) {
-  Look();
+  LookAgain();
   return at < stall_ended_;
 }
 

@@ -41,6 +41,9 @@ class StallWatch final : private StreamTransport {
   Result<std::unique_ptr<Stream>> Connect(std::string_view address, Deadline deadline) override;
   /// Notices a pause that has just ended, whichever event comes first after it.
   Instant Look();
+  /// The same for a pause within the present turn of the loop, whose time stands still. Before input is trusted.
+  void LookAgain();
+  void LookAt(Instant now);
   void EndStall();
 
   Runtime& runtime_;

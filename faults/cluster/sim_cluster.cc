@@ -130,7 +130,8 @@ void SimCluster::AddStore(StoreId store) {
   world_.AddNode(NodeIdOf(store), [this, store](Runtime& runtime) {
     StoreConfig config = ConfigOf(store, runtime);
     const sim::SimDisk& disk = world_.DiskOf(NodeIdOf(store));
-    config.observer = tracer_.Around(store, oracle_.ObserverOf(store));
+    const RegionOptions& region = config.options.region;
+    config.observer = tracer_.Around(store, oracle_.ObserverOf(store), region.tick * region.raft.election_ticks);
     config.commit_observer = durability_.Watch(store, disk);
     oracle_.WatchDisk(store, disk);
     return CreateNode(runtime, config);
@@ -506,6 +507,7 @@ void SimCluster::AskToCompact(StoreId store) {
 
 void SimCluster::LookAtDisks() {
   state_checker_.Look();
+  tracer_.Look();
   if (shape_.placement) LookAtRepairs();
   for (const StoreId store : stores_) {
     const NodeId node = NodeIdOf(store);

@@ -92,6 +92,21 @@ TEST_CASE_FIXTURE(InspectedStore, "StateChecker: a leak fails the run at the sto
         "store 1: admitted-bytes is 100, but nothing is in progress that could release it");
 }
 
+TEST_CASE_FIXTURE(InspectedStore, "LateRequestInvariant: a store serves what waited through a pause that it missed") {
+  const auto put = [](ClientHost& host) { host.kv().Put("k", "v", host.DeadlineIn(seconds(20))).IgnoreError(); };
+  const auto put_while_paused = [&] {
+    world.PauseFor(NodeIdOf(kStore), seconds(3));
+    world.Schedule(world.Now() + milliseconds(2990), "put", [&] { cluster.RunOnOperator("put", put); });
+    world.RunUntil([&] { return cluster.LookAtDisks(), false; }, seconds(30));
+    return Signature(cluster.oracle());
+  };
+  // Also where the pause falls within a turn of its loop.
+  for (int pause = 0; pause < 8; ++pause) CHECK(put_while_paused().empty());
+  CHECK(world.FaultCount(sim::WorldFault::kLateTurn) > 0);
+  services().stalls().looked_ = services().stalls().looked_ + hours(1);
+  CHECK(put_while_paused() == "late-request/");
+}
+
 TEST_CASE_FIXTURE(InspectedStore, "StateChecker: replicated state of data regions") {
   GarbagePoints& garbage = machine().garbage_;
   uint64_t& clock_ms = machine().memory_.clock_ms_;

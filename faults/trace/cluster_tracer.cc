@@ -5,12 +5,15 @@
 #include <map>
 
 #include "client/request_text.h"
+#include "faults/invariants/late_request_invariant.h"
 #include "faults/trace/key_text.h"
 #include "faults/trace/region_tracer.h"
 #include "faults/trace/row_tracer.h"
 #include "faults/trace/snapshot_read.h"
 #include "protocol/request_observer.h"
 #include "raft/core/raft.h"
+#include "runtime/fiber/scheduler.h"
+#include "runtime/runtime.h"
 #include "sim/heap_account.h"
 #include "sim/inside_node.h"
 #include "sim/trace.h"
@@ -47,6 +50,7 @@ class ClusterTracer::State {
   VersionAudit audit{report};
   RowTracer rows{has_trace() ? write : nullptr, report, audit};
   std::map<StoreId, std::unique_ptr<StoreObserver>> stores;
+  std::map<StoreId, LateRequestInvariant> pauses;
 };
 
 class ClusterTracer::State::StoreTracer final : public StoreObserver, public RequestObserver {
@@ -56,6 +60,9 @@ class ClusterTracer::State::StoreTracer final : public StoreObserver, public Req
   RequestObserver* requests() override { return this; }
   OnReply OnRequest(std::string_view method, const google::protobuf::Message& request) override {
     if (const auto range = DeletedRangeOf(request)) state_.audit.Exempt(range->first, range->second);
+    if (const std::string late = state_.pauses.at(store_).OnRequest(state_.world.Now(), method); !late.empty()) {
+      Mine().report("late-request", late, "");
+    }
     OnReply audit = AuditOfReply(method, request);
     if (!state_.has_trace()) return audit;
     std::string text = fmt::format("call {} {}{}", ++state_.calls, method, FieldsText(request, TracedValue));
@@ -171,7 +178,16 @@ void ClusterTracer::ExemptAllKeys() {
   state_->audit.Exempt("", "");
 }
 
-StoreObserver* ClusterTracer::Around(StoreId store, StoreObserver* inner) {
+void ClusterTracer::Look() {
+  sim::World& world = state_->world;
+  for (auto& [store, invariant] : state_->pauses) {
+    const bool is_paused = world.IsPaused(NodeIdOf(store));
+    invariant.Look(world.Now(), is_paused, is_paused && world.RuntimeOf(NodeIdOf(store)).scheduler.HasReady());
+  }
+}
+
+StoreObserver* ClusterTracer::Around(StoreId store, StoreObserver* inner, Duration election_timeout) {
+  state_->pauses.insert_or_assign(store, LateRequestInvariant(election_timeout));
   std::unique_ptr<StoreObserver>& tracer = state_->stores[store];
   if (tracer == nullptr) tracer = std::make_unique<State::StoreTracer>(*state_, store, *inner);
   return tracer.get();

@@ -11,8 +11,9 @@ class World;
 
 namespace orrery::faults {
 
-/// Follows what a world's stores are asked, answer and apply. Checks it (VersionAudit, RowTracer), and writes it to the
-/// trace if the world has one (docs/explain.md). It makes no event, so the fingerprint is the same with and without it.
+/// Follows what a world's stores are asked, answer and apply. Checks it (VersionAudit, RowTracer,
+/// LateRequestInvariant), and writes it to the trace if the world has one (docs/explain.md). It makes no event, so the
+/// fingerprint is the same with and without it.
 class ClusterTracer {
  public:
   /// `world` outlives it. `report` gets the anomalies.
@@ -20,8 +21,10 @@ class ClusterTracer {
   ~ClusterTracer();
 
   /// An observer for `store` that passes everything on to `inner`. Both live as long as the tracer. Requires: the same
-  /// `inner` at each call for one store.
-  StoreObserver* Around(StoreId store, StoreObserver* inner);
+  /// `inner` at each call for one store. `election_timeout`: of the boot that begins.
+  StoreObserver* Around(StoreId store, StoreObserver* inner, Duration election_timeout);
+  /// After every event.
+  void Look();
   /// As VersionAudit::Exempt, for all keys.
   void ExemptAllKeys();
 

@@ -1,0 +1,48 @@
+#pragma once
+
+#include <algorithm>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "runtime/base/time.h"
+
+namespace orrery::faults {
+
+/// "late-request": a request that a client sent to a paused store does not reach its service after a long pause, by any
+/// protocol. Raw requests stand for all, because only clients send them. For one boot of one store; times are the
+/// world's. Pure.
+class LateRequestInvariant {
+ public:
+  explicit LateRequestInvariant(Duration election_timeout)
+      : noticed_(std::max<Duration>(election_timeout, seconds(1))) {}
+
+  /// After every event. `is_working`: it has fibers to run, which may hold requests that came before the pause.
+  void Look(Duration now, bool is_paused, bool is_working) {
+    if (is_paused && !paused_since_ && !is_working) paused_since_ = now;
+    if (is_paused) seen_paused_ = now;
+    if (is_paused || !paused_since_) return;
+    pause_ = seen_paused_ - *paused_since_;
+    resumed_ = seen_paused_;
+    paused_since_.reset();
+  }
+
+  /// What is wrong with a service getting this request now; empty if nothing is.
+  std::string OnRequest(Duration now, std::string_view method) const {
+    // Half as much again allows for clocks that run slow.
+    if (!method.starts_with("Raw") || pause_ < noticed_ * 3 / 2 || now > resumed_ + kBacklogRead) return "";
+    return std::string(method) + " was served right after a pause of " + std::to_string(pause_ / milliseconds(1)) +
+           " ms";
+  }
+
+ private:
+  static constexpr Duration kBacklogRead = milliseconds(100);
+
+  Duration noticed_;  ///< Longer pauses are, by docs/guarantees.md.
+  std::optional<Duration> paused_since_;
+  Duration seen_paused_{};
+  Duration pause_{};  ///< The last one, which ended no earlier than `resumed_`.
+  Duration resumed_{};
+};
+
+}  // namespace orrery::faults
