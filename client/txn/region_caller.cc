@@ -23,6 +23,14 @@ constexpr size_t kRoutesSearchedPerUnit = 64;
 /// its repetition waits for it.
 constexpr size_t kKeysPerAllowance = 64;
 constexpr TunableSize kKeysPerRequest("size.client.request_keys", RegionCaller::kRequestKeysMax);
+
+/// Whether the last of a region's requests is full. They are cut at one moment and sent in turn, so a lowered size
+/// would outlast its time if it applied to all of them.
+bool HasAllKeys(const std::vector<std::vector<Bytes>>& requests) {
+  constexpr size_t kTunedRequestsMax = 32;
+  const size_t keys = requests.back().size();
+  return requests.size() <= kTunedRequestsMax ? kKeysPerRequest.ReachedBy(keys) : keys >= RegionCaller::kRequestKeysMax;
+}
 constexpr Duration kKeysAllowance = milliseconds(64);
 
 void Name(const Region& region, const RegionMember& member, kvrpcpb::Context& context) {
@@ -116,8 +124,7 @@ Result<std::vector<RegionCaller::Piece>> RegionCaller::Cut(std::vector<Bytes>& k
       pieces.push_back(Piece{.route = std::move(route)});
       piece = pieces.rbegin();
     }
-    if (piece->requests.empty() || kKeysPerRequest.ReachedBy(piece->requests.back().size()) ||
-        piece->last_request_bytes >= kRequestBytesMax) {
+    if (piece->requests.empty() || HasAllKeys(piece->requests) || piece->last_request_bytes >= kRequestBytesMax) {
       piece->requests.emplace_back();
       piece->last_request_bytes = 0;
     }
