@@ -18,11 +18,7 @@ constexpr Duration kLook = milliseconds(20);
 /// What the placement driver's clock should show by now.
 uint64_t GivenTimestamps::ExpectedMs() {
   const Instant now = runtime_.clock.Now();
-  if (time_.ms() != heard_ms_) {
-    heard_ms_ = time_.ms();
-    heard_at_ = std::min(now, time_.at());
-  }
-  return heard_ms_ + static_cast<uint64_t>((now - heard_at_).count()) / 1'000'000;
+  return time_.ms() + static_cast<uint64_t>((now - std::min(now, time_.at())) / milliseconds(1));
 }
 
 bool GivenTimestamps::PassesUnasked(Timestamp at) {

@@ -31,8 +31,6 @@ class GivenTimestamps {
   const KnownTime& time_;
   Leaders::GetTimestamp get_timestamp_;
   Timestamp newest_;  ///< That AwaitVisible was given.
-  uint64_t heard_ms_ = 0;
-  Instant heard_at_;
 };
 
 }  // namespace orrery::txn

@@ -45,7 +45,7 @@ StaticPlacement::StaticPlacement(Runtime& runtime, Store& store, MajorityClock& 
   clock_ = runtime.domain.Spawn("calendar", [this, &runtime, &time] {
     while (true) {
       runtime.scheduler.SleepFor(seconds(1));
-      if (reading_) time.Note(MakeTimestamp(reading_->WallMsAt(runtime.clock.Now()), 0));
+      if (reading_) time.Note(MakeTimestamp(reading_->WallMsAt(runtime.clock.Now()), 0), runtime.clock.Now());
     }
   });
 }
@@ -59,7 +59,7 @@ void StaticPlacement::PollClocks(Runtime& runtime, Store& store, MajorityClock& 
     // A reading that no majority agrees with may be that of a clock which is behind.
     if (reading && (reading->agreed || !reading_ || reading->wall_ms > reading_->WallMsAt(reading->at))) {
       reading_ = reading;
-      time.Note(MakeTimestamp(reading->wall_ms, 0));
+      time.Note(MakeTimestamp(reading->wall_ms, 0), runtime.clock.Now());
     }
     runtime.scheduler.SleepFor(reading_ && reading_->agreed ? kStaticClockInterval : retry);
     if (!voters.empty()) retry = std::min(2 * retry, kStaticClockRetryMax);
