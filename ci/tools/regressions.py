@@ -10,6 +10,7 @@ import argparse
 import hashlib
 import json
 import math
+import pathlib
 import re
 import sys
 
@@ -66,9 +67,9 @@ def load(only=""):
     return choose(regressions, lambda one: one.name, only, "regression")
 
 
-def replay(simulator, capsule):
+def replay(simulator, capsule, *options):
     """The report of a replay."""
-    done = capture([simulator, "replay", capsule, "--json"], REPLAY_TIMEOUT)
+    done = capture([simulator, "replay", capsule, "--json", *options], REPLAY_TIMEOUT)
     for line in reversed(done.output.splitlines()):
         if line.startswith("{"):
             try:
@@ -121,6 +122,21 @@ def build_patched(regression, tree):
         TREE.clean()
 
 
+def refresh(regression: Regression, clean: pathlib.Path, patched: pathlib.Path, salts: int) -> str | None:
+    """Gives the capsule the first schedule with which both builds do what they must. Returns a complaint, or None."""
+    for salt in range(salts + 1):
+        if complaint_of_patched(replay(patched, regression.capsule, "--salt", salt), regression.signature):
+            continue
+        report = replay(clean, regression.capsule, "--salt", salt)
+        if complaint := complaint_of_clean(report, []):
+            return f"with --salt {salt} it {complaint}"
+        if complaint_of_clean(report, regression.probes) is None:
+            if salt != 0:
+                replay(patched, regression.capsule, "--salt", salt, "--capsule", regression.capsule)
+            return None
+    return f"none of {salts} other schedules shows the bug"
+
+
 def verdict(complain, regression):
     try:
         complaint = complain(regression)
@@ -136,10 +152,15 @@ def main():
     parser.add_argument("--clean-only", action="store_true", help="do not build with the bugs put back")
     parser.add_argument("--minutes", type=float, default=math.inf, help="begin no further build with a bug after this")
     parser.add_argument("--day", type=int, default=0, help="each day starts at another regression")
+    parser.add_argument("--refresh", type=int, default=0, metavar="N",
+                        help="first rewrite each capsule that shows nothing any more, with one of N other schedules")
     arguments = parser.parse_args()
     regressions = rotated(load(arguments.only), arguments.day)
     section("building")
     clean = build("release", "orrery-sim", quiet=True) / "orrery-sim"
+    for one in regressions if arguments.refresh > 0 else ():
+        if complaint := refresh(one, clean, build_patched(one, prepare_tree()), arguments.refresh):
+            say(f"{one.name}: {complaint}")
     rows = {one: [one.name, verdict(lambda one: check_clean(one, clean), one), "not run"]
             for one in regressions}
     if regressions and not arguments.clean_only:

@@ -3,7 +3,9 @@
 import pathlib
 import sys
 import tempfile
+import types
 import unittest
+from unittest import mock
 
 import regressions
 from common import Failure
@@ -25,6 +27,20 @@ class Verdicts(unittest.TestCase):
         self.assertIsNone(regressions.complaint_of_patched({"signature": "safety/x"}, "safety/x"))
         for other in ("ok", "safety/y", None):
             self.assertIn("not safety/x", regressions.complaint_of_patched({"signature": other}, "safety/x"))
+
+    def test_a_refreshed_capsule_satisfies_both_builds(self):
+        reached, missed, failed = {"signature": "ok", "probes": {"a.b": 1}}, {"signature": "ok"}, {"signature": "safety/x"}
+
+        def refresh(**reports):
+            regression = types.SimpleNamespace(capsule="c", signature="safety/x", probes=["a.b"])
+            with mock.patch.object(regressions, "replay", side_effect=lambda build, _, __, salt, *___: reports[build][salt]) as replay:
+                complaint = regressions.refresh(regression, "clean", "patched", len(reports["clean"]) - 1)
+            return complaint, [call.args[3] for call in replay.call_args_list if "--capsule" in call.args]
+
+        self.assertEqual(refresh(clean=[reached], patched=[failed]), (None, []))
+        self.assertEqual(refresh(clean=[reached, missed, reached], patched=[missed, failed, failed]), (None, [2]))
+        self.assertEqual(refresh(clean=[missed, missed], patched=[failed, failed]), ("none of 1 other schedules shows the bug", []))
+        self.assertIn("fails on the clean build", refresh(clean=[failed, reached], patched=[failed, failed])[0])
 
 
 class Loading(unittest.TestCase):
