@@ -17,6 +17,8 @@ namespace {
 constexpr size_t kPinsAtOnce = 16384;
 /// For all pins of an attempt. Idle regions stay unchanged even when their pause has ended.
 constexpr Duration kCutPatience = seconds(5);
+/// A pause ends with its confirmation, and else after this time for each region of the cut, or a second.
+constexpr Duration kPausePerRegion = milliseconds(1);
 /// Between attempts, so that clients are not paused most of the time.
 constexpr Duration kCutRetryMin = milliseconds(100);
 constexpr Duration kCutRetryMax = seconds(2);
@@ -32,10 +34,11 @@ struct Pinning {
 
 class CutAttempt {
  public:
-  CutAttempt(Cluster& cluster, Duration hold)
+  CutAttempt(Cluster& cluster, Duration hold, size_t regions)
       : cluster_(cluster),
         hold_(hold),
-        deadline_(cluster.Soon().Earlier(Deadline::After(cluster.runtime().clock.Now(), kCutPatience))) {
+        pause_(kPausePerRegion * static_cast<int64_t>(regions)),
+        deadline_(cluster.Soon().Earlier(Deadline::After(cluster.runtime().clock.Now(), kCutPatience + pause_))) {
     cut_.id = cluster.NewId();
   }
 
@@ -71,6 +74,7 @@ class CutAttempt {
   Result<Bytes> Pin(const Cluster::Route& route, const KeySpan& range) {
     backuppb::PinRequest request;
     request.set_cut(cut_.id);
+    request.set_hold_ms(static_cast<uint64_t>(pause_ / milliseconds(1)));
     backuppb::PinResponse response;
     ORRERY_RETURN_IF_ERROR(cluster_.Ask(route, StoreMethod::kPin, request, response, deadline_));
     pinnings_.push_back({.pinned = {.range = range, .store = response.store(), .pin = response.pin()}, .route = route});
@@ -88,6 +92,7 @@ class CutAttempt {
 
   Cluster& cluster_;
   Duration hold_;
+  Duration pause_;
   Deadline deadline_;
   RawCut cut_;
   std::vector<Pinning> pinnings_;
@@ -102,7 +107,7 @@ Result<RawCut> TakeRawCut(Cluster& cluster, const std::vector<KeySpan>& ranges, 
   std::erase_if(pieces, std::not_fn(IsRawRange));
   const Deadline deadline = cluster.Soon();
   for (Duration pause = kCutRetryMin;; pause = std::min(2 * pause, kCutRetryMax)) {
-    Result<RawCut> cut = CutAttempt(cluster, hold).Run(pieces);
+    Result<RawCut> cut = CutAttempt(cluster, hold, pieces.size()).Run(pieces);
     if (cut.ok() || (cut.code() != StatusCode::kConflict && !IsRetryable(cut.code()))) return cut;
     ORRERY_PROBE(runtime.probes, "backup.cut_retried");
     if (deadline.PassedAt(runtime.clock.Now() + pause)) {

@@ -130,7 +130,8 @@ Status BackupService::Pin(const backuppb::PinRequest& request, Deadline deadline
   // Legal: a pause may end at any time.
   std::shared_ptr<void> pause =
       parts_.runtime.probes.Buggify("server.backup.no_pause", 0.3) ? nullptr : writes->Pause();
-  const Instant pause_ends = parts_.runtime.clock.Now() + RawPins::kPauseMax;
+  const Instant pause_ends =
+      parts_.runtime.clock.Now() + std::clamp(PinHold(request.hold_ms()), RawPins::kPauseMin, RawPins::kPauseMax);
   const Deadline drained_by = deadline.Earlier(Deadline::At(pause_ends));
   while (!writes->idle()) {
     ORRERY_PROBE(parts_.runtime.probes, "server.backup.drains");

@@ -27,7 +27,7 @@ Result<uint64_t> RawPins::Add(uint64_t cut, RawPin pin, std::shared_ptr<void> pa
                    .pin = std::make_shared<const RawPin>(std::move(pin)),
                    .pause = std::move(pause),
                    .pause_ends = pause_ends,
-                   .expires = runtime_.clock.Now() + kUnconfirmedPinHold};
+                   .expires = pause_ends + kUnconfirmedPinHold};
   if (!std::exchange(is_expiring_, true)) expiring_ = runtime_.domain.Spawn("raw pins", [this] { Expire(); });
   added_.NotifyAll();
   return id;

@@ -27,14 +27,16 @@ struct RawPin {
 /// unless they are renewed. Must be destroyed before the engine. Nothing suspends.
 class RawPins {
  public:
-  static constexpr Duration kPauseMax = seconds(1);
+  /// How long a backup may ask to keep writes paused.
+  static constexpr Duration kPauseMin = seconds(1);
+  static constexpr Duration kPauseMax = seconds(30);
   static constexpr Duration kHoldMax = hours(24);
   static constexpr size_t kPinsMax = 100'000;
 
   /// `runtime` outlives it.
   explicit RawPins(Runtime& runtime);
 
-  /// Keeps `pin` for a few seconds, and `pause` until `pause_ends` at most. Returns the pin's id, which is random: a
+  /// Keeps `pause` until `pause_ends` at most, and `pin` a few seconds longer. Returns the pin's id, which is random: a
   /// pin that was lost is never taken for a later one. kBusy: too many.
   Result<uint64_t> Add(uint64_t cut, RawPin pin, std::shared_ptr<void> pause, Instant pause_ends);
   /// The id of the cut's pin of that version of the region; 0 if there is none.
