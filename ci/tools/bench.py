@@ -5,6 +5,8 @@ overheads: transactions against raw requests, and 100 regions against one.
 tls: native clients on `orrery dev --secure` and on `orrery dev`, in turns.
 backup: a backup of --megabytes of records against `tar | zstd`, its memory, clients' p99 beside a rate-limited one, and restore and
 `kv load --ingest` against `kv load`. One round.
+rebalance: what three stores with --megabytes write, and their peak on disk, when a fourth joins. One round; less data below
+--seconds 5.
 scaling: a store's CPU time and engine steps for each kind of read and of Redis command, with N and 10 N members, fresh and after
 ten times as many have come and gone. N is 200 times --seconds.
 peers: Redis commands on three stores and on `orrery redis`, beside Redis and, if it is on the PATH or named by KVROCKS, Kvrocks.
@@ -46,6 +48,7 @@ import bench_jobs
 import bench_loop
 import bench_overheads
 import bench_peers
+import bench_rebalance
 import bench_redis
 import bench_scaling
 import bench_timeouts
@@ -323,7 +326,7 @@ PARTS = {"embedded": embedded, "transactions": bench_clients.transactions, "ycsb
          "grpc": bench_grpc.against_nghttpd, "loop": bench_loop.longest_turns, "overheads": bench_overheads.overheads,
          "scaling": bench_scaling.scaling, "peers": bench_peers.peers, "cold": bench_cold.cold_reads,
          "tls": bench_tls.against_plain_text, "backup": bench_backup.backup_and_restore, "jobs": bench_jobs.job_queues,
-         "viewer": bench_viewer.first_paint, "timeouts": bench_timeouts.timeouts}
+         "viewer": bench_viewer.first_paint, "timeouts": bench_timeouts.timeouts, "rebalance": bench_rebalance.add_a_store}
 
 
 def main():
@@ -331,7 +334,7 @@ def main():
     parser.add_argument("parts", nargs="*", metavar="PART", help=", ".join(PARTS))
     parser.add_argument("--seconds", type=float, default=float(os.environ.get("ORRERY_BENCH_SECONDS", "5")))
     parser.add_argument("--rounds", type=int, default=int(os.environ.get("ORRERY_BENCH_ROUNDS", "3")))
-    parser.add_argument("--megabytes", type=int, default=1000, help="of the part backup")
+    parser.add_argument("--megabytes", type=int, default=1000, help="of the parts backup and rebalance")
     parser.add_argument("--jobs", type=int, default=0, help="of the part jobs (default: 1,000 times --seconds)")
     parser.add_argument("--queues", default="", help="of the part jobs: bullmq or celery (default: both)")
     as_flags = {f"--{part}": part for part in PARTS if part != "jobs"}
