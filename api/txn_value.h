@@ -8,7 +8,7 @@ namespace orrery {
 /// know of it (redis/data/layout.h): at most so many bytes.
 inline constexpr ByteView kRecordPrefix = "redis/";
 inline constexpr size_t kRecordBytesMax = 64;
-/// The cursor of the Redis sweeper, in the default keyspace. Every cluster writes its own: it is no user data.
+/// The cursor of the Redis sweeper of releases up to 0.2.0, in the default keyspace. It is no user data.
 inline constexpr char kRedisSweepKey[] = "redis/sweep";
 
 /// kTooLarge naming key and limit: what a client gives a transactional key has kValueBytesMax at most.

@@ -257,16 +257,7 @@ bool RegionWrites::HasExpired(const RegionSnapshot& state, const Bytes& row_key)
   return value.ok() && value->ExpiredAt(log_end_.clock_ms());
 }
 
-void RegionWrites::NoteExpiries(const std::vector<RowChange>& rows) {
-  for (const RowChange& row : rows) {
-    if (!row.value) continue;
-    const Result<RawValue> value = DecodeRawValue(*row.value);
-    if (value.ok() && value->expires_s != 0) NoteExpiry(value->expires_s);
-  }
-}
-
 void RegionWrites::Propose(Request request) {
-  NoteExpiries(request.rows);
   Bytes command = EncodeWrite(request.id, request.rows);
   Append(PendingWrite{.id = request.id, .rows = std::move(request.rows), .done = std::move(request.done)},
          std::move(command));

@@ -69,12 +69,6 @@ class RegionWrites {
   /// The time from which the life of a new value counts: never behind the region's clock. Milliseconds since 1970; 0:
   /// this store has not learned the time since it started. The region's clock alone may be arbitrarily old.
   uint64_t now_ms() const { return parts_.time.ms() == 0 ? 0 : std::max(parts_.time.ms(), log_end_.clock_ms()); }
-  /// No row of the region expires before that, in seconds since 1970; at first 0, for nobody has looked.
-  uint64_t first_expiry_s() const { return first_expiry_s_; }
-  /// Somebody is about to look at all rows, and to tell by NoteExpiry when those that stay expire.
-  void ForgetExpiries() { first_expiry_s_ = UINT64_MAX; }
-  void NoteExpiry(uint64_t expires_s) { first_expiry_s_ = std::min(first_expiry_s_, expires_s); }
-
   /// Refuses new writes with kUnavailable for as long as the result, or that of another call, is kept.
   [[nodiscard]] std::shared_ptr<void> Pause();
   /// Whether no write is in flight.
@@ -118,7 +112,6 @@ class RegionWrites {
   void OnRead(const Bytes& row_key, uint64_t version, Result<Stored> stored);
 
   bool HasExpired(const RegionSnapshot& state, const Bytes& row_key);
-  void NoteExpiries(const std::vector<RowChange>& rows);
   void Propose(Request request);
   void ProposeFailure(Request request, std::optional<Bytes> present);
   void ProposeRefusal(Request request);
@@ -128,7 +121,6 @@ class RegionWrites {
   Leadership& leadership_;
   Parts parts_;
   LogEnd log_end_;
-  uint64_t first_expiry_s_ = 0;
   std::weak_ptr<void> pause_;
   std::map<Bytes, Latch, std::less<>> latches_;
   /// Fibers that read hold on to it weakly: they may outlive the leadership.

@@ -14,7 +14,7 @@ orrery_library(orrery_redis
   SOURCES
     data/access.cc data/channels.cc data/cursors.cc data/embedded_backups.cc data/embedded_storage.cc data/errors.cc
     data/gaps.cc data/glob.cc data/key_walk.cc data/layout.cc data/member_rows.cc data/memory_storage.cc
-    data/redis_transaction.cc data/row_sampler.cc data/turns.cc data/waits.cc
+    data/redis_transaction.cc data/row_sampler.cc data/dead_rows.cc data/sweep_counts.cc data/turns.cc data/waits.cc
     cluster/cluster_storage.cc cluster/cluster_turns.cc cluster/push_follower.cc cluster/push_log.cc cluster/queries.cc
     cluster/read_cache.cc cluster/relay.cc cluster/roster.cc cluster/turn_arbiter.cc
     commands/admin/channel_commands.cc commands/admin/client_command.cc commands/admin/command_command.cc
@@ -35,7 +35,8 @@ orrery_library(orrery_redis
     lua/script_commands.cc lua/script_run.cc lua/script_store.cc lua/scripts.cc
     session/all_commands.cc session/batches.cc session/multi.cc session/redelivery.cc session/redis_node.cc
     session/service.cc session/session.cc session/session_access.cc session/subscriptions.cc session/sweeper.cc
-  LIBRARIES orrery_access_api orrery_client orrery_embedded orrery_lua orrery_redis_door orrery_http orrery_stall_watch fmt::fmt)
+  LIBRARIES
+    orrery_access_api orrery_client orrery_due_ranges orrery_embedded orrery_lua orrery_redis_door orrery_http orrery_stall_watch fmt::fmt)
 target_link_libraries(orrery_redis PRIVATE OpenSSL::Crypto)
 
 set(test_libraries orrery_sim_rocks_hooks orrery_redis orrery_client_testing orrery_resp_client orrery_sim)

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <string>
+#include "runtime/base/memory_account.h"
 #include "runtime/base/status.h"
 
 namespace orrery {
@@ -26,6 +27,16 @@ class Process {
   virtual Status BeginCpuProfile() { return Status(StatusCode::kUnavailable, "this process cannot be profiled"); }
   /// The samples, in a format that pprof reads. Requires: BeginCpuProfile succeeded. Does not suspend.
   virtual std::string EndCpuProfile() { return ""; }
+
+  /// Use it on the event loop. A simulated process has no resident size, which differs between builds.
+  MemoryAccount& memory() { return memory_; }
+
+ protected:
+  /// `resident` is that of MemoryAccount.
+  explicit Process(std::function<size_t()> resident = nullptr) : memory_(std::move(resident)) {}
+
+ private:
+  MemoryAccount memory_;
 };
 
 }  // namespace orrery

@@ -35,7 +35,7 @@ orrery_library(orrery_server
     store/space_watch.cc store/traffic/load_meter.cc
     store/backup/backup_reads.cc store/backup/backup_service.cc store/backup/backup_writes.cc store/backup/pages.cc
     store/backup/raw_pins.cc
-    store/raw/expiry_sweeper.cc store/raw/raw_keys.cc store/raw/raw_ranges.cc store/raw/raw_reader.cc store/raw/raw_service.cc
+    store/raw/raw_keys.cc store/raw/raw_ranges.cc store/raw/raw_reader.cc store/raw/raw_service.cc
     store/raw/read_budget.cc store/traffic/key_limits.cc store/traffic/traffic.cc
     store/txn/cluster_waits.cc store/txn/coprocessor.cc store/txn/ends.cc store/txn/garbage_collector.cc store/txn/inspection.cc
     store/txn/messages.cc store/txn/ranges.cc store/txn/reads.cc store/txn/transactions.cc store/txn/txn_service.cc
@@ -46,6 +46,8 @@ orrery_library(orrery_server
     page_access.cc store/access/access_control.cc store/access/audit_log.cc store/access/method_rules.cc
     store/access/password_checker.cc store/access/policy_keeper.cc store/access/request_keys.cc
     store/access/user_directory.cc store/txn/foreign_locks.cc tikv/guarded_methods.cc
+    cleanup/cleaner.cc cleanup/cleanup_feed.cc cleanup/cleanup_task.cc cleanup/dead_redis_rows.cc cleanup/expired_raw_rows.cc
+    cleanup/old_versions.cc cleanup/store_cleanup.cc
   LIBRARIES
     orrery_cluster_page orrery_backup_proto orrery_region_proto orrery_store_config orrery_known_cluster orrery_pd_service orrery_client orrery_txn orrery_coprocessor
     orrery_kv orrery_error_reply orrery_rpc orrery_http orrery_grpc orrery_redis orrery_tikv_proto nlohmann_json::nlohmann_json)

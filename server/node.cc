@@ -25,6 +25,7 @@ namespace {
 class StoreNode final : public Node {
  public:
   StoreNode(Runtime& runtime, const StoreConfig& config) : runtime_(runtime), config_(config), directory_(runtime) {
+    runtime_.process.memory().set_limit(config_.options.memory_bytes);
     main_ = runtime_.domain.Spawn("node", [this] { Boot(); });
   }
 

@@ -79,6 +79,8 @@ void WriteRaft(const Store& store, MetricsText& text) {
   text.Add(led, {{"role", "led"}});
   text.Add(without_leader, {{"role", "leaderless"}});
   text.Add(store.merging().size(), {{"role", "merging"}});
+  text.Gauge("orrery_cleanup_removed_replicas", "Replicas that were given up, and whose rows are still to be deleted.");
+  text.Add(std::ranges::count_if(store.tombstones(), [](const auto& replica) { return replica.second.clearing; }));
   text.Gauge("orrery_raft_unapplied_entries", "Committed entries not yet applied, summed over all replicas.");
   text.Add(unapplied);
   text.Gauge("orrery_raft_log_bytes", "Size of the retained Raft logs, summed over all replicas.");

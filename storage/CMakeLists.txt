@@ -21,7 +21,7 @@ orrery_test(orrery_storage_test
   LIBRARIES orrery_storage_testing orrery_real)
 
 orrery_test(orrery_storage_sim_test
-  SOURCES engine_conformance_test.cc engine_watch_test.cc large_value_test.cc storage_sim_test.cc testing/sim_harness.cc
+  SOURCES engine_conformance_test.cc engine_watch_test.cc large_value_test.cc row_observer_test.cc storage_sim_test.cc testing/sim_harness.cc
     compaction_guard_test.cc
   LIBRARIES orrery_storage_testing orrery_sim_rocks orrery_sim_rocks_hooks)
 

@@ -53,6 +53,8 @@ class EngineIterator {
 
   /// Says how many rows the caller will probably take, so that about as many are read ahead.
   virtual void Expect(uint32_t /*rows*/) {}
+  /// For background work: what it reads displaces nothing from the block cache. Call it before the first seek.
+  virtual void BypassCache() {}
   /// For a walk of EngineSnapshot::NewScan: reports that it has just passed all of [begin, end), `rows` rows, and that
   /// no reader at or after the timestamp `dead_at` can see any of them. The bounds must not fall between two versions
   /// of a key; empty ones stand for those of the walk. Never suspends.
@@ -144,6 +146,8 @@ struct EngineBacklog {
   uint64_t compaction_bytes = 0;
 };
 
+class RowObserver;
+
 class Engine : public EngineReader {
  public:
   /// Applies a batch in memory and queues it for the log: readers see it on return, it is durable after the next
@@ -170,6 +174,9 @@ class Engine : public EngineReader {
 
   /// Never suspends.
   virtual EngineBacklog Backlog() { return {}; }
+  /// Shows all further rows to `observer`, until it is called with null. Returns the last summary of the previous run's
+  /// observer: empty for a new engine, and nothing if any row may have entered unobserved since. Never suspends.
+  virtual std::optional<Bytes> Observe(RowObserver* /*observer*/) { return std::nullopt; }
   /// Grows when the deletions that an engine has been given were written out or compacted. Never suspends.
   virtual uint64_t Reclaims() { return 0; }
   /// Rewrites all files without what was deleted or overwritten, a few files at a time. Before each step it asks

@@ -82,6 +82,7 @@ void GapIterator::Walk(bool forward, KeySpan span) {
     stretch_ = *std::move(stretch);
     rows_.emplace(core_, KeyRange{family_, stretch_.begin, stretch_.end}, snapshot_, false);
     if (rows_expected_ > 0) rows_->Expect(std::exchange(rows_expected_, 0));  // Later stretches may be much shorter.
+    if (!fills_cache_) rows_->BypassCache();
     rows_->ReportEmptySpans(gap_steps_);
     forward ? rows_->SeekToFirst() : rows_->SeekToLast();
     LearnEmptySpans();

@@ -27,6 +27,7 @@ class GapIterator final : public EngineIterator {
   ByteView value() const override { return rows_->value(); }
   Status status() const override { return rows_ ? rows_->status() : Status::Ok(); }
   void Expect(uint32_t rows) override { rows_expected_ = rows; }
+  void BypassCache() override { fills_cache_ = false; }
   void NoteDead(ByteView begin, ByteView end, uint64_t dead_at, uint64_t rows) override;
 
  private:
@@ -48,6 +49,7 @@ class GapIterator final : public EngineIterator {
   const KnownGaps::View view_;
   const uint64_t gap_steps_;  ///< A gap is worth knowing if it spares so many steps.
   uint32_t rows_expected_ = 0;
+  bool fills_cache_ = true;
   bool forward_ = true;
   uint64_t jumped_at_ = 0;
   KeySpan stretch_;

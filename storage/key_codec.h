@@ -20,6 +20,8 @@ constexpr uint32_t kStorageFormat = 1;
 // kMeta. Keys that begin with 's' belong to storage/.
 constexpr ByteView kFormatKey = "s/format";
 constexpr ByteView kBootKey = "s/boot";
+/// The boot that wrote it (8), then the summary of a RowObserver. Only the next boot trusts it.
+constexpr ByteView kSummaryKey = "s/summary";
 constexpr ByteView kImportPrefix = "s/import/";
 constexpr ByteView kImportEnd = "s/import0";  // '0' follows '/'.
 

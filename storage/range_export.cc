@@ -18,6 +18,7 @@ Result<std::optional<Bytes>> RangeExport::NextChunk() {
   while (range_ < ranges_.size() && chunk.size_bytes() < options_.chunk_bytes) {
     if (rows_left_ == nullptr) {
       rows_left_ = snapshot_->NewIterator(ranges_[range_]);
+      rows_left_->BypassCache();
       rows_left_->SeekToFirst();
     }
     for (; rows_left_->Valid() && chunk.size_bytes() < options_.chunk_bytes; rows_left_->Next()) {

@@ -5,7 +5,9 @@
 #include "runtime/base/probe.h"
 #include "runtime/fiber/domain.h"
 #include "runtime/process.h"
+#include "storage/key_codec.h"
 #include "storage/rocks_options.h"
+#include "storage/row_observer.h"
 
 namespace orrery {
 namespace {
@@ -123,6 +125,24 @@ Status RocksCore::DeleteKeys(const KeyRange& range) {
   }
 }
 
+void RocksCore::Show(const WriteBatch& batch) {
+  if (observer != nullptr) {
+    observer->OnWrite(batch);
+    if (const std::optional<Bytes> summary = observer->TakeSummary()) {
+      unsaved_summary.clear();
+      Encoder(unsaved_summary).Fixed64(boot).Raw(*summary);
+    }
+  } else if (previous_summary) {
+    batch.ForEach([this](const WriteBatch::Change& change) {
+      if (change.kind == WriteBatch::Kind::kPut && change.family >= ColumnFamily::kData) previous_summary.reset();
+    });
+  }
+}
+
+void RocksCore::ShowImport(const KeyRange& range) {
+  observer != nullptr ? observer->OnImport(range) : previous_summary.reset();
+}
+
 Status RocksCore::Apply(const WriteBatch& batch) {
   if (batch.empty()) return Status::Ok();
   rocksdb::Status written;
@@ -135,6 +155,7 @@ Status RocksCore::Apply(const WriteBatch& batch) {
     if (expanded.empty()) return Status::Ok();
     applied = &expanded;
   }
+  Show(*applied);
   // Legal: write buffers may be full at any time.
   const bool full = runtime.probes.Buggify("storage.engine.buffers_full", 0.01);
   if (full) written = rocksdb::Status::Incomplete();
@@ -145,6 +166,9 @@ Status RocksCore::Apply(const WriteBatch& batch) {
     rep.reserve(applied->Encoded().size() + mark.size() + kLogDataBytes);  // Else the mark would copy it all again.
     rep.append(applied->Encoded());
     rocksdb::WriteBatch rocks(std::move(rep));
+    if (!unsaved_summary.empty()) {
+      rocks.Put(Handle(ColumnFamily::kMeta), ToSlice(kSummaryKey), unsaved_summary).PermitUncheckedError();
+    }
     rocks.PutLogData(mark).PermitUncheckedError();  // Rides in the log only, counts as no change.
     rocksdb::WriteOptions write;
     write.sync = false;
@@ -156,6 +180,7 @@ Status RocksCore::Apply(const WriteBatch& batch) {
     ORRERY_PROBE(runtime.probes, "storage.engine.write_stall");
     return FromRocks(written);
   }
+  unsaved_summary.clear();
   present.reset();
   if (written.ok()) caches.OnApplied(*applied);
   return WriteStatus(FromRocks(written), "write");
@@ -230,6 +255,7 @@ void RocksCore::StartWatch() {
       }
       if (blob_files->written() > 0) ORRERY_PROBE(runtime.probes, "storage.blob_file.written");
       if (blob_files->collected() > 0) ORRERY_PROBE(runtime.probes, "storage.blob_file.collected");
+      YieldCache();
       runtime.scheduler.SleepFor(kWatchPause);
     }
     ORRERY_PROBE(runtime.probes, "storage.engine.watch_saw_failed_job");

@@ -65,6 +65,10 @@ struct RocksCore {
   Status ExpandRanges(const WriteBatch& batch, WriteBatch* expanded);
   /// Deletes every key of the ranges, in portions, not atomically. Suspends.
   Status DeleteKeys(const KeyRange& range);
+  /// Tells the observer of rows that are about to be written. Does not suspend.
+  void Show(const WriteBatch& batch);
+  /// The same for rows that were imported.
+  void ShowImport(const KeyRange& range);
   /// Applies on the loop. kBusy when RocksDB would stall. Does not suspend.
   Status Apply(const WriteBatch& batch);
   /// Makes everything applied so far durable. Suspends.
@@ -83,6 +87,8 @@ struct RocksCore {
   void StartMaintenance();
   /// Turns RocksDB's own compactions off until one may find room again (rocks_maintenance.cc). Suspends.
   void PauseCompactions();
+  /// Shrinks the block cache while the process nears its memory limit, and lets it grow back. Does not suspend.
+  void YieldCache();
   /// An integer property of a family; 0 if it has none. Inside RocksDB.
   uint64_t Property(ColumnFamily family, const std::string& name) const;
 
@@ -103,6 +109,7 @@ struct RocksCore {
   std::unique_ptr<rocksdb::DB> db;
   std::shared_ptr<rocksdb::Cache> block_cache;  ///< May be null.
   std::array<rocksdb::ColumnFamilyHandle*, kColumnFamilyCount> handles{};
+  uint64_t cache_bytes_max = options.block_cache_bytes;  ///< What indexes and filters leave to it.
   uint64_t boot = 0;
   WalMarker marker;  ///< Every batch carries its mark (wal_check.h).
   // Whoever reads on a thread of his own drops them there.
@@ -111,6 +118,9 @@ struct RocksCore {
   std::set<Bytes> imports;  ///< Keys of the unfinished ones.
   uint64_t staged_files = 0;
   std::shared_ptr<const rocksdb::Snapshot> present;  ///< Null until it is needed, after every change.
+  RowObserver* observer = nullptr;
+  std::optional<Bytes> previous_summary;  ///< What Engine::Observe returns.
+  Bytes unsaved_summary;                  ///< The next value of kSummaryKey; empty: none.
   ReadCaches caches{options.block_cache_bytes};
   uint64_t read_steps = 0;  ///< Lookups, and entries that iterators have passed, of reads on behalf of the loop.
   Task watch;

@@ -2,6 +2,7 @@
 
 #include <memory>
 #include <span>
+#include <utility>
 
 #include "storage/rocks_core.h"
 
@@ -57,6 +58,10 @@ class RocksEngine final : public Engine {
   std::vector<EngineFigure> Figures() override;
   Status Flush() override;
   EngineBacklog Backlog() override;
+  std::optional<Bytes> Observe(RowObserver* observer) override {
+    core_->observer = observer;
+    return std::exchange(core_->previous_summary, std::nullopt);
+  }
   uint64_t Reclaims() override { return core_->reclaims; }
   Status Compact(FunctionRef<bool(uint64_t)> has_room) override;
 

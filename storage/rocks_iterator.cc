@@ -134,6 +134,7 @@ void RocksIterator::Refill(const Start& start) {
 
 std::unique_ptr<rocksdb::Iterator> RocksIterator::Make(rocksdb::ReadOptions read) const {
   read.snapshot = snapshot_;
+  read.fill_cache = fills_cache_;
   if (!range_.begin.empty()) read.iterate_lower_bound = &lower_;
   if (!range_.end.empty()) read.iterate_upper_bound = &upper_;
   return std::unique_ptr<rocksdb::Iterator>(core_.db->NewIterator(read, core_.Handle(range_.family)));

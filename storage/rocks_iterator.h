@@ -34,6 +34,7 @@ class RocksIterator final : public EngineIterator {
   ByteView value() const override;
   Status status() const override { return status_; }
   void Expect(uint32_t rows) override;
+  void BypassCache() override { fills_cache_ = false; }
 
   /// From now on, adds to empty_spans() where it has taken at least `steps` steps from one row to the next. Only for
   /// a walk that begins at an end of its range and keeps its direction.
@@ -72,6 +73,7 @@ class RocksIterator final : public EngineIterator {
   rocksdb::Slice upper_;
   const rocksdb::Snapshot* snapshot_;
   bool own_snapshot_;
+  bool fills_cache_ = true;
   std::unique_ptr<rocksdb::Iterator> source_;
   bool looks_ahead_ = true;  ///< The last portion ended with a step behind its last row.
   bool was_slow_ = false;    ///< Buggify has delayed a portion.

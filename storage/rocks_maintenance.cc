@@ -10,6 +10,7 @@
 #include "runtime/base/tunable_size.h"
 #include "runtime/fiber/domain.h"
 #include "runtime/log.h"
+#include "runtime/process.h"
 #include "storage/blob_files.h"
 #include "storage/rocks_compat.h"
 #include "storage/rocks_engine_impl.h"
@@ -186,8 +187,8 @@ void FitBlockCache(RocksCore& core) {
         pinned += bytes;
       }
     }
-    core.block_cache->SetCapacity(limit - std::min(pinned, limit / 4 * 3));
   });
+  core.cache_bytes_max = limit - std::min(pinned, limit / 4 * 3);
 }
 
 /// Keys that divide a family into steps of a few files each. Inside RocksDB.
@@ -262,6 +263,19 @@ void RocksCore::PauseCompactions() {
     if (runtime.disk.FreeBytes().value_or(UINT64_MAX) / 2 > free_bytes) break;
   }
   AllowCompactions(*this, true).IgnoreError();
+}
+
+void RocksCore::YieldCache() {
+  constexpr uint64_t kShrinkingBytes = uint64_t{32} << 20;
+  constexpr uint64_t kGrowingSteps = 64;
+  if (options.block_cache_bytes < kResizedCacheBytesMin) return;
+  const uint64_t wanted = runtime.process.memory().IsTight() ? options.block_cache_bytes / 8 : cache_bytes_max;
+  Inline([&] {
+    const uint64_t bytes = block_cache->GetCapacity();
+    if (bytes == wanted) return;
+    block_cache->SetCapacity(std::clamp(wanted, bytes - std::min(bytes, kShrinkingBytes),
+                                        bytes + options.block_cache_bytes / kGrowingSteps));
+  });
 }
 
 uint64_t RocksCore::Property(ColumnFamily family, const std::string& name) const {

@@ -130,6 +130,17 @@ Bytes EncodeNumber(uint64_t number) {
   return out;
 }
 
+/// The summary that `boot` has left, if it had an observer. Inside RocksDB.
+Result<std::optional<Bytes>> ReadSummary(RocksCore& core, uint64_t boot) {
+  if (boot == 0) return std::optional(Bytes());
+  std::string value;
+  const rocksdb::Status status =
+      core.db->Get(rocksdb::ReadOptions(), core.Handle(ColumnFamily::kMeta), ToSlice(kSummaryKey), &value);
+  if (!status.IsNotFound()) ORRERY_RETURN_IF_ERROR(FromRocks(status));
+  Decoder in(value);
+  return in.Fixed64() == boot && in.ok() ? std::optional(Bytes(in.Rest())) : std::nullopt;
+}
+
 /// Checks the format and begins a new boot, durably. Inside RocksDB.
 Status BeginBoot(RocksCore& core) {
   ORRERY_RETURN_IF_ERROR(core.marker.Start(*core.db));
@@ -140,6 +151,7 @@ Status BeginBoot(RocksCore& core) {
                                                     std::to_string(kStorageFormat));
   }
   ORRERY_ASSIGN_OR_RETURN(const uint64_t boot, ReadNumber(core, kBootKey));
+  ORRERY_ASSIGN_OR_RETURN(core.previous_summary, ReadSummary(core, boot));
   core.boot = boot + 1;
   WriteBatch batch;
   batch.Put(ColumnFamily::kMeta, kFormatKey, EncodeNumber(kStorageFormat));

@@ -26,6 +26,7 @@ struct Search {
 Result<Search> FindGarbage(const RegionSnapshot& snapshot, ByteView from, Timestamp removed) {
   Search search;
   const std::unique_ptr<EngineIterator> row = snapshot.Scan(ColumnFamily::kWrite, from, "");
+  row->BypassCache();
   Bytes key;
   size_t old_records = 0;
   size_t rows = 0;

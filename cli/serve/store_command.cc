@@ -225,6 +225,10 @@ Status RunStore(const StoreArguments& arguments) {
   ORRERY_RETURN_IF_ERROR(DirectoryLock::Take(options.data_directory).status());
   FitToMachine(ThisMachine(options.data_directory, StoresOnHost(cluster, config, arguments)), cluster.stated_knobs,
                config.options);
+  if (const uint64_t limit = config.options.memory_bytes; limit != 0) {
+    // Each has a buffer of 16 KiB.
+    options.network.connections_max = std::min<size_t>(options.network.connections_max, limit / (64 << 10));
+  }
   options.network.arriving_bytes_max = config.options.buffer_bytes_max / 2;
   ORRERY_ASSIGN_OR_RETURN(const std::unique_ptr<RealProcess> process, RealProcess::Create(options));
   TuneAllocator(config.options.memory_bytes);

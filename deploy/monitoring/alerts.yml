@@ -62,6 +62,15 @@ groups:
         for: 30m
         labels: {severity: warning}
         annotations: {summary: '{{ $labels.instance }} cannot remove old versions'}
+      - alert: OrreryCleanupBehind
+        expr: 'orrery_cleanup_backlog_seconds > 3600'
+        labels: {severity: warning}
+        annotations: {summary: '{{ $labels.instance }} has not finished cleaning up ({{ $labels.task }}) for an hour'}
+      - alert: OrreryMemoryRefusals
+        expr: 'increase(orrery_memory_refusals_total[5m]) > 0'
+        for: 15m
+        labels: {severity: warning}
+        annotations: {summary: '{{ $labels.instance }} keeps refusing requests at limits.memory_bytes'}
       - alert: OrreryCertificateExpires
         expr: 'orrery_certificate_expiry_timestamp_seconds - time() < 14 * 86400'
         labels: {severity: warning}

@@ -13,6 +13,7 @@
 #include "runtime/fiber/long_work.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/log.h"
+#include "runtime/process.h"
 #include "runtime/rocks_host.h"
 #include "runtime/runtime.h"
 #include "runtime/stream.h"
@@ -52,7 +53,8 @@ class GrpcConnection::Call final : public GrpcReceiver, public GrpcServerCall {
         call_(&call),
         deadline_(deadline),
         handler_(std::move(handler)),
-        heard_(connection.heard_) {}
+        heard_(connection.heard_),
+        charge_(&connection.runtime_.process.memory()) {}
 
   void CountIn(RequestStats& requests, std::string_view method) {
     if (!handler_->counts_requests()) stats_ = &requests.Of(method);
@@ -62,6 +64,10 @@ class GrpcConnection::Call final : public GrpcReceiver, public GrpcServerCall {
     asked_ = true;
     heard_ = connection_->heard_;
     if (!unanswered_since_) unanswered_since_ = heard_;
+    charge_.Clear();
+    if (const Status room = charge_.Set(message.size()); !room.ok()) {
+      return Finish(GrpcCode::kResourceExhausted, room.message());
+    }
     CountWork(message.size() / kServedBytesPerUnit);
     handler_->OnMessage(*this, message);
   }
@@ -77,8 +83,12 @@ class GrpcConnection::Call final : public GrpcReceiver, public GrpcServerCall {
   const PeerIdentity* caller() const override { return gone() ? nullptr : connection_->stream_.Identity(); }
   void Send(const google::protobuf::MessageLite& message) override {
     if (gone()) return;
-    CountAnswer();
     const size_t size = message.ByteSizeLong();
+    if (size > kWriteBytes && connection_->WouldHoldTooMuch(size)) {
+      // As if the connection had ended, for the request may have had its effect.
+      return Finish(GrpcCode::kUnavailable, "no room for the response: see limits.buffer_bytes_max, or ask for less");
+    }
+    CountAnswer();
     CountWork(WorkOfBytes(size));
     if (call_->encoding() == GrpcEncoding::kGzip && size >= kWorthPacking) return SendPacked(message, size);
     char* out = connection_->session_.Reserve(*call_, size);
@@ -115,6 +125,7 @@ class GrpcConnection::Call final : public GrpcReceiver, public GrpcServerCall {
 
  private:
   bool CountAnswer() {
+    charge_.Clear();
     if (stats_ == nullptr || !unanswered_since_) return false;
     stats_->Add(connection_->runtime_.clock.Now() - *std::exchange(unanswered_since_, std::nullopt));
     return true;
@@ -136,6 +147,7 @@ class GrpcConnection::Call final : public GrpcReceiver, public GrpcServerCall {
   std::unique_ptr<GrpcHandler> handler_;
   bool asked_ = false;
   Instant heard_;
+  MemoryAccount::Charge charge_;  ///< For its latest message, until the next answer.
   RequestStats::Method* stats_ = nullptr;
   std::optional<Instant> unanswered_since_;
 };
@@ -184,9 +196,18 @@ std::shared_ptr<GrpcReceiver> GrpcConnection::OnCall(GrpcCall& call) {
   return std::make_shared<Call>(*this, call, deadline, std::make_unique<UnknownMethod>());
 }
 
+bool GrpcConnection::HasRoom(size_t bytes) {
+  return runtime_.process.memory().CheckBuffer(bytes).ok();
+}
+
 void GrpcConnection::Charge() {
   load_.held_bytes += session_.held_bytes() - charged_bytes_;
   charged_bytes_ = session_.held_bytes();
+}
+
+bool GrpcConnection::WouldHoldTooMuch(size_t more) const {
+  const size_t held = load_.held_bytes + more;
+  return held > options_.held_bytes_max && charged_bytes_ + more >= held / load_.connections;
 }
 
 void GrpcConnection::WantWrite() {
@@ -195,7 +216,7 @@ void GrpcConnection::WantWrite() {
     ORRERY_PROBE(runtime_.probes, "grpc.client_takes_nothing");
     return stream_.Close();
   }
-  if (load_.held_bytes > options_.held_bytes_max && charged_bytes_ >= load_.held_bytes / load_.connections) {
+  if (WouldHoldTooMuch(0)) {
     ORRERY_PROBE(runtime_.probes, "grpc.clients_hold_too_much");
     return stream_.Close();
   }

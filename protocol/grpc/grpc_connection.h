@@ -61,9 +61,11 @@ class GrpcConnection final : private GrpcSession::Acceptor {
   class Call;
 
   std::shared_ptr<GrpcReceiver> OnCall(GrpcCall& call) override;
+  bool HasRoom(size_t bytes) override;
   void Feed(ByteView bytes);
   void WantWrite();
   void Charge();
+  bool WouldHoldTooMuch(size_t more) const;
   void AskBeforeWrite(std::shared_ptr<Call> call);
   void Write();
   Status Collect(Bytes& out);

@@ -8,6 +8,7 @@
 #include "runtime/fiber/domain.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/log.h"
+#include "runtime/process.h"
 #include "runtime/runtime.h"
 #include "runtime/stream.h"
 
@@ -57,9 +58,18 @@ std::string GrpcDoor::address() const {
 }
 
 void GrpcDoor::Accept() {
+  bool refuses = false;
   for (uint64_t number = 1;; ++number) {
     std::unique_ptr<Stream> stream = AcceptNext(runtime_, *listener_, "grpc", [this] { MakeRoom(); });
     if (stream == nullptr) return;
+    if (const Status room = runtime_.process.memory().CheckConnection(connections()); !room.ok()) {
+      if (!std::exchange(refuses, true)) {
+        ORRERY_LOG(runtime_.log, LogLevel::kWarn, "grpc", "refusing connections: {}", room.message());
+      }
+      MakeRoom();
+      continue;
+    }
+    refuses = false;
     while (connections_.full()) {
       MakeRoom();
       runtime_.scheduler.Yield();

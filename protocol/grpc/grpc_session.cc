@@ -255,6 +255,9 @@ void GrpcSession::OnData(GrpcCall& call, ByteView data) {
     const bool has_prefix = call.partial_.size() >= kPrefixBytes;
     const size_t whole = kPrefixBytes + (has_prefix ? MessageSize(call.partial_) : 0);
     const size_t taken = std::min(data.size(), whole - call.partial_.size());
+    if (!acceptor_.HasRoom(call.partial_.size() + taken)) {
+      return Refuse(call, GrpcCode::kResourceExhausted, "not enough memory for the message: see limits.memory_bytes");
+    }
     call.partial_.append(data.substr(0, taken));
     partial_bytes_ += taken;
     data.remove_prefix(taken);

@@ -85,6 +85,8 @@ class GrpcSession {
     virtual ~Acceptor() = default;
     /// Who hears the call. Never null.
     virtual std::shared_ptr<GrpcReceiver> OnCall(GrpcCall& call) = 0;
+    /// Whether an incomplete message may grow to `bytes`. Called from within Receive.
+    virtual bool HasRoom(size_t /*bytes*/) { return true; }
   };
 
   /// `acceptor` outlives it.

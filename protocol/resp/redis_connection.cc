@@ -12,6 +12,7 @@
 #include "runtime/fiber/scheduler.h"
 #include "runtime/fiber/timer.h"
 #include "runtime/log.h"
+#include "runtime/process.h"
 #include "runtime/runtime.h"
 #include "runtime/stream.h"
 
@@ -142,6 +143,7 @@ bool RedisConnection::Fill() {
 
 bool RedisConnection::ReadAhead() {
   while (session_.authenticated() && ahead_.bytes() < options_.ahead_bytes_max &&
+         runtime_.process.memory().CheckBuffer(std::min(ahead_.bytes(), kAheadBytesMin)).ok() &&
          (ahead_.bytes() < kAheadBytesMin || ahead_.total_bytes() < options_.ahead_total_bytes_max)) {
     const Bytes piece = Receive(Deadline::Never());
     if (piece.empty()) return false;
@@ -211,8 +213,20 @@ void RedisConnection::Tell(FunctionRef<void(RespWriter&)> write) {
     ORRERY_PROBE(runtime_.probes, "redis.deaf");
     return End();
   }
+  if (ending_) return;
   write(told_);
   Charge();
+  // Each subscriber gets a copy. They must not take the room of the publisher, or of new connections.
+  MemoryAccount& memory = runtime_.process.memory();
+  const bool is_one_of_many =
+      told_.size() > MemoryAccount::kTinyBytes && load_.reply_bytes > options_.reply_total_bytes_max;
+  if ((is_one_of_many && memory.IsTight()) || !memory.CheckBuffer(told_.size()).ok()) {
+    ORRERY_LOG(runtime_.log, LogLevel::kWarn, "redis",
+               "no room for the messages of {} in limits.memory_bytes; closing the connection", stream_.PeerName());
+    told_.Clear();
+    Charge();
+    return End();
+  }
   if (!telling_.running()) telling_ = runtime_.domain.Spawn("redis: tell", [this] { KeepTelling(); });
   news_.NotifyAll();
 }
@@ -254,6 +268,7 @@ std::vector<RespCommand> RedisConnection::TakeCommands(Status* malformed) {
       load_.input_bytes - reader_.held() - ahead_.bytes() > options_.ahead_total_bytes_max) {
     *malformed = Status(StatusCode::kTooLarge, "too many large commands at once: see limits.buffer_bytes_max");
   }
+  if (commands.empty() && malformed->ok()) *malformed = runtime_.process.memory().CheckBuffer(reader_.held());
   return commands;
 }
 

@@ -6,6 +6,7 @@
 #include "runtime/fiber/domain.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/log.h"
+#include "runtime/process.h"
 #include "runtime/runtime.h"
 #include "runtime/stream.h"
 
@@ -41,18 +42,19 @@ std::string RedisDoor::address() const {
   return listener_->address();
 }
 
-void RedisDoor::Refuse(Stream& stream) const {
+void RedisDoor::Refuse(Stream& stream, std::string_view why) const {
   ORRERY_PROBE(runtime_.probes, "redis.full");
   const Deadline deadline = Deadline::After(runtime_.clock.Now(), kRefusalPatience);
-  stream.WriteAll("-ERR max number of clients reached\r\n", deadline).IgnoreError();  // It ends in any case.
+  stream.WriteAll("-ERR " + Bytes(why) + "\r\n", deadline).IgnoreError();  // It ends in any case.
 }
 
 void RedisDoor::Accept() {
   for (uint64_t number = 1;; ++number) {
     std::unique_ptr<Stream> stream = AcceptNext(runtime_, *listener_, "redis");
     if (stream == nullptr) return;
-    if (connections_.full()) {
-      Refuse(*stream);
+    const Status room = runtime_.process.memory().CheckConnection(connections_.count());
+    if (connections_.full() || !room.ok()) {
+      Refuse(*stream, room.ok() ? "max number of clients reached" : room.message());
       continue;
     }
     connections_.Spawn({"connection", number}, [this, number, held = std::move(stream)] { Serve(number, *held); });

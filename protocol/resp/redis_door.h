@@ -44,7 +44,7 @@ class RedisDoor {
   RedisDoor(Runtime& runtime, std::unique_ptr<StreamListener> listener, MakeSession make_session,
             const RedisDoorOptions& options);
   void Accept();
-  void Refuse(Stream& stream) const;
+  void Refuse(Stream& stream, std::string_view why) const;
   void Serve(uint64_t number, Stream& stream);
 
   Runtime& runtime_;

@@ -1,5 +1,6 @@
 #include "protocol/resp/resp_writer.h"
 #include "runtime/base/assert.h"
+#include "runtime/base/memory_account.h"
 #include "runtime/fiber/long_work.h"
 
 #include <algorithm>
@@ -112,7 +113,12 @@ void RespWriter::Integer(int64_t value) {
 void RespWriter::Bulk(ByteView bytes) {
   if (full()) return;
   Count('$', bytes.size());
-  Append(bytes);
+  for (size_t at = 0; at < bytes.size(); at += kReplyCopyBytes) {
+    const size_t held = std::min(size_ + bytes.size(), kReplyHeadBytes);
+    lacks_memory_ = memory_ != nullptr && !memory_->CheckBuffer(held).ok();
+    if (lacks_memory_) return;
+    Append(bytes.substr(at, kReplyCopyBytes));
+  }
   Append("\r\n");
 }
 

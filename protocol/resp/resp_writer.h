@@ -8,6 +8,8 @@
 
 namespace orrery {
 
+class MemoryAccount;
+
 /// Writes answers in RESP2, or in RESP3 once the client has asked for it. What RESP2 has no type for becomes the
 /// nearest one, as in Redis. Functions that write or take back bytes may yield to the event loop (YieldAfterWork).
 class RespWriter {
@@ -46,7 +48,15 @@ class RespWriter {
   ByteView PieceAt(size_t offset) const;
   size_t size() const { return size_; }
   /// Strings are left out: the answer that is being written has to be taken back.
-  bool full() const { return size_ > kBytesMax; }
+  bool full() const { return size_ > kBytesMax || lacks_memory_; }
+  /// Until the next call, it is also full() once `memory` has had no room for a string. Only for a caller who then
+  /// takes the answer back. `memory` may be null.
+  void Watch(MemoryAccount* memory) {
+    memory_ = memory;
+    lacks_memory_ = false;
+  }
+  MemoryAccount* memory() const { return memory_; }
+  bool lacks_memory() const { return lacks_memory_; }
   /// Takes back what was written since size() was that.
   void ReturnTo(size_t size);
   void Append(ByteView written);
@@ -63,6 +73,8 @@ class RespWriter {
   std::vector<Bytes> blocks_;  ///< What follows a full head. Blocks are never reallocated, so growing copies nothing.
   size_t size_ = 0;
   int protocol_ = 2;
+  MemoryAccount* memory_ = nullptr;
+  bool lacks_memory_ = false;
 };
 
 /// As Redis prints it: whole numbers without a point, others as short as they can be read back.

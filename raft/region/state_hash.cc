@@ -8,6 +8,7 @@ Result<StateHash> HashRegionState(EngineSnapshot& snapshot, std::span<const KeyR
   StateHash state{.hash = Hash64(extras)};
   for (const KeyRange& range : rows) {
     const std::unique_ptr<EngineIterator> row = snapshot.NewIterator(range);
+    row->BypassCache();
     for (row->SeekToFirst(); row->Valid(); row->Next()) {
       for (const ByteView part : {row->key(), row->value()}) {
         const uint64_t hash = Hash64(part);

@@ -86,6 +86,7 @@ class Store final : private RaftTransport::Listener,
   /// nullptr if this store has no replica of the region. Dies with the next suspension.
   Peer* Find(RegionId region);
   const std::map<RegionId, std::unique_ptr<Peer>>& peers() const { return peers_; }
+  const std::map<RegionId, Tombstone>& tombstones() const { return tombstones_; }
   /// The replica that holds `row_key`; nullptr if none does. Dies with the next suspension.
   Peer* FindByKey(ByteView row_key);
   /// What this store knows of the regions that have a key in [begin, end), by key: for answers to those who are behind.

@@ -26,7 +26,7 @@ Result<uint64_t> Walk(RedisCall& call, RedisOutlet* outlet, const RedisSelection
   uint32_t page_rows = kPageRows;
   for (const RedisRange& part : selection.parts) {
     for (RedisRowReader reader(call.transaction, part, order, wanted - seen); !reader.ended();) {
-      if (call.reply.full()) return RedisReplyTooLarge();
+      if (call.reply.full()) return RedisReplyTooLarge(call.reply);
       if (outlet != nullptr) {
         if (seen > 0) ORRERY_RETURN_IF_ERROR(outlet->PassOn(call));
         page_rows = outlet->PageRows(page_rows);
@@ -59,6 +59,7 @@ uint32_t RedisOutlet::PageRows(uint32_t usual) {
 
 Status RedisOutlet::PassOn(RedisCall& call) {
   ORRERY_ASSERT((call.command.flags & kRedisWrites) == 0);
+  if (call.reply.full()) return RedisReplyTooLarge(call.reply);
   if (call.reply.size() >= kPageBytes || runtime_.probes.Buggify("redis.short_pages", 0.7)) {
     ORRERY_PROBE(runtime_.probes, "redis.reply_in_parts");
     begun_ = true;

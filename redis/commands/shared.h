@@ -8,6 +8,7 @@
 #include "redis/cluster/store_state.h"
 #include "redis/commands/command.h"
 #include "redis/commands/command_table.h"
+#include "redis/data/sweep_counts.h"
 #include "redis/data/turns.h"
 #include "redis/data/waits.h"
 #include "runtime/base/random.h"
@@ -26,9 +27,6 @@ struct RedisCounts {
   uint64_t blocked = 0;  ///< Clients that wait for a key now.
   uint64_t hits = 0;     ///< Keys that read-only commands have found.
   uint64_t misses = 0;
-  uint64_t sweep_removed_rows = 0;
-  uint64_t sweep_foreign_rows = 0;  ///< Counted again on each pass.
-  uint64_t sweep_failures = 0;
 };
 
 /// A client that has said something.
@@ -50,11 +48,12 @@ struct RedisShared : RedisStoreState {
         draws(shared_draws.Split("choices")) {}
 
   const RedisCommandTable commands;
-  const Bytes password;             ///< Empty: nobody needs one.
-  Authority* authority = nullptr;   ///< Null: access control is off.
-  RedisMonitor* monitor = nullptr;  ///< Null outside of a RedisService.
-  RedisScripts* scripts = nullptr;  ///< Likewise.
-  MemoryAccount* memory = nullptr;  ///< Likewise.
+  const Bytes password;                      ///< Empty: nobody needs one.
+  Authority* authority = nullptr;            ///< Null: access control is off.
+  RedisMonitor* monitor = nullptr;           ///< Null outside of a RedisService.
+  RedisScripts* scripts = nullptr;           ///< Likewise.
+  MemoryAccount* memory = nullptr;           ///< Likewise.
+  const RedisSweepCounts* sweeps = nullptr;  ///< Likewise.
   RedisCounts counts;
   Random draws;  ///< For commands that choose something.
   RedisTurns turns;

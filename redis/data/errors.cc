@@ -4,6 +4,11 @@
 #include "redis/data/redis_transaction.h"
 
 namespace orrery {
+namespace {
+
+constexpr char kRedisNoRoom[] = "OOM The command had no effect: ";
+
+}  // namespace
 
 Status RedisError(std::string_view words) {
   return Status(StatusCode::kInvalidArgument, std::string(words));
@@ -25,9 +30,27 @@ Status RedisNotAFloat() {
   return RedisError("ERR value is not a valid float");
 }
 
-Status RedisReplyTooLarge() {
+Status RedisMemoryError(const Status& room) {
+  return room.ok() ? room : RedisError(kRedisNoRoom + std::string(room.message()));
+}
+
+bool IsRedisMemoryError(const Status& status) {
+  return status.code() == StatusCode::kInvalidArgument && status.message().starts_with(kRedisNoRoom);
+}
+
+Status RedisReplyTooLarge(const RespWriter& reply) {
+  if (reply.lacks_memory())
+    return RedisMemoryError({StatusCode::kBusy, "no room for its reply in limits.memory_bytes"});
   return RedisError("ERR the reply would exceed " + std::to_string(RespWriter::kBytesMax >> 20) +
                     " MiB: request less data");
+}
+
+Status WriteRedisReply(RespWriter& reply, MemoryAccount* memory, FunctionRef<Status()> write) {
+  reply.Watch(memory);
+  Status status = write();
+  if (reply.lacks_memory() || (status.ok() && reply.full())) status = RedisReplyTooLarge(reply);
+  reply.Watch(nullptr);
+  return status;
 }
 
 Status ChargeRedisMemory(MemoryAccount::Charge& charge, size_t bytes) {
@@ -35,9 +58,7 @@ Status ChargeRedisMemory(MemoryAccount::Charge& charge, size_t bytes) {
     return RedisError("ERR the command would need more than " + std::to_string(kRedisMemoryBytesMax >> 20) +
                       " MiB of memory: split it into smaller commands");
   }
-  if (charge.Set(bytes)) return Status::Ok();
-  return RedisError("OOM The command had no effect: with it, this store's commands would hold more than " +
-                    std::to_string(charge.account()->limit_bytes() >> 20) + " MiB, a quarter of limits.memory_bytes");
+  return RedisMemoryError(charge.Set(bytes));
 }
 
 bool IsRedisAnswer(const Status& status) {
@@ -49,7 +70,7 @@ Bytes RedisErrorWords(const Status& status) {
   switch (status.code()) {
     case StatusCode::kInvalidArgument: return words;
     case StatusCode::kUnknownOutcome: return "UNKNOWN The command may or may not take effect: " + words;
-    case StatusCode::kNoSpace: return "OOM The command had no effect: " + words;
+    case StatusCode::kNoSpace: return kRedisNoRoom + words;
     case StatusCode::kBusy:
     case StatusCode::kUnavailable:
     case StatusCode::kTimeout:

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include "api/limits.h"
 #include "redis/data/access.h"
+#include "redis/data/dead_rows.h"
 #include "redis/data/errors.h"
 #include "runtime/base/tunable_size.h"
 
@@ -17,6 +18,7 @@ constexpr uint64_t kHeadsExtendingDeadline = 6000;
 constexpr Duration kExtensionPerCutHead = milliseconds(50);
 /// Minutes of CPU. The embedded storage has no deadlines, and one command can name a large key a million times.
 constexpr uint64_t kTransactionWorkMax = 200'000'000;
+constexpr uint64_t kCheckedRowsMax = 4096;
 constexpr size_t kScanSeekWork = 5;
 
 Status InvalidRecordAt(const Bytes& place, const Status& why) {
@@ -60,11 +62,20 @@ Status RedisTransaction::CountRow(size_t bytes) {
   if (work_ > kWorkWithinDeadline && work_ <= kWorkExtendingDeadline) {
     deadline_ = Deadline::After(deadline_.at(), kExtensionPerWorkUnit * static_cast<int64_t>(units));
   }
-  YieldAfterWork(units);
+  // Whatever its command keeps of its rows, charged or not, it ends when the process runs out of memory.
+  if (memory_ != nullptr && no_room_.ok()) {
+    no_room_ = RedisMemoryError(
+        memory_->CheckBuffer(std::max<size_t>(bytes, std::min(work_, kCheckedRowsMax) * kRedisRowOverheadBytes)));
+  }
+  if (no_room_.ok()) YieldAfterWork(units);
   return CheckLimits();
 }
 
-Status RedisTransaction::CountWrite(size_t bytes) {
+Status RedisTransaction::CountWrite(const Bytes& key, ByteView value) {
+  if (lists_changes_ && RedisDataSpan().Contains(key) && RedisRecordPlace(key).value_or(key) == key) {
+    PushInSlices(changes_, {.key = key, .value = Bytes(RedisRecordHead(value))});
+  }
+  const size_t bytes = key.size() + value.size();
   written_bytes_ += bytes + kRedisRowOverheadBytes;
   if (no_room_.ok()) no_room_ = ChargeRedisMemory(for_writes_, written_bytes_);
   return CountRow(bytes);
@@ -292,8 +303,7 @@ Result<std::map<Bytes, Bytes>> RedisTransaction::GetRows(const std::vector<Bytes
     ORRERY_RETURN_IF_ERROR(MayRead(key));
     ORRERY_RETURN_IF_ERROR(CountRow(key.size()));
   }
-  const MemoryAccount* memory = for_steps_.account();
-  const size_t room = memory == nullptr ? SIZE_MAX : memory->limit_bytes() / 4;
+  const size_t room = memory_ == nullptr ? SIZE_MAX : memory_->share() / 4;
   const size_t at_once = kWholeRowsMax.Cap(std::max<size_t>(1, room / kValueBytesMax));
   std::map<Bytes, Bytes> found;
   const auto keep = [&](std::map<Bytes, Bytes>& rows) -> Status {
@@ -330,13 +340,13 @@ Result<std::map<Bytes, Bytes>> RedisTransaction::GetRows(const std::vector<Bytes
 Status RedisTransaction::PutRow(const Bytes& key, Bytes value) {
   ORRERY_RETURN_IF_ERROR(MayWrite(key));
   ORRERY_RETURN_IF_ERROR(Begin());
-  ORRERY_RETURN_IF_ERROR(CountWrite(key.size() + value.size()));
+  ORRERY_RETURN_IF_ERROR(CountWrite(key, value));
   return FromStorage(transaction_->Put(key, std::move(value), deadline_));
 }
 
 Status RedisTransaction::EraseRow(const Bytes& key) {
   ORRERY_RETURN_IF_ERROR(MayWrite(key));
-  ORRERY_RETURN_IF_ERROR(CountWrite(key.size()));
+  ORRERY_RETURN_IF_ERROR(CountWrite(key, {}));
   return FromStorage(transaction_->Erase(key, deadline_));
 }
 
@@ -386,6 +396,7 @@ void RedisTransaction::Release() {
   trash_.Free();
   ClearInSlices(read_);
   ClearInSlices(written_);
+  ClearInSlices(changes_);
   if (transaction_ != nullptr) transaction_->Release();
   for_writes_.Clear();
   for_steps_.Clear();

@@ -41,7 +41,7 @@ class RedisTransaction {
  public:
   /// `storage` and `memory`, which may be null, outlive it.
   RedisTransaction(RedisStorage& storage, Deadline deadline, MemoryAccount* memory = nullptr)
-      : storage_(storage), deadline_(deadline), for_writes_(memory), for_steps_(memory) {}
+      : storage_(storage), deadline_(deadline), memory_(memory), for_writes_(memory), for_steps_(memory) {}
   RedisTransaction(const RedisTransaction&) = delete;
   RedisTransaction& operator=(const RedisTransaction&) = delete;
 
@@ -114,6 +114,8 @@ class RedisTransaction {
   /// For walks over keys: as Scan, but only the records of collections are sure to be whole. That of a string may lack
   /// the end of its value.
   Result<Heads> ScanHeads(RedisRange range);
+  /// As ScanHeads, for records by name. Checks no grant. Requires: begun().
+  Result<std::map<Bytes, Bytes>> GetHeads(const std::vector<Bytes>& places);
 
   /// A moment to return to: what was written since is undone. Save() does not suspend.
   size_t Save() const;
@@ -127,6 +129,10 @@ class RedisTransaction {
 
   /// Records that it has written, were it undone since or not.
   const std::set<Bytes>& written() const { return written_; }
+  /// Lists in changes() from now on. Does not suspend.
+  void ListChanges() { lists_changes_ = true; }
+  /// The heads of what it has written, except for members, undone or not. An empty one stands for a removal.
+  const std::vector<KeyValue>& changes() const { return changes_; }
   /// Records that it has looked for.
   const std::set<Bytes>& read() const { return read_; }
   struct Lookups {
@@ -153,8 +159,6 @@ class RedisTransaction {
   Status Begin();
   Status MayRead(const Bytes& row) const;
   Status MayWrite(const Bytes& row) const;
-  /// As ScanHeads, for records by name.
-  Result<std::map<Bytes, Bytes>> GetHeads(const std::vector<Bytes>& places);
   /// Reads the record again if it may have been cut and is no string.
   Status CompleteHead(const Bytes& place, Bytes& head, uint32_t head_bytes);
   std::optional<RedisRecord> Unexpired(RedisRecord record) const;
@@ -162,7 +166,7 @@ class RedisTransaction {
   Status CheckLimits() const;
   /// Counts one row of so many bytes that was read or written.
   Status CountRow(size_t bytes);
-  Status CountWrite(size_t bytes);
+  Status CountWrite(const Bytes& key, ByteView value);
 
   RedisStorage& storage_;
   Deadline deadline_;
@@ -173,13 +177,16 @@ class RedisTransaction {
   Lookups lookups_;
   size_t written_bytes_ = 0;
   size_t squashed_bytes_ = 0;  ///< written_bytes_ after the last Squash.
+  MemoryAccount* memory_;
   MemoryAccount::Charge for_writes_;
   MemoryAccount::Charge for_steps_;
-  Status no_room_;  ///< For a write.
+  Status no_room_;  ///< For a row.
   RedisTrash trash_;
   std::unique_ptr<RedisStorageTransaction> transaction_;
   std::set<Bytes> read_;  ///< Records, there or not.
   std::set<Bytes> written_;
+  bool lists_changes_ = false;
+  std::vector<KeyValue> changes_;
   std::vector<RedisDigest> pushed_;
 };
 

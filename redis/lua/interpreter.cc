@@ -114,7 +114,7 @@ Status Interpreter::Enter(Host& host, FunctionRef<void(lua_State*)> body, Heap::
   host_ = &host;
   stopped_ = Status::Ok();
   unpaid_ = 0;
-  allowed_bytes_ = kSmallMemoryBytes;
+  allowed_bytes_ = kUnchargedMemoryBytes;
   uninterrupted_ = false;
   stack_.Run([&] {
     const auto call_body = [](lua_State* state) {
@@ -202,8 +202,9 @@ void Interpreter::Reserve(size_t bytes) {
 
 void Interpreter::ReserveBeside(size_t bytes) {
   constexpr size_t kStepBytes = size_t{1} << 20;
-  if (heap_->used_bytes() + bytes <= allowed_bytes_) return;
-  allowed_bytes_ = heap_->used_bytes() + bytes + kStepBytes;
+  const size_t needed = heap_->used_bytes() + bytes;
+  if (needed <= allowed_bytes_) return;
+  allowed_bytes_ = needed <= kSmallMemoryBytes ? std::min(2 * needed, kSmallMemoryBytes) : needed + kStepBytes;
   Outside([this] { return host_->AdmitLargeMemory(allowed_bytes_); });
 }
 

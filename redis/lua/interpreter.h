@@ -17,6 +17,7 @@ namespace orrery::lua {
 
 /// A script that needs more has to ask its host, which lets few do so at a time.
 inline constexpr size_t kSmallMemoryBytes = size_t{4} << 20;
+inline constexpr size_t kUnchargedMemoryBytes = size_t{256} << 10;
 inline constexpr size_t kMemoryBytesMax = size_t{256} << 20;
 
 /// What a script runs in. It is called on the fiber's own stack and may suspend. An error ends the script at once,
@@ -27,7 +28,7 @@ class Host {
 
   /// The script has run so many more instructions, which took at most `work` units (long_work.h).
   virtual Status Spend(uint64_t instructions, size_t work) = 0;
-  /// Called before the script and its reply outgrow kSmallMemoryBytes, or the `bytes` of the last call.
+  /// Called before the script and its reply outgrow kUnchargedMemoryBytes, or the `bytes` of the last call.
   virtual Status AdmitLargeMemory(size_t bytes) = 0;
   /// Runs a command and writes its answer, which may be an error. Requires: `words` is not empty.
   virtual Status Call(const RespCommand& words, RespWriter& answer) = 0;

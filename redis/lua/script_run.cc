@@ -131,6 +131,7 @@ Status ScriptRun::Spend(uint64_t instructions, size_t work) {
 }
 
 Status ScriptRun::AdmitLargeMemory(size_t bytes) {
+  if (bytes <= lua::kSmallMemoryBytes) return ChargeRedisMemory(memory_, bytes);
   if (shares_transaction()) return RunAlone();
   const Instant before = runtime_.clock.Now();
   const Status status = loan_.Enlarge(Deadline::After(before, kRedisPatience));
@@ -168,7 +169,7 @@ Status ScriptRun::Call(const RespCommand& words, RespWriter& answer) {
   const size_t savepoint = call_.transaction.Save();
   Status status = command.ok() ? RunCommand(**command, words, answer) : command.status();
   waited_ += runtime_.clock.Now() - before;
-  if (!IsRedisAnswer(status) || call_.transaction.exhausted()) return status;
+  if (!IsRedisAnswer(status) || IsRedisMemoryError(status) || call_.transaction.exhausted()) return status;
   if (IsAccessDenied(status) && call_.shared.authority != nullptr) {
     call_.shared.authority->AuditRefusal("Redis " + ToLower(words.front()) + " in a script", status);
   }
@@ -191,8 +192,7 @@ Status ScriptRun::RunCommand(const RedisCommand& command, const RespCommand& wor
                     .reply = answer,
                     .position = std::move(position)};
     call_.trash().Free();
-    ORRERY_RETURN_IF_ERROR(command.run(inner));
-    if (answer.full()) return RedisReplyTooLarge();
+    ORRERY_RETURN_IF_ERROR(WriteRedisReply(answer, call_.shared.memory, [&] { return command.run(inner); }));
     if (!inner.publishes.empty()) return Publish(std::move(inner.publishes.front()), answer);
     if (!inner.goes_on) return Status::Ok();
     position = std::move(inner.position);

@@ -39,7 +39,7 @@ void RedisCommandSession::Queue(Order order, RespWriter& reply) {
     ClearOrders(queued_->orders);
     trash_.Take(order.words);
     queued_->broken = true;
-    std::ignore = kept_.Set(watched_bytes_);  // It shrinks.
+    kept_.Set(watched_bytes_).IgnoreError();  // It shrinks.
     return reply.Error(room.message());
   }
   if (!queued_->broken) PushInSlices(queued_->orders, std::move(order));
@@ -167,6 +167,7 @@ Status RedisCommandSession::ExecuteAll(const std::vector<Order>& orders, RedisTr
     if (status.ok()) continue;
     if (!IsRedisAnswer(status) || transaction.exhausted()) return status;
     if (queued_ && IsAccessDenied(status)) return status;  // As in Redis, none of the transaction takes effect.
+    if (queued_ && IsRedisMemoryError(status)) return status;
     failed_.push_back(order.command);
     transaction.ReturnTo(before);
     reply.ReturnTo(begin);

@@ -21,6 +21,7 @@
 #include "runtime/fiber/scheduler.h"
 #include "runtime/fiber/stage_times.h"
 #include "runtime/log.h"
+#include "runtime/process.h"
 #include "runtime/runtime.h"
 #include "runtime/slow_log.h"
 
@@ -56,10 +57,11 @@ Status TurnsTakeTooLong() {
 RedisService::RedisService(Parts parts)
     : parts_(std::move(parts)),
       random_(parts_.runtime.random.Split("redis")),
-      memory_(parts_.memory_bytes == 0 ? SIZE_MAX : parts_.memory_bytes / 4),
       shared_(AllRedisCommands(), random_.Split("shared"), parts_.password, parts_.address) {
   shared_.authority = parts_.authority;
-  shared_.memory = &memory_;
+  shared_.memory = &parts_.runtime.process.memory();
+  if (parts_.sweeps == nullptr) sweeper_ = std::make_unique<RedisSweeper>(*this);
+  shared_.sweeps = sweeper_ == nullptr ? parts_.sweeps : &sweeper_->counts();
   const auto atomically = [this](FunctionRef<Status(RedisTransaction&)> body) { return Atomically({}, body); };
   monitor_ = std::make_unique<RedisMonitor>(parts_.runtime, atomically, parts_.requests);
   shared_.monitor = monitor_.get();
@@ -80,8 +82,7 @@ Status RedisService::Open() {
   options.connection.reply_total_bytes_max = parts_.reply_bytes_max;
   options.connection.ahead_total_bytes_max = parts_.input_bytes_max;
   ORRERY_ASSIGN_OR_RETURN(door_, RedisDoor::Open(parts_.runtime, parts_.address, make_session, options));
-  sweeper_ = std::make_unique<RedisSweeper>(*this);
-  sweeper_->Start();
+  if (sweeper_ != nullptr) sweeper_->Start();
   ORRERY_LOG(parts_.runtime.log, LogLevel::kInfo, "node", "serving Redis clients at {}", door_->address());
   return Status::Ok();
 }
@@ -91,15 +92,9 @@ void RedisService::Drain(Deadline deadline) {
 }
 
 void RedisService::WriteMetrics(MetricsText& text) const {
-  text.Counter("orrery_redis_sweep_removed_rows_total", "Expired or orphaned Redis rows that were removed.");
-  text.Add(shared_.counts.sweep_removed_rows);
-  text.Counter("orrery_redis_sweep_foreign_rows_total",
-               "Rows under the Redis prefix that were skipped as not Redis data.");
-  text.Add(shared_.counts.sweep_foreign_rows);
-  text.Counter("orrery_redis_sweep_failures_total", "Steps of the Redis sweeper that failed.");
-  text.Add(shared_.counts.sweep_failures);
-  text.Gauge("orrery_redis_command_memory_bytes", "Memory that commands, scripts, MULTI and WATCH hold.");
-  text.Add(memory_.held_bytes());
+  if (sweeper_ != nullptr) sweeper_->counts().WriteMetrics(text);
+  text.Gauge("orrery_redis_command_memory_bytes", "Another name of orrery_request_memory_bytes.");
+  text.Add(shared_.memory->charged());
 }
 
 void RedisService::CountCommand(std::string_view name, Duration took) {
@@ -142,6 +137,7 @@ Status RedisService::Attempt(const std::vector<Bytes>& places, RedisTransaction&
     turn.emplace(turns).Take(places, losses.last_took, Deadline::After(now, (deadline.at() - now) / 2));
   }
   const Instant began = parts_.runtime.clock.Now();
+  if (sweeper_ != nullptr) transaction.ListChanges();
   Status status = body(transaction);
   // A script may write keys that it has not declared. Without their turn, the nearest store would win every conflict.
   if (status.ok() && parts_.coordination != nullptr && !(turn && turn->asked()) && !losses.gave_way &&
@@ -156,7 +152,9 @@ Status RedisService::Attempt(const std::vector<Bytes>& places, RedisTransaction&
     losses.count += turn && turn->asked() ? 2 : 1;
     losses.last_took = parts_.runtime.clock.Now() - began;
   }
-  if (status.ok() || status.code() == StatusCode::kUnknownOutcome) WakeBlockedClients(transaction.pushed());
+  if (!status.ok() && status.code() != StatusCode::kUnknownOutcome) return status;
+  WakeBlockedClients(transaction.pushed());
+  if (sweeper_ != nullptr) sweeper_->OnCommit(transaction.changes());
   return status;
 }
 
@@ -174,7 +172,7 @@ Status RedisService::Atomically(const std::vector<Bytes>& turns, FunctionRef<Sta
   std::vector<Bytes> more_turns;  // The same, if they are more than `turns`.
   Losses losses;
   while (true) {
-    RedisTransaction transaction(*parts_.storage, deadline, &memory_);
+    RedisTransaction transaction(*parts_.storage, deadline, shared_.memory);
     // Legal: reading ahead changes no reply.
     if (parts_.runtime.probes.Buggify("redis.rows.always_ahead", 0.7)) transaction.EnableReadAhead();
     const Status status = Attempt(more_turns.empty() ? turns : more_turns, transaction, body, deadline, losses);

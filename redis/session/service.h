@@ -40,14 +40,13 @@ class RedisService {
     /// For all clients together: replies that they have not taken, and input that was not executed.
     size_t reply_bytes_max = size_t{128} << 20;
     size_t input_bytes_max = size_t{1} << 30;
-    /// limits.memory_bytes, of which commands in progress get a quarter. 0: there is no limit.
-    size_t memory_bytes = 0;
     /// May be null. They outlive it.
     RequestStats* requests = nullptr;
     SlowLog* slow_log = nullptr;
     RedisCoordination* coordination = nullptr;  ///< Null: no other process serves the same data.
     Authority* authority = nullptr;             ///< Null: access control is off.
     StallWatch* stalls = nullptr;               ///< Null: clients have no other process to turn to.
+    const RedisSweepCounts* sweeps = nullptr;   ///< Of whoever removes dead rows. Null: the service does.
   };
 
   explicit RedisService(Parts parts);
@@ -103,7 +102,6 @@ class RedisService {
 
   Parts parts_;
   Random random_;
-  MemoryAccount memory_;
   RedisShared shared_;
   uint64_t operations_ = 0;
   RedisBatches reads_{*this, false};

@@ -27,6 +27,8 @@ namespace {
 constexpr Duration kFirstLooks = seconds(2);
 constexpr Duration kTruncatedLooks = milliseconds(100);
 constexpr Duration kOthersLook = seconds(5);
+/// What a blocked client holds for each key: its place among the waiters, and its share of each look.
+constexpr size_t kAwaitedKeyBytes = 1024;
 /// Of Try: the command is to be run again, alone or when there is memory for its reply.
 constexpr StatusCode kReplyDeferred = StatusCode::kCancelled;
 
@@ -301,7 +303,7 @@ Status RedisCommandSession::Try(const Order& order, RedisTransaction& transactio
   transaction.trash().Free();
   YieldAfterWork();
   const RedisTransaction::Lookups before = transaction.lookups();
-  const Status status = RunAuthorized(order, call);
+  const Status status = WriteRedisReply(reply, call.shared.memory, [&] { return RunAuthorized(order, call); });
   if (shares_transaction_ && needs_own_transaction_) {
     return Status(kReplyDeferred, "the command needs a transaction of its own");
   }
@@ -313,7 +315,6 @@ Status RedisCommandSession::Try(const Order& order, RedisTransaction& transactio
   if ((order.command->flags & kRedisWrites) != 0 && !call.waits && transaction.begun()) {
     ORRERY_RETURN_IF_ERROR(CheckNoStall());
   }
-  if (reply.full()) return RedisReplyTooLarge();
   if (large_reply_ != LargeReply::kKeep && (outlet == nullptr || !outlet->begun()) &&
       !client_->ReplyFits(large_reply_ == LargeReply::kDeferBesideOthers)) {
     return Status(kReplyDeferred, "the reply has to wait for memory");
@@ -368,8 +369,13 @@ bool RedisCommandSession::Execute(const Order& order, RespWriter& reply) {
   const TrashOnExit free_places(trash_, places);
   const std::vector<Bytes> none;
   const bool writes = (order.command->flags & kRedisWrites) != 0;
+  MemoryAccount::Charge waiting(service_.shared().memory);
   std::optional<RedisWaits::Waiter> waiter;
   if ((order.command->flags & kRedisBlocks) != 0) {
+    if (const Status room = waiting.Set(BytesOf(order.words) + places.size() * kAwaitedKeyBytes); !room.ok()) {
+      reply.Error(RedisMemoryError(room).message());
+      return true;
+    }
     // BLMOVE and BRPOPLPUSH do not wait for their destination, and must not take a wakeup from those who do.
     const size_t awaited = (order.command->flags & kRedisPushes) != 0 ? 1 : places.size();
     waiter.emplace(service_.shared().waits, std::span(places).first(awaited), AwaitedType(*order.command));

@@ -82,6 +82,11 @@ bool RedisCommandSession::Listen(const Order& order, RespWriter& reply) {
       reply.Error("ERR the channel names of this client's subscriptions exceed the total size limit");
       return true;
     }
+    if (const Status room = leaves ? Status::Ok() : service_.shared().memory->CheckBuffer(names_bytes_); !room.ok()) {
+      Leave(by_pattern, name);
+      reply.Error("OOM " + Bytes(room.message()));
+      return true;
+    }
     answer(&name);
   }
   return true;

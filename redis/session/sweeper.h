@@ -1,55 +1,47 @@
 #pragma once
 
-#include <optional>
+#include <vector>
 
+#include "redis/data/dead_rows.h"
 #include "redis/data/redis_transaction.h"
-#include "runtime/base/random.h"
-#include "runtime/base/time.h"
+#include "redis/data/sweep_counts.h"
 #include "runtime/fiber/task.h"
 
 namespace orrery {
 
 class RedisService;
 
-/// Removes keys that have expired, and rows that belong to no collection any more: readers do not see either. All
-/// stores with a door share one walk over all databases; where it stands, and when it goes on, is a row among the data,
-/// so that who takes the next portion is decided by transactions. Owned by the service, which outlives it.
+/// Removes the dead rows (dead_rows.h) of a storage that only its service writes to. It reads all rows once, and then
+/// follows the commits. In a cluster, server/cleanup does this. Owned by the service, which outlives it.
 class RedisSweeper {
  public:
   explicit RedisSweeper(RedisService& service);
 
+  /// Does not suspend.
   void Start();
+  /// `changes`: of a transaction that has committed, or may have. May yield.
+  void OnCommit(const std::vector<KeyValue>& changes);
 
-  /// What one portion has done, and when the next is due, in milliseconds since 1970.
-  struct Portion {
-    size_t removed = 0;
-    uint64_t next_ms = 0;
-    uint64_t now_ms = 0;
-    size_t foreign = 0;  ///< Rows that are not Redis data. They are left alone.
-    Bytes first_foreign;
-    /// Not empty: much was removed, and its taker goes on at once. This is the shared row as it has left it.
-    Bytes claim;
-  };
-  /// Takes the next portion if it is due, or if nobody has taken one since the portion that made `claim`. Suspends.
-  Result<Portion> Take(RedisTransaction& transaction, ByteView claim = {}) const;
+  const RedisSweepCounts& counts() const { return counts_; }
 
  private:
-  /// The key whose places the walk has come to.
-  struct Key {
-    Bytes place;
-    std::optional<RedisRecord> record;  ///< nullopt: there is none, or it has just been removed.
-    bool foreign = false;               ///< Its record is invalid, so nothing is known about its rows.
+  struct Portion {
+    KeySpan visited;
+    size_t rows = 0;
+    std::vector<Bytes> dead = {};
+    size_t removed = 0;
   };
 
   void Run();
-  void Report(const Portion& portion);
-  /// Removes what nobody sees of `rows`. Returns where the walk goes on: behind them, or behind the members that
-  /// follow.
-  Result<Bytes> Sweep(RedisTransaction& transaction, const std::vector<KeyValue>& rows, Portion& portion) const;
+  Result<Portion> Sweep(RedisTransaction& transaction, const Bytes& from);
+  /// Reads some of `span`, and moves the end of `portion` behind that.
+  Status Visit(RedisTransaction& transaction, const KeySpan& span, Portion& portion);
 
   RedisService& service_;
-  Random random_;
-  Instant next_warning_ = Instant::Min();
+  uint64_t seen_ms_ = 0;  ///< The start of its latest transaction.
+  DueRanges due_;
+  RedisWriteWatch writes_;
+  RedisSweepCounts counts_;
   Task sweeping_;
 };
 

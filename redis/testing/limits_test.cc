@@ -193,7 +193,7 @@ TEST_CASE("Redis sweeper: foreign rows are skipped, kept and counted") {
     MetricsText metrics;
     rig.service.WriteMetrics(metrics);
     const std::string text = std::move(metrics).Take();
-    CHECK(text.find("orrery_redis_sweep_foreign_rows_total 6\n") != std::string::npos);
+    CHECK(text.find("orrery_redis_sweep_foreign_rows_total 5\n") != std::string::npos);
     CHECK(text.find("orrery_redis_sweep_removed_rows_total 1\n") != std::string::npos);
   });
 }

@@ -31,7 +31,7 @@ TEST_CASE("Redis: ZADD NX leaves a member alone before it looks at the sum") {
 TEST_CASE("Redis: the sweeper does not pause between portions of expired keys") {
   WithRedis(RedisBackend::kEmbedded, [](const RedisRig& rig) {
     rig.Ask({"EVAL", "for i = 1, 6000 do redis.call('set', 'page' .. i, 1, 'ex', 1) end", "0"});
-    const uint64_t& removed = rig.service.shared().counts.sweep_removed_rows;
+    const uint64_t& removed = rig.service.shared().sweeps->removed_rows;
     while (removed == 0) rig.runtime.scheduler.SleepFor(milliseconds(100));
     rig.runtime.scheduler.SleepFor(milliseconds(400));
     CHECK(removed == 6000);

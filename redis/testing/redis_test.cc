@@ -163,8 +163,8 @@ TEST_CASE("Redis: what has expired is swept, and so are members that have lost t
     }
     redis.Sleep(minutes(12));
   });
-  // "old" with its one member, two strings, and where the sweeper stands.
-  CHECK(stored.size() == 5);
+  // "old" with its one member, and two strings.
+  CHECK(stored.size() == 4);
 }
 
 TEST_CASE("Redis: many who count at once lose nothing") {

@@ -24,4 +24,11 @@ inline void TuneAllocator([[maybe_unused]] uint64_t memory_bytes = 0) {
 #endif
 }
 
+/// Returns the free pages of all arenas to the kernel. Blocks for a time that grows with their number.
+inline void TrimAllocator() {
+#if defined(__GLIBC__)
+  malloc_trim(0);
+#endif
+}
+
 }  // namespace orrery

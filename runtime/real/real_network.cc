@@ -426,7 +426,8 @@ void RealNetwork::OnAccepted(const boost::system::error_code& error, tcp::socket
   }
   if (connections_ >= options_.connections_max) {
     ++counters_.connections_over_limit;
-    WarnLimited("closed a new connection: " + std::to_string(connections_) + " are open");
+    WarnLimited("closed a new connection: " + std::to_string(connections_) +
+                " are open; a store accepts one for each 64 KiB of limits.memory_bytes, up to 20,000");
   } else {
     const auto connection = NewConnection();
     Watch(connection, options_.hello_timeout);

@@ -32,6 +32,7 @@
 #include "runtime/real/real_offload.h"
 #include "runtime/real/real_rocks_host.h"
 #include "runtime/real/real_stream.h"
+#include "runtime/real/resident_memory.h"
 #include "runtime/real/tls_stream.h"
 #include "runtime/real/turn_meter.h"
 
@@ -60,7 +61,11 @@ void WriteMemoryMetrics(MetricsText& text) {
 class RealExit final : public Process {
  public:
   RealExit(boost::asio::io_context& io, Clock& clock, const TurnMeter& turns, const CertificateWatch& certificates)
-      : io_(io), clock_(clock), turns_(turns), certificates_(certificates) {}
+      : Process([this] { return resident_.Measure(memory().limit()); }),
+        io_(io),
+        clock_(clock),
+        turns_(turns),
+        certificates_(certificates) {}
 
   void Exit(Status reason) override {
     {
@@ -92,6 +97,7 @@ class RealExit final : public Process {
   const TurnMeter& turns_;
   const CertificateWatch& certificates_;
   CpuProfiler profiler_;
+  ResidentMemory resident_;
   mutable std::mutex mutex_;
   std::optional<Status> reason_;
   std::atomic<bool> ended_ = false;

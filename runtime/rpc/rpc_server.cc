@@ -83,7 +83,8 @@ Responder::Responder(Responder&& other) noexcept
       id_(other.id_),
       stats_(other.stats_),
       came_(other.came_),
-      deferred_(other.deferred_) {
+      deferred_(other.deferred_),
+      charge_(std::move(other.charge_)) {
   other.link_ = nullptr;
 }
 
@@ -96,6 +97,7 @@ Responder& Responder::operator=(Responder&& other) noexcept {
   stats_ = other.stats_;
   came_ = other.came_;
   deferred_ = other.deferred_;
+  charge_ = std::move(other.charge_);
   return *this;
 }
 
@@ -121,6 +123,7 @@ void Responder::Complete(RpcReply reply) {
 
 void Responder::Forget() {
   const std::shared_ptr<Link> link = std::exchange(link_, nullptr);
+  charge_.Clear();
   if (!deferred_) return;
   if (--link->deferred == 0) link->idle.NotifyAll();
 }
@@ -242,8 +245,15 @@ void RpcServer::OnRequest(Endpoint from, const RpcRequestFrame& frame, Bytes mes
       return link_->Send(from, frame.id, RpcReply(std::move(refused)));
     }
   }
+  MemoryAccount::Charge charge(IsClientNode(from.node) ? options_.memory : nullptr);
+  if (Status refused = charge.Set(message.size()); !refused.ok()) {
+    ++link_->counts.busy;
+    ORRERY_PROBE(transport_.environment().probes, "rpc.server.no_memory");
+    return link_->Send(from, frame.id, RpcReply(std::move(refused)));
+  }
   const bool deferred = service->deferred != nullptr;
   Responder responder(link_, from, frame.id, service->stats, deferred);
+  responder.charge_ = std::move(charge);
   const RpcCallId id = frame.id;
   const size_t payload_size = frame.payload.size();
   message.erase(0, message.size() - payload_size);  // `frame` has lost its views.

@@ -7,6 +7,7 @@
 #include <memory>
 #include <set>
 
+#include "runtime/base/memory_account.h"
 #include "runtime/base/metrics.h"
 #include "runtime/fiber/task_group.h"
 #include "runtime/rpc/rpc_frame.h"
@@ -35,6 +36,9 @@ struct RpcServerOptions {
   std::set<RpcMethod> store_methods = {};
   /// Sees every admitted request before its handler does; an error is the answer. Does not suspend. May be empty.
   std::function<Status(const RpcContext& context, ByteView request)> authorize = nullptr;
+  /// Is charged for each request of a client until its answer; kBusy if it refuses. What another store asks is charged
+  /// there. May be null; outlives all responders.
+  MemoryAccount* memory = nullptr;
 };
 
 /// Never reset.
@@ -84,6 +88,7 @@ class Responder {
   RpcMethodStats* stats_ = nullptr;  ///< Lives with the link.
   Instant came_;
   bool deferred_ = false;
+  MemoryAccount::Charge charge_;
 };
 
 /// Answers other nodes. A request may arrive more than once (the Network may duplicate across connection epochs),

@@ -87,12 +87,12 @@ Status StoreProtocols::ServeRedisClients() {
                                          },
                                      .reply_bytes_max = config_.options.reply_bytes_max,
                                      .input_bytes_max = config_.options.buffer_bytes_max,
-                                     .memory_bytes = config_.options.memory_bytes,
                                      .requests = &redis_requests_,
                                      .slow_log = &services_.controls().slow_log,
                                      .coordination = services_.redis_coordination(),
                                      .authority = data_.access(),
-                                     .stalls = &services_.stalls()});
+                                     .stalls = &services_.stalls(),
+                                     .sweeps = services_.cleanup().redis_counts()});
   services_.metrics().Add([this](MetricsText& text) { redis_->WriteMetrics(text); });
   const auto has_quorum = [&pd](Deadline deadline) {
     return pd.Ask(PdMethod::kTimestamps, EncodePd(TakeRequest()), deadline).ok();

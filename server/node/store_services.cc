@@ -5,6 +5,7 @@
 #include "runtime/clock.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/log.h"
+#include "runtime/process.h"
 #include "runtime/runtime.h"
 #include "server/store/lease_settings_check.h"
 #include "server/store/raw/read_budget.h"
@@ -42,10 +43,10 @@ StoreServices::StoreServices(StoreData& data, RpcTransport& transport)
       regions_(data.store(), data.time(), data.pd_leader()),
       raw_parts_(MakeRawParts()),
       raw_(raw_parts_),
-      sweeper_(raw_parts_),
       admin_(config_, data.store(), gate_, disk_),
       server_(transport, MakeServerOptions()),
       driver_(MakeDriver()),
+      cleanup_(data, client_, pd()),
       transactions_(MakeTransactionParts(StartRegions())) {
   if (has_cluster_methods()) ServeBackups();
   FollowAccessPolicy();
@@ -60,6 +61,11 @@ Metrics StoreServices::MakeMetrics() {
   metrics.Add([this](MetricsText& text) {
     text.Counter("orrery_stalls_total", "Times that the store was paused or cut off, and dropped waiting requests.");
     text.Add(stalls_.stalls());
+    text.Gauge("orrery_request_memory_bytes", "Memory that requests of all protocols are charged.");
+    text.Add(runtime_.process.memory().charged());
+    text.Counter("orrery_memory_refusals_total", "Requests and connections that limits.memory_bytes refused.");
+    text.Add(runtime_.process.memory().refusals());
+    cleanup_.WriteMetrics(text);
   });
   if (const AccessControl* access = data_.access()) {
     metrics.Add([access](MetricsText& text) {
@@ -97,6 +103,7 @@ RpcServerOptions StoreServices::MakeServerOptions() {
   options.reading_methods = {StoreMethod::kRawGet,       StoreMethod::kRawBatchGet, StoreMethod::kRawScan,
                              StoreMethod::kRawBatchScan, StoreMethod::kKvGet,       StoreMethod::kKvBatchGet,
                              StoreMethod::kKvScan,       StoreMethod::kCoprocessor};
+  options.memory = &runtime_.process.memory();
   options.store_methods = MethodsBetweenStores();
   options.authorize = std::bind_front(&StoreServices::AdmitRequest, this);
   return options;
@@ -139,7 +146,6 @@ StoreServices::RegionsStarted StoreServices::StartRegions() {
   }
   if (driver_) driver_->RegisterAt(server_);
   data_.Start(*this);
-  sweeper_.Start();
   if (driver_) {
     driver_->Start();
   } else {
@@ -163,6 +169,7 @@ Transactions::Parts StoreServices::MakeTransactionParts(RegionsStarted) {
           .pd_leader = data_.pd_leader(),
           .drivers = hint ? hint->members : std::vector<StoreId>(),
           .versions_kept = config_.placement.versions_kept,
+          .garbage = cleanup_.garbage(),
           .tikv_clients = config_.doors.contains(kPdDoor) || config_.doors.contains(kPdV2Door),
           .metrics = &metrics_,
           .access = data_.access()};

@@ -8,12 +8,12 @@
 #include "runtime/rpc/rpc_client.h"
 #include "runtime/rpc/rpc_server.h"
 #include "runtime/slow_log.h"
+#include "server/cleanup/store_cleanup.h"
 #include "server/node/store_data.h"
 #include "server/store/admin_service.h"
 #include "server/store/backup/backup_service.h"
 #include "server/store/maintenance_service.h"
 #include "server/store/process_service.h"
-#include "server/store/raw/expiry_sweeper.h"
 #include "server/store/raw/raw_service.h"
 #include "server/store/region_service.h"
 #include "server/store/request_controls.h"
@@ -44,6 +44,7 @@ class StoreServices final : private StoreData::Listener {
   const MajorityClock& clocks() const { return clocks_; }
   DiskWatch& disk() { return disk_; }
   StallWatch& stalls() { return stalls_; }
+  StoreCleanup& cleanup() { return cleanup_; }
   RawService& raw() { return raw_; }
   TxnService& transactions() { return transactions_.service(); }
   RequestControls controls();
@@ -89,11 +90,11 @@ class StoreServices final : private StoreData::Listener {
   RegionService regions_;
   const RawReader::Parts raw_parts_;
   RawService raw_;
-  ExpirySweeper sweeper_;
   AdminService admin_;
   RpcServer server_;
   std::optional<DriverPlacement> driver_;  ///< There is this or the next.
   std::optional<StaticPlacement> static_placement_;
+  StoreCleanup cleanup_;
   Transactions transactions_;
   std::optional<BackupService> backups_;
   std::optional<RedisCoordination> redis_coordination_;

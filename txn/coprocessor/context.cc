@@ -23,14 +23,16 @@ constexpr uint64_t kWarningsMax = 64;
 
 }  // namespace
 
-Context::Context(uint64_t flags, uint64_t warnings_max, size_t memory_max, SqlSession session)
+Context::Context(uint64_t flags, uint64_t warnings_max, size_t memory_max, SqlSession session, MemoryAccount* account)
     : session_(std::move(session)),
       flags_(flags),
       ignores_truncation_((flags & kIgnoreTruncation) != 0),
       warns_of_truncation_((flags & kTruncationAsWarning) != 0),
       in_select_((flags & kInSelect) != 0),
       warnings_max_(warnings_max == 0 ? kWarningsMax : std::min<uint64_t>(warnings_max, UINT16_MAX)),
-      memory_left_(memory_max) {}
+      memory_max_(memory_max),
+      memory_left_(memory_max),
+      charge_(account) {}
 
 Status Context::Fail(SqlError code, std::string text) {
   failed_ = true;
@@ -69,7 +71,8 @@ bool Context::subtracts_signed() const {
 
 Status Context::CheckMemory(size_t bytes) {
   if (bytes > memory_left_) return Fail(SqlError::kOutOfMemory, "Out of memory: the request keeps too many rows");
-  return Status::Ok();
+  const Status room = charge_.Set(std::max(charge_.bytes(), memory_max_ - memory_left_ + bytes));
+  return room.ok() ? room : Fail(SqlError::kOutOfMemory, "Out of memory: " + std::string(room.message()));
 }
 
 Status Context::TakeMemory(size_t bytes) {

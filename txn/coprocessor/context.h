@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "runtime/base/bytes.h"
+#include "runtime/base/memory_account.h"
 #include "runtime/base/status.h"
 #include "txn/coprocessor/sql_time.h"
 
@@ -36,7 +37,9 @@ struct SqlSession {
 class Context {
  public:
   /// `flags` as tipb::DAGRequest has them. `warnings_max`: no more are kept; 0: the usual number.
-  Context(uint64_t flags, uint64_t warnings_max, size_t memory_max, SqlSession session = {});
+  /// `account` is charged the most that was taken. It may be null, and outlives this.
+  Context(uint64_t flags, uint64_t warnings_max, size_t memory_max, SqlSession session = {},
+          MemoryAccount* account = nullptr);
 
   /// Ends the request with an error of SQL's. The status says the same.
   Status Fail(SqlError code, std::string text);
@@ -75,7 +78,9 @@ class Context {
   bool warns_of_truncation_;
   bool in_select_;
   size_t warnings_max_;
+  size_t memory_max_;
   size_t memory_left_;
+  MemoryAccount::Charge charge_;
   std::vector<SqlMessage> warnings_;
   std::deque<Bytes> computed_;
   uint64_t warning_count_ = 0;

@@ -132,7 +132,7 @@ Result<tipb::DAGRequest*> ParseDag(ByteView data, google::protobuf::Arena& arena
 }
 
 Result<tipb::SelectResponse> RunDag(const tipb::DAGRequest& request, const OpenPairs& open, size_t memory_max,
-                                    uint64_t rows_max) {
+                                    uint64_t rows_max, MemoryAccount* account) {
   ORRERY_RETURN_IF_ERROR(CheckSupported(request));
   if (request.executors().empty()) return Status(StatusCode::kInvalidArgument, "a request without executors");
   if (request.executors_size() > kExecutorsMax) {
@@ -143,7 +143,7 @@ Result<tipb::SelectResponse> RunDag(const tipb::DAGRequest& request, const OpenP
                      .sql_mode = request.sql_mode()};
   if (request.has_div_precision_increment())
     session.div_precision_increment = static_cast<int>(request.div_precision_increment());
-  Context context(request.flags(), request.max_warning_count(), memory_max, std::move(session));
+  Context context(request.flags(), request.max_warning_count(), memory_max, std::move(session), account);
   ORRERY_ASSIGN_OR_RETURN(std::unique_ptr<Executor> last, Scan(request, open));
   for (int i = 1; i < request.executors_size(); ++i) {
     ORRERY_ASSIGN_OR_RETURN(last, Append(std::move(last), request.executors(i), context));

@@ -24,6 +24,7 @@ bool InPages(const tipb::DAGRequest& request);
 /// know how far they came. kInvalidArgument: it makes no sense, or asks for something that is not there; other errors
 /// as the pairs have them.
 Result<tipb::SelectResponse> RunDag(const tipb::DAGRequest& request, const OpenPairs& open,
-                                    size_t memory_max = kRequestMemoryMax, uint64_t rows_max = 0);
+                                    size_t memory_max = kRequestMemoryMax, uint64_t rows_max = 0,
+                                    MemoryAccount* account = nullptr);
 
 }  // namespace orrery::cop

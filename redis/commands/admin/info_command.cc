@@ -59,14 +59,14 @@ std::string PersistenceSection(RedisCall& call) {
 }
 
 std::string StatsSection(RedisCall& call) {
+  const RedisSweepCounts sweeps = call.shared.sweeps == nullptr ? RedisSweepCounts() : *call.shared.sweeps;
   const RedisCounts& counts = call.shared.counts;
   return fmt::format(
       "total_connections_received:{}\r\ntotal_commands_processed:{}\r\nevicted_keys:0\r\nkeyspace_hits:{}\r\n"
       "keyspace_misses:{}\r\npubsub_channels:{}\r\npubsub_patterns:{}\r\n"
       "sweep_removed_rows:{}\r\nsweep_foreign_rows:{}\r\nsweep_failures:{}\r\n",
       counts.connections, counts.commands, counts.hits, counts.misses, call.shared.channels.channels().size(),
-      call.shared.channels.patterns().size(), counts.sweep_removed_rows, counts.sweep_foreign_rows,
-      counts.sweep_failures);
+      call.shared.channels.patterns().size(), sweeps.removed_rows, sweeps.foreign_rows, sweeps.failures);
 }
 
 std::string CommandsSection(RedisCall& call) {

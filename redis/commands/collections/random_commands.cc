@@ -56,7 +56,7 @@ Status Choose(RedisCall& call, RedisType type, std::string_view values) {
     call.reply.Null();
   }
   for (const size_t index : drawn.order) {
-    if (call.reply.full()) return RedisReplyTooLarge();
+    if (call.reply.full()) return RedisReplyTooLarge(call.reply);
     TellOne(call, *found, wish, drawn.rows[index], type == RedisType::kSortedSet);
   }
   return Status::Ok();

@@ -90,7 +90,7 @@ Status ReplyPendingFields(RespWriter& reply, RedisGroup& group, RedisConsumer* c
   ORRERY_RETURN_IF_ERROR(group.VisitPending({.limit = count}, consumer, kRedisRowsPerRead, list));
   reply.Bulk("pending");
   ORRERY_RETURN_IF_ERROR(items.MoveTo(reply));
-  return reply.full() ? RedisReplyTooLarge() : Status::Ok();
+  return reply.full() ? RedisReplyTooLarge(reply) : Status::Ok();
 }
 
 Status ReplyFullGroup(RedisCall& call, RedisStream& stream, RedisGroup& group, uint32_t count) {

@@ -66,13 +66,14 @@ RespWriter& RedisReplyItems::AddStream(ByteView key) {
 }
 
 Status RedisReplyItems::MoveTo(RespWriter& reply, bool as_map) {
-  const bool fits = !full();
-  if (fits) {
+  Status fits = full() ? RedisReplyTooLarge(items_) : Status::Ok();
+  if (fits.ok() && reply.memory() != nullptr) fits = RedisMemoryError(reply.memory()->CheckBuffer(items_.size()));
+  if (fits.ok()) {
     as_map ? reply.Map(count_) : reply.Array(count_);
     reply.Append(items_, 0, items_.size());
   }
   items_.Clear();
-  return fits ? Status::Ok() : RedisReplyTooLarge();
+  return fits;
 }
 
 Status FinishStreamRead(RedisCall& call, const RedisStreamRead& read, RedisReplyItems& streams) {

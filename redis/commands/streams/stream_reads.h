@@ -24,7 +24,10 @@ Result<RedisStreamRead> ParseStreamRead(const RedisCall& call);
 class RedisReplyItems {
  public:
   /// They are written in the protocol of `reply`.
-  explicit RedisReplyItems(const RespWriter& reply) { items_.set_protocol(reply.protocol()); }
+  explicit RedisReplyItems(const RespWriter& reply) {
+    items_.set_protocol(reply.protocol());
+    items_.Watch(reply.memory());
+  }
 
   /// Where to write one more item.
   RespWriter& Add();

@@ -32,6 +32,7 @@ Status Set(RedisCall& call) {
   call.reply.Integer(was ? 1 : 0);
   const bool grows = record.value.size() <= index / kByteBits;
   if (was == bit && !grows) return Status::Ok();  // Filters set most of their bits again and again.
+  ORRERY_RETURN_IF_ERROR(call.transaction.Hold(index / kByteBits + 1));
   if (grows) record.value.resize(index / kByteBits + 1);
   SetBitAt(record.value, index, bit);
   return call.PutString(call.Place(1), std::move(record));
@@ -119,6 +120,7 @@ Status Combine(RedisCall& call) {
   for (size_t i = 3; i < call.size(); ++i) {
     ORRERY_ASSIGN_OR_RETURN(const std::optional<RedisRecord> record, call.Find(i, RedisType::kString));
     const ByteView value = record ? ByteView(record->value) : ByteView();
+    ORRERY_RETURN_IF_ERROR(call.transaction.Hold(value.size()));
     if (i == 3) result.assign(value.size(), all || inverts ? '\xff' : '\0');  // NOT is XOR with ones.
     size = std::max(size, value.size());
     // Zeros follow the result, too, so that a short source costs little.

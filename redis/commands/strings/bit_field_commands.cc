@@ -133,9 +133,9 @@ Status Run(RedisCall& call) {
   ORRERY_ASSIGN_OR_RETURN(const std::vector<Order> orders, ParseOrders(call));
   const bool only_reads = call.command.name == "bitfield_ro";
   for (const Order& order : orders) {
-    if (only_reads && order.kind != Order::Kind::kGet) {
-      return RedisError("ERR BITFIELD_RO only supports the GET subcommand");
-    }
+    if (order.kind == Order::Kind::kGet) continue;
+    if (only_reads) return RedisError("ERR BITFIELD_RO only supports the GET subcommand");
+    ORRERY_RETURN_IF_ERROR(call.transaction.Hold(order.field.offset / 8));
   }
   ORRERY_ASSIGN_OR_RETURN(std::optional<RedisRecord> old, call.Find(1, RedisType::kString));
   RedisRecord record = std::move(old).value_or(RedisRecord());

@@ -126,7 +126,7 @@ Status GetMany(RedisCall& call) {
   const TrashOnExit free_records(call.trash(), records);
   call.reply.Array(places.size());
   for (const Bytes& place : places) {
-    if (call.reply.full()) return RedisReplyTooLarge();
+    if (call.reply.full()) return RedisReplyTooLarge(call.reply);
     const auto found = records.find(place);
     const bool told = found != records.end() && found->second.type == RedisType::kString;
     told ? call.reply.Bulk(found->second.value) : call.reply.Null();
@@ -198,6 +198,7 @@ Status SetRange(RedisCall& call) {
       return RedisError("ERR string exceeds maximum allowed size (proto-max-bulk-len)");
     }
     const auto begin = static_cast<size_t>(*offset);
+    ORRERY_RETURN_IF_ERROR(call.transaction.Hold(begin + piece.size()));
     if (record.value.size() < begin + piece.size()) record.value.resize(begin + piece.size());
     record.value.replace(begin, piece.size(), piece);
   }

@@ -60,14 +60,9 @@ Status AddVersion(const BackupRow& row, const RowKeyParts& parts, const Fence& f
   return Status::Ok();
 }
 
-struct IngestedRows {
-  std::vector<RowChange> rows;
-  uint64_t first_expiry_s = UINT64_MAX;
-};
-
 /// Suspends.
-Result<IngestedRows> RowsToIngest(ByteView block, const Region& region, const Fence& fence) {
-  IngestedRows ingested;
+Result<std::vector<RowChange>> RowsToIngest(ByteView block, const Region& region, const Fence& fence) {
+  std::vector<RowChange> ingested;
   BackupRowReader reader(block);
   size_t count = 0;
   while (const std::optional<BackupRow> row = reader.Next()) {
@@ -77,9 +72,8 @@ Result<IngestedRows> RowsToIngest(ByteView block, const Region& region, const Fe
     if (!Covers(fence, row->key, row->key)) return InvalidIngest("a key is outside the job's ranges");
     if (!region.Contains(row->key))
       return Status(StatusCode::kEpochNotMatch, ToString(region) + " does not hold one of the keys");
-    ORRERY_RETURN_IF_ERROR(parts->mode == KeyMode::kRaw ? AddRawRow(*row, *parts, ingested.rows)
-                                                        : AddVersion(*row, *parts, fence, ingested.rows));
-    if (row->expires_ms != 0) ingested.first_expiry_s = std::min(ingested.first_expiry_s, row->expires_ms / 1000);
+    ORRERY_RETURN_IF_ERROR(parts->mode == KeyMode::kRaw ? AddRawRow(*row, *parts, ingested)
+                                                        : AddVersion(*row, *parts, fence, ingested));
     YieldAfterWork(WorkOfBytes(row->value->size()));
   }
   if (!reader.status().ok()) return InvalidIngest("the rows are truncated");
@@ -123,20 +117,17 @@ Status BackupService::Ingest(const backuppb::IngestRequest& request, Deadline de
   // First, so that a deposed leader's old fences refuse nothing for good.
   ORRERY_RETURN_IF_ERROR(ReadPresent(request.context(), deadline).status());
   ORRERY_ASSIGN_OR_RETURN(txn::Turn turn, BeginTurn(request.context(), deadline));
-  const RegionId region(request.context().region_id());
   ORRERY_ASSIGN_OR_RETURN(const Fence fence, FenceOf(turn.snapshot(), request.job()));
   ORRERY_ASSIGN_OR_RETURN(const Peer* const peer, FindAddressed(parts_.store, request.context()));
   ORRERY_RETURN_IF_ERROR(parts_.controls.space.CheckWrite(*peer, true));
   ORRERY_ASSIGN_OR_RETURN([[maybe_unused]] const Admission::Ticket ticket,
                           parts_.controls.admission.Admit(request.rows().size()));
-  ORRERY_ASSIGN_OR_RETURN(const IngestedRows ingested, RowsToIngest(request.rows(), turn.snapshot().region(), fence));
-  const Status applied = turn.ApplyForJob(fence, FencePhase::kFilling, ingested.rows);
+  ORRERY_ASSIGN_OR_RETURN(const std::vector<RowChange> ingested,
+                          RowsToIngest(request.rows(), turn.snapshot().region(), fence));
+  const Status applied = turn.ApplyForJob(fence, FencePhase::kFilling, ingested);
   if (applied.code() == StatusCode::kConflict) ORRERY_PROBE(parts_.runtime.probes, "server.backup.late_ingest");
   ORRERY_RETURN_IF_ERROR(applied);
   ORRERY_PROBE(parts_.runtime.probes, "server.backup.ingested");
-  if (const Result<RegionWrites*> writes = parts_.raw.Find(region); writes.ok()) {
-    writes.value()->NoteExpiry(ingested.first_expiry_s);
-  }
   return Status::Ok();
 }
 

@@ -16,8 +16,8 @@
 namespace orrery {
 
 RawReader::RawReader(const Parts& parts)
-    : point_budget_(parts.read_bytes_max),
-      range_budget_(parts.read_bytes_max),
+    : point_budget_(parts.read_bytes_max, &parts.runtime.process.memory()),
+      range_budget_(parts.read_bytes_max, &parts.runtime.process.memory()),
       parts_(parts),
       fibers_(parts.runtime.domain, "slow reads", parts.slow_reads_max) {}
 

@@ -2,6 +2,7 @@
 
 #include <cstddef>
 
+#include "runtime/base/memory_account.h"
 #include "runtime/base/status.h"
 #include "runtime/base/time.h"
 #include "runtime/fiber/mutex.h"
@@ -10,20 +11,21 @@
 namespace orrery {
 
 /// Bounds the bytes that reads in progress hold. A read's size is known only afterwards, so each reserves as much as
-/// recent ones needed. One read at a time may exceed the budget; it never waits, so the others cannot deadlock.
-/// Must outlive its tickets.
+/// recent ones needed. One read at a time may exceed the budget, as far as the memory account lets it; it never waits,
+/// so the others cannot deadlock. Must outlive its tickets.
 class ReadBudget {
  public:
   /// At most this many reads run at once, however small the recent ones were.
   static constexpr size_t kReadsMax = 32;
 
-  /// Requires: `bytes_max` >= kReadsMax.
-  explicit ReadBudget(size_t bytes_max) : bytes_max_(bytes_max), expected_bytes_(bytes_max / 8), free_(bytes_max) {}
+  /// Requires: `bytes_max` >= kReadsMax. `memory` may be null, and outlives it.
+  explicit ReadBudget(size_t bytes_max, MemoryAccount* memory = nullptr)
+      : memory_(memory), bytes_max_(bytes_max), expected_bytes_(bytes_max / 8), free_(bytes_max) {}
 
   /// One read, in one fiber. Gives its bytes back when it is destroyed. Errors are kBusy: the deadline has passed.
   class Ticket {
    public:
-    Ticket(ReadBudget& budget, Deadline deadline) : budget_(budget), deadline_(deadline) {}
+    Ticket(ReadBudget& budget, Deadline deadline) : budget_(budget), deadline_(deadline), charge_(budget.memory_) {}
     ~Ticket();
     Ticket(const Ticket&) = delete;
     Ticket& operator=(const Ticket&) = delete;
@@ -31,6 +33,7 @@ class ReadBudget {
     /// Call once, before reading. Suspends while the budget is used up.
     Status Begin();
     /// The read is about to hold `bytes` in all. Suspends if that exceeds the budget while another read does.
+    /// kInvalidArgument, which clients do not retry: the store lacks the memory.
     Status Grow(size_t bytes);
     /// The read has ended with `bytes`, which it hands on at once. Does not suspend.
     void Finish(size_t bytes) { bytes_ = bytes; }
@@ -38,6 +41,7 @@ class ReadBudget {
    private:
     ReadBudget& budget_;
     Deadline deadline_;
+    MemoryAccount::Charge charge_;
     size_t reserved_bytes_ = 0;
     size_t bytes_ = 0;
     bool exceeds_ = false;
@@ -46,6 +50,7 @@ class ReadBudget {
   size_t reserved_bytes() const { return bytes_max_ - free_.available(); }
 
  private:
+  MemoryAccount* memory_;
   size_t bytes_max_;
   size_t expected_bytes_;  ///< The largest recent read; it fades by an eighth with each smaller one.
   Semaphore free_;

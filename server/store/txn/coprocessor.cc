@@ -3,6 +3,7 @@
 #include "runtime/clock.h"
 #include "runtime/fiber/long_work.h"
 #include "runtime/fiber/scheduler.h"
+#include "runtime/process.h"
 #include "runtime/runtime.h"
 #include "server/store/txn/txn_service.h"
 #include "txn/coprocessor/analyze.h"
@@ -18,6 +19,7 @@ namespace {
 constexpr uint64_t kRowsInTurn = 256;
 /// So much may a request keep where the simulator wants it to end for lack of memory.
 constexpr size_t kScarceMemory = 1024;
+constexpr size_t kScanBufferBytes = size_t{256} << 10;
 constexpr size_t kWorkOfOpeningRange = 10;
 
 /// Takes the chunks out of `answer`, yielding between them: concatenated messages parse as one.
@@ -58,12 +60,14 @@ class TxnService::RegionPairs final : public cop::PairSource {
   };
   RegionPairs(const Parts& parts, bool reverse)
       : parts_(parts),
+        reading_(&parts.runtime.process.memory()),
         reverse_(reverse),
         rows_in_turn_(parts.runtime.probes.Buggify("server.txn.coprocessor_pauses", 0.5) ? 3 : kRowsInTurn) {
     parts_.progress.reverse = reverse;
   }
 
   Result<std::optional<cop::StoredPair>> Next() override {
+    if (rows_ == 0) ORRERY_RETURN_IF_ERROR(reading_.Set(kScanBufferBytes));
     if (++rows_ % rows_in_turn_ == 0) {
       parts_.runtime.scheduler.Yield();
       if (parts_.call.deadline.PassedAt(parts_.runtime.clock.Now())) {
@@ -87,6 +91,7 @@ class TxnService::RegionPairs final : public cop::PairSource {
         parts_.lock = ToProto(*row->lock, row->row_key, parts_.call.keys);
         return Status(StatusCode::kConflict, "a key is locked");
       }
+      ORRERY_RETURN_IF_ERROR(reading_.Set(std::max(reading_.bytes(), row->value.size())));
       parts_.progress.last_row = std::move(row->row_key);
       return std::optional(
           cop::StoredPair{.key = parts_.call.keys.ClientKey(parts_.progress.last_row), .value = std::move(row->value)});
@@ -105,6 +110,7 @@ class TxnService::RegionPairs final : public cop::PairSource {
   }
 
   Parts parts_;
+  MemoryAccount::Charge reading_;  ///< For what its scan has read ahead, or for its largest value.
   bool reverse_;
   uint64_t rows_in_turn_;
   size_t next_ = 0;
@@ -188,7 +194,8 @@ Status TxnService::ComputeDag(const tipb::DAGRequest& request, const cop::OpenPa
                               coprocessor::Response& response) {
   const bool scarce = runtime_.probes.Buggify("server.txn.coprocessor_memory", 0.05);
   ORRERY_ASSIGN_OR_RETURN(tipb::SelectResponse answer,
-                          cop::RunDag(request, open, scarce ? kScarceMemory : cop::kRequestMemoryMax, rows_max));
+                          cop::RunDag(request, open, scarce ? kScarceMemory : cop::kRequestMemoryMax, rows_max,
+                                      &runtime_.process.memory()));
   response.set_data(SerializeByChunk(answer));
   // Some clients only look here. The field must be UTF-8, and the message may quote any bytes.
   if (answer.has_error()) {

@@ -78,6 +78,7 @@ void GarbageCollector::Run() {
     const Result<Bytes> answer = parts_.pd.Ask(TxnDriverMethod::kGarbage, Encode(Report()), Soon());
     const Result<GarbageOrders> orders = answer.ok() ? DecodeGarbageOrders(*answer) : answer.status();
     if (!orders.ok() || orders->safe == Timestamp()) continue;
+    parts_.index.OnRemovable(orders->removable);
     std::map<RegionId, std::string> blockers;
     for (const auto& [region, led] : parts_.leaders.led()) {
       const Status collected = Collect(region, *led, *orders);
@@ -146,8 +147,9 @@ Status GarbageCollector::Collect(RegionId region, const txn::Led& led, const Gar
   // Nothing new, and everything was swept already.
   const bool clean = led.knows_reads && progress.swept != Timestamp() && led.newest_version <= progress.swept;
   if (!clean) {
+    const KeySpan keys{.begin = led.leadership->region().begin, .end = led.leadership->region().end};
     ORRERY_RETURN_IF_ERROR(txn::EnterRemoval(parts_.leaders, region, orders.removable, Soon()));
-    ORRERY_RETURN_IF_ERROR(Sweep(region));
+    ORRERY_RETURN_IF_ERROR(Sweep(region, keys, progress.swept));
   }
   if (same()) progress.swept = orders.removable;
   return Status::Ok();
@@ -204,10 +206,15 @@ Status GarbageCollector::ResolveBatch(const std::vector<txn::OldLock>& locks) {
   return first_error;
 }
 
-Status GarbageCollector::Sweep(RegionId region) {
+Status GarbageCollector::Sweep(RegionId region, const KeySpan& keys, Timestamp swept) {
   ORRERY_PROBE(parts_.runtime.probes, "server.garbage.swept");
-  txn::GarbageCursor from;
+  txn::GarbageCursor from{.row_key = keys.begin, .from = Timestamp()};
   do {
+    if (from.from == Timestamp()) {
+      std::optional<Bytes> candidate = parts_.index.FirstCandidate(from.row_key, keys.end, swept);
+      if (!candidate) break;
+      from.row_key = *std::move(candidate);
+    }
     ORRERY_ASSIGN_OR_RETURN(from, txn::RemoveSomeGarbage(parts_.leaders, region, from, Soon()));
   } while (!from.row_key.empty());
   return Status::Ok();

@@ -8,7 +8,9 @@
 #include "client/txn/lock_resolver.h"
 #include "client/txn/region_caller.h"
 #include "runtime/base/key_range_map.h"
+#include "runtime/base/key_span.h"
 #include "runtime/fiber/task.h"
+#include "server/store/txn/garbage_index.h"
 #include "txn/garbage.h"
 #include "txn/leaders.h"
 
@@ -25,6 +27,7 @@ class GarbageCollector {
     RpcClient& rpc;
     std::vector<StoreId> stores;  ///< Who knows where keys are.
     Duration retention;           ///< A short one makes the collector run more often.
+    GarbageIndex& index;
   };
 
   explicit GarbageCollector(const Parts& parts);
@@ -48,7 +51,7 @@ class GarbageCollector {
   Status Resolve(RegionId region, Timestamp safe);
   Status ResolveBatch(const std::vector<txn::OldLock>& locks);
   void ReportBlockers(std::map<RegionId, std::string> blockers);
-  Status Sweep(RegionId region);
+  Status Sweep(RegionId region, const KeySpan& keys, Timestamp swept);
   Deadline Soon() const;
 
   Parts parts_;

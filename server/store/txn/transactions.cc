@@ -53,7 +53,8 @@ Transactions::Transactions(const Parts& parts) {
                                            .pd = *parts.pd,
                                            .rpc = *parts.rpc,
                                            .stores = parts.drivers,
-                                           .retention = parts.versions_kept});
+                                           .retention = parts.versions_kept,
+                                           .index = parts.garbage});
   garbage_->Start();
   if (parts.metrics == nullptr) return;
   parts.metrics->Add([this](MetricsText& text) {

@@ -31,6 +31,7 @@ class Transactions {
     PdLeader* pd_leader;           ///< Null, too, if its replicas are elsewhere.
     std::vector<StoreId> drivers;  ///< Whose processes hold the placement driver.
     Duration versions_kept;
+    GarbageIndex& garbage;
     bool tikv_clients = false;   ///< Whether this process offers the placement driver to transactional TiKV clients.
     Metrics* metrics = nullptr;  ///< Gets the metrics of garbage collection. May be null.
     const AccessControl* access = nullptr;  ///< Null: access control is off.

@@ -46,7 +46,7 @@ TxnService::TxnService(const Parts& parts)
       deadlocks_(parts.runtime, parts.waits),
       commands_(parts.runtime, parts.leaders, deadlocks_),
       given_(parts.runtime, parts.time, parts.get_timestamp),
-      read_budget_(parts.read_bytes_max),
+      read_budget_(parts.read_bytes_max, &parts.runtime.process.memory()),
       requests_(parts.runtime.domain, "transactional requests", parts.requests_max) {}
 
 template <class Request, class Response>

@@ -1,0 +1,131 @@
+#include "redis/data/dead_rows.h"
+
+#include <vector>
+
+#include "api/txn_value.h"
+#include "redis/data/redis_transaction.h"
+#include "runtime/fiber/fiber.h"
+
+namespace orrery {
+namespace {
+
+using Role = RedisRowJudge::Verdict::Role;
+
+/// The type, CHANGED and EXPIRES.
+constexpr size_t kStringHeadBytes = 17;
+
+}  // namespace
+
+KeySpan RedisDataSpan() {
+  return {.begin = RedisDatabase(0), .end = kRedisSweepKey};
+}
+
+std::optional<ByteView> RedisRecordPlace(ByteView row) {
+  const std::optional<RedisPlaceParts> parts = ParseRedisPlace(row);
+  if (!parts) return std::nullopt;
+  const ByteView rest = parts->rest;
+  const bool is_member = rest.size() > sizeof(uint64_t) && (rest.front() == kRedisRow || rest.front() == kRedisScore);
+  return rest.empty() || is_member ? std::optional(row.substr(0, row.size() - rest.size())) : std::nullopt;
+}
+
+ByteView RedisRecordHead(ByteView record) {
+  return record.starts_with(static_cast<char>(RedisType::kString)) ? record.substr(0, kStringHeadBytes) : record;
+}
+
+void RedisRowJudge::Enter(ByteView place, std::optional<ByteView> record) {
+  place_ = place;
+  record_.reset();
+  is_invalid_ = false;
+  if (!record) return;
+  Result<RedisRecord> decoded = DecodeRedisRecord(RedisRecordHead(*record));
+  is_invalid_ = !decoded.ok();
+  if (decoded.ok()) record_ = std::move(decoded).value();
+}
+
+Result<RedisRowJudge::Verdict> RedisRowJudge::Judge(ByteView row, ByteView value, ReadRecord read) {
+  const std::optional<ByteView> place = RedisRecordPlace(row);
+  const bool is_record = place == row;
+  if (is_record) {
+    Enter(row, value);
+  } else if (place && *place != place_) {
+    ORRERY_ASSIGN_OR_RETURN(const std::optional<Bytes> record, read(Bytes(*place)));
+    Enter(*place, record);
+  }
+  if (!place || is_invalid_) return Verdict{.end = Bytes(row) + '\0'};
+  if (record_) {
+    const bool is_collection = record_->type != RedisType::kString;
+    const uint64_t expires_ms = record_->expires_ms == 0 ? DueRanges::kNever : record_->expires_ms;
+    if (is_record) {
+      return Verdict{.role = Role::kRecord,
+                     .dead_at_ms = expires_ms,
+                     .end = BehindRedisKey(place_),
+                     .is_of_collection = is_collection,
+                     .is_new = !is_collection || record_->incarnation == record_->changed};
+    }
+    const char kind = row[place_.size()];
+    if (is_collection && NumberOf(row.substr(place_.size() + 1)) == record_->incarnation) {
+      return Verdict{.role = Role::kMember,
+                     .dead_at_ms = expires_ms,
+                     .end = RedisRows(place_, record_->incarnation + 1, kind),
+                     .is_of_collection = true};
+    }
+  }
+  return Verdict{.role = Role::kMember,
+                 .dead_at_ms = 0,
+                 .end = SpanOfPrefix(row.substr(0, place_.size() + 1 + sizeof(uint64_t))).end};
+}
+
+void RedisWriteWatch::OnPut(RedisRowJudge& judge, ByteView row, ByteView value) {
+  const NoSuspendScope whole("writes are watched within their turn");
+  // Commands write a member with its record. One that comes alone, as from a restore, may be an orphan.
+  const auto unknown = [](const Bytes&) { return Result<std::optional<Bytes>>(std::optional<Bytes>()); };
+  const RedisRowJudge::Verdict verdict = judge.Judge(row, value, unknown).value();
+  if (verdict.is_new) OnReplaced(row);
+  if (verdict.role == Role::kMember && verdict.is_of_collection) return;
+  OnRead(row, verdict);
+  // A foreign row is visited once, to be counted.
+  const uint64_t due_ms = verdict.role == Role::kForeign ? 0 : verdict.dead_at_ms;
+  if (due_ms != DueRanges::kNever) due_.Note(SpanOf(row, verdict.end), due_ms);
+}
+
+void RedisWriteWatch::OnReplaced(ByteView place) {
+  const KeySpan key = SpanOfKey(place);
+  if (collections_.FirstNoted(key) || due_.IsUnread(key)) due_.Note(key, 0);
+}
+
+void RedisWriteWatch::OnRead(ByteView row, const RedisRowJudge::Verdict& verdict) {
+  // The members of an invalid record become orphans when it is removed.
+  if (!verdict.is_of_collection && verdict.role != Role::kForeign) return;
+  if (const std::optional<ByteView> place = RedisRecordPlace(row)) {
+    collections_.NoteAt(SpanOfKey(*place), DueRanges::kNever);
+  }
+}
+
+Result<size_t> EraseDeadRedisRows(RedisTransaction& transaction, std::span<const Bytes> rows) {
+  ORRERY_ASSIGN_OR_RETURN(const uint64_t now_ms, transaction.NowMs());
+  transaction.AllowOnFullDisk();
+  std::vector<Bytes> places;
+  for (const Bytes& row : rows) {
+    const std::optional<ByteView> place = RedisRecordPlace(row);
+    if (place && (places.empty() || places.back() != *place)) places.emplace_back(*place);
+  }
+  ORRERY_ASSIGN_OR_RETURN(const auto records, transaction.GetHeads(places));
+  const auto read = [&records](const Bytes& place) -> Result<std::optional<Bytes>> {
+    const auto found = records.find(place);
+    return found == records.end() ? std::nullopt : std::optional(found->second);
+  };
+  RedisRowJudge judge;
+  size_t erased = 0;
+  for (const Bytes& row : rows) {
+    const auto record = records.find(row);
+    if (record == records.end() && RedisRecordPlace(row) == row) continue;
+    const ByteView value = record == records.end() ? ByteView() : record->second;
+    ORRERY_ASSIGN_OR_RETURN(const RedisRowJudge::Verdict verdict, judge.Judge(row, value, read));
+    if (verdict.dead_at_ms > now_ms) continue;
+    ORRERY_RETURN_IF_ERROR(transaction.EraseRow(row));
+    ++erased;
+  }
+  return erased;
+}
+
+}  // namespace orrery

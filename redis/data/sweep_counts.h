@@ -1,0 +1,25 @@
+#pragma once
+
+#include <cstdint>
+
+#include "runtime/base/bytes.h"
+#include "runtime/base/time.h"
+
+namespace orrery {
+
+class MetricsText;
+struct Runtime;
+
+/// What the removal of dead Redis rows has done in this process. Nothing suspends.
+struct RedisSweepCounts {
+  /// Counts a row under the Redis prefix that is not Redis data, and warns of one a minute.
+  void CountForeign(Runtime& runtime, ByteView row);
+  void WriteMetrics(MetricsText& text) const;
+
+  uint64_t removed_rows = 0;
+  uint64_t foreign_rows = 0;  ///< Counted again on each visit.
+  uint64_t failures = 0;
+  Instant next_warning = Instant::Min();
+};
+
+}  // namespace orrery

@@ -1,0 +1,66 @@
+#pragma once
+
+#include <map>
+#include <optional>
+#include <utility>
+
+#include "runtime/base/span_set.h"
+
+namespace orrery {
+
+/// Which keys need a visit of some background work, and when: a timing wheel whose slots are sets of keys. Its memory
+/// is bounded. It never forgets a key; when it is full, it adds keys between those of one slot. Times are milliseconds
+/// since 1970. Spans need an upper end, and must not begin with the byte 0xff. Nothing suspends.
+///
+///   Note...  ->  a slot  ->  Advance  ->  ready  ->  Finish
+///
+/// One worker calls Advance and Finish, so what is noted during its visit to a key is never finished by that visit.
+class DueRanges {
+ public:
+  /// Two special slots.
+  static constexpr uint64_t kUnread = 0;
+  static constexpr uint64_t kNever = UINT64_MAX;
+
+  /// Ready from `due_ms` on, later by up to two seconds or an eighth of the wait: so visits to a slot find many keys
+  /// due. Before the first Advance it is NoteUnread.
+  void Note(const KeySpan& span, uint64_t due_ms);
+  /// Ready at `slot_ms`, or earlier if there are too many slots.
+  void NoteAt(const KeySpan& span, uint64_t slot_ms);
+  /// Nobody knows when these keys are due. They are ready at once, and their visitor notes what it finds.
+  void NoteUnread(const KeySpan& span) { NoteAt(span, kUnread); }
+
+  /// Makes the slots up to `now_ms` ready. The time never goes back.
+  void Advance(uint64_t now_ms);
+  uint64_t now_ms() const { return now_ms_; }
+  const SpanSet& ready() const { return ready_; }
+  /// Whether some of `span` was noted as unread, and is not finished.
+  bool IsUnread(const KeySpan& span) const;
+  /// `span` was visited, and is no longer ready.
+  void Finish(const KeySpan& span);
+
+  /// The first key in `within` that is ready, unread, or in a slot from `first_ms` to `last_ms`.
+  std::optional<Bytes> FirstNoted(const KeySpan& within, uint64_t first_ms = 0, uint64_t last_ms = kNever) const;
+
+  /// A few short spans that contain all keys which are noted and not finished. It changes rarely, so that it can be
+  /// stored with the writes that cause notes.
+  const SpanSet& outline() const { return outline_; }
+  bool TakeOutlineChange() { return std::exchange(outline_changed_, false); }
+  /// Shrinks the outline to what is noted now. It then grows at most a few dozen times until the next call.
+  void ShrinkOutline();
+
+ private:
+  void WidenOutline(const KeySpan& span);
+  void FitSlots();
+
+  uint64_t now_ms_ = 0;
+  std::map<uint64_t, SpanSet> slots_;
+  size_t slot_bytes_ = 0;
+  SpanSet ready_;
+  SpanSet unread_;  ///< Of the ready keys.
+  SpanSet outline_;
+  size_t widenings_ = 0;       ///< Since ShrinkOutline.
+  bool has_finished_ = false;  ///< Likewise.
+  bool outline_changed_ = false;
+};
+
+}  // namespace orrery

@@ -1,0 +1,111 @@
+#include <doctest/doctest.h>
+#include <fmt/format.h>
+#include <bitset>
+
+#include "runtime/base/due_ranges.h"
+#include "runtime/base/random.h"
+
+namespace orrery {
+namespace {
+
+KeySpan NumberSpan(uint64_t begin, uint64_t end) {
+  return {.begin = fmt::format("k{:07}", begin), .end = fmt::format("k{:07}", end)};
+}
+
+KeySpan NumberKey(uint64_t number) {
+  return SpanOfPrefix(fmt::format("k{:07}.", number));
+}
+
+TEST_CASE("SpanSet: it agrees with a set of keys, and coarsening only adds") {
+  constexpr size_t kKeys = 60;
+  Random random(1);
+  SpanSet set;
+  std::bitset<kKeys> keys;
+  for (int step = 0; step < 2000; ++step) {
+    const uint64_t begin = random.Below(kKeys - 5);
+    const uint64_t end = begin + 1 + random.Below(5);
+    const bool adds = random.Chance(0.5);
+    adds ? set.Add(NumberSpan(begin, end)) : set.Remove(NumberSpan(begin, end));
+    for (uint64_t key = begin; key < end; ++key) keys[key] = adds;
+    REQUIRE(set.spans().size() == (keys & ~(keys << 1)).count());
+    SpanSet coarse = set;
+    coarse.Coarsen();
+    REQUIRE(coarse.spans().size() == (set.spans().size() + 1) / 2);
+    for (uint64_t key = 0; key < kKeys; ++key) {
+      const KeySpan span = NumberSpan(key, key + 1);
+      REQUIRE(set.Covers(span) == keys.test(key));
+      REQUIRE((set.FirstIn(span) == (keys.test(key) ? std::optional(span) : std::nullopt)));
+      REQUIRE((coarse.Covers(span) || !keys.test(key)));
+    }
+    coarse.Remove(NumberSpan(0, kKeys));
+    REQUIRE(coarse.bytes() == 0);
+  }
+}
+
+TEST_CASE("DueRanges: a key is ready never early, and late by at most an eighth of its wait") {
+  constexpr uint64_t kNow = 1'700'000'000'123;
+  for (uint64_t wait = 1; wait < kNow; wait *= 3) {
+    DueRanges due;
+    due.Advance(kNow);
+    due.Note(NumberKey(1), kNow + wait);
+    due.Advance(kNow + wait - 1);
+    CHECK(due.ready().spans().empty());
+    due.Advance(kNow + wait + std::max<uint64_t>(2048, wait / 8));
+    CHECK(due.ready().Covers(NumberKey(1)));
+    CHECK_FALSE(due.IsUnread(NumberKey(1)));
+  }
+}
+
+TEST_CASE("DueRanges: what is noted during a visit outlasts it, and the outline follows") {
+  DueRanges due;
+  due.Note(NumberKey(1), 900'000);
+  CHECK(due.IsUnread(NumberKey(1)));
+  due.Advance(1000);
+  CHECK(due.IsUnread(NumberKey(1)));
+  due.Note(NumberKey(1), 0);
+  due.Finish(NumberKey(1));
+  CHECK_FALSE(due.IsUnread(NumberKey(1)));
+  due.ShrinkOutline();
+  CHECK(due.outline().Covers(NumberKey(1)));
+  CHECK(due.TakeOutlineChange());
+  due.Advance(5000);
+  CHECK(due.ready().Covers(NumberKey(1)));
+  due.Finish(NumberKey(1));
+  due.ShrinkOutline();
+  CHECK(due.outline().spans().empty());
+  CHECK(due.TakeOutlineChange());
+}
+
+TEST_CASE("DueRanges: too many keys cost precision within their prefix, and none is lost") {
+  constexpr uint64_t kKeys = 50'000;
+  DueRanges due;
+  due.Advance(1);
+  due.Note(SpanOfPrefix("z"), 10);
+  int outline_changes = 0;
+  for (uint64_t key = 0; key < kKeys; ++key) {
+    due.Note(NumberKey(key * 7919 % kKeys), 10);
+    outline_changes += due.TakeOutlineChange() ? 1 : 0;
+  }
+  CHECK(outline_changes <= 32);
+  due.ShrinkOutline();
+  CHECK(due.outline().spans().size() <= 64);
+  due.Advance(5000);
+  CHECK(due.ready().bytes() < size_t{2} << 20);
+  const SpanSet* const sets[] = {&due.ready(), &due.outline()};
+  for (const SpanSet* const set : sets) {
+    CHECK_FALSE(set->FirstIn(SpanOfPrefix("m")).has_value());
+    for (uint64_t key = 0; key < kKeys; ++key) REQUIRE(set->Covers(NumberKey(key)));
+  }
+}
+
+TEST_CASE("DueRanges: beyond the number of slots, keys are ready earlier") {
+  DueRanges due;
+  for (uint64_t slot = 1; slot <= 2000; ++slot) due.NoteAt(NumberKey(slot), slot);
+  CHECK((due.FirstNoted(SpanOfPrefix("k"), 7, 9) == NumberKey(7).begin));
+  CHECK_FALSE(due.FirstNoted(NumberKey(10), 7, 9).has_value());
+  due.Advance(1024);
+  CHECK(due.ready().spans().size() == 2000);
+}
+
+}  // namespace
+}  // namespace orrery

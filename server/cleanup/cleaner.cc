@@ -1,0 +1,149 @@
+#include "server/cleanup/cleaner.h"
+
+#include <algorithm>
+
+#include "raft/region/store.h"
+#include "runtime/base/probe.h"
+#include "runtime/clock.h"
+#include "runtime/fiber/domain.h"
+#include "runtime/fiber/long_work.h"
+#include "runtime/fiber/scheduler.h"
+#include "runtime/log.h"
+#include "runtime/runtime.h"
+
+namespace orrery {
+namespace {
+
+constexpr Duration kCleanupRound = seconds(2);
+constexpr Duration kOutlineInterval = seconds(10);
+constexpr Duration kAfterCleanupError = seconds(5);
+/// Single failures are normal while leaders change.
+constexpr uint32_t kCleanupFailuresPerWarning = 12;
+/// If less than this part of a portion was due, a pause follows that is so many times as long as reading it took.
+constexpr size_t kPoorYieldPart = 8;
+constexpr int kPausePerReading = 3;
+
+bool HasRows(const Peer* peer) {
+  return peer != nullptr && peer->region_id() != kPdRegion && peer->initialised() && !peer->installing() &&
+         !peer->stopped() && !peer->frozen();
+}
+
+}  // namespace
+
+Cleaner::Cleaner(Runtime& runtime, Store& store, CleanupTask& task) : runtime_(runtime), store_(store), task_(task) {
+  running_ = runtime_.domain.Spawn({"cleanup", Hash64(task.name())}, [this] { Run(); });
+}
+
+Duration Cleaner::backlog() const {
+  Duration longest{};
+  for (const auto& [region, pass] : passes_) longest = std::max(longest, runtime_.clock.Now() - pass.began);
+  return longest;
+}
+
+void Cleaner::Run() {
+  for (Instant next_outline = Instant::Min();;) {
+    const Instant next_round = runtime_.clock.Now() + kCleanupRound;
+    if (const uint64_t now_ms = task_.NowMs(); now_ms != 0) {
+      task_.due().Advance(now_ms);
+      BeginPasses();
+      // Legal: it only reads.
+      if (runtime_.probes.Buggify("server.cleanup.audit", 0.5)) Audit();
+    }
+    while (ContinuePasses() && runtime_.clock.Now() < next_round) runtime_.scheduler.Yield();
+    if (runtime_.clock.Now() >= next_outline) {
+      next_outline = runtime_.clock.Now() + kOutlineInterval;
+      task_.due().ShrinkOutline();
+      if (DueRanges* const notes = task_.remembered()) notes->ShrinkOutline();
+    }
+    runtime_.scheduler.SleepUntil(next_round);
+  }
+}
+
+void Cleaner::BeginPasses() {
+  for (const auto& [region, peer] : store_.peers()) {
+    if (!HasRows(peer.get())) continue;
+    const std::optional<KeySpan> keys = task_.ScopeIn(peer->region().begin, peer->region().end);
+    if (!keys) continue;
+    task_.OnReplica(*keys);
+    if (task_.due().ready().FirstIn(*keys)) passes_.try_emplace(region, Pass{.began = runtime_.clock.Now()});
+  }
+}
+
+bool Cleaner::ContinuePasses() {
+  bool has_worked = false;
+  for (auto at = passes_.begin(); at != passes_.end();) {
+    const RegionId region = at->first;
+    Pass& pass = at->second;
+    const bool may_work = runtime_.clock.Now() >= pass.not_before;
+    const Result<bool> goes_on = may_work ? Clean(region, pass) : Result<bool>(true);
+    has_worked |= may_work;
+    if (!goes_on.ok()) {
+      pass.not_before = runtime_.clock.Now() + kAfterCleanupError;
+      const LogLevel level = ++pass.failures % kCleanupFailuresPerWarning == 0 ? LogLevel::kWarn : LogLevel::kDebug;
+      ORRERY_LOG(runtime_.log, level, "cleanup", "cannot clean up region {} ({}): {}", region.value(), name(),
+                 goes_on.status().ToString());
+    }
+    at = goes_on.ok() && !*goes_on ? passes_.erase(at) : std::next(at);
+  }
+  return has_worked;
+}
+
+void Cleaner::Audit() {
+  const auto is_in_scope = [this](const auto& replica) {
+    const Peer* const peer = replica.second.get();
+    return HasRows(peer) && task_.scope().Overlaps(peer->region().begin, peer->region().end);
+  };
+  const auto next = std::find_if(store_.peers().upper_bound(audited_), store_.peers().end(), is_in_scope);
+  audited_ = next == store_.peers().end() ? RegionId() : next->first;
+  if (!audited_.valid()) return;
+  const RegionSnapshot state = next->second->Snapshot();
+  const DueRanges notes = task_.due();
+  const std::optional<KeySpan> keys = task_.ScopeIn(state.region().begin, state.region().end);
+  CleanupPortion portion{.state = state};
+  if (!keys || !task_.Read(*keys, portion).ok()) return;
+  for (const CleanupPortion::Finding& finding : portion.findings) {
+    ORRERY_PROBE(runtime_.probes, "server.cleanup.audited");
+    ORRERY_ASSERT_THAT(notes.FirstNoted(SpanOfPrefix(finding.span.begin)) == finding.span.begin,
+                       fmt::format("cleanup ({}) has forgotten the row {}", name(), Printable(finding.span.begin)));
+  }
+}
+
+Result<bool> Cleaner::Clean(RegionId region, Pass& pass) {
+  Peer* const peer = store_.Find(region);
+  if (!HasRows(peer)) return false;
+  const bool is_leader = peer->is_leader();
+  const RegionSnapshot state = peer->Snapshot();
+  std::optional<KeySpan> rest = task_.ScopeIn(std::max(state.region().begin, pass.from), state.region().end);
+  if (!rest || rest->empty()) return false;
+  KeySpan visited{.begin = rest->begin, .end = rest->end};
+  DueRanges& due = task_.due();
+  CleanupPortion portion{.state = state};
+  const Instant began = runtime_.clock.Now();
+  while (const std::optional<KeySpan> span = due.ready().FirstIn(*rest)) {
+    if (portion.is_full()) {
+      visited.end = rest->begin;
+      break;
+    }
+    ORRERY_ASSIGN_OR_RETURN(rest->begin, task_.Read(*span, portion));
+    ORRERY_ASSERT(span->begin < rest->begin && rest->begin <= span->end);
+    ++portion.weight;
+  }
+  const Duration reading = runtime_.clock.Now() - began;
+  read_rows_ += portion.rows;
+  std::vector<Bytes> rows;
+  for (const CleanupPortion::Finding& finding : portion.findings) {
+    task_.NoteAgain(finding, due.IsUnread(finding.span));
+    // A restore may have closed it.
+    if (finding.due_ms <= due.now_ms() && state.CheckOpen(finding.span.begin).ok()) rows.push_back(finding.span.begin);
+    YieldAfterWork();
+  }
+  const bool is_poor = rows.size() * kPoorYieldPart < portion.rows;
+  if (is_leader && !rows.empty()) ORRERY_RETURN_IF_ERROR(task_.Remove(state, std::move(rows)));
+  ORRERY_PROBE(runtime_.probes, "server.cleanup.portion");
+  due.Finish(visited);
+  pass.from = visited.end;
+  if (is_poor) runtime_.scheduler.SleepFor(std::min(reading * kPausePerReading, kCleanupRound));
+  return visited.end < rest->end;
+}
+
+}  // namespace orrery

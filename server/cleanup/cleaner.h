@@ -1,0 +1,55 @@
+#pragma once
+
+#include <map>
+#include <optional>
+
+#include "runtime/base/time.h"
+#include "runtime/fiber/task.h"
+#include "server/cleanup/cleanup_task.h"
+
+namespace orrery {
+
+class Store;
+struct Runtime;
+
+/// Does one cleanup task on one store, in a fiber of its own. Every replica reads its keys that are due, in portions,
+/// and the leader removes what it finds. So a new leader knows all that the old one did, and reads nothing for being
+/// new.
+class Cleaner {
+ public:
+  /// Starts. The arguments outlive it. Does not suspend.
+  Cleaner(Runtime& runtime, Store& store, CleanupTask& task);
+
+  const char* name() const { return task_.name(); }
+  /// How long the oldest unfinished pass over a region has been waiting or running.
+  Duration backlog() const;
+  uint64_t read_rows() const { return read_rows_; }
+
+ private:
+  /// Over the keys of one region that are ready.
+  struct Pass {
+    Instant began;
+    Bytes from = {};
+    Instant not_before = Instant::Min();
+    uint32_t failures = 0;
+  };
+
+  void Run();
+  void BeginPasses();
+  /// One portion of each pass. False if none could go on.
+  bool ContinuePasses();
+  /// For simulations: asserts that what a portion of the next region will need is noted.
+  void Audit();
+  /// False once the pass is over.
+  Result<bool> Clean(RegionId region, Pass& pass);
+
+  Runtime& runtime_;
+  Store& store_;
+  CleanupTask& task_;
+  std::map<RegionId, Pass> passes_;
+  RegionId audited_;
+  uint64_t read_rows_ = 0;
+  Task running_;
+};
+
+}  // namespace orrery

@@ -1,0 +1,36 @@
+#pragma once
+
+#include <vector>
+
+#include "server/cleanup/cleanup_task.h"
+#include "storage/row_observer.h"
+
+namespace orrery {
+
+/// Shows cleanup tasks the rows that enter a store's engine, on leaders and followers alike, and carries the outlines
+/// of their notes across restarts:
+///
+///   summary := { name:length-prefixed due:outline remembered:outline }
+///   outline := count:varint { begin:length-prefixed end:length-prefixed }
+///
+/// A task that a summary does not name has to read all of its rows once. Nothing suspends.
+class CleanupFeed final : private RowObserver {
+ public:
+  /// The engine and the tasks outlive it. Requires: nobody writes rows of regions after its destruction.
+  CleanupFeed(Engine& engine, std::vector<CleanupTask*> tasks);
+  ~CleanupFeed() { engine_.Observe(nullptr); }
+  CleanupFeed(const CleanupFeed&) = delete;
+  CleanupFeed& operator=(const CleanupFeed&) = delete;
+
+ private:
+  void OnWrite(const WriteBatch& batch) override;
+  void OnImport(const KeyRange& range) override;
+  std::optional<Bytes> TakeSummary() override;
+
+  Engine& engine_;
+  std::vector<CleanupTask*> tasks_;
+  std::vector<std::vector<WriteBatch::Change>> puts_;  ///< By task. Reused for their memory.
+  bool has_summarized_ = false;
+};
+
+}  // namespace orrery

@@ -1,0 +1,47 @@
+#include "server/cleanup/cleanup_task.h"
+
+#include <algorithm>
+
+#include "runtime/base/tunable_size.h"
+#include "runtime/fiber/long_work.h"
+
+namespace orrery {
+namespace {
+
+constexpr TunableSize kPortionWeight("size.server.cleanup.rows", 1024);
+constexpr size_t kBytesPerWeight = 2048;
+constexpr uint64_t kCheckAgainMs = 30'000;
+
+}  // namespace
+
+std::unique_ptr<EngineIterator> CleanupPortion::Scan(ColumnFamily family, const KeySpan& span) const {
+  std::unique_ptr<EngineIterator> row = state.Scan(family, span.begin, span.end);
+  row->BypassCache();
+  row->SeekToFirst();
+  return row;
+}
+
+void CleanupPortion::Count(size_t bytes) {
+  ++rows;
+  weight += 1 + bytes / kBytesPerWeight;
+  YieldAfterWork(1 + WorkOfBytes(bytes));
+}
+
+bool CleanupPortion::is_full() const {
+  return kPortionWeight.ReachedBy(weight);
+}
+
+void CleanupTask::NoteAgain(const CleanupPortion::Finding& finding, bool was_unread) {
+  if (finding.due_ms <= due_.now_ms()) {
+    due_.Note(finding.span, due_.now_ms() + kCheckAgainMs);
+  } else if (was_unread) {
+    due_.Note(finding.span, finding.due_ms);
+  }
+}
+
+std::optional<KeySpan> CleanupTask::ScopeIn(const Bytes& begin, const Bytes& end) const {
+  if (!scope_.Overlaps(begin, end)) return std::nullopt;
+  return KeySpan{.begin = std::max(begin, scope_.begin), .end = end.empty() ? scope_.end : std::min(end, scope_.end)};
+}
+
+}  // namespace orrery

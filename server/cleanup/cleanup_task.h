@@ -1,0 +1,70 @@
+#pragma once
+
+#include <span>
+#include <vector>
+
+#include "raft/region/region_snapshot.h"
+#include "runtime/base/due_ranges.h"
+#include "storage/write_batch.h"
+
+namespace orrery {
+
+/// What one portion of cleanup has read in one state of a region.
+struct CleanupPortion {
+  /// Keys that need work at some time. The first of them is a row.
+  struct Finding {
+    KeySpan span;
+    uint64_t due_ms = 0;
+  };
+
+  /// Stands at the first row of `span`, and bypasses the block cache. Suspends.
+  std::unique_ptr<EngineIterator> Scan(ColumnFamily family, const KeySpan& span) const;
+  /// Counts a row of so many bytes. May yield.
+  void Count(size_t bytes);
+  /// Whether it has read enough. Never before its first row.
+  bool is_full() const;
+
+  const RegionSnapshot& state;
+  std::vector<Finding> findings = {};  ///< In key order.
+  size_t rows = 0;
+  size_t weight = 0;  ///< Large rows count several times.
+};
+
+/// One kind of rows that become useless with time, as the Cleaner needs to know it. Keys are row keys, and times are
+/// milliseconds since 1970. Functions suspend only where that is stated.
+class CleanupTask {
+ public:
+  /// `name` is a literal, which is stored and labels metrics. `scope` holds all of its rows.
+  CleanupTask(const char* name, KeySpan scope) : name_(name), scope_(std::move(scope)) {}
+  virtual ~CleanupTask() = default;
+
+  /// What is due by then may go. 0: it is not known yet.
+  virtual uint64_t NowMs() = 0;
+  /// Notes in due() what these rows of its scope, which are written together, will need.
+  virtual void OnPuts(std::span<const WriteBatch::Change> puts) = 0;
+  /// Called in each round with the part of its scope that a replica holds.
+  virtual void OnReplica(const KeySpan& /*keys*/) {}
+  /// Reads `span` until the portion is full. Returns where it has stopped: after the span's beginning, and at most at
+  /// its end. Errors of the engine. Suspends.
+  virtual Result<Bytes> Read(const KeySpan& span, CleanupPortion& portion) = 0;
+  /// Notes a finding whose span is about to be finished. By default what is due is checked again a while later, because
+  /// no replica can know that a removal will succeed, and the rest only if it was unread.
+  virtual void NoteAgain(const CleanupPortion::Finding& finding, bool was_unread);
+  /// On the region's leader: removes those of `rows` that are still due. Suspends.
+  virtual Status Remove(const RegionSnapshot& state, std::vector<Bytes> rows) = 0;
+  /// Keys that it remembers across restarts although they are never due. May be null.
+  virtual DueRanges* remembered() { return nullptr; }
+
+  const char* name() const { return name_; }
+  const KeySpan& scope() const { return scope_; }
+  /// The part of its scope within [begin, end); nothing if there is none. An empty `end` is "no upper end".
+  std::optional<KeySpan> ScopeIn(const Bytes& begin, const Bytes& end) const;
+  DueRanges& due() { return due_; }
+
+ private:
+  const char* name_;
+  KeySpan scope_;
+  DueRanges due_;
+};
+
+}  // namespace orrery

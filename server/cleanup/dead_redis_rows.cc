@@ -1,0 +1,196 @@
+#include "server/cleanup/dead_redis_rows.h"
+
+#include <algorithm>
+
+#include "api/keys.h"
+#include "client/txn/region_caller.h"
+#include "kv/known_time.h"
+#include "redis/data/redis_transaction.h"
+#include "runtime/base/probe.h"
+#include "runtime/clock.h"
+#include "runtime/runtime.h"
+#include "txn/mvcc/records.h"
+#include "txn/mvcc/scan.h"
+#include "txn/mvcc/version_key.h"
+
+namespace orrery {
+namespace {
+
+constexpr Duration kRedisCleanupPatience = seconds(5);
+/// How often the members at the beginning of a region are compared with their record in another one.
+constexpr uint64_t kBorderCheckMs = 300'000;
+/// Beyond so many rows that do not matter, a seek is cheaper.
+constexpr int kStepsPerSeek = 16;
+/// Fewer rows are not divided after a conflict. They are checked again like any others.
+constexpr size_t kDividedRowsMin = 16;
+
+/// Of a row key, with or without a version. Empty if it is malformed.
+Bytes PlaceOfRow(ByteView row_key) {
+  Result<RowKeyParts> parts = ParseRowKey(row_key);
+  return parts.ok() ? std::move(parts->user_key) : Bytes();
+}
+
+bool IsRecordPlace(const Bytes& place) {
+  return RedisRecordPlace(place) == place;
+}
+
+void SkipTo(EngineIterator& row, const Bytes& key) {
+  for (int steps = 0; row.Valid() && row.key() < key; ++steps) steps < kStepsPerSeek ? row.Next() : row.Seek(key);
+}
+
+/// The head of the record that `put` has committed. Suspends.
+Result<Bytes> CommittedHead(ByteView row_key, const txn::CommitRecord& put, CleanupPortion& portion) {
+  if (put.value) return *put.value;
+  const auto row = portion.Scan(ColumnFamily::kData, SpanOfPrefix(txn::VersionKey(row_key, put.start)));
+  ORRERY_RETURN_IF_ERROR(row->status());
+  if (!row->Valid()) return Status(StatusCode::kCorruption, "the value of " + Printable(row_key) + " is missing");
+  portion.Count(row->value().size());
+  return Bytes(RedisRecordHead(row->value()));
+}
+
+}  // namespace
+
+DeadRedisRows::DeadRedisRows(Runtime& runtime, const KnownTime& time, std::unique_ptr<RedisStorage> storage)
+    : CleanupTask("redis", {.begin = TxnRow(RedisDataSpan().begin), .end = TxnRow(RedisDataSpan().end)}),
+      runtime_(runtime),
+      time_(time),
+      storage_(std::move(storage)),
+      writes_(due(), &TxnRow) {}
+
+uint64_t DeadRedisRows::NowMs() {
+  return time_.ms();
+}
+
+Deadline DeadRedisRows::Soon() const {
+  return Deadline::After(runtime_.clock.Now(), kRedisCleanupPatience);
+}
+
+void DeadRedisRows::OnPuts(std::span<const WriteBatch::Change> puts) {
+  RedisRowJudge committed;
+  RedisRowJudge prewritten;
+  for (const WriteBatch::Change& put : puts) {
+    const Bytes place = PlaceOfRow(put.key);
+    if (place.empty()) continue;
+    if (put.family == ColumnFamily::kData) {
+      // A long value, which its commit will not repeat.
+      if (IsRecordPlace(place)) writes_.OnPut(prewritten, place, put.value);
+      continue;
+    }
+    const Result<txn::CommitRecord> commit = txn::DecodeCommit(put.value);
+    if (!commit.ok() || !commit->changes()) continue;
+    if (!commit->value && IsRecordPlace(place)) {
+      writes_.OnReplaced(place);
+    } else if (commit->kind == txn::CommitKind::kPut) {
+      writes_.OnPut(committed, place, commit->value.value_or(Bytes()));
+    }
+  }
+}
+
+/// This store does not see the writes to a record that lies before the region.
+void DeadRedisRows::OnReplica(const KeySpan& keys) {
+  const Bytes first = PlaceOfRow(keys.begin);
+  const std::optional<RedisPlaceParts> parts = ParseRedisPlace(first);
+  if (!parts || parts->rest.empty()) return;
+  const Bytes end = BehindRedisKey(first.substr(0, first.size() - parts->rest.size()));
+  due().NoteAt(writes_.SpanOf(first, end), (due().now_ms() / kBorderCheckMs + 1) * kBorderCheckMs);
+}
+
+Result<std::optional<Bytes>> DeadRedisRows::ReadRecord(const RegionSnapshot& state, const Bytes& place) {
+  if (const Bytes row_key = TxnRow(place); state.region().Contains(row_key)) {
+    txn::ReadView newest{.at = txn::kNewest};
+    newest.minds_locks = false;
+    ORRERY_ASSIGN_OR_RETURN(const std::optional<txn::SeenRow> row, txn::ReadRow(state, newest, row_key));
+    return row ? std::optional(Bytes(RedisRecordHead(row->value))) : std::nullopt;
+  }
+  ORRERY_PROBE(runtime_.probes, "server.cleanup.record_elsewhere");
+  RedisTransaction transaction(*storage_, Soon());
+  ORRERY_RETURN_IF_ERROR(transaction.Start().status());
+  Result<std::optional<Bytes>> record = transaction.GetRow(place);
+  transaction.Release();
+  return record;
+}
+
+Result<Bytes> DeadRedisRows::Judge(RedisRowJudge& judge, const Bytes& place, ByteView value, CleanupPortion& portion) {
+  using Verdict = RedisRowJudge::Verdict;
+  const auto read = [&](const Bytes& record) { return ReadRecord(portion.state, record); };
+  ORRERY_ASSIGN_OR_RETURN(const Verdict verdict, judge.Judge(place, value, read));
+  writes_.OnRead(place, verdict);
+  if (verdict.role == Verdict::Role::kForeign) counts_.CountForeign(runtime_, place);
+  if (verdict.role == Verdict::Role::kMember && verdict.dead_at_ms > due().now_ms()) return TxnRow(verdict.end);
+  if (verdict.dead_at_ms != DueRanges::kNever) {
+    portion.findings.push_back({.span = writes_.SpanOf(place, verdict.end), .due_ms = verdict.dead_at_ms});
+  }
+  return TxnRow(place + '\0');
+}
+
+Result<Bytes> DeadRedisRows::Read(const KeySpan& span, CleanupPortion& portion) {
+  RedisRowJudge judge;
+  Bytes next = span.begin;
+  const std::unique_ptr<EngineIterator> row = portion.Scan(ColumnFamily::kWrite, span);
+  while (row->Valid() && (next == span.begin || !portion.is_full())) {
+    ORRERY_ASSIGN_OR_RETURN(const txn::VersionKeyParts version, txn::ParseVersionKey(row->key()));
+    ORRERY_ASSIGN_OR_RETURN(const txn::CommitRecord commit, txn::DecodeCommit(row->value()));
+    portion.Count(row->key().size());
+    if (!commit.changes()) {
+      row->Next();
+      continue;
+    }
+    next = SpanOfPrefix(version.row_key).end;
+    if (const Bytes place = PlaceOfRow(version.row_key); !place.empty() && commit.kind == txn::CommitKind::kPut) {
+      Bytes head;
+      if (IsRecordPlace(place)) {
+        ORRERY_ASSIGN_OR_RETURN(head, CommittedHead(version.row_key, commit, portion));
+      }
+      ORRERY_ASSIGN_OR_RETURN(next, Judge(judge, place, head, portion));
+    }
+    SkipTo(*row, next);
+  }
+  ORRERY_RETURN_IF_ERROR(row->status());
+  if (!row->Valid()) next = span.end;
+  ORRERY_RETURN_IF_ERROR(NoteLockedRecords({.begin = span.begin, .end = next}, portion));
+  return next;
+}
+
+/// Long records were noted when they were prewritten, so this visit may use up a note before its record is committed.
+Status DeadRedisRows::NoteLockedRecords(const KeySpan& span, const CleanupPortion& portion) {
+  const std::unique_ptr<EngineIterator> row = portion.Scan(ColumnFamily::kLock, span);
+  for (; row->Valid(); row->Next()) {
+    ORRERY_ASSIGN_OR_RETURN(const txn::LockRecord lock, txn::DecodeLock(row->value()));
+    const Bytes place = PlaceOfRow(row->key());
+    if (lock.kind != txn::LockKind::kPut || lock.value || !IsRecordPlace(place)) continue;
+    due().NoteUnread(writes_.SpanOf(place, BehindRedisKey(place)));
+  }
+  return row->status();
+}
+
+Status DeadRedisRows::Remove(const RegionSnapshot& /*state*/, std::vector<Bytes> rows) {
+  for (Bytes& row : rows) row = PlaceOfRow(row);
+  // Another client may have written longer keys than ours can.
+  std::erase_if(rows, [](const Bytes& place) { return place.size() > kKeyBytesMax; });
+  Status erased = rows.empty() ? Status::Ok() : Erase(rows);
+  if (!erased.ok()) ++counts_.failures;
+  return erased;
+}
+
+/// Expired keys are often written again just now, and one of them must not keep the others.
+Status DeadRedisRows::Erase(std::span<const Bytes> places) {
+  for (std::vector<std::span<const Bytes>> parts = {places}; !parts.empty();) {
+    const std::span<const Bytes> part = parts.back();
+    parts.pop_back();
+    RedisTransaction transaction(*storage_, Soon());
+    const Result<size_t> erased = EraseDeadRedisRows(transaction, part);
+    Status committed = erased.ok() ? transaction.Commit() : erased.status();
+    transaction.Release();
+    if (committed.ok()) {
+      counts_.removed_rows += *erased;
+      if (*erased > 0) ORRERY_PROBE(runtime_.probes, "redis.swept");
+    } else if (committed.code() != StatusCode::kConflict) {
+      return committed;
+    } else if (part.size() >= kDividedRowsMin) {
+      parts.insert(parts.end(), {part.subspan(part.size() / 2), part.first(part.size() / 2)});
+    }
+  }
+  return Status::Ok();
+}
+
+}  // namespace orrery

@@ -1,0 +1,46 @@
+#pragma once
+
+#include <memory>
+
+#include "redis/data/dead_rows.h"
+#include "redis/data/storage.h"
+#include "redis/data/sweep_counts.h"
+#include "server/cleanup/cleanup_task.h"
+
+namespace orrery {
+
+class KnownTime;
+struct Runtime;
+
+/// Expired Redis keys, and members without a collection. They are found in the replica's newest versions, whatever is
+/// locked, and removed by a transaction that judges them again.
+class DeadRedisRows final : public CleanupTask {
+ public:
+  /// The references outlive it.
+  DeadRedisRows(Runtime& runtime, const KnownTime& time, std::unique_ptr<RedisStorage> storage);
+
+  uint64_t NowMs() override;
+  void OnPuts(std::span<const WriteBatch::Change> puts) override;
+  void OnReplica(const KeySpan& keys) override;
+  Result<Bytes> Read(const KeySpan& span, CleanupPortion& portion) override;
+  Status Remove(const RegionSnapshot& state, std::vector<Bytes> rows) override;
+  DueRanges* remembered() override { return &writes_.collections(); }
+
+  const RedisSweepCounts& counts() const { return counts_; }
+
+ private:
+  /// Judges a row that exists. Returns the row key at which reading goes on.
+  Result<Bytes> Judge(RedisRowJudge& judge, const Bytes& place, ByteView value, CleanupPortion& portion);
+  Result<std::optional<Bytes>> ReadRecord(const RegionSnapshot& state, const Bytes& place);
+  Status NoteLockedRecords(const KeySpan& span, const CleanupPortion& portion);
+  Status Erase(std::span<const Bytes> places);
+  Deadline Soon() const;
+
+  Runtime& runtime_;
+  const KnownTime& time_;
+  std::unique_ptr<RedisStorage> storage_;
+  RedisWriteWatch writes_;
+  RedisSweepCounts counts_;
+};
+
+}  // namespace orrery

@@ -1,0 +1,153 @@
+#include <doctest/doctest.h>
+#include <fmt/format.h>
+
+#include "faults/cluster/client_host.h"
+#include "protocol/resp/redis_visit.h"
+#include "redis/cluster/door_name.h"
+#include "redis/data/layout.h"
+#include "server/node/store_data.h"
+#include "server/node_layers.h"
+#include "storage/store_directory.h"
+#include "tests/cluster/cluster_fixture.h"
+
+namespace orrery {
+namespace {
+
+constexpr uint64_t kLiveKeys = 1500;
+
+/// Three stores, of which only the first serves Redis.
+struct CleanupScene {
+  explicit CleanupScene(uint64_t cache_bytes = 8 << 20)
+      : cluster({.clients = 1,
+                 .placement = true,
+                 .status_pages = true,
+                 .versions_kept = seconds(5),
+                 .configure = [cache_bytes](StoreConfig& config) {
+                   if (config.store == StoreId(1)) config.doors[kRedisDoor] = "node1:6379";
+                   config.redis_password.clear();
+                   config.placement.plans = false;
+                   config.options.region.log_entries_max = 20;
+                   config.options.region.log_entries_min = 5;
+                   config.options.engine.block_cache_bytes = cache_bytes;
+                 }}) {
+    REQUIRE(cluster.Initialise().ok());
+    Wait(seconds(10));
+  }
+
+  void Wait(Duration span) { cluster.world().RunFor(span); }
+  void Do(const std::function<Status(faults::ClientHost&, Deadline)>& action) {
+    REQUIRE(cluster.RunOnClients(
+        {[&](faults::ClientHost& host) { REQUIRE(action(host, host.DeadlineIn(seconds(50))).ToString() == "OK"); }}));
+  }
+  /// Runs the Lua statements for i from 1 to `count`.
+  void Redis(uint64_t count, const std::string& statements) {
+    const std::string script = fmt::format("local r = redis.call for i = 1, {} do {} end", count, statements);
+    Do([&](faults::ClientHost& host, Deadline deadline) {
+      return RedisVisit::Open(host.runtime(), "node1:6379", deadline)->Ask({"EVAL", script, "0"}, deadline).status();
+    });
+  }
+  void PutRaw(uint64_t count, const std::string& suffix, uint64_t ttl_s) {
+    std::vector<KeyValue> pairs(count);
+    for (uint64_t i = 0; i < count; ++i) pairs[i] = {.key = fmt::format("k{}{}", i, suffix), .value = "v"};
+    Do([&](faults::ClientHost& host, Deadline deadline) { return host.kv().BatchPut(pairs, deadline, ttl_s); });
+  }
+  void LeadAt(uint64_t store) {
+    for (const RegionOverview& each : cluster.Overview().regions) {
+      if (each.region.id == kPdRegion || each.leader == StoreId(store)) continue;
+      const RegionWish wish{.kind = RegionWish::Kind::kTransfer, .region = each.region.id, .to = StoreId(store)};
+      Do([&](faults::ClientHost& host, Deadline deadline) { return host.pd().ChangeRegion(wish, deadline); });
+    }
+    Wait(seconds(15));
+  }
+  void RestartAll() {
+    for (const uint64_t store : {1, 2, 3}) cluster.Crash(StoreId(store));
+    for (const uint64_t store : {1, 2, 3}) cluster.Boot(StoreId(store));
+    Wait(seconds(20));
+  }
+  /// The largest value of any store.
+  double Metric(const std::string& series) {
+    double largest = 0;
+    for (const uint64_t store : {1, 2, 3}) {
+      const std::string page = cluster.Page(StoreId(store), "/metrics");
+      const size_t at = page.find("\n" + series + " ");
+      REQUIRE(at != std::string::npos);
+      largest = std::max(largest, std::stod(page.substr(at + series.size() + 2)));
+    }
+    return largest;
+  }
+  /// In the engine of store 2.
+  uint64_t Rows(ColumnFamily family) {
+    uint64_t rows = 0;
+    cluster.world().RunInNode(NodeId(2), [&](Runtime&) {
+      Engine& engine = LayersOf(*cluster.world().NodeOf(NodeId(2)))->data.directory().engine();
+      // Without stored scripts.
+      for (const KeySpan& span : {KeySpan{"r", "s"}, KeySpan{TxnRow(RedisDatabase(0)), "y"}}) {
+        REQUIRE(engine.ScanNow({family, span.begin, span.end}, [&](ByteView, ByteView) { return ++rows > 0; }).ok());
+      }
+    });
+    return rows;
+  }
+
+  Cluster cluster;
+};
+
+TEST_CASE("Cleanup: neither a new leader nor a restarted store reads live rows, nor does expiry among them") {
+  CleanupScene scene;
+  scene.PutRaw(kLiveKeys, "", 0);
+  scene.Redis(kLiveKeys, "r('set', 'k' .. i, i)");
+  scene.Wait(seconds(60));
+  const uint64_t versions = scene.Rows(ColumnFamily::kWrite);
+  scene.RestartAll();
+  for (const uint64_t store : {1, 2, 3}) scene.LeadAt(store);
+  CHECK(scene.Metric("orrery_rocksdb_read_steps") < kLiveKeys);
+  scene.PutRaw(10, "x", 2);
+  scene.Redis(10, "r('set', 'k' .. i .. 'x', i, 'ex', 2)");
+  scene.Wait(seconds(110));
+  CHECK(scene.Rows(ColumnFamily::kData) == kLiveKeys);
+  CHECK(scene.Rows(ColumnFamily::kWrite) == versions);
+  CHECK(scene.Metric("orrery_redis_sweep_removed_rows_total") == 10);
+  for (const char* task : {"raw", "redis", "versions"}) {
+    CHECK(scene.Metric(fmt::format(R"(orrery_cleanup_read_rows_total{{task="{}"}})", task)) <= 40);
+    CHECK(scene.Metric(fmt::format(R"(orrery_cleanup_backlog_seconds{{task="{}"}})", task)) == 0);
+  }
+}
+
+TEST_CASE("Cleanup: all that dies leaves the disk, whatever happens to the stores in between") {
+  for (const std::string event : {"nothing", "restart", "no cache", "snapshot", "split"}) {
+    INFO(event);
+    CleanupScene scene(event == "no cache" ? 0 : 8 << 20);
+    scene.Redis(1, "r('hset', 'live', 'field', 1) r('set', 'later', 1, 'ex', 99999)");
+    const uint64_t versions = scene.Rows(ColumnFamily::kWrite);
+    if (event == "snapshot") scene.cluster.Crash(StoreId(2));
+    scene.Wait(seconds(10));
+    scene.PutRaw(kLiveKeys, "", 150);
+    scene.Redis(300, "for _, k in ipairs{'deleted', 'replaced', 'renewed', 'expiring'} do r('sadd', k, i) end");
+    scene.Redis(1, "r('set', 'long', ('x'):rep(999), 'ex', 150) r('expire', 'expiring', 150)");
+    if (event == "snapshot") {
+      for (int i = 0; i < 150; ++i) {
+        scene.Redis(1, "r('set', 'short', 1, 'ex', 150)");
+        scene.PutRaw(1, "", 150);
+      }
+      scene.Wait(seconds(20));
+      scene.cluster.Boot(StoreId(2));
+    }
+    scene.Wait(seconds(45));
+    if (event == "snapshot") REQUIRE(scene.cluster.watch().snapshots() >= 2);
+    if (event == "restart" || event == "no cache") scene.RestartAll();
+    if (event == "split") {
+      scene.Do([](faults::ClientHost& host, Deadline deadline) {
+        const RegionId id(host.pd().GetIds(1, deadline).value());
+        return host.admin().Split(TxnRow(RedisPlace(0, "deleted") + kRedisRow), id, deadline);
+      });
+      scene.Wait(seconds(5));
+    }
+    scene.LeadAt(2);
+    scene.Redis(1, "r('del', 'deleted', 'renewed') r('set', 'replaced', 1) r('sadd', 'renewed', 1)");
+    scene.Wait(seconds(240));
+    CHECK(scene.Rows(ColumnFamily::kData) == 0);
+    CHECK(scene.Rows(ColumnFamily::kWrite) == versions + 3);
+  }
+}
+
+}  // namespace
+}  // namespace orrery
