@@ -52,6 +52,7 @@ void Cleaner::Run() {
     while (ContinuePasses() && runtime_.clock.Now() < next_round) runtime_.scheduler.Yield();
     if (runtime_.clock.Now() >= next_outline) {
       next_outline = runtime_.clock.Now() + kOutlineInterval;
+      FinishKeysOfOtherStores();
       task_.due().ShrinkOutline();
       if (DueRanges* const notes = task_.remembered()) notes->ShrinkOutline();
     }
@@ -67,6 +68,20 @@ void Cleaner::BeginPasses() {
     task_.OnReplica(*keys);
     if (task_.due().ready().FirstIn(*keys)) passes_.try_emplace(region, Pass{.began = runtime_.clock.Now()});
   }
+}
+
+/// They would stay ready for ever, and blur the outline. A replica that brings them later is noted as unread.
+void Cleaner::FinishKeysOfOtherStores() {
+  SpanSet elsewhere = task_.due().ready();
+  for (const auto& [region, peer] : store_.peers()) {
+    // One that installs a snapshot may have its rows already, and not yet its range.
+    if (elsewhere.spans().empty() || peer->installing()) return;
+    if (region == kPdRegion || !peer->initialised()) continue;
+    if (const std::optional<KeySpan> keys = task_.ScopeIn(peer->region().begin, peer->region().end)) {
+      elsewhere.Remove(*keys);
+    }
+  }
+  for (const auto& [begin, end] : elsewhere.spans()) task_.due().Finish({.begin = begin, .end = end});
 }
 
 bool Cleaner::ContinuePasses() {

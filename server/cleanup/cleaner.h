@@ -36,6 +36,7 @@ class Cleaner {
 
   void Run();
   void BeginPasses();
+  void FinishKeysOfOtherStores();
   /// One portion of each pass. False if none could go on.
   bool ContinuePasses();
   /// For simulations: asserts that what a portion of the next region will need is noted.

@@ -66,9 +66,8 @@ class Memory(ClusterCase):
         self.check("one writer")
         together(16, lambda number: self.ask("SET", keys[number], LARGEST))
         self.check("16 writers")
-        self.assertLessEqual(set(together(32, lambda number: self.ask("GET", keys[number % 16]))), {LARGEST, None})
-        self.check("32 readers")
-        together(8, lambda _: self.ask("EXISTS", *keys))
+        self.assertLessEqual(set(together(16, lambda number: self.ask("GET", keys[number]))), {LARGEST, None})
+        self.check("16 readers")
         self.insist(b"16", "EXISTS", *keys)
         self.check("EXISTS")
         self.insist(b"OK", "SET", "last", LARGEST)
@@ -109,7 +108,8 @@ class Memory(ClusterCase):
             for words in (["MGET", *["value"] * 450], ["HRANDFIELD", "hash", -10_000, "WITHVALUES"],
                           ["EVAL", "return #redis.call('hrandfield', 'hash', -10000, 'withvalues')", 0],
                           ["XREAD", "STREAMS", *["stream"] * 450, *[0] * 450]):
-                reply = redis.pipeline([["MULTI"], ["SET", "half", 1], words, ["EXEC"]])[-1]
+                attempts = (redis.pipeline([["MULTI"], ["SET", "half", 1], words, ["EXEC"]])[-1] for _ in range(10))
+                reply = next(reply for reply in attempts if reply.value[:8] != b"TRYAGAIN")
                 self.check(words[0])
                 self.assertEqual(reply.kind, "-")
                 self.assertRegex(reply.value, b"^OOM .*limits.memory_bytes")

@@ -93,11 +93,10 @@ class Resources(ClusterCase):
         self.assertEqual(self.insist([f"SETRANGE {key} 8000000 x" for key in keys]), [8000001] * 24)
         named = " ".join(keys)
         self.assertEqual(self.insist(["RPUSH all " + named]), [24])
-        with Redis(cluster.redis_port(1)) as redis:
-            for command in (["MGET", *keys], ["SORT", "all", "BY", "nosort", "GET", "*"]):
-                self.assertRegex(redis(*command), "^-OOM .*limits.memory_bytes")
-            self.assertEqual([len(value) for value in redis("MGET", "missing", *keys[:3])[1:]], [8000001] * 3)
-            self.assertEqual(redis("DEL", "all"), 1)
+        for reply in self.insist([f"MGET {named}", "SORT all BY nosort GET *"]):
+            self.assertRegex(reply, "^-OOM .*limits.memory_bytes")
+        values, removed = self.insist(["MGET missing " + " ".join(keys[:3]), "DEL all"])
+        self.assertEqual(([len(value) for value in values[1:]], removed), ([8000001] * 3, 1))
         replies = self.insist([f"EXISTS {named}", "DBSIZE", "KEYS big07", "SCAN 0 MATCH big08 COUNT 100", f"WATCH {named}",
                                f"MSETNX {' v '.join(keys)} v", "DEL " + " ".join(keys[:12]), "FLUSHDB", "DBSIZE"])
         self.assertEqual(replies, [24, 24, ["big07"], ["0", ["big08"]], "OK", 0, 12, "OK", 0])
