@@ -87,8 +87,12 @@ Instant StallWatch::Look() {
   return now;
 }
 
+/// The simulator may pause a process at each FreshNow, so one for each request would leave it little time to run. The
+/// wall clock tells when to ask.
 void StallWatch::LookAgain() {
-  LookAt(runtime_.clock.FreshNow());
+  const Duration wall(runtime_.clock.WallNow().nanos);
+  const Duration since = wall - std::exchange(wall_, wall);
+  LookAt(since >= Duration::zero() && since < step_ ? runtime_.clock.Now() : runtime_.clock.FreshNow());
 }
 
 void StallWatch::LookAt(Instant now) {

@@ -51,6 +51,7 @@ class StallWatch final : private StreamTransport {
   const Duration pause_max_;
   const Duration step_;  ///< Between two looks. All input that has waited is read within this time, too.
   Instant looked_;
+  Duration wall_{};  ///< Since 1970, at the last LookAgain.
   Instant stall_ended_ = Instant::Min();
   bool has_had_contact_ = false;
   bool is_cut_off_ = false;
