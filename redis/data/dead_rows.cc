@@ -51,7 +51,7 @@ Result<RedisRowJudge::Verdict> RedisRowJudge::Judge(ByteView row, ByteView value
     ORRERY_ASSIGN_OR_RETURN(const std::optional<Bytes> record, read(Bytes(*place)));
     Enter(*place, record);
   }
-  if (!place || is_invalid_) return Verdict{.end = Bytes(row) + '\0'};
+  if (!place || is_invalid_) return Verdict{.end = is_record ? BehindRedisKey(place_) : Bytes(row) + '\0'};
   if (record_) {
     const bool is_collection = record_->type != RedisType::kString;
     const uint64_t expires_ms = record_->expires_ms == 0 ? DueRanges::kNever : record_->expires_ms;

@@ -54,7 +54,8 @@ class RedisServerNode final : public Node {
         .storage = NewClusterRedisStorage(runtime, rpc_, pd_, {kDataStore}),
         .address = "0.0.0.0:6379",
         .redeliver_prefixes = redelivers ? std::vector<std::string>{"jobs"} : std::vector<std::string>(),
-        .coordination = coordination_ ? &*coordination_ : nullptr});
+        .coordination = coordination_ ? &*coordination_ : nullptr,
+        .sweeps = &sweeps_});
     REQUIRE(service_->Open().ok());
   }
   void RequestStop() override {}
@@ -65,6 +66,7 @@ class RedisServerNode final : public Node {
   RpcClient rpc_;
   PdClient pd_;
   std::optional<RedisCoordination> coordination_;
+  RedisSweepCounts sweeps_;  ///< As on a store, the service does not sweep.
   std::optional<RedisService> service_;
 };
 
@@ -221,7 +223,7 @@ TEST_CASE("Redis stores: one client's pipeline reads its records at once, and th
     RedisVisit visit = stores.Connect(2);
     CHECK(stores.Ask(2, {"RPUSH", "l", "a", "b", "c", "d", "e"}) == "5");
     CHECK(stores.Ask(2, {"HSET", "h", "f", "1", "g", "2"}) == "2");
-    stores.Sleep(seconds(5));  // Until the sweepers rest.
+    stores.Sleep(seconds(5));
     stores.ResetCounts();
     const RedisCommands commands = {{"LPOP", "l"},
                                     {"RPOP", "l"},
