@@ -13,8 +13,9 @@
 namespace orrery::backup {
 namespace {
 
-/// A phase takes one round trip, because the pauses of the first pins run out meanwhile.
-constexpr size_t kPinsAtOnce = 16384;
+/// Writes are paused meanwhile, so a phase takes few round trips. But more requests would wait in a busy store until
+/// they time out and are sent again.
+constexpr size_t kPinsAtOnce = 2048;
 /// For all pins of an attempt. Idle regions stay unchanged even when their pause has ended.
 constexpr Duration kCutPatience = seconds(5);
 /// A pause ends with its confirmation, and else after this time for each region of the cut, or a second.
@@ -26,11 +27,6 @@ constexpr Duration kHoldPatience = seconds(1);
 /// A store that is silent for so long has probably restarted, and so lost its pins.
 constexpr Duration kPinnedReadPatience = seconds(10);
 constexpr Duration kPinnedReadRetry = milliseconds(100);
-
-struct Pinning {
-  PinnedRange pinned;
-  Cluster::Route route;
-};
 
 class CutAttempt {
  public:
@@ -44,7 +40,6 @@ class CutAttempt {
 
   Result<RawCut> Run(const std::vector<KeySpan>& pieces) {
     const Status status = PinAndConfirm(pieces);
-    for (const Pinning& pinning : pinnings_) cut_.pins.push_back(pinning.pinned);
     if (!status.ok()) {
       HoldPins(cluster_, cut_.id, cut_.pins, Duration());
       return status;
@@ -67,8 +62,8 @@ class CutAttempt {
     if (cluster_.pd() != nullptr) {
       ORRERY_ASSIGN_OR_RETURN(cut_.at, TakeTimestamp(*cluster_.pd(), deadline_));
     }
-    return ForEachIndex(runtime, pinnings_.size(), kPinsAtOnce,
-                        [&](size_t index) { return Confirm(pinnings_[index]); });
+    return ForEachIndex(runtime, cut_.pins.size(), kPinsAtOnce,
+                        [&](size_t index) { return Confirm(cut_.pins[index]); });
   }
 
   Result<Bytes> Pin(const Cluster::Route& route, const KeySpan& range) {
@@ -77,17 +72,20 @@ class CutAttempt {
     request.set_hold_ms(static_cast<uint64_t>(pause_ / milliseconds(1)));
     backuppb::PinResponse response;
     ORRERY_RETURN_IF_ERROR(cluster_.Ask(route, StoreMethod::kPin, request, response, deadline_));
-    pinnings_.push_back({.pinned = {.range = range, .store = response.store(), .pin = response.pin()}, .route = route});
+    cut_.pins.push_back({.range = range, .store = response.store(), .pin = response.pin()});
     return range.end;
   }
 
-  Status Confirm(const Pinning& pinning) {
+  Status Confirm(const PinnedRange& pinned) {
     backuppb::PinRequest request;
     request.set_cut(cut_.id);
-    request.set_confirm(pinning.pinned.pin);
+    request.set_confirm(pinned.pin);
     request.set_hold_ms(static_cast<uint64_t>(hold_ / milliseconds(1)));
     backuppb::PinResponse response;
-    return cluster_.Ask(pinning.route, StoreMethod::kPin, request, response, deadline_);
+    // A route is also given up after timeouts. Only the store can tell that the region has changed.
+    return cluster_.AtKey(pinned.range.begin, deadline_, [&](const Cluster::Route& route) {
+      return cluster_.Ask(route, StoreMethod::kPin, request, response, deadline_);
+    });
   }
 
   Cluster& cluster_;
@@ -95,7 +93,6 @@ class CutAttempt {
   Duration pause_;
   Deadline deadline_;
   RawCut cut_;
-  std::vector<Pinning> pinnings_;
 };
 
 }  // namespace
