@@ -61,7 +61,8 @@ def add_a_store(arguments: argparse.Namespace) -> None:
         before = {store: cluster.used_bytes(store) for store in OLD_STORES}
         peak = dict(before)
         cluster.start(NEW_STORE, "--new", "--address", new["address"], "--data-dir", new["data_dir"])
-        await_quiet(cluster, quiet_seconds, lambda: peak.update({store: max(peak[store], cluster.used_bytes(store)) for store in peak}))
+        await_quiet(cluster, quiet_seconds,
+                    lambda: peak.update({store: max(peak[store], cluster.used_bytes(store)) for store in peak}))
         rows = [[store, *(size // 10**6 for size in (written_bytes(cluster, store) - written[store], before[store], peak[store],
                                                      cluster.used_bytes(store)))] for store in OLD_STORES]
         moved = cluster.used_bytes(NEW_STORE) // 10**6

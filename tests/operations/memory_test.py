@@ -77,8 +77,8 @@ class Memory(ClusterCase):
     def test_raw_writes_and_scans(self):
         cluster = self.start(1)
         for mix in ("put", "get"):
-            together(4, lambda _, mix=mix: capture([ORRERY, "bench", mix, "-c", cluster.config, "--value-bytes", MIB, "--keys", 20,
-                                                    "--seconds", 2]))
+            together(4, lambda _, mix=mix: capture([ORRERY, "bench", mix, "-c", cluster.config, "--value-bytes", MIB,
+                                                    "--keys", 20, "--seconds", 2]))
             self.check(f"native {mix}")
         region = self.regions()[0]
         context = field(1, field(1, region["id"]))
@@ -127,7 +127,8 @@ class Memory(ClusterCase):
 
     def test_many_small_holders(self):
         cluster = self.start(1)
-        script = "local t = {} for i = 1, 3000 do t[i] = ('x'):rep(999) .. i end for i = 1, 40 do redis.call('get', i) end return 1"
+        script = ("local t = {} for i = 1, 3000 do t[i] = ('x'):rep(999) .. i end "
+                  "for i = 1, 40 do redis.call('get', i) end return 1")
         self.assertIn(b"1", together(128, lambda _: self.ask("EVAL", script, 0)))
         self.check("scripts")
         with Redis(cluster.redis_port(1)) as early, contextlib.ExitStack() as clients:
