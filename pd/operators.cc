@@ -13,6 +13,13 @@ Duration TimeFor(const Step& step, const RegionReport& report) {
   return Operators::kAddTime + seconds(report.size_bytes >> 20);
 }
 
+/// A region with fewer than two keys has no halves, and no report says so. The split then waits for keys, and must not
+/// keep other requests waiting too. One that its store has begun goes on.
+bool GivesWay(const Operators::Course& course, Instant now) {
+  const Step& step = course.what.steps[course.step];
+  return step.kind == Step::Kind::kSplit && step.keys.empty() && now - course.step_began >= seconds(1);
+}
+
 /// Whether all members but those whom the step concerns are as they were.
 bool OthersAreUnchanged(const Step& step, const std::vector<RegionMember>& before,
                         const std::vector<RegionMember>& now) {
@@ -34,7 +41,7 @@ Result<OperatorId> Operators::Start(Operator what, const Region& region, Instant
   const auto present = under_way_.find(what.region);
   if (present != under_way_.end()) {
     const Operator& other = present->second.what;
-    if (other.purpose <= what.purpose) {
+    if (other.purpose < what.purpose || (other.purpose == what.purpose && !GivesWay(present->second, now))) {
       return Status(StatusCode::kAlreadyExists, "region " + ToString(what.region) + " has operator " +
                                                     ToString(other.id) + " already: " + other.reason);
     }

@@ -88,6 +88,19 @@ TEST_CASE("Operators: what cannot be done any more is cancelled") {
   CHECK(f.operators.history().back().why == "the region has changed: cannot let store 3 lead");
 }
 
+TEST_CASE("Operators: a split that finds no halves does not block the region") {
+  for (const bool in_halves : {true, false}) {
+    Fixture f;
+    const Step split{.kind = Step::Kind::kSplit, .keys = in_halves ? std::vector<Bytes>() : std::vector<Bytes>{"k"}};
+    const auto start = [&f](const Step& step, Duration at) {
+      return f.operators.Start({.region = RegionId(2), .steps = {step}}, f.report.region, Instant() + at).ok();
+    };
+    REQUIRE(start(split, seconds(0)));
+    CHECK_FALSE(start(TransferLeader(On(3)), milliseconds(999)));
+    CHECK(start(TransferLeader(On(3)), seconds(1)) == in_halves);
+  }
+}
+
 TEST_CASE("Operators: each step has its time, and a large region more of it") {
   Fixture f;
   f.report.size_bytes = uint64_t{100} << 20;
