@@ -132,7 +132,9 @@ def refresh(regression: Regression, clean: pathlib.Path, patched: pathlib.Path, 
             return f"with --salt {salt} it {complaint}"
         if complaint_of_clean(report, regression.probes) is None:
             if salt != 0:
-                replay(patched, regression.capsule, "--salt", salt, "--capsule", regression.capsule)
+                fresh = regression.capsule.with_suffix(".new")
+                replay(patched, regression.capsule, "--salt", salt, "--capsule", fresh)
+                fresh.replace(regression.capsule)
             return None
     return f"none of {salts} other schedules shows the bug"
 

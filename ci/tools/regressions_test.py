@@ -32,7 +32,7 @@ class Verdicts(unittest.TestCase):
         reached, missed, failed = {"signature": "ok", "probes": {"a.b": 1}}, {"signature": "ok"}, {"signature": "safety/x"}
 
         def refresh(**reports):
-            regression = types.SimpleNamespace(capsule="c", signature="safety/x", probes=["a.b"])
+            regression = types.SimpleNamespace(capsule=mock.Mock(), signature="safety/x", probes=["a.b"])
             with mock.patch.object(regressions, "replay", side_effect=lambda build, _, __, salt, *___: reports[build][salt]) as replay:
                 complaint = regressions.refresh(regression, "clean", "patched", len(reports["clean"]) - 1)
             return complaint, [call.args[3] for call in replay.call_args_list if "--capsule" in call.args]
