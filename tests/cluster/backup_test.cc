@@ -4,6 +4,7 @@
 #include <fmt/core.h>
 
 #include "backup/create.h"
+#include "faults/cluster/client_host.h"
 #include "runtime/fiber/scheduler.h"
 #include "tests/cluster/cluster_fixture.h"
 #include "workloads/backup/memory_store.h"
