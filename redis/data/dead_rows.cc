@@ -116,14 +116,16 @@ Result<size_t> EraseDeadRedisRows(RedisTransaction& transaction, std::span<const
   };
   RedisRowJudge judge;
   size_t erased = 0;
-  for (const Bytes& row : rows) {
-    const auto record = records.find(row);
-    if (record == records.end() && RedisRecordPlace(row) == row) continue;
-    const ByteView value = record == records.end() ? ByteView() : record->second;
+  const auto erase_if_dead = [&](const Bytes& row, ByteView value) -> Status {
     ORRERY_ASSIGN_OR_RETURN(const RedisRowJudge::Verdict verdict, judge.Judge(row, value, read));
-    if (verdict.dead_at_ms > now_ms) continue;
-    ORRERY_RETURN_IF_ERROR(transaction.EraseRow(row));
+    if (verdict.dead_at_ms > now_ms) return Status::Ok();
     ++erased;
+    return transaction.EraseRow(row);
+  };
+  // An expired record goes with any of its members: a command that began in time may still renew it, and must conflict.
+  for (const auto& [place, record] : records) ORRERY_RETURN_IF_ERROR(erase_if_dead(place, record));
+  for (const Bytes& row : rows) {
+    if (RedisRecordPlace(row) != row) ORRERY_RETURN_IF_ERROR(erase_if_dead(row, {}));
   }
   return erased;
 }

@@ -2,6 +2,7 @@
 
 #include <set>
 
+#include "redis/data/dead_rows.h"
 #include "redis/data/member_rows.h"
 #include "redis/testing/service_fixture.h"
 #include "runtime/fiber/scheduler.h"
@@ -35,6 +36,28 @@ TEST_CASE("Redis: the sweeper does not pause between portions of expired keys") 
     while (removed == 0) rig.runtime.scheduler.SleepFor(milliseconds(100));
     rig.runtime.scheduler.SleepFor(milliseconds(400));
     CHECK(removed == 6000);
+  });
+}
+
+TEST_CASE("Redis: a late renewal cannot bring back a collection whose members were swept") {
+  WithEachRedis([](const RedisRig& rig) {
+    rig.Ask({"SADD", "s", "member"});
+    rig.Ask({"PEXPIRE", "s", "200"});
+    const std::vector<Bytes> member = {rig.Rows().back().key};
+    const auto sweep = [&](RedisTransaction& transaction) { return EraseDeadRedisRows(transaction, member).status(); };
+    int attempts = 0;
+    const auto renew = [&](RedisTransaction& transaction) -> Status {
+      ++attempts;
+      ORRERY_ASSIGN_OR_RETURN(std::optional<RedisRecord> record, transaction.Find(RedisPlace(0, "s")));
+      if (!record) return Status::Ok();
+      rig.runtime.scheduler.SleepFor(milliseconds(250));
+      ORRERY_RETURN_IF_ERROR(rig.service.Atomically({}, sweep));
+      record->expires_ms = 0;
+      return transaction.Put(RedisPlace(0, "s"), *record);
+    };
+    CHECK(rig.service.Atomically({}, renew).ok());
+    CHECK(attempts == 2);
+    CHECK(rig.Rows().empty());
   });
 }
 
