@@ -8,12 +8,6 @@ Result<RegionWrites*> RawStore::Find(RegionId region) {
   return Status(StatusCode::kNotLeader, "this store does not lead region " + ToString(region));
 }
 
-std::vector<RegionId> RawStore::Led() const {
-  std::vector<RegionId> regions;
-  for (const auto& [region, writes] : led_) regions.push_back(region);
-  return regions;
-}
-
 void RawStore::OnLeadershipBegins(Leadership& leadership) {
   const RegionId region = leadership.region().id;
   const bool begins = led_.try_emplace(region, leadership, memory_of_(region), parts_).second;

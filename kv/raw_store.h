@@ -19,7 +19,6 @@ class RawStore final : public LeadershipListener {
   /// kNotLeader if another store leads the region, or this one does not know yet what earlier leaders acknowledged.
   /// Valid until the loop's next turn.
   Result<RegionWrites*> Find(RegionId region);
-  std::vector<RegionId> Led() const;
 
   void OnLeadershipBegins(Leadership& leadership) override;
   void OnRegionChanged(const Region& region) override;
