@@ -8,6 +8,7 @@
 #include "client/manual_transaction.h"
 #include "client/transaction.h"
 #include "runtime/base/probe.h"
+#include "runtime/base/span_set.h"
 #include "runtime/rpc/rpc_client.h"
 #include "runtime/runtime.h"
 #include "workloads/access/access_workload.h"
@@ -15,12 +16,6 @@
 
 namespace orrery {
 namespace {
-
-/// Requires: it ends with a slash.
-Bytes EndOfTenantPrefix(Bytes prefix) {
-  ++prefix.back();
-  return prefix;
-}
 
 /// Another tenant's locks, or a conflict, say nothing about access.
 Status UnlessTenantsConflict(const Status& status) {
@@ -43,7 +38,7 @@ Status AccessWorkload::ReadRaw(Step& step) {
   const auto verify = [&](const auto& result, const char* what) {
     return Verify(step, TenantMayRead(target.area), result.status(), what + (" of " + target.key));
   };
-  const Bytes end = EndOfTenantPrefix(target.prefix);
+  const Bytes end = SpanOfPrefix(target.prefix).end;
   switch (step.draw.Below(5)) {
     case 0: return verify(kv.Get(target.key, step.deadline), "a raw get");
     case 1: return verify(kv.GetTtl(target.key, step.deadline), "a raw TTL read");
@@ -72,7 +67,7 @@ Status AccessWorkload::WriteRaw(Step& step) {
     case 1: return verify(kv.Put(target.key, value, step.deadline), "a raw put");
     case 2: return verify(kv.Delete(target.key, step.deadline), "a raw delete");
     case 3:
-      return verify(kv.DeleteRange(target.key, EndOfTenantPrefix(target.prefix), step.deadline), "a raw range delete");
+      return verify(kv.DeleteRange(target.key, SpanOfPrefix(target.prefix).end, step.deadline), "a raw range delete");
     default:
       return verify(
           kv.BatchPut({{TenantPrefix(TenantArea::kOwn, step.client.index) + "0", "permitted"}, {target.key, value}},
@@ -106,7 +101,7 @@ Status AccessWorkload::ScanAcrossAreas(Step& step) {
   const Bytes own = TenantPrefix(TenantArea::kOwn, step.client.index);
   const bool reverse = step.draw.Chance(0.5);
   const Bytes begin = reverse ? kTenantKeysBegin : own;
-  const Bytes end = reverse ? EndOfTenantPrefix(own) : kTenantKeysEnd;
+  const Bytes end = reverse ? SpanOfPrefix(own).end : kTenantKeysEnd;
   Result<std::vector<KeyValue>> pairs = std::vector<KeyValue>();
   if (step.draw.Chance(0.5)) {
     ORRERY_ASSIGN_OR_RETURN(const std::unique_ptr<Transaction> reader,

@@ -9,6 +9,7 @@
 #include "api/txn_key.h"
 #include "client/pd_client.h"
 #include "runtime/base/probe.h"
+#include "runtime/base/span_set.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/runtime.h"
@@ -32,11 +33,6 @@ Bytes FrontOf(const EpisodeArea& area) {
   return area.mode == KeyMode::kRaw && area.v2 ? PlainKey(area.mode, area.keyspace, "") : Bytes();
 }
 
-Bytes BehindPrefix(Bytes prefix) {
-  ++prefix.back();
-  return prefix;
-}
-
 RequestVocabulary VocabularyOf(const EpisodeArea& area, std::vector<uint64_t> timestamps) {
   const Bytes front = FrontOf(area);
   const Bytes begin = front + area.prefix;
@@ -47,9 +43,9 @@ RequestVocabulary VocabularyOf(const EpisodeArea& area, std::vector<uint64_t> ti
   RequestVocabulary vocabulary{.keys = {begin + "a", begin + "a" + '\0', fills_its_group, begin + "\xff"},
                                .boundary_keys = {"", front, padded(longest), padded(longest + 1)},
                                .begin = begin,
-                               .end = BehindPrefix(begin),
+                               .end = SpanOfPrefix(begin).end,
                                .boundary_begins = {begin, begin + "a", padded(longest + 1)},
-                               .boundary_ends = {BehindPrefix(begin), begin + "\xff", padded(longest + 6)},
+                               .boundary_ends = {SpanOfPrefix(begin).end, begin + "\xff", padded(longest + 6)},
                                .timestamps = std::move(timestamps)};
   if (!front.empty()) vocabulary.boundary_keys.push_back(area.prefix + "without a keyspace");
   if (area.keyspace == Keyspace()) return vocabulary;
@@ -196,7 +192,7 @@ Status Episode::SendAll() {
   ORRERY_ASSIGN_OR_RETURN(std::vector<uint64_t> timestamps, TakeTimestamps());
   RequestGenerator generator(random_.Split("generator"), VocabularyOf(plan_.area, std::move(timestamps)));
   if (plan_.area.mode == KeyMode::kTransactional) ORRERY_RETURN_IF_ERROR(ClearRange(generator.vocabulary()));
-  const Bytes forbidden = plan_.granted.empty() ? Bytes() : BehindPrefix(plan_.granted) + "forbidden";
+  const Bytes forbidden = plan_.granted.empty() ? Bytes() : SpanOfPrefix(plan_.granted).end + "forbidden";
   std::optional<StoreMethod> successor = StoreMethod::kKvPrewrite;
   for (uint32_t i = 0; i < plan_.requests; ++i) {
     if (client_.runtime.clock.Now() >= half_time) return ModelUndefined("its time is up");
@@ -267,7 +263,7 @@ Result<StoreAnswer> Episode::Exchange(const ModelledMethod& method, Message& req
   const bool has_keyspace = area.keyspace != Keyspace();
   RegionChannel::Delivery delivery =
       channel_.Send(method, request, RowKey(area.mode, area.keyspace, has_keyspace ? "" : area.prefix),
-                    RowKey(area.mode, area.keyspace, has_keyspace ? "\xff" : BehindPrefix(area.prefix)));
+                    RowKey(area.mode, area.keyspace, has_keyspace ? "\xff" : SpanOfPrefix(area.prefix).end));
   logged.had_unknown_attempt = delivery.had_unknown_attempt;
   const Status& failure = delivery.answer.status();
   if (failure.code() == StatusCode::kTimeout || failure.code() == StatusCode::kCancelled) return failure;
