@@ -307,7 +307,8 @@ void RedisConnection::AnswerCommands() {
     if (!malformed.ok()) {
       ORRERY_PROBE(runtime_.probes, "redis.malformed");
       ORRERY_LOG(runtime_.log, LogLevel::kWarn, "redis", "{}: {}", stream_.PeerName(), malformed.message());
-      if (malformed.code() != StatusCode::kClosed) reply_.Error("ERR " + std::string(malformed.message()));
+      const char* const kind = malformed.code() == StatusCode::kBusy ? "OOM The command had no effect: " : "ERR ";
+      if (malformed.code() != StatusCode::kClosed) reply_.Error(kind + std::string(malformed.message()));
       break;
     }
     if ((none || reply_.size() >= kFlushBytes) && !Flush()) return;

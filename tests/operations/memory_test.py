@@ -3,6 +3,7 @@
 import concurrent.futures
 import contextlib
 import random
+import re
 import subprocess
 
 import http2
@@ -77,8 +78,10 @@ class Memory(ClusterCase):
     def test_raw_writes_and_scans(self):
         cluster = self.start(1)
         for mix in ("put", "get"):
-            together(4, lambda _, mix=mix: capture([ORRERY, "bench", mix, "-c", cluster.config, "--value-bytes", MIB,
-                                                    "--keys", 20, "--seconds", 2]))
+            loads = together(4, lambda _, mix=mix: capture([ORRERY, "bench", mix, "-c", cluster.config, "--value-bytes", MIB,
+                                                            "--keys", 20, "--seconds", 2]))
+            for load in loads:
+                self.assertEqual(load.exit_code, 0, load.errors)
             self.check(f"native {mix}")
         region = self.regions()[0]
         context = field(1, field(1, region["id"]))
@@ -136,9 +139,9 @@ class Memory(ClusterCase):
             for number in range(600):
                 with contextlib.suppress(ConnectionError):
                     reply = clients.enter_context(Redis(cluster.redis_port(1)))("SUBSCRIBE", f"{number:0999999}")
-                    replies.add("subscribed" if isinstance(reply, list) else reply.rpartition("and ")[2])
+                    replies.add("subscribed" if isinstance(reply, list) else re.sub(" .* and ", " ", reply))
             self.check("subscribers")
-            self.assertEqual(replies, {"subscribed", "limits.memory_bytes is 256 MiB"})
+            self.assertEqual(replies, {"subscribed", "-OOM limits.memory_bytes is 256 MiB"})
             self.assertEqual(early("SET", "small", 1), "OK")
         self.insist(b"OK", "SET", "large", LARGEST)
         self.assertIn(b"\norrery_request_memory_bytes 0\n", cluster.page(1, "/metrics"))
