@@ -56,13 +56,16 @@ class SimLog final : public Log {
 
 class SimProcess final : public Process {
  public:
-  explicit SimProcess(NodeBoot& boot) : boot_(boot) {}
+  explicit SimProcess(NodeBoot& boot) : Process([this] { return resident_bytes_; }), boot_(boot) {}
   void Exit(Status reason) override;
   const std::optional<Status>& reason() const { return reason_; }
+  size_t resident_bytes() const { return resident_bytes_; }
+  void set_resident_bytes(size_t bytes) { resident_bytes_ = bytes; }
 
  private:
   NodeBoot& boot_;
   std::optional<Status> reason_;
+  size_t resident_bytes_ = 0;
 };
 
 /// One life of a process: everything its Runtime refers to. Made and ended by its SimNode, in this order:

@@ -227,6 +227,19 @@ void World::DelayNextJob(NodeId node, Lane lane, Duration span) {
   machine.boot()->offload.DelayNextJob(lane, span);
 }
 
+void World::SetResidentBytes(NodeId node, size_t bytes) {
+  SimNode& machine = Find(*core_, node);
+  if (!machine.up()) return;
+  core_->Record(EventKind::kFault, machine.actor(), HashCombine(Hash64("resident"), bytes));
+  core_->TraceEvent(EventKind::kFault, machine.actor(), fmt::format("{} bytes resident", bytes));
+  machine.boot()->process.set_resident_bytes(bytes);
+}
+
+size_t World::ResidentBytes(NodeId node) const {
+  SimNode& machine = Find(*core_, node);
+  return machine.up() ? machine.boot()->process.resident_bytes() : 0;
+}
+
 bool World::HasDelayedJob(NodeId node) const {
   SimNode& machine = Find(*core_, node);
   return machine.up() && machine.boot()->offload.Delayed();

@@ -91,6 +91,11 @@ class World {
   void Pause(NodeId node);
   void Resume(NodeId node);
   void PauseFor(NodeId node, Duration span);
+  /// What the process measures as its resident size, until it ends. Otherwise that is 0, because the true size differs
+  /// between builds. Harmless if down.
+  void SetResidentBytes(NodeId node, size_t bytes);
+  /// 0 if down.
+  size_t ResidentBytes(NodeId node) const;
 
   bool IsUp(NodeId node) const;
   bool IsPaused(NodeId node) const;

@@ -49,6 +49,7 @@ std::vector<Feature> FeatureTable() {
       {.name = "merge-rollback", .probes = {"region.merge.thawed"}},
       {.name = "space-refusal", .probes = {"server.space.write_refused"}},
       {.name = "space-reclaim", .probes = {"storage.reclaim.deletions_compacted", "storage.reclaim.compacted"}},
+      {.name = "memory-refusal", .probes = {"rpc.server.no_memory"}},
       {.name = "admission", .probes = {"server.admission.refused"}},
       {.name = "snapshots", .probes = {"region.snapshot.installed"}},
       {.name = "log-compaction", .probes = {"region.log_gc.compacted"}},
@@ -76,6 +77,7 @@ std::vector<ImpossibleCell> ImpossibleCellTable() {
                                                     "sleeping-regions",
                                                     "space-refusal",
                                                     "space-reclaim",
+                                                    "memory-refusal",
                                                     "admission"};
   for (const Feature& feature : FeatureTable()) {
     if (std::ranges::count(kWithoutPlacement, feature.name) > 0) continue;
@@ -97,7 +99,7 @@ std::vector<std::string> FaultTable() {
   for (const FaultInfo& info : AllFaults()) {
     const bool has_no_counter = FamilyOf(info.kind) == FaultFamily::kOperator || info.kind == FaultKind::kStranger ||
                                 info.kind == FaultKind::kLateJob || info.kind == FaultKind::kLostStore ||
-                                info.kind == FaultKind::kLowSpace;
+                                info.kind == FaultKind::kLowSpace || info.kind == FaultKind::kLowMemory;
     if (has_no_counter) faults.push_back(std::string(kPlanPrefix).append(info.name));
   }
   return faults;

@@ -52,15 +52,25 @@ std::vector<FaultFields> NetworkFields() {
   };
 }
 
-std::vector<FaultFields> NodeFields() {
+std::vector<FaultFields> ProcessFields() {
   return {
       {.kind = FaultKind::kKill, .targets = kOne, .lasts = true},
       {.kind = FaultKind::kPowerLoss, .targets = kOne, .lasts = true},
       {.kind = FaultKind::kPowerLossAll, .steps = Steps::kStore},
       {.kind = FaultKind::kPause, .targets = kOne, .lasts = true},
+      {.kind = FaultKind::kLowMemory,
+       .targets = kOne,
+       .lasts = true,
+       .amount = {"percent", 1, 119},
+       .how = {"alone", "subscribe", "psubscribe", "watch", "multi", "blpop", "unread", "scripts", "setbit", "grpc"}},
       {.kind = FaultKind::kCrashLoop, .targets = kOne, .how = {"process_kill", "power_loss"}, .steps = Steps::kHow},
       {.kind = FaultKind::kRestartInLease, .targets = kOne},
       {.kind = FaultKind::kGracefulRestart, .targets = kOne},
+  };
+}
+
+std::vector<FaultFields> NodeFields() {
+  return {
       {.kind = FaultKind::kFsyncError, .targets = kOne, .lasts = true, .how = {"wal", "table", "manifest"}},
       {.kind = FaultKind::kWriteError,
        .targets = kOne,
@@ -121,6 +131,7 @@ std::vector<FaultFields> NodeFields() {
 
 std::vector<FaultFields> AllFields() {
   std::vector<FaultFields> all = NetworkFields();
+  for (const FaultFields& fields : ProcessFields()) all.push_back(fields);
   for (const FaultFields& fields : NodeFields()) all.push_back(fields);
   return all;
 }

@@ -124,6 +124,10 @@ SimCluster::SimCluster(sim::World& world, const ClusterShape& shape)
   world.BootAll();
 }
 
+ClusterId SimCluster::Id() {
+  return kSimulatedCluster;
+}
+
 void SimCluster::AddStore(StoreId store) {
   fresh_.insert(store);
   state_checker_.Watch(store);

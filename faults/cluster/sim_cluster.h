@@ -107,6 +107,7 @@ class SimCluster {
     oracle_.OnHealed();
   }
   ClientHost& Client(uint32_t index) { return *clients_.at(index); }
+  static ClusterId Id();
   static NodeId ClientNode(uint32_t index) { return ClientNodeOf(index); }
   static Member AsMember(StoreId store) { return {.store = store, .address = AddressOf(store)}; }
   /// Where stores serve Redis' clients, if they do.

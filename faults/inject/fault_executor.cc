@@ -2,6 +2,8 @@
 
 #include <fmt/core.h>
 
+#include "faults/inject/low_memory.h"
+
 namespace orrery::faults {
 namespace {
 
@@ -106,6 +108,7 @@ void FaultExecutor::StopAndHeal() {
     world_.SetDiskStuck(node, false);
     world_.SetDiskSlow(node, 1);
     world_.Resume(node);
+    EndLowMemory(world_, node);
     cluster_.HoldDown(store, false);
     cluster_.EnsureUp(store);
     cluster_.AskToReplaceDamaged(store);

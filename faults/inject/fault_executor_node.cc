@@ -1,6 +1,7 @@
 #include <fmt/core.h>
 
 #include "faults/inject/fault_executor.h"
+#include "faults/inject/low_memory.h"
 #include "faults/inject/table_rot.h"
 #include "storage/wal_check.h"
 
@@ -40,6 +41,7 @@ Status FaultExecutor::ExecuteProcess(const FaultEntry& fault) {
     case FaultKind::kKill: return CrashForAWhile(fault, CrashKind::kProcessKill);
     case FaultKind::kPowerLoss: return CrashForAWhile(fault, CrashKind::kPowerLoss);
     case FaultKind::kPause: world_.PauseFor(node, fault.lasts); return Status::Ok();
+    case FaultKind::kLowMemory: return LimitMemory(fault);
     case FaultKind::kCrashLoop: return CrashLoop(fault);
     case FaultKind::kRestartInLease: world_.Restart(node, CrashKind::kProcessKill); return Status::Ok();
     case FaultKind::kGracefulRestart: world_.RequestStop(node); return Status::Ok();
@@ -52,6 +54,21 @@ Status FaultExecutor::CrashForAWhile(const FaultEntry& fault, CrashKind kind) {
   world_.Crash(NodeIdOf(store), kind);
   cluster_.HoldDown(store, true);
   BootLater(fault, fault.lasts, store);
+  return Status::Ok();
+}
+
+Status FaultExecutor::LimitMemory(const FaultEntry& fault) {
+  const NodeId node = fault.targets.at(0);
+  if (world_.ResidentBytes(node) > 0) return {StatusCode::kConflict, NodeText(node) + " is short of memory already"};
+  BeginLowMemory(world_, node, fault.amount);
+  const auto is_over = [this, node, boot = world_.BootCount(node)] {
+    return world_.BootCount(node) != boot || world_.ResidentBytes(node) == 0;
+  };
+  Later(fault, fault.lasts, "free", [this, node, is_over] {
+    if (!is_over()) EndLowMemory(world_, node);
+  });
+  cluster_.RunOnOperator({"hoard", Hash64(fault.id)},
+                         [this, fault, is_over](ClientHost& host) { Hoard(cluster_, host, fault, is_over); });
   return Status::Ok();
 }
 

@@ -5,6 +5,7 @@
 #include <iterator>
 
 #include "api/methods.h"
+#include "faults/inject/low_memory.h"
 #include "runtime/rpc/rpc_types.h"
 
 namespace orrery::faults {
@@ -191,6 +192,7 @@ bool FaultResolver::ResolveProcess(FaultEntry& fault, Random& random, Duration l
   if (!victim) return false;
   fault.targets = {NodeIdOf(*victim)};
   if (fault.kind == FaultKind::kCrashLoop) CrashLoop(fault, random);
+  if (fault.kind == FaultKind::kLowMemory) DrawLowMemory(cluster_.shape(), random, fault);
   return true;
 }
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "faults/inject/low_memory.h"
 #include "raft/region/options.h"
 #include "runtime/clock.h"
 #include "runtime/runtime.h"
@@ -244,6 +245,7 @@ std::string_view LivenessWatch::Ails(StoreId store) const {
   if (disk.stuck()) return kDiskHangs;
   if (disk.slow()) return "its disk was slow";
   if (disk.limited()) return "its disk was nearly full";
+  if (world_.ResidentBytes(node) > kSimulatedMemoryLimit / 100 * kRefusingPercent) return "it was short of memory";
   if (disk.reads_fail()) return "its disk could not be read";
   if (world_.HasDelayedJob(node)) return "a job of its disk was late";
   if (const auto asked = world_.StopRequestedAt(node); asked && world_.Now() - *asked <= kStopWithin) return "stopping";

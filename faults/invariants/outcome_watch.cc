@@ -2,12 +2,16 @@
 
 #include <fmt/core.h>
 
+#include "faults/inject/low_memory.h"
 #include "runtime/clock.h"
 #include "runtime/network.h"
 #include "runtime/runtime.h"
 
 namespace orrery::faults {
 namespace {
+
+/// From then on, TroubleLog has it.
+constexpr Duration kTroubleSeenWithin = milliseconds(100);
 
 NodeId ProcessOf(ClientHost& node) {
   return node.runtime().network.self().node;
@@ -21,6 +25,9 @@ void OutcomeWatch::OnFault(const FaultEntry& fault) {
   const Duration now = cluster_.world().Now();
   clocks_stepped_ |= fault.kind == FaultKind::kWallStep;
   if (fault.kind == FaultKind::kResetConnections) closing_until_ = std::max(closing_until_, now);
+  if (fault.kind == FaultKind::kLowMemory && fault.amount > kRefusingPercent) {
+    closing_until_ = std::max(closing_until_, now + kTroubleSeenWithin);
+  }
   if (fault.kind == FaultKind::kDelayedDuplicates) {
     for (const FaultStep& step : fault.steps) resets_.insert(now + step.after);
   }

@@ -8,6 +8,8 @@
 #include <utility>
 
 #include "faults/scenario/knobs.h"
+#include "runtime/fiber/scheduler.h"
+#include "runtime/runtime.h"
 #include "sim/disk/sim_disk.h"
 #include "sim/event_log.h"
 
@@ -17,11 +19,11 @@ namespace {
 /// Three stores whose drill has been writing for a second. One of them will survive.
 class DrillScene final : private sim::EventSink {
  public:
-  explicit DrillScene(uint64_t seed = 1)
+  explicit DrillScene(uint64_t seed = 1, RecoveryDrill::Loss loss = RecoveryDrill::Loss::kMajority)
       : world({.choices = {.seed = seed}, .events = this}), drill(cluster, executor, shape, Random(seed)) {
     cluster.Initialise();
     REQUIRE(world.RunUntil([this] { return cluster.initialised(); }, seconds(60)) == sim::RunOutcome::kConditionMet);
-    drill.StartClients();
+    drill.StartClients(loss);
     world.RunFor(seconds(1));
   }
   ~DrillScene() override {
@@ -128,6 +130,34 @@ TEST_CASE("Recovery drill: the new cluster does not serve") {
   scene.When([&] { return scene.HasPlan() && scene.world.IsUp(DrillScene::NewClient()); },
              [&] { scene.ForEachDisk([](StoreId, sim::SimDisk& disk) { disk.SetStuck(true); }); });
   CHECK(scene.Outcome() == "recovery-no-progress");
+}
+
+/// The outcome of rebuilding if a client that the drill does not know of writes from the first hit of `probe` on.
+std::string OutcomeOfRebuilding(std::string_view probe) {
+  DrillScene scene(1, RecoveryDrill::Loss::kEverything);
+  scene.world.RunFor(seconds(10));  // For a finished backup.
+  const auto intrude = [](ClientHost& host) {
+    for (uint64_t number = 0;; ++number) {
+      host.kv().Put("ledger/46", std::to_string(number), host.DeadlineIn(milliseconds(1))).IgnoreError();
+      host.runtime().scheduler.SleepFor(milliseconds(1));
+    }
+  };
+  const auto start = [&] {
+    scene.world.RunInNode(DrillScene::NewClient(), [&](Runtime&) {
+      dynamic_cast<ClientHost&>(*scene.world.NodeOf(DrillScene::NewClient())).Spawn("intruder", intrude);
+    });
+  };
+  scene.When([&] { return scene.world.SightingOf(probe).count > 0; },
+             [&] { scene.world.Schedule(scene.world.Now(), "intruder", start); });
+  const std::string outcome = scene.Outcome();
+  CHECK(scene.world.SightingOf("faults.recovery.rebuilt").count == (outcome == "ok" ? 1 : 0));
+  return outcome;
+}
+
+TEST_CASE("Recovery drill: a cluster that is rebuilt from a backup must equal it, and so must its next backup") {
+  CHECK(OutcomeOfRebuilding("never") == "ok");
+  CHECK(OutcomeOfRebuilding("server.backup.ingested") == "backup-restored");
+  CHECK(OutcomeOfRebuilding("faults.recovery.backup_restored") == "backup-moment");
 }
 
 // No state of the disks makes the planner leave a gap, so the test hands the drill a plan of its own. Access checks do

@@ -15,6 +15,13 @@ std::vector<StoreId> DriversOf(const recovery::Plan& plan) {
   return drivers;
 }
 
+recovery::Plan PlanOfRebuilding(const ClusterShape& shape) {
+  recovery::Plan plan;
+  plan.old_cluster = plan.new_cluster = SimCluster::Id();
+  for (uint64_t id = 1; id <= shape.stores; ++id) plan.pd.members.emplace_back().life.store = StoreId(id);
+  return plan;
+}
+
 }  // namespace
 
 RecoveredCluster::RecoveredCluster(SimCluster& old, const ClusterShape& shape, const recovery::Plan& plan,
@@ -41,6 +48,25 @@ RecoveredCluster::RecoveredCluster(SimCluster& old, const ClusterShape& shape, c
     added_.emplace(id);
     world_.AddNode(NodeIdOf(StoreId(id)), FactoryOf(StoreId(id)));
   }
+  AddClient();
+}
+
+RecoveredCluster::RecoveredCluster(SimCluster& old, const ClusterShape& shape)
+    : world_(old.world()),
+      shape_(shape),
+      plan_(PlanOfRebuilding(shape)),
+      oracle_(ClocksOf(world_)),
+      replicas_(shape.replicas()),
+      client_node_(SimCluster::ClientNode(shape.clients)) {
+  for (const StoreId store : DriversOf(plan_)) {
+    world_.WipeDisk(NodeIdOf(store));
+    stores_.insert(store);
+    added_.insert(store);
+  }
+  AddClient();
+}
+
+void RecoveredCluster::AddClient() {
   for (const StoreId store : stores_) state_checker_.Watch(store);
   world_.AddNode(client_node_,
                  [this](Runtime& runtime) {

@@ -15,6 +15,8 @@ class RecoveredCluster {
  public:
   /// Adds the new machines and boots nothing. `old` outlives it; it outlives the world's processes.
   RecoveredCluster(SimCluster& old, const ClusterShape& shape, const recovery::Plan& plan, Random random);
+  /// A cluster without data, from the old one's configuration: its founders' disks are wiped. Requires: they are down.
+  RecoveredCluster(SimCluster& old, const ClusterShape& shape);
 
   /// Starts a store with the new cluster's configuration. Requires: it is down.
   void Boot(StoreId store);
@@ -37,6 +39,7 @@ class RecoveredCluster {
   std::string UnexplainedExit() const;
 
  private:
+  void AddClient();
   StoreConfig ConfigOf(StoreId store, ClusterId cluster) const;
   NodeFactory FactoryOf(StoreId store);
 

@@ -28,6 +28,7 @@ constexpr Duration kRefusalPatience = seconds(2);
 /// An application makes some dozen changes to the disk, more with many regions.
 constexpr uint64_t kCrashPointMax = 90;
 constexpr int kCrashesMax = 3;
+constexpr double kTotalLossShare = 0.25;
 
 CrashKind DrawCrash(Random& random) {
   return random.Chance(0.5) ? CrashKind::kPowerLoss : CrashKind::kProcessKill;
@@ -48,7 +49,15 @@ void CountPlan(const recovery::Plan& plan, Probes& probes) {
 RecoveryDrill::RecoveryDrill(SimCluster& cluster, FaultExecutor& executor, const ClusterShape& shape, Random random)
     : cluster_(cluster), world_(cluster.world()), executor_(executor), shape_(shape), random_(random) {}
 
-void RecoveryDrill::StartClients() {
+RecoveryDrill::Loss RecoveryDrill::DrawLoss(Random random) {
+  return random.Chance(kTotalLossShare) ? Loss::kEverything : Loss::kMajority;
+}
+
+void RecoveryDrill::StartClients(Loss loss) {
+  if (loss == Loss::kEverything) {
+    BackupDrill& backups = backups_.emplace(ledger_, random_.Split("backups"));
+    cluster_.RunOnOperator("backups", [&backups](ClientHost& host) { backups.KeepBackingUp(host); });
+  }
   for (uint32_t writer = 0; writer < WriteLedger::kWriters; ++writer) {
     cluster_.RunOnOperator({"ledger", writer}, [this, writer](ClientHost& host) {
       ledger_.RunWriter(host, writer, random_.Split("writer").Split(writer));
@@ -78,6 +87,10 @@ std::optional<Failure> RecoveryDrill::Run(Duration patience, std::function<void(
   after_event_ = std::move(after_event);
   LoseStores();
   StopEverything();
+  if (backups_) {
+    if (Rebuild(patience)) ORRERY_PROBE(world_.probes(), "faults.recovery.rebuilt");
+    return failure_;
+  }
   if (!SurveyAndPlan() || !CheckPlan()) return failure_;
   recovered_.emplace(cluster_, shape_, plan_, random_.Split("new stores"));
   const auto apply = [this](const recovery::Survivor& survivor) { return Apply(survivor.store.store); };
@@ -352,8 +365,20 @@ bool RecoveryDrill::CheckNewCluster(Duration patience) {
     }
     recovered_->BootAll();
   }
-  recovered_->RunOnClient(
-      [this, patience](ClientHost& host) { checked_ = CheckData(host, host.DeadlineIn(patience)); });
+  return CheckOnClient(patience, std::bind_front(&RecoveryDrill::CheckData, this));
+}
+
+bool RecoveryDrill::Rebuild(Duration patience) {
+  recovered_.emplace(cluster_, shape_).BootAll();
+  return CheckOnClient(patience, [this](ClientHost& host, Deadline deadline) {
+    return backups_->Rebuild(host, recovered_->stores(), deadline);
+  });
+}
+
+bool RecoveryDrill::CheckOnClient(Duration patience, std::function<Result<LawReport>(ClientHost&, Deadline)> check) {
+  recovered_->RunOnClient([this, patience, check = std::move(check)](ClientHost& host) {
+    checked_ = check(host, host.DeadlineIn(patience));
+  });
   const auto unchecked = [] { return std::string("the checks do not end"); };
   if (!Await([this] { return checked_.has_value(); }, 2 * patience, "serve", unchecked)) return false;
   const Result<LawReport>& checked = checked_.value();

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "faults/inject/fault_executor.h"
+#include "faults/recovery/backup_drill.h"
 #include "faults/recovery/recovered_cluster.h"
 #include "faults/recovery/write_ledger.h"
 #include "faults/run/failure.h"
@@ -19,8 +20,14 @@ class RecoveryDrill {
   /// The references outlive the drill, which outlives the world's processes. Requires: a placement driver.
   RecoveryDrill(SimCluster& cluster, FaultExecutor& executor, const ClusterShape& shape, Random random);
 
+  enum class Loss : uint8_t {
+    kMajority,
+    kEverything,  ///< Nothing is left to recover, so the cluster is rebuilt from its backups.
+  };
+  static Loss DrawLoss(Random random);
+
   /// Starts its own clients, as the safety phase begins.
-  void StartClients();
+  void StartClients(Loss loss = Loss::kMajority);
   /// Runs the world to the end of the drill. `patience` limits each wait for the new cluster. `after_event` is called
   /// for as long as the old cluster serves, because workloads judge TTLs by the stores' times. Call it once.
   std::optional<Failure> Run(Duration patience, std::function<void()> after_event);
@@ -34,6 +41,9 @@ class RecoveryDrill {
   bool CheckRefusedWhileUnfinished(StoreId store, bool& started);
   bool CheckLostStoreIsRefused();
   bool CheckNewCluster(Duration patience);
+  bool Rebuild(Duration patience);
+  /// Runs `check`, which suspends, on the new cluster's client, and then waits for all replicas.
+  bool CheckOnClient(Duration patience, std::function<Result<LawReport>(ClientHost&, Deadline)> check);
 
   void Reshape(ClientHost& host, Random random);
   void RunOldCluster(Duration span, const std::function<bool()>& until = {});
@@ -55,7 +65,8 @@ class RecoveryDrill {
   Random random_;
   std::function<void()> after_event_;
   WriteLedger ledger_;
-  uint64_t newest_id_ = 0;  ///< That the old cluster is known to have issued.
+  std::optional<BackupDrill> backups_;  ///< With Loss::kEverything.
+  uint64_t newest_id_ = 0;              ///< That the old cluster is known to have issued.
   std::set<StoreId> lost_;
   recovery::Plan plan_;
   std::optional<RecoveredCluster> recovered_;

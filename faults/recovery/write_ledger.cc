@@ -38,7 +38,7 @@ bool IsListed(ByteView row, const std::vector<recovery::LossRange>& listed) {
 WriteLedger::WriteLedger() {
   for (size_t i = 0; i < kWriters * kKeysPerWriter; ++i) {
     const KeyMode mode = i % 2 == 0 ? KeyMode::kRaw : KeyMode::kTransactional;
-    const Bytes name = fmt::format("ledger/{:02}", i);
+    const Bytes name = fmt::format("{}{:02}", kPrefix, i);
     keys_.push_back({.mode = mode, .name = name, .row = RowKey(mode, Keyspace(), name)});
   }
 }
@@ -99,8 +99,8 @@ Result<std::optional<Bytes>> WriteLedger::Read(ClientHost& host, const Key& key,
   return host.transactions().At(now).Get(key.name, deadline);
 }
 
-Result<LawReport> WriteLedger::Judge(ClientHost& host, const std::vector<recovery::LossRange>& listed,
-                                     Deadline deadline) {
+Result<std::map<Bytes, Bytes>> WriteLedger::ReadRows(ClientHost& host, Deadline deadline) const {
+  std::map<Bytes, Bytes> rows;
   for (const Key& key : keys_) {
     Result<std::optional<Bytes>> value = Read(host, key, host.DeadlineIn(kReadPatience));
     while (!value.ok()) {
@@ -108,7 +108,18 @@ Result<LawReport> WriteLedger::Judge(ClientHost& host, const std::vector<recover
       host.PauseBeforeRetry();
       value = Read(host, key, host.DeadlineIn(kReadPatience));
     }
-    LawReport report = JudgeKey(key, *value, listed, host.runtime().probes);
+    if (const std::optional<Bytes>& found = *value) rows[key.row] = *found;
+  }
+  return rows;
+}
+
+Result<LawReport> WriteLedger::Judge(ClientHost& host, const std::vector<recovery::LossRange>& listed,
+                                     Deadline deadline) {
+  ORRERY_ASSIGN_OR_RETURN(const auto rows, ReadRows(host, deadline));
+  for (const Key& key : keys_) {
+    const auto row = rows.find(key.row);
+    const std::optional<Bytes> value = row == rows.end() ? std::nullopt : std::optional(row->second);
+    LawReport report = JudgeKey(key, value, listed, host.runtime().probes);
     if (report.verdict == LawReport::Verdict::kBroken) return report;
   }
   return LawReport::Holds();

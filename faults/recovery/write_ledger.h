@@ -16,6 +16,8 @@ class WriteLedger {
  public:
   /// Even writers put raw keys, odd ones commit transactions of two keys.
   static constexpr uint32_t kWriters = 4;
+  /// Of all its keys.
+  static constexpr ByteView kPrefix = "ledger/";
 
   WriteLedger();
 
@@ -29,6 +31,8 @@ class WriteLedger {
 
   /// Reads every key. Broken: "recovery-lost-write", "recovery-phantom-write". Errors: a key could not be read in time.
   Result<LawReport> Judge(ClientHost& host, const std::vector<recovery::LossRange>& listed, Deadline deadline);
+  /// The present values, by row key. Errors: a key could not be read in time.
+  Result<std::map<Bytes, Bytes>> ReadRows(ClientHost& host, Deadline deadline) const;
   /// Writes every key once more. Afterwards Judge expects these values, whatever is listed.
   Status Overwrite(ClientHost& host, Deadline deadline);
 

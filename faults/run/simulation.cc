@@ -18,6 +18,7 @@
 #include "faults/inject/fault_replay.h"
 #include "faults/inject/nemesis.h"
 #include "faults/invariants/liveness_watch.h"
+#include "faults/invariants/memory_invariant.h"
 #include "faults/invariants/outcome_watch.h"
 #include "faults/recovery/recovery_drill.h"
 #include "faults/run/client_names.h"
@@ -159,13 +160,14 @@ class Simulation {
   void Witness(const FaultEntry& fault) {
     outcomes_.OnFault(fault);
     clocks_.OnFault(fault);
+    memory_.OnFault(fault);
     if (options_.recording != nullptr) options_.recording->Add(fault);
   }
 
   void RunPhases() {
     if (!Initialise()) return;
     StartWorkloads();
-    if (plan_.loses_majority) drill_.StartClients();
+    if (plan_.loses_majority) drill_.StartClients(RecoveryDrill::DrawLoss(random_.Split("loss")));
     if (options_.external != nullptr) options_.external->Start(world_);
     nemesis_.Start();
     replay_.Start();
@@ -198,6 +200,7 @@ class Simulation {
     cluster_.LookAtDisks();
     watch_.Look();
     costs_.Look();
+    memory_.Look();
     const LawReport& first = IsBroken(cluster_.oracle().verdict()) ? cluster_.oracle().verdict() : watch_.verdict();
     if (IsBroken(first) && !std::exchange(violation_traced_, true)) {
       TraceLine("invariant", "violation", first.law + ": " + client_names_.InWitness(first.words));
@@ -561,6 +564,7 @@ class Simulation {
   OutcomeWatch outcomes_;
   SteadyWriter writer_;
   RecoveryDrill drill_{cluster_, executor_, plan_.shape, random_.Split("recovery")};
+  MemoryInvariant memory_{cluster_};
   CostMeter costs_{cluster_, options_.wall_epoch};
   bool stop_clients_ = false;
   bool violation_traced_ = false;

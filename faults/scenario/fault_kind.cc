@@ -33,6 +33,8 @@ constexpr FaultInfo kFaults[] = {
     {FaultKind::kPowerLoss, "power_loss", "a machine loses power: unsynced data is lost or torn"},
     {FaultKind::kPowerLossAll, "power_loss_all", "all machines lose power at once and come back one by one"},
     {FaultKind::kPause, "pause", "a process is paused, then resumed"},
+    {FaultKind::kLowMemory, "low_memory",
+     "a store is near or above its memory limit for a while; above it, a client tries to make it hold more"},
     {FaultKind::kCrashLoop, "crash_loop", "a store crashes again and again soon after its start"},
     {FaultKind::kRestartInLease, "restart_in_lease", "the leader dies and is back within its lease"},
     {FaultKind::kGracefulRestart, "graceful_restart", "a store is asked to stop, and started again"},
@@ -115,6 +117,7 @@ FaultLimits LimitsOf(FaultKind kind) {
     case FaultKind::kKill:
     case FaultKind::kPowerLoss:
     case FaultKind::kPause:
+    case FaultKind::kLowMemory:
     case FaultKind::kFsyncError:
     case FaultKind::kDiskFull:
     case FaultKind::kSlowDisk:

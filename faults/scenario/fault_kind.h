@@ -34,6 +34,7 @@ enum class FaultKind : uint8_t {
   kPowerLoss,
   kPowerLossAll,
   kPause,
+  kLowMemory,
   kCrashLoop,
   kRestartInLease,
   kGracefulRestart,

@@ -95,7 +95,7 @@ MAY_INCLUDE = {
     "workloads/redis/": ["runtime/", "client/", "api/", "workloads/", "redis/", "protocol/resp/"],
     "workloads/tikv/": ["runtime/", "client/", "api/", "workloads/", "protocol/", "server/tikv/tikv_keys.h"],
     "faults/": ["runtime/", "sim/", "workloads/", "server/", "client/", "embedded/", "storage/", "raft/", "api/", "kv/", "pd/",
-                "protocol/", "redis/", "recovery/", "txn/mvcc/", "web/"],
+                "protocol/", "redis/", "recovery/", "txn/mvcc/", "web/", "backup/"],
     "faults/state/": ["runtime/", "sim/", "server/", "storage/", "raft/", "api/", "kv/", "txn/", "pd/", "protocol/", "redis/",
                       "faults/"],
     "bench/": [""],

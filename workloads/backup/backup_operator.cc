@@ -7,6 +7,7 @@
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
 #include "workloads/backup/backup_workload.h"
+#include "workloads/backup/prefix_scope.h"
 #include "workloads/values.h"
 
 // The operator's cycle: back up, compare the backup with the history, restore it, compare the restore with the backup.
@@ -25,13 +26,7 @@ constexpr std::array<uint64_t, 3> kRowsPerRequest = {1, 2, 8};
 }  // namespace
 
 std::vector<KeySpan> BackupWorkload::ScopeIn(Keyspace keyspace) const {
-  Bytes behind = Prefix();
-  ++behind.back();
-  std::vector<KeySpan> scope;
-  for (const KeyMode mode : {KeyMode::kRaw, KeyMode::kTransactional}) {
-    scope.push_back({.begin = RowKey(mode, keyspace, Prefix()), .end = RowKey(mode, keyspace, behind)});
-  }
-  return scope;
+  return ScopeOfPrefix(keyspace, Prefix());
 }
 
 Status BackupWorkload::Operate(Step& step, bool is_disturbed) {

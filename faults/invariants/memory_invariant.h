@@ -1,0 +1,35 @@
+#pragma once
+
+#include <cstdint>
+#include <vector>
+
+#include "faults/capsule/fault_entry.h"
+#include "faults/cluster/sim_cluster.h"
+
+namespace orrery::faults {
+
+/// "memory-limit": whatever its clients do, a store that has exhausted limits.memory_bytes stays within 120 % of it.
+/// Its size is what the fault `low_memory` made it measure, plus what it has really allocated since, whether or not
+/// anybody has told its account. Milder shortages are not judged, because the measured size does not follow the
+/// allocations. Changes nothing in the world, and judges nothing in builds that do not count the heap.
+class MemoryInvariant {
+ public:
+  /// `cluster` outlives it, and is told of a violation.
+  explicit MemoryInvariant(SimCluster& cluster) : cluster_(cluster) {}
+
+  /// When a fault of any kind has begun.
+  void OnFault(const FaultEntry& fault);
+  /// After every event.
+  void Look();
+
+ private:
+  struct Shortage {
+    FaultEntry fault;
+    uint64_t heap_bytes = 0;  ///< When it began.
+  };
+
+  SimCluster& cluster_;
+  std::vector<Shortage> shortages_;
+};
+
+}  // namespace orrery::faults
