@@ -7,6 +7,7 @@
 #include "runtime/clock.h"
 #include "runtime/fiber/domain.h"
 #include "runtime/fiber/scheduler.h"
+#include "runtime/process.h"
 #include "runtime/stream.h"
 #include "sim/recorder_node.h"
 
@@ -128,6 +129,15 @@ TEST_CASE("RedisDoor: no line of an HTTP request is executed") {
 TEST_CASE("RedisDoor: nonsense is answered with an error, then the connection ends") {
   DoorWorld test;
   CHECK(test.Ask("a\r\n*1\r\nb\r\nc\r\n") == "$1\r\na\r\n-ERR Protocol error: expected '$', got 'b'\r\n");
+}
+
+TEST_CASE("RedisDoor: a command that finds no memory for its rest is refused like any other that lacks it") {
+  DoorWorld test;
+  test.world.RuntimeOf(kServer).process.memory().set_limit(size_t{256} << 20);
+  test.world.SetResidentBytes(kServer, size_t{300} << 20);
+  CHECK(test.Ask("a\r\n*1\r\n$5000\r\n" + std::string(2000, 'x')) ==
+        "$1\r\na\r\n-OOM The command had no effect: not enough memory: the store uses 300 MiB, and "
+        "limits.memory_bytes is 256 MiB\r\n");
 }
 
 TEST_CASE("RedisDoor: half a command does not keep its connection for ever") {

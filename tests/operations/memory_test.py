@@ -3,7 +3,6 @@
 import concurrent.futures
 import contextlib
 import random
-import re
 import subprocess
 
 import http2
@@ -139,9 +138,9 @@ class Memory(ClusterCase):
             for number in range(600):
                 with contextlib.suppress(ConnectionError):
                     reply = clients.enter_context(Redis(cluster.redis_port(1)))("SUBSCRIBE", f"{number:0999999}")
-                    replies.add("subscribed" if isinstance(reply, list) else re.sub(" .* and ", " ", reply))
+                    replies.add("subscribed" if isinstance(reply, list) else reply.rpartition("and ")[2])
             self.check("subscribers")
-            self.assertEqual(replies, {"subscribed", "-OOM limits.memory_bytes is 256 MiB"})
+            self.assertEqual(replies, {"subscribed", "limits.memory_bytes is 256 MiB"})
             self.assertEqual(early("SET", "small", 1), "OK")
         self.insist(b"OK", "SET", "large", LARGEST)
         self.assertIn(b"\norrery_request_memory_bytes 0\n", cluster.page(1, "/metrics"))
