@@ -19,8 +19,10 @@ RegionCommand CompactCommand(LogIndex index) {
 
 }  // namespace
 
+/// A member that has skipped a stuck split does not know of it, so it would cut its log as far as it is allowed to. The
+/// absent members, which may hold the children's only other copy, must still be able to follow it by the log.
 void Peer::TickLogGc() {
-  if (!is_leader()) return;
+  if (!is_leader() || SplitIsStuck()) return;
   if (const std::optional<LogIndex> cut = retention_.Tick(*raft_, log_.FirstIndex(), applied_))
     ProposePeriodic(CompactCommand(*cut));
 }
@@ -40,7 +42,7 @@ Status Peer::ForceCompact() {
   if (!is_leader()) return NotLeader();
   Wake(WakeCause::kRequest);
   const LogIndex safe = retention_.SafeToCompact(*raft_, applied_, 0);
-  if (safe >= log_.FirstIndex()) ProposeOwn(CompactCommand(safe));
+  if (safe >= log_.FirstIndex() && !SplitIsStuck()) ProposeOwn(CompactCommand(safe));
   return Status::Ok();
 }
 

@@ -76,6 +76,7 @@ void Peer::Tick() {
   reads_.Tick();
   RepeatVoteRequests();
   AskWhetherRemoved();
+  if (!SplitIsStuck()) unsettled_ticks_ = SplitSettled() ? 0 : unsettled_ticks_ + 1;
   TickLogGc();
   TickConsistency();
   if (is_leader()) followers_.Tick(id(), raft_->progress(), raft_->commit());

@@ -245,6 +245,8 @@ class Peer final : public Leadership {
   bool settled() const { return !apply_queue_.has_pending(); }
   /// No split whose children could be lost with this replica's log (docs/architecture.md, "Splits and replicas").
   bool SplitSettled() const;
+  /// Whether a snapshot for `member` may skip the last split: it is settled, or its children need that member's vote.
+  bool MaySkipSplit(PeerId member) const;
   /// As of applied().
   const MergeState& merge() const { return merge_; }
   bool frozen() const { return merge_.role == MergeRole::kFrozen; }
@@ -311,6 +313,8 @@ class Peer final : public Leadership {
   ApplyOutcome ApplySplit(ApplyBatch& batch, LogIndex index, const RegionCommand& command);
   void PutChildren(ApplyBatch& batch);
   void LookAtSplit();
+  /// The members that have the last split have had time to elect its children's leaders, and have not.
+  bool SplitIsStuck() const;
 
   // merge_region.cc
   Status LoadMerge();
@@ -368,8 +372,9 @@ class Peer final : public Leadership {
   uint8_t periodic_kinds_ = 0;          ///< One bit for each RegionCommandKind that ProposePeriodic has under way.
   bool announced_ = false;              ///< The listener knows of this leadership.
 
-  raft::ReadyNumber persisted_;  ///< The last one Raft was told of.
-  uint32_t unheard_ticks_ = 0;   ///< Of a learner: since anybody last spoke to it.
+  raft::ReadyNumber persisted_;   ///< The last one Raft was told of.
+  uint32_t unheard_ticks_ = 0;    ///< Of a learner: since anybody last spoke to it.
+  uint32_t unsettled_ticks_ = 0;  ///< Since the last split was applied or loaded; 0 once it is settled.
   FollowerWatch followers_;
 
   bool installing_ = false;

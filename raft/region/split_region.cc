@@ -11,6 +11,12 @@
 // change of members could leave a child with one copy (docs/architecture.md, "Splits and replicas").
 
 namespace orrery {
+namespace {
+
+/// A follower waits for up to two before it campaigns, and that election may fail once.
+constexpr uint32_t kStuckAfterElectionTimeouts = 4;
+
+}  // namespace
 
 void Peer::Split(std::vector<SplitPart> parts, ProposeDone done) {
   if (stopped_) return done(Status(StatusCode::kUnavailable, "the replica has stopped"));
@@ -49,6 +55,7 @@ ApplyOutcome Peer::ApplySplit(ApplyBatch& batch, LogIndex index, const RegionCom
   record.begin = result->rest.begin;
   record.split_at = index;
   record.unsettled.clear();
+  unsettled_ticks_ = 0;
   for (const Region& child : result->children) record.unsettled.push_back(child.id);
   batch.children = std::move(result->children);
   return ApplyOutcome{.index = index};
@@ -76,6 +83,19 @@ void Peer::PutChildren(ApplyBatch& batch) {
 
 bool Peer::SplitSettled() const {
   return record_.unsettled.empty();
+}
+
+bool Peer::SplitIsStuck() const {
+  return !SplitSettled() && unsettled_ticks_ >= kStuckAfterElectionTimeouts * context_.raft.election_ticks;
+}
+
+/// A member that needs a snapshot will never get the split from this log. Once it has the snapshot, a child's candidate
+/// creates an empty replica there, which can vote.
+bool Peer::MaySkipSplit(PeerId member) const {
+  if (SplitSettled()) return true;
+  if (!SplitIsStuck() || !conf().IsVoter(member)) return false;
+  ORRERY_PROBE(context_.runtime.probes, "region.split.stuck");
+  return true;
 }
 
 /// Notes when the last split is settled. The stored record says so when it is next written: after a restart this looks

@@ -40,7 +40,7 @@ void Store::BeginSnapshotSends() {
     const raft::Member* member = peer->conf().Find(message.to);
     bool begun = false;
     // Past a split that is not settled a snapshot would take the children from the follower.
-    if (member != nullptr && peer->settled() && peer->SplitSettled() && !peer->stopped()) {
+    if (member != nullptr && peer->settled() && peer->MaySkipSplit(message.to) && !peer->stopped()) {
       const Result<PeerAddress> address = DecodePeerAddress(member->context.view());
       auto& install = std::get<raft::InstallSnapshot>(message.body);
       install.meta = peer->AppliedMeta();

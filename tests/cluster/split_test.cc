@@ -201,6 +201,35 @@ TEST_CASE("Split: a store that skipped it by a snapshot still makes a majority o
   CHECK(cluster.ProbeCount("region.peer.created") == 1);
 }
 
+TEST_CASE("Split: both parts serve again if a store is lost right after it, and the third needs a snapshot") {
+  for (const bool loses_leader : {false, true}) {
+    CAPTURE(loses_leader);
+    Cluster cluster({.tune = [](StoreOptions& options) {
+      options.region.log_entries_max = 2;
+      options.region.log_entries_min = 0;
+    }});
+    REQUIRE(cluster.Initialise().ok());
+    cluster.Crash(StoreId(3));
+    cluster.PutMany(1000, 1040);
+    cluster.world().RunFor(seconds(5));  // The logs are compacted.
+    const StoreId leader(cluster.watch().leader().value());
+    const StoreId follower(3 - leader.value());
+    cluster.Begin({[&cluster](KvClient&, AdminClient& admin) {
+      admin.Split(Row(Key(20)), RegionId(10), Deadline::After(cluster.Now(), seconds(1))).IgnoreError();
+    }});
+    cluster.world().RunUntil([&] { return cluster.ProbeCount("region.split.applied") == 2; }, seconds(1));
+    REQUIRE(cluster.ProbeCount("region.split.applied") == 2);
+    cluster.Crash(loses_leader ? leader : follower);
+    cluster.Boot(StoreId(3));
+    cluster.world().RunFor(seconds(10));
+    for (const uint64_t key : {5, 25}) CHECK(cluster.Get(Key(key)) == "value" + std::to_string(1000 + key));
+    const StoreId survivor = loses_leader ? follower : leader;
+    for (const RegionId region : {kFirstRegion, RegionId(10)})
+      CHECK(cluster.AwaitEqual({survivor, StoreId(3)}, region));
+    CHECK(cluster.ProbeCount("region.split.stuck") > 0);
+  }
+}
+
 TEST_CASE("Split: a replica without data that was removed while its store was down asks whoever talks to the store") {
   const StoreId fourth(4);
   Cluster cluster({.stores = 4});
