@@ -221,6 +221,8 @@ TEST_CASE("Split: both parts serve again if a store is lost right after it, and 
     REQUIRE(cluster.ProbeCount("region.split.applied") == 2);
     cluster.Crash(loses_leader ? leader : follower);
     cluster.Boot(StoreId(3));
+    cluster.world().RunFor(milliseconds(700));  // Three and a half election timeouts.
+    CHECK(cluster.ProbeCount("region.snapshot.installed") == 0);
     cluster.world().RunFor(seconds(10));
     for (const uint64_t key : {5, 25}) CHECK(cluster.Get(Key(key)) == "value" + std::to_string(1000 + key));
     const StoreId survivor = loses_leader ? follower : leader;
