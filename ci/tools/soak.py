@@ -77,6 +77,7 @@ class Faults:
             self._last()
         finally:
             self._cluster.signal(store, signal.SIGCONT)
+        self._cluster.await_serving(store)  # For a moment it drops what may have waited.
 
     def hanging_disk(self) -> None:
         store = self._victim()
