@@ -160,6 +160,7 @@ Peer* Store::CreatePeer(const Region& region, PeerId id) {
   Peer* created = peer.get();
   peers_[region.id] = std::move(peer);
   ranges_.Set(region.id, region.begin, region.end);
+  dirty_.insert(region.id);  // It needs ticks even if the message that introduced it is dropped.
   return created;
 }
 

@@ -57,5 +57,30 @@ TEST_CASE("Space: a snapshot that does not fit waits for room, whatever the size
   }
 }
 
+TEST_CASE("Space: a replica whose first message is refused is looked after like any other") {
+  Cluster cluster({.stores = 4, .tune = [](StoreOptions& options) { options.reserve_bytes = 8 << 20; }});
+  REQUIRE(cluster.Initialise().ok());
+  const StoreId leader = cluster.AwaitLeader();
+  const StoreId full(4);
+  sim::SimDisk& disk = cluster.world().DiskOf(NodeIdOf(full));
+  disk.SetSize(disk.used_bytes() + (1 << 20));
+  cluster.world().RunFor(seconds(5));
+  cluster.world().Filter({NodeIdOf(leader)}, {NodeIdOf(full)},
+                         [](Channel channel, Bytes&) { return channel != Channel::kRaft; });
+  cluster.Begin({[&](KvClient&, AdminClient& admin) {
+    (void)admin.ChangeMembers({cluster.AsMember(full)}, {}, Deadline::After(cluster.Now(), seconds(1)));
+  }});
+  cluster.world().RunFor(seconds(2));
+  cluster.Crash(leader);  // Its successor begins with an entry.
+  cluster.world().Filter({}, {NodeIdOf(full)}, [&](Channel channel, Bytes&) {
+    return channel != Channel::kRaft || cluster.ProbeCount("region.peer.created") == 0;
+  });
+  cluster.world().RunFor(seconds(5));
+  CHECK(cluster.ProbeCount("region.peer.created") == 1);
+  CHECK(cluster.ProbeCount("region.store.no_room") > 0);
+  cluster.simulated().CompareReplicas(seconds(1), [](const auto&) {});  // Runs every state check.
+  CHECK(cluster.watch().violations().empty());
+}
+
 }  // namespace
 }  // namespace orrery
