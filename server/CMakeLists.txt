@@ -1,12 +1,12 @@
 # Reads TOML tables: for cluster.toml and for the files of the simulator.
-orrery_library(orrery_table_reader SOURCES table_reader.cc LIBRARIES orrery_base fmt::fmt)
+orrery_library(orrery_table_reader SOURCES quantity.cc table_reader.cc LIBRARIES orrery_base fmt::fmt)
 
 # cluster.toml.
 orrery_library(orrery_store_config
   SOURCES store_config.cc cluster_config.cc config_knobs.cc machine_limits.cc
   LIBRARIES orrery_region orrery_table_reader)
 orrery_test(orrery_store_config_test
-  SOURCES cluster_config_test.cc config_knobs_test.cc machine_limits_test.cc
+  SOURCES cluster_config_test.cc config_knobs_test.cc machine_limits_test.cc quantity_test.cc
   LIBRARIES orrery_store_config
   DEFINITIONS ORRERY_REFERENCE_FILE="docs/configuration.md")
 

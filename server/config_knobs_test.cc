@@ -1,4 +1,5 @@
 #include "server/config_knobs.h"
+#include "server/quantity.h"
 
 #include <doctest/doctest.h>
 
@@ -89,7 +90,8 @@ TEST_CASE("Configuration knobs: the ends of every range are allowed, one step be
       CHECK(ErrorOf(knob, value).starts_with(place + value + "; it must be "));
     }
     CHECK(ErrorOf(knob, "1.5") == place + "a float, must be an integer");
-    CHECK(ErrorOf(knob, "\"1\"") == place + "a string, must be an integer");
+    const std::string_view rule = QuantityRule(knob.unit);
+    CHECK(ErrorOf(knob, "\"1\"") == place + "a string, must be " + std::string(rule.empty() ? "an integer" : rule));
   }
 }
 

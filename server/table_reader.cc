@@ -5,6 +5,7 @@
 #include <cmath>
 
 #include "runtime/base/parse_digits.h"
+#include "server/quantity.h"
 
 namespace orrery {
 namespace {
@@ -169,9 +170,10 @@ const toml::node& TableReader::NodeOf(std::string_view key) const {
 
 int64_t TableReader::CheckInteger(const toml::node& node, std::string_view key, int64_t fallback, int64_t low,
                                   int64_t high, std::string_view unit) {
-  const auto number = node.value_exact<int64_t>();
+  const std::optional<std::string> text = QuantityRule(unit).empty() ? std::nullopt : node.value_exact<std::string>();
+  const std::optional<int64_t> number = text ? ParseQuantity(*text, unit) : node.value_exact<int64_t>();
   if (!number) {
-    WrongType(node, key, "an integer");
+    WrongType(node, key, text ? QuantityRule(unit) : "an integer");
     return fallback;
   }
   if (*number >= low && *number <= high) return *number;

@@ -5,6 +5,7 @@
 #include "cli/common/table.h"
 #include "cli/ctl/placement_control.h"
 #include "client/settings_client.h"
+#include "server/quantity.h"
 
 namespace orrery::cli {
 namespace {
@@ -28,8 +29,11 @@ Status SetSettings(const PdSession& session) {
     if (equals == std::string::npos) {
       return Status(StatusCode::kInvalidArgument, "\"" + Printable(word) + "\" is not NAME=VALUE");
     }
-    if (changes.emplace(word.substr(0, equals), word.substr(equals + 1)).second) continue;
-    return Status(StatusCode::kInvalidArgument, Printable(word.substr(0, equals)) + " is given twice");
+    const std::string name = word.substr(0, equals);
+    std::string value = word.substr(equals + 1);
+    if (const auto number = ParseQuantity(value, name.substr(name.rfind('_') + 1))) value = std::to_string(*number);
+    if (changes.emplace(name, value).second) continue;
+    return Status(StatusCode::kInvalidArgument, Printable(name) + " is given twice");
   }
   return PrintSettings(session, ChangeSettings(session.pd, changes, session.until()));
 }
