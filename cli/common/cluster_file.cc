@@ -17,7 +17,7 @@ std::string DefaultClusterFile() {
 }
 
 Result<ClusterConfig> LoadClusterFile(const std::string& path) {
-  const Result<std::string> text = ReadInputFile(path);
+  const Result<std::string> text = ReadTextFile(path);
   if (!text.ok()) {
     return Status(text.code(), text.status().reason(),
                   std::string(text.status().message()) + "; --config or " + kVariable + " names the cluster's file");

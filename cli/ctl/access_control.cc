@@ -56,8 +56,7 @@ std::string StoresText(const std::vector<StoreId>& stores) {
 
 /// The password stays in this process: only its hash is sent.
 Result<accesspb::PasswordHash> HashPasswordFile(const std::string& path) {
-  ORRERY_ASSIGN_OR_RETURN(std::string password, ReadInputFile(path == "-" ? "/dev/stdin" : path));
-  password.resize(std::min(password.size(), password.find_first_of("\r\n")));
+  ORRERY_ASSIGN_OR_RETURN(std::string password, ReadFirstLine(path == "-" ? "/dev/stdin" : path));
   if (password.ends_with('\0')) {
     return Status(StatusCode::kInvalidArgument,
                   "--password-file: the first line of " + path + " ends with a zero byte");

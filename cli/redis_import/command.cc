@@ -44,8 +44,7 @@ CLI::Option* AddEndpoint(CLI::App& command, const std::string& flag, const std::
 
 Status LoadPassword(const std::string& path, Endpoint& endpoint) {
   if (path.empty()) return Status::Ok();
-  ORRERY_ASSIGN_OR_RETURN(const std::string content, cli::ReadInputFile(path));
-  endpoint.password = content.substr(0, content.find_first_of("\r\n"));
+  ORRERY_ASSIGN_OR_RETURN(endpoint.password, cli::ReadFirstLine(path));
   if (endpoint.password.empty()) return {StatusCode::kInvalidArgument, path + " has no password in its first line"};
   return Status::Ok();
 }

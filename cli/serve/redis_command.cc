@@ -32,8 +32,7 @@ struct RedisArguments {
 /// The first line of the file.
 Result<Bytes> ReadPassword(const std::string& path) {
   if (path.empty()) return Bytes();
-  ORRERY_ASSIGN_OR_RETURN(Bytes password, ReadInputFile(path));
-  password.resize(std::min(password.size(), password.find_first_of("\r\n")));
+  ORRERY_ASSIGN_OR_RETURN(Bytes password, ReadFirstLine(path));
   if (password.empty()) return Status(StatusCode::kInvalidArgument, path + " has no password in its first line");
   return password;
 }

@@ -105,8 +105,7 @@ void CreateIfMarked(const std::string& marker, StoreConfig& config) {
 Result<std::string> RedisPassword(const ClusterConfig& cluster) {
   const std::string& path = cluster.redis_password_file;
   if (path.empty()) return std::string();
-  ORRERY_ASSIGN_OR_RETURN(std::string password, ReadInputFile(path));
-  password.resize(std::min(password.size(), password.find_first_of("\r\n")));
+  ORRERY_ASSIGN_OR_RETURN(std::string password, ReadFirstLine(path));
   if (!password.empty()) return password;
   return Status(StatusCode::kInvalidArgument, "redis.password_file: the first line of " + path + " is empty");
 }

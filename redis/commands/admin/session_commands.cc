@@ -8,6 +8,7 @@
 
 // What a connection chooses: who it is, which version of the protocol it speaks, which database it uses. MULTI and its
 // like are the session's own (session.cc).
+#include "runtime/base/text.h"
 
 namespace orrery {
 namespace {
@@ -29,7 +30,11 @@ bool SamePassword(ByteView given, ByteView wanted) {
 Status Authenticate(RedisCall& call, ByteView user, ByteView password) {
   Authority* const authority = call.shared.authority;
   const Bytes& configured = call.shared.password;
-  if (user == "default" && (configured.empty() ? authority == nullptr : SamePassword(password, configured))) {
+  // Up to 0.2.0, the byte-order mark of a password file was part of the password.
+  const auto matches = [&] {
+    return SamePassword(password, configured) || SamePassword(WithoutByteOrderMark(password), configured);
+  };
+  if (user == "default" && (configured.empty() ? authority == nullptr : matches())) {
     call.choices.authenticated = true;
     call.choices.principal = {.user = "default", .gave_redis_password = true};
     return Status::Ok();
