@@ -4,10 +4,10 @@ pkg_check_modules(hiredis REQUIRED hiredis)  # Its compiler flags would invalida
 orrery_library(orrery_cli_records
   SOURCES
     common/json_bytes.cc common/progress.cc common/session_transactions.cc common/text_decoder.cc common/text_input.cc
-    kv/kv_load.cc kv/latencies.cc kv/load.cc kv/load_transactions.cc kv/record_pass.cc kv/records.cc
+    kv/csv_parser.cc kv/kv_load.cc kv/latencies.cc kv/load.cc kv/load_transactions.cc kv/record_pass.cc kv/records.cc
     backup/ingest.cc backup/record_sorter.cc backup/spill_file.cc backup/spill_store.cc
     redis_import/connection.cc redis_import/import.cc redis_import/key_reader.cc redis_import/transfer.cc
-  LIBRARIES orrery_cli)
+  LIBRARIES orrery_cli csv)
 # Apart, so that simulated clusters can test it.
 orrery_library(orrery_current_regions SOURCES ctl/current_regions.cc LIBRARIES orrery_client COMMAND)
 orrery_library(orrery_cli

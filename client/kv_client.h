@@ -73,6 +73,8 @@ class KvClient {
   /// Deletes all keys of [start, end); without `end` to the end of the key space. Each is deleted at some moment during
   /// the call: one that is written meanwhile may go or stay.
   Status DeleteRange(Bytes start, std::optional<Bytes> end, Deadline deadline);
+  /// The same for a range of any size: `next_deadline` is called at the start and after each portion. It may suspend.
+  Status DeleteRangeInSteps(Bytes start, std::optional<Bytes> end, FunctionRef<Deadline()> next_deadline);
 
   /// \deprecated Use PutTogether, BatchDelete or a transaction.
   /// All or nothing, in order. kInvalidArgument if the keys lie in more than one region. Stores of release 00001bd
@@ -88,6 +90,8 @@ class KvClient {
   /// A page of each range, one after the other.
   Result<std::vector<ScanResponse>> BatchScan(std::vector<ScanRequest> requests, Deadline deadline);
   Result<RangeChecksum> Checksum(Bytes start, std::optional<Bytes> end, Deadline deadline);
+  /// The same for a range of any size: `next_deadline` is called before each region. It may suspend.
+  Result<RangeChecksum> ChecksumInSteps(Bytes start, std::optional<Bytes> end, FunctionRef<Deadline()> next_deadline);
 
   /// Asks the leader of the first region something that changes nothing.
   Result<Bytes> Read(KvMethod method, const Bytes& request, Deadline deadline);

@@ -243,6 +243,11 @@ Result<std::vector<ScanResponse>> KvClient::BatchScan(std::vector<ScanRequest> r
 }
 
 Result<RangeChecksum> KvClient::Checksum(Bytes start, std::optional<Bytes> end, Deadline deadline) {
+  return ChecksumInSteps(std::move(start), std::move(end), [deadline] { return deadline; });
+}
+
+Result<RangeChecksum> KvClient::ChecksumInSteps(Bytes start, std::optional<Bytes> end,
+                                                FunctionRef<Deadline()> next_deadline) {
   ORRERY_RETURN_IF_ERROR(CheckOrder(start, end));
   const PlainRange range(start, end);
   RangeChecksum sum;
@@ -260,7 +265,7 @@ Result<RangeChecksum> KvClient::Checksum(Bytes start, std::optional<Bytes> end, 
     };
     kvrpcpb::RawChecksumResponse part;
     ORRERY_RETURN_IF_ERROR(
-        ReadRows(place, StoreMethod::kRawChecksum, request, part, note, deadline, kChecksumPatience));
+        ReadRows(place, StoreMethod::kRawChecksum, request, part, note, next_deadline(), kChecksumPatience));
     sum.checksum ^= part.checksum();
     sum.pairs += part.total_kvs();
     sum.bytes += part.total_bytes();
@@ -533,6 +538,10 @@ KvClient::Outcome KvClient::WritePiece(const WriteId& id, uint64_t cut_at_versio
 
 /// Stores delete a portion for each request, which has a number of its own.
 Status KvClient::DeleteRange(Bytes start, std::optional<Bytes> end, Deadline deadline) {
+  return DeleteRangeInSteps(std::move(start), std::move(end), [deadline] { return deadline; });
+}
+
+Status KvClient::DeleteRangeInSteps(Bytes start, std::optional<Bytes> end, FunctionRef<Deadline()> next_deadline) {
   ORRERY_RETURN_IF_ERROR(CheckOrder(start, end));
   const PlainRange range(start, end);
   if (range.first == range.behind) return Status::Ok();
@@ -541,6 +550,7 @@ Status KvClient::DeleteRange(Bytes start, std::optional<Bytes> end, Deadline dea
   request.set_end_key(range.behind);
   Bytes next_row = range.first_row;
   Duration patience = {};
+  Deadline deadline = next_deadline();
   for (bool some_took_effect = false;; some_took_effect = true) {
     Region asked;
     const auto note = [&](const Region& region) {
@@ -557,6 +567,8 @@ Status KvClient::DeleteRange(Bytes start, std::optional<Bytes> end, Deadline dea
     // be asked for the same portion until the deadline.
     if (response.more() && response.next_key() == request.start_key()) {
       patience = std::min<Duration>(2 * std::max(patience, sender_.options().attempt_timeout), minutes(1));
+    } else {
+      deadline = next_deadline();
     }
     request.set_start_key(response.more() ? response.next_key() : PlainBorder(asked.end, request.start_key()));
     next_row = response.more() ? Memcomparable(response.next_key()) : asked.end;

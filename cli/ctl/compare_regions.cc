@@ -7,6 +7,7 @@
 #include "api/key_text.h"
 #include "cli/common/json_bytes.h"
 #include "cli/common/output.h"
+#include "cli/common/progress.h"
 #include "cli/common/table.h"
 #include "cli/ctl/current_regions.h"
 #include "cli/ctl/placement_control.h"
@@ -95,6 +96,8 @@ Result<Replicas> HashUntilSettled(const PdSession& session, Region region) {
 Result<std::vector<std::pair<RegionId, Replicas>>> HashAll(const PdSession& session) {
   std::vector<std::pair<RegionId, Replicas>> all;
   std::set<RegionId> compared;
+  Progress progress("comparing, regions done:", 0);
+  progress.AlsoWithoutTerminal();
   while (true) {
     ORRERY_ASSIGN_OR_RETURN(const std::vector<Region> left, RegionsLeft(session, compared));
     if (left.empty()) return all;
@@ -103,6 +106,8 @@ Result<std::vector<std::pair<RegionId, Replicas>>> HashAll(const PdSession& sess
       ORRERY_RETURN_IF_ERROR(replicas.status().Wrap("region " + ToString(region.id)));
       all.emplace_back(region.id, *replicas);
       compared.insert(region.id);
+      session.session.until = session.session.deadline();
+      progress.Update(compared.size(), session.session.runtime.scheduler.now());
     }
   }
 }

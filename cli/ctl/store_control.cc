@@ -70,10 +70,11 @@ Status ShowStore(const PdSession& session) {
   return Status::Ok();
 }
 
-/// Until the store is empty, or the time is over. Says how far it is whenever that changes.
+/// Until the store is empty, or the time is over since a replica last left it. Says how far it is whenever that
+/// changes.
 Status AwaitEmpty(const PdSession& session) {
   std::string said;
-  while (true) {
+  for (uint64_t fewest = UINT64_MAX;;) {
     ORRERY_ASSIGN_OR_RETURN(const StoreDetail store, Look(session));
     if (store.condition() == StoreCondition::kUp) return Status(StatusCode::kConflict, "the drain was cancelled");
     const std::string progress = session.json() ? DumpJson(Json(store)) : Progress(store);
@@ -81,6 +82,8 @@ Status AwaitEmpty(const PdSession& session) {
     std::fflush(stdout);
     said = progress;
     if (store.replicas == 0) return Status::Ok();
+    if (store.replicas < fewest) session.session.until = session.session.deadline();
+    fewest = std::min(fewest, store.replicas);
     const Deadline next = Deadline::After(session.session.runtime.scheduler.now(), kLookAgain);
     if (session.until().at() <= next.at()) {
       return Status(StatusCode::kTimeout, "store " + ToString(store.store) +
@@ -105,14 +108,15 @@ Status ChangeStore(const PdSession& session) {
 }  // namespace
 
 void AddStoreCommands(CLI::App& control, Action& action, const std::shared_ptr<PdArguments>& arguments) {
-  CLI::App* noun = control.add_subcommand("store", "List, drain and remove stores");
+  CLI::App* noun = control.add_subcommand("store", "List, stop, drain and remove stores");
   noun->require_subcommand(1);
   const auto add = [&](const char* name, const char* help, PdCommand command) {
     return AddPdCommand(*noun, action, arguments, name, help, std::move(command));
   };
   add("list", "Every store, with how many replicas and leaders it has", ListStores);
   CLI::App* drain = add("drain", "Move everything off a store, and show the progress", DrainStore);
-  drain->add_flag("--wait", arguments->wait, "Wait until the store is empty, up to --timeout");
+  drain->add_flag("--wait", arguments->wait,
+                  "Wait until the store is empty; --timeout counts from the last replica that left");
   for (CLI::App* verb : {drain, add("show", "One store: its state, and what a drain waits for", ShowStore),
                          add("keep", "Cancel a drain", ChangeStore<PdMethod::kKeepStore>),
                          add("remove", "Remove a store that has been drained", ChangeStore<PdMethod::kRemoveStore>)}) {

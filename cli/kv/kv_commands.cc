@@ -12,10 +12,14 @@
 #include "cli/common/input_file.h"
 #include "cli/common/json_bytes.h"
 #include "cli/common/output.h"
+#include "cli/common/progress.h"
 #include "cli/common/session.h"
+#include "cli/common/session_transactions.h"
 #include "cli/kv/load.h"
 #include "cli/kv/scan.h"
 #include "cli/kv/shell.h"
+#include "runtime/clock.h"
+#include "runtime/runtime.h"
 
 namespace orrery::cli {
 namespace {
@@ -44,6 +48,7 @@ struct KvArguments {
   bool keys_only = false;
   bool base64 = false;
   bool all = false;
+  bool transactional = false;
   uint64_t ttl_s = 0;
   std::string file;  ///< Of a value.
   LoadOptions load;
@@ -70,8 +75,36 @@ void SetValue(nlohmann::json& object, const std::string& name, const std::option
   }
 }
 
+/// Gives each step of a walk over many regions the session's timeout, and shows how many are done.
+class RangeWalk {
+ public:
+  RangeWalk(const Session& session, std::string what) : session_(session), progress_(std::move(what), 0) {
+    progress_.AlsoWithoutTerminal();
+  }
+  Deadline operator()() {
+    if (steps_++ > 0) progress_.Update(steps_ - 1, session_.runtime.clock.Now());
+    return session_.deadline();
+  }
+
+ private:
+  const Session& session_;
+  Progress progress_;
+  uint64_t steps_ = 0;
+};
+
+/// Runs `read` in a transaction that writes nothing.
+template <class Read>
+auto InTransaction(Session& session, Read read) -> decltype(read(std::declval<Transaction&>())) {
+  ORRERY_ASSIGN_OR_RETURN(const std::unique_ptr<SessionTransactions> transactions, SessionTransactions::Open(session));
+  ORRERY_ASSIGN_OR_RETURN(const std::unique_ptr<Transaction> transaction,
+                          transactions->client().Begin({}, session.deadline()));
+  return read(*transaction);
+}
+
 Status Get(Session& session, const KvArguments& arguments) {
-  ORRERY_ASSIGN_OR_RETURN(const std::optional<Bytes> value, session.kv.Get(arguments.key, session.deadline()));
+  const auto get = [&](auto& source) { return source.Get(arguments.key, session.deadline()); };
+  ORRERY_ASSIGN_OR_RETURN(const std::optional<Bytes> value,
+                          arguments.transactional ? InTransaction(session, get) : get(session.kv));
   if (arguments.session.json) {
     nlohmann::json line = {{"found", value.has_value()}};
     SetBytes(line, "key", arguments.key);
@@ -134,12 +167,14 @@ Status Ttl(Session& session, const KvArguments& arguments) {
 /// To delete everything has to be asked for.
 Status DeleteRange(Session& session, const KvArguments& arguments) {
   const ScanRequest range = RangeOf(arguments);
-  return session.kv.DeleteRange(range.start, range.end, session.deadline());
+  return session.kv.DeleteRangeInSteps(range.start, range.end, RangeWalk(session, "deleting, requests done:"));
 }
 
 Status Checksum(Session& session, const KvArguments& arguments) {
   const ScanRequest range = RangeOf(arguments);
-  ORRERY_ASSIGN_OR_RETURN(const RangeChecksum sum, session.kv.Checksum(range.start, range.end, session.deadline()));
+  ORRERY_ASSIGN_OR_RETURN(
+      const RangeChecksum sum,
+      session.kv.ChecksumInSteps(range.start, range.end, RangeWalk(session, "reading, regions done:")));
   if (arguments.session.json) {
     const nlohmann::json line = {
         {"checksum", fmt::format("{:016x}", sum.checksum)}, {"pairs", sum.pairs}, {"bytes", sum.bytes}};
@@ -165,8 +200,14 @@ Status PrintPair(const KeyValue& pair, const KvArguments& arguments) {
 }
 
 Status Scan(Session& session, const KvArguments& arguments) {
-  ORRERY_ASSIGN_OR_RETURN(const bool more, ScanRange(session, RangeOf(arguments), arguments.limit,
-                                                     [&](const KeyValue& pair) { return PrintPair(pair, arguments); }));
+  const auto scan = [&](Transaction* transaction) {
+    return ScanRange(
+        session, RangeOf(arguments), arguments.limit, [&](const KeyValue& pair) { return PrintPair(pair, arguments); },
+        transaction);
+  };
+  ORRERY_ASSIGN_OR_RETURN(const bool more, arguments.transactional
+                                               ? InTransaction(session, [&](Transaction& own) { return scan(&own); })
+                                               : scan(nullptr));
   if (more && arguments.session.json) Print("{}\n", nlohmann::json({{"more", true}}).dump());
   if (more) Print(stderr, "(more; raise --limit)\n");
   return Status::Ok();
@@ -183,6 +224,9 @@ CLI::App* AddCommand(CLI::App& kv, const Arguments& arguments, Action& action, c
     action = [arguments, function] {
       return RunSession(arguments->session, [&](Session& session) {
         ORRERY_RETURN_IF_ERROR(DecodeArguments(*arguments));
+        if (LoadOptions& load = arguments->load; !load.path.empty() && !load.has_format) {
+          load.format.name = FormatOfFile(load.path, load.format, session.runtime.scheduler);
+        }
         return function(session, *arguments);
       });
     };
@@ -206,6 +250,7 @@ void AddScanOptions(CLI::App& scan, KvArguments& arguments) {
   scan.add_option("--limit", arguments.limit, "Maximum number of pairs (default: all)")
       ->check(Explained(CLI::PositiveNumber, "a number above 0"));
   scan.add_flag("--reverse", arguments.reverse, "In reverse order");
+  scan.add_flag("--txn", arguments.transactional, "Read transactional keys, all as of one moment");
   scan.add_flag("--keys-only", arguments.keys_only, "Omit the values");
 }
 
@@ -213,16 +258,23 @@ void AddLoadOptions(CLI::App& command, LoadOptions& load) {
   command.add_option("file", load.path, "Input file, - for standard input")->required();
   command
       .add_option("--format", load.format.name,
-                  "paragraphs (Debian control style), tsv (key TAB value) or json (as `kv scan -o json` prints)")
-      ->check(CLI::IsMember({"paragraphs", "tsv", "json"}))
-      ->capture_default_str();
+                  "paragraphs (Debian control style), tsv (key TAB value), csv or json (as `kv scan -o json` prints); "
+                  "default: paragraphs, or by the file's extension if that fails")
+      ->check(CLI::IsMember({"paragraphs", "tsv", "csv", "json"}))
+      ->each([&load](const std::string&) { load.has_format = true; });
+  command
+      .add_option("--delimiter", load.format.delimiter,
+                  "csv: the character between fields; default: as in the first line")
+      ->check([](const std::string& word) {
+        return word.size() == 1 && word != "\"" ? "" : "must be one character other than a double quote";
+      });
   command.add_option("--key-field", load.format.key_field, "paragraphs: the field that is the key")
       ->capture_default_str();
   command.add_option("--prefix", load.format.prefix, "Prefix for every key");
   command.add_option("--skip-lines", load.format.skip_lines, "Number of leading lines to skip, such as a header")
       ->check(Explained(CLI::NonNegativeNumber, "a number from 0 on"));
   command.add_flag("--quoted", load.format.quoted, "tsv: fields may be in double quotes, as spreadsheets write them");
-  command.add_flag("--trim", load.format.trim, "tsv: trim whitespace around keys and values");
+  command.add_flag("--trim", load.format.trim, "tsv, csv: trim whitespace around keys and values");
   command.add_option("--concurrency", load.concurrency, "Concurrent requests")
       ->check(CLI::Range(1, 4096))
       ->capture_default_str();
@@ -250,6 +302,7 @@ void AddLoadCommand(CLI::App& kv, const Arguments& arguments, Action& action) {
 void AddKeyCommands(CLI::App& kv, const Arguments& arguments, Action& action) {
   CLI::App* get = AddCommand(kv, arguments, action, "get", "Print the value of a key", Get);
   get->add_option("key", arguments->key)->required();
+  get->add_flag("--txn", arguments->transactional, "Read a transactional key");
   get->add_option("--file", arguments->file, "Write the value to this file, verbatim");
 
   CLI::App* ttl = AddCommand(kv, arguments, action, "ttl", "Print a key's remaining TTL in seconds", Ttl);

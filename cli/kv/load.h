@@ -12,6 +12,7 @@ namespace orrery::cli {
 struct LoadOptions {
   std::string path;
   RecordFormat format;
+  bool has_format = false;    ///< The user has named it.
   uint32_t concurrency = 64;  ///< Requests under way at once.
 };
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cctype>
+#include <filesystem>
 #include <nlohmann/json.hpp>
 #include <set>
 #include <string_view>
@@ -69,8 +70,27 @@ Result<nlohmann::json> ParseRecordObject(std::string_view line) {
 
 }  // namespace
 
+std::string FormatOfFile(const std::string& path, const RecordFormat& paragraphs, Scheduler& scheduler) {
+  constexpr std::pair<std::string_view, const char*> kExtensions[] = {
+      {".csv", "csv"}, {".tsv", "tsv"}, {".tab", "tsv"}, {".json", "json"}, {".jsonl", "json"}, {".ndjson", "json"}};
+  const std::string extension = std::filesystem::path(path).extension();
+  const auto* named =
+      std::ranges::find_if(kExtensions, [&](const auto& each) { return SameFieldName(each.first, extension); });
+  if (std::error_code ignored; named == std::end(kExtensions) || !std::filesystem::is_regular_file(path, ignored)) {
+    return paragraphs.name;
+  }
+  Result<TextInput> input = TextInput::Open(path, scheduler);
+  if (!input.ok()) return paragraphs.name;
+  for (RecordReader reader(*input, paragraphs);;) {
+    const Result<std::optional<Record>> record = reader.Next();
+    if (!record.ok()) return named->second;
+    if (!record->has_value()) return paragraphs.name;
+  }
+}
+
 Result<std::optional<Record>> RecordReader::Next() {
   ORRERY_ASSIGN_OR_RETURN(std::optional<Record> record, format_.name == "tsv"    ? NextTabSeparated()
+                                                        : format_.name == "csv"  ? NextCommaSeparated()
                                                         : format_.name == "json" ? NextJson()
                                                                                  : NextParagraph());
   if (!record) return record;
@@ -124,6 +144,46 @@ Result<std::optional<Record>> RecordReader::NextTabSeparated() {
   ORRERY_ASSIGN_OR_RETURN(const std::optional<std::string_view> line, NextFilledLine());
   if (!line) return std::optional<Record>();
   ORRERY_ASSIGN_OR_RETURN(Record record, format_.quoted ? SplitQuoted(*line) : SplitLiteral(*line));
+  return std::optional(Tidy(std::move(record)));
+}
+
+Result<std::optional<Record>> RecordReader::NextCommaSeparated() {
+  constexpr std::string_view kDelimiterHint = "sep=";  // Excel reads and writes it as a first line.
+  while (true) {
+    ORRERY_ASSIGN_OR_RETURN(const std::optional<std::string_view> line, NextFilledLine());
+    if (!line) return std::optional<Record>();
+    const bool is_hint = !csv_ && line->starts_with(kDelimiterHint) && line->size() == kDelimiterHint.size() + 1;
+    if (!csv_)
+      csv_.emplace(format_.delimiter != 0 ? format_.delimiter : is_hint ? line->back() : GuessCsvDelimiter(*line));
+    if (is_hint) continue;
+    ORRERY_ASSIGN_OR_RETURN(std::vector<Bytes> row, ReadCsvRow(*line));
+    // Spreadsheets pad every row to the widest one, and keep empty rows.
+    const auto is_empty = [](const Bytes& field) { return field.empty(); };
+    if (std::ranges::all_of(row, is_empty)) continue;
+    if (row.size() < 2) return BadLine(first_line_, "no delimiter between key and value; see --delimiter");
+    if (!std::all_of(row.begin() + 2, row.end(), is_empty)) return BadLine(first_line_, "more than a key and a value");
+    if (!IsUtf8(row[0]) || !IsUtf8(row[1]))
+      warnings_.emplace("not UTF-8: the bytes are stored as they are", first_line_);
+    return std::optional(Tidy({.key = std::move(row[0]), .value = std::move(row[1])}));
+  }
+}
+
+/// The row that begins with `line`. Suspends.
+Result<std::vector<Bytes>> RecordReader::ReadCsvRow(std::string_view line) {
+  CsvParser& parser = csv_.value();
+  for (size_t bytes = line.size(); bytes <= TextInput::kLineBytesMax; bytes += line.size() + 1) {
+    if (!parser.AddLine(line))
+      return BadLine(input_.line_number(), "a double quote is neither doubled nor around a field");
+    if (parser.has_row()) return parser.TakeRow();
+    ORRERY_ASSIGN_OR_RETURN(const std::optional<std::string_view> next, input_.NextLine());
+    if (!next) break;
+    line = *next;
+  }
+  return BadLine(first_line_, "a double quote is not closed");
+}
+
+/// Trims a row of a table, and notes what looks unintended.
+Record RecordReader::Tidy(Record record) {
   if (format_.trim) record = {.key = Bytes(WithoutBlanks(record.key)), .value = Bytes(WithoutBlanks(record.value))};
   if (WithoutBlanks(record.key) != record.key || WithoutBlanks(record.value) != record.value) {
     warnings_.emplace("blanks around a key or value are kept; --trim drops them", first_line_);
@@ -132,7 +192,7 @@ Result<std::optional<Record>> RecordReader::NextTabSeparated() {
   if (is_title || (SameFieldName(record.key, "key") && SameFieldName(record.value, "value"))) {
     warnings_.emplace("this looks like a header but is taken as a record; --skip-lines leaves it out", first_line_);
   }
-  return std::optional(std::move(record));
+  return record;
 }
 
 Result<Record> RecordReader::SplitLiteral(std::string_view line) {

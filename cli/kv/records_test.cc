@@ -141,6 +141,26 @@ TEST_CASE("RecordReader: a spreadsheet's tsv is read by option, and literally wi
   CHECK(Read("Report\t\na\t1\n", {.name = "tsv"}).warnings.find("--skip-lines") != std::string::npos);
 }
 
+TEST_CASE("RecordReader: csv is read as spreadsheets save it") {
+  const Records expected{{"a,;", "x\"y"}, {"b", "1\n\n2"}, {"c", ""}};
+  for (const std::string text :
+       {"\"a,;\",\"x\"\"y\"\nb,\"1\n\n2\"\nc,\n", "\"a,;\";\"x\"\"y\";\n;;\nb;\"1\n\n2\";\nc;;\n",
+        "sep=|\na,;|\"x\"\"y\"\nb|\"1\n\n2\"\nc|\n"}) {
+    for (const std::string& variant : Variants(text)) {
+      CAPTURE(variant);
+      const Outcome outcome = Read(variant, {.name = "csv"});
+      CHECK(outcome.status.ok());
+      CHECK(outcome.records == expected);
+    }
+  }
+  for (const char* bad : {"a,1\nb\n", "a,1\nb,2,3\n", "a,1\nb,\"2\nc,3\n", "a,1\nb,\"2\"x\n"}) {
+    CAPTURE(bad);
+    const Outcome outcome = Read(bad, {.name = "csv"});
+    CHECK(outcome.records == Records{{"a", "1"}});
+    CHECK(outcome.status.message().find("line 2: ") != std::string::npos);
+  }
+}
+
 TEST_CASE("TextDecoder: a character may be cut anywhere") {
   TextDecoder decoder;
   std::string out;
