@@ -4,6 +4,7 @@
 
 #include "cli/backup/commands.h"
 #include "cli/common/commands.h"
+#include "cli/common/completion.h"
 #include "cli/common/exit_code.h"
 #include "cli/common/output.h"
 #include "cli/inspect/command.h"
@@ -61,7 +62,7 @@ int main(int argc, char** argv) {
   });
   app.footer(
       "Exit codes: 0 ok; 1 usage or configuration; 2 key absent; 3 unavailable, no effect; 4 outcome unknown; 5 "
-      "storage; 6 refused; 10 invariant violated; 15 undecided.");
+      "storage; 6 refused; 7 degraded and 8 critical (ctl health); 10 invariant violated; 15 undecided.");
   orrery::cli::Action action;
   orrery::cli::AddStoreCommand(app, action);
   orrery::cli::AddHostCommand(app, action);
@@ -78,6 +79,7 @@ int main(int argc, char** argv) {
   AddMigrateCommand(app, action);
   orrery::inspect::AddInspectCommand(app, action);
   orrery::recovery::AddRecoverCommand(app, action);
+  orrery::cli::AddCompletionCommand(app, action);
   try {
     app.parse(argc, argv);
   } catch (const CLI::ParseError& error) {
