@@ -85,6 +85,10 @@ enum class ClusterMethod : uint16_t {
   kMerge = 167,     ///< MergeRequest; MergeResponse.
   kCompact = 168,   ///< CompactRequest; CompactResponse.
   kLogLevel = 169,  ///< LogLevelRequest; empty answer.
+  // 8c1809c answers these with kVersionMismatch.
+  kMaintenance = 170,  ///< MaintenanceRequest; empty answer once it is durable.
+  kForward = 171,      ///< ForwardRequest; ForwardResponse.
+  kHistory = 172,      ///< Empty request; History.
 };
 
 /// Redis messages between stores (redis/cluster/relay.h, redis/cluster/coordination.h).
@@ -216,6 +220,9 @@ inline constexpr MethodInfo kMethodTable[] = {
     {ClusterMethod::kMerge, "Merge"},
     {ClusterMethod::kCompact, "Compact"},
     {ClusterMethod::kLogLevel, "LogLevel"},
+    {ClusterMethod::kMaintenance, "Maintenance"},
+    {ClusterMethod::kForward, "Forward"},
+    {ClusterMethod::kHistory, "History"},
     {RedisMethod::kTell, "redis: tell"},
     {RedisMethod::kContended, "redis: contended"},
     {RedisMethod::kTakeTurn, "redis: take turn"},

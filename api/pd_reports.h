@@ -54,6 +54,7 @@ struct StoreReport {
   bool disk_slow = false;
   SpaceLevel space = SpaceLevel::kOk;
   std::vector<RegionLoad> loads = {};
+  uint32_t leader_rank = 0;  ///< api/leader_rank.h.
 
   friend bool operator==(const StoreReport&, const StoreReport&) = default;
 };

@@ -59,7 +59,12 @@ Outlook::Outlook(const ClusterView& view, const std::map<RegionId, Operators::Co
     known += store.report.capacity_bytes > 0 ? 1 : 0;
   }
   const double average = capacity / std::max(known, 1.0);
+  uint32_t best_rank = UINT32_MAX;
+  for (const StoreOutlook& store : stores_) {
+    if (store.TakesLeaders()) best_rank = std::min(best_rank, store.leader_rank);
+  }
   for (StoreOutlook& store : stores_) {
+    store.is_outranked = store.leader_rank > best_rank;
     const auto own = static_cast<double>(view.stores().at(store.life.store).report.capacity_bytes);
     if (own > 0) store.share = own / average;
   }
@@ -89,7 +94,8 @@ void Outlook::Look(const StoreView& store) {
                                  .is_down = store.silent >= config.down_after,
                                  .is_full = (report.capacity_bytes > 0 && used >= allowed),
                                  .is_slow = report.disk_slow,
-                                 .is_low = report.space != SpaceLevel::kOk});
+                                 .is_low = report.space != SpaceLevel::kOk,
+                                 .leader_rank = report.leader_rank});
   StoreOutlook& added = stores_.back();
   if (report.capacity_bytes > 0) added.room = allowed - used;
   const RegionIndex::Holdings& holdings = view_.index().Of(added.life.store);

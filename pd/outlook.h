@@ -22,8 +22,10 @@ struct StoreOutlook {
   bool is_heard = false;  ///< Lately.
   bool is_down = false;   ///< For so long that its replicas are replaced.
   bool is_full = false;
-  bool is_slow = false;  ///< Its disk.
-  bool is_low = false;   ///< Its disk is nearly full.
+  bool is_slow = false;       ///< Its disk.
+  bool is_low = false;        ///< Its disk is nearly full.
+  uint32_t leader_rank = 0;   ///< api/leader_rank.h.
+  bool is_outranked = false;  ///< A store that could lead has a lower one.
   /// Bytes that it may take before it is full, with what is on its way there.
   double room = std::numeric_limits<double>::infinity();
   double share = 1;  ///< Its space, compared with the average of all stores.
@@ -38,7 +40,7 @@ struct StoreOutlook {
   bool MayReceive() const { return MayLead() && !is_full; }
   bool HasRoomFor(const RegionReport& report) const { return room >= static_cast<double>(report.size_bytes); }
   /// Whether it should be given leaderships.
-  bool TakesLeaders() const { return MayLead() && !is_low; }
+  bool TakesLeaders() const { return MayLead() && !is_low && !is_outranked; }
   /// How much it holds for its size.
   double Fill() const { return bytes / share; }
 };

@@ -139,7 +139,8 @@ const RegionMember* ChooseLeader(const Outlook& outlook, const RegionReport& rep
     if (outlook.HealthOf(report, member) != Health::kGood) continue;
     const auto rank = [&outlook](const RegionMember& one) {
       const StoreOutlook* store = outlook.Find(one.life.store);
-      return std::make_tuple(store->is_slow, store->is_low, !store->is_up, store->leaders, one.life.store);
+      return std::make_tuple(store->is_slow, store->is_low, !store->is_up, store->leader_rank, store->leaders,
+                             one.life.store);
     };
     if (best == nullptr || rank(member) < rank(*best)) best = &member;
   }

@@ -1,5 +1,6 @@
 #include "pd/requests.h"
 
+#include "api/leader_rank.h"
 #include "pd/placement.h"
 #include "pd/planner.h"
 #include "pd/rules.h"
@@ -72,9 +73,15 @@ Result<Operator> RequestSplit(const ClusterView& view, RegionId region, std::vec
 Result<Operator> RequestTransfer(const ClusterView& view, RegionId region, StoreId to) {
   ORRERY_ASSIGN_OR_RETURN(const RegionReport* report, FindRegion(view, region));
   const UnderWay nothing;
-  ORRERY_RETURN_IF_ERROR(CheckStore(Outlook(view, nothing), to));
+  const Outlook outlook(view, nothing);
+  ORRERY_RETURN_IF_ERROR(CheckStore(outlook, to));
   const RegionMember* member = VoterOn(report->region, to);
   if (member == nullptr) return NoReplica(report->region, to);
+  const StoreOutlook* from = outlook.Find(report->Leader()->life.store);
+  if (const uint32_t rank = outlook.Find(to)->leader_rank; from != nullptr && rank > from->leader_rank) {
+    return Status(StatusCode::kConflict,
+                  Name(to) + " " + std::string(LeaderRankReason(rank)) + ", and would hand the region back");
+  }
   return Operator{.region = region,
                   .purpose = Purpose::kRequest,
                   .reason = "gets another leader on request",
@@ -107,7 +114,7 @@ Result<Operator> RequestScatter(const ClusterView& view, const UnderWay& under_w
     const StoreOutlook* store = outlook.Find(member.life.store);
     if (member.learner || store == nullptr || outlook.HealthOf(*report, member) != Health::kGood) continue;
     if (fullest == nullptr || store->replicas > outlook.Find(fullest->life.store)->replicas) fullest = &member;
-    if (!store->MayLead() || report->IsPending(member.peer)) continue;
+    if (!store->TakesLeaders() || report->IsPending(member.peer)) continue;
     if (idlest == nullptr || store->leaders < outlook.Find(idlest->life.store)->leaders) idlest = &member;
   }
   Operator what{.region = region, .purpose = Purpose::kRequest, .reason = "is scattered on request", .scatters = true};

@@ -3,10 +3,17 @@
 #include <string>
 #include "runtime/base/memory_account.h"
 #include "runtime/base/status.h"
+#include "runtime/base/time.h"
 
 namespace orrery {
 
 class MetricsText;
+
+/// Zeros where the host does not measure them.
+struct ProcessUsage {
+  Duration cpu{};  ///< Of all threads, since the start.
+  uint64_t resident_bytes = 0;
+};
 
 /// The end of a node by its own decision: a write error, corruption, a finished shutdown.
 class Process {
@@ -21,6 +28,8 @@ class Process {
 
   /// Adds what the host measures about this process, if anything. Call it on the event loop; does not suspend.
   virtual void WriteMetrics(MetricsText& /*text*/) const {}
+  /// For display only. Call it on the event loop; does not suspend.
+  virtual ProcessUsage Usage() { return {}; }
 
   /// Begins to sample the CPU time of all threads. kBusy: a profile is being taken. kUnavailable: the host cannot.
   /// Does not suspend.
@@ -28,7 +37,7 @@ class Process {
   /// The samples, in a format that pprof reads. Requires: BeginCpuProfile succeeded. Does not suspend.
   virtual std::string EndCpuProfile() { return ""; }
 
-  /// Use it on the event loop. A simulated process has no resident size, which differs between builds.
+  /// Use it on the event loop. The resident size of a simulated process is what the world sets.
   MemoryAccount& memory() { return memory_; }
 
  protected:

@@ -33,6 +33,8 @@ orrery_library(orrery_server
     store/disk_watch.cc store/lease_settings_check.cc store/process_service.cc store/store_reporter.cc store/version_gate.cc
     store/admission.cc store/maintenance_service.cc store/merge_driver.cc store/merge_service.cc store/orphan_remover.cc
     store/space_watch.cc store/traffic/load_meter.cc
+    store/leader_handover.cc store/links/link_network.cc store/links/link_table.cc store/replica_sets.cc store/slow_verdict.cc
+    store/store_fitness.cc tikv/call_forwarder.cc
     store/backup/backup_reads.cc store/backup/backup_service.cc store/backup/backup_writes.cc store/backup/pages.cc
     store/backup/raw_pins.cc
     store/raw/raw_keys.cc store/raw/raw_ranges.cc store/raw/raw_reader.cc store/raw/raw_service.cc
@@ -57,5 +59,5 @@ orrery_fuzz_target(orrery_pd_api_fuzz SOURCE fuzz/pd_api_fuzz.cc LIBRARIES orrer
 
 orrery_test(orrery_store_parts_test
   SOURCES store/raw/read_budget_test.cc store/region_weight_test.cc store/traffic/key_limits_test.cc
-    store/traffic/space_saving_test.cc
+    store/traffic/space_saving_test.cc store/links/link_table_test.cc store/slow_verdict_test.cc
   LIBRARIES orrery_sim_rocks_hooks orrery_server orrery_sim orrery_storage_testing)

@@ -152,6 +152,10 @@ class Parser {
                                             .low = 5000,
                                             .high = uint64_t{30} * 24 * 3600 * 1000}};
     for (const ConfigKnob& knob : knobs) ReadKnob(reader, knob.key.substr(knob.key.find('.') + 1), knob);
+    for (const auto& [zone, node] : reader.Texts("leader_zones")) {
+      if (!IsLabelText(zone)) reader.Complain(*node, "leader_zones", "a zone " + std::string(kLabelRule));
+      placement.leader_zones.push_back(zone);
+    }
     ORRERY_RETURN_IF_ERROR(reader.Finish());
     if (placement.down_after < placement.silent_after) {
       return reader.Error(reader.table(), "down_after_ms", "must be at least placement.silent_after_ms");

@@ -46,6 +46,7 @@ void AddRaft(std::vector<ConfigKnob>& knobs, RegionOptions& o) {
       {"raft.snapshot_window_chunks", &o.snapshot_window_chunks, "chunks", 1, 1024},
       {"raft.snapshot_sends_max", &o.snapshot_sends_max, "", 1, 1024},
       {"raft.snapshot_receives_max", &o.snapshot_receives_max, "", 1, 1024},
+      {"raft.snapshot_bytes_per_second", &o.snapshot_bytes_per_second, "bytes", 64 * kKiB, kTiB},
       {"raft.snapshot_patience_ms", &o.snapshot_patience, "ms", 10, kHourMillis},
       {"raft.consistency_check_ticks", &o.consistency_check_ticks, "ticks", 0, 1000 * kMillion},
       {"raft.check_invariants", &o.check_invariants, ""}};
@@ -90,6 +91,7 @@ void AddLimits(std::vector<ConfigKnob>& knobs, StoreOptions& o) {
       {"limits.reply_bytes_max", &o.reply_bytes_max, "bytes", kKiB, 64 * kGiB},
       {"limits.buffer_bytes_max", &o.buffer_bytes_max, "bytes", kMiB, 64 * kGiB},
       {"limits.slow_request_ms", &o.slow_request, "ms", 0, kHourMillis},
+      {"limits.slow_store_ms", &o.slow_store, "ms", 0, kHourMillis},
       {"limits.requests_max", &o.requests_max, "", 1, kMillion},
       {"limits.slow_reads_max", &o.slow_reads_max, "", 1, 10'000},
       {"limits.pending_bytes_max", &o.region.pending_bytes_max, "bytes", kKiB, 4 * kGiB},

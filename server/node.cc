@@ -24,7 +24,8 @@ namespace {
 
 class StoreNode final : public Node {
  public:
-  StoreNode(Runtime& runtime, const StoreConfig& config) : runtime_(runtime), config_(config), directory_(runtime) {
+  StoreNode(Runtime& runtime, const StoreConfig& config)
+      : links_(runtime), runtime_(links_.runtime()), config_(config), directory_(runtime_) {
     runtime_.process.memory().set_limit(config_.options.memory_bytes);
     main_ = runtime_.domain.Spawn("node", [this] { Boot(); });
   }
@@ -80,6 +81,7 @@ class StoreNode final : public Node {
                                        .config = config_,
                                        .directory = directory_,
                                        .time = time_,
+                                       .links = links_,
                                        .driver_hint = FindDriver(runtime_, config_, directory_.logs().Groups())});
     ORRERY_RETURN_IF_ERROR(data.Load());
     return &data;
@@ -116,6 +118,7 @@ class StoreNode final : public Node {
     StoreProtocols protocols;
   };
 
+  LinkNetwork links_;
   Runtime& runtime_;
   const StoreConfig config_;
   bool stopping_ = false;

@@ -5,6 +5,7 @@
 
 namespace orrery {
 
+class DiskWatch;
 class MajorityClock;
 class Metrics;
 class PdLeader;

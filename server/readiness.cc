@@ -5,6 +5,7 @@
 #include "runtime/clock.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/runtime.h"
+#include "server/store/links/link_table.h"
 #include "server/store/store_agent.h"
 
 namespace orrery {
@@ -27,8 +28,16 @@ std::string LeaderlessProblem(RegionId region) {
 
 }  // namespace
 
+std::string Readiness::OwnProblem() const {
+  const auto is_fit = [](const clusterpb::Fitness& fitness) { return !fitness.disk_slow() && !fitness.maintenance(); };
+  const clusterpb::Fitness own = parts_.fitness.Describe();
+  if (is_fit(own) || !parts_.links.AnyReachable(is_fit)) return "";
+  return own.disk_slow() ? "the disk is slow or stalled: an fsync took longer than storage.sync_timeout_ms"
+                         : "the store is in maintenance: see ctl store maintenance --end";
+}
+
 std::string Readiness::Problem() {
-  if (parts_.disk.slow()) return "the disk is slow or stalled: an fsync took longer than storage.sync_timeout_ms";
+  if (std::string problem = OwnProblem(); !problem.empty()) return problem;
   Runtime& runtime = parts_.runtime;
   const Deadline grace = Deadline::After(runtime.clock.Now(), kReadinessGrace);
   const Deadline deadline = Deadline::After(runtime.clock.Now(), kReadinessTimeout);
@@ -62,12 +71,20 @@ std::string Readiness::ProblemWithDriver(Deadline deadline) {
   if (parts_.time.ms() == 0) return "waiting for the first heartbeat with the placement driver";
   const auto& peers = parts_.store.peers();
   const auto leaderless = [](const auto& entry) { return IsLeaderlessReplica(*entry.second); };
-  if (regions_exist_ && std::none_of(peers.begin(), peers.end(), leaderless)) return "";
+  const auto has_leader = [](const auto& entry) {
+    return entry.first != kPdRegion && entry.second->Leader().store.valid();
+  };
+  // One region with a leader shows that the store is in touch. The others are then no better off elsewhere.
+  const auto is_in_touch = [&] {
+    return std::ranges::any_of(peers, has_leader) || std::ranges::none_of(peers, leaderless);
+  };
+  if (regions_exist_ && is_in_touch()) return "";
 
   const Result<PdOverview> overview = parts_.pd->Overview(deadline);
   if (!overview.ok()) return std::string(overview.status().message());
   if (overview->regions.empty()) return "the first regions need " + std::to_string(overview->replicas) + " stores";
   regions_exist_ = true;
+  if (is_in_touch()) return "";
   for (const RegionOverview& each : overview->regions) {
     const auto held = peers.find(each.region.id);
     // A replica that was removed while this store was down has no leader either, but no client needs it.

@@ -6,14 +6,16 @@
 
 namespace orrery {
 
-class DiskWatch;
 class KnownTime;
+class LinkTable;
 class PdClient;
 class Store;
 class StoreAgent;
+class StoreFitness;
 struct Runtime;
 
-/// Decides whether a process of a cluster can serve clients now, for /ready. Wakes no data region. Owned by the node.
+/// Decides whether a process of a cluster can serve clients now, for /ready. Trouble that it shares with the other
+/// stores, such as single regions without a majority, does not count. Wakes no data region. Owned by the node.
 class Readiness {
  public:
   /// All of them outlive it.
@@ -21,7 +23,8 @@ class Readiness {
     Runtime& runtime;
     const Store& store;
     const KnownTime& time;
-    const DiskWatch& disk;
+    const StoreFitness& fitness;
+    const LinkTable& links;
     PdClient* pd;             ///< Null in a cluster without a placement driver.
     const StoreAgent* agent;  ///< Also null in a process that holds no data.
   };
@@ -33,6 +36,7 @@ class Readiness {
   std::string Problem();
 
  private:
+  std::string OwnProblem() const;
   std::string ProblemWithoutDriver() const;
   std::string ProblemWithDriver(Deadline deadline);
 

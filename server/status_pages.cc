@@ -86,6 +86,7 @@ Bytes StatusPages::Config() const {
   StoreOptions options = parts_.config.options;
   const PlacementConfig& placement = parts_.config.placement;
   nlohmann::json json = {{"placement.split_bytes", placement.split_bytes},
+                         {"placement.leader_zones", placement.leader_zones},
                          {"placement.versions_kept_ms", placement.versions_kept / milliseconds(1)},
                          {"redis.redeliver_prefixes", parts_.config.redis_redeliver_prefixes},
                          {"store.id", parts_.config.store.value()},

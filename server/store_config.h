@@ -54,6 +54,9 @@ struct StoreOptions {
   uint64_t buffer_bytes_max = uint64_t{1} << 30;
   /// Requests that take so long are logged. Range [0, 1 h]. 0: none are. [limits]
   Duration slow_request = seconds(1);
+  /// A store whose fsyncs or round trips take twice as long as the others', plus this, hands over its leaderships.
+  /// Range [0, 1 h]. 0: none does. [limits]
+  Duration slow_store = milliseconds(25);
   /// How long a region's load is measured before it is reported. Range [1 s, 1 h]. Not in cluster.toml: simulations
   /// shorten it, so that regions get hot between two faults.
   Duration load_window = seconds(10);
@@ -86,6 +89,8 @@ struct PlacementConfig {
   Duration down_after = minutes(30);
   /// Where the store stands: "zone", "rack", "host".
   std::map<std::string, std::string> labels;
+  /// Values of the label "zone" whose stores should lead, the most preferred first. Empty: all are equal.
+  std::vector<std::string> leader_zones = {};
 
   bool Has(StoreId store) const { return std::find(members.begin(), members.end(), store) != members.end(); }
 };

@@ -6,6 +6,7 @@
 
 #include "runtime/base/check_range.h"
 #include "runtime/base/probe.h"
+#include "runtime/clock.h"
 #include "runtime/fiber/domain.h"
 #include "runtime/fiber/future.h"
 #include "runtime/fiber/scheduler.h"
@@ -148,10 +149,12 @@ void Committer::RunSyncs() {
 
 void Committer::SyncWritten() {
   const size_t batches = sync_.written;
+  const Instant began = runtime_.clock.Now();
   const Status status = engine_.Sync();
   if (!status.ok()) return Fail(status);
   if (!failure_.ok()) return;  // A write failed meanwhile: nothing is acknowledged any more.
   ++stats_.syncs;
+  stats_.sync_time += runtime_.clock.Now() - began;
   stats_.sync_batches += batches;
   stats_.batches_per_sync_max = std::max<uint64_t>(stats_.batches_per_sync_max, batches);
   sync_.written -= batches;

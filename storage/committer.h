@@ -43,6 +43,7 @@ struct CommitterStats {
   uint64_t stalls = 0;   ///< Times the engine answered kBusy.
   uint64_t refused = 0;  ///< TrySubmit answered kBusy.
   uint64_t batches_per_sync_max = 0;
+  Duration sync_time{};  ///< Of all `syncs`.
 };
 
 /// Group commit: the only writer of an engine. One fiber, one sync in flight; all that is waiting when a sync ends

@@ -14,6 +14,8 @@ enum ExitCode : int {
   kExitUnknown = 4,      ///< The outcome of a write is unknown.
   kExitStorage = 5,      ///< Disk or data trouble; the message names the file.
   kExitRefused = 6,      ///< The cluster refused: wrong cluster, version, state.
+  kExitDegraded = 7,     ///< `ctl health` has warnings.
+  kExitCritical = 8,     ///< `ctl health` has found an outage.
   kExitLawBroken = 10,
   kExitUndecided = 15,
 };

@@ -16,6 +16,8 @@
 #include "cli/common/output.h"
 #include "cli/common/table.h"
 #include "cli/ctl/ask_each.h"
+#include "cli/ctl/diagnostics_control.h"
+#include "cli/ctl/health_control.h"
 #include "cli/ctl/hot_control.h"
 #include "cli/ctl/maintenance_control.h"
 #include "cli/ctl/placement_control.h"
@@ -337,32 +339,40 @@ void AddControlCommands(CLI::App& app, Action& action) {
   init->add_flag("--if-new", arguments->if_new, "Succeed if the cluster is already initialized, whatever its members");
   init->add_flag("--no-finalize", arguments->no_finalize, "Keep cluster version 1, so that older programs can join");
   AddCommand(
-      *control, arguments, action, "members", "List the members of the cluster",
+      *control, arguments, action, "members",
+      "List all processes of the cluster (`member` manages those of the placement driver)",
       [](Session& session, const ControlArguments& a) { return PrintCluster(session, a.session.json, session.until); });
   AddCommand(
       *control, arguments, action, "status", "Show the status of every store",
       [](Session& session, const ControlArguments& a) { return PrintStatus(session, a.session.json, session.until); });
   AddPlacementCommands(*control, action);
+  AddHealthCommands(*control, action);
+  AddDiagnosticsCommand(*control, action);
   AddHotCommands(*control, action);
   AddMaintenanceCommands(*control, action);
   AddUpgradeCommands(*control, action);
   AddCommand(*control, arguments, action, "checksum", "Compare the replicas' contents", PrintChecksums);
 
-  CLI::App* add = AddCommand(*control, arguments, action, "add", "Add a new store as a member", AddStore);
+  CLI::App* add = AddCommand(*control, arguments, action, "add",
+                             "Without a placement driver: add a new store as a member", AddStore);
   AddStoreOptions(*add, *arguments);
   add->add_option("--address", arguments->address, "host:port of the store")->required()->check(AddressCheck());
 
-  AddStoreOptions(*AddCommand(*control, arguments, action, "remove", "Remove a member", RemoveStore), *arguments);
+  AddStoreOptions(
+      *AddCommand(*control, arguments, action, "remove", "Without a placement driver: remove a member", RemoveStore),
+      *arguments);
 
-  CLI::App* replace = AddCommand(*control, arguments, action, "replace",
-                                 "Replace a member with a new store, in one change", ReplaceStore);
+  CLI::App* replace =
+      AddCommand(*control, arguments, action, "replace",
+                 "Without a placement driver: replace a member with a new store, in one change", ReplaceStore);
   AddStoreOptions(*replace, *arguments);
   replace->add_option("--old", arguments->old_store, "Id of the store to remove (may be the same id)")
       ->required()
       ->check(StoreIdCheck());
   replace->add_option("--address", arguments->address, "host:port of the new store")->required()->check(AddressCheck());
 
-  AddStoreOptions(*AddCommand(*control, arguments, action, "transfer", "Transfer leadership to a store", Transfer),
+  AddStoreOptions(*AddCommand(*control, arguments, action, "transfer",
+                              "Without a placement driver: transfer leadership to a store", Transfer),
                   *arguments);
 }
 

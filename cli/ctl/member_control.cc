@@ -1,6 +1,7 @@
 #include <map>
 #include <nlohmann/json.hpp>
 
+#include "api/leader_rank.h"
 #include "cli/common/checks.h"
 #include "cli/common/json_bytes.h"
 #include "cli/common/output.h"
@@ -8,7 +9,10 @@
 #include "cli/ctl/control.h"
 #include "cli/ctl/placement_control.h"
 #include "client/admin_client.h"
+#include "client/inspect.h"
 #include "client/kv_client.h"
+#include "runtime/fiber/scheduler.h"
+#include "runtime/runtime.h"
 #include "server/store_config.h"
 
 namespace orrery::cli {
@@ -52,6 +56,37 @@ Status Change(const PdSession& session, std::optional<StoreId> leaving, std::opt
   }
   return WithDriver(session,
                     [&](AdminClient& driver) { return ChangeMembers(session.session, driver, wish, session.until()); });
+}
+
+/// Timestamps pause during a transfer, so none begins that would fail or be undone.
+Status CheckSuccessor(const PdSession& session, StoreId from, StoreId to) {
+  const ProcessInfos infos = InspectProcesses(session.session.rpc, {from, to}, session.until());
+  const Result<clusterpb::ProcessInfo>& successor = infos.at(to);
+  if (successor.code() == StatusCode::kVersionMismatch) return Status::Ok();
+  ORRERY_RETURN_IF_ERROR(successor.status().Wrap("store " + ToString(to)));
+  const uint32_t rank = successor->fitness().leader_rank();
+  if (!infos.at(from).ok() || rank <= infos.at(from)->fitness().leader_rank()) return Status::Ok();
+  return Status(StatusCode::kConflict,
+                fmt::format("store {} {}, and would hand the leadership back", to.value(), LeaderRankReason(rank)));
+}
+
+/// Until the store leads. A transfer is abandoned if its target is behind, so it is asked for again.
+Status TransferDriver(const PdSession& session) {
+  constexpr Duration kTransferPoll = milliseconds(200);
+  const StoreId to(session.arguments.store);
+  Runtime& runtime = session.session.runtime;
+  return WithDriver(session, [&](AdminClient& driver) -> Status {
+    while (true) {
+      ORRERY_ASSIGN_OR_RETURN(const MembersResponse now, driver.Members(session.until()));
+      if (now.leader_store == to) return PrintMembers(session.session, driver, session.json(), session.until());
+      if (std::ranges::count(now.members, to, &Member::store) == 0) {
+        return Status(StatusCode::kNotMember, "store " + ToString(to) + " is not a member of the placement driver");
+      }
+      ORRERY_RETURN_IF_ERROR(CheckSuccessor(session, now.leader_store, to));
+      ORRERY_RETURN_IF_ERROR(driver.TransferLeader(to, session.until()));
+      runtime.scheduler.SleepFor(kTransferPoll);
+    }
+  });
 }
 
 /// A member of the cluster as people see it.
@@ -109,7 +144,9 @@ void AddMemberCommands(CLI::App& control, Action& action, const std::shared_ptr<
   CLI::App* replace = add("replace", "Replace a member in one change", [](const PdSession& session) {
     return Change(session, StoreId(session.arguments.old_store), StoreId(session.arguments.store));
   });
-  for (CLI::App* verb : {join, leave, replace}) AddStoreOption(*verb, arguments->store, "--store", "Id of the store");
+  CLI::App* transfer = add("transfer", "Make a member the leader", TransferDriver);
+  for (CLI::App* verb : {join, leave, replace, transfer})
+    AddStoreOption(*verb, arguments->store, "--store", "Id of the store");
   for (CLI::App* verb : {join, replace}) {
     verb->add_option("--address", arguments->address, "Address of a process that holds no data (orrery pd)")
         ->check(AddressCheck());

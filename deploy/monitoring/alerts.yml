@@ -7,6 +7,16 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations: {summary: '{{ $labels.instance }} does not answer'}
+      - alert: OrreryUnhealthy
+        expr: 'orrery_health_problems{severity="critical"} > 0'
+        for: 1m
+        labels: {severity: critical}
+        annotations: {summary: 'Requests fail ({{ $labels.kind }}); ctl health names the remedy'}
+      - alert: OrreryDegraded
+        expr: 'orrery_health_problems{severity="warning"} > 0'
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: 'The cluster is degraded ({{ $labels.kind }}); ctl health names the remedy'}
       - alert: OrreryNoPlacementLeader
         expr: 'max by (job) (orrery_pd_leads) == 0'
         for: 1m

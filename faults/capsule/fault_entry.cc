@@ -63,6 +63,7 @@ std::vector<FaultFields> ProcessFields() {
        .lasts = true,
        .amount = {"percent", 1, 119},
        .how = {"alone", "subscribe", "psubscribe", "watch", "multi", "blpop", "unread", "scripts", "setbit", "grpc"}},
+      {.kind = FaultKind::kSlowStore, .targets = kOne, .lasts = true, .how = {"network", "disk", "cpu"}},
       {.kind = FaultKind::kCrashLoop, .targets = kOne, .how = {"process_kill", "power_loss"}, .steps = Steps::kHow},
       {.kind = FaultKind::kRestartInLease, .targets = kOne},
       {.kind = FaultKind::kGracefulRestart, .targets = kOne},

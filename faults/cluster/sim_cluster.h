@@ -106,6 +106,7 @@ class SimCluster {
     healed_ = true;
     oracle_.OnHealed();
   }
+  bool healed() const { return healed_; }
   ClientHost& Client(uint32_t index) { return *clients_.at(index); }
   static ClusterId Id();
   static NodeId ClientNode(uint32_t index) { return ClientNodeOf(index); }

@@ -42,6 +42,7 @@ class FaultExecutor {
   Status SendGarbage(const FaultEntry& fault);
   Status CrashForAWhile(const FaultEntry& fault, sim::CrashKind kind);
   Status LimitMemory(const FaultEntry& fault);
+  Status SlowDown(const FaultEntry& fault);
   Status BlackOut(const FaultEntry& fault);
   Status CrashLoop(const FaultEntry& fault);
   Status FailSync(const FaultEntry& fault);

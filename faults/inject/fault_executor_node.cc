@@ -41,6 +41,7 @@ Status FaultExecutor::ExecuteProcess(const FaultEntry& fault) {
     case FaultKind::kKill: return CrashForAWhile(fault, CrashKind::kProcessKill);
     case FaultKind::kPowerLoss: return CrashForAWhile(fault, CrashKind::kPowerLoss);
     case FaultKind::kPause: world_.PauseFor(node, fault.lasts); return Status::Ok();
+    case FaultKind::kSlowStore: return SlowDown(fault);
     case FaultKind::kLowMemory: return LimitMemory(fault);
     case FaultKind::kCrashLoop: return CrashLoop(fault);
     case FaultKind::kRestartInLease: world_.Restart(node, CrashKind::kProcessKill); return Status::Ok();
@@ -69,6 +70,26 @@ Status FaultExecutor::LimitMemory(const FaultEntry& fault) {
   });
   cluster_.RunOnOperator({"hoard", Hash64(fault.id)},
                          [this, fault, is_over](ClientHost& host) { Hoard(cluster_, host, fault, is_over); });
+  return Status::Ok();
+}
+
+/// Each way adds about a tenth of a second to what the store does.
+Status FaultExecutor::SlowDown(const FaultEntry& fault) {
+  constexpr uint32_t kFactor = 300;
+  constexpr Duration kCpuPeriod = milliseconds(170);
+  constexpr Duration kCpuPause = milliseconds(160);
+  const NodeId node = fault.targets.at(0);
+  if (fault.how == "disk") {
+    world_.SetDiskSlow(node, kFactor);
+    Later(fault, fault.lasts, "fast", [this, node] { world_.SetDiskSlow(node, 1); });
+  } else if (fault.how == "network") {
+    HealLater(fault, world_.SlowLink({node}, {}, kFactor));
+  } else {
+    for (Duration at{0}; at < fault.lasts; at += kCpuPeriod) {
+      Later(fault, at, "pause" + std::to_string(at / kCpuPeriod),
+            [this, node, kCpuPause] { world_.PauseFor(node, kCpuPause); });
+    }
+  }
   return Status::Ok();
 }
 

@@ -193,6 +193,10 @@ bool FaultResolver::ResolveProcess(FaultEntry& fault, Random& random, Duration l
   fault.targets = {NodeIdOf(*victim)};
   if (fault.kind == FaultKind::kCrashLoop) CrashLoop(fault, random);
   if (fault.kind == FaultKind::kLowMemory) DrawLowMemory(cluster_.shape(), random, fault);
+  if (fault.kind == FaultKind::kSlowStore) {
+    const std::vector<std::string_view>& how = FaultFieldsOf(fault.kind).how;
+    fault.how = how[random.Below(how.size())];
+  }
   return true;
 }
 

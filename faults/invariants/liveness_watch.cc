@@ -30,6 +30,8 @@ constexpr Duration kStopWithin = seconds(5);
 constexpr std::string_view kDiskHangs = "its disk was stalled";
 /// The default of storage.sync_timeout_ms, a look at the disk, and asking the other stores.
 constexpr Duration kHandOverWithin = seconds(4);
+/// Stores notice a broken link within three seconds. The rest is for requests and clients that have backed off.
+constexpr Duration kBypassWithin = seconds(8);
 
 Duration ElectionsOf(const RegionOptions& options) {
   return options.tick * options.raft.election_ticks * kElectionTimeouts;
@@ -103,6 +105,7 @@ void LivenessWatch::Look() {
   if (world_.Now() < next_look_ || verdict_.verdict != LawReport::Verdict::kHolds) return;
   next_look_ = world_.Now() + kBetweenLooks;
   CheckSpaceRefusals();
+  NoteBypasses();
   RegionSights sights = Sights();
   if (const std::string behind = LookAtReplicas(sights); !behind.empty()) {
     verdict_ = LawReport::Broken("not-caught-up", behind);
@@ -276,7 +279,37 @@ bool LivenessWatch::Busy(NodeId node) const {
   return world_.StalledUntil(node) > world_.Now() + kBusyMax;
 }
 
+void LivenessWatch::NoteBypasses() {
+  std::vector<NodeId> running;
+  uint64_t boots = 0;
+  bool any_ails = false;
+  for (const StoreId store : cluster_.stores()) {
+    boots += world_.BootCount(NodeIdOf(store));
+    if (!world_.IsUp(NodeIdOf(store))) continue;
+    running.push_back(NodeIdOf(store));
+    any_ails = any_ails || !Ails(store).empty();
+  }
+  auto earlier = std::exchange(bypassable_since_, {});
+  if (std::exchange(boots_, boots) != boots || any_ails || running.size() < 3) return;
+  for (const NodeId a : running) {
+    for (const NodeId b : running) {
+      const auto could_relay = [&](NodeId relay) {
+        return relay == a || relay == b ||
+               (DirectHearingOf(a, relay) == Hearing::kWell && DirectHearingOf(relay, b) == Hearing::kWell);
+      };
+      if (a >= b || DirectHearingOf(a, b) != Hearing::kNot || !std::ranges::all_of(running, could_relay)) continue;
+      bypassable_since_[{a, b}] = earlier.try_emplace({a, b}, world_.Now()).first->second;
+    }
+  }
+}
+
 Hearing LivenessWatch::HearingOf(NodeId a, NodeId b) const {
+  const auto since = bypassable_since_.find(std::minmax(a, b));
+  const bool is_bypassed = since != bypassable_since_.end() && world_.Now() - since->second > kBypassWithin;
+  return is_bypassed ? Hearing::kWell : DirectHearingOf(a, b);
+}
+
+Hearing LivenessWatch::DirectHearingOf(NodeId a, NodeId b) const {
   if (!world_.Impaired(a, b) && !world_.Impaired(b, a)) return Hearing::kWell;
   return world_.Reachable(a, b) && world_.Reachable(b, a) ? Hearing::kLate : Hearing::kNot;
 }

@@ -73,7 +73,10 @@ class LivenessWatch {
   bool MustHandOver(StoreId store);
   /// The store is well, and connected to the client and to every store that is.
   bool Serves(StoreId store, NodeId client) const;
+  /// A broken link between two stores counts as working once they have had time to bypass it.
   Hearing HearingOf(NodeId a, NodeId b) const;
+  Hearing DirectHearingOf(NodeId a, NodeId b) const;
+  void NoteBypasses();
   /// A fault keeps it busy for a while, though it is not paused.
   bool Busy(NodeId node) const;
 
@@ -97,6 +100,9 @@ class LivenessWatch {
   std::map<AvailabilityLaw::Client, Asking> asking_;
   std::map<AvailabilityLaw::Client, Connections> pinned_;
   std::map<StoreId, Duration> hanging_since_;
+  /// Broken links that every other running store could relay, and since when.
+  std::map<std::pair<NodeId, NodeId>, Duration> bypassable_since_;
+  uint64_t boots_ = 0;  ///< Of all stores, at the last look.
   uint64_t space_refusals_ = 0;
   bool space_was_low_ = false;
   Duration next_look_{};

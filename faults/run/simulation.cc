@@ -20,11 +20,13 @@
 #include "faults/invariants/liveness_watch.h"
 #include "faults/invariants/memory_invariant.h"
 #include "faults/invariants/outcome_watch.h"
+#include "faults/invariants/slow_store_invariant.h"
 #include "faults/recovery/recovery_drill.h"
 #include "faults/run/client_names.h"
 #include "faults/run/clock_watch.h"
 #include "faults/run/cost_meter.h"
 #include "faults/run/failure.h"
+#include "faults/run/operation_text.h"
 #include "faults/run/pause_watch.h"
 #include "faults/run/recording.h"
 #include "faults/run/signature.h"
@@ -66,19 +68,6 @@ double CpuSeconds() {
 
 bool IsBroken(const LawReport& law) {
   return law.verdict == LawReport::Verdict::kBroken;
-}
-
-std::string Describe(const Operation& operation) {
-  return fmt::format("{} key {} #{}", OperationKindName(operation.kind), operation.key, operation.ordinal);
-}
-
-/// For traces: "put key 3 #17: acknowledged". The outcome is that which the client counted meanwhile, if any.
-std::string Describe(const Operation& operation, const WorkloadStats& before, const WorkloadStats& after) {
-  const std::string_view outcome = after.unknown > before.unknown             ? ": outcome unknown"
-                                   : after.failed > before.failed             ? ": failed"
-                                   : after.acknowledged > before.acknowledged ? ": acknowledged"
-                                                                              : "";
-  return Describe(operation) + std::string(outcome);
 }
 
 /// One run, phase by phase. The first thing that goes wrong is what the report says.
@@ -161,6 +150,7 @@ class Simulation {
     outcomes_.OnFault(fault);
     clocks_.OnFault(fault);
     memory_.OnFault(fault);
+    slow_stores_.OnFault(fault);
     if (options_.recording != nullptr) options_.recording->Add(fault);
   }
 
@@ -201,6 +191,7 @@ class Simulation {
     watch_.Look();
     costs_.Look();
     memory_.Look();
+    slow_stores_.Look();
     const LawReport& first = IsBroken(cluster_.oracle().verdict()) ? cluster_.oracle().verdict() : watch_.verdict();
     if (IsBroken(first) && !std::exchange(violation_traced_, true)) {
       TraceLine("invariant", "violation", first.law + ": " + client_names_.InWitness(first.words));
@@ -565,6 +556,7 @@ class Simulation {
   SteadyWriter writer_;
   RecoveryDrill drill_{cluster_, executor_, plan_.shape, random_.Split("recovery")};
   MemoryInvariant memory_{cluster_};
+  SlowStoreInvariant slow_stores_{cluster_};
   CostMeter costs_{cluster_, options_.wall_epoch};
   bool stop_clients_ = false;
   bool violation_traced_ = false;

@@ -35,6 +35,8 @@ constexpr FaultInfo kFaults[] = {
     {FaultKind::kPause, "pause", "a process is paused, then resumed"},
     {FaultKind::kLowMemory, "low_memory",
      "a store is near or above its memory limit for a while; above it, a client tries to make it hold more"},
+    {FaultKind::kSlowStore, "slow_store",
+     "the network, disk or CPU of one store is much slower than the others' for a while"},
     {FaultKind::kCrashLoop, "crash_loop", "a store crashes again and again soon after its start"},
     {FaultKind::kRestartInLease, "restart_in_lease", "the leader dies and is back within its lease"},
     {FaultKind::kGracefulRestart, "graceful_restart", "a store is asked to stop, and started again"},
@@ -118,6 +120,7 @@ FaultLimits LimitsOf(FaultKind kind) {
     case FaultKind::kPowerLoss:
     case FaultKind::kPause:
     case FaultKind::kLowMemory:
+    case FaultKind::kSlowStore:
     case FaultKind::kFsyncError:
     case FaultKind::kDiskFull:
     case FaultKind::kSlowDisk:

@@ -35,6 +35,7 @@ enum class FaultKind : uint8_t {
   kPowerLossAll,
   kPause,
   kLowMemory,
+  kSlowStore,
   kCrashLoop,
   kRestartInLease,
   kGracefulRestart,

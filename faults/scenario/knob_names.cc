@@ -35,8 +35,8 @@ void VisitRegion(Options& options, Visit&& visit) {
   auto& [tick, raft, entry_bytes_max, entry_commands_max, pending_bytes_max, pending_reads_max, frame_bytes_max,
          send_queue_bytes_max, inbox_bytes_max, turn_bytes_max, lease_reads, clock_drift_percent, log_entries_max,
          log_bytes_max, log_entries_min, log_gc_ticks, sleep_after_ticks, snapshot_chunk_bytes, snapshot_window_chunks,
-         snapshot_sends_max, snapshot_receives_max, snapshot_patience, consistency_check_ticks, check_invariants] =
-      options;
+         snapshot_sends_max, snapshot_receives_max, snapshot_bytes_per_second, snapshot_patience,
+         consistency_check_ticks, check_invariants] = options;
   visit("region.tick_nanoseconds", tick);
   visit("region.entry_bytes_max", entry_bytes_max);
   visit("region.entry_commands_max", entry_commands_max);
@@ -57,6 +57,7 @@ void VisitRegion(Options& options, Visit&& visit) {
   visit("region.snapshot_window_chunks", snapshot_window_chunks);
   visit("region.snapshot_sends_max", snapshot_sends_max);
   visit("region.snapshot_receives_max", snapshot_receives_max);
+  visit("region.snapshot_bytes_per_second", snapshot_bytes_per_second);
   visit("region.snapshot_patience_nanoseconds", snapshot_patience);
   visit("region.consistency_check_ticks", consistency_check_ticks);
   visit("region.check_invariants", check_invariants);
@@ -109,8 +110,8 @@ void VisitLog(Options& options, Visit&& visit) {
 template <class Options, class Visit>
 void VisitKnobs(Options& options, Visit&& visit) {
   auto& [region, engine, committer, log, requests_max, slow_reads_max, stop_patience, eager_start, sync_timeout,
-         reserve_bytes, memory_bytes, write_bytes_max, reply_bytes_max, buffer_bytes_max, slow_request, load_window] =
-      options;
+         reserve_bytes, memory_bytes, write_bytes_max, reply_bytes_max, buffer_bytes_max, slow_request, slow_store,
+         load_window] = options;
   visit("store.requests_max", requests_max);
   visit("store.slow_reads_max", slow_reads_max);
   visit("store.stop_patience_nanoseconds", stop_patience);
@@ -122,6 +123,7 @@ void VisitKnobs(Options& options, Visit&& visit) {
   visit("store.reply_bytes_max", reply_bytes_max);
   visit("store.buffer_bytes_max", buffer_bytes_max);
   visit("store.slow_request_nanoseconds", slow_request);
+  visit("store.slow_store_nanoseconds", slow_store);
   visit("store.load_window_nanoseconds", load_window);
   VisitRegion(region, visit);
   VisitEngine(engine, visit);

@@ -63,6 +63,7 @@ Result<clusterpb::ReportStoreResponse> ServeReportStore(PdLeader& leader,
                                                         const clusterpb::ReportStoreRequest& request) {
   ORRERY_ASSIGN_OR_RETURN(StoreReport report, DecodePd<StoreReport>(request.report()));
   report.disk_slow = request.disk_slow();
+  report.leader_rank = request.leader_rank();
   report.space = SpaceLevelOf(request.space_level());
   for (const clusterpb::RegionLoad& load : request.loads()) {
     report.loads.push_back({.region = RegionId(load.region()),

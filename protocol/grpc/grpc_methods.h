@@ -29,6 +29,8 @@ class GrpcServerCall : public std::enable_shared_from_this<GrpcServerCall> {
   virtual Deadline deadline() const = 0;
   /// As Stream::Identity; null once the client has gone.
   virtual const PeerIdentity* caller() const = 0;
+  /// The host that the client wants this call forwarded to, in TiKV's protocol. Empty if none, or the client has gone.
+  virtual std::string_view forwarded_host() const { return {}; }
   /// Does not suspend; has no effect once the call is over.
   virtual void Send(const google::protobuf::MessageLite& message) = 0;
   /// Likewise. Only the first time counts.

@@ -43,6 +43,8 @@ class GrpcCall {
   /// "/package.Service/Method".
   const std::string& path() const { return path_; }
   std::optional<Duration> timeout() const { return timeout_; }
+  /// The header tikv-forwarded-host or pd-forwarded-host.
+  const std::string& forwarded_host() const { return forwarded_host_; }
   /// Of the client's messages. It understands the same of ours.
   GrpcEncoding encoding() const { return encoding_; }
   /// None of its messages waits for Produce.
@@ -55,6 +57,7 @@ class GrpcCall {
   std::string method_;
   std::string path_;
   std::string content_type_;
+  std::string forwarded_host_;
   std::optional<Duration> timeout_;
   GrpcEncoding encoding_ = GrpcEncoding::kIdentity;
   size_t header_bytes_ = 0;

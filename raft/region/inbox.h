@@ -6,7 +6,6 @@
 #include <vector>
 
 #include "runtime/base/bytes.h"
-#include "runtime/base/ids.h"
 
 namespace orrery {
 
@@ -14,29 +13,24 @@ namespace orrery {
 /// fit is dropped, as a network drops; Raft and snapshots send again. Never suspends.
 class Inbox {
  public:
-  struct Message {
-    Bytes bytes;
-    StoreId hop;  ///< The store that delivered it: its sender or a relay. Invalid if it came from a client.
-  };
-
   /// A message larger than `bytes_max` is taken when nothing else waits.
   explicit Inbox(size_t bytes_max) : bytes_max_(bytes_max) {}
 
   /// False if it was dropped.
-  [[nodiscard]] bool TryPut(Bytes message, StoreId hop = {}) {
+  [[nodiscard]] bool TryPut(Bytes message) {
     if (!messages_.empty() && bytes_ + message.size() > bytes_max_) return false;
     bytes_ += message.size();
-    messages_.push_back({.bytes = std::move(message), .hop = hop});
+    messages_.push_back(std::move(message));
     return true;
   }
   /// What waited longest, in order of arrival: one message at least, then as many as fit in `bytes_max`.
-  std::vector<Message> Take(size_t bytes_max) {
-    std::vector<Message> taken;
+  std::vector<Bytes> Take(size_t bytes_max) {
+    std::vector<Bytes> taken;
     for (size_t bytes = 0; !messages_.empty(); messages_.pop_front()) {
-      Message& next = messages_.front();
-      bytes += next.bytes.size();
+      Bytes& next = messages_.front();
+      bytes += next.size();
       if (!taken.empty() && bytes > bytes_max) break;
-      bytes_ -= next.bytes.size();
+      bytes_ -= next.size();
       taken.push_back(std::move(next));
     }
     return taken;
@@ -46,7 +40,7 @@ class Inbox {
  private:
   size_t bytes_max_;
   size_t bytes_ = 0;
-  std::deque<Message> messages_;
+  std::deque<Bytes> messages_;
 };
 
 }  // namespace orrery

@@ -4,19 +4,13 @@
 
 using namespace orrery;
 
-static std::vector<Bytes> TakeBytes(Inbox& inbox, size_t bytes_max) {
-  std::vector<Bytes> taken;
-  for (const Inbox::Message& message : inbox.Take(bytes_max)) taken.push_back(message.bytes);
-  return taken;
-}
-
 TEST_CASE("Inbox: what does not fit is dropped, what was taken makes room") {
   Inbox inbox(10);
   CHECK(inbox.TryPut("123456"));
   CHECK_FALSE(inbox.TryPut("12345"));
   CHECK(inbox.TryPut("1234"));
   CHECK_FALSE(inbox.TryPut("1"));
-  CHECK(TakeBytes(inbox, 100) == std::vector<Bytes>{"123456", "1234"});
+  CHECK(inbox.Take(100) == std::vector<Bytes>{"123456", "1234"});
   CHECK(inbox.empty());
   CHECK(inbox.TryPut("1234567890"));
 }
@@ -24,10 +18,10 @@ TEST_CASE("Inbox: what does not fit is dropped, what was taken makes room") {
 TEST_CASE("Inbox: what is taken at a time is bounded, but never nothing") {
   Inbox inbox(100);
   for (const char* message : {"1234567", "12", "3", "4"}) CHECK(inbox.TryPut(message));
-  CHECK(TakeBytes(inbox, 5) == std::vector<Bytes>{"1234567"});
-  CHECK(TakeBytes(inbox, 3) == std::vector<Bytes>{"12", "3"});
+  CHECK(inbox.Take(5) == std::vector<Bytes>{"1234567"});
+  CHECK(inbox.Take(3) == std::vector<Bytes>{"12", "3"});
   CHECK_FALSE(inbox.empty());
-  CHECK(TakeBytes(inbox, 0) == std::vector<Bytes>{"4"});
+  CHECK(inbox.Take(0) == std::vector<Bytes>{"4"});
   CHECK(inbox.Take(1).empty());
 }
 

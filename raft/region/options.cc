@@ -33,6 +33,8 @@ Status CheckSnapshots(const RegionOptions& o) {
   ORRERY_RETURN_IF_ERROR(CheckRange<uint64_t>("snapshot_window_chunks", o.snapshot_window_chunks, 1, 1024));
   ORRERY_RETURN_IF_ERROR(CheckRange<uint64_t>("snapshot_sends_max", o.snapshot_sends_max, 1, 1024));
   ORRERY_RETURN_IF_ERROR(CheckRange<uint64_t>("snapshot_receives_max", o.snapshot_receives_max, 1, 1024));
+  ORRERY_RETURN_IF_ERROR(
+      CheckRange<uint64_t>("snapshot_bytes_per_second", o.snapshot_bytes_per_second, 64 << 10, uint64_t{1} << 40));
   return CheckRange<int64_t>("snapshot_patience", o.snapshot_patience.count(), Duration(milliseconds(10)).count(),
                              Duration(hours(1)).count(), " ns");
 }

@@ -67,6 +67,8 @@ struct RegionOptions {
   uint32_t snapshot_sends_max = 2;
   /// Snapshots received at a time by one store. Range [1, 1024]. Default 4.
   uint32_t snapshot_receives_max = 4;
+  /// Of all snapshots that one store sends. Range [64 KiB, 1 TiB]. Default 100 MiB.
+  uint64_t snapshot_bytes_per_second = uint64_t{100} << 20;
   /// A snapshot that made no progress for this long is given up (and begun again). Range [10 ms, 1 h]. Default 10 s.
   Duration snapshot_patience = seconds(10);
 

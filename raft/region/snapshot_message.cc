@@ -5,6 +5,10 @@ namespace {
 
 constexpr uint8_t kVersion = 2;
 
+bool NamesItsState(const SnapshotMessage& message) {
+  return message.kind == SnapshotMessageKind::kChunk || message.sequence == 0;
+}
+
 }  // namespace
 
 Bytes EncodeSnapshotMessage(const SnapshotMessage& message) {
@@ -17,8 +21,8 @@ Bytes EncodeSnapshotMessage(const SnapshotMessage& message) {
   encoder.Varint(message.region.value()).Fixed64(message.stream).Varint(message.sequence);
   switch (message.kind) {
     case SnapshotMessageKind::kChunk:
-      encoder.LengthPrefixed(message.install);
-      EncodeRegion(message.state_of, encoder);
+    case SnapshotMessageKind::kPart:
+      if (NamesItsState(message)) EncodeRegion(message.state_of, encoder.LengthPrefixed(message.install));
       encoder.LengthPrefixed(message.chunk);
       break;
     case SnapshotMessageKind::kTaken: encoder.Fixed8(message.complete ? 1 : 0); break;
@@ -43,8 +47,11 @@ Result<SnapshotMessage> DecodeSnapshotMessage(ByteView bytes) {
   message.sequence = decoder.Varint();
   switch (message.kind) {
     case SnapshotMessageKind::kChunk:
-      message.install = decoder.LengthPrefixed();
-      message.state_of = DecodeRegion(decoder);
+    case SnapshotMessageKind::kPart:
+      if (NamesItsState(message)) {
+        message.install = decoder.LengthPrefixed();
+        message.state_of = DecodeRegion(decoder);
+      }
       message.chunk = decoder.LengthPrefixed();
       break;
     case SnapshotMessageKind::kTaken: message.complete = decoder.Fixed8() == 1; break;

@@ -12,8 +12,11 @@ namespace orrery {
 /// receiver acknowledges each with the number it has taken. Format version 2.
 enum class SnapshotMessageKind : uint8_t {
   kChunk = 1,   ///< sequence, install (the Raft message to step when all is there), region, chunk
-  kTaken = 2,   ///< sequence: how many chunks are staged; complete: all of them, and Raft was told.
+  kTaken = 2,   ///< sequence: how many messages are taken; complete: all of them, and Raft was told.
   kRefuse = 3,  ///< The receiver takes no such snapshot now.
+  /// As kChunk, but the next message continues its chunk. Only with sequence 0 has it install and region. Stores of
+  /// 0.2.0 and earlier drop it.
+  kPart = 4,
 };
 
 struct SnapshotMessage {

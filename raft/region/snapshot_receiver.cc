@@ -30,14 +30,8 @@ Result<raft::Message> DecodeInstall(ByteView bytes) {
 }  // namespace
 
 SnapshotReceiver::SnapshotReceiver(Runtime& runtime, Engine& engine, const RegionOptions& options, ClusterId cluster,
-                                   StoreLife self, const StoreRoutes& routes, Listener& listener)
-    : runtime_(runtime),
-      engine_(engine),
-      options_(options),
-      cluster_(cluster),
-      self_(self),
-      routes_(routes),
-      listener_(listener) {}
+                                   StoreLife self, Listener& listener)
+    : runtime_(runtime), engine_(engine), options_(options), cluster_(cluster), self_(self), listener_(listener) {}
 
 SnapshotReceiver::~SnapshotReceiver() {
   for (auto& [region, incoming] : incoming_) incoming->fiber.Reset();
@@ -49,11 +43,6 @@ void SnapshotReceiver::OnChunk(Bytes bytes) {
   const Result<SnapshotMessage> decoded = DecodeSnapshotMessage(bytes);
   if (!decoded.ok()) return;  // Counted by whoever looked at it first.
   const SnapshotMessage& message = decoded.value();
-  Result<raft::Message> install = DecodeInstall(message.install);
-  if (!install.ok()) {
-    ORRERY_PROBE(runtime_.probes, "region.snapshot.malformed");
-    return;
-  }
   const auto found = incoming_.find(message.region);
   const bool known = found != incoming_.end() && found->second->stream == message.stream;
   if (known && message.sequence < found->second->taken) {
@@ -63,6 +52,11 @@ void SnapshotReceiver::OnChunk(Bytes bytes) {
   if (!known && found != incoming_.end() && found->second->staged) return;
   if (!known) {
     if (message.sequence != 0) return;  // The middle of something forgotten: its sender will begin again.
+    Result<raft::Message> install = DecodeInstall(message.install);
+    if (!install.ok()) {
+      ORRERY_PROBE(runtime_.probes, "region.snapshot.malformed");
+      return;
+    }
     const bool room = found != incoming_.end() || incoming_.size() < options_.snapshot_receives_max;
     std::optional<KeyRange> keys;
     if (room && message.state_of.id == message.region) keys = listener_.MayReceive(message.state_of, install->to);
@@ -110,12 +104,23 @@ void SnapshotReceiver::Run(RegionId region, Incoming& incoming) {
   }
 }
 
+/// Suspends.
+Status SnapshotReceiver::Take(const SnapshotMessage& message, Incoming& incoming) {
+  const bool ends_chunk = message.kind == SnapshotMessageKind::kChunk;
+  if (ends_chunk && incoming.parts.empty()) return incoming.import->AddChunk(message.chunk);
+  if (incoming.parts.size() + message.chunk.size() > kMessageBytesMax) {
+    return Status(StatusCode::kCorruption, "snapshot message: its parts exceed the size of any chunk");
+  }
+  incoming.parts += message.chunk;
+  return ends_chunk ? incoming.import->AddChunk(std::exchange(incoming.parts, Bytes())) : Status::Ok();
+}
+
 bool SnapshotReceiver::StageOne(RegionId region, Incoming& incoming) {
   const Bytes bytes = std::move(incoming.chunks.front());
   incoming.chunks.pop_front();
   const SnapshotMessage message = DecodeSnapshotMessage(bytes).value();
   if (message.sequence == incoming.taken) {
-    const Status added = incoming.import->AddChunk(message.chunk);
+    const Status added = Take(message, incoming);
     if (!added.ok()) {
       ORRERY_PROBE(runtime_.probes, "region.snapshot.bad_chunk");
       ORRERY_LOG(runtime_.log, LogLevel::kWarn, "snapshot", "region {}: {}", region.value(), added.ToString());
@@ -177,8 +182,7 @@ void SnapshotReceiver::Answer(const SnapshotMessage& message, SnapshotMessageKin
                                .stream = message.stream,
                                .sequence = taken,
                                .complete = complete};
-  runtime_.network.Send(Endpoint{NodeIdOf(routes_.NextHop(message.from.store))}, Channel::kSnapshot,
-                        EncodeSnapshotMessage(answer));
+  runtime_.network.Send(Endpoint{NodeIdOf(message.from.store)}, Channel::kSnapshot, EncodeSnapshotMessage(answer));
 }
 
 }  // namespace orrery

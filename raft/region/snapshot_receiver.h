@@ -6,7 +6,6 @@
 #include <optional>
 
 #include "raft/region/snapshot_message.h"
-#include "raft/region/store_routes.h"
 #include "runtime/fiber/task_group.h"
 #include "runtime/fiber/wait_queue.h"
 #include "storage/engine.h"
@@ -33,10 +32,10 @@ class SnapshotReceiver {
   };
 
   SnapshotReceiver(Runtime& runtime, Engine& engine, const RegionOptions& options, ClusterId cluster, StoreLife self,
-                   const StoreRoutes& routes, Listener& listener);
+                   Listener& listener);
   ~SnapshotReceiver();
 
-  /// kChunk, as it came. Does not suspend.
+  /// kChunk or kPart, as it came. Does not suspend.
   void OnChunk(Bytes bytes);
 
   bool HasStaged(RegionId region, LogIndex index, Term term) const;
@@ -58,6 +57,7 @@ class SnapshotReceiver {
     KeyRange keys;
     uint64_t taken = 0;
     bool staged = false;
+    Bytes parts;               ///< Of the chunk that is not complete yet.
     std::deque<Bytes> chunks;  ///< Messages not yet staged.
     WaitQueue work{"snapshot: chunks"};
     std::unique_ptr<RangeImport> import;
@@ -68,6 +68,7 @@ class SnapshotReceiver {
   void Run(RegionId region, Incoming& incoming);
   /// False if the snapshot is of no use any more.
   bool StageOne(RegionId region, Incoming& incoming);
+  Status Take(const SnapshotMessage& message, Incoming& incoming);
   void Finish(RegionId region, Incoming& incoming);
   void Answer(const SnapshotMessage& message, SnapshotMessageKind kind, uint64_t taken, bool complete);
 
@@ -76,7 +77,6 @@ class SnapshotReceiver {
   const RegionOptions& options_;
   ClusterId cluster_;
   StoreLife self_;
-  const StoreRoutes& routes_;
   Listener& listener_;
   std::map<RegionId, std::unique_ptr<Incoming>> incoming_;
   std::vector<std::unique_ptr<Incoming>> finished_;  ///< Their fibers have ended, or are about to.

@@ -5,6 +5,7 @@
 #include "raft/region/options.h"
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
+#include "runtime/fiber/scheduler.h"
 #include "runtime/log.h"
 #include "runtime/network.h"
 #include "runtime/process.h"
@@ -13,8 +14,10 @@
 namespace orrery {
 namespace {
 
-/// Unheard chunks are sent again this often within the patience.
+/// Unacknowledged chunks are first sent again after this part of the patience.
 constexpr int kResendsPerPatience = 8;
+/// The rate limit lets so much time's worth of bytes pass at once, and no message holds more.
+constexpr Duration kRateBurst = milliseconds(50);
 /// A store refuses snapshots while it is busy with others or another replica holds the keys, which takes seconds, and
 /// every attempt pins the state and sends a window of chunks.
 constexpr Duration kFirstBackoff = milliseconds(200);
@@ -25,12 +28,11 @@ constexpr Duration kBackoffKept = seconds(30);
 }  // namespace
 
 SnapshotSender::SnapshotSender(Runtime& runtime, const RegionOptions& options, ClusterId cluster, StoreLife self,
-                               const StoreRoutes& routes, Done done)
+                               Done done)
     : runtime_(runtime),
       options_(options),
       cluster_(cluster),
       self_(self),
-      routes_(routes),
       done_(std::move(done)),
       next_stream_(runtime.random.Split("snapshot streams").key()),
       fibers_(runtime.domain, "snapshot senders", options.snapshot_sends_max) {}
@@ -69,9 +71,9 @@ void SnapshotSender::Run(uint64_t id, Stream& stream) {
              peer.value(), stream.snapshot.to.store.value());
   RangeExport source(std::move(stream.snapshot.state), std::move(stream.snapshot.ranges),
                      RangeExport::Options{.chunk_bytes = options_.snapshot_chunk_bytes, .probes = &runtime_.probes});
-  Instant last_progress = runtime_.clock.Now();
+  stream.last_progress = runtime_.clock.Now();
   bool going = true;
-  while (going && !stream.complete) going = Fill(id, stream, source) && AwaitProgress(stream, &last_progress);
+  while (going && !stream.complete) going = Fill(id, stream, source) && AwaitProgress(stream);
   const bool delivered = stream.complete;
   if (!delivered) ORRERY_PROBE(runtime_.probes, "region.snapshot.send_failed");
   NoteEnd(stream);
@@ -94,53 +96,80 @@ void SnapshotSender::NoteEnd(const Stream& stream) {
 /// Reads and sends chunks until the window is full. False if the state cannot be read: then the store stops, because a
 /// replica that is unreadable must not lead, and nobody could ever be sent it.
 bool SnapshotSender::Fill(uint64_t id, Stream& stream, RangeExport& source) {
-  while (!stream.exhausted && !stream.recovering() && stream.window.size() < options_.snapshot_window_chunks) {
-    const Result<std::optional<Bytes>> chunk = source.NextChunk();
-    if (!chunk.ok()) {
-      runtime_.process.Exit(chunk.status().Wrap("sending region " + ToString(stream.snapshot.region)));
-      return false;
+  while (!stream.exhausted && !stream.refused && !stream.recovering() &&
+         stream.window.size() < options_.snapshot_window_chunks) {
+    if (stream.chunk_sent == stream.chunk.size()) {
+      Result<std::optional<Bytes>> chunk = source.NextChunk();
+      if (!chunk.ok()) {
+        runtime_.process.Exit(chunk.status().Wrap("sending region " + ToString(stream.snapshot.region)));
+        return false;
+      }
+      stream.exhausted = !chunk->has_value();
+      stream.chunk = std::move(*chunk).value_or(Bytes());
+      stream.chunk_sent = 0;
     }
-    if (!chunk.value()) {
-      stream.exhausted = true;
-      break;
-    }
-    const SnapshotMessage message{.cluster = cluster_,
-                                  .from = self_,
-                                  .to = stream.snapshot.to,
-                                  .region = stream.snapshot.region,
-                                  .stream = id,
-                                  .sequence = stream.sent++,
-                                  .install = stream.snapshot.install,
-                                  .state_of = stream.snapshot.state_of,
-                                  .chunk = *chunk.value()};
-    stream.window.push_back(EncodeSnapshotMessage(message));
-    if (stream.recovering()) {  // Since the read began: its turn comes after what is missing.
-      ORRERY_PROBE(runtime_.probes, "region.snapshot.read_into_recovery");
-      stream.recover_until = stream.sent;
-    } else {
-      SendMessage(stream, stream.window.back());
-    }
+    if (!stream.exhausted) SendNext(id, stream);
   }
   return true;
 }
 
+/// Sends the rest of the present chunk, or a part of it. Suspends.
+void SnapshotSender::SendNext(uint64_t id, Stream& stream) {
+  const size_t left = stream.chunk.size() - stream.chunk_sent;
+  const uint64_t burst_bytes = options_.snapshot_bytes_per_second / (seconds(1) / kRateBurst);
+  const size_t bytes =
+      stream.snapshot.in_parts ? std::min<uint64_t>({left, stream.pace.part_bytes(), burst_bytes}) : left;
+  if (bytes < left) ORRERY_PROBE(runtime_.probes, "region.snapshot.sent_part");
+  AwaitRate(bytes);
+  const SnapshotMessage message{.kind = bytes < left ? SnapshotMessageKind::kPart : SnapshotMessageKind::kChunk,
+                                .cluster = cluster_,
+                                .from = self_,
+                                .to = stream.snapshot.to,
+                                .region = stream.snapshot.region,
+                                .stream = id,
+                                .sequence = stream.sent++,
+                                .install = stream.snapshot.install,
+                                .state_of = stream.snapshot.state_of,
+                                .chunk = ByteView(stream.chunk).substr(stream.chunk_sent, bytes)};
+  stream.chunk_sent += bytes;
+  stream.window.push_back(
+      {.message = EncodeSnapshotMessage(message), .chunk_bytes = bytes, .at = runtime_.clock.Now()});
+  if (stream.recovering()) {  // Since the read began: its turn comes after what is missing.
+    ORRERY_PROBE(runtime_.probes, "region.snapshot.read_into_recovery");
+    stream.recover_until = stream.sent;
+  } else {
+    SendMessage(stream, stream.window.back().message);
+  }
+}
+
+/// Suspends until the store's rate limit allows `bytes` more.
+void SnapshotSender::AwaitRate(size_t bytes) {
+  const Instant now = runtime_.clock.Now();
+  const Instant turn = std::max(rate_spent_until_, now - kRateBurst);
+  rate_spent_until_ = turn + microseconds(static_cast<int64_t>(bytes * 1'000'000 / options_.snapshot_bytes_per_second));
+  if (turn > now) runtime_.scheduler.SleepUntil(turn);
+}
+
 /// Waits until the receiver took something. False if it refused, or was silent for too long.
-bool SnapshotSender::AwaitProgress(Stream& stream, Instant* last_progress) {
+bool SnapshotSender::AwaitProgress(Stream& stream) {
   const uint64_t acknowledged = stream.acknowledged;
+  const Deadline patience = Deadline::After(stream.last_progress, options_.snapshot_patience);
+  // The copies queue behind the originals if those are only late.
+  Duration wait = std::clamp(3 * stream.pace.round_trip(), options_.snapshot_patience / kResendsPerPatience,
+                             options_.snapshot_patience / 2);
   while (!stream.complete && !stream.refused && stream.acknowledged == acknowledged) {
-    const Instant now = runtime_.clock.Now();
-    if (now >= *last_progress + options_.snapshot_patience) return false;
-    if (stream.progress.WaitUntil(Deadline::After(now, options_.snapshot_patience / kResendsPerPatience))) continue;
+    if (stream.progress.WaitUntil(patience.Earlier(Deadline::After(runtime_.clock.Now(), wait)))) continue;
+    if (patience.PassedAt(runtime_.clock.Now())) return false;
     ORRERY_PROBE(runtime_.probes, "region.snapshot.resent");
     stream.recover_until = stream.sent;
-    for (const Bytes& message : stream.window) SendMessage(stream, message);  // A connection may have taken them along.
+    for (const Sent& sent : stream.window) SendMessage(stream, sent.message);  // A connection may have lost them.
+    wait *= 2;
   }
-  *last_progress = runtime_.clock.Now();
   return !stream.refused;
 }
 
 void SnapshotSender::SendMessage(const Stream& stream, const Bytes& message) {
-  runtime_.network.Send(Endpoint{NodeIdOf(routes_.NextHop(stream.snapshot.to.store))}, Channel::kSnapshot, message);
+  runtime_.network.Send(Endpoint{NodeIdOf(stream.snapshot.to.store)}, Channel::kSnapshot, message);
 }
 
 void SnapshotSender::OnAnswer(const SnapshotMessage& message) {
@@ -160,7 +189,12 @@ void SnapshotSender::OnAnswer(const SnapshotMessage& message) {
 void SnapshotSender::OnTaken(Stream& stream, const SnapshotMessage& message) {
   const uint64_t before = stream.acknowledged;
   const uint64_t taken = std::min(message.sequence, stream.sent);
-  for (; stream.acknowledged < taken; ++stream.acknowledged) stream.window.pop_front();
+  const Instant now = runtime_.clock.Now();
+  if (taken > before) stream.last_progress = now;
+  for (; stream.acknowledged < taken; ++stream.acknowledged) {
+    stream.pace.OnTaken(stream.window.front().chunk_bytes, now - stream.window.front().at);
+    stream.window.pop_front();
+  }
   stream.complete |= message.complete;
   if (stream.window.empty()) return;
   const bool gap = taken == before && before > stream.recover_until;
@@ -168,7 +202,7 @@ void SnapshotSender::OnTaken(Stream& stream, const SnapshotMessage& message) {
     ORRERY_PROBE(runtime_.probes, "region.snapshot.gap_heard");
     stream.recover_until = stream.sent;
   }
-  if (gap || (taken > before && stream.recovering())) SendMessage(stream, stream.window.front());
+  if (gap || (taken > before && stream.recovering())) SendMessage(stream, stream.window.front().message);
 }
 
 }  // namespace orrery

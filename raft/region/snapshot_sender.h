@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "raft/region/snapshot_message.h"
-#include "raft/region/store_routes.h"
+#include "raft/region/snapshot_pace.h"
 #include "runtime/base/time.h"
 #include "runtime/fiber/task_group.h"
 #include "runtime/fiber/wait_queue.h"
@@ -28,20 +28,21 @@ struct SnapshotToSend {
   Region state_of;  ///< As of exactly this state.
   std::unique_ptr<EngineSnapshot> state;
   std::vector<KeyRange> ranges;
+  bool in_parts = false;  ///< The receiver accepts SnapshotMessageKind::kPart.
 };
 
 /// Streams snapshots to other stores, a few at a time, each with a window of unacknowledged chunks. An answer that
 /// tells nothing new means that a chunk was lost before the one it answers, and the first unacknowledged one is sent
 /// again at once; so is each after it that was under way then, as the one before it is taken, because the receiver
 /// keeps nothing out of order (TCP's fast recovery with partial acknowledgements, RFC 6582, section 3.2). When nothing
-/// is heard for a while, the whole window is sent again, and then the same. Owned by the Store.
+/// is heard for a while, the whole window is sent again, and then the same. Chunks are cut into parts of the size that
+/// SnapshotPace allows. Owned by the Store.
 class SnapshotSender {
  public:
   /// Told once for every snapshot begun; on a fiber, must not suspend.
   using Done = std::function<void(RegionId, PeerId, bool delivered)>;
 
-  SnapshotSender(Runtime& runtime, const RegionOptions& options, ClusterId cluster, StoreLife self,
-                 const StoreRoutes& routes, Done done);
+  SnapshotSender(Runtime& runtime, const RegionOptions& options, ClusterId cluster, StoreLife self, Done done);
   ~SnapshotSender();
 
   /// False if too many are under way, or one to this peer, or if the peer has refused the last ones and its backoff has
@@ -52,9 +53,18 @@ class SnapshotSender {
   bool Sending(RegionId region, PeerId peer) const;
 
  private:
+  struct Sent {
+    Bytes message;
+    size_t chunk_bytes = 0;
+    Instant at;  ///< When it was first sent.
+  };
   struct Stream {
     SnapshotToSend snapshot;
-    std::deque<Bytes> window;  ///< Messages from `acknowledged` on.
+    Bytes chunk;            ///< The one that is being sent,
+    size_t chunk_sent = 0;  ///< and how many of its bytes have been.
+    SnapshotPace pace;
+    Instant last_progress;
+    std::deque<Sent> window;  ///< Messages from `acknowledged` on.
     uint64_t acknowledged = 0;
     uint64_t sent = 0;  ///< Chunks that are or were in the window.
     /// What `sent` was when chunks were last found to be missing. Nothing new is sent until all of that is taken; and
@@ -76,7 +86,9 @@ class SnapshotSender {
   void NoteEnd(const Stream& stream);
   void Run(uint64_t id, Stream& stream);
   bool Fill(uint64_t id, Stream& stream, RangeExport& source);
-  bool AwaitProgress(Stream& stream, Instant* last_progress);
+  bool AwaitProgress(Stream& stream);
+  void SendNext(uint64_t id, Stream& stream);
+  void AwaitRate(size_t bytes);
   void OnTaken(Stream& stream, const SnapshotMessage& message);
   void SendMessage(const Stream& stream, const Bytes& message);
 
@@ -84,9 +96,9 @@ class SnapshotSender {
   const RegionOptions& options_;
   ClusterId cluster_;
   StoreLife self_;
-  const StoreRoutes& routes_;
   Done done_;
   uint64_t next_stream_;
+  Instant rate_spent_until_ = Instant::Min();  ///< By all streams together.
   std::map<uint64_t, std::unique_ptr<Stream>> streams_;
   std::map<std::pair<RegionId, PeerId>, Backoff> backoffs_;
   TaskGroup fibers_;

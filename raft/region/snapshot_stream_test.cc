@@ -93,9 +93,9 @@ class SlowSnapshot final : public EngineSnapshot {
 class SendingNode final : public Node, public Receiver {
  public:
   SendingNode(Runtime& runtime, Story& story)
-      : runtime_(runtime),
-        sender_(runtime, story.options, kCluster, kFrom, routes_,
-                [&story](RegionId, PeerId, bool delivered) { story.delivered = delivered; }) {
+      : runtime_(runtime), sender_(runtime, story.options, kCluster, kFrom, [&story](RegionId, PeerId, bool delivered) {
+          story.delivered = delivered;
+        }) {
     runtime.network.Listen(Channel::kSnapshot, this);
     WriteBatch batch;
     for (uint64_t i = 0; i < kRows; ++i) {
@@ -130,7 +130,6 @@ class SendingNode final : public Node, public Receiver {
  private:
   Runtime& runtime_;
   testing::ModelEngine engine_;
-  StoreRoutes routes_{1};
   SnapshotSender sender_;
   Task retries_;
 };
@@ -142,12 +141,12 @@ class ReceivingNode final : public Node, public Receiver, public SnapshotReceive
       : runtime_(runtime),
         story_(story),
         inbox_(story.options.inbox_bytes_max),
-        receiver_(runtime, engine_, story.options, kCluster, kTo, routes_, *this) {
+        receiver_(runtime, engine_, story.options, kCluster, kTo, *this) {
     runtime.network.Listen(Channel::kSnapshot, this);
     loop_ = runtime.domain.Spawn("loop", [this] {
       for (;;) {
         runtime_.scheduler.SleepUntil(runtime_.clock.Now() + milliseconds(1));
-        for (Inbox::Message& message : inbox_.Take(SIZE_MAX)) receiver_.OnChunk(std::move(message.bytes));
+        for (Bytes& message : inbox_.Take(SIZE_MAX)) receiver_.OnChunk(std::move(message));
         if (staged_) Install();
       }
     });
@@ -186,7 +185,6 @@ class ReceivingNode final : public Node, public Receiver, public SnapshotReceive
   Instant started_ = runtime_.clock.Now();
   Inbox inbox_;
   testing::ModelEngine engine_;
-  StoreRoutes routes_{1};
   SnapshotReceiver receiver_;
   bool staged_ = false;
   Task loop_;

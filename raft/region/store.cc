@@ -42,8 +42,7 @@ std::vector<RegionId> VisitWithinBudget(const std::set<RegionId>& regions, uint6
 
 Store::Store(const StoreParts& parts)
     : parts_(parts),
-      routes_(parts_.options.raft.election_ticks),
-      transport_(parts.runtime, parts_.options, parts.cluster, parts.self, routes_, *this),
+      transport_(parts.runtime, parts_.options, parts.cluster, parts.self, *this),
       contacts_(parts_.options.raft.heartbeat_ticks, parts_.options.raft.election_ticks),
       raft_options_(parts.options.raft),
       context_{.runtime = parts.runtime,
@@ -63,11 +62,11 @@ Store::Store(const StoreParts& parts)
                .observer = parts.observer},
       frames_(parts_.options.inbox_bytes_max),
       snapshot_messages_(parts_.options.inbox_bytes_max),
-      sender_(parts.runtime, parts_.options, parts.cluster, parts.self, routes_,
+      sender_(parts.runtime, parts_.options, parts.cluster, parts.self,
               [this](RegionId region, PeerId peer, bool delivered) {
                 if (Peer* sending = Find(region)) sending->ReportSnapshotStatus(peer, delivered);
               }),
-      receiver_(parts.runtime, parts.engine, parts_.options, parts.cluster, parts.self, routes_, *this),
+      receiver_(parts.runtime, parts.engine, parts_.options, parts.cluster, parts.self, *this),
       helpers_(parts.runtime.domain, "store helpers", kHelpersMax),
       hashes_(parts.runtime.domain, "store hashes", kHashesMax) {
   raft_options_.probes = &parts_.runtime.probes;
@@ -218,9 +217,8 @@ void Store::Run() {
 }
 
 void Store::TakeInput() {
-  for (const auto& [frame, hop] : frames_.Take(parts_.options.turn_bytes_max)) DispatchFrame(frame, hop);
-  for (auto& [message, hop] : snapshot_messages_.Take(parts_.options.turn_bytes_max))
-    DispatchSnapshot(std::move(message), hop);
+  for (const Bytes& frame : frames_.Take(parts_.options.turn_bytes_max)) DispatchFrame(frame);
+  for (Bytes& message : snapshot_messages_.Take(parts_.options.turn_bytes_max)) DispatchSnapshot(std::move(message));
   std::set<StoreId> unreachable;
   unreachable.swap(unreachable_);
   for (const StoreId store : unreachable) {

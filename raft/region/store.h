@@ -62,6 +62,8 @@ struct StoreParts {
   /// Whether the disk has room for what has arrived for this replica. If not, it is dropped, and its sender repeats it.
   /// May be empty; must not suspend.
   std::function<bool(const Peer&, ReplicaInput)> has_room = {};
+  /// Whether another store is known to accept SnapshotMessageKind::kPart. Empty: none is. Must not suspend.
+  std::function<bool(StoreId)> takes_snapshot_parts = {};
 };
 
 /// All replicas of one store and the one fiber that drives them, a turn at a time: take what arrived (messages, ticks,
@@ -138,7 +140,7 @@ class Store final : private RaftTransport::Listener,
   };
 
   // RaftTransport::Listener, Receiver (Channel::kSnapshot): take note.
-  void OnFrame(Endpoint from, Bytes frame) override;
+  void OnFrame(Bytes frame) override;
   void OnUnreachable(StoreId store) override;
   void OnMessage(Endpoint from, Bytes message) override;
   void OnDisconnect(Endpoint) override {}
@@ -178,9 +180,9 @@ class Store final : private RaftTransport::Listener,
   void Touch(RegionId region);
 
   // store_messages.cc
-  void DispatchFrame(ByteView frame, StoreId hop);
+  void DispatchFrame(ByteView frame);
   void DispatchRaft(const StoreLife& from, const EnvelopeItem& item);
-  void DispatchSnapshot(Bytes bytes, StoreId hop);
+  void DispatchSnapshot(Bytes bytes);
   bool HasRoom(const Peer* peer, ReplicaInput input) const;
   Peer* FindOrCreate(const EnvelopeItem& item, const raft::Message& message);
   Peer* CreatePeer(const Region& region, PeerId id);
@@ -189,7 +191,6 @@ class Store final : private RaftTransport::Listener,
 
   // store_sleep.cc
   bool Ticks() const { return !ticking_.empty() || !contacts_.empty(); }
-  void DispatchPresence(const StoreLife& from, StoreId hop, bool asks);
   void DispatchNote(const StoreLife& from, const EnvelopeItem& item);
   void OnStoreLost(const StoreLife& store, WakeCause cause);
   void TickContacts();
@@ -223,7 +224,6 @@ class Store final : private RaftTransport::Listener,
                         std::unique_ptr<EngineSnapshot> snapshot);
 
   StoreParts parts_;
-  StoreRoutes routes_;
   RaftTransport transport_;
   StoreContacts contacts_;
   raft::RaftOptions raft_options_;
@@ -253,8 +253,8 @@ class Store final : private RaftTransport::Listener,
   std::optional<Submission> unsubmitted_;  ///< The committer's queue was full.
   std::set<RegionId> blocked_;             ///< What they applied waits for the engine's memory.
   Instant next_tick_ = Instant::Min();
-  bool asks_presence_ = false;                    ///< Of all contacts_, in the next turn.
-  std::vector<StoreRoutes::Probe> presence_for_;  ///< They have asked.
+  bool asks_presence_ = false;           ///< Of all contacts_, in the next turn.
+  std::vector<StoreLife> presence_for_;  ///< They have asked.
   uint64_t confirm_credit_ = 0;
   RegionId confirmed_;  ///< The last one whose sleep was confirmed.
   uint64_t turns_ = 0;

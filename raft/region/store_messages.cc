@@ -15,22 +15,17 @@ namespace {
 /// Early messages kept, at most.
 constexpr TunableSize kEarlyMax("size.raft.early_messages", 1024);
 
-StoreId HopOf(Endpoint from) {
-  return IsClientNode(from.node) ? StoreId() : StoreId(from.node.value());
-}
-
 }  // namespace
 
-void Store::OnFrame(Endpoint from, Bytes frame) {
+void Store::OnFrame(Bytes frame) {
   // Legal: the loop may stand still at any time, until what came before fills the inbox.
   const bool full = parts_.runtime.probes.Buggify("region.store.inbox_full", 0.02);
-  if (full || !frames_.TryPut(std::move(frame), HopOf(from)))
-    ORRERY_PROBE(parts_.runtime.probes, "region.store.frame_dropped");
+  if (full || !frames_.TryPut(std::move(frame))) ORRERY_PROBE(parts_.runtime.probes, "region.store.frame_dropped");
   Wake();
 }
 
-void Store::OnMessage(Endpoint from, Bytes message) {
-  if (!snapshot_messages_.TryPut(std::move(message), HopOf(from))) {
+void Store::OnMessage(Endpoint, Bytes message) {
+  if (!snapshot_messages_.TryPut(std::move(message))) {
     ORRERY_PROBE(parts_.runtime.probes, "region.store.snapshot_message_dropped");
   }
   Wake();
@@ -41,7 +36,7 @@ void Store::OnUnreachable(StoreId store) {
   Wake();
 }
 
-void Store::DispatchFrame(ByteView frame, StoreId hop) {
+void Store::DispatchFrame(ByteView frame) {
   const Result<Envelope> decoded = DecodeEnvelope(frame);
   if (!decoded.ok()) {
     ORRERY_PROBE(parts_.runtime.probes, "region.envelope.malformed");
@@ -53,15 +48,12 @@ void Store::DispatchFrame(ByteView frame, StoreId hop) {
     ORRERY_PROBE(parts_.runtime.probes, "region.envelope.wrong_cluster");
     return;
   }
-  if (envelope.to.store != parts_.self.store)
-    return transport_.Forward(Channel::kRaft, envelope.from.store, hop, envelope.to.store, frame);
   // Meant for what stood here before a disk was lost: none of its promises are ours.
   if (envelope.to != parts_.self) {
     ORRERY_PROBE(parts_.runtime.probes, "region.envelope.wrong_life");
     return;
   }
   contacts_.Heard(envelope.from);
-  if (hop.valid()) routes_.OnFrame(envelope.from.store, hop);
   for (const EnvelopeItem& item : envelope.items) {
     switch (item.kind) {
       case EnvelopeItemKind::kRaft:
@@ -76,7 +68,7 @@ void Store::DispatchFrame(ByteView frame, StoreId hop) {
         if (peer != nullptr) peer->OnQuestion(envelope.from, item.removed);
         break;
       }
-      case EnvelopeItemKind::kPresence: DispatchPresence(envelope.from, hop, item.asks); [[fallthrough]];
+      case EnvelopeItemKind::kPresence:
       case EnvelopeItemKind::kSleep:
       case EnvelopeItemKind::kAsleep:
       case EnvelopeItemKind::kWake: DispatchNote(envelope.from, item); break;
@@ -174,19 +166,17 @@ void Store::KeepEarly(const StoreLife& from, const EnvelopeItem& item, const raf
   early_[item.region] = EarlyMessage{.from = from, .message = message};
 }
 
-void Store::DispatchSnapshot(Bytes bytes, StoreId hop) {
+void Store::DispatchSnapshot(Bytes bytes) {
   const Result<SnapshotMessage> message = DecodeSnapshotMessage(bytes);
   if (!message.ok()) {
     ORRERY_PROBE(parts_.runtime.probes, "region.snapshot.malformed");
     return;
   }
-  if (message->cluster == parts_.cluster && message->to.store != parts_.self.store)
-    return transport_.Forward(Channel::kSnapshot, message->from.store, hop, message->to.store, bytes);
   if (message.value().cluster != parts_.cluster || message.value().to != parts_.self) {
     ORRERY_PROBE(parts_.runtime.probes, "region.snapshot.wrong_life");
     return;
   }
-  if (message.value().kind == SnapshotMessageKind::kChunk) {
+  if (message->kind == SnapshotMessageKind::kChunk || message->kind == SnapshotMessageKind::kPart) {
     if (HasRoom(Find(message->region), {.bytes = bytes.size(), .is_snapshot = true}))
       receiver_.OnChunk(std::move(bytes));
   } else {

@@ -15,30 +15,12 @@ constexpr uint64_t kConfirmTicks = 600;
 
 }  // namespace
 
-void Store::DispatchPresence(const StoreLife& from, StoreId hop, bool asks) {
-  if (!hop.valid()) return;
-  if (asks) {
-    routes_.OnProbe(from, hop);
-    const StoreRoutes::Probe path{.to = from, .hop = hop};
-    if (std::ranges::count(presence_for_, path) == 0) presence_for_.push_back(path);
-    return;
-  }
-  const StoreId before = routes_.NextHop(from.store);
-  routes_.OnAnswer(from.store, hop);
-  if (routes_.NextHop(from.store) == before) return;
-  if (hop == from.store) {
-    ORRERY_PROBE(parts_.runtime.probes, "region.relay.ended");
-    ORRERY_LOG(parts_.runtime.log, LogLevel::kInfo, "region", "the link to store {} works again", hop.value());
-  } else {
-    ORRERY_PROBE(parts_.runtime.probes, "region.relay.chosen");
-    ORRERY_LOG(parts_.runtime.log, LogLevel::kWarn, "region",
-               "the link to store {} is broken: replicating through store {}", from.store.value(), hop.value());
-  }
-}
-
 void Store::DispatchNote(const StoreLife& from, const EnvelopeItem& item) {
   if (contacts_.HeardBoot(from, item.note.boot)) OnStoreLost(from, WakeCause::kRestart);
-  if (item.kind == EnvelopeItemKind::kPresence) return;
+  if (item.kind == EnvelopeItemKind::kPresence) {
+    if (item.asks && std::ranges::count(presence_for_, from) == 0) presence_for_.push_back(from);
+    return;
+  }
   Peer* peer = Find(item.region);
   if (peer != nullptr && peer->id() != item.note.to) peer = nullptr;
   if (item.kind == EnvelopeItemKind::kAsleep) {
@@ -62,7 +44,6 @@ void Store::OnStoreLost(const StoreLife& store, WakeCause cause) {
 }
 
 void Store::TickContacts() {
-  for (const StoreRoutes::Probe& probe : routes_.Tick()) transport_.SendPresence(probe, true, context_.boot);
   if (contacts_.empty()) return;
   const StoreContacts::Due due = contacts_.Tick();
   for (const StoreLife& store : due.silent) OnStoreLost(store, WakeCause::kSilence);
@@ -82,13 +63,10 @@ void Store::ConfirmSleep() {
 
 /// Only where a turn takes place: a store whose loop stands still is as silent as its regions would be.
 void Store::SendPresence() {
-  for (const StoreRoutes::Probe& path : presence_for_) transport_.SendPresence(path, false, context_.boot);
+  for (const StoreLife& store : presence_for_) transport_.SendPresence(store, false, context_.boot);
   presence_for_.clear();
   if (!std::exchange(asks_presence_, false)) return;
-  for (const StoreLife& store : contacts_.Watched()) {
-    routes_.OnSent(store);
-    transport_.SendPresence({.to = store, .hop = routes_.NextHop(store.store)}, true, context_.boot);
-  }
+  for (const StoreLife& store : contacts_.Watched()) transport_.SendPresence(store, true, context_.boot);
 }
 
 }  // namespace orrery

@@ -47,6 +47,7 @@ void Store::BeginSnapshotSends() {
       const StoreLife to = address.value().life;
       SnapshotToSend snapshot{.region = region, .peer = message.to, .to = to};
       snapshot.state_of = peer->region();
+      snapshot.in_parts = parts_.takes_snapshot_parts && parts_.takes_snapshot_parts(to.store);
       raft::EncodeMessage(message, snapshot.install);
       snapshot.state = parts_.engine.TakeSnapshot();
       snapshot.ranges = AllRows(region, peer->region().begin, peer->region().end);

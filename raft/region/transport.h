@@ -1,12 +1,11 @@
 #pragma once
 
 #include <map>
-#include <tuple>
+#include <utility>
 #include <vector>
 
 #include "raft/core/types.h"
 #include "raft/region/envelope.h"
-#include "raft/region/store_routes.h"
 #include "runtime/network.h"
 
 namespace orrery {
@@ -22,14 +21,13 @@ class RaftTransport final : public Receiver {
   class Listener {
    public:
     virtual ~Listener() = default;
-    /// A frame from the store at `from`, as it came.
-    virtual void OnFrame(Endpoint from, Bytes frame) = 0;
+    /// A frame from another store, as it came.
+    virtual void OnFrame(Bytes frame) = 0;
     /// Messages sent to `store` may be lost.
     virtual void OnUnreachable(StoreId store) = 0;
   };
 
-  RaftTransport(Runtime& runtime, const RegionOptions& options, ClusterId cluster, StoreLife self, StoreRoutes& routes,
-                Listener& listener);
+  RaftTransport(Runtime& runtime, const RegionOptions& options, ClusterId cluster, StoreLife self, Listener& listener);
   ~RaftTransport() override;
 
   void Send(const StoreLife& to, RegionId region, const raft::Message& message);
@@ -38,34 +36,24 @@ class RaftTransport final : public Receiver {
   void SendRemoved(const StoreLife& to, RegionId region, PeerId removed);
   /// Asks whether `asks`, a peer of this store, was removed.
   void SendQuestion(const StoreLife& to, RegionId region, PeerId asks);
-  /// Along the given path, whatever the route is. `asks`: a probe; otherwise the answer to one.
-  void SendPresence(const StoreRoutes::Probe& path, bool asks, uint64_t boot);
+  /// `asks`: a probe; otherwise the answer to one.
+  void SendPresence(const StoreLife& to, bool asks, uint64_t boot);
   void SendNote(const StoreLife& to, EnvelopeItemKind kind, RegionId region, const SleepNote& note);
   /// Sends what was collected.
   void Flush();
-  /// Relays a message that `hop` delivered and that is addressed to another store, unless it was relayed before.
-  void Forward(Channel channel, StoreId from, StoreId hop, StoreId to, ByteView message);
 
  private:
-  struct Outbox {
-    EnvelopeWriter writer;
-    StoreId hop;
-  };
-
   void OnMessage(Endpoint from, Bytes message) override;
   void OnDisconnect(Endpoint peer) override;
-  Outbox& OutboxFor(const StoreLife& to, bool may_relay = true);
-  Outbox& OutboxVia(const StoreLife& to, StoreId hop);
-  bool TrySend(StoreId hop, Channel channel, Bytes message);
-  void FlushOne(const StoreLife& to, Outbox& outbox);
+  EnvelopeWriter& OutboxFor(const StoreLife& to);
+  void FlushOne(StoreId to, EnvelopeWriter& outbox);
 
   Runtime& runtime_;
   const RegionOptions& options_;
   ClusterId cluster_;
   StoreLife self_;
-  StoreRoutes& routes_;
   Listener& listener_;
-  std::map<std::tuple<StoreId, Incarnation, StoreId>, Outbox> outboxes_;  ///< By receiver and hop.
+  std::map<std::pair<StoreId, Incarnation>, EnvelopeWriter> outboxes_;
   Bytes scratch_;
 };
 

@@ -49,13 +49,15 @@ RedisStore RedisStore::At(uint64_t id, std::string_view address, std::string_vie
 }
 
 RedisRoster::RedisRoster(Runtime& runtime, NodeId self, RpcClient& rpc, RedisStoreState& shared,
-                         std::function<bool(Deadline)> has_quorum, StallWatch* stalls)
+                         std::function<bool(Deadline)> has_quorum, StallWatch* stalls, std::function<uint32_t()> rank)
     : runtime_(runtime),
       self_(self),
       rpc_(rpc),
       shared_(shared),
       has_quorum_(std::move(has_quorum)),
       stalls_(stalls),
+      current_rank_(std::move(rank)),
+      rank_(current_rank_ ? current_rank_() : 0),
       since_ms_(WallMs(runtime.clock)),
       connected_at_(runtime.clock.Now()),
       answers_(runtime.domain, "redis queries", kAnswersMax) {
@@ -70,9 +72,15 @@ bool RedisRoster::IsCutOff() const {
   return runtime_.clock.Now() - connected_at_ > kCutOffAfter;
 }
 
+/// Stores of 0.2.0 take it for a time, and so arrive at the same order.
+uint64_t RedisRoster::Precedence() const {
+  constexpr int kTimeBits = 48;
+  return (uint64_t{rank_} << kTimeBits) + since_ms_;
+}
+
 Bytes RedisRoster::EncodeStatus() const {
   Bytes bytes;
-  Encoder(bytes).Fixed8(static_cast<uint8_t>(RedisQuery::kStatus)).Fixed8(IsCutOff() ? 0 : 1).Varint(since_ms_);
+  Encoder(bytes).Fixed8(static_cast<uint8_t>(RedisQuery::kStatus)).Fixed8(IsCutOff() ? 0 : 1).Varint(Precedence());
   Encoder(bytes).LengthPrefixed(shared_.address);
   return bytes;
 }
@@ -81,13 +89,13 @@ Status RedisRoster::RecordStatus(NodeId from, ByteView status) {
   Decoder decoder(status);
   decoder.Fixed8();
   const bool up = decoder.Fixed8() != 0;
-  const uint64_t since_ms = decoder.Varint();
+  const uint64_t precedence = decoder.Varint();
   const Bytes address(decoder.LengthPrefixed());
   ORRERY_RETURN_IF_ERROR(decoder.Finish("Redis store status"));
   Peer& peer = peers_[from];
   peer.store = RedisStore::At(from.value(), address, runtime_.addresses.Find(from).value_or(""));
   peer.store->up = up;
-  peer.store->since_ms = since_ms;
+  peer.store->precedence = precedence;
   peer.reachable = true;
   peer.silent = false;
   return Status::Ok();
@@ -140,6 +148,9 @@ void RedisRoster::Watch() {
     if (stalls_ != nullptr) has_contact ? stalls_->NoteContact() : stalls_->NoteCutOff();
     if (!has_contact) continue;
     if (IsCutOff()) since_ms_ = WallMs(runtime_.clock);  // Also after a pause of this process: clients have moved on.
+    if (const uint32_t rank = current_rank_ ? current_rank_() : 0; std::exchange(rank_, rank) > rank) {
+      since_ms_ = WallMs(runtime_.clock);
+    }
     connected_at_ = runtime_.clock.Now();
     AnnouncePrimary();
   }
@@ -148,12 +159,12 @@ void RedisRoster::Watch() {
 std::vector<RedisStore> RedisRoster::Stores() const {
   std::vector stores{RedisStore::At(self_.value(), shared_.address, runtime_.addresses.Find(self_).value_or(""))};
   stores.front().up = !IsCutOff();
-  stores.front().since_ms = since_ms_;
+  stores.front().precedence = Precedence();
   for (const auto& [node, peer] : peers_) {
     if (peer.store) stores.push_back(*peer.store);
   }
   std::ranges::sort(stores, {},
-                    [](const RedisStore& store) { return std::tuple(!store.up, store.since_ms, store.id); });
+                    [](const RedisStore& store) { return std::tuple(!store.up, store.precedence, store.id); });
   return stores;
 }
 

@@ -30,8 +30,9 @@ struct RedisStore {
   uint64_t id = 0;
   std::string host = {};  ///< Without brackets. Empty: it listens on all interfaces and has no known name.
   int64_t port = 0;
-  bool up = true;         ///< It answers, and is not cut off from the cluster.
-  uint64_t since_ms = 0;  ///< By its own clock, since when it has been up.
+  bool up = true;  ///< It answers, and is not cut off from the cluster.
+  /// Lower for a better primary: its leader rank, and below that the time since when it has been up with that rank.
+  uint64_t precedence = 0;
 
   /// The store that listens at "host:port". A wildcard host is replaced by that of `node_address`.
   static RedisStore At(uint64_t id, std::string_view address, std::string_view node_address = "");
@@ -44,13 +45,15 @@ class RedisRoster {
   using Replies = std::vector<std::pair<NodeId, Bytes>>;
 
   /// Starts probing, and enters itself in `shared`. The references outlive it. `has_quorum` is asked, and may suspend,
-  /// only while most stores do not answer. `stalls` is told whether this store is cut off.
+  /// only while most stores do not answer. `stalls` is told whether this store is cut off. `rank` gives its
+  /// leader rank (api/leader_rank.h) without suspending; empty: 0.
   RedisRoster(Runtime& runtime, NodeId self, RpcClient& rpc, RedisStoreState& shared,
-              std::function<bool(Deadline)> has_quorum, StallWatch* stalls = nullptr);
+              std::function<bool(Deadline)> has_quorum, StallWatch* stalls = nullptr,
+              std::function<uint32_t()> rank = nullptr);
 
   NodeId self() const { return self_; }
-  /// All known stores. Those that are up come first, the longest-running first: that one is the primary, so a store
-  /// that returns does not displace it. Probes them again, and suspends for at most 50 ms.
+  /// All known stores. Those that are up come first, by leader rank and then the longest-running first: that one is
+  /// the primary, so a store that returns does not displace it. Probes them again, and suspends for at most 50 ms.
   std::vector<RedisStore> Survey();
 
   /// The replies of the other stores, leaving out those that are silent or fail. Suspends for at most 0.5 s.
@@ -79,6 +82,7 @@ class RedisRoster {
   void Probe(NodeId store);
   void Watch();
   bool IsCutOff() const;
+  uint64_t Precedence() const;
   std::vector<RedisStore> Stores() const;
   void AnnouncePrimary();
 
@@ -88,6 +92,8 @@ class RedisRoster {
   RedisStoreState& shared_;
   const std::function<bool(Deadline)> has_quorum_;
   StallWatch* const stalls_;
+  const std::function<uint32_t()> current_rank_;
+  uint32_t rank_ = 0;
   uint64_t since_ms_;
   Instant connected_at_;
   std::optional<RedisStore> primary_;

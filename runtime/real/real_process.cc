@@ -82,6 +82,11 @@ class RealExit final : public Process {
     WriteMemoryMetrics(text);
     certificates_.WriteMetrics(text);
   }
+  ProcessUsage Usage() override {
+    timespec cpu{};
+    clock_gettime(CLOCK_PROCESS_CPUTIME_ID, &cpu);
+    return {.cpu = seconds(cpu.tv_sec) + nanoseconds(cpu.tv_nsec), .resident_bytes = resident_.Measure(SIZE_MAX)};
+  }
   Status BeginCpuProfile() override { return profiler_.Begin(); }
   std::string EndCpuProfile() override { return profiler_.End(); }
 

@@ -7,6 +7,7 @@
 #include "runtime/address_book.h"
 #include "runtime/runtime.h"
 #include "server/store/static_placement.h"
+#include "server/store/store_fitness.h"
 #include "storage/store_directory.h"
 
 namespace orrery {
@@ -85,7 +86,9 @@ StoreParts StoreData::MakeStoreParts() {
               [this](const Region& region) {
                 if (listener_ != nullptr) listener_->OnReplicaRemoved(region);
               },
-          .has_room = [this](const Peer& peer, ReplicaInput input) { return listener().HasRoom(peer, input); }};
+          .has_room = [this](const Peer& peer, ReplicaInput input) { return listener().HasRoom(peer, input); },
+          // One that was just rolled back drops the parts, and gets whole chunks in the next attempt.
+          .takes_snapshot_parts = [this](StoreId store) { return !links().table().RunsEarlierRelease(store); }};
 }
 
 StoreData::Listener& StoreData::listener() {
@@ -97,6 +100,7 @@ Status StoreData::Load() {
   ORRERY_ASSERT(!is_loaded_);
   ORRERY_RETURN_IF_ERROR(store_.Load());
   traffic_.Load();
+  ORRERY_ASSIGN_OR_RETURN(started_in_maintenance_, IsInMaintenance(runtime()));
   if (config().auth.required) {
     policy_.Load();
     access_.emplace(runtime(), config().auth, policy_);

@@ -13,6 +13,7 @@
 #include "server/store/access/access_control.h"
 #include "server/store/admission.h"
 #include "server/store/driver_placement.h"
+#include "server/store/links/link_network.h"
 #include "server/store/traffic/traffic.h"
 #include "server/store_config.h"
 #include "txn/leaders.h"
@@ -31,6 +32,7 @@ class StoreData {
     const StoreConfig& config;
     StoreDirectory& directory;  ///< Must be open.
     KnownTime& time;
+    LinkNetwork& links;
     std::optional<DriverHint> driver_hint;  ///< nullopt: the cluster has no placement driver.
   };
 
@@ -67,6 +69,8 @@ class StoreData {
   const StoreConfig& config() const { return parts_.config; }
   StoreDirectory& directory() { return parts_.directory; }
   KnownTime& time() { return parts_.time; }
+  LinkNetwork& links() { return parts_.links; }
+  bool started_in_maintenance() const { return started_in_maintenance_; }
   const std::optional<DriverHint>& driver_hint() const { return parts_.driver_hint; }
   Admission& admission() { return admission_; }
   RawStore& raw() { return raw_; }
@@ -105,6 +109,7 @@ class StoreData {
 
   const Parts parts_;
   bool is_loaded_ = false;
+  bool started_in_maintenance_ = false;
   Listener* listener_ = nullptr;  ///< Null before Start.
   PolicyKeeper policy_;
   std::optional<AccessControl> access_;

@@ -26,11 +26,11 @@ StoreProtocols::StoreProtocols(StoreServices& services, const bool& stopping)
       readiness_({.runtime = runtime_,
                   .store = data_.store(),
                   .time = data_.time(),
-                  .disk = services.disk(),
+                  .fitness = services.fitness(),
+                  .links = data_.links().table(),
                   .pd = services.pd(),
                   .agent = services.driver() == nullptr ? nullptr : services.driver()->agent()}),
-      cluster_page_({.runtime = runtime_, .store = data_.store(), .rpc = services.client(), .pd = services.pd()},
-                    config_.requires_certificates && !config_.auth.required),
+      cluster_page_(SurveyParts(), config_.requires_certificates && !config_.auth.required),
       pages_({.config = config_,
               .node = node_parts_,
               .metrics = services.metrics(),
@@ -38,6 +38,21 @@ StoreProtocols::StoreProtocols(StoreServices& services, const bool& stopping)
               .cluster_page = cluster_page_,
               .stopping = stopping}) {
   AddNodeMetrics(services.metrics(), node_parts_);
+  if (config_.version_max > kFirstClusterVersion) {
+    history_.emplace(ProcessHistory::Parts{
+        .runtime = runtime_,
+        .server = services.server(),
+        .grpc = grpc_requests_,
+        .redis = redis_requests_,
+        .round_trip_us = [&fitness = services.fitness()] { return fitness.Describe().round_trip_us(); }});
+  }
+  if (config_.status_address.empty()) return;
+  health_.emplace(SurveyParts());
+  services.metrics().Add([this](MetricsText& text) { health_->WriteMetrics(text); });
+}
+
+ClusterSurvey::Parts StoreProtocols::SurveyParts() {
+  return {.runtime = runtime_, .store = &data_.store(), .rpc = services_.client(), .pd = services_.pd()};
 }
 
 Status StoreProtocols::Open() {
@@ -60,6 +75,9 @@ Status StoreProtocols::ServeTikvClients() {
                                  .pd = services_.pd(),
                                  .pd_leader = data_.pd_leader(),
                                  .requests = grpc_requests_,
+                                 .rpc = services_.client(),
+                                 .server = services_.server(),
+                                 .links = data_.links().table(),
                                  .access = data_.access()});
   return tikv_->Open();
 }
@@ -98,7 +116,8 @@ Status StoreProtocols::ServeRedisClients() {
     return pd.Ask(PdMethod::kTimestamps, EncodePd(TakeRequest()), deadline).ok();
   };
   const NodeId self = NodeIdOf(config_.store);
-  redis_roster_.emplace(runtime_, self, client, redis_->shared(), has_quorum, &services_.stalls());
+  redis_roster_.emplace(runtime_, self, client, redis_->shared(), has_quorum, &services_.stalls(),
+                        [&fitness = services_.fitness()] { return fitness.lasting_rank(); });
   redis_relay_.emplace(runtime_, self, client, services_.server(), redis_->shared().channels, &*redis_roster_);
   return redis_->Open();
 }

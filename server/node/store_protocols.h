@@ -6,8 +6,10 @@
 #include "redis/cluster/roster.h"
 #include "redis/session/service.h"
 #include "runtime/base/request_stats.h"
+#include "server/health/health_monitor.h"
 #include "server/node_metrics.h"
 #include "server/page/cluster_page.h"
+#include "server/page/process_history.h"
 #include "server/readiness.h"
 #include "server/status_pages.h"
 #include "server/tikv/tikv_doors.h"
@@ -35,6 +37,7 @@ class StoreProtocols {
   bool Drain(Deadline deadline);
 
  private:
+  ClusterSurvey::Parts SurveyParts();
   Status ServeTikvClients();
   Status ServeRedisClients();
 
@@ -48,7 +51,9 @@ class StoreProtocols {
   Readiness readiness_;
   ClusterPage cluster_page_;
   StatusPages pages_;
+  std::optional<ProcessHistory> history_;  ///< Unless it imitates release 0.1.0.
   // Only if their addresses are configured.
+  std::optional<HealthMonitor> health_;
   std::optional<TikvDoors> tikv_;
   std::optional<RedisService> redis_;
   std::optional<RedisRoster> redis_roster_;

@@ -36,9 +36,29 @@ StoreServices::StoreServices(StoreData& data, RpcTransport& transport)
       client_(transport),
       clocks_(runtime_, client_, config_.store),
       gate_(runtime_, data.directory(), client_),
-      disk_(runtime_, data.store(), client_, config_.options.sync_timeout),
+      disk_(runtime_, data.directory().committer(), config_.options.sync_timeout),
       space_(runtime_, data.store(), client_, config_.options.reserve_bytes),
-      process_(runtime_, config_, gate_, disk_, space_, slow_log_),
+      fitness_({.runtime = runtime_,
+                .config = config_,
+                .links = data.links().table(),
+                .disk = disk_,
+                .space = space_,
+                .in_maintenance = data.started_in_maintenance()}),
+      handover_({.runtime = runtime_,
+                 .store = data.store(),
+                 .rpc = client_,
+                 .links = data.links().table(),
+                 .fitness = fitness_,
+                 .sync_timeout = config_.options.sync_timeout}),
+      process_({.runtime = runtime_,
+                .config = config_,
+                .gate = gate_,
+                .store = data.store(),
+                .links = data.links().table(),
+                .fitness = fitness_,
+                .disk = disk_,
+                .space = space_,
+                .slow_log = slow_log_}),
       maintenance_(runtime_, data.directory().engine(), space_),
       regions_(data.store(), data.time(), data.pd_leader()),
       raw_parts_(MakeRawParts()),
@@ -50,6 +70,10 @@ StoreServices::StoreServices(StoreData& data, RpcTransport& transport)
       transactions_(MakeTransactionParts(StartRegions())) {
   if (has_cluster_methods()) ServeBackups();
   FollowAccessPolicy();
+  data.links().Start([this](clusterpb::LinkHeartbeat& heartbeat) {
+    *heartbeat.mutable_fitness() = fitness_.Describe();
+    if (config_.doors.contains(kTikvDoor)) heartbeat.set_tikv_address(config_.doors.at(kTikvDoor));
+  });
   if (driver_) redis_coordination_.emplace(runtime_, NodeIdOf(config_.store), client_, server_);
   lease_check_ = CheckLeaseSettings(runtime_, client_, process_, data.KnownPeers());
   ORRERY_LOG(runtime_.log, LogLevel::kInfo, "node", "store {} serves, incarnation {:016x}", config_.store.value(),
@@ -131,6 +155,7 @@ std::optional<DriverPlacement> StoreServices::MakeDriver() {
                                                                               .gate = gate_,
                                                                               .disk = disk_,
                                                                               .space = space_,
+                                                                              .fitness = fitness_,
                                                                               .loads = data_.traffic().loads()});
 }
 
@@ -143,6 +168,7 @@ StoreServices::RegionsStarted StoreServices::StartRegions() {
     process_.RegisterAt(server_);
     space_.RegisterAt(server_);
     maintenance_.RegisterAt(server_);
+    fitness_.RegisterAt(server_);
   }
   if (driver_) driver_->RegisterAt(server_);
   data_.Start(*this);

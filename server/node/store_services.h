@@ -12,6 +12,8 @@
 #include "server/node/store_data.h"
 #include "server/store/admin_service.h"
 #include "server/store/backup/backup_service.h"
+#include "server/store/disk_watch.h"
+#include "server/store/leader_handover.h"
 #include "server/store/maintenance_service.h"
 #include "server/store/process_service.h"
 #include "server/store/raw/raw_service.h"
@@ -43,6 +45,7 @@ class StoreServices final : private StoreData::Listener {
   RpcServer& server() { return server_; }
   const MajorityClock& clocks() const { return clocks_; }
   DiskWatch& disk() { return disk_; }
+  const StoreFitness& fitness() const { return fitness_; }
   StallWatch& stalls() { return stalls_; }
   StoreCleanup& cleanup() { return cleanup_; }
   RawService& raw() { return raw_; }
@@ -85,6 +88,8 @@ class StoreServices final : private StoreData::Listener {
   VersionGate gate_;
   DiskWatch disk_;
   SpaceWatch space_;
+  StoreFitness fitness_;
+  LeaderHandover handover_;
   ProcessService process_;
   MaintenanceService maintenance_;
   RegionService regions_;

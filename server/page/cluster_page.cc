@@ -9,6 +9,7 @@
 #include "runtime/base/probe.h"
 #include "runtime/base/random.h"
 #include "runtime/clock.h"
+#include "runtime/rpc/rpc_client.h"
 #include "runtime/runtime.h"
 #include "server/page/survey_json.h"
 #include "web/cluster/files.h"
@@ -38,6 +39,7 @@ std::optional<HttpResponse> PageFile(std::string_view path) {
   if (path == "/ui/page.css") return file("css", kClusterPageCss);
   if (path == "/ui/page.js") return file("javascript", kClusterPageScript);
   if (path == "/ui/region_map.js") return file("javascript", kRegionMapScript);
+  if (path == "/ui/charts.js") return file("javascript", kClusterChartsScript);
   if (path == "/ui/render.js") return file("javascript", kClusterRenderScript);
   return std::nullopt;
 }
@@ -89,11 +91,13 @@ std::optional<HttpResponse> ClusterPage::Answer(const HttpRequest& request) {
 
 std::optional<HttpResponse> ClusterPage::Route(const HttpRequest& request) {
   const std::string& path = request.path;
-  if (path != "/ui/cluster" && path != "/ui/regions" && path != "/ui/locate") return PageFile(path);
+  if (path != "/ui/cluster" && path != "/ui/regions" && path != "/ui/locate" && path != "/ui/history")
+    return PageFile(path);
   if (needs_certificate_ && request.certificate == nullptr)
     return HttpResponse{.status = 403, .body = kCertificateNeeded};
   if (path == "/ui/locate") return Locate(request.query);
   Refresh();
+  if (path == "/ui/history") return JsonResponse(History());
   if (path == "/ui/regions") return JsonResponse(regions_json_);
   const Duration age = runtime_.clock.Now() - *surveyed_at_;
   return JsonResponse(fmt::format(R"({{"age_ms":{},"survey":{}}})", age / milliseconds(1), cluster_json_));
@@ -120,6 +124,25 @@ void ClusterPage::Refresh() {
   const Instant now = runtime_.clock.Now();
   cluster_json_ = ClusterJson(findings, regions_version_, now);
   surveyed_at_ = now;
+}
+
+/// Of the stores that answered the survey. Suspends.
+Bytes ClusterPage::History() {
+  const Deadline deadline = Deadline::After(runtime_.clock.Now(), ClusterSurvey::kPatience);
+  std::map<StoreId, RpcCall> calls;
+  for (const StoreFindings& store : survey_.findings().stores) {
+    const StoreId id = store.overview.store;
+    if (store.activity() != nullptr)
+      calls[id] = rpc_.CallAsync(Endpoint{NodeIdOf(id)}, ClusterMethod::kHistory, Bytes(), deadline);
+  }
+  std::map<StoreId, clusterpb::History> histories;
+  for (auto& [store, call] : calls) {
+    const RpcReply reply = call.Get();
+    Result<clusterpb::History> history =
+        reply.ok() ? ParseClusterMessage<clusterpb::History>(reply.payload) : reply.status;
+    if (history.ok()) histories[store] = *std::move(history);
+  }
+  return HistoryJson(histories);
 }
 
 /// Suspends.

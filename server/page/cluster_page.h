@@ -11,7 +11,8 @@ namespace orrery {
 /// The read-only page about the whole cluster:
 ///
 ///   /ui, /ui/*.css, /ui/*.js   the files of web/cluster, which hold no data
-///   /ui/cluster                stores, operators, hot keys and slow requests: JSON
+///   /ui/cluster                problems, stores, operators, hot keys and slow requests: JSON
+///   /ui/history                the last hour of each store: JSON
 ///   /ui/regions                all regions: JSON. Needed again only when /ui/cluster has another "regions_version"
 ///   /ui/locate?kind=raw&number=0&key=HEX   the region of a key, in the keyspace or Redis database `number`: JSON
 ///
@@ -25,18 +26,20 @@ class ClusterPage {
 
   /// `needs_certificate`: data is only for clients that have presented one. Users' rights are checked by RefusePage.
   ClusterPage(const ClusterSurvey::Parts& parts, bool needs_certificate)
-      : runtime_(parts.runtime), needs_certificate_(needs_certificate), survey_(parts) {}
+      : runtime_(parts.runtime), rpc_(parts.rpc), needs_certificate_(needs_certificate), survey_(parts) {}
 
-  /// nullopt for other paths. Suspends, for up to three times ClusterSurvey::kPatience.
+  /// nullopt for other paths. Suspends, for up to five times ClusterSurvey::kPatience.
   std::optional<HttpResponse> Answer(const HttpRequest& request);
 
  private:
   std::optional<HttpResponse> Route(const HttpRequest& request);
   bool IsYoungerThan(Duration age) const;
   void Refresh();
+  Bytes History();
   HttpResponse Locate(std::string_view query);
 
   Runtime& runtime_;
+  RpcClient& rpc_;
   const bool needs_certificate_;
   ClusterSurvey survey_;
   Mutex surveying_;

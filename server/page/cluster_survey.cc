@@ -1,6 +1,7 @@
 #include "server/page/cluster_survey.h"
 
 #include <algorithm>
+#include <set>
 
 #include "client/pd_client.h"
 #include "raft/region/store.h"
@@ -10,6 +11,27 @@
 #include "runtime/runtime.h"
 
 namespace orrery {
+namespace {
+
+StoreId IdOf(const StoreFindings& store) {
+  return store.overview.store;
+}
+
+/// Such as members of the placement driver that hold no data, and so do not register.
+std::set<StoreId> OtherVoters(const std::vector<StoreFindings>& stores) {
+  std::set<StoreId> voters;
+  for (const StoreFindings& store : stores) {
+    if (store.activity() == nullptr) continue;
+    for (const clusterpb::ReplicaSet& set : store.activity()->replica_sets()) {
+      if (!set.led()) continue;  // It may be out of date.
+      for (const clusterpb::Process& voter : set.voters()) voters.emplace(voter.store());
+    }
+  }
+  for (const StoreFindings& store : stores) voters.erase(IdOf(store));
+  return voters;
+}
+
+}  // namespace
 
 RegionId ClusterFindings::RegionOf(ByteView row_key) const {
   const auto begin_of = [](const RegionOverview& each) { return ByteView(each.region.begin); };
@@ -18,20 +40,26 @@ RegionId ClusterFindings::RegionOf(ByteView row_key) const {
   return std::prev(behind)->region.id;
 }
 
+const StoreFindings* ClusterFindings::Find(StoreId store) const {
+  const auto found = std::ranges::lower_bound(stores, store, {}, IdOf);
+  return found == stores.end() || IdOf(*found) != store ? nullptr : &*found;
+}
+
 ClusterSurvey::ClusterSurvey(const Parts& parts) : parts_(parts) {
-  findings_.cluster = parts.store.parts().cluster;
-  findings_.self = parts.store.parts().self.store;
   findings_.has_pd = parts.pd != nullptr;
+  if (parts.store == nullptr) return;
+  findings_.cluster = parts.store->parts().cluster;
+  findings_.self = parts.store->parts().self.store;
 }
 
 Deadline ClusterSurvey::Patience() const {
-  return Deadline::After(parts_.runtime.clock.Now(), kPatience);
+  return Deadline::After(parts_.runtime.clock.Now(), parts_.patience);
 }
 
 void ClusterSurvey::Run() {
   if (findings_.has_pd) {
     findings_.pd_reached = AskPd();
-  } else {
+  } else if (parts_.store != nullptr) {
     ReadOwnReplica();
   }
   AskStores();
@@ -49,6 +77,7 @@ Status ClusterSurvey::AskPd() {
   Result<PdOverview> overview = parts_.pd->Overview(Patience());
   regions_listed_ = overview.status();
   if (overview.ok()) {
+    findings_.replicas = overview->replicas;
     stores_ = std::move(overview->stores);
     findings_.regions = std::move(overview->regions);
     findings_.regions_at = now;
@@ -61,7 +90,7 @@ void ClusterSurvey::ReadOwnReplica() {
   stores_.clear();
   findings_.regions.clear();
   findings_.regions_at = parts_.runtime.clock.Now();
-  for (const auto& [id, peer] : parts_.store.peers()) {
+  for (const auto& [id, peer] : parts_.store->peers()) {
     if (!peer->initialised()) continue;
     const StoreId leader = peer->Leader().store;
     findings_.regions.push_back({.region = peer->region(), .leader = leader});
@@ -94,7 +123,31 @@ std::vector<StoreFindings> ClusterSurvey::KnownStores() const {
 }
 
 void ClusterSurvey::AskStores() {
+  const Instant began = parts_.runtime.clock.Now();
   std::vector<StoreFindings> stores = KnownStores();
+  ClusterHeat heat;
+  Ask(stores, heat);
+  const size_t known = stores.size();
+  // The placement driver's leader may itself hold no data.
+  std::set<StoreId> others = OtherVoters(stores);
+  if (findings_.pd_leader.valid() && !stores_.empty() && std::ranges::count(stores, findings_.pd_leader, IdOf) == 0) {
+    for (const auto& [node, address] : parts_.runtime.addresses.all()) {
+      const StoreId store(node.value());
+      if (!IsClientNode(node) && std::ranges::count(stores_, store, &StoreOverview::store) == 0) others.insert(store);
+    }
+  }
+  for (const StoreId store : others) {
+    const std::string address = parts_.runtime.addresses.Find(NodeIdOf(store)).value_or("");
+    stores.push_back({.overview = {.store = store, .address = address}});
+  }
+  Ask(std::span(stores).subspan(known), heat);
+  std::ranges::sort(stores, {}, IdOf);
+  findings_.stores = std::move(stores);
+  findings_.heat = std::move(heat);
+  findings_.asked_for = parts_.runtime.clock.Now() - began;
+}
+
+void ClusterSurvey::Ask(std::span<StoreFindings> stores, ClusterHeat& heat) {
   clusterpb::InspectRequest inspect;
   inspect.set_activity(true);
   const Deadline deadline = Patience();
@@ -105,19 +158,17 @@ void ClusterSurvey::AskStores() {
     traffic_calls.push_back(parts_.rpc.CallAsync(to, TrafficMethod::kReport, Bytes(), deadline));
     inspect_calls.push_back(parts_.rpc.CallAsync(to, ClusterMethod::kInspect, inspect.SerializeAsString(), deadline));
   }
-  ClusterHeat heat;
   for (size_t i = 0; i < stores.size(); ++i) {
     const RpcReply traffic = traffic_calls[i].Get();
     const Result<TrafficReport> report = traffic.status.ok() ? DecodeTrafficReport(traffic.payload) : traffic.status;
     stores[i].reached = report.status();
     if (report.ok()) heat.Add(*report);
     const RpcReply inspected = inspect_calls[i].Get();
+    if (report.ok() && inspected.status.code() != StatusCode::kVersionMismatch) stores[i].reached = inspected.status;
     if (!inspected.status.ok()) continue;
     auto process = ParseClusterMessage<clusterpb::ProcessInfo>(inspected.payload);
     if (process.ok()) stores[i].process = std::move(process).value();
   }
-  findings_.stores = std::move(stores);
-  findings_.heat = std::move(heat);
 }
 
 }  // namespace orrery

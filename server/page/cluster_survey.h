@@ -1,6 +1,7 @@
 #pragma once
 
 #include <optional>
+#include <span>
 #include <vector>
 
 #include "api/cluster_api.h"
@@ -19,22 +20,31 @@ struct StoreFindings {
   StoreOverview overview;  ///< Its state is empty if no placement driver has described it.
   Status reached = {};
   std::optional<clusterpb::ProcessInfo> process = {};  ///< Release 00001bd gives none.
+
+  /// Null unless it has described its links and replicas, which 0.2.0 and earlier do not.
+  const clusterpb::Activity* activity() const {
+    return process && process->has_fitness() ? &process->activity() : nullptr;
+  }
 };
 
-/// What one store has found out about its cluster.
+/// What one process has found out about a cluster.
 struct ClusterFindings {
-  ClusterId cluster;
+  ClusterId cluster;  ///< This and the next are invalid in a client.
   StoreId self;
   bool has_pd = false;
   /// Not ok: `pd_leader` and `operators` are empty, or `regions` and the stores' overviews are of an earlier survey.
   Status pd_reached;
   StoreId pd_leader;
+  uint32_t replicas = 0;              ///< That a region should have; 0 without a placement driver.
   std::vector<StoreFindings> stores;  ///< By id, without removed ones.
+  Duration asked_for{};               ///< The stores answered within this time.
   std::vector<OperatorOverview> operators;
   ClusterHeat heat;                     ///< Of the stores that were reached.
   std::vector<RegionOverview> regions;  ///< By key.
   std::optional<Instant> regions_at;    ///< When they were asked for; nullopt if they never came.
 
+  /// Null if it was not asked.
+  const StoreFindings* Find(StoreId store) const;
   /// Invalid if no known region has the key.
   RegionId RegionOf(ByteView row_key) const;
 };
@@ -43,16 +53,18 @@ struct ClusterFindings {
 /// by this store's replica. Holds no task: it costs nothing between calls.
 class ClusterSurvey {
  public:
+  static constexpr Duration kPatience = seconds(2);
+
   /// All outlive it.
   struct Parts {
     Runtime& runtime;
-    const Store& store;
+    const Store* store;  ///< Null in a client.
     RpcClient& rpc;
     PdClient* pd = nullptr;  ///< Null in a cluster without a placement driver.
+    /// For each step: operators, regions, stores, and voters that only the stores have named.
+    Duration patience = kPatience;
   };
 
-  /// For each of the three steps: operators, regions, stores.
-  static constexpr Duration kPatience = seconds(2);
   /// Listing the regions occupies the placement driver's loop, so it waits so long for each before it asks again.
   static constexpr Duration kRestPerRegion = milliseconds(1);
 
@@ -68,6 +80,7 @@ class ClusterSurvey {
   void ReadOwnReplica();
   std::vector<StoreFindings> KnownStores() const;
   void AskStores();
+  void Ask(std::span<StoreFindings> stores, ClusterHeat& heat);
   Deadline Patience() const;
 
   Parts parts_;

@@ -37,28 +37,6 @@ std::string ErrorText(const Status& status) {
   return status.ok() ? "" : EscapeLine(status.ToString());
 }
 
-Json StoreJson(const StoreFindings& store) {
-  const StoreOverview& overview = store.overview;
-  Json json = {{"id", ToString(overview.store)},
-               {"address", EscapeLine(overview.address)},
-               {"state", EscapeLine(overview.state)},
-               {"error", ErrorText(store.reached)},
-               {"replicas", overview.replicas},
-               {"leaders", overview.leaders},
-               {"capacity_bytes", overview.capacity_bytes},
-               {"free_bytes", overview.free_bytes}};
-  if (!store.process) return json;
-  json["version"] = EscapeLine(store.process->software());
-  json["uptime_ms"] = store.process->uptime_ms();
-  if (!store.process->has_activity()) return json;
-  const clusterpb::Activity& activity = store.process->activity();
-  json["disk_slow"] = activity.disk_slow();
-  json["space_level"] = activity.space_level();
-  json["capacity_bytes"] = activity.capacity_bytes();
-  json["free_bytes"] = activity.free_bytes();
-  return json;
-}
-
 /// Running ones first, then the newest.
 Json OperatorsJson(const std::vector<OperatorOverview>& operators) {
   Json json = Json::array();
@@ -129,12 +107,66 @@ Json RegionJson(const RegionOverview& each) {
 
 }  // namespace
 
+Json StoreJson(const StoreFindings& store) {
+  const StoreOverview& overview = store.overview;
+  Json json = {{"id", ToString(overview.store)},
+               {"address", EscapeLine(overview.address)},
+               {"state", EscapeLine(overview.state)},
+               {"error", ErrorText(store.reached)},
+               {"replicas", overview.replicas},
+               {"leaders", overview.leaders},
+               {"capacity_bytes", overview.capacity_bytes},
+               {"free_bytes", overview.free_bytes}};
+  if (!store.process) return json;
+  json["version"] = EscapeLine(store.process->software());
+  json["uptime_ms"] = store.process->uptime_ms();
+  if (!store.process->has_activity()) return json;
+  const clusterpb::Activity& activity = store.process->activity();
+  json["disk_slow"] = activity.disk_slow();
+  json["space_level"] = activity.space_level();
+  json["capacity_bytes"] = activity.capacity_bytes();
+  json["free_bytes"] = activity.free_bytes();
+  for (const clusterpb::Link& link : activity.links()) {
+    json["links"][std::to_string(link.store())] = {
+        {"works", link.works()}, {"relay", std::to_string(link.relay())}, {"round_trip_us", link.round_trip_us()}};
+  }
+  return json;
+}
+
+Json ProblemsJson(const std::vector<Problem>& problems) {
+  Json json = Json::array();
+  for (const Problem& problem : problems) {
+    json.push_back({{"severity", SeverityName(problem.severity)},
+                    {"kind", problem.kind},
+                    {"text", problem.text},
+                    {"remedy", problem.remedy}});
+  }
+  return json;
+}
+
+Bytes HistoryJson(const std::map<StoreId, clusterpb::History>& histories) {
+  Bytes text = "{";
+  for (const auto& [store, history] : histories) {
+    text += fmt::format(R"({}"{}":[)", text.size() == 1 ? "" : ",", store.value());
+    for (const clusterpb::HistorySample& each : history.samples()) {
+      text += fmt::format(R"({}{{"age_ms":{},"span_ms":{},"requests":{},"errors":{},"median_us":{},"p99_us":{},)"
+                          R"("cpu_ms":{},"resident_bytes":{},"round_trip_us":{}}})",
+                          text.back() == '[' ? "" : ",", each.age_ms(), each.span_ms(), each.requests(), each.errors(),
+                          each.median_us(), each.p99_us(), each.cpu_ms(), each.resident_bytes(), each.round_trip_us());
+      YieldAfterWork();
+    }
+    text += ']';
+  }
+  return text + '}';
+}
+
 Bytes ClusterJson(const ClusterFindings& findings, uint64_t regions_version, Instant now) {
   Json json = {{"cluster", ToString(findings.cluster)},
                {"self", ToString(findings.self)},
                {"pd", nullptr},
                {"regions_version", fmt::format("{:016x}", regions_version)},
                {"regions_age_ms", findings.regions_at ? Json((now - *findings.regions_at) / milliseconds(1)) : Json()},
+               {"problems", ProblemsJson(Diagnose(findings))},
                {"stores", Json::array()},
                {"operators", OperatorsJson(findings.operators)},
                {"hot_keys", HotKeysJson(findings)},

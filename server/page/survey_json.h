@@ -1,6 +1,9 @@
 #pragma once
 
-#include "server/page/cluster_survey.h"
+#include <map>
+#include <nlohmann/json_fwd.hpp>
+
+#include "server/health/diagnosis.h"
 
 /// ClusterFindings as the JSON that web/cluster/page.js reads; its typedefs describe the fields. Keys appear as
 /// Printable() text and ids as strings, because JavaScript's numbers have 53 bits.
@@ -11,5 +14,11 @@ Bytes ClusterJson(const ClusterFindings& findings, uint64_t regions_version, Ins
 
 /// An array, by key. Yields.
 Bytes RegionsJson(const std::vector<RegionOverview>& regions);
+/// An object with the samples of each store. Suspends.
+Bytes HistoryJson(const std::map<StoreId, clusterpb::History>& histories);
+/// An object, without keys or slow requests. Does not suspend.
+nlohmann::json StoreJson(const StoreFindings& store);
+/// An array. Does not suspend.
+nlohmann::json ProblemsJson(const std::vector<Problem>& problems);
 
 }  // namespace orrery

@@ -65,6 +65,7 @@ void DriverPlacement::Start() {
                                    .gate = parts_.gate,
                                    .disk = parts_.disk,
                                    .space = parts_.space,
+                                   .fitness = parts_.fitness,
                                    .loads = parts_.loads,
                                    .merges = *merges_,
                                    .known = parts_.hint.known});

@@ -38,6 +38,7 @@ class DriverPlacement {
     VersionGate& gate;
     const DiskWatch& disk;
     const SpaceWatch& space;
+    const StoreFitness& fitness;
     LoadMeter& loads;
   };
 

@@ -1,25 +1,22 @@
 #include "server/store/process_service.h"
 
+#include "raft/region/store.h"
 #include "runtime/address_book.h"
 #include "runtime/clock.h"
 #include "runtime/runtime.h"
 #include "runtime/slow_log.h"
 #include "runtime/wall_ms.h"
+#include "server/store/admission.h"
 #include "server/store/disk_watch.h"
+#include "server/store/links/link_table.h"
+#include "server/store/replica_sets.h"
 #include "server/store/space_watch.h"
+#include "server/store/store_fitness.h"
 #include "server/version.h"
 
 namespace orrery {
 
-ProcessService::ProcessService(Runtime& runtime, const StoreConfig& config, VersionGate& gate, const DiskWatch& disk,
-                               const SpaceWatch& space, const SlowLog& slow_log)
-    : runtime_(runtime),
-      config_(config),
-      gate_(gate),
-      disk_(disk),
-      space_(space),
-      slow_log_(slow_log),
-      started_(runtime.clock.Now()) {}
+ProcessService::ProcessService(const Parts& parts) : parts_(parts), started_(parts.runtime.clock.Now()) {}
 
 void ProcessService::RegisterAt(RpcServer& server) {
   server.Register(ClusterMethod::kInspect, MethodName(ClusterMethod::kInspect),
@@ -32,19 +29,20 @@ void ProcessService::RegisterAt(RpcServer& server) {
 }
 
 clusterpb::ProcessInfo ProcessService::Describe() const {
-  const RegionOptions& region = config_.options.region;
+  const RegionOptions& region = parts_.config.options.region;
   clusterpb::ProcessInfo info;
-  info.set_store(config_.store.value());
-  info.set_incarnation(gate_.incarnation().value());
+  info.set_store(parts_.config.store.value());
+  info.set_incarnation(parts_.gate.incarnation().value());
   info.set_software(kVersion);
-  info.set_version_max(config_.version_max);
-  info.set_prepared_version(gate_.prepared_version());
-  info.set_uptime_ms(static_cast<uint64_t>((runtime_.clock.Now() - started_) / milliseconds(1)));
-  info.set_wall_ms(WallMs(runtime_.clock));
+  info.set_version_max(parts_.config.version_max);
+  info.set_prepared_version(parts_.gate.prepared_version());
+  info.set_uptime_ms(static_cast<uint64_t>((parts_.runtime.clock.Now() - started_) / milliseconds(1)));
+  info.set_wall_ms(WallMs(parts_.runtime.clock));
   info.set_tick_ns(static_cast<uint64_t>(region.tick.count()));
   info.set_election_ticks(region.raft.election_ticks);
   info.set_lease_reads(region.lease_reads);
-  info.set_sync_waiting_ms(static_cast<uint64_t>(disk_.sync_waiting() / milliseconds(1)));
+  info.set_sync_waiting_ms(static_cast<uint64_t>(parts_.disk.sync_waiting() / milliseconds(1)));
+  *info.mutable_fitness() = parts_.fitness.Describe();
   return info;
 }
 
@@ -52,7 +50,7 @@ RpcReply ProcessService::Inspect(ByteView request) const {
   const auto inspect = ParseClusterMessage<clusterpb::InspectRequest>(request);
   if (!inspect.ok()) return inspect.status();
   clusterpb::ProcessInfo info = Describe();
-  for (const std::string& address : runtime_.addresses.Candidates(NodeId(inspect->locate_store()))) {
+  for (const std::string& address : parts_.runtime.addresses.Candidates(NodeId(inspect->locate_store()))) {
     info.add_located(address);
   }
   if (inspect->activity()) *info.mutable_activity() = DescribeActivity();
@@ -61,29 +59,37 @@ RpcReply ProcessService::Inspect(ByteView request) const {
 
 clusterpb::Activity ProcessService::DescribeActivity() const {
   StoreReport report;
-  space_.Describe(report);
+  parts_.space.Describe(report);
   clusterpb::Activity activity;
-  activity.set_disk_slow(disk_.slow());
+  activity.set_disk_slow(parts_.disk.slow());
   activity.set_space_level(static_cast<uint32_t>(report.space));
   // The report's capacity is older than its free bytes, so their difference would include what others have written.
-  if (report.capacity_bytes > 0) activity.set_capacity_bytes(space_.used_bytes() + report.free_bytes);
+  if (report.capacity_bytes > 0) activity.set_capacity_bytes(parts_.space.used_bytes() + report.free_bytes);
   activity.set_free_bytes(report.free_bytes);
-  for (const SlowLog::Entry& entry : slow_log_.recent()) {
+  for (const SlowLog::Entry& entry : parts_.slow_log.recent()) {
     clusterpb::SlowRequest& slow = *activity.add_slow_requests();
     slow.set_request(entry.request);
     slow.set_stages(entry.stages);
     slow.set_took_ms(static_cast<uint64_t>(entry.took / milliseconds(1)));
-    slow.set_age_ms(static_cast<uint64_t>((runtime_.clock.Now() - entry.ended) / milliseconds(1)));
+    slow.set_age_ms(static_cast<uint64_t>((parts_.runtime.clock.Now() - entry.ended) / milliseconds(1)));
   }
+  parts_.links.Describe(*activity.mutable_links());
+  DescribeReplicas(parts_.store, activity);
+  const std::map<std::string, std::string>& labels = parts_.config.placement.labels;
+  if (labels.contains("zone")) activity.set_zone(labels.at("zone"));
+  const EngineBacklog backlog = parts_.store.parts().engine.Backlog();
+  activity.set_compaction_bytes(backlog.compaction_bytes);
+  activity.set_writes_throttled(WriteWindow(backlog, parts_.config.options) <
+                                parts_.config.options.write_bytes_max / 4);
   return activity;
 }
 
 Status ProcessService::Prepare(ByteView request) {
   ORRERY_ASSIGN_OR_RETURN(const auto prepare, ParseClusterMessage<clusterpb::PrepareVersionRequest>(request));
-  if (prepare.incarnation() != gate_.incarnation().value()) {
+  if (prepare.incarnation() != parts_.gate.incarnation().value()) {
     return Status(StatusCode::kUnavailable, "the store now has a different data directory");
   }
-  return gate_.Prepare(prepare.version());
+  return parts_.gate.Prepare(prepare.version());
 }
 
 }  // namespace orrery

@@ -8,15 +8,28 @@
 namespace orrery {
 
 class DiskWatch;
+class LinkTable;
 class SlowLog;
 class SpaceWatch;
+class StoreFitness;
 
 /// Answers ClusterMethod::kInspect and kPrepareVersion, with or without a quorum. Owned by the node.
 class ProcessService {
  public:
   /// The references outlive it.
-  ProcessService(Runtime& runtime, const StoreConfig& config, VersionGate& gate, const DiskWatch& disk,
-                 const SpaceWatch& space, const SlowLog& slow_log);
+  struct Parts {
+    Runtime& runtime;
+    const StoreConfig& config;
+    VersionGate& gate;
+    const Store& store;
+    const LinkTable& links;
+    const StoreFitness& fitness;
+    const DiskWatch& disk;
+    const SpaceWatch& space;
+    const SlowLog& slow_log;
+  };
+
+  explicit ProcessService(const Parts& parts);
 
   void RegisterAt(RpcServer& server);
   /// Does not suspend.
@@ -27,12 +40,7 @@ class ProcessService {
   clusterpb::Activity DescribeActivity() const;
   Status Prepare(ByteView request);
 
-  Runtime& runtime_;
-  const StoreConfig& config_;
-  VersionGate& gate_;
-  const DiskWatch& disk_;
-  const SpaceWatch& space_;
-  const SlowLog& slow_log_;
+  const Parts parts_;
   const Instant started_;
 };
 

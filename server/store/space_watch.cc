@@ -132,7 +132,7 @@ bool SpaceWatch::IsAnyShort() const {
          std::ranges::any_of(others_, [](const auto& each) { return each.second.level != SpaceLevel::kOk; });
 }
 
-/// Also hands leaderships to stores with room. Suspends.
+/// Suspends.
 void SpaceWatch::Exchange() {
   const Deadline deadline = Deadline::After(runtime_.clock.Now(), kSpaceExchangeTimeout);
   std::set<StoreId> stores;
@@ -144,21 +144,13 @@ void SpaceWatch::Exchange() {
   for (const StoreId store : stores) {
     calls[store] = rpc_.CallAsync(Endpoint{NodeIdOf(store)}, ClusterMethod::kSpace, Notice(), deadline);
   }
-  HealthyStores with_room;
   for (auto& [store, call] : calls) {
     const RpcReply reply = call.Get();
     const auto notice = ParseClusterMessage<clusterpb::SpaceNotice>(reply.payload);
     if (!notice.ok() || (!reply.status.ok() && reply.status.code() != StatusCode::kVersionMismatch)) continue;
     Note(store, Incarnation(notice->incarnation()), SpaceLevelOf(notice->level()));
-    if (notice->level() == 0) with_room[store] = Incarnation(notice->incarnation());
   }
   has_exchanged_ = true;
-  if (level_ == SpaceLevel::kOk) return;
-  for (const auto& [region, peer] : store_.peers()) {
-    const PeerId successor = peer->is_leader() ? HealthySuccessor(*peer, with_room) : PeerId();
-    if (!successor.valid() || !peer->TransferLeader(successor).ok()) continue;
-    ORRERY_PROBE(runtime_.probes, "server.space.leadership_handed_over");
-  }
 }
 
 std::optional<SpaceLevel> SpaceWatch::LevelOf(const StoreLife& store) const {

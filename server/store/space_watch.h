@@ -7,12 +7,15 @@
 #include "runtime/base/status.h"
 #include "runtime/base/time.h"
 #include "runtime/fiber/task.h"
-#include "server/store/disk_watch.h"
 
 namespace orrery {
 
+class Peer;
+class RpcClient;
 class RpcServer;
+class Store;
 struct ReplicaInput;
+struct Runtime;
 
 /// The level for so many free bytes. A store that is short of space needs some more than the reserve to recover, so
 /// that it does not alternate. Pure.

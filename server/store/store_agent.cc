@@ -133,7 +133,8 @@ void StoreAgent::ReportStore() {
   StoreReport report{.life = parts_.store.parts().self,
                      .replicas = share.replicas,
                      .leaders = share.leaders,
-                     .disk_slow = parts_.disk.slow()};
+                     .disk_slow = parts_.disk.slow(),
+                     .leader_rank = parts_.fitness.rank()};
   parts_.space.Describe(report);
   const Duration window = parts_.config.options.load_window;
   for (RegionLoad& load : parts_.loads.Take(parts_.runtime.clock.Now(), window, kReportedLoadsMax)) {

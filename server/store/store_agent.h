@@ -13,6 +13,7 @@
 #include "server/store/merge_driver.h"
 #include "server/store/orphan_remover.h"
 #include "server/store/space_watch.h"
+#include "server/store/store_fitness.h"
 #include "server/store/store_reporter.h"
 #include "server/store/traffic/load_meter.h"
 #include "server/store_config.h"
@@ -33,6 +34,7 @@ class StoreAgent {
     VersionGate& gate;
     const DiskWatch& disk;
     const SpaceWatch& space;
+    const StoreFitness& fitness;
     LoadMeter& loads;
     MergeDriver& merges;
     KnownCluster known;  ///< What the last life of the process knew.

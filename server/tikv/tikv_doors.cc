@@ -34,6 +34,12 @@ void AssertMethodsAreDeclared(const GrpcMethods& methods) {
 
 TikvDoors::TikvDoors(const Parts& parts)
     : parts_(parts),
+      forwarder_({.runtime = parts.runtime,
+                  .config = parts.config,
+                  .store = parts.store,
+                  .links = parts.links,
+                  .rpc = parts.rpc,
+                  .server = parts.server}),
       splitter_(parts.runtime, parts.store, parts.pd),
       commands_(StoreCommands::Parts{.raw = parts.raw,
                                      .transactions = parts.transactions,
@@ -49,6 +55,7 @@ TikvDoors::TikvDoors(const Parts& parts)
 Status TikvDoors::OpenDoor(const char* name, GrpcMethods& methods, GrpcDoorOptions options) {
   options.connection.requests = &parts_.requests;
   options.connection.held_bytes_max = parts_.config.options.buffer_bytes_max;
+  forwarder_.Add(name, methods);
   AddHealth(methods, stopping_);
   Scheduler::CallOnMainStack([&] { AssertMethodsAreDeclared(methods); });
   AddReflection(methods);

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "protocol/grpc/grpc_door.h"
+#include "server/tikv/call_forwarder.h"
 #include "server/tikv/region_splitter.h"
 #include "server/tikv/store_commands.h"
 #include "server/tikv/tikv_pd.h"
@@ -26,6 +27,9 @@ class TikvDoors {
     PdClient* pd;         ///< Null if there is no placement driver.
     PdLeader* pd_leader;  ///< Null, too, if this process cannot hold it.
     RequestStats& requests;
+    RpcClient& rpc;
+    RpcServer& server;
+    const LinkTable& links;
     AccessControl* access = nullptr;  ///< Null: access control is off.
   };
   explicit TikvDoors(const Parts& parts);
@@ -41,6 +45,7 @@ class TikvDoors {
 
   Parts parts_;
   bool stopping_ = false;
+  CallForwarder forwarder_;
   RegionSplitter splitter_;
   StoreCommands commands_;
   GrpcMethods store_methods_;

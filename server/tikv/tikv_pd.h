@@ -21,8 +21,8 @@ struct GcOverview;
 struct Runtime;
 
 /// pdpb.PD, and the little of etcd that clients ask beside it, for one version of the API. Every member of the
-/// placement driver answers; those who do not lead say who does, forward requests for timestamps, and refuse the rest.
-/// Owned by the node.
+/// placement driver answers; those who do not lead say who does, forward requests for timestamps, and refuse the rest
+/// unless the client asks for forwarding (CallForwarder). Owned by the node.
 class TikvPd {
  public:
   /// All of them outlive it.

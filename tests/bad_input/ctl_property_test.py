@@ -11,7 +11,7 @@ import subprocess
 
 import harness
 from harness import OK, REFUSED, STORAGE, Cluster
-from patience_test import leaves
+from patience_test import DIAGNOSES, leaves
 
 SEED = int(os.environ.get("ORRERY_TEST_SEED", 1))
 ROUNDS = int(os.environ.get("ORRERY_TEST_ROUNDS", 3))
@@ -32,14 +32,17 @@ LOOK_UP = [["--region", REGION], ["--key", TEXT], ["--hex", "--key", HEX]]
 def forms(address):
     """The forms of each command's arguments; a list stands for one of its values."""
     addresses = [address, "127.0.0.1:0", "127.0.0.1:65536", ""]
-    plain = ["members", "status", "checksum", "tso", "config show", "upgrade status", "upgrade finalize",
+    plain = ["members", "status", "checksum", "health", "tso", "config show", "upgrade status", "upgrade finalize",
              *(f"{noun} list" for noun in ("store", "region", "operator", "member", "gc", "keyspace", "hot", "user", "role")),
              "user sync"]
-    by_store = ["transfer", "remove", "member add", "member remove", "store show", "store drain", "store keep", "store remove"]
+    by_store = ["transfer", "remove", "member add", "member remove", "store show", "store drain", "store keep", "store remove",
+                "member transfer", "store can-stop"]
     return {
         **{name: [[]] for name in plain},
         **{name: [["--store", STORE]] for name in by_store},
         "init": [[], ["--if-new"], ["--no-wait"], ["--wait-for-all"], ["--no-finalize"]],
+        "diagnostics": [[os.devnull]],
+        "store maintenance": [["--store", STORE], ["--no-wait", "--store", STORE], ["--end", "--store", STORE]],
         "config set": [[TEXT], [SETTING], [SETTING, SETTING]],
         "add": [["--store", STORE, "--address", addresses]],
         "replace": [["--old", STORE, "--store", STORE, "--address", addresses]],
@@ -81,8 +84,9 @@ class Properties(Cluster):
         done = subprocess.run([harness.ORRERY, "ctl", *words, "-c", self.config], capture_output=True,
                               timeout=2 * harness.PATIENCE_SECONDS)
         call = f"seed {SEED}: {[word[:40] for word in words]}: {done.stderr[:300]}"
-        self.assertIn(done.returncode, set(range(REFUSED + 1)) - {STORAGE}, call)
-        self.assertTrue(done.returncode == OK or done.stderr, call)
+        self.assertIn(done.returncode, set(range(REFUSED + 1)) - {STORAGE} | ({7, 8} if words[0] == "health" else set()), call)
+        is_diagnosis = any(name.split()[1:] == words[:name.count(" ")] for name in DIAGNOSES)
+        self.assertTrue(done.returncode == OK or done.stderr or (is_diagnosis and done.stdout), call)
         text = (done.stdout + done.stderr).decode(errors="replace")
         # JSON is exact, so it may hold the controls beyond ASCII.
         self.assertNotRegex(text, "[\ufffd\0-\t\v-\x1f" + ("]" if output == "json" else "\x7f-\x9f]"), call)

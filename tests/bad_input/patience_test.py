@@ -36,6 +36,7 @@ PLACEMENT = {
     "ctl member add": ["--store", "3"],
     "ctl member remove": ["--store", "3"],
     "ctl member replace": ["--old", "3", "--store", "2"],
+    "ctl member transfer": ["--store", "3"],
     "ctl gc list": [],
     "ctl gc set": ["--service", "a"],
     "ctl gc remove": ["--service", "a"],
@@ -64,6 +65,8 @@ PLACEMENT = {
 FROM_MEMORY = {"ctl store list", "ctl store show", "ctl region list", "ctl region show", "ctl region why", "ctl region move",
                "ctl region transfer", "ctl region scatter", "ctl operator list", "ctl operator cancel", "ctl gc list",
                "ctl keyspace list", "ctl hot list", "ctl region merge"}
+# These report an outage as their answer, with this exit code.
+DIAGNOSES = {"ctl health": 8, "ctl store can-stop": 6, "ctl diagnostics": OK}
 
 
 def leaves(*words):
@@ -97,6 +100,10 @@ class Patience(Cluster):
             "ctl init": [],
             "ctl members": [],
             "ctl status": [],
+            "ctl health": [],
+            "ctl diagnostics": [self.path("diagnostics.json")],
+            "ctl store can-stop": ["--store", "1"],
+            "ctl store maintenance": ["--store", "3"],
             "ctl compact": [],
             "ctl log-level": ["info"],
             "ctl upgrade status": [],
@@ -118,7 +125,10 @@ class Patience(Cluster):
             began = time.monotonic()
             code, _, err = run(*name.split(), *self.commands[name], "-c", self.config, "--timeout", timeout, given="get k\n")
             harness.report("a command outlasts its --timeout by", time.monotonic() - began - limit, SLACK)
-            check(name, code, err)
+            if name in DIAGNOSES:
+                self.assertEqual(code, DIAGNOSES[name], f"{name}: {err}")
+            else:
+                check(name, code, err)
         with concurrent.futures.ThreadPoolExecutor(16) as pool:
             list(pool.map(lambda name: harness.with_growing_timeout(lambda timeout: one(name, timeout), TIMEOUT), self.commands))
 

@@ -20,9 +20,9 @@ orrery_test(orrery_tikv_test
   SOURCES
     tikv/coprocessor_stream_test.cc tikv/fair_locking_test.cc tikv/operator_status_test.cc tikv/random_requests_test.cc
     tikv/refusals_test.cc tikv/request_filler.cc tikv/request_sequences_test.cc tikv/routing_client.cc tikv/tikv_doors_test.cc
-    tikv/timestamp_forwarding_test.cc
+    tikv/call_forwarding_test.cc tikv/timestamp_forwarding_test.cc
   LIBRARIES ${libraries})
-foreach(name IN ITEMS access cleanup cluster_page operations pd_leader redis_storage space stall time)
+foreach(name IN ITEMS access cleanup cluster_page half_broken operations pd_leader redis_storage space stall time)
   orrery_test(orrery_${name}_test SOURCES ${name}_test.cc LIBRARIES ${libraries})
 endforeach()
 orrery_test(orrery_cluster_backup_test SOURCES backup_test.cc LIBRARIES ${libraries})

@@ -54,6 +54,7 @@ std::map<RpcMethod, std::string> UngeneratedMethods() {
       {ClusterMethod::kReportStore, between_stores},
       {ClusterMethod::kSpace, between_stores},
       {ClusterMethod::kMerge, between_stores},
+      {ClusterMethod::kForward, between_stores},
       {RedisMethod::kTell, between_stores},
       {RedisMethod::kContended, between_stores},
       {RedisMethod::kTakeTurn, between_stores},

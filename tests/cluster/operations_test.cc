@@ -229,7 +229,7 @@ TEST_CASE("Hanging disk: nobody hands over when all of them hang") {
   for (const uint64_t store : {1, 2, 3}) test.cluster.world().SetDiskStuck(NodeId(store), true);
   test.Pass(seconds(10));
   CHECK(test.cluster.ProbeCount("server.disk.slow") == 3);
-  CHECK(test.cluster.ProbeCount("server.disk.leadership_handed_over") == 0);
+  CHECK(test.cluster.ProbeCount("server.leader.handed_over") == 0);
   for (const uint64_t store : {1, 2, 3}) test.cluster.world().SetDiskStuck(NodeId(store), false);
   CHECK(test.cluster.Put("key", "value").ok());
 }

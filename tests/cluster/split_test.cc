@@ -142,10 +142,10 @@ TEST_CASE("Split: a store whose link to the leader stays broken gets both parts 
 
     cluster.world().HealNetwork();
     cluster.world().RunFor(seconds(5));
-    const uint64_t forwarded = cluster.ProbeCount("region.relay.forwarded");
+    const uint64_t forwarded = cluster.ProbeCount("server.relay.forwarded");
     CHECK(forwarded > 0);
     cluster.PutMany(1000, 1060);
-    CHECK(cluster.ProbeCount("region.relay.forwarded") == forwarded);
+    CHECK(cluster.ProbeCount("server.relay.forwarded") == forwarded);
   }
 }
 

@@ -22,7 +22,7 @@ MARKUP = "<img src=x onerror=alert(1)></td><script>alert(2)</script>&amp;"
 ODD = "z\"'\\ \n\u202e\u00e9"
 ODD_SHOWN = "z\"'\\x5c \\x0a\\xe2\\x80\\xae\\xc3\\xa9"
 LONG = "w" * 3000
-DATA_PATHS = ("/ui/cluster", "/ui/regions", "/ui/locate?key=61")
+DATA_PATHS = ("/ui/cluster", "/ui/regions", "/ui/history", "/ui/locate?key=61")
 WEB = pathlib.Path(__file__).resolve().parents[2] / "web"
 
 
@@ -201,12 +201,20 @@ class LargeCluster(http.server.BaseHTTPRequestHandler):
                    "leaders": 833, "capacity_bytes": 500 << 30, "free_bytes": number * 30 << 30, "space_level": 0}
                   for number in range(1, self.STORES + 1)]
         return {"cluster": "7", "self": "1", "pd": {"leader": "1", "error": ""}, "regions_version": "1", "regions_age_ms": 0,
-                "stores": stores, "operators": [], "hot_keys": [], "slow_requests": [],
+                "problems": [], "stores": stores, "operators": [], "hot_keys": [], "slow_requests": [],
                 "region_loads": {"4321": {"reads": 9000, "writes": 0}, "9000": {"reads": 0, "writes": 1000}}}
+
+    def history(self, store):
+        return [{"age_ms": age * 10_000, "span_ms": 10_000, "requests": 9000 * store + age % 40 * 500, "errors": 0,
+                 "median_us": 800 + 20 * store, "p99_us": 0 if store == 1 and 100 < age < 120 else 4000 + age % 7 * 100 * store,
+                 "cpu_ms": 500 * store, "resident_bytes": (900 + 10 * store - age) << 20, "round_trip_us": 200 + store}
+                for age in range(359, -1, -1)]
 
     def do_GET(self):
         if self.path == "/ui/cluster":
             kind, body = "application/json", json.dumps({"age_ms": 0, "survey": self.survey()})
+        elif self.path == "/ui/history":
+            kind, body = "application/json", json.dumps({number: self.history(number) for number in range(1, self.STORES + 1)})
         elif self.path == "/ui/regions":
             kind, body = "application/json", json.dumps([self.region(number) for number in range(1, self.REGIONS + 1)])
         else:
@@ -232,6 +240,9 @@ class Large(PageCase):
         browser = self.browser
         browser.until_text("#shown", "10,000 regions")
         self.assertIn("at least 503 GiB", browser.text("#totals"))
+        browser.until_text("#charts", "60 min ago")
+        self.assertIn("0 to 12,750", browser.text("#charts figure:first-child"))
+        self.assertEqual(browser.find("#charts figure:nth-child(3) [data-store='1']").get_attribute("d").count("M"), 2)
         browser.screenshots("cluster-large")
         browser.click("[data-metric=load]")
         browser.click("#notable span:last-child button")
@@ -300,7 +311,7 @@ class Secured(PageCase):
         for line in ("role create admins", "role grant admins admin --keyspace *", "region split --key private",
                      f"user create ops --role admins --password-file {self.folder}/password"):
             self.orrery("ctl", *line.split())
-        self.assertEqual([self.get(path)[0] for path in ("/ui", *DATA_PATHS)], [401] * 4)
+        self.assertEqual([self.get(path)[0] for path in ("/ui", *DATA_PATHS)], [401] * (1 + len(DATA_PATHS)))
         self.open(f"https://ops:secret@{self.address}/ui#region=2", [self.trust_in_the_store()])
         self.browser.until_text("#region", "private")
         self.assertEqual(self.browser.errors(), [])
@@ -322,7 +333,7 @@ class Secured(PageCase):
         self.cluster.config.write_text(self.cluster.config.read_text() + f'ca = "{self.certs}/ca.pem"\n')
         self.cluster.start(1)
         self.orrery("kv", "put", "serves", "again")
-        self.assertEqual([self.get(path, "root")[0] for path in DATA_PATHS], [200] * 3)
+        self.assertEqual([self.get(path, "root")[0] for path in DATA_PATHS], [200] * len(DATA_PATHS))
 
 
 class Dev(ClusterCase):

@@ -61,13 +61,17 @@ class Prometheus(ClusterCase):
         # This cluster has no certificates, and no store exports the other. tls_test and backup_test read them.
         for name in ("orrery_certificate_expiry_timestamp_seconds", "orrery_backup_newest_timestamp_seconds"):
             selectors.remove(name)
+        # These have data only while there is a problem, which their alerts show below.
+        selectors = [each for each in selectors if not each.startswith("orrery_health_problems")] + ["orrery_health_ok == 1"]
         for expression in [target["expr"] for panel in panels for target in panel["targets"]] + selectors:
             self.until(expression, lambda asked=expression: self.query(asked))
         self.assertEqual(self.query('ALERTS{severity="critical"}'), [])
         with cluster.fault("size", {1: 1}):
             self.await_alert("OrreryDiskFull")
+            self.await_alert("OrreryUnhealthy")
         with cluster.fault("clock", {2: 3600}):
             self.await_alert("OrreryWrongClock")
+            self.until("OrreryDegraded", lambda: self.query('ALERTS{alertname="OrreryDegraded", kind="wrong_clock"}'))
         with cluster.fault("hang", {3: 1}):
             self.await_alert("OrreryDiskSlow")
         for store in (2, 3):

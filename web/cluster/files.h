@@ -8,6 +8,7 @@ namespace orrery {
 extern const std::string_view kClusterPageHtml;
 extern const std::string_view kClusterPageCss;
 extern const std::string_view kClusterPageScript;
+extern const std::string_view kClusterChartsScript;
 extern const std::string_view kClusterRenderScript;
 extern const std::string_view kRegionMapScript;
 

@@ -1,9 +1,12 @@
 // Polls the store that serves the page, and connects the controls.
 
+import { charts } from "./charts.js";
 import { RegionMap } from "./region_map.js";
 import * as render from "./render.js";
 
 const POLL_MS = 2000;
+/** As often as the stores take a sample. */
+const HISTORY_POLL_MS = 10000;
 /** Longer than the store's own patience with the placement driver and the other stores. */
 const TIMEOUT_MS = 10000;
 const STALE_AFTER_MS = 10000;
@@ -26,6 +29,8 @@ const state = {
   surveyedAt: 0,
   /** @type {render.Region[]} */
   regions: [],
+  /** When the history was last asked for, by Date.now(). */
+  historyAt: 0,
   /** Why the last poll failed; empty if it did not. */
   failure: "",
   denied: false,
@@ -72,6 +77,13 @@ function describe(error) {
   return error instanceof Refusal ? error.message : `${location.host} does not answer`;
 }
 
+/** A failure leaves the charts as they are; the next poll reports it. */
+async function showHistory() {
+  state.historyAt = Date.now();
+  const samples = await get("history").catch(() => null);
+  if (samples && !state.paused) render.update(byId("charts"), charts(samples));
+}
+
 async function poll() {
   if (state.polling) return;
   state.polling = true;
@@ -81,6 +93,7 @@ async function poll() {
     const surveyedAt = Date.now() - age_ms;
     const regions = survey.regions_version === state.survey?.regions_version ? state.regions : await get("regions");
     if (!state.paused || !state.survey) Object.assign(state, { survey, surveyedAt, regions, failure: "" });
+    if (Date.now() - state.historyAt >= HISTORY_POLL_MS) showHistory();
   } catch (error) {
     state.failure = describe(error);
     // Asking again would only fill the audit log.
@@ -181,6 +194,8 @@ function showData() {
   document.title = `Orrery cluster ${survey.cluster}`;
   byId("identity").textContent = `cluster ${survey.cluster}, as seen from store ${survey.self}`;
   render.update(byId("totals"), render.totals(survey, state.regions));
+  render.update(byId("health"), [render.problemsTable(survey)]);
+  render.update(byId("links"), [render.linksTable(survey)]);
   render.update(byId("stores"), [render.storesTable(survey)]);
   render.update(byId("hot"), [render.hotKeysTable(survey)]);
   render.update(byId("operators"), [render.operatorsTable(survey)]);

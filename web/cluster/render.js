@@ -17,6 +17,7 @@
  * @property {string} [version]
  * @property {number} [uptime_ms]
  * @property {boolean} [disk_slow]
+ * @property {Record<string, {works: boolean, relay: string, round_trip_us: number} | undefined>} [links] By the other store.
  * @property {number} [space_level] Absent for a store that does not report its slow requests either.
  *
  * @typedef {object} Region
@@ -37,6 +38,7 @@
  * @property {?{leader: string, error: string}} pd Null in a cluster without a placement driver.
  * @property {string} regions_version
  * @property {?number} regions_age_ms
+ * @property {{severity: string, kind: string, text: string, remedy: string}[]} problems The worst first.
  * @property {Store[]} stores
  * @property {{region: string, reason: string, state: string, detail: string, age_ms: number}[]} operators
  * @property {(Rate & {key: Key, region: string, limit: number})[]} hot_keys
@@ -52,7 +54,8 @@ const CATEGORY_COLORS = 8;
 const NOTABLE_MAX = 5;
 const SPACE_LEVELS = ["", "space low", "space critical", "space exhausted"];
 /** @type {Record<string, string | undefined>} */
-const TONES = { up: "ok", draining: "warn", silent: "bad", down: "bad", "under way": "warn", finished: "ok", "timed out": "bad" };
+const TONES = { up: "ok", draining: "warn", silent: "bad", down: "bad", "under way": "warn", finished: "ok", "timed out": "bad",
+  warning: "warn", critical: "bad" };
 
 /** @param {string} tag @param {string} className @param {...Content} children */
 export function element(tag, className, ...children) {
@@ -102,6 +105,11 @@ export function formatBytes(bytes) {
   let power = 0;
   while (power < 5 && bytes / 1024 ** power >= 999.5) power++;
   return `${formatNumber(bytes / 1024 ** power)} ${["B", "KiB", "MiB", "GiB", "TiB", "PiB"][power]}`;
+}
+
+/** @param {number} micros */
+export function formatMicros(micros) {
+  return micros < 1e6 ? `${formatNumber(micros / 1e3)} ms` : `${formatNumber(micros / 1e6)} s`;
 }
 
 /** @param {number} ms */
@@ -236,6 +244,25 @@ export function storesTable(survey) {
     ...[store.replicas, store.leaders].map((count) => (survey.regions_age_ms === null ? "" : formatNumber(count))),
     store.uptime_ms === undefined ? "" : formatSpan(store.uptime_ms), store.version ?? ""]);
   return table(["Store", "Health", "Address", "Space", "#Replicas", "#Leaders", "#Uptime", "Version"], rows, "No store is known.");
+}
+
+/** @param {Survey} survey */
+export function problemsTable(survey) {
+  const rows = survey.problems.map((problem) => [badge(problem.severity), problem.text, element("span", "muted", problem.remedy)]);
+  return table(["Severity", "Problem", "Remedy"], rows, "No problems.");
+}
+
+/** @param {Survey} survey */
+export function linksTable(survey) {
+  /** @param {Store} from @param {Store} to */
+  const cell = (from, to) => {
+    const link = from.links?.[to.id];
+    if (!link) return "";
+    if (link.works) return link.round_trip_us ? formatMicros(link.round_trip_us) : "";
+    return link.relay === "0" ? badge("broken", "bad") : badge(`via ${link.relay}`, "warn");
+  };
+  const rows = survey.stores.filter((from) => from.links).map((from) => [storeName(from.id), ...survey.stores.map((to) => cell(from, to))]);
+  return table(["From", ...survey.stores.map((to) => `#to ${to.id}`)], rows, "No store has measured a link.");
 }
 
 /** @param {Survey} survey */

@@ -128,6 +128,9 @@ constexpr AdminMethod kAdminMethods[] = {
     {TrafficMethod::kReport, kToStore, NoArguments, [](ByteView bytes) { return DecodeTrafficReport(bytes).ok(); }},
     {ClusterMethod::kInspect, kToStore, Generated<clusterpb::InspectRequest>, IsMessage<clusterpb::ProcessInfo>},
     {ClusterMethod::kCompact, kToStore, NoArguments, IsMessage<clusterpb::CompactResponse>},
+    {ClusterMethod::kMaintenance, kToStore, Generated<clusterpb::MaintenanceRequest>,
+     [](ByteView bytes) { return bytes.empty(); }},
+    {ClusterMethod::kHistory, kToStore, NoArguments, IsMessage<clusterpb::History>},
     // No generated name is that of a level.
     {ClusterMethod::kLogLevel, kToStore, Generated<clusterpb::LogLevelRequest>, nullptr},
     {StoreMethod::kReadIndex, kToStore, Generated<kvrpcpb::ReadIndexRequest>, IsMessage<kvrpcpb::ReadIndexResponse>},

@@ -8,7 +8,9 @@ RoutingClient::Answer RoutingClient::Send(uint64_t store, const std::string& por
                                           const std::vector<Bytes>& requests, size_t answers) {
   const std::string address = cluster_.world().NameOf(NodeIdOf(StoreId(store))) + port;
   Visitor& connection = connections_.try_emplace(address, cluster_, address).first->second;
-  const int32_t call = connection.client.Open(path, {{"grpc-timeout", "5S"}});
+  GrpcTestClient::Headers all = headers;
+  all.emplace_back("grpc-timeout", "5S");
+  const int32_t call = connection.client.Open(path, all);
   for (const Bytes& request : requests) connection.client.Send(call, request);
   connection.client.HalfClose(call);
   if (!connection.Await(call, answers)) {

@@ -61,6 +61,8 @@ class RoutingClient {
   /// Reads one key through API V2.
   kvrpcpb::GetResponse ReadKey(Keyspace keyspace, const Bytes& key, uint64_t version);
 
+  GrpcTestClient::Headers headers;  ///< Of every call.
+
  private:
   void Backoff(int attempt, const std::string& what);
 

@@ -1,0 +1,190 @@
+#include "cli/ctl/health_control.h"
+
+#include <fmt/format.h>
+
+#include <CLI/CLI.hpp>
+#include <memory>
+#include <nlohmann/json.hpp>
+#include <optional>
+
+#include "api/access_denied.h"
+#include "cli/common/exit_code.h"
+#include "cli/common/json_bytes.h"
+#include "cli/common/output.h"
+#include "cli/common/pd_session.h"
+#include "runtime/fiber/scheduler.h"
+#include "runtime/rpc/rpc_client.h"
+#include "runtime/runtime.h"
+#include "server/health/diagnosis.h"
+#include "server/page/survey_json.h"
+#include "server/store_config.h"
+
+namespace orrery::cli {
+namespace {
+
+/// An election or a split is over by then.
+constexpr Duration kSurveyAgainAfter = seconds(1);
+
+struct HealthArguments {
+  SessionOptions session;
+  uint64_t store = 0;
+  bool wait = false;
+  bool no_wait = false;
+  bool end = false;
+  int exit_code = kExitOk;  ///< Of a command that has run to its end.
+};
+
+/// Also makes the store's address known. kNotFound.
+Result<ClusterFindings> SurveyWithStore(Session& session, StoreId store) {
+  ORRERY_ASSIGN_OR_RETURN(ClusterFindings findings, SurveyCluster(session));
+  if (findings.Find(store) != nullptr || session.cluster.Find(store) != nullptr) return findings;
+  return Status(StatusCode::kNotFound, "store " + ToString(store) + " is not known");
+}
+
+/// False if the command's time is over.
+bool PauseBeforeNextSurvey(Session& session) {
+  if (session.until.PassedAt(session.runtime.scheduler.now() + kSurveyAgainAfter)) return false;
+  session.runtime.scheduler.SleepFor(kSurveyAgainAfter);
+  return true;
+}
+
+int ExitCodeOf(const std::vector<Problem>& problems) {
+  if (problems.empty() || problems.front().severity == Severity::kNotice) return kExitOk;
+  return problems.front().severity == Severity::kWarning ? kExitDegraded : kExitCritical;
+}
+
+Status PrintHealth(Session& session, HealthArguments& arguments) {
+  std::vector<Problem> problems;
+  for (int surveys = 1;; ++surveys) {
+    ORRERY_ASSIGN_OR_RETURN(const ClusterFindings findings, SurveyCluster(session));
+    problems = Diagnose(findings);
+    arguments.exit_code = ExitCodeOf(problems);
+    if (arguments.exit_code == kExitOk || (surveys > 1 && !arguments.wait) || !PauseBeforeNextSurvey(session)) break;
+  }
+  const char* const verdict = arguments.exit_code == kExitOk         ? "healthy"
+                              : arguments.exit_code == kExitDegraded ? "degraded"
+                                                                     : "critical";
+  if (session.json) {
+    Print("{}\n", DumpJson({{"health", verdict}, {"problems", ProblemsJson(problems)}}));
+    return Status::Ok();
+  }
+  Print("{}\n", verdict);
+  for (const Problem& problem : problems) {
+    Print("{}: {}\n  {}\n", SeverityName(problem.severity), problem.text, problem.remedy);
+  }
+  return Status::Ok();
+}
+
+Status CheckCanStop(Session& session, HealthArguments& arguments) {
+  const StoreId store(arguments.store);
+  std::vector<std::string> obstacles;
+  do {
+    ORRERY_ASSIGN_OR_RETURN(const ClusterFindings findings, SurveyWithStore(session, store));
+    obstacles = ObstaclesToStopping(findings, store);
+  } while (!obstacles.empty() && arguments.wait && PauseBeforeNextSurvey(session));
+  arguments.exit_code = obstacles.empty() ? kExitOk : kExitRefused;
+  if (session.json) {
+    Print("{}\n", DumpJson({{"store", store.value()}, {"can_stop", obstacles.empty()}, {"obstacles", obstacles}}));
+    return Status::Ok();
+  }
+  Print("store {} {} stop now\n", store.value(), obstacles.empty() ? "can" : "cannot");
+  for (const std::string& obstacle : obstacles) Print("  {}\n", obstacle);
+  return Status::Ok();
+}
+
+/// Times out only while the number does not fall.
+Status AwaitNoLeaders(Session& session, StoreId store) {
+  for (uint64_t fewest = UINT64_MAX;;) {
+    ORRERY_ASSIGN_OR_RETURN(const ClusterFindings findings, SurveyCluster(session));
+    const StoreFindings* found = findings.Find(store);
+    if (found == nullptr || found->activity() == nullptr) {
+      return Status(StatusCode::kUnavailable, "store " + ToString(store) + " is in maintenance, but no longer answers");
+    }
+    uint64_t leaders = 0;
+    for (const clusterpb::ReplicaSet& set : found->activity()->replica_sets()) leaders += set.led() ? set.regions() : 0;
+    if (leaders == 0) return Status::Ok();
+    if (leaders < std::exchange(fewest, std::min(fewest, leaders))) session.until = session.deadline();
+    if (PauseBeforeNextSurvey(session)) continue;
+    return Status(StatusCode::kTimeout,
+                  fmt::format("store {} is in maintenance, but still has {} leaders that no other store takes; see "
+                              "`ctl health`",
+                              store.value(), leaders));
+  }
+}
+
+Status SetMaintenance(Session& session, HealthArguments& arguments) {
+  const StoreId store(arguments.store);
+  if (session.cluster.Find(store) == nullptr) ORRERY_RETURN_IF_ERROR(SurveyWithStore(session, store).status());
+  clusterpb::MaintenanceRequest request;
+  request.set_on(!arguments.end);
+  Status set;
+  do {  // It may have just been started.
+    set = session.rpc
+              .Call(Endpoint{NodeIdOf(store)}, ClusterMethod::kMaintenance, request.SerializeAsString(), session.until)
+              .status();
+  } while (IsRetryable(set.code()) && PauseBeforeNextSurvey(session));
+  if (set.code() == StatusCode::kVersionMismatch) {
+    return Status(StatusCode::kVersionMismatch,
+                  "store " + ToString(store) + " runs a release without a maintenance mode");
+  }
+  ORRERY_RETURN_IF_ERROR(set.Wrap("store " + ToString(store)));
+  const bool waits = !arguments.end && !arguments.no_wait;
+  if (waits) ORRERY_RETURN_IF_ERROR(AwaitNoLeaders(session, store));
+  if (session.json) {
+    Print("{}\n", DumpJson({{"store", store.value()}, {"maintenance", request.on()}}));
+  } else {
+    Print("store {} is {}in maintenance{}\n", store.value(), arguments.end ? "not " : "",
+          waits ? " and leads nothing" : "");
+  }
+  return Status::Ok();
+}
+
+}  // namespace
+
+Result<ClusterFindings> SurveyCluster(Session& session) {
+  std::optional<PdClient> pd;
+  if (!session.cluster.placement.members.empty()) pd.emplace(session.runtime, session.rpc, WhomToAsk(session.cluster));
+  ClusterSurvey survey({.runtime = session.runtime,
+                        .store = nullptr,
+                        .rpc = session.rpc,
+                        .pd = pd ? &*pd : nullptr,
+                        .patience = std::min(ClusterSurvey::kPatience, session.timeout / 2)});
+  survey.Run();
+  const ClusterFindings& findings = survey.findings();
+  // Such a caller must not be told that stores are down.
+  if (IsAccessDenied(findings.pd_reached)) return findings.pd_reached;
+  for (const StoreFindings& store : findings.stores) {
+    if (IsAccessDenied(store.reached)) return store.reached;
+  }
+  return findings;
+}
+
+void AddHealthCommands(CLI::App& control, Action& action) {
+  const auto arguments = std::make_shared<HealthArguments>();
+  const auto add = [&](CLI::App& noun, const char* name, const char* help,
+                       Status (*command)(Session&, HealthArguments&)) {
+    CLI::App* verb = noun.add_subcommand(name, help);
+    AddSessionOptions(*verb, arguments->session);
+    verb->callback([arguments, &action, command] {
+      action = [arguments, command] {
+        const int code = RunSession(arguments->session, [&](Session& session) { return command(session, *arguments); });
+        return code == kExitOk ? arguments->exit_code : code;
+      };
+    });
+    return verb;
+  };
+  add(control, "health", "List the cluster's problems with their remedies; exits with 7 if degraded, 8 if critical",
+      PrintHealth)
+      ->add_flag("--wait", arguments->wait, "Wait until it is healthy, up to --timeout");
+  CLI::App& store = *control.get_subcommand("store");
+  CLI::App* can_stop = add(
+      store, "can-stop", "Check that every region keeps a majority without a store; exits with 6 if not", CheckCanStop);
+  can_stop->add_flag("--wait", arguments->wait, "Wait until it does, up to --timeout");
+  CLI::App* maintenance =
+      add(store, "maintenance", "Keep leaders off a store, also across its restarts", SetMaintenance);
+  maintenance->add_flag("--end", arguments->end, "Let it lead again");
+  maintenance->add_flag("--no-wait", arguments->no_wait, "Do not wait until it leads nothing")->excludes("--end");
+  for (CLI::App* verb : {can_stop, maintenance}) AddStoreOption(*verb, arguments->store, "--store", "Id of the store");
+}
+
+}  // namespace orrery::cli

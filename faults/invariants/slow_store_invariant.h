@@ -1,0 +1,33 @@
+#pragma once
+
+#include <map>
+#include <optional>
+
+#include "faults/capsule/fault_entry.h"
+#include "faults/cluster/sim_cluster.h"
+
+namespace orrery::faults {
+
+/// "slow-leader": 30 s into the fault `slow_store`, its store keeps no region that has other voters. It may win an
+/// election, or get a part of a split, but then hands that on as well. Only a run whose other faults are splits is
+/// judged, because any other may leave no better store. Changes nothing in the world.
+class SlowStoreInvariant {
+ public:
+  /// `cluster` outlives it, and is told of a violation.
+  explicit SlowStoreInvariant(SimCluster& cluster) : cluster_(cluster) {}
+
+  /// When a fault of any kind has begun.
+  void OnFault(const FaultEntry& fault);
+  /// After every event.
+  void Look();
+
+ private:
+  SimCluster& cluster_;
+  std::optional<FaultEntry> fault_;
+  Duration began_{};
+  bool is_excused_ = false;
+  Duration next_look_{};
+  std::map<RegionId, Duration> led_since_;
+};
+
+}  // namespace orrery::faults

@@ -1,0 +1,26 @@
+#pragma once
+
+#include <fmt/core.h>
+
+#include <string>
+#include <string_view>
+
+#include "workloads/workload.h"
+
+namespace orrery::faults {
+
+/// For traces: "put key 3 #17".
+inline std::string Describe(const Operation& operation) {
+  return fmt::format("{} key {} #{}", OperationKindName(operation.kind), operation.key, operation.ordinal);
+}
+
+/// For traces: "put key 3 #17: acknowledged". The outcome is that which the client counted meanwhile, if any.
+inline std::string Describe(const Operation& operation, const WorkloadStats& before, const WorkloadStats& after) {
+  const std::string_view outcome = after.unknown > before.unknown             ? ": outcome unknown"
+                                   : after.failed > before.failed             ? ": failed"
+                                   : after.acknowledged > before.acknowledged ? ": acknowledged"
+                                                                              : "";
+  return Describe(operation) + std::string(outcome);
+}
+
+}  // namespace orrery::faults

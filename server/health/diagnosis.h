@@ -1,0 +1,34 @@
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "server/page/cluster_survey.h"
+
+/// What is wrong with a cluster, for `ctl health`, the metrics and the cluster page alike. All functions are pure.
+namespace orrery {
+
+enum class Severity : uint8_t {
+  kNotice,    ///< Intended, but not to be forgotten.
+  kWarning,   ///< The cluster serves, with less redundancy or speed.
+  kCritical,  ///< Some requests fail.
+};
+std::string_view SeverityName(Severity severity);
+
+struct Problem {
+  Severity severity = Severity::kWarning;
+  std::string_view kind;  ///< A constant name, such as "broken_link".
+  std::string text;       ///< One line.
+  std::string remedy;
+};
+
+/// The worst first. Empty for a healthy cluster.
+std::vector<Problem> Diagnose(const ClusterFindings& findings);
+
+/// What would lose its majority if `store` stopped now, in sentences; also what keeps this from being known. Empty if
+/// the store may stop. Only voters that answer and are caught up count.
+std::vector<std::string> ObstaclesToStopping(const ClusterFindings& findings, StoreId store);
+
+}  // namespace orrery

@@ -1,0 +1,12 @@
+#pragma once
+
+#include "api/proto/clusterpb.pb.h"
+
+namespace orrery {
+
+class Store;
+
+/// Fills in `replica_sets` and `unapplied_entries`. Wakes no region. Does not suspend.
+void DescribeReplicas(const Store& store, clusterpb::Activity& activity);
+
+}  // namespace orrery

@@ -1,0 +1,61 @@
+#include "server/store/slow_verdict.h"
+
+#include <doctest/doctest.h>
+
+namespace orrery {
+namespace {
+
+using clusterpb::Fitness;
+
+Fitness Measured(uint64_t round_trip_ms, uint64_t sync_ms, Fitness::Slowness slowness = Fitness::NOT_SLOW) {
+  Fitness fitness;
+  fitness.set_round_trip_us(round_trip_ms * 1000);
+  fitness.set_sync_us(sync_ms * 1000);
+  fitness.set_slowness(slowness);
+  return fitness;
+}
+
+/// After how many looks, a second apart, the verdict changes; 0 if it does not within an hour.
+int LooksUntilChange(SlowVerdict& verdict, const Fitness& own, const Fitness& second, const Fitness& third) {
+  const Fitness::Slowness before = verdict.slowness();
+  for (int looks = 1; looks <= 3600; ++looks) {
+    verdict.Look(seconds(1), own, {&second, &third});
+    if (verdict.slowness() != before) return looks;
+  }
+  return 0;
+}
+
+TEST_CASE("SlowVerdict: a store is slow beyond twice the others' time plus the margin") {
+  const Fitness usual = Measured(10, 5);
+  SlowVerdict verdict(milliseconds(25));
+  CHECK(LooksUntilChange(verdict, Measured(45, 35), usual, usual) == 0);
+  CHECK(LooksUntilChange(verdict, Measured(500, 500), usual, Measured(400, 400)) == 0);
+  CHECK(LooksUntilChange(verdict, Measured(10, 500), Measured(10, 0), Measured(10, 0)) == 0);
+  CHECK(LooksUntilChange(verdict, Measured(10, 36), usual, usual) == 8);
+  CHECK(verdict.slowness() == Fitness::DISK);
+  verdict = SlowVerdict(milliseconds(25));
+  CHECK(LooksUntilChange(verdict, Measured(46, 500), usual, usual) == 8);
+  CHECK(verdict.slowness() == Fitness::NETWORK_OR_CPU);
+  verdict = SlowVerdict(Duration::zero());
+  CHECK(LooksUntilChange(verdict, Measured(500, 500), usual, usual) == 0);
+}
+
+TEST_CASE("SlowVerdict: each relapse doubles the wait, until the store has long been well") {
+  const Fitness usual = Measured(1, 1);
+  SlowVerdict verdict(milliseconds(25));
+  for (const int wait : {30, 60, 120, 240, 480, 600, 600}) {
+    REQUIRE(LooksUntilChange(verdict, Measured(500, 1), usual, usual) == 8);
+    CHECK(LooksUntilChange(verdict, usual, usual, usual) == wait);
+  }
+  CHECK(LooksUntilChange(verdict, usual, usual, usual) == 0);
+  REQUIRE(LooksUntilChange(verdict, Measured(500, 1), usual, usual) == 8);
+  CHECK(LooksUntilChange(verdict, usual, usual, usual) == 30);
+}
+
+TEST_CASE("SlowVerdict: a second store of three is never slow") {
+  SlowVerdict verdict(milliseconds(25));
+  CHECK(LooksUntilChange(verdict, Measured(500, 1), Measured(1, 1), Measured(1, 1, Fitness::DISK)) == 0);
+}
+
+}  // namespace
+}  // namespace orrery

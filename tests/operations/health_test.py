@@ -1,0 +1,128 @@
+"""`ctl health` and the commands around a restart, on real processes."""
+
+import concurrent.futures
+import json
+import re
+import shlex
+import subprocess
+import threading
+import urllib.error
+
+from cluster_case import ORRERY, ClusterCase, main
+from clusters import FaultyCluster
+from common import ROOT
+
+# Regions of a few keys, so that a restart has many leaders to move.
+SPLITS = [f"k{number}" for number in range(1, 9)]
+
+
+class Health(ClusterCase):
+    def attempt(self, *words):
+        """The exit code and the JSON answer of a `ctl` command that may refuse."""
+        command = [ORRERY, "ctl", *map(str, words), "--config", self.cluster.config, "-o", "json"]
+        done = subprocess.run(command, capture_output=True, text=True, timeout=120, check=False)
+        return done.returncode, json.loads(done.stdout or "null")
+
+    def await_problem(self, kind, code):
+        def found():
+            exit_code, answer = self.attempt("health")
+            return exit_code == code and any(each["kind"] == kind and each["remedy"] for each in answer["problems"])
+
+        self.until(f"{kind} with exit code {code}", found)
+
+    def is_ready(self, store):
+        try:
+            return bool(self.cluster.page(store, "/ready"))
+        except urllib.error.HTTPError:
+            return False
+
+    def test_each_problem_is_named_with_an_exit_code_and_ends_with_its_cause(self):
+        cluster = self.found(launcher=FaultyCluster)
+        self.assertEqual(cluster.ctl("health", "--wait"), {"health": "healthy", "problems": []})
+        with cluster.fault("clock", {2: 3600}):
+            self.await_problem("wrong_clock", 7)
+        with cluster.fault("size", {1: 1}):
+            self.await_problem("low_space", 8)
+        cluster.ctl("health", "--wait")
+        cluster.stop(3, kill=True)
+        self.await_problem("store_down", 7)
+        self.await_problem("missing_replicas", 7)
+        code, answer = self.attempt("store", "can-stop", "--store", 1)
+        self.assertEqual((code, answer["can_stop"]), (6, False))
+        self.assertTrue(cluster.ctl("store", "can-stop", "--store", 3, "--wait")["can_stop"])
+        cluster.stop(2, kill=True)
+        self.await_problem("no_leader", 8)
+        for store in (2, 3):
+            cluster.start(store)
+        cluster.ctl("health", "--wait")
+
+    def test_maintenance_outlasts_a_restart_and_keeps_the_drivers_leader_away(self):
+        cluster = self.found()
+        for store in cluster.stores:
+            cluster.ctl_text("member", "transfer", "--store", store)
+        cluster.ctl("store", "maintenance", "--store", 3)
+        cluster.stop(3, kill=False)
+        cluster.start(3)
+        cluster.await_serving(3)
+        self.await_problem("maintenance", 0)
+        self.assertEqual([self.is_ready(store) for store in cluster.stores], [True, True, False])
+        self.assertEqual(self.attempt("member", "transfer", "--store", 3)[0], 6)
+        cluster.ctl("store", "maintenance", "--store", 3, "--end")
+        self.until("store 3 is ready", lambda: self.is_ready(3))
+
+    def test_the_manuals_rolling_restart_fails_no_write(self):
+        cluster = self.found()
+        for key in SPLITS:
+            cluster.ctl_text("region", "split", "--key", key)
+        manual = (ROOT / "docs" / "operations.md").read_text()
+        each_store, afterwards = re.search(r"(?s)## Rolling restart.*?; do\n(.*?)done\n(.*?)```", manual).groups()
+        restarted = []
+        finished = threading.Event()
+
+        def perform(lines, store):
+            for words in map(shlex.split, lines.replace("$store", str(store)).splitlines()):
+                if words[0] == "orrery":
+                    subprocess.run([ORRERY, *words[1:], "--config", cluster.config], check=True, timeout=300)
+                    continue
+                self.assertEqual(words[-2:], ["restart", f"orrery@{store}"])
+                cluster.stop(store, kill=False)
+                cluster.start(store)
+                restarted.append(store)
+
+        def write():
+            writes = 0
+            while not finished.wait(0.05):
+                writes += 1
+                self.orrery("kv", "put", SPLITS[writes % len(SPLITS)], writes)
+            return writes
+
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            writer = pool.submit(write)
+            try:
+                for store in cluster.stores:
+                    perform(each_store, store)
+                perform(afterwards, 0)
+            finally:
+                finished.set()
+        last = writer.result()
+        self.assertEqual(restarted, cluster.stores)
+        self.assertEqual(self.orrery("kv", "get", SPLITS[last % len(SPLITS)]).strip(), str(last))
+
+    def test_diagnostics_have_no_keys_values_or_secrets(self):
+        (self.folder / "password").write_bytes("private-password\r\n".encode("utf-16"))
+        cluster = self.found(f"[redis]\npassword_file = '{self.folder / 'password'}'\n[limits]\nslow_request_ms = '1ms'\n")
+        self.assertEqual(cluster.redis(1, ["AUTH private-password", "SET private-name private-value"]), ["OK", "OK"])
+        self.orrery("kv", "put", "private-key", "private-value")
+        cluster.ctl_text("region", "split", "--key", "private-key")
+        cluster.ctl("diagnostics", self.folder / "bundle.json")
+        text = (self.folder / "bundle.json").read_text()
+        for spelling in ("private", b"private".hex(), "cHJpdmF0"):
+            self.assertNotIn(spelling.lower(), text.lower())
+        bundle = json.loads(text)
+        self.assertEqual(bundle["file_settings"], {"limits.slow_request_ms": 1})
+        self.assertEqual([bool(store["counters"]) for store in bundle["stores"]], [True] * 3)
+        self.assertGreater(len(bundle["regions"]), 1)
+
+
+if __name__ == "__main__":
+    main(overlap=True)
