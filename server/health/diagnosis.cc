@@ -187,6 +187,30 @@ void CheckLinks(const ClusterFindings& findings, Problems& problems) {
   }
 }
 
+/// A store that no other one could replace as a relay holds the cluster together.
+void CheckRelaying(const ClusterFindings& findings, StoreId store, std::vector<std::string>& obstacles) {
+  const Links links = LinksOf(findings);
+  const auto works = [&links](uint64_t from, uint64_t to) {
+    const auto link = links.find({from, to});
+    return link != links.end() && link->second->works();
+  };
+  std::set<std::pair<uint64_t, uint64_t>> broken;
+  for (const auto& [ends, link] : links) {
+    if (!link->works() && ends.first != store.value() && ends.second != store.value()) {
+      broken.insert(std::minmax(ends.first, ends.second));
+    }
+  }
+  for (const std::pair<uint64_t, uint64_t>& ends : broken) {
+    const auto could_relay = [&](const StoreFindings& other) {
+      const uint64_t relay = other.overview.store.value();
+      return relay != store.value() && works(relay, ends.first) && works(relay, ends.second);
+    };
+    if (std::ranges::any_of(findings.stores, could_relay)) continue;
+    obstacles.push_back(fmt::format("the link between stores {} and {} is broken, and no other store could relay",
+                                    ends.first, ends.second));
+  }
+}
+
 void CheckClocks(const ClusterFindings& findings, Problems& problems) {
   std::vector<std::pair<uint64_t, uint64_t>> clocks;
   for (const StoreFindings& store : findings.stores) {
@@ -286,6 +310,7 @@ std::vector<std::string> ObstaclesToStopping(const ClusterFindings& findings, St
     }
   }
   if (unseen > 0) obstacles.push_back(fmt::format("no leader reports {} of the regions", unseen));
+  CheckRelaying(findings, store, obstacles);
   return obstacles;
 }
 

@@ -110,6 +110,8 @@ TEST_CASE("Broken link: whichever it is, every store reaches the placement drive
     test.Pass(seconds(60));
     CHECK(test.Problems() == Kinds{"broken_link"});
     CHECK(test.cluster.ProbeCount("server.relay.chosen") == 2);
+    CHECK(test.MayStop(a.value()));
+    CHECK_FALSE(test.MayStop((variant + 2) % 3 + 1));  // The relay.
     test.world().HealNetwork();
     test.Pass(seconds(10));
     CHECK(test.Problems().empty());
