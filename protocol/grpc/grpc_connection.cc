@@ -213,10 +213,6 @@ bool GrpcConnection::WouldHoldTooMuch(size_t more) const {
 
 void GrpcConnection::WantWrite() {
   Charge();
-  if (session_.unsent_bytes() > options_.unsent_bytes_max) {
-    ORRERY_PROBE(runtime_.probes, "grpc.client_takes_nothing");
-    return stream_.Close();
-  }
   if (WouldHoldTooMuch(0)) {
     ORRERY_PROBE(runtime_.probes, "grpc.clients_hold_too_much");
     return stream_.Close();
@@ -308,17 +304,27 @@ Status GrpcConnection::Collect(Bytes& out) {
 
 void GrpcConnection::Write() {
   Bytes out;
+  Deadline must_take = Deadline::Never();
   while (true) {
-    writing_.Await([this] { return wants_write_; });
+    if (!writing_.AwaitUntil(must_take, [this] { return wants_write_; }) || must_take.PassedAt(runtime_.clock.Now())) {
+      ORRERY_PROBE(runtime_.probes, "grpc.client_takes_nothing");
+      return stream_.Close();
+    }
     runtime_.scheduler.Yield();  // Whoever is ready adds its answer.
     wants_write_ = false;
     out.clear();
+    const uint64_t taken = session_.taken_bytes();
     const Status collected = Collect(out);
     Charge();
     if (session_.wants_write()) wants_write_ = true;
     if (!out.empty()) {
       const Status written = stream_.WriteAll(out, Deadline::After(runtime_.clock.Now(), options_.patience));
       if (!written.ok()) return stream_.Close();
+    }
+    if (session_.unsent_bytes() <= options_.unsent_bytes_max) {
+      must_take = Deadline::Never();
+    } else if (must_take.never() || session_.taken_bytes() > taken) {
+      must_take = Deadline::After(runtime_.clock.Now(), options_.patience);
     }
     if (!collected.ok() || session_.done() || (ending_ && !wants_write_)) break;
   }

@@ -20,7 +20,8 @@ struct GrpcConnectionOptions {
   Duration patience = seconds(30);
   /// A client that has no call under way and says nothing for so long has gone.
   Duration idle_max = hours(1);
-  /// What a client may leave untaken. Beyond, the connection ends: HTTP/2's windows are the client's to choose.
+  /// With more than this queued, a client must take something within `patience`, or the connection ends: HTTP/2's
+  /// windows are the client's to choose.
   size_t unsent_bytes_max = size_t{128} << 20;
   /// What all connections of a door may hold of messages, in both directions. Beyond, whoever adds to it ends if it
   /// holds more than others.

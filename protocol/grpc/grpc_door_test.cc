@@ -175,7 +175,7 @@ TEST_CASE("GrpcDoor: a client that asks for much and takes nothing loses its con
     runtime.scheduler.SleepFor(minutes(2));
     char byte = 0;
     while (stream->Read({&byte, 1}, Deadline::After(runtime.clock.Now(), seconds(1))).value_or(0) == 1) continue;
-    refused = test.door->connections() <= 1;
+    refused = test.door->connections() == 0;
   });
   test.Spawn(kClient, [&](Runtime& runtime) {
     runtime.scheduler.SleepFor(seconds(5));
@@ -186,6 +186,21 @@ TEST_CASE("GrpcDoor: a client that asks for much and takes nothing loses its con
   test.world.RunFor(minutes(5));
   CHECK(served);
   CHECK(refused);
+}
+
+TEST_CASE("GrpcDoor: a client that asks for more than may be queued, and takes it, gets all of it") {
+  DoorWorld test(2);
+  size_t answers = 0;
+  test.Spawn(kClient, [&](Runtime& runtime) {
+    const std::unique_ptr<Stream> stream = Connect(runtime);
+    GrpcTestClient client;
+    std::array<int32_t, 4> calls{};
+    for (int32_t& call : calls) call = client.Ask("/test/Echo", "");
+    for (const int32_t call : calls)
+      answers += Finish(runtime, *stream, client, call) ? client[call].messages.size() : 0;
+  });
+  test.world.RunFor(minutes(5));
+  CHECK(answers == 4);
 }
 
 TEST_CASE("GrpcDoor: the first bytes tell HTTP/1 from gRPC, and from TLS") {

@@ -331,6 +331,7 @@ int64_t GrpcSession::Take(GrpcCall& call, char* out, size_t size, uint32_t* flag
   std::memcpy(out, call.unsent_.data() + call.sent_, taken);
   call.sent_ += taken;
   unsent_bytes_ -= taken;
+  taken_bytes_ += taken;
   if (call.sent_ == call.unsent_.size()) {
     call.unsent_.clear();
     call.sent_ = 0;

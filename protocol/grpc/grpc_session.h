@@ -127,7 +127,9 @@ class GrpcSession {
   void VisitReceivers(FunctionRef<void(GrpcReceiver&)> visit) const;
   /// What clients have not taken yet, over all calls.
   size_t unsent_bytes() const { return unsent_bytes_; }
-  /// That, and messages that have not come whole yet.
+  /// What they have taken since the beginning.
+  uint64_t taken_bytes() const { return taken_bytes_; }
+  /// unsent_bytes(), and messages that have not come whole yet.
   size_t held_bytes() const { return unsent_bytes_ + partial_bytes_; }
 
  private:
@@ -161,6 +163,7 @@ class GrpcSession {
   size_t dispatched_ = 0;  ///< Of `events_`.
   size_t partial_bytes_ = 0;
   size_t unsent_bytes_ = 0;
+  uint64_t taken_bytes_ = 0;
 };
 
 }  // namespace orrery

@@ -51,8 +51,13 @@ def slow_reader(port):
     http2.send(peer, frame(SETTINGS, ACK))  # From now on it may send two megabytes that nobody has answered.
     http2.send(peer, frame(HEADERS, END_HEADERS, 1, http2.request(REFLECTION)))
     wish = http2.message(b"\x1a" + bytes([len(LARGE_FILE)]) + LARGE_FILE)
-    taken = sum(http2.send(peer, frame(DATA, 0, 1, wish * 100)) for _ in range(300))
-    assert taken < 300 or http2.ended(peer), "half a gigabyte of answers waits for a client that reads nothing"
+    for _ in range(300):
+        http2.send(peer, frame(DATA, 0, 1, wish * 100))
+    # To read would be to take answers. Only a send shows that the server has hung up, which it does after 30 s.
+    end = time.monotonic() + 30 + http2.PATIENCE_SECONDS
+    while http2.send(peer, frame(DATA, 0, 1, wish)):
+        assert time.monotonic() < end, "half a gigabyte of answers waits for a client that reads nothing"
+        time.sleep(0.5)
     yield [peer]
 
 
