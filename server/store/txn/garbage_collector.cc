@@ -47,12 +47,11 @@ Result<Keyspace> KeyspaceOfLock(const txn::OldLock& old) {
                             old.lock.start.value(), Printable(old.row_key)));
 }
 
-/// kTimeout if that is the cause, else kBusy: another store's answer never counts as corruption of this one.
-Status UnresolvedLock(const kvrpcpb::LockInfo& lock, Keyspace keyspace, const Status& cause) {
-  return Status(cause.code() == StatusCode::kTimeout ? StatusCode::kTimeout : StatusCode::kBusy,
-                fmt::format("cannot resolve the lock of transaction {} on key {} (keyspace {}, primary {}): {}",
-                            lock.lock_version(), Printable(lock.key()), keyspace.id, Printable(lock.primary_lock()),
-                            cause.message()));
+/// Not with the code of `cause`: another store's answer never counts as corruption of this one.
+Status UnresolvedLock(StatusCode code, const kvrpcpb::LockInfo& lock, Keyspace keyspace, const Status& cause) {
+  return Status(code, fmt::format("cannot resolve the lock of transaction {} on key {} (keyspace {}, primary {}): {}",
+                                  lock.lock_version(), Printable(lock.key()), keyspace.id,
+                                  Printable(lock.primary_lock()), cause.message()));
 }
 
 }  // namespace
@@ -174,9 +173,11 @@ Status GarbageCollector::Resolve(RegionId region, Timestamp safe) {
   return left.empty() ? Status::Ok() : Status(StatusCode::kBusy, "a lock older than the safe point remains");
 }
 
-/// Continues after a failure, since one lock may depend on a later one. Stops at kTimeout: other regions are waiting.
+/// Continues after a failure, since one lock may depend on a later one. Ends with kTimeout once timeouts have used up
+/// its patience: other regions are waiting.
 Status GarbageCollector::ResolveBatch(const std::vector<txn::OldLock>& locks) {
   Status first_error;
+  const Deadline patience = Soon();
   // By keyspace, start, whether prewritten, and primary.
   std::map<std::tuple<uint32_t, Timestamp, bool, Bytes>, std::vector<kvrpcpb::LockInfo>> groups;
   for (const txn::OldLock& old : locks) {
@@ -192,9 +193,11 @@ Status GarbageCollector::ResolveBatch(const std::vector<txn::OldLock>& locks) {
     const bool unreachable = parts_.runtime.probes.Buggify("server.garbage.primary_unreachable", 0.1);
     const Deadline deadline = unreachable ? Deadline::At(parts_.runtime.clock.Now()) : Soon();
     const Status resolved = LockResolver(regions_, parts_.pd, behind_, keyspace).ForceResolve(group, deadline);
-    if (resolved.code() == StatusCode::kTimeout) return UnresolvedLock(group.front(), keyspace, resolved);
+    if (resolved.code() == StatusCode::kTimeout && patience.PassedAt(parts_.runtime.clock.Now())) {
+      return UnresolvedLock(StatusCode::kTimeout, group.front(), keyspace, resolved);
+    }
     if (!resolved.ok()) {
-      if (first_error.ok()) first_error = UnresolvedLock(group.front(), keyspace, resolved);
+      if (first_error.ok()) first_error = UnresolvedLock(StatusCode::kBusy, group.front(), keyspace, resolved);
       continue;
     }
     ORRERY_PROBE(parts_.runtime.probes, "server.garbage.lock_resolved");
