@@ -23,6 +23,8 @@ Result<HostPort> ParseAddress(std::string_view address) {
   const auto invalid = [&](const char* why) {
     return Status(StatusCode::kInvalidArgument, "address \"" + std::string(address) + "\": " + why);
   };
+  if (address.find("://") != std::string_view::npos) return invalid("expected host:port, without a scheme");
+  if (address.find(' ') != std::string_view::npos) return invalid("expected host:port, without spaces");
   const size_t colon = address.rfind(':');
   if (colon == std::string_view::npos) return invalid("expected host:port");
   std::string_view host = address.substr(0, colon);

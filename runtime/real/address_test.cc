@@ -16,7 +16,8 @@ TEST_CASE("Address: host and port come apart, brackets belong to IPv6") {
 }
 
 TEST_CASE("Address: what cannot be an address is refused by name") {
-  for (const char* wrong : {"", "host", ":80", "host:", "host:x", "host:65536", "host:-1", "::1:80", "[::1]"}) {
+  for (const char* wrong : {"http://db1:4000", " db1:4000", "", "host", ":80", "host:", "host:x", "host:65536",
+                            "host:-1", "::1:80", "[::1]"}) {
     const Status refused = ParseAddress(wrong).status();
     CHECK(refused.code() == StatusCode::kInvalidArgument);
     CHECK(refused.message().find(std::string("\"") + wrong + "\"") != std::string::npos);
