@@ -3,7 +3,7 @@
 #include <filesystem>
 #include <map>
 
-#include "storage/offline/manifest.h"
+#include "storage/manifest.h"
 #include "storage/offline/read_only_env.h"
 
 namespace orrery::inspect {
@@ -17,7 +17,7 @@ std::optional<FileKind> KindOfFile(std::string_view name) {
 }
 
 std::string InEngine(const std::string& name) {
-  return std::string(offline::kEngineFolder) + "/" + name;
+  return std::string(kEngineFolder) + "/" + name;
 }
 
 Status Glance(const std::string& directory, EngineFile& file) {
@@ -34,7 +34,7 @@ Status Glance(const std::string& directory, EngineFile& file) {
 }  // namespace
 
 Result<std::vector<EngineFile>> ListFilesOnDisk(StoppedDirectory& directory) {
-  const Result<std::vector<std::string>> names = directory.disk().List(offline::kEngineFolder);
+  const Result<std::vector<std::string>> names = directory.disk().List(kEngineFolder);
   if (names.code() == StatusCode::kNotFound) return Status(StatusCode::kCorruption, InEngine("") + " is missing");
   ORRERY_RETURN_IF_ERROR(names.status());
   std::vector<EngineFile> files;
@@ -51,7 +51,7 @@ Result<std::vector<EngineFile>> ListFilesOnDisk(StoppedDirectory& directory) {
 
 Result<std::vector<EngineFile>> ListEngineFiles(StoppedDirectory& directory) {
   ORRERY_ASSIGN_OR_RETURN(const std::vector<EngineFile> on_disk, ListFilesOnDisk(directory));
-  ORRERY_RETURN_IF_ERROR(offline::CheckManifest(directory.disk()).status());
+  ORRERY_RETURN_IF_ERROR(CheckManifest(directory.disk()).status());
   ORRERY_ASSIGN_OR_RETURN(const std::vector<offline::LiveFile> live_files, offline::ListLiveFiles(directory.path()));
   std::map<std::string, EngineFile> others;
   for (const EngineFile& file : on_disk) others[file.name] = file;

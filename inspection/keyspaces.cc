@@ -3,13 +3,14 @@
 #include <charconv>
 
 #include "inspection/pairs.h"
+#include "pd/keyspaces.h"
 
 namespace orrery::inspect {
 
 Result<std::map<uint32_t, KeyspaceUse>> ListKeyspaces(EngineReader& engine) {
   std::map<uint32_t, KeyspaceUse> keyspaces = {{0, {.name = kDefaultKeyspaceName}}};
   ORRERY_ASSIGN_OR_RETURN(const PdState pd, ReadPdState(engine));
-  for (const auto& [name, number] : pd.keyspaces()) keyspaces[number].name = name;
+  for (const auto& [name, number] : LiveKeyspaces(pd)) keyspaces[number].name = name;
   for (const ColumnFamily family : kReplicatedFamilies) {
     const auto row = engine.NewIterator({family, {}, {}});
     for (row->SeekToFirst(); row->Valid();) {
@@ -33,7 +34,8 @@ Result<Keyspace> FindKeyspace(EngineReader& engine, const std::string& word) {
                   "keyspace \"" + word + "\" is no number from 0 to " + std::to_string(kKeyspaceMax));
   }
   ORRERY_ASSIGN_OR_RETURN(const PdState pd, ReadPdState(engine));
-  if (const auto found = pd.keyspaces().find(word); found != pd.keyspaces().end()) return Keyspace{found->second};
+  const std::map<std::string, uint32_t> named = LiveKeyspaces(pd);
+  if (const auto found = named.find(word); found != named.end()) return Keyspace{found->second};
   return Status(StatusCode::kNotFound, "this store knows no keyspace \"" + Printable(word) +
                                            "\". Only stores with the placement driver know names; numbers work on all");
 }

@@ -4,7 +4,7 @@
 #include <filesystem>
 
 #include "embedded/folder.h"
-#include "storage/offline/manifest.h"
+#include "storage/manifest.h"
 #include "storage/offline/read_only_env.h"
 
 namespace orrery::inspect {
@@ -31,7 +31,7 @@ Status StoppedDirectory::Load() {
   ORRERY_ASSIGN_OR_RETURN(const bool has_engine, disk_.Exists("engine/CURRENT"));
   const Status format = offline::CheckDataFormatReadOnly(path());
   // A manifest that is cut short can look like that of an earlier format. Whoever reads on is told of the damage.
-  if (!format.ok() && (!has_engine || offline::CheckManifest(disk_).ok())) return format;
+  if (!format.ok() && (!has_engine || CheckManifest(disk_).ok())) return format;
   if (was_created || has_engine) return Status::Ok();
   return Status(StatusCode::kInvalidArgument, "the directory holds no data: its first start did not finish");
 }

@@ -2,8 +2,8 @@
 
 #include "inspection/engine_files.h"
 #include "inspection/verify.h"
-#include "storage/offline/blob_check.h"
-#include "storage/offline/manifest.h"
+#include "storage/blob_check.h"
+#include "storage/manifest.h"
 #include "storage/wal_check.h"
 
 namespace orrery::inspect {
@@ -16,7 +16,7 @@ Status VerifyTable(StoppedDirectory& directory, const EngineFile& file) {
 
 Status VerifyBlobs(StoppedDirectory& directory, const EngineFile& file) {
   ORRERY_ASSIGN_OR_RETURN(const std::unique_ptr<File> opened, directory.disk().Open(file.name, OpenMode::kRead));
-  return offline::CheckBlobFile(*opened, file.live ? std::optional(file.live->family) : std::nullopt);
+  return CheckBlobFile(*opened, file.live ? std::optional(file.live->family) : std::nullopt);
 }
 
 /// Requires: the logs as a whole have passed, so that any damage lies behind the last sync that they vouch for.
@@ -34,7 +34,7 @@ Status NoteTornWal(StoppedDirectory& directory, const EngineFile& file, Verdict&
 }
 
 bool VerifyManifest(StoppedDirectory& directory, Verdict& verdict) {
-  const auto manifest = offline::CheckManifest(directory.disk());
+  const auto manifest = CheckManifest(directory.disk());
   if (!verdict.Expect(manifest.status())) return false;
   verdict.file_bytes += manifest->bytes;
   if (!manifest->torn_at) return true;

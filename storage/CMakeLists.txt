@@ -7,6 +7,7 @@ orrery_library(orrery_storage
     data_format.cc rocks_maintenance.cc store_directory.cc
     compaction_guard.cc engine.cc gap_iterator.cc known_gaps.cc newest_versions.cc read_caches.cc
     entry_tree.cc read_cache_audit.cc tree_memtable.cc
+    blob_check.cc damage_record.cc manifest.cc rocks_scrub.cc synced_sizes.cc
   LIBRARIES orrery_runtime orrery_fiber ${ORRERY_ROCKSDB_LIBRARY}
   PACKAGED)
 

@@ -74,7 +74,18 @@ void CompactionGuard::OnBlobFileCreationStarted(const rocksdb::BlobFileCreationB
 }
 
 void CompactionGuard::OnBackgroundError(rocksdb::BackgroundErrorReason reason, rocksdb::Status* error) {
-  if (reason == rocksdb::BackgroundErrorReason::kCompaction && IsStop(*error)) *error = rocksdb::Status::OK();
+  if (reason != rocksdb::BackgroundErrorReason::kCompaction || !IsStop(*error)) return;
+  if (error->IsCorruption()) {
+    const std::lock_guard<std::mutex> lock(mutex_);
+    if (damage_.ok()) damage_ = *error;
+    ++stops_;
+  }
+  *error = rocksdb::Status::OK();
+}
+
+rocksdb::Status CompactionGuard::damage() const {
+  const std::lock_guard<std::mutex> lock(mutex_);
+  return damage_;
 }
 
 void CompactionGuard::Announce(const std::string& path, int job_id) {

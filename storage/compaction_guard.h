@@ -23,13 +23,20 @@ class CompactionGuard final : public rocksdb::EventListener {
   /// Compactions leave `spare_bytes` free on `disk`, which outlives the DB.
   CompactionGuard(Disk& disk, uint64_t spare_bytes) : disk_(disk), spare_bytes_(spare_bytes) {}
 
+  /// From now on a compaction that meets damaged input only stops too, and the DB still takes writes.
+  void OutlastDamage() { outlasts_damage_ = true; }
+  /// The first such damage; Ok if there was none.
+  rocksdb::Status damage() const;
+
   /// `base`, with the guard on the files of compactions. Delete it after the DB; `base` and the guard outlive it.
   std::unique_ptr<rocksdb::Env> Wrap(rocksdb::Env* base);
 
   /// How many compactions were stopped.
   uint64_t stops() const { return stops_; }
   /// Whether that is why a compaction has failed.
-  static bool IsStop(const rocksdb::Status& status) { return status.subcode() == rocksdb::Status::kSpaceLimit; }
+  bool IsStop(const rocksdb::Status& status) const {
+    return status.subcode() == rocksdb::Status::kSpaceLimit || (outlasts_damage_ && status.IsCorruption());
+  }
 
   void OnTableFileCreationStarted(const rocksdb::TableFileCreationBriefInfo& info) override;
   void OnBlobFileCreationStarted(const rocksdb::BlobFileCreationBriefInfo& info) override;
@@ -51,7 +58,9 @@ class CompactionGuard final : public rocksdb::EventListener {
   Disk& disk_;
   const uint64_t spare_bytes_;
   std::atomic<uint64_t> stops_ = 0;
-  std::mutex mutex_;
+  std::atomic<bool> outlasts_damage_ = false;
+  mutable std::mutex mutex_;
+  rocksdb::Status damage_;
   std::map<int, std::shared_ptr<Job>> jobs_;  ///< The latest ones.
   std::map<std::string, std::shared_ptr<Job>> announced_;
 };

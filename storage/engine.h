@@ -182,6 +182,9 @@ class Engine : public EngineReader {
   /// Rewrites all files without what was deleted or overwritten, a few files at a time. Before each step it asks
   /// `has_room` for the bytes that it may write, and ends with kCancelled if not. One call at a time. Suspends.
   virtual Status Compact(FunctionRef<bool(uint64_t)> /*has_room*/) { return Status::Ok(); }
+  /// Flushes, and compares the checksums of all files. `after_file` gets the size of each, and may suspend. kCorruption
+  /// names the first file that is damaged or stays unreadable. Errors of Flush. Suspends.
+  virtual Status Scrub(FunctionRef<void(uint64_t)> /*after_file*/) { return Status::Ok(); }
 };
 
 }  // namespace orrery

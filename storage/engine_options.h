@@ -9,12 +9,15 @@
 
 namespace orrery {
 
+/// Below a data directory.
+inline constexpr char kEngineFolder[] = "engine";
+
 /// How large the engine's parts are. The defaults are for production; the simulation draws small ones, so that
 /// flushes, compactions and stalls happen within seconds. What is not here is the same in both worlds
 /// and stands in rocks_options.cc with its reason.
 struct EngineOptions {
   /// Folder on the node's Disk.
-  std::string folder = "engine";
+  std::string folder = kEngineFolder;
   /// Memory of one family before it is written out. [16 KiB, 4 GiB]. The log files that then go are about as large, and
   /// a file system that discards what is freed stands still meanwhile: hence not more.
   uint64_t write_buffer_bytes = uint64_t{32} << 20;

@@ -2,6 +2,8 @@
 
 #include <rocksdb/write_batch.h>
 
+#include <charconv>
+
 #include "runtime/base/probe.h"
 #include "runtime/fiber/domain.h"
 #include "runtime/process.h"
@@ -37,6 +39,7 @@ RocksCore::~RocksCore() {
   maintenance.Reset();
   watch.Reset();
   compaction_pause.Reset();
+  synced_writer.Reset();
   ORRERY_ASSERT(open_snapshots == 0);
   ORRERY_ASSERT(open_iterators == 0);
   ORRERY_ASSERT(imports.empty());
@@ -55,10 +58,15 @@ RocksCore::~RocksCore() {
   });
 }
 
+Status RocksCore::NoteIfDamaged(Status status) const {
+  if (status.code() == StatusCode::kCorruption && on_damage) on_damage(status);
+  return status;
+}
+
 Status RocksCore::ReadStatus(const rocksdb::Status& status) {
   if (status.ok()) return Status::Ok();
   ORRERY_ASSERT_THAT(!status.IsInvalidArgument(), status.ToString());
-  const Status mapped = FromRocks(status);
+  const Status mapped = NoteIfDamaged(FromRocks(status));
   if (mapped.code() == StatusCode::kCorruption) {
     ORRERY_PROBE(runtime.probes, "storage.engine.read_corruption");
     return mapped;
@@ -71,7 +79,7 @@ Status RocksCore::ReadStatus(const rocksdb::Status& status) {
 Status RocksCore::WriteStatus(const Status& status, const char* what) {
   if (status.ok()) return status;
   ORRERY_PROBE(runtime.probes, "storage.engine.write_error");
-  const Status told = status.Wrap(what);
+  const Status told = NoteIfDamaged(status.Wrap(what));
   runtime.process.Exit(told);
   return told;
 }
@@ -191,12 +199,29 @@ Status RocksCore::Sync(Lane lane) {
   Result<WalMarker::Position> position = WalMarker::Position();
   Inline([&] { position = marker.Here(*db); });
   ORRERY_RETURN_IF_ERROR(WriteStatus(position.status(), "sync"));
-  rocksdb::Status synced;
-  InJob(lane, [&] { synced = sync_barrier->SyncWal(*db); });
-  if (synced.ok()) marker.Synced(position.value());
-  Status status = FromRocks(synced);
+  rocksdb::Status outcome;
+  InJob(lane, [&] { outcome = sync_barrier->SyncWal(*db); });
+  if (outcome.ok()) {
+    marker.Synced(*position);
+    synced.log = {position->log, position->bytes};
+  }
+  Status status = FromRocks(outcome);
   if (status.code() == StatusCode::kBusy) status = Status(StatusCode::kIoError, std::string(status.message()));
   return WriteStatus(status, "sync");
+}
+
+Status RocksCore::NoteManifestSize() {
+  constexpr std::string_view kStem = "/MANIFEST-";
+  std::vector<std::string> names;
+  SyncedSizes::File manifest;
+  rocksdb::Status listed;
+  InJob(Lane::kBackground, [&] { listed = db->GetLiveFiles(names, &manifest.bytes, /*flush_memtable=*/false); });
+  for (const std::string& name : names) {
+    if (name.starts_with(kStem))
+      std::from_chars(name.data() + kStem.size(), name.data() + name.size(), manifest.number);
+  }
+  if (listed.ok()) synced.manifest = manifest;
+  return FromRocks(listed);
 }
 
 Status RocksCore::ApplyDurably(const WriteBatch& batch) {
@@ -248,10 +273,20 @@ void RocksCore::StartWatch() {
   StartMaintenance();
   watch = runtime.domain.Spawn("engine: watch", [this] {
     uint64_t stops = 0;
+    SyncedSizes written;
     while (CheckJobs("watch").ok()) {
       const uint64_t stops_before = std::exchange(stops, compaction_guard->stops());
       if (stops > stops_before && !compaction_pause.running()) {
         compaction_pause = runtime.domain.Spawn("engine: compaction pause", [this] { PauseCompactions(); });
+      }
+      if (written != synced && !synced_writer.running()) {
+        written = synced;
+        synced_writer = runtime.domain.Spawn("engine: synced sizes", [this, written] {
+          Status status;
+          runtime.offload.Run(Lane::kBackground,
+                              [&] { status = WriteSyncedSizes(runtime.disk, options.folder, written); });
+          if (status.code() != StatusCode::kNoSpace) WriteStatus(status, "synced sizes").IgnoreError();
+        });
       }
       if (blob_files->written() > 0) ORRERY_PROBE(runtime.probes, "storage.blob_file.written");
       if (blob_files->collected() > 0) ORRERY_PROBE(runtime.probes, "storage.blob_file.collected");

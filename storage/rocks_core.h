@@ -6,6 +6,7 @@
 #include <rocksdb/cache.h>
 #include <array>
 #include <atomic>
+#include <functional>
 #include <memory>
 #include <set>
 #include <string>
@@ -21,6 +22,7 @@
 #include "storage/engine_options.h"
 #include "storage/job_errors.h"
 #include "storage/read_caches.h"
+#include "storage/synced_sizes.h"
 #include "storage/wal_check.h"
 #include "storage/wal_sync_barrier.h"
 
@@ -54,6 +56,11 @@ struct RocksCore {
     ORRERY_ASSERT(number < handles.size());
     return handles[number];
   }
+  /// Updates `synced`. Needed after an ingestion only: the loss of any other record shows in the set of files.
+  /// Suspends.
+  Status NoteManifestSize();
+  /// Tells `on_damage` of a kCorruption. Returns `status`.
+  Status NoteIfDamaged(Status status) const;
   /// A read's status as the contract says: Corruption goes back, any other error stops the store first.
   Status ReadStatus(const rocksdb::Status& status);
   /// Any error stops the store.
@@ -96,6 +103,7 @@ struct RocksCore {
 
   Runtime& runtime;
   const EngineOptions options;
+  std::function<void(const Status&)> on_damage;  ///< May be empty.
   /// Flushing all that the log holds needs about its size.
   const std::shared_ptr<CompactionGuard> compaction_guard =
       std::make_shared<CompactionGuard>(runtime.disk, options.wal_bytes_max);
@@ -123,6 +131,8 @@ struct RocksCore {
   Bytes unsaved_summary;                  ///< The next value of kSummaryKey; empty: none.
   ReadCaches caches{options.block_cache_bytes};
   uint64_t read_steps = 0;  ///< Lookups, and entries that iterators have passed, of reads on behalf of the loop.
+  SyncedSizes synced;       ///< The watch writes them.
+  Task synced_writer;
   Task watch;
   Task compaction_pause;
   Task maintenance;

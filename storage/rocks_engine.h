@@ -1,5 +1,6 @@
 #pragma once
 
+#include <functional>
 #include <memory>
 
 #include "storage/engine.h"
@@ -16,6 +17,12 @@ struct Runtime;
 /// kInvalidArgument: options. kCorruption: rotten bytes that were acknowledged, or a folder whose families are not
 /// ours; the store must be rebuilt from its peers. kVersionMismatch: written by a newer format. Other errors: the
 /// disk. None of them calls Process::Exit: the opener decides.
-Result<std::unique_ptr<Engine>> OpenRocksEngine(Runtime& runtime, const EngineOptions& options);
+///
+/// `on_damage` is told of every kCorruption that a read, a background job or a scrub meets, before the caller is and
+/// before the store stops. It may be empty, and must not suspend. With `outlasts_damage`, a compaction that meets
+/// damage pauses compactions and does not stop the store.
+Result<std::unique_ptr<Engine>> OpenRocksEngine(Runtime& runtime, const EngineOptions& options,
+                                                std::function<void(const Status&)> on_damage = nullptr,
+                                                bool outlasts_damage = false);
 
 }  // namespace orrery

@@ -64,6 +64,7 @@ class RocksEngine final : public Engine {
   }
   uint64_t Reclaims() override { return core_->reclaims; }
   Status Compact(FunctionRef<bool(uint64_t)> has_room) override;
+  Status Scrub(FunctionRef<void(uint64_t)> after_file) override;
 
  private:
   std::unique_ptr<RocksCore> core_;

@@ -119,7 +119,10 @@ Status Ingest(RocksCore& core, const PendingImport& pending) {
       status = MakeLinks(core, pending);
       if (status.ok()) status = IngestLinks(core, pending);
     });
-    if (status.ok()) return CheckRowsAreThere(core, pending);
+    if (status.ok()) {
+      ORRERY_RETURN_IF_ERROR(core.NoteManifestSize());
+      return CheckRowsAreThere(core, pending);
+    }
     // "External file requires flush": the memory of a family holds keys of the range.
     if (!status.IsInvalidArgument()) return FromRocks(status);
     ORRERY_PROBE(core.runtime.probes, "storage.import.flush_first");

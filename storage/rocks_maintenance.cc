@@ -131,8 +131,8 @@ std::map<std::string, TableMove> TablesOfDeletions(RocksCore& core, ColumnFamily
   return chosen;
 }
 
-bool EndsTheStore(const rocksdb::Status& status) {
-  return (status.IsIOError() && !CompactionGuard::IsStop(status)) || status.IsCorruption();
+bool EndsTheStore(const RocksCore& core, const rocksdb::Status& status) {
+  return (status.IsIOError() || status.IsCorruption()) && !core.compaction_guard->IsStop(status);
 }
 
 /// After a failed write of the manifest nobody knows which files are live, so RocksDB stops deleting any. It forgets to
@@ -140,7 +140,7 @@ bool EndsTheStore(const rocksdb::Status& status) {
 rocksdb::Status KeepingFilesOnError(RocksCore& core, FunctionRef<rocksdb::Status()> change) {
   rocksdb::Status status = core.db->DisableFileDeletions();
   if (status.ok()) status = change();
-  if (!EndsTheStore(status)) UndoDisableFileDeletions(*core.db).PermitUncheckedError();
+  if (!EndsTheStore(core, status)) UndoDisableFileDeletions(*core.db).PermitUncheckedError();
   return status;
 }
 
@@ -164,7 +164,7 @@ void CompactDeletions(RocksCore& core) {
         core.compacts_deletions |= table.second.to_level > table.second.from_level;
       }
       // Otherwise it lacked room, or another compaction has taken the table.
-      if (EndsTheStore(status)) return core.WriteStatus(FromRocks(status), "compaction").IgnoreError();
+      if (EndsTheStore(core, status)) return core.WriteStatus(FromRocks(status), "compaction").IgnoreError();
     }
   }
 }
@@ -253,11 +253,16 @@ Status AllowCompactions(RocksCore& core, bool allowed) {
 }  // namespace
 
 void RocksCore::PauseCompactions() {
-  ORRERY_PROBE(runtime.probes, "storage.compaction.lacked_room");
+  const bool lacks_room = NoteIfDamaged(FromRocks(compaction_guard->damage())).ok();
   if (!AllowCompactions(*this, false).ok()) return;
   const uint64_t free_bytes = runtime.disk.FreeBytes().value_or(0);
-  ORRERY_LOG(runtime.log, LogLevel::kWarn, "storage",
-             "a compaction needs more than the {} MiB that are free, and waits", free_bytes >> 20);
+  if (lacks_room) {
+    ORRERY_PROBE(runtime.probes, "storage.compaction.lacked_room");
+    ORRERY_LOG(runtime.log, LogLevel::kWarn, "storage",
+               "a compaction needs more than the {} MiB that are free, and waits", free_bytes >> 20);
+  } else {
+    ORRERY_PROBE(runtime.probes, "storage.compaction.met_damage");
+  }
   for (int waited = 0; waited < kCompactionPauseSeconds; ++waited) {
     runtime.scheduler.SleepFor(seconds(1));
     if (runtime.disk.FreeBytes().value_or(UINT64_MAX) / 2 > free_bytes) break;
@@ -333,7 +338,10 @@ Status RocksEngine::Compact(FunctionRef<bool(uint64_t)> has_room) {
       if (!has_room(bytes)) return Status(StatusCode::kCancelled, "the compaction was stopped");
       rocksdb::Status status;
       core_->InJob(Lane::kCompaction, [&] { status = CompactBetween(*core_, family, first, last); });
-      if (CompactionGuard::IsStop(status)) return Status(StatusCode::kCancelled, "the compaction lacked room");
+      if (core_->compaction_guard->IsStop(status)) {
+        return status.IsCorruption() ? core_->NoteIfDamaged(FromRocks(status))
+                                     : Status(StatusCode::kCancelled, "the compaction lacked room");
+      }
       if (status.IsTryAgain()) {  // Writes are stalled.
         core_->runtime.scheduler.SleepFor(milliseconds(100));
         continue;

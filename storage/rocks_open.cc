@@ -42,7 +42,7 @@ Status Prepare(RocksCore& core, bool* created, WalCheckReport* report) {
   ORRERY_ASSIGN_OR_RETURN(*created, disk.Exists(CreatedMark(core.options)));
   ORRERY_RETURN_IF_ERROR(MakeFolder(disk, core.options.folder));
   ORRERY_RETURN_IF_ERROR(CheckWalFolder(disk, core.options.folder, report));
-  if (!*created || report->files > 0) return Status::Ok();
+  if (!*created || report->files > 0) return CheckSyncedSizes(disk, core.options.folder);
   // An engine that was ever complete has a log at any time: what stood in this one nobody vouches for.
   return Status(StatusCode::kCorruption, core.options.folder + "/*.log: the write-ahead log is missing");
 }
@@ -167,9 +167,12 @@ Status BeginBoot(RocksCore& core) {
 
 }  // namespace
 
-Result<std::unique_ptr<Engine>> OpenRocksEngine(Runtime& runtime, const EngineOptions& options) {
+Result<std::unique_ptr<Engine>> OpenRocksEngine(Runtime& runtime, const EngineOptions& options,
+                                                std::function<void(const Status&)> on_damage, bool outlasts_damage) {
   ORRERY_RETURN_IF_ERROR(options.Validate());
   auto core = std::make_unique<RocksCore>(runtime, options);
+  core->on_damage = std::move(on_damage);
+  if (outlasts_damage) core->compaction_guard->OutlastDamage();
   bool created = false;
   WalCheckReport report;
   Status status;

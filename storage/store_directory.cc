@@ -3,12 +3,21 @@
 #include "runtime/base/probe.h"
 #include "runtime/base/random.h"
 #include "runtime/disk.h"
+#include "runtime/log.h"
 #include "runtime/offload.h"
 #include "runtime/runtime.h"
+#include "storage/damage_record.h"
 #include "storage/rocks_engine.h"
 
 namespace orrery {
 namespace {
+
+Incarnation DrawIncarnation(Runtime& runtime) {
+  Random random = runtime.random.Split("incarnation");
+  Incarnation incarnation;
+  while (!incarnation.valid()) incarnation = Incarnation(random.NextU64());
+  return incarnation;
+}
 
 /// Whose directory this is, made if that is wanted and nothing is there. Blocking.
 Result<StoreIdent> OpenIdent(Runtime& runtime, const StoreDirectoryOptions& options) {
@@ -32,9 +41,7 @@ Result<StoreIdent> OpenIdent(Runtime& runtime, const StoreDirectoryOptions& opti
                       ToString(options.store) +
                       " is new or its disk is lost, start it as new and add it to the cluster");
   }
-  Random random = runtime.random.Split("incarnation");
-  do wanted.incarnation = Incarnation(random.NextU64());
-  while (!wanted.incarnation.valid());
+  wanted.incarnation = DrawIncarnation(runtime);
   ORRERY_RETURN_IF_ERROR(WriteStoreIdent(runtime.disk, wanted));
   ORRERY_PROBE(runtime.probes, "server.node.new_incarnation");
   return wanted;
@@ -45,16 +52,66 @@ Result<StoreIdent> OpenIdent(Runtime& runtime, const StoreDirectoryOptions& opti
 Status StoreDirectory::Open(const StoreDirectoryOptions& options) {
   ORRERY_ASSERT(engine_ == nullptr);
   format_max_ = options.format_max;
-  std::optional<Result<StoreIdent>> ident;
-  runtime_.offload.Run(Lane::kBackground, [&] { ident.emplace(OpenIdent(runtime_, options)); });
-  ORRERY_ASSIGN_OR_RETURN(ident_, *std::move(ident));
-  ORRERY_ASSIGN_OR_RETURN(engine_, OpenRocksEngine(runtime_, options.engine));
+  Status status;
+  runtime_.offload.Run(Lane::kBackground, [&] { status = Identify(options); });
+  ORRERY_RETURN_IF_ERROR(status);
+  if (damage_ && options.may_quarantine && options.may_quarantine()) {
+    runtime_.offload.Run(Lane::kBackground, [&] {
+      status = BeginQuarantine(runtime_.disk, ident_);
+      if (status.ok()) status = Identify(options);
+    });
+    ORRERY_RETURN_IF_ERROR(status.Wrap("putting damaged data in quarantine"));
+    ORRERY_PROBE(runtime_.probes, "storage.damage.quarantined");
+    ORRERY_LOG(runtime_.log, LogLevel::kWarn, "storage",
+               "the damaged data is in quarantine: this store starts empty, and is rebuilt from the others");
+  }
+  status = OpenData(options);
+  if (status.code() == StatusCode::kCorruption) NoteDamage(status);
+  return status;
+}
+
+/// Blocking.
+Status StoreDirectory::Identify(const StoreDirectoryOptions& options) {
+  ORRERY_ASSIGN_OR_RETURN(ident_, OpenIdent(runtime_, options));
+  ORRERY_RETURN_IF_ERROR(FinishQuarantine(runtime_.disk, options.engine, ident_, DrawIncarnation(runtime_)));
+  ORRERY_ASSIGN_OR_RETURN(damage_, ReadDamage(runtime_.disk));
+  return Status::Ok();
+}
+
+Status StoreDirectory::OpenData(const StoreDirectoryOptions& options) {
+  ORRERY_ASSIGN_OR_RETURN(engine_,
+                          OpenRocksEngine(runtime_, options.engine, std::bind_front(&StoreDirectory::NoteDamage, this),
+                                          options.may_quarantine != nullptr));
   committer_.emplace(runtime_, *engine_, options.committer, options.commit_observer);
   ORRERY_ASSIGN_OR_RETURN(logs_, LogStore::Open(runtime_, *engine_, options.log));
   return Status::Ok();
 }
 
+void StoreDirectory::NoteDamage(const Status& damage) {
+  if (damage_) return;
+  damage_ = damage.message();
+  ORRERY_PROBE(runtime_.probes, "storage.damage.recorded");
+  const Status written = WriteDamage(runtime_.disk, damage.message());
+  ORRERY_LOG(runtime_.log, LogLevel::kError, "storage", "this store is damaged: {}{}", damage.message(),
+             written.ok() ? "" : "; that cannot be recorded: " + written.ToString());
+}
+
+Status StoreDirectory::RepairIdent() {
+  const MutexLock lock(ident_writes_);
+  Status status;
+  bool is_damaged = false;
+  runtime_.offload.Run(Lane::kBackground, [&] {
+    const Result<std::optional<StoreIdent>> found = ReadStoreIdent(runtime_.disk);
+    is_damaged = found.ok() ? !found->has_value() : found.code() == StatusCode::kCorruption;
+    status = is_damaged ? runtime_.disk.WriteFileDurably(kStoreIdentFile, EncodeStoreIdent(ident_)) : found.status();
+  });
+  if (is_damaged)
+    ORRERY_LOG(runtime_.log, LogLevel::kWarn, "storage", "{} was damaged: writing it anew", kStoreIdentFile);
+  return status;
+}
+
 Status StoreDirectory::RaiseFormat(uint32_t format) {
+  const MutexLock lock(ident_writes_);
   ORRERY_ASSERT(format > ident_.format);
   ORRERY_RETURN_IF_ERROR(CheckStoreFormat(format, format_max_));
   StoreIdent raised = ident_;

@@ -1,9 +1,11 @@
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
 
+#include "runtime/fiber/mutex.h"
 #include "storage/committer.h"
 #include "storage/engine.h"
 #include "storage/engine_options.h"
@@ -24,6 +26,10 @@ struct StoreDirectoryOptions {
   LogStoreOptions log;
   CommitObserver* commit_observer = nullptr;  ///< May be null. Outlives the directory.
   uint32_t format_max = kStoreFormatMax;      ///< A directory of a later format is refused.
+  /// Asked before data with recorded damage is opened. True: it is put in quarantine, and the store becomes a new
+  /// incarnation without data. May suspend. Empty if the store is never rebuilt; otherwise a damaged table
+  /// that a compaction meets does not stop it.
+  std::function<bool()> may_quarantine = nullptr;
 };
 
 /// The data of one store on the runtime's disk: its identity, its engine with the committer, and its Raft logs. Opening
@@ -35,13 +41,21 @@ class StoreDirectory {
 
   /// Checks the identity before it changes anything, then runs the engine's recovery. Call it once. Suspends.
   /// kNotFound: empty, without `create`. kWrongTarget: another cluster's or store's. kCorruption; kVersionMismatch;
-  /// kInvalidArgument: options. Other errors: the disk.
+  /// kInvalidArgument: options. Other errors: the disk. Damage to anything but the identity is recorded.
   Status Open(const StoreDirectoryOptions& options);
   /// Flushes the engine if Open got that far. Errors of the disk. Suspends.
   Status Flush();
   /// Durably sets StoreIdent::format. kVersionMismatch beyond `format_max`; errors of the disk. Suspends.
   /// Requires: Open succeeded, `format` is above the present one, and no other call is under way.
   Status RaiseFormat(uint32_t format);
+
+  /// Records the first damage durably, if the disk allows. The engine reports what it finds itself. Blocks the event
+  /// loop for that write, because the process may end next; does not suspend.
+  void NoteDamage(const Status& damage);
+  /// The message of the damage that this or an earlier process has found; nullopt if there is none.
+  const std::optional<std::string>& damage() const { return damage_; }
+  /// Writes the identity file anew unless it is intact. Errors of the disk. Suspends. Requires: Open succeeded.
+  Status RepairIdent();
 
   /// Require: Open succeeded.
   const StoreIdent& ident() const { return ident_; }
@@ -50,7 +64,12 @@ class StoreDirectory {
   LogStore& logs() { return *logs_; }
 
  private:
+  Status Identify(const StoreDirectoryOptions& options);
+  Status OpenData(const StoreDirectoryOptions& options);
+
   Runtime& runtime_;
+  std::optional<std::string> damage_;
+  Mutex ident_writes_;
   StoreIdent ident_;
   uint32_t format_max_ = kStoreFormatMax;
   std::unique_ptr<Engine> engine_;

@@ -6,7 +6,7 @@
 #include "cli/inspect/print_rows.h"
 #include "inspection/engine_files.h"
 #include "runtime/base/hex.h"
-#include "storage/offline/manifest.h"
+#include "storage/manifest.h"
 
 namespace orrery::inspect {
 namespace {
@@ -70,7 +70,7 @@ nlohmann::json FileJson(const EngineFile& file) {
   return json;
 }
 
-void PrintEdit(const offline::ManifestEdit& edit, bool json) {
+void PrintEdit(const ManifestEdit& edit, bool json) {
   constexpr std::array kTypes = {"add_table",    "remove_table", "add_blobs",
                                  "blob_garbage", "close_wal",    "remove_wals_before"};
   constexpr std::array kSuffixes = {"sst", "sst", "blob", "blob", "log", "log"};
@@ -85,7 +85,7 @@ void PrintEdit(const offline::ManifestEdit& edit, bool json) {
     object[name] = *number;
     text += fmt::format("{}{} {}", lead, name, *number);
   };
-  for (const offline::ManifestChange& change : edit.changes) {
+  for (const ManifestChange& change : edit.changes) {
     const auto kind = static_cast<size_t>(change.kind);
     const std::string file = fmt::format("{:06}.{}", change.file, kSuffixes.at(kind));
     text += fmt::format("; {} {}", kTypes.at(kind), file);
@@ -118,11 +118,11 @@ Status PrintFiles(StoppedDirectory& directory, const InspectArguments& arguments
 
 Status PrintManifest(StoppedDirectory& directory, const InspectArguments& arguments) {
   if (!arguments.json) cli::Print("{:<9} {:<8} {}\n", "offset", "family", "edit");
-  const auto print = [&](const offline::ManifestEdit& edit) {
+  const auto print = [&](const ManifestEdit& edit) {
     PrintEdit(edit, arguments.json);
     return cli::OutputStatus();
   };
-  ORRERY_ASSIGN_OR_RETURN(const offline::ManifestSummary manifest, offline::ReadManifest(directory.disk(), print));
+  ORRERY_ASSIGN_OR_RETURN(const ManifestSummary manifest, ReadManifest(directory.disk(), print));
   if (!arguments.json) cli::Print("{}: {} edits, {} bytes\n", manifest.name, manifest.edits, manifest.bytes);
   if (manifest.torn_at)
     PrintNote(fmt::format("the record at offset {} is incomplete and is ignored", *manifest.torn_at));

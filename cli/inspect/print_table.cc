@@ -89,7 +89,7 @@ Status PrintTable(const InspectArguments& arguments) {
   ORRERY_ASSIGN_OR_RETURN(const auto directory, StoppedDirectory::Open(arguments.directory));
   const std::filesystem::path name = arguments.file;
   const std::filesystem::path root = arguments.directory;
-  std::filesystem::path path = name.has_parent_path() ? root / name : root / offline::kEngineFolder / name;
+  std::filesystem::path path = name.has_parent_path() ? root / name : root / kEngineFolder / name;
   if (!std::filesystem::exists(path, error) && name.has_parent_path()) path = name;  // As a shell completes it.
   return PrintTableAt(path.string(), arguments).Wrap(arguments.file);
 }

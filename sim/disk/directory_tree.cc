@@ -205,6 +205,7 @@ DirectoryTree DirectoryTree::Clone() const {
     auto twin = std::make_shared<DiskNode>();
     copies.emplace(node.get(), twin);
     twin->is_directory = node->is_directory;
+    twin->has_rot = node->has_rot;
     twin->operations = node->operations;
     twin->image = node->image;
     for (const auto& [name, child] : node->live) twin->live[name] = copy(child);

@@ -1,5 +1,7 @@
 // The control surface of SimDisk: life and death, faults.
 
+#include <algorithm>
+
 #include "sim/disk/sim_disk.h"
 
 namespace orrery::sim {
@@ -214,14 +216,31 @@ std::optional<SimDisk::BytePlace> SimDisk::RotSector(PathClass path_class, RotWh
     default:
       for (char& byte : content) byte = static_cast<char>(draws.Below(256));
   }
+  const size_t same = std::ranges::mismatch(content, ByteView(image.live()).substr(begin)).in1 - content.begin();
   image.Rot(begin, content);
   damaged_ = true;
-  NoteRot(place->path);
+  NoteRot(place->path, same == content.size() ? UINT64_MAX : begin + same);
   Count(DiskFault::kRottenSector);
   return BytePlace{.path = place->path, .offset = begin};
 }
 
-void SimDisk::NoteRot(std::string_view path) const {
+bool SimDisk::HasRot(std::string_view folder) const {
+  const std::shared_ptr<DiskNode> node = tree_.Find(folder);
+  return node != nullptr && std::ranges::any_of(node->live, [](const auto& entry) { return entry.second->has_rot; });
+}
+
+std::optional<ByteView> SimDisk::Peek(std::string_view path) const {
+  const std::shared_ptr<DiskNode> node = tree_.Find(path);
+  return node == nullptr ? std::nullopt : std::optional<ByteView>(node->image.live());
+}
+
+void SimDisk::NoteRot(std::string_view path, uint64_t offset) const {
+  // No checksum covers the footer of a table, or the header of a blob file.
+  constexpr uint64_t kUncheckedBytes = 64;
+  DiskNode& file = *tree_.Find(path);
+  const uint64_t size = file.image.live().size();
+  file.has_rot |= ClassOf(path) == PathClass::kTable && offset >= kUncheckedBytes &&
+                  offset < size - std::min(size, kUncheckedBytes);
   if (path.ends_with(".blob")) ORRERY_PROBE_IF(options_.probes, "sim.disk.rotten_blob_file");
 }
 
@@ -230,7 +249,7 @@ void SimDisk::FlipBitAt(const Flip& flip) {
   ORRERY_ASSERT_THAT(node != nullptr, flip.path);
   node->image.FlipBit(flip.offset, flip.bit);
   damaged_ = true;
-  NoteRot(flip.path);
+  NoteRot(flip.path, flip.offset);
   Count(DiskFault::kBitFlip);
 }
 

@@ -180,7 +180,11 @@ class SimDisk final : public Disk {
   /// (Bairavasundaram et al., "An Analysis of Data Corruption in the Storage Stack", FAST 2008: whole blocks go bad.)
   std::optional<BytePlace> RotSector(PathClass path_class, RotWhere where, Random random);
 
-  // What happened.
+  // What happened. Nothing here counts as an operation.
+  /// Whether a table or blob file in `folder` has rot that a checksum covers.
+  bool HasRot(std::string_view folder) const;
+  /// The content of a file; nullopt if it is missing. Valid until the next operation.
+  std::optional<ByteView> Peek(std::string_view path) const;
   const DiskFaultCounts& fault_counts() const { return counts_; }
   /// The end of what this life has written into the engine's logs: how many it has made, the size of the newest.
   struct LogEnd {
@@ -230,7 +234,7 @@ class SimDisk final : public Disk {
   Status ChangeNames(DiskOpKind kind, std::string_view path, std::string_view other, FunctionRef<Status()> change);
   bool Fires(DiskFault fault, PathClass path_class, const Random& random);
   void Count(DiskFault fault);
-  void NoteRot(std::string_view path) const;
+  void NoteRot(std::string_view path, uint64_t offset) const;
   void AddLog(std::string_view path, const std::shared_ptr<DiskNode>& node);
   void Charge(Duration typical, uint64_t bytes, Random random);
   bool Overfull(uint64_t more_bytes) const;

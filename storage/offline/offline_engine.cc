@@ -4,11 +4,12 @@
 
 #include "runtime/disk.h"
 #include "storage/key_codec.h"
-#include "storage/offline/manifest.h"
+#include "storage/manifest.h"
 #include "storage/offline/read_only_db.h"
 #include "storage/offline/read_only_env.h"
 #include "storage/rocks_core.h"
 #include "storage/rocks_options.h"
+#include "storage/synced_sizes.h"
 #include "storage/wal_check.h"
 
 namespace orrery::offline {
@@ -48,7 +49,7 @@ class OfflineIterator final : public EngineIterator {
 Status CheckLogsBeforeOpen(Disk& disk) {
   WalCheckReport report;
   ORRERY_RETURN_IF_ERROR(CheckWalFolder(disk, kEngineFolder, &report));
-  if (report.files > 0) return Status::Ok();
+  if (report.files > 0) return CheckSyncedSizes(disk, kEngineFolder);
   return Status(StatusCode::kCorruption, std::string(kEngineFolder) + "/*.log: the write-ahead log is missing");
 }
 

@@ -4,6 +4,7 @@
 #include <string>
 
 #include "runtime/base/status.h"
+#include "storage/engine_options.h"
 
 namespace rocksdb {
 class Env;
@@ -13,9 +14,6 @@ class Status;
 /// storage/offline reads the files of an engine that no process has open. It works on the operating system's files,
 /// blocks, and never suspends: it is for tools, not for nodes or fibers. The caller keeps writers out of the directory.
 namespace orrery::offline {
-
-/// Below a data directory.
-inline constexpr char kEngineFolder[] = "engine";
 
 /// RocksDB's default environment, except that it refuses to create, change or remove anything, and to open a table that
 /// would abort RocksDB. Even a read-only open truncates a log and deletes files otherwise. It outlives whatever uses

@@ -13,8 +13,8 @@ class Disk;
 }
 
 /// The manifest is RocksDB's log of changes to its set of files. RocksDB publishes a reader only for their sum
-/// (live_files.h), and that one takes a manifest that was cut short for a whole one.
-namespace orrery::offline {
+/// (offline/live_files.h), and that one takes a manifest that was cut short for a whole one.
+namespace orrery {
 
 struct ManifestChange {
   enum class Kind : uint8_t { kAddTable, kRemoveTable, kAddBlobs, kBlobGarbage, kCloseLog, kRemoveLogsBefore };
@@ -51,4 +51,4 @@ Result<ManifestSummary> ReadManifest(Disk& disk, FunctionRef<Status(const Manife
 /// The same without a visitor.
 Result<ManifestSummary> CheckManifest(Disk& disk);
 
-}  // namespace orrery::offline
+}  // namespace orrery

@@ -1,13 +1,13 @@
-#include "storage/offline/manifest.h"
+#include "storage/manifest.h"
 
 #include <algorithm>
 #include <charconv>
 
 #include "runtime/disk.h"
+#include "storage/engine_options.h"
 #include "storage/log_fragment.h"
-#include "storage/offline/read_only_env.h"
 
-namespace orrery::offline {
+namespace orrery {
 namespace {
 
 using ChangeKind = ManifestChange::Kind;
@@ -206,4 +206,4 @@ Result<ManifestSummary> CheckManifest(Disk& disk) {
   return ReadManifest(disk, [](const ManifestEdit&) { return Status::Ok(); });
 }
 
-}  // namespace orrery::offline
+}  // namespace orrery

@@ -1,4 +1,4 @@
-#include "storage/offline/blob_check.h"
+#include "storage/blob_check.h"
 
 #include <rocksdb/compression_type.h>
 
@@ -13,7 +13,7 @@
 //   record := key_bytes:u64 value_bytes:u64 expiry:u64 checksum of these:u32 checksum of the rest:u32 key value
 //   footer := magic:u32 records:u64 expiry:u64 expiry:u64 checksum of these:u32
 
-namespace orrery::offline {
+namespace orrery {
 namespace {
 
 constexpr uint32_t kBlobMagic = 2395959;
@@ -91,4 +91,4 @@ Status CheckBlobFile(File& file, std::optional<ColumnFamily> family) {
                 "it holds " + std::to_string(records) + " records, and its footer counts " + std::to_string(counted));
 }
 
-}  // namespace orrery::offline
+}  // namespace orrery
