@@ -69,9 +69,10 @@ Bytes EncodeReceivers(uint64_t count) {
 }  // namespace
 
 RedisRelay::RedisRelay(Runtime& runtime, NodeId self, RpcClient& rpc, RpcServer& server, RedisChannels& channels,
-                       RedisRoster* roster)
+                       RedisRoster* roster, std::function<bool(NodeId)> is_slow)
     : runtime_(runtime),
       roster_(roster),
+      is_slow_(std::move(is_slow)),
       self_(self),
       rpc_(rpc),
       channels_(channels),
@@ -130,7 +131,8 @@ uint64_t RedisRelay::TellOthers(const RedisMessage& message) {
     const Endpoint store{.node = node};
     RpcCall call = rpc_.CallAsync(store, RedisMethod::kTell, request, deadline);
     // A silent store still gets the message, in case it is only slow.
-    if (roster_ == nullptr || !roster_->IsSilent(node)) calls.emplace_back(store, std::move(call));
+    const bool is_silent = roster_ != nullptr && roster_->IsSilent(node);
+    if (!is_silent && !(is_slow_ && is_slow_(node))) calls.emplace_back(store, std::move(call));
   }
   uint64_t heard = 0;
   for (auto& [store, call] : calls) {

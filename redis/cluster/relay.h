@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <map>
 
 #include "api/methods.h"
@@ -23,9 +24,10 @@ struct Runtime;
 class RedisRelay {
  public:
   /// From now on `channels` reach the clients of all stores. `self`: this one. `roster` gets the queries among the
-  /// requests and says which stores not to wait for; it may be null.
+  /// requests and says which stores are silent; it may be null. A publisher waits neither for those nor for those of
+  /// which `is_slow` holds, which may be empty and must not suspend.
   RedisRelay(Runtime& runtime, NodeId self, RpcClient& rpc, RpcServer& server, RedisChannels& channels,
-             RedisRoster* roster = nullptr);
+             RedisRoster* roster = nullptr, std::function<bool(NodeId)> is_slow = nullptr);
 
  private:
   struct Delivery {
@@ -43,6 +45,7 @@ class RedisRelay {
 
   Runtime& runtime_;
   RedisRoster* roster_;
+  std::function<bool(NodeId)> is_slow_;
   NodeId self_;
   RpcClient& rpc_;
   RedisChannels& channels_;

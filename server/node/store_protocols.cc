@@ -118,7 +118,14 @@ Status StoreProtocols::ServeRedisClients() {
   const NodeId self = NodeIdOf(config_.store);
   redis_roster_.emplace(runtime_, self, client, redis_->shared(), has_quorum, &services_.stalls(),
                         [&fitness = services_.fitness()] { return fitness.lasting_rank(); });
-  redis_relay_.emplace(runtime_, self, client, services_.server(), redis_->shared().channels, &*redis_roster_);
+  const auto is_slow = [this](NodeId store) {
+    const LinkTable& links = data_.links().table();
+    const clusterpb::LinkHeartbeat* heartbeat = links.HeartbeatOf(StoreId(store.value()));
+    // The verdict outlasts its cause.
+    return heartbeat != nullptr && heartbeat->fitness().slowness() == clusterpb::Fitness::NETWORK_OR_CPU &&
+           links.LatestRoundTrip(StoreId(store.value())) > config_.options.slow_store;
+  };
+  redis_relay_.emplace(runtime_, self, client, services_.server(), redis_->shared().channels, &*redis_roster_, is_slow);
   return redis_->Open();
 }
 

@@ -27,9 +27,10 @@ Fitness::Slowness SlowVerdict::Lag(const Fitness& own, const std::vector<const F
 void SlowVerdict::Look(Duration passed, const Fitness& own, const std::vector<const Fitness*>& others) {
   const Fitness::Slowness lag = Lag(own, others);
   if (lag == Fitness::NOT_SLOW) {
-    lagging_for_ = Duration::zero();
+    if (!others.empty()) lagging_for_ = Duration::zero();  // While its links stall it has no heartbeats.
     keeping_up_for_ += passed;
-    if (keeping_up_for_ >= recovery_) slowness_ = lag;
+    const bool gives_way = std::ranges::any_of(others, &Fitness::slow_next);
+    if (keeping_up_for_ >= (gives_way ? kRecoveryMin : recovery_)) slowness_ = lag;
     if (keeping_up_for_ >= recovery_ + kRecoveryMax) recovery_ = Duration::zero();
     return;
   }

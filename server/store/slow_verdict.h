@@ -13,7 +13,8 @@ class SlowVerdict {
  public:
   /// A store is slow once it has lagged for so long,
   static constexpr Duration kSlowAfter = seconds(8);
-  /// and until it has not for so long. Each relapse doubles this, up to kRecoveryMax.
+  /// and until it has not for so long. Each relapse doubles this, up to kRecoveryMax, unless another store waits
+  /// for its place in the minority.
   static constexpr Duration kRecoveryMin = seconds(30);
   static constexpr Duration kRecoveryMax = minutes(10);
 
@@ -24,6 +25,8 @@ class SlowVerdict {
   void Look(Duration passed, const clusterpb::Fitness& own, const std::vector<const clusterpb::Fitness*>& others);
   /// NOT_SLOW, or the cause.
   clusterpb::Fitness::Slowness slowness() const { return slowness_; }
+  /// As Fitness::slow_next.
+  bool is_next() const { return slowness_ == clusterpb::Fitness::NOT_SLOW && lagging_for_ >= kSlowAfter; }
 
  private:
   clusterpb::Fitness::Slowness Lag(const clusterpb::Fitness& own,

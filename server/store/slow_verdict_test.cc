@@ -57,5 +57,19 @@ TEST_CASE("SlowVerdict: a second store of three is never slow") {
   CHECK(LooksUntilChange(verdict, Measured(500, 1), Measured(1, 1), Measured(1, 1, Fitness::DISK)) == 0);
 }
 
+TEST_CASE("SlowVerdict: a store that has long recovered makes room for one that is slow now") {
+  const Fitness usual = Measured(1, 1);
+  SlowVerdict former(milliseconds(25));
+  for (const int looks : {8, 30, 8, 60, 8}) {
+    REQUIRE(LooksUntilChange(former, looks == 8 ? Measured(500, 1) : usual, usual, usual) == looks);
+  }
+  SlowVerdict next(milliseconds(25));
+  CHECK_FALSE(next.is_next());
+  LooksUntilChange(next, Measured(500, 1), usual, Measured(1, 1, Fitness::DISK));
+  Fitness waiting = Measured(500, 1);
+  waiting.set_slow_next(next.is_next());
+  CHECK(LooksUntilChange(former, usual, usual, waiting) == 30);
+}
+
 }  // namespace
 }  // namespace orrery

@@ -83,9 +83,11 @@ void LinkNetwork::Tick() {
   for (const auto& [node, address] : runtime_.addresses.all()) {
     if (!IsClientNode(node)) table_.Add(StoreId(node.value()));
   }
-  timer_.Arm(now + std::max<Duration>(kPeriod, kPeriodPerStore * static_cast<int64_t>(table_.size())));
-  for (const StoreId store : table_.Tick()) OnRouteChanged(store);
+  const Duration period = std::max<Duration>(kPeriod, kPeriodPerStore * static_cast<int64_t>(table_.size()));
+  timer_.Arm(now + period);
+  for (const StoreId store : table_.Tick(period)) OnRouteChanged(store);
   clusterpb::LinkHeartbeat heartbeat;
+  heartbeat.set_boot(runtime_.random.Split("links").key());
   table_.Describe(*heartbeat.mutable_links());
   describe_(heartbeat);
   Bytes frame;
@@ -107,8 +109,8 @@ void LinkNetwork::OnRouteChanged(StoreId store) {
     ORRERY_LOG(runtime_.log, LogLevel::kInfo, "net", "messages to store {} are no longer relayed", store.value());
   } else {
     ORRERY_PROBE(runtime_.probes, "server.relay.chosen");
-    ORRERY_LOG(runtime_.log, LogLevel::kWarn, "net", "the link to store {} is broken: relaying through store {}",
-               store.value(), hop.value());
+    ORRERY_LOG(runtime_.log, LogLevel::kWarn, "net",
+               "the link to store {} is broken or slow: relaying through store {}", store.value(), hop.value());
   }
   TellAll(Endpoint{NodeIdOf(store)}, &Receiver::OnDisconnect);
 }
@@ -140,7 +142,7 @@ void LinkNetwork::OnHeartbeat(StoreId from, ByteView frame, bool is_direct) {
 }
 
 void LinkNetwork::OnEcho(StoreId from, ByteView frame) {
-  constexpr auto kRoundTripMax = static_cast<uint64_t>(Duration(seconds(10)).count());
+  constexpr auto kRoundTripMax = static_cast<uint64_t>(Duration(minutes(10)).count());
   if (frame.size() != kEchoBytes) return;
   const auto now = static_cast<uint64_t>((runtime_.clock.Now() - Instant()).count());
   const uint64_t took = now - Decoder(frame.substr(1)).Fixed64();

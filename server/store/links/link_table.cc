@@ -10,6 +10,11 @@ namespace {
 constexpr uint32_t kFailingPeriods = 2;
 /// A new relay must have had a message from the other end after that fell silent here. Otherwise it may have died.
 constexpr uint32_t kFreshPeriods = 2;
+/// After an outage of a store, its links do not all measure as fast again in the same period.
+constexpr uint32_t kOutpacedPeriods = 4;
+constexpr uint32_t kHoldPeriodsMin = 8;
+/// A link that has been good for so long is also forgiven.
+constexpr uint32_t kHoldPeriodsMax = 240;
 constexpr uint32_t kGonePeriods = 120;
 constexpr uint64_t kGoneHeartbeatEvery = 20;
 constexpr uint64_t kRoundTripMaxUs = 3'600'000'000;
@@ -37,6 +42,8 @@ void LinkTable::OnDirectMessage(StoreId from) {
 void LinkTable::OnHeartbeat(StoreId from, clusterpb::LinkHeartbeat heartbeat) {
   if (from == self_) return;
   Link& link = links_[from];
+  // That it was down says nothing about the link.
+  if (std::exchange(link.boot, heartbeat.boot()) != heartbeat.boot()) link.round_trip = {};
   link.heartbeat = std::move(heartbeat);
   link.heartbeat_age = 0;
   link.active = 0;
@@ -44,7 +51,7 @@ void LinkTable::OnHeartbeat(StoreId from, clusterpb::LinkHeartbeat heartbeat) {
 
 void LinkTable::OnRoundTrip(StoreId store, Duration took) {
   const auto link = links_.find(store);
-  if (link != links_.end() && Works(store, link->second)) link->second.round_trip.Add(took);
+  if (link != links_.end()) link->second.round_trip.OnEcho(took);
 }
 
 const clusterpb::LinkHeartbeat* LinkTable::HeartbeatOf(StoreId store) const {
@@ -76,18 +83,39 @@ std::optional<Duration> LinkTable::Detour(StoreId relay, StoreId to, uint32_t si
   return first.round_trip.Get() + RoundTripOf(*second);
 }
 
-StoreId LinkTable::ChooseRelay(StoreId to, const Link& link) const {
-  if (link.failing < kFailingPeriods) return {};
-  if (link.relay.valid() && Detour(link.relay, to, kSilentPeriods)) return link.relay;
+std::optional<std::pair<Duration, StoreId>> LinkTable::BestDetour(StoreId to) const {
   std::optional<std::pair<Duration, StoreId>> best;
-  for (const auto& [relay, unused] : links_) {
+  for (const auto& [relay, first] : links_) {
     const std::optional<Duration> detour = Detour(relay, to, kFreshPeriods);
-    if (detour && (!best || *detour < best->first)) best.emplace(*detour, relay);
+    if (detour && !first.round_trip.stalled() && (!best || *detour < best->first)) best.emplace(*detour, relay);
   }
-  return best ? best->second : StoreId();
+  return best;
 }
 
-std::vector<StoreId> LinkTable::Tick() {
+void LinkTable::Judge(StoreId to, Link& link) const {
+  const Duration direct = link.round_trip.Get();
+  const auto detour = direct > LinkDelay::kStall ? BestDetour(to) : std::nullopt;
+  const bool is_outpaced = detour && direct > 2 * detour->first + LinkDelay::kStall;
+  link.outpaced = is_outpaced ? std::min(link.outpaced + 1, kOutpacedPeriods) : 0;
+  link.good = is_outpaced || link.failing > 0 ? 0 : std::min(link.good + 1, 2 * kHoldPeriodsMax);
+  if (link.good >= link.hold + kHoldPeriodsMax) link.next_hold = 0;
+}
+
+StoreId LinkTable::ChooseRelay(StoreId to, const Link& link) const {
+  const bool is_broken = link.failing >= kFailingPeriods;
+  if (link.relay.valid()) {
+    if (link.good > link.hold) return {};
+    // A relay that falters is kept only if the link itself is no better just now.
+    const bool has_choice = link.failing == 0 && !link.round_trip.stalled();
+    const bool falters = links_.at(link.relay).silent > kFreshPeriods || !Detour(link.relay, to, kFreshPeriods);
+    if (has_choice ? !falters : Detour(link.relay, to, kSilentPeriods).has_value()) return link.relay;
+    if (has_choice) return {};
+  }
+  if (!is_broken && (link.outpaced < kOutpacedPeriods || !link.round_trip.stalled())) return {};
+  return BestDetour(to).value_or(std::pair<Duration, StoreId>()).second;
+}
+
+std::vector<StoreId> LinkTable::Tick(Duration period) {
   ++ticks_;
   for (auto& [store, link] : links_) {
     if (link.silent == 0) link.active = std::min(link.active + 1, kGonePeriods);
@@ -97,11 +125,20 @@ std::vector<StoreId> LinkTable::Tick() {
     const uint32_t age_max = link.silent < kSilentPeriods ? 4 * kSilentPeriods : kSilentPeriods;
     if (link.heartbeat_age >= age_max) link.heartbeat.reset();
     link.failing = Works(store, link) ? 0 : std::min(link.failing + 1, kGonePeriods);
-    if (link.failing > 0) link.round_trip.Clear();
+    link.round_trip.Tick(period);
+    // An earlier release sends no echoes, and a long outage says nothing about the time after it.
+    if (link.failing >= LinkDelay::kPeriods ||
+        (link.failing == 0 && !link.heartbeat && link.active > LinkDelay::kPeriods)) {
+      link.round_trip = {};
+    }
   }
   std::vector<StoreId> changed;
   for (auto& [store, link] : links_) {
+    Judge(store, link);
     const StoreId relay = ChooseRelay(store, link);
+    if (relay.valid() && !link.relay.valid()) {
+      link.hold = std::exchange(link.next_hold, std::clamp(2 * link.next_hold, kHoldPeriodsMin, kHoldPeriodsMax));
+    }
     if (std::exchange(link.relay, relay) != relay) changed.push_back(store);
   }
   return changed;
@@ -147,6 +184,10 @@ std::vector<StoreId> LinkTable::RelayedThrough(StoreId relay) const {
   return stores;
 }
 
+bool LinkTable::RelaysAny() const {
+  return std::ranges::any_of(links_, [](const auto& entry) { return entry.second.relay.valid(); });
+}
+
 void LinkTable::Describe(google::protobuf::RepeatedPtrField<clusterpb::Link>& out) const {
   for (const auto& [store, link] : links_) {
     if (!link.heartbeat && link.silent < kSilentPeriods) continue;
@@ -157,6 +198,11 @@ void LinkTable::Describe(google::protobuf::RepeatedPtrField<clusterpb::Link>& ou
     described.set_relay(link.relay.value());
     described.set_round_trip_us(static_cast<uint64_t>(link.round_trip.Get() / microseconds(1)));
   }
+}
+
+Duration LinkTable::LatestRoundTrip(StoreId store) const {
+  const auto link = links_.find(store);
+  return link == links_.end() ? Duration::zero() : link->second.round_trip.latest();
 }
 
 Duration LinkTable::QuorumRoundTrip() const {

@@ -3,20 +3,24 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <utility>
 #include <vector>
 
 #include "api/proto/clusterpb.pb.h"
 #include "runtime/base/function_ref.h"
 #include "runtime/base/ids.h"
-#include "server/store/links/recent_median.h"
+#include "server/store/links/link_delay.h"
 
 namespace orrery {
 
-/// What one store knows of its links to the others, and through which relay it bypasses a broken one.
+/// What one store knows of its links to the others, and through which relay it bypasses a bad one.
 ///
 /// Every store sends every other one a heartbeat in each period, which lists the state of its own links. A link works
 /// while messages arrive in both directions. A relay is a store whose links to both ends work, so nothing is relayed to
-/// a dead store. Time is Tick(), so a pause of this process counts as one period. Pure.
+/// a dead store. Time is Tick(), so a pause of this process counts as one period.
+///
+/// A link that works is bypassed too while a detour is much faster (LinkDelay). One that was bypassed recently has to
+/// stay good for longer each time before it is used again. Pure.
 class LinkTable {
  public:
   /// A store from which nothing has arrived for so many periods is silent.
@@ -34,7 +38,7 @@ class LinkTable {
   void OnRoundTrip(StoreId store, Duration took);
 
   /// One period has passed. Returns the stores whose next hop has changed.
-  std::vector<StoreId> Tick();
+  std::vector<StoreId> Tick(Duration period);
   /// Those that are due a heartbeat in this period. One that has been gone for long gets few.
   std::vector<StoreId> Recipients() const;
   size_t size() const { return links_.size(); }
@@ -49,6 +53,7 @@ class LinkTable {
   /// The store itself, or its relay.
   StoreId NextHop(StoreId to) const;
   std::vector<StoreId> RelayedThrough(StoreId relay) const;
+  bool RelaysAny() const;
   /// The last heartbeat of each store that is not silent. Stores of 0.2.0 and earlier send none. The pointers are valid
   /// until the next change of the table.
   std::map<StoreId, const clusterpb::LinkHeartbeat*> Heartbeats() const;
@@ -59,6 +64,8 @@ class LinkTable {
   /// The round trip within which half of the other stores answer; zero if it is not known. Of each link it takes the
   /// larger of the two ends' measurements, because a process that is rarely scheduled misses its own delay.
   Duration QuorumRoundTrip() const;
+  /// Of the direct link in the last period; zero if it is not known.
+  Duration LatestRoundTrip(StoreId store) const;
 
  private:
   struct Link {
@@ -67,7 +74,12 @@ class LinkTable {
     uint32_t failing = 0;        ///< Periods for which the link has not worked.
     uint32_t active = 0;         ///< Periods with direct messages since the last heartbeat.
     std::optional<clusterpb::LinkHeartbeat> heartbeat;
-    RecentMedian round_trip;
+    uint32_t outpaced = 0;  ///< Periods for which a detour has been much faster.
+    uint32_t good = 0;      ///< Periods without either.
+    uint32_t hold = 0;      ///< How many of those end the present bypass.
+    uint32_t next_hold = 0;
+    uint64_t boot = 0;
+    LinkDelay round_trip;
     StoreId relay;
   };
 
@@ -75,6 +87,8 @@ class LinkTable {
   /// The round trip to `to` through `relay`; nullopt unless both links work and the second had a message within
   /// `silent_max` periods.
   std::optional<Duration> Detour(StoreId relay, StoreId to, uint32_t silent_max) const;
+  std::optional<std::pair<Duration, StoreId>> BestDetour(StoreId to) const;
+  void Judge(StoreId to, Link& link) const;
   StoreId ChooseRelay(StoreId to, const Link& link) const;
 
   StoreId self_;

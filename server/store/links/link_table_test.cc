@@ -24,7 +24,7 @@ class LinkedStores {
     size_t changes = 0;
     for (int period = 0; period < periods; ++period) {
       for (auto& [id, table] : tables_) {
-        changes += table.Tick().size();
+        changes += table.Tick(milliseconds(500)).size();
         clusterpb::LinkHeartbeat heartbeat;
         table.Describe(*heartbeat.mutable_links());
         for (const StoreId to : table.Recipients()) Send(id, to.value(), heartbeat);
@@ -37,6 +37,7 @@ class LinkedStores {
 
   std::set<std::pair<uint64_t, uint64_t>> blocked;
   std::set<uint64_t> dead;
+  std::map<std::pair<uint64_t, uint64_t>, Duration> delays;  ///< Of the echoes that the first gets.
 
  private:
   bool Arrives(uint64_t from, uint64_t to) const {
@@ -47,6 +48,10 @@ class LinkedStores {
     const uint64_t hop = Hop(from, to);
     if (Arrives(from, to) || (Arrives(from, hop) && Arrives(hop, to)))
       tables_.at(to).OnHeartbeat(StoreId(from), heartbeat);
+    const auto delay = delays.find({from, to});
+    if (Arrives(from, to) && Arrives(to, from)) {
+      tables_.at(from).OnRoundTrip(StoreId(to), delay == delays.end() ? milliseconds(1) : delay->second);
+    }
   }
 
   std::map<uint64_t, LinkTable> tables_;
@@ -105,7 +110,7 @@ TEST_CASE("LinkTable: only messages without heartbeats show an earlier release, 
   const auto pass = [&](bool with_messages) {
     for (int period = 0; period < 20; ++period) {
       if (with_messages) table.OnDirectMessage(other);
-      table.Tick();
+      table.Tick(milliseconds(500));
     }
     return table.RunsEarlierRelease(other);
   };
@@ -118,15 +123,52 @@ TEST_CASE("LinkTable: only messages without heartbeats show an earlier release, 
 
 TEST_CASE("LinkTable: the round trip to a majority takes the worse end of each link, and ignores outliers") {
   LinkedStores stores(3);
-  CHECK(stores[1].QuorumRoundTrip() == Duration::zero());
-  for (const int ms : {1, 1, 900, 1, 1}) {
-    stores[1].OnRoundTrip(StoreId(2), milliseconds(ms));
-    stores[1].OnRoundTrip(StoreId(3), milliseconds(70));
-    stores[2].OnRoundTrip(StoreId(1), milliseconds(40));
-  }
-  CHECK(stores[1].QuorumRoundTrip() == milliseconds(1));
+  stores.delays = {{{1, 3}, milliseconds(70)}};
+  stores.Pass(10);
+  stores[1].OnRoundTrip(StoreId(2), milliseconds(900));
   stores.Pass(1);
+  CHECK(stores[1].QuorumRoundTrip() == milliseconds(1));
+  stores.delays[{2, 1}] = milliseconds(40);
+  stores.Pass(10);
   CHECK(stores[1].QuorumRoundTrip() == milliseconds(40));
+}
+
+TEST_CASE("LinkTable: a link is bypassed only if a detour is much faster") {
+  LinkedStores stores(3);
+  stores.delays = {{{1, 2}, milliseconds(500)}};
+  CHECK(stores.Pass(100) == 0);
+  stores.delays = {{{1, 2}, seconds(3)}, {{1, 3}, milliseconds(1300)}};
+  stores.Pass(100);
+  CHECK(stores.Hop(1, 2) == 2);
+  stores.delays = {{{1, 2}, seconds(3)}};
+  stores.Pass(30);
+  CHECK(stores.Hop(1, 2) == 3);
+  stores.dead = {3};
+  stores.Pass(6);
+  CHECK(stores.Hop(1, 2) == 2);
+}
+
+TEST_CASE("LinkTable: a link that keeps failing stays bypassed for longer each time, but not through a dead relay") {
+  LinkedStores stores(3);
+  const auto flap = [&](int times) {
+    size_t changes = 0;
+    for (int i = 0; i < times; ++i) {
+      stores.blocked = {{1, 2}, {2, 1}};
+      changes += stores.Pass(8);
+      stores.blocked.clear();
+      changes += stores.Pass(60);
+    }
+    return changes;
+  };
+  CHECK(flap(6) >= 8);
+  CHECK(flap(20) == 0);
+  CHECK(stores.Hop(1, 2) == 3);
+  stores.dead = {3};
+  stores.Pass(3);
+  CHECK(stores.Hop(1, 2) == 2);
+  stores.dead.clear();
+  stores.Pass(600);
+  CHECK(flap(1) == 4);
 }
 
 }  // namespace
