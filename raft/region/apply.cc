@@ -44,7 +44,7 @@ bool Peer::BuildPending() {
 const WriteBatch* Peer::OfferApplyBatch() {
   if (!MayApply() || apply_queue_.has_pending() || !BuildPending()) return nullptr;
   const ApplyBatch& batch = apply_queue_.pending();
-  if (batch.record || batch.full() || !batch.verify.empty()) return nullptr;
+  if (batch.record || batch.full()) return nullptr;
   // Legal: as in WriteApplyBatch.
   if (context_.runtime.probes.Buggify("region.apply.engine_full", 0.8)) return nullptr;
   CountWork(batch.writes.count() * kAppliedRowUnits + WorkOfBytes(batch.writes.size_bytes()));
@@ -131,9 +131,7 @@ Status Peer::ApplyShellCommand(ApplyBatch& batch, AppliedEntry& applied, ByteVie
   ApplyOutcome outcome{.index = applied.index};
   switch (command.kind) {
     case RegionCommandKind::kHashState: batch.hash_state = true; break;
-    case RegionCommandKind::kVerifyHash:
-      batch.verify.push_back(HashAt{.index = command.index, .hash = command.hash});
-      break;
+    case RegionCommandKind::kVerifyHash: break;
     case RegionCommandKind::kCompactLog: batch.compact_to = std::max(batch.compact_to, command.index); break;
     case RegionCommandKind::kSplit: outcome = ApplySplit(batch, applied.index, command); break;
     case RegionCommandKind::kMerge: outcome = ApplyMerge(batch, applied.index, command); break;
@@ -186,7 +184,6 @@ void Peer::FinishApplyBatch(ApplyBatch batch) {
   if (batch.record) SetRegion();
   if (!batch.children.empty()) host_.OnSplit(*this, batch.children, std::move(batch.machines));
   if (batch.hash_state) HashState();
-  for (const HashAt& verify : batch.verify) VerifyHash(verify);
   retention_.AllowCut(std::min(batch.compact_to, applied_));
   for (const AppliedEntry& entry : batch.entries) proposals_.Resolve(entry.index, entry.term, entry.outcomes);
   raft_->ReportApplied(applied_);

@@ -7,7 +7,6 @@
 
 #include "raft/core/raft.h"
 #include "raft/region/group_storage.h"
-#include "raft/region/hash_check.h"
 #include "raft/region/merge.h"
 #include "raft/region/state_machine.h"
 
@@ -29,7 +28,6 @@ struct ApplyBatch {
   LogIndex conf_since;  ///< If conf_changed.
   LogIndex compact_to;
   bool hash_state = false;
-  std::vector<HashAt> verify;
   std::vector<Region> children;  ///< Of a split, which ends the batch.
   std::vector<std::unique_ptr<StateMachine>> machines;
   bool removed = false;             ///< This peer is no member any more: nothing behind that concerns it.

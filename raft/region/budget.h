@@ -45,6 +45,7 @@ class BudgetShare {
 /// What the regions of a store share.
 struct StoreBudgets {
   Budget pending_bytes;  ///< Of commands that wait to be proposed.
+  Budget blocked_bytes;  ///< Those of them whose regions first have to commit something.
   Budget log_bytes;      ///< Of logs on the disk.
 };
 

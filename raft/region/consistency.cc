@@ -4,8 +4,7 @@
 #include "runtime/base/probe.h"
 #include "runtime/runtime.h"
 
-// Replicas compare themselves: one command makes each hash its state as of that entry, a second one carries what the
-// leader's hashed to. Who differs stops itself.
+// One command makes each replica hash its state as of that entry. The layer above compares the hashes.
 
 namespace orrery {
 
@@ -45,26 +44,28 @@ void Peer::HashState() {
     ORRERY_PROBE(context_.runtime.probes, "region.consistency.busy");
     return;
   }
-  hash_check_.Begin(host_.WantStateHashed(*this, applied_, ReplicatedExtras(), context_.engine.TakeSnapshot()));
-}
-
-void Peer::OnStateHashed(LogIndex index, const StateHash& state) {
-  const std::optional<HashAt> leaders = hash_check_.Finish({.index = index, .hash = state.hash});
-  if (stopped_) return;
-  if (context_.observer != nullptr) context_.observer->OnStateHash(region_id(), id(), index, state);
-  if (is_leader()) ProposeOwn({.kind = RegionCommandKind::kVerifyHash, .index = index, .hash = state.hash});
-  if (leaders) VerifyHash(*leaders);
-}
-
-void Peer::VerifyHash(const HashAt& verify) {
-  const HashCheck::Verdict verdict = hash_check_.Compare(verify);
-  if (verdict == HashCheck::Verdict::kUndecided) return;
-  if (verdict == HashCheck::Verdict::kEqual) {
-    ORRERY_PROBE(context_.runtime.probes, "region.consistency.equal");
-    return;
+  if (host_.WantStateHashed(*this, applied_, ReplicatedExtras(), context_.engine.TakeSnapshot())) {
+    hash_check_.Begin(applied_);
   }
-  StopStore(Status(StatusCode::kCorruption, "region " + ToString(region_id()) + ": the replica's state as of entry " +
-                                                ToString(verify.index) + " differs from the leader's"));
+}
+
+void Peer::OnStateHashed(LogIndex index, const Result<StateHash>& state) {
+  hash_check_.Finish(state);
+  if (stopped_ || !state.ok() || context_.observer == nullptr) return;
+  context_.observer->OnStateHash(region_id(), id(), index, *state);
+}
+
+void Peer::ProposeHash(ProposeDone done) {
+  if (stopped_ || !is_leader()) return done(NotLeader());
+  ProposeOwn({.kind = RegionCommandKind::kHashState}, std::move(done));
+}
+
+Result<StateHash> Peer::StateHashAt(LogIndex index) const {
+  if (const Result<StateHash>* state = hash_check_.Find(index)) return *state;
+  if (applied_ < index || hash_check_.IsHashing(index)) {
+    return Status(StatusCode::kBusy, "the replica has not hashed its state as of entry " + ToString(index) + " yet");
+  }
+  return Status(StatusCode::kCompacted, "the replica has no hash as of entry " + ToString(index));
 }
 
 }  // namespace orrery

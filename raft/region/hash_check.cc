@@ -1,6 +1,6 @@
 #include "raft/region/hash_check.h"
 
-#include <utility>
+#include <algorithm>
 
 #include "runtime/base/assert.h"
 
@@ -9,36 +9,25 @@ namespace orrery {
 bool HashCheck::Tick(uint64_t interval_ticks) {
   if (interval_ticks == 0) return false;
   // Hashing that takes longer than the interval would pile up and leave reads no room.
-  if (!hashing_ && ++ticks_ < interval_ticks) return false;
+  if (!hashing() && ++ticks_ < interval_ticks) return false;
   ticks_ = 0;
-  return !hashing_;
+  return !hashing();
 }
 
-void HashCheck::Begin(bool started) {
-  ORRERY_ASSERT(!hashing_);
-  own_.reset();
-  hashing_ = started;
+void HashCheck::Begin(LogIndex index) {
+  ORRERY_ASSERT(!hashing());
+  hashing_ = index;
 }
 
-std::optional<HashAt> HashCheck::Finish(const HashAt& own) {
-  hashing_ = false;
-  own_ = own;
-  return std::exchange(waiting_, std::nullopt);
+void HashCheck::Finish(const Result<StateHash>& state) {
+  ORRERY_ASSERT(hashing());
+  if (hashes_.size() == kHashesKept) hashes_.erase(hashes_.begin());
+  hashes_.emplace_back(*std::exchange(hashing_, std::nullopt), state);
 }
 
-HashCheck::Verdict HashCheck::Compare(const HashAt& leaders) {
-  if (!own_ || own_->index < leaders.index) {
-    // Still being computed, or this replica came later (snapshot, restart) and has none for it.
-    waiting_ = leaders;
-    return Verdict::kUndecided;
-  }
-  if (own_->index != leaders.index) return Verdict::kUndecided;
-  return own_->hash == leaders.hash ? Verdict::kEqual : Verdict::kDifferent;
-}
-
-void HashCheck::Forget() {
-  own_.reset();
-  waiting_.reset();
+const Result<StateHash>* HashCheck::Find(LogIndex index) const {
+  const auto found = std::ranges::find(hashes_, index, &std::pair<LogIndex, Result<StateHash>>::first);
+  return found == hashes_.end() ? nullptr : &found->second;
 }
 
 }  // namespace orrery

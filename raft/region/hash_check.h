@@ -2,46 +2,37 @@
 
 #include <cstdint>
 #include <optional>
+#include <utility>
+#include <vector>
 
+#include "raft/region/state_hash.h"
 #include "runtime/base/ids.h"
+#include "runtime/base/status.h"
 
 namespace orrery {
 
-/// What a replica's state hashes to as of one entry.
-struct HashAt {
-  LogIndex index;
-  uint64_t hash = 0;
-};
-
-/// One replica's part in the consistency check: when the next is due, its own latest hash, and the leader's if that
-/// came first. Owned by the peer. Pure.
+/// One replica's part in the consistency check: when the next is due, and its latest hashes. Owned by the peer. Pure.
 class HashCheck {
  public:
-  enum class Verdict : uint8_t {
-    kUndecided,  ///< There is no own hash of that entry, or not yet.
-    kEqual,
-    kDifferent,
-  };
+  static constexpr size_t kHashesKept = 4;
 
   /// One tick of the leader. True if a check is due; `interval_ticks` count from the end of the last one. 0: never.
   bool Tick(uint64_t interval_ticks);
 
   /// The state is being hashed.
-  bool hashing() const { return hashing_; }
-  /// Forgets the own hash, because a newer one was asked for. `started`: it is being computed. Requires: !hashing().
-  void Begin(bool started);
-  /// The own hash is computed. Returns the leader's hash that waited for it, if any, for Compare.
-  std::optional<HashAt> Finish(const HashAt& own);
-  /// Keeps the leader's hash for Finish if the own one is older or missing.
-  Verdict Compare(const HashAt& leaders);
-  /// A snapshot has replaced the state.
-  void Forget();
+  bool hashing() const { return hashing_.has_value(); }
+  bool IsHashing(LogIndex index) const { return hashing_ == index; }
+  /// The state as of `index` is being hashed from now on. Requires: !hashing().
+  void Begin(LogIndex index);
+  /// The hash, or why there is none. Requires: hashing().
+  void Finish(const Result<StateHash>& state);
+  /// Null unless it is among the latest. Valid until the next Finish.
+  const Result<StateHash>* Find(LogIndex index) const;
 
  private:
   uint64_t ticks_ = 0;
-  bool hashing_ = false;
-  std::optional<HashAt> own_;
-  std::optional<HashAt> waiting_;
+  std::optional<LogIndex> hashing_;
+  std::vector<std::pair<LogIndex, Result<StateHash>>> hashes_;
 };
 
 }  // namespace orrery

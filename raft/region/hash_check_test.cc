@@ -5,26 +5,27 @@
 namespace orrery {
 namespace {
 
-TEST_CASE("HashCheck: the leader's hash waits for the replica's own, and only that of the same entry is compared") {
+TEST_CASE("HashCheck: the latest hashes are found by their entry") {
   HashCheck check;
-  check.Begin(true);
-  CHECK(check.Compare({LogIndex(7), 1}) == HashCheck::Verdict::kUndecided);
-  const std::optional<HashAt> waited = check.Finish({LogIndex(7), 2});
-  REQUIRE(waited.has_value());
-  CHECK(check.Compare(*waited) == HashCheck::Verdict::kDifferent);
-  CHECK(check.Compare({LogIndex(7), 2}) == HashCheck::Verdict::kEqual);
-  CHECK(check.Compare({LogIndex(6), 1}) == HashCheck::Verdict::kUndecided);
-  check.Forget();
-  CHECK(check.Compare({LogIndex(7), 1}) == HashCheck::Verdict::kUndecided);
+  for (uint64_t index = 1; index <= HashCheck::kHashesKept + 1; ++index) {
+    check.Begin(LogIndex(index));
+    CHECK(check.IsHashing(LogIndex(index)));
+    CHECK_FALSE(check.IsHashing(LogIndex(index + 1)));
+    CHECK(check.Find(LogIndex(index)) == nullptr);
+    check.Finish(StateHash{.hash = 10 * index});
+  }
+  CHECK(check.Find(LogIndex(1)) == nullptr);
+  REQUIRE(check.Find(LogIndex(2)) != nullptr);
+  CHECK(check.Find(LogIndex(2))->value().hash == 20);
 }
 
 TEST_CASE("HashCheck: the interval counts from the end of hashing") {
   HashCheck check;
   CHECK_FALSE(check.Tick(2));
   CHECK(check.Tick(2));
-  check.Begin(true);
+  check.Begin(LogIndex(1));
   for (int tick = 0; tick < 5; ++tick) CHECK_FALSE(check.Tick(2));
-  CHECK_FALSE(check.Finish({LogIndex(1), 0}).has_value());
+  check.Finish(StateHash{});
   CHECK_FALSE(check.Tick(2));
   CHECK(check.Tick(2));
 }

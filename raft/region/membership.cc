@@ -72,13 +72,18 @@ void Peer::AskWhetherRemoved() {
   if (++unheard_ticks_ < kUnheardElections * context_.raft.election_ticks) return;
   unheard_ticks_ = 0;
   ORRERY_PROBE(context_.runtime.probes, "region.member.asks_whether_removed");
-  for (const auto& [peer, address] : members_) {
-    if (peer != id()) context_.transport.SendQuestion(address.life, region_id(), id());
-  }
+  AskMembersWhetherRemoved(region_);
   if (initialised()) return;
   if (routes_.empty()) ORRERY_PROBE(context_.runtime.probes, "region.member.asks_after_restart");
   for (const auto& [store, incarnation] : context_.contacts.senders()) {
     context_.transport.SendQuestion(StoreLife{store, incarnation}, region_id(), id());
+  }
+}
+
+void Peer::AskMembersWhetherRemoved(const Region& known) {
+  ORRERY_ASSERT(known.id == region_id());
+  for (const RegionMember& member : known.members) {
+    if (member.peer != id()) context_.transport.SendQuestion(member.life, region_id(), id());
   }
 }
 

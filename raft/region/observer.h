@@ -36,6 +36,8 @@ class StoreObserver {
   virtual void OnSnapshotInstalled(RegionId region, PeerId peer, LogIndex index, Term term) = 0;
   /// This store begins to send its replica's state to the replica on store `to`. Nothing of it has left yet.
   virtual void OnSnapshotSending(RegionId region, StoreId to) = 0;
+  /// A snapshot that this store sent was delivered. Its chunks had `chunk_bytes`; `sent_bytes` also counts repetitions.
+  virtual void OnSnapshotDelivered(RegionId /*region*/, uint64_t /*chunk_bytes*/, uint64_t /*sent_bytes*/) {}
   /// This store has taken the first `chunks` of a snapshot that it is being sent.
   virtual void OnSnapshotTaken(RegionId region, uint64_t chunks) = 0;
   /// `peer`, which lives on this store, became leader of `term`.

@@ -15,7 +15,7 @@ Peer::Peer(const StoreContext& context, PeerHost& host, GroupLog& log)
       host_(host),
       log_(log),
       storage_(log),
-      proposals_(context.options, context.budgets.pending_bytes, context.runtime.probes, context.runtime.clock),
+      proposals_(context.options, context.budgets, context.runtime.probes, context.runtime.clock),
       reads_(context.runtime, context.options, context.observer, log.region()),
       retention_(context.options, context.budgets.log_bytes, context.runtime.probes) {}
 

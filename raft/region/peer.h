@@ -157,6 +157,10 @@ class Peer final : public Leadership {
   /// Leader: proposes a step of a merge (merge.h). `done` as in Leadership::Propose; the outcome is kConflict if the
   /// step did not fit the region's state.
   void ProposeMerge(MergeStep step, const MergeAttempt& attempt, ProposeDone done);
+  /// Leader: has every replica hash its state as of one entry, whose index the outcome names. `done` as in Propose.
+  void ProposeHash(ProposeDone done);
+  /// kBusy: it may yet come. kCompacted: this replica has skipped that entry's hash, or forgotten it.
+  Result<StateHash> StateHashAt(LogIndex index) const;
 
   /// Leader: where the next proposal will stand. What waits goes before it; holds until the next suspension.
   LogIndex NextProposalIndex();
@@ -175,9 +179,11 @@ class Peer final : public Leadership {
   Status OnInstalled(const raft::Ready& ready);
   /// Writes what the installation of `ready` needs besides the content. `state_of`: the region as of the snapshot.
   void PutInstalled(WriteBatch& batch, const raft::Ready& ready, const Region& state_of);
-  void OnStateHashed(LogIndex index, const StateHash& state);
+  void OnStateHashed(LogIndex index, const Result<StateHash>& state);
   /// A member on another store says that this peer was removed.
   void OnRemovedNotice();
+  /// Asks the members of `known`, a state of this region, whether this peer was removed.
+  void AskMembersWhetherRemoved(const Region& known);
   /// The peer `asks` on another store has heard nothing for long: it is told if it was removed.
   void OnQuestion(const StoreLife& from, PeerId asks);
   /// The replica is about to be destroyed: whoever waits is answered.
@@ -340,7 +346,6 @@ class Peer final : public Leadership {
   // consistency.cc
   void TickConsistency();
   void HashState();
-  void VerifyHash(const HashAt& verify);
   void ProposeOwn(
       const RegionCommand& command, Proposals::Done done = [](Result<ApplyOutcome>) {});
   void ProposePeriodic(const RegionCommand& command);

@@ -12,15 +12,21 @@ constexpr size_t kFramingBytesMax = 32;
 
 }  // namespace
 
+void Proposals::SetWaitingBytes(uint64_t bytes) {
+  waiting_bytes_.Set(bytes);
+  blocked_bytes_.Set(blocked() ? bytes : 0);
+}
+
 void Proposals::Add(uint64_t version, Bytes command, Done done) {
   Waiting waiting{.version = version, .command = std::move(command), .done = std::move(done), .added = clock_.Now()};
-  const uint64_t waits = waiting_bytes_.total();
+  SetWaitingBytes(waiting_bytes_.used());
+  const uint64_t waits = waiting_bytes_.total() - (blocked() ? 0 : blocked_bytes_.total());
   if (waits > 0 && waits + waiting.command.size() > options_.pending_bytes_max) {
     ORRERY_PROBE(probes_, "region.propose.queue_full");
     waiting.refused = true;
     waiting.command.clear();
   }
-  waiting_bytes_.Set(waiting_bytes_.used() + waiting.command.size());
+  SetWaitingBytes(waiting_bytes_.used() + waiting.command.size());
   waiting_.push_back(std::move(waiting));
 }
 
@@ -32,7 +38,7 @@ void Proposals::AddShell(const RegionCommand& command, Done done) {
               .is_split = command.kind == RegionCommandKind::kSplit || command.kind == RegionCommandKind::kMerge,
               .done = std::move(done),
               .added = clock_.Now()});
-  waiting_bytes_.Set(waiting_bytes_.used() + waiting_.back().command.size());
+  SetWaitingBytes(waiting_bytes_.used() + waiting_.back().command.size());
 }
 
 /// Where the entry that begins with waiting_[first] ends.
@@ -84,7 +90,10 @@ Status Proposals::Propose(raft::Raft& raft, uint64_t version, size_t first, size
 }
 
 void Proposals::Flush(raft::Raft& raft, uint64_t version, const Status& not_leader, size_t bytes_max) {
-  if (!MayFlush(raft)) return;
+  if (!MayFlush(raft)) {
+    if (!waiting_.empty() && !splitting_) room_needed_ = std::max<size_t>(room_needed_, 1);
+    return SetWaitingBytes(waiting_bytes_.used());
+  }
   room_needed_ = 0;
   size_t next = 0;
   size_t bytes_done = 0;
@@ -109,9 +118,9 @@ void Proposals::Flush(raft::Raft& raft, uint64_t version, const Status& not_lead
     waiting_ = std::move(rest);  // They wait for the split, a commit or the next turn.
     uint64_t bytes = 0;
     for (const Waiting& waiting : waiting_) bytes += waiting.command.size();
-    return waiting_bytes_.Set(bytes);
+    return SetWaitingBytes(bytes);
   }
-  waiting_bytes_.Set(0);
+  SetWaitingBytes(0);
   ORRERY_PROBE(probes_, "region.propose.refused");
   const Status why = refused.code() == StatusCode::kNotLeader ? not_leader : refused;
   for (Waiting& waiting : rest) waiting.done(why);
@@ -141,7 +150,7 @@ void Proposals::RefuseWaiting(const Status& why) {
   while (!waiting_.empty()) {  // Whoever is answered may propose again.
     std::vector<Waiting> waiting;
     waiting.swap(waiting_);
-    waiting_bytes_.Set(0);
+    SetWaitingBytes(0);
     for (Waiting& command : waiting) command.done(why);
   }
 }

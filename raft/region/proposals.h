@@ -24,9 +24,14 @@ class Proposals {
  public:
   using Done = Leadership::ProposeDone;
 
-  /// `pending` counts the bytes that wait in all regions of the store.
-  Proposals(const RegionOptions& options, Budget& pending, Probes& probes, Clock& clock)
-      : options_(options), probes_(probes), clock_(clock), waiting_bytes_(pending) {}
+  /// `budgets` count the bytes that wait in all regions of the store. Those of regions that cannot commit do not keep
+  /// out the commands of a region that can.
+  Proposals(const RegionOptions& options, StoreBudgets& budgets, Probes& probes, Clock& clock)
+      : options_(options),
+        probes_(probes),
+        clock_(clock),
+        waiting_bytes_(budgets.pending_bytes),
+        blocked_bytes_(budgets.blocked_bytes) {}
 
   /// `version` is that of the region for which the command was made.
   void Add(uint64_t version, Bytes command, Done done);
@@ -73,6 +78,8 @@ class Proposals {
     Duration queued_for{0};
   };
 
+  bool blocked() const { return !waiting_.empty() && (room_needed_ > 0 || splitting_); }
+  void SetWaitingBytes(uint64_t bytes);
   size_t PackFrom(size_t first) const;
   Status Propose(raft::Raft& raft, uint64_t version, size_t first, size_t end);
 
@@ -82,6 +89,7 @@ class Proposals {
   Duration queued_for_{0};
   std::vector<Waiting> waiting_;
   BudgetShare waiting_bytes_;
+  BudgetShare blocked_bytes_;  ///< The same while it is blocked(), else 0.
   boost::container::deque<InLog> in_log_;
   size_t room_needed_ = 0;  ///< Bytes of the entry that did not fit at the last Flush.
   bool splitting_ = false;

@@ -14,7 +14,7 @@ namespace orrery {
 /// are never renumbered, the format is versioned (golden test).
 enum class RegionCommandKind : uint8_t {
   kHashState = 1,   ///< Every replica hashes its state as of this entry.
-  kVerifyHash = 2,  ///< index, hash: what the leader's state hashed to; a replica that differs stops itself.
+  kVerifyHash = 2,  ///< index, hash: the leader's hash, as 0.2.0 and earlier log it. Has no effect.
   kCompactLog = 3,  ///< index: the log up to there may go.
   kSplit = 4,       ///< version, parts
   kMerge = 5,       ///< version, merge_step, merge. Needs cluster version 2.

@@ -36,7 +36,6 @@ Status Peer::OnInstalled(const raft::Ready& ready) {
   applied_ = ready.snapshot->index;
   applied_term_ = ready.snapshot->term;
   retention_.Reset(applied_, log_.LastIndex(), 0);
-  hash_check_.Forget();
   installing_ = false;
   if (context_.observer != nullptr) {
     context_.observer->OnSnapshotInstalled(region_id(), id(), applied_, applied_term_);

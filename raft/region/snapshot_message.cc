@@ -26,7 +26,10 @@ Bytes EncodeSnapshotMessage(const SnapshotMessage& message) {
       encoder.LengthPrefixed(message.chunk);
       break;
     case SnapshotMessageKind::kTaken: encoder.Fixed8(message.complete ? 1 : 0); break;
-    case SnapshotMessageKind::kRefuse: break;
+    case SnapshotMessageKind::kRefuse:
+    case SnapshotMessageKind::kProbe:
+    case SnapshotMessageKind::kNoneMissing:
+    case SnapshotMessageKind::kMissing: break;
   }
   return bytes;
 }
@@ -55,7 +58,10 @@ Result<SnapshotMessage> DecodeSnapshotMessage(ByteView bytes) {
       message.chunk = decoder.LengthPrefixed();
       break;
     case SnapshotMessageKind::kTaken: message.complete = decoder.Fixed8() == 1; break;
-    case SnapshotMessageKind::kRefuse: break;
+    case SnapshotMessageKind::kRefuse:
+    case SnapshotMessageKind::kProbe:
+    case SnapshotMessageKind::kNoneMissing:
+    case SnapshotMessageKind::kMissing: break;
     default: return Status(StatusCode::kCorruption, "snapshot message: unknown kind");
   }
   ORRERY_RETURN_IF_ERROR(decoder.Finish("snapshot message"));

@@ -17,6 +17,11 @@ enum class SnapshotMessageKind : uint8_t {
   /// As kChunk, but the next message continues its chunk. Only with sequence 0 has it install and region. Stores of
   /// 0.2.0 and earlier drop it.
   kPart = 4,
+  /// sequence: how many messages were sent before it. Answered in its turn, by one of the next two. As kPart, unknown
+  /// to 0.2.0.
+  kProbe = 5,
+  kNoneMissing = 6,  ///< sequence: as of kTaken
+  kMissing = 7,      ///< sequence: as of kTaken
 };
 
 struct SnapshotMessage {

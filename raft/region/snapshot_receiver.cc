@@ -45,7 +45,9 @@ void SnapshotReceiver::OnChunk(Bytes bytes) {
   const SnapshotMessage& message = decoded.value();
   const auto found = incoming_.find(message.region);
   const bool known = found != incoming_.end() && found->second->stream == message.stream;
-  if (known && message.sequence < found->second->taken) {
+  const bool is_probe = message.kind == SnapshotMessageKind::kProbe;
+  if (is_probe && !known) return Answer(message, SnapshotMessageKind::kMissing, 0, false);
+  if (known && (is_probe ? found->second->staged : message.sequence < found->second->taken)) {
     return Answer(message, SnapshotMessageKind::kTaken, found->second->taken, found->second->staged);
   }
   // All of another one is here, and Raft is about to look at it. Its sender will repeat this.
@@ -65,6 +67,8 @@ void SnapshotReceiver::OnChunk(Bytes bytes) {
   }
   Incoming& incoming = *incoming_.at(message.region);
   if (incoming.staged || incoming.chunks.size() >= options_.snapshot_window_chunks) return;
+  // Else it could take the place of a chunk. The answers to those that wait show that they have arrived.
+  if (is_probe && !incoming.chunks.empty()) return;
   incoming.chunks.push_back(std::move(bytes));
   incoming.work.NotifyAll();
 }
@@ -119,6 +123,11 @@ bool SnapshotReceiver::StageOne(RegionId region, Incoming& incoming) {
   const Bytes bytes = std::move(incoming.chunks.front());
   incoming.chunks.pop_front();
   const SnapshotMessage message = DecodeSnapshotMessage(bytes).value();
+  if (message.kind == SnapshotMessageKind::kProbe) {
+    const bool lacks = incoming.taken < message.sequence;
+    Answer(message, lacks ? SnapshotMessageKind::kMissing : SnapshotMessageKind::kNoneMissing, incoming.taken, false);
+    return true;
+  }
   if (message.sequence == incoming.taken) {
     const Status added = Take(message, incoming);
     if (!added.ok()) {

@@ -8,13 +8,12 @@
 #include "runtime/fiber/scheduler.h"
 #include "runtime/log.h"
 #include "runtime/network.h"
-#include "runtime/process.h"
 #include "runtime/runtime.h"
 
 namespace orrery {
 namespace {
 
-/// Unacknowledged chunks are first sent again after this part of the patience.
+/// Unacknowledged chunks are first asked about after this part of the patience.
 constexpr int kResendsPerPatience = 8;
 /// The rate limit lets so much time's worth of bytes pass at once, and no message holds more.
 constexpr Duration kRateBurst = milliseconds(50);
@@ -73,12 +72,13 @@ void SnapshotSender::Run(uint64_t id, Stream& stream) {
                      RangeExport::Options{.chunk_bytes = options_.snapshot_chunk_bytes, .probes = &runtime_.probes});
   stream.last_progress = runtime_.clock.Now();
   bool going = true;
-  while (going && !stream.complete) going = Fill(id, stream, source) && AwaitProgress(stream);
-  const bool delivered = stream.complete;
-  if (!delivered) ORRERY_PROBE(runtime_.probes, "region.snapshot.send_failed");
+  while (going && !stream.complete) going = Fill(id, stream, source) && AwaitProgress(id, stream);
+  stream.outcome.delivered = stream.complete;
+  const Outcome outcome = stream.outcome;
+  if (!outcome.delivered) ORRERY_PROBE(runtime_.probes, "region.snapshot.send_failed");
   NoteEnd(stream);
   streams_.erase(id);
-  done_(region, peer, delivered);
+  done_(region, peer, outcome);
 }
 
 /// The first refusal is retried at once; after each further one the pause doubles.
@@ -87,21 +87,20 @@ void SnapshotSender::NoteEnd(const Stream& stream) {
   std::erase_if(backoffs_, [now](const auto& entry) { return entry.second.until + kBackoffKept < now; });
   const std::pair target(stream.snapshot.region, stream.snapshot.peer);
   if (stream.complete) backoffs_.erase(target);
-  if (stream.complete || !stream.refused) return;
+  if (stream.complete || (!stream.refused && stream.outcome.read.ok())) return;
   Backoff& backoff = backoffs_[target];
   backoff.until = now + backoff.next_pause;
   backoff.next_pause = std::clamp(backoff.next_pause * 2, kFirstBackoff, kBackoffMax);
 }
 
-/// Reads and sends chunks until the window is full. False if the state cannot be read: then the store stops, because a
-/// replica that is unreadable must not lead, and nobody could ever be sent it.
+/// Reads and sends chunks until the window is full. False if the state cannot be read.
 bool SnapshotSender::Fill(uint64_t id, Stream& stream, RangeExport& source) {
   while (!stream.exhausted && !stream.refused && !stream.recovering() &&
          stream.window.size() < options_.snapshot_window_chunks) {
     if (stream.chunk_sent == stream.chunk.size()) {
       Result<std::optional<Bytes>> chunk = source.NextChunk();
       if (!chunk.ok()) {
-        runtime_.process.Exit(chunk.status().Wrap("sending region " + ToString(stream.snapshot.region)));
+        stream.outcome.read = chunk.status().Wrap("sending region " + ToString(stream.snapshot.region));
         return false;
       }
       stream.exhausted = !chunk->has_value();
@@ -132,13 +131,14 @@ void SnapshotSender::SendNext(uint64_t id, Stream& stream) {
                                 .state_of = stream.snapshot.state_of,
                                 .chunk = ByteView(stream.chunk).substr(stream.chunk_sent, bytes)};
   stream.chunk_sent += bytes;
+  stream.outcome.chunk_bytes += bytes;
   stream.window.push_back(
       {.message = EncodeSnapshotMessage(message), .chunk_bytes = bytes, .at = runtime_.clock.Now()});
   if (stream.recovering()) {  // Since the read began: its turn comes after what is missing.
     ORRERY_PROBE(runtime_.probes, "region.snapshot.read_into_recovery");
     stream.recover_until = stream.sent;
   } else {
-    SendMessage(stream, stream.window.back().message);
+    SendMessage(stream, stream.window.back());
   }
 }
 
@@ -151,25 +151,47 @@ void SnapshotSender::AwaitRate(size_t bytes) {
 }
 
 /// Waits until the receiver took something. False if it refused, or was silent for too long.
-bool SnapshotSender::AwaitProgress(Stream& stream) {
+bool SnapshotSender::AwaitProgress(uint64_t id, Stream& stream) {
   const uint64_t acknowledged = stream.acknowledged;
   const Deadline patience = Deadline::After(stream.last_progress, options_.snapshot_patience);
-  // The copies queue behind the originals if those are only late.
   Duration wait = std::clamp(3 * stream.pace.round_trip(), options_.snapshot_patience / kResendsPerPatience,
                              options_.snapshot_patience / 2);
   while (!stream.complete && !stream.refused && stream.acknowledged == acknowledged) {
     if (stream.progress.WaitUntil(patience.Earlier(Deadline::After(runtime_.clock.Now(), wait)))) continue;
     if (patience.PassedAt(runtime_.clock.Now())) return false;
-    ORRERY_PROBE(runtime_.probes, "region.snapshot.resent");
-    stream.recover_until = stream.sent;
-    for (const Sent& sent : stream.window) SendMessage(stream, sent.message);  // A connection may have lost them.
-    wait *= 2;
+    if (stream.snapshot.in_parts) {
+      Probe(id, stream);
+    } else {
+      ResendWindow(stream);
+      wait *= 2;
+    }
   }
   return !stream.refused;
 }
 
-void SnapshotSender::SendMessage(const Stream& stream, const Bytes& message) {
-  runtime_.network.Send(Endpoint{NodeIdOf(stream.snapshot.to.store)}, Channel::kSnapshot, message);
+/// It queues behind the chunks if those are only late.
+void SnapshotSender::Probe(uint64_t id, Stream& stream) {
+  ORRERY_PROBE(runtime_.probes, "region.snapshot.probed");
+  stream.probing = true;
+  SendMessage(stream, {.message = EncodeSnapshotMessage({.kind = SnapshotMessageKind::kProbe,
+                                                         .cluster = cluster_,
+                                                         .from = self_,
+                                                         .to = stream.snapshot.to,
+                                                         .region = stream.snapshot.region,
+                                                         .stream = id,
+                                                         .sequence = stream.sent})});
+}
+
+void SnapshotSender::ResendWindow(Stream& stream) {
+  ORRERY_PROBE(runtime_.probes, "region.snapshot.resent");
+  stream.probing = false;
+  stream.recover_until = stream.sent;
+  for (const Sent& sent : stream.window) SendMessage(stream, sent);
+}
+
+void SnapshotSender::SendMessage(Stream& stream, const Sent& sent) {
+  stream.outcome.sent_bytes += sent.chunk_bytes;
+  runtime_.network.Send(Endpoint{NodeIdOf(stream.snapshot.to.store)}, Channel::kSnapshot, sent.message);
 }
 
 void SnapshotSender::OnAnswer(const SnapshotMessage& message) {
@@ -197,12 +219,13 @@ void SnapshotSender::OnTaken(Stream& stream, const SnapshotMessage& message) {
   }
   stream.complete |= message.complete;
   if (stream.window.empty()) return;
-  const bool gap = taken == before && before > stream.recover_until;
+  if (message.kind == SnapshotMessageKind::kMissing && stream.probing) return ResendWindow(stream);
+  const bool gap = message.kind == SnapshotMessageKind::kTaken && taken == before && before > stream.recover_until;
   if (gap) {
     ORRERY_PROBE(runtime_.probes, "region.snapshot.gap_heard");
     stream.recover_until = stream.sent;
   }
-  if (gap || (taken > before && stream.recovering())) SendMessage(stream, stream.window.front().message);
+  if (gap || (taken > before && stream.recovering())) SendMessage(stream, stream.window.front());
 }
 
 }  // namespace orrery

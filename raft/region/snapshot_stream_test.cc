@@ -93,9 +93,11 @@ class SlowSnapshot final : public EngineSnapshot {
 class SendingNode final : public Node, public Receiver {
  public:
   SendingNode(Runtime& runtime, Story& story)
-      : runtime_(runtime), sender_(runtime, story.options, kCluster, kFrom, [&story](RegionId, PeerId, bool delivered) {
-          story.delivered = delivered;
-        }) {
+      : runtime_(runtime),
+        sender_(runtime, story.options, kCluster, kFrom,
+                [&story](RegionId, PeerId, const SnapshotSender::Outcome& outcome) {
+                  story.delivered = outcome.delivered;
+                }) {
     runtime.network.Listen(Channel::kSnapshot, this);
     WriteBatch batch;
     for (uint64_t i = 0; i < kRows; ++i) {

@@ -1,4 +1,5 @@
 #include "raft/region/store.h"
+#include "raft/region/observer.h"
 
 #include "raft/core/codec.h"
 #include "raft/region/peer_id.h"
@@ -62,10 +63,7 @@ Store::Store(const StoreParts& parts)
                .observer = parts.observer},
       frames_(parts_.options.inbox_bytes_max),
       snapshot_messages_(parts_.options.inbox_bytes_max),
-      sender_(parts.runtime, parts_.options, parts.cluster, parts.self,
-              [this](RegionId region, PeerId peer, bool delivered) {
-                if (Peer* sending = Find(region)) sending->ReportSnapshotStatus(peer, delivered);
-              }),
+      sender_(parts.runtime, parts_.options, parts.cluster, parts.self, std::bind_front(&Store::OnSnapshotEnded, this)),
       receiver_(parts.runtime, parts.engine, parts_.options, parts.cluster, parts.self, *this),
       helpers_(parts.runtime.domain, "store helpers", kHelpersMax),
       hashes_(parts.runtime.domain, "store hashes", kHashesMax) {

@@ -62,8 +62,13 @@ struct StoreParts {
   /// Whether the disk has room for what has arrived for this replica. If not, it is dropped, and its sender repeats it.
   /// May be empty; must not suspend.
   std::function<bool(const Peer&, ReplicaInput)> has_room = {};
-  /// Whether another store is known to accept SnapshotMessageKind::kPart. Empty: none is. Must not suspend.
+  /// Whether another store may be sent SnapshotMessageKind::kPart. Empty: none may. Must not suspend.
   std::function<bool(StoreId)> takes_snapshot_parts = {};
+  /// This replica has hashed its state as of that entry. May be empty; must not suspend.
+  std::function<void(const Peer&, LogIndex)> on_hashed = {};
+  /// A replica whose rows are damaged leaves out its hash, and hands over its leadership if it cannot send a snapshot.
+  /// Otherwise the store exits.
+  bool outlasts_damage = false;
 };
 
 /// All replicas of one store and the one fiber that drives them, a turn at a time: take what arrived (messages, ticks,
@@ -199,6 +204,7 @@ class Store final : private RaftTransport::Listener,
 
   // store_snapshots.cc
   void BeginSnapshotSends();
+  void OnSnapshotEnded(RegionId region, PeerId to, const SnapshotSender::Outcome& outcome);
   void StepStaged();
   bool MayInstall(const Peer& peer, const KeyRange& keys);
   void Install(RegionId region, raft::Ready ready, RegionId absorbed);

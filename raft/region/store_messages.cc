@@ -176,7 +176,8 @@ void Store::DispatchSnapshot(Bytes bytes) {
     ORRERY_PROBE(parts_.runtime.probes, "region.snapshot.wrong_life");
     return;
   }
-  if (message->kind == SnapshotMessageKind::kChunk || message->kind == SnapshotMessageKind::kPart) {
+  if (message->kind == SnapshotMessageKind::kChunk || message->kind == SnapshotMessageKind::kPart ||
+      message->kind == SnapshotMessageKind::kProbe) {
     if (HasRoom(Find(message->region), {.bytes = bytes.size(), .is_snapshot = true}))
       receiver_.OnChunk(std::move(bytes));
   } else {

@@ -62,6 +62,23 @@ void Store::BeginSnapshotSends() {
   }
 }
 
+void Store::OnSnapshotEnded(RegionId region, PeerId to, const SnapshotSender::Outcome& outcome) {
+  if (!outcome.read.ok() && !(parts_.outlasts_damage && outcome.read.code() == StatusCode::kCorruption)) {
+    return parts_.runtime.process.Exit(outcome.read);
+  }
+  if (outcome.delivered && parts_.observer != nullptr) {
+    parts_.observer->OnSnapshotDelivered(region, outcome.chunk_bytes, outcome.sent_bytes);
+  }
+  Peer* sending = Find(region);
+  if (sending == nullptr) return;
+  sending->ReportSnapshotStatus(to, outcome.delivered);
+  if (outcome.read.ok() || !sending->is_leader()) return;
+  // After an exit this replica would have the longest log, and be elected again.
+  ORRERY_PROBE(parts_.runtime.probes, "region.snapshot.source_damaged");
+  const PeerId successor = sending->BestTransferTarget();
+  if (successor.valid() && successor != to) sending->TransferLeader(successor).IgnoreError();  // Raft asks again.
+}
+
 /// A snapshot takes the place of all that the replica holds, and of nothing that another one here does: it claims its
 /// range from now on.
 std::optional<KeyRange> Store::MayReceive(const Region& state_of, PeerId to) {
@@ -204,9 +221,13 @@ void Store::HashInBackground(const Hashed& what, const std::vector<KeyRange>& ro
                              std::unique_ptr<EngineSnapshot> snapshot) {
   const Result<StateHash> hash = HashRegionState(*snapshot, rows, extras);
   snapshot.reset();
-  if (!hash.ok()) return parts_.runtime.process.Exit(hash.status().Wrap("hashing region " + ToString(what.region)));
+  if (!hash.ok() && !(parts_.outlasts_damage && hash.code() == StatusCode::kCorruption)) {
+    return parts_.runtime.process.Exit(hash.status().Wrap("hashing region " + ToString(what.region)));
+  }
   Peer* hashed = Find(what.region);
-  if (hashed != nullptr && hashed->id() == what.peer) hashed->OnStateHashed(what.index, hash.value());
+  if (hashed == nullptr || hashed->id() != what.peer) return;
+  hashed->OnStateHashed(what.index, hash);
+  if (hash.ok() && parts_.on_hashed) parts_.on_hashed(*hashed, what.index);
 }
 
 Result<Store::Checksum> Store::ComputeChecksum(RegionId region) {

@@ -35,16 +35,53 @@ uint64_t WriteWindow(const EngineBacklog& backlog, const StoreOptions& options) 
                    Narrowed(window, backlog.compaction_bytes, kCompactionBytesStall / 2, kCompactionBytesStall)}));
 }
 
-Result<Admission::Ticket> Admission::Admit(uint64_t bytes) {
+void Admission::Add(const Charge& charge) {
+  bytes_ += charge.bytes;
+  ++writes_by_width_[std::bit_width(charge.bytes)];
+  bytes_by_period_[{charge.region, charge.period}] += charge.bytes;
+}
+
+void Admission::Remove(const Charge& charge) {
+  bytes_ -= charge.bytes;
+  --writes_by_width_[std::bit_width(charge.bytes)];
+  const auto held = bytes_by_period_.find({charge.region, charge.period});
+  ORRERY_ASSERT(held != bytes_by_period_.end() && held->second >= charge.bytes);
+  held->second -= charge.bytes;
+  if (held->second == 0) bytes_by_period_.erase(held);
+}
+
+bool Admission::PassesStuckRegions(const Charge& charge) const {
+  RegionId stuck;
+  uint64_t stuck_regions = 0;
+  uint64_t other_bytes = 0;
+  for (const auto& [key, bytes] : bytes_by_period_) {  // The oldest period of a region comes first.
+    if (key.first != stuck && key.second + 1 < charge.period) {
+      stuck = key.first;
+      ++stuck_regions;
+    }
+    if (stuck == charge.region) return false;
+    if (key.first != stuck) other_bytes += bytes;
+  }
+  return other_bytes * (stuck_regions + 1) < window_;
+}
+
+Result<Admission::Ticket> Admission::Admit(RegionId region, uint64_t bytes) {
+  ORRERY_ASSERT(region.valid());
   if (bytes_ > 0 && runtime_.clock.Now() >= next_look_) {
     next_look_ = runtime_.clock.Now() + kBacklogInterval;
     window_ = WriteWindow(engine_.Backlog(), options_);
   }
-  const uint64_t charged = bytes + kWriteOverheadBytes;
-  if (bytes_ < window_) return Ticket(*this, charged);
-  if (std::ranges::max(std::span(writes_by_width_).first(std::bit_width(charged) + 1)) == 0) {
+  const Charge charge{.period = (runtime_.clock.Now() - Instant()) / kStuckAfter,
+                      .region = region,
+                      .bytes = bytes + kWriteOverheadBytes};
+  if (bytes_ < window_) return Ticket(*this, charge);
+  if (std::ranges::max(std::span(writes_by_width_).first(std::bit_width(charge.bytes) + 1)) == 0) {
     ORRERY_PROBE(runtime_.probes, "server.admission.passed_larger_writes");
-    return Ticket(*this, charged);
+    return Ticket(*this, charge);
+  }
+  if (PassesStuckRegions(charge)) {
+    ORRERY_PROBE(runtime_.probes, "server.admission.passed_stuck_regions");
+    return Ticket(*this, charge);
   }
   ++refused_;
   ORRERY_PROBE(runtime_.probes, "server.admission.refused");

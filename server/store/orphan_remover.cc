@@ -79,6 +79,11 @@ void OrphanRemover::Run() {
       if (store_.IsExpected(region)) continue;  // The local target has yet to absorb its rows.
       ORRERY_PROBE(runtime_.probes, "server.agent.merged_orphan_removed");
       peer->OnRemovedNotice();
+    } else if (const auto own = std::ranges::find(*known, region, &Region::id);
+               own != known->end() && !peer->initialised()) {
+      // It knows no members, and the placement driver may not have heard yet that it was added.
+      ORRERY_PROBE(runtime_.probes, "server.agent.empty_replica_asks");
+      peer->AskMembersWhetherRemoved(*own);
     }
   }
 }

@@ -95,12 +95,15 @@ bool StoreAgent::Register() {
                           .address = parts_.config.address,
                           .doors = parts_.config.doors,
                           .labels = parts_.config.placement.labels};
-  const Status registered =
-      reporter_.Register(self, ShareOf(parts_.store).replicas, Deadline::After(parts_.runtime.clock.Now(), kPatience));
+  const uint32_t replicas = ShareOf(parts_.store).replicas;
+  const Status registered = reporter_.Register(self, replicas, Deadline::After(parts_.runtime.clock.Now(), kPatience));
   const bool is_news = registered.ToString() != registration_.ToString();
   registration_ = registered;
   if (registered.ok()) return true;
-  if (registered.code() == StatusCode::kConflict || registered.code() == StatusCode::kInvalidArgument) {
+  // Replicas that an operator has placed here count as foreign data until their regions have reported them.
+  const bool awaits_reports = parts_.known.drivers.empty() && replicas > 0;
+  if ((registered.code() == StatusCode::kConflict && !awaits_reports) ||
+      registered.code() == StatusCode::kInvalidArgument) {
     // For good: it was removed, or goes on elsewhere with a newer directory.
     parts_.runtime.process.Exit(registered.Wrap("the placement driver refuses this store"));
     return false;

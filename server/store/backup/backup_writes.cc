@@ -121,7 +121,7 @@ Status BackupService::Ingest(const backuppb::IngestRequest& request, Deadline de
   ORRERY_ASSIGN_OR_RETURN(const Peer* const peer, FindAddressed(parts_.store, request.context()));
   ORRERY_RETURN_IF_ERROR(parts_.controls.space.CheckWrite(*peer, true));
   ORRERY_ASSIGN_OR_RETURN([[maybe_unused]] const Admission::Ticket ticket,
-                          parts_.controls.admission.Admit(request.rows().size()));
+                          parts_.controls.admission.Admit(peer->region_id(), request.rows().size()));
   ORRERY_ASSIGN_OR_RETURN(const std::vector<RowChange> ingested,
                           RowsToIngest(request.rows(), turn.snapshot().region(), fence));
   const Status applied = turn.ApplyForJob(fence, FencePhase::kFilling, ingested);

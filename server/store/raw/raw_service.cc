@@ -226,7 +226,8 @@ Result<RawService::Admitted> RawService::AdmitBytes(const kvrpcpb::Context& cont
   if (!space.ok() && !closes_number) return space;
   // A leader of release 00001bd would take the logged refusal of a put for its success.
   if (closes_number && !parts_.is_upgraded()) return Status(StatusCode::kBusy, std::string(space.message()));
-  ORRERY_ASSIGN_OR_RETURN(Admission::Ticket ticket, parts_.controls.admission.Admit(space.ok() ? bytes : 0));
+  ORRERY_ASSIGN_OR_RETURN(Admission::Ticket ticket,
+                          parts_.controls.admission.Admit(peer.region_id(), space.ok() ? bytes : 0));
   return Admitted{.ticket = std::move(ticket), .began = parts_.runtime.clock.Now(), .refusal = std::move(space)};
 }
 

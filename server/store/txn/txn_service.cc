@@ -129,7 +129,7 @@ Result<Admission::Ticket> TxnService::AdmitBytes(const Call& call, const std::ve
   }
   adds_data &= call.context.disk_full_opt() == kvrpcpb::NotAllowedOnFull;
   ORRERY_RETURN_IF_ERROR(controls_.space.CheckWrite(*peer, adds_data));
-  return controls_.admission.Admit(bytes);
+  return controls_.admission.Admit(call.region(), bytes);
 }
 
 void TxnService::RegisterAt(RpcServer& server) {
