@@ -12,11 +12,13 @@ inline constexpr uint32_t kZoneRankMax = 99;
 inline constexpr uint32_t kSlowRank = 200;
 inline constexpr uint32_t kLowSpaceRank = 300;
 inline constexpr uint32_t kMaintenanceRank = 400;
+inline constexpr uint32_t kDamagedRank = 450;
 inline constexpr uint32_t kStalledRank = 500;
 
 /// Why a store has a rank above 0, to follow "store N ".
 constexpr std::string_view LeaderRankReason(uint32_t rank) {
   if (rank >= kStalledRank) return "has a stalled disk";
+  if (rank >= kDamagedRank) return "is damaged";
   if (rank >= kMaintenanceRank) return "is in maintenance";
   if (rank >= kLowSpaceRank) return "is nearly full";
   return rank >= kSlowRank ? "is slow" : "is in a less preferred zone";

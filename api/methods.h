@@ -54,6 +54,8 @@ enum class PdAdminMethod : uint16_t {
   kCreateKeyspace = 105,    ///< KeyspaceOverview with its name; KeyspaceList as it is then.
   /// Milliseconds since 1970; a timestamp of that time or later. 8c1809c answers kVersionMismatch.
   kAdvanceTime = 106,
+  /// KeyspaceOverview with its name and number; KeyspaceList as it is then. 8c1809c answers kVersionMismatch.
+  kDeleteKeyspace = 107,
 };
 
 /// Deadlock detection and garbage collection (api/txn_driver_api.h).
@@ -89,6 +91,7 @@ enum class ClusterMethod : uint16_t {
   kMaintenance = 170,  ///< MaintenanceRequest; empty answer once it is durable.
   kForward = 171,      ///< ForwardRequest; ForwardResponse.
   kHistory = 172,      ///< Empty request; History.
+  kStateHash = 173,    ///< StateHashRequest; StateHashResponse.
 };
 
 /// Redis messages between stores (redis/cluster/relay.h, redis/cluster/coordination.h).
@@ -204,6 +207,7 @@ inline constexpr MethodInfo kMethodTable[] = {
     {PdAdminMethod::kKeyspaces, "Keyspaces"},
     {PdAdminMethod::kCreateKeyspace, "CreateKeyspace"},
     {PdAdminMethod::kAdvanceTime, "AdvanceTime"},
+    {PdAdminMethod::kDeleteKeyspace, "DeleteKeyspace"},
     {TxnDriverMethod::kWait, "Wait"},
     {TxnDriverMethod::kGarbage, "Garbage"},
     {TxnDriverMethod::kReportGcBlockers, "ReportGcBlockers"},
@@ -223,6 +227,7 @@ inline constexpr MethodInfo kMethodTable[] = {
     {ClusterMethod::kMaintenance, "Maintenance"},
     {ClusterMethod::kForward, "Forward"},
     {ClusterMethod::kHistory, "History"},
+    {ClusterMethod::kStateHash, "StateHash"},
     {RedisMethod::kTell, "redis: tell"},
     {RedisMethod::kContended, "redis: contended"},
     {RedisMethod::kTakeTurn, "redis: take turn"},

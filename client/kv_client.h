@@ -113,6 +113,9 @@ class KvClient {
 
   // kv_data.cc: the raw methods of a store.
 
+  /// A key as it is sent, and as regions are compared with it.
+  Bytes Plain(ByteView user_key) const;
+  Bytes RowOf(ByteView user_key) const;
   /// Whether a request fits a region, after whatever it has to say of it.
   using Fits = FunctionRef<bool(const Region&)>;
   template <class Request, class Response>

@@ -14,10 +14,8 @@
 namespace orrery {
 namespace {
 
-using raw_keys::Plain;
 using raw_keys::PlainBorder;
 using raw_keys::PlainRange;
-using raw_keys::RowOf;
 
 constexpr size_t kPrefixBytes = 4;
 /// Reading a whole region takes longer than a point read.
@@ -88,6 +86,14 @@ Status AtomicBatchStatus(const Status& status) {
 constexpr auto kAnyRegion = [](const Region&) { return true; };
 
 }  // namespace
+
+Bytes KvClient::Plain(ByteView user_key) const {
+  return PlainKey(KeyMode::kRaw, sender_.options().keyspace, user_key);
+}
+
+Bytes KvClient::RowOf(ByteView user_key) const {
+  return RowKey(KeyMode::kRaw, sender_.options().keyspace, user_key);
+}
 
 Status ScanRequest::Validate() const {
   if (limit == 0 || limit > kScanPairsMax) {
@@ -195,7 +201,7 @@ Result<std::vector<std::optional<Bytes>>> KvClient::BatchGet(const std::vector<B
 
 Result<ScanResponse> KvClient::Scan(ScanRequest request, Deadline deadline) {
   ORRERY_RETURN_IF_ERROR(request.Validate());
-  const PlainRange range(request.start, request.end);
+  const PlainRange range(sender_.options().keyspace, request.start, request.end);
   ScanResponse page;
   if (range.first == range.behind) return page;
   kvrpcpb::RawScanRequest message;
@@ -249,7 +255,7 @@ Result<RangeChecksum> KvClient::Checksum(Bytes start, std::optional<Bytes> end, 
 Result<RangeChecksum> KvClient::ChecksumInSteps(Bytes start, std::optional<Bytes> end,
                                                 FunctionRef<Deadline()> next_deadline) {
   ORRERY_RETURN_IF_ERROR(CheckOrder(start, end));
-  const PlainRange range(start, end);
+  const PlainRange range(sender_.options().keyspace, start, end);
   RangeChecksum sum;
   if (range.first == range.behind) return sum;
   kvrpcpb::RawChecksumRequest request;
@@ -543,7 +549,7 @@ Status KvClient::DeleteRange(Bytes start, std::optional<Bytes> end, Deadline dea
 
 Status KvClient::DeleteRangeInSteps(Bytes start, std::optional<Bytes> end, FunctionRef<Deadline()> next_deadline) {
   ORRERY_RETURN_IF_ERROR(CheckOrder(start, end));
-  const PlainRange range(start, end);
+  const PlainRange range(sender_.options().keyspace, start, end);
   if (range.first == range.behind) return Status::Ok();
   kvrpcpb::RawDeleteRangeRequest request;
   request.set_start_key(range.first);

@@ -28,6 +28,7 @@ Duration ClientOptions::AttemptTimeout(size_t timeouts, size_t request_bytes) co
 }
 
 Status ClientOptions::Validate() const {
+  if (keyspace.id >= kKeyspaceMax) return Status(StatusCode::kInvalidArgument, "keyspace is out of range");
   if (stores.empty()) return Status(StatusCode::kInvalidArgument, "stores: at least one is needed");
   ORRERY_RETURN_IF_ERROR(CheckSpan("attempt_timeout", attempt_timeout, milliseconds(10), seconds(60)));
   ORRERY_RETURN_IF_ERROR(CheckSpan("attempt_timeout_max", attempt_timeout_max, Duration(), seconds(60)));

@@ -2,6 +2,7 @@
 
 #include <vector>
 
+#include "api/keys.h"
 #include "api/kv_api.h"
 #include "runtime/base/ids.h"
 #include "runtime/base/session_window.h"
@@ -28,6 +29,8 @@ struct ClientOptions {
   /// doubles the next, and a request gets another attempt_timeout for each MiB. Otherwise only every third timeout of a
   /// request doubles its attempts, up to 4 s. 0 to 60 s.
   Duration attempt_timeout_max = {};
+  /// Of all keys, raw and transactional. Its number is below kKeyspaceMax.
+  Keyspace keyspace = {};
 
   /// The time for one attempt at a request of which `timeouts` earlier attempts have timed out.
   Duration AttemptTimeout(size_t timeouts, size_t request_bytes) const;

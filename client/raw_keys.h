@@ -10,20 +10,10 @@
 /// How KvClient spells its users' keys and ranges for stores. Internal; nothing here suspends.
 namespace orrery::raw_keys {
 
-inline constexpr Keyspace kKeyspace;
-
-inline Bytes Plain(ByteView user_key) {
-  return PlainKey(KeyMode::kRaw, kKeyspace, user_key);
-}
-
-inline Bytes RowOf(ByteView user_key) {
-  return RowKey(KeyMode::kRaw, kKeyspace, user_key);
-}
-
 /// A bound may be longer than any key: a scan continues at its last key plus a zero byte. Stores are sent the first
 /// possible key after such a bound, or the end of the keyspace.
-inline Bytes PlainBound(ByteView bound) {
-  Bytes plain = Plain(bound.substr(0, kKeyBytesMax));
+inline Bytes PlainBound(Keyspace keyspace, ByteView bound) {
+  Bytes plain = PlainKey(KeyMode::kRaw, keyspace, bound.substr(0, kKeyBytesMax));
   if (bound.size() <= kKeyBytesMax) return plain;
   while (plain.back() == '\xff') plain.pop_back();
   plain.back() = static_cast<char>(static_cast<uint8_t>(plain.back()) + 1);
@@ -32,9 +22,9 @@ inline Bytes PlainBound(ByteView bound) {
 
 /// A range as it is sent, and as regions are compared with it.
 struct PlainRange {
-  PlainRange(ByteView start, const std::optional<Bytes>& end)
-      : first(PlainBound(start)),
-        behind(end ? PlainBound(*end) : PlainKey(KeyMode::kRaw, Keyspace{kKeyspace.id + 1}, ByteView())),
+  PlainRange(Keyspace keyspace, ByteView start, const std::optional<Bytes>& end)
+      : first(PlainBound(keyspace, start)),
+        behind(end ? PlainBound(keyspace, *end) : PlainKey(KeyMode::kRaw, Keyspace{keyspace.id + 1}, ByteView())),
         first_row(Memcomparable(first)),
         end_row(Memcomparable(behind)) {}
 
@@ -51,7 +41,7 @@ struct PlainRange {
 /// so the request must say where to go on. `otherwise`: for borders at which no merge can happen.
 inline Bytes PlainBorder(const Bytes& border, Bytes otherwise) {
   const Result<RowKeyParts> parts = ParseRowKey(border);
-  return MayMergeAt(border) ? PlainBound(parts->user_key) : std::move(otherwise);
+  return MayMergeAt(border) ? PlainBound(parts->keyspace, parts->user_key) : std::move(otherwise);
 }
 
 }  // namespace orrery::raw_keys

@@ -318,7 +318,7 @@ void Transaction::KeepAlive(const Bytes& primary) {
 TransactionClient::TransactionClient(Runtime& runtime, RpcClient& rpc, PdClient& pd, ClientOptions options)
     : regions_(runtime, rpc, std::move(options)),
       behind_(runtime.domain, "transactions", kBehindMax),
-      resolver_(regions_, pd, behind_),
+      resolver_(regions_, pd, behind_, regions_.keyspace()),
       parts_{.runtime = runtime, .pd = pd, .regions = regions_, .resolver = resolver_, .behind = behind_} {}
 
 Result<Timestamp> TransactionClient::Now(Deadline deadline) {

@@ -1,7 +1,7 @@
 # The placement driver as a value: what its log holds, and what follows from it. No network, no fibers of its own.
 orrery_library(orrery_pd
   SOURCES
-    config.cc records.cc command.cc pd_state.cc pd_machine.cc decisions.cc gc.cc settings.cc version_decisions.cc
+    config.cc records.cc command.cc pd_state.cc pd_machine.cc decisions.cc gc.cc keyspaces.cc settings.cc version_decisions.cc
     access_decisions.cc timestamp_oracle.cc id_pool.cc
     topology.cc region_index.cc cluster_view.cc operator.cc operators.cc
     outlook.cc placement.cc repair_queue.cc planner.cc requests.cc coordinator.cc

@@ -5,6 +5,7 @@
 
 #include "api/access_policy.h"
 #include "api/keys.h"
+#include "pd/keyspaces.h"
 
 namespace orrery {
 namespace {
@@ -172,7 +173,7 @@ class PolicyEditor {
   Status CheckKeyspaces(const Grants& grants) const {
     for (const accesspb::Grant& grant : grants) {
       const std::string& name = grant.keyspace();
-      if (name == kAllKeyspaces || name == kDefaultKeyspaceName || state_.keyspaces().contains(name)) continue;
+      if (name == kAllKeyspaces || name == kDefaultKeyspaceName || LiveKeyspaces(state_).contains(name)) continue;
       return Missing("keyspace", name);
     }
     return Status::Ok();
@@ -206,9 +207,10 @@ Result<accesspb::Policy> PolicyOf(const PdState& state) {
 Result<accesspb::Snapshot> AccessSnapshotOf(const PdState& state) {
   accesspb::Snapshot snapshot;
   ORRERY_ASSIGN_OR_RETURN(*snapshot.mutable_policy(), PolicyOf(state));
+  const std::map<std::string, uint32_t> live = LiveKeyspaces(state);
   for (const auto& [name, id] : state.keyspaces()) {
     accesspb::KeyspaceName& keyspace = *snapshot.add_keyspaces();
-    keyspace.set_name(name);
+    keyspace.set_name(live.contains(name) ? name : "#" + name);  // Stores count them.
     keyspace.set_id(id);
   }
   return snapshot;

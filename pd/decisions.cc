@@ -214,21 +214,4 @@ Result<PdCommand> DecideConfig(const PdState& state, const PdConfig& config) {
   return Decided(state, {config});
 }
 
-Result<PdCommand> DecideKeyspace(const PdState& state, const std::string& name) {
-  constexpr size_t kNameMax = 64;
-  const auto allowed = [](char c) { return std::isalnum(static_cast<unsigned char>(c)) != 0 || c == '_' || c == '-'; };
-  if (name.empty() || name.size() > kNameMax || !std::all_of(name.begin(), name.end(), allowed)) {
-    return Status(StatusCode::kInvalidArgument,
-                  "the name of a keyspace has 1 to 64 letters, digits, \"_\" and \"-\": " + Printable(name));
-  }
-  if (name == kDefaultKeyspaceName || state.keyspaces().count(name) > 0) {
-    return Status(StatusCode::kAlreadyExists, "there is a keyspace " + name);
-  }
-  uint32_t last = 0;  // That of the default one.
-  for (const auto& [other, id] : state.keyspaces()) last = std::max(last, id);
-  // The greatest number ends ranges of the one before it.
-  if (last + 1 >= kKeyspaceMax) return Status(StatusCode::kConflict, "there are no more numbers for keyspaces");
-  return Decided(state, {KeyspaceRecord{.name = name, .id = last + 1}});
-}
-
 }  // namespace orrery

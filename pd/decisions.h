@@ -40,7 +40,4 @@ Result<PdCommand> DecideRemove(const PdState& state, StoreId store);
 Result<PdCommand> DecideReplicas(const PdState& state, uint32_t replicas);
 Result<PdCommand> DecideConfig(const PdState& state, const PdConfig& config);
 
-/// A part of the key space with a name. kAlreadyExists; kInvalidArgument for a name that cannot be.
-Result<PdCommand> DecideKeyspace(const PdState& state, const std::string& name);
-
 }  // namespace orrery

@@ -1,4 +1,5 @@
 #include "pd/decisions.h"
+#include "pd/keyspaces.h"
 
 #include <doctest/doctest.h>
 
@@ -130,6 +131,15 @@ TEST_CASE("Keyspaces: each name gets a number of its own") {
   REQUIRE(pd.Do(DecideKeyspace(pd.state, "one")).ok());
   REQUIRE(pd.Do(DecideKeyspace(pd.state, "two")).ok());
   CHECK(pd.state.keyspaces() == std::map<std::string, uint32_t>{{"one", 1}, {"two", 2}});
+  CHECK(DecideKeyspaceDeletion(pd.state, "two", 1).code() == StatusCode::kNotFound);
+  CHECK(DecideKeyspaceDeletion(pd.state, "DEFAULT", 0).code() == StatusCode::kInvalidArgument);
+  CHECK(pd.Do(DecideKeyspaceDeletion(pd.state, "two", 2)).ok());
+  CHECK(LiveKeyspaces(pd.state) == std::map<std::string, uint32_t>{{"one", 1}});
+  const size_t records = pd.state.keyspaces().size();
+  CHECK(pd.Do(DecideKeyspace(pd.state, "two")).ok());
+  CHECK(pd.state.keyspaces().size() > records);
+  CHECK(pd.Do(DecideKeyspaceDeletion(pd.state, "two", 2)).ok());  // A late copy.
+  CHECK(LiveKeyspaces(pd.state) == std::map<std::string, uint32_t>{{"one", 1}, {"two", 3}});
   for (const char* taken : {"one", "DEFAULT"}) {
     CHECK(DecideKeyspace(pd.state, taken).code() == StatusCode::kAlreadyExists);
   }

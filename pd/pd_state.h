@@ -33,7 +33,7 @@ class PdState {
   /// By name. Those that have expired may still be there.
   const std::map<std::string, ServiceSafePoint>& services() const { return services_; }
 
-  /// Numbers of keyspaces by name, but for the default one.
+  /// Numbers of keyspaces by name, but for the default one; with the records of deleted ones (pd/keyspaces.h).
   const std::map<std::string, uint32_t>& keyspaces() const { return keyspaces_; }
 
   /// Users and roles; revision 0 until they are first changed.

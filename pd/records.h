@@ -20,7 +20,7 @@
 ///   "c"                         cluster
 ///   "g"                         safe point of garbage collection
 ///   "i"                         ids below this were or may have been given out
-///   "k" keyspace                its number
+///   "k" keyspace                its number; also the records of deleted keyspaces (keyspaces.h)
 ///   "o"                         configuration
 ///   "p"                         policy; absent until it is first changed
 ///   "r" region (8, big-endian)  region

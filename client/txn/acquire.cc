@@ -125,8 +125,11 @@ Status Transaction::Acquire(const std::vector<Bytes>& keys, bool must_be_absent,
   if (first) {
     // The primary comes first: the other locks name it.
     primary_ = wanted.front();
-    ORRERY_ASSIGN_OR_RETURN(const RegionCaller::Route route, parts_.regions.Locate(PlaceOf(primary_), deadline));
-    const auto beside = [&](const Bytes& key) { return route->region.Contains(TxnRow(key)); };
+    ORRERY_ASSIGN_OR_RETURN(const RegionCaller::Route route,
+                            parts_.regions.Locate(PlaceOf(primary_, parts_.regions.keyspace()), deadline));
+    const auto beside = [&](const Bytes& key) {
+      return route->region.Contains(TxnRow(key, parts_.regions.keyspace()));
+    };
     // One request only: the primary's heartbeats must begin before a long series of them.
     const auto most = static_cast<ptrdiff_t>(std::min(wanted.size(), RegionCaller::kRequestKeysMax));
     const auto others = std::stable_partition(wanted.begin(), wanted.begin() + most, beside);

@@ -35,7 +35,8 @@ Result<size_t> TransactionClient::ClearLocks(Deadline deadline) {
   size_t held = 0;
   std::optional<Bytes> next = Bytes();
   while (next) {
-    ORRERY_ASSIGN_OR_RETURN(const RegionCaller::Route route, regions_.Locate(PlaceOf(*next), deadline));
+    ORRERY_ASSIGN_OR_RETURN(const RegionCaller::Route route,
+                            regions_.Locate(PlaceOf(*next, regions_.keyspace()), deadline));
     kvrpcpb::ScanLockRequest request;
     request.set_max_version(now.value());
     request.set_start_key(*next);
@@ -53,7 +54,8 @@ Result<size_t> TransactionClient::ClearLocks(Deadline deadline) {
       ORRERY_ASSIGN_OR_RETURN(const bool clear, resolver_.ClearForWrite({lock}, deadline));
       held += clear ? 0 : 1;
     }
-    next = locks.size() < request.limit() ? UserKeyAt(route->region.end) : std::optional(locks.back().key() + '\0');
+    next = locks.size() < request.limit() ? UserKeyAt(route->region.end, regions_.keyspace())
+                                          : std::optional(locks.back().key() + '\0');
   }
   return held;
 }

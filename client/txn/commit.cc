@@ -355,8 +355,8 @@ Result<Timestamp> Commit::CommitPrimary(Deadline deadline) {
     for (Bytes& key : LockedKeys()) {
       YieldAfterWork();
       if (key == plan_->primary) continue;
-      const bool together =
-          !kChunkKeysMax.ReachedBy(static_cast<size_t>(request.keys_size())) && route->region.Contains(TxnRow(key));
+      const bool together = !kChunkKeysMax.ReachedBy(static_cast<size_t>(request.keys_size())) &&
+                            route->region.Contains(TxnRow(key, parts_.regions.keyspace()));
       if (together) request.add_keys(key);
       if (!together) rest.push_back(std::move(key));
     }

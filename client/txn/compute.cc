@@ -67,8 +67,9 @@ Result<std::vector<Bytes>> Snapshot::Compute(Computation computation, Deadline d
   std::erase_if(left, [](const Computation::Range& range) { return range.begin >= range.end; });
   Backoff backoff = regions_.NewBackoff();
   while (!left.empty()) {
-    ORRERY_ASSIGN_OR_RETURN(const RegionCaller::Route route, regions_.Locate(PlaceOf(left.front().begin), deadline));
-    auto [here, behind] = Part(left, UserKeyAt(route->region.end));
+    ORRERY_ASSIGN_OR_RETURN(const RegionCaller::Route route,
+                            regions_.Locate(PlaceOf(left.front().begin, regions_.keyspace()), deadline));
+    auto [here, behind] = Part(left, UserKeyAt(route->region.end, regions_.keyspace()));
     computation.ranges = std::move(here);
     Status computed;
     while (computed.ok() && !computation.ranges.empty()) {

@@ -3,6 +3,7 @@
 #include <iterator>
 
 #include "api/keys.h"
+#include "api/keyspace_context.h"
 #include "client/request_text.h"
 #include "runtime/base/probe.h"
 #include "runtime/base/tunable_size.h"
@@ -17,7 +18,6 @@
 namespace orrery {
 namespace {
 
-constexpr Keyspace kKeyspace;
 constexpr size_t kRoutesSearchedPerUnit = 64;
 /// A store may have to read every key from its disk. An attempt that is given up too early is done all the same, and
 /// its repetition waits for it.
@@ -43,14 +43,14 @@ void Name(const Region& region, const RegionMember& member, kvrpcpb::Context& co
 
 }  // namespace
 
-Bytes TxnRow(ByteView user_key) {
-  return RowKey(KeyMode::kTransactional, kKeyspace, user_key);
+Bytes TxnRow(ByteView user_key, Keyspace keyspace) {
+  return RowKey(KeyMode::kTransactional, keyspace, user_key);
 }
 
-std::optional<Bytes> UserKeyAt(const Bytes& border) {
-  if (border <= TxnRow("")) return std::nullopt;
+std::optional<Bytes> UserKeyAt(const Bytes& border, Keyspace keyspace) {
+  if (border <= TxnRow("", keyspace)) return std::nullopt;
   Result<RowKeyParts> parts = ParseRowKey(border);
-  if (!parts.ok() || parts->mode != KeyMode::kTransactional || parts->keyspace != kKeyspace) return std::nullopt;
+  if (!parts.ok() || parts->mode != KeyMode::kTransactional || parts->keyspace != keyspace) return std::nullopt;
   return std::move(parts->user_key);
 }
 
@@ -76,6 +76,7 @@ bool RegionCaller::Repeat(StoreId target, StoreMethod method, const Bytes& reque
 }
 
 Status RegionCaller::Send(const Call& call, const Route& route, Deadline deadline, bool* maybe_done) {
+  SetKeyspace(keyspace(), call.context);
   StoreId asked;
   bool copied = false;
   const auto encode = [&](const RequestSender::Attempt& to) -> std::optional<Bytes> {
@@ -134,7 +135,9 @@ Result<std::vector<RegionCaller::Piece>> RegionCaller::Cut(std::vector<Bytes>& k
   return pieces;
 }
 
-Status RegionCaller::ForEachRegion(std::vector<Bytes> keys, AskPiece ask, Deadline deadline, Keyspace keyspace) {
+Status RegionCaller::ForEachRegion(std::vector<Bytes> keys, AskPiece ask, Deadline deadline,
+                                   std::optional<Keyspace> other) {
+  const Keyspace keyspace = other.value_or(this->keyspace());
   ORRERY_ASSIGN_OR_RETURN(std::vector<Piece> pieces, Cut(keys, keyspace, deadline));
   Fanout fanout{.ask = ask, .deadline = deadline, .keyspace = keyspace};
   if (pieces.size() == 1) {

@@ -60,12 +60,14 @@ class RegionCaller {
   /// Cuts `keys` by region and gives each piece to `ask`, side by side; more than kRequestKeysMax keys of one region go
   /// in several pieces, one after the other. Where that says kEpochNotMatch, those keys are cut anew, without
   /// waiting for other pieces. Ends with the first other error, once every piece has ended. kTimeout.
-  /// `keyspace` only routes: `ask` names it in its requests.
-  Status ForEachRegion(std::vector<Bytes> keys, AskPiece ask, Deadline deadline, Keyspace keyspace = {});
+  /// A keyspace `other` than that of the options only routes: `ask` names it in its requests.
+  Status ForEachRegion(std::vector<Bytes> keys, AskPiece ask, Deadline deadline,
+                       std::optional<Keyspace> other = std::nullopt);
 
   Backoff NewBackoff() { return sender_.NewBackoff(); }
   void Pause(Backoff& backoff, Deadline deadline) { sender_.Pause(backoff, deadline); }
 
+  Keyspace keyspace() const { return sender_.options().keyspace; }
   Runtime& runtime() { return runtime_; }
   /// How long one store is given to answer.
   Duration patience() const { return sender_.options().attempt_timeout; }
@@ -110,13 +112,13 @@ class RegionCaller {
   } old_;  ///< What Repeat may send again.
 };
 
-/// The row key of a transactional key in the default keyspace.
-Bytes TxnRow(ByteView user_key);
-/// The user key at a region's border. nullopt: the border lies outside of the transactional keys.
-std::optional<Bytes> UserKeyAt(const Bytes& border);
+/// The row key of a transactional key.
+Bytes TxnRow(ByteView user_key, Keyspace keyspace = {});
+/// The user key at a region's border. nullopt: the border lies outside of the keyspace's transactional keys.
+std::optional<Bytes> UserKeyAt(const Bytes& border, Keyspace keyspace);
 /// The place of that row.
-inline KeyPlace PlaceOf(ByteView user_key) {
-  return KeyPlace{.row_key = TxnRow(user_key)};
+inline KeyPlace PlaceOf(ByteView user_key, Keyspace keyspace = {}) {
+  return KeyPlace{.row_key = TxnRow(user_key, keyspace)};
 }
 
 }  // namespace orrery

@@ -18,9 +18,9 @@ namespace {
 constexpr TunableSize kPagePairs("size.client.scan_pairs", 256);
 
 /// The part of the range that lies in the region.
-TxnRange Clip(TxnRange range, const Region& region) {
-  const std::optional<Bytes> begin = UserKeyAt(region.begin);
-  const std::optional<Bytes> end = UserKeyAt(region.end);
+TxnRange Clip(TxnRange range, const Region& region, Keyspace keyspace) {
+  const std::optional<Bytes> begin = UserKeyAt(region.begin, keyspace);
+  const std::optional<Bytes> end = UserKeyAt(region.end, keyspace);
   if (begin && *begin > range.begin) range.begin = *begin;
   if (end && (!range.end || *end < *range.end)) range.end = *end;
   return range;
@@ -171,13 +171,14 @@ Result<std::vector<KeyValue>> Snapshot::Scan(TxnRange range, Deadline deadline) 
   if (range.end && *range.end <= range.begin) return all;
   Backoff backoff = regions_.NewBackoff();
   while (true) {
-    KeyPlace place = PlaceOf(range.begin);
+    const Keyspace keyspace = regions_.keyspace();
+    KeyPlace place = PlaceOf(range.begin, keyspace);
     if (range.reverse) {
-      place = {.row_key = range.end ? TxnRow(*range.end) : RowKey(KeyMode::kTransactional, Keyspace{1}, ""),
+      place = {.row_key = range.end ? TxnRow(*range.end, keyspace) : TxnRow("", Keyspace{keyspace.id + 1}),
                .before = true};
     }
     ORRERY_ASSIGN_OR_RETURN(const RegionCaller::Route route, regions_.Locate(place, deadline));
-    const TxnRange part = Clip(range, route->region);
+    const TxnRange part = Clip(range, route->region, keyspace);
     std::vector<KeyValue> pairs;
     bool ended = false;
     const Status read = ScanPage(route, part, pairs, &ended, deadline);

@@ -126,6 +126,8 @@ class PdLeader final : public LeadershipListener {
   Status TryRaiseGcSafePoint(Timestamp wanted);
   Result<KeyspaceList> ListKeyspaces() const;
   Result<KeyspaceList> CreateKeyspace(const std::string& name);
+  /// Only its name: the caller erases the data. Errors of DecideKeyspaceDeletion.
+  Result<KeyspaceList> DeleteKeyspace(const KeyspaceOverview& keyspace);
 
   /// What is known of the regions that have a key in [begin, end), by key; empty where this process does not lead.
   std::vector<std::pair<Region, StoreId>> RegionsIn(ByteView begin, ByteView end) const;

@@ -4,6 +4,7 @@
 
 #include "api/keys.h"
 #include "pd/gc.h"
+#include "pd/keyspaces.h"
 #include "pd/requests.h"
 #include "pd/service/pd_leader.h"
 #include "runtime/clock.h"
@@ -149,7 +150,7 @@ Status PdLeader::TryRaiseGcSafePoint(Timestamp wanted) {
 Result<KeyspaceList> PdLeader::ListKeyspaces() const {
   if (!leads()) return NotLeading();
   KeyspaceList list{.keyspaces = {{.name = kDefaultKeyspaceName, .id = Keyspace().id}}};
-  for (const auto& [name, id] : state_of_().keyspaces()) list.keyspaces.push_back({.name = name, .id = id});
+  for (const auto& [name, id] : LiveKeyspaces(state_of_())) list.keyspaces.push_back({.name = name, .id = id});
   std::sort(list.keyspaces.begin(), list.keyspaces.end(), [](const auto& a, const auto& b) { return a.id < b.id; });
   ORRERY_RETURN_IF_ERROR(ConfirmLeadership());
   return list;
@@ -157,6 +158,12 @@ Result<KeyspaceList> PdLeader::ListKeyspaces() const {
 
 Result<KeyspaceList> PdLeader::CreateKeyspace(const std::string& name) {
   ORRERY_RETURN_IF_ERROR(Decide([&name](const PdState& state) { return DecideKeyspace(state, name); }));
+  return ListKeyspaces();
+}
+
+Result<KeyspaceList> PdLeader::DeleteKeyspace(const KeyspaceOverview& keyspace) {
+  ORRERY_RETURN_IF_ERROR(
+      Decide([&](const PdState& state) { return DecideKeyspaceDeletion(state, keyspace.name, keyspace.id); }));
   return ListKeyspaces();
 }
 

@@ -185,6 +185,9 @@ void PdService::RegisterAdministration(RpcServer& server) {
   Add<KeyspaceOverview>(
       server, PdAdminMethod::kCreateKeyspace, refused,
       [this](const RpcContext&, const KeyspaceOverview& wanted) { return leader_.CreateKeyspace(wanted.name); });
+  Add<KeyspaceOverview>(
+      server, PdAdminMethod::kDeleteKeyspace, refused,
+      [this](const RpcContext&, const KeyspaceOverview& keyspace) { return leader_.DeleteKeyspace(keyspace); });
 }
 
 }  // namespace orrery

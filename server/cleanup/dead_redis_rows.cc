@@ -55,7 +55,7 @@ DeadRedisRows::DeadRedisRows(Runtime& runtime, const KnownTime& time, std::uniqu
       runtime_(runtime),
       time_(time),
       storage_(std::move(storage)),
-      writes_(due(), &TxnRow) {}
+      writes_(due(), [](ByteView key) { return TxnRow(key); }) {}
 
 uint64_t DeadRedisRows::NowMs() {
   return time_.ms();

@@ -1,0 +1,63 @@
+#include "client/keyspace_client.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "client/kv_client.h"
+#include "client/pd_client.h"
+#include "client/txn/region_caller.h"
+#include "runtime/base/status_wire.h"
+
+namespace orrery {
+namespace {
+
+/// With all versions and locks, region by region.
+Status EraseTransactionalKeys(RegionCaller& regions, FunctionRef<Deadline()> next_deadline) {
+  Deadline deadline = next_deadline();
+  Backoff backoff = regions.NewBackoff();
+  for (std::optional<Bytes> next = Bytes(); next;) {
+    ORRERY_ASSIGN_OR_RETURN(const RegionCaller::Route route,
+                            regions.Locate(PlaceOf(*next, regions.keyspace()), deadline));
+    const std::optional<Bytes> end = UserKeyAt(route->region.end, regions.keyspace());
+    kvrpcpb::DeleteRangeRequest request;
+    request.set_start_key(*next);
+    request.set_end_key(end.value_or(Bytes()));
+    kvrpcpb::DeleteRangeResponse response;
+    const Status asked = regions.Ask(route, StoreMethod::kKvDeleteRange, request, response, deadline);
+    if (asked.code() == StatusCode::kEpochNotMatch) {
+      regions.Pause(backoff, deadline);
+      continue;
+    }
+    ORRERY_RETURN_IF_ERROR(asked);
+    if (!response.error().empty()) return StatusFromWire(StatusCode::kInvalidArgument, response.error());
+    next = end;
+    deadline = next_deadline();
+  }
+  return Status::Ok();
+}
+
+}  // namespace
+
+Result<KeyspaceOverview> FindKeyspace(PdClient& pd, std::string_view name, Deadline deadline) {
+  ORRERY_ASSIGN_OR_RETURN(const auto list, pd.Call<KeyspaceList>(PdAdminMethod::kKeyspaces, Bytes(), deadline));
+  const auto found = std::ranges::find(list.keyspaces, name, &KeyspaceOverview::name);
+  if (found != list.keyspaces.end()) return *found;
+  return Status(StatusCode::kNotFound, "there is no keyspace " + Printable(name) + ": see `ctl keyspace list`");
+}
+
+Result<KeyspaceList> DeleteKeyspace(Runtime& runtime, RpcClient& rpc, PdClient& pd, ClientOptions options,
+                                    const KeyspaceOverview& keyspace, FunctionRef<Deadline()> next_deadline) {
+  options.keyspace = Keyspace{keyspace.id};
+  if (options.keyspace == Keyspace())
+    return Status(StatusCode::kInvalidArgument, "the default keyspace cannot be deleted");
+  // With the number 0 nothing is deleted. It shows whether the request is known, and allowed to this user.
+  const Bytes trial = EncodePd(KeyspaceOverview{.name = keyspace.name});
+  const Status tried = pd.Ask(PdAdminMethod::kDeleteKeyspace, trial, next_deadline()).status();
+  if (tried.code() != StatusCode::kNotFound) ORRERY_RETURN_IF_ERROR(tried);
+  ORRERY_RETURN_IF_ERROR(KvClient(runtime, rpc, options).DeleteRangeInSteps("", std::nullopt, next_deadline));
+  RegionCaller regions(runtime, rpc, std::move(options));
+  ORRERY_RETURN_IF_ERROR(EraseTransactionalKeys(regions, next_deadline));
+  return pd.Call<KeyspaceList>(PdAdminMethod::kDeleteKeyspace, EncodePd(keyspace), next_deadline());
+}
+
+}  // namespace orrery

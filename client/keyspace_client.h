@@ -1,0 +1,25 @@
+#pragma once
+
+#include <string_view>
+
+#include "api/pd_admin_api.h"
+#include "client/options.h"
+#include "runtime/base/function_ref.h"
+
+/// Keyspaces by name. Both functions suspend, and return the errors of PdClient too.
+namespace orrery {
+
+class PdClient;
+class RpcClient;
+struct Runtime;
+
+/// kNotFound names the keyspace.
+Result<KeyspaceOverview> FindKeyspace(PdClient& pd, std::string_view name, Deadline deadline);
+
+/// Erases the raw and the transactional data of a keyspace, then removes its name, and returns the remaining keyspaces.
+/// After an error part of the data may be gone: call it again. Each step gets a new deadline from `next_deadline`.
+/// kInvalidArgument: the default keyspace. kVersionMismatch, with nothing erased: PD's leader runs an earlier release.
+Result<KeyspaceList> DeleteKeyspace(Runtime& runtime, RpcClient& rpc, PdClient& pd, ClientOptions options,
+                                    const KeyspaceOverview& keyspace, FunctionRef<Deadline()> next_deadline);
+
+}  // namespace orrery

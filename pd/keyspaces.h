@@ -1,0 +1,20 @@
+#pragma once
+
+#include <map>
+#include <string>
+
+#include "pd/pd_state.h"
+
+/// The keyspaces of a cluster. Their records are only ever added, so that every release applies them alike and no
+/// number is used twice: a keyspace is deleted by a record "#NUMBER", which is no valid name. All functions are pure.
+namespace orrery {
+
+/// Numbers by name, without the default keyspace and deleted ones.
+std::map<std::string, uint32_t> LiveKeyspaces(const PdState& state);
+/// kInvalidArgument: the name. kAlreadyExists. kConflict: no number is left.
+Result<PdCommand> DecideKeyspace(const PdState& state, const std::string& name);
+/// Decides nothing if it is deleted already. kInvalidArgument: the default keyspace. kNotFound unless `name` has or had
+/// the number `id`.
+Result<PdCommand> DecideKeyspaceDeletion(const PdState& state, const std::string& name, uint32_t id);
+
+}  // namespace orrery
