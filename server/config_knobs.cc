@@ -80,6 +80,9 @@ void AddStorage(std::vector<ConfigKnob>& knobs, StoreOptions& o) {
       {"storage.sync_timeout_ms", &o.sync_timeout, "ms", 100, kHourMillis},
       {"storage.reserve_bytes", &o.reserve_bytes, "bytes", 0, kTiB},
       {"storage.reclaim_after_ms", &o.engine.reclaim_after, "ms", 0, kHourMillis},
+      {"storage.rebuild_damaged", &o.rebuild_damaged, ""},
+      {"storage.scrub_interval_ms", &o.scrub_interval, "ms", 0, kHourMillis * 24 * 365},
+      {"storage.scrub_bytes_per_second", &o.scrub_bytes_per_second, "bytes", 64 * kKiB, kTiB},
       {"storage.log_cache_bytes_max", &o.log.cache_bytes_max, "bytes", 0, kTiB}};
   knobs.insert(knobs.end(), storage.begin(), storage.end());
 }

@@ -42,13 +42,17 @@ class StoreNode final : public Node {
     return NodeLayers{.data = *data_, .services = serving_->services, .protocols = serving_->protocols};
   }
 
-  void RequestStop() override {
-    if (stopping_) return;
-    stopping_ = true;
-    stopper_ = runtime_.domain.Spawn("stop", [this] { Stop(); });
-  }
+  void RequestStop() override { BeginStop(Status::Ok()); }
 
  private:
+  void BeginStop(const Status& reason) {
+    if (stopping_) return;
+    stopping_ = true;
+    stopper_ = runtime_.domain.Spawn("stop", [this, reason] { Stop(reason); });
+  }
+
+  RpcTransport& transport() { return transport_ ? *transport_ : transport_.emplace(RpcEnvironment::Of(runtime_)); }
+
   void Boot() {
     const Result<StoreData*> data = Open();
     if (!data.ok()) {
@@ -56,8 +60,8 @@ class StoreNode final : public Node {
       return runtime_.process.Exit(data.status());
     }
     if (stopping_) return;
-    if (!transport_) transport_.emplace(RpcEnvironment::Of(runtime_));
-    const Status serves = serving_.emplace(**data, *transport_, stopping_).protocols.Open();
+    const Status serves =
+        serving_.emplace(**data, transport(), std::bind_front(&StoreNode::BeginStop, this), stopping_).protocols.Open();
     if (!serves.ok()) runtime_.process.Exit(serves);
   }
 
@@ -65,7 +69,8 @@ class StoreNode final : public Node {
   Result<StoreData*> Open() {
     ORRERY_RETURN_IF_ERROR(config_.Validate());
     // Connections are accepted already. Without a transport their requests would be dropped, not refused.
-    if (config_.options.eager_start) transport_.emplace(RpcEnvironment::Of(runtime_));
+    if (config_.options.eager_start) transport();
+    const std::function<bool()> ask = [this] { return AskIfDispensable(runtime_, config_, transport()); };
     ORRERY_RETURN_IF_ERROR(OpenStatusAddress().Wrap("status_address"));
     ORRERY_RETURN_IF_ERROR(directory_.Open({.cluster = ToString(config_.cluster),
                                             .store = config_.store,
@@ -74,7 +79,8 @@ class StoreNode final : public Node {
                                             .committer = config_.options.committer,
                                             .log = config_.options.log,
                                             .commit_observer = config_.commit_observer,
-                                            .format_max = config_.version_max}));
+                                            .format_max = config_.version_max,
+                                            .may_quarantine = config_.RebuildsIfDamaged() ? ask : nullptr}));
     if (config_.on_directory_open) ORRERY_RETURN_IF_ERROR(config_.on_directory_open());
     StoreData& data =
         data_.emplace(StoreData::Parts{.runtime = runtime_,
@@ -98,7 +104,7 @@ class StoreNode final : public Node {
   }
 
   /// Suspends.
-  void Stop() {
+  void Stop(const Status& reason) {
     ORRERY_LOG(runtime_.log, LogLevel::kInfo, "node", "stopping");
     main_.Join();
     const Deadline patience = Deadline::After(runtime_.clock.Now(), config_.options.stop_patience);
@@ -106,13 +112,13 @@ class StoreNode final : public Node {
       serving_->services.Stop(patience);
       if (!serving_->protocols.Drain(patience)) ORRERY_PROBE(runtime_.probes, "server.node.stop_impatient");
     }
-    runtime_.process.Exit(directory_.Flush());
+    runtime_.process.Exit(reason.ok() ? directory_.Flush() : reason);
   }
 
   /// The two upper layers start in one turn, so there are both or neither.
   struct Serving {
-    Serving(StoreData& data, RpcTransport& transport, const bool& stopping)
-        : services(data, transport), protocols(services, stopping) {}
+    Serving(StoreData& data, RpcTransport& transport, std::function<void(const Status&)> stop, const bool& stopping)
+        : services(data, transport, std::move(stop)), protocols(services, stopping) {}
 
     StoreServices services;
     StoreProtocols protocols;

@@ -15,7 +15,7 @@ namespace orrery {
 ///   kInvalidArgument  the configuration
 ///   kNotFound         empty data directory without StartMode::kNew
 ///   kWrongTarget      the directory belongs to another cluster or store
-///   kCorruption       rotten bytes; the store must be replaced
+///   kCorruption       damaged data; if it is recorded (storage/damage_record.h), a new start may rebuild the store
 ///   others            the disk
 ///
 /// The only entry into node code: see docs/tour.md.

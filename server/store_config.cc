@@ -19,6 +19,10 @@ Status StoreOptions::Validate() const {
   ORRERY_RETURN_IF_ERROR(CheckRange<uint64_t>("write_bytes_max", write_bytes_max, 1 << 10, kPoolMax));
   ORRERY_RETURN_IF_ERROR(CheckRange<uint64_t>("reply_bytes_max", reply_bytes_max, 1 << 10, kPoolMax));
   ORRERY_RETURN_IF_ERROR(CheckRange<uint64_t>("buffer_bytes_max", buffer_bytes_max, 1 << 20, kPoolMax));
+  ORRERY_RETURN_IF_ERROR(
+      CheckRange<uint64_t>("scrub_bytes_per_second", scrub_bytes_per_second, 64 << 10, 16 * kPoolMax));
+  ORRERY_RETURN_IF_ERROR(
+      CheckRange<int64_t>("scrub_interval", scrub_interval / milliseconds(1), 0, int64_t{365} * 24 * 3'600'000, " ms"));
   ORRERY_RETURN_IF_ERROR(CheckRange<int64_t>("slow_store", slow_store / milliseconds(1), 0, 3'600'000, " ms"));
   ORRERY_RETURN_IF_ERROR(CheckRange<int64_t>("slow_request", slow_request / milliseconds(1), 0, 3'600'000, " ms"));
   return CheckRange<int64_t>("stop_patience", stop_patience.count(), 0, Duration(hours(1)).count());

@@ -60,6 +60,12 @@ struct StoreOptions {
   /// How long a region's load is measured before it is reported. Range [1 s, 1 h]. Not in cluster.toml: simulations
   /// shorten it, so that regions get hot between two faults.
   Duration load_window = seconds(10);
+  /// A damaged store starts anew without its data, once every region has a majority without it. [storage]
+  bool rebuild_damaged = true;
+  /// The pause between two passes of the scrub. Range [0, 365 days]. 0: there is no scrub. [storage]
+  Duration scrub_interval = hours(24);
+  /// How fast the scrub reads files, and has replicas compared. Range [64 KiB, 1 TiB]. [storage]
+  uint64_t scrub_bytes_per_second = uint64_t{8} << 20;
 
   /// kInvalidArgument naming the field, its value and its range.
   Status Validate() const;
@@ -165,6 +171,10 @@ struct StoreConfig {
   /// Called once the data directory holds this store; an error ends the node. Does not suspend. May be empty.
   std::function<Status()> on_directory_open = nullptr;
 
+  /// Whether damage can heal without an operator.
+  bool RebuildsIfDamaged() const {
+    return options.rebuild_damaged && !placement.members.empty() && placement.replicas > 2;
+  }
   Status Validate() const;
 };
 

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <filesystem>
 #include <memory>
+#include <thread>
 
 #include "api/labels.h"
 #include "cli/common/certificate_files.h"
@@ -29,6 +30,7 @@
 #include "runtime/runtime.h"
 #include "server/node.h"
 #include "server/store/duplicate_search.h"
+#include "storage/damage_record.h"
 #include "storage/data_format.h"
 
 namespace orrery::cli {
@@ -193,7 +195,8 @@ Status CheckIdIsFree(const ClusterConfig& cluster, const StoreConfig& config, co
   return is_free;
 }
 
-Status RunStore(const StoreArguments& arguments) {
+/// `starts_again` is set if the store has ended over damage that a new start may repair.
+Status RunStoreOnce(const StoreArguments& arguments, bool& starts_again) {
   TakeAllDescriptors();
   ORRERY_ASSIGN_OR_RETURN(const ClusterConfig cluster, LoadClusterFile(arguments.config_path));
   ORRERY_ASSIGN_OR_RETURN(StoreConfig config, ConfigOf(cluster, arguments));
@@ -234,8 +237,32 @@ Status RunStore(const StoreArguments& arguments) {
   WarnOfOpenPorts(process->runtime().log, config, options);
   if (lacks_tikv_address) ORRERY_RETURN_IF_ERROR(RememberTikvAddress(config, options.data_directory));
   ORRERY_ASSIGN_OR_RETURN(Runtime* const client, process->AddClient(SearchOptions(cluster, config.store)));
-  return process->Run([&](Runtime& runtime) { return CreateNode(runtime, config, *client, options.listen_address); })
-      .Wrap("data directory " + options.data_directory);
+  const auto is_marked = [&] {
+    std::error_code absent;
+    return std::filesystem::exists(options.data_directory + "/" + kDamageFile, absent);
+  };
+  // A store that is known to be damaged and does not open ends for good: its supervisor decides when to try again.
+  bool is_news = !is_marked();
+  config.on_directory_open = [&is_news, earlier = config.on_directory_open] {
+    is_news = true;
+    return earlier ? earlier() : Status::Ok();
+  };
+  const Status status =
+      process->Run([&](Runtime& runtime) { return CreateNode(runtime, config, *client, options.listen_address); });
+  starts_again = status.code() == StatusCode::kCorruption && config.RebuildsIfDamaged() && is_news && is_marked() &&
+                 !process->stop_requested();
+  return status.Wrap("data directory " + options.data_directory);
+}
+
+Status RunStore(const StoreArguments& arguments) {
+  constexpr std::chrono::seconds kRestartPause(1);
+  while (true) {
+    bool starts_again = false;
+    const Status status = RunStoreOnce(arguments, starts_again);
+    if (!starts_again) return status;
+    Print(stderr, "orrery: store {} starts again after {}\n", arguments.id, status.ToString());
+    std::this_thread::sleep_for(kRestartPause);
+  }
 }
 
 void AddClientAddressOptions(CLI::App& command, Doors& addresses) {

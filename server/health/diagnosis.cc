@@ -119,6 +119,32 @@ void CheckFitness(uint64_t id, const clusterpb::Fitness& fitness, Problems& prob
                       fmt::format("afterwards run `ctl store maintenance --store {} --end`", id)});
 }
 
+void CheckDamage(const ClusterFindings& findings, const StoreFindings& store, Problems& problems) {
+  const uint64_t id = store.overview.store.value();
+  const clusterpb::Activity& activity = *store.activity();
+  if (store.process->fitness().damaged()) {
+    const std::vector<std::string> obstacles = ObstaclesToStopping(findings, store.overview.store);
+    std::string remedy = "check its disk, and replace the store as docs/recovery.md describes";
+    if (activity.rebuilds_damaged()) remedy = "check its disk; it rebuilds itself from the other stores";
+    if (!obstacles.empty()) remedy = "keep its directory; it cannot be rebuilt yet, because " + obstacles.front();
+    problems.push_back({Severity::kWarning, "damaged_store",
+                        fmt::format("store {} is damaged: {}", id, EscapeLine(activity.damage())), remedy});
+  }
+  for (const std::string& folder : activity.quarantines()) {
+    problems.push_back({Severity::kNotice, "rebuilding",
+                        fmt::format("store {} was damaged, and keeps its old data in {}", id, Printable(folder)),
+                        "check its disk; the folder is removed once all regions have their replicas, unless a replica "
+                        "differed from the "
+                        "majority: then see docs/recovery.md"});
+  }
+  for (const uint64_t region : activity.differing_regions()) {
+    problems.push_back(
+        {Severity::kCritical, "replicas_differ",
+         fmt::format("store {} finds that the replicas of region {} differ, with no majority", id, region),
+         "start all its stores, and run `ctl checksum`; if they still differ, see docs/recovery.md"});
+  }
+}
+
 void CheckResources(uint64_t id, const clusterpb::Activity& activity, Problems& problems) {
   if (const SpaceLevel level = SpaceLevelOf(activity.space_level()); level != SpaceLevel::kOk) {
     problems.push_back({level == SpaceLevel::kLow ? Severity::kWarning : Severity::kCritical, "low_space",
@@ -169,17 +195,20 @@ void CheckLinks(const ClusterFindings& findings, Problems& problems) {
   const Links links = LinksOf(findings);
   std::set<std::pair<uint64_t, uint64_t>> reported;
   for (const auto& [ends, link] : links) {
-    const bool is_slow = link->works() && HasShortcut(links, ends.first, *link);
+    const bool is_slow = link->works() && (link->relay() != 0 || HasShortcut(links, ends.first, *link));
     const std::pair<uint64_t, uint64_t> pair = std::minmax(ends.first, ends.second);
     if ((link->works() && !is_slow) || !reported.insert(pair).second) continue;
     const std::string name = fmt::format("the link between stores {} and {}", pair.first, pair.second);
     Problem problem{Severity::kWarning, "broken_link", name + " is broken", "check routes and firewalls between them"};
     if (is_slow) {
       problem.kind = "slow_link";
-      problem.text = fmt::format("{} has a round trip of {} ms", name, link->round_trip_us() / 1000);
-    } else if (link->relay() != 0) {
+      problem.text = link->relay() != 0
+                         ? name + " is very slow, or fails repeatedly"
+                         : fmt::format("{} has a round trip of {} ms", name, link->round_trip_us() / 1000);
+    }
+    if (link->relay() != 0) {
       problem.text += fmt::format("; store {} relays", link->relay());
-    } else {
+    } else if (!is_slow) {
       problem.severity = Severity::kCritical;
       problem.text += ", and no store relays";
     }
@@ -196,7 +225,7 @@ void CheckRelaying(const ClusterFindings& findings, StoreId store, std::vector<s
   };
   std::set<std::pair<uint64_t, uint64_t>> broken;
   for (const auto& [ends, link] : links) {
-    if (!link->works() && ends.first != store.value() && ends.second != store.value()) {
+    if ((!link->works() || link->relay() != 0) && ends.first != store.value() && ends.second != store.value()) {
       broken.insert(std::minmax(ends.first, ends.second));
     }
   }
@@ -274,6 +303,7 @@ std::vector<Problem> Diagnose(const ClusterFindings& findings) {
     if (!store.process) continue;
     CheckFitness(store.overview.store.value(), store.process->fitness(), problems);
     CheckResources(store.overview.store.value(), store.process->activity(), problems);
+    if (store.activity() != nullptr) CheckDamage(findings, store, problems);
   }
   CheckReplicas(findings, census, problems);
   const auto is_new = [](const StoreFindings& store) { return store.activity() != nullptr || !store.reached.ok(); };

@@ -88,7 +88,9 @@ StoreParts StoreData::MakeStoreParts() {
               },
           .has_room = [this](const Peer& peer, ReplicaInput input) { return listener().HasRoom(peer, input); },
           // One that was just rolled back drops the parts, and gets whole chunks in the next attempt.
-          .takes_snapshot_parts = [this](StoreId store) { return !links().table().RunsEarlierRelease(store); }};
+          .takes_snapshot_parts = [this](StoreId store) { return !links().table().RunsEarlierRelease(store); },
+          .on_hashed = [this](const Peer& peer, LogIndex index) { listener().OnHashed(peer, index); },
+          .outlasts_damage = config().RebuildsIfDamaged()};
 }
 
 StoreData::Listener& StoreData::listener() {

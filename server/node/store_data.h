@@ -45,6 +45,8 @@ class StoreData {
     virtual bool HasRoom(const Peer& peer, ReplicaInput input) = 0;
     /// Does not suspend.
     virtual void OnReplicaRemoved(const Region& region) = 0;
+    /// As StoreParts::on_hashed. Does not suspend.
+    virtual void OnHashed(const Peer& peer, LogIndex index) = 0;
 
    protected:
     ~Listener() = default;

@@ -26,7 +26,7 @@ Duration PauseMax(const RegionOptions& options) {
 
 }  // namespace
 
-StoreServices::StoreServices(StoreData& data, RpcTransport& transport)
+StoreServices::StoreServices(StoreData& data, RpcTransport& transport, std::function<void(const Status&)> stop)
     : data_(data),
       runtime_(data.runtime()),
       config_(data.config()),
@@ -43,6 +43,7 @@ StoreServices::StoreServices(StoreData& data, RpcTransport& transport)
                 .links = data.links().table(),
                 .disk = disk_,
                 .space = space_,
+                .directory = data.directory(),
                 .in_maintenance = data.started_in_maintenance()}),
       handover_({.runtime = runtime_,
                  .store = data.store(),
@@ -58,14 +59,32 @@ StoreServices::StoreServices(StoreData& data, RpcTransport& transport)
                 .fitness = fitness_,
                 .disk = disk_,
                 .space = space_,
-                .slow_log = slow_log_}),
+                .slow_log = slow_log_,
+                .describe_damage =
+                    [this](clusterpb::Activity& activity) {
+                      repair_.Describe(activity);
+                      for (const RegionId region : comparer_.Undecided())
+                        activity.add_differing_regions(region.value());
+                    }}),
       maintenance_(runtime_, data.directory().engine(), space_),
+      comparer_({.runtime = runtime_, .store = data.store(), .directory = data.directory(), .rpc = client_}),
+      scrubber_(
+          {.runtime = runtime_, .options = config_.options, .directory = data.directory(), .store = data.store()}),
       regions_(data.store(), data.time(), data.pd_leader()),
       raw_parts_(MakeRawParts()),
       raw_(raw_parts_),
       admin_(config_, data.store(), gate_, disk_),
       server_(transport, MakeServerOptions()),
       driver_(MakeDriver()),
+      repair_({.runtime = runtime_,
+               .config = config_,
+               .directory = data.directory(),
+               .store = data.store(),
+               .links = data.links().table(),
+               .space = space_,
+               .rpc = client_,
+               .pd = pd(),
+               .stop = std::move(stop)}),
       cleanup_(data, client_, pd()),
       transactions_(MakeTransactionParts(StartRegions())) {
   if (has_cluster_methods()) ServeBackups();
@@ -90,6 +109,9 @@ Metrics StoreServices::MakeMetrics() {
     text.Counter("orrery_memory_refusals_total", "Requests and connections that limits.memory_bytes refused.");
     text.Add(runtime_.process.memory().refusals());
     cleanup_.WriteMetrics(text);
+    scrubber_.WriteMetrics(text);
+    text.Counter("orrery_replicas_confirmed_total", "Times that a replica here had the same hash as a majority.");
+    text.Add(comparer_.confirmations());
   });
   if (const AccessControl* access = data_.access()) {
     metrics.Add([access](MetricsText& text) {
@@ -169,6 +191,7 @@ StoreServices::RegionsStarted StoreServices::StartRegions() {
     space_.RegisterAt(server_);
     maintenance_.RegisterAt(server_);
     fitness_.RegisterAt(server_);
+    comparer_.RegisterAt(server_);
   }
   if (driver_) driver_->RegisterAt(server_);
   data_.Start(*this);

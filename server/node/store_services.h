@@ -1,5 +1,6 @@
 #pragma once
 
+#include <functional>
 #include <optional>
 
 #include "protocol/stall_watch.h"
@@ -9,9 +10,12 @@
 #include "runtime/rpc/rpc_server.h"
 #include "runtime/slow_log.h"
 #include "server/cleanup/store_cleanup.h"
+#include "server/health/damage_repair.h"
 #include "server/node/store_data.h"
 #include "server/store/admin_service.h"
 #include "server/store/backup/backup_service.h"
+#include "server/store/damage/replica_comparer.h"
+#include "server/store/damage/scrubber.h"
 #include "server/store/disk_watch.h"
 #include "server/store/leader_handover.h"
 #include "server/store/maintenance_service.h"
@@ -28,8 +32,9 @@ namespace orrery {
 /// by the node; outlives StoreProtocols.
 class StoreServices final : private StoreData::Listener {
  public:
-  /// Starts Raft and serves. The arguments outlive it. Requires: `data` is loaded. Does not suspend.
-  StoreServices(StoreData& data, RpcTransport& transport);
+  /// Starts Raft and serves. The references outlive it; `stop` is as in DamageRepair::Parts. Requires: `data` is
+  /// loaded. Does not suspend.
+  StoreServices(StoreData& data, RpcTransport& transport, std::function<void(const Status&)> stop);
   StoreServices(const StoreServices&) = delete;
   StoreServices& operator=(const StoreServices&) = delete;
 
@@ -63,6 +68,7 @@ class StoreServices final : private StoreData::Listener {
   std::optional<ClockReading> ReadClocks(const std::set<StoreId>& voters, bool waits_for_all) override;
   bool HasRoom(const Peer& peer, ReplicaInput input) override;
   void OnReplicaRemoved(const Region& region) override;
+  void OnHashed(const Peer& peer, LogIndex index) override { comparer_.OnHashed(peer, index); }
 
   Metrics MakeMetrics();
   RawReader::Parts MakeRawParts();
@@ -92,6 +98,8 @@ class StoreServices final : private StoreData::Listener {
   LeaderHandover handover_;
   ProcessService process_;
   MaintenanceService maintenance_;
+  ReplicaComparer comparer_;
+  Scrubber scrubber_;
   RegionService regions_;
   const RawReader::Parts raw_parts_;
   RawService raw_;
@@ -99,6 +107,7 @@ class StoreServices final : private StoreData::Listener {
   RpcServer server_;
   std::optional<DriverPlacement> driver_;  ///< There is this or the next.
   std::optional<StaticPlacement> static_placement_;
+  DamageRepair repair_;
   StoreCleanup cleanup_;
   Transactions transactions_;
   std::optional<BackupService> backups_;

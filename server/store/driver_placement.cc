@@ -31,16 +31,15 @@ std::optional<DriverHint> FindDriver(Runtime& runtime, const StoreConfig& config
   runtime.offload.Run(Lane::kBackground, [&] { hint.known = OpenKnownCluster(runtime); });
   if (hint.members.empty()) hint.members = hint.known.drivers;
   if (hint.members.empty()) return std::nullopt;
+  // Members and addresses may have changed since the configuration was written.
+  for (const StoreAddress& store : hint.known.stores) {
+    if (!store.address.empty()) runtime.addresses.AddFallback(NodeIdOf(store.store), store.address);
+  }
   return hint;
 }
 
 DriverPlacement::DriverPlacement(const Parts& parts)
     : parts_(parts), pd_(parts.runtime, parts.rpc, parts.hint.members), service_(parts.leader, parts.store, pd_) {
-  // Members and addresses may have changed since the configuration was written.
-  AddressBook& addresses = parts.runtime.addresses;
-  for (const StoreAddress& store : parts.hint.known.stores) {
-    if (!store.address.empty()) addresses.AddFallback(NodeIdOf(store.store), store.address);
-  }
   pd_.Learn(parts.hint.known.drivers);
 }
 

@@ -19,7 +19,7 @@ struct DriverHint {
 };
 
 /// nullopt: the cluster has no placement driver. The configuration may be older than the driver, so the disk is asked
-/// too. `groups`: the Raft groups of this store. Suspends.
+/// too. `groups`: the Raft groups of this store. Adds the addresses that it finds to the address book. Suspends.
 std::optional<DriverHint> FindDriver(Runtime& runtime, const StoreConfig& config, const std::vector<RegionId>& groups);
 
 /// Placement in a cluster with a placement driver: the client of the driver, the driver's service, and the store's

@@ -31,6 +31,7 @@ Result<Bytes> MaintenanceService::AnswerCompact(ByteView request) {
     });
   }
   last_.set_running(compaction_.running());
+  last_.set_steps(steps_);
   return last_.SerializeAsString();
 }
 
@@ -47,6 +48,7 @@ void MaintenanceService::Compact() {
   clusterpb::CompactResponse result;
   result.set_bytes_before(EngineBytes());
   const Status status = engine_.Compact([this](uint64_t bytes) {
+    ++steps_;
     space_.Measure();
     return space_.free_bytes().value_or(UINT64_MAX) >= bytes + space_.reserve_bytes() / 2;
   });

@@ -30,6 +30,7 @@ class MaintenanceService {
   Engine& engine_;
   SpaceWatch& space_;
   clusterpb::CompactResponse last_;
+  uint64_t steps_ = 0;
   bool is_wanted_ = false;  ///< Another one: what was deleted since the present one began must go as well.
   Task compaction_;
 };

@@ -1,5 +1,7 @@
 #pragma once
 
+#include <functional>
+
 #include "api/cluster_api.h"
 #include "runtime/rpc/rpc_server.h"
 #include "server/store/version_gate.h"
@@ -27,6 +29,8 @@ class ProcessService {
     const DiskWatch& disk;
     const SpaceWatch& space;
     const SlowLog& slow_log;
+    /// Adds what is known of damage. Must not suspend.
+    std::function<void(clusterpb::Activity&)> describe_damage;
   };
 
   explicit ProcessService(const Parts& parts);

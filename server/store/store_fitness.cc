@@ -14,6 +14,7 @@
 #include "server/store/disk_watch.h"
 #include "server/store/links/link_table.h"
 #include "server/store/space_watch.h"
+#include "storage/store_directory.h"
 
 namespace orrery {
 namespace {
@@ -65,6 +66,7 @@ void StoreFitness::RegisterAt(RpcServer& server) {
 }
 
 uint32_t StoreFitness::lasting_rank() const {
+  if (parts_.directory.damage()) return kDamagedRank;
   if (in_maintenance_) return kMaintenanceRank;
   return slow_.slowness() != clusterpb::Fitness::NOT_SLOW ? kSlowRank : zone_rank_;
 }
@@ -78,10 +80,12 @@ clusterpb::Fitness StoreFitness::Describe() const {
   clusterpb::Fitness fitness;
   fitness.set_leader_rank(rank());
   fitness.set_slowness(slow_.slowness());
+  fitness.set_slow_next(slow_.is_next());
   fitness.set_round_trip_us(static_cast<uint64_t>(parts_.links.QuorumRoundTrip() / microseconds(1)));
   fitness.set_sync_us(static_cast<uint64_t>(parts_.disk.usual_sync() / microseconds(1)));
   fitness.set_disk_slow(parts_.disk.slow());
   fitness.set_maintenance(in_maintenance_);
+  fitness.set_damaged(parts_.directory.damage().has_value());
   return fitness;
 }
 

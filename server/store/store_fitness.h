@@ -12,6 +12,7 @@ class DiskWatch;
 class LinkTable;
 class RpcServer;
 class SpaceWatch;
+class StoreDirectory;
 struct Runtime;
 
 /// Whether the store is in maintenance mode, which is a file in its directory. Errors of the disk. Suspends.
@@ -28,6 +29,7 @@ class StoreFitness {
     const LinkTable& links;
     const DiskWatch& disk;
     const SpaceWatch& space;
+    const StoreDirectory& directory;
     bool in_maintenance = false;  ///< At the start.
   };
 

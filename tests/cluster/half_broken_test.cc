@@ -1,99 +1,13 @@
-#include <doctest/doctest.h>
-
-#include <algorithm>
-#include <set>
-
-#include "api/cluster_api.h"
-#include "api/keys.h"
-#include "faults/cluster/sim_cluster.h"
+#include "faults/inject/message_filters.h"
 #include "raft/region/snapshot_message.h"
 #include "runtime/clock.h"
-#include "runtime/rpc/rpc_client.h"
-#include "runtime/runtime.h"
-#include "server/health/diagnosis.h"
-#include "tests/cluster/cluster_fixture.h"
+#include "runtime/fiber/scheduler.h"
+#include "tests/cluster/ailing_cluster.h"
 
-// Broken links, slow stores and thin links that do not heal, and what the cluster says of them. Times are simulated.
+// Bad links, slow stores and stuck regions that do not heal, and what the cluster says of them. Times are simulated.
 
 namespace orrery {
 namespace {
-
-using Kinds = std::set<std::string>;
-
-/// A cluster with a placement driver, the default tick, and nine raw regions.
-class AilingCluster {
- public:
-  explicit AilingCluster(Cluster::Options options = {}) : cluster(WithDefaults(std::move(options))) {
-    REQUIRE(cluster.Initialise().ok());
-    REQUIRE(cluster.Put("first", "1").ok());
-    Ask([](PdClient& pd, AdminClient& admin, Deadline deadline) {
-      const uint64_t first = pd.GetIds(8, deadline).value();
-      for (uint64_t i = 0; i < 8; ++i) {
-        REQUIRE(
-            admin.Split(RowKey(KeyMode::kRaw, Keyspace(), std::to_string(i + 1)), RegionId(first + i), deadline).ok());
-      }
-    });
-    Pass(seconds(20));
-  }
-
-  sim::World& world() { return cluster.world(); }
-  void Pass(Duration span) { world().RunFor(span); }
-  void Ask(const std::function<void(PdClient&, AdminClient&, Deadline)>& body) {
-    REQUIRE(cluster.Run([&](KvClient&, AdminClient& admin) {
-      PdClient pd(Operator(), admin.rpc(), cluster.simulated().stores());
-      body(pd, admin, Deadline::After(cluster.Now(), seconds(30)));
-    }));
-  }
-  ClusterFindings Survey() {
-    ClusterFindings findings;
-    Ask([&](PdClient& pd, AdminClient& admin, Deadline) {
-      ClusterSurvey survey({.runtime = Operator(), .store = nullptr, .rpc = admin.rpc(), .pd = &pd});
-      survey.Run();
-      findings = survey.findings();
-    });
-    return findings;
-  }
-  Kinds Problems() {
-    Kinds kinds;
-    for (const Problem& problem : Diagnose(Survey())) kinds.emplace(problem.kind);
-    return kinds;
-  }
-  bool MayStop(uint64_t store) { return ObstaclesToStopping(Survey(), StoreId(store)).empty(); }
-  void SetMaintenance(uint64_t store, bool on) {
-    clusterpb::MaintenanceRequest request;
-    request.set_on(on);
-    Ask([&](PdClient&, AdminClient& admin, Deadline deadline) {
-      CHECK(admin.rpc().Call({NodeId(store)}, ClusterMethod::kMaintenance, request.SerializeAsString(), deadline).ok());
-    });
-  }
-  /// With the placement driver's group.
-  size_t Leaders(uint64_t store) {
-    const faults::SimCluster& simulated = cluster.simulated();
-    return static_cast<size_t>(std::ranges::count_if(
-        simulated.Regions(), [&](RegionId region) { return simulated.oracle().LeaderOf(region) == StoreId(store); }));
-  }
-  uint64_t PdLeader() { return cluster.simulated().oracle().LeaderOf(kPdRegion).value(); }
-  bool IsReady(uint64_t store) { return cluster.Page(StoreId(store), "/ready").starts_with("HTTP/1.1 200"); }
-  /// Writes to every region; returns how long that took.
-  Duration WriteEverywhere() {
-    const Duration began = world().Now();
-    for (int region = 0; region < 9; ++region) CHECK(cluster.Put(std::to_string(region) + "k", "v").ok());
-    return world().Now() - began;
-  }
-
-  Cluster cluster;
-
- private:
-  static Cluster::Options WithDefaults(Cluster::Options options) {
-    options.placement = options.status_pages = true;
-    options.tune = [tune = options.tune](StoreOptions& store) {
-      store.region.tick = RegionOptions().tick;
-      tune(store);
-    };
-    return options;
-  }
-  Runtime& Operator() { return world().RuntimeOf(faults::kOperatorNode); }
-};
 
 TEST_CASE("Broken link: whichever it is, every store reaches the placement driver again, and health names it") {
   for (uint64_t variant = 0; variant < 9; ++variant) {
@@ -115,6 +29,69 @@ TEST_CASE("Broken link: whichever it is, every store reaches the placement drive
     test.world().HealNetwork();
     test.Pass(seconds(10));
     CHECK(test.Problems().empty());
+  }
+}
+
+TEST_CASE("Bad link: one that flaps, is very slow or is saturated is bypassed and named, and leaders stay") {
+  for (const std::string_view cause : {"flapping", "flapping fast", "slow", "saturated"}) {
+    CAPTURE(cause);
+    AilingCluster test;
+    const NodeId a(test.PdLeader());
+    const NodeId b(a.value() % 3 + 1);
+    const Duration down = cause == "flapping" ? milliseconds(2500) : milliseconds(1400);
+    const auto pass = [&](Duration span) {
+      const Duration now = test.world().Now();
+      for (Duration at{}; at < span && cause.starts_with("flapping"); at += down + seconds(1)) {
+        test.world().Schedule(now + at, "flap" + std::to_string((now + at).count()), [&, at = now + at] {
+          const sim::RuleId rule = test.world().Clog({a}, {b});
+          test.world().Schedule(at + down, "heal" + std::to_string(at.count()), [&, rule] { test.world().Heal(rule); });
+        });
+      }
+    };
+    pass(seconds(150));
+    if (cause == "slow") test.world().SlowLink({a}, {b}, 10'000);
+    if (cause == "saturated") test.world().ThinLink({a}, {b}, 100);
+    test.Pass(seconds(15));
+    test.WriteEverywhere();  // The client finds the leaders.
+    const uint64_t elections = test.cluster.simulated().oracle().elections();
+    for (int look = 0; look < 20; ++look, test.Pass(milliseconds(4300))) {
+      CHECK(test.WriteEverywhere() < seconds(1));
+      const Kinds problems = test.Problems();
+      CHECK((problems == Kinds{"slow_link"} || problems == Kinds{"broken_link"}));
+    }
+    CHECK(test.cluster.simulated().oracle().elections() <= elections + 4);  // The balancer's.
+    test.Pass(seconds(60));
+    test.world().HealNetwork();
+    test.Pass(seconds(150));
+    CHECK(test.Problems().empty());
+  }
+}
+
+TEST_CASE("Stuck region: its writes do not keep the other regions of its store from being written") {
+  for (const bool fills_window : {true, false}) {
+    CAPTURE(fills_window);
+    AilingCluster test({.tune = [fills_window](StoreOptions& options) {
+      (fills_window ? options.write_bytes_max : options.region.pending_bytes_max) = 16 << 10;
+      options.region.raft.uncommitted_bytes_max = 1;
+    }});
+    for (const uint64_t store : {2, 3}) test.SetMaintenance(store, true);
+    test.Pass(seconds(10));
+    test.WriteEverywhere();
+    // Heartbeats pass, so the leader stays.
+    const auto is_stuck = [](Channel channel, Bytes& message) {
+      return channel == Channel::kRaft && message.find("xxxxxxxx") != Bytes::npos;
+    };
+    test.world().Filter({NodeId(1)}, {}, [&](Channel channel, Bytes& message) { return !is_stuck(channel, message); });
+    const Cluster::Story stuck = [&](KvClient& kv, AdminClient&) {
+      CHECK_FALSE(kv.Put("1k", Bytes(2000, 'x'), Deadline::After(test.cluster.Now(), seconds(20))).ok());
+    };
+    const Cluster::Story other = [&](KvClient& kv, AdminClient&) {
+      test.Operator().scheduler.SleepFor(seconds(3));
+      CHECK(kv.Put("5k", Bytes(2000, 'v'), Deadline::After(test.cluster.Now(), seconds(3))).ToString() == "OK");
+    };
+    std::vector<Cluster::Story> stories(30, stuck);
+    stories.push_back(other);
+    REQUIRE(test.cluster.RunAll(stories));
   }
 }
 
@@ -219,6 +196,64 @@ TEST_CASE("Health: clocks, zones and a lost majority are found, and the metrics 
   test.Pass(seconds(10));
   CHECK(Diagnose(test.Survey()).front().kind == "no_leader");
   CHECK_FALSE(test.MayStop(1));
+}
+
+/// The operator's own change of the members of the region that holds "1k".
+Status ChangeByHand(AilingCluster& test, std::vector<Member> add, std::vector<StoreId> remove) {
+  const RegionId region = test.Survey().RegionOf(RowKey(KeyMode::kRaw, Keyspace(), "1k"));
+  Status status;
+  REQUIRE(test.cluster.Run([&](KvClient& kv, AdminClient& admin) {
+    status = AdminClient(test.Operator(), admin.rpc(), kv, region)
+                 .ChangeMembers(add, remove, Deadline::After(test.cluster.Now(), seconds(3)));
+  }));
+  return status;
+}
+
+void PlaceByHand(StoreConfig& config) {
+  config.placement.plans = false;
+}
+
+TEST_CASE("Drain: an empty replica that was removed while its store was down ends, though nobody talks to that store") {
+  AilingCluster test({.stores = 4, .configure = PlaceByHand});
+  const auto replicas = [&] { return test.cluster.Overview().stores.at(3).replicas; };
+  REQUIRE(replicas() == 0);
+  const sim::RuleId no_snapshots = test.world().Filter({}, {NodeId(4)}, [](Channel channel, Bytes& message) {
+    return channel != Channel::kSnapshot || !DecodeSnapshotMessage(message).ok();
+  });
+  CHECK_FALSE(ChangeByHand(test, {test.cluster.AsMember(StoreId(4))}, {}).ok());
+  REQUIRE(replicas() == 1);
+  test.cluster.Crash(StoreId(4));
+  test.world().Heal(no_snapshots);
+  REQUIRE(ChangeByHand(test, {}, {StoreId(4)}).ok());
+  test.Pass(seconds(20));
+  test.cluster.Boot(StoreId(4));
+  test.Pass(seconds(30));
+  CHECK(replicas() == 0);
+}
+
+TEST_CASE("Registration: a store that got a replica by hand waits until the placement driver has heard of it") {
+  AilingCluster test({.stores = 4, .configure = PlaceByHand}, StoreId(4));
+  const auto drop = [&](auto method) {
+    return test.world().Filter({}, {}, faults::DropMethod(static_cast<uint16_t>(method)));
+  };
+  // Reports within one process cannot be dropped.
+  const RegionId region = test.Survey().RegionOf(RowKey(KeyMode::kRaw, Keyspace(), "1k"));
+  const StoreId other(test.PdLeader() % 3 + 1);
+  REQUIRE(test.cluster.Run([&](KvClient& kv, AdminClient& admin) {
+    AdminClient of_region(test.Operator(), admin.rpc(), kv, region);
+    REQUIRE(of_region.TransferLeader(other, Deadline::After(test.cluster.Now(), seconds(5))).ok());
+  }));
+  const sim::RuleId no_reports = drop(PdMethod::kRegionHeartbeat);
+  const sim::RuleId no_registration = drop(ClusterMethod::kRegisterStore);
+  test.cluster.Boot(StoreId(4));
+  ChangeByHand(test, {test.cluster.AsMember(StoreId(4))}, {}).IgnoreError();  // Only the replica matters.
+  test.Pass(seconds(10));                                                     // Until its request names the replica.
+  test.world().Heal(no_registration);
+  test.Pass(seconds(15));
+  REQUIRE(test.cluster.Overview().stores.size() == 3);
+  test.world().Heal(no_reports);
+  test.Pass(seconds(30));
+  CHECK(test.cluster.Overview().stores.size() == 4);
 }
 
 void KeepNoLog(StoreOptions& options) {

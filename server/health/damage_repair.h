@@ -1,0 +1,59 @@
+#pragma once
+
+#include <functional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "runtime/fiber/task.h"
+#include "server/page/cluster_survey.h"
+#include "server/store_config.h"
+
+namespace orrery {
+
+class LinkTable;
+class RpcTransport;
+class SpaceWatch;
+class StoreDirectory;
+
+/// For StoreDirectoryOptions::may_quarantine: whether the cluster does without this store's replicas. The store must
+/// not be serving, so that of two stores which ask at once, at least one finds the other missing. Suspends, for
+/// seconds.
+bool AskIfDispensable(Runtime& runtime, const StoreConfig& config, RpcTransport& transport);
+
+/// Has a store that serves with damaged data restarted once it is dispensable, and removes the quarantines of earlier
+/// incarnations once their regions are rebuilt. Owned by the node. Nothing here suspends.
+class DamageRepair {
+ public:
+  /// The references outlive it.
+  struct Parts {
+    Runtime& runtime;
+    const StoreConfig& config;
+    StoreDirectory& directory;
+    const Store& store;
+    const LinkTable& links;
+    const SpaceWatch& space;
+    RpcClient& rpc;
+    PdClient* pd;  ///< Null in a cluster without a placement driver, where nothing is repaired.
+    /// Stops the store gracefully, and ends the process with this reason. Must not suspend.
+    std::function<void(const Status&)> stop;
+  };
+
+  explicit DamageRepair(Parts parts);
+
+  /// Fills in the damage and the quarantines.
+  void Describe(clusterpb::Activity& activity) const;
+
+ private:
+  void Run();
+  bool Holds(FunctionRef<bool(const ClusterFindings&)> rule);
+  void RemoveQuarantines();
+  bool rebuilds() const { return parts_.pd != nullptr && parts_.config.RebuildsIfDamaged(); }
+
+  const Parts parts_;
+  std::vector<std::string> quarantines_;
+  std::set<std::string> kept_;  ///< Those that only an operator removes.
+  Task loop_;
+};
+
+}  // namespace orrery

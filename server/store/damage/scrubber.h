@@ -1,0 +1,54 @@
+#pragma once
+
+#include <cstdint>
+
+#include "runtime/fiber/task.h"
+#include "server/store_config.h"
+
+namespace orrery {
+
+class MetricsText;
+class Store;
+class StoreDirectory;
+struct Runtime;
+
+/// Looks for damage in the background. One task reads the store's files. Another has the replicas of the regions that
+/// it leads hash themselves, for ReplicaComparer. Each keeps to StoreOptions::scrub_bytes_per_second by pausing after a
+/// file or a region. Owned by the node. Nothing here suspends.
+class Scrubber {
+ public:
+  /// The first passes begin so long after the start, unless the interval is shorter.
+  static constexpr Duration kFilesAfter = minutes(1);
+  static constexpr Duration kReplicasAfter = hours(1);
+
+  /// The references outlive it.
+  struct Parts {
+    Runtime& runtime;
+    const StoreOptions& options;
+    StoreDirectory& directory;
+    Store& store;
+  };
+
+  explicit Scrubber(const Parts& parts);
+
+  void WriteMetrics(MetricsText& text) const;
+
+ private:
+  struct Progress {
+    uint64_t passes = 0;
+    uint64_t bytes = 0;
+  };
+
+  Task Repeat(const char* name, Duration first_after, Progress& progress, void (Scrubber::*pass)());
+  void ReadFiles();
+  void HashReplicas();
+  void Pause(Progress& progress, uint64_t bytes);
+
+  const Parts parts_;
+  Progress files_;
+  Progress replicas_;
+  Task file_task_;
+  Task replica_task_;
+};
+
+}  // namespace orrery
