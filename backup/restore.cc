@@ -135,7 +135,7 @@ class Restoration {
       total_bytes += segment.bytes;
     }
     if (cluster_.pd() != nullptr) SpreadRegions(cluster_, SplitKeys(segments));
-    Pace pace(runtime_, options_.job, "restoring", total_bytes);
+    Pace pace(runtime_, options_.job, options_.stage, total_bytes);
     return ForEachIndex(runtime_, segments.size(), options_.job.concurrency,
                         [&](size_t index) { return RestoreSegment(*segments[index], fence, pace); });
   }

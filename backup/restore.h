@@ -25,7 +25,8 @@ struct RestoreOptions {
   uint64_t region_bytes = uint64_t{48} << 20;  ///< Regions are made in advance for so many bytes each.
   /// Told of events that an operator wants to know. Must not suspend. May be empty.
   std::function<void(const std::string&)> notice = {};
-  bool advances_time = false;  ///< The cluster's time may be carried ahead to the backup's.
+  bool advances_time = false;       ///< The cluster's time may be carried ahead to the backup's.
+  const char* stage = "restoring";  ///< For JobOptions::progress.
 };
 
 struct RestoreReport {

@@ -222,6 +222,7 @@ void RunLocally(CLI::App& command, const BackupArgumentsPtr& arguments, Action& 
           "-o,--output", [arguments](const std::string& format) { arguments->session.json = format == "json"; },
           "table or json")
       ->check(CLI::IsMember({"table", "json"}));
+  command.add_option("-c,--config", arguments->session.config_path, "Ignored: this command needs no cluster");
   command.callback([arguments, &action, use, function] {
     action = [arguments, use, function] {
       return RunWithoutCluster([&](Runtime& runtime) -> Status {

@@ -93,17 +93,50 @@ std::string SourceOf(const backup::Manifest& manifest) {
   return "import " + digest.ToString();
 }
 
+/// The same raw row, or bound of rows, in another keyspace than the default one.
+Bytes InKeyspace(const Bytes& row_key, Keyspace keyspace) {
+  const Bytes front = PlainKey(KeyMode::kRaw, keyspace, "");
+  ORRERY_ASSERT(row_key.starts_with(PlainKey(KeyMode::kRaw, Keyspace(), "")));
+  return front + row_key.substr(front.size());
+}
+
+/// kNoSpace if the stores have less room than all replicas of the rows need. Says nothing of an import that is resumed
+/// or that will be compressed, or if the placement driver does not tell. Suspends.
+Status CheckRoom(const Session& session, backup::Cluster& cluster, const Import& import,
+                 const std::vector<KeySpan>& target) {
+  if (cluster.pd() == nullptr || session.cluster.options.engine.compress) return Status::Ok();
+  const PdOverview overview = cluster.pd()->Overview(cluster.Soon()).value_or(PdOverview());
+  uint64_t free_bytes = 0;
+  for (const StoreOverview& store : overview.stores) {
+    if (store.condition() == StoreCondition::kTombstone) continue;
+    if (store.capacity_bytes == 0) return Status::Ok();
+    free_bytes += store.free_bytes;
+  }
+  uint64_t bytes = 0;
+  for (const backup::Segment& segment : import.manifest.segments) bytes += segment.bytes * overview.replicas;
+  if (bytes <= free_bytes) return Status::Ok();
+  ORRERY_ASSIGN_OR_RETURN(const std::vector<Fence> unfinished, cluster.ListFences(target));
+  if (!unfinished.empty()) return Status::Ok();
+  return {StatusCode::kNoSpace,
+          fmt::format("the import needs {} MiB with its replicas, and the stores have {} MiB; nothing was written",
+                      bytes >> 20, free_bytes >> 20)};
+}
+
 Result<backup::RestoreReport> WriteImport(Session& session, backup::Repository& repository, const Import& import,
                                           backup::RestoreOptions options) {
   const std::vector<backup::Segment>& segments = import.manifest.segments;
   backup::RestoreReport report;
   if (segments.empty()) return report;
   options.source = SourceOf(import.manifest);
-  options.target = {{.begin = segments.front().range.begin, .end = segments.back().range.end}};
+  options.target = {{.begin = InKeyspace(segments.front().range.begin, session.keyspace),
+                     .end = InKeyspace(segments.back().range.end, session.keyspace)}};
   options.only = Keyspace{};
+  options.into = session.keyspace;
+  options.stage = "importing";
   options.verify_first = false;  // This process has just written it.
   const StopHint hint(backup::kRestoreLeftClosed);
   const Status status = WithBackupCluster(session, [&](backup::Cluster& cluster) -> Status {
+    ORRERY_RETURN_IF_ERROR(CheckRoom(session, cluster, import, options.target));
     ORRERY_ASSIGN_OR_RETURN(report, backup::Restore(cluster, repository, import.manifest, options));
     return Status::Ok();
   });

@@ -17,10 +17,12 @@ std::vector<StoreId> WhomToAsk(const ClusterConfig& cluster) {
 
 Status RunWithPd(Session& session, const PdArguments& arguments, const PdCommand& command) {
   if (session.cluster.placement.members.empty()) {
-    return Status(StatusCode::kInvalidArgument,
-                  arguments.session.config_path +
-                      " gives no store the role \"pd\": the cluster has no placement driver, and its one region is "
-                      "managed with ctl members, add, remove and replace");
+    return Status(
+        StatusCode::kInvalidArgument,
+        (arguments.session.endpoints.empty() ? arguments.session.config_path + " gives no store the role \"pd\": "
+                                             : "") +
+            "the cluster has no placement driver, and its one region is "
+            "managed with ctl members, add, remove and replace");
   }
   PdClient pd(session.runtime, session.rpc, WhomToAsk(session.cluster));
   return command(PdSession{.session = session, .pd = pd, .arguments = arguments});

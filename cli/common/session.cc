@@ -7,11 +7,15 @@
 #include <cmath>
 
 #include "cli/common/certificate_files.h"
+#include "cli/common/checks.h"
 #include "cli/common/cluster_file.h"
 #include "cli/common/commands.h"
 #include "cli/common/destroy_within.h"
+#include "cli/common/endpoints.h"
 #include "cli/common/exit_code.h"
 #include "cli/common/output.h"
+#include "cli/common/pd_session.h"
+#include "client/keyspace_client.h"
 #include "runtime/address_book.h"
 #include "runtime/base/escape.h"
 #include "runtime/clock.h"
@@ -27,6 +31,8 @@ namespace {
 
 /// Stores that have not said by then who leads are asked one after the other, as those that do not know.
 constexpr Duration kFindLeaderPatience = milliseconds(500);
+/// Commands must also work while the placement driver does not answer.
+constexpr Duration kDiscoveryPatience = seconds(2);
 constexpr std::chrono::milliseconds kEndPatience(200);
 
 /// Attempts begin at a second and grow up to this. They do not depend on --timeout, which only says when to give up: a
@@ -39,6 +45,9 @@ int Complain(const Status& status) {
 }
 
 Result<ClusterTlsOptions> SessionTls(const ClusterTlsConfig& config, const SessionOptions& session) {
+  if (!session.user.empty() && !session.endpoints.empty() && session.certificates.empty()) {
+    return Status(StatusCode::kInvalidArgument, "--user with --endpoints needs --certificates");
+  }
   if (!session.user.empty() && (config.directory.empty() || !config.certificate.empty())) {
     return Status(StatusCode::kInvalidArgument,
                   "--user needs cluster_tls.directory, and no cluster_tls.certificate, in " + session.config_path);
@@ -77,7 +86,35 @@ Result<std::unique_ptr<Network>> GrpcNetwork(Runtime& runtime, const ClusterConf
       std::make_unique<TikvNetwork>(runtime, [addresses](NodeId store) mutable { return addresses[store]; }));
 }
 
-Status RunBody(Runtime& runtime, const ClusterConfig& cluster, const SessionOptions& options,
+Result<ClusterConfig> FindCluster(const SessionOptions& options) {
+  if (options.endpoints.empty()) return LoadClusterFile(options.config_path);
+  ClusterConfig cluster;
+  if (!options.certificates.empty()) {
+    cluster.cluster_tls = {.mode = ClusterTlsMode::kRequire, .directory = options.certificates};
+  }
+  ORRERY_ASSIGN_OR_RETURN(const RealOptions process, ClientProcessOptions(cluster, options));
+  ORRERY_RETURN_IF_ERROR(IdentifyEndpoints(options.endpoints, process, options.timeout(), cluster));
+  return cluster;
+}
+
+/// Suspends.
+Result<Keyspace> ChosenKeyspace(Runtime& runtime, RpcClient& rpc, const ClusterConfig& cluster,
+                                const SessionOptions& options) {
+  if (options.keyspace.empty() || options.keyspace == kDefaultKeyspaceName) return Keyspace();
+  if (cluster.placement.members.empty()) {
+    return Status(StatusCode::kInvalidArgument, "--keyspace: a cluster without a placement driver has no keyspaces");
+  }
+  PdClient pd(runtime, rpc, WhomToAsk(cluster));
+  const Result<KeyspaceOverview> found =
+      FindKeyspace(pd, options.keyspace, Deadline::After(runtime.clock.Now(), options.timeout()));
+  if (found.ok()) return Keyspace{found->id};
+  // Scripts take kNotFound for an absent key.
+  if (found.code() == StatusCode::kNotFound)
+    return Status(StatusCode::kInvalidArgument, std::string(found.status().message()));
+  return ReadStatus(found.status());
+}
+
+Status RunBody(Runtime& runtime, ClusterConfig& cluster, const SessionOptions& options,
                const std::function<Status(Session&)>& body) {
   std::unique_ptr<Network> grpc;
   if (options.grpc) {
@@ -90,7 +127,12 @@ Status RunBody(Runtime& runtime, const ClusterConfig& cluster, const SessionOpti
                           .probes = native.probes,
                           .random = native.random});
   RpcClient rpc(transport);
-  ClientOptions client{.attempt_timeout_max = kAttemptTimeoutMax};
+  if (!options.endpoints.empty()) {
+    const Duration patience = std::min(kDiscoveryPatience, options.timeout());
+    DiscoverStores(runtime, rpc, Deadline::After(runtime.clock.Now(), patience), cluster);
+  }
+  ORRERY_ASSIGN_OR_RETURN(const Keyspace keyspace, ChosenKeyspace(runtime, rpc, cluster, options));
+  ClientOptions client{.attempt_timeout_max = kAttemptTimeoutMax, .keyspace = keyspace};
   for (const ClusterStore& store : cluster.stores) client.stores.push_back(store.id);
   KvClient kv(runtime, rpc, client);
   AdminClient admin(runtime, rpc, kv);
@@ -101,19 +143,22 @@ Status RunBody(Runtime& runtime, const ClusterConfig& cluster, const SessionOpti
                   .admin = admin,
                   .timeout = options.timeout(),
                   .until = Deadline::After(runtime.clock.Now(), options.timeout()),
-                  .json = options.json};
+                  .json = options.json,
+                  .keyspace = keyspace};
   admin.FindLeader(Deadline::After(runtime.clock.Now(), std::min(kFindLeaderPatience, options.timeout() / 2)));
   return body(session);
 }
 
-/// Prints why stores could not be reached. True if one of them refused to speak with us: waiting does not help.
-bool ExplainConnections(RealProcess& process) {
+/// Prints why stores could not be reached, with `all` also those that are only absent. True if one of them refused to
+/// speak with us: waiting does not help.
+bool ExplainConnections(RealProcess& process, bool all) {
   bool refused = false;
   for (const auto& [node, address] : process.runtime().addresses.all()) {
     const Status why = process.LastConnectError(node);
-    if (why.ok()) continue;
+    const bool refuses = why.code() == StatusCode::kWrongTarget || why.code() == StatusCode::kVersionMismatch;
+    if (why.ok() || !(all || refuses)) continue;
     Print(stderr, "  store {} at {}: {}\n", node.value(), EscapeLine(address), EscapeLine(why.ToString()));
-    refused |= why.code() == StatusCode::kWrongTarget || why.code() == StatusCode::kVersionMismatch;
+    refused |= refuses;
   }
   return refused;
 }
@@ -122,7 +167,7 @@ bool ExplainConnections(RealProcess& process) {
 int Explain(const Status& status, RealProcess& process) {
   const int code = Complain(status);
   if (code != kExitUnavailable && code != kExitUnknown && code != kExitRefused) return code;
-  const bool refused = ExplainConnections(process);
+  const bool refused = ExplainConnections(process, code != kExitRefused);
   return refused && code == kExitUnavailable ? kExitRefused : code;
 }
 
@@ -134,14 +179,24 @@ Deadline Session::deadline() const {
 }
 
 ClientOptions Session::client_options() const {
-  ClientOptions options{.stores = kv.router().stores(), .attempt_timeout_max = kAttemptTimeoutMax};
+  ClientOptions options{
+      .stores = kv.router().stores(), .attempt_timeout_max = kAttemptTimeoutMax, .keyspace = keyspace};
   std::stable_partition(options.stores.begin(), options.stores.end(),
                         [&](StoreId store) { return store == kv.router().Target(); });
   return options;
 }
 
+StepDeadlines::StepDeadlines(Session& session, std::string what) : session_(session), progress_(std::move(what), 0) {
+  progress_.AlsoWithoutTerminal();
+}
+
+Deadline StepDeadlines::operator()() {
+  if (steps_++ > 0) progress_.Update(steps_ - 1, session_.runtime.clock.Now());
+  return session_.OnProgress();
+}
+
 int RunSession(const SessionOptions& options, const std::function<Status(Session&)>& body) {
-  const Result<ClusterConfig> cluster = LoadClusterFile(options.config_path);
+  Result<ClusterConfig> cluster = FindCluster(options);
   if (!cluster.ok()) return Complain(cluster.status());
   const Result<RealOptions> real = ClientProcessOptions(*cluster, options);
   if (!real.ok()) return Complain(real.status());
@@ -157,8 +212,29 @@ int RunSession(const SessionOptions& options, const std::function<Status(Session
 
 void AddSessionOptions(CLI::App& command, SessionOptions& options) {
   options.config_path = DefaultClusterFile();
-  command.add_option("-c,--config", options.config_path, "The cluster file (default: ORRERY_CONFIG)")
-      ->capture_default_str();
+  CLI::Option* file =
+      command.add_option("-c,--config", options.config_path, "The cluster file (default: ORRERY_CONFIG)")
+          ->capture_default_str();
+  CLI::Option* endpoints =
+      command
+          .add_option_function<std::string>(
+              "--endpoints", [&options](const std::string& list) { options.endpoints = CLI::detail::split(list, ','); },
+              "Addresses of one or more stores, instead of a cluster file")
+          ->type_name("HOST:PORT,...")
+          ->check([](const std::string& list) {
+            std::string complaint = list.empty() ? "is empty" : "";
+            for (const std::string& address : CLI::detail::split(list, ',')) {
+              if (complaint.empty()) complaint = AddressCheck()(address);
+            }
+            return complaint;
+          })
+          ->excludes(file);
+  command
+      .add_option("--certificates", options.certificates,
+                  "With --endpoints: speak TLS, with the files of `orrery cert` in this directory")
+      ->type_name("DIR")
+      ->check(NotEmptyCheck())
+      ->needs(endpoints);
   command.add_option("--user", options.user, "User to authenticate as; overrides cluster_tls.user");
   command.add_option("--timeout", options.timeout_seconds, "Seconds to wait for an answer")
       ->check(CLI::Range(0.1, 86400.0))

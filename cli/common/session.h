@@ -2,7 +2,9 @@
 
 #include <functional>
 #include <string>
+#include <vector>
 
+#include "cli/common/progress.h"
 #include "client/admin_client.h"
 #include "client/kv_client.h"
 #include "runtime/base/time.h"
@@ -19,8 +21,11 @@ struct SessionOptions {
   std::string config_path = "cluster.toml";
   double timeout_seconds = 10;
   bool json = false;
-  bool grpc = false;      ///< What TiKV's protocol can say goes to the stores' addresses for it.
-  std::string user = {};  ///< Whose certificate to present; empty: as the cluster's file says.
+  bool grpc = false;                        ///< What TiKV's protocol can say goes to the stores' addresses for it.
+  std::string user = {};                    ///< Whose certificate to present; empty: as the cluster's file says.
+  std::vector<std::string> endpoints = {};  ///< Not empty: there is no cluster file.
+  std::string certificates = {};            ///< With `endpoints`, as cluster_tls.directory; empty: no TLS.
+  std::string keyspace = {};                ///< Empty: the default one.
 
   Duration timeout() const { return Duration(static_cast<int64_t>(timeout_seconds * 1e9)); }
 };
@@ -33,18 +38,35 @@ struct Session {
   KvClient& kv;
   AdminClient& admin;
   Duration timeout;
-  Deadline until;     ///< When a command that gives one answer has to end.
-  bool json = false;  ///< -o json.
+  Deadline until;          ///< When a command that gives one answer has to end.
+  bool json = false;       ///< -o json.
+  Keyspace keyspace = {};  ///< Of `kv` and client_options().
 
   /// For one answer, from now. Suspends, for the loop to read the clock: the caller may have computed, written or read
   /// for long since it last did.
   Deadline deadline() const;
+  /// A long command has made progress: `until` begins anew. Returns it. Suspends.
+  Deadline OnProgress() { return until = deadline(); }
   /// For a further client: it begins with the store that this one believes to lead.
   ClientOptions client_options() const;
 };
 
-/// Reads the cluster's file, starts a client process without a disk and runs `body` on a fiber of it.
-/// Prints an error, with why stores could not be reached, to standard error. Returns the exit code.
+/// For a walk over many regions: each call returns the deadline of another step, and shows how many are done.
+class StepDeadlines {
+ public:
+  /// `session` outlives it.
+  StepDeadlines(Session& session, std::string what);
+  /// Suspends.
+  Deadline operator()();
+
+ private:
+  Session& session_;
+  Progress progress_;
+  uint64_t steps_ = 0;
+};
+
+/// Reads the cluster's file or asks the endpoints, starts a client process without a disk and runs `body` on a fiber of
+/// it. Prints an error, with why stores could not be reached, to standard error. Returns the exit code.
 int RunSession(const SessionOptions& options, const std::function<Status(Session&)>& body);
 
 }  // namespace orrery::cli

@@ -7,19 +7,18 @@
 #include "api/key_text.h"
 #include "cli/common/json_bytes.h"
 #include "cli/common/output.h"
-#include "cli/common/progress.h"
 #include "cli/common/table.h"
 #include "cli/ctl/current_regions.h"
 #include "cli/ctl/placement_control.h"
+#include "client/state_hashes.h"
 #include "runtime/fiber/scheduler.h"
-#include "runtime/fiber/task_group.h"
 #include "runtime/runtime.h"
 
 namespace orrery::cli {
 namespace {
 
 constexpr Duration kPause = milliseconds(100);
-/// A region that is written to is looked at so often until its replicas stand at one position.
+/// A region is looked at so often until its replicas give checksums of one position.
 constexpr int kLooksMax = 20;
 
 struct Replicas {
@@ -58,19 +57,15 @@ Result<std::vector<Region>> RegionsLeft(const PdSession& session, const std::set
 
 /// Hashes every replica of a region, all at once. Suspends.
 Result<Replicas> Hash(const PdSession& session, const Region& region) {
-  std::vector<Result<ChecksumResponse>> answers(region.members.size(), Status(StatusCode::kTimeout, "not asked"));
-  TaskGroup tasks(session.session.runtime.domain, "hash replicas", region.members.size());
-  for (size_t i = 0; i < region.members.size(); ++i) {
-    tasks.Spawn({"replica", i}, [&, i] {
-      answers[i] = session.session.admin.ChecksumOf(region.members[i].life.store, region.id, session.until());
-    });
-  }
-  tasks.JoinAll();
+  std::vector<StoreId> stores;
+  for (const RegionMember& member : region.members) stores.push_back(member.life.store);
+  ORRERY_ASSIGN_OR_RETURN(
+      const std::vector<ChecksumResponse> answers,
+      ChecksumReplicas(session.session.runtime, session.session.rpc, region.id, stores, session.until()));
   Replicas replicas;
-  for (const Result<ChecksumResponse>& answer : answers) {
-    ORRERY_RETURN_IF_ERROR(answer.status());
-    ++replicas.states[{answer->applied, answer->checksum}];
-    replicas.pairs = answer->pairs;
+  for (const ChecksumResponse& answer : answers) {
+    ++replicas.states[{answer.applied, answer.checksum}];
+    replicas.pairs = answer.pairs;
   }
   return replicas;
 }
@@ -96,18 +91,16 @@ Result<Replicas> HashUntilSettled(const PdSession& session, Region region) {
 Result<std::vector<std::pair<RegionId, Replicas>>> HashAll(const PdSession& session) {
   std::vector<std::pair<RegionId, Replicas>> all;
   std::set<RegionId> compared;
-  Progress progress("comparing, regions done:", 0);
-  progress.AlsoWithoutTerminal();
+  StepDeadlines next_step(session.session, "comparing, regions done:");
   while (true) {
     ORRERY_ASSIGN_OR_RETURN(const std::vector<Region> left, RegionsLeft(session, compared));
     if (left.empty()) return all;
     for (const Region& region : left) {
+      next_step();
       const Result<Replicas> replicas = HashUntilSettled(session, region);
       ORRERY_RETURN_IF_ERROR(replicas.status().Wrap("region " + ToString(region.id)));
       all.emplace_back(region.id, *replicas);
       compared.insert(region.id);
-      session.session.until = session.session.deadline();
-      progress.Update(compared.size(), session.session.runtime.scheduler.now());
     }
   }
 }

@@ -24,6 +24,7 @@
 #include "cli/ctl/upgrade_control.h"
 #include "client/await_serving.h"
 #include "client/settings_client.h"
+#include "client/state_hashes.h"
 #include "runtime/base/escape.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/domain.h"
@@ -108,6 +109,9 @@ void FinalizeNewCluster(Session& session) {
 
 /// Where there is a placement driver, its members begin, and the others register with it.
 Status Init(Session& session, const ControlArguments& arguments) {
+  if (!arguments.session.endpoints.empty()) {
+    return Status(StatusCode::kInvalidArgument, "`ctl init` needs the cluster file, which names the founding stores");
+  }
   const PlacementConfig& placement = session.cluster.placement;
   std::vector<Member> stores;
   std::vector<StoreId> others;
@@ -219,10 +223,11 @@ Status PrintChecksums(Session& session, const ControlArguments& arguments) {
   ORRERY_ASSIGN_OR_RETURN(const MembersResponse known, session.admin.Members(session.until));
   std::vector<StoreId> stores;
   for (const Member& member : known.members) stores.push_back(member.store);
-  const auto answers = AskEach(session.runtime, session.admin, stores, &AdminClient::Checksum, session.until);
+  ORRERY_ASSIGN_OR_RETURN(const std::vector<ChecksumResponse> answers,
+                          ChecksumReplicas(session.runtime, session.rpc, kFirstRegion, stores, session.until));
   for (size_t i = 0; i < stores.size(); ++i) {
     const StoreId store = stores[i];
-    ORRERY_ASSIGN_OR_RETURN(const ChecksumResponse answer, answers[i]);
+    const ChecksumResponse& answer = answers[i];
     const std::string checksum = fmt::format("{:016x}", answer.checksum);
     table.Add({ToString(store), ToString(answer.applied), std::to_string(answer.pairs), checksum});
     rows.push_back({{"store", store.value()},

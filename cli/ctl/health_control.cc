@@ -103,7 +103,7 @@ Status AwaitNoLeaders(Session& session, StoreId store) {
     uint64_t leaders = 0;
     for (const clusterpb::ReplicaSet& set : found->activity()->replica_sets()) leaders += set.led() ? set.regions() : 0;
     if (leaders == 0) return Status::Ok();
-    if (leaders < std::exchange(fewest, std::min(fewest, leaders))) session.until = session.deadline();
+    if (leaders < std::exchange(fewest, std::min(fewest, leaders))) session.OnProgress();
     if (PauseBeforeNextSurvey(session)) continue;
     return Status(StatusCode::kTimeout,
                   fmt::format("store {} is in maintenance, but still has {} leaders that no other store takes; see "

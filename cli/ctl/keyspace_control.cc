@@ -4,6 +4,7 @@
 #include "cli/common/output.h"
 #include "cli/common/table.h"
 #include "cli/ctl/placement_control.h"
+#include "client/keyspace_client.h"
 
 namespace orrery::cli {
 namespace {
@@ -31,6 +32,16 @@ Status CreateKeyspace(const PdSession& session) {
   return Show(session, list);
 }
 
+Status DeleteKeyspaceNamed(const PdSession& session) {
+  Session& own = session.session;
+  ORRERY_ASSIGN_OR_RETURN(const KeyspaceOverview keyspace,
+                          FindKeyspace(session.pd, session.arguments.keyspace, session.until()));
+  ORRERY_ASSIGN_OR_RETURN(const KeyspaceList left,
+                          DeleteKeyspace(own.runtime, own.rpc, session.pd, own.client_options(), keyspace,
+                                         StepDeadlines(own, "deleting, requests done:")));
+  return Show(session, left);
+}
+
 }  // namespace
 
 void AddKeyspaceCommands(CLI::App& control, Action& action, const std::shared_ptr<PdArguments>& arguments) {
@@ -39,6 +50,10 @@ void AddKeyspaceCommands(CLI::App& control, Action& action, const std::shared_pt
   AddPdCommand(*noun, action, arguments, "list", "List the keyspaces", ListKeyspaces);
   AddPdCommand(*noun, action, arguments, "create", "Create a keyspace", CreateKeyspace)
       ->add_option("name", arguments->keyspace, "Letters, digits, \"_\" and \"-\"")
+      ->required();
+  AddPdCommand(*noun, action, arguments, "delete", "Delete a keyspace with all its data; stop its clients first",
+               DeleteKeyspaceNamed)
+      ->add_option("name", arguments->keyspace, "Name of the keyspace")
       ->required();
 }
 

@@ -92,6 +92,9 @@ RpcReply CallStore(Session& session, StoreId store, ClusterMethod method, const 
 
 Result<std::string> CompactStore(Session& session, StoreId store, bool wait, nlohmann::json& row) {
   clusterpb::CompactRequest request;
+  StepDeadlines next_step(session, fmt::format("compacting store {}, steps done:", store.value()));
+  Deadline until = session.until;
+  uint64_t steps = 0;
   for (request.set_start(true);; request.set_start(false)) {
     const RpcReply reply = CallStore(session, store, ClusterMethod::kCompact, request.SerializeAsString());
     ORRERY_RETURN_IF_ERROR(reply.status);
@@ -104,7 +107,8 @@ Result<std::string> CompactStore(Session& session, StoreId store, bool wait, nlo
       return fmt::format("compacted from {} to {} bytes", state.bytes_before(), state.bytes_after());
     }
     if (!wait) return std::string("started");
-    if (session.until.PassedAt(session.runtime.scheduler.now() + 2 * kCompactionPollInterval)) {
+    if (std::exchange(steps, state.steps()) != state.steps()) until = next_step();
+    if (until.PassedAt(session.runtime.scheduler.now() + 2 * kCompactionPollInterval)) {
       return Status(StatusCode::kTimeout,
                     "the compaction continues, and the store logs its end; --timeout waits longer");
     }

@@ -70,6 +70,18 @@ Status ShowStore(const PdSession& session) {
   return Status::Ok();
 }
 
+/// The reasons why replicas wait are left out while others move.
+std::string DrainProgress(const PdSession& session, StoreDetail store) {
+  if (store.moving == 0) return Progress(store);
+  store.blocked.clear();
+  const Result<PdOverview> overview = session.pd.Overview(session.until());
+  if (!overview.ok()) return Progress(store);
+  uint64_t bytes = 0;
+  for (const RegionOverview& each : overview->regions)
+    bytes += each.region.MemberOn(store.store) == nullptr ? 0 : each.size_bytes;
+  return fmt::format("{}; {} MiB left", Progress(store), bytes >> 20);
+}
+
 /// Until the store is empty, or the time is over since a replica last left it. Says how far it is whenever that
 /// changes.
 Status AwaitEmpty(const PdSession& session) {
@@ -78,11 +90,11 @@ Status AwaitEmpty(const PdSession& session) {
     ORRERY_ASSIGN_OR_RETURN(const StoreDetail store, Look(session));
     if (store.condition() == StoreCondition::kUp) return Status(StatusCode::kConflict, "the drain was cancelled");
     const std::string progress = session.json() ? DumpJson(Json(store)) : Progress(store);
-    if (progress != said) Print("{}\n", progress);
+    const std::string news = session.json() || store.moving == 0 ? progress : std::to_string(store.replicas);
+    if (std::exchange(said, news) != news) Print("{}\n", session.json() ? progress : DrainProgress(session, store));
     std::fflush(stdout);
-    said = progress;
     if (store.replicas == 0) return Status::Ok();
-    if (store.replicas < fewest) session.session.until = session.session.deadline();
+    if (store.replicas < fewest) session.session.OnProgress();
     fewest = std::min(fewest, store.replicas);
     const Deadline next = Deadline::After(session.session.runtime.scheduler.now(), kLookAgain);
     if (session.until().at() <= next.at()) {

@@ -7,12 +7,12 @@
 #include "cli/backup/commands.h"
 #include "cli/backup/ingest.h"
 #include "cli/backup/reporting.h"
+#include "cli/common/checks.h"
 #include "cli/common/commands.h"
 #include "cli/common/exit_code.h"
 #include "cli/common/input_file.h"
 #include "cli/common/json_bytes.h"
 #include "cli/common/output.h"
-#include "cli/common/progress.h"
 #include "cli/common/session.h"
 #include "cli/common/session_transactions.h"
 #include "cli/kv/load.h"
@@ -74,23 +74,6 @@ void SetValue(nlohmann::json& object, const std::string& name, const std::option
     object[name] = nullptr;
   }
 }
-
-/// Gives each step of a walk over many regions the session's timeout, and shows how many are done.
-class RangeWalk {
- public:
-  RangeWalk(const Session& session, std::string what) : session_(session), progress_(std::move(what), 0) {
-    progress_.AlsoWithoutTerminal();
-  }
-  Deadline operator()() {
-    if (steps_++ > 0) progress_.Update(steps_ - 1, session_.runtime.clock.Now());
-    return session_.deadline();
-  }
-
- private:
-  const Session& session_;
-  Progress progress_;
-  uint64_t steps_ = 0;
-};
 
 /// Runs `read` in a transaction that writes nothing.
 template <class Read>
@@ -167,14 +150,14 @@ Status Ttl(Session& session, const KvArguments& arguments) {
 /// To delete everything has to be asked for.
 Status DeleteRange(Session& session, const KvArguments& arguments) {
   const ScanRequest range = RangeOf(arguments);
-  return session.kv.DeleteRangeInSteps(range.start, range.end, RangeWalk(session, "deleting, requests done:"));
+  return session.kv.DeleteRangeInSteps(range.start, range.end, StepDeadlines(session, "deleting, requests done:"));
 }
 
 Status Checksum(Session& session, const KvArguments& arguments) {
   const ScanRequest range = RangeOf(arguments);
   ORRERY_ASSIGN_OR_RETURN(
       const RangeChecksum sum,
-      session.kv.ChecksumInSteps(range.start, range.end, RangeWalk(session, "reading, regions done:")));
+      session.kv.ChecksumInSteps(range.start, range.end, StepDeadlines(session, "reading, regions done:")));
   if (arguments.session.json) {
     const nlohmann::json line = {
         {"checksum", fmt::format("{:016x}", sum.checksum)}, {"pairs", sum.pairs}, {"bytes", sum.bytes}};
@@ -220,6 +203,9 @@ CLI::App* AddCommand(CLI::App& kv, const Arguments& arguments, Action& action, c
                      Function function) {
   CLI::App* command = kv.add_subcommand(name, help);
   AddSessionOptions(*command, arguments->session);
+  command->add_option("--keyspace", arguments->session.keyspace, "Name of the keyspace (default: DEFAULT)")
+      ->type_name("NAME")
+      ->check(NotEmptyCheck());
   command->callback([arguments, &action, function] {
     action = [arguments, function] {
       return RunSession(arguments->session, [&](Session& session) {

@@ -19,6 +19,9 @@ constexpr uint32_t kProtocolVersion = 1;
 /// change, so that any two versions recognise each other.
 constexpr uint64_t kHelloMagic = 0x0a00'5952'4552'524fu;
 
+/// In the Hello of a caller that only wants to learn who answers. It is refused like any other cluster, but silently.
+constexpr ClusterId kAnyCluster{UINT64_MAX};
+
 /// Who speaks. Wire form: magic u64, version u32, shard u32, cluster u64, node u64, boot u64, crc32c u32 of all that.
 struct Hello {
   uint32_t version = kProtocolVersion;

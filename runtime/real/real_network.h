@@ -80,6 +80,8 @@ class RealNetwork final : public Network, private ConnectionOwner {
   /// Null: plain text only.
   ClusterTls* tls() { return tls_.get(); }
   Status LastConnectError(NodeId node) const;
+  /// The last Hello that answered a call to `node`, accepted or not; null if none has.
+  const Hello* LastAnswer(NodeId node) const;
 
  private:
   struct Peer {
@@ -174,6 +176,7 @@ class RealNetwork final : public Network, private ConnectionOwner {
   bool accept_paused_ = false;  ///< Out of file descriptors; the timer tries again.
   bool closed_ = false;
   std::map<NodeId, Status> last_errors_;  ///< As of Close.
+  std::map<NodeId, Hello> last_answers_;
 
   BufferPool pool_;
   FramePool arriving_;

@@ -13,7 +13,18 @@ constexpr Duration kRefusalPatience = seconds(1);
 
 }  // namespace
 
+const Hello* RealNetwork::LastAnswer(NodeId node) const {
+  const auto found = last_answers_.find(node);
+  return found == last_answers_.end() ? nullptr : &found->second;
+}
+
 void RealNetwork::OnHello(Connection& connection, const Hello& hello) {
+  if (!connection.inbound()) last_answers_[connection.peer.node] = hello;
+  if (connection.inbound() && hello.cluster == kAnyCluster && hello_.cluster != kAnyCluster) {
+    Unwatch(connection);
+    Watch(connection.shared_from_this(), kRefusalPatience);
+    return connection.Reject({});
+  }
   Status checked = CheckHello(connection, hello);
   if (checked.ok() && connection.tls() != nullptr) {
     const Result<PeerIdentity> holder = ClusterTls::Authenticate(*connection.tls(), hello.node);

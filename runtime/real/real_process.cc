@@ -373,6 +373,15 @@ const NetworkCounters& RealProcess::network_counters() const {
   return world_->network->counters();
 }
 
+std::optional<std::pair<ClusterId, NodeId>> RealProcess::LastAnswerer(NodeId node) const {
+  const Hello* hello = world_->network->LastAnswer(node);
+  return hello == nullptr ? std::nullopt : std::optional(std::pair(hello->cluster, hello->node));
+}
+
+bool RealProcess::stop_requested() const {
+  return world_->stop_requested;
+}
+
 Status RealProcess::LastConnectError(NodeId node) const {
   return world_->network->LastConnectError(node);
 }

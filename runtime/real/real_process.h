@@ -2,7 +2,9 @@
 
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
+#include <utility>
 
 #include "runtime/base/status.h"
 #include "runtime/node.h"
@@ -62,6 +64,11 @@ class RealProcess {
   /// Also after Run(). Why the latest connection attempt to `node` failed ("wrong cluster: ..."), empty if it did not:
   /// lets a tool explain an unreachable cluster. kVersionMismatch and kWrongTarget will not heal by waiting.
   Status LastConnectError(NodeId node) const;
+  /// Also after Run(). Who last answered at the address of `node`, even if that was another cluster or node than
+  /// expected; nullopt if nobody has.
+  std::optional<std::pair<ClusterId, NodeId>> LastAnswerer(NodeId node) const;
+  /// Also after Run(). Whether RequestStop was called, or a signal has done the same.
+  bool stop_requested() const;
 
  private:
   struct World;

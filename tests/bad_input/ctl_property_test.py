@@ -63,6 +63,7 @@ def forms(address):
                    ["--safe-point", NUMBER + NAMES]],
         "gc remove": [["--service", TEXT]],
         "keyspace create": [[TEXT]],
+        "keyspace delete": [[TEXT]],
         **{name: [[TEXT], ["a"]] for name in ("user create", "user delete", "role create", "role delete")},
         **{name: [[TEXT, "a"], ["a", TEXT]] for name in ("user grant", "user revoke")},
         **{name: [[TEXT, "read"], ["a", TEXT], ["a", "read", "--prefix", TEXT], ["a", "admin", "--keyspace", TEXT],

@@ -42,6 +42,7 @@ PLACEMENT = {
     "ctl gc remove": ["--service", "a"],
     "ctl keyspace list": [],
     "ctl keyspace create": ["a"],
+    "ctl keyspace delete": ["a"],
     "ctl hot list": [],
     "ctl hot limit": ["k", "5"],
     "ctl hot free": ["k"],
@@ -64,7 +65,7 @@ PLACEMENT = {
 # What a leader that is cut off believes may still be read, and made the ground of a refusal.
 FROM_MEMORY = {"ctl store list", "ctl store show", "ctl region list", "ctl region show", "ctl region why", "ctl region move",
                "ctl region transfer", "ctl region scatter", "ctl operator list", "ctl operator cancel", "ctl gc list",
-               "ctl keyspace list", "ctl hot list", "ctl region merge"}
+               "ctl keyspace list", "ctl keyspace delete", "ctl hot list", "ctl region merge"}
 # These report an outage as their answer, with this exit code.
 DIAGNOSES = {"ctl health": 8, "ctl store can-stop": 6, "ctl diagnostics": OK}
 

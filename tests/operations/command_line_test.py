@@ -1,9 +1,11 @@
-"""Conveniences of the command line: completion, formats by extension, transactional reads and units."""
+"""Conveniences of the command line: completion, endpoints, keyspaces, formats by extension, transactional reads and units."""
 
+import json
 import subprocess
 
-from cluster_case import ORRERY, ClusterCase, main
-from common import must
+from cluster_case import ORRERY, WITHOUT_PD, ClusterCase, main
+from clusters import FaultyCluster
+from common import capture, free_ports, must
 
 
 class CommandLine(ClusterCase):
@@ -37,6 +39,60 @@ class CommandLine(ClusterCase):
         self.assertEqual(self.orrery("kv", "get", "--txn", "k007").strip(), "vk007")
         self.assertEqual(self.orrery("kv", "scan", "--txn", "--keys-only").split(), keys)
         self.assertEqual(self.orrery("kv", "scan", "--txn", "--keys-only", "--reverse", "--prefix", "k1").split(), keys[:99:-1])
+
+    def test_one_endpoint_stands_for_the_cluster_file(self):
+        absent = f"127.0.0.1:{free_ports(1)}"
+        addresses = []
+        for number, shape in enumerate(({}, WITHOUT_PD)):
+            cluster = self.define(folder=self.folder / str(number), cluster_id=7 + number, **shape).found()
+            addresses.append(f"127.0.0.1:{cluster.port(3)}")
+            endpoints = ["--endpoints", f"{absent},{addresses[-1]}"]
+            must([ORRERY, "kv", "put", "k", "v", *endpoints], "kv put")
+            self.assertEqual(cluster.run("kv", "get", "k").strip(), "v")
+            for command in ("status", "checksum", "health"):
+                must([ORRERY, "ctl", command, *endpoints], command)
+            self.assertNotIn("refused the connection", cluster.log(3).read_text())
+            cluster.stop(1, kill=True)
+            self.assertIn("store 1 does not answer", capture([ORRERY, "ctl", "health", *endpoints]).output)
+        for endpoints, code, cause in ((absent, 3, absent), (",".join(addresses), 6, "of cluster 8"), ("nowhere", 1, "nowhere")):
+            done = capture([ORRERY, "kv", "get", "k", "--endpoints", endpoints])
+            self.assertEqual(done.exit_code, code)
+            self.assertIn(cause, done.errors)
+
+    def test_a_keyspace_is_read_written_and_deleted_apart_from_its_neighbours(self):
+        cluster = self.found(count=1)
+        records = self.folder / "records.tsv"
+        records.write_text("".join(f"bulk{number:04}\t{number}\n" for number in range(3000)))
+        for name in ("DEFAULT", "a", "b", "c"):
+            if name != "DEFAULT":
+                cluster.ctl("keyspace", "create", name)
+            self.orrery("kv", "put", "k", name, "--keyspace", name)
+            self.orrery("kv", "load", records, "--keyspace", name, *(["--ingest"] if name != "a" else []))
+            subprocess.run([ORRERY, "kv", "shell", "--config", cluster.config, "--keyspace", name],
+                           input=f"begin\nput t {name}\nput u {name}\ncommit\n", text=True, check=True, capture_output=True, timeout=120)
+        self.assertEqual([row["keyspace"] for row in cluster.ctl("keyspace", "delete", "b")], ["DEFAULT", "a", "c"])
+        for name in ("DEFAULT", "a", "c"):
+            self.assertEqual(self.orrery("kv", "get", "k", "--keyspace", name).strip(), name)
+            self.assertIn("3001 pairs", self.orrery("kv", "checksum", "--keyspace", name))
+            self.assertEqual(self.orrery("kv", "scan", "--txn", "--reverse", "--keyspace", name).split(), ["u", name, "t", name])
+        for words, cause in ((["kv", "get", "k", "--keyspace", "b"], "no keyspace"), (["ctl", "keyspace", "delete", "DEFAULT"], "default")):
+            done = capture([ORRERY, *words, "--config", cluster.config])
+            self.assertEqual(done.exit_code, 1)
+            self.assertIn(cause, done.errors)
+        self.assertEqual(cluster.ctl("keyspace", "create", "b")[-1], {"keyspace": "b", "number": 4})
+        cluster.stop(1, kill=False)
+        numbers = [row["number"] for row in json.loads(must([ORRERY, "inspect", cluster.data(1), "keyspaces", "-o", "json"], "inspect"))]
+        self.assertEqual(numbers, [0, 1, 3, 4])
+
+    def test_an_import_that_cannot_fit_is_refused_before_it_writes(self):
+        cluster = self.found("[storage]\nreserve_bytes = 1000000\n", count=1, launcher=FaultyCluster)
+        records = self.folder / "records.tsv"
+        records.write_text("".join(f"k{number:05}\t{'v' * 1000}\n" for number in range(20000)))
+        with cluster.fault("size", {1: cluster.used_bytes(1) + 10_000_000}):
+            self.until("the store reports its space", lambda: 0 < cluster.ctl("store", "list")[0]["free_bytes"] < 10_000_000)
+            done = capture([ORRERY, "kv", "load", records, "--ingest", "--config", cluster.config])
+        self.assertIn("nothing was written", done.errors)
+        self.assertEqual(json.loads(self.orrery("restore", "--list", "-o", "json")), [])
 
     def test_online_settings_take_units(self):
         cluster = self.found(count=1)

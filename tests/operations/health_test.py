@@ -56,6 +56,20 @@ class Health(ClusterCase):
             cluster.start(store)
         cluster.ctl("health", "--wait")
 
+    def test_a_store_with_a_damaged_manifest_is_rebuilt_without_ending(self):
+        cluster = self.found()
+        self.orrery("kv", "put", "k", "v")
+        cluster.ctl("health", "--wait")
+        cluster.stop(3, kill=False)
+        manifest, = cluster.data(3).glob("engine/MANIFEST-*")
+        manifest.write_bytes(b"x" * 100 + manifest.read_bytes()[100:])
+        cluster.start(3)
+        self.until("the damaged data is removed", lambda: "removed the damaged data" in cluster.log(3).read_text())
+        self.assertEqual(cluster.ctl("health", "--wait"), {"health": "healthy", "problems": []})
+        self.assertEqual([path.name for path in cluster.data(3).iterdir() if path.name.lower().startswith("damaged")], [])
+        cluster.stop(1, kill=True)
+        self.assertEqual(self.orrery("kv", "get", "k").strip(), "v")
+
     def test_maintenance_outlasts_a_restart_and_keeps_the_drivers_leader_away(self):
         cluster = self.found()
         for store in cluster.stores:

@@ -54,7 +54,7 @@ class Ingest(ClusterCase):
         process = start(self.command(path, "--rate", "100KiB"), stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True)
         self.addCleanup(stop, process, 0)
         with process.stderr as lines:
-            self.assertTrue(any(line.startswith("restoring: ") for line in lines))
+            self.assertTrue(any(line.startswith("importing: ") for line in lines))
             process.send_signal(signal.SIGKILL)
         process.wait()
         self.assertEqual(list(self.temp.iterdir()), [])
