@@ -25,7 +25,7 @@ orrery_library(orrery_oracles
 orrery_library(orrery_faults
   SOURCES
     cluster/client_host.cc cluster/operation_feed.cc cluster/region_budget.cc cluster/region_tap.cc cluster/sim_cluster.cc
-    cluster/sim_cluster_access.cc cluster/sim_cluster_compare.cc cluster/sim_cluster_placement.cc
+    cluster/sim_cluster_access.cc cluster/sim_cluster_compare.cc cluster/sim_cluster_damage.cc cluster/sim_cluster_placement.cc
     cluster/sim_cluster_progress.cc cluster/steady_writer.cc
     inject/anchor_watch.cc inject/fault_executor.cc inject/fault_executor_network.cc inject/fault_executor_node.cc
     inject/fault_replay.cc inject/fault_resolver.cc inject/garbage.cc inject/low_memory.cc inject/message_filters.cc
@@ -33,7 +33,7 @@ orrery_library(orrery_faults
     inject/stranger.cc inject/table_rot.cc
     invariants/availability_law.cc invariants/catch_up_law.cc invariants/failed_write_law.cc invariants/liveness_watch.cc
     invariants/cluster_clock_invariant.cc invariants/membership_law.cc invariants/outcome_watch.cc invariants/unknown_law.cc
-    invariants/memory_invariant.cc invariants/slow_store_invariant.cc invariants/request_invariant.cc invariants/trouble_log.cc
+    invariants/memory_invariant.cc invariants/slow_store_invariant.cc invariants/snapshot_cost_invariant.cc invariants/request_invariant.cc invariants/trouble_log.cc
     recovery/backup_drill.cc recovery/offline_tool.cc recovery/recovered_cluster.cc recovery/recovery_drill.cc
     recovery/write_ledger.cc
     run/determinism.cc run/recording.cc run/replay_verdict.cc run/signature.cc run/simulation.cc run/simulation_report.cc

@@ -120,7 +120,8 @@ std::vector<OperationKind> OperationKindsOf(std::string_view workload) {
     return {OperationKind::kLocate, OperationKind::kReadAll, OperationKind::kSplit, OperationKind::kScatter};
   }
   if (workload == "metadata") {
-    return {OperationKind::kInspect, OperationKind::kLookUp, OperationKind::kTakeIds, OperationKind::kAdd};
+    return {OperationKind::kInspect, OperationKind::kLookUp, OperationKind::kDelete, OperationKind::kTakeIds,
+            OperationKind::kAdd};
   }
   if (workload == "key-limits") return {OperationKind::kInspect, OperationKind::kLimit, OperationKind::kPut};
   if (workload == "access") {

@@ -51,6 +51,11 @@ std::vector<Feature> FeatureTable() {
       {.name = "space-reclaim", .probes = {"storage.reclaim.deletions_compacted", "storage.reclaim.compacted"}},
       {.name = "memory-refusal", .probes = {"rpc.server.no_memory"}},
       {.name = "admission", .probes = {"server.admission.refused"}},
+      {.name = "scrub", .probes = {"storage.scrub.file_read", "server.scrub.hash_proposed"}},
+      {.name = "rebuild", .probes = {"storage.damage.quarantined"}},
+      {.name = "relay", .probes = {"server.relay.forwarded"}},
+      {.name = "call-forwarding", .probes = {"server.tikv.call_forwarded"}},
+      {.name = "keyspace-deletion", .probes = {"workload.metadata.keyspace_deleted"}},
       {.name = "snapshots", .probes = {"region.snapshot.installed"}},
       {.name = "log-compaction", .probes = {"region.log_gc.compacted"}},
       {.name = "membership", .probes = {"region.member.removed_by_log", "region.member.removed_by_notice"}},
@@ -67,18 +72,10 @@ std::vector<ImpossibleCell> ImpossibleCellTable() {
        .fault = "disk_lying_sync",
        .reason = "no guarantee holds on a disk whose fsync lies, so only canaries inject it, and they are not counted"},
   };
-  constexpr std::string_view kWithoutPlacement[] = {"raw",
-                                                    "ttl",
-                                                    "range-deletion",
-                                                    "large-values",
-                                                    "snapshots",
-                                                    "log-compaction",
-                                                    "membership",
-                                                    "sleeping-regions",
-                                                    "space-refusal",
-                                                    "space-reclaim",
-                                                    "memory-refusal",
-                                                    "admission"};
+  constexpr std::string_view kWithoutPlacement[] = {
+      "raw",           "ttl",           "range-deletion", "large-values", "scrub",
+      "relay",         "snapshots",     "log-compaction", "membership",   "sleeping-regions",
+      "space-refusal", "space-reclaim", "memory-refusal", "admission"};
   for (const Feature& feature : FeatureTable()) {
     if (std::ranges::count(kWithoutPlacement, feature.name) > 0) continue;
     for (const std::string_view fault : {"plan:replace_store", "plan:readd_store"}) {

@@ -137,6 +137,10 @@ void SimCluster::AddStore(StoreId store) {
     const RegionOptions& region = config.options.region;
     config.observer = tracer_.Around(store, oracle_.ObserverOf(store), region.tick * region.raft.election_ticks);
     config.commit_observer = durability_.Watch(store, disk);
+    config.on_directory_open = [this, store, configured = config.on_directory_open] {
+      OnDirectoryOpen(store);
+      return configured ? configured() : Status::Ok();
+    };
     oracle_.WatchDisk(store, disk);
     return CreateNode(runtime, config);
   });
@@ -159,6 +163,10 @@ StoreConfig SimCluster::ConfigOf(StoreId store, Runtime& runtime) {
   config.placement.silent_after = shape_.driver.silent_after;
   config.placement.down_after = shape_.driver.down_after;
   config.placement.labels = LabelsOf(store);
+  if (shape_.labels && shape_.options_seed % 3 == 1) {
+    ORRERY_PROBE(runtime.probes, "faults.store.leader_zones");
+    config.placement.leader_zones = {"zone2"};
+  }
   for (uint64_t id = 1; shape_.placement && id <= shape_.stores; ++id) config.placement.members.push_back(StoreId(id));
   config.placement.replicas = shape_.replicas();
   if (shape_.redis) config.doors[kRedisDoor] = RedisAddressOf(world_, store);
@@ -293,6 +301,9 @@ void SimCluster::WipeDisk(StoreId store) {
   world_.WipeDisk(NodeIdOf(store));
   ++disks_lost_[store];
   rotten_.erase(store);
+  rebuilding_.erase(store);
+  refusing_.erase(store);
+  incarnations_.erase(store);
   oracle_.OnDiskLost(store);
   oracle_.ForbidToRun(store, false);
   fresh_.insert(store);
@@ -324,7 +335,7 @@ void SimCluster::OnExit(const sim::NodeExit& exit) {
   }
   if (!shape_.restarts_stores) return;
   const bool useless = exit.reason.code() == StatusCode::kCorruption || exit.reason.code() == StatusCode::kNotMember;
-  if (useless) {
+  if (useless && !rebuilding_.contains(store)) {
     LoseDisk(store);
   } else {
     BootLater(store, kRestartAfterExit);
@@ -481,12 +492,6 @@ uint64_t SimCluster::BootsWithout(StoreId store) const {
 void SimCluster::CheckMembersStand(const MembersResponse& now) {
   const std::string words = membership_law_.Check(now);
   if (!words.empty()) oracle_.Break("membership-kept", words);
-}
-
-void SimCluster::AskToReplaceDamaged(StoreId store) {
-  const bool untrusted =
-      shape_.placement ? rotten_.contains(store) : damaged_.contains(store) && !fresh_.contains(store);
-  if (untrusted) LoseDisk(store);
 }
 
 void SimCluster::AskToTransfer(StoreId to) {

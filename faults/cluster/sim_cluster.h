@@ -133,13 +133,17 @@ class SimCluster {
   /// Whether one more member may lose durable state: what Raft promises to survive is a minority of them.
   bool MayDamage(StoreId store) const;
   /// Says that `store` was given damage it may notice at any time. Requires: a member.
-  void MarkDamaged(StoreId store) {
-    ORRERY_ASSERT(Holders().contains(store));
-    damaged_.insert(store);
-    rotten_.insert(store);
-  }
+  void MarkDamaged(StoreId store);
+  /// The same for damage that checksums show. Where stores scrub and rebuild themselves, the operator leaves it to
+  /// them.
+  void MarkRotten(StoreId store);
+  /// The operator will replace those too.
+  void StopAwaitingRebuilds() { rebuilding_.clear(); }
   /// Says that the damage of `store` must be noticed when it starts. Requires: down.
-  void MarkMustRefuse(StoreId store) { oracle_.ForbidToRun(store, true); }
+  void MarkMustRefuse(StoreId store) {
+    refusing_.insert(store);
+    oracle_.ForbidToRun(store, true);
+  }
 
   /// While a store is held down it is not booted when it ends.
   void HoldDown(StoreId store, bool held);
@@ -165,6 +169,15 @@ class SimCluster {
   /// A disk reports little free space for so long. Stores may act on that for some seconds more.
   void OnSpaceLow(Duration lasts) { space_low_until_ = std::max(space_low_until_, world_.Now() + lasts + seconds(10)); }
   bool IsSpaceLow() const { return world_.Now() < space_low_until_; }
+  /// The link fails again and again for so long, and counts as broken meanwhile.
+  void OnLinkFlaps(NodeId a, NodeId b, Duration lasts) {
+    Duration& until = flapping_until_[std::minmax(a, b)];
+    until = std::max(until, world_.Now() + lasts);
+  }
+  bool IsFlapping(NodeId a, NodeId b) const {
+    const auto until = flapping_until_.find(std::minmax(a, b));
+    return !healed_ && until != flapping_until_.end() && world_.Now() < until->second;
+  }
   /// The operator has carried out the first of two changes of the region's members.
   void OnBetweenChanges(RegionId region) { oracle_.OnBetweenChanges(region); }
   /// Empty if placement is done: every region has as many voters as configured, no learner, and nothing on a store that
@@ -241,6 +254,8 @@ class SimCluster {
   bool IsRefusedAsOld(StoreId store, const Status& reason) const;
   /// With a placement driver, damage ends when no region counts on what the store has lost.
   void LookAtRepairs();
+  /// Notices that the store has given up its data. Called from within a turn.
+  void OnDirectoryOpen(StoreId store);
   void OnExit(const sim::NodeExit& exit);
   bool Explains(StoreId store, const Status& reason);
   void BootLater(StoreId store, Duration after);
@@ -273,7 +288,12 @@ class SimCluster {
   std::vector<StoreId> stores_;
   std::set<StoreId> members_;
   std::set<StoreId> damaged_;
-  std::set<StoreId> rotten_;  ///< Their disks hold damage: they may find corruption. A new disk holds none.
+  std::set<StoreId> rotten_;      ///< Their disks hold damage: they may find corruption. A new disk holds none.
+  std::set<StoreId> rebuilding_;  ///< Those of them that must get rid of it by themselves,
+  std::set<StoreId> refusing_;    ///< and those that must notice it at their next start.
+  std::map<StoreId, Incarnation> incarnations_;  ///< As they were last opened.
+  std::map<StoreId, uint64_t> damage_looks_;
+  std::map<std::pair<NodeId, NodeId>, Duration> flapping_until_;
   std::set<StoreId> held_down_;
   std::set<StoreId> leaving_;
   std::set<StoreId> absent_;                ///< Switched off for good.

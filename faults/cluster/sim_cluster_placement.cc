@@ -37,6 +37,7 @@ void SimCluster::SwitchOff(StoreId store) {
   absent_.insert(store);
   leaving_.erase(store);
   rotten_.erase(store);
+  rebuilding_.erase(store);
   damaged_.insert(store);
   budget_.OnReplicasLost(store);
   oracle_.OnDiskLost(store);

@@ -38,6 +38,8 @@ class FaultExecutor {
   Status Swizzle(const FaultEntry& fault);
   Status Fade(const FaultEntry& fault);
   Status PartitionRing(const FaultEntry& fault);
+  /// Clogs the links from the targets to `others` for most of the time, but never for long enough to seem broken.
+  void Flap(const FaultEntry& fault, const sim::NodeSet& others);
   Status DelayDuplicates(const FaultEntry& fault);
   Status SendGarbage(const FaultEntry& fault);
   Status CrashForAWhile(const FaultEntry& fault, sim::CrashKind kind);

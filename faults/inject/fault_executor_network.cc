@@ -43,12 +43,28 @@ Status FaultExecutor::ExecuteNetwork(const FaultEntry& fault) {
     case FaultKind::kSlowLink:
       HealLater(fault, world_.SlowLink(targets, others, static_cast<uint32_t>(fault.amount)));
       break;
+    case FaultKind::kFlappingLink:
+      cluster_.OnLinkFlaps(targets.at(0), others.at(0), fault.lasts);
+      Flap(fault, others);
+      break;
     case FaultKind::kDelayedDuplicates: return DelayDuplicates(fault);
     case FaultKind::kQueueFull: world_.OverflowQueue(targets.at(0), others.at(0)); break;
     case FaultKind::kStranger: return SendGarbage(fault);
     default: ORRERY_UNREACHABLE(FaultName(fault.kind));
   }
   return Status::Ok();
+}
+
+void FaultExecutor::Flap(const FaultEntry& fault, const NodeSet& others) {
+  constexpr Duration kPeriod = milliseconds(3700);
+  constexpr Duration kDown = milliseconds(2200);
+  for (Duration at{0}; at < fault.lasts; at += kPeriod) {
+    const std::string number = std::to_string(at / kPeriod);
+    Later(fault, at, "down" + number, [this, fault, others, number, down = std::min(kDown, fault.lasts - at)] {
+      const sim::RuleId rule = world_.Clog(fault.targets, others);
+      Later(fault, down, "up" + number, [this, rule] { world_.Heal(rule); });
+    });
+  }
 }
 
 Status FaultExecutor::SendGarbage(const FaultEntry& fault) {

@@ -13,7 +13,6 @@ using sim::PathClass;
 
 namespace {
 
-constexpr char kEngineFolder[] = "engine";  // EngineOptions::folder.
 constexpr Duration kBootAfterRot = milliseconds(200);
 
 CrashKind CrashOf(std::string_view how) {
@@ -73,7 +72,7 @@ Status FaultExecutor::LimitMemory(const FaultEntry& fault) {
   return Status::Ok();
 }
 
-/// Each way adds about a tenth of a second to what the store does.
+/// Each way but flapping adds about a tenth of a second to what the store does.
 Status FaultExecutor::SlowDown(const FaultEntry& fault) {
   constexpr uint32_t kFactor = 300;
   constexpr Duration kCpuPeriod = milliseconds(170);
@@ -84,6 +83,12 @@ Status FaultExecutor::SlowDown(const FaultEntry& fault) {
     Later(fault, fault.lasts, "fast", [this, node] { world_.SetDiskSlow(node, 1); });
   } else if (fault.how == "network") {
     HealLater(fault, world_.SlowLink({node}, {}, kFactor));
+  } else if (fault.how == "flapping") {
+    sim::NodeSet others;
+    for (const StoreId store : cluster_.stores()) {
+      if (NodeIdOf(store) != node) others.push_back(NodeIdOf(store));
+    }
+    if (!others.empty()) Flap(fault, others);
   } else {
     for (Duration at{0}; at < fault.lasts; at += kCpuPeriod) {
       Later(fault, at, "pause" + std::to_string(at / kCpuPeriod),
@@ -227,7 +232,7 @@ Status FaultExecutor::FlipLogBit(const FaultEntry& fault) {
     world_.RecordNote("nemesis", Hash64(where), where);
   }
   if (flip && noticed) {
-    cluster_.MarkDamaged(victim);
+    cluster_.MarkRotten(victim);
     cluster_.MarkMustRefuse(victim);
   }
   if (flip && !noticed) disk.FlipBitAt(*flip);
@@ -252,7 +257,7 @@ Status FaultExecutor::RotTables(const FaultEntry& fault) {
   if (where.empty()) return Status::Ok();  // It has no table yet.
   const std::string words = fmt::format("store {} has corrupted tables:{}", victim.value(), where);
   world_.RecordNote("nemesis", Hash64(words), words);
-  cluster_.MarkDamaged(victim);
+  cluster_.MarkRotten(victim);
   ReplaceLater(fault, victim);
   return Status::Ok();
 }

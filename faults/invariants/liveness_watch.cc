@@ -310,6 +310,7 @@ Hearing LivenessWatch::HearingOf(NodeId a, NodeId b) const {
 }
 
 Hearing LivenessWatch::DirectHearingOf(NodeId a, NodeId b) const {
+  if (cluster_.IsFlapping(a, b)) return Hearing::kNot;
   if (!world_.Impaired(a, b) && !world_.Impaired(b, a)) return Hearing::kWell;
   return world_.Reachable(a, b) && world_.Reachable(b, a) ? Hearing::kLate : Hearing::kNot;
 }

@@ -41,6 +41,10 @@ class ClusterOracle::Eyes final : public StoreObserver {
     oracle_.Note(Moment::kReceive, to, region);
     ++oracle_.snapshots_since_healing_[{to, region}];
   }
+  void OnSnapshotDelivered(RegionId region, uint64_t chunk_bytes, uint64_t sent_bytes) override {
+    SnapshotCost& worst = oracle_.costliest_snapshot_;
+    if (sent_bytes * worst.chunk_bytes > worst.sent_bytes * chunk_bytes) worst = {region, chunk_bytes, sent_bytes};
+  }
   void OnRegion(const Region& region, PeerId peer) override {
     oracle_.on_replica_change_(store_, region.id);
     const std::optional<RaftLaws::Moment> now = oracle_.clocks_(store_);

@@ -108,6 +108,13 @@ class ClusterOracle {
   size_t EntriesOf(RegionId region) const;
   /// The peer that won the region's latest election; invalid before the first.
   PeerId LeadingPeerOf(RegionId region) const;
+  struct SnapshotCost {
+    RegionId region;
+    uint64_t chunk_bytes = 1;
+    uint64_t sent_bytes = 0;
+  };
+  /// Of the delivered snapshots, the one that was repeated most for its size.
+  const SnapshotCost& costliest_snapshot() const { return costliest_snapshot_; }
   /// How often a replica has hashed its state.
   uint64_t hashes() const { return hashes_; }
   /// How many chunks the store has taken of the snapshot that it is, or was last, being sent.
@@ -158,6 +165,7 @@ class ClusterOracle {
   std::map<RegionId, Led> led_;
   std::function<void(StoreId, RegionId)> on_replica_change_ = [](StoreId, RegionId) {};
   uint64_t hashes_ = 0;
+  SnapshotCost costliest_snapshot_;
   LawReport verdict_;
   RaftLaws::Clocks clocks_;
   RaftLaws raft_laws_;

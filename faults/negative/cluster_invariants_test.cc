@@ -7,12 +7,14 @@
 
 #include "faults/cluster/sim_cluster.h"
 #include "faults/invariants/outcome_watch.h"
+#include "faults/invariants/snapshot_cost_invariant.h"
 #include "faults/run/simulation.h"
 #include "faults/scenario/knobs.h"
 #include "faults/scenario/run_plan.h"
 #include "runtime/process.h"
 #include "runtime/runtime.h"
 #include "sim/disk/sim_file.h"
+#include "storage/damage_record.h"
 
 namespace orrery::faults {
 namespace {
@@ -48,6 +50,28 @@ TEST_CASE_FIXTURE(FoundedCluster, "Cluster invariants: the members change withou
   cluster.AskToReadd(StoreId(2));
   AwaitOperator();
   CHECK(violation() == "membership-kept");
+}
+
+TEST_CASE_FIXTURE(FoundedCluster, "Cluster invariants: a sound store gives up its data") {
+  const NodeId node = NodeIdOf(StoreId(1));
+  REQUIRE(BeginQuarantine(world.DiskOf(node), ReadStoreIdent(world.DiskOf(node)).value().value()).ok());
+  world.Crash(node, sim::CrashKind::kProcessKill);
+  world.Boot(node);
+  world.RunUntil([this] { return !violation().empty(); }, seconds(10));
+  CHECK(violation() == "sound-store-kept");
+}
+
+TEST_CASE_FIXTURE(FoundedCluster, "Cluster invariants: a snapshot is sent more than 1.1 times") {
+  SnapshotCostInvariant invariant(cluster);
+  const auto after = [&](uint64_t sent_bytes) {
+    const_cast<ClusterOracle&>(cluster.oracle())
+        .ObserverOf(StoreId(1))
+        ->OnSnapshotDelivered(kFirstRegion, 1000, sent_bytes);
+    invariant.Look();
+    return violation();
+  };
+  CHECK(after(1100).empty());
+  CHECK(after(1101) == "snapshot-sent-once");
 }
 
 TEST_CASE_FIXTURE(FoundedCluster, "Cluster invariants: a store keeps running after a write to a table has failed") {

@@ -17,6 +17,7 @@ std::string VerdictOnSlowLeader(std::string_view how, Duration slow_store) {
   sim::World world(options);
   ClusterShape shape{.placement = true, .options = {}};
   shape.options.slow_store = slow_store;
+  if (how == "flapping") shape.options.region.raft.election_ticks *= 4;  // Else an election ends its leadership.
   SimCluster cluster(world, shape);
   SlowStoreInvariant invariant(cluster);
   FaultExecutor executor(cluster, [&](const FaultEntry& fault) { invariant.OnFault(fault); });

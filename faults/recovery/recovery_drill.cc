@@ -161,6 +161,7 @@ void RecoveryDrill::StopEverything() {
   for (const NodeId node : world_.nodes()) {
     if (!IsClientNode(node)) world_.Crash(node, DrawCrash(random));
   }
+  cluster_.StopAwaitingRebuilds();
   executor_.StopAndHeal();  // It wipes rotten disks, and boots what it finds down.
   world_.OnExit([](const sim::NodeExit&) {});
   for (const StoreId store : cluster_.stores()) {

@@ -21,6 +21,7 @@
 #include "faults/invariants/memory_invariant.h"
 #include "faults/invariants/outcome_watch.h"
 #include "faults/invariants/slow_store_invariant.h"
+#include "faults/invariants/snapshot_cost_invariant.h"
 #include "faults/recovery/recovery_drill.h"
 #include "faults/run/client_names.h"
 #include "faults/run/clock_watch.h"
@@ -151,6 +152,7 @@ class Simulation {
     clocks_.OnFault(fault);
     memory_.OnFault(fault);
     slow_stores_.OnFault(fault);
+    snapshot_costs_.OnFault(fault);
     if (options_.recording != nullptr) options_.recording->Add(fault);
   }
 
@@ -192,6 +194,7 @@ class Simulation {
     costs_.Look();
     memory_.Look();
     slow_stores_.Look();
+    snapshot_costs_.Look();
     const LawReport& first = IsBroken(cluster_.oracle().verdict()) ? cluster_.oracle().verdict() : watch_.verdict();
     if (IsBroken(first) && !std::exchange(violation_traced_, true)) {
       TraceLine("invariant", "violation", first.law + ": " + client_names_.InWitness(first.words));
@@ -557,6 +560,7 @@ class Simulation {
   RecoveryDrill drill_{cluster_, executor_, plan_.shape, random_.Split("recovery")};
   MemoryInvariant memory_{cluster_};
   SlowStoreInvariant slow_stores_{cluster_};
+  SnapshotCostInvariant snapshot_costs_{cluster_};
   CostMeter costs_{cluster_, options_.wall_epoch};
   bool stop_clients_ = false;
   bool violation_traced_ = false;

@@ -23,6 +23,7 @@ constexpr FaultInfo kFaults[] = {
      "messages from one half to the other are blocked, in one direction only"},
     {FaultKind::kResetConnections, "reset_connections", "every connection of a store is reset"},
     {FaultKind::kSlowLink, "slow_link", "messages between two stores take much longer"},
+    {FaultKind::kFlappingLink, "flapping_link", "the link between two stores fails for two seconds at a time"},
     {FaultKind::kDelayedDuplicates, "delayed_duplicates", "messages of an ended connection arrive again, late"},
     {FaultKind::kQueueFull, "queue_full", "a store's send queues shrink to almost nothing"},
     {FaultKind::kThinLink, "thin_link", "the links of a store carry few bytes per second"},
@@ -133,6 +134,7 @@ FaultLimits LimitsOf(FaultKind kind) {
     case FaultKind::kClogOneWay:
     case FaultKind::kPartitionIsolate:
     case FaultKind::kDropRegion:
+    case FaultKind::kFlappingLink:
     case FaultKind::kSlowLink: return {.stores_min = 2};
     case FaultKind::kLowSpace:
     case FaultKind::kSwizzleClog:

@@ -23,6 +23,7 @@ enum class FaultKind : uint8_t {
   kPartitionOneWay,
   kResetConnections,
   kSlowLink,
+  kFlappingLink,
   kDelayedDuplicates,
   kQueueFull,
   kThinLink,

@@ -111,7 +111,7 @@ template <class Options, class Visit>
 void VisitKnobs(Options& options, Visit&& visit) {
   auto& [region, engine, committer, log, requests_max, slow_reads_max, stop_patience, eager_start, sync_timeout,
          reserve_bytes, memory_bytes, write_bytes_max, reply_bytes_max, buffer_bytes_max, slow_request, slow_store,
-         load_window] = options;
+         load_window, rebuild_damaged, scrub_interval, scrub_bytes_per_second] = options;
   visit("store.requests_max", requests_max);
   visit("store.slow_reads_max", slow_reads_max);
   visit("store.stop_patience_nanoseconds", stop_patience);
@@ -125,6 +125,9 @@ void VisitKnobs(Options& options, Visit&& visit) {
   visit("store.slow_request_nanoseconds", slow_request);
   visit("store.slow_store_nanoseconds", slow_store);
   visit("store.load_window_nanoseconds", load_window);
+  visit("store.rebuild_damaged", rebuild_damaged);
+  visit("store.scrub_interval_nanoseconds", scrub_interval);
+  visit("store.scrub_bytes_per_second", scrub_bytes_per_second);
   VisitRegion(region, visit);
   VisitEngine(engine, visit);
   VisitCommitter(committer, visit);

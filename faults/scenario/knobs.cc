@@ -55,6 +55,8 @@ StoreOptions SmallOptions() {
   options.log.cache_bytes_max = uint64_t{1} << 20;
   options.stop_patience = seconds(2);
   options.eager_start = false;  // Capsules that do not name it were recorded without it.
+  options.rebuild_damaged = false;
+  options.scrub_interval = Duration(0);
   return options;
 }
 
@@ -95,6 +97,7 @@ void DrawLog(KnobDraw draw, RegionOptions& region) {
   draw.OneOf<uint32_t>("snapshot_window_chunks", region.snapshot_window_chunks, {1, 2});
   draw.OneOf<uint32_t>("snapshot_sends_max", region.snapshot_sends_max, {1});
   draw.OneOf<Duration>("snapshot_patience", region.snapshot_patience, {milliseconds(100), milliseconds(600)});
+  draw.OneOf<uint64_t>("snapshot_bytes_per_second", region.snapshot_bytes_per_second, {256 << 10, 1 << 20});
   draw.OneOf<uint64_t>("consistency_check_ticks", region.consistency_check_ticks, {20, 100});
 }
 
@@ -133,6 +136,10 @@ StoreOptions DrawStoreOptions(Random random, bool randomise) {
   if (randomise) options.eager_start = knobs.Split("eager_start").Chance(0.75);
   if (randomise) options.engine.reclaim_after = seconds(knobs.Split("reclaim_after").Between(2, 20));
   if (randomise) options.load_window = seconds(knobs.Split("load_window").Between(1, 2));
+  if (randomise && knobs.Split("rebuild_damaged").Chance(0.75)) {
+    options.rebuild_damaged = true;
+    options.scrub_interval = seconds(knobs.Split("scrub_interval").Between(4, 16));
+  }
   const Status valid = options.Validate();
   ORRERY_ASSERT_THAT(valid.ok(), valid.ToString());
   return options;
@@ -149,6 +156,8 @@ StoreOptions DrawOwnStoreOptions(Random random, const StoreOptions& shared) {
   options.committer.queue_batches_max = shared.committer.queue_batches_max;
   options.requests_max = shared.requests_max;
   options.eager_start = shared.eager_start;
+  options.rebuild_damaged = shared.rebuild_damaged;
+  options.scrub_interval = shared.scrub_interval;
   return options;
 }
 

@@ -33,8 +33,7 @@ TEST_CASE("RunPlan: the seeds of everything draw every size, replica count, prot
   CHECK(grpc.size() == 2);
   // These two change the members of a cluster without a placement driver; remove_store and readd_replica stand for
   // them. The partial faults are in the pool of dense, which generator_test.cc checks.
-  CHECK(missing ==
-        std::set<std::string_view>{"drop_method", "drop_region", "readd_store", "replace_store", "thin_link"});
+  CHECK(missing == std::set<std::string_view>{"drop_method", "drop_region", "readd_store", "replace_store"});
 }
 
 }  // namespace

@@ -84,7 +84,7 @@ class InspectedStore {
 };
 
 TEST_CASE_FIXTURE(InspectedStore, "StateChecker: a leak fails the run at the store's next event") {
-  const Admission::Ticket leaked(data().admission(), 100);
+  const Admission::Ticket leaked(data().admission(), {.region = kFirstRegion, .bytes = 100});
   const Duration busy_until = world.LoopBusyUntil(NodeIdOf(kStore));
   world.RunUntil([&] { return world.LoopBusyUntil(NodeIdOf(kStore)) != busy_until; }, seconds(10));
   cluster.LookAtDisks();

@@ -2,8 +2,12 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
+
 #include "api/proto/keyspacepb.pb.h"
 #include "api/proto/pdpb.pb.h"
+#include "client/keyspace_client.h"
+#include "client/kv_client.h"
 #include "client/pd_client.h"
 #include "runtime/base/probe.h"
 #include "runtime/runtime.h"
@@ -14,7 +18,9 @@ namespace orrery {
 namespace {
 
 constexpr OperationKind kMetadataMix[] = {OperationKind::kInspect, OperationKind::kInspect, OperationKind::kInspect,
-                                          OperationKind::kTakeIds, OperationKind::kAdd,     OperationKind::kLookUp};
+                                          OperationKind::kTakeIds, OperationKind::kAdd,     OperationKind::kLookUp,
+                                          OperationKind::kDelete};
+constexpr std::string_view kScratchPrefix = "scratch-";
 constexpr uint64_t kAllocatedIdsMax = 400;
 
 }  // namespace
@@ -27,6 +33,7 @@ Status MetadataWorkload::Perform(Step& step) {
   switch (step.operation.kind) {
     case OperationKind::kTakeIds: return AllocateIds(step);
     case OperationKind::kAdd: return CreateKeyspace(step);
+    case OperationKind::kDelete: return FillAndDeleteKeyspace(step);
     case OperationKind::kLookUp: return step.client.pd_gateway == nullptr ? ListKeyspaces(step) : LoadKeyspace(step);
     default: return CheckTopology(step.client, step.draw, step.deadline);
   }
@@ -62,7 +69,7 @@ Status MetadataWorkload::OnKeyspace(const std::string& name, uint32_t id) {
     return Status(StatusCode::kCorruption,
                   fmt::format("keyspace {} has id {}, but {} had id {}", name, id, known_name, known_id));
   }
-  keyspaces_.emplace(name, id);
+  if (!name.starts_with(kScratchPrefix)) keyspaces_.emplace(name, id);
   return Status::Ok();
 }
 
@@ -91,6 +98,34 @@ Status MetadataWorkload::CreateKeyspace(Step& step) {
   ORRERY_PROBE(step.client.runtime.probes, "workload.metadata.keyspace_created");
   ORRERY_RETURN_IF_ERROR(Require(is_new, "keyspace " + name + " was created twice"));
   return OnKeyspaces(*list, required);
+}
+
+/// Each client has a name of its own for this.
+Status MetadataWorkload::FillAndDeleteKeyspace(Step& step) {
+  WorkloadClient& client = step.client;
+  const std::string name = std::string(kScratchPrefix) + std::to_string(client.index);
+  const std::set<uint32_t> deleted = deleted_;
+  const Status created =
+      client.pd->Ask(PdAdminMethod::kCreateKeyspace, EncodePd(KeyspaceOverview{.name = name}), step.deadline).status();
+  if (created.code() != StatusCode::kAlreadyExists) ORRERY_RETURN_IF_ERROR(created);
+  const Result<KeyspaceOverview> keyspace = FindKeyspace(*client.pd, name, step.deadline);
+  if (keyspace.code() == StatusCode::kNotFound) return Status::Ok();  // An earlier deletion has come late.
+  ORRERY_RETURN_IF_ERROR(keyspace.status());
+  ORRERY_RETURN_IF_ERROR(OnKeyspace(name, keyspace->id));
+  ORRERY_RETURN_IF_ERROR(Require(!deleted.contains(keyspace->id), "the number of a deleted keyspace is in use again"));
+  const ClientOptions options{.stores = client.kv.router().stores(), .keyspace = {keyspace->id}};
+  KvClient kv(client.runtime, *client.rpc, options);
+  const Bytes key = std::to_string(step.draw.NextU64());
+  ORRERY_RETURN_IF_ERROR(kv.Put(key, "value", step.deadline));
+  const Result<KeyspaceList> left =
+      DeleteKeyspace(client.runtime, *client.rpc, *client.pd, options, *keyspace, [&] { return step.deadline; });
+  if (left.code() == StatusCode::kVersionMismatch) return Status::Ok();
+  ORRERY_RETURN_IF_ERROR(left.status());
+  deleted_.insert(keyspace->id);
+  ORRERY_PROBE(client.runtime.probes, "workload.metadata.keyspace_deleted");
+  ORRERY_RETURN_IF_ERROR(Require(std::ranges::count(left->keyspaces, *keyspace) == 0, "a deleted keyspace is listed"));
+  ORRERY_ASSIGN_OR_RETURN(const std::optional<Bytes> value, kv.Get(key, step.deadline));
+  return Require(!value, "a key of the deleted keyspace " + name + " is left");
 }
 
 Status MetadataWorkload::ListKeyspaces(Step& step) {

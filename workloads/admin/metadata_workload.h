@@ -1,6 +1,7 @@
 #pragma once
 
 #include <map>
+#include <set>
 #include <string>
 
 #include "api/pd_admin_api.h"
@@ -9,14 +10,15 @@
 
 namespace orrery {
 
-/// Reads the placement driver's members, stores and configuration, allocates ids, and creates and loads keyspaces, by
-/// gRPC and HTTP where the cluster serves them. `keys` is the number of keyspace names. In the end, the replicas of
-/// every region must be spread over the stores' "zone" labels.
+/// Reads the placement driver's members, stores and configuration, allocates ids, and creates, loads and deletes
+/// keyspaces, by gRPC and HTTP where the cluster serves them. `keys` is the number of keyspace names. In the end, the
+/// replicas of every region must be spread over the stores' "zone" labels.
 class MetadataWorkload final : public AdminWorkload {
  public:
   static constexpr std::string_view kName = "metadata";
   static constexpr std::string_view kLaw =
-      "members, stores and labels are the cluster's; ids are unique; keyspaces stay; replicas spread over zones";
+      "members, stores and labels are the cluster's; ids are unique; keyspaces stay until deleted; replicas spread "
+      "over zones";
 
   explicit MetadataWorkload(const WorkloadOptions& options) : AdminWorkload(options, "wrong-metadata"), ids_(options) {}
 
@@ -40,11 +42,13 @@ class MetadataWorkload final : public AdminWorkload {
   // These suspend.
   Status AllocateIds(Step& step);
   Status CreateKeyspace(Step& step);
+  Status FillAndDeleteKeyspace(Step& step);
   Status ListKeyspaces(Step& step);
   Status LoadKeyspace(Step& step);
 
   TimestampWorkload ids_;  ///< Only as the checker of ids.
-  Keyspaces keyspaces_;
+  Keyspaces keyspaces_;    ///< Without those that are made to be deleted.
+  std::set<uint32_t> deleted_;
 };
 
 }  // namespace orrery

@@ -131,6 +131,8 @@ constexpr AdminMethod kAdminMethods[] = {
     {ClusterMethod::kMaintenance, kToStore, Generated<clusterpb::MaintenanceRequest>,
      [](ByteView bytes) { return bytes.empty(); }},
     {ClusterMethod::kHistory, kToStore, NoArguments, IsMessage<clusterpb::History>},
+    {ClusterMethod::kStateHash, kToStore, Generated<clusterpb::StateHashRequest>,
+     IsMessage<clusterpb::StateHashResponse>},
     // No generated name is that of a level.
     {ClusterMethod::kLogLevel, kToStore, Generated<clusterpb::LogLevelRequest>, nullptr},
     {StoreMethod::kReadIndex, kToStore, Generated<kvrpcpb::ReadIndexRequest>, IsMessage<kvrpcpb::ReadIndexResponse>},

@@ -46,11 +46,13 @@ void CheckUnblamed(const GrpcTestClient::Call& ended) {
 
 }  // namespace
 
-GrpcLine::GrpcLine(Runtime& runtime, std::string address)
+GrpcLine::GrpcLine(Runtime& runtime, std::string address, const std::string& forwarded_host)
     : runtime_(runtime),
       random_(runtime.random.Split("grpc line").Split(address)),
       address_(std::move(address)),
-      last_id_(random_.Split("age").Chance(kOldShare) ? kLongAgo : 0) {}
+      last_id_(random_.Split("age").Chance(kOldShare) ? kLongAgo : 0) {
+  if (!forwarded_host.empty()) forwarding_.emplace_back("tikv-forwarded-host", forwarded_host);
+}
 GrpcLine::~GrpcLine() = default;
 
 void GrpcLine::NewClient() {
@@ -73,7 +75,7 @@ void GrpcLine::Ask(const std::string& path, Bytes message, Deadline deadline, Do
   if (!Prepare()) return done(Status(StatusCode::kUnavailable, "the server takes no more calls"));
   CancelLate();
   const int64_t budget_us = deadline.never() ? 0 : (deadline.at() - runtime_.clock.Now()) / microseconds(1);
-  GrpcTestClient::Headers more;
+  GrpcTestClient::Headers more = forwarding_;
   if (budget_us > 0) more.emplace_back("grpc-timeout", std::to_string(budget_us) + "u");
   calls_.emplace(client_->Ask(path, message, more), Call{.deadline = deadline, .done = std::move(done), .join = join});
 }
@@ -99,7 +101,7 @@ void GrpcLine::AskInOrder(const std::string& path, Bytes message, Done done) {
 
 void GrpcLine::AskInBatch(Bytes command, Done done) {
   if (!Prepare()) return done(Status(StatusCode::kUnavailable, "the server takes no more calls"));
-  if (batch_ == 0) batch_ = client_->Open(kBatchPath);
+  if (batch_ == 0) batch_ = client_->Open(kBatchPath, forwarding_);
   to_batch_.emplace_back(++last_id_, std::move(command));
   batched_.emplace(last_id_, std::move(done));
 }

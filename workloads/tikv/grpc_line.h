@@ -31,8 +31,9 @@ class GrpcLine {
   /// every error of gRPC. Called on a fiber of the line, or from within the call; must not suspend.
   using Done = std::function<void(Result<Bytes>)>;
 
-  /// Its fibers are the runtime's, which outlives it.
-  GrpcLine(Runtime& runtime, std::string address);
+  /// Its fibers are the runtime's, which outlives it. With `forwarded_host`, the server is asked to forward
+  /// the calls of Ask and AskInBatch there.
+  GrpcLine(Runtime& runtime, std::string address, const std::string& forwarded_host = "");
   ~GrpcLine();
 
   /// Makes one answer of the messages of a stream.
@@ -77,6 +78,7 @@ class GrpcLine {
   Runtime& runtime_;
   Random random_;
   const std::string address_;
+  GrpcTestClient::Headers forwarding_;
   std::unique_ptr<GrpcTestClient> client_;
   uint64_t clients_ = 0;  ///< One after the other.
   std::map<int32_t, Call> calls_;

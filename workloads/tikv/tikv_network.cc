@@ -33,6 +33,8 @@ constexpr double kV2Share = 0.3;
 constexpr double kWholeRegionShare = 0.3;
 /// Of the unary requests that TinyKV's service takes with the same messages.
 constexpr double kTinyKvShare = 0.3;
+/// Of the requests to a store that did not answer the last one.
+constexpr double kForwardedShare = 0.5;
 
 bool HasTinyKvAlias(StoreMethod method) {
   constexpr StoreMethod kAliased[] = {
@@ -120,10 +122,20 @@ bool TikvNetwork::SendByGrpc(Endpoint to, const RpcRequestFrame& request) {
   return true;
 }
 
-GrpcLine& TikvNetwork::LineTo(const std::string& address) {
-  std::unique_ptr<GrpcLine>& line = lines_[address];
-  if (line == nullptr) line = std::make_unique<GrpcLine>(runtime_, address);
+GrpcLine& TikvNetwork::LineTo(const std::string& address, const std::string& forwarded_host) {
+  std::unique_ptr<GrpcLine>& line = lines_[address + " " + forwarded_host];
+  if (line == nullptr) line = std::make_unique<GrpcLine>(runtime_, address, forwarded_host);
   return *line;
+}
+
+NodeId TikvNetwork::FirstHopTo(NodeId store, uint64_t request) {
+  Random draw = random_.Split("forward").Split(request);
+  if (!answers_.contains(store) || answers_.at(store) || !draw.Chance(kForwardedShare)) return store;
+  std::vector<NodeId> others;
+  for (const auto& [other, answers] : answers_) {
+    if (answers) others.push_back(other);
+  }
+  return others.empty() ? store : others[draw.Below(others.size())];
 }
 
 void TikvNetwork::AskStore(Endpoint to, const RpcRequestFrame& request, Deadline deadline) {
@@ -142,13 +154,17 @@ void TikvNetwork::AskStore(Endpoint to, const RpcRequestFrame& request, Deadline
     asked = all.SerializeAsString();
   }
   if (v2) asked = ToApiV2(method, keyspace, asked);
-  const auto done = [this, to, id = request.id, &method, batched, transactional, v2, keyspace](Result<Bytes> answer) {
+  const NodeId hop = FirstHopTo(to.node, request.id.sequence);
+  const auto done = [this, to, hop, id = request.id, &method, batched, transactional, v2,
+                     keyspace](Result<Bytes> answer) {
+    if (hop == to.node) answers_[hop] = answer.ok();
+    if (hop != to.node && answer.ok()) ORRERY_PROBE(runtime_.probes, "tikv.forwarded_request_answered");
     if (answer.ok() && batched) answer = FromBatched(method, *answer);
     if (answer.ok() && transactional)
       answer = v2 ? FromApiV2(method, keyspace, *answer) : WithRowBorders(method, *answer);
     Answer(to, id, answer);
   };
-  GrpcLine& line = LineTo(addresses_(to.node).store);
+  GrpcLine& line = LineTo(addresses_(hop).store, hop == to.node ? "" : addresses_(to.node).store);
   if (batched) {
     line.AskInBatch(ToBatched(method, asked), done);
   } else if (Random draw = random_.Split("stream").Split(request.id.sequence);

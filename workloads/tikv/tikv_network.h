@@ -52,7 +52,9 @@ class TikvNetwork final : public Network {
   void AskForRegions(Endpoint to, const RpcRequestFrame& request, Deadline deadline);
   /// The last of `count` timestamps that a message told. Asserts that there are so many, and all behind `after`.
   Timestamp Hear(const pdpb::Timestamp& told, uint32_t count, Timestamp after);
-  GrpcLine& LineTo(const std::string& address);
+  GrpcLine& LineTo(const std::string& address, const std::string& forwarded_host = "");
+  /// `store`, or one that may forward to it while it does not answer, as TiKV's Go client chooses.
+  NodeId FirstHopTo(NodeId store, uint64_t request);
   /// As if `from` had answered by our own protocol.
   void Answer(Endpoint from, RpcCallId id, const Result<Bytes>& answer);
 
@@ -61,8 +63,9 @@ class TikvNetwork final : public Network {
   AddressesOf addresses_;
   Receiver* receiver_ = nullptr;
   uint64_t sent_ = 0;
-  Timestamp newest_;                                        ///< That this process has heard of.
-  std::map<std::string, std::unique_ptr<GrpcLine>> lines_;  ///< By address.
+  Timestamp newest_;                ///< That this process has heard of.
+  std::map<NodeId, bool> answers_;  ///< Whether the last call that a store was sent has been answered.
+  std::map<std::string, std::unique_ptr<GrpcLine>> lines_;  ///< By address and forwarded host.
 };
 
 }  // namespace orrery
