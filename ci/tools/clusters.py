@@ -1,6 +1,6 @@
 """Clusters of real processes on the loopback, for tests, benchmarks and demos.
 
-StoreProcesses starts and stops each store itself, FaultyCluster adds faults of disks and clocks, and DevCluster leaves the
+StoreProcesses starts and stops each store itself, FaultyCluster adds faults of disks, links and clocks, and DevCluster leaves the
 stores to `orrery dev`. All are context managers, take their ports from free_ports, and raise Failure.
 """
 
@@ -212,7 +212,7 @@ class StoreProcesses(Cluster):
 
 
 class FaultyCluster(StoreProcesses):
-    """Its disks and clocks can be made to misbehave, without privileges (faulty_machine.c)."""
+    """Its disks, links and clocks can be made to misbehave, without privileges (faulty_machine.c)."""
 
     def _environment(self, store: int) -> dict[str, str]:
         library = self.folder / "faulty_machine.so"
@@ -223,7 +223,7 @@ class FaultyCluster(StoreProcesses):
 
     @contextlib.contextmanager
     def fault(self, kind: str, numbers: dict[int, int]) -> Iterator[None]:
-        """`kind` is hang, size or clock, with its number for each store that it hits."""
+        """`kind` is hang, slow, size, link or clock, with its number for each store that it hits."""
         paths = {store: self.folder / f"fault-{store}.{kind}" for store in numbers}
         for store, path in paths.items():
             path.write_text(f"{numbers[store]}\n")

@@ -1,14 +1,16 @@
 """ci/soak: a real cluster under native, gRPC and Redis load, while one fault follows the other.
 
-The faults are kill -9, SIGSTOP, a hanging disk, one or all disks full, a clock jump, splits, merges, compactions and rolling
-restarts, in rounds of random order. The load is the simulator's workloads, each run judged by its invariant. After every
-fault, all acknowledged keys of a ledger are read back through a random store. No store may end by itself, every protocol must
-get answers, and in the end the replicas must be equal. Logs and data stay in build/soak.
+The faults are kill -9, SIGSTOP, a broken link, a slow store, a damaged file, a hanging disk, one or all disks full, a clock
+jump, splits, merges, compactions and rolling restarts, in rounds of random order. Regions have their default size, and hold
+100 MB of imported data for each minute, up to 2 GB. The load is the simulator's workloads, each run judged by its invariant.
+After every fault, all acknowledged keys of a ledger are read back through a random store. No store may end by itself, and every
+protocol must get answers. In the end the replicas must be equal, and the imported data unchanged. Logs and data stay in build/soak.
 """
 
 import argparse
 import collections
 import concurrent.futures
+import contextlib
 import itertools
 import json
 import pathlib
@@ -23,7 +25,11 @@ from common import BUILD, Failure, build, capture, fresh_folder, run_main, say, 
 from upgrade import Ledger, await_equal_replicas
 
 RESERVE_BYTES = 256 << 20
-SETTINGS = (f"[placement]\nsplit_bytes = 1048576\n[storage]\nreserve_bytes = {RESERVE_BYTES}\n"
+MEGABYTES_PER_MINUTE = 100
+MEGABYTES_MAX = 2000
+MEGABYTES_PER_IMPORT = 250
+REBUILD_SECONDS = 900  # Only ends a hang.
+SETTINGS = (f"[storage]\nreserve_bytes = {RESERVE_BYTES}\nscrub_bytes_per_second = 50000000\nscrub_interval_ms = {{scrub_ms}}\n"
             "[raft]\nlog_entries_max = 2000\nlog_entries_min = 200\n")
 LOADS = {"native": ("register", "bank", "counter", "append", "set", "timestamps", "append-locked", "index"),
          "grpc": ("bank", "register", "append", "set", "append-locked"),
@@ -38,7 +44,8 @@ class Faults:
         self._draw = draw
         self._seconds = seconds
         self.all: list[Callable[[], None]] = [self.kill, self.pause, self.hanging_disk, self.one_full_disk, self.full_disks,
-                                              self.clock_jump, self.split, self.merge, self.compact, self.rolling_restart]
+                                              self.clock_jump, self.split, self.merge, self.compact, self.rolling_restart,
+                                              self.broken_link, self.slow_store, self.damaged_file]
 
     def _victim(self) -> int:
         return self._draw.choice(self._cluster.stores)
@@ -62,6 +69,57 @@ class Faults:
     def _await_write(self, store: int, reply: str) -> None:
         wait_for(f"store {store} answers a write with {reply}", PATIENCE_SECONDS,
                  lambda: reply in self._cluster.redis(store, ["SET soak:probe 1"])[0])
+
+    def _problems(self) -> list[dict[str, str]]:
+        self._cluster.check_running()
+        done = capture([self._cluster.orrery, "ctl", "health", "--config", self._cluster.config, "-o", "json"])
+        return list(json.loads(done.output)["problems"])
+
+    def _await_problem(self, kind: str, words: str) -> None:
+        wait_for(f"`ctl health` reports {kind}: {words}", PATIENCE_SECONDS,
+                 lambda: any(each["kind"] == kind and words in each["text"] for each in self._problems()))
+
+    def broken_link(self) -> None:
+        """In one direction or both."""
+        a, b = self._draw.sample(self._cluster.stores, 2)
+        ends = {a: self._cluster.port(b), **({b: self._cluster.port(a)} if self._draw.random() < 0.5 else {})}
+        with self._cluster.fault("link", ends):
+            self._await_problem("broken_link", "relays")
+            for store in self._cluster.stores:
+                self._await_write(store, "OK")
+            self._last()
+
+    def slow_store(self) -> None:
+        store = self._victim()
+        with self._cluster.fault("slow", {store: 400}):
+            self._await_problem("slow_store", f"store {store} ")
+            wait_for(f"store {store} leads nothing", PATIENCE_SECONDS,
+                     lambda: all(row["leader"] != store for row in self._cluster.ctl("region", "list")))
+            self._last()
+
+    def damaged_file(self) -> None:
+        """Overwrites a sector of a table under the running store, which must find that and rebuild itself."""
+        store = self._victim()
+        folder = self._cluster.data(store)
+        identity = (folder / "IDENT").read_bytes()
+        damaged = folder / "none yet"
+
+        def is_replaced() -> bool:
+            nonlocal damaged
+            self._cluster.check_running()
+            with contextlib.suppress(FileNotFoundError):  # Tables come and go, and an obsolete one does not count.
+                if not damaged.exists() and not (folder / "DAMAGED").exists() and (folder / "IDENT").read_bytes() == identity:
+                    tables = [path for path in sorted(folder.glob("engine/*.sst")) if path.stat().st_size > 100_000]
+                    damaged = self._draw.choice(tables) if tables else damaged
+                    with open(damaged, "r+b") as table:
+                        table.seek(damaged.stat().st_size // 2)
+                        table.write(self._draw.randbytes(512))
+            return (folder / "IDENT").read_bytes() != identity
+
+        wait_for(f"store {store} gives up its damaged data", REBUILD_SECONDS, is_replaced)
+        wait_for(f"store {store} is rebuilt", REBUILD_SECONDS,
+                 lambda: not any(path.name.startswith(("quarantine", "damaged-")) for path in folder.iterdir()))
+        self._cluster.await_serving(store)
 
     def kill(self) -> None:
         self._restart(self._victim(), kill=True)
@@ -159,8 +217,26 @@ def inject(cluster: FaultyCluster, draw: random.Random, seconds: float, done: th
             count += 1
 
 
+def import_data(cluster: FaultyCluster, draw: random.Random, megabytes: int) -> None:
+    """Values of 1,000 bytes."""
+    records = cluster.folder / "records.tsv"
+    for first in range(0, megabytes, MEGABYTES_PER_IMPORT):
+        with open(records, "w") as output:
+            for number in range(first * 1000, min(first + MEGABYTES_PER_IMPORT, megabytes) * 1000):
+                output.write(f"imported/{number:08}\t{draw.randbytes(500).hex()}\n")
+        cluster.run("kv", "load", records, "--ingest", "--temp-dir", cluster.folder)
+    records.unlink()
+
+
 def soak(program: pathlib.Path, seconds: float, seed: int) -> str:
-    cluster = FaultyCluster(fresh_folder(BUILD / "soak"), program, 3, SETTINGS, options=["--share", 3]).found()
+    settings = SETTINGS.format(scrub_ms=round(min(60, seconds / 6) * 1000))
+    cluster = FaultyCluster(fresh_folder(BUILD / "soak"), program, 3, settings, options=["--share", 3]).found()
+    megabytes = min(MEGABYTES_MAX, round(seconds / 60 * MEGABYTES_PER_MINUTE))
+    import_data(cluster, random.Random(seed), megabytes)
+    imported = cluster.run("kv", "checksum", "--prefix", "imported/")
+    if f" {megabytes * 1000} pairs" not in imported:
+        raise Failure(f"{megabytes * 1000} keys were imported, and the cluster has {imported}")
+    say(f"imported {megabytes} MB into {len(cluster.ctl('region', 'list'))} regions")
     done = threading.Event()
     with concurrent.futures.ThreadPoolExecutor() as pool:
         loads = {protocol: pool.submit(run_load, cluster, protocol, min(15, seconds / 3), done) for protocol in LOADS}
@@ -171,6 +247,8 @@ def soak(program: pathlib.Path, seconds: float, seed: int) -> str:
         for protocol, load in loads.items():
             say(f"{protocol}: " + ", ".join(f"{count} {what}" for what, count in load.result().items()))
     await_equal_replicas(cluster, program)
+    if (left := cluster.run("kv", "checksum", "--prefix", "imported/")) != imported:
+        raise Failure(f"the imported data has changed from {imported} to {left}")
     for store in cluster.stores:
         cluster.stop(store, kill=False)
     merges = sum(cluster.log(store).read_text(errors="replace").count("has absorbed") for store in cluster.stores)
