@@ -157,7 +157,8 @@ RpcServerOptions StoreServices::MakeServerOptions() {
 
 Status StoreServices::AdmitRequest(const RpcContext& context, ByteView request) {
   // Its deadline counts from now. A client that still waits sends it again.
-  if (IsClientNode(context.from.node) && stalls_.IsSettling()) {
+  const bool is_of_client = IsClientNode(context.from.node) || context.method == RpcMethod(ClusterMethod::kForward);
+  if (is_of_client && stalls_.IsSettling()) {
     ORRERY_PROBE(runtime_.probes, "server.stall.request_refused");
     return {StatusCode::kBusy, "the request may have waited while the store was paused or cut off"};
   }

@@ -60,6 +60,17 @@ TEST_CASE("Call forwarding: a follower serves single calls and batches for a lea
     CHECK(answer.messages.size() == 2);
     CHECK(answer.As<tikvpb::BatchCommandsResponse>().responses(0).raw_get().value() == "v");
   }));
+
+  // The client may have given up while the leader stood still.
+  cluster.world().PauseFor(NodeIdOf(leader), seconds(2));
+  const uint64_t refused = cluster.ProbeCount("server.stall.request_refused");
+  REQUIRE(cluster.Run([&](KvClient&, AdminClient&) {
+    RoutingClient client(cluster);
+    client.headers = {{"tikv-forwarded-host", cluster.simulated().GrpcAddressesOf(leader).store}};
+    CHECK(client.Send(follower, faults::kStorePort, "/tikvpb.Tikv/RawGet", {get.SerializeAsString()}).status == "14");
+  }));
+  cluster.world().RunFor(seconds(2));
+  CHECK(cluster.ProbeCount("server.stall.request_refused") == refused + 1);
 }
 
 }  // namespace orrery::tikv_scene
