@@ -46,12 +46,14 @@ void SnapshotReceiver::OnChunk(Bytes bytes) {
   const auto found = incoming_.find(message.region);
   const bool known = found != incoming_.end() && found->second->stream == message.stream;
   const bool is_probe = message.kind == SnapshotMessageKind::kProbe;
+  // Another one has taken its place, or is all here and Raft is about to look at it.
+  if (!known && found != incoming_.end() && (is_probe || found->second->staged)) {
+    return Answer(message, SnapshotMessageKind::kRefuse, 0, false);
+  }
   if (is_probe && !known) return Answer(message, SnapshotMessageKind::kMissing, 0, false);
   if (known && (is_probe ? found->second->staged : message.sequence < found->second->taken)) {
     return Answer(message, SnapshotMessageKind::kTaken, found->second->taken, found->second->staged);
   }
-  // All of another one is here, and Raft is about to look at it. Its sender will repeat this.
-  if (!known && found != incoming_.end() && found->second->staged) return;
   if (!known) {
     if (message.sequence != 0) return;  // The middle of something forgotten: its sender will begin again.
     Result<raft::Message> install = DecodeInstall(message.install);
