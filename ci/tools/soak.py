@@ -4,7 +4,8 @@ The faults are kill -9, SIGSTOP, a broken link, a slow store, a damaged file, a 
 jump, splits, merges, compactions and rolling restarts, in rounds of random order. Regions have their default size, and hold
 100 MB of imported data for each minute, up to 2 GB. The load is the simulator's workloads, each run judged by its invariant.
 After every fault, all acknowledged keys of a ledger are read back through a random store. No store may end by itself, and every
-protocol must get answers. In the end the replicas must be equal, and the imported data unchanged. Logs and data stay in build/soak.
+protocol must get answers. In the end the replicas must be equal, and the imported data unchanged. Logs and data stay in
+build/soak.
 """
 
 import argparse

@@ -69,19 +69,22 @@ class CommandLine(ClusterCase):
             self.orrery("kv", "put", "k", name, "--keyspace", name)
             self.orrery("kv", "load", records, "--keyspace", name, *(["--ingest"] if name != "a" else []))
             subprocess.run([ORRERY, "kv", "shell", "--config", cluster.config, "--keyspace", name],
-                           input=f"begin\nput t {name}\nput u {name}\ncommit\n", text=True, check=True, capture_output=True, timeout=120)
+                           input=f"begin\nput t {name}\nput u {name}\ncommit\n", text=True, check=True,
+                           capture_output=True, timeout=120)
         self.assertEqual([row["keyspace"] for row in cluster.ctl("keyspace", "delete", "b")], ["DEFAULT", "a", "c"])
         for name in ("DEFAULT", "a", "c"):
             self.assertEqual(self.orrery("kv", "get", "k", "--keyspace", name).strip(), name)
             self.assertIn("3001 pairs", self.orrery("kv", "checksum", "--keyspace", name))
             self.assertEqual(self.orrery("kv", "scan", "--txn", "--reverse", "--keyspace", name).split(), ["u", name, "t", name])
-        for words, cause in ((["kv", "get", "k", "--keyspace", "b"], "no keyspace"), (["ctl", "keyspace", "delete", "DEFAULT"], "default")):
+        for words, cause in ((["kv", "get", "k", "--keyspace", "b"], "no keyspace"),
+                             (["ctl", "keyspace", "delete", "DEFAULT"], "default")):
             done = capture([ORRERY, *words, "--config", cluster.config])
             self.assertEqual(done.exit_code, 1)
             self.assertIn(cause, done.errors)
         self.assertEqual(cluster.ctl("keyspace", "create", "b")[-1], {"keyspace": "b", "number": 4})
         cluster.stop(1, kill=False)
-        numbers = [row["number"] for row in json.loads(must([ORRERY, "inspect", cluster.data(1), "keyspaces", "-o", "json"], "inspect"))]
+        listed = must([ORRERY, "inspect", cluster.data(1), "keyspaces", "-o", "json"], "inspect")
+        numbers = [row["number"] for row in json.loads(listed)]
         self.assertEqual(numbers, [0, 1, 3, 4])
 
     def test_an_import_that_cannot_fit_is_refused_before_it_writes(self):
