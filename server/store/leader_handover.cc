@@ -84,8 +84,10 @@ std::vector<RegionId> LeaderHandover::DueRegions() {
 
 /// Heartbeats are too old to decide by, and earlier releases send none. Suspends.
 LeaderHandover::Candidates LeaderHandover::Ask(const std::set<StoreId>& stores) {
+  // No leadership is handed over while it waits for a store that stands still.
+  const Duration timeout = std::clamp(4 * parts_.links.QuorumRoundTrip(), kUrgentInquiryTimeout, kInquiryTimeout);
   const Deadline deadline =
-      Deadline::After(parts_.runtime.clock.Now(), IsUrgent(rank_) ? kUrgentInquiryTimeout : kInquiryTimeout);
+      Deadline::After(parts_.runtime.clock.Now(), IsUrgent(rank_) ? kUrgentInquiryTimeout : timeout);
   // Half the timeout: where disks hang together, the others are about to notice as well.
   const auto waiting_max_ms = static_cast<uint64_t>(parts_.sync_timeout / 2 / milliseconds(1));
   Candidates candidates;

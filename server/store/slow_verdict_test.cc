@@ -71,5 +71,16 @@ TEST_CASE("SlowVerdict: a store that has long recovered makes room for one that 
   CHECK(LooksUntilChange(former, usual, usual, waiting) == 30);
 }
 
+TEST_CASE("SlowVerdict: a starved loop is slow although all round trips are long, and a dip does not hide it") {
+  clusterpb::Fitness stalled;
+  stalled.set_round_trip_us(2'000'000);
+  SlowVerdict verdict(milliseconds(25));
+  for (int look = 1; look <= 12; ++look) {
+    CHECK(verdict.slowness() == clusterpb::Fitness::NOT_SLOW);
+    verdict.Look(seconds(1), stalled, {&stalled, &stalled}, milliseconds(look % 4 == 0 && look < 12 ? 50 : 51));
+  }
+  CHECK(verdict.slowness() == clusterpb::Fitness::NETWORK_OR_CPU);
+}
+
 }  // namespace
 }  // namespace orrery

@@ -93,7 +93,7 @@ void StoreFitness::Look(Duration passed) {
   std::vector<const clusterpb::Fitness*> others;
   for (const auto& [store, heartbeat] : parts_.links.Heartbeats()) others.push_back(&heartbeat->fitness());
   const clusterpb::Fitness own = Describe();
-  slow_.Look(passed, own, others);
+  slow_.Look(passed, own, others, parts_.links.LoopDelay());
   if (slow_.slowness() == own.slowness()) return;
   Runtime& runtime = parts_.runtime;
   if (slow_.slowness() == clusterpb::Fitness::NOT_SLOW) {

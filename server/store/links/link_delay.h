@@ -40,6 +40,8 @@ class LinkDelay {
     std::ranges::sort(sorted, std::greater());
     return sorted[kStalls - 1] > kStall ? sorted[kStalls - 1] : usual_.Get();
   }
+  /// The same without regard to occasional stalls.
+  Duration usual() const { return recent_.size() < kStalls ? Duration::zero() : usual_.Get(); }
   /// Of the last period; zero if there is none.
   Duration latest() const { return recent_.empty() ? Duration::zero() : recent_.back(); }
   bool stalled() const { return latest() > kStall; }

@@ -84,7 +84,13 @@ void LinkNetwork::Tick() {
     if (!IsClientNode(node)) table_.Add(StoreId(node.value()));
   }
   const Duration period = std::max<Duration>(kPeriod, kPeriodPerStore * static_cast<int64_t>(table_.size()));
-  timer_.Arm(now + period);
+  // A fixed period would keep in step with a CPU quota, and never meet its pauses.
+  const uint64_t draw = HashCombine(self().node.value(), static_cast<uint64_t>((now - Instant()).count()));
+  const Duration jitter = period * (static_cast<int64_t>(draw % 301) - 150) / 1000;
+  // So the round trip includes the delay of this event loop too.
+  const Instant stamp = std::min(now, std::exchange(due_, now + period + jitter));
+  timer_.Arm(due_);
+  table_.OnLoopDelay(now - stamp);
   for (const StoreId store : table_.Tick(period)) OnRouteChanged(store);
   clusterpb::LinkHeartbeat heartbeat;
   heartbeat.set_boot(runtime_.random.Split("links").key());
@@ -93,7 +99,7 @@ void LinkNetwork::Tick() {
   Bytes frame;
   Encoder(frame)
       .Fixed8(static_cast<uint8_t>(LinkFrame::kHeartbeat))
-      .Fixed64(static_cast<uint64_t>((now - Instant()).count()))
+      .Fixed64(static_cast<uint64_t>((stamp - Instant()).count()))
       .Raw(heartbeat.SerializeAsString());
   for (const StoreId store : table_.Recipients()) {
     const Endpoint to{NodeIdOf(store)};

@@ -89,6 +89,7 @@ class LinkNetwork final : public Network, private Receiver {
   DescribeSelf describe_;
   std::set<NodeId> used_;  ///< Stores that were sent more than heartbeats since their last epoch ended.
   std::optional<RelayedSender> relayed_sender_;
+  Instant due_ = Instant::Max();  ///< Of the next heartbeat.
   Timer timer_;
 };
 

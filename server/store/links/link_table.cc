@@ -206,15 +206,22 @@ Duration LinkTable::LatestRoundTrip(StoreId store) const {
 }
 
 Duration LinkTable::QuorumRoundTrip() const {
-  std::vector<Duration> round_trips;
+  std::vector<Duration> with_stalls;
+  std::vector<Duration> usual;
   for (const auto& [store, link] : links_) {
     const clusterpb::Link* back = LinkTo(HeartbeatOf(store), self_);
-    const Duration longer = std::max(link.round_trip.Get(), back == nullptr ? Duration::zero() : RoundTripOf(*back));
-    if (longer > Duration::zero()) round_trips.push_back(longer);
+    const Duration theirs = back == nullptr ? Duration::zero() : RoundTripOf(*back);
+    const Duration longer = std::max(link.round_trip.Get(), theirs);
+    if (longer == Duration::zero()) continue;
+    with_stalls.push_back(longer);
+    usual.push_back(theirs > LinkDelay::kStall ? link.round_trip.usual() : std::max(link.round_trip.usual(), theirs));
   }
-  if (round_trips.empty()) return Duration::zero();
-  std::ranges::sort(round_trips);
-  return round_trips[(round_trips.size() - 1) / 2];
+  if (usual.empty()) return Duration::zero();
+  std::ranges::sort(with_stalls);
+  std::ranges::sort(usual);
+  const size_t quorum = (usual.size() - 1) / 2;
+  // One link that stalls must not make this store look as slow as a neighbour that is.
+  return with_stalls[quorum] > LinkDelay::kStall ? with_stalls[quorum] : usual[quorum];
 }
 
 }  // namespace orrery

@@ -37,6 +37,11 @@ class LinkTable {
   /// Of the direct link.
   void OnRoundTrip(StoreId store, Duration took);
 
+  /// How late this store's timer for a heartbeat was.
+  void OnLoopDelay(Duration delay) { loop_delay_.Add(delay); }
+  /// The usual one; zero while it is not known.
+  Duration LoopDelay() const { return loop_delay_.Get(); }
+
   /// One period has passed. Returns the stores whose next hop has changed.
   std::vector<StoreId> Tick(Duration period);
   /// Those that are due a heartbeat in this period. One that has been gone for long gets few.
@@ -62,7 +67,8 @@ class LinkTable {
   /// Appends the links to stores that send heartbeats, or that are silent.
   void Describe(google::protobuf::RepeatedPtrField<clusterpb::Link>& out) const;
   /// The round trip within which half of the other stores answer; zero if it is not known. Of each link it takes the
-  /// larger of the two ends' measurements, because a process that is rarely scheduled misses its own delay.
+  /// larger of the two ends' measurements, because a process that is rarely scheduled misses its own delay. Stalls
+  /// count only if they leave it without a quorum.
   Duration QuorumRoundTrip() const;
   /// Of the direct link in the last period; zero if it is not known.
   Duration LatestRoundTrip(StoreId store) const;
@@ -93,6 +99,7 @@ class LinkTable {
 
   StoreId self_;
   uint64_t ticks_ = 0;
+  RecentMedian loop_delay_;
   std::map<StoreId, Link> links_;
 };
 
