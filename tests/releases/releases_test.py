@@ -79,7 +79,11 @@ class Format0(Case):
         self.assertRegex(site.run("migrate store-2 store-3").output, r"\d\d unapplied entries")
         self.assert_serves(site, "23")
         # The missing store turns up while the others serve.
+        site.send(signal.SIGSTOP, "23")  # What they write by themselves would count as a change.
+        for name in "23":
+            os.waitid(os.P_PID, site.processes[name].pid, os.WSTOPPED)
         self.assert_refused(site, "migrate store-1", REFUSED, "no majority")
+        site.send(signal.SIGCONT, "23")
         site.run("migrate")
         site.start("1")
         site.run("ctl init --timeout 60")
