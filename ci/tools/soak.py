@@ -81,10 +81,9 @@ class Faults:
                  lambda: any(each["kind"] == kind and words in each["text"] for each in self._problems()))
 
     def broken_link(self) -> None:
-        """In one direction or both."""
+        """Cuts what each store sends on a connection that it has dialled: one direction if they share one, else both."""
         a, b = self._draw.sample(self._cluster.stores, 2)
-        ends = {a: self._cluster.port(b), **({b: self._cluster.port(a)} if self._draw.random() < 0.5 else {})}
-        with self._cluster.fault("link", ends):
+        with self._cluster.fault("link", {a: self._cluster.port(b), b: self._cluster.port(a)}):
             self._await_problem("broken_link", "relays")
             for store in self._cluster.stores:
                 self._await_write(store, "OK")
