@@ -45,13 +45,12 @@ void SnapshotReceiver::OnChunk(Bytes bytes) {
   const SnapshotMessage& message = decoded.value();
   const auto found = incoming_.find(message.region);
   const bool known = found != incoming_.end() && found->second->stream == message.stream;
-  const bool is_probe = message.kind == SnapshotMessageKind::kProbe;
-  // Another one has taken its place, or is all here and Raft is about to look at it.
-  if (!known && found != incoming_.end() && (is_probe || found->second->staged)) {
+  if (message.kind == SnapshotMessageKind::kProbe) return OnProbe(message, std::move(bytes));
+  // Another one is all here, and Raft is about to look at it.
+  if (!known && found != incoming_.end() && found->second->staged) {
     return Answer(message, SnapshotMessageKind::kRefuse, 0, false);
   }
-  if (is_probe && !known) return Answer(message, SnapshotMessageKind::kMissing, 0, false);
-  if (known && (is_probe ? found->second->staged : message.sequence < found->second->taken)) {
+  if (known && message.sequence < found->second->taken) {
     return Answer(message, SnapshotMessageKind::kTaken, found->second->taken, found->second->staged);
   }
   if (!known) {
@@ -69,8 +68,19 @@ void SnapshotReceiver::OnChunk(Bytes bytes) {
   }
   Incoming& incoming = *incoming_.at(message.region);
   if (incoming.staged || incoming.chunks.size() >= options_.snapshot_window_chunks) return;
+  incoming.chunks.push_back(std::move(bytes));
+  incoming.work.NotifyAll();
+}
+
+/// `probe` points into `bytes`.
+void SnapshotReceiver::OnProbe(const SnapshotMessage& probe, Bytes&& bytes) {
+  const auto found = incoming_.find(probe.region);
+  if (found == incoming_.end()) return Answer(probe, SnapshotMessageKind::kMissing, 0, false);
+  Incoming& incoming = *found->second;
+  if (incoming.stream != probe.stream) return Answer(probe, SnapshotMessageKind::kRefuse, 0, false);
+  if (incoming.staged) return Answer(probe, SnapshotMessageKind::kTaken, incoming.taken, true);
   // Else it could take the place of a chunk. The answers to those that wait show that they have arrived.
-  if (is_probe && !incoming.chunks.empty()) return;
+  if (!incoming.chunks.empty()) return;
   incoming.chunks.push_back(std::move(bytes));
   incoming.work.NotifyAll();
 }
@@ -135,7 +145,6 @@ bool SnapshotReceiver::StageOne(RegionId region, Incoming& incoming) {
     if (!added.ok()) {
       ORRERY_PROBE(runtime_.probes, "region.snapshot.bad_chunk");
       ORRERY_LOG(runtime_.log, LogLevel::kWarn, "snapshot", "region {}: {}", region.value(), added.ToString());
-      Answer(message, SnapshotMessageKind::kRefuse, 0, false);
       return false;
     }
     listener_.OnTaken(region, ++incoming.taken);
@@ -153,6 +162,7 @@ void SnapshotReceiver::Finish(RegionId region, Incoming& incoming) {
   incoming.import.reset();
   const auto found = incoming_.find(region);
   if (found == incoming_.end() || found->second.get() != &incoming) return;
+  TellGivenUp(region, incoming);
   finished_.push_back(std::move(found->second));
   incoming_.erase(found);
 }
@@ -180,8 +190,15 @@ std::unique_ptr<RangeImport> SnapshotReceiver::TakeStaged(RegionId region, LogIn
 void SnapshotReceiver::Drop(RegionId region) {
   const auto found = incoming_.find(region);
   if (found == incoming_.end()) return;
+  TellGivenUp(region, *found->second);
   found->second->fiber.Reset();
   incoming_.erase(found);
+}
+
+/// Its sender would take silence for a loss, and send the snapshot again.
+void SnapshotReceiver::TellGivenUp(RegionId region, const Incoming& incoming) {
+  if (incoming.staged) return;
+  Answer({.from = incoming.from, .region = region, .stream = incoming.stream}, SnapshotMessageKind::kRefuse, 0, false);
 }
 
 void SnapshotReceiver::Answer(const SnapshotMessage& message, SnapshotMessageKind kind, uint64_t taken, bool complete) {

@@ -35,7 +35,7 @@ class SnapshotReceiver {
                    Listener& listener);
   ~SnapshotReceiver();
 
-  /// kChunk or kPart, as it came. Does not suspend.
+  /// kChunk, kPart or kProbe, as it came. Does not suspend.
   void OnChunk(Bytes bytes);
 
   bool HasStaged(RegionId region, LogIndex index, Term term) const;
@@ -64,12 +64,14 @@ class SnapshotReceiver {
     Task fiber;
   };
 
+  void OnProbe(const SnapshotMessage& probe, Bytes&& bytes);
   void Begin(const SnapshotMessage& message, raft::Message install, KeyRange keys);
   void Run(RegionId region, Incoming& incoming);
   /// False if the snapshot is of no use any more.
   bool StageOne(RegionId region, Incoming& incoming);
   Status Take(const SnapshotMessage& message, Incoming& incoming);
   void Finish(RegionId region, Incoming& incoming);
+  void TellGivenUp(RegionId region, const Incoming& incoming);
   void Answer(const SnapshotMessage& message, SnapshotMessageKind kind, uint64_t taken, bool complete);
 
   Runtime& runtime_;

@@ -34,7 +34,8 @@ struct Story {
   Duration read_time{};     ///< A step of the walk over the state sent takes so long.
   uint64_t lost = 0;        ///< The first copy of this chunk that comes is lost; 0: none.
   uint64_t duplicated = 0;  ///< It comes twice; 0: none.
-  Duration refuses_for{};   ///< The receiver refuses snapshots for so long, and the sender tries every 100 ms.
+  Duration refuses_for{};   ///< The receiver refuses snapshots for so long. The sender tries again every 100 ms.
+  uint64_t forgotten = 0;   ///< The receiver forgets the first attempt when this chunk comes; 0: never.
   uint64_t begun = 0;
   std::optional<bool> delivered;
   uint64_t chunks_heard = 0;  ///< By the receiving node, also those that its inbox drops.
@@ -106,7 +107,7 @@ class SendingNode final : public Node, public Receiver {
     ORRERY_ASSERT(engine_.Apply(batch).ok());
     ORRERY_ASSERT(TryBegin(story));
     retries_ = runtime.domain.Spawn("retries", [this, &story] {
-      while (story.refuses_for > Duration{}) {
+      for (;;) {
         runtime_.scheduler.SleepFor(milliseconds(100));
         if (story.delivered == false && TryBegin(story)) story.delivered.reset();
       }
@@ -163,6 +164,7 @@ class ReceivingNode final : public Node, public Receiver, public SnapshotReceive
     ++story_.chunks_heard;
     const uint64_t chunk = DecodeSnapshotMessage(message).value().sequence;
     if (chunk == story_.lost && std::exchange(story_.lost, 0) != 0) return;
+    if (chunk == story_.forgotten && std::exchange(story_.forgotten, 0) != 0) receiver_.Drop(kRegion);
     if (chunk == story_.duplicated && std::exchange(story_.duplicated, 0) != 0) CHECK(inbox_.TryPut(message));
     if (!inbox_.TryPut(std::move(message))) ++story_.dropped;
   }
@@ -237,6 +239,12 @@ TEST_CASE("snapshot stream: a receiver that refuses for seconds is asked less an
   Send(story);
   CHECK(story.begun > 2);
   CHECK(story.begun < 10);
+}
+
+TEST_CASE("snapshot stream: the sender of a snapshot that the receiver gives up is told at once") {
+  Story story{.forgotten = 20};
+  CHECK(Send(story) < seconds(1));
+  CHECK(story.begun == 2);
 }
 
 /// Hits every chunk but the first and the last, one in each snapshot: no stall, and at most so many chunks more are
