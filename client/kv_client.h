@@ -152,6 +152,7 @@ class KvClient {
   WaitQueue room_{"session window"};  ///< Writes that wait for an earlier one's answer.
   uint64_t sessions_ = 0;
   uint64_t scan_continuations_ = 0;
+  Duration scan_patience_{};  ///< Twice what the last page took, so that the next one is not given up sooner.
 };
 
 }  // namespace orrery

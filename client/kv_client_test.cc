@@ -30,7 +30,9 @@ struct Script {
   uint64_t member = kStore;     ///< Whom the store believes to hold the region.
   Duration write_time = {};     ///< Of each write; they take turns.
   uint64_t clock_ms = 0;        ///< The time that it tells.
+  Duration scan_time = {};
   size_t writes = 0;
+  size_t scans = 0;
   std::vector<WriteSession> sessions = {};  ///< Of each write.
 };
 
@@ -67,6 +69,11 @@ class ScriptedStore final : public Node {
       kvrpcpb::RawPutResponse response;
       if (turn < script.answers.size()) *response.mutable_region_error() = ErrorOf(script.answers[turn]);
       return RpcReply(response.SerializeAsString());
+    });
+    server_.Register(StoreMethod::kRawScan, "scan", [&runtime, &script](const RpcContext&, ByteView) {
+      ++script.scans;
+      runtime.scheduler.SleepFor(script.scan_time);
+      return RpcReply(kvrpcpb::RawScanResponse().SerializeAsString());
     });
     server_.Register(StoreMethod::kRawDeleteRange, "delete",
                      [this, &runtime, &script](const RpcContext&, ByteView bytes) {
@@ -147,14 +154,16 @@ class LargeWriters final : public Node {
   std::vector<Task> writers_;
 };
 
-class RangeDeleter final : public Node {
+/// Makes calls that have 30 s together.
+class PatientCaller final : public Node {
  public:
-  RangeDeleter(Runtime& runtime, std::optional<Status>& outcome)
+  PatientCaller(Runtime& runtime, const std::function<Status(KvClient&, Deadline)>& calls,
+                std::optional<Status>& outcome)
       : transport_(RpcEnvironment::Of(runtime)),
         rpc_(transport_),
         client_(runtime, rpc_, ClientOptions{.stores = {StoreId(kStore)}}) {
-    deleter_ = runtime.domain.Spawn("deleter", [this, &runtime, &outcome] {
-      outcome = client_.DeleteRange("a", "z", Deadline::After(runtime.clock.Now(), seconds(30)));
+    caller_ = runtime.domain.Spawn("caller", [this, &runtime, &outcome, calls] {
+      outcome = calls(client_, Deadline::After(runtime.clock.Now(), seconds(30)));
     });
   }
   void RequestStop() override {}
@@ -163,7 +172,7 @@ class RangeDeleter final : public Node {
   RpcTransport transport_;
   RpcClient rpc_;
   KvClient client_;
-  Task deleter_;
+  Task caller_;
 };
 
 /// What a put ends with whose attempts are answered so; by `other`, if the client asks the other store.
@@ -251,13 +260,37 @@ TEST_CASE("KvClient: a range deletion ends although the store is slower than an 
   std::optional<Status> outcome;
   world.AddNode(NodeId(kStore), [&](Runtime& r) { return std::make_unique<ScriptedStore>(r, script); },
                 {.has_engine = false});
-  world.AddNode(NodeId(kClient), [&](Runtime& r) { return std::make_unique<RangeDeleter>(r, outcome); },
+  const auto calls = [](KvClient& client, Deadline deadline) { return client.DeleteRange("a", "z", deadline); };
+  world.AddNode(NodeId(kClient), [&](Runtime& r) { return std::make_unique<PatientCaller>(r, calls, outcome); },
                 {.has_engine = false});
   world.BootAll();
   world.RunFor(seconds(40));
   REQUIRE(outcome.has_value());
   CHECK(outcome->ok());
   CHECK(script.writes == 3);
+}
+
+TEST_CASE("KvClient: only the first page of a scan finds out that the store is slower than an attempt") {
+  sim::WorldOptions options;
+  options.choices.buggify_active = 0;
+  sim::World world(options);
+  Script script{.scan_time = ClientOptions().attempt_timeout * 3 / 2};
+  std::optional<Status> outcome;
+  const auto calls = [&script](KvClient& client, Deadline deadline) {
+    const ScanRequest page{.start = "a", .end = "z", .limit = 10};
+    ORRERY_RETURN_IF_ERROR(client.Scan(page, deadline).status());
+    CHECK(std::exchange(script.scans, 0) > 1);
+    return client.Scan(page, deadline).status();
+  };
+  world.AddNode(NodeId(kStore), [&](Runtime& r) { return std::make_unique<ScriptedStore>(r, script); },
+                {.has_engine = false});
+  world.AddNode(NodeId(kClient), [&](Runtime& r) { return std::make_unique<PatientCaller>(r, calls, outcome); },
+                {.has_engine = false});
+  world.BootAll();
+  world.RunFor(seconds(40));
+  REQUIRE(outcome.has_value());
+  CHECK(outcome->ok());
+  CHECK(script.scans == 1);
 }
 
 TEST_CASE("KvClient: two clients of one process have different sessions") {

@@ -225,7 +225,8 @@ Result<ScanResponse> KvClient::Scan(ScanRequest request, Deadline deadline) {
       return true;
     };
     kvrpcpb::RawScanResponse part;
-    ORRERY_RETURN_IF_ERROR(ReadRows(place, StoreMethod::kRawScan, message, part, note, deadline));
+    ORRERY_RETURN_IF_ERROR(ReadRows(place, StoreMethod::kRawScan, message, part, note, deadline, scan_patience_));
+    scan_patience_ = 2 * (runtime_.clock.Now() - sent);
     for (kvrpcpb::KvPair& pair : *part.mutable_kvs()) {
       bytes += pair.key().size() + pair.value().size();
       page.pairs.push_back(KeyValue{.key = pair.key().substr(kPrefixBytes), .value = std::move(*pair.mutable_value())});
