@@ -252,44 +252,38 @@ TEST_CASE("KvClient: under overload a store spends its time on large writes that
   CHECK(acknowledged >= script.writes * 9 / 10);
 }
 
-TEST_CASE("KvClient: a range deletion ends although the store is slower than an attempt") {
+/// What `calls` end with at a store that follows `script`.
+Status CallPatiently(Script& script, const std::function<Status(KvClient&, Deadline)>& calls) {
   sim::WorldOptions options;
   options.choices.buggify_active = 0;
   sim::World world(options);
-  Script script{.write_time = seconds(3)};
   std::optional<Status> outcome;
   world.AddNode(NodeId(kStore), [&](Runtime& r) { return std::make_unique<ScriptedStore>(r, script); },
                 {.has_engine = false});
-  const auto calls = [](KvClient& client, Deadline deadline) { return client.DeleteRange("a", "z", deadline); };
   world.AddNode(NodeId(kClient), [&](Runtime& r) { return std::make_unique<PatientCaller>(r, calls, outcome); },
                 {.has_engine = false});
   world.BootAll();
   world.RunFor(seconds(40));
   REQUIRE(outcome.has_value());
-  CHECK(outcome->ok());
+  return *outcome;
+}
+
+TEST_CASE("KvClient: a range deletion ends although the store is slower than an attempt") {
+  Script script{.write_time = seconds(3)};
+  const auto calls = [](KvClient& client, Deadline deadline) { return client.DeleteRange("a", "z", deadline); };
+  CHECK(CallPatiently(script, calls).ok());
   CHECK(script.writes == 3);
 }
 
 TEST_CASE("KvClient: only the first page of a scan finds out that the store is slower than an attempt") {
-  sim::WorldOptions options;
-  options.choices.buggify_active = 0;
-  sim::World world(options);
   Script script{.scan_time = ClientOptions().attempt_timeout * 3 / 2};
-  std::optional<Status> outcome;
   const auto calls = [&script](KvClient& client, Deadline deadline) {
     const ScanRequest page{.start = "a", .end = "z", .limit = 10};
     ORRERY_RETURN_IF_ERROR(client.Scan(page, deadline).status());
     CHECK(std::exchange(script.scans, 0) > 1);
     return client.Scan(page, deadline).status();
   };
-  world.AddNode(NodeId(kStore), [&](Runtime& r) { return std::make_unique<ScriptedStore>(r, script); },
-                {.has_engine = false});
-  world.AddNode(NodeId(kClient), [&](Runtime& r) { return std::make_unique<PatientCaller>(r, calls, outcome); },
-                {.has_engine = false});
-  world.BootAll();
-  world.RunFor(seconds(40));
-  REQUIRE(outcome.has_value());
-  CHECK(outcome->ok());
+  CHECK(CallPatiently(script, calls).ok());
   CHECK(script.scans == 1);
 }
 
