@@ -9,6 +9,8 @@
 #include "faults/cluster/sim_cluster.h"
 #include "raft/core/codec.h"
 #include "raft/region/envelope.h"
+#include "runtime/fiber/scheduler.h"
+#include "runtime/runtime.h"
 #include "tests/cluster/cluster_fixture.h"
 
 // How long clients wait when stores or other clients fail, and what load does to a leader. Stores have the default
