@@ -44,6 +44,9 @@ if(NOT ORRERY_ASAN AND NOT ORRERY_TSAN)
     ALONE)
 endif()
 
+# Alone, so that no other test runs with the replacement.
+orrery_test(orrery_rocks_crc32c_test SOURCES rocks_crc32c_test.cc rocks_crc32c.cc LIBRARIES orrery_storage ALONE)
+
 orrery_test(orrery_write_stall_test
   SOURCES write_stall_test.cc
   LIBRARIES orrery_sim_rocks_hooks orrery_storage orrery_sim)
