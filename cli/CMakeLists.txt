@@ -35,7 +35,10 @@ orrery_library(orrery_cli
     orrery_migration orrery_password_key orrery_real orrery_recovery orrery_server orrery_tikv_network orrery_workloads
     orrery_cli_records orrery_current_regions nlohmann_json::nlohmann_json OpenSSL::SSL ${hiredis_LINK_LIBRARIES}
   COMMAND)
-orrery_program(orrery SOURCES main.cc LIBRARIES orrery_cli orrery_version COMMAND)
+# The allocator comes first, so that its malloc and operator new are the ones that every library finds.
+orrery_program(orrery
+  SOURCES main.cc ${CMAKE_SOURCE_DIR}/storage/rocks_crc32c.cc
+  LIBRARIES ${ORRERY_ALLOCATOR} orrery_cli orrery_version COMMAND)
 install(TARGETS orrery RUNTIME DESTINATION bin)
 
 orrery_test(orrery_cli_test
