@@ -37,18 +37,20 @@ Status GivenTimestamps::Check(Timestamp at, const char* what, Deadline deadline)
                 std::string(what) + " " + ToString(at) + " has not been given out by the placement driver");
 }
 
-void GivenTimestamps::AwaitVisible(Timestamp commit) {
-  if (!get_timestamp_) return;
+/// Only a timestamp tells: the placement driver's time stands still after its election, and when its clock is set back.
+Status GivenTimestamps::AwaitVisible(Timestamp commit) {
   const Deadline caught_up = Deadline::After(runtime_.clock.Now(), milliseconds(kAheadMs) + kLook);
-  const auto visible = [&] { return commit.value() <= newest_.value() + 1 || PhysicalMs(commit) < ExpectedMs(); };
-  while (!visible() && !caught_up.PassedAt(runtime_.clock.Now())) {
+  while (get_timestamp_) {
     const Deadline next = Deadline::After(runtime_.clock.Now(), kLook);
-    // The commit stands whether the placement driver answers or not; without it, the time that passes has to do.
-    if (const Result<Timestamp> now = get_timestamp_(next); now.ok()) newest_ = std::max(newest_, *now);
-    if (visible()) return;
+    const Result<Timestamp> now = get_timestamp_(caught_up);
+    if (now.ok() && commit <= now->Next()) break;
+    if (caught_up.PassedAt(runtime_.clock.Now())) {
+      return Status(StatusCode::kUnknownOutcome, "the placement driver's time has not reached the commit");
+    }
     ORRERY_PROBE(runtime_.probes, "txn.timestamps.commit_waits");
     runtime_.scheduler.SleepUntil(next.at());
   }
+  return Status::Ok();
 }
 
 }  // namespace orrery::txn

@@ -22,7 +22,8 @@ class GivenTimestamps {
   bool PassesUnasked(Timestamp at);
   /// Waits until whoever begins from now on sees a commit at `commit`, which a read that passed unasked may have pushed
   /// ahead of the time (the commit wait of Spanner, section 4.1.2). Suspends, for little more than two seconds at most.
-  void AwaitVisible(Timestamp commit);
+  /// kUnknownOutcome: that is still not certain, so the commit must not be acknowledged.
+  Status AwaitVisible(Timestamp commit);
 
  private:
   uint64_t ExpectedMs();
@@ -30,7 +31,6 @@ class GivenTimestamps {
   Runtime& runtime_;
   const KnownTime& time_;
   Leaders::GetTimestamp get_timestamp_;
-  Timestamp newest_;  ///< That AwaitVisible was given.
 };
 
 }  // namespace orrery::txn

@@ -8,6 +8,7 @@
 namespace orrery::txn {
 
 Latches::Hold::~Hold() {
+  if (!used_.empty()) ++latches_->releases_;
   for (size_t i = 0; i < used_.size(); ++i) {
     Latch& latch = used_[i]->second;
     if (i < held_) latch.mutex.Unlock();

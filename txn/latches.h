@@ -34,6 +34,11 @@ class Latches {
     Hold& operator=(Hold&&) = delete;
     ~Hold();
 
+    bool empty() const { return used_.empty(); }
+    /// Its least and its greatest key. Require: !empty().
+    const Bytes& first() const { return used_.front()->first; }
+    const Bytes& last() const { return used_.back()->first; }
+
    private:
     friend class Latches;
     explicit Hold(Latches& latches) : latches_(&latches) {}
@@ -46,12 +51,20 @@ class Latches {
   /// Waits until all of `keys` are free; each may be named more than once. kBusy, kTimeout. Suspends.
   Result<Hold> Take(std::vector<Bytes> keys, Deadline deadline);
 
+  /// Whether a key of [begin, last] is held or waited for.
+  bool HasAny(ByteView begin, ByteView last) const {
+    const auto first = latches_.lower_bound(begin);
+    return first != latches_.end() && first->first <= last;
+  }
+  /// Grows whenever keys are released.
+  uint64_t releases() const { return releases_; }
   /// Held or waited for.
   size_t keys() const { return latches_.size(); }
 
  private:
   size_t keys_max_;
   Map latches_;
+  uint64_t releases_ = 0;
 };
 
 }  // namespace orrery::txn

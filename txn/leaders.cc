@@ -30,6 +30,7 @@ Turn::Turn(std::shared_ptr<Led> led, Latches::Hold hold, LockWaits& lock_waits)
       lock_waits_(&lock_waits),
       term_(led_->leadership->term()),
       garbage_(*led_->garbage),
+      last_untimed_read_(led_->last_untimed_read),
       snapshot_(led_->leadership->Snapshot()) {}
 
 Status Turn::Check() const {
@@ -143,14 +144,12 @@ Result<std::shared_ptr<Led>> Leaders::Find(RegionId region) const {
 
 Result<Turn> Leaders::Begin(RegionId region, std::vector<Bytes> row_keys, Deadline deadline) {
   ORRERY_RETURN_IF_ERROR(Find(region).status());
-  const std::vector<Bytes> keys = row_keys;
   ORRERY_ASSIGN_OR_RETURN(Latches::Hold hold,
                           InStage("latch", [&] { return latches_.Take(std::move(row_keys), deadline); }));
   // Latches first, then the state: it has to hold what the last command at these keys did.
   ORRERY_ASSIGN_OR_RETURN(std::shared_ptr<Led> led, Find(region));
   const Region& present = led->leadership->region();
-  for (const Bytes& key : keys) {
-    if (present.Contains(key)) continue;
+  if (!hold.empty() && !(present.Contains(hold.first()) && present.Contains(hold.last()))) {
     return Status(StatusCode::kEpochNotMatch, ToString(present) + " does not hold the key");
   }
   return Turn(std::move(led), std::move(hold), lock_waits_);
@@ -172,13 +171,47 @@ void Leaders::OnLeadershipEnds(RegionId region) {
   std::erase(new_, ended.mapped());
 }
 
-void Leaders::LearnReads(const GetTimestamp& get_timestamp) {
+Result<Timestamp> Leaders::TakeTimestamp(Deadline deadline) {
+  const uint64_t reads_before = untimed_reads_;
+  ORRERY_ASSIGN_OR_RETURN(const Timestamp now, get_timestamp_(deadline));
+  ORRERY_PROBE(runtime_.probes, "txn.leaders.timestamp_taken");
+  lock_table_.Raise(now);
+  newest_timestamp_ = std::max(newest_timestamp_, now);
+  covered_reads_ = std::max(covered_reads_, reads_before);
+  return now;
+}
+
+std::optional<UntimedRead> Leaders::BeginUntimedRead(RegionId region) const {
+  const auto found = led_.find(region);
+  if (found == led_.end() || !found->second->knows_reads) return std::nullopt;
+  if (!IsVisible(found->second->newest_version)) return std::nullopt;
+  return UntimedRead{.led = found->second, .latch_releases = latches_.releases()};
+}
+
+/// The holder of a latch may have chosen its commit timestamp, and one who has released it may be missing from the
+/// snapshot.
+bool Leaders::AdmitUntimedRead(const UntimedRead& read, ByteView begin, ByteView last) {
+  if (read.led->leadership == nullptr || read.latch_releases != latches_.releases()) return false;
+  if (latches_.HasAny(begin, last)) return false;
+  read.led->last_untimed_read = ++untimed_reads_;
+  return true;
+}
+
+void Leaders::CoverUntimedReads(const Turn& turn, Deadline deadline) {
+  if (turn.last_untimed_read_ <= covered_reads_) return;
+  ORRERY_PROBE(runtime_.probes, "txn.leaders.untimed_reads_covered");
+  const ScopedStage stage("timestamp");
+  // Without one, MayChooseCommits stays false.
+  TakeTimestamp(deadline.Earlier(Deadline::After(runtime_.clock.Now(), kTimestampPatience))).status().IgnoreError();
+}
+
+void Leaders::LearnReads() {
   while (true) {
     begun_.Await([this] { return !new_.empty(); });
     // Only those that began before the timestamp was asked for: it is above what earlier leaders have answered.
     std::vector<std::shared_ptr<Led>> learning;
     learning.swap(new_);
-    const Result<Timestamp> now = get_timestamp(Deadline::After(runtime_.clock.Now(), kTimestampPatience));
+    const Result<Timestamp> now = TakeTimestamp(Deadline::After(runtime_.clock.Now(), kTimestampPatience));
     if (!now.ok()) {
       ORRERY_PROBE(runtime_.probes, "txn.leaders.no_timestamp");
       for (std::shared_ptr<Led>& led : learning) {
@@ -187,7 +220,6 @@ void Leaders::LearnReads(const GetTimestamp& get_timestamp) {
       runtime_.scheduler.SleepFor(kTimestampPause);
       continue;
     }
-    lock_table_.Raise(*now);
     for (const std::shared_ptr<Led>& led : learning) {
       led->knows_reads = true;
       led->newest_version = std::max(led->newest_version, *now);  // What earlier leaders committed is older.

@@ -3,6 +3,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <vector>
 
 #include "kv/command.h"
@@ -28,6 +29,13 @@ struct Led {
   /// Of all commit timestamps in the region, as far as the store knows: if it knows of earlier reads, it is the
   /// greatest.
   Timestamp newest_version;
+  uint64_t last_untimed_read = 0;  ///< The store's count of untimed reads at the latest one in this region.
+};
+
+/// A reader of a region's newest state who has no timestamp (raft/models/local.cc).
+struct UntimedRead {
+  std::shared_ptr<Led> led;
+  uint64_t latch_releases = 0;  ///< When its snapshot was taken.
 };
 
 /// A command's turn at its keys: nobody else decides on them until it is destroyed. For these keys, the state that it
@@ -46,8 +54,6 @@ class Turn {
   /// Ok as long as a decision on what was read counts; ask after each suspension. kNotLeader, kEpochNotMatch;
   /// kUnavailable: old versions were given up meanwhile, so decide anew.
   Status Check() const;
-  /// Whether commit timestamps may be chosen here.
-  bool MayChooseCommits() const { return led_->knows_reads; }
 
   /// Makes the changes, all or none, and returns once they are applied. Checks and proposes before it suspends. An
   /// answer that changes nothing is a read: without rows it makes sure that this store led after the command had come.
@@ -62,6 +68,8 @@ class Turn {
   Status ApplyForJob(const Fence& fence, FencePhase phase, const std::vector<RowChange>& rows);
 
  private:
+  friend class Leaders;
+
   Status Confirm(Deadline deadline);
   Status Write(const std::vector<RowChange>& rows);
   Status Propose(Bytes command);
@@ -71,6 +79,7 @@ class Turn {
   LockWaits* lock_waits_;
   Term term_;
   GarbagePoints garbage_;
+  uint64_t last_untimed_read_;  ///< Later ones were of other keys.
   RegionSnapshot snapshot_;
 };
 
@@ -88,9 +97,28 @@ class Leaders final : public LeadershipListener {
 
   /// Asks the placement driver for a timestamp. Suspends.
   using GetTimestamp = std::function<Result<Timestamp>(Deadline)>;
+  /// For TakeTimestamp and what needs it. `get_timestamp` stays usable while anybody calls those.
+  void UseTimestamps(GetTimestamp get_timestamp) { get_timestamp_ = std::move(get_timestamp); }
+  /// A fresh timestamp. Commits that this store chooses from now on lie above it, and so above all reads so far.
+  /// Errors of the placement driver's client. Suspends.
+  Result<Timestamp> TakeTimestamp(Deadline deadline);
+  /// Whether every transaction that begins from now on is known to see a commit at `commit`.
+  bool IsVisible(Timestamp commit) const { return commit <= newest_timestamp_.Next(); }
   /// Learns for each leadership, once it has begun, up to when earlier leaders may have answered reads. For a fiber of
   /// its own: never returns. Where nobody runs it, transactions commit in two phases only.
-  void LearnReads(const GetTimestamp& get_timestamp);
+  void LearnReads();
+
+  /// For a snapshot of the region that was taken under the lease, since the last suspension. Nothing: it may hold a
+  /// version that a new transaction would not see.
+  std::optional<UntimedRead> BeginUntimedRead(RegionId region) const;
+  /// Call it before each read of the rows [begin, last] from that snapshot. False: the reader needs a timestamp.
+  bool AdmitUntimedRead(const UntimedRead& read, ByteView begin, ByteView last);
+  /// Takes a timestamp if the keys of `turn` may have had an untimed read since the last one. May suspend.
+  void CoverUntimedReads(const Turn& turn, Deadline deadline);
+  /// Whether a commit timestamp above LockTable::largest_read() is above all reads of the keys of `turn`.
+  bool MayChooseCommits(const Turn& turn) const {
+    return turn.led_->knows_reads && turn.last_untimed_read_ <= covered_reads_;
+  }
 
   /// Waits for its turn at `row_keys`. kNotLeader, kEpochNotMatch (the region does not hold all of them), kBusy,
   /// kTimeout. Suspends.
@@ -111,6 +139,10 @@ class Leaders final : public LeadershipListener {
 
   Runtime& runtime_;
   GarbageOf garbage_of_;
+  GetTimestamp get_timestamp_;
+  Timestamp newest_timestamp_;
+  uint64_t untimed_reads_ = 0;
+  uint64_t covered_reads_ = 0;  ///< So many of them came before a timestamp was asked for and received.
   Latches latches_;
   LockTable lock_table_;
   LockWaits lock_waits_;

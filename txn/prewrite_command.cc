@@ -54,6 +54,7 @@ Result<PrewriteAnswer> Commands::Prewrite(RegionId region, const PrewriteTerms& 
     leaders_.lock_table().Raise(std::max(terms.start, terms.for_update));
   }
   ORRERY_ASSIGN_OR_RETURN(Turn turn, leaders_.Begin(region, std::move(row_keys), deadline));
+  if (terms.async_commit || terms.one_phase) leaders_.CoverUntimedReads(turn, deadline);
   Prewriting prewriting{.terms = terms, .mutations = mutations, .turn = std::move(turn), .keys = {}, .refusals = {}};
   ORRERY_RETURN_IF_ERROR(DecideKeys(prewriting));
   // Nothing suspends from here until the proposal.
@@ -84,11 +85,14 @@ Result<PrewriteAnswer> Commands::Prewrite(RegionId region, const PrewriteTerms& 
     return PrewriteAnswer{.refusals = {std::move(refusal)}};
   }
   std::optional<Timestamp> least_commit;
-  if ((terms.async_commit || terms.one_phase) && prewriting.turn.MayChooseCommits()) {
+  const bool chooses = (terms.async_commit || terms.one_phase) && leaders_.MayChooseCommits(prewriting.turn);
+  if (chooses) {
     least_commit = LeastCommit(terms, prewriting.keys, leaders_.lock_table().largest_read());
   }
   if (!terms.one_phase) return WriteLocks(prewriting, least_commit, deadline);
   if (least_commit && !prewriting.Any(Kind::kKept)) return CommitAtOnce(prewriting, *least_commit, deadline);
+  if (terms.one_phase_only && chooses) return Status(StatusCode::kConflict, "it is too late for the commit");
+  if (terms.one_phase_only) return Status(StatusCode::kUnavailable, "the store cannot choose a commit timestamp yet");
   return WriteLocks(prewriting, std::nullopt, deadline);  // Clients expect that, even if they also allow async commit.
 }
 
@@ -127,13 +131,21 @@ Status Commands::DecideKeys(Prewriting& prewriting) const {
 /// One-phase commit: versions instead of locks.
 Result<PrewriteAnswer> Commands::CommitAtOnce(Prewriting& prewriting, Timestamp commit, Deadline deadline) {
   std::vector<RowChange> rows;
+  std::vector<Bytes> written;
+  rows.reserve(prewriting.keys.size());
+  written.reserve(prewriting.keys.size());
   for (size_t i = 0; i < prewriting.keys.size(); ++i) {
+    const KeyMutation& mutation = prewriting.mutations[i];
     if (prewriting.keys[i].kind != Kind::kNewLock) continue;
-    for (RowChange& row : OnePhaseRows(prewriting.mutations[i].row_key, prewriting.keys[i], commit)) {
-      rows.push_back(std::move(row));
+    // Whoever writes the key next must not commit earlier. That takes a record only if the commit is ahead of the time.
+    if (mutation.kind == KeyMutation::Kind::kCheckUnchanged && leaders_.IsVisible(commit)) {
+      leaders_.lock_table().Raise(commit.Previous());
+      continue;
     }
+    written.push_back(mutation.row_key);
+    for (RowChange& row : OnePhaseRows(mutation.row_key, prewriting.keys[i], commit)) rows.push_back(std::move(row));
   }
-  const LockTable::Hold in_memory = leaders_.lock_table().Lock(prewriting.NewKeys(), commit);
+  const LockTable::Hold in_memory = leaders_.lock_table().Lock(std::move(written), commit);
   ORRERY_RETURN_IF_ERROR(prewriting.turn.Apply(rows, deadline));
   return PrewriteAnswer{.one_phase_commit = commit};
 }

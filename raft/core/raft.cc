@@ -296,6 +296,11 @@ bool Raft::MayServeLease() const {
   return role_ == Role::kLeader && options_->check_quorum && CommittedInTerm() && !lease_given_up_;
 }
 
+bool Raft::LeadsAlone() const {
+  return role_ == Role::kLeader && pending_conf_index_ <= log_.applied() && conf_->voter_count() == 1 &&
+         conf_->IsVoter(id_);
+}
+
 bool Raft::NeedsTick() const {
   if (!failure_.ok()) return false;
   if (vote_hold_ticks_ > 0) return true;

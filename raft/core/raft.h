@@ -127,6 +127,8 @@ class Raft {
   PeerId leader() const { return leader_; }
   Term term() const { return term_; }
   LogIndex commit() const { return log_.commit(); }
+  /// It leads, has the only vote, and no change of members is under way: nobody else can be elected.
+  bool LeadsAlone() const;
   /// As of applied().
   const ConfState& conf() const { return *conf_; }
   const RaftLog& log() const { return log_; }

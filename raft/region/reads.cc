@@ -25,7 +25,7 @@ bool Reads::MayUseLease(const raft::Raft& raft, Term applied_term) const {
 
 bool Reads::LeaseHolds(const raft::Raft& raft, LogIndex applied) const {
   if (!raft.MayServeLease()) return false;
-  if (runtime_.clock.FreshNow() >= lease_until_) return false;
+  if (!raft.LeadsAlone() && runtime_.clock.FreshNow() >= lease_until_) return false;
   if (observer_ != nullptr) observer_->OnLeaseRead(region_, raft.id(), raft.term(), applied);
   return true;
 }

@@ -69,7 +69,8 @@ LockKind LockKindOf(Kind kind) {
     case Kind::kPut:
     case Kind::kInsert: return LockKind::kPut;
     case Kind::kDelete: return LockKind::kDelete;
-    case Kind::kLock: return LockKind::kLock;
+    case Kind::kLock:
+    case Kind::kCheckUnchanged: return LockKind::kLock;
     case Kind::kCheckMissing: break;
   }
   ORRERY_UNREACHABLE("a check writes no lock");

@@ -13,9 +13,10 @@ struct KeyMutation {
   enum class Kind : uint8_t {
     kPut,
     kDelete,
-    kLock,          ///< Relies on the key's value.
-    kInsert,        ///< A put of a key that must have no value.
-    kCheckMissing,  ///< The key must have no value; nothing is written.
+    kLock,            ///< Relies on the key's value.
+    kInsert,          ///< A put of a key that must have no value.
+    kCheckMissing,    ///< The key must have no value; nothing is written.
+    kCheckUnchanged,  ///< As kLock, but a one-phase commit may leave no record.
   };
   /// What is known of the key by a pessimistic lock.
   enum class Relies : uint8_t {
@@ -43,6 +44,7 @@ struct PrewriteTerms {
   Timestamp max_commit;  ///< Async and one-phase commit later than this must not be. Zero: any.
   bool async_commit = false;
   bool one_phase = false;
+  bool one_phase_only = false;     ///< With `one_phase`: it fails rather than write locks.
   std::vector<Bytes> secondaries;  ///< With the primary, for async commit.
 };
 

@@ -95,7 +95,9 @@ Result<LockRecord> DecodeLock(ByteView bytes) {
 Bytes Encode(const CommitRecord& commit) {
   ORRERY_ASSERT(!commit.value || commit.value->size() <= kShortValueMax);
   ORRERY_ASSERT(!commit.value || commit.kind == CommitKind::kPut);
+  constexpr size_t kFieldBytesMax = 32;
   Bytes bytes;
+  if (commit.value) bytes.reserve(kFieldBytesMax + commit.value->size());
   uint8_t head = static_cast<uint8_t>(commit.kind);
   if (commit.overlapped_rollback) head |= kCommitOverlappedRollback;
   if (commit.value) head |= kCommitHasValue;
