@@ -59,6 +59,7 @@ Status TransactionOptions::Validate() const {
 Transaction::Transaction(TransactionParts& parts, const TransactionOptions& options, Timestamp start)
     : parts_(parts),
       options_(options),
+      start_(start),
       snapshot_(parts.regions, parts.resolver, start),
       began_(parts.runtime.clock.Now()) {
   ORRERY_ASSERT(start.value() != 0);
@@ -138,11 +139,16 @@ Result<std::map<Bytes, Bytes>> Transaction::BatchGetHeads(const std::vector<Byte
 }
 
 Result<std::vector<KeyValue>> Transaction::Scan(const TxnRange& range, Deadline deadline) {
+  return Scan(range, [&](const TxnRange& page) { return snapshot_.Scan(page, deadline); });
+}
+
+Result<std::vector<KeyValue>> Transaction::Scan(const TxnRange& range,
+                                                FunctionRef<Result<std::vector<KeyValue>>(const TxnRange&)> read) {
   ORRERY_ASSERT(open_);
   std::vector<KeyValue> all;
   TxnRange left = range;
   while (true) {
-    ORRERY_ASSIGN_OR_RETURN(std::vector<KeyValue> page, snapshot_.Scan(left, deadline));
+    ORRERY_ASSIGN_OR_RETURN(std::vector<KeyValue> page, read(left));
     // The page covers the range up to its last key, or all of it.
     TxnRange covered = left;
     const bool more = page.size() >= left.limit;
@@ -233,7 +239,9 @@ CommitPlan Transaction::Plan() const {
                   .one_phase = options_.one_phase,
                   .lock_life = options_.lock_life,
                   .began = began_,
-                  .frees_space = frees_space_};
+                  .frees_space = frees_space_,
+                  .reserves = reserves_,
+                  .latest = latest_};
   for (const auto& [key, write] : buffer_.writes()) {
     YieldAfterWork(WorkOfBytes(key.size() + write.value.size()));
     kvrpcpb::Mutation mutation = MutationOf(key, write);
@@ -244,13 +252,17 @@ CommitPlan Transaction::Plan() const {
     if (plan.primary.empty() && mutation.op() != kvrpcpb::CheckNotExists) plan.primary = key;
     plan.mutations.emplace(key, std::move(mutation));
   }
-  for (const auto& [key, locked] : locked_) {
+  const auto add_lock = [&plan](const Bytes& key, Timestamp for_update) {
     YieldAfterWork();
-    plan.locked.emplace(key, locked.for_update);
+    plan.locked.emplace(key, for_update);
     const auto [mutation, added] = plan.mutations.try_emplace(key);
-    if (!added) continue;
+    if (!added) return;
     mutation->second.set_key(key);
     mutation->second.set_op(kvrpcpb::Lock);
+  };
+  for (const auto& [key, locked] : locked_) add_lock(key, locked.for_update);
+  if (reserves_) {
+    for (const Bytes& key : asked_for_) add_lock(key, reads_at());
   }
   if (plan.primary.empty() && !plan.mutations.empty()) plan.primary = plan.mutations.begin()->first;
   return plan;

@@ -47,7 +47,9 @@ class Transaction {
   Transaction(const Transaction&) = delete;
   Transaction& operator=(const Transaction&) = delete;
 
-  Timestamp start() const { return snapshot_.at(); }
+  Timestamp start() const { return start_; }
+  /// Of the state that it reads: start(), or later after Reserve.
+  Timestamp reads_at() const { return snapshot_.at(); }
   /// Neither committed nor rolled back. Everything below requires it.
   bool open() const { return open_; }
   TransactionFailure failure() const { return failure_; }
@@ -63,6 +65,16 @@ class Transaction {
   /// In the order of the scan, at most range.limit.
   Result<std::vector<KeyValue>> Scan(const TxnRange& range, Deadline deadline);
 
+  /// The same over pages that `read` takes from the state at reads_at(), as Snapshot::Scan does.
+  Result<std::vector<KeyValue>> Scan(const TxnRange& range,
+                                     FunctionRef<Result<std::vector<KeyValue>>(const TxnRange&)> read);
+
+  /// For an optimistic transaction that keeps losing conflicts: waits for pessimistic locks on `keys`, and from then on
+  /// reads the state as of having got them. Keys that begin with one of these are not checked for conflicts, so all
+  /// their writers must write or lock that one too. After an error it can only be rolled back. Requires: nothing was
+  /// read or written, and no key begins with another.
+  Status Reserve(const std::vector<Bytes>& keys, Deadline deadline);
+
   Status Put(const Bytes& key, Bytes value, Deadline deadline);
   /// kAlreadyExists if the key is there: at once, or (not pessimistic) at the commit.
   Status Insert(const Bytes& key, Bytes value, Deadline deadline);
@@ -71,6 +83,8 @@ class Transaction {
   /// fails. After an error some may be locked.
   Status LockKeys(const std::vector<Bytes>& keys, Deadline deadline);
 
+  /// What it is going to commit. Valid until its next write.
+  const WriteBuffer::Map& writes() const { return buffer_.writes(); }
   /// Writes since then are undone by ReturnTo, which may suspend if they are more than 1,000; locks stay.
   WriteBuffer::Savepoint Save() const { return buffer_.Save(); }
   void ReturnTo(WriteBuffer::Savepoint savepoint) { buffer_.ReturnTo(savepoint); }
@@ -82,6 +96,9 @@ class Transaction {
   /// Commit fails with kNoSpace where disks are nearly full, unless the transaction only erases keys, or has said by
   /// this call that it frees more than it writes.
   void AllowOnFullDisk() { frees_space_ = true; }
+
+  /// Commit fails with kConflict rather than choose a timestamp above `latest`. Zero: any will do.
+  void CommitBy(Timestamp latest) { latest_ = latest; }
 
   /// Ends the transaction. Returns the timestamp of its effects (its start, if it has none). kUnknownOutcome: it may
   /// have taken effect, may yet, or never. After every other error it has none.
@@ -114,10 +131,13 @@ class Transaction {
 
   TransactionParts& parts_;
   TransactionOptions options_;
+  const Timestamp start_;
+  Timestamp latest_;
   Snapshot snapshot_;
   Instant began_;
   WriteBuffer buffer_;
   std::map<Bytes, LockedKey> locked_;  ///< Of a pessimistic transaction.
+  bool reserves_ = false;              ///< Then `asked_for_` is locked, and `locked_` stays empty.
   std::set<Bytes> asked_for_;          ///< To be locked. It may be that nobody has told that they are.
   Bytes primary_;                      ///< Of a pessimistic transaction that has locked something.
   bool broken_ = false;                ///< Some locks name a primary that was not locked: it can only be rolled back.
@@ -141,6 +161,10 @@ class TransactionClient {
   /// Begins at a fresh timestamp: the transaction sees whatever was acknowledged before this call. Suspends. kTimeout;
   /// kInvalidArgument naming an option.
   Result<std::unique_ptr<Transaction>> Begin(const TransactionOptions& options, Deadline deadline);
+  /// An optimistic transaction at a timestamp that the placement driver gave out for it alone. Does not suspend.
+  std::unique_ptr<Transaction> BeginAt(Timestamp start) {
+    return std::make_unique<Transaction>(parts_, TransactionOptions(), start);
+  }
   /// The state at a timestamp that the placement driver gave out. Does not suspend.
   Snapshot At(Timestamp timestamp) { return Snapshot(regions_, resolver_, timestamp); }
   /// Suspends. kTimeout.

@@ -307,6 +307,7 @@ void FakeRows::HeartBeat(const kvrpcpb::TxnHeartBeatRequest& request, kvrpcpb::T
 void FakeRows::PessimisticLock(const kvrpcpb::PessimisticLockRequest& request,
                                kvrpcpb::PessimisticLockResponse& response) {
   const uint64_t start = request.start_version();
+  const bool forces = request.wake_up_mode() == kvrpcpb::WakeUpModeForceLock;
   for (const kvrpcpb::Mutation& mutation : request.mutations()) {
     const Row& row = rows_[mutation.key()];
     const auto* newest = NewestAt(row, UINT64_MAX);
@@ -314,7 +315,7 @@ void FakeRows::PessimisticLock(const kvrpcpb::PessimisticLockRequest& request,
       SetConflict(mutation.key(), start, start, kvrpcpb::WriteConflict::SelfRolledBack, response.add_errors());
     } else if (row.lock && !IsLockedBy(row, start)) {
       *response.add_errors()->mutable_locked() = row.lock->info;
-    } else if (newest != nullptr && newest->first > request.for_update_ts()) {
+    } else if (!forces && newest != nullptr && newest->first > request.for_update_ts()) {
       SetConflict(mutation.key(), start, newest->first, kvrpcpb::WriteConflict::PessimisticRetry,
                   response.add_errors());
     } else if (mutation.assertion() == kvrpcpb::NotExist && Exists(row)) {

@@ -30,7 +30,9 @@ Status Transaction::AskForLocks(const RegionCaller::Route& route, std::span<cons
   request.set_min_commit_ts(for_update.value() + 1);
   request.set_lock_ttl(static_cast<uint64_t>(life / milliseconds(1)));
   request.set_is_first_lock(locked_.empty());
-  request.set_return_values(true);
+  request.set_return_values(!reserves_);
+  // A stream of commits must not overtake it for ever.
+  if (reserves_) request.set_wake_up_mode(kvrpcpb::WakeUpModeForceLock);
   // The store answers while somebody still listens.
   const Duration patience =
       std::clamp<Duration>((deadline.at() - now) / 2, milliseconds(1), parts_.regions.patience() / 2);
@@ -49,6 +51,10 @@ Status Transaction::AskForLocks(const RegionCaller::Route& route, std::span<cons
     return failure.status;
   }
   if (!locks.empty()) return Status(StatusCode::kBusy, "key " + Printable(locks.front().key()) + " is locked");
+  if (reserves_) {
+    for (const Bytes& key : keys) locked_[key].for_update = for_update;
+    return Status::Ok();
+  }
   if (static_cast<size_t>(response.values_size()) != keys.size() ||
       response.not_founds_size() != response.values_size()) {
     return Status(StatusCode::kCorruption, "a store locked keys and did not tell their values");
@@ -145,6 +151,17 @@ Status Transaction::Acquire(const std::vector<Bytes>& keys, bool must_be_absent,
     wanted.erase(wanted.begin(), others);
   }
   return end(parts_.regions.ForEachRegion(std::move(wanted), ask, deadline));
+}
+
+Status Transaction::Reserve(const std::vector<Bytes>& keys, Deadline deadline) {
+  ORRERY_ASSERT(!options_.pessimistic && !reserves_ && buffer_.writes().empty());
+  for (const Bytes& key : keys) ORRERY_RETURN_IF_ERROR(CheckWrite(key, ""));
+  reserves_ = true;
+  ORRERY_RETURN_IF_ERROR(Acquire(keys, false, deadline));
+  ClearInSlices(locked_);
+  ORRERY_ASSIGN_OR_RETURN(const Timestamp now, TakeTimestamp(parts_.pd, deadline));
+  snapshot_.MoveTo(now);
+  return Status::Ok();
 }
 
 }  // namespace orrery

@@ -79,6 +79,20 @@ Status RollBack(RegionCaller& regions, Timestamp start, std::vector<Bytes> keys,
   return regions.ForEachRegion(std::move(keys), ask, deadline);
 }
 
+Result<kvrpcpb::CheckSecondaryLocksResponse> SettleKey(RegionCaller& regions, Timestamp start, const Bytes& key,
+                                                       Deadline deadline) {
+  kvrpcpb::CheckSecondaryLocksRequest request;
+  request.set_start_version(start.value());
+  request.add_keys(key);
+  kvrpcpb::CheckSecondaryLocksResponse response;
+  const auto ask = [&](const RegionCaller::Route& route, std::span<const Bytes>) {
+    return regions.Ask(route, StoreMethod::kKvCheckSecondaryLocks, request, response, deadline);
+  };
+  ORRERY_RETURN_IF_ERROR(regions.ForEachRegion({key}, ask, deadline));
+  if (response.has_error()) return FailureOf(response.error()).status;
+  return response;
+}
+
 Commit::Commit(TransactionParts& parts, CommitPlan plan)
     : parts_(parts), plan_(std::make_shared<CommitPlan>(std::move(plan))) {
   ORRERY_ASSERT(plan_->start.value() != 0);
@@ -184,12 +198,18 @@ Status Commit::PrewritePiece(const Route& route, std::span<const Bytes> keys, De
   return Status::Ok();
 }
 
+bool Commit::IsUnderReservedKey(const Bytes& key) const {
+  const auto behind = plan_->locked.upper_bound(key);
+  return plan_->reserves && behind != plan_->locked.begin() && key.starts_with(std::prev(behind)->first);
+}
+
 void Commit::AddPessimistic(std::span<const Bytes> keys, kvrpcpb::PrewriteRequest& request) const {
   request.set_for_update_ts(newest_for_update_.value());
   for (size_t i = 0; i < keys.size(); ++i) {
     const auto locked = plan_->locked.find(keys[i]);
     if (locked == plan_->locked.end()) {
-      request.add_pessimistic_actions(kvrpcpb::PrewriteRequest::DO_CONSTRAINT_CHECK);
+      request.add_pessimistic_actions(IsUnderReservedKey(keys[i]) ? kvrpcpb::PrewriteRequest::SKIP_PESSIMISTIC_CHECK
+                                                                  : kvrpcpb::PrewriteRequest::DO_CONSTRAINT_CHECK);
       continue;
     }
     request.add_pessimistic_actions(kvrpcpb::PrewriteRequest::DO_PESSIMISTIC_CHECK);
@@ -212,6 +232,7 @@ kvrpcpb::PrewriteRequest Commit::PrewriteRequestFor(std::span<const Bytes> keys)
   if (plan_->frees_space) request.mutable_context()->set_disk_full_opt(kvrpcpb::AllowedOnAlmostFull);
   if (!plan_->locked.empty()) AddPessimistic(keys, request);
   request.set_min_commit_ts(std::max({minimum_.value(), plan_->start.value(), request.for_update_ts()}) + 1);
+  request.set_max_commit_ts(plan_->latest.value());
   request.set_use_async_commit(async_);
   request.set_try_one_pc(one_phase_ && keys.size() == plan_->mutations.size());
   if (async_ && Holds(keys, plan_->primary)) {
@@ -287,13 +308,16 @@ Status Commit::PrewriteChunk(const Route& route, std::span<const Bytes> keys, De
     }
     // Optimistic transactions that prewrite in several requests can block each other, unseen by deadlock detection.
     // Every such cycle has one that waits for a younger one, whose commit would be a conflict anyway.
-    const auto younger = [&](const kvrpcpb::LockInfo& lock) { return lock.lock_version() > plan_->start.value(); };
+    // Or one that waits for a pessimistic lock, whose owner waits for a prewritten key.
+    const auto younger = [&](const kvrpcpb::LockInfo& lock) {
+      return lock.lock_version() > plan_->start.value() || lock.lock_type() == kvrpcpb::PessimisticLock;
+    };
     const auto rival = std::find_if(locks.begin(), locks.end(), younger);
-    const bool may_deadlock = plan_->locked.empty() && keys.size() < plan_->mutations.size();
+    const bool may_deadlock = (plan_->locked.empty() || plan_->reserves) && keys.size() < plan_->mutations.size();
     if (may_deadlock && rival != locks.end() && clear.ok() && !*clear) {
       ORRERY_PROBE(parts_.runtime.probes, "client.txn.gave_way");
       blocked_ = rival->key();
-      gave_way_ = Status(StatusCode::kConflict, "key " + Printable(blocked_) + " is locked by the later transaction " +
+      gave_way_ = Status(StatusCode::kConflict, "key " + Printable(blocked_) + " is locked by transaction " +
                                                     std::to_string(rival->lock_version()));
     }
     ORRERY_RETURN_IF_ERROR(gave_way_);
@@ -304,18 +328,11 @@ Status Commit::PrewriteChunk(const Route& route, std::span<const Bytes> keys, De
 /// Sees to it that a key which others have locked all the time will never be prewritten, as anybody would who finds
 /// that the transaction's client is dead.
 bool Commit::Disown(const Bytes& key, Deadline deadline) {
-  kvrpcpb::CheckSecondaryLocksRequest request;
-  request.set_start_version(plan_->start.value());
-  request.add_keys(key);
-  kvrpcpb::CheckSecondaryLocksResponse response;
-  const auto ask = [&](const Route& route, std::span<const Bytes>) {
-    return parts_.regions.Ask(route, StoreMethod::kKvCheckSecondaryLocks, request, response, deadline);
-  };
-  const Status asked = parts_.regions.ForEachRegion({key}, ask, deadline);
-  if (!asked.ok() || response.has_error()) return false;
-  if (response.commit_ts() != 0) known_commit_ = Timestamp(response.commit_ts());
-  found_own_lock_ = !response.locks().empty();
-  return !found_own_lock_ && response.commit_ts() == 0;
+  const Result<kvrpcpb::CheckSecondaryLocksResponse> response = SettleKey(parts_.regions, plan_->start, key, deadline);
+  if (!response.ok()) return false;
+  if (response->commit_ts() != 0) known_commit_ = Timestamp(response->commit_ts());
+  found_own_lock_ = !response->locks().empty();
+  return !found_own_lock_ && response->commit_ts() == 0;
 }
 
 /// The prewrites failed. Rolling back is for those who know that nobody can find all keys locked under async commit:
@@ -364,7 +381,14 @@ Result<Timestamp> Commit::CommitPrimary(Deadline deadline) {
     request.set_commit_role(kvrpcpb::Primary);
     request.set_primary_key(plan_->primary);
     while (true) {
-      ORRERY_ASSIGN_OR_RETURN(commit, TakeTimestamp(parts_.pd, deadline));  // After the last prewrite's answer.
+      // After the last prewrite's answer.
+      ORRERY_ASSIGN_OR_RETURN(const Timestamp now, TakeTimestamp(parts_.pd, deadline));
+      const bool is_late = plan_->latest != Timestamp() && now > plan_->latest;
+      if (is_late && !maybe_done) {
+        failure_ = TransactionFailure::kConflict;
+        return Status(StatusCode::kConflict, "it is too late for the commit");
+      }
+      if (!is_late) commit = now;  // Else it asks what became of the last attempt.
       request.set_commit_version(commit.value());
       kvrpcpb::CommitResponse response;
       bool maybe = false;

@@ -32,6 +32,8 @@ struct CommitPlan {
   Duration lock_life;  ///< From now on.
   Instant began;       ///< By the client's clock.
   bool frees_space = false;
+  bool reserves = false;  ///< As of Transaction::Reserve: keys that begin with a locked one cannot conflict.
+  Timestamp latest;       ///< It conflicts rather than commit later. Zero: any time will do.
 };
 
 /// Brings one transaction from its buffer to the answer (Percolator, Peng and Dabek 2010; async and one-phase commit as
@@ -63,6 +65,7 @@ class Commit {
   bool AcceptLackOfSpace(std::span<const Bytes> keys, Deadline deadline);
   Status PrewriteChunk(const Route& route, std::span<const Bytes> keys, Deadline deadline);
   kvrpcpb::PrewriteRequest PrewriteRequestFor(std::span<const Bytes> keys) const;
+  bool IsUnderReservedKey(const Bytes& key) const;
   void AddPessimistic(std::span<const Bytes> keys, kvrpcpb::PrewriteRequest& request) const;
   /// kOk: prewritten. kBusy: locks are in the way, which were added to `locks`.
   Status TakeAnswer(const kvrpcpb::PrewriteResponse& response, std::vector<kvrpcpb::LockInfo>& locks);
@@ -90,6 +93,9 @@ class Commit {
   TransactionFailure failure_ = TransactionFailure::kNone;
 };
 
+/// What `key` knows of the transaction that began at `start`. If that has not come there, it never will. Suspends.
+Result<kvrpcpb::CheckSecondaryLocksResponse> SettleKey(RegionCaller& regions, Timestamp start, const Bytes& key,
+                                                       Deadline deadline);
 /// Rolls back keys of a transaction, whatever has become of their locks. Suspends.
 Status RollBack(RegionCaller& regions, Timestamp start, std::vector<Bytes> keys, Deadline deadline);
 

@@ -50,6 +50,8 @@ class Snapshot {
       : regions_(regions), resolver_(resolver), at_(at) {}
 
   Timestamp at() const { return at_; }
+  /// Requires: nothing was read yet. Does not suspend.
+  void MoveTo(Timestamp at) { at_ = at; }
   /// Whether Get, BatchGet or Scan was refused because the GC safe point has passed at(). Does not suspend.
   bool too_old() const { return too_old_; }
 
