@@ -40,6 +40,7 @@ struct RegionLoad {
   uint64_t version = 0;
   uint64_t per_second = 0;  ///< Keys that were read or written, and scans.
   Bytes split_key = {};     ///< Divides the load about evenly; empty if no key does.
+  StoreId origin = {};      ///< The store whose Redis clients cause most of it, if there is one.
 
   friend bool operator==(const RegionLoad&, const RegionLoad&) = default;
 };

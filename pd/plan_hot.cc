@@ -21,9 +21,33 @@ struct LoadedRegion {
 struct StoreLoad {
   const StoreOutlook* store = nullptr;
   double per_second = 0;
-  std::vector<LoadedRegion> regions = {};  ///< That it leads, the hottest first.
+  std::vector<LoadedRegion> regions = {};  ///< That it leads and could give away, the hottest first.
   bool is_involved = false;                ///< In an operator of this round.
 };
+
+/// The store that the region's Redis clients use, if it can lead the region. They do not follow a leader, so any other
+/// one would add a hop and relieve nobody.
+const StoreOutlook* PreferredLeader(const Outlook& outlook, const RegionReport& report, const RegionLoad& load) {
+  const RegionMember* const member = report.region.MemberOn(load.origin);
+  const StoreOutlook* const store = member == nullptr || member->learner ? nullptr : outlook.Find(load.origin);
+  return store != nullptr && store->TakesLeaders() ? store : nullptr;
+}
+
+void FollowClients(Outlook& outlook) {
+  for (const auto& [id, measured] : outlook.view().activity().loads()) {
+    const RegionLoad& load = measured.load;
+    if (!load.origin.valid()) continue;
+    const RegionReport* const report = outlook.view().regions().Find(id);
+    outlook.Spend(kStepsPerRegion);
+    if (report == nullptr || report->Leader() == nullptr || outlook.LoadOf(*report) == 0) continue;
+    const StoreOutlook* const to = PreferredLeader(outlook, *report, load);
+    if (to == nullptr || to->life == report->Leader()->life || !IsSettled(outlook, *report)) continue;
+    outlook.Add({.region = id,
+                 .purpose = Purpose::kBalance,
+                 .reason = "is used by the Redis clients of " + Name(load.origin),
+                 .steps = {TransferLeader(to->life)}});
+  }
+}
 
 /// The coolest first.
 std::vector<StoreLoad> LoadsOfStores(const Outlook& outlook) {
@@ -38,6 +62,7 @@ std::vector<StoreLoad> LoadsOfStores(const Outlook& outlook) {
     const auto leader = by_store.find(report->Leader()->life.store);
     if (leader == by_store.end()) continue;
     leader->second.per_second += static_cast<double>(load.load.per_second);
+    if (PreferredLeader(outlook, *report, load.load) != nullptr) continue;
     leader->second.regions.push_back({.report = report, .load = &load.load});
   }
   std::vector<StoreLoad> loads;
@@ -110,7 +135,9 @@ std::optional<Operator> CoolDown(const Outlook& outlook, StoreLoad& from, std::v
 
 void PlanHot(Outlook& outlook) {
   const ClusterView& view = outlook.view();
-  if (view.policy().hot_requests == 0 || view.activity().loads().empty() || view.activity().is_settling()) return;
+  if (view.policy().hot_requests == 0 || view.activity().loads().empty()) return;
+  FollowClients(outlook);
+  if (view.activity().is_settling()) return;
   std::vector<StoreLoad> loads = LoadsOfStores(outlook);
   double average = 0;
   for (const StoreLoad& load : loads) average += load.per_second / static_cast<double>(loads.size());

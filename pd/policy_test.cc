@@ -75,6 +75,26 @@ TEST_CASE("space: a store gets no replica that would fill it, and loses its own 
   CHECK(Planned(b) == "10: add a learner on store 4, promote store 4 instead of store 3, remove store 3;");
 }
 
+TEST_CASE("load: a region that the Redis clients of one store use is led there, and is not split") {
+  ViewBuilder b(3, kWithoutBalance);
+  b.Store(1).Store(2).Store(3).Store(4);
+  AddRange(b, 10, 'a', 'm', {1, 2, 3}, 1);
+  const auto planned = [&b](uint64_t per_second, uint64_t origin) {
+    const RegionLoad load{.region = RegionId(10),
+                          .version = 2,
+                          .per_second = per_second,
+                          .split_key = PolicyKey('f'),
+                          .origin = StoreId(origin)};
+    REQUIRE(b.view.HearStore({.life = ViewBuilder::Life(1), .loads = {load}}).ok());
+    return Planned(b);
+  };
+  CHECK(planned(299, 3).empty());
+  CHECK(planned(9000, 1).empty());
+  CHECK(planned(9000, 3) == "10: let store 3 lead;");
+  CHECK(planned(300, 3) == "10: let store 3 lead;");
+  CHECK(planned(9000, 4) == "10: split at the given keys;");
+}
+
 TEST_CASE("load: a hot region is split, its parts are spread, and then nothing moves") {
   ViewBuilder b(3, kWithoutBalance);
   b.Store(1).Store(2).Store(3);

@@ -69,7 +69,8 @@ Result<clusterpb::ReportStoreResponse> ServeReportStore(PdLeader& leader,
     report.loads.push_back({.region = RegionId(load.region()),
                             .version = load.version(),
                             .per_second = std::min<uint64_t>(load.per_second(), UINT32_MAX),
-                            .split_key = load.split_key()});
+                            .split_key = load.split_key(),
+                            .origin = StoreId(load.origin())});
   }
   ORRERY_ASSIGN_OR_RETURN(const StoreOrders orders, leader.Hear(report));
   clusterpb::ReportStoreResponse response;

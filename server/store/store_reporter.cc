@@ -47,6 +47,7 @@ Result<StoreOrders> StoreReporter::Report(const StoreReport& report, Deadline de
     message.set_version(load.version);
     message.set_per_second(load.per_second);
     message.set_split_key(load.split_key);
+    message.set_origin(load.origin.value());
   }
   const Result<Bytes> answer = pd_.Ask(ClusterMethod::kReportStore, request.SerializeAsString(), deadline);
   if (answer.code() == StatusCode::kVersionMismatch) return pd_.Report(old_form, deadline);

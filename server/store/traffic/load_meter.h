@@ -14,8 +14,9 @@ class LoadMeter {
  public:
   explicit LoadMeter(Random random) : random_(random) {}
 
-  /// A sample that stands for `weight` requests. `row_key` is empty for a scan.
-  void Add(RegionId region, ByteView row_key, uint64_t weight, Instant now);
+  /// A sample that stands for `weight` requests. `row_key` is empty for a scan. `origin`: the store that its Redis
+  /// client is connected to; invalid for clients that follow leaders themselves.
+  void Add(RegionId region, ByteView row_key, uint64_t weight, Instant now, StoreId origin = {});
   /// The region has another range or leader: its window begins anew.
   void Forget(RegionId region) { windows_.erase(region); }
   /// Ends the windows that have lasted `length` (at least 1 ms), and returns the `most` hottest. Versions are left to
@@ -28,6 +29,7 @@ class LoadMeter {
     uint64_t requests = 0;
     uint64_t keys_seen = 0;
     std::vector<Bytes> keys = {};  ///< A uniform sample of those.
+    std::map<StoreId, uint64_t> requests_by_origin = {};
   };
 
   Random random_;

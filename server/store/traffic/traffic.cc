@@ -83,12 +83,15 @@ Status Traffic::Admit(RegionId region, Access access, std::span<const ByteView> 
     }
   }
   for (const ByteView row_key : row_keys) {
-    if (!Sampled()) continue;
-    keys_.Add(row_key, access, runtime_.clock.Now());
-    regions_.Add(region, access, runtime_.clock.Now());
-    loads_.Add(region, row_key, kSampleEvery, runtime_.clock.Now());
+    if (Sampled()) Note(region, access, row_key, row_key);
   }
   return Status::Ok();
+}
+
+void Traffic::Note(RegionId region, Access access, ByteView row_key, ByteView border, StoreId origin) {
+  keys_.Add(row_key, access, runtime_.clock.Now());
+  regions_.Add(region, access, runtime_.clock.Now());
+  loads_.Add(region, border, kSampleEvery, runtime_.clock.Now(), origin);
 }
 
 void Traffic::NoteWalk(RegionId region) {

@@ -45,6 +45,11 @@ class Traffic {
     if (skip_ != 1 && limits_.empty()) return Skip();
     return Admit(region, access, std::span(&row, 1), row_key);
   }
+  /// For callers that build row keys only when needed: whether the next key is to be passed to Note.
+  bool Sampled();
+  /// A sampled use of a row. If the region is split for its load, `border` is a candidate for the split key.
+  /// `origin` is as for LoadMeter::Add.
+  void Note(RegionId region, Access access, ByteView row_key, ByteView border, StoreId origin = {});
   /// A request walks over rows of a region.
   void NoteWalk(RegionId region);
 
@@ -66,8 +71,6 @@ class Traffic {
     --skip_;
     return Status::Ok();
   }
-  /// Whether this one is looked at.
-  bool Sampled();
 
   Runtime& runtime_;
   Random random_;
