@@ -25,6 +25,8 @@ class Authority {
   /// As of now; never null. AccessDenied: nobody, an unknown user or a changed password. kUnavailable: the store has
   /// not received the users yet. Does not suspend.
   virtual Result<std::shared_ptr<const Rights>> RightsOf(const Principal& principal) const = 0;
+  /// Equal at two stores only if they grant the same rights. Never 0. Does not suspend.
+  virtual uint64_t Revision() const { return 1; }
   /// AccessDenied does not say whether the user exists; the audit log does. kUnavailable as above, kBusy. `from` names
   /// the connection in the audit log. Suspends.
   virtual Result<Principal> LogIn(ByteView user, ByteView password, std::string_view from) = 0;

@@ -28,14 +28,18 @@ Bytes PlainKey(KeyMode mode, Keyspace keyspace, ByteView user_key) {
 }
 
 Bytes RowKey(KeyMode mode, Keyspace keyspace, ByteView user_key) {
-  constexpr size_t kFirstBytes = kGroupBytes - kPrefixBytes;
-  if (user_key.size() < kFirstBytes) return Memcomparable(PlainKey(mode, keyspace, user_key));
-  // The first group apart, so that the key is copied only once.
   Bytes row;
-  row.reserve(((kPrefixBytes + user_key.size()) / kGroupBytes + 1) * (kGroupBytes + 1));
-  row.append(PlainKey(mode, keyspace, user_key.substr(0, kFirstBytes))).push_back(static_cast<char>(kMarker));
-  AppendMemcomparable(user_key.substr(kFirstBytes), row);
+  AppendRowKey(mode, keyspace, user_key, row);
   return row;
+}
+
+void AppendRowKey(KeyMode mode, Keyspace keyspace, ByteView user_key, Bytes& out) {
+  constexpr size_t kFirstBytes = kGroupBytes - kPrefixBytes;
+  if (user_key.size() < kFirstBytes) return AppendMemcomparable(PlainKey(mode, keyspace, user_key), out);
+  // The first group apart, so that the key is copied only once.
+  out.reserve(out.size() + ((kPrefixBytes + user_key.size()) / kGroupBytes + 1) * (kGroupBytes + 1));
+  out.append(PlainKey(mode, keyspace, user_key.substr(0, kFirstBytes))).push_back(static_cast<char>(kMarker));
+  AppendMemcomparable(user_key.substr(kFirstBytes), out);
 }
 
 void AppendMemcomparable(ByteView key, Bytes& out) {

@@ -24,6 +24,7 @@ inline constexpr uint32_t kKeyspaceMax = (uint32_t{1} << 24) - 1;
 Bytes PlainKey(KeyMode mode, Keyspace keyspace, ByteView user_key);
 /// The row (of raw data) or the start of the rows (of transactional data) of a user key.
 Bytes RowKey(KeyMode mode, Keyspace keyspace, ByteView user_key);
+void AppendRowKey(KeyMode mode, Keyspace keyspace, ByteView user_key, Bytes& out);
 
 /// Appends `key` in groups of eight bytes, padded with zeros, each behind it with a byte that tells how many were
 /// padded (255 minus that). Encoded keys compare as the keys do, and none is the start of another.

@@ -97,11 +97,9 @@ enum class ClusterMethod : uint16_t {
 /// Redis messages between stores (redis/cluster/relay.h, redis/cluster/coordination.h).
 enum class RedisMethod : uint16_t {
   kTell = 192,  ///< A message for the clients of the store that is asked; how many have heard it.
-  // 00001bd answers these with kVersionMismatch.
-  kContended = 193,  ///< RedisTurnRequest without a ticket, or empty as a probe; empty answer.
-  kTakeTurn = 194,   ///< RedisTurnRequest; RedisTurnReply.
-  kEndTurn = 195,    ///< The ticket; empty answer.
-  kPushes = 196,     ///< RedisPushes; RedisPushes, once there are any.
+  // 193 to 195 belong to release 0.2.0. 00001bd answers the following with kVersionMismatch.
+  kPushes = 196,   ///< RedisPushes; RedisPushes, once there are any.
+  kForward = 197,  ///< RedisForwardRequest; RedisForwardReply. Release 0.2.0 answers kVersionMismatch.
 };
 
 /// Users and roles (api/proto/accesspb.proto). Release 00001bd answers kVersionMismatch.
@@ -229,10 +227,8 @@ inline constexpr MethodInfo kMethodTable[] = {
     {ClusterMethod::kHistory, "History"},
     {ClusterMethod::kStateHash, "StateHash"},
     {RedisMethod::kTell, "redis: tell"},
-    {RedisMethod::kContended, "redis: contended"},
-    {RedisMethod::kTakeTurn, "redis: take turn"},
-    {RedisMethod::kEndTurn, "redis: end turn"},
     {RedisMethod::kPushes, "redis: pushes"},
+    {RedisMethod::kForward, "redis: forward"},
     {AccessMethod::kRead, "ReadAccess"},
     {AccessMethod::kChange, "ChangeAccess"},
     {AccessMethod::kSync, "SyncAccess"},

@@ -15,8 +15,8 @@ orrery_library(orrery_redis
     data/access.cc data/channels.cc data/cursors.cc data/embedded_backups.cc data/embedded_storage.cc data/errors.cc
     data/gaps.cc data/glob.cc data/key_walk.cc data/layout.cc data/member_rows.cc data/memory_storage.cc
     data/redis_transaction.cc data/row_sampler.cc data/dead_rows.cc data/sweep_counts.cc data/turns.cc data/waits.cc
-    cluster/cluster_storage.cc cluster/cluster_turns.cc cluster/push_follower.cc cluster/push_log.cc cluster/queries.cc
-    cluster/read_cache.cc cluster/relay.cc cluster/roster.cc cluster/turn_arbiter.cc
+    cluster/cluster_storage.cc cluster/cluster_transaction.cc cluster/forward_message.cc cluster/forward_server.cc
+    cluster/forwarder.cc cluster/push_follower.cc cluster/push_log.cc cluster/queries.cc cluster/relay.cc cluster/roster.cc
     commands/admin/channel_commands.cc commands/admin/client_command.cc commands/admin/command_command.cc
     commands/admin/info_command.cc commands/admin/monitor.cc commands/admin/server_commands.cc
     commands/admin/session_commands.cc commands/admin/topology_commands.cc commands/arguments.cc
@@ -35,6 +35,7 @@ orrery_library(orrery_redis
     lua/script_commands.cc lua/script_run.cc lua/script_store.cc lua/scripts.cc
     session/all_commands.cc session/batches.cc session/multi.cc session/redelivery.cc session/redis_node.cc
     session/service.cc session/session.cc session/session_access.cc session/subscriptions.cc session/sweeper.cc
+    session/forwarded_work.cc session/forwarding.cc session/session_transactions.cc
   LIBRARIES
     orrery_access_api orrery_client orrery_due_ranges orrery_embedded orrery_lua orrery_redis_door orrery_http orrery_stall_watch fmt::fmt)
 target_link_libraries(orrery_redis PRIVATE OpenSSL::Crypto)

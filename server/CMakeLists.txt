@@ -42,7 +42,7 @@ orrery_library(orrery_server
     store/raw/read_budget.cc store/traffic/key_limits.cc store/traffic/traffic.cc
     store/txn/cluster_waits.cc store/txn/coprocessor.cc store/txn/ends.cc store/txn/garbage_collector.cc store/txn/inspection.cc
     store/txn/messages.cc store/txn/ranges.cc store/txn/reads.cc store/txn/transactions.cc store/txn/txn_service.cc
-    store/txn/writes.cc
+    store/txn/writes.cc redis/store_leaders.cc
     tikv/batch_commands.cc tikv/coprocessor_stream.cc tikv/region_splitter.cc tikv/store_methods.cc tikv/tikv_doors.cc tikv/tikv_keys.cc
     tikv/tikv_pd.cc tikv/tikv_pd_garbage.cc tikv/tikv_pd_pages.cc tikv/tikv_pd_regions.cc tikv/tinykv_methods.cc
     tikv/v2_keys.cc tikv/visible_errors.cc

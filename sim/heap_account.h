@@ -34,10 +34,14 @@ class HeapAccount {
     Id outer_;
   };
 
+  /// How many blocks were ever charged to the account of the present scope.
+  static uint64_t Allocations() { return uses_[current_].allocations; }
+
   /// For the allocator. Returns the id to give to Release.
   static Id Charge(size_t bytes) {
     if (current_ == 0) return 0;
     Use& use = uses_[current_];
+    ++use.allocations;
     use.held += static_cast<int64_t>(bytes);
     use.peak = std::max(use.peak, use.held);
     return current_;
@@ -51,6 +55,7 @@ class HeapAccount {
   struct Use {
     int64_t held;
     int64_t peak;
+    uint64_t allocations;
   };
 
   static inline std::array<Use, kAccounts> uses_;

@@ -79,6 +79,8 @@ void NoteDriverLog(StoreData& data, ClusterHistory::Logged& logged);
 // Constant cost, or that of the regions that the store leads.
 void CheckPlacementDriver(const Inspection& at);
 void CheckTransactions(const Inspection& at);
+/// Transactional requests in progress, and the reads and commits that the store's Redis service makes without any.
+size_t CountTransactionalWork(const Inspection& at);
 void CheckServices(const Inspection& at);
 
 /// The replicated state of a replica that has changed.

@@ -2,6 +2,7 @@
 
 #include "faults/state/component_checks.h"
 #include "protocol/resp/redis_door.h"
+#include "redis/cluster/forward_server.h"
 #include "server/node/store_protocols.h"
 #include "server/node/store_services.h"
 
@@ -22,15 +23,15 @@ void CheckConnectionLoad(const Inspection& at, const RedisDoor& door) {
   at.rules.HeldExactly("redis-admitted-bytes", door.load_.admitted_bytes, admitted_bytes);
 }
 
-void CheckSessions(const Inspection& at, const RedisService& service, size_t connections) {
+void CheckSessions(const Inspection& at, const RedisService& service, size_t connections, size_t forwarded) {
   const RedisShared& shared = service.shared_;
   size_t blocking = 0;
   for (const auto& [number, peer] : shared.peers) blocking += peer.waiter != nullptr ? 1 : 0;
   at.rules.Held("redis-sessions", shared.counts.connected + shared.peers.size(), connections);
   at.rules.Held("redis-waiters", shared.waits.waiters_.size() + shared.counts.blocked, blocking);
-  for (const RedisBatches* batches : {&service.reads_, &service.writes_, &service.script_batches_}) {
-    at.rules.Held("redis-batch-keys", batches->busy_.size(), batches->running_.size());
-    at.rules.Held("redis-batch-jobs", batches->waiting_.size() + batches->running_.size(), connections);
+  for (const auto& [lane, batches] : service.batches_) {
+    at.rules.Held("redis-batch-keys", batches.busy_.size(), batches.running_.size());
+    at.rules.Held("redis-batch-jobs", batches.waiting_.size() + batches.running_.size(), connections + forwarded);
   }
 }
 
@@ -38,15 +39,12 @@ void CheckSessions(const Inspection& at, const RedisService& service, size_t con
 
 void CheckRedis(const Inspection& at) {
   at.rules.About(at.store);
-  if (const RedisCoordination* coordination = at.layers.services.redis_coordination()) {
-    size_t keys = 0;
-    for (const auto& ticket : coordination->arbiter.tickets_) keys += ticket.request.keys.size();
-    at.rules.HeldExactly("redis-arbiter-keys", coordination->arbiter.keys_, keys);
-  }
   const std::optional<RedisService>& service = at.layers.protocols.redis_;
   if (!service || service->door_ == nullptr) return;
   CheckConnectionLoad(at, *service->door_);
-  CheckSessions(at, *service, service->door_->connections());
+  const size_t forwarded = service->forward_server_->fibers_.count();
+  at.rules.HeldExactly("redis-forwarded", at.layers.services.redis_coordination()->forwarded, forwarded);
+  CheckSessions(at, *service, service->door_->connections(), forwarded);
 }
 
 }  // namespace orrery::faults

@@ -52,7 +52,7 @@ void CheckServices(const Inspection& at) {
   at.rules.About(at.store);
   const RawReader& reader = services.raw().reader_;
   const size_t raw_requests = reader.fibers_.count();
-  const size_t txn_requests = services.transactions().requests_.count();
+  const size_t txn_requests = CountTransactionalWork(at);
   CheckReadBudget(at, "point-read-budget", reader.point_budget_, raw_requests);
   CheckReadBudget(at, "range-read-budget", reader.range_budget_, raw_requests);
   CheckReadBudget(at, "txn-read-budget", services.transactions().read_budget_, txn_requests);

@@ -216,9 +216,11 @@ TEST_CASE_FIXTURE(InspectedStore, "StateChecker: Redis") {
   CHECK(With(redis.door_->load_.admitted_bytes, 1) == "state-held/redis-admitted-bytes");
   CHECK(With(redis.shared().counts.connected, 1) == "state-held/redis-sessions");
   CHECK(WithEntry(redis.shared().waits.waiters_, {}) == "state-held/redis-waiters");
-  CHECK(With(redis.writes_.busy_, {"k"}) == "state-held/redis-batch-keys");
-  CHECK(With(redis.reads_.waiting_, {nullptr}) == "state-held/redis-batch-jobs");
-  CHECK(With(services().redis_coordination()->arbiter.keys_, 1) == "state-held/redis-arbiter-keys");
+  const std::pair lane(RedisService::Lane::kWrites, RegionId());
+  RedisBatches& batches = redis.batches_.try_emplace(lane, redis, /*writes=*/true).first->second;
+  CHECK(With(batches.busy_, {"k"}) == "state-held/redis-batch-keys");
+  CHECK(With(batches.waiting_, {nullptr}) == "state-held/redis-batch-jobs");
+  CHECK(With(services().redis_coordination()->forwarded, 1) == "state-held/redis-forwarded");
 }
 
 }  // namespace

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "faults/state/component_checks.h"
+#include "server/node/store_protocols.h"
 #include "server/node/store_services.h"
 
 namespace orrery::faults {
@@ -34,11 +35,16 @@ void CheckResolved(const Inspection& at, const txn::Leaders& leaders, const Garb
 
 }  // namespace
 
+size_t CountTransactionalWork(const Inspection& at) {
+  const std::optional<StoreLeaders>& redis = at.layers.protocols.redis_leaders_;
+  return at.layers.services.transactions().requests_.count() + (redis ? redis->commits_.count() + redis->reads_ : 0);
+}
+
 void CheckTransactions(const Inspection& at) {
   const txn::Leaders& leaders = at.layers.data.transactional();
   const TxnService& service = at.layers.services.transactions();
   const std::optional<GarbageCollector>& collector = at.layers.services.transactions_.garbage_;
-  const size_t requests = service.requests_.count();
+  const size_t requests = CountTransactionalWork(at);
   const bool collects = collector && !WaitsIn(collector->loop_, "next round");
   at.rules.About(at.store);
   at.rules.Held("latches", leaders.latches_.keys(), requests + (collects ? 1 : 0));

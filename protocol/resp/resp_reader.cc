@@ -166,6 +166,8 @@ Status RespReader::BeginArgument(ByteView line) {
   command_bytes_ += static_cast<size_t>(*size) + sizeof(Bytes);
   if (command_bytes_ > limits_.command_bytes_max) return ProtocolError("the command is too large");
   argument_left_ = static_cast<size_t>(*size);
+  constexpr uint64_t kUsualWordsMax = 16;
+  if (command_.empty()) command_.reserve(std::min(arguments_left_, kUsualWordsMax));
   if (command_.size() == kWordsBeforeReserve) command_.reserve(command_.size() + arguments_left_);
   command_.emplace_back();
   return Status::Ok();

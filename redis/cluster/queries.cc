@@ -1,5 +1,7 @@
 #include "redis/cluster/queries.h"
 
+#include <algorithm>
+
 #include "redis/cluster/roster.h"
 #include "redis/cluster/store_state.h"
 #include "redis/data/large_containers.h"
@@ -58,7 +60,39 @@ void CollectNames(NamesPage page, FunctionRef<NamesPage(const Bytes& from)> next
   }
 }
 
+/// False if it was known, or is no word of an announcement.
+bool KeepServiceName(RedisStoreState& shared, const Bytes& name) {
+  constexpr size_t kNamesMax = 64;
+  constexpr size_t kNameBytesMax = 256;
+  std::vector<Bytes>& names = shared.service_names;
+  if (name.empty() || name.size() > kNameBytesMax || name.find(' ') != Bytes::npos) return false;
+  if (std::ranges::count(names, name) != 0) return false;
+  if (names.size() == kNamesMax) names.erase(names.begin());
+  names.push_back(name);
+  return true;
+}
+
 }  // namespace
+
+void ForgetRedisScripts(const RedisStoreState& shared) {
+  shared.forget_scripts();
+  if (shared.roster != nullptr) shared.roster->AskAll(BeginQuery(RedisQuery::kForgetScripts));
+}
+
+bool KillRedisScripts(const RedisStoreState& shared) {
+  bool any = shared.kill_scripts();
+  if (shared.roster == nullptr) return any;
+  for (const auto& [store, answer] : shared.roster->AskAll(BeginQuery(RedisQuery::kKillScripts))) any |= answer == "1";
+  return any;
+}
+
+void AddRedisServiceName(RedisStoreState& shared, const Bytes& name) {
+  if (shared.roster != nullptr && KeepServiceName(shared, name)) shared.roster->AskAll(EncodeRedisServiceNames(shared));
+}
+
+Bytes EncodeRedisServiceNames(const RedisStoreState& shared) {
+  return BeginQuery(RedisQuery::kServiceNames) + NamesPage{.names = shared.service_names}.Encode();
+}
 
 void ReplicateRedisCursor(RedisRoster& roster, uint64_t cursor, const Bytes& position) {
   Bytes query = BeginQuery(RedisQuery::kKeepCursor);
@@ -133,6 +167,13 @@ Result<Bytes> AnswerRedisQuery(RedisStoreState& shared, ByteView query) {
       }
       return counts;
     }
+    case RedisQuery::kForgetScripts:
+      if (shared.forget_scripts) shared.forget_scripts();
+      return Bytes();
+    case RedisQuery::kKillScripts: return Bytes(shared.kill_scripts && shared.kill_scripts() ? "1" : "0");
+    case RedisQuery::kServiceNames:
+      for (const Bytes& name : NamesPage::Decode(query.substr(1)).names) KeepServiceName(shared, name);
+      return Bytes();
     default: return Status(StatusCode::kCorruption, "Redis query: unknown kind");
   }
 }

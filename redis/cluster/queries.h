@@ -25,6 +25,15 @@ std::set<Bytes> ListRedisSubscriptions(const RedisStoreState& shared, bool patte
 /// For each of `channels`.
 std::vector<uint64_t> CountRedisSubscribers(const RedisStoreState& shared, std::span<const Bytes> channels);
 
+/// Scripts run at the store that leads their keys, so both reach all stores. The latter returns whether any script ran.
+void ForgetRedisScripts(const RedisStoreState& shared);
+bool KillRedisScripts(const RedisStoreState& shared);
+
+/// A Sentinel client has asked for the primary of this name, so all stores will announce a new one under it.
+void AddRedisServiceName(RedisStoreState& shared, const Bytes& name);
+/// The query that gives another store all such names. Does not suspend.
+Bytes EncodeRedisServiceNames(const RedisStoreState& shared);
+
 /// This store's answer to another. kCorruption: the query is malformed.
 Result<Bytes> AnswerRedisQuery(RedisStoreState& shared, ByteView query);
 

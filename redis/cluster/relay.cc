@@ -1,5 +1,6 @@
 #include "redis/cluster/relay.h"
 
+#include "redis/cluster/forward_message.h"
 #include "redis/cluster/roster.h"
 #include "runtime/address_book.h"
 #include "runtime/base/probe.h"
@@ -15,6 +16,8 @@ namespace orrery {
 namespace {
 
 constexpr uint8_t kVersion = 2;
+/// As kVersion, for a repetition to the publisher's store.
+constexpr uint8_t kInsistentVersion = 3;
 /// Of earlier releases, which refuse kVersion with kCorruption.
 constexpr uint8_t kUnnumberedVersion = 1;
 /// Who publishes waits for a store that says nothing, but not for long.
@@ -23,10 +26,12 @@ constexpr Duration kBusyPause = milliseconds(2);
 constexpr size_t kRelayDeliveriesMax = 10'000;
 /// Every restart of a store adds a sender.
 constexpr size_t kSendersMax = 4096;
+constexpr size_t kSkippedRangesMax = 64;
 
 struct Envelope {
   uint64_t sender = 0;
   uint64_t sequence = 0;  ///< From 1; 0 in kUnnumberedVersion.
+  bool is_insistent = false;
   RedisMessage message = {};
 };
 
@@ -47,7 +52,8 @@ Result<Envelope> Decode(ByteView bytes) {
   Decoder decoder(bytes);
   Envelope envelope;
   const uint8_t version = decoder.Fixed8();
-  if (version == kVersion) {
+  envelope.is_insistent = version == kInsistentVersion;
+  if (version == kVersion || envelope.is_insistent) {
     envelope.sender = decoder.Fixed64();
     envelope.sequence = decoder.Varint();
   } else if (version != kUnnumberedVersion) {
@@ -83,27 +89,40 @@ RedisRelay::RedisRelay(Runtime& runtime, NodeId self, RpcClient& rpc, RpcServer&
     Receive(request, std::move(responder));
   };
   server.RegisterDeferred(RedisMethod::kTell, MethodName(RedisMethod::kTell), receive);
-  channels.elsewhere = [this](const RedisMessage& message) { return TellOthers(message); };
+  channels.elsewhere = std::bind_front(&RedisRelay::TellOthers, this);
 }
 
 void RedisRelay::Receive(ByteView request, Responder responder) {
   Result<Envelope> envelope = Decode(request);
   if (!envelope.ok()) return responder.Complete(envelope.status());
-  if (envelope->sequence != 0 && !AcceptIfNewer(envelope->sender, envelope->sequence)) {
-    ORRERY_PROBE(runtime_.probes, "redis.stale_message_dropped");
-    return responder.Complete(EncodeReceivers(0));
-  }
   if (deliveries_.size() >= kRelayDeliveriesMax) {
     return responder.Complete(Status(StatusCode::kBusy, "too many messages are being delivered"));
   }
-  deliveries_.push_back({.message = std::move(envelope->message), .responder = std::move(responder)});
+  const bool is_new = envelope->sequence == 0 || Accept(envelope->sender, envelope->sequence, envelope->is_insistent);
+  if (!is_new && !envelope->is_insistent) {
+    ORRERY_PROBE(runtime_.probes, "redis.stale_message_dropped");
+    return responder.Complete(EncodeReceivers(0));
+  }
+  deliveries_.push_back(
+      {.message = std::move(envelope->message), .responder = std::move(responder), .is_repeat = !is_new});
   if (!deliverer_.running()) deliverer_ = runtime_.domain.Spawn("redis: deliver", [this] { DeliverAll(); });
 }
 
-bool RedisRelay::AcceptIfNewer(uint64_t sender, uint64_t sequence) {
-  const auto [accepted, first] = accepted_.try_emplace(sender, 0);
-  if (sequence <= accepted->second) return false;
-  accepted->second = sequence;
+bool RedisRelay::Accept(uint64_t sender, uint64_t sequence, bool may_be_late) {
+  const auto [accepted, first] = accepted_.try_emplace(sender);
+  auto& [newest, skipped] = accepted->second;
+  if (sequence <= newest) {
+    auto gap = skipped.upper_bound(sequence);
+    if (!may_be_late || gap == skipped.begin() || (--gap)->second < sequence) return false;
+    const auto [begin, last] = *gap;
+    skipped.erase(gap);
+    if (begin < sequence) skipped.emplace(begin, sequence - 1);
+    if (sequence < last) skipped.emplace(sequence + 1, last);
+    return true;
+  }
+  if (sequence > newest + 1) skipped.emplace(newest + 1, sequence - 1);
+  while (skipped.size() > kSkippedRangesMax) skipped.erase(skipped.begin());
+  newest = sequence;
   if (first) senders_.push_back(sender);
   if (senders_.size() > kSendersMax) {
     accepted_.erase(senders_.front());
@@ -116,15 +135,25 @@ void RedisRelay::DeliverAll() {
   while (!deliveries_.empty()) {
     Delivery delivery = std::move(deliveries_.front());
     deliveries_.pop_front();
-    delivery.responder.Complete(EncodeReceivers(channels_.Tell(delivery.message)));
+    const RedisMessage& message = delivery.message;
+    const uint64_t receivers = delivery.is_repeat ? channels_.CountReceivers(message.channel) : channels_.Tell(message);
+    delivery.responder.Complete(EncodeReceivers(receivers));
   }
 }
 
-uint64_t RedisRelay::TellOthers(const RedisMessage& message) {
+struct RedisRelay::Sent {
+  Bytes request;
+  Deadline deadline;
+  NodeId origin;
+  std::vector<std::pair<Endpoint, RpcCall>> calls = {};
+};
+
+RedisChannels::Receipt RedisRelay::TellOthers(const RedisMessage& message, StoreId origin) {
   // Nothing suspends until all requests are sent, so they leave in the order of their numbers.
-  const Bytes request = EncodeNumbered(sender_, ++sent_, message);
-  const Deadline deadline = Deadline::After(runtime_.clock.Now(), kPatience);
-  std::vector<std::pair<Endpoint, RpcCall>> calls;
+  const auto sent = std::make_shared<Sent>(Sent{.request = EncodeNumbered(sender_, ++sent_, message),
+                                                .deadline = Deadline::After(runtime_.clock.Now(), kPatience),
+                                                .origin = origin.valid() ? NodeIdOf(origin) : NodeId()});
+  auto& [request, deadline, origin_node, calls] = *sent;
   for (const auto& [node, address] : runtime_.addresses.all()) {
     if (node == self_ || IsClientNode(node)) continue;
     CountWork(WorkOfBytes(request.size()));
@@ -132,12 +161,32 @@ uint64_t RedisRelay::TellOthers(const RedisMessage& message) {
     RpcCall call = rpc_.CallAsync(store, RedisMethod::kTell, request, deadline);
     // A silent store still gets the message, in case it is only slow.
     const bool is_silent = roster_ != nullptr && roster_->IsSilent(node);
-    if (!is_silent && !(is_slow_ && is_slow_(node))) calls.emplace_back(store, std::move(call));
+    if (node == origin_node || (!is_silent && !(is_slow_ && is_slow_(node))))
+      calls.emplace_back(store, std::move(call));
   }
+  return [this, sent] { return CountReceivers(*sent); };
+}
+
+/// By the time it gives up, so has the store that forwarded the command.
+RpcReply RedisRelay::Insist(const Sent& sent) {
+  Bytes request = sent.request;
+  request.front() = static_cast<char>(kInsistentVersion);
+  const Deadline end = Deadline::After(sent.deadline.at(), kRedisForwardSilenceMax + kRedisForwardPoll);
+  for (Duration pause = kBusyPause;; pause = std::min(2 * pause, kPatience / 5)) {
+    ORRERY_PROBE(runtime_.probes, "redis.message_repeated");
+    RpcReply reply = rpc_.CallForReply(Endpoint{sent.origin}, RedisMethod::kTell, request, end);
+    if (reply.ok() || end.PassedAt(runtime_.clock.Now())) return reply;
+    runtime_.scheduler.SleepFor(pause);
+  }
+}
+
+uint64_t RedisRelay::CountReceivers(Sent& sent) {
+  auto& [request, deadline, origin, calls] = sent;
   uint64_t heard = 0;
   for (auto& [store, call] : calls) {
     RpcReply reply = call.Get();
     if (roster_ != nullptr) roster_->RecordOutcome(store.node, reply.status, deadline);
+    if (store.node == origin && !reply.ok()) reply = Insist(sent);
     // A busy store has not delivered it. A repeat that a later message has overtaken is dropped there.
     for (Duration pause = kBusyPause; reply.status.code() == StatusCode::kBusy; pause *= 2) {
       if (deadline.PassedAt(runtime_.clock.Now() + pause)) break;
@@ -148,7 +197,7 @@ uint64_t RedisRelay::TellOthers(const RedisMessage& message) {
     if (reply.status.code() == StatusCode::kCorruption) {
       // With a deadline of its own: waiting for an unreachable store may have used up the first.
       const Deadline again = Deadline::After(runtime_.clock.Now(), kPatience);
-      reply = rpc_.CallForReply(store, RedisMethod::kTell, EncodeUnnumbered(message), again);
+      reply = rpc_.CallForReply(store, RedisMethod::kTell, EncodeUnnumbered(Decode(request)->message), again);
     }
     if (!reply.ok()) {
       ORRERY_PROBE(runtime_.probes, "redis.unheard");

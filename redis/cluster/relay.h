@@ -20,7 +20,8 @@ struct Runtime;
 /// Carries what clients of Redis publish from store to store. Owned by the node; what it is given outlives it.
 ///
 /// The network may duplicate and reorder requests when a connection breaks. Each process therefore numbers its
-/// messages, and a receiver drops one that is not newer than all it has accepted from that process.
+/// messages, and a receiver drops one that is not newer than all it has accepted from that process. Only for the store
+/// of a forwarded command's client is a message repeated until it has arrived, and there it may come late.
 class RedisRelay {
  public:
   /// From now on `channels` reach the clients of all stores. `self`: this one. `roster` gets the queries among the
@@ -33,13 +34,24 @@ class RedisRelay {
   struct Delivery {
     RedisMessage message;
     Responder responder;
+    bool is_repeat = false;  ///< It was delivered before, and is only counted.
+  };
+  struct Sender {
+    uint64_t newest = 0;
+    std::map<uint64_t, uint64_t> skipped;  ///< The latest gaps below it, from their first number to their last.
   };
 
+  struct Sent;
+
   /// Asks all other stores at once. One that is not there, or serves no clients of Redis, has nobody who listens.
-  uint64_t TellOthers(const RedisMessage& message);
+  RedisChannels::Receipt TellOthers(const RedisMessage& message, StoreId origin);
+  /// Both suspend.
+  uint64_t CountReceivers(Sent& sent);
+  RpcReply Insist(const Sent& sent);
   /// Neither suspends.
   void Receive(ByteView request, Responder responder);
-  bool AcceptIfNewer(uint64_t sender, uint64_t sequence);
+  /// False if it was accepted before, or is late without being allowed to.
+  bool Accept(uint64_t sender, uint64_t sequence, bool may_be_late);
   /// Delivering to many listeners yields, so one fiber does it for all messages, in the order of arrival.
   void DeliverAll();
 
@@ -51,8 +63,8 @@ class RedisRelay {
   RedisChannels& channels_;
   uint64_t sender_;  ///< Drawn at each start of the process.
   uint64_t sent_ = 0;
-  std::map<uint64_t, uint64_t> accepted_;  ///< The highest sequence number of each sender.
-  std::deque<uint64_t> senders_;           ///< The keys of `accepted_`, oldest first.
+  std::map<uint64_t, Sender> accepted_;
+  std::deque<uint64_t> senders_;  ///< The keys of `accepted_`, oldest first.
   std::deque<Delivery> deliveries_;
   Task deliverer_;
 };

@@ -70,8 +70,8 @@ TEST_CASE("RedisRelay: a message reaches listeners at all stores once, though so
   Task task;
   world.RunInNode(NodeId(1), [&](Runtime& runtime) {
     task = runtime.domain.Spawn("publisher", [&] {
-      for (const char* text : {"a", "b"}) counts.push_back(nodes[1]->channels.Publish({"news", text}));
-      counts.push_back(nodes[1]->channels.Publish({"other", "c"}));
+      for (const char* text : {"a", "b"}) counts.push_back(nodes[1]->channels.Publish({"news", text})());
+      counts.push_back(nodes[1]->channels.Publish({"other", "c"})());
     });
   });
   world.RunUntil([&] { return counts.size() == 3; }, minutes(1));
@@ -103,7 +103,7 @@ struct TwoStores final : RedisListener {
   }
   void Publish(int first, int last) {
     Start(NodeId(1), [this, first, last] {
-      for (int i = first; i <= last; ++i) receivers += nodes[0]->channels.Publish({"news", std::to_string(i)});
+      for (int i = first; i <= last; ++i) receivers += nodes[0]->channels.Publish({"news", std::to_string(i)})();
     });
   }
 

@@ -124,12 +124,18 @@ void RedisRoster::RecordOutcome(NodeId store, const Status& outcome, Deadline de
 }
 
 void RedisRoster::Probe(NodeId store) {
-  while (true) {
+  constexpr uint64_t kProbesPerReminder = 4;
+  for (uint64_t probes = 0;; ++probes) {
     const Instant began = runtime_.clock.Now();
     const RpcReply reply =
         rpc_.CallForReply(Endpoint{store}, RedisMethod::kTell, EncodeStatus(), Deadline::After(began, kProbeTimeout));
     RecordOutcome(store, reply.status, Deadline::After(began, kQueryTimeout));
     RecordProbe(store, reply);
+    // It may have restarted, or missed a name.
+    if (reply.ok() && probes % kProbesPerReminder == 0 && !shared_.service_names.empty()) {
+      rpc_.CallAsync(Endpoint{store}, RedisMethod::kTell, EncodeRedisServiceNames(shared_),
+                     Deadline::After(runtime_.clock.Now(), kQueryTimeout));
+    }
     runtime_.scheduler.SleepFor(std::max(kProbePause, kProbePausePerStore * static_cast<int64_t>(peers_.size())));
   }
 }
@@ -168,14 +174,18 @@ std::vector<RedisStore> RedisRoster::Stores() const {
   return stores;
 }
 
-/// Only to subscribers of the channel itself, so that applications that subscribe to "*" see nothing new.
+/// Applications that subscribe to "*" see nothing of it unless Sentinel is in use.
 void RedisRoster::AnnouncePrimary() {
   const RedisStore primary = Stores().front();
   const std::optional<RedisStore> former = std::exchange(primary_, primary);
   if (!former || former->id == primary.id) return;
   const Bytes channel = "+switch-master";
-  for (const std::string_view name : kRedisServiceNames) {
-    if (!shared_.channels.channels().contains(channel)) return;
+  if (shared_.service_names.empty() && !shared_.channels.channels().contains(channel)) return;
+  std::vector<Bytes> names(std::begin(kRedisServiceNames), std::end(kRedisServiceNames));
+  for (const Bytes& name : shared_.service_names) {
+    if (std::ranges::count(kRedisServiceNames, name) == 0) names.push_back(name);
+  }
+  for (const Bytes& name : names) {
     shared_.channels.Tell(
         {channel, fmt::format("{} {} {} {} {}", name, former->host, former->port, primary.host, primary.port)});
   }

@@ -20,7 +20,17 @@ struct Runtime;
 
 /// The first byte of a query. Queries share RedisMethod::kTell with messages, whose first byte is their version, so a
 /// store of an earlier release refuses them with kCorruption.
-enum class RedisQuery : uint8_t { kStatus = 128, kKeepCursor, kFindCursor, kChannels, kPatterns, kSubscribers };
+enum class RedisQuery : uint8_t {
+  kStatus = 128,
+  kKeepCursor,
+  kFindCursor,
+  kChannels,
+  kPatterns,
+  kSubscribers,
+  kForgetScripts,
+  kKillScripts,
+  kServiceNames
+};
 
 /// The names in SENTINEL MASTERS. Subcommands that take a name accept any.
 inline constexpr std::string_view kRedisServiceNames[] = {"mymaster", "orrery"};

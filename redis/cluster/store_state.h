@@ -1,6 +1,8 @@
 #pragma once
 
+#include <functional>
 #include <string>
+#include <vector>
 
 #include "redis/data/channels.h"
 #include "redis/data/cursors.h"
@@ -14,6 +16,11 @@ struct RedisStoreState {
   const std::string address;  ///< Where it serves clients.
   RedisCursors cursors;
   RedisChannels channels = {};
+  /// For SCRIPT FLUSH, and for SCRIPT KILL, which returns whether any script ran. Neither suspends; both may be empty.
+  std::function<void()> forget_scripts = nullptr;
+  std::function<bool()> kill_scripts = nullptr;
+  /// Under which Sentinel clients have asked any store for the primary, the latest last.
+  std::vector<Bytes> service_names = {};
   RedisRoster* roster = nullptr;  ///< Null: no other process serves the same data.
 };
 

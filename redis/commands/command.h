@@ -132,6 +132,8 @@ struct RedisCommand {
   bool TakesWords(size_t count) const {
     return arity >= 0 ? count == static_cast<size_t>(arity) : count >= static_cast<size_t>(-arity);
   }
+  /// Whether it names keys, or may.
+  bool TakesKeys() const { return first_key != 0 || counted_at != 0 || !halved_behind.empty(); }
   /// Indexes of those that stand among `words`. Requires: TakesWords(words.size()).
   std::vector<size_t> KeysIn(std::span<const Bytes> words) const;
 };

@@ -55,7 +55,8 @@ struct RedisShared : RedisStoreState {
   MemoryAccount* memory = nullptr;           ///< Likewise.
   const RedisSweepCounts* sweeps = nullptr;  ///< Likewise.
   RedisCounts counts;
-  Random draws;  ///< For commands that choose something.
+  Random draws;                               ///< For commands that choose something.
+  std::map<uint64_t, uint64_t> microseconds;  ///< What TIME says next in each recent millisecond.
   RedisTurns turns;
   RedisWaits waits;
   std::map<uint64_t, RedisPeer> peers;  ///< By the numbers of their connections.

@@ -64,9 +64,9 @@ uint64_t RedisChannels::Tell(const RedisMessage& message) const {
   return heard;
 }
 
-uint64_t RedisChannels::Publish(const RedisMessage& message) const {
+RedisChannels::Receipt RedisChannels::Publish(const RedisMessage& message, StoreId origin) const {
   const uint64_t here = Tell(message);
-  return here + (elsewhere ? elsewhere(message) : 0);
+  return [here, there = elsewhere ? elsewhere(message, origin) : Receipt()] { return here + (there ? there() : 0); };
 }
 
 }  // namespace orrery

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "runtime/base/bytes.h"
+#include "runtime/base/ids.h"
 #include "runtime/fiber/mutex.h"
 
 namespace orrery {
@@ -47,10 +48,13 @@ class RedisChannels {
   const std::map<Bytes, Listeners>& channels() const { return channels_; }
   const std::map<Bytes, Listeners>& patterns() const { return patterns_; }
 
-  /// Tells the clients of the other stores, and returns how many. Suspends. Empty: there are none.
-  std::function<uint64_t(const RedisMessage& message)> elsewhere;
-  /// Here and there. Suspends.
-  uint64_t Publish(const RedisMessage& message) const;
+  /// Suspends until a message has reached the other stores, and returns how many clients have got it. Call it once.
+  using Receipt = std::function<uint64_t()>;
+  /// Sends a message to the other stores, behind all earlier ones. Does not suspend. Empty: there are none.
+  std::function<Receipt(const RedisMessage& message, StoreId origin)> elsewhere;
+  /// Here and there. May yield, but waits for no other store. `origin`: the publisher's store, if that is another one.
+  /// Its subscribers must not miss the message.
+  Receipt Publish(const RedisMessage& message, StoreId origin = {}) const;
 
  private:
   /// May yield.

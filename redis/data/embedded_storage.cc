@@ -1,20 +1,30 @@
 #include "redis/data/embedded_storage.h"
 
+#include <set>
 #include <utility>
 
 #include "embedded/buffered_transaction.h"
 #include "embedded/core.h"
 #include "redis/data/large_containers.h"
+#include "runtime/fiber/mutex.h"
 
 namespace orrery {
 namespace {
 
 constexpr size_t kEngineReadWork = 3;
 
+/// The commits under way that rely on keys which expire.
+struct ExpiringCommits {
+  std::multiset<Timestamp> latest;
+  Condition ended{"redis: a commit before an expiry"};
+};
+
 /// Only the disk can keep it waiting, and that may not be given up: deadlines are not looked at.
 class EmbeddedTransaction final : public RedisStorageTransaction {
  public:
-  explicit EmbeddedTransaction(embedded::Core& core) : core_(core), buffer_(core.Now()) {}
+  EmbeddedTransaction(embedded::Core& core, ExpiringCommits& expiring)
+      : core_(core), expiring_(expiring), buffer_(core.Now()) {}
+  ~EmbeddedTransaction() override { EndCommit(); }
 
   Timestamp start() const override { return buffer_.moment().at; }
   Result<std::optional<Bytes>> Get(const Bytes& key, Deadline) override { return buffer_.Get(reader(), key); }
@@ -63,19 +73,33 @@ class EmbeddedTransaction final : public RedisStorageTransaction {
     buffer_.Squash(savepoint, freed);
   }
   void Release() override { ReturnTo(0); }
-  Status Commit(const std::vector<Bytes>& read, Deadline) override {
+  Status Commit(const std::vector<Bytes>& read, Timestamp latest, Deadline) override {
     if (!buffer_.writes()) return Status::Ok();
     for (const Bytes& key : read) {
       ORRERY_RETURN_IF_ERROR(buffer_.RelyOn(key));
       YieldAfterWork();
     }
-    return core_.Commit(buffer_.Take()).status();
+    if (latest != Timestamp()) {
+      if (core_.Now().at > latest) return Status(StatusCode::kConflict, "it is too late for the commit");
+      committing_ = expiring_.latest.insert(latest);
+    }
+    const Status status = core_.Commit(buffer_.Take()).status();
+    EndCommit();
+    return status;
   }
 
  private:
   EngineReader& reader() { return *buffer_.moment().state->snapshot; }
 
+  void EndCommit() {
+    if (!committing_) return;
+    expiring_.latest.erase(*std::exchange(committing_, std::nullopt));
+    expiring_.ended.NotifyAll();
+  }
+
   embedded::Core& core_;
+  ExpiringCommits& expiring_;
+  std::optional<std::multiset<Timestamp>::iterator> committing_;
   embedded::BufferedTransaction buffer_;
 };
 
@@ -84,13 +108,16 @@ class EmbeddedStorage final : public RedisStorage {
   EmbeddedStorage(embedded::Core& core, RedisBackups* backups) : core_(core), backups_(backups) {}
 
   Result<std::unique_ptr<RedisStorageTransaction>> Begin(Deadline) override {
-    return std::unique_ptr<RedisStorageTransaction>(std::make_unique<EmbeddedTransaction>(core_));
+    // It must not see a key expired that one of them is about to renew.
+    expiring_.ended.Await([this] { return expiring_.latest.empty() || core_.Now().at <= *expiring_.latest.begin(); });
+    return std::unique_ptr<RedisStorageTransaction>(std::make_unique<EmbeddedTransaction>(core_, expiring_));
   }
   RedisBackups* backups() override { return backups_; }
 
  private:
   embedded::Core& core_;
   RedisBackups* backups_;
+  ExpiringCommits expiring_;
 };
 
 }  // namespace

@@ -1,4 +1,5 @@
 #include "redis/data/layout.h"
+#include "api/txn_value.h"
 #include "runtime/fiber/long_work.h"
 
 #include <algorithm>
@@ -49,6 +50,7 @@ Status ValidateRedisRecord(const RedisRecord& record) {
 
 Bytes EncodeRedisRecord(const RedisRecord& record) {
   Bytes bytes;
+  bytes.reserve(kRecordBytesMax + record.value.size());
   Encoder encoder(bytes);
   encoder.Fixed8(static_cast<uint8_t>(record.type)).BigEndian64(record.changed).BigEndian64(record.expires_ms);
   if (record.type == RedisType::kString) {
@@ -99,6 +101,14 @@ Result<RedisRecord> DecodeRedisRecord(ByteView bytes) {
   }
   ORRERY_RETURN_IF_ERROR(decoder.Finish("the record of a Redis key"));
   ORRERY_RETURN_IF_ERROR(ValidateRedisRecord(record));
+  return record;
+}
+
+Result<RedisRecord> TakeRedisRecord(Bytes bytes) {
+  constexpr size_t kHeadBytes = 1 + 2 * sizeof(uint64_t);
+  if (!bytes.starts_with(static_cast<char>(RedisType::kString))) return DecodeRedisRecord(bytes);
+  ORRERY_ASSIGN_OR_RETURN(RedisRecord record, DecodeRedisRecord(ByteView(bytes).substr(0, kHeadBytes)));
+  record.value = std::move(bytes.erase(0, kHeadBytes));
   return record;
 }
 

@@ -61,6 +61,8 @@ Status ValidateRedisRecord(const RedisRecord& record);
 Bytes EncodeRedisRecord(const RedisRecord& record);
 /// kCorruption: it is none. May yield.
 Result<RedisRecord> DecodeRedisRecord(ByteView bytes);
+/// The same, but a string keeps the memory of `bytes`.
+Result<RedisRecord> TakeRedisRecord(Bytes bytes);
 
 /// What all keys of a database begin with.
 Bytes RedisDatabase(uint32_t database);

@@ -38,7 +38,7 @@ class MapTransaction final : public RedisStorageTransaction {
   Status Erase(const Bytes& key, Deadline) override { return Write(key, std::nullopt); }
   size_t Save() const override { return undo_.size(); }
   void ReturnTo(size_t savepoint) override { Undo(savepoint); }
-  Status Commit(const std::vector<Bytes>&, Deadline) override {
+  Status Commit(const std::vector<Bytes>&, Timestamp, Deadline) override {
     undo_.clear();
     return Status::Ok();
   }

@@ -108,7 +108,17 @@ Status RedisTransaction::Hold(size_t bytes) {
 Status RedisTransaction::Begin() {
   if (transaction_ != nullptr) return Status::Ok();
   ORRERY_ASSIGN_OR_RETURN(transaction_, FromStorage(storage_.Begin(deadline_)));
-  return Status::Ok();
+  return reserves_ == nullptr ? Status::Ok() : transaction_->Reserve(*reserves_, deadline_);
+}
+
+bool RedisTransaction::BeginUntimed() {
+  ORRERY_ASSERT(!begun());
+  transaction_ = storage_.BeginUntimed();
+  return is_untimed_ = begun();
+}
+
+void RedisTransaction::NoteRead(const Bytes& place) {
+  if (!is_untimed_) read_.insert(place);
 }
 
 Status RedisTransaction::MayRead(const Bytes& row) const {
@@ -121,17 +131,13 @@ Status RedisTransaction::MayWrite(const Bytes& row) const {
 
 Result<Timestamp> RedisTransaction::Start() {
   ORRERY_RETURN_IF_ERROR(Begin());
+  if (is_untimed_) return Status(StatusCode::kNotLeader, {});
   return transaction_->start();
 }
 
 Result<uint64_t> RedisTransaction::NowMs() {
   ORRERY_ASSIGN_OR_RETURN(const Timestamp start, Start());
   return PhysicalMs(start);
-}
-
-std::optional<RedisRecord> RedisTransaction::Unexpired(RedisRecord record) const {
-  if (record.expires_ms != 0 && record.expires_ms <= PhysicalMs(transaction_->start())) return std::nullopt;
-  return record;
 }
 
 Status RedisTransaction::Expect(const std::vector<Bytes>& places) {
@@ -151,7 +157,7 @@ Status RedisTransaction::PrefetchMembers(const std::vector<RedisMemberHint>& hin
     if (first) {
       ORRERY_ASSIGN_OR_RETURN(const std::optional<Bytes> bytes, FromStorage(transaction_->Get(hint.place, deadline_)));
       // A missing or invalid record stays a string, which has no members.
-      Result<std::optional<RedisRecord>> decoded = Decode(hint.place, bytes);
+      Result<std::optional<RedisRecord>> decoded = Decode(hint.place, bytes, false);
       if (decoded.ok() && *decoded) record->second = std::move(**decoded);
       Bytes().swap(record->second.value);
     }
@@ -161,25 +167,27 @@ Status RedisTransaction::PrefetchMembers(const std::vector<RedisMemberHint>& hin
   return Expect(stored);
 }
 
-Status RedisTransaction::ReadAhead(const RedisRange& needed, const RedisRange& wider) {
-  return FromStorage(transaction_->ReadAhead(needed, wider, deadline_));
-}
-
-Result<std::optional<RedisRecord>> RedisTransaction::Decode(const Bytes& place,
-                                                            const std::optional<Bytes>& bytes) const {
+Result<std::optional<RedisRecord>> RedisTransaction::Decode(const Bytes& place, std::optional<Bytes> bytes,
+                                                            bool relies) {
   if (!bytes) return std::optional<RedisRecord>();
-  Result<RedisRecord> record = DecodeRedisRecord(*bytes);
-  if (!record.ok()) return InvalidRecordAt(place, record.status());
   YieldAfterWork(WorkOfBytes(bytes->size()));
-  return Unexpired(std::move(record).value());
+  Result<RedisRecord> record = TakeRedisRecord(*std::move(bytes));
+  if (!record.ok()) return InvalidRecordAt(place, record.status());
+  if (record->expires_ms != 0) {
+    ORRERY_ASSIGN_OR_RETURN(const Timestamp start, Start());
+    if (record->expires_ms <= PhysicalMs(start)) return std::optional<RedisRecord>();
+    // Nobody else can see its own writes expire before its commit.
+    if (relies && record->changed != start.value()) first_expiry_ms_ = std::min(first_expiry_ms_, record->expires_ms);
+  }
+  return std::optional(std::move(record).value());
 }
 
 Result<std::optional<RedisRecord>> RedisTransaction::Find(const Bytes& place) {
   ORRERY_RETURN_IF_ERROR(MayRead(place));
   ORRERY_RETURN_IF_ERROR(Begin());
-  read_.insert(place);
-  ORRERY_ASSIGN_OR_RETURN(const std::optional<Bytes> bytes, GetRow(place));
-  Result<std::optional<RedisRecord>> record = Decode(place, bytes);
+  NoteRead(place);
+  ORRERY_ASSIGN_OR_RETURN(std::optional<Bytes> bytes, GetRow(place));
+  Result<std::optional<RedisRecord>> record = Decode(place, std::move(bytes), true);
   if (record.ok()) ++(record->has_value() ? lookups_.hits : lookups_.misses);
   return record;
 }
@@ -222,8 +230,8 @@ Result<std::map<Bytes, RedisRecord>> RedisTransaction::FindAll(const std::vector
   std::map<Bytes, RedisRecord> records;
   const TrashOnExit free_records(trash_, records);
   size_t held_bytes = 0;
-  const auto add = [&](const Bytes& place, const std::optional<Bytes>& bytes) -> Status {
-    Result<std::optional<RedisRecord>> decoded = Decode(place, bytes);
+  const auto add = [&](const Bytes& place, Bytes bytes) -> Status {
+    Result<std::optional<RedisRecord>> decoded = Decode(place, std::move(bytes), need != Need::kRemoval);
     if (!decoded.ok() && need != Need::kRemoval) return decoded.status();
     std::optional<RedisRecord> record = std::move(decoded).value_or(RedisRecord());
     if (record && need != Need::kValues) Bytes().swap(record->value);
@@ -237,7 +245,7 @@ Result<std::map<Bytes, RedisRecord>> RedisTransaction::FindAll(const std::vector
       const Bytes& place = places[next];
       YieldAfterWork(1 + WorkOfBytes(place.size()));
       ORRERY_RETURN_IF_ERROR(MayRead(place));
-      read_.insert(place);
+      NoteRead(place);
       if (!records.contains(place)) others.push_back(place);
     }
     if (others.empty()) continue;
@@ -256,7 +264,7 @@ Status RedisTransaction::Put(const Bytes& place, RedisRecord& record) {
   if (record.type == RedisType::kString && written_.contains(place)) {
     // Strings are written without a look at what was there, which may be a collection that this transaction has made.
     ORRERY_ASSIGN_OR_RETURN(const std::optional<Bytes> bytes, GetRow(place));
-    ORRERY_ASSIGN_OR_RETURN(const std::optional<RedisRecord> old, Decode(place, bytes));
+    ORRERY_ASSIGN_OR_RETURN(const std::optional<RedisRecord> old, Decode(place, bytes, false));
     if (old && old->type != RedisType::kString) ORRERY_RETURN_IF_ERROR(Remove(place, *old));
   }
   record.changed = transaction_->start().value();
@@ -389,7 +397,9 @@ Status RedisTransaction::Commit() {
     if (place.size() <= kKeyBytesMax) PushInSlices(read, place);
     YieldAfterWork(WorkOfBytes(place.size()));
   }
-  return FromStorage(transaction_->Commit(read, deadline_));
+  const bool is_bounded = !ignores_expiries_ && first_expiry_ms_ <= PhysicalMs(Timestamp(UINT64_MAX));
+  const Timestamp latest = is_bounded ? MakeTimestamp(first_expiry_ms_, 0).Previous() : Timestamp();
+  return FromStorage(transaction_->Commit(read, latest, deadline_));
 }
 
 void RedisTransaction::Release() {

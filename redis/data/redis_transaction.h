@@ -34,9 +34,9 @@ struct RedisMemberHint {
 
 /// One transaction as Redis' commands see it: keys with types that expire. It begins with its first read or write.
 /// Whatever is read is as of its start; if it writes anything, nobody has changed a key that it read by the time it
-/// commits. So it is serializable, but for walks over keys that are not there. Every function suspends. Errors as of
-/// RedisStorageTransaction; kInvalidArgument also for an invalid record or an exceeded limit. The deadline moves back
-/// as a large transaction makes progress.
+/// commits, and none has expired. So it is serializable, but for walks over keys that are not there. Every function
+/// suspends. Errors as of RedisStorageTransaction; kInvalidArgument also for an invalid record or an exceeded limit.
+/// The deadline moves back as a large transaction makes progress.
 class RedisTransaction {
  public:
   /// `storage` and `memory`, which may be null, outlive it.
@@ -66,6 +66,14 @@ class RedisTransaction {
   /// For what it does from now on. Does not suspend.
   void set_deadline(Deadline deadline) { deadline_ = deadline; }
 
+  // These three come before it begins, and do not suspend.
+  /// It reads without a timestamp, and fails with kNotLeader where it needs one. False: the storage cannot do that.
+  bool BeginUntimed();
+  /// It will begin with RedisStorageTransaction::Reserve. `places` outlives it.
+  void Reserve(const std::vector<Bytes>& places) { reserves_ = &places; }
+  /// It may commit after keys have expired that it found alive.
+  void IgnoreExpiries() { ignores_expiries_ = true; }
+
   /// Whether its snapshot is fixed. Does not suspend.
   bool begun() const { return transaction_ != nullptr; }
   /// Of its storage; may be null. Does not suspend.
@@ -78,11 +86,6 @@ class RedisTransaction {
   Status Expect(const std::vector<Bytes>& places);
   /// The same for members of collections whose records Expect() has read. Requires: nothing was written.
   Status PrefetchMembers(const std::vector<RedisMemberHint>& hints);
-  /// For scripts, which use neighboring rows one command at a time. Does not suspend.
-  void EnableReadAhead() { reads_ahead_ = true; }
-  bool reads_ahead() const { return reads_ahead_; }
-  /// As of RedisStorageTransaction. Requires: it has read something.
-  Status ReadAhead(const RedisRange& needed, const RedisRange& wider);
   /// nullopt: there is no such key, or it has expired. `place`: RedisPlace.
   Result<std::optional<RedisRecord>> Find(const Bytes& place);
   /// What FindAll() is needed for.
@@ -161,8 +164,9 @@ class RedisTransaction {
   Status MayWrite(const Bytes& row) const;
   /// Reads the record again if it may have been cut and is no string.
   Status CompleteHead(const Bytes& place, Bytes& head, uint32_t head_bytes);
-  std::optional<RedisRecord> Unexpired(RedisRecord record) const;
-  Result<std::optional<RedisRecord>> Decode(const Bytes& place, const std::optional<Bytes>& bytes) const;
+  /// `relies`: the transaction depends on the key's not expiring before its commit.
+  Result<std::optional<RedisRecord>> Decode(const Bytes& place, std::optional<Bytes> bytes, bool relies);
+  void NoteRead(const Bytes& place);
   Status CheckLimits() const;
   /// Counts one row of so many bytes that was read or written.
   Status CountRow(size_t bytes);
@@ -173,7 +177,10 @@ class RedisTransaction {
   const Rights* limits_ = nullptr;
   uint64_t work_ = 0;  ///< In the units of WorkOfBytes.
   uint64_t heads_cut_ = 0;
-  bool reads_ahead_ = false;
+  const std::vector<Bytes>* reserves_ = nullptr;
+  bool is_untimed_ = false;
+  bool ignores_expiries_ = false;
+  uint64_t first_expiry_ms_ = UINT64_MAX;  ///< Of the records that it relies on.
   Lookups lookups_;
   size_t written_bytes_ = 0;
   size_t squashed_bytes_ = 0;  ///< written_bytes_ after the last Squash.

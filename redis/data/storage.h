@@ -3,11 +3,13 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <span>
 #include <vector>
 
 #include "api/timestamp.h"
 #include "client/kv_types.h"
 #include "runtime/base/function_ref.h"
+#include "runtime/base/ids.h"
 #include "runtime/base/time.h"
 
 /// What Redis' commands stand on: ordered rows and transactions over them. A cluster has them (cluster_storage.h), and
@@ -16,8 +18,12 @@ namespace orrery {
 
 class RedisBackups;
 
-/// How many neighbors of a row a script reads along with it.
-inline constexpr uint32_t kRedisRowsAhead = 32;
+/// Where the records of some keys are led, as far as this process knows.
+struct RedisHome {
+  RegionId region = {};  ///< That holds all of them; invalid if they lie in several.
+  StoreId leader = {};   ///< Of the first one; invalid if it is not known.
+  bool is_here = false;  ///< That is this store.
+};
 
 /// Places from `begin` up to `end`.
 struct RedisRange {
@@ -43,8 +49,11 @@ class RedisStorageTransaction {
  public:
   virtual ~RedisStorageTransaction() = default;
 
-  /// Later transactions that see its effects begin later.
+  /// Later transactions that see its effects begin later. Zero if it is untimed.
   virtual Timestamp start() const = 0;
+  /// For one that keeps losing to other processes: waits until it has these records for itself, which moves start().
+  /// kConflict: it waited too long. Requires: it is the first call.
+  virtual Status Reserve(const std::vector<Bytes>& /*places*/, Deadline /*deadline*/) { return Status::Ok(); }
   /// nullopt: there is none.
   virtual Result<std::optional<Bytes>> Get(const Bytes& key, Deadline deadline) = 0;
   /// Those that exist.
@@ -62,11 +71,6 @@ class RedisStorageTransaction {
   }
   /// Whether Get() needs no request for this key. Does not suspend.
   virtual bool IsCached(const Bytes& /*key*/) const { return false; }
-  /// A hint that rows of `needed` are about to be read, and later probably others of `wider`. Both run forwards,
-  /// and `wider` has few rows.
-  virtual Status ReadAhead(const RedisRange& /*needed*/, const RedisRange& /*wider*/, Deadline /*deadline*/) {
-    return Status::Ok();
-  }
   virtual Status Put(const Bytes& key, Bytes value, Deadline deadline) = 0;
   virtual Status Erase(const Bytes& key, Deadline deadline) = 0;
 
@@ -78,8 +82,9 @@ class RedisStorageTransaction {
   virtual void Squash(size_t /*savepoint*/, FunctionRef<void(ByteView, ByteView)> /*freed*/) {}
 
   /// Ends it. If it has written anything, it takes effect only if nobody has changed the keys in `read` since its
-  /// start. kUnknownOutcome: it may have taken effect.
-  virtual Status Commit(const std::vector<Bytes>& read, Deadline deadline) = 0;
+  /// start, and only if nobody can have read them at a time above `latest`, unless that is zero. kUnknownOutcome: it
+  /// may have taken effect.
+  virtual Status Commit(const std::vector<Bytes>& read, Timestamp latest, Deadline deadline) = 0;
   /// Lets it commit where disks are nearly full.
   virtual void AllowOnFullDisk() {}
   /// The last call, committed or not: frees what would take the destructor too long. May yield.
@@ -92,8 +97,18 @@ class RedisStorage {
 
   /// It sees whatever was acknowledged before. Suspends.
   virtual Result<std::unique_ptr<RedisStorageTransaction>> Begin(Deadline deadline) = 0;
-  /// Whether reads and commits are requests over a network, so that fewer and larger ones pay.
-  virtual bool remote() const { return false; }
+  /// A reader of the newest state that takes no timestamp, or null. Its functions fail with kNotLeader where that will
+  /// not do. Does not suspend.
+  virtual std::unique_ptr<RedisStorageTransaction> BeginUntimed() { return nullptr; }
+  /// May suspend, briefly.
+  virtual RedisHome HomeOf(std::span<const Bytes> /*places*/) { return {}; }
+  /// For statistics: a command is about to use records, which `places` lists on demand. Its client is connected to
+  /// `origin`; invalid: to this store. May yield.
+  virtual void NoteUse(FunctionRef<std::vector<Bytes>()> /*places*/, bool /*writes*/, StoreId /*origin*/) {}
+  /// Whether commits cross a network, so that fewer and larger ones pay.
+  virtual bool replicated() const { return false; }
+  /// Whether reads of keys there wait, so that they had better be made together.
+  virtual bool PrefetchPays(const RedisHome& /*home*/) const { return false; }
   /// What to ask for of a value whose beginning may do. At least the 17 bytes that all records begin with.
   virtual uint32_t HeadBytes() { return 4096; }
   /// Null: this process takes none.

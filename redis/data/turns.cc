@@ -1,6 +1,6 @@
 #include "redis/data/turns.h"
 
-#include <set>
+#include <algorithm>
 
 #include "redis/data/large_containers.h"
 #include "runtime/fiber/fiber.h"
@@ -9,12 +9,13 @@
 namespace orrery {
 
 RedisTurns::Turn::Turn(RedisTurns& turns, const std::vector<Bytes>& places) : turns_(turns) {
-  std::set<Bytes> sorted;
-  for (const Bytes& place : places) {
-    sorted.insert(place);
-    YieldAfterWork(WorkOfBytes(place.size()));
-  }
-  while (!sorted.empty()) PushInSlices(places_, std::move(sorted.extract(sorted.begin()).value()));
+  places_.assign(places.begin(), places.end());
+  SortInSlices(places_);
+  const auto is_repeat = [](ByteView one, ByteView other) {
+    YieldAfterWork(WorkOfBytes(one.size()));
+    return one == other;
+  };
+  places_.erase(std::unique(places_.begin(), places_.end(), is_repeat), places_.end());
 }
 
 RedisTurns::Turn::~Turn() {
@@ -29,14 +30,14 @@ void RedisTurns::Turn::Release() {
     if (--entry->second.users == 0) turns_.entries_.erase(entry);
     YieldAfterWork();
   }
-  ClearInSlices(places_);
+  places_.clear();
 }
 
 bool RedisTurns::Turn::Take(Deadline deadline) {
   const ScopedStage stage("key wait");
   for (; taken_ < places_.size(); ++taken_) {
     YieldAfterWork(WorkOfBytes(places_[taken_].size()));
-    Entry& entry = turns_.entries_[places_[taken_]];
+    Entry& entry = turns_.entries_[Bytes(places_[taken_])];
     ++entry.users;
     ++entered_;
     if (!entry.mutex.LockUntil(deadline)) return false;

@@ -14,7 +14,7 @@ class RedisTurns {
   /// A turn at several keys, until it is destroyed.
   class Turn {
    public:
-    /// Does not take them yet. `turns` outlives it. May yield.
+    /// Does not take them yet. `turns` outlives it, and `places` stay as they are until Release(). May yield.
     Turn(RedisTurns& turns, const std::vector<Bytes>& places);
     ~Turn();
     Turn(const Turn&) = delete;
@@ -27,7 +27,7 @@ class RedisTurns {
 
    private:
     RedisTurns& turns_;
-    std::vector<Bytes> places_;  ///< Sorted, so that nobody waits in a circle.
+    std::vector<ByteView> places_;  ///< Sorted, so that nobody waits in a circle.
     size_t taken_ = 0;
     size_t entered_ = 0;  ///< Counted as a user: those taken, and the one it waits for.
   };
@@ -37,7 +37,7 @@ class RedisTurns {
     Mutex mutex;
     size_t users = 0;
   };
-  std::map<Bytes, Entry> entries_;
+  std::map<Bytes, Entry, std::less<>> entries_;
 };
 
 }  // namespace orrery

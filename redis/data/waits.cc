@@ -1,14 +1,16 @@
 #include "redis/data/waits.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "redis/data/large_containers.h"
 
 namespace orrery {
 
-RedisWaits::Waiter::Waiter(RedisWaits& waits, std::span<const Bytes> places, RedisType type)
-    : waits_(waits), type_(type), truncated_(places.size() > kRedisSmallContainer) {
+RedisWaits::Waiter::Waiter(RedisWaits& waits, std::span<const Bytes> places, RedisType type,
+                           std::optional<RedisDigest> group)
+    : waits_(waits), type_(type), group_(group), truncated_(places.size() > kRedisSmallContainer) {
   for (size_t i = 0; i < std::min(places.size(), kRedisSmallContainer); ++i) keys_.push_back(RedisDigestOf(places[i]));
   std::sort(keys_.begin(), keys_.end());
   keys_.erase(std::unique(keys_.begin(), keys_.end()), keys_.end());
@@ -21,8 +23,8 @@ RedisWaits::Waiter::~Waiter() {
     std::erase(queue->second, this);
     if (queue->second.empty()) {
       waits_.waiters_.erase(queue);
-    } else if (type_ != RedisType::kStream) {
-      WakeFirst(queue->second, type_);  // This one may have left something.
+    } else if (type_ != RedisType::kStream || group_) {
+      WakeFirst(queue->second, this);  // This one may have left something.
     }
   }
 }
@@ -31,20 +33,24 @@ bool RedisWaits::Waiter::first() const {
   return std::ranges::any_of(keys_, [this](RedisDigest key) { return waits_.waiters_.at(key).front() == this; });
 }
 
-void RedisWaits::WakeFirst(const Queue& queue, RedisType type) {
+void RedisWaits::WakeFirst(const Queue& queue, const Waiter* like) {
+  std::set<std::pair<RedisType, std::optional<RedisDigest>>> woken;
   for (Waiter* waiter : queue) {
-    if (waiter->type_ != type || std::exchange(waiter->notified, true)) continue;
+    if (waiter->notified || (like != nullptr && (waiter->type_ != like->type_ || waiter->group_ != like->group_))) {
+      continue;
+    }
+    const bool competes = waiter->type_ != RedisType::kStream || waiter->group_;
+    if (competes && !woken.insert({waiter->type_, waiter->group_}).second) continue;
+    waiter->notified = true;
     waiter->changed.NotifyAll();
-    if (type != RedisType::kStream) return;
+    if (like != nullptr) return;
   }
 }
 
 bool RedisWaits::Wake(RedisDigest key) {
   const auto queue = waiters_.find(key);
   if (queue == waiters_.end()) return false;
-  for (const RedisType type : {RedisType::kList, RedisType::kSortedSet, RedisType::kStream}) {
-    WakeFirst(queue->second, type);
-  }
+  WakeFirst(queue->second, nullptr);
   return true;
 }
 

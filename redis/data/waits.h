@@ -17,8 +17,9 @@ class RedisWaits {
  public:
   class Waiter {
    public:
-    /// `waits` outlives it. `type`: what it waits for. Those who wait for a stream take nothing away.
-    Waiter(RedisWaits& waits, std::span<const Bytes> places, RedisType type);
+    /// `waits` outlives it. `type`: what it waits for. Those who wait for a stream take nothing away, but from the
+    /// others of their `group`.
+    Waiter(RedisWaits& waits, std::span<const Bytes> places, RedisType type, std::optional<RedisDigest> group = {});
     ~Waiter();
     Waiter(const Waiter&) = delete;
     Waiter& operator=(const Waiter&) = delete;
@@ -39,12 +40,13 @@ class RedisWaits {
 
     RedisWaits& waits_;
     RedisType type_;
+    std::optional<RedisDigest> group_;
     bool truncated_;
     std::vector<RedisDigest> keys_;
   };
 
-  /// Wakes all who wait for a stream at the key, and for each other type the longest waiter that is not awake yet, who
-  /// wakes the next when it leaves. Returns whether anybody waits. Does not suspend.
+  /// Wakes all who read a stream at the key without a group, and for each group and each other type the longest waiter
+  /// that is not awake yet, who wakes the next when it leaves. Returns whether anybody waits. Does not suspend.
   bool Wake(RedisDigest key);
   /// The same for all keys.
   void WakeAll();
@@ -52,7 +54,8 @@ class RedisWaits {
 
  private:
   using Queue = std::deque<Waiter*>;
-  static void WakeFirst(const Queue& queue, RedisType type);
+  /// Among those who compete with `like`, or among all if it is null.
+  static void WakeFirst(const Queue& queue, const Waiter* like);
 
   std::map<RedisDigest, Queue> waiters_;
 };

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "redis/cluster/queries.h"
 #include "redis/commands/arguments.h"
 #include "redis/commands/shared.h"
 #include "redis/commands/subcommands.h"
@@ -83,13 +84,13 @@ Status FlushScripts(RedisCall& call) {
     return RedisError("ERR SCRIPT FLUSH only support SYNC|ASYNC option");
   }
   ORRERY_RETURN_IF_ERROR(EraseScripts(call.transaction));
-  call.shared.scripts->ForgetAll();
+  ForgetRedisScripts(call.shared);
   call.reply.Ok();
   return Status::Ok();
 }
 
 Status KillScripts(RedisCall& call) {
-  if (!call.shared.scripts->KillLongRunning()) return RedisError("NOTBUSY No scripts in execution right now.");
+  if (!KillRedisScripts(call.shared)) return RedisError("NOTBUSY No scripts in execution right now.");
   call.reply.Ok();
   return Status::Ok();
 }
@@ -104,7 +105,7 @@ constexpr RedisSubcommand kScriptSubcommands[] = {
     {"DEBUG", 3, DebugScripts, "NO", "Does nothing: there is no debugger."},
     {"EXISTS", -3, ScriptsExist, "sha1 [sha1 ...]", "Reports whether these scripts are stored."},
     {"FLUSH", -2, FlushScripts, "[ASYNC|SYNC]", "Removes all scripts."},
-    {"KILL", 2, KillScripts, "", "Stops the long-running scripts of this store, without effect."},
+    {"KILL", 2, KillScripts, "", "Stops the long-running scripts of all stores, without effect."},
     {"LOAD", 3, LoadScript, "script", "Stores a script for EVALSHA at any store."},
 };
 

@@ -97,7 +97,6 @@ Result<std::shared_ptr<const RedisScript>> ScriptRun::Compile(const Bytes& sha, 
 
 Status ScriptRun::Run(const RedisScript& script, size_t key_count, bool read_only) {
   read_only_ = read_only || script.read_only;
-  call_.transaction.EnableReadAhead();
   savepoint_ = call_.transaction.Save();
   ORRERY_ASSIGN_OR_RETURN(lua::Interpreter * interpreter, TakeInterpreter());
   const std::span<const Bytes> rest = std::span(call_.words).subspan(3);

@@ -14,8 +14,8 @@ namespace {
 
 /// So many transactions are under way before others gather.
 constexpr size_t kAtOnceMax = 8;
-/// A remote transaction costs far more than a command in it, so jobs gather behind a few batches. Those that have run
-/// for kRecent do not count: a slow region must not hold up the others.
+/// A replicated transaction costs far more than a command in it, so jobs gather behind a few batches. Those that have
+/// run for kRecent do not count: a slow region must not hold up the others.
 constexpr size_t kRecentMax = 2;
 constexpr Duration kRecent = milliseconds(20);
 constexpr TunableSize kJobsMax("size.redis.batch_jobs", 256);
@@ -103,8 +103,10 @@ class RedisBatches::Queued {
  public:
   Queued(RedisBatches& batches, Entry& entry) : batches_(batches), entry_(entry) {
     batches_.waiting_.push_back(&entry_);
+    ++batches_.callers_;
   }
   ~Queued() {
+    --batches_.callers_;
     if (entry_.stage == Stage::kWaits && std::erase(batches_.waiting_, &entry_) > 0) batches_.WakeNext();
     if (entry_.stage != Stage::kRuns) return;
     for (Running* running : batches_.running_) std::ranges::replace(running->batch(), &entry_, nullptr);
@@ -125,10 +127,6 @@ RedisBatches::RedisBatches(RedisService& service, bool writes)
       gathered_(service.runtime().scheduler, [this] { WakeNext(); }) {}
 
 Status RedisBatches::Run(const Job& job) {
-  // In company it would make the others wait with it, and many requests would count as one.
-  if (std::ranges::any_of(job.places, [this](const Bytes& place) { return service_.IsLimited(place); })) {
-    return RunAlone(job);
-  }
   Entry entry{.job = job};
   const Queued queued(*this, entry);
   // The first test spares those who queue for one key a search through each other.
@@ -167,7 +165,7 @@ RedisBatches::Entry* RedisBatches::Next() const {
 }
 
 Instant RedisBatches::GathersUntil() const {
-  if (running_.size() < kRecentMax || !service_.storage().remote()) return Instant::Min();
+  if (running_.size() < kRecentMax || !service_.storage().replicated()) return Instant::Min();
   return running_[running_.size() - kRecentMax]->began() + kRecent;
 }
 
@@ -193,7 +191,7 @@ void RedisBatches::Lead() {
 }
 
 Status RedisBatches::RunAlone(const Job& job) {
-  return service_.Atomically(writes_ ? job.places : std::vector<Bytes>(), job.body);
+  return service_.Atomically(writes_ ? job.places : std::vector<Bytes>(), job.body, job.committed);
 }
 
 Status RedisBatches::RunTogether(Running& running) {
@@ -201,7 +199,7 @@ Status RedisBatches::RunTogether(Running& running) {
   const auto body = [&](RedisTransaction& transaction) -> Status {
     // It may have waited for other stores, or lost to one.
     if (service_.runtime().scheduler.now() > running.began()) running.TakeLateJobs(transaction);
-    if (service_.storage().remote()) ORRERY_RETURN_IF_ERROR(Prefetch(batch, transaction));
+    ORRERY_RETURN_IF_ERROR(Prefetch(batch, transaction));
     for (const Entry* entry : batch) {
       if (entry != nullptr) ORRERY_RETURN_IF_ERROR(entry->job.body(transaction));
       transaction.Squash(0);
@@ -215,7 +213,12 @@ Status RedisBatches::RunTogether(Running& running) {
     ORRERY_PROBE(service_.runtime().probes, "redis.batch.retried");
     return true;
   };
-  return service_.Atomically(running.writes(), body, may_retry);
+  const auto committed = [&batch] {
+    for (const Entry* entry : batch) {
+      if (entry != nullptr) entry->job.committed();
+    }
+  };
+  return service_.Atomically(running.writes(), body, committed, may_retry);
 }
 
 Status RedisBatches::Prefetch(const Batch& batch, RedisTransaction& transaction) {
@@ -228,6 +231,7 @@ Status RedisBatches::Prefetch(const Batch& batch, RedisTransaction& transaction)
     }
     members.insert(members.end(), entry->job.members.begin(), entry->job.members.end());
   }
+  if (records.empty() && members.empty()) return Status::Ok();
   if (records.size() == 1 && members.empty() && batch.size() == 1 && batch.front()->job.places.size() == 1) {
     return Status::Ok();  // The command's own read is cheaper.
   }

@@ -21,11 +21,12 @@ class RedisBatches {
  public:
   /// What one client asks for.
   struct Job {
-    std::vector<Bytes> places;    ///< Of all its keys.
-    std::vector<Bytes> expected;  ///< Those whose records it certainly reads.
+    std::vector<Bytes> places;         ///< Of all its keys.
+    std::vector<Bytes> expected = {};  ///< Those whose records it certainly reads.
     std::vector<RedisMemberHint> members = {};
     /// Runs once or several times. After an error it runs again, alone.
     FunctionRef<Status(RedisTransaction&)> body;
+    FunctionRef<void()> committed;  ///< As for RedisService::Atomically.
   };
 
   /// Transactions of `service`, which outlives it. `writes`: its jobs do, and take turns at their keys.
@@ -33,6 +34,8 @@ class RedisBatches {
 
   /// As RedisService::Atomically. Suspends.
   Status Run(const Job& job);
+  /// Whether nobody is in Run().
+  bool idle() const { return callers_ == 0; }
 
  private:
   enum class Stage : uint8_t { kWaits, kRuns, kAlone, kDone };
@@ -63,6 +66,7 @@ class RedisBatches {
   RedisService& service_;
   bool writes_;
   size_t at_once_max_;
+  size_t callers_ = 0;
   std::deque<Entry*> waiting_;
   std::vector<Running*> running_;  ///< Oldest first.
   std::set<Bytes> busy_;           ///< What the batches under way write.

@@ -71,15 +71,17 @@ bool RedisCommandSession::Watch(const Order& order, RespWriter& reply) {
     reply.Error("ERR too many keys are watched");
     return true;
   }
-  std::vector<Bytes> places = PlacesOf(order, choices_.database);
+  std::vector<Bytes> places = PlacesOf({&order, 1});
   std::map<Bytes, RedisRecord> found;
   const TrashOnExit free_keys(trash_, places, found);
   const size_t bytes_max = watched_bytes_ + BytesOf(order.words) + places.size() * kRedisRowOverheadBytes;
-  const Status read = service_.Atomically({}, [&](RedisTransaction& transaction) -> Status {
+  const auto find = [&](RedisTransaction& transaction) -> Status {
     ORRERY_RETURN_IF_ERROR(ChargeRedisMemory(kept_, bytes_max));
     ORRERY_ASSIGN_OR_RETURN(found, transaction.FindAll(places, RedisTransaction::Need::kHeads));
     return Status::Ok();
-  });
+  };
+  const std::optional<Status> untimed = service_.ReadUntimed(find);
+  const Status read = untimed ? *untimed : service_.Atomically({}, find);
   if (!read.ok()) {
     reply.Error(RedisErrorWords(read));
     return true;
@@ -133,85 +135,23 @@ Result<bool> RedisCommandSession::WatchedChanged(RedisTransaction& transaction) 
   });
 }
 
-Status RedisCommandSession::ExecuteQueued(const Queued& queued, RedisTransaction& transaction, RedisChoices& choices,
-                                          RespWriter& reply, std::vector<Publication>* publications) {
-  ClearInSlices(*publications);
-  ORRERY_ASSIGN_OR_RETURN(const bool changed, WatchedChanged(transaction));
-  if (changed) {
-    reply.NullArray();
-    return Status::Ok();
-  }
-  reply.Array(queued.orders.size());
-  return ExecuteAll(queued.orders, transaction, choices, reply, publications);
-}
-
-Status RedisCommandSession::ExecuteAll(const std::vector<Order>& orders, RedisTransaction& transaction,
-                                       RedisChoices& choices, RespWriter& reply,
-                                       std::vector<Publication>* publications) {
-  failed_.clear();
-  const size_t first = transaction.Save();
-  for (const Order& order : orders) {
-    transaction.Squash(first);
-    const size_t begin = reply.size();
-    const size_t before = transaction.Save();
-    Attempt attempt{.goes_on = true};
-    Status status;
-    while (status.ok() && attempt.goes_on) {
-      reply.ReturnTo(begin);
-      status = Try(order, transaction, choices, reply, &attempt);
-    }
-    const bool counted = (order.command->flags & kRedisScript) == 0;
-    for (RedisMessage& message : attempt.publishes) {
-      PushInSlices(*publications, {.answer = reply.size(), .message = std::move(message), .counted = counted});
-    }
-    if (status.ok()) continue;
-    if (!IsRedisAnswer(status) || transaction.exhausted()) return status;
-    if (queued_ && IsAccessDenied(status)) return status;  // As in Redis, none of the transaction takes effect.
-    if (queued_ && IsRedisMemoryError(status)) return status;
-    failed_.push_back(order.command);
-    transaction.ReturnTo(before);
-    reply.ReturnTo(begin);
-    reply.Error(RedisErrorWords(status));
-  }
-  return Status::Ok();
-}
-
 bool RedisCommandSession::Exec(const Order&, RespWriter& reply) {
   if (!queued_) {
     reply.Error("ERR EXEC without MULTI");
     return true;
   }
-  const Queued& queued = *queued_;
-  if (queued.broken) {
+  if (queued_->broken) {
     Forget();
     reply.Error("EXECABORT Transaction discarded because of previous errors.");
     return true;
   }
-  // SELECT among them is rare: then turns are taken at other keys, which costs time only.
-  std::vector<Bytes> turns;
-  for (const Order& order : queued.orders) {
-    YieldAfterWork();
-    if ((order.command->flags & kRedisWrites) == 0) continue;
-    for (Bytes& place : PlacesOf(order, choices_.database)) PushInSlices(turns, std::move(place));
-  }
   const size_t begin = reply.size();
-  RedisChoices choices;
-  std::vector<Publication> publications;
-  const TrashOnExit free_lists(trash_, turns, publications);
-  const Status status = service_.Atomically(turns, [&](RedisTransaction& transaction) {
-    reply.ReturnTo(begin);
-    choices = choices_;
-    return ExecuteQueued(queued, transaction, choices, reply, &publications);
-  });
+  const Status status = RunQueued(reply);
   Forget();
   if (!status.ok()) {
     reply.ReturnTo(begin);
     reply.Error(RedisErrorWords(status));
-    return true;
   }
-
-  choices_ = std::move(choices);
-  Publish(publications, reply);
   return true;
 }
 

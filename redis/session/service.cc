@@ -7,6 +7,8 @@
 #include "client/backoff.h"
 #include "protocol/resp/redis_door.h"
 #include "redis/cluster/coordination.h"
+#include "redis/cluster/forward_server.h"
+#include "redis/cluster/forwarder.h"
 #include "redis/cluster/push_follower.h"
 #include "redis/commands/admin/monitor.h"
 #include "redis/data/storage.h"
@@ -30,8 +32,10 @@ namespace {
 
 constexpr Duration kBackoffMin = milliseconds(2);
 constexpr Duration kBackoffMax = milliseconds(200);
-/// One conflict may be chance, and is announced to other stores only if the attempt has cost so much.
-constexpr Duration kCostlyAttempt = milliseconds(50);
+/// A transaction that reads many keys of a busy cache would always meet one that expires.
+constexpr int kConflictsBeforeIgnoringExpiries = 4;
+constexpr size_t kFewKeys = 64;
+constexpr size_t kIdleLanesMax = 64;
 
 template <class Places>
 void InsertPlaces(const Places& places, std::set<Bytes>& into) {
@@ -39,13 +43,6 @@ void InsertPlaces(const Places& places, std::set<Bytes>& into) {
     into.insert(place);
     YieldAfterWork(WorkOfBytes(place.size()));
   }
-}
-
-/// False also if there are too many places to look through.
-bool WritesUndeclared(const RedisTransaction& transaction, const std::vector<Bytes>& places) {
-  if (std::max(places.size(), transaction.written().size()) > kRedisSmallContainer) return false;
-  const std::set<ByteView> declared(places.begin(), places.end());
-  return std::ranges::any_of(transaction.written(), [&](const Bytes& place) { return !declared.contains(place); });
 }
 
 Status TurnsTakeTooLong() {
@@ -67,8 +64,11 @@ RedisService::RedisService(Parts parts)
   shared_.monitor = monitor_.get();
   scripts_ = std::make_unique<RedisScripts>(parts_.runtime);
   shared_.scripts = scripts_.get();
+  shared_.forget_scripts = [this] { scripts_->ForgetAll(); };
+  shared_.kill_scripts = [this] { return scripts_->KillLongRunning(); };
   if (const RedisCoordination* stores = parts_.coordination; stores != nullptr) {
     follower_ = std::make_unique<RedisPushFollower>(parts_.runtime, stores->self, stores->rpc, shared_.waits);
+    forwarder_ = std::make_unique<RedisForwarder>(parts_.runtime, stores->rpc);
   }
 }
 
@@ -82,6 +82,11 @@ Status RedisService::Open() {
   options.connection.reply_total_bytes_max = parts_.reply_bytes_max;
   options.connection.ahead_total_bytes_max = parts_.input_bytes_max;
   ORRERY_ASSIGN_OR_RETURN(door_, RedisDoor::Open(parts_.runtime, parts_.address, make_session, options));
+  if (RedisCoordination* stores = parts_.coordination; stores != nullptr) {
+    forward_server_ =
+        std::make_unique<RedisForwardServer>(parts_.runtime, stores->server, stores->forwarded,
+                                             std::bind_front(&RedisCommandSession::RunForwarded, std::ref(*this)));
+  }
   if (sweeper_ != nullptr) sweeper_->Start();
   ORRERY_LOG(parts_.runtime.log, LogLevel::kInfo, "node", "serving Redis clients at {}", door_->address());
   return Status::Ok();
@@ -122,36 +127,32 @@ void RedisService::WakeBlockedClients(const std::vector<RedisDigest>& keys) {
   }
 }
 
-Status RedisService::Attempt(const std::vector<Bytes>& places, RedisTransaction& transaction,
-                             FunctionRef<Status(RedisTransaction&)> body, Deadline deadline, Losses& losses) {
-  std::optional<RedisClusterTurns::Turn> turn;
-  if (parts_.coordination != nullptr && !places.empty()) {
-    RedisClusterTurns& turns = parts_.coordination->turns;
-    // Legal: turns are advisory, and any key may be taken for contended.
-    if (losses.count > 1 || losses.last_took >= kCostlyAttempt ||
-        parts_.runtime.probes.Buggify("redis.announce_early", 0.3)) {
-      turns.Announce(places, losses.last_took);
-    }
-    // Half of the time that is left is kept for the transaction.
-    const Instant now = parts_.runtime.clock.Now();
-    turn.emplace(turns).Take(places, losses.last_took, Deadline::After(now, (deadline.at() - now) / 2));
+Status RedisService::RunInBatch(Lane lane, RegionId region, const RedisBatches::Job& job) {
+  const bool writes = lane != Lane::kReads;
+  // In company it would make the others wait with it, and many requests would count as one.
+  if (std::ranges::any_of(job.places, [this](const Bytes& place) { return IsLimited(place); })) {
+    return Atomically(writes ? job.places : std::vector<Bytes>(), job.body, job.committed);
   }
-  const Instant began = parts_.runtime.clock.Now();
+  const auto batches = batches_.try_emplace({lane, region}, *this, writes).first;
+  Status status = batches->second.Run(job);
+  if (batches->second.idle() && batches_.size() > kIdleLanesMax) batches_.erase(batches);
+  return status;
+}
+
+std::optional<Status> RedisService::ReadUntimed(FunctionRef<Status(RedisTransaction&)> body) {
+  RedisTransaction transaction(*parts_.storage, Deadline::After(parts_.runtime.clock.Now(), kRedisPatience),
+                               shared_.memory);
+  if (!transaction.BeginUntimed()) return std::nullopt;
+  Status status = body(transaction);
+  transaction.Release();
+  if (status.code() == StatusCode::kNotLeader) return std::nullopt;
+  return status;
+}
+
+Status RedisService::Attempt(RedisTransaction& transaction, FunctionRef<Status(RedisTransaction&)> body) {
   if (sweeper_ != nullptr) transaction.ListChanges();
   Status status = body(transaction);
-  // A script may write keys that it has not declared. Without their turn, the nearest store would win every conflict.
-  if (status.ok() && parts_.coordination != nullptr && !(turn && turn->asked()) && !losses.gave_way &&
-      parts_.coordination->turns.AnyContended(transaction.written()) && WritesUndeclared(transaction, places)) {
-    ORRERY_PROBE(parts_.runtime.probes, "redis.turn.found_late");
-    losses.gave_way = true;
-    return Status(StatusCode::kConflict, "other stores are waiting to lock a key");
-  }
   if (status.ok()) status = transaction.Commit();
-  if (status.code() == StatusCode::kConflict) {
-    // To lose within a turn means that some store does not know of the contention.
-    losses.count += turn && turn->asked() ? 2 : 1;
-    losses.last_took = parts_.runtime.clock.Now() - began;
-  }
   if (!status.ok() && status.code() != StatusCode::kUnknownOutcome) return status;
   WakeBlockedClients(transaction.pushed());
   if (sweeper_ != nullptr) sweeper_->OnCommit(transaction.changes());
@@ -159,23 +160,34 @@ Status RedisService::Attempt(const std::vector<Bytes>& places, RedisTransaction&
 }
 
 Status RedisService::Atomically(const std::vector<Bytes>& turns, FunctionRef<Status(RedisTransaction&)> body) {
-  return Atomically(turns, body, [](const Status&) { return true; });
+  return Atomically(turns, body, [] {});
 }
 
 Status RedisService::Atomically(const std::vector<Bytes>& turns, FunctionRef<Status(RedisTransaction&)> body,
-                                FunctionRef<bool(const Status&)> may_retry) {
+                                FunctionRef<void()> committed) {
+  return Atomically(turns, body, committed, [](const Status&) { return true; });
+}
+
+Status RedisService::Atomically(const std::vector<Bytes>& turns, FunctionRef<Status(RedisTransaction&)> body,
+                                FunctionRef<void()> committed, FunctionRef<bool(const Status&)> may_retry) {
   const Deadline deadline = Deadline::After(parts_.runtime.clock.Now(), kRedisPatience);
+  std::set<Bytes> wanted;         // Its turns, once there was a conflict.
+  std::vector<Bytes> more_turns;  // The same, if they are more than `turns`.
   std::optional<RedisTurns::Turn> turn(std::in_place, shared_.turns, turns);
   if (!turn->Take(deadline)) return TurnsTakeTooLong();
   Backoff backoff(kBackoffMin, kBackoffMax, random_.Split("backoff").Split(++operations_));
-  std::set<Bytes> wanted;         // Its turns, once there was a conflict.
-  std::vector<Bytes> more_turns;  // The same, if they are more than `turns`.
-  Losses losses;
+  int conflicts = 0;
+  size_t keys_read = 0;
   while (true) {
     RedisTransaction transaction(*parts_.storage, deadline, shared_.memory);
-    // Legal: reading ahead changes no reply.
-    if (parts_.runtime.probes.Buggify("redis.rows.always_ahead", 0.7)) transaction.EnableReadAhead();
-    const Status status = Attempt(more_turns.empty() ? turns : more_turns, transaction, body, deadline, losses);
+    const std::vector<Bytes>& places = more_turns.empty() ? turns : more_turns;
+    // Legal: any key may be taken for contended.
+    if (!places.empty() && (conflicts > 0 || parts_.runtime.probes.Buggify("redis.reserve_early", 0.05))) {
+      transaction.Reserve(places);
+    }
+    if (conflicts >= kConflictsBeforeIgnoringExpiries && keys_read > kFewKeys) transaction.IgnoreExpiries();
+    const Status status = Attempt(transaction, body);
+    if (status.ok()) committed();
     // Busy: somebody's lock was in the way, or too much was going on.
     const bool again = status.code() == StatusCode::kConflict || status.code() == StatusCode::kBusy;
     if (!again || deadline.PassedAt(parts_.runtime.clock.Now()) || !may_retry(status)) {
@@ -186,7 +198,8 @@ Status RedisService::Atomically(const std::vector<Bytes>& turns, FunctionRef<Sta
       return status;
     }
     ORRERY_PROBE(parts_.runtime.probes, "redis.conflict");
-    parts_.runtime.scheduler.SleepFor(backoff.Next());
+    conflicts += status.code() == StatusCode::kConflict ? 1 : 0;
+    keys_read = std::max(keys_read, transaction.read().size());
     // Some find out only underway which keys they write (FLUSHDB): now it is known whom they have to keep waiting.
     InsertPlaces(turns, wanted);
     const size_t known = wanted.size();
@@ -194,6 +207,7 @@ Status RedisService::Atomically(const std::vector<Bytes>& turns, FunctionRef<Sta
     // A key that it only reads conflicts as well.
     if (!transaction.written().empty()) InsertPlaces(transaction.read(), wanted);
     transaction.Release();
+    parts_.runtime.scheduler.SleepFor(backoff.Next());
     if (wanted.size() == known) continue;
     ORRERY_PROBE(parts_.runtime.probes, "redis.more_turns");
     turn->Release();  // Nobody who holds one waits for another.

@@ -1,7 +1,9 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -15,6 +17,8 @@ namespace orrery {
 
 class MetricsText;
 class RedisDoor;
+class RedisForwarder;
+class RedisForwardServer;
 class RedisPushFollower;
 class RedisRedelivery;
 class RedisStorage;
@@ -64,17 +68,24 @@ class RedisService {
   /// Runs `body` in a transaction and commits that; again, as long as it meets others. `turns`: places that it writes
   /// to. Suspends. Errors: those of `body`; kTimeout and kConflict: it had no effect; kUnknownOutcome.
   Status Atomically(const std::vector<Bytes>& turns, FunctionRef<Status(RedisTransaction&)> body);
+  /// The same. It calls `committed`, which may suspend, after a success and before the next writer's turn.
+  Status Atomically(const std::vector<Bytes>& turns, FunctionRef<Status(RedisTransaction&)> body,
+                    FunctionRef<void()> committed);
   /// The same, but it tries again only after errors that `may_retry` accepts.
   Status Atomically(const std::vector<Bytes>& turns, FunctionRef<Status(RedisTransaction&)> body,
-                    FunctionRef<bool(const Status&)> may_retry);
-  /// For commands with kRedisRecords: of those that write, or of those that only read.
-  RedisBatches& batches(bool writes) { return writes ? writes_ : reads_; }
-  /// For scripts, which no other command should wait for.
-  RedisBatches& script_batches() { return script_batches_; }
+                    FunctionRef<void()> committed, FunctionRef<bool(const Status&)> may_retry);
+  /// Runs `body`, which only reads, without a timestamp. Nothing: it needs one. Suspends only for the disk.
+  std::optional<Status> ReadUntimed(FunctionRef<Status(RedisTransaction&)> body);
+  /// Which jobs may share a transaction. No other command should wait for a script.
+  enum class Lane : uint8_t { kReads, kWrites, kScripts };
+  /// As RedisBatches::Run. `region`: led by this store, and home of all its keys; invalid otherwise.
+  Status RunInBatch(Lane lane, RegionId region, const RedisBatches::Job& job);
   /// Called whenever a client begins to wait for a key. Does not suspend.
   void FollowPushes();
   bool IsLimited(const Bytes& place) const { return parts_.is_limited && parts_.is_limited(place); }
-  const RedisStorage& storage() const { return *parts_.storage; }
+  RedisStorage& storage() { return *parts_.storage; }
+  /// Null: no other process serves the same data.
+  RedisForwarder* forwarder() { return forwarder_.get(); }
   /// May be null.
   StallWatch* stalls() { return parts_.stalls; }
   Runtime& runtime() { return parts_.runtime; }
@@ -88,30 +99,21 @@ class RedisService {
   void LogIfSlow(std::string_view name, const StageTimes& stages);
 
  private:
-  /// The conflicts that one call of Atomically has lost.
-  struct Losses {
-    int count = 0;
-    Duration last_took = {};
-    bool gave_way = false;  ///< Once, at a contended key that it had not declared.
-  };
-
-  /// One attempt, within the cluster's turn at `places` if they are contended.
-  Status Attempt(const std::vector<Bytes>& places, RedisTransaction& transaction,
-                 FunctionRef<Status(RedisTransaction&)> body, Deadline deadline, Losses& losses);
+  Status Attempt(RedisTransaction& transaction, FunctionRef<Status(RedisTransaction&)> body);
   void WakeBlockedClients(const std::vector<RedisDigest>& keys);
 
   Parts parts_;
   Random random_;
   RedisShared shared_;
   uint64_t operations_ = 0;
-  RedisBatches reads_{*this, false};
-  RedisBatches writes_{*this, true};
-  RedisBatches script_batches_{*this, true};
+  std::map<std::pair<Lane, RegionId>, RedisBatches> batches_;  ///< Those that have jobs, and a few more.
   std::unique_ptr<RedisScripts> scripts_;
   std::unique_ptr<RedisMonitor> monitor_;
   std::unique_ptr<RedisPushFollower> follower_;
   std::unique_ptr<RedisSweeper> sweeper_;
   std::unique_ptr<RedisRedelivery> redelivery_;
+  std::unique_ptr<RedisForwarder> forwarder_;
+  std::unique_ptr<RedisForwardServer> forward_server_;
   std::unique_ptr<RedisDoor> door_;
 };
 

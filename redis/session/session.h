@@ -3,17 +3,24 @@
 #include <map>
 #include <optional>
 #include <set>
+#include <span>
 #include <vector>
 
 #include "protocol/resp/redis_connection.h"
 #include "redis/commands/command.h"
 #include "redis/session/batches.h"
+#include "redis/session/forwarded_work.h"
 #include "redis/session/redelivery.h"
 
 namespace orrery {
 
 class RedisService;
+struct RedisCounts;
 struct RedisPeer;
+
+/// Of a session's transaction: it had no effect, and is to be run again: alone, when there is memory for its reply, or
+/// at the client's own store.
+inline constexpr StatusCode kRedisDeferred = StatusCode::kCancelled;
 
 /// One client's commands: each a transaction, or those between MULTI and EXEC together.
 class RedisCommandSession final : public RedisSession, private RedisListener {
@@ -28,7 +35,14 @@ class RedisCommandSession final : public RedisSession, private RedisListener {
   bool subscribed() const override { return !channels_.empty() || !patterns_.empty(); }
   void Close() override;
 
+  /// As RedisForwardServer::Handler: runs a transaction of another store's session.
+  static std::optional<Bytes> RunForwarded(RedisService& service, StoreId origin, ByteView work,
+                                           FunctionRef<bool()> is_wanted);
+
  private:
+  /// A proxy for a session of another store. The arguments outlive it.
+  RedisCommandSession(RedisService& service, RedisCounts& counts, FunctionRef<bool()> is_wanted);
+
   /// A command whose name and number of words are known to be right.
   struct Order {
     const RedisCommand* command = nullptr;
@@ -36,16 +50,17 @@ class RedisCommandSession final : public RedisSession, private RedisListener {
   };
   /// What one attempt has found besides its answer.
   struct Attempt {
-    std::optional<Duration> waits;
+    std::optional<Duration> waits = {};
     bool goes_on = false;
-    Bytes position;
-    std::vector<RedisMessage> publishes;
+    Bytes position = {};
   };
   /// To be told once the transaction has taken effect.
   struct Publication {
     size_t answer = 0;  ///< Where it belongs in the reply.
     RedisMessage message;
-    bool counted = true;  ///< The number of receivers goes into the reply.
+    bool counted = true;                  ///< The number of receivers goes into the reply.
+    RedisChannels::Receipt receipt = {};  ///< Once it is sent, until `receivers` is known.
+    uint64_t receivers = 0;
   };
   /// False: the connection ends.
   using Control = bool (RedisCommandSession::*)(const Order& order, RespWriter& reply);
@@ -69,14 +84,34 @@ class RedisCommandSession final : public RedisSession, private RedisListener {
   /// Runs one transaction of `order`, with `run`; once more if its reply had to wait for memory.
   Status RunWithinReplyLimit(size_t& begin, RespWriter& reply, FunctionRef<Status()> run);
   bool Dispatch(Order& order, RespWriter& reply);
+
+  // session_transactions.cc. The first three run one transaction, here or at the leader of its keys, append its replies
+  // and publish its messages. Their errors are those of RedisService::Atomically, and kRedisDeferred.
+  Status RunTogether(std::span<const Order> orders, RespWriter& reply);
   /// `attempt`: what the last one has found, then this one.
+  Status RunAlone(const Order& order, RespWriter& reply, Attempt& attempt, RedisOutlet& outlet);
+  Status RunQueued(RespWriter& reply);
+  /// Of the keys of all of them, without regard to SELECT.
+  std::vector<Bytes> PlacesOf(std::span<const Order> orders) const;
+  void NoteUse(std::span<const Order> orders) const;
+  RedisHome HomeOf(std::span<const Order> orders, std::span<const Bytes> places) const;
+  void AddHints(std::span<const Order> orders, RedisBatches::Job& job) const;
+  /// Each with an answer of its own, be it an error; then it has changed nothing.
+  Status ExecuteAll(std::span<const Order> orders, RedisTransaction& transaction, RedisChoices& choices,
+                    RespWriter& reply);
   Status Try(const Order& order, RedisTransaction& transaction, RedisChoices& choices, RespWriter& reply,
              Attempt* attempt, RedisOutlet* outlet = nullptr);
-  /// For a command that is about to commit. kUnavailable: the store has stalled since it arrived.
-  Status CheckNoStall() const;
+  /// For a command that is about to commit. kUnavailable: its client may have given up, and written something else.
+  Status CheckStillWanted() const;
+
+  // forwarding.cc
+  /// Has the leader of `home` run the transaction. Nothing: it is to run here.
+  std::optional<Status> Forward(RedisForwardedWork::Kind kind, std::span<const Order> orders, const RedisHome& home,
+                                RespWriter& reply, Attempt& attempt);
+  Bytes EncodeWork(RedisForwardedWork::Kind kind, std::span<const Order> orders, int protocol, const Attempt& attempt);
+
   /// Ends a reply that began at `begin` with an error. False: the connection has to end instead.
   bool Fail(const Status& why, const RedisOutlet& outlet, size_t begin, RespWriter& reply);
-  std::vector<Bytes> PlacesOf(const Order& order, uint32_t database) const;
 
   bool Multi(const Order& order, RespWriter& reply);
   bool Exec(const Order& order, RespWriter& reply);
@@ -106,7 +141,8 @@ class RedisCommandSession final : public RedisSession, private RedisListener {
   void Join(bool by_pattern, const Bytes& name);
   void Leave(bool by_pattern, const Bytes& name);
   void LeaveAll();
-  void Publish(const std::vector<Publication>& publications, RespWriter& reply);
+  void SendMessages();
+  void AwaitReceipts(RespWriter& reply);
 
   /// Between MULTI and EXEC.
   struct Queued {
@@ -114,21 +150,18 @@ class RedisCommandSession final : public RedisSession, private RedisListener {
     size_t bytes = 0;
     bool broken = false;  ///< A command was refused: EXEC does nothing.
   };
-  RedisBatches::Job JobOf(const std::vector<Order>& orders, FunctionRef<Status(RedisTransaction&)> body) const;
   /// Commands that came together, as if they came one after the other. False: the connection ends.
-  bool ExecuteTogether(const std::vector<Order>& orders, RespWriter& reply);
-  /// Each with an answer of its own, be it an error; then it has changed nothing.
-  Status ExecuteAll(const std::vector<Order>& orders, RedisTransaction& transaction, RedisChoices& choices,
-                    RespWriter& reply, std::vector<Publication>* publications);
-  Status ExecuteQueued(const Queued& queued, RedisTransaction& transaction, RedisChoices& choices, RespWriter& reply,
-                       std::vector<Publication>* publications);
+  bool ExecuteTogether(std::span<const Order> orders, RespWriter& reply);
   /// Whether a key has changed since it was watched.
   Result<bool> WatchedChanged(RedisTransaction& transaction) const;
   void Forget();
 
   RedisService& service_;
+  RedisCounts& counts_;
   const uint64_t number_;
-  std::optional<Principal> certified_;  ///< Whom its certificate names.
+  const std::optional<FunctionRef<bool()>> is_wanted_;  ///< Only of a proxy.
+  StoreId origin_;                                      ///< Likewise: the store of its client.
+  std::optional<Principal> certified_;                  ///< Whom its certificate names.
   RedisChoices choices_;
   std::optional<Queued> queued_;
   std::optional<RedisPopConsumer> consumer_;  ///< If the service redelivers.
@@ -143,6 +176,8 @@ class RedisCommandSession final : public RedisSession, private RedisListener {
   bool shares_transaction_ = false;
   bool needs_own_transaction_ = false;       ///< As in RedisCall.
   std::vector<const RedisCommand*> failed_;  ///< In the last run of ExecuteAll.
+  std::vector<Publication> publications_;    ///< Of the present transaction.
+  std::vector<Order> together_;              ///< Commands that came together and wait for the rest.
 
   RedisClient* client_ = nullptr;  ///< Whose session it is: known from the first command on.
   RedisPeer* peer_ = nullptr;      ///< Likewise.

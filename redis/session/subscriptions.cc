@@ -114,23 +114,39 @@ void RedisCommandSession::LeaveAll() {
   }
 }
 
-/// Tells what a transaction has published, now that it has taken effect, and puts the numbers of those who have heard
-/// it where the answers of PUBLISH belong.
-void RedisCommandSession::Publish(const std::vector<Publication>& publications, RespWriter& reply) {
-  if (publications.empty()) return;
-  const size_t begin = publications.front().answer;
+/// While the transaction still has its turn at its keys, so that messages leave in the order of the commits.
+void RedisCommandSession::SendMessages() {
+  // Other stores queue only so much.
+  constexpr size_t kUnconfirmedMax = 32;
+  constexpr size_t kLargeMessageBytes = size_t{64} << 10;
+  for (size_t next = 0, confirmed = 0; next < publications_.size(); ++next) {
+    Publication& publication = publications_[next];
+    publication.receipt = service_.shared().channels.Publish(publication.message, origin_);
+    const bool is_large = publication.message.text.size() > kLargeMessageBytes && next + 1 < publications_.size();
+    for (; confirmed + (is_large ? 0 : kUnconfirmedMax) <= next; ++confirmed) {
+      publications_[confirmed].receivers = std::exchange(publications_[confirmed].receipt, nullptr)();
+    }
+  }
+}
+
+/// Waits until the messages have arrived, and puts the numbers of their receivers where the answers of PUBLISH belong.
+void RedisCommandSession::AwaitReceipts(RespWriter& reply) {
+  if (publications_.empty()) return;
+  const size_t begin = publications_.front().answer;
   RespWriter rest;
   rest.Append(reply, begin, reply.size());
   reply.ReturnTo(begin);
   size_t copied = 0;
-  for (const Publication& publication : publications) {
+  for (const Publication& publication : publications_) {
     reply.Append(rest, copied, publication.answer - begin);
     copied = publication.answer - begin;
-    const uint64_t receivers = service_.shared().channels.Publish(publication.message);
+    const uint64_t receivers = publication.receipt ? publication.receipt() : publication.receivers;
     if (publication.counted) reply.Integer(static_cast<int64_t>(receivers));
   }
   reply.Append(rest, copied, rest.size());
   rest.Clear();
+  ClearInSlices(publications_);
+  publications_.shrink_to_fit();
 }
 
 }  // namespace orrery

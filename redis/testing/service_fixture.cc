@@ -29,7 +29,8 @@ class StorageWithBackups final : public RedisStorage, private RedisBackups {
   Result<std::unique_ptr<RedisStorageTransaction>> Begin(Deadline deadline) override {
     return storage_->Begin(deadline);
   }
-  bool remote() const override { return storage_->remote(); }
+  bool replicated() const override { return storage_->replicated(); }
+  bool PrefetchPays(const RedisHome& home) const override { return storage_->PrefetchPays(home); }
   uint32_t HeadBytes() override { return storage_->HeadBytes(); }
   RedisBackups* backups() override { return this; }
 

@@ -30,7 +30,7 @@ constexpr StoreId kDataStore{1};
 constexpr std::array<uint64_t, 3> kServers = {2, 3, 4};
 constexpr NodeId kClients{kClientNodeBit | 1};
 
-/// Holds the data. It is no arbiter, so the servers have to fall back on one of their own.
+/// Holds the data. It runs no Redis commands, so the servers use requests.
 class DataNode final : public Node {
  public:
   DataNode(Runtime& runtime, FakeCluster& cluster) : store_(runtime, cluster), pushes_(runtime, store_.server()) {}
@@ -165,7 +165,6 @@ class Stores {
   void LosePrewriteAnswers(int count) { cluster_.lost_answers[StoreMethod::kKvPrewrite] = count; }
   void ResetCounts() { cluster_.requests.clear(); }
   int prewrites() { return cluster_.requests[StoreMethod::kKvPrewrite]; }
-  int scans() { return cluster_.requests[StoreMethod::kKvScan]; }
   int reads() { return cluster_.requests[StoreMethod::kKvGet] + cluster_.requests[StoreMethod::kKvBatchGet]; }
 
  private:
@@ -245,41 +244,15 @@ TEST_CASE("Redis stores: one client's pipeline reads its records at once, and th
   });
 }
 
-TEST_CASE("Redis stores: a key that is written through three stores is shared fairly, in batches") {
-  Stores stores;
-  stores.world().SlowLink({NodeId(4)}, {NodeIdOf(kDataStore)}, 4);
-  stores.Run([&] {
-    const std::vector<int> counts = stores.Race({2, 3, 4});
-    const int total = counts[0] + counts[1] + counts[2];
-    CHECK(2 * std::ranges::min(counts) >= std::ranges::max(counts));
-    CHECK(stores.prewrites() <= total / 6);
-    CHECK(stores.Ask(2, {"GET", "hot"}) == std::to_string(total));
-  });
-}
-
-TEST_CASE("Redis stores: scripts share a key fairly that they do not declare") {
-  Stores stores;
-  stores.world().SlowLink({NodeId(4)}, {NodeIdOf(kDataStore)}, 4);
-  stores.Run([&] {
-    const std::vector<int> counts = stores.Race({2, 3, 4}, {"EVAL", "return redis.call('incr', 'hot')", "0"});
-    INFO(counts[0], " ", counts[1], " ", counts[2]);
-    CHECK(2 * std::ranges::min(counts) >= std::ranges::max(counts));
-    CHECK(stores.Ask(2, {"GET", "hot"}) == std::to_string(counts[0] + counts[1] + counts[2]));
-  });
-}
-
-TEST_CASE("Redis stores: another store takes over from an arbiter that is dead, silent or of an earlier release") {
-  for (const std::string_view fate : {"dead", "silent", "earlier"}) {
-    INFO(fate);
-    Stores stores(fate == "earlier" ? 2 : 0);
+TEST_CASE("Redis stores: a key that three stores write by requests is shared fairly") {
+  for (const RedisWords& command : {RedisWords{"INCR", "hot"}, {"EVAL", "return redis.call('incr', 'hot')", "0"}}) {
+    Stores stores;
     stores.world().SlowLink({NodeId(4)}, {NodeIdOf(kDataStore)}, 4);
-    stores.Run([&] { CHECK(stores.Race({3, 4}).front() > 0); });
-    if (fate == "dead") stores.world().Crash(NodeId(2), sim::CrashKind::kProcessKill);
-    if (fate == "silent") stores.world().Pause(NodeId(2));
     stores.Run([&] {
-      const std::vector<int> counts = stores.Race({3, 4});
+      const std::vector<int> counts = stores.Race({2, 3, 4}, command);
+      const int total = counts[0] + counts[1] + counts[2];
       CHECK(2 * std::ranges::min(counts) >= std::ranges::max(counts));
-      CHECK(std::ranges::min(counts) > 500);
+      CHECK(stores.Ask(2, {"GET", "hot"}) == std::to_string(total));
     });
   }
 }
@@ -309,30 +282,13 @@ TEST_CASE("Redis stores: a long transaction succeeds in a few attempts beside sh
   });
 }
 
-TEST_CASE("Redis stores: turns are granted in order, and end with their lease") {
+TEST_CASE("Redis stores: malformed requests of other stores are refused") {
   Stores stores;
   stores.Run([&] {
-    const auto take = [&](uint64_t ticket, std::vector<RedisDigest> keys) {
-      const RedisTurnRequest request{.ticket = ticket, .lease = seconds(1), .keys = std::move(keys)};
-      return static_cast<RedisTurnReply>(stores.Call(2, RedisMethod::kTakeTurn, request.Encode()).value().at(0));
-    };
-    CHECK(take(1, {10}) == RedisTurnReply::kGranted);
-    CHECK(take(2, {10, 11}) == RedisTurnReply::kQueued);
-    CHECK(take(3, {11}) == RedisTurnReply::kQueued);
-    CHECK(take(4, {12}) == RedisTurnReply::kGranted);
-    Bytes first;
-    Encoder(first).Fixed64(1);
-    CHECK(stores.Call(2, RedisMethod::kEndTurn, first).ok());
-    CHECK(take(2, {10, 11}) == RedisTurnReply::kGrantedAfterWait);
-    CHECK(take(3, {11}) == RedisTurnReply::kQueued);
-    stores.Sleep(seconds(1));
-    CHECK(take(5, {10, 11, 12}) == RedisTurnReply::kGranted);
-    for (const RpcMethod method :
-         {RedisMethod::kContended, RedisMethod::kTakeTurn, RedisMethod::kEndTurn, RedisMethod::kPushes}) {
-      for (const size_t size : {3u, 12u, 100'001u}) {
-        CHECK(stores.Call(2, method, Bytes(size, 'x')).code() == StatusCode::kCorruption);
-      }
+    for (const size_t size : {3u, 12u, 100'001u}) {
+      CHECK(stores.Call(2, RedisMethod::kPushes, Bytes(size, 'x')).code() == StatusCode::kCorruption);
     }
+    CHECK(stores.Call(2, RedisMethod::kForward, Bytes(12, 'x')).code() == StatusCode::kCorruption);
   });
 }
 
@@ -400,36 +356,6 @@ TEST_CASE("Redis stores: a push is noticed among more than the log holds, and wi
     stores.Sleep(seconds(5));
     CHECK(stores.Ask(3, {"RPUSH", "l", "b"}) == "1");
     CHECK(stores.Reply(blocked, seconds(2) + kAtOnce) == "[l b]");
-  });
-}
-
-TEST_CASE("Redis stores: a script reads the fields of a small hash and the ends of lists and streams together") {
-  Stores stores;
-  stores.Run([&] {
-    const auto load = [&](const Bytes& commands) {
-      return stores.Ask(2, {"SCRIPT", "LOAD", "for i = 1, 20 do " + commands + " end return 1"});
-    };
-    const Bytes fill =
-        load("redis.call('hset', 'h', i, i) redis.call('rpush', 'l', i) redis.call('xadd', 'x', '*', i, i)");
-    const Bytes use = load(
-        "redis.call('hincrby', 'h', i, 1) redis.call('hgetall', 'h') redis.call('rpop', 'l') "
-        "redis.call('xtrim', 'x', 'maxlen', 20 - i)");
-    CHECK(stores.Ask(2, {"EVALSHA", fill, "3", "h", "l", "x"}) == "1");
-    stores.ResetCounts();
-    CHECK(stores.Ask(2, {"EVALSHA", use, "3", "h", "l", "x"}) == "1");
-    CHECK(stores.scans() == 3);
-    CHECK(stores.reads() <= 4);  // Of 80 commands.
-  });
-}
-
-TEST_CASE("Redis stores: scripts stop reading ahead for a while when they meet long values") {
-  Stores stores;
-  stores.Run([&] {
-    for (int i = 0; i < 10; ++i) stores.Ask(2, {"RPUSH", "l", Bytes(5000, 'v')});
-    const Bytes pop = stores.Ask(2, {"SCRIPT", "LOAD", "return #redis.call('rpop', 'l')"});
-    stores.ResetCounts();
-    for (int i = 0; i < 5; ++i) CHECK(stores.Ask(2, {"EVALSHA", pop, "1", "l"}) == "5000");
-    CHECK(stores.scans() == 1);
   });
 }
 

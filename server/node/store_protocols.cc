@@ -92,25 +92,30 @@ Status StoreProtocols::ServeRedisClients() {
   }
   RpcClient& client = services_.client();
   PdClient& pd = *services_.pd();
-  redis_.emplace(RedisService::Parts{.runtime = services_.stalls().guarded(),
-                                     .storage = NewClusterRedisStorage(runtime_, client, pd, hint->members),
-                                     .address = address->second,
-                                     .password = config_.redis_password,
-                                     .redeliver_prefixes = config_.redis_redeliver_prefixes,
-                                     .is_limited =
-                                         [this](const Bytes& place) {
-                                           const KeyLimits& limits = data_.traffic().limits();
-                                           return !limits.empty() &&
-                                                  limits.Has(RowKey(KeyMode::kTransactional, Keyspace(), place));
-                                         },
-                                     .reply_bytes_max = config_.options.reply_bytes_max,
-                                     .input_bytes_max = config_.options.buffer_bytes_max,
-                                     .requests = &redis_requests_,
-                                     .slow_log = &services_.controls().slow_log,
-                                     .coordination = services_.redis_coordination(),
-                                     .authority = data_.access(),
-                                     .stalls = &services_.stalls(),
-                                     .sweeps = services_.cleanup().redis_counts()});
+  redis_leaders_.emplace(StoreLeaders::Parts{.runtime = runtime_,
+                                             .store = data_.store(),
+                                             .leaders = data_.transactional(),
+                                             .transactions = services_.transactions(),
+                                             .traffic = data_.traffic()});
+  redis_.emplace(RedisService::Parts{
+      .runtime = services_.stalls().guarded(),
+      .storage = NewClusterRedisStorage(runtime_, client, pd, hint->members, &*redis_leaders_),
+      .address = address->second,
+      .password = config_.redis_password,
+      .redeliver_prefixes = config_.redis_redeliver_prefixes,
+      .is_limited =
+          [this](const Bytes& place) {
+            const KeyLimits& limits = data_.traffic().limits();
+            return !limits.empty() && limits.Has(RowKey(KeyMode::kTransactional, Keyspace(), place));
+          },
+      .reply_bytes_max = config_.options.reply_bytes_max,
+      .input_bytes_max = config_.options.buffer_bytes_max,
+      .requests = &redis_requests_,
+      .slow_log = &services_.controls().slow_log,
+      .coordination = services_.redis_coordination(),
+      .authority = data_.access(),
+      .stalls = &services_.stalls(),
+      .sweeps = services_.cleanup().redis_counts()});
   services_.metrics().Add([this](MetricsText& text) { redis_->WriteMetrics(text); });
   const auto has_quorum = [&pd](Deadline deadline) {
     return pd.Ask(PdMethod::kTimestamps, EncodePd(TakeRequest()), deadline).ok();

@@ -11,6 +11,7 @@
 #include "server/page/cluster_page.h"
 #include "server/page/process_history.h"
 #include "server/readiness.h"
+#include "server/redis/store_leaders.h"
 #include "server/status_pages.h"
 #include "server/tikv/tikv_doors.h"
 
@@ -55,6 +56,7 @@ class StoreProtocols {
   // Only if their addresses are configured.
   std::optional<HealthMonitor> health_;
   std::optional<TikvDoors> tikv_;
+  std::optional<StoreLeaders> redis_leaders_;
   std::optional<RedisService> redis_;
   std::optional<RedisRoster> redis_roster_;
   std::optional<RedisRelay> redis_relay_;

@@ -22,10 +22,13 @@ orrery_test(orrery_tikv_test
     tikv/refusals_test.cc tikv/request_filler.cc tikv/request_sequences_test.cc tikv/routing_client.cc tikv/tikv_doors_test.cc
     tikv/call_forwarding_test.cc tikv/timestamp_forwarding_test.cc
   LIBRARIES ${libraries})
-foreach(name IN ITEMS access cleanup cluster_page damage half_broken operations pd_leader redis_storage space stall time)
+foreach(name IN ITEMS access cleanup cluster_page damage half_broken operations pd_leader redis_leader redis_storage space stall time)
   orrery_test(orrery_${name}_test SOURCES ${name}_test.cc LIBRARIES ${libraries})
 endforeach()
 orrery_test(orrery_cluster_backup_test SOURCES backup_test.cc LIBRARIES ${libraries})
 orrery_test(orrery_pd_cluster_test
   SOURCES tikv/pd_deposed_leader_test.cc tikv/pd_methods_test.cc
+  LIBRARIES orrery_sim_interpose orrery_sim_rocks_hooks orrery_cluster_fixture)
+orrery_test(orrery_redis_allocations_test
+  SOURCES redis_allocations_test.cc
   LIBRARIES orrery_sim_interpose orrery_sim_rocks_hooks orrery_cluster_fixture)

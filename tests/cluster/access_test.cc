@@ -206,8 +206,8 @@ TEST_CASE("Access: every native method, with no, wrong and right credentials") {
       CHECK(is_refused("app") == !IsAmong(name, "Echo Regions Identify Members Status Timestamps Ids Keyspaces"));
       CHECK(is_refused("root") == for_stores);
     }
-    // Echo is not in that table, and "redis: tell" is served only with a Redis address.
-    CHECK(served == std::size(kMethodTable));
+    // Echo is not in that table, and "redis: tell" and "redis: forward" are served only with a Redis address.
+    CHECK(served == std::size(kMethodTable) - 1);
   });
 }
 

@@ -117,6 +117,7 @@ TEST_CASE("Cleanup: all that dies leaves the disk, whatever happens to the store
     INFO(event);
     CleanupScene scene(event == "no cache" ? 0 : 8 << 20);
     scene.Redis(1, "r('hset', 'live', 'field', 1) r('set', 'later', 1, 'ex', 99999)");
+    scene.Wait(seconds(1));  // Until store 2 has applied it.
     const uint64_t versions = scene.Rows(ColumnFamily::kWrite);
     if (event == "snapshot") scene.cluster.Crash(StoreId(2));
     scene.Wait(seconds(10));

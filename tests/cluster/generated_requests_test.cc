@@ -57,10 +57,8 @@ std::map<RpcMethod, std::string> UngeneratedMethods() {
       {ClusterMethod::kMerge, between_stores},
       {ClusterMethod::kForward, between_stores},
       {RedisMethod::kTell, between_stores},
-      {RedisMethod::kContended, between_stores},
-      {RedisMethod::kTakeTurn, between_stores},
-      {RedisMethod::kEndTurn, between_stores},
       {RedisMethod::kPushes, between_stores},
+      {RedisMethod::kForward, between_stores},
   };
 }
 

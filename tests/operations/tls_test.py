@@ -303,13 +303,14 @@ class OneStore(TlsCase):
         self.refused(USAGE, "--user needs cluster_tls.directory", "kv", "get", "k", "--user", "bob", "-c", self.presenting(own))
 
     def test_a_certificate_permits_only_what_its_holder_may_do(self):
-        self.serve(self.config)
+        redis = f'redis_address = "127.0.0.1:{self.port + 1}"\n[cluster_tls]'
+        self.serve(self.write("redis.toml", self.config.read_text().replace("[cluster_tls]", redis)))
         user, store = self.certs / "user-root", self.certs / "store-2"
         for stem, words in ((user, "is that of user root, not of store 3"), (store, "is that of store 2, not of store 3"),
                             (self.issue_by_openssl("web", ["subjectAltName=DNS:db"]), "names no store and no user")):
             with self.connect(stem, node=3) as peer:
                 self.assertIn(f"Refused: the certificate presented {words}", peer.socket.makefile().read())
-        between_stores = (64, 65, 66, 128, 129, 130, 163, 164, 166, 167, 193, 194, 195, 196)  # api/methods.h
+        between_stores = (64, 65, 66, 128, 129, 130, 163, 164, 166, 167, 192, 196, 197)  # api/methods.h
         with self.connect(user) as as_user, self.connect(store, node=2) as as_store:
             as_user.read_hello()
             as_store.read_hello()

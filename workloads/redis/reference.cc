@@ -57,6 +57,14 @@ const RedisCommand& CommandOf(const RedisShared& shared, const RedisWords& words
   return *command;
 }
 
+/// Of two replies to TIME. The microseconds depend on other clients, and JudgeSequential checks them.
+bool IsSameMillisecond(const RedisAnswer& one, const RedisAnswer& other) {
+  const auto millisecond = [](const RedisAnswer& time) {
+    return ParseInteger(time.parts[1].text).value_or(-1000) / 1000;
+  };
+  return one.parts[0] == other.parts[0] && millisecond(one) == millisecond(other);
+}
+
 }  // namespace
 
 size_t CursorIndex(const RedisWords& words) {
@@ -121,6 +129,7 @@ class RedisReference::Execution {
     RedisAnswer expected = Run(cursor != 0 ? listing : words);
     if (scripted) RoundAsInLua(expected);
     if (words[0] == "MEMORY" && expected.number > 0 && StoresHints(words[2])) return reply.number > 0 ? "" : "a size";
+    if (words[0] == "TIME" && reply.parts.size() == 2) return IsSameMillisecond(reply, expected) ? "" : "that time";
     if (listing.empty() || expected.kind == RedisAnswer::Kind::kError) {
       return reply == expected ? "" : "'" + expected.ToString() + "'";
     }

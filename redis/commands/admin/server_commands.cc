@@ -59,12 +59,22 @@ Status LastSave(RedisCall& call) {
   return Status::Ok();
 }
 
-/// Of the cluster, not of this machine.
+/// The millisecond is that of the transaction, by the cluster's clock. Each call gets a later microsecond, and once
+/// those are used up, one of the next millisecond.
 Status Time(RedisCall& call) {
-  ORRERY_ASSIGN_OR_RETURN(const uint64_t now_ms, call.transaction.NowMs());
+  constexpr uint64_t kLogicalUsedMax = 99;
+  constexpr size_t kMillisecondsKept = 1024;
+  ORRERY_ASSIGN_OR_RETURN(const Timestamp start, call.transaction.Start());
+  std::map<uint64_t, uint64_t>& counters = call.shared.microseconds;
+  if (counters.size() >= kMillisecondsKept) counters.erase(counters.begin());
+  const auto counter = counters.try_emplace(PhysicalMs(start)).first;
+  // The logical part orders the transactions of several stores.
+  const uint64_t now_us = std::max({counter->second, counter == counters.begin() ? 0 : std::prev(counter)->second,
+                                    PhysicalMs(start) * 1000 + std::min(Logical(start), kLogicalUsedMax)});
+  counter->second = now_us + 1;
   call.reply.Array(2);
-  call.reply.Bulk(std::to_string(now_ms / 1000));
-  call.reply.Bulk(std::to_string(now_ms % 1000 * 1000));
+  call.reply.Bulk(std::to_string(now_us / 1'000'000));
+  call.reply.Bulk(std::to_string(now_us % 1'000'000));
   return Status::Ok();
 }
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "redis/cluster/queries.h"
 #include "redis/cluster/roster.h"
 #include "redis/commands/admin/commands.h"
 #include "redis/commands/shared.h"
@@ -67,6 +68,9 @@ Status Sentinel(RedisCall& call) {
   }
   const bool named = call.size() == 3;
   const bool sentinels = IsWord(call[1], "SENTINELS");
+  if (named && (IsWord(call[1], "MASTER") || IsWord(call[1], "GET-MASTER-ADDR-BY-NAME"))) {
+    AddRedisServiceName(call.shared, call[2]);
+  }
   if (IsWord(call[1], "MASTERS") && call.size() == 2) {
     reply.Array(stores.empty() ? 0 : std::size(kRedisServiceNames));
     if (stores.empty()) return Status::Ok();

@@ -49,20 +49,11 @@ Result<RedisCollection> RedisCollection::Replace(RedisCall& call, const Bytes& p
   return RedisCollection(call, place, {.type = type, .incarnation = start.value()});
 }
 
-Status RedisCollection::ReadSmallHashAhead() const {
-  if (!call_->transaction.reads_ahead() || type() != RedisType::kHash || empty() || size() > kRedisRowsAhead) {
-    return Status::Ok();
-  }
-  return call_->transaction.ReadAhead(Range(), Range());
-}
-
 Result<std::optional<Bytes>> RedisCollection::Get(ByteView member) const {
-  ORRERY_RETURN_IF_ERROR(ReadSmallHashAhead());
   return GetMemberRow(call_->transaction, Row(member));
 }
 
 Result<std::map<Bytes, Bytes>> RedisCollection::GetMany(const std::vector<Bytes>& members) const {
-  ORRERY_RETURN_IF_ERROR(ReadSmallHashAhead());
   return GetMemberRows(call_->transaction, Rows(), members);
 }
 

@@ -59,8 +59,6 @@ class RedisCollection {
  private:
   RedisCollection(RedisCall& call, Bytes place, RedisRecord record)
       : call_(&call), place_(std::move(place)), record_(std::move(record)) {}
-  /// Suspends.
-  Status ReadSmallHashAhead() const;
 
   RedisCall* call_;
   Bytes place_;

@@ -50,10 +50,6 @@ RedisSelection RedisList::Select(const Slice& slice) const {
 Result<Elements> RedisList::Range(const Slice& slice) const {
   Elements elements;
   if (slice.size() == 0) return elements;
-  if (call_->transaction.reads_ahead() && slice.size() <= kRedisRowsAhead) {
-    const Slice around{.begin = slice.begin - kRedisRowsAhead, .end = slice.end + kRedisRowsAhead};
-    ORRERY_RETURN_IF_ERROR(call_->transaction.ReadAhead(Select(slice).parts.front(), Select(around).parts.front()));
-  }
   if (slice.size() == 1) {
     ORRERY_ASSIGN_OR_RETURN(Bytes element, At(slice.begin));
     elements.push_back(std::move(element));

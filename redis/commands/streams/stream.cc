@@ -176,11 +176,6 @@ Result<bool> RedisStream::Erase(const RedisStreamId& id) {
 }
 
 Result<uint64_t> RedisStream::EraseOldest(RedisRange range) {
-  if (call_->transaction.reads_ahead() && range.limit <= kRedisRowsAhead) {
-    RedisRange more = range;
-    more.limit += kRedisRowsAhead;
-    ORRERY_RETURN_IF_ERROR(call_->transaction.ReadAhead(range, more));
-  }
   range.keys_only = true;
   ORRERY_ASSIGN_OR_RETURN(std::vector<KeyValue> rows, call_->transaction.Scan(range));
   const TrashOnExit free_rows(call_->trash(), rows);

@@ -73,6 +73,10 @@ Result<std::shared_ptr<const Rights>> AccessControl::RightsOf(const Principal& p
   return users->RightsOf(*user);
 }
 
+uint64_t AccessControl::Revision() const {
+  return policy_.users() == nullptr ? 1 : policy_.users()->snapshot().policy().revision() + 2;
+}
+
 Result<Principal> AccessControl::LogIn(ByteView user, ByteView password, std::string_view from) {
   const UserDirectory* users = policy_.users();
   if (users == nullptr) return UsersNotReceived();

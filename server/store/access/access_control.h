@@ -24,6 +24,7 @@ class AccessControl final : public Authority {
   AccessControl(Runtime& runtime, const AuthConfig& config, const PolicyKeeper& policy);
 
   Result<std::shared_ptr<const Rights>> RightsOf(const Principal& principal) const override;
+  uint64_t Revision() const override;
   Result<Principal> LogIn(ByteView user, ByteView password, std::string_view from) override;
   void AuditRefusal(std::string_view action, const Status& why) override;
   void AuditChange(const Principal& principal, std::string_view action) override;

@@ -150,10 +150,8 @@ constexpr RpcRuleRow kRpcRules[] = {
     {ClusterMethod::kHistory, kForAdmins},
     {ClusterMethod::kStateHash, kForAdmins},
     {RedisMethod::kTell, kForStores},
-    {RedisMethod::kContended, kForStores},
-    {RedisMethod::kTakeTurn, kForStores},
-    {RedisMethod::kEndTurn, kForStores},
     {RedisMethod::kPushes, kForStores},
+    {RedisMethod::kForward, kForStores},
     {AccessMethod::kRead, Audited()},
     {AccessMethod::kChange, kForAdmins},  // The placement driver audits it, with its outcome.
     {AccessMethod::kSync, kForAdmins},

@@ -28,7 +28,8 @@ Transactions::Transactions(const Parts& parts) {
   if (parts.pd != nullptr) {
     waits_.emplace(parts.runtime, *parts.pd);
     service.waits = waits_->Functions();
-    service.get_timestamp = [pd = parts.pd](Deadline deadline) { return pd->GetTimestamp(deadline); };
+    parts.leaders.UseTimestamps(std::bind_front(&PdClient::GetTimestamp, parts.pd));
+    service.get_timestamp = std::bind_front(&txn::Leaders::TakeTimestamp, &parts.leaders);
   }
   if (parts.pd != nullptr && parts.access != nullptr) {
     settler_.emplace(parts.runtime, *parts.rpc, *parts.pd, parts.drivers);
@@ -45,9 +46,7 @@ Transactions::Transactions(const Parts& parts) {
     driver_->RegisterAt(parts.server);
   }
   if (parts.pd == nullptr) return;
-  learning_reads_ = parts.runtime.domain.Spawn(
-      "learn reads",
-      [&leaders = parts.leaders, get_timestamp = service.get_timestamp] { leaders.LearnReads(get_timestamp); });
+  learning_reads_ = parts.runtime.domain.Spawn("learn reads", [&leaders = parts.leaders] { leaders.LearnReads(); });
   garbage_.emplace(GarbageCollector::Parts{.runtime = parts.runtime,
                                            .leaders = parts.leaders,
                                            .pd = *parts.pd,

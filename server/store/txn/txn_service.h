@@ -102,6 +102,14 @@ class TxnService {
   Result<RegionSnapshot> ReadRange(const kvrpcpb::Context& context, Timestamp at, const KeySpan& range, uint64_t job,
                                    Deadline deadline);
 
+  /// A one-phase commit for a transaction of this process, admitted like a request. Errors of Commands::Prewrite and of
+  /// admission; kConflict: it was refused for a newer version; kUnavailable: for something else, such as a lock.
+  /// Suspends until the commit is visible to every new transaction.
+  Status CommitLocally(RegionId region, const txn::PrewriteTerms& terms, const std::vector<txn::KeyMutation>& mutations,
+                       bool frees_space, Deadline deadline);
+  /// Shared by all transactional reads of the store.
+  ReadBudget& read_budget() { return read_budget_; }
+
  private:
   /// One request at work.
   struct Call {

@@ -250,11 +250,29 @@ Status TxnService::Prewrite(Call& call, const kvrpcpb::PrewriteRequest& request,
   if (answer.min_commit != Timestamp()) ORRERY_PROBE(runtime_.probes, "server.txn.async_prewrite");
   const Timestamp chosen = std::max(answer.min_commit, answer.one_phase_commit);
   const uint64_t own = std::max({request.min_commit_ts(), request.start_version() + 1, request.for_update_ts() + 1});
-  if (chosen.value() > own) given_.AwaitVisible(chosen);  // Somebody's read has pushed it.
+  // Somebody's read has pushed it.
+  if (chosen.value() > own && !leaders_.IsVisible(chosen)) ORRERY_RETURN_IF_ERROR(given_.AwaitVisible(chosen));
   for (const Refusal& refusal : answer.refusals) *response.add_errors() = ToProto(refusal, call.keys);
   response.set_min_commit_ts(answer.min_commit.value());
   response.set_one_pc_commit_ts(answer.one_phase_commit.value());
   return Status::Ok();
+}
+
+Status TxnService::CommitLocally(RegionId region, const PrewriteTerms& terms, const std::vector<KeyMutation>& mutations,
+                                 bool frees_space, Deadline deadline) {
+  ORRERY_ASSERT(terms.one_phase && terms.one_phase_only);
+  kvrpcpb::Context context;
+  context.set_region_id(region.value());
+  if (frees_space) context.set_disk_full_opt(kvrpcpb::AllowedOnAlmostFull);
+  ORRERY_ASSIGN_OR_RETURN([[maybe_unused]] const Admission::Ticket ticket,
+                          AdmitBytes({.context = context, .deadline = deadline, .keys = {}, .row_key = {}}, mutations));
+  ORRERY_ASSIGN_OR_RETURN(const txn::PrewriteAnswer answer, commands_.Prewrite(region, terms, mutations, deadline));
+  if (!answer.refusals.empty()) {
+    const bool is_overtaken = answer.refusals.front().kind == Refusal::Kind::kConflict;
+    return is_overtaken ? Status(StatusCode::kConflict, "another transaction has written one of the keys")
+                        : Status(StatusCode::kUnavailable, "the keys cannot be committed in one phase");
+  }
+  return leaders_.IsVisible(answer.one_phase_commit) ? Status::Ok() : given_.AwaitVisible(answer.one_phase_commit);
 }
 
 Status TxnService::PessimisticLock(Call& call, const kvrpcpb::PessimisticLockRequest& request,

@@ -1,0 +1,170 @@
+#include <doctest/doctest.h>
+
+#include <algorithm>
+
+#include "tests/cluster/redis_leader_scene.h"
+
+// Redis commands at the store that leads their keys: what they cost, and the rules that keep them correct.
+
+namespace orrery {
+namespace {
+
+TEST_CASE("Redis budgets: a cached read takes no timestamp and no request, also with a single voter") {
+  for (const uint32_t replicas : {3U, 1U}) {
+    LeaderScene scene(replicas);
+    scene.Tell([&] {
+      RedisVisit visit = scene.Connect(scene.leader);
+      CHECK(scene.Ask(visit, {{"HSET", "h", "f", "v"}, {"GET", "k"}}) == "0");
+      const uint64_t before = scene.cluster.ProbeCount("redis.local.untimed_read");
+      const LeaderScene::Cost cost = scene.CostOf([&] {
+        for (int i = 0; i < 20; ++i) CHECK(scene.Ask(visit, {{"GET", "k"}}) == "0");
+        CHECK(scene.Ask(visit, {{"HGETALL", "h"}}) == "[f v]");
+        CHECK(scene.Ask(scene.follower, {"GET", "k"}) == "0");
+      });
+      CHECK(scene.cluster.ProbeCount("redis.local.untimed_read") - before == 22);
+      CHECK(cost.timestamps + cost.requests == 0);
+    });
+  }
+}
+
+TEST_CASE("Redis budgets: a script takes one timestamp and one entry, and writes nothing for a key that it reads") {
+  LeaderScene scene;
+  scene.Tell([&] {
+    const Bytes sha = scene.Ask(scene.leader, {"SCRIPT", "LOAD",
+                                               "for i = 1, 10 do redis.call('GET', 'r' .. i) end "
+                                               "return redis.call('INCR', KEYS[1])"});
+    for (const uint64_t store : {scene.leader, scene.follower}) {
+      RedisVisit visit = scene.Connect(store);
+      scene.Ask(visit, {{"EVALSHA", sha, "1", "k"}});
+      const LeaderScene::Cost cost = scene.CostOf([&] { scene.Ask(visit, {{"EVALSHA", sha, "1", "k"}}); });
+      CHECK(cost.timestamps == 1);
+      CHECK(cost.entries == 1);
+      CHECK(cost.requests == 0);
+    }
+    CHECK(scene.Ask(scene.leader, {"GET", "k"}) == "4");
+    const Bytes place = RedisPlace(0, "r1");
+    CHECK(scene.Manual(scene.clients->transactions.regions(), place).Inspect(place, scene.In())->writes().empty());
+  });
+}
+
+TEST_CASE("Redis budgets: the clients of three stores share a key fairly, in batches of one timestamp and one entry") {
+  for (const RedisWords& words : {RedisWords{"INCR", "k"}, {"EVAL", "return redis.call('incr', 'k')", "0"}}) {
+    LeaderScene scene;
+    scene.Tell([&] {
+      scene.Ask(scene.leader, words);
+      std::vector<uint64_t> counts(3);
+      const LeaderScene::Cost cost = scene.CostOf([&] {
+        const Deadline end = scene.In(milliseconds(500));
+        scene.Together(24, [&](size_t client) {
+          RedisVisit visit = scene.Connect(client % 3 + 1);
+          for (; !end.PassedAt(scene.cluster.Now()); ++counts[client % 3]) REQUIRE(visit.Ask(words, scene.In()).ok());
+        });
+      });
+      const uint64_t total = counts[0] + counts[1] + counts[2];
+      CHECK(2 * std::ranges::min(counts) >= std::ranges::max(counts));
+      CHECK(cost.entries <= total / 6);
+      CHECK(cost.timestamps <= cost.entries);
+      CHECK(cost.requests == 0);
+      CHECK(scene.Ask(1, {"GET", "k"}) == std::to_string(total + 1));
+    });
+  }
+}
+
+TEST_CASE("Redis budgets: an entry of a stream wakes two consumers of a group, however many wait") {
+  LeaderScene scene;
+  scene.Tell([&] {
+    REQUIRE(scene.Ask(scene.leader, {"XGROUP", "CREATE", "x", "g", "$", "MKSTREAM"}) == "OK");
+    std::vector<RedisVisit> consumers;
+    for (int i = 0; i < 30; ++i) {
+      const RedisWords read{"XREADGROUP", "GROUP", "g", std::to_string(i), "BLOCK", "0", "STREAMS", "x", ">"};
+      REQUIRE(consumers.emplace_back(scene.Connect(scene.leader)).Send({read}, scene.In()).ok());
+      scene.Sleep(milliseconds(10));
+    }
+    scene.Sleep(milliseconds(500));
+    const LeaderScene::Cost cost = scene.CostOf([&] {
+      CHECK(scene.Ask(scene.leader, {"XADD", "x", "1-1", "f", "v"}) == "1-1");
+      CHECK(scene.Reply(consumers.front()) == "[[x [[1-1 [f v]]]]]");
+      scene.Sleep(milliseconds(100));
+    });
+    CHECK(cost.timestamps <= 4);
+  });
+}
+
+TEST_CASE("Redis at the leader: a commit that an untimed read has missed lies above all earlier timestamps") {
+  LeaderScene scene;
+  scene.Tell([&] {
+    const Bytes place = RedisPlace(0, "k");
+    const ManualTransaction writer = scene.Manual(scene.clients->transactions.regions(), place);
+    const Timestamp later = scene.clients->transactions.Now(scene.In()).value();
+    CHECK(scene.CostOf([&] { CHECK(scene.Ask(scene.leader, {"GET", "k"}) == "0"); }).timestamps == 0);
+    kvrpcpb::PrewriteRequest request;
+    request.set_start_version(writer.start.value());
+    request.set_primary_lock(place);
+    request.set_try_one_pc(true);
+    request.add_mutations()->set_key(place);
+    request.mutable_mutations(0)->set_op(kvrpcpb::Del);
+    const auto response = writer.Send<kvrpcpb::PrewriteResponse>(StoreMethod::kKvPrewrite, place, request, scene.In());
+    CHECK(response.value().one_pc_commit_ts() > later.value() + 1);
+  });
+}
+
+TEST_CASE("Redis at the leader: a forwarded write runs once, whenever its connection breaks") {
+  LeaderScene scene;
+  scene.Tell([&] {
+    RedisVisit visit = scene.Connect(scene.follower);
+    for (int round = 1; round <= 40; ++round) {
+      scene.Later(microseconds(50 * round),
+                  [&](sim::World& world) { world.ResetConnection(NodeId(scene.leader), NodeId(scene.follower)); });
+      REQUIRE(scene.Ask(visit, {{"INCR", "k"}}) == std::to_string(2 * round - 1));
+      scene.Sleep(seconds(2));
+      REQUIRE(scene.Ask(visit, {{"INCR", "k"}}) == std::to_string(2 * round));
+    }
+    CHECK(scene.cluster.ProbeCount("redis.forward.seen_before") > 0);
+  });
+}
+
+TEST_CASE("Redis at the leader: a forwarded write that was held up overwrites nothing") {
+  LeaderScene scene;
+  scene.Tell([&] {
+    RedisVisit visit = scene.Connect(scene.follower);
+    REQUIRE(scene.Ask(visit, {{"SET", "k", "first"}}) == "OK");
+    const uint64_t third = scene.follower % 3 + 1;
+    scene.Later({}, [&](sim::World& world) {
+      world.Clog({NodeId(scene.follower)}, {NodeId(scene.leader), NodeId(third)}, sim::Symmetry::kOneWay);
+    });
+    scene.Sleep(milliseconds(1));
+    CHECK(scene.Ask(visit, {{"SET", "k", "old"}}).starts_with("UNKNOWN"));
+    CHECK(scene.Ask(scene.leader, {"SET", "k", "new"}) == "OK");
+    scene.Later({}, [](sim::World& world) { world.HealNetwork(); });
+    scene.Sleep(seconds(5));
+    CHECK(scene.cluster.ProbeCount("redis.forward.too_old") > 0);
+    CHECK(scene.Ask(scene.leader, {"GET", "k"}) == "new");
+  });
+}
+
+TEST_CASE("Redis at the leader: a key that was seen expired is not renewed, by one entry or by two phases") {
+  for (const bool splits : {false, true}) {
+    LeaderScene scene;
+    scene.Tell([&] {
+      AdminClient admin(scene.clients->runtime, scene.clients->rpc, scene.clients->kv);
+      if (splits) REQUIRE(admin.Split(TxnRow(RedisPlace(0, "m")), RegionId(900), scene.In()).ok());
+      scene.Sleep(seconds(5));
+      REQUIRE(scene.Ask(scene.leader, {"SET", "k", "v", "PX", "100"}) == "OK");
+      // A lock on "z" holds the renewal up between its read of "k" and its commit.
+      const Bytes place = RedisPlace(0, "z");
+      ManualTransaction blocker = scene.Manual(scene.clients->transactions.regions(), place);
+      blocker.ttl_ms = 400;
+      REQUIRE(blocker.Prewrite(place, "never committed", scene.In()).ok());
+      RedisVisit renewer = scene.Connect(scene.leader);
+      REQUIRE(renewer.Send({{"MULTI"}, {"PERSIST", "k"}, {"GET", "z"}, {"EXEC"}}, scene.In()).ok());
+      scene.Sleep(milliseconds(200));
+      CHECK(scene.Ask(scene.leader, {"GET", "k"}) == "nil");
+      for (int i = 0; i < 3; ++i) scene.Reply(renewer);
+      CHECK(scene.Reply(renewer) == "[0 nil]");
+      CHECK(scene.Ask(scene.leader, {"GET", "k"}) == "nil");
+    });
+  }
+}
+
+}  // namespace
+}  // namespace orrery
