@@ -81,5 +81,10 @@ TEST_CASE("Redis sabotage: a transfer script credits both accounts") {
   CHECK(RedisViolation({ScriptOperations::kKind}, "EVAL", credit) == "redis-script");
 }
 
+TEST_CASE("Redis sabotage: racing commands have no sequential order, or a read misses a commit") {
+  CHECK(RedisViolation({SequentialOperations::kKind}, "INCR", RunAs("DECR")) == "redis-sequential");
+  CHECK(RedisViolation({SequentialOperations::kKind}, "GET", ChangeLastWord, 40) == "redis-read-order");
+}
+
 }  // namespace
 }  // namespace orrery::faults

@@ -27,6 +27,7 @@ constexpr uint64_t kLockLifeMs = 400;
 /// How long a lock is held at most: some expire before they are given back.
 constexpr uint64_t kHoldMs = 500;
 constexpr uint64_t kScoreMax = 1000;
+constexpr double kSequentialShare = 0.15;
 constexpr double kApplicationShare = 0.5;
 constexpr double kRedeliveryShare = 0.2;  ///< Of those.
 constexpr uint64_t kApplicationSeeds = 1'000'000;
@@ -84,6 +85,9 @@ Operation RedisWorkload::Draw(uint32_t client, Random random) const {
   const uint32_t role = (client + client / 6) % 6;  // Rotates, so that the patient clients have all roles.
   if (role == 5 && !earlier_release_) return CommandOperations::Draw(random);
   if (role >= 3) return DrawAboutSeveralKeys(options().keys, random);
+  if (Random race = random.Split("sequential"); !earlier_release_ && race.Chance(kSequentialShare)) {
+    return {.kind = SequentialOperations::kKind, .detail = race.Below(kApplicationSeeds)};
+  }
   if (Random application = random.Split("application"); !earlier_release_ && application.Chance(kApplicationShare)) {
     OperationKind kind = application.Chance(0.5) ? GroupOperations::kKind : ScriptOperations::kKind;
     if (application.Chance(kRedeliveryShare)) kind = RedeliveryOperations::kKind;
@@ -128,6 +132,7 @@ void RedisWorkload::Run(WorkloadClient& client, const Operation& operation) {
     case OperationKind::kSwap: end(DrawTickets(visitor, operation, deadline)); break;
     case GroupOperations::kKind: end(groups_.Run(AccessOf(visitor, operation, deadline), operation)); break;
     case ScriptOperations::kKind: end(scripts_.Run(AccessOf(visitor, operation, deadline), operation)); break;
+    case SequentialOperations::kKind: end(sequential_.Run(AccessOf(visitor, operation, deadline), operation)); break;
     case RedeliveryOperations::kKind: {
       // Only a simulated cluster is known to be configured to redeliver from the workload's list.
       const auto access = AccessOf(visitor, operation, deadline);
@@ -384,6 +389,7 @@ LawReport RedisWorkload::Judge() {
   if (LawReport report = commands_.Judge(); report.verdict != LawReport::Verdict::kHolds) return report;
   if (LawReport report = groups_.Judge(); report.verdict != LawReport::Verdict::kHolds) return report;
   if (LawReport report = scripts_.Judge(); report.verdict != LawReport::Verdict::kHolds) return report;
+  if (LawReport report = sequential_.Judge(); report.verdict != LawReport::Verdict::kHolds) return report;
   if (LawReport report = redelivery_.Judge(); report.verdict != LawReport::Verdict::kHolds) return report;
   return ToLawReport(check::CheckCounterLaw(history()));
 }

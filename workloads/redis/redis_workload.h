@@ -15,6 +15,7 @@
 #include "workloads/redis/queue_law.h"
 #include "workloads/redis/redelivery_operations.h"
 #include "workloads/redis/script_operations.h"
+#include "workloads/redis/sequential_operations.h"
 #include "workloads/redis/shelf_law.h"
 
 namespace orrery {
@@ -29,8 +30,8 @@ namespace orrery {
 ///   put        ZADD GT raises the client's score on a board to `detail` (BoardLaw)
 ///   read-all   ZREVRANGE and ZCARD of a board together
 ///
-/// Between these, they work on a consumer group (GroupOperations), run scripts (ScriptOperations) and take tasks
-/// from a list with redelivery (RedeliveryOperations).
+/// Between these, they work on a consumer group (GroupOperations), run scripts (ScriptOperations), take tasks
+/// from a list with redelivery (RedeliveryOperations) and race each other (SequentialOperations).
 ///
 /// Two clients of six do these instead, which draw what they need from `detail`:
 ///
@@ -117,6 +118,7 @@ class RedisWorkload final : public RecordingWorkload {
   CommandOperations commands_{options().key_prefix};
   GroupOperations groups_{options().key_prefix};
   ScriptOperations scripts_{options().key_prefix};
+  SequentialOperations sequential_{options().key_prefix};
   RedeliveryOperations redelivery_{options().key_prefix};
   LockLaw locks_;
   QueueLaw queues_;
