@@ -10,6 +10,7 @@ rebalance: what three stores with --megabytes write, and their peak on disk, whe
 scaling: a store's CPU time and engine steps for each kind of read and of Redis command, with N and 10 N members, fresh and after
 ten times as many have come and gone. N is 200 times --seconds.
 peers: Redis commands on three stores and on `orrery redis`, beside Redis and, if it is on the PATH or named by KVROCKS, Kvrocks.
+release: Redis commands and BullMQ on three stores, beside the last release (built anew, or named by ORRERY_RELEASE) and those peers.
 cold: gets from the disk, with ten times as much data as the block cache holds.
 ycsb: the workloads A to F of go-ycsb, raw and transactional, by TiKV's Go client. Needs Go.
 grpc: a store's CPU time for a get, alone and in batches, in turns with nghttpd's for a file of as many bytes.
@@ -50,6 +51,7 @@ import bench_overheads
 import bench_peers
 import bench_rebalance
 import bench_redis
+import bench_release
 import bench_scaling
 import bench_timeouts
 import bench_tls
@@ -324,7 +326,8 @@ def embedded(arguments):
 PARTS = {"embedded": embedded, "transactions": bench_clients.transactions, "ycsb": bench_clients.ycsb_workloads,
          "redis": bench_redis.against_redis, "etcd": against_etcd, "values": bench_values.values,
          "grpc": bench_grpc.against_nghttpd, "loop": bench_loop.longest_turns, "overheads": bench_overheads.overheads,
-         "scaling": bench_scaling.scaling, "peers": bench_peers.peers, "cold": bench_cold.cold_reads,
+         "scaling": bench_scaling.scaling, "peers": bench_peers.peers, "release": bench_release.against_release,
+         "cold": bench_cold.cold_reads,
          "tls": bench_tls.against_plain_text, "backup": bench_backup.backup_and_restore, "jobs": bench_jobs.job_queues,
          "viewer": bench_viewer.first_paint, "timeouts": bench_timeouts.timeouts, "rebalance": bench_rebalance.add_a_store}
 
