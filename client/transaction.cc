@@ -241,6 +241,7 @@ CommitPlan Transaction::Plan() const {
                   .began = began_,
                   .frees_space = frees_space_,
                   .reserves = reserves_,
+                  .avoids_reservations = avoids_reservations_,
                   .latest = latest_};
   for (const auto& [key, write] : buffer_.writes()) {
     YieldAfterWork(WorkOfBytes(key.size() + write.value.size()));

@@ -75,6 +75,10 @@ class Transaction {
   /// read or written, and no key begins with another.
   Status Reserve(const std::vector<Bytes>& keys, Deadline deadline);
 
+  /// For a caller that retries conflicts: Commit fails with kConflict rather than wait for a pessimistic lock while it
+  /// holds prewritten keys. The owner may be waiting for those in Reserve, unseen by deadlock detection.
+  void AvoidReservations() { avoids_reservations_ = true; }
+
   Status Put(const Bytes& key, Bytes value, Deadline deadline);
   /// kAlreadyExists if the key is there: at once, or (not pessimistic) at the commit.
   Status Insert(const Bytes& key, Bytes value, Deadline deadline);
@@ -140,7 +144,8 @@ class Transaction {
   bool reserves_ = false;              ///< Then `asked_for_` is locked, and `locked_` stays empty.
   std::set<Bytes> asked_for_;          ///< To be locked. It may be that nobody has told that they are.
   Bytes primary_;                      ///< Of a pessimistic transaction that has locked something.
-  bool broken_ = false;                ///< Some locks name a primary that was not locked: it can only be rolled back.
+  bool avoids_reservations_ = false;
+  bool broken_ = false;  ///< Some locks name a primary that was not locked: it can only be rolled back.
   bool open_ = true;
   bool frees_space_ = false;
   TransactionFailure failure_ = TransactionFailure::kNone;

@@ -308,9 +308,9 @@ Status Commit::PrewriteChunk(const Route& route, std::span<const Bytes> keys, De
     }
     // Optimistic transactions that prewrite in several requests can block each other, unseen by deadlock detection.
     // Every such cycle has one that waits for a younger one, whose commit would be a conflict anyway.
-    // Or one that waits for a pessimistic lock, whose owner waits for a prewritten key.
     const auto younger = [&](const kvrpcpb::LockInfo& lock) {
-      return lock.lock_version() > plan_->start.value() || lock.lock_type() == kvrpcpb::PessimisticLock;
+      return lock.lock_version() > plan_->start.value() ||
+             (plan_->avoids_reservations && lock.lock_type() == kvrpcpb::PessimisticLock);
     };
     const auto rival = std::find_if(locks.begin(), locks.end(), younger);
     const bool may_deadlock = (plan_->locked.empty() || plan_->reserves) && keys.size() < plan_->mutations.size();

@@ -32,8 +32,9 @@ struct CommitPlan {
   Duration lock_life;  ///< From now on.
   Instant began;       ///< By the client's clock.
   bool frees_space = false;
-  bool reserves = false;  ///< As of Transaction::Reserve: keys that begin with a locked one cannot conflict.
-  Timestamp latest;       ///< It conflicts rather than commit later. Zero: any time will do.
+  bool reserves = false;             ///< As of Transaction::Reserve: keys that begin with a locked one cannot conflict.
+  bool avoids_reservations = false;  ///< As of Transaction::AvoidReservations.
+  Timestamp latest;                  ///< It conflicts rather than commit later. Zero: any time will do.
 };
 
 /// Brings one transaction from its buffer to the answer (Percolator, Peng and Dabek 2010; async and one-phase commit as

@@ -256,6 +256,7 @@ Status RedisClusterTransaction::Commit(const std::vector<Bytes>& read, Timestamp
   ORRERY_PROBE(runtime_.probes, "redis.committed_by_requests");
   if (frees_space_) transaction_->AllowOnFullDisk();
   transaction_->CommitBy(latest);
+  transaction_->AvoidReservations();
   ORRERY_RETURN_IF_ERROR(transaction_->LockKeys(read, deadline));
   return transaction_->Commit(deadline).status();
 }
