@@ -38,15 +38,17 @@ bool IsRefusedForGood(const RpcReply& reply) {
 RedisForwarder::RedisForwarder(Runtime& runtime, RpcClient& rpc)
     : runtime_(runtime), rpc_(rpc), sender_(runtime.random.Split("redis forwarder").NextU64() | 1) {}
 
-bool RedisForwarder::MayTry(StoreId store) const {
+bool RedisForwarder::MayTry(StoreId store, bool writes) const {
   const auto peer = peers_.find(store);
-  return peer == peers_.end() || peer->second.avoided_until <= runtime_.clock.Now();
+  return peer == peers_.end() || (writes && peer->second.takes_writes) ||
+         peer->second.avoided_until <= runtime_.clock.Now();
 }
 
-Result<RedisForwardReply> RedisForwarder::NoteReply(Peer& peer, const Status& status, ByteView payload) {
+Result<RedisForwardReply> RedisForwarder::NoteReply(Peer& peer, const Status& status, ByteView payload, bool writes) {
   Result<RedisForwardReply> reply = status.ok() ? RedisForwardReply::Decode(payload) : status;
   peer.time = reply.ok() ? reply->now : RedisProcessTime();
   if (reply.ok()) peer.heard_at = runtime_.clock.Now();
+  peer.takes_writes = reply.ok() || (!writes && peer.takes_writes);
   peer.avoided_until = reply.ok() ? Instant::Min() : runtime_.clock.Now() + kPeerAvoided;
   return reply;
 }
@@ -67,7 +69,7 @@ Result<Bytes> RedisForwarder::Read(StoreId store, ByteView work) {
   const RpcReply answer =
       rpc_.CallForReply(Endpoint{NodeIdOf(store)}, RedisMethod::kForward, RedisForwardRequest{.work = work}.Encode(),
                         Deadline::After(runtime_.clock.Now(), kRedisForwardPoll));
-  const Result<RedisForwardReply> reply = NoteReply(peers_[store], answer.status, answer.payload);
+  const Result<RedisForwardReply> reply = NoteReply(peers_[store], answer.status, answer.payload, /*writes=*/false);
   if (!reply.ok() || reply->verdict != ForwardVerdict::kDone) return NotRunThere();
   return Bytes(reply->result);
 }
@@ -85,7 +87,7 @@ Result<Bytes> RedisForwarder::Write(StoreId store, RedisForwardRequest request) 
   for (bool is_first = true;; is_first = false) {
     const Deadline deadline = Deadline::After(runtime_.clock.Now(), kRedisForwardPoll);
     const RpcReply answer = rpc_.CallForReply(Endpoint{NodeIdOf(store)}, RedisMethod::kForward, bytes, deadline);
-    const Result<RedisForwardReply> reply = NoteReply(peer, answer.status, answer.payload);
+    const Result<RedisForwardReply> reply = NoteReply(peer, answer.status, answer.payload, /*writes=*/true);
     const Instant now = runtime_.clock.Now();
     if (!reply.ok()) {
       if (request.sent.boot == 0 || (is_first && !answer.ok() && IsRefusedForGood(answer))) return NotRunThere();

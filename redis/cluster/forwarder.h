@@ -19,7 +19,7 @@ class RedisForwarder {
   RedisForwarder(Runtime& runtime, RpcClient& rpc);
 
   /// False for a while after the store has failed to answer, or has said that it runs no such work. Does not suspend.
-  bool MayTry(StoreId store) const;
+  bool MayTry(StoreId store, bool writes) const;
   /// The result of `work` at `store`. kNotLeader: it has had no effect there, and never will. kUnknownOutcome, only if
   /// it `writes`. Suspends for as long as the store says that it is running.
   Result<Bytes> Run(StoreId store, ByteView work, bool writes);
@@ -29,13 +29,16 @@ class RedisForwarder {
     RedisProcessTime time;  ///< In its last reply.
     Instant heard_at = Instant::Min();
     Instant avoided_until = Instant::Min();
+    /// Only reads have gone unanswered. They may be waiting for a lock, and writes that ran here would lose their
+    /// order.
+    bool takes_writes = true;
   };
 
   Result<Bytes> Read(StoreId store, ByteView work);
   /// kWrongTarget: it has had no effect, and may be sent anew with the time that the store has told.
   Result<Bytes> Write(StoreId store, RedisForwardRequest request);
   /// Keeps the peer's time, or forgets it if there is no reply. The result points into `payload`.
-  Result<RedisForwardReply> NoteReply(Peer& peer, const Status& status, ByteView payload);
+  Result<RedisForwardReply> NoteReply(Peer& peer, const Status& status, ByteView payload, bool writes);
 
   Runtime& runtime_;
   RpcClient& rpc_;

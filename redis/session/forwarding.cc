@@ -87,8 +87,9 @@ std::optional<Status> RedisCommandSession::Forward(RedisForwardedWork::Kind kind
   };
   if (is_wanted_) return home.is_here ? std::nullopt : std::optional(Status(kRedisDeferred, {}));
   RedisForwarder* const forwarder = service_.forwarder();
-  if (forwarder == nullptr || home.is_here || !home.leader.valid() || !forwarder->MayTry(home.leader)) return {};
+  if (forwarder == nullptr || home.is_here || !home.leader.valid()) return {};
   const bool writes = std::ranges::any_of(orders, may_write);
+  if (!forwarder->MayTry(home.leader, writes)) return {};
   // Writers of several regions are sent too: at one store they queue instead of conflicting.
   if (!writes && !home.region.valid()) return {};
   const Bytes work = EncodeWork(kind, orders, reply.protocol(), attempt);

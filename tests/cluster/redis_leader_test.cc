@@ -123,6 +123,28 @@ TEST_CASE("Redis at the leader: a forwarded write runs once, whenever its connec
   });
 }
 
+TEST_CASE("Redis at the leader: writes are still forwarded after a read has waited long for a lock") {
+  LeaderScene scene;
+  scene.Tell([&] {
+    const Bytes place = RedisPlace(0, "k");
+    const ManualTransaction writer = scene.Manual(scene.clients->transactions.regions(), place);
+    kvrpcpb::PrewriteRequest request;
+    request.set_start_version(writer.start.value());
+    request.set_primary_lock(place);
+    request.set_lock_ttl(3000);
+    request.set_use_async_commit(true);  // No reader passes it.
+    request.add_mutations()->set_key(place);
+    request.mutable_mutations(0)->set_op(kvrpcpb::Del);
+    REQUIRE(writer.Send<kvrpcpb::PrewriteResponse>(StoreMethod::kKvPrewrite, place, request, scene.In()).ok());
+    RedisVisit reader = scene.Connect(scene.follower);
+    REQUIRE(reader.Send({{"GET", "k"}}, scene.In()).ok());
+    scene.Sleep(milliseconds(1500));
+    const uint64_t forwarded = scene.cluster.ProbeCount("redis.forward.answered");
+    CHECK(scene.Ask(scene.follower, {"INCR", "other"}) == "1");
+    CHECK(scene.cluster.ProbeCount("redis.forward.answered") == forwarded + 1);
+  });
+}
+
 TEST_CASE("Redis at the leader: a forwarded write that was held up overwrites nothing") {
   LeaderScene scene;
   scene.Tell([&] {
