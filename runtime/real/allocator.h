@@ -22,12 +22,14 @@ namespace orrery {
 inline void TuneAllocator([[maybe_unused]] uint64_t memory_bytes = 0) {
 #if defined(MI_MALLOC_VERSION)
   constexpr uint64_t kTight = uint64_t{1} << 30;  // What it keeps by default, some 70 MiB, fits into larger limits.
+  constexpr int kKeptMs = 2;                      // With 0, reads of large values are ten times slower.
   if (&mi_option_set != nullptr && memory_bytes != 0 && memory_bytes < kTight) {
 #if MI_MALLOC_VERSION < 210
-    mi_option_set(mi_option_decommit_delay, 0);
+    mi_option_set(mi_option_decommit_delay, kKeptMs);
+    mi_option_set(mi_option_decommit_extend_delay, 0);
     mi_option_set(mi_option_segment_decommit_delay, 0);
 #else
-    mi_option_set(mi_option_purge_delay, 0);
+    mi_option_set(mi_option_purge_delay, kKeptMs);
 #endif
   }
 #endif
