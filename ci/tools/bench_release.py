@@ -113,7 +113,9 @@ def against_release(arguments: argparse.Namespace) -> None:
         return "{per_second:.0f} ({cpu_us:.0f})".format(**medians[system][load]) if load in medians[system] else ""
 
     def ratio(system: str, load: str) -> str:
-        return f"{medians[LEADER][load]['per_second'] / medians[system][load]['per_second']:.2f}x" if load in medians[system] else ""
+        if load not in medians[system]:
+            return ""
+        return f"{medians[LEADER][load]['per_second'] / medians[system][load]['per_second']:.2f}x"
 
     section(f"a second (server CPU us), three replicas, every write synced, {CPUS} CPUs for clients and servers")
     say(table(["medians", *systems, *(f"leader / {system}" for system in systems[2:])],

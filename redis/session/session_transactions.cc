@@ -153,8 +153,10 @@ Status RedisCommandSession::RunAlone(const Order& order, RespWriter& reply, Atte
     return Try(order, transaction, choices, reply, &found, streams_to);
   };
   std::optional<Status> status = OnlyReadsKeys(*order.command) ? service_.ReadUntimed(body) : std::nullopt;
-  if (status && status->ok()) attempt = std::move(found);
-  if (status) return *status;
+  if (status) {
+    if (status->ok()) attempt = std::move(found);
+    return *status;
+  }
   reply.ReturnTo(begin);
   std::vector<Bytes> places = PlacesOf({&order, 1});
   const TrashOnExit free_places(trash_, places);

@@ -1,5 +1,6 @@
 #include <doctest/doctest.h>
 
+#include "faults/cluster/sim_cluster.h"
 #include "runtime/base/random.h"
 #include "sim/disk/sim_disk.h"
 #include "tests/cluster/cluster_fixture.h"
