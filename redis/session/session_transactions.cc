@@ -239,7 +239,7 @@ Status RedisCommandSession::Try(const Order& order, RedisTransaction& transactio
                  .transaction = transaction,
                  .reply = reply,
                  .outlet = outlet,
-                 .position = std::move(attempt->position),
+                 .position = std::exchange(attempt->position, Bytes()),
                  .has_waited = attempt->waits.has_value(),
                  .needs_own_transaction = shares_transaction_ ? &needs_own_transaction_ : nullptr,
                  .consumer = consumer};
