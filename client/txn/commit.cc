@@ -145,7 +145,9 @@ Result<Timestamp> Commit::Decide(Deadline deadline) {
   lock_patience_ = Deadline::After(now, (deadline.at() - now) / 4 * 3);
   if (async_ || one_phase_) {
     // Whatever was answered before this began is older than the commit: stores choose nothing at or below it.
-    ORRERY_ASSIGN_OR_RETURN(minimum_, TakeTimestamp(parts_.pd, deadline));
+    const Result<Timestamp> minimum = TakeTimestamp(parts_.pd, deadline);
+    if (!minimum.ok()) return GiveUp(minimum.status(), deadline);
+    minimum_ = *minimum;
   }
   while (true) {
     const Status prewritten = Prewrite(deadline);

@@ -104,19 +104,20 @@ TEST_CASE("Timeouts: 20 locks that a dead client took one by one expire together
 }
 
 TEST_CASE("Timeouts: nobody waits for the TTL of a commit that ran out of time") {
-  for (const bool async_commit : {false, true}) {
+  for (const int kind : {0, 1, 2, 3}) {
+    const TransactionOptions options{
+        .pessimistic = kind / 2 == 1, .async_commit = kind % 2 == 1, .one_phase = false, .lock_life = seconds(30)};
     Cluster cluster(AsShipped(true, 2));
     InitialiseWithKey(cluster);
     const auto write = [&](ClientHost& host, Duration commit_within) {
-      const Deadline deadline = host.DeadlineIn(seconds(100));
-      const auto transaction = host.transactions().Begin(
-          {.async_commit = async_commit, .one_phase = false, .lock_life = seconds(30)}, deadline);
+      const Deadline deadline = host.DeadlineIn(seconds(2));
+      const auto transaction = host.transactions().Begin(options, deadline);
       REQUIRE(transaction.ok());
       for (const Bytes& key : NumberedKeys(3)) CHECK((*transaction)->Put(key, "x", deadline).ok());
       return (*transaction)->Commit(host.DeadlineIn(commit_within)).code();
     };
     int unknown = 0;
-    for (Duration within = microseconds(100); within < milliseconds(100); within += within / 4) {
+    for (Duration within = microseconds(20); within < milliseconds(100); within += within / 4) {
       MillisecondsOn(cluster, 0,
                      [&](ClientHost& host) { unknown += write(host, within) == StatusCode::kUnknownOutcome; });
       cluster.world().RunFor(milliseconds(500));
