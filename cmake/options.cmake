@@ -4,7 +4,7 @@ option(ORRERY_ASAN "AddressSanitizer and UndefinedBehaviorSanitizer" OFF)
 option(ORRERY_TSAN "ThreadSanitizer" OFF)
 option(ORRERY_COVERAGE "Line and branch coverage instrumentation" OFF)
 option(ORRERY_FUZZERS "libFuzzer targets (clang only)" OFF)
-option(ORRERY_MIMALLOC "Link the program orrery with mimalloc, unless a sanitizer is on" OFF)
+option(ORRERY_TCMALLOC "Link the program orrery with TCMalloc, if it is installed and no sanitizer is on" ON)
 option(ORRERY_WERROR "Warnings are errors: for CI, since a newer compiler brings new ones" OFF)
 
 if(NOT CMAKE_BUILD_TYPE)

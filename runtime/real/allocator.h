@@ -3,52 +3,61 @@
 #include <malloc.h>
 
 #include <algorithm>
+#include <cstddef>
 #include <cstdint>
 
-#if __has_include(<mimalloc.h>)
-#include <mimalloc.h>
-// Null unless the program is linked with mimalloc.
-#pragma weak mi_collect
-#pragma weak mi_option_set
-#endif
+// TCMalloc's C interface. Null unless the program is linked with it.
+extern "C" {
+// NOLINTBEGIN(readability-identifier-naming)
+[[gnu::weak]] void MallocExtension_ReleaseFreeMemory();
+[[gnu::weak]] void MallocExtension_ReleaseToSystem(size_t bytes);
+[[gnu::weak]] int MallocExtension_GetNumericProperty(const char* name, size_t* value);
+[[gnu::weak]] int MallocExtension_SetNumericProperty(const char* name, size_t value);
+// NOLINTEND(readability-identifier-naming)
+}
 
 namespace orrery {
 
-/// Sets how much freed memory glibc's allocator or mimalloc may keep, as a share of `memory_bytes`, the limit of the
+/// How much freed memory an allocator may keep in a process with this limit; 0: there is none.
+inline uint64_t FreeBytesKept(uint64_t memory_bytes) {
+  constexpr uint64_t kAmple = uint64_t{4} << 30;  // Gives the largest threshold that glibc accepts.
+  return (memory_bytes == 0 ? kAmple : std::min(memory_bytes, kAmple)) / 32;
+}
+
+/// Sets how much freed memory glibc's allocator or TCMalloc may keep, as a share of `memory_bytes`, the limit of the
 /// whole process; 0: there is none. Call it only in a process that Orrery owns. Does nothing with another allocator.
 ///
 /// A large buffer that goes back to the kernel is faulted in again, page by page, for the next copy of a value, which
 /// lengthens turns. But one that stays counts as resident, in each thread's arena, and no budget sees it.
-inline void TuneAllocator([[maybe_unused]] uint64_t memory_bytes = 0) {
-#if defined(MI_MALLOC_VERSION)
-  constexpr uint64_t kTight = uint64_t{1} << 30;  // What it keeps by default, some 70 MiB, fits into larger limits.
-  constexpr int kKeptMs = 2;                      // With 0, reads of large values are ten times slower.
-  if (&mi_option_set != nullptr && memory_bytes != 0 && memory_bytes < kTight) {
-#if MI_MALLOC_VERSION < 210
-    mi_option_set(mi_option_decommit_delay, kKeptMs);
-    mi_option_set(mi_option_decommit_extend_delay, 0);
-    mi_option_set(mi_option_segment_decommit_delay, 0);
-#else
-    mi_option_set(mi_option_purge_delay, kKeptMs);
-#endif
+inline void TuneAllocator(uint64_t memory_bytes = 0) {
+  const uint64_t kept = FreeBytesKept(memory_bytes);
+  if (&MallocExtension_SetNumericProperty != nullptr) {
+    MallocExtension_SetNumericProperty("tcmalloc.max_total_thread_cache_bytes", kept / 2);
   }
-#endif
 #if defined(__GLIBC__)
-  constexpr uint64_t kAmple = uint64_t{4} << 30;  // Gives the largest threshold that glibc accepts.
-  const uint64_t limit = memory_bytes == 0 ? kAmple : std::min(memory_bytes, kAmple);
   // NOLINTBEGIN(concurrency-mt-unsafe): mallopt takes the lock of the main arena, and its settings are single words.
   mallopt(M_MXFAST, 0);  // Fast bins are merged in one step, however many blocks they hold.
-  mallopt(M_MMAP_THRESHOLD, static_cast<int>(limit / 128));
-  mallopt(M_TRIM_THRESHOLD, static_cast<int>(limit / 32));
+  mallopt(M_MMAP_THRESHOLD, static_cast<int>(kept / 4));
+  mallopt(M_TRIM_THRESHOLD, static_cast<int>(kept));
   // NOLINTEND(concurrency-mt-unsafe)
 #endif
 }
 
+/// TCMalloc has no threshold for its free pages. This returns some of those beyond FreeBytesKept() to the kernel, and
+/// blocks for about a millisecond. True: there were some. Does nothing in a process without a limit.
+inline bool ShedFreePages(uint64_t memory_bytes) {
+  constexpr uint64_t kAtOnce = uint64_t{8} << 20;
+  size_t free_bytes = 0;
+  if (&MallocExtension_GetNumericProperty == nullptr || memory_bytes == 0) return false;
+  MallocExtension_GetNumericProperty("tcmalloc.pageheap_free_bytes", &free_bytes);
+  const uint64_t kept = 2 * FreeBytesKept(memory_bytes);
+  if (free_bytes > kept) MallocExtension_ReleaseToSystem(std::min(free_bytes - kept, kAtOnce));
+  return free_bytes > kept;
+}
+
 /// Returns the free pages of all arenas to the kernel. Blocks for a time that grows with their number.
 inline void TrimAllocator() {
-#if defined(MI_MALLOC_VERSION)
-  if (&mi_collect != nullptr) mi_collect(true);
-#endif
+  if (&MallocExtension_ReleaseFreeMemory != nullptr) MallocExtension_ReleaseFreeMemory();
 #if defined(__GLIBC__)
   malloc_trim(0);
 #endif

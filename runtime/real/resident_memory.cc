@@ -31,6 +31,7 @@ size_t ResidentMemory::Measure(size_t limit_bytes) {
   const steady_clock::time_point now = steady_clock::now();
   if (now < next_reading_) return bytes_;
   next_reading_ = now + std::chrono::milliseconds(1);
+  ShedFreePages(limit_bytes);
   bytes_ = Read();
   if (bytes_ < limit_bytes / 3 * 2 || now < next_trim_) return bytes_;
   TrimAllocator();
