@@ -338,6 +338,15 @@ Result<Timestamp> TransactionClient::Now(Deadline deadline) {
   return TakeTimestamp(parts_.pd, deadline);
 }
 
+Result<Timestamp> TransactionClient::Settle(Timestamp start, const Bytes& key, Deadline deadline) {
+  for (Backoff backoff = regions_.NewBackoff();; regions_.Pause(backoff, deadline)) {
+    ORRERY_ASSIGN_OR_RETURN(const auto found, SettleKey(regions_, start, key, deadline));
+    if (found.locks().empty()) return Timestamp(found.commit_ts());
+    const Status resolved = resolver_.ForceResolve({found.locks(0)}, deadline);
+    if (resolved.code() != StatusCode::kBusy) ORRERY_RETURN_IF_ERROR(resolved);
+  }
+}
+
 Result<std::unique_ptr<Transaction>> TransactionClient::Begin(const TransactionOptions& options, Deadline deadline) {
   ORRERY_RETURN_IF_ERROR(options.Validate());
   ORRERY_ASSIGN_OR_RETURN(const Timestamp start, Now(deadline));

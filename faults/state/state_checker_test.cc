@@ -216,7 +216,7 @@ TEST_CASE_FIXTURE(InspectedStore, "StateChecker: Redis") {
   CHECK(With(redis.door_->load_.admitted_bytes, 1) == "state-held/redis-admitted-bytes");
   CHECK(With(redis.shared().counts.connected, 1) == "state-held/redis-sessions");
   CHECK(WithEntry(redis.shared().waits.waiters_, {}) == "state-held/redis-waiters");
-  const std::pair lane(RedisService::Lane::kWrites, RegionId());
+  const std::tuple lane(RedisService::Lane::kWrites, RegionId(), StoreId());
   RedisBatches& batches = redis.batches_.try_emplace(lane, redis, /*writes=*/true).first->second;
   CHECK(With(batches.busy_, {"k"}) == "state-held/redis-batch-keys");
   CHECK(With(batches.waiting_, {nullptr}) == "state-held/redis-batch-jobs");

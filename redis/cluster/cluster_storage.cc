@@ -29,6 +29,9 @@ class ClusterStorage final : public RedisStorage {
   std::unique_ptr<RedisStorageTransaction> BeginUntimed() override {
     return leaders_ == nullptr ? nullptr : leaders_->BeginUntimed();
   }
+  Status Settle(const RedisCommitId& commit, Deadline deadline) override {
+    return SettleRedisCommit(client_, commit, deadline);
+  }
   RedisHome HomeOf(std::span<const Bytes> places) override;
   void NoteUse(FunctionRef<std::vector<Bytes>()> places, bool writes, StoreId origin) override {
     if (leaders_ != nullptr) leaders_->NoteUse(places, writes, origin);

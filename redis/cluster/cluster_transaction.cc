@@ -235,13 +235,23 @@ Status RedisClusterTransaction::CommitLocally(const std::vector<Bytes>& read, Ti
   if (bytes > kLocalBytesMax) return TakesRequest();
   Status status = leaders_->Commit(commit, deadline);
   if (status.code() != StatusCode::kUnknownOutcome) return status;
-  // It is one entry, so any of its keys tells.
-  const auto settled = SettleKey(client_.regions(), start(), writes.begin()->first, deadline);
-  if (!settled.ok()) return status;
+  const Status settled = SettleRedisCommit(client_, CommitId(), deadline);
+  if (settled.code() == StatusCode::kUnknownOutcome) return status;
   ORRERY_PROBE(runtime_.probes, "redis.local.outcome_settled");
-  if (settled->commit_ts() == 0) return Status(StatusCode::kConflict, "the region's leader has changed");
-  const Result<Timestamp> now = client_.Now(deadline);
-  return now.ok() && Timestamp(settled->commit_ts()) <= now->Next() ? Status::Ok() : status;  // Else it is not visible.
+  return settled;
+}
+
+RedisCommitId RedisClusterTransaction::CommitId() const {
+  const WriteBuffer::Map& writes = transaction_->writes();
+  return {.start = transaction_->start(), .key = writes.empty() ? Bytes() : writes.begin()->first};
+}
+
+Status SettleRedisCommit(TransactionClient& client, const RedisCommitId& commit, Deadline deadline) {
+  const Result<Timestamp> committed = client.Settle(commit.start, commit.key, deadline);
+  if (committed.ok() && *committed == Timestamp()) return {StatusCode::kConflict, "the region's leader has changed"};
+  const Result<Timestamp> now = committed.ok() ? client.Now(deadline) : committed;
+  if (now.ok() && *committed <= now->Next()) return Status::Ok();
+  return {StatusCode::kUnknownOutcome, now.ok() ? "the commit is not visible yet" : now.status().ToString()};
 }
 
 Status RedisClusterTransaction::Commit(const std::vector<Bytes>& read, Timestamp latest, Deadline deadline) {

@@ -35,6 +35,7 @@ class RedisClusterTransaction final : public RedisStorageTransaction {
   }
   void AllowOnFullDisk() override { frees_space_ = true; }
   Status Commit(const std::vector<Bytes>& read, Timestamp latest, Deadline deadline) override;
+  RedisCommitId CommitId() const override;
   void Release() override;
 
  private:
@@ -63,5 +64,8 @@ class RedisClusterTransaction final : public RedisStorageTransaction {
   size_t put_bytes_ = 0;
   size_t rewrite_allowance_ = 0;
 };
+
+/// As RedisStorage::Settle.
+Status SettleRedisCommit(TransactionClient& client, const RedisCommitId& commit, Deadline deadline);
 
 }  // namespace orrery

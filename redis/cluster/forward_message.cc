@@ -1,38 +1,23 @@
 #include "redis/cluster/forward_message.h"
 
-#include <algorithm>
-
 namespace orrery {
 namespace {
 
-constexpr size_t kForwardHeadBytesMax = 64;
-
-void AppendProcessTime(const RedisProcessTime& time, Bytes& out) {
-  Encoder(out).Fixed64(time.boot).Varint(static_cast<uint64_t>(time.uptime.count()));
-}
-
-RedisProcessTime TakeProcessTime(Decoder& decoder) {
-  constexpr uint64_t kUptimeMax = uint64_t{1} << 60;  // Nanoseconds. Sums of a few cannot overflow.
-  return {.boot = decoder.Fixed64(), .uptime = Duration(static_cast<int64_t>(std::min(decoder.Varint(), kUptimeMax)))};
-}
+constexpr size_t kForwardHeadBytesMax = 48;
 
 }  // namespace
 
 Bytes RedisForwardRequest::Encode() const {
   Bytes bytes;
   bytes.reserve(kForwardHeadBytesMax + work.size());
-  Encoder(bytes).Fixed64(sender).Varint(slot).Varint(sequence);
-  AppendProcessTime(sent, bytes);
-  bytes.append(work);
+  Encoder(bytes).Fixed64(id).Fixed64(permits.run).Varint(permits.number).Raw(work);
   return bytes;
 }
 
 Result<RedisForwardRequest> RedisForwardRequest::Decode(ByteView bytes) {
   Decoder decoder(bytes);
-  const RedisForwardRequest request{.sender = decoder.Fixed64(),
-                                    .slot = decoder.Varint(),
-                                    .sequence = decoder.Varint(),
-                                    .sent = TakeProcessTime(decoder),
+  const RedisForwardRequest request{.id = decoder.Fixed64(),
+                                    .permits = {.run = decoder.Fixed64(), .number = decoder.Varint()},
                                     .work = decoder.Rest()};
   ORRERY_RETURN_IF_ERROR(decoder.Finish("a forwarded Redis command"));
   return request;
@@ -40,17 +25,18 @@ Result<RedisForwardRequest> RedisForwardRequest::Decode(ByteView bytes) {
 
 Bytes RedisForwardReply::Encode() const {
   Bytes bytes;
-  bytes.reserve(kForwardHeadBytesMax + result.size());
-  Encoder(bytes).Fixed8(static_cast<uint8_t>(verdict));
-  AppendProcessTime(now, bytes);
-  bytes.append(result);
+  bytes.reserve(kForwardHeadBytesMax + commit.key.size() + result.size());
+  Encoder(bytes).Fixed8(static_cast<uint8_t>(verdict)).Fixed64(attempt.run).Varint(attempt.number);
+  Encoder(bytes).Varint(commit.start.value()).LengthPrefixed(commit.key).Raw(result);
   return bytes;
 }
 
 Result<RedisForwardReply> RedisForwardReply::Decode(ByteView bytes) {
   Decoder decoder(bytes);
-  const RedisForwardReply reply{
-      .verdict = static_cast<Verdict>(decoder.Fixed8()), .now = TakeProcessTime(decoder), .result = decoder.Rest()};
+  RedisForwardReply reply{.verdict = static_cast<Verdict>(decoder.Fixed8()),
+                          .attempt = {.run = decoder.Fixed64(), .number = decoder.Varint()},
+                          .commit = {.start = Timestamp(decoder.Varint()), .key = Bytes(decoder.LengthPrefixed())},
+                          .result = decoder.Rest()};
   ORRERY_RETURN_IF_ERROR(decoder.Finish("the reply to a forwarded Redis command"));
   if (reply.verdict >= Verdict::kDone && reply.verdict <= Verdict::kForgotten) return reply;
   return Status(StatusCode::kCorruption, "the reply to a forwarded Redis command has an unknown verdict");

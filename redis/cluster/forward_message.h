@@ -2,34 +2,31 @@
 
 #include <cstdint>
 
+#include "redis/data/storage.h"
 #include "runtime/base/bytes.h"
 #include "runtime/base/time.h"
 
-/// RedisMethod::kForward: one store has another run a transaction of its clients. The work and its result are opaque
-/// here. Nothing suspends.
+/// RedisMethod::kForward: one store has another run a transaction of its clients. The receiver commits only what the
+/// sender has permitted, so the sender can withdraw until then, and can look the outcome up afterwards. The work and
+/// its result are opaque here. Nothing suspends.
 namespace orrery {
 
-/// A write runs only if it arrives within this time of being sent, so that it cannot overwrite later ones.
-inline constexpr Duration kRedisForwardAgeMax = seconds(1);
 /// A sender repeats its request so often while it waits.
-inline constexpr Duration kRedisForwardPoll = seconds(1);
-/// After so long without an answer the outcome is unknown. The receiver then no longer begins to commit.
+inline constexpr Duration kRedisForwardPoll = milliseconds(500);
+/// How long it asks in vain for a result that it cannot look up.
 inline constexpr Duration kRedisForwardSilenceMax = seconds(3);
 
-/// A moment of one process.
-struct RedisProcessTime {
-  uint64_t boot = 0;  ///< Drawn at each start; 0: unknown.
-  Duration uptime = {};
+/// One attempt to commit.
+struct RedisForwardAttempt {
+  uint64_t run = 0;     ///< Drawn when the work arrives, which it may do twice. 0: none.
+  uint64_t number = 0;  ///< From 1. The earlier attempts of this run had no effect.
+  bool operator==(const RedisForwardAttempt&) const = default;
 };
 
 struct RedisForwardRequest {
-  /// Drawn at each start of the sending process. 0: the work only reads, and the other numbers do not count.
-  uint64_t sender = 0;
-  /// A sender has one write at a time in each slot, with rising sequence numbers.
-  uint64_t slot = 0;
-  uint64_t sequence = 0;
-  RedisProcessTime sent = {};  ///< Of the receiver, at or before the first sending.
-  ByteView work = {};
+  uint64_t id = 0;  ///< The same in all requests about one work.
+  RedisForwardAttempt permits = {};
+  ByteView work = {};  ///< Only in the first request.
 
   Bytes Encode() const;
   /// kCorruption. `work` points into `bytes`.
@@ -40,13 +37,15 @@ struct RedisForwardReply {
   enum class Verdict : uint8_t {
     kDone = 1,
     kRunning = 2,    ///< Ask again.
-    kDeclined = 3,   ///< It has had no effect, and never will.
-    kStale = 4,      ///< The same as far as this boot is concerned, because of its time.
-    kForgotten = 5,  ///< Nobody knows.
+    kPrepared = 3,   ///< It waits for permission.
+    kDeclined = 4,   ///< This run has had no effect, and never will.
+    kForgotten = 5,  ///< It does not run there now.
   };
-  Verdict verdict = Verdict::kDone;
-  RedisProcessTime now = {};
-  ByteView result = {};  ///< With kDone.
+  Verdict verdict = Verdict::kForgotten;
+  RedisForwardAttempt attempt = {};
+  RedisCommitId commit = {};  ///< With kPrepared.
+  /// With kDone. With kPrepared: what it will be after the commit; empty if that does not follow from the commit.
+  ByteView result = {};
 
   Bytes Encode() const;
   /// kCorruption. `result` points into `bytes`.

@@ -8,7 +8,8 @@
 #include <utility>
 
 #include "redis/cluster/forward_message.h"
-#include "runtime/base/function_ref.h"
+#include "runtime/base/random.h"
+#include "runtime/fiber/mutex.h"
 #include "runtime/fiber/task_group.h"
 #include "runtime/fiber/timer.h"
 #include "runtime/rpc/rpc_server.h"
@@ -17,13 +18,51 @@ namespace orrery {
 
 struct Runtime;
 
-/// Runs the transactions that other stores forward (forwarder.h), each in a fiber. A write runs at most once, however
-/// often it arrives, and its result is kept until the sender uses the slot again.
+/// Runs the transactions that other stores forward (forwarder.h), each in a fiber.
 class RedisForwardServer {
+  /// What is known of a store that forwards.
+  struct Origin {
+    Instant silent_at = Instant::Min();  ///< When it last failed to permit a commit in time.
+    bool is_far = false;
+  };
+
  public:
-  /// Returns the result of `work`, or nothing if it declines and has had no effect. It asks `is_wanted` before it
-  /// commits. Suspends.
-  using Handler = std::function<std::optional<Bytes>(StoreId origin, ByteView work, FunctionRef<bool()> is_wanted)>;
+  /// One transaction that runs here. Only AwaitPermission suspends.
+  class Run {
+   public:
+    Run(Runtime& runtime, StoreId store, Origin& origin, uint64_t number);
+
+    StoreId origin() const { return store_; }
+    /// Whether its store is so slow to permit commits that the clients of other stores should not share them.
+    bool is_far() const { return origin_.is_far; }
+    /// False: it will not be permitted to commit.
+    bool IsWanted() const { return heard_at_ > origin_.silent_at; }
+    /// Before each attempt to commit. `result`: as in RedisForwardReply. Requires: earlier attempts had no effect.
+    void AskPermission(RedisCommitId commit, Bytes result);
+    /// False: the attempt must not commit.
+    bool AwaitPermission();
+
+   private:
+    friend RedisForwardServer;
+
+    void Take(const RedisForwardRequest& request, Responder responder);
+    void Answer();
+
+    Runtime& runtime_;
+    const StoreId store_;
+    Origin& origin_;
+    RedisForwardReply state_;  ///< But for the result.
+    Bytes result_;
+    bool keeps_result_ = false;  ///< The sender cannot look it up.
+    Instant heard_at_;
+    Instant asked_at_;
+    Responder responder_;
+    Condition permitted_{"redis: permission to commit"};
+    MemoryAccount::Charge memory_;
+  };
+
+  /// Returns the result of `work`, or nothing if it declines and has had no effect. Suspends.
+  using Handler = std::function<std::optional<Bytes>(Run& run, ByteView work)>;
 
   /// Serves from now on. `runtime` and `running`, in which it counts its work, outlive it. `server` handles no request
   /// after its end.
@@ -31,29 +70,20 @@ class RedisForwardServer {
   ~RedisForwardServer();
 
  private:
-  struct Work {
-    uint64_t sequence = 0;
-    Instant asked_at = {};  ///< Last.
-    RedisForwardReply::Verdict verdict = RedisForwardReply::Verdict::kRunning;
-    Bytes result = {};
-    Responder responder = {};
-    MemoryAccount::Charge memory;
-  };
+  using Runs = std::map<std::pair<StoreId, uint64_t>, Run>;
 
-  // Only Run suspends.
+  // Only Execute suspends.
   void Receive(StoreId origin, Bytes bytes, Responder responder);
-  void Repeat(Work& work, Responder responder);
-  void Run(Work& work, StoreId origin, ByteView request);
-  void Answer(Responder& responder, RedisForwardReply::Verdict verdict, ByteView result = {}) const;
-  void ForgetIdleSlots();
+  void Execute(Runs::iterator entry, ByteView work);
+  void Finish(Runs::iterator entry, std::optional<Bytes> result);
+  void ForgetResults();
 
   Runtime& runtime_;
   size_t& running_;
   const Handler handler_;
-  const uint64_t boot_;
-  const Instant started_;
-  uint64_t spawned_ = 0;
-  std::map<std::pair<uint64_t, uint64_t>, std::shared_ptr<Work>> slots_;  ///< By sender and slot.
+  Random random_;
+  std::map<StoreId, Origin> origins_;
+  Runs runs_;
   Timer forgetting_;
   TaskGroup fibers_;
 };

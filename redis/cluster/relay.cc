@@ -18,6 +18,8 @@ namespace {
 constexpr uint8_t kVersion = 2;
 /// As kVersion, for a repetition to the publisher's store.
 constexpr uint8_t kInsistentVersion = 3;
+/// As kVersion, with the number of a message that must be delivered before it. For the publisher's store.
+constexpr uint8_t kChainedVersion = 4;
 /// Of earlier releases, which refuse kVersion with kCorruption.
 constexpr uint8_t kUnnumberedVersion = 1;
 /// Who publishes waits for a store that says nothing, but not for long.
@@ -31,6 +33,7 @@ constexpr size_t kSkippedRangesMax = 64;
 struct Envelope {
   uint64_t sender = 0;
   uint64_t sequence = 0;  ///< From 1; 0 in kUnnumberedVersion.
+  uint64_t after = 0;
   bool is_insistent = false;
   RedisMessage message = {};
 };
@@ -53,7 +56,7 @@ Result<Envelope> Decode(ByteView bytes) {
   Envelope envelope;
   const uint8_t version = decoder.Fixed8();
   envelope.is_insistent = version == kInsistentVersion;
-  if (version == kVersion || envelope.is_insistent) {
+  if (version == kVersion || version == kChainedVersion || envelope.is_insistent) {
     envelope.sender = decoder.Fixed64();
     envelope.sequence = decoder.Varint();
   } else if (version != kUnnumberedVersion) {
@@ -61,6 +64,7 @@ Result<Envelope> Decode(ByteView bytes) {
   }
   envelope.message.channel = decoder.LengthPrefixed();
   envelope.message.text = decoder.LengthPrefixed();
+  if (version == kChainedVersion) envelope.after = decoder.Varint();
   ORRERY_RETURN_IF_ERROR(decoder.Finish("Redis pub/sub message"));
   return envelope;
 }
@@ -98,6 +102,10 @@ void RedisRelay::Receive(ByteView request, Responder responder) {
   if (deliveries_.size() >= kRelayDeliveriesMax) {
     return responder.Complete(Status(StatusCode::kBusy, "too many messages are being delivered"));
   }
+  if (envelope->after != 0 && !HasAccepted(envelope->sender, envelope->after)) {
+    ORRERY_PROBE(runtime_.probes, "redis.message_held_back");
+    return responder.Complete(Status(StatusCode::kBusy, "an earlier message of its transaction is missing"));
+  }
   const bool is_new = envelope->sequence == 0 || Accept(envelope->sender, envelope->sequence, envelope->is_insistent);
   if (!is_new && !envelope->is_insistent) {
     ORRERY_PROBE(runtime_.probes, "redis.stale_message_dropped");
@@ -106,6 +114,13 @@ void RedisRelay::Receive(ByteView request, Responder responder) {
   deliveries_.push_back(
       {.message = std::move(envelope->message), .responder = std::move(responder), .is_repeat = !is_new});
   if (!deliverer_.running()) deliverer_ = runtime_.domain.Spawn("redis: deliver", [this] { DeliverAll(); });
+}
+
+bool RedisRelay::HasAccepted(uint64_t sender, uint64_t sequence) const {
+  const auto accepted = accepted_.find(sender);
+  if (accepted == accepted_.end() || sequence > accepted->second.newest) return false;
+  const auto gap = accepted->second.skipped.upper_bound(sequence);
+  return gap == accepted->second.skipped.begin() || std::prev(gap)->second < sequence;
 }
 
 bool RedisRelay::Accept(uint64_t sender, uint64_t sequence, bool may_be_late) {
@@ -148,17 +163,25 @@ struct RedisRelay::Sent {
   std::vector<std::pair<Endpoint, RpcCall>> calls = {};
 };
 
-RedisChannels::Receipt RedisRelay::TellOthers(const RedisMessage& message, StoreId origin) {
+RedisChannels::Receipt RedisRelay::TellOthers(const RedisMessage& message, RedisChannels::Origin* origin) {
   // Nothing suspends until all requests are sent, so they leave in the order of their numbers.
   const auto sent = std::make_shared<Sent>(Sent{.request = EncodeNumbered(sender_, ++sent_, message),
                                                 .deadline = Deadline::After(runtime_.clock.Now(), kPatience),
-                                                .origin = origin.valid() ? NodeIdOf(origin) : NodeId()});
+                                                .origin = origin != nullptr ? NodeIdOf(origin->store) : NodeId()});
   auto& [request, deadline, origin_node, calls] = *sent;
+  // A lost message is repeated to the publisher's store, so the next ones must not overtake it there.
+  Bytes chained;
+  if (const uint64_t after = origin == nullptr ? 0 : std::exchange(origin->last, sent_); after != 0) {
+    chained = request;
+    chained.front() = static_cast<char>(kChainedVersion);
+    Encoder(chained).Varint(after);
+  }
   for (const auto& [node, address] : runtime_.addresses.all()) {
     if (node == self_ || IsClientNode(node)) continue;
     CountWork(WorkOfBytes(request.size()));
     const Endpoint store{.node = node};
-    RpcCall call = rpc_.CallAsync(store, RedisMethod::kTell, request, deadline);
+    RpcCall call = rpc_.CallAsync(store, RedisMethod::kTell,
+                                  node == origin_node && !chained.empty() ? chained : request, deadline);
     // A silent store still gets the message, in case it is only slow.
     const bool is_silent = roster_ != nullptr && roster_->IsSilent(node);
     if (node == origin_node || (!is_silent && !(is_slow_ && is_slow_(node))))

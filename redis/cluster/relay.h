@@ -44,12 +44,13 @@ class RedisRelay {
   struct Sent;
 
   /// Asks all other stores at once. One that is not there, or serves no clients of Redis, has nobody who listens.
-  RedisChannels::Receipt TellOthers(const RedisMessage& message, StoreId origin);
+  RedisChannels::Receipt TellOthers(const RedisMessage& message, RedisChannels::Origin* origin);
   /// Both suspend.
   uint64_t CountReceivers(Sent& sent);
   RpcReply Insist(const Sent& sent);
   /// Neither suspends.
   void Receive(ByteView request, Responder responder);
+  bool HasAccepted(uint64_t sender, uint64_t sequence) const;
   /// False if it was accepted before, or is late without being allowed to.
   bool Accept(uint64_t sender, uint64_t sequence, bool may_be_late);
   /// Delivering to many listeners yields, so one fiber does it for all messages, in the order of arrival.

@@ -124,6 +124,31 @@ TEST_CASE("RedisRelay: messages that arrive in a burst are delivered in order") 
   CHECK(stores.received == std::vector{1, 2, 3, 4, 5, 6, 7, 8});
 }
 
+TEST_CASE("RedisRelay: the publisher's store gets all messages of a forwarded transaction in order") {
+  TwoStores stores({.choices = {.seed = 1}});
+  std::vector<int> sent;
+  for (int round = 0; round < 20; ++round) {
+    RedisChannels::Origin origin{.store = StoreId(2)};
+    std::vector<RedisChannels::Receipt> receipts;
+    const auto publish = [&] {
+      sent.push_back(static_cast<int>(sent.size()));
+      receipts.push_back(stores.nodes[0]->channels.Publish({"news", std::to_string(sent.back())}, &origin));
+    };
+    stores.Start(NodeId(1), publish);
+    stores.world.RunFor(microseconds(5));
+    stores.world.ResetConnection(NodeId(1), NodeId(2));
+    stores.world.RunFor(milliseconds(400));
+    stores.Start(NodeId(1), [&] {
+      publish();
+      for (const RedisChannels::Receipt& receipt : receipts) stores.receivers += receipt();
+    });
+    stores.world.RunFor(seconds(5));
+  }
+  CHECK(stores.received == sent);
+  CHECK(stores.receivers == sent.size());
+  CHECK(stores.world.SightingOf("redis.message_held_back").count > 0);
+}
+
 TEST_CASE("RedisRelay: a request that the network repeats or delays is not delivered twice or late") {
   sim::WorldOptions options{.choices = {.seed = 1}};
   options.network.old_epoch_probability = 1;

@@ -64,7 +64,7 @@ uint64_t RedisChannels::Tell(const RedisMessage& message) const {
   return heard;
 }
 
-RedisChannels::Receipt RedisChannels::Publish(const RedisMessage& message, StoreId origin) const {
+RedisChannels::Receipt RedisChannels::Publish(const RedisMessage& message, Origin* origin) const {
   const uint64_t here = Tell(message);
   return [here, there = elsewhere ? elsewhere(message, origin) : Receipt()] { return here + (there ? there() : 0); };
 }

@@ -388,7 +388,19 @@ RedisRange RowsOf(const Bytes& place, const RedisRecord& record, char kind) {
   return {.begin = RedisRows(place, record.incarnation, kind), .end = RedisRows(place, record.incarnation + 1, kind)};
 }
 
+Status RedisTransaction::PassGates() {
+  if (gates_.empty()) return Status::Ok();
+  RedisCommitId commit = begun() ? transaction_->CommitId() : RedisCommitId();
+  // Under a reserved record, members are written without a look at what was rolled back there.
+  const Bytes place(RedisRecordPlace(commit.key).value_or(ByteView()));
+  if (read_.contains(place)) commit.key = place;
+  for (RedisCommitGate* gate : gates_) gate->Ask(commit);
+  for (RedisCommitGate* gate : gates_) ORRERY_RETURN_IF_ERROR(gate->Await());
+  return Status::Ok();
+}
+
 Status RedisTransaction::Commit() {
+  ORRERY_RETURN_IF_ERROR(PassGates());
   if (transaction_ == nullptr) return Status::Ok();
   std::vector<Bytes> read;
   const TrashOnExit free_read(trash_, read);

@@ -32,6 +32,17 @@ struct RedisMemberHint {
   Bytes member = {};  ///< For kNamed.
 };
 
+/// Stands for a client of another store, without whose permission a transaction does not commit.
+class RedisCommitGate {
+ public:
+  virtual ~RedisCommitGate() = default;
+
+  /// Does not suspend.
+  virtual void Ask(const RedisCommitId& commit) = 0;
+  /// An error: it is not permitted. Suspends.
+  virtual Status Await() = 0;
+};
+
 /// One transaction as Redis' commands see it: keys with types that expire. It begins with its first read or write.
 /// Whatever is read is as of its start; if it writes anything, nobody has changed a key that it read by the time it
 /// commits, and none has expired. So it is serializable, but for walks over keys that are not there. Every function
@@ -147,6 +158,8 @@ class RedisTransaction {
   /// Lists, sorted sets and streams among those written: clients may be blocked on them.
   const std::vector<RedisDigest>& pushed() const { return pushed_; }
 
+  /// Commit() has to pass it. `gate` outlives that call. Does not suspend.
+  void AddGate(RedisCommitGate& gate) { gates_.push_back(&gate); }
   /// Ends it. After kConflict it had no effect, and is worth beginning anew.
   Status Commit();
   /// Lets it commit where disks are nearly full. Requires: it has read something. Does not suspend.
@@ -160,6 +173,7 @@ class RedisTransaction {
 
  private:
   Status Begin();
+  Status PassGates();
   Status MayRead(const Bytes& row) const;
   Status MayWrite(const Bytes& row) const;
   /// Reads the record again if it may have been cut and is no string.
@@ -195,6 +209,7 @@ class RedisTransaction {
   bool lists_changes_ = false;
   std::vector<KeyValue> changes_;
   std::vector<RedisDigest> pushed_;
+  std::vector<RedisCommitGate*> gates_;
 };
 
 /// The rows of a collection.

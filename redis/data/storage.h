@@ -25,6 +25,12 @@ struct RedisHome {
   bool is_here = false;  ///< That is this store.
 };
 
+/// What another process needs to find out whether a transaction has committed.
+struct RedisCommitId {
+  Timestamp start = {};
+  Bytes key = {};  ///< Its commit leaves a version there. Empty: it writes nothing.
+};
+
 /// Places from `begin` up to `end`.
 struct RedisRange {
   Bytes begin;
@@ -85,6 +91,8 @@ class RedisStorageTransaction {
   /// start, and only if nobody can have read them at a time above `latest`, unless that is zero. kUnknownOutcome: it
   /// may have taken effect.
   virtual Status Commit(const std::vector<Bytes>& read, Timestamp latest, Deadline deadline) = 0;
+  /// Of a commit with the writes so far, where other processes serve the same data. Does not suspend.
+  virtual RedisCommitId CommitId() const { return {}; }
   /// Lets it commit where disks are nearly full.
   virtual void AllowOnFullDisk() {}
   /// The last call, committed or not: frees what would take the destructor too long. May yield.
@@ -100,6 +108,10 @@ class RedisStorage {
   /// A reader of the newest state that takes no timestamp, or null. Its functions fail with kNotLeader where that will
   /// not do. Does not suspend.
   virtual std::unique_ptr<RedisStorageTransaction> BeginUntimed() { return nullptr; }
+  /// Ok: that transaction has committed. kConflict: it has not, and now never will. kUnknownOutcome. Suspends.
+  virtual Status Settle(const RedisCommitId& /*commit*/, Deadline /*deadline*/) {
+    return {StatusCode::kUnknownOutcome, "no other process commits to this storage"};
+  }
   /// May suspend, briefly.
   virtual RedisHome HomeOf(std::span<const Bytes> /*places*/) { return {}; }
   /// For statistics: a command is about to use records, which `places` lists on demand. Its client is connected to

@@ -85,16 +85,16 @@ std::optional<Status> RedisCommandSession::Forward(RedisForwardedWork::Kind kind
   const auto may_write = [](const Order& order) {
     return (order.command->flags & kRedisWrites) != 0 || order.command->name == "publish";
   };
-  if (is_wanted_) return home.is_here ? std::nullopt : std::optional(Status(kRedisDeferred, {}));
+  if (run_ != nullptr) return home.is_here ? std::nullopt : std::optional(Status(kRedisDeferred, {}));
   RedisForwarder* const forwarder = service_.forwarder();
   if (forwarder == nullptr || home.is_here || !home.leader.valid()) return {};
   const bool writes = std::ranges::any_of(orders, may_write);
-  if (!forwarder->MayTry(home.leader, writes)) return {};
+  if (!forwarder->MayTry(home.leader)) return {};
   // Writers of several regions are sent too: at one store they queue instead of conflicting.
   if (!writes && !home.region.valid()) return {};
   const Bytes work = EncodeWork(kind, orders, reply.protocol(), attempt);
   if (work.empty() || (service_.stalls() != nullptr && service_.stalls()->StalledSince(arrived_))) return {};
-  const Result<Bytes> bytes = forwarder->Run(home.leader, work, writes);
+  const Result<Bytes> bytes = forwarder->Run(home.leader, work);
   if (!bytes.ok()) return bytes.code() == StatusCode::kNotLeader ? std::nullopt : std::optional(bytes.status());
   const Result<RedisForwardedResult> result = RedisForwardedResult::Decode(*bytes);
   if (!result.ok()) return Status(StatusCode::kUnknownOutcome, std::string(result.status().message()));
@@ -112,11 +112,39 @@ std::optional<Status> RedisCommandSession::Forward(RedisForwardedWork::Kind kind
   return Status::Ok();
 }
 
-RedisCommandSession::RedisCommandSession(RedisService& service, RedisCounts& counts, FunctionRef<bool()> is_wanted)
-    : service_(service), counts_(counts), number_(0), is_wanted_(is_wanted) {}
+RedisCommandSession::RedisCommandSession(RedisService& service, RedisCounts& counts, RedisForwardServer::Run& run,
+                                         const RespWriter& reply)
+    : service_(service), counts_(counts), number_(0), run_(&run), proxied_reply_(&reply), origin_(run.origin()) {}
 
-std::optional<Bytes> RedisCommandSession::RunForwarded(RedisService& service, StoreId origin, ByteView bytes,
-                                                       FunctionRef<bool()> is_wanted) {
+void RedisCommandSession::GuardCommit(RedisTransaction& transaction, size_t savepoint) {
+  if (run_ != nullptr && (transaction.Save() != savepoint || !publications_.empty())) transaction.AddGate(*this);
+}
+
+void RedisCommandSession::Ask(const RedisCommitId& commit) {
+  // A commit does not tell whether its messages were sent.
+  run_->AskPermission(commit, publications_.empty() ? EncodeResult(Status::Ok()) : Bytes());
+}
+
+Status RedisCommandSession::Await() {
+  return run_->AwaitPermission() ? Status::Ok() : Status(StatusCode::kUnavailable, "the client's store is silent");
+}
+
+Bytes RedisCommandSession::EncodeResult(const Status& status) const {
+  const Bytes replies = status.ok() ? proxied_reply_->out() : Bytes();
+  RedisForwardedResult result{.status = status,
+                              .needs_own_transaction = needs_own_transaction_,
+                              .goes_on = found_.goes_on,
+                              .waits = found_.waits,
+                              .position = found_.position,
+                              .hits = counts_.hits,
+                              .misses = counts_.misses,
+                              .reply = replies};
+  for (const RedisCommand* command : failed_) result.failed.push_back(command->name);
+  return result.Encode();
+}
+
+std::optional<Bytes> RedisCommandSession::RunForwarded(RedisService& service, RedisForwardServer::Run& run,
+                                                       ByteView bytes) {
   Result<RedisForwardedWork> work = RedisForwardedWork::Decode(bytes);
   if (!work.ok() || work->rights_revision != RightsRevisionOf(service.shared())) return std::nullopt;
   Queued all;
@@ -130,8 +158,7 @@ std::optional<Bytes> RedisCommandSession::RunForwarded(RedisService& service, St
   reply.set_protocol(work->protocol);
   RemoteClient client(std::move(work->client), service.runtime().clock.Now(), reply);
   RedisCounts counts;
-  RedisCommandSession proxy(service, counts, is_wanted);
-  proxy.origin_ = origin;
+  RedisCommandSession proxy(service, counts, run, reply);
   proxy.client_ = &client;
   proxy.arrived_ = client.received_at();
   proxy.choices_ = {.database = work->database, .authenticated = true, .principal = std::move(work->principal)};
@@ -151,17 +178,8 @@ std::optional<Bytes> RedisCommandSession::RunForwarded(RedisService& service, St
     status = proxy.RunQueued(reply);
   }
   if (status.code() == kRedisDeferred && !proxy.needs_own_transaction_) return std::nullopt;
-  const Bytes replies = status.ok() ? reply.out() : Bytes();
-  RedisForwardedResult result{.status = status,
-                              .needs_own_transaction = proxy.needs_own_transaction_,
-                              .goes_on = attempt.goes_on,
-                              .waits = attempt.waits,
-                              .position = attempt.position,
-                              .hits = counts.hits,
-                              .misses = counts.misses,
-                              .reply = replies};
-  for (const RedisCommand* command : proxy.failed_) result.failed.push_back(command->name);
-  return result.Encode();
+  if (status.code() == StatusCode::kUnavailable) return std::nullopt;
+  return proxy.EncodeResult(status);
 }
 
 }  // namespace orrery

@@ -68,7 +68,7 @@ RedisService::RedisService(Parts parts)
   shared_.kill_scripts = [this] { return scripts_->KillLongRunning(); };
   if (const RedisCoordination* stores = parts_.coordination; stores != nullptr) {
     follower_ = std::make_unique<RedisPushFollower>(parts_.runtime, stores->self, stores->rpc, shared_.waits);
-    forwarder_ = std::make_unique<RedisForwarder>(parts_.runtime, stores->rpc);
+    forwarder_ = std::make_unique<RedisForwarder>(parts_.runtime, stores->rpc, *parts_.storage);
   }
 }
 
@@ -127,13 +127,13 @@ void RedisService::WakeBlockedClients(const std::vector<RedisDigest>& keys) {
   }
 }
 
-Status RedisService::RunInBatch(Lane lane, RegionId region, const RedisBatches::Job& job) {
+Status RedisService::RunInBatch(Lane lane, RegionId region, StoreId far_origin, const RedisBatches::Job& job) {
   const bool writes = lane != Lane::kReads;
   // In company it would make the others wait with it, and many requests would count as one.
   if (std::ranges::any_of(job.places, [this](const Bytes& place) { return IsLimited(place); })) {
     return Atomically(writes ? job.places : std::vector<Bytes>(), job.body, job.committed);
   }
-  const auto batches = batches_.try_emplace({lane, region}, *this, writes).first;
+  const auto batches = batches_.try_emplace({lane, region, far_origin}, *this, writes).first;
   Status status = batches->second.Run(job);
   if (batches->second.idle() && batches_.size() > kIdleLanesMax) batches_.erase(batches);
   return status;

@@ -5,6 +5,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <tuple>
 #include <vector>
 
 #include "redis/commands/shared.h"
@@ -79,7 +80,8 @@ class RedisService {
   /// Which jobs may share a transaction. No other command should wait for a script.
   enum class Lane : uint8_t { kReads, kWrites, kScripts };
   /// As RedisBatches::Run. `region`: led by this store, and home of all its keys; invalid otherwise.
-  Status RunInBatch(Lane lane, RegionId region, const RedisBatches::Job& job);
+  /// `far_origin`: the store of its client, if others should not wait for that; invalid otherwise.
+  Status RunInBatch(Lane lane, RegionId region, StoreId far_origin, const RedisBatches::Job& job);
   /// Called whenever a client begins to wait for a key. Does not suspend.
   void FollowPushes();
   bool IsLimited(const Bytes& place) const { return parts_.is_limited && parts_.is_limited(place); }
@@ -106,7 +108,7 @@ class RedisService {
   Random random_;
   RedisShared shared_;
   uint64_t operations_ = 0;
-  std::map<std::pair<Lane, RegionId>, RedisBatches> batches_;  ///< Those that have jobs, and a few more.
+  std::map<std::tuple<Lane, RegionId, StoreId>, RedisBatches> batches_;  ///< Those that have jobs, and a few more.
   std::unique_ptr<RedisScripts> scripts_;
   std::unique_ptr<RedisMonitor> monitor_;
   std::unique_ptr<RedisPushFollower> follower_;

@@ -76,7 +76,7 @@ void RedisCommandSession::Close() {
 
 RedisCommandSession::~RedisCommandSession() {
   const NoSuspendScope at_once("a session is destroyed");
-  if (is_wanted_) return;
+  if (run_ != nullptr) return;
   LeaveAll();
   service_.shared().peers.erase(number_);
   --counts_.connected;

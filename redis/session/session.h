@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "protocol/resp/redis_connection.h"
+#include "redis/cluster/forward_server.h"
 #include "redis/commands/command.h"
 #include "redis/session/batches.h"
 #include "redis/session/forwarded_work.h"
@@ -23,7 +24,7 @@ struct RedisPeer;
 inline constexpr StatusCode kRedisDeferred = StatusCode::kCancelled;
 
 /// One client's commands: each a transaction, or those between MULTI and EXEC together.
-class RedisCommandSession final : public RedisSession, private RedisListener {
+class RedisCommandSession final : public RedisSession, private RedisListener, private RedisCommitGate {
  public:
   /// `service` outlives it.
   explicit RedisCommandSession(RedisService& service);
@@ -36,12 +37,12 @@ class RedisCommandSession final : public RedisSession, private RedisListener {
   void Close() override;
 
   /// As RedisForwardServer::Handler: runs a transaction of another store's session.
-  static std::optional<Bytes> RunForwarded(RedisService& service, StoreId origin, ByteView work,
-                                           FunctionRef<bool()> is_wanted);
+  static std::optional<Bytes> RunForwarded(RedisService& service, RedisForwardServer::Run& run, ByteView work);
 
  private:
   /// A proxy for a session of another store. The arguments outlive it.
-  RedisCommandSession(RedisService& service, RedisCounts& counts, FunctionRef<bool()> is_wanted);
+  RedisCommandSession(RedisService& service, RedisCounts& counts, RedisForwardServer::Run& run,
+                      const RespWriter& reply);
 
   /// A command whose name and number of words are known to be right.
   struct Order {
@@ -109,6 +110,12 @@ class RedisCommandSession final : public RedisSession, private RedisListener {
   std::optional<Status> Forward(RedisForwardedWork::Kind kind, std::span<const Order> orders, const RedisHome& home,
                                 RespWriter& reply, Attempt& attempt);
   Bytes EncodeWork(RedisForwardedWork::Kind kind, std::span<const Order> orders, int protocol, const Attempt& attempt);
+  // Of a proxy.
+  /// After its commands have run in `transaction`, which stood at `savepoint` before them.
+  void GuardCommit(RedisTransaction& transaction, size_t savepoint);
+  void Ask(const RedisCommitId& commit) override;
+  Status Await() override;
+  Bytes EncodeResult(const Status& status) const;
 
   /// Ends a reply that began at `begin` with an error. False: the connection has to end instead.
   bool Fail(const Status& why, const RedisOutlet& outlet, size_t begin, RespWriter& reply);
@@ -159,9 +166,10 @@ class RedisCommandSession final : public RedisSession, private RedisListener {
   RedisService& service_;
   RedisCounts& counts_;
   const uint64_t number_;
-  const std::optional<FunctionRef<bool()>> is_wanted_;  ///< Only of a proxy.
-  StoreId origin_;                                      ///< Likewise: the store of its client.
-  std::optional<Principal> certified_;                  ///< Whom its certificate names.
+  RedisForwardServer::Run* const run_ = nullptr;     ///< Only of a proxy.
+  const RespWriter* const proxied_reply_ = nullptr;  ///< Likewise.
+  StoreId origin_;                                   ///< Likewise: the store of its client.
+  std::optional<Principal> certified_;               ///< Whom its certificate names.
   RedisChoices choices_;
   std::optional<Queued> queued_;
   std::optional<RedisPopConsumer> consumer_;  ///< If the service redelivers.
@@ -175,6 +183,7 @@ class RedisCommandSession final : public RedisSession, private RedisListener {
   Instant arrived_;  ///< The present commands were wanted until then at least.
   bool shares_transaction_ = false;
   bool needs_own_transaction_ = false;       ///< As in RedisCall.
+  Attempt found_;                            ///< By the last transaction of RunAlone.
   std::vector<const RedisCommand*> failed_;  ///< In the last run of ExecuteAll.
   std::vector<Publication> publications_;    ///< Of the present transaction.
   std::vector<Order> together_;              ///< Commands that came together and wait for the rest.

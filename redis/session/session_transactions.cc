@@ -106,6 +106,7 @@ Status RedisCommandSession::RunTogether(std::span<const Order> orders, RespWrite
     const Status status = ExecuteAll(orders, transaction, choices_, reply);
     shares_transaction_ = false;
     deferred = status.code() == kRedisDeferred ? status : Status::Ok();
+    if (status.ok()) GuardCommit(transaction, before);
     if (deferred.ok()) return status;
     // The others in the transaction go on without these commands.
     transaction.ReturnTo(before);
@@ -125,9 +126,12 @@ Status RedisCommandSession::RunTogether(std::span<const Order> orders, RespWrite
   if (std::optional<Status> there = Forward(WorkKind::kTogether, orders, home, reply, unused)) return *there;
   const bool writes = (first.flags & kRedisWrites) != 0;
   if (service_.storage().PrefetchPays(home)) AddHints(orders, job);
+  // Scripts that declare no keys take turns with each other: side by side they would conflict.
+  if (job.places.empty() && service_.storage().replicated()) job.places.push_back(RedisPlace(choices_.database, ""));
   using Lane = RedisService::Lane;
   const Lane lane = (first.flags & kRedisScript) != 0 ? Lane::kScripts : writes ? Lane::kWrites : Lane::kReads;
-  ORRERY_RETURN_IF_ERROR(service_.RunInBatch(lane, home.is_here ? home.region : RegionId(), job));
+  const StoreId far_origin = writes && run_ != nullptr && run_->is_far() ? origin_ : StoreId();
+  ORRERY_RETURN_IF_ERROR(service_.RunInBatch(lane, home.is_here ? home.region : RegionId(), far_origin, job));
   AwaitReceipts(reply);
   return deferred;
 }
@@ -137,7 +141,6 @@ Status RedisCommandSession::RunAlone(const Order& order, RespWriter& reply, Atte
   const bool writes = (order.command->flags & kRedisWrites) != 0;
   // Others wait while it has the room for large replies, so it must not wait for its client then.
   const bool has_room = large_reply_ == LargeReply::kKeep;
-  Attempt found;
   RedisChoices choices;
   RedisOutlet* streams_to = nullptr;
   NoteUse({&order, 1});
@@ -149,12 +152,15 @@ Status RedisCommandSession::RunAlone(const Order& order, RespWriter& reply, Atte
     reply.ReturnTo(begin);
     ClearInSlices(publications_);
     choices = choices_;
-    found = attempt;
-    return Try(order, transaction, choices, reply, &found, streams_to);
+    found_ = attempt;
+    const size_t before = transaction.Save();
+    ORRERY_RETURN_IF_ERROR(Try(order, transaction, choices, reply, &found_, streams_to));
+    GuardCommit(transaction, before);
+    return Status::Ok();
   };
   std::optional<Status> status = OnlyReadsKeys(*order.command) ? service_.ReadUntimed(body) : std::nullopt;
   if (status) {
-    if (status->ok()) attempt = std::move(found);
+    if (status->ok()) attempt = found_;
     return *status;
   }
   reply.ReturnTo(begin);
@@ -165,7 +171,7 @@ Status RedisCommandSession::RunAlone(const Order& order, RespWriter& reply, Atte
   if (!writes && !has_room) streams_to = &outlet;
   const std::vector<Bytes> none;
   ORRERY_RETURN_IF_ERROR(service_.Atomically(writes ? places : none, body, [this] { SendMessages(); }));
-  attempt = std::move(found);
+  attempt = found_;
   choices_ = std::move(choices);
   AwaitReceipts(reply);
   return Status::Ok();
@@ -191,7 +197,10 @@ Status RedisCommandSession::RunQueued(RespWriter& reply) {
     choices = choices_;
     ORRERY_ASSIGN_OR_RETURN(const bool changed, WatchedChanged(transaction));
     changed ? reply.NullArray() : reply.Array(orders.size());
-    return changed ? Status::Ok() : ExecuteAll(orders, transaction, choices, reply);
+    const size_t before = transaction.Save();
+    if (!changed) ORRERY_RETURN_IF_ERROR(ExecuteAll(orders, transaction, choices, reply));
+    GuardCommit(transaction, before);
+    return Status::Ok();
   };
   const std::vector<Bytes> none;
   const Status status = service_.Atomically(writes ? places : none, body, [this] { SendMessages(); });
@@ -273,7 +282,7 @@ Status RedisCommandSession::Try(const Order& order, RedisTransaction& transactio
 
 /// A stall that begins later does no harm: what is written elsewhere meanwhile conflicts with the transaction.
 Status RedisCommandSession::CheckStillWanted() const {
-  if (is_wanted_ && !(*is_wanted_)()) return {StatusCode::kUnavailable, "the client's store has stopped asking"};
+  if (run_ != nullptr && !run_->IsWanted()) return {StatusCode::kUnavailable, "the client's store has fallen silent"};
   StallWatch* const stalls = service_.stalls();
   if (stalls == nullptr) return Status::Ok();
   stalls->NoteContact();  // The transaction has got a timestamp.

@@ -2,6 +2,7 @@
 
 #include <doctest/doctest.h>
 
+#include "client/admin_client.h"
 #include "client/manual_transaction.h"
 #include "protocol/resp/redis_visit.h"
 #include "redis/cluster/door_name.h"
@@ -26,16 +27,24 @@ class LeaderScene {
     TellWith(cluster, [&](const TransactionScene& scene) {
       clients = &scene;
       Sleep(seconds(20));
-      const Bytes row = TxnRow(RedisPlace(0, "k"));
-      const KnownRegion home = scene.kv.Regions(row, row + '\0', In()).value().at(0);
-      region = home.region.id;
-      leader = home.leader.value();
-      follower = leader % 3 + 1;
+      Locate();
       REQUIRE(Ask(leader, {"SET", "k", "0"}) == "OK");
       story();
     });
   }
 
+  void Locate() {
+    const Bytes row = TxnRow(RedisPlace(0, "k"));
+    const KnownRegion home = clients->kv.Regions(row, row + '\0', In()).value().at(0);
+    region = home.region.id;
+    leader = cluster.simulated().oracle().LeaderOf(region).value();
+    follower = leader % 3 + 1;
+  }
+  void Split(ByteView key) const {
+    AdminClient admin(clients->runtime, clients->rpc, clients->kv);
+    REQUIRE(admin.Split(TxnRow(RedisPlace(0, key)), RegionId(900), In()).ok());
+    Sleep(seconds(5));
+  }
   Deadline In(Duration span = seconds(30)) const { return clients->In(span); }
   void Sleep(Duration span) const { clients->runtime.scheduler.SleepFor(span); }
   RedisVisit Connect(uint64_t store) const {

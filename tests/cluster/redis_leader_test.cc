@@ -119,7 +119,49 @@ TEST_CASE("Redis at the leader: a forwarded write runs once, whenever its connec
       scene.Sleep(seconds(2));
       REQUIRE(scene.Ask(visit, {{"INCR", "k"}}) == std::to_string(2 * round));
     }
-    CHECK(scene.cluster.ProbeCount("redis.forward.seen_before") > 0);
+    CHECK(scene.cluster.ProbeCount("redis.forward.looked_up") > 0);
+  });
+}
+
+TEST_CASE("Redis at the leader: a forwarded write gets its reply, whenever the leader dies") {
+  // The key of the second INCR lies in another region.
+  for (const bool has_two_regions : {false, true}) {
+    LeaderScene scene;
+    scene.Tell([&] {
+      if (has_two_regions) scene.Split("m");
+      for (int round = 1; round <= 24; ++round) {
+        scene.Locate();
+        RedisVisit visit = scene.Connect(scene.follower);
+        const NodeId victim(scene.leader);
+        scene.Later(microseconds((has_two_regions ? 80 : 40) * round), [victim, round](sim::World& world) {
+          world.Crash(victim, round % 2 == 0 ? sim::CrashKind::kProcessKill : sim::CrashKind::kPowerLoss);
+        });
+        const std::string count = std::to_string(round);
+        REQUIRE(scene.Ask(visit, {{"MULTI"}, {"INCR", "k"}, {"INCR", "z"}, {"EXEC"}}) ==
+                "[" + count + " " + count + "]");
+        scene.Later(seconds(1), [victim](sim::World& world) { world.Boot(victim); });
+        scene.Sleep(seconds(15));
+      }
+      CHECK(scene.cluster.ProbeCount("redis.forward.looked_up") > 0);
+      CHECK(scene.cluster.ProbeCount("redis.forward.withdrawn") > 0);
+    });
+  }
+}
+
+TEST_CASE("Redis at the leader: a store that permits nothing holds up the writers of a key once") {
+  LeaderScene scene;
+  scene.Tell([&] {
+    std::vector<RedisVisit> visits;
+    for (int i = 0; i < 20; ++i) visits.push_back(scene.Connect(scene.follower));
+    scene.Later({}, [&](sim::World& world) {
+      world.Clog({NodeId(scene.leader)}, {NodeId(scene.follower)}, sim::Symmetry::kOneWay);
+    });
+    for (RedisVisit& visit : visits) REQUIRE(visit.Send({{"MULTI"}, {"INCR", "k"}, {"EXEC"}}, scene.In()).ok());
+    scene.Sleep(milliseconds(10));
+    const Deadline soon = scene.In(milliseconds(1500));
+    CHECK(scene.Ask(scene.leader, {"SET", "k", "7"}) == "OK");
+    CHECK(!soon.PassedAt(scene.cluster.Now()));
+    CHECK(scene.cluster.ProbeCount("redis.forward.not_permitted") > 0);
   });
 }
 
@@ -155,11 +197,11 @@ TEST_CASE("Redis at the leader: a forwarded write that was held up overwrites no
       world.Clog({NodeId(scene.follower)}, {NodeId(scene.leader), NodeId(third)}, sim::Symmetry::kOneWay);
     });
     scene.Sleep(milliseconds(1));
-    CHECK(scene.Ask(visit, {{"SET", "k", "old"}}).starts_with("UNKNOWN"));
+    CHECK(scene.Ask(visit, {{"SET", "k", "old"}}).starts_with("TRYAGAIN"));
     CHECK(scene.Ask(scene.leader, {"SET", "k", "new"}) == "OK");
     scene.Later({}, [](sim::World& world) { world.HealNetwork(); });
     scene.Sleep(seconds(5));
-    CHECK(scene.cluster.ProbeCount("redis.forward.too_old") > 0);
+    CHECK(scene.cluster.ProbeCount("redis.forward.not_permitted") > 0);
     CHECK(scene.Ask(scene.leader, {"GET", "k"}) == "new");
   });
 }
@@ -168,9 +210,7 @@ TEST_CASE("Redis at the leader: a key that was seen expired is not renewed, by o
   for (const bool splits : {false, true}) {
     LeaderScene scene;
     scene.Tell([&] {
-      AdminClient admin(scene.clients->runtime, scene.clients->rpc, scene.clients->kv);
-      if (splits) REQUIRE(admin.Split(TxnRow(RedisPlace(0, "m")), RegionId(900), scene.In()).ok());
-      scene.Sleep(seconds(5));
+      if (splits) scene.Split("m");
       REQUIRE(scene.Ask(scene.leader, {"SET", "k", "v", "PX", "100"}) == "OK");
       // A lock on "z" holds the renewal up between its read of "k" and its commit.
       const Bytes place = RedisPlace(0, "z");
