@@ -10,7 +10,7 @@ namespace orrery {
 /// Release 00001bd, and every cluster that was never finalized.
 inline constexpr uint32_t kFirstClusterVersion = 1;
 /// The highest that this program supports. Version 2 adds the placement driver's records ClusterVersion and PdPolicy,
-/// and region merges.
-inline constexpr uint32_t kClusterVersion = 2;
+/// and region merges. Version 3 adds Redis strings in pages, sparse lists, and indexes of ranks.
+inline constexpr uint32_t kClusterVersion = 3;
 
 }  // namespace orrery

@@ -14,7 +14,8 @@ orrery_library(orrery_redis
   SOURCES
     data/access.cc data/channels.cc data/cursors.cc data/embedded_backups.cc data/embedded_storage.cc data/errors.cc
     data/gaps.cc data/glob.cc data/key_walk.cc data/layout.cc data/member_rows.cc data/memory_storage.cc
-    data/redis_transaction.cc data/row_sampler.cc data/dead_rows.cc data/sweep_counts.cc data/turns.cc data/waits.cc
+    data/rank_index.cc data/redis_transaction.cc data/row_sampler.cc data/dead_rows.cc
+    data/sweep_counts.cc data/turns.cc data/waits.cc
     cluster/cluster_storage.cc cluster/cluster_transaction.cc cluster/forward_message.cc cluster/forward_server.cc
     cluster/forwarder.cc cluster/push_follower.cc cluster/push_log.cc cluster/queries.cc cluster/relay.cc cluster/roster.cc
     commands/admin/channel_commands.cc commands/admin/client_command.cc commands/admin/command_command.cc
@@ -31,7 +32,8 @@ orrery_library(orrery_redis
     commands/streams/stream.cc commands/streams/stream_commands.cc commands/streams/stream_ids.cc
     commands/streams/stream_reads.cc commands/strings/bit_commands.cc commands/strings/bit_field_commands.cc
     commands/strings/common_string_command.cc commands/strings/counter_commands.cc commands/strings/hyperloglog.cc
-    commands/strings/hyperloglog_commands.cc commands/strings/string_commands.cc commands/subcommands.cc
+    commands/strings/hyperloglog_commands.cc commands/strings/string.cc commands/strings/string_commands.cc
+    commands/subcommands.cc
     lua/script_commands.cc lua/script_run.cc lua/script_store.cc lua/scripts.cc
     session/all_commands.cc session/batches.cc session/multi.cc session/redelivery.cc session/redis_node.cc
     session/service.cc session/session.cc session/session_access.cc session/subscriptions.cc session/sweeper.cc

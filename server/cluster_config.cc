@@ -214,6 +214,7 @@ class Parser {
     for (const auto& [prefix, node] : reader.Texts("redeliver_prefixes")) {
       config_.redis_redeliver_prefixes.push_back(prefix);
     }
+    config_.redis_simple_layout = reader.Flag("simple_layout", false);
     ReadNonEmpty(reader, "password_file", config_.redis_password_file);
     return reader.Finish();
   }

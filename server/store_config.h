@@ -168,6 +168,7 @@ struct StoreConfig {
   /// The cluster's mode is ClusterTlsMode::kRequire, so `ctl` answers nobody without a certificate.
   bool requires_certificates = false;
   std::vector<std::string> redis_redeliver_prefixes = {};
+  bool redis_simple_layout = false;
   /// Called once the data directory holds this store; an error ends the node. Does not suspend. May be empty.
   std::function<Status()> on_directory_open = nullptr;
 
@@ -203,6 +204,7 @@ struct ClusterConfig {
   ClusterTlsConfig cluster_tls = {};
   AuthConfig auth = {};
   std::vector<std::string> redis_redeliver_prefixes = {};
+  bool redis_simple_layout = false;
 
   /// nullptr if there is none.
   const ClusterStore* Find(StoreId id) const;

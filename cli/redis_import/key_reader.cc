@@ -9,6 +9,8 @@
 #include <map>
 #include <optional>
 
+#include "api/limits.h"
+
 namespace orrery::redis_import {
 namespace {
 
@@ -76,7 +78,7 @@ std::vector<Command> KeyReader::Requests() const {
     return requests;
   }
   const Bytes count = std::to_string(page_size_);
-  if (type_ == "string") return {{"GET", key_}};
+  if (type_ == "string") return {ReadOfString()};
   if (type_ == "list") return {{"LRANGE", key_, std::to_string(offset_), std::to_string(offset_ + page_size_ - 1)}};
   if (type_ != "stream") {
     return {{type_ == "hash" ? "HSCAN" : type_ == "set" ? "SSCAN" : "ZSCAN", key_, cursor_, "COUNT", count}};
@@ -89,9 +91,16 @@ std::vector<Command> KeyReader::Requests() const {
   return requests;
 }
 
+/// One that no command can carry is copied in parts.
+Command KeyReader::ReadOfString() const {
+  if (size_ <= static_cast<int64_t>(kValueBytesMax)) return {"GET", key_};
+  return {"GETRANGE", key_, std::to_string(offset_), std::to_string(offset_ + kPageBytes - 1)};
+}
+
 int64_t KeyReader::ExpectedBytes() const {
   if (stage_ != Stage::kContent) return static_cast<int64_t>(key_.size());
-  return type_ == "string" ? size_ : std::min(bytes_, kPageBytes);
+  if (type_ == "string") return size_ <= static_cast<int64_t>(kValueBytesMax) ? size_ : kPageBytes;
+  return std::min(bytes_, kPageBytes);
 }
 
 Result<Page> KeyReader::Accept(std::span<const Reply> replies) {
@@ -155,7 +164,7 @@ void KeyReader::AcceptSize(std::span<const Reply> replies) {
 void KeyReader::Begin(Page& page) const {
   if (type_ != "string") page.writes.push_back({"DEL", key_});
   page.checks.push_back(Equal({"TYPE", key_}, "missing, or of another type", {.text = type_}));
-  if (type_ != "string")
+  if (type_ != "string" || size_ > static_cast<int64_t>(kValueBytesMax))
     page.checks.push_back(Equal({size_command_, key_}, "another size", {.text = std::to_string(size_)}));
   const int64_t tolerance = exact_expiry_ || expires_ms_ < 0 ? 0 : kExpiryToleranceMs;
   page.checks.push_back({{"PEXPIRETIME", key_}, "another expiry", [tolerance, at = expires_ms_](const Reply& got) {
@@ -180,9 +189,15 @@ void KeyReader::Finish(Page& page) const {
 
 bool KeyReader::AcceptMembers(const Reply& reply, Page& page) {
   if (type_ == "string") {
-    page.writes.push_back({"SET", key_, reply.text});
-    page.checks.push_back(Equal({"GET", key_}, "another value", reply));
-    return true;
+    const Command read = ReadOfString();
+    page.checks.push_back(Equal(read, "another value", reply));
+    if (offset_ == 0) page.writes.push_back({"SET", key_, reply.text});
+    if (read.front() == "GET") return true;
+    // The last byte comes first, so that a target which cannot hold it refuses the key at once.
+    if (offset_ == 0) page.writes.push_back({"SETRANGE", key_, std::to_string(size_ - 1), Bytes(1, '\0')});
+    if (offset_ > 0) page.writes.push_back({"SETRANGE", key_, std::to_string(offset_), reply.text});
+    offset_ += kPageBytes;
+    return offset_ >= size_;
   }
   if (type_ == "list") {
     if (!reply.parts.empty()) page.writes.push_back(WithParts({"RPUSH", key_}, reply));

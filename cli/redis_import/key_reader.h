@@ -43,6 +43,7 @@ class KeyReader {
  private:
   enum class Stage : uint8_t { kType, kSize, kConsumers, kContent, kDone };
 
+  Command ReadOfString() const;
   Status AcceptType(std::span<const Reply> replies);
   void AcceptSize(std::span<const Reply> replies);
   /// Each returns whether it was the last page.
@@ -63,7 +64,7 @@ class KeyReader {
   int64_t bytes_ = 0;
   int64_t page_size_ = 1;
   bool begun_ = false;
-  int64_t offset_ = 0;  ///< Elements or entries read.
+  int64_t offset_ = 0;  ///< Elements, entries or bytes read.
   Bytes cursor_ = "0";  ///< Of a scan, or the next id of a stream.
   Reply stream_;        ///< XINFO STREAM.
   Reply groups_;        ///< XINFO GROUPS.

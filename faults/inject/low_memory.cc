@@ -48,6 +48,7 @@ RedisCommands Keeping(std::string_view how, const Bytes& piece) {
   const Bytes key = piece.substr(0, piece.find('.'));
   return {{"MULTI"},
           {"SETBIT", key, std::to_string(8 * piece.size()), "1"},
+          {"BITOP", "NOT", key, key},
           {"KEYS", "hoard/empty*"},
           {"DEL", key},
           {"EXEC"}};

@@ -112,14 +112,18 @@ void RespWriter::Integer(int64_t value) {
 
 void RespWriter::Bulk(ByteView bytes) {
   if (full()) return;
-  Count('$', bytes.size());
+  BeginBulk(bytes.size());
+  BulkPiece(bytes);
+  if (!lacks_memory_) EndBulk();
+}
+
+void RespWriter::BulkPiece(ByteView bytes) {
   for (size_t at = 0; at < bytes.size(); at += kReplyCopyBytes) {
     const size_t held = std::min(size_ + bytes.size(), kReplyHeadBytes);
     lacks_memory_ = memory_ != nullptr && !memory_->CheckBuffer(held).ok();
     if (lacks_memory_) return;
     Append(bytes.substr(at, kReplyCopyBytes));
   }
-  Append("\r\n");
 }
 
 void RespWriter::Double(double value) {

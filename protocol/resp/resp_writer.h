@@ -27,6 +27,10 @@ class RespWriter {
   void Error(ByteView text);
   void Integer(int64_t value);
   void Bulk(ByteView bytes);
+  /// A string of `size` bytes, in pieces.
+  void BeginBulk(size_t size) { Count('$', size); }
+  void BulkPiece(ByteView bytes);
+  void EndBulk() { Append("\r\n"); }
   void Null() { Append(protocol_ == 3 ? "_\r\n" : "$-1\r\n"); }
   /// Instead of an array.
   void NullArray() { Append(protocol_ == 3 ? "_\r\n" : "*-1\r\n"); }

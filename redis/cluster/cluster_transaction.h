@@ -34,6 +34,7 @@ class RedisClusterTransaction final : public RedisStorageTransaction {
     transaction_->Squash(savepoint, freed);
   }
   void AllowOnFullDisk() override { frees_space_ = true; }
+  void AllowBytesOnFullDisk(size_t bytes) override { rewrite_allowance_ += bytes; }
   Status Commit(const std::vector<Bytes>& read, Timestamp latest, Deadline deadline) override;
   RedisCommitId CommitId() const override;
   void Release() override;

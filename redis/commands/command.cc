@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "redis/commands/arguments.h"
+#include "redis/commands/strings/string.h"
 #include "runtime/base/tunable_size.h"
 
 namespace orrery {
@@ -37,6 +38,9 @@ std::vector<size_t> RedisCommand::KeysIn(std::span<const Bytes> words) const {
 
 Result<std::optional<RedisRecord>> RedisCall::Find(size_t index, RedisType type) {
   ORRERY_ASSIGN_OR_RETURN(std::optional<RedisRecord> record, transaction.Find(Place(index)));
+  if (record && record->is_paged() && type == RedisType::kString) {
+    ORRERY_RETURN_IF_ERROR(RedisString::Load(*this, Place(index), *record));
+  }
   if (!record || record->type == type) return record;
   // BLMOVE and BRPOPLPUSH wait for their first key only.
   const bool awaited = has_waited && (index == 1 || (command.flags & kRedisPushes) == 0);
@@ -59,11 +63,8 @@ std::vector<Bytes> RedisCall::Batch(size_t first, size_t step) const {
   return batch;
 }
 
-Status RedisCall::PutString(const Bytes& place, RedisRecord record) const {
-  if (record.value.size() > kRedisStringBytesMax) {
-    return RedisError("ERR string exceeds maximum allowed size (proto-max-bulk-len)");
-  }
-  return transaction.Put(place, record);
+Status RedisCall::PutString(const Bytes& place, RedisRecord record) {
+  return RedisString::Replace(*this, place, std::move(record));
 }
 
 Status RedisWrongCount(const RedisCommand& command) {

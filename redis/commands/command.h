@@ -74,16 +74,14 @@ struct RedisCall {
   /// At most kRedisRowsPerRead words: every `step`-th from `first` on. May yield.
   std::vector<Bytes> Batch(size_t first, size_t step = 1) const;
   RedisTrash& trash() const { return transaction.trash(); }
-  /// The record of the key that is this word. An error if it is of another type.
+  /// The record of the key that is this word. An error if it is of another type. A string has its whole value.
   Result<std::optional<RedisRecord>> Find(size_t index, RedisType type);
-  /// Puts a string in the place of whatever is there. An error if it is too long.
-  Status PutString(const Bytes& place, RedisRecord record) const;
+  /// As RedisString::Replace.
+  Status PutString(const Bytes& place, RedisRecord record);
 };
 
 /// For a command with all its repetitions, or for one page of a long reply. Clients wait for seconds.
 inline constexpr Duration kRedisPatience = seconds(10);
-/// Of a string.
-inline constexpr size_t kRedisStringBytesMax = kValueBytesMax;
 
 /// Carries a command out in its transaction and writes one answer. An error means that it changes nothing: of
 /// kInvalidArgument the words are the answer. Suspends.

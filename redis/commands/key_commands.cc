@@ -134,12 +134,12 @@ Status Persist(RedisCall& call) {
 
 /// Copies the rows of a collection to another key. The new ones belong to a new incarnation.
 Status CopyRows(RedisCall& call, const Bytes& from, const Bytes& to, const RedisRecord& old, const RedisRecord& made) {
-  if (old.type == RedisType::kString) return Status::Ok();
+  if (!old.has_rows()) return Status::Ok();
   if (old.count > kRenamedRowsMax) {
     return RedisError("ERR the key has " + std::to_string(old.count) + " members, and at most " +
                       std::to_string(kRenamedRowsMax) + " can be renamed, moved or copied");
   }
-  for (const char kind : {kRedisRow, kRedisScore}) {
+  for (const char kind : kRedisRowKinds) {
     if (old.type != RedisType::kStream) {
       const Bytes target = RedisRows(to, made.incarnation, kind);
       ORRERY_RETURN_IF_ERROR(CopyMemberRows(call.transaction, RowsOf(from, old, kind), target));
@@ -221,7 +221,10 @@ Status MeasureKey(RedisCall& call) {
     call.reply.Null();
     return Status::Ok();
   }
-  __uint128_t bytes = call.Place(2).size() + EncodeRedisRecord(*record).size();
+  // Pages, indexes and fractions do not count, so that equal values measure the same.
+  RedisRecord plain = *record;
+  plain.page_bytes = plain.end = 0;
+  __uint128_t bytes = call.Place(2).size() + EncodeRedisRecord(plain).size() + record->length;
   for (const char kind : {kRedisRow, kRedisScore}) {
     if (record->type == RedisType::kString) break;
     RedisRange range = RowsOf(call.Place(2), *record, kind);
@@ -230,7 +233,7 @@ Status MeasureKey(RedisCall& call) {
     const TrashOnExit free_rows(call.trash(), rows);
     __uint128_t sampled = 0;
     for (const KeyValue& row : rows) {
-      sampled += row.key.size() + row.value.size();
+      sampled += (record->end != 0 ? range.begin.size() + sizeof(uint64_t) : row.key.size()) + row.value.size();
       YieldAfterWork();
     }
     if (!rows.empty()) bytes += sampled * record->count / rows.size();

@@ -14,16 +14,17 @@ namespace orrery {
 namespace {
 
 constexpr uint32_t kPageRows = 256;
+constexpr uint32_t kFirstPageRows = 8;
 /// Of a page, and of a reply before it is sent in parts.
 constexpr size_t kPageBytes = size_t{1} << 20;
 
-/// Hands `visit` the rows one by one. Returns how many they were. `outlet` may be null.
+/// As WalkRows. Returns how many they were. `outlet` may be null.
 Result<uint64_t> Walk(RedisCall& call, RedisOutlet* outlet, const RedisSelection& selection,
-                      FunctionRef<Status(KeyValue&)> visit) {
+                      FunctionRef<Result<bool>(KeyValue&)> visit) {
   const uint64_t wanted = selection.skip + std::min(selection.limit, UINT64_MAX - selection.skip);
   const auto order = selection.sorted ? RedisRowReader::Order::kSorted : RedisRowReader::Order::kStored;
   uint64_t seen = 0;
-  uint32_t page_rows = kPageRows;
+  uint32_t page_rows = selection.may_end_early ? kFirstPageRows : kPageRows;
   for (const RedisRange& part : selection.parts) {
     for (RedisRowReader reader(call.transaction, part, order, wanted - seen); !reader.ended();) {
       if (call.reply.full()) return RedisReplyTooLarge(call.reply);
@@ -42,10 +43,13 @@ Result<uint64_t> Walk(RedisCall& call, RedisOutlet* outlet, const RedisSelection
         }
         bytes += row.key.size() + row.value.size();
         unsent_bytes += row.key.size() + row.value.size();
-        if (++seen > selection.skip) ORRERY_RETURN_IF_ERROR(visit(row));
+        if (++seen <= selection.skip) continue;
+        ORRERY_ASSIGN_OR_RETURN(const bool goes_on, visit(row));
+        if (!goes_on) return seen - selection.skip;
       }
       if (page.empty() || reader.ended()) continue;
       page_rows = static_cast<uint32_t>(std::clamp<size_t>(page.size() * kPageBytes / bytes, 1, kPageRows));
+      if (selection.may_end_early) page_rows = static_cast<uint32_t>(std::min<uint64_t>(page_rows, 2 * seen));
     }
   }
   return seen - std::min(seen, selection.skip);
@@ -70,23 +74,28 @@ Status RedisOutlet::PassOn(RedisCall& call) {
   return Status::Ok();
 }
 
+Status WalkRows(RedisCall& call, const RedisSelection& selection, FunctionRef<Result<bool>(KeyValue&)> visit) {
+  return Walk(call, nullptr, selection, visit).status();
+}
+
 Result<std::vector<KeyValue>> CollectRows(RedisCall& call, const RedisSelection& selection) {
   std::vector<KeyValue> rows;
   const TrashOnExit free_rows(call.trash(), rows);
   size_t bytes = 0;
-  const auto keep = [&](KeyValue& row) {
+  const auto keep = [&](KeyValue& row) -> Result<bool> {
     bytes += row.key.size() + row.value.size() + kRedisRowOverheadBytes;
     PushInSlices(rows, std::move(row));
-    return call.transaction.Hold(bytes);
+    ORRERY_RETURN_IF_ERROR(call.transaction.Hold(bytes));
+    return true;
   };
-  ORRERY_RETURN_IF_ERROR(Walk(call, nullptr, selection, keep).status());
+  ORRERY_RETURN_IF_ERROR(WalkRows(call, selection, keep));
   return rows;
 }
 
 Result<uint64_t> CountRows(RedisCall& call, RedisSelection selection) {
   selection.sorted = false;
   for (RedisRange& part : selection.parts) part.keys_only = true;
-  return Walk(call, call.outlet, selection, [](KeyValue&) { return Status::Ok(); });
+  return Walk(call, call.outlet, selection, [](KeyValue&) { return true; });
 }
 
 Status TellRows(RedisCall& call, RedisSelection selection, FunctionRef<void(uint64_t count)> begin,
@@ -97,7 +106,7 @@ Status TellRows(RedisCall& call, RedisSelection selection, FunctionRef<void(uint
     const auto keep = [&](KeyValue& row) {
       bytes += row.key.size() + row.value.size();
       if (bytes <= kPageBytes) kept.push_back(std::move(row));
-      return Status::Ok();
+      return true;
     };
     ORRERY_ASSIGN_OR_RETURN(selection.limit, Walk(call, call.outlet, selection, keep));
     if (kept.size() == selection.limit) {
@@ -109,7 +118,7 @@ Status TellRows(RedisCall& call, RedisSelection selection, FunctionRef<void(uint
   begin(selection.limit);
   const auto write = [&](const KeyValue& row) {
     tell(row);
-    return Status::Ok();
+    return true;
   };
   ORRERY_ASSIGN_OR_RETURN(const uint64_t told, Walk(call, call.outlet, selection, write));
   if (told == selection.limit) return Status::Ok();

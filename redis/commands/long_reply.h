@@ -41,7 +41,12 @@ struct RedisSelection {
   uint64_t limit = UINT64_MAX;  ///< Of those that are not skipped.
   bool exact = false;           ///< The collection's record says that there are `limit` of them.
   bool sorted = false;          ///< By full key; else long members with the same stem come in any order.
+  bool may_end_early = false;   ///< Its reader may need only the first few.
 };
+
+/// Shows `visit` the rows one by one, for as long as it returns true. Holds one page at a time. Suspends. Errors as of
+/// the transaction and of `visit`.
+Status WalkRows(RedisCall& call, const RedisSelection& selection, FunctionRef<Result<bool>(KeyValue& row)> visit);
 
 /// All of them. Suspends. Errors as of the transaction; kInvalidArgument also beyond kRedisMemoryBytesMax.
 Result<std::vector<KeyValue>> CollectRows(RedisCall& call, const RedisSelection& selection);

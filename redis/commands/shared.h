@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <string>
 #include <utility>
@@ -47,6 +48,9 @@ struct RedisShared : RedisStoreState {
         password(std::move(password_wanted)),
         draws(shared_draws.Split("choices")) {}
 
+  /// Whether keys may be given the formats of cluster version 3 (layout.h). Does not suspend.
+  bool HasVersion3() const { return !has_version_3 || has_version_3(); }
+
   const RedisCommandTable commands;
   const Bytes password;                      ///< Empty: nobody needs one.
   Authority* authority = nullptr;            ///< Null: access control is off.
@@ -54,6 +58,7 @@ struct RedisShared : RedisStoreState {
   RedisScripts* scripts = nullptr;           ///< Likewise.
   MemoryAccount* memory = nullptr;           ///< Likewise.
   const RedisSweepCounts* sweeps = nullptr;  ///< Likewise.
+  std::function<bool()> has_version_3;       ///< Empty: yes.
   RedisCounts counts;
   Random draws;                               ///< For commands that choose something.
   std::map<uint64_t, uint64_t> microseconds;  ///< What TIME says next in each recent millisecond.

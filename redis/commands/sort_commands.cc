@@ -4,6 +4,7 @@
 #include "redis/commands/arguments.h"
 #include "redis/commands/collections/list.h"
 #include "redis/commands/collections/sorted_set.h"
+#include "redis/commands/strings/string.h"
 
 // SORT: what a list or a set holds, in the order of its elements or of other keys that they name.
 
@@ -102,11 +103,14 @@ Status LookUpBatch(RedisCall& call, const Pattern& pattern, std::span<const Byte
     place = RedisPlace(call.choices.database, pattern.before + element + pattern.behind);
     if (place.size() <= kKeyBytesMax) wanted.push_back(place);
   }
-  ORRERY_ASSIGN_OR_RETURN(const auto records, call.transaction.FindAll(wanted));
+  ORRERY_ASSIGN_OR_RETURN(auto records, call.transaction.FindAll(wanted));
   const RedisType type = pattern.field.empty() ? RedisType::kString : RedisType::kHash;
   std::map<Bytes, Bytes> row_of;  // By place.
   wanted.clear();
-  for (const auto& [place, record] : records) {
+  size_t held_bytes = 0;
+  for (auto& [place, record] : records) {
+    if (type == RedisType::kString) ORRERY_RETURN_IF_ERROR(RedisString::Load(call, place, record, held_bytes));
+    held_bytes += record.value.size();
     if (type != RedisType::kHash || record.type != type) continue;
     Bytes row = StoredRowKey(RedisRows(place, record.incarnation) + pattern.field);
     if (row.size() > kKeyBytesMax) continue;
@@ -193,7 +197,7 @@ Result<Elements> ElementsOf(RedisCall& call, bool descending) {
   ORRERY_ASSIGN_OR_RETURN(const std::optional<RedisRecord> record, call.transaction.Find(call.Place(1)));
   if (!record) return elements;
   if (record->type == RedisType::kList) {
-    ORRERY_ASSIGN_OR_RETURN(const RedisList list, RedisList::FindOrMake(call, 1));
+    ORRERY_ASSIGN_OR_RETURN(RedisList list, RedisList::FindOrMake(call, 1));
     ORRERY_ASSIGN_OR_RETURN(elements, list.Range({.begin = 0, .end = list.size()}));
     if (descending) ReverseInSlices(elements);
     return elements;

@@ -1,5 +1,6 @@
 #include "redis/data/dead_rows.h"
 
+#include <algorithm>
 #include <vector>
 
 #include "api/txn_value.h"
@@ -24,7 +25,7 @@ std::optional<ByteView> RedisRecordPlace(ByteView row) {
   const std::optional<RedisPlaceParts> parts = ParseRedisPlace(row);
   if (!parts) return std::nullopt;
   const ByteView rest = parts->rest;
-  const bool is_member = rest.size() > sizeof(uint64_t) && (rest.front() == kRedisRow || rest.front() == kRedisScore);
+  const bool is_member = rest.size() > sizeof(uint64_t) && std::ranges::count(kRedisRowKinds, rest.front()) != 0;
   return rest.empty() || is_member ? std::optional(row.substr(0, row.size() - rest.size())) : std::nullopt;
 }
 
@@ -53,7 +54,7 @@ Result<RedisRowJudge::Verdict> RedisRowJudge::Judge(ByteView row, ByteView value
   }
   if (!place || is_invalid_) return Verdict{.end = is_record ? BehindRedisKey(place_) : Bytes(row) + '\0'};
   if (record_) {
-    const bool is_collection = record_->type != RedisType::kString;
+    const bool is_collection = record_->has_rows();
     const uint64_t expires_ms = record_->expires_ms == 0 ? DueRanges::kNever : record_->expires_ms;
     if (is_record) {
       return Verdict{.role = Role::kRecord,

@@ -9,15 +9,13 @@
 namespace orrery {
 namespace {
 
-/// Ends are not longer, so that records stay small.
-constexpr size_t kEndBytesMax = 40;
 /// A gap between rows costs a walk another request: it should spare it at least so many removed rows.
 constexpr uint64_t kWorthwhile = 1024;
 constexpr size_t kBetweenRowsMax = 3;
 
 /// The same place, or one somewhat before it.
 Bytes AtMost(ByteView place) {
-  return Bytes(place.substr(0, kEndBytesMax));
+  return Bytes(place.substr(0, RedisGaps::kEndBytesMax));
 }
 
 /// The same place, or one somewhat behind it.

@@ -20,6 +20,9 @@ struct RedisGap {
 /// a queue nearly all rows are removed ones. Gaps may be smaller than they could be, but never larger.
 class RedisGaps {
  public:
+  /// Ends are not longer, so that records stay small.
+  static constexpr size_t kEndBytesMax = 40;
+
   /// Every row lies from here on, and before End().
   static Bytes Begin();
   static Bytes End();

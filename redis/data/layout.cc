@@ -15,6 +15,7 @@ constexpr std::string_view kHexDigits = "0123456789abcdef";
 constexpr uint64_t kSignBit = uint64_t{1} << 63;
 /// Behind a zero byte that belongs to the key. No kind of rows is as large.
 constexpr char kZeroFollows = '\xff';
+constexpr char kCapitalsBelow = 'a' - 'A';
 
 /// Gaps are only hints, so unusable ones are dropped.
 void AppendGapIfUsable(RedisGaps& gaps, RedisGap gap) {
@@ -38,27 +39,38 @@ std::string_view RedisTypeName(RedisType type) {
 }
 
 Status ValidateRedisRecord(const RedisRecord& record) {
-  if (record.type == RedisType::kString) return Status::Ok();
-  if (record.count > kRedisMembersMax || (record.count == 0 && record.type != RedisType::kStream)) {
+  if (record.length > kRedisStringBytesMax || record.page_bytes > kRedisPageBytesMax) {
+    return Status(StatusCode::kCorruption, "the length of a string or of its pages is out of range");
+  }
+  if (!record.has_rows()) return Status::Ok();
+  if (record.count > kRedisMembersMax ||
+      (record.count == 0 && record.type != RedisType::kStream && !record.is_paged())) {
     return Status(StatusCode::kCorruption, "a collection cannot have " + std::to_string(record.count) + " members");
   }
   if (record.incarnation == UINT64_MAX) return Status(StatusCode::kCorruption, "the incarnation is out of range");
-  if (record.first > UINT64_MAX - record.count)
+  if (record.end != 0 ? record.first >= record.end : record.first > UINT64_MAX - record.count)
     return Status(StatusCode::kCorruption, "list positions are out of range");
   return Status::Ok();
 }
 
 Bytes EncodeRedisRecord(const RedisRecord& record) {
   Bytes bytes;
-  bytes.reserve(kRecordBytesMax + record.value.size());
+  bytes.reserve(kRecordBytesMax + (record.is_paged() ? 0 : record.value.size()));
   Encoder encoder(bytes);
-  encoder.Fixed8(static_cast<uint8_t>(record.type)).BigEndian64(record.changed).BigEndian64(record.expires_ms);
+  const bool is_extended = record.is_paged() || record.has_index || record.end != 0;
+  encoder.Fixed8(static_cast<uint8_t>(static_cast<char>(record.type) - (is_extended ? kCapitalsBelow : 0)));
+  encoder.BigEndian64(record.changed).BigEndian64(record.expires_ms);
+  if (record.is_paged()) {
+    encoder.BigEndian64(record.incarnation).BigEndian64(record.length).BigEndian64(record.page_bytes);
+    return bytes;
+  }
   if (record.type == RedisType::kString) {
     encoder.Raw(record.value);
     return bytes;
   }
   encoder.BigEndian64(record.incarnation).BigEndian64(record.count);
   if (record.type == RedisType::kList) encoder.BigEndian64(record.first);
+  if (record.end != 0) encoder.BigEndian64(record.end).BigEndian64(record.has_index ? 1 : 0);
   for (const RedisGap& gap : record.gaps.all()) {
     encoder.LengthPrefixed(gap.begin).LengthPrefixed(gap.end).Varint(gap.removed);
   }
@@ -72,11 +84,20 @@ Result<RedisRecord> DecodeRedisRecord(ByteView bytes) {
   Decoder decoder(bytes);
   RedisRecord record;
   const uint8_t type = decoder.Fixed8();
-  record.type = static_cast<RedisType>(type);
+  const bool is_extended = type == 'S' || type == 'L' || type == 'Z';
+  record.type = static_cast<RedisType>(type + (is_extended ? kCapitalsBelow : 0));
   record.changed = decoder.BigEndian64();
   record.expires_ms = decoder.BigEndian64();
   switch (record.type) {
-    case RedisType::kString: record.value = decoder.Rest(); break;
+    case RedisType::kString:
+      if (is_extended) {
+        record.incarnation = decoder.BigEndian64();
+        record.length = decoder.BigEndian64();
+        record.page_bytes = decoder.BigEndian64();
+      } else {
+        record.value = decoder.Rest();
+      }
+      break;
     case RedisType::kHash:
     case RedisType::kSet:
     case RedisType::kSortedSet:
@@ -85,6 +106,8 @@ Result<RedisRecord> DecodeRedisRecord(ByteView bytes) {
       record.incarnation = decoder.BigEndian64();
       record.count = decoder.BigEndian64();
       if (record.type == RedisType::kList) record.first = decoder.BigEndian64();
+      if (type == 'L') record.end = decoder.BigEndian64();
+      record.has_index = type == 'L' ? decoder.BigEndian64() != 0 : is_extended;
       for (RedisStreamId* id : {&record.begin, &record.last}) {
         if (record.type != RedisType::kStream) break;
         id->ms = decoder.BigEndian64();
@@ -100,6 +123,9 @@ Result<RedisRecord> DecodeRedisRecord(ByteView bytes) {
     default: return Status(StatusCode::kCorruption, "a Redis key has the unknown type " + std::to_string(type));
   }
   ORRERY_RETURN_IF_ERROR(decoder.Finish("the record of a Redis key"));
+  if ((type == 'S' && !record.is_paged()) || (type == 'L' && record.end == 0)) {
+    return Status(StatusCode::kCorruption, "the record of a Redis key lacks what its type needs");
+  }
   ORRERY_RETURN_IF_ERROR(ValidateRedisRecord(record));
   return record;
 }

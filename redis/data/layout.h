@@ -13,6 +13,8 @@
 ///   redis/00/KEY\0                          the record
 ///   redis/00/KEY\0 r INCARNATION MEMBER     a field of a hash, a member of a set or a sorted set, a place in a list
 ///   redis/00/KEY\0 s INCARNATION SCORE MEMBER   a member of a sorted set, by its score
+///   redis/00/KEY\0 i INCARNATION NUMBER     a node of the index of a sorted set or list (rank_index.h)
+///   redis/00/KEY\0 r INCARNATION NUMBER     a page of a long string
 ///
 /// 00 is the database in hex. A zero byte in KEY is followed by 0xff, so that keys keep their order and none begins
 /// another.
@@ -21,6 +23,10 @@ namespace orrery {
 inline constexpr uint32_t kRedisDatabases = 16;
 inline constexpr char kRedisRow = 'r';
 inline constexpr char kRedisScore = 's';
+inline constexpr char kRedisIndex = 'i';
+inline constexpr char kRedisRowKinds[] = {kRedisIndex, kRedisRow, kRedisScore};
+inline constexpr size_t kRedisStringBytesMax = size_t{512} << 20;
+inline constexpr size_t kRedisPageBytesMax = 4096;
 
 enum class RedisType : char { kString = 's', kHash = 'h', kSet = 'm', kSortedSet = 'z', kList = 'l', kStream = 'x' };
 /// As TYPE names it.
@@ -33,7 +39,8 @@ struct RedisStreamId {
   friend auto operator<=>(const RedisStreamId&, const RedisStreamId&) = default;
 };
 
-/// What is known of a key. Numbers are stored big-endian, eight bytes each.
+/// What is known of a key. Numbers are stored big-endian, eight bytes each. A record with pages, an index or an `end`
+/// needs cluster version 3, and is stored with its type as a capital letter, which earlier releases refuse.
 struct RedisRecord {
   RedisType type = RedisType::kString;
   /// Start timestamp of the transaction that changed the key last: another one for each change, also of a member.
@@ -41,16 +48,23 @@ struct RedisRecord {
   /// Milliseconds since 1970; 0: never.
   uint64_t expires_ms = 0;
 
-  Bytes value = {};  ///< Of a string.
+  // Of a string.
+  Bytes value = {};         ///< Not stored if it has pages.
+  uint64_t page_bytes = 0;  ///< 0: it has none.
+  uint64_t length = 0;      ///< If it has pages, which belong to `incarnation`.
 
   // Of a collection.
   uint64_t incarnation = 0;  ///< Start timestamp of the transaction that made it: older rows are not its own.
   uint64_t count = 0;        ///< Members. At least 1, but for a stream.
   uint64_t first = 0;        ///< Of a list: the number of its first place.
+  uint64_t end = 0;          ///< Of a sparse list: the number behind its last place. 0: it is dense.
+  bool has_index = false;    ///< Of a sorted set or a sparse list.
   RedisStreamId begin = {};  ///< Of a stream: no entry comes before it.
   RedisStreamId last = {};   ///< Of a stream: the greatest id that was ever given.
   RedisGaps gaps = {};       ///< Of a sorted set: among its rows by score.
 
+  bool is_paged() const { return page_bytes != 0; }
+  bool has_rows() const { return type != RedisType::kString || is_paged(); }
   bool operator==(const RedisRecord&) const = default;
 };
 /// No collection has more members, so arithmetic on sizes and indexes cannot overflow.

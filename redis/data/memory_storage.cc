@@ -14,7 +14,11 @@ class MapTransaction final : public RedisStorageTransaction {
   ~MapTransaction() override { Undo(0); }
 
   Timestamp start() const override { return start_; }
-  Result<std::optional<Bytes>> Get(const Bytes& key, Deadline) override { return Find(key); }
+  Result<std::optional<Bytes>> Get(const Bytes& key, Deadline) override {
+    std::optional<Bytes> value = Find(key);
+    Count(&RedisMemoryStorage::ScanCost::gets, value ? value->size() : 0);
+    return value;
+  }
   Result<std::map<Bytes, Bytes>> BatchGet(const std::vector<Bytes>& keys, Deadline) override {
     std::map<Bytes, Bytes> found;
     for (const Bytes& key : keys) {
@@ -48,12 +52,19 @@ class MapTransaction final : public RedisStorageTransaction {
     const auto row = rows_.find(key);
     return row == rows_.end() ? std::nullopt : std::optional(row->second);
   }
+  void Count(uint64_t RedisMemoryStorage::ScanCost::*calls, size_t bytes) {
+    if (cost_ == nullptr) return;
+    ++(cost_->*calls);
+    cost_->bytes += bytes;
+  }
   void CountSteps(RedisRange range, const std::vector<KeyValue>& found) {
     if (!found.empty() && found.size() == range.limit) (range.reverse ? range.begin : range.end) = found.back().key;
     const auto erased = std::distance(cost_->erased.lower_bound(range.begin), cost_->erased.lower_bound(range.end));
     cost_->steps += found.size() + static_cast<uint64_t>(erased);
+    for (const KeyValue& row : found) cost_->bytes += row.value.size();
   }
   void Set(const Bytes& key, std::optional<Bytes> value) {
+    Count(&RedisMemoryStorage::ScanCost::writes, value ? value->size() : 0);
     if (cost_ != nullptr && value) cost_->erased.erase(key);
     if (cost_ != nullptr && !value) cost_->erased.insert(key);
     rows_.erase(key);

@@ -16,6 +16,9 @@ class RedisMemoryStorage final : public RedisStorage {
   struct ScanCost {
     std::set<Bytes> erased;
     uint64_t steps = 0;  ///< Of all scans, over rows and erased rows.
+    uint64_t gets = 0;
+    uint64_t writes = 0;
+    uint64_t bytes = 0;  ///< Of the values of all three.
   };
 
   /// `cost` is kept up to date, and outlives the storage. Null: nothing is counted.

@@ -42,7 +42,7 @@ std::optional<Bytes> HintedRow(const RedisMemberHint& hint, RedisRecord& record)
   if (record.type == RedisType::kString) return std::nullopt;
   Bytes row = RedisRows(hint.place, record.incarnation);
   if (hint.kind == RedisMemberHint::Kind::kNamed) return row.append(hint.member);
-  if (record.type != RedisType::kList || record.count == 0) return std::nullopt;
+  if (record.type != RedisType::kList || record.count == 0 || record.end != 0) return std::nullopt;
   --record.count;
   const bool left = hint.kind == RedisMemberHint::Kind::kNextFromLeft;
   return row.append(NumberBytes(left ? record.first++ : record.first + record.count));
@@ -257,15 +257,22 @@ Result<std::map<Bytes, RedisRecord>> RedisTransaction::FindAll(const std::vector
   return records;
 }
 
-Status RedisTransaction::Put(const Bytes& place, RedisRecord& record) {
+Status RedisTransaction::Vacate(const Bytes& place) {
   ORRERY_RETURN_IF_ERROR(MayWrite(place));
+  if (!written_.contains(place)) return Status::Ok();
   const Restriction own_reads(*this, nullptr);  // What follows stays within the key, and tells nothing of it.
+  ORRERY_ASSIGN_OR_RETURN(const std::optional<Bytes> bytes, GetRow(place));
+  ORRERY_ASSIGN_OR_RETURN(const std::optional<RedisRecord> old, Decode(place, bytes, false));
+  return old && old->has_rows() ? Remove(place, *old) : Status::Ok();
+}
+
+Status RedisTransaction::Put(const Bytes& place, RedisRecord& record) {
+  ORRERY_RETURN_IF_ERROR(record.has_rows() ? MayWrite(place) : Vacate(place));
+  const Restriction own_reads(*this, nullptr);
   ORRERY_RETURN_IF_ERROR(Begin());
-  if (record.type == RedisType::kString && written_.contains(place)) {
-    // Strings are written without a look at what was there, which may be a collection that this transaction has made.
-    ORRERY_ASSIGN_OR_RETURN(const std::optional<Bytes> bytes, GetRow(place));
-    ORRERY_ASSIGN_OR_RETURN(const std::optional<RedisRecord> old, Decode(place, bytes, false));
-    if (old && old->type != RedisType::kString) ORRERY_RETURN_IF_ERROR(Remove(place, *old));
+  // Its pages must not become those of the next string that this transaction makes there.
+  if (record.is_paged() && record.expires_ms != 0 && record.expires_ms <= PhysicalMs(transaction_->start())) {
+    return Remove(place, record);
   }
   record.changed = transaction_->start().value();
   // The record that was read may not have matched its rows.
@@ -282,9 +289,9 @@ Status RedisTransaction::Put(const Bytes& place, RedisRecord& record) {
 Status RedisTransaction::Remove(const Bytes& place, const RedisRecord& record) {
   ORRERY_RETURN_IF_ERROR(MayWrite(place));
   written_.insert(place);
-  if (record.type != RedisType::kString && record.incarnation == transaction_->start().value()) {
+  if (record.has_rows() && record.incarnation == transaction_->start().value()) {
     // This transaction has made it, and may make another one under the same name and number.
-    for (const char kind : {kRedisRow, kRedisScore}) {
+    for (const char kind : kRedisRowKinds) {
       RedisRange range = RowsOf(place, record, kind);
       range.keys_only = true;
       ORRERY_ASSIGN_OR_RETURN(std::vector<KeyValue> rows, Scan(range));
@@ -350,6 +357,13 @@ Status RedisTransaction::PutRow(const Bytes& key, Bytes value) {
   ORRERY_RETURN_IF_ERROR(Begin());
   ORRERY_RETURN_IF_ERROR(CountWrite(key, value));
   return FromStorage(transaction_->Put(key, std::move(value), deadline_));
+}
+
+Status RedisTransaction::PutUpkeepRow(const Bytes& key, Bytes value) {
+  const size_t bytes = key.size() + value.size();
+  ORRERY_RETURN_IF_ERROR(PutRow(key, std::move(value)));
+  transaction_->AllowBytesOnFullDisk(bytes);
+  return Status::Ok();
 }
 
 Status RedisTransaction::EraseRow(const Bytes& key) {

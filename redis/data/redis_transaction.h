@@ -101,12 +101,15 @@ class RedisTransaction {
   Result<std::optional<RedisRecord>> Find(const Bytes& place);
   /// What FindAll() is needed for.
   enum class Need : uint8_t {
-    kValues,
+    kValues,   ///< But for strings with pages.
     kHeads,    ///< Strings are returned empty, and long ones are never held.
     kRemoval,  ///< Likewise, and an invalid record is no error but an empty string.
   };
   /// Those that are there.
   Result<std::map<Bytes, RedisRecord>> FindAll(const std::vector<Bytes>& places, Need need = Need::kValues);
+  /// Before new rows are written there without a look at what was there: removes those that this transaction has made
+  /// for the key, which would have the same incarnation.
+  Status Vacate(const Bytes& place);
   /// Sets `changed`.
   Status Put(const Bytes& place, RedisRecord& record);
   /// Its rows are left for the sweeper. Requires: `record` was found there.
@@ -117,6 +120,8 @@ class RedisTransaction {
   /// Holds their size, and the `held_bytes` that the caller has already.
   Result<std::map<Bytes, Bytes>> GetRows(const std::vector<Bytes>& keys, size_t held_bytes = 0);
   Status PutRow(const Bytes& key, Bytes value);
+  /// For a row that removals have to write, too: it does not keep them from a nearly full disk.
+  Status PutUpkeepRow(const Bytes& key, Bytes value);
   Status EraseRow(const Bytes& key);
   /// In the order of the scan, at most range.limit: fewer only at the end of the range, or with bytes enough.
   Result<std::vector<KeyValue>> Scan(const RedisRange& range);

@@ -95,6 +95,8 @@ class RedisStorageTransaction {
   virtual RedisCommitId CommitId() const { return {}; }
   /// Lets it commit where disks are nearly full.
   virtual void AllowOnFullDisk() {}
+  /// So many of the bytes that it has put do not count there.
+  virtual void AllowBytesOnFullDisk(size_t /*bytes*/) {}
   /// The last call, committed or not: frees what would take the destructor too long. May yield.
   virtual void Release() {}
 };

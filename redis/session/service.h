@@ -42,6 +42,8 @@ class RedisService {
     std::vector<std::string> redeliver_prefixes = {};
     /// Whether the rate of requests for a place is limited. May be empty.
     std::function<bool(const Bytes& place)> is_limited = {};
+    /// As RedisShared's.
+    std::function<bool()> has_version_3 = {};
     /// For all clients together: replies that they have not taken, and input that was not executed.
     size_t reply_bytes_max = size_t{128} << 20;
     size_t input_bytes_max = size_t{1} << 30;

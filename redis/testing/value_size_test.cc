@@ -5,7 +5,7 @@
 
 namespace orrery {
 
-TEST_CASE("Redis: a string may have 8 MiB; a byte more is refused, and the limit can be asked for") {
+TEST_CASE("Redis: a string grows beyond the 8 MiB that any cluster takes at once, up to 512 MiB") {
   testing::TellRedis([](Runtime& runtime) {
     testing::RedisTestClient redis(runtime);
     const auto set = [&](size_t bytes) {
@@ -15,10 +15,12 @@ TEST_CASE("Redis: a string may have 8 MiB; a byte more is refused, and the limit
     CHECK(set(kValueBytesMax) == "+OK");
     CHECK(redis("STRLEN k") == ":" + std::to_string(kValueBytesMax));
     CHECK(redis("GETRANGE k 8388600 -1") == "$8 vvvvvvvv");
-    CHECK(redis("APPEND k w") == "-ERR string exceeds maximum allowed size (proto-max-bulk-len)");
-    CHECK(set(kValueBytesMax + 1) == "-ERR string exceeds maximum allowed size (proto-max-bulk-len)");
+    CHECK(redis("APPEND k w") == ":" + std::to_string(kValueBytesMax + 1));
+    CHECK(redis("GETRANGE k 8388606 -1") == "$3 vvw");
+    CHECK(redis("SETRANGE k 536870911 x") == ":536870912");
+    CHECK(redis("APPEND k y") == "-ERR string exceeds maximum allowed size (proto-max-bulk-len)");
     CHECK(redis("CONFIG GET proto-max-bulk-len") == "*2 $18 proto-max-bulk-len $7 " + std::to_string(kValueBytesMax));
-    CHECK(redis("STRLEN k") == ":" + std::to_string(kValueBytesMax));
+    CHECK(redis("STRLEN k") == ":536870912");
   });
 }
 

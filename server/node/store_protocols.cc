@@ -108,6 +108,7 @@ Status StoreProtocols::ServeRedisClients() {
             const KeyLimits& limits = data_.traffic().limits();
             return !limits.empty() && limits.Has(RowKey(KeyMode::kTransactional, Keyspace(), place));
           },
+      .has_version_3 = [this] { return services_.prepared_version() >= 3 && !config_.redis_simple_layout; },
       .reply_bytes_max = config_.options.reply_bytes_max,
       .input_bytes_max = config_.options.buffer_bytes_max,
       .requests = &redis_requests_,

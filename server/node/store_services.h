@@ -59,6 +59,7 @@ class StoreServices final : private StoreData::Listener {
   /// These three are null in a cluster without a placement driver.
   DriverPlacement* driver() { return driver_ ? &*driver_ : nullptr; }
   PdClient* pd() { return driver_ ? &driver_->pd() : nullptr; }
+  uint32_t prepared_version() const { return gate_.prepared_version(); }
   RedisCoordination* redis_coordination() { return redis_coordination_ ? &*redis_coordination_ : nullptr; }
 
  private:

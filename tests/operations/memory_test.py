@@ -29,8 +29,8 @@ def together(count, action):
 
 
 class Memory(ClusterCase):
-    def start(self, count):
-        return self.found(f"[limits]\nmemory_bytes = {LIMIT}\n[placement]\nsplit_bytes = {1 << 30}\n", count=count)
+    def start(self, count, more=""):
+        return self.found(f"[limits]\nmemory_bytes = {LIMIT}\n[placement]\nsplit_bytes = {1 << 30}\n{more}", count=count)
 
     def check(self, after):
         self.cluster.check_running()
@@ -74,6 +74,20 @@ class Memory(ClusterCase):
         self.insist(LARGEST, "GET", "last")
         self.check("all")
 
+    def test_a_string_larger_than_the_memory(self):
+        self.start(3)
+        self.insist(b"0", "SETBIT", "bits", 2**32 - 1, 1)
+        for number in range(4):
+            self.insist(b"%d" % (512 * MIB), "SETRANGE", "bits", number * 100 * MIB + 1, LARGEST)
+        value = self.ask("GET", "bits")
+        self.assertEqual((len(value), value[-1], value.count(LARGEST)), (512 * MIB, 1, 4))
+        self.insist(b"%d" % (4 * int.from_bytes(LARGEST, "big").bit_count() + 1), "BITCOUNT", "bits")
+        with Redis(self.cluster.redis_port(1)) as redis:
+            for words in (["GETSET", "bits", 1], ["BITOP", "NOT", "other", "bits"], ["EVAL", "redis.call('get', 'bits')", 0]):
+                self.assertRegex(redis(*words), "^-OOM .*limits.memory_bytes")
+            self.assertEqual(redis("STRLEN", "bits"), 512 * MIB)
+        self.check("all")
+
     def test_raw_writes_and_scans(self):
         cluster = self.start(1)
         for mix in ("put", "get"):
@@ -99,7 +113,7 @@ class Memory(ClusterCase):
         self.check("all")
 
     def test_small_commands_with_large_effects(self):
-        cluster = self.start(1)
+        cluster = self.start(1, "[redis]\nsimple_layout = true\n")  # With pages, the first three have no large effect.
         for words in (["SETBIT", 60_000_000, 1], ["SETRANGE", 7_500_000, "x"], ["BITFIELD", "SET", "u8", 60_000_000, 1]):
             together(100, lambda number, words=words: self.ask(words[0], number, *words[1:]))
             self.check(words[0])

@@ -88,7 +88,7 @@ class Resources(ClusterCase):
         self.assertLess(cluster.peak_memory(1), 512 * MIB)
 
     def test_commands_on_many_keys_do_not_hold_their_strings(self):
-        cluster = self.found(f"[limits]\nmemory_bytes = {256 * MIB}\n")
+        cluster = self.found(f"[limits]\nmemory_bytes = {256 * MIB}\n[redis]\nsimple_layout = true\n")
         keys = [f"big{i:02}" for i in range(24)]
         self.assertEqual(self.insist([f"SETRANGE {key} 8000000 x" for key in keys]), [8000001] * 24)
         named = " ".join(keys)

@@ -172,6 +172,10 @@ RedisWords CommandGrammar::ExpandAndMutate(std::string_view pattern) {
   const auto words_of = [](const Arguments& arguments) {
     RedisWords words;
     for (const Argument& argument : arguments) words.push_back(argument.text);
+    // These offsets make strings of 256 MiB and more, which later commands would read whole. large_values_test.cc has
+    // them.
+    const auto is_far = [](const Bytes& word) { return word == "2147483648" || word == "4294967295"; };
+    if (words[0] == "SETBIT" || words[0] == "BITFIELD") std::ranges::replace_if(words, is_far, "4294967296");
     return words;
   };
   Arguments arguments = ExpandArguments(pattern);

@@ -77,6 +77,8 @@ constexpr std::string_view kFills[] = {
     "HSET $h a 1 b %value c 2.5 %member %value %member %value",
     "SADD $m a b %member %member %member %member",
     "RPUSH $l a|2 %member 2 a|3 %member 1",
+    "RPUSH $l 4 5 b 6 %member 2 a 7 3 a|1 8 %member c 9",
+    "ZADD $z 1 a 1 d 1 e 2 b 2 c 2 f 3 g 3 h 4 i 0 j 0 k 5 l 2.5 %member",
     "ZADD $z 1 a 2 b 2 c 3 %member -1 %member 2.5 %member",
     "ZADD $z 0 a 0 c 0 #stem 0 #stem 0 #stem 0 %member",
     "XADD $x 1-1|2-* a %value",

@@ -70,7 +70,7 @@ StoredRows LastingRowsOf(const StoredRows& rows, uint64_t horizon_ms) {
     const RedisRecord record = DecodeRedisRecord(value).value();
     if (record.expires_ms != 0 && record.expires_ms < horizon_ms) continue;
     lasting.emplace(place, value);
-    for (const char kind : {kRedisRow, kRedisScore}) {
+    for (const char kind : kRedisRowKinds) {
       const RedisRange range = RowsOf(place, record, kind);
       lasting.insert(rows.lower_bound(range.begin), rows.lower_bound(range.end));
     }
@@ -135,7 +135,7 @@ void Damage(const RedisRig& rig, const Bytes& key, Random& random) {
     const std::optional<RedisRecord> record = transaction.Find(place).value_or(std::nullopt);
     if (!record) return Status::Ok();
     if (random.Chance(0.3)) {
-      const Bytes rows = RedisRows(place, record->incarnation, random.Chance(0.5) ? kRedisRow : kRedisScore);
+      const Bytes rows = RedisRows(place, record->incarnation, kRedisRowKinds[random.Below(std::size(kRedisRowKinds))]);
       const Bytes member = random.Chance(0.5) ? "a" : number;
       return transaction.PutRow(rows + member, number.substr(random.Below(8)));
     }

@@ -31,11 +31,55 @@ Result<RowMap> RowsBehind(const RowMap& rows, const Bytes& prefix) {
 }
 
 Status CheckListRows(const RedisRecord& record, const RowMap& members) {
+  if (record.end != 0) {
+    const bool is_within =
+        NumberOf(members.begin()->first) >= record.first && NumberOf(members.rbegin()->first) < record.end;
+    return is_within ? Status::Ok() : Differs("a position is outside its bounds");
+  }
   uint64_t position = record.first;
   for (const auto& member : members) {
     if (member.first != NumberBytes(position++)) return Differs("its positions do not count up from the first one");
   }
   return Status::Ok();
+}
+
+Status CheckPages(const RedisRecord& record, const RowMap& pages) {
+  for (const auto& [number, page] : pages) {
+    const bool fits =
+        page.size() <= record.page_bytes && NumberOf(number) * record.page_bytes + page.size() <= record.length;
+    if (!fits || page.empty()) return Differs("page " + std::to_string(NumberOf(number)) + " has a wrong size");
+  }
+  return Status::Ok();
+}
+
+/// Takes a node and all below it out of `nodes`. It must count the rows from `next` up to `end`, and moves `next`
+/// there.
+Status CheckRankNode(RowMap& nodes, uint64_t id, const RowMap& rows, RowMap::const_iterator& next,
+                     RowMap::const_iterator end) {
+  const auto node = nodes.extract(NumberBytes(id));
+  if (node.empty()) return Differs("its index lacks node " + std::to_string(id));
+  Decoder decoder(node.mapped());
+  const bool is_leaf = decoder.Varint() == 0;
+  if (id == 0) decoder.Varint();  // The greatest number of a node.
+  decoder.LengthPrefixed();
+  while (decoder.ok() && !decoder.AtEnd()) {
+    const auto count = static_cast<int64_t>(decoder.Varint());
+    const uint64_t child = is_leaf ? 0 : decoder.Varint();
+    const auto until = decoder.AtEnd() ? end : rows.lower_bound(Bytes(decoder.LengthPrefixed()));
+    auto behind = next;
+    int64_t found = 0;
+    for (; behind != until && behind != end; ++behind) ++found;
+    if (found != count || behind != until) return Differs("node " + std::to_string(id) + " of its index miscounts");
+    if (!is_leaf) ORRERY_RETURN_IF_ERROR(CheckRankNode(nodes, child, rows, next, until));
+    next = until;
+  }
+  return decoder.Finish("a node");
+}
+
+Status CheckRankIndex(const RedisRecord& record, RowMap nodes, const RowMap& rows) {
+  auto next = rows.begin();
+  if (record.has_index) ORRERY_RETURN_IF_ERROR(CheckRankNode(nodes, 0, rows, next, rows.end()));
+  return nodes.empty() ? Status::Ok() : Differs("its index has a node that nothing leads to");
 }
 
 Status CheckScoreIndex(const RedisRecord& record, const RowMap& members, const RowMap& index) {
@@ -124,9 +168,12 @@ Status CheckStreamRows(const RedisRecord& record, const RowMap& entries, RowMap 
 
 Status CheckKeyRows(const RowMap& rows, const Bytes& place, ByteView value) {
   ORRERY_ASSIGN_OR_RETURN(const RedisRecord record, DecodeRedisRecord(value));
-  if (record.type == RedisType::kString) return Status::Ok();
+  if (!record.has_rows()) return Status::Ok();
   ORRERY_ASSIGN_OR_RETURN(const RowMap members, RowsBehind(rows, RedisRows(place, record.incarnation, kRedisRow)));
   ORRERY_ASSIGN_OR_RETURN(RowMap others, RowsBehind(rows, RedisRows(place, record.incarnation, kRedisScore)));
+  ORRERY_ASSIGN_OR_RETURN(RowMap nodes, RowsBehind(rows, RedisRows(place, record.incarnation, kRedisIndex)));
+  ORRERY_RETURN_IF_ERROR(CheckRankIndex(record, std::move(nodes), record.type == RedisType::kList ? members : others));
+  if (record.is_paged()) return CheckPages(record, members);
   if (members.size() != record.count) {
     return Differs("it counts " + std::to_string(record.count) + " members and has " + std::to_string(members.size()));
   }

@@ -7,6 +7,7 @@
 #include "redis/commands/scan.h"
 #include "redis/commands/shared.h"
 #include "redis/data/glob.h"
+#include "runtime/base/tunable_size.h"
 
 namespace orrery {
 namespace {
@@ -57,7 +58,80 @@ Result<std::map<Bytes, Bytes>> RedisCollection::GetMany(const std::vector<Bytes>
   return GetMemberRows(call_->transaction, Rows(), members);
 }
 
-Status RedisCollection::Save(uint64_t count, uint64_t first) {
+std::vector<RedisRange> RedisCollection::PartsOf(RedisRange range) const {
+  std::vector<RedisRange> parts;
+  const auto add = [&](const Bytes& end) {
+    if (range.begin >= end) return;
+    parts.push_back(range);
+    parts.back().end = end;
+  };
+  const Bytes rows = Rows(kRedisScore);
+  for (const RedisGap& gap : gaps().all()) {
+    add(std::min(rows + gap.begin, range.end));
+    range.begin = std::max(rows + gap.end, range.begin);
+  }
+  add(range.end);
+  if (range.reverse) std::reverse(parts.begin(), parts.end());
+  return parts;
+}
+
+RedisSelection RedisCollection::KeysOnly(RedisSelection rows, size_t member_bytes) const {
+  rows.sorted = !HasRoomFor(member_bytes);
+  for (RedisRange& part : rows.parts) part.keys_only = !rows.sorted;
+  return rows;
+}
+
+RedisRankIndex RedisCollection::OpenIndex(uint64_t count) const {
+  return {call_->transaction, Rows(kRedisIndex), record_.has_index, count};
+}
+
+Status RedisCollection::SkipBuckets(RedisRankIndex& index, char kind, uint64_t count, RedisRange& range,
+                                    uint64_t& skip) const {
+  constexpr TunableSize kRowsWalked("size.redis.skipped_rows", 32);
+  if (!index.is_stored() || !kRowsWalked.ReachedBy(skip)) return Status::Ok();
+  const uint64_t rank = range.reverse ? count - 1 - skip : skip;
+  ORRERY_ASSIGN_OR_RETURN(const RedisRankIndex::Bucket bucket, index.FindRank(rank));
+  if (!range.reverse) range.begin = std::max(range.begin, Row(bucket.begin, kind));
+  if (range.reverse && bucket.end) range.end = std::min(range.end, Row(*bucket.end, kind));
+  skip = range.reverse ? bucket.before + bucket.count - 1 - rank : rank - bucket.before;
+  return Status::Ok();
+}
+
+Status RedisCollection::SaveIndex(RedisRankIndex& index, const RedisRange& all, char kind, uint64_t count) {
+  // Of a bucket that was too large before the command.
+  constexpr uint64_t kCutBuckets = 16;
+  if (!index.is_stored() && (!HasRoomFor(sizeof(uint64_t)) || !call_->shared.HasVersion3())) return Status::Ok();
+  const uint64_t added = count - std::min(count, record_.count);
+  const size_t prefix = Rows(kind).size();
+  const auto cut = [&](const RedisRankIndex::Bucket& bucket,
+                       uint64_t rows) -> Result<std::vector<RedisRankIndex::Cut>> {
+    const RedisRange range{.begin = std::max(all.begin, Row(bucket.begin, kind)),
+                           .end = bucket.end ? std::min(all.end, Row(*bucket.end, kind)) : all.end,
+                           .keys_only = true};
+    const RedisSelection some{.parts = PartsOf(range),
+                              .limit = std::min(bucket.count - rows / 2, added + kCutBuckets * rows + 1)};
+    std::vector<RedisRankIndex::Cut> cuts;
+    uint64_t seen = 0;
+    Bytes last;
+    ORRERY_RETURN_IF_ERROR(WalkRows(*call_, some, [&](KeyValue& row) {
+      if (seen >= (cuts.empty() ? 0 : cuts.back().before) + rows) {
+        // Only stems are in order.
+        const auto common = static_cast<size_t>(std::ranges::mismatch(last, row.key).in1 - last.begin());
+        if (common < kRedisStemBytes) PushInSlices(cuts, {row.key.substr(prefix, common + 1 - prefix), seen});
+      }
+      ++seen;
+      last = std::move(row.key);
+      return true;
+    }));
+    return cuts;
+  };
+  ORRERY_RETURN_IF_ERROR(index.Save(cut));
+  record_.has_index = index.is_stored();
+  return Status::Ok();
+}
+
+Status RedisCollection::Save(uint64_t count, uint64_t first, uint64_t end) {
+  record_.end = end;
   record_.count = count;
   record_.first = first;
   return count == 0 ? call_->transaction.Remove(place_, record_) : call_->transaction.Put(place_, record_);
@@ -82,6 +156,7 @@ Status RedisCollection::SaveAdded(uint64_t count, uint64_t new_rows) {
   ORRERY_ASSIGN_OR_RETURN(std::vector<KeyValue> rows, transaction.Scan(range));
   if (!ReachedEnd(range, rows)) return Save(count);
   record_.incarnation = start.value();
+  record_.has_index = false;  // The next change makes a new one.
   for (KeyValue& row : rows) {
     ORRERY_RETURN_IF_ERROR(ExpandRow(row));
     const ByteView member = ByteView(row.key).substr(range.begin.size());

@@ -5,7 +5,9 @@
 #include <vector>
 
 #include "redis/commands/command.h"
+#include "redis/commands/long_reply.h"
 #include "redis/data/member_rows.h"
+#include "redis/data/rank_index.h"
 #include "runtime/base/function_ref.h"
 
 namespace orrery {
@@ -26,6 +28,7 @@ class RedisCollection {
   uint64_t size() const { return record_.count; }
   bool empty() const { return record_.count == 0; }
   uint64_t first() const { return record_.first; }
+  uint64_t end() const { return record_.end; }
   /// Of a sorted set.
   RedisGaps& gaps() { return record_.gaps; }
   const RedisGaps& gaps() const { return record_.gaps; }
@@ -38,6 +41,21 @@ class RedisCollection {
   /// The member that a row belongs to.
   Bytes MemberOf(const Bytes& row) const { return row.substr(Rows().size()); }
 
+  /// What the gaps leave of a range, in its direction.
+  std::vector<RedisRange> PartsOf(RedisRange range) const;
+  /// Whether rows with members of so many bytes are stored as they are.
+  bool HasRoomFor(size_t member_bytes) const { return Rows().size() + member_bytes <= kRedisStemBytes; }
+  /// The same rows in order, whose members have at most so many bytes; without their values if that can be.
+  RedisSelection KeysOnly(RedisSelection rows, size_t member_bytes) const;
+
+  // The index of the rows of one `kind`, of which there are `count`.
+  RedisRankIndex OpenIndex(uint64_t count) const;
+  /// Moves the side of `range` at which it is read past whole buckets, whose rows it takes off `skip`. Requires: no
+  /// row lies before that side, and there are more than `skip`. Suspends.
+  Status SkipBuckets(RedisRankIndex& index, char kind, uint64_t count, RedisRange& range, uint64_t& skip) const;
+  /// Before Save(). `all` holds all rows. Suspends.
+  Status SaveIndex(RedisRankIndex& index, const RedisRange& all, char kind, uint64_t count);
+
   /// All of them, as full rows in their stored order. Suspends.
   Result<std::vector<KeyValue>> All() const { return ScanMemberRows(call_->transaction, Range()); }
   /// What is stored with a member. Suspends.
@@ -49,9 +67,9 @@ class RedisCollection {
   }
   Status Erase(ByteView member) const { return EraseMemberRow(call_->transaction, Row(member)); }
 
-  /// Says how many members it has now, and for a list where it begins. Without members the key is gone. The last step
-  /// of a change. Suspends.
-  Status Save(uint64_t count, uint64_t first = 0);
+  /// Says how many members it has now, and for a list its record's `first` and `end`. Without members the key is gone.
+  /// The last step of a change. Suspends.
+  Status Save(uint64_t count, uint64_t first = 0, uint64_t end = 0);
   /// As Save(), after a change that wrote `new_rows` rows of a kind. Now and then it moves a small collection to a new
   /// incarnation, so that scans no longer step over the rows that were erased from it. Not for lists. Suspends.
   Status SaveAdded(uint64_t count, uint64_t new_rows);

@@ -53,10 +53,11 @@ Status Range(RedisCall& call) {
   const std::optional<int64_t> first = ParseInteger(call[2]);
   const std::optional<int64_t> last = ParseInteger(call[3]);
   if (!first || !last) return RedisNotAnInteger();
-  ORRERY_ASSIGN_OR_RETURN(const std::optional<List> list, List::Find(call, 1));
+  ORRERY_ASSIGN_OR_RETURN(std::optional<List> list, List::Find(call, 1));
+  ORRERY_ASSIGN_OR_RETURN(RedisSelection selection,
+                          list ? list->Select(SliceOf(*first, *last, list->size())) : RedisSelection());
   return TellRows(
-      call, list ? list->Select(SliceOf(*first, *last, list->size())) : RedisSelection(),
-      [&call](uint64_t count) { call.reply.Array(count); },
+      call, std::move(selection), [&call](uint64_t count) { call.reply.Array(count); },
       [&call](const KeyValue& row) { call.reply.Bulk(row.value); });
 }
 
@@ -69,7 +70,7 @@ std::optional<int64_t> IndexIn(const List& list, int64_t index) {
 Status At(RedisCall& call) {
   const std::optional<int64_t> wanted = ParseInteger(call[2]);
   if (!wanted) return RedisNotAnInteger();
-  ORRERY_ASSIGN_OR_RETURN(const std::optional<List> list, List::Find(call, 1));
+  ORRERY_ASSIGN_OR_RETURN(std::optional<List> list, List::Find(call, 1));
   const std::optional<int64_t> index = list ? IndexIn(*list, *wanted) : std::nullopt;
   if (!index) {
     call.reply.Null();
@@ -109,25 +110,19 @@ Status Remove(RedisCall& call) {
   const std::optional<int64_t> count = ParseInteger(call[2]);
   if (!count) return RedisNotAnInteger();
   ORRERY_ASSIGN_OR_RETURN(std::optional<List> list, List::Find(call, 1));
-  Elements old;
-  if (list) {
-    ORRERY_ASSIGN_OR_RETURN(old, list->Range({.begin = 0, .end = list->size()}));
-  }
+  std::vector<List::Spot> spots;
+  const TrashOnExit free_spots(call.trash(), spots);
   // From the end if the count is negative; all if it is zero.
-  uint64_t left = *count == 0  ? old.size()
-                  : *count > 0 ? static_cast<uint64_t>(*count)
-                               : -static_cast<uint64_t>(*count);
-  const auto goes = [&](const Bytes& element) { return List::SameElement(element, call[3]) && left > 0 && left-- > 0; };
-  Elements kept;
-  const TrashOnExit free_old(call.trash(), old, kept);
-  for (size_t i = 0; i < old.size(); ++i) {
-    const Bytes& element = old[*count < 0 ? old.size() - 1 - i : i];
-    if (!goes(element)) PushInSlices(kept, element);
-  }
-  if (*count < 0) ReverseInSlices(kept);
-  call.reply.Integer(static_cast<int64_t>(old.size() - kept.size()));
-  if (kept.size() == old.size()) return Status::Ok();
-  ORRERY_RETURN_IF_ERROR(list->Rewrite(old, kept));
+  const uint64_t wanted = *count < 0 ? -static_cast<uint64_t>(*count) : static_cast<uint64_t>(*count);
+  const auto keep = [&](List::Spot spot) -> Result<bool> {
+    PushInSlices(spots, std::move(spot));
+    ORRERY_RETURN_IF_ERROR(call.transaction.Hold(spots.size() * kRedisRowOverheadBytes));
+    return spots.size() != wanted;
+  };
+  if (list) ORRERY_RETURN_IF_ERROR(list->Search(call[3], *count >= 0, list->size(), keep));
+  call.reply.Integer(static_cast<int64_t>(spots.size()));
+  if (spots.empty()) return Status::Ok();
+  ORRERY_RETURN_IF_ERROR(list->Erase(spots));
   return list->Save();
 }
 
@@ -139,23 +134,16 @@ Status Insert(RedisCall& call) {
     call.reply.Integer(0);
     return Status::Ok();
   }
-  ORRERY_ASSIGN_OR_RETURN(Elements old, list->Range({.begin = 0, .end = list->size()}));
-  const TrashOnExit free_old(call.trash(), old);
-  const auto pivot =
-      std::find_if(old.begin(), old.end(), [&](const Bytes& element) { return List::SameElement(element, call[3]); });
-  if (pivot == old.end()) {
+  std::optional<int64_t> pivot;
+  ORRERY_RETURN_IF_ERROR(list->Search(call[3], true, list->size(), [&pivot](const List::Spot& spot) {
+    pivot = spot.index;
+    return false;
+  }));
+  if (!pivot) {
     call.reply.Integer(-1);
     return Status::Ok();
   }
-  Elements changed;
-  const TrashOnExit free_changed(call.trash(), changed);
-  for (auto element = old.begin(); element != old.end(); ++element) {
-    if (element == pivot && before) PushInSlices(changed, call[4]);
-    CountWork(WorkOfBytes(element->size()));
-    PushInSlices(changed, *element);
-    if (element == pivot && !before) PushInSlices(changed, call[4]);
-  }
-  ORRERY_RETURN_IF_ERROR(list->Rewrite(old, changed));
+  ORRERY_RETURN_IF_ERROR(list->Insert(*pivot + (before ? 0 : 1), call[4]));
   call.reply.Integer(list->size());
   return list->Save();
 }
@@ -280,24 +268,16 @@ Result<Search> ParseSearch(const RedisCall& call) {
 /// LPOS.
 Status Locate(RedisCall& call) {
   ORRERY_ASSIGN_OR_RETURN(const Search search, ParseSearch(call));
-  ORRERY_ASSIGN_OR_RETURN(const std::optional<List> list, List::Find(call, 1));
+  ORRERY_ASSIGN_OR_RETURN(std::optional<List> list, List::Find(call, 1));
   std::vector<int64_t> found;
-  const int64_t size = list ? list->size() : 0;
-  const int64_t compared = search.compared_max == 0 ? size : std::min(size, search.compared_max);
-  const bool backwards = search.rank < 0;
-  Elements elements;
-  const TrashOnExit free_elements(call.trash(), elements);
-  if (list) {
-    const int64_t begin = backwards ? size - compared : 0;
-    ORRERY_ASSIGN_OR_RETURN(elements, list->Range({.begin = begin, .end = begin + compared}));
-  }
-  if (backwards) ReverseInSlices(elements);
-  const int64_t wanted = search.count.value_or(1);
   int64_t passed = std::abs(search.rank) - 1;
-  for (int64_t i = 0; i < compared && (wanted == 0 || static_cast<int64_t>(found.size()) < wanted); ++i) {
-    if (!List::SameElement(elements[static_cast<size_t>(i)], call[2]) || passed-- > 0) continue;
-    PushInSlices(found, backwards ? size - 1 - i : i);
-  }
+  const auto keep = [&](const List::Spot& spot) {
+    if (passed-- > 0) return true;
+    PushInSlices(found, spot.index);
+    return static_cast<int64_t>(found.size()) != search.count.value_or(1);
+  };
+  const int64_t compared = search.compared_max == 0 ? INT64_MAX : search.compared_max;
+  if (list) ORRERY_RETURN_IF_ERROR(list->Search(call[2], search.rank > 0, compared, keep));
   if (search.count) {
     call.reply.Array(found.size());
     for (const int64_t index : found) call.reply.Integer(index);

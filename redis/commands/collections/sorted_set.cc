@@ -71,9 +71,11 @@ Status RedisSortedSet::Set(const Bytes& member, std::optional<double> old, doubl
   } else {
     ++size_;
   }
-  rows_.gaps().Fill(ScorePlace({.member = member, .score = score}));
+  const Bytes position = ScorePlace({.member = member, .score = score});
+  rows_.gaps().Fill(position);
+  ORRERY_RETURN_IF_ERROR(index_.Add(position));
   ORRERY_RETURN_IF_ERROR(rows_.Put(member, OrderedScore(score)));
-  return PutMemberRow(call_->transaction, ScoreRow({.member = member, .score = score}), kRedisMember);
+  return PutMemberRow(call_->transaction, rows_.Row(position, kRedisScore), kRedisMember);
 }
 
 Status RedisSortedSet::Erase(const Entry& entry) {
@@ -87,6 +89,7 @@ Status RedisSortedSet::EraseScore(const Entry& entry) {
   ++erased_;
   last_erased_ = ScorePlace(entry);
   rows_.gaps().Clear(last_erased_, last_erased_ + '\0', 1);
+  ORRERY_RETURN_IF_ERROR(index_.Remove(last_erased_));
   return EraseMemberRow(call_->transaction, ScoreRow(entry));
 }
 
@@ -94,11 +97,14 @@ Status RedisSortedSet::Save() {
   if (erased_ > 0 && size_ > 0 && call_->shared.draws.Below(kLookEvery) < erased_) {
     ORRERY_RETURN_IF_ERROR(FindEnds());
   }
+  if (size_ > 0) ORRERY_RETURN_IF_ERROR(rows_.SaveIndex(index_, Everything().range, kRedisScore, size_));
   return rows_.SaveAdded(size_, written_);
 }
 
 Status RedisSortedSet::FindEnds() {
   constexpr TunableSize kAtOnce("size.redis.sorted_set_ends", 1024);
+  // Within a stem, the stored order does not tell on which side of a gap's end a row lies.
+  if (!rows_.HasRoomFor(RedisGaps::kEndBytesMax)) return Status::Ok();
   const size_t prefix = rows_.Rows(kRedisScore).size();
   for (const bool reverse : {false, true}) {
     RedisRange range = Everything().range;
@@ -108,7 +114,7 @@ Status RedisSortedSet::FindEnds() {
     ORRERY_ASSIGN_OR_RETURN(const std::vector<KeyValue> rows, Scan(range));
     if (rows.empty()) continue;
     Bytes row = rows.front().key;
-    if (row.size() > kRedisStemBytes && prefix + sizeof(double) <= kRedisStemBytes) {
+    if (row.size() > kRedisStemBytes) {
       row.resize(kRedisStemBytes);  // Any row of this stem may be the outermost.
       if (reverse) row.resize(kKeyBytesMax, '\xff');
     }
@@ -121,26 +127,9 @@ Status RedisSortedSet::FindEnds() {
   return Status::Ok();
 }
 
-std::vector<RedisRange> RedisSortedSet::PartsOf(RedisRange range) const {
-  std::vector<RedisRange> parts;
-  const auto add = [&](const Bytes& end) {
-    if (range.begin >= end) return;
-    parts.push_back(range);
-    parts.back().end = end;
-  };
-  const Bytes rows = rows_.Rows(kRedisScore);
-  for (const RedisGap& gap : rows_.gaps().all()) {
-    add(std::min(rows + gap.begin, range.end));
-    range.begin = std::max(rows + gap.end, range.begin);
-  }
-  add(range.end);
-  if (range.reverse) std::reverse(parts.begin(), parts.end());
-  return parts;
-}
-
 Result<std::vector<KeyValue>> RedisSortedSet::Scan(const RedisRange& range) const {
   std::vector<KeyValue> found;
-  for (RedisRange& part : PartsOf(range)) {
+  for (RedisRange& part : rows_.PartsOf(range)) {
     part.limit = range.limit - static_cast<uint32_t>(found.size());
     if (part.limit == 0) break;
     ORRERY_ASSIGN_OR_RETURN(std::vector<KeyValue> some, call_->transaction.Scan(part));
@@ -152,7 +141,8 @@ Result<std::vector<KeyValue>> RedisSortedSet::Scan(const RedisRange& range) cons
 
 Result<std::vector<Entry>> RedisSortedSet::Entries(const Query& query) const {
   std::vector<Entry> entries;
-  ORRERY_ASSIGN_OR_RETURN(std::vector<KeyValue> rows, CollectRows(*call_, Select(query)));
+  ORRERY_ASSIGN_OR_RETURN(const RedisSelection selection, Select(query));
+  ORRERY_ASSIGN_OR_RETURN(std::vector<KeyValue> rows, CollectRows(*call_, selection));
   const TrashOnExit free_rows(call_->trash(), rows);
   for (KeyValue& row : rows) {
     CountWork(WorkOfBytes(row.key.size()));
@@ -167,19 +157,69 @@ Entry RedisSortedSet::EntryOf(const KeyValue& row, bool by_member) const {
   return {.member = rest.substr(std::min(rest.size(), sizeof(double))), .score = orrery::ScoreOf(rest)};
 }
 
-RedisSelection RedisSortedSet::Select(const Query& query) const {
-  if (query.limit <= 0 || query.skip < 0 || query.skip >= size()) return {};
+Result<RedisSelection> RedisSortedSet::Select(const Query& query) const {
+  if (query.limit <= 0 || query.skip < 0 || query.skip >= size()) return RedisSelection();
   const RedisRange all = Everything().range;
-  return {.parts = PartsOf(query.range),
-          .skip = static_cast<uint64_t>(query.skip),
-          .limit = static_cast<uint64_t>(std::min(query.limit, size() - query.skip)),
-          .exact = query.range.begin == all.begin && query.range.end == all.end,
-          .sorted = true};
+  RedisRange range = query.range;
+  auto skip = static_cast<uint64_t>(query.skip);
+  const bool is_all = range.begin == all.begin && range.end == all.end;
+  if (is_all) ORRERY_RETURN_IF_ERROR(rows_.SkipBuckets(index_, kRedisScore, size_, range, skip));
+  return RedisSelection{.parts = rows_.PartsOf(std::move(range)),
+                        .skip = skip,
+                        .limit = static_cast<uint64_t>(std::min(query.limit, size() - query.skip)),
+                        .exact = is_all,
+                        .sorted = true};
+}
+
+Result<uint64_t> RedisSortedSet::CountByReading(Bytes begin, Bytes end) const {
+  return CountRows(*call_,
+                   {.parts = rows_.PartsOf({.begin = std::move(begin), .end = std::move(end)}), .limit = size_});
+}
+
+/// Reads only in the buckets of its two ends.
+Result<uint64_t> RedisSortedSet::CountByScore(const RedisRange& range) const {
+  const RedisRange all = Everything().range;
+  const bool from_first = range.begin <= all.begin;
+  const bool to_last = range.end >= all.end;
+  if (from_first && to_last) return size_;
+  ORRERY_ASSIGN_OR_RETURN(const auto low, index_.Find(rows_.MemberOf(range.begin)));
+  ORRERY_ASSIGN_OR_RETURN(const auto high, index_.Find(rows_.MemberOf(range.end)));
+  if (low.before == high.before || !low.end) return CountByReading(range.begin, range.end);
+  ORRERY_ASSIGN_OR_RETURN(const uint64_t head,
+                          from_first ? low.count : CountByReading(range.begin, rows_.Row(*low.end, kRedisScore)));
+  ORRERY_ASSIGN_OR_RETURN(const uint64_t tail,
+                          to_last ? high.count : CountByReading(rows_.Row(high.begin, kRedisScore), range.end));
+  return head + (high.before - low.before - low.count) + tail;
+}
+
+Result<std::optional<Bytes>> RedisSortedSet::CommonScore() const {
+  std::optional<Bytes> common;
+  for (const bool reverse : {false, true}) {
+    if (!index_.is_stored()) break;
+    Query outermost = Everything();
+    outermost.range.reverse = reverse;
+    outermost.limit = 1;
+    ORRERY_ASSIGN_OR_RETURN(const std::vector<Entry> entries, Entries(outermost));
+    if (entries.empty() || (common && *common != OrderedScore(entries.front().score))) return std::optional<Bytes>();
+    common = OrderedScore(entries.front().score);
+  }
+  return common;
+}
+
+Result<uint64_t> RedisSortedSet::Count(const Query& query) const {
+  if (!query.by_member) return CountByScore(query.range);
+  ORRERY_ASSIGN_OR_RETURN(const std::optional<Bytes> score, CommonScore());
+  if (!score) return CountByReading(query.range.begin, query.range.end);
+  const auto by_score = [&](const Bytes& row) { return rows_.Row(*score + rows_.MemberOf(row), kRedisScore); };
+  const bool to_last = query.range.end == rows_.Range().end;
+  return CountByScore(
+      {.begin = by_score(query.range.begin), .end = to_last ? Everything().range.end : by_score(query.range.end)});
 }
 
 Status RedisSortedSet::Tell(const Query& query, bool scores) const {
+  ORRERY_ASSIGN_OR_RETURN(RedisSelection selection, Select(query));
   return TellRows(
-      *call_, Select(query), [&](uint64_t count) { BeginEntries(call_->reply, count, scores); },
+      *call_, std::move(selection), [&](uint64_t count) { BeginEntries(call_->reply, count, scores); },
       [&](const KeyValue& row) { TellEntry(call_->reply, EntryOf(row, query.by_member), scores); });
 }
 
@@ -224,8 +264,8 @@ RedisSortedSet::Query RedisSortedSet::Members(const std::optional<Bytes>& low, b
 }
 
 Result<int64_t> RedisSortedSet::RankOf(const Entry& entry) const {
-  const RedisRange range{.begin = Everything().range.begin, .end = ScoreRow(entry), .keys_only = true};
-  ORRERY_ASSIGN_OR_RETURN(const uint64_t before, Count({.range = range}));
+  ORRERY_ASSIGN_OR_RETURN(const uint64_t before,
+                          CountByScore({.begin = Everything().range.begin, .end = ScoreRow(entry)}));
   return static_cast<int64_t>(before);
 }
 

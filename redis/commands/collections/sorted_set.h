@@ -11,7 +11,7 @@
 namespace orrery {
 
 /// A sorted set that one command works on: a row for each member with its score, and one for each score with its
-/// member. Walks by score leave out the gaps that its record tells of.
+/// member. Walks by score leave out the gaps that its record tells of, and a RedisRankIndex counts those rows.
 class RedisSortedSet {
  public:
   struct Entry {
@@ -45,8 +45,8 @@ class RedisSortedSet {
     int64_t limit = INT64_MAX;
   };
   Result<std::vector<Entry>> Entries(const Query& query) const;
-  /// How many Entries() would return.
-  Result<uint64_t> Count(const Query& query) const { return CountRows(*call_, Select(query)); }
+  /// How many lie in its range.
+  Result<uint64_t> Count(const Query& query) const;
   /// Answers with them as TellEntries does, without holding them all.
   Status Tell(const Query& query, bool scores) const;
   /// Erases what Entries() would return, and saves.
@@ -65,15 +65,18 @@ class RedisSortedSet {
   Result<int64_t> RankOf(const Entry& entry) const;
 
  private:
-  RedisSortedSet(RedisCall& call, RedisCollection rows) : call_(&call), rows_(std::move(rows)), size_(rows_.size()) {}
+  RedisSortedSet(RedisCall& call, RedisCollection rows)
+      : call_(&call), rows_(std::move(rows)), size_(rows_.size()), index_(rows_.OpenIndex(size_)) {}
   /// Without what all of them begin with.
   static Bytes ScorePlace(const Entry& entry) { return OrderedScore(entry.score) + entry.member; }
   Bytes ScoreRow(const Entry& entry) const { return rows_.Row(ScorePlace(entry), kRedisScore); }
   Status EraseScore(const Entry& entry);
   Entry EntryOf(const KeyValue& row, bool by_member) const;
-  RedisSelection Select(const Query& query) const;
-  /// What the gaps leave of a range, in its direction.
-  std::vector<RedisRange> PartsOf(RedisRange range) const;
+  Result<RedisSelection> Select(const Query& query) const;
+  Result<uint64_t> CountByReading(Bytes begin, Bytes end) const;
+  Result<uint64_t> CountByScore(const RedisRange& range) const;
+  /// Nothing if they differ, or there is no index to profit from it.
+  Result<std::optional<Bytes>> CommonScore() const;
   /// As RedisTransaction's: stored rows.
   Result<std::vector<KeyValue>> Scan(const RedisRange& range) const;
   Status FindEnds();
@@ -81,6 +84,7 @@ class RedisSortedSet {
   RedisCall* call_;
   RedisCollection rows_;
   uint64_t size_;
+  mutable RedisRankIndex index_;  ///< It keeps the nodes that it has read.
   std::map<Bytes, Bytes> ahead_;  ///< Stored scores of the words that were read ahead, kept up to date.
   size_t ahead_end_ = 0;          ///< The first word that was not.
   // Of rows by score.

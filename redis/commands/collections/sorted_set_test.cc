@@ -11,9 +11,7 @@
 #include <utility>
 #include <vector>
 
-#include "redis/commands/shared.h"
-#include "redis/data/memory_storage.h"
-#include "redis/session/all_commands.h"
+#include "redis/testing/memory_client.h"
 #include "runtime/base/random.h"
 
 // Sorted sets after many of their members were removed: nothing is lost, and nobody steps over what is gone.
@@ -22,34 +20,7 @@ namespace orrery {
 namespace {
 
 using Entry = RedisSortedSet::Entry;
-
-class Client {
- public:
-  /// What is answered.
-  Bytes operator()(const RespCommand& words) {
-    RespWriter reply;
-    RedisTransaction transaction(storage, Deadline::Never());
-    RedisCall call{.command = *shared_.commands.Find(words.front()),
-                   .words = words,
-                   .client = 1,
-                   .choices = choices_,
-                   .shared = shared_,
-                   .transaction = transaction,
-                   .reply = reply};
-    const Status status = call.command.run(call);
-    INFO(status.ToString());
-    REQUIRE(status.ok());
-    REQUIRE(transaction.Commit().ok());
-    return reply.out();
-  }
-
-  RedisMemoryStorage::ScanCost cost;
-  RedisMemoryStorage storage{&cost};
-
- private:
-  RedisShared shared_{AllRedisCommands(), Random(1), "", "here"};
-  RedisChoices choices_;
-};
+using Client = testing::RedisMemoryClient;
 
 Bytes Told(const std::vector<Entry>& entries) {
   RespWriter reply;

@@ -3,6 +3,7 @@
 #include "redis/commands/arguments.h"
 #include "redis/commands/command.h"
 #include "redis/commands/strings/bits.h"
+#include "redis/commands/strings/string.h"
 
 // Strings as rows of numbers, each of as many bits as one likes.
 
@@ -95,7 +96,6 @@ int64_t Read(ByteView value, const Field& field) {
 void Write(Bytes& value, const Field& field, int64_t number) {
   const auto bits = static_cast<uint64_t>(number);
   const uint64_t end = field.offset + field.bits;
-  if (value.size() * 8 < end) value.resize((end + 7) / 8);
   for (uint32_t i = 0; i < field.bits; ++i) SetBitAt(value, end - 1 - i, (bits >> i & 1) != 0);
 }
 
@@ -112,7 +112,10 @@ std::optional<int64_t> Fit(Wide number, const Field& field, Overflow overflow) {
 }
 
 /// Carries one out and answers it. True: the string is another one now.
-bool Apply(const Order& order, Bytes& value, RespWriter& reply) {
+Result<bool> Apply(Order order, RedisString& string, RespWriter& reply) {
+  const uint64_t first = order.field.offset / 8;
+  order.field.offset %= 8;
+  ORRERY_ASSIGN_OR_RETURN(Bytes value, string.Read(first, (order.field.offset + order.field.bits + 7) / 8));
   const int64_t old = Read(value, order.field);
   if (order.kind == Order::Kind::kGet) {
     reply.Integer(old);
@@ -123,9 +126,11 @@ bool Apply(const Order& order, Bytes& value, RespWriter& reply) {
   const Wide given = order.field.is_signed || !sets ? Wide{order.number} : Wide{static_cast<uint64_t>(order.number)};
   const std::optional<int64_t> number = Fit(sets ? given : given + old, order.field, order.overflow);
   number ? reply.Integer(sets ? old : *number) : reply.Null();
-  const size_t size = value.size();
-  Write(value, order.field, number.value_or(old));  // The string grows even if the number does not fit.
-  return number.value_or(old) != old || value.size() != size;
+  // The string grows even if the number does not fit.
+  if (number.value_or(old) == old && first + value.size() <= string.size()) return false;
+  Write(value, order.field, number.value_or(old));
+  ORRERY_RETURN_IF_ERROR(string.Write(first, value));
+  return true;
 }
 
 /// BITFIELD and BITFIELD_RO.
@@ -133,16 +138,18 @@ Status Run(RedisCall& call) {
   ORRERY_ASSIGN_OR_RETURN(const std::vector<Order> orders, ParseOrders(call));
   const bool only_reads = call.command.name == "bitfield_ro";
   for (const Order& order : orders) {
-    if (order.kind == Order::Kind::kGet) continue;
-    if (only_reads) return RedisError("ERR BITFIELD_RO only supports the GET subcommand");
-    ORRERY_RETURN_IF_ERROR(call.transaction.Hold(order.field.offset / 8));
+    if (only_reads && order.kind != Order::Kind::kGet) {
+      return RedisError("ERR BITFIELD_RO only supports the GET subcommand");
+    }
   }
-  ORRERY_ASSIGN_OR_RETURN(std::optional<RedisRecord> old, call.Find(1, RedisType::kString));
-  RedisRecord record = std::move(old).value_or(RedisRecord());
+  ORRERY_ASSIGN_OR_RETURN(RedisString string, RedisString::Find(call, 1));
   call.reply.Array(orders.size());
   bool changed = false;
-  for (const Order& order : orders) changed |= Apply(order, record.value, call.reply);
-  return changed ? call.PutString(call.Place(1), std::move(record)) : Status::Ok();
+  for (const Order& order : orders) {
+    ORRERY_ASSIGN_OR_RETURN(const bool changes, Apply(order, string, call.reply));
+    changed |= changes;
+  }
+  return changed ? string.Save() : Status::Ok();
 }
 
 constexpr RedisCommand kCommands[] = {

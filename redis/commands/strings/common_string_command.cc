@@ -2,6 +2,7 @@
 
 #include "redis/commands/arguments.h"
 #include "redis/commands/command.h"
+#include "redis/commands/strings/string.h"
 
 // LCS: the longest string whose bytes two others have in common, in their order.
 
@@ -99,10 +100,11 @@ Status Run(RedisCall& call) {
     if (record && record->type != RedisType::kString) {
       return RedisError("ERR The specified keys must contain string values");
     }
+    if (record) ORRERY_RETURN_IF_ERROR(RedisString::Load(call, call.Place(i + 1), *record, values[0].size()));
     if (record) values[i] = std::move(record->value);
   }
   const auto& [a, b] = values;
-  if ((a.size() + 1) * (b.size() + 1) > kRedisStringBytesMax / sizeof(uint32_t)) {
+  if ((a.size() + 1) * (b.size() + 1) > kValueBytesMax / sizeof(uint32_t)) {
     return RedisError("ERR Insufficient memory, transient memory for LCS exceeds proto-max-bulk-len");
   }
   std::vector<Match> matches = MatchesOf(a, b);

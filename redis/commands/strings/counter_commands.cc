@@ -21,7 +21,7 @@ Status Add(RedisCall& call, int64_t change) {
     return RedisError("ERR increment or decrement would overflow");
   }
   record.value = std::to_string(sum);
-  ORRERY_RETURN_IF_ERROR(call.transaction.Put(call.Place(1), record));
+  ORRERY_RETURN_IF_ERROR(call.PutString(call.Place(1), record));
   call.reply.Integer(sum);
   return Status::Ok();
 }
@@ -50,7 +50,7 @@ Status IncrementByFloat(RedisCall& call) {
   ORRERY_ASSIGN_OR_RETURN(std::optional<RedisRecord> old, call.Find(1, RedisType::kString));
   RedisRecord record = std::move(old).value_or(RedisRecord{.value = "0"});
   ORRERY_ASSIGN_OR_RETURN(record.value, AddDecimals(record.value, call[2]));
-  ORRERY_RETURN_IF_ERROR(call.transaction.Put(call.Place(1), record));
+  ORRERY_RETURN_IF_ERROR(call.PutString(call.Place(1), record));
   call.reply.Bulk(record.value);
   return Status::Ok();
 }

@@ -2,6 +2,7 @@
 
 #include "redis/commands/arguments.h"
 #include "redis/commands/command.h"
+#include "redis/commands/strings/string.h"
 
 // Strings as a whole and in parts. See counter_commands.cc for numbers.
 
@@ -63,6 +64,7 @@ Status Set(RedisCall& call) {
     ORRERY_ASSIGN_OR_RETURN(old, call.transaction.Find(place));
   }
   if (options.get && old && old->type != RedisType::kString) return RedisWrongType();
+  if (options.get && old) ORRERY_RETURN_IF_ERROR(RedisString::Load(call, place, *old));
   const bool sets = !(options.only_new && old) && !(options.only_old && !old);
   if (options.keeps_expiry && old) record.expires_ms = old->expires_ms;
   if (sets) ORRERY_RETURN_IF_ERROR(call.PutString(place, std::move(record)));
@@ -91,8 +93,8 @@ Status SetIfNew(RedisCall& call) {
 }
 
 Status Get(RedisCall& call) {
-  ORRERY_ASSIGN_OR_RETURN(const std::optional<RedisRecord> record, call.Find(1, RedisType::kString));
-  return TellValue(call, record);
+  ORRERY_ASSIGN_OR_RETURN(const RedisString string, RedisString::Find(call, 1));
+  return string.exists() ? string.Tell(0, string.size()) : TellValue(call, std::nullopt);
 }
 
 Status GetSet(RedisCall& call) {
@@ -109,12 +111,11 @@ Status GetDelete(RedisCall& call) {
 
 Status GetExpiring(RedisCall& call) {
   ORRERY_ASSIGN_OR_RETURN(const SetOptions options, ParseSetOptions(call, 2, false));
-  ORRERY_ASSIGN_OR_RETURN(const std::optional<RedisRecord> record, call.Find(1, RedisType::kString));
+  ORRERY_ASSIGN_OR_RETURN(std::optional<RedisRecord> record, call.Find(1, RedisType::kString));
   const bool changes = options.expires_ms || (options.persists && record && record->expires_ms != 0);
   if (record && changes) {
-    RedisRecord changed = *record;
-    changed.expires_ms = options.expires_ms.value_or(0);
-    ORRERY_RETURN_IF_ERROR(call.transaction.Put(call.Place(1), changed));
+    record->expires_ms = options.expires_ms.value_or(0);
+    ORRERY_RETURN_IF_ERROR(call.transaction.Put(call.Place(1), *record));
   }
   return TellValue(call, record);
 }
@@ -128,8 +129,13 @@ Status GetMany(RedisCall& call) {
   for (const Bytes& place : places) {
     if (call.reply.full()) return RedisReplyTooLarge(call.reply);
     const auto found = records.find(place);
-    const bool told = found != records.end() && found->second.type == RedisType::kString;
-    told ? call.reply.Bulk(found->second.value) : call.reply.Null();
+    if (found == records.end() || found->second.type != RedisType::kString) {
+      call.reply.Null();
+    } else if (found->second.is_paged()) {
+      ORRERY_RETURN_IF_ERROR(RedisString(call, place, found->second).Tell(0, found->second.length));
+    } else {
+      call.reply.Bulk(found->second.value);
+    }
   }
   return Status::Ok();
 }
@@ -158,18 +164,15 @@ Status SetMany(RedisCall& call) {
 }
 
 Status Append(RedisCall& call) {
-  ORRERY_ASSIGN_OR_RETURN(std::optional<RedisRecord> old, call.Find(1, RedisType::kString));
-  RedisRecord record = std::move(old).value_or(RedisRecord());
-  record.value += call[2];
-  const size_t size = record.value.size();
-  ORRERY_RETURN_IF_ERROR(call.PutString(call.Place(1), std::move(record)));
-  call.reply.Integer(static_cast<int64_t>(size));
-  return Status::Ok();
+  ORRERY_ASSIGN_OR_RETURN(RedisString string, RedisString::Find(call, 1));
+  ORRERY_RETURN_IF_ERROR(string.Write(string.size(), call[2]));
+  call.reply.Integer(static_cast<int64_t>(string.size()));
+  return string.Save();
 }
 
 Status Length(RedisCall& call) {
-  ORRERY_ASSIGN_OR_RETURN(const std::optional<RedisRecord> record, call.Find(1, RedisType::kString));
-  call.reply.Integer(record ? static_cast<int64_t>(record->value.size()) : 0);
+  ORRERY_ASSIGN_OR_RETURN(const RedisString string, RedisString::Find(call, 1));
+  call.reply.Integer(static_cast<int64_t>(string.size()));
   return Status::Ok();
 }
 
@@ -177,34 +180,22 @@ Status GetRange(RedisCall& call) {
   const std::optional<int64_t> first = ParseInteger(call[2]);
   const std::optional<int64_t> last = ParseInteger(call[3]);
   if (!first || !last) return RedisNotAnInteger();
-  ORRERY_ASSIGN_OR_RETURN(const std::optional<RedisRecord> record, call.Find(1, RedisType::kString));
-  const ByteView value = record ? ByteView(record->value) : ByteView();
-  const Slice slice = StringSliceOf(*first, *last, static_cast<int64_t>(value.size()));
-  const bool some = slice.size() > 0;
-  call.reply.Bulk(some ? value.substr(static_cast<size_t>(slice.begin), static_cast<size_t>(slice.size()))
-                       : ByteView());
-  return Status::Ok();
+  ORRERY_ASSIGN_OR_RETURN(const RedisString string, RedisString::Find(call, 1));
+  const Slice slice = StringSliceOf(*first, *last, static_cast<int64_t>(string.size()));
+  if (slice.size() <= 0) return string.Tell(0, 0);
+  return string.Tell(static_cast<uint64_t>(slice.begin), static_cast<uint64_t>(slice.end));
 }
 
 Status SetRange(RedisCall& call) {
   const std::optional<int64_t> offset = ParseInteger(call[2]);
   if (!offset) return RedisNotAnInteger();
   if (*offset < 0) return RedisError("ERR offset is out of range");
-  ORRERY_ASSIGN_OR_RETURN(std::optional<RedisRecord> old, call.Find(1, RedisType::kString));
-  RedisRecord record = std::move(old).value_or(RedisRecord());
-  const Bytes& piece = call[3];
-  if (!piece.empty()) {
-    if (static_cast<uint64_t>(*offset) > kRedisStringBytesMax) {
-      return RedisError("ERR string exceeds maximum allowed size (proto-max-bulk-len)");
-    }
-    const auto begin = static_cast<size_t>(*offset);
-    ORRERY_RETURN_IF_ERROR(call.transaction.Hold(begin + piece.size()));
-    if (record.value.size() < begin + piece.size()) record.value.resize(begin + piece.size());
-    record.value.replace(begin, piece.size(), piece);
+  ORRERY_ASSIGN_OR_RETURN(RedisString string, RedisString::Find(call, 1));
+  if (!call[3].empty()) {
+    ORRERY_RETURN_IF_ERROR(string.Write(static_cast<uint64_t>(*offset), call[3]));
+    ORRERY_RETURN_IF_ERROR(string.Save());
   }
-  const size_t size = record.value.size();
-  if (!piece.empty()) ORRERY_RETURN_IF_ERROR(call.PutString(call.Place(1), std::move(record)));
-  call.reply.Integer(static_cast<int64_t>(size));
+  call.reply.Integer(static_cast<int64_t>(string.size()));
   return Status::Ok();
 }
 
