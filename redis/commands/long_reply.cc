@@ -24,7 +24,9 @@ Result<uint64_t> Walk(RedisCall& call, RedisOutlet* outlet, const RedisSelection
   const uint64_t wanted = selection.skip + std::min(selection.limit, UINT64_MAX - selection.skip);
   const auto order = selection.sorted ? RedisRowReader::Order::kSorted : RedisRowReader::Order::kStored;
   uint64_t seen = 0;
-  uint32_t page_rows = selection.may_end_early ? kFirstPageRows : kPageRows;
+  // A request to another store is bounded by rows, not by bytes, so a long reply first finds out how large they are.
+  const bool may_be_large = outlet != nullptr && !selection.parts.empty() && !selection.parts.front().keys_only;
+  uint32_t page_rows = selection.may_end_early || (may_be_large && wanted > kPageRows) ? kFirstPageRows : kPageRows;
   for (const RedisRange& part : selection.parts) {
     for (RedisRowReader reader(call.transaction, part, order, wanted - seen); !reader.ended();) {
       if (call.reply.full()) return RedisReplyTooLarge(call.reply);

@@ -26,7 +26,7 @@ inline constexpr char kRedisScore = 's';
 inline constexpr char kRedisIndex = 'i';
 inline constexpr char kRedisRowKinds[] = {kRedisIndex, kRedisRow, kRedisScore};
 inline constexpr size_t kRedisStringBytesMax = size_t{512} << 20;
-inline constexpr size_t kRedisPageBytesMax = 4096;
+inline constexpr size_t kRedisPageBytesMax = size_t{16} << 10;
 
 enum class RedisType : char { kString = 's', kHash = 'h', kSet = 'm', kSortedSet = 'z', kList = 'l', kStream = 'x' };
 /// As TYPE names it.

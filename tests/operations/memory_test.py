@@ -77,6 +77,8 @@ class Memory(ClusterCase):
     def test_a_string_larger_than_the_memory(self):
         self.start(3)
         self.insist(b"0", "SETBIT", "bits", 2**32 - 1, 1)
+        self.insist(b"0", "SETBIT", "sparse", 800 * MIB - 1, 1)
+        self.assertEqual(together(4, lambda _: len(self.ask("GET", "sparse"))), [100 * MIB] * 4)
         for number in range(4):
             self.insist(b"%d" % (512 * MIB), "SETRANGE", "bits", number * 100 * MIB + 1, LARGEST)
         value = self.ask("GET", "bits")
@@ -87,6 +89,19 @@ class Memory(ClusterCase):
                 self.assertRegex(redis(*words), "^-OOM .*limits.memory_bytes")
             self.assertEqual(redis("STRLEN", "bits"), 512 * MIB)
         self.check("all")
+
+    def test_long_replies_at_every_store(self):
+        cluster = self.start(3)
+        for number in range(1, 41):
+            self.insist(b"%d" % (10 * number), "RPUSH", "list", *[LARGEST[:100_000]] * 10)
+
+        def read(store):
+            with Redis(cluster.redis_port(store)) as redis:
+                return len(redis.pipeline([["LRANGE", "list", 0, -1]])[0].value)
+
+        for store in cluster.stores:
+            self.assertEqual(together(8, lambda _, store=store: read(store)), [400] * 8)
+        self.check("LRANGE")
 
     def test_raw_writes_and_scans(self):
         cluster = self.start(1)

@@ -175,8 +175,8 @@ TEST_CASE("Redis large values: a part of a string of up to 512 MiB costs a page 
                                                  {{"strlen", "k"}, ":536870912"},
                                                  {{"setbit", "k", "8000001", "0"}, ":1"},
                                                  {{"getbit", "k", "4294967295"}, ":1"},
-                                                 {{"setrange", "k", "40959", "ab"}, ":536870912"},
-                                                 {{"bitfield", "k", "INCRBY", "u16", "#20480", "1"}, "*1\r\n:25209"},
+                                                 {{"setrange", "k", "49151", "ab"}, ":536870912"},
+                                                 {{"bitfield", "k", "INCRBY", "u16", "#24576", "1"}, "*1\r\n:25209"},
                                                  {{"bitcount", "k", "-5000", "-1"}, ":1"},
                                                  {{"bitpos", "k", "1"}, ":1"},
                                                  {{"pexpire", "k", "1000"}, ":1"}};

@@ -12,14 +12,23 @@
 namespace orrery {
 namespace {
 
-constexpr TunableSize kStringPageBytes("size.redis.string_page_bytes", kRedisPageBytesMax);
+/// Of a string that is changed in parts. One that is written whole gets the largest pages.
+constexpr size_t kSmallPageBytes = 4096;
+constexpr TunableSize kStringPageBytes("size.redis.string_page_bytes", kSmallPageBytes);
 /// A string stays in its record up to so many pages' worth: if it is changed in parts, and if it is written whole.
 constexpr uint64_t kChangedInlinePages = 4;
 constexpr uint64_t kWholeInlinePages = 256;
-constexpr TunableSize kPagesPerScan("size.redis.string_pages", 256);
+constexpr TunableSize kPagesPerScan("size.redis.string_pages", 64);
 /// Other clients' commands do not wait for more.
 constexpr uint64_t kSharedStringBytesMax = uint64_t{1} << 20;
 constexpr std::array<char, kRedisPageBytesMax> kZeroPage = {};
+
+/// For a long read, which only such a transaction can send in parts.
+Status RequireOwnTransaction(RedisCall& call) {
+  if (call.needs_own_transaction == nullptr) return call.transaction.Start().status();  // It fails if it is untimed.
+  *call.needs_own_transaction = true;
+  return RedisError("ERR the string is too long to be read beside other commands");
+}
 
 bool MayHavePages(const RedisCall& call, const Bytes& place) {
   return place.size() + 1 + 2 * sizeof(uint64_t) <= kRedisStemBytes && call.shared.HasVersion3();
@@ -63,7 +72,7 @@ Status RedisString::Replace(RedisCall& call, const Bytes& place, RedisRecord rec
   }
   ORRERY_RETURN_IF_ERROR(call.transaction.Vacate(place));
   RedisString string(call, place, std::move(record));
-  ORRERY_RETURN_IF_ERROR(string.MakePages(size));
+  ORRERY_RETURN_IF_ERROR(string.MakePages(size, kRedisPageBytesMax));
   return string.Save();
 }
 
@@ -75,10 +84,7 @@ Status RedisString::Visit(uint64_t begin, uint64_t end, FunctionRef<Result<bool>
   // Shows what lies from `begin` up to `until`: `bytes`, which stand at `offset`, and zeros behind them.
   const auto show = [&](uint64_t offset, ByteView bytes, uint64_t until) -> Status {
     while (goes_on && begin < std::min(until, end)) {
-      if (begin - first > kSharedStringBytesMax && call_->needs_own_transaction != nullptr) {
-        *call_->needs_own_transaction = true;
-        return RedisError("ERR the string is too long to be read beside other commands");
-      }
+      if (begin - first > kSharedStringBytesMax) ORRERY_RETURN_IF_ERROR(RequireOwnTransaction(*call_));
       const bool is_stored = begin - offset < bytes.size();
       const ByteView rest = is_stored ? bytes.substr(begin - offset) : ByteView(kZeroPage.data(), kZeroPage.size());
       const ByteView piece = rest.substr(0, std::min(until, end) - begin);
@@ -160,13 +166,13 @@ Status RedisString::PutPage(uint64_t number, ByteView bytes, bool may_exist) con
   return may_exist ? call_->transaction.EraseRow(PageRow(number)) : Status::Ok();
 }
 
-Status RedisString::MakePages(uint64_t size) {
+Status RedisString::MakePages(uint64_t size, uint64_t page_bytes) {
   constexpr uint64_t kSmallPagesMax = 16;  // Of the sizes that tests choose.
   ORRERY_ASSIGN_OR_RETURN(const Timestamp start, call_->transaction.Start());
   const Bytes value = std::exchange(record_.value, Bytes());
   record_.incarnation = start.value();
   record_.length = value.size();
-  record_.page_bytes = std::clamp<uint64_t>(size / kSmallPagesMax, kStringPageBytes.Get(), kRedisPageBytesMax);
+  record_.page_bytes = std::clamp<uint64_t>(size / kSmallPagesMax, kStringPageBytes.Get(), page_bytes);
   for (uint64_t number = 0; number * record_.page_bytes < value.size(); ++number) {
     const ByteView page = ByteView(value).substr(number * record_.page_bytes, record_.page_bytes);
     ORRERY_RETURN_IF_ERROR(PutPage(number, page, false));
@@ -178,7 +184,7 @@ Status RedisString::Write(uint64_t offset, ByteView bytes) {
   const uint64_t new_size = std::max<uint64_t>(size(), offset + bytes.size());
   if (new_size > size()) ORRERY_RETURN_IF_ERROR(CheckStringSize(*call_, place_, new_size));
   if (!record_.is_paged() && new_size > kChangedInlinePages * kStringPageBytes.Get() && MayHavePages(*call_, place_)) {
-    ORRERY_RETURN_IF_ERROR(MakePages(new_size));
+    ORRERY_RETURN_IF_ERROR(MakePages(new_size, kSmallPageBytes));
   }
   const auto overwrite = [](Bytes& target, size_t at, ByteView piece) {
     target.resize(std::max(target.size(), at + piece.size()));

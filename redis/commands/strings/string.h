@@ -50,7 +50,7 @@ class RedisString {
   Result<Page*> PageAt(uint64_t number);
   Status PutPage(uint64_t number, ByteView bytes, bool may_exist) const;
   /// Moves the value out of the record. `size`: what it is about to be.
-  Status MakePages(uint64_t size);
+  Status MakePages(uint64_t size, uint64_t page_bytes);
 
   RedisCall* call_;
   Bytes place_;
