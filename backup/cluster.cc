@@ -82,14 +82,7 @@ Bytes Cluster::EndWithin(const Route& route, const Bytes& end) {
 }
 
 Status Cluster::AtKey(const Bytes& row_key, Deadline deadline, FunctionRef<Status(const Route&)> attempt) {
-  Backoff backoff = regions_.NewBackoff();
-  while (true) {
-    ORRERY_ASSIGN_OR_RETURN(const Route route, regions_.Locate(KeyPlace{.row_key = row_key}, deadline));
-    Status status = attempt(route);
-    if (status.code() != StatusCode::kEpochNotMatch) return status;
-    if (deadline.PassedAt(runtime_.clock.Now())) return DeadlinePassed(status);
-    regions_.Pause(backoff, deadline);
-  }
+  return regions_.AtPlace({.row_key = row_key}, deadline, attempt);
 }
 
 Status Cluster::Walk(const KeySpan& range, FunctionRef<Result<Bytes>(const Route&, const Bytes&)> step) {

@@ -13,25 +13,18 @@ namespace {
 
 /// With all versions and locks, region by region.
 Status EraseTransactionalKeys(RegionCaller& regions, FunctionRef<Deadline()> next_deadline) {
-  Deadline deadline = next_deadline();
-  Backoff backoff = regions.NewBackoff();
   for (std::optional<Bytes> next = Bytes(); next;) {
-    ORRERY_ASSIGN_OR_RETURN(const RegionCaller::Route route,
-                            regions.Locate(PlaceOf(*next, regions.keyspace()), deadline));
-    const std::optional<Bytes> end = UserKeyAt(route->region.end, regions.keyspace());
+    const Deadline deadline = next_deadline();
     kvrpcpb::DeleteRangeRequest request;
     request.set_start_key(*next);
-    request.set_end_key(end.value_or(Bytes()));
     kvrpcpb::DeleteRangeResponse response;
-    const Status asked = regions.Ask(route, StoreMethod::kKvDeleteRange, request, response, deadline);
-    if (asked.code() == StatusCode::kEpochNotMatch) {
-      regions.Pause(backoff, deadline);
-      continue;
-    }
-    ORRERY_RETURN_IF_ERROR(asked);
+    const auto ask = [&](const RegionCaller::Route& route) {
+      next = UserKeyAt(route->region.end, regions.keyspace());
+      request.set_end_key(next.value_or(Bytes()));
+      return regions.Ask(route, StoreMethod::kKvDeleteRange, request, response, deadline);
+    };
+    ORRERY_RETURN_IF_ERROR(regions.AtPlace(PlaceOf(*next, regions.keyspace()), deadline, ask));
     if (!response.error().empty()) return StatusFromWire(StatusCode::kInvalidArgument, response.error());
-    next = end;
-    deadline = next_deadline();
   }
   return Status::Ok();
 }

@@ -192,6 +192,17 @@ TEST_CASE("Transaction: regions that split meanwhile are asked anew") {
   });
 }
 
+TEST_CASE("Transaction: the pauses of a scan do not grow with the outdated regions that it has passed") {
+  FakeCluster cluster;
+  for (char key = 'b'; key <= 'z'; ++key) cluster.Split(Bytes(1, key));
+  Run(cluster, [](const Client& client) {
+    CHECK(client.Put("z", "1").ok());
+    CHECK(client.Begin()->Scan({.begin = "a"}, client.In(seconds(5))).ok());
+    for (char key = 'a'; key <= 'z'; ++key) client.cluster.Split(Bytes(2, key));
+    CHECK(client.Begin()->Scan({.begin = "a"}, client.In(seconds(2))).status().ToString() == "OK");
+  });
+}
+
 /// Prewrites as a client that dies before its commit: its fiber ends as soon as locks are there.
 void Die(const Client& client, const TransactionOptions& options) {
   const auto txn = client.Begin(options);

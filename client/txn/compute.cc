@@ -65,10 +65,8 @@ Result<std::vector<Bytes>> Snapshot::Compute(Computation computation, Deadline d
   std::vector<Bytes> answers;
   Ranges left = std::move(computation.ranges);
   std::erase_if(left, [](const Computation::Range& range) { return range.begin >= range.end; });
-  Backoff backoff = regions_.NewBackoff();
-  while (!left.empty()) {
-    ORRERY_ASSIGN_OR_RETURN(const RegionCaller::Route route,
-                            regions_.Locate(PlaceOf(left.front().begin, regions_.keyspace()), deadline));
+  const auto step = [&](const RegionCaller::Route& route) {
+    const size_t answered = answers.size();
     auto [here, behind] = Part(left, UserKeyAt(route->region.end, regions_.keyspace()));
     computation.ranges = std::move(here);
     Status computed;
@@ -77,10 +75,13 @@ Result<std::vector<Bytes>> Snapshot::Compute(Computation computation, Deadline d
       computed = ComputeInRegion(route, computation, answer, deadline);
       if (computed.ok()) answers.push_back(std::move(answer));
     }
-    if (computed.code() != StatusCode::kEpochNotMatch) ORRERY_RETURN_IF_ERROR(computed);
-    if (!computed.ok()) regions_.Pause(backoff, deadline);
     left = std::move(computation.ranges);
     std::ranges::move(behind, std::back_inserter(left));
+    const bool has_moved = computed.code() == StatusCode::kEpochNotMatch && answers.size() > answered;
+    return has_moved ? Status::Ok() : computed;
+  };
+  while (!left.empty()) {
+    ORRERY_RETURN_IF_ERROR(regions_.AtPlace(PlaceOf(left.front().begin, regions_.keyspace()), deadline, step));
   }
   return answers;
 }

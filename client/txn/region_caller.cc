@@ -189,4 +189,14 @@ Status RegionCaller::FinishPiece(Piece piece, Fanout& fanout) {
   }
 }
 
+Status RegionCaller::AtPlace(const KeyPlace& place, Deadline deadline, FunctionRef<Status(const Route&)> attempt) {
+  for (std::optional<Backoff> backoff;; Pause(*backoff, deadline)) {
+    ORRERY_ASSIGN_OR_RETURN(const Route route, Locate(place, deadline));
+    Status status = attempt(route);
+    if (status.code() != StatusCode::kEpochNotMatch) return status;
+    if (deadline.PassedAt(runtime().clock.Now())) return DeadlinePassed(status);
+    if (!backoff) backoff = NewBackoff();
+  }
+}
+
 }  // namespace orrery

@@ -64,6 +64,10 @@ class RegionCaller {
   Status ForEachRegion(std::vector<Bytes> keys, AskPiece ask, Deadline deadline,
                        std::optional<Keyspace> other = std::nullopt);
 
+  /// Calls `attempt` with the route to `place`, and again after a pause while that returns kEpochNotMatch. A walk calls
+  /// it for each step, so its pauses do not grow with the regions that it has passed. Suspends.
+  Status AtPlace(const KeyPlace& place, Deadline deadline, FunctionRef<Status(const Route&)> attempt);
+
   Backoff NewBackoff() { return sender_.NewBackoff(); }
   void Pause(Backoff& backoff, Deadline deadline) { sender_.Pause(backoff, deadline); }
 

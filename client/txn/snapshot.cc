@@ -169,7 +169,6 @@ Result<std::vector<KeyValue>> Snapshot::Scan(TxnRange range, Deadline deadline) 
   ORRERY_ASSERT(range.limit > 0);
   std::vector<KeyValue> all;
   if (range.end && *range.end <= range.begin) return all;
-  Backoff backoff = regions_.NewBackoff();
   while (true) {
     const Keyspace keyspace = regions_.keyspace();
     KeyPlace place = PlaceOf(range.begin, keyspace);
@@ -177,16 +176,14 @@ Result<std::vector<KeyValue>> Snapshot::Scan(TxnRange range, Deadline deadline) 
       place = {.row_key = range.end ? TxnRow(*range.end, keyspace) : TxnRow("", Keyspace{keyspace.id + 1}),
                .before = true};
     }
-    ORRERY_ASSIGN_OR_RETURN(const RegionCaller::Route route, regions_.Locate(place, deadline));
-    const TxnRange part = Clip(range, route->region, keyspace);
+    TxnRange part;
     std::vector<KeyValue> pairs;
     bool ended = false;
-    const Status read = ScanPage(route, part, pairs, &ended, deadline);
-    if (read.code() == StatusCode::kEpochNotMatch) {
-      regions_.Pause(backoff, deadline);
-      continue;
-    }
-    ORRERY_RETURN_IF_ERROR(read);
+    ORRERY_RETURN_IF_ERROR(regions_.AtPlace(place, deadline, [&](const RegionCaller::Route& route) {
+      part = Clip(range, route->region, keyspace);
+      pairs.clear();
+      return ScanPage(route, part, pairs, &ended, deadline);
+    }));
     const bool more = Advance(range, part, pairs, ended);
     range.limit -= std::min<uint32_t>(range.limit, static_cast<uint32_t>(pairs.size()));
     std::move(pairs.begin(), pairs.end(), std::back_inserter(all));
