@@ -9,9 +9,10 @@
 namespace orrery {
 namespace {
 
-/// Buckets and nodes are made so large, and divided when they are twice as large. Nodes get one more entry.
-constexpr TunableSize kBucketRows("size.redis.bucket_rows", 64);
-constexpr TunableSize kNodeEntries("size.redis.node_entries", 15);
+/// Buckets and nodes are made so large, and divided when they are twice as large. Nodes get one more entry. All sizes
+/// of indexes and sparse lists share one site, because small collections reach this code only if all of them are small.
+constexpr TunableSize kBucketRows("size.redis.rank_index", 64);
+constexpr TunableSize kNodeEntries("size.redis.rank_index", 15);
 /// A collection with no more buckets' worth of rows gets no index.
 constexpr uint64_t kUnindexedBuckets = 4;
 constexpr uint64_t kIndexLevelsMax = 64;

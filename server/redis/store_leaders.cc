@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "kv/data_machine.h"
+#include "raft/region/observer.h"
 #include "raft/region/store.h"
 #include "redis/data/large_containers.h"
 #include "runtime/base/probe.h"
@@ -185,7 +186,11 @@ std::optional<RegionSnapshot> StoreLeaders::TakeSnapshot(ByteView row_key, Times
   Peer* const peer = parts_.store.FindByKey(row_key);
   if (peer == nullptr || !peer->is_leader() || !peer->region().Contains(row_key)) return std::nullopt;
   if (at < peer->machine_as<DataMachine>().garbage().safe) return std::nullopt;
-  return peer->TryRead();
+  std::optional<RegionSnapshot> snapshot = peer->TryRead();
+  if (StoreObserver* const observer = parts_.store.parts().observer; observer != nullptr && snapshot) {
+    observer->OnReadAnswered(peer->region_id(), observer->OnReadCame(peer->region_id()), peer->applied());
+  }
+  return snapshot;
 }
 
 bool StoreLeaders::MayReturn(const txn::SeenRow& row, Timestamp at) const {

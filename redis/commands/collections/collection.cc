@@ -87,7 +87,7 @@ RedisRankIndex RedisCollection::OpenIndex(uint64_t count) const {
 
 Status RedisCollection::SkipBuckets(RedisRankIndex& index, char kind, uint64_t count, RedisRange& range,
                                     uint64_t& skip) const {
-  constexpr TunableSize kRowsWalked("size.redis.skipped_rows", 32);
+  constexpr TunableSize kRowsWalked("size.redis.rank_index", 32);
   if (!index.is_stored() || !kRowsWalked.ReachedBy(skip)) return Status::Ok();
   const uint64_t rank = range.reverse ? count - 1 - skip : skip;
   ORRERY_ASSIGN_OR_RETURN(const RedisRankIndex::Bucket bucket, index.FindRank(rank));

@@ -194,7 +194,7 @@ Status RedisList::Trim(const Slice& slice) {
 }
 
 bool RedisList::PaysToMove(int64_t count) const {
-  constexpr TunableSize kMovedElements("size.redis.moved_elements", 9);
+  constexpr TunableSize kMovedElements("size.redis.rank_index", 9);
   constexpr int64_t kElementsPerIndexNode = 1024;
   if (!index_ && (!call_->shared.HasVersion3() || !rows_.HasRoomFor(kPositionBytesMax))) return true;
   return count < static_cast<int64_t>(kMovedElements.Get()) + (index_ ? 0 : size() / kElementsPerIndexNode);
@@ -231,7 +231,7 @@ Status RedisList::Erase(const std::vector<Spot>& spots) {
 }
 
 Status RedisList::Insert(int64_t index, Bytes element) {
-  constexpr TunableSize kFractionBytes("size.redis.position_bytes", kPositionBytesMax - sizeof(uint64_t));
+  constexpr TunableSize kFractionBytes("size.redis.rank_index", kPositionBytesMax - sizeof(uint64_t));
   const bool left = index < size() - index;
   const int64_t reach = left ? index : size() - index;
   if (!PaysToMove(reach) && rows_.HasRoomFor(kPositionBytesMax)) {
