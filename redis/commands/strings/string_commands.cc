@@ -121,6 +121,7 @@ Status GetExpiring(RedisCall& call) {
 }
 
 Status GetMany(RedisCall& call) {
+  call.outlet = nullptr;  // It may name a key any number of times, so its reply has to obey the limits.
   std::vector<Bytes> places = call.Places(1);
   const TrashOnExit free_places(call.trash(), places);
   ORRERY_ASSIGN_OR_RETURN(auto records, call.transaction.FindAll(places));
