@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "redis/cluster/forward_message.h"
+#include "redis/session/forwarded_work.h"
 #include "tests/cluster/redis_leader_scene.h"
 
 // Redis commands at the store that leads their keys: what they cost, and the rules that keep them correct.
@@ -146,6 +148,35 @@ TEST_CASE("Redis at the leader: a forwarded write gets its reply, whenever the l
       CHECK(scene.cluster.ProbeCount("redis.forward.withdrawn") > 0);
     });
   }
+}
+
+TEST_CASE("Redis at the leader: only the permission of the present attempt commits a forwarded write") {
+  using Verdict = RedisForwardReply::Verdict;
+  LeaderScene scene;
+  scene.Tell([&] {
+    const auto ask = [&](RedisForwardAttempt permits, ByteView work = {}) {
+      const RpcReply answer = scene.clients->rpc.CallForReply(
+          Endpoint{NodeId(scene.leader)}, RedisMethod::kForward,
+          RedisForwardRequest{.id = 7, .permits = permits, .work = work}.Encode(), scene.In());
+      const RedisForwardReply reply = RedisForwardReply::Decode(answer.payload).value();
+      return std::pair(reply.verdict, reply.attempt);
+    };
+    Bytes work = RedisForwardedWork().EncodeHead();
+    RedisForwardedWork::AppendCommand({"INCR", "k"}, work);
+    const auto [verdict, attempt] = ask({}, work);
+    REQUIRE(verdict == Verdict::kPrepared);
+    CHECK(ask({}).first == Verdict::kPrepared);
+    CHECK(ask({.run = attempt.run + 2, .number = attempt.number}).first == Verdict::kPrepared);
+    CHECK(ask({.run = attempt.run, .number = attempt.number + 1}).first == Verdict::kPrepared);
+    CHECK(scene.Ask(scene.leader, {"GET", "k"}) == "0");
+    CHECK(ask(attempt).first == Verdict::kDone);
+    // A late copy of the first request is another run.
+    CHECK(ask({}, work).first == Verdict::kPrepared);
+    CHECK(ask(attempt).first == Verdict::kPrepared);
+    scene.Sleep(seconds(2));
+    CHECK(ask(attempt).first == Verdict::kForgotten);
+    CHECK(scene.Ask(scene.leader, {"GET", "k"}) == "1");
+  });
 }
 
 TEST_CASE("Redis at the leader: a store that permits nothing holds up the writers of a key once") {
