@@ -43,16 +43,14 @@ inline void TuneAllocator(uint64_t memory_bytes = 0) {
 #endif
 }
 
-/// TCMalloc has no threshold for its free pages. This returns some of those beyond FreeBytesKept() to the kernel, and
-/// blocks for about a millisecond. True: there were some. Does nothing in a process without a limit.
-inline bool ShedFreePages(uint64_t memory_bytes) {
-  constexpr uint64_t kAtOnce = uint64_t{8} << 20;
+/// TCMalloc has no threshold for its free pages. This returns those beyond one to the kernel, and blocks for as long as
+/// glibc would have in freeing them. Call it only in a process that Orrery owns.
+inline void ShedFreePages(uint64_t memory_bytes) {
+  if (&MallocExtension_GetNumericProperty == nullptr) return;
   size_t free_bytes = 0;
-  if (&MallocExtension_GetNumericProperty == nullptr || memory_bytes == 0) return false;
   MallocExtension_GetNumericProperty("tcmalloc.pageheap_free_bytes", &free_bytes);
-  const uint64_t kept = 2 * FreeBytesKept(memory_bytes);
-  if (free_bytes > kept) MallocExtension_ReleaseToSystem(std::min(free_bytes - kept, kAtOnce));
-  return free_bytes > kept;
+  const uint64_t kept = std::min(2 * FreeBytesKept(memory_bytes), FreeBytesKept(0));
+  if (free_bytes > kept) MallocExtension_ReleaseToSystem(free_bytes - kept);
 }
 
 /// Returns the free pages of all arenas to the kernel. Blocks for a time that grows with their number.

@@ -78,7 +78,7 @@ class Resources(ClusterCase):
         self.assertGreater(len(before & tables()), 10)
 
     def test_slow_readers_do_not_take_the_memory(self):
-        cluster = self.found(f"[limits]\nmemory_bytes = {512 * MIB}\n")
+        cluster = self.found(f"[limits]\nmemory_bytes = {512 * MIB}\n[redis]\nsimple_layout = true\n")  # Pages are streamed.
         self.assertEqual(cluster.redis(1, ["SETRANGE big 4000000 x"]), [4000001])
         readers = [self.enterContext(socket.create_connection(("127.0.0.1", cluster.redis_port(1)))) for _ in range(100)]
         for reader in readers:
