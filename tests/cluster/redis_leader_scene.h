@@ -4,6 +4,7 @@
 
 #include "client/admin_client.h"
 #include "client/manual_transaction.h"
+#include "faults/cluster/sim_cluster.h"
 #include "protocol/resp/redis_visit.h"
 #include "redis/cluster/door_name.h"
 #include "redis/data/layout.h"

@@ -1,9 +1,11 @@
 #include <doctest/doctest.h>
+#include <fmt/core.h>
 
 #include <algorithm>
 
 #include "redis/cluster/forward_message.h"
 #include "redis/session/forwarded_work.h"
+#include "runtime/rpc/rpc_client.h"
 #include "tests/cluster/redis_leader_scene.h"
 
 // Redis commands at the store that leads their keys: what they cost, and the rules that keep them correct.
@@ -138,9 +140,8 @@ TEST_CASE("Redis at the leader: a forwarded write gets its reply, whenever the l
         scene.Later(microseconds((has_two_regions ? 80 : 40) * round), [victim, round](sim::World& world) {
           world.Crash(victim, round % 2 == 0 ? sim::CrashKind::kProcessKill : sim::CrashKind::kPowerLoss);
         });
-        const std::string count = std::to_string(round);
         REQUIRE(scene.Ask(visit, {{"MULTI"}, {"INCR", "k"}, {"INCR", "z"}, {"EXEC"}}) ==
-                "[" + count + " " + count + "]");
+                fmt::format("[{0} {0}]", round));
         scene.Later(seconds(1), [victim](sim::World& world) { world.Boot(victim); });
         scene.Sleep(seconds(15));
       }
