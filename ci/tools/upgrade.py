@@ -144,10 +144,17 @@ def has_cluster_versions(program: pathlib.Path) -> bool:
     return "--no-finalize" in capture([program, "ctl", "init", "--help"], PATIENCE_SECONDS).output
 
 
+def supports_newest_version(cluster: StoreProcesses) -> bool:
+    """Of the program that the stores run."""
+    return all(store["supports"] >= 3 for store in cluster.ctl("upgrade", "status")["stores"])
+
+
 def finalize(cluster: StoreProcesses, old: pathlib.Path, new: pathlib.Path) -> None:
     """Requires that all stores run `old`; they end up running `new`."""
+    is_refused = not supports_newest_version(cluster)
     for store in cluster.stores:
-        must_refuse(cluster, f"store {store} runs 0.", new, "ctl", "upgrade", "finalize", "--timeout", PATIENCE_SECONDS)
+        if is_refused:
+            must_refuse(cluster, f"store {store} runs 0.", new, "ctl", "upgrade", "finalize", "--timeout", PATIENCE_SECONDS)
         if not cluster.ctl("upgrade", "status")["can_roll_back"]:
             raise Failure("a refused finalization has made the rollback impossible")
         cluster.stop(store, kill=False)
@@ -156,9 +163,14 @@ def finalize(cluster: StoreProcesses, old: pathlib.Path, new: pathlib.Path) -> N
     cluster.run("ctl", "upgrade", "finalize")
     last = cluster.stores[-1]
     cluster.stop(last, kill=True)
-    must_refuse(cluster, "format 3 is not known", old, "store", "--id", last)
-    must_refuse(cluster, "the cluster has version 3", old, "store", "--id", last + 1, "--new",
-                "--address", f"127.0.0.1:{free_ports(1)}", "--data-dir", cluster.folder / "old-joiner")
+    if is_refused:
+        must_refuse(cluster, "format 3 is not known", old, "store", "--id", last)
+        must_refuse(cluster, "the cluster has version 3", old, "store", "--id", last + 1, "--new",
+                    "--address", f"127.0.0.1:{free_ports(1)}", "--data-dir", cluster.folder / "old-joiner")
+    else:
+        cluster.start(last, orrery=old)
+        cluster.await_serving(last)
+        cluster.stop(last, kill=False)
     cluster.start(last)
     cluster.await_serving(last)
 
@@ -177,6 +189,7 @@ def roll(cluster: StoreProcesses, old: pathlib.Path, is_finalized: bool, seconds
     cluster.run("ctl", "init", *(["--no-finalize"] if has_cluster_versions(old) and not is_finalized else []), orrery=old)
     for store in cluster.stores:
         cluster.await_serving(store)
+    is_newest = is_finalized and supports_newest_version(cluster)
     ledger = Ledger(cluster)
     ledger.write(old, 1)
     done = threading.Event()
@@ -193,21 +206,22 @@ def roll(cluster: StoreProcesses, old: pathlib.Path, is_finalized: bool, seconds
                     replace_store(cluster, ledger, store, before, after, next(kills), seconds)
                     if store == cluster.stores[0]:  # Both other stores still run the other program.
                         across[title] = snapshots_installed(cluster) - snapshots
-                check_finalized(cluster, False)
+                check_finalized(cluster, is_newest)
         finally:
             done.set()
         runs = sum(load.result() for load in loads)
     for program in (old, new):
         await_equal_replicas(cluster, program)
     ledger.verify(old, 1)
-    section("finalize")
-    finalize(cluster, old, new)
-    check_finalized(cluster, True)
+    if not is_newest:
+        section("finalize")
+        finalize(cluster, old, new)
+        check_finalized(cluster, True)
     ledger.write(old, 1)
     keys = ledger.verify(old, cluster.stores[-1])
     for store in cluster.stores:
         cluster.stop(store, kill=False)
-    steps = f"founded at version {2 if is_finalized else 1}, upgraded, rolled back and finalized"
+    steps = f"{'finalized, ' if is_finalized else ''}upgraded{' and rolled back' if is_newest else ', rolled back and finalized'}"
     return (f"{steps}: {keys} keys read back, {runs} workload runs held, replicas equal; "
             f"snapshots between the versions: {across['upgrade']} up, {across['rollback']} down")
 

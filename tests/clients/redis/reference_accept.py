@@ -100,9 +100,11 @@ class Import(Case):
         self.assertIn("key stream: ", self.run_import(REFUSED, "--compare-only"))
 
     def test_a_key_beyond_the_limits_is_named_and_the_rest_copied(self):
-        self.source.mset({"huge": "x" * (17 << 20), "k" * 5000: 1, "fine": 1})
+        self.source.mset({"long": "xy" * (9 << 20) + "z", "k" * 5000: 1, "fine": 1})
+        self.source.rpush("huge", "x" * (17 << 20))
         self.assertIn("key huge: a value exceeds", self.run_import(REFUSED))
-        self.assertEqual(self.target.keys(), [b"fine"])
+        self.assertEqual(sorted(self.target.keys()), [b"fine", b"long"])
+        self.assertTrue(self.target.get("long") == self.source.get("long"))
 
     def test_a_killed_store_duplicates_nothing(self):
         self.source.rpush("list", *range(30000))
