@@ -84,8 +84,18 @@ SendOutcome RequestSender::SendToPlace(const KeyPlace& place, const Request& req
 
 SendOutcome RequestSender::SendToRegion(const Route& route, const Request& request, Deadline deadline) {
   ORRERY_ASSERT(route != nullptr);
-  return Retry(
-      request.method, [&](SendOutcome& outcome) { return TryRegion(route, request, deadline, outcome); }, deadline);
+  const std::pair key(deadline.at(), request.method.number());
+  const auto earlier = unanswered_.extract(key);
+  const auto step = [&](SendOutcome& outcome) {
+    if (!earlier.empty()) outcome.timeouts = std::max(outcome.timeouts, earlier.mapped());
+    return TryRegion(route, request, deadline, outcome);
+  };
+  SendOutcome outcome = Retry(request.method, step, deadline);
+  if (outcome.status.code() == StatusCode::kEpochNotMatch && outcome.timeouts > 0) {
+    unanswered_.erase(unanswered_.begin(), unanswered_.lower_bound({runtime_.clock.Now(), 0}));
+    unanswered_[key] = outcome.timeouts;
+  }
+  return outcome;
 }
 
 SendOutcome RequestSender::SendToFirstRegion(RpcMethod method, const Bytes& request, Deadline deadline) {

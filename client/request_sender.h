@@ -112,6 +112,9 @@ class RequestSender {
   /// Requests that back off from a busy store, by store and method. Often this sender's own requests have filled it, so
   /// each of those that ends lets one retry at once.
   std::map<std::pair<StoreId, uint16_t>, WaitQueue> refused_;
+  /// The timeouts of requests that left their region, by deadline and method. They come back with the same deadline
+  /// once the region is looked up; if they began with the shortest attempt again, a slow one would never be answered.
+  std::map<std::pair<Instant, uint16_t>, size_t> unanswered_;
 };
 
 /// kTimeout, naming the `last` error before the deadline, if there was one.

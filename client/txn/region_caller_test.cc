@@ -7,8 +7,10 @@
 
 #include "runtime/clock.h"
 #include "runtime/fiber/domain.h"
+#include "runtime/fiber/scheduler.h"
 #include "runtime/node.h"
 #include "runtime/rpc/rpc_client.h"
+#include "runtime/rpc/rpc_server.h"
 #include "runtime/rpc/rpc_transport.h"
 #include "runtime/runtime.h"
 #include "sim/world.h"
@@ -79,6 +81,50 @@ std::optional<bool> PrewriteMayBeDone(const BentSites& sites) {
 TEST_CASE("RegionCaller: a request that never left may have an effect only if a copy of it was kept") {
   CHECK(PrewriteMayBeDone({"rpc.client.queue_full"}) == false);
   CHECK(PrewriteMayBeDone({"rpc.client.queue_full", "client.txn.old_request"}) == true);
+}
+
+TEST_CASE("RegionCaller: attempts grow longer although the only member's region is looked up again between them") {
+  constexpr StoreId kStore{1};
+  constexpr Duration kAttempt = milliseconds(40);
+  class Host final : public Node {
+   public:
+    Host(Runtime& runtime, const std::function<void(Runtime&, RpcTransport&)>& run)
+        : transport_(RpcEnvironment::Of(runtime)),
+          task_(runtime.domain.Spawn("host", [this, &runtime, run] { run(runtime, transport_); })) {}
+    void RequestStop() override {}
+
+   private:
+    RpcTransport transport_;
+    Task task_;
+  };
+  const auto serve = [&](Runtime& runtime, RpcTransport& transport) {
+    RpcServer server(transport, {});
+    server.Register(StoreMethod::kKvGet, "get", [&](const RpcContext&, ByteView) {
+      runtime.scheduler.SleepFor(3 * kAttempt);
+      return RpcReply(Bytes());
+    });
+    runtime.scheduler.SleepFor(minutes(1));
+  };
+  Status answer(StatusCode::kEpochNotMatch, "not asked yet");
+  const auto ask = [&](Runtime& runtime, RpcTransport& transport) {
+    RpcClient rpc(transport);
+    RegionCaller caller(runtime, rpc, {.stores = {kStore}, .attempt_timeout = kAttempt});
+    const Region region{.id = kFirstRegion, .members = {{.peer = PeerId(1), .life = {.store = kStore}}}};
+    const Deadline deadline = Deadline::After(runtime.clock.Now(), seconds(3));
+    while (answer.code() == StatusCode::kEpochNotMatch) {
+      const auto route = std::make_shared<RegionCache::Route>(
+          RegionCache::Route{.region = region, .router = Router({kStore}, runtime.addresses)});
+      kvrpcpb::GetRequest request;
+      kvrpcpb::GetResponse response;
+      answer = caller.Ask(route, StoreMethod::kKvGet, request, response, deadline);
+    }
+  };
+  sim::World world({});
+  world.AddNode(NodeId(1), [&](Runtime& at) { return std::make_unique<Host>(at, serve); }, {.has_engine = false});
+  world.AddNode(NodeId(2), [&](Runtime& at) { return std::make_unique<Host>(at, ask); }, {.has_engine = false});
+  world.BootAll();
+  world.RunFor(seconds(5));
+  CHECK(answer.ok());
 }
 
 }  // namespace
