@@ -127,8 +127,8 @@ bool RedisRelay::Accept(uint64_t sender, uint64_t sequence, bool may_be_late) {
   const auto [accepted, first] = accepted_.try_emplace(sender);
   auto& [newest, skipped] = accepted->second;
   if (sequence <= newest) {
-    auto gap = skipped.upper_bound(sequence);
-    if (!may_be_late || gap == skipped.begin() || (--gap)->second < sequence) return false;
+    if (!may_be_late || HasAccepted(sender, sequence)) return false;
+    const auto gap = std::prev(skipped.upper_bound(sequence));
     const auto [begin, last] = *gap;
     skipped.erase(gap);
     if (begin < sequence) skipped.emplace(begin, sequence - 1);
