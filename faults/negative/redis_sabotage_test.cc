@@ -66,6 +66,7 @@ TEST_CASE("Redis sabotage: another value is stored or delivered than was sent") 
   CHECK(RedisViolation({OperationKind::kResume}, "HSET", ChangeLastWord, 40) == "redis-keyspace");
   CHECK(RedisViolation({OperationKind::kResend}, "PUBLISH", ChangeLastWord) == "redis-channel");
   CHECK(RedisViolation({OperationKind::kImport}, "XADD", ChangeLastWord) == "redis-stream");
+  CHECK(RedisViolation({LargeValueOperations::kKind}, "SETRANGE", RunAs("SETBIT")) == "redis-large-value");
   CHECK(RedisViolation({RedeliveryOperations::kKind}, "LPUSH", ChangeLastWord) == "redis-redelivery");
 }
 

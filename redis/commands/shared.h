@@ -12,6 +12,7 @@
 #include "redis/data/sweep_counts.h"
 #include "redis/data/turns.h"
 #include "redis/data/waits.h"
+#include "runtime/base/probe.h"
 #include "runtime/base/random.h"
 
 namespace orrery {
@@ -58,6 +59,7 @@ struct RedisShared : RedisStoreState {
   RedisScripts* scripts = nullptr;           ///< Likewise.
   MemoryAccount* memory = nullptr;           ///< Likewise.
   const RedisSweepCounts* sweeps = nullptr;  ///< Likewise.
+  Probes* probes = nullptr;                  ///< Likewise.
   std::function<bool()> has_version_3;       ///< Empty: yes.
   RedisCounts counts;
   Random draws;                               ///< For commands that choose something.

@@ -61,6 +61,7 @@ RedisService::RedisService(Parts parts)
   shared_.sweeps = sweeper_ == nullptr ? parts_.sweeps : &sweeper_->counts();
   const auto atomically = [this](FunctionRef<Status(RedisTransaction&)> body) { return Atomically({}, body); };
   monitor_ = std::make_unique<RedisMonitor>(parts_.runtime, atomically, parts_.requests);
+  shared_.probes = &parts_.runtime.probes;
   shared_.has_version_3 = parts_.has_version_3;
   shared_.monitor = monitor_.get();
   scripts_ = std::make_unique<RedisScripts>(parts_.runtime);

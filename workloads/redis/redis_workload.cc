@@ -28,6 +28,7 @@ constexpr uint64_t kLockLifeMs = 400;
 constexpr uint64_t kHoldMs = 500;
 constexpr uint64_t kScoreMax = 1000;
 constexpr double kSequentialShare = 0.15;
+constexpr double kLargeValueShare = 0.12;
 constexpr double kApplicationShare = 0.5;
 constexpr double kRedeliveryShare = 0.2;  ///< Of those.
 constexpr uint64_t kApplicationSeeds = 1'000'000;
@@ -88,6 +89,9 @@ Operation RedisWorkload::Draw(uint32_t client, Random random) const {
   if (Random race = random.Split("sequential"); !earlier_release_ && race.Chance(kSequentialShare)) {
     return {.kind = SequentialOperations::kKind, .detail = race.Below(kApplicationSeeds)};
   }
+  if (Random large = random.Split("large"); !earlier_release_ && large.Chance(kLargeValueShare)) {
+    return {.kind = LargeValueOperations::kKind, .detail = large.Below(kApplicationSeeds)};
+  }
   if (Random application = random.Split("application"); !earlier_release_ && application.Chance(kApplicationShare)) {
     OperationKind kind = application.Chance(0.5) ? GroupOperations::kKind : ScriptOperations::kKind;
     if (application.Chance(kRedeliveryShare)) kind = RedeliveryOperations::kKind;
@@ -133,6 +137,7 @@ void RedisWorkload::Run(WorkloadClient& client, const Operation& operation) {
     case GroupOperations::kKind: end(groups_.Run(AccessOf(visitor, operation, deadline), operation)); break;
     case ScriptOperations::kKind: end(scripts_.Run(AccessOf(visitor, operation, deadline), operation)); break;
     case SequentialOperations::kKind: end(sequential_.Run(AccessOf(visitor, operation, deadline), operation)); break;
+    case LargeValueOperations::kKind: end(large_values_.Run(AccessOf(visitor, operation, deadline), operation)); break;
     case RedeliveryOperations::kKind: {
       // Only a simulated cluster is known to be configured to redeliver from the workload's list.
       const auto access = AccessOf(visitor, operation, deadline);
@@ -390,6 +395,7 @@ LawReport RedisWorkload::Judge() {
   if (LawReport report = groups_.Judge(); report.verdict != LawReport::Verdict::kHolds) return report;
   if (LawReport report = scripts_.Judge(); report.verdict != LawReport::Verdict::kHolds) return report;
   if (LawReport report = sequential_.Judge(); report.verdict != LawReport::Verdict::kHolds) return report;
+  if (LawReport report = large_values_.Judge(); report.verdict != LawReport::Verdict::kHolds) return report;
   if (LawReport report = redelivery_.Judge(); report.verdict != LawReport::Verdict::kHolds) return report;
   return ToLawReport(check::CheckCounterLaw(history()));
 }

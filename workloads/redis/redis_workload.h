@@ -11,6 +11,7 @@
 #include "workloads/redis/board_law.h"
 #include "workloads/redis/command_operations.h"
 #include "workloads/redis/group_operations.h"
+#include "workloads/redis/large_value_operations.h"
 #include "workloads/redis/lock_law.h"
 #include "workloads/redis/queue_law.h"
 #include "workloads/redis/redelivery_operations.h"
@@ -31,7 +32,8 @@ namespace orrery {
 ///   read-all   ZREVRANGE and ZCARD of a board together
 ///
 /// Between these, they work on a consumer group (GroupOperations), run scripts (ScriptOperations), take tasks
-/// from a list with redelivery (RedeliveryOperations) and race each other (SequentialOperations).
+/// from a list with redelivery (RedeliveryOperations), race each other (SequentialOperations) and change large
+/// values (LargeValueOperations).
 ///
 /// Two clients of six do these instead, which draw what they need from `detail`:
 ///
@@ -120,6 +122,7 @@ class RedisWorkload final : public RecordingWorkload {
   ScriptOperations scripts_{options().key_prefix};
   SequentialOperations sequential_{options().key_prefix};
   RedeliveryOperations redelivery_{options().key_prefix};
+  LargeValueOperations large_values_{options().key_prefix};
   LockLaw locks_;
   QueueLaw queues_;
   BoardLaw boards_;

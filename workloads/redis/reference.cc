@@ -167,9 +167,11 @@ class RedisReference::Execution {
   int protocol_;
 };
 
-RedisReference::RedisReference(uint32_t database)
+RedisReference::RedisReference(uint32_t database, Layout layout)
     : database_(database),
-      shared_(std::make_shared<RedisShared>(AllRedisCommands(), Random(0), Bytes(), std::string())) {}
+      shared_(std::make_shared<RedisShared>(AllRedisCommands(), Random(0), Bytes(), std::string())) {
+  shared_->has_version_3 = [layout] { return layout == Layout::kCurrent; };
+}
 
 std::vector<RedisAnswer> RedisReference::Run(const RedisRequest& request, uint64_t now_ms) {
   Execution execution(*this, request.protocol, now_ms);

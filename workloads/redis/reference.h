@@ -30,8 +30,11 @@ struct RedisRequest {
 /// require commands that are not the session's own (kRedisControl) and have a valid number of words.
 class RedisReference {
  public:
+  /// kSimple: as stores before cluster version 3.
+  enum class Layout : uint8_t { kCurrent, kSimple };
+
   /// Every request starts in `database`.
-  explicit RedisReference(uint32_t database);
+  explicit RedisReference(uint32_t database, Layout layout = Layout::kCurrent);
 
   /// Executes the request and returns a reply for each command.
   std::vector<RedisAnswer> Run(const RedisRequest& request, uint64_t now_ms);

@@ -127,6 +127,8 @@ Status RedisCollection::SaveIndex(RedisRankIndex& index, const RedisRange& all, 
   };
   ORRERY_RETURN_IF_ERROR(index.Save(cut));
   record_.has_index = index.is_stored();
+  if (record_.has_index && call_->shared.probes != nullptr)
+    ORRERY_PROBE(*call_->shared.probes, "redis.rank_index.saved");
   return Status::Ok();
 }
 

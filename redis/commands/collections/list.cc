@@ -203,6 +203,7 @@ bool RedisList::PaysToMove(int64_t count) const {
 Status RedisList::MakeSparse() {
   if (index_) return Status::Ok();
   ORRERY_RETURN_IF_ERROR(At(size() - 1).status());  // As in Trim.
+  if (call_->shared.probes != nullptr) ORRERY_PROBE(*call_->shared.probes, "redis.list.made_sparse");
   index_ = rows_.OpenIndex(size_);
   return index_->Save([this](const RedisRankIndex::Bucket& all, uint64_t rows) {
     std::vector<RedisRankIndex::Cut> cuts;

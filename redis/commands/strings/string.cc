@@ -170,6 +170,7 @@ Status RedisString::MakePages(uint64_t size, uint64_t page_bytes) {
   constexpr uint64_t kSmallPagesMax = 16;  // Of the sizes that tests choose.
   ORRERY_ASSIGN_OR_RETURN(const Timestamp start, call_->transaction.Start());
   const Bytes value = std::exchange(record_.value, Bytes());
+  if (call_->shared.probes != nullptr) ORRERY_PROBE(*call_->shared.probes, "redis.string.paged");
   record_.incarnation = start.value();
   record_.length = value.size();
   record_.page_bytes = std::clamp<uint64_t>(size / kSmallPagesMax, kStringPageBytes.Get(), page_bytes);
