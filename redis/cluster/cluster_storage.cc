@@ -33,6 +33,7 @@ class ClusterStorage final : public RedisStorage {
     return SettleRedisCommit(client_, commit, deadline);
   }
   RedisHome HomeOf(std::span<const Bytes> places) override;
+  StoreId FindLeader(const RedisHome& home) override;
   void NoteUse(FunctionRef<std::vector<Bytes>()> places, bool writes, StoreId origin) override {
     if (leaders_ != nullptr) leaders_->NoteUse(places, writes, origin);
   }
@@ -69,11 +70,24 @@ RedisHome ClusterStorage::HomeOf(std::span<const Bytes> places) {
   if (const std::optional<RedisLocalLeaders::Replica> replica = leaders_->Find(first)) {
     return {.region = id_if_all(replica->region), .leader = replica->leader, .is_here = replica->leads};
   }
-  // If the guess is wrong, the transaction runs here, and its requests correct the route.
   const Result<RegionCaller::Route> route =
       client_.regions().Locate({.row_key = first}, Deadline::After(runtime_.clock.Now(), kLocateTimeout));
   if (!route.ok()) return {};
-  return {.region = id_if_all((*route)->region), .leader = (*route)->router.Target()};
+  return {.region = id_if_all((*route)->region), .leader = (*route)->router.Target(), .guessed_row = first};
+}
+
+StoreId ClusterStorage::FindLeader(const RedisHome& home) {
+  const Deadline deadline = Deadline::After(runtime_.clock.Now(), kLocateTimeout);
+  StoreId leader;
+  const auto ask = [&](const RegionCaller::Route& route) -> Status {
+    kvrpcpb::ReadIndexRequest request;  // The least that only a leader answers.
+    kvrpcpb::ReadIndexResponse response;
+    ORRERY_RETURN_IF_ERROR(client_.regions().Ask(route, StoreMethod::kReadIndex, request, response, deadline));
+    leader = StoreId(request.context().peer().store_id());
+    return Status::Ok();
+  };
+  client_.regions().AtPlace({.row_key = home.guessed_row}, deadline, ask).IgnoreError();
+  return leader;
 }
 
 }  // namespace

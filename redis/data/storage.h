@@ -20,9 +20,10 @@ class RedisBackups;
 
 /// Where the records of some keys are led, as far as this process knows.
 struct RedisHome {
-  RegionId region = {};  ///< That holds all of them; invalid if they lie in several.
-  StoreId leader = {};   ///< Of the first one; invalid if it is not known.
-  bool is_here = false;  ///< That is this store.
+  RegionId region = {};    ///< That holds all of them; invalid if they lie in several.
+  StoreId leader = {};     ///< Of the first one; invalid if it is not known.
+  bool is_here = false;    ///< That is this store.
+  Bytes guessed_row = {};  ///< The row key of the first one, if `leader` comes from a cache and not from a replica.
 };
 
 /// What another process needs to find out whether a transaction has committed.
@@ -114,6 +115,8 @@ class RedisStorage {
   virtual Status Settle(const RedisCommitId& /*commit*/, Deadline /*deadline*/) {
     return {StatusCode::kUnknownOutcome, "no other process commits to this storage"};
   }
+  /// Asks who leads RedisHome::guessed_row now; invalid if nobody says. Suspends.
+  virtual StoreId FindLeader(const RedisHome& /*home*/) { return {}; }
   /// May suspend, briefly.
   virtual RedisHome HomeOf(std::span<const Bytes> /*places*/) { return {}; }
   /// For statistics: a command is about to use records, which `places` lists on demand. Its client is connected to

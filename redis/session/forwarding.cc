@@ -94,7 +94,15 @@ std::optional<Status> RedisCommandSession::Forward(RedisForwardedWork::Kind kind
   if (!writes && !home.region.valid()) return {};
   const Bytes work = EncodeWork(kind, orders, reply.protocol(), attempt);
   if (work.empty() || (service_.stalls() != nullptr && service_.stalls()->StalledSince(arrived_))) return {};
-  const Result<Bytes> bytes = forwarder->Run(home.leader, work);
+  Result<Bytes> bytes = forwarder->Run(home.leader, work);
+  // Here a writer would overtake the messages of those at the leader. A reader corrects the route by its requests.
+  if (bytes.code() == StatusCode::kNotLeader && writes && !home.guessed_row.empty()) {
+    const StoreId leader = service_.storage().FindLeader(home);
+    if (leader.valid() && leader != home.leader && forwarder->MayTry(leader)) {
+      ORRERY_PROBE(service_.runtime().probes, "redis.forward.redirected");
+      bytes = forwarder->Run(leader, work);
+    }
+  }
   if (!bytes.ok()) return bytes.code() == StatusCode::kNotLeader ? std::nullopt : std::optional(bytes.status());
   const Result<RedisForwardedResult> result = RedisForwardedResult::Decode(*bytes);
   if (!result.ok()) return Status(StatusCode::kUnknownOutcome, std::string(result.status().message()));

@@ -94,6 +94,20 @@ TEST_CASE("Redis budgets: an entry of a stream wakes two consumers of a group, h
   });
 }
 
+TEST_CASE("Redis at the leader: a store without a replica forwards a write also after the region has moved") {
+  LeaderScene scene(1);
+  scene.Tell([&] {
+    const uint64_t next = scene.follower;
+    const uint64_t outsider = next % 3 + 1;
+    REQUIRE(scene.Ask(outsider, {"INCR", "k"}) == "1");
+    AdminClient admin(scene.clients->runtime, scene.clients->rpc, scene.clients->kv, scene.region);
+    REQUIRE(admin.ChangeMembers({scene.cluster.AsMember(StoreId(next))}, {StoreId(scene.leader)}, scene.In()).ok());
+    scene.Sleep(milliseconds(500));
+    const LeaderScene::Cost cost = scene.CostOf([&] { CHECK(scene.Ask(outsider, {"INCR", "k"}) == "2"); });
+    CHECK(cost.requests == 0);
+  });
+}
+
 TEST_CASE("Redis at the leader: a commit that an untimed read has missed lies above all earlier timestamps") {
   LeaderScene scene;
   scene.Tell([&] {
