@@ -48,7 +48,7 @@ TEST_CASE("Redis sabotage: the condition of a write is ignored") {
 
 TEST_CASE("Redis sabotage: a pop leaves its element in the queue") {
   const auto peek = [](RedisWords& words) { words = {"LINDEX", words[1], "0"}; };
-  CHECK(RedisViolation({OperationKind::kAdd, OperationKind::kDelete}, "LPOP", peek) == "queue");
+  CHECK(RedisViolation({OperationKind::kAdd, OperationKind::kDelete}, "LPOP", peek, 24) == "queue");
 }
 
 TEST_CASE("Redis sabotage: one write of a transaction or a pipeline has no effect") {
