@@ -18,6 +18,9 @@ enum class OpenMode : uint8_t {
   kCreateExclusive,  ///< kAlreadyExists if there.
 };
 
+/// Bytes; see File::WriteDirectlyAt.
+inline constexpr uint64_t kDirectAlignment = 4096;
+
 /// An open file. Blocking: call it inside an Offload job, or before the node serves. Never suspends.
 ///
 /// Bytes are durable only after Sync() returned ok and, for a new or renamed file, after
@@ -30,10 +33,16 @@ class File {
   /// Reads up to out.size() bytes at `offset`; fewer only at the end of the file.
   virtual Result<size_t> ReadAt(uint64_t offset, std::span<char> out) = 0;
   virtual Status WriteAt(uint64_t offset, ByteView data) = 0;
+  /// As WriteAt, but past the page cache if the file system allows, and the offset, size and address are multiples of
+  /// kDirectAlignment. It still needs a Sync.
+  virtual Status WriteDirectlyAt(uint64_t offset, ByteView data) { return WriteAt(offset, data); }
   virtual Status Truncate(uint64_t size_bytes) = 0;
   virtual Status Sync() = 0;
   virtual Result<uint64_t> SizeBytes() = 0;
 };
+
+/// A top-level folder whose name begins so is the tree of another node.
+inline constexpr std::string_view kShardFolderPrefix = "shard-";
 
 /// A folder tree that belongs to one node. Paths are relative, separated by '/', without "..".
 /// Blocking like File.

@@ -1,6 +1,6 @@
 orrery_library(orrery_raft_core
   SOURCES
-    canonical.cc codec.cc conf_change.cc conf_state.cc disagreement.cc election.cc invariants.cc options.cc oracles.cc payload.cc
+    canonical.cc codec.cc conf_change.cc conf_state.cc disagreement.cc election.cc invariants.cc options.cc oracles.cc
     progress.cc quorum_laws.cc raft.cc raft_log.cc read_index.cc ready.cc replication.cc snapshot.cc transfer.cc
     types.cc
   LIBRARIES orrery_base)

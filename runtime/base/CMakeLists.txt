@@ -1,5 +1,5 @@
 orrery_library(orrery_base
-  SOURCES assert.cc bytes.cc hex.cc memory_account.cc metrics.cc quote.cc random.cc status.cc tunable_size.cc utc_text.cc
+  SOURCES assert.cc bytes.cc hex.cc memory_account.cc metrics.cc payload.cc quote.cc random.cc status.cc tunable_size.cc utc_text.cc
   LIBRARIES PkgConfig::isal
   PACKAGED)
 orrery_library(orrery_due_ranges SOURCES due_ranges.cc span_set.cc LIBRARIES orrery_base)

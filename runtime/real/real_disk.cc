@@ -44,6 +44,20 @@ class RealFile final : public File {
     return Status::Ok();
   }
 
+  Status WriteDirectlyAt(uint64_t offset, ByteView data) override {
+    ORRERY_RETURN_IF_ERROR(CheckWritable());
+    if ((offset | data.size() | reinterpret_cast<uintptr_t>(data.data())) % kDirectAlignment != 0) {
+      return WriteAt(offset, data);
+    }
+    if (!direct_fd_) direct_fd_.emplace(::open(path_.c_str(), O_WRONLY | O_DIRECT | O_CLOEXEC));
+    const ssize_t put =
+        direct_fd_->valid() ? ::pwrite(direct_fd_->get(), data.data(), data.size(), static_cast<off_t>(offset)) : 0;
+    if (put < 0 && errno != EINTR && errno != EINVAL) return PosixError("write", path_, errno);
+    if (put < 0 && errno == EINVAL) direct_fd_.emplace();  // The file system refuses.
+    const auto done = static_cast<size_t>(std::max<ssize_t>(put, 0));
+    return WriteAt(offset + done, data.substr(done));
+  }
+
   Status Truncate(uint64_t size_bytes) override {
     ORRERY_RETURN_IF_ERROR(CheckWritable());
     if (::ftruncate(fd_.get(), static_cast<off_t>(size_bytes)) != 0) return PosixError("truncate", path_, errno);
@@ -73,6 +87,7 @@ class RealFile final : public File {
   }
 
   FileDescriptor fd_;
+  std::optional<FileDescriptor> direct_fd_;  ///< Opened at first use; invalid if the file cannot be written directly.
   std::string path_;
   bool writable_;
   const std::atomic<bool>* ended_;
@@ -192,6 +207,9 @@ uint64_t RealDisk::UsedBytes() {
   std::error_code error;
   fs::recursive_directory_iterator file(root_, fs::directory_options::skip_permission_denied, error);
   for (; !error && file != fs::recursive_directory_iterator(); file.increment(error)) {
+    if (file.depth() == 0 && file->path().filename().native().starts_with(kShardFolderPrefix)) {
+      file.disable_recursion_pending();
+    }
     std::error_code gone;
     const uintmax_t size = file->file_size(gone);
     if (!gone) bytes += size;

@@ -1,10 +1,10 @@
-#include "raft/core/payload.h"
+#include "runtime/base/payload.h"
 
 #include <cstring>
 #include <limits>
 #include <new>
 
-namespace orrery::raft {
+namespace orrery {
 
 Payload::Payload(ByteView data) {
   if (data.empty()) return;
@@ -26,4 +26,4 @@ void Payload::Release(Block* block) {
   ::operator delete(block);
 }
 
-}  // namespace orrery::raft
+}  // namespace orrery
