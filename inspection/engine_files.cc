@@ -3,6 +3,7 @@
 #include <filesystem>
 #include <map>
 
+#include "storage/journal/format.h"
 #include "storage/manifest.h"
 #include "storage/offline/read_only_env.h"
 
@@ -12,7 +13,7 @@ namespace {
 std::optional<FileKind> KindOfFile(std::string_view name) {
   if (name.ends_with(".sst")) return FileKind::kTable;
   if (name.ends_with(".blob")) return FileKind::kBlob;
-  if (name.ends_with(".log")) return FileKind::kWal;
+  if (name.ends_with(".log") || journal::GenerationOf(name)) return FileKind::kWal;
   return std::nullopt;
 }
 

@@ -3,6 +3,7 @@
 #include "inspection/engine_files.h"
 #include "inspection/verify.h"
 #include "storage/blob_check.h"
+#include "storage/journal/reader.h"
 #include "storage/manifest.h"
 #include "storage/wal_check.h"
 
@@ -19,18 +20,28 @@ Status VerifyBlobs(StoppedDirectory& directory, const EngineFile& file) {
   return CheckBlobFile(*opened, file.live ? std::optional(file.live->family) : std::nullopt);
 }
 
+void NoteTornEnd(const std::string& file, Verdict& verdict) {
+  verdict.warnings.push_back({.file = file,
+                              .message =
+                                  "its end is incomplete or damaged, and is ignored. A crash leaves such an end; "
+                                  "after a clean stop it means that writes are lost"});
+}
+
 /// Requires: the logs as a whole have passed, so that any damage lies behind the last sync that they vouch for.
 Status NoteTornWal(StoppedDirectory& directory, const EngineFile& file, Verdict& verdict) {
   std::array<WalFile, 1> log = {WalFile{.name = file.name}};
   ORRERY_ASSIGN_OR_RETURN(log[0].content, directory.disk().ReadFile(file.name, file.bytes));
   WalCheckReport report;
   CheckWal(log, &report).IgnoreError();  // One log cannot be judged alone; only its count matters.
-  if (report.damaged_places == 0) return Status::Ok();
-  verdict.warnings.push_back({.file = file.name,
-                              .message =
-                                  "its end is incomplete or damaged, and is ignored. A crash leaves such an end; "
-                                  "after a clean stop it means that writes are lost"});
+  if (report.damaged_places > 0) NoteTornEnd(file.name, verdict);
   return Status::Ok();
+}
+
+void VerifyJournal(StoppedDirectory& directory, Verdict& verdict) {
+  const auto reader = journal::Reader::Open(directory.disk(), kEngineFolder);
+  if (!verdict.Expect(reader.status()) || *reader == nullptr) return;
+  if (const auto torn = (*reader)->torn_at())
+    NoteTornEnd(journal::SegmentPath(kEngineFolder, torn->generation), verdict);
 }
 
 bool VerifyManifest(StoppedDirectory& directory, Verdict& verdict) {
@@ -48,6 +59,7 @@ bool VerifyManifest(StoppedDirectory& directory, Verdict& verdict) {
 
 void VerifyEngineFiles(StoppedDirectory& directory, Verdict& verdict) {
   const bool has_sound_logs = verdict.Expect(offline::CheckLogsBeforeOpen(directory.disk()));
+  VerifyJournal(directory, verdict);
   bool knows_live_files = VerifyManifest(directory, verdict);
   Result<std::vector<EngineFile>> files = std::vector<EngineFile>();
   if (knows_live_files) files = ListEngineFiles(directory);
@@ -59,7 +71,8 @@ void VerifyEngineFiles(StoppedDirectory& directory, Verdict& verdict) {
     verdict.file_bytes += file.bytes;
     if (file.kind == FileKind::kWal) {
       ++verdict.wal_files;
-      if (has_sound_logs) verdict.Expect(NoteTornWal(directory, file, verdict), file.name);
+      if (has_sound_logs && file.name.ends_with(".log"))
+        verdict.Expect(NoteTornWal(directory, file, verdict), file.name);
       continue;
     }
     const bool is_table = file.kind == FileKind::kTable;

@@ -8,6 +8,7 @@ orrery_library(orrery_storage
     compaction_guard.cc engine.cc gap_iterator.cc known_gaps.cc newest_versions.cc read_caches.cc
     entry_tree.cc read_cache_audit.cc tree_memtable.cc
     blob_check.cc damage_record.cc manifest.cc rocks_scrub.cc synced_sizes.cc
+    journal/format.cc journal/log_rows.cc journal/reader.cc journal/writer.cc rocks_journal.cc
   LIBRARIES orrery_runtime orrery_fiber ${ORRERY_ROCKSDB_LIBRARY}
   PACKAGED)
 
@@ -23,7 +24,7 @@ orrery_test(orrery_storage_test
 
 orrery_test(orrery_storage_sim_test
   SOURCES engine_conformance_test.cc engine_watch_test.cc large_value_test.cc row_observer_test.cc storage_sim_test.cc testing/sim_harness.cc
-    compaction_guard_test.cc
+    compaction_guard_test.cc journal/journal_test.cc
   LIBRARIES orrery_storage_testing orrery_sim_rocks orrery_sim_rocks_hooks)
 
 # The log check against the simulated disk.

@@ -15,6 +15,12 @@
 #include "storage/commit_observer.h"
 
 namespace orrery {
+namespace {
+
+constexpr size_t kUngatheredBytesMin = size_t{64} << 10;
+
+}  // namespace
+
 Status CommitterOptions::Validate() const {
   ORRERY_RETURN_IF_ERROR(CheckRange<uint64_t>("queue_batches_max", queue_batches_max, 1, uint64_t{1} << 20));
   ORRERY_RETURN_IF_ERROR(
@@ -47,13 +53,15 @@ bool Committer::TrySubmit(const WriteBatch& batch, Durability durability, Done d
     return false;
   }
   const bool synced = durability == Durability::kSync;
+  // Gathering would copy it.
+  const bool is_written = batch.size_bytes() >= kUngatheredBytesMin && Write(batch).ok();
   Waiters& waiters = synced ? sync_ : buffered_;
   waiters.queue.push_back({batch.size_bytes(), std::move(done)});
   queue_bytes_ += batch.size_bytes();
   if (failure_.ok()) {
-    gathered_.Append(batch);
+    if (!is_written) gathered_.Append(batch);
     // Readers shall see a buffered one now; what was handed in before goes along, so the order stays.
-    if (!synced || gathered_.size_bytes() >= options_.write_bytes_max)
+    if (!synced || is_written || gathered_.size_bytes() >= options_.write_bytes_max)
       WriteGathered().IgnoreError();  // A stall: the sync fiber tries again. Else: failure_ tells.
   }
   sync_work_.NotifyOne();
@@ -62,23 +70,24 @@ bool Committer::TrySubmit(const WriteBatch& batch, Durability durability, Done d
 }
 
 Status Committer::TryApply(const WriteBatch& batch) {
+  ORRERY_RETURN_IF_ERROR(Write(batch));
+  ++stats_.buffered_batches;
+  return Status::Ok();
+}
+
+Status Committer::Write(const WriteBatch& batch) {
   if (!failure_.ok()) return failure_;
-  if (gathered_.empty()) {
-    // Nothing to keep the order with: spare the copy.
-    const Status status = engine_.Apply(batch);
-    if (status.ok()) {
-      ++stats_.writes;
-      ++stats_.buffered_batches;
-      stats_.bytes += batch.size_bytes();
-    } else if (status.code() == StatusCode::kBusy) {
-      ++stats_.stalls;
-    } else {
-      Fail(status);
-    }
-    return status;
+  if (&batch != &gathered_ && !gathered_.empty()) ORRERY_RETURN_IF_ERROR(WriteGathered());
+  const Status status = engine_.Apply(batch);
+  if (status.ok()) {
+    ++stats_.writes;
+    stats_.bytes += batch.size_bytes();
+  } else if (status.code() == StatusCode::kBusy) {
+    ++stats_.stalls;
+  } else {
+    Fail(status);
   }
-  ORRERY_RETURN_IF_ERROR(WriteGathered());
-  return TryApply(batch);
+  return status;
 }
 
 Status Committer::Commit(const WriteBatch& batch, Durability durability) {
@@ -103,17 +112,7 @@ Status Committer::Commit(const WriteBatch& batch, Durability durability) {
 Status Committer::WriteGathered() {
   if (!failure_.ok()) return failure_;
   if (!gathered_.empty()) {
-    const Status status = engine_.Apply(gathered_);
-    if (status.code() == StatusCode::kBusy) {
-      ++stats_.stalls;
-      return status;
-    }
-    if (!status.ok()) {
-      Fail(status);
-      return status;
-    }
-    ++stats_.writes;
-    stats_.bytes += gathered_.size_bytes();
+    ORRERY_RETURN_IF_ERROR(Write(gathered_));
     gathered_.Clear();
   }
   if (observer_ != nullptr && sync_.written < sync_.queue.size()) {

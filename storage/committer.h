@@ -100,6 +100,8 @@ class Committer {
   void RunSyncs();
   void RunBuffered();
   void SyncWritten();
+  /// Hands what is gathered to the engine, and then `batch`. Errors as of WriteGathered.
+  Status Write(const WriteBatch& batch);
   /// Hands what is gathered to the engine. kBusy leaves it as it was. Any other error is the end.
   Status WriteGathered();
   void WriteGatheredOrPause();

@@ -44,9 +44,14 @@ Bytes RaftRecordKey(RegionId region, RaftTag tag) {
 
 Bytes RaftEntryKey(RegionId region, LogIndex index) {
   Bytes key;
-  key.reserve(17);
-  Encoder(key).BigEndian64(region.value()).Fixed8(static_cast<uint8_t>(RaftTag::kEntry)).BigEndian64(index.value());
+  RaftEntryKey(region, index, key);
   return key;
+}
+
+ByteView RaftEntryKey(RegionId region, LogIndex index, Bytes& buffer) {
+  buffer.clear();
+  Encoder(buffer).BigEndian64(region.value()).Fixed8(static_cast<uint8_t>(RaftTag::kEntry)).BigEndian64(index.value());
+  return buffer;
 }
 
 Bytes RaftRegionBegin(RegionId region) {
@@ -72,9 +77,15 @@ Result<RaftKey> DecodeRaftKey(ByteView key) {
 }
 
 void EncodeEntry(RegionId region, LogIndex index, const StoredEntry& entry, Bytes* out) {
-  const size_t at = out->size();
-  Encoder(*out).Fixed32(0).Fixed8(entry.kind).Varint(entry.term.value()).Raw(entry.payload);
-  PatchChecksum(*out, at, PlaceSeed(region, index.value()));
+  out->append(EncodeEntryHead(region, index, entry)).append(entry.payload);
+}
+
+Bytes EncodeEntryHead(RegionId region, LogIndex index, const StoredEntry& entry) {
+  Bytes fields;
+  Encoder(fields).Fixed8(entry.kind).Varint(entry.term.value());
+  Bytes head;
+  Encoder(head).Fixed32(Crc32c(entry.payload, Crc32c(fields, PlaceSeed(region, index.value())))).Raw(fields);
+  return head;
 }
 
 Result<StoredEntry> DecodeEntry(RegionId region, LogIndex index, ByteView value) {

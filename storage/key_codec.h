@@ -16,6 +16,8 @@ namespace orrery {
 
 /// Version of everything storage/ writes. The engine refuses to open a newer one.
 constexpr uint32_t kStorageFormat = 1;
+/// The same rows, in an engine that has a journal (journal/format.h).
+constexpr uint32_t kJournaledStorageFormat = 2;
 
 // kMeta. Keys that begin with 's' belong to storage/.
 constexpr ByteView kFormatKey = "s/format";
@@ -37,6 +39,8 @@ enum class RaftTag : uint8_t {
 
 Bytes RaftRecordKey(RegionId region, RaftTag tag);
 Bytes RaftEntryKey(RegionId region, LogIndex index);
+/// The same in `buffer`, whose memory is reused.
+ByteView RaftEntryKey(RegionId region, LogIndex index, Bytes& buffer);
 /// [RaftRegionBegin(r), RaftRegionEnd(r)) holds all records of r and nothing else.
 Bytes RaftRegionBegin(RegionId region);
 Bytes RaftRegionEnd(RegionId region);
@@ -56,6 +60,8 @@ struct StoredEntry {
   ByteView payload;
 };
 void EncodeEntry(RegionId region, LogIndex index, const StoredEntry& entry, Bytes* out);
+/// All of it but the payload.
+Bytes EncodeEntryHead(RegionId region, LogIndex index, const StoredEntry& entry);
 /// kCorruption naming region and index.
 Result<StoredEntry> DecodeEntry(RegionId region, LogIndex index, ByteView value);
 

@@ -4,10 +4,10 @@
 
 namespace orrery {
 
-uint64_t LogCache::Append(LogIndex index, uint8_t kind, ByteView payload) {
+uint64_t LogCache::Append(LogIndex index, uint8_t kind, Payload payload) {
   if (entries_.empty()) first_ = index;
   ORRERY_ASSERT(index.value() == first_.value() + entries_.size());
-  entries_.push_back({kind, Bytes(payload)});
+  entries_.push_back({kind, std::move(payload)});
   return Cost(entries_.back());
 }
 

@@ -5,6 +5,7 @@
 
 #include "runtime/base/bytes.h"
 #include "runtime/base/ids.h"
+#include "runtime/base/payload.h"
 
 namespace orrery {
 
@@ -19,14 +20,14 @@ class LogCache {
 
   struct Slot {
     uint8_t kind;
-    Bytes payload;
+    Payload payload;
   };
   /// Requires: Contains(index). Dies with the next change of the cache.
   const Slot& At(LogIndex index) const { return entries_[index.value() - first_.value()]; }
 
   // Each returns the bytes it added or removed; an entry counts its payload and a fixed overhead.
   /// Requires: empty() or index is the next position.
-  uint64_t Append(LogIndex index, uint8_t kind, ByteView payload);
+  uint64_t Append(LogIndex index, uint8_t kind, Payload payload);
   /// Removes everything behind `last`.
   uint64_t TruncateTo(LogIndex last);
   /// Removes everything at or before `index`.

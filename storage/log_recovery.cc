@@ -66,7 +66,7 @@ class LogRecovery {
                      ToString(last_term));
     }
     group_->terms_.Append(index, entry.term);
-    store_.cache_bytes_ += group_->cache_.Append(index, entry.kind, entry.payload);
+    store_.cache_bytes_ += group_->cache_.Append(index, entry.kind, Payload(entry.payload));
     store_.TrimCache();
     return Status::Ok();
   }

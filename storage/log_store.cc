@@ -38,24 +38,23 @@ void GroupLog::Append(WriteBatch& batch, std::span<const LogRecord> records) {
   ORRERY_ASSERT(first <= LastIndex().Next());
   if (first <= LastIndex()) {
     ORRERY_PROBE(store_.runtime_.probes, "storage.log.truncated_conflict");
-    RemoveEntries(batch, records.back().index.Next(), LastIndex().Next());
+    RemoveEntries(batch, first, LastIndex().Next());
     terms_.TruncateTo(first.Previous());
     store_.cache_bytes_ -= cache_.TruncateTo(first.Previous());
   }
-  Bytes value;
   for (const LogRecord& record : records) {
     terms_.Append(record.index, record.term);
-    value.clear();
-    EncodeEntry(region_, record.index, {record.kind, record.term, record.payload}, &value);
-    batch.Put(ColumnFamily::kRaft, RaftEntryKey(region_, record.index), value);
-    store_.cache_bytes_ += cache_.Append(record.index, record.kind, record.payload);
+    batch.Put(ColumnFamily::kRaft, RaftEntryKey(region_, record.index, store_.key_),
+              EncodeEntryHead(region_, record.index, {record.kind, record.term, record.payload}), record.payload);
+    store_.cache_bytes_ +=
+        cache_.Append(record.index, record.kind, record.shared.empty() ? Payload(record.payload) : record.shared);
   }
   store_.TrimCache();
 }
 
 void GroupLog::RemoveEntries(WriteBatch& batch, LogIndex begin, LogIndex end) {
   for (LogIndex index = begin; index < end; index = index.Next()) {
-    batch.Delete(ColumnFamily::kRaft, RaftEntryKey(region_, index));
+    batch.Delete(ColumnFamily::kRaft, RaftEntryKey(region_, index, store_.key_));
   }
 }
 
@@ -121,7 +120,7 @@ Status GroupLog::Entries(LogIndex begin, LogIndex end, size_t bytes_max, std::ve
   }
   for (LogIndex index = cached; index < end; index = index.Next()) {
     const LogCache::Slot& slot = cache_.At(index);
-    const LogRecord record{index, terms_.At(index).value(), slot.kind, slot.payload};
+    const LogRecord record{index, terms_.At(index).value(), slot.kind, slot.payload.view(), slot.payload};
     if (!TakeRecord(record, bytes_max, &bytes, index == begin, out)) break;
   }
   return Status::Ok();

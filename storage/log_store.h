@@ -24,6 +24,7 @@ struct LogRecord {
   Term term;
   uint8_t kind = 0;
   ByteView payload;
+  Payload shared = {};  ///< If not empty, the same bytes, which can be kept without a copy.
 };
 
 /// Small opaque records kept per group beside its log, each checksummed. Numbers are stored: never renumber.
@@ -130,6 +131,7 @@ class LogStore {
   LogStoreOptions options_;
   std::map<RegionId, std::unique_ptr<GroupLog>> groups_;
   RegionId trim_next_;
+  Bytes key_;  ///< A buffer.
   uint64_t cache_bytes_ = 0;
 };
 

@@ -36,6 +36,7 @@ Status FromRocks(const rocksdb::Status& status) {
 }
 
 RocksCore::~RocksCore() {
+  journal.StopKeeper();
   maintenance.Reset();
   watch.Reset();
   compaction_pause.Reset();
@@ -54,6 +55,7 @@ RocksCore::~RocksCore() {
     block_cache.reset();
     env.reset();
     guarded_env.reset();
+    journal_env.reset();
     log_env.reset();
   });
 }
@@ -66,7 +68,12 @@ Status RocksCore::NoteIfDamaged(Status status) const {
 Status RocksCore::ReadStatus(const rocksdb::Status& status) {
   if (status.ok()) return Status::Ok();
   ORRERY_ASSERT_THAT(!status.IsInvalidArgument(), status.ToString());
-  const Status mapped = NoteIfDamaged(FromRocks(status));
+  return ReadStatus(FromRocks(status));
+}
+
+Status RocksCore::ReadStatus(const Status& status) {
+  if (status.ok()) return status;
+  const Status mapped = NoteIfDamaged(status);
   if (mapped.code() == StatusCode::kCorruption) {
     ORRERY_PROBE(runtime.probes, "storage.engine.read_corruption");
     return mapped;
@@ -94,6 +101,7 @@ Status RocksCore::ExpandRanges(const WriteBatch& batch, WriteBatch* expanded) {
       return;
     }
     if (change.kind == WriteBatch::Kind::kDelete) return expanded->Delete(change.family, change.key);
+    ORRERY_ASSERT(change.family != ColumnFamily::kRaft || !journal.active());
     rocksdb::ReadOptions read = WalkOptions();
     const rocksdb::Slice upper = ToSlice(change.value);
     read.iterate_upper_bound = &upper;
@@ -164,37 +172,52 @@ Status RocksCore::Apply(const WriteBatch& batch) {
     applied = &expanded;
   }
   Show(*applied);
+  if (!unsaved_summary.empty()) {
+    if (applied != &expanded) expanded = batch;
+    expanded.Put(ColumnFamily::kMeta, kSummaryKey, unsaved_summary);
+    applied = &expanded;
+  }
+  const uint64_t rows_before = written_rows;
   // Legal: write buffers may be full at any time.
-  const bool full = runtime.probes.Buggify("storage.engine.buffers_full", 0.01);
-  if (full) written = rocksdb::Status::Incomplete();
-  Inline([&] {
-    if (full) return;
-    const Bytes mark = marker.Next();
-    std::string rep;
-    rep.reserve(applied->Encoded().size() + mark.size() + kLogDataBytes);  // Else the mark would copy it all again.
-    rep.append(applied->Encoded());
-    rocksdb::WriteBatch rocks(std::move(rep));
-    if (!unsaved_summary.empty()) {
-      rocks.Put(Handle(ColumnFamily::kMeta), ToSlice(kSummaryKey), unsaved_summary).PermitUncheckedError();
-    }
-    rocks.PutLogData(mark).PermitUncheckedError();  // Rides in the log only, counts as no change.
-    rocksdb::WriteOptions write;
-    write.sync = false;
-    write.no_slowdown = true;  // Else a full buffer would put the loop to sleep.
-    written = db->Write(write, &rocks);
-  });
-  ORRERY_ASSERT_THAT(!written.IsInvalidArgument(), written.ToString());
+  if (runtime.probes.Buggify("storage.engine.buffers_full", 0.01) || journal.is_starting()) {
+    written = rocksdb::Status::Incomplete();
+  } else {
+    Inline([&] { written = journal.active() ? journal.Apply(*applied) : Write(*applied); });
+  }
   if (written.IsIncomplete()) {
     ORRERY_PROBE(runtime.probes, "storage.engine.write_stall");
     return FromRocks(written);
   }
   unsaved_summary.clear();
-  present.reset();
-  if (written.ok()) caches.OnApplied(*applied);
+  if (written_rows != rows_before) present.reset();
   return WriteStatus(FromRocks(written), "write");
 }
 
+rocksdb::Status RocksCore::Write(const WriteBatch& batch) {
+  if (batch.empty()) return rocksdb::Status::OK();
+  rocksdb::WriteOptions write;
+  write.no_slowdown = true;  // Else a full buffer would put the loop to sleep.
+  write.disableWAL = journal.active();
+  const Bytes mark = write.disableWAL ? Bytes() : marker.Next();
+  std::string rep;
+  rep.reserve(batch.Encoded().size() + mark.size() + kLogDataBytes);  // Else the mark would copy it all again.
+  rep.append(batch.Encoded());
+  rocksdb::WriteBatch rocks(std::move(rep));
+  if (!write.disableWAL) rocks.PutLogData(mark).PermitUncheckedError();  // Rides in the log only, counts as no change.
+  rocksdb::Status written = db->Write(write, &rocks);
+  ORRERY_ASSERT_THAT(!written.IsInvalidArgument(), written.ToString());
+  if (!written.ok()) return written;
+  written_rows += batch.count();
+  caches.OnApplied(batch);
+  return written;
+}
+
 Status RocksCore::Sync(Lane lane) {
+  while (journal.is_starting()) runtime.scheduler.SleepFor(kRetryPause);
+  return journal.active() ? journal.Sync(lane) : SyncWal(lane);
+}
+
+Status RocksCore::SyncWal(Lane lane) {
   // On the loop, which is the only writer: beside a write under way the log may end within a record.
   Result<WalMarker::Position> position = WalMarker::Position();
   Inline([&] { position = marker.Here(*db); });
@@ -258,6 +281,13 @@ Status RocksCore::FlushFamily(ColumnFamily family) {
     if (waiting == 0) return Status::Ok();
     runtime.scheduler.SleepFor(kRetryPause);
   }
+}
+
+Status RocksCore::FlushFamilies() {
+  for (int family = 0; family < kColumnFamilyCount; ++family) {
+    ORRERY_RETURN_IF_ERROR(FlushFamily(static_cast<ColumnFamily>(family)));
+  }
+  return Status::Ok();
 }
 
 Status RocksCore::CheckJobs(const char* what) {

@@ -22,6 +22,7 @@
 #include "storage/engine_options.h"
 #include "storage/job_errors.h"
 #include "storage/read_caches.h"
+#include "storage/rocks_journal.h"
 #include "storage/synced_sizes.h"
 #include "storage/wal_check.h"
 #include "storage/wal_sync_barrier.h"
@@ -56,13 +57,14 @@ struct RocksCore {
     ORRERY_ASSERT(number < handles.size());
     return handles[number];
   }
-  /// Updates `synced`. Needed after an ingestion only: the loss of any other record shows in the set of files.
-  /// Suspends.
+  /// Updates `synced`. Needed after an ingestion or a checkpoint: the loss of any other record shows in the set of
+  /// files. Suspends.
   Status NoteManifestSize();
   /// Tells `on_damage` of a kCorruption. Returns `status`.
   Status NoteIfDamaged(Status status) const;
   /// A read's status as the contract says: Corruption goes back, any other error stops the store first.
   Status ReadStatus(const rocksdb::Status& status);
+  Status ReadStatus(const Status& status);
   /// Any error stops the store.
   Status WriteStatus(const Status& status, const char* what);
 
@@ -78,12 +80,16 @@ struct RocksCore {
   void ShowImport(const KeyRange& range);
   /// Applies on the loop. kBusy when RocksDB would stall. Does not suspend.
   Status Apply(const WriteBatch& batch);
+  /// Puts rows into RocksDB: through its write-ahead log unless there is a journal. Inside RocksDB, on the loop.
+  rocksdb::Status Write(const WriteBatch& batch);
   /// Makes everything applied so far durable. Suspends.
   Status Sync(Lane lane);
+  Status SyncWal(Lane lane);
   /// Apply, with retries while memory is full, and Sync. Suspends.
   Status ApplyDurably(const WriteBatch& batch);
   /// Writes out the memory of one family. Suspends.
   Status FlushFamily(ColumnFamily family);
+  Status FlushFamilies();
   /// Why a flush or compaction has failed, and the store stops, once one has. RocksDB tells nobody who asks.
   /// Does not suspend.
   Status CheckJobs(const char* what);
@@ -107,8 +113,10 @@ struct RocksCore {
   /// Flushing all that the log holds needs about its size.
   const std::shared_ptr<CompactionGuard> compaction_guard =
       std::make_shared<CompactionGuard>(runtime.disk, options.wal_bytes_max);
+  RocksJournal journal{*this};
   // Die behind the DB, the outer one first.
   std::unique_ptr<rocksdb::Env> log_env;      ///< The host's, with logs begun in order.
+  std::unique_ptr<rocksdb::Env> journal_env;  ///< That, with the journal ahead of the tables.
   std::unique_ptr<rocksdb::Env> guarded_env;  ///< That, with the compaction guard.
   std::unique_ptr<rocksdb::Env> env;          ///< That, with tables read whole before they are ingested.
   const std::shared_ptr<JobErrors> job_errors = std::make_shared<JobErrors>();
@@ -130,8 +138,10 @@ struct RocksCore {
   std::optional<Bytes> previous_summary;  ///< What Engine::Observe returns.
   Bytes unsaved_summary;                  ///< The next value of kSummaryKey; empty: none.
   ReadCaches caches{options.block_cache_bytes};
-  uint64_t read_steps = 0;  ///< Lookups, and entries that iterators have passed, of reads on behalf of the loop.
-  SyncedSizes synced;       ///< The watch writes them.
+  uint64_t read_steps = 0;    ///< Lookups, and entries that iterators have passed, of reads on behalf of the loop.
+  uint64_t lookups = 0;       ///< Of single keys.
+  uint64_t written_rows = 0;  ///< Changes that RocksDB was given.
+  SyncedSizes synced;         ///< The watch writes them.
   Task synced_writer;
   Task watch;
   Task compaction_pause;

@@ -53,6 +53,7 @@ std::optional<Result<std::optional<Bytes>>> RocksTryGet(RocksCore& core, const r
   rocksdb::Status status;
   Bytes value;
   ++core.read_steps;
+  ++core.lookups;
   core.Inline([&] { status = Lookup(core, rocksdb::kBlockCacheTier, snapshot, family, key, &value); });
   if (status.IsIncomplete()) return std::nullopt;
   // "Found, empty" is also RocksDB's answer for "may exist" when it cannot look into a table.
@@ -153,6 +154,7 @@ std::unique_ptr<EngineIterator> RocksEngine::NewIterator(const KeyRange& range) 
 }
 
 Status RocksEngine::ScanNow(const KeyRange& range, FunctionRef<bool(ByteView, ByteView)> visit) {
+  if (range.family == ColumnFamily::kRaft && core_->journal.active()) return core_->journal.ScanNow(range, visit);
   return RocksScanNow(*core_, nullptr, range, visit);
 }
 
@@ -215,14 +217,14 @@ std::vector<EngineFigure> RocksEngine::Figures() {
   });
   figures.push_back({.name = "read_steps", .value = core_->read_steps});
   figures.push_back({.name = "read_cache_bytes", .value = core_->caches.bytes()});
+  figures.push_back({.name = "lookups", .value = core_->lookups});
+  figures.push_back({.name = "written_rows", .value = core_->written_rows});
+  if (core_->journal.active()) core_->journal.AddFigures(figures);
   return figures;
 }
 
 Status RocksEngine::Flush() {
-  for (int family = 0; family < kColumnFamilyCount; ++family) {
-    ORRERY_RETURN_IF_ERROR(core_->FlushFamily(static_cast<ColumnFamily>(family)));
-  }
-  return Status::Ok();
+  return core_->journal.active() ? core_->journal.Empty(false) : core_->FlushFamilies();
 }
 
 }  // namespace orrery

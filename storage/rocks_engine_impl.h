@@ -57,6 +57,7 @@ class RocksEngine final : public Engine {
   uint64_t ApproximateBytes(const KeyRange& range) override;
   std::vector<EngineFigure> Figures() override;
   Status Flush() override;
+  Status StartJournal() override { return core_->journal.Start(); }
   EngineBacklog Backlog() override;
   std::optional<Bytes> Observe(RowObserver* observer) override {
     core_->observer = observer;

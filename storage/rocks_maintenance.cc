@@ -62,14 +62,17 @@ class DeletionFlusher {
                       core_.Property(family, RocksProperties::kLiveBlobFileSize);
       }
     });
+    const bool journal_has_garbage = core_.journal.active() && core_.journal.has_garbage();
     if (file_bytes < std::exchange(file_bytes_, file_bytes)) ++core_.reclaims;
     const bool have_stopped = std::exchange(deletions_, deletions) == deletions && deletions >= kMassDeletion;
-    rounds_waited_ = deletions == 0 && !logs_were_cut ? 0 : rounds_waited_ + 1;
+    rounds_waited_ = deletions == 0 && !logs_were_cut && !journal_has_garbage ? 0 : rounds_waited_ + 1;
     if (!have_stopped && rounds_waited_ < kMaintenanceRounds) return Status::Ok();
     rounds_waited_ = 0;
     ORRERY_PROBE(core_.runtime.probes, "storage.reclaim.flushed");
-    for (const ColumnFamily family : AllFamilies()) {
-      if (deletions > 0 || family == ColumnFamily::kRaft) ORRERY_RETURN_IF_ERROR(core_.FlushFamily(family));
+    if (core_.journal.active() && (deletions > 0 || journal_has_garbage)) {
+      ORRERY_RETURN_IF_ERROR(core_.journal.Empty(!have_stopped));
+    } else {
+      ORRERY_RETURN_IF_ERROR(deletions > 0 ? core_.FlushFamilies() : core_.FlushFamily(ColumnFamily::kRaft));
     }
     ++core_.reclaims;
     core_.compacts_deletions = true;

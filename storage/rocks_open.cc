@@ -75,7 +75,8 @@ rocksdb::Status WithDamagedTable(const rocksdb::Status& status, const rocksdb::O
 /// Opens with our families. Inside RocksDB.
 Status OpenDb(RocksCore& core, bool created) {
   core.log_env = NewWalOrderEnv(core.runtime.rocks.env());
-  core.guarded_env = core.compaction_guard->Wrap(core.log_env.get());
+  core.journal_env = core.journal.Wrap(core.log_env.get());
+  core.guarded_env = core.compaction_guard->Wrap(core.journal_env.get());
   core.env = NewImportEnv(core.guarded_env.get());
   rocksdb::DBOptions options = MakeDbOptions(core.options, core.env.get(), core.runtime.rocks.logger());
   options.create_if_missing = !created;
@@ -145,16 +146,13 @@ Result<std::optional<Bytes>> ReadSummary(RocksCore& core, uint64_t boot) {
 Status BeginBoot(RocksCore& core) {
   ORRERY_RETURN_IF_ERROR(core.marker.Start(*core.db));
   ORRERY_ASSIGN_OR_RETURN(const uint64_t format, ReadNumber(core, kFormatKey));
-  if (format > kStorageFormat) {
-    return Status(StatusCode::kVersionMismatch, "engine folder " + core.options.folder + " has storage format " +
-                                                    std::to_string(format) + ", this program knows up to " +
-                                                    std::to_string(kStorageFormat));
-  }
+  ORRERY_RETURN_IF_ERROR(journal::CheckStorageFormat(core.options.folder, format, core.journal.active()));
   ORRERY_ASSIGN_OR_RETURN(const uint64_t boot, ReadNumber(core, kBootKey));
   ORRERY_ASSIGN_OR_RETURN(core.previous_summary, ReadSummary(core, boot));
   core.boot = boot + 1;
   WriteBatch batch;
-  batch.Put(ColumnFamily::kMeta, kFormatKey, EncodeNumber(kStorageFormat));
+  batch.Put(ColumnFamily::kMeta, kFormatKey,
+            EncodeNumber(core.journal.active() ? kJournaledStorageFormat : kStorageFormat));
   batch.Put(ColumnFamily::kMeta, kBootKey, EncodeNumber(core.boot));
   rocksdb::WriteBatch rocks(batch.Encoded());
   rocks.PutLogData(core.marker.Next()).PermitUncheckedError();
@@ -176,19 +174,29 @@ Result<std::unique_ptr<Engine>> OpenRocksEngine(Runtime& runtime, const EngineOp
   bool created = false;
   WalCheckReport report;
   Status status;
-  runtime.offload.Run(Lane::kBackground, [&] { status = Prepare(*core, &created, &report); });
-  ORRERY_RETURN_IF_ERROR(status);
+  Result<std::unique_ptr<journal::Reader>> reader = std::unique_ptr<journal::Reader>();
+  runtime.offload.Run(Lane::kBackground, [&] {
+    status = Prepare(*core, &created, &report);
+    reader = status.ok() ? journal::Reader::Open(runtime.disk, options.folder) : status;
+  });
+  ORRERY_RETURN_IF_ERROR(reader.status());
   core->InJob(Lane::kBackground, [&] {
     status = OpenDb(*core, created);
-    if (status.ok()) status = BeginBoot(*core);
+    if (status.ok() && *reader == nullptr) status = BeginBoot(*core);
   });
+  if (status.ok() && *reader != nullptr) {
+    ORRERY_RETURN_IF_ERROR(core->journal.Recover(**reader));
+    core->InJob(Lane::kBackground, [&] { status = BeginBoot(*core); });
+  }
   ORRERY_RETURN_IF_ERROR(status);
   if (!created) {
     runtime.offload.Run(Lane::kBackground,
                         [&] { status = runtime.disk.WriteFileDurably(CreatedMark(options), "orrery engine\n"); });
     ORRERY_RETURN_IF_ERROR(status);
   }
+  if (core->journal.active()) core->journal.StartKeeper();
   ORRERY_RETURN_IF_ERROR(RecoverImports(*core));
+  if (core->journal.active()) ORRERY_RETURN_IF_ERROR(core->journal.Empty(false));
   core->StartWatch();
   ORRERY_LOG(runtime.log, LogLevel::kInfo, "storage", "engine open, boot {}, {} log records replayed", core->boot,
              report.records);

@@ -12,6 +12,9 @@
 namespace orrery {
 namespace {
 
+/// No release that lacks the journal opens a directory of this format.
+constexpr uint32_t kJournaledStoreFormat = 3;
+
 Incarnation DrawIncarnation(Runtime& runtime) {
   Random random = runtime.random.Split("incarnation");
   Incarnation incarnation;
@@ -82,6 +85,7 @@ Status StoreDirectory::OpenData(const StoreDirectoryOptions& options) {
   ORRERY_ASSIGN_OR_RETURN(engine_,
                           OpenRocksEngine(runtime_, options.engine, std::bind_front(&StoreDirectory::NoteDamage, this),
                                           options.may_quarantine != nullptr));
+  if (ident_.format >= kJournaledStoreFormat) ORRERY_RETURN_IF_ERROR(engine_->StartJournal());
   committer_.emplace(runtime_, *engine_, options.committer, options.commit_observer);
   ORRERY_ASSIGN_OR_RETURN(logs_, LogStore::Open(runtime_, *engine_, options.log));
   return Status::Ok();
@@ -119,8 +123,9 @@ Status StoreDirectory::RaiseFormat(uint32_t format) {
   Status written;
   runtime_.offload.Run(Lane::kBackground,
                        [&] { written = runtime_.disk.WriteFileDurably(kStoreIdentFile, EncodeStoreIdent(raised)); });
-  if (written.ok()) ident_.format = format;
-  return written;
+  ORRERY_RETURN_IF_ERROR(written);
+  ident_.format = format;
+  return format >= kJournaledStoreFormat ? engine_->StartJournal() : Status::Ok();
 }
 
 Status StoreDirectory::Flush() {

@@ -45,8 +45,8 @@ class StoreDirectory {
   Status Open(const StoreDirectoryOptions& options);
   /// Flushes the engine if Open got that far. Errors of the disk. Suspends.
   Status Flush();
-  /// Durably sets StoreIdent::format. kVersionMismatch beyond `format_max`; errors of the disk. Suspends.
-  /// Requires: Open succeeded, `format` is above the present one, and no other call is under way.
+  /// Durably sets StoreIdent::format, and converts the engine to it. kVersionMismatch beyond `format_max`; errors of
+  /// the disk. Suspends. Requires: Open succeeded, `format` is above the present one, and no other call is under way.
   Status RaiseFormat(uint32_t format);
 
   /// Records the first damage durably, if the disk allows. The engine reports what it finds itself. Blocks the event

@@ -21,11 +21,14 @@ struct SyncedSizes {
 
   File log;
   File manifest;
+  uint64_t journal_sequence = 0;  ///< The last group of the journal, if there is one.
   bool operator==(const SyncedSizes&) const = default;
 };
 
 /// Overwrites the record in the engine's `folder`, without a sync. The errors of Disk. Blocks.
 Status WriteSyncedSizes(Disk& disk, std::string_view folder, const SyncedSizes& sizes);
+/// Zeros for what is missing or torn. The errors of Disk. Blocks.
+Result<SyncedSizes> ReadSyncedSizes(Disk& disk, std::string_view folder);
 /// kCorruption, naming the file, if one that exists is shorter than recorded. The errors of Disk. Blocks.
 Status CheckSyncedSizes(Disk& disk, std::string_view folder);
 

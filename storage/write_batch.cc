@@ -1,5 +1,7 @@
 #include "storage/write_batch.h"
 
+#include <algorithm>
+#include <functional>
 #include <limits>
 
 #include "runtime/base/assert.h"
@@ -13,6 +15,7 @@ constexpr uint8_t kTagPut = 0x5;
 constexpr uint8_t kTagDeleteRange = 0xE;
 
 constexpr size_t kCountOffset = 8;
+constexpr size_t kRecordOverheadBytesMax = 12;
 
 /// Reads one change; false at the end or on damage.
 bool ReadChange(Decoder& in, WriteBatch::Change* change) {
@@ -46,10 +49,32 @@ void BeginRecord(Bytes& rep, uint8_t tag, ColumnFamily family, ByteView key) {
 
 WriteBatch::WriteBatch() : rep_(kHeaderBytes, '\0') {}
 
-void WriteBatch::Put(ColumnFamily family, ByteView key, ByteView value) {
+void WriteBatch::Put(ColumnFamily family, ByteView key, ByteView head, ByteView tail) {
+  // With room for the small changes that follow, or the next would move a large value.
+  const size_t needed = rep_.size() + key.size() + head.size() + tail.size() + kRecordOverheadBytesMax;
+  if (needed > rep_.capacity()) rep_.reserve(needed + std::clamp<size_t>(needed / 8, 256, 4096));
   BeginRecord(rep_, kTagPut, family, key);
-  Encoder(rep_).LengthPrefixed(value);
+  Encoder(rep_).Varint(head.size() + tail.size()).Raw(head).Raw(tail);
   ++count_;
+  if (tail.size() < kExcerptBytesMin) return;
+  for (const Origin& origin : origins_) {
+    const char* const end = origin.payload.data() + origin.payload.size();
+    if (std::less()(tail.data(), origin.payload.data()) || std::less()(end, tail.data() + tail.size())) continue;
+    excerpts_.push_back({.at = rep_.size() - tail.size(),
+                         .bytes = tail.size(),
+                         .region = origin.region,
+                         .index = origin.index,
+                         .before_end = static_cast<size_t>(end - tail.data())});
+    return;
+  }
+}
+
+void WriteBatch::Add(const Change& change) {
+  switch (change.kind) {
+    case Kind::kPut: return Put(change.family, change.key, change.value);
+    case Kind::kDelete: return Delete(change.family, change.key);
+    case Kind::kDeleteRange: return DeleteRange(change.family, change.key, change.value);
+  }
 }
 
 void WriteBatch::Delete(ColumnFamily family, ByteView key) {
@@ -68,6 +93,7 @@ void WriteBatch::DeleteRange(ColumnFamily family, ByteView begin, ByteView end) 
 void WriteBatch::Append(const WriteBatch& other) {
   ORRERY_ASSERT(&other != this);
   ORRERY_ASSERT(other.count_ <= std::numeric_limits<uint32_t>::max() - count_);
+  for (const Excerpt& excerpt : other.excerpts_) excerpts_.emplace_back(excerpt).at += rep_.size() - kHeaderBytes;
   rep_.append(other.rep_, kHeaderBytes);
   count_ += other.count_;
   has_ranges_ = has_ranges_ || other.has_ranges_;
@@ -75,6 +101,7 @@ void WriteBatch::Append(const WriteBatch& other) {
 
 void WriteBatch::Clear() {
   rep_.resize(kHeaderBytes);
+  excerpts_.clear();
   count_ = 0;
   has_ranges_ = false;
 }

@@ -1,9 +1,12 @@
 #pragma once
 
 #include <cstdint>
+#include <span>
+#include <vector>
 
 #include "runtime/base/bytes.h"
 #include "runtime/base/function_ref.h"
+#include "runtime/base/ids.h"
 #include "storage/column_family.h"
 
 namespace orrery {
@@ -24,13 +27,34 @@ class WriteBatch {
     ByteView value;  ///< kDeleteRange: the first key that stays.
   };
 
+  /// The payload of a Raft entry that the same engine has stored.
+  struct Origin {
+    RegionId region;
+    LogIndex index;
+    ByteView payload;
+  };
+  /// A value that is a part of an Origin, so that an engine need not log it a second time.
+  struct Excerpt {
+    size_t at;  ///< In Encoded().
+    size_t bytes;
+    RegionId region;
+    LogIndex index;
+    size_t before_end;  ///< It begins so many bytes before the end of the payload.
+  };
+  static constexpr size_t kExcerptBytesMin = 256;
+
   WriteBatch();
 
-  void Put(ColumnFamily family, ByteView key, ByteView value);
+  void Put(ColumnFamily family, ByteView key, ByteView value) { Put(family, key, {}, value); }
+  /// The value is `head`, then `tail`.
+  void Put(ColumnFamily family, ByteView key, ByteView head, ByteView tail);
   void Delete(ColumnFamily family, ByteView key);
   /// Removes every key in [begin, end) that is there when the batch is applied. Costs as much as deleting them one by
   /// one, on the loop: to empty a large range, import nothing into it. Requires: begin <= end.
   void DeleteRange(ColumnFamily family, ByteView begin, ByteView end);
+  void Add(const Change& change);
+  /// Until the next call, values that are put as views into `origins` become excerpts. They are borrowed until then.
+  void SetOrigins(std::span<const Origin> origins) { origins_ = origins; }
   /// Adds all changes of `other` behind those of this batch.
   void Append(const WriteBatch& other);
   void Clear();
@@ -38,6 +62,8 @@ class WriteBatch {
   bool empty() const { return count_ == 0; }
   uint32_t count() const { return count_; }
   bool has_ranges() const { return has_ranges_; }
+  /// Ascending.
+  const std::vector<Excerpt>& excerpts() const { return excerpts_; }
   /// Bytes it takes in the write-ahead log.
   size_t size_bytes() const { return rep_.size(); }
 
@@ -53,6 +79,8 @@ class WriteBatch {
   static constexpr size_t kHeaderBytes = 12;  // Sequence (8, zero) and count (4).
 
   mutable Bytes rep_;
+  std::span<const Origin> origins_;
+  std::vector<Excerpt> excerpts_;
   uint32_t count_ = 0;
   bool has_ranges_ = false;
 };

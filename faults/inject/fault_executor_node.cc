@@ -3,6 +3,7 @@
 #include "faults/inject/fault_executor.h"
 #include "faults/inject/low_memory.h"
 #include "faults/inject/table_rot.h"
+#include "storage/journal/reader.h"
 #include "storage/wal_check.h"
 
 namespace orrery::faults {
@@ -225,7 +226,8 @@ Status FaultExecutor::FlipLogBit(const FaultEntry& fault) {
   const auto flip = disk.FlipBit(PathClass::kWal, sim::SimDisk::RotWhere::kAnywhere, draw.Split("flip"));
   // Nothing vouches for the last synced batch of the log (docs/decisions/0002): rot there is outside of what the
   // design promises to notice, so it is taken back.
-  const bool noticed = !CheckWalFolder(*disk.CrashClone(draw.Split("look")), kEngineFolder).ok();
+  const std::unique_ptr<sim::SimDisk> copy = disk.CrashClone(draw.Split("look"));
+  const bool noticed = !CheckWalFolder(*copy, kEngineFolder).ok() || !journal::Reader::Open(*copy, kEngineFolder).ok();
   if (flip) {
     const std::string where = fmt::format("store {}: bit {} of {} at {}{}", victim.value(), flip->bit, flip->path,
                                           flip->offset, noticed ? "" : ", taken back");

@@ -23,7 +23,9 @@ class DurabilityOracle::Eyes final : public CommitObserver {
       written_.pop_front();
     }
     if (!last) return;
-    const std::optional<std::string> losable = disk_.LosableBefore(last->end);
+    std::optional<std::string> losable = disk_.LosableBefore(last->end);
+    // A journal has them in memory until it is synced.
+    if (!losable && last->end.is_journal && !disk_.IsDurableBeyond(last->end)) losable = "the end of the journal";
     if (!losable) return;
     broken_(
         "promise-not-durable",

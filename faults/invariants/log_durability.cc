@@ -34,23 +34,14 @@ void LogDurability::OnMerging(RegionId region, bool merging, uint64_t boot) {
 
 bool LogDurability::IsMergeLosable(RegionId region, uint64_t boot) const {
   const auto mark = merging_.find(region);
-  return mark != merging_.end() && mark->second.number == boot && !IsDurableBeyond(mark->second.end);
+  return mark != merging_.end() && mark->second.number == boot && !disk_.IsDurableBeyond(mark->second.end);
 }
 
 template <class Number>
 bool LogDurability::Confirm(std::deque<Mark<Number>>& marks, Number durable) const {
   std::optional<sim::SimDisk::LogEnd> end;
   for (; !marks.empty() && marks.front().number <= durable; marks.pop_front()) end = marks.front().end;
-  return !end || IsDurableBeyond(*end);
-}
-
-/// The next write went into the same log, or opened a later one.
-bool LogDurability::IsDurableBeyond(sim::SimDisk::LogEnd end) const {
-  if (!disk_.LosableBefore({.logs = end.logs, .bytes = end.bytes + 1})) return true;
-  for (uint64_t logs = end.logs + 1; logs <= disk_.EndOfLogs().logs; ++logs) {
-    if (!disk_.LosableBefore({.logs = logs, .bytes = 1})) return true;
-  }
-  return false;
+  return !end || disk_.IsDurableBeyond(*end);
 }
 
 }  // namespace orrery::faults

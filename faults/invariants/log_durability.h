@@ -47,7 +47,6 @@ class LogDurability {
   /// Drops the marks up to `durable`. False if the disk does not bear out the last of them.
   template <class Number>
   bool Confirm(std::deque<Mark<Number>>& marks, Number durable) const;
-  bool IsDurableBeyond(sim::SimDisk::LogEnd end) const;
 
   const sim::SimDisk& disk_;
   std::map<RegionId, Replica> replicas_;

@@ -45,7 +45,7 @@ void SimDisk::KillProcess() {
 }
 
 bool SimDisk::SwitchesLogs() const {
-  if (logs_forgotten_ + logs_.size() < 2) return false;
+  if (logs_forgotten_ + logs_.size() < 2 || logs_.back().offset > 0) return false;
   const FileImage& newest = logs_.back().node->image;
   return !newest.live().empty() && !newest.IsDurable(0);
 }
@@ -76,17 +76,33 @@ void SimDisk::Boot() {
   logs_forgotten_ = 0;
 }
 
-void SimDisk::AddLog(std::string_view path, const std::shared_ptr<DiskNode>& node) {
-  while (!logs_.empty() && tree_.Find(logs_.front().path) != logs_.front().node) {
+void SimDisk::AddLog(Log log) {
+  const auto is_settled = [&](const Log& old) {
+    if (tree_.Find(old.path) != old.node) return true;
+    if (old.written > 0) return lying_sync_ || IsDurableWrite(old);
+    return log.written > 0 && !LosableBefore({.logs = logs_forgotten_ + 1, .bytes = old.node->image.live().size()});
+  };
+  while (!logs_.empty() && is_settled(logs_.front())) {
     logs_.pop_front();
     ++logs_forgotten_;
   }
-  if (logs_forgotten_ + logs_.size() > 0) ORRERY_PROBE_IF(options_.probes, "sim.disk.log_switched");
-  logs_.push_back({std::string(path), node});
+  if (log.offset == 0 && logs_forgotten_ + logs_.size() > 0) ORRERY_PROBE_IF(options_.probes, "sim.disk.log_switched");
+  logs_.push_back(std::move(log));
 }
 
 SimDisk::LogEnd SimDisk::EndOfLogs() const {
-  return {.logs = logs_forgotten_ + logs_.size(), .bytes = logs_.empty() ? 0 : logs_.back().node->image.live().size()};
+  if (logs_.empty()) return {.logs = logs_forgotten_};
+  const Log& last = logs_.back();
+  return {.logs = logs_forgotten_ + logs_.size(),
+          .bytes = last.written > 0 ? last.written : last.node->image.live().size(),
+          .is_journal = last.written > 0};
+}
+
+bool SimDisk::IsDurableWrite(const Log& write) const {
+  for (uint64_t done = 0; done < write.written; done += FileImage::kSectorBytes) {
+    if (!write.node->image.IsDurable(write.offset + done)) return false;
+  }
+  return tree_.IsDurable(write.path);
 }
 
 std::optional<std::string> SimDisk::LosableBefore(LogEnd end) const {
@@ -94,13 +110,29 @@ std::optional<std::string> SimDisk::LosableBefore(LogEnd end) const {
   if (lying_sync_) return std::nullopt;
   for (uint64_t i = logs_forgotten_; i < end.logs; ++i) {
     const Log& log = logs_[i - logs_forgotten_];
+    if (log.written > 0 && i + 1 == end.logs && end.bytes > log.written) return "what follows " + log.path;
     if (tree_.Find(log.path) != log.node) continue;
-    if (!tree_.IsDurable(log.path)) return log.path;
     const FileImage& image = log.node->image;
+    if (log.written > 0) {
+      if (!IsDurableWrite(log)) return log.path + " at byte " + std::to_string(log.offset);
+      continue;
+    }
     const uint64_t size = i + 1 == end.logs ? end.bytes : image.live().size();
+    // The switch of a memtable leaves an empty log, which a journal never needs.
+    if (size == 0 && EndOfLogs().is_journal) continue;
+    if (!tree_.IsDurable(log.path)) return log.path;
     if (!image.IsDurableTo(size)) return log.path + " before byte " + std::to_string(size);
   }
   return std::nullopt;
+}
+
+/// The next write went into the same log, or opened a later one.
+bool SimDisk::IsDurableBeyond(LogEnd end) const {
+  if (!LosableBefore({.logs = end.logs, .bytes = end.bytes + 1})) return true;
+  for (uint64_t logs = end.logs + 1; logs <= EndOfLogs().logs; ++logs) {
+    if (!LosableBefore({.logs = logs, .bytes = 1})) return true;
+  }
+  return false;
 }
 
 void SimDisk::Wipe() {

@@ -6,7 +6,7 @@ namespace orrery::sim {
 
 PathClass ClassOf(std::string_view path) {
   const std::string_view name = path.substr(path.rfind('/') + 1);
-  if (name.ends_with(".log")) return PathClass::kWal;
+  if (name.ends_with(".log") || name.ends_with(".jnl")) return PathClass::kWal;
   if (name.ends_with(".sst") || name.ends_with(".blob")) return PathClass::kTable;
   if (name.starts_with("MANIFEST-")) return PathClass::kManifest;
   if (name == "CURRENT" || name.ends_with(".dbtmp")) return PathClass::kCurrent;

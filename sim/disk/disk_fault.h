@@ -9,7 +9,7 @@ namespace orrery::sim {
 /// What a file is to the engine, by its name. Faults are aimed at classes, so that a plan survives code
 /// changes that shift file numbers and operation counts.
 enum class PathClass : uint8_t {
-  kWal,       ///< "NNNNNN.log"
+  kWal,       ///< "NNNNNN.log", and the journal's "NNNNNN.jnl"
   kTable,     ///< "NNNNNN.sst", and "NNNNNN.blob", where its large values lie
   kManifest,  ///< "MANIFEST-NNNNNN"
   kCurrent,   ///< "CURRENT" and the temporary file renamed to it

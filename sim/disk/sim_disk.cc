@@ -64,6 +64,9 @@ Status SimDisk::Finish(const DiskOp& op, Status outcome) {
   fingerprint_ = HashCombine(HashCombine(fingerprint_, op.length), op.content_hash);
   if (op.outcome == StatusCode::kOk) {
     ++done_[static_cast<size_t>(op.kind)][static_cast<size_t>(ClassOf(op.path))];
+    if (op.kind == DiskOpKind::kWrite && op.path.ends_with(".jnl")) {
+      AddLog({std::string(op.path), tree_.Find(op.path), op.offset, op.length});
+    }
   } else if (!frozen_ && IsEngineWrite(op)) {
     if (failed_writes_++ == 0) first_failed_write_ = op.outcome;
   }
@@ -153,7 +156,7 @@ Result<std::unique_ptr<SimFile>> SimDisk::OpenFile(std::string_view path, OpenMo
         return Status(StatusCode::kNoSpace, std::string(path) + ": no space left on the disk");
       }
       ORRERY_ASSIGN_OR_RETURN(node, tree_.Create(path, false));
-      if (ClassOf(path) == PathClass::kWal) AddLog(path, node);
+      if (path.ends_with(".log") && !EndOfLogs().is_journal) AddLog({std::string(path), node});
       return Status::Ok();
     };
     ORRERY_RETURN_IF_ERROR(ChangeNames(DiskOpKind::kCreate, path, "", create));

@@ -187,14 +187,18 @@ class SimDisk final : public Disk {
   std::optional<ByteView> Peek(std::string_view path) const;
   const DiskFaultCounts& fault_counts() const { return counts_; }
   /// The end of what this life has written into the engine's logs: how many it has made, the size of the newest.
+  /// Each write to a journal counts as a log of its own.
   struct LogEnd {
     uint64_t logs = 0;
     uint64_t bytes = 0;
+    bool is_journal = false;
   };
   LogEnd EndOfLogs() const;
   /// Nothing if a power loss now would leave everything before `end`; else what it could take, for people. A log that
   /// was removed is one that nobody needs. A disk that lies about syncs is never called to account.
   std::optional<std::string> LosableBefore(LogEnd end) const;
+  /// Whether a power loss now would leave everything up to some point behind `end`.
+  bool IsDurableBeyond(LogEnd end) const;
   /// Whether a fault was injected that may make a reopen fail (failed syncs or reads, flips).
   bool was_damaged() const { return damaged_; }
   uint64_t mutations() const { return mutations_; }
@@ -235,7 +239,9 @@ class SimDisk final : public Disk {
   bool Fires(DiskFault fault, PathClass path_class, const Random& random);
   void Count(DiskFault fault);
   void NoteRot(std::string_view path, uint64_t offset) const;
-  void AddLog(std::string_view path, const std::shared_ptr<DiskNode>& node);
+  struct Log;
+  void AddLog(Log log);
+  bool IsDurableWrite(const Log& write) const;
   void Charge(Duration typical, uint64_t bytes, Random random);
   bool Overfull(uint64_t more_bytes) const;
   Random OperationKey(uint64_t path_hash);
@@ -255,6 +261,8 @@ class SimDisk final : public Disk {
   struct Log {
     std::string path;
     std::shared_ptr<DiskNode> node;
+    uint64_t offset = 0;   ///< Of a write to a journal.
+    uint64_t written = 0;  ///< Its bytes; 0 for a file of RocksDB.
   };
   std::deque<Log> logs_;
   uint64_t logs_forgotten_ = 0;

@@ -1,5 +1,6 @@
 #include "storage/offline/offline_engine.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "runtime/disk.h"
@@ -22,21 +23,31 @@ class OfflineIterator final : public EngineIterator {
     rocksdb::ReadOptions read = WalkOptions();
     read.iterate_lower_bound = &lower_;
     if (!range_.end.empty()) read.iterate_upper_bound = &upper_;
-    rows_.reset(db_->db().NewIterator(read, db_->Handle(range_.family)));
+    rocksdb::ColumnFamilyHandle* const family = db_->Handle(range_.family);
+    rows_.reset(db_->db().NewIterator(read, family));
+    if (db_->overlay_changes(range_.family) > 0)
+      rows_.reset(db_->overlay().NewIteratorWithBase(family, rows_.release()));
   }
 
-  void SeekToFirst() override { rows_->SeekToFirst(); }
-  void SeekToLast() override { rows_->SeekToLast(); }
-  void Seek(ByteView key) override { rows_->Seek(ToSlice(key)); }
-  void SeekForPrev(ByteView key) override { rows_->SeekForPrev(ToSlice(key)); }
+  // The overlay knows no bounds.
+  void SeekToFirst() override { rows_->Seek(lower_); }
+  void SeekToLast() override {
+    if (range_.end.empty()) return rows_->SeekToLast();
+    rows_->SeekForPrev(upper_);
+    if (rows_->Valid() && rows_->key() == upper_) rows_->Prev();
+  }
+  void Seek(ByteView key) override { rows_->Seek(ToSlice(std::max<ByteView>(key, range_.begin))); }
+  void SeekForPrev(ByteView key) override { IsBeforeEnd(key) ? rows_->SeekForPrev(ToSlice(key)) : SeekToLast(); }
   void Next() override { rows_->Next(); }
   void Prev() override { rows_->Prev(); }
-  bool Valid() const override { return rows_->Valid(); }
+  bool Valid() const override { return rows_->Valid() && key() >= range_.begin && IsBeforeEnd(key()); }
   ByteView key() const override { return ToView(rows_->key()); }
   ByteView value() const override { return ToView(rows_->value()); }
   Status status() const override { return ReadFailure(rows_->status()); }
 
  private:
+  bool IsBeforeEnd(ByteView key) const { return range_.end.empty() || key < range_.end; }
+
   const std::shared_ptr<const ReadOnlyDb> db_;
   const KeyRange range_;
   const rocksdb::Slice lower_;
@@ -56,13 +67,12 @@ Status CheckLogsBeforeOpen(Disk& disk) {
 Result<OfflineEngine> OfflineEngine::Open(Disk& disk, const std::string& directory) {
   ORRERY_RETURN_IF_ERROR(CheckManifest(disk).status());
   ORRERY_RETURN_IF_ERROR(CheckLogsBeforeOpen(disk));
+  ORRERY_ASSIGN_OR_RETURN(const auto reader, journal::Reader::Open(disk, kEngineFolder));
   ORRERY_ASSIGN_OR_RETURN(std::unique_ptr<ReadOnlyDb> db, ReadOnlyDb::Open(directory, ReadOnlyDb::Depth::kRows));
+  if (reader != nullptr) ORRERY_RETURN_IF_ERROR(db->Replay(*reader));
   OfflineEngine engine(std::move(db));
   ORRERY_ASSIGN_OR_RETURN(const uint64_t format, engine.ReadNumber(kFormatKey));
-  if (format > kStorageFormat) {
-    return Status(StatusCode::kVersionMismatch, "the engine has storage format " + std::to_string(format) +
-                                                    ", this program knows up to " + std::to_string(kStorageFormat));
-  }
+  ORRERY_RETURN_IF_ERROR(journal::CheckStorageFormat(kEngineFolder, format, reader != nullptr));
   ORRERY_ASSIGN_OR_RETURN(engine.boots_, engine.ReadNumber(kBootKey));
   return engine;
 }
@@ -81,6 +91,12 @@ Result<uint64_t> OfflineEngine::ReadNumber(ByteView key) {
 }
 
 Result<std::optional<Bytes>> OfflineEngine::Get(ColumnFamily family, ByteView key) {
+  const std::unique_ptr<rocksdb::WBWIIterator> change(db_->overlay().NewIterator(db_->Handle(family)));
+  change->Seek(ToSlice(key));
+  if (change->Valid() && ToView(change->Entry().key) == key) {
+    const rocksdb::WriteEntry entry = change->Entry();
+    return entry.type == rocksdb::kPutRecord ? std::optional<Bytes>(ToView(entry.value)) : std::nullopt;
+  }
   Bytes value;
   const rocksdb::Status status = db_->db().Get(rocksdb::ReadOptions(), db_->Handle(family), ToSlice(key), &value);
   if (status.IsNotFound()) return std::optional<Bytes>();
@@ -112,7 +128,7 @@ uint64_t OfflineEngine::UnflushedChanges(ColumnFamily family) const {
   const bool known =
       db_->db().GetIntProperty(db_->Handle(family), rocksdb::DB::Properties::kNumEntriesActiveMemTable, &changes);
   ORRERY_ASSERT(known);
-  return changes;
+  return changes + db_->overlay_changes(family);
 }
 
 }  // namespace orrery::offline

@@ -18,7 +18,7 @@ class ReadOnlyDb;
 /// file; kIoError.
 Status CheckLogsBeforeOpen(Disk& disk);
 
-/// The rows of a stopped engine as its next start would find them, those that only the write-ahead log holds included.
+/// The rows of a stopped engine as its next start would find them, those that only its logs hold included.
 /// Unlike a start, it does not complete pending imports (pending_import.h). It keeps the rows of the log in memory, and
 /// little else. Nothing suspends, and no error ends the process. Copies share one open engine, which lives as long as
 /// any copy or iterator.
@@ -37,7 +37,7 @@ class OfflineEngine final : public EngineSnapshot {
   uint64_t last_sequence() const;
   /// How often the engine was opened for writing.
   uint64_t boots() const { return boots_; }
-  /// Changes of a family that are in the write-ahead log and in no table.
+  /// Changes of a family that the next start replays.
   uint64_t UnflushedChanges(ColumnFamily family) const;
 
  private:

@@ -4,6 +4,7 @@
 
 #include "storage/blob_files.h"
 #include "storage/offline/read_only_env.h"
+#include "storage/rocks_core.h"
 #include "storage/rocks_options.h"
 
 namespace orrery::offline {
@@ -59,6 +60,21 @@ Result<std::unique_ptr<ReadOnlyDb>> ReadOnlyDb::Open(const std::string& director
   ORRERY_RETURN_IF_ERROR(OpenFailure(status));
   if (depth == Depth::kRows) ORRERY_RETURN_IF_ERROR(ReadFailure(CheckBlobFiles(*db, opened->handles_)));
   return opened;
+}
+
+Status ReadOnlyDb::Replay(journal::Reader& reader) {
+  while (true) {
+    ORRERY_ASSIGN_OR_RETURN(const WriteBatch batch, reader.Next());
+    if (batch.empty()) return Status::Ok();
+    batch.ForEach([this](const WriteBatch::Change& change) {
+      rocksdb::ColumnFamilyHandle* const family = Handle(change.family);
+      const rocksdb::Status added = change.kind == WriteBatch::Kind::kPut
+                                        ? overlay_->Put(family, ToSlice(change.key), ToSlice(change.value))
+                                        : overlay_->Delete(family, ToSlice(change.key));
+      ORRERY_ASSERT_THAT(added.ok(), added.ToString());
+      ++overlay_changes_.at(static_cast<size_t>(change.family));
+    });
+  }
 }
 
 ReadOnlyDb::~ReadOnlyDb() {

@@ -1,14 +1,17 @@
 #pragma once
 
 #include <rocksdb/db.h>
+#include <rocksdb/utilities/write_batch_with_index.h>
 #include <rocksdb/wal_filter.h>
 
+#include <array>
 #include <memory>
 #include <string>
 #include <vector>
 
 #include "runtime/base/status.h"
 #include "storage/column_family.h"
+#include "storage/journal/reader.h"
 
 namespace orrery::offline {
 
@@ -24,6 +27,12 @@ class ReadOnlyDb {
   static Result<std::unique_ptr<ReadOnlyDb>> Open(const std::string& directory, Depth depth);
   ~ReadOnlyDb();
 
+  /// Keeps the changes of the journal in memory, as overlay(). Errors as of Reader::Next.
+  Status Replay(journal::Reader& reader);
+  /// What the journal adds to db().
+  rocksdb::WriteBatchWithIndex& overlay() const { return *overlay_; }
+  uint64_t overlay_changes(ColumnFamily family) const { return overlay_changes_.at(static_cast<size_t>(family)); }
+
   rocksdb::DB& db() const { return *db_; }
   rocksdb::ColumnFamilyHandle* Handle(ColumnFamily family) const { return handles_.at(static_cast<size_t>(family)); }
 
@@ -34,6 +43,9 @@ class ReadOnlyDb {
   std::unique_ptr<rocksdb::WalFilter> wal_filter_;
   std::unique_ptr<rocksdb::DB> db_;
   std::vector<rocksdb::ColumnFamilyHandle*> handles_;
+  const std::unique_ptr<rocksdb::WriteBatchWithIndex> overlay_ =
+      std::make_unique<rocksdb::WriteBatchWithIndex>(rocksdb::BytewiseComparator(), 0, /*overwrite_key=*/true);
+  std::array<uint64_t, kColumnFamilyCount> overlay_changes_{};
 };
 
 }  // namespace orrery::offline

@@ -57,6 +57,16 @@ class Damage(Cluster):
         flip(file, at)
         self.refuses(*(names or [os.path.basename(file)]))
 
+    def refuses_damaged_journal(self):
+        """Free segments and padding hold nothing, so the first byte of each file is taken."""
+        self.restore()
+        for file in self.files(3, "engine/*.jnl"):
+            flip(file, 0)
+        self.refuses(".jnl is damaged at offset 0")
+        for file in self.files(3, "engine/*.jnl"):
+            os.unlink(file)
+        self.refuses(".jnl is damaged", "cut short or missing")
+
     def refuses_damaged_properties(self):
         """Their names come out of order, for which RocksDB blames the manifest."""
         self.restore()
@@ -96,12 +106,14 @@ class Damage(Cluster):
         self.refuses_damaged("IDENT", 0.5)
         self.refuses_damaged("engine/MANIFEST-*", 0.3)
         self.refuses_damaged("engine/CURRENT", 0.3)
-        self.refuses_damaged("engine/*.log", 0.02, ".log: damaged at offset", "acknowledged writes are lost")
+        self.refuses_damaged("engine/JOURNAL", 0.5)
+        self.refuses_damaged_journal()
         self.refuses_damaged("engine/*.sst", 1)  # Its last byte: what is read first.
         self.refuses_damaged_properties()
         self.refuses_missing("IDENT", "holds data but no IDENT")
         self.refuses_missing("engine/MANIFEST-*")
         self.refuses_missing("engine/CURRENT")
+        self.refuses_missing("engine/JOURNAL")
         self.refuses_without_logs()
         self.refuses_missing("engine/*.sst")
         self.refuses_missing("engine/*.blob")

@@ -149,7 +149,7 @@ TEST_CASE("Damage: a store whose log or manifest is cut short finds out, and is 
         REQUIRE(test.cluster.Put(RottingCluster::KeyOf(key), RottingCluster::ValueOf(key)).ok());
       test.Pass(seconds(1));
       std::vector<std::string> names = test.Disk(1).List(kEngineFolder).value();
-      std::erase_if(names, [](const auto& name) { return !name.ends_with(".log") && !name.starts_with("MANIFEST"); });
+      std::erase_if(names, [](const auto& name) { return !name.ends_with(".jnl") && !name.starts_with("MANIFEST"); });
       files = names.size();
       CAPTURE(names.at(file));
       CAPTURE(percent);

@@ -26,6 +26,7 @@ from wal_writer import (
     REGION_STATE,
     WRITE,
     append_batch,
+    append_group,
     commit_record,
     crc32c,
     entry_key,
@@ -110,6 +111,8 @@ class Originals:
         cluster.run("kv", "delete-range", "--prefix", "junk")
         cluster.run("kv", "put", "lasting", "a day", "--ttl", 86400)
         cluster.run("kv", "put", "newest", "only in the WAL")
+        wait_for("the journal holds the entry and its effect", 120,
+                 lambda: sum(path.read_bytes().count(b"only in the WAL") for path in cls.folder.glob("store-1/engine/*.jnl")) == 2)
         cls.pairs = pairs_of(map(json.loads, cluster.run("kv", "scan", "-o", "json").splitlines()))
         cls.regions = json.loads(cluster.run("ctl", "region", "list", "-o", "json"))
 
@@ -407,10 +410,12 @@ class Damage(InspectCase):
         harms = {"flip": lambda path: flip(path, path.stat().st_size // 3), "delete": pathlib.Path.unlink,
                  "cut": lambda path: os.truncate(path, path.stat().st_size // 2)}
         self.copy("killed")
-        wal = max(self.data.glob("engine/*.log"), key=lambda path: path.stat().st_size).name
+        journal = max(self.data.glob("engine/*.jnl")).name
         names = [self.live_file("table", "data"), self.live_file("blob", "data"), "engine/CURRENT",
                  "engine/" + next(self.data.glob("engine/MANIFEST-*")).name]
-        cases = [(name, harm) for name in names for harm in harms] + [(f"engine/{wal}", "flip")]
+        cases = [(name, harm) for name in names for harm in harms] + [(f"engine/{journal}", "flip first")]
+        cases += [("engine/JOURNAL", harm) for harm in harms]
+        harms["flip first"] = lambda path: flip(path, 0)  # Most of a small journal is padding.
         for name, harm in cases:
             with self.subTest(name=name, harm=harm):
                 self.copy("killed")
@@ -448,9 +453,11 @@ class Damage(InspectCase):
         for path in (wal, manifest):
             with path.open("ab") as file:
                 file.write(struct.pack("<IHB", 7, 500, 1) + b"half a record")
+        segment = append_group(self.data, b"half a group")
+        os.truncate(segment, 30)
         (self.data / "engine/999999.sst").write_bytes(b"half a table")
         self.assertCountEqual([row["file"] for row in self.answer("verify")["warnings"]],
-                              [f"engine/{wal.name}", f"engine/{manifest.name}"])
+                              [f"engine/{path.name}" for path in (wal, manifest, segment)])
         self.assertEqual([row["file"] for row in self.answer("files") if row["state"] == "unused"], ["engine/999999.sst"])
         self.assertEqual(pairs_of(self.lines("scan")), Originals.pairs)
 

@@ -1,4 +1,4 @@
-"""Changes the rows of a stopped store behind its back, by appending a batch to RocksDB's write-ahead log."""
+"""Changes the rows of a stopped store behind its back, by appending a batch to its journal or to RocksDB's write-ahead log."""
 
 import struct
 
@@ -56,11 +56,36 @@ def group_record(region, tag, content):
     return RAFT, struct.pack(">QB", region, tag), struct.pack("<I", crc32c(struct.pack("<QQ", region, tag) + body)) + body
 
 
+def group_header(salt, generation, offset, fields):
+    """storage/journal/format.h"""
+    return fields + struct.pack("<I", crc32c(struct.pack("<QQQ", salt, generation, offset) + fields))
+
+
+def append_group(directory, payload):
+    """Writes it to a new segment of the journal, and returns that file."""
+    salt, generation, sequence = struct.unpack_from("<QQQ", (directory / "engine/JOURNAL").read_bytes(), 1)
+    for number, path in sorted((int(path.stem), path) for path in directory.glob("engine/*.jnl")):
+        content, offset = path.read_bytes(), 0
+        while content[offset:offset + 24] == group_header(salt, number, offset, fields := content[offset:offset + 20]):
+            found, _, padded, _ = struct.unpack("<QIII", fields)
+            sequence, offset = max(sequence, found + 1), offset + padded
+        generation = max(generation, number + 1)
+    padded = -(-(24 + len(payload)) // 512) * 512
+    header = group_header(salt, generation, 0, struct.pack("<QIII", sequence, len(payload), padded, crc32c(payload)))
+    path = directory / f"engine/{generation:06}.jnl"
+    path.write_bytes((header + payload).ljust(padded, b"\0"))
+    return path
+
+
 def append_batch(directory, last_sequence, changes):
     """`changes` are (family, key, value), with None for a deletion."""
-    rest = struct.pack("<QI", last_sequence + 1, len(changes)) + b"".join(
+    body = struct.pack("<I", len(changes)) + b"".join(
         b"\x04" + varint(family) + prefixed(key) if value is None else b"\x05" + varint(family) + prefixed(key) + prefixed(value)
         for family, key, value in changes)
+    if (directory / "engine/JOURNAL").exists():
+        append_group(directory, b"\x01" + prefixed(bytes(8) + body))
+        return
+    rest = struct.pack("<Q", last_sequence + 1) + body
     with max(directory.glob("engine/*.log")).open("ab") as log:
         is_first = True
         while rest:
