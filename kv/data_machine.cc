@@ -98,7 +98,6 @@ Status DataMachine::LoadJournal(EngineReader& engine, LogIndex table_index) {
 
 Result<ApplyOutcome> DataMachine::Apply(const LogPosition& at, ByteView command, WriteBatch& out) {
   ORRERY_ASSERT(at.index >= entry_);
-  if (at.index != entry_) FinishEntry(out);
   entry_ = at.index;
   ORRERY_RETURN_IF_ERROR(DecodeDataCommand(command, command_));
   ApplyOutcome outcome{.index = at.index};
@@ -149,19 +148,19 @@ StatusCode DataMachine::ApplyWrite() {
 
 void DataMachine::FinishBatch(LogIndex last, WriteBatch& out) {
   ORRERY_ASSERT(last >= entry_);
-  FinishEntry(out);
+  PutJournal(out);
   WriteRows(out);
 }
 
-/// Stores what the entry changed in the memory.
-void DataMachine::FinishEntry(WriteBatch& out) {
+/// Stores what the batch changed in the memory.
+void DataMachine::PutJournal(WriteBatch& out) {
   if (journal_.empty()) return;
-  Bytes row;
-  Encoder(row).Varint(entry_.value()).Raw(journal_.bytes());
-  journal_.Clear();
-  out.Put(ColumnFamily::kMeta, JournalKey(region_, journal_rows_), row);
+  Bytes index;
+  Encoder(index).Varint(entry_.value());
+  out.Put(ColumnFamily::kMeta, JournalKey(region_, journal_rows_), index, journal_.bytes());
   ++journal_rows_;
-  journal_bytes_ += row.size();
+  journal_bytes_ += index.size() + journal_.bytes().size();
+  journal_.Clear();
   if (journal_bytes_ >= table_bytes_ && kJournalRowsMin.ReachedBy(journal_rows_)) PutTable(entry_, out);
 }
 
@@ -177,8 +176,7 @@ void DataMachine::PutTable(LogIndex index, WriteBatch& out) {
 /// several changes of one row only the last, because the batch takes effect as a whole.
 void DataMachine::WriteRows(WriteBatch& out) {
   const auto place = [](const RowChangeView& row) { return std::tie(row.family, row.key); };
-  std::stable_sort(rows_.begin(), rows_.end(),
-                   [&](const RowChangeView& a, const RowChangeView& b) { return place(a) < place(b); });
+  if (!std::ranges::is_sorted(rows_, {}, place)) std::ranges::stable_sort(rows_, {}, place);  // It would allocate.
   for (size_t i = 0; i < rows_.size(); ++i) {
     const RowChangeView& row = rows_[i];
     if (i + 1 < rows_.size() && place(rows_[i + 1]) == place(row)) {

@@ -14,12 +14,12 @@ class Probes;
 /// What a region with data replicates: its rows, and its memory of writes with its clock. Commands are plain changes:
 /// whatever had to be read or compared was so by the leader (region_writes.h).
 ///
-/// Its own rows, below MachineKey(region, ...); all of them are functions of the log, however it is cut into batches:
+/// Its own rows, below MachineKey(region, ...); what they load as is a function of the log, however it was cut:
 ///
 ///   't'                           the memory, whole: version, index of the entry that it includes, WriteMemory
-///   'j' ordinal (8, big-endian)   what one entry changed since: its index, WriteJournal. After each 't', ordinals
-///   begin
-///                                 at 0 again; rows of entries that 't' includes are left over and count for nothing.
+///   'j' ordinal (8, big-endian)   what one batch changed since: its last index, WriteJournal. After each 't',
+///                                 ordinals begin at 0 again; rows that 't' includes are left over and count for
+///                                 nothing.
 ///   'g'                           the region's GarbagePoints, once it has some: safe:varint removed:varint
 ///   'm'                           the version of its last merge, or of an ancestor's, once there was one: varint
 ///   'f'                           its Fences, once it has had any
@@ -51,7 +51,7 @@ class DataMachine final : public StateMachine {
 
  private:
   StatusCode ApplyWrite();
-  void FinishEntry(WriteBatch& out);
+  void PutJournal(WriteBatch& out);
   void PutTable(LogIndex index, WriteBatch& out);
   void RaiseGarbage(const GarbagePoints& points, WriteBatch& out);
   void PutGarbage(WriteBatch& out) const;
@@ -72,7 +72,7 @@ class DataMachine final : public StateMachine {
   uint64_t row_writes_ = 0;
 
   LogIndex entry_;        ///< The one whose commands are being applied; zero: none.
-  WriteJournal journal_;  ///< Of that entry.
+  WriteJournal journal_;  ///< Of the batch so far.
   uint64_t journal_rows_ = 0;
   size_t journal_bytes_ = 0;  ///< In those rows.
   size_t table_bytes_ = 0;

@@ -161,8 +161,17 @@ TEST_CASE("Data machine: the same log gives the same rows and memory, however it
       if (random.Chance(0.2)) cut.Restart();
     }
     CHECK(cut.Replicated() == one_by_one.Replicated());
-    CHECK(cut.engine.families() == one_by_one.engine.families());
     CHECK(cut.machine->memory().sessions() > 1);
+    for (Replica* replica : {&cut, &one_by_one}) {
+      const Bytes before = replica->Replicated();
+      replica->Restart();
+      CHECK(replica->Replicated() == before);
+      // The memory is stored in a row for each batch.
+      std::erase_if(replica->engine.families()[static_cast<size_t>(ColumnFamily::kMeta)], [](const auto& row) {
+        return row.first.starts_with(MachineKey(kRegion, "j")) || row.first == MachineKey(kRegion, "t");
+      });
+    }
+    CHECK(cut.engine.families() == one_by_one.engine.families());
   }
 }
 

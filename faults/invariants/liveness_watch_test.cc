@@ -116,7 +116,9 @@ TEST_CASE("Snapshot: under steady writes a store that needs one comes to follow,
   const uint64_t sent = run.cluster.oracle().SeenOf(Moment::kSend).count - before;
   CHECK(sent >= 1);
   CHECK(sent <= 5);  // So short a log may lose even a follower that only pauses for a moment.
-  CHECK(run.cluster.AllApplied({{kFirstRegion, run.cluster.Committed(kFirstRegion).Previous()}}));
+  const LogIndex committed = run.cluster.Committed(kFirstRegion).Previous();
+  run.Run(options.region.tick);  // Followers apply once a tick.
+  CHECK(run.cluster.AllApplied({{kFirstRegion, committed}}));
   CHECK(run.watch.verdict().words == "");
 }
 

@@ -1,5 +1,7 @@
 // What a store keeps about all of its replicas and logs: raft/region/store.h, storage/committer.h, storage/log_store.h.
 
+#include <algorithm>
+
 #include "faults/state/component_checks.h"
 #include "server/node/store_data.h"
 #include "storage/store_directory.h"
@@ -21,7 +23,7 @@ void CheckListed(const Inspection& at, const Store& store, const Peer& peer, boo
   if (peer.initialised() && id != kPdRegion) {
     at.rules.Derived("in-range-index", IndexCovers(store.ranges_, peer.region()) ? 1 : 0, 1);
   }
-  if (!is_between_turns || store.dirty_.contains(id)) return;
+  if (!is_between_turns || std::ranges::count(store.dirty_, id) > 0) return;
   at.rules.Derived("in-merging-list", store.merging_.count(id), peer.merge().role == MergeRole::kNone ? 0 : 1);
   if (peer.NeedsTick()) at.rules.Derived("in-ticking-list", store.ticking_.count(id), 1);
 }

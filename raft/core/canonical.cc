@@ -75,6 +75,7 @@ void Raft::AppendCanonicalLeader(Encoder& e, Rename rename) const {
     e.Varint(votes.size());
     for (const auto& [peer, granted] : votes) e.Varint(peer.value()).Fixed8(granted);
   }
+  if (defers_commit_notices_) e.Varint(announced_.value());
   e.Varint(heartbeat_round_).Varint(quorum_round_).Varint(uncommitted_bytes_).Varint(term_start_.value());
   e.Varint(pending_conf_index_.value()).Varint(reads_.size());
   for (const PendingRead& read : reads_) {

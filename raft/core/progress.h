@@ -63,7 +63,7 @@ struct Progress {
   LogIndex pending_snapshot;
   /// The last heartbeat round it answered in this term.
   uint64_t acked_round = 0;
-  /// The largest commit position told by an append.
+  /// The largest commit position told by an append or, where notices are deferred, a heartbeat.
   LogIndex told_commit;
   Inflights inflights;
 

@@ -240,6 +240,7 @@ void Raft::Send(PeerId to, MessageBody body, After after) {
   Message message{id_, to, term_, std::move(body)};
   const ReadyNumber number = NumberFor(after);
   if (number.value() == 0) {
+    if (outbox_now_.empty()) outbox_now_.reserve(progress_.size());
     outbox_now_.push_back(std::move(message));
   } else {
     Hold(number, std::move(message));

@@ -100,6 +100,11 @@ class Raft {
   /// Leader: hands leadership to `target`; repeated calls for one target change nothing. Proposals are refused until it
   /// happened or one election_ticks passed. kNotLeader, kInvalidArgument (no voter of the next configuration, itself).
   Status TransferLeader(PeerId target);
+  /// Leader: followers are told that the present entries are committed as soon as they are. Otherwise, after
+  /// DeferCommitNotices, they learn it from the next append or heartbeat.
+  void AnnounceCommit();
+  /// From now on the commit of a plain command is worth no message of its own.
+  void DeferCommitNotices() { defers_commit_notices_ = true; }
   /// A voter campaigns now, without pre-vote and without waiting: for tools and bootstrap. kUnavailable if it may not.
   Status Campaign();
   /// Storage's word. Returns the messages that waited for it: send them. Requires: persisted.number() was taken
@@ -318,6 +323,7 @@ class Raft {
   bool append_wanted_ =
       false;  ///< Leader: followers may be sent more, at the next Ready.   ///< Reads wait for a round.
   bool lease_given_up_ = false;  ///< Leader: sent TimeoutNow in this term.
+  bool defers_commit_notices_ = false;
   PeerId leader_;
   PeerId transferee_;
   uint32_t election_elapsed_ =
@@ -335,6 +341,7 @@ class Raft {
   uint64_t quorum_round_ = 0;
   size_t uncommitted_bytes_ = 0;
   LogIndex term_start_;             ///< Leader: the position of its first entry.
+  LogIndex announced_;              ///< With deferred notices: commits up to here are told at once.
   LogIndex pending_conf_index_;     ///< No configuration change is proposed before this is applied.
   std::vector<PendingRead> reads_;  ///< Leader: in order of arrival.
 

@@ -71,6 +71,7 @@ void Raft::AnswerRead(const PendingRead& read) {
   if (read.from == id_) {
     read_states_.push_back(ReadState{.context = read.context, .index = read.index});
   } else {
+    AnnounceCommit();
     Send(read.from, ReadIndexResponse{.context = read.context, .index = read.index}, After::kTermDurable);
   }
 }

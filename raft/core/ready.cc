@@ -106,11 +106,11 @@ std::vector<Message> Raft::Advance(Persisted persisted) {
 /// The messages whose Ready is persisted, in the order they were written.
 std::vector<Message> Raft::ReleaseHeld() {
   std::vector<Message> released;
-  const auto kept = std::stable_partition(held_.begin(), held_.end(),
-                                          [this](const Held& held) { return held.number <= persisted_number_; });
-  released.reserve(static_cast<size_t>(kept - held_.begin()));
-  for (auto held = held_.begin(); held != kept; ++held) released.push_back(std::move(held->message));
-  held_.erase(held_.begin(), kept);
+  const auto is_released = [this](const Held& held) { return held.number <= persisted_number_; };
+  for (Held& held : held_) {
+    if (is_released(held)) released.push_back(std::move(held.message));
+  }
+  std::erase_if(held_, is_released);
   return released;
 }
 

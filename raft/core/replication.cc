@@ -65,18 +65,27 @@ LogIndex Raft::AppendAsLeader(EntryKind kind, Payload payload) {
   ORRERY_ASSERT(role_ == Role::kLeader);
   Entry entry{term_, log_.last_index().Next(), kind, std::move(payload)};
   uncommitted_bytes_ += entry.ByteSize();
+  const bool is_plain = kind == EntryKind::kCommand && !entry.payload.empty();
   log_.Append(std::move(entry));
   append_wanted_ = true;
+  if (!is_plain) AnnounceCommit();
   return log_.last_index();
+}
+
+void Raft::AnnounceCommit() {
+  if (role_ != Role::kLeader || !defers_commit_notices_ || announced_ == log_.last_index()) return;
+  announced_ = log_.last_index();
+  append_wanted_ = true;
 }
 
 // --- Leader: sending -----------------------------------------------------------------------------------------------
 
 void Raft::BroadcastAppend() {
   append_wanted_ = false;
+  const LogIndex urgent = defers_commit_notices_ ? std::min(announced_, log_.commit()) : log_.commit();
   for (Progress& progress : progress_) {
     if (progress.peer == id_) continue;
-    if (SendAppend(progress, progress.told_commit < log_.commit())) {
+    if (SendAppend(progress, progress.told_commit < urgent)) {
       while (SendAppend(progress, false)) {
       }
     }
@@ -130,10 +139,11 @@ bool Raft::OnUnreadable(Progress& progress, Status status) {
 void Raft::SendHeartbeats() {
   heartbeat_elapsed_ = 0;
   ++heartbeat_round_;
-  for (const Progress& progress : progress_) {
+  for (Progress& progress : progress_) {
     if (progress.peer == id_) continue;
     // Never more than the follower is known to hold.
     const LogIndex commit = std::min(progress.match, log_.commit());
+    if (defers_commit_notices_) progress.told_commit = std::max(progress.told_commit, commit);
     Send(progress.peer, HeartbeatRequest{.commit = commit, .round = heartbeat_round_}, After::kTermDurable);
   }
   UpdateQuorumRound();

@@ -14,6 +14,7 @@ Status Raft::TransferLeader(PeerId target) {
   if (transferee_ == target) return Status::Ok();
   AbortTransfer();
   transferee_ = target;
+  AnnounceCommit();
   const Progress* progress = FindProgress(target);
   ORRERY_ASSERT(progress != nullptr);
   if (progress->match == log_.last_index()) {

@@ -18,6 +18,8 @@ namespace orrery {
 namespace {
 
 constexpr size_t kAppliedRowUnits = 2;
+/// Copying a larger batch costs more than a write of its own.
+constexpr size_t kOfferedBytesMax = size_t{64} << 10;
 
 uint64_t HashEntry(const raft::Entry& entry) {
   return Hash64(entry.payload.view(), static_cast<uint64_t>(entry.kind));
@@ -30,9 +32,16 @@ bool Peer::MayApply() const {
   return !stopped_ && !installing_ && (!initialised() || members_.count(id()) > 0);
 }
 
+/// Nobody waits for a follower's plain commands, so it applies many in one batch.
+bool Peer::WantsToApply() const {
+  if (!apply_queue_.has_entries() || AwaitsSource()) return false;
+  return raft_->role() != raft::Role::kFollower || apply_queue_.is_due() || IsEager() || raft_->log().has_committed() ||
+         applied_waiters_.HasWaiters();
+}
+
 /// False if there is nothing to apply now.
 bool Peer::BuildPending() {
-  if (!apply_queue_.has_entries() || AwaitsSource()) return false;
+  if (!WantsToApply()) return false;
   if (context_.runtime.probes.Buggify("region.apply.later", 0.3)) return false;  // Legal: applying has no deadline.
   fences_before_batch_ = machine_->fences();
   ApplyBatch batch;
@@ -44,7 +53,7 @@ bool Peer::BuildPending() {
 const WriteBatch* Peer::OfferApplyBatch() {
   if (!MayApply() || apply_queue_.has_pending() || !BuildPending()) return nullptr;
   const ApplyBatch& batch = apply_queue_.pending();
-  if (batch.record || batch.full()) return nullptr;
+  if (batch.record || batch.full() || batch.writes.size_bytes() > kOfferedBytesMax) return nullptr;
   // Legal: as in WriteApplyBatch.
   if (context_.runtime.probes.Buggify("region.apply.engine_full", 0.8)) return nullptr;
   CountWork(batch.writes.count() * kAppliedRowUnits + WorkOfBytes(batch.writes.size_bytes()));
@@ -67,6 +76,13 @@ void Peer::ApplyCommitted() {
 bool Peer::BuildApplyBatch(ApplyBatch& batch) {
   size_t entries_max = apply_queue_.EntriesOfOneBatch();
   if (context_.runtime.probes.Buggify("region.apply.one_entry", 0.2)) entries_max = 1;  // Legal: any prefix is.
+  std::vector<WriteBatch::Origin> origins;
+  for (size_t i = 0; i < entries_max; ++i) {
+    const raft::Entry& entry = apply_queue_.entry(i);
+    if (entry.payload.size() < WriteBatch::kExcerptBytesMin) continue;
+    origins.push_back({.region = region_id(), .index = entry.index, .payload = entry.payload.view()});
+  }
+  batch.writes.SetOrigins(origins);
   Status status;
   size_t count = 0;
   // A hash needs the state exactly as of its entry, and behind a split entries belong to another version.
@@ -77,6 +93,7 @@ bool Peer::BuildApplyBatch(ApplyBatch& batch) {
     machine_->FinishBatch(batch.entries.back().index, batch.writes);
     status = PutMerge(batch);
   }
+  batch.writes.SetOrigins({});
   if (!status.ok()) {
     StopStore(status.Wrap("region " + ToString(region_id()) + ", applying"));
     return false;
@@ -187,6 +204,7 @@ void Peer::FinishApplyBatch(ApplyBatch batch) {
   retention_.AllowCut(std::min(batch.compact_to, applied_));
   for (const AppliedEntry& entry : batch.entries) proposals_.Resolve(entry.index, entry.term, entry.outcomes);
   raft_->ReportApplied(applied_);
+  applied_waiters_.NotifyAll();
   if (batch.absorbed.valid() || frozen()) RestartLeadership();
   if (batch.record && announced_) context_.leaderships->OnRegionChanged(region_);
   AnnounceLeadership();

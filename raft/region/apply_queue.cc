@@ -1,5 +1,6 @@
 #include "raft/region/apply_queue.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "runtime/base/assert.h"
@@ -15,12 +16,23 @@ constexpr TunableSize kApplyBatchBytes("size.raft.apply_bytes", size_t{32} << 10
 
 void ApplyQueue::Push(raft::Ready& ready) {
   for (raft::ConfAt& conf : ready.conf_changes) confs_.push_back(std::move(conf));
-  for (raft::Entry& committed : ready.committed) entries_.push_back(std::move(committed));
+  for (raft::Entry& committed : ready.committed) {
+    const bool is_plain = committed.kind == raft::EntryKind::kCommand && !committed.payload.empty();
+    deferred_bytes_ += committed.payload.size();
+    entries_.push_back(std::move(committed));
+    if (!is_plain || kApplyBatchBytes.ReachedBy(deferred_bytes_)) MakeDue();
+  }
+}
+
+void ApplyQueue::MakeDue() {
+  due_ = entries_.size();
+  deferred_bytes_ = 0;
 }
 
 std::optional<ApplyBatch> ApplyQueue::Clear() {
   entries_.clear();
   confs_.clear();
+  MakeDue();
   return std::exchange(pending_, std::nullopt);
 }
 
@@ -39,6 +51,8 @@ size_t ApplyQueue::EntriesOfOneBatch() const {
 
 void ApplyQueue::PopEntries(size_t count) {
   ORRERY_ASSERT(count <= entries_.size());
+  for (size_t i = due_; i < count; ++i) deferred_bytes_ -= entries_[i].payload.size();
+  due_ -= std::min(due_, count);
   entries_.erase(entries_.begin(), entries_.begin() + static_cast<ptrdiff_t>(count));
 }
 

@@ -49,6 +49,9 @@ class ApplyQueue {
   void Rest();
 
   bool has_entries() const { return !entries_.empty(); }
+  /// Whether the entries fill a batch, include more than plain commands, or were there at MakeDue.
+  bool is_due() const { return due_ > 0; }
+  void MakeDue();
   /// How many of the first entries fit into one batch.
   size_t EntriesOfOneBatch() const;
   const raft::Entry& entry(size_t position) const { return entries_[position]; }
@@ -67,6 +70,8 @@ class ApplyQueue {
   boost::container::deque<raft::Entry> entries_;
   boost::container::deque<raft::ConfAt> confs_;
   std::optional<ApplyBatch> pending_;
+  size_t due_ = 0;             ///< So many of the first entries are.
+  size_t deferred_bytes_ = 0;  ///< Of the others.
 };
 
 }  // namespace orrery

@@ -1,5 +1,7 @@
 #include "raft/region/envelope.h"
 
+#include "raft/core/codec.h"
+
 namespace orrery {
 namespace {
 
@@ -63,6 +65,27 @@ void EnvelopeWriter::Begin() {
 void EnvelopeWriter::AddRaft(RegionId region, ByteView message) {
   Begin();
   Encoder(frame_).Fixed8(static_cast<uint8_t>(EnvelopeItemKind::kRaft)).Varint(region.value()).LengthPrefixed(message);
+}
+
+void EnvelopeWriter::AddRaft(RegionId region, const raft::Message& message) {
+  constexpr size_t kSmallItemsBytes = 256;
+  size_t payload_bytes = 0;
+  if (const auto* append = std::get_if<raft::AppendRequest>(&message.body)) {
+    for (const raft::Entry& entry : append->entries) payload_bytes += entry.ByteSize();
+  }
+  if (const size_t needed = frame_.size() + payload_bytes + kSmallItemsBytes; needed > frame_.capacity()) {
+    frame_.reserve(needed + kSmallItemsBytes);
+  }
+  Begin();
+  Encoder(frame_).Fixed8(static_cast<uint8_t>(EnvelopeItemKind::kRaft)).Varint(region.value());
+  // The length of a large message nearly always takes as many bytes as this guess, so that nothing moves.
+  const size_t length_at = frame_.size();
+  Encoder(frame_).Varint(payload_bytes);
+  const size_t message_at = frame_.size();
+  raft::EncodeMessage(message, frame_);
+  Bytes length;
+  Encoder(length).Varint(frame_.size() - message_at);
+  frame_.replace(length_at, message_at - length_at, length);
 }
 
 void EnvelopeWriter::AddIntroduction(const Region& region, ByteView message) {

@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "api/region.h"
+#include "raft/core/types.h"
 #include "runtime/base/bytes.h"
 #include "runtime/base/ids.h"
 
@@ -76,6 +77,8 @@ class EnvelopeWriter {
 
   /// `message` as encoded by raft/core's codec.
   void AddRaft(RegionId region, ByteView message);
+  /// The same, encoded in place.
+  void AddRaft(RegionId region, const raft::Message& message);
   /// The same, with the region itself for a peer that may not exist yet.
   void AddIntroduction(const Region& region, ByteView message);
   void AddRemoved(RegionId region, PeerId removed);

@@ -1,5 +1,7 @@
 #include "raft/region/group_storage.h"
 
+#include <boost/container/small_vector.hpp>
+
 #include "raft/core/codec.h"
 #include "storage/key_codec.h"
 
@@ -102,7 +104,7 @@ Status GroupStorage::Entries(LogIndex begin, LogIndex end, size_t bytes_max, std
     out.push_back(raft::Entry{.term = record.term,
                               .index = record.index,
                               .kind = static_cast<raft::EntryKind>(record.kind),
-                              .payload = raft::Payload(record.payload)});
+                              .payload = record.shared.empty() ? Payload(record.payload) : record.shared});
   }
   return Status::Ok();
 }
@@ -114,16 +116,17 @@ Result<raft::SnapshotMeta> GroupStorage::Snapshot() const {
 size_t GroupStorage::Put(WriteBatch& batch, const raft::Ready& ready) {
   size_t bytes = 0;
   if (!ready.entries.empty()) {
-    std::vector<LogRecord> records;
+    boost::container::small_vector<LogRecord, 4> records;
     records.reserve(ready.entries.size());
     for (const raft::Entry& entry : ready.entries) {
       records.push_back(LogRecord{.index = entry.index,
                                   .term = entry.term,
                                   .kind = static_cast<uint8_t>(entry.kind),
-                                  .payload = entry.payload.view()});
+                                  .payload = entry.payload.view(),
+                                  .shared = entry.payload});
       bytes += entry.ByteSize();
     }
-    log_.Append(batch, records);
+    log_.Append(batch, {records.data(), records.size()});
   }
   if (ready.hard_state) {
     hard_state_ = *ready.hard_state;

@@ -138,6 +138,7 @@ Status Peer::TransferLeader(PeerId target) {
   if (stopped_) return Status(StatusCode::kUnavailable, "the replica has stopped");
   if (!is_leader()) return NotLeader();
   Wake(WakeCause::kRequest);
+  if (proposals_.gathers()) NextProposalIndex();  // Raft would refuse them.
   const Status begun = raft_->TransferLeader(target);
   AfterStep();
   return begun;

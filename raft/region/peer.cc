@@ -19,7 +19,9 @@ Peer::Peer(const StoreContext& context, PeerHost& host, GroupLog& log)
       reads_(context.runtime, context.options, context.observer, log.region()),
       retention_(context.options, context.budgets.log_bytes, context.runtime.probes) {}
 
-Peer::~Peer() = default;
+Peer::~Peer() {
+  applied_waiters_.NotifyAll();
+}
 
 void Peer::InitNew(WriteBatch& batch, PeerId id, const Region& claimed) {
   storage_.PutRegion(batch,
@@ -51,6 +53,7 @@ void Peer::Begin(std::unique_ptr<StateMachine> machine) {
   retention_.Reset(log_.FirstIndex().Previous(), log_.LastIndex(), log_bytes);
   const uint64_t seed = context_.runtime.random.Split("raft").Split(region_id().value()).Split(id().value()).key();
   raft_ = std::make_unique<raft::Raft>(id(), context_.raft, storage_, seed);
+  if (!IsEager()) raft_->DeferCommitNotices();
   AdoptConf(applied_);
   SetRegion();
   last_view_ = raft_->View();
@@ -74,6 +77,8 @@ void Peer::SetRegion() {
 void Peer::Tick() {
   if (stopped_ || asleep()) return;
   reads_.Tick();
+  proposals_.StopGathering();
+  apply_queue_.MakeDue();
   RepeatVoteRequests();
   AskWhetherRemoved();
   if (!SplitIsStuck()) unsettled_ticks_ = SplitSettled() ? 0 : unsettled_ticks_ + 1;
@@ -142,6 +147,17 @@ void Peer::Confirm(Deadline deadline, ReadDone done) {
     return done(Status::Ok());
   }
   ReadBarrier(deadline, std::move(done));
+}
+
+void Peer::AnnounceCommit() {
+  if (stopped_ || asleep()) return;
+  raft_->AnnounceCommit();
+  AfterStep();
+}
+
+void Peer::AwaitApply(Deadline deadline) {
+  host_.MarkDirty(*this);
+  (void)applied_waiters_.WaitUntil(deadline);
 }
 
 /// An entry of this leader's own term is applied: its state holds all that earlier leaders acknowledged.

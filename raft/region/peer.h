@@ -23,6 +23,7 @@
 #include "raft/region/state_hash.h"
 #include "raft/region/state_machine.h"
 #include "runtime/base/time.h"
+#include "runtime/fiber/wait_queue.h"
 #include "storage/committer.h"
 #include "storage/engine.h"
 #include "storage/log_store.h"
@@ -151,6 +152,12 @@ class Peer final : public Leadership {
   /// The state that Read would give at once; nullopt if it would not.
   std::optional<RegionSnapshot> TryRead();
 
+  /// Leader: a follower is about to wait for what is in the log now, so it is told of its commit without delay.
+  void AnnounceCommit();
+  /// Suspends until more is applied, the replica is destroyed or the deadline passes. Look the peer up again
+  /// afterwards.
+  void AwaitApply(Deadline deadline);
+
   /// Leader: divides the region: `parts` as in RegionCommand. `done` as in Leadership::Propose, and kInvalidArgument
   /// for keys and ids that do not fit, kConflict while the members change or an earlier split is not settled.
   void Split(std::vector<SplitPart> parts, ProposeDone done);
@@ -276,6 +283,9 @@ class Peer final : public Leadership {
   const std::vector<FollowerWatch::Follower>& followers() const { return followers_.followers(); }
 
  private:
+  /// Stores read the placement driver's state from their own replicas, so nothing about it is deferred.
+  bool IsEager() const { return region_id() == kPdRegion; }
+
   // peer.cc
   void Begin(std::unique_ptr<StateMachine> machine);
   void SetRegion();
@@ -303,6 +313,7 @@ class Peer final : public Leadership {
 
   // apply.cc
   bool MayApply() const;
+  bool WantsToApply() const;
   bool BuildPending();
   std::shared_ptr<const Fences> AppliedFences() const;
   bool BuildApplyBatch(ApplyBatch& batch);
@@ -362,6 +373,7 @@ class Peer final : public Leadership {
   std::vector<raft::Message> vote_requests_;  ///< Sent, and perhaps of an election that is still open.
   uint32_t vote_request_ticks_ = 0;           ///< Since they were last sent.
   ApplyQueue apply_queue_;
+  WaitQueue applied_waiters_{"peer: applied"};
   LogRetention retention_;
   HashCheck hash_check_;
 

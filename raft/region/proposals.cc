@@ -9,6 +9,8 @@ namespace {
 
 /// More than an entry's header and a command's length take together.
 constexpr size_t kFramingBytesMax = 32;
+/// Gathering adds up to one commit to a command's latency, so on slower links every turn proposes.
+constexpr Duration kFastCommit = milliseconds(10);
 
 }  // namespace
 
@@ -25,6 +27,7 @@ void Proposals::Add(uint64_t version, Bytes command, Done done) {
     ORRERY_PROBE(probes_, "region.propose.queue_full");
     waiting.refused = true;
     waiting.command.clear();
+    is_due_ = true;
   }
   SetWaitingBytes(waiting_bytes_.used() + waiting.command.size());
   waiting_.push_back(std::move(waiting));
@@ -39,6 +42,7 @@ void Proposals::AddShell(const RegionCommand& command, Done done) {
               .done = std::move(done),
               .added = clock_.Now()});
   SetWaitingBytes(waiting_bytes_.used() + waiting_.back().command.size());
+  StopGathering();
 }
 
 /// Where the entry that begins with waiting_[first] ends.
@@ -78,7 +82,11 @@ Status Proposals::Propose(raft::Raft& raft, uint64_t version, size_t first, size
     index = raft.Propose(raft::Payload(head.command), head.kind);
   }
   ORRERY_RETURN_IF_ERROR(index.status());
-  InLog in_log{.index = index.value(), .term = raft.term(), .done = {}, .queued_for = clock_.Now() - head.added};
+  InLog in_log{.index = index.value(),
+               .term = raft.term(),
+               .done = {},
+               .queued_for = clock_.Now() - head.added,
+               .proposed = clock_.Now()};
   in_log.done.reserve(end - first);
   for (size_t i = first; i < end; ++i) in_log.done.push_back(std::move(waiting_[i].done));
   in_log_.push_back(std::move(in_log));
@@ -114,8 +122,9 @@ void Proposals::Flush(raft::Raft& raft, uint64_t version, const Status& not_lead
   std::vector<Waiting> rest(std::make_move_iterator(waiting_.begin() + static_cast<ptrdiff_t>(next)),
                             std::make_move_iterator(waiting_.end()));
   waiting_.clear();
+  is_due_ = refused.ok() && !rest.empty();
   if (refused.ok()) {
-    waiting_ = std::move(rest);  // They wait for the split, a commit or the next turn.
+    if (!rest.empty()) waiting_ = std::move(rest);  // They wait for the split, a commit or the next turn.
     uint64_t bytes = 0;
     for (const Waiting& waiting : waiting_) bytes += waiting.command.size();
     return SetWaitingBytes(bytes);
@@ -143,6 +152,7 @@ void Proposals::Resolve(LogIndex index, Term term, const std::vector<ApplyOutcom
   ORRERY_ASSERT(resolved.term == term);
   ORRERY_ASSERT(resolved.done.size() == outcomes.size());
   queued_for_ = resolved.queued_for;
+  commits_are_fast_ = clock_.Now() - resolved.proposed < kFastCommit;
   for (size_t i = 0; i < outcomes.size(); ++i) resolved.done[i](outcomes[i]);
 }
 
@@ -157,6 +167,7 @@ void Proposals::RefuseWaiting(const Status& why) {
 
 void Proposals::Abandon(const Status& in_log, const Status& not_in_log) {
   splitting_ = false;
+  is_due_ = false;
   RefuseWaiting(not_in_log);
   boost::container::deque<InLog> abandoned;
   abandoned.swap(in_log_);

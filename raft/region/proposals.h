@@ -41,6 +41,13 @@ class Proposals {
   bool MayFlush(const raft::Raft& raft) const {
     return !waiting_.empty() && !splitting_ && raft.HasRoomFor(room_needed_);
   }
+  bool has_waiting() const { return !waiting_.empty(); }
+  /// Whether the commands that wait should go on waiting for the entry before them, so that more share the next. They
+  /// do only where commits are fast, and until they fill an entry or StopGathering is called.
+  bool gathers() const {
+    return commits_are_fast_ && !in_log_.empty() && !is_due_ && waiting_bytes_.used() < options_.entry_bytes_max;
+  }
+  void StopGathering() { is_due_ = !waiting_.empty(); }
   /// Whether any command waits or stands in the log without its outcome.
   bool any() const { return !waiting_.empty() || !in_log_.empty() || splitting_; }
   /// A split, or a step of a merge, stands in the log and is not applied.
@@ -76,6 +83,7 @@ class Proposals {
     Term term;
     std::vector<Done> done;
     Duration queued_for{0};
+    Instant proposed = {};
   };
 
   bool blocked() const { return !waiting_.empty() && (room_needed_ > 0 || splitting_); }
@@ -93,6 +101,8 @@ class Proposals {
   boost::container::deque<InLog> in_log_;
   size_t room_needed_ = 0;  ///< Bytes of the entry that did not fit at the last Flush.
   bool splitting_ = false;
+  bool commits_are_fast_ = false;
+  bool is_due_ = false;
   LogIndex split_at_;
 };
 

@@ -70,13 +70,14 @@ void Peer::AfterStep() {
 
 bool Peer::NeedsTick() const {
   if (stopped_ || asleep()) return false;
-  return raft_->NeedsTick() || reads_.any() || is_leader() || !initialised() || conf().IsLearner(id());
+  return raft_->NeedsTick() || reads_.any() || apply_queue_.has_entries() || is_leader() || !initialised() ||
+         conf().IsLearner(id());
 }
 
 bool Peer::HasWork() const {
   if (stopped_) return false;
-  if (proposals_.MayFlush(*raft_) || reads_.waiting_to_ask()) return true;
-  if (apply_queue_.has_entries() && settled() && !installing_ && !AwaitsSource()) return true;
+  if ((proposals_.MayFlush(*raft_) && !proposals_.gathers()) || reads_.waiting_to_ask()) return true;
+  if (WantsToApply() && settled() && !installing_) return true;
   return !installing_ && raft_->HasReady();
 }
 
@@ -90,8 +91,10 @@ void Peer::CollectReady(WriteBatch& batch, std::vector<PersistTicket>& tickets) 
   if (stopped_) return;
   if (asleep() && HasWork()) Wake(WakeCause::kRequest);
   const size_t turn_bytes = context_.options.turn_bytes_max;
-  proposals_.Flush(*raft_, region_.epoch.version, NotLeader(), turn_bytes - std::min(turn_bytes, batch.size_bytes()));
-  reads_.Ask(*raft_, NotLeader());
+  if (proposals_.has_waiting() && !proposals_.gathers()) {
+    proposals_.Flush(*raft_, region_.epoch.version, NotLeader(), turn_bytes - std::min(turn_bytes, batch.size_bytes()));
+  }
+  if (reads_.waiting_to_ask()) reads_.Ask(*raft_, NotLeader());
   while (!stopped_ && !installing_ && raft_->HasReady()) TakeOneReady(batch, tickets);
   LookAtSplit();
   CompactIfWanted(batch);

@@ -42,6 +42,7 @@ Status Peer::OnInstalled(const raft::Ready& ready) {
   }
   AdoptConf(applied_);
   SetRegion();
+  applied_waiters_.NotifyAll();
   OnPersisted(ready.number);
   host_.MarkDirty(*this);
   return Status::Ok();

@@ -25,7 +25,7 @@ constexpr Duration kApplyRetry = milliseconds(2);
 
 /// Visits regions in order for one slice of counted work. A second slice starts at a place that varies with `turn`, so
 /// that none starves. Returns the regions that were left out.
-std::vector<RegionId> VisitWithinBudget(const std::set<RegionId>& regions, uint64_t turn,
+std::vector<RegionId> VisitWithinBudget(std::span<const RegionId> regions, uint64_t turn,
                                         FunctionRef<void(RegionId)> visit) {
   const auto visit_slice = [&visit](auto next, auto end) {
     for (const size_t limit = CountedWork() + kWorkUnitsPerSlice; next != end && CountedWork() < limit; ++next)
@@ -159,7 +159,7 @@ bool Store::EverInitialised() const {
 }
 
 void Store::MarkDirty(Peer& peer) {
-  dirty_.insert(peer.region_id());
+  if (dirty_.empty() || dirty_.back() != peer.region_id()) dirty_.push_back(peer.region_id());
   Wake();
 }
 
@@ -172,7 +172,6 @@ void Store::Touch(RegionId region) {
   const Peer* peer = Find(region);
   if (peer == nullptr) {
     ticking_.erase(region);
-    dirty_.erase(region);
     merging_.erase(region);
     return;
   }
@@ -187,7 +186,7 @@ void Store::Touch(RegionId region) {
   } else {
     ticking_.erase(region);
   }
-  if (peer->HasWork()) dirty_.insert(region);
+  if (peer->HasWork()) dirty_.push_back(region);
   if (!peer->settled()) blocked_.insert(region);
 }
 
@@ -232,7 +231,7 @@ void Store::TakeInput() {
     Peer* peer = Find(ticket.region);
     if (superseded || peer == nullptr || peer->id() != ticket.peer) continue;
     peer->OnPersisted(ticket.number);
-    dirty_.insert(ticket.region);
+    dirty_.push_back(ticket.region);
   }
 }
 
@@ -252,25 +251,37 @@ void Store::TickIfDue() {
     if (peer == nullptr) continue;
     peer->Tick();
     if (peer->WantsTurn()) {
-      dirty_.insert(region);
+      dirty_.push_back(region);
     } else if (!peer->NeedsTick()) {
       ticking_.erase(region);
     }
   }
 }
 
+/// Ascending, each once.
+std::vector<RegionId> Store::TakeDirty() {
+  dirty_.insert(dirty_.end(), blocked_.begin(), blocked_.end());
+  blocked_.clear();
+  SortDirty();
+  std::vector<RegionId> regions = dirty_;
+  dirty_.clear();
+  return regions;
+}
+
+void Store::SortDirty() {
+  std::ranges::sort(dirty_);
+  dirty_.erase(std::unique(dirty_.begin(), dirty_.end()), dirty_.end());
+}
+
 void Store::Turn() {
   if (unsubmitted_) {
     Submission again = *std::move(unsubmitted_);
     unsubmitted_.reset();
-    if (!Submit(std::move(again))) return;
+    if (!Submit(std::move(again))) return SortDirty();  // It must not grow while the disk stands still.
   }
   StepStaged();
   if (unsubmitted_) return;
-  std::set<RegionId> regions;
-  regions.swap(dirty_);
-  regions.merge(blocked_);
-  blocked_.clear();
+  std::vector<RegionId> regions = TakeDirty();
   Submission submission;
   submission.batch.Append(carried_);
   carried_.Clear();
@@ -284,7 +295,7 @@ void Store::Turn() {
   const std::vector<RegionId> postponed = VisitWithinBudget(regions, turns_, [this](RegionId region) {
     if (Peer* peer = Find(region)) peer->ApplyCommitted();
   });
-  dirty_.insert(postponed.begin(), postponed.end());
+  dirty_.insert(dirty_.end(), postponed.begin(), postponed.end());
   // Destruction is handed in behind everything else of the region.
   if (!unsubmitted_) DestroyPeers();
   BeginSnapshotSends();
@@ -292,7 +303,7 @@ void Store::Turn() {
 }
 
 /// One write for the next batch of many regions: with a few entries in each, the writes would cost more than the rows.
-void Store::ApplyTogether(const std::set<RegionId>& regions) {
+void Store::ApplyTogether(std::span<const RegionId> regions) {
   WriteBatch together;
   std::vector<Peer*> offering;
   const size_t work_limit = CountedWork() + kWorkUnitsPerSlice;

@@ -180,7 +180,9 @@ class Store final : private RaftTransport::Listener,
   void TakeInput();
   void TickIfDue();
   void Turn();
-  void ApplyTogether(const std::set<RegionId>& regions);
+  std::vector<RegionId> TakeDirty();
+  void SortDirty();
+  void ApplyTogether(std::span<const RegionId> regions);
   bool Submit(Submission submission);
   void Touch(RegionId region);
 
@@ -249,7 +251,7 @@ class Store final : private RaftTransport::Listener,
   std::set<StoreId> unreachable_;
   std::vector<PersistTicket> persisted_;
   std::vector<StagedSnapshot> staged_;
-  std::set<RegionId> dirty_;
+  std::vector<RegionId> dirty_;  ///< In no order, and some several times.
   std::set<RegionId> ticking_;
   std::set<RegionId> merging_;
   std::set<RegionId> to_destroy_;

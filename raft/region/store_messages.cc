@@ -93,7 +93,7 @@ void Store::DispatchRaft(const StoreLife& from, const EnvelopeItem& item) {
   const auto* append = std::get_if<raft::AppendRequest>(&message.value().body);
   if (append != nullptr && !append->entries.empty() && !HasRoom(peer, {.bytes = item.message.size()})) return;
   peer->Step(from, message.value());
-  dirty_.insert(item.region);
+  dirty_.push_back(item.region);
 }
 
 bool Store::HasRoom(const Peer* peer, ReplicaInput input) const {
@@ -152,7 +152,7 @@ Peer* Store::CreatePeer(const Region& region, PeerId id) {
   Peer* created = peer.get();
   peers_[region.id] = std::move(peer);
   ranges_.Set(region.id, region.begin, region.end);
-  dirty_.insert(region.id);  // It needs ticks even if the message that introduced it is dropped.
+  dirty_.push_back(region.id);  // It needs ticks even if the message that introduced it is dropped.
   return created;
 }
 

@@ -147,7 +147,7 @@ void Store::StepStaged() {
     carried_.Clear();
     peer->CollectReady(submission.batch, submission.tickets);
     (void)Submit(std::move(submission));
-    dirty_.insert(snapshot.region);
+    dirty_.push_back(snapshot.region);
     if (!peer->installing()) {
       ORRERY_PROBE(parts_.runtime.probes, "region.snapshot.not_wanted");
       receiver_.Drop(snapshot.region);

@@ -23,9 +23,7 @@ EnvelopeWriter& RaftTransport::OutboxFor(const StoreLife& to) {
 
 void RaftTransport::Send(const StoreLife& to, RegionId region, const raft::Message& message) {
   EnvelopeWriter& outbox = OutboxFor(to);
-  scratch_.clear();
-  raft::EncodeMessage(message, scratch_);
-  outbox.AddRaft(region, scratch_);
+  outbox.AddRaft(region, message);
   if (outbox.size_bytes() >= options_.frame_bytes_max) FlushOne(to.store, outbox);
 }
 

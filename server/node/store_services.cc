@@ -66,7 +66,8 @@ StoreServices::StoreServices(StoreData& data, RpcTransport& transport, std::func
                       for (const RegionId region : comparer_.Undecided())
                         activity.add_differing_regions(region.value());
                     }}),
-      maintenance_(runtime_, data.directory().engine(), space_),
+      maintenance_(runtime_, data.directory().engine(), space_,
+                   config_.options.region.tick * (config_.options.region.raft.heartbeat_ticks + 2)),
       comparer_({.runtime = runtime_, .store = data.store(), .directory = data.directory(), .rpc = client_}),
       scrubber_(
           {.runtime = runtime_, .options = config_.options, .directory = data.directory(), .store = data.store()}),

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "runtime/fiber/domain.h"
+#include "runtime/fiber/scheduler.h"
 #include "runtime/log.h"
 #include "runtime/rpc/rpc_server.h"
 #include "runtime/runtime.h"
@@ -45,6 +46,7 @@ uint64_t MaintenanceService::EngineBytes() {
 }
 
 void MaintenanceService::Compact() {
+  runtime_.scheduler.SleepFor(apply_lag_);  // What was deleted just before must go too.
   clusterpb::CompactResponse result;
   result.set_bytes_before(EngineBytes());
   const Status status = engine_.Compact([this](uint64_t bytes) {

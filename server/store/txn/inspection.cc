@@ -147,6 +147,7 @@ Status TxnService::IndexToRead(Call& call, const kvrpcpb::ReadIndexRequest& requ
   ORRERY_RETURN_IF_ERROR(AwaitCommits(call, at, ranges));
   ORRERY_ASSIGN_OR_RETURN(const RegionSnapshot snapshot, TakeSnapshot(call, at));
   response.set_read_index(snapshot.applied().value());
+  if (Peer* const peer = store_.Find(call.region())) peer->AnnounceCommit();
   return Status::Ok();
 }
 

@@ -23,7 +23,6 @@ namespace {
 using txn::SeenRow;
 
 /// Between two looks whether a replica has caught up.
-constexpr Duration kCatchUpPause = milliseconds(1);
 constexpr Duration kSlowRead = milliseconds(40);
 constexpr size_t kLargeValueBytes = size_t{256} << 10;
 
@@ -179,7 +178,7 @@ Status TxnService::CatchUp(const Call& call, Timestamp at, const std::vector<Ran
     ORRERY_ASSIGN_OR_RETURN(peer, FindAddressed(store_, call.context));
     if (peer->applied() >= LogIndex(answer.read_index())) return Status::Ok();
     if (call.deadline.PassedAt(runtime_.clock.Now())) return peer->NotLeader();
-    runtime_.scheduler.SleepFor(kCatchUpPause);
+    store_.Find(call.region())->AwaitApply(call.deadline);
   }
 }
 
