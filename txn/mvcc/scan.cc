@@ -10,12 +10,12 @@ namespace {
 /// So many steps are cheaper than one jump: the iterator has read ahead.
 constexpr TunableSize kStepsMax("size.txn.steps_before_seek", 16);
 
-Result<std::optional<SeenRow>> Seen(const MvccReader& reader, Bytes row_key, std::optional<Version> version,
-                                    bool keys_only) {
+template <class Values>
+Result<std::optional<SeenRow>> Seen(Values& values, Bytes row_key, std::optional<Version> version, bool keys_only) {
   if (!version || version->record.kind == CommitKind::kDelete) return std::optional<SeenRow>();
   SeenRow seen{.row_key = std::move(row_key), .commit = version->commit};
   if (!keys_only) {
-    ORRERY_ASSIGN_OR_RETURN(seen.value, reader.ValueOf(seen.row_key, std::move(version->record)));
+    ORRERY_ASSIGN_OR_RETURN(seen.value, values.ValueOf(seen.row_key, std::move(version->record)));
   }
   return std::optional<SeenRow>(std::move(seen));
 }
@@ -152,7 +152,7 @@ Result<std::optional<SeenRow>> MvccScan::Look(Bytes row_key) {
     } else {
       EndDeadRun(row_key);
     }
-    return Seen(reader_, std::move(row_key), std::move(version), options_.keys_only);
+    return Seen(values_, std::move(row_key), std::move(version), options_.keys_only);
   }
   EndDeadRun(row_key);
   LeaveRow(row_key);

@@ -3,6 +3,7 @@
 #include <memory>
 #include <optional>
 
+#include "txn/mvcc/long_value_cursor.h"
 #include "txn/mvcc/read_view.h"
 #include "txn/mvcc/reader.h"
 
@@ -38,6 +39,8 @@ class MvccScan {
 
   /// `snapshot` outlives it.
   MvccScan(const RegionSnapshot& snapshot, ReadView view, Options options);
+  MvccScan(const MvccScan&) = delete;
+  MvccScan& operator=(const MvccScan&) = delete;
 
   /// Nothing at the end. Suspends.
   Result<std::optional<SeenRow>> Next();
@@ -67,6 +70,7 @@ class MvccScan {
   MvccReader reader_;
   ReadView view_;
   Options options_;
+  LongValueCursor values_{snapshot_, options_.begin, options_.end, options_.reverse, options_.rows_expected};
   std::unique_ptr<EngineIterator> locks_;
   std::unique_ptr<EngineIterator> versions_;
   bool begun_ = false;
