@@ -6,6 +6,9 @@
 
 namespace orrery {
 
+/// Numbers the stores of one machine from 0, which a store without it has.
+inline constexpr char kShardLabel[] = "shard";
+
 inline constexpr size_t kLabelBytesMax = 64;
 inline constexpr char kLabelRule[] = "must be 1 to 64 letters, digits, \".\", \"_\" and \"-\"";
 

@@ -177,3 +177,38 @@ TEST_CASE("Convergence: after any trouble replicas stand apart, leaders are even
 TEST_CASE("Campaign: convergence of many clusters" * doctest::skip()) {
   for (uint64_t seed = 1000; seed < 2000; ++seed) CheckSettles(seed);
 }
+
+TEST_CASE(
+    "Convergence: with eight shards a host, regions end on matching ones, none does over 16 %, and then nothing "
+    "moves") {
+  constexpr uint64_t kShards = 8;
+  for (uint64_t seed = 0; seed < 6; ++seed) {
+    CAPTURE(seed);
+    const uint64_t hosts = 3 + seed % 3 / 2;
+    ModelCluster cluster(seed, {.stores = hosts * kShards, .hosts = hosts, .regions = 96, .shards = true});
+    cluster.Run(600, true);
+    REQUIRE(cluster.Settle(20'000));
+    CheckReplicas(cluster, hosts);
+    const auto shard_of = [hosts](const RegionMember& member) { return (member.life.store.value() - 1) / hosts; };
+    std::vector<size_t> regions(kShards);
+    for (const auto& [id, region] : cluster.regions()) {
+      for (const RegionMember& member : region.region.members) CHECK(shard_of(member) == shard_of(*region.Leader()));
+      ++regions[shard_of(*region.Leader())];
+    }
+    CHECK(std::ranges::max(regions) * 100 <= cluster.regions().size() * 16);
+    const uint64_t ended = cluster.ended();
+    cluster.Run(1200, false);
+    CHECK(cluster.ended() == ended);
+  }
+}
+
+TEST_CASE("Convergence: the regions of a shard that is lost on one host leave it on the others too") {
+  ModelCluster cluster(1, {.stores = 6, .hosts = 3, .regions = 12, .shards = true});
+  REQUIRE(cluster.Settle(20'000));
+  cluster.Lose(StoreId(4));
+  REQUIRE(cluster.Settle(20'000));
+  CheckReplicas(cluster, 3);
+  for (const auto& [id, region] : cluster.regions()) {
+    for (const RegionMember& member : region.region.members) CHECK(member.life.store.value() <= 3);
+  }
+}

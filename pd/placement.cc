@@ -32,8 +32,11 @@ struct Candidate {
   const StoreOutlook* store = nullptr;
   Closeness closeness{};
   bool is_learner = false;
+  size_t shard_mismatches = 0;
 
-  auto Rank() const { return std::make_tuple(closeness, !is_learner, store->Fill(), store->life.store); }
+  auto Rank() const {
+    return std::make_tuple(closeness, !is_learner, shard_mismatches, store->Fill(), store->life.store);
+  }
 };
 
 /// Those that may receive, where replicas would stand least closely together.
@@ -49,7 +52,10 @@ std::vector<Candidate> Candidates(const Outlook& outlook, const RegionReport& re
     const Closeness closeness = outlook.ClosenessOf(with);
     if (!candidates.empty() && closeness > candidates.front().closeness) continue;
     if (!candidates.empty() && closeness < candidates.front().closeness) candidates.clear();
-    candidates.push_back({.store = &store, .closeness = closeness, .is_learner = member != nullptr});
+    candidates.push_back({.store = &store,
+                          .closeness = closeness,
+                          .is_learner = member != nullptr,
+                          .shard_mismatches = ShardMismatches(outlook, with)});
   }
   outlook.Spend(outlook.stores().size());
   return candidates;
@@ -122,14 +128,22 @@ uint32_t MovesPerStore(const Outlook& outlook) {
   return (outlook.view().config().moves_per_store + 1) / 2;
 }
 
-bool MayMove(const Outlook& outlook, const RegionReport& report, StoreId from, const StoreOutlook& to) {
-  if (!to.MayReceive() || !to.HasRoomFor(report) || report.region.MemberOn(to.life.store) != nullptr) return false;
-  const uint32_t moves = MovesPerStore(outlook);
-  if (to.arriving >= moves || outlook.Find(report.Leader()->life.store)->sending >= moves) return false;
-  std::vector<StoreId> then = VotersBut(report.region, report.region.MemberOn(from));
-  if (outlook.SharesHost(to, then)) return false;
+bool MayTake(const Outlook& outlook, const RegionReport& report, const StoreOutlook& to) {
+  return to.MayReceive() && to.HasRoomFor(report) && report.region.MemberOn(to.life.store) == nullptr &&
+         to.arriving < MovesPerStore(outlook);
+}
+
+std::optional<std::vector<ReplicaMove>> FindMoves(const Outlook& outlook, const RegionReport& report, StoreId from,
+                                                  const StoreOutlook& to) {
+  if (!MayTake(outlook, report, to) || outlook.Find(report.Leader()->life.store)->sending >= MovesPerStore(outlook)) {
+    return std::nullopt;
+  }
+  const RegionMember* const leaving = report.region.MemberOn(from);
+  std::vector<StoreId> then = VotersBut(report.region, leaving);
+  if (outlook.SharesHost(to, then)) return std::nullopt;
   then.push_back(to.life.store);
-  return outlook.ClosenessOf(then) <= outlook.ClosenessOf(VotersBut(report.region, nullptr));
+  if (outlook.ClosenessOf(then) > outlook.ClosenessOf(VotersBut(report.region, nullptr))) return std::nullopt;
+  return WithMatchingShards(outlook, report, {leaving, &to});
 }
 
 const RegionMember* ChooseLeader(const Outlook& outlook, const RegionReport& report, const RegionMember& leaving) {

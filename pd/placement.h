@@ -6,6 +6,7 @@
 
 #include "pd/outlook.h"
 #include "pd/reasons.h"
+#include "pd/shards.h"
 
 /// What the planner's rules share: where a replica may stand, and the steps that bring it there.
 namespace orrery {
@@ -25,8 +26,9 @@ Census Count(const Outlook& outlook, const RegionReport& report);
 std::vector<StoreId> VotersBut(const Region& region, const RegionMember* leaving);
 
 /// The store that shall get another replica of the region, `leaving` (may be nullptr) being about to go: among those
-/// that may receive, where replicas stand least closely together; then a learner that is there already, then the
-/// emptiest. Nothing if there is no such store, or if it or the leader's store is busy with `moves` others.
+/// that may receive, where replicas stand least closely together; then a learner that is there already, then a
+/// matching shard, then the emptiest. Nothing if there is no such store, or if it or the leader's store is busy with
+/// `moves` others.
 std::optional<StoreLife> ChoosePlace(const Outlook& outlook, const RegionReport& report, const RegionMember* leaving,
                                      uint32_t moves, Reasons& reasons);
 
@@ -44,9 +46,12 @@ std::optional<Operator> TakeAway(const Outlook& outlook, const RegionReport& rep
 
 /// Whether nothing more urgent than balance is the matter with the region, and nothing is being done about it.
 bool IsSettled(const Outlook& outlook, const RegionReport& report);
-/// Whether the region's replica on `from` may move to `to` without need: there is room, its replicas stand no closer
-/// together afterwards, and neither store is busy with its share of other moves.
-bool MayMove(const Outlook& outlook, const RegionReport& report, StoreId from, const StoreOutlook& to);
+/// Whether `to` has room for a new replica of the region, and is not busy with its share of other moves.
+bool MayTake(const Outlook& outlook, const RegionReport& report, const StoreOutlook& to);
+/// What moves if the region's replica on `from` moves to `to` without need, as WithMatchingShards. Nothing unless `to`
+/// may take it, its replicas stand no closer together afterwards, and its leader is not busy with other moves.
+std::optional<std::vector<ReplicaMove>> FindMoves(const Outlook& outlook, const RegionReport& report, StoreId from,
+                                                  const StoreOutlook& to);
 /// Balance takes half of what a store may receive and send.
 uint32_t MovesPerStore(const Outlook& outlook);
 

@@ -22,8 +22,12 @@ double Margin(const Outlook& outlook) {
                   Average(fill, outlook.stores().size()) / 50);
 }
 
+double Surplus(const StoreOutlook& from, const StoreOutlook& to, double weight, double margin) {
+  return (from.Fill() - weight / from.share) - (to.Fill() + weight / to.share + margin);
+}
+
 bool IsWorthwhile(const StoreOutlook& from, const StoreOutlook& to, double weight, double margin) {
-  return from.Fill() - weight / from.share >= to.Fill() + weight / to.share + margin;
+  return Surplus(from, to, weight, margin) >= 0;
 }
 
 /// Whether a replica of this shape could change zones without bringing its region's replicas closer together.
@@ -47,7 +51,7 @@ class Balancer {
       if (outlook_.steps() >= limit) return false;
       const StoreOutlook& from = *outlook_.Find(givers_.begin()->second);
       if (const std::optional<Move> move = BestMove(from)) {
-        Order(from, *move);
+        Order(*move);
       } else {
         givers_.erase(givers_.begin());
         balanced_.insert(from.life.store);
@@ -59,10 +63,10 @@ class Balancer {
  private:
   struct Move {
     const RegionReport* report;
-    const StoreOutlook* to;
+    std::vector<ReplicaMove> replicas;  ///< The one that was chosen first.
   };
   struct Choice {
-    const RegionReport* report = nullptr;
+    std::optional<Move> move = {};
     bool may_suit_another = false;  ///< Whether another receiver in the same zone could get a different answer.
   };
   using Ranking = std::set<std::pair<double, StoreId>>;
@@ -73,15 +77,27 @@ class Balancer {
     if (store.MayReceive() && store.arriving < moves_) receivers_[store.location.zone].emplace(store.Fill(), id);
   }
 
-  void Order(const StoreOutlook& from, const Move& move) {
-    for (const StoreOutlook* store : {&from, move.to}) {
+  void Order(const Move& move) {
+    std::vector<const StoreOutlook*> stores;
+    for (const ReplicaMove& replica : move.replicas) {
+      stores.insert(stores.end(), {outlook_.Find(replica.leaving->life.store), replica.to});
+    }
+    for (const StoreOutlook* store : stores) {
       givers_.erase({-store->Fill(), store->life.store});
       receivers_[store->location.zone].erase({store->Fill(), store->life.store});
     }
-    const RegionMember& leaving = *move.report->region.MemberOn(from.life.store);
-    outlook_.Add(Replace(outlook_, *move.report, leaving, move.to->life, Purpose::kBalance, "balance of space"));
-    Enter(from);
-    Enter(*move.to);
+    outlook_.Add(ReplaceAll(outlook_, *move.report, move.replicas, Purpose::kBalance, "balance of space"));
+    for (const StoreOutlook* store : stores) Enter(*store);
+  }
+
+  /// Replicas that follow to another shard must not lose what the first gains, or their hosts would move it back.
+  bool GainsAsWhole(const std::vector<ReplicaMove>& replicas, double weight) const {
+    if (replicas.size() == 1) return true;
+    double surplus = 0;
+    for (const ReplicaMove& replica : replicas) {
+      surplus += Surplus(*outlook_.Find(replica.leaving->life.store), *replica.to, weight, margin_);
+    }
+    return surplus >= 0;
   }
 
   std::optional<Move> BestMove(const StoreOutlook& from) const {
@@ -91,10 +107,10 @@ class Balancer {
     for (const Ranking& zone : receivers_) {
       for (const auto& [fill, id] : zone) {
         const StoreOutlook& to = *outlook_.Find(id);
-        if (!IsWorthwhile(from, to, 0, margin_) || (best && best->to->Fill() <= fill)) break;
+        if (!IsWorthwhile(from, to, 0, margin_) || (best && best->replicas.front().to->Fill() <= fill)) break;
         const Choice choice = Choose(from, holdings, to);
-        if (choice.report != nullptr) best = Move{.report = choice.report, .to = &to};
-        if (choice.report != nullptr || !choice.may_suit_another || outlook_.steps() >= limit) break;
+        if (choice.move) best = choice.move;
+        if (choice.move || !choice.may_suit_another || outlook_.steps() >= limit) break;
       }
     }
     return best;
@@ -120,7 +136,8 @@ class Balancer {
         }
         const RegionReport* report = FindMovable(entry.region);
         if (report == nullptr) continue;
-        if (MayMove(outlook_, *report, from.life.store, to)) return {.report = report};
+        const auto replicas = FindMoves(outlook_, *report, from.life.store, to);
+        if (replicas && GainsAsWhole(*replicas, static_cast<double>(entry.weight))) return {Move{report, *replicas}};
         choice.may_suit_another = true;
       }
     }

@@ -92,8 +92,9 @@ std::optional<Operator> Relieve(const Outlook& outlook, const StoreLoad& from, c
                       .reason = "is hot: " + why(),
                       .steps = {TransferLeader(to.store->life)}};
     }
-    if (!moves_replica || !MayMove(outlook, *report, from.store->life.store, *to.store)) continue;
-    Operator move = Replace(outlook, *report, *report->Leader(), to.store->life, Purpose::kBalance, why());
+    const auto moves = moves_replica ? FindMoves(outlook, *report, from.store->life.store, *to.store) : std::nullopt;
+    if (!moves) continue;
+    Operator move = ReplaceAll(outlook, *report, *moves, Purpose::kBalance, why());
     move.steps.push_back(TransferLeader(to.store->life));
     return move;
   }

@@ -14,9 +14,10 @@ std::optional<Operator> MoveTowards(const Outlook& outlook, const RegionReport& 
   for (const RegionMember& leaving : moving.region.members) {
     if (staying.region.MemberOn(leaving.life.store) != nullptr) continue;
     for (const RegionMember& wanted : staying.region.members) {
-      if (!MayMove(outlook, moving, leaving.life.store, *outlook.Find(wanted.life.store))) continue;
-      Operator move = Replace(outlook, moving, leaving, wanted.life, purpose,
-                              "it is to be merged with region " + ToString(staying.region.id));
+      const auto moves = FindMoves(outlook, moving, leaving.life.store, *outlook.Find(wanted.life.store));
+      if (!moves) continue;
+      Operator move =
+          ReplaceAll(outlook, moving, *moves, purpose, "it is to be merged with region " + ToString(staying.region.id));
       move.partner = staying.region.id;
       return move;
     }

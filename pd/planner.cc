@@ -11,7 +11,8 @@ namespace orrery {
 namespace {
 
 using Rule = std::optional<Operator> (*)(const Outlook&, const RegionReport&, Reasons&);
-constexpr std::array<Rule, 6> kRules = {PlanLost, PlanMissing, PlanDown, PlanDrain, PlanSurplus, PlanLabels};
+constexpr std::array<Rule, 7> kRules = {PlanLost,    PlanMissing, PlanDown,  PlanDrain,
+                                        PlanSurplus, PlanLabels,  PlanShards};
 
 /// Whether an operator of the region could get anywhere.
 bool CanChange(const Outlook& outlook, const RegionReport& report, Reasons& reasons) {

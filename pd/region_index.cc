@@ -40,6 +40,7 @@ RegionIndex::Shape RegionIndex::ShapeOf(const RegionReport& report) const {
     if (location == nullptr) continue;
     ++shape.in_zone[location->zone];
     for (const Location* other : earlier) AddPair(*location, *other, shape.closeness);
+    shape.mixes_shards |= !earlier.empty() && earlier.back()->shard != location->shard;
     earlier.push_back(location);
   }
   return shape;

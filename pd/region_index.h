@@ -27,6 +27,7 @@ class RegionIndex {
     bool leads = false;  ///< First, so that followers sort before leaders.
     /// The region has no learner, no member that its leader misses, and none on a store that is gone.
     bool is_regular = true;
+    bool mixes_shards = false;
     uint32_t members = 0;
     Closeness closeness{};
     std::array<uint8_t, Location::kZonesMax> in_zone{};  ///< Members, by Location::zone.

@@ -11,7 +11,7 @@ bool HasNeed(const Outlook& outlook, const StoreOutlook* store, const RegionInde
     case Need::kReplicas:
       return store == nullptr || store->is_down || !shape.is_regular || shape.members != outlook.view().replicas();
     case Need::kDrain: return store != nullptr && !store->is_up;
-    case Need::kSpread: return shape.leads && shape.closeness > outlook.least_closeness();
+    case Need::kSpread: return shape.leads && (shape.closeness > outlook.least_closeness() || shape.mixes_shards);
   }
   ORRERY_UNREACHABLE("kind of need");
 }

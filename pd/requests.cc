@@ -45,7 +45,8 @@ const StoreOutlook* EmptierThan(const Outlook& outlook, const Region& region, co
     if (store.replicas + 1 >= from.replicas || (best != nullptr && best->replicas <= store.replicas)) continue;
     std::vector<StoreId> then = VotersBut(region, &leaving);
     then.push_back(store.life.store);
-    if (outlook.ClosenessOf(then) <= now) best = &store;
+    const bool matches = ShardMismatches(outlook, then) <= ShardMismatches(outlook, VotersBut(region, nullptr));
+    if (matches && outlook.ClosenessOf(then) <= now) best = &store;
   }
   return best;
 }

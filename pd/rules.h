@@ -22,6 +22,8 @@ std::optional<Operator> PlanDrain(const Outlook& outlook, const RegionReport& re
 std::optional<Operator> PlanSurplus(const Outlook& outlook, const RegionReport& report, Reasons& reasons);
 /// Replicas that stand closer together than they must move apart.
 std::optional<Operator> PlanLabels(const Outlook& outlook, const RegionReport& report, Reasons& reasons);
+/// Replicas on shards of different numbers move to matching ones (shards.h).
+std::optional<Operator> PlanShards(const Outlook& outlook, const RegionReport& report, Reasons& reasons);
 
 /// Hands leaders over until all stores lead about as many regions. Adds its operators to the outlook.
 void PlanLeaders(Outlook& outlook);

@@ -3,10 +3,14 @@
 #include <algorithm>
 #include <set>
 
+#include "api/labels.h"
+#include "runtime/base/parse_digits.h"
+
 namespace orrery {
 
 void Topology::Update(const std::map<StoreId, StoreRecord>& stores, const std::vector<std::string>& labels) {
   locations_.clear();
+  has_shards_ = false;
   for (const auto& [id, store] : stores) {
     if (store.state == StoreState::kTombstone) continue;
     Location location{.life = store.life};
@@ -17,6 +21,10 @@ void Topology::Update(const std::map<StoreId, StoreRecord>& stores, const std::v
       domain = domains_.try_emplace({domain, value}, static_cast<uint32_t>(domains_.size() + 1)).first->second;
       location.domains[i] = domain;
     }
+    if (const auto shard = store.labels.find(kShardLabel); shard != store.labels.end()) {
+      location.shard = ParseDigits<uint32_t>(shard->second).value_or(0);
+    }
+    has_shards_ |= location.shard != 0;
     locations_.push_back(location);
   }
   NumberZones();

@@ -26,6 +26,7 @@ struct Location {
   /// Numbers the values of the widest label in which any stores differ, whatever its name. Below kZonesMax; 0 for all
   /// stores if there are more values.
   uint8_t zone = 0;
+  uint32_t shard = 0;  ///< Its kShardLabel.
 
   friend bool operator==(const Location&, const Location&) = default;
 };
@@ -43,12 +44,15 @@ class Topology {
 
   /// nullptr if the store is unknown or was removed. Valid until the next Update.
   const Location* Find(StoreId store) const;
+  /// Whether any store is a shard other than the first.
+  bool has_shards() const { return has_shards_; }
 
  private:
   void NumberZones();
 
   std::map<std::pair<uint32_t, std::string>, uint32_t> domains_;  ///< By the enclosing domain and the label's value.
   std::vector<Location> locations_;                               ///< By store id.
+  bool has_shards_ = false;
 };
 
 }  // namespace orrery

@@ -3,7 +3,7 @@ orrery_library(orrery_table_reader SOURCES quantity.cc table_reader.cc LIBRARIES
 
 # cluster.toml.
 orrery_library(orrery_store_config
-  SOURCES store_config.cc cluster_config.cc config_knobs.cc machine_limits.cc
+  SOURCES store_config.cc cluster_config.cc config_knobs.cc machine_limits.cc shards.cc
   LIBRARIES orrery_region orrery_table_reader)
 orrery_test(orrery_store_config_test
   SOURCES cluster_config_test.cc config_knobs_test.cc machine_limits_test.cc quantity_test.cc

@@ -7,6 +7,7 @@
 #include "runtime/base/parse_digits.h"
 #include "server/config_knobs.h"
 #include "server/reachable.h"
+#include "server/shards.h"
 #include "server/table_reader.h"
 
 namespace orrery {
@@ -21,6 +22,8 @@ constexpr std::pair<std::string_view, const char*> kDoorKeys[] = {{"redis_addres
                                                                   {"pd_address", kPdDoor},
                                                                   {"pd_raw_address", kPdRawDoor},
                                                                   {"pd_v2_address", kPdV2Door}};
+
+constexpr uint64_t kShardMemoryBytesMin = uint64_t{256} << 20;
 
 /// 0 if it is not there.
 uint64_t ReadId(TableReader& reader, std::string_view key) {
@@ -223,6 +226,7 @@ class Parser {
     ClusterStore store;
     store.id = StoreId(ReadId(reader, "id"));
     store.data_directory = reader.Text("data_dir", "");
+    store.shards = reader.Number<uint32_t>("shards", 1, 1, kShardsMax);
     const bool drives = ReadRoles(reader, store);
     ORRERY_RETURN_IF_ERROR(Labels(reader, store));
     const bool has_address = !reader.Text("address", "").empty();
@@ -236,8 +240,47 @@ class Parser {
       return reader.Error("id", std::to_string(store.id.value()) + " is listed twice");
     ORRERY_RETURN_IF_ERROR(Addresses(reader, store));
     if (drives) config_.placement.members.push_back(store.id);
-    config_.stores.push_back(std::move(store));
+    if (store.shards > 1) store.labels.try_emplace("host", "store-" + ToString(store.id));
+    config_.stores.push_back(store);
+    return Shards(reader, store);
+  }
+
+  Status Shards(TableReader& reader, const ClusterStore& first) {
+    if (first.shards == 1) return Status::Ok();
+    if (!first.stores_data) return reader.Error("shards", "needs the role \"store\"");
+    if (first.id.value() >= kShardIdStep)
+      return reader.Error("shards", "needs an id below " + std::to_string(kShardIdStep));
+    if (first.labels.contains(kShardLabel)) return reader.Error("shards", "sets the label shard itself");
+    for (uint32_t number = 1; number < first.shards; ++number) {
+      Result<ClusterStore> shard = ShardOf(first, number);
+      if (!shard.ok()) return reader.Error("shards", std::string(shard.status().message()));
+      const auto taken = [&](const std::string& what) {
+        return reader.Error("shards", "shard " + std::to_string(number) + " needs " + what + ", which is listed twice");
+      };
+      if (config_.Find(shard->id) != nullptr) return taken("the id " + ToString(shard->id));
+      const auto tikv = shard->doors.find(kTikvDoor);
+      for (const std::string& address :
+           {shard->address, shard->status_address, tikv == shard->doors.end() ? "" : tikv->second}) {
+        const auto uses = [&address](const ClusterStore& other) { return UsesAddress(other, address); };
+        if (!address.empty() && std::ranges::any_of(config_.stores, uses)) return taken(address);
+      }
+      config_.stores.push_back(*std::move(shard));
+    }
     return Status::Ok();
+  }
+
+  Status CheckShards(TableReader& root) const {
+    const uint32_t shards = std::ranges::max(config_.stores, {}, &ClusterStore::shards).shards;
+    if (shards == 1) return Status::Ok();
+    if (config_.placement.members.empty()) {
+      return root.Error(root.table(), "store.shards",
+                        "needs a store with the role \"pd\": the placement driver fills them");
+    }
+    const uint64_t memory = config_.options.memory_bytes;
+    if (memory == 0 || memory / shards >= kShardMemoryBytesMin) return Status::Ok();
+    return root.Error(root.table(), "limits.memory_bytes",
+                      "must be at least " + std::to_string(kShardMemoryBytesMin >> 20) + " MiB for each of " +
+                          std::to_string(shards) + " shards");
   }
 
   Status Labels(TableReader& reader, ClusterStore& store) const {
@@ -308,12 +351,14 @@ class Parser {
       return root.Error(*table.get("placement"), "placement",
                         "no store has the role \"pd\", so there is no placement driver");
     }
-    const auto listed = static_cast<uint32_t>(std::count_if(
-        config_.stores.begin(), config_.stores.end(), [](const ClusterStore& store) { return store.stores_data; }));
+    const auto listed = static_cast<uint32_t>(
+        std::count_if(config_.stores.begin(), config_.stores.end(),
+                      [](const ClusterStore& store) { return store.stores_data && store.shard == 0; }));
     if (listed == 0)
       return root.Error(table, "store.roles", "no [[store]] has the role \"store\", so no process stores data");
     if (!has_replicas_) config_.placement.replicas = std::min(config_.placement.replicas, listed);
     ORRERY_RETURN_IF_ERROR(CheckAuth(root));
+    ORRERY_RETURN_IF_ERROR(CheckShards(root));
     for (const ConfigKnob& knob : knobs_) ORRERY_RETURN_IF_ERROR(CheckBound(root, knob));
     const Status options = config_.options.Validate();
     return options.ok() ? options : root.Error(table, "options", std::string(options.message()));

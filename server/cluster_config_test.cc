@@ -129,6 +129,35 @@ TEST_CASE("Cluster configuration: a door for Redis' clients") {
   CHECK(ErrorOf(text + "[redis]\npassword_file = \"\"\n") == "cluster.toml:7: redis.password_file: is empty");
 }
 
+TEST_CASE("Cluster configuration: shards are stores with the next ports, one Redis port and one memory limit") {
+  const std::string store =
+      "cluster_id = 7\n[[store]]\nid = 2\naddress = \"a:10\"\ndata_dir = \"d\"\nroles = [\"store\", \"pd\"]\n"
+      "redis_address = \"a:6379\"\ntikv_address = \"a:20\"\npd_address = \"a:30\"\n";
+  const Result<ClusterConfig> config =
+      ParseClusterConfig(store + "shards = 3\n[limits]\nmemory_bytes = 3000000000\n", "c");
+  REQUIRE(config.ok());
+  CHECK(config->placement.members == std::vector{StoreId(2)});
+  CHECK(config->placement.replicas == 1);
+  CHECK(config->Find(StoreId(2))->data_directory == "d");
+  CHECK(config->Find(StoreId(2002))->data_directory == "d/shard-2");
+  const StoreConfig last = config->ForStore(StoreId(2002), StartMode::kNew).value();
+  CHECK(last.address == "a:12");
+  CHECK(last.doors == Doors{{kRedisDoor, "a:6379"}, {kTikvDoor, "a:22"}});
+  CHECK(last.placement.labels.at("host") == "store-2");
+  CHECK(last.placement.labels.at("shard") == "2");
+  CHECK(last.options.memory_bytes == 1'000'000'000);
+  const std::pair<const char*, const char*> refused[] = {
+      {"shards = 0\n", "store.shards"},
+      {"shards = 11\n", "shard 10 needs a:20, which is listed twice"},
+      {"shards = 2\n[[store]]\nid = 1002\naddress = \"b:1\"\n", "1002 is listed twice"},
+      {"shards = 2\nstatus_address = \"a:65535\"\n", "shard 1 has no port behind a:65535"},
+      {"shards = 2\nlabels = { shard = \"1\" }\n", "sets the label shard itself"},
+      {"shards = 2\n[limits]\nmemory_bytes = 300000000\n", "at least 256 MiB for each of 2 shards"}};
+  for (const auto& [more, words] : refused) CHECK(ErrorOf(store + more).find(words) != std::string::npos);
+  CHECK(ErrorOf("cluster_id = 7\n[[store]]\nid = 1\naddress = \"a:1\"\nshards = 2\n").find("\"pd\"") !=
+        std::string::npos);
+}
+
 TEST_CASE("Cluster configuration: an address that others are told names a machine") {
   const std::string begin = "cluster_id = 7\n[[store]]\nid = 1\n";
   CHECK(ErrorOf(begin + "address = \"0.0.0.0:1\"\n").starts_with("cluster.toml:4: store.address: \"0.0.0.0:1\""));

@@ -56,6 +56,7 @@ std::vector<ConfigKnob> ConfigKnobs(StoreOptions& options);
 inline constexpr std::string_view kConfigRootKeys[] = {"cluster_id",
                                                        "name",
                                                        "store.id",
+                                                       "store.shards",
                                                        "store.address",
                                                        "store.status_address",
                                                        "store.redis_address",

@@ -63,6 +63,7 @@ Result<StoreConfig> ClusterConfig::ForStore(StoreId id, StartMode start) const {
   config.start = start;
   config.stores_data = found->stores_data;
   config.options = options;
+  config.options.memory_bytes /= found->shards;
   config.placement = placement;
   for (const auto& [label, value] : found->labels) config.placement.labels[label] = value;
   return config;

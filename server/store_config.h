@@ -189,6 +189,8 @@ struct ClusterStore {
   bool stores_data = true;          ///< It has the role "store".
   std::string listen_address = {};  ///< Where it listens; empty: at `address`.
   std::map<std::string, std::string> labels = {};
+  uint32_t shards = 1;  ///< Of its [[store]] table, each of which is listed as a store.
+  uint32_t shard = 0;   ///< Which of them it is.
 };
 
 /// cluster.toml: the bootstrap list and the knobs. Membership lives in the Raft log once the cluster is initialised.

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <chrono>
 #include <csignal>
+#include <filesystem>
 #include <memory>
 #include <nlohmann/json.hpp>
 
@@ -14,6 +15,8 @@
 #include "cli/common/output.h"
 #include "cli/serve/spawn_self.h"
 #include "runtime/base/bytes.h"
+#include "server/shards.h"
+#include "storage/store_ident.h"
 
 namespace orrery::cli {
 namespace {
@@ -29,8 +32,10 @@ struct HostArguments {
 /// Runs the stores of one machine, and restarts those that end. Signals are blocked and taken one at a time.
 class HostSupervisor {
  public:
-  HostSupervisor(HostArguments arguments, const std::vector<StoreId>& stores) : arguments_(std::move(arguments)) {
-    for (const StoreId store : stores) stores_.push_back({.id = store});
+  HostSupervisor(HostArguments arguments, const std::vector<ClusterStore>& stores) : arguments_(std::move(arguments)) {
+    for (const ClusterStore& store : stores) {
+      stores_.push_back({.id = store.id, .shard_directory = store.shard > 0 ? store.data_directory : ""});
+    }
   }
 
   /// Returns once no store runs: after SIGINT or SIGTERM, or because each was refused its start.
@@ -53,6 +58,7 @@ class HostSupervisor {
   using Time = std::chrono::steady_clock::time_point;
   struct Process {
     StoreId id;
+    std::filesystem::path shard_directory;  ///< Within that of the first shard; empty for any other store.
     pid_t pid = -1;
     bool wanted = true;
     bool has_run = false;
@@ -62,6 +68,14 @@ class HostSupervisor {
   void StartDueStores() {
     for (Process& store : stores_) {
       if (store.pid > 0 || !store.wanted || Time::clock::now() < store.start_at) continue;
+      // A shard is created where the first one is, and never on a disk that is merely not mounted.
+      std::error_code absent;
+      const bool is_new_shard =
+          !store.shard_directory.empty() && !std::filesystem::exists(store.shard_directory, absent);
+      if (is_new_shard && !std::filesystem::exists(store.shard_directory.parent_path() / kStoreIdentFile, absent)) {
+        store.wanted = std::ranges::find(stores_, StoreId(store.id.value() % kShardIdStep), &Process::id)->wanted;
+        continue;
+      }
       std::vector<std::string> words = {"store",
                                         "--config",
                                         arguments_.config_path,
@@ -71,7 +85,7 @@ class HostSupervisor {
                                         arguments_.log_level,
                                         "--log-format",
                                         arguments_.log_format};
-      if (!std::exchange(store.has_run, true) && arguments_.is_new) words.emplace_back("--new");
+      if ((!std::exchange(store.has_run, true) && arguments_.is_new) || is_new_shard) words.emplace_back("--new");
       store.pid = SpawnSelf(std::move(words));
     }
   }
@@ -105,11 +119,11 @@ class HostSupervisor {
   int exit_code_ = kExitOk;
 };
 
-Result<std::vector<StoreId>> StoresOfHost(const HostArguments& arguments) {
+Result<std::vector<ClusterStore>> StoresOfHost(const HostArguments& arguments) {
   ORRERY_ASSIGN_OR_RETURN(const ClusterConfig cluster, LoadClusterFile(arguments.config_path));
-  std::vector<StoreId> stores;
+  std::vector<ClusterStore> stores;
   for (const ClusterStore& store : cluster.stores) {
-    if (store.labels.contains("host") && store.labels.at("host") == arguments.host) stores.push_back(store.id);
+    if (store.labels.contains("host") && store.labels.at("host") == arguments.host) stores.push_back(store);
   }
   if (!stores.empty()) return stores;
   return Status(StatusCode::kInvalidArgument,
@@ -120,7 +134,7 @@ Result<std::vector<StoreId>> StoresOfHost(const HostArguments& arguments) {
 
 void AddHostCommand(CLI::App& app, Action& action) {
   const auto arguments = std::make_shared<HostArguments>();
-  CLI::App* host = app.add_subcommand("host", "Run all stores of one machine, each in its own process");
+  CLI::App* host = app.add_subcommand("host", "Run all stores and shards of one machine, each in its own process");
   host->add_option("-c,--config", arguments->config_path, "The cluster file (default: ORRERY_CONFIG)")
       ->capture_default_str();
   host->add_option("--name", arguments->host, "Run the stores whose host label has this value")->required();
@@ -129,7 +143,7 @@ void AddHostCommand(CLI::App& app, Action& action) {
   AddLogOptions(*host, arguments->log_level, arguments->log_format);
   host->callback([arguments, &action] {
     action = [arguments]() -> int {
-      const Result<std::vector<StoreId>> stores = StoresOfHost(*arguments);
+      const Result<std::vector<ClusterStore>> stores = StoresOfHost(*arguments);
       if (stores.ok()) return HostSupervisor(*arguments, *stores).Run();
       Print(stderr, "orrery: {}\n", stores.status().ToString());
       return ExitCodeOf(stores.status());

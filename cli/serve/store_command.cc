@@ -136,6 +136,10 @@ Result<RealOptions> ProcessOptions(const ClusterConfig& cluster, const StoreConf
                            .path = arguments.log_path,
                            .name = "store " + ToString(config.store),
                            .json = arguments.log_format == "json"};
+  if (const ClusterStore* store = cluster.Find(config.store);
+      store != nullptr && store->shards > 1 && config.doors.contains(kRedisDoor)) {
+    options.shared_address = config.doors.at(kRedisDoor);
+  }
   options.handle_signals = true;
   // The placement driver keeps the process that registers last, so Raft must not count the other's acknowledgements.
   options.network.prefer_successor = !cluster.placement.members.empty();

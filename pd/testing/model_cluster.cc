@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "api/labels.h"
 #include "pd/decisions.h"
 #include "runtime/base/assert.h"
 
@@ -25,6 +26,7 @@ ModelCluster::ModelCluster(uint64_t seed, const Options& options) : random_(seed
   config.down_after = seconds(120);
   Record(DecideConfig(state_, config).value());
   coordinator_.emplace(state_, now_);
+  if (options.shards) shards_.emplace();
   for (uint64_t i = 0; i < options.stores; ++i) AddStore(i % options.hosts);
   // Everything begins on the first stores.
   RegionReport first{.region = {.id = RegionId(2), .epoch = {.version = 1, .conf_version = 1}},
@@ -44,6 +46,7 @@ StoreId ModelCluster::AddStore(uint64_t host) {
   const StoreId id(stores_.size() + 1);
   Registration registration{.cluster = kCluster, .life = {id, Incarnation(1)}, .address = "store " + ToString(id)};
   registration.labels["host"] = "host " + std::to_string(host);
+  if (shards_) registration.labels[kShardLabel] = std::to_string((*shards_)[host]++);
   Record(DecideRegister(state_, registration, {}).value());
   stores_[id].record = state_.stores().at(id);
   return id;

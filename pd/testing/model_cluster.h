@@ -22,6 +22,7 @@ class ModelCluster {
     uint64_t hosts = 5;  ///< Store N stands on host N modulo this.
     uint64_t regions = 10;
     uint32_t replicas = 3;
+    bool shards = false;  ///< The stores of a host are its shards, in the order in which they were added.
   };
 
   ModelCluster(uint64_t seed, const Options& options);
@@ -83,6 +84,7 @@ class ModelCluster {
   void ChangePdLeader();
 
   Random random_;
+  std::optional<std::map<uint64_t, uint32_t>> shards_;  // How many each host has.
   bool rough_ = false;
   Instant now_ = Instant::FromNanos(0);
   LogIndex index_;

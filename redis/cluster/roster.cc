@@ -171,14 +171,26 @@ std::vector<RedisStore> RedisRoster::Stores() const {
   }
   std::ranges::sort(stores, {},
                     [](const RedisStore& store) { return std::tuple(!store.up, store.precedence, store.id); });
-  return stores;
+  // The shards of a machine share their address, and are one server to clients.
+  std::vector<RedisStore> servers;
+  for (RedisStore& store : stores) {
+    const auto same =
+        std::ranges::find_if(servers, [&store](const RedisStore& other) { return other.SharesAddress(store); });
+    if (same == servers.end()) {
+      servers.push_back(std::move(store));
+    } else if (store.id == self_.value()) {
+      same->id = store.id;
+      same->up = store.up;
+    }
+  }
+  return servers;
 }
 
 /// Applications that subscribe to "*" see nothing of it unless Sentinel is in use.
 void RedisRoster::AnnouncePrimary() {
   const RedisStore primary = Stores().front();
   const std::optional<RedisStore> former = std::exchange(primary_, primary);
-  if (!former || former->id == primary.id) return;
+  if (!former || former->id == primary.id || former->SharesAddress(primary)) return;
   const Bytes channel = "+switch-master";
   if (shared_.service_names.empty() && !shared_.channels.channels().contains(channel)) return;
   std::vector<Bytes> names(std::begin(kRedisServiceNames), std::end(kRedisServiceNames));

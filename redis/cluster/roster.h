@@ -44,6 +44,9 @@ struct RedisStore {
   /// Lower for a better primary: its leader rank, and below that the time since when it has been up with that rank.
   uint64_t precedence = 0;
 
+  bool SharesAddress(const RedisStore& other) const {
+    return !host.empty() && host == other.host && port == other.port;
+  }
   /// The store that listens at "host:port". A wildcard host is replaced by that of `node_address`.
   static RedisStore At(uint64_t id, std::string_view address, std::string_view node_address = "");
 };

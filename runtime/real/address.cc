@@ -69,12 +69,16 @@ std::string ToString(const tcp::endpoint& endpoint) {
   return (v6 ? "[" + host + "]" : host) + ":" + std::to_string(endpoint.port());
 }
 
-Result<tcp::acceptor> BindAndListen(boost::asio::io_context& io, std::string_view address) {
+Result<tcp::acceptor> BindAndListen(boost::asio::io_context& io, std::string_view address, bool is_shared) {
   ORRERY_ASSIGN_OR_RETURN(const tcp::endpoint endpoint, ResolveBlocking(address));
   tcp::acceptor acceptor(io);
   boost::system::error_code error;
   acceptor.open(endpoint.protocol(), error);
   if (!error) acceptor.set_option(tcp::acceptor::reuse_address(true), error);
+  const int on = 1;
+  if (!error && is_shared && ::setsockopt(acceptor.native_handle(), SOL_SOCKET, SO_REUSEPORT, &on, sizeof(on)) != 0) {
+    error.assign(errno, boost::system::system_category());
+  }
   if (!error) acceptor.bind(endpoint, error);
   if (!error) acceptor.listen(1024, error);
   if (!error) acceptor.non_blocking(true, error);

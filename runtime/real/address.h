@@ -23,7 +23,9 @@ Result<boost::asio::ip::tcp::endpoint> ParseNumericAddress(std::string_view addr
 std::string ToString(const boost::asio::ip::tcp::endpoint& endpoint);
 
 /// Binds and listens, non-blocking. kAlreadyExists: "listen on 127.0.0.1:80: Address already in use". kUnavailable:
-/// the address is not this machine's, or not yet. kInvalidArgument: it needs privileges. kIoError.
-Result<boost::asio::ip::tcp::acceptor> BindAndListen(boost::asio::io_context& io, std::string_view address);
+/// the address is not this machine's, or not yet. kInvalidArgument: it needs privileges. kIoError. `is_shared`: as
+/// RealOptions::shared_address.
+Result<boost::asio::ip::tcp::acceptor> BindAndListen(boost::asio::io_context& io, std::string_view address,
+                                                     bool is_shared = false);
 
 }  // namespace orrery

@@ -90,6 +90,8 @@ struct RealOptions {
   /// Whoever listens for streams at a key listens at its value instead: for addresses that others reach through NAT.
   std::map<std::string, std::string, std::less<>> listen_instead;
   ClusterTlsOptions cluster_tls = {};
+  /// Other processes of the same user may listen for streams at this address too, and share its connections.
+  std::string shared_address = {};
 };
 
 }  // namespace orrery

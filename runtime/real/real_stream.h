@@ -13,10 +13,14 @@ namespace orrery {
 class RealStreamTransport final : public StreamTransport {
  public:
   /// Once `ended` is true every call fails with kClosed. Both outlive the streams.
-  /// `listen_instead`: as in RealOptions.
+  /// `listen_instead`, `shared_address`: as in RealOptions.
   RealStreamTransport(boost::asio::io_context& io, const std::atomic<bool>& ended,
-                      std::map<std::string, std::string, std::less<>> listen_instead = {})
-      : io_(io), ended_(ended), listen_instead_(std::move(listen_instead)) {}
+                      std::map<std::string, std::string, std::less<>> listen_instead = {},
+                      std::string shared_address = {})
+      : io_(io),
+        ended_(ended),
+        listen_instead_(std::move(listen_instead)),
+        shared_address_(std::move(shared_address)) {}
 
   Result<std::unique_ptr<StreamListener>> Listen(std::string_view address) override;
   /// A host that is a name is looked up first, without blocking the loop.
@@ -26,6 +30,7 @@ class RealStreamTransport final : public StreamTransport {
   boost::asio::io_context& io_;
   const std::atomic<bool>& ended_;
   std::map<std::string, std::string, std::less<>> listen_instead_;
+  std::string shared_address_;
 };
 
 }  // namespace orrery

@@ -136,6 +136,43 @@ class Resources(ClusterCase):
         self.until("the rest is merged", lambda: len(self.regions()) == 2)
         self.orrery("kv", "verify", "--format", "tsv", records)
 
+    def test_one_setting_gives_existing_stores_more_shards(self):
+        port, config = free_ports(12), self.folder / "shards.toml"
+        keys = [f"k{i:02}" for i in range(12)]
+
+        def control(*words):
+            return json.loads(must([ORRERY, "ctl", *words, "-c", config, "--timeout", 60, "-o", "json"], "ctl"))
+
+        def run_hosts(setting, *words):
+            config.write_text("cluster_id = 7\n" + "".join(
+                f'[[store]]\nid = {i + 1}\naddress = "127.0.0.1:{port + 4 * i}"\nredis_address = "127.0.0.1:{port + 4 * i + 3}"\n'
+                f'data_dir = "{self.folder}/{i}"\nlabels = {{ host = "h{i}" }}\nroles = ["store", "pd"]\n{setting}' for i in range(3)))
+            hosts = [start([ORRERY, "host", "-c", config, "--name", f"h{i}", *words], stderr=subprocess.DEVNULL) for i in range(3)]
+            for host in hosts:
+                self.addCleanup(stop, host)
+            return hosts
+
+        def shards_of_regions():
+            return {frozenset(peer["store"] // 1000 for peer in region["peers"]) for region in control("region", "list")}
+
+        hosts = run_hosts("", "--new")
+        control("init", "--wait-for-all")
+        for key in keys:
+            control("region", "split", "--key", key)
+            must([ORRERY, "kv", "put", key, key, "-c", config, "--timeout", 60], "kv put")
+        self.assertEqual([stop(host, PATIENCE_SECONDS) for host in hosts], [0, 0, 0])
+        run_hosts("shards = 2\n")
+        self.until("regions stand on matching shards, and on both", lambda: shards_of_regions() == {frozenset({0}), frozenset({1})})
+        for key in keys:
+            self.assertEqual(must([ORRERY, "kv", "get", key, "-c", config, "--timeout", 60], "kv get").strip(), key)
+        served_by = set()
+        for count in range(1, 41):
+            with Redis(port + 3) as redis:
+                self.assertEqual(redis("INCR", "visits"), count)
+                served_by.add(redis("SENTINEL", "MYID"))
+                self.assertEqual(len(redis("SENTINEL", "REPLICAS", "mymaster")), 2)
+        self.assertEqual(len(served_by), 2)
+
     def test_hosts_run_their_stores_and_never_hold_a_region_twice(self):
         port, config = free_ports(6), self.folder / "hosts.toml"
         config.write_text("cluster_id = 7\n" + "".join(

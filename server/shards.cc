@@ -1,0 +1,43 @@
+#include "server/shards.h"
+
+#include <fmt/core.h>
+
+#include <limits>
+
+#include "api/labels.h"
+#include "redis/cluster/door_name.h"
+#include "runtime/base/parse_digits.h"
+#include "runtime/disk.h"
+
+namespace orrery {
+namespace {
+
+Status RaisePort(std::string& address, uint32_t by) {
+  if (address.empty()) return Status::Ok();
+  const size_t digits = address.rfind(':') + 1;
+  const uint32_t port = ParseDigits<uint16_t>(address.substr(digits)).value() + by;
+  if (port > std::numeric_limits<uint16_t>::max()) {
+    return {StatusCode::kInvalidArgument, fmt::format("shard {} has no port behind {}", by, address)};
+  }
+  address.replace(digits, std::string::npos, std::to_string(port));
+  return Status::Ok();
+}
+
+}  // namespace
+
+Result<ClusterStore> ShardOf(const ClusterStore& first, uint32_t number) {
+  ORRERY_ASSERT(number > 0 && number < first.shards);
+  ClusterStore shard = first;
+  shard.id = StoreId(first.id.value() + number * kShardIdStep);
+  shard.shard = number;
+  shard.labels[kShardLabel] = std::to_string(number);
+  if (!first.data_directory.empty()) shard.data_directory += fmt::format("/{}{}", kShardFolderPrefix, number);
+  std::erase_if(shard.doors, [](const auto& door) { return door.first != kRedisDoor && door.first != kTikvDoor; });
+  for (std::string* address : {&shard.address, &shard.listen_address, &shard.status_address}) {
+    ORRERY_RETURN_IF_ERROR(RaisePort(*address, number));
+  }
+  if (shard.doors.contains(kTikvDoor)) ORRERY_RETURN_IF_ERROR(RaisePort(shard.doors[kTikvDoor], number));
+  return shard;
+}
+
+}  // namespace orrery
