@@ -30,5 +30,5 @@ orrery_test(orrery_pd_cluster_test
   SOURCES tikv/pd_deposed_leader_test.cc tikv/pd_methods_test.cc
   LIBRARIES orrery_sim_interpose orrery_sim_rocks_hooks orrery_cluster_fixture)
 orrery_test(orrery_redis_allocations_test
-  SOURCES redis_allocations_test.cc
+  SOURCES redis_allocations_test.cc write_budgets_test.cc
   LIBRARIES orrery_sim_interpose orrery_sim_rocks_hooks orrery_cluster_fixture)
