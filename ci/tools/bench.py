@@ -11,6 +11,8 @@ scaling: a store's CPU time and engine steps for each kind of read and of Redis 
 ten times as many have come and gone. N is 200 times --seconds.
 peers: Redis commands on three stores and on `orrery redis`, beside Redis and, if it is on the PATH or named by KVROCKS, Kvrocks.
 release: Redis commands and BullMQ on three stores, beside the last release (built anew, or named by ORRERY_RELEASE) and those peers.
+writes: native writes, loads, scans and SET on three stores, beside the last release, etcd and Kvrocks; two shards against one; and a
+chart of latency against throughput, if gnuplot is installed. About 2 minutes a round with --seconds 1.
 cold: gets from the disk, with ten times as much data as the block cache holds.
 ycsb: the workloads A to F of go-ycsb, raw and transactional, by TiKV's Go client. Needs Go.
 grpc: a store's CPU time for a get, alone and in batches, in turns with nghttpd's for a file of as many bytes.
@@ -39,7 +41,6 @@ import os
 import shutil
 import statistics
 import sys
-import time
 
 import bench_backup
 import bench_clients
@@ -57,9 +58,11 @@ import bench_timeouts
 import bench_tls
 import bench_values
 import bench_viewer
+import bench_writes
+from bench_etcd import Etcd
 from clusters import DevCluster
-from common import (BUILD, CPUS, ROOT, Failure, build, capture, choose, fresh_folder, free_ports, must, program,
-                    run_main, say, section, start, stop, table, write_result)
+from common import (BUILD, CPUS, Failure, build, capture, choose, fresh_folder, must, program, run_main, say, section, table,
+                    write_result)
 from cpu_meter import CpuMeter
 
 FOLDER = BUILD / "bench"
@@ -85,61 +88,6 @@ def load(target, where, operation, clients, seconds, rate=0):
 
 
 # --- Systems ----------------------------------------------------------------------------------------------------------
-
-class Etcd:
-    """Three members. The load goes to the leader's endpoint, which suits etcd best: others would forward to it."""
-    name = "etcd"
-
-    def __init__(self):
-        self.folder = fresh_folder(FOLDER / "etcd")
-        first = free_ports(6)
-        self.clients = [f"127.0.0.1:{first + i}" for i in range(3)]
-        self.peers = [f"http://127.0.0.1:{first + 3 + i}" for i in range(3)]
-        self.processes = []
-
-    def __enter__(self):
-        cluster = ",".join(f"m{i}={peer}" for i, peer in enumerate(self.peers))
-        for i in range(3):
-            log = open(self.folder / f"m{i}.log", "w")
-            self.processes.append(start([
-                "etcd", "--name", f"m{i}", "--data-dir", self.folder / f"m{i}",
-                "--listen-client-urls", f"http://{self.clients[i]}", "--advertise-client-urls", f"http://{self.clients[i]}",
-                "--listen-peer-urls", self.peers[i], "--initial-advertise-peer-urls", self.peers[i],
-                "--initial-cluster", cluster, "--initial-cluster-state", "new", "--initial-cluster-token", "orrery-bench",
-                "--quota-backend-bytes", 8 << 30, "--log-level", "error", "--logger", "zap"],
-                stdout=log, stderr=log))
-        self.leader = self._await_leader()
-        return self
-
-    def _await_leader(self):
-        import urllib.request
-        deadline = time.monotonic() + 30
-        while time.monotonic() < deadline:
-            for client in self.clients:
-                try:
-                    request = urllib.request.Request(f"http://{client}/v3/maintenance/status", data=b"{}")
-                    status = json.load(urllib.request.urlopen(request, timeout=2))
-                    if status.get("leader", "0") == status["header"]["member_id"]:
-                        return client
-                except OSError:
-                    continue
-            time.sleep(0.2)
-        raise Failure(f"etcd elected no leader within 30 s; see {self.folder.relative_to(ROOT)}/m0.log")
-
-    def __exit__(self, *_):
-        for process in self.processes:
-            stop(process)
-        shutil.rmtree(self.folder, ignore_errors=True)
-
-    def where(self):
-        return ["--endpoints", self.leader]
-
-    def pids(self):
-        return [process.pid for process in self.processes]
-
-    def fsyncs(self):
-        return None
-
 
 class Orrery:
     """Three stores under `orrery dev`."""
@@ -329,7 +277,8 @@ PARTS = {"embedded": embedded, "transactions": bench_clients.transactions, "ycsb
          "scaling": bench_scaling.scaling, "peers": bench_peers.peers, "release": bench_release.against_release,
          "cold": bench_cold.cold_reads,
          "tls": bench_tls.against_plain_text, "backup": bench_backup.backup_and_restore, "jobs": bench_jobs.job_queues,
-         "viewer": bench_viewer.first_paint, "timeouts": bench_timeouts.timeouts, "rebalance": bench_rebalance.add_a_store}
+         "viewer": bench_viewer.first_paint, "timeouts": bench_timeouts.timeouts, "rebalance": bench_rebalance.add_a_store,
+         "writes": bench_writes.against_release}
 
 
 def main():

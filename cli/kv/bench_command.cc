@@ -73,7 +73,7 @@ void AddBenchCommand(CLI::App& app, Action& action) {
       ->add_option(
           "mix", arguments->load.mix,
           "Raw data: put, get or mixed (half of each). Transactions: txn-get, txn-put (one key), txn-put10 (ten "
-          "keys), txn-update (locks a key, reads and writes it)")
+          "keys), txn-update (locks a key, reads and writes it), txn-scan (256 rows that txn-put has written)")
       ->check(CLI::IsMember(mixes))
       ->capture_default_str();
   bench->add_option("--clients", arguments->load.clients, "Concurrent operations")

@@ -12,6 +12,7 @@ Status Attempt(TransactionClient& client, const LoadTransaction& kind, const std
                Deadline deadline) {
   ORRERY_ASSIGN_OR_RETURN(const std::unique_ptr<Transaction> txn, client.Begin({.pessimistic = kind.locks}, deadline));
   if (kind.locks) ORRERY_RETURN_IF_ERROR(txn->LockKeys(keys, deadline));
+  if (kind.scanned_rows > 0) return txn->Scan({.begin = keys.front(), .limit = kind.scanned_rows}, deadline).status();
   for (uint32_t i = 0; i < kind.reads; ++i) ORRERY_RETURN_IF_ERROR(txn->Get(keys[i], deadline).status());
   for (uint32_t i = 0; i < kind.writes; ++i) ORRERY_RETURN_IF_ERROR(txn->Put(keys[i], Bytes(value), deadline));
   return txn->Commit(deadline).status();

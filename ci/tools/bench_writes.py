@@ -1,0 +1,195 @@
+"""A part of ci/bench: the write path against the last release and the peers, in turns, with a chart."""
+
+import argparse
+import csv
+import json
+import pathlib
+import shutil
+import statistics
+import subprocess
+import time
+from collections.abc import Callable
+
+import bench_backup
+import bench_overheads
+import bench_peers
+import bench_release
+from bench_etcd import Etcd
+from bench_redis import await_pong
+from clusters import PATIENCE_SECONDS, DevCluster
+from common import (
+    BUILD,
+    CPUS,
+    build,
+    free_ports,
+    fresh_folder,
+    must,
+    program,
+    say,
+    section,
+    start,
+    stop,
+    table,
+    wait_for,
+    write_result,
+)
+
+FOLDER = BUILD / "bench" / "writes"
+NEW, OLD, ETCD = "Orrery", f"Orrery {bench_release.RELEASE}", "etcd"
+WARMUP_SECONDS = 0.5
+CURVE_CLIENTS = (1, 8, 64, 256)
+LOAD_BYTES_PER_SECOND = 30_000_000
+BUSY_SCRIPT = "local sum = 0 for i = 1, 20000 do sum = sum + i end return redis.call('INCR', KEYS[1])"
+SHARD_KEYS = ("a", "z")
+SHARD_BORDER = b"x\0\0\0redi\xffs/00/m\0\0\xfd"  # The row key of "redis/00/m" (api/keys.h).
+# The rows of the table, by the names of their figures.
+ROWS = {"put/64": "Raw put, 64 clients", "put/1": "Raw put, one client", "txn-put": "One-key commit, 64 clients",
+        "regions": "Raw put over 100 regions, 256 clients", "large": "Put of 1 MiB, 4 clients", "load": "kv load, MB",
+        "set/64": "Redis SET, 64 clients", "set/1": "Redis SET, one client", "scan": "Transactional scan of 256 rows of 1 kB"}
+
+Figures = dict[str, float]
+
+
+def put_curve(target: str, where: list[object], seconds: float) -> Figures:
+    figures = {}
+    for clients in CURVE_CLIENTS:
+        output = must([program("orrery_load"), target, *where, "--operation", "put", "--clients", clients, "--keys", 100000,
+                       "--value-bytes", 256, "--seconds", seconds, "--warmup", WARMUP_SECONDS], "orrery_load", timeout=120)
+        result = json.loads(output.strip().splitlines()[-1])
+        figures |= {f"put/{clients}": result["per_second"], f"put/{clients}/p99_ms": result["p99_us"] / 1000}
+    return figures
+
+
+def set_curve(port: int, seconds: float) -> Figures:
+    figures = {}
+    for clients in CURVE_CLIENTS:
+        load = f"-c {clients} -t set"
+        commands = int(bench_release.per_second(port, load, 200 + 16 * clients) * seconds)
+        output = must(["redis-benchmark", "-p", port, "-r", 10000, "-d", 100, "-n", commands, "--csv", *load.split()],
+                      "redis-benchmark", timeout=300)
+        row = next(csv.DictReader(output.strip().splitlines()[-2:]))
+        figures |= {f"set/{clients}": float(row["rps"]), f"set/{clients}/p99_ms": float(row["p99_latency_ms"])}
+    return figures
+
+
+def measure_orrery(orrery: pathlib.Path, records: pathlib.Path, seconds: float) -> Figures:
+    """The clients are always those of this build."""
+    with DevCluster(fresh_folder(FOLDER / "cluster"), redis=True, orrery=orrery) as cluster:
+        def rate(mix: str, clients: int, keys: int = 100000, value_bytes: int = 256, most: int = 0) -> float:
+            result = json.loads(cluster.run("bench", mix, "--clients", clients, "--keys", keys, "--value-bytes", value_bytes,
+                                            "--seconds", 2 if most else seconds, "--warmup", WARMUP_SECONDS, "--rate", most, "-o", "json",
+                                            orrery=program("orrery")))
+            return float(result["put"]["per_second"] + result["get"]["per_second"])
+
+        cluster.await_regions()
+        port = cluster.redis_port(bench_release.redis_leader(cluster))
+        await_pong(port)
+        figures = put_curve("orrery", ["--config", cluster.config], seconds) | set_curve(port, seconds)
+        figures["txn-put"] = rate("txn-put", 64)
+        rate("txn-put10", 16, keys=2000, value_bytes=1000, most=250)  # So that both scan the same number of versions.
+        figures["scan"] = rate("txn-scan", 8, keys=1700)
+        bench_overheads.split_evenly(cluster)
+        figures["regions"] = rate("put", 256)
+        began = time.monotonic()
+        cluster.run("kv", "load", records, orrery=program("orrery"))
+        figures["load"] = records.stat().st_size / 1e6 / (time.monotonic() - began)
+        figures["large"] = rate("put", 4, keys=100, value_bytes=1 << 20)
+    shutil.rmtree(cluster.folder, ignore_errors=True)
+    return figures
+
+
+def measure_etcd(seconds: float) -> Figures:
+    with Etcd() as etcd:
+        return put_curve("etcd", etcd.where(), seconds)
+
+
+def measure_peer(name: str, seconds: float) -> Figures:
+    with bench_peers.serving(name) as (port, _):
+        return set_curve(port, seconds)
+
+
+def measure_shards(shards: int, seconds: float) -> Figures:
+    """Scripts that keep a core busy, on the keys of two regions of one unreplicated machine."""
+    folder, port = fresh_folder(FOLDER / "shards"), free_ports(shards + 1)
+    config, redis_port = folder / "cluster.toml", port + shards
+    config.write_text(f'cluster_id = 7\n[[store]]\nid = 1\naddress = "127.0.0.1:{port}"\nredis_address = "127.0.0.1:{redis_port}"\n'
+                      f'data_dir = "{folder}/data"\nroles = ["store", "pd"]\nlabels = {{ host = "here" }}\nshards = {shards}\n')
+
+    def control(*words: object) -> str:
+        return str(must([program("orrery"), "ctl", *words, "-c", config, "--timeout", PATIENCE_SECONDS], "orrery ctl"))
+
+    def last_regions() -> list[dict[str, int]]:
+        return list(json.loads(control("region", "list", "-o", "json"))[-2:])
+
+    host = start([program("orrery"), "host", "-c", config, "--name", "here", "--new"], stderr=subprocess.DEVNULL)
+    try:
+        control("init", "--wait-for-all")
+        control("config", "set", "balance_regions=false")
+        control("region", "split", "--hex", "--key", SHARD_BORDER.hex())
+        first, last = wait_for("both regions have a leader", PATIENCE_SECONDS,
+                               lambda: (regions := last_regions()) and all(region["leader"] for region in regions) and regions)
+        if shards > 1 and first["leader"] == last["leader"]:
+            control("region", "move", "--region", last["id"], "--from", last["leader"], "--to", 1002 - last["leader"])
+        wait_for("each shard leads one", PATIENCE_SECONDS, lambda: len({region["leader"] for region in last_regions()}) == shards)
+        await_pong(redis_port)
+        scripts, began = int(2000 * seconds), time.monotonic()
+        loads = [start(["redis-benchmark", "-p", redis_port, "-c", 16, "-r", 1000, "-n", scripts, "eval", BUSY_SCRIPT, 1,
+                        key + "__rand_int__"], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) for key in SHARD_KEYS]
+        if any(load.wait(PATIENCE_SECONDS) for load in loads):
+            raise subprocess.SubprocessError("redis-benchmark failed")
+        return {"scripts": len(loads) * scripts / (time.monotonic() - began)}
+    finally:
+        stop(host)
+
+
+def draw_chart(medians: dict[str, Figures], path: pathlib.Path) -> None:
+    script = [f"set terminal svg size 900,360 font 'sans,12' background 'white'; set output '{path}'", "set multiplot layout 1,2",
+              "set logscale y; set grid; set key top left; set xrange [0:]; set format x '%.0s%c'",
+              "set xlabel 'writes a second'; set ylabel 'p99 latency, ms'"]
+    for load, title in (("put", "Put of 256 bytes, three replicas"), ("set", "Redis SET; only Orrery is replicated")):
+        shown = [system for system in medians if f"{load}/1" in medians[system]]
+        script += [f"set title '{title}'", "plot " + ", ".join(
+            f"'-' with linespoints linewidth 2 pointtype 7 pointsize 0.6 linecolor {list(medians).index(system) + 1} title '{system}'"
+            for system in shown)]
+        for system in shown:
+            script += [f"{medians[system][f'{load}/{n}']} {medians[system][f'{load}/{n}/p99_ms']}" for n in CURVE_CLIENTS] + ["e"]
+    commands = FOLDER / "chart.gnuplot"
+    commands.write_text("\n".join(script) + "\nunset multiplot\n")
+    must(["gnuplot", commands], "gnuplot")
+    say(f"written: {path}")
+
+
+def against_release(arguments: argparse.Namespace) -> None:
+    section("building")
+    build("release", "orrery", "orrery_load")
+    old, seconds, records = bench_release.release_program(), arguments.seconds, fresh_folder(FOLDER) / "records.txt"
+    bench_backup.write_records(records, int(seconds * LOAD_BYTES_PER_SECOND))
+    systems: dict[str, Callable[[], Figures]] = {
+        NEW: lambda: measure_orrery(program("orrery"), records, seconds), OLD: lambda: measure_orrery(old, records, seconds),
+        ETCD: lambda: measure_etcd(seconds), bench_peers.REDIS: lambda: measure_peer(bench_peers.REDIS, seconds)}
+    if bench_peers.kvrocks_program():
+        systems[bench_peers.KVROCKS] = lambda: measure_peer(bench_peers.KVROCKS, seconds)
+    compared = list(systems)
+    systems |= {"one shard": lambda: measure_shards(1, seconds), "two shards": lambda: measure_shards(2, seconds)}
+    rounds: list[dict[str, Figures]] = []
+    for number in range(arguments.rounds):
+        section(f"round {number + 1} of {arguments.rounds}")
+        rounds.append({system: systems[system]() for system in (list(systems)[::-1] if number % 2 else systems)})
+    medians = {system: {name: statistics.median(each[system][name] for each in rounds) for name in rounds[0][system]}
+               for system in systems}
+
+    def cell(system: str, name: str) -> str:
+        if name not in medians[system]:
+            return ""
+        return f"{medians[system][name]:,.0f}" + ("" if system == NEW else f" ({medians[NEW][name] / medians[system][name]:.2f}x)")
+
+    section(f"a second (Orrery's rate against it), every write synced, {CPUS} CPUs for clients and servers")
+    say(table(["medians", *compared], [[words, *(cell(system, name) for system in compared)] for name, words in ROWS.items()]))
+    one, two = medians["one shard"]["scripts"], medians["two shards"]["scripts"]
+    say(f"\nbusy scripts a second, unreplicated: {one:,.0f} on one shard, {two:,.0f} on two ({two / one:.2f}x)")
+    result = write_result("writes", {"command": f"ci/bench writes --seconds {seconds:g} --rounds {arguments.rounds}",
+                                     "medians": medians, "rounds": rounds})
+    if shutil.which("gnuplot"):
+        draw_chart(medians, result.with_suffix(".svg"))
+    else:
+        say("no chart is drawn: see ci/packages-bench.txt")
