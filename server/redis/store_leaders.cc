@@ -25,7 +25,8 @@ constexpr size_t kLocalCommitsMax = 1024;
 constexpr uint32_t kReadsPerWait = 16;
 constexpr uint32_t kWaitScoreMax = 16 * kReadsPerWait;
 constexpr Duration kSlowLocalStep = milliseconds(20);
-/// A longer read needs a transaction that can send its reply in parts.
+/// A longer read needs a transaction that can send its reply in parts. And every client may be in an untimed read at
+/// once, so none keeps more than this while it yields.
 constexpr size_t kUntimedRowsMax = 1024;
 constexpr size_t kUntimedBytesMax = size_t{1} << 20;
 
@@ -90,6 +91,7 @@ class StoreLeaders::UntimedTransaction final : public RedisStorageTransaction {
     Result<std::optional<Bytes>> row = owner_.ReadRow(*snapshot_, row_key_, kUntimed, deadline);
     ++rows_;
     if (row.ok() && *row) bytes_ += (*row)->size();
+    if (bytes_ > kUntimedBytesMax) return NotLocal();
     return row;
   }
   Result<std::map<Bytes, Bytes>> BatchGet(const std::vector<Bytes>& keys, Deadline deadline) override {
@@ -108,6 +110,7 @@ class StoreLeaders::UntimedTransaction final : public RedisStorageTransaction {
                             owner_.ReadRows(*snapshot_, range, std::move(rows), kUntimed, deadline));
     rows_ += found.size();
     for (const KeyValue& row : found) bytes_ += row.key.size() + row.value.size();
+    if (bytes_ > kUntimedBytesMax) return NotLocal();
     return found;
   }
   Status Put(const Bytes&, Bytes, Deadline) override { return NotLocal(); }
@@ -124,7 +127,7 @@ class StoreLeaders::UntimedTransaction final : public RedisStorageTransaction {
       if (snapshot_) read_ = leaders.BeginUntimedRead(snapshot_->region().id);
       if (read_) ORRERY_PROBE(owner_.parts_.runtime.probes, "redis.local.untimed_read");
     }
-    return read_ && rows_ < kUntimedRowsMax && bytes_ < kUntimedBytesMax && snapshot_->region().Contains(begin) &&
+    return read_ && rows_ < kUntimedRowsMax && snapshot_->region().Contains(begin) &&
            leaders.AdmitUntimedRead(*read_, begin, last);
   }
 

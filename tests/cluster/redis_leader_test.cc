@@ -31,6 +31,19 @@ TEST_CASE("Redis budgets: a cached read takes no timestamp and no request, also 
   }
 }
 
+TEST_CASE("Redis budgets: readers of a large value share a batch, instead of each holding a copy") {
+  LeaderScene scene;
+  scene.Tell([&] {
+    const Bytes value(size_t{3} << 19, 'v');
+    REQUIRE(scene.Ask(scene.leader, {"HSET", "h", "f", value}) == "1");
+    const LeaderScene::Cost cost = scene.CostOf([&] {
+      scene.Together(8, [&](size_t) { CHECK(scene.Ask(scene.leader, {"HGET", "h", "f"}).size() == value.size()); });
+    });
+    CHECK(cost.timestamps > 0);
+    CHECK(cost.timestamps < 8);
+  });
+}
+
 TEST_CASE("Redis budgets: a script takes one timestamp and one entry, and writes nothing for a key that it reads") {
   LeaderScene scene;
   scene.Tell([&] {
