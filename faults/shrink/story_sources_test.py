@@ -95,7 +95,7 @@ def check_violation():
 def check_story():
     """The story of a run that is left as it is gives each operation the time and the value of the history."""
     checked = 0
-    for seed in range(1, 4):
+    for seed in range(1, 31):  # Only a failure about the set tells of its operations.
         capsule = LAB / f"story{seed}.toml"
         subprocess.run([SIMULATOR, "shrink", "--scenario", "canary", "--seed", str(seed), "--target-operations", "1000000",
                         "--out", capsule], capture_output=True, check=True)
@@ -107,7 +107,9 @@ def check_story():
             assert int(seconds.replace(".", "")) == event["time"] // 1_000_000, (seconds, event)
             assert int(added) == event["ops"][0][-1], (added, event)
             checked += 1
-    assert checked > 10, checked
+        if seed >= 3 and checked > 10:
+            return
+    raise AssertionError(f"only {checked} operations were checked")
 
 
 def main():
