@@ -3,7 +3,10 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <functional>
 #include <map>
+#include <span>
+#include <vector>
 
 #include "cli/common/output.h"
 #include "cli/kv/record_pass.h"
@@ -16,17 +19,39 @@ namespace {
 /// Keys that differ and are remembered, in case that a later record of theirs is what the cluster holds.
 constexpr size_t kDifferencesMax = 100'000;
 
-Status PutUntilKnown(Session& session, const Record& record) {
-  const Deadline deadline = session.deadline();
+constexpr size_t kLoadBatchBytes = size_t{64} << 10;
+
+Status PutUntilKnown(Session& session, std::span<const Record> records, Deadline deadline) {
+  const auto put = [&] {
+    if (records.size() == 1) return session.kv.Put(records.front().key, records.front().value, deadline);
+    std::vector<KeyValue> pairs;
+    pairs.reserve(records.size());
+    for (const Record& record : records) pairs.push_back({record.key, record.value});
+    return session.kv.PutTogether(std::move(pairs), deadline);
+  };
   bool unknown = false;
   while (true) {
-    const Status status = session.kv.Put(record.key, record.value, deadline);
+    const Status status = put();
     if (status.ok()) return status;
     const bool again = status.code() == StatusCode::kUnknownOutcome && !deadline.PassedAt(session.runtime.clock.Now());
     unknown |= status.code() == StatusCode::kUnknownOutcome;
     // What refuses this attempt says nothing about an earlier one.
     if (!again) return unknown ? Status(StatusCode::kUnknownOutcome, std::string(status.message())) : status;
   }
+}
+
+/// What is refused is tried in halves, which parts the regions and finds the key to blame. Requires: ascending keys.
+Status PutAll(Session& session, std::span<const Record> records) {
+  const Deadline deadline = session.deadline();
+  const Status status = PutUntilKnown(session, records, deadline);
+  if (status.ok()) return status;
+  if (records.size() == 1 || status.code() == StatusCode::kUnknownOutcome ||
+      deadline.PassedAt(session.runtime.clock.Now())) {
+    const std::string others = records.size() > 1 ? fmt::format(" and {} more", records.size() - 1) : "";
+    return status.Wrap("key " + Printable(records.front().key) + others);
+  }
+  ORRERY_RETURN_IF_ERROR(PutAll(session, records.first(records.size() / 2)));
+  return PutAll(session, records.subspan(records.size() / 2));
 }
 
 /// "in 0.1 s (120 records/s)".
@@ -68,7 +93,7 @@ class Comparison {
 Status LoadFile(Session& session, const LoadOptions& options) {
   const Instant start = session.runtime.clock.Now();
   RecordPass pass(session, options, "loading");
-  const Status status = pass.Run([&](const Record& record) { return PutUntilKnown(session, record); });
+  const Status status = pass.RunInBatches(std::bind_front(PutAll, std::ref(session)), kLoadBatchBytes);
   if (!status.ok()) {
     if (pass.records() > 0) Print(stderr, "({} records were written before that)\n", pass.records());
     return status;

@@ -1,5 +1,8 @@
 #include "cli/kv/record_pass.h"
 
+#include <algorithm>
+#include <vector>
+
 #include "cli/common/output.h"
 #include "cli/common/progress.h"
 #include "runtime/clock.h"
@@ -13,8 +16,10 @@ namespace {
 /// second: each record has to be answered within the timeout.
 constexpr size_t kBytesUnderWayMax = size_t{4} << 20;
 
+constexpr size_t kRecordOverheadBytes = 256;
+
 size_t SizeOf(const Record& record) {
-  return record.key.size() + record.value.size();
+  return kRecordOverheadBytes + record.key.size() + record.value.size();
 }
 
 /// A record that is too large is named by its key, like one that the cluster refuses.
@@ -36,19 +41,33 @@ Result<uint64_t> RecordPass::Count() {
 }
 
 Status RecordPass::Run(const Work& work) {
+  const auto one = [&work](std::span<const Record> records) {
+    return work(records.front()).Wrap("key " + Printable(records.front().key));
+  };
+  return RunInBatches(one, 0);
+}
+
+Status RecordPass::RunInBatches(const BatchWork& work, size_t batch_bytes_max) {
   ORRERY_ASSIGN_OR_RETURN(const uint64_t total, Count());
   ORRERY_ASSIGN_OR_RETURN(TextInput input, TextInput::Open(options_.path, session_.runtime.scheduler));
   RecordReader reader(input, options_.format);
   Progress progress(what_, total);
+  size_t workers = 0;
   TaskGroup tasks(session_.runtime.domain, "record", options_.concurrency);
   for (uint64_t ordinal = 0; error_.ok(); ++ordinal) {
     Result<std::optional<Record>> next = reader.Next();
     if (!next.ok()) Note(ReadError(next.status(), options_.path));
     if (!next.ok() || !next->has_value()) break;
     AwaitTurn(**next);
-    tasks.Spawn({"record", ordinal}, [&, record = std::move(**next)] {
-      Do(work, record);
-      progress.Update(records_, session_.runtime.clock.Now());
+    waiting_.push_back(std::move(**next));
+    if (workers == options_.concurrency) continue;
+    ++workers;
+    tasks.Spawn({"record", ordinal}, [&] {
+      while (!waiting_.empty()) {
+        DoBatch(work, batch_bytes_max);
+        progress.Update(records_, session_.runtime.clock.Now());
+      }
+      --workers;
     });
   }
   tasks.JoinAll();
@@ -87,15 +106,22 @@ void RecordPass::AwaitTurn(const Record& record) {
   bytes_under_way_ += SizeOf(record);
 }
 
-void RecordPass::Do(const Work& work, const Record& record) {
-  // An error may have come while this one waited for its turn.
-  if (error_.ok()) {
-    const Status status = work(record);
-    if (status.ok()) ++records_;
-    Note(status.Wrap("key " + Printable(record.key)));
+void RecordPass::DoBatch(const BatchWork& work, size_t bytes_max) {
+  std::vector<Record> batch;
+  size_t bytes = 0;
+  while (!waiting_.empty() && (batch.empty() || bytes + SizeOf(waiting_.front()) <= bytes_max)) {
+    bytes += SizeOf(batch.emplace_back(std::move(waiting_.front())));
+    waiting_.pop_front();
   }
-  keys_under_way_.erase(record.key);
-  bytes_under_way_ -= SizeOf(record);
+  std::ranges::sort(batch, {}, &Record::key);
+  // An error may have come while these waited for their turn.
+  if (error_.ok()) {
+    const Status status = work(batch);
+    if (status.ok()) records_ += batch.size();
+    Note(status);
+  }
+  for (const Record& record : batch) keys_under_way_.erase(record.key);
+  bytes_under_way_ -= bytes;
   ended_.NotifyAll();
 }
 

@@ -1,8 +1,10 @@
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <set>
+#include <span>
 #include <string>
 
 #include "cli/kv/load.h"
@@ -16,6 +18,8 @@ class RecordPass {
  public:
   /// May suspend. An error ends the pass.
   using Work = std::function<Status(const Record&)>;
+  /// The same for several records, with different keys in ascending order.
+  using BatchWork = std::function<Status(std::span<const Record>)>;
 
   /// Both outlive the pass. `what` names it in its line of progress.
   RecordPass(Session& session, const LoadOptions& options, std::string what)
@@ -24,6 +28,8 @@ class RecordPass {
   /// The first error of the text or of `work`, except that an unknown outcome goes before others: all that was begun is
   /// waited for. Suspends.
   Status Run(const Work& work);
+  /// The same, but records that have to wait for their turn share it. An error of `work` is returned as it is.
+  Status RunInBatches(const BatchWork& work, size_t batch_bytes_max);
   /// One record at a time, in a single pass over the text. The first error of the text or of `work`. Suspends.
   Status RunInOrder(const Work& work);
 
@@ -35,13 +41,14 @@ class RecordPass {
   Result<uint64_t> Count();
   void PrintWarnings(const RecordReader& reader) const;
   void AwaitTurn(const Record& record);
-  void Do(const Work& work, const Record& record);
+  void DoBatch(const BatchWork& work, size_t bytes_max);
   void Note(const Status& status);
 
   Session& session_;
   const LoadOptions& options_;
   const std::string what_;
   Condition ended_{"a record ended"};
+  std::deque<Record> waiting_;  ///< They count as under way.
   std::set<Bytes> keys_under_way_;
   size_t bytes_under_way_ = 0;
   Status error_;

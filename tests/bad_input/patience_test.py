@@ -187,7 +187,7 @@ class Patience(Cluster):
 
     def test_a_load_ends_when_the_quorum_is_lost(self):
         self.boot()
-        records = self.write("many.tsv", "".join(f"k{i}\t{i}\n" for i in range(400_000)))
+        records = self.write("many.tsv", "".join(f"k{i}\t{i}\n" for i in range(1_000_000)))
         load = self.spawn("kv", "load", "--format", "tsv", records, "-c", self.config, "--timeout", 2, stderr=subprocess.PIPE,
                           text=True)
         self.await_true(lambda: run("kv", "get", "k100", "-c", self.config)[0] != ABSENT, "nothing is loaded")
