@@ -1,9 +1,11 @@
 #include "server/node.h"
 
+#include <algorithm>
 #include <optional>
 
 #include "protocol/http/health_pages.h"
 #include "protocol/http/http_door.h"
+#include "protocol/stall_watch.h"
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/domain.h"
@@ -21,6 +23,11 @@
 
 namespace orrery {
 namespace {
+
+/// An election timeout, after which clients may have moved on. Shorter pauses are usual on a busy machine.
+Duration PauseMax(const RegionOptions& options) {
+  return std::max<Duration>(options.tick * options.raft.election_ticks, seconds(1));
+}
 
 class StoreNode final : public Node {
  public:
@@ -61,13 +68,15 @@ class StoreNode final : public Node {
     }
     if (stopping_) return;
     const Status serves =
-        serving_.emplace(**data, transport(), std::bind_front(&StoreNode::BeginStop, this), stopping_).protocols.Open();
+        serving_.emplace(**data, transport(), *stalls_, std::bind_front(&StoreNode::BeginStop, this), stopping_)
+            .protocols.Open();
     if (!serves.ok()) runtime_.process.Exit(serves);
   }
 
   /// The loaded data, which the node owns. Suspends.
   Result<StoreData*> Open() {
     ORRERY_RETURN_IF_ERROR(config_.Validate());
+    stalls_.emplace(runtime_, PauseMax(config_.options.region));  // Requests can pile up in a pause of the start, too.
     // Connections are accepted already. Without a transport their requests would be dropped, not refused.
     if (config_.options.eager_start) transport();
     const std::function<bool()> ask = [this] { return AskIfDispensable(runtime_, config_, transport()); };
@@ -117,8 +126,9 @@ class StoreNode final : public Node {
 
   /// The two upper layers start in one turn, so there are both or neither.
   struct Serving {
-    Serving(StoreData& data, RpcTransport& transport, std::function<void(const Status&)> stop, const bool& stopping)
-        : services(data, transport, std::move(stop)), protocols(services, stopping) {}
+    Serving(StoreData& data, RpcTransport& transport, StallWatch& stalls, std::function<void(const Status&)> stop,
+            const bool& stopping)
+        : services(data, transport, stalls, std::move(stop)), protocols(services, stopping) {}
 
     StoreServices services;
     StoreProtocols protocols;
@@ -131,6 +141,7 @@ class StoreNode final : public Node {
 
   // Each uses only those above it.
   KnownTime time_;
+  std::optional<StallWatch> stalls_;  ///< Once the configuration is checked.
   StoreDirectory directory_;
   std::optional<StoreData> data_;  ///< Once the directory is open.
   std::optional<RpcTransport> transport_;

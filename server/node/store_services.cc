@@ -19,20 +19,16 @@ size_t ReadBytesMax(Runtime& runtime, const StoreOptions& options) {
   return runtime.probes.Buggify("server.small_read_budget", 0.3) ? 4 * ReadBudget::kReadsMax : options.reply_bytes_max;
 }
 
-/// An election timeout, after which clients may have moved on. Shorter pauses are usual on a busy machine.
-Duration PauseMax(const RegionOptions& options) {
-  return std::max<Duration>(options.tick * options.raft.election_ticks, seconds(1));
-}
-
 }  // namespace
 
-StoreServices::StoreServices(StoreData& data, RpcTransport& transport, std::function<void(const Status&)> stop)
+StoreServices::StoreServices(StoreData& data, RpcTransport& transport, StallWatch& stalls,
+                             std::function<void(const Status&)> stop)
     : data_(data),
       runtime_(data.runtime()),
       config_(data.config()),
       metrics_(MakeMetrics()),
       slow_log_(runtime_.log, runtime_.clock, config_.options.slow_request),
-      stalls_(runtime_, PauseMax(config_.options.region)),
+      stalls_(stalls),
       client_(transport),
       clocks_(runtime_, client_, config_.store),
       gate_(runtime_, data.directory(), client_),

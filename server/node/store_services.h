@@ -34,7 +34,7 @@ class StoreServices final : private StoreData::Listener {
  public:
   /// Starts Raft and serves. The references outlive it; `stop` is as in DamageRepair::Parts. Requires: `data` is
   /// loaded. Does not suspend.
-  StoreServices(StoreData& data, RpcTransport& transport, std::function<void(const Status&)> stop);
+  StoreServices(StoreData& data, RpcTransport& transport, StallWatch& stalls, std::function<void(const Status&)> stop);
   StoreServices(const StoreServices&) = delete;
   StoreServices& operator=(const StoreServices&) = delete;
 
@@ -89,7 +89,7 @@ class StoreServices final : private StoreData::Listener {
   const StoreConfig& config_;
   Metrics metrics_;
   SlowLog slow_log_;
-  StallWatch stalls_;
+  StallWatch& stalls_;
   RpcClient client_;
   MajorityClock clocks_;
   VersionGate gate_;
