@@ -2,6 +2,7 @@
 
 #include "kv/raw_value.h"
 #include "kv/testing/fake_cluster.h"
+#include "raft/region/region_keys.h"
 #include "workloads/check/linearizability.h"
 
 // Clients write, compare, repeat themselves and give up, while terms are lost, commands refused, regions split and old
@@ -213,14 +214,28 @@ class Clients {
 };
 
 void CheckReplicasEqual(FakeCluster& cluster) {
-  for (size_t store = 1; store < FakeCluster::kStores; ++store) {
-    CHECK(cluster.engine(store).families() == cluster.engine(0).families());
-  }
+  const auto rows_of = [&cluster](size_t store) {
+    auto families = cluster.engine(store).families();
+    // A machine's memory is stored in a row for each batch, so it is compared as it loads.
+    for (const auto& [region, group] : cluster.groups()) {
+      std::erase_if(families[static_cast<size_t>(ColumnFamily::kMeta)], [id = region](const auto& row) {
+        return row.first.starts_with(MachineKey(id, "j")) || row.first == MachineKey(id, "t");
+      });
+    }
+    return families;
+  };
+  for (size_t store = 1; store < FakeCluster::kStores; ++store) CHECK(rows_of(store) == rows_of(0));
   for (auto& [region, group] : cluster.groups()) {
     std::array<Bytes, FakeCluster::kStores> memories;
     for (size_t store = 0; store < FakeCluster::kStores; ++store) {
       group.peer(store)->machine().AppendReplicated(memories[store]);
       CHECK(memories[store] == memories[0]);
+      NoProbes probes;
+      DataMachine loaded(region, probes);
+      REQUIRE(loaded.Load(cluster.engine(store)).ok());
+      Bytes stored;
+      loaded.AppendReplicated(stored);
+      CHECK(stored == memories[0]);
     }
   }
 }
