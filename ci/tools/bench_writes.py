@@ -51,7 +51,7 @@ Figures = dict[str, float]
 
 
 def put_curve(target: str, where: list[object], seconds: float) -> Figures:
-    figures = {}
+    figures: Figures = {}
     for clients in CURVE_CLIENTS:
         output = must([program("orrery_load"), target, *where, "--operation", "put", "--clients", clients, "--keys", 100000,
                        "--value-bytes", 256, "--seconds", seconds, "--warmup", WARMUP_SECONDS], "orrery_load", timeout=120)
@@ -61,7 +61,7 @@ def put_curve(target: str, where: list[object], seconds: float) -> Figures:
 
 
 def set_curve(port: int, seconds: float) -> Figures:
-    figures = {}
+    figures: Figures = {}
     for clients in CURVE_CLIENTS:
         load = f"-c {clients} -t set"
         commands = int(bench_release.per_second(port, load, 200 + 16 * clients) * seconds)
@@ -77,8 +77,8 @@ def measure_orrery(orrery: pathlib.Path, records: pathlib.Path, seconds: float) 
     with DevCluster(fresh_folder(FOLDER / "cluster"), redis=True, orrery=orrery) as cluster:
         def rate(mix: str, clients: int, keys: int = 100000, value_bytes: int = 256, most: int = 0) -> float:
             result = json.loads(cluster.run("bench", mix, "--clients", clients, "--keys", keys, "--value-bytes", value_bytes,
-                                            "--seconds", 2 if most else seconds, "--warmup", WARMUP_SECONDS, "--rate", most, "-o", "json",
-                                            orrery=program("orrery")))
+                                            "--seconds", 2 if most else seconds, "--warmup", WARMUP_SECONDS, "--rate", most,
+                                            "-o", "json", orrery=program("orrery")))
             return float(result["put"]["per_second"] + result["get"]["per_second"])
 
         cluster.await_regions()
@@ -112,7 +112,8 @@ def measure_shards(shards: int, seconds: float) -> Figures:
     """Scripts that keep a core busy, on the keys of two regions of one unreplicated machine."""
     folder, port = fresh_folder(FOLDER / "shards"), free_ports(shards + 1)
     config, redis_port = folder / "cluster.toml", port + shards
-    config.write_text(f'cluster_id = 7\n[[store]]\nid = 1\naddress = "127.0.0.1:{port}"\nredis_address = "127.0.0.1:{redis_port}"\n'
+    config.write_text(f'cluster_id = 7\n[[store]]\nid = 1\naddress = "127.0.0.1:{port}"\n'
+                      f'redis_address = "127.0.0.1:{redis_port}"\n'
                       f'data_dir = "{folder}/data"\nroles = ["store", "pd"]\nlabels = {{ host = "here" }}\nshards = {shards}\n')
 
     def control(*words: object) -> str:
@@ -149,7 +150,7 @@ def draw_chart(medians: dict[str, Figures], path: pathlib.Path) -> None:
     for load, title in (("put", "Put of 256 bytes, three replicas"), ("set", "Redis SET; only Orrery is replicated")):
         shown = [system for system in medians if f"{load}/1" in medians[system]]
         script += [f"set title '{title}'", "plot " + ", ".join(
-            f"'-' with linespoints linewidth 2 pointtype 7 pointsize 0.6 linecolor {list(medians).index(system) + 1} title '{system}'"
+            f"'-' with linespoints lw 2 pt 7 ps 0.6 linecolor {list(medians).index(system) + 1} title '{system}'"
             for system in shown)]
         for system in shown:
             script += [f"{medians[system][f'{load}/{n}']} {medians[system][f'{load}/{n}/p99_ms']}" for n in CURVE_CLIENTS] + ["e"]
@@ -181,7 +182,8 @@ def against_release(arguments: argparse.Namespace) -> None:
     def cell(system: str, name: str) -> str:
         if name not in medians[system]:
             return ""
-        return f"{medians[system][name]:,.0f}" + ("" if system == NEW else f" ({medians[NEW][name] / medians[system][name]:.2f}x)")
+        figure = medians[system][name]
+        return f"{figure:,.0f}" + ("" if system == NEW else f" ({medians[NEW][name] / figure:.2f}x)")
 
     section(f"a second (Orrery's rate against it), every write synced, {CPUS} CPUs for clients and servers")
     say(table(["medians", *compared], [[words, *(cell(system, name) for system in compared)] for name, words in ROWS.items()]))

@@ -111,8 +111,8 @@ class Originals:
         cluster.run("kv", "delete-range", "--prefix", "junk")
         cluster.run("kv", "put", "lasting", "a day", "--ttl", 86400)
         cluster.run("kv", "put", "newest", "only in the WAL")
-        wait_for("the journal holds the entry and its effect", 120,
-                 lambda: sum(path.read_bytes().count(b"only in the WAL") for path in cls.folder.glob("store-1/engine/*.jnl")) == 2)
+        wait_for("the journal holds the entry and its effect", 120, lambda: sum(
+            path.read_bytes().count(b"only in the WAL") for path in cls.folder.glob("store-1/engine/*.jnl")) == 2)
         cls.pairs = pairs_of(map(json.loads, cluster.run("kv", "scan", "-o", "json").splitlines()))
         cls.regions = json.loads(cluster.run("ctl", "region", "list", "-o", "json"))
 

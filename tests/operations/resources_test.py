@@ -145,8 +145,9 @@ class Resources(ClusterCase):
 
         def run_hosts(setting, *words):
             config.write_text("cluster_id = 7\n" + "".join(
-                f'[[store]]\nid = {i + 1}\naddress = "127.0.0.1:{port + 4 * i}"\nredis_address = "127.0.0.1:{port + 4 * i + 3}"\n'
-                f'data_dir = "{self.folder}/{i}"\nlabels = {{ host = "h{i}" }}\nroles = ["store", "pd"]\n{setting}' for i in range(3)))
+                f'[[store]]\nid = {i + 1}\naddress = "127.0.0.1:{port + 4 * i}"\n'
+                f'redis_address = "127.0.0.1:{port + 4 * i + 3}"\ndata_dir = "{self.folder}/{i}"\n'
+                f'labels = {{ host = "h{i}" }}\nroles = ["store", "pd"]\n{setting}' for i in range(3)))
             hosts = [start([ORRERY, "host", "-c", config, "--name", f"h{i}", *words], stderr=subprocess.DEVNULL) for i in range(3)]
             for host in hosts:
                 self.addCleanup(stop, host)
@@ -162,7 +163,8 @@ class Resources(ClusterCase):
             must([ORRERY, "kv", "put", key, key, "-c", config, "--timeout", 60], "kv put")
         self.assertEqual([stop(host, PATIENCE_SECONDS) for host in hosts], [0, 0, 0])
         run_hosts("shards = 2\n")
-        self.until("regions stand on matching shards, and on both", lambda: shards_of_regions() == {frozenset({0}), frozenset({1})})
+        self.until("regions stand on matching shards, and on both",
+                   lambda: shards_of_regions() == {frozenset({0}), frozenset({1})})
         for key in keys:
             self.assertEqual(must([ORRERY, "kv", "get", key, "-c", config, "--timeout", 60], "kv get").strip(), key)
         served_by = set()
