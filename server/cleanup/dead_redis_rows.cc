@@ -1,6 +1,8 @@
 #include "server/cleanup/dead_redis_rows.h"
 
 #include <algorithm>
+#include <functional>
+#include <vector>
 
 #include "api/keys.h"
 #include "client/txn/region_caller.h"
@@ -32,6 +34,20 @@ Bytes PlaceOfRow(ByteView row_key) {
 
 bool IsRecordPlace(const Bytes& place) {
   return RedisRecordPlace(place) == place;
+}
+
+/// A batch of several entries has the versions of a key as they sort, the newest first.
+std::vector<WriteBatch::Change> OldestVersionsFirst(std::span<const WriteBatch::Change> puts) {
+  const auto row_of = [](const WriteBatch::Change& put) {
+    return std::pair(put.family, put.key.substr(0, put.key.size() - std::min(put.key.size(), sizeof(uint64_t))));
+  };
+  std::vector<WriteBatch::Change> ordered(puts.begin(), puts.end());
+  for (auto first = ordered.begin(); first != ordered.end();) {
+    const auto end = std::find_if(first, ordered.end(), [&](const auto& put) { return row_of(put) != row_of(*first); });
+    std::ranges::sort(first, end, std::greater(), &WriteBatch::Change::key);
+    first = end;
+  }
+  return ordered;
 }
 
 void SkipTo(EngineIterator& row, const Bytes& key) {
@@ -68,7 +84,7 @@ Deadline DeadRedisRows::Soon() const {
 void DeadRedisRows::OnPuts(std::span<const WriteBatch::Change> puts) {
   RedisRowJudge committed;
   RedisRowJudge prewritten;
-  for (const WriteBatch::Change& put : puts) {
+  for (const WriteBatch::Change& put : OldestVersionsFirst(puts)) {
     const Bytes place = PlaceOfRow(put.key);
     if (place.empty()) continue;
     if (put.family == ColumnFamily::kData) {

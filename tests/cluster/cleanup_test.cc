@@ -112,6 +112,23 @@ TEST_CASE("Cleanup: neither a new leader nor a restarted store reads live rows, 
   }
 }
 
+TEST_CASE("Cleanup: a follower notes collections that came and went within one batch") {
+  CleanupScene scene;
+  scene.LeadAt(1);
+  const uint64_t versions = scene.Rows(ColumnFamily::kWrite);
+  scene.Do([](faults::ClientHost& host, Deadline deadline) -> Status {
+    ORRERY_ASSIGN_OR_RETURN(RedisVisit visit, RedisVisit::Open(host.runtime(), "node1:6379", deadline));
+    for (const std::string key : {"a", "b", "c", "d"}) {
+      ORRERY_RETURN_IF_ERROR(visit.Ask({"SADD", key, "1", "2"}, deadline).status());
+      ORRERY_RETURN_IF_ERROR(visit.Ask({"DEL", key}, deadline).status());
+    }
+    return Status::Ok();
+  });
+  scene.cluster.Crash(StoreId(1));
+  scene.Wait(seconds(240));
+  CHECK(scene.Rows(ColumnFamily::kWrite) == versions);
+}
+
 TEST_CASE("Cleanup: all that dies leaves the disk, whatever happens to the stores in between") {
   for (const std::string event : {"nothing", "restart", "no cache", "snapshot", "split"}) {
     INFO(event);
