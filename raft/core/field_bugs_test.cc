@@ -35,6 +35,18 @@ void LeadWithoutCommit(TestGroup& group) {
   TakeAll<AppendRequest>(group);
 }
 
+TEST_CASE("A backlog of heartbeat answers repeats a probe once") {
+  TestGroup group(3);
+  LeadWithoutCommit(group);
+  REQUIRE(group.raft(2).ReadIndex(1).ok());
+  group.Pump(2);
+  group.Deliver(TakeAll<HeartbeatRequest>(group));
+  const Message answer = TakeAll<HeartbeatResponse>(group).at(0);
+  for (int i = 0; i < 10; ++i) REQUIRE(group.raft(2).Step(answer).ok());
+  group.Pump(2);
+  CHECK(TakeAll<AppendRequest>(group).size() == 1);
+}
+
 TEST_CASE("R1: a new leader answers no read before it has committed an entry of its term") {
   TestGroup group(3);
   LeadWithoutCommit(group);

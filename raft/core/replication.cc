@@ -197,8 +197,12 @@ void Raft::HandleHeartbeatResponse(const Message& message, const HeartbeatRespon
   if (progress == nullptr || response.round > heartbeat_round_) return;
   progress->recent_active = true;
   progress->acked_round = std::max(progress->acked_round, response.round);
-  // It lives: let one more append pass. The answers to those before may be lost.
-  progress->probe_sent = false;
+  // It lives: let one more append pass. The answers to those before may be lost. A probe that has not left yet is
+  // enough, or a backlog of answers would read the same entries once for each.
+  const auto is_its_append = [progress](const Message& waiting) {
+    return waiting.to == progress->peer && std::holds_alternative<AppendRequest>(waiting.body);
+  };
+  if (std::ranges::none_of(outbox_now_, is_its_append)) progress->probe_sent = false;
   const bool replicating = progress->state == ProgressState::kReplicate;
   if (replicating && progress->Paused(options_->inflight_messages_max, options_->inflight_bytes_max)) {
     ORRERY_PROBE_IF(options_->probes, "raft.replication.window_reopened");
