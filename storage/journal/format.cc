@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <utility>
 
 #include "storage/key_codec.h"
 
@@ -12,6 +13,8 @@ namespace {
 
 constexpr uint8_t kCheckpointVersion = 1;
 constexpr size_t kChecksumBytes = 4;
+constexpr uint64_t kReadAheadBytes = uint64_t{512} << 10;
+constexpr uint64_t kCloseExtentBytes = kReadAheadBytes / 8;
 
 uint32_t HeaderChecksum(ByteView fields, uint64_t salt, Position at) {
   Bytes place;
@@ -92,7 +95,7 @@ std::optional<uint64_t> GenerationOf(std::string_view name) {
   return name == SegmentPath("", generation).substr(1) ? std::optional(generation) : std::nullopt;
 }
 
-Status SegmentFiles::Read(const Extent& extent, Bytes& out) {
+Status SegmentFiles::Read(const Extent& extent, Bytes& out, uint64_t settled) {
   const auto damaged = [&](const char* how) {
     return Status(StatusCode::kCorruption, SegmentPath(folder_, extent.at.generation) + how);
   };
@@ -101,6 +104,22 @@ Status SegmentFiles::Read(const Extent& extent, Bytes& out) {
     if (opened.code() == StatusCode::kNotFound) return damaged(" is missing");
     ORRERY_ASSIGN_OR_RETURN(file_, std::move(opened));
     generation_ = extent.at.generation;
+    last_end_ = 0;
+    ahead_.clear();
+  }
+  const uint64_t offset = extent.at.offset;
+  const auto is_read_ahead = [&] { return offset >= ahead_at_ && offset + extent.bytes <= ahead_at_ + ahead_.size(); };
+  const uint64_t last_end = std::exchange(last_end_, offset + extent.bytes);
+  if (!is_read_ahead() && last_end > 0 && offset >= last_end && last_end_ - last_end <= kCloseExtentBytes) {
+    Bytes ahead(std::min(kReadAheadBytes, settled - offset), '\0');
+    ORRERY_ASSIGN_OR_RETURN(const size_t read, file_->ReadAt(offset, ahead));
+    ahead.resize(read);
+    ahead_ = std::move(ahead);
+    ahead_at_ = offset;
+  }
+  if (is_read_ahead()) {
+    out.append(ahead_, offset - ahead_at_, extent.bytes);
+    return Status::Ok();
   }
   const size_t before = out.size();
   out.resize(before + extent.bytes);

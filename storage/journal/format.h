@@ -83,19 +83,24 @@ std::string SegmentPath(std::string_view folder, uint64_t generation);
 /// nullopt if `name` is not that of a segment.
 std::optional<uint64_t> GenerationOf(std::string_view name);
 
-/// Reads from segments, and keeps the last one open. `disk` outlives it.
+/// Reads from segments, and keeps the last one open. It reads ahead of extents that follow each other closely. `disk`
+/// outlives it.
 class SegmentFiles {
  public:
   SegmentFiles(Disk& disk, std::string folder) : disk_(disk), folder_(std::move(folder)) {}
 
-  /// Appends to `out`. kCorruption if the file is missing or too short; the errors of Disk. Blocks.
-  Status Read(const Extent& extent, Bytes& out);
+  /// Appends to `out`. The file may still change from the offset `settled` on, which is not within `extent`.
+  /// kCorruption if the file is missing or too short; the errors of Disk. Blocks.
+  Status Read(const Extent& extent, Bytes& out, uint64_t settled = UINT64_MAX);
 
  private:
   Disk& disk_;
   std::string folder_;
   std::unique_ptr<File> file_;
   uint64_t generation_ = 0;
+  uint64_t last_end_ = 0;  ///< Of the last extent in that file; 0 if there was none.
+  uint64_t ahead_at_ = 0;
+  Bytes ahead_;
 };
 
 }  // namespace orrery::journal

@@ -163,8 +163,10 @@ Status Writer::OpenSegment(uint64_t generation) {
 }
 
 Status Writer::Read(const Extent& extent, SegmentFiles& files, Bytes& out) const {
+  uint64_t settled = UINT64_MAX;
   {
     const std::lock_guard lock(mutex_);
+    if (extent.at.generation == durable_end_.generation) settled = durable_end_.offset;
     for (auto group = groups_.rbegin(); group != groups_.rend(); ++group) {
       if (extent.at < group->at) continue;
       const uint64_t offset = extent.at.offset - group->at.offset;
@@ -173,7 +175,7 @@ Status Writer::Read(const Extent& extent, SegmentFiles& files, Bytes& out) const
       return Status::Ok();
     }
   }
-  return files.Read(extent, out);
+  return files.Read(extent, out, settled);
 }
 
 uint64_t Writer::CutGroup() {
