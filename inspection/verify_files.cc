@@ -3,6 +3,7 @@
 #include "inspection/engine_files.h"
 #include "inspection/verify.h"
 #include "storage/blob_check.h"
+#include "storage/engine_options.h"
 #include "storage/journal/reader.h"
 #include "storage/manifest.h"
 #include "storage/wal_check.h"

@@ -1,6 +1,7 @@
 #include "pd/shards.h"
 
 #include <algorithm>
+#include <span>
 
 #include "pd/placement.h"
 #include "pd/rules.h"
@@ -55,7 +56,8 @@ Operator ReplaceAll(const Outlook& outlook, const RegionReport& report, std::vec
                     const std::string& why) {
   ORRERY_ASSERT(!moves.empty());
   // The leader last, so that it hands over to a replica that stays.
-  std::ranges::stable_partition(moves, [&](const ReplicaMove& move) { return move.leaving->peer != report.leader; });
+  std::stable_partition(moves.begin(), moves.end(),
+                        [&](const ReplicaMove& move) { return move.leaving->peer != report.leader; });
   const StoreLife first = moves.front().to->life;
   Operator what = Replace(outlook, report, *moves.front().leaving, first, purpose, why);
   for (const ReplicaMove& move : std::span(moves).subspan(1)) {

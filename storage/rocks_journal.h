@@ -10,6 +10,7 @@
 #include "runtime/fiber/mutex.h"
 #include "runtime/fiber/task.h"
 #include "runtime/fiber/wait_queue.h"
+#include "runtime/offload.h"
 #include "storage/engine.h"
 #include "storage/journal/log_rows.h"
 #include "storage/journal/reader.h"

@@ -148,7 +148,8 @@ class Resources(ClusterCase):
                 f'[[store]]\nid = {i + 1}\naddress = "127.0.0.1:{port + 4 * i}"\n'
                 f'redis_address = "127.0.0.1:{port + 4 * i + 3}"\ndata_dir = "{self.folder}/{i}"\n'
                 f'labels = {{ host = "h{i}" }}\nroles = ["store", "pd"]\n{setting}' for i in range(3)))
-            hosts = [start([ORRERY, "host", "-c", config, "--name", f"h{i}", *words], stderr=subprocess.DEVNULL) for i in range(3)]
+            hosts = [start([ORRERY, "host", "-c", config, "--name", f"h{i}", *words], stderr=subprocess.DEVNULL)
+                     for i in range(3)]
             for host in hosts:
                 self.addCleanup(stop, host)
             return hosts
