@@ -57,6 +57,14 @@ class Damage(Cluster):
         flip(file, at)
         self.refuses(*(names or [os.path.basename(file)]))
 
+    def journal_is_vouched_for(self):
+        """What was written in the last quarter second can vanish unnoticed (docs/guarantees.md)."""
+        def number(name, offset):
+            with open(self.path(f"store-3/engine/{name}"), "rb") as file:
+                return int.from_bytes(file.read()[offset:offset + 8], "little")
+
+        return number("SYNCED", 36) >= number("JOURNAL", 17)
+
     def refuses_damaged_journal(self):
         """Free segments and padding hold nothing, so the first byte of each file is taken."""
         self.restore()
@@ -101,6 +109,7 @@ class Damage(Cluster):
     def test_damaged_files_then_replacement(self):
         self.boot(SMALL)
         self.load()
+        self.await_true(self.journal_is_vouched_for, "SYNCED does not reach the live journal")
         self.kill(3)
         shutil.copytree(self.path("store-3"), self.path("good"))
         self.refuses_damaged("IDENT", 0.5)
