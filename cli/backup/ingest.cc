@@ -4,6 +4,8 @@
 #include <nlohmann/json.hpp>
 
 #include "api/backup_rows.h"
+#include "api/pd_api.h"
+#include "api/pd_states.h"
 #include "backup/layers.h"
 #include "backup/restore.h"
 #include "backup/verify.h"
@@ -14,6 +16,8 @@
 #include "cli/common/json_bytes.h"
 #include "cli/common/output.h"
 #include "cli/kv/record_pass.h"
+#include "client/pd_client.h"
+#include "server/store_config.h"
 
 namespace orrery::cli {
 namespace {
