@@ -173,7 +173,7 @@ def next_steps():
     heading("what to try next")
     say("""./ci/demo --stay                                              leaves the cluster up, with a shell
 build/release/orrery-sim run --scenario everything --seed 1   every kind of fault in one simulated minute
-build/release/orrery-sim view --scenario canary --seed 2      a run that loses data, as a page""")
+build/release/orrery-sim view --scenario canary --seed 7      a run that loses data, as a page""")
 
 
 def shell(cluster):

@@ -319,9 +319,9 @@ class Command(PageTest):
         return done.stdout + done.stderr
 
     def test_a_failing_seed_and_its_capsule_show_the_same_run(self):
-        source = ["--scenario", ROOT / "workloads/scenarios/canary.toml", "--seed", 2]
-        self.assertEqual(self.simulator("view", *source).splitlines()[-1], "canary-2.html")
-        self.show(folder / "canary-2.html")
+        source = ["--scenario", ROOT / "workloads/scenarios/canary.toml", "--seed", 7]
+        self.assertEqual(self.simulator("view", *source).splitlines()[-1], "canary-7.html")
+        self.show(folder / "canary-7.html")
         violation = browser.text('#rows [aria-selected="true"]')
         self.assertIn(browser.text("#words"), self.simulator("run", *source, "--capsule", "it's lost.capsule", code=10))
         self.assertIn(browser.text("#outcome"), violation)
