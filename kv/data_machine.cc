@@ -6,6 +6,7 @@
 #include "raft/region/region_keys.h"
 #include "runtime/base/probe.h"
 #include "runtime/base/tunable_size.h"
+#include "runtime/fiber/long_work.h"
 
 namespace orrery {
 namespace {
@@ -20,6 +21,9 @@ constexpr ByteView kFences = "f";
 /// The memory is stored whole once the journal has at least so many rows and as many bytes as the memory: so a write
 /// costs about twice its journal, and a start reads little.
 constexpr TunableSize kJournalRowsMin("size.kv.journal_rows", 64);
+constexpr TunableSize kPortionWork("size.kv.portion_work", kWorkUnitsPerSlice);
+/// With less, sorting all rows gains more than portions do.
+constexpr size_t kManyRowsWork = 4 * kWorkUnitsPerSlice;
 
 Bytes JournalKey(RegionId region, uint64_t ordinal) {
   Bytes key = MachineKey(region, kJournal);
@@ -44,6 +48,29 @@ Result<LogIndex> DecodeTable(ByteView bytes, WriteMemory& memory) {
   const LogIndex index(decoder.Varint());
   ORRERY_RETURN_IF_ERROR(memory.DecodeFrom(decoder));
   return index;
+}
+
+/// In order of key, because the engine inserts neighbours one after the other much faster than keys from everywhere; of
+/// several changes of one row only the last, because the batch takes effect as a whole.
+void WriteRows(std::span<RowChangeView> rows, Probes& probes, WriteBatch& out) {
+  const auto place = [](const RowChangeView& row) { return std::tie(row.family, row.key); };
+  if (!std::ranges::is_sorted(rows, {}, place)) std::ranges::stable_sort(rows, {}, place);  // It would allocate.
+  for (size_t i = 0; i < rows.size(); ++i) {
+    const RowChangeView& row = rows[i];
+    if (i + 1 < rows.size() && place(rows[i + 1]) == place(row)) {
+      ORRERY_PROBE(probes, "kv.apply.overwritten_in_batch");
+      continue;
+    }
+    if (row.value) {
+      out.Put(row.family, row.key, *row.value);
+    } else {
+      out.Delete(row.family, row.key);
+    }
+  }
+}
+
+size_t WorkOf(const RowChangeView& row) {
+  return WorkOfRows(1, row.key.size() + (row.value ? row.value->size() : 0));
 }
 
 }  // namespace
@@ -146,10 +173,25 @@ StatusCode DataMachine::ApplyWrite() {
   return StatusCode::kOk;
 }
 
+NextRows DataMachine::TakeManyRows() {
+  size_t work = 0;
+  for (size_t i = 0; i < rows_.size() && work < kManyRowsWork; ++i) work += WorkOf(rows_[i]);
+  const size_t portion_work = kPortionWork.Get();
+  if (rows_.size() < 2 || work < kManyRowsWork / kWorkUnitsPerSlice * portion_work) return {};
+  command_.rows = std::vector<RowChangeView>();  // It would keep the memory.
+  return [rows = std::exchange(rows_, {}), next = size_t{0}, portion_work, &probes = probes_](WriteBatch& out) mutable {
+    const size_t first = next;
+    for (size_t done = 0; next < rows.size() && done < portion_work; ++next) done += WorkOf(rows[next]);
+    WriteRows(std::span(rows).subspan(first, next - first), probes, out);
+    return next < rows.size();
+  };
+}
+
 void DataMachine::FinishBatch(LogIndex last, WriteBatch& out) {
   ORRERY_ASSERT(last >= entry_);
   PutJournal(out);
-  WriteRows(out);
+  WriteRows(rows_, probes_, out);
+  rows_.clear();
 }
 
 /// Stores what the batch changed in the memory.
@@ -170,26 +212,6 @@ void DataMachine::PutTable(LogIndex index, WriteBatch& out) {
   table_bytes_ = table.size();
   journal_rows_ = 0;
   journal_bytes_ = 0;
-}
-
-/// In order of key, because the engine inserts neighbours one after the other much faster than keys from everywhere; of
-/// several changes of one row only the last, because the batch takes effect as a whole.
-void DataMachine::WriteRows(WriteBatch& out) {
-  const auto place = [](const RowChangeView& row) { return std::tie(row.family, row.key); };
-  if (!std::ranges::is_sorted(rows_, {}, place)) std::ranges::stable_sort(rows_, {}, place);  // It would allocate.
-  for (size_t i = 0; i < rows_.size(); ++i) {
-    const RowChangeView& row = rows_[i];
-    if (i + 1 < rows_.size() && place(rows_[i + 1]) == place(row)) {
-      ORRERY_PROBE(probes_, "kv.apply.overwritten_in_batch");
-      continue;
-    }
-    if (row.value) {
-      out.Put(row.family, row.key, *row.value);
-    } else {
-      out.Delete(row.family, row.key);
-    }
-  }
-  rows_.clear();
 }
 
 void DataMachine::AppendReplicated(Bytes& out) const {

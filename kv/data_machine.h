@@ -33,6 +33,7 @@ class DataMachine final : public StateMachine {
   /// is of a session or number that was forgotten. kBusy: there are too many sessions. Leaders propose only what will
   /// be kOk.
   Result<ApplyOutcome> Apply(const LogPosition& at, ByteView command, WriteBatch& out) override;
+  NextRows TakeManyRows() override;
   void FinishBatch(LogIndex last, WriteBatch& out) override;
   void AppendReplicated(Bytes& out) const override;
   std::unique_ptr<StateMachine> Split(const Region& child, WriteBatch& out) const override;
@@ -60,7 +61,6 @@ class DataMachine final : public StateMachine {
   Status LoadMerged(EngineReader& engine);
   void SetFences(Fences fences, WriteBatch& out);
   Status LoadFences(EngineReader& engine);
-  void WriteRows(WriteBatch& out);
   Status LoadJournal(EngineReader& engine, LogIndex table_index);
 
   RegionId region_;

@@ -11,13 +11,12 @@
 //
 // 1. BuildApplyBatch takes entries off the queue and lets the machine turn them into writes. Nothing is read.
 // 2. WriteApplyBatch gives the batch to the engine. If that is short of memory the batch stays pending and is tried
-//    again; until then readers see the state before it.
+//    again; until then readers see the state before it. Many rows go ahead of it, over several turns (RowPortions).
 // 3. FinishApplyBatch makes it known: observers, proposers, Raft, and whoever lives by the range or the members.
 
 namespace orrery {
 namespace {
 
-constexpr size_t kAppliedRowUnits = 2;
 /// Copying a larger batch costs more than a write of its own.
 constexpr size_t kOfferedBytesMax = size_t{64} << 10;
 
@@ -53,19 +52,24 @@ bool Peer::BuildPending() {
 const WriteBatch* Peer::OfferApplyBatch() {
   if (!MayApply() || apply_queue_.has_pending() || !BuildPending()) return nullptr;
   const ApplyBatch& batch = apply_queue_.pending();
-  if (batch.record || batch.full() || batch.writes.size_bytes() > kOfferedBytesMax) return nullptr;
+  if (batch.record || batch.full() || batch.portions || batch.writes.size_bytes() > kOfferedBytesMax) return nullptr;
   // Legal: as in WriteApplyBatch.
   if (context_.runtime.probes.Buggify("region.apply.engine_full", 0.8)) return nullptr;
-  CountWork(batch.writes.count() * kAppliedRowUnits + WorkOfBytes(batch.writes.size_bytes()));
+  CountWork(WorkOfRows(batch.writes.count(), batch.writes.size_bytes()));
   return &batch.writes;
 }
 
 void Peer::ApplyCommitted() {
   const size_t work_limit = CountedWork() + kWorkUnitsPerSlice;
   while (MayApply() && (apply_queue_.has_pending() || BuildPending())) {
+    if (RowPortions* const portions = apply_queue_.pending().portions.get(); portions != nullptr && !portions->done()) {
+      ORRERY_PROBE(context_.runtime.probes, "region.apply.portion");
+      if (WasWritten(portions->WriteNext(context_.committer))) host_.MarkDirty(*this);
+      break;
+    }
     if (!WriteApplyBatch()) return;
     ApplyBatch batch = apply_queue_.TakePending();
-    CountWork(batch.writes.count() * kAppliedRowUnits + WorkOfBytes(batch.writes.size_bytes()));
+    CountWork(WorkOfRows(batch.writes.count(), batch.writes.size_bytes()));
     FinishApplyBatch(std::move(batch));
     if (CountedWork() >= work_limit) break;  // HasWork() asks for another turn.
   }
@@ -90,6 +94,12 @@ bool Peer::BuildApplyBatch(ApplyBatch& batch) {
     status = ApplyEntry(batch, apply_queue_.entry(count));
   }
   if (status.ok()) {
+    if (NextRows rows = batch.record || batch.full() ? NextRows() : machine_->TakeManyRows()) {
+      std::vector<Payload> payloads;
+      payloads.reserve(count);
+      for (size_t i = 0; i < count; ++i) payloads.push_back(apply_queue_.entry(i).payload);
+      batch.portions = std::make_unique<RowPortions>(context_.engine, std::move(rows), std::move(payloads), origins);
+    }
     machine_->FinishBatch(batch.entries.back().index, batch.writes);
     status = PutMerge(batch);
   }
@@ -177,7 +187,10 @@ void Peer::ApplyConfChange(ApplyBatch& batch, LogIndex index) {
 bool Peer::WriteApplyBatch() {
   // Legal: write buffers may stay full for any time, while a new leader already knows what is committed.
   if (context_.runtime.probes.Buggify("region.apply.engine_full", 0.8)) return false;
-  const Status written = context_.committer.TryApply(apply_queue_.pending().writes);
+  return WasWritten(context_.committer.TryApply(apply_queue_.pending().writes));
+}
+
+bool Peer::WasWritten(const Status& written) {
   if (written.ok()) return true;
   if (written.code() == StatusCode::kBusy) {
     ORRERY_PROBE(context_.runtime.probes, "region.apply.engine_busy");

@@ -21,6 +21,7 @@ struct AppliedEntry {
 
 /// The effects of consecutive entries on their way into the engine.
 struct ApplyBatch {
+  std::unique_ptr<RowPortions> portions;  ///< May be null. They go first.
   WriteBatch writes;
   std::vector<AppliedEntry> entries;
   std::optional<RegionRecord> record;  ///< If the region changed.

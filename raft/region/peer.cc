@@ -104,6 +104,10 @@ void Peer::Propose(Bytes command, ProposeDone done) {
 RegionSnapshot Peer::Snapshot() {
   // While a batch waits for memory the engine still holds the state before it, and so do region_ and applied_.
   if (shared_region_ == nullptr) shared_region_ = std::make_shared<const Region>(region_);
+  if (applies_in_portions()) {
+    ORRERY_PROBE(context_.runtime.probes, "region.read.between_portions");
+    return RegionSnapshot(shared_region_, applied_, apply_queue_.pending().portions->StateBefore(), AppliedFences());
+  }
   return RegionSnapshot(shared_region_, applied_, context_.engine.TakeSnapshot(), AppliedFences());
 }
 

@@ -254,8 +254,11 @@ class Peer final : public Leadership {
   raft::SnapshotMeta AppliedMeta() const { return {.index = applied_, .term = applied_term_, .conf = conf()}; }
   LeaderHint Leader() const;
   Status NotLeader() const;
-  /// True while engine and state machine both are exactly as of applied(): always but while a batch waits for memory.
+  /// True while engine and state machine both are exactly as of applied(): always but while a batch waits for memory,
+  /// or is written in portions.
   bool settled() const { return !apply_queue_.has_pending(); }
+  /// Whether the engine may hold rows that Snapshot does not show yet.
+  bool applies_in_portions() const { return !settled() && apply_queue_.pending().portions != nullptr; }
   /// No split whose children could be lost with this replica's log (docs/architecture.md, "Splits and replicas").
   bool SplitSettled() const;
   /// Whether a snapshot for `member` may skip the last split: it is settled, or its children need that member's vote.
@@ -323,6 +326,7 @@ class Peer final : public Leadership {
   void ApplyConfChange(ApplyBatch& batch, LogIndex index);
   RegionRecord& Changed(ApplyBatch& batch) const;
   bool WriteApplyBatch();
+  bool WasWritten(const Status& written);
   void FinishApplyBatch(ApplyBatch batch);
   void DropUnapplied();
 

@@ -4,6 +4,7 @@
 
 #include "api/fence.h"
 #include "api/region.h"
+#include "raft/region/row_portions.h"
 #include "runtime/base/bytes.h"
 #include "runtime/base/ids.h"
 #include "storage/engine.h"
@@ -44,6 +45,9 @@ class StateMachine {
   /// Applies one command. Writes go to `out` now or in FinishBatch, until which `command` lives. kCorruption: the bytes
   /// are no command, and the replica stops.
   virtual Result<ApplyOutcome> Apply(const LogPosition& at, ByteView command, WriteBatch& out) = 0;
+  /// Just before FinishBatch: gives the batch's rows away if they are many; else the result is empty. Writing them
+  /// twice must do no harm. The commands live until the result has given its last row.
+  virtual NextRows TakeManyRows() { return {}; }
   /// The batch ends with the entry at `last`: what Load needs must be in `out` now.
   virtual void FinishBatch(LogIndex last, WriteBatch& out) = 0;
 

@@ -22,6 +22,7 @@ constexpr uint32_t kCleanupFailuresPerWarning = 12;
 /// If less than this part of a portion was due, a pause follows that is so many times as long as reading it took.
 constexpr size_t kPoorYieldPart = 8;
 constexpr int kPausePerReading = 3;
+constexpr Duration kPortionsPause = milliseconds(1);
 
 bool HasRows(const Peer* peer) {
   return peer != nullptr && peer->region_id() != kPdRegion && peer->initialised() && !peer->installing() &&
@@ -106,7 +107,8 @@ bool Cleaner::ContinuePasses() {
 void Cleaner::Audit() {
   const auto is_in_scope = [this](const auto& replica) {
     const Peer* const peer = replica.second.get();
-    return HasRows(peer) && task_.scope().Overlaps(peer->region().begin, peer->region().end);
+    return HasRows(peer) && !peer->applies_in_portions() &&
+           task_.scope().Overlaps(peer->region().begin, peer->region().end);
   };
   const auto next = std::find_if(store_.peers().upper_bound(audited_), store_.peers().end(), is_in_scope);
   audited_ = next == store_.peers().end() ? RegionId() : next->first;
@@ -126,6 +128,11 @@ void Cleaner::Audit() {
 Result<bool> Cleaner::Clean(RegionId region, Pass& pass) {
   Peer* const peer = store_.Find(region);
   if (!HasRows(peer)) return false;
+  if (peer->applies_in_portions()) {
+    // The notes are ahead of its state, so a visit would use them up for nothing.
+    pass.not_before = runtime_.clock.Now() + kPortionsPause;
+    return true;
+  }
   const bool is_leader = peer->is_leader();
   const RegionSnapshot state = peer->Snapshot();
   std::optional<KeySpan> rest = task_.ScopeIn(std::max(state.region().begin, pass.from), state.region().end);
