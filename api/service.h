@@ -11,8 +11,9 @@
 ///
 ///   void RawGet(const CallContext& call, const kvrpcpb::RawGetRequest& request, Reply<kvrpcpb::RawGetResponse> reply);
 ///
-/// It runs on the store's loop and must not suspend; what takes longer goes on in a fiber of the service's own. Errors
-/// stand in the response: of routing in `region_error`, others in the field that the message has for them.
+/// It runs on the store's loop and suspends only in YieldAfterWork, which takes effect for large requests; what takes
+/// longer goes on in a fiber of the service's own. Errors stand in the response: of routing in `region_error`, others
+/// in the field that the message has for them.
 namespace orrery {
 
 struct PeerIdentity;

@@ -6,6 +6,7 @@
 #include <string>
 
 #include "api/service.h"
+#include "protocol/large_messages.h"
 #include "protocol/request_observer.h"
 #include "runtime/rpc/rpc_frame.h"
 #include "runtime/rpc/rpc_server.h"
@@ -30,7 +31,7 @@ void ServeOverRpc(RpcServer& server, StoreMethod method, Service& service,
         alignas(std::max_align_t) char block[1024];
         google::protobuf::Arena arena(block, sizeof(block));
         Request& request = *google::protobuf::Arena::CreateMessage<Request>(&arena);
-        if (!request.ParseFromString(bytes)) {
+        if (!ParseInSlices(bytes, request)) {
           return responder.Complete(Status(StatusCode::kInvalidArgument, std::string(name) + ": malformed request"));
         }
         (service.*call)(

@@ -9,13 +9,13 @@ namespace orrery {
 /// A queue of blocking jobs. Lanes run side by side. Except in kRead, the jobs of one run one at a time, in order.
 enum class Lane : uint8_t {
   kCommit,      ///< Synced engine writes; the committer of storage/ is its only user.
-  kRead,        ///< Cold reads. Several run at once, and they end in any order.
+  kRead,        ///< Cold reads, and large encodings. Several run at once, and they end in any order.
   kBackground,  ///< Snapshots, checkpoints, bulk loads, log truncation.
   kCompaction,  ///< Compactions that an operator asked for, which may take hours.
 };
 constexpr int kLaneCount = 4;
 
-/// Takes blocking work off the event loop. Only storage/ and runtime/ use it.
+/// Takes blocking work off the event loop. Only storage/, runtime/ and protocol/grpc use it.
 class Offload {
  public:
   virtual ~Offload() = default;

@@ -3,16 +3,17 @@
 #include <google/protobuf/io/coded_stream.h>
 #include <google/protobuf/io/zero_copy_stream_impl_lite.h>
 
-#include <cstring>
 #include <optional>
 
 #include "protocol/grpc/gzip.h"
 #include "runtime/base/probe.h"
+#include "runtime/base/tunable_size.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/domain.h"
 #include "runtime/fiber/long_work.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/log.h"
+#include "runtime/offload.h"
 #include "runtime/process.h"
 #include "runtime/rocks_host.h"
 #include "runtime/runtime.h"
@@ -34,6 +35,9 @@ constexpr Duration kLinger = seconds(1);
 constexpr size_t kParsedBytesPerUnit = 128;
 constexpr size_t kServedBytesPerUnit = 8;
 constexpr size_t kGrpcEventUnits = 2;
+constexpr TunableSize kLargeMessageBytes("size.grpc.large_request", size_t{64} << 10);
+/// Of one connection. No limit counts their messages, so further ones are encoded on the loop.
+constexpr size_t kEncodersMax = 2;
 
 /// By default protobuf writes a map in an order that depends on addresses. Requires: `size` is what ByteSizeLong() has
 /// just returned.
@@ -42,6 +46,13 @@ void SerializeInKeyOrder(const google::protobuf::MessageLite& message, char* out
   google::protobuf::io::CodedOutputStream stream(&array);
   stream.SetSerializationDeterministic(true);
   message.SerializeWithCachedSizes(&stream);
+}
+
+/// Requires what SerializeInKeyOrder does.
+Bytes Encode(const google::protobuf::MessageLite& message, size_t size, bool packed) {
+  Bytes plain(size, '\0');
+  SerializeInKeyOrder(message, plain.data(), size);
+  return packed ? Gzip(plain) : std::move(plain);
 }
 
 }  // namespace
@@ -85,20 +96,32 @@ class GrpcConnection::Call final : public GrpcReceiver, public GrpcServerCall {
   void Send(const google::protobuf::MessageLite& message) override {
     if (gone()) return;
     const size_t size = message.ByteSizeLong();
-    if (size > kWriteBytes && connection_->WouldHoldTooMuch(size)) {
-      // As if the connection had ended, for the request may have had its effect.
-      return Finish(GrpcCode::kUnavailable, "no room for the response: see limits.buffer_bytes_max, or ask for less");
-    }
-    CountAnswer();
+    if (!Admit(size)) return;
     CountWork(WorkOfBytes(size));
-    if (call_->encoding() == GrpcEncoding::kGzip && size >= kWorthPacking) return SendPacked(message, size);
+    if (call_->encoding() == GrpcEncoding::kGzip && size >= kWorthPacking) {
+      return Enqueue(Scheduler::CallOnMainStack([&] { return Encode(message, size, true); }), true);
+    }
     char* out = connection_->session_.Reserve(*call_, size);
     if (out == nullptr) return;
     SerializeInKeyOrder(message, out, size);
     connection_->WantWrite();
   }
+  void SendLarge(std::unique_ptr<google::protobuf::MessageLite> message) override {
+    if (gone()) return;
+    if (connection_->encoders_.full()) return Send(*message);
+    auto encode = [self = std::static_pointer_cast<Call>(shared_from_this()), &runtime = connection_->runtime_,
+                   packed = call_->encoding() == GrpcEncoding::kGzip,
+                   message = std::move(message)]() mutable { self->EncodeAside(runtime, std::move(message), packed); };
+    if (connection_->encoders_.TrySpawn({"grpc encoder", ++connection_->large_messages_}, std::move(encode))) {
+      ++encoding_;
+    }
+  }
   void Finish(GrpcCode code, std::string_view message) override {
     if (gone()) return;
+    if (code == GrpcCode::kOk && encoding_ > 0) {
+      is_finishing_ = true;
+      return;
+    }
     if (CountAnswer() && code != GrpcCode::kOk) ++stats_->errors;
     connection_->session_.Finish(*call_, code, message);
     connection_->WantWrite();
@@ -121,7 +144,7 @@ class GrpcConnection::Call final : public GrpcReceiver, public GrpcServerCall {
   }
 
   /// Nobody works for it.
-  bool idle() const { return !asked_ || handler_->idle(); }
+  bool idle() const { return !asked_ || (handler_->idle() && encoding_ == 0); }
   Instant heard() const { return heard_; }
 
  private:
@@ -132,14 +155,32 @@ class GrpcConnection::Call final : public GrpcReceiver, public GrpcServerCall {
     return true;
   }
 
-  void SendPacked(const google::protobuf::MessageLite& message, size_t size) {
-    Bytes plain(size, '\0');
-    SerializeInKeyOrder(message, plain.data(), size);
-    const Bytes packed = Scheduler::CallOnMainStack([&] { return Gzip(plain); });
-    if (char* out = connection_->session_.Reserve(*call_, packed.size(), true)) {
-      std::memcpy(out, packed.data(), packed.size());
+  /// False: the call has ended instead.
+  bool Admit(size_t size) {
+    if (size > kWriteBytes && connection_->WouldHoldTooMuch(size)) {
+      // As if the connection had ended, for the request may have had its effect.
+      Finish(GrpcCode::kUnavailable, "no room for the response: see limits.buffer_bytes_max, or ask for less");
+      return false;
     }
+    CountAnswer();
+    return true;
+  }
+
+  void Enqueue(Bytes message, bool packed) {
+    connection_->session_.Enqueue(*call_, std::move(message), packed);
     connection_->WantWrite();
+  }
+
+  /// Suspends.
+  void EncodeAside(Runtime& runtime, std::unique_ptr<google::protobuf::MessageLite> message, bool packed) {
+    ORRERY_PROBE(runtime.probes, "grpc.encoded_aside");
+    Bytes encoded;
+    runtime.offload.Run(Lane::kRead, [&] {
+      encoded = Encode(*message, message->ByteSizeLong(), packed);
+      message.reset();
+    });
+    if (!gone() && Admit(encoded.size())) Enqueue(std::move(encoded), packed);
+    if (--encoding_ == 0 && is_finishing_) Finish(GrpcCode::kOk, {});
   }
 
   GrpcConnection* connection_;
@@ -147,6 +188,8 @@ class GrpcConnection::Call final : public GrpcReceiver, public GrpcServerCall {
   Deadline deadline_;
   std::unique_ptr<GrpcHandler> handler_;
   bool asked_ = false;
+  size_t encoding_ = 0;        ///< Messages of SendLarge.
+  bool is_finishing_ = false;  ///< Once they are queued.
   Instant heard_;
   MemoryAccount::Charge charge_;  ///< For its latest message, until the next answer.
   RequestStats::Method* stats_ = nullptr;
@@ -171,7 +214,8 @@ GrpcConnection::GrpcConnection(Runtime& runtime, const GrpcMethods& methods, con
       load_(load),
       stream_(stream),
       session_(*this, options.limits),
-      heard_(runtime.clock.Now()) {
+      heard_(runtime.clock.Now()),
+      encoders_(runtime.domain, "grpc encoders", kEncodersMax) {
   ++load_.connections;
 }
 
@@ -227,7 +271,7 @@ void GrpcConnection::AskBeforeWrite(std::shared_ptr<Call> call) {
   WantWrite();
 }
 
-/// Services run on the main stack: they read from the engine, and must not suspend. Suspends between their calls.
+/// Services get small messages on the main stack, where their reads of the engine need no switch. Suspends.
 void GrpcConnection::Feed(ByteView bytes) {
   heard_ = runtime_.clock.Now();
   const Status received = Scheduler::CallOnMainStack([&] {
@@ -236,11 +280,13 @@ void GrpcConnection::Feed(ByteView bytes) {
     return session_.Receive(bytes);
   });
   CountWork(bytes.size() / kParsedBytesPerUnit);
-  const auto slice_is_over = [] {
+  const auto next_is_large = [this] { return kLargeMessageBytes.ReachedBy(session_.next_message_bytes()); };
+  const auto slice_is_over = [&] {
     CountWork(kGrpcEventUnits);
-    return CountedWork() >= kWorkUnitsPerSlice;
+    return CountedWork() >= kWorkUnitsPerSlice || next_is_large();
   };
-  while (!Scheduler::CallOnMainStack([&] { return session_.DispatchUntil(slice_is_over); })) {
+  while (next_is_large() ? !session_.DispatchUntil([] { return true; })
+                         : !Scheduler::CallOnMainStack([&] { return session_.DispatchUntil(slice_is_over); })) {
     WantWrite();
     YieldAfterWork();
   }

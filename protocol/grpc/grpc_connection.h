@@ -8,6 +8,7 @@
 #include "runtime/base/request_stats.h"
 #include "runtime/fiber/mutex.h"
 #include "runtime/fiber/task.h"
+#include "runtime/fiber/task_group.h"
 
 namespace orrery {
 
@@ -85,6 +86,8 @@ class GrpcConnection final : private GrpcSession::Acceptor {
   bool wants_write_ = false;
   bool ending_ = false;  ///< Once what is left to say is written.
   Condition writing_{"grpc: something to send"};
+  uint64_t large_messages_ = 0;  ///< Names the fibers of `encoders_`.
+  TaskGroup encoders_;
   Task writer_;
 };
 

@@ -203,6 +203,35 @@ TEST_CASE("GrpcDoor: a client that asks for more than may be queued, and takes i
   CHECK(answers == 4);
 }
 
+TEST_CASE("GrpcDoor: large answers are encoded away from the loop, and all come before the end of their call") {
+  static constexpr size_t kAnswers = 5;
+  struct Large final : GrpcHandler {
+    void OnMessage(GrpcServerCall& call, ByteView) override {
+      for (size_t i = 0; i < kAnswers; ++i) {
+        auto answer = std::make_unique<tikvpb::TextErrorResponse>();
+        answer->set_error(Bytes(100'000, static_cast<char>('a' + i)));
+        call.SendLarge(std::move(answer));
+      }
+      call.Finish();
+    }
+  };
+  DoorWorld test(3);
+  test.methods.Add("/test/Large", [] { return std::make_unique<Large>(); });
+  std::set<Bytes> answers;
+  test.Spawn(kClient, [&](Runtime& runtime) {
+    GrpcTestClient client;
+    const int32_t call = client.Ask("/test/Large", "");
+    Finish(runtime, *Connect(runtime), client, call);
+    tikvpb::TextErrorResponse answer;
+    for (const Bytes& message : client[call].messages)
+      answers.insert(answer.ParseFromString(message) ? answer.error() : "");
+  });
+  test.world.RunFor(minutes(1));
+  REQUIRE(answers.size() == kAnswers);
+  for (const Bytes& answer : answers) CHECK(answer == Bytes(100'000, answer[0]));
+  CHECK(test.world.SightingOf("grpc.encoded_aside").count == 2);
+}
+
 TEST_CASE("GrpcDoor: the first bytes tell HTTP/1 from gRPC, and from TLS") {
   DoorWorld test(4);
   const auto ask = [&test](const Bytes& text, Bytes& answer) {

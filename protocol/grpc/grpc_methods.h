@@ -33,7 +33,10 @@ class GrpcServerCall : public std::enable_shared_from_this<GrpcServerCall> {
   virtual std::string_view forwarded_host() const { return {}; }
   /// Does not suspend; has no effect once the call is over.
   virtual void Send(const google::protobuf::MessageLite& message) = 0;
-  /// Likewise. Only the first time counts.
+  /// As Send, but it may be encoded and destroyed away from the loop, and later messages may overtake it. Finish with
+  /// kOk does not.
+  virtual void SendLarge(std::unique_ptr<google::protobuf::MessageLite> message) { Send(*message); }
+  /// As Send. Only the first time counts.
   virtual void Finish(GrpcCode code = GrpcCode::kOk, std::string_view message = {}) = 0;
   /// GrpcHandler::BeforeWrite is called once, when everybody has run who is ready now.
   virtual void AskBeforeWrite() = 0;
@@ -41,7 +44,8 @@ class GrpcServerCall : public std::enable_shared_from_this<GrpcServerCall> {
   virtual void AskWhenSent() = 0;
 };
 
-/// Answers one call. Lives until the client has gone and nobody holds the call any more. No function suspends.
+/// Answers one call. Lives until the client has gone and nobody holds the call any more. No function suspends, except
+/// that a large message is passed in a fiber, where YieldAfterWork takes effect.
 class GrpcHandler {
  public:
   virtual ~GrpcHandler() = default;

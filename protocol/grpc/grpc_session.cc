@@ -26,6 +26,11 @@ size_t MessageSize(ByteView prefix) {
   return size;
 }
 
+void AppendPrefix(size_t size, bool packed, Bytes& out) {
+  out.push_back(packed ? 1 : 0);
+  for (size_t i = 1; i < kPrefixBytes; ++i) out.push_back(static_cast<char>(size >> (8 * (kPrefixBytes - 1 - i))));
+}
+
 GrpcEncoding EncodingOf(std::string_view name) {
   if (name == "gzip") return GrpcEncoding::kGzip;
   return name == "identity" ? GrpcEncoding::kIdentity : GrpcEncoding::kUnknown;
@@ -43,6 +48,12 @@ std::string_view TextOf(const uint8_t* text, size_t size) {
 }
 
 }  // namespace
+
+size_t GrpcCall::unsent_bytes() const {
+  size_t bytes = unsent_.size() - sent_;
+  for (const Bytes& part : later_) bytes += part.size();
+  return bytes;
+}
 
 /// All but Read are called from within Receive, and only take notes.
 struct GrpcSession::Hooks {
@@ -150,7 +161,7 @@ GrpcSession::~GrpcSession() {
   for (const auto& [stream, call] : calls_) {
     call->closed_ = true;
     if (call->receiver_ != nullptr) call->receiver_->OnGone();
-    unsent_bytes_ -= call->unsent_.size() - call->sent_;
+    unsent_bytes_ -= call->unsent_bytes();
     partial_bytes_ -= call->partial_.size();
   }
   ORRERY_ASSERT_THAT(held_bytes() == 0, "bytes count that no call holds");
@@ -193,7 +204,7 @@ bool GrpcSession::DispatchUntil(FunctionRef<bool()> is_over) {
       case Event::Kind::kRefuse: Finish(call, event.code, event.why); break;
       default:
         if (receiver != nullptr) receiver->OnGone();
-        unsent_bytes_ -= call.unsent_.size() - call.sent_;
+        unsent_bytes_ -= call.unsent_bytes();
         partial_bytes_ -= call.partial_.size();
         calls_.erase(call.stream_);
     }
@@ -201,6 +212,10 @@ bool GrpcSession::DispatchUntil(FunctionRef<bool()> is_over) {
   events_.clear();
   dispatched_ = 0;
   return true;
+}
+
+size_t GrpcSession::next_message_bytes() const {
+  return dispatched_ < events_.size() ? events_[dispatched_].message.size() + events_[dispatched_].collected.size() : 0;
 }
 
 void GrpcSession::Deliver(GrpcCall& call, GrpcReceiver& receiver, ByteView framed) {
@@ -275,14 +290,21 @@ void GrpcSession::OnData(GrpcCall& call, ByteView data) {
 
 char* GrpcSession::Reserve(GrpcCall& call, size_t size, bool packed) {
   if (call.finished_ || call.closed_) return nullptr;
-  const size_t at = call.unsent_.size();
-  call.unsent_.resize(at + kPrefixBytes + size);
-  char* out = call.unsent_.data() + at;
-  *out = packed ? 1 : 0;
-  for (size_t i = 1; i < kPrefixBytes; ++i) out[i] = static_cast<char>(size >> (8 * (kPrefixBytes - 1 - i)));
+  Bytes& out = call.later_.empty() ? call.unsent_ : call.later_.back();
+  AppendPrefix(size, packed, out);
+  out.resize(out.size() + size);
   unsent_bytes_ += kPrefixBytes + size;
   Answer(call);
-  return out + kPrefixBytes;
+  return out.data() + out.size() - size;
+}
+
+void GrpcSession::Enqueue(GrpcCall& call, Bytes message, bool packed) {
+  if (call.finished_ || call.closed_) return;
+  AppendPrefix(message.size(), packed, call.later_.empty() ? call.unsent_ : call.later_.back());
+  unsent_bytes_ += kPrefixBytes + message.size();
+  call.later_.push_back(std::move(message));
+  call.later_.emplace_back();
+  Answer(call);
 }
 
 void GrpcSession::Finish(GrpcCall& call, GrpcCode code, std::string_view message) {
@@ -332,6 +354,10 @@ int64_t GrpcSession::Take(GrpcCall& call, char* out, size_t size, uint32_t* flag
   call.sent_ += taken;
   unsent_bytes_ -= taken;
   taken_bytes_ += taken;
+  for (; call.sent_ == call.unsent_.size() && !call.later_.empty(); call.later_.pop_front()) {
+    call.unsent_ = std::move(call.later_.front());
+    call.sent_ = 0;
+  }
   if (call.sent_ == call.unsent_.size()) {
     call.unsent_.clear();
     call.sent_ = 0;
@@ -343,7 +369,8 @@ int64_t GrpcSession::Take(GrpcCall& call, char* out, size_t size, uint32_t* flag
       call.waiting_ = true;
       return NGHTTP2_ERR_DEFERRED;
     }
-  } else if (!call.finished_ && call.sent_ > call.unsent_.size() / 2 && call.sent_ > kKeptBytes) {
+  } else if (!call.finished_ && call.later_.empty() && call.sent_ > call.unsent_.size() / 2 &&
+             call.sent_ > kKeptBytes) {
     call.unsent_.erase(0, call.sent_);
     call.sent_ = 0;
   }

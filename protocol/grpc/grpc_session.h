@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <list>
 #include <map>
 #include <memory>
 #include <optional>
@@ -48,10 +49,12 @@ class GrpcCall {
   /// Of the client's messages. It understands the same of ours.
   GrpcEncoding encoding() const { return encoding_; }
   /// None of its messages waits for Produce.
-  bool all_sent() const { return sent_ == unsent_.size(); }
+  bool all_sent() const { return unsent_bytes() == 0; }
 
  private:
   friend class GrpcSession;
+
+  size_t unsent_bytes() const;
 
   int32_t stream_ = 0;
   std::string method_;
@@ -67,8 +70,9 @@ class GrpcCall {
   bool half_closed_ = false;
   bool refused_ = false;  ///< Whatever else comes is skipped.
 
-  Bytes unsent_;     ///< Framed messages.
-  size_t sent_ = 0;  ///< Of `unsent_`.
+  Bytes unsent_;            ///< Framed messages.
+  size_t sent_ = 0;         ///< Of `unsent_`.
+  std::list<Bytes> later_;  ///< What follows `unsent_`, which is not empty then. Large messages are never moved.
   bool answering_ = false;
   bool waiting_ = false;  ///< HTTP/2 was told that there is nothing to send yet.
   bool finished_ = false;
@@ -105,6 +109,8 @@ class GrpcSession {
   void Dispatch();
   /// The same until `is_over`, which is asked after each event. False: events are left; call it again before Receive.
   bool DispatchUntil(FunctionRef<bool()> is_over);
+  /// The size of the message that would be dispatched next; 0 if something else would.
+  size_t next_message_bytes() const;
   /// Appends what is to be sent: a frame more than `bytes_max` at most.
   Status Produce(Bytes& out, size_t bytes_max);
   /// There is something to send.
@@ -115,6 +121,8 @@ class GrpcSession {
   /// Makes room for a message of `size` bytes behind what the call has to send. Write it before anything else is
   /// called. nullptr if the call is over. `packed`: in the call's encoding.
   char* Reserve(GrpcCall& call, size_t size, bool packed = false);
+  /// As Reserve, for a message that is written already.
+  void Enqueue(GrpcCall& call, Bytes message, bool packed);
   /// The call ends as soon as its messages are sent. The first time counts.
   void Finish(GrpcCall& call, GrpcCode code, std::string_view message = {});
   /// Asks the client to make no further calls here. Those that it has made meanwhile still count.

@@ -6,6 +6,7 @@
 
 #include "runtime/base/random.h"
 #include "runtime/base/status_wire.h"
+#include "runtime/base/tunable_size.h"
 #include "runtime/fiber/mutex.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/rpc/rpc_transport.h"
@@ -16,6 +17,7 @@ namespace {
 /// As long as short-lived requests live, for simulations.
 constexpr Duration kLateStart = milliseconds(150);
 constexpr size_t kCallerBehindBytes = size_t{256} << 10;
+constexpr TunableSize kLargeRequestBytes("size.rpc.large_request", size_t{256} << 10);
 constexpr size_t kLargeAnswerBytes = size_t{32} << 10;
 
 }  // namespace
@@ -257,7 +259,9 @@ void RpcServer::OnRequest(Endpoint from, const RpcRequestFrame& frame, Bytes mes
   const RpcCallId id = frame.id;
   const size_t payload_size = frame.payload.size();
   message.erase(0, message.size() - payload_size);  // `frame` has lost its views.
-  if (deferred) return service->deferred(context, std::move(message), std::move(responder));
+  if (deferred && (!kLargeRequestBytes.ReachedBy(payload_size) || group_.full())) {
+    return service->deferred(context, std::move(message), std::move(responder));
+  }
   StartFiber(*service, id, context, std::move(message), std::move(responder));
 }
 
@@ -267,6 +271,7 @@ void RpcServer::StartFiber(const Service& service, const RpcCallId& id, const Rp
   const uint64_t key = HashCombine(HashCombine(context.from.node.value(), id.nonce), id.sequence);
   const bool spawned = group_.TrySpawn({service.name, key}, [this, &service, context, request = std::move(request),
                                                              responder = std::move(responder)]() mutable {
+    if (service.deferred) return service.deferred(context, std::move(request), std::move(responder));
     RpcEnvironment& environment = transport_.environment();
     // Legal: nobody promises a fiber when it begins.
     if (environment.probes.Buggify("rpc.server.late_start", 0.05)) environment.scheduler.SleepFor(kLateStart);

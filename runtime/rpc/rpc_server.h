@@ -97,7 +97,8 @@ class Responder {
 /// Two ways to serve a method:
 ///  - a fiber per request, bounded: the handler may suspend and returns its answer;
 ///  - deferred: the handler runs on the main stack as the request arrives, must not suspend, and hands its Responder
-///    to whoever will answer later. For methods with thousands under way at a time.
+///    to whoever will answer later. For methods with thousands under way at a time. A large request is passed in a
+///    fiber if one is free, so that the handler's YieldAfterWork takes effect.
 class RpcServer {
  public:
   /// Does not see requests until methods are registered: they get kVersionMismatch.

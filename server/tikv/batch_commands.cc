@@ -3,6 +3,7 @@
 #include <google/protobuf/arena.h>
 
 #include "api/proto/tikvpb.pb.h"
+#include "protocol/large_messages.h"
 
 namespace orrery {
 namespace {
@@ -13,6 +14,7 @@ using Answer = BatchCommandsResponse::Response;
 
 /// Requests of one stream in work at a time; beyond, busy.
 constexpr size_t kRequestsMax = 16384;
+constexpr size_t kRequestUnits = 4;
 constexpr size_t kArenaBytes = 64 << 10;
 constexpr char kNotHere[] = "Orrery does not support this command: see the table in docs/tikv-clients.md";
 
@@ -50,6 +52,7 @@ class BatchCommands final : public GrpcHandler {
       const std::shared_ptr<GrpcServerCall> call = std::move(call_);
       if (call->gone()) return;
       stats_->Add(batch_->now() - began_);
+      batch_->is_large_ = batch_->is_large_ || IsLargeResponse(response);
       *(batch_->Add(*call, id_).*field_)() = std::move(response);
     }
 
@@ -89,6 +92,7 @@ class BatchCommands final : public GrpcHandler {
 
   const StoreCommands& commands_;
   BatchCommandsResponse ready_;
+  bool is_large_ = false;                          ///< Of `ready_`.
   std::map<int, RequestStats::Method*> stats_;     ///< By the number of the command.
   RequestStats::Method* current_stats_ = nullptr;  ///< Of the one that is being begun.
   size_t open_ = 0;
@@ -116,13 +120,14 @@ void BatchCommands::OnMessage(GrpcServerCall& call, ByteView message) {
   options.start_block_size = kArenaBytes;
   google::protobuf::Arena arena(options);
   auto& batch = *google::protobuf::Arena::CreateMessage<BatchCommandsRequest>(&arena);
-  if (!batch.ParseFromArray(message.data(), static_cast<int>(message.size()))) {
+  if (!ParseInSlices(message, batch)) {
     return call.Finish(GrpcCode::kInvalidArgument, "malformed tikvpb.BatchCommandsRequest");
   }
   if (batch.requests_size() != batch.request_ids_size()) {
     return call.Finish(GrpcCode::kInvalidArgument, "a batch has different numbers of ids and requests");
   }
   for (int i = 0; i < batch.requests_size(); ++i) {
+    YieldAfterWork(kRequestUnits);
     const BatchCommandsRequest::Request& request = batch.requests(i);
     const uint64_t id = batch.request_ids(i);
     if (++open_ > kRequestsMax) {
@@ -140,8 +145,9 @@ void BatchCommands::OnMessage(GrpcServerCall& call, ByteView message) {
 
 void BatchCommands::BeforeWrite(GrpcServerCall& call) {
   if (ready_.request_ids_size() == 0) return;
-  call.Send(ready_);
   open_ -= static_cast<size_t>(ready_.request_ids_size());
+  std::exchange(is_large_, false) ? call.SendLarge(std::make_unique<BatchCommandsResponse>(std::move(ready_)))
+                                  : call.Send(ready_);
   ready_.Clear();
   FinishIfDone(call);
 }

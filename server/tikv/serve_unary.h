@@ -9,6 +9,7 @@
 
 #include "api/service.h"
 #include "protocol/grpc/grpc_methods.h"
+#include "protocol/large_messages.h"
 
 namespace orrery {
 
@@ -23,8 +24,9 @@ class UnaryReply {
     if (call_ != nullptr) call_->Finish(GrpcCode::kUnavailable, "the outcome is unknown: the store is stopping");
   }
 
-  void operator()(const Response& response) {
-    call_->Send(response);
+  void operator()(Response response) {
+    IsLargeResponse(response) ? call_->SendLarge(std::make_unique<Response>(std::move(response)))
+                              : call_->Send(response);
     std::exchange(call_, nullptr)->Finish();
   }
 
@@ -32,8 +34,8 @@ class UnaryReply {
   std::shared_ptr<GrpcServerCall> call_;
 };
 
-/// Adds a method with one request and one answer. `serve(const CallContext&, const Request&, Reply<Response>)` must not
-/// suspend. Copied into `methods`.
+/// Adds a method with one request and one answer. `serve(const CallContext&, const Request&, Reply<Response>)` suspends
+/// as a service does. Copied into `methods`.
 template <class Request, class Response, class Serve>
 void AddUnary(GrpcMethods& methods, std::string path, Serve serve) {
   class Handler final : public GrpcHandler {
@@ -46,7 +48,7 @@ void AddUnary(GrpcMethods& methods, std::string path, Serve serve) {
       alignas(std::max_align_t) char block[1024];
       google::protobuf::Arena arena(block, sizeof(block));
       Request& request = *google::protobuf::Arena::CreateMessage<Request>(&arena);
-      if (!request.ParseFromArray(message.data(), static_cast<int>(message.size()))) {
+      if (!ParseInSlices(message, request)) {
         return call.Finish(GrpcCode::kInvalidArgument, "malformed " + request.GetTypeName());
       }
       serve_(CallContext{.deadline = call.deadline(), .caller = call.caller()}, request, UnaryReply<Response>(call));

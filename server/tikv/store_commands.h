@@ -34,7 +34,7 @@ class StoreCommands {
 
   const Parts& parts() const { return parts_; }
 
-  /// Calls a method of the raw service. Does not suspend.
+  /// Calls a method of the raw service, and suspends as that does.
   template <class Request, class Response>
   void Call(void (RawService::*method)(const CallContext&, const Request&, Reply<Response>), const CallContext& call,
             const Request& request, Reply<Response> reply) const {
@@ -47,7 +47,7 @@ class StoreCommands {
     (parts_.raw.*method)(call, request, std::move(reply));
   }
 
-  /// Calls a method of the transactional service. Does not suspend.
+  /// Calls a method of the transactional service, and suspends as that does.
   template <class Request, class Response>
   void Call(void (TxnService::*method)(const CallContext&, const Request&, Reply<Response>), const CallContext& call,
             const Request& request, Reply<Response> to_client) const {

@@ -9,6 +9,7 @@
 #include "raft/region/store.h"
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
+#include "runtime/fiber/long_work.h"
 #include "runtime/fiber/stage_times.h"
 #include "runtime/runtime.h"
 #include "server/store/raw/await_done.h"
@@ -87,6 +88,7 @@ Result<std::vector<RowChange>> PutsOf(const kvrpcpb::RawBatchPutRequest& request
   std::vector<RowChange> rows;
   rows.reserve(static_cast<size_t>(request.pairs_size()));
   for (const kvrpcpb::KvPair& pair : request.pairs()) {
+    YieldAfterWork(WorkOfBytes(pair.value().size()));
     ORRERY_ASSIGN_OR_RETURN(Bytes row, keys.Row(pair.key()));
     ORRERY_RETURN_IF_ERROR(limit.Add(keys.Bare(pair.key()), pair.value()));
     rows.push_back(RowChange{.key = std::move(row), .value = Value(pair.value())});
@@ -101,6 +103,7 @@ Result<std::vector<RowChange>> DeletesOf(const kvrpcpb::RawBatchDeleteRequest& r
   std::vector<RowChange> rows;
   rows.reserve(static_cast<size_t>(request.keys_size()));
   for (const std::string& key : request.keys()) {
+    YieldAfterWork();
     ORRERY_ASSIGN_OR_RETURN(Bytes row, keys.Row(key));
     ORRERY_RETURN_IF_ERROR(limit.Add(keys.Bare(key), ByteView()));
     rows.push_back(RowChange{.key = std::move(row), .value = std::nullopt});
@@ -113,6 +116,7 @@ Result<std::vector<RowChange>> RawMutationsOf(const kvrpcpb::PrewriteRequest& re
   BatchLimit limit;
   std::vector<RowChange> rows;
   for (const kvrpcpb::Mutation& mutation : request.mutations()) {
+    YieldAfterWork(WorkOfBytes(mutation.value().size()));
     if (mutation.op() != kvrpcpb::Put && mutation.op() != kvrpcpb::Del) {
       return Status(StatusCode::kInvalidArgument, "a raw mutation must be a put or a delete");
     }
@@ -259,9 +263,14 @@ void RawService::Write(const CallContext& call, const kvrpcpb::Context& context,
   if (!rows.ok()) return reply(Refusal<Response>(origin, rows.status(), ByteView()));
   if (rows->empty()) return reply(Response());
   Bytes first_row = rows->front().key;
-  const Result<RegionWrites*> writes = Writes(context);
+  Result<RegionWrites*> writes = Writes(context);
   Status ready = writes.ok() ? SetExpiries(**writes, ttls, *rows) : writes.status();
   if (ready.ok()) ready = AdmitWrite(context, *rows, first_row);
+  if (ready.ok() && rows->size() > 1) {
+    YieldAfterWork(rows->size());
+    writes = Writes(context);
+    ready = writes.status();
+  }
   if (!ready.ok()) return reply(Refusal<Response>(origin, ready, first_row));
   size_t bytes = 0;
   for (const RowChange& row : *rows) bytes += row.key.size() + (row.value ? row.value->size() : 0);
