@@ -6,7 +6,7 @@
 #include "txn/commands.h"
 
 // First phase of a commit. The order of steps is that of docs/architecture.md, "Transactions": latches, reading and
-// deciding; then, without suspending, the commit timestamp, the locks in memory and the proposal.
+// deciding; then, without suspending, the commit timestamp and the locks in memory; then the rows and the proposal.
 
 namespace orrery::txn {
 namespace {
@@ -43,13 +43,28 @@ struct Commands::Prewriting {
     }
     return row_keys;
   }
+  /// Uses up `keys`. Errors of Turn::Apply. Suspends.
+  Status WriteNewKeys(FunctionRef<RowChanges(ByteView, const Prewritten&)> rows_of, Deadline deadline) {
+    std::vector<RowChange> rows;
+    rows.reserve(keys.size());
+    for (size_t i = 0; i < keys.size(); ++i) {
+      if (keys[i].kind != Kind::kNewLock) continue;
+      YieldAfterWork(WorkOfBytes(mutations[i].value.size()));
+      const Prewritten key = std::move(keys[i]);
+      for (RowChange& row : rows_of(mutations[i].row_key, key)) rows.push_back(std::move(row));
+    }
+    return turn.Apply(rows, deadline);
+  }
 };
 
 Result<PrewriteAnswer> Commands::Prewrite(RegionId region, const PrewriteTerms& terms,
                                           const std::vector<KeyMutation>& mutations, Deadline deadline) {
   std::vector<Bytes> row_keys;
   row_keys.reserve(mutations.size());
-  for (const KeyMutation& mutation : mutations) row_keys.push_back(mutation.row_key);
+  for (const KeyMutation& mutation : mutations) {
+    YieldAfterWork();
+    row_keys.push_back(mutation.row_key);
+  }
   if (std::any_of(mutations.begin(), mutations.end(), Reads)) {
     leaders_.lock_table().Raise(std::max(terms.start, terms.for_update));
   }
@@ -57,7 +72,7 @@ Result<PrewriteAnswer> Commands::Prewrite(RegionId region, const PrewriteTerms& 
   if (terms.async_commit || terms.one_phase) leaders_.CoverUntimedReads(turn, deadline);
   Prewriting prewriting{.terms = terms, .mutations = mutations, .turn = std::move(turn), .keys = {}, .refusals = {}};
   ORRERY_RETURN_IF_ERROR(DecideKeys(prewriting));
-  // Nothing suspends from here until the proposal.
+  // Nothing suspends from here until the keys are locked in memory.
   ORRERY_RETURN_IF_ERROR(prewriting.turn.Check());
   if (!prewriting.refusals.empty()) {
     ORRERY_RETURN_IF_ERROR(prewriting.CheckNeverCommitted());
@@ -103,6 +118,7 @@ Status Commands::DecideKeys(Prewriting& prewriting) const {
     return ReadKeyState(prewriting.turn.snapshot(), mutation.row_key, prewriting.terms.start);
   };
   ORRERY_ASSIGN_OR_RETURN(auto states, ReadOverlapped<KeyState>(runtime_.domain, prewriting.mutations, read));
+  prewriting.keys.reserve(states.size());
   for (size_t i = 0; i < states.size(); ++i) {
     YieldAfterWork();
     const KeyMutation& mutation = prewriting.mutations[i];
@@ -130,23 +146,18 @@ Status Commands::DecideKeys(Prewriting& prewriting) const {
 
 /// One-phase commit: versions instead of locks.
 Result<PrewriteAnswer> Commands::CommitAtOnce(Prewriting& prewriting, Timestamp commit, Deadline deadline) {
-  std::vector<RowChange> rows;
-  std::vector<Bytes> written;
-  rows.reserve(prewriting.keys.size());
-  written.reserve(prewriting.keys.size());
   for (size_t i = 0; i < prewriting.keys.size(); ++i) {
     const KeyMutation& mutation = prewriting.mutations[i];
     if (prewriting.keys[i].kind != Kind::kNewLock) continue;
     // Whoever writes the key next must not commit earlier. That takes a record only if the commit is ahead of the time.
     if (mutation.kind == KeyMutation::Kind::kCheckUnchanged && leaders_.IsVisible(commit)) {
       leaders_.lock_table().Raise(commit.Previous());
-      continue;
+      prewriting.keys[i].kind = Kind::kChecked;
     }
-    written.push_back(mutation.row_key);
-    for (RowChange& row : OnePhaseRows(mutation.row_key, prewriting.keys[i], commit)) rows.push_back(std::move(row));
   }
-  const LockTable::Hold in_memory = leaders_.lock_table().Lock(std::move(written), commit);
-  ORRERY_RETURN_IF_ERROR(prewriting.turn.Apply(rows, deadline));
+  const LockTable::Hold in_memory = leaders_.lock_table().Lock(prewriting.NewKeys(), commit);
+  const auto rows_of = [commit](ByteView row_key, const Prewritten& key) { return OnePhaseRows(row_key, key, commit); };
+  ORRERY_RETURN_IF_ERROR(prewriting.WriteNewKeys(rows_of, deadline));
   return PrewriteAnswer{.one_phase_commit = commit};
 }
 
@@ -154,7 +165,6 @@ Result<PrewriteAnswer> Commands::WriteLocks(Prewriting& prewriting, std::optiona
                                             Deadline deadline) {
   const PrewriteTerms& terms = prewriting.terms;
   const bool any_new = prewriting.Any(Kind::kNewLock);
-  std::vector<RowChange> rows;
   PrewriteAnswer answer;
   bool ordinary = any_new && !least_commit;
   for (size_t i = 0; i < prewriting.keys.size(); ++i) {
@@ -172,12 +182,12 @@ Result<PrewriteAnswer> Commands::WriteLocks(Prewriting& prewriting, std::optiona
       key.lock.min_commit = *least_commit;
       if (row_key == terms.primary) key.lock.secondaries = terms.secondaries;
     }
-    for (RowChange& row : LockRows(row_key, key)) rows.push_back(std::move(row));
   }
   LockTable::Hold in_memory;
   if (least_commit && any_new) in_memory = leaders_.lock_table().Lock(prewriting.NewKeys(), *least_commit);
   if (least_commit && (any_new || !prewriting.Any(Kind::kKept))) answer.min_commit = *least_commit;
-  ORRERY_RETURN_IF_ERROR(prewriting.turn.Apply(rows, deadline));
+  const auto rows_of = [](ByteView row_key, const Prewritten& key) { return LockRows(row_key, key); };
+  ORRERY_RETURN_IF_ERROR(prewriting.WriteNewKeys(rows_of, deadline));
   if (ordinary) answer.min_commit = Timestamp();
   return answer;
 }
