@@ -1,7 +1,6 @@
 #include "server/cleanup/dead_redis_rows.h"
 
 #include <algorithm>
-#include <functional>
 #include <vector>
 
 #include "api/keys.h"
@@ -11,6 +10,7 @@
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
 #include "runtime/runtime.h"
+#include "storage/version_keys.h"
 #include "txn/mvcc/records.h"
 #include "txn/mvcc/scan.h"
 #include "txn/mvcc/version_key.h"
@@ -37,17 +37,16 @@ bool IsRecordPlace(const Bytes& place) {
 }
 
 /// A batch of several entries has the versions of a key as they sort, the newest first.
-std::vector<WriteBatch::Change> OldestVersionsFirst(std::span<const WriteBatch::Change> puts) {
-  const auto row_of = [](const WriteBatch::Change& put) {
-    return std::pair(put.family, put.key.substr(0, put.key.size() - std::min(put.key.size(), sizeof(uint64_t))));
+void VisitOldestVersionsFirst(std::span<const WriteBatch::Change> puts,
+                              FunctionRef<void(const WriteBatch::Change&)> visit) {
+  const auto is_older = [](const WriteBatch::Change& put, const WriteBatch::Change& before) {
+    return put.family == before.family && put.key.size() >= kVersionBytes && before.key.size() == put.key.size() &&
+           before.key.starts_with(WithoutVersion(put.key)) && before.key < put.key;
   };
-  std::vector<WriteBatch::Change> ordered(puts.begin(), puts.end());
-  for (auto first = ordered.begin(); first != ordered.end();) {
-    const auto end = std::find_if(first, ordered.end(), [&](const auto& put) { return row_of(put) != row_of(*first); });
-    std::ranges::sort(first, end, std::greater(), &WriteBatch::Change::key);
-    first = end;
+  for (size_t first = 0, end = 0; first < puts.size(); first = end) {
+    for (++end; end < puts.size() && is_older(puts[end], puts[end - 1]);) ++end;
+    for (size_t i = end; i > first; --i) visit(puts[i - 1]);
   }
-  return ordered;
 }
 
 void SkipTo(EngineIterator& row, const Bytes& key) {
@@ -84,22 +83,22 @@ Deadline DeadRedisRows::Soon() const {
 void DeadRedisRows::OnPuts(std::span<const WriteBatch::Change> puts) {
   RedisRowJudge committed;
   RedisRowJudge prewritten;
-  for (const WriteBatch::Change& put : OldestVersionsFirst(puts)) {
+  VisitOldestVersionsFirst(puts, [&](const WriteBatch::Change& put) {
     const Bytes place = PlaceOfRow(put.key);
-    if (place.empty()) continue;
+    if (place.empty()) return;
     if (put.family == ColumnFamily::kData) {
       // A long value, which its commit will not repeat.
       if (IsRecordPlace(place)) writes_.OnPut(prewritten, place, put.value);
-      continue;
+      return;
     }
     const Result<txn::CommitRecord> commit = txn::DecodeCommit(put.value);
-    if (!commit.ok() || !commit->changes()) continue;
+    if (!commit.ok() || !commit->changes()) return;
     if (!commit->value && IsRecordPlace(place)) {
       writes_.OnReplaced(place);
     } else if (commit->kind == txn::CommitKind::kPut) {
       writes_.OnPut(committed, place, commit->value.value_or(Bytes()));
     }
-  }
+  });
 }
 
 /// This store does not see the writes to a record that lies before the region.
