@@ -37,11 +37,15 @@ class HeapAccount {
   /// How many blocks were ever charged to the account of the present scope.
   static uint64_t Allocations() { return uses_[current_].allocations; }
 
+  /// Their bytes.
+  static uint64_t AllocatedBytes() { return uses_[current_].allocated_bytes; }
+
   /// For the allocator. Returns the id to give to Release.
   static Id Charge(size_t bytes) {
     if (current_ == 0) return 0;
     Use& use = uses_[current_];
     ++use.allocations;
+    use.allocated_bytes += bytes;
     use.held += static_cast<int64_t>(bytes);
     use.peak = std::max(use.peak, use.held);
     return current_;
@@ -56,6 +60,7 @@ class HeapAccount {
     int64_t held;
     int64_t peak;
     uint64_t allocations;
+    uint64_t allocated_bytes;
   };
 
   static inline std::array<Use, kAccounts> uses_;

@@ -2,6 +2,7 @@
 
 #include <rocksdb/write_batch.h>
 
+#include <algorithm>
 #include <charconv>
 
 #include "runtime/base/probe.h"
@@ -17,8 +18,6 @@ namespace {
 constexpr Duration kRetryPause = milliseconds(1);
 constexpr Duration kWatchPause = milliseconds(250);
 constexpr uint32_t kDeletePortion = 1000;
-/// Around the bytes of one PutLogData(): a tag and a length.
-constexpr size_t kLogDataBytes = 6;
 
 StatusCode CodeOf(const rocksdb::Status& status) {
   if (status.IsNoSpace()) return StatusCode::kNoSpace;
@@ -26,6 +25,22 @@ StatusCode CodeOf(const rocksdb::Status& status) {
   if (status.IsCorruption()) return StatusCode::kCorruption;
   if (status.IsNotFound()) return StatusCode::kNotFound;
   return StatusCode::kIoError;
+}
+
+/// RocksDB's batch must own its bytes, so it borrows those of `batch`, which are mutable, instead of copying them. A
+/// `mark` rides in the log only, and counts as no change. Views into `batch` die.
+rocksdb::Status WriteInPlace(rocksdb::DB& db, const rocksdb::WriteOptions& options, const WriteBatch& batch,
+                             const Bytes& mark) {
+  constexpr size_t kSequenceBytes = 8;
+  auto& encoded = const_cast<Bytes&>(batch.Encoded());
+  const size_t size = encoded.size();
+  rocksdb::WriteBatch rocks(std::move(encoded));
+  if (!mark.empty()) rocks.PutLogData(mark).PermitUncheckedError();
+  rocksdb::Status written = db.Write(options, &rocks);
+  encoded = std::move(const_cast<Bytes&>(rocks.Data()));
+  encoded.resize(size);
+  std::fill_n(encoded.begin(), kSequenceBytes, '\0');
+  return written;
 }
 
 }  // namespace
@@ -198,13 +213,7 @@ rocksdb::Status RocksCore::Write(const WriteBatch& batch) {
   rocksdb::WriteOptions write;
   write.no_slowdown = true;  // Else a full buffer would put the loop to sleep.
   write.disableWAL = journal.active();
-  const Bytes mark = write.disableWAL ? Bytes() : marker.Next();
-  std::string rep;
-  rep.reserve(batch.Encoded().size() + mark.size() + kLogDataBytes);  // Else the mark would copy it all again.
-  rep.append(batch.Encoded());
-  rocksdb::WriteBatch rocks(std::move(rep));
-  if (!write.disableWAL) rocks.PutLogData(mark).PermitUncheckedError();  // Rides in the log only, counts as no change.
-  rocksdb::Status written = db->Write(write, &rocks);
+  rocksdb::Status written = WriteInPlace(*db, write, batch, write.disableWAL ? Bytes() : marker.Next());
   ORRERY_ASSERT_THAT(!written.IsInvalidArgument(), written.ToString());
   if (!written.ok()) return written;
   written_rows += batch.count();

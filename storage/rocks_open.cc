@@ -186,6 +186,7 @@ Result<std::unique_ptr<Engine>> OpenRocksEngine(Runtime& runtime, const EngineOp
   });
   if (status.ok() && *reader != nullptr) {
     ORRERY_RETURN_IF_ERROR(core->journal.Recover(**reader));
+    report.records += core->written_rows;
     core->InJob(Lane::kBackground, [&] { status = BeginBoot(*core); });
   }
   ORRERY_RETURN_IF_ERROR(status);

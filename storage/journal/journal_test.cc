@@ -259,6 +259,33 @@ TEST_CASE("Journal: an engine that has lost all of it, or the end of its manifes
   }
 }
 
+TEST_CASE("Journal budgets: its files stay near its size, whatever the sizes of the batches") {
+  constexpr uint64_t kJournalBytes = 256 << 10;
+  SimHarness harness(
+      Random(1),
+      EngineOptions{.write_buffer_bytes = 64 << 10, .wal_bytes_max = kJournalBytes, .compaction_readahead_bytes = 0});
+  const auto write = [&](Runtime& runtime, Engine& engine) {
+    REQUIRE(engine.StartJournal().ok());
+    Random random(1);
+    for (int i = 0; i < 1000; ++i) {
+      WriteBatch batch;
+      batch.Put(ColumnFamily::kData, "k", Bytes(i < 800 && random.Chance(0.1) ? kJournalBytes / 2 : 2000, 'v'));
+      REQUIRE(ApplyPatiently(runtime, engine, batch).ok());
+      REQUIRE(engine.Sync().ok());
+    }
+    runtime.scheduler.SleepFor(seconds(1));
+    uint64_t bytes = 0;
+    runtime.offload.Run(Lane::kBackground, [&] {
+      const std::vector<std::string> names = runtime.disk.List(kEngineFolder).value();
+      for (const std::string& name : names) {
+        if (journal::GenerationOf(name)) bytes += runtime.disk.ReadFile(kEngineFolder + ("/" + name), SIZE_MAX)->size();
+      }
+    });
+    CHECK(bytes <= 2 * kJournalBytes);
+  };
+  REQUIRE(harness.RunAndCrash(write, false).ok());
+}
+
 TEST_CASE("Journal budgets: one write for a sync, no log rows in RocksDB, and a large value on the disk twice") {
   constexpr uint64_t kValueBytes = 64 << 10;
   constexpr uint64_t kEntries = 200;

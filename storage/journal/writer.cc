@@ -17,6 +17,8 @@ constexpr uint64_t kRowWeight = 128;
 constexpr uint64_t kDirectJournalBytesMin = uint64_t{8} << 20;
 /// A sync is twice as fast where the file need not grow, so small groups extend it by this part of a segment.
 constexpr uint64_t kExtensionsPerSegment = 32;
+/// A checkpoint is due after a quarter of the segments. Files beyond these are left from a burst.
+constexpr size_t kSpareFilesMax = kSegmentsPerJournal / 8 * 3;
 constexpr size_t kSpareBufferBytesMax = size_t{4} << 20;
 
 }  // namespace
@@ -198,8 +200,14 @@ Status Writer::Release(uint64_t generation, size_t spares_max) {
     const std::lock_guard lock(mutex_);
     ORRERY_ASSERT(generation <= segments_.back().start.generation);
     for (; segments_.front().start.generation < generation; segments_.pop_front()) {
-      closed_weight_ -= segments_.front().weight();
+      const Segment& freed = segments_.front();
+      closed_weight_ -= freed.weight();
+      // A reused file never shrinks, so in time each would be as large as the largest batch.
+      if (freed.bytes > segment_bytes_ / 2 * 3 + block_bytes_ && std::erase(files_, freed.start.generation) > 0) {
+        surplus.push_back(freed.start.generation);
+      }
     }
+    spares_max = std::min(spares_max, kSpareFilesMax);
     free_before_ = generation;
     for (; files_.size() > spares_max && files_[spares_max] < generation; files_.pop_front()) {
       surplus.push_back(files_.front());

@@ -53,8 +53,8 @@ class Writer {
   uint64_t CutGroup();
   /// The oldest segment from which on at most `weight_max` is left. It ends the present segment if that is needed.
   Start CutTo(uint64_t weight_max);
-  /// The segments before `generation` are free. Keeps `spares_max` of their files for reuse, and removes the others.
-  /// The errors of Disk. Blocks.
+  /// The segments before `generation` are free. Keeps at most `spares_max` of their files for reuse, none of them
+  /// oversized, and removes the others. The errors of Disk. Blocks.
   Status Release(uint64_t generation, size_t spares_max);
 
   /// The bytes of the segments that are not free; more where their rows are so small that replay is slower.

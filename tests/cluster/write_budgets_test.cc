@@ -47,7 +47,7 @@ class BudgetScene {
     group.JoinAll();
   }
 
-  /// An EngineFigure, or "allocations", over all stores.
+  /// An EngineFigure, "allocations" or "allocated_bytes", over all stores.
   uint64_t Sum(std::string_view name) {
     uint64_t sum = 0;
     sim::World& world = cluster.world();
@@ -55,6 +55,7 @@ class BudgetScene {
       for (const NodeId node : {NodeId(1), NodeId(2), NodeId(3)}) {
         world.RunInNode(node, [&](Runtime&) {
           if (name == "allocations") sum += sim::HeapAccount::Allocations();
+          if (name == "allocated_bytes") sum += sim::HeapAccount::AllocatedBytes();
           for (const EngineFigure& figure : LayersOf(*world.NodeOf(node))->data.directory().engine().Figures()) {
             sum += figure.name == name ? figure.value : 0;
           }
@@ -148,6 +149,40 @@ TEST_CASE("Write budgets: a store's journal holds a large value once") {
     }
     scene.Sleep(seconds(1));
     CHECK(scene.Sum("journal_written_bytes") - before <= 3 * kPuts * kValueBytes * 12 / 10);
+  });
+}
+
+TEST_CASE("Write budgets: the buffers that a large value passes") {
+  constexpr uint64_t kPuts = 8;
+  constexpr uint64_t kValueBytes = 1 << 20;
+  BudgetScene scene;
+  scene.Tell([&] {
+    const uint64_t before = scene.Sum("allocated_bytes");
+    for (uint64_t i = 0; i < kPuts; ++i) {
+      REQUIRE(scene.clients->kv.Put(std::to_string(i), Bytes(kValueBytes, 'v'), scene.In()).ok());
+    }
+    scene.Sleep(seconds(1));
+    // Over three stores. Each has the entry, its batch, the rows' batch and the memtable; the rest are the leader's.
+    CHECK((scene.Sum("allocated_bytes") - before) / (kPuts * kValueBytes) <= 19);
+  });
+}
+
+TEST_CASE("Write budgets: a batch of many rows enters the engine in portions, and is never seen in part") {
+  constexpr size_t kRows = 20'000;
+  BudgetScene scene;
+  scene.Tell([&] {
+    KvClient& kv = scene.clients->kv;
+    std::vector<KeyValue> rows;
+    for (size_t i = 0; i < kRows; ++i) rows.push_back({.key = fmt::format("{:05}", i), .value = "v"});
+    bool is_written = false;
+    scene.Together(8, [&](size_t client) {
+      if (client == 0) is_written = kv.PutTogether(rows, scene.In()).ok();
+      while (client > 0 && !is_written) {
+        if (kv.Get(rows.front().key, scene.In()).value()) REQUIRE(kv.Get(rows.back().key, scene.In()).value());
+      }
+    });
+    scene.Sleep(seconds(1));
+    CHECK(scene.cluster.world().SightingOf("region.apply.portion").count >= 3 * kRows / 500);
   });
 }
 
