@@ -119,9 +119,13 @@ std::optional<StoreLife> ChoosePlace(const Outlook& outlook, const RegionReport&
 }
 
 bool IsSettled(const Outlook& outlook, const RegionReport& report) {
+  return !outlook.IsBusy(report.region.id) && IsComplete(outlook, report);
+}
+
+bool IsComplete(const Outlook& outlook, const RegionReport& report) {
   const Census census = Count(outlook, report);
-  return !outlook.IsBusy(report.region.id) && report.Leader() != nullptr && report.pending.empty() &&
-         census.learners == 0 && census.voters == outlook.view().replicas() && census.good_voters == census.voters;
+  return report.Leader() != nullptr && report.pending.empty() && census.learners == 0 &&
+         census.voters == outlook.view().replicas() && census.good_voters == census.voters;
 }
 
 uint32_t MovesPerStore(const Outlook& outlook) {

@@ -46,6 +46,8 @@ std::optional<Operator> TakeAway(const Outlook& outlook, const RegionReport& rep
 
 /// Whether nothing more urgent than balance is the matter with the region, and nothing is being done about it.
 bool IsSettled(const Outlook& outlook, const RegionReport& report);
+/// The same, whatever operator it has: for repairs, which take the place of a split or a merge.
+bool IsComplete(const Outlook& outlook, const RegionReport& report);
 /// Whether `to` has room for a new replica of the region, and is not busy with its share of other moves.
 bool MayTake(const Outlook& outlook, const RegionReport& report, const StoreOutlook& to);
 /// What moves if the region's replica on `from` moves to `to` without need, as WithMatchingShards. Nothing unless `to`

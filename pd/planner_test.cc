@@ -68,6 +68,17 @@ TEST_CASE("Planner: a repair does not wait for a split that was asked for") {
   CHECK(operators.Start(plan.start[0], cluster.view.regions().Find(RegionId(2))->region, Instant()).ok());
 }
 
+TEST_CASE("Planner: replicas move to matching shards, although a split was asked for") {
+  ViewBuilder cluster;
+  cluster.Store(1, "a").Store(2, "b").Store(3, "c").Store(4, "a").Label(4, "shard", "1");
+  const Region region = cluster.Region(2, {2, 3, 4}).region;
+  Operators operators;
+  REQUIRE(operators.Start(RequestSplit(cluster.view, region.id, {}).value(), region, Instant()).ok());
+  const Plan plan = MakePlan(cluster.view, operators.under_way());
+  REQUIRE(plan.start.size() == 1);
+  CHECK(plan.start[0].steps.front() == AddLearner(On(1)));
+}
+
 TEST_CASE("Planner: nothing is ordered where all is well, and it says so") {
   ViewBuilder cluster;
   cluster.Store(1).Store(2).Store(3).Region(2, {1, 2, 3});

@@ -45,8 +45,7 @@ const StoreOutlook* EmptierThan(const Outlook& outlook, const Region& region, co
     if (store.replicas + 1 >= from.replicas || (best != nullptr && best->replicas <= store.replicas)) continue;
     std::vector<StoreId> then = VotersBut(region, &leaving);
     then.push_back(store.life.store);
-    const bool matches = ShardMismatches(outlook, then) <= ShardMismatches(outlook, VotersBut(region, nullptr));
-    if (matches && outlook.ClosenessOf(then) <= now) best = &store;
+    if (outlook.ClosenessOf(then) <= now && KeepsShardsMatching(outlook, region, {&leaving, &store})) best = &store;
   }
   return best;
 }

@@ -42,12 +42,17 @@ size_t ShardMismatches(const Outlook& outlook, const std::vector<StoreId>& store
   return pairs;
 }
 
+bool KeepsShardsMatching(const Outlook& outlook, const Region& region, const ReplicaMove& move) {
+  if (!outlook.view().index().topology().has_shards()) return true;
+  std::vector<StoreId> then = VotersBut(region, move.leaving);
+  then.push_back(move.to->life.store);
+  return ShardMismatches(outlook, then) <= ShardMismatches(outlook, VotersBut(region, nullptr));
+}
+
 std::optional<std::vector<ReplicaMove>> WithMatchingShards(const Outlook& outlook, const RegionReport& report,
                                                            ReplicaMove move) {
   std::vector<ReplicaMove> moves = {move};
-  std::vector<StoreId> then = VotersBut(report.region, move.leaving);
-  then.push_back(move.to->life.store);
-  if (ShardMismatches(outlook, then) <= ShardMismatches(outlook, VotersBut(report.region, nullptr))) return moves;
+  if (KeepsShardsMatching(outlook, report.region, move)) return moves;
   if (!AddMovesToShard(outlook, report, move.to->location.shard, move.leaving, moves)) return std::nullopt;
   return moves;
 }
@@ -72,7 +77,7 @@ Operator ReplaceAll(const Outlook& outlook, const RegionReport& report, std::vec
 }
 
 std::optional<Operator> PlanShards(const Outlook& outlook, const RegionReport& report, Reasons& reasons) {
-  if (ShardMismatches(outlook, VotersBut(report.region, nullptr)) == 0 || !IsSettled(outlook, report))
+  if (ShardMismatches(outlook, VotersBut(report.region, nullptr)) == 0 || !IsComplete(outlook, report))
     return std::nullopt;
   std::vector<ReplicaMove> fewest;
   for (const RegionMember& member : report.region.members) {

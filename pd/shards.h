@@ -18,6 +18,9 @@ struct ReplicaMove {
 /// How many pairs of `stores` are different shards.
 size_t ShardMismatches(const Outlook& outlook, const std::vector<StoreId>& stores);
 
+/// Whether the voters' shards match at least as well once the replica has moved.
+bool KeepsShardsMatching(const Outlook& outlook, const Region& region, const ReplicaMove& move);
+
 /// That move, followed by those that keep the region on matching shards: each other voter then goes to the shard of
 /// `to` on its own host. Nothing if one of them cannot now.
 std::optional<std::vector<ReplicaMove>> WithMatchingShards(const Outlook& outlook, const RegionReport& report,

@@ -25,6 +25,12 @@ class ViewBuilder {
     Apply({.decided_on = state.decided_at(), .records = {record}});
     return Hear(id);
   }
+  ViewBuilder& Label(uint64_t id, const std::string& name, const std::string& value) {
+    StoreRecord record = state.stores().at(StoreId(id));
+    record.labels[name] = value;
+    Apply({.decided_on = state.decided_at(), .records = {record}});
+    return *this;
+  }
   ViewBuilder& Hear(uint64_t id) {
     const StoreLife life = state.stores().at(StoreId(id)).life;
     const Status heard =
