@@ -15,7 +15,7 @@ orrery_library(orrery_workloads
           backup/backup_operator.cc backup/backup_workload.cc backup/raw_history.cc
           sql/analyze.cc sql/cell.cc sql/expression.cc sql/select.cc sql/table.cc sql/types_workload.cc
           admin/admin_workload.cc admin/gc_client.cc admin/key_limit_workload.cc admin/metadata_workload.cc
-          admin/settings_workload.cc admin/upgrade_workload.cc
+          admin/settings_workload.cc admin/shards_workload.cc admin/upgrade_workload.cc
           admin/region_audit.cc admin/routing_workload.cc admin/safe_point_workload.cc admin/topology_checks.cc
           admin/v1_routing.cc
           access/access_workload.cc access/tenant_requests.cc access/tenants.cc

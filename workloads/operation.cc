@@ -131,6 +131,7 @@ std::vector<OperationKind> OperationKindsOf(std::string_view workload) {
             OperationKind::kImport};
   }
   if (workload == "settings") return {OperationKind::kInspect, OperationKind::kPut};
+  if (workload == "shards") return {OperationKind::kScatter};
   if (workload == "upgrade") return {OperationKind::kInspect, OperationKind::kAdvance};
   if (workload == "sql" || workload == "sql-types") return {OperationKind::kPut, OperationKind::kReadAll};
   if (workload == "redis") {

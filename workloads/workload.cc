@@ -11,6 +11,7 @@
 #include "workloads/admin/routing_workload.h"
 #include "workloads/admin/safe_point_workload.h"
 #include "workloads/admin/settings_workload.h"
+#include "workloads/admin/shards_workload.h"
 #include "workloads/admin/upgrade_workload.h"
 #include "workloads/backup/backup_workload.h"
 #include "workloads/batch_workload.h"
@@ -91,6 +92,7 @@ std::vector<WorkloadInfo> AllWorkloads() {
   all.push_back({MetadataWorkload::kName, MetadataWorkload::kLaw});
   all.push_back({KeyLimitWorkload::kName, KeyLimitWorkload::kLaw});
   all.push_back({SettingsWorkload::kName, SettingsWorkload::kLaw});
+  all.push_back({ShardsWorkload::kName, ShardsWorkload::kInvariant});
   all.push_back({UpgradeWorkload::kName, UpgradeWorkload::kLaw});
   all.push_back({AccessWorkload::kName, AccessWorkload::kLaw});
   return all;
@@ -123,6 +125,7 @@ Result<std::unique_ptr<Workload>> MakeWorkload(std::string_view name, const Work
   if (name == MetadataWorkload::kName) made = std::make_unique<MetadataWorkload>(options);
   if (name == KeyLimitWorkload::kName) made = std::make_unique<KeyLimitWorkload>(options);
   if (name == SettingsWorkload::kName) made = std::make_unique<SettingsWorkload>(options);
+  if (name == ShardsWorkload::kName) made = std::make_unique<ShardsWorkload>(options);
   if (name == UpgradeWorkload::kName) made = std::make_unique<UpgradeWorkload>(options);
   if (name == AccessWorkload::kName) made = std::make_unique<AccessWorkload>(options);
   if (name == SqlWorkload::kName) made = std::make_unique<SqlWorkload>(options);

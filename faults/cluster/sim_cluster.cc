@@ -6,6 +6,7 @@
 #include <memory>
 #include <utility>
 
+#include "api/labels.h"
 #include "client/upgrade_client.h"
 #include "faults/cluster/sim_ports.h"
 #include "faults/scenario/knobs.h"
@@ -221,9 +222,16 @@ TikvAddresses SimCluster::GrpcAddressesOf(StoreId store) const {
   return TikvAddressesOf(world_, NodeIdOf(store));
 }
 
+uint64_t SimCluster::HostOf(StoreId store) const {
+  return shape_.shards ? (store.value() - 1) % shape_.stores + 1 : store.value();
+}
+
 std::map<std::string, std::string> SimCluster::LabelsOf(StoreId store) const {
-  if (!shape_.labels) return {};
-  return {{"zone", fmt::format("zone{}", (store.value() + 1) / 2)}, {"host", "host" + ToString(store)}};
+  std::map<std::string, std::string> labels;
+  if (shape_.labels) labels["zone"] = fmt::format("zone{}", (HostOf(store) + 1) / 2);
+  if (shape_.labels || shape_.shards) labels["host"] = fmt::format("host{}", HostOf(store));
+  if (shape_.shards) labels[kShardLabel] = std::to_string((store.value() - 1) / shape_.stores);
+  return labels;
 }
 
 Status SimCluster::Found(AdminClient& admin, Deadline deadline) {

@@ -38,6 +38,8 @@ struct ClusterShape {
   bool redis = false;
   /// Stores have location labels: two to a zone, each on a host of its own.
   bool labels = false;
+  /// The spares are the second shards of the founders' machines, in their order.
+  bool shards = false;
   /// Some requests take longer than an impatient client waits at first, so the attempts of transactions grow.
   bool large_requests = false;
   /// Clients speak TiKV's protocol, to the doors that stores and the placement driver have for it.
@@ -117,7 +119,9 @@ class SimCluster {
   static std::string RedisPassword() { return "simulated"; }
   /// Where the store serves TiKV's clients, if it does.
   TikvAddresses GrpcAddressesOf(StoreId store) const;
-  /// Empty unless the shape has labels.
+  /// Numbered from 1.
+  uint64_t HostOf(StoreId store) const;
+  /// Empty unless the shape has labels or shards.
   std::map<std::string, std::string> LabelsOf(StoreId store) const;
 
   /// Whether clients were told of `store` when they began; of others they hear from it.

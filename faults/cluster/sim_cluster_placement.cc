@@ -24,7 +24,10 @@ std::set<StoreId> SimCluster::Holders() const {
 bool SimCluster::MayLeave(StoreId store) const {
   std::set<StoreId> staying = Holders();
   for (const StoreId leaves : leaving_) staying.erase(leaves);
-  return staying.erase(store) == 1 && staying.size() >= shape_.replicas();
+  if (staying.erase(store) == 0) return false;
+  std::set<uint64_t> hosts;
+  for (const StoreId stays : staying) hosts.insert(HostOf(stays));
+  return hosts.size() >= shape_.replicas();
 }
 
 bool SimCluster::ReplacesDownStores() const {

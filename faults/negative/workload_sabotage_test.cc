@@ -134,6 +134,18 @@ TEST_CASE("Sabotage: an acknowledged administrative change has no effect") {
         "wrong-cluster-version");
 }
 
+TEST_CASE("Sabotage: a region stays on different shards") {
+  const auto mix = [](RpcMethod method, RpcReply& reply) {
+    if (method != PdMethod::kOverview || !reply.ok()) return;
+    PdOverview overview = DecodePd<PdOverview>(reply.payload).value();
+    std::vector<RegionMember>& members = overview.regions.back().region.members;
+    members.resize(3);
+    for (size_t i = 0; i < members.size(); ++i) members[i].life.store = StoreId(i + 2);
+    reply.payload = EncodePd(overview);
+  };
+  CHECK(ViolationUnder({.workload = "shards", .operations = 4}, {.reply = mix}) == "mismatched-shards");
+}
+
 TEST_CASE("Sabotage: the placement driver returns a region with other borders") {
   const auto shift = [](RpcMethod method, RpcReply& reply) {
     if (method != PdMethod::kOverview || !reply.ok()) return;

@@ -16,15 +16,16 @@ void Recording::Begin(const RunPlan& plan) {
   capsule_.choices = plan.choices;
   // Taken apart, so that a new field that is not recorded does not compile. Clients are counted by the workloads,
   // which also say whether some of them speak Redis' protocol.
-  const auto& [stores, spares, clients, clients_together, placement, redis, labels, large_requests, tikv_clients,
-               driver, lying_fsync, slow_founder, slow_founder_factor, options, options_seed, slice_units, finalized,
-               mixed_releases, access_clients, first_access_client, public_addresses, restarts_stores, client_options,
-               configure] = plan.shape;
+  const auto& [stores, spares, clients, clients_together, placement, redis, labels, shards, large_requests,
+               tikv_clients, driver, lying_fsync, slow_founder, slow_founder_factor, options, options_seed, slice_units,
+               finalized, mixed_releases, access_clients, first_access_client, public_addresses, restarts_stores,
+               client_options, configure] = plan.shape;
   ORRERY_ASSERT(public_addresses.empty());                          // A served run has a recording of its own kind.
   ORRERY_ASSERT(restarts_stores && !client_options && !configure);  // Only stories change these.
   static_cast<void>(clients);
   static_cast<void>(redis);
   static_cast<void>(labels);
+  static_cast<void>(shards);
   static_cast<void>(mixed_releases);
   static_cast<void>(large_requests);
   static_cast<void>(access_clients);

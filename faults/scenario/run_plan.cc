@@ -9,6 +9,7 @@
 #include "server/machine_limits.h"
 #include "workloads/access/access_workload.h"
 #include "workloads/admin/metadata_workload.h"
+#include "workloads/admin/shards_workload.h"
 #include "workloads/admin/upgrade_workload.h"
 #include "workloads/redis/redis_workload.h"
 #include "workloads/txn/bulk_workload.h"
@@ -73,9 +74,19 @@ bool HasWorkload(const RunPlan& plan, std::string_view name) {
 void FitShapeToWorkloads(RunPlan& plan) {
   plan.shape.redis = HasWorkload(plan, RedisWorkload::kName);
   plan.shape.labels = HasWorkload(plan, MetadataWorkload::kName);
+  plan.shape.shards = HasWorkload(plan, ShardsWorkload::kName);
   plan.shape.mixed_releases = HasWorkload(plan, UpgradeWorkload::kName);
   plan.shape.finalized &= !plan.shape.mixed_releases;
   plan.shape.large_requests = HasWorkload(plan, BulkWorkload::kName);
+}
+
+/// Shards double the stores, so only small clusters get them.
+void DrawShards(RunPlan& plan) {
+  if (plan.shape.stores > kUsualStores && plan.workloads.size() > 1) {
+    std::erase_if(plan.workloads, [](const WorkloadPlan& each) { return each.name == ShardsWorkload::kName; });
+  }
+  if (!HasWorkload(plan, ShardsWorkload::kName)) return;
+  plan.shape.spares = plan.shape.stores = std::min(plan.shape.stores, kUsualStores);
 }
 
 /// Users need cluster version 2, and each has a process of its own for its certificate. Called last.
@@ -183,6 +194,7 @@ RunPlan DrawPlan(const Scenario& written, const sim::ChoiceOptions& choices) {
       random.Split(own).Split("spares").Between(scenario.spare_stores_low, scenario.spare_stores));
   const Random dimensions = random.Split(own).Split("dimensions");
   DrawDimensions(dimensions, plan);
+  DrawShards(plan);
   plan.shape.driver = DrawPlacement(random.Split(own).Split("placement"), scenario);
   plan.shape.placement = scenario.placement;
   plan.shape.tikv_clients = scenario.tikv_clients && HasDimension(dimensions, scenario.tikv_dimension);

@@ -1,0 +1,87 @@
+#include "workloads/admin/shards_workload.h"
+
+#include <algorithm>
+#include <iterator>
+
+#include "api/labels.h"
+#include "client/pd_client.h"
+#include "runtime/base/probe.h"
+#include "runtime/clock.h"
+#include "runtime/fiber/scheduler.h"
+#include "runtime/runtime.h"
+
+namespace orrery {
+namespace {
+
+constexpr OperationKind kShardsMix[] = {OperationKind::kScatter};
+constexpr Duration kShardsLookPause = milliseconds(500);
+
+const std::string& ShardNumber(const ClusterObserver& cluster, StoreId store) {
+  return cluster.configuration().stores.at(store).labels.at(kShardLabel);
+}
+
+/// The other shard of its machine; invalid if there is none.
+StoreId SiblingOf(const ClusterObserver& cluster, StoreId store) {
+  const auto& stores = cluster.configuration().stores;
+  for (const auto& [id, other] : stores) {
+    if (id != store && other.labels.at("host") == stores.at(store).labels.at("host")) return id;
+  }
+  return {};
+}
+
+/// Whether its replicas are on different shards, although those of one number could move to the other.
+bool HasNeedlessMismatch(const ClusterObserver& cluster, const PdOverview& overview, const Region& region) {
+  const auto is_up = [&](StoreId id) {
+    const auto store = std::ranges::find(overview.stores, id, &StoreOverview::store);
+    return store != overview.stores.end() && store->condition() == StoreCondition::kUp;
+  };
+  return std::ranges::any_of(region.members, [&](const RegionMember& model) {
+    size_t moves = 0;
+    for (const RegionMember& member : region.members) {
+      if (ShardNumber(cluster, member.life.store) == ShardNumber(cluster, model.life.store)) continue;
+      const StoreId sibling = SiblingOf(cluster, member.life.store);
+      if (!is_up(sibling) || region.MemberOn(sibling) != nullptr) return false;
+      ++moves;
+    }
+    return moves > 0;
+  });
+}
+
+}  // namespace
+
+Operation ShardsWorkload::Draw(uint32_t, Random random) const {
+  return DrawFrom(kShardsMix, random);
+}
+
+Status ShardsWorkload::Perform(Step& step) {
+  const std::map<RegionId, Region>& regions = step.cluster.regions();
+  if (regions.empty()) return Status::Ok();
+  const Region& region = std::next(regions.begin(), static_cast<ptrdiff_t>(step.draw.Below(regions.size())))->second;
+  if (region.members.empty()) return Status::Ok();
+  const StoreId from = region.members[step.draw.Below(region.members.size())].life.store;
+  const RegionWish wish{.kind = RegionWish::Kind::kMove,
+                        .region = region.id,
+                        .from = from,
+                        .to = SiblingOf(step.cluster, from),
+                        .keys = {}};
+  const Status asked = step.client.pd->ChangeRegion(wish, step.deadline);
+  if (asked.ok()) ORRERY_PROBE(step.client.runtime.probes, "workload.shards.moved");
+  // A refusal is an answer: the region is busy, or the shard is away.
+  return asked.code() == StatusCode::kConflict || asked.code() == StatusCode::kNotFound ? Status::Ok() : asked;
+}
+
+Status ShardsWorkload::CheckFinalState(Step& step) {
+  Runtime& runtime = step.client.runtime;
+  while (true) {
+    ORRERY_ASSIGN_OR_RETURN(const PdOverview overview, step.client.pd->Overview(step.deadline));
+    const auto found = std::ranges::find_if(overview.regions, [&](const RegionOverview& each) {
+      return HasNeedlessMismatch(step.cluster, overview, each.region);
+    });
+    if (found == overview.regions.end()) return Status::Ok();
+    ORRERY_RETURN_IF_ERROR(Require(!step.deadline.PassedAt(runtime.clock.Now() + 2 * kShardsLookPause),
+                                   ToString(found->region) + " stays on different shards"));
+    runtime.scheduler.SleepFor(kShardsLookPause);
+  }
+}
+
+}  // namespace orrery
