@@ -230,6 +230,7 @@ class Parser {
     const bool drives = ReadRoles(reader, store);
     ORRERY_RETURN_IF_ERROR(Labels(reader, store));
     const bool has_address = !reader.Text("address", "").empty();
+    reader.Ignore("shard_ids");
     reader.Ignore("listen_address");
     reader.Ignore("status_address");
     for (const auto& [key, door] : kDoorKeys) reader.Ignore(key);
@@ -246,6 +247,15 @@ class Parser {
   }
 
   Status Shards(TableReader& reader, const ClusterStore& first) {
+    const toml::array* const ids = reader.table()["shard_ids"].as_array();
+    const auto is_id = [](const toml::node& id) {
+      return id.is_integer() && id.value_or<int64_t>(0) >= int64_t{kShardIdStep};
+    };
+    if (reader.Has("shard_ids") &&
+        (ids == nullptr || ids->size() + 1 != first.shards || !std::all_of(ids->begin(), ids->end(), is_id))) {
+      return reader.Error("shard_ids", "must list one id of at least " + std::to_string(kShardIdStep) +
+                                           " for each shard but the first");
+    }
     if (first.shards == 1) return Status::Ok();
     if (!first.stores_data) return reader.Error("shards", "needs the role \"store\"");
     if (first.id.value() >= kShardIdStep)
@@ -254,6 +264,7 @@ class Parser {
     for (uint32_t number = 1; number < first.shards; ++number) {
       Result<ClusterStore> shard = ShardOf(first, number);
       if (!shard.ok()) return reader.Error("shards", std::string(shard.status().message()));
+      if (ids != nullptr) shard->id = StoreId((*ids)[number - 1].value_or<uint64_t>(0));
       const auto taken = [&](const std::string& what) {
         return reader.Error("shards", "shard " + std::to_string(number) + " needs " + what + ", which is listed twice");
       };

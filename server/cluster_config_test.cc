@@ -146,8 +146,13 @@ TEST_CASE("Cluster configuration: shards are stores with the next ports, one Red
   CHECK(last.placement.labels.at("host") == "store-2");
   CHECK(last.placement.labels.at("shard") == "2");
   CHECK(last.options.memory_bytes == 1'000'000'000);
+  const ClusterConfig named = ParseClusterConfig(store + "shards = 3\nshard_ids = [1002, 7002]\n", "c").value();
+  CHECK(named.Find(StoreId(7002))->data_directory == "d/shard-2");
   const std::pair<const char*, const char*> refused[] = {
       {"shards = 0\n", "store.shards"},
+      {"shards = 3\nshard_ids = [1002]\n", "store.shard_ids"},
+      {"shards = 2\nshard_ids = [\"1002\"]\n", "store.shard_ids"},
+      {"shards = 3\nshard_ids = [7002, 7002]\n", "the id 7002"},
       {"shards = 11\n", "shard 10 needs a:20, which is listed twice"},
       {"shards = 2\n[[store]]\nid = 1002\naddress = \"b:1\"\n", "1002 is listed twice"},
       {"shards = 2\nstatus_address = \"a:65535\"\n", "shard 1 has no port behind a:65535"},

@@ -41,6 +41,19 @@ Result<ClusterFindings> SurveyWithStore(Session& session, StoreId store) {
   return Status(StatusCode::kNotFound, "store " + ToString(store) + " is not known");
 }
 
+/// A store that is listed with shards stands for all that `orrery host` stops with it.
+std::vector<StoreId> StoppingWith(const ClusterConfig& cluster, StoreId store) {
+  std::vector<StoreId> stores = {store};
+  const ClusterStore* const first = cluster.Find(store);
+  if (first == nullptr || first->shards == 1 || first->shard > 0) return stores;
+  for (const ClusterStore& other : cluster.stores) {
+    const auto host = other.labels.find("host");
+    if (&other != first && host != other.labels.end() && host->second == first->labels.at("host"))
+      stores.push_back(other.id);
+  }
+  return stores;
+}
+
 /// False if the command's time is over.
 bool PauseBeforeNextSurvey(Session& session) {
   if (session.until.PassedAt(session.runtime.scheduler.now() + kSurveyAgainAfter)) return false;
@@ -80,7 +93,13 @@ Status CheckCanStop(Session& session, HealthArguments& arguments) {
   std::vector<std::string> obstacles;
   do {
     ORRERY_ASSIGN_OR_RETURN(const ClusterFindings findings, SurveyWithStore(session, store));
-    obstacles = ObstaclesToStopping(findings, store);
+    obstacles.clear();
+    for (const StoreId each : StoppingWith(session.cluster, store)) {
+      for (const std::string& obstacle : ObstaclesToStopping(findings, each)) {
+        obstacles.push_back(each == store ? obstacle
+                                          : fmt::format("its host also runs store {}: {}", each.value(), obstacle));
+      }
+    }
   } while (!obstacles.empty() && arguments.wait && PauseBeforeNextSurvey(session));
   arguments.exit_code = obstacles.empty() ? kExitOk : kExitRefused;
   if (session.json) {
@@ -112,11 +131,9 @@ Status AwaitNoLeaders(Session& session, StoreId store) {
   }
 }
 
-Status SetMaintenance(Session& session, HealthArguments& arguments) {
-  const StoreId store(arguments.store);
-  if (session.cluster.Find(store) == nullptr) ORRERY_RETURN_IF_ERROR(SurveyWithStore(session, store).status());
+Status AskForMaintenance(Session& session, StoreId store, bool on) {
   clusterpb::MaintenanceRequest request;
-  request.set_on(!arguments.end);
+  request.set_on(on);
   Status set;
   do {  // It may have just been started.
     set = session.rpc
@@ -127,11 +144,18 @@ Status SetMaintenance(Session& session, HealthArguments& arguments) {
     return Status(StatusCode::kVersionMismatch,
                   "store " + ToString(store) + " runs a release without a maintenance mode");
   }
-  ORRERY_RETURN_IF_ERROR(set.Wrap("store " + ToString(store)));
+  return set.Wrap("store " + ToString(store));
+}
+
+Status SetMaintenance(Session& session, HealthArguments& arguments) {
+  const StoreId store(arguments.store);
+  if (session.cluster.Find(store) == nullptr) ORRERY_RETURN_IF_ERROR(SurveyWithStore(session, store).status());
+  const std::vector<StoreId> stores = StoppingWith(session.cluster, store);
+  for (const StoreId each : stores) ORRERY_RETURN_IF_ERROR(AskForMaintenance(session, each, !arguments.end));
   const bool waits = !arguments.end && !arguments.no_wait;
-  if (waits) ORRERY_RETURN_IF_ERROR(AwaitNoLeaders(session, store));
+  for (size_t i = 0; waits && i < stores.size(); ++i) ORRERY_RETURN_IF_ERROR(AwaitNoLeaders(session, stores[i]));
   if (session.json) {
-    Print("{}\n", DumpJson({{"store", store.value()}, {"maintenance", request.on()}}));
+    Print("{}\n", DumpJson({{"store", store.value()}, {"maintenance", !arguments.end}}));
   } else {
     Print("store {} is {}in maintenance{}\n", store.value(), arguments.end ? "not " : "",
           waits ? " and leads nothing" : "");

@@ -2,6 +2,7 @@
 
 #include <CLI/CLI.hpp>
 #include <algorithm>
+#include <boost/asio/io_context.hpp>
 #include <chrono>
 #include <csignal>
 #include <filesystem>
@@ -11,12 +12,14 @@
 #include "cli/common/cluster_file.h"
 #include "cli/common/commands.h"
 #include "cli/common/exit_code.h"
+#include "cli/common/json_bytes.h"
 #include "cli/common/log_options.h"
 #include "cli/common/output.h"
+#include "cli/serve/shard_folders.h"
 #include "cli/serve/spawn_self.h"
+#include "redis/cluster/door_name.h"
 #include "runtime/base/bytes.h"
-#include "server/shards.h"
-#include "storage/store_ident.h"
+#include "runtime/real/address.h"
 
 namespace orrery::cli {
 namespace {
@@ -34,7 +37,14 @@ class HostSupervisor {
  public:
   HostSupervisor(HostArguments arguments, const std::vector<ClusterStore>& stores) : arguments_(std::move(arguments)) {
     for (const ClusterStore& store : stores) {
-      stores_.push_back({.id = store.id, .shard_directory = store.shard > 0 ? store.data_directory : ""});
+      stores_.push_back({.id = store.id, .directory = store.data_directory, .is_further_shard = store.shard > 0});
+      if (store.shard > 0 || store.data_directory.empty()) continue;
+      for (const std::filesystem::path& folder : UnusedShardFolders(store.data_directory, store.shards)) {
+        Warn(
+            fmt::format("{} is not served, because store {} has shards = {}. Raise that again, or delete the folder if "
+                        "its store was removed",
+                        folder.native(), store.id.value(), store.shards));
+      }
     }
   }
 
@@ -51,6 +61,7 @@ class HostSupervisor {
       if (signal > 0 && signal != SIGCHLD) Forward(signal == SIGHUP ? SIGHUP : SIGTERM);
       Reap();
     }
+    for (const Process& store : stores_) FolderOf(store);  // For the marks of those that have just been created.
     return exit_code_;
   }
 
@@ -58,22 +69,35 @@ class HostSupervisor {
   using Time = std::chrono::steady_clock::time_point;
   struct Process {
     StoreId id;
-    std::filesystem::path shard_directory;  ///< Within that of the first shard; empty for any other store.
+    std::filesystem::path directory;
+    bool is_further_shard = false;
     pid_t pid = -1;
     bool wanted = true;
     bool has_run = false;
     Time start_at = {};
   };
 
+  static ShardFolder FolderOf(const Process& store) {
+    return store.is_further_shard && !store.directory.empty() ? LookAtShardFolder(store.directory)
+                                                              : ShardFolder::kThere;
+  }
+
   void StartDueStores() {
     for (Process& store : stores_) {
+      const ShardFolder folder = FolderOf(store);
       if (store.pid > 0 || !store.wanted || Time::clock::now() < store.start_at) continue;
-      // A shard is created where the first one is, and never on a disk that is merely not mounted.
-      std::error_code absent;
-      const bool is_new_shard =
-          !store.shard_directory.empty() && !std::filesystem::exists(store.shard_directory, absent);
-      if (is_new_shard && !std::filesystem::exists(store.shard_directory.parent_path() / kStoreIdentFile, absent)) {
-        store.wanted = std::ranges::find(stores_, StoreId(store.id.value() % kShardIdStep), &Process::id)->wanted;
+      if (folder == ShardFolder::kAwaitsFirst) {
+        const auto is_first = [&](const Process& other) {
+          return other.directory / "" == store.directory.parent_path() / "";
+        };
+        store.wanted = std::ranges::find_if(stores_, is_first)->wanted;
+        continue;
+      }
+      if (folder == ShardFolder::kLost) {
+        store.wanted = false;
+        exit_code_ = kExitRefused;
+        Warn(fmt::format("store {} stays down: {} is missing. Put it back, or if it is lost for good, delete {}",
+                         store.id.value(), store.directory.native(), MarkOfShardFolder(store.directory).native()));
         continue;
       }
       std::vector<std::string> words = {"store",
@@ -85,7 +109,8 @@ class HostSupervisor {
                                         arguments_.log_level,
                                         "--log-format",
                                         arguments_.log_format};
-      if ((!std::exchange(store.has_run, true) && arguments_.is_new) || is_new_shard) words.emplace_back("--new");
+      if ((!std::exchange(store.has_run, true) && arguments_.is_new) || folder == ShardFolder::kNew)
+        words.emplace_back("--new");
       store.pid = SpawnSelf(std::move(words));
     }
   }
@@ -107,11 +132,14 @@ class HostSupervisor {
       const int code = WIFEXITED(status) ? WEXITSTATUS(status) : kExitUnavailable;
       store.wanted = code != kExitUsage && code != kExitRefused;  // Trying again would not help.
       if (!store.wanted) exit_code_ = code;
-      const std::string message = fmt::format("store {} ended ({}) and {}", store.id.value(), DescribeExit(status),
-                                              store.wanted ? "is started again" : "stays down");
-      const nlohmann::json line = {{"level", "warn"}, {"process", "host"}, {"message", message}};
-      Print(stderr, "{}\n", arguments_.log_format == "json" ? line.dump() : "orrery: " + message);
+      Warn(fmt::format("store {} ended ({}) and {}", store.id.value(), DescribeExit(status),
+                       store.wanted ? "is started again" : "stays down"));
     }
+  }
+
+  void Warn(const std::string& message) const {
+    const nlohmann::json line = {{"level", "warn"}, {"process", "host"}, {"message", message}};
+    Print(stderr, "{}\n", arguments_.log_format == "json" ? DumpJson(line) : "orrery: " + message);
   }
 
   HostArguments arguments_;
@@ -119,12 +147,21 @@ class HostSupervisor {
   int exit_code_ = kExitOk;
 };
 
+/// Shards listen in a way that lets the shards of any other cluster join them, and take half of their clients.
+Status CheckSharedPortIsFree(const ClusterStore& store) {
+  if (store.shards == 1 || !store.doors.contains(kRedisDoor)) return Status::Ok();
+  boost::asio::io_context io;
+  const Status bound = BindAndListen(io, store.doors.at(kRedisDoor)).status();
+  return bound.code() == StatusCode::kAlreadyExists ? bound : Status::Ok();
+}
+
 Result<std::vector<ClusterStore>> StoresOfHost(const HostArguments& arguments) {
   ORRERY_ASSIGN_OR_RETURN(const ClusterConfig cluster, LoadClusterFile(arguments.config_path));
   std::vector<ClusterStore> stores;
   for (const ClusterStore& store : cluster.stores) {
     if (store.labels.contains("host") && store.labels.at("host") == arguments.host) stores.push_back(store);
   }
+  for (const ClusterStore& store : stores) ORRERY_RETURN_IF_ERROR(CheckSharedPortIsFree(store));
   if (!stores.empty()) return stores;
   return Status(StatusCode::kInvalidArgument,
                 arguments.config_path + " lists no store with the label host = \"" + Printable(arguments.host) + "\"");

@@ -139,6 +139,10 @@ class Resources(ClusterCase):
     def test_one_setting_gives_existing_stores_more_shards(self):
         port, config = free_ports(12), self.folder / "shards.toml"
         keys = [f"k{i:02}" for i in range(12)]
+        log = self.enterContext((self.folder / "hosts.log").open("a"))
+
+        def await_message(text):
+            self.until(text, lambda: text in (self.folder / "hosts.log").read_text())
 
         def control(*words):
             return json.loads(must([ORRERY, "ctl", *words, "-c", config, "--timeout", 60, "-o", "json"], "ctl"))
@@ -148,8 +152,7 @@ class Resources(ClusterCase):
                 f'[[store]]\nid = {i + 1}\naddress = "127.0.0.1:{port + 4 * i}"\n'
                 f'redis_address = "127.0.0.1:{port + 4 * i + 3}"\ndata_dir = "{self.folder}/{i}"\n'
                 f'labels = {{ host = "h{i}" }}\nroles = ["store", "pd"]\n{setting}' for i in range(3)))
-            hosts = [start([ORRERY, "host", "-c", config, "--name", f"h{i}", *words], stderr=subprocess.DEVNULL)
-                     for i in range(3)]
+            hosts = [start([ORRERY, "host", "-c", config, "--name", f"h{i}", *words], stderr=log) for i in range(3)]
             for host in hosts:
                 self.addCleanup(stop, host)
             return hosts
@@ -163,7 +166,7 @@ class Resources(ClusterCase):
             control("region", "split", "--key", key)
             must([ORRERY, "kv", "put", key, key, "-c", config, "--timeout", 60], "kv put")
         self.assertEqual([stop(host, PATIENCE_SECONDS) for host in hosts], [0, 0, 0])
-        run_hosts("shards = 2\n")
+        hosts = run_hosts("shards = 2\n")
         self.until("regions stand on matching shards, and on both",
                    lambda: shards_of_regions() == {frozenset({0}), frozenset({1})})
         for key in keys:
@@ -175,6 +178,28 @@ class Resources(ClusterCase):
                 served_by.add(redis("SENTINEL", "MYID"))
                 self.assertEqual(len(redis("SENTINEL", "REPLICAS", "mymaster")), 2)
         self.assertEqual(len(served_by), 2)
+
+        # Another cluster cannot join the shared port.
+        other = self.folder / "other.toml"
+        other.write_text(config.read_text().replace("cluster_id = 7", "cluster_id = 8").replace(f'{self.folder}/', "other/")
+                         .replace(f':{port}"', f':{free_ports(2)}"'))
+        refused = capture([ORRERY, "host", "-c", other, "--name", "h0", "--new"], timeout=60, cwd=self.folder)
+        self.assertEqual((refused.exit_code, "already in use" in refused.errors), (6, True), refused.errors)
+
+        # A folder that is missing is not created again, and its shard counts when another host is to stop.
+        stop(hosts[1], PATIENCE_SECONDS)
+        (self.folder / "1/shard-1").rename(self.folder / "away")
+        hosts[1] = start([ORRERY, "host", "-c", config, "--name", "h1"], stderr=log)
+        self.addCleanup(stop, hosts[1])
+        await_message("shard-1 is missing")
+        self.assertFalse((self.folder / "1/shard-1").exists())
+        answer = capture([ORRERY, "ctl", "store", "can-stop", "--store", 1, "-c", config])
+        self.assertEqual((answer.exit_code, "also runs store 1001" in answer.output), (6, True), answer.output)
+
+        for host in hosts:
+            stop(host, PATIENCE_SECONDS)
+        run_hosts("")
+        await_message("shard-1 is not served")
 
     def test_hosts_run_their_stores_and_never_hold_a_region_twice(self):
         port, config = free_ports(6), self.folder / "hosts.toml"
