@@ -44,11 +44,15 @@ def configure_secure(site: Site, stores: str) -> None:
     configure(site.folder, stores, '[cluster_tls]\ndirectory = "certs"\n[auth]\nrequired = true\n', placement=True)
 
 
-def start_secure(site: Site, stores: str, flags: str = "") -> None:
-    """With new certificates: stored ones would expire."""
+def make_certificates(site: Site, stores: str) -> None:
+    """Stored ones would expire."""
     site.run("cert ca")
     for holder in [f"store --id {i}" for i in stores] + [f"user {name}" for name in ("root", "ops", "alice", "bob", "carol")]:
         site.run(f"cert {holder}")
+
+
+def start_secure(site: Site, stores: str, flags: str = "") -> None:
+    make_certificates(site, stores)
     site.start(stores, flags)
 
 

@@ -20,6 +20,9 @@ from fixtures import DATA, HOST, REDIS_PORT, REDIS_READS, TIMEOUT_S, Site, redis
 
 BUILD, VERSION = Path(sys.argv[1]).resolve(), sys.argv[2]
 USAGE, STORAGE, REFUSED = 1, 5, 6
+PRELOAD = {"LD_PRELOAD": str(BUILD / "liborrery_kill_at.so"),
+           "ASAN_OPTIONS": os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"}
+CONVERSION_STEPS = 12  # Four each for IDENT and JOURNAL, three for the first group, and one after it.
 
 
 def contents(folder):
@@ -54,8 +57,47 @@ class Case(unittest.TestCase):
     def await_equal_replicas(self, site):
         wait_for("the replicas are equal", TIMEOUT_S, lambda: site.run("ctl checksum", None).exit_code == 0)
 
+    def kill_while_converting(self, site, first_step):
+        """Starts and finalizes the cluster, killing each store once, at a step of its own. Returns what they had written."""
+        steps = {store: first_step + offset for offset, store in enumerate("123")}
+        idents = {store: (site.folder / f"store-{store}/IDENT").read_bytes() for store in steps}
+        phases = set()
+        for store, step in steps.items():
+            site.start(store, variables=PRELOAD | {"KILL_AT_STEP": str(step)})
+
+        def finalize():
+            exit_code = site.run("ctl upgrade finalize --timeout 2", None).exit_code
+            for store in [store for store in steps if site.processes[store].poll() is not None]:
+                self.assertEqual(site.processes[store].returncode, -signal.SIGKILL)
+                folder = site.folder / f"store-{store}"
+                phases.add(((folder / "IDENT").read_bytes() != idents[store]) + (folder / "engine/JOURNAL").exists()
+                           + any(folder.glob("engine/*.jnl")))
+                site.run(f"inspect store-{store} verify")
+                del steps[store]
+                site.start(store)
+            return exit_code == 0 and not steps
+
+        wait_for("every store was killed, and the upgrade is finalized", TIMEOUT_S, finalize)
+        self.assertEqual(len(list(site.folder.glob("store-?/engine/JOURNAL"))), 3)
+        return phases
+
+    def assert_converts(self, name, prepare, check):
+        """The cluster gets its journals, whichever step of that its stores are killed at."""
+        phases = set()
+        for first_step in range(1, CONVERSION_STEPS, 3):
+            site = self.unpack(name)
+            prepare(site)
+            phases |= self.kill_while_converting(site, first_step)
+            check(site)
+            self.await_equal_replicas(site)
+            site.stop()
+        self.assertEqual(phases, {0, 1, 2, 3})  # Nothing; IDENT; JOURNAL too; a segment too.
+
 
 class Format0(Case):
+    def test_converts_when_killed_at_every_step(self):
+        self.assert_converts("6e614ba-killed", lambda site: site.run("migrate"), lambda site: self.assert_whole(site, "123"))
+
     def test_every_start_is_refused_and_changes_nothing(self):
         for name in ("changed", "changed-touched"):
             site = self.unpack(f"6e614ba-{name}")
@@ -145,10 +187,8 @@ class Format0(Case):
     def test_interrupted_at_every_step(self):
         site = self.unpack("6e614ba-killed")
         before = contents(site.folder / "store-2")
-        preload = {"LD_PRELOAD": str(BUILD / "liborrery_kill_at.so"),
-                   "ASAN_OPTIONS": os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"}
         for step in ("3/migrate.tmp/PREPARED", "2/migrate.tmp/DECIDED", "1/format-0/engine", "1/MIGRATED", "2/MIGRATED"):
-            site.run("migrate", -signal.SIGKILL, preload | {"KILL_AT_RENAME": step})
+            site.run("migrate", -signal.SIGKILL, PRELOAD | {"KILL_AT_RENAME": step})
             self.assert_refused(site, "store --id 2", REFUSED, "orrery migrate")
         site.run("migrate store-2 store-3")
         self.assert_serves(site, "123")
@@ -157,6 +197,14 @@ class Format0(Case):
 
 
 class Format1(Case):
+    def test_converts_when_killed_at_every_step(self):
+        def check(site):
+            self.assert_whole(site, "123")
+            self.assertEqual(redis(REDIS_READS), (site.folder / "redis.txt").read_bytes())
+
+        for name in ("clean", "killed"):
+            self.assert_converts(f"00001bd-{name}", lambda site: None, check)
+
     def test_opens_whole(self):
         for name in ("clean", "killed"):
             site = self.unpack(f"00001bd-{name}")
@@ -239,6 +287,18 @@ class Release020(Case):
         [third] = contents_020.listing(cluster, "backup create backups --incremental")
         self.assertEqual(third["parent"], restored[1].result()["backup"]["id"])
         cluster.run("backup verify backups --all")
+
+    def test_converts_when_killed_at_every_step(self):
+        def prepare(site):
+            site.program = self.program
+            contents_020.make_certificates(site, "123")
+
+        def check(site):
+            recorded, served = json.loads((site.folder / "cluster.json").read_text()), contents_020.read_served(site, "123")
+            self.assertEqual({part: known_part(served[part], recorded[part]) for part in served},
+                             {part: recorded[part] for part in served})
+
+        self.assert_converts("8c1809c-killed", prepare, check)
 
     def test_killed_orrery_redis(self):
         site = self.site("redis", self.program)
