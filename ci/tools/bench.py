@@ -1,5 +1,7 @@
 """ci/bench [PART ...]: what Orrery does on real processes and disks. Without a word: all.
 
+page: the parts that docs/performance.md shows, with the options that it names; rewrites its tables and its chart. Give it alone.
+restart: the time until a store serves again after kill -9 with a full journal.
 transactions: point reads, commits of one and of ten keys, pessimistic updates, by our own client.
 overheads: transactions against raw requests, and 100 regions against one.
 tls: native clients on `orrery dev --secure` and on `orrery dev`, in turns.
@@ -49,10 +51,12 @@ import bench_grpc
 import bench_jobs
 import bench_loop
 import bench_overheads
+import bench_page
 import bench_peers
 import bench_rebalance
 import bench_redis
 import bench_release
+import bench_restart
 import bench_scaling
 import bench_timeouts
 import bench_tls
@@ -278,7 +282,7 @@ PARTS = {"embedded": embedded, "transactions": bench_clients.transactions, "ycsb
          "cold": bench_cold.cold_reads,
          "tls": bench_tls.against_plain_text, "backup": bench_backup.backup_and_restore, "jobs": bench_jobs.job_queues,
          "viewer": bench_viewer.first_paint, "timeouts": bench_timeouts.timeouts, "rebalance": bench_rebalance.add_a_store,
-         "writes": bench_writes.against_release}
+         "writes": bench_writes.against_release, "restart": bench_restart.restarts}
 
 
 def main():
@@ -297,6 +301,9 @@ def main():
         raise Failure("at least one round of one second")
     if arguments.megabytes < 1:
         raise Failure("at least one megabyte")
+    if arguments.parts == ["page"]:
+        bench_page.measure_page()
+        return 0
     FOLDER.mkdir(parents=True, exist_ok=True)
     for part in choose(list(PARTS), str, ",".join(arguments.parts), "part"):
         PARTS[part](arguments)

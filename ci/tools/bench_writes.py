@@ -9,6 +9,7 @@ import statistics
 import subprocess
 import time
 from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
 
 import bench_backup
 import bench_overheads
@@ -45,7 +46,8 @@ SHARD_BORDER = b"x\0\0\0redi\xffs/00/m\0\0\xfd"  # The row key of "redis/00/m" (
 # The rows of the table, by the names of their figures.
 ROWS = {"put/64": "Raw put, 64 clients", "put/1": "Raw put, one client", "txn-put": "One-key commit, 64 clients",
         "regions": "Raw put over 100 regions, 256 clients", "large": "Put of 1 MiB, 4 clients", "load": "kv load, MB",
-        "set/64": "Redis SET, 64 clients", "set/1": "Redis SET, one client", "scan": "Transactional scan of 256 rows of 1 kB"}
+        "set/64": "Redis SET, 64 clients", "set/1": "Redis SET, one client", "scan": "Transactional scan of 256 rows of 1 kB",
+        "scan/history": "The same with three versions a row"}
 
 Figures = dict[str, float]
 
@@ -85,9 +87,10 @@ def measure_orrery(orrery: pathlib.Path, records: pathlib.Path, seconds: float) 
         port = cluster.redis_port(bench_release.redis_leader(cluster))
         await_pong(port)
         figures = put_curve("orrery", ["--config", cluster.config], seconds) | set_curve(port, seconds)
+        for name, keys in (("scan", 100000), ("scan/history", 2000)):
+            rate("txn-put10", 16, keys=keys, value_bytes=1000, most=250)  # Limited, so that both have as many versions.
+            figures[name] = rate("txn-scan", 8, keys=keys * 85 // 100)
         figures["txn-put"] = rate("txn-put", 64)
-        rate("txn-put10", 16, keys=2000, value_bytes=1000, most=250)  # So that both scan the same number of versions.
-        figures["scan"] = rate("txn-scan", 8, keys=1700)
         bench_overheads.split_evenly(cluster)
         figures["regions"] = rate("put", 256)
         began = time.monotonic()
@@ -108,9 +111,10 @@ def measure_peer(name: str, seconds: float) -> Figures:
         return set_curve(port, seconds)
 
 
-def measure_shards(shards: int, seconds: float) -> Figures:
+def measure_shards(shards: int, seconds: float, port: int = 0) -> Figures:
     """Scripts that keep a core busy, on the keys of two regions of one unreplicated machine."""
-    folder, port = fresh_folder(FOLDER / "shards"), free_ports(shards + 1)
+    port = port or free_ports(shards + 1)
+    folder = fresh_folder(FOLDER / f"shards-{port}")
     config, redis_port = folder / "cluster.toml", port + shards
     config.write_text(f'cluster_id = 7\n[[store]]\nid = 1\naddress = "127.0.0.1:{port}"\n'
                       f'redis_address = "127.0.0.1:{redis_port}"\n'
@@ -143,6 +147,13 @@ def measure_shards(shards: int, seconds: float) -> Figures:
         stop(host)
 
 
+def measure_two_clusters(seconds: float) -> Figures:
+    """The most that two shards could reach on this machine."""
+    first = free_ports(4)
+    with ThreadPoolExecutor() as pool:
+        return {"scripts": sum(pool.map(lambda port: measure_shards(1, 2 * seconds, port)["scripts"], (first, first + 2)))}
+
+
 def draw_chart(medians: dict[str, Figures], path: pathlib.Path) -> None:
     script = [f"set terminal svg size 900,360 font 'sans,12' background 'white'; set output '{path}'", "set multiplot layout 1,2",
               "set logscale y; set grid; set key top left; set xrange [0:]; set format x '%.0s%c'",
@@ -171,7 +182,8 @@ def against_release(arguments: argparse.Namespace) -> None:
     if bench_peers.kvrocks_program():
         systems[bench_peers.KVROCKS] = lambda: measure_peer(bench_peers.KVROCKS, seconds)
     compared = list(systems)
-    systems |= {"one shard": lambda: measure_shards(1, seconds), "two shards": lambda: measure_shards(2, seconds)}
+    systems |= {"one shard": lambda: measure_shards(1, 2 * seconds), "two shards": lambda: measure_shards(2, 2 * seconds),
+                "two separate clusters": lambda: measure_two_clusters(seconds)}
     rounds: list[dict[str, Figures]] = []
     for number in range(arguments.rounds):
         section(f"round {number + 1} of {arguments.rounds}")
@@ -187,8 +199,9 @@ def against_release(arguments: argparse.Namespace) -> None:
 
     section(f"a second (Orrery's rate against it), every write synced, {CPUS} CPUs for clients and servers")
     say(table(["medians", *compared], [[words, *(cell(system, name) for system in compared)] for name, words in ROWS.items()]))
-    one, two = medians["one shard"]["scripts"], medians["two shards"]["scripts"]
-    say(f"\nbusy scripts a second, unreplicated: {one:,.0f} on one shard, {two:,.0f} on two ({two / one:.2f}x)")
+    scripts = {system: medians[system]["scripts"] for system in systems if system not in compared}
+    say("\n" + table(["unreplicated", *scripts], [["Scripts that keep a core busy", *(
+        f"{rate:,.0f} ({rate / scripts['one shard']:.2f}x)" for rate in scripts.values())]]))
     result = write_result("writes", {"command": f"ci/bench writes --seconds {seconds:g} --rounds {arguments.rounds}",
                                      "medians": medians, "rounds": rounds})
     if shutil.which("gnuplot"):

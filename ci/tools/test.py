@@ -30,6 +30,7 @@ def script(name, *words):
 def own_checks(seeds, double_runs):
     return [
         Check("demo", script("demo_test"), computes=False),
+        Check("ci_bench_page_test", script("bench_page_test")),
         Check("ci_mutate_test", script("mutate_test")),
         Check("mutants_apply", script("mutants", "--check")),
         *(Check(f"regression_{one.name}", ["env", "ORRERY_NO_BUILD=1", *script("regressions", "--clean-only", "--only", one.name)])

@@ -1,0 +1,25 @@
+"""The tables that benchmarks print become those of the performance page."""
+
+import unittest
+
+import bench_page
+from common import table
+
+
+class Page(unittest.TestCase):
+    def test_tables_are_found_between_other_lines(self):
+        first = table(["load", "a second", "peer"], [["raw put", "1,200", "600 (2.00x)"], ["scan of  rows", "7", ""]])
+        output = f"== round 1\n{first}\nthe new store has 500 MB\n\n{table(['ratio', ''], [['a to b', '1.50x']])}\nwritten: x\n"
+        self.assertEqual(bench_page.tables_of(output), [
+            "| load | a second | peer |\n| --- | --: | --: |\n| raw put | 1,200 | 600 (2.00x) |\n| scan of  rows | 7 |  |",
+            "| ratio |  |\n| --- | --: |\n| a to b | 1.50x |"])
+
+    def test_every_table_of_figures_belongs_to_a_command(self):
+        text = bench_page.PAGE.read_text()
+        self.assertGreater(len(bench_page.BLOCK.findall(text)), 10)
+        self.assertEqual(len(bench_page.STAMP.findall(text)), 1)
+        self.assertNotIn("--:", bench_page.BLOCK.sub("", text))
+
+
+if __name__ == "__main__":
+    unittest.main()
