@@ -36,7 +36,7 @@ constexpr size_t kParsedBytesPerUnit = 128;
 constexpr size_t kServedBytesPerUnit = 8;
 constexpr size_t kGrpcEventUnits = 2;
 constexpr TunableSize kLargeMessageBytes("size.grpc.large_request", size_t{64} << 10);
-/// Of one connection. No limit counts their messages, so further ones are encoded on the loop.
+/// No limit counts their messages, so further ones are encoded on the loop.
 constexpr size_t kEncodersMax = 2;
 
 /// By default protobuf writes a map in an order that depends on addresses. Requires: `size` is what ByteSizeLong() has
@@ -108,13 +108,12 @@ class GrpcConnection::Call final : public GrpcReceiver, public GrpcServerCall {
   }
   void SendLarge(std::unique_ptr<google::protobuf::MessageLite> message) override {
     if (gone()) return;
-    if (connection_->encoders_.full()) return Send(*message);
+    GrpcLoad& load = connection_->load_;
+    if (load.encoders.full()) return Send(*message);
     auto encode = [self = std::static_pointer_cast<Call>(shared_from_this()), &runtime = connection_->runtime_,
                    packed = call_->encoding() == GrpcEncoding::kGzip,
                    message = std::move(message)]() mutable { self->EncodeAside(runtime, std::move(message), packed); };
-    if (connection_->encoders_.TrySpawn({"grpc encoder", ++connection_->large_messages_}, std::move(encode))) {
-      ++encoding_;
-    }
+    if (load.encoders.TrySpawn({"grpc encoder", ++load.large_messages}, std::move(encode))) ++encoding_;
   }
   void Finish(GrpcCode code, std::string_view message) override {
     if (gone()) return;
@@ -206,6 +205,8 @@ class UnknownMethod final : public GrpcHandler {
 
 }  // namespace
 
+GrpcLoad::GrpcLoad(Domain& domain) : encoders(domain, "grpc encoders", kEncodersMax) {}
+
 GrpcConnection::GrpcConnection(Runtime& runtime, const GrpcMethods& methods, const GrpcConnectionOptions& options,
                                GrpcLoad& load, Stream& stream)
     : runtime_(runtime),
@@ -214,8 +215,7 @@ GrpcConnection::GrpcConnection(Runtime& runtime, const GrpcMethods& methods, con
       load_(load),
       stream_(stream),
       session_(*this, options.limits),
-      heard_(runtime.clock.Now()),
-      encoders_(runtime.domain, "grpc encoders", kEncodersMax) {
+      heard_(runtime.clock.Now()) {
   ++load_.connections;
 }
 

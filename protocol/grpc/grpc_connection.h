@@ -33,8 +33,13 @@ struct GrpcConnectionOptions {
 
 /// What the connections of one door cost together.
 struct GrpcLoad {
+  explicit GrpcLoad(Domain& domain);
+
   size_t connections = 0;
   size_t held_bytes = 0;
+  /// For GrpcServerCall::SendLarge. They outlive their connections, for killing one would block until it is done.
+  TaskGroup encoders;
+  uint64_t large_messages = 0;  ///< Names their fibers.
 };
 
 /// One client: a fiber reads and dispatches, another one writes. What is answered at one moment travels together.
@@ -86,8 +91,6 @@ class GrpcConnection final : private GrpcSession::Acceptor {
   bool wants_write_ = false;
   bool ending_ = false;  ///< Once what is left to say is written.
   Condition writing_{"grpc: something to send"};
-  uint64_t large_messages_ = 0;  ///< Names the fibers of `encoders_`.
-  TaskGroup encoders_;
   Task writer_;
 };
 

@@ -44,6 +44,7 @@ GrpcDoor::GrpcDoor(Runtime& runtime, std::unique_ptr<StreamListener> listener, c
       methods_(methods),
       options_(std::move(options)),
       listener_(std::move(listener)),
+      load_(runtime.domain),
       connections_(runtime.domain, "grpc", options_.connections_max) {
   accepting_ = runtime_.domain.Spawn("grpc door", [this] { Accept(); });
 }
