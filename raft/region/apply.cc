@@ -70,8 +70,9 @@ void Peer::ApplyCommitted() {
     if (!WriteApplyBatch()) return;
     ApplyBatch batch = apply_queue_.TakePending();
     CountWork(WorkOfRows(batch.writes.count(), batch.writes.size_bytes()));
+    const bool had_portions = batch.portions != nullptr;  // Snapshots and splits have waited for a settled turn.
     FinishApplyBatch(std::move(batch));
-    if (CountedWork() >= work_limit) break;  // HasWork() asks for another turn.
+    if (had_portions || CountedWork() >= work_limit) break;  // HasWork() asks for another turn.
   }
   if (!stopped_) reads_.Serve(*raft_, applied_);
 }

@@ -37,6 +37,12 @@ void Store::BeginSnapshotSends() {
   for (auto& [region, message] : wanted) {
     Peer* peer = Find(region);
     if (peer == nullptr || !peer->is_leader()) continue;
+    if (peer->applies_in_portions()) {
+      // If Raft asked again instead, a stream of large entries could put it off for ever.
+      ORRERY_PROBE(parts_.runtime.probes, "region.snapshot.awaits_portions");
+      snapshots_wanted_.emplace_back(region, std::move(message));
+      continue;
+    }
     const raft::Member* member = peer->conf().Find(message.to);
     bool begun = false;
     // Past a split that is not settled a snapshot would take the children from the follower.
