@@ -315,7 +315,8 @@ Status Commit::PrewriteChunk(const Route& route, std::span<const Bytes> keys, De
              (plan_->avoids_reservations && lock.lock_type() == kvrpcpb::PessimisticLock);
     };
     const auto rival = std::find_if(locks.begin(), locks.end(), younger);
-    const bool may_deadlock = (plan_->locked.empty() || plan_->reserves) && keys.size() < plan_->mutations.size();
+    // One that reserves holds keys while it waits, even with a single request.
+    const bool may_deadlock = plan_->reserves || (plan_->locked.empty() && keys.size() < plan_->mutations.size());
     if (may_deadlock && rival != locks.end() && clear.ok() && !*clear) {
       ORRERY_PROBE(parts_.runtime.probes, "client.txn.gave_way");
       blocked_ = rival->key();

@@ -1,5 +1,7 @@
 #include <doctest/doctest.h>
 
+#include <set>
+
 #include "client/manual_transaction.h"
 #include "runtime/fiber/scheduler.h"
 #include "tests/cluster/transaction_scene.h"
@@ -54,6 +56,30 @@ TEST_CASE("Crossed prewrites: of two optimistic transactions that block each oth
             std::map<Bytes, Bytes>{{"a", "z"}, {"z", "z"}});
     });
   }
+}
+
+TEST_CASE("Crossed prewrites: two transactions that have each read what the other reserves do not wait for ever") {
+  Cluster cluster({.placement = true});
+  TellWith(cluster, [&](const TransactionScene& scene) {
+    scene.runtime.scheduler.SleepFor(seconds(10));
+    const Deadline deadline = scene.In(seconds(30));
+    const auto begin = [&](const Bytes& written, const Bytes& read) {
+      auto txn = scene.transactions.Begin({}, deadline).value();
+      REQUIRE(txn->Reserve({written}, deadline).ok());
+      txn->AvoidReservations();
+      REQUIRE(txn->Put(written, "v", deadline).ok());
+      REQUIRE(txn->LockKeys({read}, deadline).ok());
+      return txn;
+    };
+    const auto first = begin("a", "b");
+    const auto second = begin("b", "a");
+    std::set<StatusCode> codes;
+    Task other = scene.runtime.domain.Spawn("second", [&] { codes.insert(second->Commit(deadline).code()); });
+    codes.insert(first->Commit(deadline).code());
+    other.Join();
+    codes.erase(StatusCode::kOk);
+    CHECK(codes == std::set{StatusCode::kConflict});
+  });
 }
 
 }  // namespace
