@@ -21,7 +21,6 @@ constexpr ByteView kFences = "f";
 /// The memory is stored whole once the journal has at least so many rows and as many bytes as the memory: so a write
 /// costs about twice its journal, and a start reads little.
 constexpr TunableSize kJournalRowsMin("size.kv.journal_rows", 64);
-constexpr TunableSize kPortionWork("size.kv.portion_work", kWorkUnitsPerSlice);
 /// With less, sorting all rows gains more than portions do.
 constexpr size_t kManyRowsWork = 4 * kWorkUnitsPerSlice;
 
@@ -176,7 +175,8 @@ StatusCode DataMachine::ApplyWrite() {
 NextRows DataMachine::TakeManyRows() {
   size_t work = 0;
   for (size_t i = 0; i < rows_.size() && work < kManyRowsWork; ++i) work += WorkOf(rows_[i]);
-  const size_t portion_work = kPortionWork.Get();
+  // Legal: any batch may be written in portions.
+  const size_t portion_work = probes_.Buggify("kv.apply.small_portions", 0.5) ? 1 : kWorkUnitsPerSlice;
   if (rows_.size() < 2 || work < kManyRowsWork / kWorkUnitsPerSlice * portion_work) return {};
   command_.rows = std::vector<RowChangeView>();  // It would keep the memory.
   return [rows = std::exchange(rows_, {}), next = size_t{0}, portion_work, &probes = probes_](WriteBatch& out) mutable {

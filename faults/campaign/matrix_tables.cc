@@ -78,7 +78,8 @@ std::vector<ImpossibleCell> ImpossibleCellTable() {
   constexpr std::string_view kWithoutPlacement[] = {
       "raw",           "ttl",           "range-deletion", "large-values", "scrub",
       "relay",         "snapshots",     "log-compaction", "membership",   "sleeping-regions",
-      "space-refusal", "space-reclaim", "memory-refusal", "admission"};
+      "space-refusal", "space-reclaim", "memory-refusal", "admission",    "journal-checkpoint",
+      "apply-portions"};
   for (const Feature& feature : FeatureTable()) {
     if (std::ranges::count(kWithoutPlacement, feature.name) > 0) continue;
     for (const std::string_view fault : {"plan:replace_store", "plan:readd_store"}) {

@@ -64,7 +64,9 @@ void Peer::ApplyCommitted() {
   while (MayApply() && (apply_queue_.has_pending() || BuildPending())) {
     if (RowPortions* const portions = apply_queue_.pending().portions.get(); portions != nullptr && !portions->done()) {
       ORRERY_PROBE(context_.runtime.probes, "region.apply.portion");
-      if (WasWritten(portions->WriteNext(context_.committer))) host_.MarkDirty(*this);
+      // Legal: the store then comes back a little later, as when the engine is full.
+      const bool written = WasWritten(portions->WriteNext(context_.committer));
+      if (written && !context_.runtime.probes.Buggify("region.apply.pause_in_portions", 0.5)) host_.MarkDirty(*this);
       break;
     }
     if (!WriteApplyBatch()) return;
