@@ -25,7 +25,7 @@ def tables_of(output: str) -> list[str]:
             if len(line) <= columns[1][0] or len(line) > len(rule) or any(line[end:end + 2].strip() for _, end in columns):
                 break
             rows.append(line)
-        cells = [[row[begin:end].strip() for begin, end in columns] for row in rows]
+        cells = [[row[begin:end].strip().replace("|", "\\|") for begin, end in columns] for row in rows]
         cells.insert(1, ["---", *["--:"] * (len(columns) - 1)])
         tables.append("\n".join(f"| {' | '.join(row)} |" for row in cells))
     return tables

@@ -9,10 +9,10 @@ from common import table
 class Page(unittest.TestCase):
     def test_tables_are_found_between_other_lines(self):
         first = table(["load", "a second", "peer"], [["raw put", "1,200", "600 (2.00x)"], ["scan of  rows", "7", ""]])
-        output = f"== round 1\n{first}\nthe new store has 500 MB\n\n{table(['ratio', ''], [['a to b', '1.50x']])}\nwritten: x\n"
+        output = f"== round 1\n{first}\nthe new store has 500 MB\n\n{table(['ratio', ''], [['a | b', '1.50x']])}\nwritten: x\n"
         self.assertEqual(bench_page.tables_of(output), [
             "| load | a second | peer |\n| --- | --: | --: |\n| raw put | 1,200 | 600 (2.00x) |\n| scan of  rows | 7 |  |",
-            "| ratio |  |\n| --- | --: |\n| a to b | 1.50x |"])
+            "| ratio |  |\n| --- | --: |\n| a \\| b | 1.50x |"])
 
     def test_every_table_of_figures_belongs_to_a_command(self):
         text = bench_page.PAGE.read_text()
