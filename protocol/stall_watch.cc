@@ -97,8 +97,10 @@ void StallWatch::LookAgain() {
 
 void StallWatch::LookAt(Instant now) {
   const Duration pause = now - looked_;
+  // What waited through the last stall may still be unread, so that a much shorter pause continues it.
+  const Duration tolerated = looked_ - step_ < stall_ended_ ? step_ * 3 / 2 : pause_max_;
   looked_ = std::max(looked_, now);
-  if (pause <= pause_max_) return;
+  if (pause <= tolerated) return;
   ORRERY_PROBE(runtime_.probes, "server.stall.paused");
   ORRERY_LOG(runtime_.log, LogLevel::kWarn, "node",
              "the process stood still for up to {} ms: waiting requests are dropped", pause / milliseconds(1));

@@ -12,6 +12,19 @@ StoreId OneOf(const Cluster&, StoreId not_this) {
   return not_this == k1 ? k2 : k1;
 }
 
+TEST_CASE("Stalls: a short pause right after a long one belongs to it, for old requests may still be unread") {
+  Cluster cluster;
+  REQUIRE(cluster.Initialise().ok());
+  const auto stalls_after = [&](Duration pause, Duration running) {
+    cluster.world().PauseFor(NodeId(1), pause);
+    cluster.world().RunFor(pause + running);
+    return cluster.ProbeCount("server.stall.paused");
+  };
+  CHECK(stalls_after(seconds(2), milliseconds(1)) == 1);
+  CHECK(stalls_after(milliseconds(600), seconds(2)) == 2);
+  CHECK(stalls_after(milliseconds(600), seconds(2)) == 2);
+}
+
 }  // namespace
 
 TEST_CASE("Cluster: what is put can be read, by everybody's word") {
