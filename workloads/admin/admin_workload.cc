@@ -1,5 +1,7 @@
 #include "workloads/admin/admin_workload.h"
 
+#include <iterator>
+
 #include "runtime/clock.h"
 #include "runtime/runtime.h"
 #include "workloads/mix.h"
@@ -8,6 +10,12 @@ namespace orrery {
 
 Status Require(bool holds, const std::string& violation) {
   return holds ? Status::Ok() : Status(StatusCode::kCorruption, violation);
+}
+
+Region DrawRegion(const ClusterObserver& cluster, Random& draw) {
+  const std::map<RegionId, Region>& regions = cluster.regions();
+  if (regions.empty()) return {};
+  return std::next(regions.begin(), static_cast<std::ptrdiff_t>(draw.Below(regions.size())))->second;
 }
 
 Operation AdminWorkload::DrawFrom(std::span<const OperationKind> mix, Random& random) const {

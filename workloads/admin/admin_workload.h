@@ -51,6 +51,9 @@ class AdminWorkload : public Workload {
   LawReport report_;
 };
 
+/// Any of the data regions; one without members if there is none yet.
+Region DrawRegion(const ClusterObserver& cluster, Random& draw);
+
 /// Ok if `holds`, else kCorruption with `violation` as its message.
 Status Require(bool holds, const std::string& violation);
 

@@ -1,7 +1,6 @@
 #include "workloads/admin/routing_workload.h"
 
 #include <algorithm>
-#include <iterator>
 
 #include "api/keys.h"
 #include "api/proto/pdpb.pb.h"
@@ -23,12 +22,6 @@ constexpr OperationKind kRegionLookups[] = {OperationKind::kLocate, OperationKin
 constexpr OperationKind kRegionChanges[] = {OperationKind::kSplit, OperationKind::kScatter};
 /// No other workload has data there.
 constexpr Keyspace kSplitKeyspace{kKeyspaceMax - 8};
-
-Region DrawRegion(const ClusterObserver& cluster, Random& draw) {
-  const std::map<RegionId, Region>& regions = cluster.regions();
-  if (regions.empty()) return {};
-  return std::next(regions.begin(), static_cast<std::ptrdiff_t>(draw.Below(regions.size())))->second;
-}
 
 /// What RegionAudit compares `region` with.
 std::map<RegionId, Region> AppliedState(const ClusterObserver& cluster, const Region& region) {

@@ -1,7 +1,6 @@
 #include "workloads/admin/shards_workload.h"
 
 #include <algorithm>
-#include <iterator>
 
 #include "api/labels.h"
 #include "client/pd_client.h"
@@ -54,9 +53,7 @@ Operation ShardsWorkload::Draw(uint32_t, Random random) const {
 }
 
 Status ShardsWorkload::Perform(Step& step) {
-  const std::map<RegionId, Region>& regions = step.cluster.regions();
-  if (regions.empty()) return Status::Ok();
-  const Region& region = std::next(regions.begin(), static_cast<ptrdiff_t>(step.draw.Below(regions.size())))->second;
+  const Region region = DrawRegion(step.cluster, step.draw);
   if (region.members.empty()) return Status::Ok();
   const StoreId from = region.members[step.draw.Below(region.members.size())].life.store;
   const RegionWish wish{.kind = RegionWish::Kind::kMove,
