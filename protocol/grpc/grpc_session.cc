@@ -288,10 +288,10 @@ void GrpcSession::OnData(GrpcCall& call, ByteView data) {
   }
 }
 
-char* GrpcSession::Reserve(GrpcCall& call, size_t size, bool packed) {
+char* GrpcSession::Reserve(GrpcCall& call, size_t size) {
   if (call.finished_ || call.closed_) return nullptr;
   Bytes& out = call.later_.empty() ? call.unsent_ : call.later_.back();
-  AppendPrefix(size, packed, out);
+  AppendPrefix(size, false, out);
   out.resize(out.size() + size);
   unsent_bytes_ += kPrefixBytes + size;
   Answer(call);

@@ -119,9 +119,9 @@ class GrpcSession {
   bool done() const;
 
   /// Makes room for a message of `size` bytes behind what the call has to send. Write it before anything else is
-  /// called. nullptr if the call is over. `packed`: in the call's encoding.
-  char* Reserve(GrpcCall& call, size_t size, bool packed = false);
-  /// As Reserve, for a message that is written already.
+  /// called. nullptr if the call is over.
+  char* Reserve(GrpcCall& call, size_t size);
+  /// As Reserve, for a message that is written already. `packed`: in the call's encoding.
   void Enqueue(GrpcCall& call, Bytes message, bool packed);
   /// The call ends as soon as its messages are sent. The first time counts.
   void Finish(GrpcCall& call, GrpcCode code, std::string_view message = {});
