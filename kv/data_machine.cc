@@ -21,8 +21,8 @@ constexpr ByteView kFences = "f";
 /// The memory is stored whole once the journal has at least so many rows and as many bytes as the memory: so a write
 /// costs about twice its journal, and a start reads little.
 constexpr TunableSize kJournalRowsMin("size.kv.journal_rows", 64);
-/// With less, sorting all rows gains more than portions do.
-constexpr size_t kManyRowsWork = 4 * kWorkUnitsPerSlice;
+/// With fewer, sorting all rows gains more than portions do.
+constexpr size_t kPortionsMin = 4;
 
 Bytes JournalKey(RegionId region, uint64_t ordinal) {
   Bytes key = MachineKey(region, kJournal);
@@ -173,11 +173,12 @@ StatusCode DataMachine::ApplyWrite() {
 }
 
 NextRows DataMachine::TakeManyRows() {
-  size_t work = 0;
-  for (size_t i = 0; i < rows_.size() && work < kManyRowsWork; ++i) work += WorkOf(rows_[i]);
   // Legal: any batch may be written in portions.
   const size_t portion_work = probes_.Buggify("kv.apply.small_portions", 0.5) ? 1 : kWorkUnitsPerSlice;
-  if (rows_.size() < 2 || work < kManyRowsWork / kWorkUnitsPerSlice * portion_work) return {};
+  const size_t many = kPortionsMin * portion_work;
+  size_t work = 0;
+  for (size_t i = 0; i < rows_.size() && work < many; ++i) work += WorkOf(rows_[i]);
+  if (rows_.size() < 2 || work < many) return {};
   command_.rows = std::vector<RowChangeView>();  // It would keep the memory.
   return [rows = std::exchange(rows_, {}), next = size_t{0}, portion_work, &probes = probes_](WriteBatch& out) mutable {
     const size_t first = next;
