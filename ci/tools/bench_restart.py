@@ -1,12 +1,12 @@
 """A part of ci/bench: how long a store takes to serve again after kill -9 with a full journal."""
 
 import argparse
-import re
 import shutil
 import statistics
 import subprocess
 import time
 
+from bench_loop import read_metrics
 from clusters import PATIENCE_SECONDS, StoreProcesses
 from common import BUILD, build, fresh_folder, program, say, section, start, stop, table, wait_for, write_result
 
@@ -20,8 +20,8 @@ def restart_seconds(value_bytes: str, clients: str) -> float:
     folder = fresh_folder(BUILD / "bench" / "restart")
     with StoreProcesses(folder, program("orrery"), 1, f"[storage]\nwal_bytes_max = {JOURNAL_BYTES}\n").found() as cluster:
         def is_full() -> bool:
-            found = re.search(rb"^orrery_rocksdb_journal_bytes (\S+)", cluster.page(1, "/metrics"), re.MULTILINE)
-            return found is not None and float(found[1]) >= KILLED_AT_BYTES
+            metrics = read_metrics(f"127.0.0.1:{cluster.status_port(1)}", "orrery_rocksdb_journal_")
+            return bool(metrics.get("orrery_rocksdb_journal_bytes", 0) >= KILLED_AT_BYTES)
 
         load = start([cluster.orrery, "bench", "put", "--config", cluster.config, "--clients", clients, "--keys", 10_000_000,
                       "--value-bytes", value_bytes, "--seconds", PATIENCE_SECONDS], stdout=subprocess.DEVNULL)
