@@ -277,8 +277,8 @@ void RealProcess::World::Loop() {
     const Duration cpu_before = std::exchange(cpu_time, ThreadCpuTime());
     turns.Add(clock.FreshNow(), cpu_time - cpu_before);
     if (process.ended().load(std::memory_order_acquire)) break;
+    if (options.handle_signals) ShedFreePages(process.memory().limit());
     if (!scheduler.HasReady() && !network->HasWork() && (client == nullptr || !client->network->HasWork())) {
-      if (options.handle_signals) ShedFreePages(process.memory().limit());
       const Instant next = scheduler.NextTimer();
       if (next == Instant::Max()) {
         io.run_one();

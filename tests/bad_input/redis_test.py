@@ -72,6 +72,15 @@ class GreedyClients(harness.Case):
         self.assertEqual(self.redis("PING"), "PONG")
         self.assertLess(self.memory(), 400 * MIB)
 
+    def test_a_server_that_is_never_idle_gives_back_the_memory_of_a_refused_reply(self):
+        self.redis("SET", "k", bytes(8 * MIB))
+        busy = self.connect()
+        for _ in range(1000):
+            busy.send("EVAL", "for i = 1, 1e7 do end", 0)
+        self.assertIn("-ERR the reply would exceed", self.redis("MGET", *["k"] * 10000))
+        self.assertEqual(self.redis("PING"), "PONG")
+        self.assertLess(self.memory(), 400 * MIB)
+
     def test_idle_connections_with_half_a_command_cost_little(self):
         before = self.memory()
         for _ in range(min(9998, resource.getrlimit(resource.RLIMIT_NOFILE)[0] // 2)):  # With the other two: as many as are let in.
