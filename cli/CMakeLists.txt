@@ -43,5 +43,6 @@ install(TARGETS orrery RUNTIME DESTINATION bin)
 
 orrery_test(orrery_cli_test
   SOURCES
-    backup/record_sorter_test.cc cli_test.cc kv/records_test.cc serve/open_ports_test.cc serve/this_machine_test.cc
+    backup/record_sorter_test.cc cli_test.cc kv/load_test.cc kv/records_test.cc serve/open_ports_test.cc
+    serve/this_machine_test.cc
   LIBRARIES orrery_cli)

@@ -21,37 +21,18 @@ constexpr size_t kDifferencesMax = 100'000;
 
 constexpr size_t kLoadBatchBytes = size_t{64} << 10;
 
-Status PutUntilKnown(Session& session, std::span<const Record> records, Deadline deadline) {
-  const auto put = [&] {
-    if (records.size() == 1) return session.kv.Put(records.front().key, records.front().value, deadline);
-    std::vector<KeyValue> pairs;
-    pairs.reserve(records.size());
-    for (const Record& record : records) pairs.push_back({record.key, record.value});
-    return session.kv.PutTogether(std::move(pairs), deadline);
-  };
-  bool unknown = false;
-  while (true) {
-    const Status status = put();
-    if (status.ok()) return status;
-    const bool again = status.code() == StatusCode::kUnknownOutcome && !deadline.PassedAt(session.runtime.clock.Now());
-    unknown |= status.code() == StatusCode::kUnknownOutcome;
-    // What refuses this attempt says nothing about an earlier one.
-    if (!again) return unknown ? Status(StatusCode::kUnknownOutcome, std::string(status.message())) : status;
-  }
+Status PutTogether(Session& session, std::span<const Record> records, Deadline deadline) {
+  if (records.size() == 1) return session.kv.Put(records.front().key, records.front().value, deadline);
+  std::vector<KeyValue> pairs;
+  pairs.reserve(records.size());
+  for (const Record& record : records) pairs.push_back({record.key, record.value});
+  return session.kv.PutTogether(std::move(pairs), deadline);
 }
 
-/// What is refused is tried in halves, which parts the regions and finds the key to blame. Requires: ascending keys.
 Status PutAll(Session& session, std::span<const Record> records) {
-  const Deadline deadline = session.deadline();
-  const Status status = PutUntilKnown(session, records, deadline);
-  if (status.ok()) return status;
-  if (records.size() == 1 || status.code() == StatusCode::kUnknownOutcome ||
-      deadline.PassedAt(session.runtime.clock.Now())) {
-    const std::string others = records.size() > 1 ? fmt::format(" and {} more", records.size() - 1) : "";
-    return status.Wrap("key " + Printable(records.front().key) + others);
-  }
-  ORRERY_RETURN_IF_ERROR(PutAll(session, records.first(records.size() / 2)));
-  return PutAll(session, records.subspan(records.size() / 2));
+  return PutInParts(
+      std::bind_front(PutTogether, std::ref(session)), records, [&] { return session.deadline(); },
+      session.runtime.clock);
 }
 
 /// "in 0.1 s (120 records/s)".
@@ -89,6 +70,23 @@ class Comparison {
 };
 
 }  // namespace
+
+Status PutInParts(const PutRecords& put, std::span<const Record> records, const std::function<Deadline()>& deadline,
+                  Clock& clock, bool maybe_written) {
+  const Deadline until = deadline();
+  Status status = put(records, until);
+  maybe_written |= status.code() == StatusCode::kUnknownOutcome;
+  while (status.code() == StatusCode::kUnknownOutcome && !until.PassedAt(clock.Now())) status = put(records, until);
+  if (status.ok()) return status;
+  if (records.size() == 1 || until.PassedAt(clock.Now())) {
+    // What refuses this attempt says nothing about an earlier one.
+    if (maybe_written) status = Status(StatusCode::kUnknownOutcome, std::string(status.message()));
+    const std::string others = records.size() > 1 ? fmt::format(" and {} more", records.size() - 1) : "";
+    return status.Wrap("key " + Printable(records.front().key) + others);
+  }
+  ORRERY_RETURN_IF_ERROR(PutInParts(put, records.first(records.size() / 2), deadline, clock, maybe_written));
+  return PutInParts(put, records.subspan(records.size() / 2), deadline, clock, maybe_written);
+}
 
 Status LoadFile(Session& session, const LoadOptions& options) {
   const Instant start = session.runtime.clock.Now();
