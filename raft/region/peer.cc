@@ -102,13 +102,17 @@ void Peer::Propose(Bytes command, ProposeDone done) {
 }
 
 RegionSnapshot Peer::Snapshot() {
-  // While a batch waits for memory the engine still holds the state before it, and so do region_ and applied_.
   if (shared_region_ == nullptr) shared_region_ = std::make_shared<const Region>(region_);
+  return RegionSnapshot(shared_region_, applied_, AppliedState(), AppliedFences());
+}
+
+std::unique_ptr<EngineSnapshot> Peer::AppliedState() {
+  // While a batch waits for memory the engine still holds the state before it, and so do region_ and applied_.
   if (applies_in_portions()) {
     ORRERY_PROBE(context_.runtime.probes, "region.read.between_portions");
-    return RegionSnapshot(shared_region_, applied_, apply_queue_.pending().portions->StateBefore(), AppliedFences());
+    return apply_queue_.pending().portions->StateBefore();
   }
-  return RegionSnapshot(shared_region_, applied_, context_.engine.TakeSnapshot(), AppliedFences());
+  return context_.engine.TakeSnapshot();
 }
 
 std::shared_ptr<const Fences> Peer::AppliedFences() const {

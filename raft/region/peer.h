@@ -250,7 +250,9 @@ class Peer final : public Leadership {
   /// The position of the last change of the membership that somebody asked for: leaving a joint configuration only ends
   /// one. After a start or an install, when that is not known, the position as of which the state was taken.
   LogIndex conf_since() const { return conf_since_; }
-  /// What a snapshot taken now would be of. Requires: settled().
+  /// The engine, with this region's rows as of applied().
+  std::unique_ptr<EngineSnapshot> AppliedState();
+  /// What AppliedState is of.
   raft::SnapshotMeta AppliedMeta() const { return {.index = applied_, .term = applied_term_, .conf = conf()}; }
   LeaderHint Leader() const;
   Status NotLeader() const;

@@ -37,16 +37,10 @@ void Store::BeginSnapshotSends() {
   for (auto& [region, message] : wanted) {
     Peer* peer = Find(region);
     if (peer == nullptr || !peer->is_leader()) continue;
-    if (peer->applies_in_portions()) {
-      // If Raft asked again instead, a stream of large entries could put it off for ever.
-      ORRERY_PROBE(parts_.runtime.probes, "region.snapshot.awaits_portions");
-      snapshots_wanted_.emplace_back(region, std::move(message));
-      continue;
-    }
     const raft::Member* member = peer->conf().Find(message.to);
     bool begun = false;
     // Past a split that is not settled a snapshot would take the children from the follower.
-    if (member != nullptr && peer->settled() && peer->MaySkipSplit(message.to) && !peer->stopped()) {
+    if (member != nullptr && peer->MaySkipSplit(message.to) && !peer->stopped()) {
       const Result<PeerAddress> address = DecodePeerAddress(member->context.view());
       auto& install = std::get<raft::InstallSnapshot>(message.body);
       install.meta = peer->AppliedMeta();
@@ -55,7 +49,7 @@ void Store::BeginSnapshotSends() {
       snapshot.state_of = peer->region();
       snapshot.in_parts = parts_.takes_snapshot_parts && parts_.takes_snapshot_parts(to.store);
       raft::EncodeMessage(message, snapshot.install);
-      snapshot.state = parts_.engine.TakeSnapshot();
+      snapshot.state = peer->AppliedState();
       snapshot.ranges = AllRows(region, peer->region().begin, peer->region().end);
       begun = sender_.TryBegin(std::move(snapshot));
       if (begun && parts_.observer != nullptr) parts_.observer->OnSnapshotSending(region, to.store);
