@@ -27,6 +27,7 @@ void CountMoment(Probes& probes, Moment moment) {
     case Moment::kCollect: ORRERY_PROBE(probes, "faults.moment.collect"); return;
     case Moment::kMerge: ORRERY_PROBE(probes, "faults.moment.merge"); return;
     case Moment::kIngest: ORRERY_PROBE(probes, "faults.moment.ingest"); return;
+    case Moment::kPortion: ORRERY_PROBE(probes, "faults.moment.portion"); return;
   }
 }
 

@@ -101,8 +101,9 @@ enum class Moment : uint8_t {
   kCollect,   ///< A leader begins to remove old versions from a region.
   kIngest,    ///< A store has ingested the files of a snapshot; the record that ends the import is not durable yet.
   kMerge,     ///< A replica has begun or ended its part in a merge, which is not durable yet.
+  kPortion,   ///< A replica writes some rows of a large batch; its applied index follows the last.
 };
-constexpr size_t kMomentCount = 15;
+constexpr size_t kMomentCount = 16;
 
 /// Whom a fault hits that hits one store.
 enum class Aim : uint8_t {
