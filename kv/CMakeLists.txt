@@ -1,9 +1,9 @@
 orrery_library(orrery_kv
-  SOURCES command.cc data_machine.cc log_end.cc raw_store.cc raw_value.cc region_writes.cc write_memory.cc
+  SOURCES command.cc data_machine.cc erased_ranges.cc log_end.cc raw_store.cc raw_value.cc region_writes.cc write_memory.cc
   LIBRARIES orrery_region orrery_api)
 orrery_test(orrery_kv_test
   SOURCES
-    command_test.cc data_machine_test.cc log_end_test.cc raw_value_test.cc
+    command_test.cc data_machine_test.cc erased_ranges_test.cc log_end_test.cc raw_value_test.cc
     region_writes_test.cc write_memory_test.cc testing/fake_cluster.cc
   LIBRARIES orrery_sim_rocks_hooks orrery_kv orrery_storage_testing)
 

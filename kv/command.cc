@@ -6,6 +6,7 @@ namespace {
 constexpr uint8_t kVersion = 1;
 constexpr uint8_t kNamed = 1;
 constexpr uint8_t kComparisonFailed = 2;
+constexpr uint8_t kErases = 4;
 constexpr size_t kHeadBytesMax = 48;  // Everything before the rows.
 constexpr size_t kRowBytesMax = 12;   // Everything of a row but key and value, of usual sizes.
 
@@ -32,9 +33,8 @@ void EncodeName(const WriteId& id, uint8_t flags, Encoder& encoder) {
   encoder.Varint(id.number).Varint(id.number - id.lowest_unanswered);
 }
 
-Status DecodeName(Decoder& decoder, DataCommand& command) {
-  const uint8_t flags = decoder.Fixed8();
-  if ((flags & ~(kNamed | kComparisonFailed)) != 0) return Malformed("unknown flags");
+Status DecodeName(Decoder& decoder, uint8_t flags, DataCommand& command) {
+  if ((flags & ~(kNamed | kComparisonFailed)) != 0 && flags != kErases) return Malformed("unknown flags");
   command.comparison_failed = (flags & kComparisonFailed) != 0;
   if ((flags & kNamed) == 0) return command.comparison_failed ? Malformed("closes no number") : Status::Ok();
   command.id.session.opened_ms = decoder.Varint();
@@ -64,15 +64,22 @@ Status DecodeRows(Decoder& decoder, DataCommand& command) {
   return Status::Ok();
 }
 
-}  // namespace
+Status DecodeWrite(Decoder& decoder, DataCommand& command) {
+  const uint8_t flags = decoder.Fixed8();
+  ORRERY_RETURN_IF_ERROR(DecodeName(decoder, flags, command));
+  ORRERY_RETURN_IF_ERROR(DecodeRows(decoder, command));
+  if (flags != kErases) return Status::Ok();
+  ORRERY_ASSIGN_OR_RETURN(command.erased, DecodeErasedRange(decoder));
+  return Status::Ok();
+}
 
-Bytes EncodeWrite(const WriteId& id, std::span<const RowChange> rows) {
+Bytes EncodeRows(const WriteId& id, uint8_t flags, std::span<const RowChange> rows) {
   size_t size = kHeadBytesMax;
   for (const RowChange& row : rows) size += kRowBytesMax + row.key.size() + (row.value ? row.value->size() : 0);
   Bytes bytes;
   bytes.reserve(size);
   Encoder encoder = Begin(DataCommandKind::kWrite, bytes);
-  EncodeName(id, 0, encoder);
+  EncodeName(id, flags, encoder);
   encoder.Varint(rows.size());
   for (const RowChange& row : rows) {
     const auto family = static_cast<uint8_t>(row.family);
@@ -80,6 +87,19 @@ Bytes EncodeWrite(const WriteId& id, std::span<const RowChange> rows) {
     encoder.Fixed8(static_cast<uint8_t>(family * 2 + (row.value ? 0 : 1))).LengthPrefixed(row.key);
     if (row.value) encoder.LengthPrefixed(*row.value);
   }
+  return bytes;
+}
+
+}  // namespace
+
+Bytes EncodeWrite(const WriteId& id, std::span<const RowChange> rows) {
+  return EncodeRows(id, 0, rows);
+}
+
+Bytes EncodeErasure(std::span<const RowChange> rows, const ErasedRange& erased) {
+  Bytes bytes = EncodeRows(WriteId(), kErases, rows);
+  Encoder encoder(bytes);
+  EncodeErasedRange(erased, encoder);
   return bytes;
 }
 
@@ -117,6 +137,7 @@ Status DecodeDataCommand(ByteView bytes, DataCommand& command) {
   command.id = WriteId();
   command.comparison_failed = false;
   command.rows.clear();
+  command.erased.reset();
   command.clock_ms = 0;
   command.garbage = GarbagePoints();
   Decoder decoder(bytes);
@@ -126,10 +147,7 @@ Status DecodeDataCommand(ByteView bytes, DataCommand& command) {
   }
   command.kind = static_cast<DataCommandKind>(decoder.Fixed8());
   switch (command.kind) {
-    case DataCommandKind::kWrite:
-      ORRERY_RETURN_IF_ERROR(DecodeName(decoder, command));
-      ORRERY_RETURN_IF_ERROR(DecodeRows(decoder, command));
-      break;
+    case DataCommandKind::kWrite: ORRERY_RETURN_IF_ERROR(DecodeWrite(decoder, command)); break;
     case DataCommandKind::kClock: command.clock_ms = decoder.Varint(); break;
     case DataCommandKind::kGarbage:
       command.garbage.safe = Timestamp(decoder.Varint());

@@ -8,6 +8,7 @@
 #include "api/fence.h"
 #include "api/timestamp.h"
 #include "api/write_id.h"
+#include "kv/erased_ranges.h"
 #include "runtime/base/bytes.h"
 #include "storage/column_family.h"
 
@@ -16,7 +17,7 @@
 ///
 ///   command := version:u8 kind:u8 body
 ///   write   := flags:u8 [opened_ms:varint random:u64 number:varint (number - lowest_unanswered):varint]
-///              count:varint { row }
+///              count:varint { row } [erased range, as in kv/erased_ranges.h]
 ///   row     := (family * 2 + deleted):u8 key:length-prefixed [value:length-prefixed]
 ///   clock   := milliseconds:varint
 ///   garbage := safe:varint removed:varint
@@ -57,6 +58,8 @@ struct RowChangeView {
 
 /// Later changes of the same row win. Requires: CheckWriteId(id) holds, the rows are in families of replicated data.
 Bytes EncodeWrite(const WriteId& id, std::span<const RowChange> rows);
+/// An unnamed write that removes history. Needs cluster version 3.
+Bytes EncodeErasure(std::span<const RowChange> rows, const ErasedRange& erased);
 /// A write whose comparison failed: changes nothing, but closes its number, so that a repeat fails, too.
 Bytes EncodeFailedComparison(const WriteId& id);
 /// Milliseconds since 1970.
@@ -73,6 +76,7 @@ struct DataCommand {
   WriteId id;
   bool comparison_failed = false;
   std::vector<RowChangeView> rows;
+  std::optional<ErasedRange> erased;
 
   uint64_t clock_ms = 0;  ///< kClock
   GarbagePoints garbage;  ///< kGarbage

@@ -18,6 +18,7 @@ constexpr ByteView kBehindJournal = "k";
 constexpr ByteView kGarbage = "g";
 constexpr ByteView kMerged = "m";
 constexpr ByteView kFences = "f";
+constexpr ByteView kErased = "e";
 /// The memory is stored whole once the journal has at least so many rows and as many bytes as the memory: so a write
 /// costs about twice its journal, and a start reads little.
 constexpr TunableSize kJournalRowsMin("size.kv.journal_rows", 64);
@@ -83,6 +84,7 @@ Status DataMachine::Load(EngineReader& engine) {
   ORRERY_RETURN_IF_ERROR(LoadGarbage(engine));
   ORRERY_RETURN_IF_ERROR(LoadMerged(engine));
   ORRERY_RETURN_IF_ERROR(LoadFences(engine));
+  ORRERY_RETURN_IF_ERROR(LoadErased(engine));
   LogIndex table_index;
   ORRERY_ASSIGN_OR_RETURN(const std::optional<Bytes> table,
                           engine.Get(ColumnFamily::kMeta, MachineKey(region_, kTable)));
@@ -128,7 +130,14 @@ Result<ApplyOutcome> DataMachine::Apply(const LogPosition& at, ByteView command,
   ORRERY_RETURN_IF_ERROR(DecodeDataCommand(command, command_));
   ApplyOutcome outcome{.index = at.index};
   switch (command_.kind) {
-    case DataCommandKind::kWrite: outcome.code = ApplyWrite(); break;
+    case DataCommandKind::kWrite:
+      outcome.code = ApplyWrite();
+      if (command_.erased) {
+        ErasedRanges erased = erased_;
+        erased.Add(*command_.erased);
+        SetErased(std::move(erased), out);
+      }
+      break;
     case DataCommandKind::kClock:
       if (memory_.MoveClock(command_.clock_ms)) journal_.AddClock(command_.clock_ms);
       break;
@@ -147,6 +156,9 @@ void DataMachine::RaiseGarbage(const GarbagePoints& points, WriteBatch& out) {
   garbage_.safe = std::max(garbage_.safe, points.safe);
   garbage_.removed = std::max(garbage_.removed, points.removed);
   PutGarbage(out);
+  ErasedRanges erased = erased_;
+  erased.DropUpTo(garbage_.safe);
+  SetErased(std::move(erased), out);
 }
 
 void DataMachine::PutGarbage(WriteBatch& out) const {
@@ -221,6 +233,7 @@ void DataMachine::AppendReplicated(Bytes& out) const {
   encoder.Varint(garbage_.safe.value()).Varint(garbage_.removed.value());
   if (merged_at_version_ != 0) encoder.Varint(merged_at_version_);
   if (fences_) encoder.Raw(fences_->Encode());
+  encoder.Raw(erased_.Encode());
 }
 
 std::unique_ptr<StateMachine> DataMachine::Split(const Region& child, WriteBatch& out) const {
@@ -233,11 +246,15 @@ std::unique_ptr<StateMachine> DataMachine::Split(const Region& child, WriteBatch
   if (garbage_.safe != Timestamp()) machine->PutGarbage(out);
   if (merged_at_version_ != 0) machine->SetMerged(merged_at_version_, out);
   machine->fences_ = fences_;
+  machine->SetErased(erased_, out);
   machine->Shrink(child.begin, child.end, out);
   return machine;
 }
 
 void DataMachine::Shrink(ByteView begin, ByteView end, WriteBatch& out) {
+  ErasedRanges erased = erased_;
+  erased.KeepWithin(begin, end);
+  SetErased(std::move(erased), out);
   if (!fences_) return;
   if (!fences_->jobs().empty()) ORRERY_PROBE(probes_, "kv.fence.split");
   Fences fences = *fences_;
@@ -260,6 +277,20 @@ Status DataMachine::LoadFences(EngineReader& engine) {
   return Status::Ok();
 }
 
+void DataMachine::SetErased(ErasedRanges erased, WriteBatch& out) {
+  if (erased == erased_) return;
+  erased_ = std::move(erased);
+  const Bytes key = MachineKey(region_, kErased);
+  erased_.ranges().empty() ? out.Delete(ColumnFamily::kMeta, key) : out.Put(ColumnFamily::kMeta, key, erased_.Encode());
+}
+
+Status DataMachine::LoadErased(EngineReader& engine) {
+  ORRERY_ASSIGN_OR_RETURN(const std::optional<Bytes> row,
+                          engine.Get(ColumnFamily::kMeta, MachineKey(region_, kErased)));
+  ORRERY_ASSIGN_OR_RETURN(erased_, ErasedRanges::Decode(row.value_or(Bytes())));
+  return Status::Ok();
+}
+
 void DataMachine::Absorb(const StateMachine& source, LogIndex index, uint64_t version, WriteBatch& out) {
   ORRERY_ASSERT(journal_.empty());
   const auto& other = dynamic_cast<const DataMachine&>(source);
@@ -267,6 +298,9 @@ void DataMachine::Absorb(const StateMachine& source, LogIndex index, uint64_t ve
   PutTable(index, out);
   if (other.garbage_.safe != Timestamp()) RaiseGarbage(other.garbage_, out);
   SetMerged(version, out);
+  ErasedRanges erased = erased_;
+  for (const ErasedRange& range : other.erased_.ranges()) erased.Add(range);
+  SetErased(std::move(erased), out);
   if (!other.fences_) return;
   if (!other.fences_->jobs().empty()) ORRERY_PROBE(probes_, "kv.fence.merged");
   Fences fences = fences_ ? *fences_ : Fences();

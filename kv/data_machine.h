@@ -23,6 +23,7 @@ class Probes;
 ///   'g'                           the region's GarbagePoints, once it has some: safe:varint removed:varint
 ///   'm'                           the version of its last merge, or of an ancestor's, once there was one: varint
 ///   'f'                           its Fences, once it has had any
+///   'e'                           its ErasedRanges, while it has any
 class DataMachine final : public StateMachine {
  public:
   /// `probes` outlives it.
@@ -45,6 +46,8 @@ class DataMachine final : public StateMachine {
   const WriteMemory& memory() const { return memory_; }
   /// The same. May be ahead of the rows that readers see.
   const GarbagePoints& garbage() const { return garbage_; }
+  /// The same.
+  const ErasedRanges& erased() const { return erased_; }
   /// The region version at which memory() last came to include another region's; 0: never.
   uint64_t merged_at_version() const { return merged_at_version_; }
   /// Grows with every applied command that changes rows. Not replicated: comparable within one leadership only.
@@ -61,12 +64,15 @@ class DataMachine final : public StateMachine {
   Status LoadMerged(EngineReader& engine);
   void SetFences(Fences fences, WriteBatch& out);
   Status LoadFences(EngineReader& engine);
+  void SetErased(ErasedRanges erased, WriteBatch& out);
+  Status LoadErased(EngineReader& engine);
   Status LoadJournal(EngineReader& engine, LogIndex table_index);
 
   RegionId region_;
   Probes& probes_;
   WriteMemory memory_;
   GarbagePoints garbage_;
+  ErasedRanges erased_;
   uint64_t merged_at_version_ = 0;
   std::shared_ptr<const Fences> fences_;  ///< Replaced, never changed: snapshots share it.
   uint64_t row_writes_ = 0;
