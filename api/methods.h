@@ -159,6 +159,10 @@ enum class StoreMethod : uint16_t {
   kIngest = 324,
   kFindOccupied = 325,
   kEraseIngested = 326,
+
+  // Not TiKV's: the change feed (api/proto/feedpb.proto). 8c1809c answers kVersionMismatch.
+  kChanges = 336,
+  kConfirmTerms = 337,
 };
 
 template <class T>
@@ -274,6 +278,8 @@ inline constexpr MethodInfo kMethodTable[] = {
     {StoreMethod::kIngest, "Ingest"},
     {StoreMethod::kFindOccupied, "FindOccupied"},
     {StoreMethod::kEraseIngested, "EraseIngested"},
+    {StoreMethod::kChanges, "Changes"},
+    {StoreMethod::kConfirmTerms, "ConfirmTerms"},
 };
 static_assert(std::adjacent_find(std::begin(kMethodTable), std::end(kMethodTable),
                                  [](const MethodInfo& a, const MethodInfo& b) { return a.number >= b.number; }) ==

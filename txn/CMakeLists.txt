@@ -1,8 +1,8 @@
 orrery_library(orrery_txn
   SOURCES
-    mvcc/key_state.cc mvcc/read_view.cc mvcc/reader.cc mvcc/records.cc mvcc/long_value_cursor.cc mvcc/scan.cc mvcc/version_key.cc
+    mvcc/changes.cc mvcc/key_state.cc mvcc/read_view.cc mvcc/reader.cc mvcc/records.cc mvcc/long_value_cursor.cc mvcc/scan.cc mvcc/version_key.cc
     decide/commit.cc decide/garbage.cc decide/pessimistic.cc decide/prewrite.cc decide/refusal.cc decide/rollback.cc decide/status.cc
-    deadlocks.cc end_commands.cc garbage.cc given_timestamps.cc latches.cc leaders.cc lock_command.cc lock_table.cc lock_waits.cc
+    change_index.cc deadlocks.cc end_commands.cc garbage.cc given_timestamps.cc latches.cc leaders.cc lock_command.cc lock_table.cc lock_waits.cc
     prewrite_command.cc remove_rows.cc resolve_commands.cc wait_graph.cc
   LIBRARIES orrery_kv orrery_region orrery_api)
 orrery_test(orrery_txn_test

@@ -59,10 +59,21 @@ Status Turn::CheckRemembered(Timestamp start) const {
 Status Turn::Apply(const std::vector<RowChange>& rows, Deadline deadline) {
   ORRERY_RETURN_IF_ERROR(Check());
   if (rows.empty()) return Confirm(deadline);
+  ORRERY_RETURN_IF_ERROR(CheckOpen(rows));
+  return Write(rows);
+}
+
+Status Turn::Erase(const std::vector<RowChange>& rows, const ErasedRange& erased) {
+  ORRERY_RETURN_IF_ERROR(Check());
+  ORRERY_RETURN_IF_ERROR(CheckOpen(rows));
+  return Write(rows, &erased);
+}
+
+Status Turn::CheckOpen(const std::vector<RowChange>& rows) const {
   if (const Fences* const fences = led_->leadership->fences()) {
     for (const RowChange& row : rows) ORRERY_RETURN_IF_ERROR(fences->CheckOpen(RowKeyOf(row)));
   }
-  return Write(rows);
+  return Status::Ok();
 }
 
 Status Turn::ChangeFence(const Fence& change) {
@@ -78,9 +89,9 @@ Status Turn::ApplyForJob(const Fence& fence, FencePhase phase, const std::vector
   return Status(StatusCode::kConflict, fence.ToString() + " is not " + FencePhaseName(phase));
 }
 
-Status Turn::Write(const std::vector<RowChange>& rows) {
+Status Turn::Write(const std::vector<RowChange>& rows, const ErasedRange* erased) {
   for (const RowChange& row : rows) ORRERY_ASSERT_THAT(snapshot_.region().Contains(row.key), Printable(row.key));
-  Bytes command = EncodeWrite(WriteId(), rows);
+  Bytes command = erased == nullptr ? EncodeWrite(WriteId(), rows) : EncodeErasure(rows, *erased);
   if (command.size() > kCommandBytesMax) {
     return Status(StatusCode::kTooLarge, "the command has " + std::to_string(command.size()) + " bytes, allowed are " +
                                              std::to_string(kCommandBytesMax));
@@ -89,6 +100,7 @@ Status Turn::Write(const std::vector<RowChange>& rows) {
     if (row.family != ColumnFamily::kWrite || !row.value) continue;
     led_->newest_version = std::max(led_->newest_version, ParseVersionKey(row.key)->at);
   }
+  const ChangeIndex::Write noted(led_->changes, rows);
   ORRERY_RETURN_IF_ERROR(Propose(std::move(command)));
   for (const RowChange& row : rows) {
     if (row.family == ColumnFamily::kLock && !row.value) lock_waits_->OnUnlocked(row.key);
@@ -157,7 +169,9 @@ Result<Turn> Leaders::Begin(RegionId region, std::vector<Bytes> row_keys, Deadli
 
 void Leaders::OnLeadershipBegins(Leadership& leadership) {
   const RegionId region = leadership.region().id;
-  auto led = std::make_shared<Led>(Led{.leadership = &leadership, .garbage = &garbage_of_(region)});
+  auto led = std::make_shared<Led>();
+  led->leadership = &leadership;
+  led->garbage = &garbage_of_(region);
   const bool begins = led_.try_emplace(region, led).second;
   ORRERY_ASSERT(begins);
   new_.push_back(std::move(led));

@@ -8,6 +8,7 @@
 
 #include "kv/command.h"
 #include "raft/region/leadership.h"
+#include "txn/change_index.h"
 #include "txn/latches.h"
 #include "txn/lock_table.h"
 #include "txn/lock_waits.h"
@@ -30,6 +31,7 @@ struct Led {
   /// greatest.
   Timestamp newest_version;
   uint64_t last_untimed_read = 0;  ///< The store's count of untimed reads at the latest one in this region.
+  ChangeIndex changes;
 };
 
 /// A reader of a region's newest state who has no timestamp (raft/models/local.cc).
@@ -60,6 +62,8 @@ class Turn {
   /// Errors certainly had no effect, but for kUnknownOutcome. kTooLarge: no entry of the log may be as large.
   /// kBusy: a fence closes one of the keys.
   Status Apply(const std::vector<RowChange>& rows, Deadline deadline);
+  /// As Apply, for rows that remove history: the region remembers `erased`. Requires: there are some.
+  Status Erase(const std::vector<RowChange>& rows, const ErasedRange& erased);
   /// Moves the region's garbage points on, in the same way.
   Status RaiseGarbage(const GarbagePoints& points);
   /// Proposes a change of the region's fences, in the same way. Requires: it is valid.
@@ -71,7 +75,8 @@ class Turn {
   friend class Leaders;
 
   Status Confirm(Deadline deadline);
-  Status Write(const std::vector<RowChange>& rows);
+  Status CheckOpen(const std::vector<RowChange>& rows) const;
+  Status Write(const std::vector<RowChange>& rows, const ErasedRange* erased = nullptr);
   Status Propose(Bytes command);
 
   std::shared_ptr<Led> led_;
@@ -129,14 +134,14 @@ class Leaders final : public LeadershipListener {
   LockWaits& lock_waits() { return lock_waits_; }
   /// What this store leads. The pointers stay good; the leaderships may end.
   std::vector<std::pair<RegionId, std::shared_ptr<const Led>>> led() const;
+  /// One of them. kNotLeader.
+  Result<std::shared_ptr<Led>> Find(RegionId region) const;
 
   void OnLeadershipBegins(Leadership& leadership) override;
   void OnRegionChanged(const Region&) override {}
   void OnLeadershipEnds(RegionId region) override;
 
  private:
-  Result<std::shared_ptr<Led>> Find(RegionId region) const;
-
   Runtime& runtime_;
   GarbageOf garbage_of_;
   GetTimestamp get_timestamp_;

@@ -19,6 +19,7 @@ struct Portion {
   std::set<Bytes> row_keys;
   std::vector<RowChange> rows;
   size_t bytes = 0;
+  Timestamp newest;  ///< Of its versions.
 
   bool full() const { return kPortionRows.ReachedBy(rows.size()) || bytes >= kPortionBytes; }
 };
@@ -33,6 +34,7 @@ Result<Portion> Gather(const RegionSnapshot& snapshot, ByteView begin, ByteView 
       if (family != ColumnFamily::kLock) {
         ORRERY_ASSIGN_OR_RETURN(const VersionKeyParts parts, ParseVersionKey(row->key()));
         row_key = parts.row_key;
+        portion.newest = std::max(portion.newest, parts.at);
       }
       if (only != nullptr && only->count(row_key) == 0) continue;
       portion.row_keys.insert(std::move(row_key));
@@ -44,9 +46,23 @@ Result<Portion> Gather(const RegionSnapshot& snapshot, ByteView begin, ByteView 
   return portion;
 }
 
+/// Takes its place in time as a one-phase commit does, so a feed that has passed it has seen it. Suspends.
+Status EraseForFeeds(Leaders& leaders, Turn& turn, ByteView begin, const Portion& portion, Deadline deadline) {
+  ErasedRange erased;
+  erased.keys.begin = std::max(begin, ByteView(turn.snapshot().region().begin));
+  ORRERY_ASSIGN_OR_RETURN(erased.keys.end, NextRowKey(*portion.row_keys.rbegin()));
+  ORRERY_RETURN_IF_ERROR(leaders.TakeTimestamp(deadline).status());
+  const Timestamp least = leaders.lock_table().largest_read().Next();
+  const LockTable::Hold in_memory =
+      leaders.lock_table().Lock({portion.row_keys.begin(), portion.row_keys.end()}, least);
+  erased.at = std::max(least, portion.newest);
+  return turn.Erase(portion.rows, erased);
+}
+
 }  // namespace
 
-Result<bool> RemoveSomeRows(Leaders& leaders, RegionId region, ByteView begin, ByteView end, Deadline deadline) {
+Result<bool> RemoveSomeRows(Leaders& leaders, RegionId region, ByteView begin, ByteView end, bool tells_feeds,
+                            Deadline deadline) {
   // Which keys there are has to be known before they can be latched, and what they hold may change until then.
   std::set<Bytes> row_keys;
   {
@@ -61,7 +77,8 @@ Result<bool> RemoveSomeRows(Leaders& leaders, RegionId region, ByteView begin, B
   ORRERY_ASSIGN_OR_RETURN(Turn turn,
                           leaders.Begin(region, std::vector<Bytes>(row_keys.begin(), row_keys.end()), deadline));
   ORRERY_ASSIGN_OR_RETURN(const Portion portion, Gather(turn.snapshot(), begin, end, &row_keys));
-  ORRERY_RETURN_IF_ERROR(turn.Apply(portion.rows, deadline));
+  ORRERY_RETURN_IF_ERROR(tells_feeds && !portion.rows.empty() ? EraseForFeeds(leaders, turn, begin, portion, deadline)
+                                                              : turn.Apply(portion.rows, deadline));
   return false;
 }
 

@@ -7,8 +7,10 @@
 namespace orrery::txn {
 
 /// Removes rows of the keys in [begin, end) that lie in the region, as many as fit into one portion. True: nothing is
-/// left. Errors as those of Commands. Suspends.
-Result<bool> RemoveSomeRows(Leaders& leaders, RegionId region, ByteView begin, ByteView end, Deadline deadline);
+/// left. `tells_feeds`: the region remembers it as an ErasedRange, which takes a timestamp. Errors as those of
+/// Commands. Suspends.
+Result<bool> RemoveSomeRows(Leaders& leaders, RegionId region, ByteView begin, ByteView end, bool tells_feeds,
+                            Deadline deadline);
 
 /// Whether any row of the range is left in this state. Suspends.
 Result<bool> HasRows(const RegionSnapshot& snapshot, ByteView begin, ByteView end);

@@ -1,5 +1,7 @@
 #include "txn/mvcc/version_key.h"
 
+#include "api/keys.h"
+
 namespace orrery::txn {
 namespace {
 
@@ -21,6 +23,16 @@ Result<VersionKeyParts> ParseVersionKey(ByteView key) {
   const size_t row_bytes = key.size() - kTimestampBytes;
   Decoder decoder(key.substr(row_bytes));
   return VersionKeyParts{.row_key = key.substr(0, row_bytes), .at = Timestamp(~decoder.BigEndian64())};
+}
+
+Result<Bytes> NextRowKey(ByteView row_key) {
+  ORRERY_ASSIGN_OR_RETURN(const RowKeyParts parts, ParseRowKey(row_key));
+  return RowKey(parts.mode, parts.keyspace, parts.user_key + '\0');
+}
+
+bool LiesAmongVersions(ByteView bound) {
+  const Result<RowKeyParts> parts = ParseRowKey(bound);
+  return parts.ok() && !parts->rest.empty();
 }
 
 }  // namespace orrery::txn

@@ -21,4 +21,9 @@ struct VersionKeyParts {
 /// kCorruption if the key is too short for one.
 Result<VersionKeyParts> ParseVersionKey(ByteView key);
 
+/// The first row key behind `row_key` and its versions. kCorruption if that is none.
+Result<Bytes> NextRowKey(ByteView row_key);
+/// Whether a range that begins or ends at `bound` may hold only some versions of a key.
+bool LiesAmongVersions(ByteView bound);
+
 }  // namespace orrery::txn
