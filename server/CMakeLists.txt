@@ -38,6 +38,8 @@ orrery_library(orrery_server
     health/damage_repair.cc store/damage/replica_comparer.cc store/damage/scrubber.cc
     store/backup/backup_reads.cc store/backup/backup_service.cc store/backup/backup_writes.cc store/backup/pages.cc
     store/backup/raw_pins.cc
+    feed/watch_events.cc feed/watch_service.cc store/feed/feed_service.cc store/feed/lock_pusher.cc
+    store/feed/quiet_confirmation.cc
     store/raw/raw_keys.cc store/raw/raw_ranges.cc store/raw/raw_reader.cc store/raw/raw_service.cc
     store/raw/read_budget.cc store/traffic/key_limits.cc store/traffic/traffic.cc
     store/txn/cluster_waits.cc store/txn/coprocessor.cc store/txn/ends.cc store/txn/garbage_collector.cc store/txn/inspection.cc
@@ -53,7 +55,7 @@ orrery_library(orrery_server
     cleanup/old_versions.cc cleanup/store_cleanup.cc
   LIBRARIES
     orrery_cluster_page orrery_backup_proto orrery_region_proto orrery_store_config orrery_known_cluster orrery_pd_service orrery_client orrery_txn orrery_coprocessor
-    orrery_kv orrery_error_reply orrery_rpc orrery_http orrery_grpc orrery_redis orrery_tikv_proto nlohmann_json::nlohmann_json)
+    orrery_kv orrery_error_reply orrery_rpc orrery_http orrery_grpc orrery_redis orrery_tikv_proto orrery_watch_proto nlohmann_json::nlohmann_json)
 
 orrery_fuzz_target(orrery_cluster_config_fuzz SOURCE fuzz/cluster_config_fuzz.cc LIBRARIES orrery_store_config)
 orrery_fuzz_target(orrery_pd_api_fuzz SOURCE fuzz/pd_api_fuzz.cc LIBRARIES orrery_known_cluster)

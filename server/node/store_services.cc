@@ -1,5 +1,6 @@
 #include "server/node/store_services.h"
 
+#include "api/feed_scope.h"
 #include "raft/region/observer.h"
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
@@ -85,6 +86,7 @@ StoreServices::StoreServices(StoreData& data, RpcTransport& transport, StallWatc
       cleanup_(data, client_, pd()),
       transactions_(MakeTransactionParts(StartRegions())) {
   if (has_cluster_methods()) ServeBackups();
+  ServeFeeds();
   FollowAccessPolicy();
   data.links().Start([this](clusterpb::LinkHeartbeat& heartbeat) {
     *heartbeat.mutable_fitness() = fitness_.Describe();
@@ -107,6 +109,7 @@ Metrics StoreServices::MakeMetrics() {
     text.Add(runtime_.process.memory().refusals());
     cleanup_.WriteMetrics(text);
     scrubber_.WriteMetrics(text);
+    if (feeds_) feeds_->WriteMetrics(text);
     text.Counter("orrery_replicas_confirmed_total", "Times that a replica here had the same hash as a majority.");
     text.Add(comparer_.confirmations());
   });
@@ -219,7 +222,8 @@ Transactions::Parts StoreServices::MakeTransactionParts(RegionsStarted) {
           .garbage = cleanup_.garbage(),
           .tikv_clients = config_.doors.contains(kPdDoor) || config_.doors.contains(kPdV2Door),
           .metrics = &metrics_,
-          .access = data_.access()};
+          .access = data_.access(),
+          .serves_feeds = [this] { return serves_feeds(); }};
 }
 
 void StoreServices::ServeBackups() {
@@ -232,6 +236,25 @@ void StoreServices::ServeBackups() {
                                         .controls = controls(),
                                         .is_upgraded = [this] { return is_upgraded(); }});
   backups_->RegisterAt(server_);
+}
+
+bool StoreServices::serves_feeds() const {
+  return driver_ && gate_.prepared_version() >= kFeedClusterVersion;
+}
+
+void StoreServices::ServeFeeds() {
+  const std::optional<DriverHint>& hint = data_.driver_hint();
+  if (!hint || config_.version_max < kFeedClusterVersion) return;
+  feeds_
+      .emplace(FeedService::Parts{.runtime = runtime_,
+                                  .store = data_.store(),
+                                  .leaders = data_.transactional(),
+                                  .rpc = client_,
+                                  .pd = *pd(),
+                                  .drivers = hint->members,
+                                  .observer = controls().observer,
+                                  .is_upgraded = [this] { return serves_feeds(); }})
+      .RegisterAt(server_);
 }
 
 void StoreServices::FollowAccessPolicy() {

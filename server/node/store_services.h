@@ -17,6 +17,7 @@
 #include "server/store/damage/replica_comparer.h"
 #include "server/store/damage/scrubber.h"
 #include "server/store/disk_watch.h"
+#include "server/store/feed/feed_service.h"
 #include "server/store/leader_handover.h"
 #include "server/store/maintenance_service.h"
 #include "server/store/process_service.h"
@@ -79,6 +80,8 @@ class StoreServices final : private StoreData::Listener {
   RegionsStarted StartRegions();
   Transactions::Parts MakeTransactionParts(RegionsStarted);
   void ServeBackups();
+  void ServeFeeds();
+  bool serves_feeds() const;
   void FollowAccessPolicy();
   /// False while it imitates release 0.1.0.
   bool has_cluster_methods() const { return config_.version_max > kFirstClusterVersion; }
@@ -112,6 +115,7 @@ class StoreServices final : private StoreData::Listener {
   StoreCleanup cleanup_;
   Transactions transactions_;
   std::optional<BackupService> backups_;
+  std::optional<FeedService> feeds_;
   std::optional<RedisCoordination> redis_coordination_;
   Task policy_follower_;
   Task lease_check_;

@@ -47,7 +47,13 @@ TikvDoors::TikvDoors(const Parts& parts)
                                      .store = parts.config.store,
                                      .requests = parts.requests,
                                      .clock = parts.runtime.clock,
-                                     .access = parts.access}) {
+                                     .access = parts.access}),
+      watches_({.runtime = parts.runtime,
+                .cluster = parts.config.cluster,
+                .store = parts.config.store,
+                .rpc = parts.rpc,
+                .pd = parts.pd,
+                .access = parts.access}) {
   AddStoreMethods(commands_, store_methods_);
   AddTinyKvMethods(commands_, store_methods_);
 }
@@ -56,6 +62,7 @@ Status TikvDoors::OpenDoor(const char* name, GrpcMethods& methods, GrpcDoorOptio
   options.connection.requests = &parts_.requests;
   options.connection.held_bytes_max = parts_.config.options.buffer_bytes_max;
   forwarder_.Add(name, methods);
+  if (&methods == &store_methods_) watches_.AddMethods(methods);  // Any store serves it, so it is never forwarded.
   AddHealth(methods, stopping_);
   Scheduler::CallOnMainStack([&] { AssertMethodsAreDeclared(methods); });
   AddReflection(methods);
@@ -99,6 +106,7 @@ Status TikvDoors::Open() {
 
 void TikvDoors::Drain(Deadline deadline) {
   stopping_ = true;
+  watches_.Stop();
   std::vector<Task> draining;
   for (const std::unique_ptr<GrpcDoor>& door : doors_) {
     draining.push_back(

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "protocol/grpc/grpc_door.h"
+#include "server/feed/watch_service.h"
 #include "server/tikv/call_forwarder.h"
 #include "server/tikv/region_splitter.h"
 #include "server/tikv/store_commands.h"
@@ -48,6 +49,7 @@ class TikvDoors {
   CallForwarder forwarder_;
   RegionSplitter splitter_;
   StoreCommands commands_;
+  WatchService watches_;
   GrpcMethods store_methods_;
   struct PdDoor {
     std::unique_ptr<TikvPd> service;

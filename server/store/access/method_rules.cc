@@ -10,6 +10,7 @@
 #include "api/kv_api.h"
 #include "api/pd_admin_api.h"
 #include "api/proto/backuppb.pb.h"
+#include "api/proto/feedpb.pb.h"
 #include "api/traffic_api.h"
 #include "server/store/access/request_keys.h"
 
@@ -198,6 +199,8 @@ constexpr RpcRuleRow kRpcRules[] = {
     {StoreMethod::kIngest, kForAdmins},
     {StoreMethod::kFindOccupied, kForAdmins},
     {StoreMethod::kEraseIngested, kForAdmins},
+    {StoreMethod::kChanges, kByKeys<feedpb::ChangesRequest>},
+    {StoreMethod::kConfirmTerms, kForStores},
 };
 static_assert(std::ranges::is_sorted(kRpcRules, {}, &RpcRuleRow::method), "rules are searched by number");
 static_assert(std::ranges::all_of(kMethodTable,
@@ -226,6 +229,7 @@ constexpr PathRuleRow kGrpcRules[] = {
     {"/tikvpb.Tikv/KVPessimisticRollback", kByKeysWithin},
     {"/tikvpb.Tikv/IsAlive", kForUsers},
     {"/tikvpb.Tikv/SplitRegion", Audited()},
+    {"/watchpb.Feed/Watch", kByKeysWithin},
     {"/etcdserverpb.Cluster/MemberList", kForUsers},
     {"/etcdserverpb.KV/Range", kForUsers},
     {"/keyspacepb.Keyspace/LoadKeyspace", kForUsers},

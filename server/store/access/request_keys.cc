@@ -1,7 +1,9 @@
 #include "server/store/access/request_keys.h"
 
 #include "api/access_denied.h"
+#include "api/feed_scope.h"
 #include "api/keys.h"
+#include "api/proto/feedpb.pb.h"
 #include "server/store/txn/messages.h"
 
 namespace orrery {
@@ -159,6 +161,14 @@ Status CheckKeys(const Rights& rights, const kvrpcpb::RawChecksumRequest& reques
 
 Status CheckRawMutations(const Rights& rights, const kvrpcpb::PrewriteRequest& request) {
   return CheckEachRawKey(rights, request, request.mutations(), kMayWrite);
+}
+
+Status CheckKeys(const Rights& rights, const feedpb::ChangesRequest& request) {
+  ORRERY_ASSIGN_OR_RETURN(const FeedScope scope, FeedScopeOf(request.scope()));
+  if (!scope.keyspace) return rights.CheckClusterAdmin();
+  const DataScope data = scope.redis_database ? DataScope{.kind = DataKind::kRedis, .id = *scope.redis_database}
+                                              : DataScope{.kind = DataKind::kTransactional, .id = scope.keyspace->id};
+  return rights.CheckPrefix(data, scope.prefix, kMayRead);
 }
 
 Status CheckKeys(const Rights& rights, const kvrpcpb::GetRequest& request) {

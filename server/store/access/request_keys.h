@@ -4,6 +4,10 @@
 #include "api/proto/kvrpcpb.pb.h"
 #include "api/rights.h"
 
+namespace feedpb {
+class ChangesRequest;
+}
+
 /// Which permissions each data request needs on which keys. Transactional requests are taken as TxnService takes them:
 /// without prefixes, and with their keyspace in the context. Each function returns Ok or AccessDenied, or
 /// kInvalidArgument for a raw key of API V2 without its prefix. None suspends.
@@ -39,6 +43,8 @@ Status CheckKeys(const Rights& rights, const kvrpcpb::MvccGetByKeyRequest& reque
 Status CheckKeys(const Rights& rights, const kvrpcpb::MvccGetByStartTsRequest& request);
 Status CheckKeys(const Rights& rights, const kvrpcpb::GetLockWaitInfoRequest& request);
 Status CheckKeys(const Rights& rights, const coprocessor::Request& request);
+/// Its questions must lie in its scope, which FeedService checks.
+Status CheckKeys(const Rights& rights, const feedpb::ChangesRequest& request);
 
 // Whoever meets a lock has to resolve it, and its primary may be any key of the keyspace. These pass with any grant
 // there. TxnService then does not take the caller's word for the outcome (server/store/txn/foreign_locks.cc).

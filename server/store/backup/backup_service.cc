@@ -7,6 +7,7 @@
 #include "runtime/process.h"
 #include "runtime/runtime.h"
 #include "server/store/region_error.h"
+#include "txn/mvcc/version_key.h"
 
 namespace orrery {
 namespace {
@@ -16,11 +17,6 @@ constexpr size_t kBackupRequestsMax = 64;
 /// Pins and fences carry no rows, and come for all regions at once.
 constexpr size_t kRegionRequestsMax = 4096;
 constexpr Duration kBackupPatienceMax = minutes(2);
-
-bool LiesAmongVersions(ByteView bound) {
-  const Result<RowKeyParts> parts = ParseRowKey(bound);
-  return parts.ok() && !parts->rest.empty();
-}
 
 }  // namespace
 
@@ -96,7 +92,7 @@ Result<KeySpan> BackupService::Clip(const Region& region, const Bytes& begin, co
   if (!has_mode || end <= begin || end > Bytes(1, static_cast<char>(begin.front() + 1))) {
     return Status(StatusCode::kInvalidArgument, "the range is empty, or its bounds have different key modes");
   }
-  if (!IsRaw(begin) && (LiesAmongVersions(begin) || LiesAmongVersions(end))) {
+  if (!IsRaw(begin) && (txn::LiesAmongVersions(begin) || txn::LiesAmongVersions(end))) {
     return Status(StatusCode::kInvalidArgument, "a bound of the range falls between two versions of a key");
   }
   if (!region.Contains(begin)) return Status(StatusCode::kEpochNotMatch, ToString(region) + " does not hold the key");

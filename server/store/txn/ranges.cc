@@ -19,6 +19,10 @@ Status CheckRange(const std::string& start, const std::string& end) {
 
 }  // namespace
 
+Result<bool> TxnService::RemoveSomeRows(RegionId region, const Range& range, Deadline deadline) {
+  return txn::RemoveSomeRows(leaders_, region, range.begin, range.end, serves_feeds_ && serves_feeds_(), deadline);
+}
+
 /// In one region.
 Status TxnService::DeleteRange(Call& call, const kvrpcpb::DeleteRangeRequest& request, kvrpcpb::DeleteRangeResponse&) {
   ORRERY_RETURN_IF_ERROR(CheckRange(request.start_key(), request.end_key()));
@@ -27,8 +31,7 @@ Status TxnService::DeleteRange(Call& call, const kvrpcpb::DeleteRangeRequest& re
   ORRERY_RETURN_IF_ERROR(FindAddressed(store_, call.context).status());
   if (request.notify_only() || range.begin == range.end) return Status::Ok();
   while (true) {
-    ORRERY_ASSIGN_OR_RETURN(const bool empty,
-                            txn::RemoveSomeRows(leaders_, call.region(), range.begin, range.end, call.deadline));
+    ORRERY_ASSIGN_OR_RETURN(const bool empty, RemoveSomeRows(call.region(), range, call.deadline));
     if (empty)
       return FindAddressed(store_, call.context).status();  // Else a part of the range may be elsewhere by now.
   }
@@ -63,7 +66,7 @@ Result<bool> TxnService::DestroyHere(const Region& region, const Range& range, D
     return !any;
   }
   while (true) {
-    const Result<bool> empty = txn::RemoveSomeRows(leaders_, region.id, range.begin, range.end, deadline);
+    const Result<bool> empty = RemoveSomeRows(region.id, range, deadline);
     if (!empty.ok() && !IsRetryable(empty.code()) && empty.code() != StatusCode::kUnknownOutcome) return empty.status();
     if (!empty.ok()) return false;  // The region was moved or split: the caller looks again.
     if (*empty) return true;

@@ -24,7 +24,8 @@ Transactions::Transactions(const Parts& parts) {
                             .requests_max = kRequestsMax,
                             .read_bytes_max = parts.read_bytes_max,
                             .controls = parts.controls,
-                            .access = parts.access};
+                            .access = parts.access,
+                            .serves_feeds = parts.serves_feeds};
   if (parts.pd != nullptr) {
     waits_.emplace(parts.runtime, *parts.pd);
     service.waits = waits_->Functions();

@@ -34,7 +34,8 @@ class Transactions {
     GarbageIndex& garbage;
     bool tikv_clients = false;   ///< Whether this process offers the placement driver to transactional TiKV clients.
     Metrics* metrics = nullptr;  ///< Gets the metrics of garbage collection. May be null.
-    const AccessControl* access = nullptr;  ///< Null: access control is off.
+    const AccessControl* access = nullptr;    ///< Null: access control is off.
+    std::function<bool()> serves_feeds = {};  ///< As in TxnService::Parts.
   };
 
   explicit Transactions(const Parts& parts);

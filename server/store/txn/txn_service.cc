@@ -36,6 +36,7 @@ TxnService::TxnService(const Parts& parts)
     : runtime_(parts.runtime),
       access_(parts.access),
       settle_lock_(parts.settle_lock),
+      serves_feeds_(parts.serves_feeds),
       store_(parts.store),
       time_(parts.time),
       traffic_(parts.traffic),

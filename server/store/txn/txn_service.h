@@ -49,6 +49,7 @@ class TxnService {
     RequestControls controls;
     const AccessControl* access = nullptr;  ///< Null, and the next empty, where access control is off.
     SettleLock settle_lock = {};
+    std::function<bool()> serves_feeds = {};  ///< Whether range deletions must leave marks. Empty: never.
   };
 
   explicit TxnService(const Parts& parts);
@@ -202,6 +203,7 @@ class TxnService {
   /// kInvalidArgument for what the placement driver has not given out, as GivenTimestamps::Check.
   Status CheckGiven(const Call& call, uint64_t timestamp, const char* what);
   Status ResolveRegion(Call& call, const txn::Fates& fates, std::optional<txn::Refusal>& refusal);
+  Result<bool> RemoveSomeRows(RegionId region, const Range& range, Deadline deadline);
   Result<bool> DestroyHere(const Region& region, const Range& range, Deadline deadline);
   Status CheckBelowMaximum(const Call& call, uint64_t timestamp, const char* what);
   /// Of a transaction that wants to change something.
@@ -222,6 +224,7 @@ class TxnService {
   Runtime& runtime_;
   const AccessControl* access_;
   SettleLock settle_lock_;
+  std::function<bool()> serves_feeds_;
   Store& store_;
   const KnownTime& time_;
   Traffic& traffic_;

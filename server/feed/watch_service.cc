@@ -1,0 +1,173 @@
+#include "server/feed/watch_service.h"
+
+#include "api/access_denied.h"
+#include "api/proto/feedpb.pb.h"
+#include "client/keyspace_client.h"
+#include "client/pd_client.h"
+#include "runtime/clock.h"
+#include "runtime/fiber/long_work.h"
+#include "runtime/fiber/mutex.h"
+#include "runtime/process.h"
+#include "runtime/runtime.h"
+#include "server/feed/watch_events.h"
+#include "server/store/access/access_control.h"
+
+namespace orrery {
+namespace {
+
+constexpr size_t kWatchesMax = 64;
+constexpr size_t kWatchBufferBytes = size_t{4} << 20;
+constexpr size_t kWatchPageBytes = size_t{256} << 10;
+/// Below the 4 MiB that gRPC's clients accept by default, unless one value is larger.
+constexpr size_t kWatchMessageBytes = size_t{512} << 10;
+/// After so long without progress the client is told why.
+constexpr Duration kWatchPatience = seconds(30);
+constexpr Duration kCursorInterval = seconds(1);
+
+GrpcCode GrpcCodeOfFeed(const Status& status) {
+  if (IsAccessDenied(status)) return GrpcCode::kPermissionDenied;
+  switch (status.code()) {
+    case StatusCode::kCompacted: return GrpcCode::kOutOfRange;
+    case StatusCode::kNotFound:
+    case StatusCode::kInvalidArgument: return GrpcCode::kInvalidArgument;
+    case StatusCode::kVersionMismatch: return GrpcCode::kFailedPrecondition;
+    case StatusCode::kBusy: return GrpcCode::kResourceExhausted;
+    default: return GrpcCode::kUnavailable;
+  }
+}
+
+}  // namespace
+
+class WatchService::Handler final : public GrpcHandler {
+ public:
+  explicit Handler(WatchService& service) : service_(service), parts_(service.parts_) {}
+
+  void OnMessage(GrpcServerCall& call, ByteView message) override {
+    if (std::exchange(is_asked_, true))
+      return call.Finish(GrpcCode::kInvalidArgument, "more than one request in a call");
+    if (!request_.ParseFromArray(message.data(), static_cast<int>(message.size()))) {
+      return call.Finish(GrpcCode::kInvalidArgument, "malformed watchpb.WatchRequest");
+    }
+    if (parts_.pd == nullptr)
+      return call.Finish(GrpcCode::kFailedPrecondition, "a change feed needs a placement driver");
+    if (service_.is_stopped_) return call.Finish(GrpcCode::kUnavailable, "the store is stopping");
+    // The call keeps its handler alive.
+    const auto serve = [this, held = call.shared_from_this()] {
+      const Ending ending{*held};
+      const Status status = Serve(*held);
+      held->Finish(GrpcCodeOfFeed(status), status.message());
+    };
+    if (service_.calls_.TrySpawn(FiberName("watch", ++service_.served_), serve)) return;
+    call.Finish(GrpcCode::kResourceExhausted, "the store serves " + std::to_string(kWatchesMax) + " feeds already");
+  }
+  void OnHalfClose(GrpcServerCall& call) override {
+    if (!is_asked_) call.Finish(GrpcCode::kInvalidArgument, "no request was received");
+  }
+  void OnSent(GrpcServerCall& /*call*/) override {
+    is_sending_ = false;
+    sent_.NotifyAll();
+  }
+  void OnGone() override { sent_.NotifyAll(); }
+
+ private:
+  /// Ends a call whose fiber is cancelled.
+  struct Ending {
+    GrpcServerCall& call;
+    ~Ending() { call.Finish(GrpcCode::kUnavailable, "the store is stopping"); }
+  };
+
+  Deadline Soon() const { return Deadline::After(parts_.runtime.clock.Now(), kWatchPatience); }
+
+  /// Suspends.
+  Result<FeedOptions> ReadOptions() const {
+    FeedOptions options{
+        .snapshot = request_.snapshot(), .buffer_bytes = kWatchBufferBytes, .page_bytes = kWatchPageBytes};
+    options.scope.prefix = request_.prefix();
+    if (request_.redis()) options.scope.redis_database = request_.redis_database();
+    if (!request_.cursor().empty()) {
+      ORRERY_ASSIGN_OR_RETURN(options.from, ParseFeedCursor(parts_.cluster, request_.cursor()));
+    }
+    if (!request_.keyspace().empty() && request_.keyspace() != kDefaultKeyspaceName) {
+      ORRERY_ASSIGN_OR_RETURN(const KeyspaceOverview keyspace, FindKeyspace(*parts_.pd, request_.keyspace(), Soon()));
+      options.scope.keyspace = Keyspace{keyspace.id};
+    }
+    ORRERY_RETURN_IF_ERROR(options.scope.Validate());
+    return options;
+  }
+
+  /// Its requests reach the stores with a store's rights, so the client's are checked here, for every message.
+  Status CheckClient(const GrpcServerCall& call, const FeedScope& scope) const {
+    if (call.gone()) return {StatusCode::kCancelled, "the client has gone"};
+    if (parts_.access == nullptr) return Status::Ok();
+    feedpb::ChangesRequest request;
+    ToProto(scope, *request.mutable_scope());
+    return parts_.access->CheckRequest(call.caller(), request);
+  }
+
+  /// Ends only with an error. Suspends.
+  Status Serve(GrpcServerCall& call) {
+    ORRERY_ASSIGN_OR_RETURN(const FeedOptions options, ReadOptions());
+    if (service_.regions_ == nullptr) {
+      service_.regions_ = std::make_unique<RegionCaller>(
+          parts_.runtime, parts_.rpc, ClientOptions{.stores = {parts_.store, parts_.pd->believed_leader()}});
+    }
+    ChangeFeed feed(*service_.regions_, parts_.rpc, *parts_.pd, options);
+    MemoryAccount::Charge charge(&parts_.runtime.process.memory());
+    ORRERY_RETURN_IF_ERROR(charge.Set(kWatchBufferBytes));
+    for (Instant next_cursor = Instant::Min();;) {
+      ORRERY_RETURN_IF_ERROR(CheckClient(call, options.scope));
+      ORRERY_ASSIGN_OR_RETURN(FeedBatch batch, feed.Next(Soon()));
+      if (batch.events.empty() && parts_.runtime.clock.Now() < next_cursor) continue;
+      next_cursor = parts_.runtime.clock.Now() + kCursorInterval;
+      ORRERY_RETURN_IF_ERROR(Deliver(call, options.scope, batch));
+    }
+  }
+
+  Status Deliver(GrpcServerCall& call, const FeedScope& scope, FeedBatch& batch) {
+    watchpb::WatchResponse response;
+    size_t bytes = 0;
+    for (FeedEvent& event : batch.events) {
+      if (bytes >= kWatchMessageBytes) {
+        ORRERY_RETURN_IF_ERROR(Send(call, scope, std::exchange(response, {})));
+        bytes = 0;
+      }
+      watchpb::Event& told = *response.add_events();
+      ToWatchEvent(scope, event, told) ? void(bytes += told.ByteSizeLong()) : response.mutable_events()->RemoveLast();
+      YieldAfterWork();
+    }
+    if (batch.checkpoint != Timestamp()) response.set_cursor(FeedCursor(parts_.cluster, batch.checkpoint));
+    return Send(call, scope, response);
+  }
+
+  /// Suspends until the client has made room.
+  Status Send(GrpcServerCall& call, const FeedScope& scope, const watchpb::WatchResponse& response) {
+    ORRERY_RETURN_IF_ERROR(CheckClient(call, scope));
+    call.Send(response);
+    is_sending_ = true;
+    call.AskWhenSent();
+    sent_.Await([&] { return !is_sending_ || call.gone(); });
+    return Status::Ok();
+  }
+
+  WatchService& service_;
+  const Parts& parts_;
+  watchpb::WatchRequest request_;
+  bool is_asked_ = false;
+  bool is_sending_ = false;
+  Condition sent_{"a feed's client"};
+};
+
+WatchService::WatchService(const Parts& parts) : parts_(parts), calls_(parts.runtime.domain, "watches", kWatchesMax) {}
+
+WatchService::~WatchService() = default;
+
+void WatchService::AddMethods(GrpcMethods& methods) {
+  methods.Add("/watchpb.Feed/Watch", [this] { return std::make_unique<Handler>(*this); });
+}
+
+void WatchService::Stop() {
+  is_stopped_ = true;
+  calls_.CancelAll();
+}
+
+}  // namespace orrery

@@ -1,0 +1,51 @@
+#pragma once
+
+#include <memory>
+#include <vector>
+
+#include "protocol/grpc/grpc_methods.h"
+#include "runtime/base/ids.h"
+#include "runtime/fiber/task_group.h"
+
+namespace orrery {
+
+class AccessControl;
+class PdClient;
+class RegionCaller;
+class RpcClient;
+struct Runtime;
+
+/// Serves watchpb.Feed: runs a ChangeFeed for each call, which fetches only while its client reads. Owned by the node;
+/// what it is given outlives it.
+class WatchService {
+ public:
+  struct Parts {
+    Runtime& runtime;
+    ClusterId cluster;
+    StoreId store;
+    RpcClient& rpc;
+    PdClient* pd;           ///< Null: there is no placement driver, and every call is refused.
+    AccessControl* access;  ///< Null: access control is off.
+  };
+
+  explicit WatchService(const Parts& parts);
+  ~WatchService();
+  WatchService(const WatchService&) = delete;
+  WatchService& operator=(const WatchService&) = delete;
+
+  /// It outlives the calls of `methods`. Does not suspend.
+  void AddMethods(GrpcMethods& methods);
+  /// Tells all clients, and those who come later, to go to another store. Does not suspend.
+  void Stop();
+
+ private:
+  class Handler;
+
+  Parts parts_;
+  std::unique_ptr<RegionCaller> regions_;  ///< Null until the first call.
+  bool is_stopped_ = false;
+  uint64_t served_ = 0;  ///< Names fibers.
+  TaskGroup calls_;
+};
+
+}  // namespace orrery

@@ -1,0 +1,78 @@
+#include "server/store/feed/quiet_confirmation.h"
+
+#include "raft/region/store.h"
+#include "runtime/clock.h"
+#include "runtime/network.h"
+#include "runtime/rpc/rpc_client.h"
+#include "runtime/runtime.h"
+
+namespace orrery {
+namespace {
+
+constexpr Duration kTermsPatience = milliseconds(200);
+constexpr Duration kSilentStorePause = seconds(3);
+
+struct TermsQuestion {
+  feedpb::ConfirmTermsRequest request;
+  std::vector<size_t> regions;  ///< For each claim, its index among those to confirm.
+  RpcCall call;
+};
+
+}  // namespace
+
+std::vector<bool> QuietConfirmation::Confirm(const std::vector<RegionId>& regions, Deadline deadline) {
+  std::map<StoreId, TermsQuestion> questions;
+  std::vector<size_t> missing(regions.size());
+  for (size_t i = 0; i < regions.size(); ++i) {
+    const Peer& peer = *store_.Find(regions[i]);
+    for (const RegionMember& member : peer.region().members) {
+      if (member.peer == peer.id()) continue;
+      ++missing[i];
+      TermsQuestion& question = questions[member.life.store];
+      question.regions.push_back(i);
+      feedpb::ConfirmTermsRequest::Claim& claim = *question.request.add_claims();
+      claim.set_region(regions[i].value());
+      claim.set_peer(member.peer.value());
+      claim.set_term(peer.term().value());
+      claim.set_version(peer.region().epoch.version);
+      claim.set_conf_version(peer.region().epoch.conf_version);
+    }
+  }
+  const Instant now = runtime_.clock.Now();
+  std::erase_if(skipped_until_, [now](const auto& store) { return store.second <= now; });
+  std::erase_if(questions, [this](const auto& question) { return skipped_until_.contains(question.first); });
+  for (auto& [store, question] : questions) {
+    question.call =
+        rpc_.CallAsync(Endpoint{NodeIdOf(store)}, StoreMethod::kConfirmTerms, question.request.SerializeAsString(),
+                       deadline.Earlier(Deadline::After(now, kTermsPatience)));
+  }
+  for (auto& [store, question] : questions) {
+    const RpcReply reply = question.call.Get();
+    feedpb::ConfirmTermsResponse response;
+    if (!reply.status.ok() || !response.ParseFromString(reply.payload) ||
+        response.confirmed_size() != question.request.claims_size()) {
+      skipped_until_[store] = now + kSilentStorePause;
+      continue;
+    }
+    auto region = question.regions.begin();
+    for (const bool is_confirmed : response.confirmed()) missing[*region++] -= is_confirmed ? 1 : 0;
+  }
+  std::vector<bool> confirmed;
+  confirmed.reserve(missing.size());
+  for (const size_t members : missing) confirmed.push_back(members == 0);
+  return confirmed;
+}
+
+void QuietConfirmation::Answer(const CallContext& /*call*/, const feedpb::ConfirmTermsRequest& request,
+                               Reply<feedpb::ConfirmTermsResponse> reply) {
+  feedpb::ConfirmTermsResponse response;
+  for (const feedpb::ConfirmTermsRequest::Claim& claim : request.claims()) {
+    const Peer* const peer = store_.Find(RegionId(claim.region()));
+    const RegionEpoch epoch{.version = claim.version(), .conf_version = claim.conf_version()};
+    response.add_confirmed(peer != nullptr && peer->id() == PeerId(claim.peer()) && !peer->installing() &&
+                           peer->term() == Term(claim.term()) && peer->region().epoch == epoch);
+  }
+  reply(std::move(response));
+}
+
+}  // namespace orrery

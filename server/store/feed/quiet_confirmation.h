@@ -1,0 +1,38 @@
+#pragma once
+
+#include <map>
+#include <vector>
+
+#include "api/proto/feedpb.pb.h"
+#include "api/service.h"
+#include "runtime/base/ids.h"
+
+namespace orrery {
+
+class RpcClient;
+class Store;
+struct Runtime;
+
+/// Confirms many leaderships with one request to each store, and wakes no region. If every member of a region still has
+/// its leader's term and epoch, nobody else has led any of its keys until then: an election, and the first one of a
+/// split's child, needs some of these members.
+class QuietConfirmation {
+ public:
+  /// The references outlive it.
+  QuietConfirmation(Runtime& runtime, Store& store, RpcClient& rpc) : runtime_(runtime), store_(store), rpc_(rpc) {}
+
+  /// For each region, whether this store's present leadership was the latest at some moment of the call. False says
+  /// nothing. Suspends briefly. Requires: this store leads them all.
+  std::vector<bool> Confirm(const std::vector<RegionId>& regions, Deadline deadline);
+  /// Serves StoreMethod::kConfirmTerms.
+  void Answer(const CallContext& call, const feedpb::ConfirmTermsRequest& request,
+              Reply<feedpb::ConfirmTermsResponse> reply);
+
+ private:
+  Runtime& runtime_;
+  Store& store_;
+  RpcClient& rpc_;
+  std::map<StoreId, Instant> skipped_until_;  ///< Stores that did not answer in time.
+};
+
+}  // namespace orrery
