@@ -12,6 +12,7 @@
 #include "api/methods.h"
 #include "api/proto/backuppb.pb.h"
 #include "api/proto/coprocessor.pb.h"
+#include "api/proto/feedpb.pb.h"
 #include "api/proto/kvrpcpb.pb.h"
 #include "runtime/base/quote.h"
 
@@ -79,6 +80,8 @@ Prototypes PrototypesOf(RpcMethod method) {
     case StoreMethod::kIngest: return Both<backuppb::IngestRequest, backuppb::IngestResponse>();
     case StoreMethod::kFindOccupied:
     case StoreMethod::kEraseIngested: return Both<backuppb::FencedStepRequest, backuppb::FencedStepResponse>();
+    case StoreMethod::kChanges: return Both<feedpb::ChangesRequest, feedpb::ChangesResponse>();
+    case StoreMethod::kConfirmTerms: return Both<feedpb::ConfirmTermsRequest, feedpb::ConfirmTermsResponse>();
   }
   return {};
 }

@@ -118,7 +118,7 @@ void ClientLoop::CallNode::Serve(Runtime& runtime, const ClusterClientOptions& o
       changed_.Wait();
       continue;
     }
-    const Clients clients{kv, transactions, Deadline::After(runtime.clock.Now(), options.timeout)};
+    const Clients clients{kv, transactions, rpc, pd, Deadline::After(runtime.clock.Now(), options.timeout)};
     calls.Spawn({"call", number}, [clients, job = std::move(jobs_.front())] { job(clients); });
     jobs_.pop_front();
   }

@@ -17,6 +17,8 @@ class ClientLoop {
   struct Clients {
     KvClient& kv;
     TransactionClient& transactions;
+    RpcClient& rpc;
+    PdClient& pd;
     Deadline deadline;  ///< Of this call.
   };
   using Job = std::function<void(const Clients&)>;

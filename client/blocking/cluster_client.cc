@@ -4,6 +4,7 @@
 #include <random>
 
 #include "client/blocking/client_loop.h"
+#include "client/feed/change_feed.h"
 
 namespace orrery {
 namespace {
@@ -42,6 +43,12 @@ Result<ClusterClient::Pairs> ScanPages(std::string_view begin, std::string_view 
 struct ClusterClient::Impl {
   std::unique_ptr<ClientLoop> loop;
   std::chrono::milliseconds timeout;
+  ClusterId cluster;
+};
+
+struct ClusterClient::Feed::Impl {
+  std::shared_ptr<ClusterClient::Impl> client;
+  std::unique_ptr<ChangeFeed> feed;  ///< Only data between calls, so any thread may destroy it.
 };
 
 struct ClusterClient::Transaction::Impl {
@@ -59,7 +66,8 @@ struct ClusterClient::Transaction::Impl {
 
 Result<ClusterClient> ClusterClient::Open(const ClusterClientOptions& options) {
   ORRERY_ASSIGN_OR_RETURN(std::unique_ptr<ClientLoop> loop, ClientLoop::Start(options));
-  return ClusterClient(std::make_shared<Impl>(Impl{.loop = std::move(loop), .timeout = options.timeout}));
+  return ClusterClient(std::make_shared<Impl>(
+      Impl{.loop = std::move(loop), .timeout = options.timeout, .cluster = ClusterId(options.cluster_id)}));
 }
 
 Result<std::optional<std::string>> ClusterClient::Get(std::string_view key) const {
@@ -112,6 +120,44 @@ Status ClusterClient::Atomically(const std::function<Status(Transaction&)>& body
     if (status.code() != StatusCode::kConflict || std::chrono::steady_clock::now() >= give_up) return status;
     std::this_thread::sleep_for(Duration(std::uniform_int_distribution<int64_t>(0, pause.count())(random)));
   }
+}
+
+Result<ClusterClient::Feed> ClusterClient::Watch(const ClusterWatchOptions& options) const {
+  FeedOptions wanted{.scope = {.prefix = options.prefix}, .snapshot = options.snapshot};
+  ORRERY_RETURN_IF_ERROR(wanted.scope.Validate());
+  return RunOnLoop(*impl_->loop, [&](const LoopClients& use) -> Result<Feed> {
+    ORRERY_ASSIGN_OR_RETURN(wanted.from, options.cursor.empty() ? use.transactions.Now(use.deadline)
+                                                                : ParseFeedCursor(impl_->cluster, options.cursor));
+    auto feed = std::make_unique<ChangeFeed>(use.transactions.regions(), use.rpc, use.pd, wanted);
+    return Feed(std::make_unique<Feed::Impl>(Feed::Impl{.client = impl_, .feed = std::move(feed)}));
+  });
+}
+
+ClusterClient::Feed::Feed(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}
+ClusterClient::Feed::Feed(Feed&&) noexcept = default;
+ClusterClient::Feed& ClusterClient::Feed::operator=(Feed&&) noexcept = default;
+ClusterClient::Feed::~Feed() = default;
+
+Result<ClusterChanges> ClusterClient::Feed::Next() {
+  if (impl_ == nullptr) return Status(StatusCode::kInvalidArgument, "the feed was moved from");
+  ORRERY_ASSIGN_OR_RETURN(FeedBatch batch, RunOnLoop(*impl_->client->loop, [this](const LoopClients& use) {
+                            return impl_->feed->Next(use.deadline);
+                          }));
+  ClusterChanges next;
+  if (batch.checkpoint != Timestamp()) next.cursor = FeedCursor(impl_->client->cluster, batch.checkpoint);
+  for (FeedEvent& event : batch.events) {
+    using Kind = ClusterChange::Kind;
+    const bool is_reset = event.kind == FeedEvent::Kind::kReset;
+    next.changes.push_back({.kind = is_reset                              ? Kind::kReset
+                                    : event.kind == FeedEvent::Kind::kPut ? Kind::kPut
+                                                                          : Kind::kDelete,
+                            .key = UserKeyAt(event.row_key, Keyspace()).value_or(""),
+                            .value = std::move(event.value),
+                            .end = is_reset ? UserKeyAt(event.end, Keyspace()).value_or("") : "",
+                            .commit = event.commit.value(),
+                            .start = event.start.value()});
+  }
+  return next;
 }
 
 ClusterClient::Transaction::Transaction(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}

@@ -36,9 +36,35 @@ struct ClusterClientOptions {
   std::string tls_key = {};
 };
 
+struct ClusterWatchOptions {
+  std::string prefix = {};  ///< Of the transactional keys to follow.
+  std::string cursor = {};  ///< Of earlier ClusterChanges. Empty: begin now.
+  bool snapshot = false;    ///< Begin with a reset, and a put of every key as of the cursor.
+};
+
+struct ClusterChange {
+  enum class Kind : uint8_t {
+    kPut,
+    kDelete,
+    kReset,  ///< Forget the keys from `key` up to `end`. Those that exist follow as puts.
+  };
+  Kind kind = Kind::kPut;
+  std::string key;
+  std::string value;
+  std::string end;      ///< Empty: no bound.
+  uint64_t commit = 0;  ///< The timestamp.
+  uint64_t start = 0;   ///< With `commit`, it names the transaction. 0 in snapshots and resets.
+};
+
+struct ClusterChanges {
+  std::vector<ClusterChange> changes;  ///< In commit order.
+  std::string cursor;                  ///< Resumes after them. Empty: keep the previous one.
+};
+
 /// Any number of threads may share one. It owns a thread, which ends when it and its transactions are gone.
 class ClusterClient {
  public:
+  class Feed;
   class Transaction;
   using Pairs = std::vector<std::pair<std::string, std::string>>;
 
@@ -64,11 +90,31 @@ class ClusterClient {
   Result<Transaction> Begin() const;
   /// Runs `body` in a transaction and commits it. After kConflict it begins anew, until the timeout has passed.
   Status Atomically(const std::function<Status(Transaction&)>& body) const;
+  /// Follows the commits after this call, or after the cursor (docs/change-feed.md). Needs a placement driver.
+  Result<Feed> Watch(const ClusterWatchOptions& options) const;
 
  private:
   struct Impl;
   explicit ClusterClient(std::shared_ptr<Impl> impl) : impl_(std::move(impl)) {}
   std::shared_ptr<Impl> impl_;
+};
+
+/// One thread at a time. It costs the cluster nothing between calls.
+class ClusterClient::Feed {
+ public:
+  Feed(Feed&&) noexcept;
+  Feed& operator=(Feed&&) noexcept;
+  ~Feed();
+
+  /// Waits for changes or a later cursor, which comes about every two seconds. After kTimeout it may be called again.
+  /// kCompacted: it has fallen behind the GC safe point. kVersionMismatch: the cluster is not upgraded.
+  Result<ClusterChanges> Next();
+
+ private:
+  friend class ClusterClient;
+  struct Impl;
+  explicit Feed(std::unique_ptr<Impl> impl);
+  std::unique_ptr<Impl> impl_;
 };
 
 /// Snapshot isolation: it reads the state at its beginning under its own writes, which take effect at Commit, all or
