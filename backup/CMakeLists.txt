@@ -7,7 +7,7 @@ orrery_library(orrery_backup_core
   PACKAGED)
 # Backups and restores of a cluster.
 orrery_library(orrery_backup
-  SOURCES cluster.cc create.cc fence_job.cc raw_cut.cc restore.cc spread.cc
+  SOURCES change_log.cc cluster.cc create.cc fence_job.cc follow.cc raw_cut.cc replay.cc restorable.cc restore.cc spread.cc
   LIBRARIES orrery_backup_core orrery_backup_proto orrery_client)
 
 orrery_test(orrery_backup_test SOURCES format_test.cc LIBRARIES orrery_backup_core)

@@ -32,6 +32,8 @@ class Cluster {
   Cluster(Runtime& runtime, RpcClient& rpc, KvClient& kv, PdClient* pd, ClientOptions options, Duration patience);
 
   Runtime& runtime() { return runtime_; }
+  RpcClient& rpc() { return rpc_; }
+  RegionCaller& regions() { return regions_; }
   PdClient* pd() { return pd_; }
   /// When a step that begins now is given up.
   Deadline Soon() const;

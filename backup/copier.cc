@@ -228,12 +228,12 @@ Status Copier::Save() {
   return saved;
 }
 
-Result<Manifest> Copier::Finish() {
+Result<Manifest> Copier::Finish(uint64_t saved_ms) {
   for (const KeySpan& range : draft_.scope) ORRERY_ASSERT(IsDone(range));
   Manifest manifest = draft_;
   manifest.segments = DoneSegments();
   std::erase_if(manifest.segments, [](const Segment& segment) { return segment.layers.empty(); });
-  manifest.saved_ms = 0;
+  manifest.saved_ms = saved_ms;
   manifest.cut = 0;
   manifest.pins.clear();
   manifest.outdated.clear();

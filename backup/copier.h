@@ -54,8 +54,8 @@ class Copier {
   /// Copies what is not done of `range`, which lies in the scope. Work is divided at `borders`, which are in order.
   Status Copy(RowSource& source, const KeySpan& range, const std::vector<Bytes>& borders);
   Status Save();
-  /// Writes the manifest. Requires: all of the scope is done.
-  Result<Manifest> Finish();
+  /// Writes the manifest, with `saved_ms`. Requires: all of the scope is done.
+  Result<Manifest> Finish(uint64_t saved_ms = 0);
 
  private:
   struct Piece {

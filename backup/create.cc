@@ -1,8 +1,7 @@
 #include "backup/create.h"
 
-#include "api/pd_admin_api.h"
 #include "backup/raw_cut.h"
-#include "client/pd_client.h"
+#include "client/feed/version_hold.h"
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/domain.h"
@@ -33,7 +32,7 @@ class ClusterBackup final : public RowSource {
       if (has_state_) copier_.Save().IgnoreError();
       return copied;
     }
-    ORRERY_ASSIGN_OR_RETURN(Manifest manifest, copier_.Finish());
+    ORRERY_ASSIGN_OR_RETURN(Manifest manifest, copier_.Finish(read_by_ms_));
     HoldVersions(Timestamp(), Duration(), Deadline::After(runtime_.clock.Now(), kHoldChangePatience)).IgnoreError();
     return manifest;
   }
@@ -118,6 +117,8 @@ class ClusterBackup final : public RowSource {
     }
     ReleasePins();
     if (cluster_.pd() == nullptr) return Status::Ok();
+    ORRERY_ASSIGN_OR_RETURN(const Timestamp now, cluster_.Now());
+    read_by_ms_ = PhysicalMs(now) + 1;
     ORRERY_ASSIGN_OR_RETURN(const bool is_held, IsStateHeld());
     return is_held ? Status::Ok() : Status(StatusCode::kCompacted, "the cluster no longer holds the backup's state");
   }
@@ -127,22 +128,15 @@ class ClusterBackup final : public RowSource {
   /// they are read.
   Result<bool> IsStateHeld() {
     if (cluster_.pd() == nullptr) return !draft_.pins.empty();
-    const Timestamp at = draft_.at;
-    ORRERY_ASSIGN_OR_RETURN(const GcOverview gc,
-                            cluster_.pd()->Call<GcOverview>(PdAdminMethod::kGc, Bytes(), cluster_.Soon()));
-    return std::ranges::any_of(gc.services,
-                               [&](const auto& held) { return held.service == HoldName() && held.safe_point <= at; });
+    return Hold().Covers(draft_.at, cluster_.Soon());
   }
 
-  std::string HoldName() const { return "backup-" + draft_.id; }
+  VersionHold Hold() const { return {.pd = *cluster_.pd(), .name = "backup-" + draft_.id}; }
 
   void ReleasePins() { HoldPins(cluster_, draft_.cut, std::exchange(draft_.pins, {}), Duration()); }
 
   Status HoldVersions(Timestamp from, Duration hold, Deadline deadline) {
-    if (cluster_.pd() == nullptr) return Status::Ok();
-    const ServiceOrder order{
-        .service = HoldName(), .safe_point = from, .lifetime_ms = static_cast<uint64_t>(hold / milliseconds(1))};
-    return cluster_.pd()->Ask(PdAdminMethod::kServiceSafePoint, EncodePd(order), deadline).status();
+    return cluster_.pd() == nullptr ? Status::Ok() : Hold().Set(from, hold, deadline);
   }
 
   void Keep() {
@@ -169,6 +163,7 @@ class ClusterBackup final : public RowSource {
   Manifest& draft_;
   const CreateOptions& options_;
   std::vector<Bytes> borders_;
+  uint64_t read_by_ms_ = 0;
   bool has_state_ = false;  ///< The draft names a state that the cluster may still have.
 };
 

@@ -74,9 +74,10 @@ struct Manifest {
   std::map<uint32_t, std::string> keyspaces;  ///< Names by id.
   Bytes access;                               ///< Users and roles, as the cluster exports them.
   std::vector<Segment> segments;              ///< By key, without overlaps. Keys between them are absent.
+  /// Unfinished: when it was saved. Finished: by when it had read all rows, in the cluster's time; 0: not known.
+  uint64_t saved_ms = 0;
 
   // Only while it is unfinished. Then `segments` are those done so far, the empty ones included.
-  uint64_t saved_ms = 0;
   uint64_t cut = 0;
   std::vector<PinnedRange> pins;
   std::vector<Segment> outdated;  ///< Done for an earlier state. They serve like a parent's.

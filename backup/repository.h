@@ -45,17 +45,19 @@ class Repository {
   Result<std::vector<std::string>> Prune(const Retention& retention, bool dry_run);
 
   Result<Chunk> WriteChunk(const std::string& backup, ByteView rows);
+  /// kCorruption names the object that is missing or damaged.
+  Result<Bytes> ReadChunk(const Chunk& chunk);
   /// The rows of a segment, checked against its digest. kCorruption names the object that is missing or damaged.
   Result<Bytes> ReadSegment(const Segment& segment);
   /// kCorruption unless every backup that `manifest` needs is there, and every chunk with its size. Reads no chunk.
   Status CheckPresent(const Manifest& manifest);
 
+  ObjectStore& store() { return store_; }
   std::string Describe() const { return store_.Describe(); }
 
  private:
   /// Returns the compressed size. Requires: `out` has room for the worst case.
   Result<size_t> Compress(ByteView rows, std::span<char> out) const;
-  Result<Bytes> ReadChunk(const Chunk& chunk);
   Status RemoveObjects(const std::string& id, const std::vector<ObjectInfo>& chunks);
   Status CheckOneSubject(const std::vector<BackupName>& names, const Manifest& newest);
   Status CheckNotNeeded(const std::vector<BackupName>& names, const std::string& id);

@@ -5,8 +5,8 @@
 namespace orrery::backup {
 
 Result<std::unique_ptr<ObjectStore>> OpenDirectoryStore(const std::string& path, LocationUse use) {
-  const bool writes = use == LocationUse::kWrite;
-  return OpenDirectoryStore(path, writes ? DirectoryUse::kWrite : DirectoryUse::kRead);
+  if (use == LocationUse::kAppend) return OpenDirectoryStore(path, DirectoryUse::kAppend);
+  return OpenDirectoryStore(path, use == LocationUse::kWrite ? DirectoryUse::kWrite : DirectoryUse::kRead);
 }
 
 }  // namespace orrery::backup

@@ -55,7 +55,7 @@ Status MakePrivateDirectories(const std::filesystem::path& path) {
 }
 
 Result<std::unique_ptr<ObjectStore>> OpenDirectoryStore(const std::string& path, DirectoryUse use) {
-  const bool writes = use == DirectoryUse::kWrite;
+  const bool writes = use != DirectoryUse::kRead;
   if (writes) ORRERY_RETURN_IF_ERROR(MakePrivateDirectories(path));
   FileDescriptor directory = OpenDirectory(path);
   if (!directory.valid()) {
@@ -66,7 +66,7 @@ Result<std::unique_ptr<ObjectStore>> OpenDirectoryStore(const std::string& path,
     return PosixError(writes ? "cannot write to the backup directory" : "cannot read the backup directory", path,
                       errno);
   }
-  if (writes && ::flock(directory.get(), LOCK_EX | LOCK_NB) != 0) {
+  if (use == DirectoryUse::kWrite && ::flock(directory.get(), LOCK_EX | LOCK_NB) != 0) {
     if (errno != EWOULDBLOCK) return PosixError("cannot lock the backup directory", path, errno);
     return Status(StatusCode::kConflict, "the backup directory " + path + " is in use by another writer");
   }

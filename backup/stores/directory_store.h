@@ -9,8 +9,9 @@
 namespace orrery::backup {
 
 enum class DirectoryUse : uint8_t {
-  kRead,   ///< It must exist.
-  kWrite,  ///< It is created if missing, and locked against other writers while the store lives.
+  kRead,    ///< It must exist.
+  kWrite,   ///< It is created if missing, and locked against other writers while the store lives.
+  kAppend,  ///< The same without the lock, for a writer that has folders of its own.
 };
 
 /// Objects as files in a directory of the operating system. Blocks. kNotFound: it is missing. kInvalidArgument: it is

@@ -18,8 +18,9 @@ struct LocationOptions {
 };
 
 enum class LocationUse : uint8_t {
-  kRead,   ///< The directory or bucket must exist.
-  kWrite,  ///< A directory is created if missing, and locked against other writers while the store lives.
+  kRead,    ///< The directory or bucket must exist.
+  kWrite,   ///< A directory is created if missing, and locked against other writers while the store lives.
+  kAppend,  ///< The same without the lock, for a writer that has folders of its own.
 };
 
 /// Blocks. kInvalidArgument for a malformed location or missing credentials, kNotFound for a missing directory or
