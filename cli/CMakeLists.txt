@@ -5,9 +5,10 @@ orrery_library(orrery_cli_records
   SOURCES
     common/json_bytes.cc common/progress.cc common/session_transactions.cc common/text_decoder.cc common/text_input.cc
     kv/csv_parser.cc kv/kv_load.cc kv/latencies.cc kv/load.cc kv/load_transactions.cc kv/record_pass.cc kv/records.cc
+    common/moment.cc feed/watch_lines.cc
     backup/ingest.cc backup/record_sorter.cc backup/spill_file.cc backup/spill_store.cc
     redis_import/connection.cc redis_import/import.cc redis_import/key_reader.cc redis_import/transfer.cc
-  LIBRARIES orrery_cli csv)
+  LIBRARIES orrery_cli cctz csv)
 # Apart, so that simulated clusters can test it.
 orrery_library(orrery_current_regions SOURCES ctl/current_regions.cc LIBRARIES orrery_client COMMAND)
 orrery_library(orrery_cli
@@ -23,7 +24,7 @@ orrery_library(orrery_cli
     serve/open_ports.cc serve/redis_command.cc serve/spawn_self.cc serve/store_command.cc serve/this_machine.cc
     serve/tikv_address.cc
     backup/backup_command.cc backup/embedded_commands.cc backup/job_session.cc backup/reporting.cc
-    backup/restore_command.cc
+    backup/history_commands.cc backup/restore_command.cc feed/watch_command.cc
     inspect/command.cc inspect/print_checks.cc inspect/print_files.cc inspect/print_log.cc inspect/print_pairs.cc
     inspect/print_regions.cc inspect/print_rows.cc inspect/print_stats.cc inspect/print_table.cc
     inspect/print_versions.cc
@@ -43,6 +44,6 @@ install(TARGETS orrery RUNTIME DESTINATION bin)
 
 orrery_test(orrery_cli_test
   SOURCES
-    backup/record_sorter_test.cc cli_test.cc kv/load_test.cc kv/records_test.cc serve/open_ports_test.cc
+    backup/record_sorter_test.cc cli_test.cc common/moment_test.cc kv/load_test.cc kv/records_test.cc serve/open_ports_test.cc
     serve/this_machine_test.cc
   LIBRARIES orrery_cli)

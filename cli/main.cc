@@ -7,6 +7,7 @@
 #include "cli/common/completion.h"
 #include "cli/common/exit_code.h"
 #include "cli/common/output.h"
+#include "cli/feed/watch_command.h"
 #include "cli/inspect/command.h"
 #include "cli/migrate/command.h"
 #include "cli/recover/command.h"
@@ -73,6 +74,7 @@ int main(int argc, char** argv) {
   orrery::cli::AddWorkloadCommands(app, action);
   orrery::cli::AddBenchCommand(app, action);
   orrery::cli::AddCertCommand(app, action);
+  orrery::cli::AddWatchCommand(app, action);
   orrery::cli::AddBackupCommands(app, action);
   orrery::cli::AddRestoreCommand(app, action);
   orrery::redis_import::AddRedisImportCommand(app, action);

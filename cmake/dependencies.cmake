@@ -64,6 +64,7 @@ orrery_find_module(md libmd-dev libmd)
 orrery_find_module(lua "liblua5.1-0-dev, lua-cjson-dev and lua-bitop-dev" lua5.1 lua5.1-cjson lua5.1-bitop)
 
 orrery_find_header(CLI/CLI.hpp libcli11-dev)
+orrery_find_header(cctz/time_zone.h libcctz-dev)
 orrery_find_header(csv.h libcsv-dev)
 orrery_find_header(doctest/doctest.h doctest-dev)
 orrery_find_header(hiredis/hiredis.h libhiredis-dev)

@@ -1,6 +1,7 @@
 #include <sys/resource.h>
 
 #include <CLI/CLI.hpp>
+#include <cmath>
 #include <nlohmann/json.hpp>
 #include <thread>
 
@@ -9,6 +10,7 @@
 #include "backup/verify.h"
 #include "cli/backup/commands.h"
 #include "cli/backup/embedded_commands.h"
+#include "cli/backup/history_commands.h"
 #include "cli/backup/location_flags.h"
 #include "cli/backup/reporting.h"
 #include "cli/common/checks.h"
@@ -40,6 +42,9 @@ struct BackupArguments {
   std::string embedded;
   std::string raw = "consistent";
   uint32_t hold_seconds = 600;
+  uint32_t follow_hold_seconds = 3600;
+  double interval_seconds = 5;
+  bool follows = false;
   bool all = false;
   uint32_t keep = 1;
   uint32_t keep_days = 0;
@@ -80,15 +85,21 @@ void PrintCreated(const Manifest& manifest, double seconds, bool json) {
         seconds);
 }
 
-Status CreateOfCluster(Session& session, backup::Cluster& cluster, const BackupArguments& arguments) {
+/// `backup create` and `backup follow`.
+Status BackUpCluster(Session& session, backup::Cluster& cluster, const BackupArguments& arguments) {
+  if (arguments.follows && cluster.pd() == nullptr) {
+    return {StatusCode::kInvalidArgument, "a cluster without a placement driver has only raw keys, which have no feed"};
+  }
   std::optional<Keyspace> keyspace;
   if (!arguments.keyspace.empty()) {
     ORRERY_ASSIGN_OR_RETURN(const auto names, cluster.Keyspaces());
     ORRERY_ASSIGN_OR_RETURN(keyspace, FindKeyspace(names, arguments.keyspace, "the cluster"));
   }
-  ORRERY_ASSIGN_OR_RETURN(const auto store, OffLoop(session.runtime, [&] {
-                            return backup::OpenLocation(arguments.location, backup::LocationUse::kWrite);
-                          }));
+  const auto open = [&](backup::LocationUse use) {
+    return OffLoop(session.runtime, [&] { return backup::OpenLocation(arguments.location, use); });
+  };
+  ORRERY_ASSIGN_OR_RETURN(const auto store,
+                          open(arguments.follows ? backup::LocationUse::kAppend : backup::LocationUse::kWrite));
   // A low priority counts only within a session or control group. Beside the stores' own, one burst of compression
   // would keep them from a processor for as long as it lasts.
   const auto give_way = [is_limited = arguments.job.bytes_per_second != 0] {
@@ -102,6 +113,15 @@ Status CreateOfCluster(Session& session, backup::Cluster& cluster, const BackupA
                                 .with_access = !keyspace,
                                 .raw_per_key = arguments.raw == "per-key",
                                 .hold = seconds(arguments.hold_seconds)};
+  if (arguments.follows) {
+    return FollowUntilStopped(cluster, repository,
+                              {.base = options,
+                               .scope = {.keyspace = keyspace},
+                               .interval = milliseconds(static_cast<int64_t>(arguments.interval_seconds * 1000)),
+                               .hold = seconds(arguments.follow_hold_seconds),
+                               .lock_location = [&] { return open(backup::LocationUse::kWrite); }},
+                              session.json);
+  }
   JobDisplay display(session.runtime, options.job);
   options.notice = [&display](const std::string& text) { display.Notice(text); };
   const StopHint hint("the same command resumes the backup");
@@ -111,12 +131,42 @@ Status CreateOfCluster(Session& session, backup::Cluster& cluster, const BackupA
 }
 
 /// For Prometheus: of each subject, when the source had the state of its newest finished backup.
-void PrintBackupMetrics(const std::map<std::string, uint64_t>& newest_ms, const std::string& location) {
+void PrintBackupMetrics(const std::map<std::string, uint64_t>& newest_ms, const std::vector<backup::History>& histories,
+                        const std::string& location) {
   MetricsText text;
   text.Gauge("orrery_backup_newest_timestamp_seconds", "The moment that the newest finished backup holds.");
   for (const auto& [subject, ms] : newest_ms) text.Add(ms / 1000, {{"location", location}, {"of", subject}});
   if (newest_ms.empty()) text.Add(0, {{"location", location}});
+  if (!histories.empty())
+    text.Gauge("orrery_backup_restorable_timestamp_seconds", "The latest moment that stored changes restore.");
+  for (const backup::History& history : histories) {
+    const std::vector<backup::TimeSpan> spans = history.Restorable();
+    text.Add(spans.empty() ? 0 : PhysicalMs(spans.back().last) / 1000,
+             {{"location", location}, {"of", history.subject}});
+  }
   Print("{}", std::move(text).Take());
+}
+
+/// The moments that `orrery restore --to` reaches from a backup.
+nlohmann::json RestorableJson(const std::vector<backup::History>& histories, const std::string& id) {
+  nlohmann::json spans = nlohmann::json::array();
+  for (const backup::History& history : histories) {
+    for (const backup::TimeSpan& span : history.Restorable(id)) {
+      spans.push_back(
+          {{"from_ms", PhysicalMs(span.first) + (Logical(span.first) == 0 ? 0 : 1)}, {"to_ms", PhysicalMs(span.last)}});
+    }
+  }
+  return spans;
+}
+
+std::string RestorableText(const std::vector<backup::History>& histories) {
+  Table table({"restorable", "from", "to"});
+  for (const backup::History& history : histories) {
+    for (const backup::TimeSpan& span : history.Restorable()) {
+      table.Add({history.subject, backup::MomentText(span.first), backup::MomentText(span.last)});
+    }
+  }
+  return histories.empty() ? "" : "\n" + table.ToString();
 }
 
 /// A backup that cannot be read has a row too, and makes the command fail.
@@ -125,7 +175,9 @@ Status ListBackups(Runtime& runtime, Repository& repository, const BackupArgumen
   nlohmann::json all = nlohmann::json::array();
   Table table({"backup", "kind", "of", "as of", "rows", "data", "stored", "parent"});
   std::map<std::string, uint64_t> newest_ms;
-  Status first_error;
+  Result<std::vector<backup::History>> followed = LoadFollowed(runtime, repository);
+  Status first_error = followed.status();
+  const std::vector<backup::History> histories = followed.ok() ? *std::move(followed) : std::vector<backup::History>();
   for (const backup::BackupName& name : names) {
     const Result<Manifest> manifest = OffLoop(runtime, [&] { return repository.Load(name); });
     if (!manifest.ok()) {
@@ -137,14 +189,15 @@ Status ListBackups(Runtime& runtime, Repository& repository, const BackupArgumen
     const backup::BackupSizes sizes = backup::SizesOf(*manifest);
     if (name.finished) newest_ms[manifest->Subject()] = manifest->taken_ms;
     all.push_back(BackupJson(*manifest, name.finished));
+    all.back()["restorable"] = RestorableJson(histories, name.id);
     table.Add({name.id, name.finished ? KindText(*manifest) : "unfinished", manifest->Subject(),
                UtcText(manifest->taken_ms), std::to_string(sizes.rows), SizeText(sizes.bytes),
                SizeText(sizes.added_bytes), manifest->parent});
   }
   if (arguments.metrics) {
-    PrintBackupMetrics(newest_ms, repository.Describe());
+    PrintBackupMetrics(newest_ms, histories, repository.Describe());
   } else {
-    Print("{}", arguments.session.json ? DumpJson(all) + "\n" : table.ToString());
+    Print("{}", arguments.session.json ? DumpJson(all) + "\n" : table.ToString() + RestorableText(histories));
   }
   return first_error;
 }
@@ -162,7 +215,8 @@ Status VerifyOne(Runtime& runtime, Repository& repository, const BackupArguments
     Print("backup {} is intact: read {} rows, {}, in {:.1f} s\n", manifest.id, sizes.rows, SizeText(sizes.bytes),
           seconds);
   }
-  return Status::Ok();
+  const Status changes = VerifyChangesOf(runtime, repository, manifest.id, arguments.job, arguments.session.json);
+  return changes.ok() ? changes : changes.Wrap("the changes after backup " + manifest.id);
 }
 
 Status VerifyBackups(Runtime& runtime, Repository& repository, const BackupArguments& arguments) {
@@ -184,7 +238,8 @@ Status VerifyBackups(Runtime& runtime, Repository& repository, const BackupArgum
 }
 
 Status RemoveBackup(Runtime& runtime, Repository& repository, const BackupArguments& arguments) {
-  ORRERY_RETURN_IF_ERROR(OffLoop(runtime, [&] { return repository.Remove(arguments.id); }));
+  const auto remove = [&] { return OffLoop(runtime, [&] { return repository.Remove(arguments.id); }); };
+  ORRERY_RETURN_IF_ERROR(RemoveWithChanges(runtime, repository, remove));
   Print("{}\n", arguments.session.json ? DumpJson({{"removed", arguments.id}}) : "removed backup " + arguments.id);
   return Status::Ok();
 }
@@ -194,8 +249,12 @@ Status PruneBackups(Runtime& runtime, Repository& repository, const BackupArgume
   backup::Retention retention{.newest = arguments.keep};
   const uint64_t now_ms = backup::WallMs(runtime);
   if (arguments.keep_days != 0) retention.taken_from_ms = now_ms - std::min(now_ms, arguments.keep_days * kDayMs);
-  ORRERY_ASSIGN_OR_RETURN(const auto ids,
-                          OffLoop(runtime, [&] { return repository.Prune(retention, arguments.dry_run); }));
+  std::vector<std::string> ids;
+  const auto prune = [&]() -> Status {
+    ORRERY_ASSIGN_OR_RETURN(ids, OffLoop(runtime, [&] { return repository.Prune(retention, arguments.dry_run); }));
+    return Status::Ok();
+  };
+  ORRERY_RETURN_IF_ERROR(arguments.dry_run ? prune() : RemoveWithChanges(runtime, repository, prune));
   if (arguments.session.json) {
     Print("{}\n", DumpJson({{"removed", ids}, {"dry_run", arguments.dry_run}}));
     return Status::Ok();
@@ -239,23 +298,57 @@ void RunLocally(CLI::App& command, const BackupArgumentsPtr& arguments, Action& 
   });
 }
 
-void AddCreate(CLI::App& noun, const BackupArgumentsPtr& arguments, Action& action) {
-  CLI::App* create = AddLocationCommand(noun, *arguments, "create", "Back up a running cluster, or resume its backup");
-  AddSessionOptions(*create, arguments->session);
-  AddJobFlags(*create, arguments->job);
-  create->add_flag("--incremental", arguments->choice.incremental, "Store only what changed since the newest backup");
-  create->add_option("--parent", arguments->choice.parent, "Store only what changed since this backup")
-      ->type_name("ID")
+CLI::App* AddClusterCommand(CLI::App& noun, const BackupArgumentsPtr& arguments, const char* name, const char* help) {
+  CLI::App* command = AddLocationCommand(noun, *arguments, name, help);
+  AddSessionOptions(*command, arguments->session);
+  AddJobFlags(*command, arguments->job);
+  command->add_option("--keyspace", arguments->keyspace, "Only this keyspace, without users and roles")
       ->check(NotEmptyCheck());
-  create->add_flag("--restart", arguments->choice.restart, "Begin a new backup instead of resuming an unfinished one");
-  create->add_option("--keyspace", arguments->keyspace, "Only this keyspace, without users and roles")
-      ->check(NotEmptyCheck());
-  create
+  command
       ->add_option(
           "--raw", arguments->raw,
           "consistent pauses raw writes for a moment; per-key does not, so raw keys are not read from one snapshot")
       ->check(CLI::IsMember({"consistent", "per-key"}))
       ->capture_default_str();
+  return command;
+}
+
+int RunOnCluster(const BackupArguments& arguments) {
+  return RunSession(arguments.session, [&](Session& session) {
+    return WithBackupCluster(session,
+                             [&](backup::Cluster& cluster) { return BackUpCluster(session, cluster, arguments); });
+  });
+}
+
+void AddFollow(CLI::App& noun, const BackupArgumentsPtr& arguments, Action& action) {
+  CLI::App* follow =
+      AddClusterCommand(noun, arguments, "follow", "Store a cluster's changes, for `orrery restore --to`");
+  follow->add_option("--interval", arguments->interval_seconds, "Seconds between two writes to the location")
+      ->check(CLI::Range(0.1, 600.0))
+      ->check(
+          [](const std::string& word) { return std::isnan(std::strtod(word.c_str(), nullptr)) ? "not a number" : ""; })
+      ->capture_default_str();
+  follow
+      ->add_option("--hold", arguments->follow_hold_seconds,
+                   "Seconds for which the cluster keeps changes while this is stopped")
+      ->check(CLI::Range(10, 30 * 86400))
+      ->capture_default_str();
+  follow->callback([arguments, &action] {
+    if (arguments->follow_hold_seconds < 2 * arguments->interval_seconds) {
+      throw CLI::ValidationError("--hold", "must be at least twice --interval");
+    }
+    arguments->follows = true;
+    action = [arguments] { return RunOnCluster(*arguments); };
+  });
+}
+
+void AddCreate(CLI::App& noun, const BackupArgumentsPtr& arguments, Action& action) {
+  CLI::App* create = AddClusterCommand(noun, arguments, "create", "Back up a running cluster, or resume its backup");
+  create->add_flag("--incremental", arguments->choice.incremental, "Store only what changed since the newest backup");
+  create->add_option("--parent", arguments->choice.parent, "Store only what changed since this backup")
+      ->type_name("ID")
+      ->check(NotEmptyCheck());
+  create->add_flag("--restart", arguments->choice.restart, "Begin a new backup instead of resuming an unfinished one");
   create
       ->add_option("--hold", arguments->hold_seconds,
                    "Seconds for which the cluster keeps an interrupted backup's state")
@@ -274,10 +367,7 @@ void AddCreate(CLI::App& noun, const BackupArgumentsPtr& arguments, Action& acti
             arguments->embedded, arguments->location, arguments->choice, arguments->job,
             [&](const Manifest& made, double seconds) { PrintCreated(made, seconds, arguments->session.json); });
       }
-      return RunSession(arguments->session, [&](Session& session) {
-        return WithBackupCluster(
-            session, [&](backup::Cluster& cluster) { return CreateOfCluster(session, cluster, *arguments); });
-      });
+      return RunOnCluster(*arguments);
     };
   });
 }
@@ -285,11 +375,12 @@ void AddCreate(CLI::App& noun, const BackupArgumentsPtr& arguments, Action& acti
 }  // namespace
 
 void AddBackupCommands(CLI::App& app, Action& action) {
-  CLI::App* noun = app.add_subcommand("backup", "Create, list, verify and remove backups");
+  CLI::App* noun = app.add_subcommand("backup", "Create, list, verify and remove backups, and follow changes");
   noun->require_subcommand(1);
   noun->footer("See docs/backup.md.");
   const auto arguments = std::make_shared<BackupArguments>();
   AddCreate(*noun, arguments, action);
+  AddFollow(*noun, arguments, action);
 
   CLI::App* list = AddLocationCommand(*noun, *arguments, "list", "List the backups at a location, the oldest first");
   RunLocally(*list, arguments, action, backup::LocationUse::kRead, ListBackups);

@@ -1,4 +1,5 @@
 #include <CLI/CLI.hpp>
+#include <filesystem>
 #include <nlohmann/json.hpp>
 
 #include "api/pd_admin_api.h"
@@ -8,10 +9,12 @@
 #include "backup/verify.h"
 #include "cli/backup/commands.h"
 #include "cli/backup/embedded_commands.h"
+#include "cli/backup/history_commands.h"
 #include "cli/backup/location_flags.h"
 #include "cli/backup/reporting.h"
 #include "cli/common/checks.h"
 #include "cli/common/json_bytes.h"
+#include "cli/common/moment.h"
 #include "cli/common/output.h"
 #include "cli/common/table.h"
 #include "client/pd_client.h"
@@ -32,6 +35,9 @@ struct RestoreArguments {
   std::string keyspace;
   std::string into;
   std::string embedded;
+  std::string to;
+  std::string raw_keys;
+  std::string temporary_directory;
   bool skip_verify = false;
   bool advance_time = false;
   bool list = false;
@@ -101,6 +107,7 @@ Status ChooseKeyspace(Cluster& cluster, backup::Repository& repository, const Ma
   }
   ORRERY_ASSIGN_OR_RETURN(options.into, FindKeyspace(names, into, "the cluster"));
   options.source += fmt::format(", keyspace {} as {}", Printable(name), Printable(into)).substr(0, 200);
+  options.source.resize(std::min(options.source.size(), Fence::kSourceBytesMax));
   options.target = backup::ScopeOf(options.into, cluster.pd() != nullptr);
   options.with_access = false;
   return Status::Ok();
@@ -109,6 +116,7 @@ Status ChooseKeyspace(Cluster& cluster, backup::Repository& repository, const Ma
 void PrintRestored(const Manifest& manifest, const backup::RestoreReport& report, double seconds, bool json) {
   if (json) {
     return Print("{}\n", DumpJson({{"backup", manifest.id},
+                                   {"timestamp", manifest.at.value()},
                                    {"rows", report.rows},
                                    {"bytes", report.bytes},
                                    {"expired_rows", report.expired_rows},
@@ -119,20 +127,20 @@ void PrintRestored(const Manifest& manifest, const backup::RestoreReport& report
         report.expired_rows == 0 ? "" : fmt::format("; {} rows had expired", report.expired_rows));
 }
 
-Status RestoreIntoCluster(Cluster& cluster, const RestoreArguments& arguments) {
+Status RestoreManifest(Cluster& cluster, backup::Repository& repository, const Manifest& manifest,
+                       const RestoreArguments& arguments) {
   Runtime& runtime = cluster.runtime();
-  ORRERY_ASSIGN_OR_RETURN(const auto store, OffLoop(runtime, [&] {
-                            return backup::OpenLocation(arguments.location, backup::LocationUse::kRead);
-                          }));
-  backup::Repository repository(*store);
-  ORRERY_ASSIGN_OR_RETURN(const Manifest manifest,
-                          OffLoop(runtime, [&] { return repository.LoadFinished(arguments.id); }));
   backup::RestoreOptions options{.job = arguments.job,
                                  .source = "backup " + manifest.id,
                                  .target = backup::ScopeOf(std::nullopt, cluster.pd() != nullptr),
                                  .with_access = true,
                                  .verify_first = !arguments.skip_verify,
                                  .advances_time = arguments.advance_time};
+  // So that a job is never resumed with another moment.
+  if (!arguments.to.empty()) {
+    options.source +=
+        fmt::format(" to {}{}", manifest.at.value(), arguments.raw_keys == "none" ? " without raw keys" : "");
+  }
   JobDisplay display(runtime, options.job);
   options.notice = [&display](const std::string& text) { display.Notice(text); };
   std::string keyspace = arguments.keyspace;
@@ -148,6 +156,46 @@ Status RestoreIntoCluster(Cluster& cluster, const RestoreArguments& arguments) {
   ORRERY_ASSIGN_OR_RETURN(const backup::RestoreReport report, backup::Restore(cluster, repository, manifest, options));
   PrintRestored(manifest, report, display.End(), arguments.session.json);
   return Status::Ok();
+}
+
+bool IsRawSegment(const backup::Segment& segment) {
+  return backup::IsRawRange(segment.range);
+}
+
+Status RestoreMoment(Cluster& cluster, backup::Repository& repository, const RestoreArguments& arguments) {
+  const auto check = [&](const Manifest& base) -> Status {
+    if (!arguments.raw_keys.empty() || std::ranges::none_of(base.segments, IsRawSegment)) return Status::Ok();
+    return {
+        StatusCode::kInvalidArgument,
+        fmt::format("raw keys have no history: add `--raw-keys backup` to restore them as of {}, or `--raw-keys none`",
+                    UtcText(base.taken_ms))};
+  };
+  std::error_code error;
+  const MomentChoice choice{.time = arguments.to,
+                            .backup = arguments.id,
+                            .temporary_directory = arguments.temporary_directory.empty()
+                                                       ? std::filesystem::temp_directory_path(error).string()
+                                                       : arguments.temporary_directory};
+  backup::JobOptions job = arguments.job;
+  JobDisplay display(cluster.runtime(), job);
+  return WithMoment(cluster.runtime(), repository, choice, job, check,
+                    [&](backup::Repository& overlay, Manifest manifest) {
+                      display.End();
+                      if (arguments.raw_keys == "none") std::erase_if(manifest.segments, IsRawSegment);
+                      return RestoreManifest(cluster, overlay, manifest, arguments);
+                    });
+}
+
+Status RestoreIntoCluster(Cluster& cluster, const RestoreArguments& arguments) {
+  Runtime& runtime = cluster.runtime();
+  ORRERY_ASSIGN_OR_RETURN(const auto store, OffLoop(runtime, [&] {
+                            return backup::OpenLocation(arguments.location, backup::LocationUse::kRead);
+                          }));
+  backup::Repository repository(*store);
+  if (!arguments.to.empty()) return RestoreMoment(cluster, repository, arguments);
+  ORRERY_ASSIGN_OR_RETURN(const Manifest manifest,
+                          OffLoop(runtime, [&] { return repository.LoadFinished(arguments.id); }));
+  return RestoreManifest(cluster, repository, manifest, arguments);
 }
 
 Status RunRestore(Cluster& cluster, const RestoreArguments& arguments) {
@@ -173,21 +221,32 @@ void AddRestoreCommand(CLI::App& app, Action& action) {
       ->check(NotEmptyCheck());
   restore->add_option("--as", arguments->into, "Into this keyspace, which is created if it is missing")
       ->check(NotEmptyCheck());
+  CLI::Option* to =
+      restore->add_option("--to", arguments->to, std::string("The state at a time ") + kMomentHelp + ", or latest")
+          ->type_name("TIME")
+          ->check(NotEmptyCheck());
+  restore->add_option("--raw-keys", arguments->raw_keys, "With --to: raw keys as of the backup, or none")
+      ->check(CLI::IsMember({"backup", "none"}))
+      ->needs(to);
+  restore->add_option("--temp-dir", arguments->temporary_directory, "With --to: for the changed data (default: TMPDIR)")
+      ->type_name("DIR")
+      ->check(NotEmptyCheck())
+      ->needs(to);
   restore->add_flag("--skip-verify", arguments->skip_verify, "Do not read the whole backup once before writing it");
   restore->add_flag("--advance-time", arguments->advance_time,
                     "If the backup's time lies in the future, carry the whole cluster's time there");
   CLI::Option* list = restore->add_flag("--list", arguments->list, "List unfinished restores and imports");
   CLI::Option* abort =
       restore->add_flag("--abort", arguments->abort, "Abort an unfinished restore or import, and delete its data");
-  list->excludes(location, abort);
-  abort->excludes(location);
+  list->excludes(location, abort, to);
+  abort->excludes(location, to);
   restore->add_option("--job", arguments->abort_job, "The job to abort, if there are several")
       ->check(NotEmptyCheck())
       ->needs(abort);
   const CLI::Option* embedded =
       restore->add_option("--embedded", arguments->embedded, "Create this embedded database; must be missing or empty")
           ->type_name("DIR")
-          ->excludes("--config", "--user", "--keyspace", "--as", "--list", "--abort", "--advance-time");
+          ->excludes("--config", "--user", "--keyspace", "--as", "--list", "--abort", "--advance-time", "--to");
   restore->footer("See docs/backup.md.");
   restore->callback([arguments, location, embedded, &action] {
     if (location->empty() && !arguments->list && !arguments->abort) throw CLI::RequiredError("location");

@@ -12,6 +12,7 @@
 #include "cli/common/exit_code.h"
 #include "cli/common/input_file.h"
 #include "cli/common/json_bytes.h"
+#include "cli/common/moment.h"
 #include "cli/common/output.h"
 #include "cli/common/session.h"
 #include "cli/common/session_transactions.h"
@@ -49,6 +50,7 @@ struct KvArguments {
   bool base64 = false;
   bool all = false;
   bool transactional = false;
+  std::string at;
   uint64_t ttl_s = 0;
   std::string file;  ///< Of a value.
   LoadOptions load;
@@ -75,19 +77,27 @@ void SetValue(nlohmann::json& object, const std::string& name, const std::option
   }
 }
 
-/// Runs `read` in a transaction that writes nothing.
+/// Runs `read` in a transaction that writes nothing. `at`: when it begins; empty: now.
 template <class Read>
-auto InTransaction(Session& session, Read read) -> decltype(read(std::declval<Transaction&>())) {
+auto InTransaction(Session& session, const std::string& at, Read read) -> decltype(read(std::declval<Transaction&>())) {
   ORRERY_ASSIGN_OR_RETURN(const std::unique_ptr<SessionTransactions> transactions, SessionTransactions::Open(session));
-  ORRERY_ASSIGN_OR_RETURN(const std::unique_ptr<Transaction> transaction,
-                          transactions->client().Begin({}, session.deadline()));
-  return read(*transaction);
+  ORRERY_ASSIGN_OR_RETURN(const Timestamp now, transactions->client().Now(session.deadline()));
+  ORRERY_ASSIGN_OR_RETURN(const Timestamp start, at.empty() ? now : ParseMoment(at, PhysicalMs(now)));
+  if (start > now) return Status(StatusCode::kInvalidArgument, "--at lies in the future: it is " + IsoText(now));
+  return read(*transactions->client().BeginAt(start));
+}
+
+void AddTransactionalFlags(CLI::App& command, KvArguments& arguments, const char* help) {
+  command.add_option("--at", arguments.at, std::string("With --txn: as of a recent time, ") + kMomentHelp)
+      ->type_name("TIME")
+      ->check(NotEmptyCheck())
+      ->needs(command.add_flag("--txn", arguments.transactional, help));
 }
 
 Status Get(Session& session, const KvArguments& arguments) {
   const auto get = [&](auto& source) { return source.Get(arguments.key, session.deadline()); };
   ORRERY_ASSIGN_OR_RETURN(const std::optional<Bytes> value,
-                          arguments.transactional ? InTransaction(session, get) : get(session.kv));
+                          arguments.transactional ? InTransaction(session, arguments.at, get) : get(session.kv));
   if (arguments.session.json) {
     nlohmann::json line = {{"found", value.has_value()}};
     SetBytes(line, "key", arguments.key);
@@ -188,9 +198,10 @@ Status Scan(Session& session, const KvArguments& arguments) {
         session, RangeOf(arguments), arguments.limit, [&](const KeyValue& pair) { return PrintPair(pair, arguments); },
         transaction);
   };
-  ORRERY_ASSIGN_OR_RETURN(const bool more, arguments.transactional
-                                               ? InTransaction(session, [&](Transaction& own) { return scan(&own); })
-                                               : scan(nullptr));
+  ORRERY_ASSIGN_OR_RETURN(const bool more,
+                          arguments.transactional
+                              ? InTransaction(session, arguments.at, [&](Transaction& own) { return scan(&own); })
+                              : scan(nullptr));
   if (more && arguments.session.json) Print("{}\n", nlohmann::json({{"more", true}}).dump());
   if (more) Print(stderr, "(more; raise --limit)\n");
   return Status::Ok();
@@ -236,7 +247,7 @@ void AddScanOptions(CLI::App& scan, KvArguments& arguments) {
   scan.add_option("--limit", arguments.limit, "Maximum number of pairs (default: all)")
       ->check(Explained(CLI::PositiveNumber, "a number above 0"));
   scan.add_flag("--reverse", arguments.reverse, "In reverse order");
-  scan.add_flag("--txn", arguments.transactional, "Read transactional keys, all as of one moment");
+  AddTransactionalFlags(scan, arguments, "Read transactional keys, all as of one moment");
   scan.add_flag("--keys-only", arguments.keys_only, "Omit the values");
 }
 
@@ -288,7 +299,7 @@ void AddLoadCommand(CLI::App& kv, const Arguments& arguments, Action& action) {
 void AddKeyCommands(CLI::App& kv, const Arguments& arguments, Action& action) {
   CLI::App* get = AddCommand(kv, arguments, action, "get", "Print the value of a key", Get);
   get->add_option("key", arguments->key)->required();
-  get->add_flag("--txn", arguments->transactional, "Read a transactional key");
+  AddTransactionalFlags(*get, *arguments, "Read a transactional key");
   get->add_option("--file", arguments->file, "Write the value to this file, verbatim");
 
   CLI::App* ttl = AddCommand(kv, arguments, action, "ttl", "Print a key's remaining TTL in seconds", Ttl);

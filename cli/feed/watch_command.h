@@ -1,0 +1,16 @@
+#pragma once
+
+#include <string>
+
+#include "api/proto/watchpb.pb.h"
+#include "cli/common/commands.h"
+
+namespace orrery::cli {
+
+/// `orrery watch`.
+void AddWatchCommand(CLI::App& app, Action& action);
+
+/// The line that it prints for an event, with its newline.
+std::string WatchLine(const watchpb::Event& event);
+
+}  // namespace orrery::cli
