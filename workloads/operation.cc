@@ -99,6 +99,9 @@ std::vector<OperationKind> OperationKindsOf(std::string_view workload) {
   if (workload == "reread") return {OperationKind::kPut, OperationKind::kRemember, OperationKind::kRecall};
   if (workload == "index") return {OperationKind::kImport, OperationKind::kLookUp};
   if (workload == "bulk") return {OperationKind::kGet, OperationKind::kWriteGroup, OperationKind::kReadGroup};
+  if (workload == "feed")
+    return {OperationKind::kReadAll, OperationKind::kBackUp, OperationKind::kPut, OperationKind::kAdd,
+            OperationKind::kDelete};
   if (workload == "backup") return {OperationKind::kBackUp, OperationKind::kPut, OperationKind::kAdd};
   if (workload == "keyspaces") return {OperationKind::kPut, OperationKind::kGet};
   if (workload == "overtaken") {

@@ -16,6 +16,7 @@
 #include "workloads/backup/backup_workload.h"
 #include "workloads/batch_workload.h"
 #include "workloads/counter_workload.h"
+#include "workloads/feed/feed_workload.h"
 #include "workloads/redis/redis_workload.h"
 #include "workloads/register_workload.h"
 #include "workloads/requests/requests_workload.h"
@@ -84,6 +85,7 @@ std::vector<WorkloadInfo> AllWorkloads() {
   all.push_back({StepwiseWorkload::kName, StepwiseWorkload::kLaw});
   all.push_back({KeyspacesWorkload::kName, KeyspacesWorkload::kLaw});
   all.push_back({BackupWorkload::kName, BackupWorkload::kLaw});
+  all.push_back({FeedWorkload::kName, FeedWorkload::kInvariant});
   all.push_back({SqlWorkload::kName, SqlWorkload::kLaw});
   all.push_back({SqlTypesWorkload::kName, SqlTypesWorkload::kLaw});
   all.push_back({RedisWorkload::kName, RedisWorkload::kLaw});
@@ -119,6 +121,7 @@ Result<std::unique_ptr<Workload>> MakeWorkload(std::string_view name, const Work
   if (name == RequestsWorkload::kName) made = std::make_unique<RequestsWorkload>(options);
   if (name == StepwiseWorkload::kName) made = std::make_unique<StepwiseWorkload>(options);
   if (name == BackupWorkload::kName) made = std::make_unique<BackupWorkload>(options);
+  if (name == FeedWorkload::kName) made = std::make_unique<FeedWorkload>(options);
   if (name == KeyspacesWorkload::kName) made = std::make_unique<KeyspacesWorkload>(options);
   if (name == SafePointWorkload::kName) made = std::make_unique<SafePointWorkload>(options);
   if (name == RoutingWorkload::kName) made = std::make_unique<RoutingWorkload>(options);

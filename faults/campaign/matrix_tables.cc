@@ -28,6 +28,8 @@ std::vector<Feature> FeatureTable() {
       {.name = "keyspaces", .probes = {"server.garbage.lock_in_other_keyspace", "workload.keyspaces.read"}},
       {.name = "backup", .probes = {"workload.backup.compared"}},
       {.name = "restore", .probes = {"server.backup.ingested"}},
+      {.name = "change-feed", .probes = {"server.feed.changes_sent"}},
+      {.name = "point-in-time", .probes = {"workload.feed.moment_compared"}},
       {.name = "replica-reads", .probes = {"server.txn.follower_read"}},
       {.name = "grpc", .probes = {"tikv.request_sent"}},
       {.name = "redis", .workloads = {"redis"}},

@@ -156,6 +156,7 @@ class ClusterTracer::State::StoreTracer final : public StoreObserver, public Req
     return [this, copy, name = std::string(method)](const google::protobuf::Message& response) {
       const sim::HeapAccount::Scope not_the_stores(0);
       if (const auto read = SnapshotReadOf(name, *copy, response, state_.regions)) Mine().audit.OnRead(*read);
+      for (VersionAudit::Changes& changes : ChangesOf(*copy, response)) Mine().audit.OnChanges(std::move(changes));
     };
   }
   State& Mine() {

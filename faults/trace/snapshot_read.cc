@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "api/proto/feedpb.pb.h"
 #include "api/proto/kvrpcpb.pb.h"
 #include "server/store/txn/messages.h"
 #include "txn/mvcc/version_key.h"
@@ -103,10 +104,33 @@ std::optional<Read> SnapshotReadOf(std::string_view method, const google::protob
   return read;
 }
 
+std::vector<VersionAudit::Changes> ChangesOf(const google::protobuf::Message& request,
+                                             const google::protobuf::Message& response) {
+  std::vector<VersionAudit::Changes> all;
+  const auto* asked = dynamic_cast<const feedpb::ChangesRequest*>(&request);
+  if (asked == nullptr) return all;
+  auto question = asked->questions().begin();
+  for (const feedpb::Answer& answer : dynamic_cast<const feedpb::ChangesResponse&>(response).answers()) {
+    const feedpb::Question& of = *question++;
+    if (answer.outcome() > feedpb::Answer::BLOCKED || answer.resolved() <= of.from()) continue;
+    const bool has_image = asked->snapshot() || answer.erased_at() != 0;
+    VersionAudit::Changes& changes = all.emplace_back();
+    changes.range = {of.begin(), answer.end().empty() ? of.end() : answer.end()};
+    changes.from = Timestamp(of.from() + (has_image ? 1 : 0));
+    changes.to = Timestamp(answer.resolved());
+    for (const feedpb::Change& change : answer.changes()) {
+      if (has_image && change.start() == 0) continue;
+      changes.found[{change.key(), Timestamp(change.commit())}] =
+          change.is_delete() ? std::nullopt : std::optional(change.value());
+    }
+  }
+  return all;
+}
+
 bool IsSnapshotRead(const google::protobuf::Message& request) {
   const google::protobuf::Descriptor* type = request.GetDescriptor();
   return type == kvrpcpb::GetRequest::descriptor() || type == kvrpcpb::BatchGetRequest::descriptor() ||
-         type == kvrpcpb::ScanRequest::descriptor();
+         type == kvrpcpb::ScanRequest::descriptor() || type == feedpb::ChangesRequest::descriptor();
 }
 
 std::optional<std::pair<Bytes, Bytes>> DeletedRangeOf(const google::protobuf::Message& request) {

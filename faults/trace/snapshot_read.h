@@ -18,7 +18,11 @@ std::optional<VersionAudit::Read> SnapshotReadOf(std::string_view method, const 
                                                  const google::protobuf::Message& response,
                                                  const RegionTracer& regions);
 
-/// Whether SnapshotReadOf can make anything of an answer to `request`.
+/// What the answers to a change feed's request claim, without their images. Empty for other requests.
+std::vector<VersionAudit::Changes> ChangesOf(const google::protobuf::Message& request,
+                                             const google::protobuf::Message& response);
+
+/// Whether SnapshotReadOf or ChangesOf can make anything of an answer to `request`.
 bool IsSnapshotRead(const google::protobuf::Message& request);
 
 /// The row keys [begin, end) that a request deletes outside of any transaction; nothing for other requests.

@@ -261,6 +261,34 @@ void VersionAudit::OnRead(const Read& read) {
   }
 }
 
+void VersionAudit::OnChanges(Changes changes) {
+  const auto& [begin, end] = changes.range;
+  const auto report = [&](const Bytes& key, Timestamp at, const char* what) {
+    Report("feed", key,
+           fmt::format("the changes after {} up to {} {} commit_ts {}", changes.from.value(), changes.to.value(), what,
+                       at.value()));
+  };
+  range_reads_.Raise(begin, end, changes.to);
+  for (auto key = keys_.lower_bound(begin); key != keys_.end() && key->first < end; ++key) {
+    KeyHistory& history = key->second;
+    history.newest_read = std::max(history.newest_read, changes.to);
+    const auto behind = history.versions.upper_bound(changes.to);
+    for (auto version = history.versions.upper_bound(changes.from); version != behind; ++version) {
+      const txn::CommitRecord& record = version->second.record;
+      if (!record.changes()) continue;
+      const Bytes* const value = record.value ? &*record.value : LongValue(key->first, record.start);
+      const auto found = changes.found.extract({key->first, version->first});
+      if (found.empty()) {
+        report(key->first, version->first, "lack");
+      } else if (record.kind == CommitKind::kPut ? value == nullptr || found.mapped() != *value
+                                                 : found.mapped().has_value()) {
+        report(key->first, version->first, "have another value for");
+      }
+    }
+  }
+  for (const auto& [place, value] : changes.found) report(place.first, place.second, "invent");
+}
+
 void VersionAudit::CheckRow(const Read& read, const Bytes& key, KeyHistory& history) {
   if (history.lock && read.committed_locks.contains(history.lock->start)) return;
   history.newest_read = std::max(history.newest_read, read.at);

@@ -19,7 +19,8 @@ namespace orrery::faults {
 /// keys (api/keys.h). Nothing suspends.
 class VersionAudit {
  public:
-  /// The invariant that anomalies violate. Their kinds are "outcome", "lock", "commit", "read" and "collection".
+  /// The invariant that anomalies violate. Their kinds are "outcome", "lock", "commit", "read", "feed" and
+  /// "collection".
   static constexpr const char* kInvariant = "transaction-protocol";
   /// User keys that begin like this belong to clients that give one transaction different outcomes on purpose. Each
   /// such key is checked by itself, and never compared with another.
@@ -63,6 +64,15 @@ class VersionAudit {
     bool whole_values = true;             ///< False: `found` may hold only their beginnings.
   };
   void OnRead(const Read& read);
+
+  /// A store's word that these are all changes of [begin, end) in (from, to], and that there will be no others.
+  struct Changes {
+    std::pair<Bytes, Bytes> range;
+    Timestamp from;
+    Timestamp to;
+    std::map<std::pair<Bytes, Timestamp>, std::optional<Bytes>> found;  ///< By key and commit; absent: a delete.
+  };
+  void OnChanges(Changes changes);
 
  private:
   struct StoredVersion {

@@ -1,0 +1,110 @@
+#include <fmt/core.h>
+
+#include "client/transaction.h"
+#include "runtime/base/probe.h"
+#include "runtime/clock.h"
+#include "workloads/feed/feed_workload.h"
+
+// The client that keeps a copy.
+
+namespace orrery {
+namespace {
+
+constexpr std::array<size_t, 3> kFeedSizesInRows = {1, 6, 1000};
+constexpr double kForgetShare = 0.1;
+constexpr double kNewSnapshotShare = 0.03;
+
+}  // namespace
+
+Status FeedWorkload::CheckNoneMissed(const Copy& copy, const Bytes& key, Timestamp up_to) {
+  const Timestamp newest = ledger().NewestCommit(LedgerKey(Keyspace(), key), up_to);
+  const auto changed = copy.changed.find(key);
+  if (changed == copy.changed.end() || newest <= changed->second) return Status::Ok();
+  return Violation(
+      fmt::format("a feed has reached {} without the commit {} of {}", up_to.value(), newest.value(), key));
+}
+
+Status FeedWorkload::ApplyEvent(const FeedEvent& event, Copy& copy) {
+  const Bytes key = UserKeyAt(event.row_key, Keyspace()).value_or("");
+  if (event.kind == FeedEvent::Kind::kReset) {
+    const Bytes end = UserKeyAt(event.end, Keyspace()).value_or("");
+    if (end <= key) return Violation("a feed has delivered an empty reset");
+    copy.rows.erase(copy.rows.lower_bound(key), copy.rows.lower_bound(end));
+    for (uint64_t shared = 0; shared < options().keys; ++shared) {
+      const Bytes name = options().key_prefix + NumberedKey(kName, shared);
+      if (key <= name && name < end) copy.changed[name] = event.commit;
+    }
+    return Status::Ok();
+  }
+  if (!key.starts_with(Prefix())) return Violation("a feed has delivered the foreign key " + Printable(key));
+  const bool is_judged = !IsErasable(key);
+  if (is_judged && event.start != Timestamp()) {
+    if (event.commit <= copy.changed[key])
+      return Violation(fmt::format("a feed has repeated or reordered commit {} of {}", event.commit.value(), key));
+    ORRERY_RETURN_IF_ERROR(CheckNoneMissed(copy, key, event.commit.Previous()));
+    ORRERY_RETURN_IF_ERROR(Observe(copy.rows, key, event.commit.Previous()));
+    copy.changed[key] = event.commit;
+  }
+  if (event.kind == FeedEvent::Kind::kPut) {
+    copy.rows[key] = event.value;
+  } else {
+    copy.rows.erase(key);
+  }
+  return is_judged ? Observe(copy.rows, key, event.commit) : Status::Ok();
+}
+
+Status FeedWorkload::Consume(Step& step, uint64_t batches, Timestamp until) {
+  WorkloadClient& client = step.client;
+  const bool is_final = until != Timestamp();
+  if (!is_final && step.draw.Chance(kNewSnapshotShare)) copy_.cursor = Timestamp();
+  const auto draw_size = [&] {
+    return (options().value_bytes + 200) * kFeedSizesInRows.at(is_final ? 2 : step.draw.Below(kFeedSizesInRows.size()));
+  };
+  const bool needs_snapshot = copy_.cursor == Timestamp();
+  ORRERY_ASSIGN_OR_RETURN(const Timestamp began, is_final ? until : client.transactions->Now(step.deadline));
+  const FeedOptions wanted{.scope = {.prefix = Prefix()},
+                           .from = needs_snapshot ? began : copy_.cursor,
+                           .until = until,
+                           .snapshot = needs_snapshot,
+                           .ordered = step.draw.Chance(0.8),
+                           .buffer_bytes = draw_size(),
+                           .page_bytes = draw_size(),
+                           .poll = milliseconds(1 + step.draw.Below(60)),
+                           .idle_poll = milliseconds(300)};
+  ChangeFeed feed(client.transactions->regions(), *client.rpc, *client.pd, wanted);
+  Copy copy = copy_;
+  Timestamp checkpoint = wanted.from;
+  Timestamp delivered = needs_snapshot ? checkpoint : checkpoint.Next();
+  for (bool has_moved = false; !feed.has_ended() && (batches > 0 || !has_moved); batches -= batches > 0 ? 1 : 0) {
+    const Result<FeedBatch> batch = feed.Next(step.deadline);
+    if (batch.code() == StatusCode::kCompacted) {
+      ORRERY_PROBE(client.runtime.probes, "workload.feed.too_old");
+      copy_.cursor = Timestamp();
+      ORRERY_ASSIGN_OR_RETURN(const Timestamp now, client.transactions->Now(step.deadline));
+      if (milliseconds(PhysicalMs(now) - PhysicalMs(checkpoint)) >= client.retention) return Status::Ok();
+      return Violation("a feed within the retention was refused: " + batch.status().ToString());
+    }
+    if (batch.code() == StatusCode::kInvalidArgument)
+      return Violation("a feed was refused: " + batch.status().ToString());
+    if (!batch.ok())
+      return has_moved && !is_final && batch.code() == StatusCode::kTimeout ? Status::Ok() : batch.status();
+    for (const FeedEvent& event : batch->events) {
+      if (event.commit < delivered)
+        return Violation(fmt::format("a feed has delivered commit {} too late", event.commit.value()));
+      if (wanted.ordered) delivered = event.commit;
+      ORRERY_RETURN_IF_ERROR(ApplyEvent(event, copy));
+    }
+    if (batch->checkpoint == Timestamp()) continue;
+    has_moved = true;
+    copy.cursor = checkpoint = batch->checkpoint;
+    if (delivered > checkpoint) return Violation("a feed's checkpoint is behind its events");
+    delivered = checkpoint.Next();
+    ORRERY_RETURN_IF_ERROR(ObserveAll(copy.rows, checkpoint));
+    for (const auto& [key, changed] : copy.changed) ORRERY_RETURN_IF_ERROR(CheckNoneMissed(copy, key, checkpoint));
+    ORRERY_PROBE(client.runtime.probes, "workload.feed.copy_compared");
+    if (is_final || !step.draw.Chance(kForgetShare)) copy_ = copy;
+  }
+  return Status::Ok();
+}
+
+}  // namespace orrery

@@ -1,0 +1,127 @@
+#include "workloads/feed/feed_workload.h"
+
+#include <fmt/core.h>
+
+#include "client/transaction.h"
+#include "runtime/base/probe.h"
+#include "runtime/base/span_set.h"
+#include "runtime/clock.h"
+#include "runtime/fiber/scheduler.h"
+#include "workloads/values.h"
+
+// The writers, and what the consumer and the follower share.
+
+namespace orrery {
+namespace {
+
+constexpr std::array kFeedConsumerMix = {OperationKind::kReadAll};
+constexpr std::array kFeedFollowerMix = {OperationKind::kBackUp};
+constexpr std::array kFeedWriterMix = {OperationKind::kPut, OperationKind::kPut,   OperationKind::kPut,
+                                       OperationKind::kPut, OperationKind::kPut,   OperationKind::kAdd,
+                                       OperationKind::kAdd, OperationKind::kDelete};
+constexpr double kEraseShare = 0.25;
+constexpr double kLingerShare = 0.02;
+/// Long enough for a store to push the transaction, and short enough for it to commit.
+constexpr Duration kLinger = milliseconds(1400);
+constexpr Duration kLingeringLockTtl = seconds(2);
+constexpr Duration kCatchUpPatience = seconds(20);
+constexpr int kFinalComparisons = 3;
+
+}  // namespace
+
+Operation FeedWorkload::Draw(uint32_t client, Random random) const {
+  if (client > 1) return DrawFrom(kFeedWriterMix, random);
+  return client == 0 ? DrawFrom(kFeedConsumerMix, random) : DrawFrom(kFeedFollowerMix, random);
+}
+
+Status FeedWorkload::Perform(Step& step) {
+  const OperationKind kind = step.operation.kind;
+  if (kind == OperationKind::kReadAll)
+    return step.client.index == 0 ? Consume(step, 1 + step.draw.Below(12)) : Status::Ok();
+  if (kind == OperationKind::kBackUp) return step.client.index == 1 ? Follow(step) : Status::Ok();
+  if (kind == OperationKind::kDelete && step.draw.Chance(kEraseShare)) return EraseGeneration(step);
+  if (kind != OperationKind::kPut) return WriteErasable(step);
+  ProtocolClient protocol(step.client, Keyspace(), step.deadline, nullptr);
+  const std::vector<Bytes> keys = SharedKeys(step, 1 + step.draw.Below(4));
+  if (!step.draw.Chance(kLingerShare)) return Write(protocol, step, keys);
+  ORRERY_ASSIGN_OR_RETURN(Tracked tracked, Begin(protocol, step, keys, kLingeringLockTtl));
+  const Status prewritten = protocol.Prewrite(tracked.txn);
+  step.client.idle_until = step.client.runtime.clock.Now() + kLinger;
+  step.client.runtime.scheduler.SleepUntil(step.client.idle_until);
+  return Conclude(protocol, tracked, prewritten);
+}
+
+Bytes FeedWorkload::GenerationPrefix(size_t generation) const {
+  return NumberedKey(Prefix() + "erased", generation) + "/";
+}
+
+Status FeedWorkload::WriteErasable(Step& step) {
+  const size_t generation = generations_.size() - 1;
+  const Bytes key = GenerationPrefix(generation) + std::to_string(step.number());
+  ORRERY_ASSIGN_OR_RETURN(const auto transaction, step.client.transactions->Begin({}, step.deadline));
+  ORRERY_RETURN_IF_ERROR(transaction->Put(key, MakeValue(step.number(), options().value_bytes), step.deadline));
+  const Result<Timestamp> commit = transaction->Commit(step.deadline);
+  if (commit.ok()) generations_[generation].commits[key] = *commit;
+  return commit.status();
+}
+
+Status FeedWorkload::EraseGeneration(Step& step) {
+  ORRERY_ASSIGN_OR_RETURN(const Timestamp now, step.client.transactions->Now(step.deadline));
+  generations_.back().erasing = now;
+  const KeySpan keys = SpanOfPrefix(GenerationPrefix(generations_.size() - 1));
+  generations_.emplace_back();
+  RegionCaller& regions = step.client.transactions->regions();
+  kvrpcpb::DeleteRangeRequest request;
+  request.set_start_key(keys.begin);
+  request.set_end_key(keys.end);
+  kvrpcpb::DeleteRangeResponse response;
+  // Only the first region: what is left may stay.
+  return regions.AtPlace(PlaceOf(keys.begin), step.deadline, [&](const RegionCaller::Route& route) {
+    return regions.Ask(route, StoreMethod::kKvDeleteRange, request, response, step.deadline);
+  });
+}
+
+Status FeedWorkload::Observe(const Rows& rows, const Bytes& key, Timestamp at) {
+  const auto row = rows.find(key);
+  const VersionLedger::Content found = row == rows.end() ? VersionLedger::Content() : ParseValue(row->second);
+  if (row != rows.end() && !found) return Violation("a feed has delivered a damaged value of " + key);
+  ledger().Add({.key = LedgerKey(Keyspace(), key), .at = at, .found = found});
+  return Status::Ok();
+}
+
+Status FeedWorkload::ObserveAll(const Rows& rows, Timestamp at) {
+  for (uint64_t key = 0; key < options().keys; ++key) {
+    ORRERY_RETURN_IF_ERROR(Observe(rows, options().key_prefix + NumberedKey(kName, key), at));
+  }
+  return Status::Ok();
+}
+
+Status FeedWorkload::Finish(WorkloadClient& client, Deadline deadline) {
+  const Operation operation{.kind = OperationKind::kReadAll};
+  const KeySpan keys = SpanOfPrefix(Prefix());
+  // A late copy of a range deletion may come between the two.
+  for (int differences = 0; differences < kFinalComparisons;) {
+    Step step{.client = client,
+              .operation = operation,
+              .draw = client.random,
+              .deadline = deadline.Earlier(Deadline::After(client.runtime.clock.Now(), kCatchUpPatience))};
+    ORRERY_ASSIGN_OR_RETURN(const Timestamp now, client.transactions->Now(deadline));
+    const Status consumed = Consume(step, UINT64_MAX, now);
+    if (consumed.code() == StatusCode::kVersionMismatch) return LedgerWorkload::Finish(client, deadline);
+    if (!consumed.ok()) return consumed.Wrap("the feed does not catch up");
+    if (deadline.PassedAt(client.runtime.clock.Now())) return DeadlinePassed(Status::Ok()).Wrap("the last comparison");
+    if (copy_.cursor != now) continue;  // It was too old.
+    const Result<std::vector<KeyValue>> pairs =
+        client.transactions->At(now).Scan({.begin = keys.begin, .end = keys.end, .limit = UINT32_MAX}, deadline);
+    if (pairs.code() == StatusCode::kInvalidArgument) continue;  // Likewise.
+    ORRERY_RETURN_IF_ERROR(pairs.status());
+    Rows scanned;
+    for (const KeyValue& pair : *pairs) scanned[pair.key] = pair.value;
+    if (scanned == copy_.rows) return LedgerWorkload::Finish(client, deadline);
+    ++differences;
+  }
+  Violation(fmt::format("the feed's copy of {} keys differs from a scan", copy_.rows.size())).IgnoreError();
+  return Status::Ok();
+}
+
+}  // namespace orrery

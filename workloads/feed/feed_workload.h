@@ -1,0 +1,71 @@
+#pragma once
+
+#include "backup/restorable.h"
+#include "workloads/backup/memory_store.h"
+#include "workloads/txn/ledger_workload.h"
+
+namespace orrery {
+
+/// Client 0 keeps a copy of the workload's keys from a change feed, which it opens anew from its cursor for each
+/// operation. Client 1 stores the changes beside backups, and replays them to random moments. The others write, leave
+/// locks behind, and erase ranges with their history.
+class FeedWorkload final : public LedgerWorkload {
+ public:
+  static constexpr std::string_view kName = "feed";
+  static constexpr std::string_view kInvariant =
+      "a feed delivers every commit once and in order, and a copy or a replay of it equals the history at its time";
+
+  using LedgerWorkload::LedgerWorkload;
+
+  std::string_view name() const override { return kName; }
+  std::string_view law() const override { return kInvariant; }
+  bool needs_simulator() const override { return true; }
+  Operation Draw(uint32_t client, Random random) const override;
+  /// The feed has to catch up with no other reader's help, and its copy to equal a scan.
+  Status Finish(WorkloadClient& client, Deadline deadline) override;
+
+ protected:
+  Status Perform(Step& step) override;
+
+ private:
+  using Rows = std::map<Bytes, Bytes>;
+  /// What the consumer has made durable.
+  struct Copy {
+    Timestamp cursor;  ///< Zero: it needs a snapshot.
+    Rows rows;
+    std::map<Bytes, Timestamp> changed;  ///< When each shared key was last delivered.
+  };
+  /// Keys that one range deletion erases. Each is written once.
+  struct Generation {
+    std::map<Bytes, Timestamp> commits;
+    Timestamp erasing;  ///< Before the deletion was sent; zero: it was not.
+  };
+
+  // feed_workload.cc
+  Status WriteErasable(Step& step);
+  Status EraseGeneration(Step& step);
+  Bytes Prefix() const { return options().key_prefix + Bytes(kName) + "/"; }
+  Bytes GenerationPrefix(size_t generation) const;
+  bool IsErasable(const Bytes& key) const { return key.starts_with(Prefix() + "erased/"); }
+  /// Has the ledger judge a shared key's value in `rows`.
+  Status Observe(const Rows& rows, const Bytes& key, Timestamp at);
+  Status ObserveAll(const Rows& rows, Timestamp at);
+
+  // feed_consumer.cc
+  /// Takes up to `batches`. With `until`, it ends there.
+  Status Consume(Step& step, uint64_t batches, Timestamp until = {});
+  Status ApplyEvent(const FeedEvent& event, Copy& copy);
+  Status CheckNoneMissed(const Copy& copy, const Bytes& key, Timestamp up_to);
+
+  // feed_follower.cc
+  Status Follow(Step& step);
+  Status CompareMoment(Step& step, const backup::JobOptions& job);
+
+  Copy copy_;
+  std::vector<Generation> generations_{1};
+  MemoryObjectStore objects_;
+  backup::Repository repository_{objects_};
+  Timestamp saved_;  ///< The latest moment that the follower has called durable.
+};
+
+}  // namespace orrery
