@@ -47,6 +47,7 @@ import sys
 import bench_backup
 import bench_clients
 import bench_cold
+import bench_feed
 import bench_grpc
 import bench_jobs
 import bench_loop
@@ -282,7 +283,7 @@ PARTS = {"embedded": embedded, "transactions": bench_clients.transactions, "ycsb
          "cold": bench_cold.cold_reads,
          "tls": bench_tls.against_plain_text, "backup": bench_backup.backup_and_restore, "jobs": bench_jobs.job_queues,
          "viewer": bench_viewer.first_paint, "timeouts": bench_timeouts.timeouts, "rebalance": bench_rebalance.add_a_store,
-         "writes": bench_writes.against_release, "restart": bench_restart.restarts}
+         "writes": bench_writes.against_release, "restart": bench_restart.restarts, "feed": bench_feed.feed}
 
 
 def main():

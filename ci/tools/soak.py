@@ -4,8 +4,8 @@ The faults are kill -9, SIGSTOP, a broken link, a slow store, a damaged file, a 
 jump, splits, merges, compactions and rolling restarts, in rounds of random order. Regions have their default size, and hold
 100 MB of imported data for each minute, up to 2 GB. The load is the simulator's workloads, each run judged by its invariant.
 After every fault, all acknowledged keys of a ledger are read back through a random store. No store may end by itself, and every
-protocol must get answers. In the end the replicas must be equal, and the imported data unchanged. Logs and data stay in
-build/soak.
+protocol must get answers. In the end the replicas must be equal, and the imported data unchanged; a copy from the change
+feed must equal the cluster, and restores to three random moments the snapshot reads of then. Logs and data stay in build/soak.
 """
 
 import argparse
@@ -23,6 +23,7 @@ from collections.abc import Callable
 
 from clusters import PATIENCE_SECONDS, FaultyCluster
 from common import BUILD, Failure, build, capture, fresh_folder, run_main, say, wait_for
+from soak_feed import Followers
 from upgrade import Ledger, await_equal_replicas
 
 RESERVE_BYTES = 256 << 20
@@ -199,7 +200,8 @@ def run_load(cluster: FaultyCluster, protocol: str, seconds: float, done: thread
     return counts
 
 
-def inject(cluster: FaultyCluster, draw: random.Random, seconds: float, done: threading.Event) -> tuple[int, int]:
+def inject(cluster: FaultyCluster, followers: Followers, draw: random.Random, seconds: float,
+           done: threading.Event) -> tuple[int, int]:
     """At least one round. Returns the number of faults, and of keys read back."""
     ledger = Ledger(cluster)
     faults = Faults(cluster, draw, min(12, seconds / 30))
@@ -214,6 +216,7 @@ def inject(cluster: FaultyCluster, draw: random.Random, seconds: float, done: th
             fault()
             cluster.check_running()
             keys = ledger.verify(cluster.orrery, draw.choice(cluster.stores))
+            followers.sample(draw)
             count += 1
 
 
@@ -237,15 +240,17 @@ def soak(program: pathlib.Path, seconds: float, seed: int) -> str:
     if f" {megabytes * 1000} pairs" not in imported:
         raise Failure(f"{megabytes * 1000} keys were imported, and the cluster has {imported}")
     say(f"imported {megabytes} MB into {len(cluster.ctl('region', 'list'))} regions")
+    followers = Followers(cluster)
     done = threading.Event()
     with concurrent.futures.ThreadPoolExecutor() as pool:
         loads = {protocol: pool.submit(run_load, cluster, protocol, min(15, seconds / 3), done) for protocol in LOADS}
         try:
-            faults, keys = inject(cluster, random.Random(seed), seconds, done)
+            faults, keys = inject(cluster, followers, random.Random(seed), seconds, done)
         finally:
             done.set()
         for protocol, load in loads.items():
             say(f"{protocol}: " + ", ".join(f"{count} {what}" for what, count in load.result().items()))
+    say(followers.verify(program))
     await_equal_replicas(cluster, program)
     if (left := cluster.run("kv", "checksum", "--prefix", "imported/")) != imported:
         raise Failure(f"the imported data has changed from {imported} to {left}")

@@ -25,6 +25,7 @@ orrery_test(orrery_tikv_test
 foreach(name IN ITEMS access cleanup cluster_page damage half_broken operations pd_leader redis_leader redis_storage space stall time)
   orrery_test(orrery_${name}_test SOURCES ${name}_test.cc LIBRARIES ${libraries})
 endforeach()
+orrery_test(orrery_cluster_feed_test SOURCES change_log_test.cc feed_test.cc LIBRARIES ${libraries})
 orrery_test(orrery_cluster_backup_test SOURCES backup_test.cc LIBRARIES ${libraries})
 orrery_test(orrery_pd_cluster_test
   SOURCES tikv/pd_deposed_leader_test.cc tikv/pd_methods_test.cc

@@ -19,7 +19,10 @@ add_test(NAME operations_embedded_backup
 add_test(NAME operations_embedded_backup_s3
          COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/embedded_backup_test.py ${CMAKE_BINARY_DIR} Bucket)
 set_tests_properties(operations_embedded_backup_s3 PROPERTIES SKIP_RETURN_CODE 77)
-set_tests_properties(operations_ingest operations_embedded_backup operations_embedded_backup_s3
+# Change feeds, and restores to a moment.
+add_test(NAME operations_feed COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/feed_test.py ${CMAKE_BINARY_DIR} Watching Restoring)
+add_test(NAME operations_feed_grpc COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/feed_test.py ${CMAKE_BINARY_DIR} Grpc)
+set_tests_properties(operations_feed operations_feed_grpc operations_ingest operations_embedded_backup operations_embedded_backup_s3
                      PROPERTIES TIMEOUT 900 ENVIRONMENT PYTHONPATH=${PROJECT_SOURCE_DIR}/ci/tools)
 
 add_executable(orrery_tls_client tls_client.cc)
@@ -38,4 +41,4 @@ orrery_program(orrery_s3_conformance SOURCES ${PROJECT_SOURCE_DIR}/backup/stores
 orrery_program(orrery_location_client SOURCES location_client.cc LIBRARIES orrery_backup_location COMMAND)
 
 set_tests_properties(operations_prometheus operations_package operations_embedded_backup_s3 operations_s3_server
-                     operations_backup_s3 PROPERTIES LABELS outside)
+                     operations_backup_s3 operations_feed_grpc PROPERTIES LABELS outside)

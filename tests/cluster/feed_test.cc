@@ -1,0 +1,203 @@
+// Change feeds where a workload seldom leads: idle regions, erased ranges, large transactions, holds.
+
+#include <doctest/doctest.h>
+#include <fmt/core.h>
+
+#include "client/feed/change_feed.h"
+#include "client/feed/version_hold.h"
+#include "faults/cluster/client_host.h"
+#include "runtime/fiber/scheduler.h"
+#include "tests/cluster/cluster_fixture.h"
+
+namespace orrery {
+namespace {
+
+using faults::ClientHost;
+
+/// Verbs that run on the first client of a cluster with a placement driver.
+struct FeedScene {
+  FeedScene() : cluster({.clients = 2, .placement = true, .status_pages = true}) { REQUIRE(cluster.Initialise().ok()); }
+
+  void Do(const Cluster::Body& body) { REQUIRE(cluster.RunOnClients({body}, minutes(10))); }
+  static Deadline Soon(ClientHost& host) { return host.DeadlineIn(seconds(30)); }
+
+  Timestamp Now() {
+    Timestamp now;
+    Do([&](ClientHost& host) { now = host.transactions().Now(Soon(host)).value(); });
+    return now;
+  }
+  Timestamp Put(const std::vector<Bytes>& keys, const Bytes& value) {
+    Timestamp commit;
+    Do([&](ClientHost& host) {
+      const auto transaction = host.transactions().Begin({}, Soon(host)).value();
+      for (const Bytes& key : keys) REQUIRE(transaction->Put(key, value, Soon(host)).ok());
+      commit = transaction->Commit(Soon(host)).value();
+    });
+    return commit;
+  }
+  void Split(const Bytes& key) {
+    Do([&](ClientHost& host) {
+      REQUIRE(host.admin().Split(TxnRow(key), RegionId(host.pd().GetIds(1, Soon(host)).value()), Soon(host)).ok());
+    });
+  }
+  void Erase(const Bytes& begin, const Bytes& end) {
+    Do([&](ClientHost& host) {
+      kvrpcpb::DeleteRangeRequest request;
+      request.set_start_key(begin);
+      request.set_end_key(end);
+      kvrpcpb::DeleteRangeResponse response;
+      RegionCaller& regions = host.transactions().regions();
+      const auto ask = [&](const auto& route) {
+        return regions.Ask(route, StoreMethod::kKvDeleteRange, request, response, Soon(host));
+      };
+      REQUIRE(regions.AtPlace(PlaceOf(begin), Soon(host), ask).ok());
+    });
+  }
+  /// All batches of a new feed, up to now unless it has an end.
+  std::vector<FeedBatch> Read(FeedOptions options) {
+    if (options.until == Timestamp()) options.until = Now();
+    std::vector<FeedBatch> batches;
+    Do([&](ClientHost& host) {
+      ChangeFeed feed(host.transactions().regions(), host.rpc(), host.pd(), options);
+      while (!feed.has_ended()) batches.push_back(feed.Next(Soon(host)).value());
+    });
+    return batches;
+  }
+  /// "a=1 -b reset:c..d".
+  std::string Text(const FeedOptions& options) {
+    std::string text;
+    for (const FeedBatch& batch : Read(options)) {
+      for (const FeedEvent& event : batch.events) {
+        const auto name = [](const Bytes& row) { return Printable(UserKeyAt(row, Keyspace()).value_or("")); };
+        const bool is_reset = event.kind == FeedEvent::Kind::kReset;
+        text += text.empty() ? "" : " ";
+        text += is_reset ? "reset:" + name(event.row_key) : name(event.row_key) + "=" + event.value;
+      }
+    }
+    return text;
+  }
+  uint64_t IndexBytes() {
+    uint64_t bytes = 0;
+    for (uint64_t store = 1; store <= 3; ++store) {
+      const std::string page = cluster.Page(StoreId(store), "/metrics");
+      const std::string name = "\norrery_feed_index_bytes ";
+      bytes += std::stoull(page.substr(page.find(name) + name.size()));
+    }
+    return bytes;
+  }
+
+  Cluster cluster;
+};
+
+TEST_CASE("Feed: followed regions sleep, need no scans, and cost nothing once the feed has gone") {
+  FeedScene scene;
+  for (int i = 1; i < 20; ++i) scene.Split(fmt::format("k{:02}", i));
+  const Timestamp from = scene.Now();
+  scene.Put({"k05"}, "1");
+  CHECK(scene.IndexBytes() == 0);
+  const auto follow_for = [&](uint64_t ms) {
+    return scene.Read({.from = scene.Now(), .until = MakeTimestamp(PhysicalMs(scene.Now()) + ms, 0)});
+  };
+  CHECK(scene.Text({.from = from}) == "k05=1");
+  CHECK(scene.IndexBytes() > 0);
+  follow_for(15'000);
+  CHECK(scene.cluster.ProbeCount("region.sleep.leader") >= 20);
+  const uint64_t woken = scene.cluster.ProbeCount("region.sleep.woken_by_request");
+  const uint64_t confirmed = scene.cluster.ProbeCount("server.feed.confirmed_quietly");
+  CHECK(follow_for(20'000).size() >= 10);
+  CHECK(scene.cluster.ProbeCount("region.sleep.woken_by_request") == woken);
+  CHECK(scene.cluster.ProbeCount("server.feed.confirmed_quietly") - confirmed <= 20 * 13);  // A round in 2 s.
+  CHECK(scene.cluster.ProbeCount("server.feed.scanned") == 0);
+  scene.Put({"k06"}, "2");
+  CHECK(scene.IndexBytes() > 0);
+  scene.cluster.world().RunFor(seconds(21));
+  scene.Put({"k07"}, "3");
+  CHECK(scene.IndexBytes() == 0);
+}
+
+TEST_CASE("Feed: a write ends the idle wait") {
+  FeedScene scene;
+  Instant committed;
+  Instant delivered;
+  const auto follow = [&](ClientHost& host) {
+    ChangeFeed feed(host.transactions().regions(), host.rpc(), host.pd(), {});
+    while (feed.Next(FeedScene::Soon(host)).value().events.empty()) continue;
+    delivered = scene.cluster.Now();
+  };
+  const auto write = [&](ClientHost& host) {
+    host.runtime().scheduler.SleepFor(milliseconds(4700));
+    const auto transaction = host.transactions().Begin({}, FeedScene::Soon(host)).value();
+    REQUIRE(transaction->Put("a", "1", FeedScene::Soon(host)).ok());
+    REQUIRE(transaction->Commit(FeedScene::Soon(host)).ok());
+    committed = scene.cluster.Now();
+  };
+  REQUIRE(scene.cluster.RunOnClients({follow, write}));
+  CHECK(scene.cluster.ProbeCount("client.feed.idle") > 50);
+  CHECK(delivered - committed < milliseconds(150));
+}
+
+TEST_CASE("Feed: an erased range is reset, also after splits, merges and restarts") {
+  FeedScene scene;
+  scene.Put({"a", "c", "e", "x"}, "1");
+  const Timestamp from = scene.Now();
+  scene.Put({"a", "c"}, "2");
+  scene.Erase("b", "f");
+  const Timestamp erased = scene.Now();
+  scene.Put({"d"}, "3");
+  CHECK(scene.Text({.from = from}) == "reset:b a=2 d=3");
+  CHECK(scene.Text({.from = erased}) == "d=3");
+  CHECK(scene.Text({.scope = {.prefix = "x"}, .from = from}).empty());
+  scene.Split("d");
+  for (uint64_t store = 1; store <= 3; ++store) scene.cluster.Crash(StoreId(store));
+  for (uint64_t store = 1; store <= 3; ++store) scene.cluster.Boot(StoreId(store));
+  CHECK(scene.Text({.from = from}) == "reset:b reset:d a=2 d=3");
+  scene.Do([](ClientHost& host) {
+    const RegionId source =
+        host.transactions().regions().Locate(PlaceOf("a"), FeedScene::Soon(host)).value()->region.id;
+    while (host.pd().ChangeRegion({.kind = RegionWish::Kind::kMerge, .region = source}, FeedScene::Soon(host)).code() !=
+           StatusCode::kNotFound) {
+      host.runtime().scheduler.SleepFor(seconds(1));
+    }
+  });
+  CHECK(scene.Text({.scope = {.prefix = "c"}, .from = from}) == "reset:c");
+}
+
+TEST_CASE("Feed: a transaction larger than the buffer comes in parts, between the others") {
+  FeedScene scene;
+  scene.Split("k100");
+  const Timestamp from = scene.Now();
+  std::vector<Bytes> keys;
+  keys.reserve(200);
+  for (int i = 0; i < 200; ++i) keys.push_back(fmt::format("k{:03}", i));
+  const std::vector<Timestamp> commits = {scene.Put({"z"}, "1"), scene.Put(keys, Bytes(1000, 'v')),
+                                          scene.Put({"a"}, "2")};
+  std::vector<Timestamp> seen;
+  for (const FeedBatch& batch : scene.Read({.from = from, .buffer_bytes = 20'000, .page_bytes = 5000})) {
+    CHECK(batch.events.size() <= 30);
+    for (const FeedEvent& event : batch.events) seen.push_back(event.commit);
+    if (batch.checkpoint >= commits[1]) CHECK(seen.size() >= 201);
+  }
+  CHECK(std::ranges::is_sorted(seen));
+  CHECK(seen.size() == 202);
+  CHECK(std::ranges::count(seen, commits[1]) == 200);
+}
+
+TEST_CASE("Feed: a hold keeps a cursor, and without it the cursor is refused") {
+  FeedScene scene;
+  const Timestamp from = scene.Now();
+  scene.Do([&](ClientHost& host) {
+    REQUIRE(VersionHold{host.pd(), "test"}.Set(from, minutes(20), FeedScene::Soon(host)).ok());
+  });
+  scene.Put({"a"}, "1");
+  scene.Put({"a"}, "2");
+  scene.cluster.world().RunFor(minutes(18));
+  CHECK(scene.Text({.from = from}) == "a=1 a=2");
+  scene.cluster.world().RunFor(minutes(8));
+  scene.Do([&](ClientHost& host) {
+    ChangeFeed feed(host.transactions().regions(), host.rpc(), host.pd(), {.from = from});
+    for (int call = 0; call < 2; ++call) CHECK(feed.Next(FeedScene::Soon(host)).code() == StatusCode::kCompacted);
+  });
+}
+
+}  // namespace
+}  // namespace orrery
