@@ -11,7 +11,7 @@ set_target_properties(orrery_proto orrery_cluster_proto orrery_access_proto PROP
 orrery_protos(orrery_backup_proto proto/backuppb.proto proto/feedpb.proto LIBRARIES orrery_proto)
 set_target_properties(orrery_backup_proto PROPERTIES POSITION_INDEPENDENT_CODE ON)  # For Orrery::client.
 orrery_protos(orrery_watch_proto proto/watchpb.proto)
-orrery_library(orrery_feed_api SOURCES feed_scope.cc LIBRARIES orrery_api orrery_backup_proto PACKAGED)
+orrery_library(orrery_feed_api SOURCES feed_scope.cc LIBRARIES orrery_api orrery_backup_proto orrery_due_ranges PACKAGED)
 # What SQL servers ask of a store.
 orrery_protos(orrery_sql_proto proto/tipb.proto)
 # What every gRPC server is asked.

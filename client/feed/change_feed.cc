@@ -163,6 +163,7 @@ feedpb::ChangesRequest ChangeFeed::NewRequest(size_t bytes_max) const {
   request.set_to(to_.value());
   request.set_bytes_max(static_cast<uint32_t>(bytes_max));
   request.set_snapshot(in_snapshot_);
+  request.set_keys_only(options_.keys_only);
   return request;
 }
 

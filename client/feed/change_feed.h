@@ -47,9 +47,10 @@ struct FeedBatch {
 
 struct FeedOptions {
   FeedScope scope = {};
-  Timestamp from = {};    ///< It delivers the commits after this. Zero: those after its first call.
-  Timestamp until = {};   ///< And none after this. Zero: no end.
-  bool snapshot = false;  ///< It begins with a reset of the scope, and all rows as of `from`.
+  Timestamp from = {};     ///< It delivers the commits after this. Zero: those after its first call.
+  Timestamp until = {};    ///< And none after this. Zero: no end.
+  bool snapshot = false;   ///< It begins with a reset of the scope, and all rows as of `from`.
+  bool keys_only = false;  ///< Puts come without their values.
   /// False: only the changes of each key come in order, which makes catching up faster.
   bool ordered = true;
   size_t buffer_bytes = size_t{64} << 20;  ///< About so much is kept for ordering. Larger transactions come in parts.

@@ -165,10 +165,18 @@ TEST_CASE_FIXTURE(InspectedStore, "StateChecker: transactions") {
   // New leaderships that say that they know of earlier reads, but have not asked for a timestamp.
   std::shared_ptr<txn::Led>& led = leaders.led_.at(peer().region_id());
   REQUIRE(led->knows_reads);
+  const auto another = [&led] {
+    auto copy = std::make_shared<txn::Led>();
+    copy->leadership = led->leadership;
+    copy->knows_reads = true;
+    copy->garbage = led->garbage;
+    copy->newest_version = led->newest_version;
+    return copy;
+  };
   leaders.lock_table_.largest_ = Timestamp(1);
-  CHECK(With(led, std::make_shared<txn::Led>(*led)) == "state-claimed/largest-read");
+  CHECK(With(led, another()) == "state-claimed/largest-read");
   leaders.lock_table_.Raise(Timestamp(kHuge));
-  CHECK(With(led, std::make_shared<txn::Led>(*led)) == "state-claimed/newest-version");
+  CHECK(With(led, another()) == "state-claimed/newest-version");
 }
 
 TEST_CASE_FIXTURE(InspectedStore, "StateChecker: the services of a store") {

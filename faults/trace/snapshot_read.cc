@@ -118,6 +118,7 @@ std::vector<VersionAudit::Changes> ChangesOf(const google::protobuf::Message& re
     changes.range = {of.begin(), answer.end().empty() ? of.end() : answer.end()};
     changes.from = Timestamp(of.from() + (has_image ? 1 : 0));
     changes.to = Timestamp(answer.resolved());
+    changes.has_values = !asked->keys_only();
     for (const feedpb::Change& change : answer.changes()) {
       if (has_image && change.start() == 0) continue;
       changes.found[{change.key(), Timestamp(change.commit())}] =

@@ -280,8 +280,9 @@ void VersionAudit::OnChanges(Changes changes) {
       const auto found = changes.found.extract({key->first, version->first});
       if (found.empty()) {
         report(key->first, version->first, "lack");
-      } else if (record.kind == CommitKind::kPut ? value == nullptr || found.mapped() != *value
-                                                 : found.mapped().has_value()) {
+      } else if (record.kind == CommitKind::kPut
+                     ? value == nullptr || found.mapped() != (changes.has_values ? *value : Bytes())
+                     : found.mapped().has_value()) {
         report(key->first, version->first, "have another value for");
       }
     }

@@ -71,6 +71,7 @@ class VersionAudit {
     Timestamp from;
     Timestamp to;
     std::map<std::pair<Bytes, Timestamp>, std::optional<Bytes>> found;  ///< By key and commit; absent: a delete.
+    bool has_values = true;                                             ///< False: those of puts have to be empty.
   };
   void OnChanges(Changes changes);
 

@@ -296,7 +296,7 @@ class FeedService::Pull {
       told.set_commit(change.commit.value());
       told.set_start(change.start.value());
       told.set_is_delete(!change.value);
-      if (change.value) told.set_value(*std::move(change.value));
+      if (change.value && !request_.keys_only()) told.set_value(*std::move(change.value));
       YieldAfterWork();
     }
     bytes_ += answer.ByteSizeLong();
