@@ -13,9 +13,11 @@ target_link_options(orrery_lua INTERFACE LINKER:--wrap=luaS_newlstr LINKER:--und
 orrery_library(orrery_redis
   SOURCES
     data/access.cc data/channels.cc data/cursors.cc data/embedded_backups.cc data/embedded_storage.cc data/errors.cc
+    data/event_setting.cc data/events.cc
     data/gaps.cc data/glob.cc data/key_walk.cc data/layout.cc data/member_rows.cc data/memory_storage.cc
     data/rank_index.cc data/redis_transaction.cc data/row_sampler.cc data/dead_rows.cc
     data/sweep_counts.cc data/turns.cc data/waits.cc
+    cluster/cluster_changes.cc
     cluster/cluster_storage.cc cluster/cluster_transaction.cc cluster/forward_message.cc cluster/forward_server.cc
     cluster/forwarder.cc cluster/push_follower.cc cluster/push_log.cc cluster/queries.cc cluster/relay.cc cluster/roster.cc
     commands/admin/channel_commands.cc commands/admin/client_command.cc commands/admin/command_command.cc
@@ -33,11 +35,12 @@ orrery_library(orrery_redis
     commands/streams/stream_reads.cc commands/strings/bit_commands.cc commands/strings/bit_field_commands.cc
     commands/strings/common_string_command.cc commands/strings/counter_commands.cc commands/strings/hyperloglog.cc
     commands/strings/hyperloglog_commands.cc commands/strings/string.cc commands/strings/string_commands.cc
-    commands/subcommands.cc
+    commands/subcommands.cc commands/event_names.cc commands/admin/tracking.cc commands/admin/tracking_commands.cc
     lua/script_commands.cc lua/script_run.cc lua/script_store.cc lua/scripts.cc
     session/all_commands.cc session/batches.cc session/multi.cc session/redelivery.cc session/redis_node.cc
     session/service.cc session/session.cc session/session_access.cc session/subscriptions.cc session/sweeper.cc
     session/forwarded_work.cc session/forwarding.cc session/session_transactions.cc
+    session/change_follower.cc session/session_tracking.cc
   LIBRARIES
     orrery_access_api orrery_client orrery_due_ranges orrery_embedded orrery_lua orrery_redis_door orrery_http orrery_stall_watch fmt::fmt)
 target_link_libraries(orrery_redis PRIVATE OpenSSL::Crypto)

@@ -218,6 +218,7 @@ class Parser {
       config_.redis_redeliver_prefixes.push_back(prefix);
     }
     config_.redis_simple_layout = reader.Flag("simple_layout", false);
+    config_.redis_standalone = reader.Flag("standalone", false);
     ReadNonEmpty(reader, "password_file", config_.redis_password_file);
     return reader.Finish();
   }

@@ -169,6 +169,7 @@ struct StoreConfig {
   bool requires_certificates = false;
   std::vector<std::string> redis_redeliver_prefixes = {};
   bool redis_simple_layout = false;
+  bool redis_standalone = false;
   /// Called once the data directory holds this store; an error ends the node. Does not suspend. May be empty.
   std::function<Status()> on_directory_open = nullptr;
 
@@ -207,6 +208,7 @@ struct ClusterConfig {
   AuthConfig auth = {};
   std::vector<std::string> redis_redeliver_prefixes = {};
   bool redis_simple_layout = false;
+  bool redis_standalone = false;
 
   /// nullptr if there is none.
   const ClusterStore* Find(StoreId id) const;

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "api/limits.h"
+#include "redis/cluster/cluster_changes.h"
 #include "redis/cluster/cluster_transaction.h"
 #include "redis/data/large_containers.h"
 #include "runtime/base/probe.h"
@@ -17,7 +18,7 @@ namespace {
 class ClusterStorage final : public RedisStorage {
  public:
   ClusterStorage(Runtime& runtime, RpcClient& rpc, PdClient& pd, ClientOptions options, RedisLocalLeaders* leaders)
-      : runtime_(runtime), client_(runtime, rpc, pd, std::move(options)), leaders_(leaders) {}
+      : runtime_(runtime), rpc_(rpc), pd_(pd), client_(runtime, rpc, pd, std::move(options)), leaders_(leaders) {}
 
   Result<std::unique_ptr<RedisStorageTransaction>> Begin(Deadline deadline) override {
     const ScopedStage stage("timestamp");
@@ -31,6 +32,9 @@ class ClusterStorage final : public RedisStorage {
   }
   Status Settle(const RedisCommitId& commit, Deadline deadline) override {
     return SettleRedisCommit(client_, commit, deadline);
+  }
+  std::unique_ptr<RedisChanges> Follow(Timestamp from) override {
+    return NewClusterRedisChanges(client_.regions(), rpc_, pd_, from);
   }
   RedisHome HomeOf(std::span<const Bytes> places) override;
   StoreId FindLeader(const RedisHome& home) override;
@@ -53,6 +57,8 @@ class ClusterStorage final : public RedisStorage {
   static constexpr Duration kLocateTimeout = milliseconds(250);
 
   Runtime& runtime_;
+  RpcClient& rpc_;
+  PdClient& pd_;
   TransactionClient client_;
   RedisLocalLeaders* const leaders_;
 };

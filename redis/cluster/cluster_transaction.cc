@@ -208,7 +208,8 @@ Status RedisClusterTransaction::Put(const Bytes& key, Bytes value, Deadline dead
 }
 
 Status RedisClusterTransaction::Erase(const Bytes& key, Deadline deadline) {
-  rewrite_allowance_ += key.size() + kRewrittenRecordBytes;
+  // An event frees nothing, so it must not let its put pass on a full disk.
+  if (!ParseRedisEventRow(key)) rewrite_allowance_ += key.size() + kRewrittenRecordBytes;
   return transaction_->Erase(key, deadline);
 }
 

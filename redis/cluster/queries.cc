@@ -86,6 +86,10 @@ bool KillRedisScripts(const RedisStoreState& shared) {
   return any;
 }
 
+void SpreadRedisEventFlags(const RedisStoreState& shared, RedisEventFlags flags) {
+  if (shared.roster != nullptr) shared.roster->AskAll(BeginQuery(RedisQuery::kEventFlags) + flags.ToString());
+}
+
 void AddRedisServiceName(RedisStoreState& shared, const Bytes& name) {
   if (shared.roster != nullptr && KeepServiceName(shared, name)) shared.roster->AskAll(EncodeRedisServiceNames(shared));
 }
@@ -174,6 +178,12 @@ Result<Bytes> AnswerRedisQuery(RedisStoreState& shared, ByteView query) {
     case RedisQuery::kServiceNames:
       for (const Bytes& name : NamesPage::Decode(query.substr(1)).names) KeepServiceName(shared, name);
       return Bytes();
+    case RedisQuery::kEventFlags: {
+      const Result<RedisEventFlags> flags = RedisEventFlags::Parse(query.substr(1));
+      if (!flags.ok()) return Status(StatusCode::kCorruption, "Redis query: invalid event flags");
+      if (shared.adopt_event_flags) shared.adopt_event_flags(*flags);
+      return Bytes();
+    }
     default: return Status(StatusCode::kCorruption, "Redis query: unknown kind");
   }
 }

@@ -5,6 +5,7 @@
 #include <span>
 #include <vector>
 
+#include "redis/data/events.h"
 #include "runtime/base/bytes.h"
 #include "runtime/base/status.h"
 
@@ -28,6 +29,9 @@ std::vector<uint64_t> CountRedisSubscribers(const RedisStoreState& shared, std::
 /// Scripts run at the store that leads their keys, so both reach all stores. The latter returns whether any script ran.
 void ForgetRedisScripts(const RedisStoreState& shared);
 bool KillRedisScripts(const RedisStoreState& shared);
+
+/// Tells the other stores the new value of notify-keyspace-events.
+void SpreadRedisEventFlags(const RedisStoreState& shared, RedisEventFlags flags);
 
 /// A Sentinel client has asked for the primary of this name, so all stores will announce a new one under it.
 void AddRedisServiceName(RedisStoreState& shared, const Bytes& name);

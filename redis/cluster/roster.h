@@ -29,7 +29,8 @@ enum class RedisQuery : uint8_t {
   kSubscribers,
   kForgetScripts,
   kKillScripts,
-  kServiceNames
+  kServiceNames,
+  kEventFlags
 };
 
 /// The names in SENTINEL MASTERS. Subcommands that take a name accept any.

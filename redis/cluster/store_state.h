@@ -6,6 +6,7 @@
 
 #include "redis/data/channels.h"
 #include "redis/data/cursors.h"
+#include "redis/data/events.h"
 
 namespace orrery {
 
@@ -19,6 +20,8 @@ struct RedisStoreState {
   /// For SCRIPT FLUSH, and for SCRIPT KILL, which returns whether any script ran. Neither suspends; both may be empty.
   std::function<void()> forget_scripts = nullptr;
   std::function<bool()> kill_scripts = nullptr;
+  /// Another store has set notify-keyspace-events. Suspends. May be empty.
+  std::function<void(RedisEventFlags)> adopt_event_flags = nullptr;
   /// Under which Sentinel clients have asked any store for the primary, the latest last.
   std::vector<Bytes> service_names = {};
   RedisRoster* roster = nullptr;  ///< Null: no other process serves the same data.

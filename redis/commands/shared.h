@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "redis/cluster/store_state.h"
+#include "redis/commands/admin/tracking.h"
 #include "redis/commands/command.h"
 #include "redis/commands/command_table.h"
 #include "redis/data/sweep_counts.h"
@@ -18,6 +19,7 @@
 namespace orrery {
 
 class RedisClient;
+class RedisEventSetting;
 class RedisMonitor;
 class RedisScripts;
 class RedisSession;
@@ -39,6 +41,19 @@ struct RedisPeer {
   RedisClient* connection = nullptr;
   RedisWaits::Waiter* waiter = nullptr;  ///< While a blocking command runs.
   bool killed = false;
+  int protocol = 2;  ///< As of its last answer, or of its last tracked read.
+};
+
+/// Learns of the commits of all writers. Both functions suspend, and fail as a transaction does, or with a Redis error
+/// if the cluster is not upgraded.
+class RedisChangeSource {
+ public:
+  virtual ~RedisChangeSource() = default;
+
+  /// RedisShared::tracking gets all later commits, provided that a client starts tracking before the caller suspends.
+  virtual Status Follow() = 0;
+  /// Sets notify-keyspace-events at all stores, in a transaction of its own.
+  virtual Status SetEventFlags(RedisEventFlags flags) = 0;
 };
 
 /// What the connections of one process share.
@@ -60,6 +75,9 @@ struct RedisShared : RedisStoreState {
   MemoryAccount* memory = nullptr;           ///< Likewise.
   const RedisSweepCounts* sweeps = nullptr;  ///< Likewise.
   Probes* probes = nullptr;                  ///< Likewise.
+  RedisEventSetting* events = nullptr;       ///< Likewise.
+  RedisChangeSource* changes = nullptr;      ///< Likewise.
+  bool refuses_cluster = false;              ///< CLUSTER fails, as at a standalone Redis.
   std::function<bool()> has_version_3;       ///< Empty: yes.
   RedisCounts counts;
   Random draws;                               ///< For commands that choose something.
@@ -67,6 +85,7 @@ struct RedisShared : RedisStoreState {
   RedisTurns turns;
   RedisWaits waits;
   std::map<uint64_t, RedisPeer> peers;  ///< By the numbers of their connections.
+  RedisTracking tracking{*this};
 };
 
 }  // namespace orrery

@@ -15,6 +15,7 @@ namespace orrery {
 struct RedisMessage {
   Bytes channel;
   Bytes text;
+  Bytes about = {};  ///< Of a keyspace notification: the place of its key, which listeners must be allowed to read.
 };
 
 /// A client that listens.

@@ -102,7 +102,7 @@ void RedisWriteWatch::OnRead(ByteView row, const RedisRowJudge::Verdict& verdict
   }
 }
 
-Result<size_t> EraseDeadRedisRows(RedisTransaction& transaction, std::span<const Bytes> rows) {
+Result<size_t> EraseDeadRedisRows(RedisTransaction& transaction, std::span<const Bytes> rows, RedisEventFlags flags) {
   ORRERY_ASSIGN_OR_RETURN(const uint64_t now_ms, transaction.NowMs());
   transaction.AllowOnFullDisk();
   std::vector<Bytes> places;
@@ -121,7 +121,11 @@ Result<size_t> EraseDeadRedisRows(RedisTransaction& transaction, std::span<const
     ORRERY_ASSIGN_OR_RETURN(const RedisRowJudge::Verdict verdict, judge.Judge(row, value, read));
     if (verdict.dead_at_ms > now_ms) return Status::Ok();
     ++erased;
-    return transaction.EraseRow(row);
+    ORRERY_RETURN_IF_ERROR(transaction.EraseRow(row));
+    if (verdict.role == Role::kRecord && flags.Announces(kRedisExpiryEvent)) {
+      transaction.AddEvent(row, kRedisExpiryEvent, "expired");
+    }
+    return Status::Ok();
   };
   // An expired record goes with any of its members: a command that began in time may still renew it, and must conflict.
   for (const auto& [place, record] : records) ORRERY_RETURN_IF_ERROR(erase_if_dead(place, record));

@@ -3,6 +3,7 @@
 #include <optional>
 #include <span>
 
+#include "redis/data/events.h"
 #include "redis/data/layout.h"
 #include "runtime/base/due_ranges.h"
 #include "runtime/base/function_ref.h"
@@ -74,8 +75,9 @@ class RedisWriteWatch {
   DueRanges collections_;
 };
 
-/// Erases those of `rows`, which are in key order, that are dead for `transaction`, and returns how many. Errors of the
-/// transaction. Requires: there are some. Suspends.
-Result<size_t> EraseDeadRedisRows(RedisTransaction& transaction, std::span<const Bytes> rows);
+/// Erases those of `rows`, which are in key order, that are dead for `transaction`, and returns how many. It adds
+/// the events that `flags` ask for. Errors of the transaction. Requires: there are some. Suspends.
+Result<size_t> EraseDeadRedisRows(RedisTransaction& transaction, std::span<const Bytes> rows,
+                                  RedisEventFlags flags = {});
 
 }  // namespace orrery

@@ -87,6 +87,35 @@ size_t RedisTransaction::Save() const {
 
 void RedisTransaction::ReturnTo(size_t savepoint) {
   if (transaction_ != nullptr) transaction_->ReturnTo(savepoint);
+  for (; !events_.empty() && event_savepoints_.back() > savepoint; event_savepoints_.pop_back()) {
+    events_.pop_back();
+    YieldAfterWork();
+  }
+}
+
+void RedisTransaction::AddEvent(const Bytes& place, char kind, std::string name) {
+  written_bytes_ += place.size() + kRedisRowOverheadBytes;
+  if (no_room_.ok()) no_room_ = ChargeRedisMemory(for_writes_, written_bytes_);
+  PushInSlices(events_, {.place = place, .kind = kind, .name = std::move(name), .number = events_.size()});
+  event_savepoints_.push_back(Save());
+}
+
+Status RedisTransaction::WriteEvents() {
+  ORRERY_RETURN_IF_ERROR(CheckLimits());
+  for (const RedisEvent& event : events_) {
+    const Bytes row = RedisEventRow(event);
+    if (row.size() <= kKeyBytesMax) ORRERY_RETURN_IF_ERROR(FromStorage(transaction_->Erase(row, deadline_)));
+    YieldAfterWork(WorkOfBytes(row.size()));
+  }
+  return Status::Ok();
+}
+
+void RedisTransaction::NoteWritten(RecordWrite write) {
+  if (trace_ != nullptr) {
+    if (!trace_->writes.empty() && trace_->writes.back().place == write.place) trace_->writes.pop_back();
+    PushInSlices(trace_->writes, RecordWrite(write));
+  }
+  written_.insert(std::move(write.place));
 }
 
 void RedisTransaction::Squash(size_t savepoint) {
@@ -97,6 +126,9 @@ void RedisTransaction::Squash(size_t savepoint) {
   transaction_->Squash(savepoint, [this](ByteView key, ByteView value) {
     written_bytes_ -= key.size() + value.size() + kRedisRowOverheadBytes;
   });
+  const size_t last = Save();
+  for (size_t i = event_savepoints_.size(); i > 0 && event_savepoints_[i - 1] > last; --i)
+    event_savepoints_[i - 1] = last;
   squashed_bytes_ = written_bytes_;
   if (no_room_.ok()) no_room_ = ChargeRedisMemory(for_writes_, written_bytes_);
 }
@@ -282,13 +314,13 @@ Status RedisTransaction::Put(const Bytes& place, RedisRecord& record) {
     if (pushed_.empty() || pushed_.back() != key) pushed_.push_back(key);
   }
   YieldAfterWork(WorkOfBytes(record.value.size()));
-  written_.insert(place);
+  NoteWritten({.place = place, .expires = record.expires_ms != 0});
   return PutRow(place, EncodeRedisRecord(record));
 }
 
 Status RedisTransaction::Remove(const Bytes& place, const RedisRecord& record) {
   ORRERY_RETURN_IF_ERROR(MayWrite(place));
-  written_.insert(place);
+  NoteWritten({.place = place, .is_removal = true});
   if (record.has_rows() && record.incarnation == transaction_->start().value()) {
     // This transaction has made it, and may make another one under the same name and number.
     for (const char kind : kRedisRowKinds) {
@@ -406,7 +438,8 @@ Status RedisTransaction::PassGates() {
   if (gates_.empty()) return Status::Ok();
   RedisCommitId commit = begun() ? transaction_->CommitId() : RedisCommitId();
   // Under a reserved record, members are written without a look at what was rolled back there.
-  const Bytes place(RedisRecordPlace(commit.key).value_or(ByteView()));
+  const std::optional<RedisEvent> event = ParseRedisEventRow(commit.key);
+  const Bytes place = event ? event->place : Bytes(RedisRecordPlace(commit.key).value_or(ByteView()));
   if (read_.contains(place)) commit.key = place;
   for (RedisCommitGate* gate : gates_) gate->Ask(commit);
   for (RedisCommitGate* gate : gates_) ORRERY_RETURN_IF_ERROR(gate->Await());
@@ -414,6 +447,7 @@ Status RedisTransaction::PassGates() {
 }
 
 Status RedisTransaction::Commit() {
+  if (!events_.empty() && storage_.replicated()) ORRERY_RETURN_IF_ERROR(WriteEvents());
   ORRERY_RETURN_IF_ERROR(PassGates());
   if (transaction_ == nullptr) return Status::Ok();
   std::vector<Bytes> read;
@@ -433,6 +467,7 @@ void RedisTransaction::Release() {
   ClearInSlices(read_);
   ClearInSlices(written_);
   ClearInSlices(changes_);
+  ClearInSlices(events_);
   if (transaction_ != nullptr) transaction_->Release();
   for_writes_.Clear();
   for_steps_.Clear();

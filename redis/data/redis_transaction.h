@@ -71,6 +71,24 @@ class RedisTransaction {
     RedisTransaction& transaction_;
     const Rights* before_;
   };
+  struct RecordWrite {
+    Bytes place;
+    bool is_removal = false;
+    bool expires = false;
+  };
+  /// While it lives, it lists the records that are written. Of consecutive writes to one it keeps the last.
+  class RecordTrace {
+   public:
+    explicit RecordTrace(RedisTransaction& transaction) : transaction_(transaction) { transaction_.trace_ = this; }
+    ~RecordTrace() { transaction_.trace_ = nullptr; }
+    RecordTrace(const RecordTrace&) = delete;
+    RecordTrace& operator=(const RecordTrace&) = delete;
+
+    std::vector<RecordWrite> writes;
+
+   private:
+    RedisTransaction& transaction_;
+  };
   /// Of the present command; null: it may do everything. Does not suspend.
   const Rights* limits() const { return limits_; }
 
@@ -152,6 +170,9 @@ class RedisTransaction {
   void ListChanges() { lists_changes_ = true; }
   /// The heads of what it has written, except for members, undone or not. An empty one stands for a removal.
   const std::vector<KeyValue>& changes() const { return changes_; }
+  /// A keyspace notification. It is undone with the last write before it. May yield.
+  void AddEvent(const Bytes& place, char kind, std::string name);
+  const std::vector<RedisEvent>& events() const { return events_; }
   /// Records that it has looked for.
   const std::set<Bytes>& read() const { return read_; }
   struct Lookups {
@@ -179,6 +200,8 @@ class RedisTransaction {
  private:
   Status Begin();
   Status PassGates();
+  Status WriteEvents();
+  void NoteWritten(RecordWrite write);
   Status MayRead(const Bytes& row) const;
   Status MayWrite(const Bytes& row) const;
   /// Reads the record again if it may have been cut and is no string.
@@ -213,6 +236,9 @@ class RedisTransaction {
   std::set<Bytes> written_;
   bool lists_changes_ = false;
   std::vector<KeyValue> changes_;
+  RecordTrace* trace_ = nullptr;
+  std::vector<RedisEvent> events_;
+  std::vector<size_t> event_savepoints_;  ///< For each event: Save() when it was added.
   std::vector<RedisDigest> pushed_;
   std::vector<RedisCommitGate*> gates_;
 };

@@ -8,6 +8,7 @@
 
 #include "api/timestamp.h"
 #include "client/kv_types.h"
+#include "redis/data/events.h"
 #include "runtime/base/function_ref.h"
 #include "runtime/base/ids.h"
 #include "runtime/base/time.h"
@@ -102,6 +103,22 @@ class RedisStorageTransaction {
   virtual void Release() {}
 };
 
+/// What some commits have done, in their order.
+struct RedisChangeBatch {
+  std::vector<std::pair<Bytes, Timestamp>> records = {};  ///< Places, and when they were written.
+  std::vector<RedisEvent> events = {};
+  bool has_gap = false;       ///< Other records may have changed too.
+  Timestamp checkpoint = {};  ///< All commits up to it have been delivered. Zero: it has not moved.
+};
+
+class RedisChanges {
+ public:
+  virtual ~RedisChanges() = default;
+
+  /// As ChangeFeed::Next.
+  virtual Result<RedisChangeBatch> Next(Deadline deadline) = 0;
+};
+
 class RedisStorage {
  public:
   virtual ~RedisStorage() = default;
@@ -115,6 +132,8 @@ class RedisStorage {
   virtual Status Settle(const RedisCommitId& /*commit*/, Deadline /*deadline*/) {
     return {StatusCode::kUnknownOutcome, "no other process commits to this storage"};
   }
+  /// The commits of all processes after `from`. Does not suspend. Requires: replicated().
+  virtual std::unique_ptr<RedisChanges> Follow(Timestamp /*from*/) { return nullptr; }
   /// Asks who leads RedisHome::guessed_row now; invalid if nobody says. Suspends.
   virtual StoreId FindLeader(const RedisHome& /*home*/) { return {}; }
   /// May suspend, briefly.

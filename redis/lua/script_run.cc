@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "redis/commands/arguments.h"
+#include "redis/commands/event_names.h"
 #include "redis/commands/permissions.h"
 #include "redis/commands/shared.h"
 #include "redis/data/access.h"
@@ -191,7 +192,7 @@ Status ScriptRun::RunCommand(const RedisCommand& command, const RespCommand& wor
                     .reply = answer,
                     .position = std::move(position)};
     call_.trash().Free();
-    ORRERY_RETURN_IF_ERROR(WriteRedisReply(answer, call_.shared.memory, [&] { return command.run(inner); }));
+    ORRERY_RETURN_IF_ERROR(WriteRedisReply(answer, call_.shared.memory, [&] { return RunWithRedisEvents(inner); }));
     if (!inner.publishes.empty()) return Publish(std::move(inner.publishes.front()), answer);
     if (!inner.goes_on) return Status::Ok();
     position = std::move(inner.position);

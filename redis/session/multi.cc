@@ -146,6 +146,7 @@ bool RedisCommandSession::Exec(const Order&, RespWriter& reply) {
     return true;
   }
   const size_t begin = reply.size();
+  Track(queued_->orders, reply);
   const Status status = RunQueued(reply);
   Forget();
   if (!status.ok()) {

@@ -11,9 +11,11 @@
 #include "redis/cluster/forwarder.h"
 #include "redis/cluster/push_follower.h"
 #include "redis/commands/admin/monitor.h"
+#include "redis/data/event_setting.h"
 #include "redis/data/storage.h"
 #include "redis/lua/scripts.h"
 #include "redis/session/all_commands.h"
+#include "redis/session/change_follower.h"
 #include "redis/session/redelivery.h"
 #include "redis/session/session.h"
 #include "redis/session/sweeper.h"
@@ -63,7 +65,13 @@ RedisService::RedisService(Parts parts)
   monitor_ = std::make_unique<RedisMonitor>(parts_.runtime, atomically, parts_.requests);
   shared_.probes = &parts_.runtime.probes;
   shared_.has_version_3 = parts_.has_version_3;
+  shared_.refuses_cluster = parts_.refuses_cluster;
   shared_.monitor = monitor_.get();
+  if (parts_.events == nullptr) events_ = std::make_unique<RedisEventSetting>(parts_.runtime, *parts_.storage);
+  shared_.events = events_ == nullptr ? parts_.events : events_.get();
+  changes_ = std::make_unique<RedisChangeFollower>(*this);
+  shared_.changes = changes_.get();
+  shared_.adopt_event_flags = [this](RedisEventFlags flags) { changes_->AdoptEventFlags(flags); };
   scripts_ = std::make_unique<RedisScripts>(parts_.runtime);
   shared_.scripts = scripts_.get();
   shared_.forget_scripts = [this] { scripts_->ForgetAll(); };
@@ -90,6 +98,7 @@ Status RedisService::Open() {
                                              std::bind_front(&RedisCommandSession::RunForwarded, std::ref(*this)));
   }
   if (sweeper_ != nullptr) sweeper_->Start();
+  shared_.events->Refresh();
   ORRERY_LOG(parts_.runtime.log, LogLevel::kInfo, "node", "serving Redis clients at {}", door_->address());
   return Status::Ok();
 }
@@ -102,6 +111,16 @@ void RedisService::WriteMetrics(MetricsText& text) const {
   if (sweeper_ != nullptr) sweeper_->counts().WriteMetrics(text);
   text.Gauge("orrery_redis_command_memory_bytes", "Another name of orrery_request_memory_bytes.");
   text.Add(shared_.memory->charged());
+}
+
+uint64_t RedisService::client_numbers_base() const {
+  constexpr uint64_t kStoresTold = 1 << 16;  // IDs stay exact in JavaScript.
+  return parts_.coordination == nullptr ? 0 : parts_.coordination->self.value() % kStoresTold << 36;
+}
+
+Status RedisService::CheckHasFeed() const {
+  if (!parts_.has_feed || parts_.has_feed()) return Status::Ok();
+  return RedisError("ERR notifications and tracking need cluster version 3: run `orrery ctl upgrade finalize`");
 }
 
 void RedisService::CountCommand(std::string_view name, Duration took) {
@@ -152,12 +171,14 @@ std::optional<Status> RedisService::ReadUntimed(FunctionRef<Status(RedisTransact
 }
 
 Status RedisService::Attempt(RedisTransaction& transaction, FunctionRef<Status(RedisTransaction&)> body) {
-  if (sweeper_ != nullptr) transaction.ListChanges();
+  const bool is_only_writer = !parts_.storage->replicated();
+  if (sweeper_ != nullptr || is_only_writer) transaction.ListChanges();
   Status status = body(transaction);
   if (status.ok()) status = transaction.Commit();
   if (!status.ok() && status.code() != StatusCode::kUnknownOutcome) return status;
   WakeBlockedClients(transaction.pushed());
   if (sweeper_ != nullptr) sweeper_->OnCommit(transaction.changes());
+  if (is_only_writer) changes_->OnLocalCommit(transaction, status.ok());
   return status;
 }
 

@@ -17,6 +17,7 @@
 namespace orrery {
 
 class MetricsText;
+class RedisChangeFollower;
 class RedisDoor;
 class RedisForwarder;
 class RedisForwardServer;
@@ -44,6 +45,9 @@ class RedisService {
     std::function<bool(const Bytes& place)> is_limited = {};
     /// As RedisShared's.
     std::function<bool()> has_version_3 = {};
+    /// Whether the cluster's version has change feeds. Empty: yes.
+    std::function<bool()> has_feed = {};
+    bool refuses_cluster = false;  ///< As RedisShared's.
     /// For all clients together: replies that they have not taken, and input that was not executed.
     size_t reply_bytes_max = size_t{128} << 20;
     size_t input_bytes_max = size_t{1} << 30;
@@ -54,6 +58,7 @@ class RedisService {
     Authority* authority = nullptr;             ///< Null: access control is off.
     StallWatch* stalls = nullptr;               ///< Null: clients have no other process to turn to.
     const RedisSweepCounts* sweeps = nullptr;   ///< Of whoever removes dead rows. Null: the service does.
+    RedisEventSetting* events = nullptr;        ///< Likewise.
   };
 
   explicit RedisService(Parts parts);
@@ -86,6 +91,11 @@ class RedisService {
   Status RunInBatch(Lane lane, RegionId region, StoreId far_origin, const RedisBatches::Job& job);
   /// Called whenever a client begins to wait for a key. Does not suspend.
   void FollowPushes();
+  /// So that the ID of a client at another store names nobody here.
+  uint64_t client_numbers_base() const;
+  RedisChangeFollower& changes() { return *changes_; }
+  /// A Redis error that says what to do. Does not suspend.
+  Status CheckHasFeed() const;
   bool IsLimited(const Bytes& place) const { return parts_.is_limited && parts_.is_limited(place); }
   RedisStorage& storage() { return *parts_.storage; }
   /// Null: no other process serves the same data.
@@ -114,6 +124,8 @@ class RedisService {
   std::unique_ptr<RedisScripts> scripts_;
   std::unique_ptr<RedisMonitor> monitor_;
   std::unique_ptr<RedisPushFollower> follower_;
+  std::unique_ptr<RedisEventSetting> events_;
+  std::unique_ptr<RedisChangeFollower> changes_;
   std::unique_ptr<RedisSweeper> sweeper_;
   std::unique_ptr<RedisRedelivery> redelivery_;
   std::unique_ptr<RedisForwarder> forwarder_;

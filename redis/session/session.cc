@@ -62,7 +62,7 @@ const RedisCommandSession::ControlEntry RedisCommandSession::kControls[] = {
 RedisCommandSession::RedisCommandSession(RedisService& service)
     : service_(service),
       counts_(service.shared().counts),
-      number_(++counts_.connections),
+      number_(service.client_numbers_base() + ++counts_.connections),
       kept_(service.shared().memory) {
   ++counts_.connected;
   choices_ = FirstChoices();
@@ -125,7 +125,7 @@ bool RedisCommandSession::Answer(std::vector<RespCommand> commands, RedisClient&
                                                                    (kRedisWrites | kRedisScript)) == 0);
     if (!joins && !execute_together()) return false;
     if (shares != nullptr) {
-      together_.push_back({.command = shares, .words = std::move(words)});
+      together_.push_back({.command = shares, .words = std::move(words), .is_tracked = IsTracked(*shares)});
       continue;
     }
     goes_on = Answer(std::move(words), reply);
@@ -134,7 +134,7 @@ bool RedisCommandSession::Answer(std::vector<RespCommand> commands, RedisClient&
     if (!goes_on) break;
   }
   goes_on &= execute_together();
-  protocol_ = reply.protocol();
+  peer_->protocol = reply.protocol();
   return goes_on;
 }
 
@@ -162,6 +162,7 @@ bool RedisCommandSession::ExecuteTogether(std::span<const Order> orders, RespWri
   if (orders.empty()) return true;
   const size_t begin = reply.size();
   const StageTimes stages(service_.runtime().scheduler);
+  Track(orders, reply);
   large_reply_ = LargeReply::kDefer;
   const Status status = RunTogether(orders, reply);
   large_reply_ = LargeReply::kKeep;
@@ -195,7 +196,7 @@ bool RedisCommandSession::Answer(RespCommand words, RespWriter& reply) {
     trash_.Take(words);
     return true;
   }
-  Order order{.command = command, .words = std::move(words)};
+  Order order{.command = command, .words = std::move(words), .is_tracked = IsTracked(*command)};
   const TrashOnExit free_words(trash_, order.words);
   const StageTimes stages(service_.runtime().scheduler);
   const bool goes_on = Dispatch(order, reply);
@@ -223,9 +224,12 @@ bool RedisCommandSession::Dispatch(Order& order, RespWriter& reply) {
     ORRERY_ASSERT(control != std::end(kControls));
     return (this->*control->run)(order, reply);
   }
-  if (!queued_) return Execute(order, reply);
-  Queue(std::move(order), reply);
-  return true;
+  if (queued_) {
+    Queue(std::move(order), reply);
+    return true;
+  }
+  Track({&order, 1}, reply);
+  return Execute(order, reply);
 }
 
 bool RedisCommandSession::Fail(const Status& why, const RedisOutlet& outlet, size_t begin, RespWriter& reply) {
@@ -302,6 +306,7 @@ bool RedisCommandSession::Execute(const Order& order, RespWriter& reply) {
     // A client that had left during a stall would be noticed by now.
     if (service_.stalls() != nullptr && !service_.stalls()->IsSettling()) arrived_ = service_.runtime().clock.Now();
     begin = reply.size();
+    Track({&order, 1}, reply);  // Invalidations have gone out while it waited, ahead of its reply.
   }
 }
 

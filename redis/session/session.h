@@ -48,6 +48,7 @@ class RedisCommandSession final : public RedisSession, private RedisListener, pr
   struct Order {
     const RedisCommand* command = nullptr;
     RespCommand words;
+    bool is_tracked = false;  ///< Its client may cache what it reads.
   };
   /// What one attempt has found besides its answer.
   struct Attempt {
@@ -137,8 +138,14 @@ class RedisCommandSession final : public RedisSession, private RedisListener, pr
   Status RunAuthorized(const Order& order, RedisCall& call) const;
   void AuditChange(const Order& order, const Principal& principal) const;
   /// Asked for each message, so that a revocation reaches subscribers. Does not suspend.
-  bool MayReceive(const Bytes& channel) const;
+  bool MayReceive(const RedisMessage& message) const;
   void AuditRefusal(const RedisCommand& command, const Status& why) const;
+
+  // session_tracking.cc
+  /// Uses up the choice of CLIENT CACHING, if this command ends it. Does not suspend.
+  bool IsTracked(const RedisCommand& command);
+  /// Comes before the orders run.
+  void Track(std::span<const Order> orders, const RespWriter& reply);
 
   // subscriptions.cc
   bool OnlyListens(const RespWriter& reply) const;
@@ -190,7 +197,6 @@ class RedisCommandSession final : public RedisSession, private RedisListener, pr
 
   RedisClient* client_ = nullptr;  ///< Whose session it is: known from the first command on.
   RedisPeer* peer_ = nullptr;      ///< Likewise.
-  int protocol_ = 2;               ///< As of its last answer.
   std::set<Bytes> channels_;       ///< That it listens to.
   std::set<Bytes> patterns_;       ///< Of names of channels.
   size_t names_bytes_ = 0;         ///< Of both.

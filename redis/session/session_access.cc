@@ -1,5 +1,6 @@
 // Who a session is, and what it may do.
 
+#include "redis/commands/event_names.h"
 #include "redis/commands/permissions.h"
 #include "redis/data/access.h"
 #include "redis/session/service.h"
@@ -33,13 +34,13 @@ Result<std::shared_ptr<const Rights>> RedisCommandSession::Authorize(const Order
 }
 
 Status RedisCommandSession::RunAuthorized(const Order& order, RedisCall& call) const {
-  if (call.shared.authority == nullptr) return order.command->run(call);
+  if (call.shared.authority == nullptr) return RunWithRedisEvents(call);
   const Result<std::shared_ptr<const Rights>> limits = Authorize(order, call.choices);
   Status status = limits.status();
   if (limits.ok()) {
     if (IsRedisAdministrativeChange(*order.command, order.words)) AuditChange(order, call.choices.principal);
     const RedisTransaction::Restriction restriction(call.transaction, limits->get());
-    status = order.command->run(call);
+    status = RunWithRedisEvents(call);
   }
   if (IsAccessDenied(status)) AuditRefusal(*order.command, status);
   return status;
@@ -52,11 +53,13 @@ void RedisCommandSession::AuditChange(const Order& order, const Principal& princ
   service_.shared().authority->AuditChange(principal, action + " from " + client_->Name());
 }
 
-bool RedisCommandSession::MayReceive(const Bytes& channel) const {
+bool RedisCommandSession::MayReceive(const RedisMessage& message) const {
   const Authority* authority = service_.shared().authority;
   if (authority == nullptr) return true;
   const Result<std::shared_ptr<const Rights>> rights = authority->RightsOf(choices_.principal);
-  return rights.ok() && (*rights)->AllowsKey(kRedisChannels, channel, kMayRead);
+  const NoSuspendScope at_once("a message is delivered");
+  return rights.ok() && (*rights)->AllowsKey(kRedisChannels, message.channel, kMayRead) &&
+         (message.about.empty() || CheckRedisRow(**rights, message.about, kMayRead).ok());
 }
 
 void RedisCommandSession::AuditRefusal(const RedisCommand& command, const Status& why) const {

@@ -3,6 +3,7 @@
 
 #include "redis/commands/arguments.h"
 #include "redis/data/large_containers.h"
+#include "redis/session/change_follower.h"
 #include "redis/session/service.h"
 #include "redis/session/session.h"
 
@@ -41,9 +42,9 @@ bool RedisCommandSession::MaySay(const Order& order, RespWriter& reply) {
 }
 
 void RedisCommandSession::Hear(const RedisMessage& message, const Bytes* pattern) {
-  if (!MayReceive(message.channel)) return;
+  if (!MayReceive(message)) return;
   client_->Tell([&](RespWriter& told) {
-    told.set_protocol(protocol_);
+    told.set_protocol(peer_->protocol);
     told.Push(pattern == nullptr ? 3 : 4);
     told.Bulk(pattern == nullptr ? "message" : "pmessage");
     if (pattern != nullptr) told.Bulk(*pattern);
@@ -63,7 +64,7 @@ bool RedisCommandSession::Listen(const Order& order, RespWriter& reply) {
     return true;
   }
   std::set<Bytes>& joined = by_pattern ? patterns_ : channels_;
-  protocol_ = reply.protocol();
+  peer_->protocol = reply.protocol();
   std::vector<Bytes> all;
   if (order.words.size() == 1) all.assign(joined.begin(), joined.end());
   const std::span<const Bytes> names = all.empty() ? std::span(order.words).subspan(1) : std::span<const Bytes>(all);
@@ -89,6 +90,7 @@ bool RedisCommandSession::Listen(const Order& order, RespWriter& reply) {
     }
     answer(&name);
   }
+  if (!leaves) service_.changes().ServeSubscribers();
   return true;
 }
 
@@ -96,15 +98,18 @@ void RedisCommandSession::Join(bool by_pattern, const Bytes& name) {
   if (!(by_pattern ? patterns_ : channels_).insert(name).second) return;
   names_bytes_ += sizeof(Bytes) + name.size();
   service_.shared().channels.Join(by_pattern, name, number_, *this);
+  service_.changes().OnSubscription(number_, by_pattern, name, true);
 }
 
 void RedisCommandSession::Leave(bool by_pattern, const Bytes& name) {
   if ((by_pattern ? patterns_ : channels_).erase(name) == 0) return;
   names_bytes_ -= sizeof(Bytes) + name.size();
   service_.shared().channels.Leave(by_pattern, name, number_);
+  service_.changes().OnSubscription(number_, by_pattern, name, false);
 }
 
 void RedisCommandSession::LeaveAll() {
+  service_.shared().tracking.Stop(number_);
   for (const bool by_pattern : {false, true}) {
     const std::set<Bytes>& names = by_pattern ? patterns_ : channels_;
     while (!names.empty()) {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "redis/data/event_setting.h"
 #include "redis/session/service.h"
 #include "runtime/base/probe.h"
 #include "runtime/base/tunable_size.h"
@@ -15,6 +16,7 @@ namespace {
 
 constexpr TunableSize kPortionRows("size.redis.swept_rows", 512);
 constexpr Duration kBetweenPasses = seconds(1);
+constexpr Duration kBetweenPromptPasses = milliseconds(250);
 /// After a portion of which less than this part was dead.
 constexpr Duration kAfterPoorPortion = milliseconds(10);
 constexpr size_t kPoorPart = 8;
@@ -43,6 +45,7 @@ void RedisSweeper::Run() {
   Runtime& runtime = service_.runtime();
   const KeySpan all = RedisDataSpan();
   for (Bytes from = all.begin;;) {
+    due_.SetPrompt(service_.shared().events->known().value_or(RedisEventFlags()).Announces(kRedisExpiryEvent));
     Portion portion;
     const Status swept = service_.Atomically({}, [&](RedisTransaction& transaction) -> Status {
       ORRERY_ASSIGN_OR_RETURN(portion, Sweep(transaction, from));
@@ -59,7 +62,7 @@ void RedisSweeper::Run() {
     from = portion.visited.end;
     if (from == all.end) {
       from = all.begin;
-      runtime.scheduler.SleepFor(kBetweenPasses);
+      runtime.scheduler.SleepFor(due_.is_prompt() ? kBetweenPromptPasses : kBetweenPasses);
     } else if (portion.removed * kPoorPart < portion.rows) {
       runtime.scheduler.SleepFor(kAfterPoorPortion);
     }
@@ -80,7 +83,8 @@ Result<RedisSweeper::Portion> RedisSweeper::Sweep(RedisTransaction& transaction,
     if (span) ORRERY_RETURN_IF_ERROR(Visit(transaction, *span, portion));
   }
   if (portion.dead.empty()) return portion;
-  ORRERY_ASSIGN_OR_RETURN(portion.removed, EraseDeadRedisRows(transaction, portion.dead));
+  const RedisEventFlags flags = service_.shared().events->ForWriter();
+  ORRERY_ASSIGN_OR_RETURN(portion.removed, EraseDeadRedisRows(transaction, portion.dead, flags));
   return portion;
 }
 
@@ -106,7 +110,7 @@ Status RedisSweeper::Visit(RedisTransaction& transaction, const KeySpan& span, P
       portion.dead.push_back(row);
     } else if (verdict.role == Verdict::Role::kMember) {
       next = verdict.end;
-    } else if (is_unread && verdict.dead_at_ms != DueRanges::kNever) {
+    } else if ((is_unread || due_.is_prompt()) && verdict.dead_at_ms != DueRanges::kNever) {
       due_.Note({.begin = row, .end = verdict.end}, verdict.dead_at_ms);
     }
   }

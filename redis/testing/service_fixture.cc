@@ -55,6 +55,7 @@ class RigNode final : public Node {
               core_ ? NewEmbeddedRedisStorage(*core_) : NewClusterRedisStorage(runtime, rpc_, pd_, {kRigStore})),
           .address = "0.0.0.0:6379",
           .password = password,
+          .has_feed = [backend] { return backend == RedisBackend::kEmbedded; },
           .authority = authority});
       REQUIRE(service_->Open().ok());
       story({.runtime = runtime, .service = *service_});

@@ -9,6 +9,7 @@ namespace orrery {
 namespace {
 
 constexpr uint64_t kSlotMsMin = 2048;
+constexpr uint64_t kPromptSlotMsMin = 256;
 constexpr uint64_t kSlotsPerWait = 8;
 /// More than Note can make.
 constexpr size_t kSlotsMax = 1024;
@@ -28,8 +29,15 @@ KeySpan Shortened(ByteView begin, ByteView end, size_t bytes) {
 void DueRanges::Note(const KeySpan& span, uint64_t due_ms) {
   if (now_ms_ == 0) return NoteUnread(span);
   due_ms = std::max(due_ms, now_ms_);
-  const uint64_t width = std::max(kSlotMsMin, std::bit_floor((due_ms - now_ms_) / kSlotsPerWait));
-  NoteAt(span, due_ms | (width - 1));
+  const uint64_t width =
+      std::max(is_prompt_ ? kPromptSlotMsMin : kSlotMsMin, std::bit_floor((due_ms - now_ms_) / kSlotsPerWait));
+  NoteAt(span, is_prompt_ && width > kPromptSlotMsMin ? due_ms & ~(width - 1) : due_ms | (width - 1));
+}
+
+void DueRanges::SetPrompt(bool is_prompt) {
+  if (std::exchange(is_prompt_, is_prompt) == is_prompt) return;
+  const SpanSet noted = outline_;
+  for (const auto& [begin, end] : noted.spans()) NoteUnread({.begin = begin, .end = end});
 }
 
 void DueRanges::NoteAt(const KeySpan& span, uint64_t slot_ms) {

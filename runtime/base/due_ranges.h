@@ -24,6 +24,10 @@ class DueRanges {
   /// Ready from `due_ms` on, later by up to two seconds or an eighth of the wait: so visits to a slot find many keys
   /// due. Before the first Advance it is NoteUnread.
   void Note(const KeySpan& span, uint64_t due_ms);
+  /// While it is prompt, Note is late by a quarter of a second at most, and otherwise early: then a visitor has to note
+  /// again what is not due. A change makes all noted keys unread.
+  void SetPrompt(bool is_prompt);
+  bool is_prompt() const { return is_prompt_; }
   /// Ready at `slot_ms`, or earlier if there are too many slots.
   void NoteAt(const KeySpan& span, uint64_t slot_ms);
   /// Nobody knows when these keys are due. They are ready at once, and their visitor notes what it finds.
@@ -53,6 +57,7 @@ class DueRanges {
   void FitSlots();
 
   uint64_t now_ms_ = 0;
+  bool is_prompt_ = false;
   std::map<uint64_t, SpanSet> slots_;
   size_t slot_bytes_ = 0;
   SpanSet ready_;

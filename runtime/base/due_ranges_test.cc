@@ -98,6 +98,26 @@ TEST_CASE("DueRanges: too many keys cost precision within their prefix, and none
   }
 }
 
+TEST_CASE("DueRanges: while it is prompt, a key is visited a few times, and last within a quarter of a second") {
+  for (const uint64_t due_ms : {1001U, 3000U, 61'000U, 1'800'999U, 86'400'123U}) {
+    DueRanges due;
+    due.Advance(1000);
+    due.Note(NumberKey(1), due_ms);
+    due.SetPrompt(true);
+    int visits = 0;
+    for (uint64_t now_ms = 1000; due.FirstNoted(NumberKey(1)); now_ms += 50) {
+      REQUIRE(now_ms < due_ms + 350);
+      due.Advance(now_ms);
+      if (due.ready().spans().empty()) continue;
+      ++visits;
+      if (now_ms < due_ms) due.Note(NumberKey(1), due_ms);
+      due.Finish(SpanOfPrefix("k"));
+    }
+    CHECK(due.now_ms() >= due_ms);
+    CHECK(visits <= 8);
+  }
+}
+
 TEST_CASE("DueRanges: beyond the number of slots, keys are ready earlier") {
   DueRanges due;
   for (uint64_t slot = 1; slot <= 2000; ++slot) due.NoteAt(NumberKey(slot), slot);

@@ -15,6 +15,7 @@ namespace orrery {
 namespace {
 
 constexpr Duration kCleanupRound = seconds(2);
+constexpr Duration kPromptCleanupRound = milliseconds(250);
 constexpr Duration kOutlineInterval = seconds(10);
 constexpr Duration kAfterCleanupError = seconds(5);
 /// Single failures are normal while leaders change.
@@ -42,13 +43,17 @@ Duration Cleaner::backlog() const {
 }
 
 void Cleaner::Run() {
-  for (Instant next_outline = Instant::Min();;) {
-    const Instant next_round = runtime_.clock.Now() + kCleanupRound;
+  for (Instant next_outline = Instant::Min(), next_regular = Instant::Min();;) {
+    task_.due().SetPrompt(task_.is_awaited());
+    const Instant began = runtime_.clock.Now();
+    const Instant next_round = began + (task_.due().is_prompt() ? kPromptCleanupRound : kCleanupRound);
     if (const uint64_t now_ms = task_.NowMs(); now_ms != 0) {
       task_.due().Advance(now_ms);
-      BeginPasses();
+      const bool is_regular = began >= next_regular;
+      if (is_regular) next_regular = began + kCleanupRound;
+      if (is_regular || !task_.due().ready().spans().empty()) BeginPasses();
       // Legal: it only reads.
-      if (runtime_.probes.Buggify("server.cleanup.audit", 0.5)) Audit();
+      if (is_regular && runtime_.probes.Buggify("server.cleanup.audit", 0.5)) Audit();
     }
     while (ContinuePasses() && runtime_.clock.Now() < next_round) runtime_.scheduler.Yield();
     if (runtime_.clock.Now() >= next_outline) {

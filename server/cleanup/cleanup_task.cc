@@ -11,6 +11,7 @@ namespace {
 constexpr TunableSize kPortionWeight("size.server.cleanup.rows", 1024);
 constexpr size_t kBytesPerWeight = 2048;
 constexpr uint64_t kCheckAgainMs = 30'000;
+constexpr uint64_t kCheckAgainPromptlyMs = 1000;
 
 }  // namespace
 
@@ -33,8 +34,8 @@ bool CleanupPortion::is_full() const {
 
 void CleanupTask::NoteAgain(const CleanupPortion::Finding& finding, bool was_unread) {
   if (finding.due_ms <= due_.now_ms()) {
-    due_.Note(finding.span, due_.now_ms() + kCheckAgainMs);
-  } else if (was_unread) {
+    due_.Note(finding.span, due_.now_ms() + (due_.is_prompt() ? kCheckAgainPromptlyMs : kCheckAgainMs));
+  } else if (was_unread || due_.is_prompt()) {
     due_.Note(finding.span, finding.due_ms);
   }
 }

@@ -40,6 +40,8 @@ class CleanupTask {
 
   /// What is due by then may go. 0: it is not known yet.
   virtual uint64_t NowMs() = 0;
+  /// Whether somebody waits for its removals (DueRanges::SetPrompt).
+  virtual bool is_awaited() const { return false; }
   /// Notes in due() what these rows of its scope, which are written together, will need.
   virtual void OnPuts(std::span<const WriteBatch::Change> puts) = 0;
   /// Called in each round with the part of its scope that a replica holds.
@@ -48,7 +50,7 @@ class CleanupTask {
   /// its end. Errors of the engine. Suspends.
   virtual Result<Bytes> Read(const KeySpan& span, CleanupPortion& portion) = 0;
   /// Notes a finding whose span is about to be finished. By default what is due is checked again a while later, because
-  /// no replica can know that a removal will succeed, and the rest only if it was unread.
+  /// no replica can know that a removal will succeed, and the rest only if it was unread or visited early.
   virtual void NoteAgain(const CleanupPortion::Finding& finding, bool was_unread);
   /// On the region's leader: removes those of `rows` that are still due. Suspends.
   virtual Status Remove(const RegionSnapshot& state, std::vector<Bytes> rows) = 0;

@@ -19,6 +19,8 @@ namespace orrery {
 namespace {
 
 constexpr Duration kRedisCleanupPatience = seconds(5);
+constexpr Duration kTimeEstimateMargin = milliseconds(100);
+constexpr Duration kTimeEstimateMax = seconds(10);
 /// How often the members at the beginning of a region are compared with their record in another one.
 constexpr uint64_t kBorderCheckMs = 300'000;
 /// Beyond so many rows that do not matter, a seek is cheaper.
@@ -70,10 +72,20 @@ DeadRedisRows::DeadRedisRows(Runtime& runtime, const KnownTime& time, std::uniqu
       runtime_(runtime),
       time_(time),
       storage_(std::move(storage)),
+      events_(runtime, *storage_),
       writes_(due(), [](ByteView key) { return TxnRow(key); }) {}
 
+/// The store learns the time only with its heartbeats. An estimate that is too high costs a visit: removals judge
+/// again.
 uint64_t DeadRedisRows::NowMs() {
-  return time_.ms();
+  const Instant now = runtime_.clock.Now();
+  if (!due().is_prompt() || time_.at() > now - kTimeEstimateMargin) return time_.ms();
+  const Duration passed = std::min(now - kTimeEstimateMargin - time_.at(), kTimeEstimateMax);
+  return time_.ms() + static_cast<uint64_t>(passed / milliseconds(1));
+}
+
+bool DeadRedisRows::is_awaited() const {
+  return events_.known() && events_.known()->Announces(kRedisExpiryEvent);
 }
 
 Deadline DeadRedisRows::Soon() const {
@@ -81,6 +93,7 @@ Deadline DeadRedisRows::Soon() const {
 }
 
 void DeadRedisRows::OnPuts(std::span<const WriteBatch::Change> puts) {
+  events_.Refresh();
   RedisRowJudge committed;
   RedisRowJudge prewritten;
   VisitOldestVersionsFirst(puts, [&](const WriteBatch::Change& put) {
@@ -133,6 +146,7 @@ Result<Bytes> DeadRedisRows::Judge(RedisRowJudge& judge, const Bytes& place, Byt
   if (verdict.role == Verdict::Role::kForeign) counts_.CountForeign(runtime_, place);
   if (verdict.role == Verdict::Role::kMember && verdict.dead_at_ms > due().now_ms()) return TxnRow(verdict.end);
   if (verdict.dead_at_ms != DueRanges::kNever) {
+    if (!events_.known()) events_.Refresh();
     portion.findings.push_back({.span = writes_.SpanOf(place, verdict.end), .due_ms = verdict.dead_at_ms});
   }
   return TxnRow(place + '\0');
@@ -193,7 +207,7 @@ Status DeadRedisRows::Erase(std::span<const Bytes> places) {
     const std::span<const Bytes> part = parts.back();
     parts.pop_back();
     RedisTransaction transaction(*storage_, Soon());
-    const Result<size_t> erased = EraseDeadRedisRows(transaction, part);
+    const Result<size_t> erased = EraseDeadRedisRows(transaction, part, events_.ForWriter());
     Status committed = erased.ok() ? transaction.Commit() : erased.status();
     transaction.Release();
     if (committed.ok()) {

@@ -3,6 +3,7 @@
 #include <memory>
 
 #include "redis/data/dead_rows.h"
+#include "redis/data/event_setting.h"
 #include "redis/data/storage.h"
 #include "redis/data/sweep_counts.h"
 #include "server/cleanup/cleanup_task.h"
@@ -20,6 +21,7 @@ class DeadRedisRows final : public CleanupTask {
   DeadRedisRows(Runtime& runtime, const KnownTime& time, std::unique_ptr<RedisStorage> storage);
 
   uint64_t NowMs() override;
+  bool is_awaited() const override;
   void OnPuts(std::span<const WriteBatch::Change> puts) override;
   void OnReplica(const KeySpan& keys) override;
   Result<Bytes> Read(const KeySpan& span, CleanupPortion& portion) override;
@@ -27,6 +29,7 @@ class DeadRedisRows final : public CleanupTask {
   DueRanges* remembered() override { return &writes_.collections(); }
 
   const RedisSweepCounts& counts() const { return counts_; }
+  RedisEventSetting& events() { return events_; }
 
  private:
   /// Judges a row that exists. Returns the row key at which reading goes on.
@@ -39,6 +42,7 @@ class DeadRedisRows final : public CleanupTask {
   Runtime& runtime_;
   const KnownTime& time_;
   std::unique_ptr<RedisStorage> storage_;
+  RedisEventSetting events_;
   RedisWriteWatch writes_;
   RedisSweepCounts counts_;
 };

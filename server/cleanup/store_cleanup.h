@@ -27,6 +27,7 @@ class StoreCleanup {
   GarbageIndex& garbage() { return versions_; }
   /// Null without a placement driver.
   const RedisSweepCounts* redis_counts() const { return redis_ ? &redis_->counts() : nullptr; }
+  RedisEventSetting* redis_events() { return redis_ ? &redis_->events() : nullptr; }
 
  private:
   ExpiredRawRows raw_;

@@ -109,6 +109,8 @@ Status StoreProtocols::ServeRedisClients() {
             return !limits.empty() && limits.Has(RowKey(KeyMode::kTransactional, Keyspace(), place));
           },
       .has_version_3 = [this] { return services_.prepared_version() >= 3 && !config_.redis_simple_layout; },
+      .has_feed = [this] { return services_.serves_feeds(); },
+      .refuses_cluster = config_.redis_standalone,
       .reply_bytes_max = config_.options.reply_bytes_max,
       .input_bytes_max = config_.options.buffer_bytes_max,
       .requests = &redis_requests_,
@@ -116,7 +118,8 @@ Status StoreProtocols::ServeRedisClients() {
       .coordination = services_.redis_coordination(),
       .authority = data_.access(),
       .stalls = &services_.stalls(),
-      .sweeps = services_.cleanup().redis_counts()});
+      .sweeps = services_.cleanup().redis_counts(),
+      .events = services_.cleanup().redis_events()});
   services_.metrics().Add([this](MetricsText& text) { redis_->WriteMetrics(text); });
   const auto has_quorum = [&pd](Deadline deadline) {
     return pd.Ask(PdMethod::kTimestamps, EncodePd(TakeRequest()), deadline).ok();

@@ -62,6 +62,8 @@ class StoreServices final : private StoreData::Listener {
   PdClient* pd() { return driver_ ? &driver_->pd() : nullptr; }
   uint32_t prepared_version() const { return gate_.prepared_version(); }
   RedisCoordination* redis_coordination() { return redis_coordination_ ? &*redis_coordination_ : nullptr; }
+  /// Whether the cluster's version has change feeds.
+  bool serves_feeds() const;
 
  private:
   /// Proof that Raft and placement run.
@@ -81,7 +83,6 @@ class StoreServices final : private StoreData::Listener {
   Transactions::Parts MakeTransactionParts(RegionsStarted);
   void ServeBackups();
   void ServeFeeds();
-  bool serves_feeds() const;
   void FollowAccessPolicy();
   /// False while it imitates release 0.1.0.
   bool has_cluster_methods() const { return config_.version_max > kFirstClusterVersion; }

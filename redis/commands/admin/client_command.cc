@@ -4,8 +4,8 @@
 
 #include "protocol/resp/redis_connection.h"
 #include "redis/commands/admin/commands.h"
+#include "redis/commands/arguments.h"
 #include "redis/commands/shared.h"
-#include "redis/commands/subcommands.h"
 
 // CLIENT: about the connections of this store.
 
@@ -151,7 +151,7 @@ Status RunRedisClient(RedisCall& call) {
     }
     call.reply.Ok();
   } else {
-    return RedisBadSubcommand(call);
+    return RunRedisTracking(call);
   }
   return Status::Ok();
 }

@@ -8,6 +8,8 @@
 namespace orrery {
 
 Status RunRedisClient(RedisCall& call);
+/// The subcommands of CLIENT for client-side caching, and the error for all unknown ones.
+Status RunRedisTracking(RedisCall& call);
 Status RunRedisCommand(RedisCall& call);
 Status RunRedisInfo(RedisCall& call);
 Status RunRedisLatency(RedisCall& call);

@@ -4,6 +4,7 @@
 #include "redis/commands/arguments.h"
 #include "redis/commands/shared.h"
 #include "redis/data/backups.h"
+#include "redis/data/event_setting.h"
 #include "redis/data/glob.h"
 
 // What people and libraries ask about the server.
@@ -19,14 +20,33 @@ constexpr std::pair<std::string_view, std::string_view> kSettings[] = {
     {"slowlog-max-len", "128"},         {"timeout", "43200"},
 };
 
+constexpr std::string_view kEventSettingName = "notify-keyspace-events";
+
 Status Config(RedisCall& call) {
-  if (!IsWord(call[1], "GET") || call.size() < 3) {
-    return RedisError("ERR only CONFIG GET is supported: settings are in cluster.toml");
+  const bool sets_events = IsWord(call[1], "SET") && call.size() == 4 && ToLower(call[2]) == kEventSettingName;
+  if (sets_events && call.shared.changes != nullptr) {
+    ORRERY_ASSIGN_OR_RETURN(const RedisEventFlags flags, RedisEventFlags::Parse(call[3]));
+    ORRERY_RETURN_IF_ERROR(call.shared.changes->SetEventFlags(flags));
+    call.reply.Ok();
+    return Status::Ok();
   }
-  std::vector<std::pair<std::string_view, std::string_view>> found;
-  for (const auto& setting : kSettings) {
-    const auto asked = [&setting](const Bytes& pattern) { return MatchesGlob(ToLower(pattern), setting.first); };
-    if (std::any_of(call.words.begin() + 2, call.words.end(), asked)) found.push_back(setting);
+  if (!IsWord(call[1], "GET") || call.size() < 3) {
+    return RedisError(
+        "ERR only CONFIG GET and CONFIG SET notify-keyspace-events are supported: settings are in cluster.toml");
+  }
+  const auto is_asked = [&call](std::string_view name) {
+    const auto matches = [name](const Bytes& pattern) { return MatchesGlob(ToLower(pattern), name); };
+    return std::any_of(call.words.begin() + 2, call.words.end(), matches);
+  };
+  std::vector<std::pair<std::string_view, std::string>> found;
+  for (const auto& [name, value] : kSettings) {
+    if (is_asked(name)) found.emplace_back(name, value);
+  }
+  if (call.shared.events != nullptr && is_asked(kEventSettingName)) {
+    // The other settings need no quorum.
+    const Status read = call.shared.events->Read();
+    if (!call.shared.events->known()) return read;
+    found.emplace_back(kEventSettingName, call.shared.events->known()->ToString());
   }
   call.reply.Map(found.size());
   for (const auto& [name, value] : found) {

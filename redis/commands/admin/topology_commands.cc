@@ -170,6 +170,7 @@ void WriteClusterInfo(RedisCall& call, const std::vector<RedisStore>& stores) {
 }
 
 Status Cluster(RedisCall& call) {
+  if (call.shared.refuses_cluster) return RedisError("ERR This instance has cluster support disabled");
   if (IsWord(call[1], "KEYSLOT") && call.size() == 3) {
     call.reply.Integer(SlotOf(call[2]));
     return Status::Ok();

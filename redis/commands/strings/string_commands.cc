@@ -114,8 +114,11 @@ Status GetExpiring(RedisCall& call) {
   ORRERY_ASSIGN_OR_RETURN(std::optional<RedisRecord> record, call.Find(1, RedisType::kString));
   const bool changes = options.expires_ms || (options.persists && record && record->expires_ms != 0);
   if (record && changes) {
+    ORRERY_ASSIGN_OR_RETURN(const uint64_t now_ms, call.transaction.NowMs());
     record->expires_ms = options.expires_ms.value_or(0);
-    ORRERY_RETURN_IF_ERROR(call.transaction.Put(call.Place(1), *record));
+    const bool has_passed = options.expires_ms && *options.expires_ms <= now_ms;
+    ORRERY_RETURN_IF_ERROR(has_passed ? call.transaction.Remove(call.Place(1), *record)
+                                      : call.transaction.Put(call.Place(1), *record));
   }
   return TellValue(call, record);
 }

@@ -1,0 +1,45 @@
+#pragma once
+
+#include <optional>
+
+#include "redis/data/events.h"
+#include "runtime/base/time.h"
+#include "runtime/fiber/task.h"
+
+namespace orrery {
+
+class RedisStorage;
+class RedisTransaction;
+struct Runtime;
+
+/// One process's copy of notify-keyspace-events, which is a row of the storage. Whoever changes the row tells the
+/// other processes; one that misses this reads it again while it uses it. Only Read suspends.
+class RedisEventSetting {
+ public:
+  /// The arguments outlive it.
+  RedisEventSetting(Runtime& runtime, RedisStorage& storage) : runtime_(runtime), storage_(storage) {}
+
+  /// Nothing before the first successful read.
+  const std::optional<RedisEventFlags>& known() const { return known_; }
+  /// Reads the row in the background, unless the copy is recent.
+  void Refresh();
+  /// Refreshes, and says which events to record. All, while it does not know: listeners filter them.
+  RedisEventFlags ForWriter();
+  /// Takes two seconds at most. Errors of a transaction.
+  Status Read();
+  /// A transaction has just committed this value.
+  void Adopt(RedisEventFlags flags);
+
+ private:
+  Runtime& runtime_;
+  RedisStorage& storage_;
+  std::optional<RedisEventFlags> known_;
+  uint64_t adoptions_ = 0;
+  Instant next_read_ = Instant::Min();
+  Task reading_;
+};
+
+/// Errors of the transaction. Suspends.
+Status WriteRedisEventSetting(RedisTransaction& transaction, RedisEventFlags flags);
+
+}  // namespace orrery
