@@ -142,7 +142,8 @@ std::vector<OperationKind> OperationKindsOf(std::string_view workload) {
             OperationKind::kPut,       OperationKind::kReadAll,  OperationKind::kWriteGroup, OperationKind::kReadGroup,
             OperationKind::kSwitch,    OperationKind::kTransact, OperationKind::kSwap,       OperationKind::kResume,
             OperationKind::kResend,    OperationKind::kImport,   OperationKind::kAssert,     OperationKind::kResolve,
-            OperationKind::kTransfer,  OperationKind::kHold,     OperationKind::kReadLatest, OperationKind::kCleanUp};
+            OperationKind::kTransfer,  OperationKind::kHold,     OperationKind::kReadLatest, OperationKind::kCleanUp,
+            OperationKind::kRemember};
   }
   return {};
 }

@@ -4,6 +4,7 @@
 #include <map>
 
 #include "redis/commands/arguments.h"
+#include "redis/commands/event_names.h"
 #include "redis/session/all_commands.h"
 #include "workloads/redis/command_grammar.h"
 #include "workloads/redis/connection_script.h"
@@ -46,6 +47,13 @@ std::set<Bytes> SuccessfulCommands() {
     if (!command.reply.starts_with("NOAUTH")) names.insert(ToLower(command.words[0]));
   }
   return names;
+}
+
+TEST_CASE("Redis commands: each one that writes has a rule for its keyspace events") {
+  const RedisCommandTable server = AllRedisCommands();
+  for (const auto& [name, command] : server.by_name()) {
+    CHECK_MESSAGE(HasRedisEventRule(*command) == ((command->flags & kRedisWrites) != 0), command->name);
+  }
 }
 
 TEST_CASE("Redis workload: every command of the server is either sent or listed with a reason") {

@@ -29,6 +29,7 @@ constexpr uint64_t kHoldMs = 500;
 constexpr uint64_t kScoreMax = 1000;
 constexpr double kSequentialShare = 0.15;
 constexpr double kLargeValueShare = 0.12;
+constexpr double kCacheShare = 0.08;
 constexpr double kApplicationShare = 0.5;
 constexpr double kRedeliveryShare = 0.2;  ///< Of those.
 constexpr uint64_t kApplicationSeeds = 1'000'000;
@@ -86,6 +87,9 @@ Operation RedisWorkload::Draw(uint32_t client, Random random) const {
   const uint32_t role = (client + client / 6) % 6;  // Rotates, so that the patient clients have all roles.
   if (role == 5 && !earlier_release_) return CommandOperations::Draw(random);
   if (role >= 3) return DrawAboutSeveralKeys(options().keys, random);
+  if (Random cache = random.Split("cache"); !earlier_release_ && cache.Chance(kCacheShare)) {
+    return {.kind = CacheOperations::kKind, .detail = cache.Below(kApplicationSeeds)};
+  }
   if (Random race = random.Split("sequential"); !earlier_release_ && race.Chance(kSequentialShare)) {
     return {.kind = SequentialOperations::kKind, .detail = race.Below(kApplicationSeeds)};
   }
@@ -138,6 +142,7 @@ void RedisWorkload::Run(WorkloadClient& client, const Operation& operation) {
     case ScriptOperations::kKind: end(scripts_.Run(AccessOf(visitor, operation, deadline), operation)); break;
     case SequentialOperations::kKind: end(sequential_.Run(AccessOf(visitor, operation, deadline), operation)); break;
     case LargeValueOperations::kKind: end(large_values_.Run(AccessOf(visitor, operation, deadline), operation)); break;
+    case CacheOperations::kKind: end(caches_.Run(AccessOf(visitor, operation, deadline), operation)); break;
     case RedeliveryOperations::kKind: {
       // Only a simulated cluster is known to be configured to redeliver from the workload's list.
       const auto access = AccessOf(visitor, operation, deadline);
@@ -369,6 +374,7 @@ Status RedisWorkload::Finish(WorkloadClient& client, Deadline deadline) {
     if (read.ok()) read = commands_.Finish(AccessOf(client, operation, patience));
     if (read.ok() && !earlier_release_) read = groups_.Finish(AccessOf(client, operation, patience));
     if (read.ok() && !earlier_release_) read = scripts_.Finish(AccessOf(client, operation, patience));
+    if (read.ok() && !earlier_release_) read = caches_.Finish(AccessOf(client, operation, patience), operation.ordinal);
     if (read.ok()) read = ReadAll(client, operation, patience);
     if (read.ok()) read = Broadcast(client, operation.ordinal, patience);
     read = read.Wrap("reading the final state of the Redis keys");
@@ -396,6 +402,7 @@ LawReport RedisWorkload::Judge() {
   if (LawReport report = scripts_.Judge(); report.verdict != LawReport::Verdict::kHolds) return report;
   if (LawReport report = sequential_.Judge(); report.verdict != LawReport::Verdict::kHolds) return report;
   if (LawReport report = large_values_.Judge(); report.verdict != LawReport::Verdict::kHolds) return report;
+  if (LawReport report = caches_.Judge(); report.verdict != LawReport::Verdict::kHolds) return report;
   if (LawReport report = redelivery_.Judge(); report.verdict != LawReport::Verdict::kHolds) return report;
   return ToLawReport(check::CheckCounterLaw(history()));
 }

@@ -9,6 +9,7 @@
 #include "protocol/resp/redis_visit.h"
 #include "workloads/recording_workload.h"
 #include "workloads/redis/board_law.h"
+#include "workloads/redis/cache_operations.h"
 #include "workloads/redis/command_operations.h"
 #include "workloads/redis/group_operations.h"
 #include "workloads/redis/large_value_operations.h"
@@ -32,8 +33,8 @@ namespace orrery {
 ///   read-all   ZREVRANGE and ZCARD of a board together
 ///
 /// Between these, they work on a consumer group (GroupOperations), run scripts (ScriptOperations), take tasks
-/// from a list with redelivery (RedeliveryOperations), race each other (SequentialOperations) and change large
-/// values (LargeValueOperations).
+/// from a list with redelivery (RedeliveryOperations), race each other (SequentialOperations), change large
+/// values (LargeValueOperations) and cache keys (CacheOperations).
 ///
 /// Two clients of six do these instead, which draw what they need from `detail`:
 ///
@@ -53,7 +54,8 @@ class RedisWorkload final : public RecordingWorkload {
   static constexpr std::string_view kLaw =
       "counters return each value once, a lock has one holder at a time, queues deliver each element once and in "
       "order, leaderboards show each player's best score, transactions and pipelines match a model, all commands "
-      "match a reference, messages arrive at most once and in order, and stream entries are never lost";
+      "match a reference, messages arrive at most once and in order, stream entries are never lost, and stale "
+      "cache entries are invalidated";
 
   using RecordingWorkload::RecordingWorkload;
 
@@ -123,6 +125,7 @@ class RedisWorkload final : public RecordingWorkload {
   SequentialOperations sequential_{options().key_prefix};
   RedeliveryOperations redelivery_{options().key_prefix};
   LargeValueOperations large_values_{options().key_prefix};
+  CacheOperations caches_{options().key_prefix};
   LockLaw locks_;
   QueueLaw queues_;
   BoardLaw boards_;

@@ -1,0 +1,177 @@
+#include "workloads/redis/cache_operations.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "redis/commands/arguments.h"
+#include "runtime/base/probe.h"
+#include "runtime/clock.h"
+#include "runtime/fiber/scheduler.h"
+#include "runtime/runtime.h"
+#include "workloads/admin/cluster_observer.h"
+
+namespace orrery {
+namespace {
+
+constexpr double kTurnsEventsOnShare = 0.3;
+constexpr Duration kCachePoll = milliseconds(100);
+/// The documented four seconds, and the time of a message.
+constexpr Duration kStaleCacheMax = milliseconds(4400);
+
+}  // namespace
+
+class CacheOperations::Trial {
+ public:
+  Trial(CacheOperations& all, const Access& access, Bytes key, Random random)
+      : all_(all), access_(access), runtime_(access.client.runtime), key_(std::move(key)), random_(random) {}
+
+  /// Returns what is still missing after the wait; empty if nothing is.
+  Result<std::string> Run() {
+    const Instant began = runtime_.clock.Now();
+    const ClusterObserver* const cluster = access_.client.observer;
+    const uint64_t restarts = cluster == nullptr ? 0 : cluster->Restarts();
+    ORRERY_ASSIGN_OR_RETURN(RedisVisit reader, access_.connect(0));
+    ORRERY_ASSIGN_OR_RETURN(RedisVisit writer, access_.connect(random_.Below(3)));
+    ORRERY_ASSIGN_OR_RETURN(const bool is_supported, Prepare(reader, writer));
+    if (!is_supported) return std::string();
+    ORRERY_RETURN_IF_ERROR(Race(reader, writer));
+    const Instant written = runtime_.clock.Now();
+    const Deadline last_poll = Deadline::At(std::min(access_.deadline.at() - 2 * kCachePoll, written + kStaleCacheMax));
+    Instant polled = written;
+    while ((is_stale() || lacks_events()) && !last_poll.PassedAt(polled)) {
+      runtime_.scheduler.SleepFor(kCachePoll);
+      polled = runtime_.clock.Now();
+      ORRERY_RETURN_IF_ERROR(reader.Send({{"PING"}}, access_.deadline));
+      ORRERY_RETURN_IF_ERROR(TakeReply(reader).status());
+    }
+    if (!is_stale() && !lacks_events()) return std::string();
+    const std::string missing = is_stale() ? "is stale in a cache" : "lacks events";
+    // A cache is emptied in time even if the feed is held up. Events may wait for a lock.
+    const Duration span = runtime_.clock.Now() - began;
+    const bool was_calm = cluster != nullptr && cluster->Restarts() == restarts && cluster->LongestCalm(span) >= span;
+    Require(!was_calm || !is_stale() || polled - written < kStaleCacheMax, missing + " beyond the bound");
+    return Printable(key_) + " " + missing;
+  }
+
+ private:
+  bool is_stale() const { return cached_ && (*cached_ < increments_ || (expires_ && *cached_ > 0)); }
+  bool lacks_events() const { return listens_ && received_.size() < expected_.size(); }
+  void Require(bool holds, const std::string& otherwise) {
+    if (!holds && all_.violation_.empty()) all_.violation_ = "the key " + Printable(key_) + " " + otherwise;
+  }
+
+  /// False: the cluster is not upgraded.
+  Result<bool> Prepare(RedisVisit& reader, RedisVisit& writer) {
+    const auto needs_upgrade = [](const RedisAnswer& reply) {
+      return reply.text.find("cluster version") != Bytes::npos;
+    };
+    ORRERY_RETURN_IF_ERROR(reader.Ask({"HELLO", "3"}, access_.deadline).status());
+    RedisWords tracking = {"CLIENT", "TRACKING", "ON"};
+    if (random_.Chance(0.3)) tracking.insert(tracking.end(), {"BCAST", "PREFIX", key_});
+    ORRERY_RETURN_IF_ERROR(reader.Send({tracking}, access_.deadline));
+    ORRERY_ASSIGN_OR_RETURN(const RedisAnswer tracks, reader.TakeAnswer(access_.deadline));
+    if (needs_upgrade(tracks)) return false;
+    ORRERY_RETURN_IF_ERROR(tracks.Outcome());
+    all_.announces_ |= random_.Chance(kTurnsEventsOnShare);
+    if (!all_.announces_) return true;
+    ORRERY_RETURN_IF_ERROR(writer.Send({{"CONFIG", "SET", "notify-keyspace-events", "KA"}}, access_.deadline));
+    ORRERY_ASSIGN_OR_RETURN(const RedisAnswer set, writer.TakeAnswer(access_.deadline));
+    if (needs_upgrade(set)) return false;
+    ORRERY_RETURN_IF_ERROR(set.Outcome());
+    listens_ = true;
+    ORRERY_RETURN_IF_ERROR(reader.Send({{"SUBSCRIBE", "__keyspace@0__:" + key_}}, access_.deadline));
+    ORRERY_RETURN_IF_ERROR(TakeReply(reader).status());
+    return true;
+  }
+
+  /// Each read races with a write.
+  Status Race(RedisVisit& reader, RedisVisit& writer) {
+    for (uint64_t left = 1 + random_.Below(3); left > 0; --left) {
+      ++increments_;
+      expected_.emplace_back("incrby");
+      ORRERY_RETURN_IF_ERROR(reader.Send({{"GET", key_}}, access_.deadline));
+      ORRERY_RETURN_IF_ERROR(writer.Send({{"INCR", key_}}, access_.deadline));
+      ORRERY_RETURN_IF_ERROR(Cache(reader));
+      ORRERY_ASSIGN_OR_RETURN(const RedisAnswer reply, writer.TakeAnswer(access_.deadline));
+      ORRERY_RETURN_IF_ERROR(reply.Outcome());
+      // It changes nothing, so it has no event.
+      if (random_.Chance(0.3)) ORRERY_RETURN_IF_ERROR(writer.Ask({"SETNX", key_, "0"}, access_.deadline).status());
+    }
+    if (!random_.Chance(0.3)) return Status::Ok();
+    expected_.insert(expected_.end(), {"expire", "expired"});
+    ORRERY_RETURN_IF_ERROR(writer.Ask({"PEXPIRE", key_, "150"}, access_.deadline).status());
+    expires_ = true;
+    ORRERY_RETURN_IF_ERROR(reader.Send({{"GET", key_}}, access_.deadline));
+    ORRERY_RETURN_IF_ERROR(Cache(reader));
+    if (cached_ == 0) cached_.reset();  // It has expired already.
+    return Status::Ok();
+  }
+
+  Status Cache(RedisVisit& reader) {
+    ORRERY_ASSIGN_OR_RETURN(const RedisAnswer value, TakeReply(reader));
+    cached_ = ParseInteger(value.text).value_or(0);
+    return Status::Ok();
+  }
+
+  /// Takes the pushes before it too.
+  Result<RedisAnswer> TakeReply(RedisVisit& reader) {
+    while (true) {
+      ORRERY_ASSIGN_OR_RETURN(RedisAnswer answer, reader.TakeAnswer(access_.deadline));
+      ORRERY_RETURN_IF_ERROR(answer.Outcome());
+      if (answer.parts.size() == 2 && answer.parts[0].Is("invalidate")) {
+        cached_.reset();
+      } else if (answer.parts.size() == 3 && answer.parts[0].Is("message")) {
+        OnEvent(answer.parts[2].text);
+      } else {
+        return answer;
+      }
+    }
+  }
+
+  /// Events may be missing while a store has not learned of the setting.
+  void OnEvent(const Bytes& name) {
+    ORRERY_PROBE(runtime_.probes, "redis.event.received");
+    received_.push_back(name);
+    next_ = static_cast<size_t>(std::find(expected_.begin() + static_cast<ptrdiff_t>(next_), expected_.end(), name) -
+                                expected_.begin());
+    Require(next_ < expected_.size(),
+            fmt::format("had the events {} of {}", fmt::join(received_, " "), fmt::join(expected_, " ")));
+    next_ = std::min(next_ + 1, expected_.size());
+    const bool is_outdated =
+        cached_ && (name == "expired" ? *cached_ > 0 : *cached_ < std::ranges::count(received_, "incrby"));
+    Require(!is_outdated, "was not invalidated before the event " + name);
+  }
+
+  CacheOperations& all_;
+  const Access& access_;
+  Runtime& runtime_;
+  const Bytes key_;
+  Random random_;
+  bool listens_ = false;
+  bool expires_ = false;
+  int64_t increments_ = 0;
+  std::optional<int64_t> cached_;  ///< 0: the key was missing.
+  std::vector<Bytes> expected_;
+  std::vector<Bytes> received_;
+  size_t next_ = 0;  ///< In `expected_`.
+};
+
+Status CacheOperations::Run(const Access& access, const Operation& operation) {
+  const Bytes key = prefix_ + std::to_string(ValueNumber(access.client.index, operation.ordinal)) + ".";
+  return Trial(*this, access, key, Random(operation.detail)).Run().status();
+}
+
+Status CacheOperations::Finish(const Access& access, uint64_t attempt) {
+  if (access.client.observer == nullptr) return Status::Ok();
+  const Bytes key = prefix_ + "final" + std::to_string(attempt) + ".";
+  Random random = access.client.random;
+  ORRERY_ASSIGN_OR_RETURN(const std::string missing, Trial(*this, access, key, random.Split(attempt)).Run());
+  return missing.empty() ? Status::Ok() : Status(StatusCode::kTimeout, missing);
+}
+
+LawReport CacheOperations::Judge() const {
+  return violation_.empty() ? LawReport() : LawReport::Broken("redis-cache", violation_);
+}
+
+}  // namespace orrery
