@@ -2,6 +2,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "api/access_denied.h"
 #include "backup/replay.h"
 #include "cli/backup/reporting.h"
 #include "cli/backup/spill_store.h"
@@ -49,9 +50,10 @@ Status FollowUntilStopped(backup::Cluster& cluster, backup::Repository& reposito
     has_begun = true;
     Print(stderr, "{}\n", EscapeLine(text));
   };
-  options.saved = [json, is_first = true](Timestamp to) mutable {
+  bool has_saved = false;
+  options.saved = [json, &has_saved](Timestamp to) {
     if (json) Print("{}\n", DumpJson({{"restorable_ms", PhysicalMs(to)}, {"timestamp", to.value()}}));
-    if (!json && std::exchange(is_first, false)) Print("changes are stored up to {}\n", backup::MomentText(to));
+    if (!std::exchange(has_saved, true) && !json) Print("changes are stored up to {}\n", backup::MomentText(to));
     std::fflush(stdout);
   };
   const StopHint hint("the same command goes on while the GC hold lasts; `orrery ctl gc remove` releases it");
@@ -60,7 +62,10 @@ Status FollowUntilStopped(backup::Cluster& cluster, backup::Repository& reposito
     const StatusCode code = status.code();
     const bool may_pass = IsRetryable(code) || code == StatusCode::kUnknownOutcome || code == StatusCode::kCompacted ||
                           code == StatusCode::kIoError || code == StatusCode::kNoSpace || code == StatusCode::kConflict;
-    if (!may_pass || !has_begun) return status;
+    // The arguments have worked, so the location must have changed under it.
+    const bool is_location_gone =
+        has_saved && (code == StatusCode::kInvalidArgument || code == StatusCode::kNotFound) && !IsAccessDenied(status);
+    if (!(may_pass && has_begun) && !is_location_gone) return status;
     Print(stderr, "{}; trying again\n", EscapeLine(status.ToString()));
     cluster.runtime().scheduler.SleepFor(kFollowRetryPause);
   }

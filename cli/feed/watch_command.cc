@@ -16,6 +16,9 @@
 #include "client/feed/version_hold.h"
 #include "client/txn/lock_resolver.h"
 #include "runtime/clock.h"
+#include "runtime/fiber/domain.h"
+#include "runtime/fiber/scheduler.h"
+#include "runtime/offload.h"
 #include "runtime/real/file_descriptor.h"
 #include "server/feed/watch_events.h"
 #include "server/store_config.h"
@@ -25,6 +28,7 @@ namespace {
 
 constexpr Duration kIdleCheckpointEvery = seconds(1);
 constexpr Duration kWatchHoldRaisedEvery = minutes(1);
+constexpr size_t kWatchOutputBytes = size_t{256} << 10;
 
 struct WatchArguments {
   SessionOptions session = {.timeout_seconds = kJobTimeoutSeconds};
@@ -78,6 +82,13 @@ class Watcher {
     ORRERY_RETURN_IF_ERROR(Hold(options.from));
     if (!options.snapshot) ORRERY_RETURN_IF_ERROR(SaveCursor(options.from));
     ChangeFeed feed(regions_, session_.rpc, pd_, options);
+    const Task keeper = session_.runtime.domain.Spawn("watch: keeper", [this] {
+      // While a slow reader holds up the output. If the hold is lost, the next Flush fails.
+      while (!arguments_.hold.empty()) {
+        session_.runtime.scheduler.SleepFor(RaiseEvery());
+        SetHold().IgnoreError();
+      }
+    });
     watchpb::Event told;
     while (!feed.has_ended()) {
       Result<FeedBatch> batch = feed.Next(session_.deadline());
@@ -86,7 +97,8 @@ class Watcher {
       }
       ORRERY_RETURN_IF_ERROR(batch.status());
       for (FeedEvent& event : batch->events) {
-        if (ToWatchEvent(options.scope, event, told)) Print("{}", WatchLine(told));
+        if (ToWatchEvent(options.scope, event, told)) output_ += WatchLine(told);
+        if (output_.size() >= kWatchOutputBytes) ORRERY_RETURN_IF_ERROR(WriteOutput());
       }
       const bool is_due = !batch->events.empty() || feed.has_ended() || Now() >= next_checkpoint_;
       ORRERY_RETURN_IF_ERROR(Flush(is_due ? batch->checkpoint : Timestamp()));
@@ -122,14 +134,24 @@ class Watcher {
   /// In this order: the output, the cursor, the hold.
   Status Flush(Timestamp checkpoint) {
     if (checkpoint != Timestamp()) {
-      Print("{{\"cursor\":\"{}\",\"op\":\"checkpoint\",\"time\":\"{}\"}}\n",
-            FeedCursor(session_.cluster.cluster, checkpoint), IsoText(checkpoint));
+      output_ += fmt::format("{{\"cursor\":\"{}\",\"op\":\"checkpoint\",\"time\":\"{}\"}}\n",
+                             FeedCursor(session_.cluster.cluster, checkpoint), IsoText(checkpoint));
       next_checkpoint_ = Now() + kIdleCheckpointEvery;
     }
-    std::fflush(stdout);
-    ORRERY_RETURN_IF_ERROR(OutputStatus());
+    ORRERY_RETURN_IF_ERROR(WriteOutput());
     if (checkpoint != Timestamp()) ORRERY_RETURN_IF_ERROR(SaveCursor(checkpoint));
     return Now() < next_hold_ ? Status::Ok() : Hold(std::max(held_, checkpoint));
+  }
+
+  Status WriteOutput() {
+    Status status;
+    session_.runtime.offload.Run(Lane::kBackground, [&] {
+      Print("{}", output_);
+      std::fflush(stdout);
+      status = OutputStatus();
+    });
+    output_.clear();
+    return status;
   }
 
   Status SaveCursor(Timestamp checkpoint) const {
@@ -139,17 +161,23 @@ class Watcher {
 
   Status Hold(Timestamp from) {
     if (arguments_.hold.empty()) return Status::Ok();
-    const Duration ttl = seconds(arguments_.hold_seconds);
     held_ = from;
-    next_hold_ = Now() + std::min(kWatchHoldRaisedEvery, ttl / 4);
-    const Status status = VersionHold{.pd = pd_, .name = arguments_.hold}.Set(from, ttl, session_.deadline());
+    next_hold_ = Now() + RaiseEvery();
+    const Status status = SetHold();
     return status.ok() ? status : status.Wrap("--hold");
+  }
+
+  Duration HoldTtl() const { return seconds(arguments_.hold_seconds); }
+  Duration RaiseEvery() const { return std::min(kWatchHoldRaisedEvery, HoldTtl() / 4); }
+  Status SetHold() {
+    return VersionHold{.pd = pd_, .name = arguments_.hold}.Set(held_, HoldTtl(), session_.deadline());
   }
 
   Session& session_;
   const WatchArguments& arguments_;
   PdClient pd_;
   RegionCaller regions_;
+  std::string output_;
   Timestamp held_;
   Instant next_hold_ = Instant::Max();
   Instant next_checkpoint_ = Instant::Min();

@@ -3,7 +3,9 @@
 import datetime
 import json
 import os
+import pathlib
 import re
+import signal
 import subprocess
 import textwrap
 import time
@@ -56,7 +58,8 @@ class Watching(FeedCase):
                          [("put", "a/1", "y", None), ("put", "a/2", "x", None), ("delete", "a/2", None, None), ("put", None, None, "YS//")])
         self.assertEqual(changes(self.watch(cluster, "--cursor", events[-1]["cursor"])), [])
         self.assertEqual(changes(self.watch(cluster, "--snapshot", "--from", events[0]["commit"]), "value"),
-                         [("reset", "", None), ("put", "a/1", "y"), ("put", "a/2", "x"), ("put", "b", "z")])
+                         [("reset", "", None), ("put", "a/1", "y"), ("put", "a/2", "x"), ("put", "b", "z"),
+                          ("delete", "a/2", None), ("put", None, None)])
         self.assertEqual(changes(self.watch(cluster, "--keyspace", "tenant", "--from", "1 minute ago"), "value"), [("put", "a/1", "foreign")])
 
     def test_redis_keys_are_told_by_name(self):
@@ -106,6 +109,15 @@ class Watching(FeedCase):
                    capture([ORRERY, "watch", "--cursor", cursor, "--until", "now", "-c", cluster.config]).exit_code)
         self.refused(cluster, REFUSED, "behind the GC safe point", "watch", "--cursor-file", saved)
         self.assertEqual(saved.read_text(), cursor + "\n")
+
+    def test_a_hold_is_renewed_while_nobody_reads_the_output(self):
+        cluster = self.cluster_of(1)
+        cluster.redis(1, [["SET", key, "x" * 8000] for key in range(40)])
+        self.addCleanup(stop, start([ORRERY, "watch", "--redis", 0, "--snapshot", "--hold", "slow", "--hold-seconds", 4, "-c", cluster.config],
+                                    stdout=subprocess.PIPE), patience=0)
+        self.until("it has a hold", lambda: "slow" in cluster.ctl_text("gc", "list"))
+        time.sleep(6)  # Longer than the hold lasts by itself.
+        self.assertIn("slow", cluster.ctl_text("gc", "list"))
 
     def test_grants_are_obeyed_also_by_a_running_feed(self):
         with DevCluster(self.folder / "dev", 1, ORRERY, more=["--secure", "--pds", 1]) as dev:
@@ -160,6 +172,21 @@ class Restoring(FeedCase):
     def restored(self, cluster, moment, name, *words):
         cluster.run("restore", self.location, "--to", moment, "--keyspace", "DEFAULT", "--as", name, *words)
         return cluster.run("kv", "scan", "--txn", "--keyspace", name)
+
+    def test_a_follower_outlasts_its_location(self):
+        cluster = self.cluster_of(1)
+        follower = self.follow(cluster)
+        location, away = pathlib.Path(self.location), self.folder / "away"
+        follower.send_signal(signal.SIGSTOP)
+        location.rename(away)
+        location.write_text("")
+        follower.send_signal(signal.SIGCONT)
+        self.until("it has failed twice", lambda: "".join(self.lines("moments.errors")).count("trying again") >= 2)
+        follower.send_signal(signal.SIGSTOP)
+        location.unlink()
+        away.rename(location)
+        follower.send_signal(signal.SIGCONT)
+        self.await_stored(cluster)
 
     def test_the_manual_undoes_a_flushall(self):
         cluster, rescue = self.cluster_of(1), self.cluster_of(1)
@@ -226,7 +253,7 @@ class Restoring(FeedCase):
         self.assertEqual(len(self.listed()[0]["restorable"]), 2)
         self.refused(target, USAGE, "raw keys have no history", "restore", self.location, "--to", before)
         target.run("restore", self.location, "--to", "latest", "--raw-keys", "none")
-        self.assertEqual([row["name"] for row in target.ctl("keyspace", "list")], ["DEFAULT"])
+        self.assertEqual([row["keyspace"] for row in target.ctl("keyspace", "list")], ["DEFAULT"])
         target.run("restore", self.location, "--to", before, "--raw-keys", "backup")
         self.assertEqual((target.run("kv", "get", "raw"), target.run("kv", "get", "--txn", "a", "--keyspace", "tenant")), ("old\n", "1\n"))
 
