@@ -33,7 +33,7 @@ LEDGER = BUILD / "ledger"
 # Seeds without a result: as SeedResult::finished() has it.
 NO_RESULT = ("cpu-limit", "wall-limit", "out-of-memory", "killed", "no-report", "harness-crashed", "not-reproduced")
 CLIENTS = ("go-idle", "rust", "java")  # ci/test has the others.
-REDIS_CLIENTS = ("redis_apps", "redis_jobs")
+REDIS_CLIENTS = ("redis_apps", "redis_jobs", "redis_caches")
 BENCH_TARGETS = ("orrery_load", "embedded_ycsb", "orrery_value_bench")
 THREAD_TESTS = ("orrery_real_test", "orrery_database_test")  # Most other tests run on one thread.
 # With so many seconds a stage takes its full form.

@@ -27,11 +27,13 @@ set_tests_properties(clients_redis clients_redis_reference PROPERTIES RESOURCE_L
 
 add_test(NAME clients_redis_differential
          COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/redis_differential/differential_test.py $<TARGET_FILE:orrery>)
-set_tests_properties(clients_redis_differential PROPERTIES TIMEOUT 300 SKIP_RETURN_CODE 77)
+add_test(NAME clients_redis_events
+         COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/redis_differential/events_test.py $<TARGET_FILE:orrery>)
+set_tests_properties(clients_redis_differential clients_redis_events PROPERTIES TIMEOUT 300 SKIP_RETURN_CODE 77)
 add_test(NAME clients_redis_failover
          COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/redis_failover/failover_test.py $<TARGET_FILE:orrery>
            ${CMAKE_BINARY_DIR}/clients)
 set_tests_properties(clients_redis_failover PROPERTIES TIMEOUT 900 SKIP_RETURN_CODE 77)
 
 set_tests_properties(clients_go clients_python clients_redis clients_redis_reference clients_redis_apps clients_redis_failover
-                     clients_redis_differential PROPERTIES LABELS outside)
+                     clients_redis_differential clients_redis_events PROPERTIES LABELS outside)
