@@ -33,7 +33,7 @@ constexpr RedisRule kRedisRules[] = {
     {"client", "KILL", RedisNeed::kAdministrator, true},
     {"client", "LIST", RedisNeed::kAdministrator},
     {"client", "UNBLOCK", RedisNeed::kAdministrator, true},
-    {"config", "SET", RedisNeed::kClusterAdministrator, true},
+    {"config", "SET", RedisNeed::kAdministrator, true},
     {"dbsize", "", RedisNeed::kReadDatabase},
     {"flushall", "", RedisNeed::kFlushAll},
     {"flushdb", "", RedisNeed::kFlushDatabase},

@@ -11,14 +11,13 @@ namespace {
 
 /// Before the first database, where the sweeper does not look.
 constexpr std::string_view kEventSettingRow = "redis/.config/notify-keyspace-events";
-constexpr Duration kEventSettingTtl = seconds(5);
 constexpr Duration kSettingReadTimeout = seconds(2);
 constexpr Duration kAfterFailedSettingRead = seconds(1);
 
 }  // namespace
 
 void RedisEventSetting::Refresh() {
-  if (reading_.running() || runtime_.clock.Now() < next_read_) return;
+  if (reading_.running() || (known_ && (!storage_.replicated() || runtime_.clock.Now() < as_of_ + kTtl))) return;
   reading_ = runtime_.domain.Spawn("redis: event setting", [this] {
     while (!Read().ok()) {
       runtime_.scheduler.SleepFor(kAfterFailedSettingRead);
@@ -32,22 +31,22 @@ RedisEventFlags RedisEventSetting::ForWriter() {
 }
 
 Status RedisEventSetting::Read() {
-  const uint64_t adoptions = adoptions_;
-  RedisTransaction transaction(storage_, Deadline::After(runtime_.clock.Now(), kSettingReadTimeout));
+  const Instant began = runtime_.clock.Now();
+  RedisTransaction transaction(storage_, Deadline::After(began, kSettingReadTimeout));
   ORRERY_RETURN_IF_ERROR(transaction.Start().status());
   const Result<std::optional<Bytes>> row = transaction.GetRow(Bytes(kEventSettingRow));
   transaction.Release();
   ORRERY_RETURN_IF_ERROR(row.status());
+  if (began < as_of_) return Status::Ok();
   // Any transactional client may have written the row.
-  const RedisEventFlags flags = RedisEventFlags::Parse(row->value_or(Bytes())).value_or(RedisEventFlags());
-  if (adoptions == adoptions_) Adopt(flags);  // Or its snapshot may be older than the copy.
+  known_ = RedisEventFlags::Parse(row->value_or(Bytes())).value_or(RedisEventFlags());
+  as_of_ = began;
   return Status::Ok();
 }
 
 void RedisEventSetting::Adopt(RedisEventFlags flags) {
   known_ = flags;
-  ++adoptions_;
-  next_read_ = storage_.replicated() ? runtime_.clock.Now() + kEventSettingTtl : Instant::Max();
+  as_of_ = runtime_.clock.Now() + nanoseconds(1);
 }
 
 Status WriteRedisEventSetting(RedisTransaction& transaction, RedisEventFlags flags) {

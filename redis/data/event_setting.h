@@ -13,9 +13,11 @@ class RedisTransaction;
 struct Runtime;
 
 /// One process's copy of notify-keyspace-events, which is a row of the storage. Whoever changes the row tells the
-/// other processes; one that misses this reads it again while it uses it. Only Read suspends.
+/// other processes for as long as their copies last. Only Read suspends.
 class RedisEventSetting {
  public:
+  static constexpr Duration kTtl = minutes(1);
+
   /// The arguments outlive it.
   RedisEventSetting(Runtime& runtime, RedisStorage& storage) : runtime_(runtime), storage_(storage) {}
 
@@ -34,8 +36,7 @@ class RedisEventSetting {
   Runtime& runtime_;
   RedisStorage& storage_;
   std::optional<RedisEventFlags> known_;
-  uint64_t adoptions_ = 0;
-  Instant next_read_ = Instant::Min();
+  Instant as_of_ = Instant::Min();  ///< The copy is no older than this.
   Task reading_;
 };
 

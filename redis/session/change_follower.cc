@@ -19,6 +19,7 @@ namespace {
 
 constexpr Duration kFollowerPatience = seconds(2);
 constexpr Duration kTimeSampleInterval = milliseconds(500);
+constexpr Duration kEventReminderInterval = seconds(2);
 constexpr Duration kCacheExpiryTick = milliseconds(50);
 /// All caches are emptied whenever the feed may have withheld a commit for so long.
 constexpr Duration kCacheStalenessMax = seconds(4);
@@ -73,13 +74,23 @@ Status RedisChangeFollower::SetEventFlags(RedisEventFlags flags) {
   if (flags.announces_any()) ORRERY_RETURN_IF_ERROR(service_.CheckHasFeed());
   const auto write = [flags](RedisTransaction& transaction) { return WriteRedisEventSetting(transaction, flags); };
   ORRERY_RETURN_IF_ERROR(service_.Atomically({}, write));
-  AdoptEventFlags(flags);
+  shared_.events->Adopt(flags);
+  ServeSubscribers();
   SpreadRedisEventFlags(shared_, flags);
+  reminds_until_ = runtime_.clock.Now() + RedisEventSetting::kTtl;
+  if (shared_.roster == nullptr || reminding_.running()) return Status::Ok();
+  reminding_ = runtime_.domain.Spawn("redis: event reminders", [this] {
+    while (runtime_.clock.Now() < reminds_until_) {
+      runtime_.scheduler.SleepFor(kEventReminderInterval);
+      SpreadRedisEventFlags(shared_, *shared_.events->known());
+    }
+  });
   return Status::Ok();
 }
 
 void RedisChangeFollower::AdoptEventFlags(RedisEventFlags flags) {
-  shared_.events->Adopt(flags);
+  if (shared_.events->known() == flags) return;
+  if (!shared_.events->Read().ok()) shared_.events->Adopt(flags);
   ServeSubscribers();
 }
 

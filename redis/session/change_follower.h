@@ -20,7 +20,7 @@ class RedisChangeFollower final : public RedisChangeSource {
 
   Status Follow() override;
   Status SetEventFlags(RedisEventFlags flags) override;
-  /// Another store has set them. Suspends.
+  /// Another store has set them, perhaps a while ago. Suspends.
   void AdoptEventFlags(RedisEventFlags flags);
 
   /// Counts the subscriptions that notifications may reach. Does not suspend.
@@ -61,6 +61,8 @@ class RedisChangeFollower final : public RedisChangeSource {
   Condition opened_;
   Task running_;
   Task timing_;
+  Instant reminds_until_;
+  Task reminding_;
 };
 
 }  // namespace orrery
