@@ -70,6 +70,11 @@ TEST_CASE("Redis sabotage: another value is stored or delivered than was sent") 
   CHECK(RedisViolation({RedeliveryOperations::kKind}, "LPUSH", ChangeLastWord) == "redis-redelivery");
 }
 
+TEST_CASE("Redis sabotage: a client that caches is not tracked") {
+  const auto turn_off = [](RedisWords& words) { words = {"CLIENT", "TRACKING", "OFF"}; };
+  CHECK(RedisViolation({CacheOperations::kKind}, "CLIENT", turn_off) == "redis-cache");
+}
+
 TEST_CASE("Redis sabotage: a delivered entry does not become pending") {
   const auto no_ack = [](RedisWords& words) { words.insert(words.begin() + 4, "NOACK"); };
   CHECK(RedisViolation({GroupOperations::kKind}, "XREADGROUP", no_ack) == "redis-group");

@@ -152,6 +152,24 @@ TEST_CASE_FIXTURE(Audited, "VersionAudit: a transaction whose records may be gon
   CHECK(reported.ends_with("the lock of start_ts 20 is written, but versions may be collected up to 20"));
 }
 
+TEST_CASE_FIXTURE(Audited, "VersionAudit: a feed has exactly the commits of its interval, and none comes later") {
+  Write("a", 10, 11, "one");
+  const auto answer = [&](std::map<std::pair<Bytes, Timestamp>, std::optional<Bytes>> found, bool has_values = true) {
+    reported.clear();
+    audit.OnChanges({{Row("a"), Row("c")}, Timestamp(5), Timestamp(20), std::move(found), has_values});
+    return reported;
+  };
+  const std::pair commit(Row("a"), Timestamp(11));
+  CHECK(answer({{commit, "one"}}).empty());
+  CHECK(answer({{commit, ""}}, false).empty());
+  CHECK(answer({}).ends_with("lack commit_ts 11"));
+  CHECK(kind == "feed");
+  CHECK(answer({{commit, ""}}).ends_with("have another value for commit_ts 11"));
+  CHECK(answer({{commit, "one"}, {{Row("b"), Timestamp(12)}, "x"}}).ends_with("invent commit_ts 12"));
+  Write("b", 14, 15, "late");
+  CHECK(reported.ends_with("was answered before and did not show it"));
+}
+
 TEST_CASE_FIXTURE(Audited, "VersionAudit: a scan binds the keys that it did not find, and no others") {
   audit.OnRead({.method = "KvScan", .at = Timestamp(14), .ranges = {{Row("b"), Row("d")}}});
   Write("a", 10, 11, "x");

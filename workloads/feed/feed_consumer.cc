@@ -62,13 +62,16 @@ Status FeedWorkload::Consume(Step& step, uint64_t batches, Timestamp until) {
   };
   const bool needs_snapshot = copy_.cursor == Timestamp();
   ORRERY_ASSIGN_OR_RETURN(const Timestamp began, is_final ? until : client.transactions->Now(step.deadline));
+  const bool is_ordered = step.draw.Chance(0.8);
+  const size_t buffer_bytes = draw_size();
+  const size_t page_bytes = draw_size();
   const FeedOptions wanted{.scope = {.prefix = Prefix()},
                            .from = needs_snapshot ? began : copy_.cursor,
                            .until = until,
                            .snapshot = needs_snapshot,
-                           .ordered = step.draw.Chance(0.8),
-                           .buffer_bytes = draw_size(),
-                           .page_bytes = draw_size(),
+                           .ordered = is_ordered,
+                           .buffer_bytes = buffer_bytes,
+                           .page_bytes = page_bytes,
                            .poll = milliseconds(1 + step.draw.Below(60)),
                            .idle_poll = milliseconds(300)};
   ChangeFeed feed(client.transactions->regions(), *client.rpc, *client.pd, wanted);

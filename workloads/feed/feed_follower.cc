@@ -25,10 +25,11 @@ Status FeedWorkload::Follow(Step& step) {
   backup::Cluster cluster(client.runtime, *client.rpc, client.kv, client.pd, {.stores = client.kv.router().stores()},
                           options().operation_timeout);
   const size_t row_bytes = options().value_bytes + 32;
+  const Duration interval = milliseconds(50 + step.draw.Below(300));
   backup::FollowOptions follow{
       .base = {.source = "simulated", .scope = {ScopeOfPrefix(Keyspace(), Prefix()).back()}, .hold = seconds(2)},
       .scope = {.prefix = Prefix()},
-      .interval = milliseconds(50 + step.draw.Below(300)),
+      .interval = interval,
       .hold = kFollowHolds.at(step.draw.Below(kFollowHolds.size()))};
   backup::JobOptions& job = follow.base.job;
   job.concurrency = static_cast<uint32_t>(1 + step.draw.Below(3));
