@@ -38,7 +38,7 @@ def cost_to_writers(cluster: DevCluster, mix: str, seconds: float, feed_first: b
 
 
 def delays_under_load(cluster: DevCluster, rate: float, seconds: float) -> dict[str, float]:
-    """From the acknowledgement of a marked write to its line in a feed of all keys; and the age of the latest restorable moment."""
+    """From the acknowledgement of a marked write to its line in a feed; and the age of the latest restorable moment."""
     consumer = watch(cluster, subprocess.PIPE)
     marks = start(["grep", "--line-buffered", "-o", "/mark:[0-9]*"], stdin=consumer.stdout, stdout=subprocess.PIPE, text=True)
     follower = start([cluster.orrery, "backup", "follow", cluster.folder / "changes", "-o", "json", "--config", cluster.config],
@@ -58,7 +58,8 @@ def delays_under_load(cluster: DevCluster, rate: float, seconds: float) -> dict[
 
     for reader in (read_marks, read_moments):
         threading.Thread(target=reader, daemon=True).start()
-    load = start([cluster.orrery, "bench", "txn-put", "--rate", rate, "--seconds", seconds, "--config", cluster.config], stdout=subprocess.DEVNULL)
+    load = start([cluster.orrery, "bench", "txn-put", "--rate", rate, "--seconds", seconds, "--config", cluster.config],
+                 stdout=subprocess.DEVNULL)
     written: list[float] = []
     with Redis(cluster.redis_port(1)) as redis:
         while load.poll() is None:
@@ -98,8 +99,10 @@ def feed(arguments: argparse.Namespace) -> None:
     folder = BUILD / "bench" / "feed"
     with DevCluster(fresh_folder(folder), redis=True) as cluster:
         cluster.await_regions()
-        rounds = {mix: [cost_to_writers(cluster, mix, arguments.seconds, number % 2 == 1) for number in range(arguments.rounds)] for mix in MIXES}
-        figures = {f"{mix}: rate with a feed, against none": statistics.median(each["with"] / each["without"] for each in rounds[mix]) for mix in MIXES}
+        rounds = {mix: [cost_to_writers(cluster, mix, arguments.seconds, number % 2 == 1) for number in range(arguments.rounds)]
+                  for mix in MIXES}
+        figures = {f"{mix}: rate with a feed, against none": statistics.median(each["with"] / each["without"]
+                                                                               for each in rounds[mix]) for mix in MIXES}
         half = statistics.median(each["without"] for each in rounds["txn-put"]) / 2
         figures |= {"half the peak rate": half} | delays_under_load(cluster, half, 4 * arguments.seconds)
     regions = round(REGIONS_PER_SECOND * arguments.seconds)
@@ -107,4 +110,5 @@ def feed(arguments: argparse.Namespace) -> None:
         figures[f"{regions} idle regions: percent of a CPU"] = idle_percent(cluster, regions, arguments.seconds)
     shutil.rmtree(folder, ignore_errors=True)
     say(table(["figure", "value"], [[name, f"{value:.2f}"] for name, value in figures.items()]))
-    write_result("feed", {"command": f"ci/bench feed --seconds {arguments.seconds:g} --rounds {arguments.rounds}", "figures": figures, "rounds": rounds})
+    write_result("feed", {"command": f"ci/bench feed --seconds {arguments.seconds:g} --rounds {arguments.rounds}",
+                          "figures": figures, "rounds": rounds})

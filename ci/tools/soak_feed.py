@@ -56,7 +56,8 @@ class Followers:
     def _start(self, name: str, *words: object) -> subprocess.Popen[bytes]:
         with open(self._folder / f"{name}.jsonl", "w") as output, open(self._folder / f"{name}.log", "w") as errors:
             process: subprocess.Popen[bytes] = start(
-                [self._cluster.orrery, *words, "--config", self._cluster.config, "--timeout", STALL_SECONDS], stdout=output, stderr=errors)
+                [self._cluster.orrery, *words, "--config", self._cluster.config, "--timeout", STALL_SECONDS], stdout=output,
+                                                     stderr=errors)
         return process
 
     def _check_running(self) -> None:
@@ -93,7 +94,8 @@ class Followers:
             raise Failure(f"the copy from the feed, of {len(copy)} keys, differs from the cluster")
         with StoreProcesses(self._folder / "restored", program, 1, cluster_id=8).found() as target:
             for moment, snapshot in self._snapshots.items():
-                target.run("restore", self._location, "--to", moment, "--raw-keys", "none", "--keyspace", "DEFAULT", "--as", f"at-{moment}",
+                target.run("restore", self._location, "--to", moment, "--raw-keys", "none", "--keyspace", "DEFAULT", "--as",
+                           f"at-{moment}",
                            "--temp-dir", self._folder, timeout=STALL_SECONDS)
                 if scan(target, "--keyspace", f"at-{moment}") != snapshot:
                     raise Failure(f"the restore to {moment} differs from the snapshot read, of {len(snapshot)} keys")

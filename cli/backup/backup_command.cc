@@ -17,6 +17,7 @@
 #include "cli/common/json_bytes.h"
 #include "cli/common/output.h"
 #include "cli/common/table.h"
+#include "cli/feed/watch_command.h"
 #include "runtime/base/escape.h"
 #include "runtime/base/metrics.h"
 #include "runtime/base/utc_text.h"
@@ -88,7 +89,7 @@ void PrintCreated(const Manifest& manifest, double seconds, bool json) {
 /// `backup create` and `backup follow`.
 Status BackUpCluster(Session& session, backup::Cluster& cluster, const BackupArguments& arguments) {
   if (arguments.follows && cluster.pd() == nullptr) {
-    return {StatusCode::kInvalidArgument, "a cluster without a placement driver has only raw keys, which have no feed"};
+    return {StatusCode::kInvalidArgument, kNoFeedWithoutDriver};
   }
   std::optional<Keyspace> keyspace;
   if (!arguments.keyspace.empty()) {

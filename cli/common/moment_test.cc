@@ -16,8 +16,8 @@ TEST_CASE("Moments: times are taken as people type them") {
   for (const char* text :
        {"2026-12-30 13:05 UTC", "2026-12-30T13:05:00Z", "2026-12-30t13:05z", " 2026/12/30  14:05 +01:00 ",
         "2026-12-30T14:05:00+0100", "2026-12-30 14:05 Europe/Berlin", "2026-12-30 8:05 am America/New_York",
-        "2026-12-30 1:05PM GMT", "13:05 utc", "today 18:35 UTC+5:30", "yesterday 14:05 +01", "05:05 -8",
-        "10 hours 25 min ago", "10h25m ago", "37500 seconds ago"}) {
+        "2026-12-30 1:05PM GMT", "13:05 utc", "yesterday 18:35 UTC+5:30", "today 13:05 Z", "yesterday 14:05 +01",
+        "05:05 -8", "10 hours 25 min ago", "10h25m ago", "37500 seconds ago"}) {
     CAPTURE(text);
     CHECK(MomentOf(text) == "2026-12-30T13:05:00.000Z");
   }

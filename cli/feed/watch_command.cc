@@ -189,7 +189,7 @@ Status RunWatch(Session& session, const WatchArguments& arguments) {
             "raw keys keep no versions, so they have no feed: write them in transactions"};
   }
   if (session.cluster.placement.members.empty()) {
-    return {StatusCode::kInvalidArgument, "a cluster without a placement driver has only raw keys, which have no feed"};
+    return {StatusCode::kInvalidArgument, kNoFeedWithoutDriver};
   }
   return Watcher(session, arguments).Run();
 }

@@ -7,6 +7,9 @@
 
 namespace orrery::cli {
 
+inline constexpr char kNoFeedWithoutDriver[] =
+    "the cluster has no placement driver, so it has only raw keys, which have no feed";
+
 /// `orrery watch`.
 void AddWatchCommand(CLI::App& app, Action& action);
 

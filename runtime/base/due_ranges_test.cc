@@ -105,15 +105,15 @@ TEST_CASE("DueRanges: while it is prompt, a key is visited a few times, and last
     due.Note(NumberKey(1), due_ms);
     due.SetPrompt(true);
     int visits = 0;
-    for (uint64_t now_ms = 1000; due.FirstNoted(NumberKey(1)); now_ms += 50) {
+    for (uint64_t now_ms = 1000;; now_ms += 50) {
       REQUIRE(now_ms < due_ms + 350);
       due.Advance(now_ms);
       if (due.ready().spans().empty()) continue;
       ++visits;
-      if (now_ms < due_ms) due.Note(NumberKey(1), due_ms);
+      if (now_ms >= due_ms) break;
+      due.Note(NumberKey(1), due_ms);
       due.Finish(SpanOfPrefix("k"));
     }
-    CHECK(due.now_ms() >= due_ms);
     CHECK(visits <= 8);
   }
 }

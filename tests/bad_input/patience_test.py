@@ -61,6 +61,8 @@ PLACEMENT = {
     "ctl role revoke": ["r", "read"],
     "ctl config show": [],
     "ctl config set": ["leader_moves=8"],
+    "watch": [],
+    "backup follow": [],
 }
 # What a leader that is cut off believes may still be read, and made the ground of a refusal.
 FROM_MEMORY = {"ctl store list", "ctl store show", "ctl region list", "ctl region show", "ctl region why", "ctl region move",
@@ -225,7 +227,7 @@ class PlacementPatience(Patience):
 
     def setUp(self):
         super().setUp()
-        self.commands = dict(PLACEMENT)
+        self.commands = {**PLACEMENT, "backup follow": [self.path("changes")]}
 
     def test_without_a_driver_they_say_so(self):
         self.placement = False

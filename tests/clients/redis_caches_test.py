@@ -33,7 +33,8 @@ def built(name, folder, command):
 PROGRAMS = {
     "node-redis": lambda folder: [Libraries(folder).command("check_node_redis.js")[0], HERE / "node_redis.js"],
     "rueidis": lambda folder: [built("rueidis", folder, ["go", "build", "-o", "program", "."]) / "program"],
-    "spring-session": lambda folder: ["java", "-jar", built("spring", folder, ["mvn", "-q", "-B", "package"]) / "target" / "sessions-1.jar"],
+    "spring-session": lambda folder: ["java", "-jar",
+                                      built("spring", folder, ["mvn", "-q", "-B", "package"]) / "target" / "sessions-1.jar"],
 }
 
 
@@ -57,7 +58,8 @@ def main():
         commands = {name: PROGRAMS[name](folder) for name in choose(PROGRAMS, str, arguments.only, "library")}
     except Failure as reason:
         skip(str(reason))
-    with tempfile.TemporaryDirectory() as data, StoreProcesses(data, arguments.orrery.resolve(), 3, "[redis]\nstandalone = true\n") as cluster:
+    with tempfile.TemporaryDirectory() as data, StoreProcesses(data, arguments.orrery.resolve(), 3,
+                                                               "[redis]\nstandalone = true\n") as cluster:
         cluster.found()
         addresses = cluster.redis_addresses().split(",")[:2]
         programs = {name: start([*command, *addresses], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True,

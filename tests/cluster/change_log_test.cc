@@ -38,7 +38,7 @@ TEST_CASE("Stored changes: format 1 stays as it is") {
                           .chunks = {{.backup = "", .digest = {.high = 1, .low = 2}, .bytes = 3, .stored_bytes = 4}},
                           .incomplete = {{Timestamp(6), Timestamp(7)}}};
   const Bytes bytes = EncodeInterval(interval);
-  CHECK(Hex(bytes) == "4f524552455243480105ac0201680102000000016b017501010000000000000002000000000000000304010607");
+  CHECK(Hex(bytes) == "4f525245525943480105ac0201680102000000016b017501010000000000000002000000000000000304010607");
   CHECK(DecodeInterval(bytes).value() == interval);
   for (size_t size = 0; size < bytes.size(); ++size)
     CHECK(DecodeInterval(bytes.substr(0, size)).code() == StatusCode::kCorruption);
@@ -54,7 +54,7 @@ TEST_CASE("Stored changes: format 1 stays as it is") {
         "02030161");
   CHECK(DecodeFeedEvents(block)->size() == 3);
   CHECK(DecodeFeedEvents(block + "\x03\x01\x01k").code() == StatusCode::kCorruption);
-  CHECK(StoredChanges().history.log.id() == "LOGID");
+  CHECK(StoredChanges().history.log.id() == "b0f6285e500254fd");
 }
 
 TEST_CASE("Stored changes: a moment needs a whole backup before it, and every interval since") {

@@ -3,6 +3,8 @@
 #include <map>
 #include <set>
 
+#include "client/pd_client.h"
+#include "client/upgrade_client.h"
 #include "faults/cluster/sim_cluster.h"
 #include "runtime/clock.h"
 #include "runtime/runtime.h"
@@ -186,6 +188,16 @@ Status Cluster::Initialise() {
 
 Status Cluster::Initialise(AdminClient& admin) {
   return simulated_->Found(admin, In(*world_, seconds(30)));
+}
+
+Status Cluster::Finalize() {
+  Status status(StatusCode::kTimeout, "the story did not end");
+  Run([&](KvClient&, AdminClient& admin) {
+    Runtime& runtime = world_->RuntimeOf(faults::kOperatorNode);
+    PdClient pd(runtime, admin.rpc(), {StoreId(1)});
+    status = UpgradeClient(runtime, admin, &pd).Finalize(In(*world_, seconds(30)));
+  });
+  return status;
 }
 
 Status Cluster::Put(const Bytes& key, const Bytes& value) {

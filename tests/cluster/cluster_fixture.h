@@ -99,6 +99,8 @@ class Cluster {
 
   // Each runs the world until the client has its answer.
   Status Initialise();
+  /// Raises the cluster version. Requires: it has a placement driver.
+  Status Finalize();
   /// What a store answers to an HTTP request for `path`, header and all; empty if it does not.
   std::string Page(StoreId store, const std::string& path);
   /// What the placement driver knows; empty if it does not answer.

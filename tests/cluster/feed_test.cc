@@ -16,7 +16,10 @@ using faults::ClientHost;
 
 /// Verbs that run on the first client of a cluster with a placement driver.
 struct FeedScene {
-  FeedScene() : cluster({.clients = 2, .placement = true, .status_pages = true}) { REQUIRE(cluster.Initialise().ok()); }
+  FeedScene() : cluster({.clients = 2, .placement = true, .status_pages = true}) {
+    REQUIRE(cluster.Initialise().ok());
+    REQUIRE(cluster.Finalize().ok());
+  }
 
   void Do(const Cluster::Body& body) { REQUIRE(cluster.RunOnClients({body}, minutes(10))); }
   static Deadline Soon(ClientHost& host) { return host.DeadlineIn(seconds(30)); }

@@ -45,6 +45,7 @@ std::map<RpcMethod, std::string> UngeneratedMethods() {
       {AccessMethod::kChange, changes_cluster + "the workload access sends it"},
       {StoreMethod::kPin, "it pauses the raw writes of a region: the workload backup sends it"},
       {StoreMethod::kCoprocessor, "its plan is a second protocol, which the workload sql-types generates and models"},
+      {StoreMethod::kConfirmTerms, between_stores},
       {PdMethod::kRegister, between_stores},
       {PdMethod::kStoreHeartbeat, between_stores},
       {PdMethod::kRegionHeartbeat, between_stores},

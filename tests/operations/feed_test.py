@@ -55,23 +55,28 @@ class Watching(FeedCase):
         self.transact(cluster, "put a/1 foreign", words=["--keyspace", "tenant"])
         events = self.watch(cluster, "--cursor", cursor, "--prefix", "a/")
         self.assertEqual(changes(events, "value", "key_base64"),
-                         [("put", "a/1", "y", None), ("put", "a/2", "x", None), ("delete", "a/2", None, None), ("put", None, None, "YS//")])
+                         [("put", "a/1", "y", None), ("put", "a/2", "x", None), ("delete", "a/2", None, None),
+                          ("put", None, None, "YS//")])
         self.assertEqual(changes(self.watch(cluster, "--cursor", events[-1]["cursor"])), [])
         self.assertEqual(changes(self.watch(cluster, "--snapshot", "--from", events[0]["commit"]), "value"),
                          [("reset", "", None), ("put", "a/1", "y"), ("put", "a/2", "x"), ("put", "b", "z"),
                           ("delete", "a/2", None), ("put", None, None)])
-        self.assertEqual(changes(self.watch(cluster, "--keyspace", "tenant", "--from", "1 minute ago"), "value"), [("put", "a/1", "foreign")])
+        self.assertEqual(changes(self.watch(cluster, "--keyspace", "tenant", "--from", "1 minute ago"), "value"),
+                         [("put", "a/1", "foreign")])
 
     def test_redis_keys_are_told_by_name(self):
         cluster = self.cluster_of(1)
         cursor = self.now(cluster)
         cluster.redis(1, ["SET user:1 ada", "HSET user:2 a 1 b 2", "SET other 1", ["SET", b"user:\0", "zero", "PXAT", 2**42],
                           "DEL user:2", "SELECT 11", "RPUSH user:3 x"])
-        self.assertEqual(changes(self.watch(cluster, "--cursor", cursor, "--redis", 0, "--prefix", "user:"), "type", "value", "size", "expires_ms"),
+        self.assertEqual(changes(self.watch(cluster, "--cursor", cursor, "--redis", 0, "--prefix", "user:"), "type", "value",
+                                 "size", "expires_ms"),
                          [("put", "user:1", "string", "ada", 3, None), ("put", "user:2", "hash", None, 2, None),
                           ("put", "user:\0", "string", "zero", 4, 2**42), ("delete", "user:2", None, None, None, None)])
-        self.assertEqual(changes(self.watch(cluster, "--snapshot", "--redis", 11), "end"), [("reset", "", ""), ("put", "user:3", None)])
-        self.assertEqual(changes(self.watch(cluster, "--snapshot", "--redis", 0, "--prefix", "ot"), "end"), [("reset", "ot", "ou"), ("put", "other", None)])
+        self.assertEqual(changes(self.watch(cluster, "--snapshot", "--redis", 11), "end"),
+                         [("reset", "", ""), ("put", "user:3", None)])
+        self.assertEqual(changes(self.watch(cluster, "--snapshot", "--redis", 0, "--prefix", "ot"), "end"),
+                         [("reset", "ot", "ou"), ("put", "other", None)])
 
     def test_nothing_is_missed_when_stores_and_the_consumer_are_killed(self):
         cluster = self.cluster_of(3)
@@ -88,7 +93,8 @@ class Watching(FeedCase):
             cluster.await_serving(store)
         whole = [json.loads(line) for line in self.lines("events") if line.count("{") == 1]
         events = whole + self.watch(cluster, *command[2:-2])
-        self.assertEqual(list(dict.fromkeys(event["value"] for event in events if event["op"] == "put")), [str(n) for n in range(1, 151)])
+        self.assertEqual(list(dict.fromkeys(event["value"] for event in events if event["op"] == "put")),
+                         [str(n) for n in range(1, 151)])
 
     def test_refusals_name_their_cause(self):
         cluster = self.cluster_of(1)
@@ -113,7 +119,8 @@ class Watching(FeedCase):
     def test_a_hold_is_renewed_while_nobody_reads_the_output(self):
         cluster = self.cluster_of(1)
         cluster.redis(1, [["SET", key, "x" * 8000] for key in range(40)])
-        self.addCleanup(stop, start([ORRERY, "watch", "--redis", 0, "--snapshot", "--hold", "slow", "--hold-seconds", 4, "-c", cluster.config],
+        self.addCleanup(stop, start([ORRERY, "watch", "--redis", 0, "--snapshot", "--hold", "slow", "--hold-seconds", 4, "-c",
+                                     cluster.config],
                                     stdout=subprocess.PIPE), patience=0)
         self.until("it has a hold", lambda: "slow" in cluster.ctl_text("gc", "list"))
         time.sleep(6)  # Longer than the hold lasts by itself.
@@ -122,13 +129,15 @@ class Watching(FeedCase):
     def test_grants_are_obeyed_also_by_a_running_feed(self):
         with DevCluster(self.folder / "dev", 1, ORRERY, more=["--secure", "--pds", 1]) as dev:
             must([ORRERY, "cert", "user", "app", "--dir", dev.folder / "certs"], "orrery cert")
-            for line in ("role create app", "role grant app read --mode txn --prefix app/", "role grant app read --mode redis --database 1",
+            for line in ("role create app", "role grant app read --mode txn --prefix app/",
+                         "role grant app read --mode redis --database 1",
                          "user create app --role app"):
                 dev.ctl_text(*line.split())
             self.transact(dev, "put app/a 1", "put secret 2")
             self.assertEqual(changes(self.watch(dev, "--snapshot", "--prefix", "app/", "--user", "app"))[1:], [("put", "app/a")])
             self.assertEqual(len(self.watch(dev, "--snapshot", "--redis", 1, "--user", "app")), 2)
-            for words in ([], ["--prefix", "app"], ["--redis", 0], ["--prefix", "redis/01/"], ["--prefix", "app/", "--hold", "mine"]):
+            for words in ([], ["--prefix", "app"], ["--redis", 0], ["--prefix", "redis/01/"],
+                          ["--prefix", "app/", "--hold", "mine"]):
                 self.refused(dev, REFUSED, "access denied", "watch", "--user", "app", *words)
             running = self.background("events", ORRERY, "watch", "--prefix", "app/", "--user", "app", "-c", dev.config)
             self.until("it follows", lambda: self.lines("events"))
@@ -162,7 +171,8 @@ class Restoring(FeedCase):
     def await_stored(self, cluster):
         """Returns this moment once it is restorable."""
         def reaches(timestamp):
-            self.until("the changes are stored", lambda: any(json.loads(line)["timestamp"] >= timestamp for line in self.lines("moments")))
+            self.until("the changes are stored",
+                       lambda: any(json.loads(line)["timestamp"] >= timestamp for line in self.lines("moments")))
 
         reaches(int(self.now(cluster).split(":")[1]) + (2 << 18))  # A first backup has ended by then.
         moment = int(self.now(cluster).split(":")[1])
@@ -201,7 +211,8 @@ class Restoring(FeedCase):
         section = (ROOT / "docs" / "point-in-time.md").read_text().split("## Undoing a FLUSHALL")[1].split("\n## ")[0]
         ours = {"/backups/shop": self.location, "rescue/cluster.toml": rescue.config, "8901": rescue.redis_port(1),
                 "7901": cluster.redis_port(1), "2026-12-30 14:05:06 Europe/Berlin": before.isoformat(" ", "milliseconds")}
-        outputs = [must(["sh", "-c", re.sub("|".join(ours), lambda found: str(ours[found[0]]), textwrap.dedent(block))], block, 120,
+        outputs = [must(["sh", "-c", re.sub("|".join(ours), lambda found: str(ours[found[0]]), textwrap.dedent(block))], block,
+                        120,
                         env=os.environ | {"PATH": f"{ORRERY.parent}:{os.environ['PATH']}", "ORRERY_CONFIG": str(cluster.config)})
                    for block in re.findall(r"```sh\n(.*?) *```", section, re.S)]
         self.assertGreater(datetime.datetime.fromisoformat(json.loads(outputs[0])["time"]), before)
@@ -255,7 +266,8 @@ class Restoring(FeedCase):
         target.run("restore", self.location, "--to", "latest", "--raw-keys", "none")
         self.assertEqual([row["keyspace"] for row in target.ctl("keyspace", "list")], ["DEFAULT"])
         target.run("restore", self.location, "--to", before, "--raw-keys", "backup")
-        self.assertEqual((target.run("kv", "get", "raw"), target.run("kv", "get", "--txn", "a", "--keyspace", "tenant")), ("old\n", "1\n"))
+        self.assertEqual((target.run("kv", "get", "raw"), target.run("kv", "get", "--txn", "a", "--keyspace", "tenant")),
+                         ("old\n", "1\n"))
 
     def test_a_damaged_chain_is_refused_and_the_last_backup_takes_its_changes_along(self):
         cluster, target = self.cluster_of(1), self.cluster_of(1)

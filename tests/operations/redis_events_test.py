@@ -36,13 +36,16 @@ class Checks:
         subscriber("PSUBSCRIBE", "__keyevent@*")
         writer.pipeline(["WATCH z", "SET z 1", "MULTI", "SET never 1", "EXEC", "SET z 2 NX", "SADD unwanted 1",
                          "MULTI", "RPUSH y 1", "INCR y", "RENAME z a", "LPOP y", "EXEC", "SELECT 3", "SET short 1 PX 300"])
-        wanted = [(0, "set", "z"), (0, "rpush", "y"), (0, "rename_from", "z"), (0, "rename_to", "a"), (0, "lpop", "y"), (0, "del", "y"),
+        wanted = [(0, "set", "z"), (0, "rpush", "y"), (0, "rename_from", "z"), (0, "rename_to", "a"), (0, "lpop", "y"),
+                  (0, "del", "y"),
                   (3, "set", "short"), (3, "expire", "short"), (3, "expired", "short")]
-        self.assertEqual([subscriber.read()[2:] for _ in wanted], [[f"__keyevent@{db}__:{name}", key] for db, name, key in wanted])
+        self.assertEqual([subscriber.read()[2:] for _ in wanted],
+                         [[f"__keyevent@{db}__:{name}", key] for db, name, key in wanted])
 
     def test_bad_input_is_refused_with_its_cause(self):
         client = self.connect(0)
-        for command, cause in [("CONFIG SET notify-keyspace-events Km", "does not support 'm'"), ("CONFIG SET maxmemory 1", "only CONFIG GET"),
+        for command, cause in [("CONFIG SET notify-keyspace-events Km", "does not support 'm'"),
+                               ("CONFIG SET maxmemory 1", "only CONFIG GET"),
                                ("CLIENT TRACKING ON PREFIX a", "requires BCAST"), ("CLIENT TRACKING ON OPTIN OPTOUT", "both"),
                                ("CLIENT TRACKING ON BCAST PREFIX a PREFIX ab", "overlaps"), ("CLIENT TRACKING MAYBE", "syntax"),
                                ("CLIENT TRACKING ON REDIRECT 99999", "does not exist"), ("CLIENT CACHING YES", "tracking mode")]:
@@ -96,7 +99,8 @@ class Stores(Checks, ClusterCase):
         super().setUp()
         self.found("[redis]\nstandalone = true\n")
         self.ports = [self.cluster.redis_port(store) for store in self.cluster.stores]
-        self.until("the cluster has feeds", lambda: self.cluster.redis(1, ["CLIENT TRACKING ON"]) == self.cluster.redis(2, ["CLIENT TRACKING ON"]) == ["OK"])
+        self.until("the cluster has feeds",
+                   lambda: all(self.cluster.redis(store, ["CLIENT TRACKING ON"]) == ["OK"] for store in self.cluster.stores))
 
     def test_the_cluster_command_can_be_turned_off(self):
         self.assertIn("cluster support disabled", self.cluster.redis(1, ["CLUSTER SLOTS"])[0])

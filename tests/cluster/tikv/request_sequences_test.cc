@@ -295,6 +295,7 @@ void RunSequences(uint64_t seed, const Bytes& plan) {
   with_clients(3, [&](RoutingClient& client) {
     for (int i = 0; i < kTransactionsPerClient; ++i) run.RunTransaction(client);
   });
+  REQUIRE(cluster.Finalize().ok());  // Change feeds need it.
   with_clients(1, [&](RoutingClient& client) {
     run.CoverEveryMethod(client);
     CheckPdPagesAreJson(cluster);
