@@ -1,4 +1,4 @@
-// For tls_test.py: writes and reads through Orrery::client, and prints the outcome.
+// For tls_test.py: writes, reads and follows a key through Orrery::client, and prints the outcome.
 //
 //   orrery_tls_client CLUSTER_ID ADDRESS_OF_STORE_1 TIMEOUT_SECONDS CA CERTIFICATE KEY
 
@@ -13,11 +13,17 @@ using orrery::ClusterClient;
 
 orrery::Status WriteAndRead(const orrery::ClusterClientOptions& options) {
   ORRERY_ASSIGN_OR_RETURN(const ClusterClient client, ClusterClient::Open(options));
+  ORRERY_ASSIGN_OR_RETURN(ClusterClient::Feed feed, client.Watch({.prefix = "library"}));
   ORRERY_RETURN_IF_ERROR(
       client.Atomically([](ClusterClient::Transaction& txn) { return txn.Put("library", "linked"); }));
   ORRERY_ASSIGN_OR_RETURN(ClusterClient::Transaction txn, client.Begin());
   ORRERY_ASSIGN_OR_RETURN(const auto value, txn.Get("library"));
   std::cout << value.value_or("absent") << "\n";
+  orrery::ClusterChanges fed;
+  while (fed.changes.empty()) {
+    ORRERY_ASSIGN_OR_RETURN(fed, feed.Next());
+  }
+  for (const orrery::ClusterChange& change : fed.changes) std::cout << change.key << "=" << change.value << "\n";
   return orrery::Status::Ok();
 }
 

@@ -114,7 +114,7 @@ class SecureDev(TlsCase):
             must([ORRERY, *words, "--config", dev.config, "--timeout", 60], str(words), 2 * PATIENCE_SECONDS)
         library = [BUILD / "orrery_tls_client", cluster["cluster_id"], cluster["store"][0]["address"]]
         files = [certs / "ca.pem", certs / "user-alice.pem", certs / "user-alice.key"]
-        self.assertEqual(must([*library, 60, *files], "Orrery::client"), "linked\n")
+        self.assertEqual(must([*library, 60, *files], "Orrery::client"), "linked\nlibrary=linked\n")
         self.assertIn("needs all three files", capture([*library, 60, "", *files[1:]]).errors)
         self.until("the library tells why", lambda: "TLS is required" in capture([*library, 1, "", "", ""]).errors)
 
