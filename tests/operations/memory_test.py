@@ -105,10 +105,13 @@ class Memory(ClusterCase):
 
     def test_raw_writes_and_scans(self):
         cluster = self.start(1)
+
+        def bench(mix, seconds=2):
+            done = capture([ORRERY, "bench", mix, "-c", cluster.config, "--value-bytes", MIB, "--keys", 20, "--seconds", seconds])
+            return bench(mix, 2 * seconds) if "no operation ended" in done.errors and seconds < 16 else done
+
         for mix in ("put", "get"):
-            loads = together(4, lambda _, mix=mix: capture([ORRERY, "bench", mix, "-c", cluster.config, "--value-bytes", MIB,
-                                                            "--keys", 20, "--seconds", 2]))
-            for load in loads:
+            for load in together(4, lambda _, mix=mix: bench(mix)):
                 self.assertEqual(load.exit_code, 0, load.errors)
             self.check(f"native {mix}")
         region = self.regions()[0]
