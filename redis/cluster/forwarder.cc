@@ -41,12 +41,19 @@ Result<Bytes> RedisForwarder::Run(StoreId store, ByteView work) {
   RedisCommitId commit;
   Bytes result;
   Instant heard_at = runtime_.clock.Now();
-  for (int failures = 0;; request.work = {}) {
+  for (int failures = 0;;) {
     const Deadline deadline = Deadline::After(runtime_.clock.Now(), kRedisForwardPoll);
     const RpcReply answer =
         rpc_.CallForReply(Endpoint{NodeIdOf(store)}, RedisMethod::kForward, request.Encode(), deadline);
     Result<RedisForwardReply> reply = answer.ok() ? RedisForwardReply::Decode(answer.payload) : answer.status;
     const Instant now = runtime_.clock.Now();
+    // The work was turned away. Running it here instead would overtake the messages of those at the leader.
+    if (reply.code() == StatusCode::kBusy && !request.work.empty() && now - heard_at < kRedisForwardPoll) {
+      ORRERY_PROBE(runtime_.probes, "redis.forward.sent_again");
+      runtime_.scheduler.SleepFor(kForwardRetryPause);
+      continue;
+    }
+    request.work = {};
     const bool has_permitted = request.permits.run != 0;
     if (!reply.ok()) {
       const bool insists = has_permitted && result.empty() && now - heard_at < kRedisForwardSilenceMax;

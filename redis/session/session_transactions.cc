@@ -128,8 +128,8 @@ Status RedisCommandSession::RunTogether(std::span<const Order> orders, RespWrite
   if (service_.storage().PrefetchPays(home)) AddHints(orders, job);
   // Scripts that declare no keys take turns with each other: side by side they would conflict.
   if (job.places.empty() && service_.storage().replicated()) job.places.push_back(RedisPlace(choices_.database, ""));
-  using Lane = RedisService::Lane;
-  const Lane lane = (first.flags & kRedisScript) != 0 ? Lane::kScripts : writes ? Lane::kWrites : Lane::kReads;
+  using enum RedisService::Lane;
+  const RedisService::Lane lane = (first.flags & kRedisScript) != 0 ? kScripts : writes ? kWrites : kReads;
   const StoreId far_origin = writes && run_ != nullptr && run_->is_far() ? origin_ : StoreId();
   ORRERY_RETURN_IF_ERROR(service_.RunInBatch(lane, home.is_here ? home.region : RegionId(), far_origin, job));
   AwaitReceipts(reply);
