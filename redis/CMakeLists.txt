@@ -48,7 +48,8 @@ target_link_libraries(orrery_redis PRIVATE OpenSSL::Crypto)
 set(test_libraries orrery_sim_rocks_hooks orrery_redis orrery_client_testing orrery_resp_client orrery_sim)
 orrery_test(orrery_redis_test
   SOURCES
-    cluster/relay_test.cc commands/arguments_test.cc commands/collections/sorted_set_test.cc data/layout_test.cc
+    cluster/forwarder_test.cc cluster/relay_test.cc
+    commands/arguments_test.cc commands/collections/sorted_set_test.cc data/layout_test.cc
     testing/collections_test.cc testing/redis_fixture.cc testing/redis_node_test.cc testing/redis_test.cc
     testing/storage_errors_test.cc testing/value_size_test.cc
   LIBRARIES ${test_libraries})
