@@ -64,7 +64,8 @@ Result<std::vector<CommittedChange>> LoadCandidates(const RegionSnapshot& snapsh
       if (version) candidate.record = std::move(version->record);
     }
     if (!candidate.record || !candidate.record->changes()) continue;
-    CommittedChange& change = changes.emplace_back(at.row_key, at.commit, candidate.record->start, std::nullopt);
+    CommittedChange& change =
+        changes.emplace_back(CommittedChange{at.row_key, at.commit, candidate.record->start, std::nullopt});
     if (candidate.is_image) change.start = Timestamp();
     if (candidate.record->kind == CommitKind::kPut) {
       ORRERY_ASSIGN_OR_RETURN(change.value, reader.ValueOf(at.row_key, *std::move(candidate.record)));

@@ -51,7 +51,8 @@ std::set<Bytes> SuccessfulCommands() {
 
 TEST_CASE("Redis commands: each one that writes has a rule for its keyspace events") {
   const RedisCommandTable server = AllRedisCommands();
-  for (const auto& [name, command] : server.by_name()) {
+  for (const auto& entry : server.by_name()) {
+    const RedisCommand* const command = entry.second;
     CHECK_MESSAGE(HasRedisEventRule(*command) == ((command->flags & kRedisWrites) != 0), command->name);
   }
 }

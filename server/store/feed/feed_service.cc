@@ -157,7 +157,7 @@ class FeedService::Pull {
     std::vector<size_t> idle_places;
     all.reserve(static_cast<size_t>(request_.questions_size()));
     for (const feedpb::Question& question : request_.questions()) {
-      Asked& asked = all.emplace_back(question, FindLed(question));
+      Asked& asked = all.emplace_back(Asked{question, FindLed(question), {}});
       if (!asked.led.ok()) continue;
       if ((*asked.led)->changes.TakeWritten()) {
         AskRaft(asked);
