@@ -7,6 +7,7 @@
 #include <filesystem>
 
 #include "migration/convert.h"
+#include "runtime/encryption/master_keys.h"
 #include "runtime/real/posix_error.h"
 
 namespace orrery::migrate {
@@ -72,6 +73,9 @@ Result<std::unique_ptr<StoreDirectory>> StoreDirectory::Open(const std::string& 
 }
 
 Status StoreDirectory::Load() {
+  if (disk_.Exists(encryption::kKeyRecordName).value_or(false)) {
+    return Status(StatusCode::kInvalidArgument, "it is encrypted, so it is newer than anything that needs a migration");
+  }
   ORRERY_ASSIGN_OR_RETURN(const std::optional<StoreIdent> ident, ReadStoreIdent(disk_));
   if (!ident) return Status(StatusCode::kInvalidArgument, "not the data directory of a store: there is no IDENT file");
   ident_ = *ident;

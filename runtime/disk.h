@@ -26,6 +26,9 @@ inline constexpr uint64_t kDirectAlignment = 4096;
 /// Bytes are durable only after Sync() returned ok and, for a new or renamed file, after
 /// Disk::SyncDirectory of its folder. After a failed Sync nobody knows which bytes are durable and a
 /// later ok Sync proves nothing about them: treat the file as lost.
+///
+/// Write each offset only once between two calls of Truncate(0) or Disk::Reuse: an encrypted file repeats its keystream
+/// otherwise.
 class File {
  public:
   virtual ~File() = default;
@@ -36,6 +39,8 @@ class File {
   /// As WriteAt, but past the page cache if the file system allows, and the offset, size and address are multiples of
   /// kDirectAlignment. It still needs a Sync.
   virtual Status WriteDirectlyAt(uint64_t offset, ByteView data) { return WriteAt(offset, data); }
+  /// Allocates room for later writes, by writing `zeros` as WriteDirectlyAt does. What is read there is arbitrary.
+  virtual Status Reserve(uint64_t offset, ByteView zeros) { return WriteDirectlyAt(offset, zeros); }
   virtual Status Truncate(uint64_t size_bytes) = 0;
   virtual Status Sync() = 0;
   virtual Result<uint64_t> SizeBytes() = 0;
@@ -53,6 +58,8 @@ class Disk {
   virtual Result<std::unique_ptr<File>> Open(std::string_view path, OpenMode mode) = 0;
   /// Replaces `to` atomically. Durable after SyncDirectory of both folders.
   virtual Status Rename(std::string_view from, std::string_view to) = 0;
+  /// As Rename, of a file that will be written anew. Its content becomes arbitrary, also after an error.
+  virtual Status Reuse(std::string_view from, std::string_view to) { return Rename(from, to); }
   /// kNotFound if missing.
   virtual Status Remove(std::string_view path) = 0;
   /// Creates one folder; ok if it exists.

@@ -25,6 +25,11 @@ class RocksHost {
   /// Turns a path of the node's Disk into the path RocksDB knows it by.
   virtual std::string PathOf(const std::string& disk_path) = 0;
 
+ protected:
+  /// For a host that stands on another.
+  static void EnterHost(RocksHost& host) { host.Enter(); }
+  static void LeaveHost(RocksHost& host) { host.Leave(); }
+
  private:
   friend class RocksScope;
   virtual void Enter() = 0;

@@ -15,7 +15,7 @@ orrery_library(orrery_storage
 # An engine without a disk, a node without a network, and the two worlds the conformance suite runs in.
 orrery_library(orrery_storage_testing
   SOURCES testing/model_engine.cc testing/test_world.cc
-  LIBRARIES orrery_storage)
+  LIBRARIES orrery_storage orrery_encryption)
 
 orrery_test(orrery_storage_test
   SOURCES codec_test.cc committer_test.cc engine_conformance_test.cc log_store_test.cc store_directory_test.cc

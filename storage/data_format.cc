@@ -6,6 +6,7 @@
 #include <memory>
 #include <vector>
 
+#include "runtime/encryption/master_keys.h"
 #include "storage/key_codec.h"
 #include "storage/rocks_core.h"
 #include "storage/rocks_options.h"
@@ -64,6 +65,7 @@ Result<bool> ProbeForFormat0(const rocksdb::DBOptions& options, const std::strin
 Result<DataFormat> DetectDataFormat(const std::string& directory, rocksdb::Env* env) {
   if (env == nullptr) env = rocksdb::Env::Default();
   const auto has = [&](const std::string& name) { return env->FileExists(directory + "/" + name).ok(); };
+  if (has(encryption::kKeyRecordName)) return DataFormat::kCurrent;
   if (has(std::string(kFormat0Folder) + "/engine") && has(std::string(kMigrationFolder) + "/engine")) {
     return DataFormat::kSwitching;
   }

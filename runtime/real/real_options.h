@@ -10,6 +10,7 @@
 #include "runtime/base/ids.h"
 #include "runtime/base/time.h"
 #include "runtime/cluster_tls_mode.h"
+#include "runtime/encryption/master_keys.h"
 #include "runtime/log.h"
 
 namespace orrery {
@@ -92,6 +93,7 @@ struct RealOptions {
   ClusterTlsOptions cluster_tls = {};
   /// Other processes of the same user may listen for streams at this address too, and share its connections.
   std::string shared_address = {};
+  encryption::Options encryption = {};  ///< Of the data directory.
 };
 
 }  // namespace orrery

@@ -14,7 +14,9 @@
 #include <vector>
 
 #include "runtime/address_book.h"
+#include "runtime/base/metrics.h"
 #include "runtime/base/probe.h"
+#include "runtime/encryption/encrypted_runtime.h"
 #include "runtime/fiber/domain.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/fiber/stack_pool.h"
@@ -24,6 +26,7 @@
 #include "runtime/real/certificate_watch.h"
 #include "runtime/real/cluster_tls.h"
 #include "runtime/real/cpu_profiler.h"
+#include "runtime/real/os_encryption.h"
 #include "runtime/real/os_random.h"
 #include "runtime/real/real_clock.h"
 #include "runtime/real/real_disk.h"
@@ -81,7 +84,10 @@ class RealExit final : public Process {
     turns_.Write(clock_.Now(), text);
     WriteMemoryMetrics(text);
     certificates_.WriteMetrics(text);
+    text.Gauge("orrery_data_encrypted", "1 if the data directory is encrypted.");
+    text.Add(is_encrypted_ ? 1 : 0);
   }
+  void NoteEncrypted() { is_encrypted_ = true; }
   ProcessUsage Usage() override {
     timespec cpu{};
     clock_gettime(CLOCK_PROCESS_CPUTIME_ID, &cpu);
@@ -101,6 +107,7 @@ class RealExit final : public Process {
   Clock& clock_;
   const TurnMeter& turns_;
   const CertificateWatch& certificates_;
+  bool is_encrypted_ = false;
   CpuProfiler profiler_;
   ResidentMemory resident_;
   mutable std::mutex mutex_;
@@ -187,6 +194,7 @@ struct RealProcess::World {
   RealOffload offload;
   RealRocksHost rocks;
   std::unique_ptr<RealNetwork> network;
+  std::unique_ptr<encryption::EncryptedRuntime> encrypted;  ///< Null: the directory is not.
   std::optional<Runtime> runtime;
   std::unique_ptr<Client> client;  ///< May be null.
   std::vector<std::function<void()>> posted;
@@ -205,6 +213,7 @@ Result<std::unique_ptr<RealProcess>> RealProcess::Create(const RealOptions& opti
   ORRERY_ASSIGN_OR_RETURN(std::unique_ptr<RealLog> log, RealLog::Open(options.log));
   std::optional<DirectoryLock> lock;
   if (!options.data_directory.empty()) {
+    ORRERY_RETURN_IF_ERROR(encryption::CheckKeys(options.data_directory, options.encryption));  // Before any change.
     ORRERY_ASSIGN_OR_RETURN(lock, DirectoryLock::Take(options.data_directory));
   }
   auto world = std::make_unique<World>(options, std::move(log), std::move(lock));
@@ -219,6 +228,13 @@ Result<std::unique_ptr<RealProcess>> RealProcess::Create(const RealOptions& opti
   StreamTransport& streams = w.tls == nullptr ? static_cast<StreamTransport&>(w.streams) : *w.tls;
   w.runtime.emplace(Runtime{w.scheduler, w.domain, w.clock, random.Split("node"), *w.network, streams, w.disk,
                             w.offload, w.rocks, w.addresses, w.probes, *w.log, w.process});
+  if (!options.data_directory.empty()) {
+    ORRERY_ASSIGN_OR_RETURN(w.encrypted, encryption::EncryptedRuntime::Open(*w.runtime, options.encryption));
+  }
+  if (w.encrypted != nullptr) {
+    w.runtime.emplace(w.encrypted->runtime());
+    w.process.NoteEncrypted();
+  }
   return std::unique_ptr<RealProcess>(new RealProcess(std::move(world)));
 }
 
@@ -244,8 +260,8 @@ Result<Runtime*> RealProcess::AddClient(const RealOptions& options) {
   ORRERY_ASSIGN_OR_RETURN(client->network, w.OpenNetwork(options, client->addresses, client->log));
   w.client = std::move(client);
   return &w.client->runtime.emplace(Runtime{w.scheduler, w.domain, w.clock, runtime().random.Split("client"),
-                                            *w.client->network, runtime().streams, w.disk, w.offload, w.rocks,
-                                            w.client->addresses, w.probes, w.client->log, w.process});
+                                            *w.client->network, runtime().streams, runtime().disk, w.offload,
+                                            runtime().rocks, w.client->addresses, w.probes, w.client->log, w.process});
 }
 
 RealProcess::RealProcess(std::unique_ptr<World> world) : world_(std::move(world)) {}

@@ -28,7 +28,7 @@ class RealProcess {
  public:
   /// Opens and locks the data directory, binds the listening address, starts the helper threads. Errors name the
   /// thing: kInvalidArgument (an option), kAlreadyExists (the data directory is in use: by which pid), kIoError
-  /// (an address in use, a directory that cannot be made).
+  /// (an address in use, a directory that cannot be made), and those of EncryptedDisk::Unlock.
   static Result<std::unique_ptr<RealProcess>> Create(const RealOptions& options);
   /// Requires: not running.
   ~RealProcess();

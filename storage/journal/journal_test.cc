@@ -35,7 +35,9 @@ class JournalHistory {
  public:
   static constexpr size_t kSteps = 60;
 
-  explicit JournalHistory(uint64_t seed) : harness(Random(seed), SmallJournal()) {}
+  explicit JournalHistory(uint64_t seed, bool encrypts = false) : harness(Random(seed), SmallJournal()) {
+    if (encrypts) harness.Encrypt();
+  }
 
   /// Goes on behind the last step that the engine holds, until the disk or the history ends.
   void Play(Runtime& runtime, Engine& engine, size_t last = kSteps) {
@@ -145,7 +147,12 @@ class JournalHistory {
 TEST_CASE(
     "Journal: a crash at every disk operation, and again during the recovery, keeps a prefix with all that was "
     "synced") {
-  JournalHistory whole(0);
+  bool encrypts = false;
+  SUBCASE("plain") {}
+  SUBCASE("encrypted") {
+    encrypts = true;
+  }
+  JournalHistory whole(0, encrypts);
   REQUIRE(whole.Boot(false, true));
   REQUIRE(whole.is_complete());
   for (const char* probe : {"started", "checkpoint", "spilled", "recycled", "value_referred_to", "row_read"}) {
@@ -153,7 +160,7 @@ TEST_CASE(
   }
   for (uint64_t crash = 1; crash <= whole.harness.disk().mutations(); ++crash) {
     CAPTURE(crash);
-    JournalHistory history(crash);
+    JournalHistory history(crash, encrypts);
     Random random(crash);
     history.harness.disk().FreezeAtMutation(crash);
     history.Boot(random.Chance(0.7), true);
@@ -236,6 +243,25 @@ TEST_CASE("Journal: damage is refused with the name of a file, or changes nothin
     REQUIRE(disk.WriteFileDurably(path, content).ok());
   }
   CHECK(refused > 100);
+}
+
+TEST_CASE("Journal: with a damaged encryption header, neither a log nor a segment passes for a torn tail") {
+  for (const std::string_view suffix : {".log", ".jnl"}) {
+    CAPTURE(suffix);
+    JournalHistory history(1, true);
+    const auto play = [&](Runtime& runtime, Engine& engine) {
+      history.Play(runtime, engine, suffix == ".log" ? 4 : 7);
+    };
+    REQUIRE(history.harness.RunAndCrash(play, true).ok());
+    sim::SimDisk& disk = history.harness.disk();
+    disk.Remove("engine/SYNCED").IgnoreError();  // Nothing else vouches for them.
+    for (const std::string& name : disk.List(kEngineFolder).value_or({})) {
+      if (name.ends_with(suffix)) disk.FlipBitAt({.path = "engine/" + name, .offset = 20});
+    }
+    const Status opened = history.harness.RunAndCrash([](Runtime&, Engine&) {}, false);
+    CHECK(opened.code() == StatusCode::kCorruption);
+    CHECK(opened.message().find(std::string(suffix) + ": its encryption header") != std::string_view::npos);
+  }
 }
 
 TEST_CASE("Journal: an engine that has lost all of it, or the end of its manifest, does not open") {

@@ -133,7 +133,7 @@ Status Writer::WriteGroup(Group& group) {
     file_bytes_ = end;
     if (bytes.size() * 4 <= extension) {
       const Buffer zeros(extension, '\0');
-      ORRERY_RETURN_IF_ERROR(file_->WriteDirectlyAt(end, {zeros.data(), zeros.size()}));
+      ORRERY_RETURN_IF_ERROR(file_->Reserve(end, {zeros.data(), zeros.size()}));
       file_bytes_ += extension;
       const std::lock_guard lock(mutex_);
       counts_.bytes += extension;
@@ -156,7 +156,7 @@ Status Writer::OpenSegment(uint64_t generation) {
   }
   const std::string path = SegmentPath(folder_, generation);
   // A free file that has vanished is no loss.
-  const Status renamed = spare ? disk_.Rename(SegmentPath(folder_, *spare), path) : Status::Ok();
+  const Status renamed = spare ? disk_.Reuse(SegmentPath(folder_, *spare), path) : Status::Ok();
   if (renamed.code() != StatusCode::kNotFound) ORRERY_RETURN_IF_ERROR(renamed);
   ORRERY_ASSIGN_OR_RETURN(file_, disk_.Open(path, OpenMode::kCreate));
   ORRERY_ASSIGN_OR_RETURN(file_bytes_, file_->SizeBytes());

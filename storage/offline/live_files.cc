@@ -6,7 +6,7 @@
 
 namespace orrery::offline {
 
-Result<std::vector<LiveFile>> ListLiveFiles(const std::string& directory) {
+Result<std::vector<LiveFile>> ListLiveFiles(const StoredPath& directory) {
   ORRERY_ASSIGN_OR_RETURN(const auto db, ReadOnlyDb::Open(directory, ReadOnlyDb::Depth::kManifest));
   std::vector<LiveFile> files;
   for (int i = 0; i < kColumnFamilyCount; ++i) {

@@ -6,6 +6,7 @@
 
 #include "runtime/base/bytes.h"
 #include "storage/column_family.h"
+#include "storage/offline/stored_path.h"
 
 namespace orrery::offline {
 
@@ -28,6 +29,6 @@ struct LiveFile {
 
 /// By family, with tables by level before blob files. Also lists files that are damaged or missing. `directory` is a
 /// data directory. kCorruption if the manifest is damaged or names a log that is missing; kIoError. Blocks.
-Result<std::vector<LiveFile>> ListLiveFiles(const std::string& directory);
+Result<std::vector<LiveFile>> ListLiveFiles(const StoredPath& directory);
 
 }  // namespace orrery::offline

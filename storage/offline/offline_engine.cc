@@ -64,7 +64,7 @@ Status CheckLogsBeforeOpen(Disk& disk) {
   return Status(StatusCode::kCorruption, std::string(kEngineFolder) + "/*.log: the write-ahead log is missing");
 }
 
-Result<OfflineEngine> OfflineEngine::Open(Disk& disk, const std::string& directory) {
+Result<OfflineEngine> OfflineEngine::Open(Disk& disk, const StoredPath& directory) {
   ORRERY_RETURN_IF_ERROR(CheckManifest(disk).status());
   ORRERY_RETURN_IF_ERROR(CheckLogsBeforeOpen(disk));
   ORRERY_ASSIGN_OR_RETURN(const auto reader, journal::Reader::Open(disk, kEngineFolder));

@@ -4,6 +4,7 @@
 #include <string>
 
 #include "storage/engine.h"
+#include "storage/offline/stored_path.h"
 
 namespace orrery {
 class Disk;
@@ -25,7 +26,7 @@ Status CheckLogsBeforeOpen(Disk& disk);
 class OfflineEngine final : public EngineSnapshot {
  public:
   /// `disk` is `directory`, a data directory. kCorruption; kVersionMismatch: a later storage format; kIoError.
-  static Result<OfflineEngine> Open(Disk& disk, const std::string& directory);
+  static Result<OfflineEngine> Open(Disk& disk, const StoredPath& directory);
 
   /// Reads fail with kCorruption or kIoError.
   Result<std::optional<Bytes>> Get(ColumnFamily family, ByteView key) override;

@@ -36,9 +36,9 @@ Status OpenFailure(const rocksdb::Status& status) {
 
 }  // namespace
 
-Result<std::unique_ptr<ReadOnlyDb>> ReadOnlyDb::Open(const std::string& directory, Depth depth) {
+Result<std::unique_ptr<ReadOnlyDb>> ReadOnlyDb::Open(const StoredPath& directory, Depth depth) {
   std::unique_ptr<ReadOnlyDb> opened(new ReadOnlyDb());
-  opened->env_ = NewReadOnlyEnv();
+  opened->env_ = NewReadOnlyEnv(directory);
   const EngineOptions engine{.block_cache_bytes = kBlockCacheBytes};
   rocksdb::DBOptions options = MakeDbOptions(engine, opened->env_.get(), nullptr);
   options.max_open_files = kOpenFilesMax;
@@ -55,7 +55,7 @@ Result<std::unique_ptr<ReadOnlyDb>> ReadOnlyDb::Open(const std::string& director
   }
   rocksdb::DB* db = nullptr;
   const rocksdb::Status status =
-      rocksdb::DB::OpenForReadOnly(options, directory + "/" + kEngineFolder, families, &opened->handles_, &db);
+      rocksdb::DB::OpenForReadOnly(options, directory.Below(kEngineFolder).path, families, &opened->handles_, &db);
   opened->db_.reset(db);
   ORRERY_RETURN_IF_ERROR(OpenFailure(status));
   if (depth == Depth::kRows) ORRERY_RETURN_IF_ERROR(ReadFailure(CheckBlobFiles(*db, opened->handles_)));

@@ -12,6 +12,7 @@
 #include "runtime/base/status.h"
 #include "storage/column_family.h"
 #include "storage/journal/reader.h"
+#include "storage/offline/stored_path.h"
 
 namespace orrery::offline {
 
@@ -24,7 +25,7 @@ class ReadOnlyDb {
   };
 
   /// `directory` is a data directory. kCorruption, kIoError.
-  static Result<std::unique_ptr<ReadOnlyDb>> Open(const std::string& directory, Depth depth);
+  static Result<std::unique_ptr<ReadOnlyDb>> Open(const StoredPath& directory, Depth depth);
   ~ReadOnlyDb();
 
   /// Keeps the changes of the journal in memory, as overlay(). Errors as of Reader::Next.

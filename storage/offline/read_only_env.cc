@@ -5,6 +5,7 @@
 
 #include <utility>
 
+#include "runtime/encryption/encrypted_env.h"
 #include "storage/data_format.h"
 #include "storage/table_check.h"
 
@@ -21,7 +22,7 @@ class ReadOnlyFileSystem final : public rocksdb::FileSystemWrapper {
   using Path = const std::string&;
   using Writable = std::unique_ptr<rocksdb::FSWritableFile>;
 
-  ReadOnlyFileSystem() : FileSystemWrapper(rocksdb::FileSystem::Default()) {}
+  explicit ReadOnlyFileSystem(const std::shared_ptr<rocksdb::FileSystem>& base) : FileSystemWrapper(base) {}
 
   const char* Name() const override { return "OrreryReadOnly"; }
 
@@ -68,9 +69,11 @@ class ReadOnlyFileSystem final : public rocksdb::FileSystemWrapper {
 
 }  // namespace
 
-std::shared_ptr<rocksdb::Env> NewReadOnlyEnv() {
+std::shared_ptr<rocksdb::Env> NewReadOnlyEnv(const StoredPath& of) {
+  std::shared_ptr<rocksdb::FileSystem> files = rocksdb::FileSystem::Default();
+  if (of.keys != nullptr) files = encryption::NewEncryptedFileSystem(files, of.keys);
   // Not FileSystemEnv: RocksDB also calls the file functions of Env itself, which that one passes to its base.
-  return rocksdb::NewCompositeEnv(std::make_shared<ReadOnlyFileSystem>());
+  return rocksdb::NewCompositeEnv(std::make_shared<ReadOnlyFileSystem>(files));
 }
 
 Status ReadFailure(const rocksdb::Status& status) {
@@ -83,7 +86,7 @@ Status ReadFailure(const rocksdb::Status& status) {
 }
 
 Status CheckDataFormatReadOnly(const std::string& directory) {
-  return CheckDataFormat(directory, NewReadOnlyEnv().get());
+  return CheckDataFormat(directory, NewReadOnlyEnv({.path = directory}).get());
 }
 
 }  // namespace orrery::offline

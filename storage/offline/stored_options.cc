@@ -12,15 +12,16 @@
 
 namespace orrery::offline {
 
-Result<EngineOptions> ReadStoredOptions(const std::string& directory) {
+Result<EngineOptions> ReadStoredOptions(const StoredPath& directory) {
   const std::string what = std::string(kEngineFolder) + "/OPTIONS-*";
-  const std::shared_ptr<rocksdb::Env> env = NewReadOnlyEnv();
+  const std::shared_ptr<rocksdb::Env> env = NewReadOnlyEnv(directory);
   rocksdb::ConfigOptions parsing;
   parsing.env = env.get();
   parsing.ignore_unknown_options = true;
   rocksdb::DBOptions db;
   std::vector<rocksdb::ColumnFamilyDescriptor> families;
-  const rocksdb::Status loaded = rocksdb::LoadLatestOptions(parsing, directory + "/" + kEngineFolder, &db, &families);
+  const rocksdb::Status loaded =
+      rocksdb::LoadLatestOptions(parsing, directory.Below(kEngineFolder).path, &db, &families);
   ORRERY_RETURN_IF_ERROR(ReadFailure(loaded).Wrap(what));
   if (families.size() != kColumnFamilyCount) return Status(StatusCode::kCorruption, what + ": it is cut short");
   const rocksdb::ColumnFamilyOptions& data = families[static_cast<size_t>(ColumnFamily::kData)].options;

@@ -41,7 +41,7 @@ Result<TableEntry> DecodeTableEntry(const rocksdb::Iterator& row) {
 
 }  // namespace
 
-TableFile::TableFile() : env_(NewReadOnlyEnv()) {
+TableFile::TableFile(const StoredPath& file) : env_(NewReadOnlyEnv(file)) {
   const rocksdb::Options options(MakeDbOptions({}, env_.get(), nullptr),
                                  MakeFamilyOptions({}, ColumnFamily::kMeta, nullptr));
   reader_ = std::make_unique<rocksdb::SstFileReader>(options);
@@ -49,9 +49,9 @@ TableFile::TableFile() : env_(NewReadOnlyEnv()) {
 
 TableFile::~TableFile() = default;
 
-Result<std::unique_ptr<TableFile>> TableFile::Open(const std::string& path) {
-  std::unique_ptr<TableFile> table(new TableFile());
-  ORRERY_RETURN_IF_ERROR(ReadFailure(table->reader_->Open(path)));
+Result<std::unique_ptr<TableFile>> TableFile::Open(const StoredPath& file) {
+  std::unique_ptr<TableFile> table(new TableFile(file));
+  ORRERY_RETURN_IF_ERROR(ReadFailure(table->reader_->Open(file.path)));
   // RocksDB opens a table whose properties it cannot read, and only logs that.
   if (table->reader_->GetTableProperties() != nullptr) return table;
   return Status(StatusCode::kCorruption, "the block of properties is damaged");

@@ -8,6 +8,7 @@
 #include "runtime/base/bytes.h"
 #include "runtime/base/function_ref.h"
 #include "storage/column_family.h"
+#include "storage/offline/stored_path.h"
 
 namespace rocksdb {
 class Env;
@@ -46,7 +47,7 @@ struct TableEntry {
 /// Everything blocks.
 class TableFile {
  public:
-  static Result<std::unique_ptr<TableFile>> Open(const std::string& path);
+  static Result<std::unique_ptr<TableFile>> Open(const StoredPath& file);
   ~TableFile();
 
   TableSummary Summary() const;
@@ -56,7 +57,7 @@ class TableFile {
   Status ForEach(FunctionRef<bool(const TableEntry&)> visit) const;
 
  private:
-  TableFile();
+  explicit TableFile(const StoredPath& file);
 
   std::shared_ptr<rocksdb::Env> env_;
   std::unique_ptr<rocksdb::SstFileReader> reader_;

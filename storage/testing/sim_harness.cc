@@ -2,6 +2,7 @@
 
 #include <string>
 
+#include "runtime/encryption/seeded_keys.h"
 #include "storage/testing/model_harness.h"
 
 namespace orrery::testing {
@@ -47,12 +48,26 @@ std::unique_ptr<sim::SimRocksHost> SimHarness::NewHost() {
                            .wall_now = [] { return WallTime{1'700'000'000'000'000'000}; }});
 }
 
+void SimHarness::Encrypt() {
+  keys_ = encryption::SeededKeys(random_.Split("keys"));
+  // As in a store, one of the disk's files comes before the engine's.
+  ORRERY_ASSERT(encryption::EncryptedDisk::Unlock(disk_, keys_).value()->WriteFileDurably("IDENT", "harness").ok());
+}
+
+Result<std::unique_ptr<Engine>> SimHarness::OpenEngine(TestWorld& world,
+                                                       std::unique_ptr<encryption::EncryptedRuntime>& encrypted) {
+  if (keys_.master_keys.empty()) return OpenRocksEngine(world.runtime(), options_);
+  ORRERY_ASSIGN_OR_RETURN(encrypted, encryption::EncryptedRuntime::Open(world.runtime(), keys_));
+  return OpenRocksEngine(encrypted->runtime(), options_);
+}
+
 void SimHarness::Run(const std::function<void(Runtime&, Engine&)>& body) {
   const auto host = NewHost();
   TestWorld world(random_.Split("world").Split(boots_), disk_, *host, probes_);
   world.SetIdleWork([&] { return host->RunOneBackgroundJob(); });
   world.Run([&] {
-    Result<std::unique_ptr<Engine>> engine = OpenRocksEngine(world.runtime(), options_);
+    std::unique_ptr<encryption::EncryptedRuntime> encrypted;
+    Result<std::unique_ptr<Engine>> engine = OpenEngine(world, encrypted);
     ORRERY_ASSERT_THAT(engine.ok(), engine.status().ToString());
     body(world.runtime(), *engine.value());
   });
@@ -66,10 +81,11 @@ Status SimHarness::RunAndCrash(const std::function<void(Runtime&, Engine&)>& bod
     TestWorld world(random_.Split("world").Split(boots_), disk_, *host, probes_);
     world.SetIdleWork([&] { return host->RunOneBackgroundJob(); });
     // In the runner's frame: what the fiber's frames refer to dies before it, and it before the host.
+    std::unique_ptr<encryption::EncryptedRuntime> encrypted;
     std::unique_ptr<Engine> engine;
     world.Run(
         [&] {
-          Result<std::unique_ptr<Engine>> result = OpenRocksEngine(world.runtime(), options_);
+          Result<std::unique_ptr<Engine>> result = OpenEngine(world, encrypted);
           opened = result.status();
           if (!result.ok()) return;
           engine = std::move(result).value();
@@ -89,7 +105,12 @@ Status SimHarness::RunAndCrash(const std::function<void(Runtime&, Engine&)>& bod
 std::vector<NamedHarness> Harnesses() {
   return {{"model", [] { return std::make_unique<ModelHarness>(); }},
           {"rocksdb, simulated disk, seed 1", [] { return std::make_unique<SimHarness>(Random(1)); }},
-          {"rocksdb, simulated disk, seed 2", [] { return std::make_unique<SimHarness>(Random(2)); }}};
+          {"rocksdb, simulated disk, seed 2", [] { return std::make_unique<SimHarness>(Random(2)); }},
+          {"rocksdb, simulated disk, encrypted", [] {
+             auto harness = std::make_unique<SimHarness>(Random(3));
+             harness->Encrypt();
+             return harness;
+           }}};
 }
 
 }  // namespace orrery::testing

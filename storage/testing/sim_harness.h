@@ -4,6 +4,7 @@
 #include <memory>
 #include <optional>
 
+#include "runtime/encryption/encrypted_runtime.h"
 #include "sim/disk/sim_disk.h"
 #include "sim/rocks/sim_rocks_host.h"
 #include "storage/rocks_engine.h"
@@ -32,6 +33,9 @@ class SimHarness final : public EngineHarness {
   /// From the next open on.
   void UseOptions(const EngineOptions& options) { options_ = options; }
 
+  /// Before the first open.
+  void Encrypt();
+
   sim::SimDisk& disk() { return disk_; }
   TestProbes& probes() { return probes_; }
   /// Of the last boot.
@@ -39,9 +43,13 @@ class SimHarness final : public EngineHarness {
 
  private:
   std::unique_ptr<sim::SimRocksHost> NewHost();
+  /// `encrypted` outlives the engine.
+  Result<std::unique_ptr<Engine>> OpenEngine(TestWorld& world,
+                                             std::unique_ptr<encryption::EncryptedRuntime>& encrypted);
 
   Random random_;
   EngineOptions options_;
+  encryption::Options keys_;
   sim::SimDisk disk_;
   TestProbes probes_;
   uint64_t boots_ = 0;

@@ -114,12 +114,12 @@ EXTRA_FOR_TESTS = ("runtime/", "sim/", "storage/", "embedded/", "api/", "raft/",
 
 # Libraries that only some folders may include.
 LIBRARY_USERS = {
-    "rocksdb/": ("storage/", "sim/", "runtime/real/", "bench/", "ci/", "tests/"),
+    "rocksdb/": ("storage/", "sim/", "runtime/real/", "runtime/encryption/", "bench/", "ci/", "tests/"),
     "boost/asio": ("runtime/real/", "bench/", "ci/", "cli/"),
     "spdlog/": ("runtime/real/", "cli/"),
     "boost/beast": ("protocol/http/",),
     "nghttp2/": ("protocol/grpc/",),
-    "openssl/": ("runtime/real/", "cli/", "backup/stores/s3/", "redis/data/member_rows"),
+    "openssl/": ("runtime/real/", "runtime/encryption/cipher", "cli/", "backup/stores/s3/", "redis/data/member_rows"),
 }
 
 WAIVER = re.compile(r"lint:\s*allow\((\w+)\)\s*(\S?)")
