@@ -3,7 +3,7 @@ add_subdirectory(stores)
 # The format, and the copying of any source. Needs no cluster.
 orrery_library(orrery_backup_core
   SOURCES copier.cc job.cc layers.cc manifest.cc repository.cc retention.cc verify.cc
-  LIBRARIES orrery_api orrery_fiber orrery_runtime PkgConfig::zstd
+  LIBRARIES orrery_api orrery_object_store orrery_fiber orrery_runtime PkgConfig::zstd
   PACKAGED)
 # Backups and restores of a cluster.
 orrery_library(orrery_backup

@@ -1,9 +1,9 @@
 orrery_library(orrery_object_store
-  SOURCES ../disk_object_store.cc ../object_name.cc
-  LIBRARIES orrery_runtime fmt::fmt
+  SOURCES ../disk_object_store.cc ../encrypted_store.cc ../object_name.cc
+  LIBRARIES orrery_runtime orrery_encryption fmt::fmt
   PACKAGED)
 orrery_library(orrery_directory_store SOURCES directory_store.cc LIBRARIES orrery_object_store orrery_real PACKAGED)
-orrery_test(orrery_object_store_test SOURCES disk_object_store_test.cc LIBRARIES orrery_object_store orrery_sim_disk)
+orrery_test(orrery_object_store_test SOURCES disk_object_store_test.cc encrypted_store_test.cc LIBRARIES orrery_object_store orrery_sim_disk)
 
 # The places that a user can name: a directory or an S3 bucket.
 orrery_library(orrery_backup_location

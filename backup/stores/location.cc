@@ -6,10 +6,12 @@
 #include <cerrno>
 #include <cstdlib>
 
+#include "backup/encrypted_store.h"
 #include "backup/stores/directory_location.h"
 #include "backup/stores/read_only_store.h"
 #include "backup/stores/s3/curl_library.h"
 #include "backup/stores/s3/s3_store.h"
+#include "runtime/real/os_encryption.h"
 #include "runtime/real/posix_error.h"
 
 namespace orrery::backup {
@@ -64,10 +66,17 @@ Result<std::unique_ptr<ObjectStore>> OpenByKind(const LocationOptions& options, 
 
 }  // namespace
 
-Result<std::unique_ptr<ObjectStore>> OpenLocation(const LocationOptions& options, LocationUse use) {
+Result<std::unique_ptr<ObjectStore>> OpenBareLocation(const LocationOptions& options, LocationUse use) {
   ORRERY_ASSIGN_OR_RETURN(std::unique_ptr<ObjectStore> store, OpenByKind(options, use));
   if (use == LocationUse::kRead) store = std::make_unique<ReadOnlyStore>(std::move(store));
   return store;
+}
+
+Result<std::unique_ptr<ObjectStore>> OpenLocation(const LocationOptions& options, LocationUse use) {
+  ORRERY_ASSIGN_OR_RETURN(encryption::Options keys, encryption::LoadKeys(options.keys));
+  keys.allows_plain = options.allows_plain;
+  ORRERY_ASSIGN_OR_RETURN(std::unique_ptr<ObjectStore> store, OpenBareLocation(options, use));
+  return UnlockStore(std::move(store), keys);
 }
 
 }  // namespace orrery::backup

@@ -5,6 +5,7 @@
 
 #include "backup/object_store.h"
 #include "backup/stores/s3/s3_patience.h"
+#include "runtime/encryption/key_source.h"
 
 namespace orrery::backup {
 
@@ -15,6 +16,8 @@ struct LocationOptions {
   std::string s3_region;    ///< Empty: AWS_REGION, else AWS_DEFAULT_REGION, else us-east-1.
   std::string s3_ca_file;   ///< Empty: the system's certificate authorities.
   S3Patience s3_patience;
+  encryption::KeySource keys = {};
+  bool allows_plain = true;  ///< As in encryption::Options.
 };
 
 enum class LocationUse : uint8_t {
@@ -24,7 +27,9 @@ enum class LocationUse : uint8_t {
 };
 
 /// Blocks. kInvalidArgument for a malformed location or missing credentials, kNotFound for a missing directory or
-/// bucket, kConflict for a directory in use.
+/// bucket, kConflict for a directory in use; those of LoadKeys and UnlockStore.
 Result<std::unique_ptr<ObjectStore>> OpenLocation(const LocationOptions& options, LocationUse use);
+/// The same without keys: objects are as they are stored.
+Result<std::unique_ptr<ObjectStore>> OpenBareLocation(const LocationOptions& options, LocationUse use);
 
 }  // namespace orrery::backup

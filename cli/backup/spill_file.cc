@@ -20,8 +20,10 @@ Result<SpillFile> SpillFile::Create(const std::string& directory) {
   return SpillFile(directory, std::move(fd));
 }
 
-Status SpillFile::Append(ByteView bytes) {
-  while (!bytes.empty()) {
+Status SpillFile::Append(ByteView plain) {
+  Bytes encrypted(plain.size(), '\0');
+  key_.ApplyKeystream(size_bytes_, plain, encrypted.data());
+  for (ByteView bytes = encrypted; !bytes.empty();) {
     const ssize_t written = ::pwrite(fd_.get(), bytes.data(), bytes.size(), static_cast<off_t>(size_bytes_));
     if (written < 0 && errno == EINTR) continue;
     if (written < 0) return PosixError("cannot write a temporary file in", directory_, errno);
@@ -36,6 +38,7 @@ Status SpillFile::ReadAt(uint64_t offset, std::span<char> out) const {
     const ssize_t got = ::pread(fd_.get(), out.data(), out.size(), static_cast<off_t>(offset));
     if (got < 0 && errno == EINTR) continue;
     if (got <= 0) return PosixError("cannot read a temporary file in", directory_, got == 0 ? EIO : errno);
+    key_.ApplyKeystream(offset, {out.data(), static_cast<size_t>(got)}, out.data());
     out = out.subspan(static_cast<size_t>(got));
     offset += static_cast<uint64_t>(got);
   }

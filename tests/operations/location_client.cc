@@ -13,7 +13,7 @@ namespace {
 
 Status Call(const backup::LocationOptions& options, const std::string& verb, const std::string& name,
             size_t bytes_max) {
-  ORRERY_ASSIGN_OR_RETURN(const auto store, backup::OpenLocation(options, backup::LocationUse::kWrite));
+  ORRERY_ASSIGN_OR_RETURN(const auto store, backup::OpenBareLocation(options, backup::LocationUse::kWrite));
   if (verb == "put") return store->Put(name, Bytes(std::istreambuf_iterator<char>(std::cin), {}));
   if (verb == "remove") return store->Remove(name);
   if (verb == "get") {
