@@ -77,6 +77,7 @@ int main(int argc, char** argv) {
   orrery::cli::AddWatchCommand(app, action);
   orrery::cli::AddBackupCommands(app, action);
   orrery::cli::AddRestoreCommand(app, action);
+  orrery::cli::AddEncryptionCommands(app, action);
   orrery::redis_import::AddRedisImportCommand(app, action);
   AddMigrateCommand(app, action);
   orrery::inspect::AddInspectCommand(app, action);

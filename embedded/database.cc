@@ -1,17 +1,18 @@
 #include "embedded/database.h"
 
 #include <algorithm>
+#include <filesystem>
 #include <limits>
 #include <map>
 #include <thread>
 
 #include "api/limits.h"
-#include "backup/stores/directory_store.h"
 #include "backup/verify.h"
 #include "embedded/buffered_transaction.h"
 #include "embedded/database_backup.h"
 #include "embedded/database_loop.h"
 #include "embedded/layout.h"
+#include "runtime/real/os_encryption.h"
 #include "storage/blocking_reader.h"
 
 namespace orrery {
@@ -63,9 +64,32 @@ Status CheckOptions(const DatabaseOptions& options) {
   return Status::Ok();
 }
 
+/// A relative path is resolved now: the working directory may change.
+Result<encryption::KeySource> KeySourceOf(const DatabaseKeys& keys) {
+  encryption::KeySource source{.file = keys.file, .command = keys.command, .text = keys.text};
+  if (source.empty()) return Status(StatusCode::kInvalidArgument, "DatabaseKeys: set file, command or text");
+  if (std::error_code error; !source.file.empty()) source.file = std::filesystem::current_path(error) / source.file;
+  return source;
+}
+
+Status RestoreWith(const encryption::KeySource& source, const std::string& directory, const std::string& path,
+                   const std::string& id) {
+  ORRERY_RETURN_IF_ERROR(embedded::CheckBackupDirectory(directory, path));
+  ORRERY_ASSIGN_OR_RETURN(const encryption::Options keys, encryption::LoadKeys(source));
+  ORRERY_ASSIGN_OR_RETURN(const auto store, embedded::OpenBackupDirectory(directory, false, keys));
+  backup::Repository repository(*store);
+  ORRERY_ASSIGN_OR_RETURN(const backup::Manifest manifest, repository.LoadFinished(id));
+  return embedded::BuildDatabase(path, keys, embedded::Signals::kLeave, [&](embedded::Core& core) {
+    return embedded::RestoreInto(core, repository, manifest, {}).status();
+  });
+}
+
 }  // namespace
 
 struct Database::Impl {
+  static Result<std::unique_ptr<Database>> Open(const std::string& path, const DatabaseOptions& options,
+                                                encryption::KeySource key_source);
+
   /// Reads what it has to know before, and waits for the answer.
   Status Commit(embedded::Write write) {
     if (keeps_versions) {
@@ -76,6 +100,7 @@ struct Database::Impl {
   }
 
   std::unique_ptr<embedded::DatabaseLoop> loop;
+  encryption::KeySource key_source;
   bool keeps_versions = true;
   std::string backup_source;  ///< Taken at the open: the working directory may change.
 };
@@ -128,12 +153,25 @@ void DatabaseBatch::Delete(std::string_view key) {
 }
 
 Result<std::unique_ptr<Database>> Database::Open(const std::string& path, const DatabaseOptions& options) {
+  return Impl::Open(path, options, {});
+}
+
+Result<std::unique_ptr<Database>> Database::OpenEncrypted(const std::string& path, const DatabaseKeys& keys,
+                                                          const DatabaseOptions& options) {
+  ORRERY_ASSIGN_OR_RETURN(encryption::KeySource source, KeySourceOf(keys));
+  return Impl::Open(path, options, std::move(source));
+}
+
+Result<std::unique_ptr<Database>> Database::Impl::Open(const std::string& path, const DatabaseOptions& options,
+                                                       encryption::KeySource key_source) {
   ORRERY_RETURN_IF_ERROR(CheckOptions(options));
   if (path.find('\0') != std::string::npos) {
     return Status(StatusCode::kInvalidArgument, "the path " + Printable(path, path.size()) + " contains a NUL byte");
   }
   auto impl = std::make_shared<Impl>();
-  ORRERY_ASSIGN_OR_RETURN(impl->loop, embedded::DatabaseLoop::Start(path, CoreOptionsOf(options)));
+  ORRERY_ASSIGN_OR_RETURN(const encryption::Options keys, encryption::LoadKeys(key_source));
+  ORRERY_ASSIGN_OR_RETURN(impl->loop, embedded::DatabaseLoop::Start(path, CoreOptionsOf(options), keys));
+  impl->key_source = std::move(key_source);
   impl->keeps_versions = options.retention > milliseconds::zero();
   impl->backup_source = embedded::BackupSourceOf(path);
   return std::unique_ptr<Database>(new Database(std::move(impl)));
@@ -231,7 +269,8 @@ Status Database::Atomically(const std::function<Status(Transaction&)>& body) {
 
 Result<DatabaseBackupInfo> Database::Backup(const std::string& directory, const DatabaseBackupOptions& options) const {
   ORRERY_RETURN_IF_ERROR(embedded::CheckBackupDirectory(directory, impl_->backup_source));
-  ORRERY_ASSIGN_OR_RETURN(const auto store, backup::OpenDirectoryStore(directory, backup::DirectoryUse::kWrite));
+  ORRERY_ASSIGN_OR_RETURN(const encryption::Options keys, encryption::LoadKeys(impl_->key_source));
+  ORRERY_ASSIGN_OR_RETURN(const auto store, embedded::OpenBackupDirectory(directory, true, keys));
   backup::Repository repository(*store);
   embedded::BackupRequest request{.source = impl_->backup_source, .choice = {.incremental = options.incremental}};
   request.job.bytes_per_second = options.bytes_per_second;
@@ -251,13 +290,13 @@ Result<DatabaseBackupInfo> Database::Backup(const std::string& directory, const 
 }
 
 Status Database::Restore(const std::string& directory, const std::string& path, const std::string& id) {
-  ORRERY_RETURN_IF_ERROR(embedded::CheckBackupDirectory(directory, path));
-  ORRERY_ASSIGN_OR_RETURN(const auto store, backup::OpenDirectoryStore(directory, backup::DirectoryUse::kRead));
-  backup::Repository repository(*store);
-  ORRERY_ASSIGN_OR_RETURN(const backup::Manifest manifest, repository.LoadFinished(id));
-  return embedded::BuildDatabase(path, embedded::Signals::kLeave, [&](embedded::Core& core) {
-    return embedded::RestoreInto(core, repository, manifest, {}).status();
-  });
+  return RestoreWith({}, directory, path, id);
+}
+
+Status Database::RestoreEncrypted(const std::string& directory, const std::string& path, const DatabaseKeys& keys,
+                                  const std::string& id) {
+  ORRERY_ASSIGN_OR_RETURN(const encryption::KeySource source, KeySourceOf(keys));
+  return RestoreWith(source, directory, path, id);
 }
 
 Status Database::failure() const {

@@ -46,6 +46,14 @@ struct DatabaseOptions {
   uint64_t write_buffer_bytes = uint64_t{32} << 20;
 };
 
+/// The master keys of an encrypted database: lines of 64 hexadecimal digits. The first protects the data, and the
+/// others open what has not been rotated to it yet. Set exactly one field; it is read again for each backup.
+struct DatabaseKeys {
+  std::string file = {};
+  std::string command = {};  ///< For /bin/sh; it prints the keys within a minute.
+  std::string text = {};
+};
+
 /// A point in the order of all commits; larger is later. Its upper bits are the time, see AtTime.
 using DatabaseVersion = uint64_t;
 
@@ -96,6 +104,11 @@ class Database {
   /// (somebody has it open; the message has his process id), kWrongTarget (it belongs to a store of a cluster),
   /// kInvalidArgument (something else is in there, or an option).
   static Result<std::unique_ptr<Database>> Open(const std::string& path, const DatabaseOptions& options = {});
+  /// The same for a database whose files and backups are encrypted. It moves to the first key. kWrongTarget, with no
+  /// file changed: it needs another key, or was made without encryption; Open says so of an encrypted one.
+  /// kInvalidArgument: the keys cannot be read. kUnavailable: their command has failed.
+  static Result<std::unique_ptr<Database>> OpenEncrypted(const std::string& path, const DatabaseKeys& keys,
+                                                         const DatabaseOptions& options = {});
   /// Requires: no call is under way. Snapshots, iterators and transactions that are left can still read, and keep the
   /// folder locked until they are gone.
   ~Database();
@@ -138,6 +151,9 @@ class Database {
   /// kNotFound: there is no such backup. kCorruption: it is damaged, or lacks its parent. kInvalidArgument: it is a
   /// cluster's. kConflict: another restore to `path` is under way.
   static Status Restore(const std::string& directory, const std::string& path, const std::string& id = {});
+  /// The same, where the new database is encrypted and the backup may be. Errors about keys as of OpenEncrypted.
+  static Status RestoreEncrypted(const std::string& directory, const std::string& path, const DatabaseKeys& keys,
+                                 const std::string& id = {});
 
   /// Ok, or why nothing can be written any more.
   Status failure() const;

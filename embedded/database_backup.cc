@@ -8,9 +8,11 @@
 #include <cerrno>
 #include <filesystem>
 
+#include "backup/encrypted_store.h"
 #include "backup/stores/directory_store.h"
 #include "embedded/database_path.h"
 #include "runtime/real/file_descriptor.h"
+#include "runtime/real/os_encryption.h"
 #include "runtime/real/posix_error.h"
 #include "runtime/real/real_process.h"
 
@@ -37,8 +39,9 @@ Status CheckPathText(const std::string& path, const std::string& what) {
   return {StatusCode::kInvalidArgument, "the path " + Printable(path, path.size()) + " contains a NUL byte"};
 }
 
-Result<std::unique_ptr<RealProcess>> NewProcess(const std::string& directory, Signals signals) {
-  RealOptions options{.cluster = ClusterId(1), .node = NodeId(1), .data_directory = directory};
+Result<std::unique_ptr<RealProcess>> NewProcess(const std::string& directory, const encryption::Options& keys,
+                                                Signals signals) {
+  RealOptions options{.cluster = ClusterId(1), .node = NodeId(1), .data_directory = directory, .encryption = keys};
   options.log.level = LogLevel::kError;
   options.handle_signals = signals == Signals::kHandle;
   return RealProcess::Create(options);
@@ -92,8 +95,9 @@ Result<FileDescriptor> ClaimStaging(const fs::path& staging) {
   return lock;
 }
 
-Status FillStaging(const fs::path& staging, Signals signals, const std::function<Status(Core&)>& fill) {
-  ORRERY_ASSIGN_OR_RETURN(const std::unique_ptr<RealProcess> process, NewProcess(staging, signals));
+Status FillStaging(const fs::path& staging, const encryption::Options& keys, Signals signals,
+                   const std::function<Status(Core&)>& fill) {
+  ORRERY_ASSIGN_OR_RETURN(const std::unique_ptr<RealProcess> process, NewProcess(staging, keys, signals));
   CoreOptions options;
   options.sync = false;
   options.retention = Duration::zero();
@@ -140,15 +144,24 @@ Status CheckBackupDirectory(const std::string& directory, const std::string& dat
           "the backup directory " + directory + " lies in the database's directory " + database_path};
 }
 
+Result<std::unique_ptr<backup::ObjectStore>> OpenBackupDirectory(const std::string& directory, bool writes,
+                                                                 encryption::Options keys) {
+  keys.allows_plain = !writes;
+  ORRERY_ASSIGN_OR_RETURN(auto store, backup::OpenDirectoryStore(directory, writes ? backup::DirectoryUse::kWrite
+                                                                                   : backup::DirectoryUse::kRead));
+  return backup::UnlockStore(std::move(store), keys);
+}
+
 Status RunBesideDatabase(const std::function<Status(Runtime&)>& body) {
-  ORRERY_ASSIGN_OR_RETURN(const std::unique_ptr<RealProcess> process, NewProcess("", Signals::kLeave));
+  ORRERY_ASSIGN_OR_RETURN(const std::unique_ptr<RealProcess> process, NewProcess("", {}, Signals::kLeave));
   return process->RunFiber(body);
 }
 
-Status WithClosedDatabase(const std::string& path, Signals signals,
+Status WithClosedDatabase(const std::string& path, encryption::Options keys, Signals signals,
                           const std::function<Status(Runtime&, const Moment&)>& body) {
-  ORRERY_RETURN_IF_ERROR(CheckDatabasePath(path, false));
-  ORRERY_ASSIGN_OR_RETURN(const std::unique_ptr<RealProcess> process, NewProcess(path, signals));
+  keys = encryption::LeavingAsItIs(path, std::move(keys));
+  ORRERY_RETURN_IF_ERROR(CheckDatabasePath(path, false, keys));
+  ORRERY_ASSIGN_OR_RETURN(const std::unique_ptr<RealProcess> process, NewProcess(path, keys, signals));
   EngineOptions options;
   options.block_cache_bytes = kCopyCacheBytes;
   Moment moment;  // The engine outlives its fibers.
@@ -160,13 +173,14 @@ Status WithClosedDatabase(const std::string& path, Signals signals,
   });
 }
 
-Status BuildDatabase(const std::string& path, Signals signals, const std::function<Status(Core&)>& fill) {
+Status BuildDatabase(const std::string& path, const encryption::Options& keys, Signals signals,
+                     const std::function<Status(Core&)>& fill) {
   ORRERY_RETURN_IF_ERROR(CheckPathText(path, "database"));
   const fs::path target = Resolved(path);
   ORRERY_RETURN_IF_ERROR(CheckTarget(target));
   const fs::path staging = target.parent_path() / ("." + target.filename().string() + ".orrery-restore");
   ORRERY_ASSIGN_OR_RETURN(const FileDescriptor lock, ClaimStaging(staging));
-  Status status = FillStaging(staging, signals, fill);
+  Status status = FillStaging(staging, keys, signals, fill);
   if (status.ok()) status = Publish(staging, lock, target);
   if (!status.ok()) {
     std::error_code left_for_the_next_call;

@@ -37,6 +37,29 @@ struct BackupRig {
   std::unique_ptr<Database> db = Database::Open(folder.path() + "/db").value();
 };
 
+TEST_CASE_FIXTURE(BackupRig, "Database: an encrypted one needs its key, rotates it, and has encrypted backups") {
+  const DatabaseKeys old_key{.text = std::string(64, 'a')};
+  const DatabaseKeys new_key{.command = "printf '%064d' 7"};
+  const AllPairs pairs = PairsOf(db->Walk());
+  REQUIRE(db->Backup(backups).ok());
+  CHECK(Database::RestoreEncrypted(backups, target, {}).code() == StatusCode::kInvalidArgument);
+  CHECK(Database::OpenEncrypted(target, {.file = "a", .text = "b"}).code() == StatusCode::kInvalidArgument);
+  REQUIRE(Database::RestoreEncrypted(backups, target, old_key).ok());
+  CHECK(Database::Open(target).code() == StatusCode::kWrongTarget);
+  CHECK(Database::OpenEncrypted(target, new_key).code() == StatusCode::kWrongTarget);
+  REQUIRE(Database::OpenEncrypted(target, {.text = std::string(63, '0') + "7\n" + old_key.text}).ok());
+  CHECK(Database::OpenEncrypted(target, old_key).code() == StatusCode::kWrongTarget);
+
+  db = Database::OpenEncrypted(target, new_key).value();
+  CHECK(Database::OpenEncrypted(folder.path() + "/db", new_key).code() == StatusCode::kWrongTarget);
+  CHECK(db->Backup(backups).code() == StatusCode::kWrongTarget);
+  REQUIRE(db->Backup(backups + "2").ok());
+  CHECK(Database::Restore(backups + "2", target + "2").code() == StatusCode::kWrongTarget);
+  REQUIRE(Database::RestoreEncrypted(backups + "2", target + "2", new_key).ok());
+  const auto restored = Database::OpenEncrypted(target + "2", new_key).value();
+  CHECK(PairsOf(restored->Walk()) == pairs);
+}
+
 TEST_CASE_FIXTURE(BackupRig, "Database: full and incremental backups hold one version while others write") {
   std::atomic<int> commits = 0;
   std::jthread writer([&](const std::stop_token& stop) {

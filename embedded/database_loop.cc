@@ -45,10 +45,11 @@ DatabaseLoop::DatabaseLoop(const std::string& path, std::shared_ptr<RealProcess>
         return node;
       }) {}
 
-Result<std::unique_ptr<DatabaseLoop>> DatabaseLoop::Start(const std::string& path, const CoreOptions& options) {
+Result<std::unique_ptr<DatabaseLoop>> DatabaseLoop::Start(const std::string& path, const CoreOptions& options,
+                                                          const encryption::Options& keys) {
   ORRERY_RETURN_IF_ERROR(options.Validate());
-  ORRERY_RETURN_IF_ERROR(CheckDatabasePath(path, options.create));
-  RealOptions real{.cluster = ClusterId(1), .node = NodeId(1), .data_directory = path};
+  ORRERY_RETURN_IF_ERROR(CheckDatabasePath(path, options.create, keys));
+  RealOptions real{.cluster = ClusterId(1), .node = NodeId(1), .data_directory = path, .encryption = keys};
   real.log.level = LogLevel::kError;
   Result<std::unique_ptr<RealProcess>> created = RealProcess::Create(real);
   ORRERY_RETURN_IF_ERROR(created.status().Wrap(path));

@@ -4,6 +4,7 @@
 #include <string>
 
 #include "embedded/core.h"
+#include "runtime/encryption/master_keys.h"
 #include "runtime/real/loop_thread.h"
 
 namespace orrery::embedded {
@@ -12,7 +13,8 @@ namespace orrery::embedded {
 class DatabaseLoop {
  public:
   /// Opens the database in a folder and waits for that. Errors name the folder.
-  static Result<std::unique_ptr<DatabaseLoop>> Start(const std::string& path, const CoreOptions& options);
+  static Result<std::unique_ptr<DatabaseLoop>> Start(const std::string& path, const CoreOptions& options,
+                                                     const encryption::Options& keys);
 
   /// The newest durable state. From any thread.
   Moment Now();

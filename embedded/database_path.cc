@@ -4,12 +4,13 @@
 #include <filesystem>
 
 #include "embedded/folder.h"
+#include "runtime/encryption/encrypted_disk.h"
 #include "runtime/real/real_disk.h"
 #include "storage/data_format.h"
 
 namespace orrery::embedded {
 
-Status CheckDatabasePath(const std::string& path, bool may_create) {
+Status CheckDatabasePath(const std::string& path, bool may_create, const encryption::Options& keys) {
   if (path.empty()) return Status(StatusCode::kInvalidArgument, "the path of the database is empty");
   std::error_code error;
   const std::filesystem::file_status found = std::filesystem::status(path, error);
@@ -21,7 +22,9 @@ Status CheckDatabasePath(const std::string& path, bool may_create) {
   }
   const std::atomic<bool> ended = false;
   RealDisk disk(path, &ended);
-  Status status = CheckFolder(disk, may_create).Wrap(path);
+  const auto decrypted = encryption::EncryptedDisk::Unlock(disk, keys);
+  ORRERY_RETURN_IF_ERROR(decrypted.status().Wrap(path));
+  Status status = CheckFolder(*decrypted != nullptr ? static_cast<Disk&>(**decrypted) : disk, may_create).Wrap(path);
   if (status.code() != StatusCode::kWrongTarget) return status;
   const Status format = CheckDataFormat(path);
   if (format.ok()) return status;

@@ -1,12 +1,7 @@
 #include "inspection/compact.h"
 
-#include <sys/stat.h>
-
-#include <cerrno>
-
 #include "inspection/engine_files.h"
 #include "inspection/verify.h"
-#include "runtime/real/posix_error.h"
 #include "runtime/real/real_process.h"
 #include "storage/offline/stored_options.h"
 #include "storage/rocks_engine.h"
@@ -19,14 +14,6 @@ constexpr uint64_t kSpareBytes = uint64_t{16} << 20;
 /// Everything is read once, in order.
 constexpr uint64_t kCompactionCacheBytes = uint64_t{8} << 20;
 
-Status CheckOwner(const std::string& path) {
-  struct stat ident = {};
-  if (::stat((path + "/" + kStoreIdentFile).c_str(), &ident) != 0) return PosixError("stat", kStoreIdentFile, errno);
-  if (ident.st_uid == ::geteuid()) return Status::Ok();
-  return Status(StatusCode::kWrongTarget, "the data belongs to user " + std::to_string(ident.st_uid) +
-                                              ", who must own the new files: run the command as that user");
-}
-
 /// The recovery writes the write-ahead log to tables, and no guard stops it before the disk is full.
 Status CheckRoomForRecovery(StoppedDirectory& directory) {
   ORRERY_ASSIGN_OR_RETURN(const std::vector<EngineFile> files, ListFilesOnDisk(directory));
@@ -38,18 +25,16 @@ Status CheckRoomForRecovery(StoppedDirectory& directory) {
 }
 
 /// Only reads. Returns the options to compact with.
-Result<EngineOptions> PrepareCompaction(const std::string& path, CompactedBytes& bytes) {
-  ORRERY_ASSIGN_OR_RETURN(const auto directory, StoppedDirectory::Open(path));
-  ORRERY_RETURN_IF_ERROR(CheckOwner(path));
+Result<EngineOptions> PrepareCompaction(StoppedDirectory& directory) {
+  ORRERY_RETURN_IF_ERROR(CheckOwnedByCaller(directory.path()));
   Verdict verdict;
-  VerifyEngineFiles(*directory, verdict);
+  VerifyEngineFiles(directory, verdict);
   ORRERY_RETURN_IF_ERROR(verdict.ToStatus());
-  ORRERY_RETURN_IF_ERROR(directory->OpenEngine().status());
-  ORRERY_RETURN_IF_ERROR(CheckRoomForRecovery(*directory));
-  ORRERY_ASSIGN_OR_RETURN(EngineOptions options, offline::ReadStoredOptions(path));
+  ORRERY_RETURN_IF_ERROR(directory.OpenEngine().status());
+  ORRERY_RETURN_IF_ERROR(CheckRoomForRecovery(directory));
+  ORRERY_ASSIGN_OR_RETURN(EngineOptions options, offline::ReadStoredOptions(directory.stored()));
   options.block_cache_bytes = kCompactionCacheBytes;
   options.reclaim_after = Duration::zero();
-  bytes.before = directory->disk().UsedBytes();
   return options;
 }
 
@@ -65,12 +50,12 @@ Status CompactEngine(Runtime& runtime, const EngineOptions& options) {
 
 }  // namespace
 
-Result<CompactedBytes> CompactDirectory(const std::string& path) {
-  CompactedBytes bytes;
-  ORRERY_ASSIGN_OR_RETURN(const EngineOptions options, PrepareCompaction(path, bytes));
-  // The process takes the directory's lock, and fails if a store has started since.
-  RealOptions real{.cluster = ClusterId(1), .node = NodeId(1), .data_directory = path};
-  real.log.level = LogLevel::kError;
+Result<CompactedBytes> CompactDirectory(const std::string& path, const encryption::Options& keys) {
+  ORRERY_ASSIGN_OR_RETURN(auto directory, StoppedDirectory::Open(path, keys));
+  ORRERY_ASSIGN_OR_RETURN(const EngineOptions options, PrepareCompaction(*directory));
+  CompactedBytes bytes{.before = directory->disk().UsedBytes()};
+  const RealOptions real = directory->ProcessOptions();
+  directory.reset();  // The process takes the directory's lock, and fails if a store has started since.
   ORRERY_ASSIGN_OR_RETURN(const std::unique_ptr<RealProcess> process, RealProcess::Create(real));
   ORRERY_RETURN_IF_ERROR(process->RunFiber([&](Runtime& runtime) {
     const Status compacted = CompactEngine(runtime, options);

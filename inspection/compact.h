@@ -4,6 +4,7 @@
 #include <string>
 
 #include "runtime/base/status.h"
+#include "runtime/encryption/master_keys.h"
 
 namespace orrery::inspect {
 
@@ -19,6 +20,6 @@ struct CompactedBytes {
 ///
 /// With nothing changed: the errors of StoppedDirectory::Open; kCorruption; kWrongTarget if the directory belongs to
 /// another user, who could not read the new files. With all data kept: kNoSpace, kIoError.
-Result<CompactedBytes> CompactDirectory(const std::string& path);
+Result<CompactedBytes> CompactDirectory(const std::string& path, const encryption::Options& keys);
 
 }  // namespace orrery::inspect

@@ -21,13 +21,13 @@ std::string InEngine(const std::string& name) {
   return std::string(kEngineFolder) + "/" + name;
 }
 
-Status Glance(const std::string& directory, EngineFile& file) {
+Status Glance(const offline::StoredPath& directory, EngineFile& file) {
   if (file.bytes != file.live->bytes) {
     return Status(StatusCode::kCorruption, "it has " + std::to_string(file.bytes) +
                                                " bytes, and the manifest records " + std::to_string(file.live->bytes));
   }
   if (file.kind != FileKind::kTable) return Status::Ok();
-  ORRERY_ASSIGN_OR_RETURN(const auto table, offline::TableFile::Open(directory + "/" + file.name));
+  ORRERY_ASSIGN_OR_RETURN(const auto table, offline::TableFile::Open(directory.Below(file.name)));
   file.table = table->Summary();
   return Status::Ok();
 }
@@ -43,8 +43,9 @@ Result<std::vector<EngineFile>> ListFilesOnDisk(StoppedDirectory& directory) {
     const std::optional<FileKind> kind = KindOfFile(name);
     if (!kind) continue;
     std::error_code error;
-    const uint64_t bytes = std::filesystem::file_size(directory.path() + "/" + InEngine(name), error);
+    uint64_t bytes = std::filesystem::file_size(directory.path() + "/" + InEngine(name), error);
     if (error) return Status(StatusCode::kIoError, InEngine(name) + ": " + error.message());
+    if (directory.stored().keys != nullptr) bytes = encryption::ContentBytes(bytes);
     files.push_back({.name = InEngine(name), .kind = *kind, .bytes = bytes});
   }
   return files;
@@ -53,7 +54,7 @@ Result<std::vector<EngineFile>> ListFilesOnDisk(StoppedDirectory& directory) {
 Result<std::vector<EngineFile>> ListEngineFiles(StoppedDirectory& directory) {
   ORRERY_ASSIGN_OR_RETURN(const std::vector<EngineFile> on_disk, ListFilesOnDisk(directory));
   ORRERY_RETURN_IF_ERROR(CheckManifest(directory.disk()).status());
-  ORRERY_ASSIGN_OR_RETURN(const std::vector<offline::LiveFile> live_files, offline::ListLiveFiles(directory.path()));
+  ORRERY_ASSIGN_OR_RETURN(const std::vector<offline::LiveFile> live_files, offline::ListLiveFiles(directory.stored()));
   std::map<std::string, EngineFile> others;
   for (const EngineFile& file : on_disk) others[file.name] = file;
   std::vector<EngineFile> files;
@@ -61,7 +62,7 @@ Result<std::vector<EngineFile>> ListEngineFiles(StoppedDirectory& directory) {
     EngineFile file{.name = InEngine(live.name), .kind = KindOfFile(live.name).value(), .live = live};
     if (const auto found = others.extract(file.name)) {
       file.bytes = found.mapped().bytes;
-      file.damage = Glance(directory.path(), file);
+      file.damage = Glance(directory.stored(), file);
     } else {
       file.damage = Status(StatusCode::kCorruption, "the file is missing");
     }

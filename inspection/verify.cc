@@ -7,12 +7,12 @@ namespace orrery::inspect {
 namespace {
 
 /// The next start needs them to finish the snapshots that were being installed.
-void VerifyStagedTables(const std::string& directory, const StoreReplicas& store, Verdict& verdict) {
+void VerifyStagedTables(const offline::StoredPath& directory, const StoreReplicas& store, Verdict& verdict) {
   for (const PendingImport& import : store.imports) {
     for (const PendingImport::File& file : import.files) {
       if (!file.has_rows) continue;
       const std::string name = "engine.import/" + file.name;
-      const auto table = offline::TableFile::Open((directory + "/").append(name));
+      const auto table = offline::TableFile::Open(directory.Below(name));
       verdict.Expect(table.ok() ? (*table)->Verify() : table.status(), name);
       ++verdict.tables;
     }
@@ -28,7 +28,7 @@ Status VerifyRecords(StoppedDirectory& directory, Verdict& verdict) {
   } else {
     const Result<StoreReplicas> store = ReadReplicas(*engine);
     if (!verdict.Expect(store.status())) return Status::Ok();
-    VerifyStagedTables(directory.path(), *store, verdict);
+    VerifyStagedTables(directory.stored(), *store, verdict);
     VerifyReplicas(*engine, *store, verdict);
     VerifyStoreRows(*engine, *store, verdict);
   }

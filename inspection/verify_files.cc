@@ -12,7 +12,7 @@ namespace orrery::inspect {
 namespace {
 
 Status VerifyTable(StoppedDirectory& directory, const EngineFile& file) {
-  ORRERY_ASSIGN_OR_RETURN(const auto table, offline::TableFile::Open(directory.path() + "/" + file.name));
+  ORRERY_ASSIGN_OR_RETURN(const auto table, offline::TableFile::Open(directory.stored().Below(file.name)));
   return table->Verify();
 }
 

@@ -100,6 +100,7 @@ class Parser {
     ORRERY_RETURN_IF_ERROR(Section(root, "cluster_tls", [this](TableReader& reader) { return ClusterTls(reader); }));
     ORRERY_RETURN_IF_ERROR(Section(root, "auth", [this](TableReader& reader) { return Auth(reader); }));
     ORRERY_RETURN_IF_ERROR(Section(root, "redis", [this](TableReader& reader) { return Redis(reader); }));
+    ORRERY_RETURN_IF_ERROR(Section(root, "encryption", [this](TableReader& reader) { return Encryption(reader); }));
     ORRERY_RETURN_IF_ERROR(root.Finish());
     ORRERY_RETURN_IF_ERROR(CheckWhole(root));
     return std::move(config_);
@@ -221,6 +222,17 @@ class Parser {
     config_.redis_standalone = reader.Flag("standalone", false);
     ReadNonEmpty(reader, "password_file", config_.redis_password_file);
     return reader.Finish();
+  }
+
+  Status Encryption(TableReader& reader) {
+    encryption::KeySource& source = config_.master_keys;
+    ReadNonEmpty(reader, "key_file", source.file);
+    ReadNonEmpty(reader, "key_command", source.command);
+    config_.allows_plain = reader.Flag("allow_plain", false);
+    ORRERY_RETURN_IF_ERROR(reader.Finish());
+    if (source.empty()) return reader.Error("key_file", "is missing, and so is key_command");
+    if (source.file.empty() || source.command.empty()) return Status::Ok();
+    return reader.Error("key_command", "excludes key_file");
   }
 
   Status OneStore(TableReader& reader) {

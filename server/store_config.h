@@ -13,6 +13,7 @@
 #include "runtime/base/ids.h"
 #include "runtime/base/status.h"
 #include "runtime/cluster_tls_mode.h"
+#include "runtime/encryption/key_source.h"
 #include "storage/committer.h"
 #include "storage/engine_options.h"
 #include "storage/log_store.h"
@@ -209,6 +210,8 @@ struct ClusterConfig {
   std::vector<std::string> redis_redeliver_prefixes = {};
   bool redis_simple_layout = false;
   bool redis_standalone = false;
+  encryption::KeySource master_keys = {};  ///< [encryption]
+  bool allows_plain = false;               ///< Stores that were created without encryption may start. [encryption]
 
   /// nullptr if there is none.
   const ClusterStore* Find(StoreId id) const;

@@ -14,6 +14,7 @@
 #include "cli/backup/location_flags.h"
 #include "cli/backup/reporting.h"
 #include "cli/common/checks.h"
+#include "cli/common/cluster_file.h"
 #include "cli/common/json_bytes.h"
 #include "cli/common/output.h"
 #include "cli/common/table.h"
@@ -96,11 +97,14 @@ Status BackUpCluster(Session& session, backup::Cluster& cluster, const BackupArg
     ORRERY_ASSIGN_OR_RETURN(const auto names, cluster.Keyspaces());
     ORRERY_ASSIGN_OR_RETURN(keyspace, FindKeyspace(names, arguments.keyspace, "the cluster"));
   }
-  const auto open = [&](backup::LocationUse use) {
-    return OffLoop(session.runtime, [&] { return backup::OpenLocation(arguments.location, use); });
-  };
+  backup::LocationOptions location = WithKeysOf(session.cluster, arguments.location);
+  location.allows_plain = arguments.location.keys.empty() && session.cluster.allows_plain;
+  const backup::LocationUse use = arguments.follows ? backup::LocationUse::kAppend : backup::LocationUse::kWrite;
   ORRERY_ASSIGN_OR_RETURN(const auto store,
-                          open(arguments.follows ? backup::LocationUse::kAppend : backup::LocationUse::kWrite));
+                          OffLoop(session.runtime, [&] { return backup::OpenLocation(location, use); }));
+  const auto lock = [&] {
+    return OffLoop(session.runtime, [&] { return backup::OpenBareLocation(location, backup::LocationUse::kWrite); });
+  };
   // A low priority counts only within a session or control group. Beside the stores' own, one burst of compression
   // would keep them from a processor for as long as it lasts.
   const auto give_way = [is_limited = arguments.job.bytes_per_second != 0] {
@@ -120,7 +124,7 @@ Status BackUpCluster(Session& session, backup::Cluster& cluster, const BackupArg
                                .scope = {.keyspace = keyspace},
                                .interval = milliseconds(static_cast<int64_t>(arguments.interval_seconds * 1000)),
                                .hold = seconds(arguments.follow_hold_seconds),
-                               .lock_location = [&] { return open(backup::LocationUse::kWrite); }},
+                               .lock_location = lock},
                               session.json);
   }
   JobDisplay display(session.runtime, options.job);
@@ -282,14 +286,23 @@ void RunLocally(CLI::App& command, const BackupArgumentsPtr& arguments, Action& 
           "-o,--output", [arguments](const std::string& format) { arguments->session.json = format == "json"; },
           "table or json")
       ->check(CLI::IsMember({"table", "json"}));
-  command.add_option("-c,--config", arguments->session.config_path, "Ignored: this command needs no cluster");
-  command.callback([arguments, &action, use, function] {
-    action = [arguments, use, function] {
+  const CLI::Option* config = command.add_option("-c,--config", arguments->session.config_path,
+                                                 "Take the master keys that this cluster file names");
+  command.callback([arguments, config, &action, use, function] {
+    action = [arguments, config, use, function] {
+      // Earlier releases ignored the file, so it need not exist.
+      if (!config->empty()) {
+        arguments->location =
+            WithKeysOf(LoadClusterFile(arguments->session.config_path).value_or({}), arguments->location);
+      }
       return RunWithoutCluster([&](Runtime& runtime) -> Status {
         // Reading first: a mistyped directory is not created.
         ORRERY_ASSIGN_OR_RETURN(auto store, OffLoop(runtime, [&] {
-                                  auto readable = backup::OpenLocation(arguments->location, backup::LocationUse::kRead);
-                                  if (!readable.ok() || use == backup::LocationUse::kRead) return readable;
+                                  if (use != backup::LocationUse::kRead) {
+                                    auto readable =
+                                        backup::OpenBareLocation(arguments->location, backup::LocationUse::kRead);
+                                    if (!readable.ok()) return readable;
+                                  }
                                   return backup::OpenLocation(arguments->location, use);
                                 }));
         Repository repository(*store);

@@ -12,6 +12,7 @@ namespace orrery::cli {
 void AddBackupCommands(CLI::App& app, Action& action);
 /// `orrery restore`.
 void AddRestoreCommand(CLI::App& app, Action& action);
+void AddEncryptionCommands(CLI::App& app, Action& action);
 
 /// The default of --timeout for jobs: long enough for an election and a restart.
 inline constexpr double kJobTimeoutSeconds = 60;

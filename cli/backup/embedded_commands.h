@@ -12,8 +12,8 @@ namespace orrery::cli {
 
 int BackUpEmbedded(const std::string& path, const backup::LocationOptions& location, const backup::BackupChoice& choice,
                    const backup::JobOptions& job, const std::function<void(const backup::Manifest&, double)>& print);
-/// An empty `id` stands for the newest backup.
-int RestoreEmbedded(const std::string& path, const backup::LocationOptions& location, const std::string& id,
+/// An empty `id` stands for the newest backup. The database gets the keys of `location`, unless it is to be `plain`.
+int RestoreEmbedded(const std::string& path, bool plain, const backup::LocationOptions& location, const std::string& id,
                     const backup::JobOptions& job,
                     const std::function<void(const backup::Manifest&, const backup::RestoreReport&, double)>& print);
 

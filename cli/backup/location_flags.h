@@ -3,11 +3,12 @@
 #include <CLI/CLI.hpp>
 
 #include "backup/stores/location.h"
+#include "cli/common/key_flags.h"
+#include "server/store_config.h"
 
 namespace orrery::cli {
 
-/// Adds the flags that an S3 location needs. The caller adds the argument that fills `options.location`.
-inline void AddLocationFlags(CLI::App& command, backup::LocationOptions& options) {
+inline void AddS3Flags(CLI::App& command, backup::LocationOptions& options) {
   command
       .add_option("--s3-endpoint", options.s3_endpoint,
                   "S3 server (default: AWS_ENDPOINT_URL_S3, AWS_ENDPOINT_URL, else AWS)")
@@ -16,6 +17,18 @@ inline void AddLocationFlags(CLI::App& command, backup::LocationOptions& options
       ->type_name("REGION");
   command.add_option("--s3-ca-file", options.s3_ca_file, "PEM certificates to trust for S3 instead of the system's")
       ->type_name("FILE");
+}
+
+/// The caller adds the argument that fills `options.location`.
+inline void AddLocationFlags(CLI::App& command, backup::LocationOptions& options) {
+  AddS3Flags(command, options);
+  AddKeyFlags(command, options.keys);
+}
+
+/// Without a key flag, a cluster's backups have the keys that its file names.
+inline backup::LocationOptions WithKeysOf(const ClusterConfig& cluster, backup::LocationOptions options) {
+  if (options.keys.empty()) options.keys = cluster.master_keys;
+  return options;
 }
 
 }  // namespace orrery::cli

@@ -40,6 +40,7 @@ struct RestoreArguments {
   std::string temporary_directory;
   bool skip_verify = false;
   bool advance_time = false;
+  bool plain = false;
   bool list = false;
   bool abort = false;
   std::string abort_job;
@@ -247,17 +248,21 @@ void AddRestoreCommand(CLI::App& app, Action& action) {
       restore->add_option("--embedded", arguments->embedded, "Create this embedded database; must be missing or empty")
           ->type_name("DIR")
           ->excludes("--config", "--user", "--keyspace", "--as", "--list", "--abort", "--advance-time", "--to");
+  restore->add_flag("--plain", arguments->plain, "Do not encrypt that database, although the backup needs a key")
+      ->needs("--embedded");
   restore->footer("See docs/backup.md.");
   restore->callback([arguments, location, embedded, &action] {
     if (location->empty() && !arguments->list && !arguments->abort) throw CLI::RequiredError("location");
     action = [arguments, embedded] {
       if (!embedded->empty()) {
-        return RestoreEmbedded(arguments->embedded, arguments->location, arguments->id, arguments->job,
+        return RestoreEmbedded(arguments->embedded, arguments->plain, arguments->location, arguments->id,
+                               arguments->job,
                                [&](const Manifest& manifest, const backup::RestoreReport& report, double seconds) {
                                  PrintRestored(manifest, report, seconds, arguments->session.json);
                                });
       }
       return RunSession(arguments->session, [&](Session& session) {
+        arguments->location = WithKeysOf(session.cluster, arguments->location);
         return WithBackupCluster(session, [&](Cluster& cluster) { return RunRestore(cluster, *arguments); });
       });
     };

@@ -7,10 +7,12 @@
 #include "cli/common/descriptors.h"
 #include "cli/common/exit_code.h"
 #include "cli/common/json_bytes.h"
+#include "cli/common/key_flags.h"
 #include "cli/common/output.h"
 #include "cli/inspect/print.h"
 #include "runtime/base/escape.h"
 #include "runtime/base/parse_digits.h"
+#include "runtime/real/os_encryption.h"
 
 namespace orrery::inspect {
 namespace {
@@ -21,13 +23,14 @@ using Printer = Status (*)(StoppedDirectory&, const InspectArguments&);
 /// What the parser fills; it lives as long as the parser.
 struct Invocation {
   InspectArguments arguments;
+  encryption::KeySource key_source;
   std::string name;
   Subcommand run;
 };
 
 Subcommand OnAnyDirectory(Printer print) {
   return [print](const InspectArguments& arguments) {
-    ORRERY_ASSIGN_OR_RETURN(const auto directory, StoppedDirectory::Open(arguments.directory));
+    ORRERY_ASSIGN_OR_RETURN(const auto directory, StoppedDirectory::Open(arguments.directory, arguments.keys));
     const Status printed = print(*directory, arguments);
     ORRERY_RETURN_IF_ERROR(directory->CheckUndisturbed());
     return printed;
@@ -50,10 +53,15 @@ Status DecodeKeys(InspectArguments& arguments) {
   return Status::Ok();
 }
 
+Status Invoke(Invocation& invocation) {
+  ORRERY_RETURN_IF_ERROR(DecodeKeys(invocation.arguments));
+  ORRERY_ASSIGN_OR_RETURN(invocation.arguments.keys, encryption::LoadKeys(invocation.key_source));
+  return invocation.run(invocation.arguments).Wrap(invocation.arguments.directory);
+}
+
 int RunInvocation(Invocation& invocation) {
   cli::TakeAllDescriptors();
-  Status status = DecodeKeys(invocation.arguments);
-  if (status.ok()) status = invocation.run(invocation.arguments).Wrap(invocation.arguments.directory);
+  const Status status = Invoke(invocation);
   if (status.ok()) return cli::kExitOk;
   std::fflush(stdout);
   cli::Print(stderr, "orrery: inspect: {}\n", EscapeLine(status.ToString()));
@@ -80,6 +88,7 @@ class InspectParser {
 
   void AddAll() {
     AddOutput(inspect_);
+    cli::AddKeyFlags(inspect_, invocation_->key_source);
     Add("stats", "Identity, sizes and counts; the default", OnAnyDirectory(PrintStats));
     AddRegionCommands();
     AddPairCommands();
@@ -138,6 +147,7 @@ class InspectParser {
   CLI::App& Add(const char* name, const char* help, const Subcommand& run) {
     CLI::App& command = *inspect_.add_subcommand(name, help);
     AddOutput(command);
+    cli::AddKeyFlags(command, invocation_->key_source);
     command.callback([invocation = invocation_, name, run] {
       invocation->name = name;
       invocation->run = run;

@@ -14,6 +14,7 @@ namespace orrery::inspect {
 /// The command line; each subcommand uses some of it.
 struct InspectArguments {
   std::string directory;
+  encryption::Options keys;
   bool json = false;
   std::optional<uint64_t> limit;
 

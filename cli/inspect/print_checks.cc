@@ -55,7 +55,7 @@ Status PrintVerdict(StoppedDirectory& directory, const InspectArguments& argumen
 }
 
 Status CompactAndPrint(const InspectArguments& arguments) {
-  ORRERY_ASSIGN_OR_RETURN(const CompactedBytes bytes, CompactDirectory(arguments.directory));
+  ORRERY_ASSIGN_OR_RETURN(const CompactedBytes bytes, CompactDirectory(arguments.directory, arguments.keys));
   if (arguments.json) {
     PrintJsonLine({{"bytes_before", bytes.before}, {"bytes_after", bytes.after}});
   } else {

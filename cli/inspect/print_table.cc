@@ -49,13 +49,18 @@ void PrintTableEntry(std::optional<ColumnFamily> family, const TableEntry& entry
   cli::Print("{}\n", line.dump());
 }
 
-Status PrintTableAt(const std::string& path, const InspectArguments& arguments) {
+Status PrintTableAt(const offline::StoredPath& file, const InspectArguments& arguments) {
+  const std::string& path = file.path;
   std::error_code error;
   if (!std::filesystem::is_regular_file(path, error)) {
     return Status(StatusCode::kInvalidArgument, error ? error.message() : "not a file");
   }
-  const auto table = offline::TableFile::Open(path);
+  const auto table = offline::TableFile::Open(file);
   if (table.code() == StatusCode::kCorruption) {
+    const std::filesystem::path root = std::filesystem::absolute(path, error).parent_path().parent_path();
+    if (file.keys == nullptr && std::filesystem::exists(root / encryption::kKeyRecordName, error)) {
+      return Status(StatusCode::kWrongTarget, "the table is encrypted: run `orrery inspect DIR sst FILE` with the key");
+    }
     // Only the name tells a damaged table from a file that never was one.
     if (path.ends_with(".sst")) return table.status().Wrap("damaged, or not an SST file");
     return Status(StatusCode::kInvalidArgument, "not an SST file");
@@ -83,15 +88,16 @@ Status PrintTableAt(const std::string& path, const InspectArguments& arguments) 
 Status PrintTable(const InspectArguments& arguments) {
   std::error_code error;
   if (arguments.file.empty()) {
-    if (!std::filesystem::is_directory(arguments.directory, error)) return PrintTableAt(arguments.directory, arguments);
+    if (!std::filesystem::is_directory(arguments.directory, error))
+      return PrintTableAt({.path = arguments.directory}, arguments);
     return Status(StatusCode::kInvalidArgument, "name a table: `files` lists them");
   }
-  ORRERY_ASSIGN_OR_RETURN(const auto directory, StoppedDirectory::Open(arguments.directory));
+  ORRERY_ASSIGN_OR_RETURN(const auto directory, StoppedDirectory::Open(arguments.directory, arguments.keys));
   const std::filesystem::path name = arguments.file;
   const std::filesystem::path root = arguments.directory;
   std::filesystem::path path = name.has_parent_path() ? root / name : root / kEngineFolder / name;
   if (!std::filesystem::exists(path, error) && name.has_parent_path()) path = name;  // As a shell completes it.
-  return PrintTableAt(path.string(), arguments).Wrap(arguments.file);
+  return PrintTableAt({.path = path.string(), .keys = directory->stored().keys}, arguments).Wrap(arguments.file);
 }
 
 }  // namespace orrery::inspect

@@ -12,6 +12,7 @@
 #include "cli/common/descriptors.h"
 #include "cli/common/exit_code.h"
 #include "cli/common/input_file.h"
+#include "cli/common/key_flags.h"
 #include "cli/common/output.h"
 #include "cli/recover/directory.h"
 #include "cli/recover/print_plan.h"
@@ -27,6 +28,7 @@ namespace {
 
 struct RecoverArguments {
   std::string directory;
+  encryption::KeySource keys;
   std::string plan_file;
   std::vector<std::string> survey_files;
   std::vector<uint64_t> lost;
@@ -73,10 +75,11 @@ void TrySyncPlanFile(const std::filesystem::path& path) {
 
 Status InspectSurvivor(const RecoverArguments& arguments) {
   Survey survey;
-  ORRERY_RETURN_IF_ERROR(RunInDirectory(arguments.directory, [&](Runtime& runtime, const EngineOptions& engine) {
-    ORRERY_ASSIGN_OR_RETURN(survey, TakeSurvey(runtime, engine));
-    return Status::Ok();
-  }));
+  ORRERY_RETURN_IF_ERROR(
+      RunInDirectory(arguments.directory, arguments.keys, [&](Runtime& runtime, const EngineOptions& engine) {
+        ORRERY_ASSIGN_OR_RETURN(survey, TakeSurvey(runtime, engine));
+        return Status::Ok();
+      }));
   const uint64_t store = survey.store.store.value();
   const std::string path = arguments.out.empty() ? fmt::format("store-{}.survey", store) : arguments.out;
   std::error_code ignored;
@@ -125,10 +128,11 @@ Status ApplyToSurvivor(const RecoverArguments& arguments) {
     std::fflush(stdout);
   };
   Applied applied = Applied::kNow;
-  ORRERY_RETURN_IF_ERROR(RunInDirectory(arguments.directory, [&](Runtime& runtime, const EngineOptions& engine) {
-    ORRERY_ASSIGN_OR_RETURN(applied, ApplyPlan(runtime, engine, plan, print_lock));
-    return Status::Ok();
-  }));
+  ORRERY_RETURN_IF_ERROR(
+      RunInDirectory(arguments.directory, arguments.keys, [&](Runtime& runtime, const EngineOptions& engine) {
+        ORRERY_ASSIGN_OR_RETURN(applied, ApplyPlan(runtime, engine, plan, print_lock));
+        return Status::Ok();
+      }));
   cli::Print("{} {} belongs to the new cluster: start it with cluster_id = {}\n", EscapeLine(arguments.directory),
              applied == Applied::kBefore ? "already" : "now", plan.new_cluster.value());
   return Status::Ok();
@@ -164,6 +168,7 @@ void AddRecoverCommand(CLI::App& app, cli::Action& action) {
   }
   for (CLI::App* command : {inspect, apply}) {
     command->add_option("DIR", arguments->directory, "The store's data directory")->required();
+    cli::AddKeyFlags(*command, arguments->keys);
   }
   inspect->add_option("--out", arguments->out, "The survey file (default: store-ID.survey)");
   plan->add_option("SURVEY", arguments->survey_files, "The files that `inspect` wrote")->required();

@@ -1,12 +1,7 @@
 #include "cli/recover/directory.h"
 
-#include <sys/stat.h>
-#include <unistd.h>
-
-#include <cerrno>
-
 #include "inspection/stopped_directory.h"
-#include "runtime/real/posix_error.h"
+#include "runtime/real/os_encryption.h"
 #include "runtime/real/real_process.h"
 #include "storage/offline/stored_options.h"
 
@@ -15,40 +10,35 @@ namespace {
 
 constexpr uint64_t kCacheBytes = uint64_t{32} << 20;
 
-Status CheckSameUser(const std::string& path) {
-  struct stat ident = {};
-  if (::stat((path + "/" + kStoreIdentFile).c_str(), &ident) != 0) return PosixError("stat", kStoreIdentFile, errno);
-  if (ident.st_uid == ::geteuid()) return Status::Ok();
-  return Status(StatusCode::kWrongTarget, "the data belongs to user " + std::to_string(ident.st_uid) +
-                                              ", who must own the new files: run the command as that user");
-}
-
 /// Only reads, so that a wrong path is left as it was.
-Result<EngineOptions> CheckDirectory(const std::string& path) {
-  ORRERY_ASSIGN_OR_RETURN(const auto directory, inspect::StoppedDirectory::Open(path));
-  if (directory->is_embedded()) {
+Result<EngineOptions> CheckDirectory(const inspect::StoppedDirectory& directory) {
+  if (directory.is_embedded()) {
     return Status(StatusCode::kWrongTarget, "this is an embedded database, which belongs to no cluster");
   }
-  ORRERY_RETURN_IF_ERROR(CheckSameUser(path));
-  ORRERY_ASSIGN_OR_RETURN(EngineOptions options, offline::ReadStoredOptions(path));
+  ORRERY_RETURN_IF_ERROR(inspect::CheckOwnedByCaller(directory.path()));
+  ORRERY_ASSIGN_OR_RETURN(EngineOptions options, offline::ReadStoredOptions(directory.stored()));
   options.block_cache_bytes = kCacheBytes;
   options.reclaim_after = Duration::zero();
   return options;
 }
 
-Status CheckAndRun(const std::string& path, const std::function<Status(Runtime&, const EngineOptions&)>& body) {
-  ORRERY_ASSIGN_OR_RETURN(const EngineOptions options, CheckDirectory(path));
+Status CheckAndRun(const std::string& path, const encryption::Options& keys,
+                   const std::function<Status(Runtime&, const EngineOptions&)>& body) {
+  ORRERY_ASSIGN_OR_RETURN(auto directory, inspect::StoppedDirectory::Open(path, keys));
+  ORRERY_ASSIGN_OR_RETURN(const EngineOptions options, CheckDirectory(*directory));
+  const RealOptions real = directory->ProcessOptions();
   // The process listens nowhere. It takes the directory's lock, and fails if a store has started since.
-  RealOptions real{.cluster = ClusterId(1), .node = NodeId(1), .data_directory = path};
-  real.log.level = LogLevel::kError;
+  directory.reset();
   ORRERY_ASSIGN_OR_RETURN(const std::unique_ptr<RealProcess> process, RealProcess::Create(real));
   return process->RunFiber([&](Runtime& runtime) { return body(runtime, options); });
 }
 
 }  // namespace
 
-Status RunInDirectory(const std::string& path, const std::function<Status(Runtime&, const EngineOptions&)>& body) {
-  return CheckAndRun(path, body).Wrap(path);
+Status RunInDirectory(const std::string& path, const encryption::KeySource& key_source,
+                      const std::function<Status(Runtime&, const EngineOptions&)>& body) {
+  ORRERY_ASSIGN_OR_RETURN(const encryption::Options keys, encryption::LoadKeys(key_source));
+  return CheckAndRun(path, keys, body).Wrap(path);
 }
 
 }  // namespace orrery::recovery

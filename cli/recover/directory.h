@@ -4,6 +4,7 @@
 #include <string>
 
 #include "runtime/base/status.h"
+#include "runtime/encryption/key_source.h"
 #include "storage/engine_options.h"
 
 namespace orrery {
@@ -16,6 +17,7 @@ namespace orrery::recovery {
 /// engine options that the store last used. Blocks. Errors name `path`. Besides those of `body` and of
 /// StoppedDirectory::Open: kWrongTarget for an embedded database or another user's directory, kCorruption for a damaged
 /// file.
-Status RunInDirectory(const std::string& path, const std::function<Status(Runtime&, const EngineOptions&)>& body);
+Status RunInDirectory(const std::string& path, const encryption::KeySource& key_source,
+                      const std::function<Status(Runtime&, const EngineOptions&)>& body);
 
 }  // namespace orrery::recovery

@@ -11,14 +11,17 @@
 #include <memory>
 #include <optional>
 
+#include "cli/common/checks.h"
 #include "cli/common/cluster_file.h"
 #include "cli/common/commands.h"
 #include "cli/common/exit_code.h"
+#include "cli/common/json_bytes.h"
 #include "cli/common/output.h"
 #include "cli/serve/dev_security.h"
 #include "cli/serve/spawn_self.h"
 #include "redis/cluster/door_name.h"
 #include "runtime/base/status.h"
+#include "runtime/real/os_encryption.h"
 #include "runtime/real/real_disk.h"
 #include "storage/data_format.h"
 
@@ -35,7 +38,8 @@ struct DevArguments {
   uint64_t split_bytes = 0;
   bool restart = true;
   bool secure = false;
-  std::string shape;  ///< The options given that a cluster which stands in the directory has its own answer to.
+  std::string key_file;  ///< Empty: none.
+  std::string shape;     ///< The options given that a cluster which stands in the directory has its own answer to.
 };
 
 /// From the first store's port to the first one for TiKV's clients.
@@ -98,6 +102,10 @@ class DevCluster {
             arguments_.shape, ConfigPath());
     }
     ORRERY_ASSIGN_OR_RETURN(cluster_, LoadClusterFile(ConfigPath()));
+    if (std::error_code absent; !arguments_.key_file.empty() &&
+                                !std::filesystem::equivalent(arguments_.key_file, cluster_.master_keys.file, absent)) {
+      return Status(StatusCode::kInvalidArgument, "--key-file: that is not encryption.key_file of " + ConfigPath());
+    }
     if (arguments_.secure && !GuardsAllData(cluster_)) {
       return Status(StatusCode::kInvalidArgument, "--secure: " + ConfigPath() +
                                                       " leaves ports open without credentials: choose another --dir, "
@@ -114,6 +122,11 @@ class DevCluster {
     if (arguments_.secure) {
       ORRERY_ASSIGN_OR_RETURN(security, SecureDevCluster(Path("certs"), arguments_.stores));
       if (arguments_.pds > 0) security += "\n[auth]\nrequired = true\n";  // The placement driver keeps the users.
+    }
+    if (!arguments_.key_file.empty()) {
+      ORRERY_RETURN_IF_ERROR(encryption::LoadKeys({.file = arguments_.key_file}).status());
+      security +=
+          "\n[encryption]\nkey_file = " + DumpJson(std::filesystem::absolute(arguments_.key_file).string()) + "\n";
     }
     std::ofstream config(ConfigPath());
     config << "# A local cluster made by `orrery dev`.\ncluster_id = "
@@ -402,6 +415,9 @@ void AddDevCommand(CLI::App& app, Action& action) {
   dev->add_option("--split-bytes", arguments->split_bytes, "Size at which regions are split; see [placement]");
   dev->add_flag("--secure", arguments->secure,
                 "Create certificates in --dir, require one at every data port, and turn access control on");
+  dev->add_option("--key-file", arguments->key_file, "Encrypt the data with the master keys in this file")
+      ->type_name("FILE")
+      ->check(NotEmptyCheck());
   dev->add_flag("!--no-restart", arguments->restart, "Stop when a store dies instead of restarting it");
   dev->callback([arguments, dev, &action] {
     for (const char* option : {"--stores", "--pds", "--port", "--tikv-port", "--redis-port", "--split-bytes"}) {

@@ -1,18 +1,19 @@
 #include <CLI/CLI.hpp>
 #include <memory>
 
-#include "backup/stores/directory_store.h"
 #include "cli/backup/reporting.h"
 #include "cli/common/checks.h"
 #include "cli/common/commands.h"
 #include "cli/common/descriptors.h"
 #include "cli/common/exit_code.h"
 #include "cli/common/input_file.h"
+#include "cli/common/key_flags.h"
 #include "cli/common/output.h"
 #include "cli/serve/open_ports.h"
 #include "embedded/database_backup.h"
 #include "embedded/database_path.h"
 #include "redis/session/redis_node.h"
+#include "runtime/real/os_encryption.h"
 #include "runtime/real/real_process.h"
 
 namespace orrery::cli {
@@ -24,6 +25,7 @@ struct RedisArguments {
   uint16_t port = 6379;
   std::string password_file;
   std::vector<std::string> redeliver_prefixes;
+  encryption::KeySource keys;
   std::string status_address;
   std::string backup_directory;
   uint64_t backup_rate = 0;
@@ -45,7 +47,11 @@ Result<RedisBackupOptions> BackupOptionsOf(const RedisArguments& arguments) {
   }
   ORRERY_RETURN_IF_ERROR(embedded::CheckBackupDirectory(directory, arguments.directory));
   return RedisBackupOptions{
-      .open_location = [directory] { return backup::OpenDirectoryStore(directory, backup::DirectoryUse::kWrite); },
+      .open_location = [directory, source = arguments.keys]() -> Result<std::unique_ptr<backup::ObjectStore>> {
+        ORRERY_ASSIGN_OR_RETURN(const encryption::Options keys,
+                                encryption::LoadKeys(source));  // They may have rotated.
+        return embedded::OpenBackupDirectory(directory, true, keys);
+      },
       .source = embedded::BackupSourceOf(arguments.directory),
       .bytes_per_second = arguments.backup_rate};
 }
@@ -59,9 +65,11 @@ Status RunRedis(const RedisArguments& arguments) {
   node.redeliver_prefixes = arguments.redeliver_prefixes;
   node.status_address = arguments.status_address;
   node.database.retention = Duration::zero();  // Nobody could ask for what was there.
-  ORRERY_RETURN_IF_ERROR(embedded::CheckDatabasePath(arguments.directory, true));
+  ORRERY_ASSIGN_OR_RETURN(const encryption::Options keys, encryption::LoadKeys(arguments.keys));
+  ORRERY_RETURN_IF_ERROR(embedded::CheckDatabasePath(arguments.directory, true, keys));
   ORRERY_ASSIGN_OR_RETURN(node.backup, BackupOptionsOf(arguments));
-  RealOptions options{.cluster = ClusterId(1), .node = NodeId(1), .data_directory = arguments.directory};
+  RealOptions options{
+      .cluster = ClusterId(1), .node = NodeId(1), .data_directory = arguments.directory, .encryption = keys};
   options.log.name = "redis";
   options.handle_signals = true;
   ORRERY_ASSIGN_OR_RETURN(const std::unique_ptr<RealProcess> process, RealProcess::Create(options));
@@ -87,6 +95,7 @@ void AddRedisCommand(CLI::App& app, Action& action) {
                     "BLPOP and BRPOP deliver at least once from lists whose keys begin with this; may be repeated");
   redis->add_option("--status-address", arguments->status_address, "host:port for HTTP: /health and /ready")
       ->check(ListenCheck());
+  AddKeyFlags(*redis, arguments->keys);
   CLI::Option* backups =
       redis->add_option("--backup-dir", arguments->backup_directory, "Directory in which BGSAVE stores backups");
   AddRateFlag(*redis, "--backup-rate", arguments->backup_rate)->needs(backups);

@@ -15,6 +15,7 @@
 #include "cli/common/destroy_within.h"
 #include "cli/common/exit_code.h"
 #include "cli/common/input_file.h"
+#include "cli/common/key_flags.h"
 #include "cli/common/log_options.h"
 #include "cli/common/output.h"
 #include "cli/serve/open_ports.h"
@@ -23,6 +24,7 @@
 #include "redis/cluster/door_name.h"
 #include "runtime/real/allocator.h"
 #include "runtime/real/cluster_tls.h"
+#include "runtime/real/os_encryption.h"
 #include "runtime/real/os_random.h"
 #include "runtime/real/password_key.h"
 #include "runtime/real/real_disk.h"
@@ -48,6 +50,7 @@ struct StoreArguments {
   std::string status_address;
   Doors client_addresses;  ///< Empty ones were not given.
   std::string data_directory;
+  encryption::KeySource keys;  ///< Empty: those of the cluster's file.
   std::string log_path;
   std::string log_level = "info";
   std::string log_format = "text";
@@ -145,6 +148,11 @@ Result<RealOptions> ProcessOptions(const ClusterConfig& cluster, const StoreConf
   options.network.prefer_successor = !cluster.placement.members.empty();
   options.cluster_tls = TlsOptionsOf(cluster.cluster_tls, {.store = config.store});
   ORRERY_RETURN_IF_ERROR(CheckClusterTls(options.cluster_tls, options.node));  // Before it asks others with them.
+  ORRERY_ASSIGN_OR_RETURN(options.encryption,
+                          encryption::LoadKeys(arguments.keys.empty() ? cluster.master_keys : arguments.keys));
+  options.encryption.allows_plain = cluster.allows_plain;
+  const Status unlocks = encryption::CheckKeys(options.data_directory, options.encryption);
+  ORRERY_RETURN_IF_ERROR(unlocks.Wrap("data directory " + options.data_directory));
   return options;
 }
 
@@ -313,6 +321,7 @@ void AddProcessCommand(CLI::App& app, Action& action, const char* name, const ch
       ->check(ListenCheck());
   AddClientAddressOptions(*store, arguments->client_addresses);
   store->add_option("--data-dir", arguments->data_directory, "Overrides data_dir in the configuration");
+  AddKeyFlags(*store, arguments->keys);
   store->add_option("--log-file", arguments->log_path, "Log to this file instead of standard error; SIGHUP reopens it");
   AddLogOptions(*store, arguments->log_level, arguments->log_format);
   store

@@ -1,11 +1,14 @@
 """Backups to a real S3 server on the loopback."""
 
+import json
 import os
+import subprocess
 from unittest import mock
 
 import s3_server
-from backup_case import STORAGE, USAGE, BackupCase, records
-from cluster_case import main
+from backup_case import REFUSED, STORAGE, USAGE, BackupCase, records
+from cluster_case import ORRERY, main
+from common import must, start, stop
 
 
 class Bucket(BackupCase):
@@ -29,6 +32,29 @@ class Bucket(BackupCase):
 
             target.run("restore", self.location)
         self.assertEqual(self.dump(target), self.dump(source))
+
+    def test_encrypted_changes_restore_a_moment_after_a_rotation(self):
+        source, target = self.cluster_of(1), self.cluster_of(1)
+        keys = self.folder / "keys"
+        keys.write_text("a" * 64)
+        with s3_server.S3Server() as s3, mock.patch.dict(os.environ, s3.environment, clear=True):
+            self.location = s3.location + "/followed"
+            follower = start([ORRERY, "backup", "follow", self.location, "--key-file", keys, "--interval", 0.2, "-o", "json",
+                              "-c", source.config], stdout=subprocess.PIPE, text=True)
+            self.addCleanup(stop, follower)
+            stored = (int(json.loads(line)["timestamp"]) for line in follower.stdout)
+            next(stored)
+            keys.write_text("b" * 64 + "\n" + keys.read_text())
+            must([ORRERY, "encryption", "rotate", self.location, "--key-file", keys], "rotating")
+            keys.write_text("b" * 64)
+            source.redis(1, ["SET kept 1"])
+            moment = int(json.loads(source.run("watch", "--until", "now").splitlines()[-1])["cursor"].split(":")[1])
+            source.redis(1, ["FLUSHALL"])
+            next(at for at in stored if at > moment)
+            stop(follower)
+            self.refused(target, REFUSED, "no key was given", "restore", self.location)
+            target.run("restore", self.location, "--to", moment, "--key-file", keys, "--raw-keys", "none")
+        self.assertEqual(target.redis(1, ["GET kept"]), ["1"])
 
 
 if __name__ == "__main__":
