@@ -17,7 +17,7 @@ add_subdirectory(explain)
 # The safety invariants of replicas, for simulated runs and for story tests alike.
 orrery_library(orrery_oracles
   SOURCES
-    cluster/cluster_sight.cc invariants/durability_oracle.cc invariants/log_durability.cc invariants/oracles.cc
+    cluster/cluster_sight.cc invariants/ciphertext_invariant.cc invariants/durability_oracle.cc invariants/log_durability.cc invariants/oracles.cc
     invariants/raft_laws.cc invariants/read_law.cc invariants/region_laws.cc
   LIBRARIES orrery_kv_api orrery_region orrery_sim)
 
@@ -44,7 +44,7 @@ orrery_test(orrery_faults_test
   SOURCES
     cluster/region_budget_test.cc cluster/sim_cluster_test.cc
     inject/fault_resolver_test.cc inject/garbage_test.cc inject/message_filters_test.cc
-    invariants/failed_write_law_test.cc invariants/liveness_laws_test.cc invariants/liveness_watch_test.cc
+    invariants/ciphertext_invariant_test.cc invariants/failed_write_law_test.cc invariants/liveness_laws_test.cc invariants/liveness_watch_test.cc
     invariants/membership_law_test.cc invariants/oracles_test.cc invariants/raft_laws_test.cc invariants/read_law_test.cc
     invariants/region_laws_test.cc invariants/request_invariant_test.cc invariants/unknown_law_test.cc
     run/capsule_replay_test.cc run/cost_meter_test.cc run/signature_test.cc

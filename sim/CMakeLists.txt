@@ -14,9 +14,9 @@ add_custom_target(orrery_probe_names
 
 orrery_library(orrery_sim
   SOURCES choices.cc crash_report.cc direction.cc event_log.cc event_queue.cc exit_codes.cc faults.cc fingerprint.cc inside_node.cc
-    link.cc node_boot.cc node_clock.cc sim_network.cc sim_node.cc sim_offload.cc sim_probes.cc sim_sizes.cc sim_stream.cc
+    link.cc machine_keys.cc node_boot.cc node_clock.cc sim_network.cc sim_node.cc sim_offload.cc sim_probes.cc sim_sizes.cc sim_stream.cc
     stream_connection.cc trace.cc world.cc world_core.cc world_network.cc ${ORRERY_PROBE_NAMES}
-  LIBRARIES orrery_runtime orrery_fiber orrery_sim_disk orrery_sim_rocks fmt::fmt)
+  LIBRARIES orrery_runtime orrery_encryption orrery_fiber orrery_sim_disk orrery_sim_rocks fmt::fmt)
 add_dependencies(orrery_sim orrery_probe_names)
 
 orrery_library(orrery_sim_echo
@@ -26,6 +26,9 @@ orrery_library(orrery_sim_echo
 orrery_test(orrery_sim_test
   SOURCES network_test.cc parts_test.cc rpc_echo_test.cc stay_put_test.cc stream_test.cc world_test.cc
   LIBRARIES orrery_sim_rocks_hooks orrery_sim orrery_sim_echo orrery_rpc)
+
+# runtime/encryption on the simulated disk.
+orrery_test(orrery_encryption_test SOURCES encryption_test.cc LIBRARIES orrery_encryption orrery_sim_disk)
 
 # Links directly into executables, so that its definitions win: see interpose/interpose.h.
 add_library(orrery_sim_interpose OBJECT interpose/engine_time.cc interpose/os_interposer.cc interpose/placement_allocator.cc)

@@ -5,6 +5,7 @@
 
 #include "runtime/address_book.h"
 #include "runtime/clock.h"
+#include "runtime/encryption/encrypted_runtime.h"
 #include "runtime/fiber/domain.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/log.h"
@@ -97,6 +98,7 @@ class NodeBoot {
   SimRocksHost* engine = nullptr;  ///< Null if the node has none.
   std::unique_ptr<RocksHost> rocks;
   Runtime runtime;
+  std::unique_ptr<encryption::EncryptedRuntime> encrypted;  ///< Not null: what the node sees instead of `runtime`.
   std::unique_ptr<Node> node;
 
  private:

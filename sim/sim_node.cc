@@ -21,7 +21,8 @@ std::unique_ptr<SimDisk> MakeDisk(WorldCore& core, const Actor& actor, const Nod
   return std::make_unique<SimDisk>(SimDiskOptions{.random = core.choices.Of(ChoiceStream::kDisk, actor.name),
                                                   .capacity_bytes = options.disk_capacity_bytes,
                                                   .latency = options.disk_latency,
-                                                  .probes = &probes});
+                                                  .probes = &probes,
+                                                  .header_bytes = options.encrypts ? encryption::kHeaderBytes : 0});
 }
 
 void ObserveDisk(WorldCore& core, SimDisk& disk, Actor& actor, uint64_t& bytes_written) {
@@ -72,6 +73,7 @@ SimNode::SimNode(WorldCore& core, NodeId id, NodeFactory factory, NodeOptions op
       clock_(options_.clock, core.choices, actor_.hash, core.options.wall_epoch),
       disk_probes_(core.choices, id_, actor_.hash, core.probe_hits, core.bends),
       disk_(MakeDisk(core, actor_, options_, disk_probes_)),
+      keys_(core.choices.Of(ChoiceStream::kDisk, actor_.name).Split("keys"), options_.encrypts),
       wake_(std::make_unique<WakeEvent>(*this)),
       background_(std::make_unique<BackgroundEvent>(*this)) {
   ObserveDisk(core, *disk_, core.ActorOf(actor_.name + "/disk"), bytes_written_);
@@ -112,7 +114,12 @@ void SimNode::Boot() {
         fmt::format("clock {} s, drift {} ppb", FormatSeconds(MonotonicNow().nanos()), clock_.drift_ppb()));
   }
   core_.network->OnBoot(*this);
-  RunTurn([this] { boot_->node = factory_(boot_->runtime); });
+  RunTurn([this] {
+    Result<std::unique_ptr<encryption::EncryptedRuntime>> opened = keys_.Boot(boot_->runtime);
+    if (!opened.ok()) return boot_->process.Exit(opened.status());
+    boot_->encrypted = *std::move(opened);
+    boot_->node = factory_(boot_->encrypted != nullptr ? boot_->encrypted->runtime() : boot_->runtime);
+  });
 }
 
 void SimNode::FireTimers() {

@@ -13,6 +13,7 @@
 #include "runtime/node.h"
 #include "sim/heap_account.h"
 #include "sim/inside_node.h"
+#include "sim/machine_keys.h"
 #include "sim/node_clock.h"
 #include "sim/sim_probes.h"
 #include "sim/world_core.h"
@@ -35,6 +36,7 @@ class SimNode final : public NodeContext {
   const Actor& actor() const { return actor_; }
   const NodeOptions& options() const { return options_; }
   SimDisk& disk() { return *disk_; }
+  const MachineKeys& keys() const { return keys_; }
   NodeClock& clock() { return clock_; }
   NodeBoot* boot() { return boot_.get(); }
   uint64_t boots() const { return boots_; }
@@ -127,6 +129,7 @@ class SimNode final : public NodeContext {
   NodeClock clock_;
   SimProbes disk_probes_;  ///< The disk outlives boots, whose probes do not.
   std::unique_ptr<SimDisk> disk_;
+  MachineKeys keys_;
   std::unique_ptr<NodeBoot> boot_;
   uint64_t boots_ = 0;
   uint64_t machine_life_ = 0;

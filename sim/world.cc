@@ -36,13 +36,19 @@ std::string_view RunOutcomeName(RunOutcome outcome) {
   return "unknown";
 }
 
-World::World(WorldOptions options) : core_(std::make_unique<WorldCore>(std::move(options))) {}
+World::World(WorldOptions options) : core_(std::make_unique<WorldCore>(std::move(options))) {
+  encryption::LoadAlgorithms();  // It uses the operating system.
+}
 World::~World() = default;
 
 void World::AddNode(NodeId node, NodeFactory factory, NodeOptions options) {
   ORRERY_ASSERT(core_->FindNode(node) == nullptr);
   if (options.name.empty()) options.name = DefaultName(node);
   core_->nodes[node] = std::make_unique<SimNode>(*core_, node, std::move(factory), std::move(options));
+}
+
+const MachineKeys& World::KeysOf(NodeId node) const {
+  return Find(*core_, node).keys();
 }
 
 void World::SetFactory(NodeId node, NodeFactory factory) {

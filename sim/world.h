@@ -20,6 +20,7 @@
 
 namespace orrery::sim {
 
+class MachineKeys;
 class SimDisk;
 class WorldCore;
 
@@ -120,6 +121,7 @@ class World {
   std::vector<NodeId> nodes() const;
   const std::string& NameOf(NodeId node) const;
   SimDisk& DiskOf(NodeId node);
+  const MachineKeys& KeysOf(NodeId node) const;
   /// The Node of the current boot, for tests that know its type; nullptr if down.
   Node* NodeOf(NodeId node);
   /// The Runtime of the current boot. Requires: IsUp(node).

@@ -74,6 +74,8 @@ struct NodeOptions {
   bool knows_everyone = true;
   /// How long one turn keeps the loop busy.
   Duration turn_cost = microseconds(1);
+  /// Its processes see the disk through encryption (MachineKeys). Requires: `has_engine`.
+  bool encrypts = false;
 };
 
 /// What a node has cost since the world began, over all its boots.

@@ -63,6 +63,7 @@ std::vector<Feature> FeatureTable() {
       {.name = "keyspace-deletion", .probes = {"workload.metadata.keyspace_deleted"}},
       {.name = "snapshots", .probes = {"region.snapshot.installed"}},
       {.name = "journal-checkpoint", .probes = {"storage.journal.checkpoint"}},
+      {.name = "encryption", .probes = {"faults.store.encrypted_write"}},
       {.name = "apply-portions", .probes = {"region.apply.portion"}},
       {.name = "log-compaction", .probes = {"region.log_gc.compacted"}},
       {.name = "membership", .probes = {"region.member.removed_by_log", "region.member.removed_by_notice"}},
@@ -79,11 +80,23 @@ std::vector<ImpossibleCell> ImpossibleCellTable() {
        .fault = "disk_lying_sync",
        .reason = "no guarantee holds on a disk whose fsync lies, so only canaries inject it, and they are not counted"},
   };
-  constexpr std::string_view kWithoutPlacement[] = {
-      "raw",           "ttl",           "range-deletion", "large-values", "scrub",
-      "relay",         "snapshots",     "log-compaction", "membership",   "sleeping-regions",
-      "space-refusal", "space-reclaim", "memory-refusal", "admission",    "journal-checkpoint",
-      "apply-portions"};
+  constexpr std::string_view kWithoutPlacement[] = {"raw",
+                                                    "ttl",
+                                                    "range-deletion",
+                                                    "large-values",
+                                                    "scrub",
+                                                    "relay",
+                                                    "snapshots",
+                                                    "log-compaction",
+                                                    "membership",
+                                                    "sleeping-regions",
+                                                    "space-refusal",
+                                                    "space-reclaim",
+                                                    "memory-refusal",
+                                                    "admission",
+                                                    "journal-checkpoint",
+                                                    "apply-portions",
+                                                    "encryption"};
   for (const Feature& feature : FeatureTable()) {
     if (std::ranges::count(kWithoutPlacement, feature.name) > 0) continue;
     for (const std::string_view fault : {"plan:replace_store", "plan:readd_store"}) {

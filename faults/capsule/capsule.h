@@ -52,6 +52,7 @@ struct CapsuleCluster {
   uint32_t slow_founder_factor = 1;  ///< How many times slower. 1 to 10,000.
   uint32_t options_seed = 0;         ///< Stores differ in their options (ClusterShape).
   uint32_t slice_units = 0;          ///< Fibers yield early (ClusterShape).
+  bool encrypted = false;            ///< Stores encrypt their disks (ClusterShape).
   bool finalized = false;            ///< The cluster version is raised at the founding (ClusterShape).
   bool loses_majority = false;       ///< The run ends with a RecoveryDrill. Needs `placement`.
   /// Every knob of the stores by name, as faults/scenario/knobs.h lists them. A knob that is left out is what

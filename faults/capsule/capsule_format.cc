@@ -124,6 +124,7 @@ void WriteRun(Writer& out, const Capsule& capsule) {
   if (capsule.cluster.finalized) out.Line("finalized = {}", true);
   if (capsule.cluster.loses_majority) out.Line("loses_majority = {}", true);
   if (capsule.cluster.slice_units != 0) out.Line("slice_units = {}", capsule.cluster.slice_units);
+  if (capsule.cluster.encrypted) out.Line("encrypted = true");
   if (capsule.cluster.knobs.empty()) return;
   out.Line("\n[cluster.knobs]");
   for (const auto& [name, number] : capsule.cluster.knobs) out.Line("{} = {}", Quoted(name), number);

@@ -188,6 +188,7 @@ class CapsuleParser {
     cluster.slow_founder_factor = reader.Number<uint32_t>("slow_founder_factor", 1, 1, 10000);
     cluster.options_seed = reader.Number<uint32_t>("options_seed", 0, 0, UINT32_MAX);
     cluster.slice_units = reader.Number<uint32_t>("slice_units", 0, 0, 1000);
+    cluster.encrypted = reader.Flag("encrypted", false);
     cluster.finalized = reader.Flag("finalized", false);
     cluster.loses_majority = reader.Flag("loses_majority", false);
     if (cluster.loses_majority && !cluster.placement) {

@@ -132,19 +132,24 @@ ClusterId SimCluster::Id() {
 void SimCluster::AddStore(StoreId store) {
   fresh_.insert(store);
   state_checker_.Watch(store);
-  world_.AddNode(NodeIdOf(store), [this, store](Runtime& runtime) {
-    StoreConfig config = ConfigOf(store, runtime);
-    const sim::SimDisk& disk = world_.DiskOf(NodeIdOf(store));
-    const RegionOptions& region = config.options.region;
-    config.observer = tracer_.Around(store, oracle_.ObserverOf(store), region.tick * region.raft.election_ticks);
-    config.commit_observer = durability_.Watch(store, disk);
-    config.on_directory_open = [this, store, configured = config.on_directory_open] {
-      OnDirectoryOpen(store);
-      return configured ? configured() : Status::Ok();
-    };
-    oracle_.WatchDisk(store, disk);
-    return CreateNode(runtime, config);
-  });
+  world_.AddNode(NodeIdOf(store),
+                 [this, store](Runtime& runtime) {
+                   StoreConfig config = ConfigOf(store, runtime);
+                   const sim::SimDisk& disk = world_.DiskOf(NodeIdOf(store));
+                   const RegionOptions& region = config.options.region;
+                   config.observer =
+                       tracer_.Around(store, oracle_.ObserverOf(store), region.tick * region.raft.election_ticks);
+                   config.commit_observer = durability_.Watch(store, disk);
+                   config.on_directory_open = [this, store, configured = config.on_directory_open] {
+                     OnDirectoryOpen(store);
+                     return configured ? configured() : Status::Ok();
+                   };
+                   oracle_.WatchDisk(store, disk);
+                   if (shape_.encrypted) TryWrongKey(store, runtime);
+                   return CreateNode(runtime, config);
+                 },
+                 {.encrypts = shape_.encrypted});
+  if (shape_.encrypted) ciphertext_.Watch(world_.DiskOf(NodeIdOf(store)), &world_.probes());
 }
 
 StoreConfig SimCluster::ConfigOf(StoreId store, Runtime& runtime) {

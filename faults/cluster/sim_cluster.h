@@ -13,6 +13,7 @@
 #include "faults/capsule/fault_entry.h"
 #include "faults/cluster/client_host.h"
 #include "faults/cluster/region_budget.h"
+#include "faults/invariants/ciphertext_invariant.h"
 #include "faults/invariants/durability_oracle.h"
 #include "faults/invariants/failed_write_law.h"
 #include "faults/invariants/membership_law.h"
@@ -55,6 +56,8 @@ struct ClusterShape {
   uint32_t options_seed = 0;
   /// Not 0: fibers yield after so many units of work (SliceLimit).
   uint32_t slice_units = 0;
+  /// Stores encrypt their disks, and get a new master key at each start.
+  bool encrypted = false;
   /// The operator raises the cluster version right after founding, as `ctl init` does.
   bool finalized = false;
   /// At each start, a store may run as release 00001bd (StoreConfig::version_max), until the faults are healed.
@@ -249,6 +252,8 @@ class SimCluster {
   void AddStore(StoreId store);
   /// For a store that is starting; without observers.
   StoreConfig ConfigOf(StoreId store, Runtime& runtime);
+  /// For a store that is starting.
+  void TryWrongKey(StoreId store, Runtime& runtime);
   void IssueCertificates();
   /// False unless every store has them by `deadline`. Suspends.
   bool CreateUsers(ClientHost& host, Deadline deadline);
@@ -291,6 +296,8 @@ class SimCluster {
   FailedWriteLaw failed_write_law_;
   std::vector<StoreId> stores_;
   std::set<StoreId> members_;
+  CiphertextInvariant ciphertext_{
+      [this](std::string name, std::string words) { Break(std::move(name), std::move(words), ""); }};
   std::set<StoreId> damaged_;
   std::set<StoreId> rotten_;      ///< Their disks hold damage: they may find corruption. A new disk holds none.
   std::set<StoreId> rebuilding_;  ///< Those of them that must get rid of it by themselves,

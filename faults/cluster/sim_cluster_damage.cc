@@ -2,6 +2,8 @@
 
 #include "faults/cluster/sim_cluster.h"
 #include "runtime/base/probe.h"
+#include "runtime/encryption/seeded_keys.h"
+#include "sim/machine_keys.h"
 #include "storage/damage_record.h"
 
 // Stores with damaged files: which of them must rebuild themselves, and which the operator replaces.
@@ -48,8 +50,16 @@ void SimCluster::AskToReplaceDamaged(StoreId store) {
   if (untrusted) LoseDisk(store);
 }
 
+void SimCluster::TryWrongKey(StoreId store, Runtime& runtime) {
+  sim::SimDisk& disk = world_.DiskOf(NodeIdOf(store));
+  const encryption::Options wrong = encryption::SeededKeys(runtime.random.Split("wrong key"));
+  ciphertext_.TryWrongKey(disk, [&] { return encryption::EncryptedDisk::Unlock(disk, wrong).ok(); });
+}
+
 void SimCluster::OnDirectoryOpen(StoreId store) {
-  const std::optional<ByteView> file = world_.DiskOf(NodeIdOf(store)).Peek(kStoreIdentFile);
+  const sim::SimDisk& disk = world_.DiskOf(NodeIdOf(store));
+  const std::optional<Bytes> file =
+      world_.KeysOf(NodeIdOf(store)).ContentOf(disk, disk.Peek(kStoreIdentFile).value_or(""));
   ORRERY_ASSERT(file.has_value());
   const Incarnation now = DecodeStoreIdent(*file).value().incarnation;  // NOLINT(bugprone-unchecked-optional-access)
   const Incarnation before = std::exchange(incarnations_[store], now);

@@ -3,6 +3,7 @@
 #include "faults/inject/fault_executor.h"
 #include "faults/inject/low_memory.h"
 #include "faults/inject/table_rot.h"
+#include "sim/machine_keys.h"
 #include "storage/journal/reader.h"
 #include "storage/wal_check.h"
 
@@ -227,7 +228,9 @@ Status FaultExecutor::FlipLogBit(const FaultEntry& fault) {
   // Nothing vouches for the last synced batch of the log (docs/decisions/0002): rot there is outside of what the
   // design promises to notice, so it is taken back.
   const std::unique_ptr<sim::SimDisk> copy = disk.CrashClone(draw.Split("look"));
-  const bool noticed = !CheckWalFolder(*copy, kEngineFolder).ok() || !journal::Reader::Open(*copy, kEngineFolder).ok();
+  const auto decrypted = encryption::EncryptedDisk::Unlock(*copy, world_.KeysOf(node).options()).value();
+  Disk& seen = decrypted != nullptr ? static_cast<Disk&>(*decrypted) : *copy;
+  const bool noticed = !CheckWalFolder(seen, kEngineFolder).ok() || !journal::Reader::Open(seen, kEngineFolder).ok();
   if (flip) {
     const std::string where = fmt::format("store {}: bit {} of {} at {}{}", victim.value(), flip->bit, flip->path,
                                           flip->offset, noticed ? "" : ", taken back");
@@ -255,7 +258,8 @@ Status FaultExecutor::RotTables(const FaultEntry& fault) {
   sim::SimDisk& disk = world_.DiskOf(NodeIdOf(victim));
   const Random draw = Random(static_cast<uint64_t>(fault.amount)).Split("rot");
   const bool bits = fault.kind == FaultKind::kBitFlip;
-  const std::string where = bits ? FlipTableBits(disk, runs, draw) : RotTableSectors(disk, runs, draw);
+  const std::string where =
+      bits ? FlipTableBits(disk, world_.KeysOf(NodeIdOf(victim)), runs, draw) : RotTableSectors(disk, runs, draw);
   if (where.empty()) return Status::Ok();  // It has no table yet.
   const std::string words = fmt::format("store {} has corrupted tables:{}", victim.value(), where);
   world_.RecordNote("nemesis", Hash64(words), words);

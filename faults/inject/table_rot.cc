@@ -61,8 +61,12 @@ std::optional<SimDisk::BitPlace> DrawStructureBit(ByteView table, Random& draws)
 
 }  // namespace
 
-std::string FlipTableBits(SimDisk& disk, bool store_runs, const Random& random) {
-  const auto structure = [](ByteView table, Random& place) { return DrawStructureBit(table, place); };
+std::string FlipTableBits(SimDisk& disk, const sim::MachineKeys& keys, bool store_runs, const Random& random) {
+  const auto structure = [&](ByteView stored, Random& draws) {
+    std::optional<SimDisk::BitPlace> place = DrawStructureBit(keys.ContentOf(disk, stored).value_or(""), draws);
+    if (place) place->offset += disk.header_bytes();
+    return place;
+  };
   Random draws = random.Split("bits");
   const uint64_t bits = uint64_t{1} << (store_runs ? kRottenBitsLog2Max : draws.Below(kRottenBitsLog2Max + 1));
   std::string words;

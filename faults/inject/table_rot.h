@@ -4,6 +4,7 @@
 
 #include "runtime/base/random.h"
 #include "sim/disk/sim_disk.h"
+#include "sim/machine_keys.h"
 
 namespace orrery::faults {
 
@@ -13,7 +14,7 @@ namespace orrery::faults {
 
 /// Under a store that runs, sixteen bits anywhere. Under one that is down, one to sixteen, every other one in a footer,
 /// in the last word of a block or in a block's trailer. Says where, for people; nothing if nothing was hit.
-std::string FlipTableBits(sim::SimDisk& disk, bool store_runs, const Random& random);
+std::string FlipTableBits(sim::SimDisk& disk, const sim::MachineKeys& keys, bool store_runs, const Random& random);
 
 /// Four sectors, under a store that is down every other one at the end of a table. Returns the same.
 std::string RotTableSectors(sim::SimDisk& disk, bool store_runs, const Random& random);

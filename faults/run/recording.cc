@@ -18,8 +18,8 @@ void Recording::Begin(const RunPlan& plan) {
   // which also say whether some of them speak Redis' protocol.
   const auto& [stores, spares, clients, clients_together, placement, redis, labels, shards, large_requests,
                tikv_clients, driver, lying_fsync, slow_founder, slow_founder_factor, options, options_seed, slice_units,
-               finalized, mixed_releases, access_clients, first_access_client, public_addresses, restarts_stores,
-               client_options, configure] = plan.shape;
+               encrypted, finalized, mixed_releases, access_clients, first_access_client, public_addresses,
+               restarts_stores, client_options, configure] = plan.shape;
   ORRERY_ASSERT(public_addresses.empty());                          // A served run has a recording of its own kind.
   ORRERY_ASSERT(restarts_stores && !client_options && !configure);  // Only stories change these.
   static_cast<void>(clients);
@@ -41,6 +41,7 @@ void Recording::Begin(const RunPlan& plan) {
                       .slow_founder_factor = slow_founder_factor,
                       .options_seed = options_seed,
                       .slice_units = slice_units,
+                      .encrypted = encrypted,
                       .finalized = finalized,
                       .loses_majority = plan.loses_majority,
                       .knobs = NamedKnobs(options)};

@@ -127,11 +127,14 @@ Value OneOf(Random random, std::initializer_list<Value> values) {
   return *(values.begin() + random.Below(values.size()));
 }
 
-/// Some runs have the options that users get by default, or other options on each store, or fibers that yield early.
+/// Some runs have the options that users get by default, or other options on each store, fibers that yield early, or
+/// encrypted disks.
 void DrawVariations(const Random& random, const std::vector<FaultPlan>& faults, ClusterShape& shape) {
   constexpr double kDefaultOptionsShare = 0.05;
   constexpr double kOwnOptionsShare = 0.15;
   constexpr double kShortSlicesShare = 0.2;
+  constexpr double kEncryptedShare = 0.25;
+  shape.encrypted = random.Split("encrypted").Chance(kEncryptedShare);
   if (random.Split("default options").Chance(kDefaultOptionsShare)) {
     shape.options = ProductionOptions(faults);
   } else if (Random own = random.Split("own options"); own.Chance(kOwnOptionsShare)) {
@@ -247,6 +250,7 @@ RunPlan PlanOf(const Capsule& capsule, const sim::ChoiceOptions& choices, std::s
   plan.shape.slow_founder_factor = capsule.cluster.slow_founder_factor;
   plan.shape.options_seed = capsule.cluster.options_seed;
   plan.shape.slice_units = capsule.cluster.slice_units;
+  plan.shape.encrypted = capsule.cluster.encrypted;
   Result<StoreOptions> options = OptionsOfKnobs(capsule.cluster.knobs);
   ORRERY_ASSERT_THAT(options.ok(), options.status().ToString());  // The capsule was validated.
   plan.shape.options = *std::move(options);

@@ -457,6 +457,7 @@ bool CapsuleShrinker::PlainKnobs() {
     Capsule without = best_;
     if (std::exchange(without.cluster.*variation, 0) != 0) plainer |= TakeFirstOf({without});
   }
+  if (Capsule plain = best_; std::exchange(plain.cluster.encrypted, false)) plainer |= TakeFirstOf({plain});
   const std::vector<std::string> names = ChangedKnobs(best_);
   plainer |= Reduce(names.size(), [&](const Capsule& base, const Kept& kept) {
     std::vector<std::string> changed;

@@ -223,6 +223,7 @@ std::string TellStory(const Capsule& capsule, const StorySources& sources) {
     told.push_back(Shortened(fmt::format("buggify sites: {}", fmt::join(sites, " "))));
   }
   if (capsule.cluster.options_seed != 0) told.emplace_back("each store draws its own options at each start");
+  if (capsule.cluster.encrypted) told.emplace_back("stores encrypt their disks");
   if (capsule.cluster.slice_units != 0) {
     told.push_back(fmt::format("fibers yield after {} units of work", capsule.cluster.slice_units));
   }

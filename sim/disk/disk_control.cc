@@ -45,9 +45,9 @@ void SimDisk::KillProcess() {
 }
 
 bool SimDisk::SwitchesLogs() const {
-  if (logs_forgotten_ + logs_.size() < 2 || logs_.back().offset > 0) return false;
+  if (logs_forgotten_ + logs_.size() < 2 || logs_.back().offset > header_bytes()) return false;
   const FileImage& newest = logs_.back().node->image;
-  return !newest.live().empty() && !newest.IsDurable(0);
+  return newest.live().size() > header_bytes() && !newest.IsDurable(header_bytes());
 }
 
 void SimDisk::LosePower() {
@@ -86,7 +86,8 @@ void SimDisk::AddLog(Log log) {
     logs_.pop_front();
     ++logs_forgotten_;
   }
-  if (log.offset == 0 && logs_forgotten_ + logs_.size() > 0) ORRERY_PROBE_IF(options_.probes, "sim.disk.log_switched");
+  if (log.offset <= header_bytes() && logs_forgotten_ + logs_.size() > 0)
+    ORRERY_PROBE_IF(options_.probes, "sim.disk.log_switched");
   logs_.push_back(std::move(log));
 }
 
@@ -119,7 +120,7 @@ std::optional<std::string> SimDisk::LosableBefore(LogEnd end) const {
     }
     const uint64_t size = i + 1 == end.logs ? end.bytes : image.live().size();
     // The switch of a memtable leaves an empty log, which a journal never needs.
-    if (size == 0 && EndOfLogs().is_journal) continue;
+    if (size <= header_bytes() && EndOfLogs().is_journal) continue;
     if (!tree_.IsDurable(log.path)) return log.path;
     if (!image.IsDurableTo(size)) return log.path + " before byte " + std::to_string(size);
   }
@@ -271,7 +272,7 @@ void SimDisk::NoteRot(std::string_view path, uint64_t offset) const {
   constexpr uint64_t kUncheckedBytes = 64;
   DiskNode& file = *tree_.Find(path);
   const uint64_t size = file.image.live().size();
-  file.has_rot |= ClassOf(path) == PathClass::kTable && offset >= kUncheckedBytes &&
+  file.has_rot |= ClassOf(path) == PathClass::kTable && offset >= header_bytes() + kUncheckedBytes &&
                   offset < size - std::min(size, kUncheckedBytes);
   if (path.ends_with(".blob")) ORRERY_PROBE_IF(options_.probes, "sim.disk.rotten_blob_file");
 }

@@ -64,7 +64,7 @@ Status SimDisk::Finish(const DiskOp& op, Status outcome) {
   fingerprint_ = HashCombine(HashCombine(fingerprint_, op.length), op.content_hash);
   if (op.outcome == StatusCode::kOk) {
     ++done_[static_cast<size_t>(op.kind)][static_cast<size_t>(ClassOf(op.path))];
-    if (op.kind == DiskOpKind::kWrite && op.path.ends_with(".jnl")) {
+    if (op.kind == DiskOpKind::kWrite && op.path.ends_with(".jnl") && op.offset >= header_bytes()) {
       AddLog({std::string(op.path), tree_.Find(op.path), op.offset, op.length});
     }
   } else if (!frozen_ && IsEngineWrite(op)) {

@@ -67,6 +67,7 @@ struct SimDiskOptions {
   /// refuses to open (hazard 4), which a run without injected faults must never see; so off.
   bool manifest_holes = false;
   Probes* probes = nullptr;
+  uint64_t header_bytes = 0;  ///< Of encryption, before the content of the engine's files.
 };
 
 /// The disk of one simulated node. It survives boots; the node sees it as a Disk, the engine through
@@ -216,6 +217,10 @@ class SimDisk final : public Disk {
   /// Rolling hash of all DiskOps of all lives.
   uint64_t fingerprint() const { return fingerprint_; }
   void SetObserver(std::function<void(const DiskOp&)> observer) { observer_ = std::move(observer); }
+  /// Is told of every write, also a partial one, with the whole content of the file after it.
+  using WriteWatcher = std::function<void(std::string_view path, ByteView file, uint64_t offset, uint64_t bytes)>;
+  void WatchWrites(WriteWatcher watcher) { write_watcher_ = std::move(watcher); }
+  uint64_t header_bytes() const { return options_.header_bytes; }
 
   /// Time that operations took and nobody has paid yet.
   Duration debt() const { return debt_; }
@@ -255,6 +260,7 @@ class SimDisk final : public Disk {
   DirectoryTree tree_;
   FaultRules rules_;
   std::function<void(const DiskOp&)> observer_;
+  WriteWatcher write_watcher_;
   DiskFaultCounts counts_{};
   std::array<std::array<uint64_t, kPathClassCount>, kDiskOpKindCount> done_{};
   /// The engine's logs that this life has made, oldest first, but for the first few, which were removed.

@@ -88,6 +88,7 @@ bool SimFile::LacksSpace(uint64_t end, const Random& random) {
 
 Status SimFile::WritePart(uint64_t offset, ByteView data, Status outcome) {
   node_->image.WriteAt(offset, data);
+  if (disk_.write_watcher_) disk_.write_watcher_(path_, node_->image.live(), offset, data.size());
   const DiskOp op = {DiskOpKind::kWrite, path_, path_hash_, offset, data.size(), Hash64(data), outcome.code()};
   return disk_.Finish(op, std::move(outcome));
 }

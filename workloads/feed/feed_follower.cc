@@ -42,7 +42,7 @@ Status FeedWorkload::Follow(Step& step) {
     saved_ = to;
     --saves_left;
   };
-  objects_.FailPuts(step.draw.Chance(0.2) ? 0.1 : 0, step.draw.Split("puts"));
+  stored_->FailPuts(step.draw.Chance(0.2) ? 0.1 : 0, step.draw.Split("puts"));
   const Status status = step.draw.Chance(kExtraBackupShare)
                             ? backup::CreateBackup(cluster, repository_, follow.base).status()
                             : backup::FollowChanges(cluster, repository_, follow);
@@ -57,7 +57,7 @@ Status FeedWorkload::Follow(Step& step) {
 
 Status FeedWorkload::CompareMoment(Step& step, const backup::JobOptions& job) {
   MemoryObjectStore scratch;
-  backup::ScratchOverlay both(scratch, objects_);
+  backup::ScratchOverlay both(scratch, *objects_);
   backup::Repository overlay(both);
   ORRERY_ASSIGN_OR_RETURN(const std::vector<backup::History> histories, backup::LoadHistories(overlay));
   if (histories.empty()) return Status::Ok();

@@ -1,6 +1,8 @@
 #pragma once
 
+#include "backup/encrypted_store.h"
 #include "backup/restorable.h"
+#include "runtime/encryption/seeded_keys.h"
 #include "workloads/backup/memory_store.h"
 #include "workloads/txn/ledger_workload.h"
 
@@ -63,8 +65,10 @@ class FeedWorkload final : public LedgerWorkload {
 
   Copy copy_;
   std::vector<Generation> generations_{1};
-  MemoryObjectStore objects_;
-  backup::Repository repository_{objects_};
+  MemoryObjectStore* const stored_ = new MemoryObjectStore();  ///< `objects_` owns it, and encrypts.
+  const std::unique_ptr<backup::ObjectStore> objects_ =
+      backup::UnlockStore(std::unique_ptr<backup::ObjectStore>(stored_), encryption::SeededKeys(Random(0))).value();
+  backup::Repository repository_{*objects_};
   Timestamp saved_;  ///< The latest moment that the follower has called durable.
 };
 

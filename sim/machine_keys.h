@@ -1,0 +1,34 @@
+#pragma once
+
+#include <memory>
+#include <optional>
+
+#include "runtime/base/random.h"
+#include "runtime/encryption/encrypted_runtime.h"
+
+namespace orrery::sim {
+
+class SimDisk;
+
+/// The master keys of one machine, kept as an operator keeps them: each boot brings a new one, and the earlier ones are
+/// dropped as soon as a rotation has reported success.
+class MachineKeys {
+ public:
+  /// Without `encrypts` there are never any.
+  MachineKeys(Random random, bool encrypts) : random_(random), encrypts_(encrypts) {}
+
+  /// For a process that starts; as EncryptedRuntime::Open.
+  Result<std::unique_ptr<encryption::EncryptedRuntime>> Boot(const Runtime& below);
+  const encryption::Options& options() const { return options_; }
+  /// The content of a file of `disk` that is stored as `stored`. Nullopt if its header is damaged. It counts as no
+  /// operation.
+  std::optional<Bytes> ContentOf(const SimDisk& disk, ByteView stored) const;
+
+ private:
+  const Random random_;
+  const bool encrypts_;
+  uint64_t boots_ = 0;
+  encryption::Options options_;
+};
+
+}  // namespace orrery::sim
