@@ -5,6 +5,8 @@ restart: the time until a store serves again after kill -9 with a full journal.
 transactions: point reads, commits of one and of ten keys, pessimistic updates, by our own client.
 overheads: transactions against raw requests, and 100 regions against one.
 tls: native clients on `orrery dev --secure` and on `orrery dev`, in turns.
+encryption: native clients on stores with and without encryption at rest, in turns.
+feed: what a change feed costs writers and idle regions, how late it is, and the age of the latest restorable moment.
 backup: a backup of --megabytes of records against `tar | zstd`, its memory, clients' p99 beside a rate-limited one, and restore and
 `kv load --ingest` against `kv load`. One round.
 rebalance: what three stores with --megabytes write, and their peak on disk, when a fourth joins. One round; less data below
@@ -54,13 +56,13 @@ import bench_loop
 import bench_overheads
 import bench_page
 import bench_peers
+import bench_protection
 import bench_rebalance
 import bench_redis
 import bench_release
 import bench_restart
 import bench_scaling
 import bench_timeouts
-import bench_tls
 import bench_values
 import bench_viewer
 import bench_writes
@@ -281,7 +283,8 @@ PARTS = {"embedded": embedded, "transactions": bench_clients.transactions, "ycsb
          "grpc": bench_grpc.against_nghttpd, "loop": bench_loop.longest_turns, "overheads": bench_overheads.overheads,
          "scaling": bench_scaling.scaling, "peers": bench_peers.peers, "release": bench_release.against_release,
          "cold": bench_cold.cold_reads,
-         "tls": bench_tls.against_plain_text, "backup": bench_backup.backup_and_restore, "jobs": bench_jobs.job_queues,
+         "tls": bench_protection.tls, "encryption": bench_protection.encryption,
+         "backup": bench_backup.backup_and_restore, "jobs": bench_jobs.job_queues,
          "viewer": bench_viewer.first_paint, "timeouts": bench_timeouts.timeouts, "rebalance": bench_rebalance.add_a_store,
          "writes": bench_writes.against_release, "restart": bench_restart.restarts, "feed": bench_feed.feed}
 

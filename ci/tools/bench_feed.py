@@ -1,6 +1,7 @@
 """A part of ci/bench: how late a change feed is, and what it costs."""
 
 import argparse
+import concurrent.futures
 import datetime
 import json
 import shutil
@@ -18,6 +19,7 @@ from resp import Redis
 MIXES = ("txn-put", "txn-put10")
 REGIONS_PER_SECOND = 2000  # Of --seconds.
 SPLITS_AT_ONCE = 100
+SPLITTERS = 16
 
 
 def watch(cluster: DevCluster, output: int) -> subprocess.Popen[bytes]:
@@ -75,10 +77,16 @@ def delays_under_load(cluster: DevCluster, rate: float, seconds: float) -> dict[
 
 def idle_percent(cluster: DevCluster, regions: int, seconds: float) -> float:
     """Of one CPU, for the stores and the consumer together, beyond what they take without a feed."""
-    for first in range(1, regions, SPLITS_AT_ONCE):
+    def split(numbers: range) -> None:
         # Row keys of four-byte transactional keys: one full group of eight bytes, and an empty one.
-        borders = (f"78000000{number:08x}ff{0:016x}f7" for number in range(first, min(first + SPLITS_AT_ONCE, regions)))
+        borders = (f"78000000{number:08x}ff{0:016x}f7" for number in numbers)
         cluster.ctl_text("region", "split", "--hex", *(word for key in borders for word in ("--key", key)))
+
+    # One region splits at a time, so several are made first.
+    firsts = range(1, regions, SPLITS_AT_ONCE)
+    split(firsts)
+    with concurrent.futures.ThreadPoolExecutor(SPLITTERS) as pool:
+        list(pool.map(split, (range(first + 1, min(first + SPLITS_AT_ONCE, regions)) for first in firsts)))
 
     def percent(pids: list[int]) -> float:
         time.sleep(3 * seconds)  # For the regions to fall asleep.

@@ -7,7 +7,7 @@ import re
 import shutil
 import statistics
 
-from clusters import DevCluster
+from clusters import Cluster, DevCluster
 from common import BUILD, CPUS, Failure, build, fresh_folder, must, say, section, table, write_result
 from cpu_meter import CpuMeter
 
@@ -23,20 +23,21 @@ RATIOS = [("server CPU of a one-key commit, against a raw put", "cpu_us", "txn-p
           (f"puts a second over {REGIONS} regions, against one", "per_second", "put/256/regions", "put/256")]
 
 
-def written_bytes(cluster: DevCluster) -> float:
+def written_bytes(cluster: Cluster) -> float:
     """What a store has handed to the disk, on average. A page that is synced twice counts twice."""
     counters = (pathlib.Path(f"/proc/{pid}/io").read_text() for pid in cluster.pids())
     return statistics.mean(int(re.findall(r"^write_bytes: (\d+)", text, re.MULTILINE)[0]) for text in counters)
 
 
-def measure(cluster: DevCluster, mix: str, clients: int, seconds: float) -> dict[str, float]:
+def measure(cluster: Cluster, mix: str, clients: int, seconds: float, keys: int = KEYS,
+            size: int = VALUE_BYTES) -> dict[str, float]:
     written = written_bytes(cluster)
     meter = CpuMeter(cluster.pids(), seconds, WARMUP_SECONDS)
-    result = json.loads(must([cluster.orrery, "bench", mix, "--config", cluster.config, "--clients", clients, "--keys", KEYS,
-                              "--value-bytes", VALUE_BYTES, "--seconds", seconds, "--warmup", WARMUP_SECONDS, "-o", "json"],
+    result = json.loads(must([cluster.orrery, "bench", mix, "--config", cluster.config, "--clients", clients, "--keys", keys,
+                              "--value-bytes", size, "--seconds", seconds, "--warmup", WARMUP_SECONDS, "-o", "json"],
                              f"orrery bench {mix}", timeout=WARMUP_SECONDS + seconds + 60))
     figures = result["get" if mix.endswith("get") else "put"]
-    value_bytes = figures["per_second"] * (WARMUP_SECONDS + seconds) * VALUE_BYTES
+    value_bytes = figures["per_second"] * (WARMUP_SECONDS + seconds) * size
     return {"per_second": figures["per_second"], "p99_us": figures["p99_us"], "errors": result["errors"],
             "cpu_us": meter.result() / figures["per_second"] * 1e6,
             "written_per_byte": (written_bytes(cluster) - written) / value_bytes}

@@ -5,7 +5,9 @@ jump, splits, merges, compactions and rolling restarts, in rounds of random orde
 100 MB of imported data for each minute, up to 2 GB. The load is the simulator's workloads, each run judged by its invariant.
 After every fault, all acknowledged keys of a ledger are read back through a random store. No store may end by itself, and every
 protocol must get answers. In the end the replicas must be equal, and the imported data unchanged; a copy from the change
-feed must equal the cluster, and restores to three random moments the snapshot reads of then. Logs and data stay in build/soak.
+feed must equal the cluster, and restores to three random moments the snapshot reads of then. Stores and backups are
+encrypted: planted text must be in none of their files, and in those of the plain cluster that the moments are restored into.
+Logs and data stay in build/soak.
 """
 
 import argparse
@@ -23,6 +25,7 @@ from collections.abc import Callable
 
 from clusters import PATIENCE_SECONDS, FaultyCluster
 from common import BUILD, Failure, build, capture, fresh_folder, run_main, say, wait_for
+from plain_text import files_with_plain_text, planted_pairs
 from soak_feed import Followers
 from upgrade import Ledger, await_equal_replicas
 
@@ -32,7 +35,7 @@ MEGABYTES_MAX = 2000
 MEGABYTES_PER_IMPORT = 250
 REBUILD_SECONDS = 900  # Only ends a hang.
 SETTINGS = (f"[storage]\nreserve_bytes = {RESERVE_BYTES}\nscrub_bytes_per_second = 50000000\nscrub_interval_ms = {{scrub_ms}}\n"
-            "[raft]\nlog_entries_max = 2000\nlog_entries_min = 200\n")
+            "[raft]\nlog_entries_max = 2000\nlog_entries_min = 200\n[encryption]\nkey_file = {key_file}\n")
 LOADS = {"native": ("register", "bank", "counter", "append", "set", "timestamps", "append-locked", "index"),
          "grpc": ("bank", "register", "append", "set", "append-locked"),
          "redis": ("redis",)}
@@ -213,6 +216,7 @@ def inject(cluster: FaultyCluster, followers: Followers, draw: random.Random, se
                 return count, keys
             ledger.write(cluster.orrery, draw.choice(cluster.stores))
             say(f"{time.monotonic() - began:6.0f} s  {fault.__name__}")
+            cluster.redis(draw.choice(cluster.stores), [["SET", *pair] for pair in planted_pairs(5 + count % 5).items()])
             fault()
             cluster.check_running()
             keys = ledger.verify(cluster.orrery, draw.choice(cluster.stores))
@@ -231,9 +235,21 @@ def import_data(cluster: FaultyCluster, draw: random.Random, megabytes: int) -> 
     records.unlink()
 
 
+def search_for_plain_text(cluster: FaultyCluster) -> str:
+    """Requires: Followers.verify has restored the moments."""
+    control = [cluster.folder / "restored" / "store-1", cluster.folder / "restored" / "backups"]
+    if blind := [folder for folder in control if not files_with_plain_text([folder])]:
+        raise Failure(f"the search for planted text finds none in {blind[0]}, which is not encrypted")
+    if leaks := files_with_plain_text([*map(cluster.data, cluster.stores), cluster.folder / "changes"]):
+        raise Failure(f"planted text is in {', '.join(map(str, leaks))}")
+    return f"planted text is in no encrypted file, and in {len(files_with_plain_text(control))} plain ones"
+
+
 def soak(program: pathlib.Path, seconds: float, seed: int) -> str:
-    settings = SETTINGS.format(scrub_ms=round(min(60, seconds / 6) * 1000))
-    cluster = FaultyCluster(fresh_folder(BUILD / "soak"), program, 3, settings, options=["--share", 3]).found()
+    folder = fresh_folder(BUILD / "soak")
+    (folder / "master.key").write_text(random.Random(seed).randbytes(32).hex())
+    settings = SETTINGS.format(scrub_ms=round(min(60, seconds / 6) * 1000), key_file=json.dumps(str(folder / "master.key")))
+    cluster = FaultyCluster(folder, program, 3, settings, options=["--share", 3]).found()
     megabytes = min(MEGABYTES_MAX, round(seconds / 60 * MEGABYTES_PER_MINUTE))
     import_data(cluster, random.Random(seed), megabytes)
     imported = cluster.run("kv", "checksum", "--prefix", "imported/")
@@ -256,6 +272,7 @@ def soak(program: pathlib.Path, seconds: float, seed: int) -> str:
         raise Failure(f"the imported data has changed from {imported} to {left}")
     for store in cluster.stores:
         cluster.stop(store, kill=False)
+    say(search_for_plain_text(cluster))
     merges = sum(cluster.log(store).read_text(errors="replace").count("has absorbed") for store in cluster.stores)
     return f"soak passed: {faults} faults, {merges // len(cluster.stores)} merges, {keys} keys read back, replicas equal"
 

@@ -84,7 +84,7 @@ class Followers:
             self._snapshots[moment] = scan(self._cluster, "--at", moment)
 
     def verify(self, program: pathlib.Path) -> str:
-        """Ends them, and compares what they have made with the cluster."""
+        """Ends them, and compares what they have made with the cluster. Leaves the restored moments, and a backup of them."""
         wait_for("the sampled moments are stored", PATIENCE_SECONDS, lambda: self._stored() >= max(self._snapshots))
         for process in self._processes.values():
             stop(process)
@@ -95,8 +95,9 @@ class Followers:
         with StoreProcesses(self._folder / "restored", program, 1, cluster_id=8).found() as target:
             for moment, snapshot in self._snapshots.items():
                 target.run("restore", self._location, "--to", moment, "--raw-keys", "none", "--keyspace", "DEFAULT", "--as",
-                           f"at-{moment}",
-                           "--temp-dir", self._folder, timeout=STALL_SECONDS)
+                           f"at-{moment}", "--temp-dir", self._folder, "--key-file", self._folder / "master.key",
+                           timeout=STALL_SECONDS)
                 if scan(target, "--keyspace", f"at-{moment}") != snapshot:
                     raise Failure(f"the restore to {moment} differs from the snapshot read, of {len(snapshot)} keys")
+            target.run("backup", "create", target.folder / "backups")
         return f"a copy of {len(copy)} keys and {len(self._snapshots)} restored moments equal"
