@@ -64,6 +64,7 @@ ChangeFeed::ChangeFeed(RegionCaller& regions, RpcClient& rpc, PdClient& pd, Feed
 Result<FeedBatch> ChangeFeed::Next(Deadline deadline) {
   ORRERY_ASSERT(!has_ended());
   if (done_.empty() && pending_.empty()) ORRERY_RETURN_IF_ERROR(Begin(deadline));
+  if (has_ended()) return FeedBatch{.checkpoint = checkpoint_};  // Its interval is empty.
   while (true) {
     Status status = pending_.empty() ? BeginRound(deadline) : Status::Ok();
     if (status.ok()) status = Fetch(deadline);

@@ -57,6 +57,7 @@ class Watching(FeedCase):
         self.assertEqual(changes(events, "value", "key_base64"),
                          [("put", "a/1", "y", None), ("put", "a/2", "x", None), ("delete", "a/2", None, None),
                           ("put", None, None, "YS//")])
+        self.assertEqual([event["op"] for event in self.watch(cluster)], ["checkpoint"])
         self.assertEqual(changes(self.watch(cluster, "--cursor", events[-1]["cursor"])), [])
         self.assertEqual(changes(self.watch(cluster, "--snapshot", "--from", events[0]["commit"]), "value"),
                          [("reset", "", None), ("put", "a/1", "y"), ("put", "a/2", "x"), ("put", "b", "z"),
