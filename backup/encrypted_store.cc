@@ -45,7 +45,7 @@ class EncryptedStore final : public ObjectStore {
     ORRERY_RETURN_IF_ERROR(below_->Put(stored_name, Bytes(kObjectMagic) + key.Seal(content, name, options_.entropy)));
     // Chunks count only through what is written after them.
     Status readable = name.starts_with("data/") ? Status::Ok() : CheckRecordIsOf(key);
-    if (readable.code() == StatusCode::kWrongTarget) below_->Remove(stored_name).IgnoreError();
+    if (readable.code() == StatusCode::kCorruption) below_->Remove(stored_name).IgnoreError();
     return readable;
   }
 
@@ -105,7 +105,7 @@ class EncryptedStore final : public ObjectStore {
       ORRERY_ASSIGN_OR_RETURN(const encryption::KeyIds ids, encryption::ReadKeyIds(*record));
       if (ids.data == key.Id()) return Status::Ok();
     }
-    return {StatusCode::kWrongTarget, fmt::format("{} of {} is gone or was replaced", kKeyRecordName, Describe())};
+    return {StatusCode::kCorruption, fmt::format("{} of {} is gone or was replaced", kKeyRecordName, Describe())};
   }
 
   const std::unique_ptr<ObjectStore> below_;

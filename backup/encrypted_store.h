@@ -13,8 +13,8 @@ namespace orrery::backup {
 /// nothing. Blocks.
 ///
 /// kWrongTarget: the right key is not given; or keys are, and the location has plain backups and is not allowed to.
-/// Also from Put, if the record is gone or was replaced. kCorruption: it is missing. The errors of UnwrapDataKey and of
-/// `below`.
+/// kCorruption: the record is lost; also from Put, if it is gone or was replaced since. The errors of UnwrapDataKey and
+/// of `below`.
 Result<std::unique_ptr<ObjectStore>> UnlockStore(std::unique_ptr<ObjectStore> below,
                                                  const encryption::Options& options);
 

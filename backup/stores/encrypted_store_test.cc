@@ -69,9 +69,9 @@ TEST_CASE_FIXTURE(EncryptedLocation, "UnlockStore: writers share the first key, 
   REQUIRE(store->Put("manifests/b", "second").ok());
   CHECK(other->Get("manifests/b", 100).value() == "second");
   for (const char* name : {encryption::kKeyRecordName, "manifests/a", "manifests/b"}) REQUIRE(bare->Remove(name).ok());
-  CHECK(store->Put("manifests/c", "lost").code() == StatusCode::kWrongTarget);
+  CHECK(store->Put("manifests/c", "lost").code() == StatusCode::kCorruption);
   REQUIRE(Open(same).value()->Put("manifests/d", "under a new key").ok());
-  CHECK(store->Put("manifests/c", "lost").code() == StatusCode::kWrongTarget);
+  CHECK(store->Put("manifests/c", "lost").code() == StatusCode::kCorruption);
 }
 
 TEST_CASE_FIXTURE(EncryptedLocation, "RotateMasterKey: afterwards only the new key opens, and a writer goes on") {

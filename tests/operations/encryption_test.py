@@ -119,7 +119,7 @@ class Stores(EncryptionCase):
         self.location.rename(self.folder / "away")
         self.location.mkdir()
         follower.communicate(timeout=120)
-        self.assertEqual(follower.returncode, REFUSED)
+        self.assertEqual(follower.returncode, STORAGE)
 
     def test_the_master_key_rotates_under_a_running_store(self):
         cluster = self.cluster_of(1, self.settings)
