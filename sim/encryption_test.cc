@@ -71,8 +71,10 @@ TEST_CASE("Master keys: the text may have comments and any line ends, and errors
       ParseMasterKeys("\xef\xbb\xbf# new\r\n " + UpperHex(CountingKey().bytes()) + "\t\r\r\n" + Bytes(64, 'f'));
   REQUIRE(parsed.value().size() == 2);
   CHECK(parsed->front().bytes() == CountingKey().bytes());
-  for (const std::string& line : {key + "0", key + "00", key.substr(2), key.substr(1) + "g", key + " " + key}) {
-    const Status refused = ParseMasterKeys("\r\n" + key + "\n" + line).status();
+  const std::string first_lines = "\r\n" + key + "\n";
+  const std::string two_keys = key + " " + key;
+  for (const std::string& line : {key + "0", key + "00", key.substr(2), key.substr(1) + "g", two_keys}) {
+    const Status refused = ParseMasterKeys(first_lines + line).status();
     CHECK(refused.message().starts_with("line 3 is not a key"));
     CHECK(refused.message().find("0102") == std::string::npos);
   }

@@ -247,7 +247,8 @@ class Interruptions(BackupCase):
         with s3_mock.S3Mock() as s3:
             names = [listing("unfinished"), listing("manifests")]
             manifest = s3_mock.answer(200, (self.location / "manifests" / backup).read_bytes())
-            s3.script = [s3_mock.listing({}), *names, manifest, *names, listing(f"data/{backup}"),
+            unencrypted = [s3_mock.error(404, "NoSuchKey"), names[1], manifest]
+            s3.script = [s3_mock.listing({}), *unencrypted, *names, manifest, *names, listing(f"data/{backup}"),
                          s3_mock.error(400, "ExpiredToken")]
             keys = {"AWS_ACCESS_KEY_ID": s3_mock.KEY_ID, "AWS_SECRET_ACCESS_KEY": s3_mock.SECRET}
             with mock.patch.dict(os.environ, keys, clear=True):

@@ -4,6 +4,7 @@
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
 #include "workloads/feed/feed_workload.h"
+#include "workloads/values.h"
 
 // The client that keeps a copy.
 
