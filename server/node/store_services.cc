@@ -143,7 +143,8 @@ RpcServerOptions StoreServices::MakeServerOptions() {
   RpcServerOptions options;
   options.deferred_requests_max = config_.options.requests_max;
   options.parked_requests = [this] {
-    return data_.transactional().lock_waits().size() + (redis_coordination_ ? redis_coordination_->held_requests() : 0);
+    return data_.transactional().lock_waits().size() +
+           (redis_coordination_ ? redis_coordination_->held_requests() : 0) + (feeds_ ? feeds_->requests() : 0);
   };
   options.total_queued_bytes_max = config_.options.reply_bytes_max;
   options.reading_methods = {StoreMethod::kRawGet,       StoreMethod::kRawBatchGet, StoreMethod::kRawScan,

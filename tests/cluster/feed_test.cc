@@ -16,7 +16,10 @@ using faults::ClientHost;
 
 /// Verbs that run on the first client of a cluster with a placement driver.
 struct FeedScene {
-  FeedScene() : cluster({.clients = 2, .placement = true, .status_pages = true}) {
+  explicit FeedScene(size_t requests_max = StoreOptions().requests_max)
+      : cluster({.clients = 2, .placement = true, .status_pages = true, .tune = [=](StoreOptions& options) {
+                   options.requests_max = requests_max;
+                 }}) {
     REQUIRE(cluster.Initialise().ok());
     REQUIRE(cluster.Finalize().ok());
   }
@@ -93,7 +96,12 @@ struct FeedScene {
 };
 
 TEST_CASE("Feed: followed regions sleep, need no scans, and cost nothing once the feed has gone") {
-  FeedScene scene;
+  size_t requests_max = StoreOptions().requests_max;
+  SUBCASE("with room for requests") {}
+  SUBCASE("where the feed's own requests reach the stores' limit") {
+    requests_max = 1;
+  }
+  FeedScene scene(requests_max);
   for (int i = 1; i < 20; ++i) scene.Split(fmt::format("k{:02}", i));
   const Timestamp from = scene.Now();
   scene.Put({"k05"}, "1");

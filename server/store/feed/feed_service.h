@@ -54,6 +54,8 @@ class FeedService {
 
   void RegisterAt(RpcServer& server);
   void WriteMetrics(MetricsText& text) const;
+  /// Those in work. They wait for other stores' answers about terms, which are requests too.
+  size_t requests() const { return requests_.count(); }
 
  private:
   class Pull;
