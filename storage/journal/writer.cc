@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "runtime/base/assert.h"
+#include "runtime/base/tunable_size.h"
 
 namespace orrery::journal {
 namespace {
@@ -16,7 +17,7 @@ constexpr uint64_t kRowWeight = 128;
 /// Smaller journals are padded only to sectors, and so are not written directly.
 constexpr uint64_t kDirectJournalBytesMin = uint64_t{8} << 20;
 /// A sync is twice as fast where the file need not grow, so small groups extend it by this part of a segment.
-constexpr uint64_t kExtensionsPerSegment = 32;
+constexpr TunableSize kExtensionsPerSegment("size.storage.journal.extensions", 32);
 /// A checkpoint is due after a quarter of the segments. Files beyond these are left from a burst.
 constexpr size_t kSpareFilesMax = kSegmentsPerJournal / 8 * 3;
 constexpr size_t kSpareBufferBytesMax = size_t{4} << 20;
@@ -129,7 +130,8 @@ Status Writer::WriteGroup(Group& group) {
   ORRERY_RETURN_IF_ERROR(file_->WriteDirectlyAt(group.at.offset, bytes));
   if (const uint64_t end = group.at.offset + bytes.size(); end > file_bytes_) {
     // No more than the file has, so that a quiet store stays small.
-    const uint64_t extension = std::min(end, segment_bytes_ / kExtensionsPerSegment) / block_bytes_ * block_bytes_;
+    const uint64_t extension =
+        std::min(end, segment_bytes_ / kExtensionsPerSegment.Get()) / block_bytes_ * block_bytes_;
     file_bytes_ = end;
     if (bytes.size() * 4 <= extension) {
       const Buffer zeros(extension, '\0');
