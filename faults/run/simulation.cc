@@ -30,6 +30,7 @@
 #include "faults/run/operation_text.h"
 #include "faults/run/pause_watch.h"
 #include "faults/run/recording.h"
+#include "faults/run/rest_check.h"
 #include "faults/run/signature.h"
 #include "faults/scenario/run_plan.h"
 #include "pd/service/safe_point_notice.h"
@@ -184,7 +185,10 @@ class Simulation {
     if (plan_.shape.clients > 0) writer_.Start();
     if (!Settle() || !KeepUp() || !Drain() || !Finish()) return;
     Compare();
+    if (!failure_ && !Broken() && HasServedFeeds()) failure_ = CheckRest(cluster_, [this] { return Broken(); });
   }
+
+  bool HasServedFeeds() const { return world_.SightingOf("server.feed.changes_sent").count > 0; }
 
   /// Something went wrong that no later event can mend. Asked after every event.
   bool Broken() {

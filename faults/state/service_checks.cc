@@ -3,7 +3,10 @@
 #include <algorithm>
 
 #include "faults/state/component_checks.h"
+#include "faults/state/led_regions.h"
+#include "raft/region/store.h"
 #include "server/node/store_services.h"
+#include "txn/leaders.h"
 
 namespace orrery::faults {
 namespace {
@@ -40,7 +43,33 @@ size_t CheckBackups(const Inspection& at) {
   return backups->region_requests_.count() + static_cast<size_t>(std::ranges::count_if(pins.held_, is_open));
 }
 
+/// `turns`: how many may still hold a leadership that has ended.
+void CheckFeeds(const Inspection& at, size_t turns) {
+  const std::optional<FeedService>& feeds = at.layers.services.feeds_;
+  if (!feeds) return;
+  CheckReadBudget(at, "feed-read-budget", feeds->read_budget_, feeds->requests_.count());
+  size_t indexes = 0;
+  size_t bytes = 0;
+  for (const auto& [region, led] : at.layers.data.transactional().led_) {
+    indexes += led->changes.budget_ == nullptr ? 0 : 1;
+    bytes += led->changes.bytes_;
+  }
+  at.rules.Held("change-indexes", indexes, feeds->sweeper_.running() ? 1 : 0);
+  at.rules.Held("change-index-bytes", feeds->index_budget_->bytes - bytes, turns + feeds->requests_.count());
+}
+
 }  // namespace
+
+std::vector<LedRegion> LedRegionsOf(const NodeLayers& layers) {
+  std::vector<LedRegion> all;
+  for (const auto& [region, led] : layers.data.transactional().led_) {
+    const Peer& peer = *layers.data.store().Find(region);
+    all.push_back({.region = &peer.region(),
+                   .is_awake = !peer.asleep() && peer.context_.options.sleep_after_ticks != 0,
+                   .has_change_index = led->changes.budget_ != nullptr});
+  }
+  return all;
+}
 
 bool WaitsIn(const Task& task, std::string_view wait) {
   return task.running() && task.fiber_->state() == Fiber::State::kWaiting && task.fiber_->waiting_in() == wait;
@@ -56,6 +85,8 @@ void CheckServices(const Inspection& at) {
   CheckReadBudget(at, "point-read-budget", reader.point_budget_, raw_requests);
   CheckReadBudget(at, "range-read-budget", reader.range_budget_, raw_requests);
   CheckReadBudget(at, "txn-read-budget", services.transactions().read_budget_, txn_requests);
+  const std::optional<GarbageCollector>& collector = services.transactions_.garbage_;
+  CheckFeeds(at, txn_requests + (collector && !WaitsIn(collector->loop_, "next round") ? 1 : 0));
   const size_t raw_writes = CheckRawWrites(at, CheckBackups(at));
   const size_t backup_requests = services.backups_ ? services.backups_->requests_.count() : 0;
   at.rules.Held("admitted-bytes", data.admission().bytes(), raw_writes + raw_requests + txn_requests + backup_requests);

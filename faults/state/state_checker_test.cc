@@ -191,6 +191,11 @@ TEST_CASE_FIXTURE(InspectedStore, "StateChecker: the services of a store") {
   CHECK(With(writes.pause_, pause) == "state-held/write-pause");
   CHECK(WithEntry(services().backups_->pins_.held_, 1) == "state-held/backup-pins");
   CHECK(WithEntry(services().backups_->pins_.ids_, {}) == "state-derived/backup-pin-index");
+  CHECK(With(services().feeds_->read_budget_.turn_.locked_, true) == "state-held/feed-read-budget");
+  const std::shared_ptr<txn::ChangeBudget>& change_budget = services().feeds_->index_budget_;
+  CHECK(With(change_budget->bytes, 1) == "state-held/change-index-bytes");
+  CHECK(With(data().transactional().led_.begin()->second->changes.budget_, change_budget) ==
+        "state-held/change-indexes");
   CHECK(With(data().time().ms_, 1) == "state-monotonic/known-time");
   CHECK(With(data().time().ms_, kHuge) == "state-claimed/known-time");
   accesspb::Snapshot snapshot;

@@ -1,0 +1,114 @@
+#include "faults/run/rest_check.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <memory>
+#include <set>
+
+#include "client/feed/change_feed.h"
+#include "client/feed/version_hold.h"
+#include "client/transaction.h"
+#include "client/txn/region_caller.h"
+#include "faults/state/led_regions.h"
+#include "runtime/fiber/scheduler.h"
+
+namespace orrery::faults {
+namespace {
+
+/// Placement may go on for a while, and a leader waits up to 10 s before it sleeps.
+constexpr Duration kSleepPatience = seconds(120);
+/// An index goes at the second sweep, 20 s after its last question.
+constexpr Duration kIndexPatience = seconds(40);
+constexpr Duration kRestLookInterval = seconds(1);
+
+std::vector<LedRegion> AllLedRegions(SimCluster& cluster) {
+  std::vector<LedRegion> all;
+  for (const StoreId store : cluster.stores()) {
+    Node* const node = cluster.world().NodeOf(NodeIdOf(store));
+    const std::optional<NodeLayers> layers = node == nullptr ? std::nullopt : LayersOf(*node);
+    if (layers) std::ranges::copy(LedRegionsOf(*layers), std::back_inserter(all));
+  }
+  return all;
+}
+
+/// Stores with lists that redeliver read its receipts every second, so such a region is not idle.
+bool IsPolled(const SimCluster& cluster, const Region& region) {
+  const KeySpan receipts{.begin = TxnRow("redis/.pops/r"), .end = TxnRow("redis/.pops/s")};
+  return cluster.shape().redis && receipts.Overlaps(region.begin, region.end);
+}
+
+/// Shared with the operator's fiber, which may outlive the check.
+struct Following {
+  bool has_checkpoint = false;  ///< Since the last look.
+  bool is_stopping = false;
+  bool has_ended = false;
+  Status status;
+};
+
+/// With a hold, as consumers have: each step of the safe point wakes all regions, and simulated retentions are seconds.
+Status FollowAllKeys(ClientHost& host, Following& following) {
+  const auto soon = [&host] { return host.DeadlineIn(seconds(5)); };
+  ORRERY_ASSIGN_OR_RETURN(const Timestamp from, host.transactions().Now(soon()));
+  const VersionHold hold{.pd = host.pd(), .name = "rest"};
+  ORRERY_RETURN_IF_ERROR(hold.Set(from, kSleepPatience + kIndexPatience, soon()));
+  ChangeFeed feed(host.transactions().regions(), host.rpc(), host.pd(),
+                  {.scope = {.keyspace = std::nullopt}, .from = from, .idle_poll = milliseconds(500)});
+  while (!following.is_stopping) {
+    ORRERY_ASSIGN_OR_RETURN(const FeedBatch batch, feed.Next(soon()));
+    following.has_checkpoint = batch.checkpoint != Timestamp();
+  }
+  return Status::Ok();
+}
+
+Failure NoRest(SimCluster& cluster, std::string symptom, const std::string& words) {
+  return {sim::ExitCode::kLiveness, "no-rest", std::move(symptom), words + "\n" + cluster.world().Describe()};
+}
+
+}  // namespace
+
+std::optional<Failure> CheckRest(SimCluster& cluster, const std::function<bool()>& is_broken) {
+  sim::World& world = cluster.world();
+  const auto following = std::make_shared<Following>();
+  cluster.RunOnOperator("rest", [following](ClientHost& host) {
+    for (; !following->is_stopping; host.runtime().scheduler.SleepFor(kRestLookInterval)) {
+      following->status = FollowAllKeys(host, *following);
+    }
+    following->has_ended = true;
+  });
+  std::set<RegionId> slept;
+  std::string complaint = "it reaches no checkpoint";
+  const auto have_all_slept = [&] {
+    if (!std::exchange(following->has_checkpoint, false)) return false;
+    complaint.clear();
+    for (const LedRegion& led : AllLedRegions(cluster)) {
+      if (!led.is_awake || IsPolled(cluster, *led.region)) slept.insert(led.region->id);
+      if (led.has_change_index && !slept.contains(led.region->id)) complaint = ToString(*led.region) + " never sleeps";
+    }
+    return complaint.empty();
+  };
+  world.RunUntil([&] { return is_broken() || have_all_slept(); }, kSleepPatience);
+  following->is_stopping = true;
+  if (is_broken()) return std::nullopt;
+  if (!complaint.empty()) {
+    return NoRest(cluster, "awake",
+                  fmt::format("a feed has followed idle keys for {} s, but {} (its last error: {})",
+                              kSleepPatience / seconds(1), complaint, following->status.ToString()));
+  }
+
+  world.RunUntil([&] { return is_broken() || following->has_ended; }, kSleepPatience);
+  for (Duration waited{}; !is_broken(); waited += kRestLookInterval) {
+    const std::vector<LedRegion> all = AllLedRegions(cluster);
+    const auto indexed = std::ranges::find_if(all, &LedRegion::has_change_index);
+    if (indexed == all.end()) break;
+    if (waited >= kIndexPatience) {
+      return NoRest(cluster, "memory",
+                    fmt::format("{} s after the last feed, {} still has an index of its changes", waited / seconds(1),
+                                ToString(*indexed->region)));
+    }
+    world.RunUntil(is_broken, kRestLookInterval);
+  }
+  return std::nullopt;
+}
+
+}  // namespace orrery::faults
