@@ -17,6 +17,8 @@ constexpr int32_t kConnectionWindow = 16 << 20;
 constexpr uint32_t kStreamWindow = 2 << 20;
 /// Memory that a call may keep for its next answers.
 constexpr size_t kKeptBytes = 16 << 10;
+/// A call's unsent messages are kept in pieces of about this size: growing one buffer would copy them all at once.
+constexpr size_t kPieceBytes = 1 << 20;
 constexpr std::string_view kContentType = "application/grpc";
 constexpr std::string_view kEncodings = "identity,gzip";
 
@@ -290,7 +292,8 @@ void GrpcSession::OnData(GrpcCall& call, ByteView data) {
 
 char* GrpcSession::Reserve(GrpcCall& call, size_t size) {
   if (call.finished_ || call.closed_) return nullptr;
-  Bytes& out = call.later_.empty() ? call.unsent_ : call.later_.back();
+  if (call.last_piece().size() >= kPieceBytes) call.later_.emplace_back();
+  Bytes& out = call.last_piece();
   AppendPrefix(size, false, out);
   out.resize(out.size() + size);
   unsent_bytes_ += kPrefixBytes + size;
@@ -300,7 +303,7 @@ char* GrpcSession::Reserve(GrpcCall& call, size_t size) {
 
 void GrpcSession::Enqueue(GrpcCall& call, Bytes message, bool packed) {
   if (call.finished_ || call.closed_) return;
-  AppendPrefix(message.size(), packed, call.later_.empty() ? call.unsent_ : call.later_.back());
+  AppendPrefix(message.size(), packed, call.last_piece());
   unsent_bytes_ += kPrefixBytes + message.size();
   call.later_.push_back(std::move(message));
   call.later_.emplace_back();

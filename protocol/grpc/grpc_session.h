@@ -49,12 +49,13 @@ class GrpcCall {
   /// Of the client's messages. It understands the same of ours.
   GrpcEncoding encoding() const { return encoding_; }
   /// None of its messages waits for Produce.
-  bool all_sent() const { return unsent_bytes() == 0; }
+  bool all_sent() const { return unsent_.empty(); }
 
  private:
   friend class GrpcSession;
 
   size_t unsent_bytes() const;
+  Bytes& last_piece() { return later_.empty() ? unsent_ : later_.back(); }
 
   int32_t stream_ = 0;
   std::string method_;

@@ -18,6 +18,7 @@ class EchoServer final : public GrpcSession::Acceptor {
 
   std::shared_ptr<GrpcReceiver> OnCall(GrpcCall& call) override {
     events += "call " + call.path() + "\n";
+    last_call = &call;
     return std::make_shared<Echo>(*this, call);
   }
   void Say(GrpcCall& call, ByteView message) {
@@ -26,6 +27,7 @@ class EchoServer final : public GrpcSession::Acceptor {
 
   GrpcSession session;
   std::string events;
+  GrpcCall* last_call = nullptr;
 
  private:
   class Echo final : public GrpcReceiver {
@@ -89,6 +91,30 @@ TEST_CASE("GrpcSession: messages and the end of a call reach both sides, however
     CHECK(server.session.calls() == 0);
     CHECK(server.session.unsent_bytes() == 0);
   }
+}
+
+TEST_CASE("GrpcSession: a backlog of answers is never copied as a whole, and arrives in order") {
+  constexpr size_t kBytes = 10'000;
+  GrpcTestClient client;
+  EchoServer server;
+  const int32_t call = client.Open("/a");
+  REQUIRE(Talk(client, server).ok());
+  std::vector<Bytes> sent;
+  const char* previous = nullptr;
+  size_t in_one_buffer = 0;
+  size_t most_in_one_buffer = 0;
+  while (sent.size() < 2000) {
+    char* const out = server.session.Reserve(*server.last_call, kBytes);
+    sent.emplace_back(kBytes, static_cast<char>(sent.size())).copy(out, kBytes);
+    in_one_buffer = previous != nullptr && out == previous + kBytes + 5 ? in_one_buffer + kBytes : 0;
+    most_in_one_buffer = std::max(most_in_one_buffer, in_one_buffer);
+    previous = out;
+  }
+  CHECK(most_in_one_buffer <= size_t{1} << 20);
+  CHECK_FALSE(server.last_call->all_sent());
+  REQUIRE(Talk(client, server).ok());
+  CHECK(server.last_call->all_sent());
+  CHECK((client[call].messages == sent));
 }
 
 TEST_CASE("GrpcSession: an answer may end before its client has said everything") {
