@@ -49,6 +49,12 @@ def write_pool(build: pathlib.Path, tests: dict[str, list[str]], checks: list[Ch
     return folder
 
 
+def first_complaint(output: str) -> str:
+    """What unittest or doctest found first, for the summary: a log may be cut before that."""
+    found = re.search(r"^(?:\w+Error: (?!test_)|\S+: (?:FATAL )?ERROR: ).*", output, re.MULTILINE)
+    return f": {found[0][:300]}" if found else ""
+
+
 def run_pool(score: Score, build: pathlib.Path, tests: dict[str, list[str]], checks: list[Check],
              first: Sequence[str] = ()) -> None:
     """`tests`: those of `build` to run, with their labels. `first`: patterns of names, in the order in which to begin."""
@@ -56,7 +62,8 @@ def run_pool(score: Score, build: pathlib.Path, tests: dict[str, list[str]], che
     junit = folder / "results.xml"
     junit.unlink(missing_ok=True)
     process = start(["ctest", "--test-dir", folder, "-L", "chosen", "-j", SLOTS_PER_CPU * CPUS, "--timeout", TIMEOUT_SECONDS,
-                     "--output-on-failure", "--no-label-summary", "--progress", "--output-junit", junit])
+                     "--test-output-truncation", "head", "--output-on-failure",
+                     "--no-label-summary", "--progress", "--output-junit", junit])
     process.wait()
     stop(process)
     if not junit.exists():
@@ -72,4 +79,5 @@ def run_pool(score: Score, build: pathlib.Path, tests: dict[str, list[str]], che
             reasons = re.findall(r"^skipped: (.*)", case.findtext("system-out", ""), re.MULTILINE)
             score.skip(f"test {name}", "; ".join(reasons) or "see its output")
         else:
-            score.add(case.get("status") in ("run", "pass"), f"test {name}: {case.get('status')}")
+            score.add(case.get("status") in ("run", "pass"),
+                      f"test {name}: {case.get('status')}{first_complaint(case.findtext('system-out', ''))}")

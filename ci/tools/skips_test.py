@@ -46,6 +46,12 @@ class Skips(unittest.TestCase):
                  [Check("good", ["test", "a b", "=", "a b"]), Check("bad", ["false"])])
         self.assertEqual((score.passed, score.failures), (2, ["test unknown: not run", "test bad: fail"]))
 
+    def test_the_summary_says_why_a_test_failed(self):
+        (self.folder / "CTestTestfile.cmake").write_text(TESTS)
+        score = Score(may_skip=True)
+        run_pool(score, self.folder, {}, [Check("bad", [sys.executable, "-c", "assert 1 == 2, 'one is not two'"])])
+        self.assertEqual(score.failures, ["test bad: fail: AssertionError: one is not two"])
+
     def test_a_script_that_ends_without_its_counts_fails(self):
         score = Score(may_skip=False)
         score.add_script("good", 0, ["5 passed, 0 failed"])

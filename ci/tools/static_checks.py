@@ -84,7 +84,7 @@ def check(tool: str, score: Score) -> None:
     except Failure as failure:
         findings = [str(failure)]
     say("\n".join([*findings, f"{tool}: {len(findings)} findings, {time.monotonic() - began:.0f} s"]))
-    score.add(not findings, f"ci/lint {tool}")
+    score.add(not findings, ": ".join([f"ci/lint {tool}", *findings[:1]]))
 
 
 def main() -> int:
