@@ -6,6 +6,7 @@
 #include "client/feed/change_feed.h"
 #include "client/feed/version_hold.h"
 #include "faults/cluster/client_host.h"
+#include "faults/inject/message_filters.h"
 #include "runtime/fiber/scheduler.h"
 #include "tests/cluster/cluster_fixture.h"
 
@@ -16,10 +17,8 @@ using faults::ClientHost;
 
 /// Verbs that run on the first client of a cluster with a placement driver.
 struct FeedScene {
-  explicit FeedScene(size_t requests_max = StoreOptions().requests_max)
-      : cluster({.clients = 2, .placement = true, .status_pages = true, .tune = [=](StoreOptions& options) {
-                   options.requests_max = requests_max;
-                 }}) {
+  explicit FeedScene(const std::function<void(StoreOptions&)>& tune = [](StoreOptions&) {})
+      : cluster({.clients = 2, .placement = true, .status_pages = true, .tune = tune}) {
     REQUIRE(cluster.Initialise().ok());
     REQUIRE(cluster.Finalize().ok());
   }
@@ -101,7 +100,7 @@ TEST_CASE("Feed: followed regions sleep, need no scans, and cost nothing once th
   SUBCASE("where the feed's own requests reach the stores' limit") {
     requests_max = 1;
   }
-  FeedScene scene(requests_max);
+  FeedScene scene([=](StoreOptions& options) { options.requests_max = requests_max; });
   for (int i = 1; i < 20; ++i) scene.Split(fmt::format("k{:02}", i));
   const Timestamp from = scene.Now();
   scene.Put({"k05"}, "1");
@@ -124,6 +123,32 @@ TEST_CASE("Feed: followed regions sleep, need no scans, and cost nothing once th
   scene.cluster.world().RunFor(seconds(21));
   scene.Put({"k07"}, "3");
   CHECK(scene.IndexBytes() == 0);
+}
+
+TEST_CASE("Feed: an idle leader that does not know of its successor resolves nothing") {
+  FeedScene scene([](StoreOptions& options) { options.region.raft.check_quorum = false; });
+  const Timestamp from = scene.Put({"a"}, "1");
+  CHECK(scene.Text({.from = from}).empty());
+  RegionId region;
+  NodeId leader;
+  scene.Do([&](ClientHost& host) {
+    const RegionCaller::Route route = host.transactions().regions().Locate(PlaceOf("a"), FeedScene::Soon(host)).value();
+    region = route->region.id;
+    leader = NodeIdOf(route->router.Target());
+  });
+  sim::NodeSet others = {NodeIdOf(StoreId(1)), NodeIdOf(StoreId(2)), NodeIdOf(StoreId(3))};
+  others.erase(std::ranges::find(others, leader));
+  scene.cluster.world().Filter({leader}, others, faults::DropRegion(region));
+  scene.cluster.world().Filter({leader}, {faults::SimCluster::ClientNode(1)},
+                               faults::DropMethod(RpcMethod(StoreMethod::kKvPrewrite).number()));
+  scene.cluster.world().RunFor(seconds(8));
+  const auto write = [](ClientHost& host) {
+    const auto transaction = host.transactions().Begin({}, FeedScene::Soon(host)).value();
+    REQUIRE(transaction->Put("a", "2", FeedScene::Soon(host)).ok());
+    REQUIRE(transaction->Commit(FeedScene::Soon(host)).ok());
+  };
+  REQUIRE(scene.cluster.RunOnClients({nullptr, write}));
+  CHECK(scene.Text({.from = from}) == "a=2");
 }
 
 TEST_CASE("Feed: a write ends the idle wait") {
