@@ -7,6 +7,7 @@
 #include "client/feed/change_feed.h"
 #include "client/transaction.h"
 #include "runtime/fiber/scheduler.h"
+#include "runtime/runtime.h"
 
 namespace orrery::faults {
 namespace {

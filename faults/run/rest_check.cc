@@ -12,6 +12,7 @@
 #include "client/txn/region_caller.h"
 #include "faults/state/led_regions.h"
 #include "runtime/fiber/scheduler.h"
+#include "runtime/runtime.h"
 
 namespace orrery::faults {
 namespace {
