@@ -168,8 +168,9 @@ void FakeRows::Prewrite(const kvrpcpb::PrewriteRequest& request, kvrpcpb::Prewri
   if (response.errors_size() > 0) return;
   const uint64_t start = request.start_version();
   const uint64_t least = std::max({largest_read_ + 1, start + 1, request.for_update_ts() + 1, request.min_commit_ts()});
-  const bool one_phase = request.try_one_pc() && !falls_back;
-  const bool async = request.use_async_commit() && !one_phase && !falls_back;
+  const bool needs_two_phases = falls_back || (request.max_commit_ts() != 0 && least > request.max_commit_ts());
+  const bool one_phase = request.try_one_pc() && !needs_two_phases;
+  const bool async = request.use_async_commit() && !one_phase && !needs_two_phases;
   uint64_t answer = async ? least : 0;
   for (const kvrpcpb::Mutation& mutation : request.mutations()) {
     Row& row = rows_[mutation.key()];
