@@ -2,7 +2,7 @@
 orrery_library(orrery_lua
   SOURCES
     lua/heap.cc lua/interpreter.cc lua/json.cc lua/message_pack.cc lua/pattern.cc lua/pattern_functions.cc
-    lua/redis_library.cc lua/replies.cc lua/sandbox.cc lua/sha1.cc lua/string_table.cc lua/struct.cc
+    lua/redis_library.cc lua/register_function.cc lua/replies.cc lua/sandbox.cc lua/sha1.cc lua/string_table.cc lua/struct.cc
   LIBRARIES orrery_redis_door fmt::fmt)
 # Statically, because lua/string_table.cc replaces a function inside the library.
 target_link_libraries(orrery_lua PRIVATE liblua5.1-cjson.a liblua5.1-bitop.a liblua5.1.a PkgConfig::md ${CMAKE_DL_LIBS})
@@ -41,23 +41,29 @@ orrery_library(orrery_redis
     session/service.cc session/session.cc session/session_access.cc session/subscriptions.cc session/sweeper.cc
     session/forwarded_work.cc session/forwarding.cc session/session_transactions.cc
     session/change_follower.cc session/session_tracking.cc
+    commands/admin/acl_command.cc commands/admin/config_command.cc commands/object_commands.cc
+    data/field_expiries.cc commands/collections/hash.cc commands/collections/field_expiry_commands.cc
+    commands/geo/geo_commands.cc commands/geo/geo_search.cc commands/geo/geo_words.cc commands/geo/geometry.cc
+    commands/dump/dump_command.cc commands/dump/packs.cc commands/dump/rdb.cc commands/dump/restore_command.cc
+    commands/dump/stream_payload.cc lua/function_commands.cc lua/library_store.cc
   LIBRARIES
     orrery_access_api orrery_client orrery_due_ranges orrery_embedded orrery_lua orrery_redis_door orrery_http orrery_stall_watch fmt::fmt)
-target_link_libraries(orrery_redis PRIVATE OpenSSL::Crypto)
+target_link_libraries(orrery_redis PRIVATE OpenSSL::Crypto PkgConfig::isal)
 
 set(test_libraries orrery_sim_rocks_hooks orrery_redis orrery_client_testing orrery_resp_client orrery_sim)
 orrery_test(orrery_redis_test
   SOURCES
     cluster/forwarder_test.cc cluster/relay_test.cc
-    commands/arguments_test.cc commands/collections/sorted_set_test.cc data/layout_test.cc
+    commands/arguments_test.cc commands/collections/sorted_set_test.cc commands/geo/geometry_test.cc data/layout_test.cc
     testing/collections_test.cc testing/redis_fixture.cc testing/redis_node_test.cc testing/redis_test.cc
     testing/storage_errors_test.cc testing/value_size_test.cc
   LIBRARIES ${test_libraries})
 orrery_test(orrery_redis_limits_test
   SOURCES testing/limits_test.cc testing/service_fixture.cc testing/stores_test.cc
   LIBRARIES ${test_libraries})
-foreach(part IN ITEMS groups lua members topology)
+foreach(part IN ITEMS field_expiry functions groups lua members topology)
   orrery_test(orrery_redis_${part}_test
     SOURCES testing/${part}_test.cc testing/service_fixture.cc
     LIBRARIES ${test_libraries})
 endforeach()
+orrery_fuzz_target(orrery_redis_payload_fuzz SOURCE testing/payload_fuzz.cc LIBRARIES orrery_redis orrery_resp_client)

@@ -34,6 +34,8 @@ std::vector<Feature> FeatureTable() {
       {.name = "grpc", .probes = {"tikv.request_sent"}},
       {.name = "redis", .workloads = {"redis"}},
       {.name = "redis-scripts", .probes = {"redis.script.transferred"}},
+      {.name = "redis-functions", .probes = {"redis.function.ran_elsewhere"}},
+      {.name = "redis-field-expiry", .probes = {"redis.field.expired_but_stored"}},
       {.name = "redis-tracking", .probes = {"redis.tracking.invalidated"}},
       {.name = "redis-events", .probes = {"redis.event.announced"}},
       {.name = "redis-groups", .probes = {"redis.group.delivered"}},

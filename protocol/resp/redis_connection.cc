@@ -57,7 +57,7 @@ RedisConnection::~RedisConnection() {
 }
 
 void RedisConnection::Charge() {
-  const size_t replies = reply_.size() + told_.size() + telling_bytes_;
+  const size_t replies = output_bytes();
   load_.reply_bytes += replies - std::exchange(charged_reply_bytes_, replies);
   load_.input_bytes += reader_.held() - std::exchange(charged_input_bytes_, reader_.held());
 }
@@ -99,7 +99,7 @@ void RedisConnection::WithReplyRoom(FunctionRef<void()> build) {
 
 /// For a client that has read nothing for `overflow_timeout`. It may keep its reply while nobody needs the room.
 void RedisConnection::DropIfHoldingTooMuch() {
-  if (!HoldsTooMuch() || !load_.large_reply.locked()) return;
+  if (!HoldsTooMuch() || !load_.large_reply.locked() || !session_.is_evictable()) return;
   ORRERY_LOG(runtime_.log, LogLevel::kWarn, "redis",
              "{} does not read its replies, and limits.reply_bytes_max is reached; closing the connection",
              stream_.PeerName());

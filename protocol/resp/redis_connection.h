@@ -32,6 +32,8 @@ class RedisSession {
   virtual bool authenticated() const { return true; }
   /// A subscriber is never idle, however long it sends nothing.
   virtual bool subscribed() const { return false; }
+  /// False: it keeps its connection when others need the memory of the replies that it does not read.
+  virtual bool is_evictable() const { return true; }
   /// Called when the connection has ended, to free what would take a destructor too long. May yield.
   virtual void Close() {}
 };
@@ -43,6 +45,9 @@ class RedisClient {
 
   /// For people.
   virtual std::string Name() const = 0;
+  /// Input that was not executed, and replies and messages that were not sent.
+  virtual size_t input_bytes() const { return 0; }
+  virtual size_t output_bytes() const { return 0; }
   /// When the commands that are being answered were received, at the earliest.
   virtual Instant received_at() const = 0;
   /// Sends what has been answered so far. Waits until `done` holds, which is asked whenever `changed` is notified, or
@@ -117,6 +122,8 @@ class RedisConnection final : private RedisClient {
 
  private:
   std::string Name() const override;
+  size_t input_bytes() const override { return reader_.held() + ahead_.bytes(); }
+  size_t output_bytes() const override { return reply_.size() + told_.size() + telling_bytes_; }
   Instant received_at() const override { return received_at_; }
   bool WaitFor(Condition& changed, FunctionRef<bool()> done, Deadline deadline) override;
   bool SendPart() override;

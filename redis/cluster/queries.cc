@@ -115,14 +115,14 @@ std::optional<Bytes> FindRedisCursor(const RedisStoreState& shared, uint64_t cur
   return std::nullopt;
 }
 
-std::set<Bytes> ListRedisSubscriptions(const RedisStoreState& shared, bool patterns) {
+std::set<Bytes> ListRedisSubscriptions(const RedisStoreState& shared, RedisTopic topic) {
   std::set<Bytes> names;
-  const auto here = [&](const Bytes& from) {
-    return NamesPage::Of(patterns ? shared.channels.patterns() : shared.channels.channels(), from);
-  };
+  const auto here = [&](const Bytes& from) { return NamesPage::Of(shared.channels.names(topic), from); };
   CollectNames(here(""), here, names);
   if (shared.roster == nullptr) return names;
-  const Bytes query = BeginQuery(patterns ? RedisQuery::kPatterns : RedisQuery::kChannels);
+  const Bytes query = BeginQuery(topic == RedisTopic::kChannel   ? RedisQuery::kChannels
+                                 : topic == RedisTopic::kPattern ? RedisQuery::kPatterns
+                                                                 : RedisQuery::kShardChannels);
   for (const auto& reply : shared.roster->AskAll(query)) {
     const auto there = [&](const Bytes& from) {
       return NamesPage::Decode(shared.roster->Ask(reply.first, query + from).value_or(Bytes()));
@@ -132,7 +132,10 @@ std::set<Bytes> ListRedisSubscriptions(const RedisStoreState& shared, bool patte
   return names;
 }
 
-std::vector<uint64_t> CountRedisSubscribers(const RedisStoreState& shared, std::span<const Bytes> channels) {
+std::vector<uint64_t> CountRedisSubscribers(const RedisStoreState& shared, RedisTopic topic,
+                                            std::span<const Bytes> channels) {
+  const Bytes query =
+      BeginQuery(topic == RedisTopic::kChannel ? RedisQuery::kSubscribers : RedisQuery::kShardSubscribers);
   std::vector<uint64_t> counts;
   while (counts.size() < channels.size()) {
     const size_t first = counts.size();
@@ -140,10 +143,10 @@ std::vector<uint64_t> CountRedisSubscribers(const RedisStoreState& shared, std::
     for (size_t bytes = 0; counts.size() < channels.size() && bytes < kPageBytes && page.names.size() < kPageNames;) {
       page.names.push_back(channels[counts.size()]);
       bytes += page.names.back().size();
-      PushInSlices(counts, shared.channels.CountListeners(false, page.names.back()));
+      PushInSlices(counts, shared.channels.CountListeners(topic, page.names.back()));
     }
     if (shared.roster == nullptr) continue;
-    for (const auto& [store, answer] : shared.roster->AskAll(BeginQuery(RedisQuery::kSubscribers) + page.Encode())) {
+    for (const auto& [store, answer] : shared.roster->AskAll(query + page.Encode())) {
       Decoder decoder(answer);
       for (size_t i = first; i < counts.size(); ++i) counts[i] += decoder.Varint();
     }
@@ -152,6 +155,16 @@ std::vector<uint64_t> CountRedisSubscribers(const RedisStoreState& shared, std::
 }
 
 Result<Bytes> AnswerRedisQuery(RedisStoreState& shared, ByteView query) {
+  const auto names_of = [&](RedisTopic topic) {
+    return NamesPage::Of(shared.channels.names(topic), Bytes(query.substr(1))).Encode();
+  };
+  const auto subscribers_of = [&](RedisTopic topic) {
+    Bytes counts;
+    for (const Bytes& name : NamesPage::Decode(query.substr(1)).names) {
+      Encoder(counts).Varint(shared.channels.CountListeners(topic, name));
+    }
+    return counts;
+  };
   Decoder decoder(query);
   switch (static_cast<RedisQuery>(decoder.Fixed8())) {
     case RedisQuery::kKeepCursor: {
@@ -162,15 +175,11 @@ Result<Bytes> AnswerRedisQuery(RedisStoreState& shared, ByteView query) {
       return Bytes();
     }
     case RedisQuery::kFindCursor: return shared.cursors.Find(decoder.Fixed64()).value_or(Bytes());
-    case RedisQuery::kChannels: return NamesPage::Of(shared.channels.channels(), Bytes(query.substr(1))).Encode();
-    case RedisQuery::kPatterns: return NamesPage::Of(shared.channels.patterns(), Bytes(query.substr(1))).Encode();
-    case RedisQuery::kSubscribers: {
-      Bytes counts;
-      for (const Bytes& name : NamesPage::Decode(query.substr(1)).names) {
-        Encoder(counts).Varint(shared.channels.CountListeners(false, name));
-      }
-      return counts;
-    }
+    case RedisQuery::kChannels: return names_of(RedisTopic::kChannel);
+    case RedisQuery::kPatterns: return names_of(RedisTopic::kPattern);
+    case RedisQuery::kShardChannels: return names_of(RedisTopic::kShardChannel);
+    case RedisQuery::kSubscribers: return subscribers_of(RedisTopic::kChannel);
+    case RedisQuery::kShardSubscribers: return subscribers_of(RedisTopic::kShardChannel);
     case RedisQuery::kForgetScripts:
       if (shared.forget_scripts) shared.forget_scripts();
       return Bytes();

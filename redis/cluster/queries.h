@@ -5,6 +5,7 @@
 #include <span>
 #include <vector>
 
+#include "redis/data/channels.h"
 #include "redis/data/events.h"
 #include "runtime/base/bytes.h"
 #include "runtime/base/status.h"
@@ -21,10 +22,11 @@ void ReplicateRedisCursor(RedisRoster& roster, uint64_t cursor, const Bytes& pos
 /// nullopt: no store knows it.
 std::optional<Bytes> FindRedisCursor(const RedisStoreState& shared, uint64_t cursor);
 
-/// The channels, or the patterns, that have a subscriber.
-std::set<Bytes> ListRedisSubscriptions(const RedisStoreState& shared, bool patterns);
-/// For each of `channels`.
-std::vector<uint64_t> CountRedisSubscribers(const RedisStoreState& shared, std::span<const Bytes> channels);
+/// The names that have a subscriber. Requires: not kMonitor.
+std::set<Bytes> ListRedisSubscriptions(const RedisStoreState& shared, RedisTopic topic);
+/// For each of `channels`. Requires: kChannel or kShardChannel.
+std::vector<uint64_t> CountRedisSubscribers(const RedisStoreState& shared, RedisTopic topic,
+                                            std::span<const Bytes> channels);
 
 /// Scripts run at the store that leads their keys, so both reach all stores. The latter returns whether any script ran.
 void ForgetRedisScripts(const RedisStoreState& shared);

@@ -22,6 +22,8 @@ constexpr uint8_t kInsistentVersion = 3;
 constexpr uint8_t kChainedVersion = 4;
 /// Of earlier releases, which refuse kVersion with kCorruption.
 constexpr uint8_t kUnnumberedVersion = 1;
+/// Added to the version of a message for a shard channel. Earlier releases, which have none, refuse it.
+constexpr uint8_t kShardFlag = 64;
 /// Who publishes waits for a store that says nothing, but not for long.
 constexpr Duration kPatience = milliseconds(500);
 constexpr Duration kBusyPause = milliseconds(2);
@@ -38,9 +40,18 @@ struct Envelope {
   RedisMessage message = {};
 };
 
+bool IsForShardChannel(ByteView request) {
+  return !request.empty() && (request.front() & kShardFlag) != 0;
+}
+
+void SetEnvelopeVersion(Bytes& request, uint8_t version) {
+  request.front() = static_cast<char>(version | (request.front() & kShardFlag));
+}
+
 Bytes EncodeNumbered(uint64_t sender, uint64_t sequence, const RedisMessage& message) {
+  const uint8_t version = message.topic == RedisTopic::kShardChannel ? kVersion | kShardFlag : kVersion;
   Bytes bytes;
-  Encoder(bytes).Fixed8(kVersion).Fixed64(sender).Varint(sequence);
+  Encoder(bytes).Fixed8(version).Fixed64(sender).Varint(sequence);
   Encoder(bytes).LengthPrefixed(message.channel).LengthPrefixed(message.text);
   return bytes;
 }
@@ -54,7 +65,8 @@ Bytes EncodeUnnumbered(const RedisMessage& message) {
 Result<Envelope> Decode(ByteView bytes) {
   Decoder decoder(bytes);
   Envelope envelope;
-  const uint8_t version = decoder.Fixed8();
+  const auto version = static_cast<uint8_t>(decoder.Fixed8() & ~kShardFlag);
+  if (IsForShardChannel(bytes)) envelope.message.topic = RedisTopic::kShardChannel;
   envelope.is_insistent = version == kInsistentVersion;
   if (version == kVersion || version == kChainedVersion || envelope.is_insistent) {
     envelope.sender = decoder.Fixed64();
@@ -151,7 +163,7 @@ void RedisRelay::DeliverAll() {
     Delivery delivery = std::move(deliveries_.front());
     deliveries_.pop_front();
     const RedisMessage& message = delivery.message;
-    const uint64_t receivers = delivery.is_repeat ? channels_.CountReceivers(message.channel) : channels_.Tell(message);
+    const uint64_t receivers = delivery.is_repeat ? channels_.CountReceivers(message) : channels_.Tell(message);
     delivery.responder.Complete(EncodeReceivers(receivers));
   }
 }
@@ -173,7 +185,7 @@ RedisChannels::Receipt RedisRelay::TellOthers(const RedisMessage& message, Redis
   Bytes chained;
   if (const uint64_t after = origin == nullptr ? 0 : std::exchange(origin->last, sent_); after != 0) {
     chained = request;
-    chained.front() = static_cast<char>(kChainedVersion);
+    SetEnvelopeVersion(chained, kChainedVersion);
     Encoder(chained).Varint(after);
   }
   for (const auto& [node, address] : runtime_.addresses.all()) {
@@ -193,7 +205,7 @@ RedisChannels::Receipt RedisRelay::TellOthers(const RedisMessage& message, Redis
 /// By the time it gives up, so has the store that forwarded the command.
 RpcReply RedisRelay::Insist(const Sent& sent) {
   Bytes request = sent.request;
-  request.front() = static_cast<char>(kInsistentVersion);
+  SetEnvelopeVersion(request, kInsistentVersion);
   const Deadline end = Deadline::After(sent.deadline.at(), kRedisForwardSilenceMax + kRedisForwardPoll);
   for (Duration pause = kBusyPause;; pause = std::min(2 * pause, kPatience / 5)) {
     ORRERY_PROBE(runtime_.probes, "redis.message_repeated");
@@ -217,7 +229,7 @@ uint64_t RedisRelay::CountReceivers(Sent& sent) {
       runtime_.scheduler.SleepFor(pause);
       reply = rpc_.CallForReply(store, RedisMethod::kTell, request, deadline);
     }
-    if (reply.status.code() == StatusCode::kCorruption) {
+    if (reply.status.code() == StatusCode::kCorruption && !IsForShardChannel(request)) {
       // With a deadline of its own: waiting for an unreachable store may have used up the first.
       const Deadline again = Deadline::After(runtime_.clock.Now(), kPatience);
       reply = rpc_.CallForReply(store, RedisMethod::kTell, EncodeUnnumbered(Decode(request)->message), again);

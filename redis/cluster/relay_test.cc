@@ -63,9 +63,9 @@ TEST_CASE("RedisRelay: a message reaches listeners at all stores once, though so
   for (uint64_t i = 1; i < kStores; ++i) world.Boot(NodeId(i));  // The last one is down.
 
   Ear ears[3];
-  nodes[1]->channels.Join(false, "news", 1, ears[0]);
-  nodes[2]->channels.Join(false, "news", 1, ears[1]);
-  nodes[2]->channels.Join(true, "n*", 2, ears[2]);
+  nodes[1]->channels.Join(RedisTopic::kChannel, "news", 1, ears[0]);
+  nodes[2]->channels.Join(RedisTopic::kChannel, "news", 1, ears[1]);
+  nodes[2]->channels.Join(RedisTopic::kPattern, "n*", 2, ears[2]);
   std::vector<uint64_t> counts;
   Task task;
   world.RunInNode(NodeId(1), [&](Runtime& runtime) {
@@ -94,7 +94,7 @@ struct TwoStores final : RedisListener {
       world.AddNode(NodeId(i), make, {.has_engine = false});
     }
     world.BootAll();
-    nodes[1]->channels.Join(false, "news", 1, *this);
+    nodes[1]->channels.Join(RedisTopic::kChannel, "news", 1, *this);
   }
   void Hear(const RedisMessage& message, const Bytes*) override { received.push_back(std::stoi(message.text)); }
 
@@ -197,7 +197,7 @@ TEST_CASE("RedisRelay: messages pass to and from a store that knows only the unn
   stores.world.RunFor(seconds(2));
   CHECK(stores.receivers == 5);
 
-  stores.nodes[0]->channels.Join(false, "news", 1, stores);
+  stores.nodes[0]->channels.Join(RedisTopic::kChannel, "news", 1, stores);
   stores.Start(NodeId(2), [&] {
     CHECK(stores.nodes[1]->client().Call({.node = NodeId(1)}, RedisMethod::kTell, unnumbered, Deadline::Never()).ok());
   });

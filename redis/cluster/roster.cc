@@ -192,7 +192,7 @@ void RedisRoster::AnnouncePrimary() {
   const std::optional<RedisStore> former = std::exchange(primary_, primary);
   if (!former || former->id == primary.id || former->SharesAddress(primary)) return;
   const Bytes channel = "+switch-master";
-  if (shared_.service_names.empty() && !shared_.channels.channels().contains(channel)) return;
+  if (shared_.service_names.empty() && !shared_.channels.names(RedisTopic::kChannel).contains(channel)) return;
   std::vector<Bytes> names(std::begin(kRedisServiceNames), std::end(kRedisServiceNames));
   for (const Bytes& name : shared_.service_names) {
     if (std::ranges::count(kRedisServiceNames, name) == 0) names.push_back(name);

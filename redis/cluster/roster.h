@@ -30,7 +30,9 @@ enum class RedisQuery : uint8_t {
   kForgetScripts,
   kKillScripts,
   kServiceNames,
-  kEventFlags
+  kEventFlags,
+  kShardChannels,
+  kShardSubscribers
 };
 
 /// The names in SENTINEL MASTERS. Subcommands that take a name accept any.

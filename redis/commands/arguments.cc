@@ -81,6 +81,23 @@ std::optional<RedisMoment> RedisMoment::Named(ByteView word) {
   return std::nullopt;
 }
 
+bool RedisExpiryCondition::Add(ByteView word) {
+  bool* const option = IsWord(word, "NX")   ? &only_new
+                       : IsWord(word, "XX") ? &only_old
+                       : IsWord(word, "GT") ? &greater
+                       : IsWord(word, "LT") ? &less
+                                            : nullptr;
+  if (option != nullptr) *option = true;
+  return option != nullptr;
+}
+
+bool RedisExpiryCondition::Allows(uint64_t old_ms, uint64_t new_ms) const {
+  if (only_new) return old_ms == 0;
+  if (only_old && old_ms == 0) return false;
+  if (greater) return old_ms != 0 && new_ms > old_ms;
+  return !less || old_ms == 0 || new_ms < old_ms;
+}
+
 Result<uint64_t> ParseMoment(RedisCall& call, const RedisMoment& moment, ByteView text) {
   const std::optional<int64_t> count = ParseInteger(text);
   if (!count) return RedisNotAnInteger();

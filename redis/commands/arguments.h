@@ -43,6 +43,19 @@ struct RedisMoment {
 /// words.
 Result<uint64_t> ParseMoment(RedisCall& call, const RedisMoment& moment, ByteView text);
 
+/// NX, XX, GT and LT.
+struct RedisExpiryCondition {
+  bool only_new = false;
+  bool only_old = false;
+  bool greater = false;
+  bool less = false;
+
+  /// False: `word` is none of the four.
+  bool Add(ByteView word);
+  /// An old expiry of 0 means none, which counts as the latest.
+  bool Allows(uint64_t old_ms, uint64_t new_ms) const;
+};
+
 /// For how long a command waits, in seconds; 0: for ever. kInvalidArgument with Redis' words.
 Result<Duration> ParseTimeout(ByteView text);
 

@@ -21,12 +21,17 @@ struct RedisShared;
 struct RedisCall;
 struct RedisCommand;
 
+/// The mode of CLIENT REPLY.
+enum class RedisReplies : uint8_t { kOn, kOff, kSkipNext, kSkipThis };
+
 /// What a connection has chosen.
 struct RedisChoices {
   uint32_t database = 0;
   Bytes name = {};  ///< By CLIENT SETNAME.
   bool authenticated = false;
   Principal principal = {};  ///< Who it is, where access control is on.
+  RedisReplies replies = RedisReplies::kOn;
+  bool is_evictable = true;  ///< By CLIENT NO-EVICT.
 };
 
 /// Records a pop so that it can be undone if its client never confirms it.
@@ -64,6 +69,7 @@ struct RedisCall {
   /// for that sets it and returns an error: it runs again, alone.
   bool* needs_own_transaction = nullptr;
   RedisPopRecorder* consumer = nullptr;  ///< For kRedisRedelivers. Null: this pop is final.
+  bool has_deleted_fields = false;       ///< HEXPIRE and its like were given a time that has passed.
 
   /// Requires: there is such a word.
   const Bytes& operator[](size_t index) const { return words[index]; }
@@ -110,6 +116,7 @@ enum RedisFlag : uint32_t {
   kRedisAwaitsSortedSet = 16384,
   kRedisAwaitsStream = 32768,
   kRedisRedelivers = 65536,  ///< A pop that can be undone if its client does not confirm it (redelivery.h).
+  kRedisPublishes = 131072,
 };
 
 struct RedisCommand {
@@ -158,6 +165,12 @@ std::span<const RedisCommand> RedisChannelCommands();
 std::span<const RedisCommand> RedisTopologyCommands();
 std::span<const RedisCommand> RedisHyperLogLogCommands();
 std::span<const RedisCommand> RedisGroupCommands();
+std::span<const RedisCommand> RedisFieldExpiryCommands();
+std::span<const RedisCommand> RedisGeoCommands();
+std::span<const RedisCommand> RedisGeoSearchCommands();
+std::span<const RedisCommand> RedisDumpCommands();
+std::span<const RedisCommand> RedisRestoreCommands();
+std::span<const RedisCommand> RedisObjectCommands();
 
 // Errors, as of redis/data/errors.h.
 Status RedisWrongCount(const RedisCommand& command);

@@ -14,11 +14,12 @@ namespace {
 using RecordWrite = RedisTransaction::RecordWrite;
 
 enum class EventStyle : uint8_t {
-  kChanges,  ///< The event, and then "del" if the key is gone.
-  kStores,   ///< The event, or "del" instead if the key is gone.
-  kSets,     ///< The event, and then "expire" if it has set a TTL.
-  kRenames,  ///< NAME_from for the key that is gone, and NAME_to for the other.
-  kMoves,    ///< An element from the first key to the second.
+  kChanges,        ///< The event, and then "del" if the key is gone.
+  kStores,         ///< The event, or "del" instead if the key is gone.
+  kSets,           ///< The event, and then "expire" if it has set a TTL.
+  kRenames,        ///< NAME_from for the key that is gone, and NAME_to for the other.
+  kMoves,          ///< An element from the first key to the second.
+  kExpiresFields,  ///< As kChanges: "hexpire", or "hdel" for a time that has passed.
   kSilent,
 };
 
@@ -40,7 +41,8 @@ constexpr EventRule kEventRules[] = {
     {" rename renamenx ", 'g', EventStyle::kRenames, "rename"},
     {" move copy ", 'g', EventStyle::kRenames},
     {" hset hsetnx hmset ", 'h', EventStyle::kChanges, "hset"},
-    {" hdel hincrby hincrbyfloat ", 'h'},
+    {" hdel hincrby hincrbyfloat hpersist ", 'h'},
+    {" hexpire hpexpire hexpireat hpexpireat ", 'h', EventStyle::kExpiresFields},
     {" lpush lpushx ", 'l', EventStyle::kChanges, "lpush"},
     {" rpush rpushx ", 'l', EventStyle::kChanges, "rpush"},
     {" lpop rpop blpop brpop lmpop blmpop linsert lset lrem ltrim ", 'l'},
@@ -52,8 +54,12 @@ constexpr EventRule kEventRules[] = {
     {" zadd zrem zremrangebyscore zremrangebyrank zremrangebylex zpopmin zpopmax bzpopmin bzpopmax zmpop bzmpop ", 'z'},
     {" zincrby ", 'z', EventStyle::kChanges, "zincr"},
     {" zinterstore zunionstore zdiffstore zrangestore ", 'z', EventStyle::kStores},
+    {" geoadd ", 'z', EventStyle::kChanges, "zadd"},
+    {" georadius georadiusbymember ", 'z', EventStyle::kStores, "georadiusstore"},
+    {" geosearchstore ", 'z', EventStyle::kStores},
+    {" restore ", 'g', EventStyle::kStores, "restore"},
     {" xadd xdel xtrim xsetid xgroup ", 't'},
-    {" flushall flushdb xack xclaim xautoclaim xreadgroup eval evalsha ", 'g', EventStyle::kSilent},
+    {" flushall flushdb xack xclaim xautoclaim xreadgroup eval evalsha fcall ", 'g', EventStyle::kSilent},
 };
 
 const EventRule* FindEventRule(const RedisCommand& command) {
@@ -79,6 +85,7 @@ std::string EventName(const RedisCall& call, const EventRule& rule, const Record
   std::string_view command = call.command.name;
   if (!rule.name.empty()) return std::string(rule.name);
   if (rule.kind == kRedisGenericEvent && rule.style == EventStyle::kStores) return write.expires ? "expire" : "persist";
+  if (rule.style == EventStyle::kExpiresFields) return call.has_deleted_fields ? "hdel" : "hexpire";
   if (command == "xgroup") return "xgroup-" + ToLower(call[1]);
   if (command == "zadd" && HasLeadingOption(call, 2, "INCR")) return "zincr";
   if ((call.command.flags & kRedisBlocks) != 0) command.remove_prefix(1);
@@ -104,7 +111,7 @@ class EventWriter {
     if (flags_.Announces(kind)) call_.transaction.AddEvent(write.place, kind, std::move(name));
   }
   void Change(const RecordWrite& write, std::string name) {
-    if (!write.is_removal || rule_.style == EventStyle::kChanges || rule_.style == EventStyle::kMoves) {
+    if (!write.is_removal || (rule_.style != EventStyle::kStores && rule_.style != EventStyle::kSets)) {
       Add(write, rule_.kind, std::move(name));
     }
     if (write.is_removal) Add(write, kRedisGenericEvent, "del");

@@ -54,30 +54,18 @@ Status Type(RedisCall& call) {
   return Status::Ok();
 }
 
-/// NX, XX, GT and LT of EXPIRE: whether the new moment may be set where the old one is. A key that never expires counts
-/// as one that expires last.
+/// NX, XX, GT and LT of EXPIRE: whether the new moment may be set where the old one is.
 Result<bool> MayExpire(const RedisCall& call, uint64_t old_ms, uint64_t new_ms) {
-  bool only_new = false;
-  bool only_old = false;
-  bool greater = false;
-  bool less = false;
+  RedisExpiryCondition condition;
   for (size_t i = 3; i < call.size(); ++i) {
-    bool* const option = IsWord(call[i], "NX")   ? &only_new
-                         : IsWord(call[i], "XX") ? &only_old
-                         : IsWord(call[i], "GT") ? &greater
-                         : IsWord(call[i], "LT") ? &less
-                                                 : nullptr;
-    if (option == nullptr) return RedisError("ERR Unsupported option " + EchoedWord(call[i]));
-    *option = true;
+    if (!condition.Add(call[i])) return RedisError("ERR Unsupported option " + EchoedWord(call[i]));
   }
-  if (only_new && (only_old || greater || less)) {
+  if (condition.only_new && (condition.only_old || condition.greater || condition.less)) {
     return RedisError("ERR NX and XX, GT or LT options at the same time are not compatible");
   }
-  if (greater && less) return RedisError("ERR GT and LT options at the same time are not compatible");
-  if (only_new) return old_ms == 0;
-  if (only_old && old_ms == 0) return false;
-  if (greater) return old_ms != 0 && new_ms > old_ms;
-  return !less || old_ms == 0 || new_ms < old_ms;
+  if (condition.greater && condition.less)
+    return RedisError("ERR GT and LT options at the same time are not compatible");
+  return condition.Allows(old_ms, new_ms);
 }
 
 Status ExpireAt(RedisCall& call, const RedisMoment& moment) {
@@ -207,41 +195,6 @@ Status MoveAway(RedisCall& call) {
   return Status::Ok();
 }
 
-/// MEMORY USAGE: what a key takes as it is stored, once. Of a collection some rows tell for all.
-Status MeasureKey(RedisCall& call) {
-  const bool samples_given = call.size() == 5 && IsWord(call[3], "SAMPLES");
-  if (!IsWord(call[1], "USAGE") || (call.size() != 3 && !samples_given)) {
-    return RedisError("ERR unknown subcommand or wrong number of arguments for '" + EchoedWord(call[1]) +
-                      "'. Try MEMORY HELP.");
-  }
-  const std::optional<int64_t> samples = samples_given ? ParseInteger(call[4]) : 5;
-  if (!samples || *samples < 0) return RedisNotAnInteger();
-  ORRERY_ASSIGN_OR_RETURN(const std::optional<RedisRecord> record, call.transaction.Find(call.Place(2)));
-  if (!record) {
-    call.reply.Null();
-    return Status::Ok();
-  }
-  // Pages, indexes and fractions do not count, so that equal values measure the same.
-  RedisRecord plain = *record;
-  plain.page_bytes = plain.end = 0;
-  __uint128_t bytes = call.Place(2).size() + EncodeRedisRecord(plain).size() + record->length;
-  for (const char kind : {kRedisRow, kRedisScore}) {
-    if (record->type == RedisType::kString) break;
-    RedisRange range = RowsOf(call.Place(2), *record, kind);
-    if (*samples > 0) range.limit = static_cast<uint32_t>(std::min<int64_t>(*samples, kWalkPlaces));
-    ORRERY_ASSIGN_OR_RETURN(std::vector<KeyValue> rows, call.transaction.Scan(range));
-    const TrashOnExit free_rows(call.trash(), rows);
-    __uint128_t sampled = 0;
-    for (const KeyValue& row : rows) {
-      sampled += (record->end != 0 ? range.begin.size() + sizeof(uint64_t) : row.key.size()) + row.value.size();
-      YieldAfterWork();
-    }
-    if (!rows.empty()) bytes += sampled * record->count / rows.size();
-  }
-  call.reply.Integer(static_cast<int64_t>(std::min<__uint128_t>(bytes, INT64_MAX)));
-  return Status::Ok();
-}
-
 Status Copy(RedisCall& call) {
   bool replaces = false;
   uint32_t database = call.choices.database;
@@ -316,10 +269,14 @@ Status Scan(RedisCall& call) {
   ORRERY_ASSIGN_OR_RETURN(const RedisScan scan, ParseScan(call, 1, RedisDatabase(call.choices.database)));
   RedisKeyWalk walk(call.transaction, call.choices.database, scan.position);
   ORRERY_ASSIGN_OR_RETURN(auto found, walk.Next(scan.count));
-  // Expired keys and the rows of removed collections do not count against COUNT.
+  // Expired keys and the rows of collections do not count against COUNT.
   constexpr TunableSize kDeadPagesMax("size.redis.dead_pages", 16);
-  for (size_t pages = 0; found.empty() && !walk.ended() && !kDeadPagesMax.ReachedBy(pages); ++pages) {
-    ORRERY_ASSIGN_OR_RETURN(found, walk.Next(kWalkPage.Cap(kWalkPlaces)));
+  bool is_dead = found.empty();
+  for (size_t pages = 0; found.size() < scan.count && !walk.ended() && !kDeadPagesMax.ReachedBy(pages); ++pages) {
+    ORRERY_ASSIGN_OR_RETURN(auto more,
+                            walk.Next(is_dead ? kWalkPage.Cap(kWalkPlaces) : std::min(scan.count, kWalkPlaces)));
+    is_dead = more.empty();
+    for (RedisKeyWalk::Found& one : more) PushInSlices(found, std::move(one));
   }
   const bool has_more = found.size() > scan.count;
   const Bytes position = has_more ? found[scan.count].place : walk.position();
@@ -375,7 +332,6 @@ constexpr RedisCommand kCommands[] = {
     {"flushall", -1, kRedisWrites, Flush},
     {"flushdb", -1, kRedisWrites, Flush},
     {"keys", 2, kRedisReads, Keys},
-    {"memory", -2, kRedisReads, MeasureKey, 2, 2, 1},
     {"move", 3, kRedisWrites, MoveAway, 1, 1, 1},
     {"persist", 2, kRedisWrites | kRedisRecords, Persist, 1, 1, 1},
     {"pexpire", -3, kRedisWrites | kRedisRecords, ExpireMs, 1, 1, 1},

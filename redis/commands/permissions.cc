@@ -18,6 +18,7 @@ enum class RedisNeed : uint8_t {
   kReadChannels,
   kReadPatterns,
   kAdministrator,  ///< Sees or disturbs other clients.
+  kOwner,          ///< Sees all data, or changes code that others run with their rights.
   kClusterAdministrator,
 };
 
@@ -32,21 +33,32 @@ struct RedisRule {
 constexpr RedisRule kRedisRules[] = {
     {"client", "KILL", RedisNeed::kAdministrator, true},
     {"client", "LIST", RedisNeed::kAdministrator},
+    {"client", "NO-EVICT", RedisNeed::kAdministrator},
     {"client", "UNBLOCK", RedisNeed::kAdministrator, true},
+    {"config", "RESETSTAT", RedisNeed::kAdministrator, true},
     {"config", "SET", RedisNeed::kAdministrator, true},
     {"dbsize", "", RedisNeed::kReadDatabase},
     {"flushall", "", RedisNeed::kFlushAll},
     {"flushdb", "", RedisNeed::kFlushDatabase},
+    {"function", "DELETE", RedisNeed::kOwner, true},
+    {"function", "FLUSH", RedisNeed::kOwner, true},
+    {"function", "KILL", RedisNeed::kClusterAdministrator, true},
+    {"function", "LOAD", RedisNeed::kOwner, true},
+    {"function", "RESTORE", RedisNeed::kOwner, true},
     {"keys", "", RedisNeed::kReadDatabase},
+    {"monitor", "", RedisNeed::kOwner},
     {"psubscribe", "", RedisNeed::kReadPatterns},
     {"publish", "", RedisNeed::kPublish},
     {"pubsub", "NUMSUB", RedisNeed::kReadChannels},
+    {"pubsub", "SHARDNUMSUB", RedisNeed::kReadChannels},
     {"randomkey", "", RedisNeed::kReadDatabase},
     {"scan", "", RedisNeed::kReadDatabase},
     {"script", "FLUSH", RedisNeed::kClusterAdministrator, true},
     {"script", "KILL", RedisNeed::kClusterAdministrator, true},
     {"slowlog", "RESET", RedisNeed::kAdministrator, true},
     {"slowlog", "", RedisNeed::kAdministrator},
+    {"spublish", "", RedisNeed::kPublish},
+    {"ssubscribe", "", RedisNeed::kReadChannels},
     {"subscribe", "", RedisNeed::kReadChannels},
     {"watch", "", RedisNeed::kReadKeys},
 };
@@ -92,6 +104,7 @@ Status CheckRedisNeed(const Rights& rights, uint32_t database, RedisNeed need, s
         return rights.CheckPrefix(kRedisChannels, pattern.substr(0, pattern.find_first_of("*?[\\")), kMayRead);
       });
     case RedisNeed::kAdministrator: return CheckWholeDatabases(rights, 0, kMayAdminister);
+    case RedisNeed::kOwner: return CheckOwnsRedisData(rights);
     case RedisNeed::kClusterAdministrator: return rights.CheckClusterAdmin();
   }
   ORRERY_UNREACHABLE("need of a Redis command");
@@ -113,6 +126,12 @@ Status CheckRedisCommand(const Rights& rights, uint32_t database, const RedisCom
 bool IsRedisAdministrativeChange(const RedisCommand& command, std::span<const Bytes> words) {
   const RedisRule* rule = FindRedisRule(command, words);
   return rule != nullptr && rule->is_audited;
+}
+
+Status CheckOwnsRedisData(const Rights& rights) {
+  ORRERY_RETURN_IF_ERROR(CheckWholeDatabases(rights, 0, kMayAdminister));
+  ORRERY_RETURN_IF_ERROR(CheckWholeDatabases(rights, std::nullopt, kMayRead | kMayWrite));
+  return rights.CheckPrefix(kRedisChannels, "", kMayRead | kMayWrite);
 }
 
 bool MayReadAllRedisData(const Rights& rights, std::optional<uint32_t> database) {

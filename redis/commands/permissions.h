@@ -16,5 +16,7 @@ Status CheckRedisCommand(const Rights& rights, uint32_t database, const RedisCom
 bool IsRedisAdministrativeChange(const RedisCommand& command, std::span<const Bytes> words);
 /// Whether the user may read all keys of `database`; without one, of all databases, and all channels. Does not suspend.
 bool MayReadAllRedisData(const Rights& rights, std::optional<uint32_t> database);
+/// AccessDenied unless the user has the rights of the user `default`: all keys and channels, and administration.
+Status CheckOwnsRedisData(const Rights& rights);
 
 }  // namespace orrery

@@ -3,6 +3,8 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <optional>
+#include <set>
 #include <string>
 #include <utility>
 
@@ -22,7 +24,6 @@ class RedisClient;
 class RedisEventSetting;
 class RedisMonitor;
 class RedisScripts;
-class RedisSession;
 
 struct RedisCounts {
   uint64_t connections = 0;  ///< Since the start.
@@ -37,11 +38,28 @@ struct RedisCounts {
 struct RedisPeer {
   std::string address;
   const RedisChoices* choices;
-  const RedisSession* session = nullptr;
   RedisClient* connection = nullptr;
   RedisWaits::Waiter* waiter = nullptr;  ///< While a blocking command runs.
   bool killed = false;
   int protocol = 2;  ///< As of its last answer, or of its last tracked read.
+  const ByRedisTopic<std::set<Bytes>>* subscriptions = nullptr;
+
+  // For CLIENT LIST.
+  Instant connected = {};
+  const RedisCommand* last_command = nullptr;
+  Bytes last_subcommand = {};
+  std::optional<size_t> queued = {};  ///< Commands since MULTI.
+  size_t kept_bytes = 0;              ///< For those, and for the watched keys.
+  Bytes library_name = {};            ///< By CLIENT SETINFO.
+  Bytes library_version = {};
+
+  size_t CountSubscriptions(RedisTopic topic) const {
+    return subscriptions == nullptr ? 0 : (*subscriptions)[topic].size();
+  }
+  bool has_channels() const {
+    using enum RedisTopic;
+    return CountSubscriptions(kChannel) + CountSubscriptions(kPattern) + CountSubscriptions(kShardChannel) > 0;
+  }
 };
 
 /// Learns of the commits of all writers. Both functions suspend, and fail as a transaction does, or with a Redis error

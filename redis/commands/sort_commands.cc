@@ -5,6 +5,7 @@
 #include "redis/commands/collections/list.h"
 #include "redis/commands/collections/sorted_set.h"
 #include "redis/commands/strings/string.h"
+#include "redis/data/field_expiries.h"
 
 // SORT: what a list or a set holds, in the order of its elements or of other keys that they name.
 
@@ -114,6 +115,12 @@ Status LookUpBatch(RedisCall& call, const Pattern& pattern, std::span<const Byte
     if (type != RedisType::kHash || record.type != type) continue;
     Bytes row = StoredRowKey(RedisRows(place, record.incarnation) + pattern.field);
     if (row.size() > kKeyBytesMax) continue;
+    if (record.expiring != 0) {
+      ORRERY_ASSIGN_OR_RETURN(const uint64_t now_ms, call.transaction.NowMs());
+      ORRERY_ASSIGN_OR_RETURN(const auto expiry,
+                              RedisFieldExpiries(call.transaction, place, record).Of({pattern.field}));
+      if (!expiry.empty() && expiry.begin()->second <= now_ms) continue;
+    }
     wanted.push_back(row);
     row_of.emplace(place, std::move(row));
   }

@@ -43,6 +43,13 @@ Status RunRedisSubcommand(RedisCall& call, std::span<const RedisSubcommand> subc
   return Status::Ok();
 }
 
+bool HasRedisSubcommands(const RedisCommand& command) {
+  constexpr std::string_view kContainers[] = {"acl",      "client",   "cluster", "command", "config",
+                                              "function", "latency",  "memory",  "object",  "pubsub",
+                                              "script",   "sentinel", "slowlog", "xgroup",  "xinfo"};
+  return command.first_key != 1 && std::ranges::count(kContainers, command.name) != 0;
+}
+
 Status RedisBadSubcommand(const RedisCall& call) {
   return RedisError("ERR unknown subcommand or wrong number of arguments for '" + EchoedWord(call[1]) + "'. Try " +
                     ContainerName(call) + " HELP.");

@@ -18,6 +18,8 @@ struct RedisSubcommand {
 
 /// Runs the one of `subcommands` that word 1 names, or HELP. Suspends.
 Status RunRedisSubcommand(RedisCall& call, std::span<const RedisSubcommand> subcommands);
+/// Does not suspend.
+bool HasRedisSubcommands(const RedisCommand& command);
 /// The error for a subcommand that does not exist, or does not take these arguments. Does not suspend.
 Status RedisBadSubcommand(const RedisCall& call);
 

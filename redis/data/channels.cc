@@ -5,12 +5,12 @@
 
 namespace orrery {
 
-void RedisChannels::Join(bool patterns, const Bytes& name, uint64_t client, RedisListener& listener) {
-  (patterns ? patterns_ : channels_)[name].emplace(client, &listener);
+void RedisChannels::Join(RedisTopic topic, const Bytes& name, uint64_t client, RedisListener& listener) {
+  names_[topic][name].emplace(client, &listener);
 }
 
-void RedisChannels::Leave(bool patterns, const Bytes& name, uint64_t client) {
-  std::map<Bytes, Listeners>& all = patterns ? patterns_ : channels_;
+void RedisChannels::Leave(RedisTopic topic, const Bytes& name, uint64_t client) {
+  std::map<Bytes, Listeners>& all = names_[topic];
   const auto found = all.find(name);
   if (found == all.end()) return;
   found->second.erase(client);
@@ -19,7 +19,7 @@ void RedisChannels::Leave(bool patterns, const Bytes& name, uint64_t client) {
 
 // Listeners come and go while these yield, so no iterator is kept.
 uint64_t RedisChannels::Deliver(const RedisMessage& message, const Bytes* pattern) const {
-  const std::map<Bytes, Listeners>& all = pattern == nullptr ? channels_ : patterns_;
+  const std::map<Bytes, Listeners>& all = names_[pattern == nullptr ? message.topic : RedisTopic::kPattern];
   uint64_t next_client = 0;
   for (uint64_t heard = 0;; ++heard) {
     YieldAfterWork();
@@ -32,32 +32,33 @@ uint64_t RedisChannels::Deliver(const RedisMessage& message, const Bytes* patter
   }
 }
 
-std::vector<Bytes> RedisChannels::PatternsMatching(const Bytes& channel) const {
+std::vector<Bytes> RedisChannels::PatternsMatching(const RedisMessage& message) const {
+  const std::map<Bytes, Listeners>& patterns = names_[RedisTopic::kPattern];
   std::vector<Bytes> matching;
-  for (auto next = patterns_.begin(); next != patterns_.end();) {
+  for (auto next = patterns.begin(); message.topic == RedisTopic::kChannel && next != patterns.end();) {
     const Bytes pattern = next->first;
     YieldAfterWork(WorkOfBytes(pattern.size()));
-    if (MatchesGlob(pattern, channel)) PushInSlices(matching, pattern);
-    next = patterns_.upper_bound(pattern);
+    if (MatchesGlob(pattern, message.channel)) PushInSlices(matching, pattern);
+    next = patterns.upper_bound(pattern);
   }
   return matching;
 }
 
-uint64_t RedisChannels::CountListeners(bool patterns, const Bytes& name) const {
+uint64_t RedisChannels::CountListeners(RedisTopic topic, const Bytes& name) const {
   YieldAfterWork(1 + WorkOfBytes(name.size()));
-  const std::map<Bytes, Listeners>& all = patterns ? patterns_ : channels_;
+  const std::map<Bytes, Listeners>& all = names_[topic];
   const auto found = all.find(name);
   return found == all.end() ? 0 : found->second.size();
 }
 
-uint64_t RedisChannels::CountReceivers(const Bytes& channel) const {
-  uint64_t count = CountListeners(false, channel);
-  for (const Bytes& pattern : PatternsMatching(channel)) count += CountListeners(true, pattern);
+uint64_t RedisChannels::CountReceivers(const RedisMessage& message) const {
+  uint64_t count = CountListeners(message.topic, message.channel);
+  for (const Bytes& pattern : PatternsMatching(message)) count += CountListeners(RedisTopic::kPattern, pattern);
   return count;
 }
 
 uint64_t RedisChannels::Tell(const RedisMessage& message) const {
-  const std::vector<Bytes> matching = PatternsMatching(message.channel);
+  const std::vector<Bytes> matching = PatternsMatching(message);
   const MutexLock lock(delivering_);
   uint64_t heard = Deliver(message, nullptr);
   for (const Bytes& pattern : matching) heard += Deliver(message, &pattern);
@@ -66,7 +67,8 @@ uint64_t RedisChannels::Tell(const RedisMessage& message) const {
 
 RedisChannels::Receipt RedisChannels::Publish(const RedisMessage& message, Origin* origin) const {
   const uint64_t here = Tell(message);
-  return [here, there = elsewhere ? elsewhere(message, origin) : Receipt()] { return here + (there ? there() : 0); };
+  const bool travels = elsewhere && message.topic != RedisTopic::kMonitor;
+  return [here, there = travels ? elsewhere(message, origin) : Receipt()] { return here + (there ? there() : 0); };
 }
 
 }  // namespace orrery

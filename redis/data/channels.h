@@ -1,5 +1,6 @@
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -11,11 +12,32 @@
 
 namespace orrery {
 
+/// What a client subscribes to. Each kind has names of its own.
+enum class RedisTopic : uint8_t {
+  kChannel,
+  kPattern,       ///< Of names of channels.
+  kShardChannel,  ///< No pattern matches it.
+  kMonitor,       ///< The commands of this process's clients. Its only name is the empty one.
+};
+inline constexpr RedisTopic kRedisTopics[] = {RedisTopic::kChannel, RedisTopic::kPattern, RedisTopic::kShardChannel,
+                                              RedisTopic::kMonitor};
+
+template <class T>
+class ByRedisTopic {
+ public:
+  T& operator[](RedisTopic topic) { return values_[static_cast<size_t>(topic)]; }
+  const T& operator[](RedisTopic topic) const { return values_[static_cast<size_t>(topic)]; }
+
+ private:
+  std::array<T, std::size(kRedisTopics)> values_;
+};
+
 /// What one client tells whoever listens (PUBLISH).
 struct RedisMessage {
   Bytes channel;
   Bytes text;
   Bytes about = {};  ///< Of a keyspace notification: the place of its key, which listeners must be allowed to read.
+  RedisTopic topic = RedisTopic::kChannel;  ///< Never kPattern.
 };
 
 /// A client that listens.
@@ -35,19 +57,19 @@ class RedisChannels {
   /// By the number of the client's connection, so that the order is the same wherever it runs.
   using Listeners = std::map<uint64_t, RedisListener*>;
 
-  /// `patterns`: `name` is a pattern of names. The listener leaves before it dies. None of these suspends.
-  void Join(bool patterns, const Bytes& name, uint64_t client, RedisListener& listener);
-  void Leave(bool patterns, const Bytes& name, uint64_t client);
+  /// The listener leaves before it dies. Neither suspends.
+  void Join(RedisTopic topic, const Bytes& name, uint64_t client, RedisListener& listener);
+  void Leave(RedisTopic topic, const Bytes& name, uint64_t client);
   /// Tells everybody here. Returns how many have heard it; who listens twice counts twice. Suspends.
   uint64_t Tell(const RedisMessage& message) const;
   /// Of those here who listen to this name. May yield.
-  uint64_t CountListeners(bool patterns, const Bytes& name) const;
+  uint64_t CountListeners(RedisTopic topic, const Bytes& name) const;
   /// How many Tell would reach. May yield.
-  uint64_t CountReceivers(const Bytes& channel) const;
+  uint64_t CountReceivers(const RedisMessage& message) const;
 
   /// Those with listeners, by name.
-  const std::map<Bytes, Listeners>& channels() const { return channels_; }
-  const std::map<Bytes, Listeners>& patterns() const { return patterns_; }
+  const std::map<Bytes, Listeners>& names(RedisTopic topic) const { return names_[topic]; }
+  bool is_monitored() const { return !names_[RedisTopic::kMonitor].empty(); }
 
   /// Suspends until a message has reached the other stores, and returns how many clients have got it. Call it once.
   using Receipt = std::function<uint64_t()>;
@@ -63,12 +85,11 @@ class RedisChannels {
 
  private:
   /// May yield.
-  std::vector<Bytes> PatternsMatching(const Bytes& channel) const;
+  std::vector<Bytes> PatternsMatching(const RedisMessage& message) const;
   /// To the listeners of the channel, or of `pattern` if it is not null. Returns how many. May yield.
   uint64_t Deliver(const RedisMessage& message, const Bytes* pattern) const;
 
-  std::map<Bytes, Listeners> channels_;
-  std::map<Bytes, Listeners> patterns_;
+  ByRedisTopic<std::map<Bytes, Listeners>> names_;
   mutable Mutex delivering_;  ///< So that all listeners get messages in the same order.
 };
 

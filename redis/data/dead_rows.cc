@@ -4,7 +4,9 @@
 #include <vector>
 
 #include "api/txn_value.h"
+#include "redis/data/field_expiries.h"
 #include "redis/data/redis_transaction.h"
+#include "runtime/base/tunable_size.h"
 #include "runtime/fiber/fiber.h"
 
 namespace orrery {
@@ -14,6 +16,30 @@ using Role = RedisRowJudge::Verdict::Role;
 
 /// The type, CHANGED and EXPIRES.
 constexpr size_t kStringHeadBytes = 17;
+
+/// The hash stays due while it has more. Returns how many fields it removed.
+Result<uint64_t> EraseExpiredFields(RedisTransaction& transaction, const Bytes& place, RedisRecord record,
+                                    uint64_t limit, RedisEventFlags flags) {
+  const uint64_t before = record.count;
+  const size_t savepoint = transaction.Save();
+  const Status settled = RedisFieldExpiries(transaction, place, record).Settle(limit, flags);
+  if (settled.code() == StatusCode::kCorruption) {  // Foreign rows must not keep the other keys.
+    transaction.ReturnTo(savepoint);
+    return uint64_t{0};
+  }
+  ORRERY_RETURN_IF_ERROR(settled);
+  ORRERY_RETURN_IF_ERROR(record.count == 0 ? transaction.Remove(place, record) : transaction.Put(place, record));
+  return before - record.count;
+}
+
+void AnnounceExpiry(RedisTransaction& transaction, const Bytes& place, bool is_by_fields, RedisEventFlags flags) {
+  const auto add = [&](char kind, const char* name) {
+    if (flags.Announces(kind)) transaction.AddEvent(place, kind, name);
+  };
+  if (!is_by_fields) return add(kRedisExpiryEvent, "expired");
+  add(kRedisHashEvent, "hexpired");
+  add(kRedisGenericEvent, "del");
+}
 
 }  // namespace
 
@@ -55,10 +81,9 @@ Result<RedisRowJudge::Verdict> RedisRowJudge::Judge(ByteView row, ByteView value
   if (!place || is_invalid_) return Verdict{.end = is_record ? BehindRedisKey(place_) : Bytes(row) + '\0'};
   if (record_) {
     const bool is_collection = record_->has_rows();
-    const uint64_t expires_ms = record_->expires_ms == 0 ? DueRanges::kNever : record_->expires_ms;
     if (is_record) {
       return Verdict{.role = Role::kRecord,
-                     .dead_at_ms = expires_ms,
+                     .dead_at_ms = record_->changes_ms(),
                      .end = BehindRedisKey(place_),
                      .is_of_collection = is_collection,
                      .is_new = !is_collection || record_->incarnation == record_->changed};
@@ -66,7 +91,7 @@ Result<RedisRowJudge::Verdict> RedisRowJudge::Judge(ByteView row, ByteView value
     const char kind = row[place_.size()];
     if (is_collection && NumberOf(row.substr(place_.size() + 1)) == record_->incarnation) {
       return Verdict{.role = Role::kMember,
-                     .dead_at_ms = expires_ms,
+                     .dead_at_ms = record_->ends_ms(),
                      .end = RedisRows(place_, record_->incarnation + 1, kind),
                      .is_of_collection = true};
     }
@@ -102,7 +127,8 @@ void RedisWriteWatch::OnRead(ByteView row, const RedisRowJudge::Verdict& verdict
   }
 }
 
-Result<size_t> EraseDeadRedisRows(RedisTransaction& transaction, std::span<const Bytes> rows, RedisEventFlags flags) {
+Result<RedisErased> EraseDeadRedisRows(RedisTransaction& transaction, std::span<const Bytes> rows,
+                                       RedisEventFlags flags) {
   ORRERY_ASSIGN_OR_RETURN(const uint64_t now_ms, transaction.NowMs());
   transaction.AllowOnFullDisk();
   std::vector<Bytes> places;
@@ -116,15 +142,26 @@ Result<size_t> EraseDeadRedisRows(RedisTransaction& transaction, std::span<const
     return found == records.end() ? std::nullopt : std::optional(found->second);
   };
   RedisRowJudge judge;
-  size_t erased = 0;
+  RedisErased erased;
   const auto erase_if_dead = [&](const Bytes& row, ByteView value) -> Status {
+    constexpr TunableSize kFieldsPerStep("size.redis.swept_fields", 4096);
     ORRERY_ASSIGN_OR_RETURN(const RedisRowJudge::Verdict verdict, judge.Judge(row, value, read));
     if (verdict.dead_at_ms > now_ms) return Status::Ok();
-    ++erased;
-    ORRERY_RETURN_IF_ERROR(transaction.EraseRow(row));
-    if (verdict.role == Role::kRecord && flags.Announces(kRedisExpiryEvent)) {
-      transaction.AddEvent(row, kRedisExpiryEvent, "expired");
+    if (verdict.role != Role::kRecord) {
+      ++erased.rows;
+      return transaction.EraseRow(row);
     }
+    ORRERY_ASSIGN_OR_RETURN(const RedisRecord record, DecodeRedisRecord(RedisRecordHead(value)));
+    if (record.ends_ms() > now_ms) {
+      const uint64_t limit = 1 + kFieldsPerStep.Get() / records.size();
+      ORRERY_ASSIGN_OR_RETURN(const uint64_t fields, EraseExpiredFields(transaction, row, record, limit, flags));
+      erased.rows += fields;
+      return Status::Ok();
+    }
+    ++erased.rows;
+    ++erased.keys;
+    ORRERY_RETURN_IF_ERROR(transaction.EraseRow(row));
+    AnnounceExpiry(transaction, row, record.ends_ms() != record.expires_ms, flags);
     return Status::Ok();
   };
   // An expired record goes with any of its members: a command that began in time may still renew it, and must conflict.

@@ -5,6 +5,7 @@
 
 #include "redis/data/events.h"
 #include "redis/data/layout.h"
+#include "redis/data/sweep_counts.h"
 #include "runtime/base/due_ranges.h"
 #include "runtime/base/function_ref.h"
 
@@ -12,8 +13,8 @@ namespace orrery {
 
 class RedisTransaction;
 
-/// Rows that no command can see: the records of expired keys, and members whose collection has expired, was removed or
-/// was replaced. Keys are places (layout.h), and times are milliseconds since 1970.
+/// Rows that no command can see: the records of expired keys, expired fields, and members whose collection has expired,
+/// was removed or was replaced. Keys are places (layout.h), and times are milliseconds since 1970.
 
 /// Where dead rows can be.
 KeySpan RedisDataSpan();
@@ -28,7 +29,7 @@ class RedisRowJudge {
   struct Verdict {
     enum class Role : uint8_t { kForeign, kRecord, kMember };
     Role role = Role::kForeign;  ///< Foreign: it, or its record, does not follow the layout. It never dies.
-    uint64_t dead_at_ms = DueRanges::kNever;
+    uint64_t dead_at_ms = DueRanges::kNever;  ///< For the record of a hash, also when a field does.
     /// The rows from it up to here die with it.
     Bytes end = {};
     bool is_of_collection = false;
@@ -75,9 +76,10 @@ class RedisWriteWatch {
   DueRanges collections_;
 };
 
-/// Erases those of `rows`, which are in key order, that are dead for `transaction`, and returns how many. It adds
-/// the events that `flags` ask for. Errors of the transaction. Requires: there are some. Suspends.
-Result<size_t> EraseDeadRedisRows(RedisTransaction& transaction, std::span<const Bytes> rows,
-                                  RedisEventFlags flags = {});
+/// Erases those of `rows`, which are in key order, that are dead for `transaction`, and some expired fields of each
+/// hash among them. It adds the events that `flags` ask for. Errors of the transaction. Requires: there are some.
+/// Suspends.
+Result<RedisErased> EraseDeadRedisRows(RedisTransaction& transaction, std::span<const Bytes> rows,
+                                       RedisEventFlags flags = {});
 
 }  // namespace orrery

@@ -30,6 +30,7 @@ class RedisEventFlags {
 };
 
 inline constexpr char kRedisGenericEvent = 'g';
+inline constexpr char kRedisHashEvent = 'h';
 inline constexpr char kRedisExpiryEvent = 'x';
 
 struct RedisEvent {

@@ -28,7 +28,7 @@ Result<std::vector<RedisKeyWalk::Found>> RedisKeyWalk::Next(uint32_t places) {
     if (!decoded.ok()) continue;
     RedisRecord& record = *decoded;
     Bytes().swap(record.value);
-    const bool there = record.expires_ms == 0 || record.expires_ms > now_ms;
+    const bool there = record.ends_ms() > now_ms;
     if (there) found.push_back({.key = std::move(parts->key), .place = row.key, .record = std::move(record)});
   }
   ended_ = heads.ended;

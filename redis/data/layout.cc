@@ -38,6 +38,10 @@ std::string_view RedisTypeName(RedisType type) {
   ORRERY_UNREACHABLE("type");
 }
 
+uint64_t RedisRecord::first_field_ms() const {
+  return expiring == 0 ? UINT64_MAX : NumberOf(first_field);
+}
+
 Status ValidateRedisRecord(const RedisRecord& record) {
   if (record.length > kRedisStringBytesMax || record.page_bytes > kRedisPageBytesMax) {
     return Status(StatusCode::kCorruption, "the length of a string or of its pages is out of range");
@@ -47,6 +51,7 @@ Status ValidateRedisRecord(const RedisRecord& record) {
       (record.count == 0 && record.type != RedisType::kStream && !record.is_paged())) {
     return Status(StatusCode::kCorruption, "a collection cannot have " + std::to_string(record.count) + " members");
   }
+  if (record.expiring > record.count) return Status(StatusCode::kCorruption, "more fields expire than there are");
   if (record.incarnation == UINT64_MAX) return Status(StatusCode::kCorruption, "the incarnation is out of range");
   if (record.end != 0 ? record.first >= record.end : record.first > UINT64_MAX - record.count)
     return Status(StatusCode::kCorruption, "list positions are out of range");
@@ -57,7 +62,7 @@ Bytes EncodeRedisRecord(const RedisRecord& record) {
   Bytes bytes;
   bytes.reserve(kRecordBytesMax + (record.is_paged() ? 0 : record.value.size()));
   Encoder encoder(bytes);
-  const bool is_extended = record.is_paged() || record.has_index || record.end != 0;
+  const bool is_extended = record.is_paged() || record.has_index || record.end != 0 || record.expiring != 0;
   encoder.Fixed8(static_cast<uint8_t>(static_cast<char>(record.type) - (is_extended ? kCapitalsBelow : 0)));
   encoder.BigEndian64(record.changed).BigEndian64(record.expires_ms);
   if (record.is_paged()) {
@@ -71,6 +76,8 @@ Bytes EncodeRedisRecord(const RedisRecord& record) {
   encoder.BigEndian64(record.incarnation).BigEndian64(record.count);
   if (record.type == RedisType::kList) encoder.BigEndian64(record.first);
   if (record.end != 0) encoder.BigEndian64(record.end).BigEndian64(record.has_index ? 1 : 0);
+  if (record.expiring != 0)
+    encoder.BigEndian64(record.expiring).BigEndian64(record.last_field_ms).Raw(record.first_field);
   for (const RedisGap& gap : record.gaps.all()) {
     encoder.LengthPrefixed(gap.begin).LengthPrefixed(gap.end).Varint(gap.removed);
   }
@@ -84,7 +91,7 @@ Result<RedisRecord> DecodeRedisRecord(ByteView bytes) {
   Decoder decoder(bytes);
   RedisRecord record;
   const uint8_t type = decoder.Fixed8();
-  const bool is_extended = type == 'S' || type == 'L' || type == 'Z';
+  const bool is_extended = type == 'S' || type == 'L' || type == 'Z' || type == 'H';
   record.type = static_cast<RedisType>(type + (is_extended ? kCapitalsBelow : 0));
   record.changed = decoder.BigEndian64();
   record.expires_ms = decoder.BigEndian64();
@@ -107,7 +114,12 @@ Result<RedisRecord> DecodeRedisRecord(ByteView bytes) {
       record.count = decoder.BigEndian64();
       if (record.type == RedisType::kList) record.first = decoder.BigEndian64();
       if (type == 'L') record.end = decoder.BigEndian64();
-      record.has_index = type == 'L' ? decoder.BigEndian64() != 0 : is_extended;
+      record.has_index = type == 'L' ? decoder.BigEndian64() != 0 : type == 'Z';
+      if (type == 'H') {
+        record.expiring = decoder.BigEndian64();
+        record.last_field_ms = decoder.BigEndian64();
+        record.first_field = decoder.Rest();
+      }
       for (RedisStreamId* id : {&record.begin, &record.last}) {
         if (record.type != RedisType::kStream) break;
         id->ms = decoder.BigEndian64();
@@ -123,7 +135,8 @@ Result<RedisRecord> DecodeRedisRecord(ByteView bytes) {
     default: return Status(StatusCode::kCorruption, "a Redis key has the unknown type " + std::to_string(type));
   }
   ORRERY_RETURN_IF_ERROR(decoder.Finish("the record of a Redis key"));
-  if ((type == 'S' && !record.is_paged()) || (type == 'L' && record.end == 0)) {
+  if ((type == 'S' && !record.is_paged()) || (type == 'L' && record.end == 0) ||
+      (type == 'H' && record.expiring == 0)) {
     return Status(StatusCode::kCorruption, "the record of a Redis key lacks what its type needs");
   }
   ORRERY_RETURN_IF_ERROR(ValidateRedisRecord(record));

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 
@@ -15,6 +16,7 @@
 ///   redis/00/KEY\0 s INCARNATION SCORE MEMBER   a member of a sorted set, by its score
 ///   redis/00/KEY\0 i INCARNATION NUMBER     a node of the index of a sorted set or list (rank_index.h)
 ///   redis/00/KEY\0 r INCARNATION NUMBER     a page of a long string
+///   redis/00/KEY\0 s and i ...              when the fields of a hash expire (field_expiries.h)
 ///
 /// 00 is the database in hex. A zero byte in KEY is followed by 0xff, so that keys keep their order and none begins
 /// another.
@@ -39,8 +41,9 @@ struct RedisStreamId {
   friend auto operator<=>(const RedisStreamId&, const RedisStreamId&) = default;
 };
 
-/// What is known of a key. Numbers are stored big-endian, eight bytes each. A record with pages, an index or an `end`
-/// needs cluster version 3, and is stored with its type as a capital letter, which earlier releases refuse.
+/// What is known of a key. Numbers are stored big-endian, eight bytes each. A record with pages, an index, an `end` or
+/// expiring fields needs cluster version 3, and is stored with its type as a capital letter, which earlier releases
+/// refuse.
 struct RedisRecord {
   RedisType type = RedisType::kString;
   /// Start timestamp of the transaction that changed the key last: another one for each change, also of a member.
@@ -63,6 +66,19 @@ struct RedisRecord {
   RedisStreamId last = {};   ///< Of a stream: the greatest id that was ever given.
   RedisGaps gaps = {};       ///< Of a sorted set: among its rows by score.
 
+  // Of a hash.
+  uint64_t expiring = 0;       ///< Fields with an expiry. Like `count`, it includes expired ones that are still stored.
+  uint64_t last_field_ms = 0;  ///< The latest of their expiries.
+  Bytes first_field = {};      ///< The earliest one, and behind it the first bytes of that field.
+
+  /// When the first field expires, and when the key ceases to exist; UINT64_MAX: never.
+  uint64_t first_field_ms() const;
+  uint64_t ends_ms() const {
+    const uint64_t by_fields = expiring != 0 && expiring == count ? last_field_ms : UINT64_MAX;
+    return expires_ms == 0 ? by_fields : std::min(expires_ms, by_fields);
+  }
+  /// When time alone changes it next.
+  uint64_t changes_ms() const { return std::min(ends_ms(), first_field_ms()); }
   bool is_paged() const { return page_bytes != 0; }
   bool has_rows() const { return type != RedisType::kString || is_paged(); }
   bool operator==(const RedisRecord&) const = default;

@@ -205,11 +205,11 @@ Result<std::optional<RedisRecord>> RedisTransaction::Decode(const Bytes& place, 
   YieldAfterWork(WorkOfBytes(bytes->size()));
   Result<RedisRecord> record = TakeRedisRecord(*std::move(bytes));
   if (!record.ok()) return InvalidRecordAt(place, record.status());
-  if (record->expires_ms != 0) {
+  if (record->ends_ms() != UINT64_MAX) {
     ORRERY_ASSIGN_OR_RETURN(const Timestamp start, Start());
-    if (record->expires_ms <= PhysicalMs(start)) return std::optional<RedisRecord>();
+    if (record->ends_ms() <= PhysicalMs(start)) return std::optional<RedisRecord>();
     // Nobody else can see its own writes expire before its commit.
-    if (relies && record->changed != start.value()) first_expiry_ms_ = std::min(first_expiry_ms_, record->expires_ms);
+    if (relies && record->changed != start.value()) CommitBefore(record->ends_ms());
   }
   return std::optional(std::move(record).value());
 }

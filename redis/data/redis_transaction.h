@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <map>
 #include <memory>
 #include <optional>
@@ -184,6 +185,8 @@ class RedisTransaction {
   /// Lists, sorted sets and streams among those written: clients may be blocked on them.
   const std::vector<RedisDigest>& pushed() const { return pushed_; }
 
+  /// It has found something alive that expires then. Does not suspend.
+  void CommitBefore(uint64_t expires_ms) { first_expiry_ms_ = std::min(first_expiry_ms_, expires_ms); }
   /// Commit() has to pass it. `gate` outlives that call. Does not suspend.
   void AddGate(RedisCommitGate& gate) { gates_.push_back(&gate); }
   /// Ends it. After kConflict it had no effect, and is worth beginning anew.

@@ -10,13 +10,25 @@ namespace orrery {
 class MetricsText;
 struct Runtime;
 
+/// By one transaction.
+struct RedisErased {
+  size_t rows = 0;
+  size_t keys = 0;  ///< The records among them.
+};
+
 /// What the removal of dead Redis rows has done in this process. Nothing suspends.
 struct RedisSweepCounts {
   /// Counts a row under the Redis prefix that is not Redis data, and warns of one a minute.
   void CountForeign(Runtime& runtime, ByteView row);
   void WriteMetrics(MetricsText& text) const;
 
+  void Add(const RedisErased& erased) {
+    removed_rows += erased.rows;
+    expired_keys += erased.keys;
+  }
+
   uint64_t removed_rows = 0;
+  uint64_t expired_keys = 0;
   uint64_t foreign_rows = 0;  ///< Counted again on each visit.
   uint64_t failures = 0;
   Instant next_warning = Instant::Min();

@@ -13,6 +13,7 @@ namespace orrery::lua {
 namespace {
 
 constexpr const char* kChunkName = "@user_script";
+constexpr const char* kLibraryChunkName = "@user_function";
 constexpr uint64_t kInstructionsPerWorkUnit = 100;
 constexpr size_t kBytesPerInstruction = 16;
 /// One instruction may pass over a whole string or table. A slice of work (long_work.h) is over when its instructions
@@ -32,7 +33,7 @@ void PushFunction(lua_State* state, ByteView bytecode) {
   if (luaL_loadbuffer(state, bytecode.data(), bytecode.size(), kChunkName) != 0) lua_error(state);
 }
 
-void SetList(lua_State* state, const char* name, std::span<const Bytes> words) {
+void PushList(lua_State* state, std::span<const Bytes> words) {
   lua_createtable(state, static_cast<int>(words.size()), 0);
   int index = 0;
   for (const Bytes& word : words) {
@@ -40,7 +41,31 @@ void SetList(lua_State* state, const char* name, std::span<const Bytes> words) {
     Interpreter::Of(state).Spend(1 + word.size() / kBytesPerInstruction);
     lua_rawseti(state, -2, ++index);
   }
-  SetGlobal(state, name);
+}
+
+/// Runs the chunk on top of the stack as lua_pcall does, without results.
+int RunLibrary(lua_State* state, int handler) {
+  Interpreter::Scratch& scratch = Interpreter::Of(state).scratch();
+  scratch.is_in_library = true;
+  const int failed = lua_pcall(state, 0, 0, handler);
+  scratch.is_in_library = false;
+  return failed;
+}
+
+/// Runs the chunk on top of the stack, and leaves the result or the error there. `handler`: as of lua_pcall.
+int CallScript(lua_State* state, const Interpreter::Script& script, int handler) {
+  if (script.is_library) {
+    Interpreter::Of(state).scratch().wanted = script.name;
+    if (const int failed = RunLibrary(state, handler); failed != 0) return failed;
+    lua_getfield(state, LUA_REGISTRYINDEX, kWantedFunction);
+  }
+  PushList(state, script.keys);
+  PushList(state, script.arguments);
+  if (!script.is_library) {
+    SetGlobal(state, "ARGV");
+    SetGlobal(state, "KEYS");
+  }
+  return lua_pcall(state, script.is_library ? 2 : 0, 1, handler);
 }
 
 /// The error handler of a script: notes the line that raised the error in the integer that is its upvalue.
@@ -55,7 +80,7 @@ int NoteErrorLine(lua_State* state) {
 }
 
 /// Writes the error on top of the stack.
-void WriteRaised(lua_State* state, ByteView name, int line, RespWriter& reply) {
+void WriteRaised(lua_State* state, const Interpreter::Script& script, int line, RespWriter& reply) {
   const bool tagged = lua_istable(state, -1);
   if (tagged) {
     lua_pushliteral(state, "err");
@@ -64,8 +89,8 @@ void WriteRaised(lua_State* state, ByteView name, int line, RespWriter& reply) {
   const bool text = lua_isstring(state, -1) != 0;
   const ByteView message = text ? BytesAt(state, -1).substr(0, kErrorBytesMax) : "unknown error";
   Interpreter::Of(state).Outside([&] {
-    reply.Error(
-        fmt::format("{}{} script: {}, on {}:{}.", tagged && text ? "" : "ERR ", message, name, kChunkName, line));
+    reply.Error(fmt::format("{}{} script: {}, on {}:{}.", tagged && text ? "" : "ERR ", message, script.name,
+                            script.is_library ? kLibraryChunkName : kChunkName, line));
     return Status::Ok();
   });
 }
@@ -129,11 +154,12 @@ Status Interpreter::Enter(Host& host, FunctionRef<void(lua_State*)> body, Heap::
   return stopped_;
 }
 
-Result<Bytes> Interpreter::Compile(ByteView source, Host& host) {
+Result<Bytes> Interpreter::Compile(ByteView source, bool is_library, Host& host) {
   Bytes bytecode;
   ORRERY_RETURN_IF_ERROR(Enter(host, [&](lua_State* state) {
-    if (LoadText(state, source, kChunkName) != 0) {
-      lua_pushfstring(state, "Error compiling script (new function): %s", lua_tostring(state, -1));
+    if (LoadText(state, source, is_library ? kLibraryChunkName : kChunkName) != 0) {
+      lua_pushfstring(state, "Error compiling %s: %s", is_library ? "function" : "script (new function)",
+                      lua_tostring(state, -1));
       lua_error(state);
     }
     const auto append = [](lua_State*, const void* piece, size_t size, void* to) {
@@ -143,6 +169,20 @@ Result<Bytes> Interpreter::Compile(ByteView source, Host& host) {
     lua_dump(state, append, &bytecode);
   }));
   return bytecode;
+}
+
+Result<std::vector<Function>> Interpreter::ListFunctions(ByteView bytecode, Host& host) {
+  std::vector<Function> functions;
+  ORRERY_RETURN_IF_ERROR(Enter(host, [&](lua_State* state) {
+    PushFunction(state, bytecode);
+    if (RunLibrary(state, 0) != 0) {
+      lua_pushfstring(state, "Error registering functions: %s",
+                      lua_isstring(state, -1) != 0 ? lua_tostring(state, -1) : "unknown error");
+      lua_error(state);
+    }
+    functions.swap(scratch_.registered);
+  }));
+  return functions;
 }
 
 Status Interpreter::Preload(ByteView bytecode, Host& host) {
@@ -170,13 +210,12 @@ Status Interpreter::Run(const Script& script, Host& host, RespWriter& reply) {
       script.bytecode.size() >= kPreloadedBytecodeMin && script.bytecode.size() <= kPreloadedBytecodeMax;
   if (preloads) ORRERY_RETURN_IF_ERROR(Preload(script.bytecode, host));
   return Enter(host, [&](lua_State* state) {
-    SetList(state, "KEYS", script.keys);
-    SetList(state, "ARGV", script.arguments);
     int line = 0;
     lua_pushlightuserdata(state, &line);
     lua_pushcclosure(state, NoteErrorLine, 1);
     preloads ? lua_getfield(state, LUA_REGISTRYINDEX, kPreloadedFunction) : PushFunction(state, script.bytecode);
-    lua_pcall(state, 0, 1, -2) == 0 ? WriteReply(state, reply) : WriteRaised(state, script.name, line, reply);
+    CallScript(state, script, lua_gettop(state) - 1) == 0 ? WriteReply(state, reply)
+                                                          : WriteRaised(state, script, line, reply);
     Pay(0);
   });
 }

@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <span>
 #include <vector>
 
@@ -39,6 +40,22 @@ class Host {
   virtual uint32_t DrawSeed() = 0;
 };
 
+/// What a library has registered.
+struct Function {
+  Bytes name = {};
+  std::optional<Bytes> description = {};
+  uint32_t flags = 0;  ///< A bit for each of kScriptFlags.
+};
+inline constexpr ByteView kScriptFlags[] = {"no-writes", "allow-oom", "allow-stale", "no-cluster",
+                                            "allow-cross-slot-keys"};
+inline constexpr uint32_t kNoWrites = 1;
+
+/// Whether a library or a function may be called so.
+bool IsValidName(ByteView name);
+inline constexpr const char* kNameRule =
+    "names can only contain letters, numbers, or underscores(_) and must be at least one character long and at most "
+    "1024";
+
 /// One Lua 5.1 state with Redis' libraries. All runs of a script begin from the same bytes, so nothing of one
 /// reaches the next, and the same answers of the host give the same run.
 class Interpreter {
@@ -47,11 +64,14 @@ class Interpreter {
   static Result<std::unique_ptr<Interpreter>> Create();
 
   /// The bytecode of `source`. Errors: the host's, and Redis errors for syntax and limits. Suspends.
-  Result<Bytes> Compile(ByteView source, Host& host);
+  Result<Bytes> Compile(ByteView source, bool is_library, Host& host);
+  /// Runs the code of a library, which may call no command. Errors as of Compile, and those that it raises. Suspends.
+  Result<std::vector<Function>> ListFunctions(ByteView bytecode, Host& host);
 
   struct Script {
-    ByteView bytecode;  ///< From Compile.
-    ByteView name;      ///< For error messages.
+    ByteView bytecode;        ///< From Compile.
+    ByteView name;            ///< For error messages.
+    bool is_library = false;  ///< Its code runs, and then the function that it has registered as `name`.
     std::span<const Bytes> keys;
     std::span<const Bytes> arguments;
   };
@@ -88,7 +108,10 @@ class Interpreter {
     RespCommand words;
     RespWriter answer;  ///< Its protocol is the script's (redis.setresp).
     Bytes text;
-    uint64_t random = 0;  ///< Of math.random; 0 until it is seeded.
+    uint64_t random = 0;         ///< Of math.random; 0 until it is seeded.
+    bool is_in_library = false;  ///< Its code runs, and not one of its functions.
+    ByteView wanted;  ///< The function that goes into the registry as kWantedFunction. Empty: all are listed.
+    std::vector<Function> registered;
   };
   Scratch& scratch() { return scratch_; }
 

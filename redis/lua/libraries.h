@@ -12,6 +12,10 @@ void OpenSandbox(lua_State* state);
 /// Sets a global behind that view to the value on top of the stack, which it pops.
 void SetGlobal(lua_State* state, const char* name);
 
+/// redis.register_function.
+int RegisterFunction(lua_State* state);
+inline constexpr const char* kWantedFunction = "function";
+
 // Each adds its globals.
 void OpenRedis(lua_State* state);
 void OpenJson(lua_State* state);

@@ -42,6 +42,8 @@ ByteView CollectWords(lua_State* state) {
 
 /// Pushes the answer that `ask` writes for the function's arguments. False: it is an error.
 bool PushAnswerOf(lua_State* state, FunctionRef<Status(Host&, const RespCommand&, RespWriter&)> ask) {
+  if (Interpreter::Of(state).scratch().is_in_library)
+    luaL_error(state, "commands can only be called by a function, not while its library is loaded");
   if (const ByteView error = CollectWords(state); !error.empty()) {
     PushTagged(state, "err", error);
     return false;
@@ -168,6 +170,7 @@ void OpenRedis(lua_State* state) {
   static constexpr luaL_Reg kFunctions[] = {{"call", Call},
                                             {"pcall", CallProtected},
                                             {"acl_check_cmd", CheckAccess},
+                                            {"register_function", RegisterFunction},
                                             {"status_reply", StatusReply},
                                             {"error_reply", ErrorReply},
                                             {"sha1hex", Sha1},

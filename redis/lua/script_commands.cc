@@ -24,11 +24,6 @@ Status NoSuchScript() {
   return RedisError("NOSCRIPT No matching script. Please use EVAL.");
 }
 
-Result<Bytes> DigestOfScript(const Bytes& text) {
-  if (text.size() <= kScriptBytesMax) return lua::Sha1Hex(text);
-  return RedisError(fmt::format("ERR a script may have at most {} MiB", kScriptBytesMax >> 20));
-}
-
 /// The script, compiled. If it is not stored, `text` is stored; without that it is NOSCRIPT.
 /// `loads`: it is to stay until SCRIPT FLUSH.
 Result<ScriptPointer> ObtainScript(RedisCall& call, const Bytes& sha, const Bytes* text, bool loads) {
@@ -49,15 +44,10 @@ Result<ScriptPointer> ObtainScript(RedisCall& call, const Bytes& sha, const Byte
 Status Evaluate(RedisCall& call) {
   const bool by_digest = call.command.name.starts_with("evalsha");
   if (by_digest && call[1].size() != kShaDigits) return NoSuchScript();
-  const std::optional<int64_t> key_count = ParseInteger(call[2]);
-  if (!key_count) return RedisNotAnInteger();
-  if (*key_count > static_cast<int64_t>(call.size()) - 3) {
-    return RedisError("ERR Number of keys can't be greater than number of args");
-  }
-  if (*key_count < 0) return RedisError("ERR Number of keys can't be negative");
+  ORRERY_ASSIGN_OR_RETURN(const size_t key_count, ParseScriptKeyCount(call));
   ORRERY_ASSIGN_OR_RETURN(const Bytes sha, by_digest ? Result<Bytes>(ToLower(call[1])) : DigestOfScript(call[1]));
   ORRERY_ASSIGN_OR_RETURN(const ScriptPointer script, ObtainScript(call, sha, by_digest ? nullptr : &call[1], false));
-  return ScriptRun(call).Run(*script, static_cast<size_t>(*key_count), (call.command.flags & kRedisWrites) == 0);
+  return ScriptRun(call).Run(*script, {}, key_count, (call.command.flags & kRedisWrites) == 0);
 }
 
 Status LoadScript(RedisCall& call) {
@@ -85,12 +75,6 @@ Status FlushScripts(RedisCall& call) {
   }
   ORRERY_RETURN_IF_ERROR(EraseScripts(call.transaction));
   ForgetRedisScripts(call.shared);
-  call.reply.Ok();
-  return Status::Ok();
-}
-
-Status KillScripts(RedisCall& call) {
-  if (!KillRedisScripts(call.shared)) return RedisError("NOTBUSY No scripts in execution right now.");
   call.reply.Ok();
   return Status::Ok();
 }
@@ -123,6 +107,27 @@ constexpr RedisCommand kScriptCommands[] = {
 };
 
 }  // namespace
+
+Result<size_t> ParseScriptKeyCount(const RedisCall& call) {
+  const std::optional<int64_t> key_count = ParseInteger(call[2]);
+  if (!key_count) return RedisNotAnInteger();
+  if (*key_count > static_cast<int64_t>(call.size()) - 3) {
+    return RedisError("ERR Number of keys can't be greater than number of args");
+  }
+  if (*key_count < 0) return RedisError("ERR Number of keys can't be negative");
+  return static_cast<size_t>(*key_count);
+}
+
+Result<Bytes> DigestOfScript(const Bytes& text) {
+  if (text.size() <= kScriptBytesMax) return lua::Sha1Hex(text);
+  return RedisError(fmt::format("ERR a script may have at most {} MiB", kScriptBytesMax >> 20));
+}
+
+Status KillScripts(RedisCall& call) {
+  if (!KillRedisScripts(call.shared)) return RedisError("NOTBUSY No scripts in execution right now.");
+  call.reply.Ok();
+  return Status::Ok();
+}
 
 std::span<const RedisCommand> RedisScriptCommands() {
   return kScriptCommands;

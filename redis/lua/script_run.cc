@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "redis/commands/admin/monitor.h"
 #include "redis/commands/arguments.h"
 #include "redis/commands/event_names.h"
 #include "redis/commands/permissions.h"
@@ -54,9 +55,8 @@ Result<bool> TakeShebang(ByteView& text) {
     if (option.empty()) continue;
     if (!option.starts_with("flags=")) return RedisError("ERR Unknown lua shebang option: " + EchoedWord(option));
     for (TakeUpTo(option, '='); !option.empty();) {
-      constexpr ByteView kFlags[] = {"no-writes", "allow-oom", "allow-stale", "no-cluster", "allow-cross-slot-keys"};
       const ByteView flag = TakeUpTo(option, ',');
-      if (std::ranges::count(kFlags, flag) == 0) {
+      if (std::ranges::count(lua::kScriptFlags, flag) == 0) {
         return RedisError("ERR Unexpected flag in script shebang: " + EchoedWord(flag));
       }
       read_only = read_only || flag == "no-writes";
@@ -75,6 +75,27 @@ bool HasBlockOption(const RedisCommand& command, const RespCommand& words) {
 
 }  // namespace
 
+Result<Bytes> LibraryNameIn(ByteView code) {
+  if (!code.starts_with("#!")) return RedisError("ERR Missing library metadata");
+  if (code.find('\n') == ByteView::npos) return RedisError("ERR Invalid library metadata");
+  ByteView line = code.substr(2, code.find('\n') - 2);
+  if (line.ends_with('\r')) line.remove_suffix(1);
+  if (const ByteView engine = TakeUpTo(line, ' '); !IsWord(engine, "LUA")) {
+    return RedisError("ERR Engine '" + EchoedWord(engine) + "' not found");
+  }
+  std::optional<ByteView> name;
+  while (!line.empty()) {
+    const ByteView option = TakeUpTo(line, ' ');
+    if (option.empty()) continue;
+    if (name || !IsWord(option.substr(0, 5), "NAME="))
+      return RedisError("ERR Invalid metadata value given: " + EchoedWord(option));
+    name = option.substr(5);
+  }
+  if (!name) return RedisError("ERR Library name was not given");
+  if (!lua::IsValidName(*name)) return RedisError(Bytes("ERR Library ") + lua::kNameRule);
+  return Bytes(*name);
+}
+
 ScriptRun::ScriptRun(RedisCall& call)
     : call_(call),
       runtime_(call.shared.scripts->runtime()),
@@ -92,17 +113,31 @@ Result<std::shared_ptr<const RedisScript>> ScriptRun::Compile(const Bytes& sha, 
   RedisScript script{.sha = sha};
   ORRERY_ASSIGN_OR_RETURN(script.read_only, TakeShebang(text));
   ORRERY_ASSIGN_OR_RETURN(lua::Interpreter * interpreter, TakeInterpreter());
-  ORRERY_ASSIGN_OR_RETURN(script.bytecode, interpreter->Compile(text, *this));
+  ORRERY_ASSIGN_OR_RETURN(script.bytecode, interpreter->Compile(text, false, *this));
   return std::make_shared<const RedisScript>(std::move(script));
 }
 
-Status ScriptRun::Run(const RedisScript& script, size_t key_count, bool read_only) {
+Result<std::shared_ptr<const RedisScript>> ScriptRun::CompileLibrary(const Bytes& key, ByteView code) {
+  RedisScript library{.sha = key};
+  code.remove_prefix(std::min(code.find('\n'), code.size()));
+  ORRERY_ASSIGN_OR_RETURN(lua::Interpreter * interpreter, TakeInterpreter());
+  ORRERY_ASSIGN_OR_RETURN(library.bytecode, interpreter->Compile(code, true, *this));
+  return std::make_shared<const RedisScript>(std::move(library));
+}
+
+Result<std::vector<lua::Function>> ScriptRun::ListFunctions(const RedisScript& library) {
+  ORRERY_ASSIGN_OR_RETURN(lua::Interpreter * interpreter, TakeInterpreter());
+  return interpreter->ListFunctions(library.bytecode, *this);
+}
+
+Status ScriptRun::Run(const RedisScript& script, ByteView function, size_t key_count, bool read_only) {
   read_only_ = read_only || script.read_only;
   savepoint_ = call_.transaction.Save();
   ORRERY_ASSIGN_OR_RETURN(lua::Interpreter * interpreter, TakeInterpreter());
   const std::span<const Bytes> rest = std::span(call_.words).subspan(3);
   return interpreter->Run({.bytecode = script.bytecode,
-                           .name = script.sha,
+                           .name = function.empty() ? ByteView(script.sha) : function,
+                           .is_library = !function.empty(),
                            .keys = rest.first(key_count),
                            .arguments = rest.subspan(key_count)},
                           *this, call_.reply);
@@ -147,7 +182,7 @@ Result<const RedisCommand*> ScriptRun::Admit(const RespCommand& words) const {
   if ((command->flags & (kRedisControl | kRedisNoScript)) != 0) {
     return RedisError("ERR This Redis command is not allowed from script");
   }
-  if (read_only_ && ((command->flags & kRedisWrites) != 0 || command->name == "publish")) {
+  if (read_only_ && (command->flags & (kRedisWrites | kRedisPublishes)) != 0) {
     return RedisError("ERR Write commands are not allowed from read-only scripts.");
   }
   if (HasBlockOption(*command, words)) {
@@ -164,6 +199,7 @@ Status ScriptRun::Call(const RespCommand& words, RespWriter& answer) {
   const bool walks_keys =
       command.ok() && ((*command)->flags & (kRedisReads | kRedisWrites)) != 0 && (*command)->KeysIn(words).empty();
   if (walks_keys && shares_transaction()) return RunAlone();
+  if (command.ok() && call_.shared.channels.is_monitored()) ShowToMonitors(**command, words);
   call_.transaction.Squash(savepoint_);
   const Instant before = runtime_.clock.Now();
   const size_t savepoint = call_.transaction.Save();
@@ -177,6 +213,15 @@ Status ScriptRun::Call(const RespCommand& words, RespWriter& answer) {
   answer.Clear();
   answer.Error(RedisErrorWords(status));
   return Status::Ok();
+}
+
+/// As messages, so that monitors see only the run that commits.
+void ScriptRun::ShowToMonitors(const RedisCommand& command, const RespCommand& words) {
+  constexpr size_t kMonitoredScriptBytesMax = size_t{1} << 20;
+  const bool is_forwarded = call_.client == 0;
+  if (is_forwarded || monitored_bytes_ > kMonitoredScriptBytesMax) return;
+  PushInSlices(call_.publishes, call_.shared.monitor->DescribeCommand(command, words, choices_.database, "lua"));
+  monitored_bytes_ += call_.publishes.back().text.size();
 }
 
 /// A command that would block answers as if its time were over.
@@ -206,7 +251,7 @@ Status ScriptRun::Publish(RedisMessage message, RespWriter& answer) {
   if (published_bytes_ > kScriptMessageBytesMax) {
     return RedisError(fmt::format("ERR a script may publish at most {} MiB", kScriptMessageBytesMax >> 20));
   }
-  answer.Integer(static_cast<int64_t>(call_.shared.channels.CountReceivers(message.channel)));
+  answer.Integer(static_cast<int64_t>(call_.shared.channels.CountReceivers(message)));
   PushInSlices(call_.publishes, std::move(message));
   return Status::Ok();
 }

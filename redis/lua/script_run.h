@@ -1,11 +1,15 @@
 #pragma once
 
 #include <memory>
+#include <vector>
 
 #include "redis/commands/command.h"
 #include "redis/lua/scripts.h"
 
 namespace orrery {
+
+/// The name in the first line of a library, "#!lua name=...". Redis errors. May yield.
+Result<Bytes> LibraryNameIn(ByteView code);
 
 /// Compiles or runs one script for a command, within its transaction, rights and limits.
 class ScriptRun final : private lua::Host {
@@ -15,9 +19,14 @@ class ScriptRun final : private lua::Host {
 
   /// Redis errors for syntax and limits; kTimeout. Suspends.
   Result<std::shared_ptr<const RedisScript>> Compile(const Bytes& sha, ByteView text);
+  /// The same for the code of a library.
+  Result<std::shared_ptr<const RedisScript>> CompileLibrary(const Bytes& key, ByteView code);
+  /// Of a compiled library. Errors likewise.
+  Result<std::vector<lua::Function>> ListFunctions(const RedisScript& library);
   /// Writes the script's reply. As in Redis, an error that the script raises is a reply, and its writes stay. Errors,
   /// after which they must not: Redis errors for limits, and those of the transaction. Suspends.
-  Status Run(const RedisScript& script, size_t key_count, bool read_only);
+  /// `function`: of a library; empty for a script.
+  Status Run(const RedisScript& script, ByteView function, size_t key_count, bool read_only);
 
  private:
   Status Spend(uint64_t instructions, size_t work) override;
@@ -33,6 +42,7 @@ class ScriptRun final : private lua::Host {
   Result<bool> IsPermitted(const RedisCommand& command, const RespCommand& words);
   Status RunCommand(const RedisCommand& command, const RespCommand& words, RespWriter& answer);
   Status Publish(RedisMessage message, RespWriter& answer);
+  void ShowToMonitors(const RedisCommand& command, const RespCommand& words);
   bool shares_transaction() const { return call_.needs_own_transaction != nullptr; }
   /// Ends the attempt, so that the script does not hold up those who share its transaction.
   Status RunAlone();
@@ -49,6 +59,7 @@ class ScriptRun final : private lua::Host {
   uint64_t instructions_ = 0;
   size_t work_ = 0;
   size_t published_bytes_ = 0;
+  size_t monitored_bytes_ = 0;
   int logged_lines_ = 0;
 };
 

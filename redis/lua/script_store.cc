@@ -58,9 +58,12 @@ Status WriteScript(RedisTransaction& transaction, const Bytes& sha, const Bytes&
 }
 
 Status EraseScripts(RedisTransaction& transaction) {
+  return EraseCodeRows(transaction, kScriptRows);
+}
+
+Status EraseCodeRows(RedisTransaction& transaction, ByteView prefix) {
   const RedisTransaction::Restriction unrestricted(transaction, nullptr);
-  RedisRange all = ScriptsBeginningWith("");
-  all.keys_only = true;
+  const RedisRange all{.begin = Bytes(prefix), .end = Bytes(prefix) + '\xff', .keys_only = true};
   ORRERY_ASSIGN_OR_RETURN(std::vector<KeyValue> rows, transaction.Scan(all));
   const TrashOnExit free_rows(transaction.trash(), rows);
   for (const KeyValue& row : rows) ORRERY_RETURN_IF_ERROR(transaction.EraseRow(row.key));

@@ -20,5 +20,7 @@ struct StoredScript {
 Result<std::optional<StoredScript>> ReadScript(RedisTransaction& transaction, const Bytes& sha);
 Status WriteScript(RedisTransaction& transaction, const Bytes& sha, const Bytes& text, bool loaded);
 Status EraseScripts(RedisTransaction& transaction);
+/// All that begin with `prefix` and go on with a letter or a digit.
+Status EraseCodeRows(RedisTransaction& transaction, ByteView prefix);
 
 }  // namespace orrery

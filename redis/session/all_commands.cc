@@ -28,6 +28,13 @@ RedisCommandTable AllRedisCommands() {
   table.Add(RedisScriptCommands(), "scripting");
   table.Add(RedisHyperLogLogCommands(), "hyperloglog");
   table.Add(RedisGroupCommands(), "stream");
+  table.Add(RedisFieldExpiryCommands(), "hash");
+  table.Add(RedisGeoCommands(), "geo");
+  table.Add(RedisGeoSearchCommands(), "geo");
+  table.Add(RedisDumpCommands(), "generic");
+  table.Add(RedisRestoreCommands(), "generic");
+  table.Add(RedisObjectCommands(), "generic");
+  table.Add(RedisFunctionCommands(), "scripting");
   return table;
 }
 

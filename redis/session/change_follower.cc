@@ -211,7 +211,7 @@ void RedisChangeFollower::Track(uint64_t client, std::span<const Bytes> places) 
         continue;
       }
       const auto record = records->find(lookup.place);
-      shared_.tracking.Complete(lookup, read_at, record == records->end() ? 0 : record->second.expires_ms);
+      shared_.tracking.Complete(lookup, read_at, record == records->end() ? UINT64_MAX : record->second.changes_ms());
     }
   }
 }

@@ -17,7 +17,7 @@ namespace orrery {
 namespace {
 
 /// Commands without keys whose effect and reply are the same at every store.
-constexpr std::string_view kPortableCommands[] = {"echo", "ping", "publish", "time"};
+constexpr std::string_view kPortableCommands[] = {"echo", "ping", "publish", "spublish", "time"};
 /// Decoding more would hold the event loop.
 constexpr size_t kForwardedWordsMax = 16'384;
 
@@ -62,6 +62,8 @@ Bytes RedisCommandSession::EncodeWork(RedisForwardedWork::Kind kind, std::span<c
   for (const Order& order : orders) {
     words += order.words.size();
     if (words > kForwardedWordsMax || !IsPortable(*order.command) || ConsumerFor(*order.command) != nullptr) return {};
+    // Monitors see the commands of the scripts that run here.
+    if ((order.command->flags & kRedisScript) != 0 && service_.shared().channels.is_monitored()) return {};
     bytes += BytesOf(order.words);
     // A refusal is audited where the client is.
     if (bytes > kRedisForwardedBytesMax || !Authorize(order, choices_).ok()) return {};
@@ -83,7 +85,7 @@ Bytes RedisCommandSession::EncodeWork(RedisForwardedWork::Kind kind, std::span<c
 std::optional<Status> RedisCommandSession::Forward(RedisForwardedWork::Kind kind, std::span<const Order> orders,
                                                    const RedisHome& home, RespWriter& reply, Attempt& attempt) {
   const auto may_write = [](const Order& order) {
-    return (order.command->flags & kRedisWrites) != 0 || order.command->name == "publish";
+    return (order.command->flags & (kRedisWrites | kRedisPublishes)) != 0;
   };
   if (run_ != nullptr) return home.is_here ? std::nullopt : std::optional(Status(kRedisDeferred, {}));
   RedisForwarder* const forwarder = service_.forwarder();

@@ -9,6 +9,7 @@
 #include "redis/commands/admin/monitor.h"
 #include "redis/commands/arguments.h"
 #include "redis/commands/long_reply.h"
+#include "redis/commands/subcommands.h"
 #include "redis/data/access.h"
 #include "redis/data/large_containers.h"
 #include "redis/session/service.h"
@@ -56,14 +57,16 @@ const RedisCommandSession::ControlEntry RedisCommandSession::kControls[] = {
     {"punsubscribe", &RedisCommandSession::Listen}, {"quit", &RedisCommandSession::Quit},
     {"reset", &RedisCommandSession::Reset},         {"subscribe", &RedisCommandSession::Listen},
     {"unsubscribe", &RedisCommandSession::Listen},  {"unwatch", &RedisCommandSession::Unwatch},
-    {"watch", &RedisCommandSession::Watch},
+    {"watch", &RedisCommandSession::Watch},         {"monitor", &RedisCommandSession::Monitor},
+    {"ssubscribe", &RedisCommandSession::Listen},   {"sunsubscribe", &RedisCommandSession::Listen},
 };
 
 RedisCommandSession::RedisCommandSession(RedisService& service)
     : service_(service),
       counts_(service.shared().counts),
       number_(service.client_numbers_base() + ++counts_.connections),
-      kept_(service.shared().memory) {
+      kept_(service.shared().memory),
+      connected_(service.runtime().clock.Now()) {
   ++counts_.connected;
   choices_ = FirstChoices();
   if (service.redelivery() != nullptr) consumer_.emplace(*service.redelivery());
@@ -105,15 +108,21 @@ const RedisCommand* RedisCommandSession::Check(const RespCommand& words, RespWri
 bool RedisCommandSession::Answer(std::vector<RespCommand> commands, RedisClient& client, RespWriter& reply) {
   RedisShared& shared = service_.shared();
   shared.counts.commands += commands.size();
+  shared.monitor->CountInThisSecond(commands.size());
   if (client_ == nullptr) {
     client_ = &client;
     peer_ = &shared.peers[number_];
-    *peer_ = {.address = client.Name(), .choices = &choices_, .session = this, .connection = &client};
+    *peer_ = {.address = client.Name(),
+              .choices = &choices_,
+              .connection = &client,
+              .subscriptions = &subscriptions_,
+              .connected = connected_};
   }
   arrived_ = client.received_at();
   bool goes_on = true;
   const auto execute_together = [&] {
-    const bool stays = ExecuteTogether(together_, reply);
+    if (together_.empty()) return true;
+    const bool stays = AnswerInReplyMode(reply, [this](RespWriter& to) { return ExecuteTogether(together_, to); });
     together_.clear();
     return stays;
   };
@@ -124,11 +133,12 @@ bool RedisCommandSession::Answer(std::vector<RespCommand> commands, RedisClient&
     const bool joins = shares != nullptr && (together_.empty() || ((together_.front().command->flags ^ shares->flags) &
                                                                    (kRedisWrites | kRedisScript)) == 0);
     if (!joins && !execute_together()) return false;
+    if (shared.channels.is_monitored()) ShowToMonitors(words);
     if (shares != nullptr) {
       together_.push_back({.command = shares, .words = std::move(words), .is_tracked = IsTracked(*shares)});
       continue;
     }
-    goes_on = Answer(std::move(words), reply);
+    goes_on = AnswerInReplyMode(reply, [&](RespWriter& to) { return Answer(std::move(words), to); });
     trash_.Free();
     goes_on &= !peer_->killed;
     if (!goes_on) break;
@@ -136,6 +146,26 @@ bool RedisCommandSession::Answer(std::vector<RespCommand> commands, RedisClient&
   goes_on &= execute_together();
   peer_->protocol = reply.protocol();
   return goes_on;
+}
+
+bool RedisCommandSession::AnswerInReplyMode(RespWriter& reply, FunctionRef<bool(RespWriter&)> answer) {
+  if (choices_.replies == RedisReplies::kOn) return answer(reply);
+  if (choices_.replies == RedisReplies::kSkipNext) choices_.replies = RedisReplies::kSkipThis;
+  RespWriter unsent;
+  unsent.set_protocol(reply.protocol());
+  const bool goes_on = answer(unsent);
+  reply.set_protocol(unsent.protocol());
+  if (choices_.replies == RedisReplies::kOn) reply.Append(unsent, 0, unsent.size());  // CLIENT REPLY ON, or RESET.
+  if (choices_.replies == RedisReplies::kSkipThis) choices_.replies = RedisReplies::kOn;
+  unsent.Clear();
+  return goes_on;
+}
+
+void RedisCommandSession::NoteCommand(const Order& order) {
+  constexpr size_t kSubcommandBytesMax = 24;
+  const bool has_subcommand = order.words.size() > 1 && HasRedisSubcommands(*order.command);
+  peer_->last_command = order.command;
+  peer_->last_subcommand = has_subcommand ? ByteView(order.words[1]).substr(0, kSubcommandBytesMax) : "";
 }
 
 void RedisCommandSession::ConfirmPopBefore(const RespCommand& words) {
@@ -152,6 +182,7 @@ const RedisCommand* RedisCommandSession::FindSharing(const RespCommand& words, c
   constexpr size_t kWordsMax = 64;
   constexpr size_t kBytesMax = size_t{64} << 10;
   if (queued_ || !choices_.authenticated || OnlyListens(reply) || words.size() > kWordsMax) return nullptr;
+  if (choices_.replies == RedisReplies::kSkipNext) return nullptr;
   const RedisCommand* command = service_.shared().commands.Find(ToLower(words.front()));
   const bool shares = command != nullptr && SharesTransactions(*command) && command->TakesWords(words.size());
   if (shares && (command->flags & kRedisPops) != 0 && words.size() > 2) return nullptr;
@@ -159,7 +190,7 @@ const RedisCommand* RedisCommandSession::FindSharing(const RespCommand& words, c
 }
 
 bool RedisCommandSession::ExecuteTogether(std::span<const Order> orders, RespWriter& reply) {
-  if (orders.empty()) return true;
+  NoteCommand(orders.back());
   const size_t begin = reply.size();
   const StageTimes stages(service_.runtime().scheduler);
   Track(orders, reply);
@@ -199,7 +230,10 @@ bool RedisCommandSession::Answer(RespCommand words, RespWriter& reply) {
   Order order{.command = command, .words = std::move(words), .is_tracked = IsTracked(*command)};
   const TrashOnExit free_words(trash_, order.words);
   const StageTimes stages(service_.runtime().scheduler);
+  NoteCommand(order);
   const bool goes_on = Dispatch(order, reply);
+  peer_->queued = queued_ ? std::optional(queued_->orders.size()) : std::nullopt;
+  peer_->kept_bytes = kept_.bytes();
   service_.CountCommand(command->name, stages.total());
   peer_->waiter = nullptr;
   if ((command->flags & kRedisBlocks) != 0) return goes_on;
@@ -224,6 +258,8 @@ bool RedisCommandSession::Dispatch(Order& order, RespWriter& reply) {
     ORRERY_ASSERT(control != std::end(kControls));
     return (this->*control->run)(order, reply);
   }
+  // It would leave a hole in the reply of EXEC.
+  if (command->name == "client" && IsWord(order.words[1], "REPLY") && RefuseWithinMulti(reply)) return true;
   if (queued_) {
     Queue(std::move(order), reply);
     return true;

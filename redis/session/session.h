@@ -33,7 +33,8 @@ class RedisCommandSession final : public RedisSession, private RedisListener, pr
   bool Answer(std::vector<RespCommand> commands, RedisClient& client, RespWriter& reply) override;
   void OnCertificate(const PeerIdentity& holder) override;
   bool authenticated() const override { return choices_.authenticated; }
-  bool subscribed() const override { return !channels_.empty() || !patterns_.empty(); }
+  bool subscribed() const override { return names_bytes_ > 0; }
+  bool is_evictable() const override { return choices_.is_evictable; }
   void Close() override;
 
   /// As RedisForwardServer::Handler: runs a transaction of another store's session.
@@ -78,6 +79,10 @@ class RedisCommandSession final : public RedisSession, private RedisListener, pr
   const RedisCommand* FindSharing(const RespCommand& words, const RespWriter& reply) const;
   void Queue(Order order, RespWriter& reply);
   bool Answer(RespCommand words, RespWriter& reply);
+  /// Calls `answer` with `reply`, or as CLIENT REPLY has chosen, with a writer that nobody reads.
+  bool AnswerInReplyMode(RespWriter& reply, FunctionRef<bool(RespWriter&)> answer);
+  /// For CLIENT LIST.
+  void NoteCommand(const Order& order);
   /// Any command confirms the pop before it. A pop does so in its own transaction, which saves a commit. Suspends.
   void ConfirmPopBefore(const RespCommand& words);
   /// Null unless the command is a pop that may be redelivered.
@@ -152,8 +157,12 @@ class RedisCommandSession final : public RedisSession, private RedisListener, pr
   bool MaySay(const Order& order, RespWriter& reply);
   void Hear(const RedisMessage& message, const Bytes* pattern) override;
   bool Listen(const Order& order, RespWriter& reply);
-  void Join(bool by_pattern, const Bytes& name);
-  void Leave(bool by_pattern, const Bytes& name);
+  bool Monitor(const Order& order, RespWriter& reply);
+  /// True after an error was written.
+  bool RefuseWithinMulti(RespWriter& reply);
+  void ShowToMonitors(const RespCommand& words);
+  void Join(RedisTopic topic, const Bytes& name);
+  void Leave(RedisTopic topic, const Bytes& name);
   void LeaveAll();
   void SendMessages();
   void AwaitReceipts(RespWriter& reply);
@@ -197,9 +206,9 @@ class RedisCommandSession final : public RedisSession, private RedisListener, pr
 
   RedisClient* client_ = nullptr;  ///< Whose session it is: known from the first command on.
   RedisPeer* peer_ = nullptr;      ///< Likewise.
-  std::set<Bytes> channels_;       ///< That it listens to.
-  std::set<Bytes> patterns_;       ///< Of names of channels.
-  size_t names_bytes_ = 0;         ///< Of both.
+  const Instant connected_ = {};
+  ByRedisTopic<std::set<Bytes>> subscriptions_;
+  size_t names_bytes_ = 0;  ///< Of those.
 };
 
 }  // namespace orrery

@@ -58,6 +58,7 @@ bool RedisCommandSession::MayReceive(const RedisMessage& message) const {
   if (authority == nullptr) return true;
   const Result<std::shared_ptr<const Rights>> rights = authority->RightsOf(choices_.principal);
   const NoSuspendScope at_once("a message is delivered");
+  if (message.topic == RedisTopic::kMonitor) return rights.ok() && CheckOwnsRedisData(**rights).ok();
   return rights.ok() && (*rights)->AllowsKey(kRedisChannels, message.channel, kMayRead) &&
          (message.about.empty() || CheckRedisRow(**rights, message.about, kMayRead).ok());
 }

@@ -168,7 +168,7 @@ Status RedisCommandSession::RunAlone(const Order& order, RespWriter& reply, Atte
   const TrashOnExit free_places(trash_, places);
   if (!has_room) status = Forward(WorkKind::kAlone, {&order, 1}, HomeOf({&order, 1}, places), reply, attempt);
   if (status) return *status;
-  if (!writes && !has_room) streams_to = &outlet;
+  if (!writes && !has_room && choices_.replies == RedisReplies::kOn) streams_to = &outlet;
   const std::vector<Bytes> none;
   ORRERY_RETURN_IF_ERROR(service_.Atomically(writes ? places : none, body, [this] { SendMessages(); }));
   attempt = found_;

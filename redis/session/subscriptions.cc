@@ -1,6 +1,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "redis/commands/admin/monitor.h"
 #include "redis/commands/arguments.h"
 #include "redis/data/large_containers.h"
 #include "redis/session/change_follower.h"
@@ -16,20 +17,31 @@ namespace {
 constexpr size_t kNamesBytesMax = size_t{1} << 20;
 
 /// In RESP2 a client that listens may say little else, for answers and messages look alike.
-constexpr std::string_view kMayAlsoSay[] = {"ping",  "psubscribe",  "punsubscribe", "quit",
-                                            "reset", "unsubscribe", "subscribe"};
+bool IsAllowedWhileSubscribed(std::string_view command) {
+  return command == "ping" || command == "quit" || command == "reset" || command.ends_with("subscribe");
+}
+
+RedisTopic TopicOfVerb(std::string_view verb) {
+  if (verb == "subscribe" || verb == "unsubscribe") return RedisTopic::kChannel;
+  return verb.starts_with('p') ? RedisTopic::kPattern : RedisTopic::kShardChannel;
+}
+
+/// Whether keyspace notifications can reach it.
+bool IsOfPlainChannels(RedisTopic topic) {
+  return topic == RedisTopic::kChannel || topic == RedisTopic::kPattern;
+}
 
 }  // namespace
 
 bool RedisCommandSession::OnlyListens(const RespWriter& reply) const {
-  return reply.protocol() == 2 && subscribed();
+  return reply.protocol() == 2 && subscribed() && peer_->has_channels();
 }
 
 /// False: it was answered here.
 bool RedisCommandSession::MaySay(const Order& order, RespWriter& reply) {
   if (!OnlyListens(reply)) return true;
   const std::string_view name = order.command->name;
-  if (std::find(std::begin(kMayAlsoSay), std::end(kMayAlsoSay), name) == std::end(kMayAlsoSay)) {
+  if (!IsAllowedWhileSubscribed(name)) {
     reply.Error("ERR Can't execute '" + Bytes(name) +
                 "': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context");
     return false;
@@ -44,26 +56,46 @@ bool RedisCommandSession::MaySay(const Order& order, RespWriter& reply) {
 void RedisCommandSession::Hear(const RedisMessage& message, const Bytes* pattern) {
   if (!MayReceive(message)) return;
   client_->Tell([&](RespWriter& told) {
+    if (message.topic == RedisTopic::kMonitor) return told.Simple(message.text);
     told.set_protocol(peer_->protocol);
     told.Push(pattern == nullptr ? 3 : 4);
-    told.Bulk(pattern == nullptr ? "message" : "pmessage");
+    told.Bulk(pattern != nullptr ? "pmessage" : message.topic == RedisTopic::kChannel ? "message" : "smessage");
     if (pattern != nullptr) told.Bulk(*pattern);
     told.Bulk(message.channel);
     told.Bulk(message.text);
   });
 }
 
-/// SUBSCRIBE, PSUBSCRIBE, UNSUBSCRIBE and PUNSUBSCRIBE: an answer for each name.
+bool RedisCommandSession::RefuseWithinMulti(RespWriter& reply) {
+  if (!queued_) return false;
+  queued_->broken = true;
+  reply.Error("ERR Command not allowed inside a transaction");
+  return true;
+}
+
+bool RedisCommandSession::Monitor(const Order& order, RespWriter& reply) {
+  if (RefuseWithinMulti(reply)) return true;
+  if (service_.shared().authority != nullptr) AuditChange(order, choices_.principal);
+  Join(RedisTopic::kMonitor, "");
+  reply.Ok();
+  return true;
+}
+
+void RedisCommandSession::ShowToMonitors(const RespCommand& words) {
+  RedisShared& shared = service_.shared();
+  const RedisCommand* const command = shared.commands.Find(ToLower(words.front()));
+  if (command == nullptr || !choices_.authenticated) return;  // It may be a misspelled AUTH.
+  if (command->name == "reset" && !subscriptions_[RedisTopic::kMonitor].empty()) return;  // It expects its reply.
+  shared.channels.Tell(shared.monitor->DescribeCommand(*command, words, choices_.database, peer_->address));
+}
+
+/// SUBSCRIBE, UNSUBSCRIBE and their forms for patterns and shard channels: an answer for each name.
 bool RedisCommandSession::Listen(const Order& order, RespWriter& reply) {
   const std::string_view verb = order.command->name;
-  const bool by_pattern = verb.starts_with('p');
+  const RedisTopic topic = TopicOfVerb(verb);
   const bool leaves = verb.ends_with("unsubscribe");
-  if (queued_) {
-    queued_->broken = true;
-    reply.Error("ERR Command not allowed inside a transaction");
-    return true;
-  }
-  std::set<Bytes>& joined = by_pattern ? patterns_ : channels_;
+  if (RefuseWithinMulti(reply)) return true;
+  const std::set<Bytes>& joined = subscriptions_[topic];
   peer_->protocol = reply.protocol();
   std::vector<Bytes> all;
   if (order.words.size() == 1) all.assign(joined.begin(), joined.end());
@@ -72,19 +104,20 @@ bool RedisCommandSession::Listen(const Order& order, RespWriter& reply) {
     reply.Push(3);
     reply.Bulk(verb);
     name == nullptr ? reply.Null() : reply.Bulk(*name);
-    reply.Integer(static_cast<int64_t>(channels_.size() + patterns_.size()));
+    const size_t plain = subscriptions_[RedisTopic::kChannel].size() + subscriptions_[RedisTopic::kPattern].size();
+    reply.Integer(static_cast<int64_t>(IsOfPlainChannels(topic) ? plain : joined.size()));
   };
   if (names.empty()) answer(nullptr);
   for (const Bytes& name : names) {
-    leaves ? Leave(by_pattern, name) : Join(by_pattern, name);
+    leaves ? Leave(topic, name) : Join(topic, name);
     if (leaves) client_->AppendMessages();
     if (names_bytes_ > kNamesBytesMax) {
-      Leave(by_pattern, name);
+      Leave(topic, name);
       reply.Error("ERR the channel names of this client's subscriptions exceed the total size limit");
       return true;
     }
     if (const Status room = leaves ? Status::Ok() : service_.shared().memory->CheckBuffer(names_bytes_); !room.ok()) {
-      Leave(by_pattern, name);
+      Leave(topic, name);
       reply.Error("OOM " + Bytes(room.message()));
       return true;
     }
@@ -94,26 +127,26 @@ bool RedisCommandSession::Listen(const Order& order, RespWriter& reply) {
   return true;
 }
 
-void RedisCommandSession::Join(bool by_pattern, const Bytes& name) {
-  if (!(by_pattern ? patterns_ : channels_).insert(name).second) return;
+void RedisCommandSession::Join(RedisTopic topic, const Bytes& name) {
+  if (!subscriptions_[topic].insert(name).second) return;
   names_bytes_ += sizeof(Bytes) + name.size();
-  service_.shared().channels.Join(by_pattern, name, number_, *this);
-  service_.changes().OnSubscription(number_, by_pattern, name, true);
+  service_.shared().channels.Join(topic, name, number_, *this);
+  if (IsOfPlainChannels(topic)) service_.changes().OnSubscription(number_, topic == RedisTopic::kPattern, name, true);
 }
 
-void RedisCommandSession::Leave(bool by_pattern, const Bytes& name) {
-  if ((by_pattern ? patterns_ : channels_).erase(name) == 0) return;
+void RedisCommandSession::Leave(RedisTopic topic, const Bytes& name) {
+  if (subscriptions_[topic].erase(name) == 0) return;
   names_bytes_ -= sizeof(Bytes) + name.size();
-  service_.shared().channels.Leave(by_pattern, name, number_);
-  service_.changes().OnSubscription(number_, by_pattern, name, false);
+  service_.shared().channels.Leave(topic, name, number_);
+  if (IsOfPlainChannels(topic)) service_.changes().OnSubscription(number_, topic == RedisTopic::kPattern, name, false);
 }
 
 void RedisCommandSession::LeaveAll() {
   service_.shared().tracking.Stop(number_);
-  for (const bool by_pattern : {false, true}) {
-    const std::set<Bytes>& names = by_pattern ? patterns_ : channels_;
+  for (const RedisTopic topic : kRedisTopics) {
+    const std::set<Bytes>& names = subscriptions_[topic];
     while (!names.empty()) {
-      Leave(by_pattern, Bytes(*names.begin()));
+      Leave(topic, Bytes(*names.begin()));
       YieldAfterWork();
     }
   }

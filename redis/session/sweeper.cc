@@ -57,13 +57,13 @@ void RedisSweeper::Run() {
       runtime.scheduler.SleepFor(kAfterError);
       continue;
     }
-    counts_.removed_rows += portion.removed;
+    counts_.Add(portion.removed);
     due_.Finish(portion.visited);
     from = portion.visited.end;
     if (from == all.end) {
       from = all.begin;
       runtime.scheduler.SleepFor(due_.is_prompt() ? kBetweenPromptPasses : kBetweenPasses);
-    } else if (portion.removed * kPoorPart < portion.rows) {
+    } else if (portion.removed.rows * kPoorPart < portion.rows) {
       runtime.scheduler.SleepFor(kAfterPoorPortion);
     }
   }

@@ -29,7 +29,7 @@ class RedisSweeper {
     KeySpan visited;
     size_t rows = 0;
     std::vector<Bytes> dead = {};
-    size_t removed = 0;
+    RedisErased removed = {};
   };
 
   void Run();

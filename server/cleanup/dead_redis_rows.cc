@@ -207,12 +207,12 @@ Status DeadRedisRows::Erase(std::span<const Bytes> places) {
     const std::span<const Bytes> part = parts.back();
     parts.pop_back();
     RedisTransaction transaction(*storage_, Soon());
-    const Result<size_t> erased = EraseDeadRedisRows(transaction, part, events_.ForWriter());
+    const Result<RedisErased> erased = EraseDeadRedisRows(transaction, part, events_.ForWriter());
     Status committed = erased.ok() ? transaction.Commit() : erased.status();
     transaction.Release();
     if (committed.ok()) {
-      counts_.removed_rows += *erased;
-      if (*erased > 0) ORRERY_PROBE(runtime_.probes, "redis.swept");
+      counts_.Add(*erased);
+      if (erased->rows > 0) ORRERY_PROBE(runtime_.probes, "redis.swept");
     } else if (committed.code() != StatusCode::kConflict) {
       return committed;
     } else if (part.size() >= kDividedRowsMin) {

@@ -20,15 +20,16 @@ AUTH = "[auth]\nrequired = true\n"
 NEEDS_NO_LOGIN = {"auth", "hello", "quit", "reset"}
 NEEDS_NO_GRANT = {"client", "command", "config", "discard", "echo", "exec", "info", "multi", "ping", "punsubscribe", "select",
                   "time", "unsubscribe", "unwatch", "asking", "cluster", "latency", "readonly", "readwrite", "role", "sentinel",
-                  "script",
+                  "script", "acl", "function", "sunsubscribe", "wait",
                   "bgsave", "lastsave"}  # A cluster serves these two to nobody.
-NEEDS_DATABASE = {"dbsize", "flushall", "flushdb", "keys", "randomkey", "scan", "slowlog"}
+NEEDS_DATABASE = {"dbsize", "flushall", "flushdb", "keys", "monitor", "randomkey", "scan", "slowlog"}
 # Where a key in every position is not enough to get to the data.
 ARGUMENTS = {
     "blmpop": "0.01 1 app:k LEFT", "bzmpop": "0.01 1 app:k MIN", "lmpop": "1 app:k LEFT", "zmpop": "1 app:k MIN",
     "sintercard": "1 app:k", "zintercard": "1 app:k", "zdiff": "1 app:k", "zinter": "1 app:k", "zunion": "1 app:k",
     "xreadgroup": "GROUP g c STREAMS app:k 0", "xgroup": "DESTROY app:k g", "xinfo": "GROUPS app:k",
     "eval": "return 1 app:k", "eval_ro": "return 1 app:k", "evalsha": "0 1 app:k", "evalsha_ro": "0 1 app:k",
+    "fcall": "f 1 app:k", "fcall_ro": "f 1 app:k", "object": "ENCODING app:k", "wait": "0 1",
     "xread": "STREAMS app:k 0", "memory": "USAGE app:k", "pubsub": "NUMSUB app:k", "scan": "0"}
 
 
@@ -263,6 +264,7 @@ class Passwords(AccessCase):
         self.add_user("ops", "admin --keyspace *")
         self.add_user("all-redis", "read,write --mode redis")
         self.add_user("first-db", "read,write --mode redis --database 0")
+        self.add_user("owner", "read,write,admin --mode redis", "read,write --mode channel")
         self.add_user("writer", "write --prefix app:")
         self.add_user("first-admin", "admin --mode redis --database 0")
         self.ok("kv put anything 1 --user other")
@@ -287,7 +289,8 @@ class Passwords(AccessCase):
             answers, foretold = {}, {}
             for user in (None, "other", "reader-2", "writer", "app", "all-redis"):
                 with self.login(user) as redis:
-                    foretold[user] = redis("EVAL", "return redis.acl_check_cmd(unpack(ARGV))", 0, *words) == 1
+                    asked = words[:7] if user is None else words  # Before AUTH, more than ten words end the connection.
+                    foretold[user] = redis("EVAL", "return redis.acl_check_cmd(unpack(ARGV))", 0, *asked) == 1
                     answers[user] = str(redis(*words)).split()[0]
             with self.subTest(name, answers=answers):
                 self.assertEqual(foretold, {user: user is not None and answer != "-NOPERM" for user, answer in answers.items()})
@@ -295,7 +298,7 @@ class Passwords(AccessCase):
                 self.assertEqual(answers["other"] == "-NOPERM", name not in NEEDS_NO_LOGIN | NEEDS_NO_GRANT)
                 self.assertEqual(answers["app"] == "-NOPERM", name in NEEDS_DATABASE)
                 self.assertEqual(answers["all-redis"] == "-NOPERM",
-                                 name in {"publish", "pubsub", "subscribe", "psubscribe", "slowlog"})
+                                 name in {"monitor", "publish", "pubsub", "spublish", "ssubscribe", "subscribe", "psubscribe", "slowlog"})
 
     def check_rows_and_channels(self):
         with self.login("app") as app, self.login("reader", 2) as reader, self.login("other") as other:
@@ -310,6 +313,7 @@ class Passwords(AccessCase):
             self.assertRegex(reader("EVAL", script, 0, "DEL", "app:list"), "^-NOPERM ")
             for word in ("FLUSH", "KILL"):
                 self.assertRegex(app("SCRIPT", word), "^-NOPERM ")
+            self.check_functions(app)
             with self.login("first-db") as first, self.login("writer") as writer:
                 self.assertRegex(first("FLUSHALL"), "^-NOPERM .*database 1")
                 self.assertRegex(first("MOVE", "other:1", 1), "^-NOPERM .*database 1")
@@ -330,6 +334,24 @@ class Passwords(AccessCase):
                 self.assertRegex(other("AUTH", *words), "^-WRONGPASS ")
             self.assertEqual(other("RESET"), "RESET")
             self.assertRegex(other("GET", "other:1"), "^-NOAUTH ")
+
+    def check_functions(self, app):
+        library = "#!lua name=relay\nredis.register_function('relay', function(_, words) return redis.call(unpack(words)) end)"
+        for user in ("app", "all-redis", "first-admin"):
+            with self.login(user) as redis:
+                for words in (["LOAD", library], ["DELETE", "relay"], ["FLUSH"], ["RESTORE", "payload"], ["KILL"]):
+                    self.assertRegex(redis("FUNCTION", *words), "^-NOPERM ", (user, words))
+        with self.login("owner") as owner:
+            self.assertEqual(owner("FUNCTION", "LOAD", library), "relay")
+        self.assertEqual(app("FCALL", "relay", 0, "LLEN", "app:list"), 1)
+        self.assertRegex(app("FCALL", "relay", 0, "DUMP", "other:1"), "^-NOPERM ")
+        self.assertRegex(app("GEORADIUS", "app:none", 0, 0, 1, "m", "STORE", "other:1"), "^-NOPERM ")
+        with self.login("owner") as monitor:
+            self.assertEqual(monitor("MONITOR"), "OK")
+            self.assertEqual(app("AUTH", "app", PASSWORD), "OK")
+            self.assertRegex(monitor.read(), r'"AUTH" "\(redacted\)" "\(redacted\)"$')
+            self.ok("ctl user revoke owner owner")
+            self.assertEqual((app("LLEN", "app:list"), monitor("RESET")), (1, "RESET"))
 
     def check_administration(self):
         with self.login("all-redis") as client, self.login("first-admin") as admin, self.login("ops") as ops:

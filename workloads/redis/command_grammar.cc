@@ -10,6 +10,7 @@
 #include "redis/session/all_commands.h"
 #include "runtime/base/assert.h"
 #include "workloads/redis/command_patterns.h"
+#include "workloads/redis/payload_draws.h"
 
 namespace orrery {
 namespace {
@@ -22,6 +23,7 @@ constexpr std::string_view kKeyNames[] = {"s1", "s2", "n1", "h1", "m1", "m2", "l
                                           "l2", "z1", "z2", "x1", "x2", "p1", "p2"};
 constexpr double kOtherTypeShare = 0.04;
 constexpr double kRefillShare = 0.5;
+constexpr double kExpiringFieldsShare = 0.4;
 constexpr double kMutatedShare = 0.12;
 constexpr double kPrivateBoundaryShare = 0.1;
 constexpr double kWholeServerBoundaryShare = 0.4;
@@ -93,6 +95,8 @@ Bytes CommandGrammar::ExpandLiteral(std::string_view argument) {
   if (argument == "#long") return Bytes(kLongValueBytes, 'v');
   if (argument == "#stem") return Bytes(kKeyBytesMax, 'c') + std::to_string(random_.Below(3));
   if (argument == "#edge") return Bytes(kKeyBytesMax - random_.Below(100), '\xff');
+  if (argument == "#dump") return DrawRedisPayload(random_);
+  if (argument == "#library") return Bytes(patterns::kLibrary);
   if (argument.front() != '@') return Bytes(argument);
   const uint64_t time_ms = now_ms_ + random_.Below(2000);
   return std::to_string(argument == "@s" ? time_ms / 1000 : time_ms);
@@ -210,6 +214,7 @@ RedisCommands CommandGrammar::DrawFill(const Bytes& key) {
   }
   if (fitting.empty()) return {};
   RedisCommands commands = {Expand(PickFrom(fitting, random_), key)};
+  if (type == 'h' && random_.Chance(kExpiringFieldsShare)) commands.push_back(Expand("HPEXPIRE $h %ms %fields", key));
   if (type != 'x') return commands;
   for (const std::string_view fill : patterns::GroupFills()) commands.push_back(Expand(fill, key));
   return commands;

@@ -242,6 +242,7 @@ Status CommandOperations::PlayScript(const Access& access, uint64_t id, Random& 
   for (const ScriptedCommand& command : script) commands.push_back(command.words);
   ORRERY_RETURN_IF_ERROR(visit.Send(commands, access.deadline));
   for (const ScriptedCommand& command : script) {
+    if (command.reply.empty()) continue;
     ORRERY_ASSIGN_OR_RETURN(const RedisAnswer reply, visit.TakeAnswer(access.deadline));
     const bool reads_cluster = command.words[0] == "WATCH" || command.words[0] == "EXISTS";
     // A simulated store has this limit only during the fault `low_memory`.

@@ -15,6 +15,7 @@
 ///   $text                  `text` behind the prefix of the keys
 ///   %name                  a word of an ArgumentClass
 ///   #long #stem #edge      a long value; one of three members too long for a row's key; a word about as long as a key
+///   #dump #library         a payload for RESTORE, sometimes damaged behind its checksum; kLibrary
 ///   @s @ms                 a time near the present, in seconds or milliseconds since 1970
 ///   _                      the empty string
 namespace orrery::command_patterns {
@@ -27,6 +28,10 @@ struct ArgumentClass {
   /// Other values than the ordinary ones could block for long or reach another client's database.
   bool guarded = false;
 };
+
+inline constexpr std::string_view kLibrary =
+    "#!lua name=drawn\nredis.register_function{function_name='first_key', flags={'no-writes'}, "
+    "callback=function(keys) return keys[1] end}";
 
 using Patterns = std::span<const std::string_view>;
 

@@ -22,6 +22,10 @@ const std::map<Bytes, std::string> kNotSent = {
     {"evalsha", "as eval"},
     {"evalsha_ro", "as eval"},
     {"script", "the reference has no interpreter; ScriptOperations sends it"},
+    {"fcall", "as script"},
+    {"fcall_ro", "as script"},
+    {"function", "as script"},
+    {"monitor", "it shows other clients' commands; ScriptOperations sends it"},
     {"flushall", "it would delete the keys of every other client; FLUSHDB runs the same function"},
 };
 

@@ -11,7 +11,7 @@ namespace orrery {
 /// A command with a reply that is known in advance.
 struct ScriptedCommand {
   RedisWords words;
-  std::string reply;  ///< As of RedisAnswer::ToString; a final `*` stands for any rest.
+  std::string reply;  ///< As of RedisAnswer::ToString; a final `*` stands for any rest. Empty: there is none.
 
   bool Accepts(const RedisAnswer& answer) const;
 };

@@ -224,6 +224,7 @@ RedisCommands KeyspaceClient::InventoryCommands(const std::vector<Bytes>& types,
       if (read.empty()) continue;
       commands.push_back(read);
       commands.push_back({"PEXPIRETIME", key});
+      if (read.front() == "HGETALL") commands.push_back({"DUMP", key});  // With the expiries of its fields.
     }
   }
   return commands;

@@ -60,8 +60,17 @@ std::vector<RedisReference> KeyspaceInvariant::StatesAfter(uint64_t until_ms, ui
                                                            std::string& mismatches) {
   const auto& [request, reply] = *pending_;
   std::vector<RedisReference> states;
+  // Without a reply, nobody knows which of the commands were refused an expiry of a field.
+  const auto run_each_way = [this, &states](RedisRequest way, uint64_t time) {
+    states.emplace_back(reference_).Run(way, time);
+    for (way.early = 1; way.early <= way.commands.size(); ++way.early) {
+      const Bytes& name = way.commands[way.early - 1].front();
+      const bool may_be_refused = name == "RESTORE" || name.starts_with("HEXPIRE") || name.starts_with("HPEXPIRE");
+      if (may_be_refused) states.emplace_back(reference_).Run(way, time);
+    }
+  };
   if (request.commands.size() > 1) {
-    if (written_ms >= now_ms_) states.emplace_back(reference_).Run(request, written_ms);
+    if (written_ms >= now_ms_) run_each_way(request, written_ms);
     return states;
   }
   const RedisWords& words = request.commands.front();
@@ -78,7 +87,7 @@ std::vector<RedisReference> KeyspaceInvariant::StatesAfter(uint64_t until_ms, ui
         states.emplace_back(reference_).Run({.commands = {{"SREM", words[1], member}}}, time);
       }
     } else {
-      states.emplace_back(reference_).Run(request, time);
+      run_each_way(request, time);
     }
   }
   return states;

@@ -11,6 +11,7 @@
 #include "runtime/base/probe.h"
 #include "runtime/base/tunable_size.h"
 #include "workloads/redis/command_grammar.h"
+#include "workloads/redis/command_patterns.h"
 #include "workloads/redis/keyspace_client.h"
 #include "workloads/redis/row_check.h"
 
@@ -68,7 +69,7 @@ StoredRows LastingRowsOf(const StoredRows& rows, uint64_t horizon_ms) {
     const std::optional<RedisPlaceParts> parts = ParseRedisPlace(place);
     if (!parts || !parts->rest.empty()) continue;
     const RedisRecord record = DecodeRedisRecord(value).value();
-    if (record.expires_ms != 0 && record.expires_ms < horizon_ms) continue;
+    if (record.changes_ms() < horizon_ms) continue;
     lasting.emplace(place, value);
     for (const char kind : kRedisRowKinds) {
       const RedisRange range = RowsOf(place, record, kind);
@@ -85,8 +86,9 @@ uint64_t NowMs(const RedisRig& rig) {
 void CheckErrorText(const Bytes& text, bool is_restricted) {
   INFO(text);
   const Bytes code = text.substr(0, text.find(' '));
-  CHECK((code == "ERR" || code == "WRONGTYPE" || code == "NOGROUP" || code == "BUSYGROUP" || code == "NOSCRIPT" ||
-         code == "NOPROTO" || code == "WRONGPASS" || code == "INVALIDOBJ" || (code == "NOPERM" && is_restricted)));
+  CHECK((code == "ERR" || code == "WRONGTYPE" || code == "NOGROUP" || code == "BUSYGROUP" || code == "BUSYKEY" ||
+         code == "NOTBUSY" || code == "NOSCRIPT" || code == "NOPROTO" || code == "WRONGPASS" || code == "INVALIDOBJ" ||
+         (code == "NOPERM" && is_restricted)));
   CHECK(std::ranges::all_of(text, [](char byte) { return byte >= ' ' && byte <= '~'; }));
 }
 
@@ -123,6 +125,7 @@ void Refill(const RedisRig& rig, const Bytes& word, CommandGrammar& grammar) {
   RedisCommands commands = grammar.DrawFill(word);
   if (!commands.empty()) commands.insert(commands.begin(), RedisWords{"DEL", word});
   if (word == lua::Sha1Hex("return(1)")) commands.push_back({"SCRIPT", "LOAD", "return(1)"});
+  if (word == "first_key") commands.push_back({"FUNCTION", "LOAD", "REPLACE", Bytes(command_patterns::kLibrary)});
   if (!commands.empty()) CHECK(ConnectAs(rig, "root").Exchange(commands, rig.After()).ok());
 }
 

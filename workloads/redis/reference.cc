@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "redis/commands/arguments.h"
+#include "redis/commands/collections/hash.h"
 #include "redis/commands/shared.h"
 #include "redis/session/all_commands.h"
 #include "runtime/base/tunable_size.h"
@@ -96,9 +97,18 @@ std::vector<RedisWords> ChosenElements(const RedisWords& words, const RedisAnswe
 class RedisReference::Execution {
  public:
   Execution(RedisReference& reference, int protocol, uint64_t now_ms)
-      : shared_(*reference.shared_), transaction_(reference.storage_, Deadline::Never()), protocol_(protocol) {
+      : shared_(*reference.shared_),
+        transaction_(reference.storage_, Deadline::Never()),
+        protocol_(protocol),
+        layout_(reference.layout_) {
+    SetEarly(false);
     reference.storage_.set_now_ms(now_ms);
     choices_.database = reference.database_;
+  }
+
+  /// For the next commands.
+  void SetEarly(bool is_early) {
+    shared_.has_version_3 = [has = !is_early && layout_ == Layout::kCurrent] { return has; };
   }
 
   RedisAnswer Run(const RedisWords& words) {
@@ -122,6 +132,7 @@ class RedisReference::Execution {
 
   /// What was expected instead of `reply`; empty if it is right.
   std::string Check(RedisWords words, const RedisAnswer& reply, bool scripted) {
+    SetEarly(reply.kind == RedisAnswer::Kind::kError && reply.text == kRedisFieldExpiryRefusal);
     const RedisWords listing = ListingOf(words);
     const bool pops = PopsOne(words);
     const size_t cursor = CursorIndex(words);
@@ -165,18 +176,21 @@ class RedisReference::Execution {
   RedisTransaction transaction_;
   RedisChoices choices_;
   int protocol_;
+  Layout layout_;
 };
 
 RedisReference::RedisReference(uint32_t database, Layout layout)
     : database_(database),
-      shared_(std::make_shared<RedisShared>(AllRedisCommands(), Random(0), Bytes(), std::string())) {
-  shared_->has_version_3 = [layout] { return layout == Layout::kCurrent; };
-}
+      layout_(layout),
+      shared_(std::make_shared<RedisShared>(AllRedisCommands(), Random(0), Bytes(), std::string())) {}
 
 std::vector<RedisAnswer> RedisReference::Run(const RedisRequest& request, uint64_t now_ms) {
   Execution execution(*this, request.protocol, now_ms);
   std::vector<RedisAnswer> replies;
-  for (const RedisWords& words : request.commands) replies.push_back(execution.Run(words));
+  for (const RedisWords& words : request.commands) {
+    execution.SetEarly(replies.size() < request.early);
+    replies.push_back(execution.Run(words));
+  }
   execution.Commit();
   return replies;
 }
@@ -231,9 +245,17 @@ std::set<Bytes> RedisReference::KeysOf(const RedisCommands& commands) const {
 
 std::set<uint64_t> RedisReference::ExpiriesIn(uint64_t after_ms, uint64_t until_ms) const {
   std::set<uint64_t> times;
+  bool is_in_hash = false;
   for (const auto& [key, value] : storage_.rows()) {
-    if (!ParseRedisPlace(key)->rest.empty()) continue;
-    const uint64_t expires_ms = DecodeRedisRecord(value)->expires_ms;
+    const ByteView rest = ParseRedisPlace(key)->rest;
+    uint64_t expires_ms = 0;
+    if (rest.empty()) {
+      const RedisRecord record = DecodeRedisRecord(value).value();
+      is_in_hash = record.type == RedisType::kHash;
+      expires_ms = record.expires_ms;
+    } else if (is_in_hash && rest.front() == kRedisScore) {
+      expires_ms = NumberOf(rest.substr(1 + sizeof(uint64_t)));
+    }
     if (after_ms < expires_ms && expires_ms <= until_ms) times.insert(expires_ms);
   }
   return times;

@@ -17,6 +17,7 @@ struct RedisRequest {
   RedisCommands commands;
   int protocol = 2;       ///< Of the connection: 2 or 3.
   bool scripted = false;  ///< A script sent them, so integer replies have passed through a double.
+  size_t early = 0;       ///< For Run(): so many of the commands came before cluster version 3.
 };
 
 /// The server's own command functions on rows in memory, without sessions, batches, retries or a cluster.
@@ -41,6 +42,7 @@ class RedisReference {
   /// Executes the request and describes the first of `replies` that it cannot have had; empty if there is none. Where
   /// the server chooses (SPOP, RANDOMKEY, ...RANDMEMBER, a page of a cursor), any existing elements are accepted.
   /// The MEMORY USAGE of a sorted set or of a stream with groups, which store hints, only has to be positive.
+  /// A command that was refused an expiry of a field is executed as before cluster version 3.
   /// After a write, it also describes what CheckRedisRows finds.
   /// Requires: a reply for each command; in a scan, COUNT directly follows the cursor.
   std::string Check(const RedisRequest& request, const std::vector<RedisAnswer>& replies, uint64_t now_ms);
@@ -53,7 +55,7 @@ class RedisReference {
   RedisCommands Scriptable(RedisCommands commands) const;
   /// The keys that the commands name.
   std::set<Bytes> KeysOf(const RedisCommands& commands) const;
-  /// The times in (`after_ms`, `until_ms`] at which a key expires.
+  /// The times in (`after_ms`, `until_ms`] at which a key or a field expires.
   std::set<uint64_t> ExpiriesIn(uint64_t after_ms, uint64_t until_ms) const;
   const std::map<Bytes, Bytes>& rows() const { return storage_.rows(); }
 
@@ -61,6 +63,7 @@ class RedisReference {
   class Execution;
 
   uint32_t database_;
+  Layout layout_;
   std::shared_ptr<RedisShared> shared_;
   RedisMemoryStorage storage_;
 };

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <set>
+#include <utility>
 
 #include "redis/commands/streams/stream_ids.h"
 #include "redis/data/layout.h"
@@ -94,6 +95,21 @@ Status CheckScoreIndex(const RedisRecord& record, const RowMap& members, const R
   return Status::Ok();
 }
 
+Status CheckFieldExpiries(const RedisRecord& record, const RowMap& fields, const RowMap& by_field,
+                          const RowMap& by_time) {
+  if (by_field.size() != record.expiring || by_time.size() != record.expiring)
+    return Differs("it miscounts its expiries");
+  for (const auto& [field, expiry] : by_field) {
+    if (fields.contains(field) && by_time.contains(expiry.substr(0, sizeof(uint64_t)) + field)) continue;
+    return Differs("the expiry of '" + Printable(field) + "' lacks a row");
+  }
+  if (by_time.empty()) return Status::Ok();
+  const bool is_exact = record.first_field.size() >= sizeof(uint64_t) &&
+                        by_time.begin()->first.starts_with(record.first_field) &&
+                        NumberOf(by_time.rbegin()->first) == record.last_field_ms;
+  return is_exact ? Status::Ok() : Differs("its first or last expiry is wrong");
+}
+
 /// Reads the spans that end a row. They must be in order, cover all of `ids`, and count those within them.
 Status CheckSpans(Decoder& decoder, const IdSet& ids) {
   auto next = ids.begin();
@@ -172,6 +188,9 @@ Status CheckKeyRows(const RowMap& rows, const Bytes& place, ByteView value) {
   ORRERY_ASSIGN_OR_RETURN(const RowMap members, RowsBehind(rows, RedisRows(place, record.incarnation, kRedisRow)));
   ORRERY_ASSIGN_OR_RETURN(RowMap others, RowsBehind(rows, RedisRows(place, record.incarnation, kRedisScore)));
   ORRERY_ASSIGN_OR_RETURN(RowMap nodes, RowsBehind(rows, RedisRows(place, record.incarnation, kRedisIndex)));
+  if (record.type == RedisType::kHash) {
+    ORRERY_RETURN_IF_ERROR(CheckFieldExpiries(record, members, std::exchange(nodes, {}), std::exchange(others, {})));
+  }
   ORRERY_RETURN_IF_ERROR(CheckRankIndex(record, std::move(nodes), record.type == RedisType::kList ? members : others));
   if (record.is_paged()) return CheckPages(record, members);
   if (members.size() != record.count) {

@@ -1,7 +1,10 @@
 #include "workloads/redis/script_operations.h"
 
+#include <optional>
+
 #include "runtime/base/probe.h"
 #include "runtime/runtime.h"
+#include "workloads/redis/reference.h"
 
 namespace orrery {
 namespace {
@@ -11,7 +14,7 @@ constexpr uint64_t kScriptAccounts = 4;
 // ARGV[1] is the prefix of the keys.
 constexpr const char* kTransferScript = R"(
   local order = cmsgpack.unpack(cmsgpack.pack(cjson.decode(ARGV[2])))
-  redis.call('PUBLISH', ARGV[3], 'transfer')
+  redis.call(ARGV[4], ARGV[3], 'transfer')
   redis.call('DECRBY', ARGV[1] .. order[1], order[3])
   redis.call('INCRBY', ARGV[1] .. order[2], order[3])
   return redis.call('INCR', ARGV[1] .. 'count'))";
@@ -29,12 +32,29 @@ constexpr const char* kLongScript = R"(
   for i = 1, 400000 do end
   table.insert({}, -2^31, 0))";
 
-/// How many messages arrive before the reply to a PING.
-Result<int> CountMessages(RedisVisit& subscriber, Deadline deadline) {
+/// The same as a function, which all clients load again and again.
+Bytes TransferLibrary() {
+  return Bytes("#!lua name=transfers\nredis.register_function('transfer', function(KEYS, ARGV)") + kTransferScript +
+         " end)";
+}
+
+/// The kinds of the messages that arrive before the reply to a PING.
+Result<RedisWords> TakeMessageKinds(RedisVisit& subscriber, Deadline deadline) {
   ORRERY_RETURN_IF_ERROR(subscriber.Send({{"PING"}}, deadline));
-  for (int count = 0;; ++count) {
+  for (RedisWords kinds;;) {
     ORRERY_ASSIGN_OR_RETURN(const RedisAnswer reply, subscriber.TakeAnswer(deadline));
-    if (reply.parts.empty() || !reply.parts[0].Is("message")) return count;
+    if (reply.parts.size() != 3) return kinds;
+    kinds.push_back(reply.parts[0].text);
+  }
+}
+
+/// How many commands of scripts name `channel`, up to a mark that the monitor sends itself.
+Result<int> CountMonitored(RedisVisit& monitor, const Bytes& channel, Deadline deadline) {
+  ORRERY_RETURN_IF_ERROR(monitor.Send({{"ECHO", channel}}, deadline));
+  for (int count = 0;;) {
+    ORRERY_ASSIGN_OR_RETURN(const RedisAnswer line, monitor.TakeAnswer(deadline));
+    if (line.text.ends_with("\"ECHO\" \"" + channel + '"')) return count;
+    if (line.text.find(" lua] ") != Bytes::npos && line.text.find('"' + channel + '"') != Bytes::npos) ++count;
   }
 }
 
@@ -50,6 +70,7 @@ Status ScriptOperations::Run(const Access& access, const Operation& operation) {
   ORRERY_ASSIGN_OR_RETURN(RedisVisit visit, access.connect(0));
   const uint64_t percent = random.Below(100);
   if (percent < 5) return ExceedLimit(access, visit, percent < 3 ? kGreedyScript : kLongScript);
+  if (percent < 12) return ReplaceAndCallElsewhere(access, visit, token);
   if (percent < 20) return LoadAndRunElsewhere(access, visit, token);
   return percent < 45 ? Audit(access, visit) : Transfer(access, visit, token, random);
 }
@@ -58,21 +79,41 @@ Status ScriptOperations::Transfer(const Access& access, RedisVisit& visit, const
   const Bytes channel = prefix_ + token;
   ORRERY_ASSIGN_OR_RETURN(RedisVisit subscriber, access.connect(random.Below(2)));
   ORRERY_RETURN_IF_ERROR(subscriber.Ask({"SUBSCRIBE", channel}, access.deadline).status());
+  ORRERY_RETURN_IF_ERROR(subscriber.Ask({"SSUBSCRIBE", channel}, access.deadline).status());
   Bytes order = "[";
   for (int i = 0; i < 2; ++i) order += std::to_string(random.Below(kScriptAccounts)) + ",";
   order += std::to_string(1 + random.Below(100)) + "]";
+  const bool is_sharded = random.Chance(0.3);
+  RedisWords words = {"EVAL", kTransferScript, "0", prefix_, order, channel, is_sharded ? "SPUBLISH" : "PUBLISH"};
+  if (random.Chance(0.2)) {
+    ORRERY_RETURN_IF_ERROR(visit.Ask({"FUNCTION", "LOAD", "REPLACE", TransferLibrary()}, access.deadline).status());
+    words[0] = "FCALL";
+    words[1] = "transfer";
+  }
+  std::optional<RedisVisit> monitor;
+  if (random.Chance(0.1)) {
+    ORRERY_ASSIGN_OR_RETURN(RedisVisit opened, access.connect(0));
+    ORRERY_RETURN_IF_ERROR(monitor.emplace(std::move(opened)).Ask({"MONITOR"}, access.deadline).status());
+  }
   ++transfers_sent_;
-  const Result<RedisAnswer> reply = visit.Ask({"EVAL", kTransferScript, "0", prefix_, order, channel}, access.deadline);
+  const Result<RedisAnswer> reply = visit.Ask(words, access.deadline);
   const bool no_effect = reply.code() == StatusCode::kTimeout;
   if (no_effect) --transfers_sent_;
   if (reply.ok()) {
     ORRERY_PROBE(access.client.runtime.probes, "redis.script.transferred");
     Require(numbers_.insert(reply->number).second, "two transfers got the number " + std::to_string(reply->number));
   }
-  const int messages = CountMessages(subscriber, access.deadline).value_or(0);
-  if (messages > 0) ORRERY_PROBE(access.client.runtime.probes, "redis.script.message");
-  Require(messages <= (no_effect ? 0 : 1),
-          "transfer " + token + " published " + std::to_string(messages) + " messages");
+  const RedisWords kinds = TakeMessageKinds(subscriber, access.deadline).value_or(RedisWords());
+  if (!kinds.empty()) ORRERY_PROBE(access.client.runtime.probes, "redis.script.message");
+  if (!kinds.empty() && is_sharded) ORRERY_PROBE(access.client.runtime.probes, "redis.script.shard_message");
+  Require(kinds.empty() || (!no_effect && kinds == RedisWords{is_sharded ? "smessage" : "message"}),
+          "transfer " + token + " published these kinds of messages: " + DescribeRedisWords(kinds));
+  if (!monitor || monitor->address() != visit.address()) return reply.status();
+  if (const Result<int> seen = CountMonitored(*monitor, channel, access.deadline); seen.ok()) {
+    ORRERY_PROBE(access.client.runtime.probes, "redis.script.monitored");
+    Require(*seen >= (reply.ok() ? 1 : 0) && *seen <= (no_effect ? 0 : 1),
+            "a monitor saw transfer " + token + " " + std::to_string(*seen) + " times");
+  }
   return reply.status();
 }
 
@@ -85,6 +126,21 @@ Status ScriptOperations::LoadAndRunElsewhere(const Access& access, RedisVisit& v
   if (other.address() != visit.address()) ORRERY_PROBE(access.client.runtime.probes, "redis.script.ran_elsewhere");
   Require(reply.Is(token), "the script that returns " + token + " returned " + reply.ToString());
   return Status::Ok();
+}
+
+/// The other store has the old code in its cache when the new one is loaded.
+Status ScriptOperations::ReplaceAndCallElsewhere(const Access& access, RedisVisit& visit, const Bytes& token) {
+  const Bytes name = "f" + token;
+  ORRERY_ASSIGN_OR_RETURN(RedisVisit other, access.connect(1));
+  for (const Bytes& wanted : RedisWords{"old", "new"}) {
+    const Bytes code = "#!lua name=" + name + "\nredis.register_function{function_name='" + name +
+                       "', flags={'no-writes'}, callback=function() return '" + wanted + "' end}";
+    ORRERY_RETURN_IF_ERROR(visit.Ask({"FUNCTION", "LOAD", "REPLACE", code}, access.deadline).status());
+    ORRERY_ASSIGN_OR_RETURN(const RedisAnswer reply, other.Ask({"FCALL_RO", name, "0"}, access.deadline));
+    Require(reply.Is(wanted), "the function " + name + " that returns " + wanted + " returned " + reply.ToString());
+  }
+  if (other.address() != visit.address()) ORRERY_PROBE(access.client.runtime.probes, "redis.function.ran_elsewhere");
+  return visit.Ask({"FUNCTION", "DELETE", name}, access.deadline).status();
 }
 
 Status ScriptOperations::ExceedLimit(const Access& access, RedisVisit& visit, const char* script) {

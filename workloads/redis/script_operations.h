@@ -8,8 +8,10 @@
 namespace orrery {
 
 /// The operations of RedisWorkload that run Lua scripts, on keys that they do not declare. A transfer keeps the total
-/// of the accounts, draws a number that nobody else gets, and publishes at most once. A loaded script runs at any
-/// store, and one that exceeds a limit has no effect. Functions with an Access suspend, and fail as RedisVisit::Ask.
+/// of the accounts, draws a number that nobody else gets, and publishes at most once, to channels of
+/// the kind that it names. A monitor sees it once, however often it was tried. A loaded script runs at any store, as
+/// does the latest code of a function, and one that exceeds a limit has no effect. Functions with an Access suspend,
+/// and fail as RedisVisit::Ask.
 class ScriptOperations {
  public:
   using Access = CommandOperations::Access;
@@ -26,6 +28,7 @@ class ScriptOperations {
   /// `token` is unique to the operation.
   Status Transfer(const Access& access, RedisVisit& visit, const Bytes& token, Random& random);
   Status LoadAndRunElsewhere(const Access& access, RedisVisit& visit, const Bytes& token);
+  Status ReplaceAndCallElsewhere(const Access& access, RedisVisit& visit, const Bytes& token);
   Status ExceedLimit(const Access& access, RedisVisit& visit, const char* script);
   Status Audit(const Access& access, RedisVisit& visit);
   void Require(bool holds, const std::string& otherwise);

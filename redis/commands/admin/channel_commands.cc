@@ -16,15 +16,18 @@ bool MayListen(const RedisCall& call, const Bytes& channel) {
 }
 
 Status Publish(RedisCall& call) {
-  call.publishes.push_back({.channel = call[1], .text = call[2]});
+  const RedisTopic topic = call.command.name == "publish" ? RedisTopic::kChannel : RedisTopic::kShardChannel;
+  call.publishes.push_back({.channel = call[1], .text = call[2], .topic = topic});
   YieldAfterWork(WorkOfBytes(call[1].size() + call[2].size()));
   return Status::Ok();
 }
 
 /// PUBSUB: about the clients of all stores.
 Status Tell(RedisCall& call) {
-  if (IsWord(call[1], "CHANNELS") && call.size() <= 3) {
-    std::set<Bytes> names = ListRedisSubscriptions(call.shared, false);
+  const bool is_sharded = IsWord(call[1], "SHARDCHANNELS") || IsWord(call[1], "SHARDNUMSUB");
+  const RedisTopic topic = is_sharded ? RedisTopic::kShardChannel : RedisTopic::kChannel;
+  if (IsWord(call[1], is_sharded ? "SHARDCHANNELS" : "CHANNELS") && call.size() <= 3) {
+    std::set<Bytes> names = ListRedisSubscriptions(call.shared, topic);
     const TrashOnExit free_names(call.trash(), names);
     std::erase_if(names, [&call](const Bytes& name) {
       YieldAfterWork(WorkOfBytes(name.size()));
@@ -32,16 +35,16 @@ Status Tell(RedisCall& call) {
     });
     call.reply.Array(names.size());
     for (const Bytes& name : names) call.reply.Bulk(name);
-  } else if (IsWord(call[1], "NUMSUB")) {
+  } else if (IsWord(call[1], is_sharded ? "SHARDNUMSUB" : "NUMSUB")) {
     const std::span<const Bytes> names = std::span(call.words).subspan(2);
-    const std::vector<uint64_t> counts = CountRedisSubscribers(call.shared, names);
+    const std::vector<uint64_t> counts = CountRedisSubscribers(call.shared, topic, names);
     call.reply.Array(names.size() * 2);
     for (size_t i = 0; i < names.size(); ++i) {
       call.reply.Bulk(names[i]);
       call.reply.Integer(static_cast<int64_t>(counts[i]));
     }
   } else if (IsWord(call[1], "NUMPAT") && call.size() == 2) {
-    std::set<Bytes> patterns = ListRedisSubscriptions(call.shared, true);
+    std::set<Bytes> patterns = ListRedisSubscriptions(call.shared, RedisTopic::kPattern);
     const TrashOnExit free_patterns(call.trash(), patterns);
     call.reply.Integer(static_cast<int64_t>(patterns.size()));
   } else {
@@ -51,8 +54,9 @@ Status Tell(RedisCall& call) {
 }
 
 constexpr RedisCommand kCommands[] = {
-    {"publish", 3, 0, Publish},
+    {"publish", 3, kRedisPublishes, Publish},
     {"pubsub", -2, 0, Tell},
+    {"spublish", 3, kRedisPublishes, Publish},
 };
 
 }  // namespace

@@ -1,40 +1,88 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <set>
 
 #include "protocol/resp/redis_connection.h"
 #include "redis/commands/admin/commands.h"
+#include "redis/commands/admin/monitor.h"
 #include "redis/commands/arguments.h"
 #include "redis/commands/shared.h"
+#include "runtime/clock.h"
+#include "runtime/fiber/fiber.h"
+#include "runtime/runtime.h"
 
 // CLIENT: about the connections of this store.
 
 namespace orrery {
 namespace {
 
-std::string UserOf(const RedisChoices& choices) {
-  return choices.principal.user.empty() ? "default" : choices.principal.user;
+/// A client's text as the value of a field.
+Bytes AsClientField(ByteView text) {
+  constexpr size_t kFieldBytesMax = 128;
+  Bytes field = Printable(text, kFieldBytesMax);
+  std::ranges::replace(field, ' ', '_');
+  return field;
 }
 
-Bytes DescribeClient(uint64_t number, const RedisPeer& peer, const RedisChoices& choices) {
-  const bool subscribed = peer.session != nullptr && peer.session->subscribed();
-  const char* const flags = peer.waiter != nullptr ? "b" : subscribed ? "P" : "N";
-  return fmt::format("id={} addr={} name={} db={} flags={} user={}", number, peer.address, choices.name,
-                     choices.database, flags, UserOf(choices));
+std::string FlagsOfClient(const RedisPeer& peer, const RedisChoices& choices, bool is_tracking) {
+  const std::pair<bool, char> known[] = {{peer.CountSubscriptions(RedisTopic::kMonitor) > 0, 'O'},
+                                         {peer.has_channels(), 'P'},
+                                         {peer.queued.has_value(), 'x'},
+                                         {peer.waiter != nullptr, 'b'},
+                                         {is_tracking, 't'},
+                                         {!choices.is_evictable, 'e'}};
+  std::string flags;
+  for (const auto& [holds, letter] : known) {
+    if (holds) flags += letter;
+  }
+  return flags.empty() ? "N" : flags;
+}
+
+Bytes LastCommandOf(const RedisPeer& peer) {
+  if (peer.last_command == nullptr) return "NULL";
+  const Bytes name(peer.last_command->name);
+  return peer.last_subcommand.empty() ? name : name + "|" + ToLower(AsClientField(peer.last_subcommand));
+}
+
+/// A connection has one buffer in each direction, so the fields for Redis' other buffers are 0. Does not suspend.
+Bytes DescribeClient(RedisCall& call, uint64_t number, const RedisPeer& peer) {
+  const NoSuspendScope at_once("the client may leave");
+  const bool is_caller = number == call.client;
+  const RedisChoices& choices = is_caller ? call.choices : *peer.choices;
+  const RedisTrackingMode* const tracking = call.shared.tracking.ModeOf(number);
+  const Instant now = call.shared.monitor->runtime.clock.Now();
+  const size_t input = peer.connection->input_bytes();
+  const size_t output = peer.connection->output_bytes();
+  return fmt::format(
+      "id={} addr={} laddr={} name={} age={} idle={} flags={} db={} sub={} psub={} ssub={} multi={} qbuf={} "
+      "qbuf-free=0 "
+      "argv-mem=0 multi-mem={} obl=0 oll=0 omem={} tot-mem={} cmd={} user={} redir={} resp={} lib-name={} lib-ver={}\n",
+      number, peer.address, call.shared.address, choices.name, (now - peer.connected) / seconds(1),
+      (now - peer.connection->received_at()) / seconds(1), FlagsOfClient(peer, choices, tracking != nullptr),
+      choices.database, peer.CountSubscriptions(RedisTopic::kChannel), peer.CountSubscriptions(RedisTopic::kPattern),
+      peer.CountSubscriptions(RedisTopic::kShardChannel), peer.queued ? static_cast<int64_t>(*peer.queued) : -1, input,
+      peer.kept_bytes, output, input + peer.kept_bytes + output, LastCommandOf(peer), RedisUserName(choices),
+      tracking == nullptr ? -1 : static_cast<int64_t>(tracking->redirect),
+      is_caller ? call.reply.protocol() : peer.protocol, peer.library_name, peer.library_version);
 }
 
 /// Which clients LIST and KILL mean.
 struct ClientFilter {
-  std::optional<int64_t> id = {};
+  std::set<uint64_t> ids = {};  ///< Empty: any.
   std::optional<Bytes> address = {};
+  std::optional<Bytes> local_address = {};
   std::optional<Bytes> user = {};
   std::optional<Bytes> type = {};
   bool skips_caller = false;
 
   Status Add(const Bytes& option, const Bytes& value) {
     if (IsWord(option, "ID")) {
-      id = ParseInteger(value);
+      const std::optional<int64_t> id = ParseInteger(value);
       if (!id || *id <= 0) return RedisError("ERR client-id should be greater than 0");
+      ids.insert(static_cast<uint64_t>(*id));
+    } else if (IsWord(option, "LADDR")) {
+      local_address = value;
     } else if (IsWord(option, "ADDR")) {
       address = value;
     } else if (IsWord(option, "USER")) {
@@ -58,13 +106,13 @@ struct ClientFilter {
     for (auto next = call.shared.peers.begin(); next != call.shared.peers.end();) {
       const uint64_t number = next->first;
       RedisPeer& peer = next->second;
-      const bool subscribed = peer.session != nullptr && peer.session->subscribed();
-      if (!peer.killed && (!skips_caller || number != call.client) && (!id || static_cast<uint64_t>(*id) == number) &&
-          (!address || *address == peer.address) && (!user || *user == UserOf(*peer.choices)) &&
-          (!type || *type == (subscribed ? "pubsub" : "normal"))) {
+      if (!peer.killed && (!skips_caller || number != call.client) && (ids.empty() || ids.contains(number)) &&
+          (!local_address || *local_address == call.shared.address) && (!address || *address == peer.address) &&
+          (!user || *user == RedisUserName(*peer.choices)) &&
+          (!type || *type == (peer.has_channels() ? "pubsub" : "normal"))) {
         visit(number, peer);
       }
-      YieldAfterWork(1 + WorkOfBytes(peer.choices->name.size()));
+      YieldAfterWork(2 + WorkOfBytes(peer.choices->name.size()));
       next = call.shared.peers.upper_bound(number);
     }
   }
@@ -72,9 +120,13 @@ struct ClientFilter {
 
 Status ListClients(RedisCall& call) {
   ClientFilter filter;
-  if (call.size() == 4) ORRERY_RETURN_IF_ERROR(filter.Add(call[2], call[3]));
+  const TrashOnExit free_ids(call.trash(), filter.ids);
+  if (call.size() == 3 || (call.size() > 4 && !IsWord(call[2], "ID"))) return RedisSyntaxError();
+  for (size_t i = 3; i < call.size(); ++i) {
+    ORRERY_RETURN_IF_ERROR(filter.Add(call[2], call[i]));
+  }
   Bytes lines;
-  filter.ForEach(call, [&](uint64_t id, RedisPeer& peer) { lines += DescribeClient(id, peer, *peer.choices) + "\n"; });
+  filter.ForEach(call, [&](uint64_t id, RedisPeer& peer) { lines += DescribeClient(call, id, peer); });
   call.reply.Verbatim(lines);
   return Status::Ok();
 }
@@ -84,7 +136,10 @@ Status KillClients(RedisCall& call) {
   if (!by_address_only && call.size() % 2 != 0) return RedisSyntaxError();
   ClientFilter filter{.skips_caller = !by_address_only};
   if (by_address_only) filter.address = call[2];
-  for (size_t i = 2; i + 1 < call.size(); i += 2) ORRERY_RETURN_IF_ERROR(filter.Add(call[i], call[i + 1]));
+  for (size_t i = 2; i + 1 < call.size(); i += 2) {
+    if (IsWord(call[i], "ID")) filter.ids.clear();  // Of each option the last one counts.
+    ORRERY_RETURN_IF_ERROR(filter.Add(call[i], call[i + 1]));
+  }
   int64_t killed = 0;
   filter.ForEach(call, [&killed](uint64_t, RedisPeer& peer) {
     if (peer.connection == nullptr) return;
@@ -116,7 +171,26 @@ Status UnblockClient(RedisCall& call) {
   return Status::Ok();
 }
 
+Status ChooseReplies(RedisCall& call) {
+  RedisReplies& replies = call.choices.replies;
+  if (IsWord(call[2], "ON")) {
+    replies = RedisReplies::kOn;
+    call.reply.Ok();
+  } else if (IsWord(call[2], "OFF")) {
+    replies = RedisReplies::kOff;
+  } else if (!IsWord(call[2], "SKIP")) {
+    return RedisSyntaxError();
+  } else if (replies != RedisReplies::kOff) {
+    replies = RedisReplies::kSkipNext;
+  }
+  return Status::Ok();
+}
+
 }  // namespace
+
+std::string RedisUserName(const RedisChoices& choices) {
+  return choices.principal.user.empty() ? "default" : choices.principal.user;
+}
 
 Status SetRedisClientName(RedisCall& call, const Bytes& name) {
   constexpr size_t kNameBytesMax = 4096;
@@ -131,7 +205,8 @@ Status SetRedisClientName(RedisCall& call, const Bytes& name) {
 
 Status RunRedisClient(RedisCall& call) {
   const Bytes& what = call[1];
-  if (IsWord(what, "LIST") && (call.size() == 2 || call.size() == 4)) return ListClients(call);
+  if (IsWord(what, "LIST")) return ListClients(call);
+  if (IsWord(what, "REPLY") && call.size() == 3) return ChooseReplies(call);
   if (IsWord(what, "KILL") && call.size() >= 3) return KillClients(call);
   if (IsWord(what, "UNBLOCK") && (call.size() == 3 || call.size() == 4)) return UnblockClient(call);
   if (IsWord(what, "ID") && call.size() == 2) {
@@ -139,16 +214,20 @@ Status RunRedisClient(RedisCall& call) {
   } else if (IsWord(what, "GETNAME") && call.size() == 2) {
     call.choices.name.empty() ? call.reply.Null() : call.reply.Bulk(call.choices.name);
   } else if (IsWord(what, "INFO") && call.size() == 2) {
-    const Bytes line = DescribeClient(call.client, call.shared.peers.at(call.client), call.choices);
-    call.reply.Verbatim(fmt::format("{} resp={}\n", line, call.reply.protocol()));
+    call.reply.Verbatim(DescribeClient(call, call.client, call.shared.peers.at(call.client)));
+  } else if (IsWord(what, "NO-EVICT") && call.size() == 3) {
+    if (!IsWord(call[2], "ON") && !IsWord(call[2], "OFF")) return RedisSyntaxError();
+    call.choices.is_evictable = IsWord(call[2], "OFF");
+    call.reply.Ok();
   } else if (IsWord(what, "SETNAME") && call.size() == 3) {
     ORRERY_RETURN_IF_ERROR(SetRedisClientName(call, call[2]));
     call.reply.Ok();
   } else if (IsWord(what, "SETINFO") && call.size() == 4) {
-    // Libraries name themselves and their version. Nobody here asks for it, so that it is only checked.
     if (!IsWord(call[2], "LIB-NAME") && !IsWord(call[2], "LIB-VER")) {
       return RedisError("ERR Unrecognized option '" + EchoedWord(call[2]) + "'");
     }
+    RedisPeer& peer = call.shared.peers.at(call.client);
+    (IsWord(call[2], "LIB-NAME") ? peer.library_name : peer.library_version) = AsClientField(call[3]);
     call.reply.Ok();
   } else {
     return RunRedisTracking(call);

@@ -12,7 +12,7 @@ namespace orrery {
 namespace {
 
 bool IsPubSubCommand(const RedisCommand& command) {
-  return command.name.starts_with("pub") || command.name.ends_with("subscribe");
+  return (command.flags & kRedisPublishes) != 0 || command.name == "pubsub" || command.name.ends_with("subscribe");
 }
 
 /// Name, arity, flags, first key, last key, step; what RESP clients call an entry of COMMAND.
@@ -48,13 +48,6 @@ Status TellKeys(RedisCall& call) {
   return Status::Ok();
 }
 
-std::string_view GroupOf(const RedisCommandTable& table, const RedisCommand& command) {
-  if (IsPubSubCommand(command)) return "pubsub";
-  if (command.name.starts_with('z') || command.name.starts_with("bz")) return "sorted-set";
-  if (command.name.starts_with('x')) return "stream";
-  return table.GroupOf(command);
-}
-
 /// COMMAND DOCS: the group of each command, and a summary that is derived from its entry.
 void DocumentCommands(RedisCall& call) {
   std::map<std::string_view, const RedisCommand*> asked;
@@ -70,11 +63,18 @@ void DocumentCommands(RedisCall& call) {
     call.reply.Bulk(
         fmt::format("Arguments: {}{}", command->arity < 0 ? "at least " : "", std::abs(command->arity) - 1));
     call.reply.Bulk("group");
-    call.reply.Bulk(GroupOf(call.shared.commands, *command));
+    call.reply.Bulk(RedisGroupOf(call.shared.commands, *command));
   }
 }
 
 }  // namespace
+
+std::string_view RedisGroupOf(const RedisCommandTable& table, const RedisCommand& command) {
+  if (IsPubSubCommand(command)) return "pubsub";
+  if (command.name.starts_with('z') || command.name.starts_with("bz")) return "sorted-set";
+  if (command.name.starts_with('x')) return "stream";
+  return table.GroupOf(command);
+}
 
 Status RunRedisCommand(RedisCall& call) {
   const auto& commands = call.shared.commands.by_name();

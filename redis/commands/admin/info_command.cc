@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <map>
 
 #include "redis/cluster/roster.h"
 #include "redis/commands/admin/commands.h"
@@ -20,8 +21,9 @@ std::string ServerSection(RedisCall& call) {
   const int64_t uptime = (monitor.runtime.clock.Now() - monitor.started) / seconds(1);
   return fmt::format(
       "redis_version:7.0.0\r\nredis_mode:standalone\r\nserver_name:orrery\r\ntcp_address:{}\r\ntcp_port:{}\r\n"
-      "uptime_in_seconds:{}\r\nuptime_in_days:{}\r\n",
-      call.shared.address, RedisStore::At(0, call.shared.address).port, uptime, uptime / 86400);
+      "arch_bits:{}\r\nrun_id:{}\r\nserver_time_usec:{}\r\nuptime_in_seconds:{}\r\nuptime_in_days:{}\r\n",
+      call.shared.address, RedisStore::At(0, call.shared.address).port, 8 * sizeof(void*), monitor.run_id,
+      monitor.runtime.clock.WallNow().nanos / 1000, uptime, uptime / 86400);
 }
 
 std::string ClientsSection(RedisCall& call) {
@@ -39,12 +41,17 @@ std::string MemorySection(RedisCall& call) {
   call.shared.monitor->runtime.process.WriteMetrics(metrics);
   const std::string measured = std::move(metrics).Take();
   std::string lines;
+  std::map<std::string_view, double> values;
   for (const auto& [field, series] : kFields) {
     const size_t at = measured.find(series);
     if (at == std::string::npos) continue;
     uint64_t bytes = 0;
     std::from_chars(measured.data() + at + series.size(), measured.data() + measured.size(), bytes);
     lines += fmt::format("{0}:{1}\r\n{0}_human:{2:.2f}M\r\n", field, bytes, static_cast<double>(bytes) / (1 << 20));
+    values[field] = static_cast<double>(bytes);
+  }
+  if (const double peak = std::max(values["used_memory_peak"], values["used_memory"]); peak > 0) {
+    lines += fmt::format("used_memory_peak_perc:{:.2f}%\r\n", 100 * values["used_memory"] / peak);
   }
   return lines + "maxmemory:0\r\nmaxmemory_policy:noeviction\r\n";
 }
@@ -59,23 +66,38 @@ std::string PersistenceSection(RedisCall& call) {
 }
 
 std::string StatsSection(RedisCall& call) {
-  const RedisSweepCounts sweeps = call.shared.sweeps == nullptr ? RedisSweepCounts() : *call.shared.sweeps;
+  const RedisSweepCounts& sweeps = *call.shared.sweeps;
   const RedisCounts& counts = call.shared.counts;
-  return fmt::format(
-      "total_connections_received:{}\r\ntotal_commands_processed:{}\r\nevicted_keys:0\r\nkeyspace_hits:{}\r\n"
-      "keyspace_misses:{}\r\npubsub_channels:{}\r\npubsub_patterns:{}\r\n"
-      "sweep_removed_rows:{}\r\nsweep_foreign_rows:{}\r\nsweep_failures:{}\r\n",
-      counts.connections, counts.commands, counts.hits, counts.misses, call.shared.channels.channels().size(),
-      call.shared.channels.patterns().size(), sweeps.removed_rows, sweeps.foreign_rows, sweeps.failures);
+  const RedisMonitor::Baseline& base = call.shared.monitor->at_reset;
+  const RedisChannels& channels = call.shared.channels;
+  const std::pair<std::string_view, uint64_t> fields[] = {
+      {"total_connections_received", counts.connections - base.counts.connections},
+      {"total_commands_processed", counts.commands - base.counts.commands},
+      {"instantaneous_ops_per_sec", call.shared.monitor->CommandsInLastSecond()},
+      {"expired_keys", sweeps.expired_keys - base.sweeps.expired_keys},
+      {"evicted_keys", 0},
+      {"keyspace_hits", counts.hits - base.counts.hits},
+      {"keyspace_misses", counts.misses - base.counts.misses},
+      {"pubsub_channels", channels.names(RedisTopic::kChannel).size()},
+      {"pubsub_patterns", channels.names(RedisTopic::kPattern).size()},
+      {"pubsubshard_channels", channels.names(RedisTopic::kShardChannel).size()},
+      {"sweep_removed_rows", sweeps.removed_rows - base.sweeps.removed_rows},
+      {"sweep_foreign_rows", sweeps.foreign_rows - base.sweeps.foreign_rows},
+      {"sweep_failures", sweeps.failures - base.sweeps.failures}};
+  std::string lines;
+  for (const auto& [name, value] : fields) lines += fmt::format("{}:{}\r\n", name, value);
+  return lines;
 }
 
 std::string CommandsSection(RedisCall& call) {
   std::string lines;
   for (const auto& [name, method] : call.shared.monitor->requests.methods()) {
-    const Histogram& micros = method.micros;
-    if (micros.count() == 0) continue;
-    lines += fmt::format("cmdstat_{}:calls={},usec={},usec_per_call={:.2f}\r\n", name, micros.count(), micros.sum(),
-                         static_cast<double>(micros.sum()) / static_cast<double>(micros.count()));
+    const RequestStats::Method& base = call.shared.monitor->at_reset.requests.Of(name);
+    const uint64_t calls = method.micros.count() - base.micros.count();
+    const uint64_t micros = method.micros.sum() - base.micros.sum();
+    if (calls == 0) continue;
+    lines += fmt::format("cmdstat_{}:calls={},usec={},usec_per_call={:.2f},failed_calls={}\r\n", name, calls, micros,
+                         static_cast<double>(micros) / static_cast<double>(calls), method.errors - base.errors);
   }
   return lines;
 }

@@ -1,6 +1,7 @@
 #include "redis/commands/admin/monitor.h"
 
 #include <fmt/core.h>
+#include <utility>
 
 #include "redis/commands/admin/commands.h"
 #include "redis/commands/permissions.h"
@@ -22,6 +23,38 @@ constexpr Duration kQuickCount = milliseconds(250);
 /// The pause after a slow count, as a multiple of its duration.
 constexpr int kCountPauseFactor = 50;
 
+/// Of the words in a line for monitors.
+constexpr size_t kMonitoredBytesMax = size_t{64} << 10;
+
+/// The words behind so many may be passwords.
+size_t PublicWordsOf(const RedisCommand& command) {
+  if (command.name == "auth" || command.name == "hello") return 1;
+  return command.name == "acl" || command.name == "config" ? 3 : SIZE_MAX;
+}
+
+std::string DrawRunId(Random random) {
+  std::string id;
+  for (int part = 0; part < 5; ++part) id += fmt::format("{:08x}", static_cast<uint32_t>(random.NextU64()));
+  return id;
+}
+
+void AppendQuotedWord(ByteView word, Bytes& line) {
+  constexpr std::string_view kEscaped = "\\\"\n\r\t\a\b";
+  constexpr std::string_view kEscapes = "\\\"nrtab";
+  line += " \"";
+  for (size_t i = 0; i < word.size(); ++i) {
+    if (const size_t escape = kEscaped.find(word[i]); escape != std::string_view::npos) {
+      line += {'\\', kEscapes[escape]};
+    } else if (word[i] >= ' ' && word[i] <= '~') {
+      line += word[i];
+    } else {
+      line += fmt::format("\\x{:02x}", static_cast<uint8_t>(word[i]));
+    }
+    if (i % 16 == 0) YieldAfterWork();
+  }
+  line += '"';
+}
+
 /// Removes the arguments of another user's command, unless `limits`, which may be null, let it read what they name.
 void HideFrom(const Rights* limits, RedisMonitor::SlowEntry& entry) {
   if (limits == nullptr || entry.words.size() == 1 || entry.user == limits->user()) return;
@@ -34,11 +67,12 @@ RedisMonitor::RedisMonitor(Runtime& node_runtime, Atomically atomically, Request
     : runtime(node_runtime),
       requests(shared_requests == nullptr ? own_requests_ : *shared_requests),
       started(runtime.clock.Now()),
+      run_id(DrawRunId(runtime.random.Split("redis run id"))),
       atomically_(std::move(atomically)) {}
 
 void RedisMonitor::RecordIfSlow(const RedisCommand& command, std::span<const Bytes> words, Duration took,
                                 const RedisPeer& peer) {
-  if (took < kRedisSlowCommand || words.empty()) return;
+  if (slow_micros < 0 || took / microseconds(1) < slow_micros || words.empty()) return;
   SlowEntry entry{.id = slow_count_++, .at_ms = WallMs(runtime.clock), .took = took};
   entry.address = peer.address;
   entry.name = peer.choices->name;
@@ -48,14 +82,43 @@ void RedisMonitor::RecordIfSlow(const RedisCommand& command, std::span<const Byt
   if (stays && (command.flags & (kRedisReads | kRedisWrites)) != 0) entry.database = peer.choices->database;
   const size_t kept = words.size() > kSlowWordsMax ? kSlowWordsMax - 1 : words.size();
   for (const Bytes& word : words.first(kept)) {
-    const bool secret = !entry.words.empty() && (command.name == "auth" || command.name == "hello");
+    const bool secret = entry.words.size() >= PublicWordsOf(command);
     entry.words.push_back(secret ? "(redacted)" : word.substr(0, kSlowWordBytesMax));
     if (secret || word.size() <= kSlowWordBytesMax) continue;
     entry.words.back() += fmt::format("... ({} more bytes)", word.size() - kSlowWordBytesMax);
   }
   if (kept < words.size()) entry.words.push_back(fmt::format("... ({} more arguments)", words.size() - kept));
   slow.push_front(std::move(entry));
-  if (slow.size() > kRedisSlowEntriesMax) slow.pop_back();
+  while (std::ssize(slow) > slow_entries_max) slow.pop_back();
+}
+
+RedisMessage RedisMonitor::DescribeCommand(const RedisCommand& command, std::span<const Bytes> words, uint32_t database,
+                                           std::string_view from) const {
+  const int64_t micros = std::max<int64_t>(runtime.clock.WallNow().nanos, 0) / 1000;
+  Bytes line = fmt::format("{}.{:06} [{} {}]", micros / 1'000'000, micros % 1'000'000, database, from);
+  size_t shown = 0;
+  for (; shown < words.size() && line.size() < kMonitoredBytesMax; ++shown) {
+    const ByteView word = shown < PublicWordsOf(command) ? ByteView(words[shown]) : "(redacted)";
+    AppendQuotedWord(word.substr(0, kMonitoredBytesMax), line);
+    if (word.size() <= kMonitoredBytesMax) continue;
+    AppendQuotedWord(fmt::format("... ({} more bytes)", word.size() - kMonitoredBytesMax), line);
+  }
+  if (shown < words.size()) AppendQuotedWord(fmt::format("... ({} more arguments)", words.size() - shown), line);
+  return {.channel = "", .text = std::move(line), .topic = RedisTopic::kMonitor};
+}
+
+void RedisMonitor::CountInThisSecond(uint64_t commands) {
+  const int64_t second = (runtime.clock.Now() - started) / seconds(1);
+  if (const int64_t before = std::exchange(second_, second); before != second) {
+    in_last_second_ = before + 1 == second ? in_this_second_ : 0;
+    in_this_second_ = 0;
+  }
+  in_this_second_ += commands;
+}
+
+uint64_t RedisMonitor::CommandsInLastSecond() {
+  CountInThisSecond(0);
+  return in_last_second_;
 }
 
 Result<RedisMonitor::Keyspace> RedisMonitor::ScanKeys() {

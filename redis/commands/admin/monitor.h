@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "redis/commands/shared.h"
 #include "redis/data/layout.h"
 #include "runtime/base/function_ref.h"
 #include "runtime/base/request_stats.h"
@@ -15,15 +16,9 @@
 
 namespace orrery {
 
-class RedisTransaction;
-struct RedisCommand;
-struct RedisPeer;
 struct Runtime;
 
-inline constexpr Duration kRedisSlowCommand = milliseconds(10);
-inline constexpr size_t kRedisSlowEntriesMax = 128;
-
-/// What INFO and SLOWLOG report of one process. Owned by the service.
+/// What INFO, SLOWLOG and MONITOR report of one process. Owned by the service.
 class RedisMonitor {
  public:
   struct SlowEntry {
@@ -51,6 +46,12 @@ class RedisMonitor {
 
   /// Keeps the command if it was slow. Does not suspend.
   void RecordIfSlow(const RedisCommand& command, std::span<const Bytes> words, Duration took, const RedisPeer& peer);
+  /// The line for monitors. May yield.
+  RedisMessage DescribeCommand(const RedisCommand& command, std::span<const Bytes> words, uint32_t database,
+                               std::string_view from) const;
+  /// Neither suspends.
+  void CountInThisSecond(uint64_t commands);
+  uint64_t CommandsInLastSecond();
   /// The latest complete count. Counting scans the keys: it is repeated for each call while that is quick, and
   /// otherwise runs in the background for a small share of the time. Suspends for at most 250 ms.
   Keyspace CountKeys();
@@ -58,7 +59,16 @@ class RedisMonitor {
   Runtime& runtime;
   RequestStats& requests;
   const Instant started;
-  std::deque<SlowEntry> slow;  ///< Newest first.
+  const std::string run_id;      ///< Drawn at each start of the process.
+  std::deque<SlowEntry> slow;    ///< Newest first.
+  int64_t slow_micros = 10'000;  ///< Negative: nothing is slow.
+  int64_t slow_entries_max = 128;
+  /// What INFO subtracts since CONFIG RESETSTAT. The metrics keep counting.
+  struct Baseline {
+    RedisCounts counts;
+    RedisSweepCounts sweeps;
+    RequestStats requests;
+  } at_reset;
 
  private:
   Result<Keyspace> ScanKeys();
@@ -67,6 +77,9 @@ class RedisMonitor {
   const Atomically atomically_;
   RequestStats own_requests_;
   uint64_t slow_count_ = 0;
+  int64_t second_ = 0;  ///< Since the start.
+  uint64_t in_this_second_ = 0;
+  uint64_t in_last_second_ = 0;
   Keyspace keyspace_ = {};
   Instant count_began_ = {};
   Instant next_count_ = Instant::Min();

@@ -4,57 +4,11 @@
 #include "redis/commands/arguments.h"
 #include "redis/commands/shared.h"
 #include "redis/data/backups.h"
-#include "redis/data/event_setting.h"
-#include "redis/data/glob.h"
 
 // What people and libraries ask about the server.
 
 namespace orrery {
 namespace {
-
-/// The settings that clients ask for, as they are.
-constexpr std::pair<std::string_view, std::string_view> kSettings[] = {
-    {"appendfsync", "always"},          {"appendonly", "yes"}, {"databases", "16"},
-    {"latency-monitor-threshold", "0"}, {"maxmemory", "0"},    {"maxmemory-policy", "noeviction"},
-    {"proto-max-bulk-len", "8388608"},  {"save", ""},          {"slowlog-log-slower-than", "10000"},
-    {"slowlog-max-len", "128"},         {"timeout", "43200"},
-};
-
-constexpr std::string_view kEventSettingName = "notify-keyspace-events";
-
-Status Config(RedisCall& call) {
-  const bool sets_events = IsWord(call[1], "SET") && call.size() == 4 && ToLower(call[2]) == kEventSettingName;
-  if (sets_events && call.shared.changes != nullptr) {
-    ORRERY_ASSIGN_OR_RETURN(const RedisEventFlags flags, RedisEventFlags::Parse(call[3]));
-    ORRERY_RETURN_IF_ERROR(call.shared.changes->SetEventFlags(flags));
-    call.reply.Ok();
-    return Status::Ok();
-  }
-  if (!IsWord(call[1], "GET") || call.size() < 3) {
-    return RedisError(
-        "ERR only CONFIG GET and CONFIG SET notify-keyspace-events are supported: settings are in cluster.toml");
-  }
-  const auto is_asked = [&call](std::string_view name) {
-    const auto matches = [name](const Bytes& pattern) { return MatchesGlob(ToLower(pattern), name); };
-    return std::any_of(call.words.begin() + 2, call.words.end(), matches);
-  };
-  std::vector<std::pair<std::string_view, std::string>> found;
-  for (const auto& [name, value] : kSettings) {
-    if (is_asked(name)) found.emplace_back(name, value);
-  }
-  if (call.shared.events != nullptr && is_asked(kEventSettingName)) {
-    // The other settings need no quorum.
-    const Status read = call.shared.events->Read();
-    if (!call.shared.events->known()) return read;
-    found.emplace_back(kEventSettingName, call.shared.events->known()->ToString());
-  }
-  call.reply.Map(found.size());
-  for (const auto& [name, value] : found) {
-    call.reply.Bulk(name);
-    call.reply.Bulk(value);
-  }
-  return Status::Ok();
-}
 
 Status NoBackupsHere() {
   return RedisError("ERR backups need `orrery redis --backup-dir`; for a cluster, use `orrery backup create`");
@@ -101,7 +55,7 @@ Status Time(RedisCall& call) {
 constexpr RedisCommand kCommands[] = {
     {"bgsave", -1, kRedisNoScript, BackgroundSave},
     {"command", -1, 0, RunRedisCommand},
-    {"config", -2, kRedisNoScript, Config},
+    {"config", -2, kRedisNoScript, RunRedisConfig},
     {"info", -1, 0, RunRedisInfo},
     {"lastsave", 1, 0, LastSave},
     {"time", 1, 0, Time},

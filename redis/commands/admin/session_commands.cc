@@ -139,12 +139,14 @@ Status UnwatchQueued(RedisCall& call) {
 }
 
 constexpr RedisCommand kCommands[] = {
+    {"acl", -2, kRedisNoScript, RunRedisAcl},
     {"auth", -2, kRedisNoAuth | kRedisNoScript, Auth},
     {"client", -2, kRedisNoScript, RunRedisClient},
     {"discard", 1, kRedisControl},
     {"echo", 2, 0, Echo},
     {"exec", 1, kRedisControl},
     {"hello", -1, kRedisNoAuth | kRedisNoScript, Hello},
+    {"monitor", 1, kRedisControl},
     {"multi", 1, kRedisControl},
     {"ping", -1, 0, Ping},
     {"psubscribe", -2, kRedisControl},
@@ -152,7 +154,9 @@ constexpr RedisCommand kCommands[] = {
     {"quit", -1, kRedisControl | kRedisNoAuth},
     {"reset", 1, kRedisControl | kRedisNoAuth},
     {"select", 2, 0, Select},
+    {"ssubscribe", -2, kRedisControl},
     {"subscribe", -2, kRedisControl},
+    {"sunsubscribe", -1, kRedisControl},
     {"unsubscribe", -1, kRedisControl},
     {"unwatch", 1, kRedisControl, UnwatchQueued},
     {"watch", -2, kRedisControl, nullptr, 1, -1, 1},

@@ -201,6 +201,20 @@ Status Role(RedisCall& call) {
   return Status::Ok();
 }
 
+/// A write is durable, and every store serves it, once it is acknowledged. So each other store that is up counts.
+Status AwaitReplicas(RedisCall& call) {
+  constexpr int64_t kWaitMsMax = int64_t{1} << 40;
+  const std::optional<int64_t> wanted = ParseInteger(call[1]);
+  const std::optional<int64_t> ms = ParseInteger(call[2]);
+  if (!wanted) return RedisNotAnInteger();
+  if (!ms) return RedisError("ERR timeout is not an integer or out of range");
+  if (*ms < 0) return RedisError("ERR timeout is negative");
+  const int64_t others = std::max<int64_t>(std::ranges::count(SurveyStores(call), true, &RedisStore::up) - 1, 0);
+  call.reply.Integer(others);
+  if (others < *wanted) call.waits = milliseconds(std::min(*ms, kWaitMsMax));
+  return Status::Ok();
+}
+
 /// ASKING, READONLY and READWRITE: no store redirects.
 Status Acknowledge(RedisCall& call) {
   call.reply.Ok();
@@ -216,6 +230,7 @@ constexpr RedisCommand kCommands[] = {
     {"role", 1, kRedisNoScript, Role},
     {"sentinel", -2, kRedisNoScript, Sentinel},
     {"slowlog", -2, 0, RunRedisSlowLog},
+    {"wait", 3, kRedisBlocks | kRedisNoScript, AwaitReplicas},
 };
 
 }  // namespace

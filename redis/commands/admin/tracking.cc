@@ -78,7 +78,7 @@ void RedisTracking::Complete(const Lookup& lookup, Timestamp read_at, uint64_t e
   ORRERY_ASSERT(entry.lookups > 0);
   --entry.lookups;
   entry.read_at = std::min(entry.read_at, read_at);
-  if (expires_ms == 0 || expires_ms >= entry.expires_ms) return;
+  if (expires_ms >= entry.expires_ms) return;
   expiries_.erase({entry.expires_ms, lookup.place});
   entry.expires_ms = expires_ms;
   expiries_.emplace(expires_ms, lookup.place);
@@ -155,7 +155,7 @@ void RedisTracking::Send(uint64_t client, const Bytes* key) {
     });
   }
   const RedisPeer& peer = target->second;
-  if (peer.protocol == 2 && (mode->redirect == 0 || !peer.session->subscribed())) return;
+  if (peer.protocol == 2 && (mode->redirect == 0 || !peer.has_channels())) return;
   if (shared_.probes != nullptr) ORRERY_PROBE(*shared_.probes, "redis.tracking.invalidated");
   peer.connection->Tell([&](RespWriter& told) {
     told.set_protocol(peer.protocol);

@@ -46,7 +46,8 @@ class RedisTracking {
   };
   /// Comes before the client's read. A lookup that it returns is either completed or invalidated before that read.
   std::optional<Lookup> Register(uint64_t client, const Bytes& place);
-  /// At `read_at`, the key was to expire at `expires_ms` (0: never, or it was missing). Does not suspend.
+  /// At `read_at`, the key or a field was to expire at `expires_ms` (UINT64_MAX: never, or it was missing). Does not
+  /// suspend.
   void Complete(const Lookup& lookup, Timestamp read_at, uint64_t expires_ms);
 
   /// The record at `place` has changed.

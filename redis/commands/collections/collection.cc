@@ -23,6 +23,24 @@ Bytes ResumeAt(const RedisCollection& collection, ByteView position) {
   return collection.Row(position);
 }
 
+/// Of full rows.
+Status DropExpiredFields(RedisCall& call, RedisCollection& hash, std::vector<KeyValue>& rows) {
+  ORRERY_ASSIGN_OR_RETURN(const uint64_t now_ms, call.transaction.NowMs());
+  std::vector<KeyValue> alive;
+  for (size_t first = 0; first < rows.size(); first += kRedisRowsPerRead) {
+    const auto some = std::span(rows).subspan(first, std::min(kRedisRowsPerRead, rows.size() - first));
+    std::vector<Bytes> fields;
+    for (const KeyValue& row : some) PushInSlices(fields, hash.MemberOf(row.key));
+    ORRERY_ASSIGN_OR_RETURN(const auto expiries, hash.expiries().Of(fields));
+    for (size_t i = 0; i < some.size(); ++i) {
+      const auto expiry = expiries.find(fields[i]);
+      if (expiry == expiries.end() || expiry->second > now_ms) PushInSlices(alive, std::move(some[i]));
+    }
+  }
+  rows.swap(alive);
+  return Status::Ok();
+}
+
 }  // namespace
 
 Result<std::optional<RedisCollection>> RedisCollection::Find(RedisCall& call, size_t index, RedisType type) {
@@ -56,6 +74,12 @@ Result<std::optional<Bytes>> RedisCollection::Get(ByteView member) const {
 
 Result<std::map<Bytes, Bytes>> RedisCollection::GetMany(const std::vector<Bytes>& members) const {
   return GetMemberRows(call_->transaction, Rows(), members);
+}
+
+Result<RedisFieldExpiries::ByField> RedisCollection::Expired() const {
+  if (record_.expiring == 0) return RedisFieldExpiries::ByField();
+  RedisRecord unchanged = record_;
+  return RedisFieldExpiries(call_->transaction, place_, unchanged).Passed();
 }
 
 std::vector<RedisRange> RedisCollection::PartsOf(RedisRange range) const {
@@ -148,7 +172,7 @@ Status RedisCollection::SaveAdded(uint64_t count, uint64_t new_rows) {
   constexpr uint64_t kNewRowsPerMovedRow = 16;
   RedisTransaction& transaction = call_->transaction;
   ORRERY_ASSIGN_OR_RETURN(const Timestamp start, transaction.Start());
-  if (new_rows == 0 || count > kMovedRowsMax || record_.incarnation == start.value() ||
+  if (new_rows == 0 || count > kMovedRowsMax || record_.expiring != 0 || record_.incarnation == start.value() ||
       call_->shared.draws.Below(kNewRowsPerMove + kNewRowsPerMovedRow * record_.count) >= new_rows) {
     return Save(count);
   }
@@ -172,22 +196,10 @@ Status RedisCollection::SaveAdded(uint64_t count, uint64_t new_rows) {
 
 Status TellSize(RedisCall& call, RedisType type) {
   ORRERY_ASSIGN_OR_RETURN(const std::optional<RedisCollection> found, RedisCollection::Find(call, 1, type));
-  call.reply.Integer(found ? static_cast<int64_t>(found->size()) : 0);
+  ORRERY_ASSIGN_OR_RETURN(auto expired, found ? found->Expired() : RedisFieldExpiries::ByField());
+  const TrashOnExit free_expired(call.trash(), expired);
+  call.reply.Integer(found ? static_cast<int64_t>(found->size() - expired.size()) : 0);
   return Status::Ok();
-}
-
-Status RemoveMembers(RedisCall& call, RedisType type) {
-  ORRERY_ASSIGN_OR_RETURN(std::optional<RedisCollection> collection, RedisCollection::Find(call, 1, type));
-  uint64_t removed = 0;
-  for (size_t first = 2; collection && first < call.size();) {
-    const std::vector<Bytes> members = call.Batch(first);
-    first += members.size();
-    ORRERY_ASSIGN_OR_RETURN(const auto found, collection->GetMany(members));
-    for (const auto& [member, value] : found) ORRERY_RETURN_IF_ERROR(collection->Erase(member));
-    removed += found.size();
-  }
-  call.reply.Integer(static_cast<int64_t>(removed));
-  return removed == 0 ? Status::Ok() : collection->Save(collection->size() - removed);
 }
 
 Status ScanCollection(RedisCall& call, RedisType type, size_t per_row,
@@ -195,7 +207,7 @@ Status ScanCollection(RedisCall& call, RedisType type, size_t per_row,
   // A cursor names a member, not a row: rows move when the collection is rebuilt, renamed or copied.
   const Bytes scope = "member:";
   ORRERY_ASSIGN_OR_RETURN(const RedisScan scan, ParseScan(call, 2, scope));
-  ORRERY_ASSIGN_OR_RETURN(const std::optional<RedisCollection> found, RedisCollection::Find(call, 1, type));
+  ORRERY_ASSIGN_OR_RETURN(std::optional<RedisCollection> found, RedisCollection::Find(call, 1, type));
   std::vector<KeyValue> rows;
   bool more = false;
   if (found) {
@@ -209,6 +221,7 @@ Status ScanCollection(RedisCall& call, RedisType type, size_t per_row,
   const Bytes last = more ? scope + NumberBytes(found->Rows().size()) + found->MemberOf(rows.back().key) : Bytes();
   for (KeyValue& row : rows) ORRERY_RETURN_IF_ERROR(ExpandRow(row));
   std::erase_if(rows, [&](const KeyValue& row) { return !MatchesGlob(scan.pattern, found->MemberOf(row.key)); });
+  if (found && found->has_expiries()) ORRERY_RETURN_IF_ERROR(DropExpiredFields(call, *found, rows));
   call.reply.Array(2);
   call.reply.Bulk(more ? std::to_string(call.shared.cursors.Keep(last + '\0')) : "0");
   call.reply.Array(rows.size() * (scan.fields ? 1 : per_row));
@@ -223,9 +236,17 @@ Status TellCollection(RedisCall& call, RedisType type, void (RespWriter::*begin)
   ORRERY_ASSIGN_OR_RETURN(const std::optional<RedisCollection> found, RedisCollection::Find(call, 1, type));
   RedisSelection all;
   if (found) all = {.parts = {found->Range()}, .limit = found->size(), .exact = true};
-  return TellRows(
-      call, std::move(all), [&](uint64_t count) { (call.reply.*begin)(count); },
-      [&](const KeyValue& row) { tell(found->MemberOf(row.key), row.value); });
+  ORRERY_ASSIGN_OR_RETURN(auto expired, found ? found->Expired() : RedisFieldExpiries::ByField());
+  const TrashOnExit free_expired(call.trash(), expired);
+  const uint64_t promised = all.parts.empty() ? 0 : all.limit - expired.size();
+  uint64_t told = 0;
+  const auto tell_if_alive = [&](const KeyValue& row) {
+    const Bytes member = found->MemberOf(row.key);
+    if (!expired.contains(member) && ++told <= promised) tell(member, row.value);
+  };
+  ORRERY_RETURN_IF_ERROR(TellRows(
+      call, std::move(all), [&](uint64_t) { (call.reply.*begin)(promised); }, tell_if_alive));
+  return told == promised ? Status::Ok() : Status(StatusCode::kCorruption, "a hash has expiries without their fields");
 }
 
 }  // namespace orrery

@@ -6,6 +6,7 @@
 
 #include "redis/commands/command.h"
 #include "redis/commands/long_reply.h"
+#include "redis/data/field_expiries.h"
 #include "redis/data/member_rows.h"
 #include "redis/data/rank_index.h"
 #include "runtime/base/function_ref.h"
@@ -32,6 +33,12 @@ class RedisCollection {
   /// Of a sorted set.
   RedisGaps& gaps() { return record_.gaps; }
   const RedisGaps& gaps() const { return record_.gaps; }
+
+  bool has_expiries() const { return record_.expiring != 0; }
+  /// Of a hash. Valid until this is moved.
+  RedisFieldExpiries expiries() { return {call_->transaction, place_, record_}; }
+  /// The fields of a hash that are stored and counted by size(), but do not exist. Suspends.
+  Result<RedisFieldExpiries::ByField> Expired() const;
 
   /// The full key of a member's row (members/member_rows.h), and what all of one kind begin with.
   Bytes Row(ByteView member, char kind = kRedisRow) const { return Rows(kind).append(member); }
@@ -75,6 +82,8 @@ class RedisCollection {
   Status SaveAdded(uint64_t count, uint64_t new_rows);
 
  private:
+  friend class RedisHash;
+
   RedisCollection(RedisCall& call, Bytes place, RedisRecord record)
       : call_(&call), place_(std::move(place)), record_(std::move(record)) {}
 
@@ -88,8 +97,6 @@ inline constexpr char kRedisMember[] = "1";
 
 /// Answers HLEN, LLEN, SCARD and ZCARD. Suspends.
 Status TellSize(RedisCall& call, RedisType type);
-/// Answers HDEL and SREM. Suspends.
-Status RemoveMembers(RedisCall& call, RedisType type);
 /// Answers HSCAN, SSCAN and ZSCAN: `tell` writes what is told of a row, `per_row` values. Suspends.
 Status ScanCollection(RedisCall& call, RedisType type, size_t per_row,
                       FunctionRef<void(const Bytes& member, const Bytes& value)> tell);

@@ -1,19 +1,20 @@
 #include <cmath>
 
 #include "redis/commands/arguments.h"
-#include "redis/commands/collections/collection.h"
+#include "redis/commands/collections/hash.h"
 
 // Hashes: a row for each field.
 
 namespace orrery {
 namespace {
 
-using Hash = RedisCollection;
+using HashField = RedisHash::Field;
 
 /// Of the field that is word 2.
 Result<std::optional<Bytes>> Value(RedisCall& call) {
-  ORRERY_ASSIGN_OR_RETURN(const std::optional<Hash> hash, Hash::Find(call, 1, RedisType::kHash));
-  return hash ? hash->Get(call[2]) : Result(std::optional<Bytes>());
+  ORRERY_ASSIGN_OR_RETURN(RedisHash hash, RedisHash::Find(call));
+  ORRERY_ASSIGN_OR_RETURN(HashField field, hash.Lookup(call[2]));
+  return std::move(field.value);
 }
 
 /// HSET and HMSET.
@@ -21,29 +22,28 @@ Status Set(RedisCall& call) {
   if (call.size() % 2 != 0) {
     return RedisWrongCount(call.command);
   }
-  ORRERY_ASSIGN_OR_RETURN(Hash hash, Hash::FindOrMake(call, 1, RedisType::kHash));
-  uint64_t added = 0;
+  ORRERY_ASSIGN_OR_RETURN(RedisHash hash, RedisHash::FindOrMake(call));
+  int64_t added = 0;
   for (size_t first = 2; first < call.size();) {
-    const std::vector<Bytes> fields = call.Batch(first, 2);
-    ORRERY_ASSIGN_OR_RETURN(auto present, hash.GetMany(fields));
-    for (size_t i = 0; i < fields.size(); ++i) {
-      if (present.try_emplace(fields[i]).second) ++added;
-      ORRERY_RETURN_IF_ERROR(hash.Put(fields[i], call[first + 2 * i + 1]));
+    const std::vector<Bytes> names = call.Batch(first, 2);
+    ORRERY_ASSIGN_OR_RETURN(auto fields, hash.Lookup(names));
+    for (size_t i = 0; i < names.size(); ++i) {
+      HashField& field = fields[names[i]];
+      if (!field.value) ++added;
+      ORRERY_RETURN_IF_ERROR(hash.Set(names[i], field, call[first + 2 * i + 1]));
     }
-    first += 2 * fields.size();
+    first += 2 * names.size();
   }
-  ORRERY_RETURN_IF_ERROR(hash.SaveAdded(hash.size() + added, added));
-  call.command.name == "hset" ? call.reply.Integer(static_cast<int64_t>(added)) : call.reply.Ok();
-  return Status::Ok();
+  call.command.name == "hset" ? call.reply.Integer(added) : call.reply.Ok();
+  return hash.Save();
 }
 
 Status SetIfNew(RedisCall& call) {
-  ORRERY_ASSIGN_OR_RETURN(Hash hash, Hash::FindOrMake(call, 1, RedisType::kHash));
-  ORRERY_ASSIGN_OR_RETURN(const std::optional<Bytes> old, hash.Get(call[2]));
-  call.reply.Integer(old ? 0 : 1);
-  if (old) return Status::Ok();
-  ORRERY_RETURN_IF_ERROR(hash.Put(call[2], call[3]));
-  return hash.SaveAdded(hash.size() + 1, 1);
+  ORRERY_ASSIGN_OR_RETURN(RedisHash hash, RedisHash::FindOrMake(call));
+  ORRERY_ASSIGN_OR_RETURN(HashField field, hash.Lookup(call[2]));
+  call.reply.Integer(field.value ? 0 : 1);
+  if (!field.value) ORRERY_RETURN_IF_ERROR(hash.Set(call[2], field, call[3]));
+  return hash.Save();
 }
 
 Status Get(RedisCall& call) {
@@ -53,21 +53,12 @@ Status Get(RedisCall& call) {
 }
 
 Status GetMany(RedisCall& call) {
-  ORRERY_ASSIGN_OR_RETURN(const std::optional<Hash> hash, Hash::Find(call, 1, RedisType::kHash));
+  ORRERY_ASSIGN_OR_RETURN(RedisHash hash, RedisHash::Find(call));
   call.reply.Array(call.size() - 2);
-  for (size_t first = 2; first < call.size() && !call.reply.full();) {
-    const std::vector<Bytes> fields = call.Batch(first);
-    first += fields.size();
-    std::map<Bytes, Bytes> found;
-    if (hash) {
-      ORRERY_ASSIGN_OR_RETURN(found, hash->GetMany(fields));
-    }
-    for (const Bytes& field : fields) {
-      const auto value = found.find(field);
-      value == found.end() ? call.reply.Null() : call.reply.Bulk(value->second);
-    }
-  }
-  return Status::Ok();
+  return hash.ForEachNamed(2, [&call](const Bytes&, HashField& field) {
+    field.value ? call.reply.Bulk(*field.value) : call.reply.Null();
+    return Status::Ok();
+  });
 }
 
 Status GetAll(RedisCall& call) {
@@ -88,7 +79,15 @@ Status Values(RedisCall& call) {
 }
 
 Status Delete(RedisCall& call) {
-  return RemoveMembers(call, RedisType::kHash);
+  ORRERY_ASSIGN_OR_RETURN(RedisHash hash, RedisHash::Find(call));
+  int64_t removed = 0;
+  ORRERY_RETURN_IF_ERROR(hash.ForEachNamed(2, [&](const Bytes& name, HashField& field) {
+    if (!field.value) return Status::Ok();
+    ++removed;
+    return hash.Erase(name, field);
+  }));
+  call.reply.Integer(removed);
+  return hash.Save();
 }
 
 Status Count(RedisCall& call) {
@@ -103,17 +102,18 @@ Status Measure(RedisCall& call) {
   return Status::Ok();
 }
 
-/// Puts a new number in a field's place.
-Status Replace(Hash& hash, const Bytes& field, bool was_there, Bytes value) {
-  ORRERY_RETURN_IF_ERROR(hash.Put(field, std::move(value)));
-  return was_there ? hash.Save(hash.size()) : hash.SaveAdded(hash.size() + 1, 1);
+/// Puts a new number in a field's place. It keeps its expiry.
+Status Replace(RedisHash& hash, const Bytes& name, HashField& field, Bytes value) {
+  ORRERY_RETURN_IF_ERROR(hash.Set(name, field, std::move(value), field.value ? field.expires_ms : 0));
+  return hash.Save();
 }
 
 Status IncrementBy(RedisCall& call) {
   const std::optional<int64_t> change = ParseInteger(call[3]);
   if (!change) return RedisNotAnInteger();
-  ORRERY_ASSIGN_OR_RETURN(Hash hash, Hash::FindOrMake(call, 1, RedisType::kHash));
-  ORRERY_ASSIGN_OR_RETURN(const std::optional<Bytes> old, hash.Get(call[2]));
+  ORRERY_ASSIGN_OR_RETURN(RedisHash hash, RedisHash::FindOrMake(call));
+  ORRERY_ASSIGN_OR_RETURN(HashField field, hash.Lookup(call[2]));
+  const std::optional<Bytes>& old = field.value;
   const std::optional<int64_t> number = ParseInteger(old.value_or("0"));
   if (!number) return RedisError("ERR hash value is not an integer");
   int64_t sum = 0;
@@ -121,19 +121,20 @@ Status IncrementBy(RedisCall& call) {
     return RedisError("ERR increment or decrement would overflow");
   }
   call.reply.Integer(sum);
-  return Replace(hash, call[2], old.has_value(), std::to_string(sum));
+  return Replace(hash, call[2], field, std::to_string(sum));
 }
 
 Status IncrementByFloat(RedisCall& call) {
   const std::optional<double> change = ParseDouble(call[3]);
   if (!change) return RedisNotAFloat();
   if (std::isinf(*change)) return RedisError("ERR value is NaN or Infinity");
-  ORRERY_ASSIGN_OR_RETURN(Hash hash, Hash::FindOrMake(call, 1, RedisType::kHash));
-  ORRERY_ASSIGN_OR_RETURN(const std::optional<Bytes> old, hash.Get(call[2]));
+  ORRERY_ASSIGN_OR_RETURN(RedisHash hash, RedisHash::FindOrMake(call));
+  ORRERY_ASSIGN_OR_RETURN(HashField field, hash.Lookup(call[2]));
+  const std::optional<Bytes>& old = field.value;
   if (old && !ParseDouble(*old)) return RedisError("ERR hash value is not a float");
   ORRERY_ASSIGN_OR_RETURN(const Bytes sum, AddDecimals(old.value_or("0"), call[3]));
   call.reply.Bulk(sum);
-  return Replace(hash, call[2], old.has_value(), sum);
+  return Replace(hash, call[2], field, sum);
 }
 
 Status Scan(RedisCall& call) {

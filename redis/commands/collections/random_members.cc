@@ -73,7 +73,8 @@ class DrawCollector {
 
 /// Draws ranks and passes over the rows up to the farthest one, from the nearer end. Requires: `count` > 0.
 Status DrawByRank(RedisCall& call, RedisRange range, uint64_t size, uint64_t count, bool repeats,
-                  DrawCollector& collector) {
+                  const RedisFieldExpiries::ByField& expired, DrawCollector& collector) {
+  const size_t prefix = range.begin.size();
   ORRERY_RETURN_IF_ERROR(
       call.transaction.Hold(std::min<uint64_t>(count, kRedisMemoryBytesMax) * kRedisRowOverheadBytes));
   std::map<uint64_t, uint64_t> times;  // By rank.
@@ -95,6 +96,11 @@ Status DrawByRank(RedisCall& call, RedisRange range, uint64_t size, uint64_t cou
     if (rows.empty()) break;
     range.reverse ? range.end = rows.back().key : range.begin = rows.back().key + '\0';
     for (KeyValue& row : rows) {
+      if (!expired.empty()) {
+        KeyValue full = row;
+        ORRERY_RETURN_IF_ERROR(ExpandRow(full));
+        if (expired.contains(full.key.substr(prefix))) continue;
+      }
       const auto drawn = times.find(range.reverse ? size - 1 - passed : passed);
       ++passed;
       if (drawn != times.end()) ORRERY_RETURN_IF_ERROR(collector.Add(std::move(row), drawn->second));
@@ -123,17 +129,19 @@ Result<bool> DrawBySampling(RedisCall& call, const RedisCollection& collection, 
 }  // namespace
 
 Result<RedisDrawnRows> DrawRows(RedisCall& call, const RedisCollection& collection, uint64_t count, bool repeats) {
-  const uint64_t size = collection.size();
+  ORRERY_ASSIGN_OR_RETURN(auto expired, collection.Expired());
+  const TrashOnExit free_expired(call.trash(), expired);
+  const uint64_t size = collection.size() - expired.size();
   if (!repeats) count = std::min(count, size);
-  if (count == 0) return RedisDrawnRows();
+  if (count == 0 || size == 0) return RedisDrawnRows();
   DrawCollector collector(call);
   RedisRange range = collection.Range();
-  range.keys_only = count < size / kRowsPerValueLookup;
+  range.keys_only = expired.empty() && count < size / kRowsPerValueLookup;
   bool sampled = false;
-  if (size > kRedisExactDrawMembers && count < size / kRowsPerSample) {
+  if (expired.empty() && size > kRedisExactDrawMembers && count < size / kRowsPerSample) {
     ORRERY_ASSIGN_OR_RETURN(sampled, DrawBySampling(call, collection, count, repeats, collector));
   }
-  if (!sampled) ORRERY_RETURN_IF_ERROR(DrawByRank(call, range, size, count, repeats, collector));
+  if (!sampled) ORRERY_RETURN_IF_ERROR(DrawByRank(call, range, size, count, repeats, expired, collector));
   if (range.keys_only) ORRERY_RETURN_IF_ERROR(collector.LookUpValues(collection.type() == RedisType::kSet));
   return collector.Finish();
 }

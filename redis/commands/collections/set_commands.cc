@@ -31,7 +31,17 @@ Status Add(RedisCall& call) {
 }
 
 Status Remove(RedisCall& call) {
-  return RemoveMembers(call, RedisType::kSet);
+  ORRERY_ASSIGN_OR_RETURN(std::optional<RedisCollection> set, RedisCollection::Find(call, 1, RedisType::kSet));
+  uint64_t removed = 0;
+  for (size_t first = 2; set && first < call.size();) {
+    const std::vector<Bytes> members = call.Batch(first);
+    first += members.size();
+    ORRERY_ASSIGN_OR_RETURN(const auto found, set->GetMany(members));
+    for (const auto& [member, value] : found) ORRERY_RETURN_IF_ERROR(set->Erase(member));
+    removed += found.size();
+  }
+  call.reply.Integer(static_cast<int64_t>(removed));
+  return removed == 0 ? Status::Ok() : set->Save(set->size() - removed);
 }
 
 /// SISMEMBER and SMISMEMBER.

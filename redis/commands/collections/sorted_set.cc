@@ -151,6 +151,11 @@ Result<std::vector<Entry>> RedisSortedSet::Entries(const Query& query) const {
   return entries;
 }
 
+Status RedisSortedSet::Visit(const Query& query, FunctionRef<Result<bool>(Entry)> visit) const {
+  ORRERY_ASSIGN_OR_RETURN(const RedisSelection selection, Select(query));
+  return WalkRows(*call_, selection, [&](const KeyValue& row) { return visit(EntryOf(row, query.by_member)); });
+}
+
 Entry RedisSortedSet::EntryOf(const KeyValue& row, bool by_member) const {
   Bytes rest = rows_.MemberOf(row.key);
   if (by_member) return {.member = std::move(rest), .score = orrery::ScoreOf(row.value)};

@@ -45,6 +45,8 @@ class RedisSortedSet {
     int64_t limit = INT64_MAX;
   };
   Result<std::vector<Entry>> Entries(const Query& query) const;
+  /// Shows `visit` the same, for as long as it returns true, without holding them all.
+  Status Visit(const Query& query, FunctionRef<Result<bool>(Entry entry)> visit) const;
   /// How many lie in its range.
   Result<uint64_t> Count(const Query& query) const;
   /// Answers with them as TellEntries does, without holding them all.
