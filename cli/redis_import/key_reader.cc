@@ -77,6 +77,7 @@ std::vector<Command> KeyReader::Requests() const {
     for (const Reply& group : groups_.parts) requests.push_back({"XINFO", "CONSUMERS", key_, group.Field("name").text});
     return requests;
   }
+  if (stage_ == Stage::kFieldExpiries) return {ReadOfFieldExpiries()};
   const Bytes count = std::to_string(page_size_);
   if (type_ == "string") return {ReadOfString()};
   if (type_ == "list") return {{"LRANGE", key_, std::to_string(offset_), std::to_string(offset_ + page_size_ - 1)}};
@@ -97,8 +98,14 @@ Command KeyReader::ReadOfString() const {
   return {"GETRANGE", key_, std::to_string(offset_), std::to_string(offset_ + kPageBytes - 1)};
 }
 
+Command KeyReader::ReadOfFieldExpiries() const {
+  Command read = {"HPEXPIRETIME", key_, "FIELDS", std::to_string(fields_[1].parts.size() / 2)};
+  for (size_t i = 0; i < fields_[1].parts.size(); i += 2) read.push_back(fields_[1][i].text);
+  return read;
+}
+
 int64_t KeyReader::ExpectedBytes() const {
-  if (stage_ != Stage::kContent) return static_cast<int64_t>(key_.size());
+  if (stage_ != Stage::kContent && stage_ != Stage::kFieldExpiries) return static_cast<int64_t>(key_.size());
   if (type_ == "string") return size_ <= static_cast<int64_t>(kValueBytesMax) ? size_ : kPageBytes;
   return std::min(bytes_, kPageBytes);
 }
@@ -106,7 +113,8 @@ int64_t KeyReader::ExpectedBytes() const {
 Result<Page> KeyReader::Accept(std::span<const Reply> replies) {
   const Stage stage = std::exchange(stage_, Stage::kDone);
   for (size_t i = 0; i < replies.size(); ++i) {
-    const bool optional = (stage == Stage::kType && i == 2) || (stage == Stage::kSize && i == 1);
+    const bool optional = (stage == Stage::kType && i == 2) || (stage == Stage::kSize && i == 1) ||
+                          (stage == Stage::kFieldExpiries && replies[i].text.starts_with("ERR unknown command"));
     if (replies[i].error && !optional) return Status(StatusCode::kConflict, "the source replied " + replies[i].text);
   }
   Page page;
@@ -119,9 +127,14 @@ Result<Page> KeyReader::Accept(std::span<const Reply> replies) {
     AcceptGroups(replies, page);
     begun_ = true;
     stage_ = Stage::kContent;
+  } else if (stage == Stage::kContent && type_ == "hash" && !replies[0][1].parts.empty()) {
+    fields_ = replies[0];
+    stage_ = Stage::kFieldExpiries;
   } else if (!replies[0].null) {
     if (!begun_) Begin(page);
-    if (type_ == "stream" ? AcceptEntries(replies, page) : AcceptMembers(replies[0], page)) {
+    if (stage == Stage::kFieldExpiries ? AcceptFieldExpiries(replies[0], page)
+        : type_ == "stream"            ? AcceptEntries(replies, page)
+                                       : AcceptMembers(replies[0], page)) {
       Finish(page);
     } else {
       stage_ = Stage::kContent;
@@ -228,6 +241,28 @@ bool KeyReader::AcceptMembers(const Reply& reply, Page& page) {
   page.checks.push_back(hash ? Equal(std::move(read), "other fields or values", {.parts = std::move(values)})
                              : EachEqual(std::move(read), "other members or scores", std::move(values), SameScore));
   return cursor_ == "0";
+}
+
+/// `reply` is an error if the source is older than Redis 7.4.
+bool KeyReader::AcceptFieldExpiries(const Reply& reply, Page& page) {
+  const bool is_last = AcceptMembers(fields_, page);
+  std::map<int64_t, Reply> by_expiry;
+  for (size_t i = 0; i < reply.parts.size(); ++i) {
+    // A field that has gone since its page was read gets a time in the past.
+    if (reply[i].Number() != -1) by_expiry[std::max<int64_t>(reply[i].Number(), 1)].parts.push_back(fields_[1][2 * i]);
+  }
+  for (const auto& [at, fields] : by_expiry) {
+    page.writes.push_back(
+        WithParts({"HPEXPIREAT", key_, std::to_string(at), "FIELDS", std::to_string(fields.parts.size())}, fields));
+  }
+  // A target that lacks the command has no expiries.
+  const auto holds = [reply, has_none = by_expiry.empty()](const Reply& got) {
+    const auto is_none = [](const Reply& expiry) { return expiry.Number() == -1; };
+    return has_none ? std::ranges::all_of(got.parts, is_none) : got == reply;
+  };
+  page.checks.push_back({ReadOfFieldExpiries(), "other expiries of fields", holds, true});
+  fields_ = {};
+  return is_last;
 }
 
 void KeyReader::AcceptGroups(std::span<const Reply> consumers, Page& page) {

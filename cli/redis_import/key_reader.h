@@ -15,6 +15,7 @@ struct Check {
   Command command;
   std::string_view what;  ///< A literal that names the difference.
   std::function<bool(const Reply&)> holds;
+  bool may_be_unknown = false;  ///< `holds` also judges the error of a target that lacks the command.
 };
 
 /// A part of a key: how to write it, and how to compare it. The writes of the first page replace the key.
@@ -41,13 +42,15 @@ class KeyReader {
   void Stop() { stage_ = Stage::kDone; }
 
  private:
-  enum class Stage : uint8_t { kType, kSize, kConsumers, kContent, kDone };
+  enum class Stage : uint8_t { kType, kSize, kConsumers, kContent, kFieldExpiries, kDone };
 
   Command ReadOfString() const;
+  Command ReadOfFieldExpiries() const;
   Status AcceptType(std::span<const Reply> replies);
   void AcceptSize(std::span<const Reply> replies);
   /// Each returns whether it was the last page.
   bool AcceptMembers(const Reply& reply, Page& page);
+  bool AcceptFieldExpiries(const Reply& reply, Page& page);
   bool AcceptEntries(std::span<const Reply> replies, Page& page);
   void AcceptGroups(std::span<const Reply> consumers, Page& page);
   void AcceptPending(const Bytes& group, const std::vector<Reply>& pending, Page& page) const;
@@ -66,6 +69,7 @@ class KeyReader {
   bool begun_ = false;
   int64_t offset_ = 0;  ///< Elements, entries or bytes read.
   Bytes cursor_ = "0";  ///< Of a scan, or the next id of a stream.
+  Reply fields_;        ///< The page of a hash whose expiries are asked for.
   Reply stream_;        ///< XINFO STREAM.
   Reply groups_;        ///< XINFO GROUPS.
 };

@@ -137,7 +137,8 @@ Result<Findings> CompareKeys(Connection& source, Connection& target, const std::
     for (const KeyPage& one : pages) {
       for (const Check& check : one.page.checks) {
         const Reply& reply = replies[at++];
-        if (!reply.error && check.holds(reply)) continue;
+        const bool is_answer = !reply.error || (check.may_be_unknown && reply.text.starts_with("ERR unknown command"));
+        if (is_answer && check.holds(reply)) continue;
         findings.emplace(one.reader->key(), reply.error ? "the target replied " + reply.text : std::string(check.what));
         one.reader->Stop();
       }

@@ -1,4 +1,4 @@
-"""`orrery redis-import` and HyperLogLog, with a real redis-server beside three stores."""
+"""`orrery redis-import`, DUMP and RESTORE, and HyperLogLog, with a real redis-server beside three stores."""
 import os
 import pathlib
 import random
@@ -58,8 +58,6 @@ class Case(unittest.TestCase):
         self.assertEqual(done.exit_code, code, done.output + done.errors)
         return done.output + done.errors
 
-
-class Import(Case):
     def fill(self):
         self.source.mset({b"": b"", b"\0\xff\r\n": bytes(range(256)), "long": "x" * (2 << 20)})
         self.source.hset("hash", mapping={n: n * n for n in range(2500)})
@@ -68,6 +66,73 @@ class Import(Case):
         self.source.rpush("list", *range(2500))
         for key in ("long", "list"):
             self.source.pexpire(key, 10**8)
+
+    def fill_streams(self):
+        for n in range(1, 1301):
+            self.source.xadd("stream", {"n": n} if n % 7 else {"other": "x" * n, "n": -n}, f"{n}-1")
+        for line in ("XGROUP CREATE stream g 0", "XGROUP CREATE stream idle $", "XGROUP CREATECONSUMER stream idle nobody",
+                     "XREADGROUP GROUP g a COUNT 1200 STREAMS stream >", "XCLAIM stream g b 0 50-1", "XACK stream g 60-1",
+                     "XTRIM stream MINID 10", "XDEL stream 1100-1 1300-1", "XADD empty MAXLEN 0 5-5 a b"):
+            self.source.execute_command(*line.split())
+
+
+class Payloads(Case):
+    def fill_small(self):
+        """Values that Redis holds in its compact encodings, with integers and strings of every width."""
+        words = [0, 127, -1, 4095, -4096, 32767, -2**23, 2**31 - 1, -2**63, "", "007", "x" * 63, "y" * 64]
+        self.source.mset({f"string {word}": word for word in words})
+        self.source.hset("small hash", mapping={word: word for word in words})
+        self.source.zadd("small zset", {word: at - 2.5 for at, word in enumerate(words)} | {"high": "inf", "whole": 3})
+        self.source.rpush("small list", *words, "z" * 4095, "z" * 4096, "z" * 20000)
+        for width in (15, 31, 63):
+            self.source.sadd(f"intset {width}", -2**width, 0, 2**width - 1)
+
+    @staticmethod
+    def transfer(source, target):
+        for key in source.keys():
+            target.restore(key, max(source.pexpiretime(key), 0), source.dump(key), absttl=True)
+
+    def test_every_type_in_both_directions(self):
+        self.fill()
+        self.fill_small()
+        self.fill_streams()
+        wanted = contents(self.source)
+        self.transfer(self.source, self.target)
+        self.assertEqual(contents(self.target), wanted)
+        self.source.flushall()
+        self.source.config_set("sanitize-dump-payload", "yes")
+        self.transfer(self.target, self.source)
+        self.assertEqual(contents(self.source), wanted)
+
+    def test_functions_in_both_directions(self):
+        self.source.function_load("#!lua name=a\nredis.register_function('twice', function(_, words) return 2 * words[1] end)")
+        self.target.function_restore(self.source.function_dump())
+        self.source.function_flush()
+        self.source.function_restore(self.target.function_dump())
+        self.assertEqual([server.fcall("twice", 0, 21) for server in (self.source, self.target)], [42, 42])
+        self.assertEqual(self.source.function_list(withcode=True), self.target.function_list(withcode=True))
+
+
+class Import(Case):
+    def test_the_way_back(self):
+        self.fill()
+        self.fill_streams()
+        wanted = contents(self.source)
+        self.run_import(0)
+        self.source.flushall()
+        back = [ORRERY, "redis-import", "--from", f"127.0.0.1:{self.cluster.redis_port(1)}", "--to", f"127.0.0.1:{self.port}"]
+        done = capture(back, 300)
+        self.assertEqual(done.exit_code, 0, done.output + done.errors)
+        self.assertEqual(contents(self.source), wanted)
+        self.target.execute_command("HEXPIRE hash 1000 FIELDS 2 7 2400")
+        done = capture([*back, "--replace"], 300)
+        if self.source.command_list(pattern="hpexpireat"):
+            self.assertEqual(done.exit_code, 0, done.output + done.errors)
+            expiries = [server.execute_command("HPEXPIRETIME hash FIELDS 3 7 8 2400") for server in (self.source, self.target)]
+            self.assertEqual(*expiries)
+        else:
+            self.assertEqual(done.exit_code, REFUSED)
+            self.assertIn("key hash: the target replied ERR unknown command 'HPEXPIREAT'", done.output)
 
     def test_types_databases_and_repeats(self):
         self.fill()
@@ -88,12 +153,7 @@ class Import(Case):
         self.assertEqual(contents(self.target), contents(self.source))
 
     def test_streams(self):
-        for n in range(1, 1301):
-            self.source.xadd("stream", {"n": n}, f"{n}-1")
-        for line in ("XGROUP CREATE stream g 0", "XGROUP CREATE stream idle $", "XGROUP CREATECONSUMER stream idle nobody",
-                     "XREADGROUP GROUP g a COUNT 1200 STREAMS stream >", "XCLAIM stream g b 0 50-1", "XACK stream g 60-1",
-                     "XTRIM stream MINID 10", "XDEL stream 1100-1 1300-1", "XADD empty MAXLEN 0 5-5 a b"):
-            self.source.execute_command(*line.split())
+        self.fill_streams()
         self.run_import(0)
         self.assertEqual(contents(self.target), contents(self.source))
         self.target.xack("stream", "g", "50-1")

@@ -33,8 +33,14 @@ xdel X $d [$d];xtrim X {maxlen $n|minid $d};xread [count $n] streams {X $d|X X $
 xgroup create X $G 0 mkstream;xgroup {destroy X $G|setid X $G $d|createconsumer X $G $C|delconsumer X $G $C}
 xreadgroup group $G $C [count $n] [noack] streams X {>|>|$d};xack X $G $d [$d];xpending X $G
 xclaim X $G $C 0 $d $d [force] [justid];xautoclaim X $G $C 0 $d [count $n] [justid];xinfo groups X;pfadd P [$m $m]
-pfcount P [P];pfmerge P P [P]\
+pfcount P [P];pfmerge P P [P];geoadd geo [nx|xx] [ch] $o $a $m $o $a $m;{geopos|geohash} geo $m $m;geodist geo $m $m [$u]
+geosearch geo {frommember $m|fromlonlat $o $a} {byradius $e $u|bybox $e $e $u} {asc|desc} [count $n] [withdist withhash withcoord]
+{georadius geo $o $a|georadiusbymember geo $m} $e $u {asc|desc} [count $n] [withdist|store Z]
+geosearchstore Z geo fromlonlat $o $a byradius $e $u [count $n]\
 """.replace("\n", ";").split(";")
+# For Redis 7.4 and later.
+FIELD_EXPIRY_FORMS = ["{hexpireat H $t|hpexpireat H $T} [nx|xx|gt|lt] fields {1 $m|3 $m $m $m}", "hpexpireat H $T fields 3 a b c",
+                      "{hpersist|hexpiretime|hpexpiretime} H fields {1 $m|3 a b c}", "hset H a $v b $v c $v"]
 # Around the length at which a member no longer fits into a row's key, and beyond it.
 LONG = ["m" * 4040, "m" * 4070 + "a", "m" * 4080, "m" * 5000 + "a", "m" * 5000 + "b"]
 WORDS = {
@@ -49,18 +55,25 @@ WORDS = {
     "l": ["-", "+", "[a", "(a", "[b", "(c", "[", "(", "[m", "[" + LONG[1], "(" + LONG[3]],
     "g": ["*", "s*", "?1", "[a-h]*", "[^a]", "a*", "*\\1"],
     "d": [0, 1, "2-0", "3-1", 5, "8-0", 20], "x": ["-", "+", 0, 2, "(2", "3-1", "(3-1", 9],
+    "o": [f"{n * 0.3719:.4f}" for n in range(-60, 60)] + [181], "a": [f"{n * 0.2473:.4f}" for n in range(200)] + [86],
+    "e": [0, 500, 1500, 4000, 100000, -1], "u": ["km", "km", "m", "ft", "mi"],
     "D": [f"{n}{end}" for n in range(12) for end in ("", "-1", "-*")],
 }
 KEYS = [kind + n for kind in "shlezx" for n in "12"]
 # These tell everything that the commands can have stored.
-READ_ALL = [words for key in KEYS + ["lex"] for words in (["get", key], ["hgetall", key], ["lrange", key, 0, -1],
+READ_ALL = [words for key in KEYS + ["lex", "geo"] for words in (["get", key], ["hgetall", key], ["lrange", key, 0, -1],
             ["smembers", key],
             ["zrange", key, 0, -1, "withscores"], ["xrange", key, "-", "+"], ["pexpiretime", key])]
 
 
-def draw(dice):
+def forms_of(version):
+    """Those that this version of Redis knows."""
+    return FORMS + (FIELD_EXPIRY_FORMS * 3 if version >= (7, 4) else [])
+
+
+def draw(dice, forms):
     """The words of one command."""
-    form = re.sub(r"\[(.*?)]", lambda m: dice.choice(m[1].split("|")) if dice.random() < 0.5 else "", dice.choice(FORMS))
+    form = re.sub(r"\[(.*?)]", lambda m: dice.choice(m[1].split("|")) if dice.random() < 0.5 else "", dice.choice(forms))
     words = re.sub(r"{(.*?)}", lambda m: dice.choice(m[1].split("|")), form).split()
     for at, word in enumerate(words):
         if word[0] == "$" and len(word) == 2:

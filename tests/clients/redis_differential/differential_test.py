@@ -14,7 +14,7 @@ import subprocess
 import sys
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
-from commands import KEYS, READ_ALL, draw
+from commands import KEYS, READ_ALL, draw, forms_of
 
 from clients_test import dev_cluster, skip
 from common import free_ports, start, stop
@@ -48,6 +48,8 @@ def comparable(words, reply):
         return reply.partition("\0")[0]  # "Order"
     if name[0] == "z" and isinstance(reply, str) and re.fullmatch(r"-?\d+(\.\d+)?(e.\d+)?", reply) and not reply.isdigit():
         return repr(float(reply))  # "Scores"
+    if name.startswith("geo") and isinstance(reply, str | float) and re.fullmatch(r"-?\d+\.\d{5,}(e.\d+)?", str(reply)):
+        return f"{float(reply):.14f}"  # "Scores": the coordinates.
     if not isinstance(reply, list):
         return reply
     if name.endswith("scan"):  # "Order"
@@ -80,14 +82,15 @@ def differences(redis, store, commands, **how):
             if wanted[at] != got[at] and not ("nosort" in words and wanted[at - 1] == ("+", "set"))]
 
 
-def creates_idle_consumers(redis):
-    """Since 7.2, a read or claim creates its consumer even if it gets nothing. Orrery follows 7.0."""
+def version_of(redis):
     version = re.search(r"redis_version:(\d+)\.(\d+)", redis("info", "server"))
-    return (int(version[1]), int(version[2])) >= (7, 2)
+    return int(version[1]), int(version[2])
 
 
 def with_consumer_created(words):
-    """The command, preceded by the creation of its consumer. Both sides get both, and all replies are compared."""
+    """The command, preceded by the creation of its consumer. Both sides get both, and all replies are compared.
+
+    Since 7.2, a read or claim creates its consumer even if it gets nothing. Orrery follows 7.0."""
     if words[0] == "xreadgroup":
         return [["xgroup", "createconsumer", words[-2], words[2], words[3]], words]
     if words[0] in ("xclaim", "xautoclaim"):
@@ -95,7 +98,7 @@ def with_consumer_created(words):
     return [words]
 
 
-def run_round(dice, redis, stores, found, scripts, create_consumers):
+def run_round(dice, redis, stores, found, scripts, version):
     """Ends early once the data differs, because all later replies would."""
     protocol = dice.choice([2, 3])
     for client in [redis, *stores]:
@@ -104,9 +107,9 @@ def run_round(dice, redis, stores, found, scripts, create_consumers):
         client.pipeline([["flushall"]])
     done = 0
     while done < ROUND_COMMANDS:
-        commands = [draw(dice) for _ in range(dice.choice([1, 1, 5, 20]))]
+        commands = [draw(dice, forms_of(version)) for _ in range(dice.choice([1, 1, 5, 20]))]
         done += len(commands)
-        if create_consumers:
+        if version >= (7, 2):
             commands = [sent for words in commands for sent in with_consumer_created(words)]
         commands += READ_ALL if done >= ROUND_COMMANDS else []
         how = {"multi": dice.random() < 0.4, "script": dice.random() < 0.2 and scripts}
@@ -129,9 +132,8 @@ def run_rounds(options, rounds, dice, found):
         try:
             redis = Redis(port, wait=True)
             stores = [Redis(cluster.redis_port(store), wait=True) for store in cluster.stores]
-            create_consumers = creates_idle_consumers(redis)
             for _ in range(rounds):
-                run_round(dice, redis, stores, found, not options.no_scripts, create_consumers)
+                run_round(dice, redis, stores, found, not options.no_scripts, version_of(redis))
         finally:
             stop(server)
 

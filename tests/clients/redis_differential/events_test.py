@@ -9,8 +9,8 @@ import shutil
 import subprocess
 import sys
 
-from commands import draw
-from differential_test import creates_idle_consumers, replies, with_consumer_created
+from commands import draw, forms_of
+from differential_test import replies, version_of, with_consumer_created
 
 from clients_test import dev_cluster, skip
 from common import free_ports, start, stop
@@ -42,9 +42,9 @@ def comparable(words, reply, events):
     return [event for event in events if event[1] != implied]
 
 
-def run_round(dice, servers, create_consumers, found):
-    commands = [draw(dice) for _ in range(ROUND_COMMANDS)]
-    if create_consumers:
+def run_round(dice, servers, version, found):
+    commands = [draw(dice, forms_of(version)) for _ in range(ROUND_COMMANDS)]
+    if version >= (7, 2):
         commands = [sent for words in commands for sent in with_consumer_created(words)]
     how = {"multi": dice.random() < 0.3, "script": dice.random() < 0.3}
     marked = [sent for words in commands for sent in (words, ["set", "end", 1])]
@@ -84,8 +84,8 @@ def main():
             for writer, subscriber in servers:
                 assert writer("config", "set", "notify-keyspace-events", "EA") == "OK"
                 subscriber("psubscribe", "__keyevent@*")
-            create_consumers = creates_idle_consumers(servers[0][0])
-            compared = sum(run_round(dice, servers, create_consumers, found) for _ in range(options.rounds))
+            version = version_of(servers[0][0])
+            compared = sum(run_round(dice, servers, version, found) for _ in range(options.rounds))
         finally:
             stop(server)
     for _, examples in sorted(found.items()):
