@@ -57,9 +57,7 @@ HttpResponse StatusPages::Page(const std::string& path) const {
   if (path == "/ready") return HealthResponse(parts_.stopping ? kProcessStopping : parts_.readiness.Problem());
   if (path == "/status") return HttpResponse{.content_type = "application/json", .body = Status()};
   if (path == "/config") return HttpResponse{.content_type = "application/json", .body = Config()};
-  if (path == "/metrics") {
-    return HttpResponse{.content_type = "text/plain; version=0.0.4; charset=utf-8", .body = parts_.metrics.Text()};
-  }
+  if (path == "/metrics") return MetricsResponse(parts_.metrics.Text());
   if (path == "/") return HttpResponse{.body = kIndex};
   return HttpResponse{.status = 404, .body = std::string("not found; available pages:\n") + kIndex};
 }

@@ -76,7 +76,7 @@ Status RunRedis(const RedisArguments& arguments) {
   Log& log = process->runtime().log;
   if (node.password.empty())
     WarnIfOpen(log, "--address", node.address, "can read and change all data; see --password-file");
-  WarnIfOpen(log, "--status-address", node.status_address, "can read the health status");
+  WarnIfOpen(log, "--status-address", node.status_address, "can read the health status and metrics");
   return process->Run([&](Runtime& runtime) { return CreateRedisNode(runtime, node); }).Wrap(arguments.directory);
 }
 
@@ -93,7 +93,7 @@ void AddRedisCommand(CLI::App& app, Action& action) {
                     "File whose first line is the password; without it, clients need no password");
   redis->add_option("--redeliver-prefix", arguments->redeliver_prefixes,
                     "BLPOP and BRPOP deliver at least once from lists whose keys begin with this; may be repeated");
-  redis->add_option("--status-address", arguments->status_address, "host:port for HTTP: /health and /ready")
+  redis->add_option("--status-address", arguments->status_address, "host:port for HTTP: /health, /ready and /metrics")
       ->check(ListenCheck());
   AddKeyFlags(*redis, arguments->keys);
   CLI::Option* backups =

@@ -2,6 +2,7 @@
 
 #include <optional>
 #include <string_view>
+#include <utility>
 
 #include "protocol/http/http_message.h"
 #include "runtime/base/escape.h"
@@ -16,6 +17,11 @@ inline constexpr char kProcessStopping[] = "stopping";
 inline HttpResponse HealthResponse(std::string_view problem) {
   if (problem.empty()) return HttpResponse{.body = "ok\n"};
   return HttpResponse{.status = 503, .body = EscapeLine(problem) + "\n"};
+}
+
+/// The answer of /metrics.
+inline HttpResponse MetricsResponse(std::string text) {
+  return HttpResponse{.content_type = "text/plain; version=0.0.4; charset=utf-8", .body = std::move(text)};
 }
 
 /// 405 unless the request only reads.

@@ -6,6 +6,8 @@
 #include "protocol/http/http_door.h"
 #include "redis/data/embedded_storage.h"
 #include "redis/session/service.h"
+#include "runtime/base/metrics.h"
+#include "runtime/base/request_stats.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/domain.h"
 #include "runtime/process.h"
@@ -34,10 +36,28 @@ class RedisNode final : public Node {
   }
 
  private:
+  /// Under the names that a store has for them.
+  std::string MetricsPage() const {
+    constexpr double kSecondsPerMicro = 1e-6;
+    MetricsText text;
+    const auto add_commands = [&](auto RequestStats::Method::*what) {
+      for (const auto& [name, stats] : requests_.methods())
+        text.Add(stats.*what, {{"method", name}, {"protocol", "redis"}});
+    };
+    text.Histograms("orrery_request_seconds", "Time from the arrival of a command to its reply.", kSecondsPerMicro);
+    add_commands(&RequestStats::Method::micros);
+    text.Counter("orrery_request_errors_total", "Commands that returned an error.");
+    add_commands(&RequestStats::Method::errors);
+    if (redis_) redis_->WriteMetrics(text);
+    runtime_.process.WriteMetrics(text);
+    return std::move(text).Take();
+  }
+
   HttpResponse StatusPage(const HttpRequest& request) const {
     if (const auto refusal = RefuseUnlessRead(request)) return *refusal;
+    if (request.path == "/metrics") return MetricsResponse(MetricsPage());
     if (request.path != "/health" && request.path != "/ready") {
-      return HttpResponse{.status = request.path == "/" ? 200 : 404, .body = "/health\n/ready\n"};
+      return HttpResponse{.status = request.path == "/" ? 200 : 404, .body = "/health\n/ready\n/metrics\n"};
     }
     if (stopper_.running()) return HealthResponse(kProcessStopping);
     return HealthResponse(redis_ ? "" : kProcessStarting);
@@ -57,7 +77,8 @@ class RedisNode final : public Node {
                                        .storage = NewEmbeddedRedisStorage(*core_, backups_.get()),
                                        .address = options_.address,
                                        .password = options_.password,
-                                       .redeliver_prefixes = options_.redeliver_prefixes});
+                                       .redeliver_prefixes = options_.redeliver_prefixes,
+                                       .requests = &requests_});
     return redis_->Open();
   }
 
@@ -65,6 +86,7 @@ class RedisNode final : public Node {
   const RedisNodeOptions options_;
   std::unique_ptr<embedded::Core> core_;
   std::unique_ptr<EmbeddedRedisBackups> backups_;
+  RequestStats requests_;
   std::optional<RedisService> redis_;
   std::unique_ptr<HttpDoor> http_;
   Task main_;

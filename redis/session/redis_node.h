@@ -15,7 +15,7 @@ struct RedisNodeOptions {
   Bytes password = {};                               ///< Empty: nobody needs one.
   std::vector<std::string> redeliver_prefixes = {};  ///< As of RedisService.
   embedded::CoreOptions database;
-  std::string status_address = {};  ///< Where /health and /ready are served over HTTP; empty: nowhere.
+  std::string status_address = {};  ///< Where /health, /ready and /metrics are served over HTTP; empty: nowhere.
   RedisBackupOptions backup = {};   ///< For BGSAVE.
 };
 

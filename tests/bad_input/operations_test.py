@@ -150,6 +150,11 @@ class Operations(Cluster):
                    self.address(1, "status_address"), stderr=subprocess.DEVNULL)
         self.await_ready(1)
         self.assert_redis_serves(1)
+        status, metrics = page(self.port(1, "status_address"), "/metrics")
+        self.assertEqual(status, 200)
+        for series in ('orrery_request_seconds_count{method="set",protocol="redis"} 1\n', "\norrery_resident_memory_bytes ",
+                       "\norrery_redis_sweep_removed_rows_total 0\n"):
+            self.assertIn(series, metrics)
         self.assert_contents_private("r")
 
 
