@@ -156,6 +156,7 @@ Result<RedisErased> EraseDeadRedisRows(RedisTransaction& transaction, std::span<
       const uint64_t limit = 1 + kFieldsPerStep.Get() / records.size();
       ORRERY_ASSIGN_OR_RETURN(const uint64_t fields, EraseExpiredFields(transaction, row, record, limit, flags));
       erased.rows += fields;
+      erased.has_more |= fields == limit;
       return Status::Ok();
     }
     ++erased.rows;

@@ -9,7 +9,7 @@
 namespace orrery {
 
 /// As in Redis.
-inline constexpr uint64_t kRedisFieldExpiryMax = (uint64_t{1} << 48) - 1;
+inline constexpr uint64_t kRedisFieldExpiryMax = (uint64_t{1} << 46) - 1;
 
 /// When the fields of one hash expire, in milliseconds since 1970. Each such field has two more rows:
 ///

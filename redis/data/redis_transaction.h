@@ -101,7 +101,7 @@ class RedisTransaction {
   bool BeginUntimed();
   /// It will begin with RedisStorageTransaction::Reserve. `places` outlives it.
   void Reserve(const std::vector<Bytes>& places) { reserves_ = &places; }
-  /// It may commit after keys have expired that it found alive.
+  /// It may commit after keys and fields have expired that it found alive.
   void IgnoreExpiries() { ignores_expiries_ = true; }
 
   /// Whether its snapshot is fixed. Does not suspend.
@@ -186,7 +186,11 @@ class RedisTransaction {
   const std::vector<RedisDigest>& pushed() const { return pushed_; }
 
   /// It has found something alive that expires then. Does not suspend.
-  void CommitBefore(uint64_t expires_ms) { first_expiry_ms_ = std::min(first_expiry_ms_, expires_ms); }
+  void CommitBefore(uint64_t expires_ms) {
+    first_expiry_ms_ = std::min(first_expiry_ms_, expires_ms);
+    ++expiries_relied_on_;
+  }
+  size_t expiries_relied_on() const { return expiries_relied_on_; }
   /// Commit() has to pass it. `gate` outlives that call. Does not suspend.
   void AddGate(RedisCommitGate& gate) { gates_.push_back(&gate); }
   /// Ends it. After kConflict it had no effect, and is worth beginning anew.
@@ -226,6 +230,7 @@ class RedisTransaction {
   bool is_untimed_ = false;
   bool ignores_expiries_ = false;
   uint64_t first_expiry_ms_ = UINT64_MAX;  ///< Of the records that it relies on.
+  size_t expiries_relied_on_ = 0;
   Lookups lookups_;
   size_t written_bytes_ = 0;
   size_t squashed_bytes_ = 0;  ///< written_bytes_ after the last Squash.

@@ -111,7 +111,9 @@ bool RedisCommandSession::Reset(const Order&, RespWriter& reply) {
   Forget();
   LeaveAll();
   client_->AppendMessages();
+  const bool is_skipped = choices_.replies == RedisReplies::kSkipThis;
   choices_ = FirstChoices();
+  if (is_skipped) choices_.replies = RedisReplies::kSkipThis;
   reply.set_protocol(2);
   reply.Simple("RESET");
   return true;

@@ -34,8 +34,10 @@ namespace {
 
 constexpr Duration kBackoffMin = milliseconds(2);
 constexpr Duration kBackoffMax = milliseconds(200);
-/// A transaction that reads many keys of a busy cache would always meet one that expires.
+/// A transaction that reads many keys or fields of a busy cache would always meet one that expires.
 constexpr int kConflictsBeforeIgnoringExpiries = 4;
+/// A long one has no time for so many attempts.
+constexpr Duration kTimeBeforeIgnoringExpiries = kRedisPatience / 4;
 constexpr size_t kFewKeys = 64;
 constexpr size_t kIdleLanesMax = 64;
 
@@ -193,7 +195,8 @@ Status RedisService::Atomically(const std::vector<Bytes>& turns, FunctionRef<Sta
 
 Status RedisService::Atomically(const std::vector<Bytes>& turns, FunctionRef<Status(RedisTransaction&)> body,
                                 FunctionRef<void()> committed, FunctionRef<bool(const Status&)> may_retry) {
-  const Deadline deadline = Deadline::After(parts_.runtime.clock.Now(), kRedisPatience);
+  const Instant began = parts_.runtime.clock.Now();
+  const Deadline deadline = Deadline::After(began, kRedisPatience);
   std::set<Bytes> wanted;         // Its turns, once there was a conflict.
   std::vector<Bytes> more_turns;  // The same, if they are more than `turns`.
   std::optional<RedisTurns::Turn> turn(std::in_place, shared_.turns, turns);
@@ -208,7 +211,9 @@ Status RedisService::Atomically(const std::vector<Bytes>& turns, FunctionRef<Sta
     if (!places.empty() && (conflicts > 0 || parts_.runtime.probes.Buggify("redis.reserve_early", 0.05))) {
       transaction.Reserve(places);
     }
-    if (conflicts >= kConflictsBeforeIgnoringExpiries && keys_read > kFewKeys) transaction.IgnoreExpiries();
+    const bool is_late = conflicts > 0 && parts_.runtime.clock.Now() - began > kTimeBeforeIgnoringExpiries;
+    if ((conflicts >= kConflictsBeforeIgnoringExpiries || is_late) && keys_read > kFewKeys)
+      transaction.IgnoreExpiries();
     const Status status = Attempt(transaction, body);
     if (status.ok()) committed();
     // Busy: somebody's lock was in the way, or too much was going on.
@@ -222,7 +227,7 @@ Status RedisService::Atomically(const std::vector<Bytes>& turns, FunctionRef<Sta
     }
     ORRERY_PROBE(parts_.runtime.probes, "redis.conflict");
     conflicts += status.code() == StatusCode::kConflict ? 1 : 0;
-    keys_read = std::max(keys_read, transaction.read().size());
+    keys_read = std::max({keys_read, transaction.read().size(), transaction.expiries_relied_on()});
     // Some find out only underway which keys they write (FLUSHDB): now it is known whom they have to keep waiting.
     InsertPlaces(turns, wanted);
     const size_t known = wanted.size();

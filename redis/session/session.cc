@@ -155,7 +155,10 @@ bool RedisCommandSession::AnswerInReplyMode(RespWriter& reply, FunctionRef<bool(
   unsent.set_protocol(reply.protocol());
   const bool goes_on = answer(unsent);
   reply.set_protocol(unsent.protocol());
-  if (choices_.replies == RedisReplies::kOn) reply.Append(unsent, 0, unsent.size());  // CLIENT REPLY ON, or RESET.
+  // Confirmations of subscriptions count as messages.
+  const bool confirms =
+      unsent.size() > 0 && unsent.PieceAt(0).front() != '-' && peer_->last_command->name.ends_with("subscribe");
+  if (confirms || choices_.replies == RedisReplies::kOn) reply.Append(unsent, 0, unsent.size());
   if (choices_.replies == RedisReplies::kSkipThis) choices_.replies = RedisReplies::kOn;
   unsent.Clear();
   return goes_on;

@@ -6,6 +6,7 @@
 #include "redis/session/service.h"
 #include "runtime/base/probe.h"
 #include "runtime/base/tunable_size.h"
+#include "runtime/clock.h"
 #include "runtime/fiber/domain.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/log.h"
@@ -21,6 +22,12 @@ constexpr Duration kBetweenPromptPasses = milliseconds(250);
 constexpr Duration kAfterPoorPortion = milliseconds(10);
 constexpr size_t kPoorPart = 8;
 constexpr Duration kAfterError = seconds(10);
+
+bool HasWriter(RedisService& service, const Bytes& place) {
+  const std::vector<Bytes> places = {place};
+  return !RedisTurns::Turn(service.shared().turns, places)
+              .Take(Deadline::After(service.runtime().clock.Now(), Duration(1)));
+}
 
 }  // namespace
 
@@ -44,6 +51,7 @@ void RedisSweeper::OnCommit(const std::vector<KeyValue>& changes) {
 void RedisSweeper::Run() {
   Runtime& runtime = service_.runtime();
   const KeySpan all = RedisDataSpan();
+  int steps = 0;
   for (Bytes from = all.begin;;) {
     due_.SetPrompt(service_.shared().events->known().value_or(RedisEventFlags()).Announces(kRedisExpiryEvent));
     Portion portion;
@@ -58,6 +66,8 @@ void RedisSweeper::Run() {
       continue;
     }
     counts_.Add(portion.removed);
+    if (portion.removed.has_more && ++steps < kRedisSweepStepsMax) continue;
+    steps = 0;
     due_.Finish(portion.visited);
     from = portion.visited.end;
     if (from == all.end) {
@@ -106,6 +116,9 @@ Status RedisSweeper::Visit(RedisTransaction& transaction, const KeySpan& span, P
     writes_.OnRead(row, verdict);
     if (verdict.role == Verdict::Role::kForeign) {
       counts_.CountForeign(service_.runtime(), row);
+    } else if (verdict.dead_at_ms <= seen_ms_ && verdict.is_of_collection && HasWriter(service_, row)) {
+      // Each removal of expired fields would make a long transaction on their hash begin anew.
+      due_.Note({.begin = row, .end = verdict.end}, seen_ms_);
     } else if (verdict.dead_at_ms <= seen_ms_) {
       portion.dead.push_back(row);
     } else if (verdict.role == Verdict::Role::kMember) {

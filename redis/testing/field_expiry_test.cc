@@ -70,10 +70,10 @@ TEST_CASE("Redis field expiry: a hash ends with its last field, also when that i
 TEST_CASE("Redis field expiry: the sweeper removes the fields of a hash that nobody writes, in several steps") {
   WithEachRedis([](const RedisRig& rig) {
     rig.Ask({"HSET", "h", "kept", "1"});
-    AddExpiringFields(rig, "h", "a", 5000, 1000);
-    AddExpiringFields(rig, "h", Bytes(5000, 'l'), 3, 2000);
+    AddExpiringFields(rig, "h", "a", 9000, 1000);
+    AddExpiringFields(rig, "h", Bytes(5000, 'l'), 3, 1000);
     AddExpiringFields(rig, "gone", "a", 3, 1000);
-    rig.runtime.scheduler.SleepFor(seconds(30));
+    rig.runtime.scheduler.SleepFor(seconds(5));
     const std::vector<KeyValue> rows = rig.Rows();
     REQUIRE(rows.size() == 2);
     CHECK(rows.front().value.front() == 'h');
@@ -98,6 +98,29 @@ TEST_CASE("Redis field expiry: a write that found a field alive runs again if th
     };
     CHECK(rig.service.Atomically({}, look_and_write).ok());
     CHECK(attempts == 2);
+  });
+}
+
+TEST_CASE("Redis field expiry: a write of many fields commits although one of them expires during each attempt") {
+  WithEachRedis([](const RedisRig& rig) {
+    std::vector<Bytes> fields;
+    for (int i = 0; i < 400; ++i) {
+      AddExpiringFields(rig, "h", std::to_string(i) + "/", 1, 1000 + 50 * i);
+      fields.push_back(std::to_string(i) + "/0");
+    }
+    rig.runtime.scheduler.SleepFor(seconds(1));
+    const Bytes place = RedisPlace(0, "h");
+    for (const Duration attempt : {Duration(milliseconds(100)), Duration(seconds(4))}) {
+      const auto look_and_write = [&](RedisTransaction& transaction) {
+        RedisRecord record = transaction.Find(place).value().value();
+        CHECK(RedisFieldExpiries(transaction, place, record).Of(fields).value().size() > 100);
+        rig.runtime.scheduler.SleepFor(attempt);
+        CHECK(rig.Ask({"HLEN", "h"}).number > 0);
+        RedisRecord copy{.value = "made"};
+        return transaction.Put(RedisPlace(0, "other"), copy);
+      };
+      CHECK(rig.service.Atomically({place}, look_and_write).ok());
+    }
   });
 }
 

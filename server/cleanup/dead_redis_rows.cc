@@ -203,6 +203,7 @@ Status DeadRedisRows::Remove(const RegionSnapshot& /*state*/, std::vector<Bytes>
 
 /// Expired keys are often written again just now, and one of them must not keep the others.
 Status DeadRedisRows::Erase(std::span<const Bytes> places) {
+  int steps = 0;
   for (std::vector<std::span<const Bytes>> parts = {places}; !parts.empty();) {
     const std::span<const Bytes> part = parts.back();
     parts.pop_back();
@@ -212,6 +213,7 @@ Status DeadRedisRows::Erase(std::span<const Bytes> places) {
     transaction.Release();
     if (committed.ok()) {
       counts_.Add(*erased);
+      if (erased->has_more && ++steps < kRedisSweepStepsMax) parts.push_back(part);
       if (erased->rows > 0) ORRERY_PROBE(runtime_.probes, "redis.swept");
     } else if (committed.code() != StatusCode::kConflict) {
       return committed;

@@ -11,7 +11,7 @@ namespace {
 
 using namespace std::string_view_literals;
 
-constexpr uint64_t kFarFutureMs = uint64_t{1} << 46;
+constexpr uint64_t kFarFutureMs = uint64_t{1} << 45;
 constexpr double kDamagedPayloadShare = 0.3;
 
 /// Words of digits become integers.

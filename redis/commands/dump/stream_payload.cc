@@ -154,15 +154,17 @@ Status RestoreStreamNode(RedisStream& stream, const RedisStreamId& base, ByteVie
     const RedisStreamId id{.ms = ms, .sequence = base.sequence + static_cast<uint64_t>(node.NextInteger())};
     const bool is_same = (flags & kEntryHasSameFields) != 0;
     const int64_t count = is_same ? std::ssize(fields) : node.NextInteger();
+    const bool is_deleted = (flags & kEntryIsDeleted) != 0;
     ClearInSlices(words);
     for (int64_t i = 0; i < count && node.ok(); ++i) {
-      if (is_same) PushInSlices(words, fields[static_cast<size_t>(i)]);
+      // No limit of the transaction would bound the copying for deleted entries.
+      if (is_same) PushInSlices(words, is_deleted ? Bytes() : fields[static_cast<size_t>(i)]);
       if (!is_same) ORRERY_RETURN_IF_ERROR(take(words));
       CountWork(WorkOfBytes(words.back().size()));
       ORRERY_RETURN_IF_ERROR(take(words));
     }
     node.NextInteger();
-    if ((flags & kEntryIsDeleted) != 0) continue;
+    if (is_deleted) continue;
     if (!node.ok() || words.empty() || id <= stream.last() || live-- <= 0) return RedisBadPayload();
     ORRERY_RETURN_IF_ERROR(stream.Add(id, words));
   }
