@@ -7,10 +7,9 @@
 #include "runtime/base/tunable_size.h"
 
 namespace orrery {
+namespace {
 
 using Entry = RedisSortedSet::Entry;
-
-namespace {
 
 /// After so many rows that were erased one by one somebody looks which are the first and the last now: to do so each
 /// time would cost more than it spares.
