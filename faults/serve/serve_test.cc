@@ -110,9 +110,9 @@ TEST_CASE_FIXTURE(Transcribing, "RespTranscript: messages are not taken for repl
 
 TEST_CASE_FIXTURE(Transcribing, "RespTranscript: credentials are hidden") {
   CHECK(transcript.OnRequestBytes("ACL SETUSER ann >secret\r\nAuth ann secret\r\nhello 3 auth ann secret\r\n") ==
-        Lines{"\"ACL\" (credentials hidden)", "AUTH (credentials hidden)", "HELLO \"3\" (credentials hidden)"});
+        Lines{"ACL (credentials hidden)", "AUTH (credentials hidden)", "HELLO \"3\" (credentials hidden)"});
   CHECK(transcript.OnReplyBytes("-ERR unknown command 'ACL', with args beginning with: '>secret'\r\n") ==
-        Lines{R"("ACL" -> error ERR unknown command 'ACL')"});
+        Lines{R"(ACL -> error ERR unknown command 'ACL')"});
 }
 
 TEST_CASE_FIXTURE(Transcribing, "RespTranscript: lines are short, and data cannot pass for a key") {

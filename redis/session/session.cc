@@ -262,7 +262,9 @@ bool RedisCommandSession::Dispatch(Order& order, RespWriter& reply) {
     return (this->*control->run)(order, reply);
   }
   // It would leave a hole in the reply of EXEC.
-  if (command->name == "client" && IsWord(order.words[1], "REPLY") && RefuseWithinMulti(reply)) return true;
+  const bool mutes = command->name == "client" && IsWord(order.words[1], "REPLY") &&
+                     (IsWord(order.words.back(), "OFF") || IsWord(order.words.back(), "SKIP"));
+  if (mutes && RefuseWithinMulti(reply)) return true;
   if (queued_) {
     Queue(std::move(order), reply);
     return true;
