@@ -36,7 +36,8 @@ size_t FirstSecret(const Bytes& name, const RespCommand& words) {
 }
 
 bool EndsPairing(const Bytes& name, const RespCommand& words) {
-  return name.ends_with("subscribe") || (name == "client" && words.size() > 1 && ToLower(words[1]) == "reply");
+  return name.ends_with("subscribe") || name == "monitor" ||
+         (name == "client" && words.size() > 1 && ToLower(words[1]) == "reply");
 }
 
 }  // namespace
@@ -135,7 +136,7 @@ std::string RespTranscript::FinishReply() {
   const std::string command = std::move(unanswered_.front());
   unanswered_.pop_front();
   // The error for an unknown command repeats its arguments, which may be credentials.
-  if (command.starts_with('"')) reply = reply.substr(0, reply.find(", with args"));
+  if (reply.starts_with("error ERR unknown command")) reply = reply.substr(0, reply.find(", with args"));
   return command + " -> " + reply;
 }
 
