@@ -298,7 +298,8 @@ class Passwords(AccessCase):
                 self.assertEqual(answers["other"] == "-NOPERM", name not in NEEDS_NO_LOGIN | NEEDS_NO_GRANT)
                 self.assertEqual(answers["app"] == "-NOPERM", name in NEEDS_DATABASE)
                 self.assertEqual(answers["all-redis"] == "-NOPERM",
-                                 name in {"monitor", "publish", "pubsub", "spublish", "ssubscribe", "subscribe", "psubscribe", "slowlog"})
+                                 name in {"monitor", "publish", "pubsub", "spublish", "ssubscribe", "subscribe",
+                                          "psubscribe", "slowlog"})
 
     def check_rows_and_channels(self):
         with self.login("app") as app, self.login("reader", 2) as reader, self.login("other") as other:
