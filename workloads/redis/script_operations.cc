@@ -1,5 +1,7 @@
 #include "workloads/redis/script_operations.h"
 
+#include <fmt/core.h>
+
 #include <optional>
 
 #include "runtime/base/probe.h"
@@ -133,11 +135,14 @@ Status ScriptOperations::ReplaceAndCallElsewhere(const Access& access, RedisVisi
   const Bytes name = "f" + token;
   ORRERY_ASSIGN_OR_RETURN(RedisVisit other, access.connect(1));
   for (const Bytes& wanted : RedisWords{"old", "new"}) {
-    const Bytes code = "#!lua name=" + name + "\nredis.register_function{function_name='" + name +
-                       "', flags={'no-writes'}, callback=function() return '" + wanted + "' end}";
+    const Bytes code = fmt::format(
+        "#!lua name={0}\nredis.register_function{{function_name='{0}', "
+        "flags={{'no-writes'}}, callback=function() return '{1}' end}}",
+        name, wanted);
     ORRERY_RETURN_IF_ERROR(visit.Ask({"FUNCTION", "LOAD", "REPLACE", code}, access.deadline).status());
     ORRERY_ASSIGN_OR_RETURN(const RedisAnswer reply, other.Ask({"FCALL_RO", name, "0"}, access.deadline));
-    Require(reply.Is(wanted), "the function " + name + " that returns " + wanted + " returned " + reply.ToString());
+    Require(reply.Is(wanted),
+            fmt::format("the function {} that returns {} returned {}", name, wanted, reply.ToString()));
   }
   if (other.address() != visit.address()) ORRERY_PROBE(access.client.runtime.probes, "redis.function.ran_elsewhere");
   return visit.Ask({"FUNCTION", "DELETE", name}, access.deadline).status();
