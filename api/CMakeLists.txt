@@ -2,7 +2,9 @@ orrery_library(orrery_api SOURCES fence.cc key_text.cc keys.cc limits.cc region.
 orrery_protos(orrery_proto proto/metapb.proto proto/errorpb.proto proto/deadlock.proto proto/kvrpcpb.proto proto/coprocessor.proto)
 # What only TiKV's own clients say.
 orrery_protos(orrery_tikv_proto
-  proto/tikvpb.proto proto/pdpb.proto proto/keyspacepb.proto proto/etcdserverpb.proto proto/tinykvpb.proto proto/schedulerpb.proto proto/meta_storagepb.proto LIBRARIES orrery_proto)
+  proto/tikvpb.proto proto/pdpb.proto proto/keyspacepb.proto proto/tinykvpb.proto proto/schedulerpb.proto proto/meta_storagepb.proto
+  LIBRARIES orrery_proto orrery_etcd_proto)
+orrery_protos(orrery_etcd_proto proto/etcdserverpb.proto proto/etcdcallpb.proto)
 # What Orrery's processes and `orrery ctl` say to each other.
 orrery_protos(orrery_cluster_proto proto/clusterpb.proto)
 orrery_protos(orrery_access_proto proto/accesspb.proto)

@@ -92,6 +92,7 @@ enum class ClusterMethod : uint16_t {
   kForward = 171,      ///< ForwardRequest; ForwardResponse.
   kHistory = 172,      ///< Empty request; History.
   kStateHash = 173,    ///< StateHashRequest; StateHashResponse.
+  kEtcd = 174,         ///< etcdcallpb.Call; etcdcallpb.Reply. The placement driver's leader answers.
 };
 
 /// Redis messages between stores (redis/cluster/relay.h, redis/cluster/coordination.h).
@@ -230,6 +231,7 @@ inline constexpr MethodInfo kMethodTable[] = {
     {ClusterMethod::kForward, "Forward"},
     {ClusterMethod::kHistory, "History"},
     {ClusterMethod::kStateHash, "StateHash"},
+    {ClusterMethod::kEtcd, "Etcd"},
     {RedisMethod::kTell, "redis: tell"},
     {RedisMethod::kPushes, "redis: pushes"},
     {RedisMethod::kForward, "redis: forward"},

@@ -10,7 +10,9 @@ Status DecodeCommands(RegionId region, LogEntry& entry) {
   EntryReader reader(entry.payload);
   entry.region_version = reader.region_version();
   while (reader.Next()) {
-    if (region == kPdRegion) {
+    if (region == kPdRegion && IsEtcdCommand(reader.command())) {
+      ORRERY_ASSIGN_OR_RETURN(entry.etcd_commands.emplace_back(), DecodeEtcdCommand(reader.command()));
+    } else if (region == kPdRegion) {
       ORRERY_ASSIGN_OR_RETURN(entry.pd_commands.emplace_back(), DecodePdCommand(reader.command()));
     } else {
       ORRERY_RETURN_IF_ERROR(DecodeDataCommand(reader.command(), entry.data_commands.emplace_back()));

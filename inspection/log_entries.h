@@ -5,6 +5,7 @@
 
 #include "inspection/replicas.h"
 #include "pd/command.h"
+#include "pd/etcd/etcd_command.h"
 #include "raft/region/region_command.h"
 
 namespace orrery::inspect {
@@ -20,6 +21,7 @@ struct LogEntry {
   uint64_t region_version = 0;
   std::vector<DataCommand> data_commands;
   std::vector<PdCommand> pd_commands;
+  std::vector<EtcdCommand> etcd_commands;
 
   std::optional<raft::ConfChange> conf_change;  ///< kConfChange
   std::optional<RegionCommand> region_command;  ///< kShell

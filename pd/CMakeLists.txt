@@ -6,7 +6,7 @@ orrery_library(orrery_pd
     shards.cc topology.cc region_index.cc cluster_view.cc operator.cc operators.cc
     outlook.cc placement.cc repair_queue.cc planner.cc requests.cc coordinator.cc
     plan_lost.cc plan_missing.cc plan_down.cc plan_drain.cc plan_surplus.cc plan_labels.cc plan_leaders.cc plan_balance.cc
-    plan_hot.cc plan_merge.cc
+    plan_hot.cc plan_merge.cc etcd/etcd_command.cc etcd/etcd_history.cc etcd/etcd_state.cc
   LIBRARIES orrery_region orrery_access_api orrery_pd_api orrery_api orrery_base)
 # Models of clusters, which tests run for many steps.
 orrery_library(orrery_pd_testing
@@ -22,8 +22,14 @@ orrery_program(orrery_planner_bench SOURCES planner_bench.cc LIBRARIES orrery_pd
 add_test(NAME orrery_planner_settles COMMAND orrery_planner_bench 60 6000)
 orrery_fuzz_target(orrery_pd_command_fuzz SOURCE fuzz/command_fuzz.cc LIBRARIES orrery_pd)
 
+# The requests of etcd's clients, evaluated on that value.
+orrery_library(orrery_pd_etcd
+  SOURCES etcd/etcd_draft.cc etcd/etcd_keys.cc etcd/etcd_lessor.cc etcd/etcd_validation.cc etcd/etcd_watchers.cc
+  LIBRARIES orrery_pd orrery_etcd_proto)
+orrery_test(orrery_pd_etcd_test SOURCES etcd/etcd_test.cc LIBRARIES orrery_pd_etcd)
+
 # Its leader and its RPC services, which drive the value above.
 orrery_library(orrery_pd_service
   SOURCES service/pd_leader.cc service/pd_leader_admin.cc service/pd_service.cc service/txn_driver.cc
-    service/majority_clock.cc service/pd_leader_cluster.cc service/pd_leader_access.cc
-  LIBRARIES orrery_pd orrery_client orrery_error_reply orrery_txn)
+    service/majority_clock.cc service/pd_leader_cluster.cc service/pd_leader_access.cc service/etcd_leader.cc
+  LIBRARIES orrery_pd_etcd orrery_client orrery_error_reply orrery_txn)

@@ -1,12 +1,13 @@
 #pragma once
 
+#include "pd/etcd/etcd_state.h"
 #include "pd/pd_state.h"
 #include "raft/region/state_machine.h"
 
 namespace orrery {
 
-/// The placement driver's Raft group (kPdRegion) replicates a PdState. Each record is a row of its own below
-/// MachineKey(kPdRegion, ...), so a change costs as much as what changed.
+/// The placement driver's Raft group (kPdRegion) replicates a PdState and an EtcdState. Each record is a row of its own
+/// below MachineKey(kPdRegion, ...), so a change costs as much as what changed.
 class PdMachine final : public StateMachine {
  public:
   /// Load and Apply fail with kVersionMismatch once the cluster's version is above `version_max`.
@@ -14,9 +15,10 @@ class PdMachine final : public StateMachine {
 
   /// As of the last entry applied.
   const PdState& state() const { return state_; }
+  const EtcdState& etcd() const { return etcd_; }
 
   Status Load(EngineReader& engine) override;
-  /// What Apply answers: see PdState::Apply.
+  /// What Apply answers: see PdState::Apply and EtcdState::Apply.
   Result<ApplyOutcome> Apply(const LogPosition& at, ByteView command, WriteBatch& out) override;
   void FinishBatch(LogIndex last, WriteBatch& out) override;
   void AppendReplicated(Bytes& out) const override;
@@ -28,6 +30,7 @@ class PdMachine final : public StateMachine {
 
   uint32_t version_max_;
   PdState state_;
+  EtcdState etcd_;
 };
 
 }  // namespace orrery

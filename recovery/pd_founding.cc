@@ -4,6 +4,7 @@
 #include <set>
 
 #include "api/keys.h"
+#include "pd/etcd/etcd_command.h"
 #include "raft/region/peer_id.h"
 
 namespace orrery::recovery {
@@ -106,11 +107,26 @@ void PutKeyspaces(std::span<const Survey> surveys, const PdState& state, Plan& p
     PutRecord(KeyspaceRecord{.name = RecoveredKeyspaceName(id), .id = id}, plan.pd.rows);
 }
 
+/// Clients may have seen revisions that were lost. None comes again, and watches that resume are cancelled. No cluster
+/// makes a revision every microsecond, so the time bounds them even if no replica has survived.
+Status SkipEtcdRevisions(uint64_t time_ms, PdRows& rows) {
+  constexpr int64_t kRevisionsPerMs = 1000;
+  EtcdCommand stored;
+  const Bytes name(kEtcdHeadRow);
+  if (rows.contains(name)) ORRERY_RETURN_IF_ERROR(DecodeEtcdRow(name, rows.at(name), stored));
+  EtcdHead& head = stored.head;
+  head.compacted = head.revision = std::max(head.revision + 1, static_cast<int64_t>(time_ms) * kRevisionsPerMs);
+  rows[name] = EncodeEtcdRow(head);
+  return Status::Ok();
+}
+
 }  // namespace
 
 Result<PdState> PdStateOf(const PdRows& rows) {
   PdState state;
-  for (const auto& [name, value] : rows) ORRERY_RETURN_IF_ERROR(state.Restore(name, value));
+  for (const auto& [name, value] : rows) {
+    if (!IsEtcdRow(name)) ORRERY_RETURN_IF_ERROR(state.Restore(name, value));
+  }
   return state;
 }
 
@@ -146,6 +162,7 @@ Result<PdRows> FinalPdRows(const Plan& plan) {
   facts.cluster = plan.new_cluster;
   PdRows rows = plan.pd.rows;
   PutRecord(facts, rows);
+  if (state.version() >= kEtcdClusterVersion) ORRERY_RETURN_IF_ERROR(SkipEtcdRevisions(plan.first_time_ms, rows));
   return rows;
 }
 

@@ -20,7 +20,7 @@ const Survey* BestPdSurvey(const Census& census);
 void FoundPd(std::span<const Survey> surveys, const Census& census, const PdState& state, Plan& plan);
 
 /// The rows to store: the plan's, with the new cluster id. That is a hash of the plan, which therefore cannot hold it.
-/// kCorruption, kVersionMismatch.
+/// etcd's revision jumps ahead, and its history is compacted. kCorruption, kVersionMismatch.
 Result<PdRows> FinalPdRows(const Plan& plan);
 
 }  // namespace orrery::recovery

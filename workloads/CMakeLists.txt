@@ -13,6 +13,7 @@ orrery_library(orrery_workloads
           txn/hot_lock_workload.cc txn/keyspaces_workload.cc txn/ledger_workload.cc txn/overtaken_workload.cc
           txn/protocol_client.cc txn/protocol_reads.cc txn/protocol_writes.cc txn/stepwise_workload.cc txn/version_ledger.cc
           backup/backup_operator.cc backup/backup_workload.cc backup/raw_history.cc
+          etcd/etcd_ledger.cc etcd/etcd_workload.cc
           feed/feed_consumer.cc feed/feed_follower.cc feed/feed_workload.cc
           sql/analyze.cc sql/cell.cc sql/expression.cc sql/select.cc sql/table.cc sql/types_workload.cc
           admin/admin_workload.cc admin/gc_client.cc admin/key_limit_workload.cc admin/metadata_workload.cc

@@ -134,6 +134,10 @@ std::vector<OperationKind> OperationKindsOf(std::string_view workload) {
             OperationKind::kImport};
   }
   if (workload == "settings") return {OperationKind::kInspect, OperationKind::kPut};
+  if (workload == "etcd") {
+    return {OperationKind::kGet,  OperationKind::kRecall, OperationKind::kPut,     OperationKind::kDelete,
+            OperationKind::kSwap, OperationKind::kHold,   OperationKind::kReadAll, OperationKind::kInspect};
+  }
   if (workload == "shards") return {OperationKind::kScatter};
   if (workload == "upgrade") return {OperationKind::kInspect, OperationKind::kAdvance};
   if (workload == "sql" || workload == "sql-types") return {OperationKind::kPut, OperationKind::kReadAll};

@@ -16,6 +16,7 @@
 #include "workloads/backup/backup_workload.h"
 #include "workloads/batch_workload.h"
 #include "workloads/counter_workload.h"
+#include "workloads/etcd/etcd_workload.h"
 #include "workloads/feed/feed_workload.h"
 #include "workloads/redis/redis_workload.h"
 #include "workloads/register_workload.h"
@@ -95,6 +96,7 @@ std::vector<WorkloadInfo> AllWorkloads() {
   all.push_back({KeyLimitWorkload::kName, KeyLimitWorkload::kLaw});
   all.push_back({SettingsWorkload::kName, SettingsWorkload::kLaw});
   all.push_back({ShardsWorkload::kName, ShardsWorkload::kInvariant});
+  all.push_back({EtcdWorkload::kName, EtcdWorkload::kInvariant});
   all.push_back({UpgradeWorkload::kName, UpgradeWorkload::kLaw});
   all.push_back({AccessWorkload::kName, AccessWorkload::kLaw});
   return all;
@@ -129,6 +131,7 @@ Result<std::unique_ptr<Workload>> MakeWorkload(std::string_view name, const Work
   if (name == KeyLimitWorkload::kName) made = std::make_unique<KeyLimitWorkload>(options);
   if (name == SettingsWorkload::kName) made = std::make_unique<SettingsWorkload>(options);
   if (name == ShardsWorkload::kName) made = std::make_unique<ShardsWorkload>(options);
+  if (name == EtcdWorkload::kName) made = std::make_unique<EtcdWorkload>(options);
   if (name == UpgradeWorkload::kName) made = std::make_unique<UpgradeWorkload>(options);
   if (name == AccessWorkload::kName) made = std::make_unique<AccessWorkload>(options);
   if (name == SqlWorkload::kName) made = std::make_unique<SqlWorkload>(options);

@@ -137,6 +137,11 @@ Result<std::vector<Effect>> EffectsOf(const LogEntry& entry) {
     for (const PdRecord& record : command.records)
       effects.push_back(Described("pd", std::visit(PdRecordText(), record)));
   }
+  for (const EtcdCommand& command : entry.etcd_commands) {
+    effects.push_back(Described(
+        "etcd", fmt::format("revision {}, compacted at {}; {} changes of keys, {} of leases", command.head.revision,
+                            command.head.compacted, command.versions.size(), command.leases.size())));
+  }
   if (entry.conf_change) effects.push_back(MembersEffect(*entry.conf_change));
   if (entry.region_command) effects.push_back(RegionEffect(*entry.region_command));
   return effects;

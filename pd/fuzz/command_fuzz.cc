@@ -1,5 +1,6 @@
 // libFuzzer target: commands of the placement driver's log, from bytes to state and back.
 
+#include "pd/etcd/etcd_state.h"
 #include "pd/pd_state.h"
 #include "runtime/base/assert.h"
 
@@ -8,7 +9,7 @@ using orrery::ByteView;
 
 namespace {
 
-Bytes Rows(const orrery::PdState& state) {
+Bytes Rows(const auto& state) {
   Bytes rows;
   orrery::Encoder out(rows);
   state.VisitRows([&out](ByteView name, std::optional<ByteView> value) {
@@ -17,10 +18,22 @@ Bytes Rows(const orrery::PdState& state) {
   return rows;
 }
 
+void FuzzEtcd(ByteView bytes) {
+  const orrery::Result<orrery::EtcdCommand> command = orrery::DecodeEtcdCommand(bytes);
+  orrery::EtcdState state;
+  if (!command.ok() || !state.Apply(*command, [](ByteView, std::optional<ByteView>) {}).ok()) return;
+  orrery::EtcdCommand rows;
+  state.VisitRows([&rows](ByteView name, std::optional<ByteView> value) {
+    ORRERY_ASSERT(orrery::DecodeEtcdRow(name, *value, rows).ok());
+  });
+  ORRERY_ASSERT(Rows(orrery::EtcdState::FromRows(rows).value()) == Rows(state));
+}
+
 }  // namespace
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   const ByteView bytes(reinterpret_cast<const char*>(data), size);
+  if (orrery::IsEtcdCommand(bytes)) FuzzEtcd(bytes);
   const orrery::Result<orrery::PdCommand> command = orrery::DecodePdCommand(bytes);
   if (!command.ok()) return 0;
   const orrery::Result<orrery::PdCommand> again = orrery::DecodePdCommand(orrery::EncodePdCommand(command.value()));

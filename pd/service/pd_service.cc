@@ -3,6 +3,7 @@
 #include "api/cluster_api.h"
 #include "api/proto/accesspb.pb.h"
 #include "client/pd_client.h"
+#include "pd/service/etcd_leader.h"
 #include "raft/region/error_reply.h"
 #include "runtime/fiber/future.h"
 
@@ -127,6 +128,15 @@ void PdService::RegisterClusterMethods(RpcServer& server) {
                                [this](const RpcContext& context, const accesspb::ChangeRequest& request) {
                                  return leader_.ChangeAccess(request, CallerText(context));
                                });
+  // Without a fiber each, so that they take none from requests for timestamps.
+  server.RegisterDeferred(
+      ClusterMethod::kEtcd, MethodName(ClusterMethod::kEtcd),
+      [this](const RpcContext& context, Bytes call, Responder responder) {
+        etcd_.Submit(std::move(call), context.deadline,
+                     [this, responder = std::move(responder)](Result<Bytes> reply) mutable {
+                       responder.Complete(reply.ok() ? RpcReply(*std::move(reply)) : Refused(reply.status()));
+                     });
+      });
 }
 
 RpcReply PdService::Refused(Status status) const {

@@ -5,6 +5,7 @@
 
 namespace orrery {
 
+class EtcdLeader;
 class PdClient;
 class Store;
 
@@ -13,7 +14,8 @@ class Store;
 class PdService {
  public:
   /// `pd` is asked whom it believes to lead where this process holds no replica.
-  PdService(PdLeader& leader, Store& store, const PdClient& pd) : leader_(leader), store_(store), pd_(pd) {}
+  PdService(PdLeader& leader, EtcdLeader& etcd, Store& store, const PdClient& pd)
+      : leader_(leader), etcd_(etcd), store_(store), pd_(pd) {}
 
   void RegisterAt(RpcServer& server);
   /// Those of ClusterMethod and AccessMethod, which cluster version 1 does not require.
@@ -24,6 +26,7 @@ class PdService {
   RpcReply Refused(Status status) const;
 
   PdLeader& leader_;
+  EtcdLeader& etcd_;
   Store& store_;
   const PdClient& pd_;
 };

@@ -93,6 +93,7 @@ class GrpcConnection::Call final : public GrpcReceiver, public GrpcServerCall {
   Deadline deadline() const override { return deadline_; }
   const PeerIdentity* caller() const override { return gone() ? nullptr : connection_->stream_.Identity(); }
   std::string_view forwarded_host() const override { return gone() ? std::string_view() : call_->forwarded_host(); }
+  bool requires_leader() const override { return !gone() && call_->requires_leader(); }
   void Send(const google::protobuf::MessageLite& message) override {
     if (gone()) return;
     const size_t size = message.ByteSizeLong();

@@ -31,6 +31,8 @@ class GrpcServerCall : public std::enable_shared_from_this<GrpcServerCall> {
   virtual const PeerIdentity* caller() const = 0;
   /// The host that the client wants this call forwarded to, in TiKV's protocol. Empty if none, or the client has gone.
   virtual std::string_view forwarded_host() const { return {}; }
+  /// In etcd's protocol: the client wants an error rather than wait for a leader.
+  virtual bool requires_leader() const { return false; }
   /// Does not suspend; has no effect once the call is over.
   virtual void Send(const google::protobuf::MessageLite& message) = 0;
   /// As Send, but it may be encoded and destroyed away from the loop, and later messages may overtake it. Finish with

@@ -87,6 +87,7 @@ struct GrpcSession::Hooks {
     if (name == ":method") call->method_ = value;
     if (name == "content-type") call->content_type_ = value;
     if (name == "tikv-forwarded-host" || name == "pd-forwarded-host") call->forwarded_host_ = value;
+    if (name == "hasleader") call->requires_leader_ = value == "true";
     if (name == "grpc-timeout") call->timeout_ = ParseGrpcTimeout(value);
     if (name == "grpc-encoding") call->encoding_ = EncodingOf(value);
     return 0;

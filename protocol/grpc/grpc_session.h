@@ -46,6 +46,8 @@ class GrpcCall {
   std::optional<Duration> timeout() const { return timeout_; }
   /// The header tikv-forwarded-host or pd-forwarded-host.
   const std::string& forwarded_host() const { return forwarded_host_; }
+  /// The header hasleader.
+  bool requires_leader() const { return requires_leader_; }
   /// Of the client's messages. It understands the same of ours.
   GrpcEncoding encoding() const { return encoding_; }
   /// None of its messages waits for Produce.
@@ -62,6 +64,7 @@ class GrpcCall {
   std::string path_;
   std::string content_type_;
   std::string forwarded_host_;
+  bool requires_leader_ = false;
   std::optional<Duration> timeout_;
   GrpcEncoding encoding_ = GrpcEncoding::kIdentity;
   size_t header_bytes_ = 0;

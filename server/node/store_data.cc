@@ -40,11 +40,13 @@ StoreData::StoreData(Parts parts)
              return store_.Find(region)->machine_as<DataMachine>().memory();
            }),
       pd_leader_(MakePdLeader()),
+      etcd_leader_(runtime(), config().store,
+                   [this]() -> const PdMachine& { return store_.Find(kPdRegion)->machine_as<PdMachine>(); }),
       transactional_(runtime(),
                      [this](RegionId region) -> const GarbagePoints& {
                        return store_.Find(region)->machine_as<DataMachine>().garbage();
                      }),
-      leaderships_(raw_, transactional_, pd_leader()),
+      leaderships_(raw_, transactional_, pd_leader(), etcd_leader_),
       store_(MakeStoreParts()),
       traffic_(runtime()) {}
 

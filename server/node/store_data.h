@@ -7,6 +7,7 @@
 
 #include "kv/known_time.h"
 #include "kv/raw_store.h"
+#include "pd/service/etcd_leader.h"
 #include "pd/service/majority_clock.h"
 #include "raft/region/store.h"
 #include "runtime/fiber/task_group.h"
@@ -82,6 +83,7 @@ class StoreData {
   PolicyKeeper& policy() { return policy_; }
   /// Null in a cluster without a placement driver.
   PdLeader* pd_leader() { return pd_leader_ ? &*pd_leader_ : nullptr; }
+  EtcdLeader& etcd_leader() { return etcd_leader_; }
   /// Null where access control is off.
   AccessControl* access() { return access_ ? &*access_ : nullptr; }
 
@@ -90,8 +92,9 @@ class StoreData {
   class Leaderships final : public LeadershipListener {
    public:
     /// `pd` may be null.
-    Leaderships(LeadershipListener& raw, LeadershipListener& transactional, LeadershipListener* pd)
-        : data_{&raw, &transactional}, pd_{pd} {}
+    Leaderships(LeadershipListener& raw, LeadershipListener& transactional, LeadershipListener* pd,
+                LeadershipListener& etcd)
+        : data_{&raw, &transactional}, pd_{pd, &etcd} {}
 
     void OnLeadershipBegins(Leadership& leadership) override;
     void OnRegionChanged(const Region& region) override;
@@ -102,7 +105,7 @@ class StoreData {
 
     /// A region without a placement driver holds every key, so both may decide in one.
     std::array<LeadershipListener*, 2> data_;
-    std::array<LeadershipListener*, 1> pd_;
+    std::array<LeadershipListener*, 2> pd_;
   };
 
   std::optional<PdLeader> MakePdLeader();
@@ -119,6 +122,7 @@ class StoreData {
   TaskGroup raw_reads_;
   RawStore raw_;
   std::optional<PdLeader> pd_leader_;
+  EtcdLeader etcd_leader_;
   txn::Leaders transactional_;
   Leaderships leaderships_;
   Store store_;

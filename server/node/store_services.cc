@@ -175,6 +175,7 @@ std::optional<DriverPlacement> StoreServices::MakeDriver() {
                                                                               .rpc = client_,
                                                                               .store = data_.store(),
                                                                               .leader = *data_.pd_leader(),
+                                                                              .etcd = data_.etcd_leader(),
                                                                               .time = data_.time(),
                                                                               .gate = gate_,
                                                                               .disk = disk_,

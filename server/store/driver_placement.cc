@@ -39,7 +39,9 @@ std::optional<DriverHint> FindDriver(Runtime& runtime, const StoreConfig& config
 }
 
 DriverPlacement::DriverPlacement(const Parts& parts)
-    : parts_(parts), pd_(parts.runtime, parts.rpc, parts.hint.members), service_(parts.leader, parts.store, pd_) {
+    : parts_(parts),
+      pd_(parts.runtime, parts.rpc, parts.hint.members),
+      service_(parts.leader, parts.etcd, parts.store, pd_) {
   pd_.Learn(parts.hint.known.drivers);
 }
 

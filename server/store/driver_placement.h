@@ -34,6 +34,7 @@ class DriverPlacement {
     RpcClient& rpc;
     Store& store;
     PdLeader& leader;
+    EtcdLeader& etcd;
     KnownTime& time;
     VersionGate& gate;
     const DiskWatch& disk;

@@ -62,7 +62,8 @@ Status TikvDoors::OpenDoor(const char* name, GrpcMethods& methods, GrpcDoorOptio
   options.connection.requests = &parts_.requests;
   options.connection.held_bytes_max = parts_.config.options.buffer_bytes_max;
   forwarder_.Add(name, methods);
-  if (&methods == &store_methods_) watches_.AddMethods(methods);  // Any store serves it, so it is never forwarded.
+  // Any store or member serves these, so they are never forwarded.
+  &methods == &store_methods_ ? watches_.AddMethods(methods) : etcd_->AddMethods(methods);
   AddHealth(methods, stopping_);
   Scheduler::CallOnMainStack([&] { AssertMethodsAreDeclared(methods); });
   AddReflection(methods);
@@ -84,6 +85,15 @@ Status TikvDoors::Open() {
     if (parts_.pd_leader == nullptr) {
       return Status(StatusCode::kInvalidArgument,
                     wanted.at(name) + " is a placement driver address, but no store has the role \"pd\"");
+    }
+    if (!etcd_) {
+      etcd_.emplace(EtcdMember::Parts{.runtime = parts_.runtime,
+                                      .cluster = parts_.config.cluster,
+                                      .self = parts_.config.store,
+                                      .store = parts_.store,
+                                      .rpc = parts_.rpc,
+                                      .pd = *parts_.pd},
+                    parts_.access);
     }
     PdDoor& pd = pds_[api];
     pd.service = std::make_unique<TikvPd>(TikvPd::Parts{.runtime = parts_.runtime,
@@ -107,6 +117,7 @@ Status TikvDoors::Open() {
 void TikvDoors::Drain(Deadline deadline) {
   stopping_ = true;
   watches_.Stop();
+  if (etcd_) etcd_->Stop();
   std::vector<Task> draining;
   for (const std::unique_ptr<GrpcDoor>& door : doors_) {
     draining.push_back(

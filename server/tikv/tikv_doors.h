@@ -2,10 +2,12 @@
 
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "protocol/grpc/grpc_door.h"
+#include "server/etcd/etcd_service.h"
 #include "server/feed/watch_service.h"
 #include "server/tikv/call_forwarder.h"
 #include "server/tikv/region_splitter.h"
@@ -50,6 +52,7 @@ class TikvDoors {
   RegionSplitter splitter_;
   StoreCommands commands_;
   WatchService watches_;
+  std::optional<EtcdService> etcd_;  ///< Once an address of the placement driver is open.
   GrpcMethods store_methods_;
   struct PdDoor {
     std::unique_ptr<TikvPd> service;

@@ -17,8 +17,6 @@ namespace {
 constexpr size_t kRequestsMax = 4096;
 /// For timestamps, which clients ask for again and again.
 constexpr Duration kPatience = seconds(3);
-/// Where clients of etcd's protocol look for the safe point of garbage collection.
-constexpr std::string_view kSafePointKey = "/tidb/store/gcworker/saved_safe_point";
 
 void TellTime(Timestamp timestamp, pdpb::Timestamp& out) {
   out.set_physical(static_cast<int64_t>(PhysicalMs(timestamp)));
@@ -66,7 +64,8 @@ TikvPd::TikvPd(const Parts& parts, TikvApi api)
       api_(api),
       began_(parts.runtime.clock.WallNow()),
       keys_(api),
-      requests_(parts.runtime.domain, PdDoorOf(api), kRequestsMax) {}
+      requests_{.group = {parts.runtime.domain, PdDoorOf(api), kRequestsMax},
+                .refusal = "too many concurrent requests"} {}
 
 void TikvPd::AddMethods(GrpcMethods& methods) {
   Add(methods, "/pdpb.PD/GetMembers", &TikvPd::GetMembers);
@@ -79,7 +78,6 @@ void TikvPd::AddMethods(GrpcMethods& methods) {
   Add(methods, "/pdpb.PD/GetClusterConfig", &TikvPd::GetClusterConfig);
   Add(methods, "/keyspacepb.Keyspace/LoadKeyspace", &TikvPd::LoadKeyspace);
   Add(methods, "/etcdserverpb.Cluster/MemberList", &TikvPd::MemberList);
-  Add(methods, "/etcdserverpb.KV/Range", &TikvPd::Range);
   Add(methods, "/pdpb.PD/Tso", &TikvPd::Tso);
   Add(methods, "/meta_storagepb.MetaStorage/Get", &TikvPd::GetMeta);
   AddRegionMethods(methods);
@@ -242,6 +240,7 @@ Status TikvPd::LoadKeyspace(const keyspacepb::LoadKeyspaceRequest& request,
 }
 
 Status TikvPd::MemberList(const etcdserverpb::MemberListRequest&, etcdserverpb::MemberListResponse& response) {
+  response.mutable_header()->set_member_id(parts_.config.store.value());
   for (const Member& member : Members()) {
     if (member.url.empty()) continue;
     etcdserverpb::Member& out = *response.add_members();
@@ -256,22 +255,6 @@ Status TikvPd::MemberList(const etcdserverpb::MemberListRequest&, etcdserverpb::
 
 /// Clients look here for services that stand apart from the placement driver: there are none.
 Status TikvPd::GetMeta(const meta_storagepb::GetRequest&, meta_storagepb::GetResponse&) {
-  return Status::Ok();
-}
-
-Status TikvPd::Range(const etcdserverpb::RangeRequest& request, etcdserverpb::RangeResponse& response) {
-  const PdState* state = State();
-  if (state == nullptr) return Status(StatusCode::kUnavailable, "no leader: this process is not a member yet");
-  response.mutable_header()->set_revision(1);
-  // Clients may put a prefix of their own before the key.
-  if (!request.key().ends_with(kSafePointKey) || state->gc_safe_point() == Timestamp()) return Status::Ok();
-  etcdserverpb::KeyValue& pair = *response.add_kvs();
-  pair.set_key(request.key());
-  pair.set_value(ToString(state->gc_safe_point()));
-  pair.set_create_revision(1);
-  pair.set_mod_revision(1);
-  pair.set_version(1);
-  response.set_count(1);
   return Status::Ok();
 }
 

@@ -8,8 +8,8 @@
 #include "pd/pd_state.h"
 #include "protocol/grpc/grpc_methods.h"
 #include "protocol/http/http_message.h"
-#include "runtime/fiber/task_group.h"
 #include "server/store_config.h"
+#include "server/tikv/serve_in_order.h"
 #include "server/tikv/tikv_keys.h"
 
 namespace orrery {
@@ -20,7 +20,7 @@ class Store;
 struct GcOverview;
 struct Runtime;
 
-/// pdpb.PD, and the little of etcd that clients ask beside it, for one version of the API. Every member of the
+/// pdpb.PD, and what clients ask beside it, for one version of the API. Every member of the
 /// placement driver answers; those who do not lead say who does, forward requests for timestamps, and refuse the rest
 /// unless the client asks for forwarding (CallForwarder). Owned by the node.
 class TikvPd {
@@ -67,7 +67,6 @@ class TikvPd {
   Status LoadKeyspace(const keyspacepb::LoadKeyspaceRequest& request, keyspacepb::LoadKeyspaceResponse& response);
   Status MemberList(const etcdserverpb::MemberListRequest&, etcdserverpb::MemberListResponse& response);
   Status GetMeta(const meta_storagepb::GetRequest&, meta_storagepb::GetResponse&);
-  Status Range(const etcdserverpb::RangeRequest& request, etcdserverpb::RangeResponse& response);
 
   // tikv_pd_regions.cc
   Status GetRegion(const pdpb::GetRegionRequest& request, pdpb::GetRegionResponse& response);
@@ -122,8 +121,7 @@ class TikvPd {
   TikvApi api_;
   WallTime began_;
   TikvKeys keys_;
-  TaskGroup requests_;
-  uint64_t begun_ = 0;
+  CallFibers requests_;
 };
 
 /// The name under which a store's configuration has the address of the placement driver for this version of the API.

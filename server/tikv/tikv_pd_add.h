@@ -1,6 +1,6 @@
 #pragma once
 
-#include <deque>
+#include <vector>
 
 #include "pd/service/pd_leader.h"
 #include "runtime/clock.h"
@@ -61,47 +61,19 @@ Status TikvPd::Run(Serve<Request, Response> serve, const Request& request, Respo
 
 template <class Request, class Response>
 void TikvPd::Add(GrpcMethods& methods, const char* name, Serve<Request, Response> serve) {
-  /// A fiber goes through the requests while there are any.
-  class Handler final : public GrpcHandler {
-   public:
-    Handler(TikvPd& pd, Serve<Request, Response> method) : pd_(pd), method_(method) {}
-    void OnMessage(GrpcServerCall& call, ByteView message) override {
-      Request& request = asked_.emplace_back();
-      if (!request.ParseFromArray(message.data(), static_cast<int>(message.size()))) {
-        return call.Finish(GrpcCode::kInvalidArgument, "malformed " + request.GetTypeName());
-      }
-      if (std::exchange(answering_, true)) return;
-      const bool spawned =
-          pd_.requests_.TrySpawn({"requests", ++pd_.begun_}, [this, held = call.shared_from_this()] { Answer(*held); });
-      if (!spawned) call.Finish(GrpcCode::kResourceExhausted, "too many concurrent requests");
-    }
-    void OnHalfClose(GrpcServerCall& call) override {
-      half_closed_ = true;
-      if (!answering_) call.Finish();
-    }
-
-   private:
-    void Answer(GrpcServerCall& call) {
-      while (!asked_.empty() && !call.gone()) {
-        const Request request = std::move(asked_.front());
-        asked_.pop_front();
-        Response response;
-        const Status status = pd_.Run(method_, request, response);
-        if (!status.ok()) return FinishWithError(call, status);
-        call.Send(response);
-      }
-      answering_ = false;
-      if (half_closed_) call.Finish();
-    }
-    bool idle() const override { return !answering_; }
-
-    TikvPd& pd_;
-    Serve<Request, Response> method_;
-    std::deque<Request> asked_;
-    bool answering_ = false;
-    bool half_closed_ = false;
-  };
-  methods.Add(name, [this, serve] { return std::make_unique<Handler>(*this, serve); });
+  AddInOrder<Request>(methods, name, requests_,
+                      [this, serve](GrpcServerCall& call, const std::vector<Request>& requests) {
+                        for (const Request& request : requests) {
+                          if (call.gone()) return false;
+                          Response response;
+                          if (const Status status = Run(serve, request, response); !status.ok()) {
+                            FinishWithError(call, status);
+                            return false;
+                          }
+                          call.Send(response);
+                        }
+                        return true;
+                      });
 }
 
 }  // namespace orrery

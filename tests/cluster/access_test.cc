@@ -200,7 +200,7 @@ TEST_CASE("Access: every native method, with no, wrong and right credentials") {
       const bool for_stores = name.starts_with("redis: ") ||
                               IsAmong(name,
                                       "Register StoreHeartbeat RegionHeartbeat Wait Garbage ReportGcBlockers "
-                                      "RegisterStore ReportStore Space Merge Forward ConfirmTerms");
+                                      "RegisterStore ReportStore Space Merge Forward ConfirmTerms Etcd");
       CHECK(IsAccessDenied(anonymous));
       CHECK(is_refused("unknown"));
       CHECK(is_refused("app") == !IsAmong(name, "Echo Regions Identify Members Status Timestamps Ids Keyspaces"));
@@ -247,10 +247,12 @@ void CheckGrpcMethod(SecuredScene& scene, const char* port, const MethodDescript
       return is_denied(user, request.SerializeAsString());
     });
   } else {
-    CHECK(is_denied("app") ==
-          IsAmong(name,
-                  "GetOperator ScatterRegion SplitRegions UpdateGCSafePoint SetGCBarrier "
-                  "UpdateServiceGCSafePoint AdvanceTxnSafePoint AdvanceGCSafePoint DeleteGCBarrier"));
+    CHECK(
+        is_denied("app") ==
+        IsAmong(name,
+                "GetOperator ScatterRegion SplitRegions UpdateGCSafePoint SetGCBarrier "
+                "UpdateServiceGCSafePoint AdvanceTxnSafePoint AdvanceGCSafePoint DeleteGCBarrier "
+                "Put DeleteRange Txn Compact LeaseGrant LeaseRevoke LeaseKeepAlive LeaseTimeToLive LeaseLeases Watch"));
   }
 }
 

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <memory>
 #include <string>
 
 #include "runtime/base/bytes.h"
@@ -8,6 +9,18 @@
 #include "runtime/base/time.h"
 
 namespace orrery {
+
+/// One gRPC call at one member, which is never repeated. Destroying it ends the call.
+class PdStream {
+ public:
+  virtual ~PdStream() = default;
+
+  /// The message leaves with the next Receive. Does not suspend.
+  virtual void Send(ByteView message) = 0;
+  /// Suspends. kConflict, with the server's words: it has refused the call. kTimeout. kUnavailable: the call has ended
+  /// in another way.
+  virtual Result<Bytes> Receive(Deadline deadline) = 0;
+};
 
 /// The placement driver's gRPC and HTTP endpoints for one API version, as one client process sees them. Fibers may
 /// share one.
@@ -25,6 +38,8 @@ class PdGateway {
   virtual Result<Reply> Call(const std::string& path, const Bytes& request, Deadline deadline) = 0;
   /// The same for an HTTP GET of `target` ("/pd/api/v1/stores"), until the status is 200.
   virtual Result<Reply> Get(const std::string& target, Deadline deadline) = 0;
+  /// Connects to one member; `member` counts through them, and wraps around. Suspends. Errors of the network.
+  virtual Result<std::unique_ptr<PdStream>> Open(const std::string& path, size_t member, Deadline deadline) = 0;
 };
 
 /// PdGateway::Call with protobuf messages. `member`, if not null, receives who answered. Suspends. kCorruption: the

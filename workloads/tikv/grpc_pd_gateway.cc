@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "protocol/grpc/grpc_text.h"
 #include "protocol/grpc/gzip.h"
 #include "protocol/http/http_fetch.h"
 #include "runtime/base/probe.h"
@@ -9,6 +10,7 @@
 #include "runtime/fiber/future.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/runtime.h"
+#include "runtime/stream.h"
 
 namespace orrery {
 namespace {
@@ -19,6 +21,40 @@ constexpr size_t kPdAnswerBytesMax = size_t{8} << 20;
 constexpr double kGzipShare = 0.2;
 /// No protobuf message begins with these bytes.
 constexpr ByteView kGzipMagic = "\x1f\x8b";
+
+/// On a connection of its own.
+class GrpcPdStream final : public PdStream {
+ public:
+  GrpcPdStream(std::unique_ptr<Stream> stream, const std::string& path, const GrpcTestClient::Headers& headers)
+      : stream_(std::move(stream)), call_(client_.Open(path, headers)) {}
+
+  void Send(ByteView message) override { client_.Send(call_, message); }
+  Result<Bytes> Receive(Deadline deadline) override {
+    const GrpcTestClient::Call& call = client_[call_];
+    Bytes buffer(size_t{4} << 10, '\0');
+    while (call.messages.size() == taken_ && !call.headers.contains("grpc-status") && !call.over) {
+      const Bytes out = client_.Produce();
+      if (!out.empty() && !stream_->WriteAll(out, deadline).ok()) return Ended();
+      const Result<size_t> got = stream_->Read(buffer, deadline);
+      if (got.code() == StatusCode::kTimeout) return got.status();
+      if (!got.ok() || *got == 0) return Ended();
+      client_.Feed(ByteView(buffer).substr(0, *got));
+    }
+    if (taken_ < call.messages.size()) return call.messages[taken_++];
+    if (!call.headers.contains("grpc-message")) return Ended();
+    const auto code = static_cast<GrpcCode>(std::stoi(call.headers.at("grpc-status")));
+    const bool may_pass = code == GrpcCode::kUnavailable || code == GrpcCode::kResourceExhausted;
+    return Status(may_pass ? StatusCode::kUnavailable : StatusCode::kConflict, call.headers.at("grpc-message"));
+  }
+
+ private:
+  static Status Ended() { return {StatusCode::kUnavailable, "the call has ended"}; }
+
+  std::unique_ptr<Stream> stream_;
+  GrpcTestClient client_;
+  int32_t call_;
+  size_t taken_ = 0;
+};
 
 }  // namespace
 
@@ -72,6 +108,13 @@ Result<PdGateway::Reply> GrpcPdGateway::Get(const std::string& target, Deadline 
                   target + " returned status " + std::to_string(page.status));
   };
   return TryMembers(http_position_, attempt, deadline);
+}
+
+Result<std::unique_ptr<PdStream>> GrpcPdGateway::Open(const std::string& path, size_t member, Deadline deadline) {
+  ORRERY_ASSIGN_OR_RETURN(std::unique_ptr<Stream> stream,
+                          runtime_.streams.Connect(members_[member % members_.size()].address, deadline));
+  const GrpcTestClient::Headers headers = {{"hasleader", random_.Chance(0.5) ? "true" : "false"}};
+  return std::unique_ptr<PdStream>(std::make_unique<GrpcPdStream>(std::move(stream), path, headers));
 }
 
 }  // namespace orrery

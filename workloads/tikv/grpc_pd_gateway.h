@@ -20,6 +20,7 @@ class GrpcPdGateway final : public PdGateway {
 
   Result<Reply> Call(const std::string& path, const Bytes& request, Deadline deadline) override;
   Result<Reply> Get(const std::string& target, Deadline deadline) override;
+  Result<std::unique_ptr<PdStream>> Open(const std::string& path, size_t member, Deadline deadline) override;
 
  private:
   struct Member {

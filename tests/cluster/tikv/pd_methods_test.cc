@@ -22,6 +22,7 @@ std::map<std::string, std::string> ExemptPdMethods() {
       {"/pdpb.PD/Tso", "TikvNetwork sends it for the timestamps of every workload"},
       {"/pdpb.PD/GetMinTS", "TikvNetwork sends it when a client looks for regions"},
       {"/meta_storagepb.MetaStorage/Get", "its answer is always empty"},
+      {"/etcdserverpb.Maintenance/Status", "it describes one member, and changes nothing"},
       {"/grpc.health.v1.Health/Check", "it says only whether the process is stopping"},
       {"/grpc.health.v1.Health/Watch", "it says only whether the process is stopping"},
       {"/grpc.reflection.v1.ServerReflection/ServerReflectionInfo", "its answers are constant"},
@@ -38,6 +39,10 @@ class RecordingGateway final : public PdGateway {
     return reply;
   }
   Result<Reply> Get(const std::string& target, Deadline deadline) override { return inner_.Get(target, deadline); }
+  Result<std::unique_ptr<PdStream>> Open(const std::string& path, size_t member, Deadline deadline) override {
+    answered_.insert(path);
+    return inner_.Open(path, member, deadline);
+  }
 
   const std::set<std::string>& answered() const { return answered_; }
 
@@ -104,6 +109,7 @@ std::set<std::string> MethodsSentByWorkloads(PdTestCluster& test) {
 
 TEST_CASE("Placement driver: every gRPC method is sent by a workload, or exempt for a reason") {
   PdTestCluster test(true);
+  test.Finalize();
   const std::set<std::string> registered = RegisteredPdMethods(test);
   const std::set<std::string> sent = MethodsSentByWorkloads(test);
   const std::map<std::string, std::string> exempt = ExemptPdMethods();

@@ -4,8 +4,11 @@
 
 #include <functional>
 
+#include "client/upgrade_client.h"
 #include "faults/cluster/sim_cluster.h"
 #include "faults/scenario/knobs.h"
+#include "runtime/fiber/scheduler.h"
+#include "runtime/runtime.h"
 #include "tests/cluster/cluster_fixture.h"
 
 namespace orrery::faults {
@@ -30,6 +33,13 @@ class PdTestCluster : public Cluster {
     REQUIRE(world().RunUntil(condition, minutes(5)) == sim::RunOutcome::kConditionMet);
   }
   void RunClient(const Body& body) { REQUIRE(RunOnClients({body}, minutes(5))); }
+  /// Raises the cluster's version to the newest.
+  void Finalize() {
+    RunClient([](ClientHost& host) {
+      UpgradeClient upgrade(host.runtime(), host.admin(), &host.pd());
+      while (!upgrade.Finalize(host.DeadlineIn(seconds(5))).ok()) host.runtime().scheduler.SleepFor(seconds(1));
+    });
+  }
 };
 
 }  // namespace orrery::faults

@@ -162,7 +162,8 @@ bool AskSome(Cluster& cluster, Visitor& door, const std::vector<const pb::Method
 
 void AskAtRandom(uint64_t seed) {
   const auto of_stores = MethodsOf({"tikvpb.Tikv", "tinykvpb.TinyKv"});
-  const auto of_pd = MethodsOf({"pdpb.PD", "keyspacepb.Keyspace", "etcdserverpb.KV", "meta_storagepb.MetaStorage"});
+  const auto of_pd = MethodsOf(
+      {"pdpb.PD", "keyspacepb.Keyspace", "etcdserverpb.KV", "etcdserverpb.Lease", "meta_storagepb.MetaStorage"});
   RequestDraw draw(seed);
   Tell(
       [&](Cluster& cluster, KvClient& kv) {

@@ -1,0 +1,269 @@
+#include <doctest/doctest.h>
+#include <google/protobuf/text_format.h>
+
+#include <map>
+#include <string>
+#include <vector>
+
+#include "pd/etcd/etcd_keys.h"
+#include "pd/etcd/etcd_lessor.h"
+#include "pd/etcd/etcd_limits.h"
+#include "pd/etcd/etcd_validation.h"
+#include "pd/etcd/etcd_watchers.h"
+#include "runtime/base/hex.h"
+
+// What etcd itself defines is compared with it in tests/clients/etcd. These are about what Orrery adds: batches, rows
+// and limits.
+
+namespace orrery {
+namespace {
+
+template <class Message>
+Message FromText(const std::string& text) {
+  Message message;
+  REQUIRE_MESSAGE(google::protobuf::TextFormat::ParseFromString(text, &message), text);
+  return message;
+}
+
+etcdcallpb::Call PutCall(const Bytes& key, const Bytes& value) {
+  etcdcallpb::Call call;
+  call.mutable_put()->set_key(key);
+  call.mutable_put()->set_value(value);
+  return call;
+}
+
+/// A state with its stored rows, and a leader for it.
+class EtcdScene {
+ public:
+  /// As one batch. Returns each reply, or its error.
+  std::vector<std::string> Run(const std::vector<etcdcallpb::Call>& calls) {
+    EtcdDraft draft(state);
+    draft.Tidy(history_bytes_max);
+    while (lessor_.next_expiry() <= now) lessor_.ExpireNext(draft);
+    std::vector<std::string> replies;
+    for (const etcdcallpb::Call& call : calls) {
+      etcdcallpb::Reply reply;
+      const Status status = Execute(call, draft, reply);
+      replies.push_back(status.ok() ? reply.ShortDebugString() : std::string(status.message()));
+    }
+    if (draft.has_changes()) REQUIRE(Apply(EncodeEtcdCommand(draft.ToCommand())).ok());
+    return replies;
+  }
+  std::string Ask(const std::string& text) { return Run({FromText<etcdcallpb::Call>(text)}).front(); }
+
+  Status Apply(const Bytes& command) {
+    return state.Apply(DecodeEtcdCommand(command).value(), [this](ByteView name, std::optional<ByteView> value) {
+      value ? void(rows[Bytes(name)] = *value) : void(rows.erase(Bytes(name)));
+    });
+  }
+
+  void CheckRowsRestoreTheState() const {
+    EtcdCommand stored;
+    for (const auto& [name, value] : rows) REQUIRE(DecodeEtcdRow(name, value, stored).ok());
+    const EtcdState restored = EtcdState::FromRows(stored).value();
+    std::map<Bytes, Bytes> visited;
+    state.VisitRows([&](ByteView name, std::optional<ByteView> value) { visited[Bytes(name)] = value.value_or(""); });
+    CHECK(visited == rows);
+    CHECK(restored.attachments() == state.attachments());
+    CHECK(restored.usage().bytes == state.usage().bytes);
+    CHECK(restored.history().index() == state.history().index());
+  }
+
+  EtcdState state;
+  std::map<Bytes, Bytes> rows;
+  Instant now;
+  size_t history_bytes_max = kEtcdHistoryBytesMax;
+
+ private:
+  Status Execute(const etcdcallpb::Call& call, EtcdDraft& draft, etcdcallpb::Reply& reply) {
+    ORRERY_RETURN_IF_ERROR(ValidateEtcdCall(call));
+    if (call.has_compact()) return draft.Compact(call.compact().revision());
+    const bool is_of_keys = call.has_range() || call.has_put() || call.has_delete_range() || call.has_txn();
+    return is_of_keys ? ExecuteOnEtcdKeys(call, draft, reply) : lessor_.Execute(call, now, draft, reply);
+  }
+
+  EtcdLessor lessor_{state, now, Random(1)};
+};
+
+etcdcallpb::Call DrawEtcdCall(Random& random, int64_t revision) {
+  const std::string key = "key: '" + std::string(1, static_cast<char>('a' + random.Below(5))) + "' ";
+  const std::string lease = std::to_string(random.Below(3));
+  const std::string past = std::to_string(revision - random.Between(-1, 6));
+  const std::vector<std::string> texts = {
+      "put { " + key + "value: '" + past + "' prev_kv: true lease: " + lease + " }",
+      "put { " + key + "value: 'plain' }",
+      "delete_range { " + key + "range_end: 'd' prev_kv: true }",
+      "range { key: 'a' range_end: 'z' revision: " + past + " }",
+      "txn { success { request_put { " + key +
+          "} } success { request_range { key: 'a' range_end: 'z' revision: " + past + " } } }",
+      "compact { revision: " + past + " }",
+      "grant { TTL: 9 ID: " + std::to_string(1 + random.Below(2)) + " }",
+      "revoke { ID: " + lease + " }",
+      "time_to_live { keys: true ID: " + lease + " }",
+      "leases {}"};
+  return FromText<etcdcallpb::Call>(texts[random.Below(texts.size())]);
+}
+
+std::vector<std::string> Drain(EtcdWatchers& watchers, const EtcdState& state) {
+  EtcdWatchers::Responses responses;
+  while (watchers.Step(state, responses)) {
+  }
+  std::vector<std::string> texts;
+  for (const etcdserverpb::WatchResponse& response : responses) texts.push_back(response.ShortDebugString());
+  return texts;
+}
+
+void Send(EtcdWatchers& watchers, const EtcdState& state, const std::string& request) {
+  EtcdWatchers::Responses ignored;
+  watchers.Handle(FromText<etcdserverpb::WatchRequest>(request), true, state, ignored);
+}
+
+TEST_CASE("etcd: a batch answers as its requests would one by one, and its rows restore the state") {
+  for (uint64_t seed = 0; seed < 10; ++seed) {
+    Random random(seed);
+    EtcdScene batched;
+    EtcdScene single;
+    for (int round = 0; round < 40; ++round) {
+      std::vector<etcdcallpb::Call> calls;
+      std::vector<std::string> expected;
+      for (uint64_t left = random.Below(12); left > 0; --left) {
+        calls.push_back(DrawEtcdCall(random, single.state.head().revision));
+        expected.push_back(single.Run({calls.back()}).front());
+      }
+      REQUIRE(batched.Run(calls) == expected);
+      batched.CheckRowsRestoreTheState();
+    }
+    CHECK(batched.state.head().swept > 10);
+  }
+}
+
+TEST_CASE("etcd: a command takes effect once, and only on the state that it was built on") {
+  EtcdScene scene;
+  EtcdDraft draft(scene.state);
+  REQUIRE(draft.Grant(5, 60).ok());
+  REQUIRE(draft.Put("k", "v", 5).ok());
+  draft.Commit();
+  EtcdCommand command = draft.ToCommand();
+  const Bytes bytes = EncodeEtcdCommand(command);
+  CHECK(UpperHex(bytes) == "020102000001053C010200016B0176020105");
+  CHECK(scene.Apply(bytes).ok());
+  CHECK(scene.Apply(bytes).code() == StatusCode::kConflict);
+  std::string rows;
+  for (const auto& [name, value] : scene.rows) rows += UpperHex(name) + "=" + UpperHex(value) + " ";
+  CHECK(rows == "6568=0101020000 656C0000000000000005=013C 657600000000000000020000000000000000=01016B0176020105 ");
+  ++command.head.sequence;
+  CHECK(scene.Apply(EncodeEtcdCommand(command)).code() == StatusCode::kCorruption);
+  for (size_t size = 0; size < bytes.size(); ++size) CHECK_FALSE(DecodeEtcdCommand(bytes.substr(0, size)).ok());
+}
+
+TEST_CASE("etcd: the history is compacted to its limit, and no further") {
+  EtcdScene scene;
+  const size_t cost = EtcdVersion{.key = "k", .value = "v"}.cost();
+  scene.history_bytes_max = 10 * cost;
+  for (int i = 0; i < 50; ++i) scene.Run({PutCall("k", "v")});
+  scene.Run({});
+  CHECK(scene.state.history().cost() == 11 * cost);
+  CHECK(scene.state.head().compacted == scene.state.head().revision - 10);
+  scene.CheckRowsRestoreTheState();
+}
+
+TEST_CASE("etcd: a large compaction is swept in bounded steps") {
+  EtcdScene scene;
+  for (int i = 0; i < 20; ++i) scene.Run(std::vector(1000, PutCall("k", "v")));
+  CHECK(scene.Ask("compact { revision: 20001 }").empty());
+  scene.Run({});
+  CHECK(scene.state.history().log().size() == 20000 - 8191);
+  scene.Run({});
+  scene.Run({});
+  CHECK(scene.state.history().log().size() == 1);
+}
+
+TEST_CASE("etcd: a full store refuses growth whole, and still takes replacements and deletions") {
+  EtcdScene scene;
+  const Bytes value(size_t{1} << 20, 'v');
+  for (char key = 'a'; key < 'a' + 15; ++key) scene.Run({PutCall(Bytes(1, key), value)});
+  etcdcallpb::Call both;
+  *both.mutable_txn()->add_success()->mutable_request_put() = PutCall("y", "small").put();
+  *both.mutable_txn()->add_success()->mutable_request_put() = PutCall("z", value).put();
+  CHECK(scene.Run({both}).front() == "etcdserver: mvcc: database space exceeded");
+  CHECK(scene.state.head().revision == 16);
+  CHECK(scene.Run({PutCall("a", value)}).front() == "put { header { revision: 17 } }");
+  const std::string all = "success { request_range { key: 'a' range_end: 'z' } } ";
+  CHECK(scene.Ask("txn { " + all + all + all + "}") == "the response would exceed 32 MiB");
+  const auto keep = [](const std::string& key) {
+    return "success { request_put { key: '" + key + "' ignore_value: true } } ";
+  };
+  CHECK(scene.Ask("txn { " + keep("a") + keep("b") + "}") == "etcdserver: request is too large");
+  CHECK(scene.Ask("delete_range { key: 'a' range_end: 'z' }") ==
+        "delete_range { header { revision: 18 } deleted: 15 }");
+  for (char key = 'a'; key < 'a' + 3; ++key) scene.Run({PutCall(value + key, "")});
+  CHECK(scene.Run({PutCall(value + "d", "")}).front() == "etcdserver: mvcc: database space exceeded");
+}
+
+TEST_CASE("etcd: a lease ends a TTL after its last renewal, with the keys that are still attached") {
+  EtcdScene scene;
+  scene.Ask("grant { TTL: 5 ID: 7 }");
+  for (const std::string key : {"a", "b", "c"}) scene.Ask("put { key: '" + key + "' lease: 7 }");
+  scene.Ask("put { key: 'b' }");
+  scene.now += seconds(4);
+  CHECK(scene.Ask("renew { leases: 7 leases: 8 }") == "renew { ttls: 5 ttls: 0 }");
+  scene.now += seconds(5) - nanoseconds(1);
+  CHECK(scene.Ask("range { key: 'a' range_end: 'z' count_only: true }") == "range { header { revision: 5 } count: 3 }");
+  scene.now += nanoseconds(1);
+  CHECK(scene.Ask("renew { leases: 7 }") == "renew { ttls: 0 }");
+  CHECK(scene.Ask("range { key: 'a' range_end: 'z' count_only: true }") == "range { header { revision: 6 } count: 1 }");
+}
+
+TEST_CASE("etcd: a watcher gets the deletions at the compacted revision, and one before it is cancelled") {
+  EtcdScene scene;
+  scene.Ask("put { key: 'a' }");
+  scene.Ask("delete_range { key: 'a' }");
+  scene.Ask("compact { revision: 3 }");
+  scene.Run({});
+  EtcdWatchers watchers;
+  Send(watchers, scene.state, "create_request { key: 'a' start_revision: 2 }");
+  Send(watchers, scene.state, "create_request { key: 'a' start_revision: 3 prev_kv: true }");
+  CHECK(Drain(watchers, scene.state) ==
+        std::vector<std::string>{
+            "header { revision: 3 } canceled: true compact_revision: 3",
+            "header { revision: 3 } watch_id: 1 events { type: DELETE kv { key: \"a\" mod_revision: 3 } }"});
+}
+
+TEST_CASE("etcd: a progress notice follows all events, and never precedes a watcher's start") {
+  EtcdScene scene;
+  EtcdWatchers watchers;
+  Send(watchers, scene.state, "create_request { key: 'a' start_revision: 3 progress_notify: true }");
+  Send(watchers, scene.state, "progress_request {}");
+  watchers.OnProgressInterval();
+  CHECK(Drain(watchers, scene.state).empty());
+  scene.Run({PutCall("a", "1"), PutCall("a", "2")});
+  const std::vector<std::string> responses = Drain(watchers, scene.state);
+  REQUIRE(responses.size() == 2);
+  CHECK(responses[0].find("value: \"2\"") != std::string::npos);
+  CHECK(responses[1] == "header { revision: 3 } watch_id: -1");
+  watchers.OnProgressInterval();
+  CHECK(Drain(watchers, scene.state).empty());
+  watchers.OnProgressInterval();
+  CHECK(Drain(watchers, scene.state) == std::vector<std::string>{"header { revision: 3 }"});
+}
+
+TEST_CASE("etcd: a large revision comes whole, or in fragments on request") {
+  EtcdScene scene;
+  for (const char* key : {"a", "b", "c"}) scene.Run({PutCall(key, Bytes(size_t{1} << 20, 'v'))});
+  for (const bool fragment : {false, true}) {
+    EtcdScene deleted = scene;
+    EtcdWatchers watchers;
+    Send(watchers, deleted.state,
+         std::string("create_request { key: 'a' range_end: 'z' prev_kv: true fragment: ") +
+             (fragment ? "true }" : "false }"));
+    deleted.Ask("delete_range { key: 'a' range_end: 'z' }");
+    EtcdWatchers::Responses responses;
+    REQUIRE(watchers.Step(deleted.state, responses));
+    CHECK(responses.size() == (fragment ? 3 : 1));
+    CHECK(responses.front().fragment() == fragment);
+    CHECK_FALSE(responses.back().fragment());
+  }
+}
+
+}  // namespace
+}  // namespace orrery

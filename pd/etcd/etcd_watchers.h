@@ -1,0 +1,52 @@
+#pragma once
+
+#include <map>
+#include <set>
+#include <utility>
+#include <vector>
+
+#include "api/proto/etcdserverpb.pb.h"
+#include "pd/etcd/etcd_state.h"
+
+namespace orrery {
+
+/// The watchers of one stream. Each is a cursor into the history, so nothing queues for a slow client, and the state
+/// may be replaced between calls, as by a snapshot. Responses get the revision in their headers, and are to be sent in
+/// the order in which they were made. Nothing suspends.
+class EtcdWatchers {
+ public:
+  using Responses = std::vector<etcdserverpb::WatchResponse>;
+
+  /// Bytes that the watchers take, roughly.
+  size_t cost() const { return cost_; }
+  bool empty() const { return watchers_.empty(); }
+
+  /// Without `has_room`, a creation is answered by a cancellation.
+  void Handle(const etcdserverpb::WatchRequest& request, bool has_room, const EtcdState& state, Responses& out);
+  /// Those that asked for progress notices, and got no event since the previous call, are owed one.
+  void OnProgressInterval();
+  /// Does a bounded amount of work, or one revision. False: there was nothing to do.
+  bool Step(const EtcdState& state, Responses& out);
+
+ private:
+  struct Watcher {
+    etcdserverpb::WatchCreateRequest request;
+    int64_t next = 0;  ///< The first revision that it has not seen.
+    bool was_quiet = true;
+  };
+  using Watchers = std::map<int64_t, Watcher>;
+
+  void Create(const etcdserverpb::WatchCreateRequest& request, bool has_room, const EtcdState& state, Responses& out);
+  void Remove(Watchers::iterator watcher);
+  void Advance(Watchers::iterator watcher, const EtcdState& state, Responses& out);
+  bool ReportProgress(const EtcdState& state, Responses& out);
+
+  Watchers watchers_;                              ///< By id.
+  std::set<std::pair<int64_t, int64_t>> cursors_;  ///< `next` and id of each.
+  std::set<int64_t> owed_progress_;
+  bool all_are_owed_progress_ = false;
+  int64_t next_id_ = 0;
+  size_t cost_ = 0;
+};
+
+}  // namespace orrery

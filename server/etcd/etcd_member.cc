@@ -1,0 +1,137 @@
+#include "server/etcd/etcd_member.h"
+
+#include <algorithm>
+
+#include "client/pd_client.h"
+#include "pd/etcd/etcd_keys.h"
+#include "pd/etcd/etcd_limits.h"
+#include "pd/etcd/etcd_validation.h"
+#include "pd/pd_machine.h"
+#include "protocol/large_messages.h"
+#include "raft/region/store.h"
+#include "runtime/clock.h"
+#include "runtime/fiber/fiber.h"
+#include "runtime/fiber/scheduler.h"
+#include "runtime/rpc/rpc_client.h"
+#include "runtime/runtime.h"
+
+namespace orrery {
+namespace {
+
+Status EtcdTimedOut() {
+  return EtcdError(StatusCode::kUnavailable, "request timed out");
+}
+
+Result<etcdcallpb::Reply> ParseEtcdReply(ByteView bytes) {
+  etcdcallpb::Reply reply;
+  if (!ParseInSlices(bytes, reply)) return Status(StatusCode::kUnavailable, "the leader's reply is malformed");
+  return reply;
+}
+
+}  // namespace
+
+Status EtcdNoLeader() {
+  return EtcdError(StatusCode::kUnavailable, "no leader");
+}
+
+void FinishEtcdCall(GrpcServerCall& call, const Status& error) {
+  const auto code_of = [](StatusCode code) {
+    switch (code) {
+      case StatusCode::kInvalidArgument: return GrpcCode::kInvalidArgument;
+      case StatusCode::kNotFound: return GrpcCode::kNotFound;
+      case StatusCode::kCompacted:
+      case StatusCode::kTooLarge: return GrpcCode::kOutOfRange;
+      case StatusCode::kAlreadyExists:
+      case StatusCode::kVersionMismatch: return GrpcCode::kFailedPrecondition;
+      case StatusCode::kBusy:
+      case StatusCode::kNoSpace: return GrpcCode::kResourceExhausted;
+      default: return GrpcCode::kUnavailable;
+    }
+  };
+  call.Finish(code_of(error.code()), error.message());
+}
+
+Result<etcdcallpb::Reply> ReadEtcdLocally(const etcdcallpb::Call& call, const EtcdState& state) {
+  ORRERY_ASSERT(!IsEtcdWrite(call));
+  etcdcallpb::Reply reply;
+  reply.set_revision(state.head().revision);
+  if (!call.has_range() && !call.has_txn()) return EtcdNeedsUpgrade();
+  const NoSuspendScope guard("the state may change at a suspension");
+  EtcdDraft draft(state);
+  ORRERY_RETURN_IF_ERROR(ExecuteOnEtcdKeys(call, draft, reply));
+  return reply;
+}
+
+EtcdMember::EtcdMember(const Parts& parts)
+    : parts_(parts), sender_(parts.runtime.random.Split("etcd sender").Split(parts.self.value()).NextU64()) {}
+
+Peer* EtcdMember::peer() const {
+  Peer* found = parts_.store.Find(kPdRegion);
+  return found != nullptr && found->initialised() ? found : nullptr;
+}
+
+const PdMachine* EtcdMember::machine() const {
+  const Peer* member = peer();
+  return member == nullptr ? nullptr : &member->machine_as<PdMachine>();
+}
+
+bool EtcdMember::KnowsLeader() const {
+  const Peer* member = peer();
+  return member != nullptr && member->Leader().store.valid();
+}
+
+void EtcdMember::Sign(etcdserverpb::ResponseHeader& header) const {
+  header.set_cluster_id(parts_.cluster.value());
+  header.set_member_id(parts_.self.value());
+  const Peer* member = peer();
+  header.set_raft_term(std::max(term_, member == nullptr ? Term() : member->term()).value());
+}
+
+Result<etcdcallpb::Reply> EtcdMember::Execute(etcdcallpb::Call& call, Deadline deadline) {
+  ORRERY_RETURN_IF_ERROR(ValidateEtcdCall(call));
+  if (call.range().serializable() && !KnowsLeader() && machine() != nullptr) {
+    return ReadEtcdLocally(call, machine()->etcd());
+  }
+  Result<etcdcallpb::Reply> reply = IsEtcdWrite(call) ? Write(call, deadline) : Read(call, deadline);
+  if (!reply.ok() || reply->code() == 0) return reply;
+  return Status(static_cast<StatusCode>(reply->code()), reply->refusal());
+}
+
+Result<etcdcallpb::Reply> EtcdMember::Read(const etcdcallpb::Call& call, Deadline deadline) {
+  const Result<Bytes> answer = parts_.pd.Ask(ClusterMethod::kEtcd, call.SerializeAsString(), deadline);
+  // While an earlier release is a member, no key can have been written.
+  if (answer.code() == StatusCode::kVersionMismatch) return ReadEtcdLocally(call, EtcdState());
+  if (!answer.ok()) return EtcdTimedOut();
+  ORRERY_ASSIGN_OR_RETURN(etcdcallpb::Reply reply, ParseEtcdReply(*answer));
+  if (Term(reply.term()) >= term_) {
+    term_ = Term(reply.term());
+    leader_ = StoreId(reply.leader());
+  }
+  return reply;
+}
+
+Result<etcdcallpb::Reply> EtcdMember::Write(etcdcallpb::Call& call, Deadline deadline) {
+  constexpr Duration kRetryPause = milliseconds(50);
+  Runtime& runtime = parts_.runtime;
+  while (!deadline.PassedAt(runtime.clock.Now())) {
+    // A write gets one attempt, so it goes only to a leader that has answered in the present term.
+    if (!leader_.valid() || !KnowsLeader() || peer()->term() != term_) {
+      ORRERY_RETURN_IF_ERROR(Read(etcdcallpb::Call(), deadline).status());
+      if (!leader_.valid()) continue;
+    }
+    call.set_term(term_.value());
+    call.set_sender(sender_);
+    call.set_number(++writes_);
+    const RpcReply reply =
+        parts_.rpc.CallForReply(Endpoint{NodeIdOf(leader_)}, ClusterMethod::kEtcd, call.SerializeAsString(), deadline);
+    if (reply.ok()) return ParseEtcdReply(reply.payload);
+    leader_ = StoreId();
+    // Any refusal may be the answer to a second copy, after the first has taken effect.
+    if (reply.status.code() == StatusCode::kNotLeader) return EtcdError(StatusCode::kUnavailable, "leader changed");
+    if (reply.answered || !IsRetryable(reply.status.code())) break;
+    runtime.scheduler.SleepFor(kRetryPause);
+  }
+  return EtcdTimedOut();
+}
+
+}  // namespace orrery

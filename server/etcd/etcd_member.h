@@ -1,0 +1,65 @@
+#pragma once
+
+#include "api/proto/etcdcallpb.pb.h"
+#include "protocol/grpc/grpc_methods.h"
+#include "runtime/base/ids.h"
+
+namespace orrery {
+
+class EtcdState;
+class PdClient;
+class PdMachine;
+class Peer;
+class RpcClient;
+class Store;
+struct Runtime;
+
+/// This process as a member of what etcd's clients take for an etcd cluster: its replica, and its way to the leader.
+/// Owned by the node. Only what says so suspends.
+class EtcdMember {
+ public:
+  /// The references outlive it.
+  struct Parts {
+    Runtime& runtime;
+    ClusterId cluster;
+    StoreId self;
+    Store& store;
+    RpcClient& rpc;
+    PdClient& pd;
+  };
+
+  explicit EtcdMember(const Parts& parts);
+
+  const Parts& parts() const { return parts_; }
+  /// Both are null while this process has no replica of the placement driver, and die with the next suspension.
+  Peer* peer() const;
+  const PdMachine* machine() const;
+  bool KnowsLeader() const;
+  /// Sets all but the revision.
+  void Sign(etcdserverpb::ResponseHeader& header) const;
+
+  /// Has the leader execute the call. A read is repeated until `deadline`, a write only while it certainly was not
+  /// sent. Errors are in etcd's words; after kUnavailable a write may have taken effect. Suspends.
+  Result<etcdcallpb::Reply> Execute(etcdcallpb::Call& call, Deadline deadline);
+
+ private:
+  // These suspend.
+  Result<etcdcallpb::Reply> Read(const etcdcallpb::Call& call, Deadline deadline);
+  Result<etcdcallpb::Reply> Write(etcdcallpb::Call& call, Deadline deadline);
+
+  const Parts parts_;
+  const uint64_t sender_;
+  uint64_t writes_ = 0;
+  /// From the latest reply; invalid after a failure.
+  StoreId leader_;
+  Term term_;
+};
+
+/// Answers a call that writes nothing from `state`, without a leader. Does not suspend.
+Result<etcdcallpb::Reply> ReadEtcdLocally(const etcdcallpb::Call& call, const EtcdState& state);
+
+Status EtcdNoLeader();
+/// With the code that etcd has for the error.
+void FinishEtcdCall(GrpcServerCall& call, const Status& error);
+
+}  // namespace orrery

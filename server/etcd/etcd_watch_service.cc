@@ -1,0 +1,199 @@
+#include "server/etcd/etcd_watch_service.h"
+
+#include <deque>
+#include <memory>
+#include <utility>
+
+#include "pd/etcd/etcd_limits.h"
+#include "pd/etcd/etcd_watchers.h"
+#include "pd/pd_machine.h"
+#include "raft/region/peer.h"
+#include "runtime/base/probe.h"
+#include "runtime/clock.h"
+#include "runtime/fiber/long_work.h"
+#include "runtime/fiber/scheduler.h"
+#include "runtime/process.h"
+#include "runtime/runtime.h"
+
+namespace orrery {
+namespace {
+
+constexpr size_t kEtcdStreamsMax = 1024;
+/// For all watchers of a member, as EtcdWatchers counts, and for the unhandled requests of one stream.
+constexpr size_t kEtcdWatcherBytesMax = size_t{8} << 20;
+constexpr Duration kEtcdProgressInterval = minutes(10);
+/// A stream that requires a leader outlasts an ordinary election.
+constexpr Duration kEtcdLeaderlessMax = seconds(3);
+constexpr Duration kEtcdLookAgain = seconds(1);
+
+Status EtcdStopped() {
+  return EtcdError(StatusCode::kUnavailable, "server stopped");
+}
+
+}  // namespace
+
+class EtcdWatchService::Stream final : public GrpcHandler {
+ public:
+  explicit Stream(EtcdWatchService& service)
+      : service_(service), member_(service.member_), runtime_(member_.parts().runtime) {}
+
+  void OnMessage(GrpcServerCall& call, ByteView message) override {
+    if (waiting_bytes_ > kEtcdWatcherBytesMax) return FinishEtcdCall(call, EtcdTooManyRequests());
+    waiting_bytes_ += message.size() + sizeof(Bytes);
+    waiting_.emplace_back(message);
+    wake_.NotifyAll();
+    if (std::exchange(is_begun_, true)) return;
+    if (service_.is_stopped_) return FinishEtcdCall(call, EtcdStopped());
+    if (call.requires_leader() && !member_.KnowsLeader()) return FinishEtcdCall(call, EtcdNoLeader());
+    const uint64_t number = ++service_.begun_;
+    // The call keeps its handler alive.
+    const auto serve = [this, number, held = call.shared_from_this()] {
+      const Registration registration(*this, *held, number);
+      const Status status = Serve(*held);
+      status.ok() ? held->Finish() : FinishEtcdCall(*held, status);
+    };
+    if (!service_.streams_.TrySpawn({"etcd watch", number}, serve)) FinishEtcdCall(call, EtcdTooManyRequests());
+  }
+  void OnHalfClose(GrpcServerCall& call) override {
+    if (!is_begun_) return call.Finish();
+    is_half_closed_ = true;
+    wake_.NotifyAll();
+  }
+  void OnSent(GrpcServerCall& /*call*/) override {
+    is_sending_ = false;
+    wake_.NotifyAll();
+  }
+  void OnGone() override { wake_.NotifyAll(); }
+
+ private:
+  /// Keeps the service's accounts, and ends the call if its fiber is cancelled.
+  class Registration {
+   public:
+    Registration(Stream& stream, GrpcServerCall& call, uint64_t number)
+        : stream_(stream), call_(call), number_(number) {
+      EtcdWatchService& service = stream.service_;
+      service.waking_[number] = &stream.wake_;
+      if (service.follower_.running()) return;
+      service.follower_ =
+          stream.runtime_.domain.Spawn({"etcd follower", number}, [&service] { service.FollowReplica(); });
+    }
+    ~Registration() {
+      stream_.service_.waking_.erase(number_);
+      stream_.service_.watcher_bytes_ -= stream_.watchers_.cost();
+      FinishEtcdCall(call_, EtcdStopped());
+    }
+    Registration(const Registration&) = delete;
+    Registration& operator=(const Registration&) = delete;
+
+   private:
+    Stream& stream_;
+    GrpcServerCall& call_;
+    const uint64_t number_;
+  };
+
+  /// Suspends.
+  Status Serve(GrpcServerCall& call) {
+    // Legal: clients cannot choose the interval.
+    const Duration interval =
+        runtime_.probes.Buggify("server.etcd.frequent_progress", 0.5) ? Duration() : kEtcdProgressInterval;
+    Instant led_at = runtime_.clock.Now();
+    Instant progress_at = led_at;
+    MemoryAccount::Charge charge(&runtime_.process.memory());
+    while (!call.gone() && !(is_half_closed_ && waiting_.empty() && watchers_.empty())) {
+      const Instant now = runtime_.clock.Now();
+      if (member_.KnowsLeader()) led_at = now;
+      const PdMachine* machine = member_.machine();
+      if (machine == nullptr || (call.requires_leader() && now - led_at > kEtcdLeaderlessMax)) return EtcdNoLeader();
+      if (now - progress_at >= interval + kEtcdLookAgain / 2) {
+        progress_at = now;
+        watchers_.OnProgressInterval();
+      }
+      EtcdWatchers::Responses responses;
+      ORRERY_ASSIGN_OR_RETURN(const bool has_worked, Step(machine->etcd(), responses));
+      if (!charge.Set(watchers_.cost() + waiting_bytes_).ok()) return EtcdTooManyRequests();
+      if (has_worked) {
+        Send(call, responses);
+      } else {
+        const Deadline look_again = Deadline::After(now, kEtcdLookAgain);
+        bool was_woken = false;
+        (void)wake_.AwaitUntil(look_again, [&was_woken] { return std::exchange(was_woken, true); });
+      }
+    }
+    return Status::Ok();
+  }
+
+  /// False: there was nothing to do. Does not suspend.
+  Result<bool> Step(const EtcdState& state, EtcdWatchers::Responses& responses) {
+    const size_t cost_before = watchers_.cost();
+    bool has_worked = true;
+    if (waiting_.empty()) {
+      has_worked = watchers_.Step(state, responses);
+    } else {
+      etcdserverpb::WatchRequest request;
+      if (!request.ParseFromString(waiting_.front()))
+        return Status(StatusCode::kInvalidArgument, "malformed WatchRequest");
+      const bool has_room = service_.watcher_bytes_ + waiting_.front().size() < kEtcdWatcherBytesMax;
+      waiting_bytes_ -= waiting_.front().size() + sizeof(Bytes);
+      waiting_.pop_front();
+      watchers_.Handle(request, has_room, state, responses);
+    }
+    service_.watcher_bytes_ += watchers_.cost() - cost_before;
+    return has_worked;
+  }
+
+  /// Suspends while the client is behind.
+  void Send(GrpcServerCall& call, EtcdWatchers::Responses& responses) {
+    constexpr size_t kUnsentBytesMax = size_t{256} << 10;
+    for (etcdserverpb::WatchResponse& response : responses) {
+      if (response.events_size() > 0) ORRERY_PROBE(runtime_.probes, "server.etcd.events_sent");
+      member_.Sign(*response.mutable_header());
+      unsent_bytes_ += response.ByteSizeLong();
+      call.Send(response);
+      if (unsent_bytes_ < kUnsentBytesMax) continue;
+      unsent_bytes_ = 0;
+      is_sending_ = true;
+      call.AskWhenSent();
+      wake_.Await([&] { return !is_sending_ || call.gone(); });
+    }
+    YieldAfterWork();
+  }
+
+  EtcdWatchService& service_;
+  EtcdMember& member_;
+  Runtime& runtime_;
+  EtcdWatchers watchers_;
+  std::deque<Bytes> waiting_;
+  size_t waiting_bytes_ = 0;
+  size_t unsent_bytes_ = 0;  ///< Since the client was last known to have made room for everything.
+  bool is_begun_ = false;
+  bool is_half_closed_ = false;
+  bool is_sending_ = false;
+  Condition wake_{"etcd watch"};
+};
+
+EtcdWatchService::EtcdWatchService(EtcdMember& member)
+    : member_(member), streams_(member.parts().runtime.domain, "etcd watches", kEtcdStreamsMax) {}
+
+void EtcdWatchService::AddMethods(GrpcMethods& methods) {
+  methods.Add("/etcdserverpb.Watch/Watch", [this] { return std::make_unique<Stream>(*this); });
+}
+
+void EtcdWatchService::Stop() {
+  is_stopped_ = true;
+  streams_.CancelAll();
+}
+
+void EtcdWatchService::FollowReplica() {
+  int64_t announced = 0;
+  while (!waking_.empty()) {
+    Peer* peer = member_.peer();
+    if (peer == nullptr) return;  // The streams find that out too.
+    const int64_t revision = member_.machine()->etcd().head().revision;
+    if (std::exchange(announced, revision) != revision) {
+      for (const auto& [number, wake] : waking_) wake->NotifyAll();
+    }
+    peer->AwaitApply(Deadline::After(member_.parts().runtime.clock.Now(), kEtcdLookAgain));
+  }
+}
+
+}  // namespace orrery

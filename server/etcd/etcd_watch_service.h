@@ -1,0 +1,38 @@
+#pragma once
+
+#include <map>
+
+#include "runtime/fiber/mutex.h"
+#include "runtime/fiber/task.h"
+#include "runtime/fiber/task_group.h"
+#include "server/etcd/etcd_member.h"
+
+namespace orrery {
+
+/// Serves etcdserverpb.Watch from this member's replica, with a fiber for each stream. Owned by the node. Nothing
+/// suspends.
+class EtcdWatchService {
+ public:
+  /// `member` outlives it.
+  explicit EtcdWatchService(EtcdMember& member);
+
+  /// It outlives the calls of `methods`.
+  void AddMethods(GrpcMethods& methods);
+  /// Tells all clients, and those who come later, to go to another member.
+  void Stop();
+
+ private:
+  class Stream;
+
+  void FollowReplica();
+
+  EtcdMember& member_;
+  std::map<uint64_t, Condition*> waking_;  ///< Of the streams that are served, by number.
+  size_t watcher_bytes_ = 0;               ///< Of all of them.
+  uint64_t begun_ = 0;
+  bool is_stopped_ = false;
+  Task follower_;  ///< Runs while there are streams.
+  TaskGroup streams_;
+};
+
+}  // namespace orrery

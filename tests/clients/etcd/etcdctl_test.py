@@ -1,0 +1,114 @@
+"""etcdctl against the placement driver, also while its leaders die. Without etcdctl it exits with 77, which counts as skipped.
+
+Usage: etcdctl_test.py ORRERY [TEST ...]
+"""
+import json
+import os
+import signal
+import subprocess
+import sys
+import unittest
+
+from etcd_rig import PATIENCE_SECONDS, grpc, must, orrery_cluster, pb, start, stop, wait_for
+
+ORRERY = sys.argv.pop(1)
+
+
+class Etcdctl(unittest.TestCase):
+    def setUp(self):
+        self.cluster = self.enterContext(orrery_cluster(ORRERY))
+        self.command = ["etcdctl", "--endpoints", ",".join(client.address for client in self.cluster.clients.values()),
+                        "--dial-timeout", "60s", "--command-timeout", "60s"]
+        self.environment = {name: value for name, value in os.environ.items() if "proxy" not in name.lower()}
+
+    def ctl(self, *words, **options):
+        return must([*self.command, *words], "etcdctl", PATIENCE_SECONDS, env=self.environment, **options)
+
+    def begin(self, name, *words):
+        """A process that goes on, and the file with its output."""
+        path = self.cluster.folder / name
+        with open(path, "w") as output:
+            process = start([*self.command, *words], stdout=output, stderr=subprocess.DEVNULL, env=self.environment)
+        self.addCleanup(stop, process)
+        return process, path
+
+    def await_text(self, path, text):
+        wait_for(f"{path.name} prints {text}", PATIENCE_SECONDS, lambda: text in path.read_text())
+
+    def leader(self):
+        def claims():
+            running = [store for store in self.cluster.clients if store in self.cluster.processes]
+            return next((store for store in running if self.cluster.clients[store].call("Status").leader == store), None)
+
+        return wait_for("a member leads", PATIENCE_SECONDS, claims)
+
+    def await_reads(self, store):
+        client = self.cluster.clients[store]
+        wait_for(f"member {store} serves", PATIENCE_SECONDS, lambda: not isinstance(client.call("Range", key=b"k"), tuple))
+
+    def test_commands(self):
+        self.assertEqual(self.ctl("put", "a", "1"), "OK\n")
+        _, watched = self.begin("watch", "watch", "--prefix", "--rev", 2, "")
+        script = self.cluster.folder / "txn"
+        script.write_text('value("a") = "1"\n\nput b 2\nget a\n\nput b 3\n\n')
+        with script.open() as lines:
+            self.assertEqual(self.ctl("txn", stdin=lines).split(), ["SUCCESS", "OK", "a", "1"])
+        lease = self.ctl("lease", "grant", 600).split()[1]
+        self.ctl("put", "c", "3", "--lease", lease)
+        self.assertIn("attached keys([c])", self.ctl("lease", "timetolive", lease, "--keys"))
+        self.assertIn("keepalived with TTL(600)", self.ctl("lease", "keep-alive", "--once", lease))
+        self.ctl("lease", "revoke", lease)
+        self.await_text(watched, "DELETE")
+        self.assertEqual(watched.read_text().split(), "PUT a 1 PUT b 2 PUT c 3 DELETE c".split())
+        self.assertEqual(self.ctl("get", "--from-key", "", "--rev", 4, "--keys-only").split(), ["a", "b", "c"])
+        self.assertEqual(self.ctl("compaction", 5), "compacted revision 5\n")
+        self.assertEqual(len(self.ctl("member", "list").splitlines()), 3)
+        self.assertEqual(len(json.loads(self.ctl("endpoint", "status", "-w", "json"))), 3)
+        self.ctl("endpoint", "health")
+
+    def test_lock_and_election_hold_while_leaders_die(self):
+        holders = [self.begin("holder", "lock", "--ttl", 60, "mutex"), self.begin("elected", "elect", "office", "first")]
+        self.await_text(holders[0][1], "mutex/")
+        self.await_text(holders[1][1], "first")
+        rivals = [self.begin("waiter", "lock", "--ttl", 60, "mutex"), self.begin("candidate", "elect", "office", "second")]
+        wait_for("the rivals wait", PATIENCE_SECONDS, lambda: len(self.ctl("get", "--prefix", "", "--keys-only").split()) == 4)
+        keys = self.ctl("get", "--prefix", "")
+        for _ in range(3):
+            leader = self.leader()
+            self.cluster.stop(leader, kill=True)
+            self.leader()
+            self.cluster.start(leader)
+            self.await_reads(leader)
+        self.assertEqual(self.ctl("get", "--prefix", ""), keys)
+        self.assertEqual([(process.poll(), path.read_text()) for process, path in rivals], [(None, "")] * 2)
+        for process, _ in holders:
+            process.send_signal(signal.SIGINT)
+        self.await_text(rivals[0][1], "mutex/")
+        self.await_text(rivals[1][1], "second")
+
+    def test_lock_of_a_dead_holder_expires(self):
+        holder, held = self.begin("holder", "lock", "--ttl", 5, "mutex")
+        self.await_text(held, "mutex/")
+        holder.kill()
+        self.cluster.stop(self.leader(), kill=True)
+        self.await_text(self.begin("waiter", "lock", "mutex")[1], "mutex/")
+
+    def test_without_a_majority(self):
+        self.ctl("put", "k", "v")
+        client = self.cluster.clients[1]
+        requests, responses = client.watch(metadata=[("hasleader", "true")])
+        self.addCleanup(requests.put, None)
+        requests.put(pb.WatchRequest(create_request={"key": b"k", "start_revision": 1}))
+        self.assertTrue(next(responses).created)
+        self.assertEqual(len(next(responses).events), 1)
+        for store in (2, 3):
+            self.cluster.stop(store, kill=True)
+        with self.assertRaises(grpc.RpcError) as ended:
+            next(responses)
+        self.assertEqual(ended.exception.details(), "etcdserver: no leader")
+        self.assertEqual(client.call("Range", key=b"k", serializable=True).kvs[0].value, b"v")
+        self.assertEqual(client.call("Range", key=b"k"), ("UNAVAILABLE", "etcdserver: request timed out"))
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,170 @@
+#include <doctest/doctest.h>
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "api/pd_admin_api.h"
+#include "api/proto/etcdcallpb.pb.h"
+#include "faults/cluster/sim_observer.h"
+#include "runtime/fiber/scheduler.h"
+#include "runtime/runtime.h"
+#include "tests/cluster/tikv/pd_test_cluster.h"
+#include "workloads/workload.h"
+
+namespace orrery::faults {
+namespace {
+
+/// Edits a message from the server; nullopt drops it.
+using Falsify = std::function<std::optional<Bytes>(const std::string& path, Bytes message)>;
+
+class FalsifyingGateway final : public PdGateway {
+ public:
+  FalsifyingGateway(PdGateway& inner, Falsify falsify) : inner_(inner), falsify_(std::move(falsify)) {}
+
+  Result<Reply> Call(const std::string& path, const Bytes& request, Deadline deadline) override {
+    return inner_.Call(path, request, deadline);
+  }
+  Result<Reply> Get(const std::string& target, Deadline deadline) override { return inner_.Get(target, deadline); }
+  Result<std::unique_ptr<PdStream>> Open(const std::string& path, size_t member, Deadline deadline) override {
+    ORRERY_ASSIGN_OR_RETURN(std::unique_ptr<PdStream> stream, inner_.Open(path, member, deadline));
+    return std::unique_ptr<PdStream>(std::make_unique<Falsified>(std::move(stream), path, falsify_));
+  }
+
+ private:
+  class Falsified final : public PdStream {
+   public:
+    Falsified(std::unique_ptr<PdStream> inner, std::string path, const Falsify& falsify)
+        : inner_(std::move(inner)), path_(std::move(path)), falsify_(falsify) {}
+    void Send(ByteView message) override { inner_->Send(message); }
+    Result<Bytes> Receive(Deadline deadline) override {
+      while (true) {
+        ORRERY_ASSIGN_OR_RETURN(Bytes message, inner_->Receive(deadline));
+        if (std::optional<Bytes> edited = falsify_(path_, std::move(message))) return *std::move(edited);
+      }
+    }
+
+   private:
+    std::unique_ptr<PdStream> inner_;
+    std::string path_;
+    const Falsify& falsify_;
+  };
+
+  PdGateway& inner_;
+  Falsify falsify_;
+};
+
+template <class Response>
+Falsify Editing(const std::string& method, const std::function<void(Response&)>& edit) {
+  return [=](const std::string& path, Bytes message) -> std::optional<Bytes> {
+    if (!path.ends_with(method)) return message;
+    Response response;
+    REQUIRE(response.ParseFromString(message));
+    edit(response);
+    return response.SerializeAsString();
+  };
+}
+
+/// Empty if the invariant holds.
+std::string EtcdViolationUnder(const Falsify& falsify) {
+  PdTestCluster test(true);
+  test.Finalize();
+  const SimObserver observer(test.simulated(), test.simulated().shape(), [](Duration span) { return span; });
+  FalsifyingGateway gateway(*test.simulated().Client(0).pd_gateway(), falsify);
+  const std::unique_ptr<Workload> workload = MakeWorkload("etcd", {.clients = 1, .keys = 2}).value();
+  test.RunClient([&](ClientHost& host) {
+    WorkloadClient client{.runtime = host.runtime(),
+                          .kv = host.kv(),
+                          .index = 0,
+                          .random = Random(7),
+                          .observer = &observer,
+                          .pd_gateway = &gateway};
+    for (int i = 0; i < 150 && workload->Judge().verdict == LawReport::Verdict::kHolds; ++i) {
+      workload->Step(client);
+      host.runtime().scheduler.SleepFor(milliseconds(100));
+    }
+  });
+  const LawReport report = workload->Judge();
+  CHECK((report.law.empty() || report.law == "wrong-etcd-history"));
+  return report.words;
+}
+
+TEST_CASE("etcd: the workload notices falsified replies") {
+  using namespace etcdserverpb;
+  CHECK(EtcdViolationUnder([](const std::string&, Bytes message) { return message; }).empty());
+  const auto stale = [](RangeResponse& response) { response.mutable_header()->set_revision(1); };
+  CHECK(EtcdViolationUnder(Editing<RangeResponse>("Range", stale)).starts_with("a reply has revision 1"));
+  const auto gap = [](WatchResponse& response) {
+    if (!response.events().empty()) response.mutable_events()->DeleteSubrange(0, 1);
+  };
+  CHECK_FALSE(EtcdViolationUnder(Editing<WatchResponse>("Watch", gap)).empty());
+  const auto early = [](LeaseTimeToLiveResponse& response) { response.set_ttl(-1); };
+  CHECK(EtcdViolationUnder(Editing<LeaseTimeToLiveResponse>("TimeToLive", early)) ==
+        "a lease has expired within its TTL");
+}
+
+TEST_CASE("etcd: writes need cluster version 3, and a TiDB server's registration holds garbage collection") {
+  PdTestCluster test(true);
+  const auto put = [&test] {
+    Status status;
+    test.RunClient([&](ClientHost& host) {
+      etcdserverpb::PutRequest request;
+      request.set_key("/tidb/server/info/1");
+      const auto stream = host.pd_gateway()->Open("/etcdserverpb.KV/Put", 0, host.DeadlineIn(seconds(5))).value();
+      stream->Send(request.SerializeAsString());
+      status = stream->Receive(host.DeadlineIn(seconds(5))).status();
+    });
+    return status;
+  };
+  const auto holds = [&test] {
+    std::string names;
+    test.RunClient([&](ClientHost& host) {
+      const GcOverview gc =
+          host.pd().Call<GcOverview>(PdAdminMethod::kGc, Bytes(), host.DeadlineIn(seconds(5))).value();
+      for (const ServiceOverview& service : gc.services) names += service.service;
+    });
+    return names;
+  };
+  CHECK(put().message() == "writing through etcd's API needs cluster version 3: see orrery ctl upgrade");
+  CHECK(holds().empty());
+  test.Finalize();
+  CHECK(put().ok());
+  CHECK(holds() == "gc_worker");
+}
+
+TEST_CASE("etcd: the leader executes a forwarded write once, and only in the term that it names") {
+  PdTestCluster test(false);
+  test.Finalize();
+  test.RunClient([](ClientHost& host) {
+    etcdcallpb::Reply reply;
+    REQUIRE(reply.ParseFromString(host.pd().Ask(ClusterMethod::kEtcd, Bytes(), host.DeadlineIn(seconds(5))).value()));
+    const auto send = [&](uint64_t term, uint64_t number) {
+      etcdcallpb::Call call;
+      call.mutable_put()->set_key("k");
+      call.set_term(term);
+      call.set_number(number);
+      const Endpoint leader{NodeIdOf(StoreId(reply.leader()))};
+      while (true) {
+        const Status status =
+            host.rpc()
+                .Call(leader, ClusterMethod::kEtcd, call.SerializeAsString(), host.DeadlineIn(seconds(5)))
+                .status();
+        // Simulated queues are full now and then. A leader refuses another term as busy, too.
+        if (status.code() != StatusCode::kBusy || status.message() == "the leader was just elected")
+          return status.code();
+      }
+    };
+    CHECK(send(reply.term() - 1, 2) == StatusCode::kBusy);
+    CHECK(send(reply.term(), 2) == StatusCode::kOk);
+    CHECK(send(reply.term(), 1) == StatusCode::kOk);
+    CHECK(send(reply.term(), 3) == StatusCode::kOk);
+    CHECK(send(reply.term(), 2) == StatusCode::kUnknownOutcome);
+    CHECK(send(reply.term(), 100'000) == StatusCode::kOk);
+    CHECK(send(reply.term(), 4) == StatusCode::kUnknownOutcome);
+  });
+}
+
+}  // namespace
+}  // namespace orrery::faults

@@ -1,0 +1,82 @@
+#include "workloads/etcd/etcd_ledger.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <string>
+
+#include "workloads/admin/admin_workload.h"
+
+namespace orrery {
+namespace {
+
+std::string EtcdPairText(const etcdserverpb::KeyValue& pair) {
+  return fmt::format("{}={} (created {}, changed {}, version {}, lease {})", pair.key(), pair.value(),
+                     pair.create_revision(), pair.mod_revision(), pair.version(), pair.lease());
+}
+
+std::string EtcdKeysText(const EtcdLedger::Keys& keys) {
+  std::string text;
+  for (const auto& [key, pair] : keys) text += " " + EtcdPairText(pair);
+  return "{" + text + " }";
+}
+
+}  // namespace
+
+void EtcdLedger::Put(Keys& keys, const etcdserverpb::PutRequest& put, int64_t revision) {
+  etcdserverpb::KeyValue& pair = keys[put.key()];
+  if (pair.version() == 0) pair.set_create_revision(revision);
+  pair.set_key(put.key());
+  pair.set_value(put.value());
+  pair.set_lease(put.lease());
+  pair.set_mod_revision(revision);
+  pair.set_version(pair.version() + 1);
+}
+
+Status EtcdLedger::NoteReply(int64_t floor, int64_t revision) {
+  highest_ = std::max(highest_, revision);
+  return Require(revision >= floor, fmt::format("a reply has revision {}, after {} was seen", revision, floor));
+}
+
+Status EtcdLedger::NoteKeys(int64_t revision, const Keys& keys) {
+  highest_ = std::max(highest_, revision);
+  for (const auto& [key, pair] : keys) {
+    const int64_t first = written_at_.emplace(pair.value(), pair.mod_revision()).first->second;
+    ORRERY_RETURN_IF_ERROR(
+        Require(first == pair.mod_revision(),
+                fmt::format("one put took effect at revisions {} and {}", first, pair.mod_revision())));
+  }
+  const std::string before = EtcdKeysText(known_.emplace(revision, keys).first->second);
+  const std::string now = EtcdKeysText(keys);
+  return Require(before == now, fmt::format("revision {} was {}, and is {}", revision, before, now));
+}
+
+Status EtcdLedger::NoteEvents(const etcdserverpb::WatchResponse& response, int64_t& position) {
+  if (response.events().empty()) {
+    const int64_t claimed = response.header().revision();
+    return Require(claimed == position,
+                   fmt::format("a watcher at revision {} is told of progress to {}", position, claimed));
+  }
+  for (auto event = response.events().begin(); event != response.events().end();) {
+    const int64_t revision = event->kv().mod_revision();
+    ORRERY_RETURN_IF_ERROR(
+        Require(revision == position + 1, fmt::format("a watcher gets revision {} after {}", revision, position)));
+    Keys keys = known_.at(position);
+    for (; event != response.events().end() && event->kv().mod_revision() == revision; ++event) {
+      const Bytes& key = event->kv().key();
+      const bool has_right_previous =
+          !event->has_prev_kv() || (keys.contains(key) && EtcdPairText(keys.at(key)) == EtcdPairText(event->prev_kv()));
+      ORRERY_RETURN_IF_ERROR(
+          Require(has_right_previous, "an event has the wrong previous value: " + EtcdPairText(event->prev_kv())));
+      if (event->type() == etcdserverpb::Event::PUT) {
+        keys[key] = event->kv();
+      } else {
+        ORRERY_RETURN_IF_ERROR(Require(keys.erase(key) == 1, "an event deletes the absent key " + key));
+      }
+    }
+    ORRERY_RETURN_IF_ERROR(NoteKeys(++position, keys));
+  }
+  return Status::Ok();
+}
+
+}  // namespace orrery

@@ -1,0 +1,38 @@
+#pragma once
+
+#include <cstdint>
+#include <map>
+
+#include "api/proto/etcdserverpb.pb.h"
+#include "runtime/base/bytes.h"
+
+namespace orrery {
+
+/// What clients have seen of an etcd store in which every put has a value of its own. Revisions order all changes, so
+/// the operations are linearizable if all agree on the keys at each revision, and no reply has an older revision than
+/// was seen before its request. Errors are kCorruption, with the violation. Nothing suspends.
+class EtcdLedger {
+ public:
+  using Keys = std::map<Bytes, etcdserverpb::KeyValue>;
+
+  /// What a put at `revision` makes of `keys`.
+  static void Put(Keys& keys, const etcdserverpb::PutRequest& put, int64_t revision);
+
+  const std::map<int64_t, Keys>& known() const { return known_; }
+  /// In any reply or event so far.
+  int64_t highest() const { return highest_; }
+
+  /// `floor`: highest() when the request was sent.
+  Status NoteReply(int64_t floor, int64_t revision);
+  Status NoteKeys(int64_t revision, const Keys& keys);
+  /// A response to a watcher of all keys, which has got everything up to `position` and is moved on. Requires: the keys
+  /// at `position` are known.
+  Status NoteEvents(const etcdserverpb::WatchResponse& response, int64_t& position);
+
+ private:
+  std::map<int64_t, Keys> known_;
+  std::map<Bytes, int64_t> written_at_;  ///< By value.
+  int64_t highest_ = 0;
+};
+
+}  // namespace orrery

@@ -1,0 +1,296 @@
+#include "workloads/etcd/etcd_workload.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <iterator>
+#include <memory>
+#include <utility>
+
+#include "runtime/base/probe.h"
+#include "runtime/clock.h"
+#include "runtime/fiber/scheduler.h"
+#include "runtime/runtime.h"
+#include "workloads/admin/pd_gateway.h"
+
+namespace orrery {
+namespace {
+
+constexpr OperationKind kEtcdMix[] = {OperationKind::kGet,     OperationKind::kRecall,  OperationKind::kPut,
+                                      OperationKind::kPut,     OperationKind::kDelete,  OperationKind::kSwap,
+                                      OperationKind::kHold,    OperationKind::kHold,    OperationKind::kHold,
+                                      OperationKind::kReadAll, OperationKind::kReadAll, OperationKind::kInspect};
+constexpr Duration kEtcdAttemptTimeout = seconds(1);
+constexpr int64_t kLeaseSeconds = 2;
+/// The TTL on a leader's clock that runs as fast as any may.
+constexpr Duration kLeaseAtLeast = milliseconds(kLeaseSeconds * 950);
+constexpr Duration kLeaseAtMost = seconds(kLeaseSeconds + 2);
+
+template <class Request>
+void NameAllKeys(Request& request) {
+  request.set_key(Bytes(1, '\0'));
+  request.set_range_end(Bytes(1, '\0'));
+}
+
+template <class Response>
+Result<Response> ReceiveEtcd(PdStream& stream, Deadline deadline) {
+  ORRERY_ASSIGN_OR_RETURN(const Bytes message, stream.Receive(deadline));
+  Response response;
+  ORRERY_RETURN_IF_ERROR(Require(response.ParseFromString(message), "malformed " + response.GetTypeName()));
+  return response;
+}
+
+bool IsRefusal(const Status& status, std::string_view words) {
+  return status.code() == StatusCode::kConflict && status.message().find(words) != std::string_view::npos;
+}
+
+}  // namespace
+
+Operation EtcdWorkload::Draw(uint32_t /*client*/, Random random) const {
+  return DrawFrom(kEtcdMix, random);
+}
+
+Status EtcdWorkload::Perform(Step& step) {
+  if (step.client.pd_gateway == nullptr) return Status::Ok();
+  Runtime& runtime = step.client.runtime;
+  const size_t first = step.draw.Below(1000);
+  for (size_t number = 0;; ++number) {
+    const Status status =
+        Try({.step = step,
+             .member = first + number,
+             .deadline = step.deadline.Earlier(Deadline::After(runtime.clock.Now(), kEtcdAttemptTimeout)),
+             .value = fmt::format("{}.{}.{}", step.client.index, step.operation.ordinal, number)});
+    if (IsRefusal(status, "has been compacted") || IsRefusal(status, "needs cluster version 3")) return Status::Ok();
+    ORRERY_RETURN_IF_ERROR(Require(status.code() != StatusCode::kConflict, "refused: " + status.ToString()));
+    if (status.ok() || status.code() == StatusCode::kCorruption || step.deadline.PassedAt(runtime.clock.Now()))
+      return status;
+    runtime.scheduler.SleepFor(milliseconds(50));
+  }
+}
+
+Status EtcdWorkload::Try(const Attempt& attempt) {
+  Step& step = attempt.step;
+  switch (step.operation.kind) {
+    case OperationKind::kGet: return Read(attempt, 0).status();
+    case OperationKind::kRecall:
+      return Read(attempt, std::max<int64_t>(ledger_.highest() - step.draw.Between(0, 20), 0)).status();
+    case OperationKind::kPut: return Put(attempt, KeyOf(step.operation.key), 0);
+    case OperationKind::kDelete: return Delete(attempt);
+    case OperationKind::kSwap: return Swap(attempt);
+    case OperationKind::kHold: return UseLease(attempt);
+    case OperationKind::kReadAll: return Watch(attempt);
+    default: return Compact(attempt);
+  }
+}
+
+template <class Response>
+Result<Response> EtcdWorkload::Call(const Attempt& attempt, const char* method,
+                                    const google::protobuf::MessageLite& request) {
+  const int64_t floor = ledger_.highest();
+  ORRERY_ASSIGN_OR_RETURN(
+      const std::unique_ptr<PdStream> stream,
+      attempt.step.client.pd_gateway->Open(std::string("/etcdserverpb.") + method, attempt.member, attempt.deadline));
+  stream->Send(request.SerializeAsString());
+  ORRERY_ASSIGN_OR_RETURN(Response response, ReceiveEtcd<Response>(*stream, attempt.deadline));
+  ORRERY_RETURN_IF_ERROR(ledger_.NoteReply(floor, response.header().revision()));
+  return response;
+}
+
+Result<int64_t> EtcdWorkload::Read(const Attempt& attempt, int64_t revision) {
+  etcdserverpb::RangeRequest request;
+  NameAllKeys(request);
+  request.set_revision(revision);
+  ORRERY_ASSIGN_OR_RETURN(const auto response, Call<etcdserverpb::RangeResponse>(attempt, "KV/Range", request));
+  EtcdLedger::Keys keys;
+  for (const etcdserverpb::KeyValue& pair : response.kvs()) keys[pair.key()] = pair;
+  if (revision == 0) revision = response.header().revision();
+  ORRERY_RETURN_IF_ERROR(ledger_.NoteKeys(revision, keys));
+  return revision;
+}
+
+Status EtcdWorkload::Verify(const Attempt& attempt, int64_t revision, const Change& change) {
+  if (!ledger_.known().contains(revision - 1)) ORRERY_RETURN_IF_ERROR(Read(attempt, revision - 1).status());
+  EtcdLedger::Keys keys = ledger_.known().at(revision - 1);
+  ORRERY_RETURN_IF_ERROR(change(keys));
+  ORRERY_PROBE(attempt.step.client.runtime.probes, "workload.etcd.change_checked");
+  return ledger_.NoteKeys(revision, keys);
+}
+
+Status EtcdWorkload::Put(const Attempt& attempt, const Bytes& key, int64_t lease) {
+  etcdserverpb::PutRequest request;
+  request.set_key(key);
+  request.set_value(attempt.value);
+  request.set_lease(lease);
+  const int64_t floor = ledger_.highest();
+  ORRERY_ASSIGN_OR_RETURN(const auto response, Call<etcdserverpb::PutResponse>(attempt, "KV/Put", request));
+  const int64_t revision = response.header().revision();
+  ORRERY_RETURN_IF_ERROR(ledger_.NoteReply(floor + 1, revision));
+  return Verify(attempt, revision, [&](EtcdLedger::Keys& keys) {
+    EtcdLedger::Put(keys, request, revision);
+    return Status::Ok();
+  });
+}
+
+Status EtcdWorkload::Delete(const Attempt& attempt) {
+  etcdserverpb::DeleteRangeRequest request;
+  request.set_key(KeyOf(attempt.step.operation.key));
+  request.set_range_end(KeyOf(attempt.step.operation.key + 2));
+  ORRERY_ASSIGN_OR_RETURN(const auto response,
+                          Call<etcdserverpb::DeleteRangeResponse>(attempt, "KV/DeleteRange", request));
+  if (response.deleted() == 0) return Status::Ok();
+  return Verify(attempt, response.header().revision(), [&](EtcdLedger::Keys& keys) {
+    const auto is_named = [&](const auto& entry) {
+      return entry.first >= request.key() && entry.first < request.range_end();
+    };
+    return Require(std::erase_if(keys, is_named) == static_cast<size_t>(response.deleted()),
+                   "a deletion counts other keys than existed");
+  });
+}
+
+/// Writes two keys if the first is as the client has last seen it.
+Status EtcdWorkload::Swap(const Attempt& attempt) {
+  const Bytes key = KeyOf(attempt.step.operation.key);
+  const auto changed_at = [&key](const EtcdLedger::Keys& keys) {
+    return keys.contains(key) ? keys.at(key).mod_revision() : 0;
+  };
+  etcdserverpb::TxnRequest request;
+  etcdserverpb::Compare& compare = *request.add_compare();
+  compare.set_key(key);
+  compare.set_target(etcdserverpb::Compare::MOD);
+  compare.set_mod_revision(ledger_.known().empty() ? 0 : changed_at(ledger_.known().rbegin()->second));
+  for (const uint64_t offset : {0, 1}) {
+    etcdserverpb::PutRequest& put = *request.add_success()->mutable_request_put();
+    put.set_key(KeyOf(attempt.step.operation.key + offset));
+    put.set_value(attempt.value);
+  }
+  ORRERY_ASSIGN_OR_RETURN(const auto response, Call<etcdserverpb::TxnResponse>(attempt, "KV/Txn", request));
+  const int64_t revision = response.header().revision();
+  if (!response.succeeded()) {
+    ORRERY_RETURN_IF_ERROR(Read(attempt, revision).status());
+    return Require(changed_at(ledger_.known().at(revision)) != compare.mod_revision(),
+                   "a comparison that held has failed");
+  }
+  return Verify(attempt, revision, [&](EtcdLedger::Keys& keys) {
+    const bool has_held = changed_at(keys) == compare.mod_revision();
+    for (const etcdserverpb::RequestOp& op : request.success()) EtcdLedger::Put(keys, op.request_put(), revision);
+    return Require(has_held, "a comparison that did not hold has succeeded");
+  });
+}
+
+Status EtcdWorkload::Compact(const Attempt& attempt) {
+  etcdserverpb::CompactionRequest request;
+  request.set_revision(ledger_.highest() - attempt.step.draw.Between(0, 30));
+  return Call<etcdserverpb::CompactionResponse>(attempt, "KV/Compact", request).status();
+}
+
+Status EtcdWorkload::Watch(const Attempt& attempt) {
+  if (ledger_.known().empty()) ORRERY_RETURN_IF_ERROR(Read(attempt, 0).status());
+  Random& draw = attempt.step.draw;
+  const auto back = static_cast<int64_t>(draw.Below(std::min<size_t>(ledger_.known().size(), 16)));
+  const int64_t position = std::next(ledger_.known().rbegin(), back)->first;
+  etcdserverpb::WatchRequest request;
+  NameAllKeys(*request.mutable_create_request());
+  request.mutable_create_request()->set_start_revision(position + 1);
+  request.mutable_create_request()->set_prev_kv(draw.Chance(0.5));
+  request.mutable_create_request()->set_progress_notify(true);
+  ORRERY_ASSIGN_OR_RETURN(
+      const std::unique_ptr<PdStream> stream,
+      attempt.step.client.pd_gateway->Open("/etcdserverpb.Watch/Watch", attempt.member, attempt.deadline));
+  stream->Send(request.SerializeAsString());
+  request.mutable_progress_request();
+  stream->Send(request.SerializeAsString());
+  ORRERY_ASSIGN_OR_RETURN(const auto created, ReceiveEtcd<etcdserverpb::WatchResponse>(*stream, attempt.deadline));
+  ORRERY_RETURN_IF_ERROR(Require(created.created() && !created.canceled(), "a watcher was not created"));
+  return Follow(attempt, *stream, position);
+}
+
+/// Until it has all that was known at the start, and for a while more.
+Status EtcdWorkload::Follow(const Attempt& attempt, PdStream& stream, int64_t position) {
+  Runtime& runtime = attempt.step.client.runtime;
+  const int64_t target = ledger_.highest();
+  const Deadline linger =
+      attempt.deadline.Earlier(Deadline::After(runtime.clock.Now(), milliseconds(attempt.step.draw.Between(0, 600))));
+  while (true) {
+    const auto response =
+        ReceiveEtcd<etcdserverpb::WatchResponse>(stream, position < target ? attempt.deadline : linger);
+    if (!response.ok())
+      return position >= target && response.code() == StatusCode::kTimeout ? Status::Ok() : response.status();
+    if (response->canceled()) {
+      ORRERY_PROBE(runtime.probes, "workload.etcd.watch_compacted");
+      return Require(response->compact_revision() > position + 1, "a watcher whose events are kept was cancelled");
+    }
+    ORRERY_RETURN_IF_ERROR(ledger_.NoteEvents(*response, position));
+  }
+}
+
+Status EtcdWorkload::UseLease(const Attempt& attempt) {
+  Lease& lease = leases_[attempt.step.client.index];
+  if (lease.id == 0) return Grant(attempt, lease);
+  if (lease.renewals_left == 0) return CheckLease(attempt, lease);
+  --lease.renewals_left;
+  lease.term = 0;
+  if (attempt.step.draw.Chance(0.1)) {
+    etcdserverpb::LeaseRevokeRequest request;
+    request.set_id(std::exchange(lease, {}).id);
+    const auto revoked = Call<etcdserverpb::LeaseRevokeResponse>(attempt, "Lease/LeaseRevoke", request);
+    if (!revoked.ok()) return IsRefusal(revoked.status(), "lease not found") ? Status::Ok() : revoked.status();
+    ORRERY_ASSIGN_OR_RETURN(const int64_t revision, Read(attempt, 0));
+    return Require(!ledger_.known().at(revision).contains(LeasedKeyOf(request.id())),
+                   "a key outlives its revoked lease");
+  }
+  etcdserverpb::LeaseKeepAliveRequest request;
+  request.set_id(lease.id);
+  const Instant sent = attempt.step.client.runtime.clock.Now();
+  ORRERY_ASSIGN_OR_RETURN(const auto renewed,
+                          Call<etcdserverpb::LeaseKeepAliveResponse>(attempt, "Lease/LeaseKeepAlive", request));
+  if (renewed.ttl() == 0) return CheckLease(attempt, lease);
+  lease.safe_until = sent + kLeaseAtLeast;
+  return Status::Ok();
+}
+
+Status EtcdWorkload::Grant(const Attempt& attempt, Lease& lease) {
+  etcdserverpb::LeaseGrantRequest request;
+  request.set_ttl(kLeaseSeconds);
+  const Instant sent = attempt.step.client.runtime.clock.Now();
+  ORRERY_ASSIGN_OR_RETURN(const auto granted,
+                          Call<etcdserverpb::LeaseGrantResponse>(attempt, "Lease/LeaseGrant", request));
+  lease = {};
+  lease.id = granted.id();
+  lease.renewals_left = attempt.step.draw.Below(5);
+  lease.safe_until = sent + kLeaseAtLeast;
+  Status put = Put(attempt, LeasedKeyOf(lease.id), lease.id);
+  if (IsRefusal(put, "lease not found")) return CheckLease(attempt, lease);
+  lease.has_key = put.ok();
+  return put;
+}
+
+/// Forgets the lease once it has expired.
+Status EtcdWorkload::CheckLease(const Attempt& attempt, Lease& lease) {
+  Clock& clock = attempt.step.client.runtime.clock;
+  const bool is_overdue =
+      lease.term != 0 && attempt.step.cluster.LongestCalm(clock.Now() - lease.timed_since) > kLeaseAtMost;
+  ORRERY_ASSIGN_OR_RETURN(const int64_t revision, Read(attempt, 0));
+  const bool had_key = ledger_.known().at(revision).contains(LeasedKeyOf(lease.id));
+  ORRERY_ASSIGN_OR_RETURN(const auto listed, Call<etcdserverpb::LeaseLeasesResponse>(
+                                                 attempt, "Lease/LeaseLeases", etcdserverpb::LeaseLeasesRequest()));
+  etcdserverpb::LeaseTimeToLiveRequest request;
+  request.set_id(lease.id);
+  ORRERY_ASSIGN_OR_RETURN(const auto left,
+                          Call<etcdserverpb::LeaseTimeToLiveResponse>(attempt, "Lease/LeaseTimeToLive", request));
+  if (left.ttl() >= 0) {
+    ORRERY_RETURN_IF_ERROR(Require(had_key || !lease.has_key, "a key is gone, and its lease is not"));
+    const auto is_it = [&](const etcdserverpb::LeaseStatus& each) { return each.id() == lease.id; };
+    ORRERY_RETURN_IF_ERROR(Require(std::ranges::any_of(listed.leases(), is_it), "a lease that exists is not listed"));
+    if (left.header().raft_term() == lease.term) return Require(!is_overdue, "an abandoned lease does not expire");
+    lease.term = left.header().raft_term();
+    lease.timed_since = clock.Now();
+    return Status::Ok();
+  }
+  ORRERY_PROBE(attempt.step.client.runtime.probes, "workload.etcd.expiry_checked");
+  const Lease ended = std::exchange(lease, {});
+  ORRERY_RETURN_IF_ERROR(Require(clock.Now() >= ended.safe_until, "a lease has expired within its TTL"));
+  ORRERY_ASSIGN_OR_RETURN(const int64_t later, Read(attempt, 0));
+  return Require(!ledger_.known().at(later).contains(LeasedKeyOf(ended.id)), "a key outlives its expired lease");
+}
+
+}  // namespace orrery

@@ -1,0 +1,77 @@
+#pragma once
+
+#include <functional>
+#include <map>
+#include <string>
+
+#include "workloads/admin/admin_workload.h"
+#include "workloads/etcd/etcd_ledger.h"
+
+namespace orrery {
+
+class PdStream;
+
+/// Clients of etcd's API, each request at a drawn member of the placement driver. Does nothing without gRPC, and only
+/// reads before cluster version 3.
+class EtcdWorkload final : public AdminWorkload {
+ public:
+  static constexpr std::string_view kName = "etcd";
+  static constexpr std::string_view kInvariant =
+      "etcd's operations are linearizable, revisions included; a watch gets a gapless, ordered slice of the history or "
+      "is cancelled; a lease lasts for its TTL after a renewal, and expires once it is abandoned";
+
+  explicit EtcdWorkload(const WorkloadOptions& options) : AdminWorkload(options, "wrong-etcd-history") {}
+
+  std::string_view name() const override { return kName; }
+  std::string_view law() const override { return kInvariant; }
+  Operation Draw(uint32_t client, Random random) const override;
+
+ protected:
+  Status Perform(Step& step) override;
+  Status CheckFinalState(Step& /*step*/) override { return Status::Ok(); }
+
+ private:
+  /// A client's present lease.
+  struct Lease {
+    int64_t id = 0;
+    uint64_t renewals_left = 0;
+    bool has_key = false;
+    Instant safe_until;   ///< From the sending of the latest acknowledged renewal.
+    Instant timed_since;  ///< The leader of `term` has begun its TTL by then.
+    uint64_t term = 0;
+  };
+  /// One try of an operation at one member. kConflict is a refusal.
+  struct Attempt {
+    Step& step;
+    size_t member;
+    Deadline deadline;
+    Bytes value;  ///< For its put; no other has it.
+  };
+  using Change = std::function<Status(EtcdLedger::Keys&)>;
+
+  // These suspend.
+  template <class Response>
+  Result<Response> Call(const Attempt& attempt, const char* method, const google::protobuf::MessageLite& request);
+  Status Try(const Attempt& attempt);
+  /// Notes all keys at `revision`, or now if that is 0, and returns the revision.
+  Result<int64_t> Read(const Attempt& attempt, int64_t revision);
+  /// Checks that `change` leads from the keys before `revision` to those at it.
+  Status Verify(const Attempt& attempt, int64_t revision, const Change& change);
+  Status Put(const Attempt& attempt, const Bytes& key, int64_t lease);
+  Status Delete(const Attempt& attempt);
+  Status Swap(const Attempt& attempt);
+  Status Compact(const Attempt& attempt);
+  Status Watch(const Attempt& attempt);
+  Status Follow(const Attempt& attempt, PdStream& stream, int64_t position);
+  Status UseLease(const Attempt& attempt);
+  Status Grant(const Attempt& attempt, Lease& lease);
+  Status CheckLease(const Attempt& attempt, Lease& lease);
+
+  Bytes KeyOf(uint64_t number) const { return options().key_prefix + "k" + std::to_string(number); }
+  Bytes LeasedKeyOf(int64_t lease) const { return options().key_prefix + "l" + std::to_string(lease); }
+
+  EtcdLedger ledger_;
+  std::map<uint32_t, Lease> leases_;  ///< By client.
+};
+
+}  // namespace orrery
