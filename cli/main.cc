@@ -14,6 +14,7 @@
 #include "cli/redis_import/command.h"
 #include "runtime/base/escape.h"
 #include "server/version.h"
+#include "txn/coprocessor/blacklist.h"
 
 namespace {
 
@@ -52,6 +53,23 @@ void AddMigrateCommand(CLI::App& app, orrery::cli::Action& action) {
       [arguments, &action] { action = [arguments] { return orrery::migrate::RunMigrateCommand(*arguments); }; });
 }
 
+void AddSqlBlacklistCommand(CLI::App& app, orrery::cli::Action& action) {
+  CLI::App* command =
+      app.add_subcommand("sql-blacklist", "Print the SQL that makes TiDB compute the functions that stores refuse");
+  command->callback([&action] {
+    action = [] {
+      for (const std::string& name : orrery::cop::FunctionsToBlacklist()) {
+        orrery::cli::Print(
+            "DELETE FROM mysql.expr_pushdown_blacklist WHERE name = '{0}';\n"
+            "INSERT INTO mysql.expr_pushdown_blacklist (name) VALUES ('{0}');\n",
+            name);
+      }
+      orrery::cli::Print("ADMIN RELOAD EXPR_PUSHDOWN_BLACKLIST;\n");
+      return static_cast<int>(orrery::cli::kExitOk);
+    };
+  });
+}
+
 }  // namespace
 
 int main(int argc, char** argv) {
@@ -79,6 +97,7 @@ int main(int argc, char** argv) {
   orrery::cli::AddRestoreCommand(app, action);
   orrery::cli::AddEncryptionCommands(app, action);
   orrery::redis_import::AddRedisImportCommand(app, action);
+  AddSqlBlacklistCommand(app, action);
   AddMigrateCommand(app, action);
   orrery::inspect::AddInspectCommand(app, action);
   orrery::recovery::AddRecoverCommand(app, action);

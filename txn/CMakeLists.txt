@@ -22,6 +22,7 @@ orrery_library(orrery_coprocessor
     coprocessor/datum.cc coprocessor/decimal.cc coprocessor/expression.cc coprocessor/filters.cc coprocessor/functions.cc coprocessor/scans.cc
     coprocessor/schema.cc coprocessor/sketches.cc coprocessor/value.cc
     coprocessor/sql_time.cc coprocessor/support.cc
+    coprocessor/checksum.cc coprocessor/date_format.cc coprocessor/math_functions.cc coprocessor/string_functions.cc
   LIBRARIES orrery_api orrery_fiber orrery_sql_proto fmt::fmt)
 orrery_library(orrery_coprocessor_testing
   SOURCES coprocessor/testing/recorded.cc
@@ -30,7 +31,7 @@ orrery_library(orrery_coprocessor_testing
 orrery_test(orrery_coprocessor_test
   SOURCES coprocessor/chunk_test.cc coprocessor/expressions_test.cc coprocessor/generated_test.cc coprocessor/memory_test.cc
     coprocessor/recorded_test.cc
-    coprocessor/exactness_test.cc
+    coprocessor/exactness_test.cc coprocessor/functions_test.cc
   LIBRARIES orrery_coprocessor_testing)
 orrery_fuzz_target(orrery_coprocessor_fuzz SOURCE fuzz/coprocessor_fuzz.cc LIBRARIES orrery_coprocessor)
 

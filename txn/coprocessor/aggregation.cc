@@ -14,6 +14,8 @@ namespace {
 
 using Kind = Value::Kind;
 
+constexpr int kGroupConcat = 3007;
+
 /// Equal values have the same name, whatever their types.
 void AppendName(const Value& value, Bytes& name) {
   if (value.kind == Kind::kUnsigned && value.whole <= INT64_MAX) {
@@ -30,6 +32,7 @@ struct Gathered {
   int64_t count = 0;  ///< Of values that are not null.
   std::optional<KeptRow> kept;
   Value sum;
+  uint64_t bits = 0;  ///< Of BIT_AND: those that some value lacks.
   std::optional<Decimal> decimal_sum;
   Bytes decimal_bytes;
 
@@ -42,7 +45,7 @@ class Function {
     Function function;
     function.type_ = expr.tp();
     function.result_type_ = static_cast<ColumnType>(expr.field_type().tp());
-    const bool known = expr.tp() >= tipb::Count && expr.tp() <= tipb::First;
+    const bool known = expr.tp() >= tipb::Count && expr.tp() <= tipb::Agg_BitXor && expr.tp() != kGroupConcat;
     if (!known || expr.has_distinct()) {
       return Unsupported(fmt::format("the aggregate function {}{} (tipb.ExprType)", static_cast<int>(expr.tp()),
                                      expr.has_distinct() ? " DISTINCT" : ""));
@@ -69,7 +72,8 @@ class Function {
         return AddUp(value, gathered.sum, context);
       case tipb::Min:
       case tipb::Max: return KeepExtreme(value, gathered, context);
-      default: return Status::Ok();
+      case tipb::Count: return Status::Ok();
+      default: return AddBits(value, gathered.bits, context);
     }
   }
 
@@ -82,6 +86,8 @@ class Function {
     if (type_ == tipb::Count || type_ == tipb::Avg) row.push_back(Value::Int(gathered.count));
     if (type_ == tipb::Sum || type_ == tipb::Avg) row.push_back(gathered.sum);
     if (type_ == tipb::Min || type_ == tipb::Max || type_ == tipb::First) row.push_back(gathered.value());
+    if (type_ >= tipb::Agg_BitAnd)
+      row.push_back(Value::Unsigned(type_ == tipb::Agg_BitAnd ? ~gathered.bits : gathered.bits));
   }
 
  private:
@@ -101,6 +107,13 @@ class Function {
     const int order = Compare(key, best);
     const bool better = type_ == tipb::Min ? order < 0 : order > 0;
     return better || !gathered.kept ? Keep(value, gathered, context) : Status::Ok();
+  }
+
+  Status AddBits(const Value& value, uint64_t& bits, Context& context) const {
+    ORRERY_ASSIGN_OR_RETURN(const Value integer, ToInteger(value, context));
+    const uint64_t more = type_ == tipb::Agg_BitAnd ? ~BitsOf(integer) : BitsOf(integer);
+    bits = type_ == tipb::Agg_BitXor ? bits ^ more : bits | more;
+    return Status::Ok();
   }
 
   bool AddsReals(const Value& sum) const { return result_type_ == ColumnType::kDouble || sum.kind == Kind::kReal; }

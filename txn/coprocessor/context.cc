@@ -75,6 +75,12 @@ Status Context::CheckMemory(size_t bytes) {
   return room.ok() ? room : Fail(SqlError::kOutOfMemory, "Out of memory: " + std::string(room.message()));
 }
 
+Status Context::TakeForRow(size_t bytes) {
+  ORRERY_RETURN_IF_ERROR(TakeMemory(bytes));
+  taken_for_row_ += bytes;
+  return Status::Ok();
+}
+
 Status Context::TakeMemory(size_t bytes) {
   ORRERY_RETURN_IF_ERROR(CheckMemory(bytes));
   memory_left_ -= bytes;

@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <deque>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "runtime/base/bytes.h"
@@ -56,7 +57,12 @@ class Context {
 
   /// Bytes that a function came to. They live until the next row begins.
   ByteView Keep(Bytes bytes) { return computed_.emplace_back(std::move(bytes)); }
-  void BeginRow() { computed_.clear(); }
+  void BeginRow() {
+    computed_.clear();
+    GiveMemoryBack(std::exchange(taken_for_row_, 0));
+  }
+  /// As TakeMemory, until the next row begins: for a result that may be as large as its arguments.
+  Status TakeForRow(size_t bytes);
 
   /// Of what is kept until the answer. kTooLarge, told as an error of SQL's, beyond what a request may take.
   Status TakeMemory(size_t bytes);
@@ -83,6 +89,7 @@ class Context {
   MemoryAccount::Charge charge_;
   std::vector<SqlMessage> warnings_;
   std::deque<Bytes> computed_;
+  size_t taken_for_row_ = 0;
   uint64_t warning_count_ = 0;
   SqlMessage failure_;
   bool failed_ = false;

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 
+#include "runtime/clock.h"
 #include "runtime/fiber/long_work.h"
 #include "runtime/fiber/scheduler.h"
 #include "txn/coprocessor/chunk.h"
@@ -66,6 +67,34 @@ Result<std::unique_ptr<Executor>> Append(std::unique_ptr<Executor> source, const
     default: return Unsupported(fmt::format("the executor {} (tipb.ExecType)", static_cast<int>(next.tp())));
   }
 }
+
+/// Fills in the summary of the executor that it wraps.
+class Measured final : public Executor {
+ public:
+  Measured(std::unique_ptr<Executor> inner, Clock& clock, tipb::ExecutorExecutionSummary& summary)
+      : inner_(std::move(inner)), clock_(clock), summary_(summary) {
+    summary.set_time_processed_ns(0);
+    summary.set_num_produced_rows(0);
+    summary.set_num_iterations(0);
+  }
+
+  Result<bool> Next(Row& row) override {
+    const Instant began = clock_.Now();
+    Result<bool> more = inner_->Next(row);
+    summary_.set_time_processed_ns(summary_.time_processed_ns() +
+                                   static_cast<uint64_t>((clock_.Now() - began).count()));
+    summary_.set_num_produced_rows(summary_.num_produced_rows() + (more.ok() && *more ? 1 : 0));
+    summary_.set_num_iterations(summary_.num_iterations() + 1);
+    return more;
+  }
+  const std::vector<DatumForm>& forms() const override { return inner_->forms(); }
+  void Release() override { inner_->Release(); }
+
+ private:
+  std::unique_ptr<Executor> inner_;
+  Clock& clock_;
+  tipb::ExecutorExecutionSummary& summary_;
+};
 
 /// `number`: of the row, from 0 on.
 Status AddDatums(const tipb::DAGRequest& request, const Row& row, const std::vector<DatumForm>& forms, uint64_t number,
@@ -132,7 +161,7 @@ Result<tipb::DAGRequest*> ParseDag(ByteView data, google::protobuf::Arena& arena
 }
 
 Result<tipb::SelectResponse> RunDag(const tipb::DAGRequest& request, const OpenPairs& open, size_t memory_max,
-                                    uint64_t rows_max, MemoryAccount* account) {
+                                    uint64_t rows_max, MemoryAccount* account, Clock* clock) {
   ORRERY_RETURN_IF_ERROR(CheckSupported(request));
   if (request.executors().empty()) return Status(StatusCode::kInvalidArgument, "a request without executors");
   if (request.executors_size() > kExecutorsMax) {
@@ -144,11 +173,13 @@ Result<tipb::SelectResponse> RunDag(const tipb::DAGRequest& request, const OpenP
   if (request.has_div_precision_increment())
     session.div_precision_increment = static_cast<int>(request.div_precision_increment());
   Context context(request.flags(), request.max_warning_count(), memory_max, std::move(session), account);
-  ORRERY_ASSIGN_OR_RETURN(std::unique_ptr<Executor> last, Scan(request, open));
-  for (int i = 1; i < request.executors_size(); ++i) {
-    ORRERY_ASSIGN_OR_RETURN(last, Append(std::move(last), request.executors(i), context));
-  }
   tipb::SelectResponse response;
+  std::unique_ptr<Executor> last;
+  for (const tipb::Executor& next : request.executors()) {
+    ORRERY_ASSIGN_OR_RETURN(last, last == nullptr ? Scan(request, open) : Append(std::move(last), next, context));
+    if (request.collect_execution_summaries() && clock != nullptr)
+      last = std::make_unique<Measured>(std::move(last), *clock, *response.add_execution_summaries());
+  }
   const Status status =
       AddRows(request, *last, rows_max > 0 && InPages(request) ? rows_max : UINT64_MAX, context, response);
   last->Release();

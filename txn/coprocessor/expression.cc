@@ -36,6 +36,15 @@ Value::Subtype SubtypeOfConstant(const tipb::Expr& expr) {
   return type == ColumnType::kDate ? Value::Subtype::kDate : Value::Subtype::kDatetime;
 }
 
+/// TiDB before 4.0 rounds a condition to an integer. Requires: it is true.
+bool IsFalseInOldTidb(const Value& condition) {
+  if (condition.kind == Value::Kind::kInt || condition.kind == Value::Kind::kUnsigned) return false;
+  constexpr uint64_t kIgnoreTruncation = 1;
+  Context silent(kIgnoreTruncation, 0, 0);
+  const Result<Value> real = ToReal(condition, silent);
+  return real.ok() && std::fabs(real->real) < 0.5;
+}
+
 }  // namespace
 
 /// Without recursion: it also runs while its fiber is being killed.
@@ -59,7 +68,8 @@ Result<Expression> Expression::Build(const tipb::Expr& expr, size_t columns, uin
   built->declared_ = {.length = type.flen(),
                       .fraction = type.decimal(),
                       .collation = type.collate(),
-                      .is_unsigned = (type.flag() & kUnsignedFlag) != 0};
+                      .is_unsigned = (type.flag() & kUnsignedFlag) != 0,
+                      .type = type.tp()};
   return built;
 }
 
@@ -114,6 +124,9 @@ Result<Expression> Expression::Call(const tipb::Expr& expr, size_t columns, uint
   call.kind_ = Kind::kCall;
   call.signature_ = FindSignature(expr.sig());
   if (call.signature_ == nullptr) return Unsupported(fmt::format("the function {} (tipb.ScalarFuncSig)", expr.sig()));
+  if (call.signature_->evaluate == nullptr) {
+    return Unsupported(fmt::format("the function {} (see `orrery sql-blacklist`)", call.signature_->name));
+  }
   const auto count = static_cast<size_t>(expr.children_size());
   if (count < call.signature_->arguments || count - call.signature_->arguments > call.signature_->further_max) {
     return Status(StatusCode::kInvalidArgument, fmt::format("{} got {} arguments", call.signature_->name, count));
@@ -172,6 +185,8 @@ Result<bool> AllHold(const std::vector<Expression>& conditions, const Row& row, 
     ORRERY_ASSIGN_OR_RETURN(const Value value, condition.Evaluate(row, context));
     ORRERY_ASSIGN_OR_RETURN(const Value truth, ToTruth(value, context));
     if (truth.null() || truth.integer == 0) return false;
+    if (IsFalseInOldTidb(value))
+      context.Warn(SqlError::kUnknown, "a condition that rounds to 0 counts as true, as in MySQL");
   }
   return true;
 }

@@ -16,10 +16,10 @@ struct Signature {
   using Evaluate = Result<Value> (*)(const Expression& call, const Row& row, Context& context);
 
   int32_t number = 0;
-  const char* name = "";   ///< As errors show it: between two arguments, or before them.
-  size_t arguments = 0;    ///< How many it takes.
-  size_t further_max = 0;  ///< Beyond those.
-  Evaluate evaluate = nullptr;
+  const char* name = "";        ///< As errors show it: between two arguments, or before them.
+  size_t arguments = 0;         ///< How many it takes.
+  size_t further_max = 0;       ///< Beyond those.
+  Evaluate evaluate = nullptr;  ///< Null: it is refused, and TiDB can be told to compute it by its name.
 };
 
 /// nullptr: there is none.
@@ -35,6 +35,7 @@ class Expression {
     int32_t fraction = 0;  ///< Negative: unspecified.
     int32_t collation = 0;
     bool is_unsigned = false;
+    int32_t type = 0;  ///< A ColumnType.
   };
 
   Expression() = default;
@@ -79,6 +80,10 @@ Result<bool> AllHold(const std::vector<Expression>& conditions, const Row& row, 
 // Values as functions take them. Null stays null. What cannot be told for sure is a warning, or an error, as the
 // request wants it. kInvalidArgument names a conversion that is not supported.
 Result<Value> ToInteger(const Value& value, Context& context);
+/// Requires: an integer.
+inline uint64_t BitsOf(const Value& value) {
+  return value.kind == Value::Kind::kUnsigned ? value.whole : static_cast<uint64_t>(value.integer);
+}
 /// As Context::Keep keeps it. kInvalidArgument: of a DOUBLE or a text.
 Result<Value> ToDecimal(const Value& value, Context& context);
 Result<Value> ToReal(const Value& value, Context& context);

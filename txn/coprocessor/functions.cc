@@ -5,28 +5,31 @@
 #include <iterator>
 #include <limits>
 
-#include "txn/coprocessor/decimal.h"
-#include "txn/coprocessor/expression.h"
+#include "txn/coprocessor/blacklist.h"
+#include "txn/coprocessor/columns.h"
+#include "txn/coprocessor/functions.h"
 #include "txn/coprocessor/support.h"
 
-// The functions of SQL that TinySQL leaves to the stores. Arguments come as they are, without casts: each function
-// takes them for the type that its signature says.
+// Comparisons, arithmetic, logic and choices.
 
 namespace orrery::cop {
+
+Status OutOfRange(const Expression& call, const char* type, Context& context) {
+  return context.Fail(SqlError::kOutOfRange, std::string(type) + " value is out of range in '" + call.ToString() + "'");
+}
+
+Result<Value> Finite(const Expression& call, double real, Context& context) {
+  return std::isfinite(real) ? Result<Value>(Value::Real(real)) : OutOfRange(call, "DOUBLE", context);
+}
+
+Result<Value> DecimalResult(const Expression& call, const Decimal& result, Context& context) {
+  if (result.whole() > Decimal::kDigitsMax) return OutOfRange(call, "DECIMAL", context);
+  if (!result.fits())
+    return Unsupported("a DECIMAL result longer than nine words of nine digits in '" + call.ToString() + "'");
+  return Value::OfDecimal(context.Keep(result.Encode()));
+}
+
 namespace {
-
-using Convert = Result<Value> (*)(const Value&, Context&);
-
-Result<Value> AsIs(const Value& value, Context&) {
-  return value;
-}
-
-/// An argument for a type.
-template <Convert kConvert>
-Result<Value> Argument(const Expression& call, size_t i, const Row& row, Context& context) {
-  ORRERY_ASSIGN_OR_RETURN(const Value value, call.arguments()[i].Evaluate(row, context));
-  return kConvert(value, context);
-}
 
 /// Of two converted arguments. Strings compare under the call's collation, or else under that of an argument.
 Result<int> CompareArguments(const Expression& call, Value a, Value b, Context& context) {
@@ -39,16 +42,6 @@ Result<int> CompareArguments(const Expression& call, Value a, Value b, Context& 
   ORRERY_ASSIGN_OR_RETURN(a, ToSortKey(a, context));
   ORRERY_ASSIGN_OR_RETURN(b, ToSortKey(b, context));
   return Compare(a, b);
-}
-
-/// A function of two arguments that is null if one of them is.
-template <Convert kConvert, Result<Value> (*kOf)(const Expression&, const Value&, const Value&, Context&)>
-Result<Value> OfTwo(const Expression& call, const Row& row, Context& context) {
-  ORRERY_ASSIGN_OR_RETURN(const Value a, Argument<kConvert>(call, 0, row, context));
-  if (a.null()) return a;
-  ORRERY_ASSIGN_OR_RETURN(const Value b, Argument<kConvert>(call, 1, row, context));
-  if (b.null()) return b;
-  return kOf(call, a, b, context);
 }
 
 // Comparisons.
@@ -71,14 +64,23 @@ Result<Value> Holds(const Expression& call, const Value& a, const Value& b, Cont
 template <Convert kConvert, Relation kRelation>
 constexpr Signature::Evaluate kCompared = &OfTwo<kConvert, &Holds<kRelation>>;
 
-// Arithmetic.
-
-Status OutOfRange(const Expression& call, const char* type, Context& context) {
-  return context.Fail(SqlError::kOutOfRange, std::string(type) + " value is out of range in '" + call.ToString() + "'");
+template <Convert kConvert>
+Result<Value> NullSafeEqual(const Expression& call, const Row& row, Context& context) {
+  ORRERY_ASSIGN_OR_RETURN(const Value a, Argument<kConvert>(call, 0, row, context));
+  ORRERY_ASSIGN_OR_RETURN(const Value b, Argument<kConvert>(call, 1, row, context));
+  if (a.null() || b.null()) return Value::Bool(a.null() == b.null());
+  return Holds<Relation::kEqual>(call, a, b, context);
 }
 
-bool EitherUnsigned(const Value& a, const Value& b) {
-  return a.kind == Value::Kind::kUnsigned || b.kind == Value::Kind::kUnsigned;
+Result<Value> CompareJson(const Expression&, const Row&, Context&) {
+  return Unsupported("a comparison of JSON");
+}
+
+// Arithmetic.
+
+/// A YEAR is unsigned, which only the call's type tells.
+bool EitherUnsigned(const Expression& call, const Value& a, const Value& b) {
+  return call.declared().is_unsigned || a.kind == Value::Kind::kUnsigned || b.kind == Value::Kind::kUnsigned;
 }
 
 /// Any two integers fit into 128 bits, and so do their sum and difference.
@@ -96,19 +98,16 @@ Result<Value> Narrow(const Expression& call, Wide wide, bool is_unsigned, Contex
 }
 
 Result<Value> PlusInt(const Expression& call, const Value& a, const Value& b, Context& context) {
-  return Narrow(call, WideOf(a) + WideOf(b), EitherUnsigned(a, b), context);
+  return Narrow(call, WideOf(a) + WideOf(b), EitherUnsigned(call, a, b), context);
 }
 Result<Value> MinusInt(const Expression& call, const Value& a, const Value& b, Context& context) {
-  return Narrow(call, WideOf(a) - WideOf(b), EitherUnsigned(a, b) && !context.subtracts_signed(), context);
+  return Narrow(call, WideOf(a) - WideOf(b), EitherUnsigned(call, a, b) && !context.subtracts_signed(), context);
 }
 Result<Value> MultiplyInt(const Expression& call, const Value& a, const Value& b, Context& context) {
   if (WideOf(a) > INT64_MAX && WideOf(b) > INT64_MAX) return OutOfRange(call, "BIGINT UNSIGNED", context);
-  return Narrow(call, WideOf(a) * WideOf(b), EitherUnsigned(a, b), context);
+  return Narrow(call, WideOf(a) * WideOf(b), EitherUnsigned(call, a, b), context);
 }
 
-Result<Value> Finite(const Expression& call, double real, Context& context) {
-  return std::isfinite(real) ? Result<Value>(Value::Real(real)) : OutOfRange(call, "DOUBLE", context);
-}
 /// TiDB counts it as out of range, too, if what lies beyond the greatest DOUBLE would be rounded away.
 Result<Value> AddReal(const Expression& call, double a, double b, Context& context) {
   constexpr double kMax = std::numeric_limits<double>::max();
@@ -130,12 +129,6 @@ Result<Value> DivideReal(const Expression& call, const Value& a, const Value& b,
   return Value();
 }
 
-Result<Value> DecimalResult(const Expression& call, const Decimal& result, Context& context) {
-  if (result.whole() > Decimal::kDigitsMax) return OutOfRange(call, "DECIMAL", context);
-  if (!result.fits())
-    return Unsupported("a DECIMAL result longer than nine words of nine digits in '" + call.ToString() + "'");
-  return Value::OfDecimal(context.Keep(result.Encode()));
-}
 template <Decimal (*kOf)(const Decimal&, const Decimal&)>
 Result<Value> OfDecimals(const Expression& call, const Value& a, const Value& b, Context& context) {
   return DecimalResult(call, kOf(Decimal::Decode(a.bytes), Decimal::Decode(b.bytes)), context);
@@ -201,6 +194,16 @@ Result<Value> Not(const Expression& call, const Row& row, Context& context) {
   return value.null() ? value : Value::Bool(value.integer == 0);
 }
 
+Result<Value> ExclusiveOr(const Expression&, const Value& a, const Value& b, Context&) {
+  return Value::Bool(a.integer != b.integer);
+}
+
+template <bool kTruth>
+Result<Value> Is(const Expression& call, const Row& row, Context& context) {
+  ORRERY_ASSIGN_OR_RETURN(const Value value, Argument<&ToTruth>(call, 0, row, context));
+  return Value::Bool(!value.null() && (value.integer != 0) == kTruth);
+}
+
 Result<Value> IsNull(const Expression& call, const Row& row, Context& context) {
   ORRERY_ASSIGN_OR_RETURN(const Value value, Argument<&AsIs>(call, 0, row, context));
   return Value::Bool(value.null());
@@ -222,27 +225,37 @@ Result<Value> In(const Expression& call, const Row& row, Context& context) {
   return met_null ? Value() : Value::Bool(false);
 }
 
+// Choices.
+
+/// Also IFNULL.
 template <Convert kConvert>
-Result<Value> IfNull(const Expression& call, const Row& row, Context& context) {
-  ORRERY_ASSIGN_OR_RETURN(const Value value, Argument<kConvert>(call, 0, row, context));
-  return value.null() ? Argument<kConvert>(call, 1, row, context) : value;
+Result<Value> Coalesce(const Expression& call, const Row& row, Context& context) {
+  for (size_t i = 0; i < call.arguments().size(); ++i) {
+    Result<Value> value = Argument<kConvert>(call, i, row, context);
+    if (!value.ok() || !value->null()) return value;
+  }
+  return Value();
 }
 
+/// Pairs of a condition and a result, and perhaps a last result. Also IF.
 template <Convert kConvert>
-Result<Value> If(const Expression& call, const Row& row, Context& context) {
-  ORRERY_ASSIGN_OR_RETURN(const Value condition, Argument<&ToTruth>(call, 0, row, context));
-  const bool holds = !condition.null() && condition.integer != 0;
-  return Argument<kConvert>(call, holds ? 1 : 2, row, context);
+Result<Value> Case(const Expression& call, const Row& row, Context& context) {
+  size_t i = 0;
+  for (; i + 1 < call.arguments().size(); i += 2) {
+    ORRERY_ASSIGN_OR_RETURN(const Value condition, Argument<&ToTruth>(call, i, row, context));
+    if (!condition.null() && condition.integer != 0) return Argument<kConvert>(call, i + 1, row, context);
+  }
+  return i < call.arguments().size() ? Argument<kConvert>(call, i, row, context) : Value();
 }
 
-/// In bytes.
-Result<Value> Length(const Expression& call, const Row& row, Context& context) {
-  ORRERY_ASSIGN_OR_RETURN(const Value value, Argument<&ToText>(call, 0, row, context));
-  if (value.null()) return value;
-  return Value::Int(static_cast<int64_t>(value.bytes.size()));
+/// A TIMESTAMP stays in UTC only if the choice is declared as one.
+template <Signature::Evaluate kChoose>
+Result<Value> ChooseTime(const Expression& call, const Row& row, Context& context) {
+  ORRERY_ASSIGN_OR_RETURN(const Value value, kChoose(call, row, context));
+  const bool stays = value.subtype == Value::Subtype::kTimestamp &&
+                     call.declared().type == static_cast<int32_t>(ColumnType::kTimestamp);
+  return stays ? value : ToDatetime(value, context);
 }
-
-constexpr size_t kAnyNumber = 100000;
 
 /// By number. Times and durations are stored as numbers that compare as they do.
 constexpr Signature kSignatures[] = {
@@ -255,36 +268,49 @@ constexpr Signature kSignatures[] = {
     {103, "<", 2, 0, kCompared<&ToText, Relation::kLess>},
     {104, "<", 2, 0, kCompared<&ToDatetime, Relation::kLess>},
     {105, "<", 2, 0, kCompared<&ToDuration, Relation::kLess>},
+    {106, "<", 2, 0, &CompareJson},
     {110, "<=", 2, 0, kCompared<&ToInteger, Relation::kLessOrEqual>},
     {111, "<=", 2, 0, kCompared<&ToReal, Relation::kLessOrEqual>},
     {112, "<=", 2, 0, kCompared<&ToDecimal, Relation::kLessOrEqual>},
     {113, "<=", 2, 0, kCompared<&ToText, Relation::kLessOrEqual>},
     {114, "<=", 2, 0, kCompared<&ToDatetime, Relation::kLessOrEqual>},
     {115, "<=", 2, 0, kCompared<&ToDuration, Relation::kLessOrEqual>},
+    {116, "<=", 2, 0, &CompareJson},
     {120, ">", 2, 0, kCompared<&ToInteger, Relation::kGreater>},
     {121, ">", 2, 0, kCompared<&ToReal, Relation::kGreater>},
     {122, ">", 2, 0, kCompared<&ToDecimal, Relation::kGreater>},
     {123, ">", 2, 0, kCompared<&ToText, Relation::kGreater>},
     {124, ">", 2, 0, kCompared<&ToDatetime, Relation::kGreater>},
     {125, ">", 2, 0, kCompared<&ToDuration, Relation::kGreater>},
+    {126, ">", 2, 0, &CompareJson},
     {130, ">=", 2, 0, kCompared<&ToInteger, Relation::kGreaterOrEqual>},
     {131, ">=", 2, 0, kCompared<&ToReal, Relation::kGreaterOrEqual>},
     {132, ">=", 2, 0, kCompared<&ToDecimal, Relation::kGreaterOrEqual>},
     {133, ">=", 2, 0, kCompared<&ToText, Relation::kGreaterOrEqual>},
     {134, ">=", 2, 0, kCompared<&ToDatetime, Relation::kGreaterOrEqual>},
     {135, ">=", 2, 0, kCompared<&ToDuration, Relation::kGreaterOrEqual>},
+    {136, ">=", 2, 0, &CompareJson},
     {140, "=", 2, 0, kCompared<&ToInteger, Relation::kEqual>},
     {141, "=", 2, 0, kCompared<&ToReal, Relation::kEqual>},
     {142, "=", 2, 0, kCompared<&ToDecimal, Relation::kEqual>},
     {143, "=", 2, 0, kCompared<&ToText, Relation::kEqual>},
     {144, "=", 2, 0, kCompared<&ToDatetime, Relation::kEqual>},
     {145, "=", 2, 0, kCompared<&ToDuration, Relation::kEqual>},
+    {146, "=", 2, 0, &CompareJson},
     {150, "!=", 2, 0, kCompared<&ToInteger, Relation::kUnequal>},
     {151, "!=", 2, 0, kCompared<&ToReal, Relation::kUnequal>},
     {152, "!=", 2, 0, kCompared<&ToDecimal, Relation::kUnequal>},
     {153, "!=", 2, 0, kCompared<&ToText, Relation::kUnequal>},
     {154, "!=", 2, 0, kCompared<&ToDatetime, Relation::kUnequal>},
     {155, "!=", 2, 0, kCompared<&ToDuration, Relation::kUnequal>},
+    {156, "!=", 2, 0, &CompareJson},
+    {160, "<=>", 2, 0, &NullSafeEqual<&ToInteger>},
+    {161, "<=>", 2, 0, &NullSafeEqual<&ToReal>},
+    {162, "<=>", 2, 0, &NullSafeEqual<&ToDecimal>},
+    {163, "<=>", 2, 0, &NullSafeEqual<&ToText>},
+    {164, "<=>", 2, 0, &NullSafeEqual<&ToDatetime>},
+    {165, "<=>", 2, 0, &NullSafeEqual<&ToDuration>},
+    {166, "<=>", 2, 0, &CompareJson},
     {200, "+", 2, 0, &OfTwo<&ToReal, &PlusReal>},
     {201, "+", 2, 0, &OfTwo<&ToDecimal, &OfDecimals<&Add>>},
     {203, "+", 2, 0, &OfTwo<&ToInteger, &PlusInt>},
@@ -299,6 +325,7 @@ constexpr Signature kSignatures[] = {
     {218, "*", 2, 0, &OfTwo<&ToInteger, &MultiplyInt>},
     {3101, "AND", 2, 0, &Logical<false>},
     {3102, "OR", 2, 0, &Logical<true>},
+    {3103, "XOR", 2, 0, &OfTwo<&ToTruth, &ExclusiveOr>},
     {3104, "NOT", 1, 0, &Not},
     {3105, "NOT", 1, 0, &Not},
     {3106, "NOT", 1, 0, &Not},
@@ -309,30 +336,76 @@ constexpr Signature kSignatures[] = {
     {3115, "ISNULL", 1, 0, &IsNull},
     {3116, "ISNULL", 1, 0, &IsNull},
     {3117, "ISNULL", 1, 0, &IsNull},
+    {3122, "ISTRUE", 1, 0, &Is<true>},
+    {3123, "ISTRUE", 1, 0, &Is<true>},
+    {3124, "ISTRUE", 1, 0, &Is<true>},
+    {3125, "ISFALSE", 1, 0, &Is<false>},
+    {3126, "ISFALSE", 1, 0, &Is<false>},
+    {3127, "ISFALSE", 1, 0, &Is<false>},
     {4001, "IN", 1, kAnyNumber, &In<&ToInteger>},
     {4002, "IN", 1, kAnyNumber, &In<&ToReal>},
     {4003, "IN", 1, kAnyNumber, &In<&ToDecimal>},
     {4004, "IN", 1, kAnyNumber, &In<&ToText>},
     {4005, "IN", 1, kAnyNumber, &In<&ToDatetime>},
     {4006, "IN", 1, kAnyNumber, &In<&ToDuration>},
-    {4101, "IFNULL", 2, 0, &IfNull<&ToInteger>},
-    {4102, "IFNULL", 2, 0, &IfNull<&ToReal>},
-    {4103, "IFNULL", 2, 0, &IfNull<&ToDecimal>},
-    {4104, "IFNULL", 2, 0, &IfNull<&ToText>},
-    {4107, "IF", 3, 0, &If<&ToInteger>},
-    {4108, "IF", 3, 0, &If<&ToReal>},
-    {4109, "IF", 3, 0, &If<&ToDecimal>},
-    {4110, "IF", 3, 0, &If<&ToText>},
-    {7029, "LENGTH", 1, 0, &Length},
+    {4007, "IN", 1, kAnyNumber, &CompareJson},
+    {4101, "IFNULL", 2, 0, &Coalesce<&ToInteger>},
+    {4102, "IFNULL", 2, 0, &Coalesce<&ToReal>},
+    {4103, "IFNULL", 2, 0, &Coalesce<&ToDecimal>},
+    {4104, "IFNULL", 2, 0, &Coalesce<&ToText>},
+    {4105, "IFNULL", 2, 0, &ChooseTime<&Coalesce<&AsIs>>},
+    {4106, "IFNULL", 2, 0, &Coalesce<&ToDuration>},
+    {4107, "IF", 3, 0, &Case<&ToInteger>},
+    {4108, "IF", 3, 0, &Case<&ToReal>},
+    {4109, "IF", 3, 0, &Case<&ToDecimal>},
+    {4110, "IF", 3, 0, &Case<&ToText>},
+    {4111, "IF", 3, 0, &ChooseTime<&Case<&AsIs>>},
+    {4112, "IF", 3, 0, &Case<&ToDuration>},
+    {4113, "IFNULL", 2, 0, &Coalesce<&AsIs>},
+    {4114, "IF", 3, 0, &Case<&AsIs>},
+    {4201, "COALESCE", 1, kAnyNumber, &Coalesce<&ToInteger>},
+    {4202, "COALESCE", 1, kAnyNumber, &Coalesce<&ToReal>},
+    {4203, "COALESCE", 1, kAnyNumber, &Coalesce<&ToDecimal>},
+    {4204, "COALESCE", 1, kAnyNumber, &Coalesce<&ToText>},
+    {4205, "COALESCE", 1, kAnyNumber, &ChooseTime<&Coalesce<&AsIs>>},
+    {4206, "COALESCE", 1, kAnyNumber, &Coalesce<&ToDuration>},
+    {4207, "COALESCE", 1, kAnyNumber, &Coalesce<&AsIs>},
+    {4208, "CASE", 1, kAnyNumber, &Case<&ToInteger>},
+    {4209, "CASE", 1, kAnyNumber, &Case<&ToReal>},
+    {4210, "CASE", 1, kAnyNumber, &Case<&ToDecimal>},
+    {4211, "CASE", 1, kAnyNumber, &Case<&ToText>},
+    {4212, "CASE", 1, kAnyNumber, &ChooseTime<&Case<&AsIs>>},
+    {4213, "CASE", 1, kAnyNumber, &Case<&ToDuration>},
+    {4214, "CASE", 1, kAnyNumber, &Case<&AsIs>},
+    {5001, "json_extract"},
+    {5002, "json_unquote"},
+    {5003, "json_type"},
+    {5004, "json_set"},
+    {5005, "json_insert"},
+    {5006, "json_replace"},
+    {5007, "json_remove"},
+    {5008, "json_merge"},
+    {5009, "json_object"},
+    {5010, "json_array"},
+    {5024, "json_length"},
 };
 
 }  // namespace
 
 const Signature* FindSignature(int32_t number) {
-  const auto* found =
-      std::lower_bound(std::begin(kSignatures), std::end(kSignatures), number,
-                       [](const Signature& signature, int32_t wanted) { return signature.number < wanted; });
-  return found != std::end(kSignatures) && found->number == number ? found : nullptr;
+  for (const auto table : {std::span<const Signature>(kSignatures), MathSignatures(), StringSignatures()}) {
+    const auto found = std::ranges::lower_bound(table, number, {}, &Signature::number);
+    if (found != table.end() && found->number == number) return &*found;
+  }
+  return nullptr;
+}
+
+std::vector<std::string> FunctionsToBlacklist() {
+  std::vector<std::string> names;
+  for (const Signature& signature : kSignatures) {
+    if (signature.evaluate == nullptr) names.emplace_back(signature.name);
+  }
+  return names;
 }
 
 }  // namespace orrery::cop

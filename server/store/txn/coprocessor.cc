@@ -7,6 +7,7 @@
 #include "runtime/runtime.h"
 #include "server/store/txn/txn_service.h"
 #include "txn/coprocessor/analyze.h"
+#include "txn/coprocessor/checksum.h"
 #include "txn/coprocessor/dag.h"
 #include "txn/mvcc/scan.h"
 
@@ -137,18 +138,19 @@ Status TxnService::Compute(Call& call, const coprocessor::Request& request, copr
   google::protobuf::Arena arena;
   const tipb::DAGRequest* dag = nullptr;
   tipb::AnalyzeReq analysis;
+  tipb::ChecksumRequest checksum;
   const bool analyzes = request.tp() == cop::kAnalyzeRequest;
-  if (!analyzes && request.tp() != cop::kDagRequest) {
-    return Status(StatusCode::kInvalidArgument,
-                  "requests of type " + std::to_string(request.tp()) + " are not supported; only 103 and 104 are");
-  }
-  if (!analyzes) {
+  if (request.tp() == cop::kDagRequest) {
     ORRERY_ASSIGN_OR_RETURN(dag, cop::ParseDag(request.data(), arena));
-  } else if (!analysis.ParseFromString(request.data())) {
+  } else if (!analyzes && request.tp() != cop::kChecksumRequest) {
+    return Status(StatusCode::kInvalidArgument,
+                  "requests of type " + std::to_string(request.tp()) + " are not supported; only 103, 104 and 105 are");
+  } else if (!(analyzes ? analysis.ParseFromString(request.data()) : checksum.ParseFromString(request.data()))) {
     return Status(StatusCode::kInvalidArgument, "the data is malformed");
   }
   ORRERY_ASSIGN_OR_RETURN(const std::vector<Range> ranges, RangesOf(call, request));
-  const uint64_t fallback = analyzes ? analysis.start_ts_fallback() : dag->start_ts_fallback();
+  const uint64_t fallback =
+      dag != nullptr ? dag->start_ts_fallback() : std::max(analysis.start_ts_fallback(), checksum.start_ts_fallback());
   ORRERY_ASSIGN_OR_RETURN(const txn::ReadView view,
                           ViewOf(call, request.start_ts() != 0 ? request.start_ts() : fallback));
   ORRERY_ASSIGN_OR_RETURN(const RegionSnapshot snapshot, Read(call, view.at, ranges));
@@ -165,8 +167,13 @@ Status TxnService::Compute(Call& call, const coprocessor::Request& request, copr
                                  .lock = *response.mutable_locked(),
                                  .progress = progress};
   const cop::OpenPairs open = [&parts](bool reverse) { return std::make_unique<RegionPairs>(parts, reverse); };
-  const Status status =
-      analyzes ? ComputeAnalysis(analysis, open, response) : ComputeDag(*dag, open, request.paging_size(), response);
+  const auto compute = [&]() -> Status {
+    if (dag != nullptr) return ComputeDag(*dag, open, request.paging_size(), response);
+    if (analyzes) return ComputeAnalysis(analysis, open, response);
+    ORRERY_ASSIGN_OR_RETURN(*response.mutable_data(), cop::Checksum(checksum, open));
+    return Status::Ok();
+  };
+  const Status status = compute();
   if (status.code() == StatusCode::kConflict) {
     ORRERY_PROBE(runtime_.probes, "server.txn.coprocessor_met_lock");
     return Status::Ok();
@@ -181,7 +188,8 @@ Status TxnService::Compute(Call& call, const coprocessor::Request& request, copr
     // As a region error SQL servers would ask again.
     return Status(StatusCode::kInvalidArgument, "[types:1038]Out of memory: the response is too large");
   }
-  const bool paged = request.paging_size() > 0 && !analyzes && cop::InPages(*dag) && response.other_error().empty();
+  const bool paged =
+      request.paging_size() > 0 && dag != nullptr && cop::InPages(*dag) && response.other_error().empty();
   if (status.ok() && paged && !progress.ended && !progress.last_row.empty()) {
     const Bytes last = call.keys.ClientKey(progress.last_row);
     response.mutable_range()->set_start(progress.reverse ? last : request.ranges().begin()->start());
@@ -195,7 +203,7 @@ Status TxnService::ComputeDag(const tipb::DAGRequest& request, const cop::OpenPa
   const bool scarce = runtime_.probes.Buggify("server.txn.coprocessor_memory", 0.05);
   ORRERY_ASSIGN_OR_RETURN(tipb::SelectResponse answer,
                           cop::RunDag(request, open, scarce ? kScarceMemory : cop::kRequestMemoryMax, rows_max,
-                                      &runtime_.process.memory()));
+                                      &runtime_.process.memory(), &runtime_.clock));
   response.set_data(SerializeByChunk(answer));
   // Some clients only look here. The field must be UTF-8, and the message may quote any bytes.
   if (answer.has_error()) {

@@ -1,0 +1,11 @@
+#pragma once
+
+#include <string>
+#include <vector>
+
+namespace orrery::cop {
+
+/// The functions that TiDB pushes down and stores refuse, by their names in mysql.expr_pushdown_blacklist.
+std::vector<std::string> FunctionsToBlacklist();
+
+}  // namespace orrery::cop
