@@ -1,8 +1,10 @@
-orrery_library(orrery_api SOURCES fence.cc key_text.cc keys.cc limits.cc region.cc txn_value.cc LIBRARIES orrery_base fmt::fmt PACKAGED)
+orrery_library(orrery_api SOURCES fence.cc key_text.cc keys.cc limits.cc region.cc traffic/key_limits.cc txn_value.cc
+  LIBRARIES orrery_base fmt::fmt PACKAGED)
 orrery_protos(orrery_proto proto/metapb.proto proto/errorpb.proto proto/deadlock.proto proto/kvrpcpb.proto proto/coprocessor.proto)
 # What only TiKV's own clients say.
 orrery_protos(orrery_tikv_proto
   proto/tikvpb.proto proto/pdpb.proto proto/keyspacepb.proto proto/tinykvpb.proto proto/schedulerpb.proto proto/meta_storagepb.proto
+  proto/resource_manager.proto
   LIBRARIES orrery_proto orrery_etcd_proto)
 orrery_protos(orrery_etcd_proto proto/etcdserverpb.proto proto/etcdcallpb.proto)
 # What Orrery's processes and `orrery ctl` say to each other.

@@ -10,8 +10,8 @@ namespace orrery {
 /// Release 00001bd, and every cluster that was never finalized.
 inline constexpr uint32_t kFirstClusterVersion = 1;
 /// The highest that this program supports. Version 2 adds the placement driver's records ClusterVersion and PdPolicy,
-/// and region merges. Version 3 adds Redis strings in pages, sparse lists, indexes of ranks, and the keys of etcd's
-/// API.
+/// and region merges. Version 3 adds Redis strings in pages, sparse lists, indexes of ranks, the keys of etcd's
+/// API, and raw column families.
 inline constexpr uint32_t kClusterVersion = 3;
 
 }  // namespace orrery

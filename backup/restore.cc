@@ -6,6 +6,7 @@
 #include "api/backup_rows.h"
 #include "api/limits.h"
 #include "api/pd_admin_api.h"
+#include "api/raw_family.h"
 #include "backup/fence_job.h"
 #include "backup/spread.h"
 #include "backup/verify.h"
@@ -134,7 +135,7 @@ class Restoration {
       segments.push_back(&segment);
       total_bytes += segment.bytes;
     }
-    if (cluster_.pd() != nullptr) SpreadRegions(cluster_, SplitKeys(segments));
+    if (cluster_.pd() != nullptr) SpreadRegions(runtime_, *cluster_.pd(), SplitKeys(segments));
     Pace pace(runtime_, options_.job, options_.stage, total_bytes);
     return ForEachIndex(runtime_, segments.size(), options_.job.concurrency,
                         [&](size_t index) { return RestoreSegment(*segments[index], fence, pace); });
@@ -205,12 +206,13 @@ class Restoration {
     uint64_t bytes = 0;
     for (const Segment* const segment : segments) {
       bytes += segment->bytes;
-      Bytes key = segment->last_key;
+      Bytes key(WithoutRawFamily(segment->last_key));
       if (bytes < options_.region_bytes || segment == segments.back() || !MapKey(key).value_or(false)) continue;
       keys.push_back(std::move(key));
       bytes = 0;
     }
     std::sort(keys.begin(), keys.end());
+    keys.erase(std::unique(keys.begin(), keys.end()), keys.end());
     return keys;
   }
 

@@ -7,6 +7,7 @@
 #include "runtime/base/tunable_size.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/scheduler.h"
+#include "runtime/runtime.h"
 
 namespace orrery::backup {
 namespace {
@@ -32,14 +33,14 @@ std::vector<Bytes> SplitKeysIn(const Region& region, const std::vector<Bytes>& r
 
 }  // namespace
 
-void SpreadRegions(Cluster& cluster, const std::vector<Bytes>& row_keys) {
-  if (row_keys.empty()) return;
-  Runtime& runtime = cluster.runtime();
+bool SpreadRegions(Runtime& runtime, PdClient& pd, const std::vector<Bytes>& row_keys) {
+  if (row_keys.empty()) return true;
+  bool has_borders = false;
   const Deadline deadline = Deadline::After(
       runtime.clock.Now(), kSpreadPatience + kSpreadPatiencePerKey * static_cast<int64_t>(row_keys.size()));
   for (int scattered = 0; !deadline.PassedAt(runtime.clock.Now()); runtime.scheduler.SleepFor(kSpreadPoll)) {
-    const Result<PdOverview> overview = cluster.pd()->Overview(deadline);
-    if (!overview.ok()) return;
+    const Result<PdOverview> overview = pd.Overview(deadline);
+    if (!overview.ok()) break;
     bool is_settled = true;
     std::vector<RegionId> made;
     for (const RegionOverview& one : overview->regions) {
@@ -49,16 +50,18 @@ void SpreadRegions(Cluster& cluster, const std::vector<Bytes>& row_keys) {
       if (is_made) made.push_back(one.region.id);
       if (split.keys.empty() && (!is_made || one.doing.empty())) continue;
       is_settled = false;
-      if (one.doing.empty()) cluster.pd()->ChangeRegion(split, deadline).IgnoreError();  // The next look tells.
+      if (one.doing.empty()) pd.ChangeRegion(split, deadline).IgnoreError();  // The next look tells.
     }
+    has_borders = made.size() == row_keys.size();
     if (!is_settled) continue;
     ORRERY_PROBE(runtime.probes, "backup.regions_spread");
-    if (scattered++ == kScatterRounds) return;
+    if (scattered++ == kScatterRounds) break;
     for (const RegionId region : made) {
       const RegionWish scatter{.kind = RegionWish::Kind::kScatter, .region = region, .from = {}, .to = {}, .keys = {}};
-      cluster.pd()->ChangeRegion(scatter, deadline).IgnoreError();  // Then it stays where it is.
+      pd.ChangeRegion(scatter, deadline).IgnoreError();  // Then it stays where it is.
     }
   }
+  return has_borders;
 }
 
 }  // namespace orrery::backup

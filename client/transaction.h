@@ -180,6 +180,9 @@ class TransactionClient {
   /// For callers that send protocol requests themselves. Owned by this client.
   RegionCaller& regions() { return regions_; }
 
+  /// Calls `visit` for the locks of the transactions that began up to `newest`, by key, until it returns an error. None
+  /// of the regions visited chooses a commit timestamp up to `newest` afterwards. Suspends. kTimeout.
+  Status VisitLocks(Timestamp newest, FunctionRef<Status(const kvrpcpb::LockInfo&)> visit, Deadline deadline);
   /// Finds the locks of all transactions that began before now, and removes those that dead ones have left. Returns how
   /// many are still held. Suspends. kTimeout.
   Result<size_t> ClearLocks(Deadline deadline);

@@ -16,8 +16,9 @@ namespace orrery::inspect {
 struct PairQuery {
   KeyMode mode = KeyMode::kRaw;
   Keyspace keyspace;
-  Bytes start;  ///< The first user key.
-  Bytes end;    ///< The first one behind; empty: there is no end.
+  std::string column_family = {};  ///< Of raw or embedded data. Empty: the default one.
+  Bytes start;                     ///< The first user key.
+  Bytes end;                       ///< The first one behind; empty: there is no end.
   bool reverse = false;
   bool with_expired = false;
   Timestamp at = txn::kNewest;  ///< Of transactional data.

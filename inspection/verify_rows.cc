@@ -4,6 +4,7 @@
 
 #include "api/key_text.h"
 #include "api/keys.h"
+#include "api/raw_family.h"
 #include "embedded/layout.h"
 #include "inspection/pairs.h"
 #include "inspection/verify.h"
@@ -22,9 +23,9 @@ Status CheckKeyShape(const RowKeyParts& key, KeyMode mode, size_t suffix_bytes) 
   return key.mode == mode && key.rest.size() == suffix_bytes ? Status::Ok() : BadRow("the key does not belong here");
 }
 
-Status CheckDataRow(const RowKeyParts& key, ByteView value) {
+Status CheckDataRow(const RowKeyParts& key, RawFamily family, ByteView value) {
   if (key.mode == KeyMode::kTransactional) return CheckKeyShape(key, key.mode, kVersionBytes);
-  ORRERY_RETURN_IF_ERROR(CheckKeyShape(key, KeyMode::kRaw, 0));
+  ORRERY_RETURN_IF_ERROR(CheckKeyShape(key, KeyMode::kRaw, family == RawFamily::kDefault ? 0 : 1));
   return DecodeRawValue(value).status();
 }
 
@@ -57,7 +58,7 @@ Status CheckRegionRow(const RegionSnapshot& region, ColumnFamily family, ByteVie
   const bool is_within = region.region().Contains(row_key) &&
                          (key.mode == KeyMode::kRaw || region.region().Contains(txn::VersionKey(row_key, Timestamp())));
   if (!is_within) return BadRow("a border of the region divides the versions of the key");
-  if (family == ColumnFamily::kData) return CheckDataRow(key, value);
+  if (family == ColumnFamily::kData) return CheckDataRow(key, RawFamilyOf(stored_key), value);
   const bool is_lock = family == ColumnFamily::kLock;
   ORRERY_RETURN_IF_ERROR(CheckKeyShape(key, KeyMode::kTransactional, is_lock ? 0 : kVersionBytes));
   return is_lock ? CheckLockRow(region, stored_key, value) : CheckWriteRow(region, stored_key, value);

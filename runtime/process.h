@@ -36,6 +36,11 @@ class Process {
   virtual Status BeginCpuProfile() { return Status(StatusCode::kUnavailable, "this process cannot be profiled"); }
   /// The samples, in a format that pprof reads. Requires: BeginCpuProfile succeeded. Does not suspend.
   virtual std::string EndCpuProfile() { return ""; }
+  /// Samples of the memory that is allocated now, in a format that pprof reads. kUnavailable: none are taken. Does not
+  /// suspend.
+  virtual Result<std::string> HeapProfile() {
+    return Status(StatusCode::kUnavailable, "this process cannot be profiled");
+  }
 
   /// Use it on the event loop. The resident size of a simulated process is what the world sets.
   MemoryAccount& memory() { return memory_; }

@@ -5,6 +5,7 @@
 #include <string>
 #include <string_view>
 
+#include "runtime/audit_component.h"
 #include "runtime/base/time.h"
 #include "runtime/clock.h"
 #include "runtime/log.h"
@@ -37,7 +38,7 @@ class SlowLog {
     if (++lines_ > kLinesPerSecond) return;
     if (recent_.size() == kRecentMax) recent_.pop_front();
     recent_.push_back({clock_.Now(), took, std::string(request), std::string(stages)});
-    ORRERY_LOG(log_, LogLevel::kWarn, "slow", "{} took {} ms: {}", request, took / milliseconds(1), stages);
+    ORRERY_LOG(log_, LogLevel::kWarn, kSlowComponent, "{} took {} ms: {}", request, took / milliseconds(1), stages);
   }
   /// Of all slow requests, logged or not.
   uint64_t count() const { return count_; }

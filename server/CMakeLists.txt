@@ -4,7 +4,7 @@ orrery_library(orrery_table_reader SOURCES quantity.cc table_reader.cc LIBRARIES
 # cluster.toml.
 orrery_library(orrery_store_config
   SOURCES store_config.cc cluster_config.cc config_knobs.cc machine_limits.cc shards.cc
-  LIBRARIES orrery_region orrery_table_reader)
+  LIBRARIES orrery_api orrery_region orrery_table_reader)
 orrery_test(orrery_store_config_test
   SOURCES cluster_config_test.cc config_knobs_test.cc machine_limits_test.cc quantity_test.cc
   LIBRARIES orrery_store_config
@@ -42,12 +42,13 @@ orrery_library(orrery_server
     feed/watch_events.cc feed/watch_service.cc store/feed/feed_service.cc store/feed/lock_pusher.cc
     store/feed/quiet_confirmation.cc
     store/raw/raw_keys.cc store/raw/raw_ranges.cc store/raw/raw_reader.cc store/raw/raw_service.cc
-    store/raw/read_budget.cc store/traffic/key_limits.cc store/traffic/traffic.cc
+    store/raw/read_budget.cc store/traffic/traffic.cc
     store/txn/cluster_waits.cc store/txn/coprocessor.cc store/txn/ends.cc store/txn/garbage_collector.cc store/txn/inspection.cc
     store/txn/messages.cc store/txn/ranges.cc store/txn/reads.cc store/txn/transactions.cc store/txn/txn_service.cc
     store/txn/writes.cc redis/store_leaders.cc
     tikv/batch_commands.cc tikv/coprocessor_stream.cc tikv/region_splitter.cc tikv/store_methods.cc tikv/tikv_doors.cc tikv/tikv_keys.cc
     tikv/tikv_pd.cc tikv/tikv_pd_garbage.cc tikv/tikv_pd_pages.cc tikv/tikv_pd_regions.cc tikv/tinykv_methods.cc
+    tikv/batch_coprocessor.cc tikv/client_gc.cc tikv/resolved_timestamp.cc tikv/resource_groups.cc
     tikv/v2_keys.cc tikv/visible_errors.cc
     page_access.cc store/access/access_control.cc store/access/audit_log.cc store/access/method_rules.cc
     store/access/password_checker.cc store/access/policy_keeper.cc store/access/request_keys.cc

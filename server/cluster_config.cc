@@ -1,7 +1,9 @@
 #include <algorithm>
 #include <limits>
 
+#include "api/keys.h"
 #include "api/labels.h"
+#include "api/limits.h"
 #include "redis/cluster/door_name.h"
 #include "runtime/base/function_ref.h"
 #include "runtime/base/parse_digits.h"
@@ -160,6 +162,8 @@ class Parser {
       if (!IsLabelText(zone)) reader.Complain(*node, "leader_zones", "a zone " + std::string(kLabelRule));
       placement.leader_zones.push_back(zone);
     }
+    SplitKeys(reader, "split_keys", KeyMode::kTransactional);
+    SplitKeys(reader, "raw_split_keys", KeyMode::kRaw);
     ORRERY_RETURN_IF_ERROR(reader.Finish());
     if (placement.down_after < placement.silent_after) {
       return reader.Error(reader.table(), "down_after_ms", "must be at least placement.silent_after_ms");
@@ -167,6 +171,17 @@ class Parser {
     placement.replicas = static_cast<uint32_t>(replicas);
     has_replicas_ = reader.Has("replicas");
     return Status::Ok();
+  }
+
+  void SplitKeys(TableReader& reader, const char* name, KeyMode mode) {
+    constexpr size_t kSplitKeysMax = 10'000;
+    for (const auto& [key, node] : reader.Texts(name)) {
+      if (const Status valid = ValidateKey(key); !valid.ok())
+        reader.Complain(*node, name, std::string(valid.message()));
+      config_.split_rows.insert(RowKey(mode, Keyspace(), key));
+      if (config_.split_rows.size() > kSplitKeysMax)
+        reader.Complain(*node, name, "at most 10000 split keys are allowed");
+    }
   }
 
   Status Tls(TableReader& reader) {

@@ -90,6 +90,8 @@ inline constexpr std::string_view kConfigRootKeys[] = {"cluster_id",
                                                        "placement.replicas",
                                                        "placement.leader_zones",
                                                        "placement.split_bytes",
+                                                       "placement.split_keys",
+                                                       "placement.raw_split_keys",
                                                        "placement.versions_kept_ms",
                                                        "placement.silent_after_ms",
                                                        "placement.down_after_ms"};

@@ -12,6 +12,7 @@
 #include "runtime/runtime.h"
 #include "server/store/disk_watch.h"
 #include "server/store/traffic/traffic.h"
+#include "storage/engine_metrics.h"
 
 namespace orrery {
 namespace {
@@ -112,18 +113,6 @@ void WriteDisk(const DiskWatch& disk, MetricsText& text) {
   text.Add(static_cast<uint64_t>(disk.sync_waiting() / milliseconds(1)));
 }
 
-void WriteEngine(const Store& store, MetricsText& text) {
-  std::map<std::string_view, std::vector<EngineFigure>> by_name;
-  for (const EngineFigure& figure : store.parts().engine.Figures()) by_name[figure.name].push_back(figure);
-  for (const auto& [name, figures] : by_name) {
-    text.Gauge("orrery_rocksdb_" + std::string(name), "The RocksDB statistic of this name.");
-    for (const EngineFigure& figure : figures) {
-      const std::string_view family = figure.family;
-      text.Add(figure.value, family.empty() ? MetricsText::Labels() : MetricsText::Labels{{"family", family}});
-    }
-  }
-}
-
 /// By rank, so that there are so many series and no more, whatever the keys are.
 void WriteTraffic(Traffic& traffic, MetricsText& text) {
   constexpr size_t kRanks = 5;
@@ -182,7 +171,7 @@ void AddNodeMetrics(Metrics& metrics, const NodeParts& parts) {
   metrics.Add([&store = parts.store](MetricsText& text) {
     WriteRaft(store, text);
     WriteSyncs(store, text);
-    WriteEngine(store, text);
+    WriteEngineMetrics(store.parts().engine, text);
     store.parts().runtime.process.WriteMetrics(text);
   });
   metrics.Add([&traffic = parts.traffic](MetricsText& text) { WriteTraffic(traffic, text); });

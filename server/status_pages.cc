@@ -20,7 +20,7 @@
 namespace orrery {
 namespace {
 
-constexpr char kIndex[] = "/health\n/ready\n/status\n/metrics\n/config\n/debug/pprof/profile\n/ui\n";
+constexpr char kIndex[] = "/health\n/ready\n/status\n/metrics\n/config\n/debug/pprof/profile\n/debug/pprof/heap\n/ui\n";
 constexpr uint32_t kProfileSecondsMax = 300;
 
 nlohmann::json RegionsJson(const Store& store) {
@@ -58,6 +58,11 @@ HttpResponse StatusPages::Page(const std::string& path) const {
   if (path == "/status") return HttpResponse{.content_type = "application/json", .body = Status()};
   if (path == "/config") return HttpResponse{.content_type = "application/json", .body = Config()};
   if (path == "/metrics") return MetricsResponse(parts_.metrics.Text());
+  if (path == "/debug/pprof/heap") {
+    Result<std::string> profile = parts_.node.store.parts().runtime.process.HeapProfile();
+    if (profile.ok()) return HttpResponse{.body = *std::move(profile)};
+    return HttpResponse{.status = 503, .body = std::string(profile.status().message()) + "\n"};
+  }
   if (path == "/") return HttpResponse{.body = kIndex};
   return HttpResponse{.status = 404, .body = std::string("not found; available pages:\n") + kIndex};
 }

@@ -19,6 +19,7 @@ class Readiness;
 ///   /metrics  all that it counts
 ///   /config   the settings in force, derived ones too: JSON
 ///   /debug/pprof/profile?seconds=N   a CPU profile
+///   /debug/pprof/heap                a heap profile
 ///   /ui       the whole cluster, for a browser: see ClusterPage
 ///
 /// Only /ready needs a quorum; it, the profile and /ui suspend. Owned by the node.

@@ -211,6 +211,7 @@ struct ClusterConfig {
   bool redis_simple_layout = false;
   bool redis_standalone = false;
   encryption::KeySource master_keys = {};  ///< [encryption]
+  std::set<Bytes> split_rows = {};         ///< Row keys at which `ctl init` splits regions. [placement]
   bool allows_plain = false;               ///< Stores that were created without encryption may start. [encryption]
 
   /// nullptr if there is none.

@@ -53,6 +53,9 @@ struct EngineOptions {
   /// returns without further writes. [0, 1 h]. 0: only the usual compactions free space.
   Duration reclaim_after = seconds(60);
 
+  /// Whether Engine::Figures has the hits and misses of the block cache and the filters. Each read pays a little.
+  bool counts_hits = false;
+
   /// kInvalidArgument naming the field, its value and its range.
   Status Validate() const;
 };

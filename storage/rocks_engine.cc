@@ -1,5 +1,7 @@
 #include "storage/rocks_engine.h"
 
+#include <rocksdb/statistics.h>
+
 #include "runtime/base/probe.h"
 #include "runtime/fiber/stage_times.h"
 #include "storage/blob_files.h"
@@ -12,6 +14,14 @@
 
 namespace orrery {
 namespace {
+
+constexpr std::pair<const char*, rocksdb::Tickers> kCountedHits[] = {
+    {"block_cache_hits", rocksdb::BLOCK_CACHE_HIT},
+    {"block_cache_misses", rocksdb::BLOCK_CACHE_MISS},
+    {"filter_negatives", rocksdb::BLOOM_FILTER_USEFUL},
+    {"filter_positives", rocksdb::BLOOM_FILTER_FULL_POSITIVE},
+    {"filter_true_positives", rocksdb::BLOOM_FILTER_FULL_TRUE_POSITIVE},
+};
 
 /// One lookup, inside RocksDB.
 rocksdb::Status Lookup(RocksCore& core, rocksdb::ReadTier tier, const rocksdb::Snapshot* snapshot, ColumnFamily family,
@@ -195,6 +205,7 @@ std::vector<EngineFigure> RocksEngine::Figures() {
       {"blob_bytes", &Properties::kTotalBlobFileSize},
       {"blob_garbage_bytes", &Properties::kLiveBlobFileGarbageSize},
       {"pending_compaction_bytes", &Properties::kEstimatePendingCompactionBytes},
+      {"unflushed_memtables", &Properties::kNumImmutableMemTable},
       {"write_stopped", &Properties::kIsWriteStopped},
   };
   const std::pair<const char*, const std::string*> of_all[] = {
@@ -214,6 +225,10 @@ std::vector<EngineFigure> RocksEngine::Figures() {
       for (const auto& [name, property] : of_family) add(name, ColumnFamilyName(family).data(), family, *property);
     }
     for (const auto& [name, property] : of_all) add(name, "", ColumnFamily::kMeta, *property);
+    if (!core_->options.counts_hits) return;
+    const std::shared_ptr<rocksdb::Statistics> counted = core_->db->GetDBOptions().statistics;
+    for (const auto& [name, ticker] : kCountedHits)
+      figures.push_back({.name = name, .value = counted->getTickerCount(ticker)});
   });
   figures.push_back({.name = "read_steps", .value = core_->read_steps});
   figures.push_back({.name = "read_cache_bytes", .value = core_->caches.bytes()});

@@ -5,6 +5,7 @@
 #include <rocksdb/filter_policy.h>
 #include <rocksdb/table.h>
 
+#include <rocksdb/statistics.h>
 #include <algorithm>
 
 #include "storage/blob_files.h"
@@ -103,6 +104,10 @@ rocksdb::DBOptions MakeDbOptions(const EngineOptions& options, rocksdb::Env* env
   db.compaction_readahead_size = options.compaction_readahead_bytes;
   db.bytes_per_sync = 0;
   db.write_dbid_to_manifest = false;
+  if (options.counts_hits) {
+    db.statistics = rocksdb::CreateDBStatistics();
+    db.statistics->set_stats_level(rocksdb::kExceptHistogramOrTimers);
+  }
   TolerateOptionsFileErrors(db);  // Compactions are paused by SetOptions, when the disk is nearly full.
   return db;
 }

@@ -9,6 +9,7 @@
 #include <nlohmann/json.hpp>
 #include <set>
 
+#include "backup/spread.h"
 #include "cli/common/checks.h"
 #include "cli/common/commands.h"
 #include "cli/common/exit_code.h"
@@ -107,6 +108,20 @@ void FinalizeNewCluster(Session& session) {
         EscapeLine(finalized.message()));
 }
 
+Status SplitAtListedKeys(Session& session) {
+  const std::vector<Bytes> rows(session.cluster.split_rows.begin(), session.cluster.split_rows.end());
+  PdClient pd(session.runtime, session.rpc, WhomToAsk(session.cluster));
+  while (!backup::SpreadRegions(session.runtime, pd, rows)) {
+    if (session.until.PassedAt(session.runtime.clock.Now())) {
+      return Status(
+          StatusCode::kTimeout,
+          "the cluster is initialised, but not split at all of its split keys yet (repeat this command with --if-new)");
+    }
+    session.runtime.scheduler.SleepFor(milliseconds(100));
+  }
+  return Status::Ok();
+}
+
 /// Where there is a placement driver, its members begin, and the others register with it.
 Status Init(Session& session, const ControlArguments& arguments) {
   if (!arguments.session.endpoints.empty()) {
@@ -128,6 +143,11 @@ Status Init(Session& session, const ControlArguments& arguments) {
   if (!existed) ORRERY_RETURN_IF_ERROR(initialised);
   if (is_new && !existed && !arguments.no_finalize) FinalizeNewCluster(session);
   if (!arguments.no_wait) ORRERY_RETURN_IF_ERROR(AwaitListedStores(session, arguments.wait_for_all));
+  if (!session.cluster.split_rows.empty() && arguments.no_wait) {
+    Print(stderr, "warning: with --no-wait the split keys are not applied; `ctl init --if-new` does that later\n");
+  } else if (!session.cluster.split_rows.empty()) {
+    ORRERY_RETURN_IF_ERROR(SplitAtListedKeys(session));
+  }
   const uint64_t cluster = session.cluster.cluster.value();
   if (arguments.session.json) {
     Print("{}\n", DumpJson({{"cluster", cluster}, {"stores", session.cluster.stores.size()}}));

@@ -126,6 +126,7 @@ class InspectParser {
     for (CLI::App* command : {&get, &scan}) {
       command->add_option("--kind", arguments_.kind, "Raw (the default) or transactional data")
           ->check(CLI::IsMember({"raw", "txn"}));
+      command->add_option("--column-family", arguments_.column_family, "Of raw data, or of an embedded database");
       command->add_option("--at", arguments_.at, "txn: as of this timestamp")->check(WholeNumberFrom(1));
       command->add_flag("--expired", arguments_.expired, "Also values that have expired");
       AddKeyOptions(*command);

@@ -25,6 +25,7 @@ struct InspectArguments {
   bool base64 = false;
   std::optional<std::string> kind;  ///< "raw" or "txn".
   std::optional<std::string> keyspace;
+  std::string column_family;
   std::optional<uint64_t> at;
   bool expired = false;
   bool reverse = false;

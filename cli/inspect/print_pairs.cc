@@ -71,6 +71,7 @@ Result<PairQuery> QueryOf(const StoppedDirectory& directory, EngineReader& engin
     return Status(StatusCode::kInvalidArgument, "--kind, --keyspace and --at do not apply to an embedded database");
   }
   PairQuery query{.mode = arguments.kind == "txn" ? KeyMode::kTransactional : KeyMode::kRaw,
+                  .column_family = arguments.column_family,
                   .start = arguments.start,
                   .end = arguments.end,
                   .reverse = arguments.reverse,
@@ -78,6 +79,9 @@ Result<PairQuery> QueryOf(const StoppedDirectory& directory, EngineReader& engin
   if (!arguments.prefix.empty()) {
     query.start = arguments.prefix;
     query.end = cli::PrefixRange(arguments.prefix).end.value_or("");
+  }
+  if (query.mode != KeyMode::kRaw && !query.column_family.empty()) {
+    return Status(StatusCode::kInvalidArgument, "--column-family does not apply to --kind txn");
   }
   if (arguments.at) {
     if (query.mode == KeyMode::kRaw) return Status(StatusCode::kInvalidArgument, "--at needs --kind txn");

@@ -3,6 +3,7 @@
 #include <array>
 #include <ctime>
 
+#include "api/raw_family.h"
 #include "cli/common/json_bytes.h"
 #include "cli/common/output.h"
 #include "runtime/base/escape.h"
@@ -30,7 +31,7 @@ const char* RaftTagName(RaftTag tag) {
 }
 
 std::optional<RowKeyParts> AsRowKey(ByteView key) {
-  Result<RowKeyParts> parts = ParseRowKey(key);
+  Result<RowKeyParts> parts = ParseRowKey(WithoutRawFamily(key));
   if (!parts.ok() || (!parts->rest.empty() && parts->rest.size() != kVersionBytes)) return std::nullopt;
   return *std::move(parts);
 }
@@ -83,6 +84,8 @@ std::string PlaceText(std::optional<ColumnFamily> family, ByteView key) {
   if (!row) return Printable(key, SIZE_MAX);
   std::string text = fmt::format("{} {}", ModeName(row->mode), Printable(row->user_key, SIZE_MAX));
   if (row->keyspace.id != 0) text += fmt::format(" (keyspace {})", row->keyspace.id);
+  if (const RawFamily raw = RawFamilyOf(key); raw != RawFamily::kDefault)
+    text += fmt::format(" [{}]", RawFamilyName(raw));
   return row->rest.empty() ? text : text + " @" + ToString(txn::ParseVersionKey(key)->at);
 }
 
@@ -92,6 +95,8 @@ void SetRowKey(nlohmann::json& object, ByteView row_key) {
   object["kind"] = ModeName(row->mode);
   object["keyspace"] = row->keyspace.id;
   cli::SetBytes(object, "key", row->user_key);
+  if (const RawFamily raw = RawFamilyOf(row_key); raw != RawFamily::kDefault)
+    object["column_family"] = RawFamilyName(raw);
   if (!row->rest.empty()) object["timestamp"] = txn::ParseVersionKey(row_key)->at.value();
 }
 

@@ -30,6 +30,8 @@ struct HostArguments {
   bool is_new = false;
   std::string log_level = "info";
   std::string log_format = "text";
+  std::string slow_log_path;
+  bool heap_profile = false;
 };
 
 /// Runs the stores of one machine, and restarts those that end. Signals are blocked and taken one at a time.
@@ -111,6 +113,9 @@ class HostSupervisor {
                                         arguments_.log_format};
       if ((!std::exchange(store.has_run, true) && arguments_.is_new) || folder == ShardFolder::kNew)
         words.emplace_back("--new");
+      if (!arguments_.slow_log_path.empty())
+        words.push_back("--slow-log-file=" + arguments_.slow_log_path + "." + ToString(store.id));
+      if (arguments_.heap_profile) words.emplace_back("--heap-profile");
       store.pid = SpawnSelf(std::move(words));
     }
   }
@@ -177,6 +182,8 @@ void AddHostCommand(CLI::App& app, Action& action) {
   host->add_option("--name", arguments->host, "Run the stores whose host label has this value")->required();
   host->add_flag("--new", arguments->is_new,
                  "Create the data directories; without this flag, an empty one is an error");
+  host->add_option("--slow-log-file", arguments->slow_log_path, "Each shard logs slow requests to this path plus .ID");
+  host->add_flag("--heap-profile", arguments->heap_profile, "Sample allocations for /debug/pprof/heap");
   AddLogOptions(*host, arguments->log_level, arguments->log_format);
   host->callback([arguments, &action] {
     action = [arguments]() -> int {

@@ -47,8 +47,8 @@ void WarnOfOpenPorts(Log& log, const StoreConfig& config, const RealOptions& opt
   if (asks_for_certificates && config.tls.status) return;
   check("status_address", config.status_address,
         config.requires_certificates
-            ? "can read status, metrics and settings, and take CPU profiles"
-            : "can read status, metrics, settings, hot keys and region boundaries, and take CPU profiles");
+            ? "can read status, metrics and settings, and take CPU and heap profiles"
+            : "can read status, metrics, settings, hot keys and region boundaries, and take CPU and heap profiles");
 }
 
 }  // namespace orrery::cli

@@ -24,6 +24,7 @@
 #include "redis/cluster/door_name.h"
 #include "runtime/real/allocator.h"
 #include "runtime/real/cluster_tls.h"
+#include "runtime/real/heap_profiler.h"
 #include "runtime/real/os_encryption.h"
 #include "runtime/real/os_random.h"
 #include "runtime/real/password_key.h"
@@ -52,6 +53,8 @@ struct StoreArguments {
   std::string data_directory;
   encryption::KeySource keys;  ///< Empty: those of the cluster's file.
   std::string log_path;
+  std::string slow_log_path;
+  bool heap_profile = false;
   std::string log_level = "info";
   std::string log_format = "text";
   uint32_t share = 0;  ///< 0: not given.
@@ -135,10 +138,14 @@ Result<RealOptions> ProcessOptions(const ClusterConfig& cluster, const StoreConf
                                                     arguments.config_path);
   }
   for (const ClusterStore& store : cluster.stores) options.addresses[NodeIdOf(store.id)] = store.address;
+  if (!arguments.log_path.empty() && arguments.log_path == arguments.slow_log_path) {
+    return Status(StatusCode::kInvalidArgument, "--slow-log-file and --log-file must be different files");
+  }
   options.log = LogOptions{.level = LevelOf(arguments.log_level),
                            .path = arguments.log_path,
                            .name = "store " + ToString(config.store),
-                           .json = arguments.log_format == "json"};
+                           .json = arguments.log_format == "json",
+                           .slow_path = arguments.slow_log_path};
   if (const ClusterStore* store = cluster.Find(config.store);
       store != nullptr && store->shards > 1 && config.doors.contains(kRedisDoor)) {
     options.shared_address = config.doors.at(kRedisDoor);
@@ -323,6 +330,9 @@ void AddProcessCommand(CLI::App& app, Action& action, const char* name, const ch
   store->add_option("--data-dir", arguments->data_directory, "Overrides data_dir in the configuration");
   AddKeyFlags(*store, arguments->keys);
   store->add_option("--log-file", arguments->log_path, "Log to this file instead of standard error; SIGHUP reopens it");
+  store->add_option("--slow-log-file", arguments->slow_log_path,
+                    "Log slow requests to this file instead; SIGHUP reopens it");
+  store->add_flag("--heap-profile", arguments->heap_profile, "Sample allocations for /debug/pprof/heap");
   AddLogOptions(*store, arguments->log_level, arguments->log_format);
   store
       ->add_option(
@@ -331,7 +341,8 @@ void AddProcessCommand(CLI::App& app, Action& action, const char* name, const ch
       ->check(CLI::Range(1, 1024));
   store->callback([arguments, &action] {
     action = [arguments] {
-      const Status status = RunStore(*arguments);
+      Status status = arguments->heap_profile ? RestartWithHeapSampling() : Status::Ok();
+      if (status.ok()) status = RunStore(*arguments);
       if (!status.ok()) Print(stderr, "orrery: store {}: {}\n", arguments->id, status.ToString());
       // An address that the machine lacks may come later, but at a first start by hand it is a mistake.
       if (status.code() == StatusCode::kUnavailable && arguments->is_new) return static_cast<int>(kExitUsage);

@@ -32,10 +32,21 @@ std::string LeftoverIn(const kvrpcpb::MvccInfo& info, bool collected) {
 Result<size_t> TransactionClient::ClearLocks(Deadline deadline) {
   ORRERY_ASSIGN_OR_RETURN(const Timestamp now, Now(deadline));
   size_t held = 0;
+  const auto resolve = [&](const kvrpcpb::LockInfo& lock) -> Status {
+    ORRERY_ASSIGN_OR_RETURN(const bool clear, resolver_.ClearForWrite({lock}, deadline));
+    held += clear ? 0 : 1;
+    return Status::Ok();
+  };
+  ORRERY_RETURN_IF_ERROR(VisitLocks(now, resolve, deadline));
+  return held;
+}
+
+Status TransactionClient::VisitLocks(Timestamp newest, FunctionRef<Status(const kvrpcpb::LockInfo&)> visit,
+                                     Deadline deadline) {
   std::optional<Bytes> next = Bytes();
   while (next) {
     kvrpcpb::ScanLockRequest request;
-    request.set_max_version(now.value());
+    request.set_max_version(newest.value());
     request.set_start_key(*next);
     request.set_limit(kLocksMax.Cap(UINT32_MAX));
     kvrpcpb::ScanLockResponse response;
@@ -47,13 +58,10 @@ Result<size_t> TransactionClient::ClearLocks(Deadline deadline) {
     ORRERY_RETURN_IF_ERROR(regions_.AtPlace(PlaceOf(*next, regions_.keyspace()), deadline, ask));
     if (response.has_error()) return FailureOf(response.error()).status;
     const std::vector<kvrpcpb::LockInfo> locks(response.locks().begin(), response.locks().end());
-    for (const kvrpcpb::LockInfo& lock : locks) {
-      ORRERY_ASSIGN_OR_RETURN(const bool clear, resolver_.ClearForWrite({lock}, deadline));
-      held += clear ? 0 : 1;
-    }
+    for (const kvrpcpb::LockInfo& lock : locks) ORRERY_RETURN_IF_ERROR(visit(lock));
     next = locks.size() < request.limit() ? end : std::optional(locks.back().key() + '\0');
   }
-  return held;
+  return Status::Ok();
 }
 
 Result<std::string> TransactionClient::FindLeftover(const Bytes& key, bool collected, Deadline deadline) {

@@ -63,27 +63,37 @@ Status Snapshot::ComputeInRegion(const RegionCaller::Route& route, Computation& 
 
 Result<std::vector<Bytes>> Snapshot::Compute(Computation computation, Deadline deadline) {
   std::vector<Bytes> answers;
+  ORRERY_RETURN_IF_ERROR(ComputeEach(std::move(computation), deadline, [&](Bytes answer) -> Result<Deadline> {
+    answers.push_back(std::move(answer));
+    return deadline;
+  }));
+  return answers;
+}
+
+Status Snapshot::ComputeEach(Computation computation, Deadline deadline, FunctionRef<Result<Deadline>(Bytes)> take) {
   Ranges left = std::move(computation.ranges);
   std::erase_if(left, [](const Computation::Range& range) { return range.begin >= range.end; });
-  const auto step = [&](const RegionCaller::Route& route) {
-    const size_t answered = answers.size();
+  const auto step = [&](const RegionCaller::Route& route) -> Status {
+    bool has_answer = false;
     auto [here, behind] = Part(left, UserKeyAt(route->region.end, regions_.keyspace()));
     computation.ranges = std::move(here);
     Status computed;
-    while (computed.ok() && !computation.ranges.empty()) {
+    while (!computation.ranges.empty()) {
       Bytes answer;
       computed = ComputeInRegion(route, computation, answer, deadline);
-      if (computed.ok()) answers.push_back(std::move(answer));
+      if (!computed.ok()) break;
+      has_answer = true;
+      ORRERY_ASSIGN_OR_RETURN(deadline, take(std::move(answer)));
     }
     left = std::move(computation.ranges);
     std::ranges::move(behind, std::back_inserter(left));
-    const bool has_moved = computed.code() == StatusCode::kEpochNotMatch && answers.size() > answered;
+    const bool has_moved = computed.code() == StatusCode::kEpochNotMatch && has_answer;
     return has_moved ? Status::Ok() : computed;
   };
   while (!left.empty()) {
     ORRERY_RETURN_IF_ERROR(regions_.AtPlace(PlaceOf(left.front().begin, regions_.keyspace()), deadline, step));
   }
-  return answers;
+  return Status::Ok();
 }
 
 }  // namespace orrery

@@ -65,6 +65,9 @@ class Snapshot {
   Result<std::vector<KeyValue>> Scan(TxnRange range, Deadline deadline);
   /// One answer for each region, by key.
   Result<std::vector<Bytes>> Compute(Computation computation, Deadline deadline);
+  /// The same, giving each answer to `take` as it comes. That returns the deadline from then on, or an error that ends
+  /// it.
+  Status ComputeEach(Computation computation, Deadline deadline, FunctionRef<Result<Deadline>(Bytes)> take);
 
  private:
   using Locks = std::vector<kvrpcpb::LockInfo>;

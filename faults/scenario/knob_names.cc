@@ -69,8 +69,9 @@ void VisitEngine(Options& options, Visit&& visit) {
   auto& [folder, write_buffer_bytes, write_buffers_max, wal_bytes_max, block_cache_bytes, block_bytes, file_bytes,
          import_table_bytes, level_base_bytes, large_value_bytes, manifest_bytes_max, compaction_readahead_bytes,
          background_jobs, level0_compaction_files, level0_stop_files, compress, iterator_rows_max, iterator_bytes_max,
-         reclaim_after] = options;
+         reclaim_after, counts_hits] = options;
   static_cast<void>(folder);  // The same in every run.
+  static_cast<void>(counts_hits);
   visit("engine.write_buffer_bytes", write_buffer_bytes);
   visit("engine.write_buffers_max", write_buffers_max);
   visit("engine.wal_bytes_max", wal_bytes_max);

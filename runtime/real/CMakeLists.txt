@@ -7,7 +7,7 @@ orrery_library(orrery_real
   SOURCES address.cc connection.cc frame.cc frame_pool.cc os_encryption.cc os_random.cc out_queue.cc real_clock.cc real_disk.cc
     real_log.cc real_network.cc real_offload.cc real_process.cc resident_memory.cc real_rocks_host.cc real_stream.cc
     tls_identity.cc tls_stream.cc twin_watch.cc
-    cpu_profiler.cc frame_guard.cc dialer.cc loop_thread.cc owner_only_env.cc turn_meter.cc
+    cpu_profiler.cc heap_profiler.cc faulty_env.cc frame_guard.cc dialer.cc loop_thread.cc owner_only_env.cc turn_meter.cc
     certificate_name.cc certificate_watch.cc cluster_tls.cc connection_tls.cc tls_channel.cc real_network_handshake.cc
   LIBRARIES orrery_runtime orrery_encryption orrery_fiber orrery_posix spdlog::spdlog Threads::Threads OpenSSL::SSL ${ORRERY_ROCKSDB_LIBRARY} ${CMAKE_DL_LIBS}
   PACKAGED)

@@ -6,6 +6,7 @@
 #include <spdlog/sinks/stdout_sinks.h>
 
 #include <algorithm>
+#include <utility>
 #include "runtime/audit_component.h"
 #include "runtime/base/escape.h"
 
@@ -49,7 +50,13 @@ Result<std::unique_ptr<RealLog>> RealLog::Open(const LogOptions& options) {
     logger->set_level(spdlog::level::debug);
     // Each line at once: what a process said last is what one looks for when it was killed. Only debugging says much.
     logger->flush_on(spdlog::level::info);
-    return std::unique_ptr<RealLog>(new RealLog(options, std::move(logger)));
+    std::unique_ptr<RealLog> log(new RealLog(options, std::move(logger)));
+    if (options.slow_path.empty()) return log;
+    LogOptions slow = options;
+    slow.level = LogLevel::kDebug;
+    slow.path = std::exchange(slow.slow_path, "");
+    ORRERY_ASSIGN_OR_RETURN(log->slow_, Open(slow));
+    return log;
   } catch (const spdlog::spdlog_ex& error) {
     return Status(StatusCode::kIoError, "log " + options.path + ": " + error.what());
   }
@@ -67,6 +74,7 @@ RealLog::~RealLog() {
 
 void RealLog::Write(LogLevel level, std::string_view component, std::string_view message) {
   if (!Enabled(level) && component != kAuditComponent) return;
+  if (slow_ != nullptr && component == kSlowComponent) return slow_->Write(level, component, message);
   const std::string line = EscapeLine(message);
   const std::lock_guard lock(mutex_);
   if (options_.json) {
@@ -78,8 +86,11 @@ void RealLog::Write(LogLevel level, std::string_view component, std::string_view
 }
 
 void RealLog::Reopen() {
+  if (slow_ != nullptr) slow_->Reopen();
   if (options_.path.empty()) return;
-  const Result<std::unique_ptr<RealLog>> fresh = Open(options_);
+  LogOptions own = options_;
+  own.slow_path.clear();
+  const Result<std::unique_ptr<RealLog>> fresh = Open(own);
   if (!fresh.ok()) return Write(LogLevel::kError, "process", "cannot reopen: " + fresh.status().ToString());
   const std::lock_guard lock(mutex_);
   logger_.swap((*fresh)->logger_);

@@ -26,7 +26,8 @@ class RealLog final : public Log {
   bool Enabled(LogLevel level) const override { return level >= level_.load(std::memory_order_relaxed); }
   void SetLevel(LogLevel level) override { level_.store(level, std::memory_order_relaxed); }
   void Write(LogLevel level, std::string_view component, std::string_view message) override;
-  /// Opens the file again by its path, for logrotate. If that fails, says so in the old file and keeps it. Blocking.
+  /// Opens the files again by their paths, for logrotate. If that fails, says so in the old file and keeps it.
+  /// Blocking.
   void Reopen();
 
  private:
@@ -37,6 +38,7 @@ class RealLog final : public Log {
   std::string name_;  ///< With a blank after it, or empty.
   std::mutex mutex_;  ///< Guards logger_.
   std::shared_ptr<spdlog::logger> logger_;
+  std::unique_ptr<RealLog> slow_;  ///< Null unless slow requests have their own file.
 };
 
 }  // namespace orrery

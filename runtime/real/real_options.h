@@ -12,6 +12,7 @@
 #include "runtime/cluster_tls_mode.h"
 #include "runtime/encryption/master_keys.h"
 #include "runtime/log.h"
+#include "runtime/real/faulty_env.h"
 
 namespace orrery {
 
@@ -68,6 +69,8 @@ struct LogOptions {
   std::string name;
   /// One JSON object a line, with the keys time, level, process, component and message.
   bool json = false;
+  /// Not empty: the lines of kSlowComponent go to this file instead, which is kept like the other.
+  std::string slow_path = {};
 };
 
 /// One node process in the real world. Every field is checked by RealProcess::Create.
@@ -94,6 +97,8 @@ struct RealOptions {
   /// Other processes of the same user may listen for streams at this address too, and share its connections.
   std::string shared_address = {};
   encryption::Options encryption = {};  ///< Of the data directory.
+  /// Of the files of RocksDB, for tests; may be null.
+  FileFaults file_faults = nullptr;
 };
 
 }  // namespace orrery

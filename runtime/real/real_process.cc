@@ -26,6 +26,7 @@
 #include "runtime/real/certificate_watch.h"
 #include "runtime/real/cluster_tls.h"
 #include "runtime/real/cpu_profiler.h"
+#include "runtime/real/heap_profiler.h"
 #include "runtime/real/os_encryption.h"
 #include "runtime/real/os_random.h"
 #include "runtime/real/real_clock.h"
@@ -95,6 +96,7 @@ class RealExit final : public Process {
   }
   Status BeginCpuProfile() override { return profiler_.Begin(); }
   std::string EndCpuProfile() override { return profiler_.End(); }
+  Result<std::string> HeapProfile() override { return SampleHeap(); }
 
   const std::atomic<bool>& ended() const { return ended_; }
   Status reason() const {
@@ -151,7 +153,7 @@ struct RealProcess::World {
         disk(real_options.data_directory, &process.ended()),
         streams(io, process.ended(), real_options.listen_instead, real_options.shared_address),
         offload(io),
-        rocks(real_options.data_directory, *log) {
+        rocks(real_options.data_directory, *log, real_options.file_faults) {
     for (const auto& [peer, address] : options.addresses) addresses.Set(peer, address);
     scheduler.FireTimers(clock.Now());
   }

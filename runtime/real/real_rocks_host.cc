@@ -49,10 +49,12 @@ class RocksLogger final : public rocksdb::Logger {
 
 }  // namespace
 
-RealRocksHost::RealRocksHost(std::string root, Log& log)
+RealRocksHost::RealRocksHost(std::string root, Log& log, FileFaults faults)
     : root_(std::move(root)),
       env_(root_.empty() ? nullptr : NewOwnerOnlyEnv()),
-      logger_(std::make_shared<RocksLogger>(log)) {}
+      logger_(std::make_shared<RocksLogger>(log)) {
+  if (faults && env_ != nullptr) env_ = NewFaultyEnv(*env_, std::move(faults));
+}
 
 RealRocksHost::~RealRocksHost() = default;
 

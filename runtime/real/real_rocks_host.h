@@ -4,6 +4,7 @@
 #include <string>
 
 #include "runtime/log.h"
+#include "runtime/real/faulty_env.h"
 #include "runtime/rocks_host.h"
 
 namespace orrery {
@@ -12,7 +13,7 @@ namespace orrery {
 class RealRocksHost final : public RocksHost {
  public:
   /// Both outlive every DB. `root` is the root of the node's Disk.
-  RealRocksHost(std::string root, Log& log);
+  RealRocksHost(std::string root, Log& log, FileFaults faults = nullptr);
   ~RealRocksHost() override;
 
   rocksdb::Env* env() override;

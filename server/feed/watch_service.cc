@@ -6,11 +6,11 @@
 #include "client/pd_client.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/long_work.h"
-#include "runtime/fiber/mutex.h"
 #include "runtime/process.h"
 #include "runtime/runtime.h"
 #include "server/feed/watch_events.h"
 #include "server/store/access/access_control.h"
+#include "server/tikv/fiber_stream.h"
 
 namespace orrery {
 namespace {
@@ -38,57 +38,32 @@ GrpcCode GrpcCodeOfFeed(const Status& status) {
 
 }  // namespace
 
-class WatchService::Handler final : public GrpcHandler {
+class WatchService::Handler final : public FiberStream<watchpb::WatchRequest> {
  public:
-  explicit Handler(WatchService& service) : service_(service), parts_(service.parts_) {}
-
-  void OnMessage(GrpcServerCall& call, ByteView message) override {
-    if (std::exchange(is_asked_, true))
-      return call.Finish(GrpcCode::kInvalidArgument, "more than one request in a call");
-    if (!request_.ParseFromArray(message.data(), static_cast<int>(message.size()))) {
-      return call.Finish(GrpcCode::kInvalidArgument, "malformed watchpb.WatchRequest");
-    }
-    if (parts_.pd == nullptr)
-      return call.Finish(GrpcCode::kFailedPrecondition, "a change feed needs a placement driver");
-    if (service_.is_stopped_) return call.Finish(GrpcCode::kUnavailable, "the store is stopping");
-    // The call keeps its handler alive.
-    const auto serve = [this, held = call.shared_from_this()] {
-      const Ending ending{*held};
-      const Status status = Serve(*held);
-      held->Finish(GrpcCodeOfFeed(status), status.message());
-    };
-    if (service_.calls_.TrySpawn(FiberName("watch", ++service_.served_), serve)) return;
-    call.Finish(GrpcCode::kResourceExhausted, "the store serves " + std::to_string(kWatchesMax) + " feeds already");
-  }
-  void OnHalfClose(GrpcServerCall& call) override {
-    if (!is_asked_) call.Finish(GrpcCode::kInvalidArgument, "no request was received");
-  }
-  void OnSent(GrpcServerCall& /*call*/) override {
-    is_sending_ = false;
-    sent_.NotifyAll();
-  }
-  void OnGone() override { sent_.NotifyAll(); }
+  explicit Handler(WatchService& service) : FiberStream(service.calls_), service_(service), parts_(service.parts_) {}
 
  private:
-  /// Ends a call whose fiber is cancelled.
-  struct Ending {
-    GrpcServerCall& call;
-    ~Ending() { call.Finish(GrpcCode::kUnavailable, "the store is stopping"); }
-  };
+  void Serve(GrpcServerCall& call, watchpb::WatchRequest& request) override {
+    if (parts_.pd == nullptr)
+      return call.Finish(GrpcCode::kFailedPrecondition, "a change feed needs a placement driver");
+    if (service_.is_stopped_) return;
+    const Status status = Follow(call, request);
+    call.Finish(GrpcCodeOfFeed(status), status.message());
+  }
 
   Deadline Soon() const { return Deadline::After(parts_.runtime.clock.Now(), kWatchPatience); }
 
   /// Suspends.
-  Result<FeedOptions> ReadOptions() const {
+  Result<FeedOptions> ReadOptions(const watchpb::WatchRequest& request) const {
     FeedOptions options{
-        .snapshot = request_.snapshot(), .buffer_bytes = kWatchBufferBytes, .page_bytes = kWatchPageBytes};
-    options.scope.prefix = request_.prefix();
-    if (request_.redis()) options.scope.redis_database = request_.redis_database();
-    if (!request_.cursor().empty()) {
-      ORRERY_ASSIGN_OR_RETURN(options.from, ParseFeedCursor(parts_.cluster, request_.cursor()));
+        .snapshot = request.snapshot(), .buffer_bytes = kWatchBufferBytes, .page_bytes = kWatchPageBytes};
+    options.scope.prefix = request.prefix();
+    if (request.redis()) options.scope.redis_database = request.redis_database();
+    if (!request.cursor().empty()) {
+      ORRERY_ASSIGN_OR_RETURN(options.from, ParseFeedCursor(parts_.cluster, request.cursor()));
     }
-    if (!request_.keyspace().empty() && request_.keyspace() != kDefaultKeyspaceName) {
-      ORRERY_ASSIGN_OR_RETURN(const KeyspaceOverview keyspace, FindKeyspace(*parts_.pd, request_.keyspace(), Soon()));
+    if (!request.keyspace().empty() && request.keyspace() != kDefaultKeyspaceName) {
+      ORRERY_ASSIGN_OR_RETURN(const KeyspaceOverview keyspace, FindKeyspace(*parts_.pd, request.keyspace(), Soon()));
       options.scope.keyspace = Keyspace{keyspace.id};
     }
     ORRERY_RETURN_IF_ERROR(options.scope.Validate());
@@ -105,8 +80,8 @@ class WatchService::Handler final : public GrpcHandler {
   }
 
   /// Ends only with an error. Suspends.
-  Status Serve(GrpcServerCall& call) {
-    ORRERY_ASSIGN_OR_RETURN(const FeedOptions options, ReadOptions());
+  Status Follow(GrpcServerCall& call, const watchpb::WatchRequest& request) {
+    ORRERY_ASSIGN_OR_RETURN(const FeedOptions options, ReadOptions(request));
     if (service_.regions_ == nullptr) {
       service_.regions_ = std::make_unique<RegionCaller>(
           parts_.runtime, parts_.rpc, ClientOptions{.stores = {parts_.store, parts_.pd->believed_leader()}});
@@ -142,22 +117,18 @@ class WatchService::Handler final : public GrpcHandler {
   /// Suspends until the client has made room.
   Status Send(GrpcServerCall& call, const FeedScope& scope, const watchpb::WatchResponse& response) {
     ORRERY_RETURN_IF_ERROR(CheckClient(call, scope));
-    call.Send(response);
-    is_sending_ = true;
-    call.AskWhenSent();
-    sent_.Await([&] { return !is_sending_ || call.gone(); });
+    SendAndWait(call, response);
     return Status::Ok();
   }
 
   WatchService& service_;
   const Parts& parts_;
-  watchpb::WatchRequest request_;
-  bool is_asked_ = false;
-  bool is_sending_ = false;
-  Condition sent_{"a feed's client"};
 };
 
-WatchService::WatchService(const Parts& parts) : parts_(parts), calls_(parts.runtime.domain, "watches", kWatchesMax) {}
+WatchService::WatchService(const Parts& parts)
+    : parts_(parts),
+      calls_{.group = TaskGroup(parts.runtime.domain, "watches", kWatchesMax),
+             .refusal = "the store serves 64 feeds already"} {}
 
 WatchService::~WatchService() = default;
 
@@ -167,7 +138,7 @@ void WatchService::AddMethods(GrpcMethods& methods) {
 
 void WatchService::Stop() {
   is_stopped_ = true;
-  calls_.CancelAll();
+  calls_.group.CancelAll();
 }
 
 }  // namespace orrery

@@ -5,7 +5,7 @@
 
 #include "protocol/grpc/grpc_methods.h"
 #include "runtime/base/ids.h"
-#include "runtime/fiber/task_group.h"
+#include "server/tikv/serve_in_order.h"
 
 namespace orrery {
 
@@ -44,8 +44,7 @@ class WatchService {
   Parts parts_;
   std::unique_ptr<RegionCaller> regions_;  ///< Null until the first call.
   bool is_stopped_ = false;
-  uint64_t served_ = 0;  ///< Names fibers.
-  TaskGroup calls_;
+  CallFibers calls_;
 };
 
 }  // namespace orrery

@@ -1,6 +1,7 @@
 #include "server/node/store_services.h"
 
 #include "api/feed_scope.h"
+#include "api/raw_family.h"
 #include "raft/region/observer.h"
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
@@ -136,7 +137,8 @@ RawReader::Parts StoreServices::MakeRawParts() {
           .slow_reads_max = config_.options.slow_reads_max,
           .read_bytes_max = ReadBytesMax(runtime_, config_.options),
           .controls = controls(),
-          .is_upgraded = [this] { return is_upgraded(); }};
+          .is_upgraded = [this] { return is_upgraded(); },
+          .has_families = [this] { return gate_.prepared_version() >= kRawFamilyClusterVersion; }};
 }
 
 RpcServerOptions StoreServices::MakeServerOptions() {
@@ -229,14 +231,16 @@ Transactions::Parts StoreServices::MakeTransactionParts(RegionsStarted) {
 }
 
 void StoreServices::ServeBackups() {
-  backups_.emplace(BackupService::Parts{.runtime = runtime_,
-                                        .store = data_.store(),
-                                        .raw = data_.raw(),
-                                        .leaders = data_.transactional(),
-                                        .transactions = transactions_.service(),
-                                        .time = data_.time(),
-                                        .controls = controls(),
-                                        .is_upgraded = [this] { return is_upgraded(); }});
+  backups_.emplace(
+      BackupService::Parts{.runtime = runtime_,
+                           .store = data_.store(),
+                           .raw = data_.raw(),
+                           .leaders = data_.transactional(),
+                           .transactions = transactions_.service(),
+                           .time = data_.time(),
+                           .controls = controls(),
+                           .is_upgraded = [this] { return is_upgraded(); },
+                           .has_families = [this] { return gate_.prepared_version() >= kRawFamilyClusterVersion; }});
   backups_->RegisterAt(server_);
 }
 

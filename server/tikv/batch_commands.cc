@@ -4,6 +4,7 @@
 
 #include "api/proto/tikvpb.pb.h"
 #include "protocol/large_messages.h"
+#include "server/store/access/method_rules.h"
 
 namespace orrery {
 namespace {
@@ -87,6 +88,7 @@ class BatchCommands final : public GrpcHandler {
 
   void BeginRaw(GrpcServerCall& call, uint64_t id, const BatchCommandsRequest::Request& request);
   void BeginTransactional(GrpcServerCall& call, uint64_t id, const BatchCommandsRequest::Request& request);
+  void BeginGc(GrpcServerCall& call, uint64_t id, const tikvpb::GCRequest& request);
   /// What is answered on the spot. False: nobody knows such a command.
   bool AnswerOther(GrpcServerCall& call, uint64_t id, const BatchCommandsRequest::Request& request);
 
@@ -203,8 +205,19 @@ void BatchCommands::BeginTransactional(GrpcServerCall& call, uint64_t id, const 
                    &Txn::KvCheckSecondaryLocks);
     case Request::kCoprocessor:
       return Begin(call, id, r.coprocessor(), &Answer::mutable_coprocessor, &Txn::Coprocessor);
+    case Request::kGc: return BeginGc(call, id, r.gc());
     default: return call.Finish(GrpcCode::kUnimplemented, "a batch contains an unknown command");
   }
+}
+
+void BatchCommands::BeginGc(GrpcServerCall& call, uint64_t id, const tikvpb::GCRequest& request) {
+  if (AccessControl* const access = commands_.parts().access) {
+    constexpr std::string_view kPath = "/tikvpb.Tikv/KvGC";
+    const Status allowed = access->CheckCall(PrincipalOf(call.caller()), RuleOfGrpc(kPath), kPath);
+    if (!allowed.ok()) return Add(call, id).mutable_gc()->mutable_error()->set_abort(std::string(allowed.message()));
+  }
+  commands_.parts().gc.Collect(CallContext{.deadline = call.deadline(), .caller = call.caller()}, request,
+                               Slot<tikvpb::KeyErrorResponse>(*this, call, id, &Answer::mutable_gc));
 }
 
 bool BatchCommands::AnswerOther(GrpcServerCall& call, uint64_t id, const BatchCommandsRequest::Request& r) {
@@ -222,7 +235,6 @@ bool BatchCommands::AnswerOther(GrpcServerCall& call, uint64_t id, const BatchCo
     }
     // A hint, for caches that Orrery has no need of.
     case Request::kBroadcastTxnStatus: Add(call, id).mutable_broadcast_txn_status(); return true;
-    case Request::kGc: Add(call, id).mutable_gc()->mutable_error()->set_abort(kNotHere); return true;
     case Request::kFlashbackToVersion: Add(call, id).mutable_flashback_to_version()->set_error(kNotHere); return true;
     case Request::kPrepareFlashbackToVersion:
       Add(call, id).mutable_prepare_flashback_to_version()->set_error(kNotHere);

@@ -10,6 +10,7 @@
 #include "server/store/txn/bad_request.h"
 #include "server/store/txn/too_old_reply.h"
 #include "server/store/txn/txn_service.h"
+#include "server/tikv/client_gc.h"
 #include "server/tikv/region_splitter.h"
 #include "server/tikv/tikv_keys.h"
 #include "server/tikv/v2_keys.h"
@@ -25,6 +26,7 @@ class StoreCommands {
     RawService& raw;
     TxnService& transactions;
     RegionSplitter& splitter;
+    ClientGc& gc;
     StoreId store;
     RequestStats& requests;
     Clock& clock;

@@ -69,6 +69,11 @@ void AddStoreMethods(const StoreCommands& commands, GrpcMethods& methods) {
                   Reply<kvrpcpb::SplitRegionResponse> reply) {
         commands.parts().splitter.SplitRegion(call, request, std::move(reply));
       });
+  AddUnary<tikvpb::GCRequest, tikvpb::KeyErrorResponse>(
+      methods, "/tikvpb.Tikv/KvGC",
+      [&commands](const CallContext& call, const tikvpb::GCRequest& request, Reply<tikvpb::KeyErrorResponse> reply) {
+        commands.parts().gc.Collect(call, request, std::move(reply));
+      });
   AddUnary<tikvpb::IsAliveRequest, tikvpb::IsAliveResponse>(
       methods, "/tikvpb.Tikv/IsAlive",
       [](const CallContext&, const tikvpb::IsAliveRequest&, Reply<tikvpb::IsAliveResponse> reply) {

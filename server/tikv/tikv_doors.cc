@@ -11,6 +11,7 @@
 #include "runtime/runtime.h"
 #include "server/page_access.h"
 #include "server/tikv/guarded_methods.h"
+#include "server/tikv/resource_groups.h"
 #include "server/tikv/store_methods.h"
 #include "server/tikv/tinykv_methods.h"
 
@@ -41,13 +42,20 @@ TikvDoors::TikvDoors(const Parts& parts)
                   .rpc = parts.rpc,
                   .server = parts.server}),
       splitter_(parts.runtime, parts.store, parts.pd),
+      gc_(parts.runtime, parts.pd),
       commands_(StoreCommands::Parts{.raw = parts.raw,
                                      .transactions = parts.transactions,
                                      .splitter = splitter_,
+                                     .gc = gc_,
                                      .store = parts.config.store,
                                      .requests = parts.requests,
                                      .clock = parts.runtime.clock,
                                      .access = parts.access}),
+      batches_({.runtime = parts.runtime,
+                .store = parts.config.store,
+                .rpc = parts.rpc,
+                .pd = parts.pd,
+                .access = parts.access}),
       watches_({.runtime = parts.runtime,
                 .cluster = parts.config.cluster,
                 .store = parts.config.store,
@@ -63,7 +71,13 @@ Status TikvDoors::OpenDoor(const char* name, GrpcMethods& methods, GrpcDoorOptio
   options.connection.held_bytes_max = parts_.config.options.buffer_bytes_max;
   forwarder_.Add(name, methods);
   // Any store or member serves these, so they are never forwarded.
-  &methods == &store_methods_ ? watches_.AddMethods(methods) : etcd_->AddMethods(methods);
+  if (&methods == &store_methods_) {
+    watches_.AddMethods(methods);
+    batches_.AddMethods(methods);
+  } else {
+    etcd_->AddMethods(methods);
+    AddResourceGroupMethods(methods);
+  }
   AddHealth(methods, stopping_);
   Scheduler::CallOnMainStack([&] { AssertMethodsAreDeclared(methods); });
   AddReflection(methods);
@@ -94,13 +108,16 @@ Status TikvDoors::Open() {
                                       .rpc = parts_.rpc,
                                       .pd = *parts_.pd},
                     parts_.access);
+      resolved_.emplace(parts_.runtime, parts_.config.store, parts_.rpc, *parts_.pd);
     }
     PdDoor& pd = pds_[api];
     pd.service = std::make_unique<TikvPd>(TikvPd::Parts{.runtime = parts_.runtime,
                                                         .config = parts_.config,
                                                         .store = parts_.store,
                                                         .leader = *parts_.pd_leader,
-                                                        .client = *parts_.pd},
+                                                        .client = *parts_.pd,
+                                                        .rpc = parts_.rpc,
+                                                        .resolved = *resolved_},
                                           api);
     pd.service->AddMethods(pd.methods);
     GrpcDoorOptions options;

@@ -9,8 +9,10 @@
 #include "protocol/grpc/grpc_door.h"
 #include "server/etcd/etcd_service.h"
 #include "server/feed/watch_service.h"
+#include "server/tikv/batch_coprocessor.h"
 #include "server/tikv/call_forwarder.h"
 #include "server/tikv/region_splitter.h"
+#include "server/tikv/resolved_timestamp.h"
 #include "server/tikv/store_commands.h"
 #include "server/tikv/tikv_pd.h"
 
@@ -50,9 +52,12 @@ class TikvDoors {
   bool stopping_ = false;
   CallForwarder forwarder_;
   RegionSplitter splitter_;
+  ClientGc gc_;
   StoreCommands commands_;
+  BatchCoprocessor batches_;
   WatchService watches_;
-  std::optional<EtcdService> etcd_;  ///< Once an address of the placement driver is open.
+  std::optional<EtcdService> etcd_;            ///< Once an address of the placement driver is open.
+  std::optional<ResolvedTimestamp> resolved_;  ///< The same.
   GrpcMethods store_methods_;
   struct PdDoor {
     std::unique_ptr<TikvPd> service;

@@ -16,6 +16,8 @@ namespace orrery {
 
 class PdClient;
 class PdLeader;
+class ResolvedTimestamp;
+class RpcClient;
 class Store;
 struct GcOverview;
 struct Runtime;
@@ -32,6 +34,8 @@ class TikvPd {
     Store& store;
     PdLeader& leader;
     PdClient& client;  ///< Reaches the leader from any member.
+    RpcClient& rpc;
+    ResolvedTimestamp& resolved;
   };
   TikvPd(const Parts& parts, TikvApi api);
 
@@ -85,6 +89,9 @@ class TikvPd {
   Bytes StatusPage() const;
   Bytes StoresPage(const std::string& query) const;
   Bytes RegionsPage() const;
+  HttpResponse RegionPage(std::string_view id) const;
+  Bytes HotRegionsPage(bool writes);
+  Bytes ResolvedPage(const std::string& query);
   HttpResponse AskLeader(const HttpRequest& request);
 
   // tikv_pd_garbage.cc

@@ -4,6 +4,7 @@
 #include <boost/locale/encoding_utf.hpp>
 
 #include "pd/gc.h"
+#include "server/tikv/client_gc.h"
 #include "server/tikv/tikv_pd_add.h"
 
 namespace orrery {
@@ -33,14 +34,12 @@ std::string ServiceNameAsText(const std::string& name) {
   return boost::locale::conv::utf_to_utf<char>(name) == name ? name : Printable(name, name.size());
 }
 
-/// A client that sets the safe point manages it from then on: kGcWorker's service safe point keeps the cluster from
-/// moving it further. Suspends.
-Result<GcOverview> AdvanceForClient(PdLeader& leader, Timestamp target) {
-  if (target == Timestamp()) return leader.ShowGc();                 // Tools read the safe point this way.
-  ORRERY_RETURN_IF_ERROR(leader.RaiseGcSafePoint(target).status());  // Refuses a future target before it is recorded.
-  const ServiceOrder hold{.service = kGcWorker, .safe_point = target, .lifetime_ms = ServiceSafePoint::kNever};
-  ORRERY_RETURN_IF_ERROR(leader.OrderService(hold).status());
-  return leader.RaiseGcSafePoint(target);  // Now past the client's previous hold.
+/// Suspends.
+Result<GcOverview> AdvanceAtLeader(PdLeader& leader, Timestamp target) {
+  if (target == Timestamp()) return leader.ShowGc();  // Tools read the safe point this way.
+  return AdvanceForClient(
+      target, [&leader](Timestamp to) { return leader.RaiseGcSafePoint(to); },
+      [&leader](const ServiceOrder& hold) { return leader.OrderService(hold); });
 }
 
 }  // namespace
@@ -64,7 +63,7 @@ Status TikvPd::GetGcSafePoint(const pdpb::GetGCSafePointRequest&, pdpb::GetGCSaf
 
 Status TikvPd::UpdateGcSafePoint(const pdpb::UpdateGCSafePointRequest& request,
                                  pdpb::UpdateGCSafePointResponse& response) {
-  ORRERY_ASSIGN_OR_RETURN(const GcOverview gc, AdvanceForClient(parts_.leader, Timestamp(request.safe_point())));
+  ORRERY_ASSIGN_OR_RETURN(const GcOverview gc, AdvanceAtLeader(parts_.leader, Timestamp(request.safe_point())));
   response.set_new_safe_point(gc.safe_point.value());
   return Status::Ok();
 }
@@ -108,7 +107,7 @@ Status TikvPd::AdvanceTxnSafePoint(const pdpb::AdvanceTxnSafePointRequest& reque
                                    pdpb::AdvanceTxnSafePointResponse& response) {
   ORRERY_ASSIGN_OR_RETURN(const GcOverview before, parts_.leader.ShowGc());
   const Timestamp target(request.target());
-  ORRERY_ASSIGN_OR_RETURN(const GcOverview gc, AdvanceForClient(parts_.leader, target));
+  ORRERY_ASSIGN_OR_RETURN(const GcOverview gc, AdvanceAtLeader(parts_.leader, target));
   response.set_old_txn_safe_point(before.safe_point.value());
   response.set_new_txn_safe_point(gc.safe_point.value());
   const ServiceOverview* least = LeastOf(gc);

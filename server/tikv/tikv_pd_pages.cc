@@ -3,13 +3,17 @@
 #include <fmt/chrono.h>
 
 #include <algorithm>
+#include <charconv>
 #include <map>
 #include <nlohmann/json.hpp>
 
+#include "api/traffic_api.h"
 #include "protocol/http/http_fetch.h"
 #include "runtime/base/hex.h"
 #include "runtime/clock.h"
+#include "runtime/rpc/rpc_client.h"
 #include "runtime/runtime.h"
+#include "server/tikv/resolved_timestamp.h"
 #include "server/tikv/tikv_pd_add.h"
 
 namespace orrery {
@@ -18,6 +22,7 @@ namespace {
 using Json = nlohmann::json;
 
 constexpr std::string_view kRoot = "/pd/api/v1/";
+constexpr std::string_view kRegionById = "region/id/";
 /// Behind the query of a request that another member passes on: it goes no further.
 constexpr std::string_view kPassedOn = "passed_on";
 constexpr Duration kPassOnPatience = seconds(3);
@@ -93,25 +98,56 @@ Json StoreJson(const metapb::Store& store, const char* state_name, int64_t heard
   return json;
 }
 
+Json RegionJson(const RegionReport& report, const TikvKeys& keys) {
+  const Region& region = report.region;
+  Json json = {{"id", region.id.value()},
+               {"start_key", UpperHex(keys.Border(region.begin))},
+               {"end_key", UpperHex(keys.Border(region.end))},
+               {"epoch", {{"conf_ver", region.epoch.conf_version}, {"version", region.epoch.version}}},
+               {"approximate_size", MebibytesOf(report.size_bytes)},
+               {"approximate_keys", report.keys}};
+  for (const RegionMember& member : region.members) {
+    json["peers"].push_back(PeerJson(member));
+    if (report.IsPending(member.peer)) json["pending_peers"].push_back(PeerJson(member));
+    const seconds silent = report.SilentSince(member.peer);
+    if (silent > seconds(0)) {
+      json["down_peers"].push_back({{"peer", PeerJson(member)}, {"down_seconds", silent.count()}});
+    }
+  }
+  if (const RegionMember* leader = report.Leader()) json["leader"] = PeerJson(*leader);
+  return json;
+}
+
+/// nullopt unless all of `text` is a number.
+std::optional<uint64_t> IdIn(std::string_view text) {
+  uint64_t id = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), id);
+  return error == std::errc() && end == text.data() + text.size() ? std::optional(id) : std::nullopt;
+}
+
 }  // namespace
 
 HttpResponse TikvPd::Page(const HttpRequest& request) {
   if (!request.path.starts_with(kRoot)) return {.status = 404, .body = "404 page not found\n"};
   if (request.method != "GET") return {.status = 405, .body = "only GET is allowed\n"};
-  const std::string_view name = std::string_view(request.path).substr(kRoot.size());
+  std::string_view name = std::string_view(request.path).substr(kRoot.size());
+  if (name.starts_with("/region/")) name.remove_prefix(1);  // TiDB sends two slashes.
   if (name == "ping") return JsonPage({});
   if (name == "version") return JsonPage(Text({{"version", std::string("v") + kLikeTikv}}));
   if (name == "status") return JsonPage(StatusPage());
   if (name == "members") return JsonPage(MembersPage());
   if (name == "health") return JsonPage(HealthPage());
-  // Clients that hear "not in real time" ask the stores themselves.
-  if (name == "min-resolved-ts") {
-    return JsonPage(Text({{"is_real_time", false}, {"min_resolved_ts", 0}, {"persist_interval", "0s"}}));
-  }
-  if (name != "stores" && name != "regions") return {.status = 404, .body = "404 page not found\n"};
+  if (name == "config/cluster-version") return JsonPage(Text(kLikeTikv));
+  if (name == "min-resolved-ts") return JsonPage(ResolvedPage(request.query));
+  const bool is_region = name.starts_with(kRegionById);
+  const bool is_hot = name == "hotspot/regions/read" || name == "hotspot/regions/write";
+  if (name != "stores" && name != "regions" && !is_region && !is_hot)
+    return {.status = 404, .body = "404 page not found\n"};
   // After an election the leader hears soon who leads the regions.
-  if (name == "regions" && parts_.leader.leads()) AwaitLeaders(keys_.begin(), keys_.end()).IgnoreError();
+  if ((name == "regions" || is_region) && parts_.leader.leads()) AwaitLeaders(keys_.begin(), keys_.end()).IgnoreError();
   if (!parts_.leader.leads()) return AskLeader(request);
+  if (is_region) return RegionPage(name.substr(kRegionById.size()));
+  if (is_hot) return JsonPage(HotRegionsPage(name.ends_with("write")));
   return JsonPage(name == "stores" ? StoresPage(request.query) : RegionsPage());
 }
 
@@ -205,28 +241,60 @@ Bytes TikvPd::StoresPage(const std::string& query) const {
 Bytes TikvPd::RegionsPage() const {
   Json regions = Json::array();
   parts_.leader.coordinator()->view().regions().VisitFrom(keys_.begin(), [&](const RegionReport& report) {
-    const Region& region = report.region;
-    if (!keys_.Sees(region)) return false;
-    Json json = {{"id", region.id.value()},
-                 {"start_key", UpperHex(keys_.Border(region.begin))},
-                 {"end_key", UpperHex(keys_.Border(region.end))},
-                 {"epoch", {{"conf_ver", region.epoch.conf_version}, {"version", region.epoch.version}}},
-                 {"approximate_size", MebibytesOf(report.size_bytes)},
-                 {"approximate_keys", report.keys}};
-    for (const RegionMember& member : region.members) {
-      json["peers"].push_back(PeerJson(member));
-      if (report.IsPending(member.peer)) json["pending_peers"].push_back(PeerJson(member));
-      const seconds silent = report.SilentSince(member.peer);
-      if (silent > seconds(0)) {
-        json["down_peers"].push_back({{"peer", PeerJson(member)}, {"down_seconds", silent.count()}});
-      }
-    }
-    if (const RegionMember* leader = report.Leader()) json["leader"] = PeerJson(*leader);
-    regions.push_back(std::move(json));
+    if (!keys_.Sees(report.region)) return false;
+    regions.push_back(RegionJson(report, keys_));
     return true;
   });
   const size_t count = regions.size();
   return Text({{"count", count}, {"regions", std::move(regions)}});
+}
+
+/// Requires: this process leads.
+HttpResponse TikvPd::RegionPage(std::string_view id) const {
+  const std::optional<uint64_t> number = IdIn(id);
+  if (!number) return {.status = 400, .body = "the id of a region is a number\n"};
+  const RegionReport* const report = parts_.leader.coordinator()->view().regions().Find(RegionId(*number));
+  return JsonPage(Text(report != nullptr && keys_.Sees(report->region) ? RegionJson(*report, keys_) : Json()));
+}
+
+/// Stores count requests, not bytes. One that does not answer is left out. Requires: this process leads.
+Bytes TikvPd::HotRegionsPage(bool writes) {
+  const Deadline deadline = Deadline::After(parts_.runtime.clock.Now(), kPingPatience);
+  std::vector<std::pair<StoreId, RpcCall>> calls;
+  for (const auto& [id, store] : parts_.leader.coordinator()->view().stores()) {
+    if (store.report.leaders == 0) continue;
+    calls.emplace_back(id, parts_.rpc.CallAsync({NodeIdOf(id)}, TrafficMethod::kReport, Bytes(), deadline));
+  }
+  Json by_leader = Json::object();
+  for (auto& [id, call] : calls) {
+    const RpcReply reply = call.Get();
+    const Result<TrafficReport> report = reply.status.ok() ? DecodeTrafficReport(reply.payload) : reply.status;
+    if (!report.ok() || !parts_.leader.leads()) continue;
+    for (const HotRegion& hot : report->regions) {
+      const RegionReport* const known = parts_.leader.coordinator()->view().regions().Find(hot.region);
+      const uint64_t requests = writes ? hot.writes : hot.reads;
+      if (requests == 0 || known == nullptr || !keys_.Sees(known->region)) continue;
+      const uint64_t rate = 1 + (requests - 1) / static_cast<uint64_t>(std::max(report->window, seconds(1)).count());
+      by_leader[ToString(id)]["statistics"].push_back(
+          {{"store_id", id.value()}, {"region_id", hot.region.value()}, {"hot_degree", rate}, {"flow_query", rate}});
+    }
+  }
+  return Text({{"as_leader", std::move(by_leader)}, {"as_peer", Json::object()}});
+}
+
+/// "scope=cluster" or "scope=1,2" asks for stores too. The cluster's minimum holds for each.
+Bytes TikvPd::ResolvedPage(const std::string& query) {
+  constexpr std::string_view kScope = "scope=";
+  const uint64_t resolved = parts_.resolved.Get().value();
+  Json json = {{"is_real_time", true}, {"min_resolved_ts", resolved}, {"persist_interval", "1s"}};
+  const PdState* const state = State();
+  if (!query.starts_with(kScope) || state == nullptr) return Text(json);
+  const std::string named = "," + query.substr(kScope.size()) + ",";
+  for (const auto& [id, store] : state->stores()) {
+    if (named == ",cluster," || named.find("," + ToString(id) + ",") != std::string::npos)
+      json["stores_min_resolved_ts"][ToString(id)] = resolved;
+  }
+  return Text(json);
 }
 
 }  // namespace orrery

@@ -137,7 +137,9 @@ def run_processes(orrery, program):
     with dev_cluster(orrery) as cluster:
         checks = [subprocess.Popen([*program, "-timeout", "120s", "-run", name, cluster.pd_for("transactional")])
                   for name in ("^processes_that_die", "^processes_ten", "^calm_")]
-        return any([check.wait() for check in checks])
+        codes = [check.wait() for check in checks]
+        # Last: it moves the safe point.
+        return any([*codes, subprocess.run([*program, "-run", "^collect_", cluster.pd_for("transactional")]).returncode])
 
 
 def run_with_tls(orrery, program):

@@ -121,7 +121,7 @@ void FillAppKeys(Message& message, int outside, int& count) {
   const google::protobuf::Reflection& reflection = *message.GetReflection();
   for (int i = 0; i < message.GetDescriptor()->field_count(); ++i) {
     const FieldDescriptor* field = message.GetDescriptor()->field(i);
-    if (IsAmong(field->name(), "mutations pairs ranges")) {
+    if (IsAmong(field->name(), "mutations pairs ranges regions")) {
       FillAppKeys(*reflection.AddMessage(&message, field), outside, count);
     } else if (IsAmong(field->name(), "end end_key")) {
       reflection.SetString(&message, field, count++ == outside ? "b" : "app/z");
@@ -153,11 +153,11 @@ using IsDenied = std::function<bool(const std::string& user, const Message& requ
 
 void CheckDataMethod(const std::string& name, const MethodDescriptor& method, const IsDenied& is_denied) {
   const bool for_all = IsAmong(name, "GetStoreSafeTS IsAlive");
-  const bool beyond_prefix = IsAmong(name, "MvccGetByStartTs GetLockWaitInfo ReadIndex SplitRegion");
+  const bool beyond_prefix = IsAmong(name, "MvccGetByStartTs GetLockWaitInfo ReadIndex SplitRegion KvGC");
   const bool resolves = IsAmong(name, "KvCleanup KvCheckTxnStatus KvCheckSecondaryLocks KvResolveLock");
   const bool reads = IsAmong(name,
                              "RawGet RawBatchGet RawScan RawBatchScan RawGetKeyTTL RawChecksum KvGet KvBatchGet KvScan "
-                             "KvScanLock MvccGetByKey Coprocessor CoprocessorStream");
+                             "KvScanLock MvccGetByKey Coprocessor CoprocessorStream BatchCoprocessor");
   const std::unique_ptr<Message> request = AppRequestFor(method);
   if (name == "CoprocessorStream") static_cast<coprocessor::Request&>(*request).set_tp(103);
   CHECK(is_denied("", *request));
@@ -247,12 +247,13 @@ void CheckGrpcMethod(SecuredScene& scene, const char* port, const MethodDescript
       return is_denied(user, request.SerializeAsString());
     });
   } else {
-    CHECK(
-        is_denied("app") ==
-        IsAmong(name,
-                "GetOperator ScatterRegion SplitRegions UpdateGCSafePoint SetGCBarrier "
-                "UpdateServiceGCSafePoint AdvanceTxnSafePoint AdvanceGCSafePoint DeleteGCBarrier "
-                "Put DeleteRange Txn Compact LeaseGrant LeaseRevoke LeaseKeepAlive LeaseTimeToLive LeaseLeases Watch"));
+    CHECK(is_denied("app") ==
+          (!path.starts_with("/meta_storagepb.") &&
+           IsAmong(
+               name,
+               "GetOperator ScatterRegion SplitRegions UpdateGCSafePoint SetGCBarrier "
+               "UpdateServiceGCSafePoint AdvanceTxnSafePoint AdvanceGCSafePoint DeleteGCBarrier "
+               "Put DeleteRange Txn Compact LeaseGrant LeaseRevoke LeaseKeepAlive LeaseTimeToLive LeaseLeases Watch")));
   }
 }
 
@@ -262,7 +263,7 @@ TEST_CASE("Access: every gRPC method, alone and in batches, with no, wrong and r
     size_t batched = 0;
     // Stores assert at their start that all of their methods are declared in api/proto.
     for (const std::string file : {"tikvpb", "tinykvpb", "pdpb", "schedulerpb", "keyspacepb", "etcdserverpb",
-                                   "meta_storagepb", "health", "reflection"}) {
+                                   "meta_storagepb", "resource_manager", "health", "reflection"}) {
       const auto* declared =
           google::protobuf::DescriptorPool::generated_pool()->FindFileByName("api/proto/" + file + ".proto");
       REQUIRE(declared != nullptr);
@@ -281,7 +282,7 @@ TEST_CASE("Access: every gRPC method, alone and in batches, with no, wrong and r
       }
     }
     CHECK(served > 150);
-    CHECK(batched == 25);
+    CHECK(batched == 26);
   });
 }
 

@@ -1,4 +1,4 @@
-"""/config, the CPU profile, and logs."""
+"""/config, the profiles, and logs."""
 
 import concurrent.futures
 import json
@@ -21,6 +21,26 @@ class Observe(ClusterCase):
                 self.orrery("workload", "run", "set", "--seconds", 2, "--clients", 16)
         (self.folder / "profile").write_bytes(profile.result())
         self.assertIn("orrery::", must(["google-pprof", "--text", "--cum", ORRERY, self.folder / "profile"], "pprof"))
+
+    def test_heap_profile_and_a_slow_log_of_its_own(self):
+        slow = self.folder / "slow.log"
+        cluster = self.found("[limits]\nslow_request_ms = 1\n", "--heap-profile", "--slow-log-file", slow, count=1)
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            profile = pool.submit(cluster.page, 1, "/debug/pprof/profile?seconds=2")
+            while not profile.done():
+                cluster.redis(1, [f"SET key{number} {'v' * 20000}" for number in range(500)])
+        self.assertTrue(profile.result())
+        (self.folder / "heap").write_bytes(cluster.page(1, "/debug/pprof/heap"))
+        self.assertIn("rocksdb::", must(["google-pprof", "--text", "--cum", ORRERY, self.folder / "heap"], "pprof"))
+        self.until("a slow request", lambda: cluster.redis(1, ["SET a b"] * 20) and "[slow]" in slow.read_text())
+        self.assertTrue(all("[slow]" in line for line in slow.read_text().split("\n")[:-1]))
+        self.assertNotIn("[slow]", cluster.log(1).read_text())
+
+    def test_a_new_cluster_is_split_at_the_keys_of_its_file(self):
+        self.found('[placement]\nsplit_keys = ["m", "t"]\nraw_split_keys = ["b"]\n')
+        listed = self.orrery("ctl", "region", "list")
+        for border in ("txn m", "txn t", "raw b"):
+            self.assertIn(border, listed)
 
     def test_json_logs_have_slow_requests_and_follow_the_level(self):
         cluster = self.found("[limits]\nslow_request_ms = 1\n", "--log-format", "json")

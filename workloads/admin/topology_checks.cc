@@ -134,6 +134,13 @@ class TopologyCheck {
     return Status::Ok();
   }
 
+  Status AskResolvedPage() {
+    ORRERY_ASSIGN_OR_RETURN(const nlohmann::json page, AskPage("min-resolved-ts"));
+    const Timestamp resolved(page.value("min_resolved_ts", UINT64_MAX));
+    ORRERY_ASSIGN_OR_RETURN(const Timestamp now, client_.pd->GetTimestamp(deadline_));
+    return Require(resolved < now, "the minimum resolved timestamp has not been issued yet");
+  }
+
  private:
   template <class Response, class Request>
   Result<Response> Ask(const std::string& path, const Request& request) {
@@ -218,10 +225,11 @@ std::string FindUnspreadRegion(const PdOverview& overview, const ClusterObserver
 }  // namespace
 
 Status CheckTopology(WorkloadClient& client, Random& draw, Deadline deadline) {
-  constexpr Status (TopologyCheck::*kRequests[])() = {
-      &TopologyCheck::AskNativeStore, &TopologyCheck::AskStore,       &TopologyCheck::AskAllStores,
-      &TopologyCheck::AskMembers,     &TopologyCheck::AskEtcdMembers, &TopologyCheck::AskCluster,
-      &TopologyCheck::AskStoresPage,  &TopologyCheck::AskMembersPage, &TopologyCheck::AskBootstrapped};
+  constexpr Status (TopologyCheck::*kRequests[])() = {&TopologyCheck::AskNativeStore,  &TopologyCheck::AskStore,
+                                                      &TopologyCheck::AskAllStores,    &TopologyCheck::AskMembers,
+                                                      &TopologyCheck::AskEtcdMembers,  &TopologyCheck::AskCluster,
+                                                      &TopologyCheck::AskStoresPage,   &TopologyCheck::AskMembersPage,
+                                                      &TopologyCheck::AskBootstrapped, &TopologyCheck::AskResolvedPage};
   TopologyCheck check(client, draw, deadline);
   if (client.pd_gateway == nullptr) return check.AskNativeStore();
   return (check.*kRequests[draw.Below(std::size(kRequests))])();

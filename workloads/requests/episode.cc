@@ -5,7 +5,9 @@
 #include <algorithm>
 
 #include "api/access_denied.h"
+#include "api/kv_api.h"
 #include "api/limits.h"
+#include "api/raw_family.h"
 #include "api/txn_key.h"
 #include "client/pd_client.h"
 #include "runtime/base/probe.h"
@@ -54,6 +56,15 @@ RequestVocabulary VocabularyOf(const EpisodeArea& area, std::vector<uint64_t> ti
     vocabulary.boundary_ends.push_back(unbounded);
   }
   return vocabulary;
+}
+
+/// Whether the cluster is known to be finalized at a version that has them. Suspends.
+bool HasRawFamilies(WorkloadClient& client, Deadline deadline) {
+  if (client.pd == nullptr) return false;
+  const Deadline soon = deadline.Earlier(Deadline::After(client.runtime.clock.Now(), milliseconds(500)));
+  const Result<Bytes> answer = client.pd->Ask(KvMethod::kMembers, Encode(ChecksumRequest{.region = kPdRegion}), soon);
+  const Result<MembersResponse> members = answer.ok() ? Decode<MembersResponse>(*answer) : answer.status();
+  return members.ok() && members->cluster_version >= kRawFamilyClusterVersion;
 }
 
 bool HasAnyError(const StoreAnswer& answer) {
@@ -190,7 +201,12 @@ Status Episode::SendAll() {
   const Instant began = client_.runtime.clock.Now();
   const Instant half_time = began + (deadline_.at() - began) / 2;
   ORRERY_ASSIGN_OR_RETURN(std::vector<uint64_t> timestamps, TakeTimestamps());
-  RequestGenerator generator(random_.Split("generator"), VocabularyOf(plan_.area, std::move(timestamps)));
+  RequestVocabulary vocabulary = VocabularyOf(plan_.area, std::move(timestamps));
+  if (plan_.area.mode == KeyMode::kRaw && random_.Chance(0.5) && HasRawFamilies(client_, deadline_)) {
+    ORRERY_PROBE(client_.runtime.probes, "workload.requests.raw_families");
+    vocabulary.families = {"default", "lock", "lock", "write"};
+  }
+  RequestGenerator generator(random_.Split("generator"), std::move(vocabulary));
   if (plan_.area.mode == KeyMode::kTransactional) ORRERY_RETURN_IF_ERROR(ClearRange(generator.vocabulary()));
   const Bytes forbidden = plan_.granted.empty() ? Bytes() : SpanOfPrefix(plan_.granted).end + "forbidden";
   std::optional<StoreMethod> successor = StoreMethod::kKvPrewrite;
@@ -229,7 +245,11 @@ Status Episode::ReadFinalState(const RequestVocabulary& vocabulary) {
     scan.set_start_key(vocabulary.begin);
     scan.set_end_key(vocabulary.end);
     scan.set_limit(UINT32_MAX);
-    return Exchange(ModelledMethodOf(StoreMethod::kRawScan), scan).status();
+    for (const Bytes& family : std::set(vocabulary.families.begin(), vocabulary.families.end())) {
+      scan.set_cf(family);
+      ORRERY_RETURN_IF_ERROR(Exchange(ModelledMethodOf(StoreMethod::kRawScan), scan).status());
+    }
+    return Status::Ok();
   }
   for (const Bytes& key : vocabulary.keys) {
     kvrpcpb::MvccGetByKeyRequest inspect;

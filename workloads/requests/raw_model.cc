@@ -17,10 +17,6 @@ constexpr uint64_t kTtlToleranceS = uint64_t{24} * 3600;
 
 using Crc64Xz = boost::crc_optimal<64, 0x42F0E1EBA9EA3693, UINT64_MAX, UINT64_MAX, true, true>;
 
-Status CheckColumnFamily(const Bytes& family) {
-  return RejectUnless(family.empty() || family == "default");
-}
-
 void SetRawPair(const Bytes& key, const Bytes& value, bool key_only, kvrpcpb::KvPair& pair) {
   pair.set_key(key);
   if (!key_only) pair.set_value(value);
@@ -29,6 +25,18 @@ void SetRawPair(const Bytes& key, const Bytes& value, bool key_only, kvrpcpb::Kv
 }  // namespace
 
 Status RawModel::Apply(StoreMethod method, const ModelCall& call) {
+  const google::protobuf::FieldDescriptor* const field = call.request.GetDescriptor()->FindFieldByName("cf");
+  const Bytes family = field == nullptr ? "" : call.request.GetReflection()->GetString(call.request, field);
+  if (family.empty() || family == "default") return Dispatch(method, call);
+  const auto other = others_.find(family);
+  if (other == others_.end()) return ModelRejects();
+  entries_.swap(other->second);
+  Status applied = Dispatch(method, call);
+  entries_.swap(other->second);
+  return applied;
+}
+
+Status RawModel::Dispatch(StoreMethod method, const ModelCall& call) {
   switch (method) {
     case StoreMethod::kRawGet: return call.To(*this, &RawModel::Get);
     case StoreMethod::kRawBatchGet: return call.To(*this, &RawModel::BatchGet);
@@ -76,7 +84,6 @@ Result<RawModel::Pairs> RawModel::PairsIn(const Bytes& start, const Bytes& end, 
 }
 
 Status RawModel::Get(const kvrpcpb::RawGetRequest& request, kvrpcpb::RawGetResponse& response) {
-  ORRERY_RETURN_IF_ERROR(CheckColumnFamily(request.cf()));
   const auto entry = entries_.find(request.key());
   response.set_not_found(entry == entries_.end());
   if (entry != entries_.end()) response.set_value(entry->second.value);
@@ -88,12 +95,11 @@ Status RawModel::BatchGet(const kvrpcpb::RawBatchGetRequest& request, kvrpcpb::R
     ORRERY_RETURN_IF_ERROR(CheckKey(key));
     if (entries_.contains(key)) SetRawPair(key, entries_.at(key).value, false, *response.add_pairs());
   }
-  return CheckColumnFamily(request.cf());
+  return Status::Ok();
 }
 
 Status RawModel::GetKeyTtl(const kvrpcpb::RawGetKeyTTLRequest& request, const kvrpcpb::RawGetKeyTTLResponse& seen,
                            kvrpcpb::RawGetKeyTTLResponse& response) {
-  ORRERY_RETURN_IF_ERROR(CheckColumnFamily(request.cf()));
   const auto entry = entries_.find(request.key());
   response.set_not_found(entry == entries_.end());
   const uint64_t ttl_s = entry == entries_.end() ? 0 : entry->second.ttl_s;
@@ -112,7 +118,7 @@ Status RawModel::Scan(const kvrpcpb::RawScanRequest& request, kvrpcpb::RawScanRe
     bytes += pair.key().size() + pair.value().size();
   }
   response.set_more(static_cast<size_t>(response.kvs_size()) < pairs.size());
-  return CheckColumnFamily(request.cf());
+  return Status::Ok();
 }
 
 Status RawModel::BatchScan(const kvrpcpb::RawBatchScanRequest& request, kvrpcpb::RawBatchScanResponse& response) {
@@ -122,7 +128,7 @@ Status RawModel::BatchScan(const kvrpcpb::RawBatchScanRequest& request, kvrpcpb:
       SetRawPair(pairs[i].first, pairs[i].second, request.key_only(), *response.add_kvs());
     }
   }
-  return CheckColumnFamily(request.cf());
+  return Status::Ok();
 }
 
 Status RawModel::Checksum(const kvrpcpb::RawChecksumRequest& request, kvrpcpb::RawChecksumResponse& response) {
@@ -141,7 +147,6 @@ Status RawModel::Checksum(const kvrpcpb::RawChecksumRequest& request, kvrpcpb::R
 }
 
 Status RawModel::Put(const kvrpcpb::RawPutRequest& request, kvrpcpb::RawPutResponse& /*response*/) {
-  ORRERY_RETURN_IF_ERROR(CheckColumnFamily(request.cf()));
   return Store(request.key(), request.value(), request.ttl());
 }
 
@@ -153,29 +158,27 @@ Status RawModel::BatchPut(const kvrpcpb::RawBatchPutRequest& request, kvrpcpb::R
     const uint64_t ttl_s = ttls == 0 ? 0 : request.ttls(std::min(i, ttls - 1));
     ORRERY_RETURN_IF_ERROR(Store(request.pairs(i).key(), request.pairs(i).value(), ttl_s));
   }
-  return CheckColumnFamily(request.cf());
+  return Status::Ok();
 }
 
 Status RawModel::Delete(const kvrpcpb::RawDeleteRequest& request, kvrpcpb::RawDeleteResponse& /*response*/) {
-  ORRERY_RETURN_IF_ERROR(CheckColumnFamily(request.cf()));
   return Erase(request.key());
 }
 
 Status RawModel::BatchDelete(const kvrpcpb::RawBatchDeleteRequest& request,
                              kvrpcpb::RawBatchDeleteResponse& /*response*/) {
   for (const Bytes& key : request.keys()) ORRERY_RETURN_IF_ERROR(Erase(key));
-  return CheckColumnFamily(request.cf());
+  return Status::Ok();
 }
 
 Status RawModel::DeleteRange(const kvrpcpb::RawDeleteRangeRequest& request,
                              kvrpcpb::RawDeleteRangeResponse& /*response*/) {
   ORRERY_ASSIGN_OR_RETURN(const Pairs pairs, PairsIn(request.start_key(), request.end_key(), false));
   for (const auto& [key, value] : pairs) entries_.erase(key);
-  return CheckColumnFamily(request.cf());
+  return Status::Ok();
 }
 
 Status RawModel::CompareAndSwap(const kvrpcpb::RawCASRequest& request, kvrpcpb::RawCASResponse& response) {
-  ORRERY_RETURN_IF_ERROR(CheckColumnFamily(request.cf()));
   ORRERY_RETURN_IF_ERROR(CheckKey(request.key()));
   ORRERY_RETURN_IF_ERROR(RejectUnless(request.delete_() || request.ttl() <= kRawTtlMaxS));
   const auto entry = entries_.find(request.key());

@@ -11,7 +11,8 @@
 
 namespace orrery {
 
-/// The raw methods of a store, on one ordered map. It has no clock: TTLs must outlast it. Does not suspend.
+/// The raw methods of a store, on one ordered map for each column family. It has no clock: TTLs must outlast it. Does
+/// not suspend.
 class RawModel {
  public:
   /// `front`: the mode and keyspace that keys begin with in API V2; empty for V1.
@@ -31,6 +32,9 @@ class RawModel {
   };
   using Pairs = std::vector<std::pair<Bytes, Bytes>>;
 
+  using Entries = std::map<Bytes, Entry>;
+
+  Status Dispatch(StoreMethod method, const ModelCall& call);
   Status CheckKey(const Bytes& key) const;
   Status Store(const Bytes& key, const Bytes& value, uint64_t ttl_s);
   Status Erase(const Bytes& key);
@@ -53,7 +57,8 @@ class RawModel {
   Status Mutate(const kvrpcpb::PrewriteRequest& request, kvrpcpb::RawBatchPutResponse& response);
 
   Bytes front_;
-  std::map<Bytes, Entry> entries_;
+  Entries entries_;  ///< Of `default`, or of the request's column family while it is applied.
+  std::map<Bytes, Entries> others_ = {{"lock", {}}, {"write", {}}};
 };
 
 }  // namespace orrery

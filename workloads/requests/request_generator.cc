@@ -210,9 +210,9 @@ Bytes RequestGenerator::BytesOf(const Field& field, size_t index) {
   if (NameIsOneOf(name, {"start_key", "start", "begin"})) return BoundOf(!reverse_);
   if (NameIsOneOf(name, {"end_key", "end"})) return BoundOf(reverse_);
   if (NameIsOneOf(name, {"key", "keys", "primary_key", "primary_lock", "secondaries"})) return KeyOf(name, index);
-  if (!AtBoundary()) return name == "cf" && random_.Chance(0.3) ? "default" : "";
+  if (!AtBoundary()) return name == "cf" && random_.Chance(0.5) ? DrawOneOf(random_, vocabulary_.families) : "";
   if (field.type() == Field::TYPE_STRING) return "text";
-  return DrawOneOf(random_, std::array<Bytes, 3>{"lock", "\xff\xfe\"\n", Bytes(257, '\x80')});
+  return DrawOneOf(random_, std::array<Bytes, 3>{"raft", "\xff\xfe\"\n", Bytes(257, '\x80')});
 }
 
 Bytes RequestGenerator::KeyOf(std::string_view name, size_t index) {

@@ -30,6 +30,7 @@ struct RequestVocabulary {
   /// Ascending, and used by nobody else. Each group of kTimestampsPerTransaction begins with a start timestamp. At
   /// least one group.
   std::vector<uint64_t> timestamps;
+  std::vector<Bytes> families = {"default"};  ///< Raw column families; at least one.
 };
 
 /// Fills any protobuf request by reflection. A field's name selects its role (key, bound, start timestamp, TTL), and

@@ -149,6 +149,31 @@ Bytes WithRowBorders(const TikvMethod& method, const Bytes& response) {
   return message->SerializeAsString();
 }
 
+Bytes ToBatchCoprocessor(const Bytes& request) {
+  coprocessor::Request single;
+  ORRERY_ASSERT(single.ParseFromString(request));
+  tikvpb::BatchCoprocessorRequest batch;
+  batch.set_tp(single.tp());
+  batch.set_data(single.data());
+  batch.set_start_ts(single.start_ts());
+  for (auto range = single.ranges().rbegin(); range != single.ranges().rend(); ++range)
+    *batch.add_regions()->add_ranges() = *range;
+  return batch.SerializeAsString();
+}
+
+Bytes JoinBatchCoprocessor(const std::vector<Bytes>& messages) {
+  coprocessor::Response whole;
+  for (const Bytes& message : messages) {
+    tikvpb::BatchCoprocessorResponse page;
+    ORRERY_ASSERT(page.ParseFromString(message));
+    whole.mutable_data()->append(page.data());  // Concatenated messages parse as one.
+    if (page.other_error().empty()) continue;
+    whole.clear_data();
+    whole.set_other_error(page.other_error());
+  }
+  return whole.SerializeAsString();
+}
+
 Bytes JoinCoprocessorStream(const std::vector<Bytes>& messages) {
   tipb::SelectResponse whole;
   coprocessor::Response page;

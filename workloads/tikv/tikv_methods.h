@@ -41,5 +41,8 @@ Bytes WithRowBorders(const TikvMethod& method, const Bytes& response);
 /// The messages of CoprocessorStream as the one answer of Coprocessor. Asserts that nothing follows a lock or an error,
 /// and that no two pages cover the same keys.
 Bytes JoinCoprocessorStream(const std::vector<Bytes>& messages);
+/// A coprocessor.Request as one of BatchCoprocessor, and the pages of that as one coprocessor.Response.
+Bytes ToBatchCoprocessor(const Bytes& request);
+Bytes JoinBatchCoprocessor(const std::vector<Bytes>& messages);
 
 }  // namespace orrery

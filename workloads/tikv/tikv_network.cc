@@ -173,6 +173,9 @@ void TikvNetwork::AskStore(Endpoint to, const RpcRequestFrame& request, Deadline
     auto in_pages = Parse<coprocessor::Request>(asked);
     in_pages.set_paging_size(draw.Below(kStreamedRowsMax));
     line.Ask(method.path() + "Stream", in_pages.SerializeAsString(), deadline, done, JoinCoprocessorStream);
+  } else if (MayBeStreamed(method, asked) && hop == to.node && draw.Chance(kStreamedShare)) {
+    ORRERY_PROBE(runtime_.probes, "tikv.batch_coprocessor");
+    line.Ask("/tikvpb.Tikv/BatchCoprocessor", ToBatchCoprocessor(asked), deadline, done, JoinBatchCoprocessor);
   } else if (HasTinyKvAlias(method.method) && random_.Split("tinykv").Split(request.id.sequence).Chance(kTinyKvShare)) {
     ORRERY_PROBE(runtime_.probes, "tikv.tinykv_request_sent");
     line.Ask(std::string("/tinykvpb.TinyKv/") + method.name, asked, deadline, done);

@@ -226,6 +226,8 @@ constexpr PathRuleRow kGrpcRules[] = {
     {"/grpc.reflection.v1.ServerReflection/ServerReflectionInfo", kForUsers},
     {"/grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo", kForUsers},
     {"/tikvpb.Tikv/BatchCommands", kByKeysWithin},
+    {"/tikvpb.Tikv/BatchCoprocessor", kByKeysWithin},
+    {"/tikvpb.Tikv/KvGC", Audited()},
     {"/tikvpb.Tikv/CoprocessorStream", kByKeysWithin},
     {"/tikvpb.Tikv/KVPessimisticRollback", kByKeysWithin},
     {"/tikvpb.Tikv/IsAlive", kForUsers},
@@ -246,6 +248,13 @@ constexpr PathRuleRow kGrpcRules[] = {
     {"/etcdserverpb.Watch/Watch", kForAdmins},
     {"/keyspacepb.Keyspace/LoadKeyspace", kForUsers},
     {"/meta_storagepb.MetaStorage/Get", kForUsers},
+    {"/meta_storagepb.MetaStorage/Watch", kForUsers},
+    {"/resource_manager.ResourceManager/AcquireTokenBuckets", kForUsers},
+    {"/resource_manager.ResourceManager/AddResourceGroup", kForUsers},
+    {"/resource_manager.ResourceManager/DeleteResourceGroup", kForUsers},
+    {"/resource_manager.ResourceManager/GetResourceGroup", kForUsers},
+    {"/resource_manager.ResourceManager/ListResourceGroups", kForUsers},
+    {"/resource_manager.ResourceManager/ModifyResourceGroup", kForUsers},
     {"/pdpb.PD/AllocID", kForUsers},
     {"/pdpb.PD/BatchScanRegions", kForUsers},
     {"/pdpb.PD/GetAllStores", kForUsers},
@@ -282,6 +291,7 @@ constexpr PathRuleRow kPageRules[] = {
     {"/metrics", kForUsers},
     {"/config", kForAdmins},
     {"/debug/pprof/profile", Audited()},
+    {"/debug/pprof/heap", Audited()},
     {"/ui", kForUsers},
     {"/ui/", kForUsers},
     {"/ui/style.css", kForUsers},
@@ -295,6 +305,9 @@ constexpr PathRuleRow kPageRules[] = {
     {"/ui/regions", kForAdmins},
     {"/ui/locate", kForAdmins},
     {"/pd/api/v1/ping", kForAnybody},
+    {"/pd/api/v1/config/cluster-version", kForUsers},
+    {"/pd/api/v1/hotspot/regions/read", kForAdmins},
+    {"/pd/api/v1/hotspot/regions/write", kForAdmins},
     {"/pd/api/v1/health", kForUsers},
     {"/pd/api/v1/members", kForUsers},
     {"/pd/api/v1/min-resolved-ts", kForUsers},
@@ -331,7 +344,8 @@ const MethodRule* RuleOfGrpc(std::string_view path) {
 }
 
 const MethodRule* RuleOfPage(std::string_view path) {
-  return FindPathRule(kPageRules, path);
+  const bool is_region = path.starts_with("/pd/api/v1/region/id/") || path.starts_with("/pd/api/v1//region/id/");
+  return FindPathRule(kPageRules, is_region ? "/pd/api/v1/regions" : path);
 }
 
 std::set<RpcMethod> MethodsBetweenStores() {

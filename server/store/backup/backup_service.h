@@ -33,7 +33,8 @@ class BackupService {
     TxnService& transactions;
     const KnownTime& time;
     RequestControls controls;
-    std::function<bool()> is_upgraded;  ///< Whether this store is prepared for cluster version 2.
+    std::function<bool()> is_upgraded;   ///< Whether this store is prepared for cluster version 2.
+    std::function<bool()> has_families;  ///< The same for kRawFamilyClusterVersion.
   };
 
   explicit BackupService(Parts parts);

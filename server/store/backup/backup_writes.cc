@@ -1,6 +1,7 @@
 #include "api/backup_rows.h"
 #include "api/keys.h"
 #include "api/limits.h"
+#include "api/raw_family.h"
 #include "api/txn_value.h"
 #include "kv/raw_store.h"
 #include "kv/raw_value.h"
@@ -61,13 +62,16 @@ Status AddVersion(const BackupRow& row, const RowKeyParts& parts, const Fence& f
 }
 
 /// Suspends.
-Result<std::vector<RowChange>> RowsToIngest(ByteView block, const Region& region, const Fence& fence) {
+Result<std::vector<RowChange>> RowsToIngest(ByteView block, const Region& region, const Fence& fence,
+                                            bool has_families) {
   std::vector<RowChange> ingested;
   BackupRowReader reader(block);
   size_t count = 0;
   while (const std::optional<BackupRow> row = reader.Next()) {
     if (++count > kPieceRowsMax) return InvalidIngest("too many rows in one request");
-    const Result<RowKeyParts> parts = ParseRowKey(row->key);
+    const ByteView key = row->key.starts_with(static_cast<char>(KeyMode::kRaw)) ? WithoutRawFamily(row->key) : row->key;
+    if (key != row->key && !has_families) return InvalidIngest("raw column families need cluster version 3");
+    const Result<RowKeyParts> parts = ParseRowKey(key);
     if (!parts.ok() || !parts->rest.empty() || !row->value) return InvalidIngest("a row is malformed");
     if (!Covers(fence, row->key, row->key)) return InvalidIngest("a key is outside the job's ranges");
     if (!region.Contains(row->key))
@@ -123,7 +127,7 @@ Status BackupService::Ingest(const backuppb::IngestRequest& request, Deadline de
   ORRERY_ASSIGN_OR_RETURN([[maybe_unused]] const Admission::Ticket ticket,
                           parts_.controls.admission.Admit(peer->region_id(), request.rows().size()));
   ORRERY_ASSIGN_OR_RETURN(const std::vector<RowChange> ingested,
-                          RowsToIngest(request.rows(), turn.snapshot().region(), fence));
+                          RowsToIngest(request.rows(), turn.snapshot().region(), fence, parts_.has_families()));
   const Status applied = turn.ApplyForJob(fence, FencePhase::kFilling, ingested);
   if (applied.code() == StatusCode::kConflict) ORRERY_PROBE(parts_.runtime.probes, "server.backup.late_ingest");
   ORRERY_RETURN_IF_ERROR(applied);

@@ -9,10 +9,18 @@
 /// What the files of RawService have in common.
 namespace orrery {
 
-/// Raw data has one column family, which older clients name or leave out.
-inline Status CheckFamily(const std::string& family) {
-  if (family.empty() || family == "default") return Status::Ok();
-  return Status(StatusCode::kInvalidArgument, "there is no column family \"" + Printable(family) + "\" for raw data");
+template <class Request>
+Result<RawKeys> RawService::KeysOf(const Request& request) const {
+  const std::optional<RawFamily> family = RawFamilyNamed(request.cf());
+  if (!family) {
+    return Status(StatusCode::kInvalidArgument, "there is no column family \"" + Printable(request.cf()) +
+                                                    "\" for raw data, only \"default\", \"lock\" and \"write\"");
+  }
+  if (*family != RawFamily::kDefault && !parts_.has_families()) {
+    return Status(StatusCode::kInvalidArgument,
+                  "the column family \"" + request.cf() + "\" needs cluster version 3: see `orrery ctl upgrade`");
+  }
+  return RawKeys(request.context(), *family);
 }
 
 /// Before a request has come to name a row, only the request itself can be wrong.

@@ -40,13 +40,11 @@ Bytes BareBorder(const Bytes& border, const KeySpan& keyspace) {
 }  // namespace
 
 Result<Bytes> RawKeys::Row(ByteView key) const {
-  if (!v2_) {
-    ORRERY_RETURN_IF_ERROR(ValidateKey(key));
-    return RowKey(KeyMode::kRaw, Keyspace(), key);
-  }
-  if (!IsRaw(key)) return NoPrefix();
-  ORRERY_RETURN_IF_ERROR(ValidateKey(key.substr(kPrefixBytes)));
-  return Memcomparable(key);
+  if (v2_ && !IsRaw(key)) return NoPrefix();
+  ORRERY_RETURN_IF_ERROR(ValidateKey(Bare(key)));
+  Bytes row = v2_ ? Memcomparable(key) : RowKey(KeyMode::kRaw, Keyspace(), key);
+  AppendRawFamily(family_, row);
+  return row;
 }
 
 ByteView RawKeys::Bare(ByteView key) const {

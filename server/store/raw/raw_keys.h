@@ -2,6 +2,7 @@
 
 #include "api/proto/errorpb.pb.h"
 #include "api/proto/kvrpcpb.pb.h"
+#include "api/raw_family.h"
 #include "runtime/base/bytes.h"
 #include "runtime/base/key_span.h"
 
@@ -11,13 +12,17 @@ namespace orrery {
 
 class RawKeys {
  public:
-  explicit RawKeys(const kvrpcpb::Context& context) : v2_(context.api_version() == kvrpcpb::APIVersion::V2) {}
+  explicit RawKeys(const kvrpcpb::Context& context, RawFamily family = RawFamily::kDefault)
+      : v2_(context.api_version() == kvrpcpb::APIVersion::V2), family_(family) {}
 
   /// kInvalidArgument or kTooLarge: it is no key that a client may send.
   Result<Bytes> Row(ByteView key) const;
   /// A valid key without mode and keyspace.
   ByteView Bare(ByteView key) const;
-  /// The rows of the keys in [first, behind); an empty `behind` is "to the end of the keyspace".
+  /// Whether a raw row is of this column family.
+  bool Holds(ByteView row_key) const { return RawFamilyOf(row_key) == family_; }
+  /// The rows of the keys in [first, behind), of all column families; an empty `behind` is "to the end of the
+  /// keyspace".
   Result<KeySpan> Range(ByteView first, ByteView behind) const;
   /// The key as this client sends it. Requires: a raw row.
   Result<Bytes> KeyOf(ByteView row_key) const;
@@ -30,6 +35,7 @@ class RawKeys {
 
  private:
   bool v2_;
+  RawFamily family_;
 };
 
 }  // namespace orrery

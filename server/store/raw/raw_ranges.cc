@@ -1,6 +1,5 @@
-#include <boost/crc.hpp>
-
 #include "api/limits.h"
+#include "api/pair_checksum.h"
 #include "runtime/base/probe.h"
 #include "runtime/fiber/long_work.h"
 #include "runtime/fiber/stage_times.h"
@@ -18,9 +17,6 @@ constexpr size_t kDeletedRowsMax = 1024;
 /// What a pair of an answer takes in memory beside its key and value.
 constexpr size_t kPairOverheadBytes = 160;
 
-/// CRC-64/XZ, as TiKV has it.
-using Crc64 = boost::crc_optimal<64, 0x42F0E1EBA9EA3693, 0xFFFFFFFFFFFFFFFF, 0xFFFFFFFFFFFFFFFF, true, true>;
-
 /// How much one scan may answer.
 struct ScanLimit {
   uint64_t pairs = 0;
@@ -36,6 +32,7 @@ Result<bool> ScanRows(RawView& view, const RawKeys& keys, const KeySpan& range, 
   bool more = false;
   Status failed;
   ORRERY_RETURN_IF_ERROR(view.Walk(range.begin, range.end, reverse, [&](ByteView row_key, ByteView value) {
+    if (!keys.Holds(row_key)) return true;
     more = pairs >= limit.pairs || bytes >= limit.bytes;
     if (more) return false;
     Result<Bytes> key = keys.KeyOf(row_key);
@@ -101,8 +98,7 @@ void RawService::RawBatchGet(const CallContext& call, const kvrpcpb::RawBatchGet
 
 Status RawService::GetAll(const CallContext& call, const kvrpcpb::RawBatchGetRequest& request, Bytes& first_row,
                           kvrpcpb::RawBatchGetResponse& response) {
-  ORRERY_RETURN_IF_ERROR(CheckFamily(request.cf()));
-  const RawKeys keys(request.context());
+  ORRERY_ASSIGN_OR_RETURN(const RawKeys keys, KeysOf(request));
   std::vector<Bytes> rows;
   BatchLimit limit;
   for (const std::string& key : request.keys()) {
@@ -144,8 +140,7 @@ void RawService::RawScan(const CallContext& call, const kvrpcpb::RawScanRequest&
 
 Status RawService::Scan(const CallContext& call, const kvrpcpb::RawScanRequest& request, Bytes& first_row,
                         kvrpcpb::RawScanResponse& response) {
-  ORRERY_RETURN_IF_ERROR(CheckFamily(request.cf()));
-  const RawKeys keys(request.context());
+  ORRERY_ASSIGN_OR_RETURN(const RawKeys keys, KeysOf(request));
   const bool reverse = request.reverse();
   ORRERY_ASSIGN_OR_RETURN(const KeySpan range, reverse ? keys.Range(request.end_key(), request.start_key())
                                                        : keys.Range(request.start_key(), request.end_key()));
@@ -176,8 +171,7 @@ void RawService::RawBatchScan(const CallContext& call, const kvrpcpb::RawBatchSc
 
 Status RawService::ScanAll(const CallContext& call, const kvrpcpb::RawBatchScanRequest& request, Bytes& first_row,
                            kvrpcpb::RawBatchScanResponse& response) {
-  ORRERY_RETURN_IF_ERROR(CheckFamily(request.cf()));
-  const RawKeys keys(request.context());
+  ORRERY_ASSIGN_OR_RETURN(const RawKeys keys, KeysOf(request));
   std::vector<KeySpan> ranges;
   for (const kvrpcpb::KeyRange& range : request.ranges()) {
     ORRERY_ASSIGN_OR_RETURN(KeySpan rows, request.reverse() ? keys.Range(range.end_key(), range.start_key())
@@ -210,8 +204,7 @@ void RawService::RawDeleteRange(const CallContext& call, const kvrpcpb::RawDelet
 /// Each portion is read, then deleted: a key that is written between the two may go with it, or be spared.
 Status RawService::DeleteRange(const CallContext& call, const kvrpcpb::RawDeleteRangeRequest& request, Bytes& first_row,
                                kvrpcpb::RawDeleteRangeResponse& response) {
-  ORRERY_RETURN_IF_ERROR(CheckFamily(request.cf()));
-  const RawKeys keys(request.context());
+  ORRERY_ASSIGN_OR_RETURN(const RawKeys keys, KeysOf(request));
   ORRERY_ASSIGN_OR_RETURN(KeySpan range, keys.Range(request.start_key(), request.end_key()));
   first_row = range.begin;
   const bool named = request.context().has_write_name();
@@ -223,6 +216,7 @@ Status RawService::DeleteRange(const CallContext& call, const kvrpcpb::RawDelete
       next_row.clear();
       ORRERY_RETURN_IF_ERROR(CheckRange(view.region(), range));
       return view.Walk(range.begin, range.end, false, [&](ByteView row_key, ByteView) {
+        if (!keys.Holds(row_key)) return true;
         if (rows.size() >= kDeletedRowsMax) next_row = row_key;
         if (next_row.empty()) rows.push_back(RowChange{.key = Bytes(row_key), .value = std::nullopt});
         return next_row.empty();
@@ -261,29 +255,21 @@ Status RawService::Checksum(const CallContext& call, const kvrpcpb::RawChecksumR
   if (ranges.empty()) return Status::Ok();
   first_row = ranges.front().begin;
   return reader_.Read(request.context(), call.deadline, [&](RawView& view) -> Status {
-    uint64_t checksum = 0;
-    uint64_t pairs = 0;
-    uint64_t bytes = 0;
+    PairChecksum sum;
     Status malformed;
     for (const KeySpan& range : ranges) {
       ORRERY_RETURN_IF_ERROR(CheckRange(view.region(), range));
       ORRERY_RETURN_IF_ERROR(view.Walk(range.begin, range.end, false, [&](ByteView row_key, ByteView value) {
+        if (!keys.Holds(row_key)) return true;
         const Result<Bytes> key = RawKeys::UserKeyOf(row_key);
         if (!key.ok()) malformed = key.status();
         if (!key.ok()) return false;
-        Crc64 crc;
-        crc.process_bytes(key->data(), key->size());
-        crc.process_bytes(value.data(), value.size());
-        checksum ^= crc.checksum();
-        ++pairs;
-        bytes += key->size() + value.size();
+        sum.Add(*key, value);
         return true;
       }));
     }
     ORRERY_RETURN_IF_ERROR(malformed);
-    response.set_checksum(checksum);
-    response.set_total_kvs(pairs);
-    response.set_total_bytes(bytes);
+    sum.WriteTo(response);
     return Status::Ok();
   });
 }

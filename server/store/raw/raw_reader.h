@@ -70,7 +70,8 @@ class RawReader {
     size_t slow_reads_max;
     size_t read_bytes_max;  ///< Of point reads that wait for the disk, and of scans and batches, each.
     RequestControls controls;
-    std::function<bool()> is_upgraded;  ///< Whether this store is prepared for cluster version 2.
+    std::function<bool()> is_upgraded;   ///< Whether this store is prepared for cluster version 2.
+    std::function<bool()> has_families;  ///< The same for kRawFamilyClusterVersion.
   };
   explicit RawReader(const Parts& parts);
 

@@ -68,44 +68,46 @@ Status SetExpiries(const RegionWrites& writes, const Ttls& ttls, std::vector<Row
   return Status::Ok();
 }
 
-Result<std::vector<RowChange>> PutOf(const kvrpcpb::RawPutRequest& request) {
-  ORRERY_RETURN_IF_ERROR(CheckFamily(request.cf()));
+Result<Bytes> RowIn(const Result<RawKeys>& keys, ByteView key) {
+  return keys.ok() ? keys->Row(key) : keys.status();
+}
+
+Result<std::vector<RowChange>> PutOf(const kvrpcpb::RawPutRequest& request, const Result<RawKeys>& keys) {
+  ORRERY_RETURN_IF_ERROR(keys.status());
   ORRERY_RETURN_IF_ERROR(ValidateValue(request.value()));
-  ORRERY_ASSIGN_OR_RETURN(Bytes row, RawKeys(request.context()).Row(request.key()));
+  ORRERY_ASSIGN_OR_RETURN(Bytes row, keys->Row(request.key()));
   std::vector<RowChange> rows;
   rows.push_back(RowChange{.key = std::move(row), .value = Value(request.value())});
   return rows;
 }
 
-Result<std::vector<RowChange>> PutsOf(const kvrpcpb::RawBatchPutRequest& request) {
-  ORRERY_RETURN_IF_ERROR(CheckFamily(request.cf()));
+Result<std::vector<RowChange>> PutsOf(const kvrpcpb::RawBatchPutRequest& request, const Result<RawKeys>& keys) {
+  ORRERY_RETURN_IF_ERROR(keys.status());
   if (request.ttls_size() > 1 && request.ttls_size() != request.pairs_size()) {
     return Status(StatusCode::kInvalidArgument, "batch has " + std::to_string(request.pairs_size()) + " pairs and " +
                                                     std::to_string(request.ttls_size()) + " ttls");
   }
-  const RawKeys keys(request.context());
   BatchLimit limit;
   std::vector<RowChange> rows;
   rows.reserve(static_cast<size_t>(request.pairs_size()));
   for (const kvrpcpb::KvPair& pair : request.pairs()) {
     YieldAfterWork(WorkOfBytes(pair.value().size()));
-    ORRERY_ASSIGN_OR_RETURN(Bytes row, keys.Row(pair.key()));
-    ORRERY_RETURN_IF_ERROR(limit.Add(keys.Bare(pair.key()), pair.value()));
+    ORRERY_ASSIGN_OR_RETURN(Bytes row, keys->Row(pair.key()));
+    ORRERY_RETURN_IF_ERROR(limit.Add(keys->Bare(pair.key()), pair.value()));
     rows.push_back(RowChange{.key = std::move(row), .value = Value(pair.value())});
   }
   return rows;
 }
 
-Result<std::vector<RowChange>> DeletesOf(const kvrpcpb::RawBatchDeleteRequest& request) {
-  ORRERY_RETURN_IF_ERROR(CheckFamily(request.cf()));
-  const RawKeys keys(request.context());
+Result<std::vector<RowChange>> DeletesOf(const kvrpcpb::RawBatchDeleteRequest& request, const Result<RawKeys>& keys) {
+  ORRERY_RETURN_IF_ERROR(keys.status());
   BatchLimit limit;
   std::vector<RowChange> rows;
   rows.reserve(static_cast<size_t>(request.keys_size()));
   for (const std::string& key : request.keys()) {
     YieldAfterWork();
-    ORRERY_ASSIGN_OR_RETURN(Bytes row, keys.Row(key));
-    ORRERY_RETURN_IF_ERROR(limit.Add(keys.Bare(key), ByteView()));
+    ORRERY_ASSIGN_OR_RETURN(Bytes row, keys->Row(key));
+    ORRERY_RETURN_IF_ERROR(limit.Add(keys->Bare(key), ByteView()));
     rows.push_back(RowChange{.key = std::move(row), .value = std::nullopt});
   }
   return rows;
@@ -128,11 +130,11 @@ Result<std::vector<RowChange>> RawMutationsOf(const kvrpcpb::PrewriteRequest& re
   return rows;
 }
 
-Result<RowSwap> SwapOf(const kvrpcpb::RawCASRequest& request) {
-  ORRERY_RETURN_IF_ERROR(CheckFamily(request.cf()));
+Result<RowSwap> SwapOf(const kvrpcpb::RawCASRequest& request, const Result<RawKeys>& keys) {
+  ORRERY_RETURN_IF_ERROR(keys.status());
   ORRERY_RETURN_IF_ERROR(ValidateValue(request.value()));
   ORRERY_RETURN_IF_ERROR(ValidateValue(request.previous_value()));
-  ORRERY_ASSIGN_OR_RETURN(Bytes row, RawKeys(request.context()).Row(request.key()));
+  ORRERY_ASSIGN_OR_RETURN(Bytes row, keys->Row(request.key()));
   RowSwap swap{.row_key = std::move(row), .expected = std::nullopt, .desired = std::nullopt};
   if (!request.previous_not_exist()) swap.expected = request.previous_value();
   if (!request.delete_()) swap.desired = Value(request.value());
@@ -174,7 +176,7 @@ void RawService::RawGet(const CallContext& call, const kvrpcpb::RawGetRequest& r
                         Reply<kvrpcpb::RawGetResponse> reply) {
   using Response = kvrpcpb::RawGetResponse;
   const Origin origin(request.context());
-  Result<Bytes> row = CheckFamily(request.cf()).ok() ? origin.keys.Row(request.key()) : CheckFamily(request.cf());
+  Result<Bytes> row = RowIn(KeysOf(request), request.key());
   if (!row.ok()) return reply(Refusal<Response>(origin, row.status(), ByteView()));
   reader_.Get(
       request.context(), *std::move(row), call.deadline,
@@ -191,7 +193,7 @@ void RawService::RawGetKeyTtl(const CallContext& call, const kvrpcpb::RawGetKeyT
                               Reply<kvrpcpb::RawGetKeyTTLResponse> reply) {
   using Response = kvrpcpb::RawGetKeyTTLResponse;
   const Origin origin(request.context());
-  Result<Bytes> row = CheckFamily(request.cf()).ok() ? origin.keys.Row(request.key()) : CheckFamily(request.cf());
+  Result<Bytes> row = RowIn(KeysOf(request), request.key());
   if (!row.ok()) return reply(Refusal<Response>(origin, row.status(), ByteView()));
   reader_.Get(
       request.context(), *std::move(row), call.deadline,
@@ -292,19 +294,18 @@ void RawService::Write(const CallContext& call, const kvrpcpb::Context& context,
 
 void RawService::RawPut(const CallContext& call, const kvrpcpb::RawPutRequest& request,
                         Reply<kvrpcpb::RawPutResponse> reply) {
-  Write(call, request.context(), PutOf(request), std::array{request.ttl()}, std::move(reply));
+  Write(call, request.context(), PutOf(request, KeysOf(request)), std::array{request.ttl()}, std::move(reply));
 }
 
 void RawService::RawBatchPut(const CallContext& call, const kvrpcpb::RawBatchPutRequest& request,
                              Reply<kvrpcpb::RawBatchPutResponse> reply) {
-  Write(call, request.context(), PutsOf(request), request.ttls(), std::move(reply));
+  Write(call, request.context(), PutsOf(request, KeysOf(request)), request.ttls(), std::move(reply));
 }
 
 void RawService::RawDelete(const CallContext& call, const kvrpcpb::RawDeleteRequest& request,
                            Reply<kvrpcpb::RawDeleteResponse> reply) {
   const auto rows = [&]() -> Result<std::vector<RowChange>> {
-    ORRERY_RETURN_IF_ERROR(CheckFamily(request.cf()));
-    ORRERY_ASSIGN_OR_RETURN(Bytes row, RawKeys(request.context()).Row(request.key()));
+    ORRERY_ASSIGN_OR_RETURN(Bytes row, RowIn(KeysOf(request), request.key()));
     return std::vector<RowChange>{RowChange{.key = std::move(row), .value = std::nullopt}};
   };
   Write(call, request.context(), rows(), kNoTtls, std::move(reply));
@@ -312,7 +313,7 @@ void RawService::RawDelete(const CallContext& call, const kvrpcpb::RawDeleteRequ
 
 void RawService::RawBatchDelete(const CallContext& call, const kvrpcpb::RawBatchDeleteRequest& request,
                                 Reply<kvrpcpb::RawBatchDeleteResponse> reply) {
-  Write(call, request.context(), DeletesOf(request), kNoTtls, std::move(reply));
+  Write(call, request.context(), DeletesOf(request, KeysOf(request)), kNoTtls, std::move(reply));
 }
 
 void RawService::RawMutate(const CallContext& call, const kvrpcpb::PrewriteRequest& request,
@@ -324,7 +325,7 @@ void RawService::RawCompareAndSwap(const CallContext& call, const kvrpcpb::RawCA
                                    Reply<kvrpcpb::RawCASResponse> reply) {
   using Response = kvrpcpb::RawCASResponse;
   const Origin origin(request.context());
-  Result<RowSwap> swap = SwapOf(request);
+  Result<RowSwap> swap = SwapOf(request, KeysOf(request));
   if (!swap.ok()) return reply(Refusal<Response>(origin, swap.status(), ByteView()));
   Bytes row_key = swap->row_key;
   const Result<RegionWrites*> writes = Writes(request.context());

@@ -56,8 +56,7 @@ class RawService {
                     Reply<kvrpcpb::RawBatchScanResponse> reply);
   void RawDeleteRange(const CallContext& call, const kvrpcpb::RawDeleteRangeRequest& request,
                       Reply<kvrpcpb::RawDeleteRangeResponse> reply);
-  /// The CRC-64/XZ of each pair's key (without mode and keyspace) and value, combined by exclusive or: so it does not
-  /// depend on how the range is divided into regions.
+  /// A PairChecksum of the column family `default`, with keys that lack mode and keyspace.
   void RawChecksum(const CallContext& call, const kvrpcpb::RawChecksumRequest& request,
                    Reply<kvrpcpb::RawChecksumResponse> reply);
 
@@ -69,6 +68,9 @@ class RawService {
     RawKeys keys;
   };
 
+  /// Of the request's column family. kInvalidArgument: there is no such family, or not yet.
+  template <class Request>
+  Result<RawKeys> KeysOf(const Request& request) const;
   Result<RegionWrites*> Writes(const kvrpcpb::Context& context);
   /// Requires: rows, of which `about` is the first.
   Status AdmitWrite(const kvrpcpb::Context& context, const std::vector<RowChange>& rows, Bytes& about);

@@ -1,10 +1,10 @@
-#include "server/store/traffic/space_saving.h"
+#include "api/traffic/space_saving.h"
 #include "runtime/base/bytes.h"
 
 #include <doctest/doctest.h>
 
+#include "api/traffic/hot_list.h"
 #include "runtime/base/random.h"
-#include "server/store/traffic/hot_list.h"
 
 namespace orrery {
 namespace {

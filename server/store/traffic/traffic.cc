@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "api/keys.h"
+#include "api/raw_family.h"
 #include "runtime/clock.h"
 #include "runtime/disk.h"
 #include "runtime/log.h"
@@ -83,7 +84,7 @@ Status Traffic::Admit(RegionId region, Access access, std::span<const ByteView> 
     }
   }
   for (const ByteView row_key : row_keys) {
-    if (Sampled()) Note(region, access, row_key, row_key);
+    if (Sampled()) Note(region, access, row_key, WithoutRawFamily(row_key));
   }
   return Status::Ok();
 }

@@ -3,12 +3,12 @@
 #include <span>
 
 #include "api/proto/errorpb.pb.h"
+#include "api/traffic/hot_list.h"
+#include "api/traffic/key_limits.h"
 #include "api/traffic_api.h"
 #include "runtime/base/ids.h"
 #include "runtime/base/random.h"
 #include "runtime/fiber/mutex.h"
-#include "server/store/traffic/hot_list.h"
-#include "server/store/traffic/key_limits.h"
 #include "server/store/traffic/load_meter.h"
 
 namespace orrery {

@@ -1,6 +1,10 @@
 #include "api/keys.h"
+
+#include <nlohmann/json.hpp>
 #include "api/proto/coprocessor.pb.h"
+#include "api/proto/tikvpb.pb.h"
 #include "api/proto/tipb.pb.h"
+#include "protocol/http/http_fetch.h"
 #include "runtime/fiber/scheduler.h"
 #include "tests/cluster/tikv/tikv_scene.h"
 #include "txn/coprocessor/dag.h"
@@ -115,6 +119,65 @@ TEST_CASE("CoprocessorStream: nothing is computed ahead of a client that does no
     REQUIRE(slow.client[call].messages.size() == 6);
     CHECK(Parse<coprocessor::Response>(slow.client[call].messages[4]).range().end() == KeyOf(49) + '\0');
     CHECK(Parse<coprocessor::Response>(slow.client[call].messages[5]).locked().key() == KeyOf(55));
+  });
+}
+
+TEST_CASE("BatchCoprocessor: any store reads all ranges, whatever regions and locks they have by now") {
+  Tell([](Cluster& cluster, KvClient&) {
+    Table table(cluster);
+    table.Lock(55, NowAt(table.pd));  // Abandoned.
+    const coprocessor::Request single = table.Scan(false, 0);
+    kvrpcpb::SplitRegionRequest split;
+    *split.mutable_context() = single.context();
+    split.add_split_keys(KeyOf(30));
+    REQUIRE(table.store.Ask<kvrpcpb::SplitRegionResponse>("/tikvpb.Tikv/SplitRegion", split).regions_size() == 2);
+    auto dag = Parse<tipb::DAGRequest>(single.data());
+    dag.set_collect_execution_summaries(true);
+    tikvpb::BatchCoprocessorRequest batch;
+    batch.set_tp(single.tp());
+    batch.set_data(dag.SerializeAsString());
+    batch.set_start_ts(single.start_ts());
+    const auto add = [](tikvpb::RegionRanges& region, uint64_t first, uint64_t end) {
+      region.add_ranges()->set_start(KeyOf(first));
+      region.mutable_ranges(0)->set_end(KeyOf(end));
+    };
+    add(*batch.add_regions(), 50, kRows);
+    add(*batch.add_table_regions()->add_regions(), 0, 40);
+    Visitor other(cluster, DoorOf(cluster, table.region.leader().store_id() % kStores + 1));
+    const int32_t call = other.client.Ask("/tikvpb.Tikv/BatchCoprocessor", batch.SerializeAsString());
+    REQUIRE(other.Await(call));
+    CHECK(other.client[call].headers.at("grpc-status") == "0");
+    std::vector<uint64_t> rows;
+    for (const Bytes& message : other.client[call].messages) {
+      const auto page = Parse<tipb::SelectResponse>(Parse<tikvpb::BatchCoprocessorResponse>(message).data());
+      REQUIRE(page.execution_summaries_size() == 1);
+      rows.push_back(page.execution_summaries(0).num_produced_rows());
+    }
+    CHECK(rows == std::vector<uint64_t>{30, kRows - 40});
+    add(*batch.add_regions(), 39, 41);
+    CHECK(other.Ask<tikvpb::BatchCoprocessorResponse>("/tikvpb.Tikv/BatchCoprocessor", batch).other_error() ==
+          "two ranges overlap");
+  });
+}
+
+TEST_CASE("The minimum resolved timestamp follows the time, waits for a lock, and never goes back") {
+  Tell([](Cluster& cluster, KvClient&) {
+    Table table(cluster);
+    Runtime& runtime = cluster.world().RuntimeOf(kClientNode);
+    const auto resolved = [&] {
+      runtime.scheduler.SleepFor(seconds(3));
+      const std::string address = cluster.world().NameOf(NodeIdOf(StoreId(2))) + faults::kPdTxnPort;
+      const auto page = FetchPage(runtime, address, "/pd/api/v1/min-resolved-ts", 1 << 20,
+                                  Deadline::After(runtime.clock.Now(), seconds(20)));
+      return nlohmann::json::parse(page.value().body).at("min_resolved_ts").get<uint64_t>();
+    };
+    const uint64_t early = NowAt(table.pd);
+    CHECK(resolved() > early);
+    const uint64_t start = NowAt(table.pd);
+    table.Lock(55, start);
+    CHECK(resolved() == start);
+    table.Lock(56, early);
+    CHECK(resolved() == start);
   });
 }
 

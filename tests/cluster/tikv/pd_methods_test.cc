@@ -1,6 +1,8 @@
 #include <doctest/doctest.h>
 #include <google/protobuf/descriptor.h>
 
+#include <algorithm>
+#include <functional>
 #include <map>
 #include <set>
 #include <string>
@@ -22,6 +24,13 @@ std::map<std::string, std::string> ExemptPdMethods() {
       {"/pdpb.PD/Tso", "TikvNetwork sends it for the timestamps of every workload"},
       {"/pdpb.PD/GetMinTS", "TikvNetwork sends it when a client looks for regions"},
       {"/meta_storagepb.MetaStorage/Get", "its answer is always empty"},
+      {"/meta_storagepb.MetaStorage/Watch", "its answer is always empty"},
+      {"/resource_manager.ResourceManager/ListResourceGroups", "its answer is constant"},
+      {"/resource_manager.ResourceManager/GetResourceGroup", "its answers are constant"},
+      {"/resource_manager.ResourceManager/AcquireTokenBuckets", "its answers are constant"},
+      {"/resource_manager.ResourceManager/AddResourceGroup", "it is refused"},
+      {"/resource_manager.ResourceManager/ModifyResourceGroup", "it is refused"},
+      {"/resource_manager.ResourceManager/DeleteResourceGroup", "it is refused"},
       {"/etcdserverpb.Maintenance/Status", "it describes one member, and changes nothing"},
       {"/grpc.health.v1.Health/Check", "it says only whether the process is stopping"},
       {"/grpc.health.v1.Health/Watch", "it says only whether the process is stopping"},
@@ -78,7 +87,13 @@ std::set<std::string> MethodsSentByWorkloads(PdTestCluster& test) {
   constexpr int kOperations = 200;
   const SimObserver observer(test.simulated(), test.simulated().shape(), [](Duration span) { return span; });
   RecordingGateway gateway(*test.simulated().Client(0).pd_gateway());
-  for (const WorkloadInfo& info : AllWorkloads()) {
+  // The workload `etcd` needs a finalized cluster, and `upgrade` one that is not.
+  std::vector<WorkloadInfo> workloads = AllWorkloads();
+  const auto is_etcd = [](const WorkloadInfo& info) { return std::string_view(info.name) == "etcd"; };
+  std::stable_partition(workloads.begin(), workloads.end(), std::not_fn(is_etcd));
+  for (const WorkloadInfo& info : workloads) {
+    CAPTURE(info.name);
+    if (is_etcd(info)) test.Finalize();
     const std::unique_ptr<Workload> workload = MakeWorkload(info.name, {.clients = 1, .keys = 2}).value();
     if (!workload->needs_simulator()) continue;
     if (auto* access = dynamic_cast<AccessWorkload*>(workload.get()))
@@ -109,7 +124,6 @@ std::set<std::string> MethodsSentByWorkloads(PdTestCluster& test) {
 
 TEST_CASE("Placement driver: every gRPC method is sent by a workload, or exempt for a reason") {
   PdTestCluster test(true);
-  test.Finalize();
   const std::set<std::string> registered = RegisteredPdMethods(test);
   const std::set<std::string> sent = MethodsSentByWorkloads(test);
   const std::map<std::string, std::string> exempt = ExemptPdMethods();

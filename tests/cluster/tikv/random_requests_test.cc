@@ -162,8 +162,8 @@ bool AskSome(Cluster& cluster, Visitor& door, const std::vector<const pb::Method
 
 void AskAtRandom(uint64_t seed) {
   const auto of_stores = MethodsOf({"tikvpb.Tikv", "tinykvpb.TinyKv"});
-  const auto of_pd = MethodsOf(
-      {"pdpb.PD", "keyspacepb.Keyspace", "etcdserverpb.KV", "etcdserverpb.Lease", "meta_storagepb.MetaStorage"});
+  const auto of_pd = MethodsOf({"pdpb.PD", "keyspacepb.Keyspace", "etcdserverpb.KV", "etcdserverpb.Lease",
+                                "meta_storagepb.MetaStorage", "resource_manager.ResourceManager"});
   RequestDraw draw(seed);
   Tell(
       [&](Cluster& cluster, KvClient& kv) {
@@ -178,6 +178,7 @@ void AskAtRandom(uint64_t seed) {
           const bool to_pd = late && round % 2 == 0;
           auto methods = to_pd ? of_pd : of_stores;
           std::erase_if(methods, [late](const auto* method) { return !late && method->name() == "SplitRegion"; });
+          std::erase_if(methods, [](const auto* method) { return method->name() == "Watch"; });  // It never ends.
           const uint64_t leader = found.leader().store_id();
           Visitor door(
               cluster,

@@ -69,11 +69,13 @@ void RequestFiller::FillContext(google::protobuf::Message& message) {
 size_t RequestFiller::CountOf(const Field& field) {
   const std::string& name = field.name();
   if (name == "error") return 0;
+  if (name == "request_txn") return random_.Chance(0.1) ? 1 : 0;  // Else the nesting would not end.
   if (field.real_containing_oneof() != nullptr) return random_.Below(2);
   if (!field.is_repeated()) return 1;
   if (AtBoundary()) return random_.Below(6);
   if (FieldIsOneOf(name, {"txn_infos", "for_update_ts_constraints"})) return random_.Below(2);
-  if (FieldIsOneOf(name, {"ranges", "split_keys"})) return 1;
+  if (FieldIsOneOf(name, {"ranges", "split_keys", "regions"})) return 1;
+  if (name == "table_regions") return 0;
   if (request_name_ == "ResolveLockRequest" && random_.Chance(0.5)) return 0;  // The whole region.
   return name == "secondaries" ? options_.subject.keys.size() - 1 : options_.region_keys.size();
 }
@@ -94,7 +96,7 @@ uint64_t RequestFiller::NumberOf(const Field& field) {
   if (FieldIsOneOf(name, {"start_version", "start_ts", "lock_ts", "txn"})) return start;
   if (name.ends_with("for_update_ts")) return options_.subject.for_update;
   if (name == "min_commit_ts") return start + 1;
-  if (FieldIsOneOf(name, {"cluster_id", "max_commit_ts", "index", "bytes_max"})) return 0;
+  if (FieldIsOneOf(name, {"cluster_id", "max_commit_ts", "index", "bytes_max", "lease"})) return 0;
   if (FieldIsOneOf(name, {"safe_point", "target"}))
     return now - PickOne(random_, std::array{5, 3600}) * kTimestampsPerSecond;
   if (name.ends_with("version") || name.ends_with("_ts") || name == "status")
@@ -123,6 +125,7 @@ Bytes RequestFiller::BytesOf(const Field& field, size_t index) {
   if (AtBoundary()) return PickOne(random_, std::array<Bytes, 3>{"", "\xff\xfe\"\n", Bytes(257, '\x80')});
   if (name.ends_with("_id")) return PickOne(random_, ServiceNames());
   if (name == "data") return options_.coprocessor_plan;
+  if (name == "resource_group_name") return "default";
   return name == "name" ? "DEFAULT" : "";
 }
 

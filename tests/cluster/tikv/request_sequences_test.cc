@@ -5,6 +5,7 @@
 #include <set>
 
 #include "api/limits.h"
+#include "api/proto/etcdserverpb.pb.h"
 #include "api/proto/reflection.pb.h"
 #include "api/proto/tikvpb.pb.h"
 #include "api/region.h"
@@ -123,6 +124,8 @@ class SequenceRun {
         subject = NewSubject(client);
         subject.keys = {"unused " + std::to_string(subject.start)};
         const char* before = name.ends_with("GetOperator") ? "pdpb.PD.SplitRegions" : "tikvpb.Tikv.KvPrewrite";
+        if (name.ends_with("LeaseRevoke")) before = "etcdserverpb.Lease.LeaseGrant";
+        if (name.ends_with("KV.Compact")) before = "etcdserverpb.KV.Put";
         if (attempt % 2 == 1) Ask(client, before, subject, subject.keys.front(), 0);
         Ask(client, name, subject, subject.keys.front(), 0);
         client.Sleep(milliseconds(attempt));
@@ -206,16 +209,25 @@ class SequenceRun {
     const std::unique_ptr<pb::Message> request = NewRequest(served, options);
     std::vector<Bytes> messages = {request->SerializeAsString()};
     if (served.method->client_streaming()) messages.push_back(NewRequest(served, options)->SerializeAsString());
+    if (name == "etcdserverpb.Watch.Watch") {
+      etcdserverpb::WatchRequest answered;  // Not every request of this stream is.
+      answered.mutable_create_request()->set_key("a");
+      messages.push_back(answered.SerializeAsString());
+    }
+    const size_t answers = name.ends_with(".Watch") ? 1 : SIZE_MAX;
     const char* v1_port = options.mode == KeyMode::kRaw ? faults::kPdRawPort : faults::kPdTxnPort;
     const RoutingClient::Answer answer =
-        served.at_pd ? client.AskPd(served.Path(), messages, options.subject.v2 ? faults::kPdV2Port : v1_port)
-                     : client.Send(options.context.peer().store_id(), faults::kStorePort, served.Path(), messages,
-                                   name.ends_with(".Watch") ? 1 : SIZE_MAX);
+        served.at_pd
+            ? client.AskPd(served.Path(), messages, options.subject.v2 ? faults::kPdV2Port : v1_port, answers)
+            : client.Send(options.context.peer().store_id(), faults::kStorePort, served.Path(), messages, answers);
     const auto fail = [&](const std::string& why) {
       FAIL(Bytes(why + ": " + name + " " + request->ShortDebugString().substr(0, 2000)));
     };
     if (!cluster_.world().exits().empty()) fail(cluster_.world().exits().front().reason.ToString());
     if (answer.status.empty() || (answer.status == "0" && answer.messages.empty())) fail("no response");
+    const bool sets_quota = name.starts_with("resource_manager.") && !served.method->name().starts_with("Get") &&
+                            name.ends_with("ResourceGroup");
+    if (sets_quota && answer.status == "12") succeeded_.insert(name);
     for (const Bytes& message : answer.messages) {
       const std::unique_ptr<pb::Message> response = NewMessageOfType(served.method->output_type());
       if (!response->ParseFromString(message)) fail("malformed response");  // Also text that is not UTF-8.

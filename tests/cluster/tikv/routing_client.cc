@@ -28,9 +28,9 @@ RoutingClient::Answer RoutingClient::Send(uint64_t store, const std::string& por
 }
 
 RoutingClient::Answer RoutingClient::AskPd(const std::string& path, const std::vector<Bytes>& requests,
-                                           const std::string& port) {
+                                           const std::string& port, size_t answers) {
   for (int attempt = 0;; Backoff(++attempt, path)) {
-    Answer answer = Send(pd_leader_, port, path, requests);
+    Answer answer = Send(pd_leader_, port, path, requests, answers);
     if (!answer.status.empty() && answer.status != "14") return answer;
     pd_leader_ = pd_leader_ % kStores + 1;
   }

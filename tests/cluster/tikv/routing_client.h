@@ -33,8 +33,8 @@ class RoutingClient {
   Answer Send(uint64_t store, const std::string& port, const std::string& path, const std::vector<Bytes>& requests,
               size_t answers = SIZE_MAX);
   /// Tries the members of the placement driver until one is available.
-  Answer AskPd(const std::string& path, const std::vector<Bytes>& requests,
-               const std::string& port = faults::kPdV2Port);
+  Answer AskPd(const std::string& path, const std::vector<Bytes>& requests, const std::string& port = faults::kPdV2Port,
+               size_t answers = SIZE_MAX);
   /// A new timestamp.
   uint64_t Now();
   /// The region of a row, once it has a leader.

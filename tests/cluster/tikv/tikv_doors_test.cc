@@ -138,7 +138,7 @@ TEST_CASE("TiKV's clients: calls that are given up end, and the connection goes 
 }
 
 TEST_CASE("TiKV's clients: scripts ask any member of the placement driver for its pages") {
-  Tell([](Cluster& cluster, KvClient&) {
+  Tell([](Cluster& cluster, KvClient& kv) {
     Runtime& runtime = cluster.world().RuntimeOf(kClientNode);
     const auto page = [&](uint64_t store, const std::string& path) {
       const std::string address = cluster.world().NameOf(NodeIdOf(StoreId(store))) + faults::kPdRawPort;
@@ -173,7 +173,14 @@ TEST_CASE("TiKV's clients: scripts ask any member of the placement driver for it
       CHECK(regions.at("regions").at(0).at("start_key") == "");
       CHECK(json("version").at("version") == "v8.5.0");
       CHECK(json("status").at("start_timestamp").is_number());
-      CHECK(json("min-resolved-ts").at("is_real_time") == false);
+      const std::string id = regions.at("regions").at(0).at("id").dump();
+      CHECK(json("/region/id/" + id).at("peers") == regions.at("regions").at(0).at("peers"));
+      CHECK(json("region/id/999").is_null());
+      CHECK(page(store, "/pd/api/v1/region/id/1x").status == 400);
+      CHECK(json("config/cluster-version") == "8.5.0");
+      for (int i = 0; i < 200; ++i) REQUIRE(kv.Get("first", Deadline::After(cluster.Now(), seconds(30))).ok());
+      CHECK(json("hotspot/regions/read").at("as_leader").front().at("statistics").at(0).at("region_id").dump() == id);
+      CHECK(json("hotspot/regions/write").at("as_leader").size() <= 1);
       CHECK(page(store, "/pd/api/v1/nothing").status == 404);
       CHECK(page(store, "/").status == 404);
     }

@@ -1,4 +1,4 @@
-#include "server/store/traffic/key_limits.h"
+#include "api/traffic/key_limits.h"
 
 #include <algorithm>
 

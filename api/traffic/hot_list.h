@@ -3,8 +3,8 @@
 #include <deque>
 #include <utility>
 
+#include "api/traffic/space_saving.h"
 #include "runtime/base/time.h"
-#include "server/store/traffic/space_saving.h"
 
 namespace orrery {
 

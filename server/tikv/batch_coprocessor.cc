@@ -1,0 +1,131 @@
+#include "server/tikv/batch_coprocessor.h"
+
+#include <map>
+#include <memory>
+#include <utility>
+
+#include "api/proto/tikvpb.pb.h"
+#include "client/pd_client.h"
+#include "client/transaction.h"
+#include "runtime/base/probe.h"
+#include "runtime/base/tunable_size.h"
+#include "runtime/clock.h"
+#include "runtime/fiber/long_work.h"
+#include "runtime/process.h"
+#include "runtime/runtime.h"
+#include "server/store/access/access_control.h"
+#include "server/tikv/fiber_stream.h"
+#include "server/tikv/v2_keys.h"
+
+namespace orrery {
+namespace {
+
+constexpr size_t kBatchCallsMax = 64;
+constexpr TunableSize kBatchPageRows("size.server.tikv.batch_rows", 1024);
+constexpr size_t kRangesAtOnce = 1024;
+/// For one page.
+constexpr Duration kBatchPatience = seconds(60);
+
+/// The same question as a request to one region, with the ranges of all in order. Suspends.
+Result<coprocessor::Request> JoinRegions(tikvpb::BatchCoprocessorRequest& batch) {
+  std::map<Bytes, Bytes> ranges;
+  bool repeats = false;
+  const auto add = [&](const auto& regions) {
+    for (const tikvpb::RegionRanges& region : regions) {
+      for (const coprocessor::KeyRange& range : region.ranges()) {
+        YieldAfterWork();
+        if (!ranges.emplace(range.start(), range.end()).second) repeats = true;
+      }
+    }
+  };
+  add(batch.regions());
+  for (const tikvpb::TableRegions& table : batch.table_regions()) add(table.regions());
+  if (ranges.empty()) return Status(StatusCode::kInvalidArgument, "the request has no ranges");
+  coprocessor::Request request;
+  for (const auto& [start, end] : ranges) {
+    YieldAfterWork();
+    if (repeats || (!request.ranges().empty() && start < request.ranges().rbegin()->end()))
+      return Status(StatusCode::kInvalidArgument, "two ranges overlap");
+    coprocessor::KeyRange& range = *request.add_ranges();
+    range.set_start(start);
+    range.set_end(end);
+  }
+  request.mutable_context()->Swap(batch.mutable_context());
+  return request;
+}
+
+}  // namespace
+
+class BatchCoprocessor::Handler final : public FiberStream<tikvpb::BatchCoprocessorRequest> {
+ public:
+  explicit Handler(BatchCoprocessor& service) : FiberStream(service.calls_), parts_(service.parts_) {}
+
+ private:
+  void Serve(GrpcServerCall& call, tikvpb::BatchCoprocessorRequest& batch) override {
+    const Status status = Compute(call, batch);
+    if (status.code() == StatusCode::kTimeout || status.code() == StatusCode::kBusy)
+      return call.Finish(GrpcCode::kUnavailable, status.message());
+    if (!status.ok()) {
+      tikvpb::BatchCoprocessorResponse refusal;
+      refusal.set_other_error(Printable(status.message(), SIZE_MAX));
+      call.Send(refusal);
+    }
+    call.Finish();
+  }
+
+  Deadline Soon(const GrpcServerCall& call) const {
+    return call.deadline().Earlier(Deadline::After(parts_.runtime.clock.Now(), kBatchPatience));
+  }
+
+  Status Compute(GrpcServerCall& call, tikvpb::BatchCoprocessorRequest& batch) {
+    ORRERY_ASSIGN_OR_RETURN(coprocessor::Request request, JoinRegions(batch));
+    Keyspace keyspace;
+    if (request.context().api_version() == kvrpcpb::APIVersion::V2) {
+      ORRERY_ASSIGN_OR_RETURN(keyspace, TakeV2Prefixes(request, Keyspace()));
+    }
+    request.mutable_context()->set_keyspace_id(keyspace.id);
+    // Its requests reach the stores with a store's rights.
+    if (parts_.access != nullptr) ORRERY_RETURN_IF_ERROR(parts_.access->CheckRequest(call.caller(), request));
+    if (parts_.pd == nullptr) return {StatusCode::kInvalidArgument, "transactions need a placement driver"};
+
+    ClientOptions options{.stores = {parts_.store, parts_.pd->believed_leader()}};
+    options.keyspace = keyspace;
+    TransactionClient client(parts_.runtime, parts_.rpc, *parts_.pd, options);
+    Snapshot snapshot = client.At(Timestamp(batch.start_ts()));
+    Computation part{.type = batch.tp(), .data = batch.data(), .ranges = {}, .page_rows = kBatchPageRows.Get()};
+    const auto send = [&](Bytes answer) { return SendPage(call, std::move(answer)); };
+    for (const coprocessor::KeyRange& range : request.ranges()) {
+      if (range.start() >= range.end()) return {StatusCode::kInvalidArgument, "a range ends before it begins"};
+      part.ranges.push_back({.begin = range.start(), .end = range.end()});
+      if (part.ranges.size() < kRangesAtOnce && &range != &*request.ranges().rbegin()) continue;
+      ORRERY_RETURN_IF_ERROR(snapshot.ComputeEach(part, Soon(call), send));
+      part.ranges.clear();
+    }
+    return Status::Ok();
+  }
+
+  /// Returns the deadline of the next page.
+  Result<Deadline> SendPage(GrpcServerCall& call, Bytes answer) {
+    MemoryAccount::Charge charge(&parts_.runtime.process.memory());
+    ORRERY_RETURN_IF_ERROR(charge.Set(answer.size()));
+    tikvpb::BatchCoprocessorResponse page;
+    page.set_data(std::move(answer));
+    ORRERY_PROBE(parts_.runtime.probes, "server.tikv.batch_page_sent");
+    SendAndWait(call, page);
+    if (call.gone()) return Status(StatusCode::kTimeout, "the client has gone");
+    return Soon(call);
+  }
+
+  const Parts& parts_;
+};
+
+BatchCoprocessor::BatchCoprocessor(const Parts& parts)
+    : parts_(parts),
+      calls_{.group = TaskGroup(parts.runtime.domain, "batch coprocessor", kBatchCallsMax),
+             .refusal = "too many concurrent calls of BatchCoprocessor"} {}
+
+void BatchCoprocessor::AddMethods(GrpcMethods& methods) {
+  methods.Add("/tikvpb.Tikv/BatchCoprocessor", [this] { return std::make_unique<Handler>(*this); });
+}
+
+}  // namespace orrery

@@ -1,0 +1,110 @@
+#include <map>
+
+#include "api/keys.h"
+#include "backup/create.h"
+#include "backup/restore.h"
+#include "client/txn/region_caller.h"
+#include "tests/cluster/tikv/pd_test_cluster.h"
+#include "workloads/backup/memory_store.h"
+
+// Raw column families where they meet the cluster's version, region borders and backups. The workload `requests`
+// compares their methods with a model.
+namespace orrery::faults {
+namespace {
+
+/// Raw requests in the native protocol.
+class FamilyClient {
+ public:
+  explicit FamilyClient(ClientHost& host)
+      : host_(host), regions_(host.runtime(), host.rpc(), {.stores = {StoreId(1), StoreId(2), StoreId(3)}}) {}
+
+  /// The error, if any.
+  std::string Put(const char* family, const Bytes& key, const Bytes& value) {
+    kvrpcpb::RawPutRequest request;
+    request.set_value(value);
+    return Ask<kvrpcpb::RawPutResponse>(StoreMethod::kRawPut, request, family, key).error();
+  }
+  Bytes Get(const char* family, const Bytes& key) {
+    kvrpcpb::RawGetRequest request;
+    return Ask<kvrpcpb::RawGetResponse>(StoreMethod::kRawGet, request, family, key).value();
+  }
+
+ private:
+  template <class Response, class Request>
+  Response Ask(StoreMethod method, Request& request, const char* family, const Bytes& key) {
+    request.set_cf(family);
+    request.mutable_context()->set_api_version(kvrpcpb::APIVersion::V2);
+    request.set_key(PlainKey(KeyMode::kRaw, Keyspace(), key));
+    Response response;
+    const Deadline deadline = host_.DeadlineIn(seconds(30));
+    const auto ask = [&](const RegionCaller::Route& route) {
+      return regions_.Ask(route, method, request, response, deadline);
+    };
+    REQUIRE(regions_.AtPlace({.row_key = RowKey(KeyMode::kRaw, Keyspace(), key)}, deadline, ask).ToString() == "OK");
+    return response;
+  }
+
+  ClientHost& host_;
+  RegionCaller regions_;
+};
+
+Bytes FamilyValue(const char* family, int key) {
+  return family + std::to_string(key) + Bytes(2000, '.');
+}
+
+TEST_CASE(
+    "Raw column families: they need cluster version 3, and come back from a backup that is split as it is restored") {
+  constexpr int kKeys = 40;
+  MemoryObjectStore objects;
+  backup::Repository repository(objects);
+  const auto reach = [](ClientHost& host) {
+    return backup::Cluster(host.runtime(), host.rpc(), host.kv(), &host.pd(),
+                           {.stores = {StoreId(1), StoreId(2), StoreId(3)}}, seconds(60));
+  };
+  std::optional<backup::Manifest> manifest;
+  {
+    PdTestCluster source(false);
+    source.RunClient([](ClientHost& host) {
+      CHECK(FamilyClient(host).Put("lock", "k", "").find("cluster version 3") != std::string::npos);
+    });
+    source.Finalize();
+    source.RunClient([&](ClientHost& host) {
+      FamilyClient client(host);
+      for (int key = 0; key < kKeys; ++key) {
+        for (const char* family : {"default", "lock", "write"})
+          REQUIRE(client.Put(family, std::to_string(key), FamilyValue(family, key)) == "");
+        const RegionId id(host.pd().GetIds(1, host.DeadlineIn(seconds(30))).value());
+        if (key % 10 == 5)
+          REQUIRE(host.admin()
+                      .Split(RowKey(KeyMode::kRaw, Keyspace(), std::to_string(key)), id, host.DeadlineIn(seconds(30)))
+                      .ok());
+      }
+      CHECK(host.transactions()
+                .At(host.transactions().Now(host.DeadlineIn(seconds(30))).value())
+                .Get("1", host.DeadlineIn(seconds(30)))
+                .value() == std::nullopt);
+      backup::Cluster cluster = reach(host);
+      manifest = backup::CreateBackup(cluster, repository,
+                                      {.source = "families", .scope = backup::ScopeOf(std::nullopt, true)})
+                     .value();
+    });
+  }
+  PdTestCluster target(false);
+  target.Finalize();
+  target.RunClient([&](ClientHost& host) {
+    backup::Cluster cluster = reach(host);
+    backup::RestoreOptions options;
+    options.target = manifest->scope;
+    options.region_bytes = 1;
+    REQUIRE(backup::Restore(cluster, repository, *manifest, options).status().ToString() == "OK");
+    FamilyClient client(host);
+    for (int key = 0; key < kKeys; ++key) {
+      for (const char* family : {"default", "lock", "write"})
+        CHECK(client.Get(family, std::to_string(key)) == FamilyValue(family, key));
+    }
+    CHECK(host.pd().Overview(host.DeadlineIn(seconds(30))).value().regions.size() > 4);
+  });
+}
+
+}  // namespace
+}  // namespace orrery::faults
