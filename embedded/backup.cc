@@ -3,6 +3,7 @@
 #include "api/backup_rows.h"
 #include "api/limits.h"
 #include "backup/verify.h"
+#include "embedded/families.h"
 #include "embedded/folder.h"
 #include "embedded/layout.h"
 #include "runtime/clock.h"
@@ -131,6 +132,9 @@ Result<RestoredRows> RestoreInto(Core& core, backup::Repository& repository, con
     return Status::Ok();
   };
   ORRERY_RETURN_IF_ERROR(backup::ForEachIndex(runtime, manifest.segments.size(), options.concurrency, restore_segment));
+  const Moment now = core.Now();
+  ORRERY_ASSIGN_OR_RETURN(const bool is_reserved, HasReservedMark(*now.state->snapshot));
+  if (is_reserved) ORRERY_RETURN_IF_ERROR(core.RaiseFormat());
   ORRERY_RETURN_IF_ERROR(core.Sync());
   return restored;
 }

@@ -4,6 +4,7 @@
 
 #include "api/limits.h"
 #include "api/txn_value.h"
+#include "embedded/families.h"
 #include "embedded/layout.h"
 #include "runtime/fiber/long_work.h"
 
@@ -23,8 +24,10 @@ std::unique_ptr<EngineIterator> BufferedTransaction::Walk(EngineReader& reader, 
 
 Status BufferedTransaction::Count(ByteView key, ByteView value) {
   YieldAfterWork(WorkOfBytes(key.size() + value.size()));
-  ORRERY_RETURN_IF_ERROR(ValidateKey(key));
-  ORRERY_RETURN_IF_ERROR(ValidateTxnValue(key, value));
+  if (!key.starts_with(kReservedPrefix)) {
+    ORRERY_RETURN_IF_ERROR(ValidateKey(key));
+    ORRERY_RETURN_IF_ERROR(ValidateTxnValue(key, value));
+  }
   if (bytes_ + key.size() + value.size() > kBytesMax) {
     return Status(StatusCode::kTooLarge,
                   "transaction has more than " + std::to_string(kBytesMax >> 20) + " MiB of keys and values");

@@ -23,7 +23,8 @@ class BufferedTransaction {
   /// This and `reader` outlive the walk.
   std::unique_ptr<EngineIterator> Walk(EngineReader& reader, const Bounds& bounds) const;
 
-  // kInvalidArgument and kTooLarge naming the key, the value or the transaction.
+  // kInvalidArgument and kTooLarge naming the key, the value or the transaction. What has kReservedPrefix
+  // must have been validated before it was encoded.
   /// `expires_ms` since 1970; 0: never.
   Status Put(ByteView key, ByteView value, uint64_t expires_ms);
   Status Erase(ByteView key);

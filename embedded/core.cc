@@ -3,13 +3,16 @@
 #include <utility>
 
 #include "embedded/collector.h"
+#include "embedded/families.h"
 #include "embedded/folder.h"
 #include "embedded/layout.h"
 #include "runtime/clock.h"
+#include "runtime/disk.h"
 #include "runtime/fiber/future.h"
 #include "runtime/fiber/long_work.h"
 #include "runtime/offload.h"
 #include "runtime/runtime.h"
+#include "storage/engine_metrics.h"
 #include "storage/rocks_engine.h"
 
 namespace orrery::embedded {
@@ -79,6 +82,23 @@ Status LookBehind(EngineReader& reader, Write& write) {
     YieldAfterWork(2 * WorkOfBytes(change.before ? change.before->size() : 0));
   }
   return Status::Ok();
+}
+
+Status Core::Compact() {
+  const Status status =
+      engine_->Compact([this](uint64_t bytes) { return runtime_.disk.FreeBytes().value_or(UINT64_MAX) / 2 > bytes; });
+  return status.code() == StatusCode::kCancelled ? Status(StatusCode::kNoSpace, "the disk lacks room for a compaction")
+                                                 : status;
+}
+
+Status Core::RaiseFormat() {
+  Status raised;
+  runtime_.offload.Run(Lane::kBackground, [&] { raised = RaiseFolderFormat(runtime_.disk, kReservedFormat); });
+  return raised;
+}
+
+void Core::WriteMetrics(MetricsText& text) {
+  WriteEngineMetrics(*engine_, text);
 }
 
 Moment Core::Now() {

@@ -6,6 +6,10 @@
 #include "embedded/writer.h"
 #include "storage/engine_options.h"
 
+namespace orrery {
+class MetricsText;
+}
+
 namespace orrery::embedded {
 
 class Collector;
@@ -45,6 +49,15 @@ class Core {
   /// Whatever was acknowledged is on the disk on return. Suspends.
   Status Sync() { return committer_->Commit(WriteBatch(), Durability::kSync); }
 
+  /// Rewrites all files without what was deleted or replaced, large values included. One call at a time. kNoSpace: the
+  /// disk lacks room for that, and writes go on. Other errors as of Engine::Compact. Suspends.
+  Status Compact();
+  /// Makes releases that do not know kReservedMark refuse the directory. Call it before the mark is written. Suspends.
+  Status RaiseFormat();
+  /// As WriteEngineMetrics.
+  void WriteMetrics(MetricsText& text);
+
+  Engine& engine() { return *engine_; }
   Runtime& runtime() { return runtime_; }
   const std::shared_ptr<Timeline>& timeline() const { return timeline_; }
 

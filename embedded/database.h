@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -25,6 +26,7 @@
 /// Keys have 1 to 4096 bytes, values up to 8 MiB; any byte may occur. Every function may be called by several threads
 /// at once. Errors are values: Status, and Result<T> for what has an answer. These may come from any function:
 ///   kInvalidArgument, kTooLarge   what the caller gave; the message names it
+///   kBusy                         the key has had its share of accesses, see LimitKey; nothing has happened
 ///   kCorruption                   what stands on the disk is damaged
 ///   kNoSpace, kIoError            the disk is full or broken. Nothing is written from then on, what is there can be
 ///   read;
@@ -75,6 +77,59 @@ struct DatabaseBackupInfo {
   uint64_t stored_bytes = 0;  ///< Compressed, without what it shares with earlier backups.
 };
 
+/// What a key holds at a version that the application has chosen.
+struct DatabaseVersionedValue {
+  uint64_t version = 0;
+  std::string value;
+
+  friend bool operator==(const DatabaseVersionedValue& a, const DatabaseVersionedValue& b) {
+    return a.version == b.version && a.value == b.value;
+  }
+};
+
+/// Of the whole database. Counts begin when it is opened.
+struct DatabaseStatistics {
+  struct Family {
+    uint64_t reads = 0;   ///< Of single keys; walks do not count.
+    uint64_t writes = 0;  ///< Keys put or deleted, also by transactions that did not commit.
+    uint64_t bytes = 0;   ///< An estimate, of files and memory, without history.
+  };
+  struct HotKey {
+    std::string family;
+    std::string key;
+    uint64_t reads = 0;  ///< Within the last minute, estimated from a sample.
+    uint64_t writes = 0;
+  };
+
+  uint64_t cache_hits = 0;  ///< Of blocks.
+  uint64_t cache_misses = 0;
+  uint64_t filter_hits = 0;                ///< Files that a Bloom filter has spared a lookup.
+  uint64_t filter_misses = 0;              ///< Files that were searched in vain.
+  uint64_t buffered_bytes = 0;             ///< Memory of the writes that are in no sorted file yet.
+  uint64_t unflushed_buffers = 0;          ///< Full ones that wait to be written out.
+  uint64_t compaction_backlog_bytes = 0;   ///< An estimate.
+  uint64_t file_bytes = 0;                 ///< Of the sorted files.
+  uint64_t large_value_bytes = 0;          ///< Of the files that hold values of 32 KiB or more.
+  uint64_t large_value_garbage_bytes = 0;  ///< Of those, known to be unused.
+  uint64_t refused = 0;                    ///< Calls that have returned kBusy.
+  std::map<std::string, Family> families;  ///< Those that have keys or were opened; the default one is "".
+  std::vector<HotKey> hot_keys;            ///< At most 16, the hottest first.
+
+  /// From 0 to 1; 0 before the first lookup.
+  double cache_hit_rate() const { return ShareOf(cache_hits, cache_misses); }
+  double filter_hit_rate() const { return ShareOf(filter_hits, filter_misses); }
+
+ private:
+  static double ShareOf(uint64_t hits, uint64_t misses) {
+    return hits == 0 ? 0 : static_cast<double>(hits) / static_cast<double>(hits + misses);
+  }
+};
+
+/// For tests. Is asked before each "create", "read", "write", "sync", "rename" or "remove" of a file that holds data.
+/// An error fails that operation: as a full disk if it is kNoSpace, else as an I/O error. It is called from several
+/// threads at once, until the database and its readers are gone, and must neither throw nor call the database.
+using DatabaseFaults = std::function<Status(std::string_view operation, std::string_view path)>;
+
 /// What is written together: all or nothing. A later change of the same key counts.
 class DatabaseBatch {
  public:
@@ -109,6 +164,9 @@ class Database {
   /// kInvalidArgument: the keys cannot be read. kUnavailable: their command has failed.
   static Result<std::unique_ptr<Database>> OpenEncrypted(const std::string& path, const DatabaseKeys& keys,
                                                          const DatabaseOptions& options = {});
+  /// As Open, with the disk faults that `faults` decides on.
+  static Result<std::unique_ptr<Database>> OpenWithFaults(const std::string& path, DatabaseFaults faults,
+                                                          const DatabaseOptions& options = {});
   /// Requires: no call is under way. Snapshots, iterators and transactions that are left can still read, and keep the
   /// folder locked until they are gone.
   ~Database();
@@ -123,6 +181,29 @@ class Database {
   /// Ok if there is no such key.
   Status Delete(std::string_view key);
   Status Write(const DatabaseBatch& batch);
+
+  /// A handle whose reads, writes, snapshots and transactions use the column family `name`; "" is the default one. It
+  /// keeps the database open. A family is a key space of its own, needs no creation, and exists while it has keys.
+  /// Names have up to 64 bytes, none of them zero. After the first use of a named family or a chosen version, releases
+  /// up to 0.2.0 refuse the folder, and the default family refuses keys that begin with the 12 bytes of
+  /// docs/embedded.md. kConflict: it has such a key.
+  Result<std::unique_ptr<Database>> Family(std::string_view name);
+  /// The named families that have keys, in order.
+  Result<std::vector<std::string>> Families() const;
+  /// Deletes all keys of this handle's family, with their chosen versions, in steps: others may see a part of them
+  /// gone.
+  Status Clear();
+
+  /// Values at versions that the application chooses: any numbers, in any order. They stay until they are discarded,
+  /// and are separate from what Put writes and Get reads. Writing a version again replaces it. See also Family.
+  Status PutAt(std::string_view key, uint64_t version, std::string_view value);
+  Status DeleteAt(std::string_view key, uint64_t version);
+  /// The value with the highest version up to `version`; nullopt if there is none, or that is a deletion.
+  Result<std::optional<DatabaseVersionedValue>> GetAt(std::string_view key, uint64_t version) const;
+  /// The keys that GetAt finds, with its values.
+  Iterator WalkAt(uint64_t version, std::string_view begin = {}, std::string_view end = {}) const;
+  /// Removes the versions of `key` that GetAt cannot return for `version` or a higher one.
+  Status DiscardBefore(std::string_view key, uint64_t version);
 
   /// Everything as it is now; it stays like that.
   Snapshot Now() const;
@@ -154,6 +235,17 @@ class Database {
   /// The same, where the new database is encrypted and the backup may be. Errors about keys as of OpenEncrypted.
   static Status RestoreEncrypted(const std::string& directory, const std::string& path, const DatabaseKeys& keys,
                                  const std::string& id = {});
+
+  /// Fails with failure() once nothing can be written.
+  Result<DatabaseStatistics> Statistics() const;
+  /// Lets so many reads and writes of `key` through per second, a tenth of them at once; the others return kBusy. 0
+  /// removes the limit. It lasts until the database is closed. kConflict: 1,024 keys have one.
+  Status LimitKey(std::string_view key, uint32_t per_second);
+  /// The same for whichever keys of any family are among DatabaseStatistics::hot_keys, within a quarter of a second.
+  void LimitHotKeys(uint32_t per_second);
+  /// Rewrites all files, those of large values too, without what was deleted or replaced. What snapshots and AsOf can
+  /// still read stays. Blocks; other threads go on. kNoSpace while failure() is ok: the disk lacks room for it.
+  Status Compact();
 
   /// Ok, or why nothing can be written any more.
   Status failure() const;
@@ -204,6 +296,11 @@ class Database::Snapshot {
   DatabaseVersion version() const;
   Result<std::optional<std::string>> Get(std::string_view key) const;
   Iterator Walk(std::string_view begin = {}, std::string_view end = {}) const;
+  /// As those of Database.
+  Result<std::optional<DatabaseVersionedValue>> GetAt(std::string_view key, uint64_t version) const;
+  Iterator WalkAt(uint64_t version, std::string_view begin = {}, std::string_view end = {}) const;
+  /// The same state in the column family of `family`. If that is of another database, all reads fail.
+  Snapshot In(const Database& family) const;
 
  private:
   friend class Database;
@@ -230,6 +327,15 @@ class Database::Transaction {
   Status Delete(std::string_view key);
   /// Sees later writes of the transaction, too, and may outlive it.
   Iterator Walk(std::string_view begin = {}, std::string_view end = {}) const;
+
+  /// As those of Database. Two transactions conflict only if they write the same version of a key.
+  Status PutAt(std::string_view key, uint64_t version, std::string_view value);
+  Status DeleteAt(std::string_view key, uint64_t version);
+  Result<std::optional<DatabaseVersionedValue>> GetAt(std::string_view key, uint64_t version) const;
+
+  /// Another handle of the same transaction, which uses the column family of `family`. Savepoints and Commit of any
+  /// handle apply to all. If `family` is of another database, all calls of the result fail.
+  Transaction In(const Database& family);
 
   /// What was written after Save() is undone by ReturnTo(), which also discards all later savepoints. A savepoint
   /// beyond Save() fails the transaction: its further writes and Commit return kInvalidArgument.

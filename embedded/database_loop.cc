@@ -4,6 +4,7 @@
 
 #include "embedded/database_path.h"
 #include "runtime/fiber/domain.h"
+#include "runtime/fiber/task_group.h"
 #include "runtime/process.h"
 #include "runtime/real/real_clock.h"
 #include "runtime/real/real_process.h"
@@ -14,7 +15,7 @@ class DatabaseLoop::CoreNode final : public Node {
  public:
   using Opened = Result<std::shared_ptr<Timeline>>;
 
-  explicit CoreNode(Runtime& runtime) : runtime_(runtime) {}
+  explicit CoreNode(Runtime& runtime) : runtime_(runtime), works_(runtime.domain, "works", SIZE_MAX) {}
 
   /// A failure ends the node, without a reply.
   void Open(const CoreOptions& options, std::shared_ptr<void> world, LoopThread::Reply<Opened> reply) {
@@ -29,11 +30,16 @@ class DatabaseLoop::CoreNode final : public Node {
     if (core_ == nullptr) return runtime_.process.Exit(Status::Ok());
     closing_ = runtime_.domain.Spawn("close", [this] { runtime_.process.Exit(core_->Sync()); });
   }
+  /// `work` outlives the last copy of `reply`.
+  void Run(const std::function<Status(Core&)>& work, LoopThread::Reply<Status> reply) {
+    std::ignore = works_.TrySpawn("work", [this, &work, reply = std::move(reply)] { reply(work(*core_)); });
+  }
   Core& core() { return *core_; }
 
  private:
   Runtime& runtime_;
   std::unique_ptr<Core> core_;
+  TaskGroup works_;
   Task opening_;
   Task closing_;
 };
@@ -46,10 +52,11 @@ DatabaseLoop::DatabaseLoop(const std::string& path, std::shared_ptr<RealProcess>
       }) {}
 
 Result<std::unique_ptr<DatabaseLoop>> DatabaseLoop::Start(const std::string& path, const CoreOptions& options,
-                                                          const encryption::Options& keys) {
+                                                          const encryption::Options& keys, FileFaults faults) {
   ORRERY_RETURN_IF_ERROR(options.Validate());
   ORRERY_RETURN_IF_ERROR(CheckDatabasePath(path, options.create, keys));
   RealOptions real{.cluster = ClusterId(1), .node = NodeId(1), .data_directory = path, .encryption = keys};
+  real.file_faults = std::move(faults);
   real.log.level = LogLevel::kError;
   Result<std::unique_ptr<RealProcess>> created = RealProcess::Create(real);
   ORRERY_RETURN_IF_ERROR(created.status().Wrap(path));
@@ -65,6 +72,14 @@ Result<std::unique_ptr<DatabaseLoop>> DatabaseLoop::Start(const std::string& pat
 Moment DatabaseLoop::Now() {
   RealClock clock;  // Of this thread; the clocks underneath are those of the loop.
   return timeline_->Now(ReadClocks(clock));
+}
+
+Status DatabaseLoop::Run(const std::function<Status(Core&)>& work) {
+  const std::optional<Status> outcome =
+      thread_.Call<Status>([this, &work](auto reply) { node_->Run(work, std::move(reply)); });
+  if (outcome) return *outcome;
+  const Status ended = failure();
+  return ended.ok() ? Status(StatusCode::kIoError, "the database has stopped writing") : ended;
 }
 
 Result<Timestamp> DatabaseLoop::Commit(Write write) {

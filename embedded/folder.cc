@@ -45,4 +45,12 @@ Status ClaimFolder(Disk& disk, bool may_create, uint64_t incarnation) {
   return WriteStoreIdent(disk, {.cluster = kCluster, .store = kStore, .incarnation = Incarnation(incarnation)});
 }
 
+Status RaiseFolderFormat(Disk& disk, uint32_t format) {
+  ORRERY_ASSIGN_OR_RETURN(std::optional<StoreIdent> ident, ReadStoreIdent(disk));
+  if (!ident) return Status(StatusCode::kCorruption, std::string(kStoreIdentFile) + " is missing");
+  if (ident->format >= format) return Status::Ok();
+  ident->format = format;
+  return disk.WriteFileDurably(kStoreIdentFile, EncodeStoreIdent(*ident));
+}
+
 }  // namespace orrery::embedded

@@ -15,5 +15,7 @@ namespace orrery::embedded {
 Status CheckFolder(Disk& disk, bool may_create);
 /// The same, and makes it one if it is empty. Blocking.
 Status ClaimFolder(Disk& disk, bool may_create, uint64_t incarnation);
+/// Makes programs that know only earlier formats refuse it. Requires: it is claimed. Blocking.
+Status RaiseFolderFormat(Disk& disk, uint32_t format);
 
 }  // namespace orrery::embedded

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "api/raw_family.h"
+#include "embedded/families.h"
 #include "embedded/layout.h"
 #include "txn/mvcc/scan.h"
 
@@ -20,8 +22,11 @@ Result<bool> Walk(EngineIterator& row, bool reverse, FunctionRef<Result<bool>(By
 
 Result<bool> ScanRaw(const RegionSnapshot& region, uint64_t clock_ms, const PairQuery& query, PairVisitor visit) {
   const KeyRange rows = query.rows();
+  const std::optional<RawFamily> family = RawFamilyNamed(query.column_family);
+  if (!family) return Status(StatusCode::kInvalidArgument, "raw data has the column families default, lock and write");
   const auto row = region.Scan(ColumnFamily::kData, rows.begin, rows.end);
   return Walk(*row, query.reverse, [&](ByteView row_key, ByteView stored) -> Result<bool> {
+    if (RawFamilyOf(row_key) != *family) return true;
     ORRERY_ASSIGN_OR_RETURN(const RowKeyParts key, ParseRowKey(row_key));
     ORRERY_ASSIGN_OR_RETURN(const RawValue raw, DecodeRawValue(stored));
     if (raw.ExpiredAt(clock_ms) && !query.with_expired) return true;
@@ -107,7 +112,12 @@ Status ScanEmbedded(EngineReader& engine, const PairQuery& query, PairVisitor vi
     if (row.ExpiredAt(newest) && !query.with_expired) return true;
     return visit({.key = key, .value = row.value, .expires_ms = row.expires_ms, .commit = row.commit});
   };
-  return Walk(*engine.NewIterator({ColumnFamily::kData, query.start, query.end}), query.reverse, take).status();
+  ORRERY_ASSIGN_OR_RETURN(const bool is_reserved, embedded::HasReservedMark(engine));
+  const embedded::Bounds bounds = embedded::StoredBounds(query.column_family, {query.start, query.end});
+  const std::unique_ptr<EngineIterator> rows =
+      embedded::InFamily(engine.NewIterator({ColumnFamily::kData, bounds.begin, bounds.end}), query.column_family,
+                         [is_reserved] { return is_reserved; });
+  return Walk(*rows, query.reverse, take).status();
 }
 
 Result<const Replica*> ReplicaOfRow(const StoreReplicas& store, ByteView row_key) {

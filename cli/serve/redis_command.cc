@@ -64,6 +64,7 @@ Status RunRedis(const RedisArguments& arguments) {
   ORRERY_ASSIGN_OR_RETURN(node.password, ReadPassword(arguments.password_file));
   node.redeliver_prefixes = arguments.redeliver_prefixes;
   node.status_address = arguments.status_address;
+  node.database.engine.counts_hits = !arguments.status_address.empty();
   node.database.retention = Duration::zero();  // Nobody could ask for what was there.
   ORRERY_ASSIGN_OR_RETURN(const encryption::Options keys, encryption::LoadKeys(arguments.keys));
   ORRERY_RETURN_IF_ERROR(embedded::CheckDatabasePath(arguments.directory, true, keys));

@@ -49,6 +49,7 @@ class RedisNode final : public Node {
     text.Counter("orrery_request_errors_total", "Commands that returned an error.");
     add_commands(&RequestStats::Method::errors);
     if (redis_) redis_->WriteMetrics(text);
+    if (core_) core_->WriteMetrics(text);
     runtime_.process.WriteMetrics(text);
     return std::move(text).Take();
   }

@@ -7,6 +7,7 @@
 
 #include "embedded/buffered_transaction.h"
 #include "embedded/core.h"
+#include "embedded/families.h"
 #include "runtime/fiber/domain.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/node.h"
@@ -101,7 +102,7 @@ class ListNode final : public Node {
     std::vector<check::MicroOp> answers;
     size_t next = 0;
     for (const auto& [key, appends] : keys) {
-      const Bytes name = "list" + std::to_string(key);
+      const Bytes name = FamilyPrefix(key % 2 == 0 ? "" : "odd") + "list" + std::to_string(key / 2);
       ORRERY_ASSIGN_OR_RETURN(const std::optional<Bytes> value, transaction.Get(reader, name));
       if (relies_) ORRERY_RETURN_IF_ERROR(transaction.RelyOn(name));
       if (random.Chance(0.1)) story_.sights.push_back({transaction.moment().at, name, value});
