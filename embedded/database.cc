@@ -66,7 +66,8 @@ Status RestoreWith(const encryption::KeySource& source, const std::string& direc
   });
 }
 
-/// Deletes the stored keys within `bounds`, in steps.
+/// Deletes the stored keys within `bounds`, in steps and backwards: a chosen version must outlast the lower ones that
+/// it hides.
 Status EraseRows(const embedded::OpenDatabase& open, embedded::Bounds bounds) {
   constexpr size_t kStepRows = 1000;
   constexpr size_t kStepBytes = size_t{4} << 20;
@@ -75,12 +76,12 @@ Status EraseRows(const embedded::OpenDatabase& open, embedded::Bounds bounds) {
     BlockingReader reader(*write.seen.state->snapshot);
     const std::unique_ptr<EngineIterator> rows = embedded::WalkRows(reader, write.seen, bounds);
     size_t bytes = 0;
-    for (rows->SeekToFirst(); rows->Valid() && write.changes.size() < kStepRows && bytes < kStepBytes; rows->Next()) {
+    for (rows->SeekToLast(); rows->Valid() && write.changes.size() < kStepRows && bytes < kStepBytes; rows->Prev()) {
       write.changes.push_back({.key = Bytes(rows->key())});
       bytes += rows->value().size();
     }
     if (write.changes.empty() || !rows->status().ok()) return rows->status();
-    bounds.begin = write.changes.back().key + '\0';
+    bounds.end = write.changes.back().key;
     ORRERY_RETURN_IF_ERROR(open.Commit(write));
   }
 }
@@ -114,10 +115,11 @@ Result<Bytes> FamilyView::StoredKey(ByteView key) const {
                 "key " + Printable(key) + " begins with the bytes that column families use");
 }
 
-Result<Bytes> FamilyView::Admit(ByteView key, Access access) const {
+Result<Bytes> FamilyView::Admit(ByteView key, Access access, OpenTransaction* transaction) const {
   ORRERY_ASSIGN_OR_RETURN(Bytes stored, StoredKey(key));
   const ByteView view = stored;
-  ORRERY_RETURN_IF_ERROR(use->traffic.Admit({&view, 1}, access, *counts));
+  ORRERY_RETURN_IF_ERROR(
+      use->traffic.Admit({&view, 1}, access, *counts, transaction == nullptr ? nullptr : &transaction->admitted));
   return stored;
 }
 
@@ -226,7 +228,6 @@ Status Database::DeleteAt(std::string_view key, uint64_t version) {
   return Atomically([&](Transaction& transaction) { return transaction.DeleteAt(key, version); });
 }
 
-/// A deletion goes last, so that no value shows from under it.
 Status Database::DiscardBefore(std::string_view key, uint64_t version) {
   ORRERY_RETURN_IF_ERROR(ValidateKey(key));
   if (!impl_->family.use->is_reserved) return Status::Ok();

@@ -238,8 +238,9 @@ class Database {
 
   /// Fails with failure() once nothing can be written.
   Result<DatabaseStatistics> Statistics() const;
-  /// Lets so many reads and writes of `key` through per second, a tenth of them at once; the others return kBusy. 0
-  /// removes the limit. It lasts until the database is closed. kConflict: 1,024 keys have one.
+  /// Lets so many reads and writes of `key` through per second, a tenth of them at once; the others return kBusy. All
+  /// those of one transaction count as one. 0 removes the limit. It lasts until the database is closed. kConflict:
+  /// 1,024 keys have one.
   Status LimitKey(std::string_view key, uint32_t per_second);
   /// The same for whichever keys of any family are among DatabaseStatistics::hot_keys, within a quarter of a second.
   void LimitHotKeys(uint32_t per_second);

@@ -5,6 +5,7 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 
@@ -19,6 +20,8 @@
 /// What the files that implement database.h share. All runs on the caller's threads, and may block.
 namespace orrery::embedded {
 
+struct OpenTransaction;
+
 /// What an open database shares with readers that may outlive it.
 struct SharedUse {
   std::atomic<bool> is_reserved = false;  ///< It has kReservedMark.
@@ -32,8 +35,8 @@ struct FamilyView {
 
   /// The stored key. kInvalidArgument, kTooLarge.
   Result<Bytes> StoredKey(ByteView key) const;
-  /// The same, counted as one access. kBusy: the key is limited.
-  Result<Bytes> Admit(ByteView key, Access access) const;
+  /// The same, counted as one access. kBusy: the key is limited. `transaction` may be null.
+  Result<Bytes> Admit(ByteView key, Access access, OpenTransaction* transaction) const;
 
   std::shared_ptr<SharedUse> use;
   std::string name;  ///< Empty: the default family.
@@ -59,6 +62,7 @@ struct OpenDatabase {
 struct OpenTransaction {
   std::weak_ptr<OpenDatabase> database;
   BufferedTransaction buffer;
+  std::set<Bytes> admitted = {};       ///< As DatabaseTraffic::Admit keeps it.
   Status misuse = {};                  ///< The error of ReturnTo, which cannot return one.
   std::optional<Status> outcome = {};  ///< Of Commit.
 };

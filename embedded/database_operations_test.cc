@@ -58,6 +58,14 @@ TEST_CASE("Limits: a limited key is refused without an effect, and others are no
   CHECK(status.ToString() == "BUSY: key hot is limited to 1 accesses per second");
   CHECK(db->Statistics().value().refused == 1);
   for (int i = 0; i < 100; ++i) REQUIRE(db->Put("hot", "of another family").ok());
+  REQUIRE(family->LimitKey("counter", 1).ok());
+  CHECK(family
+            ->Atomically([](Database::Transaction& transaction) {
+              ORRERY_RETURN_IF_ERROR(transaction.GetForUpdate("counter").status());
+              return transaction.Put("counter", "1");
+            })
+            .ok());
+  REQUIRE(family->LimitKey("counter", 0).ok());
   REQUIRE(family->LimitKey("hot", 0).ok());
   for (int i = 0; i < 5000; ++i) REQUIRE(family->Get("hot").ok());
   db->LimitHotKeys(1);
@@ -125,6 +133,28 @@ TEST_CASE("Faults: whichever operation on a file fails, acknowledged transaction
   }
   for (const char* operation : {"create", "read", "write", "sync"})
     CHECK_MESSAGE(failed.contains(operation), operation);
+}
+
+TEST_CASE("Faults: wherever Clear or DiscardBefore stops, no version shows that a later one has hidden") {
+  constexpr uint64_t kVersions = 2500;
+  for (int run = 0; run < 6; ++run) {
+    CAPTURE(run);
+    const TestFolder folder;
+    std::atomic<int> syncs_left = INT32_MAX;
+    auto db =
+        Database::OpenWithFaults(folder.path(), [&](std::string_view operation, std::string_view) {
+          return operation == "sync" && --syncs_left < 0 ? Status(StatusCode::kIoError, "injected") : Status::Ok();
+        }).value();
+    REQUIRE(db->Atomically([](Database::Transaction& transaction) {
+                for (uint64_t version = 0; version < kVersions; ++version)
+                  ORRERY_RETURN_IF_ERROR(transaction.PutAt("k", version, "v"));
+                return transaction.DeleteAt("k", kVersions);
+              }).ok());
+    syncs_left = run / 2;
+    CHECK_FALSE((run % 2 == 0 ? db->Clear() : db->DiscardBefore("k", kVersions)).ok());
+    db.reset();
+    CHECK(Database::Open(folder.path()).value()->GetAt("k", UINT64_MAX).value() == std::nullopt);
+  }
 }
 
 TEST_CASE("Faults: a full disk ends the writes, and reads go on") {

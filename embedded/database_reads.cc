@@ -13,12 +13,12 @@ std::shared_ptr<const Database::Snapshot::Impl> Database::Snapshot::Impl::In(con
 }
 
 Result<std::optional<std::string>> Database::Snapshot::Impl::Get(ByteView key) const {
-  ORRERY_ASSIGN_OR_RETURN(const Bytes stored, family.Admit(key, Access::kRead));
+  ORRERY_ASSIGN_OR_RETURN(const Bytes stored, family.Admit(key, Access::kRead, transaction.get()));
   return transaction ? transaction->buffer.Get(reader, stored) : embedded::ReadValue(reader, moment, stored);
 }
 
 Result<std::optional<DatabaseVersionedValue>> Database::Snapshot::Impl::GetAt(ByteView key, uint64_t version) const {
-  ORRERY_RETURN_IF_ERROR(family.Admit(key, Access::kRead).status());
+  ORRERY_RETURN_IF_ERROR(family.Admit(key, Access::kRead, transaction.get()).status());
   if (!family.use->is_reserved) return std::optional<DatabaseVersionedValue>();
   embedded::VersionedWalk values(Rows(embedded::VersionedBounds(family.name, {Bytes(key), Bytes(key) + '\0'})),
                                  family.name, version);
@@ -48,7 +48,7 @@ Database::Iterator Database::Snapshot::Impl::Walk(const std::shared_ptr<const Im
 }
 
 Result<std::optional<std::string>> Database::Get(std::string_view key) const {
-  ORRERY_ASSIGN_OR_RETURN(const Bytes stored, impl_->family.Admit(key, Access::kRead));
+  ORRERY_ASSIGN_OR_RETURN(const Bytes stored, impl_->family.Admit(key, Access::kRead, nullptr));
   const embedded::Moment now = impl_->open->loop->Now();
   BlockingReader reader(*now.state->snapshot);
   return embedded::ReadValue(reader, now, stored);

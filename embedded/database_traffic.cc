@@ -25,8 +25,10 @@ DatabaseTraffic::Counts& DatabaseTraffic::CountsOf(const std::string& family) {
   return counts_[family];
 }
 
-Status DatabaseTraffic::Admit(std::span<const ByteView> keys, Access access, Counts& counts) {
-  if (has_limits_.load(std::memory_order_relaxed)) {
+Status DatabaseTraffic::Admit(std::span<const ByteView> keys, Access access, Counts& counts,
+                              std::set<Bytes>* admitted) {
+  if (has_limits_.load(std::memory_order_relaxed) &&
+      (admitted == nullptr || !admitted->contains(Bytes(keys.front())))) {
     const std::lock_guard lock(mutex_);
     const Instant now = RealClock().Now();
     if (hot_limit_ > 0 && now >= next_choice_) ChooseLimits(now);
@@ -36,6 +38,7 @@ Status DatabaseTraffic::Admit(std::span<const ByteView> keys, Access access, Cou
       return {StatusCode::kBusy, "key " + Printable(named ? named->key : refused->row_key) + " is limited to " +
                                      std::to_string(refused->per_second) + " accesses per second"};
     }
+    if (admitted != nullptr && limits_.Has(keys.front())) admitted->emplace(keys.front());
   }
   std::atomic<uint64_t>& count = access == Access::kRead ? counts.reads : counts.writes;
   uint64_t number = count.fetch_add(keys.size(), std::memory_order_relaxed);

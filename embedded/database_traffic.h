@@ -5,6 +5,7 @@
 #include <map>
 #include <memory>
 #include <mutex>
+#include <set>
 #include <span>
 #include <string>
 
@@ -28,8 +29,9 @@ class DatabaseTraffic {
   /// Lives as long as this.
   Counts& CountsOf(const std::string& family);
 
-  /// Counts one access to each key, unless one has had its share: then kBusy.
-  Status Admit(std::span<const ByteView> keys, Access access, Counts& counts);
+  /// Counts one access to each key, unless one has had its share: then kBusy. A transaction uses a key's share once: it
+  /// brings one key at a time, and in `admitted` those limited ones that it has got through.
+  Status Admit(std::span<const ByteView> keys, Access access, Counts& counts, std::set<Bytes>* admitted = nullptr);
   /// 0 removes the limit. kConflict: too many keys have one.
   Status LimitKey(const Bytes& key, uint32_t per_second);
   void LimitHotKeys(uint32_t per_second);

@@ -21,7 +21,7 @@ Result<OpenTransaction*> Database::Transaction::Impl::Writable(const std::unique
 Status Database::Transaction::Impl::Change(const std::unique_ptr<Impl>& impl, ByteView key,
                                            std::optional<ByteView> value, std::chrono::milliseconds ttl) {
   ORRERY_ASSIGN_OR_RETURN(OpenTransaction* const transaction, Writable(impl));
-  ORRERY_ASSIGN_OR_RETURN(const Bytes stored, impl->view->family.Admit(key, Access::kWrite));
+  ORRERY_ASSIGN_OR_RETURN(const Bytes stored, impl->view->family.Admit(key, Access::kWrite, transaction));
   if (!value) return transaction->buffer.Erase(stored);
   ORRERY_RETURN_IF_ERROR(ValidateTxnValue(key, *value));
   ORRERY_ASSIGN_OR_RETURN(const uint64_t expires_ms, embedded::ExpiryAfter(impl->view->moment.at, ttl));
@@ -33,7 +33,7 @@ Status Database::Transaction::Impl::ChangeAt(const std::unique_ptr<Impl>& impl, 
   ORRERY_ASSIGN_OR_RETURN(OpenTransaction* const transaction, Writable(impl));
   const embedded::FamilyView& family = impl->view->family;
   ORRERY_RETURN_IF_ERROR(ValidateValue(value.value_or("")));
-  ORRERY_RETURN_IF_ERROR(family.Admit(key, Access::kWrite).status());
+  ORRERY_RETURN_IF_ERROR(family.Admit(key, Access::kWrite, transaction).status());
   const std::shared_ptr<embedded::OpenDatabase> open = transaction->database.lock();
   if (open == nullptr) return Status(StatusCode::kClosed, "the database is closed");
   ORRERY_RETURN_IF_ERROR(open->Reserve(*family.use));
