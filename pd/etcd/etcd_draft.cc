@@ -45,6 +45,7 @@ std::vector<const EtcdDraft::Entry*> EtcdDraft::Scan(EtcdRange range, int64_t re
     if (entry != nullptr && !entry->second.is_deletion()) found.push_back(entry);
     if (takes_stored) ++in_stored;
     if (takes_added) ++in_added;
+    ++scanned_;
     YieldAfterWork();
   }
 }

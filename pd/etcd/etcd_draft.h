@@ -19,6 +19,8 @@ class EtcdDraft {
   int64_t compacted() const { return head_.compacted; }
   /// Bytes that the changes of keys will take in the log, roughly.
   size_t cost() const { return added_.cost(); }
+  /// The keys that Scan has looked at, deleted ones too.
+  size_t scanned() const { return scanned_; }
 
   /// Null if the key does not exist now.
   const Entry* Find(ByteView key) const;
@@ -63,6 +65,7 @@ class EtcdDraft {
   EtcdHistory added_;
   std::map<int64_t, int64_t> leases_;  ///< As in EtcdCommand.
   size_t lease_count_;
+  mutable size_t scanned_ = 0;
   EtcdState::Attachments attached_;  ///< Every key that was put with a lease here, whatever became of it.
 };
 

@@ -68,14 +68,15 @@ bool Satisfies(const etcdserverpb::Compare& compare, const EtcdEntry& entry) {
 /// One request. Its comparisons and checks all see the state before it, as in etcd.
 class EtcdKeysRequest {
  public:
-  explicit EtcdKeysRequest(EtcdDraft& draft) : draft_(draft), began_at_(draft.revision()) {}
+  explicit EtcdKeysRequest(EtcdDraft& draft)
+      : draft_(draft), began_at_(draft.revision()), scanned_before_(draft.scanned()) {}
 
   Status Run(const etcdcallpb::Call& call, etcdcallpb::Reply& reply) {
     if (call.has_range()) return Range(call.range(), *reply.mutable_range());
     if (call.has_put()) return Put(call.put(), *reply.mutable_put());
     if (call.has_delete_range()) return Delete(call.delete_range(), *reply.mutable_delete_range());
     ORRERY_ASSERT(call.has_txn());
-    ChooseBranches(call.txn(), *reply.mutable_txn());
+    ORRERY_RETURN_IF_ERROR(ChooseBranches(call.txn(), *reply.mutable_txn()));
     return RunSteps();
   }
 
@@ -85,23 +86,33 @@ class EtcdKeysRequest {
     etcdserverpb::ResponseOp& response;
   };
 
-  bool Holds(const etcdserverpb::Compare& compare) const {
-    const std::vector<const EtcdEntry*> entries = draft_.Scan({compare.key(), compare.range_end()}, began_at_);
+  Result<std::vector<const EtcdEntry*>> Scan(EtcdRange range, int64_t revision) const {
+    if (draft_.scanned() - scanned_before_ < kEtcdScannedKeysMax) return draft_.Scan(range, revision);
+    return Status(StatusCode::kNoSpace, "the request would look at more than 250,000 keys");
+  }
+
+  Result<bool> Holds(const etcdserverpb::Compare& compare) const {
+    ORRERY_ASSIGN_OR_RETURN(const auto entries, Scan({compare.key(), compare.range_end()}, began_at_));
     if (entries.empty()) return compare.target() != etcdserverpb::Compare::VALUE && Satisfies(compare, EtcdEntry());
     return std::ranges::all_of(entries, [&](const EtcdEntry* entry) { return Satisfies(compare, *entry); });
   }
 
-  void ChooseBranches(const etcdserverpb::TxnRequest& txn, etcdserverpb::TxnResponse& response) {
+  Status ChooseBranches(const etcdserverpb::TxnRequest& txn, etcdserverpb::TxnResponse& response) {
     response.mutable_header();
-    response.set_succeeded(std::ranges::all_of(txn.compare(), [this](const auto& compare) { return Holds(compare); }));
+    bool holds = true;
+    for (int i = 0; holds && i < txn.compare_size(); ++i) {
+      ORRERY_ASSIGN_OR_RETURN(holds, Holds(txn.compare(i)));
+    }
+    response.set_succeeded(holds);
     for (const etcdserverpb::RequestOp& op : response.succeeded() ? txn.success() : txn.failure()) {
       etcdserverpb::ResponseOp& answer = *response.add_responses();
       if (op.has_request_txn()) {
-        ChooseBranches(op.request_txn(), *answer.mutable_response_txn());
+        ORRERY_RETURN_IF_ERROR(ChooseBranches(op.request_txn(), *answer.mutable_response_txn()));
       } else {
         steps_.push_back({op, answer});
       }
     }
+    return Status::Ok();
   }
 
   Status RunSteps() {
@@ -144,7 +155,7 @@ class EtcdKeysRequest {
     if (request.revision() > began_at_) return EtcdFutureRevision();
     const int64_t revision = request.revision() > 0 ? request.revision() : draft_.revision();
     if (revision < draft_.compacted()) return EtcdCompacted();
-    std::vector<const EtcdEntry*> entries = draft_.Scan({request.key(), request.range_end()}, revision);
+    ORRERY_ASSIGN_OR_RETURN(auto entries, Scan({request.key(), request.range_end()}, revision));
     response.mutable_header()->set_revision(draft_.revision());
     response.set_count(static_cast<int64_t>(entries.size()));
     if (request.count_only()) return Status::Ok();
@@ -177,7 +188,8 @@ class EtcdKeysRequest {
   }
 
   Status Delete(const etcdserverpb::DeleteRangeRequest& request, etcdserverpb::DeleteRangeResponse& response) {
-    for (const EtcdEntry* live : draft_.Scan({request.key(), request.range_end()}, draft_.revision())) {
+    ORRERY_ASSIGN_OR_RETURN(const auto entries, Scan({request.key(), request.range_end()}, draft_.revision()));
+    for (const EtcdEntry* live : entries) {
       if (request.prev_kv()) ORRERY_RETURN_IF_ERROR(Return(*live, *response.add_prev_kvs()));
       draft_.Delete(*live);
       response.set_deleted(response.deleted() + 1);
@@ -189,6 +201,7 @@ class EtcdKeysRequest {
 
   EtcdDraft& draft_;
   const int64_t began_at_;
+  const size_t scanned_before_;
   std::vector<Step> steps_;
   size_t returned_bytes_ = 0;
   size_t put_bytes_ = 0;

@@ -18,6 +18,8 @@ inline constexpr size_t kEtcdKeyBytesMax = size_t{4} << 20;
 inline constexpr size_t kEtcdHistoryBytesMax = size_t{32} << 20;
 inline constexpr size_t kEtcdRequestBytesMax = size_t{3} << 19;
 inline constexpr size_t kEtcdResponseBytesMax = 2 * kEtcdBytesMax;
+/// A request that has looked at so many keys begins no further range: all others wait for it.
+inline constexpr size_t kEtcdScannedKeysMax = 250'000;
 inline constexpr size_t kEtcdLeasesMax = 16384;
 inline constexpr int64_t kEtcdTtlSecondsMin = 2;
 inline constexpr int64_t kEtcdTtlSecondsMax = 9'000'000'000;

@@ -247,6 +247,35 @@ TEST_CASE("etcd: a progress notice follows all events, and never precedes a watc
   CHECK(Drain(watchers, scene.state) == std::vector<std::string>{"header { revision: 3 }"});
 }
 
+TEST_CASE("etcd: a watcher of few keys passes over all other changes in one step") {
+  EtcdScene scene;
+  EtcdWatchers watchers;
+  Send(watchers, scene.state, "create_request { key: 'a' range_end: 'b' }");
+  for (int i = 0; i < 5000; ++i) scene.Run({PutCall("other" + std::to_string(i), "")});
+  scene.Run({PutCall("a1", "")});
+  EtcdWatchers::Responses responses;
+  REQUIRE(watchers.Step(scene.state, responses));
+  CHECK(responses.at(0).events(0).kv().key() == "a1");
+  CHECK_FALSE(watchers.Step(scene.state, responses));
+}
+
+TEST_CASE("etcd: a request that would look at too many keys is refused, and changes nothing") {
+  EtcdScene scene;
+  for (int i = 0; i < 2500; ++i) scene.Run({PutCall("k" + std::to_string(i), "")});
+  const auto transaction = [](const std::string& entry, int count) {
+    std::string text = "txn { success { request_put { key: 'z' } } ";
+    for (int i = 0; i < count; ++i) text += entry;
+    return text + "}";
+  };
+  for (const std::string entry : {"success { request_range { key: 'k' range_end: 'l' count_only: true } } ",
+                                  "compare { key: 'k' range_end: 'l' target: VERSION version: 1 } "}) {
+    const int64_t revision = scene.state.head().revision;
+    CHECK(scene.Ask(transaction(entry, 101)) == "the request would look at more than 250,000 keys");
+    CHECK(scene.state.head().revision == revision);
+    CHECK(scene.Ask(transaction(entry, 100)).find("succeeded: true") != std::string::npos);
+  }
+}
+
 TEST_CASE("etcd: a large revision comes whole, or in fragments on request") {
   EtcdScene scene;
   for (const char* key : {"a", "b", "c"}) scene.Run({PutCall(key, Bytes(size_t{1} << 20, 'v'))});

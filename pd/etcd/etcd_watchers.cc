@@ -34,6 +34,22 @@ bool IsWatched(const etcdserverpb::WatchCreateRequest& request, const EtcdVersio
          std::ranges::count(request.filters(), filter) == 0;
 }
 
+/// `from`, or a later revision before which no key of `range` has changed since. A watcher of few keys so passes over
+/// other changes at no cost for each.
+int64_t SkipOtherChanges(EtcdRange range, int64_t from, const EtcdState& state) {
+  constexpr size_t kIndexedKeysMax = 64;
+  const EtcdHistory::Index& index = state.history().index();
+  int64_t first = state.head().revision + 1;
+  size_t keys = 0;
+  for (auto key = index.lower_bound(range.begin); key != index.end() && range.Contains(key->first); ++key) {
+    if (++keys > kIndexedKeysMax) return from;
+    const auto change = std::lower_bound(key->second.begin(), key->second.end(), EtcdPosition{.revision = from});
+    if (change != key->second.end()) first = std::min(first, change->revision);
+  }
+  CountWork(keys / 4);
+  return first;
+}
+
 etcdserverpb::Event MakeEvent(const EtcdHistory::Entry& entry, bool with_previous, const EtcdState& state) {
   etcdserverpb::Event event;
   if (entry.second.is_deletion()) event.set_type(etcdserverpb::Event::DELETE);
@@ -124,7 +140,7 @@ void EtcdWatchers::Advance(Watchers::iterator watcher, const EtcdState& state, R
   size_t looked_at = 0;
   size_t bytes = 0;
   size_t fragment_bytes = 0;
-  auto entry = log.lower_bound({.revision = next});
+  auto entry = log.lower_bound({.revision = SkipOtherChanges({request.key(), request.range_end()}, next, state)});
   for (; entry != log.end(); ++entry, ++looked_at) {
     const bool begins_revision = entry->first.number == 0;
     if (begins_revision && (kWatchStepVersions.ReachedBy(looked_at) || bytes >= kWatchStepBytes)) break;

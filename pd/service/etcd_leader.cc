@@ -1,5 +1,7 @@
 #include "pd/service/etcd_leader.h"
 
+#include <google/protobuf/io/coded_stream.h>
+#include <algorithm>
 #include <utility>
 #include <vector>
 
@@ -26,11 +28,20 @@ constexpr size_t kEtcdQueueBytesMax = size_t{32} << 20;
 constexpr TunableSize kEtcdBatchRequests("size.pd.etcd.batch_requests", 256);
 /// A batch takes no further request once its changes or its replies have this size.
 constexpr size_t kEtcdBatchBytes = size_t{256} << 10;
+/// Or once it has looked at so many keys.
+constexpr size_t kEtcdBatchKeys = 20'000;
 constexpr Duration kEtcdConfirmTimeout = seconds(2);
 constexpr Duration kEtcdRetryPause = milliseconds(20);
 
 Status NotLeadingEtcd() {
   return {StatusCode::kNotLeader, "this process does not lead the placement driver"};
+}
+
+/// Without parsing all of it: a renewal has no other field.
+bool IsRenewal(ByteView call) {
+  google::protobuf::io::CodedInputStream in(reinterpret_cast<const uint8_t*>(call.data()),
+                                            static_cast<int>(call.size()));
+  return in.ReadTag() >> 3 == etcdcallpb::Call::kRenewFieldNumber;
 }
 
 }  // namespace
@@ -57,15 +68,24 @@ void EtcdLeader::OnLeadershipEnds(RegionId /*region*/) {
   loop_.Reset();
   seen_.clear();
   queued_bytes_ = 0;
+  for (Request& request : std::exchange(renewals_, {})) request.done(NotLeadingEtcd());
   for (Request& request : std::exchange(queue_, {})) request.done(NotLeadingEtcd());
 }
 
 void EtcdLeader::Submit(Bytes call, Deadline deadline, Done done) {
   if (!leads()) return done(NotLeadingEtcd());
-  if (queue_.size() >= kEtcdQueueMax || queued_bytes_ >= kEtcdQueueBytesMax) return done(EtcdTooManyRequests());
+  const bool is_renewal = IsRenewal(call);
+  std::deque<Request>& queue = is_renewal ? renewals_ : queue_;
+  if (queue.size() >= kEtcdQueueMax || queued_bytes_ >= kEtcdQueueBytesMax * (is_renewal ? 2 : 1))
+    return done(EtcdTooManyRequests());
   queued_bytes_ += call.size();
-  queue_.push_back({std::move(call), runtime_.clock.Now(), deadline, std::move(done)});
+  queue.push_back({std::move(call), runtime_.clock.Now(), deadline, std::move(done)});
   submitted_.NotifyOne();
+}
+
+Instant EtcdLeader::OldestArrival() const {
+  if (!renewals_.empty()) return renewals_.front().arrived;
+  return queue_.empty() ? runtime_.clock.Now() : queue_.front().arrived;
 }
 
 void EtcdLeader::Run() {
@@ -73,7 +93,9 @@ void EtcdLeader::Run() {
   for (uint64_t attempt = 0;; ++attempt) {
     EtcdLessor lessor(machine_of_().etcd(), runtime_.clock.Now(), ids.Split(attempt));
     for (Result<bool> worked = RunBatch(lessor); worked.ok(); worked = RunBatch(lessor)) {
-      if (!*worked) (void)submitted_.AwaitUntil(Deadline::At(lessor.next_expiry()), [this] { return !queue_.empty(); });
+      if (!*worked)
+        (void)submitted_.AwaitUntil(Deadline::At(lessor.next_expiry()),
+                                    [this] { return !queue_.empty() || !renewals_.empty(); });
     }
     runtime_.scheduler.SleepFor(kEtcdRetryPause);
   }
@@ -87,17 +109,19 @@ Result<bool> EtcdLeader::RunBatch(EtcdLessor& lessor) {
   draft.Tidy(forgets_early ? 0 : kEtcdHistoryBytesMax);
   std::vector<std::pair<Done, Result<Bytes>>> answers;
   size_t reply_bytes = 0;
-  for (size_t steps = 0; !kEtcdBatchRequests.ReachedBy(steps) && draft.cost() + reply_bytes < kEtcdBatchBytes;
-       ++steps) {
-    // In the order of time, so that a renewal which waited behind a slow batch still counts.
-    if (lessor.next_expiry() <= (queue_.empty() ? runtime_.clock.Now() : queue_.front().arrived)) {
+  size_t renewals_left = renewals_.size();
+  for (size_t steps = 0; draft.cost() + reply_bytes < kEtcdBatchBytes && draft.scanned() < kEtcdBatchKeys;) {
+    if (renewals_left == 0 && kEtcdBatchRequests.ReachedBy(steps++)) break;
+    if (lessor.next_expiry() <= OldestArrival()) {
       ORRERY_PROBE(runtime_.probes, "pd.etcd.lease_expired");
       lessor.ExpireNext(draft);
       continue;
     }
-    if (queue_.empty()) break;
-    Request request = std::move(queue_.front());
-    queue_.pop_front();
+    std::deque<Request>& queue = renewals_left > 0 ? renewals_ : queue_;
+    if (queue.empty()) break;
+    renewals_left -= std::min<size_t>(renewals_left, 1);
+    Request request = std::move(queue.front());
+    queue.pop_front();
     queued_bytes_ -= request.call.size();
     Result<Bytes> reply = Evaluate(request, draft, lessor);
     if (reply.ok()) reply_bytes += reply->size();

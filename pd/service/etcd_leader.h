@@ -21,7 +21,7 @@ struct Runtime;
 /// Executes the requests of etcd's clients while this process leads the placement driver. One fiber evaluates a batch
 /// of them on the applied state, and answers once its changes are applied, or the leadership is confirmed if it has
 /// none. Reads and renewals take the same path, so all are linearizable, and timestamps never queue behind more than
-/// one entry. Owned by the node. No public function suspends.
+/// one entry. Each batch begins with the renewals that wait. Owned by the node. No public function suspends.
 class EtcdLeader final : public LeadershipListener {
  public:
   /// Finds this process's replica.
@@ -58,6 +58,9 @@ class EtcdLeader final : public LeadershipListener {
   };
 
   bool leads() const { return leadership_ != nullptr && leadership_->term() == term_; }
+  /// Of the first renewal that waits, or else of the first request. Only leases that were due by then expire, so a
+  /// renewal that has waited still counts.
+  Instant OldestArrival() const;
   // These suspend.
   void Run();
   /// False: there was nothing to do. After an error the lessor is out of date.
@@ -71,7 +74,8 @@ class EtcdLeader final : public LeadershipListener {
   const MachineOf machine_of_;
   Leadership* leadership_ = nullptr;
   Term term_;
-  std::deque<Request> queue_;
+  std::deque<Request> renewals_;
+  std::deque<Request> queue_;  ///< All other requests.
   size_t queued_bytes_ = 0;
   std::map<uint64_t, SeenWrites> seen_;  ///< By sender, in this term.
   Condition submitted_{"etcd requests"};

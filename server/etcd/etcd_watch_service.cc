@@ -102,18 +102,16 @@ class EtcdWatchService::Stream final : public GrpcHandler {
     while (!call.gone() && !(is_half_closed_ && waiting_.empty() && watchers_.empty())) {
       const Instant now = runtime_.clock.Now();
       if (member_.KnowsLeader()) led_at = now;
-      const PdMachine* machine = member_.machine();
-      if (machine == nullptr || (call.requires_leader() && now - led_at > kEtcdLeaderlessMax)) return EtcdNoLeader();
+      if (call.requires_leader() && now - led_at > kEtcdLeaderlessMax) return EtcdNoLeader();
       if (now - progress_at >= interval + kEtcdLookAgain / 2) {
         progress_at = now;
         watchers_.OnProgressInterval();
       }
-      EtcdWatchers::Responses responses;
-      ORRERY_ASSIGN_OR_RETURN(const bool has_worked, Step(machine->etcd(), responses));
+      ORRERY_ASSIGN_OR_RETURN(const bool has_worked, Work(call));
       if (!charge.Set(watchers_.cost() + waiting_bytes_).ok()) return EtcdTooManyRequests();
       if (has_worked) {
-        Send(call, responses);
-      } else {
+        AwaitClient(call);
+      } else if (!call.gone() && !(is_half_closed_ && watchers_.empty())) {
         const Deadline look_again = Deadline::After(now, kEtcdLookAgain);
         bool was_woken = false;
         (void)wake_.AwaitUntil(look_again, [&was_woken] { return std::exchange(was_woken, true); });
@@ -141,21 +139,35 @@ class EtcdWatchService::Stream final : public GrpcHandler {
     return has_worked;
   }
 
-  /// Suspends while the client is behind.
-  void Send(GrpcServerCall& call, EtcdWatchers::Responses& responses) {
-    constexpr size_t kUnsentBytesMax = size_t{256} << 10;
+  /// One Step. Its responses go to the connection at once, whose buffers are bounded. Suspends, but after finding
+  /// nothing to do it does not, so that no change is missed.
+  Result<bool> Work(GrpcServerCall& call) {
+    const MutexLock lock(service_.working_);
+    const PdMachine* machine = member_.machine();
+    if (machine == nullptr) return EtcdNoLeader();
+    EtcdWatchers::Responses responses;
+    ORRERY_ASSIGN_OR_RETURN(const bool has_worked, Step(machine->etcd(), responses));
+    if (!has_worked) return false;
     for (etcdserverpb::WatchResponse& response : responses) {
       if (response.events_size() > 0) ORRERY_PROBE(runtime_.probes, "server.etcd.events_sent");
       member_.Sign(*response.mutable_header());
-      unsent_bytes_ += response.ByteSizeLong();
+      const size_t bytes = response.ByteSizeLong();
+      unsent_bytes_ += bytes;
+      YieldAfterWork(WorkOfBytes(bytes));
       call.Send(response);
-      if (unsent_bytes_ < kUnsentBytesMax) continue;
-      unsent_bytes_ = 0;
-      is_sending_ = true;
-      call.AskWhenSent();
-      wake_.Await([&] { return !is_sending_ || call.gone(); });
     }
     YieldAfterWork();
+    return true;
+  }
+
+  /// Suspends while the client is behind.
+  void AwaitClient(GrpcServerCall& call) {
+    constexpr size_t kUnsentBytesMax = size_t{256} << 10;
+    if (unsent_bytes_ < kUnsentBytesMax) return;
+    unsent_bytes_ = 0;
+    is_sending_ = true;
+    call.AskWhenSent();
+    wake_.Await([&] { return !is_sending_ || call.gone(); });
   }
 
   EtcdWatchService& service_;

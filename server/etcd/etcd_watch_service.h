@@ -31,6 +31,9 @@ class EtcdWatchService {
   size_t watcher_bytes_ = 0;               ///< Of all of them.
   uint64_t begun_ = 0;
   bool is_stopped_ = false;
+  /// Held while a stream makes and encodes responses. Else one change would have all streams do that in one turn of the
+  /// loop.
+  Mutex working_;
   Task follower_;  ///< Runs while there are streams.
   TaskGroup streams_;
 };

@@ -134,6 +134,43 @@ TEST_CASE("etcd: writes need cluster version 3, and a TiDB server's registration
   CHECK(holds() == "gc_worker");
 }
 
+TEST_CASE("etcd: a renewal does not wait behind other requests") {
+  PdTestCluster test(false);
+  test.Finalize();
+  test.RunClient([](ClientHost& host) {
+    etcdcallpb::Reply reply;
+    REQUIRE(reply.ParseFromString(host.pd().Ask(ClusterMethod::kEtcd, Bytes(), host.DeadlineIn(seconds(5))).value()));
+    int answered = 0;
+    std::optional<int> before_renewal;
+    const auto send = [&](const etcdcallpb::Call& call) {
+      host.rpc().CallThen({NodeIdOf(StoreId(reply.leader()))}, ClusterMethod::kEtcd, call.SerializeAsString(),
+                          host.DeadlineIn(seconds(60)), [&, renews = call.has_renew()](const RpcReply& answer) {
+                            if (answer.ok() && renews && !before_renewal) before_renewal = answered;
+                            if (answer.ok() && !renews) ++answered;
+                          });
+    };
+    etcdcallpb::Call call;
+    call.mutable_put()->set_key("k");
+    call.mutable_put()->set_value(Bytes(size_t{300} << 10, 'v'));
+    call.set_term(reply.term());
+    call.set_number(1);
+    while (answered == 0) {
+      send(call);
+      call.set_number(call.number() + 1);
+      host.runtime().scheduler.SleepFor(seconds(1));
+    }
+    call.Clear();
+    call.mutable_range()->set_key("k");
+    for (int i = 0; i < 30; ++i) send(call);  // A batch for each.
+    call.mutable_renew()->add_leases(1);
+    call.clear_range();
+    for (int i = 0; i < 2; ++i) send(call);
+    host.runtime().scheduler.SleepFor(seconds(61));
+    CHECK(answered > 15);
+    CHECK(before_renewal.value_or(answered) < 10);
+  });
+}
+
 TEST_CASE("etcd: the leader executes a forwarded write once, and only in the term that it names") {
   PdTestCluster test(false);
   test.Finalize();
