@@ -13,7 +13,7 @@ TIMEOUT = 1
 # Starting the process.
 SLACK = 4
 NO_CLIENTS = {"store", "pd", "host", "dev", "redis", "migrate", "workload list", "cert", "inspect", "backup list",
-              "backup verify", "backup remove", "backup prune", "recover", "completion", "encryption"}
+              "backup verify", "backup remove", "backup prune", "recover", "completion", "encryption", "sql-blacklist"}
 
 # For a cluster that has a placement driver.
 PLACEMENT = {

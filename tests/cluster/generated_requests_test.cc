@@ -43,6 +43,7 @@ std::map<RpcMethod, std::string> UngeneratedMethods() {
       {ClusterMethod::kFinalizeVersion, changes_cluster + "the workload upgrade sends it"},
       {ClusterMethod::kSettings, changes_cluster + "the workload settings sends it"},
       {AccessMethod::kChange, changes_cluster + "the workload access sends it"},
+      {ClusterMethod::kEtcd, "it carries a second protocol, which the workload etcd generates and models"},
       {StoreMethod::kPin, "it pauses the raw writes of a region: the workload backup sends it"},
       {StoreMethod::kCoprocessor, "its plan is a second protocol, which the workload sql-types generates and models"},
       {StoreMethod::kConfirmTerms, between_stores},
@@ -69,6 +70,8 @@ std::map<std::string, std::string> GrpcOnlyMethods() {
       {"KVPessimisticRollback", "it is KvPessimisticRollback"},
       {"BatchCommands", "it carries most generated requests"},
       {"CoprocessorStream", "it carries some requests of the workload sql-types"},
+      {"BatchCoprocessor", "it carries some requests of the workload sql-types"},
+      {"KvGC", "it changes the cluster's safe point: tests/clients/go sends it"},
       {"SplitRegion", "it changes the cluster: the workload routing splits"},
       {"IsAlive", "its answer is constant"},
   };
