@@ -115,6 +115,7 @@ void SimNode::Boot() {
   }
   core_.network->OnBoot(*this);
   RunTurn([this] {
+    JumpAhead(Duration(std::max<int64_t>(last_turn_end_ - core_.now(), 0)));
     Result<std::unique_ptr<encryption::EncryptedRuntime>> opened = keys_.Boot(boot_->runtime);
     if (!opened.ok()) return boot_->process.Exit(opened.status());
     boot_->encrypted = *std::move(opened);
@@ -150,6 +151,7 @@ void SimNode::RunTurn(FunctionRef<void()> code) {
   in_turn_ = false;
   core_.turn_running = false;
   const Duration cost = options_.turn_cost + Duration(turn_offset_) + disk_->TakeDebt();
+  last_turn_end_ = std::max(last_turn_end_, turn_now());
   turn_offset_ = 0;
   busy_until_ = core_.now() + cost.count();
   Settle();

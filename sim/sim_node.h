@@ -147,6 +147,7 @@ class SimNode final : public NodeContext {
   uint64_t bytes_written_ = 0;
   HeapAccount heap_;
   int64_t turn_offset_ = 0;
+  int64_t last_turn_end_ = 0;  ///< No later boot may read an earlier time.
   int64_t busy_until_ = 0;
   int64_t jobs_until_ = 0;       ///< The ends of its jobs, beside the loop.
   int64_t slow_jobs_until_ = 0;  ///< Of those that began on a slow disk.

@@ -5,6 +5,7 @@
 #include "runtime/clock.h"
 #include "runtime/fiber/domain.h"
 #include "runtime/fiber/scheduler.h"
+#include "runtime/node.h"
 #include "runtime/process.h"
 #include "runtime/runtime.h"
 #include "sim/echo_cluster.h"
@@ -144,6 +145,32 @@ TEST_CASE("World: a node that ends itself is reported once, and may be booted ag
   CHECK(world.exits().size() == 1);
   CHECK(world.BootCount(NodeId(2)) == 2);
   CHECK(Pongs(world, NodeId(1)) > 100);
+}
+
+TEST_CASE("World: the wall clock does not go back when a node is booted right after a long turn") {
+  WorldOptions options = Seeded(5);
+  options.choices.buggify_sites["sim.clock.fresh_jump"] = true;
+  World world(options);
+  struct Idle final : Node {
+    void RequestStop() override {}
+  };
+  const NodeId one(1);
+  WallTime before;
+  WallTime after;
+  world.AddNode(one, [&](Runtime& runtime) {
+    after = runtime.clock.WallNow();
+    return std::make_unique<Idle>();
+  });
+  world.Boot(one);
+  REQUIRE(world.RunInNode(one, [&](Runtime& runtime) {
+    const Instant began = runtime.clock.FreshNow();
+    for (int i = 0; i < 1'000'000 && runtime.clock.FreshNow() < began + milliseconds(10);) ++i;
+    REQUIRE(runtime.clock.FreshNow() >= began + milliseconds(10));
+    before = runtime.clock.WallNow();
+  }));
+  world.Crash(one, CrashKind::kPowerLoss);
+  world.Boot(one);
+  CHECK(after >= before);
 }
 
 TEST_CASE("World: a disk error is an exit with its reason") {
