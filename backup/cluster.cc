@@ -219,11 +219,13 @@ Result<std::vector<StoreId>> Cluster::ImportAccess(ByteView exported) {
   return access.Sync(policy.revision(), stores, Deadline::After(runtime_.clock.Now(), kAccessSyncPatience)).unreached;
 }
 
-Status Cluster::CheckUpgraded() {
+Status Cluster::CheckUpgraded(uint32_t needed) {
+  needed = std::max(needed, kFirstClusterVersion + 1);
   AdminClient admin(runtime_, rpc_, kv_);
   ORRERY_ASSIGN_OR_RETURN(const UpgradeStatus status, UpgradeClient(runtime_, admin, pd_).Show(Soon()));
-  if (status.version > kFirstClusterVersion) return Status::Ok();
-  return {StatusCode::kVersionMismatch, "this needs cluster version 2: run `orrery ctl upgrade finalize`"};
+  if (status.version >= needed) return Status::Ok();
+  return {StatusCode::kVersionMismatch,
+          fmt::format("this needs cluster version {}: run `orrery ctl upgrade finalize`", needed)};
 }
 
 }  // namespace orrery::backup

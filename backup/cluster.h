@@ -73,8 +73,8 @@ class Cluster {
   Result<Bytes> ExportAccess();
   /// As AccessClient::Import, then has the stores fetch the result. Returns those not reached. Requires: pd().
   Result<std::vector<StoreId>> ImportAccess(ByteView exported);
-  /// kVersionMismatch unless the cluster's version allows fences.
-  Status CheckUpgraded();
+  /// kVersionMismatch unless the cluster's version allows fences, and is at least `needed`.
+  Status CheckUpgraded(uint32_t needed = 0);
   /// Not zero, and unlike any other that this or another process draws.
   uint64_t NewId() { return ids_.NextU64() | 1; }
 

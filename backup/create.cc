@@ -1,5 +1,6 @@
 #include "backup/create.h"
 
+#include "backup/etcd_keys.h"
 #include "backup/raw_cut.h"
 #include "client/feed/version_hold.h"
 #include "runtime/base/probe.h"
@@ -79,7 +80,12 @@ class ClusterBackup final : public RowSource {
     ORRERY_ASSIGN_OR_RETURN(auto keyspaces, cluster_.Keyspaces());
     std::erase_if(keyspaces, [this](const auto& keyspace) { return !IsInScope(Keyspace{keyspace.first}); });
     ORRERY_ASSIGN_OR_RETURN(Bytes access, options_.with_access ? cluster_.ExportAccess() : Bytes());
+    std::map<Bytes, Bytes> etcd_keys;
+    if (options_.with_access) {
+      ORRERY_ASSIGN_OR_RETURN(etcd_keys, ExportEtcdKeys(cluster_));
+    }
     copier_.Restart();
+    draft_.etcd_keys = std::move(etcd_keys);
     draft_.access = std::move(access);
     draft_.at = cut.at;
     draft_.taken_ms = cut.at == Timestamp() ? WallMs(runtime_) : PhysicalMs(cut.at);

@@ -9,7 +9,7 @@ struct CreateOptions {
   BackupChoice choice = {};
   std::string source = {};      ///< Names the cluster.
   std::vector<KeySpan> scope;   ///< In key order; each range of one mode. See ScopeOf.
-  bool with_access = false;     ///< Include users and roles.
+  bool with_access = false;     ///< Include users, roles and etcd's keys.
   bool raw_per_key = false;     ///< Read raw rows without a pause, each at its own time.
   Duration hold = minutes(10);  ///< How long the cluster keeps the state for an interrupted backup. Positive.
   /// Told of events that an operator wants to know. Must not suspend. May be empty.

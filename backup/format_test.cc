@@ -51,6 +51,18 @@ TEST_CASE("backup format: rows, digests and the manifest are frozen") {
   CHECK(Example().Needs() == std::set<std::string>{kFullId});
 }
 
+TEST_CASE("backup format: etcd's keys follow the fields of format 1") {
+  Manifest manifest = Example();
+  Bytes expected = EncodeManifest(manifest);
+  expected.resize(expected.size() - 4);
+  expected[8] = 2;
+  expected += "\2\1k\2vv\1l\1w";
+  Encoder(expected).Fixed32(Crc32c(expected));
+  manifest.etcd_keys = {{"k", "vv"}, {"l", "w"}};
+  CHECK(EncodeManifest(manifest) == expected);
+  CHECK(DecodeManifest(expected).value() == manifest);
+}
+
 TEST_CASE("backup format: every truncation and every flipped byte of a manifest is refused") {
   const Bytes whole = EncodeManifest(Example());
   for (size_t at = 0; at < whole.size(); ++at) {
@@ -70,7 +82,7 @@ TEST_CASE("backup format: a manifest cannot name an object outside of a backup")
 TEST_CASE("backup format: a later format is told from damage") {
   Bytes later = EncodeManifest(Example());
   later.resize(later.size() - 4);
-  later[8] = 2;
+  later[8] = 3;
   Encoder(later).Fixed32(Crc32c(later));
   CHECK(DecodeManifest(later).code() == StatusCode::kVersionMismatch);
 }

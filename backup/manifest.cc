@@ -12,7 +12,8 @@ namespace orrery::backup {
 namespace {
 
 constexpr ByteView kManifestMagic = "ORRERYBK";
-constexpr uint8_t kManifestVersion = 1;
+constexpr uint8_t kFirstManifestVersion = 1;
+constexpr uint8_t kEtcdManifestVersion = 2;
 constexpr size_t kChecksumBytes = 4;
 
 Status DamagedManifest(std::string_view why) {
@@ -139,7 +140,8 @@ std::set<std::string> Manifest::Needs() const {
 Bytes EncodeManifest(const Manifest& manifest) {
   Bytes bytes;
   Encoder out(bytes);
-  out.Raw(kManifestMagic).Fixed8(kManifestVersion).LengthPrefixed(manifest.id).LengthPrefixed(manifest.parent);
+  const uint8_t version = manifest.etcd_keys.empty() ? kFirstManifestVersion : kEtcdManifestVersion;
+  out.Raw(kManifestMagic).Fixed8(version).LengthPrefixed(manifest.id).LengthPrefixed(manifest.parent);
   out.Fixed8(static_cast<uint8_t>(manifest.kind)).LengthPrefixed(manifest.source).Fixed8(manifest.raw_per_key ? 1 : 0);
   out.Varint(manifest.taken_ms).Varint(manifest.at.value());
   Put(manifest.scope, out);
@@ -150,6 +152,8 @@ Bytes EncodeManifest(const Manifest& manifest) {
   out.Varint(manifest.saved_ms).Fixed64(manifest.cut);
   Put(manifest.pins, out);
   Put(manifest.outdated, out);
+  if (version == kEtcdManifestVersion) out.Varint(manifest.etcd_keys.size());
+  for (const auto& [key, value] : manifest.etcd_keys) out.LengthPrefixed(key).LengthPrefixed(value);
   out.Fixed32(Crc32c(bytes));
   return bytes;
 }
@@ -162,9 +166,11 @@ Result<Manifest> DecodeManifest(ByteView bytes) {
     return DamagedManifest("is truncated or damaged: its checksum does not match");
   }
   Decoder in(body.substr(kManifestMagic.size()));
-  if (const uint8_t version = in.Fixed8(); version != kManifestVersion) {
-    return Status(StatusCode::kVersionMismatch,
-                  fmt::format("the manifest has format {}, and this release reads {}", version, kManifestVersion));
+  const uint8_t version = in.Fixed8();
+  if (version != kFirstManifestVersion && version != kEtcdManifestVersion) {
+    return Status(
+        StatusCode::kVersionMismatch,
+        fmt::format("the manifest has format {}, and this release reads 1 to {}", version, kEtcdManifestVersion));
   }
   Manifest manifest;
   manifest.id = in.LengthPrefixed();
@@ -185,7 +191,12 @@ Result<Manifest> DecodeManifest(ByteView bytes) {
   manifest.cut = in.Fixed64();
   Take(in, manifest.pins);
   Take(in, manifest.outdated);
+  for (uint64_t left = version == kEtcdManifestVersion ? in.Varint() : 0; left > 0 && in.ok(); --left) {
+    Bytes key(in.LengthPrefixed());
+    manifest.etcd_keys[std::move(key)] = in.LengthPrefixed();
+  }
   ORRERY_RETURN_IF_ERROR(in.Finish("the manifest"));
+  if (version == kEtcdManifestVersion && manifest.etcd_keys.empty()) return DamagedManifest("lacks etcd's keys");
   ORRERY_RETURN_IF_ERROR(ValidateManifest(manifest));
   return manifest;
 }

@@ -73,6 +73,7 @@ struct Manifest {
   std::vector<KeySpan> scope;
   std::map<uint32_t, std::string> keyspaces;  ///< Names by id.
   Bytes access;                               ///< Users and roles, as the cluster exports them.
+  std::map<Bytes, Bytes> etcd_keys;           ///< With their values. If there are any, the manifest has format 2.
   std::vector<Segment> segments;              ///< By key, without overlaps. Keys between them are absent.
   /// Unfinished: when it was saved. Finished: by when it had read all rows, in the cluster's time; 0: not known.
   uint64_t saved_ms = 0;

@@ -7,6 +7,7 @@
 #include "api/limits.h"
 #include "api/pd_admin_api.h"
 #include "api/raw_family.h"
+#include "backup/etcd_keys.h"
 #include "backup/fence_job.h"
 #include "backup/spread.h"
 #include "backup/verify.h"
@@ -38,7 +39,7 @@ class Restoration {
 
   Result<RestoreReport> Run() {
     ORRERY_RETURN_IF_ERROR(CheckFits());
-    ORRERY_RETURN_IF_ERROR(cluster_.CheckUpgraded());
+    ORRERY_RETURN_IF_ERROR(cluster_.CheckUpgraded(RestoresEtcdKeys() ? kEtcdImportClusterVersion : 0));
     ORRERY_ASSIGN_OR_RETURN(const std::optional<Fence> unfinished, FindUnfinished());
     report_.resumed = unfinished.has_value();
     if (!unfinished) ORRERY_RETURN_IF_ERROR(CheckLooksEmpty());
@@ -64,11 +65,16 @@ class Restoration {
     }
     const bool is_raw = manifest_.segments.empty() || IsRawRange(manifest_.segments.back().range);
     const bool has_one_keyspace = options_.only || manifest_.keyspaces.size() <= 1;
-    if (cluster_.pd() != nullptr || (is_raw && has_one_keyspace && !RestoresAccess())) return Status::Ok();
-    return Unfit("the backup has transactional data, keyspaces or users, which need a cluster with a placement driver");
+    if (cluster_.pd() != nullptr || (is_raw && has_one_keyspace && !RestoresAccess() && !RestoresEtcdKeys())) {
+      return Status::Ok();
+    }
+    return Unfit(
+        "the backup has transactional data, keyspaces, users or etcd's keys, which need a cluster with a placement "
+        "driver");
   }
 
   bool RestoresAccess() const { return options_.with_access && !manifest_.access.empty(); }
+  bool RestoresEtcdKeys() const { return options_.with_access && !manifest_.etcd_keys.empty(); }
 
   /// A job that was being aborted is ended, so that a new one can begin.
   Result<std::optional<Fence>> FindUnfinished() {
@@ -113,7 +119,8 @@ class Restoration {
     Status status = job.BeginFilling(manifest_.at, options_.advances_time);
     bool is_final = status.code() == StatusCode::kAlreadyExists || status.code() == StatusCode::kConflict;
     if (status.ok()) status = Fill(job.fence());
-    // Last, because an abort does not undo it.
+    // Last, because an abort does not undo them.
+    if (status.ok() && RestoresEtcdKeys()) status = ImportEtcdKeys(cluster_, manifest_.etcd_keys);
     if (status.ok() && RestoresAccess()) status = RestoreAccess();
     if (status.ok()) return status;
     // Credentials may be renewed, of the location and of the cluster.

@@ -20,7 +20,7 @@ struct RestoreOptions {
   /// created if it is missing.
   std::optional<Keyspace> only = {};
   Keyspace into = {};
-  bool with_access = false;                    ///< Also restore users and roles.
+  bool with_access = false;                    ///< Also restore users, roles and etcd's keys.
   bool verify_first = true;                    ///< Read the whole backup once before the cluster is touched.
   uint64_t region_bytes = uint64_t{48} << 20;  ///< Regions are made in advance for so many bytes each.
   /// Told of events that an operator wants to know. Must not suspend. May be empty.

@@ -316,7 +316,7 @@ CLI::App* AddClusterCommand(CLI::App& noun, const BackupArgumentsPtr& arguments,
   CLI::App* command = AddLocationCommand(noun, *arguments, name, help);
   AddSessionOptions(*command, arguments->session);
   AddJobFlags(*command, arguments->job);
-  command->add_option("--keyspace", arguments->keyspace, "Only this keyspace, without users and roles")
+  command->add_option("--keyspace", arguments->keyspace, "Only this keyspace, without users, roles and etcd's keys")
       ->check(NotEmptyCheck());
   command
       ->add_option(

@@ -218,7 +218,7 @@ void AddRestoreCommand(CLI::App& app, Action& action) {
   restore->add_option("--backup", arguments->id, "Which backup (default: the newest)")
       ->type_name("ID")
       ->check(NotEmptyCheck());
-  restore->add_option("--keyspace", arguments->keyspace, "Only this keyspace, without users and roles")
+  restore->add_option("--keyspace", arguments->keyspace, "Only this keyspace, without users, roles and etcd's keys")
       ->check(NotEmptyCheck());
   restore->add_option("--as", arguments->into, "Into this keyspace, which is created if it is missing")
       ->check(NotEmptyCheck());

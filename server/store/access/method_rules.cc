@@ -150,7 +150,7 @@ constexpr RpcRuleRow kRpcRules[] = {
     {ClusterMethod::kForward, kForStores},
     {ClusterMethod::kHistory, kForAdmins},
     {ClusterMethod::kStateHash, kForAdmins},
-    {ClusterMethod::kEtcd, kForStores},
+    {ClusterMethod::kEtcd, kForAdmins},
     {RedisMethod::kTell, kForStores},
     {RedisMethod::kPushes, kForStores},
     {RedisMethod::kForward, kForStores},

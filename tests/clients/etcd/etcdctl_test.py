@@ -93,6 +93,21 @@ class Etcdctl(unittest.TestCase):
         self.cluster.stop(self.leader(), kill=True)
         self.await_text(self.begin("waiter", "lock", "mutex")[1], "mutex/")
 
+    def test_keys_without_a_lease_come_back_from_a_backup(self):
+        client = self.cluster.clients[1]
+        pairs = {b"\0": b"", b"large": b"." * (3 * 2**19 - 15), **{b"key%03d" % n: b"%d" % n * 900 for n in range(300)}}
+        for key, value in pairs.items():
+            self.assertNotIsInstance(client.call("Put", key=key, value=value), tuple)
+        self.ctl("put", "session", "1", "--lease", self.ctl("lease", "grant", 600).split()[1])
+        location = self.cluster.folder / "backups"
+        self.cluster.run("backup", "create", location)
+        with orrery_cluster(ORRERY) as target:
+            target.clients[1].call("Put", key=b"key000", value=b"replaced")
+            target.clients[1].call("Put", key=b"other", value=b"kept")
+            target.run("restore", location)
+            restored = target.clients[2].call("Range", key=b"\0", range_end=b"\0").kvs
+        self.assertEqual({pair.key: pair.value for pair in restored}, {**pairs, b"other": b"kept"})
+
     def test_without_a_majority(self):
         self.ctl("put", "k", "v")
         client = self.cluster.clients[1]

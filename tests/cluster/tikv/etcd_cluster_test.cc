@@ -8,10 +8,14 @@
 
 #include "api/pd_admin_api.h"
 #include "api/proto/etcdcallpb.pb.h"
+#include "backup/etcd_keys.h"
+#include "backup/restore.h"
 #include "faults/cluster/sim_observer.h"
+#include "runtime/fiber/domain.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/runtime.h"
 #include "tests/cluster/tikv/pd_test_cluster.h"
+#include "workloads/backup/memory_store.h"
 #include "workloads/workload.h"
 
 namespace orrery::faults {
@@ -200,6 +204,40 @@ TEST_CASE("etcd: the leader executes a forwarded write once, and only in the ter
     CHECK(send(reply.term(), 2) == StatusCode::kUnknownOutcome);
     CHECK(send(reply.term(), 100'000) == StatusCode::kOk);
     CHECK(send(reply.term(), 4) == StatusCode::kUnknownOutcome);
+  });
+}
+
+TEST_CASE("etcd: a backup's keys need cluster version 3, and are restored while the leader changes") {
+  PdTestCluster test(false);
+  const auto reach = [&](ClientHost& host) {
+    return backup::Cluster(host.runtime(), host.rpc(), host.kv(), &host.pd(), {.stores = test.simulated().stores()},
+                           minutes(2));
+  };
+  MemoryObjectStore objects;
+  backup::Repository repository(objects);
+  backup::Manifest manifest;
+  for (int key = 0; key < 3000; ++key) manifest.etcd_keys[std::to_string(key)] = std::to_string(-key);
+  backup::RestoreOptions options;
+  options.source = "keys";
+  options.target = backup::ScopeOf(std::nullopt, true);
+  options.with_access = true;
+  test.RunClient([&](ClientHost& host) {
+    backup::Cluster cluster = reach(host);
+    CHECK(backup::ExportEtcdKeys(cluster).value().empty());
+    CHECK(backup::Restore(cluster, repository, manifest, options).status().message() ==
+          "this needs cluster version 3: run `orrery ctl upgrade finalize`");
+  });
+  test.Finalize();
+  test.RunClient([&](ClientHost& host) {
+    backup::Cluster cluster = reach(host);
+    size_t keys_at_pause = 0;
+    const Task pauser = host.runtime().domain.Spawn("pauser", [&] {
+      while (keys_at_pause == 0) keys_at_pause = backup::ExportEtcdKeys(cluster).value().size();
+      test.world().Pause(NodeIdOf(test.simulated().oracle().LeaderOf(kPdRegion)));
+    });
+    REQUIRE(backup::ImportEtcdKeys(cluster, manifest.etcd_keys).ToString() == "OK");
+    CHECK((keys_at_pause > 0 && keys_at_pause < manifest.etcd_keys.size()));
+    CHECK(backup::ExportEtcdKeys(cluster).value() == manifest.etcd_keys);
   });
 }
 
