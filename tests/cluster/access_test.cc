@@ -200,7 +200,7 @@ TEST_CASE("Access: every native method, with no, wrong and right credentials") {
       const bool for_stores = name.starts_with("redis: ") ||
                               IsAmong(name,
                                       "Register StoreHeartbeat RegionHeartbeat Wait Garbage ReportGcBlockers "
-                                      "RegisterStore ReportStore Space Merge Forward ConfirmTerms Etcd");
+                                      "RegisterStore ReportStore Space Merge Forward ConfirmTerms");
       CHECK(IsAccessDenied(anonymous));
       CHECK(is_refused("unknown"));
       CHECK(is_refused("app") == !IsAmong(name, "Echo Regions Identify Members Status Timestamps Ids Keyspaces"));
