@@ -52,6 +52,10 @@ Status OpenStatus(const rocksdb::Status& status, const std::string& folder) {
   std::string message = "engine folder " + folder + ": " + status.ToString();
   // RocksDB asks for a missing 7.sst a second time under the name that files had long ago.
   for (size_t at = 0; (at = message.find(".ldb", at)) != std::string::npos;) message.replace(at, 4, ".sst");
+  // RocksDB's words for a CURRENT that exists and could not be opened, twice or once. That is no damage.
+  for (const char* words : {"incompatible with filesystem", "Direct I/O is not supported"}) {
+    if (message.find(words) != std::string::npos) return {StatusCode::kIoError, message};
+  }
   // A file that the manifest names and the folder lacks, or a lost CURRENT.
   const bool missing = status.IsNotFound() || status.IsPathNotFound() || status.IsInvalidArgument();
   return Status(missing ? StatusCode::kCorruption : FromRocks(status).code(), message);
