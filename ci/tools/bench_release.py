@@ -13,12 +13,11 @@ import bench_jobs
 import bench_peers
 from bench_redis import FOLDER, await_pong
 from clusters import DevCluster
-from common import BUILD, CPUS, Worktree, build, fresh_folder, must, program, say, section, table, write_result
+from common import BUILD, CPUS, build, fresh_folder, must, program, say, section, table, write_result
 from cpu_meter import cpu_seconds
 from redis_apps import JOB_PROGRAMS, Libraries, Unavailable
-from upgrade import RELEASES
+from upgrade import LAST_RELEASE, build_release
 
-RELEASE = max(RELEASES)
 CALIBRATION_COMMANDS = 2048
 SCRIPT = "for i = 1, 10 do redis.call('GET', KEYS[1] .. i) end return redis.call('INCR', KEYS[1])"
 # Arguments of redis-benchmark; {sha} is that of SCRIPT.
@@ -26,7 +25,7 @@ LOADS = {"SET": "-c 64 -t set", "GET": "-c 64 -t get", "GET, pipelines of 16": "
          "HSET": "-c 64 hset h:__rand_int__ f v", "script: ten reads, one write": "-c 16 evalsha {sha} 1 s:__rand_int__",
          "GET, one client": "-c 1 -t get"}
 BULLMQ = "BullMQ jobs"
-LEADER, FOLLOWER, OLD = "at the leader", "at another store", RELEASE
+LEADER, FOLLOWER, OLD = "at the leader", "at another store", LAST_RELEASE
 
 Figures = dict[str, dict[str, float]]
 
@@ -35,9 +34,7 @@ def release_program() -> pathlib.Path:
     """As it was shipped, unless ORRERY_RELEASE names one that is built already."""
     if os.environ.get("ORRERY_RELEASE"):
         return pathlib.Path(os.environ["ORRERY_RELEASE"])
-    tree = Worktree(BUILD / "bench-release" / "tree")
-    tree.check_out(RELEASES[RELEASE])
-    return pathlib.Path(build("release", "orrery", source=tree.path, quiet=True)) / "orrery"
+    return build_release(LAST_RELEASE)
 
 
 def redis_leader(cluster: DevCluster) -> int:

@@ -36,7 +36,7 @@ from common import (
 )
 
 FOLDER = BUILD / "bench" / "writes"
-NEW, OLD, ETCD = "Orrery", f"Orrery {bench_release.RELEASE}", "etcd"
+NEW, OLD, ETCD = "Orrery", f"Orrery {bench_release.LAST_RELEASE}", "etcd"
 WARMUP_SECONDS = 0.5
 CURVE_CLIENTS = (1, 8, 64, 256)
 LOAD_BYTES_PER_SECOND = 30_000_000

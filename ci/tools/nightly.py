@@ -294,6 +294,11 @@ def compare_builds(other, runs):
     return count
 
 
+def build_benchmarks(_):
+    build("release", *BENCH_TARGETS)
+    upgrade.build_release(upgrade.LAST_RELEASE)
+
+
 def benchmarks(seconds, day):
     """The short form shows that a benchmark works; its figures are too noisy to quote."""
     short = [] if seconds >= FULL_BENCHMARKS else ["--seconds", 1, "--rounds", 1]
@@ -313,7 +318,7 @@ def stages(night, day, seed, seeds):
         Stage("soak", 60, 5, lambda seconds: soak(seconds, seed)),
         Stage("models", 90, 5, lambda seconds: models(seconds, day)),
         Stage("checkers", 60, 7, lambda seconds: checkers(seconds, day, seed)),
-        Stage("benchmarks", 60, 10, lambda seconds: benchmarks(seconds, day), lambda _: build("release", *BENCH_TARGETS)),
+        Stage("benchmarks", 60, 10, lambda seconds: benchmarks(seconds, day), build_benchmarks),
         Stage("sanitizers", 90, 15, lambda seconds: sanitizers(seconds, day, seed), build_sanitizers),
         Stage("regressions", 90, 5, lambda seconds: replay_regressions(seconds, day), build_regressions),
         Stage("mutants", 60, 10, lambda seconds: hunt_mutants(seconds, day),

@@ -20,6 +20,7 @@ from common import BUILD, Failure, Worktree, build, capture, free_ports, fresh_f
 from resp import Redis
 
 RELEASES = {"0.1.0": "00001bd", "0.2.0": "8c1809c"}
+LAST_RELEASE = max(RELEASES)
 # Warnings are off because they differ by optimization level, and a release cannot be fixed.
 QUICK_BUILD = ("-DCMAKE_BUILD_TYPE=Quick", "-DCMAKE_CXX_FLAGS_QUICK=-Og -w")
 FOLDER = BUILD / "upgrade"
@@ -31,9 +32,11 @@ EXIT_REFUSED = 6
 
 
 def build_release(version: str) -> pathlib.Path:
+    """The last release as it was shipped, since benchmarks measure it too; earlier ones as they compile fastest."""
     tree = Worktree(FOLDER / version / "tree")
     tree.check_out(RELEASES[version])
-    return pathlib.Path(build("release", "orrery", source=tree.path, quiet=True, options=QUICK_BUILD)) / "orrery"
+    options = () if version == LAST_RELEASE else QUICK_BUILD
+    return pathlib.Path(build("release", "orrery", source=tree.path, quiet=True, options=options)) / "orrery"
 
 
 def build_releases() -> dict[str, pathlib.Path]:
