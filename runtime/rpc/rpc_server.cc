@@ -29,14 +29,16 @@ struct Responder::Link {
   RpcServerCounts counts;
   std::map<RpcMethod, RpcMethodStats> methods;
   Condition idle{"rpc server: drain"};
-  /// Since when each caller has had nothing but refusals for lack of room. Empty unless the server is overloaded.
-  std::map<NodeId, Instant> refused_since;
+  /// A caller and a method's name. By caller alone, the lookup that follows a refusal would use up the request's claim.
+  using Claimant = std::pair<NodeId, std::string_view>;
+  /// Since when each has had nothing but refusals for lack of room. Only overload adds to it.
+  std::map<Claimant, Instant> refused_since;
 
   /// Whether a deferred request of `caller` is admitted. Callers back off further with every refusal, so the unlucky
   /// ones would starve: one that was refused for long may use a reserve of an eighth beyond `limit`.
-  bool HasRoom(NodeId caller, size_t limit, Instant now) {
+  bool HasRoom(const Claimant& caller, size_t limit, Instant now) {
     constexpr Duration kStarvedAfter = milliseconds(500);
-    constexpr size_t kCallersMax = 4096;
+    constexpr size_t kCallersMax = 16384;
     if (deferred >= limit) {
       if (refused_since.size() == kCallersMax) refused_since.clear();
       const Instant since = refused_since.try_emplace(caller, now).first->second;
@@ -210,7 +212,7 @@ Status RpcServer::Admit(const Service* service, Endpoint from) const {
   const bool deferred = service->deferred != nullptr;
   const size_t parked = options_.parked_requests ? options_.parked_requests() : 0;
   const size_t limit = options_.deferred_requests_max + parked;
-  if (deferred ? !link_->HasRoom(from.node, limit, environment.scheduler.now()) : group_.full()) {
+  if (deferred ? !link_->HasRoom({from.node, service->name}, limit, environment.scheduler.now()) : group_.full()) {
     ORRERY_PROBE(environment.probes, "rpc.server.too_many_requests");
     return Status(StatusCode::kBusy, std::string("too many requests under way for ") + service->name);
   }

@@ -160,6 +160,27 @@ TEST_CASE("RpcServer: a caller that has been refused for long gets a reserved pl
   CHECK(ask_after(seconds(1)) == 4);
 }
 
+TEST_CASE("RpcServer: a request keeps its claim to the reserve while its caller's other methods are admitted") {
+  StatusCode code = StatusCode::kOk;
+  Pair pair({}, {.deferred_requests_max = 3});
+  pair.server->RegisterDeferred(TestMethod::kNobody, "lookup",
+                                [](const RpcContext&, Bytes, Responder responder) { responder.Complete(Bytes()); });
+  const auto ask = [&](TestMethod method) {
+    code = StatusCode::kOk;
+    pair.client.CallThen(kService, method, "", Deadline::Never(), [&](RpcReply reply) { code = reply.status.code(); });
+    pair.Settle();
+    return code;
+  };
+  for (int i = 0; i < 3; ++i) ask(TestMethod::kDeferred);
+  CHECK(ask(TestMethod::kDeferred) == StatusCode::kBusy);
+  CHECK(ask(TestMethod::kNobody) == StatusCode::kBusy);
+  pair.loop.now += milliseconds(500);
+  pair.loop.scheduler.FireTimers(pair.loop.now);
+  CHECK(ask(TestMethod::kNobody) == StatusCode::kOk);
+  ask(TestMethod::kDeferred);
+  CHECK(pair.server->deferred_requests() == 4);
+}
+
 TEST_CASE("RpcServer: drops a request whose caller has given up before work begins") {
   Pair pair;
   StatusCode code = StatusCode::kOk;
