@@ -488,6 +488,23 @@ TEST_CASE("Engine: a lost CURRENT file is not taken for a new store") {
   CHECK(harness.RunAndCrash([](Runtime&, Engine&) {}, false).code() == StatusCode::kCorruption);
 }
 
+TEST_CASE("Engine: a read that fails anywhere in an open is an I/O error, never damage") {
+  int failed = 0;
+  for (uint64_t seed = 1; seed <= 300; ++seed) {
+    CAPTURE(seed);
+    SimHarness harness{Random(seed)};
+    harness.Run([](Runtime&, Engine&) {});
+    const double rate = 0.02 * static_cast<double>(1 + seed % 10);
+    harness.disk().SetFaultEverywhere(sim::DiskFault::kReadError, {.probability = rate});
+    const Status opened = harness.RunAndCrash([&](Runtime&, Engine&) { harness.disk().ClearFaults(); }, false);
+    harness.disk().ClearFaults();
+    CHECK_MESSAGE((opened.ok() || opened.code() == StatusCode::kIoError), opened.ToString());
+    failed += opened.ok() ? 0 : 1;
+    harness.Run([](Runtime&, Engine&) {});
+  }
+  CHECK(failed > 100);
+}
+
 TEST_CASE("Engine: a store whose write-ahead log is gone refuses to open") {
   SimHarness harness{Random(7)};
   harness.Run([](Runtime&, Engine&) {});
