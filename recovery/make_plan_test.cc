@@ -2,7 +2,9 @@
 
 #include <doctest/doctest.h>
 
+#include "api/etcd_version.h"
 #include "api/keys.h"
+#include "pd/etcd/etcd_command.h"
 #include "recovery/files.h"
 #include "recovery/pd_founding.h"
 
@@ -199,6 +201,30 @@ TEST_CASE("Plan: the placement driver's limits rise above all that is stored, an
   CHECK(state.gc_safe_point() == Timestamp(9));
   CHECK(state.keyspaces() == std::map<std::string, uint32_t>{{"recovered-4", 4}, {"tenant", 1}});
   CHECK(state.stores().at(StoreId(3)).state == StoreState::kTombstone);
+}
+
+TEST_CASE("Plan: no revision of etcd's API comes again, and watches from a lost one are cancelled") {
+  const auto head_after = [](uint32_t cluster_version, int64_t stored) -> std::optional<EtcdHead> {
+    Scene scene;
+    scene.Add(1, RegionOn(10, 4, "", "", {1, 3, 4}));
+    const Bytes name(kEtcdHeadRow);
+    for (const PdRecord& record : {PdRecord(ClusterVersion{cluster_version}), PdRecord(TimestampsBelow{400})}) {
+      scene.On(1).pd_rows[RecordName(record)] = EncodeRecord(record);
+    }
+    if (stored != 0) scene.On(1).pd_rows[name] = EncodeEtcdRow(EtcdHead{.sequence = 5, .revision = stored});
+    const PdRows rows = FinalPdRows(scene.Make().value()).value();
+    if (!rows.contains(name)) return std::nullopt;
+    EtcdCommand found;
+    REQUIRE(DecodeEtcdRow(name, rows.at(name), found).ok());
+    CHECK(found.head.compacted == found.head.revision);
+    return found.head;
+  };
+  // The microseconds of the plan's first time, unless the stored revision is beyond them.
+  CHECK(head_after(kEtcdClusterVersion, 0).value().revision == 60'400'000);
+  CHECK(head_after(kEtcdClusterVersion, 77).value().revision == 60'400'000);
+  CHECK(head_after(kEtcdClusterVersion, 77).value().sequence == 5);
+  CHECK(head_after(kEtcdClusterVersion, 90'000'000).value().revision == 90'000'001);
+  CHECK_FALSE(head_after(kEtcdClusterVersion - 1, 0).has_value());  // Earlier releases cannot read the row.
 }
 
 /// With a checksum that fits, so that the damage reaches the decoder.
