@@ -220,7 +220,6 @@ Result<std::vector<StoreId>> Cluster::ImportAccess(ByteView exported) {
 }
 
 Status Cluster::CheckUpgraded(uint32_t needed) {
-  needed = std::max(needed, kFirstClusterVersion + 1);
   AdminClient admin(runtime_, rpc_, kv_);
   ORRERY_ASSIGN_OR_RETURN(const UpgradeStatus status, UpgradeClient(runtime_, admin, pd_).Show(Soon()));
   if (status.version >= needed) return Status::Ok();

@@ -14,6 +14,9 @@ class KvClient;
 
 namespace orrery::backup {
 
+/// The first cluster version that allows fences, which restores need.
+inline constexpr uint32_t kFenceClusterVersion = 2;
+
 /// All rows of a cluster, or of one keyspace; only raw ones unless `transactional`. In key order.
 std::vector<KeySpan> ScopeOf(std::optional<Keyspace> keyspace, bool transactional);
 bool IsRawRange(const KeySpan& range);
@@ -73,8 +76,8 @@ class Cluster {
   Result<Bytes> ExportAccess();
   /// As AccessClient::Import, then has the stores fetch the result. Returns those not reached. Requires: pd().
   Result<std::vector<StoreId>> ImportAccess(ByteView exported);
-  /// kVersionMismatch unless the cluster's version allows fences, and is at least `needed`.
-  Status CheckUpgraded(uint32_t needed = 0);
+  /// kVersionMismatch unless the cluster's version is at least `needed`.
+  Status CheckUpgraded(uint32_t needed = kFenceClusterVersion);
   /// Not zero, and unlike any other that this or another process draws.
   uint64_t NewId() { return ids_.NextU64() | 1; }
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <set>
 
+#include "api/etcd_version.h"
 #include "api/keys.h"
 #include "pd/etcd/etcd_command.h"
 #include "raft/region/peer_id.h"

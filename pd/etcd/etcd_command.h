@@ -20,8 +20,6 @@
 /// Formats are frozen: golden test. Nothing here suspends.
 namespace orrery {
 
-inline constexpr uint32_t kEtcdClusterVersion = 3;
-
 struct EtcdHead {
   uint64_t sequence = 0;  ///< Counts the commands that took effect.
   int64_t revision = 1;   ///< Rises once for each request that changes keys.

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "api/cluster_api.h"
+#include "api/etcd_version.h"
 #include "pd/etcd/etcd_keys.h"
 #include "pd/etcd/etcd_lessor.h"
 #include "pd/etcd/etcd_limits.h"
