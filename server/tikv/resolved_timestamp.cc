@@ -1,7 +1,7 @@
 #include "server/tikv/resolved_timestamp.h"
 
 #include <algorithm>
-#include <optional>
+#include <tuple>
 
 #include "api/pd_admin_api.h"
 #include "client/pd_client.h"
@@ -9,7 +9,6 @@
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/domain.h"
-#include "runtime/fiber/scheduler.h"
 #include "runtime/runtime.h"
 
 namespace orrery {
@@ -19,17 +18,19 @@ constexpr Duration kResolvedAgeMin = seconds(1);
 /// Measurements take at most about a tenth of the time, however many regions there are.
 constexpr int kResolvedPauseFactor = 9;
 constexpr Duration kResolvedWait = seconds(1);
-constexpr Duration kResolvedPoll = milliseconds(5);
 constexpr Duration kResolvedPatience = seconds(60);
 
 }  // namespace
 
 Timestamp ResolvedTimestamp::Get() {
   const Instant began = runtime_.clock.Now();
-  if (!measuring_.running() && began >= next_measurement_) {
+  if (!is_measuring_ && began >= next_measurement_) {
+    is_measuring_ = true;
     measuring_ = runtime_.domain.Spawn("resolved timestamp", [this, began] {
       const Result<Timestamp> measured = Measure();
       const Instant now = runtime_.clock.Now();
+      is_measuring_ = false;
+      measured_.NotifyAll();
       next_measurement_ = now + kResolvedAgeMin;
       if (!measured.ok()) return;
       ORRERY_PROBE(runtime_.probes, "server.tikv.resolved_timestamp_measured");
@@ -37,8 +38,7 @@ Timestamp ResolvedTimestamp::Get() {
       next_measurement_ = std::max(next_measurement_, now + (now - began) * kResolvedPauseFactor);
     });
   }
-  while (measuring_.running() && runtime_.clock.Now() < began + kResolvedWait)
-    runtime_.scheduler.SleepFor(kResolvedPoll);
+  std::ignore = measured_.AwaitUntil(Deadline::After(began, kResolvedWait), [this] { return !is_measuring_; });
   return resolved_;
 }
 

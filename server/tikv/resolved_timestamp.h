@@ -7,6 +7,7 @@
 #include "runtime/base/ids.h"
 #include "runtime/base/time.h"
 #include "runtime/fiber/fiber.h"
+#include "runtime/fiber/mutex.h"
 
 namespace orrery {
 
@@ -38,6 +39,8 @@ class ResolvedTimestamp {
   PdClient& pd_;
   Timestamp resolved_;
   Instant next_measurement_ = Instant::Min();
+  bool is_measuring_ = false;
+  Condition measured_{"resolved timestamp"};
   Task measuring_;
 };
 
