@@ -42,8 +42,13 @@ std::unique_ptr<GrpcPdGateway> MakePdGateway(Runtime& runtime, const std::vector
                                              std::string TikvAddresses::*endpoint) {
   if (addresses_of == nullptr) return nullptr;
   std::map<StoreId, std::string> addresses;
-  for (const StoreId member : members) addresses[member] = addresses_of(NodeIdOf(member)).*endpoint;
-  return std::make_unique<GrpcPdGateway>(runtime, addresses);
+  std::map<StoreId, std::string> stores;
+  for (const StoreId member : members) {
+    const TikvAddresses all = addresses_of(NodeIdOf(member));
+    addresses[member] = all.*endpoint;
+    stores[member] = all.store;
+  }
+  return std::make_unique<GrpcPdGateway>(runtime, addresses, stores);
 }
 
 }  // namespace

@@ -71,7 +71,7 @@ std::map<std::string, std::string> GrpcOnlyMethods() {
       {"BatchCommands", "it carries most generated requests"},
       {"CoprocessorStream", "it carries some requests of the workload sql-types"},
       {"BatchCoprocessor", "it carries some requests of the workload sql-types"},
-      {"KvGC", "it changes the cluster's safe point: tests/clients/go sends it"},
+      {"KvGC", "it changes the cluster's safe point: the workload safe-points sends it"},
       {"SplitRegion", "it changes the cluster: the workload routing splits"},
       {"IsAlive", "its answer is constant"},
   };

@@ -5,8 +5,11 @@
 #include "api/pd_admin_api.h"
 #include "api/proto/etcdserverpb.pb.h"
 #include "api/proto/pdpb.pb.h"
+#include "api/proto/tikvpb.pb.h"
 #include "client/pd_client.h"
 #include "client/region_error.h"
+#include "runtime/base/probe.h"
+#include "runtime/runtime.h"
 #include "workloads/admin/admin_workload.h"
 #include "workloads/admin/pd_gateway.h"
 
@@ -103,17 +106,29 @@ Result<GcClient::State> GcClient::ReadEtcdKey() {
 }
 
 Result<Timestamp> GcClient::Advance(Timestamp target) {
-  const uint64_t method = DrawMethod(3);
+  const uint64_t method = DrawMethod(4);
   if (method == 0) {
     ORRERY_ASSIGN_OR_RETURN(const State state, CallNative(PdAdminMethod::kGcSafePoint, EncodePd(target.value())));
     return state.safe_point;
   }
   if (method == 1) return AdvanceInTwoSteps(target);
+  if (method == 2) return AdvanceAtStore(target);
   pdpb::UpdateGCSafePointRequest request;
   request.set_safe_point(target.value());
   ORRERY_ASSIGN_OR_RETURN(const auto response,
                           Call<pdpb::UpdateGCSafePointResponse>("/pdpb.PD/UpdateGCSafePoint", request));
   return Timestamp(response.new_safe_point());
+}
+
+Result<Timestamp> GcClient::AdvanceAtStore(Timestamp target) {
+  tikvpb::GCRequest request;
+  request.set_safe_point(target.value());
+  ORRERY_ASSIGN_OR_RETURN(const auto response, Call<tikvpb::KeyErrorResponse>("/tikvpb.Tikv/KvGC", request));
+  if (response.has_region_error()) return Status(StatusCode::kTimeout, response.region_error().ShortDebugString());
+  ORRERY_RETURN_IF_ERROR(Require(!response.has_error(), "KvGC was refused: " + response.error().abort()));
+  ORRERY_ASSIGN_OR_RETURN(const State state, CallNative(PdAdminMethod::kGc, Bytes()));
+  if (state.safe_point >= target) ORRERY_PROBE(client_.runtime.probes, "workload.safe_points.advanced_by_kv_gc");
+  return state.safe_point;
 }
 
 Result<Timestamp> GcClient::AdvanceInTwoSteps(Timestamp target) {

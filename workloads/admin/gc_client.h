@@ -11,9 +11,9 @@
 namespace orrery {
 
 /// Sends the requests that control garbage collection, each by a drawn one of the equivalent methods: the native one
-/// and, if the client has a gateway, TiKV's service safe points and GC barriers. Serves one operation of a workload.
-/// All functions suspend. Errors: kTimeout, also if the request may have taken effect; kCorruption for an answer that
-/// contradicts itself or the request.
+/// and, if the client has a gateway, TiKV's service safe points, GC barriers and KvGC. Serves one operation of a
+/// workload. All functions suspend. Errors: kTimeout, also if the request may have taken effect; kCorruption for an
+/// answer that contradicts itself or the request.
 class GcClient {
  public:
   struct State {
@@ -49,6 +49,7 @@ class GcClient {
   Result<Timestamp> UpdateService(const std::string& service, Timestamp at, seconds ttl);
   Result<State> ReadGcState();
   Result<State> ReadEtcdKey();
+  Result<Timestamp> AdvanceAtStore(Timestamp target);
   Result<Timestamp> AdvanceInTwoSteps(Timestamp target);
 
   WorkloadClient& client_;

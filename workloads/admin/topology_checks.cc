@@ -136,6 +136,7 @@ class TopologyCheck {
 
   Status AskResolvedPage() {
     ORRERY_ASSIGN_OR_RETURN(const nlohmann::json page, AskPage("min-resolved-ts"));
+    ORRERY_RETURN_IF_ERROR(Require(page.value("is_real_time", false), "the resolved timestamp is said to be stored"));
     const Timestamp resolved(page.value("min_resolved_ts", UINT64_MAX));
     ORRERY_ASSIGN_OR_RETURN(const Timestamp now, client_.pd->GetTimestamp(deadline_));
     return Require(resolved < now, "the minimum resolved timestamp has not been issued yet");

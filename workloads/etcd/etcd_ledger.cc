@@ -41,6 +41,7 @@ Status EtcdLedger::NoteReply(int64_t floor, int64_t revision) {
 Status EtcdLedger::NoteKeys(int64_t revision, const Keys& keys) {
   highest_ = std::max(highest_, revision);
   for (const auto& [key, pair] : keys) {
+    if (pair.value().starts_with(kRepeatable)) continue;
     const int64_t first = written_at_.emplace(pair.value(), pair.mod_revision()).first->second;
     ORRERY_RETURN_IF_ERROR(
         Require(first == pair.mod_revision(),

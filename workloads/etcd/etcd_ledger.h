@@ -15,6 +15,9 @@ class EtcdLedger {
  public:
   using Keys = std::map<Bytes, etcdserverpb::KeyValue>;
 
+  /// Begins the values of a restore, which may put them more than once.
+  static constexpr ByteView kRepeatable = "restored ";
+
   /// What a put at `revision` makes of `keys`.
   static void Put(Keys& keys, const etcdserverpb::PutRequest& put, int64_t revision);
 

@@ -7,6 +7,8 @@
 #include <memory>
 #include <utility>
 
+#include "backup/etcd_keys.h"
+#include "client/kv_client.h"
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/scheduler.h"
@@ -19,7 +21,8 @@ namespace {
 constexpr OperationKind kEtcdMix[] = {OperationKind::kGet,     OperationKind::kRecall,  OperationKind::kPut,
                                       OperationKind::kPut,     OperationKind::kDelete,  OperationKind::kSwap,
                                       OperationKind::kHold,    OperationKind::kHold,    OperationKind::kHold,
-                                      OperationKind::kReadAll, OperationKind::kReadAll, OperationKind::kInspect};
+                                      OperationKind::kReadAll, OperationKind::kReadAll, OperationKind::kInspect,
+                                      OperationKind::kBackUp};
 constexpr Duration kEtcdAttemptTimeout = seconds(1);
 constexpr int64_t kLeaseSeconds = 2;
 /// The TTL on a leader's clock that runs as fast as any may.
@@ -42,6 +45,21 @@ Result<Response> ReceiveEtcd(PdStream& stream, Deadline deadline) {
 
 bool IsRefusal(const Status& status, std::string_view words) {
   return status.code() == StatusCode::kConflict && status.message().find(words) != std::string_view::npos;
+}
+
+/// What a backup's call has returned, in the codes of PdStream::Receive.
+Status AsEtcdStatus(const Status& status) {
+  if (status.ok() || status.code() == StatusCode::kCorruption) return status;
+  const bool is_refusal = status.code() == StatusCode::kInvalidArgument;
+  return {is_refusal ? StatusCode::kConflict : StatusCode::kUnavailable, std::string(status.message())};
+}
+
+std::map<Bytes, Bytes> WithoutLeases(const EtcdLedger::Keys& keys) {
+  std::map<Bytes, Bytes> values;
+  for (const auto& [key, pair] : keys) {
+    if (pair.lease() == 0) values.emplace(key, pair.value());
+  }
+  return values;
 }
 
 }  // namespace
@@ -79,6 +97,7 @@ Status EtcdWorkload::Try(const Attempt& attempt) {
     case OperationKind::kSwap: return Swap(attempt);
     case OperationKind::kHold: return UseLease(attempt);
     case OperationKind::kReadAll: return Watch(attempt);
+    case OperationKind::kBackUp: return RestoreAndBackUp(attempt);
     default: return Compact(attempt);
   }
 }
@@ -181,6 +200,32 @@ Status EtcdWorkload::Compact(const Attempt& attempt) {
   etcdserverpb::CompactionRequest request;
   request.set_revision(ledger_.highest() - attempt.step.draw.Between(0, 30));
   return Call<etcdserverpb::CompactionResponse>(attempt, "KV/Compact", request).status();
+}
+
+/// A backup taken after the restore has the restored keys, and all others without a lease of one revision.
+Status EtcdWorkload::RestoreAndBackUp(const Attempt& attempt) {
+  WorkloadClient& client = attempt.step.client;
+  backup::Cluster cluster(client.runtime, *client.rpc, client.kv, client.pd, {.stores = client.kv.router().stores()},
+                          kEtcdAttemptTimeout);
+  etcdserverpb::DeleteRangeRequest restored_keys;
+  restored_keys.set_key(options().key_prefix + "r" + attempt.value + "/");
+  restored_keys.set_range_end(options().key_prefix + "r" + attempt.value + "0");
+  const Bytes value = Bytes(EtcdLedger::kRepeatable) + attempt.value;
+  const std::map<Bytes, Bytes> restored = {{restored_keys.key() + "a", value}, {restored_keys.key() + "b", value}};
+  const Status imported = backup::ImportEtcdKeys(cluster, restored);
+  if (imported.code() == StatusCode::kVersionMismatch) return Status::Ok();
+  ORRERY_RETURN_IF_ERROR(AsEtcdStatus(imported));
+  const int64_t floor = ledger_.highest();
+  const auto saved = backup::ExportEtcdKeys(cluster);
+  ORRERY_RETURN_IF_ERROR(AsEtcdStatus(saved.status()));
+  ORRERY_RETURN_IF_ERROR(Require(std::ranges::includes(*saved, restored), "a backup lacks keys that were restored"));
+  ORRERY_ASSIGN_OR_RETURN(int64_t revision, Read(attempt, 0));
+  while (WithoutLeases(ledger_.known().at(revision)) != *saved) {
+    ORRERY_RETURN_IF_ERROR(Require(--revision >= floor, "a backup has the keys of no revision during its export"));
+    if (!ledger_.known().contains(revision)) ORRERY_RETURN_IF_ERROR(Read(attempt, revision).status());
+  }
+  ORRERY_PROBE(client.runtime.probes, "workload.etcd.backup_checked");
+  return Call<etcdserverpb::DeleteRangeResponse>(attempt, "KV/DeleteRange", restored_keys).status();
 }
 
 Status EtcdWorkload::Watch(const Attempt& attempt) {

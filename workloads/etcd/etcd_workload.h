@@ -18,7 +18,8 @@ class EtcdWorkload final : public AdminWorkload {
   static constexpr std::string_view kName = "etcd";
   static constexpr std::string_view kInvariant =
       "etcd's operations are linearizable, revisions included; a watch gets a gapless, ordered slice of the history or "
-      "is cancelled; a lease lasts for its TTL after a renewal, and expires once it is abandoned";
+      "is cancelled; a lease lasts for its TTL after a renewal, and expires once it is abandoned; a backup has the "
+      "keys of one revision";
 
   explicit EtcdWorkload(const WorkloadOptions& options) : AdminWorkload(options, "wrong-etcd-history") {}
 
@@ -61,6 +62,7 @@ class EtcdWorkload final : public AdminWorkload {
   Status Delete(const Attempt& attempt);
   Status Swap(const Attempt& attempt);
   Status Compact(const Attempt& attempt);
+  Status RestoreAndBackUp(const Attempt& attempt);
   Status Watch(const Attempt& attempt);
   Status Follow(const Attempt& attempt, PdStream& stream, int64_t position);
   Status UseLease(const Attempt& attempt);

@@ -58,11 +58,15 @@ class GrpcPdStream final : public PdStream {
 
 }  // namespace
 
-GrpcPdGateway::GrpcPdGateway(Runtime& runtime, const std::map<StoreId, std::string>& addresses)
+GrpcPdGateway::GrpcPdGateway(Runtime& runtime, const std::map<StoreId, std::string>& addresses,
+                             const std::map<StoreId, std::string>& stores)
     : runtime_(runtime), random_(runtime.random.Split("pd gateway")) {
   ORRERY_ASSERT(!addresses.empty());
   for (const auto& [store, address] : addresses) {
-    members_.push_back({.store = store, .address = address, .line = std::make_unique<GrpcLine>(runtime, address)});
+    members_.push_back({.store = store,
+                        .address = address,
+                        .line = std::make_unique<GrpcLine>(runtime, address),
+                        .store_line = std::make_unique<GrpcLine>(runtime, stores.at(store))});
   }
 }
 
@@ -86,10 +90,11 @@ Result<PdGateway::Reply> GrpcPdGateway::Call(const std::string& path, const Byte
     const auto promise = std::make_shared<Promise<Bytes>>();
     Future<Bytes> future = promise->GetFuture();
     const auto done = [promise](Result<Bytes> answer) { promise->Set(std::move(answer)); };
+    GrpcLine& line = path.starts_with("/tikvpb.") ? *member.store_line : *member.line;
     if (gzip) {
-      member.line->AskGzipped(path, message, limit, done);
+      line.AskGzipped(path, message, limit, done);
     } else {
-      member.line->Ask(path, message, limit, done);
+      line.Ask(path, message, limit, done);
     }
     ORRERY_ASSIGN_OR_RETURN(Bytes answer, future.Get(limit));
     if (!gzip) return answer;

@@ -15,8 +15,10 @@ namespace orrery {
 /// with gzip. Owned by a client process.
 class GrpcPdGateway final : public PdGateway {
  public:
-  /// `addresses`: "host:port" of each member; not empty. `runtime` outlives the gateway.
-  GrpcPdGateway(Runtime& runtime, const std::map<StoreId, std::string>& addresses);
+  /// `addresses`: "host:port" of each member; not empty. `stores`: where the same processes serve tikvpb.Tikv, whose
+  /// methods Call sends there. `runtime` outlives the gateway.
+  GrpcPdGateway(Runtime& runtime, const std::map<StoreId, std::string>& addresses,
+                const std::map<StoreId, std::string>& stores);
 
   Result<Reply> Call(const std::string& path, const Bytes& request, Deadline deadline) override;
   Result<Reply> Get(const std::string& target, Deadline deadline) override;
@@ -27,6 +29,7 @@ class GrpcPdGateway final : public PdGateway {
     StoreId store;
     std::string address;
     std::unique_ptr<GrpcLine> line;
+    std::unique_ptr<GrpcLine> store_line;
   };
   using Attempt = std::function<Result<Bytes>(Member& member, Deadline deadline)>;
 
