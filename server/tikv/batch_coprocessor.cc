@@ -95,7 +95,7 @@ class BatchCoprocessor::Handler final : public FiberStream<tikvpb::BatchCoproces
     Computation part{.type = batch.tp(), .data = batch.data(), .ranges = {}, .page_rows = kBatchPageRows.Get()};
     const auto send = [&](Bytes answer) { return SendPage(call, std::move(answer)); };
     for (const coprocessor::KeyRange& range : request.ranges()) {
-      if (range.start() >= range.end()) return {StatusCode::kInvalidArgument, "a range ends before it begins"};
+      if (range.start() >= range.end()) return {StatusCode::kInvalidArgument, "a range is empty or reversed"};
       part.ranges.push_back({.begin = range.start(), .end = range.end()});
       if (part.ranges.size() < kRangesAtOnce && &range != &*request.ranges().rbegin()) continue;
       ORRERY_RETURN_IF_ERROR(snapshot.ComputeEach(part, Soon(call), send));

@@ -124,11 +124,18 @@ Result<std::vector<TxnService::Range>> TxnService::RangesOf(Call& call, const co
   std::vector<Range> ranges;
   for (const coprocessor::KeyRange& range : request.ranges()) {
     YieldAfterWork();
-    if (range.start() >= range.end()) return Status(StatusCode::kInvalidArgument, "a range ends before it begins");
-    ranges.push_back({.begin = call.keys.Row(range.start()), .end = call.keys.Row(range.end())});
-    if (ranges.size() > 1 && ranges.back().begin < ranges[ranges.size() - 2].end) {
+    if (range.start() >= range.end()) return Status(StatusCode::kInvalidArgument, "a range is empty or reversed");
+    Range rows{.begin = call.keys.Row(range.start()), .end = call.keys.Row(range.end())};
+    if (ranges.empty() || rows.begin >= ranges.back().end) {
+      ranges.push_back(std::move(rows));
+      continue;
+    }
+    // TiDB sends overlapping ranges for prefix indexes and index joins, and means their union. A page could not say
+    // which of them it has covered.
+    if (rows.begin < ranges.back().begin || request.paging_size() > 0) {
       return Status(StatusCode::kInvalidArgument, "the ranges are not in order");
     }
+    ranges.back().end = std::max(ranges.back().end, rows.end);
   }
   call.row_key = ranges.front().begin;
   return ranges;

@@ -105,6 +105,29 @@ TEST_CASE("CoprocessorStream: its pages are the rows of the whole answer, either
   });
 }
 
+TEST_CASE("Coprocessor: ranges that overlap are read as their union, unless they are out of order or paged") {
+  Tell([](Cluster& cluster, KvClient&) {
+    Table table(cluster);
+    const auto ask = [&](const std::vector<std::pair<uint64_t, uint64_t>>& ranges, uint64_t page_rows = 0) {
+      coprocessor::Request request = table.Scan(false, page_rows);
+      request.clear_ranges();
+      for (const auto& [first, end] : ranges) {
+        coprocessor::KeyRange& range = *request.add_ranges();
+        range.set_start(KeyOf(first));
+        range.set_end(KeyOf(end));
+      }
+      const auto response = table.store.Ask<coprocessor::Response>("/tikvpb.Tikv/Coprocessor", request);
+      return response.other_error() + response.data();
+    };
+    const Bytes expected = ask({{1, 6}, {7, 8}});
+    CHECK(expected.size() > 6 * 8000);
+    CHECK((ask({{1, 2}, {1, 2}, {1, 5}, {2, 3}, {4, 6}, {7, 8}, {7, 8}}) == expected));
+    CHECK(ask({{7, 8}, {1, 6}}) == "the ranges are not in order");
+    CHECK(ask({{1, 6}, {2, 3}}, kPageRows) == "the ranges are not in order");
+    CHECK(ask({{1, 1}}) == "a range is empty or reversed");
+  });
+}
+
 TEST_CASE("CoprocessorStream: nothing is computed ahead of a client that does not read, and a lock ends it") {
   Tell([](Cluster& cluster, KvClient&) {
     Table table(cluster);
