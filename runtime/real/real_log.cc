@@ -86,14 +86,18 @@ void RealLog::Write(LogLevel level, std::string_view component, std::string_view
 }
 
 void RealLog::Reopen() {
-  if (slow_ != nullptr) slow_->Reopen();
-  if (options_.path.empty()) return;
-  LogOptions own = options_;
-  own.slow_path.clear();
-  const Result<std::unique_ptr<RealLog>> fresh = Open(own);
-  if (!fresh.ok()) return Write(LogLevel::kError, "process", "cannot reopen: " + fresh.status().ToString());
-  const std::lock_guard lock(mutex_);
-  logger_.swap((*fresh)->logger_);
+  for (RealLog* log : {this, slow_.get()}) {
+    if (log == nullptr || log->options_.path.empty()) continue;
+    LogOptions own = log->options_;
+    own.slow_path.clear();
+    const Result<std::unique_ptr<RealLog>> fresh = Open(own);
+    if (!fresh.ok()) {
+      Write(LogLevel::kError, "process", "cannot reopen: " + fresh.status().ToString());
+      continue;
+    }
+    const std::lock_guard lock(log->mutex_);
+    log->logger_.swap((*fresh)->logger_);
+  }
 }
 
 }  // namespace orrery
