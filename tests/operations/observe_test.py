@@ -3,6 +3,7 @@
 import concurrent.futures
 import json
 import re
+import signal
 
 from cluster_case import ORRERY, ClusterCase, main
 from common import must
@@ -35,12 +36,22 @@ class Observe(ClusterCase):
         self.until("a slow request", lambda: cluster.redis(1, ["SET a b"] * 20) and "[slow]" in slow.read_text())
         self.assertTrue(all("[slow]" in line for line in slow.read_text().split("\n")[:-1]))
         self.assertNotIn("[slow]", cluster.log(1).read_text())
+        slow.rename(self.folder / "slow.old")
+        slow.mkdir()
+        cluster.signal(1, signal.SIGHUP)
+        self.until("the main log to say that it cannot reopen", lambda: "cannot reopen" in cluster.log(1).read_text())
 
     def test_a_new_cluster_is_split_at_the_keys_of_its_file(self):
         self.found('[placement]\nsplit_keys = ["m", "t"]\nraw_split_keys = ["b"]\n')
         listed = self.orrery("ctl", "region", "list")
         for border in ("txn m", "txn t", "raw b"):
             self.assertIn(border, listed)
+
+    def test_the_regions_of_each_list_of_split_keys_are_led_by_all_stores(self):
+        keys = json.dumps([f"k{number:02}" for number in range(60)])
+        regions = self.found(f"[placement]\nsplit_keys = {keys}\nraw_split_keys = {keys}\n").ctl("region", "list")
+        for half in (regions[1:61], regions[-60:]):
+            self.assertEqual(len({region["leader"] for region in half} - {"-", None}), 3)
 
     def test_json_logs_have_slow_requests_and_follow_the_level(self):
         cluster = self.found("[limits]\nslow_request_ms = 1\n", "--log-format", "json")
