@@ -10,7 +10,9 @@ namespace orrery {
 
 void Peer::ProposeOwn(const RegionCommand& command, Proposals::Done done) {
   if (!is_leader()) return;
-  Wake(WakeCause::kMessage);
+  // It does not restart the count of idle ticks, or checks and cuts of the log could keep each other awake for ever.
+  if (asleep()) Wake(WakeCause::kMessage);
+  sleep_.question.reset();
   // Nobody waits for it, and a lost one is proposed again at its next occasion.
   proposals_.AddShell(command, std::move(done));
   host_.MarkDirty(*this);

@@ -49,6 +49,18 @@ TEST_CASE("Sleep: a region in which nothing happens sleeps until somebody asks f
   CHECK(cluster.watch().violations().empty());
 }
 
+TEST_CASE("Sleep: its own consistency checks do not keep a region awake") {
+  Cluster cluster({.tune = [](auto& options) {
+    SleepSoon(options);
+    options.region.sleep_after_ticks = 30;
+    options.region.consistency_check_ticks = 21;
+  }});
+  REQUIRE(cluster.Initialise().ok());
+  REQUIRE(cluster.Put("a", "1").ok());
+  CHECK(FallsAsleep(cluster));
+  CHECK(cluster.watch().violations().empty());
+}
+
 TEST_CASE("Sleep: a lost connection does not make a sleeping leader take its members for lagging") {
   Cluster cluster({.tune = SleepSoon});
   REQUIRE(cluster.Initialise().ok());
