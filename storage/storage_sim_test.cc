@@ -493,6 +493,7 @@ TEST_CASE("Engine: a read that fails anywhere in an open is an I/O error, never 
   for (uint64_t seed = 1; seed <= 300; ++seed) {
     CAPTURE(seed);
     SimHarness harness{Random(seed)};
+    if (seed % 3 != 0) harness.Encrypt();  // Then merely opening a file reads from it.
     harness.Run([](Runtime&, Engine&) {});
     const double rate = 0.02 * static_cast<double>(1 + seed % 10);
     harness.disk().SetFaultEverywhere(sim::DiskFault::kReadError, {.probability = rate});
