@@ -6,6 +6,7 @@
 #include "client/kv_client.h"
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
+#include "runtime/fiber/scheduler.h"
 #include "runtime/rpc/rpc_client.h"
 #include "runtime/runtime.h"
 #include "workloads/values.h"
@@ -22,6 +23,7 @@ constexpr int64_t kRateMin = 2;
 constexpr int64_t kRateMax = 8;
 /// Requests go to all stores, and one that is silent must not use up the operation's time.
 constexpr Duration kStoreTimeout = seconds(1);
+constexpr Duration kFinalRetryPause = milliseconds(50);
 
 RpcCall CallStore(WorkloadClient& client, StoreId store, RpcMethod method, const Bytes& request) {
   const Deadline deadline = Deadline::After(client.runtime.clock.Now(), kStoreTimeout);
@@ -168,7 +170,14 @@ Status KeyLimitWorkload::Exceed(Step& step, const Limit& limit) const {
 Status KeyLimitWorkload::CheckFinalState(Step& step) {
   std::vector<Limit> limits;
   for (const std::vector<Limit>& own : active_) limits.insert(limits.end(), own.begin(), own.end());
-  ORRERY_ASSIGN_OR_RETURN(const auto before, CheckReports(step, limits));
+  // Any one request may be refused as busy, also without faults, and there may be only one store.
+  const auto await_reports = [&](const std::vector<Limit>& expected) {
+    for (Runtime& runtime = step.client.runtime;; runtime.scheduler.SleepFor(kFinalRetryPause)) {
+      auto reports = CheckReports(step, expected);
+      if (reports.code() != StatusCode::kTimeout || step.deadline.PassedAt(runtime.clock.Now())) return reports;
+    }
+  };
+  ORRERY_ASSIGN_OR_RETURN(const auto before, await_reports(limits));
   std::set<std::pair<StoreId, Bytes>> removed;
   for (const auto& [id, report] : before) {
     for (const KeyLimit& limit : report.limits) {
@@ -178,7 +187,7 @@ Status KeyLimitWorkload::CheckFinalState(Step& step) {
       if (RemoveLimit(step.client, id, limit.row_key).Get().status.ok()) removed.emplace(id, limit.row_key);
     }
   }
-  ORRERY_ASSIGN_OR_RETURN(const auto after, CheckReports(step, {}));
+  ORRERY_ASSIGN_OR_RETURN(const auto after, await_reports({}));
   for (const auto& [id, report] : after) {
     for (const KeyLimit& limit : report.limits) {
       ORRERY_RETURN_IF_ERROR(
