@@ -9,7 +9,7 @@ namespace orrery::faults {
 namespace {
 
 // Name only probes that prove the feature ran. A rare probe undercounts; a loose one hides an empty cell.
-std::vector<Feature> FeatureTable() {
+std::vector<Feature> ClientFeatures() {
   return {
       {.name = "raw", .workloads = {"register", "set", "counter", "batch"}},
       {.name = "ttl", .probes = {"server.raw.sweeps"}},
@@ -57,6 +57,11 @@ std::vector<Feature> FeatureTable() {
       {.name = "access-control", .probes = {"workload.access.refused"}},
       {.name = "mixed-releases", .probes = {"workload.upgrade.mixed_cluster"}},
       {.name = "finalized-upgrade", .probes = {"workload.upgrade.finalized"}},
+  };
+}
+
+std::vector<Feature> ClusterFeatures() {
+  return {
       {.name = "splits", .probes = {"region.split.applied"}},
       {.name = "merges", .probes = {"region.merge.absorbed"}},
       {.name = "merge-rollback", .probes = {"region.merge.thawed"}},
@@ -79,6 +84,12 @@ std::vector<Feature> FeatureTable() {
       {.name = "pd-failover", .probes = {"pd.taken_over"}},
       {.name = "sleeping-regions", .probes = {"region.sleep.leader", "region.sleep.follower", "region.sleep.alone"}},
   };
+}
+
+std::vector<Feature> FeatureTable() {
+  std::vector<Feature> features = ClientFeatures();
+  for (Feature& feature : ClusterFeatures()) features.push_back(std::move(feature));
+  return features;
 }
 
 // Only for cells that cannot occur. A cell that no scenario happens to reach is a gap, and stays listed as one.

@@ -92,6 +92,7 @@ MAY_INCLUDE = {
     "workloads/": ["runtime/", "client/", "api/"],
     "workloads/access/": ["runtime/", "client/", "api/", "workloads/", "protocol/http/"],
     "workloads/backup/": ["runtime/", "client/", "api/", "workloads/", "backup/"],
+    "workloads/etcd/": ["runtime/", "client/", "api/", "workloads/", "backup/"],
     "workloads/feed/": ["runtime/", "client/", "api/", "workloads/", "backup/"],
     "workloads/redis/": ["runtime/", "client/", "api/", "workloads/", "redis/", "protocol/resp/"],
     "workloads/tikv/": ["runtime/", "client/", "api/", "workloads/", "protocol/", "server/tikv/tikv_keys.h"],
