@@ -135,8 +135,9 @@ std::vector<OperationKind> OperationKindsOf(std::string_view workload) {
   }
   if (workload == "settings") return {OperationKind::kInspect, OperationKind::kPut};
   if (workload == "etcd") {
-    return {OperationKind::kGet,  OperationKind::kRecall, OperationKind::kPut,     OperationKind::kDelete,
-            OperationKind::kSwap, OperationKind::kHold,   OperationKind::kReadAll, OperationKind::kInspect};
+    return {OperationKind::kGet,     OperationKind::kRecall,  OperationKind::kPut,
+            OperationKind::kDelete,  OperationKind::kSwap,    OperationKind::kHold,
+            OperationKind::kReadAll, OperationKind::kInspect, OperationKind::kBackUp};
   }
   if (workload == "shards") return {OperationKind::kScatter};
   if (workload == "upgrade") return {OperationKind::kInspect, OperationKind::kAdvance};
