@@ -83,7 +83,9 @@ std::string EtcdViolationUnder(const Falsify& falsify) {
                           .kv = host.kv(),
                           .index = 0,
                           .random = Random(7),
+                          .pd = &host.pd(),
                           .observer = &observer,
+                          .rpc = &host.rpc(),
                           .pd_gateway = &gateway};
     for (int i = 0; i < 150 && workload->Judge().verdict == LawReport::Verdict::kHolds; ++i) {
       workload->Step(client);
