@@ -122,8 +122,9 @@ def cut_off_then_resumed(lab):
     base = ["--scenarios", "tiny,long", "--seeds", 1, "--canary-seeds", 0, "--out", out]
     ledger = lab.folder / "again-nights"
     code, text = lab.run(*base, "--wall-limit", 0.6, "--label", "first", "--ledger", ledger)
-    # On a busy machine the tiny one is cut off too.
-    cut_off = [r["scenario"] for r in lab.results("again") if r["outcome"] == "wall-limit"]
+    # On a busy machine the tiny one is cut off too, and perhaps only in the first of its two runs.
+    cut_off = [r["scenario"] for r in lab.results("again")
+               if r["outcome"] == "wall-limit" or (r["scenario"], r["outcome"]) == ("tiny", "not-reproduced")]
     check("the long seed is cut off", code == 15 and "undecided/wall-limit" in text and "long" in cut_off, text)
     pipeline = xml.etree.ElementTree.parse(out / "junit.xml").getroot()
     check("JUnit: a seed that was cut off is a failure", pipeline.find(".//testcase[@classname='long']/failure") is not None)
