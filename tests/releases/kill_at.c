@@ -4,7 +4,7 @@
  *   KILL_AT_LINK=TEXT     a hard link whose name contains TEXT
  *   KILL_AT_RENAME=TEXT   a rename to a name that contains TEXT
  *   KILL_AT_STEP=N        the Nth positioned write, sync or rename, counted from the first write of a store's IDENT.
- *                         RocksDB's log and its background threads do not count, for they sync at any time.
+ *                         RocksDB's log does not count, for it is synced at any time.
  */
 #define _GNU_SOURCE /* NOLINT(bugprone-reserved-identifier) */
 #include <fcntl.h>
@@ -13,7 +13,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/prctl.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
@@ -26,8 +25,6 @@ static void count_step(const char* path) {
   static atomic_long steps;
   const char* last = getenv("KILL_AT_STEP"); /* NOLINT(concurrency-mt-unsafe): as above. */
   if (last == NULL || strstr(path, ".log") != NULL || (steps == 0 && strstr(path, "/IDENT.") == NULL)) return;
-  char thread[16] = {0};
-  if (prctl(PR_GET_NAME, thread) == 0 && strstr(thread, "rocksdb:") != NULL) return;
   if (++steps >= strtol(last, NULL, 10)) raise(SIGKILL);
 }
 

@@ -84,7 +84,11 @@ class Case(unittest.TestCase):
     def assert_converts(self, name, prepare, check):
         """The cluster gets its journals, whichever step of that its stores are killed at."""
         phases = set()
-        for first_step in range(1, CONVERSION_STEPS, 3):
+        first_steps = list(range(1, CONVERSION_STEPS, 3))
+        # Other syncs of a store can shift the count past a phase that lasts one step. Then the steps are tried again.
+        for number, first_step in enumerate(first_steps * 4):
+            if number >= len(first_steps) and len(phases) == 4:
+                break
             site = self.unpack(name)
             prepare(site)
             phases |= self.kill_while_converting(site, first_step)
