@@ -1,5 +1,6 @@
 #include "server/tikv/batch_coprocessor.h"
 
+#include <algorithm>
 #include <map>
 #include <memory>
 #include <utility>
@@ -26,29 +27,30 @@ constexpr size_t kRangesAtOnce = 1024;
 /// For one page.
 constexpr Duration kBatchPatience = seconds(60);
 
-/// The same question as a request to one region, with the ranges of all in order. Suspends.
+/// The same question as a request to one region, with the union of all ranges in order. Suspends.
 Result<coprocessor::Request> JoinRegions(tikvpb::BatchCoprocessorRequest& batch) {
   std::map<Bytes, Bytes> ranges;
-  bool repeats = false;
+  bool has_empty = false;
   const auto add = [&](const auto& regions) {
     for (const tikvpb::RegionRanges& region : regions) {
       for (const coprocessor::KeyRange& range : region.ranges()) {
         YieldAfterWork();
-        if (!ranges.emplace(range.start(), range.end()).second) repeats = true;
+        has_empty = has_empty || range.start() >= range.end();
+        Bytes& end = ranges[range.start()];
+        end = std::max(end, range.end());
       }
     }
   };
   add(batch.regions());
   for (const tikvpb::TableRegions& table : batch.table_regions()) add(table.regions());
   if (ranges.empty()) return Status(StatusCode::kInvalidArgument, "the request has no ranges");
+  if (has_empty) return Status(StatusCode::kInvalidArgument, "a range is empty or reversed");
   coprocessor::Request request;
   for (const auto& [start, end] : ranges) {
     YieldAfterWork();
-    if (repeats || (!request.ranges().empty() && start < request.ranges().rbegin()->end()))
-      return Status(StatusCode::kInvalidArgument, "two ranges overlap");
-    coprocessor::KeyRange& range = *request.add_ranges();
-    range.set_start(start);
-    range.set_end(end);
+    if (request.ranges().empty() || start >= request.ranges().rbegin()->end()) request.add_ranges()->set_start(start);
+    Bytes& last_end = *request.mutable_ranges()->rbegin()->mutable_end();
+    last_end = std::max(last_end, end);
   }
   request.mutable_context()->Swap(batch.mutable_context());
   return request;

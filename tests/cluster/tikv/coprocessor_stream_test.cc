@@ -145,7 +145,7 @@ TEST_CASE("CoprocessorStream: nothing is computed ahead of a client that does no
   });
 }
 
-TEST_CASE("BatchCoprocessor: any store reads all ranges, whatever regions and locks they have by now") {
+TEST_CASE("BatchCoprocessor: any store reads the union of all ranges, whatever regions and locks they have by now") {
   Tell([](Cluster& cluster, KvClient&) {
     Table table(cluster);
     table.Lock(55, NowAt(table.pd));  // Abandoned.
@@ -165,7 +165,9 @@ TEST_CASE("BatchCoprocessor: any store reads all ranges, whatever regions and lo
       region.mutable_ranges(0)->set_end(KeyOf(end));
     };
     add(*batch.add_regions(), 50, kRows);
-    add(*batch.add_table_regions()->add_regions(), 0, 40);
+    add(*batch.add_table_regions()->add_regions(), 0, 35);
+    for (const uint64_t end : {40, 36}) add(*batch.add_regions(), 20, end);
+    add(*batch.add_regions(), 21, 22);
     Visitor other(cluster, DoorOf(cluster, table.region.leader().store_id() % kStores + 1));
     const int32_t call = other.client.Ask("/tikvpb.Tikv/BatchCoprocessor", batch.SerializeAsString());
     REQUIRE(other.Await(call));
@@ -177,9 +179,9 @@ TEST_CASE("BatchCoprocessor: any store reads all ranges, whatever regions and lo
       rows.push_back(page.execution_summaries(0).num_produced_rows());
     }
     CHECK(rows == std::vector<uint64_t>{30, kRows - 40});
-    add(*batch.add_regions(), 39, 41);
+    add(*batch.add_regions(), 39, 38);
     CHECK(other.Ask<tikvpb::BatchCoprocessorResponse>("/tikvpb.Tikv/BatchCoprocessor", batch).other_error() ==
-          "two ranges overlap");
+          "a range is empty or reversed");
   });
 }
 
