@@ -310,6 +310,103 @@ size_t CountRows(Core& core, ColumnFamily family, const Bytes& begin = "") {
   return count;
 }
 
+/// Values at chosen versions, in a named family. A deletion is nullopt.
+using Versions = std::map<Bytes, std::map<uint64_t, std::optional<Bytes>>>;
+using Pairs = std::vector<std::pair<Bytes, Bytes>>;
+
+struct VersionStory {
+  static constexpr uint64_t kVersions = 8;
+
+  Versions acknowledged;
+  Versions asked;  ///< With the commit that is on its way.
+  uint64_t commits = 0;
+  uint64_t compactions = 0;
+  uint64_t cut_compactions = 0;
+};
+
+Pairs VisibleAt(const Versions& versions, uint64_t at) {
+  Pairs pairs;
+  for (const auto& [key, values] : versions) {
+    const auto later = values.upper_bound(at);
+    if (later != values.begin() && std::prev(later)->second) pairs.emplace_back(key, *std::prev(later)->second);
+  }
+  return pairs;
+}
+
+/// Whether walks at every version show `versions`. They go forward and backward in turn.
+Result<bool> Shows(Core& core, const Versions& versions) {
+  const Moment now = core.Now();
+  for (uint64_t at = 0; at < VersionStory::kVersions; ++at) {
+    VersionedWalk walk(WalkRows(*now.state->snapshot, now, VersionedBounds("family", {})), "family", at);
+    const bool forward = at % 2 == 0;
+    Pairs pairs;
+    for (forward ? walk.SeekToFirst() : walk.SeekToLast(); walk.Valid(); forward ? walk.Next() : walk.Prev()) {
+      pairs.emplace(forward ? pairs.end() : pairs.begin(), walk.key(), walk.value());
+    }
+    ORRERY_RETURN_IF_ERROR(walk.status());
+    if (pairs != VisibleAt(versions, at)) return false;
+  }
+  return true;
+}
+
+Status WriteVersions(Core& core, VersionStory& story, Random& random) {
+  BufferedTransaction transaction(core.Now());
+  for (int i = 0; i < 3; ++i) {
+    const size_t key_bytes = 1 + random.Below(3);
+    const Bytes key(key_bytes, random.Chance(0.5) ? '\0' : 'k');
+    const uint64_t version = random.Below(VersionStory::kVersions);
+    std::optional<Bytes> value;
+    if (random.Chance(0.7)) value = std::to_string(random.NextU64());
+    if (value && random.Chance(0.2)) value->append(5000, 'v');
+    ORRERY_RETURN_IF_ERROR(transaction.Put(VersionedKey("family", key, version), VersionedValue(value), 0));
+    story.asked[key][version] = value;
+  }
+  ORRERY_RETURN_IF_ERROR(core.Commit(transaction.Take()).status());
+  story.acknowledged = story.asked;
+  ++story.commits;
+  return Status::Ok();
+}
+
+Status KeepWritingVersions(Core& core, VersionStory& story) {
+  ORRERY_RETURN_IF_ERROR(core.RaiseFormat());
+  ORRERY_ASSIGN_OR_RETURN(const bool has_committed, Shows(core, story.asked));
+  has_committed ? story.acknowledged = story.asked : story.asked = story.acknowledged;
+  for (Random random = core.runtime().random.Split("versions");;) {
+    ORRERY_ASSIGN_OR_RETURN(const bool is_right, Shows(core, story.acknowledged));
+    CHECK(is_right);
+    ORRERY_RETURN_IF_ERROR(WriteVersions(core, story, random));
+    if (!random.Chance(0.1)) continue;
+    ++story.cut_compactions;
+    ORRERY_RETURN_IF_ERROR(core.Compact());
+    --story.cut_compactions;
+    ++story.compactions;
+  }
+}
+
+TEST_CASE("Embedded: values at chosen versions commit together, and survive crashes during compactions") {
+  for (uint64_t seed = 1; seed <= 4; ++seed) {
+    CAPTURE(seed);
+    sim::World world({.choices = {.seed = seed}});
+    const NodeId node(1);
+    Random random(seed);
+    VersionStory story;
+    const CoreOptions options{.engine = CalmEngineOptions(random.Split("engine"))};
+    const auto write = [&](Core& core) { core.runtime().process.Exit(KeepWritingVersions(core, story)); };
+    world.AddNode(node, [&](Runtime& runtime) { return std::make_unique<StoryNode>(runtime, options, write); });
+    world.Boot(node);
+    for (int crash = 0; crash < 20; ++crash) {
+      world.RunFor(milliseconds(random.Between(10, 200)));
+      Hurt(world, node, random);
+    }
+    const uint64_t commits = story.commits;
+    world.RunUntil([&] { return story.commits > commits; }, seconds(10));
+    world.Crash(node, sim::CrashKind::kProcessKill);
+    CHECK(story.commits > commits);
+    CHECK(story.compactions > 5);
+    CHECK(story.cut_compactions > 1);
+  }
+}
+
 TEST_CASE("Embedded: what has expired, and versions that are not kept any more, leave the disk") {
   sim::World world({.choices = {.seed = 1}});
   const NodeId node(1);
