@@ -245,7 +245,11 @@ class Worktree:
 
     def build_simulator(self, keep_as=None):
         """What stands there now, where the build leaves it or, whole, at `keep_as`."""
-        made = build("release", "orrery-sim", source=self.path, quiet=True) / "orrery-sim"
+        # The compiler cache has our objects only under our flags, and CMake remembers this one from any run with CI=true.
+        ours = BUILD / "release" / "CMakeCache.txt"
+        settings = ours.read_text().splitlines() if ours.exists() else []
+        options = [f"-D{line}" for line in settings if line.startswith("ORRERY_WERROR:")]
+        made = build("release", "orrery-sim", source=self.path, quiet=True, options=options) / "orrery-sim"
         if keep_as is None:
             return made
         keep_as.parent.mkdir(parents=True, exist_ok=True)

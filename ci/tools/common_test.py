@@ -8,6 +8,7 @@ import tempfile
 import unittest
 from unittest import mock
 
+import common
 import resp
 from cpu_limit import usable_cpus
 
@@ -30,6 +31,19 @@ class RunMain(unittest.TestCase):
         self.assertIn("demo.py", names)
         for name in names:
             self.assertIn("run_main(", (TOOLS / name).read_text(), name)
+
+
+class Worktrees(unittest.TestCase):
+    def test_a_simulator_is_built_with_the_flags_that_the_compiler_cache_knows(self):
+        with (tempfile.TemporaryDirectory() as name, mock.patch("common.BUILD", pathlib.Path(name)),
+              mock.patch("common.build", return_value=pathlib.Path(name)) as build):
+            tree = common.Worktree(pathlib.Path(name, "tree"))
+            tree.build_simulator()
+            self.assertEqual(build.call_args.kwargs["options"], [])
+            pathlib.Path(name, "release").mkdir()
+            pathlib.Path(name, "release", "CMakeCache.txt").write_text("ORRERY_PCH:BOOL=ON\nORRERY_WERROR:BOOL=ON\n")
+            tree.build_simulator()
+            self.assertEqual(build.call_args.kwargs["options"], ["-DORRERY_WERROR:BOOL=ON"])
 
 
 class FreePorts(unittest.TestCase):
