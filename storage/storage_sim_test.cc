@@ -378,6 +378,21 @@ TEST_CASE("WalOrderEnv: after a sync of a log that failed none succeeds, and no 
   });
 }
 
+TEST_CASE("WalOrderEnv: no sync succeeds after a failed truncation of an earlier log") {
+  SimHarness harness{Random(6)};
+  harness.Run([&](Runtime& runtime, Engine&) {
+    const auto env = NewWalOrderEnv(runtime.rocks.env());
+    const std::string path = runtime.rocks.PathOf("old.log");
+    REQUIRE(rocksdb::WriteStringToFile(runtime.rocks.env(), "header", path).ok());
+    std::unique_ptr<rocksdb::FSWritableFile> log;
+    REQUIRE(env->GetFileSystem()->ReopenWritableFile(path, {}, &log, nullptr).ok());
+    harness.disk().SetFault(sim::DiskFault::kWriteError, sim::PathClass::kWal, {.probability = 1, .times_max = 1});
+    CHECK_FALSE(log->Truncate(0, {}, nullptr).ok());
+    REQUIRE(env->GetFileSystem()->NewWritableFile(runtime.rocks.PathOf("new.log"), {}, &log, nullptr).ok());
+    CHECK_FALSE(log->Sync({}, nullptr).ok());
+  });
+}
+
 TEST_CASE("Engine: rot below what was synced refuses to open, and says where") {
   SimHarness harness{Random(6)};
   harness.Run([&](Runtime& runtime, Engine& engine) {

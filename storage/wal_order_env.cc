@@ -45,6 +45,11 @@ class LogFile final : public rocksdb::FSWritableFileOwnerWrapper {
   rocksdb::IOStatus Fsync(const rocksdb::IOOptions& options, rocksdb::IODebugContext* debug) override {
     return syncs_->Run([&] { return target()->Fsync(options, debug); });
   }
+  /// RocksDB truncates the last log when it opens, and ignores the result. The next sync reports it.
+  rocksdb::IOStatus Truncate(uint64_t size, const rocksdb::IOOptions& options,
+                             rocksdb::IODebugContext* debug) override {
+    return syncs_->Run([&] { return target()->Truncate(size, options, debug); });
+  }
 
  private:
   const std::shared_ptr<LogSyncs> syncs_;
@@ -70,6 +75,14 @@ class WalOrderFileSystem final : public rocksdb::FileSystemWrapper {
     if (!status.ok()) return status;
     *file = std::make_unique<LogFile>(std::move(log), syncs_);
     newest_ = path;
+    return status;
+  }
+
+  rocksdb::IOStatus ReopenWritableFile(const std::string& path, const rocksdb::FileOptions& options,
+                                       std::unique_ptr<rocksdb::FSWritableFile>* file,
+                                       rocksdb::IODebugContext* debug) override {
+    rocksdb::IOStatus status = target()->ReopenWritableFile(path, options, file, debug);
+    if (status.ok() && path.ends_with(".log")) *file = std::make_unique<LogFile>(std::move(*file), syncs_);
     return status;
   }
 
