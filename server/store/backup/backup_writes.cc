@@ -97,6 +97,8 @@ Status BackupService::ChangeFence(const backuppb::FenceRequest& request, Deadlin
     Decoder decoder(request.change());
     const Result<Fence> change = DecodeFence(decoder);
     if (!change.ok()) return Status(StatusCode::kInvalidArgument, std::string(change.status().message()));
+    // First, because only a store with a replica is sure to know of a finalized version.
+    ORRERY_RETURN_IF_ERROR(FindAddressed(parts_.store, request.context()).status());
     if (!parts_.is_upgraded()) {
       return Status(StatusCode::kVersionMismatch, "restoring needs cluster version 2: see `orrery ctl upgrade`");
     }

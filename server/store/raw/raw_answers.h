@@ -2,6 +2,7 @@
 
 #include <string>
 
+#include "raft/region/store.h"
 #include "server/store/raw/raw_service.h"
 #include "server/store/region_error.h"
 #include "server/store/traffic/traffic.h"
@@ -17,17 +18,21 @@ Result<RawKeys> RawService::KeysOf(const Request& request) const {
                                                     "\" for raw data, only \"default\", \"lock\" and \"write\"");
   }
   if (*family != RawFamily::kDefault && !parts_.has_families()) {
+    // Only a store with a replica is sure to know of a finalized version.
+    if (parts_.store.Find(RegionId(request.context().region_id())) == nullptr) {
+      return Status(StatusCode::kNotMember, "this store has no replica of the region");
+    }
     return Status(StatusCode::kInvalidArgument,
                   "the column family \"" + request.cf() + "\" needs cluster version 3: see `orrery ctl upgrade`");
   }
   return RawKeys(request.context(), *family);
 }
 
-/// Before a request has come to name a row, only the request itself can be wrong.
+/// Before a request has come to name a row, only the request itself or its destination can be wrong.
 template <class Response>
 Response RawService::Refusal(const Origin& origin, const Status& status, ByteView row_key) const {
   Response response;
-  if (!row_key.empty() && IsRegionError(status.code())) {
+  if (row_key.empty() ? status.code() == StatusCode::kNotMember : IsRegionError(status.code())) {
     errorpb::Error& error = *response.mutable_region_error();
     error = RegionErrorOf(parts_.store, origin.region, status, row_key);
     parts_.traffic.Explain(row_key, error);
