@@ -394,7 +394,7 @@ TEST_CASE("Embedded: values at chosen versions commit together, and survive cras
     const auto write = [&](Core& core) { core.runtime().process.Exit(KeepWritingVersions(core, story)); };
     world.AddNode(node, [&](Runtime& runtime) { return std::make_unique<StoryNode>(runtime, options, write); });
     world.Boot(node);
-    for (int crash = 0; crash < 20; ++crash) {
+    for (int crash = 0; crash < 50; ++crash) {
       world.RunFor(milliseconds(random.Between(10, 200)));
       Hurt(world, node, random);
     }
