@@ -111,8 +111,6 @@ class FeedService::Pull {
 
   Status AnswerAll() {
     if (!parts_.is_upgraded()) {
-      // Only a store with a replica is sure to know of a finalized version.
-      if (parts_.store.peers().empty()) return {StatusCode::kNotMember, "this store has no replicas"};
       return {StatusCode::kVersionMismatch, "a change feed needs cluster version 3: see `orrery ctl upgrade`"};
     }
     ORRERY_RETURN_IF_ERROR(CheckQuestions(request_));

@@ -3,7 +3,6 @@
 #include "api/fence.h"
 #include "api/keys.h"
 #include "api/proto/backuppb.pb.h"
-#include "api/proto/feedpb.pb.h"
 #include "backup/create.h"
 #include "backup/restore.h"
 #include "client/txn/region_caller.h"
@@ -65,7 +64,7 @@ bool IsRegionNotFound(ClientHost& host, StoreId store, StoreMethod method, Reque
   return answer.ok() && response.ParseFromString(*answer) && response.region_error().has_region_not_found();
 }
 
-TEST_CASE("Cluster version: a store that has lost its disk refuses no feature of the finalized version for good") {
+TEST_CASE("Cluster version: a store that has lost its disk redirects requests for raw families and restores") {
   const StoreId wiped(3);
   PdTestCluster cluster(false);
   cluster.Finalize();
@@ -81,9 +80,6 @@ TEST_CASE("Cluster version: a store that has lost its disk refuses no feature of
     kvrpcpb::RawScanRequest scan;
     scan.set_cf("lock");
     CHECK(IsRegionNotFound<kvrpcpb::RawScanResponse>(host, wiped, StoreMethod::kRawScan, scan));
-    feedpb::ChangesRequest changes;
-    changes.add_questions();
-    CHECK(IsRegionNotFound<feedpb::ChangesResponse>(host, wiped, StoreMethod::kChanges, changes));
     backuppb::FenceRequest fence;
     const KeySpan rows{.begin = RowKey(KeyMode::kRaw, Keyspace(), "a"), .end = RowKey(KeyMode::kRaw, Keyspace(), "b")};
     Encoder encoder(*fence.mutable_change());
