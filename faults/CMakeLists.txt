@@ -42,7 +42,7 @@ orrery_library(orrery_faults
     nlohmann_json::nlohmann_json)
 orrery_test(orrery_faults_test
   SOURCES
-    cluster/region_budget_test.cc cluster/sim_cluster_test.cc
+    cluster/region_budget_test.cc cluster/region_tap_test.cc cluster/sim_cluster_test.cc
     inject/fault_resolver_test.cc inject/garbage_test.cc inject/message_filters_test.cc
     invariants/ciphertext_invariant_test.cc invariants/failed_write_law_test.cc invariants/liveness_laws_test.cc invariants/liveness_watch_test.cc
     invariants/membership_law_test.cc invariants/oracles_test.cc invariants/raft_laws_test.cc invariants/read_law_test.cc

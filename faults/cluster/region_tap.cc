@@ -11,9 +11,7 @@ namespace orrery::faults {
 namespace {
 
 bool IsForPlacementDriver(uint16_t method) {
-  return method == static_cast<uint16_t>(KvMethod::kRegions) ||
-         (method >= static_cast<uint16_t>(PdMethod::kRegister) &&
-          method < static_cast<uint16_t>(TrafficMethod::kReport));
+  return method >= static_cast<uint16_t>(PdMethod::kRegister) && method < static_cast<uint16_t>(TrafficMethod::kReport);
 }
 
 /// Every StoreMethod's request begins with its context, and that with the region's id. Invalid if there is none.
@@ -37,19 +35,29 @@ void RegionTap::Send(Endpoint to, Channel channel, Bytes message) {
   const Result<RpcRequestFrame> request = DecodeRpcRequest(message);
   if (const RegionId region = request.ok() ? RegionOf(*request) : RegionId(); region.valid()) {
     last_named_[region] = sent_;
+  } else if (request.ok() && request->method == RpcMethod(KvMethod::kRegions)) {
+    if (Result<RegionsRequest> keys = Decode<RegionsRequest>(request->payload); keys.ok())
+      lookups_[sent_] = *std::move(keys);
   } else if (!request.ok() || !IsForPlacementDriver(request->method.number())) {
     last_unplaced_ = sent_;
   }
   inner_.Send(to, channel, std::move(message));
 }
 
-std::optional<std::set<RegionId>> RegionTap::RegionsSince(uint64_t mark) const {
+std::optional<std::set<RegionId>> RegionTap::RegionsSince(uint64_t mark,
+                                                          const std::map<RegionId, Region>& regions) const {
   if (sent_ == mark || last_unplaced_ > mark) return std::nullopt;
-  std::set<RegionId> regions;
+  std::set<RegionId> needed;
   for (const auto& [region, at] : last_named_) {
-    if (at > mark) regions.insert(region);
+    if (at > mark) needed.insert(region);
   }
-  return regions;
+  for (auto lookup = lookups_.upper_bound(mark); lookup != lookups_.end(); ++lookup) {
+    const RegionsRequest& keys = lookup->second;
+    for (const auto& [id, region] : regions) {
+      if (RangesOverlap(region.begin, region.end, keys.begin, keys.end)) needed.insert(id);
+    }
+  }
+  return needed;
 }
 
 }  // namespace orrery::faults

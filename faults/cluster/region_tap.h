@@ -5,6 +5,8 @@
 #include <optional>
 #include <set>
 
+#include "api/kv_api.h"
+#include "api/region.h"
 #include "runtime/network.h"
 
 namespace orrery::faults {
@@ -17,9 +19,10 @@ class RegionTap final : public Network {
 
   /// Grows with every request.
   uint64_t mark() const { return sent_; }
-  /// The data regions that requests have named since `mark`. Nothing if that is not known: there was no request, or one
-  /// that is neither for a region nor for the placement driver.
-  std::optional<std::set<RegionId>> RegionsSince(uint64_t mark) const;
+  /// The data regions that requests have named since `mark`, and those of `regions` whose keys they have looked up.
+  /// Nothing if that is not known: there was no request, or one that is neither for a region nor for the placement
+  /// driver.
+  std::optional<std::set<RegionId>> RegionsSince(uint64_t mark, const std::map<RegionId, Region>& regions) const;
 
   Endpoint self() const override { return inner_.self(); }
   void Send(Endpoint to, Channel channel, Bytes message) override;
@@ -33,6 +36,7 @@ class RegionTap final : public Network {
   uint64_t sent_ = 0;
   uint64_t last_unplaced_ = 0;
   std::map<RegionId, uint64_t> last_named_;
+  std::map<uint64_t, RegionsRequest> lookups_;  ///< By their marks.
 };
 
 }  // namespace orrery::faults

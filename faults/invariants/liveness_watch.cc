@@ -81,7 +81,8 @@ void LivenessWatch::OnAnswered(const AvailabilityLaw::Client& client, bool succe
 /// Any request may need the placement driver, and any region may have taken the place of one that is gone.
 void LivenessWatch::NoteRegions(const AvailabilityLaw::Client& client, Asking& asking) {
   const RegionTap* tap = asking.asker.tap;
-  std::optional<std::set<RegionId>> named = tap == nullptr ? std::nullopt : tap->RegionsSince(asking.mark);
+  std::optional<std::set<RegionId>> named =
+      tap == nullptr ? std::nullopt : tap->RegionsSince(asking.mark, cluster_.oracle().region_laws().regions());
   const auto is_known = [&](RegionId region) { return log_.regions().contains(region); };
   std::set<RegionId>& regions = asking.request.regions;
   if (named && cluster_.shape().placement && std::ranges::all_of(*named, is_known)) {
