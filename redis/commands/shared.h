@@ -12,6 +12,7 @@
 #include "redis/commands/admin/tracking.h"
 #include "redis/commands/command.h"
 #include "redis/commands/command_table.h"
+#include "redis/data/errors.h"
 #include "redis/data/sweep_counts.h"
 #include "redis/data/turns.h"
 #include "redis/data/waits.h"
@@ -84,6 +85,11 @@ struct RedisShared : RedisStoreState {
 
   /// Whether keys may be given the formats of cluster version 3 (layout.h). Does not suspend.
   bool HasVersion3() const { return !has_version_3 || has_version_3(); }
+  /// The error `words` for a feature that the cluster's version lacks; kUnavailable while that version is not known.
+  Status VersionRefusal(std::string_view words) const {
+    if (!knows_version || knows_version()) return RedisError(words);
+    return {StatusCode::kUnavailable, "this store has not joined the cluster yet"};
+  }
 
   const RedisCommandTable commands;
   const Bytes password;                      ///< Empty: nobody needs one.
@@ -97,6 +103,7 @@ struct RedisShared : RedisStoreState {
   RedisChangeSource* changes = nullptr;      ///< Likewise.
   bool refuses_cluster = false;              ///< CLUSTER fails, as at a standalone Redis.
   std::function<bool()> has_version_3;       ///< Empty: yes.
+  std::function<bool()> knows_version;       ///< Likewise.
   RedisCounts counts;
   Random draws;                               ///< For commands that choose something.
   std::map<uint64_t, uint64_t> microseconds;  ///< What TIME says next in each recent millisecond.

@@ -67,6 +67,7 @@ RedisService::RedisService(Parts parts)
   monitor_ = std::make_unique<RedisMonitor>(parts_.runtime, atomically, parts_.requests);
   shared_.probes = &parts_.runtime.probes;
   shared_.has_version_3 = parts_.has_version_3;
+  shared_.knows_version = parts_.knows_version;
   shared_.refuses_cluster = parts_.refuses_cluster;
   shared_.monitor = monitor_.get();
   if (parts_.events == nullptr) events_ = std::make_unique<RedisEventSetting>(parts_.runtime, *parts_.storage);
@@ -122,7 +123,8 @@ uint64_t RedisService::client_numbers_base() const {
 
 Status RedisService::CheckHasFeed() const {
   if (!parts_.has_feed || parts_.has_feed()) return Status::Ok();
-  return RedisError("ERR notifications and tracking need cluster version 3: run `orrery ctl upgrade finalize`");
+  return shared_.VersionRefusal(
+      "ERR notifications and tracking need cluster version 3: run `orrery ctl upgrade finalize`");
 }
 
 void RedisService::CountCommand(std::string_view name, Duration took) {

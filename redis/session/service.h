@@ -47,6 +47,8 @@ class RedisService {
     std::function<bool()> has_version_3 = {};
     /// Whether the cluster's version has change feeds. Empty: yes.
     std::function<bool()> has_feed = {};
+    /// As RedisShared's.
+    std::function<bool()> knows_version = {};
     bool refuses_cluster = false;  ///< As RedisShared's.
     /// For all clients together: replies that they have not taken, and input that was not executed.
     size_t reply_bytes_max = size_t{128} << 20;

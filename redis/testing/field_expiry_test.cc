@@ -140,6 +140,9 @@ TEST_CASE("Redis field expiry: it is refused before cluster version 3, and can s
     CHECK(rig.Ask({"HPERSIST", "h", "FIELDS", "1", "a0"}).ToString() == "[1]");
     CHECK(rig.Ask({"HEXPIRE", "h", "10", "FIELDS", "1", "a0"}).Outcome().message().ends_with(kRedisFieldExpiryRefusal));
     CHECK(rig.Ask({"RESTORE", "copy", "0", payload}).Outcome().message().ends_with(kRedisFieldExpiryRefusal));
+    rig.service.shared().knows_version = [] { return false; };
+    CHECK(rig.Ask({"HEXPIRE", "h", "10", "FIELDS", "1", "a0"}).text.starts_with("TRYAGAIN"));
+    CHECK(rig.Ask({"SETRANGE", "s", "9000000", "x"}).text.starts_with("TRYAGAIN"));
     CHECK(rig.Rows().size() == 2);
   });
 }

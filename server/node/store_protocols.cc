@@ -108,8 +108,9 @@ Status StoreProtocols::ServeRedisClients() {
             const KeyLimits& limits = data_.traffic().limits();
             return !limits.empty() && limits.Has(RowKey(KeyMode::kTransactional, Keyspace(), place));
           },
-      .has_version_3 = [this] { return services_.prepared_version() >= 3 && !config_.redis_simple_layout; },
+      .has_version_3 = [this] { return services_.gate().prepared_version() >= 3 && !config_.redis_simple_layout; },
       .has_feed = [this] { return services_.serves_feeds(); },
+      .knows_version = [this] { return services_.gate().knows_version(); },
       .refuses_cluster = config_.redis_standalone,
       .reply_bytes_max = config_.options.reply_bytes_max,
       .input_bytes_max = config_.options.buffer_bytes_max,

@@ -33,7 +33,7 @@ StoreServices::StoreServices(StoreData& data, RpcTransport& transport, StallWatc
       stalls_(stalls),
       client_(transport),
       clocks_(runtime_, client_, config_.store),
-      gate_(runtime_, data.directory(), client_),
+      gate_(runtime_, data.directory(), data.store(), client_),
       disk_(runtime_, data.directory().committer(), config_.options.sync_timeout),
       space_(runtime_, data.store(), client_, config_.options.reserve_bytes),
       fitness_({.runtime = runtime_,
@@ -137,8 +137,7 @@ RawReader::Parts StoreServices::MakeRawParts() {
           .slow_reads_max = config_.options.slow_reads_max,
           .read_bytes_max = ReadBytesMax(runtime_, config_.options),
           .controls = controls(),
-          .is_upgraded = [this] { return is_upgraded(); },
-          .has_families = [this] { return gate_.prepared_version() >= kRawFamilyClusterVersion; }};
+          .gate = gate_};
 }
 
 RpcServerOptions StoreServices::MakeServerOptions() {
@@ -231,16 +230,14 @@ Transactions::Parts StoreServices::MakeTransactionParts(RegionsStarted) {
 }
 
 void StoreServices::ServeBackups() {
-  backups_.emplace(
-      BackupService::Parts{.runtime = runtime_,
-                           .store = data_.store(),
-                           .raw = data_.raw(),
-                           .leaders = data_.transactional(),
-                           .transactions = transactions_.service(),
-                           .time = data_.time(),
-                           .controls = controls(),
-                           .is_upgraded = [this] { return is_upgraded(); },
-                           .has_families = [this] { return gate_.prepared_version() >= kRawFamilyClusterVersion; }});
+  backups_.emplace(BackupService::Parts{.runtime = runtime_,
+                                        .store = data_.store(),
+                                        .raw = data_.raw(),
+                                        .leaders = data_.transactional(),
+                                        .transactions = transactions_.service(),
+                                        .time = data_.time(),
+                                        .controls = controls(),
+                                        .gate = gate_});
   backups_->RegisterAt(server_);
 }
 
@@ -259,7 +256,7 @@ void StoreServices::ServeFeeds() {
                                   .pd = *pd(),
                                   .drivers = hint->members,
                                   .observer = controls().observer,
-                                  .is_upgraded = [this] { return serves_feeds(); }})
+                                  .gate = gate_})
       .RegisterAt(server_);
 }
 

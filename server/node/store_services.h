@@ -57,10 +57,10 @@ class StoreServices final : private StoreData::Listener {
   RawService& raw() { return raw_; }
   TxnService& transactions() { return transactions_.service(); }
   RequestControls controls();
+  const VersionGate& gate() const { return gate_; }
   /// These three are null in a cluster without a placement driver.
   DriverPlacement* driver() { return driver_ ? &*driver_ : nullptr; }
   PdClient* pd() { return driver_ ? &driver_->pd() : nullptr; }
-  uint32_t prepared_version() const { return gate_.prepared_version(); }
   RedisCoordination* redis_coordination() { return redis_coordination_ ? &*redis_coordination_ : nullptr; }
   /// Whether the cluster's version has change feeds.
   bool serves_feeds() const;
@@ -86,7 +86,6 @@ class StoreServices final : private StoreData::Listener {
   void FollowAccessPolicy();
   /// False while it imitates release 0.1.0.
   bool has_cluster_methods() const { return config_.version_max > kFirstClusterVersion; }
-  bool is_upgraded() const { return gate_.prepared_version() > kFirstClusterVersion; }
 
   StoreData& data_;
   Runtime& runtime_;

@@ -17,6 +17,7 @@
 #include "runtime/runtime.h"
 #include "server/store/region_service.h"
 #include "server/store/region_weight.h"
+#include "server/store/version_gate.h"
 
 namespace orrery {
 namespace {
@@ -99,7 +100,10 @@ bool StoreAgent::Register() {
   const Status registered = reporter_.Register(self, replicas, Deadline::After(parts_.runtime.clock.Now(), kPatience));
   const bool is_news = registered.ToString() != registration_.ToString();
   registration_ = registered;
-  if (registered.ok()) return true;
+  if (registered.ok()) {
+    parts_.gate.NoteRegistered();
+    return true;
+  }
   // Replicas that an operator has placed here count as foreign data until their regions have reported them.
   const bool awaits_reports = parts_.known.drivers.empty() && replicas > 0;
   if ((registered.code() == StatusCode::kConflict && !awaits_reports) ||

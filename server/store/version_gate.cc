@@ -1,5 +1,7 @@
 #include "server/store/version_gate.h"
 
+#include <fmt/core.h>
+
 #include "client/inspect.h"
 #include "raft/region/store.h"
 #include "runtime/address_book.h"
@@ -21,6 +23,17 @@ uint32_t VersionGate::prepared_version() const {
   return directory_.ident().format;
 }
 
+bool VersionGate::knows_version() const {
+  return is_registered_ || !store_.peers().empty();
+}
+
+Status VersionGate::Require(uint32_t version, std::string_view feature) const {
+  if (prepared_version() >= version) return Status::Ok();
+  if (!knows_version()) return {StatusCode::kNotMember, "this store has not joined the cluster yet"};
+  return {StatusCode::kVersionMismatch,
+          fmt::format("{} needs cluster version {}: see `orrery ctl upgrade`", feature, version)};
+}
+
 Status VersionGate::Prepare(uint32_t version) {
   const MutexLock lock(preparing_);
   if (version <= prepared_version()) return Status::Ok();
@@ -31,11 +44,11 @@ Status VersionGate::Prepare(uint32_t version) {
   return Status::Ok();
 }
 
-Status VersionGate::ChangeMembers(Store& store, RegionId region, const MembershipWish& wish, Deadline deadline) {
+Status VersionGate::ChangeMembers(RegionId region, const MembershipWish& wish, Deadline deadline) {
   if (preparing_.locked()) return Status(StatusCode::kBusy, "the cluster version is being raised");
   const Counted count(changes_);
   for (const PeerAddress& joiner : wish.add) {
-    const Peer* peer = store.Find(region);
+    const Peer* peer = store_.Find(region);
     if (prepared_version() == kFirstClusterVersion || peer == nullptr || !peer->is_leader()) break;
     const RegionMember* member = peer->region().MemberOn(joiner.life.store);
     if (member != nullptr && member->life == joiner.life) continue;
@@ -45,7 +58,7 @@ Status VersionGate::ChangeMembers(Store& store, RegionId region, const Membershi
     if (!prepared.ok()) return Status(StatusCode::kUnavailable, std::string(prepared.message()));
     ORRERY_PROBE(runtime_.probes, "server.version.joiner_prepared");
   }
-  return orrery::ChangeMembers(store, region, wish, deadline);
+  return orrery::ChangeMembers(store_, region, wish, deadline);
 }
 
 }  // namespace orrery

@@ -85,7 +85,7 @@ Status RedisHash::SetExpiry(const Bytes& name, Field& field, uint64_t expires_ms
   ORRERY_ASSERT(field.value.has_value());
   ++changes_;
   if (expires_ms == field.expires_ms) return Status::Ok();
-  if (expires_ms != 0 && !call_->shared.HasVersion3()) return RedisError(kRedisFieldExpiryRefusal);
+  if (expires_ms != 0 && !call_->shared.HasVersion3()) return call_->shared.VersionRefusal(kRedisFieldExpiryRefusal);
   has_dropped_expiry_ |= field.expires_ms != 0;
   return rows_->expiries().Change(name, std::exchange(field.expires_ms, expires_ms), expires_ms);
 }

@@ -37,10 +37,9 @@ bool MayHavePages(const RedisCall& call, const Bytes& place) {
 Status CheckStringSize(const RedisCall& call, const Bytes& place, uint64_t size) {
   if (size <= kValueBytesMax || (size <= kRedisStringBytesMax && MayHavePages(call, place))) return Status::Ok();
   const Bytes words = "ERR string exceeds maximum allowed size (proto-max-bulk-len)";
-  const bool needs_upgrade = size <= kRedisStringBytesMax && !call.shared.HasVersion3();
-  return RedisError(needs_upgrade
-                        ? words + ": more than 8 MiB needs `orrery ctl upgrade finalize`, and redis.simple_layout off"
-                        : words);
+  if (size > kRedisStringBytesMax || call.shared.HasVersion3()) return RedisError(words);
+  return call.shared.VersionRefusal(
+      words + ": more than 8 MiB needs `orrery ctl upgrade finalize`, and redis.simple_layout off");
 }
 
 }  // namespace

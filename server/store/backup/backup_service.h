@@ -1,7 +1,5 @@
 #pragma once
 
-#include <functional>
-
 #include "api/fence.h"
 #include "api/proto/backuppb.pb.h"
 #include "api/service.h"
@@ -16,6 +14,7 @@ class RawStore;
 class RpcServer;
 class Store;
 class TxnService;
+class VersionGate;
 namespace txn {
 class Leaders;
 class Turn;
@@ -33,8 +32,7 @@ class BackupService {
     TxnService& transactions;
     const KnownTime& time;
     RequestControls controls;
-    std::function<bool()> is_upgraded;   ///< Whether this store is prepared for cluster version 2.
-    std::function<bool()> has_families;  ///< The same for kRawFamilyClusterVersion.
+    const VersionGate& gate;
   };
 
   explicit BackupService(Parts parts);

@@ -13,12 +13,15 @@
 #include "server/store/backup/pages.h"
 #include "server/store/region_error.h"
 #include "server/store/txn/messages.h"
+#include "server/store/version_gate.h"
 #include "txn/leaders.h"
 
 // What a restore or an import asks of a store.
 
 namespace orrery {
 namespace {
+
+constexpr uint32_t kRestoreClusterVersion = 2;
 
 Status InvalidIngest(std::string_view why) {
   return Status(StatusCode::kInvalidArgument, "ingest: " + std::string(why));
@@ -97,11 +100,7 @@ Status BackupService::ChangeFence(const backuppb::FenceRequest& request, Deadlin
     Decoder decoder(request.change());
     const Result<Fence> change = DecodeFence(decoder);
     if (!change.ok()) return Status(StatusCode::kInvalidArgument, std::string(change.status().message()));
-    // First, because only a store with a replica is sure to know of a finalized version.
-    ORRERY_RETURN_IF_ERROR(FindAddressed(parts_.store, request.context()).status());
-    if (!parts_.is_upgraded()) {
-      return Status(StatusCode::kVersionMismatch, "restoring needs cluster version 2: see `orrery ctl upgrade`");
-    }
+    ORRERY_RETURN_IF_ERROR(parts_.gate.Require(kRestoreClusterVersion, "restoring"));
     // Twice: the earlier phase admits writes until the first entry is applied. They stand before the second.
     for (int entries = 0; entries < 2; ++entries) {
       ORRERY_ASSIGN_OR_RETURN(txn::Turn turn, BeginTurn(request.context(), deadline));
@@ -128,8 +127,9 @@ Status BackupService::Ingest(const backuppb::IngestRequest& request, Deadline de
   ORRERY_RETURN_IF_ERROR(parts_.controls.space.CheckWrite(*peer, true));
   ORRERY_ASSIGN_OR_RETURN([[maybe_unused]] const Admission::Ticket ticket,
                           parts_.controls.admission.Admit(peer->region_id(), request.rows().size()));
+  const bool has_families = parts_.gate.prepared_version() >= kRawFamilyClusterVersion;
   ORRERY_ASSIGN_OR_RETURN(const std::vector<RowChange> ingested,
-                          RowsToIngest(request.rows(), turn.snapshot().region(), fence, parts_.has_families()));
+                          RowsToIngest(request.rows(), turn.snapshot().region(), fence, has_families));
   const Status applied = turn.ApplyForJob(fence, FencePhase::kFilling, ingested);
   if (applied.code() == StatusCode::kConflict) ORRERY_PROBE(parts_.runtime.probes, "server.backup.late_ingest");
   ORRERY_RETURN_IF_ERROR(applied);

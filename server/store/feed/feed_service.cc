@@ -20,6 +20,7 @@
 #include "server/store/feed/lock_pusher.h"
 #include "server/store/feed/quiet_confirmation.h"
 #include "server/store/region_error.h"
+#include "server/store/version_gate.h"
 #include "txn/leaders.h"
 
 namespace orrery {
@@ -110,9 +111,7 @@ class FeedService::Pull {
   };
 
   Status AnswerAll() {
-    if (!parts_.is_upgraded()) {
-      return {StatusCode::kVersionMismatch, "a change feed needs cluster version 3: see `orrery ctl upgrade`"};
-    }
+    ORRERY_RETURN_IF_ERROR(parts_.gate.Require(kFeedClusterVersion, "a change feed"));
     ORRERY_RETURN_IF_ERROR(CheckQuestions(request_));
     if (request_.questions().empty()) return Status::Ok();
     ORRERY_ASSIGN_OR_RETURN(now_, parts_.leaders.TakeTimestamp(deadline_));

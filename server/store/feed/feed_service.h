@@ -1,6 +1,5 @@
 #pragma once
 
-#include <functional>
 #include <memory>
 #include <vector>
 
@@ -26,6 +25,7 @@ class RequestObserver;
 class RpcClient;
 class RpcServer;
 class Store;
+class VersionGate;
 struct Runtime;
 namespace txn {
 class Leaders;
@@ -42,9 +42,9 @@ class FeedService {
     txn::Leaders& leaders;
     RpcClient& rpc;
     PdClient& pd;
-    std::vector<StoreId> drivers;       ///< Whose processes hold the placement driver.
-    RequestObserver* observer;          ///< May be null.
-    std::function<bool()> is_upgraded;  ///< Whether this store is prepared for kFeedClusterVersion.
+    std::vector<StoreId> drivers;  ///< Whose processes hold the placement driver.
+    RequestObserver* observer;     ///< May be null.
+    const VersionGate& gate;
   };
 
   explicit FeedService(Parts parts);

@@ -6,6 +6,7 @@
 #include "server/store/raw/raw_service.h"
 #include "server/store/region_error.h"
 #include "server/store/traffic/traffic.h"
+#include "server/store/version_gate.h"
 
 /// What the files of RawService have in common.
 namespace orrery {
@@ -17,13 +18,8 @@ Result<RawKeys> RawService::KeysOf(const Request& request) const {
     return Status(StatusCode::kInvalidArgument, "there is no column family \"" + Printable(request.cf()) +
                                                     "\" for raw data, only \"default\", \"lock\" and \"write\"");
   }
-  if (*family != RawFamily::kDefault && !parts_.has_families()) {
-    // Only a store with a replica is sure to know of a finalized version.
-    if (parts_.store.Find(RegionId(request.context().region_id())) == nullptr) {
-      return Status(StatusCode::kNotMember, "this store has no replica of the region");
-    }
-    return Status(StatusCode::kInvalidArgument,
-                  "the column family \"" + request.cf() + "\" needs cluster version 3: see `orrery ctl upgrade`");
+  if (*family != RawFamily::kDefault) {
+    ORRERY_RETURN_IF_ERROR(parts_.gate.Require(kRawFamilyClusterVersion, "the column family \"" + request.cf() + "\""));
   }
   return RawKeys(request.context(), *family);
 }

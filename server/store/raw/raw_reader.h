@@ -1,6 +1,5 @@
 #pragma once
 
-#include <functional>
 #include <optional>
 #include <vector>
 
@@ -22,6 +21,7 @@ struct Runtime;
 class RawReader;
 class Store;
 class Traffic;
+class VersionGate;
 
 /// What a raw read is answered from: the rows of one region, and its clock as of the same position of the log.
 struct RawState {
@@ -70,8 +70,7 @@ class RawReader {
     size_t slow_reads_max;
     size_t read_bytes_max;  ///< Of point reads that wait for the disk, and of scans and batches, each.
     RequestControls controls;
-    std::function<bool()> is_upgraded;   ///< Whether this store is prepared for cluster version 2.
-    std::function<bool()> has_families;  ///< The same for kRawFamilyClusterVersion.
+    const VersionGate& gate;
   };
   explicit RawReader(const Parts& parts);
 

@@ -2,6 +2,7 @@
 
 #include <array>
 
+#include "api/cluster_version.h"
 #include "api/limits.h"
 #include "kv/data_machine.h"
 #include "kv/raw_value.h"
@@ -231,7 +232,9 @@ Result<RawService::Admitted> RawService::AdmitBytes(const kvrpcpb::Context& cont
   const bool closes_number = space.code() == StatusCode::kNoSpace && NameOf(context).named();
   if (!space.ok() && !closes_number) return space;
   // A leader of release 00001bd would take the logged refusal of a put for its success.
-  if (closes_number && !parts_.is_upgraded()) return Status(StatusCode::kBusy, std::string(space.message()));
+  if (closes_number && parts_.gate.prepared_version() == kFirstClusterVersion) {
+    return Status(StatusCode::kBusy, std::string(space.message()));
+  }
   ORRERY_ASSIGN_OR_RETURN(Admission::Ticket ticket,
                           parts_.controls.admission.Admit(peer.region_id(), space.ok() ? bytes : 0));
   return Admitted{.ticket = std::move(ticket), .began = parts_.runtime.clock.Now(), .refusal = std::move(space)};

@@ -16,10 +16,11 @@ namespace orrery::faults {
 /// An initialised cluster of three stores with a placement driver and one client process, configured as in a scenario.
 class PdTestCluster : public Cluster {
  public:
-  explicit PdTestCluster(bool tikv_clients)
+  explicit PdTestCluster(bool tikv_clients, bool redis = false)
       : Cluster({.stores = 3,
                  .clients = 1,
                  .placement = true,
+                 .redis = redis,
                  .labels = true,
                  .tikv_clients = tikv_clients,
                  .options = DrawStoreOptions(Random(7), false)},

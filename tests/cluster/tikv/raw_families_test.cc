@@ -1,8 +1,6 @@
 #include <map>
 
-#include "api/fence.h"
 #include "api/keys.h"
-#include "api/proto/backuppb.pb.h"
 #include "backup/create.h"
 #include "backup/restore.h"
 #include "client/txn/region_caller.h"
@@ -52,40 +50,6 @@ class FamilyClient {
 
 Bytes FamilyValue(const char* family, int key) {
   return family + std::to_string(key) + Bytes(2000, '.');
-}
-
-/// Asks a store about a region with keys. True if it sends the client elsewhere.
-template <class Response, class Request>
-bool IsRegionNotFound(ClientHost& host, StoreId store, StoreMethod method, Request request) {
-  request.mutable_context()->set_region_id(kFirstRegion.value() + 1);
-  const Result<Bytes> answer =
-      host.rpc().Call(Endpoint{NodeIdOf(store)}, method, request.SerializeAsString(), host.DeadlineIn(seconds(1)));
-  Response response;
-  return answer.ok() && response.ParseFromString(*answer) && response.region_error().has_region_not_found();
-}
-
-TEST_CASE("Cluster version: a store that has lost its disk redirects requests for raw families and restores") {
-  const StoreId wiped(3);
-  PdTestCluster cluster(false);
-  cluster.Finalize();
-  cluster.Crash(wiped);
-  cluster.WipeDisk(wiped);
-  cluster.Boot(wiped);
-  cluster.world().RunFor(milliseconds(300));
-  cluster.RunClient([&](ClientHost& host) {
-    kvrpcpb::RawGetRequest get;
-    get.set_key("key");
-    get.set_cf("lock");
-    CHECK(IsRegionNotFound<kvrpcpb::RawGetResponse>(host, wiped, StoreMethod::kRawGet, get));
-    kvrpcpb::RawScanRequest scan;
-    scan.set_cf("lock");
-    CHECK(IsRegionNotFound<kvrpcpb::RawScanResponse>(host, wiped, StoreMethod::kRawScan, scan));
-    backuppb::FenceRequest fence;
-    const KeySpan rows{.begin = RowKey(KeyMode::kRaw, Keyspace(), "a"), .end = RowKey(KeyMode::kRaw, Keyspace(), "b")};
-    Encoder encoder(*fence.mutable_change());
-    EncodeFence({.job = 1, .source = "test", .ranges = {rows}}, encoder);
-    CHECK(IsRegionNotFound<backuppb::FenceResponse>(host, wiped, StoreMethod::kFence, fence));
-  });
 }
 
 TEST_CASE(
