@@ -253,7 +253,7 @@ void StoreServices::ServeFeeds() {
                                   .store = data_.store(),
                                   .leaders = data_.transactional(),
                                   .rpc = client_,
-                                  .pd = *pd(),
+                                  .pd = driver_->pd(),
                                   .drivers = hint->members,
                                   .observer = controls().observer,
                                   .gate = gate_})

@@ -21,7 +21,7 @@ constexpr Duration kBackupPatienceMax = minutes(2);
 }  // namespace
 
 BackupService::BackupService(Parts parts)
-    : parts_(std::move(parts)),
+    : parts_(parts),
       pins_(parts_.runtime),
       requests_(parts_.runtime.domain, "backup requests", kBackupRequestsMax),
       region_requests_(parts_.runtime.domain, "backup pins and fences", kRegionRequestsMax) {}
