@@ -4,6 +4,7 @@
 
 #include <utility>
 
+#include "api/kv_api.h"
 #include "api/methods.h"
 #include "runtime/rpc/rpc_frame.h"
 
@@ -28,6 +29,12 @@ RegionId RegionOf(const RpcRequestFrame& request) {
   return found ? RegionId(id) : RegionId();
 }
 
+/// An empty `end` is the end of all keys.
+bool HoldsKeyBefore(const Region& region, const Bytes& end) {
+  if (end.empty()) return region.end.empty();
+  return region.begin < end && (region.end.empty() || end <= region.end);
+}
+
 }  // namespace
 
 void RegionTap::Send(Endpoint to, Channel channel, Bytes message) {
@@ -36,8 +43,8 @@ void RegionTap::Send(Endpoint to, Channel channel, Bytes message) {
   if (const RegionId region = request.ok() ? RegionOf(*request) : RegionId(); region.valid()) {
     last_named_[region] = sent_;
   } else if (request.ok() && request->method == RpcMethod(KvMethod::kRegions)) {
-    if (Result<RegionsRequest> keys = Decode<RegionsRequest>(request->payload); keys.ok())
-      lookups_[sent_] = *std::move(keys);
+    if (const Result<RegionsRequest> keys = Decode<RegionsRequest>(request->payload); keys.ok())
+      last_looked_up_[keys->end] = sent_;
   } else if (!request.ok() || !IsForPlacementDriver(request->method.number())) {
     last_unplaced_ = sent_;
   }
@@ -51,10 +58,10 @@ std::optional<std::set<RegionId>> RegionTap::RegionsSince(uint64_t mark,
   for (const auto& [region, at] : last_named_) {
     if (at > mark) needed.insert(region);
   }
-  for (auto lookup = lookups_.upper_bound(mark); lookup != lookups_.end(); ++lookup) {
-    const RegionsRequest& keys = lookup->second;
+  for (const auto& [end, at] : last_looked_up_) {
+    if (at <= mark) continue;
     for (const auto& [id, region] : regions) {
-      if (RangesOverlap(region.begin, region.end, keys.begin, keys.end)) needed.insert(id);
+      if (HoldsKeyBefore(region, end)) needed.insert(id);
     }
   }
   return needed;

@@ -5,7 +5,6 @@
 #include <optional>
 #include <set>
 
-#include "api/kv_api.h"
 #include "api/region.h"
 #include "runtime/network.h"
 
@@ -36,7 +35,7 @@ class RegionTap final : public Network {
   uint64_t sent_ = 0;
   uint64_t last_unplaced_ = 0;
   std::map<RegionId, uint64_t> last_named_;
-  std::map<uint64_t, RegionsRequest> lookups_;  ///< By their marks.
+  std::map<Bytes, uint64_t> last_looked_up_;  ///< By the end of the range: a client wants the region of its last key.
 };
 
 }  // namespace orrery::faults
