@@ -73,9 +73,12 @@ Result<std::vector<Bytes>> Snapshot::Compute(Computation computation, Deadline d
 Status Snapshot::ComputeEach(Computation computation, Deadline deadline, FunctionRef<Result<Deadline>(Bytes)> take) {
   Ranges left = std::move(computation.ranges);
   std::erase_if(left, [](const Computation::Range& range) { return range.begin >= range.end; });
+  const Keyspace keyspace = regions_.keyspace();
   const auto step = [&](const RegionCaller::Route& route) -> Status {
     bool has_answer = false;
-    auto [here, behind] = Part(left, UserKeyAt(route->region.end, regions_.keyspace()));
+    auto [lower, upper] = Part(left, computation.reverse ? UserKeyAt(route->region.begin, keyspace).value_or(Bytes())
+                                                         : UserKeyAt(route->region.end, keyspace));
+    Ranges& here = computation.reverse ? upper : lower;
     computation.ranges = std::move(here);
     Status computed;
     while (!computation.ranges.empty()) {
@@ -85,13 +88,16 @@ Status Snapshot::ComputeEach(Computation computation, Deadline deadline, Functio
       has_answer = true;
       ORRERY_ASSIGN_OR_RETURN(deadline, take(std::move(answer)));
     }
-    left = std::move(computation.ranges);
-    std::ranges::move(behind, std::back_inserter(left));
+    here = std::move(computation.ranges);
+    left = std::move(lower);
+    std::ranges::move(upper, std::back_inserter(left));
     const bool has_moved = computed.code() == StatusCode::kEpochNotMatch && has_answer;
     return has_moved ? Status::Ok() : computed;
   };
   while (!left.empty()) {
-    ORRERY_RETURN_IF_ERROR(regions_.AtPlace(PlaceOf(left.front().begin, regions_.keyspace()), deadline, step));
+    const KeyPlace next{.row_key = TxnRow(computation.reverse ? left.back().end : left.front().begin, keyspace),
+                        .before = computation.reverse};
+    ORRERY_RETURN_IF_ERROR(regions_.AtPlace(next, deadline, step));
   }
   return Status::Ok();
 }

@@ -38,6 +38,7 @@ struct Computation {
   Bytes data;
   std::vector<Range> ranges;  ///< In order. None overlaps another.
   uint64_t page_rows = 0;     ///< About so many in an answer, if the request allows it; 0: all of a region.
+  bool reverse = false;       ///< Regions are asked from the last key down. Set it if `data` scans in that direction.
 };
 
 /// Everything that was committed up to one timestamp, and nothing else: however often and in whatever order it is read,
@@ -63,7 +64,7 @@ class Snapshot {
   Result<std::map<Bytes, Bytes>> BatchGetHeads(const std::vector<Bytes>& keys, ValueHeads heads, Deadline deadline);
   /// In the order of the scan, at most range.limit.
   Result<std::vector<KeyValue>> Scan(TxnRange range, Deadline deadline);
-  /// One answer for each region, by key.
+  /// One answer for each region or page, in the direction of the computation.
   Result<std::vector<Bytes>> Compute(Computation computation, Deadline deadline);
   /// The same, giving each answer to `take` as it comes. That returns the deadline from then on, or an error that ends
   /// it.

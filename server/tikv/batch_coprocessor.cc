@@ -17,6 +17,7 @@
 #include "server/store/access/access_control.h"
 #include "server/tikv/fiber_stream.h"
 #include "server/tikv/v2_keys.h"
+#include "txn/coprocessor/dag.h"
 
 namespace orrery {
 namespace {
@@ -54,6 +55,14 @@ Result<coprocessor::Request> JoinRegions(tikvpb::BatchCoprocessorRequest& batch)
   }
   request.mutable_context()->Swap(batch.mutable_context());
   return request;
+}
+
+/// kInvalidArgument: the request is malformed.
+Result<bool> ScansBackwards(const tikvpb::BatchCoprocessorRequest& batch) {
+  if (batch.tp() != cop::kDagRequest) return false;
+  google::protobuf::Arena arena;
+  ORRERY_ASSIGN_OR_RETURN(const tipb::DAGRequest* dag, cop::ParseDag(batch.data(), arena));
+  return cop::IsDescending(*dag);
 }
 
 }  // namespace
@@ -95,11 +104,15 @@ class BatchCoprocessor::Handler final : public FiberStream<tikvpb::BatchCoproces
     TransactionClient client(parts_.runtime, parts_.rpc, *parts_.pd, options);
     Snapshot snapshot = client.At(Timestamp(batch.start_ts()));
     Computation part{.type = batch.tp(), .data = batch.data(), .ranges = {}, .page_rows = kBatchPageRows.Get()};
+    ORRERY_ASSIGN_OR_RETURN(part.reverse, ScansBackwards(batch));
     const auto send = [&](Bytes answer) { return SendPage(call, std::move(answer)); };
-    for (const coprocessor::KeyRange& range : request.ranges()) {
+    for (int left = request.ranges_size(); left > 0; --left) {
+      const coprocessor::KeyRange& range = request.ranges(part.reverse ? left - 1 : request.ranges_size() - left);
+      // The end of a keyspace has become an empty key by now.
       if (range.start() >= range.end()) return {StatusCode::kInvalidArgument, "a range is empty or reversed"};
       part.ranges.push_back({.begin = range.start(), .end = range.end()});
-      if (part.ranges.size() < kRangesAtOnce && &range != &*request.ranges().rbegin()) continue;
+      if (part.ranges.size() < kRangesAtOnce && left > 1) continue;
+      if (part.reverse) std::ranges::reverse(part.ranges);
       ORRERY_RETURN_IF_ERROR(snapshot.ComputeEach(part, Soon(call), send));
       part.ranges.clear();
     }

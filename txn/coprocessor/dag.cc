@@ -146,6 +146,12 @@ bool InPages(const tipb::DAGRequest& request) {
   });
 }
 
+bool IsDescending(const tipb::DAGRequest& request) {
+  if (request.executors().empty()) return false;
+  const tipb::Executor& scan = request.executors(0);
+  return scan.tp() == tipb::TypeIndexScan ? scan.idx_scan().desc() : scan.tbl_scan().desc();
+}
+
 Result<tipb::DAGRequest*> ParseDag(ByteView data, google::protobuf::Arena& arena) {
   return Scheduler::CallOnMainStack([&]() -> Result<tipb::DAGRequest*> {
     auto* request = google::protobuf::Arena::CreateMessage<tipb::DAGRequest>(&arena);

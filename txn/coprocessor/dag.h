@@ -24,6 +24,9 @@ Result<tipb::DAGRequest*> ParseDag(ByteView data, google::protobuf::Arena& arena
 /// Whether the request can be answered in pages: later rows do not depend on earlier ones.
 bool InPages(const tipb::DAGRequest& request);
 
+/// Whether the request's scan goes from its last key to its first.
+bool IsDescending(const tipb::DAGRequest& request);
+
 /// Works out a request over the pairs that it names. Suspends as they do. An error of SQL's stands in the response.
 /// Requests that neither gather, sort nor limit end after `rows_max` rows, if it is not 0, or some megabytes; the pairs
 /// know how far they came. kInvalidArgument: it makes no sense, or asks for something that is not there; other errors

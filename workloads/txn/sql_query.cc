@@ -173,7 +173,7 @@ SqlQuery SqlQuery::Draw(int64_t table, uint64_t rows, Random draw) {
   for (size_t i = 0; i < query.descending_.size(); ++i) query.descending_[i] = draw.Chance(0.5);
   query.limit_ = 1 + draw.Below(kLimitMax);
   if (draw.Split("all").Chance(0.3)) query.kind_ = Kind::kAll;
-  if (query.kind_ == Kind::kAll && !query.backwards_) query.page_rows_ = draw.Split("pages").Below(kPageRowsMax);
+  if (query.kind_ == Kind::kAll) query.page_rows_ = draw.Split("pages").Below(kPageRowsMax);
   query.groups_by_order_ = draw.Split("by order").Chance(0.5);
   query.in_chunks_ = draw.Split("chunks").Chance(0.5);
   return query;
@@ -194,6 +194,7 @@ Computation SqlQuery::ForStores() const {
   for (uint32_t offset = 0; offset < columns; ++offset) request.add_output_offsets(offset);
   Computation computation{
       .type = kDagRequest, .data = request.SerializeAsString(), .ranges = {}, .page_rows = page_rows_};
+  computation.reverse = InOrder() && backwards_;
   for (const Numbers& range : ranges_) {
     computation.ranges.push_back({.begin = TableRowKey(table_, range.begin), .end = TableRowKey(table_, range.end)});
   }
@@ -205,12 +206,9 @@ TxnRange SqlQuery::Rows() const {
 }
 
 Result<std::vector<SqlRow>> SqlQuery::FromStores(const std::vector<Bytes>& answers) const {
-  std::vector<const Bytes*> in_order;
-  for (const Bytes& answer : answers) in_order.push_back(&answer);
-  if (InOrder() && backwards_) std::reverse(in_order.begin(), in_order.end());
   std::vector<SqlRow> parts;
-  for (const Bytes* answer : in_order) {
-    ORRERY_RETURN_IF_ERROR(TakeRows(*answer, kind_ == Kind::kTotals ? 4 : 3, parts));
+  for (const Bytes& answer : answers) {
+    ORRERY_RETURN_IF_ERROR(TakeRows(answer, kind_ == Kind::kTotals ? 4 : 3, parts));
   }
   return Together(std::move(parts));
 }

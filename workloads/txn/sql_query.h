@@ -25,7 +25,7 @@ class SqlQuery {
   /// The rows that it may be about.
   TxnRange Rows() const;
 
-  /// From one answer for each region, by key. kTooLarge: a store said that this takes too much memory; kCorruption:
+  /// From the answers to ForStores(). kTooLarge: a store said that this takes too much memory; kCorruption:
   /// what it said makes no sense.
   Result<std::vector<SqlRow>> FromStores(const std::vector<Bytes>& answers) const;
   /// From the rows of the table, by number, and maybe others.
@@ -62,7 +62,7 @@ class SqlQuery {
   bool backwards_ = false;                             ///< kFirst and kAll.
   std::vector<bool> descending_{false, false, false};  ///< kTop: the group, the amount, the number.
   uint64_t limit_ = 0;
-  uint64_t page_rows_ = 0;  ///< kAll, forwards; 0: no pages.
+  uint64_t page_rows_ = 0;  ///< kAll; 0: no pages.
   bool in_chunks_ = false;  ///< How the client prefers answers.
 };
 

@@ -1,5 +1,6 @@
 #include "api/keys.h"
 
+#include <map>
 #include <nlohmann/json.hpp>
 #include "api/proto/coprocessor.pb.h"
 #include "api/proto/tikvpb.pb.h"
@@ -182,6 +183,47 @@ TEST_CASE("BatchCoprocessor: any store reads the union of all ranges, whatever r
     add(*batch.add_regions(), 39, 38);
     CHECK(other.Ask<tikvpb::BatchCoprocessorResponse>("/tikvpb.Tikv/BatchCoprocessor", batch).other_error() ==
           "a range is empty or reversed");
+  });
+}
+
+TEST_CASE("BatchCoprocessor: rows come in the scan's direction, across regions and thousands of ranges") {
+  Tell([](Cluster& cluster, KvClient&) {
+    Table table(cluster);
+    const auto rows_in = [](const Bytes& data) {
+      Bytes rows;
+      const auto response = Parse<tipb::SelectResponse>(data);
+      for (const tipb::Chunk& chunk : response.chunks()) rows += chunk.rows_data();
+      return rows;
+    };
+    const std::vector<coprocessor::Request> scans = {table.Scan(false, 0), table.Scan(true, 0)};
+    std::map<Bytes, Bytes> expected;
+    for (const coprocessor::Request& scan : scans)
+      expected[scan.data()] = rows_in(table.store.Ask<coprocessor::Response>("/tikvpb.Tikv/Coprocessor", scan).data());
+    kvrpcpb::SplitRegionRequest split;
+    *split.mutable_context() = scans[0].context();
+    for (const uint64_t row : {30, 31, 60}) split.add_split_keys(KeyOf(row));
+    REQUIRE(table.store.Ask<kvrpcpb::SplitRegionResponse>("/tikvpb.Tikv/SplitRegion", split).regions_size() == 4);
+    for (const coprocessor::Request& scan : scans) {
+      for (const size_t ranges_per_row : {1, 30}) {
+        tikvpb::BatchCoprocessorRequest batch;
+        batch.set_tp(scan.tp());
+        batch.set_data(scan.data());
+        batch.set_start_ts(scan.start_ts());
+        tikvpb::RegionRanges& region = *batch.add_regions();
+        for (size_t i = 0; i < kRows * ranges_per_row; ++i) {
+          coprocessor::KeyRange& range = *region.add_ranges();
+          range.set_start(KeyOf(i / ranges_per_row) + Bytes(i % ranges_per_row, 'x'));
+          range.set_end(range.start() + 'a');
+        }
+        const int32_t call = table.store.client.Ask("/tikvpb.Tikv/BatchCoprocessor", batch.SerializeAsString());
+        REQUIRE(table.store.Await(call));
+        Bytes rows;
+        for (const Bytes& message : table.store.client[call].messages)
+          rows += rows_in(Parse<tikvpb::BatchCoprocessorResponse>(message).data());
+        CHECK(rows.size() > kRows * 8000);
+        CHECK((rows == expected.at(scan.data())));
+      }
+    }
   });
 }
 

@@ -5,6 +5,7 @@
 #include "runtime/fiber/domain.h"
 #include "runtime/fiber/scheduler.h"
 #include "tests/cluster/transaction_scene.h"
+#include "txn/coprocessor/dag.h"
 #include "txn/coprocessor/testing/recorded.h"
 #include "txn/coprocessor/testing/test_query.h"
 
@@ -67,9 +68,15 @@ class SqlStory {
     REQUIRE(now.ok());
     std::vector<Bytes> rows;
     size_t answers = 0;
-    for (const auto& [begin, end] : recorded.ranges) {
-      const Computation computation{
-          .type = recorded.type, .data = recorded.data, .ranges = {{begin, end}}, .page_rows = page_rows};
+    const bool reverse = cop::IsDescending(request);
+    auto ranges = recorded.ranges;
+    if (reverse) std::ranges::reverse(ranges);
+    for (const auto& [begin, end] : ranges) {
+      const Computation computation{.type = recorded.type,
+                                    .data = recorded.data,
+                                    .ranges = {{begin, end}},
+                                    .page_rows = page_rows,
+                                    .reverse = reverse};
       const Result<std::vector<Bytes>> computed = client_.At(*now).Compute(computation, deadline_);
       REQUIRE(computed.status().ToString() == "OK");
       answers += computed->size();
@@ -81,13 +88,7 @@ class SqlStory {
     }
     tipb::SelectResponse expected;
     REQUIRE(expected.ParseFromString(recorded.answer));
-    std::vector<Bytes> right = RowsOf(expected, request.output_offsets_size());
-    // Regions answer in their order, each from its end.
-    if (request.executors(0).tbl_scan().desc() || request.executors(0).idx_scan().desc()) {
-      std::sort(rows.begin(), rows.end());
-      std::sort(right.begin(), right.end());
-    }
-    CHECK(rows == right);
+    CHECK(rows == RowsOf(expected, request.output_offsets_size()));
     return answers;
   }
 
