@@ -206,6 +206,25 @@ TEST_CASE("Gzip: what was packed comes back, whatever it is") {
   }
 }
 
+TEST_CASE("Gzip: the output does not depend on where its memory lies") {
+  Random random(6);
+  std::vector<Bytes> texts(100);
+  for (Bytes& text : texts) {
+    text.resize(8 + random.Below(random.Chance(0.8) ? 60 : 4000));
+    for (char& letter : text) letter = random.Chance(0.5) ? 'a' : 'b';
+  }
+  std::vector<Bytes> first;
+  for (const Bytes& text : texts) first.push_back(Gzip(text));
+  std::vector<Bytes> ballast;
+  size_t differences = 0;
+  for (int round = 0; round < 40; ++round) {
+    ballast.emplace_back(70'000, 'x');  // Takes the place of the compressor's freed state.
+    for (size_t i = 0; i < texts.size(); ++i) differences += Gzip(texts[i]) == first[i] ? 0 : 1;
+  }
+  CHECK(differences == 0);
+  CHECK(Gzip("short").size() < 30);
+}
+
 TEST_CASE("GrpcSession: who is asked to go ends its calls first") {
   GrpcTestClient client;
   EchoServer server;

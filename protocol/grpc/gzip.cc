@@ -10,6 +10,9 @@
 namespace orrery {
 namespace {
 
+/// The library's default Huffman code compresses better than the fixed one, but takes 110 bytes to describe.
+constexpr size_t kFixedCodeBytesMax = 1024;
+
 uint8_t* InputOf(ByteView bytes) {
   return reinterpret_cast<uint8_t*>(const_cast<char*>(bytes.data()));  // The library does not write there.
 }
@@ -18,13 +21,14 @@ uint8_t* InputOf(ByteView bytes) {
 
 Bytes Gzip(ByteView bytes) {
   const auto stream = std::make_unique<isal_zstream>();
-  const auto buffer = std::make_unique<uint8_t[]>(ISAL_DEF_LVL1_DEFAULT);
   isal_deflate_init(stream.get());
   stream->gzip_flag = IGZIP_GZIP;
   stream->end_of_stream = 1;
-  stream->level = 1;
-  stream->level_buf = buffer.get();
-  stream->level_buf_size = ISAL_DEF_LVL1_DEFAULT;
+  stream->level = 0;  // The output of level 1 depends on the address of `stream`, so runs would not repeat.
+  if (bytes.size() <= kFixedCodeBytesMax) {
+    const int outcome = isal_deflate_set_hufftables(stream.get(), nullptr, IGZIP_HUFFTABLE_STATIC);
+    ORRERY_ASSERT(outcome == COMP_OK);
+  }
   stream->next_in = InputOf(bytes);
   stream->avail_in = static_cast<uint32_t>(bytes.size());
   Bytes packed;
