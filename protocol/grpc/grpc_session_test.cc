@@ -210,7 +210,8 @@ TEST_CASE("Gzip: the output does not depend on where its memory lies") {
   Random random(6);
   std::vector<Bytes> texts(100);
   for (Bytes& text : texts) {
-    text.resize(8 + random.Below(random.Chance(0.8) ? 60 : 4000));
+    const bool is_short = random.Chance(0.8);
+    text.resize(8 + random.Below(is_short ? 60 : 4000));
     for (char& letter : text) letter = random.Chance(0.5) ? 'a' : 'b';
   }
   std::vector<Bytes> first;
