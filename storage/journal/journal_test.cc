@@ -195,6 +195,48 @@ TEST_CASE("Journal: what a failed sync left in the page cache is recovered whole
   }
 }
 
+TEST_CASE("Journal: a sync keeps the batches that came during the conversion") {
+  size_t overlapping = 0;
+  for (uint64_t seed = 1; seed <= 20; ++seed) {
+    CAPTURE(seed);
+    SimHarness harness(Random(seed), EngineOptions{});
+    size_t applied = 0;
+    const auto convert = [&](Runtime& runtime, Engine& engine) {
+      bool is_converted = false;
+      const Task converter = runtime.domain.Spawn("converter", [&] { is_converted = engine.StartJournal().ok(); });
+      // Disk jobs take no time here, so only another job can come between them.
+      for (; !is_converted; runtime.offload.Run(Lane::kRead, [] {})) {
+        WriteBatch batch;
+        batch.Put(ColumnFamily::kData, std::to_string(applied++), "v");
+        REQUIRE(ApplyPatiently(runtime, engine, batch).ok());
+      }
+      REQUIRE(engine.Sync().ok());
+    };
+    REQUIRE(harness.RunAndCrash(convert, true).ok());
+    size_t found = 0;
+    harness.Run([&](Runtime&, Engine& engine) {
+      REQUIRE(engine.ScanNow({ColumnFamily::kData, "", ""}, [&](ByteView, ByteView) { return ++found > 0; }).ok());
+    });
+    CHECK(found == applied);
+    overlapping += applied > 1 ? 1 : 0;
+  }
+  CHECK(overlapping >= 10);
+}
+
+TEST_CASE("Journal: a conversion whose checkpoint cannot be written stops the store, and is done at the next start") {
+  JournalHistory history(1);
+  const auto play = [&](Runtime& runtime, Engine& engine) {
+    history.Play(runtime, engine, 4);
+    history.harness.disk().SetFault(sim::DiskFault::kSyncError, sim::PathClass::kOther,
+                                    {.probability = 1, .times_max = 1});
+    history.Play(runtime, engine);
+  };
+  REQUIRE(history.harness.RunAndCrash(play, true).ok());
+  CHECK(history.harness.exit_reason().message().find("starting the journal") != std::string_view::npos);
+  REQUIRE(history.Boot(true, true));
+  CHECK(history.is_complete());
+}
+
 /// All that a recovery would apply; or why it refuses.
 Result<Bytes> ReplayOf(Disk& disk) {
   ORRERY_ASSIGN_OR_RETURN(const auto reader, journal::Reader::Open(disk, kEngineFolder));
@@ -285,7 +327,7 @@ TEST_CASE("Journal: an engine that has lost all of it, or the end of its manifes
   }
 }
 
-TEST_CASE("Journal budgets: its files stay near its size, whatever the sizes of the batches") {
+TEST_CASE("Journal budgets: its files stay near its size, whatever the sizes of the batches, and over restarts") {
   constexpr uint64_t kJournalBytes = 256 << 10;
   SimHarness harness(
       Random(1),
@@ -309,7 +351,7 @@ TEST_CASE("Journal budgets: its files stay near its size, whatever the sizes of 
     });
     CHECK(bytes <= 2 * kJournalBytes);
   };
-  REQUIRE(harness.RunAndCrash(write, false).ok());
+  for (int start = 0; start < 3; ++start) REQUIRE(harness.RunAndCrash(write, false).ok());
 }
 
 TEST_CASE("Journal budgets: one write for a sync, no log rows in RocksDB, and a large value on the disk twice") {
