@@ -10,6 +10,7 @@
 #include "pd/etcd/etcd_limits.h"
 #include "pd/etcd/etcd_validation.h"
 #include "pd/etcd/etcd_watchers.h"
+#include "pd/pd_machine.h"
 #include "runtime/base/hex.h"
 
 // What etcd itself defines is compared with it in tests/clients/etcd. These are about what Orrery adds: batches, rows
@@ -257,6 +258,31 @@ TEST_CASE("etcd: a watcher of few keys passes over all other changes in one step
   REQUIRE(watchers.Step(scene.state, responses));
   CHECK(responses.at(0).events(0).kv().key() == "a1");
   CHECK_FALSE(watchers.Step(scene.state, responses));
+}
+
+TEST_CASE("etcd: a watcher that is behind on large values catches up in several steps") {
+  EtcdScene scene;
+  EtcdWatchers watchers;
+  Send(watchers, scene.state, "create_request { key: 'a' }");
+  for (int i = 0; i < 4; ++i) scene.Run({PutCall("a", Bytes(size_t{1} << 20, 'v'))});
+  CHECK(Drain(watchers, scene.state).size() == 4);
+}
+
+TEST_CASE("etcd: replicas of the placement driver with different values do not compare equal") {
+  const auto replicated_after = [](const Bytes& value) {
+    const EtcdState empty;
+    EtcdDraft draft(empty);
+    REQUIRE(draft.Put("a", value, 0).ok());
+    draft.Commit();
+    PdMachine machine;
+    WriteBatch rows;
+    REQUIRE(machine.Apply({.index = LogIndex(1)}, EncodeEtcdCommand(draft.ToCommand()), rows).ok());
+    Bytes replicated;
+    machine.AppendReplicated(replicated);
+    return replicated;
+  };
+  CHECK(replicated_after("1") == replicated_after("1"));
+  CHECK(replicated_after("1") != replicated_after("2"));
 }
 
 TEST_CASE("etcd: a request that would look at too many keys is refused, and changes nothing") {
