@@ -26,12 +26,15 @@ KeySpan Shortened(ByteView begin, ByteView end, size_t bytes) {
 
 }  // namespace
 
-void DueRanges::Note(const KeySpan& span, uint64_t due_ms) {
-  if (now_ms_ == 0) return NoteUnread(span);
+uint64_t DueRanges::SlotOf(uint64_t due_ms) const {
   due_ms = std::max(due_ms, now_ms_);
   const uint64_t width =
       std::max(is_prompt_ ? kPromptSlotMsMin : kSlotMsMin, std::bit_floor((due_ms - now_ms_) / kSlotsPerWait));
-  NoteAt(span, is_prompt_ && width > kPromptSlotMsMin ? due_ms & ~(width - 1) : due_ms | (width - 1));
+  return is_prompt_ && width > kPromptSlotMsMin ? due_ms & ~(width - 1) : due_ms | (width - 1);
+}
+
+void DueRanges::Note(const KeySpan& span, uint64_t due_ms) {
+  NoteAt(span, now_ms_ == 0 ? kUnread : SlotOf(due_ms));
 }
 
 void DueRanges::SetPrompt(bool is_prompt) {
@@ -88,8 +91,24 @@ void DueRanges::Advance(uint64_t now_ms) {
     slot_bytes_ -= slot->second.bytes();
     if (slot->first == kUnread) unread_.Add(slot->second);
     ready_.Add(slot->second);
-    if (kDueBytesMax.ReachedBy(ready_.bytes())) ready_.Coarsen();
+    FitReady();
   }
+}
+
+void DueRanges::Anticipate(const KeySpan& within, uint64_t due_ms) {
+  const auto last = slots_.upper_bound(SlotOf(due_ms));
+  for (auto slot = slots_.begin(); slot != last; ++slot) {
+    KeySpan rest = within;
+    while (const std::optional<KeySpan> found = slot->second.FirstIn(rest)) {
+      ready_.Add(*found);
+      rest.begin = found->end;
+    }
+    FitReady();
+  }
+}
+
+void DueRanges::FitReady() {
+  if (kDueBytesMax.ReachedBy(ready_.bytes())) ready_.Coarsen();
 }
 
 bool DueRanges::IsUnread(const KeySpan& span) const {

@@ -35,6 +35,9 @@ class DueRanges {
 
   /// Makes the slots up to `now_ms` ready. The time never goes back.
   void Advance(uint64_t now_ms);
+  /// Makes ready now what is noted in `within` for `due_ms` or sooner. It stays in its slot too, so a visitor need not
+  /// note it again.
+  void Anticipate(const KeySpan& within, uint64_t due_ms);
   uint64_t now_ms() const { return now_ms_; }
   const SpanSet& ready() const { return ready_; }
   /// Whether some of `span` was noted as unread, and is not finished.
@@ -53,6 +56,8 @@ class DueRanges {
   void ShrinkOutline();
 
  private:
+  uint64_t SlotOf(uint64_t due_ms) const;
+  void FitReady();
   void WidenOutline(const KeySpan& span);
   void FitSlots();
 

@@ -1,6 +1,7 @@
 #include <doctest/doctest.h>
 #include <fmt/format.h>
 #include <bitset>
+#include <vector>
 
 #include "runtime/base/due_ranges.h"
 #include "runtime/base/random.h"
@@ -74,6 +75,26 @@ TEST_CASE("DueRanges: what is noted during a visit outlasts it, and the outline 
   due.ShrinkOutline();
   CHECK(due.outline().spans().empty());
   CHECK(due.TakeOutlineChange());
+}
+
+TEST_CASE("DueRanges: anticipating readies the keys of one span up to one time, and they come again") {
+  DueRanges due;
+  due.Advance(1000);
+  for (const uint64_t key : {1, 3, 5, 9}) due.Note(NumberKey(key), 31'000);
+  due.Note(NumberKey(4), 9000);
+  due.Note(NumberKey(7), 40'000);
+  const auto take_ready = [&due] {
+    std::vector<uint64_t> keys;
+    for (uint64_t key = 0; key < 10; ++key) {
+      if (due.ready().Covers(NumberKey(key))) keys.push_back(key);
+    }
+    due.Finish(NumberSpan(0, 10));
+    return keys;
+  };
+  due.Anticipate(NumberSpan(2, 9), 31'000);
+  CHECK(take_ready() == std::vector<uint64_t>{3, 4, 5});
+  due.Advance(35'000);
+  CHECK(take_ready() == std::vector<uint64_t>{1, 3, 4, 5, 9});
 }
 
 TEST_CASE("DueRanges: too many keys cost precision within their prefix, and none is lost") {

@@ -72,6 +72,11 @@ void Cleaner::BeginPasses() {
     const std::optional<KeySpan> keys = task_.ScopeIn(peer->region().begin, peer->region().end);
     if (!keys) continue;
     task_.OnReplica(*keys);
+    if (peer->is_leader() && left_to_leaders_.FirstIn(*keys)) {
+      ORRERY_PROBE(runtime_.probes, "server.cleanup.taken_over");
+      left_to_leaders_.Remove(*keys);
+      task_.CheckAgainNow(*keys);
+    }
     if (task_.due().ready().FirstIn(*keys)) passes_.try_emplace(region, Pass{.began = runtime_.clock.Now()});
   }
 }
@@ -165,6 +170,7 @@ Result<bool> Cleaner::Clean(RegionId region, Pass& pass) {
     YieldAfterWork();
   }
   const bool is_poor = rows.size() * kPoorYieldPart < portion.rows;
+  if (!is_leader && !rows.empty()) left_to_leaders_.Add(*task_.ScopeIn(state.region().begin, state.region().end));
   if (is_leader && !rows.empty()) ORRERY_RETURN_IF_ERROR(task_.Remove(state, std::move(rows)));
   ORRERY_PROBE(runtime_.probes, "server.cleanup.portion");
   due.Finish(visited);

@@ -13,8 +13,8 @@ class Store;
 struct Runtime;
 
 /// Does one cleanup task on one store, in a fiber of its own. Every replica reads its keys that are due, in portions,
-/// and the leader removes what it finds. So a new leader knows all that the old one did, and reads nothing for being
-/// new.
+/// and the leader removes what it finds. So a new leader knows all that the old one did, and goes on at once with what
+/// it had left to it.
 class Cleaner {
  public:
   /// Starts. The arguments outlive it. Does not suspend.
@@ -48,6 +48,7 @@ class Cleaner {
   Store& store_;
   CleanupTask& task_;
   std::map<RegionId, Pass> passes_;
+  SpanSet left_to_leaders_;  ///< The keys of regions in which it has found due rows as a follower.
   RegionId audited_;
   uint64_t read_rows_ = 0;
   Task running_;

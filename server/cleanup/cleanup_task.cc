@@ -32,9 +32,13 @@ bool CleanupPortion::is_full() const {
   return kPortionWeight.ReachedBy(weight);
 }
 
+uint64_t CleanupTask::CheckAgainAtMs() const {
+  return due_.now_ms() + (due_.is_prompt() ? kCheckAgainPromptlyMs : kCheckAgainMs);
+}
+
 void CleanupTask::NoteAgain(const CleanupPortion::Finding& finding, bool was_unread) {
   if (finding.due_ms <= due_.now_ms()) {
-    due_.Note(finding.span, due_.now_ms() + (due_.is_prompt() ? kCheckAgainPromptlyMs : kCheckAgainMs));
+    due_.Note(finding.span, CheckAgainAtMs());
   } else if (was_unread || due_.is_prompt()) {
     due_.Note(finding.span, finding.due_ms);
   }

@@ -52,6 +52,8 @@ class CleanupTask {
   /// Notes a finding whose span is about to be finished. By default what is due is checked again a while later, because
   /// no replica can know that a removal will succeed, and the rest only if it was unread or visited early.
   virtual void NoteAgain(const CleanupPortion::Finding& finding, bool was_unread);
+  /// Makes ready now what NoteAgain() has put off among `keys`.
+  void CheckAgainNow(const KeySpan& keys) { due_.Anticipate(keys, CheckAgainAtMs()); }
   /// On the region's leader: removes those of `rows` that are still due. Suspends.
   virtual Status Remove(const RegionSnapshot& state, std::vector<Bytes> rows) = 0;
   /// Keys that it remembers across restarts although they are never due. May be null.
@@ -64,6 +66,8 @@ class CleanupTask {
   DueRanges& due() { return due_; }
 
  private:
+  uint64_t CheckAgainAtMs() const;
+
   const char* name_;
   KeySpan scope_;
   DueRanges due_;

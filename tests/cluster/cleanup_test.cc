@@ -5,6 +5,7 @@
 #include "protocol/resp/redis_visit.h"
 #include "redis/cluster/door_name.h"
 #include "redis/data/layout.h"
+#include "runtime/fiber/scheduler.h"
 #include "server/node/store_data.h"
 #include "server/node_layers.h"
 #include "storage/store_directory.h"
@@ -51,29 +52,39 @@ struct CleanupScene {
     for (uint64_t i = 0; i < count; ++i) pairs[i] = {.key = fmt::format("k{}{}", i, suffix), .value = "v"};
     Do([&](faults::ClientHost& host, Deadline deadline) { return host.kv().BatchPut(pairs, deadline, ttl_s); });
   }
-  void LeadAt(uint64_t store) {
+  void LeadAt(uint64_t store, Duration then = seconds(15)) {
     for (const RegionOverview& each : cluster.Overview().regions) {
       if (each.region.id == kPdRegion || each.leader == StoreId(store)) continue;
       const RegionWish wish{.kind = RegionWish::Kind::kTransfer, .region = each.region.id, .to = StoreId(store)};
-      Do([&](faults::ClientHost& host, Deadline deadline) { return host.pd().ChangeRegion(wish, deadline); });
+      Do([&](faults::ClientHost& host, Deadline deadline) {
+        for (;; host.runtime().scheduler.SleepFor(milliseconds(100))) {
+          Status wished = host.pd().ChangeRegion(wish, deadline);
+          if (wished.code() != StatusCode::kAlreadyExists) return wished;  // Else the last transfer is not over.
+        }
+      });
     }
-    Wait(seconds(15));
+    Wait(then);
+  }
+  void SplitAt(const Bytes& row_key, Duration then = seconds(5)) {
+    Do([&](faults::ClientHost& host, Deadline deadline) {
+      return host.admin().Split(row_key, RegionId(host.pd().GetIds(1, deadline).value()), deadline);
+    });
+    Wait(then);
   }
   void RestartAll() {
     for (const uint64_t store : {1, 2, 3}) cluster.Crash(StoreId(store));
     for (const uint64_t store : {1, 2, 3}) cluster.Boot(StoreId(store));
     Wait(seconds(20));
   }
+  double MetricOf(uint64_t store, const std::string& series) {
+    const std::string page = cluster.Page(StoreId(store), "/metrics");
+    const size_t at = page.find("\n" + series + " ");
+    REQUIRE(at != std::string::npos);
+    return std::stod(page.substr(at + series.size() + 2));
+  }
   /// The largest value of any store.
   double Metric(const std::string& series) {
-    double largest = 0;
-    for (const uint64_t store : {1, 2, 3}) {
-      const std::string page = cluster.Page(StoreId(store), "/metrics");
-      const size_t at = page.find("\n" + series + " ");
-      REQUIRE(at != std::string::npos);
-      largest = std::max(largest, std::stod(page.substr(at + series.size() + 2)));
-    }
-    return largest;
+    return std::max({MetricOf(1, series), MetricOf(2, series), MetricOf(3, series)});
   }
   /// In the engine of store 2.
   uint64_t Rows(ColumnFamily family) {
@@ -129,6 +140,30 @@ TEST_CASE("Cleanup: a follower notes collections that came and went within one b
   CHECK(scene.Rows(ColumnFamily::kWrite) == versions);
 }
 
+TEST_CASE("Cleanup: a new leader at once removes what it had left to the old one") {
+  constexpr uint64_t kKeys = 20;
+  for (const bool splits : {false, true}) {
+    INFO(splits);
+    CleanupScene scene;
+    // Their rounds begin at different times, so that each can visit a key while another one leads.
+    for (const uint64_t store : {2, 3}) {
+      scene.cluster.Crash(StoreId(store));
+      scene.cluster.Boot(StoreId(store));
+      scene.Wait(milliseconds(10'700));
+    }
+    for (uint64_t i = 1; i <= kKeys; ++i) scene.PutRaw(1, std::to_string(i), i);
+    scene.Wait(seconds(60));  // The grace of raw rows.
+    scene.Redis(kKeys, "r('set', 'k' .. i, i, 'ex', i)");
+    for (uint64_t turn = 0; turn < 2 * kKeys; ++turn) scene.LeadAt(3 - turn % 3, milliseconds(500));
+    if (splits) scene.SplitAt(TxnRow(RedisPlace(0, "k15")), seconds(1));
+    scene.LeadAt(2, seconds(6));
+    CHECK(scene.Rows(ColumnFamily::kData) == 0);
+    double removed = 0;
+    for (const uint64_t store : {1, 2, 3}) removed += scene.MetricOf(store, "orrery_redis_sweep_removed_rows_total");
+    CHECK(removed == kKeys);
+  }
+}
+
 TEST_CASE("Cleanup: all that dies leaves the disk, whatever happens to the stores in between") {
   for (const std::string event : {"nothing", "restart", "no cache", "snapshot", "split"}) {
     INFO(event);
@@ -152,13 +187,7 @@ TEST_CASE("Cleanup: all that dies leaves the disk, whatever happens to the store
     scene.Wait(seconds(45));
     if (event == "snapshot") REQUIRE(scene.cluster.watch().snapshots() >= 2);
     if (event == "restart" || event == "no cache") scene.RestartAll();
-    if (event == "split") {
-      scene.Do([](faults::ClientHost& host, Deadline deadline) {
-        const RegionId id(host.pd().GetIds(1, deadline).value());
-        return host.admin().Split(TxnRow(RedisPlace(0, "deleted") + kRedisRow), id, deadline);
-      });
-      scene.Wait(seconds(5));
-    }
+    if (event == "split") scene.SplitAt(TxnRow(RedisPlace(0, "deleted") + kRedisRow));
     scene.LeadAt(2);
     scene.Redis(1, "r('del', 'deleted', 'renewed') r('set', 'replaced', 1) r('sadd', 'renewed', 1)");
     scene.Wait(seconds(240));
