@@ -161,6 +161,13 @@ TEST_CASE("Cleanup: a new leader at once removes what it had left to the old one
     double removed = 0;
     for (const uint64_t store : {1, 2, 3}) removed += scene.MetricOf(store, "orrery_redis_sweep_removed_rows_total");
     CHECK(removed == kKeys);
+    // It takes over once: afterwards it reads no key before its time.
+    scene.Wait(seconds(40));
+    const std::string reads = R"(orrery_cleanup_read_rows_total{task="redis"})";
+    const double reads_before = scene.MetricOf(2, reads);
+    scene.Redis(kKeys, "r('set', 'k' .. i, i, 'ex', 20)");
+    scene.Wait(seconds(15));
+    CHECK(scene.MetricOf(2, reads) == reads_before);
   }
 }
 
