@@ -19,7 +19,8 @@ orrery_library(orrery_redis
     data/sweep_counts.cc data/turns.cc data/waits.cc
     cluster/cluster_changes.cc
     cluster/cluster_storage.cc cluster/cluster_transaction.cc cluster/forward_message.cc cluster/forward_server.cc
-    cluster/forwarder.cc cluster/push_follower.cc cluster/push_log.cc cluster/queries.cc cluster/relay.cc cluster/roster.cc
+    cluster/forwarder.cc cluster/push_follower.cc cluster/push_log.cc cluster/queries.cc cluster/relay.cc
+    cluster/relay_link.cc cluster/relay_message.cc cluster/roster.cc
     commands/admin/channel_commands.cc commands/admin/client_command.cc commands/admin/command_command.cc
     commands/admin/info_command.cc commands/admin/monitor.cc commands/admin/server_commands.cc
     commands/admin/session_commands.cc commands/admin/topology_commands.cc commands/arguments.cc

@@ -4,8 +4,11 @@
 #include <deque>
 #include <functional>
 #include <map>
+#include <memory>
+#include <vector>
 
 #include "api/methods.h"
+#include "redis/cluster/relay_link.h"
 #include "redis/data/channels.h"
 #include "runtime/base/ids.h"
 #include "runtime/fiber/task.h"
@@ -14,14 +17,13 @@
 namespace orrery {
 
 class RedisRoster;
-class RpcClient;
 struct Runtime;
 
 /// Carries what clients of Redis publish from store to store. Owned by the node; what it is given outlives it.
 ///
 /// The network may duplicate and reorder requests when a connection breaks. Each process therefore numbers its
-/// messages, and a receiver drops one that is not newer than all it has accepted from that process. Only for the store
-/// of a forwarded command's client is a message repeated until it has arrived, and there it may come late.
+/// messages, and a receiver drops one that is not newer than all it has accepted from that process. A message is
+/// repeated to a store that was busy, and to the store of a forwarded command's client whatever the failure.
 class RedisRelay {
  public:
   /// From now on `channels` reach the clients of all stores. `self`: this one. `roster` gets the queries among the
@@ -32,27 +34,23 @@ class RedisRelay {
 
  private:
   struct Delivery {
-    RedisMessage message;
+    std::shared_ptr<const RedisMessage> message;
     Responder responder;
     bool is_repeat = false;  ///< It was delivered before, and is only counted.
   };
-  struct Sender {
-    uint64_t newest = 0;
-    std::map<uint64_t, uint64_t> skipped;  ///< The latest gaps below it, from their first number to their last.
+  struct Awaited {
+    NodeId store;
+    Deadline deadline;
+    Future<uint64_t> receivers;
   };
 
-  struct Sent;
-
   /// Asks all other stores at once. One that is not there, or serves no clients of Redis, has nobody who listens.
-  RedisChannels::Receipt TellOthers(const RedisMessage& message, RedisChannels::Origin* origin);
-  /// Both suspend.
-  uint64_t CountReceivers(Sent& sent);
-  RpcReply Insist(const Sent& sent);
+  RedisChannels::Receipt TellOthers(const RedisMessage& message, StoreId origin);
+  /// Suspends.
+  uint64_t CountReceivers(std::vector<Awaited>& awaited);
   /// Neither suspends.
   void Receive(ByteView request, Responder responder);
-  bool HasAccepted(uint64_t sender, uint64_t sequence) const;
-  /// False if it was accepted before, or is late without being allowed to.
-  bool Accept(uint64_t sender, uint64_t sequence, bool may_be_late);
+  void Accept(uint64_t sender, uint64_t sequence);
   /// Delivering to many listeners yields, so one fiber does it for all messages, in the order of arrival.
   void DeliverAll();
 
@@ -64,8 +62,9 @@ class RedisRelay {
   RedisChannels& channels_;
   uint64_t sender_;  ///< Drawn at each start of the process.
   uint64_t sent_ = 0;
-  std::map<uint64_t, Sender> accepted_;
-  std::deque<uint64_t> senders_;  ///< The keys of `accepted_`, oldest first.
+  std::map<NodeId, RedisRelayLink> links_;
+  std::map<uint64_t, uint64_t> accepted_;  ///< The newest sequence of each sender.
+  std::deque<uint64_t> senders_;           ///< The keys of `accepted_`, oldest first.
   std::deque<Delivery> deliveries_;
   Task deliverer_;
 };

@@ -106,7 +106,21 @@ struct TwoStores final : RedisListener {
       for (int i = first; i <= last; ++i) receivers += nodes[0]->channels.Publish({"news", std::to_string(i)})();
     });
   }
+  /// Sends `count` messages at once, and awaits the last first. Every other one is of a command from `origin`.
+  void PublishBurst(int count, StoreId origin = {}) {
+    Start(NodeId(1), [this, count, origin] {
+      std::vector<RedisChannels::Receipt> receipts;
+      for (int i = 0; i < count; ++i) {
+        sent.push_back(static_cast<int>(sent.size()));
+        receipts.push_back(
+            nodes[0]->channels.Publish({"news", std::to_string(sent.back())}, i % 2 == 0 ? origin : StoreId()));
+      }
+      for (; !receipts.empty(); receipts.pop_back()) receivers += receipts.back()();
+    });
+    world.RunUntil([this] { return !task.running(); }, minutes(1));
+  }
 
+  std::vector<int> sent;
   std::vector<int> received;
   uint64_t receivers = 0;
   RelayNode* nodes[2] = {};
@@ -115,7 +129,7 @@ struct TwoStores final : RedisListener {
 };
 
 TEST_CASE("RedisRelay: messages that arrive in a burst are delivered in order") {
-  TwoStores stores({.choices = {.seed = 1}});
+  TwoStores stores({.choices = {.seed = 1, .buggify_sites = {{"redis.relay.busy", false}}}});
   stores.Publish(1, 1);
   stores.world.RunFor(seconds(1));
   stores.world.PauseFor(NodeId(2), seconds(3));
@@ -126,18 +140,17 @@ TEST_CASE("RedisRelay: messages that arrive in a burst are delivered in order") 
 
 TEST_CASE("RedisRelay: the publisher's store gets all messages of a forwarded transaction in order") {
   TwoStores stores({.choices = {.seed = 1}});
-  std::vector<int> sent;
+  std::vector<int>& sent = stores.sent;
   for (int round = 0; round < 20; ++round) {
-    RedisChannels::Origin origin{.store = StoreId(2)};
     std::vector<RedisChannels::Receipt> receipts;
     const auto publish = [&] {
       sent.push_back(static_cast<int>(sent.size()));
-      receipts.push_back(stores.nodes[0]->channels.Publish({"news", std::to_string(sent.back())}, &origin));
+      receipts.push_back(stores.nodes[0]->channels.Publish({"news", std::to_string(sent.back())}, StoreId(2)));
     };
     stores.Start(NodeId(1), publish);
     stores.world.RunFor(microseconds(5));
     stores.world.ResetConnection(NodeId(1), NodeId(2));
-    stores.world.RunFor(milliseconds(400));
+    stores.world.RunFor(milliseconds(round * round));  // The first is repeated meanwhile, or not yet.
     stores.Start(NodeId(1), [&] {
       publish();
       for (const RedisChannels::Receipt& receipt : receipts) stores.receivers += receipt();
@@ -147,6 +160,84 @@ TEST_CASE("RedisRelay: the publisher's store gets all messages of a forwarded tr
   CHECK(stores.received == sent);
   CHECK(stores.receivers == sent.size());
   CHECK(stores.world.SightingOf("redis.message_held_back").count > 0);
+}
+
+TEST_CASE("RedisRelay: a message that an overloaded store has refused is neither overtaken nor lost") {
+  for (const StoreId origin : {StoreId(2), StoreId()}) {
+    sim::WorldOptions options{.choices = {.seed = 1, .buggify_active = 0}};
+    options.choices.buggify_sites = {{"rpc.client.queue_full", true}, {"rpc.server.queue_full", true}};
+    TwoStores stores(options);
+    for (int round = 0; round < 100; ++round) stores.PublishBurst(20, origin);
+    CHECK(stores.world.SightingOf("rpc.client.send_queue_full").count > 0);
+    CHECK(stores.world.SightingOf("rpc.server.send_queue_full").count > 0);
+    CHECK(stores.world.SightingOf("redis.message_held_back").count > 0);
+    CHECK(stores.received == stores.sent);
+    CHECK(stores.receivers == stores.sent.size());
+  }
+}
+
+/// Plays a store that knows the formats up to `newest`, and refuses messages for which `refusal` is an error.
+void PlayStore(TwoStores& stores, RedisRelayFormat newest,
+               const std::function<Status(const RedisRelayMessage&)>& refusal) {
+  const auto receive = [&stores, newest, refusal](const RpcContext&, const Bytes& request, Responder responder) {
+    const RedisRelayMessage relayed = *RedisRelayMessage::Decode(request);
+    const Status status =
+        relayed.format > newest ? Status(StatusCode::kCorruption, "unknown version") : refusal(relayed);
+    if (!status.ok()) return responder.Complete(status);
+    stores.Hear(*relayed.message, nullptr);
+    responder.Complete(Bytes("\1"));
+  };
+  stores.nodes[1]->server().RegisterDeferred(RedisMethod::kTell, "tell", receive);
+}
+
+TEST_CASE("RedisRelay: the messages behind a refused one are repeated together") {
+  TwoStores stores({.choices = {.seed = 1, .buggify_active = 0}}, /*serves=*/false);
+  int refusals = 3;
+  size_t unanswered_max = 0;
+  PlayStore(stores, RedisRelayFormat::kChained, [&](const RedisRelayMessage& relayed) {
+    const bool is_busy = relayed.after > stores.received.size() || (relayed.sequence == 1 && refusals-- > 0);
+    if (!is_busy) unanswered_max = std::max(unanswered_max, stores.nodes[0]->client().pending());
+    return is_busy ? Status(StatusCode::kBusy, "busy") : Status::Ok();
+  });
+  stores.PublishBurst(10);
+  CHECK(stores.received == stores.sent);
+  CHECK(unanswered_max == 9);
+  CHECK(stores.nodes[0]->client().counts().calls == 10 + 3 + 9);
+}
+
+TEST_CASE("RedisRelay: a message that is given up holds back no later one") {
+  for (const StatusCode code : {StatusCode::kUnavailable, StatusCode::kTooLarge}) {
+    TwoStores stores({.choices = {.seed = 1, .buggify_active = 0}}, /*serves=*/false);
+    PlayStore(stores, RedisRelayFormat::kChained, [code](const RedisRelayMessage& relayed) {
+      return relayed.sequence == 1 ? Status(code, "refused")
+             : relayed.after == 1  ? Status(StatusCode::kBusy, "busy")
+                                   : Status::Ok();
+    });
+    stores.PublishBurst(2, StoreId(2));
+    stores.PublishBurst(1);
+    // While the first is repeated, the second one's time runs out.
+    CHECK(stores.received == (code == StatusCode::kTooLarge ? std::vector{1, 2} : std::vector{2}));
+    CHECK(stores.receivers == stores.received.size());
+  }
+}
+
+TEST_CASE("RedisRelay: stores of earlier releases get bursts once and in order") {
+  for (const RedisRelayFormat newest : {RedisRelayFormat::kUnnumbered, RedisRelayFormat::kNumbered}) {
+    TwoStores stores({.choices = {.seed = 1, .buggify_active = 0}}, /*serves=*/false);
+    PlayStore(stores, newest, [](const RedisRelayMessage&) { return Status::Ok(); });
+    for (int round = 0; round < 3; ++round) stores.PublishBurst(10);
+    CHECK(stores.received == stores.sent);
+    CHECK(stores.receivers == stores.sent.size());
+    CHECK(stores.nodes[0]->client().counts().calls <= 2 * stores.sent.size());
+  }
+}
+
+TEST_CASE("RedisRelayMessage: the numbered format is that of 0.2.0") {
+  const Bytes bytes("\2\7\0\0\0\0\0\0\0\11\4news\1x", 17);
+  const RedisRelayMessage relayed = *RedisRelayMessage::Decode(bytes);
+  CHECK(relayed.sequence == 9);
+  CHECK(relayed.message->channel == "news");
+  CHECK(relayed.Encode() == bytes);
 }
 
 TEST_CASE("RedisRelay: a request that the network repeats or delays is not delivered twice or late") {

@@ -65,7 +65,7 @@ uint64_t RedisChannels::Tell(const RedisMessage& message) const {
   return heard;
 }
 
-RedisChannels::Receipt RedisChannels::Publish(const RedisMessage& message, Origin* origin) const {
+RedisChannels::Receipt RedisChannels::Publish(const RedisMessage& message, StoreId origin) const {
   const uint64_t here = Tell(message);
   const bool travels = elsewhere && message.topic != RedisTopic::kMonitor;
   return [here, there = travels ? elsewhere(message, origin) : Receipt()] { return here + (there ? there() : 0); };

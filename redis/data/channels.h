@@ -73,15 +73,11 @@ class RedisChannels {
 
   /// Suspends until a message has reached the other stores, and returns how many clients have got it. Call it once.
   using Receipt = std::function<uint64_t()>;
-  /// The store of a publisher whose transaction was forwarded. Its subscribers must not miss the messages.
-  struct Origin {
-    StoreId store;
-    uint64_t last = 0;  ///< For `elsewhere`: the number of the transaction's last message.
-  };
   /// Sends a message to the other stores, behind all earlier ones. Does not suspend. Empty: there are none.
-  std::function<Receipt(const RedisMessage& message, Origin* origin)> elsewhere;
-  /// Here and there. May yield, but waits for no other store. Null `origin`: the publisher is here.
-  Receipt Publish(const RedisMessage& message, Origin* origin = nullptr) const;
+  std::function<Receipt(const RedisMessage& message, StoreId origin)> elsewhere;
+  /// Here and there. May yield, but waits for no other store. `origin`: the store of a publisher whose transaction was
+  /// forwarded, where subscribers must not miss the message. Invalid: the publisher is here.
+  Receipt Publish(const RedisMessage& message, StoreId origin = {}) const;
 
  private:
   /// May yield.

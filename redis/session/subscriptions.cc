@@ -157,10 +157,9 @@ void RedisCommandSession::SendMessages() {
   // Other stores queue only so much.
   constexpr size_t kUnconfirmedMax = 32;
   constexpr size_t kLargeMessageBytes = size_t{64} << 10;
-  RedisChannels::Origin origin{.store = origin_};
   for (size_t next = 0, confirmed = 0; next < publications_.size(); ++next) {
     Publication& publication = publications_[next];
-    publication.receipt = service_.shared().channels.Publish(publication.message, run_ != nullptr ? &origin : nullptr);
+    publication.receipt = service_.shared().channels.Publish(publication.message, origin_);
     const bool is_large = publication.message.text.size() > kLargeMessageBytes && next + 1 < publications_.size();
     for (; confirmed + (is_large ? 0 : kUnconfirmedMax) <= next; ++confirmed) {
       publications_[confirmed].receivers = std::exchange(publications_[confirmed].receipt, nullptr)();
