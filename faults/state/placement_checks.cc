@@ -25,7 +25,7 @@ void CheckPlacementDriver(const Inspection& at) {
   at.rules.About(at.store, kPdRegion);
   const TimestampOracle& timestamps = leader->timestamps_;
   const uint64_t next_timestamp = MakeTimestamp(timestamps.next_ms_, 0).value() + timestamps.next_number_;
-  const StatePosition position{.epoch = leader->term_.value(), .step = ++at.cluster.driver_looks};
+  const StatePosition position{.epoch = leader->leadership_->term().value(), .step = ++at.cluster.driver_looks};
   const auto is_issued_once = [&](const char* item, uint64_t next, uint64_t limit) {
     at.rules.Monotonic(item, "", "", {position, next}, at.cluster.watermarks[item]);
     at.rules.ClaimedAtMost(item, next, limit);

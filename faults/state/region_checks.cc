@@ -68,6 +68,7 @@ void CheckRegions(const Inspection& at) {
     log_bytes += peer->retention_.sizes_.bytes();
     installing += peer->installing() ? 1 : 0;
     led += peer->announced_ && id != kPdRegion ? 1 : 0;
+    if (peer->announced_) at.rules.Derived("leadership-term", peer->applied_term_.value(), peer->term().value());
   }
   at.rules.About(at.store);
   at.rules.HeldExactly("proposal-bytes", store.budgets_.pending_bytes.used(), pending_bytes);

@@ -212,6 +212,7 @@ TEST_CASE_FIXTURE(InspectedStore, "StateChecker: replicas and logs") {
   CHECK(With(store().budgets_.pending_bytes.used_, kHuge) == "state-held/proposal-bytes");
   CHECK(With(store().budgets_.log_bytes.used_, kHuge) == "state-held/log-bytes");
   CHECK(With(peer().announced_, false) == "state-derived/raw-leaderships");
+  CHECK(With(peer().applied_term_, Term(kHuge)) == "state-derived/leadership-term");
   CHECK(With(data().transactional().led_, {}) == "state-derived/txn-leaderships");
   CHECK(With(store().tombstones_, {{RegionId(kHuge), {.clearing = true}}}) == "state-held/uncleared-replicas");
   CHECK(With(peer().installing_, true) == "state-held/installing-replicas");

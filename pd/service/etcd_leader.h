@@ -57,7 +57,7 @@ class EtcdLeader final : public LeadershipListener {
     std::bitset<kWindow> below;  ///< Bit i: `highest` - i.
   };
 
-  bool leads() const { return leadership_ != nullptr && leadership_->term() == term_; }
+  bool leads() const { return leadership_ != nullptr; }
   /// Of the first renewal that waits, or else of the first request. Only leases that were due by then expire, so a
   /// renewal that has waited still counts.
   Instant OldestArrival() const;

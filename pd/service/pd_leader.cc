@@ -67,7 +67,6 @@ PdLeader::~PdLeader() = default;
 void PdLeader::OnLeadershipBegins(Leadership& leadership) {
   ORRERY_ASSERT(leadership.region().id == kPdRegion);
   leadership_ = &leadership;
-  term_ = leadership.term();
   const PdState& state = state_of_();
   if (!state.cluster().founding.empty()) ORRERY_PROBE(runtime_.probes, "pd.taken_over");
   coordinator_.emplace(state, runtime_.clock.Now());
@@ -81,7 +80,7 @@ void PdLeader::OnLeadershipBegins(Leadership& leadership) {
   coordinator_->set_load_window(facts_.load_window);
   RaiseLimits();
   loop_ = runtime_.domain.Spawn({"placement driver", leadership.term().value()}, [this] { Run(); });
-  clocks_ = runtime_.domain.Spawn({"majority clock", term_.value()}, [this] { FollowMajorityClock(); });
+  clocks_ = runtime_.domain.Spawn({"majority clock", leadership.term().value()}, [this] { FollowMajorityClock(); });
   if (state.cluster().cluster.valid() && state.cluster().replicas != facts_.replicas) {
     ORRERY_LOG(runtime_.log, LogLevel::kWarn, "pd",
                "placement.replicas = {} counts only for a new cluster; this one has {}: see ctl config",

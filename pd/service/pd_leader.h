@@ -60,8 +60,7 @@ class PdLeader final : public LeadershipListener {
   void OnRegionChanged(const Region&) override {}
   void OnLeadershipEnds(RegionId region) override;
 
-  /// The term shows a successor even while the store's loop, held up by its disk, has not ended the leadership.
-  bool leads() const { return leadership_ != nullptr && leadership_->term() == term_; }
+  bool leads() const { return leadership_ != nullptr; }
   /// What it believes and does; null while it does not lead. Dies with the next suspension.
   const Coordinator* coordinator() const { return coordinator_ ? &*coordinator_ : nullptr; }
   uint64_t timestamps_given() const { return timestamps_given_; }
@@ -171,7 +170,6 @@ class PdLeader final : public LeadershipListener {
   StateOf state_of_;
   ReadClocks read_clocks_;
   Leadership* leadership_ = nullptr;
-  Term term_;
   std::optional<Coordinator> coordinator_;
   TimestampOracle timestamps_;
   /// The present when it was last written down, by the clock that is never set.

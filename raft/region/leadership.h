@@ -10,7 +10,8 @@ namespace orrery {
 
 /// One leadership of one region by this store, in one term: what whoever decides there works with. It begins when the
 /// leader has applied an entry of its own term (so its state holds everything that earlier leaders acknowledged) and
-/// ends with LeadershipListener::OnLeadershipEnds. Nothing here suspends.
+/// ends with LeadershipListener::OnLeadershipEnds, at the latest when the replica learns of a later term. Nothing here
+/// suspends.
 class Leadership {
  public:
   using ProposeDone = Callback<void(Result<ApplyOutcome>)>;

@@ -301,6 +301,7 @@ class Peer final : public Leadership {
   void RepeatVoteRequests();
   void TakeOneReady(WriteBatch& batch, std::vector<PersistTicket>& tickets);
   void OnSoftState(const raft::SoftState& state);
+  void StepDown();
   void SendAll(const std::vector<raft::Message>& messages);
   void SendOne(const raft::Message& message);
   bool MayBeUnknown(PeerId peer) const;

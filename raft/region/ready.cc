@@ -52,6 +52,11 @@ void Peer::OnPersisted(raft::ReadyNumber number) {
 /// Something may have changed: look at it, and see to it in the next turn.
 void Peer::AfterStep() {
   if (StopIfFailed()) return;
+  // Not only with the next Ready: a store that waits for its disk takes none, and term() would be the successor's.
+  if (announced_ && raft_->term() != applied_term_) {
+    ORRERY_PROBE(context_.runtime.probes, "region.leadership.deposed");
+    StepDown();
+  }
   if (context_.options.check_invariants || context_.observer != nullptr) {
     const raft::RaftView view = raft_->View();
     if (context_.options.check_invariants) {
@@ -136,6 +141,10 @@ void Peer::OnSoftState(const raft::SoftState& state) {
     if (context_.observer != nullptr) context_.observer->OnLeader(region_id(), id(), state.term);
     return;
   }
+  StepDown();
+}
+
+void Peer::StepDown() {
   proposals_.Abandon(Status(StatusCode::kUnknownOutcome, "leadership was lost before the command was committed"),
                      NotLeader());
   ORRERY_ASSERT(!proposals_.splitting());  // Else its next leadership would propose nothing.

@@ -125,8 +125,16 @@ TEST_CASE("Feed: followed regions sleep, need no scans, and cost nothing once th
   CHECK(scene.IndexBytes() == 0);
 }
 
-TEST_CASE("Feed: an idle leader that does not know of its successor resolves nothing") {
-  FeedScene scene([](StoreOptions& options) { options.region.raft.check_quorum = false; });
+TEST_CASE("Feed: an idle leader that has a successor resolves nothing") {
+  bool is_stalled = false;
+  SUBCASE("if it does not know of it") {}
+  SUBCASE("if its store takes messages, but waits for its disk") {
+    is_stalled = true;
+  }
+  FeedScene scene([=](StoreOptions& options) {
+    options.region.raft.check_quorum = false;
+    if (is_stalled) options.committer.queue_batches_max = 1;
+  });
   const Timestamp from = scene.Put({"a"}, "1");
   CHECK(scene.Text({.from = from}).empty());
   RegionId region;
@@ -138,7 +146,11 @@ TEST_CASE("Feed: an idle leader that does not know of its successor resolves not
   });
   sim::NodeSet others = {NodeIdOf(StoreId(1)), NodeIdOf(StoreId(2)), NodeIdOf(StoreId(3))};
   others.erase(std::ranges::find(others, leader));
-  scene.cluster.world().Filter({leader}, others, faults::DropRegion(region));
+  if (is_stalled) {
+    scene.cluster.world().DelayNextJob(leader, Lane::kCommit, minutes(1));
+  } else {
+    scene.cluster.world().Filter({leader}, others, faults::DropRegion(region));
+  }
   scene.cluster.world().Filter({leader}, {faults::SimCluster::ClientNode(1)},
                                faults::DropMethod(RpcMethod(StoreMethod::kKvPrewrite).number()));
   scene.cluster.world().RunFor(seconds(8));
@@ -148,6 +160,7 @@ TEST_CASE("Feed: an idle leader that does not know of its successor resolves not
     REQUIRE(transaction->Commit(FeedScene::Soon(host)).ok());
   };
   REQUIRE(scene.cluster.RunOnClients({nullptr, write}));
+  if (is_stalled) REQUIRE(scene.cluster.ProbeCount("region.store.committer_full") > 0);
   CHECK(scene.Text({.from = from}) == "a=2");
 }
 

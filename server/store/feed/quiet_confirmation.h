@@ -22,7 +22,7 @@ class QuietConfirmation {
   QuietConfirmation(Runtime& runtime, Store& store, RpcClient& rpc) : runtime_(runtime), store_(store), rpc_(rpc) {}
 
   /// For each region, whether this store's present leadership was the latest at some moment of the call. False says
-  /// nothing. Suspends briefly. Requires: this store leads them all.
+  /// nothing. Suspends briefly. Requires: this store has a Leadership of each.
   std::vector<bool> Confirm(const std::vector<RegionId>& regions, Deadline deadline);
   /// Serves StoreMethod::kConfirmTerms.
   void Answer(const CallContext& call, const feedpb::ConfirmTermsRequest& request,
