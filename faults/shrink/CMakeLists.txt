@@ -16,7 +16,7 @@ if(NOT ORRERY_ASAN AND NOT ORRERY_TSAN)
   add_test(NAME orrery_shrink_command_test
     COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/shrink_command_test.py $<TARGET_FILE:orrery-sim>
       ${CMAKE_CURRENT_BINARY_DIR}/lab)
-  set_tests_properties(orrery_shrink_command_test PROPERTIES TIMEOUT 600)
+  set_tests_properties(orrery_shrink_command_test PROPERTIES LABELS computes)
   add_test(NAME orrery_story_sources_test
     COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/story_sources_test.py $<TARGET_FILE:orrery-sim>
       ${CMAKE_CURRENT_BINARY_DIR}/sources_lab)

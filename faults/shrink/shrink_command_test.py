@@ -2,6 +2,7 @@
 
 import json
 import pathlib
+import re
 import shutil
 import signal
 import subprocess
@@ -10,17 +11,20 @@ import time
 
 SIMULATOR = pathlib.Path(sys.argv[1]).resolve()
 LAB = pathlib.Path(sys.argv[2]).resolve()
+RUNS_MAX = 2000  # Of one shrink.
 
 
 def run(*words, code):
-    done = subprocess.run([SIMULATOR, *map(str, words)], capture_output=True, text=True, timeout=250, check=False)
+    done = subprocess.run([SIMULATOR, *map(str, words)], capture_output=True, text=True, check=False)
     assert done.returncode == code, f"{words}: exit {done.returncode}, not {code}\n{done.stdout}\n{done.stderr}"
+    if words[0] == "shrink" and code == 0:
+        assert int(re.search(r"(\d+) runs in", done.stdout)[1]) <= RUNS_MAX, done.stdout
     return done
 
 
 def fails(*words):
     """The report of a run that ends by a broken law or a store that refuses to go on, and its exit code."""
-    done = subprocess.run([SIMULATOR, *map(str, words), "--json"], capture_output=True, text=True, timeout=250, check=False)
+    done = subprocess.run([SIMULATOR, *map(str, words), "--json"], capture_output=True, text=True, check=False)
     assert done.returncode in (10, 12), f"{words}: exit {done.returncode}\n{done.stdout}\n{done.stderr}"
     return json.loads(done.stdout), done.returncode
 
