@@ -324,10 +324,31 @@ def full_disk(lab):
     check("a folder that cannot be made is named", code == 14 and "/proc/no/place" in text, text)
 
 
+def rare_difference(lab):
+    other = lab.folder / "every-third-run-differs"
+    other.write_text(f"""#!{sys.executable}
+import os, sys
+with open(sys.argv[0] + ".count", "ab") as count:
+    count.write(b".")
+    if count.tell() % 3 == 0:
+        sys.argv[sys.argv.index("--seed") + 1] = "2"
+os.execv({lab.program!r}, [{lab.program!r}, *sys.argv[1:]])
+""")
+    other.chmod(0o755)
+    command = [lab.program, "check-determinism", "--scenarios-dir", lab.scenarios, "--scenario", "tiny", "--seeds", "1..1",
+               "--other", other]
+    done = subprocess.run(command, capture_output=True, text=True, timeout=240)
+    check("one try misses a rare difference", done.returncode == 0, done.stdout + done.stderr)
+    done = subprocess.run([*command, "--tries", "50"], capture_output=True, text=True, timeout=240)
+    check("more tries find it and its event, and stop there",
+          done.returncode == 13 and "1 seeds of tiny run twice: 1 differences" in done.stdout and "repeated run" not in done.stdout
+          and other.with_suffix(".count").stat().st_size == 6, done.stdout + done.stderr)
+
+
 def main():
     lab = Lab(sys.argv[1], sys.argv[2])
     for part in (ordinary, failing, blind, limits, full_disk, interrupted, cut_off_then_resumed, one_at_a_time,
-                 replaced_program, changed_scenario, killed_confirmation, odd_numbers):
+                 replaced_program, changed_scenario, killed_confirmation, odd_numbers, rare_difference):
         part(lab)
     shutil.rmtree(lab.folder, ignore_errors=True)
     print(f"{len(failures)} failures")

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "faults/run/determinism.h"
 #include "faults/run/simulation.h"
 
 namespace orrery::faults {
@@ -85,8 +86,7 @@ void FinishSummary(CampaignSummary& summary, const std::set<std::string>& existi
 std::string CommandFor(const CampaignSummary& summary, const SeedResult& result, const std::string& capsule) {
   if (!capsule.empty()) return "orrery-sim replay " + capsule;
   if (result.exit_code == static_cast<int>(ExitCode::kNondeterminism)) {
-    return fmt::format("orrery-sim check-determinism --scenario {} --seeds {}..{}{}", result.scenario, result.seed,
-                       result.seed, summary.folder_option);
+    return DeterminismCommand(result.scenario, result.seed, summary.folder_option);
   }
   const std::string line = ReproLine(result.scenario, result.seed);
   return line.substr(line.find("orrery-sim")) + summary.folder_option;

@@ -135,7 +135,7 @@ TEST_CASE("JUnit: bytes that XML cannot hold are replaced, and do not end the te
 
 TEST_CASE("Commands: a run, two runs that differ, a shrunk run") {
   CHECK(CommandFor({}, Failed(7, 10, "a"), "") == "orrery-sim run --scenario s --seed 7");
-  CHECK(CommandFor({}, Failed(7, 13, "a"), "") == "orrery-sim check-determinism --scenario s --seeds 7..7");
+  CHECK(CommandFor({}, Failed(7, 13, "a"), "") == "orrery-sim check-determinism --scenario s --seeds 7..7 --tries 50");
   CHECK(CommandFor({}, Failed(7, 10, "a"), "out/a.toml") == "orrery-sim replay out/a.toml");
 }
 

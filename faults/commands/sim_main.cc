@@ -94,6 +94,9 @@ void AddDeterminism(CLI::App& app, Action& action) {
   check->add_option("--scenario", options->scenario)->capture_default_str();
   check->add_option("--seeds", *seeds, "A..B")->capture_default_str();
   check->add_option("--jobs", options->jobs, "Concurrent processes")->check(CLI::Range(1, 256))->capture_default_str();
+  check->add_option("--tries", options->tries, "Compare a seed so many times, or until its runs differ")
+      ->check(CLI::Range(1, 100000))
+      ->capture_default_str();
   check->add_option("--other", options->other_program, "Make the second run by this program, another build");
   AddScenarioFolder(*check, options->scenario_folder);
   check->callback([options, seeds, &action] {

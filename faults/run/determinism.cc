@@ -38,17 +38,21 @@ class DeterminismCheck {
   ExitCode Run() {
     struct UnderWay {
       uint64_t seed;
+      uint32_t tries;
       ChildProcess first;
       ChildProcess second;
     };
     std::deque<UnderWay> under_way;
+    const auto begin = [&](uint64_t seed, uint32_t tries) -> Status {
+      ORRERY_ASSIGN_OR_RETURN(ChildProcess first, Start(seed, 1, ""));
+      ORRERY_ASSIGN_OR_RETURN(ChildProcess second, Start(seed, 2, ""));
+      under_way.push_back({seed, tries, std::move(first), std::move(second)});
+      return Status::Ok();
+    };
     uint64_t next = options_.seed_first;
     while (next <= options_.seed_last || !under_way.empty()) {
       if (next <= options_.seed_last && under_way.size() < std::max(1u, options_.jobs / 2)) {
-        Result<ChildProcess> first = Start(next, 1, "");
-        Result<ChildProcess> second = Start(next, 2, "");
-        if (!first.ok() || !second.ok()) return Harness(first.ok() ? second.status() : first.status());
-        under_way.push_back({next++, *std::move(first), *std::move(second)});
+        if (const Status begun = begin(next++, 1); !begun.ok()) return Harness(begun);
         continue;
       }
       UnderWay& oldest = under_way.front();
@@ -57,9 +61,13 @@ class DeterminismCheck {
       if (!first || !second) {
         return Harness(Status(StatusCode::kIoError, fmt::format("seed {}: a run printed no result", oldest.seed)));
       }
-      if (*first != *second) Explain(oldest.seed, *first, *second);
-      ++compared_;
-      broken_laws_ += first->exit_code != 0 ? 1 : 0;
+      if (*first == *second && oldest.tries < options_.tries) {
+        if (const Status begun = begin(oldest.seed, oldest.tries + 1); !begun.ok()) return Harness(begun);
+      } else {
+        if (*first != *second) Explain(oldest.seed, *first, *second);
+        ++compared_;
+        broken_laws_ += first->exit_code != 0 ? 1 : 0;
+      }
       under_way.pop_front();
     }
     fmt::print("{} seeds of {} run twice: {} differences, {} that violated an invariant\n", compared_,
@@ -100,6 +108,22 @@ class DeterminismCheck {
                       .outcome = json.value("outcome", "")};
   }
 
+  std::string FindDifferingEvent(uint64_t seed, const std::filesystem::path& folder) const {
+    for (uint32_t tries = 0; tries < options_.tries; ++tries) {
+      std::optional<sim::EventLog> logs[2];
+      for (const int which : {1, 2}) {
+        const std::string path = (folder / fmt::format("{}-{}.events", seed, which)).string();
+        Result<ChildProcess> child = Start(seed, which, path);
+        if (child.ok()) child->Wait();
+        Result<sim::EventLog> log = sim::EventLog::ReadFile(path);
+        if (!log.ok()) return "a repeated run left no events: " + log.status().ToString();
+        logs[which - 1] = *std::move(log);
+      }
+      if (const auto difference = sim::FirstDifference(*logs[0], *logs[1])) return difference->text;
+    }
+    return "the repeated runs agree: the difference comes and goes";
+  }
+
   void Explain(uint64_t seed, const RunSummary& first, const RunSummary& second) {
     ++differences_;
     fmt::print("seed {} differs: {} after {} events ({}), {} after {} events ({})\n", seed, first.fingerprint,
@@ -107,20 +131,8 @@ class DeterminismCheck {
     const std::filesystem::path folder =
         std::filesystem::temp_directory_path() / fmt::format("orrery-determinism-{}", getpid());
     std::filesystem::create_directories(folder);
-    std::optional<sim::EventLog> logs[2];
-    for (const int which : {1, 2}) {
-      const std::string path = (folder / fmt::format("{}-{}.events", seed, which)).string();
-      Result<ChildProcess> child = Start(seed, which, path);
-      if (child.ok()) child->Wait();
-      Result<sim::EventLog> log = sim::EventLog::ReadFile(path);
-      if (log.ok()) logs[which - 1] = *std::move(log);
-    }
-    if (logs[0] && logs[1]) {
-      const auto difference = sim::FirstDifference(*logs[0], *logs[1]);
-      fmt::print("{}\n", difference ? difference->text : "the repeated runs agree: the difference comes and goes");
-    }
-    fmt::print("repro: orrery-sim check-determinism --scenario {} --seeds {}..{}{}\n", options_.scenario, seed, seed,
-               options_.folder_option);
+    fmt::print("{}\nrepro: {}\n", FindDifferingEvent(seed, folder),
+               DeterminismCommand(options_.scenario, seed, options_.folder_option));
     std::fflush(stdout);
     std::error_code ignored;
     std::filesystem::remove_all(folder, ignored);
