@@ -46,6 +46,12 @@ bool WorkloadClient::LacksSpace(const Status& status) const {
   return says_so && (observer == nullptr || observer->IsSpaceLow());
 }
 
+Status WorkloadClient::JudgeVersionRefusal(const Status& status) const {
+  if (status.code() != StatusCode::kVersionMismatch) return status;
+  if (observer == nullptr || !observer->configuration().finalized) return Status::Ok();
+  return {StatusCode::kCorruption, "a finalized cluster asks for an upgrade: " + status.ToString()};
+}
+
 Instant WorkloadClient::WaitedUntil() const {
   return transactions == nullptr ? idle_until : std::max(idle_until, transactions->blocked_at());
 }

@@ -57,6 +57,8 @@ struct WorkloadClient {
 
   /// Whether `status` is a refusal for lack of space that the cluster may have reason for.
   bool LacksSpace(const Status& status) const;
+  /// Turns kVersionMismatch into Ok if the cluster may lack the current version, and into kCorruption if it has it.
+  Status JudgeVersionRefusal(const Status& status) const;
   /// Up to when the cluster was not what kept its operations: it stood still, or waited for others' transactions.
   Instant WaitedUntil() const;
 };

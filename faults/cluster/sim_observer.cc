@@ -7,6 +7,7 @@ namespace orrery::faults {
 SimObserver::SimObserver(SimCluster& cluster, const ClusterShape& shape, std::function<Duration(Duration)> longest_calm)
     : cluster_(cluster), longest_calm_(std::move(longest_calm)) {
   configuration_.replicas = shape.replicas();
+  configuration_.finalized = shape.finalized;
   for (const StoreId id : cluster.stores()) {
     Store& store = configuration_.stores[id];
     store.founder = cluster.KnownToClients(id);

@@ -75,6 +75,13 @@ TEST_CASE("Redis sabotage: a client that caches is not tracked") {
   CHECK(RedisViolation({CacheOperations::kKind}, "CLIENT", turn_off) == "redis-cache");
 }
 
+TEST_CASE("Redis sabotage: a finalized cluster asks for an upgrade") {
+  const auto refuse = [](RedisWords& words) {
+    words = {"EVAL", "return {err = 'ERR this needs cluster version 3: run `orrery ctl upgrade finalize`'}", "0"};
+  };
+  CHECK(RedisViolation({CacheOperations::kKind}, "CLIENT", refuse) == "redis-answer");
+}
+
 TEST_CASE("Redis sabotage: a delivered entry does not become pending") {
   const auto no_ack = [](RedisWords& words) { words.insert(words.begin() + 4, "NOACK"); };
   CHECK(RedisViolation({GroupOperations::kKind}, "XREADGROUP", no_ack) == "redis-group");

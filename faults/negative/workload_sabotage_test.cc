@@ -134,6 +134,19 @@ TEST_CASE("Sabotage: an acknowledged administrative change has no effect") {
         "wrong-cluster-version");
 }
 
+TEST_CASE("Sabotage: a finalized cluster asks for an upgrade") {
+  const auto refused = [](const std::string& workload, OperationKind kind, RpcMethod target) {
+    const auto refuse = [target](RpcMethod method, RpcReply& reply) {
+      if (method == target) reply = Status(StatusCode::kVersionMismatch, "this needs cluster version 3");
+    };
+    return ViolationUnder({.workload = workload, .kinds = {kind}, .operations = 3}, {.reply = refuse});
+  };
+  CHECK(refused("settings", OperationKind::kInspect, ClusterMethod::kSettings) == "wrong-settings");
+  CHECK(refused("metadata", OperationKind::kDelete, PdAdminMethod::kDeleteKeyspace) == "wrong-metadata");
+  CHECK(refused("feed", OperationKind::kReadAll, StoreMethod::kChanges) == "protocol-violation");
+  CHECK(refused("backup", OperationKind::kBackUp, StoreMethod::kFence) == "protocol-violation");
+}
+
 TEST_CASE("Sabotage: a region stays on different shards") {
   const auto mix = [](RpcMethod method, RpcReply& reply) {
     if (method != PdMethod::kOverview || !reply.ok()) return;

@@ -104,6 +104,7 @@ Result<RedisAnswer> RedisVisit::TakeValue(Deadline deadline) {
   ORRERY_ASSIGN_OR_RETURN(const Bytes rest, TakeLine(deadline));
   if (type == '_') return RedisAnswer();
   if (type == '+' || type == ',') return RedisAnswer{.kind = RedisAnswer::Kind::kText, .text = rest};
+  if (type == '-' && error_seen_) error_seen_(rest);
   if (type == '-') return RedisAnswer{.kind = RedisAnswer::Kind::kError, .text = rest};
   ORRERY_ASSIGN_OR_RETURN(const int64_t number, NumberIn(rest));
   if (type == ':') return RedisAnswer{.kind = RedisAnswer::Kind::kNumber, .number = number};

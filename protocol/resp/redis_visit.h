@@ -64,6 +64,8 @@ class RedisVisit {
   /// `lost` is told when a reply will not come, and how long it was waited for. It must not suspend.
   using LostReply = std::function<void(const Status& why, Duration waited)>;
   void OnLostReply(Clock& clock, LostReply lost);
+  /// `seen` gets the text of every error reply, also of one inside a list. It must not suspend.
+  void OnError(std::function<void(const Bytes& text)> seen) { error_seen_ = std::move(seen); }
   const std::string& address() const { return address_; }
 
   /// Requires: `bytes` start with a whole reply.
@@ -82,6 +84,7 @@ class RedisVisit {
   bool awaits_auth_ = false;
   Clock* clock_ = nullptr;
   LostReply lost_;
+  std::function<void(const Bytes&)> error_seen_;
   std::unique_ptr<RedisVisitLog> log_;  ///< Null unless the log level is debug.
 };
 

@@ -21,6 +21,7 @@ class ClusterObserver {
   /// What never changes during a run.
   struct Configuration {
     uint32_t replicas = 0;
+    bool finalized = false;  ///< It has had the current cluster version since before the first operation.
     std::map<StoreId, Store> stores;
   };
 

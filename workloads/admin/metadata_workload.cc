@@ -119,8 +119,7 @@ Status MetadataWorkload::FillAndDeleteKeyspace(Step& step) {
   ORRERY_RETURN_IF_ERROR(kv.Put(key, "value", step.deadline));
   const Result<KeyspaceList> left =
       DeleteKeyspace(client.runtime, *client.rpc, *client.pd, options, *keyspace, [&] { return step.deadline; });
-  if (left.code() == StatusCode::kVersionMismatch) return Status::Ok();
-  ORRERY_RETURN_IF_ERROR(left.status());
+  if (!left.ok()) return client.JudgeVersionRefusal(left.status());
   deleted_.insert(keyspace->id);
   ORRERY_PROBE(client.runtime.probes, "workload.metadata.keyspace_deleted");
   ORRERY_RETURN_IF_ERROR(Require(std::ranges::count(left->keyspaces, *keyspace) == 0, "a deleted keyspace is listed"));

@@ -15,11 +15,6 @@ constexpr OperationKind kSettingsReaderMix[] = {OperationKind::kInspect};
 constexpr uint64_t kFirstSettingValue = 17;
 constexpr uint64_t kSettingValues = 980;
 
-/// A member of an old release answers, if only to say that it cannot.
-Status UnlessOldRelease(const Status& status) {
-  return status.code() == StatusCode::kVersionMismatch ? Status::Ok() : status;
-}
-
 }  // namespace
 
 Operation SettingsWorkload::Draw(uint32_t client, Random random) const {
@@ -35,7 +30,7 @@ Status SettingsWorkload::Change(Step& step) {
   sent_.push_back(value);
   const Status changed =
       ChangeSettings(*step.client.pd, {{"leader_moves", value}, {"moves_per_store", value}}, step.deadline).status();
-  if (!changed.ok()) return UnlessOldRelease(changed);
+  if (!changed.ok()) return step.client.JudgeVersionRefusal(changed);
   acknowledged_ = sent_.size();
   ORRERY_PROBE(step.client.runtime.probes, "workload.settings.changed");
   return Status::Ok();
@@ -44,7 +39,7 @@ Status SettingsWorkload::Change(Step& step) {
 Status SettingsWorkload::Read(Step& step) {
   const size_t required = acknowledged_;
   Result<ClusterSettings> settings = ReadSettings(*step.client.pd, step.deadline);
-  if (!settings.ok()) return UnlessOldRelease(settings.status());
+  if (!settings.ok()) return step.client.JudgeVersionRefusal(settings.status());
   const std::string value = (*settings)["leader_moves"];
   const auto newest = std::find(sent_.rbegin(), sent_.rend(), value);
   const auto count = static_cast<size_t>(sent_.rend() - newest);

@@ -204,9 +204,10 @@ Status BackupWorkload::Finish(WorkloadClient& client, Deadline deadline) {
   Step step{.client = client, .operation = operation, .draw = client.random, .deadline = deadline};
   const size_t targets_before = targets_.size();
   while (restoring_ != nullptr || targets_.size() == targets_before) {
-    const Status status = Operate(step, false);
+    const Status operated = Operate(step, false);
+    const Status status = client.JudgeVersionRefusal(operated);
     // The cluster has not been upgraded, so nothing was closed.
-    if (status.code() == StatusCode::kVersionMismatch) return LedgerWorkload::Finish(client, deadline);
+    if (status.ok() && !operated.ok()) return LedgerWorkload::Finish(client, deadline);
     if (status.code() == StatusCode::kCorruption) return Violation(std::string(status.message()));
     if (status.ok()) continue;
     if (deadline.PassedAt(client.runtime.clock.Now())) return status.Wrap("the last backup and restore");

@@ -78,7 +78,10 @@ Status EtcdWorkload::Perform(Step& step) {
              .member = first + number,
              .deadline = step.deadline.Earlier(Deadline::After(runtime.clock.Now(), kEtcdAttemptTimeout)),
              .value = fmt::format("{}.{}.{}", step.client.index, step.operation.ordinal, number)});
-    if (IsRefusal(status, "has been compacted") || IsRefusal(status, "needs cluster version 3")) return Status::Ok();
+    if (IsRefusal(status, "has been compacted")) return Status::Ok();
+    if (IsRefusal(status, "needs cluster version 3")) {
+      return step.client.JudgeVersionRefusal({StatusCode::kVersionMismatch, std::string(status.message())});
+    }
     ORRERY_RETURN_IF_ERROR(Require(status.code() != StatusCode::kConflict, "refused: " + status.ToString()));
     if (status.ok() || status.code() == StatusCode::kCorruption || step.deadline.PassedAt(runtime.clock.Now()))
       return status;
@@ -213,7 +216,7 @@ Status EtcdWorkload::RestoreAndBackUp(const Attempt& attempt) {
   const Bytes value = Bytes(EtcdLedger::kRepeatable) + attempt.value;
   const std::map<Bytes, Bytes> restored = {{restored_keys.key() + "a", value}, {restored_keys.key() + "b", value}};
   const Status imported = backup::ImportEtcdKeys(cluster, restored);
-  if (imported.code() == StatusCode::kVersionMismatch) return Status::Ok();
+  if (imported.code() == StatusCode::kVersionMismatch) return client.JudgeVersionRefusal(imported);
   ORRERY_RETURN_IF_ERROR(AsEtcdStatus(imported));
   const int64_t floor = ledger_.highest();
   const auto saved = backup::ExportEtcdKeys(cluster);

@@ -107,8 +107,10 @@ Status FeedWorkload::Finish(WorkloadClient& client, Deadline deadline) {
               .deadline = deadline.Earlier(Deadline::After(client.runtime.clock.Now(), kCatchUpPatience))};
     ORRERY_ASSIGN_OR_RETURN(const Timestamp now, client.transactions->Now(deadline));
     const Status consumed = Consume(step, UINT64_MAX, now);
-    if (consumed.code() == StatusCode::kVersionMismatch) return LedgerWorkload::Finish(client, deadline);
-    if (!consumed.ok()) return consumed.Wrap("the feed does not catch up");
+    if (!consumed.ok()) {
+      const Status judged = client.JudgeVersionRefusal(consumed);
+      return judged.ok() ? LedgerWorkload::Finish(client, deadline) : judged.Wrap("the feed does not catch up");
+    }
     if (deadline.PassedAt(client.runtime.clock.Now())) return DeadlinePassed(Status::Ok()).Wrap("the last comparison");
     if (copy_.cursor != now) continue;  // It was too old.
     const Result<std::vector<KeyValue>> pairs =

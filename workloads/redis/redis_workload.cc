@@ -178,6 +178,12 @@ Result<RedisVisit> RedisWorkload::Visit(const WorkloadClient& client, const Oper
 /// the connection ended, since it was opened.
 void RedisWorkload::WatchReplies(const WorkloadClient& client, RedisVisit& visit) const {
   if (client.observer == nullptr) return;
+  if (client.observer->configuration().finalized) {
+    visit.OnError([this](const Bytes& text) {
+      if (text.find("ctl upgrade") == Bytes::npos || !nonsense_.empty()) return;
+      nonsense_ = "a finalized cluster asks for an upgrade: " + text;
+    });
+  }
   Runtime& runtime = client.runtime;
   visit.OnLostReply(runtime.clock, [this, &runtime, &cluster = *client.observer, address = visit.address(),
                                     opened = runtime.clock.Now(),

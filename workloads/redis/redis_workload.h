@@ -133,7 +133,7 @@ class RedisWorkload final : public RecordingWorkload {
   std::map<uint64_t, std::set<uint64_t>> tickets_;
   std::string ticket_twice_;           ///< Words about the first.
   std::string wrong_pipeline_;         ///< Likewise.
-  std::string nonsense_;               ///< The first answer that made no sense.
+  mutable std::string nonsense_;       ///< The first answer that made no sense.
   mutable std::string needless_loss_;  ///< The first reply that was lost without a cause.
 };
 

@@ -53,7 +53,7 @@ void LedgerWorkload::Run(WorkloadClient& client, const Operation& operation) {
             .operation = operation,
             .draw = Random(operation.detail).Split("ledger"),
             .deadline = Deadline::After(client.runtime.clock.Now(), options_.operation_timeout)};
-  const Status status = Perform(step);
+  const Status status = client.JudgeVersionRefusal(Perform(step));
   if (status.code() == StatusCode::kCorruption) Violation(std::string(status.message())).IgnoreError();
   uint64_t WorkloadStats::*outcome = &WorkloadStats::acknowledged;
   if (status.code() == StatusCode::kTimeout) outcome = &WorkloadStats::failed;

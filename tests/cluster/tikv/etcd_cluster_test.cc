@@ -71,11 +71,13 @@ Falsify Editing(const std::string& method, const std::function<void(Response&)>&
   };
 }
 
-/// Empty if the invariant holds.
-std::string EtcdViolationUnder(const Falsify& falsify) {
+/// Empty if the invariant holds. The workload takes the cluster for finalized in any case.
+std::string EtcdViolationUnder(const Falsify& falsify, bool finalizes = true) {
   PdTestCluster test(true);
-  test.Finalize();
-  const SimObserver observer(test.simulated(), test.simulated().shape(), [](Duration span) { return span; });
+  if (finalizes) test.Finalize();
+  ClusterShape shape = test.simulated().shape();
+  shape.finalized = true;
+  const SimObserver observer(test.simulated(), shape, [](Duration span) { return span; });
   FalsifyingGateway gateway(*test.simulated().Client(0).pd_gateway(), falsify);
   const std::unique_ptr<Workload> workload = MakeWorkload("etcd", {.clients = 1, .keys = 2}).value();
   test.RunClient([&](ClientHost& host) {
@@ -99,7 +101,9 @@ std::string EtcdViolationUnder(const Falsify& falsify) {
 
 TEST_CASE("etcd: the workload notices falsified replies") {
   using namespace etcdserverpb;
-  CHECK(EtcdViolationUnder([](const std::string&, Bytes message) { return message; }).empty());
+  const auto honest = [](const std::string&, Bytes message) { return message; };
+  CHECK(EtcdViolationUnder(honest).empty());
+  CHECK(EtcdViolationUnder(honest, /*finalizes=*/false).starts_with("a finalized cluster asks for an upgrade"));
   const auto stale = [](RangeResponse& response) { response.mutable_header()->set_revision(1); };
   CHECK(EtcdViolationUnder(Editing<RangeResponse>("Range", stale)).starts_with("a reply has revision 1"));
   const auto gap = [](WatchResponse& response) {
