@@ -17,7 +17,8 @@ def main() -> None:
         again = simulate(program("orrery-sim"), scenario, seed, HANG_SECONDS)[1]
         if again.get("fingerprint") != report["fingerprint"]:
             raise Failure(f"two runs differ: {report['fingerprint']} and {again.get('fingerprint')}\n"
-                          f"repro: build/release/orrery-sim check-determinism --scenario {scenario} --seeds {seed}..{seed} --tries 50")
+                          f"repro: build/release/orrery-sim check-determinism --scenario {scenario} "
+                          f"--seeds {seed}..{seed} --tries 50")
 
 
 if __name__ == "__main__":
