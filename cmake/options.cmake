@@ -41,9 +41,11 @@ if(ORRERY_TSAN)
   add_link_options(-fsanitize=thread)
 endif()
 if(ORRERY_COVERAGE)
-  add_compile_options(--coverage -fprofile-update=atomic)
+  # A target with the property ORRERY_NO_COVERAGE is compiled as in the release build, so the compiler cache has its objects.
+  set(counted "$<NOT:$<BOOL:$<TARGET_PROPERTY:ORRERY_NO_COVERAGE>>>")
+  add_compile_options("$<${counted}:--coverage;-fprofile-update=atomic>")
   # Else GCC turns simple conditions, and operands of && and ||, into code without branches before it counts them.
-  add_compile_options("$<$<CXX_COMPILER_ID:GNU>:--param=logical-op-non-short-circuit=0;-fno-ssa-phiopt>")
+  add_compile_options("$<$<AND:${counted},$<CXX_COMPILER_ID:GNU>>:--param=logical-op-non-short-circuit=0;-fno-ssa-phiopt>")
   add_link_options(--coverage)
 endif()
 if(ORRERY_FUZZERS)

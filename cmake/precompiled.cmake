@@ -42,6 +42,7 @@ if(ORRERY_PCH)
     add_library(orrery_precompiled_${kind} OBJECT EXCLUDE_FROM_ALL ${CMAKE_BINARY_DIR}/precompiled.cc)
     target_compile_options(orrery_precompiled_${kind} PRIVATE ${ORRERY_${kind}_OPTIONS})
     target_link_libraries(orrery_precompiled_${kind} PRIVATE fmt::fmt)
+    set_property(TARGET orrery_precompiled_${kind} PROPERTY ORRERY_NO_COVERAGE ON)  # Counters come after parsing.
     # The cache takes an outdated precompiled header for an input of the new one. No other checkout would get the same
     # header then, nor any object that uses it.
     set_property(TARGET orrery_precompiled_${kind} PROPERTY CXX_COMPILER_LAUNCHER
@@ -60,6 +61,10 @@ function(orrery_compile_as target kind)
   target_link_libraries(${target} PUBLIC fmt::fmt)
   set_property(TARGET ${target} PROPERTY ORRERY_KIND ${kind})
   set_property(GLOBAL APPEND PROPERTY ORRERY_${kind}_TARGETS ${target})
+  file(RELATIVE_PATH folder ${CMAKE_SOURCE_DIR} ${CMAKE_CURRENT_SOURCE_DIR})
+  if(folder MATCHES "^(faults|sim|workloads)(/|$)")  # The harness, which ci/coverage does not report.
+    set_property(TARGET ${target} PROPERTY ORRERY_NO_COVERAGE ON)
+  endif()
   orrery_unity(${target})
   if(ORRERY_PCH)
     target_precompile_headers(${target} REUSE_FROM orrery_precompiled_${kind})

@@ -144,7 +144,8 @@ function(orrery_protos name)
   endforeach()
   add_library(${name} STATIC ${sources})
   orrery_unity(${name})
-  target_compile_options(${name} PRIVATE -w)  # Generated: nobody reads its warnings.
+  target_compile_options(${name} PRIVATE -w)  # Generated: nobody reads its warnings, or its coverage.
+  set_property(TARGET ${name} PROPERTY ORRERY_NO_COVERAGE ON)
   set_property(GLOBAL APPEND PROPERTY ORRERY_optimized_TARGETS ${name})
   target_include_directories(${name} SYSTEM PUBLIC ${out})
   target_link_libraries(${name} PUBLIC ${ORRERY_PROTOBUF_LIBRARY} ${ARG_LIBRARIES})
