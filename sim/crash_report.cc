@@ -9,6 +9,7 @@
 #include <cstring>
 #include <string>
 
+#include "runtime/fiber/sanitizer.h"
 #include "sim/inside_node.h"
 
 namespace orrery::sim {
@@ -59,7 +60,7 @@ void InstallCrashReports(LastWords last_words) {
   stack.ss_size = signal_stack.size();
   sigaltstack(&stack, nullptr);
   Handle(SIGABRT);
-#if !defined(__SANITIZE_ADDRESS__) && !defined(__SANITIZE_THREAD__)
+#if !defined(ORRERY_FIBER_ASAN) && !defined(ORRERY_FIBER_TSAN)
   for (const int signal_number : {SIGSEGV, SIGBUS, SIGFPE, SIGILL}) Handle(signal_number);
 #endif
 }
