@@ -255,9 +255,14 @@ def coverage(seconds, seed):
                       "coverage.log", seconds + 3600)
 
 
+def asan_preset(seconds):
+    """The fuzz preset has the same sanitizers. It runs slower, but the fuzzing stage needs most of its simulator anyway."""
+    return "asan" if seconds >= FULL_SANITIZERS else "fuzz"
+
+
 def build_sanitizers(seconds):
     full = seconds >= FULL_SANITIZERS
-    build("asan", *(() if full else ("orrery-sim",)))
+    build(asan_preset(seconds), *(() if full else ("orrery-sim",)))
     build("tsan", *(() if full else THREAD_TESTS))
 
 
@@ -278,7 +283,8 @@ def sanitizers(seconds, day, seed):
     else:
         verdicts = ["short form, no unit tests under asan", sanitized_tests("tsan", THREAD_TESTS, seconds + 1800)]
         runs = within([(name, seed) for name in rotated(scenario_names(), day)], seconds - (time.monotonic() - began))
-    return "; ".join([*verdicts, f"asan and release: {compare_builds(program('orrery-sim', 'asan'), runs)} fingerprints equal"])
+    preset = asan_preset(seconds)
+    return "; ".join([*verdicts, f"{preset} and release: {compare_builds(program('orrery-sim', preset), runs)} fingerprints equal"])
 
 
 def compare_builds(other, runs):

@@ -184,6 +184,15 @@ class Parts(Folder):
         with mock.patch.object(nightly, "run_logged", run_logged):
             self.assertRegex(nightly.benchmarks(600, 0), r"^short form, \d+ of \d+ benchmarks; not run today: ycsb$")
 
+    def test_the_sanitizers_run_what_they_built_and_only_a_long_night_builds_asan(self):
+        for seconds, preset in ((nightly.FULL_SANITIZERS - 1, "fuzz"), (nightly.FULL_SANITIZERS, "asan")):
+            with mock.patch.multiple(nightly, build=mock.DEFAULT, program=mock.DEFAULT, compare_builds=mock.DEFAULT,
+                                     sanitized_tests=lambda *_: "passed") as mocks:
+                nightly.build_sanitizers(seconds)
+                nightly.sanitizers(seconds, 0, 1)
+            self.assertEqual([call.args[0] for call in mocks["build"].call_args_list], [preset, "tsan"])
+            mocks["program"].assert_called_once_with("orrery-sim", preset)
+
     def test_builds_must_agree_on_a_fingerprint(self):
         def compare(*reports):
             with mock.patch.object(nightly, "program"), mock.patch.object(nightly, "simulate", side_effect=[(0, r) for r in reports]):
