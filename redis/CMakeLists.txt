@@ -15,7 +15,7 @@ orrery_library(orrery_redis
     data/access.cc data/channels.cc data/cursors.cc data/embedded_backups.cc data/embedded_storage.cc data/errors.cc
     data/event_setting.cc data/events.cc
     data/gaps.cc data/glob.cc data/key_walk.cc data/layout.cc data/member_rows.cc data/memory_storage.cc
-    data/rank_index.cc data/redis_transaction.cc data/row_sampler.cc data/dead_rows.cc
+    data/publisher_order.cc data/rank_index.cc data/redis_transaction.cc data/row_sampler.cc data/dead_rows.cc
     data/sweep_counts.cc data/turns.cc data/waits.cc
     cluster/cluster_changes.cc
     cluster/cluster_storage.cc cluster/cluster_transaction.cc cluster/forward_message.cc cluster/forward_server.cc
@@ -56,7 +56,7 @@ orrery_test(orrery_redis_test
   SOURCES
     cluster/forwarder_test.cc cluster/relay_test.cc
     commands/arguments_test.cc commands/collections/sorted_set_test.cc commands/geo/geometry_test.cc data/layout_test.cc
-    testing/collections_test.cc testing/redis_fixture.cc testing/redis_node_test.cc testing/redis_test.cc
+    data/publisher_order_test.cc testing/collections_test.cc testing/redis_fixture.cc testing/redis_node_test.cc testing/redis_test.cc
     testing/storage_errors_test.cc testing/value_size_test.cc
   LIBRARIES ${test_libraries})
 orrery_test(orrery_redis_limits_test

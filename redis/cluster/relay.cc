@@ -84,6 +84,7 @@ void RedisRelay::DeliverAll() {
     Delivery delivery = std::move(deliveries_.front());
     deliveries_.pop_front();
     const RedisMessage& message = *delivery.message;
+    if (channels_.IsOvertaken(message)) ORRERY_PROBE(runtime_.probes, "redis.message_overtaken");
     const uint64_t receivers = delivery.is_repeat ? channels_.CountReceivers(message) : channels_.Tell(message);
     delivery.responder.Complete(EncodeReceivers(receivers));
   }

@@ -1,6 +1,7 @@
 #include "redis/cluster/relay_link.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "api/methods.h"
 #include "runtime/base/probe.h"
@@ -15,6 +16,13 @@ namespace {
 
 constexpr Duration kRepeatPauseMin = milliseconds(2);
 constexpr Duration kRepeatPauseMax = milliseconds(100);
+/// A store that has refused a format may be upgraded at any time.
+constexpr Duration kRefusalLifetime = seconds(1);
+
+/// Else a refusal says nothing about its format.
+bool IsInAllReleases(const RedisRelayMessage& message) {
+  return message.message->topic != RedisTopic::kShardChannel;
+}
 
 RpcCall CallStore(RpcClient& rpc, NodeId store, const RedisRelayMessage& message, Deadline deadline) {
   const Bytes request = message.Encode();
@@ -25,6 +33,9 @@ RpcCall CallStore(RpcClient& rpc, NodeId store, const RedisRelayMessage& message
 }  // namespace
 
 Future<uint64_t> RedisRelayLink::Send(RedisRelayMessage message, Deadline first, Deadline end, Retry retry) {
+  if (unconfirmed_.empty() && runtime_.clock.Now() - refused_at_ > kRefusalLifetime) {
+    format_ = RedisRelayFormat::kChained;
+  }
   RpcCall call = CallFirst(message, first);
   unconfirmed_.push_back({.message = std::move(message), .call = std::move(call), .end = end, .retry = retry});
   if (!confirmer_.running()) confirmer_ = runtime_.domain.Spawn("redis: confirm", [this] { ConfirmAll(); });
@@ -32,12 +43,25 @@ Future<uint64_t> RedisRelayLink::Send(RedisRelayMessage message, Deadline first,
 }
 
 void RedisRelayLink::SendOnce(RedisRelayMessage message, Deadline deadline) {
-  CallFirst(message, deadline);
+  if (watched_call_.valid() && watched_call_.ready()) {
+    FallBack(watched_format_, std::exchange(watched_call_, {}).Get().status);
+  }
+  RpcCall call = CallFirst(message, deadline);
+  if (watched_call_.valid() || !IsInAllReleases(message)) return;
+  watched_call_ = std::move(call);
+  watched_format_ = message.format;
+}
+
+bool RedisRelayLink::FallBack(RedisRelayFormat sent, const Status& reply) {
+  if (reply.code() != StatusCode::kCorruption || sent == RedisRelayFormat::kUnnumbered) return false;
+  format_ = sent == RedisRelayFormat::kChained ? RedisRelayFormat::kNumbered : RedisRelayFormat::kUnnumbered;
+  refused_at_ = runtime_.clock.Now();
+  return true;
 }
 
 RpcCall RedisRelayLink::CallFirst(RedisRelayMessage& message, Deadline deadline) {
   message.after = unconfirmed_.empty() ? 0 : unconfirmed_.back().message.sequence;
-  message.format = unconfirmed_.empty() ? RedisRelayFormat::kNumbered : format_;
+  message.format = format_;
   return CallStore(rpc_, store_, message, deadline);
 }
 
@@ -61,21 +85,18 @@ void RedisRelayLink::RepeatFrom(size_t index) {
 
 Result<uint64_t> RedisRelayLink::ConfirmOldest() {
   Unconfirmed& oldest = unconfirmed_.front();
-  const bool is_in_all_releases = oldest.message.message->topic != RedisTopic::kShardChannel;
   for (Duration pause = kRepeatPauseMin;;) {
     const RpcReply reply = oldest.call.Get();
-    const RedisRelayFormat format = oldest.message.format;
     if (reply.ok()) {
       // The store has refused the later ones while this one was missing.
-      if (pause > kRepeatPauseMin && format == RedisRelayFormat::kChained) RepeatFrom(1);
+      if (pause > kRepeatPauseMin && oldest.message.format == RedisRelayFormat::kChained) RepeatFrom(1);
       return Decoder(reply.payload).Varint();
     }
-    const StatusCode code = reply.status.code();
-    if (code == StatusCode::kCorruption && format != RedisRelayFormat::kUnnumbered && is_in_all_releases) {
-      format_ = format == RedisRelayFormat::kChained ? RedisRelayFormat::kNumbered : RedisRelayFormat::kUnnumbered;
+    if (IsInAllReleases(oldest.message) && FallBack(oldest.message.format, reply.status)) {
       RepeatFrom(0);
       continue;
     }
+    const StatusCode code = reply.status.code();
     const bool may_succeed = code != StatusCode::kCorruption && code != StatusCode::kTooLarge;
     const bool repeats = code == StatusCode::kBusy || (oldest.retry == Retry::kAlways && may_succeed);
     if (!repeats || oldest.end.PassedAt(runtime_.clock.Now() + pause)) return reply.status;
@@ -92,7 +113,6 @@ void RedisRelayLink::ConfirmAll() {
     unconfirmed_.pop_front();
     YieldAfterWork();
   }
-  format_ = RedisRelayFormat::kChained;  // The store may be upgraded at any time.
 }
 
 }  // namespace orrery

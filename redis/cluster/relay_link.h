@@ -28,7 +28,7 @@ class RedisRelayLink {
   /// receivers or the last error, but only after those of all earlier messages. Does not suspend.
   /// Requires: the sequence is higher than in all earlier calls, also of SendOnce.
   Future<uint64_t> Send(RedisRelayMessage message, Deadline first, Deadline end, Retry retry);
-  /// Keeps nothing, and later messages do not wait for it. Does not suspend.
+  /// Never repeats it, and later messages do not wait for it. Does not suspend.
   void SendOnce(RedisRelayMessage message, Deadline deadline);
 
  private:
@@ -40,7 +40,9 @@ class RedisRelayLink {
     Promise<uint64_t> receivers = {};
   };
 
-  /// Neither suspends.
+  // None of these suspends.
+  /// Chooses the format before `sent` if the reply refuses that. False: it does not, or there is none.
+  bool FallBack(RedisRelayFormat sent, const Status& reply);
   RpcCall CallFirst(RedisRelayMessage& message, Deadline deadline);
   void CallAgain(Unconfirmed& unconfirmed, uint64_t after);
   /// These suspend.
@@ -52,8 +54,11 @@ class RedisRelayLink {
   RpcClient& rpc_;
   NodeId store_;
   std::deque<Unconfirmed> unconfirmed_;
-  /// The newest that the store has not refused since `unconfirmed_` was last empty.
-  RedisRelayFormat format_ = RedisRelayFormat::kChained;
+  RedisRelayFormat format_ = RedisRelayFormat::kChained;  ///< The newest that the store has not refused lately.
+  Instant refused_at_ = {};
+  /// One call of SendOnce at a time is watched for a refusal of its format.
+  RpcCall watched_call_;
+  RedisRelayFormat watched_format_ = format_;
   Task confirmer_;
 };
 

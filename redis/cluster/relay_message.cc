@@ -14,7 +14,9 @@ Bytes RedisRelayMessage::Encode() const {
   Encoder encoder(bytes);
   encoder.Fixed8(static_cast<uint8_t>(format) | flag);
   if (format != RedisRelayFormat::kUnnumbered) encoder.Fixed64(sender).Varint(sequence);
-  if (format == RedisRelayFormat::kChained) encoder.Varint(after);
+  if (format == RedisRelayFormat::kChained) {
+    encoder.Varint(after).Fixed64(message->stamp.publisher).Varint(message->stamp.transaction);
+  }
   encoder.LengthPrefixed(message->channel).LengthPrefixed(message->text);
   return bytes;
 }
@@ -32,7 +34,11 @@ Result<RedisRelayMessage> RedisRelayMessage::Decode(ByteView bytes) {
     relayed.sender = decoder.Fixed64();
     relayed.sequence = decoder.Varint();
   }
-  if (relayed.format == RedisRelayFormat::kChained) relayed.after = decoder.Varint();
+  if (relayed.format == RedisRelayFormat::kChained) {
+    relayed.after = decoder.Varint();
+    message->stamp.publisher = decoder.Fixed64();
+    message->stamp.transaction = decoder.Varint();
+  }
   message->channel = decoder.LengthPrefixed();
   message->text = decoder.LengthPrefixed();
   ORRERY_RETURN_IF_ERROR(decoder.Finish("Redis pub/sub message"));

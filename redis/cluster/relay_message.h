@@ -12,7 +12,8 @@ namespace orrery {
 enum class RedisRelayFormat : uint8_t {
   kUnnumbered = 1,  ///< Of 0.1.0.
   kNumbered = 2,    ///< Of 0.2.0.
-  /// Names a message that must be accepted first. If it arrives again, its receivers are counted again.
+  /// Names a message that must be accepted first, and has the publisher's stamp. If it arrives again, its receivers
+  /// are counted again.
   kChained = 3,
 };
 

@@ -30,7 +30,7 @@ class RelayNode final : public Node {
  public:
   RelayNode(Runtime& runtime, NodeId self, bool serves)
       : transport_(RpcEnvironment::Of(runtime)), server_(transport_), client_(transport_) {
-    if (serves) relay_.emplace(runtime, self, client_, server_, channels);
+    if (serves) relay_.emplace(runtime, self, client_, server_, channels, nullptr, [this](NodeId) { return skips; });
   }
   void RequestStop() override {}
 
@@ -38,6 +38,7 @@ class RelayNode final : public Node {
   RpcClient& client() { return client_; }
 
   RedisChannels channels;
+  bool skips = false;  ///< It takes the others for slow.
 
  private:
   RpcTransport transport_;
@@ -230,6 +231,35 @@ TEST_CASE("RedisRelay: stores of earlier releases get bursts once and in order")
     CHECK(stores.receivers == stores.sent.size());
     CHECK(stores.nodes[0]->client().counts().calls <= 2 * stores.sent.size());
   }
+}
+
+TEST_CASE("RedisRelay: a slow store of an earlier release gets messages once it has refused a format") {
+  TwoStores stores({.choices = {.seed = 1, .buggify_active = 0}}, /*serves=*/false);
+  stores.nodes[0]->skips = true;
+  PlayStore(stores, RedisRelayFormat::kNumbered, [](const RedisRelayMessage&) { return Status::Ok(); });
+  for (int i = 1; i <= 4; ++i) {
+    stores.Publish(i, i);
+    stores.world.RunFor(seconds(2));
+  }
+  CHECK(stores.received == std::vector{2, 3, 4});
+}
+
+TEST_CASE("RedisRelay: a store gets the newest format again soon after its upgrade") {
+  TwoStores stores({.choices = {.seed = 1, .buggify_active = 0}}, /*serves=*/false);
+  RedisRelayFormat newest = RedisRelayFormat::kNumbered;
+  std::vector<RedisRelayFormat> formats;
+  PlayStore(stores, RedisRelayFormat::kChained, [&](const RedisRelayMessage& relayed) {
+    formats.push_back(relayed.format);
+    return relayed.format > newest ? Status(StatusCode::kCorruption, "unknown version") : Status::Ok();
+  });
+  stores.Publish(1, 2);
+  stores.world.Schedule(seconds(2), "upgrade", [&] { newest = RedisRelayFormat::kChained; });
+  stores.world.RunFor(seconds(3));
+  stores.Publish(3, 3);
+  stores.world.RunFor(seconds(2));
+  using enum RedisRelayFormat;
+  CHECK(formats == std::vector{kChained, kNumbered, kNumbered, kChained});
+  CHECK(stores.received == std::vector{1, 2, 3});
 }
 
 TEST_CASE("RedisRelayMessage: the numbered format is that of 0.2.0") {

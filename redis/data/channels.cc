@@ -60,6 +60,8 @@ uint64_t RedisChannels::CountReceivers(const RedisMessage& message) const {
 uint64_t RedisChannels::Tell(const RedisMessage& message) const {
   const std::vector<Bytes> matching = PatternsMatching(message);
   const MutexLock lock(delivering_);
+  if (IsOvertaken(message)) return 0;
+  order_.Record(message.stamp);
   uint64_t heard = Deliver(message, nullptr);
   for (const Bytes& pattern : matching) heard += Deliver(message, &pattern);
   return heard;

@@ -6,6 +6,7 @@
 #include <map>
 #include <vector>
 
+#include "redis/data/publisher_order.h"
 #include "runtime/base/bytes.h"
 #include "runtime/base/ids.h"
 #include "runtime/fiber/mutex.h"
@@ -38,6 +39,7 @@ struct RedisMessage {
   Bytes text;
   Bytes about = {};  ///< Of a keyspace notification: the place of its key, which listeners must be allowed to read.
   RedisTopic topic = RedisTopic::kChannel;  ///< Never kPattern.
+  RedisPublisherStamp stamp = {};
 };
 
 /// A client that listens.
@@ -60,8 +62,11 @@ class RedisChannels {
   /// The listener leaves before it dies. Neither suspends.
   void Join(RedisTopic topic, const Bytes& name, uint64_t client, RedisListener& listener);
   void Leave(RedisTopic topic, const Bytes& name, uint64_t client);
-  /// Tells everybody here. Returns how many have heard it; who listens twice counts twice. Suspends.
+  /// Tells everybody here. Returns how many have heard it; who listens twice counts twice. A message that
+  /// IsOvertaken is dropped. Suspends.
   uint64_t Tell(const RedisMessage& message) const;
+  /// Whether a later message of its publisher was delivered here. Does not suspend.
+  bool IsOvertaken(const RedisMessage& message) const { return order_.IsOvertaken(message.stamp); }
   /// Of those here who listen to this name. May yield.
   uint64_t CountListeners(RedisTopic topic, const Bytes& name) const;
   /// How many Tell would reach. May yield.
@@ -87,6 +92,7 @@ class RedisChannels {
 
   ByRedisTopic<std::map<Bytes, Listeners>> names_;
   mutable Mutex delivering_;  ///< So that all listeners get messages in the same order.
+  mutable RedisPublisherOrder order_;
 };
 
 }  // namespace orrery

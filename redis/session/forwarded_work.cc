@@ -5,7 +5,7 @@
 namespace orrery {
 namespace {
 
-constexpr uint8_t kForwardedWorkVersion = 1;
+constexpr uint8_t kForwardedWorkVersion = 2;
 
 Status MalformedWork() {
   return {StatusCode::kCorruption, "a forwarded Redis transaction is malformed, or of another version"};
@@ -28,6 +28,7 @@ Bytes RedisForwardedWork::EncodeHead() const {
   out.Fixed8(static_cast<uint8_t>(protocol)).Varint(rights_revision);
   out.LengthPrefixed(principal.user).Fixed8(principal.is_store ? 1 : 0).LengthPrefixed(principal.password_salt);
   out.Fixed8(principal.gave_redis_password ? 1 : 0).LengthPrefixed(client);
+  out.Fixed64(stamp.publisher).Varint(stamp.transaction);
   out.Fixed8(has_waited ? 1 : 0).LengthPrefixed(position).Varint(watched.size());
   for (const auto& [place, changed] : watched) out.LengthPrefixed(place).Varint(changed);
   return bytes;
@@ -50,6 +51,7 @@ Result<RedisForwardedWork> RedisForwardedWork::Decode(ByteView bytes) {
                                         .password_salt = Bytes(in.LengthPrefixed()),
                                         .gave_redis_password = in.Fixed8() != 0},
                           .client = std::string(in.LengthPrefixed()),
+                          .stamp = {.publisher = in.Fixed64(), .transaction = in.Varint()},
                           .has_waited = in.Fixed8() != 0,
                           .position = Bytes(in.LengthPrefixed())};
   for (size_t left = TakeItemCount(in); left > 0 && in.ok(); --left) {

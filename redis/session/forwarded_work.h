@@ -28,6 +28,7 @@ struct RedisForwardedWork {
   uint64_t rights_revision = 0;  ///< Authority::Revision() of the sender; 0: access control is off.
   Principal principal = {};
   std::string client = {};  ///< For the audit log.
+  RedisPublisherStamp stamp = {};
   bool has_waited = false;
   Bytes position = {};
   std::map<Bytes, uint64_t> watched = {};

@@ -73,6 +73,7 @@ Bytes RedisCommandSession::EncodeWork(RedisForwardedWork::Kind kind, std::span<c
                           .protocol = protocol,
                           .rights_revision = RightsRevisionOf(service_.shared()),
                           .principal = choices_.principal,
+                          .stamp = NextStamp(),
                           .has_waited = attempt.waits.has_value(),
                           .position = attempt.position};
   if (work.rights_revision != 0) work.client = client_->Name();
@@ -172,6 +173,7 @@ std::optional<Bytes> RedisCommandSession::RunForwarded(RedisService& service, Re
   proxy.client_ = &client;
   proxy.arrived_ = client.received_at();
   proxy.choices_ = {.database = work->database, .authenticated = true, .principal = std::move(work->principal)};
+  proxy.stamp_ = work->stamp;
   proxy.large_reply_ = LargeReply::kDefer;
   Attempt attempt{.position = std::move(work->position)};
   if (work->has_waited) attempt.waits = Duration();

@@ -152,6 +152,10 @@ void RedisService::WakeBlockedClients(const std::vector<RedisDigest>& keys) {
   }
 }
 
+uint64_t RedisService::PublisherOf(uint64_t client) const {
+  return forwarder_ == nullptr ? 0 : random_.Split("publisher").Split(client).NextU64() | 1;
+}
+
 Status RedisService::RunInBatch(Lane lane, RegionId region, StoreId far_origin, const RedisBatches::Job& job) {
   const bool writes = lane != Lane::kReads;
   // In company it would make the others wait with it, and many requests would count as one.

@@ -102,6 +102,8 @@ class RedisService {
   RedisStorage& storage() { return *parts_.storage; }
   /// Null: no other process serves the same data.
   RedisForwarder* forwarder() { return forwarder_.get(); }
+  /// RedisPublisherStamp::publisher for a connection. 0 if all its transactions run here. Does not suspend.
+  uint64_t PublisherOf(uint64_t client) const;
   /// May be null.
   StallWatch* stalls() { return parts_.stalls; }
   Runtime& runtime() { return parts_.runtime; }

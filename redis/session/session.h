@@ -164,6 +164,8 @@ class RedisCommandSession final : public RedisSession, private RedisListener, pr
   void Join(RedisTopic topic, const Bytes& name);
   void Leave(RedisTopic topic, const Bytes& name);
   void LeaveAll();
+  /// For the messages of the present transaction. A proxy has only the one that it was sent. Does not suspend.
+  RedisPublisherStamp NextStamp();
   void SendMessages();
   void AwaitReceipts(RespWriter& reply);
 
@@ -202,6 +204,7 @@ class RedisCommandSession final : public RedisSession, private RedisListener, pr
   Attempt found_;                            ///< By the last transaction of RunAlone.
   std::vector<const RedisCommand*> failed_;  ///< In the last run of ExecuteAll.
   std::vector<Publication> publications_;    ///< Of the present transaction.
+  RedisPublisherStamp stamp_;                ///< The latest.
   std::vector<Order> together_;              ///< Commands that came together and wait for the rest.
 
   RedisClient* client_ = nullptr;  ///< Whose session it is: known from the first command on.

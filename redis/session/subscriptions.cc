@@ -152,13 +152,22 @@ void RedisCommandSession::LeaveAll() {
   }
 }
 
+RedisPublisherStamp RedisCommandSession::NextStamp() {
+  if (run_ != nullptr) return stamp_;
+  if (stamp_.transaction++ == 0) stamp_.publisher = service_.PublisherOf(number_);
+  return stamp_;
+}
+
 /// While the transaction still has its turn at its keys, so that messages leave in the order of the commits.
 void RedisCommandSession::SendMessages() {
   // Other stores queue only so much.
   constexpr size_t kUnconfirmedMax = 32;
   constexpr size_t kLargeMessageBytes = size_t{64} << 10;
+  if (publications_.empty()) return;
+  const RedisPublisherStamp stamp = NextStamp();
   for (size_t next = 0, confirmed = 0; next < publications_.size(); ++next) {
     Publication& publication = publications_[next];
+    publication.message.stamp = stamp;
     publication.receipt = service_.shared().channels.Publish(publication.message, origin_);
     const bool is_large = publication.message.text.size() > kLargeMessageBytes && next + 1 < publications_.size();
     for (; confirmed + (is_large ? 0 : kUnconfirmedMax) <= next; ++confirmed) {

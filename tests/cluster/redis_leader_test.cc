@@ -265,6 +265,42 @@ TEST_CASE("Redis at the leader: a forwarded write that was held up overwrites no
   });
 }
 
+TEST_CASE("Redis at the leader: a connection's messages keep their order, whichever store's are held up") {
+  for (const bool holds_leader : {false, true}) {
+    LeaderScene scene;
+    scene.Tell([&] {
+      uint64_t third = scene.follower % 3 + 1;
+      // Timestamps must not be held up too.
+      if (scene.cluster.simulated().oracle().LeaderOf(kPdRegion).value() == third) std::swap(third, scene.follower);
+      RedisVisit subscriber = scene.Connect(third);
+      scene.Ask(subscriber, {{"SUBSCRIBE", "news"}});
+      RedisVisit publisher = scene.Connect(scene.follower);
+      RedisVisit other = scene.Connect(scene.follower);
+      // An even one leaves from the leader, an odd one from the connected store.
+      const auto publish = [&](RedisVisit& visit, int number) {
+        const RedisWords command = {"PUBLISH", "news", std::to_string(number)};
+        scene.Ask(visit, number % 2 == 0 ? RedisCommands{{"MULTI"}, {"INCR", "k"}, command, {"EXEC"}}
+                                         : RedisCommands{command});
+      };
+      const int held = holds_leader ? 2 : 1;
+      scene.Later({}, [&](sim::World& world) {
+        world.Clog({NodeId(holds_leader ? scene.leader : scene.follower)}, {NodeId(third)}, sim::Symmetry::kOneWay);
+      });
+      scene.Sleep(milliseconds(1));
+      publish(other, 100 + held);
+      publish(publisher, held);
+      publish(publisher, held + 1);
+      scene.Later({}, [](sim::World& world) { world.HealNetwork(); });
+      scene.Sleep(seconds(5));
+      for (const int number : {4, 5, 6}) publish(publisher, number);
+      for (const int number : {held + 1, 100 + held, 4, 5, 6}) {
+        CHECK(scene.Reply(subscriber) == fmt::format("[message news {}]", number));
+      }
+      CHECK(scene.cluster.ProbeCount("redis.message_overtaken") == 1);
+    });
+  }
+}
+
 TEST_CASE("Redis at the leader: a key that was seen expired is not renewed, by one entry or by two phases") {
   for (const bool splits : {false, true}) {
     LeaderScene scene;
