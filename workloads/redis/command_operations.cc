@@ -149,23 +149,30 @@ Status CommandOperations::Run(const Access& access, const Operation& operation) 
   const Bytes channel = ChannelOf(id);
   const RedisCommands subscriptions = {{"SUBSCRIBE", channel}, {"PSUBSCRIBE", GlobOfPrefix(channel)}};
   ORRERY_RETURN_IF_ERROR(Ensure(access, id, subscriptions, links->subscriber));
-  ORRERY_RETURN_IF_ERROR(Publish(access, *links->commands, *links->subscriber, id, random));
+  // Rounds leave from different stores. While the subscriber is out of reach, they meet on their way to it.
+  constexpr int kRoundsMax = 8;
+  for (int round = 0; round < kRoundsMax; ++round) {
+    const Bytes name = std::to_string(id) + "." + std::to_string(round);
+    ORRERY_ASSIGN_OR_RETURN(const bool missed, Publish(access, *links->commands, *links->subscriber, name, random));
+    if (!missed && random.Chance(0.5)) break;
+  }
   return Drain(access, *links->subscriber);
 }
 
-/// A few messages in a pipeline, in a transaction that writes, or in a transaction that is discarded.
-Status CommandOperations::Publish(const Access& access, RedisLink& publisher, const RedisLink& subscriber, uint64_t id,
-                                  Random& random) {
+/// A few messages in a pipeline, in a transaction that writes, or in a transaction that is discarded. Returns whether
+/// one did not count the subscriber.
+Result<bool> CommandOperations::Publish(const Access& access, RedisLink& publisher, const RedisLink& subscriber,
+                                        const Bytes& name, Random& random) {
   ChannelInvariant& invariant = channels_[subscriber.id];
   RedisWords texts;
   RedisCommands commands;
   for (int64_t left = random.Between(1, 5); left > 0; --left) {
-    texts.push_back(std::to_string(id) + "." + std::to_string(texts.size()));
+    texts.push_back(name + "." + std::to_string(texts.size()));
     commands.push_back({"PUBLISH", ChannelOf(subscriber.id), texts.back()});
     invariant.OnSent(texts.back(), publisher.id);
   }
   const bool discards = random.Chance(0.1);
-  const bool transacts = !discards && random.Chance(0.3);
+  const bool transacts = !discards && random.Chance(0.5);
   if (transacts) commands.push_back({"INCR", prefix_ + "publications"});
   if (discards) {
     commands.insert(commands.begin(), RedisWords{"MULTI"});
@@ -174,6 +181,7 @@ Status CommandOperations::Publish(const Access& access, RedisLink& publisher, co
   const Result<std::vector<RedisAnswer>> replies =
       transacts ? publisher.Transact(commands, access.deadline) : publisher.Exchange(commands, access.deadline);
   const bool local = publisher.visit.address() == subscriber.visit.address();
+  bool missed = false;
   for (size_t i = 0; i < texts.size(); ++i) {
     if (discards || replies.code() == StatusCode::kTimeout) {
       invariant.OnNotPublished(texts[i]);
@@ -181,10 +189,12 @@ Status CommandOperations::Publish(const Access& access, RedisLink& publisher, co
       const RedisAnswer& reply = (*replies)[i];
       if (reply.kind != RedisAnswer::Kind::kNumber) return UnexpectedReply("PUBLISH", reply);
       if (reply.number == 0) ORRERY_PROBE(access.client.runtime.probes, "redis.channel.subscriber_unreachable");
+      missed = missed || reply.number == 0;
       invariant.OnPublished(texts[i], reply.number, local);
     }
   }
-  return replies.status();
+  if (!replies.ok()) return replies.status();
+  return missed;
 }
 
 /// The reply to UNSUBSCRIBE follows every message that the store has accepted for this connection.

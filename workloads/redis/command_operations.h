@@ -65,7 +65,8 @@ class CommandOperations {
   /// Keeps `link` if it is usable, or replaces it by one that has sent `setup`.
   static Status Ensure(const Access& access, uint64_t id, const RedisCommands& setup, std::optional<RedisLink>& link);
 
-  Status Publish(const Access& access, RedisLink& publisher, const RedisLink& subscriber, uint64_t id, Random& random);
+  Result<bool> Publish(const Access& access, RedisLink& publisher, const RedisLink& subscriber, const Bytes& name,
+                       Random& random);
   Status Drain(const Access& access, RedisLink& subscriber);
   Status AddToStream(const Access& access, uint64_t id);
   Status ReadStream(const Access& access, StreamInvariant::Id& position);

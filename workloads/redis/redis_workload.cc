@@ -29,6 +29,7 @@ constexpr uint64_t kHoldMs = 500;
 constexpr uint64_t kScoreMax = 1000;
 constexpr double kSequentialShare = 0.15;
 constexpr double kLargeValueShare = 0.12;
+constexpr double kChannelShare = 0.1;
 constexpr double kCacheShare = 0.08;
 constexpr double kApplicationShare = 0.5;
 constexpr double kRedeliveryShare = 0.2;  ///< Of those.
@@ -86,6 +87,10 @@ Operation DrawAboutSeveralKeys(uint32_t keys, Random& random) {
 Operation RedisWorkload::Draw(uint32_t client, Random random) const {
   const uint32_t role = (client + client / 6) % 6;  // Rotates, so that the patient clients have all roles.
   if (role == 5 && !earlier_release_) return CommandOperations::Draw(random);
+  // Also in scenarios with too few clients for that role.
+  if (Random channel = random.Split("channel"); !earlier_release_ && channel.Chance(kChannelShare)) {
+    return {.kind = OperationKind::kResend, .detail = channel.Below(kApplicationSeeds)};
+  }
   if (role >= 3) return DrawAboutSeveralKeys(options().keys, random);
   if (Random cache = random.Split("cache"); !earlier_release_ && cache.Chance(kCacheShare)) {
     return {.kind = CacheOperations::kKind, .detail = cache.Below(kApplicationSeeds)};
