@@ -211,6 +211,11 @@ void RedisConnection::Tell(FunctionRef<void(RespWriter&)> write) {
   const NoSuspendScope whole("a message is queued as a whole");
   if (told_.size() > options_.told_bytes_max || (told_.size() > kAheadBytesMin && !ReplyFits(true))) {
     ORRERY_PROBE(runtime_.probes, "redis.deaf");
+    if (!ending_) {
+      ORRERY_LOG(runtime_.log, LogLevel::kWarn, "redis",
+                 "{} reads its messages too slowly, and {} bytes of them wait; closing the connection",
+                 stream_.PeerName(), told_.size());
+    }
     return End();
   }
   if (ending_) return;

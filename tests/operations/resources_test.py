@@ -87,6 +87,17 @@ class Resources(ClusterCase):
         self.assertEqual(cluster.redis(1, ["SET a b"]), ["OK"])
         self.assertLess(cluster.peak_memory(1), 512 * MIB)
 
+    def test_a_subscriber_that_does_not_read_is_disconnected_with_one_line_in_the_log(self):
+        cluster = self.found("", count=1)
+        subscriber = self.enterContext(socket.create_connection(("127.0.0.1", cluster.redis_port(1))))
+        subscriber.sendall(b"SUBSCRIBE news\r\n")
+        self.assertIn(b"subscribe", subscriber.recv(100))
+        script = "return(redis.call('publish','news',string.rep('x',2^20)))"
+        counts = [cluster.redis(1, [f"EVAL {script} 0"])[0] for _ in range(100)]
+        self.assertEqual(counts[:32], [1] * 32)
+        self.until("it is gone", lambda: cluster.redis(1, ["PUBLISH news x"]) == [0])
+        self.assertEqual(cluster.log(1).read_text().count("reads its messages too slowly"), 1)
+
     def test_commands_on_many_keys_do_not_hold_their_strings(self):
         cluster = self.found(f"[limits]\nmemory_bytes = {256 * MIB}\n[redis]\nsimple_layout = true\n")
         keys = [f"big{i:02}" for i in range(24)]
