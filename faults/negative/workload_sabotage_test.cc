@@ -143,6 +143,7 @@ TEST_CASE("Sabotage: a finalized cluster asks for an upgrade") {
   };
   CHECK(refused("settings", OperationKind::kInspect, ClusterMethod::kSettings) == "wrong-settings");
   CHECK(refused("metadata", OperationKind::kDelete, PdAdminMethod::kDeleteKeyspace) == "wrong-metadata");
+  CHECK(refused("metadata", OperationKind::kLookUp, PdAdminMethod::kKeyspaces) == "wrong-metadata");
   CHECK(refused("feed", OperationKind::kReadAll, StoreMethod::kChanges) == "protocol-violation");
   CHECK(refused("backup", OperationKind::kBackUp, StoreMethod::kFence) == "protocol-violation");
 }

@@ -30,7 +30,7 @@ void AdminWorkload::Run(WorkloadClient& client, const Operation& operation) {
             .draw = Random(operation.detail).Split("admin"),
             .deadline = Deadline::After(client.runtime.clock.Now(), options_.operation_timeout)};
   const Status status = Perform(step);
-  Record(status, OperationKindName(operation.kind));
+  Record(client.JudgeVersionRefusal(status), OperationKindName(operation.kind));
   for (WorkloadStats* stats : {&stats_, &client.stats}) ++(status.ok() ? stats->acknowledged : stats->failed);
 }
 
@@ -39,7 +39,7 @@ Status AdminWorkload::Finish(WorkloadClient& client, Deadline deadline) {
   Step step{
       .client = client, .cluster = *client.observer, .operation = {}, .draw = client.random, .deadline = deadline};
   Status status = CheckFinalState(step);
-  Record(status, "final");
+  Record(client.JudgeVersionRefusal(status), "final");
   return status;
 }
 
