@@ -8,6 +8,7 @@ import os
 import pathlib
 import re
 import resource
+import shlex
 import shutil
 import signal
 import subprocess
@@ -325,7 +326,7 @@ def full_disk(lab):
 
 
 def rare_difference(lab):
-    other = lab.folder / "every-third-run-differs"
+    other = lab.folder / "every third run differs"
     other.write_text(f"""#!{sys.executable}
 import os, sys
 with open(sys.argv[0] + ".count", "ab") as count:
@@ -335,7 +336,8 @@ with open(sys.argv[0] + ".count", "ab") as count:
 os.execv({lab.program!r}, [{lab.program!r}, *sys.argv[1:]])
 """)
     other.chmod(0o755)
-    command = [lab.program, "check-determinism", "--scenarios-dir", lab.scenarios, "--scenario", "tiny", "--seeds", "1..1",
+    scenarios = shutil.copytree(lab.scenarios, lab.folder / "my scenarios")
+    command = [lab.program, "check-determinism", "--scenarios-dir", scenarios, "--scenario", "tiny", "--seeds", "1..1",
                "--other", other]
     done = subprocess.run(command, capture_output=True, text=True, timeout=240)
     check("one try misses a rare difference", done.returncode == 0, done.stdout + done.stderr)
@@ -343,6 +345,9 @@ os.execv({lab.program!r}, [{lab.program!r}, *sys.argv[1:]])
     check("more tries find it and its event, and stop there",
           done.returncode == 13 and "1 seeds of tiny run twice: 1 differences" in done.stdout and "repeated run" not in done.stdout
           and other.with_suffix(".count").stat().st_size == 6, done.stdout + done.stderr)
+    repro = shlex.split(re.search(r"^repro: orrery-sim (.*)$", done.stdout, re.MULTILINE)[1])
+    done = subprocess.run([lab.program, *repro], capture_output=True, text=True, timeout=240)
+    check("the repro line finds it again", done.returncode == 13, done.stdout + done.stderr)
 
 
 def main():

@@ -11,6 +11,7 @@
 
 #include "faults/process/child_process.h"
 #include "faults/process/worker_pool.h"
+#include "runtime/base/quote.h"
 #include "sim/event_log.h"
 
 namespace orrery::faults {
@@ -131,8 +132,9 @@ class DeterminismCheck {
     const std::filesystem::path folder =
         std::filesystem::temp_directory_path() / fmt::format("orrery-determinism-{}", getpid());
     std::filesystem::create_directories(folder);
-    fmt::print("{}\nrepro: {}\n", FindDifferingEvent(seed, folder),
-               DeterminismCommand(options_.scenario, seed, options_.folder_option));
+    fmt::print("{}\nrepro: {}{}\n", FindDifferingEvent(seed, folder),
+               DeterminismCommand(options_.scenario, seed, options_.folder_option),
+               options_.other_program.empty() ? "" : " --other " + QuoteForShell(options_.other_program));
     std::fflush(stdout);
     std::error_code ignored;
     std::filesystem::remove_all(folder, ignored);

@@ -7,6 +7,7 @@
 #include <fstream>
 #include <sstream>
 
+#include "runtime/base/quote.h"
 #include "server/table_reader.h"
 
 namespace orrery::faults {
@@ -231,7 +232,7 @@ Result<std::vector<std::string>> ListScenarios(const std::string& folder) {
 std::string FolderOption(const std::string& scenario, const std::string& folder, const std::string& usual) {
   std::error_code error;
   const bool same = folder == usual || std::filesystem::equivalent(folder, usual, error);
-  return same || IsPath(scenario) ? "" : " --scenarios-dir " + folder;
+  return same || IsPath(scenario) ? "" : " --scenarios-dir " + QuoteForShell(folder);
 }
 
 std::string ScenarioPath(const std::string& name_or_path, const std::string& folder) {
