@@ -255,7 +255,8 @@ RequestSender::Next RequestSender::TryRegion(const Route& route, const Request& 
     return LeaveRegion(route, outcome);
   }
   // A member that knows its leader shows that the region is still there, though the leader may be slow.
-  if (failure->detail && failure->detail->leader_store.valid()) outcome.rpc_failures = 0;
+  // If it does not give the address, as stores up to 0.2.0 do not, only a new lookup may make the leader reachable.
+  if (failure->detail && !failure->detail->leader_address.empty()) outcome.rpc_failures = 0;
   switch (failure->code) {
     case StatusCode::kNotLeader:
     case StatusCode::kUnavailable:

@@ -163,7 +163,6 @@ LeaderHint Peer::Leader() const {
   const auto leader = members_.find(raft_->leader());
   if (leader == members_.end()) return hint;
   hint.store = leader->second.life.store;
-  hint.address = leader->second.address;
   return hint;
 }
 

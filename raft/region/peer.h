@@ -108,7 +108,6 @@ struct PersistTicket {
 /// What a leader hint is made of.
 struct LeaderHint {
   StoreId store;  ///< Invalid if unknown.
-  std::string address;
   Term term;
 };
 

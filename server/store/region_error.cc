@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "api/region_proto.h"
+#include "raft/region/error_reply.h"
 #include "raft/region/store.h"
 #include "runtime/base/tunable_size.h"
 
@@ -21,12 +22,12 @@ const Peer* FindPeer(const Store& store, RegionId region) {
   return found == store.peers().end() ? nullptr : found->second.get();
 }
 
-void AddLeader(RegionId region, const LeaderHint& leader, errorpb::Error& error) {
+void AddLeader(const Store& store, RegionId region, const LeaderHint& leader, errorpb::Error& error) {
   if (!leader.store.valid()) return;
   errorpb::KnownLeader& known = *error.add_known_leaders();
   known.set_region_id(region.value());
   known.set_store_id(leader.store.value());
-  known.set_address(leader.address);
+  known.set_address(KnownAddressOf(store, leader.store));
 }
 
 void TellLeader(const Store& store, const Peer& peer, errorpb::Error& error) {
@@ -37,7 +38,7 @@ void TellLeader(const Store& store, const Peer& peer, errorpb::Error& error) {
   if (leader == nullptr || hint.store == store.parts().self.store) return;
   not_leader.mutable_leader()->set_id(leader->peer.value());
   not_leader.mutable_leader()->set_store_id(hint.store.value());
-  AddLeader(peer.region_id(), hint, error);
+  AddLeader(store, peer.region_id(), hint, error);
 }
 
 /// The client knows one region where there are several now: it needs all of them.
@@ -53,7 +54,7 @@ void TellRegions(const Store& store, const Peer* peer, ByteView row_key, errorpb
   }
   for (const Region& region : regions) {
     *present.add_current_regions() = ToProto(region);
-    AddLeader(region.id, store.peers().at(region.id)->Leader(), error);
+    AddLeader(store, region.id, store.peers().at(region.id)->Leader(), error);
   }
 }
 

@@ -5,7 +5,6 @@
 
 #include "kv/data_machine.h"
 #include "pd/service/pd_leader.h"
-#include "runtime/address_book.h"
 #include "runtime/runtime.h"
 
 namespace orrery {
@@ -51,8 +50,8 @@ std::vector<StoreAddress> RegionService::HoldersOf(const std::vector<KnownRegion
   }
   std::vector<StoreAddress> holders;
   for (const StoreId store : stores) {
-    const std::optional<std::string> address = store_.parts().runtime.addresses.Find(NodeIdOf(store));
-    if (address) holders.push_back({.store = store, .address = *address});
+    std::string address = KnownAddressOf(store_, store);
+    if (!address.empty()) holders.push_back({.store = store, .address = std::move(address)});
   }
   return holders;
 }

@@ -1,0 +1,111 @@
+#include <doctest/doctest.h>
+
+#include "faults/cluster/client_host.h"
+#include "faults/inject/message_filters.h"
+#include "runtime/address_book.h"
+#include "tests/cluster/ailing_cluster.h"
+
+// A client finds a leader on a store that its cluster file does not list.
+
+namespace orrery {
+namespace {
+
+constexpr StoreId kUnlistedStore(4);
+
+class UnlistedStoreScene {
+ public:
+  UnlistedStoreScene() {
+    ClientAddresses().Remove(NodeIdOf(kUnlistedStore));
+    REQUIRE(Read().ok());
+  }
+
+  /// A split makes the client cache a route with the new member, without a lookup.
+  void MoveLeaderOfKey() {
+    const RegionId region = test_.cluster.Overview().regions.back().region.id;
+    AddMember(region, "");
+    test_.Ask([](PdClient& pd, AdminClient& admin, Deadline deadline) {
+      const RegionId lower(pd.GetIds(1, deadline).value());
+      REQUIRE(admin.Split(RowKey(KeyMode::kTransactional, Keyspace(), "a"), lower, deadline).ok());
+    });
+    REQUIRE(Read().ok());
+    MoveLeader(region);
+  }
+
+  /// `address` is the one that the group's membership records.
+  void AddMember(RegionId region, const std::string& address) {
+    Administer(region, [&](AdminClient& group, Deadline deadline) {
+      return group.ChangeMembers({{.store = kUnlistedStore, .address = address}}, {}, deadline);
+    });
+  }
+
+  void MoveLeader(RegionId region) {
+    Administer(region,
+               [](AdminClient& group, Deadline deadline) { return group.TransferLeader(kUnlistedStore, deadline); });
+    test_.Pass(seconds(20));
+    REQUIRE(test_.cluster.simulated().oracle().LeaderOf(region) == kUnlistedStore);
+    REQUIRE_FALSE(ClientAddresses().Find(NodeIdOf(kUnlistedStore)).has_value());
+  }
+
+  Status Read() {
+    Status status;
+    REQUIRE(test_.cluster.RunOnClients({[&](faults::ClientHost& host) {
+      const Deadline deadline = host.DeadlineIn(seconds(20));
+      const auto transaction = host.transactions().Begin({}, deadline);
+      status = transaction.ok() ? (*transaction)->Get("key", deadline).status() : transaction.status();
+    }}));
+    return status;
+  }
+
+  void FilterAtClient(const sim::MessageFilter& filter) { test_.world().Filter({client_}, {}, filter); }
+  AddressBook& ClientAddresses() { return test_.world().RuntimeOf(client_).addresses; }
+
+  const std::string true_address = faults::SimCluster::AsMember(kUnlistedStore).address;
+
+ private:
+  void Administer(RegionId region, const std::function<Status(AdminClient&, Deadline)>& change) {
+    REQUIRE(test_.cluster.Run([&](KvClient& kv, AdminClient& admin) {
+      AdminClient group(test_.Operator(), admin.rpc(), kv, region);
+      REQUIRE(change(group, Deadline::After(test_.cluster.Now(), seconds(50))).ToString() == "OK");
+    }));
+  }
+
+  const NodeId client_ = faults::SimCluster::ClientNode(0);
+  AilingCluster test_{
+      {.stores = 4, .clients = 1, .configure = [](StoreConfig& config) { config.placement.plans = false; }}};
+};
+
+TEST_CASE("Leader address: a follower's refusal is enough to reach the leader") {
+  UnlistedStoreScene scene;
+  scene.MoveLeaderOfKey();
+  scene.FilterAtClient(faults::DropMethod(RpcMethod(KvMethod::kRegions).number()));
+  CHECK(scene.Read().ToString() == "OK");
+}
+
+TEST_CASE("Leader address: a client looks it up if refusals lack it, as those of release 0.2.0 do") {
+  UnlistedStoreScene scene;
+  scene.MoveLeaderOfKey();
+  errorpb::KnownLeader leader;
+  leader.set_address(scene.true_address);
+  const auto hidden = std::make_shared<int>(0);
+  scene.FilterAtClient([hidden, field = leader.SerializeAsString()](Channel, Bytes& message) {
+    constexpr char kUnknownFieldTag = 15 << 3 | 2;
+    if (const size_t at = message.find(field); at != Bytes::npos) {
+      message[at] = kUnknownFieldTag;
+      ++*hidden;
+    }
+    return true;
+  });
+  CHECK(scene.Read().ToString() == "OK");
+  CHECK(*hidden > 0);
+}
+
+TEST_CASE("Leader address: a member of the placement driver is found at its present address") {
+  UnlistedStoreScene scene;
+  scene.AddMember(kPdRegion, "before-the-move:1");
+  scene.MoveLeader(kPdRegion);
+  CHECK(scene.Read().ToString() == "OK");
+  CHECK(scene.ClientAddresses().Find(NodeIdOf(kUnlistedStore)).value_or("none") == scene.true_address);
+}
+
+}  // namespace
+}  // namespace orrery
