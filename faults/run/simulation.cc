@@ -34,6 +34,7 @@
 #include "faults/run/signature.h"
 #include "faults/scenario/run_plan.h"
 #include "pd/service/safe_point_notice.h"
+#include "runtime/address_book.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/fiber/slice_limit.h"
@@ -42,6 +43,7 @@
 #include "sim/trace.h"
 #include "sim/world.h"
 #include "workloads/access/access_workload.h"
+#include "workloads/admin/admin_workload.h"
 #include "workloads/recording_workload.h"
 #include "workloads/redis/redis_workload.h"
 
@@ -219,13 +221,22 @@ class Simulation {
     return Progressed(outcome, "initialise", "the cluster was not initialised");
   }
 
+  /// An application's cluster file lists only the founders. It has to learn the other addresses from the cluster.
+  void ForgetSpares(AddressBook& addresses) const {
+    for (const StoreId store : cluster_.stores()) {
+      if (store.value() > plan_.shape.stores) addresses.Remove(NodeIdOf(store));
+    }
+  }
+
   void StartWorkloads() {
     uint32_t first = 0;
     for (size_t i = 0; i < workloads_.size(); first += plan_.workloads[i].options.clients, ++i) {
       for (uint32_t client = 0; client < plan_.workloads[i].options.clients; ++client) {
         const uint32_t host = plan_.shape.clients_together ? first : first + client;
         ++running_clients_;
-        world_.RunInNode(SimCluster::ClientNode(host), [this, i, client, host, first](Runtime&) {
+        world_.RunInNode(SimCluster::ClientNode(host), [this, i, client, host, first](Runtime& runtime) {
+          // Admin workloads call every store by its id, as an operator does who has the complete list.
+          if (dynamic_cast<AdminWorkload*>(workloads_[i].get()) == nullptr) ForgetSpares(runtime.addresses);
           const AvailabilityLaw::Client self{SimCluster::ClientNode(host), first + client};
           cluster_.Client(host).Spawn({"workload", HashCombine(i, client)},
                                       [this, i, client, self](ClientHost& node) { RunClient(node, i, client, self); });
