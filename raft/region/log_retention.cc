@@ -36,6 +36,7 @@ std::optional<LogIndex> LogRetention::Tick(const raft::Raft& raft, LogIndex firs
   const LogIndex safe = SafeToCompact(raft, applied, keep);
   // Each cut is an entry itself: cut in steps worth it, and never for the sake of the last cut alone, or an idle region
   // would write for ever.
+  first = std::max(first, allowed_cut_.Next());  // The last cut may wait for the region's next turn.
   const uint64_t step = std::max<uint64_t>(2, options_.log_entries_min / 2);
   const bool frees_much =
       sizes_.bytes() > 2 * kLogStepBytes && safe >= first && safe >= sizes_.CutFor(sizes_.bytes() - kLogStepBytes);

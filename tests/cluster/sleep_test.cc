@@ -61,6 +61,20 @@ TEST_CASE("Sleep: its own consistency checks do not keep a region awake") {
   CHECK(cluster.watch().violations().empty());
 }
 
+TEST_CASE("Sleep: cuts of the log do not cause further cuts, however often it is checked") {
+  for (const uint64_t stores : {1, 3}) {
+    CAPTURE(stores);
+    Cluster cluster({.stores = stores, .founders = stores, .tune = [](auto& options) {
+                       SleepSoon(options);
+                       options.region.log_gc_ticks = 1;
+                       options.region.log_entries_min = 0;
+                     }});
+    REQUIRE(cluster.Initialise().ok());
+    cluster.PutMany(0, 10);
+    CHECK(FallsAsleep(cluster));
+  }
+}
+
 TEST_CASE("Sleep: a lost connection does not make a sleeping leader take its members for lagging") {
   Cluster cluster({.tune = SleepSoon});
   REQUIRE(cluster.Initialise().ok());
