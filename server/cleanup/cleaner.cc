@@ -125,9 +125,11 @@ void Cleaner::Audit() {
   if (!audited_.valid()) return;
   const RegionSnapshot state = next->second->Snapshot();
   const DueRanges notes = task_.due();
-  const std::optional<KeySpan> keys = task_.ScopeIn(state.region().begin, state.region().end);
+  std::optional<KeySpan> keys = task_.ScopeIn(state.region().begin, state.region().end);
+  // The border has just been noted, and judging its rows would keep the region of their record awake.
+  if (keys) keys->begin = task_.EndOfBorder(*keys);
   CleanupPortion portion{.state = state};
-  if (!keys || !task_.Read(*keys, portion).ok()) return;
+  if (!keys || keys->begin >= keys->end || !task_.Read(*keys, portion).ok()) return;
   for (const CleanupPortion::Finding& finding : portion.findings) {
     ORRERY_PROBE(runtime_.probes, "server.cleanup.audited");
     ORRERY_ASSERT_THAT(notes.FirstNoted(SpanOfPrefix(finding.span.begin)) == finding.span.begin,

@@ -46,6 +46,8 @@ class CleanupTask {
   virtual void OnPuts(std::span<const WriteBatch::Change> puts) = 0;
   /// Called in each round with the part of its scope that a replica holds.
   virtual void OnReplica(const KeySpan& /*keys*/) {}
+  /// The end of the leading part of `keys` that OnReplica notes whatever it holds. Does not suspend.
+  virtual Bytes EndOfBorder(const KeySpan& keys) const { return keys.begin; }
   /// Reads `span` until the portion is full. Returns where it has stopped: after the span's beginning, and at most at
   /// its end. Errors of the engine. Suspends.
   virtual Result<Bytes> Read(const KeySpan& span, CleanupPortion& portion) = 0;

@@ -116,11 +116,17 @@ void DeadRedisRows::OnPuts(std::span<const WriteBatch::Change> puts) {
 
 /// This store does not see the writes to a record that lies before the region.
 void DeadRedisRows::OnReplica(const KeySpan& keys) {
+  const Bytes end = EndOfBorder(keys);
+  if (end == keys.begin) return;
+  due().NoteAt({.begin = TxnRow(PlaceOfRow(keys.begin)), .end = end},
+               (due().now_ms() / kBorderCheckMs + 1) * kBorderCheckMs);
+}
+
+Bytes DeadRedisRows::EndOfBorder(const KeySpan& keys) const {
   const Bytes first = PlaceOfRow(keys.begin);
   const std::optional<RedisPlaceParts> parts = ParseRedisPlace(first);
-  if (!parts || parts->rest.empty()) return;
-  const Bytes end = BehindRedisKey(first.substr(0, first.size() - parts->rest.size()));
-  due().NoteAt(writes_.SpanOf(first, end), (due().now_ms() / kBorderCheckMs + 1) * kBorderCheckMs);
+  if (!parts || parts->rest.empty()) return keys.begin;
+  return TxnRow(BehindRedisKey(first.substr(0, first.size() - parts->rest.size())));
 }
 
 Result<std::optional<Bytes>> DeadRedisRows::ReadRecord(const RegionSnapshot& state, const Bytes& place) {

@@ -24,6 +24,7 @@ class DeadRedisRows final : public CleanupTask {
   bool is_awaited() const override;
   void OnPuts(std::span<const WriteBatch::Change> puts) override;
   void OnReplica(const KeySpan& keys) override;
+  Bytes EndOfBorder(const KeySpan& keys) const override;
   Result<Bytes> Read(const KeySpan& span, CleanupPortion& portion) override;
   Status Remove(const RegionSnapshot& state, std::vector<Bytes> rows) override;
   DueRanges* remembered() override { return &writes_.collections(); }
