@@ -143,7 +143,9 @@ RpcReply PdService::Refused(Status status) const {
   if (status.code() != StatusCode::kNotLeader || store_.Find(kPdRegion) != nullptr) {
     return ErrorReply(store_, kPdRegion, std::move(status));
   }
-  return RpcReply(std::move(status), Encode(ErrorDetail{.leader_store = pd_.believed_leader()}));
+  const StoreId leader = pd_.believed_leader();
+  return RpcReply(std::move(status),
+                  Encode(ErrorDetail{.leader_store = leader, .leader_address = KnownAddressOf(store_, leader)}));
 }
 
 void PdService::RegisterAt(RpcServer& server) {

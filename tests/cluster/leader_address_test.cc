@@ -46,6 +46,13 @@ class UnlistedStoreScene {
     REQUIRE_FALSE(ClientAddresses().Find(NodeIdOf(kUnlistedStore)).has_value());
   }
 
+  void RemoveFounders(RegionId region) {
+    Administer(region, [](AdminClient& group, Deadline deadline) {
+      return group.ChangeMembers({}, {StoreId(1), StoreId(2), StoreId(3)}, deadline);
+    });
+    test_.Pass(seconds(20));
+  }
+
   Status Read() {
     Status status;
     REQUIRE(test_.cluster.RunOnClients({[&](faults::ClientHost& host) {
@@ -105,6 +112,14 @@ TEST_CASE("Leader address: a member of the placement driver is found at its pres
   scene.MoveLeader(kPdRegion);
   CHECK(scene.Read().ToString() == "OK");
   CHECK(scene.ClientAddresses().Find(NodeIdOf(kUnlistedStore)).value_or("none") == scene.true_address);
+}
+
+TEST_CASE("Leader address: stores that have left the placement driver say where it is") {
+  UnlistedStoreScene scene;
+  scene.AddMember(kPdRegion, scene.true_address);
+  scene.MoveLeader(kPdRegion);
+  scene.RemoveFounders(kPdRegion);
+  CHECK(scene.Read().ToString() == "OK");
 }
 
 }  // namespace
