@@ -261,6 +261,18 @@ TEST_CASE("Cluster TLS: neighbouring modes understand each other, and nobody fal
   }
 }
 
+TEST_CASE("Cluster TLS: a call for the earlier owner of an address is answered, and ends no connection") {
+  TestPki pki;
+  TlsNode caller(1, pki.Issue(StoreNamed(1), kRequire));
+  TlsNode called(2, pki.Issue(StoreNamed(2), kRequire));
+  REQUIRE(caller.Ask(called).ok());
+  caller.Send(3, called.address(), "?");
+  REQUIRE(Eventually([&] { return caller.ends() > 0; }));
+  CheckRefusal(caller.LastError(3), "we expected node 3");
+  CHECK(caller.Ask(called).ok());
+  CHECK(called.ends() == 0);
+}
+
 TEST_CASE("Cluster TLS: a release that knows no refusals still shows why it is refused") {
   CheckRefusal(DecodeHello(EncodeRefusal(kTlsRequired)).status(), "it says \"Refused: TLS is required",
                StatusCode::kInvalidArgument);

@@ -98,6 +98,19 @@ void Connection::Introduce(ByteView words) {
 
 void Connection::Establish() {
   state_ = State::kEstablished;
+  AnswerHello();
+}
+
+bool Connection::PostponeHello() {
+  ORRERY_ASSERT(state_ == State::kGreeting && begin_ >= kHelloSizeBytes);
+  if (!unread().empty()) return false;
+  begin_ -= kHelloSizeBytes;
+  AnswerHello();
+  return true;
+}
+
+/// In plain text ours has been sent already.
+void Connection::AnswerHello() {
   if (tls_ != nullptr && tls_->is_open() && !introduced_) Introduce(EncodeHello(our_hello_));
 }
 

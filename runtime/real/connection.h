@@ -33,7 +33,7 @@ class ConnectionOwner {
   virtual void OnActivity(Connection& connection) = 0;
   /// A blocked Write may go on.
   virtual void OnWritable(Connection& connection) = 0;
-  /// The other side introduced itself: call Establish or Reject.
+  /// The other side introduced itself: call Establish, Reject or PostponeHello.
   virtual void OnHello(Connection& connection, const Hello& hello) = 0;
   virtual void OnFrame(Connection& connection, Channel channel, ByteView payload) = 0;
   /// It ended by itself: refused, closed, reset, or the other side sent something wrong (kInvalidArgument,
@@ -72,6 +72,9 @@ class Connection : public std::enable_shared_from_this<Connection> {
   Status Write(OutQueue& queue);
 
   void Establish();
+  /// Within OnHello. If nothing has followed the Hello yet: answers it, has OnHello called again with the next input,
+  /// and returns true.
+  bool PostponeHello();
   /// From now on, receive memory beyond a small buffer comes from `pool`. Both outlive the call of Close.
   void UsePool(FramePool& pool, Clock& clock);
   /// Says nothing more, drops what comes, so that the other side can still read our Hello and see why. A caller
@@ -100,6 +103,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   void Greet();
   /// Sends our first words: a Hello or a refusal.
   void Introduce(ByteView words);
+  void AnswerHello();
   Status WriteError(int error_number) const;
   void Fail(Status why);
   void FailWith(const char* what, const boost::system::error_code& error);

@@ -95,6 +95,9 @@ void RealNetwork::Establish(Connection& connection, const Hello& hello) {
   const std::shared_ptr<Connection> keep = connection.shared_from_this();
   Peer& peer = PeerOf(hello.endpoint());
   const bool displaces = peer.connected() && peer.boot != hello.boot;
+  // A Hello does not say whom it is for. A connected peer may be looking for a node that had this address before us,
+  // and will hang up without a message. Only a message shows that the call is meant to join or replace the connection.
+  if (connection.inbound() && peer.connected() && !displaces && connection.PostponeHello()) return;
   if (displaces) {
     if (!connection.inbound()) peer.outbound = nullptr;
     EndEpoch(peer, Status(StatusCode::kClosed, "it was restarted"));

@@ -91,6 +91,11 @@ struct TestNode {
 struct Stranger {
   explicit Stranger(const std::string& address) : socket(io) { socket.connect(*ParseNumericAddress(address)); }
   void Write(const Bytes& bytes) { boost::asio::write(socket, boost::asio::buffer(bytes)); }
+  static Bytes Framed(const Bytes& message) {
+    Bytes frame(kFrameHeaderSizeBytes, '\0');
+    EncodeFrameHeader(Channel::kRpc, message, frame.data());
+    return frame + message;
+  }
   /// Everything until the other side closes.
   Bytes ReadAll() {
     Bytes all;
@@ -142,6 +147,20 @@ TEST_CASE("RealNetwork: a stale address book is noticed: another node, ourselves
   one.Send(6, "hello");
   CHECK(one.notes.Await("6 not reached"));
   CHECK(one.LastError(6).message() == "connect 127.0.0.1:1: Connection refused");
+}
+
+TEST_CASE("RealNetwork: a call for the earlier owner of an address leaves the connection to the present one alone") {
+  TestNode one(1);
+  TestNode two(2);
+  one.Knows(2, two.address());
+  one.Knows(3, two.address());
+  one.Send(2, "echo before");
+  REQUIRE(one.notes.Await("2 answer before"));
+  one.Send(3, "hello");
+  REQUIRE(one.notes.Await("3 not reached"));
+  one.Send(2, "echo after");
+  CHECK(one.notes.Await("2 answer after"));
+  CHECK(two.Counters().epochs_ended == 0);
 }
 
 TEST_CASE("RealNetwork: garbage, another version and damaged frames end the connection and nothing else") {
@@ -269,6 +288,23 @@ TEST_CASE("RealNetwork: a superseded process is not used at its known address wh
   CHECK(nodes.server.LastError(2).message().find("a later process has taken the place") != std::string::npos);
 }
 
+TEST_CASE("RealNetwork: a peer that calls again replaces its connection with its first message") {
+  TestNode server(1);
+  const Bytes hello = EncodeHello({.cluster = ClusterId(1), .node = NodeId(9), .boot = 1});
+  Stranger first(server.address());
+  first.Write(hello);
+  while (server.Counters().connections_established == 0) std::this_thread::yield();
+  Stranger second(server.address());
+  second.Write(hello);
+  Bytes answer(kHelloSizeBytes, '\0');
+  boost::asio::read(second.socket, boost::asio::buffer(answer));
+  first.Write(Stranger::Framed("old way"));
+  CHECK(server.notes.Await("9 old way"));
+  second.Write(Stranger::Framed("new way"));
+  CHECK(server.notes.Await("9 new way"));
+  CHECK(server.notes.Await("9 gone"));
+}
+
 TEST_CASE("RealNetwork: a restarted peer ends the old epoch even if the old connection looks alive") {
   TestNode server(1);
   const Hello first_boot{.cluster = ClusterId(1), .node = NodeId(9), .boot = 1};
@@ -334,11 +370,6 @@ struct HalfSender : Stranger {
           large.substr(0, large.size() / 2));
     REQUIRE(server.notes.Await(name + " small"));
     for (int turn = 0; turn < 10; ++turn) server.Counters();  // The server reads what it has room for.
-  }
-  static Bytes Framed(const Bytes& message) {
-    Bytes frame(kFrameHeaderSizeBytes, '\0');
-    EncodeFrameHeader(Channel::kRpc, message, frame.data());
-    return frame + message;
   }
   std::string name;
   Bytes payload = Bytes(size_t{64} << 10, 'x');
