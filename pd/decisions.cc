@@ -36,7 +36,7 @@ Result<StoreRecord> FindStore(const PdState& state, StoreId store) {
   return found->second;
 }
 
-Status CheckRegistration(const PdState& state, const Registration& store) {
+Status CheckRegistration(const PdState& state, const Registration& store, const std::vector<StoreLife>& others_alive) {
   ORRERY_RETURN_IF_ERROR(CheckInitialised(state));
   if (store.cluster != state.cluster().cluster) {
     return Status(StatusCode::kWrongTarget, Name(store.life.store) + " belongs to cluster " + ToString(store.cluster) +
@@ -45,8 +45,12 @@ Status CheckRegistration(const PdState& state, const Registration& store) {
   if (!store.life.store.valid() || !store.life.incarnation.valid() || store.address.empty()) {
     return Status(StatusCode::kInvalidArgument, "a store needs an id, an incarnation and an address");
   }
+  const auto known = state.stores().find(store.life.store);
+  const bool keeps_directory = known != state.stores().end() && known->second.life == store.life;
   for (const auto& [id, other] : state.stores()) {
     if (id == store.life.store || other.state == StoreState::kTombstone || other.address != store.address) continue;
+    // The other may have moved too, and wait for this one's old address.
+    if (keeps_directory && std::ranges::count(others_alive, other.life) == 0) continue;
     return Status(StatusCode::kAlreadyExists,
                   Name(store.life.store) + " says that its address is " + store.address + ", but that is " + Name(id));
   }
@@ -95,7 +99,7 @@ Result<PdCommand> DecideInitialise(const PdState& state, ClusterId cluster, uint
 
 Result<PdCommand> DecideRegister(const PdState& state, const Registration& store,
                                  const std::vector<StoreLife>& others_alive) {
-  ORRERY_RETURN_IF_ERROR(CheckRegistration(state, store));
+  ORRERY_RETURN_IF_ERROR(CheckRegistration(state, store, others_alive));
   StoreRecord record;
   const auto known = state.stores().find(store.life.store);
   if (known != state.stores().end()) {

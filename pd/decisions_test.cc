@@ -86,6 +86,17 @@ TEST_CASE("Stores: who registers is who it says it is, and at nobody else's addr
   CHECK(pd.state.stores().at(StoreId(1)).address == "elsewhere");
 }
 
+TEST_CASE("Stores: two exchange their addresses, once neither reports from its old one") {
+  Pd pd = Pd::With(3);
+  CHECK(DecideRegister(pd.state, Register(1, "2"), {Life(2)}).code() == StatusCode::kAlreadyExists);
+  CHECK(DecideRegister(pd.state, Register(1, "2", 2), {}).code() == StatusCode::kAlreadyExists);  // An empty disk.
+  REQUIRE(pd.Do(DecideRegister(pd.state, Register(1, "2"), {Life(3)})).ok());
+  CHECK(DecideRegister(pd.state, Register(2, "2"), {Life(1)}).code() == StatusCode::kAlreadyExists);
+  REQUIRE(pd.Do(DecideRegister(pd.state, Register(2, "1"), {Life(1), Life(3)})).ok());
+  CHECK(pd.state.stores().at(StoreId(1)).address == "2");
+  CHECK(pd.state.stores().at(StoreId(2)).address == "1");
+}
+
 TEST_CASE("Stores: a lost disk begins another life, and the earlier one never comes back") {
   Pd pd = Pd::With(3);
   CHECK(DecideRegister(pd.state, Register(1, "1", 2), {Life(1)}).code() == StatusCode::kAlreadyExists);
