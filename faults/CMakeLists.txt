@@ -36,7 +36,8 @@ orrery_library(orrery_faults
     invariants/memory_invariant.cc invariants/slow_store_invariant.cc invariants/snapshot_cost_invariant.cc invariants/request_invariant.cc invariants/trouble_log.cc
     recovery/backup_drill.cc recovery/offline_tool.cc recovery/recovered_cluster.cc recovery/recovery_drill.cc
     recovery/write_ledger.cc
-    run/determinism.cc run/recording.cc run/replay_verdict.cc run/signature.cc run/simulation.cc run/simulation_report.cc
+    run/client_setup.cc run/determinism.cc
+    run/recording.cc run/replay_verdict.cc run/signature.cc run/simulation.cc run/simulation_report.cc
     run/cost_meter.cc run/rest_check.cc cluster/sim_observer.cc scenario/run_plan.cc
   LIBRARIES orrery_tikv_network orrery_capsule orrery_oracles orrery_process orrery_recovery orrery_server orrery_sim orrery_tracer
     nlohmann_json::nlohmann_json)

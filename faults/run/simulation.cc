@@ -24,6 +24,7 @@
 #include "faults/invariants/snapshot_cost_invariant.h"
 #include "faults/recovery/recovery_drill.h"
 #include "faults/run/client_names.h"
+#include "faults/run/client_setup.h"
 #include "faults/run/clock_watch.h"
 #include "faults/run/cost_meter.h"
 #include "faults/run/failure.h"
@@ -34,7 +35,6 @@
 #include "faults/run/signature.h"
 #include "faults/scenario/run_plan.h"
 #include "pd/service/safe_point_notice.h"
-#include "runtime/address_book.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/fiber/slice_limit.h"
@@ -43,7 +43,6 @@
 #include "sim/trace.h"
 #include "sim/world.h"
 #include "workloads/access/access_workload.h"
-#include "workloads/admin/admin_workload.h"
 #include "workloads/recording_workload.h"
 #include "workloads/redis/redis_workload.h"
 
@@ -221,13 +220,6 @@ class Simulation {
     return Progressed(outcome, "initialise", "the cluster was not initialised");
   }
 
-  /// An application's cluster file lists only the founders. It has to learn the other addresses from the cluster.
-  void ForgetSpares(AddressBook& addresses) const {
-    for (const StoreId store : cluster_.stores()) {
-      if (store.value() > plan_.shape.stores) addresses.Remove(NodeIdOf(store));
-    }
-  }
-
   void StartWorkloads() {
     uint32_t first = 0;
     for (size_t i = 0; i < workloads_.size(); first += plan_.workloads[i].options.clients, ++i) {
@@ -235,23 +227,13 @@ class Simulation {
         const uint32_t host = plan_.shape.clients_together ? first : first + client;
         ++running_clients_;
         world_.RunInNode(SimCluster::ClientNode(host), [this, i, client, host, first](Runtime& runtime) {
-          // Admin workloads call every store by its id, as an operator does who has the complete list.
-          if (dynamic_cast<AdminWorkload*>(workloads_[i].get()) == nullptr) ForgetSpares(runtime.addresses);
+          ForgetUnlistedStores(plan_.shape, *workloads_[i], runtime.addresses);
           const AvailabilityLaw::Client self{SimCluster::ClientNode(host), first + client};
           cluster_.Client(host).Spawn({"workload", HashCombine(i, client)},
                                       [this, i, client, self](ClientHost& node) { RunClient(node, i, client, self); });
         });
       }
     }
-  }
-
-  std::unique_ptr<OperationFeed> MakeFeed(size_t workload_index, uint32_t client) const {
-    if (plan_.capsule != nullptr) {
-      return std::make_unique<ListedFeed>(plan_.capsule->workloads.at(workload_index), client);
-    }
-    const Random random = random_.Split("workload").Split(workload_index).Split(client);
-    return std::make_unique<DrawnFeed>(*workloads_[workload_index], plan_.workloads[workload_index], client, random,
-                                       plan_.safety);
   }
 
   WorkloadClient ClientOf(ClientHost& node, uint32_t index, Random random) const {
@@ -275,7 +257,7 @@ class Simulation {
     Workload& workload = *workloads_[workload_index];
     WorkloadClient client = ClientOf(node, client_index, random_.Split("client").Split(client_index));
     const std::string& name = client_names_.Of(self.number);
-    const std::unique_ptr<OperationFeed> feed = MakeFeed(workload_index, client_index);
+    const auto feed = MakeOperationFeed(plan_, workload, workload_index, client_index, random_);
     if (workload.name() == RedisWorkload::kName) {
       watch_.Pin(self, [this, &redis = static_cast<RedisWorkload&>(workload), client_index] {
         std::vector<StoreId> stores;

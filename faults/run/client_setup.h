@@ -1,0 +1,22 @@
+#pragma once
+
+#include <cstdint>
+#include <memory>
+
+#include "faults/cluster/operation_feed.h"
+#include "faults/scenario/run_plan.h"
+#include "runtime/address_book.h"
+#include "workloads/workload.h"
+
+/// What a workload's client starts with. Nothing here suspends.
+namespace orrery::faults {
+
+/// An application's cluster file lists only the founders, so it has to learn the other addresses from the cluster.
+/// Admin workloads keep all: they call every store by its id, as an operator does who has the complete list.
+void ForgetUnlistedStores(const ClusterShape& shape, const Workload& workload, AddressBook& addresses);
+
+/// The operations of one client: the capsule's, or drawn from the run's `random`. `plan` and `workload` outlive them.
+std::unique_ptr<OperationFeed> MakeOperationFeed(const RunPlan& plan, const Workload& workload, size_t workload_index,
+                                                 uint32_t client, const Random& random);
+
+}  // namespace orrery::faults
