@@ -45,7 +45,9 @@ Result<Bytes> PdClient::Ask(RpcMethod method, const Bytes& request, Deadline dea
     // An earlier attempt may have been allowed.
     if (maybe_done && IsAccessDenied(reply.status)) return Status(StatusCode::kUnknownOutcome, reply.status.ToString());
     if (!IsRetryable(code) && code != StatusCode::kUnknownOutcome) return reply.status;
-    if (code != StatusCode::kBusy) {
+    if (code != StatusCode::kBusy && !reply.answered) {
+      router_.Miss(target);
+    } else if (code != StatusCode::kBusy) {
       const Result<ErrorDetail> hint = Decode<ErrorDetail>(reply.payload);
       router_.Reject(target, hint.ok() ? std::optional(*hint) : std::nullopt);
     }

@@ -39,10 +39,13 @@ Status RegionFinder::Find(const KeyPlace& place, Deadline deadline) {
   const StoreId target = router_.Target();
   Status status = Ask(target, request, deadline);
   if (status.ok()) {
-    if (known_.Find(place) != nullptr) return status;
+    if (known_.Find(place) != nullptr) {
+      router_.Hit(target);
+      return status;
+    }
     status = Status(StatusCode::kUnavailable, "store " + ToString(target) + " knows no region that holds the key");
   }
-  router_.Reject(target, std::nullopt);
+  router_.Miss(target);
   return status;
 }
 

@@ -15,8 +15,8 @@ struct Runtime;
 /// Asks stores which regions there are, and remembers what they said. One per client.
 class RegionFinder {
  public:
-  /// `stores`: whom to ask; not empty. `patience`: how long one of them is given to answer. The references outlive the
-  /// finder. Until a store answers, the patience grows as ClientOptions::attempt_timeout_max describes.
+  /// `stores`: whom to ask first; not empty. `patience`: how long a store is given to answer. The references outlive
+  /// the finder. Until a store answers, the patience grows as ClientOptions::attempt_timeout_max describes.
   RegionFinder(Runtime& runtime, RpcClient& rpc, std::vector<StoreId> stores, Duration patience,
                Duration patience_max = {});
 

@@ -105,6 +105,10 @@ SendOutcome RequestSender::SendToFirstRegion(RpcMethod method, const Bytes& requ
     const std::optional<Failure> failure =
         Call(router, router.Target(), {.method = method, .encode = encode}, request, deadline, outcome);
     if (!failure) return Next::kDone;
+    if (failure->unreachable) {
+      router.Miss(failure->store);
+      return Next::kRetryLater;
+    }
     const Next next = Redirect(router, *failure);
     if (failure->code == StatusCode::kNotMember && router.AskedAll())
       LearnFirstRegion(regions_, failure->store, deadline);
@@ -191,7 +195,11 @@ std::optional<RequestSender::Failure> RequestSender::Call(Router& router, StoreI
   if (!reply.status.ok()) ++outcome.rpc_failures;
   if (code == StatusCode::kUnknownOutcome) outcome.maybe_applied = true;
   (code == StatusCode::kEpochNotMatch ? outcome.may_fit_again : outcome.may_be_copied) |= reply.answered;
-  return Failure{.store = store, .code = code, .detail = std::move(detail), .in_response = reply.status.ok()};
+  return Failure{.store = store,
+                 .code = code,
+                 .detail = std::move(detail),
+                 .in_response = reply.status.ok(),
+                 .unreachable = !reply.answered && code != StatusCode::kBusy};
 }
 
 /// Takes over what a failure says about where to send next.

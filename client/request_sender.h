@@ -92,6 +92,7 @@ class RequestSender {
     std::optional<ErrorDetail> detail;
     bool in_response;  ///< The RPC succeeded, and its response holds a refusal.
     bool was_sent = true;
+    bool unreachable = false;
   };
 
   SendOutcome Retry(RpcMethod method, FunctionRef<Next(SendOutcome&)> step, Deadline deadline);

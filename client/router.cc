@@ -25,6 +25,33 @@ void Router::Confirm(StoreId store) {
   following_hint_ = false;
   rejected_ = 0;
   delayed_ = 0;
+  missed_ = 0;
+}
+
+void Router::Miss(StoreId store) {
+  if (Target() != store) return;
+  const size_t missed = missed_ + 1;
+  Reject(store, std::nullopt);
+  missed_ = missed;
+  if (missed_ < stores_.size()) return;
+  leader_ = NextUnknownStore();
+  if (!leader_) missed_ = 0;
+}
+
+void Router::Hit(StoreId store) {
+  missed_ = 0;
+  LearnStore(store, "");
+}
+
+/// nullopt at the end of the address book; the next call starts over.
+std::optional<StoreId> Router::NextUnknownStore() {
+  const auto& nodes = addresses_.all();
+  for (auto next = nodes.upper_bound(searched_); next != nodes.end(); ++next) {
+    searched_ = next->first;
+    if (const StoreId store(searched_.value()); !IsClientNode(searched_) && !Knows(store)) return store;
+  }
+  searched_ = NodeId();
+  return std::nullopt;
 }
 
 void Router::Delay(StoreId store) {
@@ -34,6 +61,7 @@ void Router::Delay(StoreId store) {
 void Router::Reject(StoreId store, const std::optional<ErrorDetail>& hint) {
   if (leader_ && *leader_ != store) return;  // A late answer about a store nobody asks any more.
   delayed_ = 0;
+  missed_ = 0;
   const bool hinted = hint && hint->leader_store.valid() && hint->leader_store != store;
   if (hinted) LearnStore(hint->leader_store, hint->leader_address);
   if (hinted && !following_hint_) {
@@ -56,7 +84,11 @@ void Router::Learn(const std::vector<Member>& members) {
 
 void Router::LearnStore(StoreId store, const std::string& address) {
   if (!address.empty()) addresses_.Set(NodeIdOf(store), address);
-  if (std::find(stores_.begin(), stores_.end(), store) == stores_.end()) stores_.push_back(store);
+  if (!Knows(store)) stores_.push_back(store);
+}
+
+bool Router::Knows(StoreId store) const {
+  return std::ranges::find(stores_, store) != stores_.end();
 }
 
 }  // namespace orrery

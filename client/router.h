@@ -24,6 +24,11 @@ class Router {
   /// `store` did not lead or did not answer. `hint` may name the leader; it is followed once, so that two
   /// stores that point at each other do not keep a client in a circle.
   void Reject(StoreId store, const std::optional<ErrorDetail>& hint);
+  /// As Reject, for requests that any store of the cluster may answer or redirect. After a round of nothing but misses,
+  /// the other stores of the address book are asked in turn: the known ones may all have been removed.
+  void Miss(StoreId store);
+  /// `store` answered such a request, and is a known store from now on.
+  void Hit(StoreId store);
   /// `store` was too busy to say whether it leads. It is asked again, but not for ever: it may have lost the lead long
   /// ago, its disk standing still.
   void Delay(StoreId store);
@@ -37,6 +42,8 @@ class Router {
 
  private:
   void LearnStore(StoreId store, const std::string& address);
+  bool Knows(StoreId store) const;
+  std::optional<StoreId> NextUnknownStore();
 
   std::vector<StoreId> stores_;
   AddressBook& addresses_;
@@ -45,6 +52,8 @@ class Router {
   size_t next_ = 0;
   size_t rejected_ = 0;  ///< Since the last Confirm.
   size_t delayed_ = 0;   ///< Since the last other answer.
+  size_t missed_ = 0;    ///< In a row.
+  NodeId searched_;      ///< How far Miss has come in the address book.
 };
 
 }  // namespace orrery

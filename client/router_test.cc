@@ -80,6 +80,52 @@ TEST_CASE("Router: a late rejection by somebody else does not unseat the leader"
   CHECK(router.Target() == StoreId(2));
 }
 
+TEST_CASE("Router: only a whole round of misses leads to the other stores of the address book") {
+  AddressBook addresses;
+  for (const uint64_t node : {1, 2, 7, 8}) addresses.Set(NodeId(node), "store");
+  addresses.Set(NodeId(kClientNodeBit + 1), "client");
+  Router router({StoreId(1), StoreId(2)}, addresses);
+  const auto miss = [&](int times) {
+    std::string asked;
+    while (times-- > 0) {
+      asked += ToString(router.Target());
+      router.Miss(router.Target());
+    }
+    return asked;
+  };
+  SUBCASE("all stores take turns") {
+    CHECK(miss(8) == "12781278");
+  }
+  SUBCASE("any answer starts the round again") {
+    miss(1);
+    SUBCASE("a hit") {
+      router.Hit(StoreId(2));
+    }
+    SUBCASE("a leader") {
+      router.Confirm(StoreId(2));
+    }
+    SUBCASE("a refusal") {
+      router.Reject(StoreId(2), std::nullopt);
+    }
+    CHECK(miss(3).back() == '7');
+  }
+  SUBCASE("a late miss does not count") {
+    router.Miss(StoreId(2));
+    CHECK(miss(3) == "127");
+  }
+  SUBCASE("a store that only refuses does not hide the next one") {
+    miss(2);
+    router.Reject(StoreId(7), std::nullopt);
+    CHECK(miss(3).back() == '8');
+  }
+  SUBCASE("a store that helps is kept") {
+    miss(3);
+    router.Hit(StoreId(8));
+    CHECK(router.Target() == StoreId(8));
+    CHECK(router.stores() == std::vector{StoreId(1), StoreId(2), StoreId(8)});
+  }
+}
+
 TEST_CASE("Session: the lowest unanswered number follows the slowest write") {
   Session session({}, Instant());
   CHECK(session.lowest_unanswered() == 1);

@@ -16,6 +16,7 @@
 #include "cli/common/output.h"
 #include "cli/common/pd_session.h"
 #include "client/keyspace_client.h"
+#include "client/store_tracker.h"
 #include "runtime/address_book.h"
 #include "runtime/base/escape.h"
 #include "runtime/clock.h"
@@ -136,11 +137,13 @@ Status RunBody(Runtime& runtime, ClusterConfig& cluster, const SessionOptions& o
   for (const ClusterStore& store : cluster.stores) client.stores.push_back(store.id);
   KvClient kv(runtime, rpc, client);
   AdminClient admin(runtime, rpc, kv);
+  Task tracker = options.grpc ? Task() : TrackStores(runtime, rpc, client.stores);
   Session session{.cluster = cluster,
                   .runtime = runtime,
                   .rpc = rpc,
                   .kv = kv,
                   .admin = admin,
+                  .store_tracker = tracker,
                   .timeout = options.timeout(),
                   .until = Deadline::After(runtime.clock.Now(), options.timeout()),
                   .json = options.json,

@@ -11,8 +11,9 @@
 #include "runtime/real/real_options.h"
 
 namespace orrery {
+class Task;
 struct ClusterConfig;
-}
+}  // namespace orrery
 
 namespace orrery::cli {
 
@@ -37,6 +38,7 @@ struct Session {
   RpcClient& rpc;
   KvClient& kv;
   AdminClient& admin;
+  Task& store_tracker;  ///< See TrackStores.
   Duration timeout;
   Deadline until;          ///< When a command that gives one answer has to end.
   bool json = false;       ///< -o json.

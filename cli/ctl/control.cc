@@ -295,6 +295,7 @@ Status ChangeMembers(Session& session, AdminClient& admin, const MemberWish& wis
   std::vector<StoreId> remove;
   if (wish.coming) add.push_back(*wish.coming);
   if (wish.leaving) remove.push_back(*wish.leaving);
+  session.store_tracker.Cancel();  // A new member must answer at the given address, not at one that the cluster knows.
   ORRERY_RETURN_IF_ERROR(admin.ChangeMembers(std::move(add), std::move(remove), deadline));
   return PrintMembers(session, admin, session.json, deadline);
 }

@@ -4,6 +4,7 @@
 #include <random>
 
 #include "client/pd_client.h"
+#include "client/store_tracker.h"
 #include "runtime/address_book.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/domain.h"
@@ -112,6 +113,7 @@ void ClientLoop::CallNode::Serve(Runtime& runtime, const ClusterClientOptions& o
   KvClient kv(runtime, rpc, client);
   PdClient pd(runtime, rpc, client.stores);
   TransactionClient transactions(runtime, rpc, pd, client);
+  const Task tracker = TrackStores(runtime, rpc, client.stores);
   TaskGroup calls(runtime.domain, "client calls", kCallsAtOnceMax);
   for (uint64_t number = 0; !closing_; ++number) {
     if (jobs_.empty()) {

@@ -5,10 +5,19 @@
 
 #include "kv/data_machine.h"
 #include "pd/service/pd_leader.h"
+#include "runtime/address_book.h"
 #include "runtime/runtime.h"
 
 namespace orrery {
 namespace {
+
+std::vector<StoreAddress> AllStoresIn(const AddressBook& addresses) {
+  std::vector<StoreAddress> stores;
+  for (const auto& [node, address] : addresses.all()) {
+    if (!IsClientNode(node) && !address.empty()) stores.push_back({.store = StoreId(node.value()), .address = address});
+  }
+  return stores;
+}
 
 Status NotInitialised(const Store& store) {
   return Status(StatusCode::kUnavailable,
@@ -79,8 +88,11 @@ void RegionService::Regions(const Bytes& bytes, Responder responder) {
       response.regions.push_back(KnownRegion{.region = std::move(region), .leader = leader});
     }
   }
-  if (response.regions.empty() && !store_.EverInitialised()) return responder.Complete(NotInitialised(store_));
-  response.stores = HoldersOf(response.regions);
+  const bool range_is_empty = !request->end.empty() && request->begin == request->end;  // As TrackStores asks.
+  if (!range_is_empty && response.regions.empty() && !store_.EverInitialised()) {
+    return responder.Complete(NotInitialised(store_));
+  }
+  response.stores = range_is_empty ? AllStoresIn(store_.parts().runtime.addresses) : HoldersOf(response.regions);
   responder.Complete(Encode(response));
 }
 

@@ -33,8 +33,30 @@ class Shell(harness.Cluster):
 
     def status_checks(self):
         """How often clients have met a lock and asked what has become of its transaction."""
+        return self.requests(b"KvCheckTxnStatus")
+
+    def requests(self, method):
         pages = b"".join(self.cluster.page(i, "/metrics") for i in self.ports)
-        return sum(map(int, re.findall(rb'orrery_request_seconds_count{method="KvCheckTxnStatus"} (\d+)', pages)))
+        return sum(map(int, re.findall(rb'orrery_request_seconds_count{method="%s"} (\d+)' % method, pages)))
+
+    def move(self, *stores):
+        for store, port in zip(stores, harness.free_ports(len(stores)), strict=True):
+            self.kill(store)
+            self.cluster.tables[store]["address"] = f"127.0.0.1:{port}"
+        self.cluster.write_config()
+        for store in stores:
+            self.start(store)
+        wanted = [table["address"] for table in self.cluster.tables.values()]
+        self.await_true(lambda: [row["address"] for row in self.cluster.ctl("store", "list")] == wanted, "an old address is listed")
+
+    def test_an_idle_shell_follows_the_stores_to_new_addresses(self):
+        shell = self.holder("rollback")
+        self.move(3)
+        lookups = self.requests(b"Regions")
+        self.await_true(lambda: self.requests(b"Regions") >= lookups + 3, "the shell does not ask for addresses")
+        self.move(1, 2)
+        shell.communicate("put raw 1\nbegin\nput key 1\ncommit\n", timeout=2 * PATIENCE_SECONDS)
+        self.assertEqual(shell.returncode, harness.OK)
 
     def test_it_tells_what_was_done(self):
         self.assertEqual(self.shell("put k v\nget k\ndel k\nbegin\ninsert t 1\nlock u\nrollback\n"),

@@ -1,5 +1,6 @@
 #include <doctest/doctest.h>
 
+#include "client/store_tracker.h"
 #include "faults/cluster/client_host.h"
 #include "faults/inject/message_filters.h"
 #include "runtime/address_book.h"
@@ -120,6 +121,29 @@ TEST_CASE("Leader address: stores that have left the placement driver say where 
   scene.MoveLeader(kPdRegion);
   scene.RemoveFounders(kPdRegion);
   CHECK(scene.Read().ToString() == "OK");
+}
+
+TEST_CASE("Store tracking: an idle client outlasts the only store that it began with") {
+  constexpr StoreId kInitial = kUnlistedStore;  // It leads nothing.
+  AilingCluster test(
+      {.stores = 4, .clients = 1, .configure = [](StoreConfig& config) { config.placement.plans = false; }});
+  const NodeId client = faults::SimCluster::ClientNode(0);
+  const auto gone = std::make_shared<bool>(false);
+  test.world().Filter({client}, {NodeIdOf(kInitial)}, [gone](Channel, Bytes&) { return !*gone; });
+  REQUIRE(test.cluster.RunOnClients({[&](faults::ClientHost& host) {
+    Runtime& runtime = host.runtime();
+    for (const uint64_t other : {1, 2, 3}) runtime.addresses.Remove(NodeId(other));
+    const Task tracker = TrackStores(runtime, host.rpc(), {kInitial});
+    const ClientOptions options{.stores = {kInitial}};
+    KvClient for_keys(runtime, host.rpc(), options);
+    KvClient for_members(runtime, host.rpc(), options);
+    PdClient pd(runtime, host.rpc(), options.stores);
+    runtime.scheduler.SleepFor(seconds(3));
+    *gone = true;
+    CHECK(for_keys.Regions("", "", host.DeadlineIn(seconds(20))).ok());
+    CHECK(AdminClient(runtime, host.rpc(), for_members).Members(host.DeadlineIn(seconds(20))).ok());
+    CHECK(pd.GetTimestamp(host.DeadlineIn(seconds(20))).ok());
+  }}));
 }
 
 }  // namespace
