@@ -70,6 +70,7 @@ class StoreCommands {
     }
     if (!Allows(call, request, reply)) return;
     (parts_.transactions.*method)(call, request, [this, reply = std::move(reply)](Response response) mutable {
+      static_cast<void>(this);  // Unused for responses without a region error.
       if constexpr (requires { response.region_error(); }) {
         if (response.has_region_error()) keys_.Translate(*response.mutable_region_error());
       }

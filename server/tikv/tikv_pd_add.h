@@ -38,9 +38,9 @@ inline void FinishWithError(GrpcServerCall& call, const Status& status) {
 
 template <class Ready>
 void TikvPd::AwaitLeader(Ready ready) const {
-  constexpr Duration kPatience = milliseconds(2500);  // Clients wait three seconds.
+  constexpr Duration kPdTimeout = milliseconds(2500);  // Clients wait three seconds.
   constexpr Duration kLookAgain = milliseconds(50);
-  const Deadline deadline = Deadline::After(parts_.runtime.clock.Now(), kPatience);
+  const Deadline deadline = Deadline::After(parts_.runtime.clock.Now(), kPdTimeout);
   while (!ready() && !deadline.PassedAt(parts_.runtime.clock.Now())) parts_.runtime.scheduler.SleepFor(kLookAgain);
 }
 
