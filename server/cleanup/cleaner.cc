@@ -72,10 +72,16 @@ void Cleaner::BeginPasses() {
     const std::optional<KeySpan> keys = task_.ScopeIn(peer->region().begin, peer->region().end);
     if (!keys) continue;
     task_.OnReplica(*keys);
+    const KeySpan border{.begin = keys->begin, .end = std::min(task_.EndOfBorder(*keys), keys->end)};
     if (peer->is_leader() && left_to_leaders_.FirstIn(*keys)) {
       ORRERY_PROBE(runtime_.probes, "server.cleanup.taken_over");
       left_to_leaders_.Remove(*keys);
+      if (!border.empty()) task_.due().Note(border, 0);
       task_.CheckAgainNow(*keys);
+    } else if (!peer->is_leader() && !border.empty() && task_.due().ready().FirstIn(border)) {
+      // The leader may learn minutes later that these rows are due. Until then, each check would wake another region.
+      left_to_leaders_.Add(*keys);
+      task_.due().Finish(border);
     }
     if (task_.due().ready().FirstIn(*keys)) passes_.try_emplace(region, Pass{.began = runtime_.clock.Now()});
   }

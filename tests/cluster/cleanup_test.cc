@@ -171,6 +171,32 @@ TEST_CASE("Cleanup: a new leader at once removes what it had left to the old one
   }
 }
 
+TEST_CASE("Cleanup: only the leader judges members whose record is in another region, and a new one does at once") {
+  constexpr uint64_t kMembers = 300;
+  CleanupScene scene;
+  scene.Redis(kMembers, "r('sadd', 'set', i)");
+  scene.SplitAt(TxnRow(RedisPlace(0, "set") + kRedisRow));
+  scene.LeadAt(2);
+  const std::string reads = R"(orrery_cleanup_read_rows_total{task="redis"})";
+  const double leader_before = scene.MetricOf(2, reads);
+  const double follower_before = scene.MetricOf(3, reads);
+  for (int i = 0; i < 31 && scene.MetricOf(2, reads) == leader_before; ++i) scene.Wait(seconds(10));
+  scene.Wait(seconds(10));
+  CHECK(scene.MetricOf(2, reads) > leader_before);
+  CHECK(scene.MetricOf(3, reads) == follower_before);
+
+  // The next regular check is minutes away, and the others use up their notes while they have no leader.
+  scene.Redis(1, "r('del', 'set')");
+  scene.Wait(milliseconds(300));
+  scene.cluster.Crash(StoreId(2));
+  scene.cluster.Crash(StoreId(3));
+  scene.Wait(seconds(10));
+  scene.cluster.Boot(StoreId(3));
+  scene.Wait(seconds(25));
+  const std::string removed = "orrery_redis_sweep_removed_rows_total";
+  CHECK(scene.MetricOf(1, removed) + scene.MetricOf(3, removed) >= kMembers);
+}
+
 TEST_CASE("Cleanup: all that dies leaves the disk, whatever happens to the stores in between") {
   for (const std::string event : {"nothing", "restart", "no cache", "snapshot", "split"}) {
     INFO(event);
