@@ -63,13 +63,13 @@ class ClusterTracer::State::StoreTracer final : public StoreObserver, public Req
     if (const std::string late = state_.pauses.at(store_).OnRequest(state_.world.Now(), method); !late.empty()) {
       Mine().report("late-request", late, "");
     }
-    OnReply audit = AuditOfReply(method, request);
-    if (!state_.has_trace()) return audit;
+    OnReply judge = AuditOfReply(method, request);
+    if (!state_.has_trace()) return judge;
     std::string text = fmt::format("call {} {}{}", ++state_.calls, method, FieldsText(request, TracedValue));
     Mine().Line("request", text);
-    return [this, audit = std::move(audit), text = std::move(text)](const google::protobuf::Message& response) {
+    return [this, judge = std::move(judge), text = std::move(text)](const google::protobuf::Message& response) {
       Mine().Line("reply", text + " -> " + ResponseText(response, TracedValue));
-      audit(response);
+      judge(response);
     };
   }
   void OnCommand(RegionId region, LogIndex index, Term term, size_t place, ByteView command,
