@@ -8,6 +8,7 @@
 #include <rocksdb/status.h>
 
 #include <cerrno>
+#include <cstdio>
 #include <string>
 
 #include "sim/rocks/hook_state.h"
@@ -19,10 +20,14 @@ using orrery::sim::SimEnv;
 
 namespace {
 
-/// libc's own definition. Condition variables have two versions on x86-64; the plain lookup may find the old one.
+/// The definition that ours replaces: a sanitizer's, or else libc's. Clang links sanitizers into the program, where
+/// RTLD_NEXT does not look. Condition variables have two versions on x86-64; the plain lookup may find the old one.
 template <class Function>
 Function Original(const char* name) {
-  void* found = dlvsym(RTLD_NEXT, name, "GLIBC_2.3.2");
+  char interceptor[64];
+  std::snprintf(interceptor, sizeof(interceptor), "__interceptor_%s", name);
+  void* found = dlsym(RTLD_DEFAULT, interceptor);
+  if (found == nullptr) found = dlvsym(RTLD_NEXT, name, "GLIBC_2.3.2");
   if (found == nullptr) found = dlsym(RTLD_NEXT, name);
   ORRERY_ASSERT_THAT(found != nullptr, name);
   return reinterpret_cast<Function>(found);
