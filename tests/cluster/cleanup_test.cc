@@ -185,16 +185,11 @@ TEST_CASE("Cleanup: only the leader judges members whose record is in another re
   CHECK(scene.MetricOf(2, reads) > leader_before);
   CHECK(scene.MetricOf(3, reads) == follower_before);
 
-  // The next regular check is minutes away, and the others use up their notes while they have no leader.
+  scene.LeadAt(3, seconds(6));  // The next regular check is minutes away.
+  CHECK(scene.MetricOf(3, reads) > follower_before);
   scene.Redis(1, "r('del', 'set')");
-  scene.Wait(milliseconds(300));
-  scene.cluster.Crash(StoreId(2));
-  scene.cluster.Crash(StoreId(3));
-  scene.Wait(seconds(10));
-  scene.cluster.Boot(StoreId(3));
-  scene.Wait(seconds(25));
-  const std::string removed = "orrery_redis_sweep_removed_rows_total";
-  CHECK(scene.MetricOf(1, removed) + scene.MetricOf(3, removed) >= kMembers);
+  scene.Wait(seconds(15));
+  CHECK(scene.MetricOf(3, "orrery_redis_sweep_removed_rows_total") >= kMembers);
 }
 
 TEST_CASE("Cleanup: all that dies leaves the disk, whatever happens to the stores in between") {
