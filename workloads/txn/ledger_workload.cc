@@ -81,12 +81,11 @@ Result<LedgerWorkload::Tracked> LedgerWorkload::Begin(ProtocolClient& protocol, 
   tracked.audit = audit_.Begin(std::move(plan));
   ORRERY_ASSIGN_OR_RETURN(tracked.txn.start, protocol.Now());
   audit_.Started(tracked.audit, tracked.txn.start);
-  tracked.client = &step.client;
   tracked.version = ledger_.Begin(tracked.txn.start, writes);
   return tracked;
 }
 
-Status LedgerWorkload::End(const Tracked& tracked, const Status& status) {
+Status LedgerWorkload::End(WorkloadClient& client, const Tracked& tracked, const Status& status) {
   const ProtocolTransaction& txn = tracked.txn;
   if (status.code() == StatusCode::kCorruption) return status;
   if (txn.commit != Timestamp()) {
@@ -95,16 +94,16 @@ Status LedgerWorkload::End(const Tracked& tracked, const Status& status) {
     return Status::Ok();
   }
   const Status outcome = txn.may_commit ? Status(StatusCode::kUnknownOutcome, status.ToString()) : status;
-  tracked.client->cannot_retry |= tracked.client->LacksSpace(status);  // TiKV's clients give up at once, too.
+  client.cannot_retry |= client.LacksSpace(status);  // TiKV's clients give up at once, too.
   if (!txn.may_commit) ledger_.Aborted(tracked.version);
-  audit_.Failed(tracked.audit, outcome, txn.failure, tracked.client->LacksSpace(outcome));
+  audit_.Failed(tracked.audit, outcome, txn.failure, client.LacksSpace(outcome));
   return outcome;
 }
 
 Status LedgerWorkload::Conclude(ProtocolClient& protocol, Tracked& tracked, const Status& prewritten) {
   ProtocolTransaction& txn = tracked.txn;
   const bool open = prewritten.ok() && txn.commit == Timestamp();
-  const Status outcome = End(tracked, open ? protocol.CommitPrimary(txn) : prewritten);
+  const Status outcome = End(protocol.client(), tracked, open ? protocol.CommitPrimary(txn) : prewritten);
   if (txn.may_commit && !outcome.ok()) return outcome;
   const Status unlocked = protocol.Unlock(txn);
   if (unlocked.ok() && outcome.ok()) ledger_.Unlocked(tracked.version);
@@ -121,7 +120,7 @@ Status LedgerWorkload::Write(ProtocolClient& protocol, Step& step, const std::ve
   if (step.draw.Chance(0.5)) txn.commit_window = kCommitWindows[step.draw.Below(std::size(kCommitWindows))];
   const Status prewritten = protocol.Prewrite(txn);
   if (!prewritten.ok() || !step.draw.Chance(kLeaveLocksShare)) return Conclude(protocol, tracked, prewritten);
-  return End(tracked, txn.commit == Timestamp() ? protocol.CommitPrimary(txn) : prewritten);
+  return End(protocol.client(), tracked, txn.commit == Timestamp() ? protocol.CommitPrimary(txn) : prewritten);
 }
 
 Result<ProtocolClient::Rows> LedgerWorkload::Read(ProtocolClient& protocol, const std::vector<Bytes>& keys,

@@ -38,7 +38,6 @@ class LedgerWorkload : public Workload {
     ProtocolTransaction txn;
     VersionLedger::Id version = 0;
     AbortAudit::Id audit = 0;
-    WorkloadClient* client = nullptr;
   };
   /// Entries of kinds in a draw: a kind is as likely as it is frequent.
   using Mix = std::span<const OperationKind>;
@@ -63,7 +62,7 @@ class LedgerWorkload : public Workload {
   Result<Tracked> Begin(ProtocolClient& protocol, Step& step, const std::vector<Bytes>& keys, Duration lock_ttl,
                         double delete_share = kDeleteShare);
   /// Records the outcome that `status` stands for. Returns it, as kUnknownOutcome where that applies.
-  Status End(const Tracked& tracked, const Status& status);
+  Status End(WorkloadClient& client, const Tracked& tracked, const Status& status);
   /// Commits, unless `prewritten` is an error; records the outcome and removes the locks.
   Status Conclude(ProtocolClient& protocol, Tracked& tracked, const Status& prewritten);
   /// A whole transaction, with a drawn commit protocol. Some leave their locks for others to resolve.
