@@ -42,7 +42,8 @@ TEST_CASE("EntryTree: it is ordered like a map, and cursors survive inserts") {
     EntryTree::Cursor old;
     auto old_place = model.end();
     for (uint64_t i = 0; i < 12'000; ++i) {
-      const ModelKey key(RandomUserKey(random, shape, i), random.NextU64());
+      const uint64_t suffix = random.NextU64();
+      const ModelKey key(RandomUserKey(random, shape, i), suffix);
       const Bytes internal = InternalKey(key);
       Encoder(entries.emplace_back()).Varint(internal.size()).Raw(internal);
       tree.Insert(entries.back().data());

@@ -21,6 +21,7 @@ import sys
 from collections import namedtuple
 from collections.abc import Iterable, Iterator
 
+import draw_order
 import tested_invariants
 
 Offence = namedtuple("Offence", "path line rule message")
@@ -235,31 +236,11 @@ def check_mutable_state(source):
                           "is mutable state outside of any object; make it a member and pass the object")
 
 
-DRAW = re.compile(r"\b\w*(?:random|draw|rng|dice|pauses)\w*(?:\(\))?(?:\.|->)(?:NextU64|Below|Between|Chance|Skewed)\s*\(")
-
-
-def pieces_in_order(statement):
-    """Splits off what surely comes first: the head of an `if`, and the condition of a `?:` that is nobody's argument."""
-    head = re.match(r"\s*(?:else\s+)?(?:if|while|switch)\s*(?:constexpr\s*)?\(", statement)
-    if head:
-        depth, at = 1, head.end()
-        while at < len(statement) and depth > 0:
-            depth += {"(": 1, ")": -1}.get(statement[at], 0)
-            at += 1
-        return pieces_in_order(statement[:at].strip()[statement.strip().index("("):]) + pieces_in_order(statement[at:])
-    condition, question, rest = statement.partition("?")
-    if question and condition.count("(") == condition.count(")"):
-        return [condition] + re.split(r"(?<!:):(?!:)", rest)
-    return [statement]
-
-
 def check_two_draws(source):
     """Compilers differ in the order in which they evaluate arguments and operands."""
-    for found in re.finditer(r"[^;{}]+", source.code):
-        if any(len(DRAW.findall(piece)) > 1 for piece in pieces_in_order(found.group(0))):
-            first = found.start() + DRAW.search(found.group(0)).start()
-            yield Offence(source.path, source.code.count("\n", 0, first) + 1, "two_draws",
-                          "draws twice in one expression, in an order that compilers choose; use a variable for each")
+    for line in sorted({source.code.count("\n", 0, offset) + 1 for offset in draw_order.unordered_draws(source.code)}):
+        yield Offence(source.path, line, "two_draws",
+                      "draws twice in one expression, in an order that compilers choose; use a variable for each")
 
 
 def check_words(source):

@@ -24,12 +24,22 @@ class TwoDraws(unittest.TestCase):
         for line in ("Crash(1 + random.Below(60), random.Chance(0.7) ? kPower : kKill);",
                      "f(strike.random.Below(2), strike.random.Below(3));",
                      "const auto x = random_.Below(2) + random_.Below(3);",
+                     "Send(Step(favorite, draws), draws.Chance(0.7));",
+                     "Put(Key(step.draw), Value(step.draw, 3));",
+                     "Put({.size = random.Below(2)}, random.Below(3));",
+                     "Put(a ? random.Below(2) : 0, b && random.Chance(0.5));",
+                     "Random own(1); Put(own.Below(2), own.Below(3));",
+                     "const auto key = [&] { return random.Below(9); }; Put(key(), key());",
+                     "int A() { return random_.Below(9); } int B() const { return A(); } int C() { return A() - B(); }",
                      "if (random.Chance(0.5) == random.Chance(0.1)) return;"):
             self.assertEqual(self.rules(line), ["two_draws"], line)
 
     def test_draws_in_a_certain_order_are_not(self):
         for line in ("if (random.Chance(0.2)) bytes.resize(random.Below(5));",
                      "const auto x = random.Chance(0.6) ? random.Below(2) : random.Below(3);",
+                     "Put({Key(random), Value(random)});",
+                     "Value(random, random.Below(9));",
+                     "Spawn(random.NextU64(), [&] { Put(random.Below(2)); });",
                      "const auto x = random.Below(2); const auto y = random.Below(3);"):
             self.assertEqual(self.rules(line), [], line)
 

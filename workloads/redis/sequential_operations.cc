@@ -76,7 +76,8 @@ class SequentialRound {
         Status status;
         for (size_t step = 0; step < kStepsPerConnection && status.ok(); ++step) {
           runtime.scheduler.SleepFor(Duration(draws.Below(static_cast<uint64_t>(pause_max.count()))));
-          status = Send(visits[i], Draw(favorite, draws), draws.Chance(0.7));
+          const bool scripted = draws.Chance(0.7);
+          status = Send(visits[i], Draw(favorite, draws), scripted);
         }
         if (!status.ok() && failed.code() != StatusCode::kCorruption) failed = status;
       });
