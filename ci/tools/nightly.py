@@ -10,6 +10,7 @@ build/ledger/ledger.json remembers all nights. Exit code 1 if a stage failed or 
 import argparse
 import collections
 import contextlib
+import itertools
 import json
 import re
 import shutil
@@ -275,14 +276,15 @@ def sanitized_tests(preset, names, timeout):
 
 
 def sanitizers(seconds, day, seed):
-    """In the short form: the tests with threads under TSan, and seeds under ASan."""
+    """In the short form: the tests with threads under TSan, and seeds under ASan, always with one of `everything`."""
     began = time.monotonic()
     if seconds >= FULL_SANITIZERS:
         verdicts = [sanitized_tests(preset, (), seconds + 1800) for preset in ("asan", "tsan")]
         runs = [("everything", mix.first_seed(seed) + number) for number in range(10)]
     else:
         verdicts = ["short form, no unit tests under asan", sanitized_tests("tsan", THREAD_TESTS, seconds + 1800)]
-        runs = within([(name, seed) for name in rotated(scenario_names(), day)], seconds - (time.monotonic() - began))
+        others = [(name, seed) for name in rotated(scenario_names(), day) if name != "everything"]
+        runs = itertools.chain(within(others, seconds - (time.monotonic() - began)), [("everything", seed)])
     preset = asan_preset(seconds)
     return "; ".join([*verdicts, f"{preset} and release: {compare_builds(program('orrery-sim', preset), runs)} fingerprints equal"])
 
