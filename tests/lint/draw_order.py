@@ -11,7 +11,8 @@ from collections.abc import Iterator
 NAMES = "random|draw|rng|dice|pauses"
 GENERATOR = re.compile(rf"\w*(?:{NAMES})\w*")
 METHODS = {"NextU64", "Below", "Between", "Chance", "Skewed", "Fill"}
-TOKEN = re.compile(r"\w+|::|->|&&|\|\||[=!<>]=|\S")
+# A name includes its template arguments, whose `,` and `&&` order nothing.
+TOKEN = re.compile(r"\w+(?:<[\w\s:,&*<>]*>)?|::|->|&&|\|\||[=!<>]=|\S")
 HEADS = {"if", "for", "while", "switch"}
 ORDERING = {";", "?", ":", "&&", "||", "="}
 

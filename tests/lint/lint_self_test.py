@@ -24,6 +24,8 @@ class TwoDraws(unittest.TestCase):
         for line in ("Crash(1 + random.Below(60), random.Chance(0.7) ? kPower : kKill);",
                      "f(strike.random.Below(2), strike.random.Below(3));",
                      "const auto x = random_.Below(2) + random_.Below(3);",
+                     "x = random.Below(2) + Scale<A, B<C, 2>>(random.Below(3));",
+                     "x = random.Below(2) + static_cast<T&&>(random.Below(3));",
                      "Send(Step(favorite, draws), draws.Chance(0.7));",
                      "Put(Key(step.draw), Value(step.draw, 3));",
                      "Put({.size = random.Below(2)}, random.Below(3));",
