@@ -1,5 +1,6 @@
 #include <doctest/doctest.h>
 
+#include "client/region_finder.h"
 #include "client/store_tracker.h"
 #include "faults/cluster/client_host.h"
 #include "faults/inject/message_filters.h"
@@ -143,6 +144,17 @@ TEST_CASE("Store tracking: an idle client outlasts the only store that it began 
     CHECK(for_keys.Regions("", "", host.DeadlineIn(seconds(20))).ok());
     CHECK(AdminClient(runtime, host.rpc(), for_members).Members(host.DeadlineIn(seconds(20))).ok());
     CHECK(pd.GetTimestamp(host.DeadlineIn(seconds(20))).ok());
+
+    // A store that answers a lookup takes turns with the initial one from then on.
+    RegionFinder finder(runtime, host.rpc(), options.stores, seconds(1));
+    const KeyPlace place{.row_key = RowKey(KeyMode::kTransactional, Keyspace(), "key")};
+    REQUIRE_FALSE(finder.Find(place, host.DeadlineIn(seconds(20))).ok());
+    REQUIRE(finder.Find(place, host.DeadlineIn(seconds(20))).ok());
+    const StoreId found = finder.router().Target();
+    finder.AskAnother();
+    CHECK(finder.router().Target() == kInitial);
+    finder.AskAnother();
+    CHECK(finder.router().Target() == found);
   }}));
 }
 
