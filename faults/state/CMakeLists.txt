@@ -8,6 +8,6 @@ target_compile_options(orrery_state_checks PRIVATE -fno-access-control)
 target_link_libraries(orrery_faults PUBLIC orrery_state_checks)
 
 orrery_test(orrery_state_checks_test ALONE
-  SOURCES state_checker_test.cc state_rules_test.cc
+  SOURCES ascending_lookup_test.cc state_checker_test.cc state_rules_test.cc
   LIBRARIES orrery_sim_rocks_hooks orrery_faults)
 target_compile_options(orrery_state_checks_test PRIVATE -fno-access-control)

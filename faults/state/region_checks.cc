@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "faults/state/ascending_lookup.h"
 #include "faults/state/component_checks.h"
 #include "server/node/store_data.h"
 #include "storage/store_directory.h"
@@ -9,20 +10,35 @@
 namespace orrery::faults {
 namespace {
 
-bool IndexCovers(const RangeIndex& index, const Region& region) {
-  const auto begin = index.begins_.find(region.id);
-  if (begin == index.begins_.end() || begin->second > region.begin) return false;
-  const Bytes& end = index.by_begin_.at(begin->second).end;
-  return end.empty() || (!region.end.empty() && region.end <= end);
+/// Joins by region, not by key: borders may be kilobytes long and differ only at their ends.
+void CheckRangeIndex(const Inspection& at, const Store& store) {
+  struct Claim {
+    RegionId region;
+    ByteView begin;
+    ByteView end;
+  };
+  std::vector<Claim> claims;
+  claims.reserve(store.ranges_.by_begin_.size());
+  for (const auto& [begin, range] : store.ranges_.by_begin_) claims.push_back({range.region, begin, range.end});
+  std::ranges::sort(claims, {}, &Claim::region);
+  AscendingLookup begins(store.ranges_.begins_);
+  for (const auto& [id, peer] : store.peers()) {
+    if (peer->stopped() || peer->installing() || !peer->initialised() || id == kPdRegion) continue;
+    const Region& region = peer->region();
+    const auto claim = std::ranges::lower_bound(claims, id, {}, &Claim::region);
+    const Bytes* const begin = begins.Find(id);
+    const bool is_listed = claim != claims.end() && claim->region == id && begin != nullptr && *begin == claim->begin;
+    const bool covers = is_listed && claim->begin <= region.begin &&
+                        (claim->end.empty() || (!region.end.empty() && region.end <= claim->end));
+    at.rules.About(at.store, id);
+    at.rules.Derived("in-range-index", covers ? 1 : 0, 1);
+  }
 }
 
 /// `is_between_turns`: within a turn of the store's loop, its lists lag behind the replicas.
 void CheckListed(const Inspection& at, const Store& store, const Peer& peer, bool is_between_turns) {
   const RegionId id = peer.region_id();
   if (peer.stopped() || peer.installing()) return;
-  if (peer.initialised() && id != kPdRegion) {
-    at.rules.Derived("in-range-index", IndexCovers(store.ranges_, peer.region()) ? 1 : 0, 1);
-  }
   if (!is_between_turns || std::ranges::count(store.dirty_, id) > 0) return;
   at.rules.Derived("in-merging-list", store.merging_.count(id), peer.merge().role == MergeRole::kNone ? 0 : 1);
   if (peer.NeedsTick()) at.rules.Derived("in-ticking-list", store.ticking_.count(id), 1);
@@ -36,9 +52,10 @@ void CheckUnfinishedWork(const Inspection& at, const Store& store, size_t instal
   at.rules.Held("uncleared-replicas", clearing + store.leaving_.size(), helpers);
   at.rules.Held("installing-replicas", installing, helpers);
   size_t owned = 0;
+  AscendingLookup logs(store.parts_.logs.groups_);
   for (const auto& [region, begin] : store.ranges_.begins_) {
     // A founder has its log and its range before its first batch is durable, and is a replica only then.
-    owned += store.parts_.logs.Find(region) != nullptr || store.leaving_.contains(region) ? 1 : 0;
+    owned += logs.Find(region) != nullptr || store.leaving_.contains(region) ? 1 : 0;
   }
   at.rules.HeldExactly("claimed-ranges", store.ranges_.by_begin_.size(), owned);
 }
@@ -57,6 +74,7 @@ void CheckRegions(const Inspection& at) {
   StoreData& data = at.layers.data;
   const Store& store = data.store();
   const bool is_between_turns = WaitsIn(store.loop_, "store loop");
+  CheckRangeIndex(at, store);
   uint64_t pending_bytes = 0;
   uint64_t log_bytes = 0;
   size_t installing = 0;

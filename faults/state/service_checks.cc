@@ -16,19 +16,24 @@ void CheckReadBudget(const Inspection& at, const char* item, const ReadBudget& b
   at.rules.Held(item, budget.reserved_bytes() + (is_locked ? 1 : 0), readers);
 }
 
-/// Returns how many writes are in flight or wait.
-size_t CheckRawWrites(const Inspection& at, size_t pausers) {
-  size_t writes = 0;
+void CheckRawWrites(const Inspection& at, size_t pausers) {
   for (const auto& [region, led] : at.layers.data.raw().led_) {
     at.rules.About(at.store, region);
     const LogEnd& end = led.log_end_;
     at.rules.Held("raw-latches", led.latches_.size(), at.layers.data.raw_reads_.count());
     at.rules.Held("log-end-index", end.rows_.size() + end.names_.size() + end.clocks_.size(), end.in_flight());
     at.rules.Held("write-pause", static_cast<uint64_t>(led.pause_.use_count()), pausers);
-    // A repeat of an applied write waits among the reads.
-    writes += end.in_flight() + led.latches_.size() + at.layers.data.store().Find(region)->reads_.count_;
   }
   at.rules.About(at.store);
+}
+
+/// Those that are in flight or wait.
+size_t CountRawWrites(StoreData& data) {
+  size_t writes = 0;
+  for (const auto& [region, led] : data.raw().led_) {
+    // A repeat of an applied write waits among the reads.
+    writes += led.log_end_.in_flight() + led.latches_.size() + data.store().Find(region)->reads_.count_;
+  }
   return writes;
 }
 
@@ -87,9 +92,11 @@ void CheckServices(const Inspection& at) {
   CheckReadBudget(at, "txn-read-budget", services.transactions().read_budget_, txn_requests);
   const std::optional<GarbageCollector>& collector = services.transactions_.garbage_;
   CheckFeeds(at, txn_requests + (collector && !WaitsIn(collector->loop_, "next round") ? 1 : 0));
-  const size_t raw_writes = CheckRawWrites(at, CheckBackups(at));
+  CheckRawWrites(at, CheckBackups(at));
   const size_t backup_requests = services.backups_ ? services.backups_->requests_.count() : 0;
-  at.rules.Held("admitted-bytes", data.admission().bytes(), raw_writes + raw_requests + txn_requests + backup_requests);
+  if (data.admission().bytes() > 0 && raw_requests + txn_requests + backup_requests == 0) {
+    at.rules.Held("admitted-bytes", data.admission().bytes(), CountRawWrites(data));
+  }
 
   at.rules.Monotonic("known-time", data.time().ms(), at.process.known_time_ms);
   if (at.cluster.logged.is_complete) {

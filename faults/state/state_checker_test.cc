@@ -207,6 +207,14 @@ TEST_CASE_FIXTURE(InspectedStore, "StateChecker: the services of a store") {
 TEST_CASE_FIXTURE(InspectedStore, "StateChecker: replicas and logs") {
   const RegionId region = peer().region_id();
   CHECK(With(store().ranges_, {}) == "state-derived/in-range-index");
+  RangeIndex& ranges = store().ranges_;
+  auto& claim = ranges.by_begin_.at(ranges.begins_.at(region));
+  CHECK(With(claim.region, RegionId(kHuge)) == "state-derived/in-range-index");
+  CHECK(With(claim.end, TxnRow("k")) == "state-derived/in-range-index");
+  CHECK(With(ranges.begins_.at(region), TxnRow("k")) == "state-derived/in-range-index");
+  RangeIndex narrowed = ranges;
+  narrowed.Set(region, TxnRow("k"), claim.end);
+  CHECK(With(ranges, narrowed) == "state-derived/in-range-index");
   CHECK(With(store().merging_, {region}) == "state-derived/in-merging-list");
   CHECK(With(store().ticking_, {}) == "state-derived/in-ticking-list");
   CHECK(With(store().budgets_.pending_bytes.used_, kHuge) == "state-held/proposal-bytes");

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "faults/state/ascending_lookup.h"
 #include "faults/state/component_checks.h"
 #include "server/node/store_protocols.h"
 #include "server/node/store_services.h"
@@ -13,9 +14,11 @@ namespace {
 void CheckLargestRead(const Inspection& at, const txn::Leaders& leaders) {
   const uint64_t largest = leaders.lock_table_.largest_read().value();
   at.rules.Monotonic("largest-read", largest, at.process.largest_read);
+  AscendingLookup leaderships(at.process.leaderships);
   for (const auto& [region, led] : leaders.led_) {
-    ProcessHistory::Leadership& known = at.process.leaderships[region];
-    if (known.led.lock() != led) known = {.led = led, .next_timestamp = at.cluster.next_timestamp_before};
+    ProcessHistory::Leadership& known = leaderships.FindOrAdd(region);
+    const bool is_new = known.led.owner_before(led) || led.owner_before(known.led);
+    if (is_new) known = {.led = led, .next_timestamp = at.cluster.next_timestamp_before};
     if (!led->knows_reads) continue;
     at.rules.About(at.store, region);
     at.rules.ClaimedAtLeast("largest-read", largest, known.next_timestamp);
@@ -25,11 +28,12 @@ void CheckLargestRead(const Inspection& at, const txn::Leaders& leaders) {
 
 /// A region that is reported as resolved up to a timestamp refuses locks from before it.
 void CheckResolved(const Inspection& at, const txn::Leaders& leaders, const GarbageCollector& collector) {
+  AscendingLookup leaderships(leaders.led_);
   for (const auto& [region, progress] : collector.progress_) {
-    const auto led = leaders.led_.find(region);
-    if (led == leaders.led_.end()) continue;
+    const auto* const led = leaderships.Find(region);
+    if (led == nullptr) continue;
     at.rules.About(at.store, region);
-    at.rules.ClaimedAtMost("resolved-point", progress.resolved.value(), led->second->garbage->safe.value());
+    at.rules.ClaimedAtMost("resolved-point", progress.resolved.value(), (*led)->garbage->safe.value());
   }
 }
 
