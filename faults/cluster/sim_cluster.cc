@@ -26,6 +26,8 @@ const ClusterId kSimulatedCluster{7};
 
 constexpr Duration kOperatorAttempt = milliseconds(1000);
 constexpr Duration kInitialisePatience = seconds(120);
+/// What two voters get on top of that once their pauses have ended.
+constexpr Duration kPatienceAfterPauses = seconds(50);
 constexpr Duration kChangeAttempt = seconds(10);
 constexpr Duration kChangePatience = seconds(600);
 constexpr Duration kTransferPatience = seconds(5);
@@ -55,11 +57,15 @@ Duration AttemptTimeoutOf(Runtime& runtime) {
   return kTimeouts[draw.Below(std::size(kTimeouts))];
 }
 
+bool HasTwoVoters(const ClusterShape& shape) {
+  return shape.stores == 2 || shape.replicas() == 2;
+}
+
 /// A store sends nothing while its write queue is full, and two voters need each other. If a few batches fill the
 /// queue, a slow disk is therefore no fault that they tolerate.
 bool SlowFounderStopsService(const ClusterShape& shape) {
   constexpr uint32_t kFewBatches = 4;
-  return (shape.stores == 2 || shape.replicas() == 2) && shape.options.committer.queue_batches_max <= kFewBatches;
+  return HasTwoVoters(shape) && shape.options.committer.queue_batches_max <= kFewBatches;
 }
 
 std::string RedisAddressOf(const sim::World& world, StoreId store) {
@@ -255,22 +261,27 @@ void SimCluster::Initialise() {
     });
   }
   Enqueue([this](ClientHost& host) {
-    const Deadline patience = host.DeadlineIn(kInitialisePatience);
-    while (!Found(host.admin(), patience).ok()) {
-      if (patience.PassedAt(host.runtime().clock.Now())) return;  // The run ends without progress, which says so.
-      host.PauseBeforeRetry();                                    // A store may be busy; asking again is harmless.
-    }
+    Deadline patience = host.DeadlineIn(kInitialisePatience);
+    bool may_be_paused = HasTwoVoters(shape_);
+    // False: the run ends without progress, which says so.
+    const auto retry = [&](const auto& step) {
+      while (!step()) {
+        if (patience.PassedAt(host.runtime().clock.Now())) {
+          // A pause of either voter takes the quorum away, so their progress is judged after the pauses.
+          if (!std::exchange(may_be_paused, false) || world_.FaultCount(sim::WorldFault::kFreshJump) == 0) return false;
+          world_.EndFreshJumps();
+          patience = host.DeadlineIn(kPatienceAfterPauses);
+        }
+        host.PauseBeforeRetry();  // A store may be busy; asking again is harmless.
+      }
+      return true;
+    };
+    if (!retry([&] { return Found(host.admin(), patience).ok(); })) return;
     // With a placement driver this goes on behind the answer.
-    while (!host.admin().Members(host.DeadlineIn(seconds(5))).ok()) {
-      if (patience.PassedAt(host.runtime().clock.Now())) return;
-      host.PauseBeforeRetry();
-    }
+    if (!retry([&] { return host.admin().Members(host.DeadlineIn(seconds(5))).ok(); })) return;
     UpgradeClient upgrade(host.runtime(), host.admin(), shape_.placement ? &host.pd() : nullptr);
-    while (shape_.finalized && !upgrade.Finalize(patience).ok()) {
-      if (patience.PassedAt(host.runtime().clock.Now())) return;
-      host.PauseBeforeRetry();
-    }
-    if (shape_.access_clients > 0 && !CreateUsers(host, patience)) return;
+    if (shape_.finalized && !retry([&] { return upgrade.Finalize(patience).ok(); })) return;
+    if (shape_.access_clients > 0 && !retry([&] { return CreateUsers(host, patience); })) return;
     initialised_ = true;
     if (shape_.slow_founder.valid()) world_.SetDiskSlow(NodeIdOf(shape_.slow_founder), 1);
     if (!shape_.lying_fsync) return;

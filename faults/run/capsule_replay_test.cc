@@ -286,6 +286,26 @@ TEST_CASE("Replay: what the capsule promises and does not come is not reproduced
   CHECK(ReplayText(replayed.report, verdict).ends_with("not reproduced: expected safety/lost-write, got ok\n"));
 }
 
+TEST_CASE("Initialisation: only two voters that were paused may end it late") {
+  Capsule capsule = Record(Small(), 13).capsule;
+  capsule.faults.clear();
+  capsule.choices.buggify_active = 0;
+  capsule.cluster = {};
+  capsule.cluster.placement = capsule.cluster.finalized = true;
+  capsule.cluster.slow_founder = StoreId(1);
+  const auto is_initialised = [&](uint32_t stores, bool pauses, uint32_t disk_factor) {
+    capsule.cluster.stores = stores;
+    capsule.cluster.slow_founder_factor = disk_factor;
+    capsule.choices.buggify_sites["sim.clock.fresh_jump"] = pauses;
+    return !Replay(capsule).report.words.starts_with("initialise:");
+  };
+  constexpr uint32_t kLate = 6700;  // The disk alone takes longer than the first deadline.
+  CHECK(is_initialised(2, true, kLate));
+  CHECK_FALSE(is_initialised(2, false, kLate));
+  CHECK_FALSE(is_initialised(1, true, kLate));
+  CHECK_FALSE(is_initialised(2, true, 10000));
+}
+
 TEST_CASE("Replay: another fingerprint is told of the same build only, under the capsule's own choices") {
   const Recorded recorded = Record(Small(), 13);
   Capsule edited = recorded.capsule;
