@@ -50,10 +50,16 @@ TEST_CASE("Worker: limits of time end it and are told apart") {
   const WorkerResult wall = RunShell("sleep 60", {.wall_seconds = 0.2});
   CHECK(wall.wall_limit);
   CHECK(wall.signal == SIGKILL);
-  const WorkerResult cpu = RunShell("while :; do :; done", {.cpu_seconds = 1});
+  const WorkerResult cpu = RunShell(
+      "trap 'ulimit -St >&2; times; trap - XCPU; kill -XCPU $$' XCPU; while :; do :; done", {.cpu_seconds = 1});
   CHECK_FALSE(cpu.wall_limit);
   CHECK(cpu.signal == SIGXCPU);
-  CHECK(cpu.cpu_seconds >= 0.9);
+  // The kernel raises the soft limit by a second whenever it sends the signal.
+  CHECK(cpu.errors == "2\n");
+  REQUIRE(cpu.output.starts_with("0m"));
+  const double own_seconds = std::stod(cpu.output.substr(2));
+  CHECK(own_seconds > 0);
+  CHECK(cpu.cpu_seconds >= own_seconds);
   CHECK(RunShell("kill -SEGV $$").signal == SIGSEGV);
 }
 
