@@ -18,11 +18,10 @@ enable_testing()
 
 # Ground first. A folder may use what stands above it (tests/lint checks the includes).
 foreach(folder IN ITEMS
-    runtime/base api runtime sim storage embedded raft/core raft/models raft/region kv txn client backup pd protocol redis web
-    server recovery migration inspection workloads faults cli bench deploy tests)
-  if(EXISTS ${CMAKE_SOURCE_DIR}/${folder}/CMakeLists.txt)
-    add_subdirectory(${folder})
-  endif()
+    runtime/base api runtime sim storage embedded raft/core raft/models raft/region raft/kv txn client client/backup pd
+    api/protocol server/redis server/web server server/offline/recovery server/offline/migration server/offline/inspection
+    workloads faults cli bench deploy tests)
+  add_subdirectory(${folder})
 endforeach()
 
 orrery_finish_targets()

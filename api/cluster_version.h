@@ -2,9 +2,9 @@
 
 #include <cstdint>
 
-/// A cluster's version says which formats its processes may store and send (docs/upgrades.md). It only rises, and only
-/// once every process supports the new one. Gate what is proposed or sent on it, never what is applied: replicas with
-/// equal logs must stay equal.
+/// A cluster's version says which formats its processes may store and send (docs/operate/upgrades.md). It only rises,
+/// and only once every process supports the new one. Gate what is proposed or sent on it, never what is applied:
+/// replicas with equal logs must stay equal.
 namespace orrery {
 
 /// Release 00001bd, and every cluster that was never finalized.

@@ -38,7 +38,7 @@ Status FeedScope::Validate() const {
   return Status::Ok();
 }
 
-/// The layout of Redis keys is that of redis/data/layout.h.
+/// The layout of Redis keys is that of server/redis/data/layout.h.
 Bytes FeedScope::KeyPrefix() const {
   if (!redis_database) return prefix;
   Bytes place = fmt::format("{}{:02x}/", kRecordPrefix, *redis_database);

@@ -8,7 +8,8 @@
 #include "runtime/base/bytes.h"
 #include "runtime/base/key_span.h"
 
-/// A restore or an import closes its key ranges to clients while it fills them (docs/decisions/0017-backup.md).
+/// A restore or an import closes its key ranges to clients while it fills them
+/// (docs/internals/decisions/0017-backup.md).
 ///
 ///   fence  := job:u64 phase:u8 start:varint commit:varint source:length-prefixed count:varint { begin end }
 ///   fences := count:varint { fence } count:varint { finished job:u64 }

@@ -95,7 +95,7 @@ enum class ClusterMethod : uint16_t {
   kEtcd = 174,         ///< etcdcallpb.Call; etcdcallpb.Reply. The placement driver's leader answers.
 };
 
-/// Redis messages between stores (redis/cluster/relay.h, redis/cluster/coordination.h).
+/// Redis messages between stores (server/redis/cluster/relay.h, server/redis/cluster/coordination.h).
 enum class RedisMethod : uint16_t {
   kTell = 192,  ///< A message for the clients of the store that is asked; how many have heard it.
   // 193 to 195 belong to release 0.2.0. 00001bd answers the following with kVersionMismatch.

@@ -1,10 +1,10 @@
-# What idle regions cost: docs/performance.md.
+# What idle regions cost: docs/reference/performance.md.
 orrery_program(idle_regions SOURCES idle_regions.cc LIBRARIES orrery_kv orrery_real BENCHMARK)
-# What stores compute for SQL servers: docs/performance.md.
+# What stores compute for SQL servers: docs/reference/performance.md.
 orrery_program(sql_scan SOURCES sql_scan.cc
   LIBRARIES orrery_coprocessor orrery_txn orrery_real ${ORRERY_ROCKSDB_LIBRARY} BENCHMARK)
 
-# An embedded database against RocksDB alone: docs/performance.md.
+# An embedded database against RocksDB alone: docs/reference/performance.md.
 orrery_program(embedded_ycsb SOURCES embedded_ycsb.cc LIBRARIES orrery_database fmt::fmt BENCHMARK)
 
 # The comparison of ci/bench. Built only where its packages (ci/packages-bench.txt) are installed.

@@ -11,7 +11,7 @@
 #include "embedded/database.h"
 #include "runtime/base/bytes.h"
 #include "runtime/base/random.h"
-#include "storage/rocks_options.h"
+#include "storage/rocks/rocks_options.h"
 
 // YCSB's workloads A to F on an embedded database and on RocksDB alone, with the same buffers, cache, files and
 // filters, and every write synced. In turns; ci/bench embedded runs it.

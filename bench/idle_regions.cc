@@ -16,15 +16,15 @@
 #include <filesystem>
 #include <optional>
 
-#include "kv/data_machine.h"
-#include "kv/raw_store.h"
+#include "raft/kv/data_machine.h"
+#include "raft/kv/raw_store.h"
 #include "raft/region/store.h"
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/domain.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/real/real_process.h"
-#include "storage/rocks_engine.h"
+#include "storage/rocks/rocks_engine.h"
 
 namespace orrery::bench {
 namespace {

@@ -16,7 +16,7 @@
 #include "runtime/real/real_process.h"
 #include "runtime/runtime.h"
 #include "storage/committer.h"
-#include "storage/rocks_engine.h"
+#include "storage/rocks/rocks_engine.h"
 #include "txn/coprocessor/dag.h"
 #include "txn/mvcc/records.h"
 #include "txn/mvcc/scan.h"

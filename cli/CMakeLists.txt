@@ -38,7 +38,7 @@ orrery_library(orrery_cli
   COMMAND)
 # The allocator comes first, so that its malloc and operator new are the ones that every library finds.
 orrery_program(orrery
-  SOURCES main.cc ${CMAKE_SOURCE_DIR}/storage/rocks_crc32c.cc
+  SOURCES main.cc ${CMAKE_SOURCE_DIR}/storage/rocks/rocks_crc32c.cc
   LIBRARIES ${ORRERY_ALLOCATOR} orrery_cli orrery_version COMMAND)
 install(TARGETS orrery RUNTIME DESTINATION bin)
 

@@ -48,7 +48,7 @@ void AddMigrateCommand(CLI::App& app, orrery::cli::Action& action) {
   migrate->footer(
       "Needs a majority of the stores. Keeps the old data in format-0/ in each directory, and is safe to interrupt and "
       "repeat. "
-      "Afterwards start the stores as before. See docs/upgrades.md.");
+      "Afterwards start the stores as before. See docs/operate/upgrades.md.");
   migrate->callback(
       [arguments, &action] { action = [arguments] { return orrery::migrate::RunMigrateCommand(*arguments); }; });
 }

@@ -20,7 +20,7 @@ class AdminClient {
   Result<ChecksumResponse> Checksum(StoreId store, Deadline deadline);
   Result<ChecksumResponse> ChecksumOf(StoreId store, RegionId region, Deadline deadline);
 
-  /// Makes a cluster of new stores, once (docs/decisions/0003). Asks every store for its incarnation until
+  /// Makes a cluster of new stores, once (docs/internals/decisions/0003). Asks every store for its incarnation until
   /// it answers, then tells each the same member list. Repeating it is harmless. kConflict names the store
   /// that belongs to another cluster or was initialised with another list.
   Status Initialise(ClusterId cluster, const std::vector<Member>& stores, Deadline deadline);

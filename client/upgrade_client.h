@@ -30,7 +30,7 @@ struct UpgradeStatus {
   bool MayRollBack() const;
 };
 
-/// Shows and raises the cluster version (docs/upgrades.md). All functions suspend.
+/// Shows and raises the cluster version (docs/operate/upgrades.md). All functions suspend.
 class UpgradeClient {
  public:
   /// `pd` is null in a cluster without a placement driver. All three outlive this object.

@@ -7,7 +7,7 @@
 #include "runtime/base/bytes.h"
 #include "runtime/base/ids.h"
 
-/// The arguments and results of the deprecated KvClient::Write and KvClient::Apply (docs/upgrades.md).
+/// The arguments and results of the deprecated KvClient::Write and KvClient::Apply (docs/operate/upgrades.md).
 namespace orrery {
 
 /// Mutations in one batch, at most.

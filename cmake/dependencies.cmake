@@ -5,7 +5,7 @@
 function(orrery_require what package)
   foreach(variable IN LISTS ARGN)
     if(NOT ${variable})
-      message(FATAL_ERROR "Orrery needs ${what} (${package} on Debian), which ./ci/deps installs on the systems of docs/platforms.md.")
+      message(FATAL_ERROR "Orrery needs ${what} (${package} on Debian), which ./ci/deps installs on the systems of docs/operate/platforms.md.")
     endif()
   endforeach()
 endfunction()

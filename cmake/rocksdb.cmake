@@ -79,7 +79,7 @@ function(orrery_inspect_rocksdb)
     return()
   endif()
   message(STATUS "RocksDB: programs link the static library")
-  list(APPEND replaced _ZN7rocksdb6crc32c6ExtendEjPKcm)  # By storage/rocks_crc32c.cc.
+  list(APPEND replaced _ZN7rocksdb6crc32c6ExtendEjPKcm)  # By storage/rocks/rocks_crc32c.cc.
   orrery_static_rocksdb(static)
   # The archive is not position-independent, so the installed shared libraries keep the shared RocksDB.
   set(is_program "$<STREQUAL:$<TARGET_PROPERTY:TYPE>,EXECUTABLE>")

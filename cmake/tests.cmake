@@ -10,9 +10,14 @@ file(CONFIGURE OUTPUT ${CMAKE_BINARY_DIR}/doctest_main.cc
   CONTENT "#include <doctest/doctest.h>\nint main(int argc, char** argv) { return doctest::Context(argc, argv).run(); }\n")
 add_library(orrery_doctest STATIC ${CMAKE_BINARY_DIR}/doctest.cc ${CMAKE_BINARY_DIR}/doctest_main.cc)
 
+# Some subfolders are layers of their own (tests/lint/lint.py), and have their own programs.
 function(orrery_test_program_name libraries out)
   file(RELATIVE_PATH folder ${CMAKE_SOURCE_DIR} ${CMAKE_CURRENT_SOURCE_DIR})
-  string(REGEX REPLACE "^(tests/)?([^/]+).*" "\\2" folder ${folder})
+  string(REGEX REPLACE "^(tests|server/offline)/" "" folder ${folder})
+  if(folder MATCHES "^(api/protocol|client/backup|raft/kv|server/redis)")
+    get_filename_component(folder ${CMAKE_MATCH_1} NAME)
+  endif()
+  string(REGEX REPLACE "/.*" "" folder ${folder})
   if(orrery_sim_interpose IN_LIST libraries)
     set(${out} ${folder}_world_tests PARENT_SCOPE)
   elseif(orrery_sim_rocks_hooks IN_LIST libraries)

@@ -2,13 +2,13 @@
 
 #include "api/backup_rows.h"
 #include "api/limits.h"
-#include "backup/verify.h"
+#include "client/backup/verify.h"
 #include "embedded/families.h"
 #include "embedded/folder.h"
 #include "embedded/layout.h"
 #include "runtime/clock.h"
 #include "storage/blocking_reader.h"
-#include "storage/rocks_engine.h"
+#include "storage/rocks/rocks_engine.h"
 
 namespace orrery::embedded {
 namespace {

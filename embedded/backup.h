@@ -2,7 +2,7 @@
 
 #include <string>
 
-#include "backup/copier.h"
+#include "client/backup/copier.h"
 #include "embedded/core.h"
 
 /// Backups of an embedded database, in the format of backup/. Rows are the user's keys with their values and TTLs;

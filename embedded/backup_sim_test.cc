@@ -4,7 +4,7 @@
 #include <map>
 #include <set>
 
-#include "backup/disk_object_store.h"
+#include "client/backup/disk_object_store.h"
 #include "embedded/backup.h"
 #include "embedded/buffered_transaction.h"
 #include "embedded/layout.h"

@@ -13,7 +13,7 @@
 #include "runtime/offload.h"
 #include "runtime/runtime.h"
 #include "storage/engine_metrics.h"
-#include "storage/rocks_engine.h"
+#include "storage/rocks/rocks_engine.h"
 
 namespace orrery::embedded {
 namespace {

@@ -6,7 +6,7 @@
 #include <map>
 
 #include "api/limits.h"
-#include "backup/verify.h"
+#include "client/backup/verify.h"
 #include "embedded/database_backup.h"
 #include "embedded/database_impl.h"
 #include "embedded/layout.h"

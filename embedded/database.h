@@ -186,7 +186,7 @@ class Database {
   /// keeps the database open. A family is a key space of its own, needs no creation, and exists while it has keys.
   /// Names have up to 64 bytes, none of them zero. After the first use of a named family or a chosen version, releases
   /// up to 0.2.0 refuse the folder, and the default family refuses keys that begin with the 12 bytes of
-  /// docs/embedded.md. kConflict: it has such a key.
+  /// docs/use/embedded.md. kConflict: it has such a key.
   Result<std::unique_ptr<Database>> Family(std::string_view name);
   /// The named families that have keys, in order.
   Result<std::vector<std::string>> Families() const;

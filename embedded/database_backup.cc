@@ -8,8 +8,8 @@
 #include <cerrno>
 #include <filesystem>
 
-#include "backup/encrypted_store.h"
-#include "backup/stores/directory_store.h"
+#include "client/backup/encrypted_store.h"
+#include "client/backup/stores/directory_store.h"
 #include "embedded/database_path.h"
 #include "runtime/real/file_descriptor.h"
 #include "runtime/real/os_encryption.h"

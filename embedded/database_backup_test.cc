@@ -5,7 +5,7 @@
 #include <map>
 #include <thread>
 
-#include "backup/stores/directory_store.h"
+#include "client/backup/stores/directory_store.h"
 #include "embedded/database.h"
 #include "runtime/real/test_folder.h"
 

@@ -17,7 +17,7 @@
 ///
 ///   row     := commit:u64 payload        payload := expires_ms:varint value
 ///
-/// Numbers in keys are big-endian, `~until` inverted: later versions come first. See docs/decisions/0013.
+/// Numbers in keys are big-endian, `~until` inverted: later versions come first. See docs/internals/decisions/0013.
 namespace orrery::embedded {
 
 inline constexpr ByteView kNewestKey = "u/newest";

@@ -5,7 +5,7 @@
 
 #include "pd/pd_state.h"
 
-/// The replica count and PdConfig as names and text, for `orrery ctl config` (docs/placement.md). Pure.
+/// The replica count and PdConfig as names and text, for `orrery ctl config` (docs/operate/placement.md). Pure.
 namespace orrery {
 
 std::map<std::string, std::string> SettingsOf(const PdState& state);

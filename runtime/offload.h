@@ -15,7 +15,7 @@ enum class Lane : uint8_t {
 };
 constexpr int kLaneCount = 4;
 
-/// Takes blocking work off the event loop. Only storage/, runtime/ and protocol/grpc use it.
+/// Takes blocking work off the event loop. Only storage/, runtime/ and api/protocol/grpc use it.
 class Offload {
  public:
   virtual ~Offload() = default;

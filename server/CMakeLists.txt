@@ -8,7 +8,7 @@ orrery_library(orrery_store_config
 orrery_test(orrery_store_config_test
   SOURCES cluster_config_test.cc config_knobs_test.cc machine_limits_test.cc quantity_test.cc
   LIBRARIES orrery_store_config
-  DEFINITIONS ORRERY_REFERENCE_FILE="docs/configuration.md")
+  DEFINITIONS ORRERY_REFERENCE_FILE="docs/reference/configuration.md")
 
 # What a build is made of. A new commit recompiles one generated file of a few lines.
 set(build_id ${CMAKE_BINARY_DIR}/gen/server/build_id.cc)

@@ -4,11 +4,11 @@
 #include "api/keys.h"
 #include "api/labels.h"
 #include "api/limits.h"
-#include "redis/cluster/door_name.h"
 #include "runtime/base/function_ref.h"
 #include "runtime/base/parse_digits.h"
 #include "server/config_knobs.h"
 #include "server/reachable.h"
+#include "server/redis/cluster/door_name.h"
 #include "server/shards.h"
 #include "server/table_reader.h"
 

@@ -1,6 +1,6 @@
 #include <doctest/doctest.h>
 
-#include "redis/cluster/door_name.h"
+#include "server/redis/cluster/door_name.h"
 #include "server/store_config.h"
 
 using namespace orrery;

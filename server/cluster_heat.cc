@@ -1,7 +1,7 @@
 #include "server/cluster_heat.h"
 
 #include "api/keys.h"
-#include "redis/data/layout.h"
+#include "server/redis/data/layout.h"
 
 namespace orrery {
 

@@ -49,7 +49,7 @@ struct ConfigKnob {
 };
 
 /// Every key below [raft], [storage] and [limits], each with its place in `options`, which outlives the list.
-/// docs/configuration.md explains the same list; a test compares them.
+/// docs/reference/configuration.md explains the same list; a test compares them.
 std::vector<ConfigKnob> ConfigKnobs(StoreOptions& options);
 
 /// The other keys of the file.

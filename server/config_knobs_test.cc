@@ -119,7 +119,9 @@ TEST_CASE("Configuration knobs: the defaults are valid, every key is there once"
   CHECK(keys.size() > 40);
 }
 
-TEST_CASE("Configuration reference: docs/configuration.md lists every key with its default and range, and no other") {
+TEST_CASE(
+    "Configuration reference: docs/reference/configuration.md lists every key with its default and range, and no "
+    "other") {
   const std::string text = ReadReference();
   StoreOptions options;
   std::set<std::string> known;
@@ -127,7 +129,8 @@ TEST_CASE("Configuration reference: docs/configuration.md lists every key with i
   for (const ConfigKnob& knob : ConfigKnobs(options)) {
     known.emplace(knob.key);
     const std::string row = RowOf(knob);
-    CHECK_MESSAGE(text.find("\n" + row) != std::string::npos, "docs/configuration.md needs a row that begins: ", row);
+    CHECK_MESSAGE(text.find("\n" + row) != std::string::npos,
+                  "docs/reference/configuration.md needs a row that begins: ", row);
   }
   std::set<std::string> listed;
   for (size_t at = text.find("\n| `"); at != std::string::npos; at = text.find("\n| `", at + 1)) {

@@ -17,7 +17,8 @@ struct Machine {
 };
 
 /// Sets the memory limit, the disk reserve, and the sizes of caches, buffers and files that depend on them
-/// (docs/configuration.md, "Derived values"). Keys in `stated` keep their values. Valid options stay valid. Pure.
+/// (docs/reference/configuration.md, "Derived values"). Keys in `stated` keep their values. Valid options stay valid.
+/// Pure.
 void FitToMachine(const Machine& machine, const std::set<std::string, std::less<>>& stated, StoreOptions& options);
 
 }  // namespace orrery

@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <optional>
 
-#include "protocol/http/health_pages.h"
-#include "protocol/http/http_door.h"
-#include "protocol/stall_watch.h"
+#include "api/protocol/http/health_pages.h"
+#include "api/protocol/http/http_door.h"
+#include "api/protocol/stall_watch.h"
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/domain.h"

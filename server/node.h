@@ -18,7 +18,7 @@ namespace orrery {
 ///   kCorruption       damaged data; if it is recorded (storage/damage_record.h), a new start may rebuild the store
 ///   others            the disk
 ///
-/// The only entry into node code: see docs/tour.md.
+/// The only entry into node code: see docs/internals/tour.md.
 std::unique_ptr<Node> CreateNode(Runtime& runtime, const StoreConfig& config);
 
 /// The same for a store that a second process may share its id with: it also runs DuplicateSearch::AwaitDuplicate, and

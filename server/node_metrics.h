@@ -26,8 +26,8 @@ struct NodeParts {
   const PdLeader* pd = nullptr;  ///< Null if this process never holds the placement driver.
 };
 
-/// Makes `metrics` tell of requests, Raft, fsyncs, the engine, hot keys, and the placement driver. docs/operations.md
-/// lists what comes of it. The parts outlive the last use of `metrics`.
+/// Makes `metrics` tell of requests, Raft, fsyncs, the engine, hot keys, and the placement driver.
+/// docs/operate/operations.md lists what comes of it. The parts outlive the last use of `metrics`.
 void AddNodeMetrics(Metrics& metrics, const NodeParts& parts);
 
 }  // namespace orrery

@@ -2,7 +2,7 @@
 
 #include <optional>
 
-#include "protocol/http/http_message.h"
+#include "api/protocol/http/http_message.h"
 
 namespace orrery {
 

@@ -5,9 +5,9 @@
 #include <limits>
 
 #include "api/labels.h"
-#include "redis/cluster/door_name.h"
 #include "runtime/base/parse_digits.h"
 #include "runtime/disk.h"
+#include "server/redis/cluster/door_name.h"
 
 namespace orrery {
 namespace {

@@ -5,8 +5,8 @@
 #include <charconv>
 #include <nlohmann/json.hpp>
 
+#include "api/protocol/http/health_pages.h"
 #include "pd/service/pd_leader.h"
-#include "protocol/http/health_pages.h"
 #include "raft/region/store.h"
 #include "runtime/base/metrics.h"
 #include "runtime/fiber/scheduler.h"

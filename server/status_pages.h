@@ -1,6 +1,6 @@
 #pragma once
 
-#include "protocol/http/http_message.h"
+#include "api/protocol/http/http_message.h"
 #include "runtime/base/time.h"
 #include "server/node_metrics.h"
 #include "server/store_config.h"

@@ -16,7 +16,7 @@
 #include "runtime/encryption/key_source.h"
 #include "storage/committer.h"
 #include "storage/engine_options.h"
-#include "storage/log_store.h"
+#include "storage/raft_log/log_store.h"
 
 namespace orrery {
 

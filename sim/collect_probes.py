@@ -11,8 +11,7 @@ import os
 import re
 import sys
 
-FOLDERS = ["runtime", "sim", "storage", "raft", "client", "server", "workloads", "faults", "txn", "pd", "kv", "redis",
-           "embedded", "protocol", "backup", "recovery"]
+FOLDERS = ["api", "client", "embedded", "faults", "pd", "raft", "runtime", "server", "sim", "storage", "txn", "workloads"]
 PROBE = re.compile(r'ORRERY_PROBE(?:_IF)?\(\s*[^,"]+?,\s*"([^"]+)"|\bHit\(\s*"([^"]+)"')
 BUGGIFY = re.compile(r'[Bb]uggify(?:Active)?\(\s*"([^"]+)"')
 SIZE = re.compile(r'\bTunableSize\s+\w+\(\s*"([^"]+)"')

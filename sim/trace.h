@@ -14,7 +14,7 @@
 
 namespace orrery::sim {
 
-/// One readable line per event (columns: docs/simulation.md). Not part of the fingerprint. When there is no
+/// One readable line per event (columns: docs/simulate/simulation.md). Not part of the fingerprint. When there is no
 /// Trace, call sites format nothing: they test a null pointer.
 class Trace {
  public:

@@ -1,7 +1,7 @@
 #include "storage/blocking_reader.h"
 
-#include "storage/rocks_engine_impl.h"
-#include "storage/rocks_options.h"
+#include "storage/rocks/rocks_engine_impl.h"
+#include "storage/rocks/rocks_options.h"
 
 namespace orrery {
 namespace {

@@ -13,7 +13,7 @@
 #include "runtime/real/real_process.h"
 #include "runtime/real/test_folder.h"
 #include "storage/committer.h"
-#include "storage/rocks_engine.h"
+#include "storage/rocks/rocks_engine.h"
 
 // orrery_commit_bench [seconds]: synced writes per second (16-byte keys, 256-byte values) of the committer with N
 // fibers, beside RocksDB's own group commit with N threads, on one disk.

@@ -8,8 +8,8 @@
 #include "storage/engine_options.h"
 #include "storage/store_ident.h"
 
-/// What a data directory keeps about its own damage (docs/recovery.md, "Damaged stores"). Everything here blocks, and
-/// returns the errors of Disk.
+/// What a data directory keeps about its own damage (docs/operate/recovery.md, "Damaged stores"). Everything here
+/// blocks, and returns the errors of Disk.
 namespace orrery {
 
 class Disk;

@@ -8,8 +8,8 @@
 
 #include "runtime/encryption/master_keys.h"
 #include "storage/key_codec.h"
-#include "storage/rocks_core.h"
-#include "storage/rocks_options.h"
+#include "storage/rocks/rocks_core.h"
+#include "storage/rocks/rocks_options.h"
 
 namespace orrery {
 namespace {
@@ -95,7 +95,7 @@ Status CheckDataFormat(const std::string& directory, rocksdb::Env* env) {
                 "data directory " + directory +
                     " was written by a store of release 0.0.1 (data format 0), and this version reads format 1. "
                     "Nothing was changed. Stop all stores and run `orrery migrate --config FILE` or `orrery migrate "
-                    "DIR...`; see docs/upgrades.md");
+                    "DIR...`; see docs/operate/upgrades.md");
 }
 
 }  // namespace orrery

@@ -9,9 +9,9 @@ namespace rocksdb {
 class Env;
 }
 
-/// Which release wrote a data directory (docs/upgrades.md). Programs ask before they lock the directory and start a
-/// node, because opening the engine changes it. These functions read the operating system's files, block, and write
-/// nothing; do not call them on a fiber.
+/// Which release wrote a data directory (docs/operate/upgrades.md). Programs ask before they lock the directory and
+/// start a node, because opening the engine changes it. These functions read the operating system's files, block, and
+/// write nothing; do not call them on a fiber.
 namespace orrery {
 
 /// Below a data directory: the original files after `orrery migrate`, and the converted engine before it is in place.

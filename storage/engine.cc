@@ -1,6 +1,6 @@
 #include "storage/engine.h"
 
-#include "storage/version_keys.h"
+#include "storage/cache/version_keys.h"
 
 namespace orrery {
 

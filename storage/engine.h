@@ -172,8 +172,8 @@ class Engine : public EngineReader {
   /// Writes everything in memory to files, so that the next open is quick. Suspends.
   virtual Status Flush() = 0;
 
-  /// Gives the engine a journal for good, unless it has one (docs/decisions/0021-journal.md). Its errors stop the
-  /// store. Suspends; one call at a time. With a journal, a Raft entry may be put only where there is none, and no
+  /// Gives the engine a journal for good, unless it has one (docs/internals/decisions/0021-journal.md). Its errors stop
+  /// the store. Suspends; one call at a time. With a journal, a Raft entry may be put only where there is none, and no
   /// range of kRaft be deleted or imported. Entries and hard states written since the last open or Flush show only in
   /// ScanNow of the engine itself. A killed process, too, may lose batches that were not synced.
   virtual Status StartJournal() { return Status::Ok(); }

@@ -7,13 +7,13 @@
 
 #include "sim/rocks/required_options.h"
 #include "storage/committer.h"
-#include "storage/log_store.h"
+#include "storage/raft_log/log_store.h"
 #include "storage/range_export.h"
-#include "storage/rocks_options.h"
-#include "storage/table_layout.h"
+#include "storage/rocks/rocks_options.h"
+#include "storage/rocks/table_layout.h"
 #include "storage/testing/model_engine.h"
 #include "storage/testing/sim_harness.h"
-#include "storage/wal_order_env.h"
+#include "storage/wal/wal_order_env.h"
 
 // The engine, the committer and the log store through crashes of the simulated disk.
 namespace orrery::testing {

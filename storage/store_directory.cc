@@ -7,7 +7,7 @@
 #include "runtime/offload.h"
 #include "runtime/runtime.h"
 #include "storage/damage_record.h"
-#include "storage/rocks_engine.h"
+#include "storage/rocks/rocks_engine.h"
 
 namespace orrery {
 namespace {

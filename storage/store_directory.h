@@ -9,7 +9,7 @@
 #include "storage/committer.h"
 #include "storage/engine.h"
 #include "storage/engine_options.h"
-#include "storage/log_store.h"
+#include "storage/raft_log/log_store.h"
 #include "storage/store_ident.h"
 
 namespace orrery {

@@ -10,7 +10,7 @@
 #include "runtime/base/random.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/real/real_process.h"
-#include "storage/rocks_engine.h"
+#include "storage/rocks/rocks_engine.h"
 
 namespace orrery {
 namespace {

@@ -8,7 +8,7 @@
 #include "runtime/node.h"
 #include "runtime/runtime.h"
 #include "sim/world.h"
-#include "storage/rocks_engine.h"
+#include "storage/rocks/rocks_engine.h"
 
 namespace orrery {
 namespace {

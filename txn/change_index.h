@@ -5,7 +5,7 @@
 #include <span>
 #include <vector>
 
-#include "kv/command.h"
+#include "raft/kv/command.h"
 #include "raft/region/leadership.h"
 #include "txn/mvcc/changes.h"
 

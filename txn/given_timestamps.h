@@ -1,6 +1,6 @@
 #pragma once
 
-#include "kv/known_time.h"
+#include "raft/kv/known_time.h"
 #include "runtime/base/time.h"
 #include "txn/leaders.h"
 

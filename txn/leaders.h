@@ -6,7 +6,7 @@
 #include <optional>
 #include <vector>
 
-#include "kv/command.h"
+#include "raft/kv/command.h"
 #include "raft/region/leadership.h"
 #include "txn/change_index.h"
 #include "txn/latches.h"

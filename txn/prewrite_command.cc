@@ -5,8 +5,9 @@
 #include "runtime/runtime.h"
 #include "txn/commands.h"
 
-// First phase of a commit. The order of steps is that of docs/architecture.md, "Transactions": latches, reading and
-// deciding; then, without suspending, the commit timestamp and the locks in memory; then the rows and the proposal.
+// First phase of a commit. The order of steps is that of docs/internals/architecture.md, "Transactions": latches,
+// reading and deciding; then, without suspending, the commit timestamp and the locks in memory; then the rows and the
+// proposal.
 
 namespace orrery::txn {
 namespace {

@@ -27,10 +27,11 @@ class RunMain(unittest.TestCase):
 
     def test_every_script_uses_it(self):
         names = [name for path in TOOLS.parent.iterdir() if path.is_file()
-                 for name in re.findall(r"exec python3 \S*tools/(\w+\.py)", path.read_text())]
-        self.assertIn("demo.py", names)
+                 for name in re.findall(r'tools/run\.py"? ([\w.]+)', path.read_text())]
+        self.assertIn("demo.demo", names)
         for name in names:
-            self.assertIn("run_main(", (TOOLS / name).read_text(), name)
+            folder = TOOLS if "." in name else common.ROOT / "bench" / "scripts"
+            self.assertIn("run_main(", (folder / f"{name.replace('.', '/')}.py").read_text(), name)
 
 
 class Worktrees(unittest.TestCase):

@@ -5,9 +5,6 @@
 #include <nlohmann/json.hpp>
 #include <thread>
 
-#include "backup/create.h"
-#include "backup/stores/location.h"
-#include "backup/verify.h"
 #include "cli/backup/commands.h"
 #include "cli/backup/embedded_commands.h"
 #include "cli/backup/history_commands.h"
@@ -19,6 +16,9 @@
 #include "cli/common/output.h"
 #include "cli/common/table.h"
 #include "cli/feed/watch_command.h"
+#include "client/backup/create.h"
+#include "client/backup/stores/location.h"
+#include "client/backup/verify.h"
 #include "runtime/base/escape.h"
 #include "runtime/base/metrics.h"
 #include "runtime/base/utc_text.h"
@@ -391,7 +391,7 @@ void AddCreate(CLI::App& noun, const BackupArgumentsPtr& arguments, Action& acti
 void AddBackupCommands(CLI::App& app, Action& action) {
   CLI::App* noun = app.add_subcommand("backup", "Create, list, verify and remove backups, and follow changes");
   noun->require_subcommand(1);
-  noun->footer("See docs/backup.md.");
+  noun->footer("See docs/operate/backup.md.");
   const auto arguments = std::make_shared<BackupArguments>();
   AddCreate(*noun, arguments, action);
   AddFollow(*noun, arguments, action);

@@ -2,9 +2,9 @@
 
 #include <functional>
 
-#include "backup/cluster.h"
 #include "cli/common/commands.h"
 #include "cli/common/session.h"
+#include "client/backup/cluster.h"
 
 namespace orrery::cli {
 

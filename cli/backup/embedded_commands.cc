@@ -1,9 +1,9 @@
 #include "cli/backup/embedded_commands.h"
 
-#include "backup/encrypted_store.h"
 #include "cli/backup/reporting.h"
 #include "cli/common/exit_code.h"
 #include "cli/common/output.h"
+#include "client/backup/encrypted_store.h"
 #include "embedded/database_backup.h"
 #include "runtime/base/escape.h"
 #include "runtime/real/os_encryption.h"

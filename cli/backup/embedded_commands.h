@@ -3,8 +3,8 @@
 #include <functional>
 #include <string>
 
-#include "backup/restore.h"
-#include "backup/stores/location.h"
+#include "client/backup/restore.h"
+#include "client/backup/stores/location.h"
 
 /// `--embedded DIR` of `backup create` and `restore`. Both block, print their error and return the exit code. On
 /// success `print` is told of the result, and of the seconds it took.

@@ -2,17 +2,17 @@
 #include <filesystem>
 #include <memory>
 
-#include "backup/encrypted_store.h"
 #include "cli/backup/commands.h"
 #include "cli/backup/location_flags.h"
 #include "cli/common/cluster_file.h"
 #include "cli/common/exit_code.h"
 #include "cli/common/output.h"
 #include "cli/serve/shard_folders.h"
-#include "inspection/stopped_directory.h"
+#include "client/backup/encrypted_store.h"
 #include "runtime/base/escape.h"
 #include "runtime/base/hex.h"
 #include "runtime/real/os_encryption.h"
+#include "server/offline/inspection/stopped_directory.h"
 
 namespace orrery::cli {
 namespace {
@@ -100,7 +100,7 @@ int RotateAll(const EncryptionArguments& arguments) {
 void AddEncryptionCommands(CLI::App& app, Action& action) {
   CLI::App* noun = app.add_subcommand("encryption", "Show or rotate the master key of data directories and backups");
   noun->require_subcommand(1);
-  noun->footer("Both work while the data is in use. See docs/encryption.md.");
+  noun->footer("Both work while the data is in use. See docs/operate/encryption.md.");
   const auto arguments = std::make_shared<EncryptionArguments>();
   CLI::App* status = noun->add_subcommand("status", "Print the id of the master key that each place needs");
   CLI::App* rotate = noun->add_subcommand("rotate", "Put each place under the first of the given master keys");

@@ -3,12 +3,12 @@
 #include <nlohmann/json.hpp>
 
 #include "api/access_denied.h"
-#include "backup/replay.h"
 #include "cli/backup/reporting.h"
 #include "cli/backup/spill_store.h"
 #include "cli/common/json_bytes.h"
 #include "cli/common/moment.h"
 #include "cli/common/output.h"
+#include "client/backup/replay.h"
 #include "runtime/base/escape.h"
 #include "runtime/fiber/scheduler.h"
 

@@ -3,8 +3,8 @@
 #include <functional>
 #include <string>
 
-#include "backup/follow.h"
-#include "backup/restorable.h"
+#include "client/backup/follow.h"
+#include "client/backup/restorable.h"
 
 /// What the backup commands do about stored changes. All functions suspend.
 namespace orrery::cli {

@@ -2,8 +2,8 @@
 
 #include <string>
 
-#include "backup/job.h"
 #include "cli/kv/load.h"
+#include "client/backup/job.h"
 
 namespace orrery::cli {
 

@@ -2,8 +2,8 @@
 
 #include <CLI/CLI.hpp>
 
-#include "backup/stores/location.h"
 #include "cli/common/key_flags.h"
+#include "client/backup/stores/location.h"
 #include "server/store_config.h"
 
 namespace orrery::cli {

@@ -4,8 +4,8 @@
 #include <optional>
 #include <string>
 
-#include "backup/job.h"
 #include "cli/common/progress.h"
+#include "client/backup/job.h"
 
 namespace CLI {
 class App;

@@ -3,10 +3,6 @@
 #include <nlohmann/json.hpp>
 
 #include "api/pd_admin_api.h"
-#include "backup/fence_job.h"
-#include "backup/restore.h"
-#include "backup/stores/location.h"
-#include "backup/verify.h"
 #include "cli/backup/commands.h"
 #include "cli/backup/embedded_commands.h"
 #include "cli/backup/history_commands.h"
@@ -17,6 +13,10 @@
 #include "cli/common/moment.h"
 #include "cli/common/output.h"
 #include "cli/common/table.h"
+#include "client/backup/fence_job.h"
+#include "client/backup/restore.h"
+#include "client/backup/stores/location.h"
+#include "client/backup/verify.h"
 #include "client/pd_client.h"
 #include "runtime/base/utc_text.h"
 
@@ -250,7 +250,7 @@ void AddRestoreCommand(CLI::App& app, Action& action) {
           ->excludes("--config", "--user", "--keyspace", "--as", "--list", "--abort", "--advance-time", "--to");
   restore->add_flag("--plain", arguments->plain, "Do not encrypt that database, although the backup needs a key")
       ->needs("--embedded");
-  restore->footer("See docs/backup.md.");
+  restore->footer("See docs/operate/backup.md.");
   restore->callback([arguments, location, embedded, &action] {
     if (location->empty() && !arguments->list && !arguments->abort) throw CLI::RequiredError("location");
     action = [arguments, embedded] {

@@ -3,8 +3,8 @@
 #include <map>
 #include <mutex>
 
-#include "backup/object_store.h"
 #include "cli/backup/spill_file.h"
+#include "client/backup/object_store.h"
 
 namespace orrery::cli {
 

@@ -4,8 +4,8 @@
 
 #include "runtime/base/status.h"
 #include "runtime/network.h"
-#include "runtime/real/certificate_authority.h"
 #include "runtime/real/real_options.h"
+#include "runtime/real/tls/certificate_authority.h"
 
 namespace orrery {
 struct ClusterTlsConfig;

@@ -12,7 +12,7 @@
 #include "runtime/address_book.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/mutex.h"
-#include "runtime/real/frame.h"
+#include "runtime/real/net/frame.h"
 #include "runtime/real/real_process.h"
 #include "runtime/rpc/rpc_client.h"
 #include "runtime/rpc/rpc_transport.h"

@@ -8,7 +8,7 @@
 #include "cli/common/exit_code.h"
 #include "cli/common/output.h"
 #include "runtime/base/escape.h"
-#include "runtime/real/certificate_name.h"
+#include "runtime/real/tls/certificate_name.h"
 
 namespace orrery::cli {
 namespace {
@@ -91,7 +91,7 @@ CertVerb AddCertVerb(CLI::App& cert, Action& action, const char* name, const cha
 void AddCertCommand(CLI::App& app, Action& action) {
   CLI::App* cert = app.add_subcommand("cert", "Create a CA, and certificates for stores and users");
   cert->require_subcommand(1);
-  cert->footer("Keys get mode 0600. No file is ever overwritten. See docs/security.md.");
+  cert->footer("Keys get mode 0600. No file is ever overwritten. See docs/operate/security.md.");
   AddCertVerb(*cert, action, "ca", "Create ca.pem and ca.key", &CreateCa);
   const CertVerb store = AddCertVerb(*cert, action, "store", "Create store-ID.pem and store-ID.key", &IssueForStore);
   store.command.add_option("--id", store.arguments.store, "Which store")->required()->check(StoreIdCheck());

@@ -9,7 +9,6 @@
 #include <nlohmann/json.hpp>
 #include <set>
 
-#include "backup/spread.h"
 #include "cli/common/checks.h"
 #include "cli/common/commands.h"
 #include "cli/common/exit_code.h"
@@ -24,6 +23,7 @@
 #include "cli/ctl/placement_control.h"
 #include "cli/ctl/upgrade_control.h"
 #include "client/await_serving.h"
+#include "client/backup/spread.h"
 #include "client/settings_client.h"
 #include "client/state_hashes.h"
 #include "runtime/base/escape.h"

@@ -13,13 +13,13 @@
 #include "cli/common/pd_session.h"
 #include "cli/common/table.h"
 #include "cli/ctl/hot_control.h"
-#include "redis/data/layout.h"
 #include "runtime/address_book.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/task_group.h"
 #include "runtime/rpc/rpc_client.h"
 #include "runtime/runtime.h"
 #include "server/cluster_heat.h"
+#include "server/redis/data/layout.h"
 #include "server/store_config.h"
 
 namespace orrery::cli {

@@ -229,7 +229,7 @@ void AddWatchCommand(CLI::App& app, Action& action) {
                    "MiB for putting changes in order; larger transactions come in parts")
       ->check(CLI::Range(1, 1 << 16))
       ->capture_default_str();
-  watch->footer("See docs/change-feed.md.");
+  watch->footer("See docs/use/change-feed.md.");
   watch->callback([arguments, &action] {
     action = [arguments] {
       return RunSession(arguments->session, [&](Session& session) { return RunWatch(session, *arguments); });

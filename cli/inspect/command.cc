@@ -193,7 +193,7 @@ void AddInspectCommand(CLI::App& app, cli::Action& action) {
       ->required();
   inspect->require_subcommand(0, 1);
   InspectParser(*inspect, invocation).AddAll();
-  inspect->footer("DIR comes first: `orrery inspect DIR scan --help`. See docs/inspect.md.");
+  inspect->footer("DIR comes first: `orrery inspect DIR scan --help`. See docs/operate/inspect.md.");
   inspect->callback([invocation, &action] { action = [invocation] { return RunInvocation(*invocation); }; });
 }
 

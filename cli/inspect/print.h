@@ -4,8 +4,8 @@
 #include <optional>
 #include <string>
 
-#include "inspection/pairs.h"
-#include "inspection/stopped_directory.h"
+#include "server/offline/inspection/pairs.h"
+#include "server/offline/inspection/stopped_directory.h"
 
 /// The subcommands of `orrery inspect`. Each prints its answer to standard output, and notes to standard error. After
 /// an error, what was printed is right but incomplete. They block.

@@ -1,8 +1,8 @@
 #include "cli/common/output.h"
 #include "cli/inspect/print_rows.h"
-#include "inspection/compact.h"
-#include "inspection/verify.h"
 #include "runtime/base/escape.h"
+#include "server/offline/inspection/compact.h"
+#include "server/offline/inspection/verify.h"
 
 namespace orrery::inspect {
 namespace {

@@ -4,9 +4,9 @@
 #include "cli/common/output.h"
 #include "cli/common/table.h"
 #include "cli/inspect/print_rows.h"
-#include "inspection/engine_files.h"
 #include "runtime/base/hex.h"
-#include "storage/manifest.h"
+#include "server/offline/inspection/engine_files.h"
+#include "storage/rocks/manifest.h"
 
 namespace orrery::inspect {
 namespace {

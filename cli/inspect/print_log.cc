@@ -5,8 +5,8 @@
 #include "cli/common/json_bytes.h"
 #include "cli/common/output.h"
 #include "cli/inspect/print_rows.h"
-#include "inspection/log_entries.h"
-#include "kv/raw_value.h"
+#include "raft/kv/raw_value.h"
+#include "server/offline/inspection/log_entries.h"
 
 namespace orrery::inspect {
 namespace {

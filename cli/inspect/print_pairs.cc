@@ -6,7 +6,7 @@
 #include "cli/common/table.h"
 #include "cli/inspect/print_rows.h"
 #include "cli/kv/scan.h"
-#include "inspection/keyspaces.h"
+#include "server/offline/inspection/keyspaces.h"
 
 namespace orrery::inspect {
 namespace {

@@ -1,7 +1,7 @@
 #include "cli/common/output.h"
 #include "cli/common/table.h"
 #include "cli/inspect/print_rows.h"
-#include "inspection/engine_files.h"
+#include "server/offline/inspection/engine_files.h"
 
 namespace orrery::inspect {
 namespace {

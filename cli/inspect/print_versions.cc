@@ -1,6 +1,6 @@
 #include "cli/common/output.h"
 #include "cli/inspect/print_rows.h"
-#include "inspection/versions.h"
+#include "server/offline/inspection/versions.h"
 
 namespace orrery::inspect {
 namespace {

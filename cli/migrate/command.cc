@@ -7,7 +7,7 @@
 #include "cli/common/descriptors.h"
 #include "cli/common/exit_code.h"
 #include "cli/common/output.h"
-#include "migration/migration.h"
+#include "server/offline/migration/migration.h"
 #include "storage/store_ident.h"
 
 namespace orrery::migrate {

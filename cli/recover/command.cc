@@ -16,12 +16,12 @@
 #include "cli/common/output.h"
 #include "cli/recover/directory.h"
 #include "cli/recover/print_plan.h"
-#include "recovery/apply_plan.h"
-#include "recovery/files.h"
-#include "recovery/make_plan.h"
-#include "recovery/take_survey.h"
 #include "runtime/base/escape.h"
 #include "runtime/real/file_descriptor.h"
+#include "server/offline/recovery/apply_plan.h"
+#include "server/offline/recovery/files.h"
+#include "server/offline/recovery/make_plan.h"
+#include "server/offline/recovery/take_survey.h"
 
 namespace orrery::recovery {
 namespace {
@@ -153,7 +153,8 @@ void AddRecoverCommand(CLI::App& app, cli::Action& action) {
   const auto arguments = std::make_shared<RecoverArguments>();
   CLI::App* recover = app.add_subcommand("recover", "Rebuild a stopped cluster that has permanently lost a majority");
   recover->require_subcommand(1);
-  recover->footer("May lose acknowledged writes; the plan says where. Follow the run-book in docs/recovery.md.");
+  recover->footer(
+      "May lose acknowledged writes; the plan says where. Follow the run-book in docs/operate/recovery.md.");
   const auto add = [&](const char* name, const char* help, Status (*step)(const RecoverArguments&)) {
     CLI::App* command = recover->add_subcommand(name, help);
     command->callback([=, &action] { action = [=] { return RunStep(name, step, *arguments); }; });

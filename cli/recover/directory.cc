@@ -1,8 +1,8 @@
 #include "cli/recover/directory.h"
 
-#include "inspection/stopped_directory.h"
 #include "runtime/real/os_encryption.h"
 #include "runtime/real/real_process.h"
+#include "server/offline/inspection/stopped_directory.h"
 #include "storage/offline/stored_options.h"
 
 namespace orrery::recovery {

@@ -8,8 +8,8 @@
 #include "cli/common/input_file.h"
 #include "cli/common/output.h"
 #include "cli/redis_import/import.h"
-#include "redis/data/layout.h"
 #include "runtime/base/escape.h"
+#include "server/redis/data/layout.h"
 
 namespace orrery::redis_import {
 namespace {
@@ -84,7 +84,7 @@ void AddRedisImportCommand(CLI::App& app, cli::Action& action) {
       ->check(CLI::Range(1, 86400))
       ->capture_default_str();
   command.footer(
-      "Keys that exist are kept, so it is safe to repeat. Exits with 6 if keys differ. See docs/redis-import.md.");
+      "Keys that exist are kept, so it is safe to repeat. Exits with 6 if keys differ. See docs/use/redis/import.md.");
   command.callback([arguments, &action] {
     action = [arguments] {
       const Status status = Import(*arguments);

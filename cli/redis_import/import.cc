@@ -9,8 +9,8 @@
 #include "cli/common/output.h"
 #include "cli/common/progress.h"
 #include "cli/redis_import/transfer.h"
-#include "redis/data/layout.h"
 #include "runtime/real/real_clock.h"
+#include "server/redis/data/layout.h"
 
 namespace orrery::redis_import {
 namespace {

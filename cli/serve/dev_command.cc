@@ -19,10 +19,10 @@
 #include "cli/common/output.h"
 #include "cli/serve/dev_security.h"
 #include "cli/serve/spawn_self.h"
-#include "redis/cluster/door_name.h"
 #include "runtime/base/status.h"
 #include "runtime/real/os_encryption.h"
 #include "runtime/real/real_disk.h"
+#include "server/redis/cluster/door_name.h"
 #include "storage/data_format.h"
 
 namespace orrery::cli {
@@ -263,7 +263,7 @@ class DevCluster {
     if (serving == cluster_.stores.end()) return;
     const bool is_guarded = cluster_.cluster_tls.mode == ClusterTlsMode::kRequire;
     Print("cluster page: {}/ui{}\n", StatusUrl(*serving),
-          is_guarded ? "  (needs credentials: see \"The cluster page\" in docs/security.md)" : "");
+          is_guarded ? "  (needs credentials: see \"The cluster page\" in docs/operate/security.md)" : "");
   }
 
   void Announce() const {

@@ -5,8 +5,8 @@
 
 #include "cli/common/certificate_files.h"
 #include "cli/common/output.h"
-#include "redis/cluster/door_name.h"
 #include "runtime/base/quote.h"
+#include "server/redis/cluster/door_name.h"
 
 namespace orrery::cli {
 namespace {

@@ -17,9 +17,9 @@
 #include "cli/common/output.h"
 #include "cli/serve/shard_folders.h"
 #include "cli/serve/spawn_self.h"
-#include "redis/cluster/door_name.h"
 #include "runtime/base/bytes.h"
 #include "runtime/real/address.h"
+#include "server/redis/cluster/door_name.h"
 
 namespace orrery::cli {
 namespace {

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "redis/cluster/door_name.h"
 #include "runtime/real/address.h"
+#include "server/redis/cluster/door_name.h"
 
 namespace orrery::cli {
 namespace {

@@ -2,7 +2,7 @@
 
 #include <doctest/doctest.h>
 
-#include "redis/cluster/door_name.h"
+#include "server/redis/cluster/door_name.h"
 
 namespace orrery::cli {
 namespace {

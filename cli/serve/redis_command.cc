@@ -12,9 +12,9 @@
 #include "cli/serve/open_ports.h"
 #include "embedded/database_backup.h"
 #include "embedded/database_path.h"
-#include "redis/session/redis_node.h"
 #include "runtime/real/os_encryption.h"
 #include "runtime/real/real_process.h"
+#include "server/redis/session/redis_node.h"
 
 namespace orrery::cli {
 namespace {

@@ -90,7 +90,7 @@ class ClusterClient {
   Result<Transaction> Begin() const;
   /// Runs `body` in a transaction and commits it. After kConflict it begins anew, until the timeout has passed.
   Status Atomically(const std::function<Status(Transaction&)>& body) const;
-  /// Follows the commits after this call, or after the cursor (docs/change-feed.md). Needs a placement driver.
+  /// Follows the commits after this call, or after the cursor (docs/use/change-feed.md). Needs a placement driver.
   Result<Feed> Watch(const ClusterWatchOptions& options) const;
 
  private:

@@ -59,8 +59,8 @@ struct FeedOptions {
   Duration idle_poll = seconds(2);  ///< While nothing is written, the checkpoint moves this often.
 };
 
-/// Follows the committed changes of transactional keys (docs/change-feed.md). It runs no fiber between calls. One fiber
-/// uses it at a time.
+/// Follows the committed changes of transactional keys (docs/use/change-feed.md). It runs no fiber between calls. One
+/// fiber uses it at a time.
 class ChangeFeed {
  public:
   /// The references outlive it.

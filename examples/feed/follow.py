@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Keeps a copy of some keys from Orrery's change feed, and prints it when it has changed. See docs/change-feed.md.
+"""Keeps a copy of some keys from Orrery's change feed, and prints it when it has changed. See docs/use/change-feed.md.
 
 Needs the packages grpcio and protobuf, and watchpb_pb2.py, which protoc makes of api/proto/watchpb.proto.
 """

@@ -20,8 +20,3 @@ if(NOT ORRERY_ASAN AND NOT ORRERY_TSAN)
       ${CMAKE_CURRENT_BINARY_DIR}/lab)
   set_tests_properties(orrery_campaign_command_test PROPERTIES TIMEOUT 600)
 endif()
-add_test(NAME ci_bisect_test
-  COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/ci/tools/bisect_capsule_test.py)
-foreach(name IN ITEMS coverage mutants nightly regressions rotation shrink_mutants smoke)
-  add_test(NAME ci_${name}_test COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/ci/tools/${name}_test.py)
-endforeach()

@@ -10,7 +10,7 @@
 
 namespace orrery::faults {
 
-/// Many seeds of some scenarios: docs/campaigns.md.
+/// Many seeds of some scenarios: docs/simulate/campaigns.md.
 struct CampaignOptions {
   std::vector<ScenarioShare> shares;
   std::vector<std::string> canaries;  ///< Scenarios that must fail.

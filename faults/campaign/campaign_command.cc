@@ -118,7 +118,8 @@ void AddOptions(CLI::App& command, CampaignArguments& arguments) {
 void AddCampaign(CLI::App& app, const std::string& scenario_folder, std::function<ExitCode()>& action) {
   const auto arguments = std::make_shared<CampaignArguments>();
   arguments->options.scenario_folder = scenario_folder;
-  CLI::App* campaign = app.add_subcommand("campaign", "Run many seeds in parallel processes: docs/campaigns.md");
+  CLI::App* campaign =
+      app.add_subcommand("campaign", "Run many seeds in parallel processes: docs/simulate/campaigns.md");
   AddOptions(*campaign, *arguments);
   campaign->callback([arguments, scenario_folder, &action] {
     arguments->options.folder_option = FolderOption("", arguments->options.scenario_folder, scenario_folder);

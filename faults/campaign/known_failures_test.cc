@@ -15,7 +15,7 @@ TEST_CASE("Known failures: signature, reason and the day it is red again") {
   const auto known = ParseKnownFailures(R"(
 [[failure]]
 signature = "safety/lost-write"
-reason = "docs/known-issues.md"
+reason = "docs/reference/known-issues.md"
 expires = 2026-12-31
 )",
                                         "k.toml");

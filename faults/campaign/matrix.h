@@ -50,7 +50,7 @@ std::vector<std::string> MatrixFindings(const FeatureMatrix& matrix);
 std::string MatrixText(const FeatureMatrix& matrix);
 /// A section of the HTML report: the whole table, then the findings.
 std::string MatrixHtml(const FeatureMatrix& matrix);
-/// The content of matrix.json, described in docs/campaigns.md.
+/// The content of matrix.json, described in docs/simulate/campaigns.md.
 std::string MatrixJson(const FeatureMatrix& matrix);
 
 }  // namespace orrery::faults

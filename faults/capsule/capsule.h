@@ -71,7 +71,7 @@ struct CapsuleWorkload {
 };
 
 /// One run without anything random that is a fault or an operation: a file that is recorded, replayed, cut down and
-/// read by people. docs/capsules.md describes the text.
+/// read by people. docs/simulate/capsules.md describes the text.
 struct Capsule {
   static constexpr int64_t kVersion = 1;
   /// Largest file that is read.

@@ -10,12 +10,12 @@
 #include "client/upgrade_client.h"
 #include "faults/cluster/sim_ports.h"
 #include "faults/scenario/knobs.h"
-#include "redis/cluster/door_name.h"
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/runtime.h"
 #include "server/node.h"
+#include "server/redis/cluster/door_name.h"
 #include "workloads/access/tenants.h"
 #include "workloads/redis/redelivery_operations.h"
 

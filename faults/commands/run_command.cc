@@ -77,7 +77,8 @@ void AddRun(CLI::App& app, const std::string& scenario_folder, std::function<Exi
   CLI::App* run = app.add_subcommand("run", "Run one seed of a scenario");
   run->add_option("--scenario", arguments->scenario, "Name or file")->capture_default_str();
   run->add_option("--seed", arguments->seed)->check(CLI::NonNegativeNumber)->capture_default_str();
-  run->add_option("--capsule", arguments->capsule_path, "Write the run as a capsule to this file (docs/capsules.md)");
+  run->add_option("--capsule", arguments->capsule_path,
+                  "Write the run as a capsule to this file (docs/simulate/capsules.md)");
   AddOutputs(*run, arguments->outputs);
   run->add_option("--scenarios-dir", arguments->folder, "Folder in which to look up scenarios by name")
       ->capture_default_str();

@@ -58,7 +58,7 @@ void AddExplain(CLI::App& app, const std::string& scenario_folder, std::function
   const auto arguments = std::make_shared<ExplainArguments>();
   ExplainOptions& options = arguments->options;
   CLI::App* command =
-      app.add_subcommand("explain", "Show when a run first went wrong, and what led there: docs/explain.md");
+      app.add_subcommand("explain", "Show when a run first went wrong, and what led there: docs/simulate/explain.md");
   AddRunSource(*command, scenario_folder, arguments->source);
   command->add_option("--key", arguments->keys, "Show the history of this key instead; may be repeated")
       ->allow_extra_args(false);

@@ -17,8 +17,8 @@ struct ExplainOptions {
   std::string arguments;                ///< What names the run on a command line.
 };
 
-/// The text of `orrery-sim explain` (docs/explain.md). kNotFound if the run has nothing about a key, transaction or
-/// region that is asked for; the message suggests similar keys.
+/// The text of `orrery-sim explain` (docs/simulate/explain.md). kNotFound if the run has nothing about a key,
+/// transaction or region that is asked for; the message suggests similar keys.
 Result<std::string> Explain(Timeline timeline, ExplainOptions options);
 
 /// `text` with each long list cut down to the elements that name one of `keys`, or else to its first ones.

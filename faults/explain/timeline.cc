@@ -236,7 +236,7 @@ uint64_t OrdinalOf(const TimelineEvent& event) {
 }
 
 std::string ListedKey(std::string_view key) {
-  // A raw key of API V2 in the default keyspace, and redis/data/layout.h.
+  // A raw key of API V2 in the default keyspace, and server/redis/data/layout.h.
   if (TakePrefix(key, R"(r\x00\x00\x00)")) return std::string(key);
   constexpr size_t kRedisPrefixBytes = sizeof("redis/00/") - 1;
   if (!key.starts_with("redis/") || key.size() <= kRedisPrefixBytes || key[kRedisPrefixBytes - 1] != '/') {

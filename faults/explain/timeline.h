@@ -9,7 +9,7 @@
 
 namespace orrery::faults {
 
-/// One line of a trace (docs/explain.md), with the keys, transactions and regions that it names.
+/// One line of a trace (docs/simulate/explain.md), with the keys, transactions and regions that it names.
 struct TimelineEvent {
   int64_t time_nanos = 0;  ///< Virtual time.
   uint64_t event = 0;      ///< The number of the event during which it happened: what --break-at takes.

@@ -5,7 +5,7 @@
 #include "faults/inject/table_rot.h"
 #include "sim/machine_keys.h"
 #include "storage/journal/reader.h"
-#include "storage/wal_check.h"
+#include "storage/wal/wal_check.h"
 
 namespace orrery::faults {
 
@@ -225,8 +225,8 @@ Status FaultExecutor::FlipLogBit(const FaultEntry& fault) {
   sim::SimDisk& disk = world_.DiskOf(node);
   const Random draw(static_cast<uint64_t>(fault.amount));
   const auto flip = disk.FlipBit(PathClass::kWal, sim::SimDisk::RotWhere::kAnywhere, draw.Split("flip"));
-  // Nothing vouches for the last synced batch of the log (docs/decisions/0002): rot there is outside of what the
-  // design promises to notice, so it is taken back.
+  // Nothing vouches for the last synced batch of the log (docs/internals/decisions/0002): rot there is outside of what
+  // the design promises to notice, so it is taken back.
   const std::unique_ptr<sim::SimDisk> copy = disk.CrashClone(draw.Split("look"));
   const auto decrypted = encryption::EncryptedDisk::Unlock(*copy, world_.KeysOf(node).options()).value();
   Disk& seen = decrypted != nullptr ? static_cast<Disk&>(*decrypted) : *copy;

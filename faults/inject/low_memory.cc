@@ -6,7 +6,7 @@
 #include <array>
 
 #include "api/proto/kvrpcpb.pb.h"
-#include "protocol/resp/redis_visit.h"
+#include "api/protocol/resp/redis_visit.h"
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/domain.h"
@@ -18,7 +18,7 @@
 namespace orrery::faults {
 namespace {
 
-/// One between each two thresholds of docs/limits.md.
+/// One between each two thresholds of docs/reference/limits.md.
 constexpr std::array<int64_t, 4> kMilderPercents = {85, 97, 102, 107};
 constexpr double kExhaustedShare = 0.6;
 constexpr double kHoardShare = 0.7;

@@ -12,7 +12,7 @@ namespace orrery::faults {
 
 /// In bytes: the least that limits.memory_bytes may be.
 inline constexpr size_t kSimulatedMemoryLimit = size_t{256} << 20;
-/// Above so much of the limit, a store refuses everything but the smallest requests (docs/limits.md).
+/// Above so much of the limit, a store refuses everything but the smallest requests (docs/reference/limits.md).
 inline constexpr int64_t kExhaustedPercent = 110;
 /// Above so much it refuses requests of ordinary size.
 inline constexpr int64_t kRefusingPercent = 100;

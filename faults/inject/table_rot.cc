@@ -6,7 +6,7 @@
 #include <optional>
 #include <vector>
 
-#include "storage/table_layout.h"
+#include "storage/rocks/table_layout.h"
 
 namespace orrery::faults {
 namespace {

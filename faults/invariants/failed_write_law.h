@@ -10,7 +10,7 @@ namespace orrery::faults {
 
 /// The law of failed writes: a store whose disk has refused to write, or to sync, one of the engine's files ends soon,
 /// whether or not anybody asks it for something meanwhile. What is in its memory may never reach the disk any more, and
-/// no later success proves otherwise (docs/decisions/0002).
+/// no later success proves otherwise (docs/internals/decisions/0002).
 class FailedWriteLaw {
  public:
   /// What the world shows of a store.

@@ -38,7 +38,7 @@ class LateRequestInvariant {
  private:
   static constexpr Duration kBacklogRead = milliseconds(100);
 
-  Duration noticed_;  ///< Longer pauses are, by docs/guarantees.md.
+  Duration noticed_;  ///< Longer pauses are, by docs/start/guarantees.md.
   std::optional<Duration> paused_since_;
   Duration seen_paused_{};
   Duration pause_{};  ///< The last one, which ended no earlier than `resumed_`.

@@ -4,8 +4,8 @@
 #include <string>
 #include <utility>
 
-#include "protocol/resp/redis_visit.h"
-#include "protocol/resp/resp_reader.h"
+#include "api/protocol/resp/redis_visit.h"
+#include "api/protocol/resp/resp_reader.h"
 #include "runtime/base/status_wire.h"
 
 namespace orrery::faults {

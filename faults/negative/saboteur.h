@@ -4,7 +4,7 @@
 #include <map>
 #include <memory>
 
-#include "protocol/resp/redis_visit.h"
+#include "api/protocol/resp/redis_visit.h"
 #include "runtime/network.h"
 #include "runtime/rpc/rpc_frame.h"
 #include "runtime/runtime.h"

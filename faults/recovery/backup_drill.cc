@@ -3,8 +3,8 @@
 #include <fmt/core.h>
 
 #include "api/backup_rows.h"
-#include "backup/create.h"
-#include "backup/restore.h"
+#include "client/backup/create.h"
+#include "client/backup/restore.h"
 #include "client/upgrade_client.h"
 #include "faults/cluster/sim_cluster.h"
 #include "runtime/base/probe.h"

@@ -2,8 +2,8 @@
 
 #include <set>
 
-#include "backup/cluster.h"
-#include "backup/repository.h"
+#include "client/backup/cluster.h"
+#include "client/backup/repository.h"
 #include "faults/recovery/write_ledger.h"
 #include "workloads/backup/memory_store.h"
 

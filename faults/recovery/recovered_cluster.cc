@@ -2,8 +2,8 @@
 
 #include <fmt/core.h>
 
-#include "recovery/pd_founding.h"
 #include "server/node.h"
+#include "server/offline/recovery/pd_founding.h"
 
 namespace orrery::faults {
 namespace {

@@ -5,7 +5,7 @@
 
 #include "faults/cluster/sim_cluster.h"
 #include "faults/state/state_checker.h"
-#include "recovery/plan.h"
+#include "server/offline/recovery/plan.h"
 
 namespace orrery::faults {
 

@@ -6,15 +6,15 @@
 
 #include "faults/recovery/offline_tool.h"
 #include "raft/region/group_storage.h"
-#include "recovery/apply_plan.h"
-#include "recovery/files.h"
-#include "recovery/make_plan.h"
-#include "recovery/stopped_store.h"
-#include "recovery/take_survey.h"
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/runtime.h"
+#include "server/offline/recovery/apply_plan.h"
+#include "server/offline/recovery/files.h"
+#include "server/offline/recovery/make_plan.h"
+#include "server/offline/recovery/stopped_store.h"
+#include "server/offline/recovery/take_survey.h"
 
 namespace orrery::faults {
 namespace {

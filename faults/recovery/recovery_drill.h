@@ -14,7 +14,7 @@ namespace orrery::faults {
 
 /// Ends a run with the loss of a majority instead of the liveness phase: stores fail for good while faults are in force
 /// and clients write, `orrery recover` runs on the disks of the others, with crashes, and the new cluster is judged.
-/// docs/simulation.md lists the invariants. Everything is drawn from `random`. Between events only.
+/// docs/simulate/simulation.md lists the invariants. Everything is drawn from `random`. Between events only.
 class RecoveryDrill {
  public:
   /// The references outlive the drill, which outlives the world's processes. Requires: a placement driver.

@@ -5,7 +5,7 @@
 
 #include "api/keys.h"
 #include "faults/cluster/client_host.h"
-#include "recovery/plan.h"
+#include "server/offline/recovery/plan.h"
 #include "workloads/workload.h"
 
 namespace orrery::faults {

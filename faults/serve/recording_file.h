@@ -40,7 +40,7 @@ struct RecordedTick {
   bool operator==(const RecordedTick&) const = default;
 };
 
-/// A file that `orrery-sim serve` wrote. docs/serve.md has the format.
+/// A file that `orrery-sim serve` wrote. docs/simulate/serve.md has the format.
 struct ServeRecording {
   ServeSetup setup;
   std::vector<RecordedTick> ticks;  ///< Those with input, ascending.

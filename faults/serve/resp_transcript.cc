@@ -7,10 +7,10 @@
 #include <utility>
 
 #include "client/request_text.h"
-#include "redis/commands/arguments.h"
-#include "redis/commands/command.h"
 #include "runtime/base/parse_digits.h"
 #include "runtime/base/quote.h"
+#include "server/redis/commands/arguments.h"
+#include "server/redis/commands/command.h"
 
 namespace orrery::faults {
 namespace {

@@ -5,8 +5,8 @@
 #include <string>
 #include <vector>
 
-#include "protocol/resp/resp_reader.h"
-#include "redis/commands/command_table.h"
+#include "api/protocol/resp/resp_reader.h"
+#include "server/redis/commands/command_table.h"
 
 namespace orrery::faults {
 

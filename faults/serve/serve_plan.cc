@@ -4,7 +4,7 @@
 
 #include <set>
 
-#include "redis/cluster/door_name.h"
+#include "server/redis/cluster/door_name.h"
 
 namespace orrery::faults {
 namespace {

@@ -6,7 +6,7 @@
 #include "faults/serve/pacer.h"
 #include "faults/serve/recording_file.h"
 #include "faults/serve/resp_transcript.h"
-#include "redis/session/all_commands.h"
+#include "server/redis/session/all_commands.h"
 
 namespace orrery::faults {
 namespace {

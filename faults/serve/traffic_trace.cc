@@ -2,8 +2,8 @@
 
 #include <fmt/core.h>
 
-#include "redis/cluster/door_name.h"
-#include "redis/session/all_commands.h"
+#include "server/redis/cluster/door_name.h"
+#include "server/redis/session/all_commands.h"
 #include "sim/trace.h"
 
 namespace orrery::faults {

@@ -11,7 +11,7 @@ namespace orrery::faults {
 
 /// What one run of a capsule left behind.
 struct StorySources {
-  std::string trace;                             ///< Text, docs/simulation.md.
+  std::string trace;                             ///< Text, docs/simulate/simulation.md.
   std::map<std::string, std::string> histories;  ///< By workload and its place ("register0"): JSON lines.
   std::string signature;
   std::string words;  ///< Of the report: the law's witness.

@@ -1,10 +1,10 @@
 // What the Redis connections of a store share, and what it keeps for other stores.
 
+#include "api/protocol/resp/redis_door.h"
 #include "faults/state/component_checks.h"
-#include "protocol/resp/redis_door.h"
-#include "redis/cluster/forward_server.h"
 #include "server/node/store_protocols.h"
 #include "server/node/store_services.h"
+#include "server/redis/cluster/forward_server.h"
 
 namespace orrery::faults {
 namespace {

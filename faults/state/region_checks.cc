@@ -1,4 +1,5 @@
-// What a store keeps about all of its replicas and logs: raft/region/store.h, storage/committer.h, storage/log_store.h.
+// What a store keeps about all of its replicas and logs: raft/region/store.h, storage/committer.h,
+// storage/raft_log/log_store.h.
 
 #include <algorithm>
 

@@ -12,8 +12,8 @@ namespace orrery::faults {
 
 class ClusterOracle;
 
-/// Checks the state inside the stores of one cluster (docs/state-checks.md). It makes no event and changes nothing, so
-/// the fingerprint is the same with and without it. Between events only.
+/// Checks the state inside the stores of one cluster (docs/simulate/state-checks.md). It makes no event and changes
+/// nothing, so the fingerprint is the same with and without it. Between events only.
 class StateChecker {
  public:
   /// Becomes the listener of ClusterOracle::OnReplicaChange, and reports violations to `oracle`. Both arguments outlive

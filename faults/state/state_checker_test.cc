@@ -4,10 +4,10 @@
 
 #include <doctest/doctest.h>
 
+#include "api/protocol/resp/redis_door.h"
 #include "faults/cluster/sim_cluster.h"
-#include "kv/data_machine.h"
 #include "pd/pd_machine.h"
-#include "protocol/resp/redis_door.h"
+#include "raft/kv/data_machine.h"
 #include "server/node/store_protocols.h"
 #include "server/node/store_services.h"
 #include "server/node_layers.h"

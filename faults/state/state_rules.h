@@ -29,8 +29,8 @@ struct StateMark {
 /// For each key, the latest mark of one monotonic value.
 using Watermarks = KeyRangeMap<StateMark>;
 
-/// The five kinds of checks of state (docs/state-checks.md). `item` names the state, and becomes the kind of the
-/// violation. Nothing suspends.
+/// The five kinds of checks of state (docs/simulate/state-checks.md). `item` names the state, and becomes the kind of
+/// the violation. Nothing suspends.
 class StateRules {
  public:
   explicit StateRules(ViolationSink report) : report_(std::move(report)) {}

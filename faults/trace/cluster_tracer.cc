@@ -4,13 +4,13 @@
 
 #include <map>
 
+#include "api/protocol/request_observer.h"
 #include "client/request_text.h"
 #include "faults/invariants/late_request_invariant.h"
 #include "faults/trace/key_text.h"
 #include "faults/trace/region_tracer.h"
 #include "faults/trace/row_tracer.h"
 #include "faults/trace/snapshot_read.h"
-#include "protocol/request_observer.h"
 #include "raft/core/raft.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/runtime.h"

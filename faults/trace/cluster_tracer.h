@@ -12,8 +12,8 @@ class World;
 namespace orrery::faults {
 
 /// Follows what a world's stores are asked, answer and apply. Checks it (VersionAudit, RowTracer,
-/// LateRequestInvariant), and writes it to the trace if the world has one (docs/explain.md). It makes no event, so the
-/// fingerprint is the same with and without it.
+/// LateRequestInvariant), and writes it to the trace if the world has one (docs/simulate/explain.md). It makes no
+/// event, so the fingerprint is the same with and without it.
 class ClusterTracer {
  public:
   /// `world` outlives it. `report` gets the anomalies.

@@ -4,7 +4,7 @@
 
 #include "api/keys.h"
 #include "faults/trace/key_text.h"
-#include "kv/raw_value.h"
+#include "raft/kv/raw_value.h"
 #include "runtime/base/quote.h"
 #include "txn/mvcc/version_key.h"
 

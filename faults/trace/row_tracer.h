@@ -7,7 +7,7 @@
 
 #include "faults/trace/trace_writer.h"
 #include "faults/trace/version_audit.h"
-#include "kv/command.h"
+#include "raft/kv/command.h"
 #include "raft/region/state_machine.h"
 #include "runtime/base/function_ref.h"
 

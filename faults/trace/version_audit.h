@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "faults/trace/trace_writer.h"
-#include "kv/command.h"
+#include "raft/kv/command.h"
 #include "runtime/base/key_range_map.h"
 #include "txn/mvcc/records.h"
 

@@ -1,7 +1,7 @@
 # The page that shows a run. assemble.py joins its parts; page.cc adds a run's data.
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 set(page_parts
-  page.html ${CMAKE_SOURCE_DIR}/web/style.css viewer.css
+  page.html ${CMAKE_SOURCE_DIR}/server/web/style.css viewer.css
   dom.js run.js spans.js filter.js layout.js painter.js chart.js event_list.js details.js viewer.js)
 add_custom_command(OUTPUT assembled.html
   COMMAND ${Python3_EXECUTABLE} assemble.py ${CMAKE_CURRENT_BINARY_DIR}/assembled.html ${page_parts}

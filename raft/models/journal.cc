@@ -4,7 +4,7 @@
 
 #include "raft/models/check.h"
 
-/// Model J: a store's journal and its tables (docs/decisions/0021-journal.md).
+/// Model J: a store's journal and its tables (docs/internals/decisions/0021-journal.md).
 ///
 /// The history is one order of batches: an entry, its apply, a split or merge that changes two families at once, a
 /// snapshot, and a cut of the log. Families are flushed one by one at any time, also during recovery. After any crashes

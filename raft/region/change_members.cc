@@ -118,7 +118,7 @@ class MembershipPlanner {
   /// it voted, its voice may be all that is left of a majority; as a learner it keeps it, and tells them what is
   /// committed. Removing a learner takes nobody's voice, and once that is committed a majority of the voters holds an
   /// entry behind the change that took the vote, and so counts without it (raft::HardState::commit).
-  /// docs/decisions/0005.
+  /// docs/internals/decisions/0005.
   static ConfChangeStep::Kind Departure(const raft::Member& member) {
     return member.role == raft::MemberRole::kLearner ? ConfChangeStep::Kind::kRemove
                                                      : ConfChangeStep::Kind::kAddLearner;

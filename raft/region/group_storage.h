@@ -6,7 +6,7 @@
 #include "raft/core/log_reader.h"
 #include "raft/core/ready.h"
 #include "raft/core/types.h"
-#include "storage/log_store.h"
+#include "storage/raft_log/log_store.h"
 
 namespace orrery {
 

@@ -16,8 +16,8 @@
 ///   target   expect ........ abandon ........ release
 ///   source         (freeze)          thaw
 ///
-/// docs/decisions/0014-region-merge.md gives the reasons, and raft/models/merge.cc checks them. Everything here is a
-/// pure function of the log. Formats are stored and sent.
+/// docs/internals/decisions/0014-region-merge.md gives the reasons, and raft/models/merge.cc checks them. Everything
+/// here is a pure function of the log. Formats are stored and sent.
 namespace orrery {
 
 struct MergeAttempt {

@@ -30,7 +30,7 @@ class StoreObserver {
   /// ApplyOutcome. Called before OnApplied, and again by every replica and after restarts.
   virtual void OnCommand(RegionId /*region*/, LogIndex /*index*/, Term /*term*/, size_t /*place*/, ByteView /*command*/,
                          StatusCode /*outcome*/) {}
-  /// Who sees the store's requests (protocol/request_observer.h); may be null.
+  /// Who sees the store's requests (api/protocol/request_observer.h); may be null.
   virtual RequestObserver* requests() { return nullptr; }
   /// The replica's state was replaced by a snapshot as of `index`.
   virtual void OnSnapshotInstalled(RegionId region, PeerId peer, LogIndex index, Term term) = 0;

@@ -26,7 +26,7 @@
 #include "runtime/fiber/wait_queue.h"
 #include "storage/committer.h"
 #include "storage/engine.h"
-#include "storage/log_store.h"
+#include "storage/raft_log/log_store.h"
 
 namespace orrery {
 
@@ -260,7 +260,8 @@ class Peer final : public Leadership {
   bool settled() const { return !apply_queue_.has_pending(); }
   /// Whether the engine may hold rows that Snapshot does not show yet.
   bool applies_in_portions() const { return !settled() && apply_queue_.pending().portions != nullptr; }
-  /// No split whose children could be lost with this replica's log (docs/architecture.md, "Splits and replicas").
+  /// No split whose children could be lost with this replica's log (docs/internals/architecture.md, "Splits and
+  /// replicas").
   bool SplitSettled() const;
   /// Whether a snapshot for `member` may skip the last split: it is settled, or its children need that member's vote.
   bool MaySkipSplit(PeerId member) const;

@@ -8,7 +8,7 @@
 // Splits. One entry of the parent divides its range; whoever applies it founds a replica of each child, in the same
 // batch that makes the parent smaller. Until a child's leader has committed something here, the children could still
 // depend on the parent's log: a follower that gets a snapshot instead of the entry would never found its replica, and a
-// change of members could leave a child with one copy (docs/architecture.md, "Splits and replicas").
+// change of members could leave a child with one copy (docs/internals/architecture.md, "Splits and replicas").
 
 namespace orrery {
 namespace {

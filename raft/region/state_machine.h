@@ -30,7 +30,7 @@ struct ApplyOutcome {
 
 /// What a region replicates: turns commands into writes. A function of the log: equal entries give equal rows on every
 /// replica, so it reads neither the engine nor a clock when it applies, and never suspends then. Whatever has to be
-/// read is read by the leader before it proposes (docs/architecture.md, "decide, then propose").
+/// read is read by the leader before it proposes (docs/internals/architecture.md, "decide, then propose").
 ///
 /// Rows of its own stand in ColumnFamily::kMeta below MachineKey(region, ...) (region_keys.h); everything else it
 /// writes are rows within the region's range. The shell stores the applied index in the same batch, makes snapshots,

@@ -9,10 +9,10 @@
 
 namespace orrery {
 
-/// The memory of one process against limits.memory_bytes (docs/limits.md, "Memory"). It counts two things: all that the
-/// process has resident, so that nothing can be forgotten, and what requests in progress are charged, so that a burst
-/// is refused before it has been copied. Whoever is about to hold more for a client asks first. Sizes are in bytes.
-/// Belongs to one event loop; nothing here suspends.
+/// The memory of one process against limits.memory_bytes (docs/reference/limits.md, "Memory"). It counts two things:
+/// all that the process has resident, so that nothing can be forgotten, and what requests in progress are charged, so
+/// that a burst is refused before it has been copied. Whoever is about to hold more for a client asks first. Sizes are
+/// in bytes. Belongs to one event loop; nothing here suspends.
 class MemoryAccount {
  public:
   /// A holder of no more is refused last, and one of 1 KiB never: so transactions can end, and operators act.

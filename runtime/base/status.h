@@ -39,7 +39,7 @@ enum class StatusCode : uint8_t {
   kStaleTerm = 28,        ///< Raft: the message is from an older term.
   kCompacted = 29,        ///< Raft: the log entry is gone; only a snapshot has it.
 
-  // The store cannot go on. The process stops and is reopened (see docs/decisions).
+  // The store cannot go on. The process stops and is reopened (see docs/internals/decisions).
   kCorruption = 40,  ///< Bytes do not match their checksum or their invariant.
   kIoError = 41,     ///< The disk or the network stack failed.
   kNoSpace = 42,     ///< The disk is full. From a cluster: disks are nearly full, and the write had no effect.

@@ -121,9 +121,9 @@ Result<std::unique_ptr<EncryptedDisk>> EncryptedDisk::Unlock(Disk& below, const 
   }
   if (options.master_keys.empty() || (contents == Contents::kPlain && options.allows_plain)) return Unlocked();
   if (contents == Contents::kPlain) {
-    return Status(
-        StatusCode::kWrongTarget,
-        "a key is given, but the data was created without encryption; docs/encryption.md says how to convert it");
+    return Status(StatusCode::kWrongTarget,
+                  "a key is given, but the data was created without encryption; docs/operate/encryption.md says how to "
+                  "convert it");
   }
   return Unlocked(new EncryptedDisk(below, options, Key(Draw(options.entropy, Key::kBytes)), ""));
 }

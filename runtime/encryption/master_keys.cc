@@ -81,8 +81,8 @@ Result<Key> UnwrapDataKey(ByteView record, const Options& options) {
     return Key(*key);
   }
   return Status(StatusCode::kWrongTarget,
-                fmt::format("the data is encrypted with master key {}, but {} (docs/encryption.md)", Hex(ids.master),
-                            given.empty() ? "no key was given" : "the keys given are " + given));
+                fmt::format("the data is encrypted with master key {}, but {} (docs/operate/encryption.md)",
+                            Hex(ids.master), given.empty() ? "no key was given" : "the keys given are " + given));
 }
 
 }  // namespace orrery::encryption

@@ -6,7 +6,7 @@
 #include "runtime/encryption/cipher.h"
 
 /// Master keys, and the record in which they protect the data key of a directory or a backup location
-/// (docs/formats.md). Nothing here blocks or suspends, and no message quotes a key.
+/// (docs/internals/formats.md). Nothing here blocks or suspends, and no message quotes a key.
 namespace orrery::encryption {
 
 /// The file or object that holds the record. Whatever has one is encrypted.

@@ -4,33 +4,33 @@ find_package(spdlog REQUIRED)
 orrery_library(orrery_posix SOURCES posix_error.cc whole_file.cc LIBRARIES orrery_base PACKAGED)
 
 orrery_library(orrery_real
-  SOURCES address.cc connection.cc frame.cc frame_pool.cc os_encryption.cc os_random.cc out_queue.cc real_clock.cc real_disk.cc
-    real_log.cc real_network.cc real_offload.cc real_process.cc resident_memory.cc real_rocks_host.cc real_stream.cc
-    tls_identity.cc tls_stream.cc twin_watch.cc
-    cpu_profiler.cc heap_profiler.cc faulty_env.cc frame_guard.cc dialer.cc loop_thread.cc owner_only_env.cc turn_meter.cc
-    certificate_name.cc certificate_watch.cc cluster_tls.cc connection_tls.cc tls_channel.cc real_network_handshake.cc
+  SOURCES address.cc net/connection.cc net/frame.cc net/frame_pool.cc os_encryption.cc os_random.cc net/out_queue.cc real_clock.cc real_disk.cc
+    real_log.cc real_network.cc real_offload.cc real_process.cc profile/resident_memory.cc real_rocks_host.cc real_stream.cc
+    tls/tls_identity.cc tls/tls_stream.cc net/twin_watch.cc
+    profile/cpu_profiler.cc profile/heap_profiler.cc faulty_env.cc net/frame_guard.cc net/dialer.cc loop_thread.cc owner_only_env.cc profile/turn_meter.cc
+    tls/certificate_name.cc tls/certificate_watch.cc tls/cluster_tls.cc net/connection_tls.cc tls/tls_channel.cc real_network_handshake.cc
   LIBRARIES orrery_runtime orrery_encryption orrery_fiber orrery_posix spdlog::spdlog Threads::Threads OpenSSL::SSL ${ORRERY_ROCKSDB_LIBRARY} ${CMAKE_DL_LIBS}
   PACKAGED)
 
-orrery_library(orrery_certificate_authority SOURCES certificate_authority.cc LIBRARIES orrery_real)
+orrery_library(orrery_certificate_authority SOURCES tls/certificate_authority.cc LIBRARIES orrery_real)
 orrery_library(orrery_password_key SOURCES password_key.cc LIBRARIES orrery_real)
-orrery_library(orrery_test_certificates SOURCES test_certificates.cc LIBRARIES orrery_real)
+orrery_library(orrery_test_certificates SOURCES tls/test_certificates.cc LIBRARIES orrery_real)
 
 orrery_test(orrery_real_test
-  SOURCES address_test.cc frame_test.cc out_queue_test.cc real_disk_test.cc real_network_test.cc real_process_test.cc
-    tls_stream_test.cc twin_watch_test.cc
-    event_loop_test.cc frame_pool_test.cc loop_thread_test.cc turn_meter_test.cc
-    certificate_authority_test.cc cluster_tls_test.cc
+  SOURCES address_test.cc net/frame_test.cc net/out_queue_test.cc real_disk_test.cc real_network_test.cc real_process_test.cc
+    tls/tls_stream_test.cc net/twin_watch_test.cc
+    event_loop_test.cc net/frame_pool_test.cc loop_thread_test.cc profile/turn_meter_test.cc
+    tls/certificate_authority_test.cc tls/cluster_tls_test.cc
   LIBRARIES orrery_real orrery_test_certificates orrery_certificate_authority)
 
-orrery_program(orrery_echo_bench SOURCES echo_bench.cc LIBRARIES orrery_real BENCHMARK)
+orrery_program(orrery_echo_bench SOURCES net/echo_bench.cc LIBRARIES orrery_real BENCHMARK)
 
-orrery_fuzz_target(orrery_real_frame_fuzz SOURCE fuzz/frame_fuzz.cc LIBRARIES orrery_real)
+orrery_fuzz_target(orrery_real_frame_fuzz SOURCE net/fuzz/frame_fuzz.cc LIBRARIES orrery_real)
 
 # A program of its own: it replaces getaddrinfo.
-orrery_test(orrery_dialer_test SOURCES dialer_test.cc LIBRARIES orrery_real ${CMAKE_DL_LIBS} ALONE)
+orrery_test(orrery_dialer_test SOURCES net/dialer_test.cc LIBRARIES orrery_real ${CMAKE_DL_LIBS} ALONE)
 
 # Likewise: it loads gperftools, which reads the environment once. Sanitizers deliver signals in their own way.
 if(CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64 AND NOT ORRERY_ASAN AND NOT ORRERY_TSAN)
-  orrery_test(orrery_cpu_profiler_test SOURCES cpu_profiler_test.cc LIBRARIES orrery_real ALONE)
+  orrery_test(orrery_cpu_profiler_test SOURCES profile/cpu_profiler_test.cc LIBRARIES orrery_real ALONE)
 endif()

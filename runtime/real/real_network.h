@@ -15,14 +15,14 @@
 #include "runtime/base/random.h"
 #include "runtime/fiber/timer.h"
 #include "runtime/network.h"
-#include "runtime/real/cluster_tls.h"
-#include "runtime/real/connection.h"
-#include "runtime/real/frame_pool.h"
-#include "runtime/real/network_counters.h"
-#include "runtime/real/out_queue.h"
-#include "runtime/real/rate_limit.h"
+#include "runtime/real/net/connection.h"
+#include "runtime/real/net/frame_pool.h"
+#include "runtime/real/net/network_counters.h"
+#include "runtime/real/net/out_queue.h"
+#include "runtime/real/net/rate_limit.h"
+#include "runtime/real/net/twin_watch.h"
 #include "runtime/real/real_options.h"
-#include "runtime/real/twin_watch.h"
+#include "runtime/real/tls/cluster_tls.h"
 
 namespace orrery {
 

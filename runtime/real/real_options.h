@@ -51,7 +51,7 @@ struct TlsOptions {
   std::set<std::string> addresses;
 };
 
-/// Mutual TLS 1.3 for the Network, with PEM files that are read again when they change. See docs/security.md.
+/// Mutual TLS 1.3 for the Network, with PEM files that are read again when they change. See docs/operate/security.md.
 struct ClusterTlsOptions {
   ClusterTlsMode mode = ClusterTlsMode::kOff;  ///< Any other mode needs all three files.
   std::string ca;                              ///< The other side must have a certificate that one of these signed.

@@ -11,9 +11,9 @@
 
 #include "runtime/fiber/wait_queue.h"
 #include "runtime/real/address.h"
-#include "runtime/real/dialer.h"
+#include "runtime/real/net/dialer.h"
+#include "runtime/real/net/socket_options.h"
 #include "runtime/real/posix_error.h"
-#include "runtime/real/socket_options.h"
 #include "runtime/stream_work.h"
 
 namespace orrery {

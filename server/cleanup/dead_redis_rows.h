@@ -2,11 +2,11 @@
 
 #include <memory>
 
-#include "redis/data/dead_rows.h"
-#include "redis/data/event_setting.h"
-#include "redis/data/storage.h"
-#include "redis/data/sweep_counts.h"
 #include "server/cleanup/cleanup_task.h"
+#include "server/redis/data/dead_rows.h"
+#include "server/redis/data/event_setting.h"
+#include "server/redis/data/storage.h"
+#include "server/redis/data/sweep_counts.h"
 
 namespace orrery {
 

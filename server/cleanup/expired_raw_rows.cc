@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
-#include "kv/known_time.h"
-#include "kv/raw_store.h"
-#include "kv/raw_value.h"
+#include "raft/kv/known_time.h"
+#include "raft/kv/raw_store.h"
+#include "raft/kv/raw_value.h"
 #include "runtime/base/probe.h"
 #include "runtime/runtime.h"
 #include "server/store/raw/await_done.h"

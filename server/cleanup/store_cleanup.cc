@@ -1,8 +1,8 @@
 #include "server/cleanup/store_cleanup.h"
 
-#include "redis/cluster/cluster_storage.h"
 #include "runtime/base/metrics.h"
 #include "server/node/store_data.h"
+#include "server/redis/cluster/cluster_storage.h"
 #include "storage/store_directory.h"
 
 namespace orrery {

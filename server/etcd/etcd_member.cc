@@ -2,12 +2,12 @@
 
 #include <algorithm>
 
+#include "api/protocol/large_messages.h"
 #include "client/pd_client.h"
 #include "pd/etcd/etcd_keys.h"
 #include "pd/etcd/etcd_limits.h"
 #include "pd/etcd/etcd_validation.h"
 #include "pd/pd_machine.h"
-#include "protocol/large_messages.h"
 #include "raft/region/store.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/fiber.h"

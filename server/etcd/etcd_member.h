@@ -1,7 +1,7 @@
 #pragma once
 
 #include "api/proto/etcdcallpb.pb.h"
-#include "protocol/grpc/grpc_methods.h"
+#include "api/protocol/grpc/grpc_methods.h"
 #include "runtime/base/ids.h"
 
 namespace orrery {

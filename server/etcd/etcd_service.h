@@ -10,8 +10,8 @@ namespace orrery {
 
 class AccessControl;
 
-/// etcd's KV, Lease, Watch and Maintenance services (docs/etcd.md), which every member of the placement driver serves
-/// at each of its addresses. Owned by the node. No public function suspends.
+/// etcd's KV, Lease, Watch and Maintenance services (docs/use/etcd.md), which every member of the placement driver
+/// serves at each of its addresses. Owned by the node. No public function suspends.
 class EtcdService {
  public:
   /// `access` is null where access control is off; else it outlives the service.

@@ -1,6 +1,6 @@
 #include "server/feed/watch_events.h"
 
-#include "redis/data/layout.h"
+#include "server/redis/data/layout.h"
 
 namespace orrery {
 namespace {

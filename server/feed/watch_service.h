@@ -3,7 +3,7 @@
 #include <memory>
 #include <vector>
 
-#include "protocol/grpc/grpc_methods.h"
+#include "api/protocol/grpc/grpc_methods.h"
 #include "runtime/base/ids.h"
 #include "server/tikv/serve_in_order.h"
 

@@ -56,7 +56,7 @@ std::vector<RegionGroup> Merged(const std::vector<RegionGroup>& groups) {
 }
 
 void CheckReplicas(const ClusterFindings& findings, const ReplicaCensus& census, Problems& problems) {
-  constexpr char kRestart[] = "start the stores that are down; if they are lost for good, see docs/recovery.md";
+  constexpr char kRestart[] = "start the stores that are down; if they are lost for good, see docs/operate/recovery.md";
   if (!findings.pd_reached.ok()) {
     problems.push_back({Severity::kCritical, "no_placement_driver",
                         "the placement driver does not answer: " + EscapeLine(findings.pd_reached.message()),
@@ -98,7 +98,7 @@ void CheckPresence(const StoreFindings& store, const ReplicaCensus& census, bool
   if (any_answers && store.overview.state.empty() && std::ranges::none_of(census.groups, needs_it)) return;
   problems.push_back({any_answers ? Severity::kWarning : Severity::kCritical, "store_down",
                       fmt::format("store {} does not answer: {}", id.value(), EscapeLine(store.reached.message())),
-                      "start it; if it is lost for good, replace it as docs/recovery.md describes"});
+                      "start it; if it is lost for good, replace it as docs/operate/recovery.md describes"});
 }
 
 void CheckFitness(uint64_t id, const clusterpb::Fitness& fitness, Problems& problems) {
@@ -124,7 +124,7 @@ void CheckDamage(const ClusterFindings& findings, const StoreFindings& store, Pr
   const clusterpb::Activity& activity = *store.activity();
   if (store.process->fitness().damaged()) {
     const std::vector<std::string> obstacles = ObstaclesToStopping(findings, store.overview.store);
-    std::string remedy = "check its disk, and replace the store as docs/recovery.md describes";
+    std::string remedy = "check its disk, and replace the store as docs/operate/recovery.md describes";
     if (activity.rebuilds_damaged()) remedy = "check its disk; it rebuilds itself from the other stores";
     if (!obstacles.empty()) remedy = "keep its directory; it cannot be rebuilt yet, because " + obstacles.front();
     problems.push_back({Severity::kWarning, "damaged_store",
@@ -135,13 +135,13 @@ void CheckDamage(const ClusterFindings& findings, const StoreFindings& store, Pr
                         fmt::format("store {} was damaged, and keeps its old data in {}", id, Printable(folder)),
                         "check its disk; the folder is removed once all regions have their replicas, unless a replica "
                         "differed from the "
-                        "majority: then see docs/recovery.md"});
+                        "majority: then see docs/operate/recovery.md"});
   }
   for (const uint64_t region : activity.differing_regions()) {
     problems.push_back(
         {Severity::kCritical, "replicas_differ",
          fmt::format("store {} finds that the replicas of region {} differ, with no majority", id, region),
-         "start all its stores, and run `ctl checksum`; if they still differ, see docs/recovery.md"});
+         "start all its stores, and run `ctl checksum`; if they still differ, see docs/operate/recovery.md"});
   }
 }
 
@@ -254,7 +254,7 @@ void CheckClocks(const ClusterFindings& findings, Problems& problems) {
     problems.push_back({Severity::kWarning, "wrong_clock",
                         fmt::format("the clock of store {} is {} s {} the others", store, (off_ms + 500) / 1000,
                                     wall_ms > median_ms ? "ahead of" : "behind"),
-                        "synchronise it, as docs/deployment.md describes"});
+                        "synchronise it, as docs/operate/deployment.md describes"});
   }
 }
 

@@ -2,8 +2,8 @@
 
 #include <utility>
 
-#include "kv/data_machine.h"
 #include "pd/pd_machine.h"
+#include "raft/kv/data_machine.h"
 #include "runtime/address_book.h"
 #include "runtime/runtime.h"
 #include "server/store/static_placement.h"

@@ -5,10 +5,10 @@
 #include <set>
 #include <span>
 
-#include "kv/known_time.h"
-#include "kv/raw_store.h"
 #include "pd/service/etcd_leader.h"
 #include "pd/service/majority_clock.h"
+#include "raft/kv/known_time.h"
+#include "raft/kv/raw_store.h"
 #include "raft/region/store.h"
 #include "runtime/fiber/task_group.h"
 #include "server/store/access/access_control.h"

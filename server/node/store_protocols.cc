@@ -1,11 +1,11 @@
 #include "server/node/store_protocols.h"
 
-#include "redis/cluster/cluster_storage.h"
-#include "redis/cluster/door_name.h"
 #include "runtime/fiber/domain.h"
 #include "runtime/runtime.h"
 #include "server/node/store_services.h"
 #include "server/page_access.h"
+#include "server/redis/cluster/cluster_storage.h"
+#include "server/redis/cluster/door_name.h"
 
 namespace orrery {
 

@@ -2,15 +2,15 @@
 
 #include <optional>
 
-#include "redis/cluster/relay.h"
-#include "redis/cluster/roster.h"
-#include "redis/session/service.h"
 #include "runtime/base/request_stats.h"
 #include "server/health/health_monitor.h"
 #include "server/node_metrics.h"
 #include "server/page/cluster_page.h"
 #include "server/page/process_history.h"
 #include "server/readiness.h"
+#include "server/redis/cluster/relay.h"
+#include "server/redis/cluster/roster.h"
+#include "server/redis/session/service.h"
 #include "server/redis/store_leaders.h"
 #include "server/status_pages.h"
 #include "server/tikv/tikv_doors.h"

@@ -3,8 +3,7 @@
 #include <functional>
 #include <optional>
 
-#include "protocol/stall_watch.h"
-#include "redis/cluster/coordination.h"
+#include "api/protocol/stall_watch.h"
 #include "runtime/base/metrics.h"
 #include "runtime/rpc/rpc_client.h"
 #include "runtime/rpc/rpc_server.h"
@@ -12,6 +11,7 @@
 #include "server/cleanup/store_cleanup.h"
 #include "server/health/damage_repair.h"
 #include "server/node/store_data.h"
+#include "server/redis/cluster/coordination.h"
 #include "server/store/admin_service.h"
 #include "server/store/backup/backup_service.h"
 #include "server/store/damage/replica_comparer.h"

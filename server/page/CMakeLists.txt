@@ -1,4 +1,4 @@
-# The survey of a cluster, its diagnosis, and the cluster page of the status address, whose HTML, CSS and JavaScript are in web/cluster.
+# The survey of a cluster, its diagnosis, and the cluster page of the status address, whose HTML, CSS and JavaScript are in server/web/cluster.
 orrery_library(orrery_cluster_page
   SOURCES cluster_page.cc cluster_survey.cc process_history.cc survey_json.cc
           ../health/diagnosis.cc ../health/health_monitor.cc ../health/rebuild_rules.cc ../health/replica_census.cc

@@ -3,7 +3,6 @@
 #include <fmt/core.h>
 
 #include "api/keys.h"
-#include "redis/data/layout.h"
 #include "runtime/base/hex.h"
 #include "runtime/base/parse_digits.h"
 #include "runtime/base/probe.h"
@@ -12,8 +11,9 @@
 #include "runtime/rpc/rpc_client.h"
 #include "runtime/runtime.h"
 #include "server/page/survey_json.h"
-#include "web/cluster/files.h"
-#include "web/style.h"
+#include "server/redis/data/layout.h"
+#include "server/web/cluster/files.h"
+#include "server/web/style.h"
 
 namespace orrery {
 namespace {

@@ -2,7 +2,7 @@
 
 #include <optional>
 
-#include "protocol/http/http_message.h"
+#include "api/protocol/http/http_message.h"
 #include "runtime/fiber/mutex.h"
 #include "server/page/cluster_survey.h"
 
@@ -10,7 +10,7 @@ namespace orrery {
 
 /// The read-only page about the whole cluster:
 ///
-///   /ui, /ui/*.css, /ui/*.js   the files of web/cluster, which hold no data
+///   /ui, /ui/*.css, /ui/*.js   the files of server/web/cluster, which hold no data
 ///   /ui/cluster                problems, stores, operators, hot keys and slow requests: JSON
 ///   /ui/history                the last hour of each store: JSON
 ///   /ui/regions                all regions: JSON. Needed again only when /ui/cluster has another "regions_version"

@@ -5,7 +5,7 @@
 
 #include "server/health/diagnosis.h"
 
-/// ClusterFindings as the JSON that web/cluster/page.js reads; its typedefs describe the fields. Keys appear as
+/// ClusterFindings as the JSON that server/web/cluster/page.js reads; its typedefs describe the fields. Keys appear as
 /// Printable() text and ids as strings, because JavaScript's numbers have 53 bits.
 namespace orrery {
 

@@ -3,15 +3,15 @@
 #include <algorithm>
 #include <utility>
 
-#include "kv/data_machine.h"
+#include "raft/kv/data_machine.h"
 #include "raft/region/observer.h"
 #include "raft/region/store.h"
-#include "redis/data/large_containers.h"
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/future.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/runtime.h"
+#include "server/redis/data/large_containers.h"
 #include "server/store/traffic/traffic.h"
 #include "server/store/txn/txn_service.h"
 

@@ -1,7 +1,7 @@
 #pragma once
 
-#include "redis/cluster/local_leaders.h"
 #include "runtime/fiber/task_group.h"
+#include "server/redis/cluster/local_leaders.h"
 #include "txn/leaders.h"
 #include "txn/mvcc/scan.h"
 

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <set>
 
-#include "kv/data_machine.h"
 #include "pd/service/pd_leader.h"
+#include "raft/kv/data_machine.h"
 #include "runtime/address_book.h"
 #include "runtime/runtime.h"
 

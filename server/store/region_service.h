@@ -3,7 +3,7 @@
 #include <vector>
 
 #include "api/kv_api.h"
-#include "kv/known_time.h"
+#include "raft/kv/known_time.h"
 #include "raft/region/error_reply.h"
 #include "raft/region/store.h"
 #include "runtime/rpc/rpc_server.h"

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <set>
 
-#include "kv/known_time.h"
+#include "raft/kv/known_time.h"
 #include "raft/region/store.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/domain.h"

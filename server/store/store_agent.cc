@@ -330,7 +330,7 @@ void StoreAgent::Obey(const Instruction& instruction) {
   peer->TransferLeader(to).IgnoreError();  // It is told again if nobody took over.
 }
 
-/// One change of the configuration. A voter leaves in two steps, as docs/decisions/0005 has it.
+/// One change of the configuration. A voter leaves in two steps, as docs/internals/decisions/0005 has it.
 void StoreAgent::ChangeMembers(Peer& peer, const Step& step) {
   const LogIndex index = peer.NextProposalIndex();
   const raft::Member* member = MemberOn(peer, step.store);

@@ -4,7 +4,7 @@
 #include <set>
 
 #include "client/pd_client.h"
-#include "kv/known_time.h"
+#include "raft/kv/known_time.h"
 #include "raft/region/store.h"
 #include "runtime/fiber/task.h"
 #include "runtime/fiber/task_group.h"

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "protocol/grpc/grpc_methods.h"
+#include "api/protocol/grpc/grpc_methods.h"
 #include "runtime/base/ids.h"
 #include "server/tikv/serve_in_order.h"
 

@@ -3,7 +3,7 @@
 #include <map>
 #include <string>
 
-#include "protocol/grpc/grpc_methods.h"
+#include "api/protocol/grpc/grpc_methods.h"
 #include "runtime/rpc/rpc_types.h"
 #include "server/store_config.h"
 

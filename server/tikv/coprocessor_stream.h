@@ -2,7 +2,7 @@
 
 #include <memory>
 
-#include "protocol/grpc/grpc_methods.h"
+#include "api/protocol/grpc/grpc_methods.h"
 #include "server/tikv/store_commands.h"
 
 namespace orrery {

@@ -2,8 +2,8 @@
 
 #include <utility>
 
-#include "protocol/grpc/grpc_methods.h"
-#include "protocol/large_messages.h"
+#include "api/protocol/grpc/grpc_methods.h"
+#include "api/protocol/large_messages.h"
 #include "runtime/fiber/mutex.h"
 #include "server/tikv/serve_in_order.h"
 

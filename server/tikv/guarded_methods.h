@@ -1,6 +1,6 @@
 #pragma once
 
-#include "protocol/grpc/grpc_methods.h"
+#include "api/protocol/grpc/grpc_methods.h"
 
 namespace orrery {
 

@@ -7,7 +7,7 @@
 
 #include "api/proto/meta_storagepb.pb.h"
 #include "api/proto/resource_manager.pb.h"
-#include "protocol/large_messages.h"
+#include "api/protocol/large_messages.h"
 
 namespace orrery {
 namespace {

@@ -5,8 +5,8 @@
 #include <utility>
 #include <vector>
 
-#include "protocol/grpc/grpc_methods.h"
-#include "protocol/large_messages.h"
+#include "api/protocol/grpc/grpc_methods.h"
+#include "api/protocol/large_messages.h"
 #include "runtime/fiber/task_group.h"
 
 namespace orrery {

@@ -7,9 +7,9 @@
 #include <string>
 #include <utility>
 
+#include "api/protocol/grpc/grpc_methods.h"
+#include "api/protocol/large_messages.h"
 #include "api/service.h"
-#include "protocol/grpc/grpc_methods.h"
-#include "protocol/large_messages.h"
 
 namespace orrery {
 

@@ -1,8 +1,8 @@
 #pragma once
 
 #include "api/proto/tikvpb.pb.h"
+#include "api/protocol/request_observer.h"
 #include "api/service.h"
-#include "protocol/request_observer.h"
 #include "runtime/base/request_stats.h"
 #include "runtime/clock.h"
 #include "server/store/access/access_control.h"

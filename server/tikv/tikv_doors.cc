@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "protocol/grpc/grpc_services.h"
+#include "api/protocol/grpc/grpc_services.h"
 #include "runtime/fiber/domain.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/log.h"

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "protocol/grpc/grpc_door.h"
+#include "api/protocol/grpc/grpc_door.h"
 #include "server/etcd/etcd_service.h"
 #include "server/feed/watch_service.h"
 #include "server/tikv/batch_coprocessor.h"

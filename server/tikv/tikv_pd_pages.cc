@@ -7,8 +7,8 @@
 #include <map>
 #include <nlohmann/json.hpp>
 
+#include "api/protocol/http/http_fetch.h"
 #include "api/traffic_api.h"
-#include "protocol/http/http_fetch.h"
 #include "runtime/base/hex.h"
 #include "runtime/clock.h"
 #include "runtime/rpc/rpc_client.h"

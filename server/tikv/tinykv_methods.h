@@ -1,6 +1,6 @@
 #pragma once
 
-#include "protocol/grpc/grpc_methods.h"
+#include "api/protocol/grpc/grpc_methods.h"
 #include "server/tikv/store_commands.h"
 
 namespace orrery {

@@ -44,9 +44,9 @@ TEST_CASE("Crash: with injected faults nothing synced is lost either") {
 }
 
 TEST_CASE("Crash: the workload finds hazard 5, a hole between two unsynced log files") {
-  // RocksDB reads on in the next log although the one before ended early. storage/wal_order_env.h is the remedy, and
-  // storage/wal_crash_test.cc shows it; without it the prefix law does not hold for unsynced writes.
-  // Which seeds show it depends on the version of RocksDB.
+  // RocksDB reads on in the next log although the one before ended early. storage/wal/wal_order_env.h is the remedy,
+  // and storage/wal/wal_crash_test.cc shows it; without it the prefix law does not hold for unsynced writes. Which
+  // seeds show it depends on the version of RocksDB.
   size_t violations = 0;
   for (uint64_t seed = 1; seed <= 60 && violations == 0; ++seed) {
     violations += CrashWorkload({.seed = seed, .cycles = 60, .sync = 0.1}).Run().violations.size();

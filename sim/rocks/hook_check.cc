@@ -26,7 +26,7 @@ Status Missing(std::string_view hook) {
   return Status(
       StatusCode::kInvalidArgument,
       "the hook of " + std::string(hook) +
-          " is not in force: link orrery_sim_rocks_hooks, and a RocksDB that calls it (see docs/platforms.md)");
+          " is not in force: link orrery_sim_rocks_hooks, and a RocksDB that calls it (see docs/operate/platforms.md)");
 }
 
 /// One write and one flush that waits: opens, waits, schedules, closes.

@@ -28,9 +28,9 @@ namespace orrery::sim {
 ///   avoid_unnecessary_blocking_io = false      background purges cannot be unscheduled at Close
 ///   allow_concurrent_memtable_write = false, enable_pipelined_write = false, unordered_write = false,
 ///   two_write_queues = false, enable_write_thread_adaptive_yield = false   one writer; untested otherwise
-///   recycle_log_file_num = 0                   storage/wal_check.h reads plain records
+///   recycle_log_file_num = 0                   storage/wal/wal_check.h reads plain records
 ///   wal_compression = none                     likewise
-///   wal_recovery_mode = kPointInTimeRecovery   with the check before opening: docs/decisions/0002
+///   wal_recovery_mode = kPointInTimeRecovery   with the check before opening: docs/internals/decisions/0002
 ///   track_and_verify_wals_in_manifest = true   a missing or short closed log is found
 ///   paranoid_checks = true
 /// Per table: LRU block cache with one shard, use_adaptive_mutex = false and kDontChargeCacheMetadata (its charge

@@ -5,7 +5,7 @@
 #include "storage/pending_import.h"
 #include "storage/snapshot_chunk.h"
 #include "storage/store_ident.h"
-#include "storage/wal_check.h"
+#include "storage/wal/wal_check.h"
 #include "storage/write_batch.h"
 
 // libFuzzer target for every stored format of storage/: the first byte chooses the decoder. Checksums would keep the

@@ -9,10 +9,11 @@
 
 #include "runtime/base/bytes.h"
 #include "runtime/disk.h"
-#include "storage/synced_sizes.h"
+#include "storage/wal/synced_sizes.h"
 
 /// The journal: one log for all regions of a store, which also takes the place of RocksDB's write-ahead log. This file
-/// has its stored forms; see docs/formats.md and docs/decisions/0021-journal.md. Nothing in the namespace suspends.
+/// has its stored forms; see docs/internals/formats.md and docs/internals/decisions/0021-journal.md. Nothing in the
+/// namespace suspends.
 namespace orrery::journal {
 
 /// Groups start at multiples of this.

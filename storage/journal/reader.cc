@@ -6,8 +6,8 @@
 #include <limits>
 
 #include "runtime/base/function_ref.h"
-#include "storage/manifest.h"
-#include "storage/synced_sizes.h"
+#include "storage/rocks/manifest.h"
+#include "storage/wal/synced_sizes.h"
 
 namespace orrery::journal {
 namespace {

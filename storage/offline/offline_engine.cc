@@ -5,13 +5,13 @@
 
 #include "runtime/disk.h"
 #include "storage/key_codec.h"
-#include "storage/manifest.h"
 #include "storage/offline/read_only_db.h"
 #include "storage/offline/read_only_env.h"
-#include "storage/rocks_core.h"
-#include "storage/rocks_options.h"
-#include "storage/synced_sizes.h"
-#include "storage/wal_check.h"
+#include "storage/rocks/manifest.h"
+#include "storage/rocks/rocks_core.h"
+#include "storage/rocks/rocks_options.h"
+#include "storage/wal/synced_sizes.h"
+#include "storage/wal/wal_check.h"
 
 namespace orrery::offline {
 namespace {

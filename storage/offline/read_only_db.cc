@@ -2,10 +2,10 @@
 
 #include <fmt/core.h>
 
-#include "storage/blob_files.h"
 #include "storage/offline/read_only_env.h"
-#include "storage/rocks_core.h"
-#include "storage/rocks_options.h"
+#include "storage/rocks/blob_files.h"
+#include "storage/rocks/rocks_core.h"
+#include "storage/rocks/rocks_options.h"
 
 namespace orrery::offline {
 namespace {

@@ -7,7 +7,7 @@
 
 #include "runtime/encryption/encrypted_env.h"
 #include "storage/data_format.h"
-#include "storage/table_check.h"
+#include "storage/rocks/table_check.h"
 
 namespace orrery::offline {
 namespace {

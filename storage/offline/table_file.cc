@@ -3,8 +3,8 @@
 #include <rocksdb/sst_file_reader.h>
 
 #include "storage/offline/read_only_env.h"
-#include "storage/rocks_core.h"
-#include "storage/rocks_options.h"
+#include "storage/rocks/rocks_core.h"
+#include "storage/rocks/rocks_options.h"
 
 namespace orrery::offline {
 namespace {

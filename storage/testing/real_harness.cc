@@ -3,7 +3,7 @@
 
 #include "runtime/real/real_process.h"
 #include "runtime/real/test_folder.h"
-#include "storage/rocks_engine.h"
+#include "storage/rocks/rocks_engine.h"
 #include "storage/testing/harness.h"
 #include "storage/testing/model_harness.h"
 

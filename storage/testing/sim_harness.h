@@ -7,7 +7,7 @@
 #include "runtime/encryption/encrypted_runtime.h"
 #include "sim/disk/sim_disk.h"
 #include "sim/rocks/sim_rocks_host.h"
-#include "storage/rocks_engine.h"
+#include "storage/rocks/rocks_engine.h"
 #include "storage/testing/harness.h"
 #include "storage/testing/test_world.h"
 

@@ -11,7 +11,7 @@ import http2
 from harness import Cluster, free_ports
 from http2 import ACK, CONTINUATION, DATA, END_HEADERS, HEADERS, PING, RST_STREAM, SETTINGS, WINDOW_UPDATE, frame
 
-CONNECTIONS_MAX = 4096  # protocol/grpc/grpc_door.h
+CONNECTIONS_MAX = 4096  # api/protocol/grpc/grpc_door.h
 REFLECTION = "/grpc.reflection.v1.ServerReflection/ServerReflectionInfo"
 LARGE_FILE = b"api/proto/kvrpcpb.proto"
 

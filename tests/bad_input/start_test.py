@@ -58,7 +58,7 @@ class Damage(Cluster):
         self.refuses(*(names or [os.path.basename(file)]))
 
     def journal_is_vouched_for(self):
-        """What was written in the last quarter second can vanish unnoticed (docs/guarantees.md)."""
+        """What was written in the last quarter second can vanish unnoticed (docs/start/guarantees.md)."""
         def number(name, offset):
             with open(self.path(f"store-3/engine/{name}"), "rb") as file:
                 return int.from_bytes(file.read()[offset:offset + 8], "little")

@@ -1,4 +1,4 @@
-"""The bytes on the wire of runtime/real/frame.h, for tests that send wrong ones."""
+"""The bytes on the wire of runtime/real/net/frame.h, for tests that send wrong ones."""
 import socket
 import struct
 

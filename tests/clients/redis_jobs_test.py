@@ -1,6 +1,6 @@
 """BullMQ and Celery finish all their jobs, through Sentinel clients, while each of three stores is killed and restarted in turn.
 
-No job may be lost, and none is sent again once it was accepted. Celery needs redelivery for that (docs/redis-failover.md).
+No job may be lost, and none is sent again once it was accepted. Celery needs redelivery for that (docs/use/redis/failover.md).
 """
 import argparse
 import pathlib

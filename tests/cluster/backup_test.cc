@@ -3,7 +3,7 @@
 #include <doctest/doctest.h>
 #include <fmt/core.h>
 
-#include "backup/create.h"
+#include "client/backup/create.h"
 #include "faults/cluster/client_host.h"
 #include "runtime/fiber/scheduler.h"
 #include "tests/cluster/cluster_fixture.h"

@@ -1,6 +1,6 @@
 #include <doctest/doctest.h>
 
-#include "backup/restorable.h"
+#include "client/backup/restorable.h"
 #include "runtime/base/hex.h"
 #include "workloads/backup/memory_store.h"
 

@@ -1,13 +1,13 @@
 #include <doctest/doctest.h>
 #include <fmt/format.h>
 
+#include "api/protocol/resp/redis_visit.h"
 #include "faults/cluster/client_host.h"
-#include "protocol/resp/redis_visit.h"
-#include "redis/cluster/door_name.h"
-#include "redis/data/layout.h"
 #include "runtime/fiber/scheduler.h"
 #include "server/node/store_data.h"
 #include "server/node_layers.h"
+#include "server/redis/cluster/door_name.h"
+#include "server/redis/data/layout.h"
 #include "storage/store_directory.h"
 #include "tests/cluster/cluster_fixture.h"
 

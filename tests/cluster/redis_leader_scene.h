@@ -2,14 +2,14 @@
 
 #include <doctest/doctest.h>
 
+#include "api/protocol/resp/redis_visit.h"
 #include "client/admin_client.h"
 #include "client/manual_transaction.h"
 #include "faults/cluster/sim_cluster.h"
-#include "protocol/resp/redis_visit.h"
-#include "redis/cluster/door_name.h"
-#include "redis/data/layout.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/fiber/task_group.h"
+#include "server/redis/cluster/door_name.h"
+#include "server/redis/data/layout.h"
 #include "sim/heap_account.h"
 #include "tests/cluster/transaction_scene.h"
 

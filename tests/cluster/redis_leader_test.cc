@@ -3,9 +3,9 @@
 
 #include <algorithm>
 
-#include "redis/cluster/forward_message.h"
-#include "redis/session/forwarded_work.h"
 #include "runtime/rpc/rpc_client.h"
+#include "server/redis/cluster/forward_message.h"
+#include "server/redis/session/forwarded_work.h"
 #include "tests/cluster/redis_leader_scene.h"
 
 // Redis commands at the store that leads their keys: what they cost, and the rules that keep them correct.

@@ -1,7 +1,7 @@
 #include <doctest/doctest.h>
 
-#include "redis/cluster/cluster_storage.h"
 #include "runtime/fiber/scheduler.h"
+#include "server/redis/cluster/cluster_storage.h"
 #include "tests/cluster/transaction_scene.h"
 
 // The storage under Redis commands, over the transactions of a cluster.

@@ -1,7 +1,7 @@
 // Requests that waited in a store while it was paused or cut off.
 
-#include "protocol/resp/redis_visit.h"
-#include "redis/cluster/door_name.h"
+#include "api/protocol/resp/redis_visit.h"
+#include "server/redis/cluster/door_name.h"
 #include "tests/cluster/tikv/tikv_scene.h"
 
 namespace orrery {

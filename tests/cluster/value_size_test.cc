@@ -4,7 +4,7 @@
 #include "tests/cluster/transaction_scene.h"
 
 // The largest values that there may be, by our own client. For other doors: tikv/tikv_doors_test.cc,
-// redis/testing/value_size_test.cc, tests/bad_input/value_size_test.py.
+// server/redis/testing/value_size_test.cc, tests/bad_input/value_size_test.py.
 
 namespace orrery {
 namespace {

@@ -1,5 +1,5 @@
-#include "runtime/real/test_certificates.h"
 #include "runtime/real/test_folder.h"
+#include "runtime/real/tls/test_certificates.h"
 #include "tests/contracts/real_options_of_world.h"
 
 namespace orrery {

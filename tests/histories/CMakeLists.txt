@@ -7,7 +7,7 @@ set_tests_properties(histories PROPERTIES TIMEOUT 120)
 
 # Lower layers, judged by the checkers of workloads/.
 orrery_test(orrery_kv_history_test
-  SOURCES linearizability_test.cc ../../kv/testing/fake_cluster.cc
+  SOURCES linearizability_test.cc ../../raft/kv/testing/fake_cluster.cc
   LIBRARIES orrery_sim_rocks_hooks orrery_kv orrery_storage_testing orrery_check)
 orrery_test(orrery_embedded_history_test
   SOURCES core_sim_test.cc ../../storage/testing/sim_harness.cc

@@ -150,8 +150,8 @@ class ListNode final : public Node {
 };
 
 /// Engine buffers that are larger than what a story writes: RocksDB 7.8 aborts where the disk fails while it puts those
-/// of two families aside at once, see docs/known-issues.md. Everything else is small, so that blocks are cold and logs
-/// end.
+/// of two families aside at once, see docs/reference/known-issues.md. Everything else is small, so that blocks are cold
+/// and logs end.
 EngineOptions CalmEngineOptions(Random random) {
   EngineOptions options = testing::SmallEngineOptions(random);
   options.write_buffer_bytes = uint64_t{4} << 20;

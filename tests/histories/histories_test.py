@@ -11,7 +11,7 @@ import sys
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "bad_input"))
 import harness  # noqa: E402  (found through the path above)
 
-# docs/checkers.md, "Histories of workloads"
+# docs/simulate/checkers.md, "Histories of workloads"
 MODELS = {"register": "cas-register", "set": "set-law", "counter": "counter", "batch": "register"}
 HOLDS, BAD_HISTORY, BROKEN = 0, 1, 10
 

@@ -1,7 +1,7 @@
 #include <doctest/doctest.h>
 
-#include "kv/raw_value.h"
-#include "kv/testing/fake_cluster.h"
+#include "raft/kv/raw_value.h"
+#include "raft/kv/testing/fake_cluster.h"
 #include "raft/region/region_keys.h"
 #include "workloads/check/linearizability.h"
 

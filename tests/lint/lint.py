@@ -32,8 +32,8 @@ SOURCE_SUFFIXES = (".h", ".cc")
 
 # Code that is not part of a node: it may use the operating system.
 OUTSIDE_NODES = ("runtime/real/", "bench/", "ci/", "cli/", "tests/", "sim/interpose/", "sim/rocks/hooks",
-                 "sim/rocks/measure", "embedded/database", "client/blocking/", "examples/", "backup/stores/",
-                 "inspection/", "migration/")
+                 "sim/rocks/measure", "embedded/database", "client/blocking/", "examples/", "client/backup/stores/",
+                 "server/offline/inspection/", "server/offline/migration/")
 OUTSIDE_NODES_SUFFIXES = ("_test.cc", "_fuzz.cc", "_bench.cc", "_main.cc")
 
 # (rule, pattern, message) for node code.
@@ -56,9 +56,13 @@ NODE_BANS = [
      "vanishes or differs between builds; use ORRERY_ASSERT"),
 ]
 
-# The folders of redis/, lowest first. Each may include those before it.
-REDIS_LAYERS = [f"redis/{name}/" for name in ("data", "cluster", "commands", "lua", "session", "testing")]
-BELOW_REDIS = ["runtime/", "api/", "client/", "embedded/", "protocol/"]
+# The folders of server/redis/, lowest first. Each may include those before it.
+REDIS_LAYERS = [f"server/redis/{name}/" for name in ("data", "cluster", "commands", "lua", "session", "testing")]
+PROTOCOL, KV, BACKUP, WEB = "api/protocol/", "raft/kv/", "client/backup/", "server/web/"
+RECOVERY, MIGRATION, INSPECTION = (f"server/offline/{name}/" for name in ("recovery", "migration", "inspection"))
+BELOW_REDIS = ["runtime/", "api/", "client/", "embedded/", PROTOCOL]
+# These subfolders are layers of their own: the right to include their parent folder does not extend to them.
+OWN_LAYERS = (PROTOCOL, KV, BACKUP, WEB, RECOVERY, MIGRATION, INSPECTION, *REDIS_LAYERS)
 
 # Who may include whom: the longest matching folder decides. Every folder may include itself.
 MAY_INCLUDE = {
@@ -71,57 +75,52 @@ MAY_INCLUDE = {
     "api/": ["runtime/base/"],
     "raft/region/": ["runtime/", "storage/", "raft/core/", "api/"],
     "raft/": ["runtime/", "storage/"],
-    "kv/": ["runtime/", "storage/", "raft/region/", "api/"],
-    "txn/": ["runtime/", "storage/", "raft/region/", "api/", "kv/"],
+    KV: ["runtime/", "storage/", "raft/region/", "api/"],
+    "txn/": ["runtime/", "storage/", "raft/region/", "api/", KV],
     "pd/": ["runtime/", "storage/", "raft/region/", "api/"],
-    "embedded/": ["runtime/", "storage/", "api/", "client/txn/write_buffer.h", "backup/"],
-    "backup/": ["runtime/", "api/", "client/"],
+    "embedded/": ["runtime/", "storage/", "api/", "client/txn/write_buffer.h", BACKUP],
+    BACKUP: ["runtime/", "api/", "client/"],
     "client/": ["runtime/", "api/"],
     "pd/service/": ["runtime/", "storage/", "raft/region/", "api/", "client/", "txn/", "pd/"],
-    "web/": [],
-    "protocol/": ["runtime/", "api/"],
-    "redis/": BELOW_REDIS,
+    WEB: [],
+    PROTOCOL: ["runtime/", "api/"],
     **{layer: BELOW_REDIS + REDIS_LAYERS[:index] for index, layer in enumerate(REDIS_LAYERS)},
-    "server/store/": ["runtime/", "client/", "storage/", "raft/", "api/", "kv/", "txn/", "pd/", "protocol/",
+    "server/store/": ["runtime/", "client/", "storage/", "raft/", "api/", KV, "txn/", "pd/", PROTOCOL,
                       "server/store_config.h", "server/version.h"],
-    "server/": ["runtime/", "embedded/", "client/", "storage/", "raft/", "api/", "kv/", "txn/", "pd/", "redis/", "server/",
-                "protocol/", "web/"],
-    "recovery/": ["runtime/", "storage/", "raft/", "api/", "kv/", "txn/mvcc/", "pd/", "server/store/known_cluster.h"],
-    "migration/": ["runtime/", "storage/", "raft/", "api/", "kv/"],
-    "inspection/": ["runtime/", "storage/", "raft/", "api/", "kv/", "txn/", "pd/", "embedded/",
-                    "server/store/known_cluster.h"],
+    "server/": ["runtime/", "embedded/", "client/", "storage/", "raft/", "api/", KV, "txn/", "pd/", *REDIS_LAYERS, "server/",
+                PROTOCOL, WEB],
+    RECOVERY: ["runtime/", "storage/", "raft/", "api/", KV, "txn/mvcc/", "pd/", "server/store/known_cluster.h"],
+    MIGRATION: ["runtime/", "storage/", "raft/", "api/", KV],
+    INSPECTION: ["runtime/", "storage/", "raft/", "api/", KV, "txn/", "pd/", "embedded/", "server/store/known_cluster.h"],
     "workloads/": ["runtime/", "client/", "api/"],
-    "workloads/access/": ["runtime/", "client/", "api/", "workloads/", "protocol/http/"],
-    "workloads/backup/": ["runtime/", "client/", "api/", "workloads/", "backup/"],
-    "workloads/etcd/": ["runtime/", "client/", "api/", "workloads/", "backup/"],
-    "workloads/feed/": ["runtime/", "client/", "api/", "workloads/", "backup/"],
-    "workloads/redis/": ["runtime/", "client/", "api/", "workloads/", "redis/", "protocol/resp/"],
-    "workloads/tikv/": ["runtime/", "client/", "api/", "workloads/", "protocol/", "server/tikv/tikv_keys.h"],
-    "faults/": ["runtime/", "sim/", "workloads/", "server/", "client/", "embedded/", "storage/", "raft/", "api/", "kv/", "pd/",
-                "protocol/", "redis/", "recovery/", "txn/mvcc/", "web/", "backup/"],
-    "faults/state/": ["runtime/", "sim/", "server/", "storage/", "raft/", "api/", "kv/", "txn/", "pd/", "protocol/", "redis/",
+    "workloads/access/": ["runtime/", "client/", "api/", "workloads/", PROTOCOL + "http/"],
+    "workloads/backup/": ["runtime/", "client/", "api/", "workloads/", BACKUP],
+    "workloads/etcd/": ["runtime/", "client/", "api/", "workloads/", BACKUP],
+    "workloads/feed/": ["runtime/", "client/", "api/", "workloads/", BACKUP],
+    "workloads/redis/": ["runtime/", "client/", "api/", "workloads/", *REDIS_LAYERS, PROTOCOL + "resp/"],
+    "workloads/tikv/": ["runtime/", "client/", "api/", "workloads/", PROTOCOL, "server/tikv/tikv_keys.h"],
+    "faults/": ["runtime/", "sim/", "workloads/", "server/", "client/", "embedded/", "storage/", "raft/", "api/", KV, "pd/",
+                PROTOCOL, *REDIS_LAYERS, RECOVERY, "txn/mvcc/", WEB, BACKUP],
+    "faults/state/": ["runtime/", "sim/", "server/", "storage/", "raft/", "api/", KV, "txn/", "pd/", PROTOCOL, *REDIS_LAYERS,
                       "faults/"],
-    "bench/": [""],
-    "ci/": [""],
-    "cli/": [""],
-    "tests/": [""],
+    **{folder: ["", *OWN_LAYERS] for folder in ("bench/", "ci/", "cli/", "tests/")},
 }
 # The real world is for programs and tests; nodes see contracts.
 REAL_WORLD = "runtime/real/"
 REAL_WORLD_USERS = ("runtime/real/", "bench/", "ci/", "cli/", "tests/", "embedded/database", "client/blocking/",
-                    "backup/stores/", "inspection/", "migration/")
+                    BACKUP + "stores/", INSPECTION, MIGRATION)
 # What tests, fuzz targets and programs may include beyond their folder's row.
-EXTRA_FOR_TESTS = ("runtime/", "sim/", "storage/", "embedded/", "api/", "raft/", "kv/", "txn/", "pd/", "client/", "redis/", "server/",
-                   "protocol/", "workloads/", "faults/", "tests/")
+EXTRA_FOR_TESTS = ("runtime/", "sim/", "storage/", "embedded/", "api/", "raft/", KV, "txn/", "pd/", "client/", *REDIS_LAYERS,
+                   "server/", PROTOCOL, "workloads/", "faults/", "tests/")
 
 # Libraries that only some folders may include.
 LIBRARY_USERS = {
     "rocksdb/": ("storage/", "sim/", "runtime/real/", "runtime/encryption/", "bench/", "ci/", "tests/"),
     "boost/asio": ("runtime/real/", "bench/", "ci/", "cli/"),
     "spdlog/": ("runtime/real/", "cli/"),
-    "boost/beast": ("protocol/http/",),
-    "nghttp2/": ("protocol/grpc/",),
-    "openssl/": ("runtime/real/", "runtime/encryption/cipher", "cli/", "backup/stores/s3/", "redis/data/member_rows"),
+    "boost/beast": ("api/protocol/http/",),
+    "nghttp2/": ("api/protocol/grpc/",),
+    "openssl/": ("runtime/real/", "runtime/encryption/cipher", "cli/", "client/backup/stores/s3/", "server/redis/data/member_rows"),
 }
 
 WAIVER = re.compile(r"lint:\s*allow\((\w+)\)\s*(\S?)")
@@ -257,7 +256,7 @@ REBUILT_STATUS = re.compile(r"(?:\bStatus[({]|return\s*\{)\s*[\w.>()-]+\.code\(\
 
 def check_reasons(source: Source) -> Iterator[Offence]:
     """In the folders through which a refusal of access reaches the user."""
-    if source.path.startswith(("cli/", "client/", "backup/")):
+    if source.path.startswith(("cli/", "client/", "client/backup/")):
         for found in REBUILT_STATUS.finditer(source.code):
             yield Offence(source.path, source.code.count("\n", 0, found.start()) + 1, "reason",
                           "keeps an error's code but drops its reason; use Wrap, or pass reason() too")
@@ -291,20 +290,27 @@ def check_includes(source):
                 yield Offence(source.path, number, "include", f"{target}: nodes see the contracts in runtime/ only")
         elif target_row is None or target_row == row:
             continue
-        elif not any(target.startswith(folder) for folder in allowed):
+        elif not any(target.startswith(folder) and (target_row not in OWN_LAYERS or folder.startswith(target_row))
+                     for folder in allowed):
             yield Offence(source.path, number, "include",
-                          f"{row} does not know {target_row} ({target}); see the folder table in docs/architecture.md")
+                          f"{row} does not know {target_row} ({target}); see the folder table in docs/internals/architecture.md")
+
+
+def layer_of(path: str) -> str:
+    """The top-level folder, or the subfolder if that is a layer of its own. Redis' folders count as one."""
+    own = next((layer for layer in OWN_LAYERS if path.startswith(layer)), None)
+    return "server/redis/*" if own in REDIS_LAYERS else own.rstrip("/") if own else path.split("/")[0]
 
 
 def check_cycles(sources: Iterable[Source]) -> Iterator[Offence]:
-    """Top-level folders, with their tests, include each other in one direction only. No waiver applies."""
+    """Layers, with their tests, include each other in one direction only. No waiver applies."""
     edges: dict[str, dict[str, tuple[str, int]]] = {}  # By folder and included folder: the first such include.
     for source in sources:
-        folder = source.path.split("/")[0]
+        folder = layer_of(source.path)
         for number, line in enumerate(source.code_lines, 1):
-            found = re.match(r'\s*#\s*include\s*"([^"/]+)/', line)
-            if found and found.group(1) != folder:
-                edges.setdefault(folder, {}).setdefault(found.group(1), (source.path, number))
+            found = re.match(r'\s*#\s*include\s*"([^"/]+/[^"]*)', line)
+            if found and layer_of(found.group(1)) != folder:
+                edges.setdefault(folder, {}).setdefault(layer_of(found.group(1)), (source.path, number))
     try:
         graphlib.TopologicalSorter(edges).prepare()
     except graphlib.CycleError as error:

@@ -138,6 +138,13 @@ class Includes(unittest.TestCase):
                 ("server/node.cc", "runtime/real/real_process.h", True),
                 ("runtime/rpc/rpc.cc", "runtime/real/real_process.h", True),
                 ("cli/main.cc", "runtime/real/real_process.h", False),
+                ("cli/main.cc", "server/offline/migration/migration.h", False),
+                ("client/kv_client.cc", "api/protocol/accept.h", True),
+                ("client/kv_client.cc", "client/backup/job.h", True),
+                ("server/node.cc", "api/protocol/accept.h", False),
+                ("server/node.cc", "server/offline/migration/migration.h", True),
+                ("server/store/admission.cc", "server/redis/data/layout.h", True),
+                ("server/redis/data/layout.cc", "server/redis/store_leaders.h", True),
                 ("workloads/bank.cc", "faults/plan.h", True),
                 ("faults/plan.cc", "workloads/bank.h", False)):
             text = f'#pragma once\n#include "{target}"\n'
@@ -147,21 +154,21 @@ class Includes(unittest.TestCase):
         layers = ("data", "cluster", "commands", "lua", "session", "testing")
         for at, layer in enumerate(layers):
             for other_at, other in enumerate(layers):
-                text = f'#include "redis/{other}/b.h"\n'
+                text = f'#include "server/redis/{other}/b.h"\n'
                 wrong = other_at > at
-                self.assertEqual(offences(f"redis/{layer}/a.cc", text), [("include", 1)] if wrong else [], (layer, other))
-                self.assertEqual(offences(f"redis/{layer}/a_test.cc", text), [], (layer, other))
+                self.assertEqual(offences(f"server/redis/{layer}/a.cc", text), [("include", 1)] if wrong else [], (layer, other))
+                self.assertEqual(offences(f"server/redis/{layer}/a_test.cc", text), [], (layer, other))
 
     def test_cycles_between_top_level_folders_are_found_also_through_tests(self):
         def cycles(**includes):
             sources = [lint.Source(f"{folder}/a_test.cc", "\n" + text) for folder, text in includes.items()]
             return sorted((offence.path, offence.line) for offence in lint.check_cycles(sources))
 
-        chain = {"cli": '#include "faults/a.h"', "faults": '#include "server/a.h"', "server": '#include "kv/a.h"'}
-        self.assertEqual(cycles(**chain, kv='#include "kv/b.h"\n// #include "faults/a.h"'), [])
-        self.assertEqual(cycles(**chain, kv='#include "server/store/a.h"'), [("kv/a_test.cc", 2), ("server/a_test.cc", 2)])
-        self.assertEqual(cycles(**chain, kv='#include "faults/a.h"'),
-                         [("faults/a_test.cc", 2), ("kv/a_test.cc", 2), ("server/a_test.cc", 2)])
+        chain = {"cli": '#include "faults/a.h"', "faults": '#include "server/a.h"', "server": '#include "txn/a.h"'}
+        self.assertEqual(cycles(**chain, txn='#include "txn/b.h"\n// #include "faults/a.h"'), [])
+        self.assertEqual(cycles(**chain, txn='#include "server/store/a.h"'), [("server/a_test.cc", 2), ("txn/a_test.cc", 2)])
+        self.assertEqual(cycles(**chain, txn='#include "faults/a.h"'),
+                         [("faults/a_test.cc", 2), ("server/a_test.cc", 2), ("txn/a_test.cc", 2)])
 
     def test_libraries_stay_behind_their_interfaces(self):
         self.assertEqual(offences("server/a.cc", "#include <rocksdb/db.h>\n"), [("include", 1)])

@@ -38,7 +38,7 @@ foreach(name IN ITEMS s3_faults s3_server backup_s3)
   set_tests_properties(operations_${name} PROPERTIES TIMEOUT 900 SKIP_RETURN_CODE 77 ENVIRONMENT
                        PYTHONPATH=${PROJECT_SOURCE_DIR}/ci/tools:${PROJECT_SOURCE_DIR}/tests/bad_input)
 endforeach()
-orrery_program(orrery_s3_conformance SOURCES ${PROJECT_SOURCE_DIR}/backup/stores/s3/s3_conformance_test.cc
+orrery_program(orrery_s3_conformance SOURCES ${PROJECT_SOURCE_DIR}/client/backup/stores/s3/s3_conformance_test.cc
   LIBRARIES orrery_backup_location TEST)
 orrery_program(orrery_location_client SOURCES location_client.cc LIBRARIES orrery_backup_location COMMAND)
 

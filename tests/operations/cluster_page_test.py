@@ -23,7 +23,7 @@ ODD = "z\"'\\ \n\u202e\u00e9"
 ODD_SHOWN = "z\"'\\x5c \\x0a\\xe2\\x80\\xae\\xc3\\xa9"
 LONG = "w" * 3000
 DATA_PATHS = ("/ui/cluster", "/ui/regions", "/ui/history", "/ui/locate?key=61")
-WEB = pathlib.Path(__file__).resolve().parents[2] / "web"
+WEB = pathlib.Path(__file__).resolve().parents[2] / "server" / "web"
 
 
 def fetch(connection, path):

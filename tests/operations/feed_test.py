@@ -209,7 +209,7 @@ class Restoring(FeedCase):
         time.sleep(1)  # The margin that the manual asks for.
         cluster.redis(1, ["FLUSHALL", "SET later 1"])
         self.await_stored(cluster)
-        section = (ROOT / "docs" / "point-in-time.md").read_text().split("## Undoing a FLUSHALL")[1].split("\n## ")[0]
+        section = (ROOT / "docs" / "operate" / "point-in-time.md").read_text().split("## Undoing a FLUSHALL")[1].split("\n## ")[0]
         ours = {"/backups/shop": self.location, "rescue/cluster.toml": rescue.config, "8901": rescue.redis_port(1),
                 "7901": cluster.redis_port(1), "2026-12-30 14:05:06 Europe/Berlin": before.isoformat(" ", "milliseconds")}
         outputs = [must(["sh", "-c", re.sub("|".join(ours), lambda found: str(ours[found[0]]), textwrap.dedent(block))], block,

@@ -88,7 +88,7 @@ class Health(ClusterCase):
         cluster = self.found()
         for key in SPLITS:
             cluster.ctl_text("region", "split", "--key", key)
-        manual = (ROOT / "docs" / "operations.md").read_text()
+        manual = (ROOT / "docs" / "operate" / "operations.md").read_text()
         each_store, afterwards = re.search(r"(?s)## Rolling restart.*?; do\n(.*?)done\n(.*?)```", manual).groups()
         restarted = []
         finished = threading.Event()

@@ -5,8 +5,8 @@
 #include <iostream>
 #include <iterator>
 
-#include "backup/stores/location.h"
 #include "cli/backup/location_flags.h"
+#include "client/backup/stores/location.h"
 
 namespace orrery::cli {
 namespace {

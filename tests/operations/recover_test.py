@@ -1,4 +1,4 @@
-"""`orrery recover` on clusters of real processes: the run-book as docs/recovery.md gives it, and what is refused."""
+"""`orrery recover` on clusters of real processes: the run-book as docs/operate/recovery.md gives it, and what is refused."""
 
 import json
 import os
@@ -16,7 +16,7 @@ PAIRS = {f"key{i:03}": f"value {i}" for i in range(300)}
 
 def run_book():
     """Its code blocks in order, as (language, text)."""
-    section = (ROOT / "docs" / "recovery.md").read_text().split("### Run-book")[1].split("\n### ")[0]
+    section = (ROOT / "docs" / "operate" / "recovery.md").read_text().split("### Run-book")[1].split("\n### ")[0]
     return [(language, textwrap.dedent(text)) for language, text in re.findall(r"```(\w+)\n(.*?) *```", section, re.S)]
 
 

@@ -1,4 +1,4 @@
-"""Keyspace notifications and CLIENT TRACKING on real processes (docs/redis-events.md)."""
+"""Keyspace notifications and CLIENT TRACKING on real processes (docs/use/redis/events.md)."""
 
 import contextlib
 import json

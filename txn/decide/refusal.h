@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "api/wait_edge.h"
-#include "kv/command.h"
+#include "raft/kv/command.h"
 #include "txn/mvcc/records.h"
 
 namespace orrery::txn {

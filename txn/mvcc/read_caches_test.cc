@@ -8,7 +8,7 @@
 #include "storage/testing/sim_harness.h"
 #include "txn/mvcc/scan.h"
 
-// Reads through the engine's caches (storage/read_caches.h): what they return, and how many steps they take.
+// Reads through the engine's caches (storage/cache/read_caches.h): what they return, and how many steps they take.
 
 namespace orrery::txn {
 namespace {

@@ -4,11 +4,11 @@
 
 #include "api/access_denied.h"
 #include "api/pd_admin_api.h"
+#include "api/protocol/http/http_fetch.h"
 #include "client/access_client.h"
 #include "client/kv_client.h"
 #include "client/manual_transaction.h"
 #include "client/transaction.h"
-#include "protocol/http/http_fetch.h"
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/scheduler.h"

@@ -1,7 +1,7 @@
 #include <fmt/core.h>
 
 #include "api/backup_rows.h"
-#include "backup/fence_job.h"
+#include "client/backup/fence_job.h"
 #include "client/kv_client.h"
 #include "client/transaction.h"
 #include "runtime/base/probe.h"

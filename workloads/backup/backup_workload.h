@@ -1,7 +1,7 @@
 #pragma once
 
-#include "backup/create.h"
-#include "backup/restore.h"
+#include "client/backup/create.h"
+#include "client/backup/restore.h"
 #include "workloads/backup/memory_store.h"
 #include "workloads/backup/raw_history.h"
 #include "workloads/txn/ledger_workload.h"

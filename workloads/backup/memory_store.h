@@ -2,7 +2,7 @@
 
 #include <map>
 
-#include "backup/object_store.h"
+#include "client/backup/object_store.h"
 #include "runtime/base/random.h"
 
 namespace orrery {

@@ -15,7 +15,7 @@ enum class TxnModel : uint8_t {
   kRwRegister,  ///< w and r with values written once per key: version orders are inferred.
 };
 
-/// What is promised. Each level names the cycles it forbids (docs/checkers.md has the table).
+/// What is promised. Each level names the cycles it forbids (docs/simulate/checkers.md has the table).
 enum class IsolationLevel : uint8_t {
   kReadCommitted,
   kSnapshotIsolation,

@@ -7,7 +7,7 @@
 #include <memory>
 #include <utility>
 
-#include "backup/etcd_keys.h"
+#include "client/backup/etcd_keys.h"
 #include "client/kv_client.h"
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"

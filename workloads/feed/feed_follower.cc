@@ -1,8 +1,8 @@
 #include <fmt/core.h>
 
 #include "api/backup_rows.h"
-#include "backup/follow.h"
-#include "backup/replay.h"
+#include "client/backup/follow.h"
+#include "client/backup/replay.h"
 #include "client/kv_client.h"
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"

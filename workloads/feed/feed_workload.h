@@ -1,7 +1,7 @@
 #pragma once
 
-#include "backup/encrypted_store.h"
-#include "backup/restorable.h"
+#include "client/backup/encrypted_store.h"
+#include "client/backup/restorable.h"
 #include "runtime/encryption/seeded_keys.h"
 #include "workloads/backup/memory_store.h"
 #include "workloads/txn/ledger_workload.h"

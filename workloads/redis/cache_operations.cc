@@ -4,11 +4,11 @@
 
 #include <algorithm>
 
-#include "redis/commands/arguments.h"
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/runtime.h"
+#include "server/redis/commands/arguments.h"
 #include "workloads/admin/cluster_observer.h"
 
 namespace orrery {

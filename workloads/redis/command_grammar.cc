@@ -6,9 +6,9 @@
 #include <utility>
 
 #include "api/limits.h"
-#include "redis/commands/arguments.h"
-#include "redis/session/all_commands.h"
 #include "runtime/base/assert.h"
+#include "server/redis/commands/arguments.h"
+#include "server/redis/session/all_commands.h"
 #include "workloads/redis/command_patterns.h"
 #include "workloads/redis/payload_draws.h"
 

@@ -3,7 +3,7 @@
 #include <string_view>
 #include <vector>
 
-#include "protocol/resp/redis_visit.h"
+#include "api/protocol/resp/redis_visit.h"
 #include "runtime/base/random.h"
 
 namespace orrery {

@@ -4,11 +4,11 @@
 #include <utility>
 
 #include "api/limits.h"
-#include "redis/commands/arguments.h"
 #include "runtime/base/probe.h"
 #include "runtime/fiber/domain.h"
 #include "runtime/fiber/mutex.h"
 #include "runtime/runtime.h"
+#include "server/redis/commands/arguments.h"
 #include "workloads/redis/command_grammar.h"
 #include "workloads/redis/connection_script.h"
 

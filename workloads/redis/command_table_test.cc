@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <map>
 
-#include "redis/commands/arguments.h"
-#include "redis/commands/event_names.h"
-#include "redis/session/all_commands.h"
+#include "server/redis/commands/arguments.h"
+#include "server/redis/commands/event_names.h"
+#include "server/redis/session/all_commands.h"
 #include "workloads/redis/command_grammar.h"
 #include "workloads/redis/connection_script.h"
 #include "workloads/redis/reference.h"

@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <utility>
 
-#include "redis/commands/arguments.h"
-#include "redis/lua/sha1.h"
 #include "runtime/base/probe.h"
+#include "server/redis/commands/arguments.h"
+#include "server/redis/lua/sha1.h"
 #include "workloads/redis/command_grammar.h"
 
 namespace orrery {

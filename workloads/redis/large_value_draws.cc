@@ -1,7 +1,7 @@
 #include "workloads/redis/large_value_draws.h"
 
 #include "api/limits.h"
-#include "redis/data/member_rows.h"
+#include "server/redis/data/member_rows.h"
 
 namespace orrery {
 

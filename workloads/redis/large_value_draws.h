@@ -2,9 +2,9 @@
 
 #include <vector>
 
-#include "protocol/resp/resp_reader.h"
-#include "redis/data/layout.h"
+#include "api/protocol/resp/resp_reader.h"
 #include "runtime/base/random.h"
+#include "server/redis/data/layout.h"
 
 namespace orrery {
 

@@ -4,7 +4,7 @@
 #include <string>
 #include <utility>
 
-#include "redis/data/layout.h"
+#include "server/redis/data/layout.h"
 #include "workloads/redis/command_operations.h"
 #include "workloads/redis/reference.h"
 

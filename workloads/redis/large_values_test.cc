@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <set>
 
-#include "redis/data/member_rows.h"
-#include "redis/testing/memory_client.h"
 #include "runtime/base/tunable_size.h"
+#include "server/redis/data/member_rows.h"
+#include "server/redis/testing/memory_client.h"
 #include "workloads/redis/large_value_draws.h"
 #include "workloads/redis/reference.h"
 #include "workloads/redis/row_check.h"

@@ -2,7 +2,7 @@
 
 #include <vector>
 
-#include "protocol/resp/redis_visit.h"
+#include "api/protocol/resp/redis_visit.h"
 
 namespace orrery {
 

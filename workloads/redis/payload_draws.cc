@@ -2,9 +2,9 @@
 
 #include <bit>
 
-#include "redis/commands/dump/packs.h"
-#include "redis/commands/dump/rdb.h"
-#include "redis/commands/streams/stream_ids.h"
+#include "server/redis/commands/dump/packs.h"
+#include "server/redis/commands/dump/rdb.h"
+#include "server/redis/commands/streams/stream_ids.h"
 
 namespace orrery {
 namespace {

@@ -4,12 +4,12 @@
 #include <cstdlib>
 #include <map>
 
-#include "redis/commands/arguments.h"
-#include "redis/lua/sha1.h"
-#include "redis/session/all_commands.h"
-#include "redis/testing/service_fixture.h"
 #include "runtime/base/probe.h"
 #include "runtime/base/tunable_size.h"
+#include "server/redis/commands/arguments.h"
+#include "server/redis/lua/sha1.h"
+#include "server/redis/session/all_commands.h"
+#include "server/redis/testing/service_fixture.h"
 #include "workloads/redis/command_grammar.h"
 #include "workloads/redis/command_patterns.h"
 #include "workloads/redis/keyspace_client.h"

@@ -6,11 +6,11 @@
 
 #include "client/manual_transaction.h"
 #include "client/transaction.h"
-#include "redis/data/layout.h"
 #include "runtime/base/probe.h"
 #include "runtime/fiber/domain.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/runtime.h"
+#include "server/redis/data/layout.h"
 
 namespace orrery {
 namespace {

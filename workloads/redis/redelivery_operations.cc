@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
-#include "redis/commands/arguments.h"
 #include "runtime/base/probe.h"
 #include "runtime/runtime.h"
+#include "server/redis/commands/arguments.h"
 
 namespace orrery {
 namespace {

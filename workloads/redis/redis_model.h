@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "protocol/resp/redis_visit.h"
+#include "api/protocol/resp/redis_visit.h"
 #include "runtime/base/random.h"
 
 namespace orrery {

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "protocol/resp/redis_visit.h"
+#include "api/protocol/resp/redis_visit.h"
 #include "workloads/recording_workload.h"
 #include "workloads/redis/board_law.h"
 #include "workloads/redis/cache_operations.h"

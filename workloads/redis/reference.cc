@@ -2,12 +2,12 @@
 
 #include <algorithm>
 
-#include "redis/commands/arguments.h"
-#include "redis/commands/collections/hash.h"
-#include "redis/commands/shared.h"
-#include "redis/session/all_commands.h"
 #include "runtime/base/tunable_size.h"
 #include "runtime/fiber/fiber.h"
+#include "server/redis/commands/arguments.h"
+#include "server/redis/commands/collections/hash.h"
+#include "server/redis/commands/shared.h"
+#include "server/redis/session/all_commands.h"
 #include "workloads/redis/row_check.h"
 
 namespace orrery {

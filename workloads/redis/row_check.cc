@@ -4,11 +4,12 @@
 #include <set>
 #include <utility>
 
-#include "redis/commands/streams/stream_ids.h"
-#include "redis/data/layout.h"
-#include "redis/data/member_rows.h"
+#include "server/redis/commands/streams/stream_ids.h"
+#include "server/redis/data/layout.h"
+#include "server/redis/data/member_rows.h"
 
-// The formats are those of docs/redis.md and docs/redis-streams.md. Groups are decoded here, not by the server's code.
+// The formats are those of docs/use/redis/README.md and docs/use/redis/streams.md. Groups are decoded here, not by the
+// server's code.
 
 namespace orrery {
 namespace {

@@ -2,7 +2,7 @@
 
 #include <doctest/doctest.h>
 
-#include "redis/data/layout.h"
+#include "server/redis/data/layout.h"
 #include "workloads/redis/reference.h"
 
 namespace orrery {

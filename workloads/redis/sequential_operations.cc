@@ -5,12 +5,12 @@
 #include <charconv>
 
 #include "client/txn/region_caller.h"
-#include "redis/data/layout.h"
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/fiber/task_group.h"
 #include "runtime/runtime.h"
+#include "server/redis/data/layout.h"
 #include "workloads/admin/cluster_observer.h"
 #include "workloads/redis/read_order_check.h"
 #include "workloads/redis/sequential_model.h"

@@ -11,5 +11,5 @@ set(redis_workload_tests redis/command_table_test.cc redis/invariants_test.cc re
   redis/sequential_model_test.cc)
 
 orrery_test(orrery_redis_property_test
-  SOURCES redis/large_values_test.cc redis/property_test.cc ${CMAKE_SOURCE_DIR}/redis/testing/service_fixture.cc
+  SOURCES redis/large_values_test.cc redis/property_test.cc ${CMAKE_SOURCE_DIR}/server/redis/testing/service_fixture.cc
   LIBRARIES orrery_sim_rocks_hooks orrery_workloads orrery_client_testing orrery_sim)

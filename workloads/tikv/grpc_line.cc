@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "api/proto/tikvpb.pb.h"
-#include "protocol/grpc/grpc_text.h"
+#include "api/protocol/grpc/grpc_text.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/domain.h"
 #include "runtime/runtime.h"

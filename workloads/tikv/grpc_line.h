@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "protocol/grpc/grpc_test_client.h"
+#include "api/protocol/grpc/grpc_test_client.h"
 #include "runtime/base/random.h"
 #include "runtime/base/status.h"
 #include "runtime/base/time.h"

@@ -2,9 +2,9 @@
 
 #include <utility>
 
-#include "protocol/grpc/grpc_text.h"
-#include "protocol/grpc/gzip.h"
-#include "protocol/http/http_fetch.h"
+#include "api/protocol/grpc/grpc_text.h"
+#include "api/protocol/grpc/gzip.h"
+#include "api/protocol/http/http_fetch.h"
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/future.h"

@@ -9,7 +9,7 @@
 #include "runtime/rpc/rpc_types.h"
 
 /// Who may call what: the one table for native methods, gRPC methods and HTTP pages. Whatever has no row is refused.
-/// Redis commands are checked by the rows that they touch (redis/data/access.h). Nothing here suspends.
+/// Redis commands are checked by the rows that they touch (server/redis/data/access.h). Nothing here suspends.
 namespace orrery {
 
 /// Stores may call everything that has a row.

@@ -1,7 +1,7 @@
 #include "server/store/backup/backup_service.h"
 
 #include "api/keys.h"
-#include "protocol/rpc_door.h"
+#include "api/protocol/rpc_door.h"
 #include "raft/region/store.h"
 #include "runtime/clock.h"
 #include "runtime/process.h"

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "api/backup_rows.h"
-#include "kv/raw_value.h"
+#include "raft/kv/raw_value.h"
 #include "runtime/base/tunable_size.h"
 #include "runtime/fiber/long_work.h"
 

@@ -3,7 +3,7 @@
 #include <vector>
 
 #include "api/fence.h"
-#include "kv/command.h"
+#include "raft/kv/command.h"
 #include "raft/region/region_snapshot.h"
 #include "txn/mvcc/read_view.h"
 

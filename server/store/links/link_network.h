@@ -12,9 +12,9 @@
 namespace orrery {
 
 /// A store's network: it measures the links to the other stores, and sends all channels through a third store while a
-/// link is broken or very slow (docs/architecture.md, "Broken links"). A change of route ends the connection epoch. A
-/// relay may lose single messages without notice, which every channel tolerates. Owned by the node. Nothing here
-/// suspends.
+/// link is broken or very slow (docs/internals/architecture.md, "Broken links"). A change of route ends the connection
+/// epoch. A relay may lose single messages without notice, which every channel tolerates. Owned by the node. Nothing
+/// here suspends.
 ///
 /// Its own frames travel on Channel::kSnapshot, which needs a store's certificate, and on which earlier releases drop
 /// what they cannot read:

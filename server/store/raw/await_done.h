@@ -1,6 +1,6 @@
 #pragma once
 
-#include "kv/log_end.h"
+#include "raft/kv/log_end.h"
 #include "runtime/fiber/future.h"
 
 namespace orrery {

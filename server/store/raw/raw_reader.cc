@@ -1,6 +1,6 @@
 #include "server/store/raw/raw_reader.h"
 
-#include "kv/data_machine.h"
+#include "raft/kv/data_machine.h"
 #include "raft/region/observer.h"
 #include "raft/region/store.h"
 #include "runtime/base/probe.h"

@@ -4,9 +4,9 @@
 #include <vector>
 
 #include "api/proto/kvrpcpb.pb.h"
-#include "kv/known_time.h"
-#include "kv/raw_store.h"
-#include "kv/raw_value.h"
+#include "raft/kv/known_time.h"
+#include "raft/kv/raw_store.h"
+#include "raft/kv/raw_value.h"
 #include "raft/region/region_snapshot.h"
 #include "runtime/base/callback.h"
 #include "runtime/base/function_ref.h"

@@ -4,9 +4,9 @@
 
 #include "api/cluster_version.h"
 #include "api/limits.h"
-#include "kv/data_machine.h"
-#include "kv/raw_value.h"
-#include "protocol/rpc_door.h"
+#include "api/protocol/rpc_door.h"
+#include "raft/kv/data_machine.h"
+#include "raft/kv/raw_value.h"
 #include "raft/region/store.h"
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"

@@ -4,7 +4,7 @@
 
 #include "api/proto/kvrpcpb.pb.h"
 #include "api/service.h"
-#include "kv/region_writes.h"
+#include "raft/kv/region_writes.h"
 #include "runtime/rpc/rpc_server.h"
 #include "server/store/raw/raw_keys.h"
 #include "server/store/raw/raw_reader.h"

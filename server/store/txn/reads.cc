@@ -1,6 +1,6 @@
 #include "api/limits.h"
 #include "api/too_old.h"
-#include "kv/data_machine.h"
+#include "raft/kv/data_machine.h"
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/future.h"

@@ -2,7 +2,7 @@
 
 #include <type_traits>
 
-#include "protocol/rpc_door.h"
+#include "api/protocol/rpc_door.h"
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/stage_times.h"

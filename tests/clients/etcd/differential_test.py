@@ -1,6 +1,6 @@
 """Sends the same seeded random requests to etcd and to the members of a cluster, and compares responses, errors and events.
 
-The requests avoid the differences that docs/etcd.md lists. Without etcd it exits with 77, which counts as skipped.
+The requests avoid the differences that docs/use/etcd.md lists. Without etcd it exits with 77, which counts as skipped.
 """
 import argparse
 import collections

@@ -42,7 +42,7 @@ def pairs(items):
 
 
 def comparable(words, reply):
-    """Removes the differences that docs/redis.md lists, in the rows that the comments name."""
+    """Removes the differences that docs/use/redis/README.md lists, in the rows that the comments name."""
     name = words[0]
     if name == "sort" and "alpha" in words and isinstance(reply, str):
         return reply.partition("\0")[0]  # "Order"

@@ -33,7 +33,7 @@ def events_by_command(subscriber, count):
 
 
 def comparable(words, reply, events):
-    """Removes the differences that docs/redis-events.md lists, in the rows that the comments name."""
+    """Removes the differences that docs/use/redis/events.md lists, in the rows that the comments name."""
     if words[0] in ("del", "unlink", "mset", "msetnx"):  # "Several keys"
         return sorted(set(events))
     if words[0] == "bitfield" and ("$", "") in reply:  # "No change"

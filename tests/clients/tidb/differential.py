@@ -1,6 +1,6 @@
 """Asks TiDB on Orrery and TiDB on its own storage the same queries: differential.py ORRERY TIDB_SERVER [--seed N] [--nested N]
 
-TIDB_SERVER is the program of docs/sql.md, which no package has, so CI does not run this. It needs Debian's python3-pymysql.
+TIDB_SERVER is the program of docs/use/sql.md, which no package has, so CI does not run this. It needs Debian's python3-pymysql.
 Every function that TiDB pushes down gets every column as its argument; --nested adds so many random compositions. Exit code 1
 if an answer differs without an error or a warning, or if Orrery fails without naming what it does not support.
 """

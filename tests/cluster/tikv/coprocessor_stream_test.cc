@@ -5,7 +5,7 @@
 #include "api/proto/coprocessor.pb.h"
 #include "api/proto/tikvpb.pb.h"
 #include "api/proto/tipb.pb.h"
-#include "protocol/http/http_fetch.h"
+#include "api/protocol/http/http_fetch.h"
 #include "runtime/fiber/scheduler.h"
 #include "tests/cluster/tikv/tikv_scene.h"
 #include "txn/coprocessor/dag.h"

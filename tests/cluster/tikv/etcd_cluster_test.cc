@@ -8,8 +8,8 @@
 
 #include "api/pd_admin_api.h"
 #include "api/proto/etcdcallpb.pb.h"
-#include "backup/etcd_keys.h"
-#include "backup/restore.h"
+#include "client/backup/etcd_keys.h"
+#include "client/backup/restore.h"
 #include "faults/cluster/sim_observer.h"
 #include "runtime/fiber/domain.h"
 #include "runtime/fiber/scheduler.h"

@@ -1,8 +1,8 @@
 #include <map>
 
 #include "api/keys.h"
-#include "backup/create.h"
-#include "backup/restore.h"
+#include "client/backup/create.h"
+#include "client/backup/restore.h"
 #include "client/txn/region_caller.h"
 #include "tests/cluster/tikv/pd_test_cluster.h"
 #include "workloads/backup/memory_store.h"

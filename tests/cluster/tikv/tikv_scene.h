@@ -4,7 +4,7 @@
 
 #include "api/proto/kvrpcpb.pb.h"
 #include "api/proto/pdpb.pb.h"
-#include "protocol/grpc/grpc_test_client.h"
+#include "api/protocol/grpc/grpc_test_client.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/runtime.h"

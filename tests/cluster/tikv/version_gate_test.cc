@@ -2,7 +2,7 @@
 #include "api/keys.h"
 #include "api/proto/backuppb.pb.h"
 #include "api/proto/feedpb.pb.h"
-#include "protocol/resp/redis_visit.h"
+#include "api/protocol/resp/redis_visit.h"
 #include "tests/cluster/tikv/pd_test_cluster.h"
 
 // What a store answers to requests that need a later cluster version than the one it is prepared for.

@@ -1,0 +1,33 @@
+#pragma once
+
+#include <optional>
+#include <string_view>
+#include <utility>
+
+#include "api/protocol/http/http_message.h"
+#include "runtime/base/escape.h"
+
+namespace orrery {
+
+/// Reasons for 503 that every kind of process has.
+inline constexpr char kProcessStarting[] = "starting: opening the data directory";
+inline constexpr char kProcessStopping[] = "stopping";
+
+/// The answer of /health or /ready: 200 "ok" if `problem` is empty, else 503 with the problem in one line.
+inline HttpResponse HealthResponse(std::string_view problem) {
+  if (problem.empty()) return HttpResponse{.body = "ok\n"};
+  return HttpResponse{.status = 503, .body = EscapeLine(problem) + "\n"};
+}
+
+/// The answer of /metrics.
+inline HttpResponse MetricsResponse(std::string text) {
+  return HttpResponse{.content_type = "text/plain; version=0.0.4; charset=utf-8", .body = std::move(text)};
+}
+
+/// 405 unless the request only reads.
+inline std::optional<HttpResponse> RefuseUnlessRead(const HttpRequest& request) {
+  if (request.method == "GET" || request.method == "HEAD") return std::nullopt;
+  return HttpResponse{.status = 405, .body = "only GET and HEAD are allowed\n"};
+}
+
+}  // namespace orrery

@@ -1,0 +1,348 @@
+#include "api/protocol/resp/redis_connection.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "runtime/base/probe.h"
+#include "runtime/clock.h"
+#include "runtime/fiber/domain.h"
+#include "runtime/fiber/fiber.h"
+#include "runtime/fiber/long_work.h"
+#include "runtime/fiber/scheduler.h"
+#include "runtime/fiber/timer.h"
+#include "runtime/log.h"
+#include "runtime/process.h"
+#include "runtime/runtime.h"
+#include "runtime/stream.h"
+
+namespace orrery {
+namespace {
+
+/// Most clients are idle most of the time: they cost little. Whoever sends much is soon read in larger pieces.
+constexpr size_t kIdleReadBytes = 1024;
+constexpr size_t kBusyReadBytes = size_t{64} << 10;
+constexpr size_t kReadGrowth = 4;
+/// Answers wait for the rest of a pipeline up to here.
+constexpr size_t kFlushBytes = size_t{256} << 10;
+/// Commands that are answered together, if they have come together.
+constexpr size_t kTogetherMax = 64;
+constexpr size_t kTogetherBytesMax = size_t{1} << 20;
+/// What an authenticated client may send ahead even when others have used up the shared limit.
+constexpr size_t kAheadBytesMin = size_t{1} << 20;
+/// A write that takes longer is waiting for the client, which may itself be waiting to write.
+constexpr Duration kWriteStall = milliseconds(10);
+/// Timeouts for writing apply to this much at a time.
+constexpr size_t kWriteStepBytes = size_t{256} << 10;
+/// For the worst input: empty lines.
+constexpr size_t kParsedBytesPerWorkUnit = 32;
+constexpr size_t kWorkUnitsPerCommand = 2;
+/// Replies up to this size never wait for memory. Above kFlushBytes, so that pipelines of small ones do not either.
+constexpr size_t kSmallReplyBytes = size_t{320} << 10;
+constexpr Duration kReplyRoomPoll = milliseconds(2);
+constexpr size_t kSmallInputBytes = size_t{32} << 10;
+/// Large input counts as at least this much, because more of it may be on its way.
+constexpr size_t kAdmittedBytesMin = size_t{256} << 10;
+/// Executing a command copies its words several times, so this part of the input limit is admitted at once.
+constexpr size_t kAdmittedPart = 8;
+/// Those who were admitted may have stalled: the first in the queue waits no longer.
+constexpr Duration kAdmissionWaitMax = milliseconds(250);
+
+}  // namespace
+
+RedisConnection::~RedisConnection() {
+  load_.admitted_bytes -= admitted_bytes_;
+  load_.input_bytes -= charged_input_bytes_;
+  load_.reply_bytes -= charged_reply_bytes_;
+}
+
+void RedisConnection::Charge() {
+  const size_t replies = output_bytes();
+  load_.reply_bytes += replies - std::exchange(charged_reply_bytes_, replies);
+  load_.input_bytes += reader_.held() - std::exchange(charged_input_bytes_, reader_.held());
+}
+
+void RedisConnection::AdmitInput(size_t bytes) {
+  const size_t limit = options_.ahead_total_bytes_max / kAdmittedPart;
+  if (bytes > kSmallInputBytes && admitted_bytes_ == 0) {
+    const MutexLock lock(load_.large_input);
+    const Deadline deadline = Deadline::After(runtime_.clock.Now(), kAdmissionWaitMax);
+    while (load_.admitted_bytes > limit && !ending_ && !deadline.PassedAt(runtime_.clock.Now())) {
+      runtime_.scheduler.SleepFor(kReplyRoomPoll);
+    }
+  }
+  const size_t admitted = bytes > kSmallInputBytes ? std::max(bytes, kAdmittedBytesMin) : 0;
+  load_.admitted_bytes += admitted - std::exchange(admitted_bytes_, admitted);
+}
+
+bool RedisConnection::HoldsTooMuch() const {
+  const size_t small = std::min(kSmallReplyBytes, options_.reply_total_bytes_max);
+  return charged_reply_bytes_ > small && load_.reply_bytes > options_.reply_total_bytes_max;
+}
+
+bool RedisConnection::ReplyFits(bool beside_others) {
+  Charge();
+  return !HoldsTooMuch() ||
+         (beside_others && load_.reply_bytes - charged_reply_bytes_ <= options_.reply_total_bytes_max);
+}
+
+void RedisConnection::WithReplyRoom(FunctionRef<void()> build) {
+  ORRERY_PROBE(runtime_.probes, "redis.reply_waits_for_room");
+  Charge();
+  const MutexLock lock(load_.large_reply);
+  while (load_.reply_bytes - charged_reply_bytes_ > options_.reply_total_bytes_max && !ending_) {
+    runtime_.scheduler.SleepFor(kReplyRoomPoll);
+  }
+  build();
+  Charge();
+}
+
+/// For a client that has read nothing for `overflow_timeout`. It may keep its reply while nobody needs the room.
+void RedisConnection::DropIfHoldingTooMuch() {
+  if (!HoldsTooMuch() || !load_.large_reply.locked() || !session_.is_evictable()) return;
+  ORRERY_LOG(runtime_.log, LogLevel::kWarn, "redis",
+             "{} does not read its replies, and limits.reply_bytes_max is reached; closing the connection",
+             stream_.PeerName());
+  stream_.Close();
+}
+
+std::string RedisConnection::Name() const {
+  return stream_.PeerName();
+}
+
+Bytes RedisConnection::Receive(Deadline deadline) {
+  Bytes piece(std::max(read_bytes_, kIdleReadBytes), '\0');
+  const size_t got = stream_.Read(piece, deadline).value_or(0);
+  if (got > 0 && !std::exchange(has_received_, true) && stream_.Identity() != nullptr) {
+    session_.OnCertificate(*stream_.Identity());
+  }
+  const bool busy = got == piece.size() && session_.authenticated();
+  read_bytes_ = busy ? std::min(piece.size() * kReadGrowth, kBusyReadBytes) : 0;
+  piece.resize(got);
+  return piece;
+}
+
+/// False: the client has no more.
+bool RedisConnection::Fill() {
+  Bytes piece;
+  if (ahead_.bytes() > 0) {
+    piece = ahead_.Pop();
+  } else {
+    const Duration patience = reader_.begun() ? options_.patience : options_.idle_max;
+    const bool exempt = session_.subscribed() && !reader_.begun();
+    reading_ = true;
+    news_.NotifyAll();
+    piece = Receive(exempt ? Deadline::Never() : Deadline::After(runtime_.clock.Now(), patience));
+    reading_ = false;
+    received_at_ = runtime_.clock.Now();
+  }
+  reader_.Feed(piece);
+  YieldAfterWork(1 + piece.size() / kParsedBytesPerWorkUnit);
+  return !piece.empty();
+}
+
+bool RedisConnection::ReadAhead() {
+  while (session_.authenticated() && ahead_.bytes() < options_.ahead_bytes_max &&
+         runtime_.process.memory().CheckBuffer(std::min(ahead_.bytes(), kAheadBytesMin)).ok() &&
+         (ahead_.bytes() < kAheadBytesMin || ahead_.total_bytes() < options_.ahead_total_bytes_max)) {
+    const Bytes piece = Receive(Deadline::Never());
+    if (piece.empty()) return false;
+    ORRERY_PROBE(runtime_.probes, "redis.read_ahead");
+    ahead_.Push(piece);
+    YieldAfterWork(WorkOfBytes(piece.size()));
+  }
+  return true;
+}
+
+/// Many clients write a whole pipeline before they read. Killed as soon as the write makes progress.
+void RedisConnection::ReadWhileWriteStalls() {
+  if (!overflowed_) {
+    if (!ReadAhead()) return;
+    runtime_.scheduler.SleepFor(options_.overflow_timeout);
+  }
+  // Dropping the rest lets the client finish writing, and so get to its replies and the error.
+  while (!Receive(Deadline::Never()).empty()) {
+    overflowed_ = true;
+    ahead_.Clear();
+    YieldAfterWork(WorkOfBytes(kBusyReadBytes));
+  }
+}
+
+bool RedisConnection::SendPart() {
+  Task reading;
+  Timer stall(runtime_.scheduler, [this, &reading] {
+    reading = runtime_.domain.Spawn("redis: read ahead", [this] { ReadWhileWriteStalls(); });
+  });
+  Timer drop(runtime_.scheduler, [this, &drop] {
+    DropIfHoldingTooMuch();
+    drop.Arm(runtime_.clock.Now() + options_.overflow_timeout);
+  });
+  Charge();
+  if (writing_.locked()) stall.Arm(runtime_.clock.Now() + kWriteStall);
+  const MutexLock lock(writing_);
+  Status written;
+  for (size_t sent = 0; written.ok() && sent < reply_.size();) {
+    const ByteView piece = reply_.PieceAt(sent).substr(0, kWriteStepBytes);
+    const Instant now = runtime_.clock.Now();
+    reading.Reset();
+    stall.Arm(now + kWriteStall);
+    if (reply_.size() > kSmallReplyBytes) drop.Arm(now + options_.overflow_timeout);
+    written = stream_.WriteAll(piece, Deadline::After(now, options_.patience));
+    sent += piece.size();
+  }
+  if (!written.ok()) stream_.Close();  // Nothing may follow a part of a string.
+  reply_.Clear();
+  Charge();
+  return written.ok();
+}
+
+void RedisConnection::AppendMessages() {
+  const RespWriter messages = std::exchange(told_, {});
+  reply_.Append(messages, 0, messages.size());
+}
+
+/// Between two answers.
+bool RedisConnection::Flush() {
+  AppendMessages();
+  return SendPart();
+}
+
+void RedisConnection::Tell(FunctionRef<void(RespWriter&)> write) {
+  const NoSuspendScope whole("a message is queued as a whole");
+  if (told_.size() > options_.told_bytes_max || (told_.size() > kAheadBytesMin && !ReplyFits(true))) {
+    ORRERY_PROBE(runtime_.probes, "redis.deaf");
+    if (!ending_) {
+      ORRERY_LOG(runtime_.log, LogLevel::kWarn, "redis",
+                 "{} reads its messages too slowly, and {} bytes of them wait; closing the connection",
+                 stream_.PeerName(), told_.size());
+    }
+    return End();
+  }
+  if (ending_) return;
+  write(told_);
+  Charge();
+  // Each subscriber gets a copy. They must not take the room of the publisher, or of new connections.
+  MemoryAccount& memory = runtime_.process.memory();
+  const bool is_one_of_many =
+      told_.size() > MemoryAccount::kTinyBytes && load_.reply_bytes > options_.reply_total_bytes_max;
+  if ((is_one_of_many && memory.IsTight()) || !memory.CheckBuffer(told_.size()).ok()) {
+    ORRERY_LOG(runtime_.log, LogLevel::kWarn, "redis",
+               "no room for the messages of {} in limits.memory_bytes; closing the connection", stream_.PeerName());
+    told_.Clear();
+    Charge();
+    return End();
+  }
+  if (!telling_.running()) telling_ = runtime_.domain.Spawn("redis: tell", [this] { KeepTelling(); });
+  news_.NotifyAll();
+}
+
+/// Between two commands. What comes while one is answered goes out behind its answer.
+void RedisConnection::KeepTelling() {
+  Status written;
+  while (written.ok()) {
+    news_.Await([this] { return told_.size() > 0 && quiet(); });
+    const MutexLock lock(writing_);
+    const RespWriter news = std::exchange(told_, {});
+    telling_bytes_ = news.size();
+    for (size_t sent = 0; written.ok() && sent < news.size(); sent += news.PieceAt(sent).size()) {
+      written = stream_.WriteAll(news.PieceAt(sent), Deadline::After(runtime_.clock.Now(), options_.patience));
+    }
+    telling_bytes_ = 0;
+    Charge();
+  }
+  End();
+}
+
+std::vector<RespCommand> RedisConnection::TakeCommands(Status* malformed) {
+  std::vector<RespCommand> commands;
+  size_t bytes = 0;
+  // The limits for a command depend on whether the one before it was a successful AUTH.
+  const size_t count_max = session_.authenticated() ? kTogetherMax : 1;
+  reader_.set_authenticated(session_.authenticated());
+  while (commands.size() < count_max && bytes < kTogetherBytesMax) {
+    Result<std::optional<RespCommand>> command = reader_.Next();
+    *malformed = command.status();
+    if (!command.ok() || !*command) break;
+    bytes += BytesOf(**command);
+    commands.push_back(**std::move(command));
+    YieldAfterWork(kWorkUnitsPerCommand);
+  }
+  Charge();
+  // Waiting would not help: the others' commands are incomplete as well.
+  if (commands.empty() && malformed->ok() && reader_.held() > kAheadBytesMin &&
+      load_.input_bytes - reader_.held() - ahead_.bytes() > options_.ahead_total_bytes_max) {
+    *malformed = Status(StatusCode::kTooLarge, "too many large commands at once: see limits.buffer_bytes_max");
+  }
+  if (commands.empty() && malformed->ok()) *malformed = runtime_.process.memory().CheckBuffer(reader_.held());
+  return commands;
+}
+
+void RedisConnection::Serve() {
+  AnswerCommands();
+  telling_.Reset();
+  session_.Close();
+  ahead_.Clear();
+}
+
+void RedisConnection::RefuseRestOfPipeline() {
+  ORRERY_LOG(runtime_.log, LogLevel::kWarn, "redis",
+             "{}: pipeline too long, and its replies are not read; closing the connection", stream_.PeerName());
+  reply_.Error(
+      "ERR pipeline too long: too much was sent without reading replies; this command and all after it were not "
+      "executed");
+  if (!SendPart() || !stream_.FinishWriting().ok()) return;
+  // Closing with unread input would reset the connection, and the client would lose replies.
+  const Deadline deadline = Deadline::After(runtime_.clock.Now(), options_.overflow_timeout);
+  while (!deadline.PassedAt(runtime_.clock.Now()) && !Receive(deadline).empty()) {
+    YieldAfterWork(WorkOfBytes(kBusyReadBytes));
+  }
+}
+
+void RedisConnection::AnswerCommands() {
+  while (!gone_ && !ending_) {
+    if (overflowed_) return RefuseRestOfPipeline();
+    Status malformed;
+    std::vector<RespCommand> commands = TakeCommands(&malformed);
+    const bool none = commands.empty();
+    size_t input_bytes = reader_.held();
+    for (const RespCommand& command : commands) input_bytes += BytesOf(command);
+    AdmitInput(input_bytes);
+    if (!none && !session_.Answer(std::move(commands), *this, reply_)) break;
+    if (!none) AdmitInput(0);
+    if (!malformed.ok()) {
+      ORRERY_PROBE(runtime_.probes, "redis.malformed");
+      ORRERY_LOG(runtime_.log, LogLevel::kWarn, "redis", "{}: {}", stream_.PeerName(), malformed.message());
+      const char* const kind = malformed.code() == StatusCode::kBusy ? "OOM The command had no effect: " : "ERR ";
+      if (malformed.code() != StatusCode::kClosed) reply_.Error(kind + std::string(malformed.message()));
+      break;
+    }
+    if ((none || reply_.size() >= kFlushBytes) && !Flush()) return;
+    if (none && !overflowed_ && !ending_ && !Fill()) return;
+  }
+  if (Flush()) stream_.FinishWriting().IgnoreError();  // It may have hung up already.
+}
+
+void RedisConnection::End() {
+  ending_ = true;
+  if (reading_) stream_.Close();
+  if (waiting_ == nullptr) return;
+  gone_ = true;
+  waiting_->NotifyAll();
+}
+
+bool RedisConnection::WaitFor(Condition& changed, FunctionRef<bool()> done, Deadline deadline) {
+  if (!Flush() || ending_) return false;
+  // Reads on while the command waits, to notice when the client hangs up.
+  const Task listening = runtime_.domain.Spawn("redis: listen", [this, &changed] {
+    if (ReadAhead()) return;
+    gone_ = true;
+    changed.NotifyAll();
+  });
+  waiting_ = &changed;
+  news_.NotifyAll();
+  static_cast<void>(changed.AwaitUntil(deadline, [&] { return gone_ || done(); }));
+  waiting_ = nullptr;
+  return !gone_;
+}
+
+}  // namespace orrery

@@ -1,0 +1,1 @@
+"""Plants bugs, written or generated, and measures which of them are caught."""

@@ -1,0 +1,1 @@
+"""The stages of ci/nightly, and the scripts that only they run."""

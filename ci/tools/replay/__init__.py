@@ -1,0 +1,1 @@
+"""Replays capsules on other commits, and with a fixed bug put back."""

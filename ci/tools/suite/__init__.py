@@ -1,0 +1,1 @@
+"""Chooses and runs the tests of ci/test and .ci/run."""

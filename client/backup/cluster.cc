@@ -1,0 +1,230 @@
+#include "client/backup/cluster.h"
+
+#include <fmt/core.h>
+
+#include "api/pd_admin_api.h"
+#include "api/txn_value.h"
+#include "client/access_client.h"
+#include "client/kv_client.h"
+#include "client/upgrade_client.h"
+#include "runtime/clock.h"
+#include "runtime/network.h"
+#include "runtime/rpc/rpc_client.h"
+
+namespace orrery::backup {
+namespace {
+
+constexpr size_t kResolvingMax = 64;
+constexpr size_t kRegionsAskedAtOnce = 256;
+constexpr Duration kGuessPatience = seconds(3);
+constexpr Duration kAccessSyncPatience = seconds(5);
+
+KeySpan RangeOf(KeyMode mode, std::optional<Keyspace> keyspace) {
+  KeySpan range{.begin = Bytes(1, static_cast<char>(mode)), .end = Bytes(1, static_cast<char>(mode) + 1)};
+  if (keyspace) range.begin = RowKey(mode, *keyspace, "");
+  if (keyspace && keyspace->id < kKeyspaceMax) range.end = RowKey(mode, Keyspace{keyspace->id + 1}, "");
+  return range;
+}
+
+}  // namespace
+
+std::vector<KeySpan> ScopeOf(std::optional<Keyspace> keyspace, bool transactional) {
+  std::vector<KeySpan> scope = {RangeOf(KeyMode::kRaw, keyspace)};
+  if (!transactional) return scope;
+  KeySpan rest = RangeOf(KeyMode::kTransactional, keyspace);
+  if (const Bytes cursor = TxnRow(kRedisSweepKey); rest.Contains(cursor)) {
+    scope.push_back({.begin = rest.begin, .end = cursor});
+    rest.begin = TxnRow(Bytes(kRedisSweepKey) + '\0');
+  }
+  scope.push_back(std::move(rest));
+  return scope;
+}
+
+bool IsRawRange(const KeySpan& range) {
+  return range.begin.starts_with(static_cast<char>(KeyMode::kRaw));
+}
+
+std::vector<KeySpan> DivideAt(const std::vector<KeySpan>& ranges, const std::vector<Bytes>& borders) {
+  std::vector<KeySpan> pieces;
+  for (const KeySpan& range : ranges) {
+    Bytes at = range.begin;
+    for (const Bytes& border : borders) {
+      if (at < border && border < range.end) pieces.push_back({.begin = std::exchange(at, border), .end = border});
+    }
+    pieces.push_back({.begin = std::move(at), .end = range.end});
+  }
+  return pieces;
+}
+
+std::string DescribeRowKey(ByteView row_key) {
+  const Result<RowKeyParts> parts = ParseRowKey(row_key);
+  if (!parts.ok()) return "row " + Printable(row_key);
+  return fmt::format("{} key {} of keyspace {}", parts->mode == KeyMode::kRaw ? "raw" : "transactional",
+                     Printable(parts->user_key), parts->keyspace.id);
+}
+
+Cluster::Cluster(Runtime& runtime, RpcClient& rpc, KvClient& kv, PdClient* pd, ClientOptions options, Duration patience)
+    : runtime_(runtime),
+      rpc_(rpc),
+      kv_(kv),
+      pd_(pd),
+      patience_(patience),
+      ids_(runtime.random.Split("backup").Split(rpc.NextUser())),
+      regions_(runtime, rpc, std::move(options)),
+      resolving_(runtime.domain, "backup: resolvers", kResolvingMax) {}
+
+Deadline Cluster::Soon() const {
+  return Deadline::After(runtime_.clock.Now(), patience_);
+}
+
+Bytes Cluster::EndWithin(const Route& route, const Bytes& end) {
+  return route->region.end.empty() ? end : std::min(end, route->region.end);
+}
+
+Status Cluster::AtKey(const Bytes& row_key, Deadline deadline, FunctionRef<Status(const Route&)> attempt) {
+  return regions_.AtPlace({.row_key = row_key}, deadline, attempt);
+}
+
+Status Cluster::Walk(const KeySpan& range, FunctionRef<Result<Bytes>(const Route&, const Bytes&)> step) {
+  for (Bytes at = range.begin; at < range.end;) {
+    Bytes next;
+    ORRERY_RETURN_IF_ERROR(AtKey(at, Soon(), [&](const Route& route) -> Status {
+      ORRERY_ASSIGN_OR_RETURN(next, step(route, at));
+      return Status::Ok();
+    }));
+    if (next <= at) return {StatusCode::kCorruption, "a store's answer does not move on"};
+    at = std::move(next);
+  }
+  return Status::Ok();
+}
+
+Status Cluster::StatusOf(const backuppb::Failure& failure) {
+  if (failure.code() == 0) return Status::Ok();
+  for (const StatusCode code : {StatusCode::kConflict, StatusCode::kCompacted, StatusCode::kVersionMismatch}) {
+    if (failure.code() == static_cast<uint32_t>(code)) return {code, failure.message()};
+  }
+  return {StatusCode::kInvalidArgument, failure.message()};
+}
+
+Status Cluster::AskStore(uint64_t store, StoreMethod method, const google::protobuf::MessageLite& request,
+                         google::protobuf::MessageLite& response, Deadline deadline) {
+  ORRERY_ASSIGN_OR_RETURN(const Bytes answer,
+                          rpc_.Call(Endpoint{NodeIdOf(StoreId(store))}, method, request.SerializeAsString(), deadline));
+  if (response.ParseFromString(answer)) return Status::Ok();
+  return {StatusCode::kCorruption, fmt::format("store {} sent a malformed answer", store)};
+}
+
+Status Cluster::ClearLocks(const backuppb::ExportResponse& response, Timestamp at, KnownLocks& known,
+                           Deadline deadline) {
+  if (pd_ == nullptr || response.locks().empty() || response.lock_keyspace() > kKeyspaceMax) {
+    return {StatusCode::kCorruption, "a store's answer does not move on"};
+  }
+  const Keyspace keyspace{response.lock_keyspace()};
+  LockResolver& resolver = resolvers_.try_emplace(keyspace.id, regions_, *pd_, resolving_, keyspace).first->second;
+  const std::vector<kvrpcpb::LockInfo> locks(response.locks().begin(), response.locks().end());
+  ORRERY_RETURN_IF_ERROR(resolver.ClearForRead(locks, at, known, deadline).status());
+  // A committed lock is not read through: the resolver turns it into a version, and the next attempt finds that.
+  known.committed.clear();
+  if (!deadline.PassedAt(runtime_.clock.Now())) return Status::Ok();
+  return {StatusCode::kTimeout, fmt::format("transaction {} still holds a lock on {}", locks.front().lock_version(),
+                                            DescribeRowKey(response.next()))};
+}
+
+Result<RowSource::Page> Cluster::Read(const KeySpan& range, size_t bytes_max, Timestamp at, uint64_t job) {
+  const Deadline deadline = Soon();
+  Backoff backoff = regions_.NewBackoff();
+  KnownLocks known;
+  while (true) {
+    backuppb::ExportRequest request;
+    request.set_begin(range.begin);
+    request.set_end(range.end);
+    request.set_bytes_max(static_cast<uint32_t>(bytes_max));
+    request.set_version(at.value());
+    request.set_job(job);
+    known.WriteTo(*request.mutable_context());
+    backuppb::ExportResponse response;
+    ORRERY_RETURN_IF_ERROR(AtKey(range.begin, deadline, [&](const Route& route) {
+      return Ask(route, StoreMethod::kExport, request, response, deadline);
+    }));
+    if (range.begin < response.next() && response.next() <= range.end) {
+      return RowSource::Page{.rows = std::move(*response.mutable_rows()), .next = response.next()};
+    }
+    const size_t ignored_before = known.ignored.size();
+    ORRERY_RETURN_IF_ERROR(ClearLocks(response, at, known, deadline));
+    if (known.ignored.size() == ignored_before) regions_.Pause(backoff, deadline);
+  }
+}
+
+Result<Fences> Cluster::AskFences(const Route& route, const Fence* change) {
+  backuppb::FenceRequest request;
+  if (change != nullptr) {
+    Encoder encoder(*request.mutable_change());
+    EncodeFence(*change, encoder);
+  }
+  backuppb::FenceResponse response;
+  ORRERY_RETURN_IF_ERROR(Ask(route, StoreMethod::kFence, request, response, Soon()));
+  return Fences::Decode(response.fences());
+}
+
+std::vector<Bytes> Cluster::GuessBorders() {
+  std::vector<Bytes> borders;
+  if (pd_ == nullptr) return borders;
+  const Result<PdOverview> known = pd_->Overview(Soon().Earlier(Deadline::After(runtime_.clock.Now(), kGuessPatience)));
+  if (!known.ok()) return borders;
+  for (const RegionOverview& each : known->regions) borders.push_back(each.region.begin);
+  return borders;
+}
+
+Result<std::vector<Fence>> Cluster::ListFences(const std::vector<KeySpan>& ranges, std::vector<Bytes>* borders) {
+  std::map<uint64_t, Fence> latest;
+  const std::vector<KeySpan> pieces = DivideAt(ranges, GuessBorders());
+  ORRERY_RETURN_IF_ERROR(ForEachIndex(runtime_, pieces.size(), kRegionsAskedAtOnce, [&](size_t index) {
+    const KeySpan& range = pieces[index];
+    return Walk(range, [&](const Route& route, const Bytes& at) -> Result<Bytes> {
+      Bytes end = EndWithin(route, range.end);
+      ORRERY_ASSIGN_OR_RETURN(const Fences fences, AskFences(route, nullptr));
+      for (const Fence& fence : fences.jobs()) {
+        if (!fence.Overlaps(at, end)) continue;
+        Fence& known = latest.try_emplace(fence.job, fence).first->second;
+        if (fence.phase > known.phase) known = fence;
+      }
+      if (borders != nullptr) borders->push_back(end);
+      return end;
+    });
+  }));
+  if (borders != nullptr) std::ranges::sort(*borders);
+  std::vector<Fence> fences;
+  fences.reserve(latest.size());
+  for (auto& [job, fence] : latest) fences.push_back(std::move(fence));
+  return fences;
+}
+
+Result<std::map<uint32_t, std::string>> Cluster::Keyspaces() {
+  std::map<uint32_t, std::string> names = {{Keyspace().id, kDefaultKeyspaceName}};
+  if (pd_ == nullptr) return names;
+  ORRERY_ASSIGN_OR_RETURN(const KeyspaceList list, pd_->Call<KeyspaceList>(PdAdminMethod::kKeyspaces, Bytes(), Soon()));
+  for (const KeyspaceOverview& keyspace : list.keyspaces) names[keyspace.id] = keyspace.name;
+  return names;
+}
+
+Result<Bytes> Cluster::ExportAccess() {
+  return pd_ == nullptr ? Bytes() : AccessClient(runtime_, rpc_, *pd_).Export(Soon());
+}
+
+Result<std::vector<StoreId>> Cluster::ImportAccess(ByteView exported) {
+  AccessClient access(runtime_, rpc_, *pd_);
+  ORRERY_RETURN_IF_ERROR(access.Import(exported, Soon()));
+  ORRERY_ASSIGN_OR_RETURN(const accesspb::Policy policy, access.Read(Soon()));
+  ORRERY_ASSIGN_OR_RETURN(const std::vector<StoreId> stores, access.Processes(Soon()));
+  return access.Sync(policy.revision(), stores, Deadline::After(runtime_.clock.Now(), kAccessSyncPatience)).unreached;
+}
+
+Status Cluster::CheckUpgraded(uint32_t needed) {
+  AdminClient admin(runtime_, rpc_, kv_);
+  ORRERY_ASSIGN_OR_RETURN(const UpgradeStatus status, UpgradeClient(runtime_, admin, pd_).Show(Soon()));
+  if (status.version >= needed) return Status::Ok();
+  return {StatusCode::kVersionMismatch,
+          fmt::format("this needs cluster version {}: run `orrery ctl upgrade finalize`", needed)};
+}
+
+}  // namespace orrery::backup

@@ -1,0 +1,15 @@
+#pragma once
+
+#include "client/backup/cluster.h"
+
+/// The keys of etcd's API in backups. Both functions suspend, and fail like those of Cluster.
+namespace orrery::backup {
+
+/// The keys of one revision that have no lease. None without a placement driver.
+Result<std::map<Bytes, Bytes>> ExportEtcdKeys(Cluster& cluster);
+
+/// Puts them, in several revisions; it may be repeated. kNoSpace if the cluster's own keys leave no room.
+/// Requires: cluster.pd(), and kEtcdClusterVersion.
+Status ImportEtcdKeys(Cluster& cluster, const std::map<Bytes, Bytes>& keys);
+
+}  // namespace orrery::backup

@@ -1,0 +1,26 @@
+#pragma once
+
+#include "api/feed_scope.h"
+#include "client/backup/create.h"
+
+namespace orrery::backup {
+
+struct FollowOptions {
+  /// For the backup that begins a chain. Its `job` and `notice` serve the whole call.
+  CreateOptions base;
+  FeedScope scope;                 ///< Holds the transactional keys of base.scope.
+  Duration interval = seconds(5);  ///< Between two stored intervals. Positive.
+  Duration hold = hours(1);        ///< How long the cluster keeps changes while nobody follows. Positive.
+  /// Told of each moment that has become durable. Must not suspend. May be empty.
+  std::function<void(Timestamp)> saved = {};
+  /// Keeps other writers of backups away for as long as its result lives. May suspend. May be empty.
+  std::function<Result<std::unique_ptr<ObjectStore>>()> lock_location = {};
+};
+
+/// Stores the cluster's changes as they happen. It goes on where an earlier call ended if the cluster still holds the
+/// changes since; otherwise it takes a backup first. Ends only with an error, after which the same call resumes:
+/// kCancelled if it is interrupted, kCompacted if the cluster has lost its hold, and those of CreateBackup and
+/// ChangeFeed. Suspends. Requires: cluster.pd().
+Status FollowChanges(Cluster& cluster, Repository& repository, const FollowOptions& options);
+
+}  // namespace orrery::backup

@@ -1,0 +1,37 @@
+#include "client/backup/retention.h"
+
+#include <map>
+
+namespace orrery::backup {
+
+BackupSummary SummaryOf(const Manifest& manifest, bool finished) {
+  BackupSummary summary{.id = manifest.id,
+                        .finished = finished,
+                        .subject = manifest.Subject(),
+                        .taken_ms = manifest.taken_ms,
+                        .needs = manifest.Needs()};
+  // An unfinished one may yet come to use its parent's chunks.
+  if (!finished && !manifest.parent.empty()) summary.needs.insert(manifest.parent);
+  return summary;
+}
+
+std::vector<std::string> ExpiredBackups(std::span<const BackupSummary> backups, const Retention& retention) {
+  std::vector<std::string> expired;
+  std::set<std::string> needed;
+  std::map<std::string, uint32_t> later_finished;  // By subject. An entry: there is a later backup.
+  for (auto backup = backups.rbegin(); backup != backups.rend(); ++backup) {
+    const auto [later, is_latest] = later_finished.try_emplace(backup->subject);
+    const bool is_wanted =
+        backup->finished ? later->second < std::max(retention.newest, 1U) || backup->taken_ms >= retention.taken_from_ms
+                         : is_latest;
+    later->second += backup->finished ? 1 : 0;
+    if (is_wanted || needed.contains(backup->id)) {
+      needed.insert(backup->needs.begin(), backup->needs.end());
+    } else {
+      expired.push_back(backup->id);
+    }
+  }
+  return expired;
+}
+
+}  // namespace orrery::backup

@@ -1,0 +1,27 @@
+#pragma once
+
+#include <memory>
+#include <string>
+
+#include "client/backup/object_store.h"
+#include "client/backup/stores/s3/s3_address.h"
+#include "client/backup/stores/s3/s3_patience.h"
+#include "client/backup/stores/s3/s3_signature.h"
+
+namespace orrery::backup {
+
+struct S3StoreOptions {
+  S3Address address;
+  S3Credentials credentials;
+  std::string ca_file;  ///< Empty: the system's certificate authorities.
+  S3Patience patience;
+};
+
+/// Lists the location once, to find a wrong endpoint, bucket or key before any work starts. Blocks.
+///
+/// Errors, also of the store's calls: kNotFound for a missing bucket; kInvalidArgument for refused credentials, clock
+/// skew, a wrong region or an untrusted certificate; kNoSpace; kIoError for a malformed listing; kUnavailable when the
+/// attempts are used up, or kUnknownOutcome if a Put or Remove may have taken effect all the same.
+Result<std::unique_ptr<ObjectStore>> OpenS3Store(S3StoreOptions options);
+
+}  // namespace orrery::backup

@@ -1,0 +1,28 @@
+#pragma once
+
+#include <functional>
+
+#include "raft/region/state_machine.h"
+#include "server/offline/recovery/survey.h"
+
+namespace orrery {
+class StoreDirectory;
+}
+
+namespace orrery::recovery {
+
+/// Told in log order what would take effect. Either may be empty; an error ends the replay.
+struct ReplayListener {
+  /// `command` lives only during the call.
+  std::function<Status(const LogPosition& at, ByteView command)> on_command;
+  /// The entry at `index` absorbs the store's frozen replica of `source`, and gives the region `version`.
+  std::function<Status(RegionId source, LogIndex index, uint64_t version)> on_absorb;
+};
+
+/// Follows a replica's log from the applied entry to its end, committed or not, by the rules of raft/region/apply.cc.
+/// It stops early only before an absorb whose source has been thawed here, because that entry was never committed.
+/// Changes nothing. Requires: the store has a log of `region`. kCorruption, kVersionMismatch, and the listener's
+/// errors. Suspends.
+Result<Replica> ReplayLog(StoreDirectory& directory, RegionId region, const ReplayListener& listener);
+
+}  // namespace orrery::recovery

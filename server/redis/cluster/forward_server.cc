@@ -1,0 +1,135 @@
+#include "server/redis/cluster/forward_server.h"
+
+#include "api/methods.h"
+#include "runtime/base/probe.h"
+#include "runtime/clock.h"
+#include "runtime/fiber/stage_times.h"
+#include "runtime/process.h"
+#include "runtime/runtime.h"
+
+namespace orrery {
+namespace {
+
+using ServedVerdict = RedisForwardReply::Verdict;
+
+constexpr size_t kForwardedMax = 2048;
+/// Other writers of the same keys wait meanwhile.
+constexpr Duration kPermissionTimeout = seconds(1);
+constexpr Duration kNearPermission = milliseconds(5);
+
+}  // namespace
+
+RedisForwardServer::Run::Run(Runtime& runtime, StoreId store, Origin& origin, uint64_t number)
+    : runtime_(runtime),
+      store_(store),
+      origin_(origin),
+      state_{.verdict = ServedVerdict::kRunning, .attempt = {.run = number}},
+      memory_(&runtime.process.memory()) {}
+
+void RedisForwardServer::Run::Answer() {
+  if (!responder_.valid()) return;
+  state_.result = state_.verdict == ServedVerdict::kRunning ? ByteView() : ByteView(result_);
+  responder_.Complete(state_.Encode());
+}
+
+/// A request is held while there is nothing to say. It times out, and the next one is told that the work goes on.
+void RedisForwardServer::Run::Take(const RedisForwardRequest& request, Responder responder) {
+  heard_at_ = runtime_.clock.Now();
+  if (state_.verdict == ServedVerdict::kPrepared && request.permits == state_.attempt) {
+    origin_.is_far = heard_at_ - asked_at_ > kNearPermission;
+    state_.verdict = ServedVerdict::kRunning;
+    permitted_.NotifyAll();
+  }
+  const bool was_held = responder_.valid();
+  Answer();
+  responder_ = std::move(responder);
+  if (was_held || state_.verdict != ServedVerdict::kRunning) Answer();
+}
+
+void RedisForwardServer::Run::AskPermission(RedisCommitId commit, Bytes result) {
+  state_.verdict = ServedVerdict::kPrepared;
+  ++state_.attempt.number;
+  state_.commit = std::move(commit);
+  result_ = std::move(result);
+  keeps_result_ = result_.empty();
+  asked_at_ = runtime_.clock.Now();
+  Answer();
+}
+
+bool RedisForwardServer::Run::AwaitPermission() {
+  const ScopedStage stage("permission");
+  const auto is_permitted = [this] { return state_.verdict == ServedVerdict::kRunning; };
+  const Deadline deadline = Deadline::After(asked_at_, IsWanted() ? kPermissionTimeout : Duration());
+  // After a pause of this process the sender may have given up, and published later messages.
+  if (permitted_.AwaitUntil(deadline, is_permitted) && runtime_.clock.Now() - asked_at_ <= kPermissionTimeout)
+    return true;
+  ORRERY_PROBE(runtime_.probes, "redis.forward.not_permitted");
+  if (IsWanted()) origin_.silent_at = runtime_.clock.Now();  // Its other work shall not wait as long, one by one.
+  return false;
+}
+
+RedisForwardServer::RedisForwardServer(Runtime& runtime, RpcServer& server, size_t& running, Handler handler)
+    : runtime_(runtime),
+      running_(running),
+      handler_(std::move(handler)),
+      random_(runtime.random.Split("redis forward server")),
+      forgetting_(runtime.scheduler, [this] { ForgetResults(); }),
+      fibers_(runtime.domain, "redis forwarded", kForwardedMax) {
+  server.RegisterDeferred(RedisMethod::kForward, MethodName(RedisMethod::kForward),
+                          [this](const RpcContext& context, Bytes request, Responder responder) {
+                            Receive(StoreId(context.from.node.value()), std::move(request), std::move(responder));
+                          });
+}
+
+RedisForwardServer::~RedisForwardServer() {
+  fibers_.KillAll();
+  running_ = 0;
+}
+
+void RedisForwardServer::Receive(StoreId origin, Bytes bytes, Responder responder) {
+  const Result<RedisForwardRequest> request = RedisForwardRequest::Decode(bytes);
+  if (!request.ok()) return responder.Complete(request.status());
+  const std::pair key(origin, request->id);
+  if (const auto known = runs_.find(key); known != runs_.end()) {
+    return known->second.Take(*request, std::move(responder));
+  }
+  if (request->work.empty()) return responder.Complete(RedisForwardReply().Encode());
+  const auto entry = runs_.try_emplace(key, runtime_, origin, origins_[origin], random_.NextU64() | 1).first;
+  Run& run = entry->second;
+  run.Take(*request, std::move(responder));
+  const size_t offset = bytes.size() - request->work.size();
+  const bool has_room = run.memory_.Set(2 * bytes.size()).ok();
+  auto execute = [this, entry, offset, held = std::move(bytes)] { Execute(entry, ByteView(held).substr(offset)); };
+  ++running_;
+  if (!has_room || !fibers_.TrySpawn({"work", run.state_.attempt.run}, std::move(execute))) Finish(entry, std::nullopt);
+}
+
+void RedisForwardServer::Execute(Runs::iterator entry, ByteView work) {
+  Finish(entry, handler_(entry->second, work));
+}
+
+void RedisForwardServer::Finish(Runs::iterator entry, std::optional<Bytes> result) {
+  --running_;
+  Run& run = entry->second;
+  run.state_.verdict = result ? ServedVerdict::kDone : ServedVerdict::kDeclined;
+  run.state_.commit = {};
+  run.result_ = std::move(result).value_or(Bytes());
+  run.Answer();
+  if (!run.keeps_result_ || !run.memory_.Set(sizeof(Run) + run.result_.size()).ok()) {
+    runs_.erase(entry);
+  } else if (!forgetting_.armed()) {
+    forgetting_.Arm(runtime_.clock.Now() + kRedisForwardSilenceMax);
+  }
+}
+
+void RedisForwardServer::ForgetResults() {
+  const Instant now = runtime_.clock.Now();
+  std::erase_if(runs_, [now](const auto& entry) {
+    const Run& run = entry.second;
+    const bool has_ended = run.state_.verdict == ServedVerdict::kDone || run.state_.verdict == ServedVerdict::kDeclined;
+    return has_ended && now - run.heard_at_ >= kRedisForwardSilenceMax;
+  });
+  if (!runs_.empty()) forgetting_.Arm(now + kRedisForwardSilenceMax);
+}
+
+}  // namespace orrery

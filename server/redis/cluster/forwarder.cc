@@ -1,0 +1,101 @@
+#include "server/redis/cluster/forwarder.h"
+
+#include <utility>
+
+#include "api/methods.h"
+#include "runtime/base/probe.h"
+#include "runtime/clock.h"
+#include "runtime/fiber/scheduler.h"
+#include "runtime/fiber/stage_times.h"
+#include "runtime/rpc/rpc_client.h"
+#include "runtime/runtime.h"
+
+namespace orrery {
+namespace {
+
+using ForwardVerdict = RedisForwardReply::Verdict;
+
+constexpr Duration kPeerAvoided = seconds(1);
+constexpr Duration kForwardRetryPause = milliseconds(20);
+/// Enough for an election.
+constexpr Duration kLookUpTimeout = seconds(10);
+
+Status NotRunThere() {
+  return {StatusCode::kNotLeader, {}};
+}
+
+}  // namespace
+
+RedisForwarder::RedisForwarder(Runtime& runtime, RpcClient& rpc, RedisStorage& storage)
+    : runtime_(runtime), rpc_(rpc), storage_(storage), last_id_(runtime.random.Split("redis forwarder").NextU64()) {}
+
+bool RedisForwarder::MayTry(StoreId store) const {
+  const auto avoided = avoided_until_.find(store);
+  return avoided == avoided_until_.end() || avoided->second <= runtime_.clock.Now();
+}
+
+Result<Bytes> RedisForwarder::Run(StoreId store, ByteView work) {
+  const ScopedStage stage("forward");
+  RedisForwardRequest request{.id = ++last_id_, .work = work};
+  // Of the attempt that is permitted.
+  RedisCommitId commit;
+  Bytes result;
+  Instant heard_at = runtime_.clock.Now();
+  for (int failures = 0;;) {
+    const Deadline deadline = Deadline::After(runtime_.clock.Now(), kRedisForwardPoll);
+    const RpcReply answer =
+        rpc_.CallForReply(Endpoint{NodeIdOf(store)}, RedisMethod::kForward, request.Encode(), deadline);
+    Result<RedisForwardReply> reply = answer.ok() ? RedisForwardReply::Decode(answer.payload) : answer.status;
+    const Instant now = runtime_.clock.Now();
+    // The work was turned away. Running it here instead would overtake the messages of those at the leader.
+    if (reply.code() == StatusCode::kBusy && !request.work.empty() && now - heard_at < kRedisForwardPoll) {
+      ORRERY_PROBE(runtime_.probes, "redis.forward.sent_again");
+      runtime_.scheduler.SleepFor(kForwardRetryPause);
+      continue;
+    }
+    request.work = {};
+    const bool has_permitted = request.permits.run != 0;
+    if (!reply.ok()) {
+      const bool insists = has_permitted && result.empty() && now - heard_at < kRedisForwardSilenceMax;
+      // One request may time out although the store is well: it is held while the work runs.
+      if (++failures > 1 && !insists) {
+        avoided_until_[store] = now + kPeerAvoided;
+        break;
+      }
+      if (!deadline.PassedAt(now)) runtime_.scheduler.SleepFor(kForwardRetryPause);
+      continue;
+    }
+    failures = 0;
+    heard_at = now;
+    const bool is_other_run = has_permitted && reply->attempt.run != request.permits.run;
+    if (is_other_run || reply->verdict == ForwardVerdict::kForgotten) break;
+    if (reply->verdict == ForwardVerdict::kDone) {
+      // Legal: the store may have died.
+      if (!result.empty() && runtime_.probes.Buggify("redis.forward.answer_lost", 0.05)) break;
+      return Bytes(reply->result);
+    }
+    if (reply->verdict == ForwardVerdict::kDeclined) return NotRunThere();
+    if (reply->verdict != ForwardVerdict::kPrepared) continue;
+    request.permits = reply->attempt;
+    commit = std::move(reply->commit);
+    result = reply->result;
+  }
+  return request.permits.run == 0 ? NotRunThere() : LookUp(store, commit, std::move(result));
+}
+
+Result<Bytes> RedisForwarder::LookUp(StoreId store, const RedisCommitId& commit, Bytes result) {
+  if (!commit.key.empty()) {
+    const Status settled = storage_.Settle(commit, Deadline::After(runtime_.clock.Now(), kLookUpTimeout));
+    if (settled.code() == StatusCode::kConflict) {
+      ORRERY_PROBE(runtime_.probes, "redis.forward.withdrawn");
+      return NotRunThere();
+    }
+    if (settled.ok() && !result.empty()) {
+      ORRERY_PROBE(runtime_.probes, "redis.forward.looked_up");
+      return result;
+    }
+  }
+  return Status(StatusCode::kUnknownOutcome, "store " + ToString(store) + ", which leads the key, did not answer");
+}
+
+}  // namespace orrery

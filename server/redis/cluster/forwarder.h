@@ -1,0 +1,36 @@
+#pragma once
+
+#include <cstdint>
+#include <map>
+
+#include "runtime/base/ids.h"
+#include "server/redis/cluster/forward_message.h"
+
+namespace orrery {
+
+class RpcClient;
+struct Runtime;
+
+/// Sends transactions to the stores that lead their keys (forward_server.h). Many fibers may share it.
+class RedisForwarder {
+ public:
+  /// All outlive it.
+  RedisForwarder(Runtime& runtime, RpcClient& rpc, RedisStorage& storage);
+
+  /// False for a while after the store has failed to answer, or has said that it runs no such work. Does not suspend.
+  bool MayTry(StoreId store) const;
+  /// The result of `work` at `store`. kNotLeader: it has had no effect there, and never will. kUnknownOutcome. Suspends
+  /// for as long as the store says that it is running, and to look up an outcome that the store does not tell.
+  Result<Bytes> Run(StoreId store, ByteView work);
+
+ private:
+  Result<Bytes> LookUp(StoreId store, const RedisCommitId& commit, Bytes result);
+
+  Runtime& runtime_;
+  RpcClient& rpc_;
+  RedisStorage& storage_;
+  uint64_t last_id_;
+  std::map<StoreId, Instant> avoided_until_;
+};
+
+}  // namespace orrery

@@ -1,0 +1,73 @@
+#include "server/redis/cluster/forwarder.h"
+
+#include <doctest/doctest.h>
+
+#include "api/methods.h"
+#include "runtime/fiber/domain.h"
+#include "runtime/node.h"
+#include "runtime/rpc/rpc_client.h"
+#include "runtime/rpc/rpc_server.h"
+#include "runtime/rpc/rpc_transport.h"
+#include "runtime/runtime.h"
+#include "server/redis/cluster/forward_message.h"
+#include "sim/world.h"
+
+namespace orrery {
+namespace {
+
+/// Turns its first two requests away, and then answers work with that work.
+class BusyLeaderNode final : public Node {
+ public:
+  explicit BusyLeaderNode(Runtime& runtime) : transport_(RpcEnvironment::Of(runtime)), server_(transport_) {
+    server_.RegisterDeferred(
+        RedisMethod::kForward, "forward", [this](const RpcContext&, const Bytes& bytes, Responder to) {
+          if (++requests_ <= 2) return to.Complete(Status(StatusCode::kBusy, "the queue is full"));
+          RedisForwardReply reply{.attempt = {.run = 1}, .result = RedisForwardRequest::Decode(bytes)->work};
+          if (!reply.result.empty()) reply.verdict = RedisForwardReply::Verdict::kDone;
+          to.Complete(reply.Encode());
+        });
+  }
+  void RequestStop() override {}
+
+ private:
+  RpcTransport transport_;
+  RpcServer server_;
+  int requests_ = 0;
+};
+
+class ForwardingNode final : public Node, private RedisStorage {
+ public:
+  ForwardingNode(Runtime& runtime, std::optional<Result<Bytes>>& result)
+      : transport_(RpcEnvironment::Of(runtime)), client_(transport_), forwarder_(runtime, client_, *this) {
+    task_ = runtime.domain.Spawn("forward", [this, &result] { result = forwarder_.Run(StoreId(1), "work"); });
+  }
+  void RequestStop() override {}
+
+ private:
+  Result<std::unique_ptr<RedisStorageTransaction>> Begin(Deadline) override {
+    return Status(StatusCode::kUnavailable, "it has no data");
+  }
+
+  RpcTransport transport_;
+  RpcClient client_;
+  RedisForwarder forwarder_;
+  Task task_;
+};
+
+TEST_CASE("RedisForwarder: work that a busy leader has turned away is sent again, and not run here") {
+  std::optional<Result<Bytes>> result;
+  sim::WorldOptions options;
+  options.choices.calm.fill(true);
+  sim::World world(options);
+  world.AddNode(NodeId(1), [](Runtime& runtime) { return std::make_unique<BusyLeaderNode>(runtime); },
+                {.has_engine = false});
+  world.AddNode(NodeId(2), [&](Runtime& runtime) { return std::make_unique<ForwardingNode>(runtime, result); },
+                {.has_engine = false});
+  world.BootAll();
+  world.RunUntil([&] { return result.has_value(); }, seconds(10));
+  REQUIRE(result.value().ok());
+  CHECK(result.value().value() == "work");
+}
+
+}  // namespace
+}  // namespace orrery

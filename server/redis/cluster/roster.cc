@@ -1,0 +1,260 @@
+#include "server/redis/cluster/roster.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <charconv>
+#include <tuple>
+
+#include "api/methods.h"
+#include "api/protocol/stall_watch.h"
+#include "runtime/address_book.h"
+#include "runtime/clock.h"
+#include "runtime/fiber/domain.h"
+#include "runtime/fiber/scheduler.h"
+#include "runtime/network.h"
+#include "runtime/rpc/rpc_client.h"
+#include "runtime/runtime.h"
+#include "runtime/wall_ms.h"
+#include "server/redis/cluster/queries.h"
+#include "server/redis/cluster/store_state.h"
+
+namespace orrery {
+namespace {
+
+constexpr Duration kProbePause = milliseconds(500);
+/// Bounds the probes that one store sends in a large cluster.
+constexpr Duration kProbePausePerStore = milliseconds(20);
+constexpr Duration kProbeTimeout = milliseconds(1500);
+/// Enough to learn that a connection is refused. Sentinel clients often wait only 100 ms.
+constexpr Duration kSurveyTimeout = milliseconds(50);
+constexpr Duration kQueryTimeout = milliseconds(500);
+constexpr Duration kCutOffAfter = seconds(3);
+constexpr size_t kAnswersMax = 1024;
+
+/// Whether the store itself has answered, perhaps with an error.
+bool IsStoresAnswer(const Status& outcome) {
+  return outcome.ok() || outcome.code() == StatusCode::kCorruption || outcome.code() == StatusCode::kVersionMismatch;
+}
+
+}  // namespace
+
+RedisStore RedisStore::At(uint64_t id, std::string_view address, std::string_view node_address) {
+  std::string_view host = address.starts_with("0.0.0.0:") || address.starts_with("[::]:") ? node_address : address;
+  host = host.substr(0, host.rfind(':'));
+  if (host.starts_with('[') && host.ends_with(']')) host = host.substr(1, host.size() - 2);
+  int64_t port = 0;
+  std::from_chars(address.data() + (address.rfind(':') + 1), address.data() + address.size(), port);
+  return {.id = id, .host = std::string(host), .port = port};
+}
+
+RedisRoster::RedisRoster(Runtime& runtime, NodeId self, RpcClient& rpc, RedisStoreState& shared,
+                         std::function<bool(Deadline)> has_quorum, StallWatch* stalls, std::function<uint32_t()> rank)
+    : runtime_(runtime),
+      self_(self),
+      rpc_(rpc),
+      shared_(shared),
+      has_quorum_(std::move(has_quorum)),
+      stalls_(stalls),
+      current_rank_(std::move(rank)),
+      rank_(current_rank_ ? current_rank_() : 0),
+      since_ms_(WallMs(runtime.clock)),
+      connected_at_(runtime.clock.Now()),
+      answers_(runtime.domain, "redis queries", kAnswersMax) {
+  shared.roster = this;
+  shared.cursors.replicate = [this](uint64_t cursor, const Bytes& position) {
+    ReplicateRedisCursor(*this, cursor, position);
+  };
+  watcher_ = runtime.domain.Spawn("redis: roster", [this] { Watch(); });
+}
+
+bool RedisRoster::IsCutOff() const {
+  return runtime_.clock.Now() - connected_at_ > kCutOffAfter;
+}
+
+/// Stores of 0.2.0 take it for a time, and so arrive at the same order.
+uint64_t RedisRoster::Precedence() const {
+  constexpr int kTimeBits = 48;
+  return (uint64_t{rank_} << kTimeBits) + since_ms_;
+}
+
+Bytes RedisRoster::EncodeStatus() const {
+  Bytes bytes;
+  Encoder(bytes).Fixed8(static_cast<uint8_t>(RedisQuery::kStatus)).Fixed8(IsCutOff() ? 0 : 1).Varint(Precedence());
+  Encoder(bytes).LengthPrefixed(shared_.address);
+  return bytes;
+}
+
+Status RedisRoster::RecordStatus(NodeId from, ByteView status) {
+  Decoder decoder(status);
+  decoder.Fixed8();
+  const bool up = decoder.Fixed8() != 0;
+  const uint64_t precedence = decoder.Varint();
+  const Bytes address(decoder.LengthPrefixed());
+  ORRERY_RETURN_IF_ERROR(decoder.Finish("Redis store status"));
+  Peer& peer = peers_[from];
+  peer.store = RedisStore::At(from.value(), address, runtime_.addresses.Find(from).value_or(""));
+  peer.store->up = up;
+  peer.store->precedence = precedence;
+  peer.reachable = true;
+  peer.silent = false;
+  return Status::Ok();
+}
+
+void RedisRoster::RecordProbe(NodeId store, const RpcReply& reply) {
+  if (reply.status.code() == StatusCode::kBusy) return;
+  if (reply.ok() && RecordStatus(store, reply.payload).ok()) return;
+  Peer& peer = peers_[store];
+  peer.reachable = IsStoresAnswer(reply.status);
+  if (peer.store) peer.store->up = false;
+}
+
+bool RedisRoster::IsSilent(NodeId store) const {
+  const auto peer = peers_.find(store);
+  return peer != peers_.end() && peer->second.silent;
+}
+
+/// A refused connection costs no time, and the store may be back at any moment: that is not silence.
+void RedisRoster::RecordOutcome(NodeId store, const Status& outcome, Deadline deadline) {
+  if (IsStoresAnswer(outcome)) {
+    peers_[store].silent = false;
+  } else if (deadline.PassedAt(runtime_.clock.Now())) {
+    peers_[store].silent = true;
+  }
+}
+
+void RedisRoster::Probe(NodeId store) {
+  constexpr uint64_t kProbesPerReminder = 4;
+  for (uint64_t probes = 0;; ++probes) {
+    const Instant began = runtime_.clock.Now();
+    const RpcReply reply =
+        rpc_.CallForReply(Endpoint{store}, RedisMethod::kTell, EncodeStatus(), Deadline::After(began, kProbeTimeout));
+    RecordOutcome(store, reply.status, Deadline::After(began, kQueryTimeout));
+    RecordProbe(store, reply);
+    // It may have restarted, or missed a name.
+    if (reply.ok() && probes % kProbesPerReminder == 0 && !shared_.service_names.empty()) {
+      rpc_.CallAsync(Endpoint{store}, RedisMethod::kTell, EncodeRedisServiceNames(shared_),
+                     Deadline::After(runtime_.clock.Now(), kQueryTimeout));
+    }
+    runtime_.scheduler.SleepFor(std::max(kProbePause, kProbePausePerStore * static_cast<int64_t>(peers_.size())));
+  }
+}
+
+void RedisRoster::Watch() {
+  while (true) {
+    for (const auto& [node, address] : runtime_.addresses.all()) {
+      if (node == self_ || IsClientNode(node) || peers_[node].prober.running()) continue;
+      peers_[node].prober =
+          runtime_.domain.Spawn({"redis: probe", node.value()}, [this, store = node] { Probe(store); });
+    }
+    runtime_.scheduler.SleepFor(kProbePause);
+    const auto reached = std::ranges::count_if(peers_, [](const auto& peer) { return peer.second.reachable; });
+    const bool has_majority = 2 * (static_cast<size_t>(reached) + 1) > peers_.size() + 1;
+    const bool has_contact = has_majority || has_quorum_(Deadline::After(runtime_.clock.Now(), kProbeTimeout));
+    if (stalls_ != nullptr) has_contact ? stalls_->NoteContact() : stalls_->NoteCutOff();
+    if (!has_contact) continue;
+    if (IsCutOff()) since_ms_ = WallMs(runtime_.clock);  // Also after a pause of this process: clients have moved on.
+    if (const uint32_t rank = current_rank_ ? current_rank_() : 0; std::exchange(rank_, rank) > rank) {
+      since_ms_ = WallMs(runtime_.clock);
+    }
+    connected_at_ = runtime_.clock.Now();
+    AnnouncePrimary();
+  }
+}
+
+std::vector<RedisStore> RedisRoster::Stores() const {
+  std::vector stores{RedisStore::At(self_.value(), shared_.address, runtime_.addresses.Find(self_).value_or(""))};
+  stores.front().up = !IsCutOff();
+  stores.front().precedence = Precedence();
+  for (const auto& [node, peer] : peers_) {
+    if (peer.store) stores.push_back(*peer.store);
+  }
+  std::ranges::sort(stores, {},
+                    [](const RedisStore& store) { return std::tuple(!store.up, store.precedence, store.id); });
+  // The shards of a machine share their address, and are one server to clients.
+  std::vector<RedisStore> servers;
+  for (RedisStore& store : stores) {
+    const auto same =
+        std::ranges::find_if(servers, [&store](const RedisStore& other) { return other.SharesAddress(store); });
+    if (same == servers.end()) {
+      servers.push_back(std::move(store));
+    } else if (store.id == self_.value()) {
+      same->id = store.id;
+      same->up = store.up;
+    }
+  }
+  return servers;
+}
+
+/// Applications that subscribe to "*" see nothing of it unless Sentinel is in use.
+void RedisRoster::AnnouncePrimary() {
+  const RedisStore primary = Stores().front();
+  const std::optional<RedisStore> former = std::exchange(primary_, primary);
+  if (!former || former->id == primary.id || former->SharesAddress(primary)) return;
+  const Bytes channel = "+switch-master";
+  if (shared_.service_names.empty() && !shared_.channels.names(RedisTopic::kChannel).contains(channel)) return;
+  std::vector<Bytes> names(std::begin(kRedisServiceNames), std::end(kRedisServiceNames));
+  for (const Bytes& name : shared_.service_names) {
+    if (std::ranges::count(kRedisServiceNames, name) == 0) names.push_back(name);
+  }
+  for (const Bytes& name : names) {
+    shared_.channels.Tell(
+        {channel, fmt::format("{} {} {} {} {}", name, former->host, former->port, primary.host, primary.port)});
+  }
+}
+
+std::vector<RedisStore> RedisRoster::Survey() {
+  const Deadline deadline = Deadline::After(runtime_.clock.Now(), kSurveyTimeout);
+  std::vector<std::pair<NodeId, RpcCall>> calls;
+  for (const auto& [node, peer] : peers_) {
+    if (peer.silent) continue;
+    calls.emplace_back(node, rpc_.CallAsync(Endpoint{node}, RedisMethod::kTell, EncodeStatus(), deadline));
+  }
+  for (auto& [node, call] : calls) {
+    const RpcReply reply = call.Get();
+    if (reply.ok() || !deadline.PassedAt(runtime_.clock.Now())) RecordProbe(node, reply);
+  }
+  return Stores();
+}
+
+RedisRoster::Replies RedisRoster::AskAll(ByteView query) {
+  const Deadline deadline = Deadline::After(runtime_.clock.Now(), kQueryTimeout);
+  std::vector<std::pair<NodeId, RpcCall>> calls;
+  for (const auto& [node, peer] : peers_) {
+    if (!peer.silent) calls.emplace_back(node, rpc_.CallAsync(Endpoint{node}, RedisMethod::kTell, query, deadline));
+  }
+  Replies replies;
+  for (auto& [node, call] : calls) {
+    RpcReply reply = call.Get();
+    RecordOutcome(node, reply.status, deadline);
+    if (reply.ok()) replies.emplace_back(node, std::move(reply.payload));
+  }
+  return replies;
+}
+
+Result<Bytes> RedisRoster::Ask(NodeId store, ByteView query) {
+  const Deadline deadline = Deadline::After(runtime_.clock.Now(), kQueryTimeout);
+  Result<Bytes> reply = rpc_.Call(Endpoint{store}, RedisMethod::kTell, query, deadline);
+  RecordOutcome(store, reply.status(), deadline);
+  return reply;
+}
+
+void RedisRoster::AskAny(ByteView query) {
+  for (const auto& [node, peer] : peers_) {
+    if (peer.store && peer.store->up && !peer.silent && Ask(node, query).ok()) return;
+  }
+}
+
+void RedisRoster::Receive(NodeId from, Bytes query, Responder responder) {
+  if (static_cast<RedisQuery>(query.front()) == RedisQuery::kStatus) {
+    const Status recorded = RecordStatus(from, query);
+    return recorded.ok() ? responder.Complete(EncodeStatus()) : responder.Complete(recorded);
+  }
+  if (answers_.full()) return responder.Complete(Status(StatusCode::kBusy, "too many queries are being answered"));
+  answers_.Spawn("query", [this, asked = std::move(query), to = std::move(responder)]() mutable {
+    Result<Bytes> answer = AnswerRedisQuery(shared_, asked);
+    answer.ok() ? to.Complete(std::move(answer).value()) : to.Complete(answer.status());
+  });
+}
+
+}  // namespace orrery

@@ -1,0 +1,30 @@
+#pragma once
+
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "server/redis/data/channels.h"
+#include "server/redis/data/cursors.h"
+#include "server/redis/data/events.h"
+
+namespace orrery {
+
+class RedisRoster;
+
+/// What one process keeps in memory that other stores ask about (queries.h).
+struct RedisStoreState {
+  const std::string address;  ///< Where it serves clients.
+  RedisCursors cursors;
+  RedisChannels channels = {};
+  /// For SCRIPT FLUSH, and for SCRIPT KILL, which returns whether any script ran. Neither suspends; both may be empty.
+  std::function<void()> forget_scripts = nullptr;
+  std::function<bool()> kill_scripts = nullptr;
+  /// Another store has set notify-keyspace-events. Suspends. May be empty.
+  std::function<void(RedisEventFlags)> adopt_event_flags = nullptr;
+  /// Under which Sentinel clients have asked any store for the primary, the latest last.
+  std::vector<Bytes> service_names = {};
+  RedisRoster* roster = nullptr;  ///< Null: no other process serves the same data.
+};
+
+}  // namespace orrery

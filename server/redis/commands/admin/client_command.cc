@@ -1,0 +1,238 @@
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <set>
+
+#include "api/protocol/resp/redis_connection.h"
+#include "runtime/clock.h"
+#include "runtime/fiber/fiber.h"
+#include "runtime/runtime.h"
+#include "server/redis/commands/admin/commands.h"
+#include "server/redis/commands/admin/monitor.h"
+#include "server/redis/commands/arguments.h"
+#include "server/redis/commands/shared.h"
+
+// CLIENT: about the connections of this store.
+
+namespace orrery {
+namespace {
+
+/// A client's text as the value of a field.
+Bytes AsClientField(ByteView text) {
+  constexpr size_t kFieldBytesMax = 128;
+  Bytes field = Printable(text, kFieldBytesMax);
+  std::ranges::replace(field, ' ', '_');
+  return field;
+}
+
+std::string FlagsOfClient(const RedisPeer& peer, const RedisChoices& choices, bool is_tracking) {
+  const std::pair<bool, char> known[] = {{peer.CountSubscriptions(RedisTopic::kMonitor) > 0, 'O'},
+                                         {peer.has_channels(), 'P'},
+                                         {peer.queued.has_value(), 'x'},
+                                         {peer.waiter != nullptr, 'b'},
+                                         {is_tracking, 't'},
+                                         {!choices.is_evictable, 'e'}};
+  std::string flags;
+  for (const auto& [holds, letter] : known) {
+    if (holds) flags += letter;
+  }
+  return flags.empty() ? "N" : flags;
+}
+
+Bytes LastCommandOf(const RedisPeer& peer) {
+  if (peer.last_command == nullptr) return "NULL";
+  const Bytes name(peer.last_command->name);
+  return peer.last_subcommand.empty() ? name : name + "|" + ToLower(AsClientField(peer.last_subcommand));
+}
+
+/// A connection has one buffer in each direction, so the fields for Redis' other buffers are 0. Does not suspend.
+Bytes DescribeClient(RedisCall& call, uint64_t number, const RedisPeer& peer) {
+  const NoSuspendScope at_once("the client may leave");
+  const bool is_caller = number == call.client;
+  const RedisChoices& choices = is_caller ? call.choices : *peer.choices;
+  const RedisTrackingMode* const tracking = call.shared.tracking.ModeOf(number);
+  const Instant now = call.shared.monitor->runtime.clock.Now();
+  const size_t input = peer.connection->input_bytes();
+  const size_t output = peer.connection->output_bytes();
+  return fmt::format(
+      "id={} addr={} laddr={} name={} age={} idle={} flags={} db={} sub={} psub={} ssub={} multi={} qbuf={} "
+      "qbuf-free=0 "
+      "argv-mem=0 multi-mem={} obl=0 oll=0 omem={} tot-mem={} cmd={} user={} redir={} resp={} lib-name={} lib-ver={}\n",
+      number, peer.address, call.shared.address, choices.name, (now - peer.connected) / seconds(1),
+      (now - peer.connection->received_at()) / seconds(1), FlagsOfClient(peer, choices, tracking != nullptr),
+      choices.database, peer.CountSubscriptions(RedisTopic::kChannel), peer.CountSubscriptions(RedisTopic::kPattern),
+      peer.CountSubscriptions(RedisTopic::kShardChannel), peer.queued ? static_cast<int64_t>(*peer.queued) : -1, input,
+      peer.kept_bytes, output, input + peer.kept_bytes + output, LastCommandOf(peer), RedisUserName(choices),
+      tracking == nullptr ? -1 : static_cast<int64_t>(tracking->redirect),
+      is_caller ? call.reply.protocol() : peer.protocol, peer.library_name, peer.library_version);
+}
+
+/// Which clients LIST and KILL mean.
+struct ClientFilter {
+  std::set<uint64_t> ids = {};  ///< Empty: any.
+  std::optional<Bytes> address = {};
+  std::optional<Bytes> local_address = {};
+  std::optional<Bytes> user = {};
+  std::optional<Bytes> type = {};
+  bool skips_caller = false;
+
+  Status Add(const Bytes& option, const Bytes& value) {
+    if (IsWord(option, "ID")) {
+      const std::optional<int64_t> id = ParseInteger(value);
+      if (!id || *id <= 0) return RedisError("ERR client-id should be greater than 0");
+      ids.insert(static_cast<uint64_t>(*id));
+    } else if (IsWord(option, "LADDR")) {
+      local_address = value;
+    } else if (IsWord(option, "ADDR")) {
+      address = value;
+    } else if (IsWord(option, "USER")) {
+      user = value;
+    } else if (IsWord(option, "TYPE")) {
+      constexpr std::string_view kTypes[] = {"normal", "pubsub", "master", "replica", "slave"};
+      type = ToLower(value);
+      if (std::ranges::count(kTypes, *type) == 0) {
+        return RedisError("ERR Unknown client type '" + EchoedWord(value) + "'");
+      }
+    } else if (IsWord(option, "SKIPME") && (IsWord(value, "YES") || IsWord(value, "NO"))) {
+      skips_caller = IsWord(value, "YES");
+    } else {
+      return RedisSyntaxError();
+    }
+    return Status::Ok();
+  }
+
+  /// `visit` must not suspend. May yield between clients.
+  void ForEach(RedisCall& call, FunctionRef<void(uint64_t, RedisPeer&)> visit) const {
+    for (auto next = call.shared.peers.begin(); next != call.shared.peers.end();) {
+      const uint64_t number = next->first;
+      RedisPeer& peer = next->second;
+      if (!peer.killed && (!skips_caller || number != call.client) && (ids.empty() || ids.contains(number)) &&
+          (!local_address || *local_address == call.shared.address) && (!address || *address == peer.address) &&
+          (!user || *user == RedisUserName(*peer.choices)) &&
+          (!type || *type == (peer.has_channels() ? "pubsub" : "normal"))) {
+        visit(number, peer);
+      }
+      YieldAfterWork(2 + WorkOfBytes(peer.choices->name.size()));
+      next = call.shared.peers.upper_bound(number);
+    }
+  }
+};
+
+Status ListClients(RedisCall& call) {
+  ClientFilter filter;
+  const TrashOnExit free_ids(call.trash(), filter.ids);
+  if (call.size() == 3 || (call.size() > 4 && !IsWord(call[2], "ID"))) return RedisSyntaxError();
+  for (size_t i = 3; i < call.size(); ++i) {
+    ORRERY_RETURN_IF_ERROR(filter.Add(call[2], call[i]));
+  }
+  Bytes lines;
+  filter.ForEach(call, [&](uint64_t id, RedisPeer& peer) { lines += DescribeClient(call, id, peer); });
+  call.reply.Verbatim(lines);
+  return Status::Ok();
+}
+
+Status KillClients(RedisCall& call) {
+  const bool by_address_only = call.size() == 3;
+  if (!by_address_only && call.size() % 2 != 0) return RedisSyntaxError();
+  ClientFilter filter{.skips_caller = !by_address_only};
+  if (by_address_only) filter.address = call[2];
+  for (size_t i = 2; i + 1 < call.size(); i += 2) {
+    if (IsWord(call[i], "ID")) filter.ids.clear();  // Of each option the last one counts.
+    ORRERY_RETURN_IF_ERROR(filter.Add(call[i], call[i + 1]));
+  }
+  int64_t killed = 0;
+  filter.ForEach(call, [&killed](uint64_t, RedisPeer& peer) {
+    if (peer.connection == nullptr) return;
+    peer.killed = true;
+    peer.connection->End();
+    ++killed;
+  });
+  if (by_address_only && killed == 0) return RedisError("ERR No such client");
+  by_address_only ? call.reply.Ok() : call.reply.Integer(killed);
+  return Status::Ok();
+}
+
+Status UnblockClient(RedisCall& call) {
+  const bool fails = call.size() == 4 && IsWord(call[3], "ERROR");
+  if (call.size() == 4 && !fails && !IsWord(call[3], "TIMEOUT")) {
+    return RedisError("ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR");
+  }
+  const std::optional<int64_t> id = ParseInteger(call[2]);
+  if (!id) return RedisNotAnInteger();
+  const auto peer = call.shared.peers.find(static_cast<uint64_t>(*id));
+  RedisWaits::Waiter* const waiter = peer == call.shared.peers.end() ? nullptr : peer->second.waiter;
+  const bool blocked = waiter != nullptr && !waiter->unblocked;
+  if (blocked) {
+    waiter->unblocked = fails ? RedisError("UNBLOCKED client unblocked via CLIENT UNBLOCK") : Status::Ok();
+    waiter->notified = true;
+    waiter->changed.NotifyAll();
+  }
+  call.reply.Integer(blocked ? 1 : 0);
+  return Status::Ok();
+}
+
+Status ChooseReplies(RedisCall& call) {
+  RedisReplies& replies = call.choices.replies;
+  if (IsWord(call[2], "ON")) {
+    replies = RedisReplies::kOn;
+    call.reply.Ok();
+  } else if (IsWord(call[2], "OFF")) {
+    replies = RedisReplies::kOff;
+  } else if (!IsWord(call[2], "SKIP")) {
+    return RedisSyntaxError();
+  } else if (replies != RedisReplies::kOff) {
+    replies = RedisReplies::kSkipNext;
+  }
+  return Status::Ok();
+}
+
+}  // namespace
+
+std::string RedisUserName(const RedisChoices& choices) {
+  return choices.principal.user.empty() ? "default" : choices.principal.user;
+}
+
+Status SetRedisClientName(RedisCall& call, const Bytes& name) {
+  constexpr size_t kNameBytesMax = 4096;
+  if (name.size() > kNameBytesMax) return RedisError("ERR Client names cannot be longer than 4096 bytes.");
+  const auto printable = [](char byte) { return byte > ' ' && byte <= '~'; };
+  if (!std::all_of(name.begin(), name.end(), printable)) {
+    return RedisError("ERR Client names cannot contain spaces, newlines or special characters.");
+  }
+  call.choices.name = name;
+  return Status::Ok();
+}
+
+Status RunRedisClient(RedisCall& call) {
+  const Bytes& what = call[1];
+  if (IsWord(what, "LIST")) return ListClients(call);
+  if (IsWord(what, "REPLY") && call.size() == 3) return ChooseReplies(call);
+  if (IsWord(what, "KILL") && call.size() >= 3) return KillClients(call);
+  if (IsWord(what, "UNBLOCK") && (call.size() == 3 || call.size() == 4)) return UnblockClient(call);
+  if (IsWord(what, "ID") && call.size() == 2) {
+    call.reply.Integer(static_cast<int64_t>(call.client));
+  } else if (IsWord(what, "GETNAME") && call.size() == 2) {
+    call.choices.name.empty() ? call.reply.Null() : call.reply.Bulk(call.choices.name);
+  } else if (IsWord(what, "INFO") && call.size() == 2) {
+    call.reply.Verbatim(DescribeClient(call, call.client, call.shared.peers.at(call.client)));
+  } else if (IsWord(what, "NO-EVICT") && call.size() == 3) {
+    if (!IsWord(call[2], "ON") && !IsWord(call[2], "OFF")) return RedisSyntaxError();
+    call.choices.is_evictable = IsWord(call[2], "OFF");
+    call.reply.Ok();
+  } else if (IsWord(what, "SETNAME") && call.size() == 3) {
+    ORRERY_RETURN_IF_ERROR(SetRedisClientName(call, call[2]));
+    call.reply.Ok();
+  } else if (IsWord(what, "SETINFO") && call.size() == 4) {
+    if (!IsWord(call[2], "LIB-NAME") && !IsWord(call[2], "LIB-VER")) {
+      return RedisError("ERR Unrecognized option '" + EchoedWord(call[2]) + "'");
+    }
+    RedisPeer& peer = call.shared.peers.at(call.client);
+    (IsWord(call[2], "LIB-NAME") ? peer.library_name : peer.library_version) = AsClientField(call[3]);
+    call.reply.Ok();
+  } else {
+    return RunRedisTracking(call);
+  }
+  return Status::Ok();
+}
+
+}  // namespace orrery

@@ -1,0 +1,27 @@
+#pragma once
+
+#include "server/redis/commands/arguments.h"
+#include "server/redis/commands/command.h"
+#include "server/redis/commands/command_table.h"
+#include "server/redis/data/access.h"
+
+/// Commands about the server that have a file of their own, and what they share. All may suspend.
+namespace orrery {
+
+Status RunRedisAcl(RedisCall& call);
+Status RunRedisClient(RedisCall& call);
+/// The subcommands of CLIENT for client-side caching, and the error for all unknown ones.
+Status RunRedisTracking(RedisCall& call);
+Status RunRedisCommand(RedisCall& call);
+Status RunRedisConfig(RedisCall& call);
+Status RunRedisInfo(RedisCall& call);
+Status RunRedisLatency(RedisCall& call);
+Status RunRedisSlowLog(RedisCall& call);
+/// As COMMAND DOCS names it. Does not suspend.
+std::string_view RedisGroupOf(const RedisCommandTable& table, const RedisCommand& command);
+/// As clients see it. Does not suspend.
+std::string RedisUserName(const RedisChoices& choices);
+/// CLIENT SETNAME without a reply. kInvalidArgument for a bad name.
+Status SetRedisClientName(RedisCall& call, const Bytes& name);
+
+}  // namespace orrery

@@ -1,0 +1,242 @@
+#include <fmt/core.h>
+
+#include <algorithm>
+
+#include "server/redis/cluster/queries.h"
+#include "server/redis/cluster/roster.h"
+#include "server/redis/commands/admin/commands.h"
+#include "server/redis/commands/shared.h"
+#include "server/redis/commands/subcommands.h"
+
+// What Sentinel and cluster clients ask. Both are shown one primary that has all keys, and the other stores as its
+// replicas: clients of one store share transactions, and a scan over all primaries sees each key once.
+
+namespace orrery {
+namespace {
+
+constexpr int64_t kSlots = 16384;
+
+/// The primary first. Empty if this store is cut off, so that the client asks another.
+std::vector<RedisStore> SurveyStores(const RedisCall& call) {
+  if (call.shared.roster == nullptr) return {RedisStore::At(1, call.shared.address)};
+  std::vector<RedisStore> stores = call.shared.roster->Survey();
+  if (!std::ranges::find(stores, call.shared.roster->self().value(), &RedisStore::id)->up) stores.clear();
+  return stores;
+}
+
+uint64_t OwnStoreId(const RedisCall& call) {
+  return call.shared.roster == nullptr ? 1 : call.shared.roster->self().value();
+}
+
+std::string NodeName(uint64_t store) {
+  return fmt::format("{:040x}", store);
+}
+
+void WriteInstance(RespWriter& reply, std::string_view name, const RedisStore& store, const std::string& role,
+                   const std::vector<RedisStore>& stores) {
+  std::vector<std::pair<std::string_view, std::string>> fields = {
+      {"name", name.empty() ? fmt::format("{}:{}", store.host, store.port) : std::string(name)},
+      {"ip", store.host},
+      {"port", std::to_string(store.port)},
+      {"runid", NodeName(store.id)},
+      {"flags", store.up ? role : "s_down," + role + ",disconnected"}};
+  if (role == "master") {
+    fields.emplace_back("num-slaves", std::to_string(stores.size() - 1));
+    fields.emplace_back("num-other-sentinels", std::to_string(stores.size() - 1));
+    fields.emplace_back("quorum", std::to_string(stores.size() / 2 + 1));
+  } else if (role == "slave") {
+    fields.emplace_back("master-link-status", store.up ? "ok" : "err");
+    fields.emplace_back("master-host", stores.front().host);
+    fields.emplace_back("master-port", std::to_string(stores.front().port));
+  }
+  reply.Map(fields.size());
+  for (const auto& [field, value] : fields) {
+    reply.Bulk(field);
+    reply.Bulk(value);
+  }
+}
+
+Status Sentinel(RedisCall& call) {
+  RespWriter& reply = call.reply;
+  if (IsWord(call[1], "MYID") && call.size() == 2) {
+    reply.Bulk(NodeName(OwnStoreId(call)));
+    return Status::Ok();
+  }
+  std::vector<RedisStore> stores = SurveyStores(call);
+  if (!stores.empty() && stores.front().host.empty()) {
+    return RedisError("ERR this server listens on all interfaces and has no address to announce");
+  }
+  const bool named = call.size() == 3;
+  const bool sentinels = IsWord(call[1], "SENTINELS");
+  if (named && (IsWord(call[1], "MASTER") || IsWord(call[1], "GET-MASTER-ADDR-BY-NAME"))) {
+    AddRedisServiceName(call.shared, call[2]);
+  }
+  if (IsWord(call[1], "MASTERS") && call.size() == 2) {
+    reply.Array(stores.empty() ? 0 : std::size(kRedisServiceNames));
+    if (stores.empty()) return Status::Ok();
+    for (const std::string_view name : kRedisServiceNames) WriteInstance(reply, name, stores.front(), "master", stores);
+  } else if (named && IsWord(call[1], "MASTER")) {
+    if (stores.empty()) return RedisError("ERR No such master with that name");
+    WriteInstance(reply, call[2], stores.front(), "master", stores);
+  } else if (named && IsWord(call[1], "GET-MASTER-ADDR-BY-NAME")) {
+    stores.empty() ? reply.NullArray() : reply.Array(2);
+    if (stores.empty()) return Status::Ok();
+    reply.Bulk(stores.front().host);
+    reply.Bulk(std::to_string(stores.front().port));
+  } else if (named && (sentinels || IsWord(call[1], "REPLICAS") || IsWord(call[1], "SLAVES"))) {
+    reply.Array(stores.empty() ? 0 : stores.size() - 1);
+    for (const RedisStore& store : stores) {
+      if (store.id == (sentinels ? OwnStoreId(call) : stores.front().id)) continue;
+      WriteInstance(reply, "", store, sentinels ? "sentinel" : "slave", stores);
+    }
+  } else {
+    return RedisBadSubcommand(call);
+  }
+  return Status::Ok();
+}
+
+/// CRC-16/XMODEM of the key, or of its hash tag.
+int64_t SlotOf(ByteView key) {
+  const size_t open = key.find('{');
+  const size_t close = key.find('}', open);
+  if (close != ByteView::npos && close > open + 1) key = key.substr(open + 1, close - open - 1);
+  uint32_t crc = 0;
+  for (size_t i = 0; i < key.size(); ++i) {
+    if (i % 16 == 0) YieldAfterWork();
+    crc ^= uint32_t{static_cast<uint8_t>(key[i])} << 8;
+    for (int bit = 0; bit < 8; ++bit) crc = (crc << 1) ^ ((crc & 0x8000) != 0 ? 0x1021 : 0);
+  }
+  return crc % kSlots;
+}
+
+void WriteSlots(RedisCall& call, const std::vector<RedisStore>& stores) {
+  RespWriter& reply = call.reply;
+  reply.Array(1);
+  reply.Array(2 + stores.size());
+  reply.Integer(0);
+  reply.Integer(kSlots - 1);
+  for (const RedisStore& store : stores) {
+    reply.Array(4);
+    reply.Bulk(store.host);
+    reply.Integer(store.port);
+    reply.Bulk(NodeName(store.id));
+    reply.Map(0);
+  }
+}
+
+void WriteShards(RedisCall& call, const std::vector<RedisStore>& stores) {
+  RespWriter& reply = call.reply;
+  reply.Array(1);
+  reply.Map(2);
+  reply.Bulk("slots");
+  reply.Array(2);
+  reply.Integer(0);
+  reply.Integer(kSlots - 1);
+  reply.Bulk("nodes");
+  reply.Array(stores.size());
+  for (const RedisStore& store : stores) {
+    reply.Map(7);
+    for (const Bytes& word : std::vector<Bytes>{"id", NodeName(store.id), "port"}) reply.Bulk(word);
+    reply.Integer(store.port);
+    const Bytes role = store.id == stores.front().id ? "master" : "replica";
+    for (const Bytes& word : std::vector<Bytes>{"ip", store.host, "endpoint", store.host, "role", role}) {
+      reply.Bulk(word);
+    }
+    reply.Bulk("replication-offset");
+    reply.Integer(0);
+    reply.Bulk("health");
+    reply.Bulk("online");
+  }
+}
+
+void WriteNodes(RedisCall& call, const std::vector<RedisStore>& stores) {
+  std::string text;
+  for (const RedisStore& store : stores) {
+    const bool primary = store.id == stores.front().id;
+    text += fmt::format("{} {}:{}@0 {}{} 0 0 1 connected{}\n", NodeName(store.id), store.host, store.port,
+                        store.id == OwnStoreId(call) ? "myself," : "",
+                        primary ? "master -" : "slave " + NodeName(stores.front().id), primary ? " 0-16383" : "");
+  }
+  call.reply.Verbatim(text);
+}
+
+void WriteClusterInfo(RedisCall& call, const std::vector<RedisStore>& stores) {
+  const bool ok = !stores.empty();
+  call.reply.Verbatim(
+      fmt::format("cluster_state:{}\r\ncluster_slots_assigned:{}\r\ncluster_slots_ok:{}\r\ncluster_slots_pfail:0\r\n"
+                  "cluster_slots_fail:{}\r\ncluster_known_nodes:{}\r\ncluster_size:1\r\ncluster_current_epoch:1\r\n"
+                  "cluster_my_epoch:1\r\n",
+                  ok ? "ok" : "fail", kSlots, ok ? kSlots : 0, ok ? 0 : kSlots, ok ? stores.size() : 1));
+}
+
+Status Cluster(RedisCall& call) {
+  if (call.shared.refuses_cluster) return RedisError("ERR This instance has cluster support disabled");
+  if (IsWord(call[1], "KEYSLOT") && call.size() == 3) {
+    call.reply.Integer(SlotOf(call[2]));
+    return Status::Ok();
+  }
+  if (IsWord(call[1], "MYID") && call.size() == 2) {
+    call.reply.Bulk(NodeName(OwnStoreId(call)));
+    return Status::Ok();
+  }
+  const auto write = IsWord(call[1], "SLOTS")    ? WriteSlots
+                     : IsWord(call[1], "SHARDS") ? WriteShards
+                     : IsWord(call[1], "NODES")  ? WriteNodes
+                     : IsWord(call[1], "INFO")   ? WriteClusterInfo
+                                                 : nullptr;
+  if (write == nullptr || call.size() != 2) return RedisBadSubcommand(call);
+  std::vector<RedisStore> stores = SurveyStores(call);
+  std::erase_if(stores, [](const RedisStore& store) { return !store.up; });
+  if (stores.empty() && write != WriteClusterInfo) return RedisError("CLUSTERDOWN The cluster is down");
+  write(call, stores);
+  return Status::Ok();
+}
+
+/// Every store accepts writes, whichever is announced as the primary.
+Status Role(RedisCall& call) {
+  call.reply.Array(3);
+  call.reply.Bulk("master");
+  call.reply.Integer(0);
+  call.reply.Array(0);
+  return Status::Ok();
+}
+
+/// A write is durable, and every store serves it, once it is acknowledged. So each other store that is up counts.
+Status AwaitReplicas(RedisCall& call) {
+  constexpr int64_t kWaitMsMax = int64_t{1} << 40;
+  const std::optional<int64_t> wanted = ParseInteger(call[1]);
+  const std::optional<int64_t> ms = ParseInteger(call[2]);
+  if (!wanted) return RedisNotAnInteger();
+  if (!ms) return RedisError("ERR timeout is not an integer or out of range");
+  if (*ms < 0) return RedisError("ERR timeout is negative");
+  const int64_t others = std::max<int64_t>(std::ranges::count(SurveyStores(call), true, &RedisStore::up) - 1, 0);
+  call.reply.Integer(others);
+  if (others < *wanted) call.waits = milliseconds(std::min(*ms, kWaitMsMax));
+  return Status::Ok();
+}
+
+/// ASKING, READONLY and READWRITE: no store redirects.
+Status Acknowledge(RedisCall& call) {
+  call.reply.Ok();
+  return Status::Ok();
+}
+
+constexpr RedisCommand kCommands[] = {
+    {"asking", 1, 0, Acknowledge},
+    {"cluster", -2, 0, Cluster},
+    {"latency", -2, kRedisNoScript, RunRedisLatency},
+    {"readonly", 1, 0, Acknowledge},
+    {"readwrite", 1, 0, Acknowledge},
+    {"role", 1, kRedisNoScript, Role},
+    {"sentinel", -2, kRedisNoScript, Sentinel},
+    {"slowlog", -2, 0, RunRedisSlowLog},
+    {"wait", 3, kRedisBlocks | kRedisNoScript, AwaitReplicas},
+};
+
+}  // namespace
+
+std::span<const RedisCommand> RedisTopologyCommands() {
+  return kCommands;
+}
+
+}  // namespace orrery

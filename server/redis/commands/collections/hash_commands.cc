@@ -1,0 +1,171 @@
+#include <cmath>
+
+#include "server/redis/commands/arguments.h"
+#include "server/redis/commands/collections/hash.h"
+
+// Hashes: a row for each field.
+
+namespace orrery {
+namespace {
+
+using HashField = RedisHash::Field;
+
+/// Of the field that is word 2.
+Result<std::optional<Bytes>> Value(RedisCall& call) {
+  ORRERY_ASSIGN_OR_RETURN(RedisHash hash, RedisHash::Find(call));
+  ORRERY_ASSIGN_OR_RETURN(HashField field, hash.Lookup(call[2]));
+  return std::move(field.value);
+}
+
+/// HSET and HMSET.
+Status Set(RedisCall& call) {
+  if (call.size() % 2 != 0) {
+    return RedisWrongCount(call.command);
+  }
+  ORRERY_ASSIGN_OR_RETURN(RedisHash hash, RedisHash::FindOrMake(call));
+  int64_t added = 0;
+  for (size_t first = 2; first < call.size();) {
+    const std::vector<Bytes> names = call.Batch(first, 2);
+    ORRERY_ASSIGN_OR_RETURN(auto fields, hash.Lookup(names));
+    for (size_t i = 0; i < names.size(); ++i) {
+      HashField& field = fields[names[i]];
+      if (!field.value) ++added;
+      ORRERY_RETURN_IF_ERROR(hash.Set(names[i], field, call[first + 2 * i + 1]));
+    }
+    first += 2 * names.size();
+  }
+  call.command.name == "hset" ? call.reply.Integer(added) : call.reply.Ok();
+  return hash.Save();
+}
+
+Status SetIfNew(RedisCall& call) {
+  ORRERY_ASSIGN_OR_RETURN(RedisHash hash, RedisHash::FindOrMake(call));
+  ORRERY_ASSIGN_OR_RETURN(HashField field, hash.Lookup(call[2]));
+  call.reply.Integer(field.value ? 0 : 1);
+  if (!field.value) ORRERY_RETURN_IF_ERROR(hash.Set(call[2], field, call[3]));
+  return hash.Save();
+}
+
+Status Get(RedisCall& call) {
+  ORRERY_ASSIGN_OR_RETURN(const std::optional<Bytes> value, Value(call));
+  value ? call.reply.Bulk(*value) : call.reply.Null();
+  return Status::Ok();
+}
+
+Status GetMany(RedisCall& call) {
+  ORRERY_ASSIGN_OR_RETURN(RedisHash hash, RedisHash::Find(call));
+  call.reply.Array(call.size() - 2);
+  return hash.ForEachNamed(2, [&call](const Bytes&, HashField& field) {
+    field.value ? call.reply.Bulk(*field.value) : call.reply.Null();
+    return Status::Ok();
+  });
+}
+
+Status GetAll(RedisCall& call) {
+  return TellCollection(call, RedisType::kHash, &RespWriter::Map, [&call](const Bytes& field, const Bytes& value) {
+    call.reply.Bulk(field);
+    call.reply.Bulk(value);
+  });
+}
+
+Status Fields(RedisCall& call) {
+  return TellCollection(call, RedisType::kHash, &RespWriter::Array,
+                        [&call](const Bytes& field, const Bytes&) { call.reply.Bulk(field); });
+}
+
+Status Values(RedisCall& call) {
+  return TellCollection(call, RedisType::kHash, &RespWriter::Array,
+                        [&call](const Bytes&, const Bytes& value) { call.reply.Bulk(value); });
+}
+
+Status Delete(RedisCall& call) {
+  ORRERY_ASSIGN_OR_RETURN(RedisHash hash, RedisHash::Find(call));
+  int64_t removed = 0;
+  ORRERY_RETURN_IF_ERROR(hash.ForEachNamed(2, [&](const Bytes& name, HashField& field) {
+    if (!field.value) return Status::Ok();
+    ++removed;
+    return hash.Erase(name, field);
+  }));
+  call.reply.Integer(removed);
+  return hash.Save();
+}
+
+Status Count(RedisCall& call) {
+  return TellSize(call, RedisType::kHash);
+}
+
+/// HEXISTS and HSTRLEN.
+Status Measure(RedisCall& call) {
+  ORRERY_ASSIGN_OR_RETURN(const std::optional<Bytes> value, Value(call));
+  const size_t measure = !value ? 0 : call.command.name == "hexists" ? 1 : value->size();
+  call.reply.Integer(static_cast<int64_t>(measure));
+  return Status::Ok();
+}
+
+/// Puts a new number in a field's place. It keeps its expiry.
+Status Replace(RedisHash& hash, const Bytes& name, HashField& field, Bytes value) {
+  ORRERY_RETURN_IF_ERROR(hash.Set(name, field, std::move(value), field.value ? field.expires_ms : 0));
+  return hash.Save();
+}
+
+Status IncrementBy(RedisCall& call) {
+  const std::optional<int64_t> change = ParseInteger(call[3]);
+  if (!change) return RedisNotAnInteger();
+  ORRERY_ASSIGN_OR_RETURN(RedisHash hash, RedisHash::FindOrMake(call));
+  ORRERY_ASSIGN_OR_RETURN(HashField field, hash.Lookup(call[2]));
+  const std::optional<Bytes>& old = field.value;
+  const std::optional<int64_t> number = ParseInteger(old.value_or("0"));
+  if (!number) return RedisError("ERR hash value is not an integer");
+  int64_t sum = 0;
+  if (__builtin_add_overflow(*number, *change, &sum)) {
+    return RedisError("ERR increment or decrement would overflow");
+  }
+  call.reply.Integer(sum);
+  return Replace(hash, call[2], field, std::to_string(sum));
+}
+
+Status IncrementByFloat(RedisCall& call) {
+  const std::optional<double> change = ParseDouble(call[3]);
+  if (!change) return RedisNotAFloat();
+  if (std::isinf(*change)) return RedisError("ERR value is NaN or Infinity");
+  ORRERY_ASSIGN_OR_RETURN(RedisHash hash, RedisHash::FindOrMake(call));
+  ORRERY_ASSIGN_OR_RETURN(HashField field, hash.Lookup(call[2]));
+  const std::optional<Bytes>& old = field.value;
+  if (old && !ParseDouble(*old)) return RedisError("ERR hash value is not a float");
+  ORRERY_ASSIGN_OR_RETURN(const Bytes sum, AddDecimals(old.value_or("0"), call[3]));
+  call.reply.Bulk(sum);
+  return Replace(hash, call[2], field, sum);
+}
+
+Status Scan(RedisCall& call) {
+  return ScanCollection(call, RedisType::kHash, 2, [&call](const Bytes& field, const Bytes& value) {
+    call.reply.Bulk(field);
+    call.reply.Bulk(value);
+  });
+}
+
+constexpr RedisCommand kCommands[] = {
+    {"hdel", -3, kRedisWrites | kRedisRecords | kRedisMembers, Delete, 1, 1, 1},
+    {"hexists", 3, kRedisReads | kRedisRecords | kRedisMembers, Measure, 1, 1, 1},
+    {"hget", 3, kRedisReads | kRedisRecords | kRedisMembers, Get, 1, 1, 1},
+    {"hgetall", 2, kRedisReads, GetAll, 1, 1, 1},
+    {"hincrby", 4, kRedisWrites | kRedisRecords | kRedisFieldPairs, IncrementBy, 1, 1, 1},
+    {"hincrbyfloat", 4, kRedisWrites | kRedisRecords | kRedisFieldPairs, IncrementByFloat, 1, 1, 1},
+    {"hkeys", 2, kRedisReads, Fields, 1, 1, 1},
+    {"hlen", 2, kRedisReads | kRedisRecords, Count, 1, 1, 1},
+    {"hmget", -3, kRedisReads | kRedisRecords | kRedisMembers, GetMany, 1, 1, 1},
+    {"hmset", -4, kRedisWrites | kRedisRecords | kRedisFieldPairs, Set, 1, 1, 1},
+    {"hscan", -3, kRedisReads, Scan, 1, 1, 1},
+    {"hset", -4, kRedisWrites | kRedisRecords | kRedisFieldPairs, Set, 1, 1, 1},
+    {"hsetnx", 4, kRedisWrites | kRedisRecords | kRedisFieldPairs, SetIfNew, 1, 1, 1},
+    {"hstrlen", 3, kRedisReads | kRedisRecords | kRedisMembers, Measure, 1, 1, 1},
+    {"hvals", 2, kRedisReads, Values, 1, 1, 1},
+};
+
+}  // namespace
+
+std::span<const RedisCommand> RedisHashCommands() {
+  return kCommands;
+}
+
+}  // namespace orrery

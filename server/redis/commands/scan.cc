@@ -1,0 +1,57 @@
+#include "server/redis/commands/scan.h"
+
+#include <algorithm>
+#include <charconv>
+
+#include "server/redis/cluster/queries.h"
+#include "server/redis/commands/arguments.h"
+#include "server/redis/commands/shared.h"
+
+namespace orrery {
+namespace {
+
+constexpr int64_t kCountMax = 10'000;
+
+}  // namespace
+
+Result<RedisScan> ParseScan(const RedisCall& call, size_t cursor, ByteView scope) {
+  RedisScan scan;
+  const Bytes& text = call[cursor];
+  uint64_t number = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
+  if (error != std::errc() || end != text.data() + text.size()) return RedisError("ERR invalid cursor");
+  if (number != 0) {
+    const std::optional<Bytes> position = FindRedisCursor(call.shared, number);
+    if (!position) {
+      return RedisError("ERR invalid cursor: it is unknown or has expired; restart the scan from 0");
+    }
+    if (!position->starts_with(scope))
+      return RedisError("ERR invalid cursor: it belongs to another database or kind of scan");
+    scan.position = *position;
+  }
+  size_t end_of_pairs = call.size();
+  const bool odd = (call.size() - cursor) % 2 == 0;
+  if (odd && call.command.name == "hscan" && IsWord(call.words.back(), "NOVALUES")) {
+    scan.fields = true;
+    --end_of_pairs;
+  }
+  for (size_t i = cursor + 1; i < end_of_pairs; i += 2) {
+    if (i + 1 == end_of_pairs) return RedisSyntaxError();
+    const Bytes& value = call[i + 1];
+    if (IsWord(call[i], "MATCH")) {
+      scan.pattern = value;
+    } else if (IsWord(call[i], "COUNT")) {
+      const std::optional<int64_t> count = ParseInteger(value);
+      if (!count) return RedisNotAnInteger();
+      if (*count < 1) return RedisSyntaxError();
+      scan.count = static_cast<uint32_t>(std::min(*count, kCountMax));
+    } else if (IsWord(call[i], "TYPE") && call.command.name == "scan") {
+      scan.type = ToLower(value);
+    } else {
+      return RedisSyntaxError();
+    }
+  }
+  return scan;
+}
+
+}  // namespace orrery

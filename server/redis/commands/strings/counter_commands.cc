@@ -1,0 +1,90 @@
+#include <charconv>
+#include <cmath>
+#include <cstdio>
+#include <limits>
+
+#include "server/redis/commands/arguments.h"
+#include "server/redis/commands/command.h"
+
+// Strings that hold numbers.
+
+namespace orrery {
+namespace {
+
+Status Add(RedisCall& call, int64_t change) {
+  ORRERY_ASSIGN_OR_RETURN(std::optional<RedisRecord> old, call.Find(1, RedisType::kString));
+  RedisRecord record = std::move(old).value_or(RedisRecord{.value = "0"});
+  const std::optional<int64_t> number = ParseInteger(record.value);
+  if (!number) return RedisNotAnInteger();
+  int64_t sum = 0;
+  if (__builtin_add_overflow(*number, change, &sum)) {
+    return RedisError("ERR increment or decrement would overflow");
+  }
+  record.value = std::to_string(sum);
+  ORRERY_RETURN_IF_ERROR(call.PutString(call.Place(1), record));
+  call.reply.Integer(sum);
+  return Status::Ok();
+}
+
+Status Increment(RedisCall& call) {
+  return Add(call, 1);
+}
+
+Status Decrement(RedisCall& call) {
+  return Add(call, -1);
+}
+
+Status IncrementBy(RedisCall& call) {
+  const std::optional<int64_t> change = ParseInteger(call[2]);
+  return change ? Add(call, *change) : RedisNotAnInteger();
+}
+
+Status DecrementBy(RedisCall& call) {
+  const std::optional<int64_t> change = ParseInteger(call[2]);
+  if (!change) return RedisNotAnInteger();
+  if (*change == std::numeric_limits<int64_t>::min()) return RedisError("ERR decrement would overflow");
+  return Add(call, -*change);
+}
+
+Status IncrementByFloat(RedisCall& call) {
+  ORRERY_ASSIGN_OR_RETURN(std::optional<RedisRecord> old, call.Find(1, RedisType::kString));
+  RedisRecord record = std::move(old).value_or(RedisRecord{.value = "0"});
+  ORRERY_ASSIGN_OR_RETURN(record.value, AddDecimals(record.value, call[2]));
+  ORRERY_RETURN_IF_ERROR(call.PutString(call.Place(1), record));
+  call.reply.Bulk(record.value);
+  return Status::Ok();
+}
+
+constexpr RedisCommand kCommands[] = {
+    {"decr", 2, kRedisWrites | kRedisRecords, Decrement, 1, 1, 1},
+    {"decrby", 3, kRedisWrites | kRedisRecords, DecrementBy, 1, 1, 1},
+    {"incr", 2, kRedisWrites | kRedisRecords, Increment, 1, 1, 1},
+    {"incrby", 3, kRedisWrites | kRedisRecords, IncrementBy, 1, 1, 1},
+    {"incrbyfloat", 3, kRedisWrites | kRedisRecords, IncrementByFloat, 1, 1, 1},
+};
+
+}  // namespace
+
+Result<Bytes> AddDecimals(ByteView a, ByteView b) {
+  long double sum = 0;
+  for (const ByteView text : {a, b}) {
+    if (!ParseDouble(text)) return RedisNotAFloat();
+    long double number = 0;
+    const ByteView digits = text.starts_with('+') ? text.substr(1) : text;
+    std::from_chars(digits.data(), digits.data() + digits.size(), number);
+    sum += number;
+  }
+  if (!std::isfinite(static_cast<double>(sum))) return RedisError("ERR increment would produce NaN or Infinity");
+  // 17 digits behind the point, as Redis has it, and then without those that say nothing.
+  Bytes text(400, '\0');
+  text.resize(static_cast<size_t>(std::snprintf(text.data(), text.size(), "%.17Lf", sum)));
+  text.resize(text.find_last_not_of('0') + 1);
+  if (text.ends_with('.')) text.pop_back();
+  return text == "-0" ? "0" : text;
+}
+
+std::span<const RedisCommand> RedisCounterCommands() {
+  return kCommands;
+}
+
+}  // namespace orrery

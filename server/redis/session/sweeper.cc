@@ -1,0 +1,134 @@
+#include "server/redis/session/sweeper.h"
+
+#include <algorithm>
+
+#include "runtime/base/probe.h"
+#include "runtime/base/tunable_size.h"
+#include "runtime/clock.h"
+#include "runtime/fiber/domain.h"
+#include "runtime/fiber/scheduler.h"
+#include "runtime/log.h"
+#include "runtime/runtime.h"
+#include "server/redis/data/event_setting.h"
+#include "server/redis/session/service.h"
+
+namespace orrery {
+namespace {
+
+constexpr TunableSize kPortionRows("size.redis.swept_rows", 512);
+constexpr Duration kBetweenPasses = seconds(1);
+constexpr Duration kBetweenPromptPasses = milliseconds(250);
+/// After a portion of which less than this part was dead.
+constexpr Duration kAfterPoorPortion = milliseconds(10);
+constexpr size_t kPoorPart = 8;
+constexpr Duration kAfterError = seconds(10);
+
+bool HasWriter(RedisService& service, const Bytes& place) {
+  const std::vector<Bytes> places = {place};
+  return !RedisTurns::Turn(service.shared().turns, places)
+              .Take(Deadline::After(service.runtime().clock.Now(), Duration(1)));
+}
+
+}  // namespace
+
+RedisSweeper::RedisSweeper(RedisService& service)
+    : service_(service), writes_(due_, [](ByteView place) { return Bytes(place); }) {
+  due_.NoteUnread(RedisDataSpan());
+}
+
+void RedisSweeper::Start() {
+  sweeping_ = service_.runtime().domain.Spawn("redis sweeper", [this] { Run(); });
+}
+
+void RedisSweeper::OnCommit(const std::vector<KeyValue>& changes) {
+  RedisRowJudge judge;
+  for (const auto& [row, head] : changes) {
+    head.empty() ? writes_.OnReplaced(row) : writes_.OnPut(judge, row, head);
+    YieldAfterWork(WorkOfBytes(4 * row.size()));
+  }
+}
+
+void RedisSweeper::Run() {
+  Runtime& runtime = service_.runtime();
+  const KeySpan all = RedisDataSpan();
+  int steps = 0;
+  for (Bytes from = all.begin;;) {
+    due_.SetPrompt(service_.shared().events->known().value_or(RedisEventFlags()).Announces(kRedisExpiryEvent));
+    Portion portion;
+    const Status swept = service_.Atomically({}, [&](RedisTransaction& transaction) -> Status {
+      ORRERY_ASSIGN_OR_RETURN(portion, Sweep(transaction, from));
+      return Status::Ok();
+    });
+    if (!swept.ok()) {
+      ++counts_.failures;
+      ORRERY_LOG(runtime.log, LogLevel::kWarn, "redis", "the sweeper cannot remove expired keys: {}", swept.ToString());
+      runtime.scheduler.SleepFor(kAfterError);
+      continue;
+    }
+    counts_.Add(portion.removed);
+    if (portion.removed.has_more && ++steps < kRedisSweepStepsMax) continue;
+    steps = 0;
+    due_.Finish(portion.visited);
+    from = portion.visited.end;
+    if (from == all.end) {
+      from = all.begin;
+      runtime.scheduler.SleepFor(due_.is_prompt() ? kBetweenPromptPasses : kBetweenPasses);
+    } else if (portion.removed.rows * kPoorPart < portion.rows) {
+      runtime.scheduler.SleepFor(kAfterPoorPortion);
+    }
+  }
+}
+
+Result<RedisSweeper::Portion> RedisSweeper::Sweep(RedisTransaction& transaction, const Bytes& from) {
+  // A slot becomes ready before the snapshot is taken, which therefore has all that was noted in it.
+  due_.Advance(seen_ms_);
+  ORRERY_ASSIGN_OR_RETURN(const uint64_t now_ms, transaction.NowMs());
+  if (std::exchange(seen_ms_, now_ms) == 0)
+    return Status(StatusCode::kConflict, "the sweeper has just learned the time");
+  Portion portion{.visited = {.begin = from, .end = from}};
+  const Bytes end = RedisDataSpan().end;
+  while (portion.visited.end < end && !kPortionRows.ReachedBy(portion.rows)) {
+    const std::optional<KeySpan> span = due_.ready().FirstIn({.begin = portion.visited.end, .end = end});
+    portion.visited.end = end;
+    if (span) ORRERY_RETURN_IF_ERROR(Visit(transaction, *span, portion));
+  }
+  if (portion.dead.empty()) return portion;
+  const RedisEventFlags flags = service_.shared().events->ForWriter();
+  ORRERY_ASSIGN_OR_RETURN(portion.removed, EraseDeadRedisRows(transaction, portion.dead, flags));
+  return portion;
+}
+
+Status RedisSweeper::Visit(RedisTransaction& transaction, const KeySpan& span, Portion& portion) {
+  using Verdict = RedisRowJudge::Verdict;
+  const RedisRange range{
+      .begin = span.begin, .end = span.end, .limit = kPortionRows.Cap(UINT32_MAX), .bytes_enough = kScanBytesMax};
+  ORRERY_ASSIGN_OR_RETURN(const RedisTransaction::Heads heads, transaction.ScanHeads(range));
+  portion.rows += std::max<size_t>(1, heads.rows.size());
+  const auto read = [&transaction](const Bytes& place) { return transaction.GetRow(place); };
+  const bool is_unread = due_.IsUnread(span);
+  RedisRowJudge judge;
+  Bytes next;
+  for (const auto& [row, value] : heads.rows) {
+    YieldAfterWork(WorkOfBytes(4 * row.size()));
+    if (row < next) continue;
+    next = row + '\0';
+    ORRERY_ASSIGN_OR_RETURN(const Verdict verdict, judge.Judge(row, value, read));
+    writes_.OnRead(row, verdict);
+    if (verdict.role == Verdict::Role::kForeign) {
+      counts_.CountForeign(service_.runtime(), row);
+    } else if (verdict.dead_at_ms <= seen_ms_ && verdict.is_of_collection && HasWriter(service_, row)) {
+      // Each removal of expired fields would make a long transaction on their hash begin anew.
+      due_.Note({.begin = row, .end = verdict.end}, seen_ms_);
+    } else if (verdict.dead_at_ms <= seen_ms_) {
+      portion.dead.push_back(row);
+    } else if (verdict.role == Verdict::Role::kMember) {
+      next = verdict.end;
+    } else if ((is_unread || due_.is_prompt()) && verdict.dead_at_ms != DueRanges::kNever) {
+      due_.Note({.begin = row, .end = verdict.end}, verdict.dead_at_ms);
+    }
+  }
+  portion.visited.end = heads.ended ? span.end : std::min(next, span.end);
+  return Status::Ok();
+}
+
+}  // namespace orrery

@@ -1,0 +1,54 @@
+#pragma once
+
+#include <doctest/doctest.h>
+
+#include <span>
+
+#include "server/redis/commands/shared.h"
+#include "server/redis/data/memory_storage.h"
+#include "server/redis/session/all_commands.h"
+
+namespace orrery::testing {
+
+/// Runs Redis commands, whose names are in small letters, on rows in a map.
+class RedisMemoryClient {
+ public:
+  /// What is answered. It must not be an error.
+  Bytes operator()(const RespCommand& words) {
+    Bytes reply = Together({&words, 1});
+    REQUIRE_MESSAGE(!reply.starts_with('-'), reply);
+    return reply;
+  }
+  /// The answers of one transaction.
+  Bytes Together(std::span<const RespCommand> commands) {
+    RespWriter reply;
+    RedisTransaction transaction(storage, Deadline::Never());
+    for (const RespCommand& words : commands) {
+      RedisCall call{.command = *shared.commands.Find(words.front()),
+                     .words = words,
+                     .client = 1,
+                     .choices = choices_,
+                     .shared = shared,
+                     .transaction = transaction,
+                     .reply = reply};
+      const size_t savepoint = transaction.Save();
+      const size_t begin = reply.size();
+      const Status status = call.command.run(call);
+      if (status.ok()) continue;
+      transaction.ReturnTo(savepoint);
+      reply.ReturnTo(begin);
+      reply.Error(RedisErrorWords(status));
+    }
+    REQUIRE(transaction.Commit().ok());
+    return reply.out();
+  }
+
+  RedisMemoryStorage::ScanCost cost;
+  RedisMemoryStorage storage{&cost};
+  RedisShared shared{AllRedisCommands(), Random(1), "", "here"};
+
+ private:
+  RedisChoices choices_;
+};
+
+}  // namespace orrery::testing

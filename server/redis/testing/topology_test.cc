@@ -1,0 +1,248 @@
+#include <doctest/doctest.h>
+
+#include <set>
+
+#include "api/protocol/resp/redis_visit.h"
+#include "client/pd_client.h"
+#include "client/testing/fake_store.h"
+#include "runtime/clock.h"
+#include "runtime/fiber/domain.h"
+#include "runtime/rpc/rpc_client.h"
+#include "runtime/runtime.h"
+#include "server/redis/cluster/cluster_storage.h"
+#include "server/redis/cluster/relay.h"
+#include "server/redis/cluster/roster.h"
+#include "server/redis/session/service.h"
+#include "sim/world.h"
+
+// All times are virtual.
+
+namespace orrery::testing {
+namespace {
+
+constexpr StoreId kDataStore{1};
+constexpr NodeId kClients{kClientNodeBit | 1};
+
+class ServerNode final : public Node {
+ public:
+  ServerNode(Runtime& runtime, NodeId self)
+      : transport_(RpcEnvironment::Of(runtime)),
+        server_(transport_),
+        rpc_(transport_),
+        pd_(runtime, rpc_, {kDataStore}),
+        service_({.runtime = runtime,
+                  .storage = NewClusterRedisStorage(runtime, rpc_, pd_, {kDataStore}),
+                  .address = "0.0.0.0:6379"}),
+        roster_(runtime, self, rpc_, service_.shared(), [](Deadline) { return false; }),
+        relay_(runtime, self, rpc_, server_, service_.shared().channels, &roster_) {
+    REQUIRE(service_.Open().ok());
+  }
+  void RequestStop() override {}
+
+ private:
+  RpcTransport transport_;
+  RpcServer server_;
+  RpcClient rpc_;
+  PdClient pd_;
+  RedisService service_;
+  RedisRoster roster_;
+  RedisRelay relay_;
+};
+
+struct IdleNode final : Node {
+  void RequestStop() override {}
+};
+
+/// Redis servers 2, 3 and 4, which have started in that order, over one store. Each call runs the simulation.
+class Servers {
+ public:
+  Servers() : world(Calm()) {
+    const auto add = [&](NodeId node, auto make) {
+      world.AddNode(node, make, {.has_engine = false});
+      nodes_.push_back(node);
+    };
+    add(NodeIdOf(kDataStore), [this](Runtime& runtime) { return std::make_unique<FakeStore>(runtime, cluster_); });
+    for (const NodeId id : {NodeId(2), NodeId(3), NodeId(4)}) {
+      add(id, [id](Runtime& runtime) { return std::make_unique<ServerNode>(runtime, id); });
+    }
+    add(kClients, [](Runtime&) { return std::make_unique<IdleNode>(); });
+    for (const NodeId node : nodes_) {
+      world.Boot(node);
+      world.RunFor(seconds(1));
+    }
+  }
+  ~Servers() {
+    Run([this](Runtime&, Deadline) { visits_.clear(); });
+  }
+
+  /// Connection 30 is one to server 3, and 31 another.
+  void Send(uint64_t connection, const RedisWords& words) {
+    Run([&](Runtime& runtime, Deadline deadline) {
+      if (!visits_.contains(connection)) {
+        visits_.emplace(connection, RedisVisit::Open(runtime, Host(connection / 10) + ":6379", deadline).value());
+      }
+      CHECK(visits_.at(connection).Send({words}, deadline).ok());
+    });
+  }
+  /// The error "closed" if no reply comes.
+  RedisAnswer Take(uint64_t connection) {
+    RedisAnswer answer{.kind = RedisAnswer::Kind::kError, .text = "closed"};
+    Run([&](Runtime& runtime, Deadline deadline) {
+      const Instant began = runtime.clock.Now();
+      answer = visits_.at(connection).TakeAnswer(deadline).value_or(answer);
+      waited = runtime.clock.Now() - began;
+    });
+    return answer;
+  }
+  RedisAnswer Ask(uint64_t connection, const RedisWords& words) {
+    Send(connection, words);
+    return Take(connection);
+  }
+  std::string Text(uint64_t connection, const RedisWords& words) { return Ask(connection, words).ToString(); }
+  std::string Primary(uint64_t connection) { return Text(connection, {"SENTINEL", "get-master-addr-by-name", "x"}); }
+  std::string Host(uint64_t server) { return world.NameOf(NodeId(server)); }
+  std::string Address(uint64_t server) { return "[" + Host(server) + " 6379]"; }
+
+ private:
+  static sim::WorldOptions Calm() {
+    sim::WorldOptions options;
+    options.choices.calm.fill(true);
+    return options;
+  }
+  void Run(const std::function<void(Runtime&, Deadline)>& body) {
+    bool done = false;
+    Task task;
+    world.RunInNode(kClients, [&](Runtime& runtime) {
+      task = runtime.domain.Spawn("client", [&body, &done, client = &runtime] {
+        body(*client, Deadline::After(client->clock.Now(), seconds(20)));
+        done = true;
+      });
+    });
+    world.RunUntil([&] { return done; }, minutes(1));
+    CHECK(done);
+  }
+
+  FakeCluster cluster_;
+  std::vector<NodeId> nodes_;
+  std::map<uint64_t, RedisVisit> visits_;
+
+ public:
+  sim::World world;
+  Duration waited = {};  ///< For the last reply.
+};
+
+TEST_CASE(
+    "Redis topology: all stores name one primary, the next one after a kill, and keep it when the first returns") {
+  Servers servers;
+  for (const uint64_t connection : {20, 30, 40}) CHECK(servers.Primary(connection) == servers.Address(2));
+  servers.Ask(41, {"SUBSCRIBE", "+switch-master"});
+  servers.world.Crash(NodeId(2), sim::CrashKind::kProcessKill);
+  for (const uint64_t connection : {30, 40}) CHECK(servers.Primary(connection) == servers.Address(3));
+  CHECK(servers.Take(41).parts.at(2).text == "mymaster " + servers.Host(2) + " 6379 " + servers.Host(3) + " 6379");
+  const RedisAnswer slots = servers.Ask(40, {"CLUSTER", "SLOTS"});
+  REQUIRE(slots.parts.size() == 1);
+  CHECK(slots.parts[0].parts.size() == 4);
+  CHECK(slots.parts[0].parts.at(2).parts.at(0).text == servers.Host(3));
+  servers.world.Boot(NodeId(2));
+  servers.world.RunFor(seconds(2));
+  for (const uint64_t connection : {21, 30, 40}) CHECK(servers.Primary(connection) == servers.Address(3));
+}
+
+TEST_CASE("Redis topology: a store that is cut off names no primary, and does not take over when it is back") {
+  Servers servers;
+  servers.world.Partition({NodeId(2)}, {NodeId(1), NodeId(3), NodeId(4)});
+  servers.world.RunFor(seconds(6));
+  CHECK(servers.Primary(20) == "nil");
+  CHECK(servers.Ask(20, {"CLUSTER", "SLOTS"}).text.starts_with("CLUSTERDOWN"));
+  CHECK(servers.Primary(40) == servers.Address(3));
+  servers.world.HealNetwork();
+  servers.world.RunFor(seconds(10));
+  for (const uint64_t connection : {20, 30, 40}) CHECK(servers.Primary(connection) == servers.Address(3));
+}
+
+TEST_CASE("Redis topology: a cursor works at any store, also after the death of the one that issued it") {
+  Servers servers;
+  for (int i = 0; i < 9; ++i) servers.Ask(20, {"SET", std::to_string(i), "v"});
+  Bytes cursor = "0";
+  std::set<Bytes> keys;
+  for (const uint64_t connection : {30, 20, 40, 30, 40}) {
+    const RedisAnswer page = servers.Ask(connection, {"SCAN", cursor, "COUNT", "2"});
+    cursor = page.parts.at(0).text;
+    for (const RedisAnswer& key : page.parts.at(1).parts) CHECK(keys.insert(key.text).second);
+    if (connection == 20) servers.world.Crash(NodeId(2), sim::CrashKind::kProcessKill);
+  }
+  CHECK(cursor == "0");
+  CHECK(keys.size() == 9);
+}
+
+TEST_CASE("Redis topology: PUBSUB counts all stores, and a silent one delays neither it nor PUBLISH") {
+  Servers servers;
+  for (const uint64_t connection : {21, 31, 41}) servers.Ask(connection, {"SUBSCRIBE", "news"});
+  for (const uint64_t connection : {32, 42}) servers.Ask(connection, {"PSUBSCRIBE", "x*"});
+  RedisWords many = {"SUBSCRIBE"};
+  for (int i = 0; i < 2500; ++i) many.push_back("c" + std::to_string(i));
+  servers.Send(33, many);
+  servers.world.RunFor(seconds(1));
+  CHECK(servers.Ask(20, {"PUBSUB", "CHANNELS"}).parts.size() == 2501);
+  CHECK(servers.Text(20, {"PUBSUB", "NUMPAT"}) == "1");
+  CHECK(servers.Text(20, {"PUBSUB", "NUMSUB", "news", "none"}) == "[news 3 none 0]");
+  servers.world.PauseFor(NodeId(4), seconds(10));
+  servers.world.RunFor(seconds(3));
+  CHECK(servers.Text(20, {"PUBLISH", "news", "a"}) == "2");
+  CHECK(servers.waited < milliseconds(100));
+  CHECK(servers.Text(20, {"PUBSUB", "NUMSUB", "news"}) == "[news 2]");
+  CHECK(servers.waited < milliseconds(100));
+  servers.world.RunFor(seconds(10));
+  CHECK(servers.Text(20, {"PUBLISH", "news", "b"}) == "3");
+}
+
+TEST_CASE("Redis topology: hash slots are those of Redis") {
+  Servers servers;
+  CHECK(servers.Text(20, {"CLUSTER", "KEYSLOT", "123456789"}) == "12739");
+  CHECK(servers.Text(20, {"CLUSTER", "KEYSLOT", "a{123456789}{b}"}) == "12739");
+  CHECK(servers.Text(20, {"CLUSTER", "KEYSLOT", "{}123456789"}) != "0");
+}
+
+TEST_CASE("Redis server commands: CLIENT UNBLOCK and KILL end a blocked command without an effect") {
+  Servers servers;
+  const Bytes id = servers.Text(21, {"CLIENT", "ID"});
+  const auto block = [&] {
+    servers.Send(21, {"BLPOP", "list", "0"});
+    servers.world.RunFor(seconds(1));
+  };
+  CHECK(servers.Text(20, {"CLIENT", "UNBLOCK", id}) == "0");
+  block();
+  CHECK(servers.Text(20, {"CLIENT", "UNBLOCK", id}) == "1");
+  CHECK(servers.Take(21).ToString() == "nil");
+  block();
+  CHECK(servers.Text(20, {"CLIENT", "UNBLOCK", id, "ERROR"}) == "1");
+  CHECK(servers.Take(21).text.starts_with("UNBLOCKED"));
+  block();
+  CHECK(servers.Text(20, {"CLIENT", "KILL", "TYPE", "pubsub"}) == "0");
+  CHECK(servers.Text(20, {"CLIENT", "KILL", "TYPE", "normal"}) == "1");
+  CHECK(servers.Take(21).text == "closed");
+  CHECK(servers.waited < seconds(1));
+  servers.Ask(20, {"RPUSH", "list", "a"});
+  CHECK(servers.Text(20, {"LLEN", "list"}) == "1");
+}
+
+TEST_CASE("Redis server commands: INFO counts keys, hits and calls, and SLOWLOG keeps a slow command") {
+  Servers servers;
+  servers.Ask(30, {"SET", "a", "1"});
+  servers.Ask(30, {"SET", "b", "1", "EX", "1000"});
+  servers.Ask(20, {"MGET", "a", "b", "c"});
+  const Bytes info = servers.Ask(20, {"INFO", "all"}).text;
+  for (const char* line :
+       {"keyspace_hits:2\r", "keyspace_misses:1\r", "cmdstat_mget:calls=1,", "db0:keys=2,expires=1"}) {
+    CHECK_MESSAGE(info.find(line) != Bytes::npos, info);
+  }
+  servers.Ask(20, {"SLOWLOG", "RESET"});
+  servers.world.PauseFor(NodeIdOf(kDataStore), milliseconds(200));
+  servers.Ask(20, {"GET", Bytes(130, 'k')});
+  const RedisAnswer entry = servers.Ask(20, {"SLOWLOG", "GET", "1"}).parts.at(0);
+  CHECK(entry.parts.at(2).number > 100'000);
+  CHECK(entry.parts.at(3).ToString() == "[GET " + Bytes(128, 'k') + "... (2 more bytes)]");
+}
+
+}  // namespace
+}  // namespace orrery::testing

@@ -1,0 +1,339 @@
+#include "storage/rocks/rocks_core.h"
+
+#include <rocksdb/write_batch.h>
+
+#include <algorithm>
+#include <charconv>
+
+#include "runtime/base/probe.h"
+#include "runtime/fiber/domain.h"
+#include "runtime/process.h"
+#include "storage/key_codec.h"
+#include "storage/rocks/rocks_options.h"
+#include "storage/row_observer.h"
+
+namespace orrery {
+namespace {
+
+constexpr Duration kRetryPause = milliseconds(1);
+constexpr Duration kWatchPause = milliseconds(250);
+constexpr uint32_t kDeletePortion = 1000;
+
+StatusCode CodeOf(const rocksdb::Status& status) {
+  if (status.IsNoSpace()) return StatusCode::kNoSpace;
+  if (status.IsIncomplete() || status.IsBusy() || status.IsTryAgain()) return StatusCode::kBusy;
+  if (status.IsCorruption()) return StatusCode::kCorruption;
+  if (status.IsNotFound()) return StatusCode::kNotFound;
+  return StatusCode::kIoError;
+}
+
+/// RocksDB's batch must own its bytes, so it borrows those of `batch`, which are mutable, instead of copying them. A
+/// `mark` rides in the log only, and counts as no change. Views into `batch` die.
+rocksdb::Status WriteInPlace(rocksdb::DB& db, const rocksdb::WriteOptions& options, const WriteBatch& batch,
+                             const Bytes& mark) {
+  constexpr size_t kSequenceBytes = 8;
+  auto& encoded = const_cast<Bytes&>(batch.Encoded());
+  const size_t size = encoded.size();
+  rocksdb::WriteBatch rocks(std::move(encoded));
+  if (!mark.empty()) rocks.PutLogData(mark).PermitUncheckedError();
+  rocksdb::Status written = db.Write(options, &rocks);
+  encoded = std::move(const_cast<Bytes&>(rocks.Data()));
+  encoded.resize(size);
+  std::fill_n(encoded.begin(), kSequenceBytes, '\0');
+  return written;
+}
+
+}  // namespace
+
+Status FromRocks(const rocksdb::Status& status) {
+  if (status.ok()) return Status::Ok();
+  return Status(CodeOf(status), "engine: " + status.ToString());
+}
+
+RocksCore::~RocksCore() {
+  journal.StopKeeper();
+  maintenance.Reset();
+  watch.Reset();
+  compaction_pause.Reset();
+  synced_writer.Reset();
+  ORRERY_ASSERT(open_snapshots == 0);
+  ORRERY_ASSERT(open_iterators == 0);
+  ORRERY_ASSERT(imports.empty());
+  if (db == nullptr) return;
+  present.reset();
+  Inline([&] {
+    for (rocksdb::ColumnFamilyHandle* const handle : handles) {
+      if (handle != nullptr) db->DestroyColumnFamilyHandle(handle).PermitUncheckedError();
+    }
+    db->Close().PermitUncheckedError();  // Everything promised is synced; a failing close loses nothing.
+    db.reset();
+    block_cache.reset();
+    env.reset();
+    guarded_env.reset();
+    journal_env.reset();
+    log_env.reset();
+  });
+}
+
+Status RocksCore::NoteIfDamaged(Status status) const {
+  if (status.code() == StatusCode::kCorruption && on_damage) on_damage(status);
+  return status;
+}
+
+Status RocksCore::ReadStatus(const rocksdb::Status& status) {
+  if (status.ok()) return Status::Ok();
+  ORRERY_ASSERT_THAT(!status.IsInvalidArgument(), status.ToString());
+  return ReadStatus(FromRocks(status));
+}
+
+Status RocksCore::ReadStatus(const Status& status) {
+  if (status.ok()) return status;
+  const Status mapped = NoteIfDamaged(status);
+  if (mapped.code() == StatusCode::kCorruption) {
+    ORRERY_PROBE(runtime.probes, "storage.engine.read_corruption");
+    return mapped;
+  }
+  ORRERY_PROBE(runtime.probes, "storage.engine.read_error");
+  runtime.process.Exit(mapped);
+  return mapped;
+}
+
+Status RocksCore::WriteStatus(const Status& status, const char* what) {
+  if (status.ok()) return status;
+  ORRERY_PROBE(runtime.probes, "storage.engine.write_error");
+  const Status told = NoteIfDamaged(status.Wrap(what));
+  runtime.process.Exit(told);
+  return told;
+}
+
+Status RocksCore::ExpandRanges(const WriteBatch& batch, WriteBatch* expanded) {
+  rocksdb::Status status;
+  std::set<std::pair<ColumnFamily, Bytes>> put;  // By this batch: not in the database yet.
+  batch.ForEach([&](const WriteBatch::Change& change) {
+    if (change.kind == WriteBatch::Kind::kPut) {
+      expanded->Put(change.family, change.key, change.value);
+      put.emplace(change.family, change.key);
+      return;
+    }
+    if (change.kind == WriteBatch::Kind::kDelete) return expanded->Delete(change.family, change.key);
+    ORRERY_ASSERT(change.family != ColumnFamily::kRaft || !journal.active());
+    rocksdb::ReadOptions read = WalkOptions();
+    const rocksdb::Slice upper = ToSlice(change.value);
+    read.iterate_upper_bound = &upper;
+    const std::unique_ptr<rocksdb::Iterator> rows(db->NewIterator(read, Handle(change.family)));
+    for (rows->Seek(ToSlice(change.key)); rows->Valid(); rows->Next())
+      expanded->Delete(change.family, ToView(rows->key()));
+    if (!rows->status().ok()) status = rows->status();
+    for (auto it = put.lower_bound({change.family, Bytes(change.key)});
+         it != put.end() && it->first == change.family && it->second < change.value; ++it) {
+      expanded->Delete(change.family, it->second);
+    }
+  });
+  return FromRocks(status);
+}
+
+Status RocksCore::DeleteKeys(const KeyRange& range) {
+  for (Bytes next = range.begin;;) {
+    WriteBatch batch;
+    rocksdb::Status status;
+    InJob(Lane::kBackground, [&] {
+      rocksdb::ReadOptions read = WalkOptions();
+      const rocksdb::Slice upper = ToSlice(range.end);
+      if (!range.end.empty()) read.iterate_upper_bound = &upper;
+      const std::unique_ptr<rocksdb::Iterator> rows(db->NewIterator(read, Handle(range.family)));
+      for (rows->Seek(ToSlice(next)); rows->Valid() && batch.count() < kDeletePortion; rows->Next()) {
+        batch.Delete(range.family, ToView(rows->key()));
+        next = ToView(rows->key());
+      }
+      status = rows->status();
+    });
+    ORRERY_RETURN_IF_ERROR(WriteStatus(FromRocks(status), "delete range"));
+    if (batch.empty()) return Status::Ok();
+    for (Status applied = Apply(batch); !applied.ok(); applied = Apply(batch)) {
+      if (applied.code() != StatusCode::kBusy) return applied;
+      runtime.scheduler.SleepFor(kRetryPause);
+    }
+  }
+}
+
+void RocksCore::Show(const WriteBatch& batch) {
+  if (observer != nullptr) {
+    observer->OnWrite(batch);
+    if (const std::optional<Bytes> summary = observer->TakeSummary()) {
+      unsaved_summary.clear();
+      Encoder(unsaved_summary).Fixed64(boot).Raw(*summary);
+    }
+  } else if (previous_summary) {
+    batch.ForEach([this](const WriteBatch::Change& change) {
+      if (change.kind == WriteBatch::Kind::kPut && change.family >= ColumnFamily::kData) previous_summary.reset();
+    });
+  }
+}
+
+void RocksCore::ShowImport(const KeyRange& range) {
+  observer != nullptr ? observer->OnImport(range) : previous_summary.reset();
+}
+
+Status RocksCore::Apply(const WriteBatch& batch) {
+  if (batch.empty()) return Status::Ok();
+  rocksdb::Status written;
+  WriteBatch expanded;
+  const WriteBatch* applied = &batch;
+  if (batch.has_ranges()) {
+    Status status;
+    Inline([&] { status = ExpandRanges(batch, &expanded); });
+    ORRERY_RETURN_IF_ERROR(WriteStatus(status, "delete range"));
+    if (expanded.empty()) return Status::Ok();
+    applied = &expanded;
+  }
+  Show(*applied);
+  if (!unsaved_summary.empty()) {
+    if (applied != &expanded) expanded = batch;
+    expanded.Put(ColumnFamily::kMeta, kSummaryKey, unsaved_summary);
+    applied = &expanded;
+  }
+  const uint64_t rows_before = written_rows;
+  // Legal: write buffers may be full at any time.
+  if (runtime.probes.Buggify("storage.engine.buffers_full", 0.01) || journal.is_starting()) {
+    written = rocksdb::Status::Incomplete();
+  } else {
+    Inline([&] { written = journal.active() ? journal.Apply(*applied) : Write(*applied); });
+  }
+  if (written.IsIncomplete()) {
+    ORRERY_PROBE(runtime.probes, "storage.engine.write_stall");
+    return FromRocks(written);
+  }
+  unsaved_summary.clear();
+  if (written_rows != rows_before) present.reset();
+  return WriteStatus(FromRocks(written), "write");
+}
+
+rocksdb::Status RocksCore::Write(const WriteBatch& batch) {
+  if (batch.empty()) return rocksdb::Status::OK();
+  rocksdb::WriteOptions write;
+  write.no_slowdown = true;  // Else a full buffer would put the loop to sleep.
+  write.disableWAL = journal.active();
+  rocksdb::Status written = WriteInPlace(*db, write, batch, write.disableWAL ? Bytes() : marker.Next());
+  ORRERY_ASSERT_THAT(!written.IsInvalidArgument(), written.ToString());
+  if (!written.ok()) return written;
+  written_rows += batch.count();
+  caches.OnApplied(batch);
+  return written;
+}
+
+Status RocksCore::Sync(Lane lane) {
+  while (journal.is_starting()) runtime.scheduler.SleepFor(kRetryPause);
+  return journal.active() ? journal.Sync(lane) : SyncWal(lane);
+}
+
+Status RocksCore::SyncWal(Lane lane) {
+  // On the loop, which is the only writer: beside a write under way the log may end within a record.
+  Result<WalMarker::Position> position = WalMarker::Position();
+  Inline([&] { position = marker.Here(*db); });
+  ORRERY_RETURN_IF_ERROR(WriteStatus(position.status(), "sync"));
+  rocksdb::Status outcome;
+  InJob(lane, [&] { outcome = sync_barrier->SyncWal(*db); });
+  if (outcome.ok()) {
+    marker.Synced(*position);
+    synced.log = {position->log, position->bytes};
+  }
+  Status status = FromRocks(outcome);
+  if (status.code() == StatusCode::kBusy) status = Status(StatusCode::kIoError, std::string(status.message()));
+  return WriteStatus(status, "sync");
+}
+
+Status RocksCore::NoteManifestSize() {
+  constexpr std::string_view kStem = "/MANIFEST-";
+  std::vector<std::string> names;
+  SyncedSizes::File manifest;
+  rocksdb::Status listed;
+  InJob(Lane::kBackground, [&] { listed = db->GetLiveFiles(names, &manifest.bytes, /*flush_memtable=*/false); });
+  for (const std::string& name : names) {
+    if (name.starts_with(kStem))
+      std::from_chars(name.data() + kStem.size(), name.data() + name.size(), manifest.number);
+  }
+  if (listed.ok()) synced.manifest = manifest;
+  return FromRocks(listed);
+}
+
+Status RocksCore::ApplyDurably(const WriteBatch& batch) {
+  for (;;) {
+    const Status applied_status = Apply(batch);
+    if (applied_status.ok()) return Sync(Lane::kBackground);
+    if (applied_status.code() != StatusCode::kBusy) return applied_status;
+    runtime.scheduler.SleepFor(kRetryPause);
+  }
+}
+
+Status RocksCore::FlushFamily(ColumnFamily family) {
+  rocksdb::Status status;
+  for (;;) {
+    InJob(Lane::kBackground, [&] {
+      rocksdb::FlushOptions flush;
+      flush.wait = false;  // The job must not sleep: in the simulator nobody else would run meanwhile.
+      flush.allow_write_stall = true;
+      status = db->Flush(flush, Handle(family));
+    });
+    if (!status.IsTryAgain()) break;
+    // Writes are stalled until background jobs have caught up.
+    ORRERY_PROBE(runtime.probes, "storage.engine.flush_stalled");
+    ORRERY_RETURN_IF_ERROR(CheckJobs("flush"));
+    runtime.scheduler.SleepFor(kRetryPause);
+  }
+  ORRERY_RETURN_IF_ERROR(WriteStatus(FromRocks(status), "flush"));
+  for (;;) {
+    uint64_t waiting = 0;
+    Inline([&] {
+      ORRERY_ASSERT(db->GetIntProperty(Handle(family), rocksdb::DB::Properties::kNumImmutableMemTable, &waiting));
+    });
+    ORRERY_RETURN_IF_ERROR(CheckJobs("flush"));
+    if (waiting == 0) return Status::Ok();
+    runtime.scheduler.SleepFor(kRetryPause);
+  }
+}
+
+Status RocksCore::FlushFamilies() {
+  for (int family = 0; family < kColumnFamilyCount; ++family) {
+    ORRERY_RETURN_IF_ERROR(FlushFamily(static_cast<ColumnFamily>(family)));
+  }
+  return Status::Ok();
+}
+
+Status RocksCore::CheckJobs(const char* what) {
+  uint64_t errors = 0;
+  // Of all families: RocksDB counts them with the default one.
+  Inline([&] { ORRERY_ASSERT(db->GetIntProperty(rocksdb::DB::Properties::kBackgroundErrors, &errors)); });
+  const rocksdb::Status why = job_errors->First();
+  if (errors == 0 || (errors <= compaction_guard->stops() && why.ok())) return Status::Ok();
+  return WriteStatus(why.ok() ? Status(StatusCode::kIoError, "engine: a background job failed") : FromRocks(why), what);
+}
+
+void RocksCore::StartWatch() {
+  StartMaintenance();
+  watch = runtime.domain.Spawn("engine: watch", [this] {
+    uint64_t stops = 0;
+    SyncedSizes written;
+    while (CheckJobs("watch").ok()) {
+      const uint64_t stops_before = std::exchange(stops, compaction_guard->stops());
+      if (stops > stops_before && !compaction_pause.running()) {
+        compaction_pause = runtime.domain.Spawn("engine: compaction pause", [this] { PauseCompactions(); });
+      }
+      if (written != synced && !synced_writer.running()) {
+        written = synced;
+        synced_writer = runtime.domain.Spawn("engine: synced sizes", [this, written] {
+          Status status;
+          runtime.offload.Run(Lane::kBackground,
+                              [&] { status = WriteSyncedSizes(runtime.disk, options.folder, written); });
+          if (status.code() != StatusCode::kNoSpace) WriteStatus(status, "synced sizes").IgnoreError();
+        });
+      }
+      if (blob_files->written() > 0) ORRERY_PROBE(runtime.probes, "storage.blob_file.written");
+      if (blob_files->collected() > 0) ORRERY_PROBE(runtime.probes, "storage.blob_file.collected");
+      YieldCache();
+      runtime.scheduler.SleepFor(kWatchPause);
+    }
+    ORRERY_PROBE(runtime.probes, "storage.engine.watch_saw_failed_job");
+  });
+}
+
+}  // namespace orrery

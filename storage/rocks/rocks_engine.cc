@@ -1,0 +1,245 @@
+#include "storage/rocks/rocks_engine.h"
+
+#include <rocksdb/statistics.h>
+
+#include "runtime/base/probe.h"
+#include "runtime/fiber/stage_times.h"
+#include "storage/cache/gap_iterator.h"
+#include "storage/cache/read_cache_audit.h"
+#include "storage/rocks/blob_files.h"
+#include "storage/rocks/rocks_engine_impl.h"
+#include "storage/rocks/rocks_import.h"
+#include "storage/rocks/rocks_iterator.h"
+#include "storage/rocks/rocks_options.h"
+
+namespace orrery {
+namespace {
+
+constexpr std::pair<const char*, rocksdb::Tickers> kCountedHits[] = {
+    {"block_cache_hits", rocksdb::BLOCK_CACHE_HIT},
+    {"block_cache_misses", rocksdb::BLOCK_CACHE_MISS},
+    {"filter_negatives", rocksdb::BLOOM_FILTER_USEFUL},
+    {"filter_positives", rocksdb::BLOOM_FILTER_FULL_POSITIVE},
+    {"filter_true_positives", rocksdb::BLOOM_FILTER_FULL_TRUE_POSITIVE},
+};
+
+/// One lookup, inside RocksDB.
+rocksdb::Status Lookup(RocksCore& core, rocksdb::ReadTier tier, const rocksdb::Snapshot* snapshot, ColumnFamily family,
+                       ByteView key, Bytes* value) {
+  rocksdb::ReadOptions read;
+  read.read_tier = tier;
+  read.snapshot = snapshot;
+  rocksdb::PinnableSlice pinned;
+  const rocksdb::Status status = core.db->Get(read, core.Handle(family), ToSlice(key), &pinned);
+  if (status.ok()) value->assign(pinned.data(), pinned.size());
+  return status;
+}
+
+Result<std::optional<Bytes>> Answer(RocksCore& core, const rocksdb::Status& status, Bytes value) {
+  if (status.ok()) return std::optional<Bytes>(std::move(value));
+  if (status.IsNotFound()) return std::optional<Bytes>();
+  return core.ReadStatus(status);
+}
+
+const rocksdb::Snapshot* PinNow(RocksCore& core) {
+  const rocksdb::Snapshot* snapshot = nullptr;
+  core.Inline([&] { snapshot = core.db->GetSnapshot(); });
+  return snapshot;
+}
+
+/// One for all reads between two writes.
+std::shared_ptr<const rocksdb::Snapshot> SharePresent(RocksCore& core) {
+  const auto release = [&core](const rocksdb::Snapshot* snapshot) {
+    core.Inline([&] { core.db->ReleaseSnapshot(snapshot); });
+  };
+  if (core.present == nullptr) core.present.reset(PinNow(core), release);
+  return core.present;
+}
+
+}  // namespace
+
+std::optional<Result<std::optional<Bytes>>> RocksTryGet(RocksCore& core, const rocksdb::Snapshot* snapshot,
+                                                        ColumnFamily family, ByteView key) {
+  rocksdb::Status status;
+  Bytes value;
+  ++core.read_steps;
+  ++core.lookups;
+  core.Inline([&] { status = Lookup(core, rocksdb::kBlockCacheTier, snapshot, family, key, &value); });
+  if (status.IsIncomplete()) return std::nullopt;
+  // "Found, empty" is also RocksDB's answer for "may exist" when it cannot look into a table.
+  if (status.ok() && value.empty()) return std::nullopt;
+  return Answer(core, status, std::move(value));
+}
+
+Result<std::optional<Bytes>> RocksGet(RocksCore& core, const rocksdb::Snapshot* snapshot, ColumnFamily family,
+                                      ByteView key) {
+  if (auto answer = RocksTryGet(core, snapshot, family, key)) return std::move(*answer);
+  ORRERY_PROBE(core.runtime.probes, "storage.engine.cold_get");
+  rocksdb::Status status;
+  Bytes value;
+  const ScopedStage stage("disk read");
+  core.InJob(Lane::kRead, [&] { status = Lookup(core, rocksdb::kReadAllTier, snapshot, family, key, &value); });
+  return Answer(core, status, std::move(value));
+}
+
+Status RocksScanNow(RocksCore& core, const rocksdb::Snapshot* snapshot, const KeyRange& range,
+                    FunctionRef<bool(ByteView, ByteView)> visit) {
+  rocksdb::Status status;
+  core.Inline([&] {
+    rocksdb::ReadOptions read = WalkOptions();
+    read.snapshot = snapshot;
+    const rocksdb::Slice upper = ToSlice(range.end);
+    if (!range.end.empty()) read.iterate_upper_bound = &upper;
+    const std::unique_ptr<rocksdb::Iterator> rows(core.db->NewIterator(read, core.Handle(range.family)));
+    for (rows->Seek(ToSlice(range.begin)); rows->Valid(); rows->Next()) {
+      if (!visit(ToView(rows->key()), ToView(rows->value()))) return;
+    }
+    status = rows->status();
+  });
+  return core.ReadStatus(status);
+}
+
+RocksSnapshot::RocksSnapshot(RocksCore& core) : core_(core), pin_(SharePresent(core)) {
+  ++core_.open_snapshots;
+}
+
+RocksSnapshot::~RocksSnapshot() {
+  pin_.reset();
+  --core_.open_snapshots;
+}
+
+Result<std::optional<Bytes>> RocksSnapshot::Get(ColumnFamily family, ByteView key) {
+  return RocksGet(core_, snapshot_, family, key);
+}
+
+std::optional<Result<std::optional<Bytes>>> RocksSnapshot::TryGet(ColumnFamily family, ByteView key) {
+  return RocksTryGet(core_, snapshot_, family, key);
+}
+
+std::unique_ptr<EngineIterator> RocksSnapshot::NewIterator(const KeyRange& range) {
+  return std::make_unique<RocksIterator>(core_, range, snapshot_, false);
+}
+
+std::unique_ptr<EngineIterator> RocksSnapshot::NewScan(const KeyRange& range, uint64_t at) {
+  KnownGaps* const gaps = core_.caches.gaps(range.family);
+  if (gaps == nullptr) return NewIterator(range);
+  return std::make_unique<GapIterator>(core_, *gaps, range, snapshot_, KnownGaps::View{sequence_, at});
+}
+
+Result<std::optional<EngineVersion>> RocksSnapshot::GetNewest(ByteView row_key) {
+  if (const std::optional<EngineVersion>* const known = core_.caches.newest().Find(row_key, sequence_)) {
+    ORRERY_PROBE(core_.runtime.probes, "storage.newest_version.cached");
+    AuditNewest(core_, snapshot_, row_key, *known, false);
+    return *known;
+  }
+  Result<std::optional<EngineVersion>> version = EngineSnapshot::GetNewest(row_key);
+  if (version.ok()) core_.caches.newest().Remember(row_key, *version, sequence_);
+  return version;
+}
+
+const CachedKey* RocksSnapshot::TryGetNewestUnlocked(ByteView row_key) {
+  const CachedKey* const cached = core_.caches.newest().FindUnlocked(row_key, sequence_, [&] {
+    const auto lock = TryGet(ColumnFamily::kLock, row_key);
+    return lock && lock->ok() && !lock->value();
+  });
+  if (cached != nullptr) AuditNewest(core_, snapshot_, row_key, cached->newest, true);
+  return cached;
+}
+
+Status RocksSnapshot::ScanNow(const KeyRange& range, FunctionRef<bool(ByteView, ByteView)> visit) {
+  return RocksScanNow(core_, snapshot_, range, visit);
+}
+
+Result<std::optional<Bytes>> RocksEngine::Get(ColumnFamily family, ByteView key) {
+  return RocksGet(*core_, nullptr, family, key);
+}
+
+std::optional<Result<std::optional<Bytes>>> RocksEngine::TryGet(ColumnFamily family, ByteView key) {
+  return RocksTryGet(*core_, nullptr, family, key);
+}
+
+std::unique_ptr<EngineIterator> RocksEngine::NewIterator(const KeyRange& range) {
+  // Its two RocksDB iterators, made at different times, must see one state.
+  return std::make_unique<RocksIterator>(*core_, range, PinNow(*core_), true);
+}
+
+Status RocksEngine::ScanNow(const KeyRange& range, FunctionRef<bool(ByteView, ByteView)> visit) {
+  if (range.family == ColumnFamily::kRaft && core_->journal.active()) return core_->journal.ScanNow(range, visit);
+  return RocksScanNow(*core_, nullptr, range, visit);
+}
+
+std::unique_ptr<EngineSnapshot> RocksEngine::TakeSnapshot() {
+  return std::make_unique<RocksSnapshot>(*core_);
+}
+
+Result<std::unique_ptr<RangeImport>> RocksEngine::BeginImport(ByteView import_key, std::span<const KeyRange> ranges) {
+  return BeginRocksImport(*core_, import_key, ranges);
+}
+
+uint64_t RocksEngine::ApproximateBytes(const KeyRange& range) {
+  uint64_t bytes = 0;
+  // RocksDB wants an end. Nothing sorts behind this one that a guess would miss.
+  static constexpr ByteView kFarEnd("\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff", 16);
+  core_->Inline([&] {
+    const rocksdb::Range asked(ToSlice(range.begin), ToSlice(range.end.empty() ? kFarEnd : ByteView(range.end)));
+    rocksdb::SizeApproximationOptions what;
+    what.include_memtables = true;
+    what.include_files = true;
+    core_->db->GetApproximateSizes(what, core_->Handle(range.family), &asked, 1, &bytes).PermitUncheckedError();
+    if (!HasLargeValues(range.family)) return;
+    rocksdb::TablePropertiesCollection tables;  // In no order, which a sum does not mind.
+    core_->db->GetPropertiesOfTablesInRange(core_->Handle(range.family), &asked, 1, &tables).PermitUncheckedError();
+    for (const auto& [name, table] : tables) {
+      bytes += BlobBytesIn(table->user_collected_properties, range.begin, range.end);
+    }
+  });
+  return bytes;
+}
+
+std::vector<EngineFigure> RocksEngine::Figures() {
+  using Properties = rocksdb::DB::Properties;
+  const std::pair<const char*, const std::string*> of_family[] = {
+      {"keys_estimate", &Properties::kEstimateNumKeys},
+      {"memtable_bytes", &Properties::kSizeAllMemTables},
+      {"table_bytes", &Properties::kTotalSstFilesSize},
+      {"blob_bytes", &Properties::kTotalBlobFileSize},
+      {"blob_garbage_bytes", &Properties::kLiveBlobFileGarbageSize},
+      {"pending_compaction_bytes", &Properties::kEstimatePendingCompactionBytes},
+      {"unflushed_memtables", &Properties::kNumImmutableMemTable},
+      {"write_stopped", &Properties::kIsWriteStopped},
+  };
+  const std::pair<const char*, const std::string*> of_all[] = {
+      {"block_cache_bytes", &Properties::kBlockCacheUsage},
+      {"running_compactions", &Properties::kNumRunningCompactions},
+      {"running_flushes", &Properties::kNumRunningFlushes},
+  };
+  std::vector<EngineFigure> figures;
+  core_->Inline([&] {
+    const auto add = [&](const char* name, const char* family_name, ColumnFamily family, const std::string& property) {
+      uint64_t value = 0;
+      if (!core_->db->GetIntProperty(core_->Handle(family), property, &value)) return;  // No cache, say.
+      figures.push_back(EngineFigure{.name = name, .family = family_name, .value = value});
+    };
+    for (int i = 0; i < kColumnFamilyCount; ++i) {
+      const auto family = static_cast<ColumnFamily>(i);
+      for (const auto& [name, property] : of_family) add(name, ColumnFamilyName(family).data(), family, *property);
+    }
+    for (const auto& [name, property] : of_all) add(name, "", ColumnFamily::kMeta, *property);
+    if (!core_->options.counts_hits) return;
+    const std::shared_ptr<rocksdb::Statistics> counted = core_->db->GetDBOptions().statistics;
+    for (const auto& [name, ticker] : kCountedHits)
+      figures.push_back({.name = name, .value = counted->getTickerCount(ticker)});
+  });
+  figures.push_back({.name = "read_steps", .value = core_->read_steps});
+  figures.push_back({.name = "read_cache_bytes", .value = core_->caches.bytes()});
+  figures.push_back({.name = "lookups", .value = core_->lookups});
+  figures.push_back({.name = "written_rows", .value = core_->written_rows});
+  if (core_->journal.active()) core_->journal.AddFigures(figures);
+  return figures;
+}
+
+Status RocksEngine::Flush() {
+  return core_->journal.active() ? core_->journal.Empty(false) : core_->FlushFamilies();
+}
+
+}  // namespace orrery

@@ -1,0 +1,74 @@
+#pragma once
+
+#include <memory>
+#include <span>
+#include <utility>
+
+#include "storage/rocks/rocks_core.h"
+
+namespace orrery {
+
+// Reads of one state, shared by the engine (null snapshot: the newest state) and its snapshots. Internal.
+Result<std::optional<Bytes>> RocksGet(RocksCore& core, const rocksdb::Snapshot* snapshot, ColumnFamily family,
+                                      ByteView key);
+std::optional<Result<std::optional<Bytes>>> RocksTryGet(RocksCore& core, const rocksdb::Snapshot* snapshot,
+                                                        ColumnFamily family, ByteView key);
+Status RocksScanNow(RocksCore& core, const rocksdb::Snapshot* snapshot, const KeyRange& range,
+                    FunctionRef<bool(ByteView, ByteView)> visit);
+
+class RocksSnapshot final : public EngineSnapshot {
+ public:
+  explicit RocksSnapshot(RocksCore& core);
+  ~RocksSnapshot() override;
+
+  Result<std::optional<Bytes>> Get(ColumnFamily family, ByteView key) override;
+  std::optional<Result<std::optional<Bytes>>> TryGet(ColumnFamily family, ByteView key) override;
+  std::unique_ptr<EngineIterator> NewIterator(const KeyRange& range) override;
+  Status ScanNow(const KeyRange& range, FunctionRef<bool(ByteView, ByteView)> visit) override;
+  std::unique_ptr<EngineIterator> NewScan(const KeyRange& range, uint64_t at) override;
+  Result<std::optional<EngineVersion>> GetNewest(ByteView row_key) override;
+  const CachedKey* TryGetNewestUnlocked(ByteView row_key) override;
+  void CacheLongValue(ByteView row_key, uint64_t at, ByteView value) override {
+    core_.caches.newest().RememberLongValue(row_key, at, value);
+  }
+
+  RocksCore& core() const { return core_; }
+  const rocksdb::Snapshot* pinned() const { return snapshot_; }
+
+ private:
+  RocksCore& core_;
+  std::shared_ptr<const rocksdb::Snapshot> pin_;
+  const rocksdb::Snapshot* const snapshot_ = pin_.get();
+  const uint64_t sequence_ = core_.caches.sequence();
+};
+
+class RocksEngine final : public Engine {
+ public:
+  explicit RocksEngine(std::unique_ptr<RocksCore> core) : core_(std::move(core)) {}
+
+  Result<std::optional<Bytes>> Get(ColumnFamily family, ByteView key) override;
+  std::optional<Result<std::optional<Bytes>>> TryGet(ColumnFamily family, ByteView key) override;
+  std::unique_ptr<EngineIterator> NewIterator(const KeyRange& range) override;
+  Status ScanNow(const KeyRange& range, FunctionRef<bool(ByteView, ByteView)> visit) override;
+  Status Apply(const WriteBatch& batch) override { return core_->Apply(batch); }
+  Status Sync() override { return core_->Sync(Lane::kCommit); }
+  std::unique_ptr<EngineSnapshot> TakeSnapshot() override;
+  Result<std::unique_ptr<RangeImport>> BeginImport(ByteView import_key, std::span<const KeyRange> ranges) override;
+  uint64_t ApproximateBytes(const KeyRange& range) override;
+  std::vector<EngineFigure> Figures() override;
+  Status Flush() override;
+  Status StartJournal() override { return core_->journal.Start(); }
+  EngineBacklog Backlog() override;
+  std::optional<Bytes> Observe(RowObserver* observer) override {
+    core_->observer = observer;
+    return std::exchange(core_->previous_summary, std::nullopt);
+  }
+  uint64_t Reclaims() override { return core_->reclaims; }
+  Status Compact(FunctionRef<bool(uint64_t)> has_room) override;
+  Status Scrub(FunctionRef<void(uint64_t)> after_file) override;
+
+ private:
+  std::unique_ptr<RocksCore> core_;
+};
+
+}  // namespace orrery
