@@ -6,7 +6,7 @@ on:
   workflow_dispatch:
     inputs:
       minutes:
-        description: budget of each job in minutes, instead of its own; building comes on top
+        description: minutes for each job instead of its own, building included; at most 330
         default: ""
 
 permissions:
@@ -18,19 +18,19 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        include:  # Every stage of ci/nightly is in one job on Debian 12.
-          - {debian: 12, name: processes, stages: "tests,clients,upgrade,soak", minutes: 60}
-          - {debian: 12, name: analyzer, stages: analyzer, minutes: 300}
-          - {debian: 12, name: searches, stages: "models,checkers,explorer", minutes: 60}
-          - {debian: 12, name: benchmarks, stages: benchmarks, minutes: 30}
-          - {debian: 12, name: sanitizers, stages: sanitizers, minutes: 45}
-          - {debian: 12, name: mutants, stages: "regressions,mutants,shrinking", minutes: 120}
-          - {debian: 12, name: mutation, stages: mutation, minutes: 45}
-          - {debian: 12, name: coverage, stages: coverage, minutes: 20}
-          - {debian: 12, name: fuzzing, stages: fuzzing, minutes: 30}
-          - {debian: 12, name: campaign, stages: campaign, minutes: 120}
-          - {debian: 13, name: soak, stages: soak, minutes: 20}
-          - {debian: 13, name: campaign, stages: campaign, minutes: 120}
+        include:  # Every stage of ci/nightly is in one job on Debian 12. The minutes allow for building with an empty cache.
+          - {debian: 12, name: processes, stages: "tests,clients,upgrade,soak", minutes: 240}
+          - {debian: 12, name: analyzer, stages: analyzer, minutes: 330}
+          - {debian: 12, name: searches, stages: "models,checkers,explorer", minutes: 90}
+          - {debian: 12, name: benchmarks, stages: benchmarks, minutes: 90}
+          - {debian: 12, name: sanitizers, stages: sanitizers, minutes: 180}
+          - {debian: 12, name: mutants, stages: "regressions,mutants,shrinking", minutes: 180}
+          - {debian: 12, name: mutation, stages: mutation, minutes: 90}
+          - {debian: 12, name: coverage, stages: coverage, minutes: 75}
+          - {debian: 12, name: fuzzing, stages: fuzzing, minutes: 90}
+          - {debian: 12, name: campaign, stages: campaign, minutes: 150}
+          - {debian: 13, name: soak, stages: soak, minutes: 60}
+          - {debian: 13, name: campaign, stages: campaign, minutes: 150}
     runs-on: ubuntu-latest
     container:
       image: debian:${{ matrix.debian }}
@@ -44,13 +44,15 @@ jobs:
       - uses: actions/checkout@v4
         with:
           fetch-depth: 0  # ci/lint tells added files from older ones by the history, and ci/upgrade builds releases.
-      - name: the ledger of earlier nights
-        if: matrix.name == 'campaign'
+      - name: the record of stages and the campaign's ledger from earlier nights
         uses: actions/cache/restore@v4
         with:
           path: build/ledger
-          key: ledger-debian${{ matrix.debian }}.${{ github.run_id }}
-          restore-keys: ledger-debian${{ matrix.debian }}.
+          key: ledger-${{ env.JOB }}.${{ github.run_id }}
+          # The second key finds a campaign's ledger that was saved before each job had a key of its own.
+          restore-keys: |
+            ledger-${{ env.JOB }}.
+            ledger-debian${{ matrix.debian }}.
       - uses: ./.github/actions/set-up
         with:
           cache: ${{ env.JOB }}
@@ -67,12 +69,12 @@ jobs:
         uses: ./.github/actions/save-caches
         with:
           cache: ${{ env.JOB }}
-      - name: keep the ledger, after failed nights too
-        if: always() && matrix.name == 'campaign'
+      - name: keep the record and the ledger, after failed nights too
+        if: always()
         uses: actions/cache/save@v4
         with:
           path: build/ledger
-          key: ledger-debian${{ matrix.debian }}.${{ github.run_id }}.${{ github.run_attempt }}
+          key: ledger-${{ env.JOB }}.${{ github.run_id }}.${{ github.run_attempt }}
       - name: summary
         if: always()
         run: cat build/nightly/summary.md >> "$GITHUB_STEP_SUMMARY" || true

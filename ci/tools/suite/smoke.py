@@ -33,7 +33,7 @@ class Run:
 RUNS = [
     Run(CHECKOUT, "deps", "every package is there"),
     Run(RELEASE, "nightly 10 --only campaign --seeds 1 --day 0", r"1 seeds green.*matrix: (?s:.*)\n1 passed, 0 failed\n"),
-    Run(RELEASE, "nightly 0.01 --only explorer", r"no violation(?s:.*)\n1 passed, 0 failed\n"),
+    Run(RELEASE, "nightly 0.5 --only explorer", r"no violation(?s:.*)\n1 passed, 0 failed\n"),
     Run(RELEASE, "checkers --quick --no-figures --count 20 --seed 1", r"\n[1-9]\d* histories, 0 differences"),
     Run(RELEASE, "idle-regions --regions 10 --seconds 1", "written: build/results/idle_regions/"),
     Run(RELEASE, "bench transactions --seconds 1", "written: build/results/transactions/"),
@@ -46,8 +46,8 @@ RUNS = [
         also_runs=("regressions", "mutants", "shrink-mutants", "coverage")),
     Run(STAND_IN, "mutate --paths raft/kv/clamp.cc --clean-seconds 3",
         r"\n6 mutants: 2 caught, 1 same fingerprint, 3 never differs; caught 100 %"),
-    Run(STAND_IN, "nightly 0.5 --only mutation", r"mutation: passed: 1\d mutants: ", also_runs=("mutate",)),
-    Run(STAND_IN, "nightly 0.01 --only fuzzing", "fuzzing: passed: 1 passed, 0 failed", also_runs=("fuzz",)),
+    Run(STAND_IN, "nightly 14 --only mutation", r"mutation: passed: 1\d mutants: ", also_runs=("mutate",)),
+    Run(STAND_IN, "nightly 14 --only fuzzing", "fuzzing: passed: 1 passed, 0 failed", also_runs=("fuzz",)),
     Run(STAND_IN, "bisect faults/regressions/lost.capsule --good main --bad broken", r"came with:\n +\w+ plant the bug"),
     Run(STAND_IN, "tidy simulator.cc", "1 sources, 0 findings"),
 ]

@@ -51,6 +51,15 @@ CLAMP_SOURCE = """int Clamp(int value, bool limited) {
 }
 """
 
+# It ends by itself, so that ci/nightly can be given a deadline that no slow machine misses.
+FUZZ_SOURCE = """#include <unistd.h>
+extern "C" int LLVMFuzzerTestOneInput(const unsigned char*, unsigned long) {
+  static int inputs = 0;
+  if (++inputs == 1000) _exit(0);
+  return 0;
+}
+"""
+
 BUILD_FILE = r"""cmake_minimum_required(VERSION 3.25)
 project(stand_in CXX)
 set(CMAKE_CXX_STANDARD 20)
@@ -73,7 +82,7 @@ FILES = {
     "bug.h": BUG_OFF,
     "simulator.cc": SIMULATOR,
     "raft/kv/clamp.cc": CLAMP_SOURCE,
-    "fuzz.cc": 'extern "C" int LLVMFuzzerTestOneInput(const unsigned char*, unsigned long) { return 0; }\n',
+    "fuzz.cc": FUZZ_SOURCE,
     "corpus/empty": "x",
     "workloads/scenarios/everything.toml": "",
     "faults/mutants/README.md": "# Mutants\n\n## Indistinguishable\n",
