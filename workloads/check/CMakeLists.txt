@@ -78,7 +78,7 @@ orrery_test(orrery_check_test
     linear_search_test.cc
     linearizability_test.cc
   LIBRARIES orrery_check_proof
-  ALONE)  # ci/checkers rebuilds it for each mutant.
+  ALONE)  # ci/checkers links it again with mutants.
 
 orrery_program(orrery-check-bench SOURCES proof/check_bench.cc LIBRARIES orrery_check BENCHMARK)
 

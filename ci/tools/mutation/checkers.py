@@ -1,9 +1,10 @@
 """ci/checkers: proves and measures workloads/check/, the library that judges histories.
 
 By default: speed and memory on fixed histories, which must reach the goals in docs/simulate/checkers.md; comparison with brute force on
-random histories (--count for each model and level) and on all small ones (unless --quick). With --mutants every patch of
-workloads/check/mutants must make a test fail; --conditions forces every condition of the sources true and false: each must make a
-test fail, or be listed with a reason in workloads/check/mutants/equivalent_conditions.txt; --conditions-only does nothing else.
+random histories (--count for each model and level) and on all small ones (unless --quick). --mutants tries generated mutants of the checkers and
+the patches of workloads/check/mutants: each patch, and each mutant in must_be_caught.txt there, must make a test fail.
+--conditions forces every condition of the sources true and false: each must make a test fail, or be listed with a reason in
+equivalent_conditions.txt there; --conditions-only does nothing else.
 --record writes build/results/checkers/COMMIT.json.
 """
 
@@ -13,7 +14,7 @@ import re
 import sys
 import time
 
-from mutation import checker_conditions
+from mutation import checker_mutants
 from common import Failure, build, capture, program, run_main, say, section, table, write_result
 
 AGREEMENT_LINE = re.compile(r"(.+): (\d+) histories, (\d+) allowed, (\d+) differences")
@@ -47,16 +48,6 @@ def agreement(arguments, timeout):
             for row in rows if row]
 
 
-def mutants(shard):
-    done = capture(["workloads/check/mutants/run.sh", "--shard", shard], timeout=6 * 3600)
-    rows = [line for line in done.output.splitlines() if line.startswith("| ")]
-    if done.exit_code != 0:
-        bad = [row for row in rows if re.search(r"SURVIVED|DOES NOT", row)]
-        raise Failure("mutants that no test kills:\n" + "\n".join(bad or [done.errors.strip()]))
-    say(f"{len(rows)} mutants, all killed")
-    return {name.strip(): killer.strip() for _, name, killer, _ in (row.split("|", 3) for row in rows)}
-
-
 def main():
     parser = argparse.ArgumentParser(prog="ci/checkers", description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
     parser.add_argument("--count", type=int, default=1000000, help="random histories per comparison (default 1000000)")
@@ -65,7 +56,7 @@ def main():
     parser.add_argument("--quick", action="store_true", help="small histories, no exhaustive comparison: about a minute")
     parser.add_argument("--no-figures", action="store_true", help="leave out speed and memory, as on a busy machine")
     parser.add_argument("--mutants", nargs="?", const="0/1", metavar="I/N",
-                        help="the patches too, or the I-th of N parts of them: about a CPU hour in all")
+                        help="the mutants and patches too, or the I-th of N parts of them")
     parser.add_argument("--conditions", action="store_true", help="every condition too: some CPU minutes")
     parser.add_argument("--conditions-only", nargs="?", const="", metavar="PATTERN",
                         help="every condition (whose name has the pattern, if given), and nothing else")
@@ -75,7 +66,7 @@ def main():
 
     if arguments.conditions_only is not None:
         section("conditions")
-        checker_conditions.measure(arguments.conditions_only)
+        checker_mutants.conditions(arguments.conditions_only)
         return 0
     section("building")
     build("release", "orrery_check_test", "orrery-check-bench", "orrery-check-agreement")
@@ -91,11 +82,11 @@ def main():
     verdict += ", speed not measured" if arguments.no_figures else ", goals reached"
     if arguments.mutants:
         section("mutants")
-        result["mutants"] = mutants(arguments.mutants)
+        result["mutants"] = checker_mutants.mutants(arguments.mutants)
         verdict += f", {len(result['mutants'])} mutants killed"
     if arguments.conditions:
         section("conditions")
-        result["conditions"] = checker_conditions.measure()
+        result["conditions"] = checker_mutants.conditions()
         verdict += f", {result['conditions']['killed']} of {result['conditions']['mutants']} forced conditions noticed"
     if arguments.record:
         write_result("checkers", result)

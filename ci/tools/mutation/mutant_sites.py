@@ -5,6 +5,7 @@ the syntax tree gives the extents, and the text between them says what a node is
 """
 
 import concurrent.futures
+import ctypes
 import dataclasses
 import hashlib
 import json
@@ -18,7 +19,20 @@ from clang import cindex  # type: ignore[import]
 
 from common import ROOT, Failure, must
 from mutation import mutation
-from mutation.mutation import ALWAYS, BOUNDARY, COMPARATORS, FIRST, NEVER, OPERAND, SECOND, STATEMENT, Mutant
+from mutation.mutation import (
+    ALWAYS,
+    BOUNDARY,
+    COMPARATORS,
+    FALSE,
+    FIRST,
+    NEGATED,
+    NEVER,
+    OPERAND,
+    SECOND,
+    STATEMENT,
+    TRUE,
+    Mutant,
+)
 
 sys.path.append(str(ROOT / "cmake"))
 import unity  # noqa: E402
@@ -32,6 +46,7 @@ MAY_HOLD_SITES = re.compile(r";|\s[<>]=?\s|&&|\|\||std::m(in|ax)")
 NO_EFFECT = re.compile(r"ORRERY_(?!RETURN_IF_ERROR)|[\w.>()-]*(\.|->)(reserve|shrink_to_fit)\(|[\w.>()-]*observer_?(\.|->)")
 TEST_HOOK = re.compile(r"Buggify\(|observer_? [=!]= nullptr")
 EXTREME = re.compile(r"std::(min|max)(<[^()]*>)?")
+NOT_AT_RUN_TIME = re.compile(r"ORRERY_ASSERT|static_assert")
 EXITS = {"RETURN_STMT", "CONTINUE_STMT", "BREAK_STMT"}
 BODY_IS_LAST = {"FOR_STMT", "CXX_FOR_RANGE_STMT", "WHILE_STMT", "CASE_STMT", "DEFAULT_STMT"}
 SCALARS = {"BOOL", "CHAR_S", "UCHAR", "SHORT", "USHORT", "INT", "UINT", "LONG", "ULONG", "LONGLONG", "ULONGLONG", "DOUBLE",
@@ -146,7 +161,65 @@ class Finder:
                 yield self.mutant(STATEMENT, node)
 
 
-def parse(root: pathlib.Path, batch: list[unity.Source], flags: Sequence[str]) -> dict[str, list[Mutant]]:
+class WrittenNode(Node):
+    """A node whose extent, within the argument of a macro, is where that argument is written."""
+
+    def __init__(self, cursor: cindex.Cursor, source: str) -> None:
+        super().__init__(cursor, source)
+        self.start, self.end = self.written_at(cursor.extent.start), self.written_at(cursor.extent.end)
+
+    @staticmethod
+    def written_at(location: cindex.SourceLocation) -> int:
+        offset = ctypes.c_uint()
+        cindex.conf.lib.clang_getFileLocation(location, None, None, None, ctypes.byref(offset))
+        return offset.value
+
+    def children(self) -> list[Node]:
+        return [WrittenNode(cursor, self.source) for cursor in self.cursor.get_children()]
+
+
+class ConditionFinder(Finder):
+    """Forces every condition to false and to true, and negates it. Node code is sampled without these mutants.
+
+    The conditions are those of `if`, of loops and of `?:`. Where they have `&&` or `||`, and wherever else these operators
+    stand, each operand is a condition of its own."""
+
+    def visit(self, node: Node, in_loop_header: bool = False) -> Iterator[Mutant]:
+        if NOT_AT_RUN_TIME.match(node.text) or node.kind == "VAR_DECL" and re.match(r"(\w+ )?constexpr ", node.text):
+            return
+        children = node.children()
+        if node.kind == "CONDITIONAL_OPERATOR" and self.between(children[0], children[1]) == "?":
+            yield from self.conditions(children[0])
+        elif self.operands(node):
+            yield from self.conditions(node)
+        elif node.kind in ("IF_STMT", "WHILE_STMT", "FOR_STMT", "DO_STMT") and re.match(r"(if|while|for) \(|do\b", node.text):
+            follows = ";" if node.kind == "FOR_STMT" else ")"
+            declared = {child.end for child in children if child.kind == "VAR_DECL"}
+            for child in children[:-1] if node.kind != "DO_STMT" else children[1:]:
+                if (child.is_expression() and child.end not in declared and self.code[child.end:].lstrip().startswith(follows)
+                        and (node.kind != "FOR_STMT" or self.code[:child.start].rstrip().endswith(";"))):
+                    yield from self.conditions(child, ends_a_loop=node.kind != "IF_STMT")
+        for child in children:
+            yield from self.visit(child)
+
+    def operands(self, node: Node) -> list[Node]:
+        """The two sides of `&&` or `||`, which may stand within parentheses and behind `!`. Any other node has none."""
+        children = node.children()
+        if node.kind == "BINARY_OPERATOR" and len(children) == 2 and self.between(*children) in ("&&", "||"):
+            return children
+        wraps = node.kind in ("PAREN_EXPR", "UNEXPOSED_EXPR") or node.kind == "UNARY_OPERATOR" and node.text.startswith("!")
+        return self.operands(children[0]) if wraps and len(children) == 1 else []
+
+    def conditions(self, node: Node, ends_a_loop: bool = False) -> Iterator[Mutant]:
+        """A loop that cannot end says nothing about the tests, so its only condition is not forced to true."""
+        if operands := self.operands(node):
+            for operand in operands:
+                yield from self.conditions(operand)
+        elif node.text not in ("true", "false"):
+            yield from (self.mutant(kind, node) for kind in ((FALSE,) if ends_a_loop else (FALSE, TRUE, NEGATED)))
+
+
+def parse(root: pathlib.Path, batch: list[unity.Source], flags: Sequence[str], every_condition: bool) -> dict[str, list[Mutant]]:
     """The mutants of each source of a batch."""
     main = str(root / "batch.cc")
     resources = must(["clang", "-print-resource-dir"], "asking clang for its own headers").strip()
@@ -159,17 +232,26 @@ def parse(root: pathlib.Path, batch: list[unity.Source], flags: Sequence[str]) -
     for cursor in unit.cursor.get_children():
         if cursor.location.file and (finder := finders.get(os.path.normpath(cursor.location.file.name))):
             found[finder.path].update(finder.visit(Node(cursor, finder.source)))
+            if every_condition:
+                conditions = ConditionFinder(finder.path, finder.source.encode("latin-1"))
+                found[finder.path].update(conditions.visit(WrittenNode(cursor, finder.source)))
+    for mutants in found.values():
+        forced = {(one.start, one.end, one.forced) for one in mutants if one.kind in (FALSE, TRUE)}
+        mutants -= {one for one in mutants if one.kind not in (FALSE, TRUE) and (one.start, one.end, one.forced) in forced}
     return {path: sorted(mutants) for path, mutants in found.items()}
 
 
-def find(root: pathlib.Path, paths: Sequence[str], flags: Sequence[str], jobs: int, cache: pathlib.Path = CACHE) -> list[Mutant]:
-    """The mutants of the sources, which are paths below `root`, in a fixed order. `flags`: their -I and -D options."""
-    generator = pathlib.Path(__file__).read_bytes() + pathlib.Path(mutation.__file__).read_bytes()
+def find(root: pathlib.Path, paths: Sequence[str], flags: Sequence[str], jobs: int, cache: pathlib.Path = CACHE,
+         every_condition: bool = False) -> list[Mutant]:
+    """The mutants of the sources, which are paths below `root`, in a fixed order. `flags`: their -I and -D options.
+
+    `every_condition` adds the mutants of ConditionFinder, which replace those of other kinds that make the same change."""
+    generator = pathlib.Path(__file__).read_bytes() + pathlib.Path(mutation.__file__).read_bytes() + bytes([every_condition])
     files = {path: cache / hashlib.sha256(generator + path.encode() + (root / path).read_bytes()).hexdigest() for path in paths}
     cache.mkdir(parents=True, exist_ok=True)
     batches = unity.plan([unity.parse(root, path) for path in paths if not files[path].exists()], BATCH_LINES_MAX)
     with concurrent.futures.ProcessPoolExecutor(jobs) as pool:
-        for parsed in [pool.submit(parse, root, batch, flags) for batch in batches]:
+        for parsed in [pool.submit(parse, root, batch, flags, every_condition) for batch in batches]:
             for path, mutants in parsed.result().items():
                 draft = files[path].with_suffix(f".{os.getpid()}")
                 draft.write_text(json.dumps([dataclasses.astuple(mutant) for mutant in mutants]))

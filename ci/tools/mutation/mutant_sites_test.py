@@ -90,6 +90,12 @@ EFFECTS = {
     (14, "statement", "--a"): (["Nested(0, 2)=0"], 1),
 }
 
+CONDITIONS = """#include "header.h"
+int Loops(int n) { for (int i = n; i > 9; --i) {} while (n > 5 && n != 7) --n; do ++n; while (n == 0); return n; }
+int Choice(int a, int* b) { if (int* c = b) return *c; return !(a == 1 || b) ? 2 : 3; }
+int InMacros(int a) { ORRERY_ASSERT(a && a != 9); ORRERY_RETURN_IF_ERROR(a == 4 ? 1 : 0); while (true) return 0; }
+"""
+
 
 class Generator(unittest.TestCase):
     @classmethod
@@ -103,10 +109,10 @@ class Generator(unittest.TestCase):
     def find(cls, *paths):
         return mutant_sites.find(cls.root, paths, [], 1, cls.root / "cache")
 
-    def build(self, mutants):
-        batch = mutant_build.Batch(("g++", "-std=c++20"), "main.o", MAIN, ("mutated.cc",))
+    def build(self, mutants, main=MAIN, source="mutated.cc"):
+        batch = mutant_build.Batch(("g++", "-std=c++20"), "main.o", main, (source,))
         build = mutant_build.Build(self.root, self.root, [batch], ["g++", "main.o"])
-        return mutant_build.build_simulator(build, mutants, self.root / "out", 1)
+        return mutant_build.build_program(build, mutants, self.root / "out", 1)
 
     def results(self, **variables):
         program = self.root / "out" / "orrery-sim"
@@ -130,6 +136,19 @@ class Generator(unittest.TestCase):
             changed = [line for line in self.results(ORRERY_MUTANT=str(number)) if line not in clean]
             self.assertEqual((changed, counts[2 * number + 1]), EFFECTS[one.line, one.kind, one.code], one.name)
             self.assertEqual(counts[2 * number] > 0, one.code != "++b", one.name)
+
+    def test_every_condition_is_forced_and_negated_on_request_also_in_a_header(self):
+        (self.root / "conditions.cc").write_text(CONDITIONS)
+        found = mutant_sites.find(self.root, ["conditions.cc", "header.h"], [], 1, self.root / "cache", every_condition=True)
+        both_ways = ["n > 5", "n != 7", "a == 1", "b", "a == 4", "a < 0"]
+        for kind, codes in (("always false", ["i > 9", "n == 0", *both_ways]), ("always true", both_ways), ("negated", both_ways),
+                            ("operand", []), ("never", [])):
+            self.assertCountEqual([one.code for one in found if one.kind == kind], codes, kind)
+        main = '#include <cstdio>\n#include "conditions.cc"\nint main() { std::printf("%d %d", InHeader(-1), InHeader(1)); }'
+        self.assertEqual(self.build(dict(enumerate(found)), main, "conditions.cc"), set())
+        self.assertEqual({one.kind: self.results(ORRERY_MUTANT=str(number))[0] for number, one in enumerate(found)
+                          if one.path == "header.h"},
+                         {"always false": "-1 1", "always true": "0 0", "negated": "-1 0", "boundary": "0 1"})
 
     def test_a_source_is_parsed_again_only_if_it_has_changed(self):
         (self.root / "edited.cc").write_text("void F(int& a) { ++a; }\n")

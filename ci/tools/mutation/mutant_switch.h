@@ -21,6 +21,11 @@ constexpr bool Force(size_t id, bool forced, bool value) {
   return Fires(id, value != forced) ? forced : value;
 }
 
+/// A condition that the mutant inverts.
+constexpr bool Negate(size_t id, bool value) {
+  return value != Fires(id, true);
+}
+
 /// The right side of an assignment that the mutant drops.
 template <class T>
 constexpr T Store(size_t id, const T& old, std::type_identity_t<T> value) {

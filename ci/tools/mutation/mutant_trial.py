@@ -1,4 +1,4 @@
-"""Runs the simulator that holds the mutants, and classes each of them."""
+"""Runs the program that holds the mutants, and classes each of them."""
 
 import array
 import collections
@@ -82,16 +82,22 @@ def watch(pid: int, seconds: float, ended: threading.Event) -> None:
             os.kill(pid, signal.SIGKILL)
 
 
-def runner_of(simulator: pathlib.Path, mutants: int) -> Runner:
+def simulation_arguments(scenario: str, seed: int) -> list[object]:
+    return ["run", "--json", "--scenario", scenario, "--seed", seed, "--scenarios-dir", SCENARIOS]
+
+
+def runner_of(program: pathlib.Path, mutants: int, arguments_of: Callable[[str, int], list[object]] = simulation_arguments,
+              report_of: Callable[[str], dict[str, object]] = read_report) -> Runner:
+    """For a program other than the simulator, the two functions say how it is started and what its output means."""
     def run(scenario: str, seed: int, mutant: int | None, cpu_seconds: float) -> Run:
         limit = math.ceil(cpu_seconds)
         with tempfile.NamedTemporaryFile() as file:
             file.truncate(16 * mutants)
             active = mutants if mutant is None else mutant
             environment = {**os.environ, "ORRERY_MUTANT_COUNTS": file.name, "ORRERY_MUTANT": str(active)}
-            process = start(["prlimit", f"--cpu={limit}:{limit + 5}", "--core=0", simulator, "run",
-                             "--json", "--scenario", scenario, "--seed", seed, "--scenarios-dir", SCENARIOS],
-                            env=environment, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, errors="replace")
+            process = start(["prlimit", f"--cpu={limit}:{limit + 5}", "--core=0", program, *arguments_of(scenario, seed)],
+                            env=environment, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+                            text=True, errors="replace")
             ended = threading.Event()
             watchdog = threading.Thread(target=watch, args=(process.pid, 20 * limit + 60, ended), daemon=True)
             watchdog.start()
@@ -103,7 +109,7 @@ def runner_of(simulator: pathlib.Path, mutants: int) -> Runner:
             process.returncode = os.waitstatus_to_exitcode(status)
             stop(process)
             counts = array.array("Q", file.read())
-        report = read_report(output)
+        report = report_of(output)
         spent = max(usage.ru_utime + usage.ru_stime, float(str(report.get("cpu_seconds", 0))))
         reached, differed = (frozenset(number for number in range(mutants) if counts[2 * number + which]) for which in (0, 1))
         failure, decided = failure_of(process.returncode, report, output, 1024 * usage.ru_maxrss)

@@ -215,7 +215,7 @@ def main() -> int:
         say("\n".join(f"{one.name}  {one.code}" for one in sorted(sample)) or score_line([], 0))
         return 0
     with stage("building"):
-        rejected = mutant_build.build_simulator(made, dict(enumerate(sample)), WORK, arguments.jobs)
+        rejected = mutant_build.build_program(made, dict(enumerate(sample)), WORK, arguments.jobs)
     if arguments.build_only:
         return 0
     clean, verdicts = try_mutants(sample, rejected, arguments, seed)

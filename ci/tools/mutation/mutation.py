@@ -4,8 +4,8 @@ import dataclasses
 from collections.abc import Iterator, Mapping
 
 # The kinds. Of two that wrap the same text, the earlier one goes outside.
-KINDS = STATEMENT, NEVER, ALWAYS, OPERAND, BOUNDARY, FIRST, SECOND = (
-    "statement", "never", "always", "operand", "boundary", "first", "second")
+KINDS = STATEMENT, NEVER, ALWAYS, OPERAND, FALSE, TRUE, NEGATED, BOUNDARY, FIRST, SECOND = (
+    "statement", "never", "always", "operand", "always false", "always true", "negated", "boundary", "first", "second")
 COMPARATORS = {"<": "less", "<=": "less_equal", ">": "greater", ">=": "greater_equal"}
 HELPERS = "::orrery::mutant::"
 
@@ -28,6 +28,11 @@ class Mutant:
     @property
     def name(self) -> str:
         return f"{self.path}:{self.line}:{self.column}:{self.kind}"
+
+    @property
+    def forced(self) -> bool | None:
+        """The value that replaces a condition. The kinds that do something else have None."""
+        return {NEVER: False, FALSE: False, ALWAYS: True, TRUE: True, OPERAND: self.detail == "&&"}.get(self.kind)
 
 
 @dataclasses.dataclass(frozen=True, order=True)
@@ -55,9 +60,10 @@ def edits_of(mutant: Mutant, number: int) -> Iterator[Edit]:
     elif mutant.kind in (FIRST, SECOND):
         yield Edit(mutant.end - 1, (1,), f", {HELPERS}Order()")  # Equal for both sides, so it is made once.
         yield Edit(mutant.end - 1, (1, *rank), f".Keep({number}, {str(mutant.kind == SECOND).lower()})")
+    elif mutant.kind == NEGATED:
+        yield from wrap(f"{HELPERS}Negate({number}, static_cast<bool>(", "))")
     else:
-        forced = mutant.kind == ALWAYS or mutant.detail == "&&"
-        yield from wrap(f"{HELPERS}Force({number}, {str(forced).lower()}, static_cast<bool>(", "))")
+        yield from wrap(f"{HELPERS}Force({number}, {str(mutant.forced).lower()}, static_cast<bool>(", "))")
 
 
 def rewrite(source: bytes, mutants: Mapping[int, Mutant]) -> bytes:
