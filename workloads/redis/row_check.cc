@@ -8,7 +8,7 @@
 #include "server/redis/data/layout.h"
 #include "server/redis/data/member_rows.h"
 
-// The formats are those of docs/use/redis/README.md and docs/use/redis/streams.md. Groups are decoded here, not by the
+// The formats are those of docs/internals/redis-layout.md. Groups are decoded here, not by the
 // server's code.
 
 namespace orrery {

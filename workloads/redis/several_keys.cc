@@ -17,7 +17,7 @@ constexpr std::string_view kRace = "race";
 constexpr std::string_view kPipeline = "pipe";
 /// So many connections send their pipelines to one store at the same moment, which has them share transactions.
 constexpr size_t kPipelines = 4;
-/// See "Where the data lies" in docs/use/redis/README.md.
+/// See docs/internals/redis-layout.md.
 constexpr char kFirstDatabase[] = "redis/00/";
 
 Bytes JournalOf(const Bytes& shelf) {

@@ -8,8 +8,8 @@
 #include "runtime/base/bytes.h"
 #include "server/redis/data/gaps.h"
 
-/// Where data of Redis lies among the transactional keys: docs/use/redis/README.md tells it to other clients. Each key
-/// has a record, and collections have a row for each member right behind it:
+/// Where data of Redis lies among the transactional keys: docs/internals/redis-layout.md tells it to other clients.
+/// Each key has a record, and collections have a row for each member right behind it:
 ///
 ///   redis/00/KEY\0                          the record
 ///   redis/00/KEY\0 r INCARNATION MEMBER     a field of a hash, a member of a set or a sorted set, a place in a list

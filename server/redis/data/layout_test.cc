@@ -31,7 +31,7 @@ TEST_CASE("Redis' layout: a key's rows lie behind its record, and before the nex
   }
 }
 
-TEST_CASE("Redis' layout: it is what docs/use/redis/README.md tells others") {
+TEST_CASE("Redis' layout: it is what docs/internals/redis-layout.md tells others") {
   CHECK(RedisPlace(10, "k") == "redis/0a/k\0"s);
   CHECK(RedisRows(RedisPlace(0, "k"), 258) + "m" == "redis/00/k\0r\0\0\0\0\0\0\1\2m"s);
   const RedisRecord text{.changed = 1, .expires_ms = 2, .value = "v"};

@@ -8,7 +8,7 @@
 namespace orrery {
 namespace {
 
-/// Before the first database, where the sweeper does not look. docs/use/redis/scripts.md describes the rows.
+/// Before the first database, where the sweeper does not look. docs/internals/redis-layout.md describes the rows.
 constexpr std::string_view kFunctionStoreRows = "redis/.functions/";
 
 Bytes LibraryRow(ByteView name) {

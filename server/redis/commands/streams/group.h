@@ -25,9 +25,9 @@ struct RedisConsumer {
   RedisIdSpans pending = {};
 };
 
-/// A consumer group that one command works on. docs/use/redis/streams.md describes its rows. Functions that return a
-/// Status or a Result suspend, and fail with kCorruption on a malformed row. The stream outlives the group, and is not
-/// moved.
+/// A consumer group that one command works on. docs/internals/redis-layout.md describes its rows. Functions that return
+/// a Status or a Result suspend, and fail with kCorruption on a malformed row. The stream outlives the group, and is
+/// not moved.
 class RedisGroup {
  public:
   /// Which entries the group has been given.
