@@ -8,9 +8,12 @@ set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})
 
 include(cmake/options.cmake)
+list(PREPEND CMAKE_CXX_COMPILER_LAUNCHER sh ${CMAKE_SOURCE_DIR}/cmake/compile.sh)
+list(PREPEND CMAKE_C_COMPILER_LAUNCHER sh ${CMAKE_SOURCE_DIR}/cmake/compile.sh)
 include(cmake/dependencies.cmake)
 include(cmake/unity.cmake)
 include(cmake/precompiled.cmake)
+include(cmake/quick.cmake)
 include(cmake/targets.cmake)
 include(cmake/tests.cmake)
 

@@ -33,13 +33,15 @@ orrery_library(orrery_cli
     redis_import/command.cc
   LIBRARIES
     orrery_backup orrery_backup_location orrery_certificate_authority orrery_client orrery_database orrery_inspection
-    orrery_migration orrery_password_key orrery_real orrery_recovery orrery_server orrery_tikv_network orrery_workloads
+    orrery_migration orrery_password_key orrery_real orrery_recovery orrery_server orrery_tikv_network orrery_version orrery_workloads
     orrery_cli_records orrery_current_regions nlohmann_json::nlohmann_json OpenSSL::SSL ${hiredis_LINK_LIBRARIES}
   COMMAND)
 # The allocator comes first, so that its malloc and operator new are the ones that every library finds.
 orrery_program(orrery
   SOURCES main.cc ${CMAKE_SOURCE_DIR}/storage/rocks/rocks_crc32c.cc
   LIBRARIES ${ORRERY_ALLOCATOR} orrery_cli orrery_version COMMAND)
+# `cmake --install` needs the shared libraries too. They add little, since the program is made of the same code.
+add_dependencies(orrery orrery_package orrery_client_package)
 install(TARGETS orrery RUNTIME DESTINATION bin)
 
 orrery_test(orrery_cli_test

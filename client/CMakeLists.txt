@@ -21,8 +21,10 @@ orrery_test(orrery_client_test
 orrery_linked_libraries(orrery_client client_libraries)
 list(PREPEND client_libraries orrery_client)
 list(JOIN client_libraries " " client_libraries)
-orrery_test(orrery_client_link_test SOURCES link_test.cc LIBRARIES "$<LINK_LIBRARY:WHOLE_ARCHIVE,orrery_client>" ALONE
-  DEFINITIONS ORRERY_CLIENT_LIBRARIES="${client_libraries}")
+if(NOT ORRERY_QUICK)  # That build has no objects that belong to one library.
+  orrery_test(orrery_client_link_test SOURCES link_test.cc LIBRARIES "$<LINK_LIBRARY:WHOLE_ARCHIVE,orrery_client>" ALONE
+    DEFINITIONS ORRERY_CLIENT_LIBRARIES="${client_libraries}")
+endif()
 
 orrery_library(orrery_cluster_client
   SOURCES blocking/cluster_client.cc blocking/client_loop.cc

@@ -5,7 +5,7 @@ option(ORRERY_TSAN "ThreadSanitizer" OFF)
 option(ORRERY_COVERAGE "Line and branch coverage instrumentation" OFF)
 option(ORRERY_FUZZERS "libFuzzer targets (clang only)" OFF)
 option(ORRERY_TCMALLOC "Link the program orrery with TCMalloc, if it is installed and no sanitizer is on" ON)
-option(ORRERY_WERROR "Warnings are errors: for CI, since a newer compiler brings new ones" OFF)
+option(ORRERY_WERROR "Compile with -Werror. CI does not need it: see compile.sh" OFF)
 
 if(NOT CMAKE_BUILD_TYPE)
   set(CMAKE_BUILD_TYPE Release CACHE STRING "" FORCE)
@@ -15,6 +15,12 @@ endif()
 set(CMAKE_CXX_FLAGS_RELEASE "-O2 -g1")
 set(CMAKE_CXX_FLAGS_DEBUG "-O0 -g")
 set(CMAKE_C_FLAGS_RELEASE "-O2 -g1")
+set(CMAKE_CXX_FLAGS_QUICK "-O0")
+string(COMPARE EQUAL "${CMAKE_BUILD_TYPE}" Quick ORRERY_QUICK)  # See quick.cmake.
+# As for the compiler, the last -O decides.
+string(TOUPPER ${CMAKE_BUILD_TYPE} type)
+string(REGEX MATCH "^.* (-O[^ ]*)" flags " -O0 ${CMAKE_CXX_FLAGS} ${CMAKE_CXX_FLAGS_${type}}")
+string(COMPARE NOTEQUAL "${CMAKE_MATCH_1}" -O0 ORRERY_OPTIMIZED)
 
 # Sources go by their names below the root, whether the compiler is given the whole path or, by ccache, one from the build folder.
 file(RELATIVE_PATH ORRERY_ROOT_FROM_BUILD ${CMAKE_BINARY_DIR} ${CMAKE_SOURCE_DIR})

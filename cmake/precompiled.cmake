@@ -3,6 +3,7 @@
 #   packaged   the same, for the shared libraries as well
 #   command    command lines and reports; not optimized
 #   test       the bodies of tests; not optimized
+# The preset `quick` compiles every kind with the same options and one wide header.
 # A header holds nothing that depends on a target's definitions. Sources include what they use all the same.
 
 option(ORRERY_PCH "Parse the headers of libraries once" ON)
@@ -30,32 +31,48 @@ set(ORRERY_command_OPTIONS ${unoptimized})
 # Checks without a try block of their own: up to 30 % less time to compile.
 set(ORRERY_test_OPTIONS ${unoptimized} -DDOCTEST_CONFIG_SUPER_FAST_ASSERTS)
 
+set(ORRERY_quick_OPTIONS ${ORRERY_packaged_OPTIONS} -DDOCTEST_CONFIG_SUPER_FAST_ASSERTS)
+set(ORRERY_quick_HEADERS ${ORRERY_command_HEADERS} doctest/doctest.h fstream mutex thread unordered_map
+  rocksdb/db.h rocksdb/env.h rocksdb/file_system.h
+  api/proto/accesspb.pb.h api/proto/backuppb.pb.h api/proto/clusterpb.pb.h api/proto/coprocessor.pb.h api/proto/feedpb.pb.h
+  api/proto/kvrpcpb.pb.h api/proto/pdpb.pb.h api/proto/tikvpb.pb.h)
+
+set(header_kinds optimized packaged command test)
+if(ORRERY_QUICK)
+  set(header_kinds quick)
+endif()
+
 if(ORRERY_PCH)
   if(CMAKE_CXX_COMPILER_ID STREQUAL GNU)
     # GCC 12 sees overruns in std::string that are none; from a precompiled header it does not keep them to itself.
     add_compile_options(-Wno-array-bounds -Wno-restrict -Wno-stringop-overflow -Wno-stringop-overread)
   elseif(CMAKE_CXX_COMPILER_ID MATCHES Clang)
     add_compile_options("SHELL:-Xclang -fno-pch-timestamp")  # Else every build folder has another one for the cache.
+    # The header from the cache may have been made in another checkout, whose files are gone.
+    add_compile_options("SHELL:-Xclang -fmodules-embed-all-files" -fpch-instantiate-templates)
   endif()
   file(CONFIGURE OUTPUT ${CMAKE_BINARY_DIR}/precompiled.cc CONTENT "")
-  foreach(kind IN ITEMS optimized packaged command test)
+  foreach(kind IN LISTS header_kinds)
     add_library(orrery_precompiled_${kind} OBJECT EXCLUDE_FROM_ALL ${CMAKE_BINARY_DIR}/precompiled.cc)
     target_compile_options(orrery_precompiled_${kind} PRIVATE ${ORRERY_${kind}_OPTIONS})
     target_link_libraries(orrery_precompiled_${kind} PRIVATE fmt::fmt)
     set_property(TARGET orrery_precompiled_${kind} PROPERTY ORRERY_NO_COVERAGE ON)  # Counters come after parsing.
-    # The cache takes an outdated precompiled header for an input of the new one. No other checkout would get the same
-    # header then, nor any object that uses it.
-    set_property(TARGET orrery_precompiled_${kind} PROPERTY CXX_COMPILER_LAUNCHER
-      sh ${CMAKE_CURRENT_LIST_DIR}/remove_output_first.sh ${CMAKE_CXX_COMPILER_LAUNCHER})
     foreach(header IN LISTS ORRERY_${kind}_HEADERS)
       # By name, not through a file in the build folder: its path would keep checkouts from sharing the compiler cache.
       target_precompile_headers(orrery_precompiled_${kind} PRIVATE "$<$<COMPILE_LANGUAGE:CXX>:<${header}$<ANGLE-R>>")
     endforeach()
   endforeach()
+  if(ORRERY_QUICK)
+    target_include_directories(orrery_precompiled_quick SYSTEM PRIVATE ${CMAKE_BINARY_DIR}/gen)
+    add_dependencies(orrery_precompiled_quick orrery_generated)
+  endif()
 endif()
 
 # Compiles the target's sources as `kind`, in unity batches.
 function(orrery_compile_as target kind)
+  if(ORRERY_QUICK)
+    set(kind quick)
+  endif()
   target_compile_options(${target} PRIVATE ${ORRERY_${kind}_OPTIONS})
   target_include_directories(${target} PUBLIC ${CMAKE_SOURCE_DIR})
   target_link_libraries(${target} PUBLIC fmt::fmt)

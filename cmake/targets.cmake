@@ -3,6 +3,13 @@
 # PACKAGED, COMMAND and TEST are kinds of code (precompiled.cmake). Tests are in tests.cmake.
 # SCHEMAS are FlatBuffers files; a.fbs in folder f is included as "f/a_generated.h".
 
+# The target orrery_generated makes all generated headers, without waiting for any library.
+add_custom_target(orrery_generated)
+function(orrery_generate_early name)
+  add_custom_target(generate_${name} DEPENDS ${ARGN})
+  add_dependencies(orrery_generated generate_${name})
+endfunction()
+
 function(orrery_schemas target)
   foreach(schema IN LISTS ARGN)
     file(RELATIVE_PATH folder ${CMAKE_SOURCE_DIR} ${CMAKE_CURRENT_SOURCE_DIR})
@@ -13,6 +20,7 @@ function(orrery_schemas target)
       COMMAND ${ORRERY_FLATC} --cpp --scoped-enums -o ${out_folder} ${CMAKE_CURRENT_SOURCE_DIR}/${schema}
       DEPENDS ${schema} COMMENT "flatc ${folder}/${schema}" VERBATIM)
     target_sources(${target} PRIVATE ${header})
+    orrery_generate_early(${stem} ${header})
   endforeach()
   target_include_directories(${target} SYSTEM PUBLIC ${CMAKE_BINARY_DIR}/gen)
   target_link_libraries(${target} PUBLIC ${ORRERY_FLATBUFFERS_LIBRARY})
@@ -86,17 +94,45 @@ function(orrery_link_optimized_first program)
   endforeach()
 endfunction()
 
+# Writes targets.txt, from which `ci/test --changed` learns what a change can affect. Each line has the name of a target, the
+# targets that it links directly, and its sources. Semicolons separate the three, and commas the items of a list.
+function(orrery_describe_targets)
+  set(folders ${CMAKE_SOURCE_DIR})
+  set(text "")
+  while(folders)
+    list(POP_FRONT folders folder)
+    get_property(below DIRECTORY ${folder} PROPERTY SUBDIRECTORIES)
+    list(APPEND folders ${below})
+    get_property(targets DIRECTORY ${folder} PROPERTY BUILDSYSTEM_TARGETS)
+    foreach(target IN LISTS targets)
+      get_property(libraries TARGET ${target} PROPERTY LINK_LIBRARIES)
+      get_property(sources TARGET ${target} PROPERTY SOURCES)
+      list(TRANSFORM sources PREPEND ${folder}/ REGEX "^[^/$]")
+      string(REGEX MATCHALL "orrery_[a-z_0-9]+" libraries "${libraries}")
+      list(JOIN libraries , libraries)
+      list(JOIN sources , sources)
+      string(APPEND text "${target};${libraries};${sources}\n")
+    endforeach()
+  endwhile()
+  get_property(parts GLOBAL PROPERTY ORRERY_TEST_DESCRIPTIONS)
+  file(WRITE ${CMAKE_BINARY_DIR}/targets.txt "${text}${parts}")
+endfunction()
+
 # Call once, when every target has its sources and libraries.
 function(orrery_finish_targets)
+  orrery_finish_tests()
   get_property(benchmarks GLOBAL PROPERTY ORRERY_BENCHMARKS)
   add_custom_target(benchmarks DEPENDS ${benchmarks})
   get_property(programs GLOBAL PROPERTY ORRERY_PROGRAMS)
-  if(ORRERY_MOLD)
+  if(ORRERY_MOLD AND NOT ORRERY_QUICK)
     foreach(program IN LISTS programs)
       orrery_link_optimized_first(${program})
     endforeach()
   endif()
-  orrery_finish_tests()
+  orrery_describe_targets()
+  if(ORRERY_QUICK)
+    orrery_make_pools()
+  endif()
   orrery_make_batches()
 endfunction()
 
@@ -122,7 +158,7 @@ function(orrery_shared_library name library output_name export_name soversion)
   target_link_options(${name} PRIVATE -Wl,--version-script=${symbols})
   set_target_properties(${name} PROPERTIES
     OUTPUT_NAME ${output_name} EXPORT_NAME ${export_name} LINK_DEPENDS ${symbols} LINKER_LANGUAGE CXX
-    VERSION ${PROJECT_VERSION} SOVERSION ${soversion})
+    VERSION ${PROJECT_VERSION} SOVERSION ${soversion} ORRERY_MADE_OF ${library})
   target_compile_features(${name} INTERFACE cxx_std_20)
   install(TARGETS ${name} EXPORT Orrery
     LIBRARY DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT package NAMELINK_COMPONENT package
@@ -142,6 +178,7 @@ function(orrery_protos name)
       DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/${proto} COMMENT "protoc ${stem}.proto" VERBATIM)
     list(APPEND sources ${out}/${stem}.pb.cc)
   endforeach()
+  orrery_generate_early(${name} ${sources})
   add_library(${name} STATIC ${sources})
   orrery_unity(${name})
   target_compile_options(${name} PRIVATE -w)  # Generated: nobody reads its warnings, or its coverage.

@@ -9,7 +9,7 @@ endfunction()
 
 # Takes the target's sources out of it, and returns them as they are included.
 function(orrery_take_sources target out)
-  get_target_property(sources ${target} SOURCES)
+  get_property(sources TARGET ${target} PROPERTY SOURCES)
   list(REMOVE_DUPLICATES sources)
   get_target_property(folder ${target} SOURCE_DIR)
   set(taken "")
@@ -32,7 +32,8 @@ function(orrery_take_sources target out)
     endif()
   endforeach()
   set_property(TARGET ${target} PROPERTY SOURCES ${kept})
-  set(${out} ${taken} PARENT_SCOPE)
+  get_property(pooled TARGET ${target} PROPERTY ORRERY_POOLED_SOURCES)  # See quick.cmake.
+  set(${out} ${taken} ${pooled} PARENT_SCOPE)
 endfunction()
 
 # Call once, when every target has its sources.

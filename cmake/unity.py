@@ -13,9 +13,10 @@ import functools
 import pathlib
 import re
 import sys
+from collections.abc import Sequence
 
 BATCH_LINES_MAX = 3000  # Larger batches make a cold build cheaper, and a one-line change dearer.
-UNOPTIMIZED_KINDS = ("command", "test")  # Their batches may be twice as large.
+LINES_MAX_OF_KIND = {"command": 6000, "test": 6000, "quick": 14000}  # Code that is not optimized compiles faster.
 # Constants that many sources define by convention, and two that protoc emits. A macro numbers them instead.
 NUMBERED = frozenset({"kCommands", "kPrefix"})
 NUMBERED_BY_PROTOC = frozenset({"schemas", "file_default_instances"})
@@ -100,9 +101,16 @@ def insert(source: Source, batch: list[Source], lines_max: int) -> bool:
     return True
 
 
-def plan(sources: list[Source], lines_max: int = BATCH_LINES_MAX) -> list[list[Source]]:
-    batches: list[list[Source]] = []
-    for source in sources:
+def plan(sources: list[Source], lines_max: int = BATCH_LINES_MAX, earlier: Sequence[Sequence[str]] = ()) -> list[list[Source]]:
+    """`earlier`: the paths in each batch of an earlier plan. A source keeps its place there as long as its names allow."""
+    unplaced = {source.path: source for source in sources}
+    batches: list[list[Source]] = [[] for _ in earlier]
+    for batch, paths in zip(batches, earlier, strict=True):
+        for path in paths:
+            if path in unplaced and all(unplaced[path].may_follow(other) for other in batch):
+                batch.append(unplaced.pop(path))
+    batches = [batch for batch in batches if batch]
+    for source in unplaced.values():
         if not any(insert(source, batch, lines_max) for batch in batches):
             batches.append([source])
     return batches
@@ -124,9 +132,19 @@ def write_if_changed(file: pathlib.Path, text: str) -> None:
         file.write_text(text)
 
 
+def planned_paths(folder: pathlib.Path, target: str) -> list[list[str]]:
+    """The sources in each batch of the target, as the last plan has them."""
+    part = folder / f"{target}.plan"
+    names = re.findall(r'/([^/]+)"\)$', part.read_text(), re.MULTILINE) if part.exists() else []
+    return [re.findall(r'^#include "(.*)"', (folder / name).read_text(), re.MULTILINE)
+            for name in names if (folder / name).exists()]
+
+
 def write_batches(root: pathlib.Path, folder: pathlib.Path, target: str, kind: str, paths: list[str]) -> str:
     """Returns the target's part of batches.cmake."""
-    batches = plan([parse(root, path) for path in paths], BATCH_LINES_MAX * (2 if kind in UNOPTIMIZED_KINDS else 1))
+    # A few new lines could push a source out of each batch into the next, and large batches take long to compile again.
+    earlier = planned_paths(folder, target) if kind == "quick" else []
+    batches = plan([parse(root, path) for path in paths], LINES_MAX_OF_KIND.get(kind, BATCH_LINES_MAX), earlier)
     names = [f"{target}_{number}.cc" for number in range(len(batches))]
     for name, batch in zip(names, batches, strict=True):
         write_if_changed(folder / name, text_of(batch))

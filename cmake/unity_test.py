@@ -53,6 +53,16 @@ class Batches(unittest.TestCase):
         half = "\n" * (unity.BATCH_LINES_MAX // 2)
         self.assertEqual(batches(a=half, b=half, c=half), ["ab", "c"])
 
+    def test_a_source_keeps_its_earlier_place_unless_its_names_forbid_it(self):
+        def again(*sources):
+            return ["".join(one.path for one in batch) for batch in unity.plan(list(sources), 10, earlier=["ab", "c", "x"])]
+
+        a, b, c, d = (unity.Source(path, lines=5) for path in "abcd")
+        self.assertEqual(again(unity.Source("a", lines=6), b, c, d), ["ab", "cd"])
+        twins = [unity.Source(path, 5, frozenset("F"), {"F": None}) for path in "ab"]
+        self.assertEqual(again(*twins, c), ["a", "cb"])
+        self.assertEqual(again(a, c), ["a", "c"])
+
 
 if __name__ == "__main__":
     unittest.main()

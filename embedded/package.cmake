@@ -27,4 +27,4 @@ install(FILES ${PROJECT_SOURCE_DIR}/LICENSE DESTINATION ${CMAKE_INSTALL_DOCDIR} 
 add_test(NAME orrery_package_test
   COMMAND ${CMAKE_COMMAND} -DBUILD=${CMAKE_BINARY_DIR} -DEXAMPLE=${PROJECT_SOURCE_DIR}/examples/embedded
     -DCOMPILER=${CMAKE_CXX_COMPILER} -P ${PROJECT_SOURCE_DIR}/examples/embedded/check.cmake)
-set_tests_properties(orrery_package_test PROPERTIES TIMEOUT 300)
+set_tests_properties(orrery_package_test PROPERTIES TIMEOUT 300 REQUIRED_FILES ${CMAKE_BINARY_DIR}/orrery)  # Builds the libraries.

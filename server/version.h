@@ -13,7 +13,15 @@ inline constexpr char kVersion[] = "0.3.0";
 std::string_view BuildCommit();
 std::string_view BuildPatch();
 
-/// What `--version` prints: "orrery 0.3.0 (commit 0123456789ab, data format 1)".
+/// False in the presets `quick` and `dev`. Only programs may ask: a node must behave the same in every build.
+bool IsOptimized();
+
+/// What a program that is not optimized tells those who run a store or a benchmark with it.
+inline constexpr char kUnoptimizedWarning[] =
+    "this program is unoptimized and several times slower than a release; build the preset `release` for real use";
+
+/// What `--version` prints: "orrery 0.3.0 (commit 0123456789ab, data format 1)", with ", unoptimized" before the
+/// closing parenthesis if that is so.
 std::string VersionLine(std::string_view program);
 
 }  // namespace orrery

@@ -10,6 +10,7 @@
 #include "cli/common/session.h"
 #include "cli/kv/kv_load.h"
 #include "cli/kv/load_transactions.h"
+#include "server/version.h"
 
 namespace orrery::cli {
 namespace {
@@ -38,6 +39,7 @@ void PrintLatency(const char* name, Latencies& latencies, double seconds) {
 
 Status RunBench(Session& session, const BenchArguments& arguments) {
   const KvLoadOptions& load = arguments.load;
+  if (!IsOptimized()) Print(stderr, "orrery: warning: {}\n", kUnoptimizedWarning);
   ORRERY_ASSIGN_OR_RETURN(KvLoadCounts counts, RunKvLoad(session, load));
   if (arguments.session.json) {
     Print("{}\n", DumpJson({{"mix", load.mix},

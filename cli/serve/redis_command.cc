@@ -15,6 +15,7 @@
 #include "runtime/real/os_encryption.h"
 #include "runtime/real/real_process.h"
 #include "server/redis/session/redis_node.h"
+#include "server/version.h"
 
 namespace orrery::cli {
 namespace {
@@ -75,6 +76,7 @@ Status RunRedis(const RedisArguments& arguments) {
   options.handle_signals = true;
   ORRERY_ASSIGN_OR_RETURN(const std::unique_ptr<RealProcess> process, RealProcess::Create(options));
   Log& log = process->runtime().log;
+  if (!IsOptimized()) ORRERY_LOG(log, LogLevel::kWarn, "redis", "{}", kUnoptimizedWarning);
   if (node.password.empty())
     WarnIfOpen(log, "--address", node.address, "can read and change all data; see --password-file");
   WarnIfOpen(log, "--status-address", node.status_address, "can read the health status and metrics");

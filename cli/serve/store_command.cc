@@ -33,6 +33,7 @@
 #include "server/node.h"
 #include "server/redis/cluster/door_name.h"
 #include "server/store/duplicate_search.h"
+#include "server/version.h"
 #include "storage/damage_record.h"
 #include "storage/data_format.h"
 
@@ -253,6 +254,7 @@ Status RunStoreOnce(const StoreArguments& arguments, bool& starts_again) {
   options.network.arriving_bytes_max = config.options.buffer_bytes_max / 2;
   ORRERY_ASSIGN_OR_RETURN(const std::unique_ptr<RealProcess> process, RealProcess::Create(options));
   TuneAllocator(config.options.memory_bytes);
+  if (!IsOptimized()) ORRERY_LOG(process->runtime().log, LogLevel::kWarn, "store", "{}", kUnoptimizedWarning);
   WarnOfOpenPorts(process->runtime().log, config, options);
   if (lacks_tikv_address) ORRERY_RETURN_IF_ERROR(RememberTikvAddress(config, options.data_directory));
   ORRERY_ASSIGN_OR_RETURN(Runtime* const client, process->AddClient(SearchOptions(cluster, config.store)));
