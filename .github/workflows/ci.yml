@@ -23,7 +23,7 @@ jobs:
     container:
       image: debian:${{ matrix.debian }}
       options: --init  # Reaps the processes that tests kill.
-    timeout-minutes: 110
+    timeout-minutes: 170
     steps:
       # zstd comes first because a cache is only restored with the compressor that saved it.
       - run: apt-get update -q && apt-get install -y -q --no-install-recommends bzip2 ca-certificates git sudo zstd
@@ -35,7 +35,7 @@ jobs:
           cache: ${{ matrix.name }}-debian${{ matrix.debian }}
           toolchains: ${{ matrix.toolchains }}
       - run: .github/as-user ${{ matrix.command }}
-        timeout-minutes: 90  # Less than the job's, so that the caches are saved.
+        timeout-minutes: 150  # Less than the job's, so that the caches are saved.
       - if: always()
         uses: ./.github/actions/save-caches
         with:

@@ -17,6 +17,7 @@ import time
 import traceback
 
 from cpu_limit import usable_cpus
+from process_tree import adopt_orphans, end_descendants
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 BUILD = ROOT / "build"
@@ -71,8 +72,17 @@ def explain(error):
 
 
 def run_main(name, main):
-    """Runs a script: an error in any thread becomes one line and exit code 1; ^C and SIGTERM stop the children first."""
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
+    """Runs a script: an error in any thread becomes one line and exit code 1. No process that it has started outlives it."""
+    def interrupt(number, _):
+        _interrupted.set()
+        end_descendants()  # At once, because other threads may be waiting for them.
+        raise KeyboardInterrupt if number == signal.SIGINT else SystemExit(128 + number)
+
+    adopt_orphans()
+    atexit.register(end_descendants)
+    for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
+        if number == signal.SIGTERM or signal.getsignal(number) != signal.SIG_IGN:  # nohup means it.
+            signal.signal(number, interrupt)
     failed = threading.Event()
 
     def fail(error):
@@ -97,11 +107,14 @@ def run_main(name, main):
 
 _children = set()
 _children_lock = threading.Lock()
+_interrupted = threading.Event()
 
 
 def start(command, **options):
     """Starts a process in a group of its own, which is ended with us."""
     command = [str(word) for word in command]
+    if _interrupted.is_set() and threading.current_thread() is not threading.main_thread():  # That one may clean up.
+        raise Failure(f"{command[0]} is not started after an interruption")
     try:
         process = subprocess.Popen(command, start_new_session=True, cwd=options.pop("cwd", ROOT), **options)
     except OSError as error:
@@ -186,8 +199,7 @@ def show(command, what, **options):
 # --- Building ---------------------------------------------------------------------------------------------------------
 
 def configure(preset, source=ROOT, options=()):
-    strict = ["-DORRERY_WERROR=ON"] if os.environ.get("CI") == "true" else []
-    must(["cmake", "--preset", preset, "--log-level=WARNING", *strict, *options], f"configuring {preset}", cwd=source)
+    must(["cmake", "--preset", preset, "--log-level=WARNING", *options], f"configuring {preset}", cwd=source)
 
 
 def target_names(preset, pattern, source=ROOT):
@@ -197,17 +209,30 @@ def target_names(preset, pattern, source=ROOT):
     return sorted(name for name in names if re.fullmatch(pattern, name))
 
 
-def build(preset, *targets, source=ROOT, quiet=False, options=()):
+def build(preset, *targets, source=ROOT, quiet=False, options=(), configured=False):
     """Configures, with further `options` of CMake, and builds, unless ORRERY_NO_BUILD is set; returns the folder of the programs."""
     if os.environ.get("ORRERY_NO_BUILD"):
         return pathlib.Path(source) / "build" / preset
     runner = (lambda c, w: must(c, w, cwd=source)) if quiet else (lambda c, w: show(c, w, cwd=source))
-    configure(preset, source, options)
+    if not configured:
+        configure(preset, source, options)
     command = ["cmake", "--build", "--preset", preset, "-j", str(CPUS)]
     if targets:
         command += ["--target", *targets]
     runner(command, f"building {preset}")
+    if os.environ.get("CI") == "true" and source == ROOT:
+        refuse_warnings(BUILD / preset, targets or ["all"])
     return pathlib.Path(source) / "build" / preset
+
+
+def refuse_warnings(folder, targets):
+    """Fails if the compiler warned of any object of the targets, however long ago it was compiled: see cmake/compile.sh."""
+    inputs = must(["ninja", "-C", folder, "-t", "inputs", *targets], "listing the objects").splitlines()
+    notes = [note.read_text(errors="replace") for name in inputs if (note := folder / f"{name}.warnings").exists()]
+    warnings = sorted({line for note in notes for line in note.splitlines() if "warning: " in line})
+    if warnings:
+        say("\n".join(warnings))
+        raise Failure(f"with CI=true a compiler's warning is an error: {warnings[0]}")
 
 
 def program(name, preset="release"):
@@ -245,11 +270,7 @@ class Worktree:
 
     def build_simulator(self, keep_as=None):
         """What stands there now, where the build leaves it or, whole, at `keep_as`."""
-        # The compiler cache has our objects only under our flags, and CMake remembers this one from any run with CI=true.
-        ours = BUILD / "release" / "CMakeCache.txt"
-        settings = ours.read_text().splitlines() if ours.exists() else []
-        options = [f"-D{line}" for line in settings if line.startswith("ORRERY_WERROR:")]
-        made = build("release", "orrery-sim", source=self.path, quiet=True, options=options) / "orrery-sim"
+        made = build("release", "orrery-sim", source=self.path, quiet=True) / "orrery-sim"
         if keep_as is None:
             return made
         keep_as.parent.mkdir(parents=True, exist_ok=True)
@@ -295,8 +316,8 @@ def simulate(simulator, scenario, seed, timeout=300, scenarios_dir=ROOT / "workl
                   "words": "\n".join(words), "cpu_seconds": done.seconds, "probes": {}, "faults": {}}
 
 
-def repro(scenario, seed):
-    return f"build/release/orrery-sim run --scenario {scenario} --seed {seed}"
+def repro(scenario, seed, preset="release"):
+    return f"build/{preset}/orrery-sim run --scenario {scenario} --seed {seed}"
 
 
 # --- Waiting and ports ------------------------------------------------------------------------------------------------

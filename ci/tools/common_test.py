@@ -34,17 +34,25 @@ class RunMain(unittest.TestCase):
             self.assertIn("run_main(", (folder / f"{name.replace('.', '/')}.py").read_text(), name)
 
 
-class Worktrees(unittest.TestCase):
-    def test_a_simulator_is_built_with_the_flags_that_the_compiler_cache_knows(self):
-        with (tempfile.TemporaryDirectory() as name, mock.patch("common.BUILD", pathlib.Path(name)),
-              mock.patch("common.build", return_value=pathlib.Path(name)) as build):
-            tree = common.Worktree(pathlib.Path(name, "tree"))
-            tree.build_simulator()
-            self.assertEqual(build.call_args.kwargs["options"], [])
-            pathlib.Path(name, "release").mkdir()
-            pathlib.Path(name, "release", "CMakeCache.txt").write_text("ORRERY_PCH:BOOL=ON\nORRERY_WERROR:BOOL=ON\n")
-            tree.build_simulator()
-            self.assertEqual(build.call_args.kwargs["options"], ["-DORRERY_WERROR:BOOL=ON"])
+class Warnings(unittest.TestCase):
+    def test_a_warning_fails_until_it_is_fixed_and_compiles_nothing_again(self):
+        folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        (folder / "build.ninja").write_text(
+            f"rule cc\n  command = sh '{common.ROOT}/cmake/compile.sh' cc -Wall -o $out -c $in && echo $in >> compiled\n"
+            "rule link\n  command = touch $out\nbuild bad.o: cc bad.c\nbuild good.o: cc good.c\n"
+            "build both: link bad.o good.o\nbuild one: link good.o\n")
+        (folder / "good.c").write_text("int g;\n")
+        (folder / "bad.c").write_text("void f(void) { int unused; }\n")
+        self.assertIn("unused variable", common.must(["ninja", "-C", folder], "ninja"))
+        common.must(["ninja", "-C", folder], "ninja")
+        self.assertEqual(sorted((folder / "compiled").read_text().split()), ["bad.c", "good.c"])
+        with self.assertRaisesRegex(common.Failure, "bad.c.*unused variable"):
+            common.refuse_warnings(folder, ["both"])
+        common.refuse_warnings(folder, ["one"])
+        (folder / "bad.c").write_text("void f(void) {}\n")
+        (folder / "bad.o").unlink()
+        common.must(["ninja", "-C", folder], "ninja")
+        common.refuse_warnings(folder, ["both"])
 
 
 class FreePorts(unittest.TestCase):

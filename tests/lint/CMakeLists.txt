@@ -6,9 +6,13 @@ add_test(NAME lint COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/lint
 add_test(NAME lint_self_test COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/lint_self_test.py)
 add_test(NAME tested_invariants_test COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/tested_invariants_test.py)
 add_test(NAME docs_test COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/docs_test.py)
-# The tests of the scripts in ci/. A new one is found by its name.
-file(GLOB_RECURSE script_tests CONFIGURE_DEPENDS RELATIVE ${CMAKE_SOURCE_DIR}/ci/tools ${CMAKE_SOURCE_DIR}/ci/tools/*_test.py)
-list(REMOVE_ITEM script_tests demo/demo_test.py mutation/mutant_sites_test.py mutation/mutate_test.py)
+# The tests of the scripts in ci/ and bench/. A new one is found by its name.
+set(script_tests "")
+foreach(folder IN ITEMS ${CMAKE_SOURCE_DIR}/ci/tools ${CMAKE_SOURCE_DIR}/bench/scripts)
+  file(GLOB_RECURSE found CONFIGURE_DEPENDS RELATIVE ${folder} ${folder}/*_test.py)
+  list(APPEND script_tests ${found})
+endforeach()
+list(REMOVE_ITEM script_tests demo/demo_test.py mutation/mutant_sites_test.py)  # See ci/tools/suite/catalog.py.
 foreach(file IN LISTS script_tests)
   get_filename_component(name ${file} NAME_WE)
   string(REPLACE bisect_capsule bisect name ${name})

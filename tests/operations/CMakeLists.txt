@@ -30,6 +30,7 @@ set_tests_properties(operations_redis_events operations_feed operations_feed_grp
 add_executable(orrery_tls_client tls_client.cc)
 target_include_directories(orrery_tls_client PRIVATE ${PROJECT_SOURCE_DIR})
 target_link_libraries(orrery_tls_client PRIVATE orrery_client_package)
+set_tests_properties(operations_tls PROPERTIES REQUIRED_FILES ${CMAKE_BINARY_DIR}/orrery_tls_client)
 
 # The S3 location of backups against a mock, and against SeaweedFS, which the first run installs.
 foreach(name IN ITEMS s3_faults s3_server backup_s3)
@@ -41,6 +42,9 @@ endforeach()
 orrery_program(orrery_s3_conformance SOURCES ${PROJECT_SOURCE_DIR}/client/backup/stores/s3/s3_conformance_test.cc
   LIBRARIES orrery_backup_location TEST)
 orrery_program(orrery_location_client SOURCES location_client.cc LIBRARIES orrery_backup_location COMMAND)
+set_tests_properties(operations_s3_faults PROPERTIES REQUIRED_FILES ${CMAKE_BINARY_DIR}/orrery_location_client)
+set_tests_properties(operations_s3_server PROPERTIES
+  REQUIRED_FILES "${CMAKE_BINARY_DIR}/orrery_location_client;${CMAKE_BINARY_DIR}/orrery_s3_conformance")
 
 set_tests_properties(operations_prometheus operations_package operations_embedded_backup_s3 operations_s3_server
                      operations_backup_s3 operations_feed_grpc PROPERTIES LABELS outside)

@@ -1,9 +1,12 @@
 """ci/demo: a real cluster that grows, real data, killed stores; then the same in the simulator.
 
-Loads this machine's Debian package index into four store processes, until it has split into 20 regions or more. Adds a store
-and drains another while the load goes on and stores are killed with SIGKILL, then reads every record back. Runs bank transfers
-and keeps an index of the packages in transactions, while a store and the placement driver's leader are killed. Backs the cluster
-up under load and restores it into a smaller one. Runs the same kinds of workload twice in the simulator.
+Builds Orrery without optimization, which is quickest; --release builds the optimized programs, and gives them more to do.
+
+Loads this machine's Debian package index, or a sample of it, into four store processes while it splits into regions. Adds a
+store and drains another while the load goes on and stores are killed with SIGKILL, then reads every record back. Runs bank
+transfers and keeps an index of the packages in transactions, while a store and the placement driver's leader are killed.
+Backs the cluster up under load and restores it into a smaller one.
+Runs the same kinds of workload twice in the simulator.
 The last line is the path of a page that shows that run.
 
 ci/demo --clients shows programs written for TiKV instead: go-ycsb and one of ours in Go.
@@ -22,7 +25,7 @@ from common import (BUILD, CPUS, ROOT, Failure, build, capture, fresh_folder, he
                     start, stop, wait_for)
 from demo.demo_backup import back_up_and_restore
 from demo.demo_clients import show_clients
-from demo.demo_data import CONCURRENCY, Load, count_packages, debian_index, generated_index
+from demo.demo_data import CONCURRENCY, Load, count_packages, debian_index, generated_index, sample
 from demo.demo_transactions import busiest, kill, run_transactions
 
 STORES = 4
@@ -33,12 +36,16 @@ EXIT_UNAVAILABLE = 3
 Size = collections.namedtuple("Size", "folder regions clients seconds")
 # Some clients die or stand still on purpose, so that many are needed to keep the cluster busy.
 FULL = Size("demo", regions=20, clients=128, seconds=8)
+QUICK = Size("demo", regions=10, clients=32, seconds=8)
+QUICK_PACKAGES = 4000
 SHORT = Size("demo-short", regions=4, clients=8, seconds=4)
 
 
-def package_index(folder, short):
+def package_index(folder, short, preset):
     """The paragraphs of the packages, in a file."""
     text = generated_index(600) if short else debian_index(folder)
+    if preset == "quick":
+        text = sample(text, QUICK_PACKAGES)
     path = folder / "packages.txt"
     path.write_text(text, encoding="utf-8")
     return path
@@ -47,10 +54,10 @@ def package_index(folder, short):
 class SimulatorBuild:
     """`orrery-sim` is compiled while the cluster runs, which begins minutes earlier that way."""
 
-    def __init__(self, folder):
+    def __init__(self, folder, preset):
         self.log = folder / "simulator-build.log"
         with self.log.open("w") as log:
-            self.process = start(["nice", "cmake", "--build", "--preset", "release", "-j", CPUS, "--target", "orrery-sim"],
+            self.process = start(["nice", "cmake", "--build", "--preset", preset, "-j", CPUS, "--target", "orrery-sim"],
                                  stdout=log, stderr=subprocess.STDOUT)
 
     def finish(self):
@@ -145,9 +152,8 @@ def real_cluster(cluster, index, regions):
     return newcomer
 
 
-def simulated():
+def simulated(simulator):
     heading(f"the same in the simulator, twice: scenario demo, seed {SEED}")
-    simulator = program("orrery-sim")
     fingerprints = []
     for run in (1, 2):
         code, report = simulate(simulator, "demo", SEED)
@@ -162,23 +168,26 @@ def simulated():
         raise Failure("two runs of one seed differ")
 
 
-def write_page(folder):
+def write_page(simulator, folder):
     page = folder / "simulated-run.html"
-    must([program("orrery-sim"), "view", "--scenario", "demo", "--scenarios-dir", ROOT / "workloads" / "scenarios",
+    must([simulator, "view", "--scenario", "demo", "--scenarios-dir", ROOT / "workloads" / "scenarios",
           "--seed", SEED, "-o", page], "orrery-sim view", timeout=300)
     return page
 
 
-def next_steps():
+def next_steps(preset):
     heading("what to try next")
-    say("""./ci/demo --stay                                              leaves the cluster up, with a shell
-build/release/orrery-sim run --scenario everything --seed 1   every kind of fault in one simulated minute
-build/release/orrery-sim view --scenario canary --seed 7      a run that loses data, as a page""")
+    steps = {"./ci/demo --stay" + " --release" * (preset == "release"): "leaves the cluster up, with a shell",
+             f"build/{preset}/orrery-sim run --scenario everything --seed 1": "every kind of fault in one simulated minute",
+             f"build/{preset}/orrery-sim view --scenario canary --seed 7": "a run that loses data, as a page"}
+    if preset == "quick":
+        steps["./ci/demo --release"] = "builds the optimized programs: these are not, and are slow"
+    say("\n".join(f"{command:<{max(map(len, steps))}}   {effect}" for command, effect in steps.items()))
 
 
 def shell(cluster):
     heading("the cluster stays up; type help, end with ^D")
-    say(f"  from elsewhere: build/release/orrery kv get bash --config {cluster.config.relative_to(ROOT)}")
+    say(f"  from elsewhere: {cluster.orrery.relative_to(ROOT)} kv get bash --config {cluster.config.relative_to(ROOT)}")
     # In our own process group, because it owns the terminal.
     subprocess.run([str(cluster.orrery), "kv", "shell", "--config", str(cluster.config)], check=False)
 
@@ -188,22 +197,27 @@ def main():
     parser.add_argument("--stay", action="store_true", help="leave the cluster up and open a shell on it")
     parser.add_argument("--clients", action="store_true", help="show programs written for TiKV on the cluster; needs Go")
     parser.add_argument("--short", action="store_true", help="every stage on a little generated data; needs no network")
-    parser.add_argument("--no-build", action="store_true", help="use the programs in build/release as they are")
+    parser.add_argument("--release", action="store_true", help="use the optimized build, which takes three times as long")
+    parser.add_argument("--no-build", action="store_true",
+                        help="use the programs in build/quick as they are; with --release or if there are none, in build/release")
     arguments = parser.parse_args()
+    only_release_is_built = not (BUILD / "quick" / "orrery").exists() and (BUILD / "release" / "orrery").exists()
+    preset = "release" if arguments.release or (arguments.no_build and only_release_is_built) else "quick"
     if arguments.clients:
-        return show_clients(shell if arguments.stay else None, arguments.no_build)
+        return show_clients(shell if arguments.stay else None, arguments.no_build, preset)
 
-    size = SHORT if arguments.short else FULL
+    size = SHORT if arguments.short else QUICK if preset == "quick" else FULL
     if not arguments.no_build:
         heading("building the database: some minutes the first time")
-        build("release", "orrery", quiet=not sys.stdout.isatty())
+        build(preset, "orrery", quiet=not sys.stdout.isatty())
     folder = fresh_folder(BUILD / size.folder)
-    simulator_build = None if arguments.no_build else SimulatorBuild(folder)
-    index = package_index(folder, arguments.short)
+    simulator_build = None if arguments.no_build else SimulatorBuild(folder, preset)
+    index = package_index(folder, arguments.short, preset)
     # Regions are small enough for this machine's index to fill more of them than are waited for.
     share = index.stat().st_size * 4 // 5
     split_bytes = max(SPLIT_BYTES_MIN, share // size.regions)
-    with DevCluster(folder / "cluster", STORES, more=["--pds", 3, "--split-bytes", split_bytes]) as cluster:
+    with DevCluster(folder / "cluster", STORES, more=["--pds", 3, "--split-bytes", split_bytes],
+                    orrery=program("orrery", preset)) as cluster:
         heading(f"a cluster of {STORES} processes is serving, with real sockets and disks")
         say("\n".join(line for line in cluster.lines if line.startswith("cluster page")))
         newcomer = real_cluster(cluster, index, share // split_bytes)
@@ -212,9 +226,9 @@ def main():
         if simulator_build:
             heading("building the simulator")
             simulator_build.finish()
-        simulated()
-        page = write_page(folder)
-        next_steps()
+        simulated(program("orrery-sim", preset))
+        page = write_page(program("orrery-sim", preset), folder)
+        next_steps(preset)
         if arguments.stay:
             shell(cluster)
         stop(newcomer)

@@ -29,6 +29,6 @@ def back_up_and_restore(cluster: DevCluster, index: pathlib.Path, folder: pathli
     under_load = json.loads(must([cluster.orrery, "backup", "list", location, "-o", "json"], "orrery backup list", 60))[0]["id"]
 
     heading(f"restoring the first backup into a new cluster of {RESTORED_STORES} stores")
-    with DevCluster(folder / "restored", RESTORED_STORES) as restored:
+    with DevCluster(folder / "restored", RESTORED_STORES, cluster.orrery) as restored:
         say(orrery(restored, "restore", location, "--backup", under_load))
         say(orrery(restored, "kv", "verify", index, "--concurrency", CONCURRENCY))

@@ -9,7 +9,7 @@ import shutil
 import time
 
 from clusters import DevCluster
-from common import BUILD, ROOT, Failure, build, fresh_folder, must, say, section, start, stop
+from common import BUILD, ROOT, Failure, build, fresh_folder, must, program, say, section, start, stop
 from demo.demo_transactions import busiest, kill
 
 PROGRAMS = ROOT / "tests" / "clients"
@@ -63,15 +63,15 @@ def move_money(program, cluster):
     say("the total was conserved")
 
 
-def show_clients(stay, no_build):
+def show_clients(stay, no_build, preset):
     """`stay`: called with the cluster before it ends, or None."""
     section("building the programs")
     bench, money = build_go("ycsb", ".", "ycsb"), build_go("go", "./money", "money")
     if not no_build:
         section("building the database")
-        build("release", "orrery")
+        build(preset, "orrery")
     section("a cluster of 3 processes that speaks TiKV's protocol")
-    with DevCluster(fresh_folder(BUILD / "demo") / "cluster", tikv=True) as cluster:
+    with DevCluster(fresh_folder(BUILD / "demo") / "cluster", orrery=program("orrery", preset), tikv=True) as cluster:
         say("\n".join(line for line in cluster.lines if line.startswith(("cluster", "  store", "PD for"))))
         load(bench, cluster)
         move_money(money, cluster)

@@ -33,6 +33,14 @@ def debian_index(folder: pathlib.Path) -> str:
     return text
 
 
+def sample(text: str, count: int) -> str:
+    """About `count` of the packages, evenly spread, and the essential ones, which the demo suggests looking up."""
+    packages = text.strip("\n").split("\n\n")
+    step = max(1, len(packages) // count)
+    return "".join(f"{package}\n\n" for number, package in enumerate(packages)
+                   if number % step == 0 or "\nEssential: yes" in package)
+
+
 def generated_index(count: int) -> str:
     """Made-up packages in the same format."""
     draw = random.Random(1)

@@ -5,12 +5,14 @@ import unittest
 
 from common import capture
 
+PRESET = sys.argv[1] if len(sys.argv) > 1 else "quick"
 SCREEN_LINES, SCREEN_COLUMNS = 24, 120
 
 
 class Demo(unittest.TestCase):
     def test_short_form(self):
-        done = capture([sys.executable, "ci/tools/run.py", "demo.demo", "--short", "--no-build"], timeout=1500)
+        done = capture([sys.executable, "ci/tools/run.py", "demo.demo", "--short", "--no-build",
+                        *["--release"] * (PRESET == "release")], timeout=1500)
         self.assertEqual(done.exit_code, 0, done.output + done.errors)
         lines = done.output.splitlines()
         self.assertTrue(lines[-1].endswith(".html") and os.path.isfile(lines[-1]), lines[-1])
@@ -19,4 +21,4 @@ class Demo(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    unittest.main(argv=sys.argv[:1])

@@ -76,11 +76,11 @@ TOOLS: dict[str, Callable[[list[str]], list[str]]] = {
     "ruff": run_ruff, "mypy": run_mypy, "tsc": run_tsc, "clang-format": run_clang_format, "clang-tidy": run_clang_tidy}
 
 
-def check(tool: str, score: Score) -> None:
-    """Prints what the tool finds in the added files."""
+def check(tool: str, score: Score, files: list[str] | None = None, run: Callable[[list[str]], list[str]] | None = None) -> None:
+    """Prints what the tool finds in `files`, by default in all added ones. `run` is for a tool that TOOLS does not have."""
     began = time.monotonic()
     try:
-        findings = TOOLS[tool](added_files(ROOT))
+        findings = (run or TOOLS[tool])(added_files(ROOT) if files is None else files)
     except Failure as failure:
         findings = [str(failure)]
     say("\n".join([*findings, f"{tool}: {len(findings)} findings, {time.monotonic() - began:.0f} s"]))

@@ -76,11 +76,13 @@ def main():
     fresh_folder(FOLDER / "findings")
     section(f"{len(chosen)} targets, {arguments.seconds} s each, {arguments.jobs} at a time")
     with concurrent.futures.ThreadPoolExecutor(max(1, arguments.jobs)) as pool:
-        results = list(pool.map(lambda target: fuzz(target, arguments.seconds), chosen))
+        results = []
+        for row, complaint in pool.map(lambda target: fuzz(target, arguments.seconds), chosen):
+            results.append((row, complaint))
+            if complaint:  # At once, because ci/nightly may stop this script.
+                say(f"FINDING {complaint}\n")
     say(table(["target", "corpus", "runs", "coverage", "result"], [row for row, _ in results]))
     complaints = [complaint for _, complaint in results if complaint]
-    for complaint in complaints:
-        say(f"\nFINDING {complaint}")
     say(f"{len(results) - len(complaints)} passed, {len(complaints)} failed")
     return 1 if complaints else 0
 

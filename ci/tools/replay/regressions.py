@@ -144,6 +144,8 @@ def verdict(complain, regression):
         complaint = complain(regression)
     except Failure as failure:
         complaint = str(failure).splitlines()[0]
+    if complaint is not None:  # At once, because ci/nightly may stop this script.
+        say(f"FAILED {regression.name}: {complaint}")
     return "ok" if complaint is None else f"FAILED: {complaint}"
 
 

@@ -1,4 +1,4 @@
-""".ci/run: ./ci/test, ./ci/lint and ./ci/test --outside, each whatever became of the one before.
+""".ci/run: ./ci/test, ./ci/lint and the second tier of tests on the release build, each whatever became of the one before.
 
 Ends with the time of each, and the line "N passed, N failed" for all of them.
 """
@@ -8,13 +8,14 @@ import subprocess
 import time
 
 from common import run_main, say, section, start, stop, table
+from process_tree import end_with_parent
 from score import Score
 
-STAGES = ("./ci/test", "./ci/lint", "./ci/test --outside")
+STAGES = ("./ci/test", "./ci/lint", "./ci/test --second-tier")
 
 
 def run_stage(command: str, score: Score) -> None:
-    process = start(command.split(), stdout=subprocess.PIPE, text=True, errors="replace")
+    process = start(command.split(), stdout=subprocess.PIPE, text=True, errors="replace", preexec_fn=end_with_parent)
     lines = []
     for line in process.stdout:
         lines.append(line.rstrip("\n"))

@@ -7,7 +7,8 @@ import unittest
 
 from common import ROOT
 from score import Score
-from suite.pool import Check, labels_of_tests, run_pool
+from suite.catalog import Test, declared_tests
+from suite.pool import run_pool
 
 TESTS = """
 add_test(passes /bin/true)
@@ -24,7 +25,7 @@ class Skips(unittest.TestCase):
     def score(self, may_skip):
         (self.folder / "CTestTestfile.cmake").write_text(TESTS)
         score = Score(may_skip)
-        run_pool(score, self.folder, labels_of_tests(self.folder), [])
+        run_pool(score, self.folder, list(declared_tests(self.folder)))
         return score
 
     def client_test(self, language):
@@ -39,17 +40,17 @@ class Skips(unittest.TestCase):
         self.assertEqual(score.last_line(), "1 passed, 2 failed")
         self.assertIn("test skips did not run: no Go", score.failures)
 
-    def test_only_chosen_tests_run_and_one_without_a_result_fails(self):
+    def test_only_chosen_tests_run_and_one_that_cannot_start_fails(self):
         (self.folder / "CTestTestfile.cmake").write_text(TESTS)
         score = Score(may_skip=True)
-        run_pool(score, self.folder, {"passes": [], "unknown": []},
-                 [Check("good", ["test", "a b", "=", "a b"]), Check("bad", ["false"])])
-        self.assertEqual((score.passed, score.failures), (2, ["test unknown: not run", "test bad: fail"]))
+        run_pool(score, self.folder, [next(declared_tests(self.folder)), Test("unknown", ["true"], {"REQUIRED_FILES": "/no/such"}),
+                                      Test("good", ["test", "a b", "=", "a b"]), Test("bad", ["false"])])
+        self.assertEqual((score.passed, score.failures), (2, ["test unknown: notrun", "test bad: fail"]))
 
     def test_the_summary_says_why_a_test_failed(self):
         (self.folder / "CTestTestfile.cmake").write_text(TESTS)
         score = Score(may_skip=True)
-        run_pool(score, self.folder, {}, [Check("bad", [sys.executable, "-c", "assert 1 == 2, 'one is not two'"])])
+        run_pool(score, self.folder, [Test("bad", [sys.executable, "-c", "assert 1 == 2, 'one is not two'"])])
         self.assertEqual(score.failures, ["test bad: fail: AssertionError: one is not two"])
 
     def test_a_script_that_ends_without_its_counts_fails(self):

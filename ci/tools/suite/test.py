@@ -1,70 +1,112 @@
-"""ci/test: builds the release preset, then runs the tests, a short demo, the regression capsules and some seeds.
+"""ci/test: builds Orrery without optimization (the preset `quick`), and runs the first of three tiers of tests.
 
-It needs only the distribution's packages, and installs those that are missing. Each scenario runs its first seeds, and the very
-first of them twice: two runs of one seed must have one fingerprint. Ends with the line "N passed, N failed"; ", N skipped"
-follows if a test lacks its toolchain, which is a failure with --no-skips, the default where CI=true.
+The first tier has tests of every folder, real processes through each protocol, released data, a short demo and some seeds.
+.ci/run adds the second, and --full runs all three. tests/tiers.txt says which test is where.
+
+Installs the packages that are missing. Ends with the line "N passed, N failed"; ", N skipped" follows if a test lacks its
+toolchain, which is a failure with --no-skips, the default where CI=true.
 """
 
 import argparse
+import collections
 import os
+import subprocess
 import sys
+import tempfile
+from collections.abc import Sequence
 
-from replay import regressions
-from suite import smoke
-from common import BUILD, build, run_main, scenario_names, section, stage
-from suite.pool import Check, labels_of_tests, run_pool
+from common import BUILD, ROOT, build, commit, configure, run_main, say, section, stage, start, stop, write_result
 from score import Score
+from suite import changes, tiers
+from suite.catalog import SEEDS_RUN_TWICE, Test, tests_of
+from suite.running import build_for, run_tests
 
-SEEDS, SEEDS_IF_FULL = 3, 20
-CLANG_PYTHON = os.environ.get("ORRERY_CLANG_PYTHON", "/usr/bin/python3")  # As in ci/mutate.
-# The longest come first, so that none of them is left to run alone at the end.
-FIRST = ["smoke_.*", "clients_.*", "bad_input_ctl_property", "operations_(backup|access|cluster_page|resources)",
-         "orrery_.*_command_test", "demo", "releases", "orrery_(cluster|tikv|redis|faults).*", "operations_.*", "bad_input_.*",
-         "orrery_.*_test", "seed_(everything|transactions).*"]
+SEEDS_IF_FULL = 20
 
 
-def script(name, *words):
-    return [sys.executable, "ci/tools/run.py", name, *words]
+def say_what_is_left(tests: Sequence[Test]) -> None:
+    costs = tiers.read_costs()
+    left = collections.Counter(tiers.tier_of(test, costs) for test in tests)
+    if left[tiers.SECOND]:
+        say(f"left to .ci/run: {left[tiers.SECOND]} longer tests and seeds, the regression capsules and the static checks")
+    say(f"left to ./ci/test --full: {left[tiers.THIRD]} tests and seeds that take long or need outside programs, and further seeds")
 
 
-def own_checks(seeds, double_runs):
-    return [
-        Check("demo", script("demo.demo_test"), computes=False),
-        Check("ci_bench_page_test", script("bench_page_test")),
-        Check("ci_mutate_test", script("mutation.mutate_test")),
-        Check("mutants_apply", script("mutation.mutants", "--check")),
-        *(Check(f"regression_{one.name}", ["env", "ORRERY_NO_BUILD=1", *script("replay.regressions", "--clean-only", "--only", one.name)])
-          for one in regressions.load()),
-        *(Check(f"seed_{scenario}_{seed}", script("suite.check_seed", scenario, seed, *["--twice"] * (seed <= double_runs)))
-          for seed in range(1, seeds + 1) for scenario in scenario_names())]
+def run_tier(score: Score, tier: int, seeds: int | None = None) -> None:
+    """The first tier or the second. `seeds` replaces the tier's own choice of seeds by so many of each scenario."""
+    preset = "quick" if tier == tiers.FIRST else "release"
+    configure(preset)
+    costs = tiers.read_costs()
+    tests = tests_of(preset, SEEDS_RUN_TWICE if seeds is None else seeds)
+    chosen = [test for test in tests if tiers.tier_of(test, costs) == tier or (seeds is not None and tiers.seed_of(test))]
+    build_for(preset, chosen)
+    run_tests(score, preset, chosen)
+    section("summary")
+    say_what_is_left([test for test in tests if test not in chosen and tiers.tier_of(test, costs) > tier])
 
 
-def main():
+def run_full(score: Score, seeds: int, only_outside: bool) -> None:
+    """Everything runs on the release build, so that the first tier sees the optimized code too."""
+    with stage("building"):
+        build("release", "all", "benchmarks")
+        build("quick", "orrery", "orrery-sim")
+    run_tests(score, "release", [test for test in tests_of("release", seeds) if test.has("outside") or not only_outside])
+    section("summary")
+    if not only_outside and not score.failures and not score.skipped and not commit().endswith("+changes"):
+        write_result("tests", {"passed": True, "seeds": seeds})  # ci/nightly does not repeat it.
+
+
+def run_changed(score: Score) -> None:
+    """Runs the affected tests of the first tier, and edited tests of any tier. The static checks run while it builds."""
+    files = changes.changed_files()
+    say(f"{len(files)} changed files: {', '.join(files[:5])}{', ...' * (len(files) > 5)}")
+    with tempfile.TemporaryFile("w+") as output:
+        linter = start([sys.executable, ROOT / "ci" / "tools" / "run.py", "linting.changed", *files], stdout=output,
+                       stderr=subprocess.STDOUT)
+        configure("quick")
+        costs = tiers.read_costs()
+        graph = changes.Graph((BUILD / "quick" / "targets.txt").read_text())
+        # The static checks apply the house rules to the changed files, so the test `lint` need not read all others.
+        tests = [test for test in changes.affected(tests_of("quick", SEEDS_RUN_TWICE), files, graph, BUILD / "quick")
+                 if test.name != "lint"]
+        chosen = [test for test in tests if tiers.tier_of(test, costs) == tiers.FIRST
+                  or (changes.is_edited(test, files, graph) and not test.has("outside") and not tiers.seed_of(test))]
+        build_for("quick", chosen)
+        run_tests(score, "quick", chosen)
+        section("static checks of the changed files")
+        linter.wait()
+        output.seek(0)
+        lines = output.read().splitlines()
+    say("\n".join(lines[:-1]))
+    score.add_script("static checks", stop(linter), lines)
+    section("summary; the change can affect these too")
+    say_what_is_left([test for test in tests if test not in chosen])
+
+
+def main() -> int:
     parser = argparse.ArgumentParser(prog="ci/test", description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
     part = parser.add_mutually_exclusive_group()
+    part.add_argument("--changed", action="store_true",
+                      help="only what the uncommitted and unpushed work, or else the last commit, can affect; with its lint")
+    part.add_argument("--full", action="store_true",
+                      help=f"every test on the release build, with {SEEDS_IF_FULL} seeds of each scenario")
     part.add_argument("--outside", action="store_true",
-                      help="instead: the tests with outside clients, servers and tools, and a smoke test of each script in ci/")
-    part.add_argument("--full", action="store_true", help=f"both parts, with {SEEDS_IF_FULL} seeds, two of them run twice")
-    parser.add_argument("--seeds", type=int, default=os.environ.get("ORRERY_TEST_SEEDS"), help=f"per scenario (default {SEEDS})")
+                      help="only that part of --full which needs outside clients, servers, tools or another build")
+    part.add_argument("--second-tier", action="store_true", help=argparse.SUPPRESS)  # For .ci/run.
+    parser.add_argument("--seeds", type=int, default=os.environ.get("ORRERY_TEST_SEEDS"), help="run so many of each scenario")
     parser.add_argument("--seed-seconds", help=argparse.SUPPRESS)  # Accepted for old callers: every seed runs.
     parser.add_argument("--no-skips", action="store_true", default=os.environ.get("CI") == "true",
                         help="a test that cannot run here fails")
     arguments = parser.parse_args()
-    own, outside = not arguments.outside, arguments.outside or arguments.full
-    seeds = (SEEDS_IF_FULL if arguments.full else SEEDS) if arguments.seeds is None else arguments.seeds
-
-    with stage("building"):
-        build("release", "all", *["benchmarks"] * outside)
-    tests = {name: labels for name, labels in labels_of_tests(BUILD / "release").items()
-             if (outside if "outside" in labels else own)}
-    checks = own_checks(seeds, 2 if arguments.full else 1) if own else []
-    if outside:
-        checks += [Check(f"smoke_{project}", script("suite.smoke", "--project", project), computes=False) for project in smoke.PROJECTS]
-        checks.append(Check("ci_mutant_sites_test", [CLANG_PYTHON, "ci/tools/run.py", "mutation.mutant_sites_test"]))
     score = Score(may_skip=not arguments.no_skips)
-    with stage(f"{len(tests) + len(checks)} tests"):
-        run_pool(score, BUILD / "release", tests, checks, FIRST)
-    section("summary" + ("; `ctest --test-dir build/release/pool -R NAME` repeats a test" if score.failures else ""))
+    if arguments.changed:
+        run_changed(score)
+    elif arguments.full or arguments.outside:
+        run_full(score, SEEDS_IF_FULL if arguments.seeds is None else arguments.seeds, arguments.outside)
+    elif arguments.second_tier:
+        run_tier(score, tiers.SECOND)
+    else:
+        run_tier(score, tiers.FIRST, arguments.seeds)
     return score.finish()
 
 
