@@ -116,7 +116,7 @@ Status RocksCore::ExpandRanges(const WriteBatch& batch, WriteBatch* expanded) {
       return;
     }
     if (change.kind == WriteBatch::Kind::kDelete) return expanded->Delete(change.family, change.key);
-    ORRERY_ASSERT(change.family != ColumnFamily::kRaft || !journal.active());
+    ORRERY_ASSERT(log->AllowsRangeDeletion(change.family));
     rocksdb::ReadOptions read = WalkOptions();
     const rocksdb::Slice upper = ToSlice(change.value);
     read.iterate_upper_bound = &upper;
@@ -197,7 +197,7 @@ Status RocksCore::Apply(const WriteBatch& batch) {
   if (runtime.probes.Buggify("storage.engine.buffers_full", 0.01) || journal.is_starting()) {
     written = rocksdb::Status::Incomplete();
   } else {
-    Inline([&] { written = journal.active() ? journal.Apply(*applied) : Write(*applied); });
+    Inline([&] { written = log->Apply(*applied); });
   }
   if (written.IsIncomplete()) {
     ORRERY_PROBE(runtime.probes, "storage.engine.write_stall");
@@ -208,11 +208,12 @@ Status RocksCore::Apply(const WriteBatch& batch) {
   return WriteStatus(FromRocks(written), "write");
 }
 
-rocksdb::Status RocksCore::Write(const WriteBatch& batch) {
+rocksdb::Status RocksCore::Write(const WriteBatch& batch, WalUse wal_use) {
+  ORRERY_ASSERT((wal_use == WalUse::kThrough) == (log == &wal));
   if (batch.empty()) return rocksdb::Status::OK();
   rocksdb::WriteOptions write;
   write.no_slowdown = true;  // Else a full buffer would put the loop to sleep.
-  write.disableWAL = journal.active();
+  write.disableWAL = wal_use == WalUse::kBypass;
   rocksdb::Status written = WriteInPlace(*db, write, batch, write.disableWAL ? Bytes() : marker.Next());
   ORRERY_ASSERT_THAT(!written.IsInvalidArgument(), written.ToString());
   if (!written.ok()) return written;
@@ -223,23 +224,7 @@ rocksdb::Status RocksCore::Write(const WriteBatch& batch) {
 
 Status RocksCore::Sync(Lane lane) {
   while (journal.is_starting()) runtime.scheduler.SleepFor(kRetryPause);
-  return journal.active() ? journal.Sync(lane) : SyncWal(lane);
-}
-
-Status RocksCore::SyncWal(Lane lane) {
-  // On the loop, which is the only writer: beside a write under way the log may end within a record.
-  Result<WalMarker::Position> position = WalMarker::Position();
-  Inline([&] { position = marker.Here(*db); });
-  ORRERY_RETURN_IF_ERROR(WriteStatus(position.status(), "sync"));
-  rocksdb::Status outcome;
-  InJob(lane, [&] { outcome = sync_barrier->SyncWal(*db); });
-  if (outcome.ok()) {
-    marker.Synced(*position);
-    synced.log = {position->log, position->bytes};
-  }
-  Status status = FromRocks(outcome);
-  if (status.code() == StatusCode::kBusy) status = Status(StatusCode::kIoError, std::string(status.message()));
-  return WriteStatus(status, "sync");
+  return log->Sync(lane);
 }
 
 Status RocksCore::NoteManifestSize() {

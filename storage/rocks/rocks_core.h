@@ -23,6 +23,7 @@
 #include "storage/rocks/compaction_guard.h"
 #include "storage/rocks/job_errors.h"
 #include "storage/rocks/rocks_journal.h"
+#include "storage/rocks/rocks_wal.h"
 #include "storage/wal/synced_sizes.h"
 #include "storage/wal/wal_check.h"
 #include "storage/wal/wal_sync_barrier.h"
@@ -80,11 +81,11 @@ struct RocksCore {
   void ShowImport(const KeyRange& range);
   /// Applies on the loop. kBusy when RocksDB would stall. Does not suspend.
   Status Apply(const WriteBatch& batch);
-  /// Puts rows into RocksDB: through its write-ahead log unless there is a journal. Inside RocksDB, on the loop.
-  rocksdb::Status Write(const WriteBatch& batch);
+  enum class WalUse { kThrough, kBypass };
+  /// Puts rows into RocksDB, through its write-ahead log or past it. Inside RocksDB, on the loop.
+  rocksdb::Status Write(const WriteBatch& batch, WalUse wal_use);
   /// Makes everything applied so far durable. Suspends.
   Status Sync(Lane lane);
-  Status SyncWal(Lane lane);
   /// Apply, with retries while memory is full, and Sync. Suspends.
   Status ApplyDurably(const WriteBatch& batch);
   /// Writes out the memory of one family. Suspends.
@@ -113,7 +114,9 @@ struct RocksCore {
   /// Flushing all that the log holds needs about its size.
   const std::shared_ptr<CompactionGuard> compaction_guard =
       std::make_shared<CompactionGuard>(runtime.disk, options.wal_bytes_max);
+  RocksWal wal{*this};
   RocksJournal journal{*this};
+  RocksLog* log = &wal;  ///< The one in use. Once the journal is recovered or started, it takes over for good.
   // Die behind the DB, the outer one first.
   std::unique_ptr<rocksdb::Env> log_env;      ///< The host's, with logs begun in order.
   std::unique_ptr<rocksdb::Env> journal_env;  ///< That, with the journal ahead of the tables.

@@ -164,8 +164,7 @@ std::unique_ptr<EngineIterator> RocksEngine::NewIterator(const KeyRange& range) 
 }
 
 Status RocksEngine::ScanNow(const KeyRange& range, FunctionRef<bool(ByteView, ByteView)> visit) {
-  if (range.family == ColumnFamily::kRaft && core_->journal.active()) return core_->journal.ScanNow(range, visit);
-  return RocksScanNow(*core_, nullptr, range, visit);
+  return core_->log->ScanNow(range, visit);
 }
 
 std::unique_ptr<EngineSnapshot> RocksEngine::TakeSnapshot() {
@@ -234,12 +233,12 @@ std::vector<EngineFigure> RocksEngine::Figures() {
   figures.push_back({.name = "read_cache_bytes", .value = core_->caches.bytes()});
   figures.push_back({.name = "lookups", .value = core_->lookups});
   figures.push_back({.name = "written_rows", .value = core_->written_rows});
-  if (core_->journal.active()) core_->journal.AddFigures(figures);
+  core_->log->AddFigures(figures);
   return figures;
 }
 
 Status RocksEngine::Flush() {
-  return core_->journal.active() ? core_->journal.Empty(false) : core_->FlushFamilies();
+  return core_->log->Empty(false);
 }
 
 }  // namespace orrery

@@ -291,7 +291,7 @@ Status RocksImport::Finish(const WriteBatch& final_batch) {
 Status CompleteImport(RocksCore& core, ByteView import_key, const PendingImport& pending) {
   ORRERY_RETURN_IF_ERROR(core.WriteStatus(Ingest(core, pending), "ingest"));
   ORRERY_PROBE(core.runtime.probes, "storage.import.ingested");
-  if (core.journal.active()) core.journal.NoteIngested(pending);
+  core.log->NoteIngested(pending);
   for (const KeyRange& range : RangesOf(pending)) core.ShowImport(range);
   core.present.reset();
   for (const KeyRange& range : RangesOf(pending)) core.caches.OnReplaced(range);

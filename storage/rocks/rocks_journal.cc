@@ -76,6 +76,7 @@ void RocksJournal::Activate(journal::Resumption resumption) {
   salt_ = resumption.salt;
   writer_.emplace(core_.runtime.disk, core_.options.folder, core_.options.wal_bytes_max, std::move(resumption));
   is_active_ = true;
+  core_.log = this;
 }
 
 Status RocksJournal::Recover(journal::Reader& reader) {
@@ -94,12 +95,12 @@ Status RocksJournal::Recover(journal::Reader& reader) {
 }
 
 Status RocksJournal::Start() {
-  if (active()) return Status::Ok();
+  if (is_active_) return Status::Ok();
   ORRERY_ASSERT(!is_starting_);
   is_starting_ = true;
   const journal::Checkpoint first{.salt = core_.runtime.random.Split("journal").NextU64(), .manifest = {}};
   // A crash must keep a prefix of the batches: all of the write-ahead log before any of the journal.
-  Status status = core_.SyncWal(Lane::kCommit);
+  Status status = core_.wal.Sync(Lane::kCommit);
   if (status.ok()) {
     core_.runtime.offload.Run(Lane::kCommit, [&] {
       status = core_.runtime.disk.WriteFileDurably(journal::CheckpointPath(core_.options.folder),
@@ -116,6 +117,10 @@ Status RocksJournal::Start() {
   WriteBatch mark;
   mark.Put(ColumnFamily::kMeta, kFormatKey, format);
   return core_.ApplyDurably(mark);
+}
+
+uint64_t RocksJournal::storage_format() const {
+  return kJournaledStorageFormat;
 }
 
 /// The body of a kPatchedBatch; empty if no value can be left out.
@@ -161,9 +166,10 @@ rocksdb::Status RocksJournal::Apply(const WriteBatch& batch) {
       if (!stays) rest.Add(change);
     });
   }
+  const WriteBatch& rows = has_log_rows ? rest : batch;
   const Bytes patched = has_log_rows ? Bytes() : Patched(batch);
   const std::lock_guard lock(applying_);
-  if (rocksdb::Status written = core_.Write(has_log_rows ? rest : batch); !written.ok()) return written;
+  if (rocksdb::Status written = core_.Write(rows, RocksCore::WalUse::kBypass); !written.ok()) return written;
   if (!patched.empty()) {
     ORRERY_PROBE(core_.runtime.probes, "storage.journal.value_referred_to");
     writer_->Append(RecordKind::kPatchedBatch, patched, batch.count());
@@ -201,6 +207,7 @@ Status RocksJournal::ReadHeld(const journal::HeldRows::value_type& row, journal:
 }
 
 Status RocksJournal::ScanNow(const KeyRange& range, FunctionRef<bool(ByteView, ByteView)> visit) {
+  if (range.family != ColumnFamily::kRaft) return RocksScanNow(core_, nullptr, range, visit);
   journal::SegmentFiles files(core_.runtime.disk, core_.options.folder);
   auto next = held_.lower_bound(LogRow::AtOrBefore(range.begin));
   Status read;
@@ -232,7 +239,7 @@ Status RocksJournal::WriteUnjournaled(FunctionRef<const WriteBatch&()> batch) {
   while (true) {
     rocksdb::Status written;
     const WriteBatch& rows = batch();
-    core_.Inline([&] { written = core_.Write(rows); });
+    core_.Inline([&] { written = core_.Write(rows, RocksCore::WalUse::kBypass); });
     core_.present.reset();
     if (!written.IsIncomplete()) return FromRocks(written);
     ORRERY_RETURN_IF_ERROR(core_.CheckJobs("journal"));

@@ -16,6 +16,7 @@
 #include "storage/journal/reader.h"
 #include "storage/journal/writer.h"
 #include "storage/pending_import.h"
+#include "storage/rocks/rocks_log.h"
 
 namespace orrery {
 
@@ -24,41 +25,35 @@ struct RocksCore;
 /// The journal of an open engine (docs/internals/decisions/0021-journal.md). Once it is active, every batch is appended
 /// to it, log rows stay there alone until they are old, and the rest enters RocksDB without a write-ahead log. Every
 /// error has stopped the store. Internal; owned by the core, and used on its loop unless a function says otherwise.
-class RocksJournal {
+class RocksJournal final : public RocksLog {
  public:
   explicit RocksJournal(RocksCore& core) : core_(core) {}
 
   /// `base`, except that no table is written before the journal holds all of its rows durably. Both outlive the result.
   std::unique_ptr<rocksdb::Env> Wrap(rocksdb::Env* base);
-  /// Activates a journal that `reader` has checked, and replays it. Call Empty before log rows are read. Its errors do
-  /// not stop the store. Suspends.
+  /// Activates a journal that `reader` has checked, and replays it. Call FinishRecovery before log rows are read. Its
+  /// errors do not stop the store. Suspends.
   Status Recover(journal::Reader& reader);
   /// As Engine::StartJournal.
   Status Start();
-  /// Starts and ends the fiber that keeps the journal within its size. Neither suspends.
-  void StartKeeper();
+  /// Ends the fiber of StartKeeper, if there is one. Does not suspend.
   void StopKeeper() { keeper_.Reset(); }
-
-  bool active() const { return writer_.has_value(); }
   /// While it is, no batch may be applied or synced.
   bool is_starting() const { return is_starting_; }
 
-  // The others require active().
-  /// Incomplete if RocksDB or the journal is full. Requires: no ranges. Inside RocksDB.
-  rocksdb::Status Apply(const WriteBatch& batch);
-  /// Call it after the tables are in the engine. Does not suspend.
-  void NoteIngested(const PendingImport& import);
-  /// As Engine::Sync. Suspends.
-  Status Sync(Lane lane);
-  /// As EngineReader::ScanNow of ColumnFamily::kRaft.
-  Status ScanNow(const KeyRange& range, FunctionRef<bool(ByteView key, ByteView value)> visit);
-  /// Moves everything into tables. With `keeps_spares`, as many free files stay as were needed since the last call.
-  /// Suspends.
-  Status Empty(bool keeps_spares);
-
+  // These require an active journal, so they are called through RocksCore::log.
+  uint64_t storage_format() const override;
+  bool AllowsRangeDeletion(ColumnFamily family) const override { return family != ColumnFamily::kRaft; }
+  void StartKeeper() override;
+  Status FinishRecovery() override { return Empty(false); }
+  rocksdb::Status Apply(const WriteBatch& batch) override;
+  void NoteIngested(const PendingImport& import) override;
+  Status Sync(Lane lane) override;
+  Status ScanNow(const KeyRange& range, FunctionRef<bool(ByteView key, ByteView value)> visit) override;
+  Status Empty(bool keeps_spares) override;
   /// Whether Empty could free more than one segment.
-  bool has_garbage() const { return writer_->files() > 1; }
-  void AddFigures(std::vector<EngineFigure>& figures) const;
+  bool has_garbage() const override { return writer_->files() > 1; }
+  void AddFigures(std::vector<EngineFigure>& figures) const override;
 
  private:
   class FileSystem;

@@ -62,18 +62,15 @@ class DeletionFlusher {
                       core_.Property(family, RocksProperties::kLiveBlobFileSize);
       }
     });
-    const bool journal_has_garbage = core_.journal.active() && core_.journal.has_garbage();
+    const bool log_has_garbage = core_.log->has_garbage();
     if (file_bytes < std::exchange(file_bytes_, file_bytes)) ++core_.reclaims;
     const bool have_stopped = std::exchange(deletions_, deletions) == deletions && deletions >= kMassDeletion;
-    rounds_waited_ = deletions == 0 && !logs_were_cut && !journal_has_garbage ? 0 : rounds_waited_ + 1;
+    rounds_waited_ = deletions == 0 && !logs_were_cut && !log_has_garbage ? 0 : rounds_waited_ + 1;
     if (!have_stopped && rounds_waited_ < kMaintenanceRounds) return Status::Ok();
     rounds_waited_ = 0;
     ORRERY_PROBE(core_.runtime.probes, "storage.reclaim.flushed");
-    if (core_.journal.active() && (deletions > 0 || journal_has_garbage)) {
-      ORRERY_RETURN_IF_ERROR(core_.journal.Empty(!have_stopped));
-    } else {
-      ORRERY_RETURN_IF_ERROR(deletions > 0 ? core_.FlushFamilies() : core_.FlushFamily(ColumnFamily::kRaft));
-    }
+    const bool empties_log = deletions > 0 || log_has_garbage;
+    ORRERY_RETURN_IF_ERROR(empties_log ? core_.log->Empty(!have_stopped) : core_.FlushFamily(ColumnFamily::kRaft));
     ++core_.reclaims;
     core_.compacts_deletions = true;
     return Status::Ok();

@@ -150,13 +150,14 @@ Result<std::optional<Bytes>> ReadSummary(RocksCore& core, uint64_t boot) {
 Status BeginBoot(RocksCore& core) {
   ORRERY_RETURN_IF_ERROR(core.marker.Start(*core.db));
   ORRERY_ASSIGN_OR_RETURN(const uint64_t format, ReadNumber(core, kFormatKey));
-  ORRERY_RETURN_IF_ERROR(journal::CheckStorageFormat(core.options.folder, format, core.journal.active()));
+  const uint64_t log_format = core.log->storage_format();
+  ORRERY_RETURN_IF_ERROR(
+      journal::CheckStorageFormat(core.options.folder, format, log_format == kJournaledStorageFormat));
   ORRERY_ASSIGN_OR_RETURN(const uint64_t boot, ReadNumber(core, kBootKey));
   ORRERY_ASSIGN_OR_RETURN(core.previous_summary, ReadSummary(core, boot));
   core.boot = boot + 1;
   WriteBatch batch;
-  batch.Put(ColumnFamily::kMeta, kFormatKey,
-            EncodeNumber(core.journal.active() ? kJournaledStorageFormat : kStorageFormat));
+  batch.Put(ColumnFamily::kMeta, kFormatKey, EncodeNumber(log_format));
   batch.Put(ColumnFamily::kMeta, kBootKey, EncodeNumber(core.boot));
   rocksdb::WriteBatch rocks(batch.Encoded());
   rocks.PutLogData(core.marker.Next()).PermitUncheckedError();
@@ -199,9 +200,9 @@ Result<std::unique_ptr<Engine>> OpenRocksEngine(Runtime& runtime, const EngineOp
                         [&] { status = runtime.disk.WriteFileDurably(CreatedMark(options), "orrery engine\n"); });
     ORRERY_RETURN_IF_ERROR(status);
   }
-  if (core->journal.active()) core->journal.StartKeeper();
+  core->log->StartKeeper();
   ORRERY_RETURN_IF_ERROR(RecoverImports(*core));
-  if (core->journal.active()) ORRERY_RETURN_IF_ERROR(core->journal.Empty(false));
+  ORRERY_RETURN_IF_ERROR(core->log->FinishRecovery());
   core->StartWatch();
   ORRERY_LOG(runtime.log, LogLevel::kInfo, "storage", "engine open, boot {}, {} log records replayed", core->boot,
              report.records);

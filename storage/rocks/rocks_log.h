@@ -1,0 +1,50 @@
+#pragma once
+
+#include <rocksdb/status.h>
+
+#include <cstdint>
+#include <vector>
+
+#include "runtime/offload.h"
+#include "storage/engine.h"
+#include "storage/pending_import.h"
+
+namespace orrery {
+
+/// The log that makes the batches of an open engine durable: RocksDB's own (rocks_wal.h), or the journal
+/// (rocks_journal.h). An error has stopped the store, unless a function says otherwise. Internal; owned by the core,
+/// and used on its loop or by the job that opens the engine.
+class RocksLog {
+ public:
+  virtual ~RocksLog() = default;
+
+  /// The value of kFormatKey in an engine that uses this log.
+  virtual uint64_t storage_format() const = 0;
+  /// Whether a batch may delete a range of `family`.
+  virtual bool AllowsRangeDeletion(ColumnFamily family) const = 0;
+
+  /// Starts the background work that keeps the log within its size. Does not suspend.
+  virtual void StartKeeper() = 0;
+  /// The last step of opening the engine, after imports are recovered. Call it before log rows are read. May suspend.
+  virtual Status FinishRecovery() = 0;
+
+  /// Logs the batch and makes it visible. Incomplete if RocksDB or the log is full; the caller stops the store after
+  /// any other error. Requires: no ranges. Inside RocksDB. Does not suspend.
+  virtual rocksdb::Status Apply(const WriteBatch& batch) = 0;
+  /// Call it after the tables are in the engine. Does not suspend.
+  virtual void NoteIngested(const PendingImport& import) = 0;
+  /// As Engine::Sync. Suspends.
+  virtual Status Sync(Lane lane) = 0;
+  /// As EngineReader::ScanNow, with its errors. It includes the rows that only the log holds.
+  virtual Status ScanNow(const KeyRange& range, FunctionRef<bool(ByteView key, ByteView value)> visit) = 0;
+  /// Moves everything into tables. With `keeps_spares`, a log that reuses its files keeps as many free ones as were
+  /// needed since the last call. Suspends.
+  virtual Status Empty(bool keeps_spares) = 0;
+
+  /// Whether the log occupies space that only Empty frees.
+  virtual bool has_garbage() const = 0;
+  /// Appends the log's part of Engine::Figures. Does not suspend.
+  virtual void AddFigures(std::vector<EngineFigure>& figures) const = 0;
+};
+
+}  // namespace orrery

@@ -1,0 +1,31 @@
+#pragma once
+
+#include "storage/rocks/rocks_log.h"
+
+namespace orrery {
+
+struct RocksCore;
+
+/// RocksDB's write-ahead log, which an engine uses until it has a journal. RocksDB replays it, limits its size and
+/// holds all of its rows, so several steps have nothing to do. Internal; owned by the core.
+class RocksWal final : public RocksLog {
+ public:
+  explicit RocksWal(RocksCore& core) : core_(core) {}
+
+  uint64_t storage_format() const override;
+  bool AllowsRangeDeletion(ColumnFamily /*family*/) const override { return true; }
+  void StartKeeper() override {}
+  Status FinishRecovery() override { return Status::Ok(); }
+  rocksdb::Status Apply(const WriteBatch& batch) override;
+  void NoteIngested(const PendingImport& /*import*/) override {}
+  Status Sync(Lane lane) override;
+  Status ScanNow(const KeyRange& range, FunctionRef<bool(ByteView key, ByteView value)> visit) override;
+  Status Empty(bool keeps_spares) override;
+  bool has_garbage() const override { return false; }
+  void AddFigures(std::vector<EngineFigure>& /*figures*/) const override {}
+
+ private:
+  RocksCore& core_;
+};
+
+}  // namespace orrery
