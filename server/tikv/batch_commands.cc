@@ -175,39 +175,14 @@ void BatchCommands::BeginRaw(GrpcServerCall& call, uint64_t id, const BatchComma
 }
 
 void BatchCommands::BeginTransactional(GrpcServerCall& call, uint64_t id, const BatchCommandsRequest::Request& r) {
-  using Request = BatchCommandsRequest::Request;
-  using Txn = TxnService;
-  switch (r.cmd_case()) {
-    case Request::kGet: return Begin(call, id, r.get(), &Answer::mutable_get, &Txn::KvGet);
-    case Request::kScan: return Begin(call, id, r.scan(), &Answer::mutable_scan, &Txn::KvScan);
-    case Request::kPrewrite: return Begin(call, id, r.prewrite(), &Answer::mutable_prewrite, &Txn::KvPrewrite);
-    case Request::kCommit: return Begin(call, id, r.commit(), &Answer::mutable_commit, &Txn::KvCommit);
-    case Request::kCleanup: return Begin(call, id, r.cleanup(), &Answer::mutable_cleanup, &Txn::KvCleanup);
-    case Request::kBatchGet: return Begin(call, id, r.batch_get(), &Answer::mutable_batch_get, &Txn::KvBatchGet);
-    case Request::kBatchRollback:
-      return Begin(call, id, r.batch_rollback(), &Answer::mutable_batch_rollback, &Txn::KvBatchRollback);
-    case Request::kScanLock: return Begin(call, id, r.scan_lock(), &Answer::mutable_scan_lock, &Txn::KvScanLock);
-    case Request::kResolveLock:
-      return Begin(call, id, r.resolve_lock(), &Answer::mutable_resolve_lock, &Txn::KvResolveLock);
-    case Request::kDeleteRange:
-      return Begin(call, id, r.delete_range(), &Answer::mutable_delete_range, &Txn::KvDeleteRange);
-    case Request::kPessimisticLock:
-      return Begin(call, id, r.pessimistic_lock(), &Answer::mutable_pessimistic_lock, &Txn::KvPessimisticLock);
-    case Request::kPessimisticRollback:
-      return Begin(call, id, r.pessimistic_rollback(), &Answer::mutable_pessimistic_rollback,
-                   &Txn::KvPessimisticRollback);
-    case Request::kCheckTxnStatus:
-      return Begin(call, id, r.check_txn_status(), &Answer::mutable_check_txn_status, &Txn::KvCheckTxnStatus);
-    case Request::kTxnHeartBeat:
-      return Begin(call, id, r.txn_heart_beat(), &Answer::mutable_txn_heart_beat, &Txn::KvTxnHeartBeat);
-    case Request::kCheckSecondaryLocks:
-      return Begin(call, id, r.check_secondary_locks(), &Answer::mutable_check_secondary_locks,
-                   &Txn::KvCheckSecondaryLocks);
-    case Request::kCoprocessor:
-      return Begin(call, id, r.coprocessor(), &Answer::mutable_coprocessor, &Txn::Coprocessor);
-    case Request::kGc: return BeginGc(call, id, r.gc());
-    default: return call.Finish(GrpcCode::kUnimplemented, "a batch contains an unknown command");
-  }
+#define ORRERY_BEGIN_METHOD(name, number, handler, Request, Response, field) \
+  if (r.has_##field()) return Begin(call, id, r.field(), &Answer::mutable_##field, &TxnService::name);
+#define ORRERY_SKIP_METHOD(...)
+  ORRERY_TXN_METHODS(ORRERY_BEGIN_METHOD, ORRERY_SKIP_METHOD)
+#undef ORRERY_SKIP_METHOD
+#undef ORRERY_BEGIN_METHOD
+  if (r.has_gc()) return BeginGc(call, id, r.gc());
+  call.Finish(GrpcCode::kUnimplemented, "a batch contains an unknown command");
 }
 
 void BatchCommands::BeginGc(GrpcServerCall& call, uint64_t id, const tikvpb::GCRequest& request) {

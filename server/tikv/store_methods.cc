@@ -1,5 +1,7 @@
 #include "server/tikv/store_methods.h"
 
+#include <string_view>
+
 #include "server/tikv/batch_commands.h"
 #include "server/tikv/coprocessor_stream.h"
 #include "server/tikv/serve_unary.h"
@@ -33,29 +35,15 @@ void AddRaw(const StoreCommands& commands, GrpcMethods& methods) {
   Add(commands, methods, "RawChecksum", &RawService::RawChecksum);
 }
 
+/// TiKV's protocol spells one method differently from its neighbours.
+const char* SpellingInTikv(const char* name) {
+  return std::string_view(name) == "KvPessimisticRollback" ? "KVPessimisticRollback" : name;
+}
+
 void AddTransactional(const StoreCommands& commands, GrpcMethods& methods) {
-  Add(commands, methods, "KvGet", &TxnService::KvGet);
-  Add(commands, methods, "KvBatchGet", &TxnService::KvBatchGet);
-  Add(commands, methods, "KvScan", &TxnService::KvScan);
-  Add(commands, methods, "KvPrewrite", &TxnService::KvPrewrite);
-  Add(commands, methods, "KvCommit", &TxnService::KvCommit);
-  Add(commands, methods, "KvPessimisticLock", &TxnService::KvPessimisticLock);
-  Add(commands, methods, "KVPessimisticRollback", &TxnService::KvPessimisticRollback);
-  Add(commands, methods, "KvTxnHeartBeat", &TxnService::KvTxnHeartBeat);
-  Add(commands, methods, "KvCleanup", &TxnService::KvCleanup);
-  Add(commands, methods, "KvBatchRollback", &TxnService::KvBatchRollback);
-  Add(commands, methods, "KvCheckTxnStatus", &TxnService::KvCheckTxnStatus);
-  Add(commands, methods, "KvCheckSecondaryLocks", &TxnService::KvCheckSecondaryLocks);
-  Add(commands, methods, "KvScanLock", &TxnService::KvScanLock);
-  Add(commands, methods, "KvResolveLock", &TxnService::KvResolveLock);
-  Add(commands, methods, "KvDeleteRange", &TxnService::KvDeleteRange);
-  Add(commands, methods, "UnsafeDestroyRange", &TxnService::UnsafeDestroyRange);
-  Add(commands, methods, "MvccGetByKey", &TxnService::MvccGetByKey);
-  Add(commands, methods, "MvccGetByStartTs", &TxnService::MvccGetByStartTs);
-  Add(commands, methods, "ReadIndex", &TxnService::ReadIndex);
-  Add(commands, methods, "GetLockWaitInfo", &TxnService::GetLockWaitInfo);
-  Add(commands, methods, "GetStoreSafeTS", &TxnService::GetStoreSafeTS);
-  Add(commands, methods, "Coprocessor", &TxnService::Coprocessor);
+#define ORRERY_ADD_METHOD(name, ...) Add(commands, methods, SpellingInTikv(#name), &TxnService::name);
+  ORRERY_TXN_METHODS(ORRERY_ADD_METHOD, ORRERY_ADD_METHOD)
+#undef ORRERY_ADD_METHOD
 }
 
 }  // namespace

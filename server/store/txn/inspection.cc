@@ -152,8 +152,8 @@ Status TxnService::IndexToRead(Call& call, const kvrpcpb::ReadIndexRequest& requ
 }
 
 /// Any replica answers reads up to now, because it asks its leader.
-void TxnService::GetStoreSafeTS(const CallContext&, const kvrpcpb::StoreSafeTSRequest&,
-                                Reply<kvrpcpb::StoreSafeTSResponse> reply) {
+void TxnService::TellSafeTimestamp(const CallContext&, const kvrpcpb::StoreSafeTSRequest&,
+                                   Reply<kvrpcpb::StoreSafeTSResponse> reply) {
   kvrpcpb::StoreSafeTSResponse response;
   response.set_safe_ts(MakeTimestamp(time_.ms(), 0).value());
   reply(response);

@@ -134,135 +134,24 @@ Result<Admission::Ticket> TxnService::AdmitBytes(const Call& call, const std::ve
 }
 
 void TxnService::RegisterAt(RpcServer& server) {
-  ServeOverRpc(server, StoreMethod::kKvGet, *this, &TxnService::KvGet);
-  ServeOverRpc(server, StoreMethod::kKvBatchGet, *this, &TxnService::KvBatchGet);
-  ServeOverRpc(server, StoreMethod::kKvScan, *this, &TxnService::KvScan);
-  ServeOverRpc(server, StoreMethod::kKvPrewrite, *this, &TxnService::KvPrewrite);
-  ServeOverRpc(server, StoreMethod::kKvCommit, *this, &TxnService::KvCommit);
-  ServeOverRpc(server, StoreMethod::kKvPessimisticLock, *this, &TxnService::KvPessimisticLock);
-  ServeOverRpc(server, StoreMethod::kKvPessimisticRollback, *this, &TxnService::KvPessimisticRollback);
-  ServeOverRpc(server, StoreMethod::kKvTxnHeartBeat, *this, &TxnService::KvTxnHeartBeat);
-  ServeOverRpc(server, StoreMethod::kKvCleanup, *this, &TxnService::KvCleanup);
-  ServeOverRpc(server, StoreMethod::kKvBatchRollback, *this, &TxnService::KvBatchRollback);
-  ServeOverRpc(server, StoreMethod::kKvCheckTxnStatus, *this, &TxnService::KvCheckTxnStatus);
-  ServeOverRpc(server, StoreMethod::kKvCheckSecondaryLocks, *this, &TxnService::KvCheckSecondaryLocks);
-  ServeOverRpc(server, StoreMethod::kKvScanLock, *this, &TxnService::KvScanLock);
-  ServeOverRpc(server, StoreMethod::kKvResolveLock, *this, &TxnService::KvResolveLock);
-  ServeOverRpc(server, StoreMethod::kKvDeleteRange, *this, &TxnService::KvDeleteRange);
-  ServeOverRpc(server, StoreMethod::kUnsafeDestroyRange, *this, &TxnService::UnsafeDestroyRange);
-  ServeOverRpc(server, StoreMethod::kMvccGetByKey, *this, &TxnService::MvccGetByKey);
-  ServeOverRpc(server, StoreMethod::kMvccGetByStartTs, *this, &TxnService::MvccGetByStartTs);
-  ServeOverRpc(server, StoreMethod::kReadIndex, *this, &TxnService::ReadIndex);
-  ServeOverRpc(server, StoreMethod::kGetLockWaitInfo, *this, &TxnService::GetLockWaitInfo);
-  ServeOverRpc(server, StoreMethod::kGetStoreSafeTs, *this, &TxnService::GetStoreSafeTS);
-  ServeOverRpc(server, StoreMethod::kCoprocessor, *this, &TxnService::Coprocessor);
+#define ORRERY_REGISTER_METHOD(name, number, ...) ServeOverRpc(server, StoreMethod::number, *this, &TxnService::name);
+  ORRERY_TXN_METHODS(ORRERY_REGISTER_METHOD, ORRERY_REGISTER_METHOD)
+#undef ORRERY_REGISTER_METHOD
 }
 
-void TxnService::KvGet(const CallContext& call, const kvrpcpb::GetRequest& request, Reply<kvrpcpb::GetResponse> reply) {
+void TxnService::GetSoon(const CallContext& call, const kvrpcpb::GetRequest& request,
+                         Reply<kvrpcpb::GetResponse> reply) {
   if (kvrpcpb::GetResponse response; TryGet(request, response)) {
     return Observed(controls_.observer, "KvGet", request, std::move(reply))(std::move(response));
   }
   Serve("KvGet", &TxnService::Get, call, request, std::move(reply));
 }
 
-void TxnService::KvBatchGet(const CallContext& call, const kvrpcpb::BatchGetRequest& request,
-                            Reply<kvrpcpb::BatchGetResponse> reply) {
-  Serve("KvBatchGet", &TxnService::BatchGet, call, request, std::move(reply));
-}
-
-void TxnService::KvScan(const CallContext& call, const kvrpcpb::ScanRequest& request,
-                        Reply<kvrpcpb::ScanResponse> reply) {
-  Serve("KvScan", &TxnService::Scan, call, request, std::move(reply));
-}
-
-void TxnService::KvPrewrite(const CallContext& call, const kvrpcpb::PrewriteRequest& request,
-                            Reply<kvrpcpb::PrewriteResponse> reply) {
-  Serve("KvPrewrite", &TxnService::Prewrite, call, request, std::move(reply));
-}
-
-void TxnService::KvCommit(const CallContext& call, const kvrpcpb::CommitRequest& request,
-                          Reply<kvrpcpb::CommitResponse> reply) {
-  Serve("KvCommit", &TxnService::Commit, call, request, std::move(reply));
-}
-
-void TxnService::KvPessimisticLock(const CallContext& call, const kvrpcpb::PessimisticLockRequest& request,
-                                   Reply<kvrpcpb::PessimisticLockResponse> reply) {
-  Serve("KvPessimisticLock", &TxnService::PessimisticLock, call, request, std::move(reply));
-}
-
-void TxnService::KvPessimisticRollback(const CallContext& call, const kvrpcpb::PessimisticRollbackRequest& request,
-                                       Reply<kvrpcpb::PessimisticRollbackResponse> reply) {
-  Serve("KvPessimisticRollback", &TxnService::PessimisticRollback, call, request, std::move(reply));
-}
-
-void TxnService::KvTxnHeartBeat(const CallContext& call, const kvrpcpb::TxnHeartBeatRequest& request,
-                                Reply<kvrpcpb::TxnHeartBeatResponse> reply) {
-  Serve("KvTxnHeartBeat", &TxnService::TxnHeartBeat, call, request, std::move(reply));
-}
-
-void TxnService::KvCleanup(const CallContext& call, const kvrpcpb::CleanupRequest& request,
-                           Reply<kvrpcpb::CleanupResponse> reply) {
-  Serve("KvCleanup", &TxnService::Cleanup, call, request, std::move(reply));
-}
-
-void TxnService::KvBatchRollback(const CallContext& call, const kvrpcpb::BatchRollbackRequest& request,
-                                 Reply<kvrpcpb::BatchRollbackResponse> reply) {
-  Serve("KvBatchRollback", &TxnService::BatchRollback, call, request, std::move(reply));
-}
-
-void TxnService::KvCheckTxnStatus(const CallContext& call, const kvrpcpb::CheckTxnStatusRequest& request,
-                                  Reply<kvrpcpb::CheckTxnStatusResponse> reply) {
-  Serve("KvCheckTxnStatus", &TxnService::CheckTxnStatus, call, request, std::move(reply));
-}
-
-void TxnService::KvCheckSecondaryLocks(const CallContext& call, const kvrpcpb::CheckSecondaryLocksRequest& request,
-                                       Reply<kvrpcpb::CheckSecondaryLocksResponse> reply) {
-  Serve("KvCheckSecondaryLocks", &TxnService::CheckSecondaryLocks, call, request, std::move(reply));
-}
-
-void TxnService::KvScanLock(const CallContext& call, const kvrpcpb::ScanLockRequest& request,
-                            Reply<kvrpcpb::ScanLockResponse> reply) {
-  Serve("KvScanLock", &TxnService::ScanLock, call, request, std::move(reply));
-}
-
-void TxnService::KvResolveLock(const CallContext& call, const kvrpcpb::ResolveLockRequest& request,
-                               Reply<kvrpcpb::ResolveLockResponse> reply) {
-  Serve("KvResolveLock", &TxnService::ResolveLock, call, request, std::move(reply));
-}
-
-void TxnService::KvDeleteRange(const CallContext& call, const kvrpcpb::DeleteRangeRequest& request,
-                               Reply<kvrpcpb::DeleteRangeResponse> reply) {
-  Serve("KvDeleteRange", &TxnService::DeleteRange, call, request, std::move(reply));
-}
-
-void TxnService::UnsafeDestroyRange(const CallContext& call, const kvrpcpb::UnsafeDestroyRangeRequest& request,
-                                    Reply<kvrpcpb::UnsafeDestroyRangeResponse> reply) {
-  Serve("UnsafeDestroyRange", &TxnService::DestroyRange, call, request, std::move(reply));
-}
-
-void TxnService::MvccGetByKey(const CallContext& call, const kvrpcpb::MvccGetByKeyRequest& request,
-                              Reply<kvrpcpb::MvccGetByKeyResponse> reply) {
-  Serve("MvccGetByKey", &TxnService::VersionsOfKey, call, request, std::move(reply));
-}
-
-void TxnService::MvccGetByStartTs(const CallContext& call, const kvrpcpb::MvccGetByStartTsRequest& request,
-                                  Reply<kvrpcpb::MvccGetByStartTsResponse> reply) {
-  Serve("MvccGetByStartTs", &TxnService::VersionsOfStart, call, request, std::move(reply));
-}
-
-void TxnService::ReadIndex(const CallContext& call, const kvrpcpb::ReadIndexRequest& request,
-                           Reply<kvrpcpb::ReadIndexResponse> reply) {
-  Serve("ReadIndex", &TxnService::IndexToRead, call, request, std::move(reply));
-}
-
-void TxnService::GetLockWaitInfo(const CallContext& call, const kvrpcpb::GetLockWaitInfoRequest& request,
-                                 Reply<kvrpcpb::GetLockWaitInfoResponse> reply) {
-  Serve("GetLockWaitInfo", &TxnService::LockWaitInfo, call, request, std::move(reply));
-}
-
-void TxnService::Coprocessor(const CallContext& call, const coprocessor::Request& request,
-                             Reply<coprocessor::Response> reply) {
-  Serve("Coprocessor", &TxnService::Compute, call, request, std::move(reply));
-}
+#define ORRERY_DEFINE_METHOD(name, number, handler, Request, Response, ...)                       \
+  void TxnService::name(const CallContext& call, const Request& request, Reply<Response> reply) { \
+    Serve(#name, &TxnService::handler, call, request, std::move(reply));                          \
+  }
+ORRERY_TXN_METHODS(ORRERY_DEFINE_METHOD, ORRERY_DEFINE_METHOD)
+#undef ORRERY_DEFINE_METHOD
 
 }  // namespace orrery

@@ -12,6 +12,7 @@
 #include "server/store/raw/read_budget.h"
 #include "server/store/request_controls.h"
 #include "server/store/txn/messages.h"
+#include "server/store/txn/txn_methods.h"
 #include "txn/commands.h"
 #include "txn/coprocessor/executor.h"
 #include "txn/given_timestamps.h"
@@ -57,47 +58,6 @@ class TxnService {
   /// Offers all methods over Orrery's own RPC.
   void RegisterAt(RpcServer& server);
 
-  void KvGet(const CallContext& call, const kvrpcpb::GetRequest& request, Reply<kvrpcpb::GetResponse> reply);
-  void KvBatchGet(const CallContext& call, const kvrpcpb::BatchGetRequest& request,
-                  Reply<kvrpcpb::BatchGetResponse> reply);
-  void KvScan(const CallContext& call, const kvrpcpb::ScanRequest& request, Reply<kvrpcpb::ScanResponse> reply);
-  void KvPrewrite(const CallContext& call, const kvrpcpb::PrewriteRequest& request,
-                  Reply<kvrpcpb::PrewriteResponse> reply);
-  void KvCommit(const CallContext& call, const kvrpcpb::CommitRequest& request, Reply<kvrpcpb::CommitResponse> reply);
-  void KvPessimisticLock(const CallContext& call, const kvrpcpb::PessimisticLockRequest& request,
-                         Reply<kvrpcpb::PessimisticLockResponse> reply);
-  void KvPessimisticRollback(const CallContext& call, const kvrpcpb::PessimisticRollbackRequest& request,
-                             Reply<kvrpcpb::PessimisticRollbackResponse> reply);
-  void KvTxnHeartBeat(const CallContext& call, const kvrpcpb::TxnHeartBeatRequest& request,
-                      Reply<kvrpcpb::TxnHeartBeatResponse> reply);
-  void KvCleanup(const CallContext& call, const kvrpcpb::CleanupRequest& request,
-                 Reply<kvrpcpb::CleanupResponse> reply);
-  void KvBatchRollback(const CallContext& call, const kvrpcpb::BatchRollbackRequest& request,
-                       Reply<kvrpcpb::BatchRollbackResponse> reply);
-  void KvCheckTxnStatus(const CallContext& call, const kvrpcpb::CheckTxnStatusRequest& request,
-                        Reply<kvrpcpb::CheckTxnStatusResponse> reply);
-  void KvCheckSecondaryLocks(const CallContext& call, const kvrpcpb::CheckSecondaryLocksRequest& request,
-                             Reply<kvrpcpb::CheckSecondaryLocksResponse> reply);
-  void KvScanLock(const CallContext& call, const kvrpcpb::ScanLockRequest& request,
-                  Reply<kvrpcpb::ScanLockResponse> reply);
-  void KvResolveLock(const CallContext& call, const kvrpcpb::ResolveLockRequest& request,
-                     Reply<kvrpcpb::ResolveLockResponse> reply);
-  void KvDeleteRange(const CallContext& call, const kvrpcpb::DeleteRangeRequest& request,
-                     Reply<kvrpcpb::DeleteRangeResponse> reply);
-  void UnsafeDestroyRange(const CallContext& call, const kvrpcpb::UnsafeDestroyRangeRequest& request,
-                          Reply<kvrpcpb::UnsafeDestroyRangeResponse> reply);
-  void MvccGetByKey(const CallContext& call, const kvrpcpb::MvccGetByKeyRequest& request,
-                    Reply<kvrpcpb::MvccGetByKeyResponse> reply);
-  void MvccGetByStartTs(const CallContext& call, const kvrpcpb::MvccGetByStartTsRequest& request,
-                        Reply<kvrpcpb::MvccGetByStartTsResponse> reply);
-  void ReadIndex(const CallContext& call, const kvrpcpb::ReadIndexRequest& request,
-                 Reply<kvrpcpb::ReadIndexResponse> reply);
-  void GetLockWaitInfo(const CallContext& call, const kvrpcpb::GetLockWaitInfoRequest& request,
-                       Reply<kvrpcpb::GetLockWaitInfoResponse> reply);
-  void GetStoreSafeTS(const CallContext& call, const kvrpcpb::StoreSafeTSRequest& request,
-                      Reply<kvrpcpb::StoreSafeTSResponse> reply);
-  void Coprocessor(const CallContext& call, const coprocessor::Request& request, Reply<coprocessor::Response> reply);
-
   /// The state from which a scan of `range` at `at` would be answered, for a backup. The fence of `job` does not count.
   /// Errors as region errors, and kInvalidArgument for a timestamp that is too old or was not given out. Suspends.
   Result<RegionSnapshot> ReadRange(const kvrpcpb::Context& context, Timestamp at, const KeySpan& range, uint64_t job,
@@ -110,6 +70,12 @@ class TxnService {
                        bool frees_space, Deadline deadline);
   /// Shared by all transactional reads of the store.
   ReadBudget& read_budget() { return read_budget_; }
+
+  /// One function for each row of txn_methods.h, such as KvGet. api/service.h says how they suspend and report errors.
+#define ORRERY_DECLARE_METHOD(name, number, handler, Request, Response, ...) \
+  void name(const CallContext& call, const Request& request, Reply<Response> reply);
+  ORRERY_TXN_METHODS(ORRERY_DECLARE_METHOD, ORRERY_DECLARE_METHOD)
+#undef ORRERY_DECLARE_METHOD
 
  private:
   /// One request at work.
@@ -125,13 +91,25 @@ class TxnService {
   };
   template <class Request, class Response>
   using Handler = Status (TxnService::*)(Call&, const Request&, Response&);
+  /// A handler that needs no fiber, or starts one itself.
+  template <class Request, class Response>
+  using DirectHandler = void (TxnService::*)(const CallContext&, const Request&, Reply<Response>);
 
+  template <class Request, class Response>
+  void Serve(const char* /*name*/, DirectHandler<Request, Response> handler, const CallContext& call,
+             const Request& request, Reply<Response> reply) {
+    (this->*handler)(call, request, std::move(reply));
+  }
   template <class Request, class Response>
   void Serve(const char* name, Handler<Request, Response> handler, const CallContext& call, const Request& request,
              Reply<Response> reply);
   template <class Response>
   void Refuse(const Call& call, Status status, Response& response);
 
+  /// Answers with TryGet if it can, and otherwise with Get in a fiber.
+  void GetSoon(const CallContext& call, const kvrpcpb::GetRequest& request, Reply<kvrpcpb::GetResponse> reply);
+  void TellSafeTimestamp(const CallContext& call, const kvrpcpb::StoreSafeTSRequest& request,
+                         Reply<kvrpcpb::StoreSafeTSResponse> reply);
   /// Answers the usual get without a fiber. False: it has answered nothing. Never suspends.
   bool TryGet(const kvrpcpb::GetRequest& request, kvrpcpb::GetResponse& response);
 
