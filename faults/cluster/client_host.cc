@@ -90,6 +90,14 @@ void ClientHost::PauseBeforeRetry() {
   runtime_.scheduler.SleepUntil(runtime_.clock.Now() + kRetryPause);
 }
 
+Status ClientHost::Insist(Deadline deadline, FunctionRef<Status()> step) {
+  while (true) {
+    Status status = step();
+    if (status.ok() || deadline.PassedAt(runtime_.clock.Now())) return status;
+    PauseBeforeRetry();
+  }
+}
+
 void ClientHost::RequestStop() {
   runtime_.process.Exit(Status::Ok());
 }

@@ -9,6 +9,7 @@
 #include "client/pd_client.h"
 #include "client/transaction.h"
 #include "faults/cluster/region_tap.h"
+#include "runtime/base/function_ref.h"
 #include "runtime/fiber/task_group.h"
 #include "runtime/node.h"
 #include "runtime/rpc/rpc_client.h"
@@ -57,6 +58,9 @@ class ClientHost final : public Node {
   Deadline DeadlineIn(Duration span) const;
   /// Suspends for a moment.
   void PauseBeforeRetry();
+  /// Repeats `step`, with PauseBeforeRetry in between, until it succeeds or fails after `deadline`. Returns its last
+  /// status. It runs at least once. Suspends.
+  Status Insist(Deadline deadline, FunctionRef<Status()> step);
 
  private:
   ClientHost(Runtime& runtime, const std::vector<StoreId>& drivers, TikvNetwork::AddressesOf tikv_doors,

@@ -25,18 +25,9 @@ backup::Cluster ClusterOf(ClientHost& host) {
   return {host.runtime(), host.rpc(), host.kv(), &host.pd(), {.stores = host.kv().router().stores()}, kStepPatience};
 }
 
-/// Repeats `step` until it succeeds.
-Status Insist(ClientHost& host, const char* what, Deadline deadline, FunctionRef<Status()> step) {
-  while (true) {
-    const Status status = step();
-    if (status.ok() || deadline.PassedAt(host.runtime().clock.Now())) return status.Wrap(what);
-    host.PauseBeforeRetry();
-  }
-}
-
 Status Finalize(ClientHost& host, Deadline deadline) {
   UpgradeClient upgrade(host.runtime(), host.admin(), &host.pd());
-  return Insist(host, "finalizing", deadline, [&] { return upgrade.Finalize(host.DeadlineIn(kStepPatience)); });
+  return host.Insist(deadline, [&] { return upgrade.Finalize(host.DeadlineIn(kStepPatience)); }).Wrap("finalizing");
 }
 
 }  // namespace
@@ -68,22 +59,23 @@ Result<backup::Manifest> BackupDrill::BackUp(ClientHost& host, uint64_t bytes_pe
 }
 
 Status BackupDrill::Restore(ClientHost& host, const backup::Manifest& manifest, Deadline deadline) {
-  return Insist(host, "restoring", deadline, [&] {
+  const auto restore = [&] {
     backup::Cluster cluster = ClusterOf(host);
     const backup::RestoreOptions options{
         .source = manifest.id, .target = ScopeOfPrefix(Keyspace(), WriteLedger::kPrefix), .advances_time = true};
     const Status restored = backup::Restore(cluster, repository_, manifest, options).status();
     // An earlier attempt may have finished. The comparison tells.
     return restored.code() == StatusCode::kAlreadyExists ? Status::Ok() : restored;
-  });
+  };
+  return host.Insist(deadline, restore).Wrap("restoring");
 }
 
 Result<LawReport> BackupDrill::Rebuild(ClientHost& host, const std::set<StoreId>& founders, Deadline deadline) {
   std::vector<Member> members;
   members.reserve(founders.size());
   for (const StoreId store : founders) members.push_back(SimCluster::AsMember(store));
-  ORRERY_RETURN_IF_ERROR(
-      Insist(host, "founding", deadline, [&] { return host.admin().Initialise(SimCluster::Id(), members, deadline); }));
+  const auto initialise = [&] { return host.admin().Initialise(SimCluster::Id(), members, deadline); };
+  ORRERY_RETURN_IF_ERROR(host.Insist(deadline, initialise).Wrap("founding"));
   ORRERY_RETURN_IF_ERROR(Finalize(host, deadline));
   if (const std::optional<backup::Manifest> manifest = newest_) {
     ORRERY_RETURN_IF_ERROR(Restore(host, *manifest, deadline));
@@ -93,10 +85,11 @@ Result<LawReport> BackupDrill::Rebuild(ClientHost& host, const std::set<StoreId>
   }
   if (!newest_ || random_.Chance(0.5)) ORRERY_RETURN_IF_ERROR(ledger_.Overwrite(host, deadline));
   backup::Manifest next;
-  ORRERY_RETURN_IF_ERROR(Insist(host, "backing up", deadline, [&]() -> Status {
+  const auto back_up = [&]() -> Status {
     ORRERY_ASSIGN_OR_RETURN(next, BackUp(host, 0));
     return Status::Ok();
-  }));
+  };
+  ORRERY_RETURN_IF_ERROR(host.Insist(deadline, back_up).Wrap("backing up"));
   // Nobody writes, so the cluster has had only one state since the command began.
   ORRERY_ASSIGN_OR_RETURN(const std::string difference, Difference(host, next, deadline));
   return difference.empty() ? LawReport::Holds() : LawReport::Broken("backup-moment", difference);

@@ -338,19 +338,19 @@ Result<LawReport> RecoveryDrill::CheckNumbers(ClientHost& host, Deadline deadlin
 }
 
 Result<LawReport> RecoveryDrill::CheckData(ClientHost& host, Deadline deadline) {
-  Result<LawReport> report = CheckNumbers(host, deadline);
-  while (!report.ok() && !deadline.PassedAt(host.runtime().clock.Now())) {
-    host.PauseBeforeRetry();
+  Result<LawReport> report = LawReport::Holds();
+  ORRERY_RETURN_IF_ERROR(host.Insist(deadline, [&] {
     report = CheckNumbers(host, deadline);
-  }
+    return report.status();
+  }));
   const auto holds = [&] { return report.ok() && report->verdict == LawReport::Verdict::kHolds; };
   if (holds()) report = ledger_.Judge(host, recovery::LossRanges(plan_), deadline);
   if (!holds()) return report;
   // Transactions of the old cluster are all dead, torn ones included.
-  while (host.transactions().ClearLocks(host.DeadlineIn(kRequestPatience)).value_or(1) != 0) {
-    if (deadline.PassedAt(host.runtime().clock.Now())) return Status(StatusCode::kTimeout, "old locks remain");
-    host.PauseBeforeRetry();
-  }
+  ORRERY_RETURN_IF_ERROR(host.Insist(deadline, [&] {
+    const bool are_gone = host.transactions().ClearLocks(host.DeadlineIn(kRequestPatience)).value_or(1) == 0;
+    return are_gone ? Status::Ok() : Status(StatusCode::kTimeout, "old locks remain");
+  }));
   ORRERY_RETURN_IF_ERROR(ledger_.Overwrite(host, deadline));
   return ledger_.Judge(host, {}, deadline);
 }

@@ -102,13 +102,12 @@ Result<std::optional<Bytes>> WriteLedger::Read(ClientHost& host, const Key& key,
 Result<std::map<Bytes, Bytes>> WriteLedger::ReadRows(ClientHost& host, Deadline deadline) const {
   std::map<Bytes, Bytes> rows;
   for (const Key& key : keys_) {
-    Result<std::optional<Bytes>> value = Read(host, key, host.DeadlineIn(kReadPatience));
-    while (!value.ok()) {
-      if (deadline.PassedAt(host.runtime().clock.Now())) return value.status().Wrap("reading " + key.name);
-      host.PauseBeforeRetry();
-      value = Read(host, key, host.DeadlineIn(kReadPatience));
-    }
-    if (const std::optional<Bytes>& found = *value) rows[key.row] = *found;
+    const auto read = [&]() -> Status {
+      ORRERY_ASSIGN_OR_RETURN(const std::optional<Bytes> value, Read(host, key, host.DeadlineIn(kReadPatience)));
+      if (value) rows[key.row] = *value;
+      return Status::Ok();
+    };
+    ORRERY_RETURN_IF_ERROR(host.Insist(deadline, read).Wrap("reading " + key.name));
   }
   return rows;
 }
@@ -165,12 +164,8 @@ LawReport WriteLedger::JudgeKey(const Key& key, const std::optional<Bytes>& valu
 Status WriteLedger::Overwrite(ClientHost& host, Deadline deadline) {
   for (size_t i = 0; i < keys_.size(); ++i) {
     keys_[i].writes.clear();
-    while (true) {
-      const Status written = WriteOnce(host, i, i, Random(last_number_), host.DeadlineIn(kReadPatience));
-      if (written.ok()) break;
-      if (deadline.PassedAt(host.runtime().clock.Now())) return written.Wrap("writing " + keys_[i].name);
-      host.PauseBeforeRetry();
-    }
+    const auto write = [&] { return WriteOnce(host, i, i, Random(last_number_), host.DeadlineIn(kReadPatience)); };
+    ORRERY_RETURN_IF_ERROR(host.Insist(deadline, write).Wrap("writing " + keys_[i].name));
   }
   return Status::Ok();
 }
