@@ -189,6 +189,12 @@ ClientOptions Session::client_options() const {
   return options;
 }
 
+void Countdown::Note(uint64_t remaining) {
+  if (remaining >= fewest_) return;
+  fewest_ = remaining;
+  session_.OnProgress();
+}
+
 StepDeadlines::StepDeadlines(Session& session, std::string what) : session_(session), progress_(std::move(what), 0) {
   progress_.AlsoWithoutTerminal();
 }

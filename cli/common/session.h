@@ -53,6 +53,19 @@ struct Session {
   ClientOptions client_options() const;
 };
 
+/// For a wait until a number reaches zero: the session's timeout begins anew whenever the number is lower than ever.
+class Countdown {
+ public:
+  /// `session` outlives it.
+  explicit Countdown(Session& session) : session_(session) {}
+  /// Suspends if `remaining` is the lowest so far.
+  void Note(uint64_t remaining);
+
+ private:
+  Session& session_;
+  uint64_t fewest_ = UINT64_MAX;
+};
+
 /// For a walk over many regions: each call returns the deadline of another step, and shows how many are done.
 class StepDeadlines {
  public:

@@ -113,7 +113,7 @@ Status CheckCanStop(Session& session, HealthArguments& arguments) {
 
 /// Times out only while the number does not fall.
 Status AwaitNoLeaders(Session& session, StoreId store) {
-  for (uint64_t fewest = UINT64_MAX;;) {
+  for (Countdown countdown(session);;) {
     ORRERY_ASSIGN_OR_RETURN(const ClusterFindings findings, SurveyCluster(session));
     const StoreFindings* found = findings.Find(store);
     if (found == nullptr || found->activity() == nullptr) {
@@ -122,7 +122,7 @@ Status AwaitNoLeaders(Session& session, StoreId store) {
     uint64_t leaders = 0;
     for (const clusterpb::ReplicaSet& set : found->activity()->replica_sets()) leaders += set.led() ? set.regions() : 0;
     if (leaders == 0) return Status::Ok();
-    if (leaders < std::exchange(fewest, std::min(fewest, leaders))) session.OnProgress();
+    countdown.Note(leaders);
     if (PauseBeforeNextSurvey(session)) continue;
     return Status(StatusCode::kTimeout,
                   fmt::format("store {} is in maintenance, but still has {} leaders that no other store takes; see "

@@ -86,7 +86,7 @@ std::string DrainProgress(const PdSession& session, StoreDetail store) {
 /// changes.
 Status AwaitEmpty(const PdSession& session) {
   std::string said;
-  for (uint64_t fewest = UINT64_MAX;;) {
+  for (Countdown countdown(session.session);;) {
     ORRERY_ASSIGN_OR_RETURN(const StoreDetail store, Look(session));
     if (store.condition() == StoreCondition::kUp) return Status(StatusCode::kConflict, "the drain was cancelled");
     const std::string progress = session.json() ? DumpJson(Json(store)) : Progress(store);
@@ -94,8 +94,7 @@ Status AwaitEmpty(const PdSession& session) {
     if (std::exchange(said, news) != news) Print("{}\n", session.json() ? progress : DrainProgress(session, store));
     std::fflush(stdout);
     if (store.replicas == 0) return Status::Ok();
-    if (store.replicas < fewest) session.session.OnProgress();
-    fewest = std::min(fewest, store.replicas);
+    countdown.Note(store.replicas);
     const Deadline next = Deadline::After(session.session.runtime.scheduler.now(), kLookAgain);
     if (session.until().at() <= next.at()) {
       return Status(StatusCode::kTimeout, "store " + ToString(store.store) +
