@@ -1,7 +1,6 @@
 #include "workloads/requests/request_generator.h"
 
 #include <google/protobuf/descriptor.h>
-#include <google/protobuf/unknown_field_set.h>
 
 #include <algorithm>
 #include <array>
@@ -19,10 +18,6 @@ constexpr double kBoundaryShares[] = {0, 0, 0, 0.05, 0.05, 0.3};
 constexpr size_t kGeneratedValueSizes[] = {0, 1, 8, 8, 8, 255, 256, 300};
 /// Longer than any run, whatever its clocks do.
 constexpr uint64_t kLastingTtlS = uint64_t{30} * 24 * 3600;
-
-bool NameIsOneOf(std::string_view name, std::initializer_list<std::string_view> names) {
-  return std::ranges::find(names, name) != names.end();
-}
 
 }  // namespace
 
@@ -78,25 +73,7 @@ void RequestGenerator::Fill(google::protobuf::Message& request, const Bytes* for
 }
 
 void RequestGenerator::FillMessage(google::protobuf::Message& message, size_t index) {
-  const google::protobuf::Descriptor& type = *message.GetDescriptor();
-  const google::protobuf::Reflection& fields = *message.GetReflection();
-  google::protobuf::UnknownFieldSet scalars;  // The wire format is the same for numbers of all types.
-  for (int i = 0; i < type.field_count(); ++i) {
-    const Field& field = *type.field(i);
-    for (size_t n = 0, count = CountOf(field); n < count; ++n) {
-      if (field.cpp_type() == Field::CPPTYPE_MESSAGE) {
-        FillMessage(
-            field.is_repeated() ? *fields.AddMessage(&message, &field) : *fields.MutableMessage(&message, &field), n);
-      } else if (field.cpp_type() == Field::CPPTYPE_STRING) {
-        scalars.AddLengthDelimited(field.number(), BytesOf(field, index + n));
-      } else {
-        scalars.AddVarint(field.number(), NumberOf(field, index + n));
-      }
-    }
-  }
-  Bytes wire;
-  const bool merged = scalars.SerializeToString(&wire) && message.MergeFromString(wire);
-  ORRERY_ASSERT_THAT(merged, type.full_name());
+  FillFields(message, index, [this](const Field& field) { return CountOf(field); });
 }
 
 /// A list that is longer than the request's keys repeats a key.
@@ -117,7 +94,7 @@ size_t RequestGenerator::CountOf(const Field& field) {
   return may_mean_region && random_.Chance(0.4) ? 0 : keys_.size();
 }
 
-uint64_t RequestGenerator::NumberOf(const Field& field, size_t index) {
+std::optional<uint64_t> RequestGenerator::NumberOf(const Field& field, size_t index) {
   const std::string& name = field.name();
   if (field.cpp_type() == Field::CPPTYPE_ENUM) return EnumOf(field);
   if (field.cpp_type() == Field::CPPTYPE_BOOL) return FlagOf(name) ? 1 : 0;

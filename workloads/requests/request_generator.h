@@ -3,12 +3,13 @@
 #include <google/protobuf/message.h>
 
 #include <cstdint>
-#include <iterator>
+#include <optional>
 #include <string_view>
 #include <vector>
 
 #include "runtime/base/bytes.h"
 #include "runtime/base/random.h"
+#include "workloads/requests/message_filler.h"
 
 namespace orrery {
 
@@ -37,7 +38,7 @@ struct RequestVocabulary {
 /// each field takes an ordinary value of that role or, in some requests, a boundary value: absent, empty, extreme or
 /// inconsistent with the other fields. Fields of an unknown name take the values of their type. The routing fields of a
 /// context stay unset. Does not suspend.
-class RequestGenerator {
+class RequestGenerator final : public MessageFiller {
  public:
   RequestGenerator(Random random, RequestVocabulary vocabulary);
 
@@ -55,7 +56,6 @@ class RequestGenerator {
   static bool Skips(const google::protobuf::FieldDescriptor& field);
 
  private:
-  using Field = google::protobuf::FieldDescriptor;
   /// What the ordinary requests of one transaction agree on.
   struct Transaction {
     size_t position = 0;      ///< Of its start among the timestamps.
@@ -71,9 +71,9 @@ class RequestGenerator {
   std::vector<Bytes> DrawKeys();
 
   /// `index`: the place of `message` in its list, which selects the key that it is about.
-  void FillMessage(google::protobuf::Message& message, size_t index);
+  void FillMessage(google::protobuf::Message& message, size_t index) override;
   size_t CountOf(const Field& field);
-  uint64_t NumberOf(const Field& field, size_t index);
+  std::optional<uint64_t> NumberOf(const Field& field, size_t index) override;
   bool FlagOf(std::string_view name);
   uint64_t EnumOf(const Field& field);
   uint64_t StartTimestamp(bool of_any);
@@ -81,7 +81,7 @@ class RequestGenerator {
   /// One of the `span` timestamps that follow the current transaction's start, as far as there are any.
   uint64_t AfterStart(size_t span);
   uint64_t LockTtl();
-  Bytes BytesOf(const Field& field, size_t index);
+  Bytes BytesOf(const Field& field, size_t index) override;
   Bytes KeyOf(std::string_view name, size_t index);
   Bytes BoundOf(bool lower);
   Bytes ValueOf(std::string_view name);
@@ -101,11 +101,6 @@ class RequestGenerator {
   const Bytes* forbidden_ = nullptr;
 };
 
-/// One element, drawn evenly. Requires: there is one.
-template <class Values>
-auto DrawOneOf(Random& random, const Values& values) {
-  return *std::next(std::begin(values), static_cast<ptrdiff_t>(random.Below(std::size(values))));
-}
 inline uint64_t DrawNumberOf(Random& random, std::initializer_list<uint64_t> values) {
   return DrawOneOf(random, values);
 }

@@ -6,6 +6,7 @@
 #include "runtime/fiber/scheduler.h"
 #include "tests/cluster/tikv/tikv_scene.h"
 #include "txn/coprocessor/testing/recorded.h"
+#include "workloads/requests/message_filler.h"
 
 // Every method of the protocol gets well-formed requests that make little sense: each is answered, and no store ends.
 // Random bytes would hardly get past the parser, so requests are drawn from their types. Other seeds:
@@ -22,13 +23,13 @@ constexpr int kRequestsInRound = 100;
 constexpr int kDepthMax = 4;
 
 /// Fills in messages with few different keys and timestamps, so that requests meet, and with the limits of numbers.
-class RequestDraw {
+class RequestDraw final : public MessageFiller {
  public:
   explicit RequestDraw(uint64_t seed) : random_(seed), recorded_(cop::ReadRecorded()) {}
 
   template <class Values>
   auto Any(const Values& values) {
-    return values[random_.Below(std::size(values))];
+    return DrawOneOf(random_, values);
   }
 
   /// What most requests of a round are about.
@@ -42,7 +43,7 @@ class RequestDraw {
     std::unique_ptr<pb::Message> request(pb::MessageFactory::generated_factory()->GetPrototype(type)->New());
     v2_ = random_.Chance(0.2);
     oddness_ = Any(std::array{0.0, 0.05, 0.4});
-    Fill(*request, 0);
+    FillMessage(*request, 0);
     return request;
   }
 
@@ -68,7 +69,7 @@ class RequestDraw {
     return name == "cluster_id" ? 0 : random_.Below(6);
   }
 
-  Bytes Text(const pb::FieldDescriptor& field) {
+  Bytes BytesOf(const Field& field, size_t /*index*/) override {
     if (field.type() == pb::FieldDescriptor::TYPE_STRING || field.name() == "cf")
       return Odd() ? Any(std::array{"lock", "DEFAULT", "gc_worker"}) : "";
     if (field.name() == "data") return Any(recorded_).data;
@@ -80,46 +81,35 @@ class RequestDraw {
                                     PlainKey(mode_, Keyspace{1}, ""), Bytes(1, static_cast<char>(mode_))});
   }
 
-  void Fill(pb::Message& message, int depth) {
+  void FillMessage(pb::Message& message, size_t index) override {
     const pb::Descriptor& type = *message.GetDescriptor();
     const bool is_context = &type == kvrpcpb::Context::descriptor();
     if (is_context) {
       region_.set_api_version(v2_ ? kvrpcpb::V2 : kvrpcpb::V1);
       message.CopyFrom(region_);
     }
-    if (type.real_oneof_decl_count() > 0) {
-      return Add(message, *type.field(static_cast<int>(random_.Below(type.field_count()))), depth);
-    }
-    const uint64_t repeats = 1 + random_.Below(3);  // Lists that belong together are mostly of one length.
-    for (int i = 0; i < type.field_count(); ++i) {
-      if (Odd() != is_context) continue;
-      const uint64_t count = !type.field(i)->is_repeated() ? 1 : Odd() ? random_.Below(5) : repeats;
-      for (uint64_t n = 0; n < count; ++n) Add(message, *type.field(i), depth);
-    }
+    const bool has_oneof = type.real_oneof_decl_count() > 0;
+    const Field* const only = has_oneof ? type.field(static_cast<int>(random_.Below(type.field_count()))) : nullptr;
+    // Lists that belong together are mostly of one length.
+    const uint64_t repeats = has_oneof ? 1 : 1 + random_.Below(3);
+    const auto draw_count = [&](const Field& field) -> size_t {
+      if (has_oneof) return &field == only ? 1 : 0;
+      if (Odd() != is_context) return 0;
+      return !field.is_repeated() ? 1 : Odd() ? random_.Below(5) : repeats;
+    };
+    const bool is_deepest = depth_++ == kDepthMax;
+    FillFields(message, index, [&](const Field& field) -> size_t {
+      const size_t count = draw_count(field);
+      return is_deepest && field.cpp_type() == Field::CPPTYPE_MESSAGE ? 0 : count;
+    });
+    --depth_;
   }
 
-  /// By way of the wire format, which is the same for numbers of all types.
-  void Add(pb::Message& message, const pb::FieldDescriptor& field, int depth) {
-    pb::UnknownFieldSet wire;
-    switch (field.cpp_type()) {
-      case pb::FieldDescriptor::CPPTYPE_MESSAGE: {
-        if (depth == kDepthMax) return;
-        const pb::Reflection& fields = *message.GetReflection();
-        return Fill(
-            field.is_repeated() ? *fields.AddMessage(&message, &field) : *fields.MutableMessage(&message, &field),
-            depth + 1);
-      }
-      case pb::FieldDescriptor::CPPTYPE_STRING: wire.AddLengthDelimited(field.number(), Text(field)); break;
-      case pb::FieldDescriptor::CPPTYPE_BOOL: wire.AddVarint(field.number(), random_.Chance(0.3) ? 1 : 0); break;
-      case pb::FieldDescriptor::CPPTYPE_ENUM:
-        if (random_.Chance(0.5)) return;
-        wire.AddVarint(field.number(), random_.Below(field.enum_type()->value_count() + 1));
-        break;
-      default: wire.AddVarint(field.number(), Number(field.name()));
-    }
-    Bytes bytes;
-    REQUIRE(wire.SerializeToString(&bytes));
-    REQUIRE(message.MergeFromString(bytes));
+  std::optional<uint64_t> NumberOf(const Field& field, size_t /*index*/) override {
+    if (field.cpp_type() == Field::CPPTYPE_BOOL) return random_.Chance(0.3) ? 1 : 0;
+    if (field.cpp_type() != Field::CPPTYPE_ENUM) return Number(field.name());
+    if (random_.Chance(0.5)) return std::nullopt;
+    return random_.Below(field.enum_type()->value_count() + 1);
   }
 
   Random random_;
@@ -129,6 +119,7 @@ class RequestDraw {
   KeyMode mode_ = KeyMode::kRaw;
   bool v2_ = false;
   double oddness_ = 0;
+  int depth_ = 0;  ///< How many messages are being filled, one within the other.
 };
 
 std::vector<const pb::MethodDescriptor*> MethodsOf(const std::vector<std::string>& services) {

@@ -1,6 +1,5 @@
 #include "tests/cluster/tikv/request_filler.h"
 
-#include <algorithm>
 #include <array>
 
 #include "api/limits.h"
@@ -12,10 +11,6 @@ namespace {
 
 constexpr uint64_t kTimestampsPerSecond = MakeTimestamp(1000, 0).value();
 
-bool FieldIsOneOf(std::string_view name, std::initializer_list<std::string_view> names) {
-  return std::find(names.begin(), names.end(), name) != names.end();
-}
-
 }  // namespace
 
 std::vector<Bytes> RequestFiller::ServiceNames() {
@@ -25,43 +20,25 @@ std::vector<Bytes> RequestFiller::ServiceNames() {
 void RequestFiller::Fill(google::protobuf::Message& request) {
   request_name_ = request.GetDescriptor()->name();
   reverse_ = request.GetDescriptor()->FindFieldByName("reverse") != nullptr && random_.Chance(0.5);
-  FillFields(request, 0);
+  FillMessage(request, 0);
 }
 
 /// `index`: the place of `message` in its list, which selects the key that it is about.
-void RequestFiller::FillFields(google::protobuf::Message& message, size_t index) {
-  const google::protobuf::Descriptor& type = *message.GetDescriptor();
-  if (&type == kvrpcpb::Context::descriptor()) return FillContext(message);
-  const google::protobuf::Reflection& fields = *message.GetReflection();
-  google::protobuf::UnknownFieldSet scalars;  // The wire format is the same for numbers of all types.
-  for (int i = 0; i < type.field_count(); ++i) {
-    const Field& field = *type.field(i);
-    for (size_t n = 0, count = CountOf(field); n < count; ++n) {
-      if (field.cpp_type() == Field::CPPTYPE_MESSAGE) {
-        FillFields(
-            field.is_repeated() ? *fields.AddMessage(&message, &field) : *fields.MutableMessage(&message, &field), n);
-      } else if (field.cpp_type() == Field::CPPTYPE_STRING) {
-        scalars.AddLengthDelimited(field.number(), BytesOf(field, index + n));
-      } else {
-        scalars.AddVarint(field.number(), NumberOf(field));
-      }
-    }
-  }
-  Bytes wire;
-  const bool merged = scalars.SerializeToString(&wire) && message.MergeFromString(wire);
-  ORRERY_ASSERT_THAT(merged, type.full_name());
+void RequestFiller::FillMessage(google::protobuf::Message& message, size_t index) {
+  if (message.GetDescriptor() == kvrpcpb::Context::descriptor()) return FillContext(message);
+  FillFields(message, index, [this](const Field& field) { return CountOf(field); });
 }
 
 void RequestFiller::FillContext(google::protobuf::Message& message) {
   kvrpcpb::Context context = options_.context;
   context.set_api_version(options_.subject.v2 ? kvrpcpb::V2 : kvrpcpb::V1);
   context.set_keyspace_id(options_.subject.keyspace.id);
-  if (AtBoundary()) context.set_isolation_level(PickOne(random_, std::array{kvrpcpb::RC, kvrpcpb::RCCheckTS}));
-  if (AtBoundary()) context.set_max_execution_duration_ms(PickOne(random_, std::array<uint64_t, 2>{1, UINT64_MAX}));
+  if (AtBoundary()) context.set_isolation_level(DrawOneOf(random_, std::array{kvrpcpb::RC, kvrpcpb::RCCheckTS}));
+  if (AtBoundary()) context.set_max_execution_duration_ms(DrawOneOf(random_, std::array<uint64_t, 2>{1, UINT64_MAX}));
   if (AtBoundary()) context.add_resolved_locks(options_.subject.start);
   if (AtBoundary()) context.add_committed_locks(options_.subject.start);
   if (AtBoundary()) context.set_resource_group_tag("\xff");
-  if (AtBoundary()) FillFields(*context.mutable_write_name(), 0);
+  if (AtBoundary()) FillMessage(*context.mutable_write_name(), 0);
   message.CopyFrom(context);
 }
 
@@ -73,14 +50,14 @@ size_t RequestFiller::CountOf(const Field& field) {
   if (field.real_containing_oneof() != nullptr) return random_.Below(2);
   if (!field.is_repeated()) return 1;
   if (AtBoundary()) return random_.Below(6);
-  if (FieldIsOneOf(name, {"txn_infos", "for_update_ts_constraints"})) return random_.Below(2);
-  if (FieldIsOneOf(name, {"ranges", "split_keys", "regions"})) return 1;
+  if (NameIsOneOf(name, {"txn_infos", "for_update_ts_constraints"})) return random_.Below(2);
+  if (NameIsOneOf(name, {"ranges", "split_keys", "regions"})) return 1;
   if (name == "table_regions") return 0;
   if (request_name_ == "ResolveLockRequest" && random_.Chance(0.5)) return 0;  // The whole region.
   return name == "secondaries" ? options_.subject.keys.size() - 1 : options_.region_keys.size();
 }
 
-uint64_t RequestFiller::NumberOf(const Field& field) {
+std::optional<uint64_t> RequestFiller::NumberOf(const Field& field, size_t /*index*/) {
   const std::string& name = field.name();
   const uint64_t start = options_.subject.start;
   const uint64_t now = options_.now;
@@ -88,21 +65,21 @@ uint64_t RequestFiller::NumberOf(const Field& field) {
   if (name == "reverse") return reverse_ != AtBoundary() ? 1 : 0;
   if (field.cpp_type() == Field::CPPTYPE_BOOL) return random_.Chance(0.3) ? 1 : 0;
   if (AtBoundary()) {
-    return PickOne(random_,
-                   std::to_array<uint64_t>({0, 1, 1000, kLogicalMax + 1, INT32_MAX, UINT32_MAX, INT64_MAX / 1000 - 1,
-                                            INT64_MAX, uint64_t{1} << 63, UINT64_MAX - 1, UINT64_MAX, start - 1, start,
-                                            start + 1, now + kTimestampsPerSecond}));
+    return DrawOneOf(
+        random_, std::to_array<uint64_t>({0, 1, 1000, kLogicalMax + 1, INT32_MAX, UINT32_MAX, INT64_MAX / 1000 - 1,
+                                          INT64_MAX, uint64_t{1} << 63, UINT64_MAX - 1, UINT64_MAX, start - 1, start,
+                                          start + 1, now + kTimestampsPerSecond}));
   }
-  if (FieldIsOneOf(name, {"start_version", "start_ts", "lock_ts", "txn"})) return start;
+  if (NameIsOneOf(name, {"start_version", "start_ts", "lock_ts", "txn"})) return start;
   if (name.ends_with("for_update_ts")) return options_.subject.for_update;
   if (name == "min_commit_ts") return start + 1;
-  if (FieldIsOneOf(name, {"cluster_id", "max_commit_ts", "index", "bytes_max", "lease"})) return 0;
-  if (FieldIsOneOf(name, {"safe_point", "target"}))
-    return now - PickOne(random_, std::array{5, 3600}) * kTimestampsPerSecond;
+  if (NameIsOneOf(name, {"cluster_id", "max_commit_ts", "index", "bytes_max", "lease"})) return 0;
+  if (NameIsOneOf(name, {"safe_point", "target"}))
+    return now - DrawOneOf(random_, std::array{5, 3600}) * kTimestampsPerSecond;
   if (name.ends_with("version") || name.ends_with("_ts") || name == "status")
-    return PickOne(random_, std::array{now, now, start + 1});
-  if (name.ends_with("lock_ttl")) return PickOne(random_, std::array<uint64_t, 3>{0, 3000, UINT64_MAX});
-  if (FieldIsOneOf(name, {"region_id", "regions_id", "ids"})) return options_.context.region_id();
+    return DrawOneOf(random_, std::array{now, now, start + 1});
+  if (name.ends_with("lock_ttl")) return DrawOneOf(random_, std::array<uint64_t, 3>{0, 3000, UINT64_MAX});
+  if (NameIsOneOf(name, {"region_id", "regions_id", "ids"})) return options_.context.region_id();
   return name == "tp" ? 103 : 1 + random_.Below(3);
 }
 
@@ -112,18 +89,18 @@ uint64_t RequestFiller::EnumOf(const Field& field) {
   if (field.name() == "assertion") return kvrpcpb::None;
   if (field.name() != "op") return random_.Below(values);
   if (request_name_ == "PessimisticLockRequest") return kvrpcpb::PessimisticLock;
-  return PickOne(random_, std::array{kvrpcpb::Put, kvrpcpb::Put, kvrpcpb::Del, kvrpcpb::Lock});
+  return DrawOneOf(random_, std::array{kvrpcpb::Put, kvrpcpb::Put, kvrpcpb::Del, kvrpcpb::Lock});
 }
 
 Bytes RequestFiller::BytesOf(const Field& field, size_t index) {
   const std::string& name = field.name();
   if (field.type() == Field::TYPE_STRING) return "";
-  if (name.ends_with("value")) return Bytes(PickOne(random_, std::array<size_t, 5>{0, 1, 255, 256, 3000}), '\xff');
-  if (name.find("key") != std::string::npos || FieldIsOneOf(name, {"primary_lock", "secondaries", "start", "end"})) {
+  if (name.ends_with("value")) return Bytes(DrawOneOf(random_, std::array<size_t, 5>{0, 1, 255, 256, 3000}), '\xff');
+  if (name.find("key") != std::string::npos || NameIsOneOf(name, {"primary_lock", "secondaries", "start", "end"})) {
     return KeyOf(name, index);
   }
-  if (AtBoundary()) return PickOne(random_, std::array<Bytes, 3>{"", "\xff\xfe\"\n", Bytes(257, '\x80')});
-  if (name.ends_with("_id")) return PickOne(random_, ServiceNames());
+  if (AtBoundary()) return DrawOneOf(random_, std::array<Bytes, 3>{"", "\xff\xfe\"\n", Bytes(257, '\x80')});
+  if (name.ends_with("_id")) return DrawOneOf(random_, ServiceNames());
   if (name == "data") return options_.coprocessor_plan;
   if (name == "resource_group_name") return "default";
   return name == "name" ? "DEFAULT" : "";
@@ -134,9 +111,10 @@ Bytes RequestFiller::KeyOf(const std::string& name, size_t index) {
   const Bytes& key = options_.region_keys[index % options_.region_keys.size()];
   const size_t longest = options_.mode == KeyMode::kRaw ? kKeyBytesMax : kTxnKeyBytesMax;
   if (AtBoundary()) {
-    return PickOne(random_, std::array{Bytes(), Encoded(subject.keyspace, ""), Encoded(subject.keyspace, key) + '\x80',
-                                       Encoded(subject.keyspace, Bytes(longest, '\xff')),
-                                       Encoded(subject.keyspace, Bytes(longest + 1, '\xff'))});
+    return DrawOneOf(random_,
+                     std::array{Bytes(), Encoded(subject.keyspace, ""), Encoded(subject.keyspace, key) + '\x80',
+                                Encoded(subject.keyspace, Bytes(longest, '\xff')),
+                                Encoded(subject.keyspace, Bytes(longest + 1, '\xff'))});
   }
   if (name.starts_with("primary")) return Encoded(subject.keyspace, subject.keys.front());
   if (name == "secondaries") return Encoded(subject.keyspace, subject.keys[(index + 1) % subject.keys.size()]);

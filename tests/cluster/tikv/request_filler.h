@@ -8,6 +8,7 @@
 #include "api/keys.h"
 #include "api/proto/kvrpcpb.pb.h"
 #include "runtime/base/random.h"
+#include "workloads/requests/message_filler.h"
 
 namespace orrery::tikv_scene {
 
@@ -20,14 +21,9 @@ struct RequestSubject {
   uint64_t for_update = 0;  ///< Zero: optimistic.
 };
 
-template <class Values>
-auto PickOne(Random& random, const Values& values) {
-  return values[random.Below(std::size(values))];
-}
-
 /// Fills any request of the protocol from the names of its fields: with values that are valid for a subject, or with
 /// boundary values. Never names a key of another keyspace than the subject's. Does not suspend.
-class RequestFiller {
+class RequestFiller final : public MessageFiller {
  public:
   struct Options {
     RequestSubject subject;
@@ -48,15 +44,13 @@ class RequestFiller {
   static std::vector<Bytes> ServiceNames();
 
  private:
-  using Field = google::protobuf::FieldDescriptor;
-
   bool AtBoundary() { return random_.Chance(options_.boundary_chance); }
-  void FillFields(google::protobuf::Message& message, size_t index);
+  void FillMessage(google::protobuf::Message& message, size_t index) override;
   void FillContext(google::protobuf::Message& message);
   size_t CountOf(const Field& field);
-  uint64_t NumberOf(const Field& field);
+  std::optional<uint64_t> NumberOf(const Field& field, size_t index) override;
   uint64_t EnumOf(const Field& field);
-  Bytes BytesOf(const Field& field, size_t index);
+  Bytes BytesOf(const Field& field, size_t index) override;
   Bytes KeyOf(const std::string& name, size_t index);
   Bytes Encoded(Keyspace keyspace, const Bytes& key) const;
 

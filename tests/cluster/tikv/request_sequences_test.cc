@@ -107,9 +107,9 @@ class SequenceRun {
       if (step == "KvPessimisticLock" && subject.for_update == 0) continue;
       for (const Bytes& key : subject.keys) Ask(client, "tikvpb.Tikv." + step, subject, key, 0.01);
       for (int i = 0; i < 3; ++i) {
-        const std::string name = PickOne(random_, names_);
-        const Bytes key = PickOne(random_, subject.keys);
-        Ask(client, name, subject, key, PickOne(random_, std::array{0.05, 0.3}));
+        const std::string name = DrawOneOf(random_, names_);
+        const Bytes key = DrawOneOf(random_, subject.keys);
+        Ask(client, name, subject, key, DrawOneOf(random_, std::array{0.05, 0.3}));
       }
       if (random_.Chance(0.1)) return;  // The client dies.
     }
@@ -137,10 +137,10 @@ class SequenceRun {
  private:
   RequestSubject NewSubject(RoutingClient& client) {
     RequestSubject subject;
-    subject.keyspace = PickOne(random_, kSequenceKeyspaces);
+    subject.keyspace = DrawOneOf(random_, kSequenceKeyspaces);
     subject.v2 = subject.keyspace.id != 0 || random_.Chance(0.3);
     std::set<Bytes> keys;
-    for (uint64_t n = 1 + random_.Below(3); n > 0; --n) keys.insert(PickOne(random_, SequenceKeys()));
+    for (uint64_t n = 1 + random_.Below(3); n > 0; --n) keys.insert(DrawOneOf(random_, SequenceKeys()));
     subject.keys.assign(keys.begin(), keys.end());
     subject.start = client.Now();
     if (random_.Chance(0.5)) subject.for_update = subject.start;
@@ -194,7 +194,7 @@ class SequenceRun {
     RequestFiller(random_, options).Fill(*request);
     if (served.command == nullptr) return request;
     auto batch = std::make_unique<tikvpb::BatchCommandsRequest>();
-    batch->add_request_ids(PickOne(random_, std::array<uint64_t, 2>{0, UINT64_MAX}));
+    batch->add_request_ids(DrawOneOf(random_, std::array<uint64_t, 2>{0, UINT64_MAX}));
     pb::Message& entry = *batch->add_requests();
     entry.GetReflection()->MutableMessage(&entry, served.command)->CopyFrom(*request);
     return batch;
