@@ -60,7 +60,7 @@ struct Rules {
 };
 
 struct Entry {
-  uint8_t term : 2, op : 3, lost : 1, epoch : 1;  // lost: the entry only notes that the comparison failed.
+  uint8_t term : 2, op : 4, lost : 1, epoch : 1;  // lost: the entry only notes that the comparison failed.
   bool operator==(const Entry& o) const { return term == o.term && op == o.op && lost == o.lost && epoch == o.epoch; }
 };
 

@@ -39,7 +39,7 @@ struct Rules {
 };
 
 struct Entry {
-  uint8_t term : 3, what : 3;  // An operation, kFreeze, kThaw or kNoOp.
+  uint8_t term : 3, what : 5;  // An operation, kFreeze, kThaw or kNoOp.
   bool operator==(const Entry& o) const { return term == o.term && what == o.what; }
 };
 enum Phase : uint8_t { kNone, kArrived, kConfirmed, kTaken };

@@ -41,7 +41,7 @@ struct Rules {
 };
 
 struct Entry {
-  uint8_t term : 3, what : 3;  // An operation, kSplit or kNoOp.
+  uint8_t term : 3, what : 5;  // An operation, kSplit or kNoOp.
   bool operator==(const Entry& o) const { return term == o.term && what == o.what; }
 };
 
