@@ -18,7 +18,6 @@ class Async {
     if (r_.pessimistic) s.key[0].lock = s.key[1].lock = kPessimistic;
     emit(s, [] { return std::string(); });
   }
-  uint64_t Hash(const State& s) const { return HashBytes(&s, sizeof s); }
   const char* Bad(const State& s) const {
     static const char* const kWhy[] = {nullptr,
                                        "VIOLATION: a read missed a commit at or below its timestamp",

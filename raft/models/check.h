@@ -10,9 +10,10 @@
 
 /// A breadth-first checker for small models. Finds the shortest way to a bad state.
 ///
-/// A model has: State (trivially copyable, no padding that differs), Start(emit), Next(state, emit), Bad(state), and
-/// Hash(state), equal for states that differ only by names. emit(next_state, label) takes the label as a function,
-/// called only when a way is printed.
+/// A model has: State (trivially copyable, no padding that differs), Next(state, emit) and Bad(state). It may have
+/// Start(emit), without which it starts from State{}, and Hash(state), equal for states that differ only by names,
+/// without which all bytes count. emit(next_state, label) takes the label as a function, called only when a way is
+/// printed.
 namespace orrery::models {
 
 inline uint64_t HashBytes(const void* data, size_t size) {
@@ -30,6 +31,24 @@ inline uint64_t HashBytes(const void* data, size_t size) {
     size -= take;
   }
   return hash == 0 ? 1 : hash;
+}
+
+template <class Model>
+uint64_t HashOf(const Model& model, const typename Model::State& state) {
+  if constexpr (requires { &Model::Hash; }) {
+    return model.Hash(state);
+  } else {
+    return HashBytes(&state, sizeof state);
+  }
+}
+
+template <class Model, class Emit>
+void EmitStarts(const Model& model, const Emit& emit) {
+  if constexpr (requires { model.Start(emit); }) {
+    model.Start(emit);
+  } else {
+    emit(typename Model::State{}, [] { return std::string(); });
+  }
 }
 
 /// Hashes of visited states. 64 bits: with 10^8 states the chance of one wrong match is about 1 in 4,000.
@@ -86,13 +105,13 @@ Verdict Search(const Model& model, size_t states_max) {
   std::vector<State> next_level;
   Verdict verdict;
   const auto add = [&](const State& state, uint32_t parent, uint16_t choice) {
-    if (verdict.why != nullptr || !visited.Insert(model.Hash(state))) return;
+    if (verdict.why != nullptr || !visited.Insert(HashOf(model, state))) return;
     origins.push_back({parent, choice});
     next_level.push_back(state);
     verdict.why = model.Bad(state);
   };
   uint16_t choice = 0;
-  model.Start([&](const State& state, auto&&) { add(state, UINT32_MAX, choice++); });
+  EmitStarts(model, [&](const State& state, auto&&) { add(state, UINT32_MAX, choice++); });
   while (verdict.why == nullptr && !next_level.empty() && origins.size() < states_max) {
     const size_t level_first = origins.size() - next_level.size();
     level.swap(next_level);
@@ -125,7 +144,7 @@ void PrintWay(const Model& model, const std::vector<uint16_t>& choices) {
       if (at++ == choices[i]) taken = next, label = text();
     };
     if (i == 0) {
-      model.Start(pick);
+      EmitStarts(model, pick);
     } else {
       model.Next(state, pick);
     }

@@ -1,4 +1,5 @@
 #include "raft/models/check.h"
+#include "raft/models/raft_group.h"
 #include "raft/models/register_law.h"
 
 /// Model A: a leader decides before it proposes, and builds on values that it has proposed but not applied.
@@ -24,7 +25,6 @@
 namespace orrery::models {
 namespace {
 
-constexpr int kStores = 3;
 constexpr int kLogMax = 9;
 constexpr uint8_t kSplitEntry = 6, kNoOp = 7;
 
@@ -115,18 +115,8 @@ class Decide {
 
   /// Stores may change names.
   uint64_t Hash(const State& s) const {
-    static constexpr uint8_t kNames[6][kStores] = {{0, 1, 2}, {0, 2, 1}, {1, 0, 2}, {1, 2, 0}, {2, 0, 1}, {2, 1, 0}};
-    uint64_t least = UINT64_MAX;
-    for (const auto& to : kNames) {
-      State n = s;
-      for (int i = 0; i < kStores; ++i) {
-        n.term[to[i]] = s.term[i];
-        n.leads[to[i]] = s.leads[i];
-        n.applied[to[i]] = s.applied[i];
-        n.length[to[i]] = s.length[i];
-        std::memcpy(n.log[to[i]], s.log[i], sizeof s.log[i]);
-        for (int j = 0; j < kStores; ++j) n.acked[to[i]][to[j]] = s.acked[i][j];
-      }
+    return HashUnderAllNames(s, [&](State& n, const StoreNames& to) {
+      RenameReplicas(s, to, n);
       for (auto& of_op : n.waits) {
         for (Waiter& w : of_op) {
           if (w.store != 0) w.store = static_cast<uint8_t>(to[w.store - 1] + 1);
@@ -135,9 +125,7 @@ class Decide {
       for (Look& look : n.look) {
         if (look.store != 0) look.store = static_cast<uint8_t>(to[look.store - 1] + 1);
       }
-      least = std::min(least, HashBytes(&n, sizeof n));
-    }
-    return least;
+    });
   }
 
   template <class Emit>
@@ -150,8 +138,7 @@ class Decide {
       if (rules_.split != Split::kNone && s.applied[l] != 0 && s.length[l] < kLogMax &&
           Fold(s, l, s.length[l]).epoch == 0) {
         State n = s;
-        n.log[l][n.length[l]++] = Entry{s.term[l], kSplitEntry, 0, 0};
-        n.acked[l][l] = n.length[l];
+        AppendOwnEntry(n, l, Entry{s.term[l], kSplitEntry, 0, 0});
         emit(n,
              [&] { return Name(l) + " proposes a split as entry " + std::to_string(n.length[l]) + "; the key stays"; });
       }
@@ -362,26 +349,13 @@ class Decide {
     if (f == l || s.term[f] > s.term[l]) return;
     State n = s;
     if (s.term[f] < s.term[l]) StepDown(n, f);
-    n.term[f] = s.term[l];
-    int same = 0;
-    while (same < s.length[l] && same < s.length[f] && s.log[l][same] == s.log[f][same]) ++same;
-    if (same < s.length[l]) {
-      n.log[f][same] = s.log[l][same];
-      for (int i = ++same; i < kLogMax; ++i) n.log[f][i] = Entry{};
-      n.length[f] = static_cast<uint8_t>(same);
-    }
-    if (s.log[l][same - 1].term == s.term[l]) n.acked[l][f] = static_cast<uint8_t>(same);
+    const int same = ReplicateOneEntry(n, l, f);
     emit(n, [&] { return Name(f) + " takes entries up to " + std::to_string(same) + " from " + Name(l); });
   }
 
   template <class Emit>
   void Apply(const State& s, int l, Emit&& emit) const {
-    int committed = 0;
-    for (int i = s.length[l]; i > 0 && committed == 0; --i) {
-      int have = 0;
-      for (int f = 0; f < kStores; ++f) have += s.acked[l][f] >= i;
-      if (have >= 2 && s.log[l][i - 1].term == s.term[l]) committed = i;
-    }
+    const int committed = QuorumIndex(s, l);
     int next = s.applied[l] + 1;
     if (s.applied[l] == 0) {
       while (s.log[l][next - 1].term != s.term[l]) ++next;
@@ -420,8 +394,7 @@ class Decide {
     StepDown(n, v);
     n.term[c] = n.term[v] = term;
     n.leads[c] = 1;
-    n.log[c][n.length[c]++] = Entry{term, kNoOp, 0, 0};
-    n.acked[c][c] = n.length[c];
+    AppendOwnEntry(n, c, Entry{term, kNoOp, 0, 0});
     emit(n, [&] {
       return Name(c) + " is elected for term " + std::to_string(term) + " by " + Name(v) + "; its log has " +
              std::to_string(s.length[c]) + " entries";

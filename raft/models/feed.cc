@@ -43,11 +43,6 @@ struct FeedModel {
 
   static uint8_t KeyOf(uint8_t version) { return version == kSecondary ? 1 : 0; }
 
-  uint64_t Hash(const State& s) const { return HashBytes(&s, sizeof s); }
-  template <class Emit>
-  void Start(Emit&& emit) const {
-    emit(State{}, [] { return std::string(); });
-  }
   const char* Bad(const State& s) const {
     for (uint8_t version = 0; version < kVersions; ++version) {
       const bool is_behind = s.committed[version] != 0 && s.committed[version] <= s.position[KeyOf(version)];

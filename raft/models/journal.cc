@@ -54,11 +54,6 @@ struct JournalModel {
     return rows;
   }
 
-  uint64_t Hash(const State& s) const { return HashBytes(&s, sizeof s); }
-  template <class Emit>
-  void Start(Emit&& emit) const {
-    emit(State{}, [] { return std::string(); });
-  }
   const char* Bad(const State& s) const {
     return s.bad != 0 ? "VIOLATION: recovery ends in no promised state" : nullptr;
   }

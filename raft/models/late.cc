@@ -89,11 +89,6 @@ class Late {
  public:
   using State = StateL;
   explicit Late(Rules r) : r_(r) {}
-  template <class Emit>
-  void Start(Emit&& emit) const {
-    emit(State{}, [] { return std::string(); });
-  }
-  uint64_t Hash(const State& s) const { return HashBytes(&s, sizeof s); }
   const char* Bad(const State& s) const {
     static const char* const kWhy[] = {nullptr,
                                        "VIOLATION: committed, then rolled back",

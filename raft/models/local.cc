@@ -73,11 +73,6 @@ class Local {
 
   explicit Local(Rules rules) : r_(std::move(rules)) {}
 
-  template <class Emit>
-  void Start(Emit&& emit) const {
-    emit(State{}, [] { return std::string(); });
-  }
-  static uint64_t Hash(const State& s) { return HashBytes(&s, sizeof s); }
   const char* Bad(const State& s) const {
     uint8_t done = 0;
     for (size_t i = 0; i < r_.cast.size(); ++i) {

@@ -1,6 +1,7 @@
 #include "raft/models/check.h"
 #include "raft/models/merge_replicas.h"
 #include "raft/models/merge_state.h"
+#include "raft/models/raft_group.h"
 #include "raft/models/register_law.h"
 
 /// Model F: reads and writes of one key while its region (the source) is merged into another (the target).
@@ -18,7 +19,6 @@
 namespace orrery::models {
 namespace {
 
-constexpr int kStores = 3;
 constexpr int kLogMax = 7;
 constexpr uint8_t kFreeze = 5, kThaw = 6, kNoOp = 7;
 
@@ -77,23 +77,13 @@ class Merge {
   }
 
   uint64_t Hash(const State& s) const {
-    static constexpr uint8_t kNames[6][kStores] = {{0, 1, 2}, {0, 2, 1}, {1, 0, 2}, {1, 2, 0}, {2, 0, 1}, {2, 1, 0}};
-    uint64_t least = UINT64_MAX;
-    for (const auto& to : kNames) {
-      State n = s;
-      for (int i = 0; i < kStores; ++i) {
-        const int t = to[i];
-        n.term[t] = s.term[i], n.leads[t] = s.leads[i], n.lease[t] = s.lease[i], n.commit[t] = s.commit[i];
-        n.applied[t] = s.applied[i], n.length[t] = s.length[i], n.held[t] = s.held[i];
-        std::memcpy(n.log[t], s.log[i], sizeof s.log[i]);
-        for (int j = 0; j < kStores; ++j) n.acked[t][to[j]] = s.acked[i][j];
-      }
+    return HashUnderAllNames(s, [&](State& n, const StoreNames& to) {
+      RenameReplicas(s, to, n);
+      for (int i = 0; i < kStores; ++i) n.held[to[i]] = s.held[i];
       for (Read& r : n.reads) {
         if (r.phase != kNone) r.store = to[r.store];
       }
-      least = std::min(least, HashBytes(&n, sizeof n));
-    }
-    return least;
+    });
   }
 
   template <class Emit>
@@ -140,24 +130,14 @@ class Merge {
     for (const uint8_t t : s.term) heard += t <= term;
     return heard;
   }
-  static void StepDown(State& s, int i) {
-    s.leads[i] = s.lease[i] = s.commit[i] = 0;
-    for (uint8_t& a : s.acked[i]) a = 0;
-  }
 
   template <class Emit>
   void Elect(const State& s, int c, int v, Emit&& emit) const {
     const uint8_t term = static_cast<uint8_t>(std::max({s.term[0], s.term[1], s.term[2]}) + 1);
     if (s.leads[c] || term > rules_.terms || s.length[c] >= kLogMax || s.lease[0] + s.lease[1] + s.lease[2] > 0) return;
-    const int mine = s.log[c][s.length[c] - 1].term, other = s.log[v][s.length[v] - 1].term;
-    if (mine < other || (mine == other && s.length[c] < s.length[v])) return;
+    if (!DeservesVote(s, c, v)) return;
     State n = s;
-    StepDown(n, c);
-    StepDown(n, v);
-    n.term[c] = n.term[v] = term;
-    n.leads[c] = 1;
-    n.log[c][n.length[c]++] = Entry{term, kNoOp};
-    n.acked[c][c] = n.length[c];
+    BecomeLeader(n, c, v, Entry{term, kNoOp});
     emit(n, [&] { return Name(c) + " is elected for term " + std::to_string(term) + " by " + Name(v); });
   }
 
@@ -165,41 +145,25 @@ class Merge {
   void Append(const State& s, int l, int f, Emit&& emit) const {
     if (s.term[f] > s.term[l]) return;
     State n = s;
-    if (s.term[f] < s.term[l]) StepDown(n, f);
-    n.term[f] = s.term[l];
-    int same = 0;
-    while (same < s.length[l] && same < s.length[f] && s.log[l][same] == s.log[f][same]) ++same;
-    if (same < s.length[l]) {
-      n.log[f][same] = s.log[l][same];
-      for (int i = ++same; i < kLogMax; ++i) n.log[f][i] = Entry{};
-      n.length[f] = static_cast<uint8_t>(same);
-    }
-    if (s.log[l][same - 1].term == s.term[l]) n.acked[l][f] = static_cast<uint8_t>(same);
+    if (s.term[f] < s.term[l]) BecomeFollower(n, f);
+    const int same = ReplicateOneEntry(n, l, f);
     emit(n, [&] { return Name(f) + " takes entries up to " + std::to_string(same) + " from " + Name(l); });
   }
 
   template <class Emit>
   void Commit(const State& s, int l, Emit&& emit) const {
     if (!s.leads[l]) return;
-    for (int i = s.length[l]; i > s.commit[l]; --i) {
-      int have = 0;
-      for (int f = 0; f < kStores; ++f) have += s.acked[l][f] >= i;
-      if (have < 2 || s.log[l][i - 1].term != s.term[l]) continue;
-      State n = s;
-      n.commit[l] = static_cast<uint8_t>(i);
-      return emit(n,
-                  [&] { return Name(l) + " learns that its entries up to " + std::to_string(i) + " are committed"; });
-    }
+    const int i = QuorumIndex(s, l);
+    if (i <= s.commit[l]) return;
+    State n = s;
+    n.commit[l] = static_cast<uint8_t>(i);
+    emit(n, [&] { return Name(l) + " learns that its entries up to " + std::to_string(i) + " are committed"; });
   }
 
   template <class Emit>
   void Apply(const State& s, int i, Emit&& emit) const {
     const int next = s.applied[i] + 1;
-    if (next > s.length[i]) return;
-    bool committed = s.leads[i] && s.commit[i] >= next;
-    for (int l = 0; l < kStores; ++l)
-      committed |= s.leads[l] && s.term[l] == s.term[i] && s.commit[l] >= next && s.acked[l][i] >= next;
-    if (!committed) return;
+    if (!CanApplyNext(s, i)) return;
     State n = s;
     n.applied[i] = static_cast<uint8_t>(next);
     const Entry e = s.log[i][next - 1];
@@ -232,8 +196,7 @@ class Merge {
     const Folded all = Fold(s, i, s.length[i]);
     const auto propose = [&](uint8_t what, const char* text) {
       State n = s;
-      n.log[i][n.length[i]++] = Entry{s.term[i], what};
-      n.acked[i][i] = n.length[i];
+      AppendOwnEntry(n, i, Entry{s.term[i], what});
       emit(n, [&] { return Name(i) + " proposes the " + text + " as entry " + std::to_string(n.length[i]); });
     };
     if (Ready(s, i) && s.length[i] < kLogMax) {
@@ -295,8 +258,7 @@ class Merge {
     n.ops[op].desired = static_cast<uint8_t>(op + 1);
     if (Ready(s, i) && s.length[i] < kLogMax) {
       State w = n;
-      w.log[i][w.length[i]++] = Entry{s.term[i], static_cast<uint8_t>(op)};
-      w.acked[i][i] = w.length[i];
+      AppendOwnEntry(w, i, Entry{s.term[i], static_cast<uint8_t>(op)});
       emit(w, [&] {
         return Id(w, op) + " reaches " + Name(i) + ", which proposes it as entry " + std::to_string(w.length[i]);
       });

@@ -48,11 +48,6 @@ class MergeReplicas {
 
   explicit MergeReplicas(MergeReplicaRules rules) : rules_(rules) {}
 
-  template <class Emit>
-  void Start(Emit&& emit) const {
-    emit(State{}, [] { return std::string(); });
-  }
-  uint64_t Hash(const State& s) const { return HashBytes(&s, sizeof s); }
   const char* Bad(const State& s) const {
     if (s.lost != 0) return "VIOLATION: a replica of the target lacks the source's rows";
     const Source source = SourceAt(s, s.length.source);

@@ -39,11 +39,6 @@ class MergedState {
 
   explicit MergedState(MergeStateRules rules) : rules_(rules) {}
 
-  template <class Emit>
-  void Start(Emit&& emit) const {
-    emit(State{}, [] { return std::string(); });
-  }
-  uint64_t Hash(const State& s) const { return HashBytes(&s, sizeof s); }
   const char* Bad(const State& s) const {
     for (int key = 0; key < 2; ++key) {
       if (s.acknowledged[key] > s.writes[key]) return "VIOLATION: an acknowledged piece is lost";

@@ -86,10 +86,6 @@ class Once {
     }
     return HashBytes(&n, sizeof n);
   }
-  template <class Emit>
-  void Start(Emit&& emit) const {
-    emit(State{}, [] { return std::string(); });
-  }
 
   const char* Bad(const State& s) const {
     for (const auto& op : s.op) {

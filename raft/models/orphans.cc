@@ -54,11 +54,6 @@ class Orphans {
  public:
   using State = StateD;
   explicit Orphans(Rules rules) : rules_(rules) {}
-  uint64_t Hash(const State& s) const { return HashBytes(&s, sizeof s); }
-  template <class Emit>
-  void Start(Emit&& emit) const {
-    emit(State{}, [] { return std::string(); });
-  }
 
   const char* Bad(const State& s) const {
     if (s.destroyed_member) return "VIOLATION: a present member destroyed itself";

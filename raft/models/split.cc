@@ -1,4 +1,5 @@
 #include "raft/models/check.h"
+#include "raft/models/raft_group.h"
 #include "raft/models/register_law.h"
 
 /// Model C: reads and writes of one key while its region splits and the key moves to the child.
@@ -20,7 +21,6 @@
 namespace orrery::models {
 namespace {
 
-constexpr int kStores = 3;
 constexpr int kLogMax = 6;
 constexpr uint8_t kSplit = 6, kNoOp = 7;
 
@@ -89,27 +89,12 @@ class Split {
   }
 
   uint64_t Hash(const State& s) const {
-    static constexpr uint8_t kNames[6][kStores] = {{0, 1, 2}, {0, 2, 1}, {1, 0, 2}, {1, 2, 0}, {2, 0, 1}, {2, 1, 0}};
-    uint64_t least = UINT64_MAX;
-    for (const auto& to : kNames) {
-      State n = s;
-      for (int k = 0; k < 2; ++k) {
-        const Group& from = s.group[k];
-        Group& g = n.group[k];
-        for (int i = 0; i < kStores; ++i) {
-          const int t = to[i];
-          g.term[t] = from.term[i], g.leads[t] = from.leads[i], g.lease[t] = from.lease[i];
-          g.commit[t] = from.commit[i], g.applied[t] = from.applied[i], g.length[t] = from.length[i];
-          std::memcpy(g.log[t], from.log[i], sizeof from.log[i]);
-          for (int j = 0; j < kStores; ++j) g.acked[t][to[j]] = from.acked[i][j];
-        }
-      }
+    return HashUnderAllNames(s, [&](State& n, const StoreNames& to) {
+      for (int k = 0; k < 2; ++k) RenameReplicas(s.group[k], to, n.group[k]);
       for (Read& r : n.reads) {
         if (r.phase != kNone) r.store = to[r.store];
       }
-      least = std::min(least, HashBytes(&n, sizeof n));
-    }
-    return least;
+    });
   }
 
   template <class Emit>
@@ -175,10 +160,6 @@ class Split {
     for (int f = 0; f < kStores; ++f) heard += Exists(s, k, f) && s.group[k].term[f] <= s.group[k].term[l];
     return heard >= 2;
   }
-  static void StepDown(Group& g, int i) {
-    g.leads[i] = g.lease[i] = g.commit[i] = 0;
-    for (uint8_t& a : g.acked[i]) a = 0;
-  }
 
   template <class Emit>
   void Elect(const State& s, int k, int c, int v, Emit&& emit) const {
@@ -188,18 +169,11 @@ class Split {
     for (const uint8_t lease : g.lease) {
       if (lease == 1) return;
     }
-    const int mine = g.length[c] == 0 ? 0 : g.log[c][g.length[c] - 1].term,
-              other = g.length[v] == 0 ? 0 : g.log[v][g.length[v] - 1].term;
-    if (mine < other || (mine == other && g.length[c] < g.length[v])) return;
+    if (!DeservesVote(g, c, v)) return;
     State n = s;
     Group& m = n.group[k];
-    StepDown(m, c);
-    StepDown(m, v);
-    m.term[c] = m.term[v] = term;
-    m.leads[c] = 1;
+    BecomeLeader(m, c, v, Entry{term, kNoOp});
     if (k == 1 && rules_.child_inherits_lease && s.group[0].lease[c]) m.lease[c] = 2;  // Nobody promised it.
-    m.log[c][m.length[c]++] = Entry{term, kNoOp};
-    m.acked[c][c] = m.length[c];
     emit(n, [&] { return Name(k, c) + " is elected for term " + std::to_string(term) + " by " + Name(k, v); });
   }
 
@@ -209,16 +183,8 @@ class Split {
     if (g.term[f] > g.term[l]) return;
     State n = s;
     Group& m = n.group[k];
-    if (g.term[f] < g.term[l]) StepDown(m, f);
-    m.term[f] = g.term[l];
-    int same = 0;
-    while (same < g.length[l] && same < g.length[f] && g.log[l][same] == g.log[f][same]) ++same;
-    if (same < g.length[l]) {
-      m.log[f][same] = g.log[l][same];
-      for (int i = ++same; i < kLogMax; ++i) m.log[f][i] = Entry{};
-      m.length[f] = static_cast<uint8_t>(same);
-    }
-    if (g.log[l][same - 1].term == g.term[l]) m.acked[l][f] = static_cast<uint8_t>(same);
+    if (g.term[f] < g.term[l]) BecomeFollower(m, f);
+    const int same = ReplicateOneEntry(m, l, f);
     emit(n, [&] { return Name(k, f) + " takes entries up to " + std::to_string(same) + " from " + Name(k, l); });
   }
 
@@ -226,26 +192,18 @@ class Split {
   void Commit(const State& s, int k, int l, Emit&& emit) const {
     const Group& g = s.group[k];
     if (!g.leads[l]) return;
-    for (int i = g.length[l]; i > g.commit[l]; --i) {
-      int have = 0;
-      for (int f = 0; f < kStores; ++f) have += g.acked[l][f] >= i;
-      if (have < 2 || g.log[l][i - 1].term != g.term[l]) continue;
-      State n = s;
-      n.group[k].commit[l] = static_cast<uint8_t>(i);
-      return emit(
-          n, [&] { return Name(k, l) + " learns that its entries up to " + std::to_string(i) + " are committed"; });
-    }
+    const int i = QuorumIndex(g, l);
+    if (i <= g.commit[l]) return;
+    State n = s;
+    n.group[k].commit[l] = static_cast<uint8_t>(i);
+    emit(n, [&] { return Name(k, l) + " learns that its entries up to " + std::to_string(i) + " are committed"; });
   }
 
   template <class Emit>
   void Apply(const State& s, int k, int i, Emit&& emit) const {
     const Group& g = s.group[k];
     const int next = g.applied[i] + 1;
-    if (next > g.length[i]) return;
-    bool committed = g.leads[i] && g.commit[i] >= next;
-    for (int l = 0; l < kStores; ++l)
-      committed |= g.leads[l] && g.term[l] == g.term[i] && g.commit[l] >= next && g.acked[l][i] >= next;
-    if (!committed) return;
+    if (!CanApplyNext(g, i)) return;
     State n = s;
     n.group[k].applied[i] = static_cast<uint8_t>(next);
     const Entry e = g.log[i][next - 1];
@@ -283,8 +241,7 @@ class Split {
       State n = s;
       Group& m = n.group[0];
       n.split_proposed = 1;
-      m.log[l][m.length[l]++] = Entry{g.term[l], kSplit};
-      m.acked[l][l] = m.length[l];
+      AppendOwnEntry(m, l, Entry{g.term[l], kSplit});
       emit(n, [&] { return Name(0, l) + " proposes the split as entry " + std::to_string(m.length[l]); });
     }
   }
@@ -328,8 +285,7 @@ class Split {
     if (Ready(g, i) && g.length[i] < kLogMax) {
       State w = n;
       Group& m = w.group[k];
-      m.log[i][m.length[i]++] = Entry{g.term[i], static_cast<uint8_t>(op)};
-      m.acked[i][i] = m.length[i];
+      AppendOwnEntry(m, i, Entry{g.term[i], static_cast<uint8_t>(op)});
       emit(w, [&] {
         return Id(w, op) + " reaches " + Name(k, i) + ", which proposes it as entry " + std::to_string(m.length[i]);
       });

@@ -29,11 +29,6 @@ struct Expiry {
   bool by_region_clock;
   bool follower_reads;
 
-  uint64_t Hash(const State& s) const { return HashBytes(&s, sizeof s); }
-  template <class Emit>
-  void Start(Emit&& emit) const {
-    emit(State{}, [] { return std::string(); });
-  }
   const char* Bad(const State& s) const { return s.bad ? "VIOLATION: an expired row is seen again" : nullptr; }
   template <class Emit>
   void Next(const State& s, Emit&& emit) const {
@@ -78,11 +73,6 @@ struct Gc {
   };
   bool check_in_snapshot;
 
-  uint64_t Hash(const State& s) const { return HashBytes(&s, sizeof s); }
-  template <class Emit>
-  void Start(Emit&& emit) const {
-    emit(State{}, [] { return std::string(); });
-  }
   const char* Bad(const State& s) const { return s.bad ? "VIOLATION: it misses versions that were removed" : nullptr; }
   template <class Emit>
   void Next(const State& s, Emit&& emit) const {
@@ -116,11 +106,6 @@ struct Oracle {
   Before before;
   bool above_window;
 
-  uint64_t Hash(const State& s) const { return HashBytes(&s, sizeof s); }
-  template <class Emit>
-  void Start(Emit&& emit) const {
-    emit(State{}, [] { return std::string(); });
-  }
   const char* Bad(const State& s) const { return s.bad ? "VIOLATION: a later timestamp is not larger" : nullptr; }
   template <class Emit>
   void Next(const State& s, Emit&& emit) const {
