@@ -59,7 +59,6 @@ import bench_peers
 import bench_protection
 import bench_rebalance
 import bench_redis
-import bench_release
 import bench_restart
 import bench_scaling
 import bench_timeouts
@@ -68,11 +67,11 @@ import bench_viewer
 import bench_writes
 from bench_etcd import Etcd
 from clusters import DevCluster
-from common import (BUILD, CPUS, Failure, build, capture, choose, fresh_folder, must, program, run_main, say, section, table,
+from common import (CPUS, Failure, build, capture, choose, fresh_folder, must, program, run_main, say, section, table,
                     write_result)
 from cpu_meter import CpuMeter
+from measuring import FOLDER, orrery_load
 
-FOLDER = BUILD / "bench"
 VALUE_BYTES = 256
 KEYS = 5000
 CLIENTS = (64, 512)
@@ -85,13 +84,7 @@ RATE_CLIENTS = 64
 
 def load(target, where, operation, clients, seconds, rate=0):
     """One run of the generator."""
-    command = [program("orrery_load"), target, *where, "--operation", operation, "--clients", clients, "--keys", KEYS,
-               "--value-bytes", VALUE_BYTES, "--seconds", seconds, "--warmup", WARMUP, "--rate", rate]
-    output = must(command, f"orrery_load {target} {operation}", timeout=WARMUP + seconds + 60)
-    result = json.loads(output.strip().splitlines()[-1])
-    if result["operations"] == 0:
-        raise Failure(f"{target} {operation} with {clients} clients: nothing succeeded: {result['first_error']}")
-    return result
+    return orrery_load(target, where, operation, clients, KEYS, VALUE_BYTES, seconds, WARMUP, rate)
 
 
 # --- Systems ----------------------------------------------------------------------------------------------------------
@@ -281,7 +274,7 @@ def embedded(arguments):
 PARTS = {"embedded": embedded, "transactions": bench_clients.transactions, "ycsb": bench_clients.ycsb_workloads,
          "redis": bench_redis.against_redis, "etcd": against_etcd, "values": bench_values.values,
          "grpc": bench_grpc.against_nghttpd, "loop": bench_loop.longest_turns, "overheads": bench_overheads.overheads,
-         "scaling": bench_scaling.scaling, "peers": bench_peers.peers, "release": bench_release.against_release,
+         "scaling": bench_scaling.scaling, "peers": bench_peers.peers, "release": bench_peers.against_release,
          "cold": bench_cold.cold_reads,
          "tls": bench_protection.tls, "encryption": bench_protection.encryption,
          "backup": bench_backup.backup_and_restore, "jobs": bench_jobs.job_queues,

@@ -1,7 +1,6 @@
 """A part of ci/bench: backup against `tar | zstd`, its cost to clients, and restore and bulk import against `kv load`."""
 
 import argparse
-import contextlib
 import itertools
 import json
 import pathlib
@@ -10,11 +9,11 @@ import shutil
 import statistics
 import subprocess
 import time
-from collections.abc import Iterator
 from typing import NamedTuple
 
 from clusters import DevCluster
 from common import BUILD, CPUS, Failure, build, fresh_folder, must, say, section, start, stop, table, write_result
+from measuring import new_cluster
 
 CLIENTS = 16
 OFFERED_SHARE = 0.3  # Of what the clients reach in a closed loop.
@@ -64,14 +63,6 @@ def orrery(cluster: DevCluster, *words: object) -> Timed:
     return timed(cluster.folder, cluster.orrery, *words, "--config", cluster.config, "--timeout", 600)
 
 
-@contextlib.contextmanager
-def new_cluster(folder: pathlib.Path) -> Iterator[DevCluster]:
-    with DevCluster(fresh_folder(folder / "cluster")) as cluster:
-        cluster.await_regions()
-        yield cluster
-    shutil.rmtree(cluster.folder)
-
-
 def clients(cluster: DevCluster, seconds: float, rate: float) -> dict[str, dict[str, float]]:
     result = json.loads(orrery(cluster, "bench", "mixed", "--clients", CLIENTS, "--keys", 1000, "--seconds", seconds,
                                "--warmup", WARMUP_SECONDS, "--rate", rate, "-o", "json").output)
@@ -116,7 +107,7 @@ def backup_and_restore(arguments: argparse.Namespace) -> None:
     section(f"{arguments.megabytes:g} MB of records, three stores, {CPUS} CPUs for clients and servers")
     write_records(records, size)
     runs: dict[str, Timed] = {}
-    with new_cluster(folder) as cluster:
+    with new_cluster("backup/cluster") as cluster:
         runs["kv load"] = orrery(cluster, "kv", "load", records)
         loaded = orrery(cluster, "kv", "checksum").output
         must(["sync", records], "sync")
@@ -126,7 +117,7 @@ def backup_and_restore(arguments: argparse.Namespace) -> None:
         p99 = latencies(cluster, folder, size, arguments.seconds)
     for name, words in (("restore", ["restore", location]),
                         ("kv load --ingest", ["kv", "load", "--ingest", records, "--temp-dir", folder])):
-        with new_cluster(folder) as cluster:
+        with new_cluster("backup/cluster") as cluster:
             runs[name] = orrery(cluster, *words)
             if orrery(cluster, "kv", "checksum").output != loaded:
                 raise Failure(f"{name} has left other data than kv load")

@@ -1,20 +1,23 @@
 """Part of ci/bench: jobs a second of BullMQ and Celery, on three replicas and on one Redis that syncs each write, in turns."""
 
 import argparse
-import statistics
 import time
 
-from bench_redis import FOLDER, Orrery, Redis
+from bench_redis import SYSTEMS
 from common import BUILD, CPUS, build, choose, say, section, table, write_result
+from cpu_meter import cpu_seconds
+from measuring import FOLDER, in_turns
 from redis_apps import JOB_PROGRAMS, JobProgram, Libraries, Unavailable
+from redis_load import Server, serving
 
 WARMUP_JOBS = 50
 JOBS_PER_SECOND = 1000  # Of --seconds, if --jobs is not given.
 
 
-def measure(libraries: Libraries, queue: str, port: int, jobs: int) -> float:
-    """Jobs a second, from the first submission to the last completion."""
-    with JobProgram(libraries, queue, [port], "", FOLDER / "jobs.log") as program:
+def measure(libraries: Libraries, queue: str, server: Server, jobs: int) -> dict[str, float]:
+    """Jobs a second, from the first submission to the last completion, and the server's CPU time for one."""
+    before = cpu_seconds(server.pids)
+    with JobProgram(libraries, queue, [server.port], "", FOLDER / "jobs.log") as program:
         program.submit_up_to(WARMUP_JOBS)
         program.await_finished(WARMUP_JOBS)
         began = time.monotonic()
@@ -22,7 +25,7 @@ def measure(libraries: Libraries, queue: str, port: int, jobs: int) -> float:
         program.await_finished(WARMUP_JOBS + jobs)
         seconds = time.monotonic() - began
         program.verify()
-    return jobs / seconds
+    return {"per_second": jobs / seconds, "cpu_us": (cpu_seconds(server.pids) - before) / jobs * 1e6}
 
 
 def job_queues(arguments: argparse.Namespace) -> None:
@@ -37,17 +40,13 @@ def job_queues(arguments: argparse.Namespace) -> None:
         say(f"jobs is left out: {reason}")
         return
     jobs = arguments.jobs or int(arguments.seconds * JOBS_PER_SECOND)
-    figures: dict[str, list[float]] = {}
-    for number in range(arguments.rounds):
-        section(f"round {number + 1} of {arguments.rounds}")
-        for queue in queues:
-            systems: list[Orrery | Redis] = [Redis(), Orrery()]
-            for system in reversed(systems) if number % 2 else systems:
-                with system:
-                    rate = measure(libraries, queue, system.port, jobs)
-                figures.setdefault(f"{system.name}/{queue}", []).append(rate)
-                say(f"  {system.name + '/' + queue:16} {rate:7.0f} jobs/s")
-    medians = {point: statistics.median(rates) for point, rates in figures.items()}
+
+    def rate(point: str) -> float:
+        system, queue = point.split("/")
+        with serving(SYSTEMS[system]) as server:
+            return measure(libraries, queue, server, jobs)["per_second"]
+
+    figures, medians = in_turns(arguments.rounds, [f"{system}/{queue}" for queue in queues for system in SYSTEMS], rate)
     section(f"three replicas against one Redis with appendfsync always, {CPUS} CPUs for clients and servers")
     pairs = {queue: (medians[f"orrery/{queue}"], medians[f"redis/{queue}"]) for queue in queues}
     say(table(["jobs a second (medians)", "orrery", "redis", "ratio"],

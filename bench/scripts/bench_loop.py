@@ -4,7 +4,6 @@ import argparse
 import http.client
 import re
 import socket
-import statistics
 import time
 import tomllib
 from collections.abc import Callable
@@ -12,7 +11,8 @@ from concurrent.futures import ThreadPoolExecutor, wait
 
 from bench_grpc import field, framed
 from clusters import DevCluster
-from common import BUILD, Failure, build, fresh_folder, must, say, section, table, write_result
+from common import Failure, build, must, say, section, table, write_result
+from measuring import median_of, new_cluster
 from resp import encode
 
 WINDOW_SECONDS = 5
@@ -132,13 +132,12 @@ def longest_turns(arguments: argparse.Namespace) -> None:
     section("CPU time of the longest turn of one store's event loop")
     rounds: dict[str, list[dict[str, float]]] = {name: [] for name in LOADS}
     for _ in range(arguments.rounds):
-        with DevCluster(fresh_folder(BUILD / "bench" / "loop"), stores=1, tikv=True, redis=True) as cluster:
-            cluster.await_regions()
+        with new_cluster("loop", stores=1, tikv=True, redis=True) as cluster:
             time.sleep(WINDOW_SECONDS + 1)  # The turns of the start leave the window.
             for name, load in LOADS.items():
                 rounds[name].append(measure(Clients(cluster), load))
                 say(f"  {name}: {rounds[name][-1]['longest_ms']:.1f} ms")
-    medians = {name: {key: statistics.median(row[key] for row in rows) for key in rows[0]} for name, rows in rounds.items()}
+    medians = {name: median_of(rows) for name, rows in rounds.items()}
     say(table(["load (medians)", "longest turn, ms", "turns", "over 10 ms"],
               [[name, *(f"{value:g}" for value in row.values())] for name, row in medians.items()]))
     write_result("loop", {"command": f"ci/bench loop --rounds {arguments.rounds}", "medians": medians, "rounds": rounds})

@@ -1,15 +1,14 @@
 """A part of ci/bench: what transactions and many regions cost, against raw requests to one region."""
 
 import argparse
-import json
 import pathlib
 import re
-import shutil
 import statistics
 
 from clusters import Cluster, DevCluster
-from common import BUILD, CPUS, Failure, build, fresh_folder, must, say, section, table, write_result
+from common import CPUS, Failure, build, must, say, section, table, write_result
 from cpu_meter import CpuMeter
+from measuring import median_of, new_cluster, orrery_bench
 
 WARMUP_SECONDS = 2.0
 KEYS = 100000
@@ -33,13 +32,11 @@ def measure(cluster: Cluster, mix: str, clients: int, seconds: float, keys: int 
             size: int = VALUE_BYTES) -> dict[str, float]:
     written = written_bytes(cluster)
     meter = CpuMeter(cluster.pids(), seconds, WARMUP_SECONDS)
-    result = json.loads(must([cluster.orrery, "bench", mix, "--config", cluster.config, "--clients", clients, "--keys", keys,
-                              "--value-bytes", size, "--seconds", seconds, "--warmup", WARMUP_SECONDS, "-o", "json"],
-                             f"orrery bench {mix}", timeout=WARMUP_SECONDS + seconds + 60))
+    result = orrery_bench(cluster, mix, clients, keys, size, seconds, WARMUP_SECONDS)
     figures = result["get" if mix.endswith("get") else "put"]
     value_bytes = figures["per_second"] * (WARMUP_SECONDS + seconds) * size
-    return {"per_second": figures["per_second"], "p99_us": figures["p99_us"], "errors": result["errors"],
-            "cpu_us": meter.result() / figures["per_second"] * 1e6,
+    return {"per_second": figures["per_second"], "p50_us": figures["p50_us"], "p99_us": figures["p99_us"],
+            "errors": result["errors"], "cpu_us": meter.result() / figures["per_second"] * 1e6,
             "written_per_byte": (written_bytes(cluster) - written) / value_bytes}
 
 
@@ -53,12 +50,10 @@ def split_evenly(cluster: DevCluster) -> None:
 
 
 def one_round(seconds: float) -> dict[str, dict[str, float]]:
-    with DevCluster(fresh_folder(BUILD / "bench" / "overheads")) as cluster:
-        cluster.await_regions()
+    with new_cluster("overheads") as cluster:
         figures = {f"{mix}/{clients}": measure(cluster, mix, clients, seconds) for mix, clients in LOADS}
         split_evenly(cluster)
         figures["put/256/regions"] = measure(cluster, "put", 256, seconds)
-    shutil.rmtree(cluster.folder, ignore_errors=True)
     return figures
 
 
@@ -67,8 +62,7 @@ def overheads(arguments: argparse.Namespace) -> None:
     build("release", "orrery")
     section(f"three stores, {KEYS} keys, {VALUE_BYTES}-byte values, {CPUS} CPUs for clients and servers")
     rounds = [one_round(arguments.seconds) for _ in range(arguments.rounds)]
-    medians = {load: {name: statistics.median(each[load][name] for each in rounds) for name in figures}
-               for load, figures in rounds[0].items()}
+    medians = median_of(rounds)
     say(table(["load/clients (medians)", "a second", "p99 us", "server CPU us", "written per byte and store", "errors"],
               [[load, f"{row['per_second']:.0f}", f"{row['p99_us']:.0f}", f"{row['cpu_us']:.1f}",
                 f"{row['written_per_byte']:.1f}", f"{row['errors']:.0f}"] for load, row in medians.items()]))

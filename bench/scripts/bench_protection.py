@@ -4,12 +4,12 @@ import argparse
 import json
 import os
 import shutil
-import statistics
 from collections.abc import Callable
 
 from bench_overheads import KEYS, VALUE_BYTES, measure
-from clusters import DevCluster, StoreProcesses
+from clusters import StoreProcesses
 from common import BUILD, CPUS, Failure, build, fresh_folder, program, say, section, table, write_result
+from measuring import in_turns, new_cluster
 
 FOLDER = BUILD / "bench" / "protection"
 # Writes come first, so that the reads find their keys.
@@ -20,8 +20,7 @@ Figures = dict[str, dict[str, float]]
 
 
 def with_tls(is_on: bool, seconds: float) -> Figures:
-    with DevCluster(fresh_folder(FOLDER), more=["--secure"] if is_on else []) as cluster:
-        cluster.await_regions()
+    with new_cluster("protection", more=["--secure"] if is_on else []) as cluster:
         return {f"{mix}/{clients}": measure(cluster, mix, clients, seconds) for mix, clients in [*LOADS, ("get", 1)]}
 
 
@@ -41,22 +40,17 @@ def with_encryption(is_on: bool, seconds: float) -> Figures:
 def against_plain(arguments: argparse.Namespace, part: str, title: str, run: Callable[[bool, float], Figures]) -> None:
     section("building")
     build("release", "orrery")
+    rounds, medians = in_turns(arguments.rounds, ("plain", part), lambda side: run(side == part, arguments.seconds))
     section(f"three stores, {KEYS} keys, {VALUE_BYTES}-byte values, {CPUS} CPUs for clients and servers")
-    rounds = [{side: run(side == part, arguments.seconds) for side in (("plain", part), (part, "plain"))[number % 2]}
-              for number in range(arguments.rounds)]
     shutil.rmtree(FOLDER, ignore_errors=True)
     if failed := {f"{side} {load}" for each in rounds for side in each for load, row in each[side].items() if row["errors"]}:
         raise Failure(f"requests failed: {', '.join(sorted(failed))}")
-
-    def median(side: str, load: str, figure: str) -> float:
-        return statistics.median(each[side][load][figure] for each in rounds)
-
-    ratios = {load: median(part, load, "per_second") / median("plain", load, "per_second") for load in rounds[0]["plain"]}
+    plain, protected = medians["plain"], medians[part]
+    ratios = {load: protected[load]["per_second"] / plain[load]["per_second"] for load in plain}
     say(table(["load/clients (medians)", "plain a second", f"{title} a second", "ratio", "plain server CPU us",
                f"{title} server CPU us"],
-              [[load, f"{median('plain', load, 'per_second'):.0f}", f"{median(part, load, 'per_second'):.0f}", f"{ratio:.2f}x",
-                f"{median('plain', load, 'cpu_us'):.1f}", f"{median(part, load, 'cpu_us'):.1f}"]
-               for load, ratio in ratios.items()]))
+              [[load, f"{plain[load]['per_second']:.0f}", f"{protected[load]['per_second']:.0f}", f"{ratio:.2f}x",
+                f"{plain[load]['cpu_us']:.1f}", f"{protected[load]['cpu_us']:.1f}"] for load, ratio in ratios.items()]))
     write_result(part, {"command": f"ci/bench {part} --seconds {arguments.seconds:g} --rounds {arguments.rounds}",
                         "ratios": ratios, "rounds": rounds})
 

@@ -2,9 +2,9 @@
 
 import json
 import shutil
-import statistics
 
 from common import BUILD, build, fresh_folder, must, program, say, section, table, write_result
+from measuring import in_turns
 
 FOLDER = BUILD / "bench" / "values"
 
@@ -27,13 +27,8 @@ def values(arguments):
     """In turns: the order changes from round to round."""
     section("building")
     build("release", "orrery_value_bench")
+    rounds, medians = in_turns(arguments.rounds, KEPT, measure)
     section(f"values of {VALUE_BYTES >> 10} KiB: {PUT_BYTES >> 20} MiB put over {LIVE_KEYS * VALUE_BYTES >> 20} MiB, as a store does it")
-    rounds = {kept: [] for kept in KEPT}
-    for number in range(arguments.rounds):
-        for kept in (list(KEPT), list(reversed(KEPT)))[number % 2]:
-            rounds[kept].append(measure(kept))
-            say(f"  {kept:16} " + "  ".join(f"{name} {value:.2f}" for name, value in rounds[kept][-1].items()))
-    medians = {kept: {name: statistics.median(row[name] for row in rows) for name in rows[0]} for kept, rows in rounds.items()}
     say(table(["values lie", "bytes written per byte put", "bytes held per live byte"],
               [[kept, *(f"{value:.2f}" for value in row.values())] for kept, row in medians.items()]))
     write_result("values", {"command": f"ci/bench values --rounds {arguments.rounds}", "value_bytes": VALUE_BYTES,

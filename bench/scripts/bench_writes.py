@@ -1,11 +1,10 @@
 """A part of ci/bench: the write path against the last release and the peers, in turns, with a chart."""
 
 import argparse
-import csv
+import functools
 import json
 import pathlib
 import shutil
-import statistics
 import subprocess
 import time
 from collections.abc import Callable
@@ -13,30 +12,14 @@ from concurrent.futures import ThreadPoolExecutor
 
 import bench_backup
 import bench_overheads
-import bench_peers
-import bench_release
+import redis_load
 from bench_etcd import Etcd
-from bench_redis import await_pong
-from clusters import PATIENCE_SECONDS, DevCluster
-from common import (
-    BUILD,
-    CPUS,
-    build,
-    free_ports,
-    fresh_folder,
-    must,
-    program,
-    say,
-    section,
-    start,
-    stop,
-    table,
-    wait_for,
-    write_result,
-)
+from clusters import PATIENCE_SECONDS
+from common import CPUS, build, free_ports, fresh_folder, must, program, say, section, start, stop, table, wait_for, write_result
+from measuring import FOLDER, in_turns, new_cluster, orrery_bench, orrery_load, release_program
+from nightly.upgrade import LAST_RELEASE
 
-FOLDER = BUILD / "bench" / "writes"
-NEW, OLD, ETCD = "Orrery", f"Orrery {bench_release.LAST_RELEASE}", "etcd"
+NEW, OLD, ETCD = "Orrery", f"Orrery {LAST_RELEASE}", "etcd"
 WARMUP_SECONDS = 0.5
 CURVE_CLIENTS = (1, 8, 64, 256)
 LOAD_BYTES_PER_SECOND = 30_000_000
@@ -55,38 +38,29 @@ Figures = dict[str, float]
 def put_curve(target: str, where: list[object], seconds: float) -> Figures:
     figures: Figures = {}
     for clients in CURVE_CLIENTS:
-        output = must([program("orrery_load"), target, *where, "--operation", "put", "--clients", clients, "--keys", 100000,
-                       "--value-bytes", 256, "--seconds", seconds, "--warmup", WARMUP_SECONDS], "orrery_load", timeout=120)
-        result = json.loads(output.strip().splitlines()[-1])
+        result = orrery_load(target, where, "put", clients, 100000, 256, seconds, WARMUP_SECONDS)
         figures |= {f"put/{clients}": result["per_second"], f"put/{clients}/p99_ms": result["p99_us"] / 1000}
     return figures
 
 
-def set_curve(port: int, seconds: float) -> Figures:
+def set_curve(server: redis_load.Server, seconds: float) -> Figures:
     figures: Figures = {}
     for clients in CURVE_CLIENTS:
-        load = f"-c {clients} -t set"
-        commands = int(bench_release.per_second(port, load, 200 + 16 * clients) * seconds)
-        output = must(["redis-benchmark", "-p", port, "-r", 10000, "-d", 100, "-n", commands, "--csv", *load.split()],
-                      "redis-benchmark", timeout=300)
-        row = next(csv.DictReader(output.strip().splitlines()[-2:]))
-        figures |= {f"set/{clients}": float(row["rps"]), f"set/{clients}/p99_ms": float(row["p99_latency_ms"])}
+        result = redis_load.measure(server, f"-r 10000 -d 100 -c {clients} -t set", seconds, calibration=200 + 16 * clients)
+        figures |= {f"set/{clients}": result["per_second"], f"set/{clients}/p99_ms": result["p99_ms"]}
     return figures
 
 
 def measure_orrery(orrery: pathlib.Path, records: pathlib.Path, seconds: float) -> Figures:
     """The clients are always those of this build."""
-    with DevCluster(fresh_folder(FOLDER / "cluster"), redis=True, orrery=orrery) as cluster:
+    with new_cluster("writes/cluster", redis=True, orrery=orrery) as cluster:
         def rate(mix: str, clients: int, keys: int = 100000, value_bytes: int = 256, most: int = 0) -> float:
-            result = json.loads(cluster.run("bench", mix, "--clients", clients, "--keys", keys, "--value-bytes", value_bytes,
-                                            "--seconds", 2 if most else seconds, "--warmup", WARMUP_SECONDS, "--rate", most,
-                                            "-o", "json", orrery=program("orrery")))
+            result = orrery_bench(cluster, mix, clients, keys, value_bytes, 2 if most else seconds, WARMUP_SECONDS,
+                                  "--rate", most, "--timeout", PATIENCE_SECONDS)
             return float(result["put"]["per_second"] + result["get"]["per_second"])
 
-        cluster.await_regions()
-        port = cluster.redis_port(bench_release.redis_leader(cluster))
-        await_pong(port)
-        figures = put_curve("orrery", ["--config", cluster.config], seconds) | set_curve(port, seconds)
+        leader = redis_load.store_of(cluster, redis_load.LEADER)
+        figures = put_curve("orrery", ["--config", cluster.config], seconds) | set_curve(leader, seconds)
         for name, keys in (("scan", 100000), ("scan/history", 2000)):
             rate("txn-put10", 16, keys=keys, value_bytes=1000, most=250)  # Limited, so that both have as many versions.
             figures[name] = rate("txn-scan", 8, keys=keys * 85 // 100)
@@ -97,7 +71,6 @@ def measure_orrery(orrery: pathlib.Path, records: pathlib.Path, seconds: float) 
         cluster.run("kv", "load", records, orrery=program("orrery"))
         figures["load"] = records.stat().st_size / 1e6 / (time.monotonic() - began)
         figures["large"] = rate("put", 4, keys=100, value_bytes=1 << 20)
-    shutil.rmtree(cluster.folder, ignore_errors=True)
     return figures
 
 
@@ -107,14 +80,14 @@ def measure_etcd(seconds: float) -> Figures:
 
 
 def measure_peer(name: str, seconds: float) -> Figures:
-    with bench_peers.serving(name) as (port, _):
-        return set_curve(port, seconds)
+    with redis_load.serving(name) as server:
+        return set_curve(server, seconds)
 
 
 def measure_shards(shards: int, seconds: float, port: int = 0) -> Figures:
     """Scripts that keep a core busy, on the keys of two regions of one unreplicated machine."""
     port = port or free_ports(shards + 1)
-    folder = fresh_folder(FOLDER / f"shards-{port}")
+    folder = fresh_folder(FOLDER / "writes" / f"shards-{port}")
     config, redis_port = folder / "cluster.toml", port + shards
     config.write_text(f'cluster_id = 7\n[[store]]\nid = 1\naddress = "127.0.0.1:{port}"\n'
                       f'redis_address = "127.0.0.1:{redis_port}"\n'
@@ -136,7 +109,7 @@ def measure_shards(shards: int, seconds: float, port: int = 0) -> Figures:
         if shards > 1 and first["leader"] == last["leader"]:
             control("region", "move", "--region", last["id"], "--from", last["leader"], "--to", 1002 - last["leader"])
         wait_for("each shard leads one", PATIENCE_SECONDS, lambda: len({region["leader"] for region in last_regions()}) == shards)
-        await_pong(redis_port)
+        redis_load.awaited(redis_port, [host.pid])
         scripts, began = int(2000 * seconds), time.monotonic()
         loads = [start(["redis-benchmark", "-p", redis_port, "-c", 16, "-r", 1000, "-n", scripts, "eval", BUSY_SCRIPT, 1,
                         key + "__rand_int__"], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) for key in SHARD_KEYS]
@@ -165,7 +138,7 @@ def draw_chart(medians: dict[str, Figures], path: pathlib.Path) -> None:
             for system in shown)]
         for system in shown:
             script += [f"{medians[system][f'{load}/{n}']} {medians[system][f'{load}/{n}/p99_ms']}" for n in CURVE_CLIENTS] + ["e"]
-    commands = FOLDER / "chart.gnuplot"
+    commands = FOLDER / "writes" / "chart.gnuplot"
     commands.write_text("\n".join(script) + "\nunset multiplot\n")
     must(["gnuplot", commands], "gnuplot")
     say(f"written: {path}")
@@ -174,22 +147,16 @@ def draw_chart(medians: dict[str, Figures], path: pathlib.Path) -> None:
 def against_release(arguments: argparse.Namespace) -> None:
     section("building")
     build("release", "orrery", "orrery_load")
-    old, seconds, records = bench_release.release_program(), arguments.seconds, fresh_folder(FOLDER) / "records.txt"
+    old, seconds, records = release_program(), arguments.seconds, fresh_folder(FOLDER / "writes") / "records.txt"
     bench_backup.write_records(records, int(seconds * LOAD_BYTES_PER_SECOND))
     systems: dict[str, Callable[[], Figures]] = {
         NEW: lambda: measure_orrery(program("orrery"), records, seconds), OLD: lambda: measure_orrery(old, records, seconds),
-        ETCD: lambda: measure_etcd(seconds), bench_peers.REDIS: lambda: measure_peer(bench_peers.REDIS, seconds)}
-    if bench_peers.kvrocks_program():
-        systems[bench_peers.KVROCKS] = lambda: measure_peer(bench_peers.KVROCKS, seconds)
+        ETCD: lambda: measure_etcd(seconds),
+        **{peer: functools.partial(measure_peer, peer, seconds) for peer in redis_load.PEERS}}
     compared = list(systems)
     systems |= {"one shard": lambda: measure_shards(1, 2 * seconds), "two shards": lambda: measure_shards(2, 2 * seconds),
                 "two separate clusters": lambda: measure_two_clusters(seconds)}
-    rounds: list[dict[str, Figures]] = []
-    for number in range(arguments.rounds):
-        section(f"round {number + 1} of {arguments.rounds}")
-        rounds.append({system: systems[system]() for system in (list(systems)[::-1] if number % 2 else systems)})
-    medians = {system: {name: statistics.median(each[system][name] for each in rounds) for name in rounds[0][system]}
-               for system in systems}
+    rounds, medians = in_turns(arguments.rounds, systems, lambda system: systems[system]())
 
     def cell(system: str, name: str) -> str:
         if name not in medians[system]:
