@@ -45,7 +45,7 @@ def descendants(root: int) -> list[int]:
 
 
 def end_descendants(patience: float = 5.0) -> None:
-    """Sends SIGTERM to every descendant, and SIGKILL to those that still live after `patience` seconds. Blocks until none is left.
+    """Sends SIGTERM to every descendant, and SIGKILL after `patience` seconds. Blocks until none is left.
 
     A process of another user, such as one started by sudo, cannot be ended and is left alone."""
     ends = time.monotonic() + patience

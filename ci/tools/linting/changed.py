@@ -7,12 +7,14 @@ from linting import static_checks
 from linting.added_files import added_files
 from score import Score
 
+ENDS_OF_TOOL: dict[str, tuple[str, ...]] = {"ruff": (".py",), "mypy": (".py",), "clang-tidy": (".cc", ".h")}
+
 
 def main() -> int:
     files = [path for path in sys.argv[1:] if (ROOT / path).is_file()]
     added = added_files(ROOT)
     score = Score(may_skip=False)
-    for tool, ends in (("ruff", ".py"), ("mypy", ".py"), ("clang-tidy", (".cc", ".h"))):
+    for tool, ends in ENDS_OF_TOOL.items():
         if chosen := [path for path in files if path in added and path.endswith(ends)]:
             static_checks.check(tool, score, chosen)
     if any(path.endswith(".js") for path in files):

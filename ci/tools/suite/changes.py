@@ -59,8 +59,8 @@ def scripts_of(test: Test) -> list[pathlib.Path]:
 
 def is_edited(test: Test, files: Collection[str], graph: Graph) -> bool:
     """Whether one of the test's own files is among `files`."""
-    own = [*graph.sources.get(test.name, []), *(str(path.relative_to(ROOT)) for path in scripts_of(test) if path.name != "run.py")]
-    return any(path in files for path in own)
+    scripts = [str(path.relative_to(ROOT)) for path in scripts_of(test) if path.name != "run.py"]
+    return any(path in files for path in [*graph.sources.get(test.name, []), *scripts])
 
 
 def affected(tests: Sequence[Test], files: Collection[str], graph: Graph, folder: pathlib.Path) -> list[Test]:

@@ -22,6 +22,7 @@ def run_tests(score: Score, preset: str, tests: Sequence[Test]) -> None:
     costs = tiers.read_costs()
     with stage(f"{len(tests)} tests on {preset}"):
         passed = run_pool(score, BUILD / preset, tests, lambda test: getattr(costs.get(test.name), preset, None) or 0)
-        say(f"CPU seconds of those that passed: {sum(float(seconds_file(BUILD / preset, name).read_text()) for name in passed):.0f}")
+        seconds = sum(float(seconds_file(BUILD / preset, name).read_text()) for name in passed)
+        say(f"CPU seconds of those that passed: {seconds:.0f}")
     if score.failures:
         say(f"`ctest --test-dir build/{preset}/pool -R NAME --output-on-failure` repeats a test")

@@ -43,7 +43,8 @@ class Skips(unittest.TestCase):
     def test_only_chosen_tests_run_and_one_that_cannot_start_fails(self):
         (self.folder / "CTestTestfile.cmake").write_text(TESTS)
         score = Score(may_skip=True)
-        run_pool(score, self.folder, [next(declared_tests(self.folder)), Test("unknown", ["true"], {"REQUIRED_FILES": "/no/such"}),
+        run_pool(score, self.folder, [next(declared_tests(self.folder)),
+                                      Test("unknown", ["true"], {"REQUIRED_FILES": "/no/such"}),
                                       Test("good", ["test", "a b", "=", "a b"]), Test("bad", ["false"])])
         self.assertEqual((score.passed, score.failures), (2, ["test unknown: notrun", "test bad: fail"]))
 
