@@ -3,13 +3,10 @@ import hashlib
 import json
 import re
 import signal
-import subprocess
-from pathlib import Path
 from typing import Any
 
-from fixtures import DATA, REDIS_READS, Site, configure, redis
+from fixtures import REDIS_READS, Site, configure, redis
 
-PROGRAM = DATA.parent / "program_8c1809c"
 PASSWORDS = {"ops": "ops-password", "alice": "alice-password"}
 AS_OPS = f"AUTH ops {PASSWORDS['ops']}"
 # Their row keys are shortened, to the same first 4,048 bytes.
@@ -28,16 +25,6 @@ REDIS_RESUMPTION = ["XREADGROUP GROUP workers ann STREAMS jobs 0", "XREADGROUP G
 RIGHTS = {"kv get shop/a --user alice": 0, "kv put shop/a 1 --user alice": 0, "kv get large --user alice": 6,
           "ctl user list --user alice": 6, "kv get large --user bob": 0, "kv put shop/a 1 --user bob": 6,
           "kv get shop/a --user carol": 6, "ctl user list --user ops": 0}
-
-
-def build_program(build: Path, folder: Path) -> Path:
-    """Installs the package of `build` into folder/installed, and builds the program against it as its users would.
-
-    CMake takes the compiler and the linker's options from $CXX and $LDFLAGS."""
-    for words in (["--install", str(build), "--component", "package", "--prefix", "installed"],
-                  ["-S", str(PROGRAM), "-B", ".", f"-DCMAKE_PREFIX_PATH={folder}/installed"], ["--build", "."]):
-        subprocess.run(["cmake", *words], cwd=folder, check=True)
-    return folder / "program"
 
 
 def configure_secure(site: Site, stores: str) -> None:

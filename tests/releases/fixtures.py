@@ -15,6 +15,7 @@ DATA = Path(__file__).resolve().parent / "data"
 HOST = "127.0.0.26"
 PORT = 26000
 REDIS_PORT = 26011
+PD_PORT = 26021
 TIMEOUT_S = 120
 
 REDIS_READS = ["GET string", "GET \0\xff", "GET large", "EXPIRETIME lasting", "HMGET hash a b", "LRANGE list 0 -1",

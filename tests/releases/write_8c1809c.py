@@ -1,28 +1,16 @@
 #!/usr/bin/env python3
 """Writes data/8c1809c-*.tar.xz with release 0.2.0. In each archive, *.json is what that release read back from a copy."""
-import argparse
-import contextlib
-import json
 import shutil
 import signal
-import subprocess
-import sys
 import tempfile
-from collections.abc import Callable, Iterator
 from pathlib import Path
-from typing import Any
 
 import contents_8c1809c as contents
-from common import Failure
 from contents_8c1809c import AS_OPS, LONG_A, LONG_B, PASSWORDS, SCRIPT, listing, redis_lines
-from fixtures import Site, reserve_addresses
-from write_fixtures import REDIS_WRITES, pack
+from fixtures import Site
+from recording import Release, record
+from write_fixtures import REDIS_WRITES
 
-# The writers' calendar is this far behind. Garbage collection and the sweeper then treat the data today as they will later,
-# and no machine's clock is behind the backups, which a restore would refuse.
-AGE_S = 3 * 365 * 24 * 3600
-# The backups of an embedded database record its absolute path, so that is the same on every machine.
-EMBEDDED_HOME = Path("/tmp/orrery-0.2.0")
 REDIS_FILL = [
     *REDIS_WRITES, "SET shop:a 1", "SET replaced first", "SET removed 1", f"SCRIPT LOAD {SCRIPT}",
     f"HSET long-hash {LONG_A} 1 {LONG_B} 2 short 3", f"SADD long-set {LONG_A} {LONG_B} short",
@@ -44,39 +32,6 @@ ACCESS = ["role create admins", "role grant admins admin --keyspace *", "role cr
 def row_key(mode: str, key: str) -> str:
     """In hexadecimal, for a key of up to three bytes in the default keyspace."""
     return ((mode.encode() + bytes(3) + key.encode()).ljust(8, b"\0") + bytes([0xff - 4 + len(key)])).hex()
-
-
-class Release:
-    def __init__(self, checkout: Path, work: Path) -> None:
-        self.orrery = checkout / "build/release/orrery"
-        version = subprocess.run([self.orrery, "--version"], capture_output=True, text=True, check=True).stdout
-        if not version.startswith("orrery 0.2.0 (commit 8c1809c") or "dirty" in version:
-            raise RuntimeError(f"{checkout} is not release 0.2.0: {version}")
-        self.program = contents.build_program(checkout / "build/release", work)
-        pack("8c1809c-headers", work / "installed/include", (work / "installed/include").rglob("*"))
-        subprocess.run(["cc", "-shared", "-fPIC", "-o", work / "clock.so", checkout / "ci/tools/faulty_machine.c"], check=True)
-        (work / "fault.clock").write_text(f"{-AGE_S}\n")
-        self._past = {"LD_PRELOAD": str(work / "clock.so"), "ORRERY_FAULTS": str(work / "fault")}
-
-    @contextlib.contextmanager
-    def site(self, copy_of: Path | None = None) -> Iterator[Site]:
-        """A new one lies in the past."""
-        with tempfile.TemporaryDirectory() as folder:
-            site = Site(Path(folder), self.orrery, self.program)
-            if copy_of:
-                shutil.copytree(copy_of, folder, dirs_exist_ok=True)
-            else:
-                site.environment |= self._past
-            try:
-                yield site
-            finally:
-                site.stop()
-
-    def save(self, name: str, folder: Path, **readers: Callable[[Site], dict[str, Any]]) -> None:
-        for part, read in readers.items():
-            with self.site(folder) as copy:
-                (folder / f"{part}.json").write_text(json.dumps(read(copy), indent=1))
-        pack(f"8c1809c-{name}", folder, folder.rglob("*"))
 
 
 def merge(site: Site, key: str) -> int:
@@ -138,27 +93,9 @@ def write_embedded(release: Release) -> None:
             site.stop(signal.SIGKILL)
         release.save("redis", site.folder, redis=contents.read_standalone)
     with release.site() as site:
-        EMBEDDED_HOME.mkdir()
-        try:
-            site.client("embedded-kill", str(EMBEDDED_HOME / "embedded"), -signal.SIGKILL)
-            shutil.copytree(EMBEDDED_HOME, site.folder, dirs_exist_ok=True)
-        finally:
-            shutil.rmtree(EMBEDDED_HOME)
+        release.kill_embedded(site)
         release.save("embedded", site.folder, embedded=contents.read_embedded)
 
 
-def main() -> None:
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("checkout", type=Path, help="of 8c1809c, with orrery, orrery_package and orrery_client_package built")
-    checkout = parser.parse_args().checkout.resolve()
-    with tempfile.TemporaryDirectory() as work, reserve_addresses():
-        release = Release(checkout, Path(work))
-        write_embedded(release)
-        write_cluster(release)
-
-
 if __name__ == "__main__":
-    try:
-        main()
-    except (Failure, OSError, RuntimeError, subprocess.SubprocessError) as error:
-        sys.exit(f"write_8c1809c: {error}")
+    record("0.2.0", "8c1809c", [write_embedded, write_cluster])
