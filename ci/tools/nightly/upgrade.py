@@ -3,8 +3,9 @@
 Clients of both programs run workloads throughout, and each run checks its invariant. While a store is away, more data is
 written than the logs keep, so that it returns to snapshots, which the last line counts. After every step all
 acknowledged data is read back, and Redis messages must pass between all stores. In the end the replicas must be equal.
-Then the stores are upgraded again and the version is finalized, after which 0.1.0 must be refused. A release that has
-cluster versions must still run then, and a cluster that it has finalized itself is rolled up and back too.
+Then the stores are upgraded again and the version is finalized, after which a release with a lower cluster version must be
+refused. A release with this build's cluster version, such as 0.3.0, must take part in the finalization and still run after it.
+From 0.2.0 on, a cluster that the release has finalized itself is rolled up and back too.
 Stores are stopped by SIGTERM and SIGKILL in turn. Logs and data stay in build/upgrade.
 """
 
@@ -19,8 +20,9 @@ from clusters import PATIENCE_SECONDS, StoreProcesses
 from common import BUILD, Failure, Worktree, build, capture, free_ports, fresh_folder, run_main, say, section, wait_for
 from resp import Redis
 
-RELEASES = {"0.1.0": "00001bd", "0.2.0": "8c1809c"}
+RELEASES = {"0.1.0": "00001bd", "0.2.0": "8c1809c", "0.3.0": "085b90f"}
 LAST_RELEASE = max(RELEASES)
+CLUSTER_VERSION = 3  # The newest that this build supports.
 # Warnings are off because they differ by optimization level, and a release cannot be fixed.
 QUICK_BUILD = ("-DCMAKE_BUILD_TYPE=Quick", "-DCMAKE_CXX_FLAGS_QUICK=-Og -w")
 FOLDER = BUILD / "upgrade"
@@ -149,26 +151,34 @@ def has_cluster_versions(program: pathlib.Path) -> bool:
 
 def supports_newest_version(cluster: StoreProcesses) -> bool:
     """Of the program that the stores run."""
-    return all(store["supports"] >= 3 for store in cluster.ctl("upgrade", "status")["stores"])
+    return all(store["supports"] >= CLUSTER_VERSION for store in cluster.ctl("upgrade", "status")["stores"])
+
+
+def restart(cluster: StoreProcesses, store: int) -> None:
+    """With the new program."""
+    cluster.stop(store, kill=False)
+    cluster.start(store)
+    cluster.await_serving(store)
 
 
 def finalize(cluster: StoreProcesses, old: pathlib.Path, new: pathlib.Path) -> None:
     """Requires that all stores run `old`; they end up running `new`."""
     is_refused = not supports_newest_version(cluster)
-    for store in cluster.stores:
+    first, last = cluster.stores[0], cluster.stores[-1]
+    # If both programs support the version, the first store takes part in the finalization with the old one.
+    for store in cluster.stores if is_refused else cluster.stores[1:]:
         if is_refused:
             must_refuse(cluster, f"store {store} runs 0.", new, "ctl", "upgrade", "finalize", "--timeout", PATIENCE_SECONDS)
         if not cluster.ctl("upgrade", "status")["can_roll_back"]:
             raise Failure("a refused finalization has made the rollback impossible")
-        cluster.stop(store, kill=False)
-        cluster.start(store)
-        cluster.await_serving(store)
+        restart(cluster, store)
     cluster.run("ctl", "upgrade", "finalize")
-    last = cluster.stores[-1]
+    if not is_refused:
+        restart(cluster, first)
     cluster.stop(last, kill=True)
     if is_refused:
-        must_refuse(cluster, "format 3 is not known", old, "store", "--id", last)
-        must_refuse(cluster, "the cluster has version 3", old, "store", "--id", last + 1, "--new",
+        must_refuse(cluster, f"format {CLUSTER_VERSION} is not known", old, "store", "--id", last)
+        must_refuse(cluster, f"the cluster has version {CLUSTER_VERSION}", old, "store", "--id", last + 1, "--new",
                     "--address", f"127.0.0.1:{free_ports(1)}", "--data-dir", cluster.folder / "old-joiner")
     else:
         cluster.start(last, orrery=old)
