@@ -11,6 +11,8 @@ set_target_properties(orrery_kill_at PROPERTIES
 # The tests build program_COMMIT/ themselves, which must link the sanitizers of the shared libraries.
 get_directory_property(link_options LINK_OPTIONS)
 list(JOIN link_options " " link_options)
+set(environment PYTHONPATH=${CMAKE_SOURCE_DIR}/ci/tools CXX=${CMAKE_CXX_COMPILER} "LDFLAGS=${link_options}"
+  ORRERY_OPTIMIZED=${ORRERY_OPTIMIZED})
 file(GLOB unlisted_files CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *_test.py)
 
 # Adds a test releases_RELEASE_CLASS for each class of release_RELEASE_test.py. The classes after SERVERS start servers
@@ -19,6 +21,10 @@ file(GLOB unlisted_files CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} 
 function(orrery_release_tests release)
   cmake_parse_arguments(PARSE_ARGV 1 classes "" "" "SERVERS;OTHERS")
   set(file release_${release}_test.py)
+  set(programs ${CMAKE_BINARY_DIR}/liborrery_kill_at.so)
+  if(TARGET orrery_program_${release})
+    list(APPEND programs ${CMAKE_BINARY_DIR}/orrery_program_${release})
+  endif()
   string(JOIN "," listed ${classes_SERVERS} ${classes_OTHERS})
   foreach(class IN LISTS classes_SERVERS classes_OTHERS)
     string(TOLOWER releases_${release}_${class} name)
@@ -29,8 +35,7 @@ function(orrery_release_tests release)
     else()
       add_test(NAME ${name} COMMAND Python3::Interpreter ${command} --no-addresses)
     endif()
-    set_tests_properties(${name} PROPERTIES TIMEOUT 900
-      ENVIRONMENT "PYTHONPATH=${CMAKE_SOURCE_DIR}/ci/tools;CXX=${CMAKE_CXX_COMPILER};LDFLAGS=${link_options}")
+    set_tests_properties(${name} PROPERTIES TIMEOUT 900 ENVIRONMENT "${environment}" REQUIRED_FILES "${programs}")
   endforeach()
   list(REMOVE_ITEM unlisted_files ${file})
   set(unlisted_files "${unlisted_files}" PARENT_SCOPE)
@@ -39,7 +44,7 @@ endfunction()
 orrery_release_tests(6e614ba SERVERS Migration Conversion OTHERS Capsules)
 orrery_release_tests(00001bd SERVERS Data Conversion OTHERS Capsules)
 orrery_release_tests(8c1809c SERVERS Cluster Conversion Redis OTHERS Embedded)
-orrery_release_tests(085b90f SERVERS Cluster Feed Backups Encrypted OTHERS Embedded)
+orrery_release_tests(085b90f SERVERS Cluster Feed Backups Encrypted OTHERS Embedded Ledger)
 orrery_release_tests(current OTHERS Version)
 if(unlisted_files)
   message(FATAL_ERROR "No test runs ${unlisted_files}. Add a call of orrery_release_tests for each file.")

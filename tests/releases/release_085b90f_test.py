@@ -86,5 +86,39 @@ class Embedded(Case):
             site.client("embedded-exercise", "embedded")
 
 
+class Ledger(Case):
+    def test_a_later_campaign_continues_it(self):
+        site = self.unpack("085b90f-ledger", "orrery-sim")
+        before = recorded(site, "ledger/ledger")
+        [signature] = before["nights"][-1]["failures"]
+        # With fewer than five seeds in all, no probe is expected often enough for its silence to fail the campaign.
+        report = contents_030.run_campaign(site, "later", "--scenarios passes,fails --seeds 1 --first-seed 6",
+                                           contents_030.NO_PROGRESS)
+        self.assertIn(f"1 x {signature} (known)", report)
+        self.assertIn(before["nights"][-1]["label"], (site.folder / "later/report.html").read_text())
+
+        after = recorded(site, "ledger/ledger")
+        *earlier, later = after["nights"]
+        self.assertEqual(earlier, before["nights"])
+        self.assertEqual((later["label"].split()[-1], later["seeds"], later["failures"]), ("later", 2, {signature: 1}))
+
+        expected = before["scenarios"]
+        self.assertGreater(len(expected["passes"]["seen"]), 10)
+        for result in map(json.loads, (site.folder / "later/results.jsonl").read_text().splitlines()):
+            scenario = expected[result["scenario"]]
+            scenario["seeds"] += 1
+            for kind in ("probe", "fault", "plan"):
+                for name, count in result[f"{kind}s"].items():
+                    hits, seeds = scenario["seen"].get(f"{kind} {name}", (0, 0))
+                    if count > 0:
+                        scenario["seen"][f"{kind} {name}"] = [hits + count, seeds + 1]
+        # A ledger forgets the probes that have left the program, and nothing else.
+        for name, scenario in expected.items():
+            for lost in scenario["seen"].keys() - after["scenarios"][name]["seen"].keys():
+                if lost.startswith("probe ") and lost.removeprefix("probe ").encode() + b"\0" not in site.orrery.read_bytes():
+                    del scenario["seen"][lost]
+        self.assertEqual(after["scenarios"], expected)
+
+
 if __name__ == "__main__":
     main()

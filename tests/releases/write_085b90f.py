@@ -33,7 +33,7 @@ NEW_CHANGE = ["SETRANGE paged 50003 changed", "LREM sparse 1 e320", "ZREM ranked
 SCENARIOS = {
     "passes": 'title = "A few writes and kills"\n[run]\nsafety_seconds = 2\n[[workload]]\nname = "set"\nclients = 1\n'
               '[[fault]]\nkind = "kill"\nevery_seconds = 1\nlasts_seconds = 0.1\n',
-    "fails": 'title = "Always runs out of events"\n[run]\nsafety_seconds = 60\nevents_max = 2000\n'
+    "fails": 'title = "Always runs out of events"\n[run]\nsafety_seconds = 600\nevents_max = 20000\n'
              '[[workload]]\nname = "set"\nclients = 1\n'}
 
 
