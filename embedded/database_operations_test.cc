@@ -171,5 +171,19 @@ TEST_CASE("Faults: a full disk ends the writes, and reads go on") {
   CHECK(db->Get("a").value() == "1");
 }
 
+TEST_CASE("Faults: failure() gives the reason as soon as the call that met it has returned") {
+  for (int run = 0; run < 10; ++run) {  // The call races with the end of the database's thread.
+    const TestFolder folder;
+    std::atomic<bool> is_full = false;
+    const auto db = Database::OpenWithFaults(folder.path(), [&](std::string_view operation, std::string_view) {
+                      return is_full && operation == "write" ? Status(StatusCode::kNoSpace, "injected") : Status::Ok();
+                    }).value();
+    REQUIRE(db->Put("a", "1").ok());
+    is_full = true;
+    CHECK_FALSE((run % 2 == 0 ? db->Put("a", "2") : db->Clear()).ok());
+    CHECK(db->failure().code() == StatusCode::kNoSpace);
+  }
+}
+
 }  // namespace
 }  // namespace orrery::operations_test

@@ -5,12 +5,12 @@
 namespace orrery {
 
 LoopThread::LoopThread(std::shared_ptr<RealProcess> process, std::string name, NodeFactory factory)
-    : process_(std::move(process)) {
-  thread_ = std::thread([this, name = std::move(name), factory = std::move(factory)] {
-    const Status reason = process_->Run(factory);
+    : process_(std::move(process)), name_(std::move(name)) {
+  thread_ = std::thread([this, factory = std::move(factory)] {
+    process_->Run(factory).IgnoreError();
     {
       const std::lock_guard lock(mutex_);
-      failure_ = (reason.ok() ? Status(StatusCode::kClosed, "is closed") : reason).Wrap(name);
+      failure_ = failure();
     }
     RunPending();
   });
@@ -29,8 +29,9 @@ Status LoopThread::Stop() {
 }
 
 Status LoopThread::failure() const {
-  const std::lock_guard lock(mutex_);
-  return failure_;
+  const std::optional<Status> reason = process_->exit_reason();
+  if (!reason) return Status::Ok();
+  return (reason->ok() ? Status(StatusCode::kClosed, "is closed") : *reason).Wrap(name_);
 }
 
 void LoopThread::Enqueue(Pending call) {

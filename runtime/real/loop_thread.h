@@ -47,7 +47,8 @@ class LoopThread {
 
   /// Asks the node to stop, and blocks until it has ended. Returns failure(). From the owner's thread.
   Status Stop();
-  /// Ok while the loop runs. Then the reason that the node gave, or kClosed after a graceful stop. From any thread.
+  /// Ok until the node exits. Then the reason that it gave, or kClosed after a graceful stop. A call that the exit has
+  /// failed finds the reason here, even while the loop is still winding down. From any thread.
   Status failure() const;
 
  private:
@@ -90,9 +91,10 @@ class LoopThread {
   void RunPending();
 
   const std::shared_ptr<RealProcess> process_;
-  mutable std::mutex mutex_;
+  const std::string name_;
+  std::mutex mutex_;
   std::vector<Pending> pending_;
-  Status failure_;
+  Status failure_;  ///< failure(), once the loop has ended.
   std::thread thread_;
 };
 

@@ -99,9 +99,9 @@ class RealExit final : public Process {
   Result<std::string> HeapProfile() override { return SampleHeap(); }
 
   const std::atomic<bool>& ended() const { return ended_; }
-  Status reason() const {
+  std::optional<Status> reason() const {
     const std::lock_guard lock(mutex_);
-    return *reason_;
+    return reason_;
   }
 
  private:
@@ -279,7 +279,7 @@ Status RealProcess::Run(const NodeFactory& factory) {
   world.node = factory(*world.runtime);
   if (world.stop_requested) world.node->RequestStop();
   world.Loop();
-  const Status reason = world.process.reason();
+  const Status reason = *world.process.reason();
   world.TearDown(reason.ok());
   return reason;
 }
@@ -378,6 +378,10 @@ void RealProcess::Post(std::function<void()> function) {
 
 void RealProcess::Kill() {
   world_->process.Exit(Status(StatusCode::kCancelled, "killed"));
+}
+
+std::optional<Status> RealProcess::exit_reason() const {
+  return world_->process.reason();
 }
 
 Runtime& RealProcess::runtime() {

@@ -69,6 +69,8 @@ class RealProcess {
   std::optional<std::pair<ClusterId, NodeId>> LastAnswerer(NodeId node) const;
   /// Also after Run(). Whether RequestStop was called, or a signal has done the same.
   bool stop_requested() const;
+  /// What Run() returns or will return, from the moment when the node calls Process::Exit. From any thread.
+  std::optional<Status> exit_reason() const;
 
  private:
   struct World;
