@@ -25,9 +25,9 @@ TEST_CASE("TimestampWorkload: a timestamp that goes back or comes again is told,
   twice.OnTimestamp(Timestamp(), MakeTimestamp(5, 1));
   twice.OnTimestamp(Timestamp(), MakeTimestamp(5, 1));
   CHECK(twice.Judge().kind == "twice");
-  for (const auto& [first, count] :
-       {std::pair<uint64_t, uint64_t>{1000, 1}, {1009, 3}, {995, 6}, {990, 40}, {1003, 2}}) {
-    CAPTURE(first);
+  for (const auto& range : {std::pair<uint64_t, uint64_t>{1000, 1}, {1009, 3}, {995, 6}, {990, 40}, {1003, 2}}) {
+    CAPTURE(range.first);
+    const auto [first, count] = range;
     TimestampWorkload ids({});
     ids.OnIds(1000, 10);
     CHECK(ids.Judge().verdict == LawReport::Verdict::kHolds);

@@ -34,7 +34,7 @@ struct Answer {
     }
     return "?";
   }
-  friend bool operator==(const Answer& answer, std::string_view words) { return *answer.words == words; }
+  friend bool operator==(const Answer& answer, std::string_view text) { return *answer.words == text; }
   friend std::ostream& operator<<(std::ostream& out, const Answer& answer) { return out << *answer.words; }
 };
 

@@ -45,8 +45,8 @@ class SecuredScene {
                      }});
     for (const StoreId store : kAllStores) cluster.world().SetIdentity(NodeIdOf(store), {.store = store, .user = {}});
     CHECK(cluster.Run(
-        [&](KvClient& kv, AdminClient& admin) {
-          SecuredScene scene(cluster, kv, admin);
+        [&](KvClient& its_kv, AdminClient& admin) {
+          SecuredScene scene(cluster, its_kv, admin);
           story(scene);
         },
         minutes(60)));

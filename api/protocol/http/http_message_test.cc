@@ -45,7 +45,8 @@ TEST_CASE("HttpReader: what has no end is refused, not collected") {
                                     {"POST / HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\nfff\r\n", "TOO_LARGE"},
                                     {"POST / HTTP/1.1\r\nContent-Length: 11\r\n\r\n", "TOO_LARGE"}}) {
     HttpReader reader(limits);
-    CHECK_MESSAGE(Read(reader, begin + endless) == code, begin);
+    const std::string request = begin;  // Clang 14 lets no message capture a structured binding.
+    CHECK_MESSAGE(Read(reader, request + endless) == code, request);
     CHECK(reader.held() <= limits.header_bytes_max + limits.body_bytes_max + 1);
   }
 }
@@ -71,7 +72,8 @@ TEST_CASE("HttpReader: the verdict does not depend on how the bytes arrive") {
         if (!request.ok()) found = "refused";
         if (request.ok() && *request) found = "body of " + std::to_string((*request)->body.size());
       }
-      REQUIRE_MESSAGE(found == verdict, text << " in pieces of " << piece);
+      const std::string input = std::string(text) + " in pieces of " + std::to_string(piece);
+      REQUIRE_MESSAGE(found == verdict, input);
     }
   }
 }

@@ -69,11 +69,12 @@ def tests_of(preset: str, seeds: int) -> list[Test]:
     """Requires: the preset is configured. `seeds`: how many of each scenario."""
     folder = BUILD / preset
     simulator = folder / "orrery-sim"
+    twice = SEEDS_RUN_TWICE if preset == "release" else 0  # On `quick` the demo compares two runs.
     return [
         *declared_tests(folder),
         script("demo", "demo.demo_test", preset, needs=[folder / name for name in PROGRAMS], labels=""),
         script("mutants_apply", "mutation.mutants", "--check"),
-        *(script(f"seed_{scenario}_{seed}", "suite.check_seed", scenario, seed, *[simulator] * (1 + (seed <= SEEDS_RUN_TWICE)),
+        *(script(f"seed_{scenario}_{seed}", "suite.check_seed", scenario, seed, *[simulator] * (1 + (seed <= twice)),
                  needs=[simulator])
           for seed in range(1, seeds + 1) for scenario in scenario_names()),
         *(release_only_tests() if preset == "release" else ())]

@@ -12,7 +12,7 @@ FIRST, SECOND, THIRD = 1, 2, 3
 FIRST_SECONDS_MAX = 6  # On the build `quick`.
 SECOND_SECONDS_MAX = 60  # On the build `release`.
 # These are in the first tier whatever they cost, so that it covers each protocol on real processes, and released data.
-ALWAYS_FIRST = frozenset({"demo", "lint", "docs_test"})
+ALWAYS_FIRST = frozenset({"demo"})
 HEADER = """\
 # The CPU seconds of each test, which choose its tier. `python3 ci/tools/run.py suite.record` writes this file.
 # A dash means that the test was not measured on that build, did not pass there, or was stopped as too long for the first tier.

@@ -298,7 +298,8 @@ TEST_CASE("Redis' sets: random members of a large set follow its skew, at a frac
   CHECK(drawn["other"] < 5);
   drawn.erase("other");
   CHECK(drawn.size() == 10);
-  for (const auto& [tenth, times] : drawn) CHECK_MESSAGE((times > 50 && times < 250), tenth, " ", times);
+  for (const auto& tenth : drawn)
+    CHECK_MESSAGE((tenth.second > 50 && tenth.second < 250), tenth.first, " ", tenth.second);
 }
 
 TEST_CASE("Redis' sorted sets: a queue costs the same after many jobs were taken, whichever way") {
