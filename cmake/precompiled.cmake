@@ -3,7 +3,7 @@
 #   packaged   the same, for the shared libraries as well
 #   command    command lines and reports; not optimized
 #   test       the bodies of tests; not optimized
-# The preset `quick` compiles every kind with the same options and one wide header.
+# The preset `quick` compiles all but tests as the kind `quick`, with one wide header, and tests as `quick_test`.
 # A header holds nothing that depends on a target's definitions. Sources include what they use all the same.
 
 option(ORRERY_PCH "Parse the headers of libraries once" ON)
@@ -30,16 +30,23 @@ set(ORRERY_packaged_OPTIONS -fPIC -fno-semantic-interposition -ftls-model=initia
 set(ORRERY_command_OPTIONS ${unoptimized})
 # Checks without a try block of their own: up to 30 % less time to compile.
 set(ORRERY_test_OPTIONS ${unoptimized} -DDOCTEST_CONFIG_SUPER_FAST_ASSERTS)
+if(CMAKE_CXX_COMPILER_ID MATCHES Clang)
+  # Tests wait in a loop until another fiber sets a variable, which Clang takes for an endless loop.
+  list(APPEND ORRERY_test_OPTIONS -Wno-for-loop-analysis)
+endif()
 
-set(ORRERY_quick_OPTIONS ${ORRERY_packaged_OPTIONS} -DDOCTEST_CONFIG_SUPER_FAST_ASSERTS)
-set(ORRERY_quick_HEADERS ${ORRERY_command_HEADERS} doctest/doctest.h fstream mutex thread unordered_map
+set(ORRERY_quick_OPTIONS ${ORRERY_packaged_OPTIONS})
+set(ORRERY_quick_HEADERS ${ORRERY_command_HEADERS} fstream mutex thread unordered_map
   rocksdb/db.h rocksdb/env.h rocksdb/file_system.h
   api/proto/accesspb.pb.h api/proto/backuppb.pb.h api/proto/clusterpb.pb.h api/proto/coprocessor.pb.h api/proto/feedpb.pb.h
   api/proto/kvrpcpb.pb.h api/proto/pdpb.pb.h api/proto/tikvpb.pb.h)
+# Only tests may see doctest's header, because whoever does must link its library.
+set(ORRERY_quick_test_OPTIONS ${ORRERY_quick_OPTIONS} ${ORRERY_test_OPTIONS})
+set(ORRERY_quick_test_HEADERS ${ORRERY_quick_HEADERS} doctest/doctest.h)
 
 set(header_kinds optimized packaged command test)
 if(ORRERY_QUICK)
-  set(header_kinds quick)
+  set(header_kinds quick quick_test)
 endif()
 
 if(ORRERY_PCH)
@@ -61,16 +68,18 @@ if(ORRERY_PCH)
       # By name, not through a file in the build folder: its path would keep checkouts from sharing the compiler cache.
       target_precompile_headers(orrery_precompiled_${kind} PRIVATE "$<$<COMPILE_LANGUAGE:CXX>:<${header}$<ANGLE-R>>")
     endforeach()
+    if(ORRERY_QUICK)
+      target_include_directories(orrery_precompiled_${kind} SYSTEM PRIVATE ${CMAKE_BINARY_DIR}/gen)
+      add_dependencies(orrery_precompiled_${kind} orrery_generated)
+    endif()
   endforeach()
-  if(ORRERY_QUICK)
-    target_include_directories(orrery_precompiled_quick SYSTEM PRIVATE ${CMAKE_BINARY_DIR}/gen)
-    add_dependencies(orrery_precompiled_quick orrery_generated)
-  endif()
 endif()
 
 # Compiles the target's sources as `kind`, in unity batches.
 function(orrery_compile_as target kind)
-  if(ORRERY_QUICK)
+  if(ORRERY_QUICK AND kind STREQUAL test)
+    set(kind quick_test)
+  elseif(ORRERY_QUICK)
     set(kind quick)
   endif()
   target_compile_options(${target} PRIVATE ${ORRERY_${kind}_OPTIONS})

@@ -16,7 +16,7 @@ import sys
 from collections.abc import Sequence
 
 BATCH_LINES_MAX = 3000  # Larger batches make a cold build cheaper, and a one-line change dearer.
-LINES_MAX_OF_KIND = {"command": 6000, "test": 6000, "quick": 14000}  # Code that is not optimized compiles faster.
+LINES_MAX_OF_KIND = {"command": 6000, "test": 6000, "quick": 14000, "quick_test": 14000}  # These are not optimized.
 # Constants that many sources define by convention, and two that protoc emits. A macro numbers them instead.
 NUMBERED = frozenset({"kCommands", "kPrefix"})
 NUMBERED_BY_PROTOC = frozenset({"schemas", "file_default_instances"})
