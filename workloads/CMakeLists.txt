@@ -29,9 +29,10 @@ orrery_library(orrery_workloads
   LIBRARIES orrery_backup orrery_client orrery_check orrery_pd_api orrery_redis orrery_resp_client orrery_region_proto orrery_sql_proto orrery_tikv_proto
             nlohmann_json::nlohmann_json)
 orrery_test(orrery_workloads_test
-  SOURCES ${redis_workload_tests} timestamp_workload_test.cc txn/package_row_test.cc values_test.cc
+  SOURCES timestamp_workload_test.cc txn/package_row_test.cc values_test.cc
           txn/abort_audit_test.cc txn/version_ledger_test.cc vanishing_values_test.cc admin/region_audit_test.cc
   LIBRARIES orrery_workloads)
+orrery_test(orrery_redis_workloads_test SOURCES ${redis_workload_tests} LIBRARIES orrery_workloads)
 
 orrery_test(orrery_requests_test
   SOURCES requests/response_check_test.cc ../tests/cluster/generated_requests_test.cc

@@ -26,7 +26,7 @@ class RunMain(unittest.TestCase):
             self.assertRegex(done.stdout, rf"\Aci/x: {words}.*\n\Z")
 
     def test_every_script_uses_it(self):
-        names = [name for path in TOOLS.parent.iterdir() if path.is_file()
+        names = [name for path in TOOLS.parent.iterdir() if path.is_file() and not path.suffix
                  for name in re.findall(r'tools/run\.py"? ([\w.]+)', path.read_text())]
         self.assertIn("demo.demo", names)
         for name in names:

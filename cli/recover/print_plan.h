@@ -8,7 +8,7 @@ namespace orrery::recovery {
 
 /// For people: what may be lost, and what each store will do. Ends with a newline.
 std::string PlanText(const Plan& plan);
-/// One JSON object on one line; docs/operate/recovery.md lists its members.
+/// One JSON object on one line; docs/internals/offline-recovery.md lists its members.
 std::string PlanJson(const Plan& plan);
 
 /// A border of a range or a row key, as people read it. Unlike in `ctl region list`, long keys are not cut.

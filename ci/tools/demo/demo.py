@@ -14,6 +14,7 @@ ci/demo --clients shows programs written for TiKV instead: go-ycsb and one of ou
 
 import argparse
 import collections
+import concurrent.futures
 import json
 import re
 import subprocess
@@ -155,8 +156,9 @@ def real_cluster(cluster, index, regions):
 def simulated(simulator):
     heading(f"the same in the simulator, twice: scenario demo, seed {SEED}")
     fingerprints = []
-    for run in (1, 2):
-        code, report = simulate(simulator, "demo", SEED)
+    with concurrent.futures.ThreadPoolExecutor(CPUS) as pool:
+        results = list(pool.map(lambda _: simulate(simulator, "demo", SEED), (1, 2)))
+    for run, (code, report) in enumerate(results, 1):
         if code != 0:
             raise Failure(f"the simulation failed ({report['outcome']}): {report.get('words', '')}")
         fingerprints.append(report["fingerprint"])

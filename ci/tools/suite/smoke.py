@@ -54,8 +54,8 @@ RUNS = [
 
 
 def scripts_in(folder: pathlib.Path) -> set[str]:
-    """Every file but the lists of packages, so that a script that is not executable fails too."""
-    return {path.name for path in folder.iterdir() if path.is_file() and path.suffix != ".txt"}
+    """Every file but the lists of packages and the README, so that a script that is not executable fails too."""
+    return {path.name for path in folder.iterdir() if path.is_file() and path.suffix not in (".txt", ".md")}
 
 
 def untested(scripts: set[str]) -> list[str]:

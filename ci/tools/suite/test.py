@@ -27,6 +27,8 @@ SEEDS_IF_FULL = 20
 def say_what_is_left(tests: Sequence[Test]) -> None:
     costs = tiers.read_costs()
     left = collections.Counter(tiers.tier_of(test, costs) for test in tests)
+    if left[tiers.FIRST]:
+        say(f"left to ./ci/test: {left[tiers.FIRST]} longer tests")
     if left[tiers.SECOND]:
         say(f"left to .ci/run: {left[tiers.SECOND]} longer tests and seeds, the regression capsules and the static checks")
     say(f"left to ./ci/test --full: {left[tiers.THIRD]} tests and seeds that take long or need outside programs, and further seeds")
@@ -57,7 +59,7 @@ def run_full(score: Score, seeds: int, only_outside: bool) -> None:
 
 
 def run_changed(score: Score) -> None:
-    """Runs the affected tests of the first tier, and edited tests of any tier. The static checks run while it builds."""
+    """Runs the affected tests that are cheap, and edited tests of any tier. The static checks run while it builds."""
     files = changes.changed_files()
     say(f"{len(files)} changed files: {', '.join(files[:5])}{', ...' * (len(files) > 5)}")
     with tempfile.TemporaryFile("w+") as output:
@@ -66,10 +68,8 @@ def run_changed(score: Score) -> None:
         configure("quick")
         costs = tiers.read_costs()
         graph = changes.Graph((BUILD / "quick" / "targets.txt").read_text())
-        # The static checks apply the house rules to the changed files, so the test `lint` need not read all others.
-        tests = [test for test in changes.affected(tests_of("quick", SEEDS_RUN_TWICE), files, graph, BUILD / "quick")
-                 if test.name != "lint"]
-        chosen = [test for test in tests if tiers.tier_of(test, costs) == tiers.FIRST
+        tests = changes.affected(tests_of("quick", SEEDS_RUN_TWICE), files, graph, BUILD / "quick")
+        chosen = [test for test in tests if (tiers.tier_of(test, costs) == tiers.FIRST and test.name not in tiers.ALWAYS_FIRST)
                   or (changes.is_edited(test, files, graph) and not test.has("outside") and not tiers.seed_of(test))]
         build_for("quick", chosen)
         run_tests(score, "quick", chosen)

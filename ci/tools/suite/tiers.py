@@ -11,8 +11,12 @@ FILE = ROOT / "tests" / "tiers.txt"
 FIRST, SECOND, THIRD = 1, 2, 3
 FIRST_SECONDS_MAX = 6  # On the build `quick`.
 SECOND_SECONDS_MAX = 60  # On the build `release`.
-# These are in the first tier whatever they cost, so that it covers each protocol on real processes, and released data.
-ALWAYS_FIRST = frozenset({"demo"})
+# These are in the first tier whatever they cost, so that it covers each folder, each protocol and released data.
+ALWAYS_FIRST = frozenset({
+    "demo", "lint",
+    "bad_input_grpc",  # TiKV's protocol.
+    "clients_redis_tools",
+    "releases_085b90f_cluster"})  # It reads through etcd's API too.
 HEADER = """\
 # The CPU seconds of each test, which choose its tier. `python3 ci/tools/run.py suite.record` writes this file.
 # A dash means that the test was not measured on that build, did not pass there, or was stopped as too long for the first tier.

@@ -3,8 +3,8 @@
 #include "server/offline/recovery/plan.h"
 #include "server/offline/recovery/survey.h"
 
-/// Surveys and plans as files, which travel between machines. docs/operate/recovery.md describes the format. All
-/// functions are pure. Decoders fail with kInvalidArgument (no such file), kVersionMismatch (a later format) or
+/// Surveys and plans as files, which travel between machines. docs/internals/offline-recovery.md describes the format.
+/// All functions are pure. Decoders fail with kInvalidArgument (no such file), kVersionMismatch (a later format) or
 /// kCorruption.
 namespace orrery::recovery {
 
