@@ -13,13 +13,13 @@ import os
 import sys
 
 import mix
-from common import Failure, build, choose, commit, run_main, say
+from common import Failure, choose, commit, run_main, say
 from nightly.campaign import LEDGER
 from nightly.history import History
 from nightly.logs import keep_last_night
 from nightly.night import Night
 from nightly.runner import Runner
-from nightly.stages import stages
+from nightly.stages import build_programs, stages
 from nightly.summary import write_summary
 from rotation import today
 
@@ -53,7 +53,7 @@ def main():
     installing = float(os.environ.pop("ORRERY_INSTALL_SECONDS", 0))  # Set by ci/nightly.
     night = Night(arguments.minutes, History(LEDGER / "stages.json"), runner, tested, options, spent=installing)
     try:
-        night.run(chosen, lambda: build("release"))
+        night.run(chosen, build_programs)
     finally:
         write_summary(night)
     if runner.signal:

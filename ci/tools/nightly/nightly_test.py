@@ -41,7 +41,8 @@ class Seeds(unittest.TestCase):
 class Only(unittest.TestCase):
     def test_a_step_that_is_not_there_is_named(self):
         for only in ("typo", "campaign,typo"):
-            with mock.patch("sys.argv", ["ci/nightly", "1", "--only", only]), mock.patch.object(nightly, "build") as build:
+            with (mock.patch("sys.argv", ["ci/nightly", "1", "--only", only]),
+                  mock.patch.object(nightly, "build_programs") as build):
                 with self.assertRaisesRegex(Failure, "no stage is called typo; there are: explorer, checkers"):
                     nightly.main()
             build.assert_not_called()

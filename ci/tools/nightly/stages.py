@@ -38,7 +38,7 @@ def part_words(done: list[str], everything: Collection[str], kind: str) -> str:
 
 
 def build_tests(_: float) -> None:
-    build("quick")
+    build("quick", "orrery", "orrery-sim")
     build("release", "all", "benchmarks")
 
 
@@ -180,9 +180,18 @@ def soak(seconds: float, seed: int) -> str:
     return run_logged(["./ci/soak", "--minutes", f"{min(20, seconds / 60):.2f}", "--seed", seed], "soak.log")
 
 
+def model_names() -> list[str]:
+    return sorted(path.stem for path in (ROOT / "raft" / "models").glob("*.cc"))
+
+
+def build_programs() -> None:
+    """What the stages without a build of their own run. Tests are left to the stage that runs them."""
+    build("release", "orrery", "orrery-sim", "raft_explore", *(f"orrery_model_{name}" for name in model_names()))
+
+
 def models(seconds: float, day: int) -> str:
     """A model that is begun is searched to its end."""
-    names = sorted(path.stem for path in (ROOT / "raft" / "models").glob("*.cc"))
+    names = model_names()
     done = []
     for name in within(rotated(names, day), seconds):
         run_logged([program(f"orrery_model_{name}"), "all"], f"model-{name}.log")
