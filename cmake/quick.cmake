@@ -2,8 +2,8 @@
 # into instantiating the same templates again in every batch.
 #
 # Libraries that are linked by the same installed programs and shared libraries give their sources to one pool. So no
-# program waits for code that it does not link, and no shared library gains code of the other. The libraries stay as targets, with
-# their dependencies, and whoever links one of them gets its pool too.
+# program waits for code that it does not link, and no shared library gains code of the other. The libraries stay as targets,
+# with their dependencies, and whoever links one of them gets its pool too.
 
 set(ORRERY_PRODUCTS orrery orrery-sim orrery_package orrery_client_package)
 
