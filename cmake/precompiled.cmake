@@ -55,8 +55,6 @@ if(ORRERY_PCH)
     add_compile_options(-Wno-array-bounds -Wno-restrict -Wno-stringop-overflow -Wno-stringop-overread)
   elseif(CMAKE_CXX_COMPILER_ID MATCHES Clang)
     add_compile_options("SHELL:-Xclang -fno-pch-timestamp")  # Else every build folder has another one for the cache.
-    # The header from the cache may have been made in another checkout, whose files are gone.
-    add_compile_options("SHELL:-Xclang -fmodules-embed-all-files" -fpch-instantiate-templates)
   endif()
   file(CONFIGURE OUTPUT ${CMAKE_BINARY_DIR}/precompiled.cc CONTENT "")
   foreach(kind IN LISTS header_kinds)
