@@ -86,7 +86,7 @@ class Stopping(unittest.TestCase):
         chosen = [Stage("first", 1, 1, lambda _: "fine"), Stage("second", 1, 1, lambda _: self.family()),
                   Stage("third", 1, 1, lambda _: "fine")]
         with (mock.patch("sys.argv", ["ci/nightly", "10"]), mock.patch.object(Runner, "now", now),
-              mock.patch.multiple(nightly, stages=lambda *_: chosen, build=mock.DEFAULT, LEDGER=self.root / "ledger")):
+              mock.patch.multiple(nightly, stages=lambda *_: chosen, build_programs=mock.DEFAULT, LEDGER=self.root / "ledger")):
             self.assertEqual(nightly.main(), 143)
         self.assertIn("# Nightly run: 1 passed, 0 failed, 1 cut short, 1 left out\n", logs.read("summary.md"))
         self.assert_nothing_survives()
