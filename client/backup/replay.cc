@@ -175,7 +175,7 @@ Result<std::vector<Chunk>> LoadChain(Runtime& runtime, const History& history, c
     }
     // One that was created during the last interval may have rows. Its name may still be that of a deleted one.
     for (auto& [id, name] : interval.keyspaces) {
-      const auto has_name = [&name = name](const auto& keyspace) { return keyspace.second == name; };
+      const auto has_name = [&wanted = name](const auto& keyspace) { return keyspace.second == wanted; };
       if (std::ranges::none_of(manifest.keyspaces, has_name)) manifest.keyspaces[id] = std::move(name);
     }
   }

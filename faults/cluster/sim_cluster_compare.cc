@@ -45,8 +45,8 @@ Result<SimCluster::Checksums> SimCluster::AskChecksums(ClientHost& host, RegionI
   if (asked.empty()) return Status(StatusCode::kUnavailable, "nobody has a replica yet");
   TaskGroup asking(host.runtime().domain, "checksums", static_cast<uint32_t>(asked.size()));
   for (auto& [store, answer] : asked) {
-    asking.Spawn({"checksum", store.value()}, [&host, region, &store = store, &answer = answer] {
-      answer = host.admin().ChecksumOf(store, region, host.DeadlineIn(seconds(5)));
+    asking.Spawn({"checksum", store.value()}, [&host, region, &target = store, &its_answer = answer] {
+      its_answer = host.admin().ChecksumOf(target, region, host.DeadlineIn(seconds(5)));
     });
   }
   asking.JoinAll();
