@@ -202,11 +202,10 @@ def configure(preset, source=ROOT, options=()):
     must(["cmake", "--preset", preset, "--log-level=WARNING", *options], f"configuring {preset}", cwd=source)
 
 
-def target_names(preset, pattern, source=ROOT):
-    """The programs of a configured build whose whole name matches."""
-    listing = must(["ninja", "-C", pathlib.Path(source) / "build" / preset, "-t", "targets", "all"], f"listing {preset}")
-    names = [line.split(":")[0].strip() for line in listing.splitlines() if "_EXECUTABLE_LINKER_" in line]
-    return sorted(name for name in names if re.fullmatch(pattern, name))
+def target_rules(preset: str) -> dict[str, str]:
+    """The targets of a configured build, each with the name of the ninja rule that makes it."""
+    listing = must(["ninja", "-C", BUILD / preset, "-t", "targets", "all"], f"listing the targets of {preset}")
+    return {name: rule for name, _, rule in (line.rpartition(": ") for line in listing.splitlines())}
 
 
 def build(preset, *targets, source=ROOT, quiet=False, options=(), configured=False):

@@ -1,20 +1,14 @@
 """What servers cost while a load runs."""
 
-import os
-import pathlib
 import threading
 import time
 
-TICKS_PER_SECOND = os.sysconf("SC_CLK_TCK")
+from process_tree import read_stat
 
 
 def cpu_seconds(pids):
     """User and system time of the processes, all threads."""
-    total = 0
-    for pid in pids:
-        fields = pathlib.Path(f"/proc/{pid}/stat").read_text().rsplit(")", 1)[1].split()
-        total += int(fields[11]) + int(fields[12])
-    return total / TICKS_PER_SECOND
+    return sum(read_stat(pid).cpu_seconds for pid in pids)
 
 
 class CpuMeter:

@@ -11,8 +11,10 @@ import os
 import pathlib
 import signal
 import time
+from typing import NamedTuple
 
 PR_SET_PDEATHSIG, PR_SET_CHILD_SUBREAPER = 1, 36
+TICKS_PER_SECOND = os.sysconf("SC_CLK_TCK")
 
 
 def _prctl(option: int, value: int) -> None:
@@ -30,14 +32,31 @@ def end_with_parent() -> None:
     _prctl(PR_SET_PDEATHSIG, signal.SIGTERM)
 
 
+class ProcessStat(NamedTuple):
+    """CPU times are user and system time together, of all threads."""
+
+    is_zombie: bool
+    parent: int
+    cpu_seconds: float
+    children_cpu_seconds: float  # Of the children that it has waited for.
+
+
+def read_stat(process: int) -> ProcessStat:
+    """Raises OSError if there is no such process."""
+    # The name comes before these fields, and may contain anything.
+    fields = pathlib.Path(f"/proc/{process}/stat").read_bytes().rpartition(b")")[2].split()
+    user, system, children_user, children_system = (int(ticks) / TICKS_PER_SECOND for ticks in fields[11:15])
+    return ProcessStat(fields[0] == b"Z", int(fields[1]), user + system, children_user + children_system)
+
+
 def descendants(root: int) -> list[int]:
     """The ids of all living processes below `root`, parents first."""
     children: dict[int, list[int]] = collections.defaultdict(list)
     for folder in pathlib.Path("/proc").glob("[0-9]*"):
         with contextlib.suppress(OSError, ValueError):  # The process may have ended meanwhile.
-            state, parent = (folder / "stat").read_bytes().rpartition(b")")[2].split()[:2]
-            if state != b"Z":
-                children[int(parent)].append(int(folder.name))
+            stat = read_stat(int(folder.name))
+            if not stat.is_zombie:
+                children[stat.parent].append(int(folder.name))
     found = list(children[root])
     for process in found:
         found += children[process]

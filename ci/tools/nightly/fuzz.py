@@ -12,7 +12,7 @@ import re
 import shutil
 import sys
 
-from common import BUILD, CPUS, ROOT, Failure, build, capture, configure, fresh_folder, run_main, say, section, table, target_names
+from common import BUILD, CPUS, ROOT, Failure, build, capture, configure, fresh_folder, run_main, say, section, table, target_rules
 
 FOLDER = BUILD / "fuzz"
 # libFuzzer looks for leaks after inputs whose allocations do not balance. What is left when it exits is its own.
@@ -21,7 +21,8 @@ CHECKS = {"ASAN_OPTIONS": "leak_check_at_exit=0"}
 
 def target_list(only):
     configure("fuzz")
-    names = [name for name in target_names("fuzz", r"\w+_fuzz") if only in name]
+    names = sorted(name for name, rule in target_rules("fuzz").items()
+                   if "_EXECUTABLE_LINKER_" in rule and re.fullmatch(r"\w+_fuzz", name) and only in name)
     if not names:
         raise Failure(f"the fuzz preset has no fuzz targets{' whose name contains ' + only if only else ''}")
     return names

@@ -8,7 +8,7 @@ import shlex
 import sys
 from collections.abc import Iterable, Iterator, Sequence
 
-from common import BUILD, ROOT, must, scenario_names
+from common import BUILD, ROOT, scenario_names
 from replay import regressions
 from suite import smoke
 
@@ -84,8 +84,3 @@ def targets_of(test: Test, folder: pathlib.Path, known: set[str]) -> set[str]:
     """What must be built in `folder` before the test can run. `known`: the names of that build's targets."""
     paths = [pathlib.Path(word) for word in (*test.command, *test.listed("REQUIRED_FILES"))]
     return ({path.name for path in paths if path.parent == folder} | set(PROGRAMS if folder in paths else ())) & known
-
-
-def known_targets(folder: pathlib.Path) -> set[str]:
-    listing = must(["ninja", "-C", folder, "-t", "targets", "all"], "listing the targets")
-    return {line.rpartition(": ")[0] for line in listing.splitlines()}

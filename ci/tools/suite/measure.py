@@ -11,19 +11,20 @@ import resource
 import signal
 import sys
 
-from process_tree import adopt_orphans, descendants, end_descendants, end_with_parent
+from process_tree import adopt_orphans, descendants, end_descendants, end_with_parent, read_stat
 
 POLL_SECONDS = 0.5
 
 
 def cpu_seconds() -> float:
     """Of all descendants, ended or not."""
-    ticks = 0
+    living = 0.0
     for process in descendants(os.getpid()):
-        with contextlib.suppress(OSError):
-            ticks += sum(map(int, pathlib.Path(f"/proc/{process}/stat").read_bytes().rpartition(b")")[2].split()[11:15]))
+        with contextlib.suppress(OSError, ValueError):  # The process may have ended meanwhile.
+            stat = read_stat(process)
+            living += stat.cpu_seconds + stat.children_cpu_seconds
     usage = resource.getrusage(resource.RUSAGE_CHILDREN)
-    return usage.ru_utime + usage.ru_stime + ticks / os.sysconf("SC_CLK_TCK")
+    return usage.ru_utime + usage.ru_stime + living
 
 
 def main(file: pathlib.Path, limit: float, command: list[str]) -> int:

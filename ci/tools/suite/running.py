@@ -2,16 +2,16 @@
 
 from collections.abc import Sequence
 
-from common import BUILD, build, say, stage
+from common import BUILD, build, say, stage, target_rules
 from score import Score
 from suite import tiers
-from suite.catalog import Test, known_targets, targets_of
+from suite.catalog import Test, targets_of
 from suite.pool import run_pool, seconds_file
 
 
 def build_for(preset: str, tests: Sequence[Test]) -> None:
     """Requires: the preset is configured."""
-    known = known_targets(BUILD / preset)
+    known = set(target_rules(preset))
     if targets := sorted(set().union(*(targets_of(test, BUILD / preset, known) for test in tests))):
         with stage(f"building {preset}"):
             build(preset, *targets, configured=True)
