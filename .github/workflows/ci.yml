@@ -33,6 +33,7 @@ jobs:
       - uses: ./.github/actions/set-up
         with:
           cache: ${{ matrix.name }}-debian${{ matrix.debian }}
+          compiler-cache: ${{ matrix.name }}-debian${{ matrix.debian }}
           toolchains: ${{ matrix.toolchains }}
       - run: .github/as-user ${{ matrix.command }}
         timeout-minutes: 150  # Less than the job's, so that the caches are saved.
@@ -40,6 +41,23 @@ jobs:
         uses: ./.github/actions/save-caches
         with:
           cache: ${{ matrix.name }}-debian${{ matrix.debian }}
+          compiler-cache: ${{ matrix.name }}-debian${{ matrix.debian }}
+
+  # Leaves the newest compiler's cache of each job: 4 GB, and 8 GB until this job has run.
+  drop-old-caches:
+    needs: test
+    if: always() && github.ref == format('refs/heads/{0}', github.event.repository.default_branch)
+    runs-on: ubuntu-latest
+    permissions:
+      actions: write
+    env:
+      GH_TOKEN: ${{ github.token }}
+      GH_REPO: ${{ github.repository }}
+    steps:
+      - run: |
+          gh cache list --key ccache- --limit 100 --json key \
+            --jq 'map(.key) | group_by(split(".")[0]) | map(sort | .[:-1]) | flatten | .[]' |
+            xargs --no-run-if-empty --max-args 1 gh cache delete
 
   container:
     runs-on: ubuntu-latest
@@ -50,7 +68,7 @@ jobs:
     steps:
       - uses: actions/checkout@v4
       - name: build the image
-        run: docker build -f Containerfile -t orrery ../..
+        run: docker compose build
       - name: three stores keep a value
         run: |
           ORRERY_NEW=--new docker compose up -d

@@ -56,6 +56,7 @@ jobs:
       - uses: ./.github/actions/set-up
         with:
           cache: ${{ env.JOB }}
+          compiler-cache: full-debian${{ matrix.debian }}  # There is no room for one of each job.
       - name: toolchains of the Rust and Java clients
         if: contains(matrix.stages, 'clients')
         run: .github/as-user ./ci/deps clients

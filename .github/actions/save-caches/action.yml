@@ -3,8 +3,11 @@ description: Saves what .github/actions/set-up restores. Call it with `always()`
 
 inputs:
   cache:
-    description: Name of the cache, as given to set-up.
+    description: Name of the small cache, as given to set-up.
     required: true
+  compiler-cache:
+    description: Name of the compiler's cache, as given to set-up. If it is empty, that cache is not saved.
+    default: ""
 
 runs:
   using: composite
@@ -12,7 +15,16 @@ runs:
     - if: always()
       uses: actions/cache/save@v4
       with:
-        path: |
-          /home/dev/.cache/ccache
-          /home/dev/.cache/orrery
-        key: ${{ inputs.cache }}.${{ github.sha }}.${{ github.run_id }}.${{ github.run_attempt }}
+        path: /home/dev/.cache/orrery
+        key: checks-${{ inputs.cache }}.${{ github.sha }}.${{ github.run_id }}.${{ github.run_attempt }}
+    # GitHub evicts caches once a repository has 10 GB of them, and the nightly ledgers are caches too. So only the default
+    # branch saves a compiler's cache, and only once a day, since a key that exists is not saved again.
+    - id: today
+      if: always() && inputs.compiler-cache != '' && github.ref == format('refs/heads/{0}', github.event.repository.default_branch)
+      shell: bash
+      run: echo "date=$(date -u +%F)" >> "$GITHUB_OUTPUT"
+    - if: always() && steps.today.outputs.date != ''
+      uses: actions/cache/save@v4
+      with:
+        path: /home/dev/.cache/ccache
+        key: ccache-${{ inputs.compiler-cache }}.${{ steps.today.outputs.date }}

@@ -3,7 +3,10 @@ description: In a Debian container, after the checkout, makes the user of .githu
 
 inputs:
   cache:
-    description: Name of the cache. Jobs that build the same things on the same system share one.
+    description: Name of the job's small cache, which holds the results of static checks.
+    required: true
+  compiler-cache:
+    description: Name of the compiler's cache, which takes up to 1 GB. Only the jobs of ci.yml save one.
     required: true
   toolchains:
     description: Whether to install Go, Node.js and micromamba, which the tests with outside clients and servers need.
@@ -35,11 +38,14 @@ runs:
         echo 'dev ALL=(ALL) NOPASSWD: ALL' > /etc/sudoers.d/dev
     - uses: actions/cache/restore@v4
       with:
-        path: |
-          /home/dev/.cache/ccache
-          /home/dev/.cache/orrery
-        key: ${{ inputs.cache }}.${{ github.sha }}
-        restore-keys: ${{ inputs.cache }}.
+        path: /home/dev/.cache/ccache
+        key: ccache-${{ inputs.compiler-cache }}.
+        restore-keys: ccache-${{ inputs.compiler-cache }}.
+    - uses: actions/cache/restore@v4
+      with:
+        path: /home/dev/.cache/orrery
+        key: checks-${{ inputs.cache }}.${{ github.sha }}
+        restore-keys: checks-${{ inputs.cache }}.
     - shell: bash
       run: |
         chown -R dev: /home/dev "$GITHUB_WORKSPACE"
