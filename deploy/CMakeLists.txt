@@ -5,11 +5,14 @@ install(FILES debian/cluster.toml DESTINATION share/orrery/examples)
 install(DIRECTORY ${PROJECT_SOURCE_DIR}/examples/ DESTINATION share/orrery/examples PATTERN check.cmake EXCLUDE)
 install(DIRECTORY ${PROJECT_SOURCE_DIR}/docs/ DESTINATION share/doc/orrery)
 install(FILES ${PROJECT_SOURCE_DIR}/CHANGELOG.md DESTINATION share/doc/orrery)
-# The unit names the program under the prefix, which is known only when installing.
-install(CODE "
-  file(READ ${CMAKE_CURRENT_SOURCE_DIR}/debian/orrery@.service unit)
-  string(REPLACE =/usr/bin/ \"=\${CMAKE_INSTALL_PREFIX}/bin/\" unit \"\${unit}\")
-  file(WRITE \"\$ENV{DESTDIR}\${CMAKE_INSTALL_PREFIX}/lib/systemd/system/orrery@.service\" \"\${unit}\")")
+install(FILES debian/copyright DESTINATION share/doc/orrery)
+# The units name the program under the prefix, which is known only when installing.
+foreach(name IN ITEMS orrery@.service orrery-host@.service)
+  install(CODE "
+    file(READ ${CMAKE_CURRENT_SOURCE_DIR}/debian/${name} unit)
+    string(REPLACE /usr/bin/orrery \"\${CMAKE_INSTALL_PREFIX}/bin/orrery\" unit \"\${unit}\")
+    file(WRITE \"\$ENV{DESTDIR}\${CMAKE_INSTALL_PREFIX}/lib/systemd/system/${name}\" \"\${unit}\")")
+endforeach()
 
 set(CPACK_GENERATOR DEB)
 # So that the prefix is /usr while installing, and not the staging folder.
@@ -25,7 +28,8 @@ set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS ON)
 # Loaded at run time, so dpkg-shlibdeps does not see them. Debian 13 and Ubuntu 24.04 use the names with t64.
 set(CPACK_DEBIAN_PACKAGE_DEPENDS "adduser, libcurl4t64 | libcurl4, tzdata")
 set(CPACK_DEBIAN_PACKAGE_RECOMMENDS "ca-certificates, libgoogle-perftools4t64 | libgoogle-perftools4")
-set(CPACK_DEBIAN_PACKAGE_CONTROL_EXTRA ${CMAKE_CURRENT_SOURCE_DIR}/debian/postinst ${CMAKE_CURRENT_SOURCE_DIR}/debian/prerm)
+set(CPACK_DEBIAN_PACKAGE_CONTROL_EXTRA ${CMAKE_CURRENT_SOURCE_DIR}/debian/postinst ${CMAKE_CURRENT_SOURCE_DIR}/debian/prerm
+                                       ${CMAKE_CURRENT_SOURCE_DIR}/debian/postrm)
 set(CPACK_DEBIAN_PACKAGE_CONTROL_STRICT_PERMISSION ON)
 set(CPACK_DEBIAN_COMPRESSION_TYPE zstd)
 set(CPACK_ORRERY_OPTIMIZED ${ORRERY_OPTIMIZED})

@@ -18,6 +18,9 @@ class Package(ClusterCase):
         unit = "lib/systemd/system/orrery@.service"
         self.assertIn("ExecStart=/usr/bin/orrery store", (prefix / unit).read_text())
         self.assertIn("systemctl stop", must(["dpkg-deb", "--info", package, "prerm"], "dpkg-deb"))
+        self.assertIn("purge", must(["dpkg-deb", "--info", package, "postrm"], "dpkg-deb"))
+        self.assertIn("exec /usr/bin/orrery host", (prefix / "lib/systemd/system/orrery-host@.service").read_text())
+        self.assertIn("Apache-2.0", (prefix / "share/doc/orrery/copyright").read_text())
         must(["cmake", "--install", BUILD / "deploy", "--prefix", self.folder / "opt"], "cmake --install")
         self.assertIn(f"ExecStart={self.folder}/opt/bin/orrery store", (self.folder / "opt" / unit).read_text())
         must([prefix / "bin/orrery-sim", "run", "--scenario", "quiet", "--seed", 1], "orrery-sim", cwd=self.folder)
@@ -34,6 +37,29 @@ class Package(ClusterCase):
         self.assertEqual(must(tickets, "tickets"), "8 sellers sold 20 seats\n")
         self.assertEqual(must(tickets, "tickets"), "8 sellers sold 20 seats, as before\n")
         self.assertIn("stores is empty", capture(tickets[:2]).errors)
+
+    def test_the_scripts_keep_what_the_operator_has_made(self):
+        def run(script, *words):
+            text = re.sub(r"/(etc|var|run)/", rf"{self.folder}\g<0>", (ROOT / "deploy/debian" / script).read_text())
+            stand_ins = "getent() { :; }; ldconfig() { :; }\n"
+            must(["sh", "-c", stand_ins + text.replace("-o orrery -g orrery", ""), script, *words], script)
+
+        settings, data = self.folder / "etc/orrery", self.folder / "var/lib/orrery"
+        run("postinst", "configure")
+        self.assertEqual([path.stat().st_mode & 0o777 for path in (settings, data)], [0o755, 0o700])
+        for path in (settings, data):
+            path.chmod(0o750)
+            (path / "kept").touch()
+        run("postinst", "configure", "0.2.0")
+        self.assertEqual([path.stat().st_mode & 0o777 for path in (settings, data)], [0o750, 0o750])
+        enabled = self.folder / "etc/systemd/system/multi-user.target.wants"
+        enabled.mkdir(parents=True)
+        for unit in ("orrery@1", "orrery-host@db1", "other"):
+            (enabled / f"{unit}.service").touch()
+        for step in ("remove", "purge"):
+            run("postrm", step)
+        self.assertEqual([path.name for path in enabled.iterdir()], ["other.service"])
+        self.assertTrue((settings / "kept").exists() and (data / "kept").exists())
 
     def test_the_shipped_cluster_files_are_valid(self):
         for path in ROOT.glob("deploy/*/cluster.toml"):
