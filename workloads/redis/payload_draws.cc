@@ -98,6 +98,8 @@ void WriteSample(RdbType type, RdbWriter& out) {
     case RdbType::kStreamWithReleases:
     case RdbType::kStreamWithActiveTimes: return WriteSampleStream(type, out);
     case RdbType::kFunctionLibrary: return out.String("#!lua name=restored\nredis.register_function('restored', type)");
+    case RdbType::kValkeyHashWithExpiries:
+    case RdbType::kArray: ORRERY_UNREACHABLE("a type on which Redis and Orrery differ");
   }
 }
 

@@ -5,6 +5,7 @@
 #include "runtime/fiber/scheduler.h"
 #include "runtime/runtime.h"
 #include "server/redis/commands/collections/hash.h"
+#include "server/redis/commands/dump/rdb.h"
 #include "server/redis/data/field_expiries.h"
 #include "server/redis/testing/service_fixture.h"
 
@@ -129,6 +130,41 @@ TEST_CASE("Redis field expiry: a transaction may outlast an expiry that it has s
     rig.Ask({"HSET", "h", "a", "1", "b", "1"});
     const Bytes script = "redis.call('HPEXPIRE', 'h', 1, 'FIELDS', 1, 'a') return redis.call('HINCRBY', 'h', 'a', 1)";
     CHECK(rig.Ask({"EVAL", script, "0"}).number == 2);
+  });
+}
+
+TEST_CASE("Redis field expiry: RESTORE reads Valkey's hashes") {
+  WithRedis(RedisBackend::kEmbedded, [](const RedisRig& rig) {
+    using std::string_literals::operator""s;
+    // What Valkey 9.1.0 dumps after HSET h stays 1 ends two, and HPEXPIREAT h 4102444800000 FIELDS 1 ends.
+    const Bytes dumped =
+        "\x16\x02\x05stays\xc0\x01\xff\xff\xff\xff\xff\xff\xff\xff\x04"
+        "ends\x03two\x00\xd8\xc3,\xbb\x03\x00\x00P\x00"
+        "D\x89\x7fmn:\x14I"s;
+    CHECK(rig.Ask({"RESTORE", "h", "0", dumped}).text == "OK");
+    CHECK(rig.Ask({"HGET", "h", "ends"}).text == "two");
+    CHECK(rig.Ask({"HPEXPIRETIME", "h", "FIELDS", "1", "stays"}).ToString() == "[-1]");
+    CHECK(rig.Ask({"HPEXPIRETIME", "h", "FIELDS", "1", "ends"}).ToString() == "[4102444800000]");
+
+    const auto restore = [&](RdbType type, std::optional<int64_t> expires_ms, uint8_t version) {
+      RdbWriter out;
+      out.Type(type);
+      out.Length(1);
+      out.String("field");
+      out.String("value");
+      if (expires_ms) out.Fixed64(static_cast<uint64_t>(*expires_ms));
+      return rig.Ask({"RESTORE", "h", "0", out.Seal(static_cast<RdbVersion>(version)), "REPLACE"}).text;
+    };
+    constexpr RdbType kHash = RdbType::kValkeyHashWithExpiries;
+    CHECK(restore(kHash, INT64_MAX, 80) == "OK");
+    CHECK(rig.Ask({"HPEXPIRETIME", "h", "FIELDS", "1", "field"}).ToString() == "[70368744177663]");
+    CHECK(restore(kHash, 0, 80) == "OK");
+    CHECK(rig.Ask({"EXISTS", "h"}).number == 0);
+    CHECK(restore(kHash, -2, 80) == "ERR Bad data format");
+    CHECK(restore(kHash, std::nullopt, 80) == "ERR Bad data format");
+    CHECK(restore(kHash, -1, 12).starts_with("ERR Bad data format: the RDB type 22 is not supported"));
+    CHECK(restore(RdbType::kHashWithExpiries, -1, 80).starts_with("ERR Bad data format: the RDB type 24"));
+    CHECK(restore(RdbType::kArray, -1, 14) == "ERR Bad data format: arrays are not supported");
   });
 }
 

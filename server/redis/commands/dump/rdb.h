@@ -30,10 +30,12 @@ enum class RdbType : uint8_t {
   kStreamWithCounters = 19,
   kSetListpack = 20,
   kStreamWithActiveTimes = 21,
+  kValkeyHashWithExpiries = 22,
   kHashWithExpiries = 24,
   kHashListpackWithExpiries = 25,
   kStreamWithProducers = 26,
   kStreamWithReleases = 27,
+  kArray = 28,
   kFunctionLibrary = 245,
 };
 
@@ -74,15 +76,17 @@ class RdbReader {
   /// Redis errors: the data is malformed, or there is no memory for it.
   Result<Bytes> String();
 
-  /// Other servers number the types differently that came after those of Redis 7.2.
+  /// Redis and Valkey number the types differently that came after those of Redis 7.2. Whether this payload gives the
+  /// number of `type` another meaning than RdbType does.
   bool IsAmbiguous(RdbType type) const {
-    return type > RdbType::kStreamWithActiveTimes && version_ >= kFirstForeignVersion;
+    return type > RdbType::kStreamWithActiveTimes &&
+           (version_ >= kFirstValkeyVersion) != (type == RdbType::kValkeyHashWithExpiries);
   }
   bool ok() const { return in_.ok() && !is_malformed_; }
   bool AtEnd() const { return in_.AtEnd(); }
 
  private:
-  static constexpr uint32_t kFirstForeignVersion = 80;
+  static constexpr uint32_t kFirstValkeyVersion = 80;
 
   RdbReader(ByteView body, uint32_t version, RedisTransaction& transaction)
       : in_(body), version_(version), transaction_(&transaction) {}

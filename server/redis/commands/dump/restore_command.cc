@@ -10,7 +10,7 @@
 #include "server/redis/commands/dump/rdb.h"
 #include "server/redis/commands/dump/stream_payload.h"
 
-// RESTORE reads all encodings that Redis has written since release 5.
+// RESTORE reads all encodings that Redis has written since release 5 for the types that we have, and Valkey's too.
 
 namespace orrery {
 namespace {
@@ -40,6 +40,7 @@ constexpr RdbEncoding kRdbEncodings[] = {
     {RdbType::kHashListpack, RedisType::kHash, RdbPack::kListpack},
     {RdbType::kHashWithExpiries, RedisType::kHash, std::nullopt, false, true},
     {RdbType::kHashListpackWithExpiries, RedisType::kHash, RdbPack::kListpack, false, true},
+    {RdbType::kValkeyHashWithExpiries, RedisType::kHash},
 };
 
 struct RdbMember {
@@ -78,6 +79,13 @@ class RdbMemberReader {
     if (encoding_.type == RedisType::kSortedSet) member.score = std::bit_cast<double>(in_.Fixed64());
     if (encoding_.type == RedisType::kHash) {
       ORRERY_ASSIGN_OR_RETURN(member.value, in_.String());
+    }
+    if (encoding_.code == RdbType::kValkeyHashWithExpiries) {
+      // Valkey writes -1 for no expiry, and allows later times than we can store.
+      const auto expires_ms = static_cast<int64_t>(in_.Fixed64());
+      if (!in_.ok() || expires_ms < -1) return RedisBadPayload();
+      if (expires_ms >= 0)
+        member.expires_ms = std::clamp<uint64_t>(static_cast<uint64_t>(expires_ms), 1, kRedisFieldExpiryMax);
     }
     return Admit(member, add);
   }
@@ -159,6 +167,8 @@ Status RestoreValue(RedisCall& call, RdbReader& in) {
   constexpr RdbType kStreamTypes[] = {RdbType::kStream, RdbType::kStreamWithCounters, RdbType::kStreamWithActiveTimes,
                                       RdbType::kStreamWithProducers, RdbType::kStreamWithReleases};
   if (std::ranges::count(kStreamTypes, code) != 0 && !in.IsAmbiguous(code)) return RestoreRedisStream(call, code, in);
+  if (code == RdbType::kArray && !in.IsAmbiguous(code))
+    return RedisError("ERR Bad data format: arrays are not supported");
   const auto* encoding = std::ranges::find(kRdbEncodings, code, &RdbEncoding::code);
   if (encoding == std::end(kRdbEncodings) || in.IsAmbiguous(code)) {
     return RedisError("ERR Bad data format: the RDB type " + std::to_string(static_cast<int>(code)) +
