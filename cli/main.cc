@@ -1,8 +1,14 @@
+#include <sys/auxv.h>
+#include <sys/prctl.h>
+
 #include <CLI/CLI.hpp>
 #include <cstdio>
+#include <filesystem>
 #include <memory>
+#include <string_view>
 
 #include "cli/backup/commands.h"
+#include "cli/common/command_tree.h"
 #include "cli/common/commands.h"
 #include "cli/common/completion.h"
 #include "cli/common/exit_code.h"
@@ -22,7 +28,7 @@ namespace {
 std::string UnknownCommand(const CLI::App& app, int argc, char** argv) {
   const CLI::App* at = &app;
   for (int i = 1; i < argc; ++i) {
-    const auto commands = at->get_subcommands([](const CLI::App*) { return true; });
+    const auto commands = orrery::cli::CommandsOf(*at);
     if (commands.empty() || argv[i][0] == '-') return "";
     const CLI::App* next = nullptr;
     std::string names;
@@ -35,6 +41,13 @@ std::string UnknownCommand(const CLI::App& app, int argc, char** argv) {
     if (at->get_option_no_throw("DIR") != nullptr && ++i < argc && argv[i][0] == '-') return "";  // DIR is no command.
   }
   return "";
+}
+
+/// `dev`, `host` and --heap-profile execute /proc/self/exe, which the kernel would name "exe" in ps and top.
+void RestoreProcessName(const char* program) {
+  const auto* executed = reinterpret_cast<const char*>(getauxval(AT_EXECFN));  // NOLINT(performance-no-int-to-ptr)
+  if (executed == nullptr || std::string_view(executed) != "/proc/self/exe") return;
+  prctl(PR_SET_NAME, std::filesystem::path(program).filename().c_str());
 }
 
 void AddMigrateCommand(CLI::App& app, orrery::cli::Action& action) {
@@ -73,6 +86,7 @@ void AddSqlBlacklistCommand(CLI::App& app, orrery::cli::Action& action) {
 }  // namespace
 
 int main(int argc, char** argv) {
+  if (argc > 0) RestoreProcessName(argv[0]);
   CLI::App app("Orrery: a replicated key-value database that also runs inside a deterministic simulator");
   app.set_version_flag("--version", orrery::VersionLine("orrery"));
   app.require_subcommand(1);

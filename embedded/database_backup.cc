@@ -13,8 +13,10 @@
 #include "embedded/database_path.h"
 #include "runtime/real/file_descriptor.h"
 #include "runtime/real/os_encryption.h"
+#include "runtime/real/owner_guard.h"
 #include "runtime/real/posix_error.h"
 #include "runtime/real/real_process.h"
+#include "storage/store_ident.h"
 
 namespace orrery::embedded {
 namespace {
@@ -161,6 +163,8 @@ Status WithClosedDatabase(const std::string& path, encryption::Options keys, Sig
                           const std::function<Status(Runtime&, const Moment&)>& body) {
   keys = encryption::LeavingAsItIs(path, std::move(keys));
   ORRERY_RETURN_IF_ERROR(CheckDatabasePath(path, false, keys));
+  ORRERY_ASSIGN_OR_RETURN(const OwnerGuard owner,
+                          OwnerGuard::Take(path, OwnerGuard::Writers::kOwnerOrRoot, kStoreIdentFile));
   ORRERY_ASSIGN_OR_RETURN(const std::unique_ptr<RealProcess> process, NewProcess(path, keys, signals));
   EngineOptions options;
   options.block_cache_bytes = kCopyCacheBytes;
@@ -178,9 +182,11 @@ Status BuildDatabase(const std::string& path, const encryption::Options& keys, S
   ORRERY_RETURN_IF_ERROR(CheckPathText(path, "database"));
   const fs::path target = Resolved(path);
   ORRERY_RETURN_IF_ERROR(CheckTarget(target));
+  ORRERY_ASSIGN_OR_RETURN(const OwnerGuard owner, OwnerGuard::Take(target, OwnerGuard::Writers::kOwnerOrRoot));
   const fs::path staging = target.parent_path() / ("." + target.filename().string() + ".orrery-restore");
   ORRERY_ASSIGN_OR_RETURN(const FileDescriptor lock, ClaimStaging(staging));
   Status status = FillStaging(staging, keys, signals, fill);
+  if (status.ok()) status = owner.HandOver(staging);
   if (status.ok()) status = Publish(staging, lock, target);
   if (!status.ok()) {
     std::error_code left_for_the_next_call;

@@ -12,7 +12,7 @@
 #include "runtime/base/escape.h"
 #include "runtime/base/hex.h"
 #include "runtime/real/os_encryption.h"
-#include "server/offline/inspection/stopped_directory.h"
+#include "runtime/real/owner_guard.h"
 
 namespace orrery::cli {
 namespace {
@@ -66,9 +66,9 @@ Result<std::string> TellMasterKey(const backup::LocationOptions&, ByteView recor
 }
 
 Result<std::string> RotatePlace(const backup::LocationOptions& place, const encryption::Options& keys) {
-  if (!place.location.starts_with("s3://")) {
-    ORRERY_RETURN_IF_ERROR(inspect::CheckOwnedByCaller(place.location, encryption::kKeyRecordName));
-  }
+  // A running process may read the record at any moment. A bucket is no directory, so the guard ignores it.
+  ORRERY_ASSIGN_OR_RETURN(const OwnerGuard owner,
+                          OwnerGuard::Take(place.location, OwnerGuard::Writers::kOwner, encryption::kKeyRecordName));
   ORRERY_ASSIGN_OR_RETURN(const auto store, backup::OpenBareLocation(place, backup::LocationUse::kWrite));
   ORRERY_ASSIGN_OR_RETURN(const encryption::KeyIds before, backup::RotateMasterKey(*store, keys));
   const Bytes now = keys.master_keys.front().Id();

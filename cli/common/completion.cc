@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "cli/common/command_tree.h"
 #include "cli/common/exit_code.h"
 #include "cli/common/output.h"
 
@@ -42,18 +43,17 @@ struct CompletionArguments {
 void PrintCandidates(const CLI::App& app, std::vector<std::string> words) {
   const std::string typed = words.empty() ? "" : words.back();
   if (!words.empty()) words.pop_back();
-  const auto commands_of = [](const CLI::App& of) { return of.get_subcommands([](const CLI::App*) { return true; }); };
   const CLI::App* at = &app;
   for (const std::string& word : words) {
-    for (const CLI::App* command : commands_of(*at)) {
+    for (const CLI::App* command : CommandsOf(*at)) {
       if (command->get_name() == word) at = command;
     }
   }
   if (!typed.starts_with('-')) {
-    for (const CLI::App* command : commands_of(*at)) Print("{}\n", command->get_name());
+    for (const CLI::App* command : CommandsOf(*at)) Print("{}\n", command->get_name());
     return;
   }
-  for (const CLI::Option* option : at->get_options()) {
+  for (const CLI::Option* option : OptionsOf(*at)) {
     if (option->get_group().empty()) continue;  // Hidden.
     for (const std::string& name : option->get_lnames()) Print("--{}\n", name);
   }

@@ -1,6 +1,7 @@
 #include "cli/common/exit_code.h"
 
 #include "api/access_denied.h"
+#include "runtime/base/escape.h"
 
 namespace orrery::cli {
 
@@ -22,6 +23,10 @@ int ExitCodeOf(const Status& status) {
     case StatusCode::kVersionMismatch: return kExitRefused;
     default: return kExitUnavailable;
   }
+}
+
+std::string ErrorLine(const Status& status) {
+  return EscapeLine(IsAccessDenied(status) ? std::string(status.message()) : status.ToString());
 }
 
 }  // namespace orrery::cli

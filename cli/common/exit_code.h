@@ -1,5 +1,7 @@
 #pragma once
 
+#include <string>
+
 #include "runtime/base/status.h"
 
 namespace orrery::cli {
@@ -22,5 +24,8 @@ enum ExitCode : int {
 
 /// The exit code that stands for a status.
 int ExitCodeOf(const Status& status);
+/// An error as one line for the user. A denied access travels as kInvalidArgument; that name is left out, because the
+/// input is not at fault.
+std::string ErrorLine(const Status& status);
 
 }  // namespace orrery::cli

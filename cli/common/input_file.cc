@@ -1,9 +1,5 @@
 #include "cli/common/input_file.h"
 
-#include <cerrno>
-#include <cstring>
-#include <fstream>
-
 #include "cli/common/text_decoder.h"
 #include "runtime/base/text.h"
 #include "runtime/real/whole_file.h"
@@ -27,15 +23,6 @@ Result<std::string> ReadTextFile(const std::string& path) {
 Result<std::string> ReadFirstLine(const std::string& path) {
   ORRERY_ASSIGN_OR_RETURN(const std::string text, ReadTextFile(path));
   return text.substr(0, text.find_first_of("\r\n"));
-}
-
-Status WriteWholeFile(const std::string& path, std::string_view content) {
-  errno = 0;
-  std::ofstream file(path, std::ios::binary | std::ios::trunc);
-  file.write(content.data(), static_cast<std::streamsize>(content.size()));
-  file.close();
-  if (file) return Status::Ok();
-  return Status(StatusCode::kIoError, "cannot write " + path + ": " + std::strerror(errno));
 }
 
 }  // namespace orrery::cli

@@ -1,7 +1,6 @@
 #pragma once
 
 #include <string>
-#include <string_view>
 
 #include "runtime/base/status.h"
 
@@ -13,7 +12,5 @@ Result<std::string> ReadInputFile(const std::string& path);
 Result<std::string> ReadTextFile(const std::string& path);
 /// The first line of that, without its end.
 Result<std::string> ReadFirstLine(const std::string& path);
-/// Replaces what stands there. kIoError names the file.
-Status WriteWholeFile(const std::string& path, std::string_view content);
 
 }  // namespace orrery::cli

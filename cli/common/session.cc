@@ -41,7 +41,7 @@ constexpr std::chrono::milliseconds kEndPatience(200);
 constexpr Duration kAttemptTimeoutMax = seconds(60);
 
 int Complain(const Status& status) {
-  Print(stderr, "orrery: {}\n", EscapeLine(status.ToString()));
+  Print(stderr, "orrery: {}\n", ErrorLine(status));
   return ExitCodeOf(status);
 }
 

@@ -1,12 +1,12 @@
 // Only named fields are copied, so that nothing that a later change adds to a survey can leak into a bundle.
 
 #include "cli/ctl/diagnostics_control.h"
+#include "cli/common/output_file.h"
 
 #include <CLI/CLI.hpp>
 #include <memory>
 #include <nlohmann/json.hpp>
 
-#include "cli/common/input_file.h"
 #include "cli/common/json_bytes.h"
 #include "cli/common/output.h"
 #include "cli/common/pd_session.h"
@@ -69,7 +69,7 @@ Status WriteDiagnostics(Session& session, const std::string& path) {
     PdClient pd(session.runtime, session.rpc, WhomToAsk(session.cluster));
     json["pd_settings"] = ReadSettings(pd, session.deadline()).value_or(ClusterSettings());
   }
-  ORRERY_RETURN_IF_ERROR(WriteWholeFile(path, DumpJson(json) + "\n"));
+  ORRERY_RETURN_IF_ERROR(WriteOutputFile(path, DumpJson(json) + "\n", DataSource::kPlain));
   const nlohmann::json summary = {
       {"file", path}, {"stores", findings.stores.size()}, {"regions", findings.regions.size()}};
   Print("{}\n", session.json ? DumpJson(summary)

@@ -1,8 +1,8 @@
 #include <set>
 
-#include "cli/common/input_file.h"
 #include "cli/common/json_bytes.h"
 #include "cli/common/output.h"
+#include "cli/common/output_file.h"
 #include "cli/common/table.h"
 #include "cli/inspect/print_rows.h"
 #include "cli/kv/scan.h"
@@ -106,7 +106,11 @@ Status PrintValue(StoppedDirectory& directory, const InspectArguments& arguments
     return false;
   };
   ORRERY_ASSIGN_OR_RETURN(const Caveats caveats, VisitOneKey(directory, engine, query, keep));
-  if (value && !arguments.file.empty()) ORRERY_RETURN_IF_ERROR(cli::WriteWholeFile(arguments.file, *value));
+  if (value && !arguments.file.empty()) {
+    const bool is_encrypted = directory.stored().keys != nullptr;
+    ORRERY_RETURN_IF_ERROR(cli::WriteOutputFile(arguments.file, *value,
+                                                is_encrypted ? cli::DataSource::kEncrypted : cli::DataSource::kPlain));
+  }
   if (arguments.json) {
     line["found"] = value.has_value();
     if (caveats.locked_keys > 0) line["locked"] = true;

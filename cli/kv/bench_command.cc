@@ -54,7 +54,7 @@ Status RunBench(Session& session, const BenchArguments& arguments) {
     const bool transactions = FindLoadTransaction(load.mix) != nullptr;
     PrintLatency(transactions ? load.mix.c_str() : "put", counts.puts, load.seconds);
     PrintLatency(transactions ? load.mix.c_str() : "get", counts.gets, load.seconds);
-    if (counts.errors > 0) Print("{} errors, the first: {}\n", counts.errors, counts.first_error.ToString());
+    if (counts.errors > 0) Print("{} errors, the first: {}\n", counts.errors, ErrorLine(counts.first_error));
   }
   if (counts.puts.count() + counts.gets.count() == 0) {
     if (IsAccessDenied(counts.first_error)) return counts.first_error;

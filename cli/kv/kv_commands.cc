@@ -14,6 +14,7 @@
 #include "cli/common/json_bytes.h"
 #include "cli/common/moment.h"
 #include "cli/common/output.h"
+#include "cli/common/output_file.h"
 #include "cli/common/session.h"
 #include "cli/common/session_transactions.h"
 #include "cli/kv/load.h"
@@ -104,7 +105,7 @@ Status Get(Session& session, const KvArguments& arguments) {
     SetValue(line, "value", value);
     Print("{}\n", line.dump());
   } else if (value && !arguments.file.empty()) {
-    ORRERY_RETURN_IF_ERROR(WriteWholeFile(arguments.file, *value));
+    ORRERY_RETURN_IF_ERROR(WriteOutputFile(arguments.file, *value, SourceOf(session.cluster)));
   } else if (value) {
     Print("{}\n", *value);
   }

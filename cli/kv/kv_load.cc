@@ -45,7 +45,7 @@ class KvLoad {
   void RunClient(uint32_t index) {
     KvClient kv(session_.runtime, session_.rpc, session_.client_options());
     Instant due = start_ + gap_ * index / options_.clients;
-    while (session_.runtime.clock.Now() < end_) {
+    while (due < end_ && session_.runtime.clock.Now() < end_) {
       if (gap_.count() == 0) due = session_.runtime.clock.FreshNow();
       if (due > session_.runtime.clock.Now()) session_.runtime.scheduler.SleepUntil(due);
       One(kv, due);

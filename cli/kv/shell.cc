@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <iterator>
 
+#include "cli/common/exit_code.h"
 #include "cli/common/output.h"
 #include "cli/common/text_input.h"
 #include "cli/ctl/control.h"
@@ -156,7 +157,7 @@ Status ExecuteLines(Session& session, TextInput& input, ShellTransaction& transa
       if (IsSilent(words->front())) Print("ok\n");
       continue;
     }
-    Print(stderr, "{}\n", EscapeLine(status.ToString()));
+    Print(stderr, "{}\n", ErrorLine(status));
     // Who sees it at once types a misspelt line again.
     const bool misspelt = on_terminal && status.code() == StatusCode::kInvalidArgument;
     if (transaction.open() && !misspelt) transaction.Fail(status);

@@ -1,7 +1,6 @@
 #include <fmt/core.h>
 
 #include <CLI/CLI.hpp>
-#include <fstream>
 #include <memory>
 #include <nlohmann/json.hpp>
 #include <optional>
@@ -11,6 +10,7 @@
 #include "cli/common/exit_code.h"
 #include "cli/common/json_bytes.h"
 #include "cli/common/output.h"
+#include "cli/common/output_file.h"
 #include "cli/common/progress.h"
 #include "cli/common/session.h"
 #include "cli/common/session_transactions.h"
@@ -67,12 +67,8 @@ void RunClients(Session& session, Workload& workload, SessionTransactions* trans
   clients.JoinAll();
 }
 
-Status WriteHistory(const std::string& text, const std::string& path) {
-  if (path.empty()) return Status::Ok();
-  std::ofstream file(path, std::ios::binary);
-  file << text;
-  file.close();
-  return file ? Status::Ok() : Status(StatusCode::kIoError, "cannot write " + path);
+Status WriteHistory(const std::string& text, const std::string& path, DataSource source) {
+  return path.empty() ? Status::Ok() : WriteOutputFile(path, text, source);
 }
 
 std::string_view VerdictName(LawReport::Verdict verdict) {
@@ -164,12 +160,13 @@ Status RunWorkload(Session& session, const WorkloadArguments& arguments, int& ex
   if (workload->needs_placement()) {
     ORRERY_ASSIGN_OR_RETURN(transactions, SessionTransactions::Open(session));
   }
-  ORRERY_RETURN_IF_ERROR(WriteHistory("", arguments.history_path));  // Not only after all the work.
+  // A path that cannot be written is reported before the work.
+  ORRERY_RETURN_IF_ERROR(WriteHistory("", arguments.history_path, DataSource::kPlain));
   RunClients(session, *workload, transactions.get(), arguments);
   WorkloadClient finisher{session.runtime, session.kv, 0, session.runtime.random.Split("finish")};
   Equip(finisher, session, transactions.get());
   const Status finished = workload->Finish(finisher, session.deadline());
-  ORRERY_RETURN_IF_ERROR(WriteHistory(workload->HistoryText(), arguments.history_path));
+  ORRERY_RETURN_IF_ERROR(WriteHistory(workload->HistoryText(), arguments.history_path, SourceOf(session.cluster)));
   if (IsAccessDenied(finished)) return finished;  // The checkers would take the refusals for violations.
   const LawReport report = workload->Judge();
   if (report.verdict != LawReport::Verdict::kBroken) ORRERY_RETURN_IF_ERROR(finished);

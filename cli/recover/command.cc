@@ -14,9 +14,11 @@
 #include "cli/common/input_file.h"
 #include "cli/common/key_flags.h"
 #include "cli/common/output.h"
+#include "cli/common/output_file.h"
 #include "cli/recover/directory.h"
 #include "cli/recover/print_plan.h"
 #include "runtime/base/escape.h"
+#include "runtime/encryption/master_keys.h"
 #include "runtime/real/file_descriptor.h"
 #include "server/offline/recovery/apply_plan.h"
 #include "server/offline/recovery/files.h"
@@ -62,7 +64,8 @@ Status WritePlanFile(const std::string& path, const Plan& plan) {
     return Status(StatusCode::kAlreadyExists,
                   path + " exists and is not this plan. Remove it if no store has applied it, or use --out");
   }
-  return cli::WriteWholeFile(path, EncodePlan(plan));
+  // Surveys do not say whether their stores are encrypted. The warning came when they were written.
+  return cli::WriteOutputFile(path, EncodePlan(plan), cli::DataSource::kPlain);
 }
 
 /// After a power loss only this plan can finish the directory. It may be on a medium that cannot be synced.
@@ -87,7 +90,10 @@ Status InspectSurvivor(const RecoverArguments& arguments) {
       ReadRecoveryFile(path, DecodeSurvey).code() == StatusCode::kInvalidArgument) {
     return Status(StatusCode::kAlreadyExists, path + " exists and is not a survey: name another file with --out");
   }
-  ORRERY_RETURN_IF_ERROR(cli::WriteWholeFile(path, EncodeSurvey(survey)));
+  const bool is_encrypted =
+      std::filesystem::exists(std::filesystem::path(arguments.directory) / encryption::kKeyRecordName, ignored);
+  ORRERY_RETURN_IF_ERROR(cli::WriteOutputFile(path, EncodeSurvey(survey),
+                                              is_encrypted ? cli::DataSource::kEncrypted : cli::DataSource::kPlain));
   cli::Print("Store {} of cluster {} has {} replicas. Wrote {}.\n", store, survey.cluster.value(),
              survey.replicas.size(), EscapeLine(path));
   return Status::Ok();
@@ -109,7 +115,7 @@ Status PlanRecovery(const RecoverArguments& arguments) {
   }
   cli::Print(
       "{0}\nWrote {1}; no store has been changed. To go ahead, run `orrery recover apply {1} DIR` for every "
-      "surviving store.\n",
+      "surviving store.\nThe plan and the surveys are never encrypted, and can hold keys and etcd's values.\n",
       PlanText(plan), EscapeLine(path));
   return Status::Ok();
 }

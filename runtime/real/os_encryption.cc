@@ -119,8 +119,11 @@ Result<Options> LoadKeys(const KeySource& source) {
   const Result<std::string> text = !source.file.empty()      ? ReadKeyFile(source.file)
                                    : !source.command.empty() ? RunKeyCommand(source.command)
                                                              : source.text;
-  if (!text.ok()) return text.status().Wrap(what);
-  Result<std::vector<Key>> keys = ParseMasterKeys(*text);
+  Result<std::vector<Key>> keys = text.ok() ? ParseMasterKeys(*text) : text.status();
+  // A pipeline succeeds if its last command does, so bad output may only mean that a key service is away for now.
+  if (!keys.ok() && !source.command.empty()) {
+    return Status(StatusCode::kUnavailable, std::string(keys.status().message())).Wrap(what);
+  }
   if (!keys.ok()) return keys.status().Wrap(what);
   return Options{.master_keys = *std::move(keys), .entropy = OsEntropy};
 }

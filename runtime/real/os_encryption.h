@@ -11,7 +11,8 @@ namespace orrery::encryption {
 void OsEntropy(std::span<char> out);
 
 /// The keys of `source`, with OsEntropy; none if it is empty. Blocks, for a command up to a minute. kInvalidArgument:
-/// more than one source, a file that cannot be read, or malformed text. kUnavailable: the command has failed.
+/// more than one source, a file that cannot be read, or malformed text. kUnavailable: the command has failed, or
+/// has printed anything but keys.
 Result<Options> LoadKeys(const KeySource& source);
 
 /// What EncryptedDisk::Unlock says of a directory of this machine; ok if there is none. Changes nothing. Blocks.

@@ -1,21 +1,15 @@
 #include "runtime/real/owner_only_env.h"
 
-#include <fcntl.h>
 #include <rocksdb/env.h>
 #include <rocksdb/file_system.h>
 #include <sys/stat.h>
 
 #include <string>
 
-#include "runtime/real/file_descriptor.h"
+#include "runtime/real/private_file.h"
 
 namespace orrery {
 namespace {
-
-/// RocksDB creates files with mode 0644, but keeps the mode of one that exists. Errors are left to its own attempt.
-void CreateOwnerOnly(const std::string& path) {
-  const FileDescriptor created(::open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600));
-}
 
 class OwnerOnlyFileSystem final : public rocksdb::FileSystemWrapper {
  public:
@@ -25,18 +19,18 @@ class OwnerOnlyFileSystem final : public rocksdb::FileSystemWrapper {
   rocksdb::IOStatus NewWritableFile(const std::string& path, const rocksdb::FileOptions& options,
                                     std::unique_ptr<rocksdb::FSWritableFile>* file,
                                     rocksdb::IODebugContext* debug) override {
-    CreateOwnerOnly(path);
+    CreatePrivateFile(path);
     return target()->NewWritableFile(path, options, file, debug);
   }
   rocksdb::IOStatus ReopenWritableFile(const std::string& path, const rocksdb::FileOptions& options,
                                        std::unique_ptr<rocksdb::FSWritableFile>* file,
                                        rocksdb::IODebugContext* debug) override {
-    CreateOwnerOnly(path);
+    CreatePrivateFile(path);
     return target()->ReopenWritableFile(path, options, file, debug);
   }
   rocksdb::IOStatus LockFile(const std::string& path, const rocksdb::IOOptions& options, rocksdb::FileLock** lock,
                              rocksdb::IODebugContext* debug) override {
-    CreateOwnerOnly(path);
+    CreatePrivateFile(path);
     return target()->LockFile(path, options, lock, debug);
   }
   rocksdb::IOStatus CreateDirIfMissing(const std::string& path, const rocksdb::IOOptions& options,

@@ -6,9 +6,11 @@
 #include <spdlog/sinks/stdout_sinks.h>
 
 #include <algorithm>
+#include <filesystem>
 #include <utility>
 #include "runtime/audit_component.h"
 #include "runtime/base/escape.h"
+#include "runtime/real/private_file.h"
 
 namespace orrery {
 namespace {
@@ -33,6 +35,17 @@ std::string InJsonString(std::string_view line) {
   return quoted;
 }
 
+/// A log holds keys, and the arguments of audited calls. The handler also runs at each rotation.
+spdlog::file_event_handlers PrivateLogFiles() {
+  spdlog::file_event_handlers handlers;
+  handlers.before_open = [](const spdlog::filename_t& path) {
+    std::error_code left_to_spdlog;
+    std::filesystem::create_directories(std::filesystem::path(path).parent_path(), left_to_spdlog);
+    CreatePrivateFile(path);
+  };
+  return handlers;
+}
+
 }  // namespace
 
 Result<std::unique_ptr<RealLog>> RealLog::Open(const LogOptions& options) {
@@ -42,7 +55,7 @@ Result<std::unique_ptr<RealLog>> RealLog::Open(const LogOptions& options) {
       sink = std::make_shared<spdlog::sinks::stderr_sink_mt>();
     } else {
       sink = std::make_shared<spdlog::sinks::rotating_file_sink_mt>(options.path, options.file_bytes_max,
-                                                                    options.files_max);
+                                                                    options.files_max, false, PrivateLogFiles());
     }
     const char* pattern = options.json ? R"({"time":"%Y-%m-%dT%H:%M:%S.%fZ",%v})" : "%Y-%m-%dT%H:%M:%S.%fZ %-5l %v";
     sink->set_formatter(std::make_unique<spdlog::pattern_formatter>(pattern, spdlog::pattern_time_type::utc));

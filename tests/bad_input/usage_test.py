@@ -16,6 +16,11 @@ class CommandLine(Case):
         self.wrong(['no command "nope"', "init, members, status"], "ctl", "nope")
         self.wrong(["A subcommand is required"], "kv")
 
+    def test_a_group_of_options_is_no_command(self):
+        self.wrong(["--keep,--keep-days", "required"], "backup", "prune", "backups")
+        self.wrong(["--keep:", "0"], "backup", "prune", "backups", "--keep", 0)
+        self.wrong(["--keep-days", "30d"], "backup", "prune", "backups", "--keep-days", "30d")
+
     def test_options(self):
         self.wrong(["--nope"], "kv", "get", "k", "--nope")
         self.wrong(["key is required"], "kv", "put")

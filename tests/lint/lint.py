@@ -262,6 +262,19 @@ def check_reasons(source: Source) -> Iterator[Offence]:
                           "keeps an error's code but drops its reason; use Wrap, or pass reason() too")
 
 
+NEW_FILE = re.compile(r"\b(ofstream|fopen|creat|O_CREAT)\b")
+# These write certificates with modes of their own, a cursor, marks, and the cluster file of `dev`: no user's data.
+WRITE_OWN_FILES = ("cli/common/certificate_files.cc", "cli/feed/watch_command.cc", "cli/serve/dev_command.cc",
+                   "cli/serve/shard_folders.cc")
+
+
+def check_output_files(source: Source) -> Iterator[Offence]:
+    if source.path.startswith("cli/") and source.path not in WRITE_OWN_FILES and not source.path.endswith("_test.cc"):
+        for found in NEW_FILE.finditer(source.code):
+            yield Offence(source.path, source.code.count("\n", 0, found.start()) + 1, "output_file",
+                          "creates a file that may hold users' data; use WriteOutputFile, which sets mode 0600 and warns of plain text")
+
+
 def row_of(path):
     rows = [folder for folder in MAY_INCLUDE if path.startswith(folder)]
     return max(rows, key=len) if rows else None
@@ -383,7 +396,7 @@ def read_ratchet(root):
 
 def check_source(source, ratchet):
     checks = [check_bans, check_unordered, check_mutable_state, check_two_draws, check_words, check_reasons, check_includes,
-              check_pragma_once]
+              check_output_files, check_pragma_once]
     found = [offence for check in checks for offence in check(source)]
     found += check_sizes(source, ratchet)
     return [offence for offence in found

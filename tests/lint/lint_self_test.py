@@ -184,6 +184,11 @@ class Shape(unittest.TestCase):
         self.assertEqual(offences("cli/a.cc", "Status F() {\n  return Status(\n      a.b.code(), text);\n}\n"), [("reason", 2)])
         self.assertEqual(offences("cli/a.cc", "Status F() {\n  return {a.code(), a.reason(), text};\n}\n"), [])
 
+    def test_a_command_writes_files_through_one_function(self):
+        text = "void F() {\n  std::ofstream(path) << value;\n}\n"
+        self.assertEqual(offences("cli/a.cc", text), [("output_file", 2)])
+        self.assertEqual(offences("cli/a_test.cc", text), [])
+
     def test_long_files_and_functions_and_their_ratchet(self):
         body = "".join(f"  Use({i});\n" for i in range(70))
         text = "namespace orrery {\n\nclass A {\n public:\n  int x() const { return x_; }\n};\n\nvoid A::Long() {\n" + body + "}\n}\n"

@@ -10,6 +10,13 @@ foreach(name IN ITEMS resources memory hot_regions observe prometheus package tl
                        PYTHONPATH=${PROJECT_SOURCE_DIR}/ci/tools:${PROJECT_SOURCE_DIR}/tests/bad_input)
 endforeach()
 
+# The modes and the owners of the files that commands write. The second needs root, or sudo without a password.
+add_test(NAME operations_file_modes COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/files_test.py ${CMAKE_BINARY_DIR} Modes)
+add_test(NAME operations_file_owners COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/files_test.py ${CMAKE_BINARY_DIR} Owners)
+set_tests_properties(operations_file_modes operations_file_owners PROPERTIES TIMEOUT 600 ENVIRONMENT
+                     PYTHONPATH=${PROJECT_SOURCE_DIR}/ci/tools)
+set_tests_properties(operations_file_owners PROPERTIES SKIP_RETURN_CODE 77 LABELS outside)
+
 # The cluster page, in a browser.
 orrery_browser_test(operations_cluster_page cluster_page_test.py ${CMAKE_BINARY_DIR})
 

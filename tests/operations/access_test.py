@@ -165,6 +165,7 @@ class SecureDev(AccessCase):
         (self.folder / "commands").write_text("get secret\n")
         with (self.folder / "commands").open() as commands:
             self.assertEqual(self.run_orrery("kv shell --user app", stdin=commands).exit_code, REFUSED)
+        self.assertRegex(self.run_orrery("kv get secret --user app").errors, "^orrery: access denied: user app")
         self.assertEqual(self.run_orrery("kv load", "access denied: x").exit_code, USAGE)
         for line in ("ctl keyspace create x", "ctl user list", "ctl role grant app admin", "ctl store drain --store 3"):
             self.refused(REFUSED, "user app is not a cluster administrator", line, "--user", "app")

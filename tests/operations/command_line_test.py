@@ -18,6 +18,12 @@ class CommandLine(ClusterCase):
         self.assertEqual(candidates("ctl", "hea"), ["health"])
         self.assertEqual(candidates("ctl", "store", "maintenance", "--store", "1", "--no-"), ["--no-wait"])
         self.assertEqual(candidates("kv", "load", ""), [])
+        self.assertEqual(candidates("backup", "prune", "backups", "--kee"), ["--keep", "--keep-days"])
+
+    def test_bench_offers_no_more_than_its_rate(self):
+        self.found(count=1)
+        result = json.loads(self.orrery("bench", "put", "--rate", 100, "--seconds", 1, "--warmup", 0, "-o", "json"))
+        self.assertIn(result["put"]["count"], range(1, 101))
 
     def test_a_file_is_read_by_its_extension_only_if_the_default_fails(self):
         self.found(count=1)

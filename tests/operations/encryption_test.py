@@ -90,7 +90,9 @@ class Stores(EncryptionCase):
                  (["--key-file", self.folder / "short"], USAGE, "line 1 is not a key"),
                  (["--key-file", self.folder], USAGE, "Is a directory"), (["--key-file", "/dev/zero"], USAGE, "more than"),
                  (["--key-command", f"cat {self.keys}; exit 3"], UNAVAILABLE, "exit code 3"),
-                 (["--key-command", "true"], USAGE, "there is no key"), (["--key-command", "yes"], USAGE, "more than")]
+                 (["--key-command", "false | base64 -d"], UNAVAILABLE, "there is no key"),
+                 (["--key-command", "echo try later"], UNAVAILABLE, "line 1 is not a key"),
+                 (["--key-command", "yes"], UNAVAILABLE, "more than")]
         before = contents(self.folder)
         for flags, code, words in cases:
             for command in (["store", "--id", 1, "-c", cluster.config], ["inspect", data, "compact"],

@@ -26,6 +26,8 @@ class Observe(ClusterCase):
     def test_heap_profile_and_a_slow_log_of_its_own(self):
         slow = self.folder / "slow.log"
         cluster = self.found("[limits]\nslow_request_ms = 1\n", "--heap-profile", "--slow-log-file", slow, count=1)
+        with open(f"/proc/{cluster.pid(1)}/comm") as name:
+            self.assertEqual(name.read(), "orrery\n")
         with concurrent.futures.ThreadPoolExecutor() as pool:
             profile = pool.submit(cluster.page, 1, "/debug/pprof/profile?seconds=2")
             while not profile.done():

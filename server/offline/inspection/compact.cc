@@ -1,5 +1,6 @@
 #include "server/offline/inspection/compact.h"
 
+#include "runtime/real/owner_guard.h"
 #include "runtime/real/real_process.h"
 #include "server/offline/inspection/engine_files.h"
 #include "server/offline/inspection/verify.h"
@@ -26,7 +27,6 @@ Status CheckRoomForRecovery(StoppedDirectory& directory) {
 
 /// Only reads. Returns the options to compact with.
 Result<EngineOptions> PrepareCompaction(StoppedDirectory& directory) {
-  ORRERY_RETURN_IF_ERROR(CheckOwnedByCaller(directory.path()));
   Verdict verdict;
   VerifyEngineFiles(directory, verdict);
   ORRERY_RETURN_IF_ERROR(verdict.ToStatus());
@@ -52,6 +52,7 @@ Status CompactEngine(Runtime& runtime, const EngineOptions& options) {
 
 Result<CompactedBytes> CompactDirectory(const std::string& path, const encryption::Options& keys) {
   ORRERY_ASSIGN_OR_RETURN(auto directory, StoppedDirectory::Open(path, keys));
+  ORRERY_ASSIGN_OR_RETURN(const OwnerGuard owner, OwnerGuard::Take(path, OwnerGuard::Writers::kOwner, kStoreIdentFile));
   ORRERY_ASSIGN_OR_RETURN(const EngineOptions options, PrepareCompaction(*directory));
   CompactedBytes bytes{.before = directory->disk().UsedBytes()};
   const RealOptions real = directory->ProcessOptions();

@@ -1,15 +1,10 @@
 #include "server/offline/inspection/stopped_directory.h"
 
-#include <sys/stat.h>
-#include <unistd.h>
-
 #include <algorithm>
-#include <cerrno>
 #include <filesystem>
 
 #include "embedded/folder.h"
 #include "runtime/real/os_encryption.h"
-#include "runtime/real/posix_error.h"
 #include "storage/offline/read_only_env.h"
 #include "storage/rocks/manifest.h"
 
@@ -97,14 +92,6 @@ RealOptions StoppedDirectory::ProcessOptions() const {
           .data_directory = path(),
           .log = {.level = LogLevel::kError},
           .encryption = encryption::LeavingAsItIs(path(), keys_)};
-}
-
-Status CheckOwnedByCaller(const std::string& directory, const std::string& file) {
-  struct stat found = {};
-  if (::stat((directory + "/" + file).c_str(), &found) != 0) return PosixError("stat", file, errno);
-  if (found.st_uid == ::geteuid()) return Status::Ok();
-  return Status(StatusCode::kWrongTarget, "the data belongs to user " + std::to_string(found.st_uid) +
-                                              ", who must own the new files: run the command as that user");
 }
 
 }  // namespace orrery::inspect

@@ -57,8 +57,4 @@ class StoppedDirectory {
   bool is_embedded_ = false;
 };
 
-/// For a tool that writes into `directory`. kWrongTarget if its `file` belongs to another user, who could not read the
-/// new files.
-Status CheckOwnedByCaller(const std::string& directory, const std::string& file = kStoreIdentFile);
-
 }  // namespace orrery::inspect

@@ -1,13 +1,10 @@
 #include "server/offline/migration/store_directory.h"
 
-#include <sys/stat.h>
 #include <unistd.h>
 
-#include <cerrno>
 #include <filesystem>
 
 #include "runtime/encryption/master_keys.h"
-#include "runtime/real/posix_error.h"
 #include "server/offline/migration/convert.h"
 
 namespace orrery::migrate {
@@ -50,20 +47,6 @@ void CopyLinkingTables(const fs::path& from, const fs::path& to) {
   }
 }
 
-/// After `sudo orrery migrate` the store must still start as its own user.
-Status InheritOwner(Disk& disk, const fs::path& root, const std::string& folder) {
-  if (::geteuid() != 0) return Status::Ok();
-  struct stat owner = {};
-  if (::stat((root / kStoreIdentFile).c_str(), &owner) != 0) return PosixError("stat", kStoreIdentFile, errno);
-  ORRERY_ASSIGN_OR_RETURN(std::vector<std::string> names, disk.List(folder));
-  names.emplace_back(".");
-  for (const std::string& name : names) {
-    const fs::path file = root / folder / name;
-    if (::lchown(file.c_str(), owner.st_uid, owner.st_gid) != 0) return PosixError("chown", file.string(), errno);
-  }
-  return Status::Ok();
-}
-
 }  // namespace
 
 Result<std::unique_ptr<StoreDirectory>> StoreDirectory::Open(const std::string& path) {
@@ -80,6 +63,9 @@ Status StoreDirectory::Load() {
   if (!ident) return Status(StatusCode::kInvalidArgument, "not the data directory of a store: there is no IDENT file");
   ident_ = *ident;
   if (DetectDataFormat(path()).value_or(DataFormat::kFormat0) != DataFormat::kCurrent) {
+    ORRERY_ASSIGN_OR_RETURN(OwnerGuard owner,
+                            OwnerGuard::Take(path(), OwnerGuard::Writers::kOwnerOrRoot, kStoreIdentFile));
+    owner_.emplace(std::move(owner));
     ORRERY_ASSIGN_OR_RETURN(lock_, DirectoryLock::Take(path()));
     ORRERY_ASSIGN_OR_RETURN(format_, DetectDataFormat(path()));
   }
@@ -133,7 +119,7 @@ Status StoreDirectory::CopyNewEngineFrom(const StoreDirectory& source) {
 }
 
 Status StoreDirectory::MarkPrepared(const Baseline& baseline) {
-  ORRERY_RETURN_IF_ERROR(InheritOwner(disk_, path(), InScratch(kEngineName)));
+  ORRERY_RETURN_IF_ERROR(owner_->HandOver(path()));  // A later run does not write these files again.
   ORRERY_RETURN_IF_ERROR(disk_.WriteFileDurably(InScratch(kPreparedMark), EncodeBaseline(baseline)));
   prepared_ = baseline;
   return disk_.SyncDirectory(".");
@@ -161,10 +147,10 @@ Status StoreDirectory::Switch() {
   ORRERY_RETURN_IF_ERROR(disk_.WriteFileDurably(kCreatedName, created));
   ORRERY_RETURN_IF_ERROR(disk_.WriteFileDurably(InBackup(kCreatedName), created));
   ORRERY_RETURN_IF_ERROR(disk_.WriteFileDurably(InBackup(kStoreIdentFile), EncodeStoreIdent(ident_)));
-  ORRERY_RETURN_IF_ERROR(InheritOwner(disk_, path(), kFormat0Folder));
   ORRERY_RETURN_IF_ERROR(MoveToBackup(kEngineName));
   ORRERY_RETURN_IF_ERROR(MoveToBackup(kImportName));
   ORRERY_RETURN_IF_ERROR(disk_.WriteFileDurably(kMigratedMark, EncodeBaseline(*decided_)));
+  ORRERY_RETURN_IF_ERROR(owner_->HandOver(path()));
   ORRERY_RETURN_IF_ERROR(disk_.Rename(InScratch(kEngineName), kEngineName));
   format_ = DataFormat::kCurrent;
   return disk_.SyncDirectory(".");

@@ -5,6 +5,7 @@
 #include <optional>
 #include <string>
 
+#include "runtime/real/owner_guard.h"
 #include "runtime/real/real_disk.h"
 #include "server/offline/migration/baseline.h"
 #include "storage/data_format.h"
@@ -57,6 +58,7 @@ class StoreDirectory {
   const std::atomic<bool> never_ends_ = false;
   RealDisk disk_;
   std::optional<DirectoryLock> lock_;
+  std::optional<OwnerGuard> owner_;  ///< Set together with `lock_`, and released before it.
   StoreIdent ident_;
   DataFormat format_ = DataFormat::kCurrent;
   std::optional<Baseline> prepared_;

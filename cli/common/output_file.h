@@ -1,0 +1,29 @@
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "runtime/base/status.h"
+
+namespace orrery {
+struct ClusterConfig;
+}  // namespace orrery
+
+namespace orrery::cli {
+
+/// Where the content of a file comes from.
+enum class DataSource : uint8_t { kPlain, kEncrypted };
+
+/// Of what is read from a cluster, according to its file.
+DataSource SourceOf(const ClusterConfig& cluster);
+
+/// The one way in which a command writes a file that the user has named. Replaces the content, and leaves a regular
+/// file with mode 0600 if the caller may change its mode. Warns if the source is encrypted. kIoError names the file.
+/// Blocks.
+Status WriteOutputFile(const std::string& path, std::string_view content, DataSource source);
+
+/// Says on standard error that `place` holds encrypted data in plain text.
+void WarnOfPlainCopy(const std::string& place);
+
+}  // namespace orrery::cli
