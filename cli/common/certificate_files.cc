@@ -7,6 +7,7 @@
 #include <filesystem>
 
 #include "cli/common/input_file.h"
+#include "runtime/real/directory_sync.h"
 #include "runtime/real/file_descriptor.h"
 #include "runtime/real/posix_error.h"
 #include "server/store_config.h"
@@ -44,7 +45,8 @@ Status MakePrivateDirectory(const std::filesystem::path& directory) {
   if (std::filesystem::create_directories(directory, error)) {
     std::filesystem::permissions(directory, std::filesystem::perms::owner_all, error);
   }
-  return error ? Status(StatusCode::kIoError, directory.string() + ": " + error.message()) : Status::Ok();
+  return error ? Status(StatusCode::kIoError, directory.string() + ": " + error.message())
+               : SyncParentDirectories(directory);
 }
 
 }  // namespace

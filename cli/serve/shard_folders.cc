@@ -1,9 +1,10 @@
 #include "cli/serve/shard_folders.h"
 
-#include <fstream>
+#include <atomic>
 #include <string>
 
 #include "runtime/disk.h"
+#include "runtime/real/real_disk.h"
 #include "server/shards.h"
 #include "storage/store_ident.h"
 
@@ -15,6 +16,12 @@ bool PathExists(const std::filesystem::path& path) {
   return std::filesystem::exists(path, absent);
 }
 
+/// After a failure the next look tries again.
+void WriteShardMark(const std::filesystem::path& mark) {
+  const std::atomic<bool> ended = false;
+  RealDisk(mark.parent_path(), &ended).WriteFileDurably(mark.filename().native(), "orrery shard\n").IgnoreError();
+}
+
 }  // namespace
 
 std::filesystem::path MarkOfShardFolder(const std::filesystem::path& folder) {
@@ -24,7 +31,7 @@ std::filesystem::path MarkOfShardFolder(const std::filesystem::path& folder) {
 ShardFolder LookAtShardFolder(const std::filesystem::path& folder) {
   const std::filesystem::path mark = MarkOfShardFolder(folder);
   if (PathExists(folder)) {
-    if (!PathExists(mark) && PathExists(folder / kStoreIdentFile)) std::ofstream(mark) << "orrery shard\n";
+    if (!PathExists(mark) && PathExists(folder / kStoreIdentFile)) WriteShardMark(mark);
     return ShardFolder::kThere;
   }
   if (PathExists(mark)) return ShardFolder::kLost;

@@ -9,6 +9,7 @@ orrery_library(orrery_real
     tls/tls_identity.cc tls/tls_stream.cc net/twin_watch.cc
     profile/cpu_profiler.cc profile/heap_profiler.cc faulty_env.cc net/frame_guard.cc net/dialer.cc loop_thread.cc owner_guard.cc owner_only_env.cc private_file.cc profile/turn_meter.cc
     tls/certificate_name.cc tls/certificate_watch.cc tls/cluster_tls.cc net/connection_tls.cc tls/tls_channel.cc real_network_handshake.cc
+    directory_sync.cc
   LIBRARIES orrery_runtime orrery_encryption orrery_fiber orrery_posix spdlog::spdlog Threads::Threads OpenSSL::SSL ${ORRERY_ROCKSDB_LIBRARY} ${CMAKE_DL_LIBS}
   PACKAGED)
 
@@ -29,6 +30,9 @@ orrery_fuzz_target(orrery_real_frame_fuzz SOURCE net/fuzz/frame_fuzz.cc LIBRARIE
 
 # A program of its own: it replaces getaddrinfo.
 orrery_test(orrery_dialer_test SOURCES net/dialer_test.cc LIBRARIES orrery_real ${CMAKE_DL_LIBS} ALONE)
+
+# Likewise: it replaces fsync.
+orrery_test(orrery_directory_sync_test SOURCES directory_sync_test.cc LIBRARIES orrery_real ALONE)
 
 # Likewise: it loads gperftools, which reads the environment once. Sanitizers deliver signals in their own way.
 if(CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64 AND NOT ORRERY_ASAN AND NOT ORRERY_TSAN)

@@ -10,6 +10,7 @@
 #include <algorithm>
 #include <filesystem>
 
+#include "runtime/real/directory_sync.h"
 #include "runtime/real/posix_error.h"
 
 namespace orrery {
@@ -138,6 +139,8 @@ Result<std::unique_ptr<File>> RealDisk::Open(std::string_view path, OpenMode mod
   struct stat info {};
   if (::fstat(fd.get(), &info) != 0) return PosixError("stat", full, errno);
   if (!S_ISREG(info.st_mode)) return Status(StatusCode::kInvalidArgument, full + " is not a file");
+  // Journal segments are written directly. The kernel must not read ahead into the blocks that are being written.
+  if (path.ends_with(".jnl")) std::ignore = ::posix_fadvise(fd.get(), 0, 0, POSIX_FADV_RANDOM);
   return std::unique_ptr<File>(std::make_unique<RealFile>(std::move(fd), full, changes, ended_));
 }
 
@@ -249,6 +252,8 @@ Result<DirectoryLock> DirectoryLock::Take(const std::string& directory) {
   }
   if (error) return Status(StatusCode::kIoError, "data directory " + directory + ": " + error.message());
   const std::string path = directory + "/process.lock";
+  // Before the lock file is created, so that the next process makes up for one that was killed here.
+  if (::access(path.c_str(), F_OK) != 0) ORRERY_RETURN_IF_ERROR(SyncParentDirectories(directory));
   FileDescriptor fd(::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600));
   if (!fd.valid()) return PosixError("open", path, errno);
   if (::flock(fd.get(), LOCK_EX | LOCK_NB) != 0) {

@@ -1,10 +1,14 @@
 #include "runtime/real/real_disk.h"
 
 #include <doctest/doctest.h>
+#include <fcntl.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
+#include <algorithm>
 #include <fstream>
+#include <vector>
 
 #include "runtime/real/test_folder.h"
 
@@ -39,6 +43,28 @@ TEST_CASE("RealDisk: a process without a data directory is told so") {
   const std::atomic<bool> ended = false;
   RealDisk disk("", &ended);
   CHECK(disk.Open("x", OpenMode::kCreate).status().message() == "this process has no data directory (asked for x)");
+}
+
+TEST_CASE("RealDisk: a read of a journal segment brings no later block into the page cache") {
+  constexpr size_t kPages = 64;
+  const auto page_bytes = static_cast<size_t>(::sysconf(_SC_PAGESIZE));
+  const TestFolder folder;
+  const std::atomic<bool> ended = false;
+  RealDisk disk(folder.path(), &ended);
+  REQUIRE(disk.WriteFileDurably("000001.jnl", Bytes(kPages * page_bytes, 'j')).ok());
+  const FileDescriptor file(::open((folder.path() + "/000001.jnl").c_str(), O_RDONLY | O_CLOEXEC));
+  REQUIRE(::posix_fadvise(file.get(), 0, 0, POSIX_FADV_DONTNEED) == 0);
+  void* const mapping = ::mmap(nullptr, kPages * page_bytes, PROT_READ, MAP_SHARED, file.get(), 0);
+  const auto cached_pages = [&] {
+    std::vector<unsigned char> pages(kPages);
+    REQUIRE(::mincore(mapping, kPages * page_bytes, pages.data()) == 0);
+    return std::ranges::count_if(pages, [](unsigned char page) { return (page & 1) != 0; });
+  };
+  const auto before = cached_pages();
+  Bytes page(page_bytes, '\0');
+  REQUIRE(disk.Open("000001.jnl", OpenMode::kRead).value()->ReadAt(0, page).ok());
+  CHECK(cached_pages() <= before + 1);
+  ::munmap(mapping, kPages * page_bytes);
 }
 
 TEST_CASE("DirectoryLock: what root writes in another user's directory becomes that user's" *

@@ -115,7 +115,8 @@ Status StoreDirectory::CopyNewEngineFrom(const StoreDirectory& source) {
     ORRERY_ASSIGN_OR_RETURN(const auto file, disk_.Open((fs::path(engine) / name).string(), OpenMode::kCreate));
     ORRERY_RETURN_IF_ERROR(file->Sync());
   }
-  return disk_.SyncDirectory(engine);
+  ORRERY_RETURN_IF_ERROR(disk_.SyncDirectory(engine));
+  return disk_.SyncDirectory(kMigrationFolder);
 }
 
 Status StoreDirectory::MarkPrepared(const Baseline& baseline) {
