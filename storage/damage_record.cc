@@ -58,6 +58,8 @@ Status BeginQuarantine(Disk& disk, const StoreIdent& ident) {
 Status FinishQuarantine(Disk& disk, const EngineOptions& engine, StoreIdent& ident, Incarnation next) {
   ORRERY_ASSIGN_OR_RETURN(const bool has_begun, disk.Exists(InOpenQuarantine(kStoreIdentFile)));
   if (!has_begun) return Status::Ok();
+  // A process that was killed may have left a point of no return that a power loss would take back.
+  ORRERY_RETURN_IF_ERROR(disk.SyncDirectory(kOpenQuarantine));
   constexpr size_t kIdentBytesMax = 4096;
   ORRERY_ASSIGN_OR_RETURN(const Bytes saved, disk.ReadFile(InOpenQuarantine(kStoreIdentFile), kIdentBytesMax));
   ORRERY_ASSIGN_OR_RETURN(const StoreIdent old, DecodeStoreIdent(saved));

@@ -8,8 +8,10 @@
 
 #include "runtime/encryption/master_keys.h"
 #include "storage/key_codec.h"
+#include "storage/rocks/file_system_env.h"
 #include "storage/rocks/rocks_core.h"
 #include "storage/rocks/rocks_options.h"
+#include "storage/rocks/torn_manifest.h"
 
 namespace orrery {
 namespace {
@@ -72,7 +74,8 @@ Result<DataFormat> DetectDataFormat(const std::string& directory, rocksdb::Env* 
   const bool created = has("engine.created");
   if (!created && !has("engine/CURRENT")) return DataFormat::kCurrent;
   const std::string engine = directory + "/engine";
-  rocksdb::DBOptions options = MakeDbOptions({}, env, nullptr);
+  FileSystemEnv without_torn_ends(env, HideTornManifestEnds(env->GetFileSystem()));
+  rocksdb::DBOptions options = MakeDbOptions({}, &without_torn_ends, nullptr);
   options.max_open_files = kProbeOpenFilesMax;
   std::vector<std::string> families;
   ORRERY_RETURN_IF_ERROR(FromRocks(rocksdb::DB::ListColumnFamilies(options, engine, &families)));

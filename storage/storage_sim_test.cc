@@ -378,6 +378,17 @@ TEST_CASE("WalOrderEnv: after a sync of a log that failed none succeeds, and no 
   });
 }
 
+TEST_CASE("WalOrderEnv: a log is begun only when the one before it would survive a power loss, with its name") {
+  SimHarness harness{Random(6)};
+  harness.Run([&](Runtime& runtime, Engine&) {
+    const auto env = NewWalOrderEnv(runtime.rocks.env());
+    for (const char* name : {"one.log", "two.log"})
+      REQUIRE(rocksdb::WriteStringToFile(env->GetFileSystem().get(), "record", runtime.rocks.PathOf(name)).ok());
+    for (uint64_t seed = 0; seed < 20; ++seed)
+      CHECK(harness.disk().CrashClone(Random(seed))->ReadFile("one.log", 100).value_or("") == "record");
+  });
+}
+
 TEST_CASE("WalOrderEnv: no sync succeeds after a failed truncation of an earlier log") {
   SimHarness harness{Random(6)};
   harness.Run([&](Runtime& runtime, Engine&) {

@@ -29,8 +29,8 @@ Result<StoreIdent> OpenIdent(Runtime& runtime, const StoreDirectoryOptions& opti
   if (found) {
     ORRERY_RETURN_IF_ERROR(CheckStoreIdent(*found, wanted));
     ORRERY_RETURN_IF_ERROR(CheckStoreFormat(found->format, options.format_max));
-    // A process that was killed while raising it may have left a format that a power loss would take back.
-    if (found->format > wanted.format) ORRERY_RETURN_IF_ERROR(runtime.disk.SyncDirectory("."));
+    // A process that was killed may have left an identity, or a raised format, that a power loss would take back.
+    ORRERY_RETURN_IF_ERROR(runtime.disk.SyncDirectory("."));
     return *found;
   }
   ORRERY_ASSIGN_OR_RETURN(const bool has_engine, runtime.disk.Exists(options.engine.folder));

@@ -1,6 +1,7 @@
 #include "sim/rocks/required_options.h"
 
 #include <rocksdb/cache.h>
+#include <rocksdb/listener.h>
 #include <rocksdb/options.h>
 #include <rocksdb/sst_file_manager.h>
 #include <rocksdb/table.h>
@@ -8,6 +9,23 @@
 #include "runtime/rocks_host.h"
 
 namespace orrery::sim {
+namespace {
+
+class RecoveryRefusal final : public rocksdb::EventListener {
+ public:
+  void OnErrorRecoveryBegin(rocksdb::BackgroundErrorReason, rocksdb::Status, bool* recovers) override {
+    *recovers = false;
+  }
+};
+
+bool RecoversFromFullDisk(const rocksdb::DBOptions& options) {
+  bool recovers = true;
+  for (const auto& listener : options.listeners)
+    listener->OnErrorRecoveryBegin(rocksdb::BackgroundErrorReason::kFlush, rocksdb::Status::NoSpace(), &recovers);
+  return recovers;
+}
+
+}  // namespace
 
 std::vector<std::string> RocksOptionProblems(const rocksdb::DBOptions& options) {
   std::vector<std::string> problems;
@@ -38,6 +56,7 @@ std::vector<std::string> RocksOptionProblems(const rocksdb::DBOptions& options) 
           "wal_recovery_mode must be kPointInTimeRecovery");
   require(options.track_and_verify_wals_in_manifest, "track_and_verify_wals_in_manifest must be true");
   require(options.paranoid_checks, "paranoid_checks must be true");
+  require(!RecoversFromFullDisk(options), "a listener must refuse the recovery from a full disk");
   return problems;
 }
 
@@ -53,6 +72,7 @@ void SetDbOptions(rocksdb::DBOptions& options, RocksHost& host) {
   options.max_subcompactions = 1;
   options.max_file_opening_threads = 1;
   options.max_bgerror_resume_count = 0;
+  options.listeners.push_back(std::make_shared<RecoveryRefusal>());
   options.avoid_flush_during_recovery = false;
   options.avoid_flush_during_shutdown = true;
   options.avoid_unnecessary_blocking_io = false;

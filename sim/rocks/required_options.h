@@ -22,6 +22,7 @@ namespace orrery::sim {
 ///   stats_dump_period_sec, stats_persist_period_sec = 0   timer threads
 ///   max_background_jobs = 2, max_subcompactions = 1, max_file_opening_threads = 1   threads
 ///   max_bgerror_resume_count = 0               a thread per retryable error; we never resume, we reopen
+///   listeners: one refuses OnErrorRecoveryBegin   else a thread resumes after a full disk
 ///   sst_file_manager: none with a delete rate  a thread
 ///   avoid_flush_during_recovery = false        SAFETY: true loses acknowledged writes (kill, reopen, power loss)
 ///   avoid_flush_during_shutdown = true         Close must not wait

@@ -8,6 +8,7 @@
 #include "runtime/encryption/encrypted_env.h"
 #include "storage/data_format.h"
 #include "storage/rocks/table_check.h"
+#include "storage/rocks/torn_manifest.h"
 
 namespace orrery::offline {
 namespace {
@@ -73,7 +74,7 @@ std::shared_ptr<rocksdb::Env> NewReadOnlyEnv(const StoredPath& of) {
   std::shared_ptr<rocksdb::FileSystem> files = rocksdb::FileSystem::Default();
   if (of.keys != nullptr) files = encryption::NewEncryptedFileSystem(files, of.keys);
   // Not FileSystemEnv: RocksDB also calls the file functions of Env itself, which that one passes to its base.
-  return rocksdb::NewCompositeEnv(std::make_shared<ReadOnlyFileSystem>(files));
+  return rocksdb::NewCompositeEnv(std::make_shared<ReadOnlyFileSystem>(HideTornManifestEnds(files)));
 }
 
 Status ReadFailure(const rocksdb::Status& status) {

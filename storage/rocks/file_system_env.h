@@ -4,6 +4,7 @@
 #include <rocksdb/file_system.h>
 
 #include <memory>
+#include <string>
 #include <utility>
 
 namespace orrery {
@@ -15,6 +16,21 @@ class FileSystemEnv final : public rocksdb::EnvWrapper {
     file_system_ = std::move(files);
   }
   const char* Name() const override { return file_system_->Name(); }
+  /// RocksDB deletes manifests through this function, which EnvWrapper would pass to its base.
+  rocksdb::Status DeleteFile(const std::string& path) override { return file_system_->DeleteFile(path, {}, nullptr); }
 };
+
+/// Makes the name of the file at `path` durable, with all others in its directory. Blocks.
+inline rocksdb::IOStatus SyncDirectoryOf(rocksdb::FileSystem& files, const std::string& path) {
+  const size_t slash = path.rfind('/');
+  const rocksdb::IOOptions options;
+  std::unique_ptr<rocksdb::FSDirectory> directory;
+  rocksdb::IOStatus status =
+      files.NewDirectory(slash == std::string::npos ? "." : path.substr(0, slash + 1), options, &directory, nullptr);
+  if (!status.ok()) return status;
+  status = directory->Fsync(options, nullptr);
+  directory->Close(options, nullptr).PermitUncheckedError();
+  return status;
+}
 
 }  // namespace orrery

@@ -1,11 +1,14 @@
 #include "storage/rocks/manifest.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <charconv>
 
 #include "runtime/disk.h"
 #include "storage/engine_options.h"
 #include "storage/wal/log_fragment.h"
+#include "storage/wal/synced_sizes.h"
 
 namespace orrery {
 namespace {
@@ -13,6 +16,7 @@ namespace {
 using ChangeKind = ManifestChange::Kind;
 
 constexpr size_t kManifestBytesMax = size_t{4} << 30;
+constexpr std::string_view kManifestStem = "MANIFEST-";
 
 /// The fields that RocksDB 7.8 writes with the engine's options. A record is a sequence of tag:varint and content.
 enum class EditTag : uint64_t {
@@ -105,16 +109,13 @@ Result<ManifestEdit> DecodeEdit(ByteView record, uint64_t offset) {
   return edit;
 }
 
-/// Whether the file simply ends within the fragment at `offset`. A damaged length looks the same, unless an intact
-/// fragment follows.
-bool EndsWithinFragment(ByteView log, uint64_t offset) {
-  if (log.size() - offset < rocks_log::kHeaderBytes) return true;
-  const uint64_t length = Decoder(log.substr(offset + 3)).Fixed32() >> 8 & 0xffff;
-  if (offset + rocks_log::kHeaderBytes + length <= log.size()) return false;
+/// At most one record is unsynced at any time (manifest_guard.h), so a later one proves that damage was synced.
+bool BeginsRecordAfter(ByteView log, uint64_t offset) {
   for (uint64_t at = offset + 1; at < log.size(); ++at) {
-    if (rocks_log::FragmentAt(log, at)) return false;
+    const std::optional<rocks_log::Fragment> fragment = rocks_log::FragmentAt(log, at);
+    if (fragment && (fragment->type == rocks_log::kFull || fragment->type == rocks_log::kFirst)) return true;
   }
-  return true;
+  return false;
 }
 
 /// Returns where a torn last record begins, if there is one.
@@ -128,8 +129,7 @@ Result<std::optional<uint64_t>> ForEachRecord(ByteView log, const std::string& n
       continue;
     }
     const std::optional<rocks_log::Fragment> fragment = rocks_log::FragmentAt(log, at);
-    const bool is_blank = !fragment && log.find_first_not_of('\0', at) == ByteView::npos;
-    if (is_blank || (!fragment && EndsWithinFragment(log, at))) return std::optional(begin.value_or(at));
+    if (!fragment && !BeginsRecordAfter(log, at)) return std::optional(begin.value_or(at));
     const bool begins = fragment && (fragment->type == rocks_log::kFull || fragment->type == rocks_log::kFirst);
     if (!fragment || begins == begin.has_value()) {
       return Status(StatusCode::kCorruption, name + ": damaged at offset " + std::to_string(at));
@@ -152,12 +152,11 @@ Result<Bytes> ReadEngineFile(Disk& disk, const std::string& name) {
   return content;
 }
 
-Result<std::string> CurrentManifestName(Disk& disk) {
-  constexpr std::string_view kStem = "MANIFEST-";
-  const std::string folder = std::string(kEngineFolder) + "/";
+Result<std::string> CurrentManifestName(Disk& disk, const std::string& engine) {
+  const std::string folder = engine + "/";
   ORRERY_ASSIGN_OR_RETURN(const Bytes line, ReadEngineFile(disk, folder + "CURRENT"));
-  const bool is_name = line.starts_with(kStem) && line.ends_with('\n') &&
-                       line.find_first_not_of("0123456789", kStem.size()) == line.size() - 1;
+  const bool is_name = line.starts_with(kManifestStem) && line.ends_with('\n') &&
+                       line.find_first_not_of("0123456789", kManifestStem.size()) == line.size() - 1;
   if (!is_name) return Status(StatusCode::kCorruption, folder + "CURRENT does not name a manifest");
   Bytes name = folder + line.substr(0, line.size() - 1);
   ORRERY_ASSIGN_OR_RETURN(const bool exists, disk.Exists(name));
@@ -167,8 +166,8 @@ Result<std::string> CurrentManifestName(Disk& disk) {
 
 /// A log is deleted only after a record that was written when its successor existed, so the manifest has always given
 /// out the number of the oldest log.
-Status CheckKnowsOldestLog(Disk& disk, const std::string& name, uint64_t next_file) {
-  ORRERY_ASSIGN_OR_RETURN(const std::vector<std::string> files, disk.List(kEngineFolder));
+Status CheckKnowsOldestLog(Disk& disk, const std::string& folder, const std::string& name, uint64_t next_file) {
+  ORRERY_ASSIGN_OR_RETURN(const std::vector<std::string> files, disk.List(folder));
   std::optional<uint64_t> oldest;
   for (const std::string& file : files) {
     uint64_t number = 0;
@@ -182,11 +181,19 @@ Status CheckKnowsOldestLog(Disk& disk, const std::string& name, uint64_t next_fi
                                              std::to_string(*oldest) + ", the oldest there is, was created");
 }
 
-}  // namespace
+Status CheckTornEndIsUnsynced(const std::string& folder, const ManifestSummary& manifest, SyncedSizes::File synced) {
+  if (!manifest.torn_at || *manifest.torn_at >= synced.bytes) return Status::Ok();
+  if (manifest.name != fmt::format("{}/MANIFEST-{:06}", folder, synced.number)) return Status::Ok();
+  return {StatusCode::kCorruption, fmt::format("{}: damaged or cut short at offset {}, but it was synced up to {}",
+                                               manifest.name, *manifest.torn_at, synced.bytes)};
+}
 
-Result<ManifestSummary> ReadManifest(Disk& disk, FunctionRef<Status(const ManifestEdit&)> visit) {
+Result<ManifestSummary> ReadManifestIn(Disk& disk, const std::string& folder,
+                                       FunctionRef<Status(const ManifestEdit&)> visit) {
+  // First, because an open engine may append to the manifest meanwhile.
+  ORRERY_ASSIGN_OR_RETURN(const SyncedSizes synced, ReadSyncedSizes(disk, folder));
   ManifestSummary summary;
-  ORRERY_ASSIGN_OR_RETURN(summary.name, CurrentManifestName(disk));
+  ORRERY_ASSIGN_OR_RETURN(summary.name, CurrentManifestName(disk, folder));
   ORRERY_ASSIGN_OR_RETURN(const Bytes content, ReadEngineFile(disk, summary.name));
   summary.bytes = content.size();
   uint64_t next_file = 0;
@@ -198,8 +205,42 @@ Result<ManifestSummary> ReadManifest(Disk& disk, FunctionRef<Status(const Manife
     return visit(*edit);
   };
   ORRERY_ASSIGN_OR_RETURN(summary.torn_at, ForEachRecord(content, summary.name, take));
-  ORRERY_RETURN_IF_ERROR(CheckKnowsOldestLog(disk, summary.name, next_file));
+  ORRERY_RETURN_IF_ERROR(CheckTornEndIsUnsynced(folder, summary, synced.manifest));
+  ORRERY_RETURN_IF_ERROR(CheckKnowsOldestLog(disk, folder, summary.name, next_file));
   return summary;
+}
+
+Result<std::optional<uint64_t>> FindTornRecord(ByteView manifest, const std::string& name) {
+  return ForEachRecord(manifest, name, [](ByteView, uint64_t) { return Status::Ok(); });
+}
+
+}  // namespace
+
+Result<ManifestSummary> ReadManifest(Disk& disk, FunctionRef<Status(const ManifestEdit&)> visit) {
+  return ReadManifestIn(disk, kEngineFolder, visit);
+}
+
+uint64_t ManifestBytesBeforeTornEnd(ByteView manifest) {
+  return FindTornRecord(manifest, "").value_or(std::nullopt).value_or(manifest.size());
+}
+
+std::optional<uint64_t> ManifestNumberOf(std::string_view path) {
+  std::string_view name = path.substr(path.rfind('/') + 1);
+  if (!name.starts_with(kManifestStem)) return std::nullopt;
+  name.remove_prefix(kManifestStem.size());
+  uint64_t number = 0;
+  const auto parsed = std::from_chars(name.data(), name.data() + name.size(), number);
+  return parsed.ec == std::errc() && parsed.ptr == name.data() + name.size() ? std::optional(number) : std::nullopt;
+}
+
+Status CheckManifestBeforeOpen(Disk& disk, const std::string& folder) {
+  ORRERY_ASSIGN_OR_RETURN(const bool exists, disk.Exists(folder + "/CURRENT"));
+  if (!exists) return Status::Ok();
+  ORRERY_ASSIGN_OR_RETURN(const std::string name, CurrentManifestName(disk, folder));
+  ORRERY_ASSIGN_OR_RETURN(const Bytes content, ReadEngineFile(disk, name));
+  ORRERY_ASSIGN_OR_RETURN(const std::optional<uint64_t> torn_at, FindTornRecord(content, name));
+  if (!torn_at) return Status::Ok();
+  return ReadManifestIn(disk, folder, [](const ManifestEdit&) { return Status::Ok(); }).status();
 }
 
 Result<ManifestSummary> CheckManifest(Disk& disk) {

@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "runtime/base/bytes.h"
@@ -40,15 +41,22 @@ struct ManifestSummary {
   std::string name;  ///< Within the data directory.
   uint64_t bytes = 0;
   uint64_t edits = 0;
-  /// Where a last record begins that is not whole. A crash may leave one, and RocksDB ignores it.
+  /// Where a last record begins that is not whole. A crash may leave one, cut short or with holes, and it is ignored.
   std::optional<uint64_t> torn_at;
 };
 
 /// Gives the records of the current manifest to `visit`, in order, and returns its first error. `disk` is the data
 /// directory. Holds the file in memory. kCorruption, naming the file, after the records before the damage; also if it
-/// lacks records that the write-ahead logs prove to have existed. kIoError. Blocks.
+/// lacks records that `SYNCED` or the write-ahead logs prove to have existed. kIoError. Blocks.
 Result<ManifestSummary> ReadManifest(Disk& disk, FunctionRef<Status(const ManifestEdit&)> visit);
 /// The same without a visitor.
 Result<ManifestSummary> CheckManifest(Disk& disk);
+/// kCorruption, naming the file, unless the manifest in the engine's `folder` is whole or has a torn last record that
+/// may never have been synced. Ok if there is no CURRENT file. The errors of Disk. Blocks.
+Status CheckManifestBeforeOpen(Disk& disk, const std::string& folder);
+/// Where a torn last record begins. The whole size if there is none, or if there is damage before it. Pure.
+uint64_t ManifestBytesBeforeTornEnd(ByteView manifest);
+/// The number in a manifest's name; nullopt if `path` is that of another file. Pure.
+std::optional<uint64_t> ManifestNumberOf(std::string_view path);
 
 }  // namespace orrery

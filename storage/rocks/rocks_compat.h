@@ -11,16 +11,6 @@
 /// what they have, and selects the behaviour that all versions share. Nothing here suspends. Internal.
 namespace orrery {
 
-/// Undoes one DisableFileDeletions of a rocksdb::DB. Those of others stay in force.
-template <class Db>
-rocksdb::Status UndoDisableFileDeletions(Db& db) {
-  if constexpr (requires { db.EnableFileDeletions(false); }) {
-    return db.EnableFileDeletions(/*force=*/false);
-  } else {
-    return db.EnableFileDeletions();
-  }
-}
-
 /// For rocksdb::DBOptions: Open and SetOptions succeed even if the OPTIONS file cannot be written.
 template <class Options>
 void TolerateOptionsFileErrors(Options& options) {

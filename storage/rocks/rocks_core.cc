@@ -3,7 +3,6 @@
 #include <rocksdb/write_batch.h>
 
 #include <algorithm>
-#include <charconv>
 
 #include "runtime/base/probe.h"
 #include "runtime/fiber/domain.h"
@@ -72,6 +71,7 @@ RocksCore::~RocksCore() {
     guarded_env.reset();
     journal_env.reset();
     log_env.reset();
+    manifest_env.reset();
   });
 }
 
@@ -227,18 +227,12 @@ Status RocksCore::Sync(Lane lane) {
   return log->Sync(lane);
 }
 
-Status RocksCore::NoteManifestSize() {
-  constexpr std::string_view kStem = "/MANIFEST-";
-  std::vector<std::string> names;
-  SyncedSizes::File manifest;
-  rocksdb::Status listed;
-  InJob(Lane::kBackground, [&] { listed = db->GetLiveFiles(names, &manifest.bytes, /*flush_memtable=*/false); });
-  for (const std::string& name : names) {
-    if (name.starts_with(kStem))
-      std::from_chars(name.data() + kStem.size(), name.data() + name.size(), manifest.number);
-  }
-  if (listed.ok()) synced.manifest = manifest;
-  return FromRocks(listed);
+Status RocksCore::SaveSyncedSizes() {
+  synced.manifest = manifest_guard.synced();
+  const SyncedSizes sizes = synced;
+  Status status;
+  runtime.offload.Run(Lane::kBackground, [&] { status = WriteSyncedSizes(runtime.disk, options.folder, sizes); });
+  return status.code() == StatusCode::kNoSpace ? Status::Ok() : status;
 }
 
 Status RocksCore::ApplyDurably(const WriteBatch& batch) {
@@ -303,14 +297,11 @@ void RocksCore::StartWatch() {
       if (stops > stops_before && !compaction_pause.running()) {
         compaction_pause = runtime.domain.Spawn("engine: compaction pause", [this] { PauseCompactions(); });
       }
+      synced.manifest = manifest_guard.synced();
       if (written != synced && !synced_writer.running()) {
         written = synced;
-        synced_writer = runtime.domain.Spawn("engine: synced sizes", [this, written] {
-          Status status;
-          runtime.offload.Run(Lane::kBackground,
-                              [&] { status = WriteSyncedSizes(runtime.disk, options.folder, written); });
-          if (status.code() != StatusCode::kNoSpace) WriteStatus(status, "synced sizes").IgnoreError();
-        });
+        synced_writer = runtime.domain.Spawn("engine: synced sizes",
+                                             [this] { WriteStatus(SaveSyncedSizes(), "synced sizes").IgnoreError(); });
       }
       if (blob_files->written() > 0) ORRERY_PROBE(runtime.probes, "storage.blob_file.written");
       if (blob_files->collected() > 0) ORRERY_PROBE(runtime.probes, "storage.blob_file.collected");

@@ -22,6 +22,7 @@
 #include "storage/rocks/blob_files.h"
 #include "storage/rocks/compaction_guard.h"
 #include "storage/rocks/job_errors.h"
+#include "storage/rocks/manifest_guard.h"
 #include "storage/rocks/rocks_journal.h"
 #include "storage/rocks/rocks_wal.h"
 #include "storage/wal/synced_sizes.h"
@@ -58,9 +59,8 @@ struct RocksCore {
     ORRERY_ASSERT(number < handles.size());
     return handles[number];
   }
-  /// Updates `synced`. Needed after an ingestion or a checkpoint: the loss of any other record shows in the set of
-  /// files. Suspends.
-  Status NoteManifestSize();
+  /// Overwrites `SYNCED` with what is known to be synced now. A full disk is no error. Suspends.
+  Status SaveSyncedSizes();
   /// Tells `on_damage` of a kCorruption. Returns `status`.
   Status NoteIfDamaged(Status status) const;
   /// A read's status as the contract says: Corruption goes back, any other error stops the store first.
@@ -117,11 +117,13 @@ struct RocksCore {
   RocksWal wal{*this};
   RocksJournal journal{*this};
   RocksLog* log = &wal;  ///< The one in use. Once the journal is recovered or started, it takes over for good.
+  ManifestGuard manifest_guard;
   // Die behind the DB, the outer one first.
-  std::unique_ptr<rocksdb::Env> log_env;      ///< The host's, with logs begun in order.
-  std::unique_ptr<rocksdb::Env> journal_env;  ///< That, with the journal ahead of the tables.
-  std::unique_ptr<rocksdb::Env> guarded_env;  ///< That, with the compaction guard.
-  std::unique_ptr<rocksdb::Env> env;          ///< That, with tables read whole before they are ingested.
+  std::unique_ptr<rocksdb::Env> manifest_env;  ///< The host's, with the manifest guard.
+  std::unique_ptr<rocksdb::Env> log_env;       ///< That, with logs begun in order.
+  std::unique_ptr<rocksdb::Env> journal_env;   ///< That, with the journal ahead of the tables.
+  std::unique_ptr<rocksdb::Env> guarded_env;   ///< That, with the compaction guard.
+  std::unique_ptr<rocksdb::Env> env;           ///< That, with tables read whole before they are ingested.
   const std::shared_ptr<JobErrors> job_errors = std::make_shared<JobErrors>();
   const std::shared_ptr<BlobFileCounts> blob_files = std::make_shared<BlobFileCounts>();
   const std::shared_ptr<WalSyncBarrier> sync_barrier = std::make_shared<WalSyncBarrier>();

@@ -119,10 +119,7 @@ Status Ingest(RocksCore& core, const PendingImport& pending) {
       status = MakeLinks(core, pending);
       if (status.ok()) status = IngestLinks(core, pending);
     });
-    if (status.ok()) {
-      ORRERY_RETURN_IF_ERROR(core.NoteManifestSize());
-      return CheckRowsAreThere(core, pending);
-    }
+    if (status.ok()) return CheckRowsAreThere(core, pending);
     // "External file requires flush": the memory of a family holds keys of the range.
     if (!status.IsInvalidArgument()) return FromRocks(status);
     ORRERY_PROBE(core.runtime.probes, "storage.import.flush_first");
@@ -140,6 +137,14 @@ void RemoveStaged(RocksCore& core, const std::vector<PendingImport::File>& files
     env->DeleteFile(RocksPath(core, file.name)).PermitUncheckedError();
     env->DeleteFile(LinkOf(RocksPath(core, file.name))).PermitUncheckedError();
   }
+}
+
+/// Those of the files, and that of their folder. Blocking.
+Status SyncStagedNames(RocksCore& core) {
+  const std::string folder = core.StagingFolder();
+  const size_t slash = folder.rfind('/');
+  ORRERY_RETURN_IF_ERROR(core.runtime.disk.SyncDirectory(folder));
+  return core.runtime.disk.SyncDirectory(slash == std::string::npos ? "." : folder.substr(0, slash));
 }
 
 Bytes PendingKey(ByteView import_key) {
@@ -276,7 +281,7 @@ Status RocksImport::Finish(const WriteBatch& final_batch) {
   ORRERY_RETURN_IF_ERROR(core_.WriteStatus(FromRocks(status), "range import"));
   Status synced;
   core_.runtime.offload.Run(Lane::kBackground, [&] {
-    if (rows_ > 0) synced = core_.runtime.disk.SyncDirectory(core_.StagingFolder());
+    if (rows_ > 0) synced = SyncStagedNames(core_);
   });
   ORRERY_RETURN_IF_ERROR(core_.WriteStatus(synced, "range import"));
   const PendingImport pending{.files = Contents(), .final_batch = final_batch.Encoded()};

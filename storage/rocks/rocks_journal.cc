@@ -297,8 +297,8 @@ Status RocksJournal::MakeCheckpoint(uint64_t weight_max, size_t spares_max) {
   // After the spill, so that no batch from here on refers to an entry before the start.
   const uint64_t flushed = writer_->CutGroup();
   ORRERY_RETURN_IF_ERROR(core_.FlushFamilies());
-  ORRERY_RETURN_IF_ERROR(core_.WriteStatus(core_.NoteManifestSize(), "journal"));
-  const journal::Checkpoint checkpoint{salt_, start.generation, start.sequence, flushed, core_.synced.manifest};
+  const SyncedSizes::File manifest = core_.manifest_guard.synced();
+  const journal::Checkpoint checkpoint{salt_, start.generation, start.sequence, flushed, manifest};
   Status status;
   core_.runtime.offload.Run(Lane::kBackground, [&] {
     if (writer_->durable_sequence() + 1 < flushed) status = writer_->Sync();

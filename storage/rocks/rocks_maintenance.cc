@@ -135,15 +135,6 @@ bool EndsTheStore(const RocksCore& core, const rocksdb::Status& status) {
   return (status.IsIOError() || status.IsCorruption()) && !core.compaction_guard->IsStop(status);
 }
 
-/// After a failed write of the manifest nobody knows which files are live, so RocksDB stops deleting any. It forgets to
-/// in CompactFiles and SetOptions (7.8), and then removes the manifest that CURRENT names. Inside RocksDB.
-rocksdb::Status KeepingFilesOnError(RocksCore& core, FunctionRef<rocksdb::Status()> change) {
-  rocksdb::Status status = core.db->DisableFileDeletions();
-  if (status.ok()) status = change();
-  if (!EndsTheStore(core, status)) UndoDisableFileDeletions(*core.db).PermitUncheckedError();
-  return status;
-}
-
 /// RocksDB can mark such tables itself, but then picks among them by a memory address. Suspends.
 void CompactDeletions(RocksCore& core) {
   rocksdb::CompactionOptions options;
@@ -154,10 +145,9 @@ void CompactDeletions(RocksCore& core) {
     core.InJob(Lane::kCompaction, [&] { tables = TablesOfDeletions(core, family); });
     for (const auto& table : tables) {
       rocksdb::Status status;
-      const auto compact = [&] {
-        return core.db->CompactFiles(options, core.Handle(family), {table.first}, table.second.to_level);
-      };
-      core.InJob(Lane::kCompaction, [&] { status = KeepingFilesOnError(core, compact); });
+      core.InJob(Lane::kCompaction, [&] {
+        status = core.db->CompactFiles(options, core.Handle(family), {table.first}, table.second.to_level);
+      });
       if (status.ok()) {
         ORRERY_PROBE(core.runtime.probes, "storage.reclaim.deletions_compacted");
         // What stays at the last level is kept by a snapshot, and can wait for the next full round.
@@ -242,9 +232,7 @@ Status AllowCompactions(RocksCore& core, bool allowed) {
   core.InJob(Lane::kBackground, [&] {
     for (const ColumnFamily family : AllFamilies()) {
       if (!status.ok()) return;
-      status = KeepingFilesOnError(core, [&] {
-        return core.db->SetOptions(core.Handle(family), {{"disable_auto_compactions", allowed ? "false" : "true"}});
-      });
+      status = core.db->SetOptions(core.Handle(family), {{"disable_auto_compactions", allowed ? "false" : "true"}});
     }
   });
   return core.WriteStatus(FromRocks(status), "pausing compactions");

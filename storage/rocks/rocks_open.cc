@@ -10,6 +10,7 @@
 #include "storage/key_codec.h"
 #include "storage/rocks/blob_files.h"
 #include "storage/rocks/import_env.h"
+#include "storage/rocks/manifest.h"
 #include "storage/rocks/rocks_engine.h"
 #include "storage/rocks/rocks_engine_impl.h"
 #include "storage/rocks/rocks_import.h"
@@ -27,13 +28,19 @@ std::string CreatedMark(const EngineOptions& options) {
   return options.folder + ".created";
 }
 
+/// Also syncs the names that a killed process has left in it and above it: what this open adds must not outlast them.
 Status MakeFolder(Disk& disk, const std::string& folder) {
-  for (size_t slash = folder.find('/'); slash != std::string::npos; slash = folder.find('/', slash + 1)) {
-    ORRERY_RETURN_IF_ERROR(disk.MakeDirectory(folder.substr(0, slash)));
+  std::string parent = ".";
+  for (size_t slash = 0; slash != std::string::npos;) {
+    slash = folder.find('/', slash + 1);
+    const std::string path = folder.substr(0, slash);
+    ORRERY_RETURN_IF_ERROR(disk.SyncDirectory(parent));
+    ORRERY_ASSIGN_OR_RETURN(const bool exists, disk.Exists(path));
+    ORRERY_RETURN_IF_ERROR(disk.MakeDirectory(path));
+    if (!exists) ORRERY_RETURN_IF_ERROR(disk.SyncDirectory(parent));
+    parent = path;
   }
-  ORRERY_RETURN_IF_ERROR(disk.MakeDirectory(folder));
-  const size_t slash = folder.rfind('/');
-  return disk.SyncDirectory(slash == std::string::npos ? "." : folder.substr(0, slash));
+  return disk.SyncDirectory(folder);
 }
 
 /// Everything before RocksDB is entered. Blocking.
@@ -78,7 +85,8 @@ rocksdb::Status WithDamagedTable(const rocksdb::Status& status, const rocksdb::O
 
 /// Opens with our families. Inside RocksDB.
 Status OpenDb(RocksCore& core, bool created) {
-  core.log_env = NewWalOrderEnv(core.runtime.rocks.env());
+  core.manifest_env = core.manifest_guard.Wrap(core.runtime.rocks.env());
+  core.log_env = NewWalOrderEnv(core.manifest_env.get());
   core.journal_env = core.journal.Wrap(core.log_env.get());
   core.guarded_env = core.compaction_guard->Wrap(core.journal_env.get());
   core.env = NewImportEnv(core.guarded_env.get());
@@ -182,6 +190,7 @@ Result<std::unique_ptr<Engine>> OpenRocksEngine(Runtime& runtime, const EngineOp
   Result<std::unique_ptr<journal::Reader>> reader = std::unique_ptr<journal::Reader>();
   runtime.offload.Run(Lane::kBackground, [&] {
     status = Prepare(*core, &created, &report);
+    if (status.ok()) status = CheckManifestBeforeOpen(runtime.disk, options.folder);
     reader = status.ok() ? journal::Reader::Open(runtime.disk, options.folder) : status;
   });
   ORRERY_RETURN_IF_ERROR(reader.status());
@@ -200,6 +209,8 @@ Result<std::unique_ptr<Engine>> OpenRocksEngine(Runtime& runtime, const EngineOp
                         [&] { status = runtime.disk.WriteFileDurably(CreatedMark(options), "orrery engine\n"); });
     ORRERY_RETURN_IF_ERROR(status);
   }
+  // The new manifest alone names what the recovery has flushed. A journal vouches for it in its checkpoint.
+  if (*reader == nullptr) ORRERY_RETURN_IF_ERROR(core->SaveSyncedSizes());
   core->log->StartKeeper();
   ORRERY_RETURN_IF_ERROR(RecoverImports(*core));
   ORRERY_RETURN_IF_ERROR(core->log->FinishRecovery());

@@ -3,6 +3,7 @@
 #include <rocksdb/cache.h>
 #include <rocksdb/env.h>
 #include <rocksdb/filter_policy.h>
+#include <rocksdb/listener.h>
 #include <rocksdb/table.h>
 
 #include <rocksdb/statistics.h>
@@ -23,6 +24,14 @@ constexpr int kJobsForParallelFlushes = 8;
 // docs/internals/decisions/0012.
 constexpr double kCollectedShare = 0.25;
 constexpr double kGarbageShareMax = 0.25;
+
+/// After a full disk RocksDB would resume on a thread of its own, whatever max_bgerror_resume_count says.
+class NoAutomaticResume final : public rocksdb::EventListener {
+ public:
+  void OnErrorRecoveryBegin(rocksdb::BackgroundErrorReason, rocksdb::Status, bool* resumes) override {
+    *resumes = false;
+  }
+};
 
 /// What keeps RocksDB from using threads, clocks and randomness that the simulation does not own, or from blocking
 /// where it need not.
@@ -53,6 +62,7 @@ void PinRecovery(rocksdb::DBOptions& db) {
   db.track_and_verify_wals_in_manifest = true;
   db.paranoid_checks = true;
   db.max_bgerror_resume_count = 0;  // A write error ends the process; no recovery thread.
+  db.listeners.push_back(std::make_shared<NoAutomaticResume>());
   db.allow_2pc = false;
   db.use_fsync = false;
 }

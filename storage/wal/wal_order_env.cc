@@ -97,7 +97,10 @@ class WalOrderFileSystem final : public rocksdb::FileSystemWrapper {
     rocksdb::IOStatus status = target()->ReopenWritableFile(newest_, options, &file, debug);
     if (status.ok()) status = syncs_->Run([&] { return file->Sync(options.io_options, debug); });
     if (status.ok()) status = file->Close(options.io_options, debug);
-    return status;
+    uint64_t bytes = 0;
+    if (status.ok()) status = target()->GetFileSize(newest_, options.io_options, &bytes, debug);
+    if (status.IsPathNotFound()) return rocksdb::IOStatus::OK();  // Deleted meanwhile.
+    return status.ok() && bytes > 0 ? syncs_->Run([&] { return SyncDirectoryOf(*target(), newest_); }) : status;
   }
 
   const std::shared_ptr<LogSyncs> syncs_ = std::make_shared<LogSyncs>();  ///< The files outlive us at times.

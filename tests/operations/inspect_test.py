@@ -453,6 +453,8 @@ class Damage(InspectCase):
         for path in (wal, manifest):
             with path.open("ab") as file:
                 file.write(struct.pack("<IHB", 7, 500, 1) + b"half a record")
+        with manifest.open("ab") as file:
+            file.write(bytes(600))  # The file's size has reached the disk, but the rest of the record has not.
         segment = append_group(self.data, b"half a group")
         os.truncate(segment, 30)
         (self.data / "engine/999999.sst").write_bytes(b"half a table")
