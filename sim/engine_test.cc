@@ -4,6 +4,7 @@
 #include <memory>
 #include <string>
 
+#include "runtime/disk.h"
 #include "runtime/fiber/domain.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/node.h"
@@ -47,6 +48,7 @@ class EngineNode final : public Node {
 
  private:
   bool Open() {
+    if (!runtime_.disk.MakeDirectory("db").ok() || !runtime_.disk.SyncDirectory(".").ok()) return false;
     const RocksScope scope(runtime_.rocks);
     rocksdb::Options options;
     SetRequiredOptions(options, runtime_.rocks);

@@ -18,9 +18,11 @@ constexpr Duration kBusyLoopSpan = milliseconds(100);
 constexpr uint64_t kBusyLoopTurns = 50'000;
 
 std::unique_ptr<SimDisk> MakeDisk(WorldCore& core, const Actor& actor, const NodeOptions& options, Probes& probes) {
-  return std::make_unique<SimDisk>(SimDiskOptions{.random = core.choices.Of(ChoiceStream::kDisk, actor.name),
+  const Random random = core.choices.Of(ChoiceStream::kDisk, actor.name);
+  return std::make_unique<SimDisk>(SimDiskOptions{.random = random,
                                                   .capacity_bytes = options.disk_capacity_bytes,
                                                   .latency = options.disk_latency,
+                                                  .sector_bytes = DrawSectorBytes(random),
                                                   .probes = &probes,
                                                   .header_bytes = options.encrypts ? encryption::kHeaderBytes : 0});
 }

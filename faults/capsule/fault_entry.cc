@@ -169,9 +169,7 @@ const FaultFields& FaultFieldsOf(FaultKind kind) {
 
 bool TakesDurableState(const FaultEntry& fault) {
   return fault.kind == FaultKind::kLostDisk || fault.kind == FaultKind::kLostStore ||
-         fault.kind == FaultKind::kBitFlip || fault.kind == FaultKind::kRottenSectors ||
-         fault.kind == FaultKind::kDirectorySyncError ||
-         (fault.kind == FaultKind::kFsyncError && fault.how == "manifest");
+         fault.kind == FaultKind::kBitFlip || fault.kind == FaultKind::kRottenSectors;
 }
 
 std::string Describe(const FaultEntry& fault) {

@@ -153,15 +153,7 @@ Status FaultExecutor::ExecuteDisk(const FaultEntry& fault) {
 }
 
 Status FaultExecutor::FailSync(const FaultEntry& fault) {
-  const StoreId victim = StoreOf(fault.targets.at(0));
-  // A manifest whose sync failed may be unreadable after a power loss: that is damage, and has a budget.
-  const bool damages = TakesDurableState(fault);
-  if (damages) {
-    ORRERY_RETURN_IF_ERROR(RequireBudget(victim));
-    cluster_.MarkDamaged(victim);
-    ReplaceLater(fault, victim);
-  }
-  world_.DiskOf(NodeIdOf(victim))
+  world_.DiskOf(fault.targets.at(0))
       .SetFault(DiskFault::kSyncError, ClassOf(fault.how), {.probability = 1, .times_max = 1});
   return Status::Ok();
 }
@@ -187,14 +179,9 @@ Status FaultExecutor::FailReads(const FaultEntry& fault) {
   return Status::Ok();
 }
 
-/// What a folder names may be lost with the power, as after a failed fsync of the manifest, which is named by one.
 Status FaultExecutor::FailDirectorySync(const FaultEntry& fault) {
-  const StoreId victim = StoreOf(fault.targets.at(0));
-  ORRERY_RETURN_IF_ERROR(RequireBudget(victim));
-  cluster_.MarkDamaged(victim);
-  world_.DiskOf(NodeIdOf(victim))
+  world_.DiskOf(fault.targets.at(0))
       .SetFault(DiskFault::kDirectorySyncError, PathClass::kOther, {.probability = 1, .times_max = 1});
-  ReplaceLater(fault, victim);
   return Status::Ok();
 }
 

@@ -221,7 +221,8 @@ void FaultResolver::CrashLoop(FaultEntry& fault, Random& random) const {
 
 /// From a third of the reserve to a little more than all of it.
 void FaultResolver::LowSpace(FaultEntry& fault, Random& random) const {
-  fault.amount = static_cast<int64_t>(kSimulatedReserveBytes / 3 + random.Below(kSimulatedReserveBytes));
+  const uint64_t reserve = std::max(cluster_.shape().options.reserve_bytes, kSimulatedReserveBytes);
+  fault.amount = static_cast<int64_t>(reserve / 3 + random.Below(reserve));
   if (random.Chance(0.5)) return;
   fault.targets.clear();
   for (const StoreId store : cluster_.stores()) fault.targets.push_back(NodeIdOf(store));

@@ -124,6 +124,13 @@ void DrawStorage(KnobDraw draw, StoreOptions& options) {
   draw.OneOf<uint64_t>("reply_bytes_max", options.reply_bytes_max, {64 << 10});
 }
 
+/// From 8 MiB on a journal has the layout of production, with groups of 4 KiB. The reserve must cover it.
+void EnlargeJournal(StoreOptions& options) {
+  constexpr uint64_t kFactor = 8;
+  options.engine.wal_bytes_max *= kFactor;
+  options.reserve_bytes *= kFactor;
+}
+
 }  // namespace
 
 StoreOptions DrawStoreOptions(Random random, bool randomise) {
@@ -133,6 +140,7 @@ StoreOptions DrawStoreOptions(Random random, bool randomise) {
   DrawQueues(KnobDraw(knobs, "queues", randomise), options.region);
   DrawLog(KnobDraw(knobs, "log", randomise), options.region);
   DrawStorage(KnobDraw(knobs, "storage", randomise), options);
+  if (randomise && knobs.Split("large_journal").Chance(0.33)) EnlargeJournal(options);
   if (randomise) options.eager_start = knobs.Split("eager_start").Chance(0.75);
   if (randomise) options.engine.reclaim_after = seconds(knobs.Split("reclaim_after").Between(2, 20));
   if (randomise) options.load_window = seconds(knobs.Split("load_window").Between(1, 2));
@@ -153,6 +161,8 @@ StoreOptions DrawOwnStoreOptions(Random random, const StoreOptions& shared) {
   // A sender's patience must suffice for the receiver's files.
   options.region.snapshot_patience = shared.region.snapshot_patience;
   options.engine.import_table_bytes = shared.engine.import_table_bytes;
+  options.engine.wal_bytes_max = shared.engine.wal_bytes_max;
+  options.reserve_bytes = shared.reserve_bytes;
   options.committer.queue_batches_max = shared.committer.queue_batches_max;
   options.requests_max = shared.requests_max;
   options.eager_start = shared.eager_start;

@@ -1,6 +1,8 @@
 #include "sim/disk/directory_tree.h"
 
+#include <algorithm>
 #include <unordered_map>
+#include <unordered_set>
 
 namespace orrery::sim {
 namespace {
@@ -50,7 +52,7 @@ void Visit(const DiskNode& folder, const std::string& prefix,
 
 }  // namespace
 
-DirectoryTree::DirectoryTree() : root_(std::make_shared<DiskNode>()) {
+DirectoryTree::DirectoryTree(bool keeps_order) : keeps_order_(keeps_order), root_(std::make_shared<DiskNode>()) {
   root_->is_directory = true;
 }
 
@@ -158,8 +160,22 @@ void DirectoryTree::Apply(Change change) {
   journal_.push_back(std::move(change));
 }
 
-void DirectoryTree::Harden(size_t count) {
-  for (size_t i = 0; i < count; ++i) {
+void DirectoryTree::Harden(std::vector<bool> chosen) {
+  std::unordered_map<const DiskNode*, std::unordered_set<std::string>> needed;  // Looked up only.
+  const auto is_needed = [&needed](const Edit& edit) { return needed[edit.folder.get()].contains(edit.name); };
+  bool has_later = false;
+  for (size_t i = journal_.size(); i-- > 0;) {
+    chosen[i] = chosen[i] || (keeps_order_ && has_later) || std::ranges::any_of(journal_[i].edits, is_needed);
+    if (!chosen[i]) continue;
+    has_later = true;
+    for (const Edit& edit : journal_[i].edits) needed[edit.folder.get()].insert(edit.name);
+  }
+  std::vector<Change> pending;
+  for (size_t i = 0; i < journal_.size(); ++i) {
+    if (!chosen[i]) {
+      pending.push_back(std::move(journal_[i]));
+      continue;
+    }
     for (const Edit& edit : journal_[i].edits) {
       if (edit.node == nullptr) {
         edit.folder->durable.erase(edit.name);
@@ -168,29 +184,28 @@ void DirectoryTree::Harden(size_t count) {
       }
     }
   }
-  journal_.erase(journal_.begin(), journal_.begin() + static_cast<ptrdiff_t>(count));
+  journal_ = std::move(pending);
 }
 
 void DirectoryTree::SyncDirectory(const DiskNode& folder) {
-  size_t count = journal_.size();
-  const auto touches = [&folder](const Change& change) {
-    for (const Edit& edit : change.edits) {
-      if (edit.folder.get() == &folder) return true;
-    }
-    return false;
-  };
-  while (count > 0 && !touches(journal_[count - 1])) --count;
-  Harden(count);
+  const auto is_here = [&folder](const Edit& edit) { return edit.folder.get() == &folder; };
+  std::vector<bool> chosen;
+  for (const Change& change : journal_) chosen.push_back(std::ranges::any_of(change.edits, is_here));
+  Harden(std::move(chosen));
 }
 
 uint64_t DirectoryTree::LosePower(Random random) {
   const uint64_t total = journal_.size();
-  const uint64_t choice = random.Below(3);
-  const uint64_t kept = choice == 0 ? 0 : choice == 1 ? total : random.Below(total + 1);
-  Harden(kept);
+  // None, all, a prefix, or any of them.
+  const uint64_t choice = random.Below(keeps_order_ ? 3 : 5);
+  const uint64_t prefix = choice == 0 ? 0 : choice == 1 ? total : random.Below(total + 1);
+  std::vector<bool> chosen;
+  for (uint64_t i = 0; i < total; ++i) chosen.push_back(choice < 3 ? i < prefix : random.Chance(0.5));
+  Harden(std::move(chosen));
+  const uint64_t undone = journal_.size();
   journal_.clear();
   Revert(*root_);
-  return total - kept;
+  return undone;
 }
 
 void DirectoryTree::ForEachFile(const std::function<void(const std::string& path, DiskNode& file)>& visit) const {
@@ -212,7 +227,7 @@ DirectoryTree DirectoryTree::Clone() const {
     for (const auto& [name, child] : node->durable) twin->durable[name] = copy(child);
     return twin;
   };
-  DirectoryTree clone;
+  DirectoryTree clone(keeps_order_);
   clone.root_ = copy(root_);
   for (const Change& change : journal_) {
     Change twin;

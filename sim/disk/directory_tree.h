@@ -25,11 +25,12 @@ struct DiskNode {
   Entries durable;
 };
 
-/// The names of one disk and the journal of changes to them that are not durable yet. Changes become
-/// durable in the order they were made, never out of order.
+/// The names of one disk and the changes to them that are not durable yet. Only changes to the same name become durable
+/// in the order in which they were made, and a rename does so as a whole.
 class DirectoryTree {
  public:
-  DirectoryTree();
+  /// With `keeps_order` all changes become durable in order, as on a file system that commits one journal.
+  explicit DirectoryTree(bool keeps_order = false);
 
   /// The node at a path, or null. Paths are relative, "." and "" are the root, slashes may repeat.
   std::shared_ptr<DiskNode> Find(std::string_view path) const;
@@ -41,12 +42,12 @@ class DirectoryTree {
   /// A folder must be empty.
   Status Remove(std::string_view path);
 
-  /// Makes durable every change up to the last one that touched this folder.
+  /// Makes the changes to this folder's entries durable. The folder's own name is an entry of its parent.
   void SyncDirectory(const DiskNode& folder);
   /// Whether a power loss would leave the name with what it stands for now; not of the folders above it.
   bool IsDurable(std::string_view path) const;
   uint64_t pending() const { return journal_.size(); }
-  /// A random prefix of the pending changes becomes durable, the rest is undone. Returns how many were undone.
+  /// Some of the pending changes become durable, and the others are undone. Returns how many were undone.
   uint64_t LosePower(Random random);
 
   /// Visits all files in the order of their live paths; a file with two names comes twice.
@@ -70,8 +71,10 @@ class DirectoryTree {
 
   Result<Place> Locate(std::string_view path) const;
   void Apply(Change change);
-  void Harden(size_t count);
+  /// Makes the chosen changes durable, with the earlier ones that they depend on.
+  void Harden(std::vector<bool> chosen);
 
+  bool keeps_order_;
   std::shared_ptr<DiskNode> root_;
   std::vector<Change> journal_;
 };

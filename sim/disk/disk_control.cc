@@ -57,13 +57,13 @@ void SimDisk::LosePower() {
   const Random random = options_.random.Split("power loss").Split(++power_losses_);
   if (tree_.LosePower(random.Split("names")) > 0) Count(DiskFault::kDirectoryOpsLost);
   tree_.ForEachFile([&](const std::string& path, DiskNode& file) {
-    const PathClass path_class = ClassOf(path);
-    const bool metadata = path_class == PathClass::kManifest || path_class == PathClass::kCurrent;
-    const bool holes = options_.manifest_holes || !metadata;
+    const bool holes = !options_.is_lenient || ClassOf(path) != PathClass::kManifest;
     const PowerLossEffect effect = file.image.LosePower(random.Split(path), holes);
     if (effect.lost_bytes) Count(DiskFault::kUnsyncedLost);
     if (effect.torn) Count(DiskFault::kTornTail);
     if (effect.holes) Count(DiskFault::kSectorHole);
+    if (effect.holes && ClassOf(path) == PathClass::kManifest)
+      ORRERY_PROBE_IF(options_.probes, "sim.disk.manifest_hole");
   });
 }
 
@@ -100,10 +100,7 @@ SimDisk::LogEnd SimDisk::EndOfLogs() const {
 }
 
 bool SimDisk::IsDurableWrite(const Log& write) const {
-  for (uint64_t done = 0; done < write.written; done += FileImage::kSectorBytes) {
-    if (!write.node->image.IsDurable(write.offset + done)) return false;
-  }
-  return tree_.IsDurable(write.path);
+  return write.node->image.IsDurableBetween(write.offset, write.offset + write.written) && tree_.IsDurable(write.path);
 }
 
 std::optional<std::string> SimDisk::LosableBefore(LogEnd end) const {
@@ -138,7 +135,7 @@ bool SimDisk::IsDurableBeyond(LogEnd end) const {
 
 void SimDisk::Wipe() {
   EndLife();
-  tree_ = DirectoryTree();
+  tree_ = DirectoryTree(options_.is_lenient);
   damaged_ = false;
   Count(DiskFault::kWiped);
 }

@@ -4,19 +4,6 @@
 #include <cstring>
 
 namespace orrery::sim {
-namespace {
-
-constexpr uint64_t kSector = FileImage::kSectorBytes;
-
-uint64_t SectorOf(uint64_t offset) {
-  return offset / kSector;
-}
-/// First sector that lies wholly at or behind `offset`.
-uint64_t SectorEnd(uint64_t offset) {
-  return (offset + kSector - 1) / kSector;
-}
-
-}  // namespace
 
 size_t FileImage::ReadAt(uint64_t offset, std::span<char> out) const {
   if (offset >= live_.size()) return 0;
@@ -55,8 +42,8 @@ void FileImage::SaveOld(uint64_t begin, uint64_t end) {
 Bytes FileImage::DurableSector(uint64_t sector) const {
   if (const auto found = before_.find(sector); found != before_.end()) return found->second;
   if (const auto found = lost_.find(sector); found != lost_.end()) return found->second;
-  const uint64_t begin = sector * kSector;
-  const uint64_t end = std::min({begin + kSector, durable_size_, static_cast<uint64_t>(live_.size())});
+  const uint64_t begin = sector * sector_bytes_;
+  const uint64_t end = std::min({begin + sector_bytes_, durable_size_, static_cast<uint64_t>(live_.size())});
   return begin < end ? live_.substr(begin, end - begin) : Bytes();
 }
 
@@ -69,7 +56,7 @@ void FileImage::Sync() {
 void FileImage::FailSync(Random random) {
   Random coins = random.Split("overwritten");
   for (auto& [sector, content] : before_) {
-    if (sector * kSector < live_.size() && !coins.Chance(0.5)) lost_[sector] = std::move(content);
+    if (sector * sector_bytes_ < live_.size() && !coins.Chance(0.5)) lost_[sector] = std::move(content);
   }
   before_.clear();
   const uint64_t dirty_begin = std::min<uint64_t>(durable_size_, live_.size());
@@ -78,8 +65,8 @@ void FileImage::FailSync(Random random) {
   const bool nothing_written = tail.Chance(0.5);
   const uint64_t written_end = dirty_begin + (nothing_written ? 0 : tail.Below(dirty + 1));
   for (uint64_t sector = SectorOf(written_end); sector < SectorEnd(live_.size()); ++sector) {
-    const uint64_t begin = sector * kSector;
-    const uint64_t end = std::max(begin, std::min(begin + kSector, written_end));
+    const uint64_t begin = sector * sector_bytes_;
+    const uint64_t end = std::max(begin, std::min(begin + sector_bytes_, written_end));
     lost_.try_emplace(sector, live_.substr(begin, end - begin));
   }
   durable_size_ = live_.size();
@@ -95,14 +82,16 @@ bool FileImage::IsDurable(uint64_t offset) const {
   return !before_.contains(SectorOf(offset)) && !lost_.contains(SectorOf(offset));
 }
 
-bool FileImage::IsDurableTo(uint64_t size_bytes) const {
-  if (size_bytes > std::min<uint64_t>(live_.size(), durable_size_)) return false;
+bool FileImage::IsDurableBetween(uint64_t begin, uint64_t end) const {
+  if (end > std::min<uint64_t>(live_.size(), durable_size_)) return false;
   for (const Sectors* const sectors : {&before_, &lost_}) {
-    for (const auto& [sector, content] : *sectors) {
-      const uint64_t begin = sector * kSector;
-      if (begin >= size_bytes) break;
-      const uint64_t wanted = std::min(size_bytes - begin, kSector);
-      if (content.size() < wanted || live_.compare(begin, wanted, content, 0, wanted) != 0) return false;
+    for (auto old = sectors->lower_bound(SectorOf(begin)); old != sectors->end(); ++old) {
+      const uint64_t start = old->first * sector_bytes_;
+      if (start >= end) break;
+      const uint64_t from = std::max(begin, start);
+      const uint64_t to = std::min(end, start + sector_bytes_);
+      if (start + old->second.size() < to) return false;
+      if (live_.compare(from, to - from, old->second, from - start, to - from) != 0) return false;
     }
   }
   return true;
@@ -116,12 +105,12 @@ void FileImage::FlipBit(uint64_t offset, uint8_t bit) {
 
 ByteView FileImage::DurableSectorAt(uint64_t offset) const {
   if (!IsDurable(offset)) return {};
-  const uint64_t begin = SectorOf(offset) * kSector;
-  return ByteView(live_).substr(begin, std::min<uint64_t>(durable_size_ - begin, kSector));
+  const uint64_t begin = offset / kSectorBytes * kSectorBytes;
+  return ByteView(live_).substr(begin, std::min<uint64_t>(durable_size_ - begin, kSectorBytes));
 }
 
 void FileImage::Rot(uint64_t offset, ByteView content) {
-  const uint64_t begin = SectorOf(offset) * kSector;
+  const uint64_t begin = offset / kSectorBytes * kSectorBytes;
   ORRERY_ASSERT(offset - begin + content.size() <= DurableSectorAt(offset).size());
   live_.replace(offset, content.size(), content);
 }
@@ -161,10 +150,13 @@ void FileImage::LoseTail(Random random, bool holes_allowed, PowerLossEffect& eff
 
 void FileImage::PunchHoles(Random random, PowerLossEffect& effect) {
   const bool garbage = random.Chance(0.5);
-  for (uint64_t sector = SectorOf(durable_size_); sector < SectorEnd(live_.size()); ++sector) {
-    if (!random.Chance(0.25)) continue;
-    const uint64_t begin = std::max(sector * kSector, durable_size_);
-    const uint64_t end = std::min<uint64_t>((sector + 1) * kSector, live_.size());
+  // At least one, or a tail as short as a manifest's record would seldom get any.
+  const uint64_t first = SectorOf(durable_size_);
+  const uint64_t certain = first + random.Split("certain").Below(SectorEnd(live_.size()) - first);
+  for (uint64_t sector = first; sector < SectorEnd(live_.size()); ++sector) {
+    if (!random.Chance(0.25) && sector != certain) continue;
+    const uint64_t begin = std::max(sector * sector_bytes_, durable_size_);
+    const uint64_t end = std::min<uint64_t>((sector + 1) * sector_bytes_, live_.size());
     Bytes filling;
     if (garbage) {
       random.Split(sector).Fill(filling, end - begin);
@@ -190,14 +182,14 @@ void FileImage::RestoreLost(Random random, PowerLossEffect& effect) {
   for (const auto& [sector, content] : lost_) PutSector(sector, content);
   const auto end_run = lost_.find(first_of_end);
   if (end_run != lost_.end() && random.Chance(0.5)) {
-    live_.resize(std::min<uint64_t>(live_.size(), first_of_end * kSector + end_run->second.size()));
+    live_.resize(std::min<uint64_t>(live_.size(), first_of_end * sector_bytes_ + end_run->second.size()));
   }
 }
 
 void FileImage::PutSector(uint64_t sector, ByteView content) {
-  const uint64_t begin = sector * kSector;
+  const uint64_t begin = sector * sector_bytes_;
   if (begin >= live_.size()) return;
-  const uint64_t end = std::min<uint64_t>(begin + kSector, std::min<uint64_t>(live_.size(), durable_size_));
+  const uint64_t end = std::min<uint64_t>(begin + sector_bytes_, std::min<uint64_t>(live_.size(), durable_size_));
   if (begin >= end) return;
   Bytes sized(content.substr(0, end - begin));
   sized.resize(end - begin, '\0');

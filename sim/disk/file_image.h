@@ -24,7 +24,11 @@ struct PowerLossEffect {
 /// case, append and sync, costs one copy of the data.
 class FileImage {
  public:
+  /// The smallest sector, and the unit of rot.
   static constexpr uint64_t kSectorBytes = 512;
+
+  /// A sector is written as a whole or not at all. Requires: `sector_bytes` is a multiple of kSectorBytes.
+  explicit FileImage(uint64_t sector_bytes = kSectorBytes) : sector_bytes_(sector_bytes) {}
 
   const Bytes& live() const { return live_; }
   uint64_t durable_size() const { return durable_size_; }
@@ -46,10 +50,12 @@ class FileImage {
   /// Whether the byte is durable with its live value.
   bool IsDurable(uint64_t offset) const;
   /// Whether a power loss would leave the first `size_bytes` as they are.
-  bool IsDurableTo(uint64_t size_bytes) const;
+  bool IsDurableTo(uint64_t size_bytes) const { return IsDurableBetween(0, size_bytes); }
+  /// The same for the bytes from `begin` to before `end`.
+  bool IsDurableBetween(uint64_t begin, uint64_t end) const;
   /// Requires: IsDurable(offset).
   void FlipBit(uint64_t offset, uint8_t bit);
-  /// The sector of this byte, as far as it is durable: no bytes if the one at `offset` is not.
+  /// The kSectorBytes around this byte, as far as they are durable: no bytes if the one at `offset` is not.
   ByteView DurableSectorAt(uint64_t offset) const;
   /// The durable content there becomes this. Requires: it lies within DurableSectorAt(offset).
   void Rot(uint64_t offset, ByteView content);
@@ -57,6 +63,9 @@ class FileImage {
  private:
   using Sectors = std::map<uint64_t, Bytes>;
 
+  uint64_t SectorOf(uint64_t offset) const { return offset / sector_bytes_; }
+  /// The first sector that lies wholly at or behind `offset`.
+  uint64_t SectorEnd(uint64_t offset) const { return (offset + sector_bytes_ - 1) / sector_bytes_; }
   void SaveOld(uint64_t begin, uint64_t end);
   Bytes DurableSector(uint64_t sector) const;
   void PutSector(uint64_t sector, ByteView content);
@@ -64,6 +73,7 @@ class FileImage {
   void PunchHoles(Random random, PowerLossEffect& effect);
   void RestoreLost(Random random, PowerLossEffect& effect);
 
+  uint64_t sector_bytes_;
   Bytes live_;
   uint64_t durable_size_ = 0;
   Sectors before_;  ///< Durable content of sectors written since the last sync, below durable_size_.

@@ -38,7 +38,11 @@ bool IsEngineWrite(const DiskOp& op) {
 
 }  // namespace
 
-SimDisk::SimDisk(SimDiskOptions options) : options_(std::move(options)) {}
+uint64_t DrawSectorBytes(const Random& random) {
+  return random.Split("sector bytes").Chance(0.5) ? kDirectAlignment : FileImage::kSectorBytes;
+}
+
+SimDisk::SimDisk(SimDiskOptions options) : options_(std::move(options)), tree_(options_.is_lenient) {}
 
 SimDisk::~SimDisk() = default;
 
@@ -156,6 +160,7 @@ Result<std::unique_ptr<SimFile>> SimDisk::OpenFile(std::string_view path, OpenMo
         return Status(StatusCode::kNoSpace, std::string(path) + ": no space left on the disk");
       }
       ORRERY_ASSIGN_OR_RETURN(node, tree_.Create(path, false));
+      node->image = FileImage(options_.sector_bytes);
       if (path.ends_with(".log") && !EndOfLogs().is_journal) AddLog({std::string(path), node});
       return Status::Ok();
     };
@@ -192,7 +197,6 @@ Status SimDisk::SyncDirectory(std::string_view path) {
     }
     const Random random = options_.random.Split(Hash64(path)).Split("sync").Split(operations_[Hash64(path)]);
     if (Fires(DiskFault::kDirectorySyncError, PathClass::kOther, random)) {
-      damaged_ = true;
       return Status(StatusCode::kIoError, std::string(path) + ": sync of the folder failed (injected)");
     }
     if (lying_sync_) {

@@ -59,13 +59,17 @@ struct DiskLatency {
   uint32_t slow_factor = 1;  ///< Multiplies everything; above 1 the disk counts as slow.
 };
 
+/// 512 or 4096, equally often.
+uint64_t DrawSectorBytes(const Random& random);
+
 struct SimDiskOptions {
   Random random;  ///< Key of this disk: split by node name. Every choice is f(this, path, local count).
   uint64_t capacity_bytes = UINT64_MAX;
   DiskLatency latency;
-  /// Whether power loss may also leave holes in the unsynced tail of MANIFEST and CURRENT. RocksDB then
-  /// refuses to open (hazard 4), which a run without injected faults must never see; so off.
-  bool manifest_holes = false;
+  /// What the disk writes as a whole or not at all; see DrawSectorBytes.
+  uint64_t sector_bytes = FileImage::kSectorBytes;
+  /// For RocksDB without the safeguards of storage/: all names become durable in order, and manifests get no holes.
+  bool is_lenient = false;
   Probes* probes = nullptr;
   uint64_t header_bytes = 0;  ///< Of encryption, before the content of the engine's files.
 };
@@ -76,9 +80,9 @@ struct SimDiskOptions {
 ///
 /// What survives a power loss:
 /// - bytes covered by a Sync that returned ok;
-/// - an ordered prefix of the creates, links, renames and removes since the last SyncDirectory: at least all
-///   up to the last one that touched a synced folder (a journalling file system, in order);
-/// - of unsynced bytes: nothing, all, a random prefix, or any of them with 512-byte sectors zeroed or garbage.
+/// - the creates, links, renames and removes in a folder before its last SyncDirectory, and any of the later ones. A
+///   folder whose own name is lost takes everything in it along;
+/// - of unsynced bytes: nothing, all, a random prefix, or any of them with sectors zeroed or garbage.
 /// After a Sync that failed, its bytes are never durable, though reads see them until the power goes and
 /// later Syncs return ok. A process kill loses nothing.
 class SimDisk final : public Disk {
@@ -200,7 +204,7 @@ class SimDisk final : public Disk {
   std::optional<std::string> LosableBefore(LogEnd end) const;
   /// Whether a power loss now would leave everything up to some point behind `end`.
   bool IsDurableBeyond(LogEnd end) const;
-  /// Whether a fault was injected that may make a reopen fail (failed syncs or reads, flips).
+  /// Whether a fault was injected that may make a reopen fail (failed reads, rot). A failed sync is none.
   bool was_damaged() const { return damaged_; }
   uint64_t mutations() const { return mutations_; }
   /// Creates, writes, truncates and syncs of the engine's logs, tables and manifests that failed in this life. Tables

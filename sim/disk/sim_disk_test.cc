@@ -86,10 +86,67 @@ TEST_CASE("Power loss: a synced file may be lost when its folder was not synced"
   CHECK(there.size() == 2);
 }
 
-TEST_CASE("Power loss: names survive as a prefix of their order") {
-  std::set<size_t> counts;
+TEST_CASE("Power loss: any of the unsynced names survive") {
+  std::set<std::vector<std::string>> outcomes;
   for (uint64_t seed = 0; seed < 200; ++seed) {
     SimDisk disk({.random = Random(seed)});
+    for (const char* path : {"1", "2", "3"}) REQUIRE(disk.Open(path, OpenMode::kCreate).ok());
+    disk.LosePower();
+    disk.Boot();
+    outcomes.insert(Names(disk));
+  }
+  CHECK(outcomes.size() == 8);
+}
+
+TEST_CASE("Power loss: a file that was moved twice has exactly one name") {
+  for (uint64_t seed = 0; seed < 100; ++seed) {
+    SimDisk disk({.random = Random(seed)});
+    REQUIRE(disk.MakeDirectory("d").ok());
+    REQUIRE(disk.WriteFileDurably("a", "content").ok());
+    REQUIRE(disk.Rename("a", "b").ok());
+    REQUIRE(disk.Rename("b", "d/c").ok());
+    if (seed % 2 == 0) REQUIRE(disk.SyncDirectory("d").ok());
+    disk.LosePower();
+    disk.Boot();
+    CHECK(Names(disk).size() + Names(disk, "d").size() == 2);
+    if (seed % 2 == 0) CHECK(*disk.Exists("d/c"));
+  }
+}
+
+TEST_CASE("Power loss: a manifest gets holes of whole sectors, unless the disk is lenient") {
+  for (const bool is_lenient : {false, true}) {
+    size_t holes = 0;
+    for (uint64_t seed = 0; seed < 100; ++seed) {
+      SimDisk disk({.random = Random(seed), .sector_bytes = 4096, .is_lenient = is_lenient});
+      REQUIRE(disk.WriteFileDurably("MANIFEST-000001", "m").ok());
+      REQUIRE((*disk.OpenFile("MANIFEST-000001", OpenMode::kCreate))->Append(Bytes(4 * 4096 - 1, 'm')).ok());
+      disk.LosePower();
+      const size_t hole = disk.Peek("MANIFEST-000001")->find(Bytes(8, '\0'));
+      if (hole == Bytes::npos) continue;
+      CHECK((hole == 1 || hole % 4096 == 0));
+      ++holes;
+    }
+    CHECK((holes == 0) == is_lenient);
+  }
+}
+
+TEST_CASE("Logs: a synced write stays durable while the next one shares its sector") {
+  SimDisk disk({.random = Random(1), .sector_bytes = 4096});
+  const auto segment = *disk.Open("000001.jnl", OpenMode::kCreate);
+  REQUIRE(disk.SyncDirectory(".").ok());
+  REQUIRE(segment->Truncate(4096).ok());
+  REQUIRE(segment->WriteAt(0, Bytes(512, 'a')).ok());
+  REQUIRE(segment->Sync().ok());
+  const SimDisk::LogEnd synced = disk.EndOfLogs();
+  REQUIRE(segment->WriteAt(512, Bytes(512, 'b')).ok());
+  CHECK_FALSE(disk.LosableBefore(synced));
+  CHECK(disk.LosableBefore(disk.EndOfLogs()));
+}
+
+TEST_CASE("Power loss: on a lenient disk names survive as a prefix of their order") {
+  std::set<size_t> counts;
+  for (uint64_t seed = 0; seed < 200; ++seed) {
+    SimDisk disk({.random = Random(seed), .is_lenient = true});
     REQUIRE(disk.MakeDirectory("d").ok());
     REQUIRE(disk.SyncDirectory(".").ok());
     const std::vector<std::string> order = {"d/1", "d/2", "d/3", "d/4", "d/5"};
@@ -119,7 +176,8 @@ TEST_CASE("Power loss: a rename is whole or not at all, and a durable replacemen
   CHECK(contents == std::set<std::string>{"new", "old"});
 }
 
-TEST_CASE("Power loss: syncing a folder hardens what came before elsewhere, too") {
+TEST_CASE("Power loss: a folder that was not synced into its parent may be lost, whatever was synced in it") {
+  std::set<bool> there;
   for (uint64_t seed = 0; seed < 30; ++seed) {
     SimDisk disk({.random = Random(seed)});
     REQUIRE(disk.MakeDirectory("d").ok());  // Never synced by itself.
@@ -127,8 +185,10 @@ TEST_CASE("Power loss: syncing a folder hardens what came before elsewhere, too"
     REQUIRE(disk.SyncDirectory("d").ok());
     disk.LosePower();
     disk.Boot();
-    CHECK(*disk.Exists("d/a"));
+    CHECK(*disk.Exists("d/a") == *disk.Exists("d"));
+    there.insert(*disk.Exists("d"));
   }
+  CHECK(there.size() == 2);
 }
 
 TEST_CASE("Process kill: nothing is lost, and what the dead process held open is dead") {
@@ -247,6 +307,7 @@ TEST_CASE("Faults: a rule hits its class and kind only, and not more often than 
   CHECK(log->WriteAt(0, "x").ok());
   CHECK(log->Sync().code() == StatusCode::kIoError);
   CHECK(log->Sync().ok());
+  CHECK_FALSE(disk.was_damaged());
   char byte[1];
   CHECK(table->ReadAt(0, byte).code() == StatusCode::kIoError);
   CHECK(disk.was_damaged());
@@ -378,7 +439,8 @@ TEST_CASE("Crash clone: shows what could be, and leaves the disk as it is") {
   REQUIRE((*disk.OpenFile("a", OpenMode::kCreate))->Append(" tail").ok());
   std::set<std::string> contents;
   for (uint64_t seed = 0; seed < 60; ++seed) contents.insert(*disk.CrashClone(Random(seed))->ReadFile("a", kAll));
-  for (const std::string& content : contents) CHECK(Bytes("synced tail").starts_with(content));
+  for (const std::string& content : contents)
+    CHECK((content.starts_with("synced") && content.size() <= 11));  // The tail may have a hole.
   CHECK(contents.contains("synced"));
   CHECK(contents.contains("synced tail"));
   CHECK(contents.size() > 2);

@@ -129,7 +129,6 @@ Status SimFile::Sync() {
   } else {
     disk_.Charge(disk_.options_.latency.sync, 0, random);
     if (disk_.Fires(DiskFault::kSyncError, path_class_, random)) {
-      disk_.damaged_ = true;
       node_->image.FailSync(random.Split("failed sync"));
       outcome = Fail(StatusCode::kIoError, "sync failed (injected)");
     } else if (disk_.lying_sync_) {

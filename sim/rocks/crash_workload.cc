@@ -17,7 +17,9 @@ std::string Key(uint64_t i) {
 CrashWorkload::CrashWorkload(CrashWorkloadOptions options)
     : options_(std::move(options)),
       random_(Random(options_.seed).Split("crash workload")),
-      node_({.random = random_.Split("disk"), .manifest_holes = options_.manifest_holes}) {}
+      node_({.random = random_.Split("disk"),
+             .sector_bytes = DrawSectorBytes(random_),
+             .is_lenient = !options_.is_guarded}) {}
 
 CrashWorkloadResult CrashWorkload::Run() {
   for (int cycle = 0; cycle < options_.cycles && result_.violations.empty(); ++cycle) {
@@ -52,7 +54,7 @@ bool CrashWorkload::OpenUntilUp(int cycle) {
     if (options_.before_open) {
       if (const Status checked = options_.before_open(node_); !checked.ok()) {
         ++result_.refused_by_check;
-        if (!node_.disk().was_damaged()) Violation("log check refused an undamaged disk: " + checked.ToString());
+        if (!MayRefuse()) Violation("log check refused an undamaged disk: " + checked.ToString());
         LoseDisk();
       }
     }
@@ -75,7 +77,7 @@ bool CrashWorkload::OpenUntilUp(int cycle) {
       continue;
     }
     ++result_.refused_opens;
-    if (!node_.disk().was_damaged()) {
+    if (!MayRefuse()) {
       Violation("open refused on an undamaged disk: " + status.ToString());
       return false;
     }
@@ -83,6 +85,12 @@ bool CrashWorkload::OpenUntilUp(int cycle) {
   }
   Violation("does not come up");
   return false;
+}
+
+bool CrashWorkload::MayRefuse() {
+  const auto count = [this](DiskFault fault) { return node_.disk().fault_counts()[static_cast<size_t>(fault)]; };
+  const bool has_failed_sync = count(DiskFault::kSyncError) + count(DiskFault::kDirectorySyncError) > 0;
+  return node_.disk().was_damaged() || (has_failed_sync && !options_.is_guarded);
 }
 
 /// The node cannot be opened again: it starts over, as a new replica would.

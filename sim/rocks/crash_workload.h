@@ -21,7 +21,9 @@ struct CrashWorkloadOptions {
   double frozen_mid_operation = 0.4;  ///< Of the crashes.
   bool faults = false;                ///< Sync, write, space and folder-sync errors.
   bool read_faults = false;           ///< Read errors as well.
-  bool manifest_holes = false;
+  /// Whether `adjust` gives RocksDB the safeguards of storage/. If not, the disk is lenient, and a failed sync excuses
+  /// a refused open.
+  bool is_guarded = false;
   double sync = 0.5;         ///< Of the writes.
   bool sync_by_wal = false;  ///< Sync by Write and SyncWAL instead of WriteOptions.sync.
   std::function<void(rocksdb::Options&)> adjust;
@@ -69,6 +71,7 @@ class CrashWorkload {
   using Batch = std::vector<Edit>;
 
   bool OpenUntilUp(int cycle);
+  bool MayRefuse();
   void LoseDisk();
   void ArmFaults(Random random);
   void RunSteps(Random random, int cycle);

@@ -294,8 +294,11 @@ IOStatus SimFileSystem::IsDirectory(const std::string& path, const IOOptions&, b
   return IOStatus::OK();
 }
 
-IOStatus SimFileSystem::GetFreeSpace(const std::string&, const IOOptions&, uint64_t*, IODebugContext*) {
-  return IOStatus::NotSupported("free space");
+IOStatus SimFileSystem::GetFreeSpace(const std::string&, const IOOptions&, uint64_t* bytes, IODebugContext*) {
+  constexpr uint64_t kPlentyBytes = uint64_t{1} << 50;
+  if (!alive()) return Gone();
+  *bytes = disk_.FreeBytes().value_or(kPlentyBytes);
+  return IOStatus::OK();
 }
 
 }  // namespace orrery::sim

@@ -155,9 +155,10 @@ TEST_CASE(
   JournalHistory whole(0, encrypts);
   REQUIRE(whole.Boot(false, true));
   REQUIRE(whole.is_complete());
-  for (const char* probe : {"started", "checkpoint", "spilled", "recycled", "value_referred_to", "row_read"}) {
+  for (const char* probe : {"started", "checkpoint", "spilled", "value_referred_to", "row_read"}) {
     CHECK_MESSAGE(whole.harness.probes().hits[std::string("storage.journal.") + probe] > 0, std::string(probe));
   }
+  CHECK(whole.harness.disk().done(sim::DiskOpKind::kRename, sim::PathClass::kWal) > 0);  // A segment was reused.
   for (uint64_t crash = 1; crash <= whole.harness.disk().mutations(); ++crash) {
     CAPTURE(crash);
     JournalHistory history(crash, encrypts);
@@ -175,6 +176,47 @@ TEST_CASE(
     REQUIRE(history.is_complete());
     REQUIRE(history.Boot(true, false));
   }
+}
+
+TEST_CASE("Journal: with the groups of 4 KiB of production, crashes keep a prefix with all that was synced") {
+  for (uint64_t seed = 1; seed <= 40; ++seed) {
+    CAPTURE(seed);
+    JournalHistory history(seed, seed % 4 == 0);
+    EngineOptions options = SmallJournal();
+    options.wal_bytes_max = 8 << 20;
+    history.harness.UseOptions(options);
+    Random random(seed);
+    for (int crash = 0; crash < 4; ++crash) {
+      history.harness.disk().FreezeAtMutation(1 + random.Below(300));
+      history.Boot(random.Chance(0.7), true);
+    }
+    REQUIRE(history.Boot(true, true));
+    REQUIRE(history.is_complete());
+    REQUIRE(history.Boot(true, false));
+  }
+}
+
+TEST_CASE("Journal: a failed sync of the manifest, of CURRENT or of a directory is no reason to refuse the next open") {
+  size_t stopped = 0;
+  for (uint64_t seed = 1; seed <= 120; ++seed) {
+    CAPTURE(seed);
+    JournalHistory history(seed, seed % 5 == 0);
+    sim::SimDisk& disk = history.harness.disk();
+    const sim::FaultRate rate{.probability = 0.04, .times_max = 1};
+    if (seed % 3 == 0) {
+      disk.SetFault(sim::DiskFault::kDirectorySyncError, sim::PathClass::kOther, rate);
+    } else {
+      disk.SetFault(sim::DiskFault::kSyncError, sim::PathClass::kManifest, rate);
+      disk.SetFault(sim::DiskFault::kSyncError, sim::PathClass::kCurrent, rate);
+    }
+    history.Boot(seed % 2 == 0, true);
+    stopped += history.is_complete() ? 0 : 1;
+    disk.ClearFaults();
+    disk.FreezeAtMutation(1 + Random(seed).Below(60));
+    history.Boot(true, false);
+    REQUIRE(history.Boot(true, false));
+  }
+  CHECK(stopped > 60);
 }
 
 TEST_CASE("Journal: what a failed sync left in the page cache is recovered whole or not at all") {

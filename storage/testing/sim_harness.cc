@@ -36,7 +36,8 @@ EngineOptions SmallEngineOptions(Random random) {
 SimHarness::SimHarness(Random random, std::optional<EngineOptions> options)
     : random_(random),
       options_(options ? *options : SmallEngineOptions(random.Split("options"))),
-      disk_(sim::SimDiskOptions{.random = random.Split("disk"), .probes = &probes_}) {}
+      disk_(sim::SimDiskOptions{
+          .random = random.Split("disk"), .sector_bytes = sim::DrawSectorBytes(random), .probes = &probes_}) {}
 
 SimHarness::~SimHarness() = default;
 

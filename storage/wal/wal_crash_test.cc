@@ -4,6 +4,7 @@
 #include <doctest/doctest.h>
 
 #include "sim/rocks/crash_workload.h"
+#include "storage/rocks/manifest_guard.h"
 #include "storage/wal/wal_check.h"
 #include "storage/wal/wal_order_env.h"
 
@@ -15,12 +16,16 @@ struct MarkedWorkload {
   WalMarker marker;
   WalMarker::Position position;
   uint64_t torn = 0;
+  std::optional<ManifestGuard> guard;
+  std::unique_ptr<rocksdb::Env> guarded_env;
   std::unique_ptr<rocksdb::Env> env;
 
   CrashWorkloadOptions Options(uint64_t seed, bool sync_by_wal, bool faults) {
-    CrashWorkloadOptions options = {.seed = seed, .cycles = 40, .faults = faults, .sync = 0.3};
+    CrashWorkloadOptions options = {.seed = seed, .cycles = 40, .faults = faults, .is_guarded = true, .sync = 0.3};
     options.sync_by_wal = sync_by_wal;
     options.before_open = [this](TestNode& node) {
+      REQUIRE(node.disk().MakeDirectory("db").ok());
+      REQUIRE(node.disk().SyncDirectory(".").ok());
       WalCheckReport report;
       const Status status = CheckWalFolder(node.disk(), "db", &report);
       torn += report.damaged_places > 0 ? 1 : 0;
@@ -29,7 +34,8 @@ struct MarkedWorkload {
     options.after_open = [this](TestNode& node) { REQUIRE(marker.Start(node.db()).ok()); };
     options.on_batch = [this](TestNode&, rocksdb::WriteBatch& batch) { REQUIRE(batch.PutLogData(marker.Next()).ok()); };
     options.adjust = [this](rocksdb::Options& o) {
-      env = NewWalOrderEnv(o.env);
+      guarded_env = guard.emplace().Wrap(o.env);
+      env = NewWalOrderEnv(guarded_env.get());
       o.env = env.get();
     };
     options.before_sync = [this](TestNode& node) { position = marker.Here(node.db()).value_or({}); };
@@ -51,7 +57,7 @@ void RunMany(uint64_t first_seed, bool sync_by_wal, bool faults) {
     MarkedWorkload marked;
     const CrashWorkloadResult result = CrashWorkload(marked.Options(seed, sync_by_wal, faults)).Run();
     CHECK_MESSAGE(result.violations.empty(), Join(result.violations));
-    if (!faults) CHECK(result.refused_by_check + result.refused_opens == 0);
+    CHECK(result.refused_by_check + result.refused_opens == 0);
     torn += marked.torn;
     lost += result.lost_unsynced;
   }

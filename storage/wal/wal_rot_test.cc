@@ -37,7 +37,7 @@ struct Story {
 /// other.
 Story Tell(Random random, int unsynced_tail) {
   Story story;
-  story.node = std::make_unique<TestNode>(SimDiskOptions{.random = random.Split("disk")});
+  story.node = std::make_unique<TestNode>(SimDiskOptions{.random = random.Split("disk"), .is_lenient = true});
   TestNode& node = *story.node;
   std::unique_ptr<rocksdb::Env> env;
   REQUIRE(
