@@ -56,6 +56,8 @@ struct StoreReport {
   SpaceLevel space = SpaceLevel::kOk;
   std::vector<RegionLoad> loads = {};
   uint32_t leader_rank = 0;  ///< api/leader_rank.h.
+  /// It has deleted its damaged data for lack of room, and has not got all its replicas back yet.
+  bool refilling = false;
 
   friend bool operator==(const StoreReport&, const StoreReport&) = default;
 };

@@ -27,6 +27,7 @@ void Collector::Run() {
   while (true) {
     Status status = MindClock();
     runtime.scheduler.SleepFor(pause_);
+    core_.RepairSmallFiles();
     if (status.ok()) status = RemoveExpired();
     if (status.ok()) status = RemoveOldVersions();
     if (status.ok() && syncs_) status = core_.Sync();

@@ -13,6 +13,7 @@
 #include "runtime/offload.h"
 #include "runtime/runtime.h"
 #include "storage/engine_metrics.h"
+#include "storage/guarded_disk.h"
 #include "storage/rocks/rocks_engine.h"
 
 namespace orrery::embedded {
@@ -38,19 +39,22 @@ Status CoreOptions::Validate() const {
   return Status::Ok();
 }
 
-Core::Core(Runtime& runtime, const CoreOptions& options, std::shared_ptr<Engine> engine)
-    : runtime_(runtime), options_(options), engine_(std::move(engine)) {}
+Core::Core(Runtime& runtime, const CoreOptions& options, std::unique_ptr<GuardedDisk> disk,
+           std::shared_ptr<Engine> engine)
+    : runtime_(runtime), options_(options), disk_(std::move(disk)), engine_(std::move(engine)) {}
 
 Core::~Core() = default;
 
 Result<std::unique_ptr<Core>> Core::Open(Runtime& runtime, const CoreOptions& options, std::shared_ptr<void> world) {
   ORRERY_RETURN_IF_ERROR(options.Validate());
+  auto disk = std::make_unique<GuardedDisk>(runtime.disk);
   Status claimed;
   const uint64_t incarnation = runtime.random.Split("incarnation").NextU64() | 1;
-  runtime.offload.Run(Lane::kBackground, [&] { claimed = ClaimFolder(runtime.disk, options.create, incarnation); });
+  runtime.offload.Run(Lane::kBackground, [&] { claimed = ClaimFolder(*disk, options.create, incarnation); });
   ORRERY_RETURN_IF_ERROR(claimed);
   ORRERY_ASSIGN_OR_RETURN(std::unique_ptr<Engine> engine, OpenRocksEngine(runtime, options.engine));
-  std::unique_ptr<Core> core(new Core(runtime, options, std::move(engine)));
+  std::unique_ptr<Core> core(new Core(runtime, options, std::move(disk), std::move(engine)));
+  core->RepairSmallFiles();  // Takes the copies.
   ORRERY_RETURN_IF_ERROR(core->Start(std::move(world)));
   return core;
 }
@@ -91,9 +95,13 @@ Status Core::Compact() {
                                                  : status;
 }
 
+void Core::RepairSmallFiles() {
+  disk_->Repair(runtime_).IgnoreError();  // It is logged, and tried again by the next call.
+}
+
 Status Core::RaiseFormat() {
   Status raised;
-  runtime_.offload.Run(Lane::kBackground, [&] { raised = RaiseFolderFormat(runtime_.disk, kReservedFormat); });
+  runtime_.offload.Run(Lane::kBackground, [&] { raised = RaiseFolderFormat(*disk_, kReservedFormat); });
   return raised;
 }
 

@@ -7,8 +7,9 @@
 #include "storage/engine_options.h"
 
 namespace orrery {
+class GuardedDisk;
 class MetricsText;
-}
+}  // namespace orrery
 
 namespace orrery::embedded {
 
@@ -48,6 +49,8 @@ class Core {
   Result<Timestamp> Commit(Write write);
   /// Whatever was acknowledged is on the disk on return. Suspends.
   Status Sync() { return committer_->Commit(WriteBatch(), Durability::kSync); }
+  /// Writes the identity file and the key record anew if they are damaged. A failure is logged. Suspends.
+  void RepairSmallFiles();
 
   /// Rewrites all files without what was deleted or replaced, large values included. One call at a time. kNoSpace: the
   /// disk lacks room for that, and writes go on. Other errors as of Engine::Compact. Suspends.
@@ -62,11 +65,12 @@ class Core {
   const std::shared_ptr<Timeline>& timeline() const { return timeline_; }
 
  private:
-  Core(Runtime& runtime, const CoreOptions& options, std::shared_ptr<Engine> engine);
+  Core(Runtime& runtime, const CoreOptions& options, std::unique_ptr<GuardedDisk> disk, std::shared_ptr<Engine> engine);
   Status Start(std::shared_ptr<void> world);
 
   Runtime& runtime_;
   const CoreOptions options_;
+  std::unique_ptr<GuardedDisk> disk_;
   std::shared_ptr<Engine> engine_;
   std::shared_ptr<Timeline> timeline_;
   std::optional<Committer> committer_;

@@ -60,6 +60,18 @@ TEST_CASE_FIXTURE(BackupRig, "Database: an encrypted one needs its key, rotates 
   CHECK(PairsOf(restored->Walk()) == pairs);
 }
 
+TEST_CASE("Database: an identity file or a key record that is damaged while it is open is written anew") {
+  const TestFolder folder;
+  const DatabaseKeys keys{.text = std::string(64, 'a')};
+  for (const char* name : {"IDENT", "ENCRYPTION"}) {
+    const std::unique_ptr<Database> db = Database::OpenEncrypted(folder.path(), keys).value();
+    REQUIRE(db->Put(name, "kept").ok());
+    std::ofstream(folder.path() + "/" + name) << "damaged";
+  }
+  const std::unique_ptr<Database> db = Database::OpenEncrypted(folder.path(), keys).value();
+  CHECK(PairsOf(db->Walk()) == AllPairs{{"ENCRYPTION", "kept"}, {"IDENT", "kept"}});
+}
+
 TEST_CASE_FIXTURE(BackupRig, "Database: full and incremental backups hold one version while others write") {
   std::atomic<int> commits = 0;
   std::jthread writer([&](const std::stop_token& stop) {

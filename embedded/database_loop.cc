@@ -28,7 +28,10 @@ class DatabaseLoop::CoreNode final : public Node {
   }
   void RequestStop() override {
     if (core_ == nullptr) return runtime_.process.Exit(Status::Ok());
-    closing_ = runtime_.domain.Spawn("close", [this] { runtime_.process.Exit(core_->Sync()); });
+    closing_ = runtime_.domain.Spawn("close", [this] {
+      core_->RepairSmallFiles();
+      runtime_.process.Exit(core_->Sync());
+    });
   }
   /// `work` outlives the last copy of `reply`.
   void Run(const std::function<Status(Core&)>& work, LoopThread::Reply<Status> reply) {

@@ -6,9 +6,20 @@
 namespace orrery {
 namespace {
 
+/// How far a store may be filled.
+enum class Filling : uint8_t { kToFullPercent, kRefill };
+
+/// A store that is being rebuilt may have been beyond full_percent before, and must be able to get that far again.
+bool MayRefill(const Outlook& outlook, const RegionReport& report, const StoreOutlook& store) {
+  const StoreReport& own = outlook.view().stores().at(store.life.store).report;
+  const double kept_free = static_cast<double>(own.capacity_bytes) * (100 - outlook.view().config().full_percent) / 100;
+  const bool has_learner = report.region.MemberOn(store.life.store) != nullptr;
+  return own.refilling && (has_learner || store.room + kept_free >= static_cast<double>(report.size_bytes));
+}
+
 /// Why the store cannot get a replica at all; nullptr if it can. A learner that is there already may stay.
 const char* Obstacle(const Outlook& outlook, const RegionReport& report, const std::vector<StoreId>& staying,
-                     const StoreOutlook& store) {
+                     const StoreOutlook& store, Filling filling = Filling::kToFullPercent) {
   const RegionMember* member = report.region.MemberOn(store.life.store);
   if (member != nullptr && (!member->learner || member->life != store.life)) return "has one already";
   if (store.is_low) return "is full";
@@ -16,6 +27,7 @@ const char* Obstacle(const Outlook& outlook, const RegionReport& report, const s
   if (!store.is_heard) return "is silent";
   if (store.is_slow) return "has a slow disk";
   if (outlook.SharesHost(store, staying)) return "is on the host of another replica";
+  if (filling == Filling::kRefill && MayRefill(outlook, report, store)) return nullptr;
   return store.is_full || (member == nullptr && !store.HasRoomFor(report)) ? "is full" : nullptr;
 }
 
@@ -40,14 +52,15 @@ struct Candidate {
 };
 
 /// Those that may receive, where replicas would stand least closely together.
-std::vector<Candidate> Candidates(const Outlook& outlook, const RegionReport& report, const RegionMember* leaving) {
+std::vector<Candidate> Candidates(const Outlook& outlook, const RegionReport& report, const RegionMember* leaving,
+                                  Filling filling) {
   const std::vector<StoreId> staying = VotersBut(report.region, leaving);
   std::vector<StoreId> with = staying;
   with.emplace_back();
   std::vector<Candidate> candidates;
   for (const StoreOutlook& store : outlook.stores()) {
     const RegionMember* member = report.region.MemberOn(store.life.store);
-    if (Obstacle(outlook, report, staying, store) != nullptr) continue;
+    if (Obstacle(outlook, report, staying, store, filling) != nullptr) continue;
     with.back() = store.life.store;
     const Closeness closeness = outlook.ClosenessOf(with);
     if (!candidates.empty() && closeness > candidates.front().closeness) continue;
@@ -95,7 +108,8 @@ Census Count(const Outlook& outlook, const RegionReport& report) {
 
 std::optional<StoreLife> ChoosePlace(const Outlook& outlook, const RegionReport& report, const RegionMember* leaving,
                                      uint32_t moves, Reasons& reasons) {
-  const std::vector<Candidate> candidates = Candidates(outlook, report, leaving);
+  std::vector<Candidate> candidates = Candidates(outlook, report, leaving, Filling::kToFullPercent);
+  if (candidates.empty() && leaving == nullptr) candidates = Candidates(outlook, report, leaving, Filling::kRefill);
   if (candidates.empty()) {
     reasons.Add([&] { return "No store can take another replica: " + Obstacles(outlook, report, leaving) + "."; });
     return std::nullopt;

@@ -28,7 +28,7 @@ std::vector<StoreId> VotersBut(const Region& region, const RegionMember* leaving
 /// The store that shall get another replica of the region, `leaving` (may be nullptr) being about to go: among those
 /// that may receive, where replicas stand least closely together; then a learner that is there already, then a
 /// matching shard, then the emptiest. Nothing if there is no such store, or if it or the leader's store is busy with
-/// `moves` others.
+/// `moves` others. A missing replica that has no other place may fill a refilling store beyond PdConfig::full_percent.
 std::optional<StoreLife> ChoosePlace(const Outlook& outlook, const RegionReport& report, const RegionMember* leaving,
                                      uint32_t moves, Reasons& reasons);
 

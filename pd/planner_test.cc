@@ -53,6 +53,22 @@ TEST_CASE("Planner: a missing replica comes as a learner, and then votes") {
   CHECK(Says(cluster, 2, "it has 2 replicas of 3"));
 }
 
+TEST_CASE("Planner: a missing replica without another place fills a refilling store up to its reserve") {
+  ViewBuilder cluster;
+  cluster.Store(1).Store(2).Store(3).Region(2, {1, 2}, 64);
+  const auto steps_with = [&](uint64_t free_mebibytes, bool refilling) {
+    const StoreReport report{
+        .life = On(3), .capacity_bytes = 1000 << 20, .free_bytes = free_mebibytes << 20, .refilling = refilling};
+    REQUIRE(cluster.view.HearStore(report).ok());
+    return Steps(cluster, 2);
+  };
+  CHECK(steps_with(70, false).empty());
+  CHECK(steps_with(60, true).empty());
+  CHECK(steps_with(70, true) == StepList{AddLearner(On(3)), Promote(On(3))});
+  cluster.Store(4);
+  CHECK(steps_with(70, true) == StepList{AddLearner(On(4)), Promote(On(4))});
+}
+
 TEST_CASE("Planner: a repair does not wait for a split that was asked for") {
   ViewBuilder cluster;
   cluster.Store(1).Store(2).Store(3).Region(2, {1, 2});

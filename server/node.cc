@@ -10,6 +10,7 @@
 #include "runtime/clock.h"
 #include "runtime/fiber/domain.h"
 #include "runtime/log.h"
+#include "runtime/offload.h"
 #include "runtime/process.h"
 #include "runtime/rpc/rpc_transport.h"
 #include "runtime/runtime.h"
@@ -19,6 +20,8 @@
 #include "server/node_layers.h"
 #include "server/node_time.h"
 #include "server/store/duplicate_search.h"
+#include "storage/damage_record.h"
+#include "storage/guarded_disk.h"
 #include "storage/store_directory.h"
 
 namespace orrery {
@@ -29,10 +32,20 @@ Duration PauseMax(const RegionOptions& options) {
   return std::max<Duration>(options.tick * options.raft.election_ticks, seconds(1));
 }
 
+Runtime WithDisk(const Runtime& below, Disk& disk) {
+  return {below.scheduler, below.domain, below.clock,     below.random, below.network, below.streams, disk,
+          below.offload,   below.rocks,  below.addresses, below.probes, below.log,     below.process};
+}
+
 class StoreNode final : public Node {
  public:
   StoreNode(Runtime& runtime, const StoreConfig& config)
-      : links_(runtime), runtime_(links_.runtime()), config_(config), directory_(runtime_) {
+      : disk_(runtime.disk),
+        guarded_(WithDisk(runtime, disk_)),
+        links_(guarded_),
+        runtime_(links_.runtime()),
+        config_(config),
+        directory_(runtime_) {
     runtime_.process.memory().set_limit(config_.options.memory_bytes);
     main_ = runtime_.domain.Spawn("node", [this] { Boot(); });
   }
@@ -64,6 +77,7 @@ class StoreNode final : public Node {
     const Result<StoreData*> data = Open();
     if (!data.ok()) {
       ORRERY_LOG(runtime_.log, LogLevel::kError, "node", "cannot start: {}", data.status().ToString());
+      if (data.code() == StatusCode::kCorruption && dispensable_ == Dispensable::kAfterMaintenance) GiveUpData();
       return runtime_.process.Exit(data.status());
     }
     if (stopping_) return;
@@ -73,13 +87,28 @@ class StoreNode final : public Node {
     if (!serves.ok()) runtime_.process.Exit(serves);
   }
 
+  /// Data that cannot be opened helps no region through another store's maintenance, and that store may be waiting for
+  /// this one. The next start completes the quarantine. Suspends.
+  void GiveUpData() {
+    if (AskIfDispensable(runtime_, config_, transport()) == Dispensable::kNo) return;
+    ORRERY_PROBE(runtime_.probes, "server.damage.cannot_start");
+    Status begun;
+    runtime_.offload.Run(Lane::kBackground, [&] { begun = BeginQuarantine(disk_, directory_.ident()); });
+    ORRERY_LOG(runtime_.log, LogLevel::kWarn, "node", "{}",
+               begun.ok() ? "the damaged data cannot be opened, so the rebuild does not wait for the maintenance to end"
+                          : "the damaged data cannot be put in quarantine: " + begun.ToString());
+  }
+
   /// The loaded data, which the node owns. Suspends.
   Result<StoreData*> Open() {
     ORRERY_RETURN_IF_ERROR(config_.Validate());
     stalls_.emplace(runtime_, PauseMax(config_.options.region));  // Requests can pile up in a pause of the start, too.
     // Connections are accepted already. Without a transport their requests would be dropped, not refused.
     if (config_.options.eager_start) transport();
-    const std::function<bool()> ask = [this] { return AskIfDispensable(runtime_, config_, transport()); };
+    const std::function<bool()> ask = [this] {
+      dispensable_ = AskIfDispensable(runtime_, config_, transport());
+      return dispensable_ == Dispensable::kYes;
+    };
     ORRERY_RETURN_IF_ERROR(OpenStatusAddress().Wrap("status_address"));
     ORRERY_RETURN_IF_ERROR(directory_.Open({.cluster = ToString(config_.cluster),
                                             .store = config_.store,
@@ -95,6 +124,7 @@ class StoreNode final : public Node {
         data_.emplace(StoreData::Parts{.runtime = runtime_,
                                        .config = config_,
                                        .directory = directory_,
+                                       .disk = disk_,
                                        .time = time_,
                                        .links = links_,
                                        .driver_hint = FindDriver(runtime_, config_, directory_.logs().Groups())});
@@ -120,6 +150,7 @@ class StoreNode final : public Node {
     if (serving_) {
       serving_->services.Stop(patience);
       if (!serving_->protocols.Drain(patience)) ORRERY_PROBE(runtime_.probes, "server.node.stop_impatient");
+      disk_.Repair(runtime_).IgnoreError();  // The next start needs these files. A failure is logged.
     }
     runtime_.process.Exit(reason.ok() ? directory_.Flush() : reason);
   }
@@ -134,10 +165,13 @@ class StoreNode final : public Node {
     StoreProtocols protocols;
   };
 
+  GuardedDisk disk_;
+  Runtime guarded_;
   LinkNetwork links_;
   Runtime& runtime_;
   const StoreConfig config_;
   bool stopping_ = false;
+  Dispensable dispensable_ = Dispensable::kNo;  ///< As of this start, if the store is damaged.
 
   // Each uses only those above it.
   KnownTime time_;

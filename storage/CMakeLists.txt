@@ -7,7 +7,7 @@ orrery_library(orrery_storage
     data_format.cc rocks/rocks_maintenance.cc store_directory.cc
     rocks/compaction_guard.cc engine.cc cache/gap_iterator.cc cache/known_gaps.cc cache/newest_versions.cc cache/read_caches.cc
     rocks/entry_tree.cc cache/read_cache_audit.cc rocks/tree_memtable.cc
-    rocks/blob_check.cc damage_record.cc rocks/manifest.cc rocks/rocks_scrub.cc wal/synced_sizes.cc
+    rocks/blob_check.cc damage_record.cc guarded_disk.cc rocks/manifest.cc rocks/rocks_scrub.cc wal/synced_sizes.cc
     journal/format.cc journal/log_rows.cc journal/reader.cc journal/writer.cc rocks/rocks_journal.cc rocks/rocks_wal.cc
     rocks/manifest_guard.cc rocks/torn_manifest.cc
   LIBRARIES orrery_runtime orrery_fiber ${ORRERY_ROCKSDB_LIBRARY}

@@ -12,8 +12,6 @@ namespace {
 
 constexpr size_t kDamageMessageBytesMax = 2000;
 constexpr std::string_view kQuarantinePrefix = "damaged-";
-/// The folder while it is being filled. Its identity file is the point of no return.
-constexpr char kOpenQuarantine[] = "quarantine.tmp";
 
 std::string InOpenQuarantine(std::string_view name) {
   return fmt::format("{}/{}", kOpenQuarantine, name);

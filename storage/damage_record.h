@@ -16,6 +16,8 @@ class Disk;
 
 /// Holds the message of the first damage that was found.
 inline constexpr char kDamageFile[] = "DAMAGED";
+/// A quarantine folder while it is being filled. Its identity file is the point of no return.
+inline constexpr char kOpenQuarantine[] = "quarantine.tmp";
 
 /// Ends the message of a store whose files are sound, but whose replica was outvoted.
 inline constexpr std::string_view kOutvoted = "differs from the majority";

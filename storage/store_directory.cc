@@ -100,22 +100,7 @@ void StoreDirectory::NoteDamage(const Status& damage) {
              written.ok() ? "" : "; that cannot be recorded: " + written.ToString());
 }
 
-Status StoreDirectory::RepairIdent() {
-  const MutexLock lock(ident_writes_);
-  Status status;
-  bool is_damaged = false;
-  runtime_.offload.Run(Lane::kBackground, [&] {
-    const Result<std::optional<StoreIdent>> found = ReadStoreIdent(runtime_.disk);
-    is_damaged = found.ok() ? !found->has_value() : found.code() == StatusCode::kCorruption;
-    status = is_damaged ? runtime_.disk.WriteFileDurably(kStoreIdentFile, EncodeStoreIdent(ident_)) : found.status();
-  });
-  if (is_damaged)
-    ORRERY_LOG(runtime_.log, LogLevel::kWarn, "storage", "{} was damaged: writing it anew", kStoreIdentFile);
-  return status;
-}
-
 Status StoreDirectory::RaiseFormat(uint32_t format) {
-  const MutexLock lock(ident_writes_);
   ORRERY_ASSERT(format > ident_.format);
   ORRERY_RETURN_IF_ERROR(CheckStoreFormat(format, format_max_));
   StoreIdent raised = ident_;

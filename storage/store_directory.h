@@ -5,7 +5,6 @@
 #include <optional>
 #include <string>
 
-#include "runtime/fiber/mutex.h"
 #include "storage/committer.h"
 #include "storage/engine.h"
 #include "storage/engine_options.h"
@@ -54,11 +53,10 @@ class StoreDirectory {
   void NoteDamage(const Status& damage);
   /// The message of the damage that this or an earlier process has found; nullopt if there is none.
   const std::optional<std::string>& damage() const { return damage_; }
-  /// Writes the identity file anew unless it is intact. Errors of the disk. Suspends. Requires: Open succeeded.
-  Status RepairIdent();
 
-  /// Require: Open succeeded.
+  /// Requires: Open succeeded, or got as far as to call `may_quarantine`.
   const StoreIdent& ident() const { return ident_; }
+  /// Require: Open succeeded.
   Engine& engine() { return *engine_; }
   Committer& committer() { return *committer_; }
   LogStore& logs() { return *logs_; }
@@ -69,7 +67,6 @@ class StoreDirectory {
 
   Runtime& runtime_;
   std::optional<std::string> damage_;
-  Mutex ident_writes_;
   StoreIdent ident_;
   uint32_t format_max_ = kStoreFormatMax;
   std::unique_ptr<Engine> engine_;

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <CLI/CLI.hpp>
+#include <algorithm>
 #include <memory>
 #include <nlohmann/json.hpp>
 #include <optional>
@@ -13,6 +14,7 @@
 #include "cli/common/output.h"
 #include "cli/common/pd_session.h"
 #include "runtime/fiber/scheduler.h"
+#include "runtime/fiber/task_group.h"
 #include "runtime/rpc/rpc_client.h"
 #include "runtime/runtime.h"
 #include "server/health/diagnosis.h"
@@ -147,11 +149,48 @@ Status AskForMaintenance(Session& session, StoreId store, bool on) {
   return set.Wrap("store " + ToString(store));
 }
 
+/// Asks all at once, so that one that is down does not keep the others from hearing of it. The first failure names
+/// the stores that have changed. Suspends.
+Status AskAllForMaintenance(Session& session, const std::vector<StoreId>& stores, bool on) {
+  std::vector<Status> answers(stores.size());
+  TaskGroup tasks(session.runtime.domain, "maintenance", stores.size());
+  for (size_t i = 0; i < stores.size(); ++i) {
+    tasks.Spawn({"store", i}, [&, i] { answers[i] = AskForMaintenance(session, stores[i], on); });
+  }
+  tasks.JoinAll();
+  const auto failure = std::ranges::find_if_not(answers, &Status::ok);
+  if (failure == answers.end()) return Status::Ok();
+  std::string message(failure->message());
+  for (size_t i = 0; i < stores.size(); ++i) {
+    if (answers[i].ok()) message += fmt::format("; store {} is {}in maintenance", stores[i].value(), on ? "" : "not ");
+  }
+  return Status(failure->code(), message);
+}
+
+/// As StoppingWith, without the other stores of the machine that the cluster does not have. To begin a maintenance,
+/// those that are known to be down are left out too, since they lead nothing. Suspends.
+Result<std::vector<StoreId>> StoresToMaintain(Session& session, StoreId store, bool begins) {
+  std::vector<StoreId> stores = StoppingWith(session.cluster, store);
+  if (stores.size() == 1 && session.cluster.Find(store) != nullptr) return stores;
+  ORRERY_ASSIGN_OR_RETURN(const ClusterFindings findings, SurveyWithStore(session, store));
+  std::erase_if(stores, [&](StoreId other) {
+    const StoreFindings* const found = findings.Find(other);
+    if (other == store || (found != nullptr && found->reached.ok())) return false;
+    const bool is_down = found != nullptr && (found->overview.condition() == StoreCondition::kSilent ||
+                                              found->overview.condition() == StoreCondition::kDown);
+    const bool is_unknown = findings.IsUnknownToPd(other) && !session.cluster.placement.Has(other);
+    if (!is_unknown && !(begins && is_down)) return false;
+    Print(stderr, "warning: store {} is skipped, because it is {}\n", other.value(),
+          is_unknown ? "not registered" : "down");
+    return true;
+  });
+  return stores;
+}
+
 Status SetMaintenance(Session& session, HealthArguments& arguments) {
   const StoreId store(arguments.store);
-  if (session.cluster.Find(store) == nullptr) ORRERY_RETURN_IF_ERROR(SurveyWithStore(session, store).status());
-  const std::vector<StoreId> stores = StoppingWith(session.cluster, store);
-  for (const StoreId each : stores) ORRERY_RETURN_IF_ERROR(AskForMaintenance(session, each, !arguments.end));
+  ORRERY_ASSIGN_OR_RETURN(const std::vector<StoreId> stores, StoresToMaintain(session, store, !arguments.end));
+  ORRERY_RETURN_IF_ERROR(AskAllForMaintenance(session, stores, !arguments.end));
   const bool waits = !arguments.end && !arguments.no_wait;
   for (size_t i = 0; waits && i < stores.size(); ++i) ORRERY_RETURN_IF_ERROR(AwaitNoLeaders(session, stores[i]));
   if (session.json) {
@@ -174,7 +213,12 @@ Result<ClusterFindings> SurveyCluster(Session& session) {
                         .pd = pd ? &*pd : nullptr,
                         .patience = std::min(ClusterSurvey::kPatience, session.timeout / 2)});
   survey.Run();
-  const ClusterFindings& findings = survey.findings();
+  ClusterFindings findings = survey.findings();
+  for (const ClusterStore& store : session.cluster.stores) {
+    // Members of the placement driver are known as its voters.
+    if (session.cluster.placement.Has(store.id) || !store.stores_data) continue;
+    findings.listed.push_back({.id = store.id, .is_further_shard = store.shard > 0});
+  }
   // Such a caller must not be told that stores are down.
   if (IsAccessDenied(findings.pd_reached)) return findings.pd_reached;
   for (const StoreFindings& store : findings.stores) {

@@ -36,7 +36,8 @@ struct MaintenanceArguments {
 /// What to print about a store that did as it was asked.
 using StoreTask = std::function<Result<std::string>(StoreId, nlohmann::json& row)>;
 
-/// The listed stores, and those that have joined since if the cluster answers. Suspends.
+/// The listed stores. If the cluster answers, with those that have joined since, and without those that were removed
+/// and shards that have not registered yet. Suspends.
 Result<std::set<StoreId>> ChosenStores(Session& session, const MaintenanceArguments& arguments) {
   std::set<StoreId> stores;
   for (const ClusterStore& store : session.cluster.stores) stores.insert(store.id);
@@ -50,6 +51,9 @@ Result<std::set<StoreId>> ChosenStores(Session& session, const MaintenanceArgume
   } else {
     PdClient pd(session.runtime, session.rpc, WhomToAsk(session.cluster));
     const PdOverview overview = pd.Overview(soon).value_or(PdOverview());
+    for (const ClusterStore& store : session.cluster.stores) {
+      if (store.shard > 0 && !overview.stores.empty()) stores.erase(store.id);
+    }
     for (const StoreOverview& store : overview.stores) {
       stores.insert(store.store);
       session.runtime.addresses.AddFallback(NodeIdOf(store.store), store.address);

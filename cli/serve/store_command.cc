@@ -258,20 +258,22 @@ Status RunStoreOnce(const StoreArguments& arguments, bool& starts_again) {
   WarnOfOpenPorts(process->runtime().log, config, options);
   if (lacks_tikv_address) ORRERY_RETURN_IF_ERROR(RememberTikvAddress(config, options.data_directory));
   ORRERY_ASSIGN_OR_RETURN(Runtime* const client, process->AddClient(SearchOptions(cluster, config.store)));
-  const auto is_marked = [&] {
+  const auto has = [&](const char* name) {
     std::error_code absent;
-    return std::filesystem::exists(options.data_directory + "/" + kDamageFile, absent);
+    return std::filesystem::exists(options.data_directory + "/" + name, absent);
   };
+  const bool had_given_up = has(kOpenQuarantine);
   // A store that is known to be damaged and does not open ends for good: its supervisor decides when to try again.
-  bool is_news = !is_marked();
+  bool is_news = !has(kDamageFile);
   config.on_directory_open = [&is_news, earlier = config.on_directory_open] {
     is_news = true;
     return earlier ? earlier() : Status::Ok();
   };
   const Status status =
       process->Run([&](Runtime& runtime) { return CreateNode(runtime, config, *client, options.listen_address); });
-  starts_again = status.code() == StatusCode::kCorruption && config.RebuildsIfDamaged() && is_news && is_marked() &&
-                 !process->stop_requested();
+  is_news |= !had_given_up && has(kOpenQuarantine);
+  starts_again = status.code() == StatusCode::kCorruption && config.RebuildsIfDamaged() && is_news &&
+                 has(kDamageFile) && !process->stop_requested();
   return status.Wrap("data directory " + options.data_directory);
 }
 

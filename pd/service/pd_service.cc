@@ -65,6 +65,7 @@ Result<clusterpb::ReportStoreResponse> ServeReportStore(PdLeader& leader,
   ORRERY_ASSIGN_OR_RETURN(StoreReport report, DecodePd<StoreReport>(request.report()));
   report.disk_slow = request.disk_slow();
   report.leader_rank = request.leader_rank();
+  report.refilling = request.refilling();
   report.space = SpaceLevelOf(request.space_level());
   for (const clusterpb::RegionLoad& load : request.loads()) {
     report.loads.push_back({.region = RegionId(load.region()),

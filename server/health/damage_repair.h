@@ -3,6 +3,7 @@
 #include <functional>
 #include <set>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "runtime/fiber/task.h"
@@ -16,13 +17,23 @@ class RpcTransport;
 class SpaceWatch;
 class StoreDirectory;
 
+enum class Dispensable : uint8_t {
+  kNo,
+  kAfterMaintenance,  ///< Only while a store that is in maintenance keeps running.
+  kYes,
+};
+
 /// For StoreDirectoryOptions::may_quarantine: whether the cluster does without this store's replicas. The store must
-/// not be serving, so that of two stores which ask at once, at least one finds the other missing. Suspends, for
-/// seconds.
-bool AskIfDispensable(Runtime& runtime, const StoreConfig& config, RpcTransport& transport);
+/// not be serving, so that of two stores which ask at once, at least one finds the other missing. For the same reason,
+/// either this store sees that another one is in maintenance, or `ctl store can-stop` finds this one missing. Suspends,
+/// for seconds.
+Dispensable AskIfDispensable(Runtime& runtime, const StoreConfig& config, RpcTransport& transport);
+
+/// Ends the reason with which DamageRepair stops a store.
+inline constexpr std::string_view kRestartsToRebuild = "; the next start rebuilds the store";
 
 /// Has a store that serves with damaged data restarted once it is dispensable, and removes the quarantines of earlier
-/// incarnations once their regions are rebuilt. Owned by the node. Nothing here suspends.
+/// incarnations once their regions are rebuilt or need the space. Owned by the node. Nothing here suspends.
 class DamageRepair {
  public:
   /// The references outlive it.
@@ -32,7 +43,7 @@ class DamageRepair {
     StoreDirectory& directory;
     const Store& store;
     const LinkTable& links;
-    const SpaceWatch& space;
+    SpaceWatch& space;
     RpcClient& rpc;
     PdClient* pd;  ///< Null in a cluster without a placement driver, where nothing is repaired.
     /// Stops the store gracefully, and ends the process with this reason. Must not suspend.
@@ -46,6 +57,9 @@ class DamageRepair {
 
  private:
   void Run();
+  bool MayRestart();
+  void FollowRebuild();
+  void SetRefilling(bool refilling);
   bool Holds(FunctionRef<bool(const ClusterFindings&)> rule);
   void RemoveQuarantines();
   bool rebuilds() const { return parts_.pd != nullptr && parts_.config.RebuildsIfDamaged(); }
@@ -53,6 +67,8 @@ class DamageRepair {
   const Parts parts_;
   std::vector<std::string> quarantines_;
   std::set<std::string> kept_;  ///< Those that only an operator removes.
+  bool is_postponed_ = false;   ///< As Activity.rebuild_postponed.
+  bool is_restarting_ = false;
   Task loop_;
 };
 

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <functional>
+#include <iterator>
 #include <map>
 #include <set>
 #include <utility>
@@ -11,6 +12,7 @@
 #include "api/pd_reports.h"
 #include "runtime/base/escape.h"
 #include "server/health/replica_census.h"
+#include "server/health/unfinished_work.h"
 
 namespace orrery {
 namespace {
@@ -74,7 +76,7 @@ void CheckReplicas(const ClusterFindings& findings, const ReplicaCensus& census,
           {Severity::kWarning, "missing_replicas",
            fmt::format("{} of {} replicas for {}{}", group.useful.size(), wanted, group.Name(), Absentees(group)),
            group.voters.size() < wanted
-               ? "add a store; `ctl region why` explains what a repair waits for"
+               ? "`ctl region why` explains what a repair waits for; add a store if none can take the replica"
                : "start or replace stores that are down, and stop no others until they have caught up"});
     }
   }
@@ -101,6 +103,25 @@ void CheckPresence(const StoreFindings& store, const ReplicaCensus& census, bool
                       "start it; if it is lost for good, replace it as docs/operate/recovery.md describes"});
 }
 
+void CheckListedStores(const ClusterFindings& findings, Problems& problems) {
+  for (const ListedStore& store : findings.listed) {
+    const uint64_t id = store.id.value();
+    if (!findings.IsUnknownToPd(store.id)) continue;
+    if (!findings.removed.contains(store.id)) {
+      problems.push_back(
+          {Severity::kWarning, "store_not_registered",
+           fmt::format("store {} is listed in the cluster file, but has never registered", id),
+           store.is_further_shard
+               ? "restart `orrery host` on its machine; if the shard stays down, the log there says why"
+               : "start it with --new, and check its log; if it is not wanted, take it out of the file"});
+    } else if (store.is_further_shard) {
+      problems.push_back({Severity::kNotice, "shard_removed",
+                          fmt::format("store {} is listed as a shard, but was removed and cannot start again", id),
+                          "lower `shards`, or give the shard a new id in `shard_ids`"});
+    }
+  }
+}
+
 void CheckFitness(uint64_t id, const clusterpb::Fitness& fitness, Problems& problems) {
   if (fitness.disk_slow()) {
     problems.push_back({Severity::kWarning, "disk_stalled", fmt::format("store {} has overdue fsyncs", id),
@@ -123,19 +144,23 @@ void CheckDamage(const ClusterFindings& findings, const StoreFindings& store, Pr
   const uint64_t id = store.overview.store.value();
   const clusterpb::Activity& activity = *store.activity();
   if (store.process->fitness().damaged()) {
-    const std::vector<std::string> obstacles = ObstaclesToStopping(findings, store.overview.store);
+    const std::vector<std::string> obstacles = ObstaclesToStopping(findings, store.overview.store, Departure::kRebuild);
     std::string remedy = "check its disk, and replace the store as docs/operate/recovery.md describes";
     if (activity.rebuilds_damaged()) remedy = "check its disk; it rebuilds itself from the other stores";
     if (!obstacles.empty()) remedy = "keep its directory; it cannot be rebuilt yet, because " + obstacles.front();
     problems.push_back({Severity::kWarning, "damaged_store",
                         fmt::format("store {} is damaged: {}", id, EscapeLine(activity.damage())), remedy});
   }
+  if (!activity.unrepaired_file().empty()) {
+    problems.push_back({Severity::kWarning, "damaged_file",
+                        fmt::format("on store {}, {}", id, EscapeLine(activity.unrepaired_file())),
+                        "keep the store running, and make its disk writable; it tries again every minute"});
+  }
   for (const std::string& folder : activity.quarantines()) {
     problems.push_back({Severity::kNotice, "rebuilding",
                         fmt::format("store {} was damaged, and keeps its old data in {}", id, Printable(folder)),
-                        "check its disk; the folder is removed once all regions have their replicas, unless a replica "
-                        "differed from the "
-                        "majority: then see docs/operate/recovery.md"});
+                        "check its disk; the folder is removed once all regions have their replicas or need its space, "
+                        "unless a replica differed from the majority: then see docs/operate/recovery.md"});
   }
   for (const uint64_t region : activity.differing_regions()) {
     problems.push_back(
@@ -216,8 +241,40 @@ void CheckLinks(const ClusterFindings& findings, Problems& problems) {
   }
 }
 
+/// The other stores that answer now but may not be counted on, each with the reason.
+using Unreliable = std::map<StoreId, std::string_view>;
+
+Unreliable UnreliableFor(const ClusterFindings& findings, StoreId store, Departure departure) {
+  Unreliable unreliable;
+  for (const StoreFindings& other : findings.stores) {
+    if (other.overview.store == store || other.activity() == nullptr) continue;
+    const clusterpb::Fitness& fitness = other.process->fitness();
+    const bool rebuilds = other.activity()->rebuilds_damaged() && !other.activity()->rebuild_postponed();
+    if (departure == Departure::kStop && fitness.damaged() && rebuilds) {
+      unreliable[other.overview.store] = "is damaged, and about to be rebuilt";
+    }
+    if (departure == Departure::kRebuild && fitness.maintenance())
+      unreliable[other.overview.store] = "is in maintenance";
+  }
+  return unreliable;
+}
+
+void CheckMajority(const RegionGroup& group, StoreId store, const Unreliable& unreliable,
+                   std::vector<std::string>& obstacles) {
+  size_t left = group.useful.size() - group.useful.count(store);
+  std::string reasons = Absentees(group);
+  for (const auto& [other, reason] : unreliable) {
+    if (!group.useful.contains(other)) continue;
+    --left;
+    reasons += fmt::format("; store {} {}", other.value(), reason);
+  }
+  if (2 * left > group.voters.size()) return;
+  obstacles.push_back(fmt::format("{} would keep {} of {} voters{}", group.Name(), left, group.voters.size(), reasons));
+}
+
 /// A store that no other one could replace as a relay holds the cluster together.
-void CheckRelaying(const ClusterFindings& findings, StoreId store, std::vector<std::string>& obstacles) {
+void CheckRelaying(const ClusterFindings& findings, StoreId store, const Unreliable& unreliable,
+                   std::vector<std::string>& obstacles) {
   const Links links = LinksOf(findings);
   const auto works = [&links](uint64_t from, uint64_t to) {
     const auto link = links.find({from, to});
@@ -232,7 +289,8 @@ void CheckRelaying(const ClusterFindings& findings, StoreId store, std::vector<s
   for (const std::pair<uint64_t, uint64_t>& ends : broken) {
     const auto could_relay = [&](const StoreFindings& other) {
       const uint64_t relay = other.overview.store.value();
-      return relay != store.value() && works(relay, ends.first) && works(relay, ends.second);
+      return relay != store.value() && !unreliable.contains(other.overview.store) && works(relay, ends.first) &&
+             works(relay, ends.second);
     };
     if (std::ranges::any_of(findings.stores, could_relay)) continue;
     obstacles.push_back(fmt::format("the link between stores {} and {} is broken, and no other store could relay",
@@ -305,6 +363,7 @@ std::vector<Problem> Diagnose(const ClusterFindings& findings) {
     CheckResources(store.overview.store.value(), store.process->activity(), problems);
     if (store.activity() != nullptr) CheckDamage(findings, store, problems);
   }
+  CheckListedStores(findings, problems);
   CheckReplicas(findings, census, problems);
   const auto is_new = [](const StoreFindings& store) { return store.activity() != nullptr || !store.reached.ok(); };
   const auto holds_data = [](const RegionGroup& group) { return !group.placement_driver; };
@@ -316,12 +375,14 @@ std::vector<Problem> Diagnose(const ClusterFindings& findings) {
   CheckLinks(findings, problems);
   CheckClocks(findings, problems);
   CheckZones(findings, census, problems);
+  std::ranges::move(DiagnoseUnfinishedWork(findings), std::back_inserter(problems));
   std::ranges::stable_sort(problems, std::greater(), &Problem::severity);
   return problems;
 }
 
-std::vector<std::string> ObstaclesToStopping(const ClusterFindings& findings, StoreId store) {
+std::vector<std::string> ObstaclesToStopping(const ClusterFindings& findings, StoreId store, Departure departure) {
   std::vector<std::string> obstacles;
+  const Unreliable unreliable = UnreliableFor(findings, store, departure);
   const ReplicaCensus census = CountReplicas(findings);
   if (!findings.pd_reached.ok()) obstacles.emplace_back("the placement driver does not answer");
   if (census.groups.empty()) obstacles.emplace_back("no store reports the state of its regions");
@@ -329,18 +390,16 @@ std::vector<std::string> ObstaclesToStopping(const ClusterFindings& findings, St
   for (const RegionGroup& group : Merged(census.groups)) {
     if (!group.led && !group.placement_driver) unseen -= std::min(unseen, group.regions);
     if (!group.voters.contains(store)) continue;
-    const size_t left = group.useful.size() - group.useful.count(store);
     if (!group.led) {
       obstacles.push_back("no leader for " + group.Name() + Absentees(group));
     } else if (group.joint) {
       obstacles.push_back("the voters of " + group.Name() + " are changing");
-    } else if (2 * left <= group.voters.size()) {
-      obstacles.push_back(
-          fmt::format("{} would keep {} of {} voters{}", group.Name(), left, group.voters.size(), Absentees(group)));
+    } else {
+      CheckMajority(group, store, unreliable, obstacles);
     }
   }
   if (unseen > 0) obstacles.push_back(fmt::format("no leader reports {} of the regions", unseen));
-  CheckRelaying(findings, store, obstacles);
+  CheckRelaying(findings, store, unreliable, obstacles);
   return obstacles;
 }
 

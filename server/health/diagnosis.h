@@ -27,8 +27,16 @@ struct Problem {
 /// The worst first. Empty for a healthy cluster.
 std::vector<Problem> Diagnose(const ClusterFindings& findings);
 
-/// What would lose its majority if `store` stopped now, in sentences; also what keeps this from being known. Empty if
-/// the store may stop. Only voters that answer and are caught up count.
-std::vector<std::string> ObstaclesToStopping(const ClusterFindings& findings, StoreId store);
+/// Why a store leaves, which decides whom it may count on meanwhile.
+enum class Departure : uint8_t {
+  kStop,     ///< An operator stops it. A damaged store that may give up its data at any moment does not count.
+  kRebuild,  ///< It gives up its data. A store in maintenance, which may stop at any moment, does not count.
+  kFailure,  ///< It cannot serve in any case, so all others count.
+};
+
+/// What would lose its majority if `store` left now, in sentences; also what keeps this from being known. Empty if
+/// the store may leave. Only voters that answer and are caught up count.
+std::vector<std::string> ObstaclesToStopping(const ClusterFindings& findings, StoreId store,
+                                             Departure departure = Departure::kStop);
 
 }  // namespace orrery

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "server/health/diagnosis.h"
 #include "server/health/replica_census.h"
 
 namespace orrery {
@@ -27,9 +26,16 @@ bool HoldsForAllRegions(const ClusterFindings& findings, FunctionRef<bool(const 
 
 }  // namespace
 
-bool IsDispensable(const ClusterFindings& findings, StoreId store) {
+bool IsDispensable(const ClusterFindings& findings, StoreId store, Departure departure) {
   return HoldsForAllRegions(findings, [](const RegionGroup&) { return true; }) &&
-         ObstaclesToStopping(findings, store).empty();
+         ObstaclesToStopping(findings, store, departure).empty();
+}
+
+bool AwaitsMaintenance(const ClusterFindings& findings, StoreId store) {
+  const auto is_in_maintenance = [store](const StoreFindings& other) {
+    return other.overview.store != store && other.process && other.process->fitness().maintenance();
+  };
+  return std::ranges::any_of(findings.stores, is_in_maintenance) && !IsDispensable(findings, store);
 }
 
 bool IsNextToRebuild(const ClusterFindings& findings, StoreId store) {
@@ -54,11 +60,27 @@ bool IsRebuilt(const ClusterFindings& findings, const StoreLife& self) {
          });
 }
 
-bool HasSoundCopies(const ClusterFindings& findings, StoreId store) {
-  const auto is_sound = [&](StoreId other) { return other != store && !IsDamaged(findings.Find(other)); };
+bool HasSpareCopies(const ClusterFindings& findings, StoreId store) {
+  const auto is_sound = [&](StoreId holder) { return !IsDamaged(findings.Find(holder)); };
   return HoldsForAllRegions(findings, [&](const RegionGroup& group) {
-    return std::ranges::count_if(group.useful, is_sound) >= 2 || !group.voters.contains(store);
+    if (group.placement_driver && !group.voters.contains(store)) return true;
+    return group.useful.size() >= 2 && std::ranges::any_of(group.useful, is_sound);
   });
+}
+
+bool LacksRoomToRebuild(const ClusterFindings& findings, const StoreLife& self, uint32_t full_percent) {
+  const StoreFindings* const own = findings.Find(self.store);
+  if (own == nullptr || own->activity() == nullptr || own->activity()->capacity_bytes() == 0) return false;
+  uint64_t wanted_bytes = 0;
+  for (const RegionOverview& each : findings.regions) {
+    const RegionMember* const member = each.region.MemberOn(self.store);
+    const auto voters = static_cast<size_t>(std::ranges::count(each.region.members, false, &RegionMember::learner));
+    const bool may_come = member == nullptr ? voters < findings.replicas : member->life != self;
+    if (may_come) wanted_bytes = std::max(wanted_bytes, each.size_bytes);
+  }
+  // One percent early, because the placement driver has measurements of another moment.
+  const uint64_t kept_free_bytes = own->activity()->capacity_bytes() / 100 * (101 - std::min(full_percent, 100U));
+  return own->activity()->free_bytes() <= kept_free_bytes + wanted_bytes;
 }
 
 }  // namespace orrery

@@ -21,6 +21,7 @@
 
 namespace orrery {
 
+class GuardedDisk;
 class StoreDirectory;
 
 /// The first of a store's three layers: its Raft groups, the state that their leaders keep, and the policies that it
@@ -32,6 +33,7 @@ class StoreData {
     Runtime& runtime;
     const StoreConfig& config;
     StoreDirectory& directory;  ///< Must be open.
+    GuardedDisk& disk;          ///< The runtime's.
     KnownTime& time;
     LinkNetwork& links;
     std::optional<DriverHint> driver_hint;  ///< nullopt: the cluster has no placement driver.
@@ -71,6 +73,7 @@ class StoreData {
   Runtime& runtime() { return parts_.runtime; }
   const StoreConfig& config() const { return parts_.config; }
   StoreDirectory& directory() { return parts_.directory; }
+  GuardedDisk& disk() { return parts_.disk; }
   KnownTime& time() { return parts_.time; }
   LinkNetwork& links() { return parts_.links; }
   bool started_in_maintenance() const { return started_in_maintenance_; }

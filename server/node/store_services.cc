@@ -61,14 +61,18 @@ StoreServices::StoreServices(StoreData& data, RpcTransport& transport, StallWatc
                 .describe_damage =
                     [this](clusterpb::Activity& activity) {
                       repair_.Describe(activity);
+                      activity.set_unrepaired_file(std::string(scrubber_.unrepaired().message()));
                       for (const RegionId region : comparer_.Undecided())
                         activity.add_differing_regions(region.value());
                     }}),
       maintenance_(runtime_, data.directory().engine(), space_,
                    config_.options.region.tick * (config_.options.region.raft.heartbeat_ticks + 2)),
       comparer_({.runtime = runtime_, .store = data.store(), .directory = data.directory(), .rpc = client_}),
-      scrubber_(
-          {.runtime = runtime_, .options = config_.options, .directory = data.directory(), .store = data.store()}),
+      scrubber_({.runtime = runtime_,
+                 .options = config_.options,
+                 .directory = data.directory(),
+                 .store = data.store(),
+                 .disk = data.disk()}),
       regions_(data.store(), data.time(), data.pd_leader()),
       raw_parts_(MakeRawParts()),
       raw_(raw_parts_),

@@ -45,6 +45,11 @@ const StoreFindings* ClusterFindings::Find(StoreId store) const {
   return found == stores.end() || IdOf(*found) != store ? nullptr : &*found;
 }
 
+bool ClusterFindings::IsUnknownToPd(StoreId store) const {
+  const StoreFindings* found = Find(store);
+  return has_pd && pd_reached.ok() && (found == nullptr || found->overview.state.empty());
+}
+
 ClusterSurvey::ClusterSurvey(const Parts& parts) : parts_(parts) {
   findings_.has_pd = parts.pd != nullptr;
   if (parts.store == nullptr) return;
@@ -59,6 +64,7 @@ Deadline ClusterSurvey::Patience() const {
 void ClusterSurvey::Run() {
   if (findings_.has_pd) {
     findings_.pd_reached = AskPd();
+    AskAboutGarbage();
   } else if (parts_.store != nullptr) {
     ReadOwnReplica();
   }
@@ -79,11 +85,26 @@ Status ClusterSurvey::AskPd() {
   if (overview.ok()) {
     findings_.replicas = overview->replicas;
     stores_ = std::move(overview->stores);
+    for (const StoreOverview& store : stores_) {
+      if (store.condition() == StoreCondition::kTombstone) findings_.removed.insert(store.store);
+    }
     findings_.regions = std::move(overview->regions);
     findings_.regions_at = now;
   }
   regions_due_ = now + kRestPerRegion * static_cast<int64_t>(findings_.regions.size());
   return regions_listed_;
+}
+
+void ClusterSurvey::AskAboutGarbage() {
+  findings_.gc.reset();
+  findings_.gc_blockers.clear();
+  if (!findings_.pd_reached.ok()) return;
+  const Deadline deadline = Patience();
+  Result<GcOverview> gc = parts_.pd->Call<GcOverview>(PdAdminMethod::kGc, Bytes(), deadline);
+  if (gc.ok()) findings_.gc = *std::move(gc);
+  // The leader may run a release that lacks this method.
+  Result<Sentences> blockers = parts_.pd->Call<Sentences>(TxnDriverMethod::kGcBlockers, Bytes(), deadline);
+  if (blockers.ok()) findings_.gc_blockers = std::move(blockers->sentences);
 }
 
 void ClusterSurvey::ReadOwnReplica() {

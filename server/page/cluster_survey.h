@@ -1,7 +1,9 @@
 #pragma once
 
 #include <optional>
+#include <set>
 #include <span>
+#include <string>
 #include <vector>
 
 #include "api/cluster_api.h"
@@ -27,6 +29,12 @@ struct StoreFindings {
   }
 };
 
+/// A store that a cluster file lists for data alone, so that only its registration makes it known to the cluster.
+struct ListedStore {
+  StoreId id;
+  bool is_further_shard = false;
+};
+
 /// What one process has found out about a cluster.
 struct ClusterFindings {
   ClusterId cluster;  ///< This and the next are invalid in a client.
@@ -39,12 +47,18 @@ struct ClusterFindings {
   std::vector<StoreFindings> stores;  ///< By id, without removed ones.
   Duration asked_for{};               ///< The stores answered within this time.
   std::vector<OperatorOverview> operators;
-  ClusterHeat heat;                     ///< Of the stores that were reached.
-  std::vector<RegionOverview> regions;  ///< By key.
-  std::optional<Instant> regions_at;    ///< When they were asked for; nullopt if they never came.
+  ClusterHeat heat;                      ///< Of the stores that were reached.
+  std::vector<RegionOverview> regions;   ///< By key.
+  std::optional<Instant> regions_at;     ///< When they were asked for; nullopt if they never came.
+  std::set<StoreId> removed;             ///< Stores that have left the cluster for good.
+  std::optional<GcOverview> gc;          ///< Nullopt if the placement driver did not say.
+  std::vector<std::string> gc_blockers;  ///< As TxnDriverMethod::kGcBlockers. They may quote keys.
+  std::vector<ListedStore> listed;       ///< Left to a caller that has the cluster file.
 
   /// Null if it was not asked.
   const StoreFindings* Find(StoreId store) const;
+  /// Whether the placement driver has answered, and the store is none of its own: it never registered, or was removed.
+  bool IsUnknownToPd(StoreId store) const;
   /// Invalid if no known region has the key.
   RegionId RegionOf(ByteView row_key) const;
 };
@@ -61,7 +75,7 @@ class ClusterSurvey {
     const Store* store;  ///< Null in a client.
     RpcClient& rpc;
     PdClient* pd = nullptr;  ///< Null in a cluster without a placement driver.
-    /// For each step: operators, regions, stores, and voters that only the stores have named.
+    /// For each step: operators, regions, garbage collection, stores, and voters that only the stores have named.
     Duration patience = kPatience;
   };
 
@@ -77,6 +91,7 @@ class ClusterSurvey {
 
  private:
   Status AskPd();
+  void AskAboutGarbage();
   void ReadOwnReplica();
   std::vector<StoreFindings> KnownStores() const;
   void AskStores();

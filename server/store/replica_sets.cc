@@ -2,9 +2,11 @@
 
 #include <algorithm>
 #include <map>
+#include <set>
 #include <tuple>
 #include <vector>
 
+#include "api/fence.h"
 #include "raft/region/store.h"
 #include "server/store/leader_handover.h"
 
@@ -61,15 +63,27 @@ void FillReplicaSet(const ReplicaSetKey& key, RegionId first_region, clusterpb::
   set.set_first_region(first_region.value());
 }
 
+void AddFences(const Peer& peer, std::set<uint64_t>& jobs, clusterpb::Activity& activity) {
+  const Fences* const fences = peer.is_leader() ? peer.fences() : nullptr;
+  if (fences == nullptr) return;
+  for (const Fence& fence : fences->jobs()) {
+    if (!jobs.insert(fence.job).second) continue;
+    Encoder encoder(*activity.add_fences());
+    EncodeFence(fence, encoder);
+  }
+}
+
 }  // namespace
 
 void DescribeReplicas(const Store& store, clusterpb::Activity& activity) {
   std::map<ReplicaSetKey, clusterpb::ReplicaSet*> sets;
+  std::set<uint64_t> jobs;
   uint64_t unapplied = 0;
   for (const auto& [region, peer] : store.peers()) {
     const LogIndex commit = peer->raft().commit();
     unapplied += commit > peer->applied() ? commit - peer->applied() : 0;
     if (!peer->initialised() || (!peer->is_leader() && peer->Leader().store.valid())) continue;
+    AddFences(*peer, jobs, activity);
     const auto [set, is_new] = sets.try_emplace(KeyOf(*peer, store.parts().options));
     if (is_new) FillReplicaSet(set->first, region, *(set->second = activity.add_replica_sets()));
     set->second->set_regions(set->second->regions() + 1);

@@ -6,7 +6,7 @@ namespace orrery {
 
 class Store;
 
-/// Fills in `replica_sets` and `unapplied_entries`. Wakes no region. Does not suspend.
+/// Fills in `replica_sets`, `unapplied_entries` and `fences`. Wakes no region. Does not suspend.
 void DescribeReplicas(const Store& store, clusterpb::Activity& activity);
 
 }  // namespace orrery

@@ -111,6 +111,7 @@ void SpaceWatch::MeasureIfWritten() {
 
 void SpaceWatch::Describe(StoreReport& report) const {
   report.space = level_;
+  report.refilling = refilling_;
   if (!free_bytes_ || capacity_bytes_ == 0) return;
   report.capacity_bytes = capacity_bytes_;
   report.free_bytes = std::min(capacity_bytes_, std::max(*free_bytes_, reserve_bytes_) - reserve_bytes_);

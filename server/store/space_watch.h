@@ -35,7 +35,10 @@ class SpaceWatch {
   std::optional<uint64_t> free_bytes() const { return free_bytes_; }
   uint64_t used_bytes() const { return used_bytes_; }
   uint64_t reserve_bytes() const { return reserve_bytes_; }
-  /// Fills in the capacity, the free bytes and the level.
+  /// As StoreReport::refilling.
+  bool refilling() const { return refilling_; }
+  void set_refilling(bool refilling) { refilling_ = refilling; }
+  /// Fills in the capacity, the free bytes, the level, and whether the store is refilling.
   void Describe(StoreReport& report) const;
 
   /// Whether the leader `peer` may propose a write. kNoSpace: it adds data, and no majority has room. kBusy: it has to
@@ -76,6 +79,7 @@ class SpaceWatch {
   uint64_t written_at_measure_ = 0;
   std::map<StoreId, Heard> others_;
   bool has_exchanged_ = false;  ///< Since a store became short of space: who has not answered does not count.
+  bool refilling_ = false;
   Task exchange_;
   Task count_files_;
   Task loop_;

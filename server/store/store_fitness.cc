@@ -19,7 +19,6 @@
 namespace orrery {
 namespace {
 
-constexpr char kMaintenanceFile[] = "MAINTENANCE";
 constexpr Duration kFitnessInterval = seconds(1);
 
 uint32_t ZoneRank(const PlacementConfig& placement) {

@@ -15,6 +15,8 @@ class SpaceWatch;
 class StoreDirectory;
 struct Runtime;
 
+inline constexpr char kMaintenanceFile[] = "MAINTENANCE";
+
 /// Whether the store is in maintenance mode, which is a file in its directory. Errors of the disk. Suspends.
 Result<bool> IsInMaintenance(Runtime& runtime);
 

@@ -40,6 +40,7 @@ Result<StoreOrders> StoreReporter::Report(const StoreReport& report, Deadline de
   request.set_report(EncodePd(report));
   request.set_disk_slow(report.disk_slow);
   request.set_leader_rank(report.leader_rank);
+  request.set_refilling(report.refilling);
   request.set_space_level(static_cast<uint32_t>(report.space));
   for (const RegionLoad& load : report.loads) {
     clusterpb::RegionLoad& message = *request.add_loads();

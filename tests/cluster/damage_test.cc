@@ -1,3 +1,4 @@
+#include "client/settings_client.h"
 #include "client/state_hashes.h"
 #include "runtime/fiber/scheduler.h"
 #include "server/node/store_data.h"
@@ -133,9 +134,10 @@ TEST_CASE("Damage: a leader that cannot read its state lets another replica send
   test.cluster.simulated().LoseDisk(StoreId(3));
   test.Supervise(seconds(240));
   CHECK(test.cluster.ProbeCount("region.snapshot.source_damaged") > 0);
-  CHECK(test.world().BootCount(NodeId(1)) == 2);
+  CHECK(test.world().BootCount(NodeId(1)) == 1);
   test.SetMaintenance(2, false);
-  test.Pass(seconds(5));
+  test.Supervise(seconds(60));
+  CHECK(test.world().BootCount(NodeId(1)) == 2);
   test.CheckHealed();
 }
 
@@ -219,6 +221,75 @@ TEST_CASE("Damage: a power loss at any step of the quarantine loses neither the 
   }
 }
 
+TEST_CASE("Damage: a quarantine makes room for the rebuild, however full the disk is") {
+  // With 1 %, the store stays beyond full_percent even without its quarantine.
+  for (const char* full_percent : {"60", "1"}) {
+    CAPTURE(std::string(full_percent));
+    constexpr uint64_t kReserveBytes = uint64_t{8} << 20;
+    RottingCluster test({.tune = [](StoreOptions& options) { options.reserve_bytes = kReserveBytes; }});
+    test.Ask([&](PdClient& pd, AdminClient&, Deadline deadline) {
+      REQUIRE(ChangeSettings(pd, {{"full_percent", full_percent}}, deadline).ok());
+    });
+    test.Rot(1, 7);
+    while (test.Rebuilds() == 0) test.Supervise(milliseconds(100));
+    test.Disk(1).SetSize(kReserveBytes + 3 * test.Disk(1).used_bytes() / 2);
+    test.Supervise(seconds(90));
+    CHECK(test.cluster.ProbeCount("server.damage.refilling") == 1);
+    test.CheckHealed();
+    CHECK_FALSE(test.Disk(1).Peek("REFILLING"));
+  }
+}
+
+TEST_CASE("Damage: stores keep their data while another one is in maintenance, and are then rebuilt in turn") {
+  for (const std::vector<uint64_t>& damaged : {std::vector<uint64_t>{3}, {1, 3}}) {
+    RottingCluster test;
+    test.SetMaintenance(2, true);
+    REQUIRE(test.MayStop(2));
+    for (const uint64_t store : damaged) test.Rot(store, static_cast<int>(store));
+    test.Supervise(seconds(30));
+    CHECK(test.Problems() == Kinds{"damaged_store", "maintenance"});
+    CHECK(test.MayStop(2));
+    test.cluster.Crash(StoreId(2));
+    test.Supervise(seconds(10), {2});
+    test.WriteEverywhere();
+    test.Supervise(seconds(20));
+    for (const uint64_t store : damaged) CHECK(test.world().BootCount(NodeId(store)) == 1);
+    test.SetMaintenance(2, false);
+    test.Supervise(seconds(120));
+    CHECK(test.Rebuilds() == damaged.size());
+    test.CheckHealed();
+  }
+}
+
+TEST_CASE("Damage: whenever a maintenance begins, a store that may stop is not left alone with one other") {
+  for (int64_t delay_ms = 0; delay_ms <= 3600; delay_ms += 1200) {
+    CAPTURE(delay_ms);
+    RottingCluster test;
+    test.Rot(3, 7);
+    while (!test.Disk(3).Peek(kDamageFile)) test.Pass(milliseconds(50));
+    CHECK_FALSE(test.MayStop(2));
+    test.Pass(milliseconds(delay_ms));
+    test.SetMaintenance(2, true);
+    for (int look = 0; look < 120 && !test.MayStop(2); ++look) test.Supervise(milliseconds(500));
+    REQUIRE(test.MayStop(2));
+    const uint64_t boots = test.world().BootCount(NodeId(3));
+    test.Supervise(seconds(10));
+    CHECK(test.world().BootCount(NodeId(3)) == boots);
+  }
+}
+
+TEST_CASE("Damage: a store that cannot open its data does not wait for a maintenance that waits for it") {
+  RottingCluster test;
+  test.SetMaintenance(2, true);
+  test.cluster.simulated().MarkRotten(StoreId(3));
+  REQUIRE(test.Disk(3).WriteFileDurably("engine/CURRENT", "damaged").ok());
+  test.cluster.Crash(StoreId(3));
+  test.Supervise(seconds(60));
+  CHECK(test.cluster.ProbeCount("server.damage.cannot_start") == 1);
+  CHECK(test.Rebuilds() == 1);
+  CHECK(test.MayStop(2));
+}
+
 /// Changes a row behind Raft's back.
 void ForgeRow(RottingCluster& test, uint64_t store, const Bytes& value) {
   test.cluster.ExpectViolation();
@@ -266,6 +337,25 @@ TEST_CASE("Damage: the scrub writes a damaged identity file anew, and keeps to i
   test.Pass(seconds(60));
   CHECK(test.cluster.ProbeCount("storage.scrub.file_read") - files <= 3 * 60);  // Each counts as 256 KiB.
   CHECK(ReadStoreIdent(test.Disk(2)).ok());
+  CHECK(test.Problems().empty());
+}
+
+TEST_CASE("Damage: a small file is written anew with its latest content, and health says if that fails") {
+  RottingCluster test;
+  for (const uint32_t per_second : {5, 6}) {
+    test.Ask([&](PdClient&, AdminClient& admin, Deadline deadline) {
+      const KeyLimit limit{.row_key = RowKey(KeyMode::kRaw, Keyspace(), "hot"), .per_second = per_second};
+      REQUIRE(admin.rpc().Call({NodeId(2)}, TrafficMethod::kLimit, EncodeKeyLimit(limit), deadline).ok());
+    });
+  }
+  const Bytes limits(test.Disk(2).Peek("LIMITS").value());
+  REQUIRE(test.Disk(2).Remove("LIMITS").ok());
+  REQUIRE(test.Disk(2).MakeDirectory("LIMITS.repaired.tmp").ok());
+  test.Pass(seconds(6));
+  CHECK(test.Problems() == Kinds{"damaged_file"});
+  REQUIRE(test.Disk(2).Remove("LIMITS.repaired.tmp").ok());
+  test.Pass(seconds(6));
+  CHECK(test.Disk(2).Peek("LIMITS") == limits);
   CHECK(test.Problems().empty());
 }
 

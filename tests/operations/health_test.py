@@ -2,6 +2,7 @@
 
 import concurrent.futures
 import json
+import os
 import re
 import shlex
 import subprocess
@@ -10,7 +11,7 @@ import urllib.error
 
 from cluster_case import ORRERY, ClusterCase, main
 from clusters import FaultyCluster
-from common import ROOT
+from common import ROOT, free_ports
 
 # Regions of a few keys, so that a restart has many leaders to move.
 SPLITS = [f"k{number}" for number in range(1, 9)]
@@ -70,6 +71,17 @@ class Health(ClusterCase):
         cluster.stop(1, kill=True)
         self.assertEqual(self.orrery("kv", "get", "k").strip(), "v")
 
+    def test_a_store_that_cannot_open_its_data_is_rebuilt_during_a_maintenance(self):
+        cluster = self.found()
+        cluster.ctl("health", "--wait")
+        cluster.ctl("store", "maintenance", "--store", 2)
+        cluster.stop(3, kill=False)
+        (cluster.data(3) / "engine" / "CURRENT").write_text("damaged")
+        cluster.start(3)
+        self.until("store 2 can stop", lambda: self.attempt("store", "can-stop", "--store", 2)[0] == 0)
+        self.assertIn("does not wait for the maintenance", cluster.log(3).read_text())
+        cluster.check_running()
+
     def test_maintenance_outlasts_a_restart_and_keeps_the_drivers_leader_away(self):
         cluster = self.found()
         for store in cluster.stores:
@@ -121,6 +133,68 @@ class Health(ClusterCase):
         last = writer.result()
         self.assertEqual(restarted, cluster.stores)
         self.assertEqual(self.orrery("kv", "get", SPLITS[last % len(SPLITS)]).strip(), str(last))
+
+    def test_no_small_file_that_goes_bad_under_a_running_store_costs_it_its_next_start(self):
+        (self.folder / "master.key").write_text(os.urandom(32).hex())
+        settings = f"[encryption]\nkey_file = '{self.folder / 'master.key'}'\n[storage]\nscrub_interval_ms = 1000\n"
+        cluster = self.found("[placement]\nreplicas = 1\n" + settings, count=1)
+        self.orrery("kv", "put", "k", "v")
+        cluster.ctl_text("hot", "limit", "k", 1000)
+        # A new file at the top of a data directory is either repaired, or belongs here because its content is never read.
+        unread = {"process.lock", "engine.created"}
+        files = [path for path in cluster.data(1).iterdir() if path.is_file() and path.name not in unread]
+        self.assertLessEqual({"CLUSTER", "ENCRYPTION", "IDENT", "LIMITS"}, {path.name for path in files})
+        foreign = cluster.data(1) / "notes.txt"
+        foreign.write_text("first")
+        for path in files:
+            path.write_bytes(path.read_bytes()[:-1] + b"damaged")
+        for path in files:
+            self.until(f"{path.name} is written anew", lambda name=path.name: f"{name} was damaged" in cluster.log(1).read_text())
+        foreign.write_text("second")
+        (cluster.data(1) / "ENCRYPTION").unlink()
+        cluster.stop(1, kill=False)
+        cluster.start(1)
+        cluster.await_serving(1)
+        self.assertEqual(self.orrery("kv", "get", "k").strip(), "v")
+        self.assertEqual(foreign.read_text(), "second")
+        self.assertNotIn("ignoring the saved", cluster.log(1).read_text())
+
+    def test_an_interrupted_restore_and_an_old_hold_are_named_until_they_end(self):
+        cluster = self.found("[placement]\nreplicas = 1\nversions_kept_ms = 2000\n", count=1)
+        cluster.redis(1, [f"SET k{number} {os.urandom(600).hex()}" for number in range(100)])
+        backups = self.folder / "backups"
+        self.orrery("backup", "create", backups)
+        cluster.ctl_text("gc", "set", "--service", "export", "--ttl", 600)
+        restore = [ORRERY, "restore", backups, "--keyspace", "DEFAULT", "--as", "copy", "--rate", "1KiB", "--skip-verify"]
+        with subprocess.Popen([*restore, "--config", cluster.config], stderr=subprocess.DEVNULL) as process:
+            try:
+                self.await_problem("closed_keys", 7)
+            finally:
+                process.kill()
+        remedy, = (each["remedy"] for each in self.attempt("health")[1]["problems"] if each["kind"] == "closed_keys")
+        self.orrery(*re.search(r"`orrery (.*)`", remedy)[1].split())
+        self.await_problem("gc_held", 0)
+        cluster.ctl_text("gc", "remove", "--service", "export")
+        self.until("no problem is left", lambda: self.attempt("health") == (0, {"health": "healthy", "problems": []}))
+
+    def test_a_listed_shard_that_never_ran_is_named_and_stops_no_command(self):
+        cluster = self.cluster = self.define(options=["--share", 3], services=[])
+        first = free_ports(6)
+        for store, table in cluster.tables.items():
+            table |= {"address": f"127.0.0.1:{first + 2 * store - 2}", "labels.host": f"h{store}"}
+        cluster.write_config()
+        cluster.found()
+        cluster.tables[1]["shards"] = 2
+        cluster.write_config()
+        self.await_problem("store_not_registered", 7)
+        cluster.ctl("store", "maintenance", "--store", 1)
+        cluster.ctl("store", "can-stop", "--store", 1, "--wait")
+        self.assertEqual([row["store"] for row in cluster.ctl("log-level", "info")], cluster.stores)
+        self.assertEqual([row["store"] for row in cluster.ctl("compact", "--no-wait")], cluster.stores)
+        cluster.start(1001, "--new")
+        cluster.ctl("health", "--wait")
+        cluster.ctl("store", "maintenance", "--store", 1, "--end")
+        self.assertEqual(cluster.ctl("health", "--wait")["problems"], [])
 
     def test_diagnostics_have_no_keys_values_or_secrets(self):
         (self.folder / "password").write_bytes("private-password\r\n".encode("utf-16"))

@@ -31,6 +31,7 @@ class RedisNode final : public Node {
     if (stopper_.running()) return;
     stopper_ = runtime_.domain.Spawn("stop", [this] {
       if (redis_) redis_->Drain(Deadline::After(runtime_.clock.Now(), kDrainPatience));
+      if (core_) core_->RepairSmallFiles();
       runtime_.process.Exit(Status::Ok());
     });
   }

@@ -11,6 +11,7 @@
 #include "runtime/fiber/scheduler.h"
 #include "runtime/log.h"
 #include "runtime/runtime.h"
+#include "storage/guarded_disk.h"
 #include "storage/store_directory.h"
 
 namespace orrery {
@@ -23,6 +24,13 @@ constexpr uint64_t kScrubStepBytesMin = uint64_t{256} << 10;
 
 Scrubber::Scrubber(const Parts& parts) : parts_(parts) {
   if (parts.options.scrub_interval == Duration::zero()) return;
+  // Also in a damaged store, which may have to keep its data for long.
+  small_file_task_ = parts_.runtime.domain.Spawn("scrub: small files", [this] {
+    while (true) {
+      unrepaired_ = parts_.disk.Repair(parts_.runtime);
+      parts_.runtime.scheduler.SleepFor(std::min(kSmallFilesEvery, parts_.options.scrub_interval));
+    }
+  });
   file_task_ = Repeat("scrub: files", kFilesAfter, files_, &Scrubber::ReadFiles);
   replica_task_ = Repeat("scrub: replicas", kReplicasAfter, replicas_, &Scrubber::HashReplicas);
 }
@@ -41,8 +49,7 @@ Task Scrubber::Repeat(const char* name, Duration first_after, Progress& progress
 
 /// The engine reports what it finds to the directory. Suspends.
 void Scrubber::ReadFiles() {
-  Status status = parts_.directory.RepairIdent();
-  if (status.ok()) status = parts_.directory.engine().Scrub([this](uint64_t bytes) { Pause(files_, bytes); });
+  const Status status = parts_.directory.engine().Scrub([this](uint64_t bytes) { Pause(files_, bytes); });
   if (status.code() == StatusCode::kCorruption) ORRERY_PROBE(parts_.runtime.probes, "server.scrub.found_damage");
   if (!status.ok()) ORRERY_LOG(parts_.runtime.log, LogLevel::kWarn, "scrub", "{}", status.ToString());
 }

@@ -2,11 +2,13 @@
 
 #include <cstdint>
 
+#include "runtime/base/status.h"
 #include "runtime/fiber/task.h"
 #include "server/store_config.h"
 
 namespace orrery {
 
+class GuardedDisk;
 class MetricsText;
 class Store;
 class StoreDirectory;
@@ -14,12 +16,15 @@ struct Runtime;
 
 /// Looks for damage in the background. One task reads the store's files. Another has the replicas of the regions that
 /// it leads hash themselves, for ReplicaComparer. Each keeps to StoreOptions::scrub_bytes_per_second by pausing after a
-/// file or a region. Owned by the node. Nothing here suspends.
+/// file or a region. A third task repairs the small files that GuardedDisk keeps. Owned by the node. Nothing here
+/// suspends.
 class Scrubber {
  public:
   /// The first passes begin so long after the start, unless the interval is shorter.
   static constexpr Duration kFilesAfter = minutes(1);
   static constexpr Duration kReplicasAfter = hours(1);
+  /// The pause between two repairs of the small files, unless the interval is shorter.
+  static constexpr Duration kSmallFilesEvery = minutes(1);
 
   /// The references outlive it.
   struct Parts {
@@ -27,10 +32,13 @@ class Scrubber {
     const StoreOptions& options;
     StoreDirectory& directory;
     Store& store;
+    GuardedDisk& disk;
   };
 
   explicit Scrubber(const Parts& parts);
 
+  /// Why a damaged small file could not be repaired at the last attempt; ok if there is none.
+  const Status& unrepaired() const { return unrepaired_; }
   void WriteMetrics(MetricsText& text) const;
 
  private:
@@ -47,6 +55,8 @@ class Scrubber {
   const Parts parts_;
   Progress files_;
   Progress replicas_;
+  Status unrepaired_;
+  Task small_file_task_;
   Task file_task_;
   Task replica_task_;
 };

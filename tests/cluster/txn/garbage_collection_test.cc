@@ -4,6 +4,7 @@
 #include "api/txn_driver_api.h"
 #include "client/manual_transaction.h"
 #include "pd/gc.h"
+#include "server/health/diagnosis.h"
 #include "server/store/txn/messages.h"
 #include "tests/cluster/tikv/tikv_scene.h"
 
@@ -18,7 +19,10 @@ constexpr uint64_t kGcHourMs = 3'600'000;
 /// The client of a simulated cluster.
 struct GcClient {
   GcClient(Cluster& of, AdminClient& admin)
-      : cluster(of), pd(runtime, admin.rpc(), stores), regions(runtime, admin.rpc(), {.stores = stores}) {}
+      : cluster(of),
+        rpc(admin.rpc()),
+        pd(runtime, admin.rpc(), stores),
+        regions(runtime, admin.rpc(), {.stores = stores}) {}
 
   Deadline Soon() { return Deadline::After(cluster.Now(), seconds(30)); }
   Timestamp Now() { return pd.GetTimestamp(Soon()).value(); }
@@ -84,6 +88,7 @@ struct GcClient {
   }
 
   Cluster& cluster;
+  RpcClient& rpc;
   Runtime& runtime = cluster.world().RuntimeOf(tikv_scene::kClientNode);
   std::vector<StoreId> stores = {StoreId(1), StoreId(2), StoreId(3)};
   PdClient pd;
@@ -203,6 +208,12 @@ TEST_CASE("Garbage collection: a lock that cannot be resolved is reported until 
     const std::vector<std::string> blockers = client.Blockers();
     REQUIRE(blockers.size() == 1);
     CHECK(blockers[0].find(ToString(start) + " on key b\\xff (keyspace 7, primary a)") != std::string::npos);
+    ClusterSurvey survey({.runtime = client.runtime, .store = nullptr, .rpc = client.rpc, .pd = &client.pd});
+    survey.Run();
+    const std::vector<Problem> problems = Diagnose(survey.findings());
+    REQUIRE(problems.size() == 1);
+    CHECK(problems[0].kind == "gc_blocked");
+    CHECK(problems[0].text.find("key") == std::string::npos);  // It also goes into `ctl diagnostics`.
   });
   CHECK(gc.HasMetric("orrery_gc_blocked 1"));
   CHECK(gc.HasMetric("orrery_gc_blocked_regions 1"));

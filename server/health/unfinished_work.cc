@@ -1,0 +1,73 @@
+#include "server/health/unfinished_work.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <map>
+
+#include "api/fence.h"
+#include "pd/gc.h"
+#include "runtime/base/escape.h"
+
+namespace orrery {
+namespace {
+
+/// With a very short retention, a follower or a feed that keeps up may hold the safe point for some seconds.
+constexpr Duration kHoldNoticedAfter = seconds(5);
+constexpr Duration kHoldForgottenAfter = hours(24);
+
+void CheckFences(const ClusterFindings& findings, std::vector<Problem>& problems) {
+  std::map<uint64_t, std::string> jobs;
+  for (const StoreFindings& store : findings.stores) {
+    if (store.activity() == nullptr) continue;
+    for (const Bytes& bytes : store.activity()->fences()) {
+      Decoder decoder(bytes);
+      if (const Result<Fence> fence = DecodeFence(decoder); fence.ok()) jobs[fence->job] = fence->ToString();
+    }
+  }
+  for (const auto& [job, name] : jobs) {
+    problems.push_back({Severity::kWarning, "closed_keys",
+                        "an unfinished restore or import keeps keys closed to clients and backups: " + name,
+                        fmt::format("if its command has ended, run it again to resume, or run `orrery restore --abort "
+                                    "--job {:016x}`",
+                                    job)});
+  }
+}
+
+/// The safe point stops at the oldest hold, so a hold that it has reached keeps more than the retention does.
+void CheckHolds(const GcOverview& gc, std::vector<Problem>& problems) {
+  for (const ServiceOverview& hold : gc.services) {
+    const milliseconds age(gc.now_ms - std::min(gc.now_ms, PhysicalMs(hold.safe_point)));
+    if (hold.safe_point > gc.safe_point || age < kHoldNoticedAfter) continue;
+    const std::string name = Printable(hold.service);
+    const char* const check = hold.service == kGcWorker ? "a TiKV client manages the safe point; if it is retired"
+                                                        : "check the backup, follower or feed that set it; if it is "
+                                                          "not needed";
+    problems.push_back({age < kHoldForgottenAfter ? Severity::kNotice : Severity::kWarning, "gc_held",
+                        fmt::format("the hold {} keeps garbage collection {} s back", name, age / seconds(1)),
+                        fmt::format("{}, run `ctl gc remove --service {}`", check, name)});
+  }
+}
+
+void CheckGcBlockers(const ClusterFindings& findings, std::vector<Problem>& problems) {
+  if (findings.gc_blockers.empty()) return;
+  std::string places;
+  for (const std::string& blocker : findings.gc_blockers) {
+    // What follows the region may quote keys.
+    places += (places.empty() ? "" : ", ") + EscapeLine(blocker.substr(0, blocker.find(':')));
+  }
+  problems.push_back({Severity::kWarning, "gc_blocked", "old locks block garbage collection: " + places,
+                      "`ctl gc list` names the cause; see docs/operate/garbage-collection.md"});
+}
+
+}  // namespace
+
+std::vector<Problem> DiagnoseUnfinishedWork(const ClusterFindings& findings) {
+  std::vector<Problem> problems;
+  CheckFences(findings, problems);
+  if (findings.gc) CheckHolds(*findings.gc, problems);
+  CheckGcBlockers(findings, problems);
+  return problems;
+}
+
+}  // namespace orrery

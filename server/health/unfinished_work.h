@@ -1,0 +1,13 @@
+#pragma once
+
+#include <vector>
+
+#include "server/health/diagnosis.h"
+
+namespace orrery {
+
+/// What clients have begun and not finished, as far as it stops backups or garbage collection: keys that a restore or
+/// an import has closed, holds, and old locks. No problem quotes a key. Pure.
+std::vector<Problem> DiagnoseUnfinishedWork(const ClusterFindings& findings);
+
+}  // namespace orrery
