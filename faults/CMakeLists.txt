@@ -30,7 +30,7 @@ orrery_library(orrery_faults
     inject/anchor_watch.cc inject/fault_executor.cc inject/fault_executor_network.cc inject/fault_executor_node.cc
     inject/fault_replay.cc inject/fault_resolver.cc inject/garbage.cc inject/low_memory.cc inject/message_filters.cc
     inject/nemesis.cc inject/region_operator.cc
-    inject/stranger.cc inject/table_rot.cc
+    inject/stranger.cc inject/table_rot.cc inject/maintenance_operator.cc invariants/maintenance_invariant.cc
     invariants/availability_law.cc invariants/catch_up_law.cc invariants/failed_write_law.cc invariants/liveness_watch.cc
     invariants/cluster_clock_invariant.cc invariants/membership_law.cc invariants/outcome_watch.cc invariants/unknown_law.cc
     invariants/memory_invariant.cc invariants/slow_store_invariant.cc invariants/snapshot_cost_invariant.cc invariants/request_invariant.cc invariants/trouble_log.cc

@@ -136,7 +136,8 @@ std::vector<std::string> FaultTable() {
   for (const FaultInfo& info : AllFaults()) {
     const bool has_no_counter = FamilyOf(info.kind) == FaultFamily::kOperator || info.kind == FaultKind::kStranger ||
                                 info.kind == FaultKind::kLateJob || info.kind == FaultKind::kLostStore ||
-                                info.kind == FaultKind::kLowSpace || info.kind == FaultKind::kLowMemory;
+                                info.kind == FaultKind::kLowSpace || info.kind == FaultKind::kTightDisks ||
+                                info.kind == FaultKind::kLowMemory;
     if (has_no_counter) faults.push_back(std::string(kPlanPrefix).append(info.name));
   }
   return faults;

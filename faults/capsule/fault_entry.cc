@@ -79,6 +79,7 @@ std::vector<FaultFields> NodeFields() {
        .how = {"write_error_wal", "write_error_table", "short_write_wal", "short_write_table"}},
       {.kind = FaultKind::kDiskFull, .targets = kOne, .lasts = true, .amount = {"room_bytes", 0, int64_t{1} << 30}},
       {.kind = FaultKind::kLowSpace, .targets = kSome, .lasts = true, .amount = {"room_bytes", 0, int64_t{1} << 30}},
+      {.kind = FaultKind::kTightDisks, .amount = {"percent", 51, 99}},
       {.kind = FaultKind::kSlowDisk, .targets = kOne, .lasts = true, .amount = {"factor", 2, 1000}},
       {.kind = FaultKind::kStuckDisk, .targets = kOne, .lasts = true},
       {.kind = FaultKind::kLateJob, .targets = kOne, .lasts = true, .how = {"commit", "read", "background"}},
@@ -126,6 +127,7 @@ std::vector<FaultFields> NodeFields() {
       OfRegion(FaultKind::kMergeRegion),
       OfRegion(FaultKind::kTunePlacement),
       OfRegion(FaultKind::kCompactEngine),
+      {.kind = FaultKind::kMaintenance, .targets = kOne, .lasts = true},
       {.kind = FaultKind::kRemoveStore, .targets = kOne},
       {.kind = FaultKind::kLostStore, .targets = kOne},
   };

@@ -14,6 +14,7 @@
 #include "runtime/clock.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/runtime.h"
+#include "server/health/damage_repair.h"
 #include "server/node.h"
 #include "server/redis/cluster/door_name.h"
 #include "workloads/access/tenants.h"
@@ -328,6 +329,7 @@ void SimCluster::WipeDisk(StoreId store) {
   rebuilding_.erase(store);
   refusing_.erase(store);
   incarnations_.erase(store);
+  unable_to_start_.erase(store);
   oracle_.OnDiskLost(store);
   oracle_.ForbidToRun(store, false);
   fresh_.insert(store);
@@ -357,6 +359,7 @@ void SimCluster::OnExit(const sim::NodeExit& exit) {
     }
     return;
   }
+  if (exit.reason.message().ends_with(kRestartsToRebuild)) OnLeavesForRepair(store, "restarts");
   if (!shape_.restarts_stores) return;
   const bool useless = exit.reason.code() == StatusCode::kCorruption || exit.reason.code() == StatusCode::kNotMember;
   if (useless && !rebuilding_.contains(store)) {
@@ -542,6 +545,7 @@ void SimCluster::LookAtDisks() {
   state_checker_.Look();
   tracer_.Look();
   if (shape_.placement) LookAtRepairs();
+  LookAtDamagedStores();
   for (const StoreId store : stores_) {
     const NodeId node = NodeIdOf(store);
     const sim::SimDisk& disk = world_.DiskOf(node);

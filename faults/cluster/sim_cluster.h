@@ -16,6 +16,7 @@
 #include "faults/invariants/ciphertext_invariant.h"
 #include "faults/invariants/durability_oracle.h"
 #include "faults/invariants/failed_write_law.h"
+#include "faults/invariants/maintenance_invariant.h"
 #include "faults/invariants/membership_law.h"
 #include "faults/invariants/oracles.h"
 #include "faults/scenario/placement_shape.h"
@@ -151,6 +152,15 @@ class SimCluster {
     refusing_.insert(store);
     oracle_.ForbidToRun(store, true);
   }
+  /// From now on, the data that a store gives up fills `percent` of its disk, not counting the reserve, until the store
+  /// deletes it. That outlasts the healing. kConflict if the stores keep no reserve.
+  Status TightenDisks(uint32_t percent);
+
+  /// As its directory says.
+  bool IsInMaintenance(StoreId store) const;
+  /// To be told of what the operator is allowed.
+  MaintenanceInvariant& maintenance() { return maintenance_; }
+  MaintenanceInvariant::Electorates Electorates() const;
 
   /// While a store is held down it is not booted when it ends.
   void HoldDown(StoreId store, bool held);
@@ -265,6 +275,9 @@ class SimCluster {
   void LookAtRepairs();
   /// Notices that the store has given up its data. Called from within a turn.
   void OnDirectoryOpen(StoreId store);
+  /// The store has chosen to leave, for a while or for good; `what` says how.
+  void OnLeavesForRepair(StoreId store, std::string_view what);
+  void LookAtDamagedStores();
   void OnExit(const sim::NodeExit& exit);
   bool Explains(StoreId store, const Status& reason);
   void BootLater(StoreId store, Duration after);
@@ -304,6 +317,15 @@ class SimCluster {
   std::set<StoreId> refusing_;    ///< and those that must notice it at their next start.
   std::map<StoreId, Incarnation> incarnations_;  ///< As they were last opened.
   std::map<StoreId, uint64_t> damage_looks_;
+  MaintenanceInvariant maintenance_;
+  std::set<StoreId> unable_to_start_;  ///< They have given up data that could not be opened, so they had no choice.
+  uint64_t failed_starts_ = 0;
+  struct TightDisk {
+    std::string quarantined_file;
+    uint64_t size_bytes = 0;
+  };
+  uint32_t tight_percent_ = 0;  ///< 0: disks have no limit.
+  std::map<StoreId, TightDisk> tight_disks_;
   std::map<std::pair<NodeId, NodeId>, Duration> flapping_until_;
   std::set<StoreId> held_down_;
   std::set<StoreId> leaving_;

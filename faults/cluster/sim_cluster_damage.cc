@@ -3,6 +3,7 @@
 #include "faults/cluster/sim_cluster.h"
 #include "runtime/base/probe.h"
 #include "runtime/encryption/seeded_keys.h"
+#include "server/store/store_fitness.h"
 #include "sim/machine_keys.h"
 #include "storage/damage_record.h"
 
@@ -69,11 +70,59 @@ void SimCluster::OnDirectoryOpen(StoreId store) {
                  fmt::format("store {} gave up its data, but none of it was damaged", store.value()), "");
   }
   ORRERY_PROBE(world_.probes(), "faults.store.rebuilds_itself");
+  if (unable_to_start_.erase(store) == 0) OnLeavesForRepair(store, "gives up its data");
+  if (tight_percent_ > 0) {
+    ORRERY_PROBE(world_.probes(), "faults.store.rebuilds_on_tight_disk");
+    const TightDisk& tight =
+        tight_disks_[store] = {.quarantined_file = fmt::format("damaged-{:016x}/{}", before.value(), kStoreIdentFile),
+                               .size_bytes = disk.used_bytes() * 100 / tight_percent_ + shape_.options.reserve_bytes};
+    world_.DiskOf(NodeIdOf(store)).SetSize(tight.size_bytes);
+  }
   if (rebuilding_.erase(store) > 0) rotten_.erase(store);
   refusing_.erase(store);
   oracle_.OnDiskLost(store);
   oracle_.ForbidToRun(store, false);
   budget_.OnReplicasLost(store);
+}
+
+void SimCluster::OnLeavesForRepair(StoreId store, std::string_view what) {
+  // A lost disk, or a late copy of a request, may have ended the maintenance.
+  if (!maintenance_.allowed().valid() || !IsInMaintenance(maintenance_.allowed())) return;
+  const std::string words = maintenance_.CheckLeaving(store, Electorates());
+  if (words.empty()) return;
+  Break("repair-keeps-majority", fmt::format("store {} {}, but {}", store.value(), what, words), "");
+}
+
+bool SimCluster::IsInMaintenance(StoreId store) const {
+  return world_.DiskOf(NodeIdOf(store)).Peek(kMaintenanceFile).has_value();
+}
+
+MaintenanceInvariant::Electorates SimCluster::Electorates() const {
+  MaintenanceInvariant::Electorates electorates;
+  for (const RegionId region : Regions()) electorates[region] = oracle_.ElectorateOf(region);
+  return electorates;
+}
+
+Status SimCluster::TightenDisks(uint32_t percent) {
+  ORRERY_ASSERT(percent > 0 && percent < 100);
+  if (shape_.options.reserve_bytes == 0) return {StatusCode::kConflict, "the stores keep no reserve"};
+  tight_percent_ = percent;
+  return Status::Ok();
+}
+
+void SimCluster::LookAtDamagedStores() {
+  if (!rotten_.empty()) {
+    const sim::ProbeSighting failed = world_.SightingOf("server.damage.cannot_start");
+    if (std::exchange(failed_starts_, failed.count) != failed.count) unable_to_start_.insert(StoreOf(failed.where));
+  }
+  std::erase_if(tight_disks_, [this](const auto& entry) {
+    const auto& [store, tight] = entry;
+    sim::SimDisk& disk = world_.DiskOf(NodeIdOf(store));
+    const bool is_gone = !disk.Peek(tight.quarantined_file);
+    disk.SetSize(is_gone ? std::nullopt : std::optional(tight.size_bytes));  // Other faults lift limits when they end.
+    OnSpaceLow(Duration::zero());
+    return is_gone;
+  });
 }
 
 }  // namespace orrery::faults

@@ -248,6 +248,10 @@ bool FaultResolver::ResolveDisk(FaultEntry& fault, Random& random) const {
     }
     case FaultKind::kDiskFull: fault.amount = static_cast<int64_t>(random.Below(kRoomBytesMax)); return true;
     case FaultKind::kLowSpace: LowSpace(fault, random); return true;
+    case FaultKind::kTightDisks:
+      fault.targets.clear();
+      fault.amount = random.Between(51, 99);
+      return true;
     case FaultKind::kSlowDisk: fault.amount = random.Between(5, 200); return true;
     case FaultKind::kLateJob: {
       const uint64_t lane = random.Below(10);
@@ -302,7 +306,7 @@ bool FaultResolver::ResolveClock(FaultEntry& fault, Random& random) const {
 }
 
 bool FaultResolver::ResolveMembership(FaultEntry& fault, Random& random) const {
-  if (fault.kind == FaultKind::kDrainStore) {
+  if (fault.kind == FaultKind::kDrainStore || fault.kind == FaultKind::kMaintenance) {
     fault.targets = {NodeIdOf(AnyStore(random))};
     return true;
   }

@@ -125,6 +125,11 @@ Status RegionOperator::Begin(const FaultEntry& fault) {
     Run(fault, [this, store, lasts = fault.lasts](ClientHost& host) { Drain(host, store, lasts); });
     return Status::Ok();
   }
+  if (fault.kind == FaultKind::kMaintenance) {
+    ORRERY_RETURN_IF_ERROR(maintenance_.Claim(StoreOf(fault.targets.at(0))));
+    Run(fault, [this, fault](ClientHost& host) { maintenance_.Perform(host, fault); });
+    return Status::Ok();
+  }
   if (fault.kind == FaultKind::kRemoveStore) {
     const StoreId store = StoreOf(fault.targets.at(0));
     if (cluster_.KnownToClients(store)) return Status(StatusCode::kConflict, "it holds the placement driver");

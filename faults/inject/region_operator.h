@@ -6,13 +6,14 @@
 #include "api/region.h"
 #include "faults/capsule/fault_entry.h"
 #include "faults/cluster/sim_cluster.h"
+#include "faults/inject/maintenance_operator.h"
 #include "runtime/base/random.h"
 
 namespace orrery::faults {
 
 /// What people do to regions and stores where there is a placement driver: through the services that `orrery ctl` uses,
 /// several things at a time, and often at a moment at which it cannot be done. Nothing of it is repeated until it
-/// succeeds, but for taking back a drain. Between events only.
+/// succeeds, but for ending a drain or a maintenance. Between events only.
 class RegionOperator {
  public:
   /// `cluster` outlives the operator, which outlives the world's run.
@@ -51,6 +52,7 @@ class RegionOperator {
   SimCluster& cluster_;
   size_t under_way_ = 0;
   bool stopped_ = false;
+  MaintenanceOperator maintenance_{cluster_, stopped_};
 };
 
 }  // namespace orrery::faults

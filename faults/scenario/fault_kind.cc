@@ -45,6 +45,8 @@ constexpr FaultInfo kFaults[] = {
     {FaultKind::kWriteError, "write_error", "a write fails, whole or in part"},
     {FaultKind::kDiskFull, "disk_full", "a disk is full for a while, without warning"},
     {FaultKind::kLowSpace, "low_space", "one disk or all have little free space for a while, and report it"},
+    {FaultKind::kTightDisks, "tight_disks",
+     "from now on, the data that a damaged store gives up fills more than half of its disk"},
     {FaultKind::kSlowDisk, "slow_disk", "a disk takes much longer for a while"},
     {FaultKind::kStuckDisk, "stuck_disk", "a disk does not answer for a while"},
     {FaultKind::kLateJob, "late_job", "one lane's next blocking job begins late, the other lanes overtake it"},
@@ -77,6 +79,8 @@ constexpr FaultInfo kFaults[] = {
     {FaultKind::kMergeRegion, "merge_region", "the operator merges a region into the next one"},
     {FaultKind::kTunePlacement, "tune_placement", "the operator changes when regions are merged or split by load"},
     {FaultKind::kCompactEngine, "compact_engine", "the operator makes the stores of a region compact their files"},
+    {FaultKind::kMaintenance, "maintenance",
+     "the operator puts a store in maintenance, stops it if can-stop agrees, starts it and ends the maintenance"},
     {FaultKind::kRemoveStore, "remove_store", "the operator drains a store, removes it and switches it off"},
     {FaultKind::kLostStore, "lost_store", "a machine fails and never comes back"},
 };
@@ -170,6 +174,8 @@ FaultLimits LimitsOf(FaultKind kind) {
     case FaultKind::kReaddReplica:
     case FaultKind::kChangeReplicas: return {.lasts = false, .aims = false, .members_min = 3, .placement = true};
     case FaultKind::kDrainStore: return {.spares_min = 1, .placement = true};
+    case FaultKind::kMaintenance: return {.members_min = 3, .placement = true};
+    case FaultKind::kTightDisks: return {.lasts = false, .aims = false, .members_min = 3, .placement = true};
     case FaultKind::kRemoveStore:
       return {.lasts = false, .aims = false, .members_min = 3, .spares_min = 1, .placement = true};
     case FaultKind::kLostStore: return {.lasts = false, .members_min = 3, .stores_min = 4, .placement = true};

@@ -45,6 +45,7 @@ enum class FaultKind : uint8_t {
   kWriteError,
   kDiskFull,
   kLowSpace,
+  kTightDisks,
   kSlowDisk,
   kStuckDisk,
   kLateJob,
@@ -75,6 +76,7 @@ enum class FaultKind : uint8_t {
   kMergeRegion,
   kTunePlacement,
   kCompactEngine,
+  kMaintenance,
   kRemoveStore,
   kLostStore,
 };
