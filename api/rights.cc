@@ -100,4 +100,13 @@ Status Rights::CheckClusterAdmin() const {
   return cluster_admin_ ? Status::Ok() : AccessDenied("user " + user_ + " is not a cluster administrator");
 }
 
+bool Rights::HasGrantsOf(const Rights& earlier) const {
+  if (cluster_admin_ || earlier.cluster_admin_) return cluster_admin_;
+  auto wanted = earlier.spans_.begin();
+  for (const Span& span : spans_) {
+    if (wanted != earlier.spans_.end() && span == *wanted) ++wanted;
+  }
+  return wanted == earlier.spans_.end();
+}
+
 }  // namespace orrery

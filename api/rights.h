@@ -48,6 +48,9 @@ class Rights {
   Status CheckRange(DataScope scope, ByteView begin, ByteView end, Permissions wanted) const;
   Status CheckPrefix(DataScope scope, ByteView prefix, Permissions wanted) const;
   Status CheckClusterAdmin() const;
+  /// Whether it has every grant of `earlier`, in the same order. So it may be false although no permission was lost,
+  /// but it is never true when one was.
+  bool HasGrantsOf(const Rights& earlier) const;
 
  private:
   struct Span {
@@ -56,6 +59,8 @@ class Rights {
     Bytes begin;
     Bytes end;  ///< Empty: unbounded.
     Permissions permissions;
+
+    bool operator==(const Span&) const = default;
   };
 
   /// The first span that gives `permission`, a single bit, on `key`; null if there is none.

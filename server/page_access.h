@@ -1,15 +1,15 @@
 #pragma once
 
-#include <optional>
-
 #include "api/protocol/http/http_message.h"
+#include "runtime/base/function_ref.h"
 
 namespace orrery {
 
 class AccessControl;
 
-/// The answer to a request that may not see its page (401, 403 or 503); nullopt if it may. The caller is the user of
-/// its Basic authorization, or else of its certificate. `access` is null where access control is off. Suspends.
-std::optional<HttpResponse> RefusePage(AccessControl* access, const HttpRequest& request);
+/// The answer of `page`, if the caller may see it both before and after it is made; otherwise 401, 403 or 503. The
+/// caller is the user of the Basic authorization, or else of the certificate. `access` is null where access control is
+/// off. Suspends.
+HttpResponse GuardPage(AccessControl* access, const HttpRequest& request, FunctionRef<HttpResponse()> page);
 
 }  // namespace orrery

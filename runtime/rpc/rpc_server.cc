@@ -88,7 +88,8 @@ Responder::Responder(Responder&& other) noexcept
       stats_(other.stats_),
       came_(other.came_),
       deferred_(other.deferred_),
-      charge_(std::move(other.charge_)) {
+      charge_(std::move(other.charge_)),
+      check_(std::move(other.check_)) {
   other.link_ = nullptr;
 }
 
@@ -102,6 +103,7 @@ Responder& Responder::operator=(Responder&& other) noexcept {
   came_ = other.came_;
   deferred_ = other.deferred_;
   charge_ = std::move(other.charge_);
+  check_ = std::move(other.check_);
   return *this;
 }
 
@@ -114,6 +116,9 @@ void Responder::Complete(RpcReply reply) {
   const std::shared_ptr<Link> link = link_;
   Forget();
   if (link->transport != nullptr) {
+    if (check_ != nullptr && reply.ok()) {
+      if (Status withheld = check_->Check(); !withheld.ok()) reply = RpcReply(std::move(withheld));
+    }
     if (stats_->only_reads && reply.payload.size() >= kLargeAnswerBytes && !link->HasRoomForLargeAnswer(to_)) {
       ++link->counts.busy;
       reply = RpcReply(Status(StatusCode::kBusy, "too many answers are queued: see limits.reply_bytes_max"));
@@ -258,6 +263,7 @@ void RpcServer::OnRequest(Endpoint from, const RpcRequestFrame& frame, Bytes mes
   const bool deferred = service->deferred != nullptr;
   Responder responder(link_, from, frame.id, service->stats, deferred);
   responder.charge_ = std::move(charge);
+  if (options_.make_answer_check) responder.check_ = options_.make_answer_check(context);
   const RpcCallId id = frame.id;
   const size_t payload_size = frame.payload.size();
   message.erase(0, message.size() - payload_size);  // `frame` has lost its views.

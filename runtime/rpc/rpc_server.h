@@ -17,6 +17,14 @@ namespace orrery {
 
 class RpcTransport;
 
+/// Stays with one request until it is answered.
+class RpcAnswerCheck {
+ public:
+  virtual ~RpcAnswerCheck() = default;
+  /// Called just before a successful answer is sent. An error is sent in its place. Does not suspend.
+  virtual Status Check() = 0;
+};
+
 struct RpcServerOptions {
   /// Requests in fibers at a time. Above it: kBusy at once.
   size_t fiber_requests_max = 1024;
@@ -36,6 +44,9 @@ struct RpcServerOptions {
   std::set<RpcMethod> store_methods = {};
   /// Sees every admitted request before its handler does; an error is the answer. Does not suspend. May be empty.
   std::function<Status(const RpcContext& context, ByteView request)> authorize = nullptr;
+  /// Called for every request that `authorize` has let through. Null: its answer needs no check. Does not suspend. May
+  /// be empty.
+  std::function<std::unique_ptr<RpcAnswerCheck>(const RpcContext& context)> make_answer_check = nullptr;
   /// Is charged for each request of a client until its answer; kBusy if it refuses. What another store asks is charged
   /// there. May be null; outlives all responders.
   MemoryAccount* memory = nullptr;
@@ -89,6 +100,7 @@ class Responder {
   Instant came_;
   bool deferred_ = false;
   MemoryAccount::Charge charge_;
+  std::unique_ptr<RpcAnswerCheck> check_;  ///< May be null.
 };
 
 /// Answers other nodes. A request may arrive more than once (the Network may duplicate across connection epochs),

@@ -36,11 +36,43 @@ GrpcCode GrpcCodeOfFeed(const Status& status) {
   }
 }
 
+/// The memory of one batch while it is delivered. Feeds whose clients do not read may fill only half of the memory for
+/// requests, so that they cannot keep out everybody's large requests.
+class HeldBatch {
+ public:
+  /// Both outlive it. `total` counts the bytes of all batches.
+  HeldBatch(MemoryAccount& memory, size_t& total) : memory_(memory), charge_(&memory), total_(total) {}
+  ~HeldBatch() { total_ -= charge_.bytes(); }
+  HeldBatch(const HeldBatch&) = delete;
+  HeldBatch& operator=(const HeldBatch&) = delete;
+
+  /// kBusy names the limit. Call it once.
+  Status Hold(const FeedBatch& batch) {
+    size_t bytes = 0;
+    for (const FeedEvent& event : batch.events) bytes += sizeof(event) + event.row_key.size() + event.value.size();
+    if (bytes > MemoryAccount::kTinyBytes && total_ > 0 && total_ + bytes > memory_.share() / 2) {
+      return {StatusCode::kBusy, "this store's feeds would hold more than an eighth of limits.memory_bytes"};
+    }
+    ORRERY_RETURN_IF_ERROR(charge_.Set(bytes));
+    total_ += bytes;
+    return Status::Ok();
+  }
+
+ private:
+  MemoryAccount& memory_;
+  MemoryAccount::Charge charge_;
+  size_t& total_;
+};
+
 }  // namespace
 
 class WatchService::Handler final : public FiberStream<watchpb::WatchRequest> {
  public:
   explicit Handler(WatchService& service) : FiberStream(service.calls_), service_(service), parts_(service.parts_) {}
+
+  std::optional<Status> CheckGrants(const Rights& rights) const override {
+    return admitted_ ? std::optional(CheckKeys(rights, *admitted_)) : std::nullopt;
+  }
 
  private:
   void Serve(GrpcServerCall& call, watchpb::WatchRequest& request) override {
@@ -70,27 +102,29 @@ class WatchService::Handler final : public FiberStream<watchpb::WatchRequest> {
     return options;
   }
 
-  /// Its requests reach the stores with a store's rights, so the client's are checked here, for every message.
-  Status CheckClient(const GrpcServerCall& call, const FeedScope& scope) const {
-    if (call.gone()) return {StatusCode::kCancelled, "the client has gone"};
+  static Status CheckPresent(const GrpcServerCall& call) {
+    return call.gone() ? Status(StatusCode::kCancelled, "the client has gone") : Status::Ok();
+  }
+
+  /// Its requests reach the stores with a store's rights, so the client's are checked here, and then by CheckGrants.
+  Status Admit(const GrpcServerCall& call, const FeedScope& scope) {
+    ORRERY_RETURN_IF_ERROR(CheckPresent(call));
     if (parts_.access == nullptr) return Status::Ok();
-    feedpb::ChangesRequest request;
-    ToProto(scope, *request.mutable_scope());
-    return parts_.access->CheckRequest(call.caller(), request);
+    ToProto(scope, *admitted_.emplace().mutable_scope());
+    return parts_.access->CheckRequest(call.caller(), *admitted_);
   }
 
   /// Ends only with an error. Suspends.
   Status Follow(GrpcServerCall& call, const watchpb::WatchRequest& request) {
     ORRERY_ASSIGN_OR_RETURN(const FeedOptions options, ReadOptions(request));
+    ORRERY_RETURN_IF_ERROR(Admit(call, options.scope));
     if (service_.regions_ == nullptr) {
       service_.regions_ = std::make_unique<RegionCaller>(
           parts_.runtime, parts_.rpc, ClientOptions{.stores = {parts_.store, parts_.pd->believed_leader()}});
     }
     ChangeFeed feed(*service_.regions_, parts_.rpc, *parts_.pd, options);
-    MemoryAccount::Charge charge(&parts_.runtime.process.memory());
-    ORRERY_RETURN_IF_ERROR(charge.Set(kWatchBufferBytes));
     for (Instant next_cursor = Instant::Min();;) {
-      ORRERY_RETURN_IF_ERROR(CheckClient(call, options.scope));
+      ORRERY_RETURN_IF_ERROR(CheckPresent(call));
       ORRERY_ASSIGN_OR_RETURN(FeedBatch batch, feed.Next(Soon()));
       if (batch.events.empty() && parts_.runtime.clock.Now() < next_cursor) continue;
       next_cursor = parts_.runtime.clock.Now() + kCursorInterval;
@@ -99,11 +133,13 @@ class WatchService::Handler final : public FiberStream<watchpb::WatchRequest> {
   }
 
   Status Deliver(GrpcServerCall& call, const FeedScope& scope, FeedBatch& batch) {
+    HeldBatch held(parts_.runtime.process.memory(), service_.held_bytes_);
+    ORRERY_RETURN_IF_ERROR(held.Hold(batch));
     watchpb::WatchResponse response;
     size_t bytes = 0;
     for (FeedEvent& event : batch.events) {
       if (bytes >= kWatchMessageBytes) {
-        ORRERY_RETURN_IF_ERROR(Send(call, scope, std::exchange(response, {})));
+        ORRERY_RETURN_IF_ERROR(Send(call, std::exchange(response, {})));
         bytes = 0;
       }
       watchpb::Event& told = *response.add_events();
@@ -111,18 +147,19 @@ class WatchService::Handler final : public FiberStream<watchpb::WatchRequest> {
       YieldAfterWork();
     }
     if (batch.checkpoint != Timestamp()) response.set_cursor(FeedCursor(parts_.cluster, batch.checkpoint));
-    return Send(call, scope, response);
+    return Send(call, response);
   }
 
   /// Suspends until the client has made room.
-  Status Send(GrpcServerCall& call, const FeedScope& scope, const watchpb::WatchResponse& response) {
-    ORRERY_RETURN_IF_ERROR(CheckClient(call, scope));
+  Status Send(GrpcServerCall& call, const watchpb::WatchResponse& response) {
+    ORRERY_RETURN_IF_ERROR(CheckPresent(call));
     SendAndWait(call, response);
     return Status::Ok();
   }
 
   WatchService& service_;
   const Parts& parts_;
+  std::optional<feedpb::ChangesRequest> admitted_;  ///< Names the keys that it follows.
 };
 
 WatchService::WatchService(const Parts& parts)

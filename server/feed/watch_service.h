@@ -44,6 +44,7 @@ class WatchService {
   Parts parts_;
   std::unique_ptr<RegionCaller> regions_;  ///< Null until the first call.
   bool is_stopped_ = false;
+  size_t held_bytes_ = 0;  ///< Changes that all feeds together have fetched and their clients have not taken.
   CallFibers calls_;
 };
 

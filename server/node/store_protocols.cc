@@ -61,8 +61,7 @@ Status StoreProtocols::Open() {
 }
 
 HttpResponse StoreProtocols::Answer(const HttpRequest& request) {
-  const std::optional<HttpResponse> refusal = RefusePage(data_.access(), request);
-  return refusal ? *refusal : pages_.Answer(request);
+  return GuardPage(data_.access(), request, [&] { return pages_.Answer(request); });
 }
 
 Status StoreProtocols::ServeTikvClients() {

@@ -158,6 +158,9 @@ RpcServerOptions StoreServices::MakeServerOptions() {
   options.memory = &runtime_.process.memory();
   options.store_methods = MethodsBetweenStores();
   options.authorize = std::bind_front(&StoreServices::AdmitRequest, this);
+  if (AccessControl* const access = data_.access()) {
+    options.make_answer_check = std::bind_front(&AccessControl::MakeAnswerCheck, access);
+  }
   return options;
 }
 

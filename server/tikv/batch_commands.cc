@@ -188,7 +188,9 @@ void BatchCommands::BeginTransactional(GrpcServerCall& call, uint64_t id, const 
 void BatchCommands::BeginGc(GrpcServerCall& call, uint64_t id, const tikvpb::GCRequest& request) {
   if (AccessControl* const access = commands_.parts().access) {
     constexpr std::string_view kPath = "/tikvpb.Tikv/KvGC";
-    const Status allowed = access->CheckCall(PrincipalOf(call.caller()), RuleOfGrpc(kPath), kPath);
+    const auto describe = [](ByteView bytes) { return DescribeMessage(*tikvpb::GCRequest::descriptor(), bytes); };
+    const Status allowed =
+        access->CheckCall(PrincipalOf(call.caller()), RuleOfGrpc(kPath), kPath, request.SerializeAsString(), describe);
     if (!allowed.ok()) return Add(call, id).mutable_gc()->mutable_error()->set_abort(std::string(allowed.message()));
   }
   commands_.parts().gc.Collect(CallContext{.deadline = call.deadline(), .caller = call.caller()}, request,

@@ -71,6 +71,10 @@ class BatchCoprocessor::Handler final : public FiberStream<tikvpb::BatchCoproces
  public:
   explicit Handler(BatchCoprocessor& service) : FiberStream(service.calls_), parts_(service.parts_) {}
 
+  std::optional<Status> CheckGrants(const Rights& rights) const override {
+    return admitted_ ? std::optional(CheckKeys(rights, *admitted_)) : std::nullopt;
+  }
+
  private:
   void Serve(GrpcServerCall& call, tikvpb::BatchCoprocessorRequest& batch) override {
     const Status status = Compute(call, batch);
@@ -89,14 +93,15 @@ class BatchCoprocessor::Handler final : public FiberStream<tikvpb::BatchCoproces
   }
 
   Status Compute(GrpcServerCall& call, tikvpb::BatchCoprocessorRequest& batch) {
-    ORRERY_ASSIGN_OR_RETURN(coprocessor::Request request, JoinRegions(batch));
+    ORRERY_ASSIGN_OR_RETURN(coprocessor::Request joined, JoinRegions(batch));
     Keyspace keyspace;
-    if (request.context().api_version() == kvrpcpb::APIVersion::V2) {
-      ORRERY_ASSIGN_OR_RETURN(keyspace, TakeV2Prefixes(request, Keyspace()));
+    if (joined.context().api_version() == kvrpcpb::APIVersion::V2) {
+      ORRERY_ASSIGN_OR_RETURN(keyspace, TakeV2Prefixes(joined, Keyspace()));
     }
-    request.mutable_context()->set_keyspace_id(keyspace.id);
+    joined.mutable_context()->set_keyspace_id(keyspace.id);
     // Its requests reach the stores with a store's rights.
-    if (parts_.access != nullptr) ORRERY_RETURN_IF_ERROR(parts_.access->CheckRequest(call.caller(), request));
+    if (parts_.access != nullptr) ORRERY_RETURN_IF_ERROR(parts_.access->CheckRequest(call.caller(), joined));
+    const coprocessor::Request& request = admitted_.emplace(std::move(joined));
     if (parts_.pd == nullptr) return {StatusCode::kInvalidArgument, "transactions need a placement driver"};
 
     ClientOptions options{.stores = {parts_.store, parts_.pd->believed_leader()}};
@@ -132,6 +137,7 @@ class BatchCoprocessor::Handler final : public FiberStream<tikvpb::BatchCoproces
   }
 
   const Parts& parts_;
+  std::optional<coprocessor::Request> admitted_;  ///< The ranges that it reads.
 };
 
 BatchCoprocessor::BatchCoprocessor(const Parts& parts)

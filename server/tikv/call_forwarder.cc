@@ -53,7 +53,7 @@ class ForwardedCall final : public GrpcServerCall {
   Deadline deadline() const override { return deadline_; }
   const PeerIdentity* caller() const override { return caller_ && !is_over_ ? &*caller_ : nullptr; }
   void Send(const google::protobuf::MessageLite& message) override {
-    if (is_over_) return;
+    if (is_over_ || !handler_->MaySend(*this)) return;
     bytes_ += message.ByteSizeLong();
     if (bytes_ <= kRpcPayloadBytesMax / 2) return response_.add_messages(message.SerializeAsString());
     response_.clear_messages();

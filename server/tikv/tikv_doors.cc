@@ -1,15 +1,12 @@
 #include "server/tikv/tikv_doors.h"
 
-#include <google/protobuf/descriptor.h>
-
-#include <algorithm>
-
 #include "api/protocol/grpc/grpc_services.h"
 #include "runtime/fiber/domain.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/log.h"
 #include "runtime/runtime.h"
 #include "server/page_access.h"
+#include "server/tikv/declared_methods.h"
 #include "server/tikv/guarded_methods.h"
 #include "server/tikv/resource_groups.h"
 #include "server/tikv/store_methods.h"
@@ -20,16 +17,6 @@ namespace {
 
 /// No question to the placement driver is larger.
 constexpr size_t kPdMessageBytesMax = size_t{8} << 20;
-
-/// Tools, and the test that sends requests to every method, learn of methods through reflection.
-void AssertMethodsAreDeclared(const GrpcMethods& methods) {
-  for (const std::string& path : methods.Paths()) {
-    std::string name = path.substr(1);
-    std::replace(name.begin(), name.end(), '/', '.');
-    ORRERY_ASSERT_THAT(google::protobuf::DescriptorPool::generated_pool()->FindMethodByName(name) != nullptr,
-                       name + " is missing from api/proto");
-  }
-}
 
 }  // namespace
 
@@ -79,9 +66,12 @@ Status TikvDoors::OpenDoor(const char* name, GrpcMethods& methods, GrpcDoorOptio
     AddResourceGroupMethods(methods);
   }
   AddHealth(methods, stopping_);
-  Scheduler::CallOnMainStack([&] { AssertMethodsAreDeclared(methods); });
+  Scheduler::CallOnMainStack([&] {
+    for (const std::string& path : methods.Paths()) DeclarationOf(path);
+  });
   AddReflection(methods);
-  if (parts_.access != nullptr) GuardMethods(*parts_.access, methods);
+  // Last, so that it covers every method.
+  if (parts_.access != nullptr) Scheduler::CallOnMainStack([&] { GuardMethods(*parts_.access, methods); });
   const std::string& address = parts_.config.doors.at(name);
   ORRERY_ASSIGN_OR_RETURN(std::unique_ptr<GrpcDoor> door,
                           GrpcDoor::Open(parts_.runtime, address, methods, std::move(options)));
@@ -123,8 +113,7 @@ Status TikvDoors::Open() {
     GrpcDoorOptions options;
     options.connection.limits.message_bytes_max = kPdMessageBytesMax;
     options.http = [&service = *pd.service, access = parts_.access](const HttpRequest& request) {
-      const std::optional<HttpResponse> refusal = RefusePage(access, request);
-      return refusal ? *refusal : service.Page(request);
+      return GuardPage(access, request, [&] { return service.Page(request); });
     };
     ORRERY_RETURN_IF_ERROR(OpenDoor(name, pd.methods, std::move(options)));
   }

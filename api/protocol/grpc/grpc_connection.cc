@@ -81,6 +81,7 @@ class GrpcConnection::Call final : public GrpcReceiver, public GrpcServerCall {
     }
     CountWork(message.size() / kServedBytesPerUnit);
     handler_->OnMessage(*this, message);
+    if (handler_->idle()) charge_.Clear();  // No answer may ever follow.
   }
   void OnHalfClose() override { handler_->OnHalfClose(*this); }
   void OnGone() override {
@@ -157,6 +158,7 @@ class GrpcConnection::Call final : public GrpcReceiver, public GrpcServerCall {
 
   /// False: the call has ended instead.
   bool Admit(size_t size) {
+    if (!handler_->MaySend(*this)) return false;
     if (size > kWriteBytes && connection_->WouldHoldTooMuch(size)) {
       // As if the connection had ended, for the request may have had its effect.
       Finish(GrpcCode::kUnavailable, "no room for the response: see limits.buffer_bytes_max, or ask for less");

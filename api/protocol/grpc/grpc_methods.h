@@ -5,17 +5,20 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
 
 #include "api/protocol/grpc/grpc_text.h"
 #include "runtime/base/bytes.h"
+#include "runtime/base/status.h"
 #include "runtime/base/time.h"
 
 /// What services see of gRPC: calls, and who answers them. All of it runs on the node's loop.
 namespace orrery {
 
+class Rights;
 struct PeerIdentity;
 
 /// A call as those see it who answer it: shared, and harmless once the client has gone.
@@ -33,7 +36,7 @@ class GrpcServerCall : public std::enable_shared_from_this<GrpcServerCall> {
   virtual std::string_view forwarded_host() const { return {}; }
   /// In etcd's protocol: the client wants an error rather than wait for a leader.
   virtual bool requires_leader() const { return false; }
-  /// Does not suspend; has no effect once the call is over.
+  /// Asks GrpcHandler::MaySend first. Does not suspend; has no effect once the call is over.
   virtual void Send(const google::protobuf::MessageLite& message) = 0;
   /// As Send, but it may be encoded and destroyed away from the loop, and later messages may overtake it. Finish with
   /// kOk does not.
@@ -63,6 +66,11 @@ class GrpcHandler {
   virtual bool idle() const { return false; }
   /// It counts the requests within its messages itself.
   virtual bool counts_requests() const { return false; }
+  /// Asked of a call's outermost handler just before each message is queued. False: it has finished the call instead.
+  virtual bool MaySend(GrpcServerCall&) { return true; }
+  /// Whether the caller's changed rights still cover the keys of the call. A handler that does not say has its call
+  /// ended whenever the caller loses a grant.
+  virtual std::optional<Status> CheckGrants(const Rights&) const { return std::nullopt; }
 };
 
 /// The methods that a door serves, by path: "/package.Service/Method".

@@ -6,6 +6,7 @@
 #include "api/access_policy.h"
 #include "api/methods.h"
 #include "runtime/base/probe.h"
+#include "runtime/rpc/rpc_server.h"
 #include "runtime/runtime.h"
 
 namespace orrery {
@@ -40,7 +41,32 @@ accesspb::PasswordHash DecoyPasswordHash(const accesspb::Policy& policy) {
   return decoy;
 }
 
+std::string_view RpcNameOf(RpcMethod method) {
+  const MethodInfo* info = FindMethod(method.number());
+  return info == nullptr ? "Echo" : info->name;
+}
+
+class PermittedAnswer final : public RpcAnswerCheck {
+ public:
+  /// The references outlive it.
+  PermittedAnswer(AccessControl& access, Permit permit, const MethodRule& rule, std::string_view name)
+      : access_(access), permit_(std::move(permit)), rule_(rule), name_(name) {}
+
+  Status Check() override { return access_.CheckAnswer(permit_, rule_, name_).ok() ? Status::Ok() : AnswerWithheld(); }
+
+ private:
+  AccessControl& access_;
+  Permit permit_;
+  const MethodRule& rule_;
+  std::string_view name_;
+};
+
 }  // namespace
+
+Status AnswerWithheld() {
+  return {StatusCode::kUnknownOutcome,
+          "the outcome is unknown: the user lost rights while the request was in progress"};
+}
 
 Principal PrincipalOf(const PeerIdentity* identity) {
   if (identity == nullptr) return {};
@@ -127,19 +153,61 @@ Status AccessControl::CheckRpc(const RpcContext& context, ByteView request) {
   const MethodRule* rule = RuleOfRpc(context.method);
   if (rule == nullptr) return RefuseUnlisted("method " + std::to_string(context.method.number()));
   if (principal.is_store) return Status::Ok();
-  const MethodInfo* info = FindMethod(context.method.number());
-  const std::string_view name = info == nullptr ? "Echo" : info->name;
-  ORRERY_RETURN_IF_ERROR(
-      Check(principal, rule->needs, name, [&](const Rights& rights) { return rule->check_keys(rights, request); }));
-  if (rule->audit != nullptr) audit_.Allowed(principal.user, name, rule->audit(request));
-  return Status::Ok();
+  return Admit(
+      principal, *rule, RpcNameOf(context.method), request, [rule](ByteView bytes) { return rule->describe(bytes); },
+      [&](const Rights& rights) { return rule->check_keys(rights, request); });
 }
 
-Status AccessControl::CheckCall(const Principal& principal, const MethodRule* rule, std::string_view name) {
+Status AccessControl::CheckCall(const Principal& principal, const MethodRule* rule, std::string_view name,
+                                ByteView request, Describe describe) {
   if (rule == nullptr) return RefuseUnlisted(name);
-  ORRERY_RETURN_IF_ERROR(Check(principal, rule->needs, name, [](const Rights&) { return Status::Ok(); }));
-  if (rule->audit != nullptr && !principal.is_store) audit_.Allowed(principal.user, name, "");
-  return Status::Ok();
+  return Admit(principal, *rule, name, request, describe, [](const Rights&) { return Status::Ok(); });
+}
+
+Status AccessControl::Admit(const Principal& principal, const MethodRule& rule, std::string_view name, ByteView request,
+                            Describe describe, KeyCheck check_keys) {
+  // Anybody can send a refused request, so describing it must be cheap.
+  constexpr size_t kRefusedBytesMax = 4096;
+  if (!rule.is_audited || principal.is_store) return Check(principal, rule.needs, name, check_keys);
+  Status status = Decide(principal, rule.needs, check_keys);
+  if (status.ok()) audit_.Allowed(principal.user, name, describe(request));
+  if (IsAccessDenied(status)) {
+    audit_.Refused(name, status,
+                   request.size() <= kRefusedBytesMax ? describe(request) : fmt::format("({} bytes)", request.size()));
+  }
+  return status;
+}
+
+std::optional<Permit> AccessControl::PermitFor(const Principal& principal, const MethodRule& rule) const {
+  const bool keeps_rights = principal.is_store || principal.user == kRootUser;
+  if (keeps_rights || rule.needs == Needs::kNothing || rule.only_acknowledges) return std::nullopt;
+  return Permit(*this, principal, RightsOf(principal).value());
+}
+
+std::unique_ptr<RpcAnswerCheck> AccessControl::MakeAnswerCheck(const RpcContext& context) {
+  const MethodRule& rule = *RuleOfRpc(context.method);
+  std::optional<Permit> permit = PermitFor(PrincipalOf(context.caller ? &*context.caller : nullptr), rule);
+  if (!permit) return nullptr;
+  return std::make_unique<PermittedAnswer>(*this, *std::move(permit), rule, RpcNameOf(context.method));
+}
+
+Status AccessControl::CheckAnswer(Permit& permit, const MethodRule& rule, std::string_view name) {
+  return CheckAnswer(permit, rule, name, [](const Rights&) { return std::optional<Status>(); });
+}
+
+Status AccessControl::CheckAnswer(Permit& permit, const MethodRule& rule, std::string_view name,
+                                  GrantCheck check_grants) {
+  Status status = permit.Confirm([&](const Rights& before, const Rights& now) {
+    if (rule.needs == Needs::kAdmin) return now.CheckClusterAdmin();
+    // A method that every user may call can still show more to administrators.
+    if (rule.needs == Needs::kUser && !before.cluster_admin()) return Status::Ok();
+    const std::optional<Status> exact = check_grants(now);
+    return exact ? *exact : Permit::CheckNoGrantLost(before, now);
+  });
+  if (status.ok()) return status;
+  ORRERY_PROBE(runtime_.probes, "server.access.answer_withheld");
+  AuditRefusal(fmt::format("the answer to {}", name), status);
+  return status;
 }
 
 std::shared_ptr<const Rights> AccessControl::LimitsOf(const PeerIdentity* caller) const {

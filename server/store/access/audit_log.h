@@ -1,15 +1,25 @@
 #pragma once
 
 #include <cstdint>
+#include <string>
 #include <string_view>
 
+#include "runtime/base/bytes.h"
 #include "runtime/base/status.h"
 #include "runtime/base/time.h"
 #include "runtime/fiber/timer.h"
 
+namespace google::protobuf {
+class Descriptor;
+}
+
 namespace orrery {
 
 struct Runtime;
+
+/// A serialized message of a generated `type` as one line, for the audit log. Fields that the type does not declare are
+/// left out, because nobody knows whether they are secret. Does not suspend.
+std::string DescribeMessage(const google::protobuf::Descriptor& type, ByteView bytes);
 
 /// Writes the lines of the component "audit" to the process's log, at every log level. Callers pass no secrets. Nothing
 /// here suspends.
@@ -22,7 +32,7 @@ class AuditLog {
 
   /// An administrative call was let through.
   void Allowed(std::string_view user, std::string_view action, std::string_view arguments);
-  void Refused(std::string_view action, const Status& why);
+  void Refused(std::string_view action, const Status& why, std::string_view arguments = {});
 
   /// Since the start, written or not.
   uint64_t refusals() const { return refusals_; }

@@ -9,9 +9,11 @@
 #include "api/fence.h"
 #include "api/kv_api.h"
 #include "api/pd_admin_api.h"
+#include "api/proto/accesspb.pb.h"
 #include "api/proto/backuppb.pb.h"
 #include "api/proto/feedpb.pb.h"
 #include "api/traffic_api.h"
+#include "server/store/access/audit_log.h"
 #include "server/store/access/request_keys.h"
 
 namespace orrery {
@@ -23,16 +25,11 @@ Status CheckSerialized(const Rights& rights, ByteView bytes) {
   return Check(rights, request);
 }
 
-// Arguments for the audit log. A malformed request has none, and its handler refuses it.
-
-std::string AuditNoArguments(ByteView /*request*/) {
-  return "";
-}
+// Arguments for the audit log. A malformed request is refused by its handler.
 
 template <class Message>
 std::string AuditMessage(ByteView request) {
-  const Result<Message> message = ParseClusterMessage<Message>(request);
-  return message.ok() ? message->ShortDebugString() : "";
+  return DescribeMessage(*Message::descriptor(), request);
 }
 
 std::string AuditNumber(ByteView request) {
@@ -40,25 +37,71 @@ std::string AuditNumber(ByteView request) {
   return number.ok() ? std::to_string(*number) : "";
 }
 
+std::string AuditedMembers(const std::vector<Member>& members, std::string_view verb) {
+  std::string text;
+  for (const Member& member : members) {
+    text += fmt::format(", {} store {} at \"{}\"", verb, member.store.value(), Printable(member.address));
+  }
+  return text;
+}
+
+std::string AuditedFields(const InitialiseRequest& request) {
+  return "cluster " + ToString(request.cluster) + AuditedMembers(request.members, "with");
+}
+
+std::string AuditedFields(const ChangeMembersRequest& request) {
+  std::string text = "region " + ToString(request.region) + AuditedMembers(request.add, "add");
+  for (const StoreId store : request.remove) text += ", remove store " + ToString(store);
+  return text;
+}
+
+std::string AuditedFields(const TransferLeaderRequest& request) {
+  return "region " + ToString(request.region) + " to store " + ToString(request.to_store);
+}
+
+std::string AuditedFields(const ChecksumRequest& request) {
+  return "region " + ToString(request.region);
+}
+
+std::string AuditedFields(const SplitRequest& request) {
+  std::string text = "region " + ToString(request.region);
+  for (const SplitPoint& point : request.points) text += " at \"" + Printable(point.row_key) + "\"";
+  return text;
+}
+
 template <class Request>
-std::string AuditRegion(ByteView request) {
+std::string AuditDecoded(ByteView request) {
   const Result<Request> decoded = Decode<Request>(request);
-  return decoded.ok() ? "region " + ToString(decoded->region) : "";
+  return decoded.ok() ? AuditedFields(*decoded) : "";
 }
 
 std::string AuditRegionWish(ByteView request) {
   const Result<RegionWish> wish = DecodePd<RegionWish>(request);
-  return wish.ok() ? "region " + ToString(wish->region) : "";
+  if (!wish.ok()) return "";
+  std::string text = "region " + ToString(wish->region);
+  switch (wish->kind) {
+    case RegionWish::Kind::kSplit: text += ": split"; break;
+    case RegionWish::Kind::kTransfer: text += ": transfer"; break;
+    case RegionWish::Kind::kMove: text += ": move"; break;
+    case RegionWish::Kind::kScatter: text += ": scatter"; break;
+    case RegionWish::Kind::kMerge: text += ": merge"; break;
+  }
+  if (wish->from.valid()) text += " from store " + ToString(wish->from);
+  if (wish->to.valid()) text += " to store " + ToString(wish->to);
+  for (const Bytes& key : wish->keys) text += " at \"" + Printable(key) + "\"";
+  return text;
 }
 
 std::string AuditService(ByteView request) {
   const Result<ServiceOrder> order = DecodePd<ServiceOrder>(request);
-  return order.ok() ? fmt::format("{} at {}", Printable(order->service), order->safe_point.value()) : "";
+  if (!order.ok()) return "";
+  return fmt::format("{} at {} for {} ms", Printable(order->service), order->safe_point.value(), order->lifetime_ms);
 }
 
 std::string AuditKeyspace(ByteView request) {
   const Result<KeyspaceOverview> keyspace = DecodePd<KeyspaceOverview>(request);
-  return keyspace.ok() ? Printable(keyspace->name) : "";
+  if (!keyspace.ok()) return "";
+  return Printable(keyspace->name) + (keyspace->id == 0 ? "" : ", number " + std::to_string(keyspace->id));
 }
 
 std::string AuditKeyLimit(ByteView request) {
@@ -81,15 +124,22 @@ constexpr MethodRule kForAdmins{.needs = Needs::kAdmin};
 constexpr MethodRule kForStores{.needs = Needs::kStore};
 
 /// For administrators, and written to the audit log.
-constexpr MethodRule Audited(std::string (*arguments)(ByteView) = AuditNoArguments) {
-  return {.needs = Needs::kAdmin, .audit = arguments};
+constexpr MethodRule Audited(std::string (&describe)(ByteView)) {
+  return {.needs = Needs::kAdmin, .is_audited = true, .describe = &describe};
+}
+
+constexpr MethodRule Acknowledged(MethodRule rule) {
+  rule.only_acknowledges = true;
+  return rule;
 }
 
 template <class Request>
 constexpr MethodRule kByKeys{.needs = Needs::kGrants, .check_keys = CheckSerialized<Request>};
 template <class Request>
-constexpr MethodRule kByKeysAudited{
-    .needs = Needs::kGrants, .check_keys = CheckSerialized<Request>, .audit = AuditMessage<Request>};
+constexpr MethodRule kByKeysAudited{.needs = Needs::kGrants,
+                                    .check_keys = CheckSerialized<Request>,
+                                    .is_audited = true,
+                                    .describe = AuditMessage<Request>};
 
 struct RpcRuleRow {
   RpcMethod method;
@@ -101,14 +151,14 @@ constexpr RpcRuleRow kRpcRules[] = {
     {RpcOwnMethod::kEcho, kForUsers},
     {KvMethod::kRegions, kForUsers},
     {KvMethod::kIdentify, kForUsers},
-    {KvMethod::kInitialise, Audited()},
+    {KvMethod::kInitialise, Audited(AuditDecoded<InitialiseRequest>)},
     {KvMethod::kMembers, kForUsers},
-    {KvMethod::kChangeMembers, Audited(AuditRegion<ChangeMembersRequest>)},
-    {KvMethod::kTransferLeader, Audited(AuditRegion<TransferLeaderRequest>)},
+    {KvMethod::kChangeMembers, Audited(AuditDecoded<ChangeMembersRequest>)},
+    {KvMethod::kTransferLeader, Audited(AuditDecoded<TransferLeaderRequest>)},
     {KvMethod::kChecksum, kForAdmins},
     {KvMethod::kStatus, kForUsers},
-    {KvMethod::kCompactLog, Audited(AuditRegion<ChecksumRequest>)},
-    {KvMethod::kSplit, Audited(AuditRegion<SplitRequest>)},
+    {KvMethod::kCompactLog, Audited(AuditDecoded<ChecksumRequest>)},
+    {KvMethod::kSplit, Audited(AuditDecoded<SplitRequest>)},
     {PdMethod::kRegister, kForStores},
     {PdMethod::kStoreHeartbeat, kForStores},
     {PdMethod::kRegionHeartbeat, kForStores},
@@ -138,7 +188,7 @@ constexpr RpcRuleRow kRpcRules[] = {
     {TrafficMethod::kLimit, Audited(AuditKeyLimit)},
     {ClusterMethod::kInspect, kForAdmins},
     {ClusterMethod::kPrepareVersion, Audited(AuditMessage<clusterpb::PrepareVersionRequest>)},
-    {ClusterMethod::kFinalizeVersion, Audited()},
+    {ClusterMethod::kFinalizeVersion, Audited(AuditMessage<clusterpb::FinalizeVersionRequest>)},
     {ClusterMethod::kRegisterStore, kForStores},
     {ClusterMethod::kReportStore, kForStores},
     {ClusterMethod::kSettings, Audited(AuditMessage<clusterpb::Settings>)},
@@ -154,30 +204,31 @@ constexpr RpcRuleRow kRpcRules[] = {
     {RedisMethod::kTell, kForStores},
     {RedisMethod::kPushes, kForStores},
     {RedisMethod::kForward, kForStores},
-    {AccessMethod::kRead, Audited()},
-    {AccessMethod::kChange, kForAdmins},  // The placement driver audits it, with its outcome.
-    {AccessMethod::kSync, kForAdmins},
+    {AccessMethod::kRead, Audited(AuditMessage<accesspb::FetchRequest>)},
+    {AccessMethod::kChange, Acknowledged(kForAdmins)},  // The placement driver audits it, with its outcome.
+    {AccessMethod::kSync, Acknowledged(kForAdmins)},
     {StoreMethod::kRawGet, kByKeys<kvrpcpb::RawGetRequest>},
     {StoreMethod::kRawBatchGet, kByKeys<kvrpcpb::RawBatchGetRequest>},
-    {StoreMethod::kRawPut, kByKeys<kvrpcpb::RawPutRequest>},
-    {StoreMethod::kRawBatchPut, kByKeys<kvrpcpb::RawBatchPutRequest>},
-    {StoreMethod::kRawDelete, kByKeys<kvrpcpb::RawDeleteRequest>},
-    {StoreMethod::kRawBatchDelete, kByKeys<kvrpcpb::RawBatchDeleteRequest>},
+    {StoreMethod::kRawPut, Acknowledged(kByKeys<kvrpcpb::RawPutRequest>)},
+    {StoreMethod::kRawBatchPut, Acknowledged(kByKeys<kvrpcpb::RawBatchPutRequest>)},
+    {StoreMethod::kRawDelete, Acknowledged(kByKeys<kvrpcpb::RawDeleteRequest>)},
+    {StoreMethod::kRawBatchDelete, Acknowledged(kByKeys<kvrpcpb::RawBatchDeleteRequest>)},
     {StoreMethod::kRawScan, kByKeys<kvrpcpb::RawScanRequest>},
     {StoreMethod::kRawBatchScan, kByKeys<kvrpcpb::RawBatchScanRequest>},
-    {StoreMethod::kRawDeleteRange, kByKeys<kvrpcpb::RawDeleteRangeRequest>},
+    {StoreMethod::kRawDeleteRange, Acknowledged(kByKeys<kvrpcpb::RawDeleteRangeRequest>)},
     {StoreMethod::kRawGetKeyTtl, kByKeys<kvrpcpb::RawGetKeyTTLRequest>},
     {StoreMethod::kRawCompareAndSwap, kByKeys<kvrpcpb::RawCASRequest>},
     {StoreMethod::kRawChecksum, kByKeys<kvrpcpb::RawChecksumRequest>},
     {StoreMethod::kRawMutate,
-     {.needs = Needs::kGrants, .check_keys = CheckSerialized<kvrpcpb::PrewriteRequest, CheckRawMutations>}},
+     Acknowledged(
+         {.needs = Needs::kGrants, .check_keys = CheckSerialized<kvrpcpb::PrewriteRequest, CheckRawMutations>})},
     {StoreMethod::kKvGet, kByKeys<kvrpcpb::GetRequest>},
     {StoreMethod::kKvBatchGet, kByKeys<kvrpcpb::BatchGetRequest>},
     {StoreMethod::kKvScan, kByKeys<kvrpcpb::ScanRequest>},
     {StoreMethod::kKvPrewrite, kByKeys<kvrpcpb::PrewriteRequest>},
-    {StoreMethod::kKvCommit, kByKeys<kvrpcpb::CommitRequest>},
+    {StoreMethod::kKvCommit, Acknowledged(kByKeys<kvrpcpb::CommitRequest>)},
     {StoreMethod::kKvCleanup, kByKeys<kvrpcpb::CleanupRequest>},
-    {StoreMethod::kKvBatchRollback, kByKeys<kvrpcpb::BatchRollbackRequest>},
+    {StoreMethod::kKvBatchRollback, Acknowledged(kByKeys<kvrpcpb::BatchRollbackRequest>)},
     {StoreMethod::kKvCheckTxnStatus, kByKeys<kvrpcpb::CheckTxnStatusRequest>},
     {StoreMethod::kKvCheckSecondaryLocks, kByKeys<kvrpcpb::CheckSecondaryLocksRequest>},
     {StoreMethod::kKvResolveLock, kByKeys<kvrpcpb::ResolveLockRequest>},
@@ -218,6 +269,9 @@ struct PathRuleRow {
 
 /// StoreCommands checks the keys of each request within.
 constexpr MethodRule kByKeysWithin{.needs = Needs::kGrants};
+constexpr MethodRule kByKeysWithinAcknowledged = Acknowledged(kByKeysWithin);
+/// For administrators, and written to the audit log with its message or query.
+constexpr MethodRule kAuditedCall{.needs = Needs::kAdmin, .is_audited = true};
 
 /// The gRPC methods that are not in StoreMethod.
 constexpr PathRuleRow kGrpcRules[] = {
@@ -227,18 +281,18 @@ constexpr PathRuleRow kGrpcRules[] = {
     {"/grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo", kForUsers},
     {"/tikvpb.Tikv/BatchCommands", kByKeysWithin},
     {"/tikvpb.Tikv/BatchCoprocessor", kByKeysWithin},
-    {"/tikvpb.Tikv/KvGC", Audited()},
+    {"/tikvpb.Tikv/KvGC", kAuditedCall},
     {"/tikvpb.Tikv/CoprocessorStream", kByKeysWithin},
     {"/tikvpb.Tikv/KVPessimisticRollback", kByKeysWithin},
     {"/tikvpb.Tikv/IsAlive", kForUsers},
-    {"/tikvpb.Tikv/SplitRegion", Audited()},
+    {"/tikvpb.Tikv/SplitRegion", kAuditedCall},
     {"/watchpb.Feed/Watch", kByKeysWithin},
     {"/etcdserverpb.Cluster/MemberList", kForUsers},
     {"/etcdserverpb.KV/Range", kForUsers},  // EtcdService hides the keys from all but administrators.
     {"/etcdserverpb.KV/Put", kForAdmins},
     {"/etcdserverpb.KV/DeleteRange", kForAdmins},
     {"/etcdserverpb.KV/Txn", kForAdmins},
-    {"/etcdserverpb.KV/Compact", Audited()},
+    {"/etcdserverpb.KV/Compact", kAuditedCall},
     {"/etcdserverpb.Lease/LeaseGrant", kForAdmins},
     {"/etcdserverpb.Lease/LeaseRevoke", kForAdmins},
     {"/etcdserverpb.Lease/LeaseKeepAlive", kForAdmins},
@@ -273,14 +327,14 @@ constexpr PathRuleRow kGrpcRules[] = {
     {"/pdpb.PD/ScanRegions", kForUsers},
     {"/pdpb.PD/Tso", kForUsers},
     {"/pdpb.PD/GetOperator", kForAdmins},
-    {"/pdpb.PD/AdvanceGCSafePoint", Audited()},
-    {"/pdpb.PD/AdvanceTxnSafePoint", Audited()},
-    {"/pdpb.PD/DeleteGCBarrier", Audited()},
-    {"/pdpb.PD/ScatterRegion", Audited()},
-    {"/pdpb.PD/SetGCBarrier", Audited()},
-    {"/pdpb.PD/SplitRegions", Audited()},
-    {"/pdpb.PD/UpdateGCSafePoint", Audited()},
-    {"/pdpb.PD/UpdateServiceGCSafePoint", Audited()},
+    {"/pdpb.PD/AdvanceGCSafePoint", kAuditedCall},
+    {"/pdpb.PD/AdvanceTxnSafePoint", kAuditedCall},
+    {"/pdpb.PD/DeleteGCBarrier", kAuditedCall},
+    {"/pdpb.PD/ScatterRegion", kAuditedCall},
+    {"/pdpb.PD/SetGCBarrier", kAuditedCall},
+    {"/pdpb.PD/SplitRegions", kAuditedCall},
+    {"/pdpb.PD/UpdateGCSafePoint", kAuditedCall},
+    {"/pdpb.PD/UpdateServiceGCSafePoint", kAuditedCall},
 };
 
 constexpr PathRuleRow kPageRules[] = {
@@ -290,8 +344,8 @@ constexpr PathRuleRow kPageRules[] = {
     {"/status", kForUsers},
     {"/metrics", kForUsers},
     {"/config", kForAdmins},
-    {"/debug/pprof/profile", Audited()},
-    {"/debug/pprof/heap", Audited()},
+    {"/debug/pprof/profile", kAuditedCall},
+    {"/debug/pprof/heap", kAuditedCall},
     {"/ui", kForUsers},
     {"/ui/", kForUsers},
     {"/ui/style.css", kForUsers},
@@ -338,7 +392,8 @@ const MethodRule* RuleOfGrpc(std::string_view path) {
   for (const MethodInfo& method : kMethodTable) {
     if (method.number < static_cast<uint16_t>(StoreMethod::kRawGet) || method.name != name) continue;
     const MethodRule* rule = RuleOfRpc(RpcMethod(method.number));
-    return rule->needs == Needs::kGrants ? &kByKeysWithin : rule;
+    if (rule->needs != Needs::kGrants) return rule;
+    return rule->only_acknowledges ? &kByKeysWithinAcknowledged : &kByKeysWithin;
   }
   return nullptr;
 }

@@ -25,8 +25,12 @@ struct MethodRule {
   Needs needs = Needs::kStore;
   /// With kGrants, for native methods: checks a serialized request.
   Status (*check_keys)(const Rights& rights, ByteView request) = nullptr;
-  /// Set for administration, whose calls go to the audit log: the arguments of a native request, without secrets.
-  std::string (*audit)(ByteView request) = nullptr;
+  /// Set for administration, whose calls go to the audit log.
+  bool is_audited = false;
+  /// With `is_audited`, for native methods: the arguments of a serialized request, without secrets.
+  std::string (*describe)(ByteView request) = nullptr;
+  /// Its answer holds no data, only the outcome of a write. So it is sent even if the rights were revoked meanwhile.
+  bool only_acknowledges = false;
 };
 
 // Each returns null for what has no row.
