@@ -42,7 +42,7 @@ orrery_library(orrery_redis
     session/service.cc session/session.cc session/session_access.cc session/subscriptions.cc session/sweeper.cc
     session/forwarded_work.cc session/forwarding.cc session/session_transactions.cc
     session/change_follower.cc session/session_tracking.cc
-    commands/admin/acl_command.cc commands/admin/config_command.cc commands/object_commands.cc
+    commands/admin/acl_command.cc commands/admin/config_command.cc commands/admin/redaction.cc commands/object_commands.cc
     data/field_expiries.cc commands/collections/hash.cc commands/collections/field_expiry_commands.cc
     commands/geo/geo_commands.cc commands/geo/geo_search.cc commands/geo/geo_words.cc commands/geo/geometry.cc
     commands/dump/dump_command.cc commands/dump/packs.cc commands/dump/rdb.cc commands/dump/restore_command.cc

@@ -207,8 +207,14 @@ bool RedisConnection::Flush() {
   return SendPart();
 }
 
-void RedisConnection::Tell(FunctionRef<void(RespWriter&)> write) {
-  const NoSuspendScope whole("a message is queued as a whole");
+bool RedisConnection::Tell(const RedisDisclosure& disclosure, FunctionRef<void(RespWriter&)> write) {
+  const NoSuspendScope whole("a message is checked and queued as a whole");
+  if (!session_.MayReceive(disclosure)) return false;
+  QueueMessage(write);
+  return true;
+}
+
+void RedisConnection::QueueMessage(FunctionRef<void(RespWriter&)> write) {
   if (told_.size() > options_.told_bytes_max || (told_.size() > kAheadBytesMin && !ReplyFits(true))) {
     ORRERY_PROBE(runtime_.probes, "redis.deaf");
     if (!ending_) {

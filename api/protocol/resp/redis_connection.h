@@ -18,6 +18,13 @@ class Stream;
 struct PeerIdentity;
 struct Runtime;
 
+/// What a message that answers no command reveals to its receiver. The strings outlive it.
+struct RedisDisclosure {
+  const Bytes* channel = nullptr;  ///< A message on this channel.
+  const Bytes* place = nullptr;    ///< A change of the key that is stored here.
+  bool shows_commands = false;     ///< The commands of other clients.
+};
+
 /// Answers the commands of one connection.
 class RedisSession {
  public:
@@ -34,6 +41,9 @@ class RedisSession {
   virtual bool subscribed() const { return false; }
   /// False: it keeps its connection when others need the memory of the replies that it does not read.
   virtual bool is_evictable() const { return true; }
+  /// Asked for every message of RedisClient::Tell, so that a revocation reaches clients that only listen. Does not
+  /// suspend.
+  virtual bool MayReceive(const RedisDisclosure& /*disclosure*/) const { return true; }
   /// Called when the connection has ended, to free what would take a destructor too long. May yield.
   virtual void Close() {}
 };
@@ -57,8 +67,8 @@ class RedisClient {
   /// does not take it in. Suspends.
   virtual bool SendPart() = 0;
   /// Sends what answers nothing, behind all answers so far, also while the client says nothing. A client that does not
-  /// take in what it is told loses its connection. Does not suspend.
-  virtual void Tell(FunctionRef<void(RespWriter&)> write) = 0;
+  /// take in what it is told loses its connection. False: RedisSession::MayReceive forbids it. Does not suspend.
+  virtual bool Tell(const RedisDisclosure& disclosure, FunctionRef<void(RespWriter&)> write) = 0;
   /// Moves unsent messages of Tell() into the reply, so that they precede the next answer. May yield.
   virtual void AppendMessages() = 0;
   /// As RedisConnection::End().
@@ -127,7 +137,7 @@ class RedisConnection final : private RedisClient {
   Instant received_at() const override { return received_at_; }
   bool WaitFor(Condition& changed, FunctionRef<bool()> done, Deadline deadline) override;
   bool SendPart() override;
-  void Tell(FunctionRef<void(RespWriter&)> write) override;
+  bool Tell(const RedisDisclosure& disclosure, FunctionRef<void(RespWriter&)> write) override;
   void AppendMessages() override;
   bool ReplyFits(bool beside_others) override;
   void WithReplyRoom(FunctionRef<void()> build) override;
@@ -142,6 +152,7 @@ class RedisConnection final : private RedisClient {
 
   /// No command is being answered.
   bool quiet() const { return reading_ || waiting_ != nullptr; }
+  void QueueMessage(FunctionRef<void(RespWriter&)> write);
   void KeepTelling();
   /// Whole commands that have arrived: some of them, if there are many. An error is that of the one behind them.
   std::vector<RespCommand> TakeCommands(Status* malformed);

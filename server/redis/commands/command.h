@@ -16,6 +16,7 @@
 
 namespace orrery {
 
+class Permit;
 class RedisOutlet;
 struct RedisShared;
 struct RedisCall;
@@ -53,6 +54,7 @@ struct RedisCall {
   RedisTransaction& transaction;
   RespWriter& reply;
   RedisOutlet* outlet = nullptr;  ///< Null: the reply is held until it is whole.
+  Permit* permit = nullptr;       ///< Null: access control is off, or the command uses no data.
 
   /// The answer says that there is nothing yet: it is to be given after so long (0: never) if there is nothing by then.
   std::optional<Duration> waits = {};

@@ -8,6 +8,7 @@
 #include "runtime/clock.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/runtime.h"
+#include "server/redis/commands/permissions.h"
 #include "server/redis/data/member_rows.h"
 
 namespace orrery {
@@ -68,6 +69,7 @@ Status RedisOutlet::PassOn(RedisCall& call) {
   if (call.reply.full()) return RedisReplyTooLarge(call.reply);
   if (call.reply.size() >= kPageBytes || runtime_.probes.Buggify("redis.short_pages", 0.7)) {
     ORRERY_PROBE(runtime_.probes, "redis.reply_in_parts");
+    ORRERY_RETURN_IF_ERROR(ConfirmRedisRights(call));
     begun_ = true;
     if (!client_.SendPart()) return Status(StatusCode::kClosed, "the client stopped reading");
   }

@@ -23,7 +23,7 @@ class RedisOutlet {
   /// How many rows to read next, where `usual` would do.
   uint32_t PageRows(uint32_t usual);
   /// Between two pages: sends the reply so far if it is large, and gives the transaction time for another page.
-  /// Suspends while the client takes it in. kClosed: the client has gone.
+  /// Suspends while the client takes it in. kClosed: the client has gone. kConflict: as ConfirmRedisRights.
   Status PassOn(RedisCall& call);
   /// A part has gone: the command can neither be repeated nor end with an error.
   bool begun() const { return begun_; }

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "api/permit.h"
 #include "server/redis/commands/arguments.h"
 #include "server/redis/data/access.h"
 
@@ -121,6 +122,12 @@ Status CheckRedisCommand(const Rights& rights, uint32_t database, const RedisCom
   const RedisRule* rule = FindRedisRule(command, words);
   if (rule == nullptr) return Status::Ok();
   return AsRedisRefusal(CheckRedisNeed(rights, database, rule->need, words.subspan(rule->subcommand.empty() ? 1 : 2)));
+}
+
+Status ConfirmRedisRights(const RedisCall& call) {
+  const auto check = [](const Rights& before, const Rights& now) { return Permit::CheckNoGrantLost(before, now); };
+  if (call.permit == nullptr || call.permit->Confirm(check).ok()) return Status::Ok();
+  return {StatusCode::kConflict, "the user lost rights while the command ran"};
 }
 
 bool IsRedisAdministrativeChange(const RedisCommand& command, std::span<const Bytes> words) {

@@ -12,6 +12,9 @@ namespace orrery {
 /// get to touch. May yield.
 Status CheckRedisCommand(const Rights& rights, uint32_t database, const RedisCommand& command,
                          std::span<const Bytes> words);
+/// Comes before any part of the reply is sent. kConflict: its user has lost rights since it began,
+/// so it has to be run again, and checked anew. Does not suspend.
+Status ConfirmRedisRights(const RedisCall& call);
 /// Whether it is an administrative change, which the audit log records. Does not suspend.
 bool IsRedisAdministrativeChange(const RedisCommand& command, std::span<const Bytes> words);
 /// Whether the user may read all keys of `database`; without one, of all databases, and all channels. Does not suspend.

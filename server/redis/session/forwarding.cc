@@ -41,7 +41,7 @@ class RemoteClient final : public RedisClient {
   Instant received_at() const override { return received_; }
   bool WaitFor(Condition&, FunctionRef<bool()>, Deadline) override { return false; }
   bool SendPart() override { return false; }
-  void Tell(FunctionRef<void(RespWriter&)>) override {}
+  bool Tell(const RedisDisclosure&, FunctionRef<void(RespWriter&)>) override { return false; }
   void AppendMessages() override {}
   void End() override {}
   bool ReplyFits(bool) override { return reply_.size() <= kRedisForwardedReplyBytesMax; }

@@ -174,7 +174,7 @@ std::optional<Status> RedisService::ReadUntimed(FunctionRef<Status(RedisTransact
   if (!transaction.BeginUntimed()) return std::nullopt;
   Status status = body(transaction);
   transaction.Release();
-  if (status.code() == StatusCode::kNotLeader) return std::nullopt;
+  if (status.code() == StatusCode::kNotLeader || status.code() == StatusCode::kConflict) return std::nullopt;
   return status;
 }
 

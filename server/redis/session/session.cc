@@ -97,7 +97,7 @@ const RedisCommand* RedisCommandSession::Check(const RespCommand& words, RespWri
   } else if (!command->TakesWords(words.size())) {
     reply.Error(RedisWrongCount(*command).message());
   } else if (!choices_.authenticated && (command->flags & kRedisNoAuth) == 0) {
-    AuditRefusal(*command, AccessDenied("the client has not authenticated"));
+    AuditRefusal(*command, words, AccessDenied("the client has not authenticated"));
     reply.Error("NOAUTH Authentication required.");
   } else {
     return command;
@@ -250,7 +250,7 @@ bool RedisCommandSession::Dispatch(Order& order, RespWriter& reply) {
   if (!MaySay(order, reply)) return true;
   if ((command->flags & kRedisControl) != 0) {
     if (const Status refused = Authorize(order, choices_).status(); !refused.ok()) {
-      if (IsAccessDenied(refused)) AuditRefusal(*command, refused);
+      if (IsAccessDenied(refused)) AuditRefusal(*command, order.words, refused);
       if (queued_) queued_->broken = true;
       if (command->name == "exec" || command->name == "discard") Forget();
       reply.Error(RedisErrorWords(refused));

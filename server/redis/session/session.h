@@ -35,6 +35,7 @@ class RedisCommandSession final : public RedisSession, private RedisListener, pr
   bool authenticated() const override { return choices_.authenticated; }
   bool subscribed() const override { return names_bytes_ > 0; }
   bool is_evictable() const override { return choices_.is_evictable; }
+  bool MayReceive(const RedisDisclosure& disclosure) const override;
   void Close() override;
 
   /// As RedisForwardServer::Handler: runs a transaction of another store's session.
@@ -139,12 +140,10 @@ class RedisCommandSession final : public RedisSession, private RedisListener, pr
   RedisChoices FirstChoices() const;
   /// What the command is restricted to; null: nothing. NOPERM for its user or as CheckRedisCommand; kUnavailable.
   Result<std::shared_ptr<const Rights>> Authorize(const Order& order, const RedisChoices& choices) const;
-  /// Runs the command within its user's rights.
+  /// Runs the command within its user's rights. kConflict: the user lost some meanwhile, so it has to run again.
   Status RunAuthorized(const Order& order, RedisCall& call) const;
   void AuditChange(const Order& order, const Principal& principal) const;
-  /// Asked for each message, so that a revocation reaches subscribers. Does not suspend.
-  bool MayReceive(const RedisMessage& message) const;
-  void AuditRefusal(const RedisCommand& command, const Status& why) const;
+  void AuditRefusal(const RedisCommand& command, std::span<const Bytes> words, const Status& why) const;
 
   // session_tracking.cc
   /// Uses up the choice of CLIENT CACHING, if this command ends it. Does not suspend.

@@ -54,9 +54,12 @@ bool RedisCommandSession::MaySay(const Order& order, RespWriter& reply) {
 }
 
 void RedisCommandSession::Hear(const RedisMessage& message, const Bytes* pattern) {
-  if (!MayReceive(message)) return;
-  client_->Tell([&](RespWriter& told) {
-    if (message.topic == RedisTopic::kMonitor) return told.Simple(message.text);
+  const bool monitors = message.topic == RedisTopic::kMonitor;
+  const RedisDisclosure disclosure{.channel = monitors ? nullptr : &message.channel,
+                                   .place = message.about.empty() ? nullptr : &message.about,
+                                   .shows_commands = monitors};
+  client_->Tell(disclosure, [&](RespWriter& told) {
+    if (monitors) return told.Simple(message.text);
     told.set_protocol(peer_->protocol);
     told.Push(pattern == nullptr ? 3 : 4);
     told.Bulk(pattern != nullptr ? "pmessage" : message.topic == RedisTopic::kChannel ? "message" : "smessage");

@@ -17,6 +17,8 @@ Status RunRedisConfig(RedisCall& call);
 Status RunRedisInfo(RedisCall& call);
 Status RunRedisLatency(RedisCall& call);
 Status RunRedisSlowLog(RedisCall& call);
+/// Whether CONFIG GET knows a setting of this name. None of them is secret. Does not suspend.
+bool IsRedisSetting(ByteView name);
 /// As COMMAND DOCS names it. Does not suspend.
 std::string_view RedisGroupOf(const RedisCommandTable& table, const RedisCommand& command);
 /// As clients see it. Does not suspend.

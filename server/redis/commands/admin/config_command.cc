@@ -95,6 +95,13 @@ Status SetSettings(RedisCall& call) {
 
 }  // namespace
 
+bool IsRedisSetting(ByteView name) {
+  constexpr size_t kNameBytesMax = 64;
+  const Bytes lower = ToLower(name.substr(0, kNameBytesMax));
+  return lower == kEventSettingName || std::ranges::count(kNumberSettings, lower, &NumberSetting::name) != 0 ||
+         std::ranges::any_of(kFixedSettings, [&lower](const auto& setting) { return setting.first == lower; });
+}
+
 Status RunRedisConfig(RedisCall& call) {
   if (IsWord(call[1], "GET") && call.size() >= 3) return GetSettings(call);
   RedisMonitor* const monitor = call.shared.monitor;

@@ -8,6 +8,7 @@
 #include "runtime/runtime.h"
 #include "runtime/wall_ms.h"
 #include "server/redis/commands/admin/commands.h"
+#include "server/redis/commands/admin/redaction.h"
 #include "server/redis/commands/permissions.h"
 #include "server/redis/commands/shared.h"
 #include "server/redis/commands/subcommands.h"
@@ -25,12 +26,6 @@ constexpr int kCountPauseFactor = 50;
 
 /// Of the words in a line for monitors.
 constexpr size_t kMonitoredBytesMax = size_t{64} << 10;
-
-/// The words behind so many may be passwords.
-size_t PublicWordsOf(const RedisCommand& command) {
-  if (command.name == "auth" || command.name == "hello") return 1;
-  return command.name == "acl" || command.name == "config" ? 3 : SIZE_MAX;
-}
 
 std::string DrawRunId(Random random) {
   std::string id;
@@ -58,7 +53,7 @@ void AppendQuotedWord(ByteView word, Bytes& line) {
 /// Removes the arguments of another user's command, unless `limits`, which may be null, let it read what they name.
 void HideFrom(const Rights* limits, RedisMonitor::SlowEntry& entry) {
   if (limits == nullptr || entry.words.size() == 1 || entry.user == limits->user()) return;
-  if (!MayReadAllRedisData(*limits, entry.database)) entry.words = {entry.words.front(), "(redacted)"};
+  if (!MayReadAllRedisData(*limits, entry.database)) entry.words = {entry.words.front(), Bytes(kRedisRedacted)};
 }
 
 }  // namespace
@@ -81,10 +76,10 @@ void RedisMonitor::RecordIfSlow(const RedisCommand& command, std::span<const Byt
   const bool stays = (command.flags & kRedisScript) == 0 && command.name != "copy" && command.name != "move";
   if (stays && (command.flags & (kRedisReads | kRedisWrites)) != 0) entry.database = peer.choices->database;
   const size_t kept = words.size() > kSlowWordsMax ? kSlowWordsMax - 1 : words.size();
-  for (const Bytes& word : words.first(kept)) {
-    const bool secret = entry.words.size() >= PublicWordsOf(command);
-    entry.words.push_back(secret ? "(redacted)" : word.substr(0, kSlowWordBytesMax));
-    if (secret || word.size() <= kSlowWordBytesMax) continue;
+  for (size_t i = 0; i < kept; ++i) {
+    const ByteView word = PublicRedisWord(command, words, i);
+    entry.words.emplace_back(word.substr(0, kSlowWordBytesMax));
+    if (word.size() <= kSlowWordBytesMax) continue;
     entry.words.back() += fmt::format("... ({} more bytes)", word.size() - kSlowWordBytesMax);
   }
   if (kept < words.size()) entry.words.push_back(fmt::format("... ({} more arguments)", words.size() - kept));
@@ -98,7 +93,7 @@ RedisMessage RedisMonitor::DescribeCommand(const RedisCommand& command, std::spa
   Bytes line = fmt::format("{}.{:06} [{} {}]", micros / 1'000'000, micros % 1'000'000, database, from);
   size_t shown = 0;
   for (; shown < words.size() && line.size() < kMonitoredBytesMax; ++shown) {
-    const ByteView word = shown < PublicWordsOf(command) ? ByteView(words[shown]) : "(redacted)";
+    const ByteView word = PublicRedisWord(command, words, shown);
     AppendQuotedWord(word.substr(0, kMonitoredBytesMax), line);
     if (word.size() <= kMonitoredBytesMax) continue;
     AppendQuotedWord(fmt::format("... ({} more bytes)", word.size() - kMonitoredBytesMax), line);

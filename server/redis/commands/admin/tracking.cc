@@ -54,7 +54,7 @@ std::optional<RedisTracking::Lookup> RedisTracking::Register(uint64_t client, co
   if (!MayRead(client, place)) {
     // It must not learn of changes, but a grant may arrive before its read.
     const Bytes key = KeyAtPlace(place);
-    Send(client, &key);
+    Send(client, &key, {});
     return std::nullopt;
   }
   while (kTrackedBytesMax.ReachedBy(bytes_)) {
@@ -64,6 +64,7 @@ std::optional<RedisTracking::Lookup> RedisTracking::Register(uint64_t client, co
   }
   const auto [at, is_new] = entries_.try_emplace(place, Entry{.number = ++entries_made_});
   Entry& entry = at->second;
+  if (RedisTrackingMode* const mode = ModeOf(client)) mode->is_emptied = false;
   if (is_new) bytes_ += TrackedKeyBytes(place);
   if (entry.clients.insert(client).second) bytes_ += kTrackedClientBytes;
   if (!is_new && entry.lookups == 0) return std::nullopt;
@@ -94,7 +95,9 @@ void RedisTracking::OnChange(const Bytes& place, Timestamp commit) {
     const uint64_t client = *next;
     const std::set<Bytes>& prefixes = modes_.at(client).prefixes;
     const auto behind = prefixes.upper_bound(key);
-    if (behind != prefixes.begin() && key.starts_with(*std::prev(behind)) && MayRead(client, place)) Send(client, &key);
+    if (behind != prefixes.begin() && key.starts_with(*std::prev(behind)) && MayRead(client, place)) {
+      Send(client, &key, {.place = &place});
+    }
     YieldAfterWork();
     next = broadcasting_.upper_bound(client);
   }
@@ -110,7 +113,7 @@ void RedisTracking::OnOwnWrite(uint64_t client, const Bytes& place) {
   if (at == entries_.end() || at->second.clients.erase(client) == 0) return;
   bytes_ -= kTrackedClientBytes;
   const Bytes key = KeyAtPlace(place);
-  Send(client, &key);
+  Send(client, &key, {});
 }
 
 void RedisTracking::Invalidate(const Bytes& place) {
@@ -120,7 +123,7 @@ void RedisTracking::Invalidate(const Bytes& place) {
   bytes_ -= TrackedKeyBytes(place) + entry.mapped().clients.size() * kTrackedClientBytes;
   const Bytes key = KeyAtPlace(place);
   for (const uint64_t client : entry.mapped().clients) {
-    Send(client, &key);
+    SendOrEmpty(client, key, place);
     YieldAfterWork();
   }
 }
@@ -131,7 +134,7 @@ void RedisTracking::InvalidateAll() {
   bytes_ = 0;
   for (auto next = modes_.begin(); next != modes_.end();) {
     const uint64_t client = next->first;
-    Send(client, nullptr);
+    Send(client, nullptr, {});
     YieldAfterWork();
     next = modes_.upper_bound(client);
   }
@@ -139,15 +142,21 @@ void RedisTracking::InvalidateAll() {
   ClearInSlices(expiries);
 }
 
-void RedisTracking::Send(uint64_t client, const Bytes* key) {
+/// Silence would leave the key in its cache, to be used once it has its rights again.
+void RedisTracking::SendOrEmpty(uint64_t client, const Bytes& key, const Bytes& place) {
+  if (Send(client, &key, {.place = &place})) return;
+  if (!std::exchange(modes_.at(client).is_emptied, true)) Send(client, nullptr, {});
+}
+
+bool RedisTracking::Send(uint64_t client, const Bytes* key, const RedisDisclosure& disclosure) {
   RedisTrackingMode* const mode = ModeOf(client);
   const auto own = shared_.peers.find(client);
-  if (mode == nullptr || own == shared_.peers.end()) return;
+  if (mode == nullptr || own == shared_.peers.end()) return true;
   const auto target = mode->redirect == 0 ? own : shared_.peers.find(mode->redirect);
   if (target == shared_.peers.end()) {
     mode->has_lost_redirect = true;
-    if (own->second.protocol == 2) return;
-    return own->second.connection->Tell([mode](RespWriter& told) {
+    if (own->second.protocol == 2) return true;
+    return own->second.connection->Tell({}, [mode](RespWriter& told) {
       told.set_protocol(3);
       told.Push(2);
       told.Bulk("tracking-redir-broken");
@@ -155,9 +164,9 @@ void RedisTracking::Send(uint64_t client, const Bytes* key) {
     });
   }
   const RedisPeer& peer = target->second;
-  if (peer.protocol == 2 && (mode->redirect == 0 || !peer.has_channels())) return;
+  if (peer.protocol == 2 && (mode->redirect == 0 || !peer.has_channels())) return true;
   if (shared_.probes != nullptr) ORRERY_PROBE(*shared_.probes, "redis.tracking.invalidated");
-  peer.connection->Tell([&](RespWriter& told) {
+  return peer.connection->Tell(disclosure, [&](RespWriter& told) {
     told.set_protocol(peer.protocol);
     told.Push(peer.protocol == 2 ? 3 : 2);
     if (peer.protocol == 2) told.Bulk("message");

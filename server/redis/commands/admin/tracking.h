@@ -10,6 +10,7 @@
 
 namespace orrery {
 
+struct RedisDisclosure;
 struct RedisShared;
 
 /// What CLIENT TRACKING has chosen.
@@ -22,6 +23,7 @@ struct RedisTrackingMode {
   std::set<Bytes> prefixes = {};  ///< If it broadcasts. None begins another.
   bool has_chosen = false;        ///< CLIENT CACHING applies to its next command.
   bool has_lost_redirect = false;
+  bool is_emptied = false;  ///< It has read nothing since it was told to forget all keys for lack of rights.
 };
 
 /// Which clients of this process may have cached which keys (docs/use/redis/events.md). A key that it forgets, for any
@@ -69,8 +71,10 @@ class RedisTracking {
   };
 
   bool MayRead(uint64_t client, const Bytes& place) const;
-  /// Null `key`: all keys. Does not suspend.
-  void Send(uint64_t client, const Bytes* key);
+  /// Null `key`: all keys. False: the receiver may not learn of it. Does not suspend.
+  bool Send(uint64_t client, const Bytes* key, const RedisDisclosure& disclosure);
+  /// For a key that the client has read. Does not suspend.
+  void SendOrEmpty(uint64_t client, const Bytes& key, const Bytes& place);
 
   const RedisShared& shared_;
   std::map<uint64_t, RedisTrackingMode> modes_;
