@@ -80,6 +80,7 @@ class GrpcConnection::Call final : public GrpcReceiver, public GrpcServerCall {
       return Finish(GrpcCode::kResourceExhausted, room.message());
     }
     CountWork(message.size() / kServedBytesPerUnit);
+    checks_error_ = true;
     handler_->OnMessage(*this, message);
     if (handler_->idle()) charge_.Clear();  // No answer may ever follow.
   }
@@ -123,6 +124,8 @@ class GrpcConnection::Call final : public GrpcReceiver, public GrpcServerCall {
       is_finishing_ = true;
       return;
     }
+    // The words of an error can name keys. A handler that objects has finished the call, and only that counts.
+    if (code != GrpcCode::kOk && std::exchange(checks_error_, false)) handler_->MaySend(*this);
     if (CountAnswer() && code != GrpcCode::kOk) ++stats_->errors;
     connection_->session_.Finish(*call_, code, message);
     connection_->WantWrite();
@@ -190,6 +193,7 @@ class GrpcConnection::Call final : public GrpcReceiver, public GrpcServerCall {
   Deadline deadline_;
   std::unique_ptr<GrpcHandler> handler_;
   bool asked_ = false;
+  bool checks_error_ = false;  ///< The handler has had a message, and was not yet asked about an error.
   size_t encoding_ = 0;        ///< Messages of SendLarge.
   bool is_finishing_ = false;  ///< Once they are queued.
   Instant heard_;
