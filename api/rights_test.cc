@@ -23,6 +23,21 @@ TEST_CASE("Rights: a grant covers its prefix, kind, keyspace and permission only
   CHECK(IsAccessDenied(rights.CheckClusterAdmin()));
 }
 
+TEST_CASE("Rights: HasGrantsOf notices every lost grant, and no added one") {
+  const auto with = [](std::initializer_list<const char*> prefixes, Permissions permissions = kMayRead) {
+    Rights rights("ann");
+    for (const char* prefix : prefixes) rights.Add(DataKind::kRaw, 0, prefix, permissions);
+    return rights;
+  };
+  Rights admin("ann");
+  admin.MakeClusterAdmin();
+  CHECK(with({"a", "b", "c"}).HasGrantsOf(with({"a", "c"})));
+  CHECK(admin.HasGrantsOf(with({"a"})));
+  CHECK_FALSE(with({"a", "c"}).HasGrantsOf(with({"a", "b"})));
+  CHECK_FALSE(with({"a"}, kMayWrite).HasGrantsOf(with({"a"})));
+  CHECK_FALSE(with({""}).HasGrantsOf(admin));
+}
+
 TEST_CASE("Rights: a range needs all of its keys, from one grant or from adjacent ones") {
   Rights rights("ann");
   for (const char* prefix : {"a", "b", "d\xff", "\xff"}) rights.Add(DataKind::kRaw, std::nullopt, prefix, kMayRead);

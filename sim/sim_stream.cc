@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <optional>
 
 #include "runtime/stream_work.h"
 #include "sim/node_boot.h"
@@ -56,7 +57,9 @@ namespace {
 
 class SimStream final : public Stream {
  public:
-  SimStream(std::shared_ptr<StreamConnection> connection, int side) : connection_(std::move(connection)), side_(side) {}
+  SimStream(std::shared_ptr<StreamConnection> connection, int side) : connection_(std::move(connection)), side_(side) {
+    if (const PeerIdentity* peer = connection_->node(1 - side_).identity()) peer_ = *peer;
+  }
   ~SimStream() override { connection_->Close(side_); }
   Result<size_t> Read(std::span<char> out, Deadline deadline) override {
     YieldBeforeStreamCall(deadline);
@@ -72,11 +75,12 @@ class SimStream final : public Stream {
   Status FinishWriting() override { return connection_->FinishWriting(side_); }
   void Close() override { connection_->Close(side_); }
   std::string PeerName() const override { return connection_->node(1 - side_).actor().name; }
-  const PeerIdentity* Identity() const override { return connection_->node(1 - side_).identity(); }
+  const PeerIdentity* Identity() const override { return peer_ ? &*peer_ : nullptr; }
 
  private:
   std::shared_ptr<StreamConnection> connection_;
   const int side_;
+  std::optional<PeerIdentity> peer_;  ///< As in TLS, a connection keeps the certificate that it began with.
 };
 
 class SimListener final : public StreamListener {

@@ -15,6 +15,7 @@ from resp import Redis
 
 USAGE, ABSENT, UNAVAILABLE, REFUSED = 1, 2, 3, 6
 PASSWORD = "correct horse"
+TRIED = "tried-as-a-password"
 AUTH = "[auth]\nrequired = true\n"
 
 NEEDS_NO_LOGIN = {"auth", "hello", "quit", "reset"}
@@ -276,6 +277,7 @@ class Passwords(AccessCase):
         self.refused(REFUSED, "access denied", "kv get anything --user other")
         self.check_rows_and_channels()
         self.check_administration()
+        self.check_redaction()
         self.check_pages()
         self.check_every_command()  # Last: the audit log lists only so many refusals a second.
         self.check_revocation()
@@ -371,6 +373,27 @@ class Passwords(AccessCase):
             self.assertEqual([admin("SLOWLOG", "RESET"), ops("SCRIPT", "FLUSH")], ["OK", "OK"])
             self.assertEqual(admin("CLIENT", "KILL", "USER", "all-redis"), 1)
 
+    def check_redaction(self):
+        """The audit log is searched at the end."""
+        attempts = ["CONFIG SET requirepass ?", "CONFIG SET slowlog-max-len 128 masterauth ?", "CONFIG SET ?",
+                    "CONFIG SET maxmemory requirepass ?", "CONFIG requirepass ?", "ACL SETUSER app on >?", "ACL SETUSER >?",
+                    "AUTH ?", "ATUH app ?", "HELLO 2 AUTH app ?", "SENTINEL SET main auth-pass ?",
+                    "SENTINEL CONFIG SET sentinel-pass ?", "MIGRATE host 1 key 0 1 AUTH ?"]
+        with self.login("ops") as ops, self.login("ops") as monitor, self.login("app") as app:
+            self.assertEqual([ops("CONFIG", "SET", "slowlog-log-slower-than", 0), monitor("MONITOR")], ["OK", "OK"])
+            for attempt in attempts:
+                for redis in (ops, app):
+                    self.assertRegex(redis(*attempt.replace("?", TRIED).split()), "^-", attempt)
+            ops("ECHO", "last")
+            shown = [monitor.read()]
+            while "last" not in shown[-1]:
+                shown.append(monitor.read())
+            for text in (str(shown), str(ops("SLOWLOG", "GET", -1))):
+                self.assertEqual([word in text for word in ("requirepass", "SETUSER", "SENTINEL", TRIED)], [True] * 3 + [False])
+            self.assertEqual(ops("CONFIG", "SET", "slowlog-log-slower-than", 10_000), "OK")
+            library = f"#!lua name=keys\nredis.register_function('key', function() return '{TRIED}' end)"
+            self.assertEqual(ops("FUNCTION", "LOAD", library), "keys")
+
     def check_pages(self):
         self.assertEqual([self.page("/health"), self.page("/ready")], [200, 200])
         for path in ("/", "/status", "/metrics", "/config", "/debug/pprof/profile?seconds=1",
@@ -400,9 +423,11 @@ class Passwords(AccessCase):
                      'RawGet: access denied: user other lacks read on "anything"', "Redis sort from 127.0.0.1",
                      "user first-admin: Redis slowlog RESET", "user ops: Redis script FLUSH",
                      "user first-admin: Redis client KILL USER all-redis from 127.0.0.1",
-                     "user ops: /debug/pprof/profile", "/config: access denied: user app is not a cluster administrator"):
+                     "user ops: Redis config SET requirepass (redacted) from", "Redis config SET slowlog-max-len 128 (redacted)",
+                     "user ops: Redis function LOAD #!lua name=keys... (", "user ops: /debug/pprof/profile seconds=1",
+                     "/config: access denied: user app is not a cluster administrator"):
             self.assertTrue(re.search(r"\[audit\] .*" + re.escape(line), text), line)
-        for secret in (PASSWORD, "wrong secret", "mistyped secret", "hidden"):
+        for secret in (PASSWORD, TRIED, "wrong secret", "mistyped secret", "hidden"):
             self.assertFalse(secret in text, secret)
 
 
