@@ -20,13 +20,14 @@ orrery_library(orrery_workloads
           admin/settings_workload.cc admin/shards_workload.cc admin/upgrade_workload.cc
           admin/region_audit.cc admin/routing_workload.cc admin/safe_point_workload.cc admin/topology_checks.cc
           admin/v1_routing.cc
-          access/access_workload.cc access/tenant_requests.cc access/tenants.cc
+          access/access_workload.cc access/open_streams.cc access/revocation_rounds.cc access/tenant_requests.cc access/tenants.cc
           requests/admin_requests.cc requests/episode.cc requests/episode_runner.cc requests/grant_model.cc
           requests/message_fields.cc requests/message_filler.cc
           requests/modelled_methods.cc requests/raw_model.cc requests/region_channel.cc
           requests/request_generator.cc requests/requests_workload.cc requests/response_check.cc requests/txn_model.cc
           requests/txn_model_ends.cc requests/txn_model_locks.cc requests/txn_model_reads.cc
   LIBRARIES orrery_backup orrery_client orrery_check orrery_pd_api orrery_redis orrery_resp_client orrery_region_proto orrery_sql_proto orrery_tikv_proto
+            orrery_watch_proto
             nlohmann_json::nlohmann_json)
 orrery_test(orrery_workloads_test
   SOURCES timestamp_workload_test.cc txn/package_row_test.cc values_test.cc

@@ -128,10 +128,10 @@ std::vector<OperationKind> OperationKindsOf(std::string_view workload) {
   }
   if (workload == "key-limits") return {OperationKind::kInspect, OperationKind::kLimit, OperationKind::kPut};
   if (workload == "access") {
-    return {OperationKind::kSwitch, OperationKind::kSuspend,  OperationKind::kReadAll,   OperationKind::kGet,
-            OperationKind::kPut,    OperationKind::kTransact, OperationKind::kReadGroup, OperationKind::kResolve,
-            OperationKind::kAdd,    OperationKind::kInspect,  OperationKind::kAdvance,   OperationKind::kLookUp,
-            OperationKind::kImport};
+    return {OperationKind::kSwitch, OperationKind::kSuspend,    OperationKind::kReadAll,   OperationKind::kGet,
+            OperationKind::kPut,    OperationKind::kTransact,   OperationKind::kReadGroup, OperationKind::kResolve,
+            OperationKind::kAdd,    OperationKind::kInspect,    OperationKind::kAdvance,   OperationKind::kLookUp,
+            OperationKind::kImport, OperationKind::kWriteGroup, OperationKind::kHold};
   }
   if (workload == "settings") return {OperationKind::kInspect, OperationKind::kPut};
   if (workload == "etcd") {

@@ -7,6 +7,7 @@
 #include "api/access_denied.h"
 #include "api/methods.h"
 #include "api/pd_api.h"
+#include "api/proto/accesspb.pb.h"
 #include "api/proto/kvrpcpb.pb.h"
 #include "faults/negative/sabotaged_run.h"
 #include "workloads/values.h"
@@ -175,6 +176,17 @@ TEST_CASE("Sabotage: a request outside of the user's grants succeeds") {
     if (IsAccessDenied(reply.status)) reply = Bytes();
   };
   CHECK(ViolationUnder({.workload = "access", .clients = 3}, {.reply = allow}) == "outside-grant");
+}
+
+TEST_CASE("Sabotage: an acknowledged revocation leaves the user's streams as they are") {
+  const auto ignore = [](accesspb::ChangeRequest& request) {
+    accesspb::Change& change = *request.mutable_change();
+    const bool is_of_lease = change.roles_size() > 0 && change.roles(0).starts_with("lease");
+    if (!is_of_lease) change.set_kind(accesspb::Change::IMPORT);
+  };
+  const SabotagedRun rounds{.workload = "access", .clients = 4, .operations = 25, .pause = milliseconds(100)};
+  CHECK(ViolationUnder(rounds, EditRequests<accesspb::ChangeRequest>(AccessMethod::kChange, ignore)) ==
+        "delivered-after-revocation");
 }
 
 }  // namespace

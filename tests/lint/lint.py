@@ -93,7 +93,7 @@ MAY_INCLUDE = {
     MIGRATION: ["runtime/", "storage/", "raft/", "api/", KV],
     INSPECTION: ["runtime/", "storage/", "raft/", "api/", KV, "txn/", "pd/", "embedded/", "server/store/known_cluster.h"],
     "workloads/": ["runtime/", "client/", "api/"],
-    "workloads/access/": ["runtime/", "client/", "api/", "workloads/", PROTOCOL + "http/"],
+    "workloads/access/": ["runtime/", "client/", "api/", "workloads/", PROTOCOL + "http/", PROTOCOL + "resp/"],
     "workloads/backup/": ["runtime/", "client/", "api/", "workloads/", BACKUP],
     "workloads/etcd/": ["runtime/", "client/", "api/", "workloads/", BACKUP],
     "workloads/feed/": ["runtime/", "client/", "api/", "workloads/", BACKUP],

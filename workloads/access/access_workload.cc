@@ -19,6 +19,8 @@ namespace {
 
 constexpr OperationKind kAccessRootMix[] = {OperationKind::kSwitch, OperationKind::kSuspend, OperationKind::kReadAll,
                                             OperationKind::kLookUp};
+constexpr OperationKind kAccessRoundMix[] = {OperationKind::kWriteGroup};
+constexpr OperationKind kAccessListenerMix[] = {OperationKind::kHold};
 constexpr OperationKind kAccessTenantMix[] = {
     OperationKind::kGet,     OperationKind::kPut,     OperationKind::kTransact, OperationKind::kReadGroup,
     OperationKind::kResolve, OperationKind::kAdd,     OperationKind::kAdd,      OperationKind::kInspect,
@@ -48,6 +50,10 @@ Status CheckShownRegion(const ClusterObserver& cluster, const nlohmann::json& sh
 }  // namespace
 
 Operation AccessWorkload::Draw(uint32_t client, Random random) const {
+  constexpr double kRoundShare = 0.4;
+  if (has_listener() && client == options().clients - 1) return DrawFrom(kAccessListenerMix, random);
+  if (has_listener() && client == 0 && random.Split("round").Chance(kRoundShare))
+    return DrawFrom(kAccessRoundMix, random);
   return client == 0 ? DrawFrom(kAccessRootMix, random) : DrawFrom(kAccessTenantMix, random);
 }
 
@@ -55,9 +61,11 @@ Status AccessWorkload::Perform(Step& step) {
   const OperationKind kind = step.operation.kind;
   if (step.client.index == 0) {
     if (kind == OperationKind::kSwitch && options().clients > 1) return SwitchLease(step);
+    if (kind == OperationKind::kWriteGroup && has_listener()) return AdvanceRound(step);
     if (kind == OperationKind::kLookUp) return ReadClusterPage(step);
     return kind == OperationKind::kSuspend ? LeaveUnfinished(step) : Audit(step);
   }
+  if (has_listener() && step.client.index == options().clients - 1) return Listen(step);
   switch (kind) {
     case OperationKind::kGet: return ReadRaw(step);
     case OperationKind::kPut: return WriteRaw(step);
@@ -108,6 +116,21 @@ Deadline AccessWorkload::SoonFor(Step& step) {
   const Deadline soon = Deadline::After(step.client.runtime.clock.Now(), kOneStorePatience);
   step.client.idle_until = soon.at();  // It is not the cluster that keeps it waiting.
   return soon;
+}
+
+RevocationRounds::Turn AccessWorkload::TurnOf(Step& step) const {
+  return {.client = step.client, .redis_addresses = redis_addresses_, .draw = step.draw, .deadline = step.deadline};
+}
+
+Status AccessWorkload::AdvanceRound(Step& step) {
+  const std::optional<Status> advanced = rounds_.Advance(TurnOf(step));
+  return advanced ? *advanced : SwitchLease(step);
+}
+
+Status AccessWorkload::Listen(Step& step) {
+  Status listened = rounds_.Listen(TurnOf(step));
+  if (!rounds_.violation().empty()) Break("delivered-after-revocation", rounds_.violation());
+  return listened;
 }
 
 Status AccessWorkload::SwitchLease(Step& step) {

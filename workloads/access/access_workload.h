@@ -8,6 +8,7 @@
 
 #include "api/timestamp.h"
 #include "client/kv_types.h"
+#include "workloads/access/revocation_rounds.h"
 #include "workloads/access/tenants.h"
 #include "workloads/admin/admin_workload.h"
 #include "workloads/requests/episode_runner.h"
@@ -17,15 +18,17 @@ namespace orrery {
 /// Client 0 is root; client N is tenant N, and tries raw, transactional, Redis and administrative requests inside and
 /// outside of its grants. Root revokes and returns leases, leaves transactions unfinished, and reads what was written.
 /// All ask for the cluster page, which must refuse tenants and show root only regions that have existed.
+/// With four clients or more, the last one only keeps streams open while its rights are revoked (RevocationRounds).
 /// The cluster requires authentication and has the users of CreateTenants; each client has a process of its own.
 class AccessWorkload final : public AdminWorkload {
  public:
   static constexpr std::string_view kName = "access";
   static constexpr std::string_view kLaw =
-      "nothing is read or written outside a grant, nothing inside one is refused, and a store keeps a revocation that "
-      "it has acknowledged";
+      "nothing is read or written outside a grant, nothing inside one is refused, a store keeps a revocation that "
+      "it has acknowledged, and nothing that is written after that reaches the user";
 
-  explicit AccessWorkload(const WorkloadOptions& options) : AdminWorkload(options, "outside-grant") {}
+  explicit AccessWorkload(const WorkloadOptions& options)
+      : AdminWorkload(options, "outside-grant"), rounds_(options.clients - 1) {}
 
   std::string_view name() const override { return kName; }
   std::string_view law() const override { return kLaw; }
@@ -66,7 +69,12 @@ class AccessWorkload final : public AdminWorkload {
   /// For an answer that only one store can give, which may be down.
   static Deadline SoonFor(Step& step);
 
-  // All of these suspend. Root's: access_workload.cc.
+  bool has_listener() const { return options().clients >= 4; }
+  RevocationRounds::Turn TurnOf(Step& step) const;
+
+  // All of these suspend. Root's and the listener's: access_workload.cc.
+  Status AdvanceRound(Step& step);
+  Status Listen(Step& step);
   Status SwitchLease(Step& step);
   Status LeaveUnfinished(Step& step);
   static Status Audit(Step& step);
@@ -91,6 +99,7 @@ class AccessWorkload final : public AdminWorkload {
   std::map<uint32_t, Lease> leases_;  ///< By tenant.
   std::optional<Unfinished> unfinished_;
   EpisodeRunner episodes_;
+  RevocationRounds rounds_;
 };
 
 }  // namespace orrery

@@ -44,8 +44,12 @@ Status AdminWorkload::Finish(WorkloadClient& client, Deadline deadline) {
 }
 
 void AdminWorkload::Record(const Status& status, std::string_view kind) {
-  if (status.code() != StatusCode::kCorruption || report_.verdict == LawReport::Verdict::kBroken) return;
-  report_ = LawReport::Broken(invariant_, std::string(status.message()), std::string(kind));
+  if (status.code() == StatusCode::kCorruption) Break(invariant_, std::string(status.message()), std::string(kind));
+}
+
+void AdminWorkload::Break(std::string invariant, std::string words, std::string kind) {
+  if (report_.verdict == LawReport::Verdict::kBroken) return;
+  report_ = LawReport::Broken(std::move(invariant), std::move(words), std::move(kind));
 }
 
 }  // namespace orrery

@@ -39,6 +39,8 @@ class AdminWorkload : public Workload {
   /// The same for the final state, once the faults are healed. Has no gateway.
   virtual Status CheckFinalState(Step& step) = 0;
 
+  /// Reports a violation of another invariant than the workload's usual one.
+  void Break(std::string invariant, std::string words, std::string kind = "");
   /// A kind is as likely as it is frequent in `mix`.
   Operation DrawFrom(std::span<const OperationKind> mix, Random& random) const;
   const WorkloadOptions& options() const { return options_; }

@@ -65,6 +65,7 @@ GrpcPdGateway::GrpcPdGateway(Runtime& runtime, const std::map<StoreId, std::stri
   for (const auto& [store, address] : addresses) {
     members_.push_back({.store = store,
                         .address = address,
+                        .store_address = stores.at(store),
                         .line = std::make_unique<GrpcLine>(runtime, address),
                         .store_line = std::make_unique<GrpcLine>(runtime, stores.at(store))});
   }
@@ -116,8 +117,9 @@ Result<PdGateway::Reply> GrpcPdGateway::Get(const std::string& target, Deadline 
 }
 
 Result<std::unique_ptr<PdStream>> GrpcPdGateway::Open(const std::string& path, size_t member, Deadline deadline) {
-  ORRERY_ASSIGN_OR_RETURN(std::unique_ptr<Stream> stream,
-                          runtime_.streams.Connect(members_[member % members_.size()].address, deadline));
+  const Member& chosen = members_[member % members_.size()];
+  const std::string& address = path.starts_with("/watchpb.") ? chosen.store_address : chosen.address;
+  ORRERY_ASSIGN_OR_RETURN(std::unique_ptr<Stream> stream, runtime_.streams.Connect(address, deadline));
   const GrpcTestClient::Headers headers = {{"hasleader", random_.Chance(0.5) ? "true" : "false"}};
   return std::unique_ptr<PdStream>(std::make_unique<GrpcPdStream>(std::move(stream), path, headers));
 }

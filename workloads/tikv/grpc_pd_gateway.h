@@ -16,7 +16,7 @@ namespace orrery {
 class GrpcPdGateway final : public PdGateway {
  public:
   /// `addresses`: "host:port" of each member; not empty. `stores`: where the same processes serve tikvpb.Tikv, whose
-  /// methods Call sends there. `runtime` outlives the gateway.
+  /// methods Call sends there, and watchpb.Feed, which Open reaches there. `runtime` outlives the gateway.
   GrpcPdGateway(Runtime& runtime, const std::map<StoreId, std::string>& addresses,
                 const std::map<StoreId, std::string>& stores);
 
@@ -28,6 +28,7 @@ class GrpcPdGateway final : public PdGateway {
   struct Member {
     StoreId store;
     std::string address;
+    std::string store_address;
     std::unique_ptr<GrpcLine> line;
     std::unique_ptr<GrpcLine> store_line;
   };
