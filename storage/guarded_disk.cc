@@ -18,6 +18,14 @@ bool IsGuardable(std::string_view path) {
   return path.find('/') == std::string_view::npos && path != kDamageFile;
 }
 
+/// `orrery encryption rotate` replaces the key record from another process, and keeps its data key.
+bool IsRotated(std::string_view path, ByteView before, ByteView now) {
+  if (path != encryption::kKeyRecordName) return false;
+  const Result<encryption::KeyIds> old_ids = encryption::ReadKeyIds(before);
+  const Result<encryption::KeyIds> new_ids = encryption::ReadKeyIds(now);
+  return old_ids.ok() && new_ids.ok() && old_ids->data == new_ids->data;
+}
+
 }  // namespace
 
 GuardedDisk::GuardedDisk(Disk& below) : below_(below) {
@@ -47,7 +55,7 @@ std::map<std::string, Status> GuardedDisk::RewriteDamaged() {
   std::map<std::string, Status> rewrites;
   for (auto& [path, copy] : copies_) {
     std::optional<Bytes> found = ReadCopy(path);
-    if (!copy) {
+    if (!copy || (found && IsRotated(path, *copy, *found))) {
       copy = std::move(found);
     } else if (found != copy) {
       rewrites[path] = Rewrite(path, *copy);

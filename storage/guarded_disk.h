@@ -15,8 +15,9 @@ struct Runtime;
 /// are damaged or lost while the process runs. Nothing else holds a copy of them, and only the next start reads them.
 ///
 /// It guards the key record of an encrypted directory, and every top-level file that is read or written with
-/// WriteFileDurably through it. Files of other programs are therefore left alone. So are empty files and the record of
-/// damage, which an operator may delete. Any thread may use it as a Disk.
+/// WriteFileDurably through it. Files of other programs are therefore left alone. So are empty files, a key record
+/// whose master key was rotated, and the record of damage, which an operator may delete. Any thread may use it as a
+/// Disk.
 class GuardedDisk final : public Disk {
  public:
   /// `below` outlives it.

@@ -135,6 +135,9 @@ class Stores(EncryptionCase):
         self.keys.write_text(new)
         cluster.run("kv", "put", "b", "2")
         self.back_up(cluster, "--incremental")
+        cluster.stop(1, kill=False)  # A store that stops repairs its small files, and must not undo the rotation.
+        cluster.start(1)
+        cluster.await_serving(1)
         cluster.stop(1, kill=True)
         self.keys.write_text(old + new)  # A start rotates too.
         cluster.start(1)
