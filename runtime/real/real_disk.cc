@@ -220,29 +220,6 @@ uint64_t RealDisk::UsedBytes() {
   return bytes;
 }
 
-namespace {
-
-/// The files and folders below `folder` that root has written `since` then. The owner controls the names there, so no
-/// link of either kind counts.
-void GiveToOwner(int folder, const struct stat& owned, std::time_t since) {
-  const int listed = ::openat(folder, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-  const std::unique_ptr<DIR, int (*)(DIR*)> entries(listed < 0 ? nullptr : ::fdopendir(listed), &::closedir);
-  if (entries == nullptr) return;
-  while (const dirent* entry = ::readdir(entries.get())) {  // NOLINT(concurrency-mt-unsafe): the stream is our own.
-    const std::string_view name = entry->d_name;
-    if (name == "." || name == ".." || name == "lost+found") continue;
-    const FileDescriptor file(::openat(folder, entry->d_name, O_PATH | O_NOFOLLOW | O_CLOEXEC));
-    struct stat found {};
-    if (!file.valid() || ::fstat(file.get(), &found) != 0 || found.st_dev != owned.st_dev) continue;
-    if (S_ISDIR(found.st_mode)) GiveToOwner(file.get(), owned, since);
-    if (found.st_uid != 0 || found.st_mtime < since) continue;
-    if (!(S_ISDIR(found.st_mode) || (S_ISREG(found.st_mode) && found.st_nlink == 1))) continue;
-    std::ignore = ::fchownat(file.get(), "", owned.st_uid, owned.st_gid, AT_EMPTY_PATH);
-  }
-}
-
-}  // namespace
-
 Result<DirectoryLock> DirectoryLock::Take(const std::string& directory) {
   std::error_code error;
   // A directory that exists keeps the permissions its owner gave it.
@@ -251,6 +228,7 @@ Result<DirectoryLock> DirectoryLock::Take(const std::string& directory) {
     std::filesystem::permissions(directory, std::filesystem::perms::owner_all, unsupported);
   }
   if (error) return Status(StatusCode::kIoError, "data directory " + directory + ": " + error.message());
+  ORRERY_ASSIGN_OR_RETURN(OwnerGuard owner, OwnerGuard::Take(directory, OwnerGuard::Writers::kAnybody));
   const std::string path = directory + "/process.lock";
   // Before the lock file is created, so that the next process makes up for one that was killed here.
   if (::access(path.c_str(), F_OK) != 0) ORRERY_RETURN_IF_ERROR(SyncParentDirectories(directory));
@@ -267,16 +245,7 @@ Result<DirectoryLock> DirectoryLock::Take(const std::string& directory) {
   const std::string pid = std::to_string(::getpid());
   if (::ftruncate(fd.get(), 0) != 0) return PosixError("truncate", path, errno);
   if (::pwrite(fd.get(), pid.data(), pid.size(), 0) < 0) return PosixError("write", path, errno);
-  return DirectoryLock(std::move(fd), directory);
-}
-
-DirectoryLock::~DirectoryLock() {
-  constexpr std::time_t kFileTimeLagSeconds = 2;
-  if (!fd_.valid() || ::geteuid() != 0) return;
-  const FileDescriptor top(::open(directory_.c_str(), O_PATH | O_DIRECTORY | O_CLOEXEC));
-  struct stat owned {};
-  if (top.valid() && ::fstat(top.get(), &owned) == 0 && owned.st_uid != 0)
-    GiveToOwner(top.get(), owned, taken_at_ - kFileTimeLagSeconds);
+  return DirectoryLock(std::move(fd), std::move(owner));
 }
 
 }  // namespace orrery

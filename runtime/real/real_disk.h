@@ -1,12 +1,12 @@
 #pragma once
 
 #include <atomic>
-#include <ctime>
 #include <memory>
 #include <string>
 
 #include "runtime/disk.h"
 #include "runtime/real/file_descriptor.h"
+#include "runtime/real/owner_guard.h"
 
 namespace orrery {
 
@@ -46,16 +46,12 @@ class DirectoryLock {
   /// kAlreadyExists names the pid that holds it. The kernel releases it when the process ends, however it ends.
   static Result<DirectoryLock> Take(const std::string& directory);
 
-  DirectoryLock(DirectoryLock&&) = default;
-  DirectoryLock& operator=(DirectoryLock&&) = default;
-  ~DirectoryLock();
-
  private:
-  DirectoryLock(FileDescriptor fd, std::string directory) : fd_(std::move(fd)), directory_(std::move(directory)) {}
+  DirectoryLock(FileDescriptor fd, OwnerGuard owner)
+      : fd_(std::move(fd)), owner_(std::make_unique<OwnerGuard>(std::move(owner))) {}
 
   FileDescriptor fd_;
-  std::string directory_;
-  std::time_t taken_at_ = std::time(nullptr);
+  std::unique_ptr<OwnerGuard> owner_;  ///< Ends before the lock does.
 };
 
 }  // namespace orrery
