@@ -40,7 +40,7 @@ orrery_fuzz_target(orrery_kv_api_fuzz SOURCE fuzz/kv_api_fuzz.cc LIBRARIES orrer
 
 # The messages of the placement driver and of traffic reports.
 orrery_library(orrery_pd_api
-  SOURCES pd_admin_api.cc pd_api.cc pd_reports.cc pd_states.cc traffic_api.cc txn_driver_api.cc
+  SOURCES moment.cc pd_admin_api.cc pd_api.cc pd_reports.cc pd_states.cc traffic_api.cc txn_driver_api.cc
   LIBRARIES orrery_api
   PACKAGED)
 orrery_test(orrery_pd_api_test SOURCES text_codecs_test.cc LIBRARIES orrery_pd_api)

@@ -14,11 +14,16 @@ namespace {
 
 constexpr uint32_t kFollowedDatabases = 16;
 
-/// 0 unless all of `digits` is a number.
-uint64_t WholeNumber(std::string_view digits) {
-  uint64_t number = 0;
-  const auto [end, error] = std::from_chars(digits.data(), digits.data() + digits.size(), number);
-  return error == std::errc() && end == digits.data() + digits.size() ? number : 0;
+/// Empty unless all of `text` is numbers with colons between them.
+std::vector<uint64_t> CursorNumbers(std::string_view text) {
+  std::vector<uint64_t> numbers;
+  const char* const end = text.data() + text.size();
+  for (const char* at = text.data();; ++at) {
+    const std::from_chars_result read = std::from_chars(at, end, numbers.emplace_back());
+    at = read.ptr;
+    if (read.ec != std::errc() || (at != end && *at != ':')) return {};
+    if (at == end) return numbers;
+  }
 }
 
 }  // namespace
@@ -54,11 +59,7 @@ KeySpan FeedScope::Rows() const {
   const KeySpan keys = SpanOfPrefix(KeyPrefix());
   KeySpan rows{.begin = RowKey(kMode, keyspace.value_or(Keyspace()), keys.begin),
                .end = Bytes(1, static_cast<char>(kMode) + 1)};
-  if (keyspace && !keys.end.empty()) {
-    rows.end = RowKey(kMode, *keyspace, keys.end);
-  } else if (keyspace && keyspace->id < kKeyspaceMax) {
-    rows.end = RowKey(kMode, Keyspace{keyspace->id + 1}, "");
-  }
+  if (keyspace) rows.end = keys.end.empty() ? RowsOfKeyspace(kMode, *keyspace).end : RowKey(kMode, *keyspace, keys.end);
   return rows;
 }
 
@@ -78,18 +79,22 @@ Result<FeedScope> FeedScopeOf(const feedpb::Scope& scope) {
   return read;
 }
 
-std::string FeedCursor(ClusterId cluster, Timestamp checkpoint) {
-  return fmt::format("{}:{}", cluster.value(), checkpoint.value());
+std::string FeedCursor(ClusterId cluster, const Moment& checkpoint) {
+  std::string cursor = fmt::format("{}:{}", cluster.value(), checkpoint.at.value());
+  if (checkpoint.era != 0) cursor += fmt::format(":{}:{}", checkpoint.era, checkpoint.keyspace.id);
+  return cursor;
 }
 
-Result<Timestamp> ParseFeedCursor(ClusterId cluster, std::string_view cursor) {
-  const size_t colon = cursor.find(':');
-  const uint64_t of = WholeNumber(cursor.substr(0, colon));
-  const uint64_t checkpoint = colon == std::string_view::npos ? 0 : WholeNumber(cursor.substr(colon + 1));
-  if (of == 0 || checkpoint == 0) {
+Result<Moment> ParseFeedCursor(ClusterId cluster, std::string_view cursor) {
+  std::vector<uint64_t> numbers = CursorNumbers(cursor);
+  if (numbers.size() == 2) numbers.resize(4);
+  if (numbers.size() != 4 || numbers[0] == 0 || numbers[1] == 0 || numbers[3] > kKeyspaceMax) {
     return Status(StatusCode::kInvalidArgument, "\"" + Printable(cursor) + "\" is not a cursor of a change feed");
   }
-  if (of == cluster.value()) return Timestamp(checkpoint);
+  const uint64_t of = numbers[0];
+  if (of == cluster.value()) {
+    return Moment{.at = Timestamp(numbers[1]), .era = numbers[2], .keyspace = {static_cast<uint32_t>(numbers[3])}};
+  }
   return Status(StatusCode::kInvalidArgument,
                 fmt::format("the cursor is of cluster {}, and this is cluster {}: begin again with a snapshot", of,
                             cluster.value()));

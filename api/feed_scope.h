@@ -5,7 +5,7 @@
 #include <string>
 
 #include "api/keys.h"
-#include "api/timestamp.h"
+#include "api/moment.h"
 #include "runtime/base/key_span.h"
 
 namespace feedpb {
@@ -35,9 +35,10 @@ void ToProto(const FeedScope& scope, feedpb::Scope& out);
 /// The errors of Validate.
 Result<FeedScope> FeedScopeOf(const feedpb::Scope& scope);
 
-/// "CLUSTER:TIMESTAMP". A feed resumes with the commits after `checkpoint`.
-std::string FeedCursor(ClusterId cluster, Timestamp checkpoint);
+/// "CLUSTER:TIMESTAMP:ERA:KEYSPACE", or without an era "CLUSTER:TIMESTAMP", which release 085b90f reads too. A feed
+/// resumes with the commits after `checkpoint`.
+std::string FeedCursor(ClusterId cluster, const Moment& checkpoint);
 /// kInvalidArgument: it is no cursor, or one of another cluster.
-Result<Timestamp> ParseFeedCursor(ClusterId cluster, std::string_view cursor);
+Result<Moment> ParseFeedCursor(ClusterId cluster, std::string_view cursor);
 
 }  // namespace orrery

@@ -29,6 +29,7 @@ const char* FencePhaseName(FencePhase phase) {
     case FencePhase::kAborted: return "aborted";
     case FencePhase::kComplete: return "complete";
     case FencePhase::kOpen: return "open";
+    case FencePhase::kDeleted: return "deleted";
   }
   ORRERY_UNREACHABLE("a fence in no phase");
 }
@@ -48,7 +49,8 @@ std::string Fence::ToString() const {
 
 Status Fence::Validate() const {
   if (job == 0) return InvalidFence("it names no job");
-  if (phase < FencePhase::kClosed || phase > FencePhase::kOpen) return InvalidFence("the phase is unknown");
+  if (phase < FencePhase::kClosed || phase > FencePhase::kDeleted) return InvalidFence("the phase is unknown");
+  if (phase == FencePhase::kDeleted && job > kKeyspaceMax) return InvalidFence("there is no such keyspace");
   if (source.size() > kSourceBytesMax) return InvalidFence("the name of the source is too long");
   if (ranges.empty() || ranges.size() > kRangesMax) return InvalidFence("it has no range, or too many");
   ByteView before;
@@ -60,6 +62,14 @@ Status Fence::Validate() const {
   const bool has_timestamps = start != Timestamp() && start < commit;
   if (phase == FencePhase::kFilling && !has_timestamps) return InvalidFence("filling needs a start before a commit");
   return Status::Ok();
+}
+
+Fence DeletionFence(Keyspace keyspace) {
+  ORRERY_ASSERT(keyspace != Keyspace());
+  return {.job = keyspace.id,
+          .phase = FencePhase::kDeleted,
+          .source = fmt::format("keyspace {}", keyspace.id),
+          .ranges = {RowsOfKeyspace(KeyMode::kRaw, keyspace), RowsOfKeyspace(KeyMode::kTransactional, keyspace)}};
 }
 
 void EncodeFence(const Fence& fence, Encoder& encoder) {
@@ -88,6 +98,10 @@ Result<Fence> DecodeFence(Decoder& decoder) {
 }
 
 void Fences::Apply(const Fence& change) {
+  if (change.phase == FencePhase::kDeleted) {
+    deleted_.insert(static_cast<uint32_t>(change.job));
+    return;
+  }
   if (HasFinished(change.job)) return;
   const auto found = std::find_if(jobs_.begin(), jobs_.end(), [&](const Fence& own) { return own.job == change.job; });
   if (found == jobs_.end()) {
@@ -97,7 +111,8 @@ void Fences::Apply(const Fence& change) {
     return;
   }
   switch (change.phase) {
-    case FencePhase::kClosed: break;
+    case FencePhase::kClosed:
+    case FencePhase::kDeleted: break;
     case FencePhase::kFilling:
       if (found->phase != FencePhase::kClosed || MeetsOther(*found)) break;
       found->phase = change.phase;
@@ -118,6 +133,7 @@ void Fences::Apply(const Fence& change) {
 
 void Fences::KeepWithin(ByteView begin, ByteView end) {
   std::erase_if(jobs_, [&](const Fence& fence) { return !fence.Overlaps(begin, end); });
+  std::erase_if(deleted_, [&](uint32_t id) { return !DeletionFence(Keyspace{id}).Overlaps(begin, end); });
 }
 
 void Fences::Absorb(const Fences& other) {
@@ -135,6 +151,7 @@ void Fences::Absorb(const Fences& other) {
   for (const uint64_t job : other.finished_) {
     if (!HasFinished(job)) Finish(job);
   }
+  deleted_.insert(other.deleted_.begin(), other.deleted_.end());
 }
 
 Status Fences::CheckOpen(ByteView begin, ByteView end, uint64_t except_job) const {
@@ -151,6 +168,12 @@ Status Fences::CheckOpen(ByteView row_key) const {
     }
   }
   return Status::Ok();
+}
+
+Status Fences::CheckKeyspace(ByteView row_key) const {
+  const uint32_t id = KeyspaceOfRow(row_key).id;
+  if (!deleted_.contains(id)) return Status::Ok();
+  return {StatusCode::kInvalidArgument, fmt::format("the keyspace with number {} was deleted", id)};
 }
 
 const Fence* Fences::Find(uint64_t job) const {
@@ -174,6 +197,15 @@ void Fences::Finish(uint64_t job) {
 }
 
 Bytes Fences::Encode() const {
+  Bytes bytes = EncodeJobs();
+  if (deleted_.empty()) return bytes;
+  Encoder encoder(bytes);
+  encoder.Varint(deleted_.size());
+  for (const uint32_t id : deleted_) encoder.Fixed32(id);
+  return bytes;
+}
+
+Bytes Fences::EncodeJobs() const {
   Bytes bytes;
   Encoder encoder(bytes);
   encoder.Varint(jobs_.size());
@@ -191,6 +223,11 @@ Result<Fences> Fences::Decode(ByteView bytes) {
   }
   for (uint64_t left = decoder.Varint(); left > 0 && decoder.ok(); --left) {
     fences.finished_.push_back(decoder.Fixed64());
+  }
+  for (uint64_t left = decoder.AtEnd() ? 0 : decoder.Varint(); left > 0 && decoder.ok(); --left) {
+    const uint32_t id = decoder.Fixed32();
+    if (id == 0 || id > kKeyspaceMax) return Status(StatusCode::kCorruption, "fences: there is no such keyspace");
+    fences.deleted_.insert(id);
   }
   ORRERY_RETURN_IF_ERROR(decoder.Finish("fences"));
   return fences;

@@ -59,6 +59,24 @@ TEST_CASE("fences: two jobs never fill the same keys, also after a merge") {
   CHECK(right.Find(2)->phase == kClosed);
 }
 
+TEST_CASE("fences: a deleted keyspace stays closed to new data through splits, merges and restarts") {
+  const Bytes deleted_row = RowKey(KeyMode::kTransactional, Keyspace{2}, "key");
+  Fences fences;
+  fences.Apply(DeletionFence(Keyspace{2}));
+  CHECK(fences.CheckKeyspace(deleted_row).code() == StatusCode::kInvalidArgument);
+  CHECK(fences.CheckKeyspace(RowKey(KeyMode::kTransactional, Keyspace{3}, "")).ok());
+  CHECK(fences.CheckOpen(deleted_row).ok());
+  CHECK(Fences::Decode(fences.Encode()).value() == fences);
+  CHECK(fences.EncodeJobs() == Fences().Encode());
+
+  Fences beyond = fences;
+  beyond.KeepWithin(RowKey(KeyMode::kTransactional, Keyspace{3}, ""), "");
+  CHECK(beyond.deleted_keyspaces().empty());
+  fences.KeepWithin(deleted_row, "");
+  beyond.Absorb(fences);
+  CHECK(beyond.CheckKeyspace(deleted_row).code() == StatusCode::kInvalidArgument);
+}
+
 TEST_CASE("fences: a merge keeps the later phase and the timestamps, whichever side has them") {
   Fences merged = After({kClosed, kAborted});
   merged.Absorb(After({kClosed, kFilling}));

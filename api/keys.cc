@@ -33,6 +33,20 @@ Bytes RowKey(KeyMode mode, Keyspace keyspace, ByteView user_key) {
   return row;
 }
 
+KeySpan RowsOfKeyspace(KeyMode mode, Keyspace keyspace) {
+  const bool is_last = keyspace.id == kKeyspaceMax;
+  return {.begin = RowKey(mode, keyspace, ""),
+          .end = is_last ? Bytes(1, static_cast<char>(mode) + 1) : RowKey(mode, Keyspace{keyspace.id + 1}, "")};
+}
+
+Keyspace KeyspaceOfRow(ByteView row_key) {
+  Keyspace keyspace;
+  for (size_t i = 1; i < kPrefixBytes; ++i) {
+    keyspace.id = keyspace.id << 8 | (i < row_key.size() ? static_cast<uint8_t>(row_key[i]) : 0);
+  }
+  return keyspace;
+}
+
 void AppendRowKey(KeyMode mode, Keyspace keyspace, ByteView user_key, Bytes& out) {
   constexpr size_t kFirstBytes = kGroupBytes - kPrefixBytes;
   if (user_key.size() < kFirstBytes) return AppendMemcomparable(PlainKey(mode, keyspace, user_key), out);

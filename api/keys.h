@@ -3,6 +3,7 @@
 #include <cstdint>
 
 #include "runtime/base/bytes.h"
+#include "runtime/base/key_span.h"
 
 /// How a client's key becomes the key of a row and of a region's border: mode, keyspace, user key, as TiKV's API V2
 /// lays them out, then encoded so that what is appended to it (a version) never mixes with other keys.
@@ -25,6 +26,11 @@ Bytes PlainKey(KeyMode mode, Keyspace keyspace, ByteView user_key);
 /// The row (of raw data) or the start of the rows (of transactional data) of a user key.
 Bytes RowKey(KeyMode mode, Keyspace keyspace, ByteView user_key);
 void AppendRowKey(KeyMode mode, Keyspace keyspace, ByteView user_key, Bytes& out);
+
+/// All rows of one mode in a keyspace. The span has an end. Requires: a keyspace of at most kKeyspaceMax.
+KeySpan RowsOfKeyspace(KeyMode mode, Keyspace keyspace);
+/// The keyspace that a row key or a border lies in. Missing bytes count as zeros.
+Keyspace KeyspaceOfRow(ByteView row_key);
 
 /// Appends `key` in groups of eight bytes, padded with zeros, each behind it with a byte that tells how many were
 /// padded (255 minus that). Encoded keys compare as the keys do, and none is the start of another.

@@ -201,7 +201,7 @@ Bytes Encode(const IdentifyResponse& response) {
   const PackedMembers members = PackMembers(builder, response.members);
   return Finish(builder, fb::CreateIdentifyResponse(builder, response.cluster.value(), response.store.value(),
                                                     response.incarnation.value(), response.initialised, address,
-                                                    version, members));
+                                                    version, members, response.has_master_keys));
 }
 
 template <>
@@ -214,7 +214,8 @@ Result<IdentifyResponse> Decode(ByteView bytes) {
                           .initialised = table->initialised(),
                           .address = UnpackString(table->address()),
                           .version = UnpackString(table->version()),
-                          .members = std::move(members)};
+                          .members = std::move(members),
+                          .has_master_keys = table->has_master_keys()};
 }
 
 Bytes Encode(const InitialiseRequest& request) {

@@ -85,6 +85,7 @@ struct IdentifyResponse {
   std::string address;
   std::string version;
   std::vector<Member> members;
+  bool has_master_keys = false;  ///< It was started with keys for encryption at rest. Stores say so from 0.4.0 on.
 };
 
 struct InitialiseRequest {

@@ -51,11 +51,16 @@ enum class PdAdminMethod : uint16_t {
   kServiceSafePoint = 102,  ///< ServiceOrder; GcOverview as it is then.
   kGcSafePoint = 103,       ///< The timestamp to raise it to; GcOverview.
   kKeyspaces = 104,         ///< Empty request; KeyspaceList.
-  kCreateKeyspace = 105,    ///< KeyspaceOverview with its name; KeyspaceList as it is then.
+  /// KeyspaceOverview with its name, and the least number that it may get; KeyspaceList as it is then.
+  kCreateKeyspace = 105,
   /// Milliseconds since 1970; a timestamp of that time or later. 8c1809c answers kVersionMismatch.
   kAdvanceTime = 106,
   /// KeyspaceOverview with its name and number; KeyspaceList as it is then. 8c1809c answers kVersionMismatch.
   kDeleteKeyspace = 107,
+  // 085b90f answers these with kVersionMismatch. Their messages are in api/moment.h.
+  kJudgeMoment = 108,    ///< Moment; MomentVerdict.
+  kKeyspaceLives = 109,  ///< A timestamp; KeyspaceLives, without the keyspaces that were deleted by then.
+  kSkipRevisions = 110,  ///< Empty request and answer. etcd's next revision is beyond those of any earlier cluster.
 };
 
 /// Deadlock detection and garbage collection (api/txn_driver_api.h).
@@ -211,6 +216,9 @@ inline constexpr MethodInfo kMethodTable[] = {
     {PdAdminMethod::kCreateKeyspace, "CreateKeyspace"},
     {PdAdminMethod::kAdvanceTime, "AdvanceTime"},
     {PdAdminMethod::kDeleteKeyspace, "DeleteKeyspace"},
+    {PdAdminMethod::kJudgeMoment, "JudgeMoment"},
+    {PdAdminMethod::kKeyspaceLives, "KeyspaceLives"},
+    {PdAdminMethod::kSkipRevisions, "SkipRevisions"},
     {TxnDriverMethod::kWait, "Wait"},
     {TxnDriverMethod::kGarbage, "Garbage"},
     {TxnDriverMethod::kReportGcBlockers, "ReportGcBlockers"},

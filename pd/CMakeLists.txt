@@ -2,7 +2,7 @@
 orrery_library(orrery_pd
   SOURCES
     config.cc records.cc command.cc pd_state.cc pd_machine.cc decisions.cc gc.cc keyspaces.cc settings.cc version_decisions.cc
-    access_decisions.cc timestamp_oracle.cc id_pool.cc
+    access_decisions.cc timeline.cc timestamp_oracle.cc id_pool.cc
     shards.cc topology.cc region_index.cc cluster_view.cc operator.cc operators.cc
     outlook.cc placement.cc repair_queue.cc planner.cc requests.cc coordinator.cc
     plan_lost.cc plan_missing.cc plan_down.cc plan_drain.cc plan_surplus.cc plan_labels.cc plan_leaders.cc plan_balance.cc
@@ -16,7 +16,7 @@ orrery_test(orrery_pd_test
   SOURCES
     records_test.cc region_map_test.cc pd_state_test.cc decisions_test.cc timestamp_oracle_test.cc
     operators_test.cc planner_test.cc convergence_test.cc
-    policy_test.cc region_index_test.cc scale_test.cc
+    policy_test.cc region_index_test.cc scale_test.cc timeline_test.cc
   LIBRARIES orrery_pd_testing)
 orrery_program(orrery_planner_bench SOURCES planner_bench.cc LIBRARIES orrery_pd_testing)
 add_test(NAME orrery_planner_settles COMMAND orrery_planner_bench 60 6000)
@@ -31,5 +31,6 @@ orrery_test(orrery_pd_etcd_test SOURCES etcd/etcd_test.cc LIBRARIES orrery_pd_et
 # Its leader and its RPC services, which drive the value above.
 orrery_library(orrery_pd_service
   SOURCES service/pd_leader.cc service/pd_leader_admin.cc service/pd_service.cc service/txn_driver.cc
-    service/majority_clock.cc service/pd_leader_cluster.cc service/pd_leader_access.cc service/etcd_leader.cc
+    service/majority_clock.cc service/pd_leader_cluster.cc service/pd_leader_access.cc service/pd_leader_history.cc
+    service/etcd_leader.cc
   LIBRARIES orrery_pd_etcd orrery_client orrery_error_reply orrery_txn)

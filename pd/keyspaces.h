@@ -11,10 +11,19 @@ namespace orrery {
 
 /// Numbers by name, without the default keyspace and deleted ones.
 std::map<std::string, uint32_t> LiveKeyspaces(const PdState& state);
-/// kInvalidArgument: the name. kAlreadyExists. kConflict: no number is left.
-Result<PdCommand> DecideKeyspace(const PdState& state, const std::string& name);
+bool IsKeyspaceDeleted(const PdState& state, uint32_t id);
+/// The keyspaces that exist, and those that were deleted after `since`.
+KeyspaceLives KeyspaceLivesSince(const PdState& state, Timestamp since);
+
+// Both decisions record `now` as the time of the change, from kHistoryClusterVersion on.
+
+/// The keyspace gets the next unused number, or `least_id` if that is larger. kInvalidArgument: the name.
+/// kAlreadyExists. kConflict: no number is left.
+Result<PdCommand> DecideKeyspace(const PdState& state, const std::string& name, uint32_t least_id = 0,
+                                 Timestamp now = {});
 /// Decides nothing if it is deleted already. kInvalidArgument: the default keyspace. kNotFound unless `name` has or had
 /// the number `id`.
-Result<PdCommand> DecideKeyspaceDeletion(const PdState& state, const std::string& name, uint32_t id);
+Result<PdCommand> DecideKeyspaceDeletion(const PdState& state, const std::string& name, uint32_t id,
+                                         Timestamp now = {});
 
 }  // namespace orrery

@@ -22,9 +22,11 @@ Bytes EncodeDecided(LogIndex at) {
 
 StatusCode PdState::Apply(LogIndex at, const PdCommand& command, RowSink rows) {
   if (command.decided_on && *command.decided_on != decided_at_) return StatusCode::kConflict;
+  const bool had_limit = timestamps_below_ms_ > 0;
   for (const PdRecord& record : command.records) {
     std::visit([&](const auto& fields) { Take(fields, rows); }, record);
   }
+  if (!had_limit) first_limit_ms_ = timestamps_below_ms_;
   if (command.decided_on) {
     decided_at_ = at;
     rows(kDecidedName, EncodeDecided(at));
@@ -102,6 +104,16 @@ void PdState::Take(const ClusterVersion& record, RowSink rows) {
   PutRow(record, rows);
 }
 
+void PdState::Take(const Timeline& timeline, RowSink rows) {
+  timeline_ = timeline;
+  PutRow(timeline, rows);
+}
+
+void PdState::Take(const KeyspaceLife& life, RowSink rows) {
+  keyspace_lives_[life.id] = life;
+  PutRow(life, rows);
+}
+
 Status PdState::Restore(ByteView name, ByteView value) {
   if (name == kDecidedName) {
     Decoder in(value);
@@ -123,8 +135,10 @@ void PdState::VisitRows(RowSink visit) const {
   PutRow(cluster_, visit);
   visit(kDecidedName, EncodeDecided(decided_at_));
   PutRow(GcSafePoint{gc_safe_point_}, visit);
+  if (timeline_ != Timeline()) PutRow(timeline_, visit);
   PutRow(IdsBelow{ids_below_}, visit);
   for (const auto& [name, id] : keyspaces_) PutRow(KeyspaceRecord{.name = name, .id = id}, visit);
+  for (const auto& [id, life] : keyspace_lives_) PutRow(life, visit);
   PutRow(config_, visit);
   if (policy_) PutRow(*policy_, visit);
   for (const auto& [id, region] : regions_.by_id()) PutRow(region, visit);

@@ -36,6 +36,13 @@ class PdState {
   /// Numbers of keyspaces by name, but for the default one; with the records of deleted ones (pd/keyspaces.h).
   const std::map<std::string, uint32_t>& keyspaces() const { return keyspaces_; }
 
+  /// By number. Only those that were created or deleted from cluster version 4 on.
+  const std::map<uint32_t, KeyspaceLife>& keyspace_lives() const { return keyspace_lives_; }
+  const Timeline& timeline() const { return timeline_; }
+  /// The cluster's very first limit of timestamps, if this object has applied it; otherwise 0. It is in no row, so
+  /// members may differ in it.
+  uint64_t first_limit_ms() const { return first_limit_ms_; }
+
   /// Users and roles; revision 0 until they are first changed.
   const AccessRecord& access() const { return access_; }
 
@@ -64,6 +71,8 @@ class PdState {
   void Take(const ServiceSafePoint& service, RowSink rows);
   void Take(const KeyspaceRecord& keyspace, RowSink rows);
   void Take(const ClusterVersion& record, RowSink rows);
+  void Take(const Timeline& timeline, RowSink rows);
+  void Take(const KeyspaceLife& life, RowSink rows);
 
   LogIndex decided_at_;
   ClusterFacts cluster_;
@@ -78,6 +87,9 @@ class PdState {
   std::map<std::string, ServiceSafePoint> services_;
   std::map<std::string, uint32_t> keyspaces_;
   AccessRecord access_;
+  std::map<uint32_t, KeyspaceLife> keyspace_lives_;
+  Timeline timeline_;
+  uint64_t first_limit_ms_ = 0;
 };
 
 }  // namespace orrery

@@ -81,6 +81,15 @@ void EncodeFields(const AccessRecord& record, Encoder& out) {
   out.Varint(record.revision).LengthPrefixed(record.policy);
 }
 
+void EncodeFields(const Timeline& timeline, Encoder& out) {
+  out.Varint(timeline.founded_ms).Varint(timeline.revision_floor_ms).Varint(timeline.eras.size());
+  for (const Era& era : timeline.eras) out.Fixed64(era.id).Varint(era.begins_ms);
+}
+
+void EncodeFields(const KeyspaceLife& life, Encoder& out) {
+  out.Fixed32(life.id).LengthPrefixed(life.name).Varint(life.created.value()).Varint(life.deleted.value());
+}
+
 /// A range that holds keys, and an id that a region of data can have.
 bool MayBeRegion(const Region& region) {
   if (!region.id.valid() || region.id == kPdRegion) return false;
@@ -138,6 +147,13 @@ Result<PdRecord> DecodeFields(char kind, Decoder& in) {
     case 'a': return PdRecord(AccessRecord{.revision = in.Varint(), .policy = Bytes(in.LengthPrefixed())});
     case 'c': return DecodeCluster(in);
     case 'g': return PdRecord(GcSafePoint{Timestamp(in.Varint())});
+    case 'h': {
+      Timeline timeline{.founded_ms = in.Varint(), .revision_floor_ms = in.Varint()};
+      for (uint64_t left = in.Varint(); left > 0 && in.ok(); --left) {
+        timeline.eras.push_back({.id = in.Fixed64(), .begins_ms = in.Varint()});
+      }
+      return PdRecord(std::move(timeline));
+    }
     case 'i': return PdRecord(IdsBelow{in.Varint()});
     case 'k': {
       KeyspaceRecord keyspace{.name = std::string(in.LengthPrefixed())};
@@ -146,6 +162,11 @@ Result<PdRecord> DecodeFields(char kind, Decoder& in) {
       keyspace.id = static_cast<uint32_t>(id);
       return PdRecord(std::move(keyspace));
     }
+    case 'l':
+      return PdRecord(KeyspaceLife{.id = in.Fixed32(),
+                                   .name = std::string(in.LengthPrefixed()),
+                                   .created = Timestamp(in.Varint()),
+                                   .deleted = Timestamp(in.Varint())});
     case 'o': return DecodeConfig(in);
     case 'p':
       return PdRecord(PdPolicy{.merge_bytes = in.Fixed32(),
@@ -189,6 +210,8 @@ struct Namer {
   Bytes operator()(const ClusterVersion&) const { return "u"; }
   Bytes operator()(const ServiceSafePoint& service) const { return ServiceRecordName(service.service); }
   Bytes operator()(const KeyspaceRecord& keyspace) const { return Bytes(1, 'k').append(keyspace.name); }
+  Bytes operator()(const Timeline&) const { return "h"; }
+  Bytes operator()(const KeyspaceLife& life) const { return Numbered('l', life.id); }
 };
 
 }  // namespace

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "api/cluster_version.h"
+#include "api/moment.h"
 #include "api/region.h"
 #include "api/timestamp.h"
 #include "pd/config.h"
@@ -19,8 +20,10 @@
 ///   "a"                         users and roles; absent until they are first changed
 ///   "c"                         cluster
 ///   "g"                         safe point of garbage collection
+///   "h"                         timeline; absent below cluster version 4
 ///   "i"                         ids below this were or may have been given out
 ///   "k" keyspace                its number; also the records of deleted keyspaces (keyspaces.h)
+///   "l" keyspace (8, big-endian) when it was created and deleted, if that happened from cluster version 4 on
 ///   "o"                         configuration
 ///   "p"                         policy; absent until it is first changed
 ///   "r" region (8, big-endian)  region
@@ -109,8 +112,24 @@ struct AccessRecord {
   friend bool operator==(const AccessRecord&, const AccessRecord&) = default;
 };
 
-using PdRecord = std::variant<ClusterFacts, GcSafePoint, IdsBelow, PdConfig, Region, StoreRecord, TimestampsBelow,
-                              ServiceSafePoint, KeyspaceRecord, ClusterVersion, PdPolicy, AccessRecord>;
+/// One leadership of the placement driver.
+struct Era {
+  uint64_t id = 0;         ///< Random, and not zero.
+  uint64_t begins_ms = 0;  ///< The timestamps of all earlier eras are of earlier milliseconds.
+  friend bool operator==(const Era&, const Era&) = default;
+};
+
+/// What tells this history of the cluster from others (pd/timeline.h). Proposed only from cluster version 4 on.
+struct Timeline {
+  uint64_t founded_ms = 0;         ///< No timestamp of this history is older. Zero: not known.
+  uint64_t revision_floor_ms = 0;  ///< etcd's next revision is at least EtcdRevisionAt this time.
+  std::vector<Era> eras = {};      ///< The oldest first.
+  friend bool operator==(const Timeline&, const Timeline&) = default;
+};
+
+using PdRecord =
+    std::variant<ClusterFacts, GcSafePoint, IdsBelow, PdConfig, Region, StoreRecord, TimestampsBelow, ServiceSafePoint,
+                 KeyspaceRecord, ClusterVersion, PdPolicy, AccessRecord, Timeline, KeyspaceLife>;
 
 Bytes RecordName(const PdRecord& record);
 Bytes EncodeRecord(const PdRecord& record);

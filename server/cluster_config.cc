@@ -244,6 +244,7 @@ class Parser {
     ReadNonEmpty(reader, "key_file", source.file);
     ReadNonEmpty(reader, "key_command", source.command);
     config_.allows_plain = reader.Flag("allow_plain", false);
+    config_.forbids_plain = !reader.Flag("allow_plain", true);
     ORRERY_RETURN_IF_ERROR(reader.Finish());
     if (source.empty()) return reader.Error("key_file", "is missing, and so is key_command");
     if (source.file.empty() || source.command.empty()) return Status::Ok();

@@ -168,6 +168,8 @@ struct StoreConfig {
   AuthConfig auth = {};
   /// The cluster's mode is ClusterTlsMode::kRequire, so `ctl` answers nobody without a certificate.
   bool requires_certificates = false;
+  /// It was started with keys for encryption at rest. Only reported: the runtime encrypts.
+  bool has_master_keys = false;
   std::vector<std::string> redis_redeliver_prefixes = {};
   bool redis_simple_layout = false;
   bool redis_standalone = false;
@@ -213,6 +215,7 @@ struct ClusterConfig {
   encryption::KeySource master_keys = {};  ///< [encryption]
   std::set<Bytes> split_rows = {};         ///< Row keys at which `ctl init` splits regions. [placement]
   bool allows_plain = false;               ///< Stores that were created without encryption may start. [encryption]
+  bool forbids_plain = false;              ///< The file spells out `allow_plain = false`.
 
   /// nullptr if there is none.
   const ClusterStore* Find(StoreId id) const;

@@ -8,6 +8,7 @@
 #include "runtime/fiber/scheduler.h"
 #include "runtime/fiber/stage_times.h"
 #include "runtime/runtime.h"
+#include "txn/mvcc/records.h"
 
 namespace orrery::txn {
 namespace {
@@ -20,6 +21,20 @@ constexpr Duration kTimestampPause = milliseconds(200);
 
 ByteView RowKeyOf(const RowChange& row) {
   return row.family == ColumnFamily::kLock ? ByteView(row.key) : ParseVersionKey(row.key)->row_key;
+}
+
+/// Transactions that had locked keys of a deleted keyspace may still end, so that their locks block nobody.
+Status CheckKeyspaces(const Fences& fences, const std::vector<RowChange>& rows) {
+  const auto unlocks = [](const RowChange& row) { return row.family == ColumnFamily::kLock && !row.value; };
+  if (fences.deleted_keyspaces().empty() || std::ranges::any_of(rows, unlocks)) return Status::Ok();
+  for (const RowChange& row : rows) {
+    Status deleted = row.value ? fences.CheckKeyspace(row.key) : Status::Ok();
+    if (deleted.ok()) continue;
+    if (row.family != ColumnFamily::kWrite) return deleted;
+    const Result<CommitRecord> record = DecodeCommit(*row.value);
+    if (!record.ok() || record->kind != CommitKind::kRollback) return deleted;
+  }
+  return Status::Ok();
 }
 
 }  // namespace
@@ -91,6 +106,7 @@ Status Turn::ApplyForJob(const Fence& fence, FencePhase phase, const std::vector
 
 Status Turn::Write(const std::vector<RowChange>& rows, const ErasedRange* erased) {
   for (const RowChange& row : rows) ORRERY_ASSERT_THAT(snapshot_.region().Contains(row.key), Printable(row.key));
+  if (const Fences* const fences = led_->leadership->fences()) ORRERY_RETURN_IF_ERROR(CheckKeyspaces(*fences, rows));
   Bytes command = erased == nullptr ? EncodeWrite(WriteId(), rows) : EncodeErasure(rows, *erased);
   if (command.size() > kCommandBytesMax) {
     return Status(StatusCode::kTooLarge, "the command has " + std::to_string(command.size()) + " bytes, allowed are " +

@@ -51,8 +51,7 @@ void AddKeyspaceCommands(CLI::App& control, Action& action, const std::shared_pt
   AddPdCommand(*noun, action, arguments, "create", "Create a keyspace", CreateKeyspace)
       ->add_option("name", arguments->keyspace, "Letters, digits, \"_\" and \"-\"")
       ->required();
-  AddPdCommand(*noun, action, arguments, "delete", "Delete a keyspace with all its data; stop its clients first",
-               DeleteKeyspaceNamed)
+  AddPdCommand(*noun, action, arguments, "delete", "Delete a keyspace with all its data", DeleteKeyspaceNamed)
       ->add_option("name", arguments->keyspace, "Name of the keyspace")
       ->required();
 }

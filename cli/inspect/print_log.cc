@@ -95,6 +95,14 @@ struct PdRecordText {
   std::string operator()(const ClusterVersion& record) const {
     return "cluster version " + std::to_string(record.version);
   }
+  std::string operator()(const Timeline& timeline) const {
+    return fmt::format("timeline, in era {:016x}", timeline.eras.empty() ? 0 : timeline.eras.back().id);
+  }
+  std::string operator()(const KeyspaceLife& life) const {
+    const bool is_deleted = life.deleted != Timestamp();
+    return fmt::format("keyspace {} is {} at {}", life.id, is_deleted ? "deleted" : "created",
+                       (is_deleted ? life.deleted : life.created).value());
+  }
 };
 
 Effect Described(const char* type, const std::string& text) {

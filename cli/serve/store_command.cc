@@ -226,6 +226,7 @@ Status RunStoreOnce(const StoreArguments& arguments, bool& starts_again) {
   ORRERY_ASSIGN_OR_RETURN(config.redis_password, RedisPassword(cluster));
   config.auth.derive_key = DerivePasswordKey;
   ORRERY_ASSIGN_OR_RETURN(RealOptions options, ProcessOptions(cluster, config, arguments));
+  config.has_master_keys = !options.encryption.master_keys.empty();
   ORRERY_RETURN_IF_ERROR(CheckDataFormat(options.data_directory));
   std::string listen_address = arguments.listen_address;
   if (const ClusterStore* listed = cluster.Find(config.store); listed != nullptr && listen_address.empty()) {

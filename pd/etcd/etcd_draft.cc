@@ -17,8 +17,8 @@ constexpr TunableSize kSweptVersions("size.pd.etcd.swept_versions", 8192);
 
 }  // namespace
 
-EtcdDraft::EtcdDraft(const EtcdState& base)
-    : base_(base), head_(base.head()), usage_(base.usage()), lease_count_(base.leases().size()) {}
+EtcdDraft::EtcdDraft(const EtcdState& base, int64_t floor)
+    : base_(base), floor_(floor), head_(base.head()), usage_(base.usage()), lease_count_(base.leases().size()) {}
 
 const EtcdDraft::Entry* EtcdDraft::Find(ByteView key) const {
   const Entry* added = added_.Find(key, head_.revision);
@@ -53,7 +53,7 @@ std::vector<const EtcdDraft::Entry*> EtcdDraft::Scan(EtcdRange range, int64_t re
 void EtcdDraft::Append(const Entry* before, EtcdVersion version) {
   const uint64_t number = is_open_ ? added_.log().rbegin()->first.number + 1 : 0;
   if (!std::exchange(is_open_, true)) {
-    ++head_.revision;
+    revision_before_open_ = std::exchange(head_.revision, std::max(head_.revision + 1, floor_));
     usage_before_open_ = usage_;
   }
   if (before == nullptr) version.create_revision = head_.revision;
@@ -83,7 +83,7 @@ void EtcdDraft::Delete(const Entry& live) {
 
 void EtcdDraft::RollBack() {
   if (!std::exchange(is_open_, false)) return;
-  added_.Truncate(head_.revision--);
+  added_.Truncate(std::exchange(head_.revision, revision_before_open_));
   usage_ = usage_before_open_;
 }
 

@@ -12,11 +12,14 @@ class EtcdDraft {
  public:
   using Entry = EtcdHistory::Entry;
 
-  explicit EtcdDraft(const EtcdState& base);
+  /// No change gets a revision below `floor`.
+  explicit EtcdDraft(const EtcdState& base, int64_t floor = 0);
 
   /// Includes the open request, once that has changed a key.
   int64_t revision() const { return head_.revision; }
   int64_t compacted() const { return head_.compacted; }
+  /// Whether reads at `revision` are refused: it is compacted, or the revisions have jumped over it.
+  bool Lacks(int64_t revision) const { return revision < head_.compacted || base_.RevisionAfterJump(revision) != 0; }
   /// Bytes that the changes of keys will take in the log, roughly.
   size_t cost() const { return added_.cost(); }
   /// The keys that Scan has looked at, deleted ones too.
@@ -58,7 +61,9 @@ class EtcdDraft {
   void Append(const Entry* before, EtcdVersion version);
 
   const EtcdState& base_;
+  const int64_t floor_;
   EtcdHead head_;
+  int64_t revision_before_open_ = 0;
   EtcdUsage usage_;
   EtcdUsage usage_before_open_;
   bool is_open_ = false;

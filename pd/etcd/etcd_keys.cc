@@ -154,7 +154,7 @@ class EtcdKeysRequest {
   Status Range(const etcdserverpb::RangeRequest& request, etcdserverpb::RangeResponse& response) {
     if (request.revision() > began_at_) return EtcdFutureRevision();
     const int64_t revision = request.revision() > 0 ? request.revision() : draft_.revision();
-    if (revision < draft_.compacted()) return EtcdCompacted();
+    if (draft_.Lacks(revision)) return EtcdCompacted();
     ORRERY_ASSIGN_OR_RETURN(auto entries, Scan({request.key(), request.range_end()}, revision));
     response.mutable_header()->set_revision(draft_.revision());
     response.set_count(static_cast<int64_t>(entries.size()));

@@ -25,6 +25,13 @@ const EtcdHistory::Entry* EtcdState::FindLive(ByteView key, int64_t revision) co
   return entry == nullptr || entry->second.is_deletion() ? nullptr : entry;
 }
 
+int64_t EtcdState::RevisionAfterJump(int64_t revision) const {
+  if (revision <= std::max(head_.compacted, EtcdHead().revision)) return 0;
+  // Every revision that is not compacted has a version.
+  const auto next = history_.log().lower_bound({.revision = revision});
+  return next != history_.log().end() && next->first.revision > revision + 1 ? next->first.revision : 0;
+}
+
 Status EtcdState::CheckFollows(const EtcdCommand& command) const {
   const EtcdHead& next = command.head;
   const bool only_rises =

@@ -40,6 +40,10 @@ class EtcdState {
   /// Null if the key did not exist at `revision`. Requires: `revision` is not compacted.
   const EtcdHistory::Entry* FindLive(ByteView key, int64_t revision) const;
 
+  /// The next revision after `revision` if the revisions jump over it, and otherwise 0. A client can have seen such a
+  /// revision only in another history. The last one of a jump does not count: it names the state before the next.
+  int64_t RevisionAfterJump(int64_t revision) const;
+
   /// kConflict: it was built on another state, and had no effect. kCorruption: no leader can have built it.
   Status Apply(EtcdCommand command, RowSink rows);
   /// The whole state as rows: equal states give equal rows, and one that never changed gives none.

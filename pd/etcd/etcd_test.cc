@@ -38,7 +38,7 @@ class EtcdScene {
  public:
   /// As one batch. Returns each reply, or its error.
   std::vector<std::string> Run(const std::vector<etcdcallpb::Call>& calls) {
-    EtcdDraft draft(state);
+    EtcdDraft draft(state, floor);
     draft.Tidy(history_bytes_max);
     while (lessor_.next_expiry() <= now) lessor_.ExpireNext(draft);
     std::vector<std::string> replies;
@@ -73,6 +73,7 @@ class EtcdScene {
   EtcdState state;
   std::map<Bytes, Bytes> rows;
   Instant now;
+  int64_t floor = 0;
   size_t history_bytes_max = kEtcdHistoryBytesMax;
 
  private:
@@ -228,6 +229,45 @@ TEST_CASE("etcd: a watcher gets the deletions at the compacted revision, and one
         std::vector<std::string>{
             "header { revision: 3 } canceled: true compact_revision: 3",
             "header { revision: 3 } watch_id: 1 events { type: DELETE kv { key: \"a\" mod_revision: 3 } }"});
+}
+
+TEST_CASE("etcd: after a jump, only revisions of another history are refused") {
+  EtcdScene scene;
+  scene.Ask("put { key: 'a' value: 'old' }");
+  scene.floor = 1000;
+  EtcdWatchers watchers;
+  Send(watchers, scene.state, "create_request { key: 'a' start_revision: 3 }");
+  Send(watchers, scene.state, "create_request { key: 'a' start_revision: 4 }");
+  CHECK(Drain(watchers, scene.state).empty());
+  CHECK(scene.Ask("txn { success { request_put { key: 'b' } } success { request_put { key: 'c' lease: 5 } } }")
+            .ends_with("lease not found"));
+  CHECK(scene.state.head().revision == 2);
+  scene.Ask("put { key: 'a' }");
+  CHECK(Drain(watchers, scene.state) ==
+        std::vector<std::string>{
+            "header { revision: 1000 } events { kv { key: \"a\" create_revision: 2 mod_revision: 1000 version: 2 } }",
+            "header { revision: 1000 } watch_id: 1 canceled: true compact_revision: 1000"});
+  for (const char* own : {"2", "999"}) {
+    CHECK(scene.Ask("range { key: 'a' revision: " + std::string(own) + " }").find("old") != std::string::npos);
+  }
+  CHECK(scene.Ask("range { key: 'a' revision: 3 }").ends_with("has been compacted"));
+  scene.Ask("put { key: 'a' }");
+  CHECK(scene.state.head().revision == 1001);
+  scene.CheckRowsRestoreTheState();
+}
+
+TEST_CASE("etcd: a watcher of another history is cancelled without waiting for the next write") {
+  EtcdScene scene;
+  scene.Ask("put { key: 'a' }");
+  EtcdWatchers watchers;
+  for (const char* start : {"3", "80", "1000"}) {
+    Send(watchers, scene.state, "create_request { key: 'a' start_revision: " + std::string(start) + " }");
+  }
+  EtcdWatchers::Responses responses;
+  while (watchers.Step(scene.state, responses, 1000)) {
+  }
+  REQUIRE(responses.size() == 1);
+  CHECK(responses[0].ShortDebugString() == "header { revision: 2 } watch_id: 1 canceled: true compact_revision: 1000");
 }
 
 TEST_CASE("etcd: a progress notice follows all events, and never precedes a watcher's start") {

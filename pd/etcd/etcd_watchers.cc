@@ -118,17 +118,24 @@ void EtcdWatchers::OnProgressInterval() {
   }
 }
 
-bool EtcdWatchers::Step(const EtcdState& state, Responses& out) {
+bool EtcdWatchers::Step(const EtcdState& state, Responses& out, int64_t floor) {
+  const auto cancel = [&](Watchers::iterator watcher, int64_t compact_revision) {
+    etcdserverpb::WatchResponse& response = AddWatchResponse(watcher->first, state, out);
+    response.set_canceled(true);
+    response.set_compact_revision(compact_revision);
+    Remove(watcher);
+    return true;
+  };
+  const auto ahead = cursors_.upper_bound({state.head().revision + 1, INT64_MAX});
+  if (ahead != cursors_.end() && ahead->first < floor) return cancel(watchers_.find(ahead->second), floor);
   if (cursors_.empty() || cursors_.begin()->first > state.head().revision) return ReportProgress(state, out);
   const auto watcher = watchers_.find(cursors_.begin()->second);
-  if (std::max<int64_t>(watcher->second.next, 0) >= state.head().compacted) {
-    Advance(watcher, state, out);
-    return true;
+  const int64_t next = std::max<int64_t>(watcher->second.next, 0);
+  const int64_t after_jump = state.RevisionAfterJump(next - 1);
+  if (next < state.head().compacted || after_jump != 0) {
+    return cancel(watcher, std::max(state.head().compacted, after_jump));
   }
-  etcdserverpb::WatchResponse& response = AddWatchResponse(watcher->first, state, out);
-  response.set_canceled(true);
-  response.set_compact_revision(state.head().compacted);
-  Remove(watcher);
+  Advance(watcher, state, out);
   return true;
 }
 

@@ -25,8 +25,9 @@ class EtcdWatchers {
   void Handle(const etcdserverpb::WatchRequest& request, bool has_room, const EtcdState& state, Responses& out);
   /// Those that asked for progress notices, and got no event since the previous call, are owed one.
   void OnProgressInterval();
-  /// Does a bounded amount of work, or one revision. False: there was nothing to do.
-  bool Step(const EtcdState& state, Responses& out);
+  /// Does a bounded amount of work, or one revision. False: there was nothing to do. No further change will get a
+  /// revision below `floor`, so a watcher that waits for such a revision is cancelled.
+  bool Step(const EtcdState& state, Responses& out, int64_t floor = 0);
 
  private:
   struct Watcher {

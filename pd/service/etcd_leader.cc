@@ -12,6 +12,7 @@
 #include "pd/etcd/etcd_limits.h"
 #include "pd/etcd/etcd_validation.h"
 #include "pd/pd_machine.h"
+#include "pd/timeline.h"
 #include "raft/region/await_confirmation.h"
 #include "runtime/base/probe.h"
 #include "runtime/base/tunable_size.h"
@@ -20,6 +21,7 @@
 #include "runtime/fiber/long_work.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/runtime.h"
+#include "runtime/wall_ms.h"
 
 namespace orrery {
 namespace {
@@ -56,11 +58,12 @@ bool EtcdLeader::SeenWrites::Add(uint64_t number) {
 }
 
 EtcdLeader::EtcdLeader(Runtime& runtime, StoreId self, MachineOf machine_of)
-    : runtime_(runtime), self_(self), machine_of_(std::move(machine_of)) {}
+    : runtime_(runtime), self_(self), machine_of_(std::move(machine_of)), started_(runtime.clock.Now()) {}
 
 void EtcdLeader::OnLeadershipBegins(Leadership& leadership) {
   leadership_ = &leadership;
   term_ = leadership.term();
+  cold_start_ms_ = ColdStartMs(machine_of_().state(), WallMs(runtime_.clock), runtime_.clock.Now() - started_);
   loop_ = runtime_.domain.Spawn({"etcd leader", term_.value()}, [this] { Run(); });
 }
 
@@ -105,7 +108,8 @@ void EtcdLeader::Run() {
 /// The state stays as it is while this suspends: only this fiber changes it, and a successor's entries are applied
 /// after OnLeadershipEnds has killed the fiber.
 Result<bool> EtcdLeader::RunBatch(EtcdLessor& lessor) {
-  EtcdDraft draft(machine_of_().etcd());
+  const uint64_t floor_ms = std::max(machine_of_().state().timeline().revision_floor_ms, cold_start_ms_);
+  EtcdDraft draft(machine_of_().etcd(), EtcdRevisionAt(floor_ms));
   const bool forgets_early = runtime_.probes.Buggify("pd.etcd.short_history", 0.02);  // Legal: no length is promised.
   draft.Tidy(forgets_early ? 0 : kEtcdHistoryBytesMax);
   std::vector<std::pair<Done, Result<Bytes>>> answers;

@@ -72,6 +72,8 @@ class EtcdLeader final : public LeadershipListener {
   Runtime& runtime_;
   const StoreId self_;
   const MachineOf machine_of_;
+  const Instant started_;
+  uint64_t cold_start_ms_ = 0;  ///< As ColdStartMs. It counts even before the timeline has recorded it.
   Leadership* leadership_ = nullptr;
   Term term_;
   std::deque<Request> renewals_;

@@ -60,7 +60,11 @@ Status PdLeader::NotLeading() {
 }
 
 PdLeader::PdLeader(Runtime& runtime, const Facts& facts, StateOf state_of, ReadClocks read_clocks)
-    : runtime_(runtime), facts_(facts), state_of_(std::move(state_of)), read_clocks_(std::move(read_clocks)) {}
+    : runtime_(runtime),
+      facts_(facts),
+      state_of_(std::move(state_of)),
+      read_clocks_(std::move(read_clocks)),
+      started_(runtime.clock.Now()) {}
 
 PdLeader::~PdLeader() = default;
 
@@ -76,6 +80,7 @@ void PdLeader::OnLeadershipBegins(Leadership& leadership) {
   knows_time_ = CalendarMs() >= GivenMs(state) && CalendarMs() < state.timestamps_below_ms();
   time_ = {.at = runtime_.clock.Now(), .ms = knows_time_ ? CalendarMs() : GivenMs(state)};
   calendar_.reset();
+  BeginEra(state);
   ids_.Begin(state.ids_below());
   coordinator_->set_load_window(facts_.load_window);
   RaiseLimits();
@@ -128,6 +133,7 @@ void PdLeader::Run() {
       return DecideInitialise(state, facts_.cluster, facts_.replicas, facts_.config);
     };
     Decide(initialise, Basis::kLocalState).IgnoreError();  // The next round tries again, or who leads next.
+    RecordEra().IgnoreError();
     RaiseLimits();
     FoundFirstRegions();
     if (facts_.plans) coordinator_->Tick(runtime_.clock.Now());

@@ -97,6 +97,13 @@ class PdLeader final : public LeadershipListener {
   /// Errors of DecideAccess. `caller` is for the audit log.
   Result<accesspb::ChangeResponse> ChangeAccess(const accesspb::ChangeRequest& request, const std::string& caller);
 
+  // pd_leader_history.cc
+  /// Linearizable, as the next. kTimeout.
+  Result<MomentVerdict> JudgeMoment(const Moment& moment, Deadline deadline);
+  Result<KeyspaceLives> ListKeyspaceLives(Timestamp since) const;
+  /// etcd's next revision follows from the present time. Does nothing below kHistoryClusterVersion. kTimeout.
+  Status SkipRevisions(Deadline deadline);
+
   Result<StoreOrders> Hear(const StoreReport& report);
   Result<std::optional<Instruction>> Hear(RegionReport report);
   /// The last of `count` timestamps in a row.
@@ -124,9 +131,9 @@ class PdLeader final : public LeadershipListener {
   /// Requires: timestamps have reached `wanted`.
   Status TryRaiseGcSafePoint(Timestamp wanted);
   Result<KeyspaceList> ListKeyspaces() const;
-  Result<KeyspaceList> CreateKeyspace(const std::string& name);
+  Result<KeyspaceList> CreateKeyspace(const KeyspaceOverview& wanted, Deadline deadline);
   /// Only its name: the caller erases the data. Errors of DecideKeyspaceDeletion.
-  Result<KeyspaceList> DeleteKeyspace(const KeyspaceOverview& keyspace);
+  Result<KeyspaceList> DeleteKeyspace(const KeyspaceOverview& keyspace, Deadline deadline);
 
   /// What is known of the regions that have a key in [begin, end), by key; empty where this process does not lead.
   std::vector<std::pair<Region, StoreId>> RegionsIn(ByteView begin, ByteView end) const;
@@ -151,6 +158,9 @@ class PdLeader final : public LeadershipListener {
   Status Propose(const PdCommand& command);
   void RecordRegion(const Region& region);
   void Run();
+  /// Does not suspend.
+  void BeginEra(const PdState& state);
+  Status RecordEra();
   void FoundFirstRegions();
   std::vector<StoreLife> Alive() const;
   uint64_t CalendarMs() const;
@@ -180,6 +190,9 @@ class PdLeader final : public LeadershipListener {
   bool knows_time_ = false;  ///< Until then no timestamp is given out.
   std::optional<ClockReading> calendar_;
   uint64_t timestamps_given_ = 0;
+  Instant started_;
+  Era era_;                     ///< Of the present leadership. It may not be recorded yet.
+  uint64_t cold_start_ms_ = 0;  ///< As ColdStartMs, when that began.
   IdPool ids_;
   Mutex deciding_;
   std::set<std::tuple<RegionId, uint64_t, uint64_t>> recording_;  ///< Ids and epochs of region records in flight.

@@ -156,14 +156,17 @@ Result<KeyspaceList> PdLeader::ListKeyspaces() const {
   return list;
 }
 
-Result<KeyspaceList> PdLeader::CreateKeyspace(const std::string& name) {
-  ORRERY_RETURN_IF_ERROR(Decide([&name](const PdState& state) { return DecideKeyspace(state, name); }));
+Result<KeyspaceList> PdLeader::CreateKeyspace(const KeyspaceOverview& wanted, Deadline deadline) {
+  ORRERY_ASSIGN_OR_RETURN(const Timestamp now, Timestamps(1, deadline));
+  ORRERY_RETURN_IF_ERROR(
+      Decide([&](const PdState& state) { return DecideKeyspace(state, wanted.name, wanted.id, now); }));
   return ListKeyspaces();
 }
 
-Result<KeyspaceList> PdLeader::DeleteKeyspace(const KeyspaceOverview& keyspace) {
+Result<KeyspaceList> PdLeader::DeleteKeyspace(const KeyspaceOverview& keyspace, Deadline deadline) {
+  ORRERY_ASSIGN_OR_RETURN(const Timestamp now, Timestamps(1, deadline));
   ORRERY_RETURN_IF_ERROR(
-      Decide([&](const PdState& state) { return DecideKeyspaceDeletion(state, keyspace.name, keyspace.id); }));
+      Decide([&](const PdState& state) { return DecideKeyspaceDeletion(state, keyspace.name, keyspace.id, now); }));
   return ListKeyspaces();
 }
 

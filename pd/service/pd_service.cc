@@ -196,12 +196,21 @@ void PdService::RegisterAdministration(RpcServer& server) {
                 [this](const RpcContext& context, uint64_t ms) { return leader_.AdvanceTime(ms, context.deadline); });
   Add<Unit>(server, PdAdminMethod::kKeyspaces, refused,
             [this](const RpcContext&, Unit) { return leader_.ListKeyspaces(); });
-  Add<KeyspaceOverview>(
-      server, PdAdminMethod::kCreateKeyspace, refused,
-      [this](const RpcContext&, const KeyspaceOverview& wanted) { return leader_.CreateKeyspace(wanted.name); });
-  Add<KeyspaceOverview>(
-      server, PdAdminMethod::kDeleteKeyspace, refused,
-      [this](const RpcContext&, const KeyspaceOverview& keyspace) { return leader_.DeleteKeyspace(keyspace); });
+  Add<KeyspaceOverview>(server, PdAdminMethod::kCreateKeyspace, refused,
+                        [this](const RpcContext& context, const KeyspaceOverview& wanted) {
+                          return leader_.CreateKeyspace(wanted, context.deadline);
+                        });
+  Add<KeyspaceOverview>(server, PdAdminMethod::kDeleteKeyspace, refused,
+                        [this](const RpcContext& context, const KeyspaceOverview& keyspace) {
+                          return leader_.DeleteKeyspace(keyspace, context.deadline);
+                        });
+  Add<Moment>(server, PdAdminMethod::kJudgeMoment, refused, [this](const RpcContext& context, const Moment& moment) {
+    return leader_.JudgeMoment(moment, context.deadline);
+  });
+  Add<uint64_t>(server, PdAdminMethod::kKeyspaceLives, refused,
+                [this](const RpcContext&, uint64_t since) { return leader_.ListKeyspaceLives(Timestamp(since)); });
+  Add<Unit>(server, PdAdminMethod::kSkipRevisions, refused,
+            [this](const RpcContext& context, Unit) { return leader_.SkipRevisions(context.deadline); });
 }
 
 }  // namespace orrery

@@ -4,6 +4,7 @@
 #include <memory>
 #include <utility>
 
+#include "api/etcd_version.h"
 #include "pd/etcd/etcd_limits.h"
 #include "pd/etcd/etcd_watchers.h"
 #include "pd/pd_machine.h"
@@ -121,11 +122,12 @@ class EtcdWatchService::Stream final : public GrpcHandler {
   }
 
   /// False: there was nothing to do. Does not suspend.
-  Result<bool> Step(const EtcdState& state, EtcdWatchers::Responses& responses) {
+  Result<bool> Step(const PdMachine& machine, EtcdWatchers::Responses& responses) {
+    const EtcdState& state = machine.etcd();
     const size_t cost_before = watchers_.cost();
     bool has_worked = true;
     if (waiting_.empty()) {
-      has_worked = watchers_.Step(state, responses);
+      has_worked = watchers_.Step(state, responses, EtcdRevisionAt(machine.state().timeline().revision_floor_ms));
     } else {
       etcdserverpb::WatchRequest request;
       if (!request.ParseFromString(waiting_.front()))
@@ -146,7 +148,7 @@ class EtcdWatchService::Stream final : public GrpcHandler {
     const PdMachine* machine = member_.machine();
     if (machine == nullptr) return EtcdNoLeader();
     EtcdWatchers::Responses responses;
-    ORRERY_ASSIGN_OR_RETURN(const bool has_worked, Step(machine->etcd(), responses));
+    ORRERY_ASSIGN_OR_RETURN(const bool has_worked, Step(*machine, responses));
     if (!has_worked) return false;
     for (etcdserverpb::WatchResponse& response : responses) {
       if (response.events_size() > 0) ORRERY_PROBE(runtime_.probes, "server.etcd.events_sent");

@@ -92,7 +92,7 @@ class WatchService::Handler final : public FiberStream<watchpb::WatchRequest> {
     options.scope.prefix = request.prefix();
     if (request.redis()) options.scope.redis_database = request.redis_database();
     if (!request.cursor().empty()) {
-      ORRERY_ASSIGN_OR_RETURN(options.from, ParseFeedCursor(parts_.cluster, request.cursor()));
+      ORRERY_ASSIGN_OR_RETURN(options.cursor, ParseFeedCursor(parts_.cluster, request.cursor()));
     }
     if (!request.keyspace().empty() && request.keyspace() != kDefaultKeyspaceName) {
       ORRERY_ASSIGN_OR_RETURN(const KeyspaceOverview keyspace, FindKeyspace(*parts_.pd, request.keyspace(), Soon()));
@@ -128,11 +128,11 @@ class WatchService::Handler final : public FiberStream<watchpb::WatchRequest> {
       ORRERY_ASSIGN_OR_RETURN(FeedBatch batch, feed.Next(Soon()));
       if (batch.events.empty() && parts_.runtime.clock.Now() < next_cursor) continue;
       next_cursor = parts_.runtime.clock.Now() + kCursorInterval;
-      ORRERY_RETURN_IF_ERROR(Deliver(call, options.scope, batch));
+      ORRERY_RETURN_IF_ERROR(Deliver(call, options.scope, batch, feed.cursor()));
     }
   }
 
-  Status Deliver(GrpcServerCall& call, const FeedScope& scope, FeedBatch& batch) {
+  Status Deliver(GrpcServerCall& call, const FeedScope& scope, FeedBatch& batch, const Moment& cursor) {
     HeldBatch held(parts_.runtime.process.memory(), service_.held_bytes_);
     ORRERY_RETURN_IF_ERROR(held.Hold(batch));
     watchpb::WatchResponse response;
@@ -146,7 +146,7 @@ class WatchService::Handler final : public FiberStream<watchpb::WatchRequest> {
       ToWatchEvent(scope, event, told) ? void(bytes += told.ByteSizeLong()) : response.mutable_events()->RemoveLast();
       YieldAfterWork();
     }
-    if (batch.checkpoint != Timestamp()) response.set_cursor(FeedCursor(parts_.cluster, batch.checkpoint));
+    if (batch.checkpoint != Timestamp()) response.set_cursor(FeedCursor(parts_.cluster, cursor));
     return Send(call, response);
   }
 

@@ -116,7 +116,8 @@ RpcReply AdminService::Identify(const RpcContext&, ByteView) {
                             .initialised = store_.EverInitialised(),
                             .address = config_.address,
                             .version = kVersion,
-                            .members = {}};
+                            .members = {},
+                            .has_master_keys = config_.has_master_keys};
   if (const Peer* peer = store_.Find(kFirstRegion)) response.members = MembersOf(peer->conf());
   return Encode(response);
 }

@@ -17,7 +17,7 @@ using Answer = BatchCommandsResponse::Response;
 constexpr size_t kRequestsMax = 16384;
 constexpr size_t kRequestUnits = 4;
 constexpr size_t kArenaBytes = 64 << 10;
-constexpr char kNotHere[] = "Orrery does not support this command: see the table in docs/use/tikv-clients.md";
+constexpr char kNotHere[] = "Orrery does not support this command: see docs/use/tikv-clients.md";
 
 class BatchCommands final : public GrpcHandler {
  public:

@@ -4,7 +4,7 @@ Clients of both programs run workloads throughout, and each run checks its invar
 written than the logs keep, so that it returns to snapshots, which the last line counts. After every step all
 acknowledged data is read back, and Redis messages must pass between all stores. In the end the replicas must be equal.
 Then the stores are upgraded again and the version is finalized, after which a release with a lower cluster version must be
-refused. A release with this build's cluster version, such as 0.3.0, must take part in the finalization and still run after it.
+refused. A release with this build's cluster version must take part in the finalization and still run after it.
 From 0.2.0 on, a cluster that the release has finalized itself is rolled up and back too.
 Stores are stopped by SIGTERM and SIGKILL in turn. Logs and data stay in build/upgrade.
 """
@@ -22,7 +22,7 @@ from resp import Redis
 
 RELEASES = {"0.1.0": "00001bd", "0.2.0": "8c1809c", "0.3.0": "085b90f"}
 LAST_RELEASE = max(RELEASES)
-CLUSTER_VERSION = 3  # The newest that this build supports.
+CLUSTER_VERSION = 4  # The newest that this build supports.
 # Warnings are off because they differ by optimization level, and a release cannot be fixed.
 QUICK_BUILD = ("-DCMAKE_BUILD_TYPE=Quick", "-DCMAKE_CXX_FLAGS_QUICK=-Og -w")
 FOLDER = BUILD / "upgrade"

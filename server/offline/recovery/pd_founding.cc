@@ -108,15 +108,14 @@ void PutKeyspaces(std::span<const Survey> surveys, const PdState& state, Plan& p
     PutRecord(KeyspaceRecord{.name = RecoveredKeyspaceName(id), .id = id}, plan.pd.rows);
 }
 
-/// Clients may have seen revisions that were lost. None comes again, and watches that resume are cancelled. No cluster
-/// makes a revision every microsecond, so the time bounds them even if no replica has survived.
+/// Clients may have seen revisions that were lost. None comes again, and watches that resume are cancelled. The time
+/// bounds them even if no replica has survived.
 Status SkipEtcdRevisions(uint64_t time_ms, PdRows& rows) {
-  constexpr int64_t kRevisionsPerMs = 1000;
   EtcdCommand stored;
   const Bytes name(kEtcdHeadRow);
   if (rows.contains(name)) ORRERY_RETURN_IF_ERROR(DecodeEtcdRow(name, rows.at(name), stored));
   EtcdHead& head = stored.head;
-  head.compacted = head.revision = std::max(head.revision + 1, static_cast<int64_t>(time_ms) * kRevisionsPerMs);
+  head.compacted = head.revision = std::max(head.revision + 1, EtcdRevisionAt(time_ms));
   rows[name] = EncodeEtcdRow(head);
   return Status::Ok();
 }
@@ -164,6 +163,8 @@ Result<PdRows> FinalPdRows(const Plan& plan) {
   PdRows rows = plan.pd.rows;
   PutRecord(facts, rows);
   if (state.version() >= kEtcdClusterVersion) ORRERY_RETURN_IF_ERROR(SkipEtcdRevisions(plan.first_time_ms, rows));
+  // Writes may have been lost, so a new history begins, also under the old cluster id.
+  if (state.version() >= kHistoryClusterVersion) PutRecord(Timeline{.founded_ms = plan.first_time_ms}, rows);
   return rows;
 }
 

@@ -32,6 +32,10 @@ std::string AuditMessage(ByteView request) {
   return DescribeMessage(*Message::descriptor(), request);
 }
 
+std::string AuditNoArguments(ByteView /*request*/) {
+  return "";
+}
+
 std::string AuditNumber(ByteView request) {
   const Result<uint64_t> number = DecodePd<uint64_t>(request);
   return number.ok() ? std::to_string(*number) : "";
@@ -180,6 +184,9 @@ constexpr RpcRuleRow kRpcRules[] = {
     {PdAdminMethod::kCreateKeyspace, Audited(AuditKeyspace)},
     {PdAdminMethod::kAdvanceTime, Audited(AuditNumber)},
     {PdAdminMethod::kDeleteKeyspace, Audited(AuditKeyspace)},
+    {PdAdminMethod::kJudgeMoment, kForUsers},
+    {PdAdminMethod::kKeyspaceLives, kForAdmins},
+    {PdAdminMethod::kSkipRevisions, Audited(AuditNoArguments)},
     {TxnDriverMethod::kWait, kForStores},
     {TxnDriverMethod::kGarbage, kForStores},
     {TxnDriverMethod::kReportGcBlockers, kForStores},

@@ -1,6 +1,7 @@
 #include "api/backup_rows.h"
 #include "api/keys.h"
 #include "api/limits.h"
+#include "api/moment.h"
 #include "api/raw_family.h"
 #include "api/txn_value.h"
 #include "raft/kv/raw_store.h"
@@ -101,6 +102,9 @@ Status BackupService::ChangeFence(const backuppb::FenceRequest& request, Deadlin
     const Result<Fence> change = DecodeFence(decoder);
     if (!change.ok()) return Status(StatusCode::kInvalidArgument, std::string(change.status().message()));
     ORRERY_RETURN_IF_ERROR(parts_.gate.Require(kRestoreClusterVersion, "restoring"));
+    if (change->phase == FencePhase::kDeleted) {
+      ORRERY_RETURN_IF_ERROR(parts_.gate.Require(kHistoryClusterVersion, "closing a deleted keyspace"));
+    }
     // Twice: the earlier phase admits writes until the first entry is applied. They stand before the second.
     for (int entries = 0; entries < 2; ++entries) {
       ORRERY_ASSIGN_OR_RETURN(txn::Turn turn, BeginTurn(request.context(), deadline));
@@ -113,7 +117,9 @@ Status BackupService::ChangeFence(const backuppb::FenceRequest& request, Deadlin
   }
   ORRERY_ASSIGN_OR_RETURN(const RawPin state, ReadPresent(request.context(), deadline));
   const Fences* const fences = state.snapshot.fences();
-  response.set_fences(fences == nullptr ? Fences().Encode() : fences->Encode());
+  response.set_fences(fences == nullptr ? Fences().Encode() : fences->EncodeJobs());
+  if (fences == nullptr) return Status::Ok();
+  for (const uint32_t id : fences->deleted_keyspaces()) response.add_deleted_keyspaces(id);
   return Status::Ok();
 }
 

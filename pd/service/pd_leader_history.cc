@@ -1,0 +1,55 @@
+// The placement driver's leader as the witness of the cluster's history.
+
+#include "pd/keyspaces.h"
+#include "pd/service/pd_leader.h"
+#include "pd/timeline.h"
+#include "runtime/base/probe.h"
+#include "runtime/clock.h"
+#include "runtime/runtime.h"
+
+namespace orrery {
+
+void PdLeader::BeginEra(const PdState& state) {
+  // The same term comes again after directories were put back, so the id must not follow from the state.
+  era_ = {.id = runtime_.random.Split("era").Split(leadership_->term().value()).NextU64() | 1,
+          .begins_ms = state.timestamps_below_ms()};
+  cold_start_ms_ = ColdStartMs(state, CalendarMs(), runtime_.clock.Now() - started_);
+}
+
+Status PdLeader::RecordEra() {
+  return Decide([this](const PdState& state) { return DecideEra(state, era_, cold_start_ms_); }, Basis::kLocalState);
+}
+
+Result<MomentVerdict> PdLeader::JudgeMoment(const Moment& moment, Deadline deadline) {
+  while (true) {
+    // This also confirms the leadership, so the state is current.
+    ORRERY_ASSIGN_OR_RETURN(const Timestamp now, Timestamps(1, deadline));
+    const PdState& state = state_of_();
+    const std::vector<Era>& eras = state.timeline().eras;
+    const bool has_eras = state.version() >= kHistoryClusterVersion;
+    if (has_eras && (eras.empty() || eras.back().id != era_.id)) {
+      ORRERY_RETURN_IF_ERROR(RecordEra());
+      continue;
+    }
+    const bool is_contained = ContainsMoment(state, moment);
+    if (!is_contained) ORRERY_PROBE(runtime_.probes, "pd.moment.foreign");
+    return MomentVerdict{.is_contained = static_cast<uint8_t>(is_contained),
+                         .is_keyspace_deleted = static_cast<uint8_t>(IsKeyspaceDeleted(state, moment.keyspace.id)),
+                         .now = now,
+                         .era = has_eras ? era_.id : 0};
+  }
+}
+
+Status PdLeader::SkipRevisions(Deadline deadline) {
+  ORRERY_ASSIGN_OR_RETURN(const Timestamp now, Timestamps(1, deadline));
+  return Decide([this, now](const PdState& state) { return DecideEra(state, era_, PhysicalMs(now)); });
+}
+
+Result<KeyspaceLives> PdLeader::ListKeyspaceLives(Timestamp since) const {
+  if (!leads()) return NotLeading();
+  KeyspaceLives lives = KeyspaceLivesSince(state_of_(), since);
+  ORRERY_RETURN_IF_ERROR(ConfirmLeadership());
+  return lives;
+}
+
+}  // namespace orrery
