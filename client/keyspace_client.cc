@@ -3,6 +3,10 @@
 #include <algorithm>
 #include <utility>
 
+#include "api/fence.h"
+#include "api/proto/backuppb.pb.h"
+#include "api/raw_family.h"
+#include "client/history_witness.h"
 #include "client/kv_client.h"
 #include "client/pd_client.h"
 #include "client/txn/region_caller.h"
@@ -10,6 +14,39 @@
 
 namespace orrery {
 namespace {
+
+/// Afterwards no region takes new data of the keyspace.
+Status CloseKeyspace(RegionCaller& regions, FunctionRef<Deadline()> next_deadline) {
+  const Fence fence = DeletionFence(regions.keyspace());
+  backuppb::FenceRequest request;
+  Encoder encoder(*request.mutable_change());
+  EncodeFence(fence, encoder);
+  for (KeySpan rest : fence.ranges) {
+    while (!rest.empty()) {
+      const Deadline deadline = next_deadline();
+      backuppb::FenceResponse response;
+      Bytes end;
+      const auto ask = [&](const RegionCaller::Route& route) {
+        end = route->region.end;
+        return regions.Ask(route, StoreMethod::kFence, request, response, deadline);
+      };
+      ORRERY_RETURN_IF_ERROR(regions.AtPlace({.row_key = rest.begin}, deadline, ask));
+      if (response.failure().code() != 0) return {StatusCode::kUnavailable, response.failure().message()};
+      rest.begin = end.empty() ? rest.end : end;
+    }
+  }
+  return Status::Ok();
+}
+
+Status EraseRawKeys(KvClient& kv, bool has_families, FunctionRef<Deadline()> next_deadline) {
+  ORRERY_RETURN_IF_ERROR(kv.DeleteRangeInSteps("", std::nullopt, next_deadline));
+  for (const RawFamily family : {RawFamily::kLock, RawFamily::kWrite}) {
+    Status erased = kv.DeleteRangeInSteps("", std::nullopt, next_deadline, RawFamilyName(family));
+    // Stores refuse these families below kRawFamilyClusterVersion, so they hold nothing then.
+    if (has_families || erased.code() != StatusCode::kInvalidArgument) ORRERY_RETURN_IF_ERROR(erased);
+  }
+  return Status::Ok();
+}
 
 /// With all versions and locks, region by region.
 Status EraseTransactionalKeys(RegionCaller& regions, FunctionRef<Deadline()> next_deadline) {
@@ -47,8 +84,12 @@ Result<KeyspaceList> DeleteKeyspace(Runtime& runtime, RpcClient& rpc, PdClient& 
   const Bytes trial = EncodePd(KeyspaceOverview{.name = keyspace.name});
   const Status tried = pd.Ask(PdAdminMethod::kDeleteKeyspace, trial, next_deadline()).status();
   if (tried.code() != StatusCode::kNotFound) ORRERY_RETURN_IF_ERROR(tried);
-  ORRERY_RETURN_IF_ERROR(KvClient(runtime, rpc, options).DeleteRangeInSteps("", std::nullopt, next_deadline));
+  ORRERY_ASSIGN_OR_RETURN(const Moment present, CheckMoment(pd, {}, next_deadline()));
+  const bool has_eras = present.era != 0;
+  KvClient kv(runtime, rpc, options);
   RegionCaller regions(runtime, rpc, std::move(options));
+  if (has_eras) ORRERY_RETURN_IF_ERROR(CloseKeyspace(regions, next_deadline));
+  ORRERY_RETURN_IF_ERROR(EraseRawKeys(kv, has_eras, next_deadline));
   ORRERY_RETURN_IF_ERROR(EraseTransactionalKeys(regions, next_deadline));
   return pd.Call<KeyspaceList>(PdAdminMethod::kDeleteKeyspace, EncodePd(keyspace), next_deadline());
 }

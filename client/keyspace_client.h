@@ -17,6 +17,7 @@ struct Runtime;
 Result<KeyspaceOverview> FindKeyspace(PdClient& pd, std::string_view name, Deadline deadline);
 
 /// Erases the raw and the transactional data of a keyspace, then removes its name, and returns the remaining keyspaces.
+/// From cluster version 4 on it first makes the regions refuse new data of the keyspace, for good.
 /// After an error part of the data may be gone: call it again. Each step gets a new deadline from `next_deadline`.
 /// kInvalidArgument: the default keyspace. kVersionMismatch, with nothing erased: PD's leader runs an earlier release.
 Result<KeyspaceList> DeleteKeyspace(Runtime& runtime, RpcClient& rpc, PdClient& pd, ClientOptions options,

@@ -74,7 +74,9 @@ class KvClient {
   /// the call: one that is written meanwhile may go or stay.
   Status DeleteRange(Bytes start, std::optional<Bytes> end, Deadline deadline);
   /// The same for a range of any size: `next_deadline` is called at the start and after each portion. It may suspend.
-  Status DeleteRangeInSteps(Bytes start, std::optional<Bytes> end, FunctionRef<Deadline()> next_deadline);
+  /// `family` names a raw column family; empty is the default one.
+  Status DeleteRangeInSteps(Bytes start, std::optional<Bytes> end, FunctionRef<Deadline()> next_deadline,
+                            const std::string& family = {});
 
   /// \deprecated Use PutTogether, BatchDelete or a transaction.
   /// All or nothing, in order. kInvalidArgument if the keys lie in more than one region. Stores of release 00001bd

@@ -548,13 +548,15 @@ Status KvClient::DeleteRange(Bytes start, std::optional<Bytes> end, Deadline dea
   return DeleteRangeInSteps(std::move(start), std::move(end), [deadline] { return deadline; });
 }
 
-Status KvClient::DeleteRangeInSteps(Bytes start, std::optional<Bytes> end, FunctionRef<Deadline()> next_deadline) {
+Status KvClient::DeleteRangeInSteps(Bytes start, std::optional<Bytes> end, FunctionRef<Deadline()> next_deadline,
+                                    const std::string& family) {
   ORRERY_RETURN_IF_ERROR(CheckOrder(start, end));
   const PlainRange range(sender_.options().keyspace, start, end);
   if (range.first == range.behind) return Status::Ok();
   kvrpcpb::RawDeleteRangeRequest request;
   request.set_start_key(range.first);
   request.set_end_key(range.behind);
+  request.set_cf(family);
   Bytes next_row = range.first_row;
   Duration patience = {};
   Deadline deadline = next_deadline();

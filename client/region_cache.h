@@ -36,6 +36,9 @@ class RegionCache {
   /// What was said of the region turned out to be wrong.
   void Forget(const Route& route);
 
+  /// Forgets all regions, however new they seem.
+  void Clear() { by_begin_.clear(); }
+
   size_t size() const { return by_begin_.size(); }
 
  private:

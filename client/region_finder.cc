@@ -9,6 +9,12 @@
 #include "runtime/runtime.h"
 
 namespace orrery {
+namespace {
+
+/// Far more than the stores that may be behind on one split or merge for a moment.
+constexpr size_t kFruitlessAnswersMax = 12;
+
+}  // namespace
 
 RegionFinder::RegionFinder(Runtime& runtime, RpcClient& rpc, std::vector<StoreId> stores, Duration patience,
                            Duration patience_max)
@@ -41,8 +47,11 @@ Status RegionFinder::Find(const KeyPlace& place, Deadline deadline) {
   if (status.ok()) {
     if (known_.Find(place) != nullptr) {
       router_.Hit(target);
+      fruitless_ = 0;
       return status;
     }
+    // After the cluster was founded again or put back, a known neighbour seems newer than the true region for ever.
+    if (++fruitless_ % kFruitlessAnswersMax == 0) known_.Clear();
     status = Status(StatusCode::kUnavailable, "store " + ToString(target) + " knows no region that holds the key");
   }
   router_.Miss(target);

@@ -38,7 +38,8 @@ class RegionFinder {
   Runtime& runtime_;
   RpcClient& rpc_;
   const ClientOptions attempts_;
-  size_t timeouts_ = 0;  ///< Since the last answer.
+  size_t timeouts_ = 0;   ///< Since the last answer.
+  size_t fruitless_ = 0;  ///< Answers to Find in a row that left the place unknown.
   Router router_;
   RegionCache known_;
   uint64_t clock_ms_ = 0;

@@ -69,6 +69,11 @@ Status WriteCursorFile(const std::string& path, const std::string& cursor) {
   return {StatusCode::kIoError, "cannot write " + path + ": " + std::generic_category().message(errno)};
 }
 
+Status WithAdvice(const Status& status) {
+  if (status.code() != StatusCode::kCompacted) return status;
+  return {StatusCode::kConflict, std::string(status.message()) + "; begin again with --snapshot"};
+}
+
 class Watcher {
  public:
   Watcher(Session& session, const WatchArguments& arguments)
@@ -79,9 +84,10 @@ class Watcher {
 
   Status Run() {
     ORRERY_ASSIGN_OR_RETURN(const FeedOptions options, ReadOptions());
-    ORRERY_RETURN_IF_ERROR(Hold(options.from));
-    if (!options.snapshot) ORRERY_RETURN_IF_ERROR(SaveCursor(options.from));
     ChangeFeed feed(regions_, session_.rpc, pd_, options);
+    ORRERY_RETURN_IF_ERROR(WithAdvice(feed.Open(session_.deadline())));
+    ORRERY_RETURN_IF_ERROR(Hold(options.from));
+    if (!options.snapshot) ORRERY_RETURN_IF_ERROR(SaveCursor(feed.cursor()));
     const Task keeper = session_.runtime.domain.Spawn("watch: keeper", [this] {
       // While a slow reader holds up the output. If the hold is lost, the next Flush fails.
       while (!arguments_.hold.empty()) {
@@ -92,16 +98,13 @@ class Watcher {
     watchpb::Event told;
     while (!feed.has_ended()) {
       Result<FeedBatch> batch = feed.Next(session_.deadline());
-      if (batch.code() == StatusCode::kCompacted) {
-        return {StatusCode::kConflict, std::string(batch.status().message()) + "; begin again with --snapshot"};
-      }
-      ORRERY_RETURN_IF_ERROR(batch.status());
+      ORRERY_RETURN_IF_ERROR(WithAdvice(batch.status()));
       for (FeedEvent& event : batch->events) {
         if (ToWatchEvent(options.scope, event, told)) output_ += WatchLine(told);
         if (output_.size() >= kWatchOutputBytes) ORRERY_RETURN_IF_ERROR(WriteOutput());
       }
       const bool is_due = !batch->events.empty() || feed.has_ended() || Now() >= next_checkpoint_;
-      ORRERY_RETURN_IF_ERROR(Flush(is_due ? batch->checkpoint : Timestamp()));
+      ORRERY_RETURN_IF_ERROR(Flush(is_due && batch->checkpoint != Timestamp() ? feed.cursor() : Moment()));
     }
     return Status::Ok();
   }
@@ -123,8 +126,11 @@ class Watcher {
       return text == "now" ? now : ParseMoment(text, PhysicalMs(now));
     };
     const std::string& cursor = saved.empty() ? arguments_.cursor : saved;
-    ORRERY_ASSIGN_OR_RETURN(options.from, cursor.empty() ? moment(arguments_.from.empty() ? "now" : arguments_.from)
-                                                         : ParseFeedCursor(session_.cluster.cluster, cursor));
+    if (!cursor.empty()) {
+      ORRERY_ASSIGN_OR_RETURN(options.cursor, ParseFeedCursor(session_.cluster.cluster, cursor));
+    }
+    ORRERY_ASSIGN_OR_RETURN(
+        options.from, options.cursor ? options.cursor->at : moment(arguments_.from.empty() ? "now" : arguments_.from));
     if (arguments_.until.empty()) return options;
     ORRERY_ASSIGN_OR_RETURN(options.until, moment(arguments_.until));
     if (options.until >= options.from) return options;
@@ -132,14 +138,15 @@ class Watcher {
   }
 
   /// In this order: the output, the cursor, the hold.
-  Status Flush(Timestamp checkpoint) {
+  Status Flush(const Moment& cursor) {
+    const Timestamp checkpoint = cursor.at;
     if (checkpoint != Timestamp()) {
       output_ += fmt::format("{{\"cursor\":\"{}\",\"op\":\"checkpoint\",\"time\":\"{}\"}}\n",
-                             FeedCursor(session_.cluster.cluster, checkpoint), IsoText(checkpoint));
+                             FeedCursor(session_.cluster.cluster, cursor), IsoText(checkpoint));
       next_checkpoint_ = Now() + kIdleCheckpointEvery;
     }
     ORRERY_RETURN_IF_ERROR(WriteOutput());
-    if (checkpoint != Timestamp()) ORRERY_RETURN_IF_ERROR(SaveCursor(checkpoint));
+    if (checkpoint != Timestamp()) ORRERY_RETURN_IF_ERROR(SaveCursor(cursor));
     return Now() < next_hold_ ? Status::Ok() : Hold(std::max(held_, checkpoint));
   }
 
@@ -154,9 +161,9 @@ class Watcher {
     return status;
   }
 
-  Status SaveCursor(Timestamp checkpoint) const {
+  Status SaveCursor(const Moment& cursor) const {
     if (arguments_.cursor_file.empty()) return Status::Ok();
-    return WriteCursorFile(arguments_.cursor_file, FeedCursor(session_.cluster.cluster, checkpoint));
+    return WriteCursorFile(arguments_.cursor_file, FeedCursor(session_.cluster.cluster, cursor));
   }
 
   Status Hold(Timestamp from) {

@@ -126,8 +126,8 @@ Result<ClusterClient::Feed> ClusterClient::Watch(const ClusterWatchOptions& opti
   FeedOptions wanted{.scope = {.prefix = options.prefix}, .snapshot = options.snapshot};
   ORRERY_RETURN_IF_ERROR(wanted.scope.Validate());
   return RunOnLoop(*impl_->loop, [&](const LoopClients& use) -> Result<Feed> {
-    ORRERY_ASSIGN_OR_RETURN(wanted.from, options.cursor.empty() ? use.transactions.Now(use.deadline)
-                                                                : ParseFeedCursor(impl_->cluster, options.cursor));
+    ORRERY_ASSIGN_OR_RETURN(wanted.cursor, options.cursor.empty() ? CheckMoment(use.pd, {}, use.deadline)
+                                                                  : ParseFeedCursor(impl_->cluster, options.cursor));
     auto feed = std::make_unique<ChangeFeed>(use.transactions.regions(), use.rpc, use.pd, wanted);
     return Feed(std::make_unique<Feed::Impl>(Feed::Impl{.client = impl_, .feed = std::move(feed)}));
   });
@@ -144,7 +144,7 @@ Result<ClusterChanges> ClusterClient::Feed::Next() {
                             return impl_->feed->Next(use.deadline);
                           }));
   ClusterChanges next;
-  if (batch.checkpoint != Timestamp()) next.cursor = FeedCursor(impl_->client->cluster, batch.checkpoint);
+  if (batch.checkpoint != Timestamp()) next.cursor = FeedCursor(impl_->client->cluster, impl_->feed->cursor());
   for (FeedEvent& event : batch.events) {
     using Kind = ClusterChange::Kind;
     const bool is_reset = event.kind == FeedEvent::Kind::kReset;

@@ -5,13 +5,13 @@
 #include <algorithm>
 
 #include "api/proto/feedpb.pb.h"
-#include "client/txn/lock_resolver.h"
 #include "runtime/base/probe.h"
 #include "runtime/base/tunable_size.h"
 #include "runtime/base/utc_text.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/long_work.h"
 #include "runtime/fiber/scheduler.h"
+#include "runtime/fiber/task_group.h"
 #include "runtime/network.h"
 #include "runtime/rpc/rpc_client.h"
 #include "runtime/runtime.h"
@@ -59,22 +59,26 @@ struct ChangeFeed::Request {
 };
 
 ChangeFeed::ChangeFeed(RegionCaller& regions, RpcClient& rpc, PdClient& pd, FeedOptions options)
-    : regions_(regions), rpc_(rpc), pd_(pd), runtime_(regions.runtime()), options_(std::move(options)) {}
+    : regions_(regions),
+      rpc_(rpc),
+      pd_(pd),
+      runtime_(regions.runtime()),
+      options_(std::move(options)),
+      witness_(&pd, {}) {}
 
 Result<FeedBatch> ChangeFeed::Next(Deadline deadline) {
   ORRERY_ASSERT(!has_ended());
-  if (done_.empty() && pending_.empty()) ORRERY_RETURN_IF_ERROR(Begin(deadline));
+  ORRERY_RETURN_IF_ERROR(Open(deadline));
   if (has_ended()) return FeedBatch{.checkpoint = checkpoint_};  // Its interval is empty.
   while (true) {
-    Status status = pending_.empty() ? BeginRound(deadline) : Status::Ok();
-    if (status.ok()) status = Fetch(deadline);
+    Status status = Advance(deadline);
     if (status.code() == StatusCode::kTimeout) {
       if (blocker_.empty()) blocker_ = status.message();
     } else if (!status.ok()) {
       return status;
     }
-    FeedBatch batch = Release();
-    if (buffered_bytes_ > options_.buffer_bytes) Narrow();
+    FeedBatch batch = unconfirmed_ ? FeedBatch() : Release();
+    if (!unconfirmed_ && buffered_bytes_ > options_.buffer_bytes) Narrow();
     if (!batch.events.empty() || batch.checkpoint != Timestamp()) {
       blocker_.clear();
       return batch;
@@ -87,21 +91,54 @@ Result<FeedBatch> ChangeFeed::Next(Deadline deadline) {
   }
 }
 
-Status ChangeFeed::Begin(Deadline deadline) {
+Status ChangeFeed::Open(Deadline deadline) {
+  if (!done_.empty() || !pending_.empty()) return Status::Ok();
   ORRERY_RETURN_IF_ERROR(options_.scope.Validate());
-  ORRERY_ASSIGN_OR_RETURN(const Timestamp now, TakeTimestamp(pd_, deadline));
-  if (options_.from > now) {
+  const Keyspace keyspace = options_.scope.keyspace.value_or(Keyspace());
+  Result<Moment> present = CheckMoment(pd_, options_.cursor.value_or(Moment()), deadline);
+  // Only the cursor's keyspace is gone: one of the same name may have taken its place.
+  if (present.code() == StatusCode::kNotFound && options_.cursor && options_.cursor->keyspace != keyspace) {
+    return {StatusCode::kCompacted, "the cursor is of a keyspace that was deleted"};
+  }
+  ORRERY_RETURN_IF_ERROR(present.status());
+  present->keyspace = keyspace;
+  witness_ = HistoryWitness(&pd_, *present);
+  const Timestamp from = options_.cursor ? options_.cursor->at : options_.from;
+  if (from > present->at) {
     return {StatusCode::kInvalidArgument, fmt::format("the feed would begin at {}, but the cluster's time is only {}",
-                                                      UtcText(PhysicalMs(options_.from)), UtcText(PhysicalMs(now)))};
+                                                      UtcText(PhysicalMs(from)), UtcText(PhysicalMs(present->at)))};
   }
   const KeySpan rows = options_.scope.Rows();
-  checkpoint_ = options_.from == Timestamp() ? now : options_.from;
+  checkpoint_ = from == Timestamp() ? present->at : from;
   if (options_.snapshot) {
     to_ = std::exchange(checkpoint_, checkpoint_.Previous());
     keeps_to_ = streams_ = in_snapshot_ = true;
     Buffer({.kind = FeedEvent::Kind::kReset, .row_key = rows.begin, .commit = to_, .end = rows.end});
   }
   done_.push_back({.keys = rows, .at = checkpoint_});
+  return Status::Ok();
+}
+
+/// What is fetched counts only if the same era lasted from before until after. Otherwise the stores may have answered
+/// from a history that was abandoned in between, so it is fetched again.
+Status ChangeFeed::Advance(Deadline deadline) {
+  Status fetched;
+  if (!unconfirmed_) {
+    if (pending_.empty()) ORRERY_RETURN_IF_ERROR(BeginRound(deadline));
+    unconfirmed_ = {.pending = pending_, .done = done_, .events = events_.size(), .buffered_bytes = buffered_bytes_};
+    fetched = Fetch(deadline);
+  }
+  const uint64_t era = witness_.seen().era;
+  Status confirmed = witness_.Confirm(deadline);
+  if (!confirmed.ok()) return fetched.ok() || confirmed.code() != StatusCode::kTimeout ? confirmed : fetched;
+  Progress before = std::exchange(unconfirmed_, std::nullopt).value();
+  if (witness_.seen().era == era) return fetched;
+  ORRERY_PROBE(runtime_.probes, "client.feed.era_changed");
+  pending_ = std::move(before.pending);
+  done_ = std::move(before.done);
+  events_.resize(before.events);
+  buffered_bytes_ = before.buffered_bytes;
+  is_round_calm_ = false;
   return Status::Ok();
 }
 
@@ -139,7 +176,8 @@ Status ChangeFeed::BeginRound(Deadline deadline) {
   AwaitActivity(deadline);
   round_began_ = runtime_.clock.Now();
   if (!keeps_to_) {
-    ORRERY_ASSIGN_OR_RETURN(to_, TakeTimestamp(pd_, deadline));
+    ORRERY_RETURN_IF_ERROR(witness_.Confirm(deadline));
+    to_ = witness_.seen().at;
     if (options_.until != Timestamp()) to_ = std::min(to_, options_.until);
     if (to_ <= checkpoint_) return {StatusCode::kInvalidArgument, "the cluster's time is behind the feed's"};
     keeps_to_ = streams_ = !options_.ordered;

@@ -1,10 +1,12 @@
 #pragma once
 
 #include <map>
+#include <optional>
 #include <tuple>
 #include <vector>
 
 #include "api/feed_scope.h"
+#include "client/history_witness.h"
 #include "client/txn/region_caller.h"
 
 namespace feedpb {
@@ -41,14 +43,17 @@ struct FeedEvent {
 
 struct FeedBatch {
   std::vector<FeedEvent> events;
-  /// All commits up to it have been delivered now: a new feed may go on from there. Zero: it has not moved.
+  /// All commits up to it have been delivered now, and ChangeFeed::cursor names it. Zero: it has not moved.
   Timestamp checkpoint;
 };
 
 struct FeedOptions {
   FeedScope scope = {};
-  Timestamp from = {};     ///< It delivers the commits after this. Zero: those after its first call.
-  Timestamp until = {};    ///< And none after this. Zero: no end.
+  Timestamp from = {};  ///< It delivers the commits after this. Zero: those after its first call.
+  /// Takes the place of `from` for a consumer that has seen the state of this moment, and must not get the changes of
+  /// another history.
+  std::optional<Moment> cursor = {};
+  Timestamp until = {};    ///< It delivers no commits after this. Zero: no end.
   bool snapshot = false;   ///< It begins with a reset of the scope, and all rows as of `from`.
   bool keys_only = false;  ///< Puts come without their values.
   /// False: only the changes of each key come in order, which makes catching up faster.
@@ -66,13 +71,21 @@ class ChangeFeed {
   /// The references outlive it.
   ChangeFeed(RegionCaller& regions, RpcClient& rpc, PdClient& pd, FeedOptions options);
 
+  /// Checks the options against the cluster, and fixes where the feed begins. Next calls it if the caller has not.
+  /// Errors as of Next. Suspends.
+  Status Open(Deadline deadline);
   /// Waits for events or a later checkpoint. After an error nothing is lost, and it may be called again.
   ///   kTimeout          says what holds the feed back
-  ///   kCompacted        it stands behind the GC safe point
+  ///   kCompacted        it stands behind the GC safe point, or the cluster has another history than it has seen
+  ///   kNotFound         its keyspace was deleted
   ///   kInvalidArgument  the scope is invalid or not permitted, or `from` lies in the future
   ///   kVersionMismatch  the cluster is not upgraded
   /// Suspends. Requires: !has_ended().
   Result<FeedBatch> Next(Deadline deadline);
+  /// The last checkpoint, from which a new feed may go on. Requires: it is open.
+  Moment cursor() const {
+    return {.at = checkpoint_, .era = witness_.seen().era, .keyspace = witness_.seen().keyspace};
+  }
   bool has_ended() const { return options_.until != Timestamp() && !in_snapshot_ && checkpoint_ >= options_.until; }
 
  private:
@@ -83,8 +96,15 @@ class ChangeFeed {
     bool is_misrouted = false;
   };
   struct Request;
+  /// How far the feed had come before a Fetch.
+  struct Progress {
+    std::vector<Position> pending;
+    std::vector<Position> done;
+    size_t events = 0;
+    size_t buffered_bytes = 0;
+  };
 
-  Status Begin(Deadline deadline);
+  Status Advance(Deadline deadline);
   void AwaitActivity(Deadline deadline);
   bool HasActivity(Deadline deadline);
   Status BeginRound(Deadline deadline);
@@ -104,6 +124,9 @@ class ChangeFeed {
   Runtime& runtime_;
   const FeedOptions options_;
 
+  HistoryWitness witness_;
+  /// Set while the placement driver has not confirmed that the last Fetch read this history. Nothing is released then.
+  std::optional<Progress> unconfirmed_;
   Timestamp checkpoint_;  ///< The least of all positions. Zero until it has begun.
   // A round brings all positions up to `to_`, but for those that locks hold back. The two lists cover the scope.
   Timestamp to_;

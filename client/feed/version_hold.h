@@ -19,7 +19,7 @@ struct VersionHold {
   /// Keeps the versions from `from` on for `ttl`. kConflict: the safe point has passed it.
   Status Set(Timestamp from, Duration ttl, Deadline deadline) const;
   Status Release(Deadline deadline) const { return Set(Timestamp(), Duration(), deadline); }
-  /// Whether it exists and covers `from`. A cluster that was rebuilt under the same id has no hold.
+  /// Whether it exists and covers `from`. It is put back with the directories, so it proves no history.
   Result<bool> Covers(Timestamp from, Deadline deadline) const;
 };
 
