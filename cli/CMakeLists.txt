@@ -23,7 +23,8 @@ orrery_library(orrery_cli
     serve/dev_command.cc serve/dev_security.cc serve/host_command.cc serve/shard_folders.cc
     serve/open_ports.cc serve/redis_command.cc serve/spawn_self.cc serve/store_command.cc serve/this_machine.cc
     serve/tikv_address.cc
-    backup/backup_command.cc backup/embedded_commands.cc backup/job_session.cc backup/reporting.cc
+    backup/backup_command.cc backup/embedded_commands.cc backup/job_session.cc backup/location_checks.cc
+    backup/reporting.cc
     backup/encryption_command.cc backup/history_commands.cc backup/restore_command.cc feed/watch_command.cc
     inspect/command.cc inspect/print_checks.cc inspect/print_files.cc inspect/print_log.cc inspect/print_pairs.cc
     inspect/print_regions.cc inspect/print_rows.cc inspect/print_stats.cc inspect/print_table.cc

@@ -8,12 +8,14 @@
 #include "cli/backup/commands.h"
 #include "cli/backup/embedded_commands.h"
 #include "cli/backup/history_commands.h"
+#include "cli/backup/location_checks.h"
 #include "cli/backup/location_flags.h"
 #include "cli/backup/reporting.h"
 #include "cli/common/checks.h"
 #include "cli/common/cluster_file.h"
 #include "cli/common/json_bytes.h"
 #include "cli/common/output.h"
+#include "cli/common/output_file.h"
 #include "cli/common/table.h"
 #include "cli/feed/watch_command.h"
 #include "client/backup/create.h"
@@ -21,6 +23,7 @@
 #include "client/backup/verify.h"
 #include "runtime/base/escape.h"
 #include "runtime/base/metrics.h"
+#include "runtime/base/random.h"
 #include "runtime/base/utc_text.h"
 #include "server/store_config.h"
 
@@ -68,6 +71,7 @@ nlohmann::json BackupJson(const Manifest& manifest, bool finished) {
           {"kind", KindText(manifest)},
           {"source_kind", manifest.kind == backup::SourceKind::kCluster ? "cluster" : "embedded"},
           {"source", manifest.source},
+          {"history", fmt::format("{:016x}", manifest.history)},
           {"parent", manifest.parent.empty() ? nlohmann::json() : nlohmann::json(manifest.parent)},
           {"needs", manifest.Needs()},
           {"taken_ms", manifest.taken_ms},
@@ -102,6 +106,7 @@ Status BackUpCluster(Session& session, backup::Cluster& cluster, const BackupArg
   const backup::LocationUse use = arguments.follows ? backup::LocationUse::kAppend : backup::LocationUse::kWrite;
   ORRERY_ASSIGN_OR_RETURN(const auto store,
                           OffLoop(session.runtime, [&] { return backup::OpenLocation(location, use); }));
+  if (!store->is_encrypted() && SourceOf(session) == DataSource::kEncrypted) WarnOfPlainCopy(store->Describe());
   const auto lock = [&] {
     return OffLoop(session.runtime, [&] { return backup::OpenBareLocation(location, backup::LocationUse::kWrite); });
   };
@@ -119,9 +124,11 @@ Status BackUpCluster(Session& session, backup::Cluster& cluster, const BackupArg
                                 .raw_per_key = arguments.raw == "per-key",
                                 .hold = seconds(arguments.hold_seconds)};
   if (arguments.follows) {
+    options.hold = std::min<Duration>(options.hold, seconds(arguments.follow_hold_seconds));
     return FollowUntilStopped(cluster, repository,
                               {.base = options,
                                .scope = {.keyspace = keyspace},
+                               .keyspace = arguments.keyspace,
                                .interval = milliseconds(static_cast<int64_t>(arguments.interval_seconds * 1000)),
                                .hold = seconds(arguments.follow_hold_seconds),
                                .lock_location = lock},
@@ -144,11 +151,14 @@ void PrintBackupMetrics(const std::map<std::string, uint64_t>& newest_ms, const 
   if (newest_ms.empty()) text.Add(0, {{"location", location}});
   if (!histories.empty())
     text.Gauge("orrery_backup_restorable_timestamp_seconds", "The latest moment that stored changes restore.");
+  // Earlier histories of a subject get no series, which would keep alerts firing.
+  std::map<std::string, uint64_t> restorable_ms;
   for (const backup::History& history : histories) {
     const std::vector<backup::TimeSpan> spans = history.Restorable();
-    text.Add(spans.empty() ? 0 : PhysicalMs(spans.back().last) / 1000,
-             {{"location", location}, {"of", history.subject}});
+    uint64_t& latest = restorable_ms[history.subject];
+    if (!spans.empty()) latest = std::max(latest, PhysicalMs(spans.back().last));
   }
+  for (const auto& [subject, ms] : restorable_ms) text.Add(ms / 1000, {{"location", location}, {"of", subject}});
   Print("{}", std::move(text).Take());
 }
 
@@ -156,30 +166,45 @@ void PrintBackupMetrics(const std::map<std::string, uint64_t>& newest_ms, const 
 nlohmann::json RestorableJson(const std::vector<backup::History>& histories, const std::string& id) {
   nlohmann::json spans = nlohmann::json::array();
   for (const backup::History& history : histories) {
-    for (const backup::TimeSpan& span : history.Restorable(id)) {
-      spans.push_back(
-          {{"from_ms", PhysicalMs(span.first) + (Logical(span.first) == 0 ? 0 : 1)}, {"to_ms", PhysicalMs(span.last)}});
+    for (const backup::TimeSpan& span : backup::InWholeMilliseconds(history.Restorable(id))) {
+      spans.push_back({{"from_ms", PhysicalMs(span.first)}, {"to_ms", PhysicalMs(span.last)}});
     }
   }
   return spans;
 }
 
-std::string RestorableText(const std::vector<backup::History>& histories) {
+/// `labels`: of each backup, its subject and its history.
+std::string RestorableText(const std::vector<backup::History>& histories, std::map<std::string, std::string> labels) {
   Table table({"restorable", "from", "to"});
   for (const backup::History& history : histories) {
-    for (const backup::TimeSpan& span : history.Restorable()) {
-      table.Add({history.subject, backup::MomentText(span.first), backup::MomentText(span.last)});
+    for (const backup::TimeSpan& span : backup::InWholeMilliseconds(history.Restorable())) {
+      table.Add({labels[history.bases.back().id], backup::MomentText(span.first), backup::MomentText(span.last)});
     }
   }
   return histories.empty() ? "" : "\n" + table.ToString();
+}
+
+/// Of each backup: "cluster 7", or "cluster 7, history 5c01e9" if that subject has several. A history keeps its name
+/// when backups are removed. `histories`: of each backup, its subject and its Manifest::HistoryKey.
+std::map<std::string, std::string> LabelBackups(
+    const std::map<std::string, std::pair<std::string, std::string>>& histories) {
+  std::map<std::string, std::set<std::string>> keys;
+  for (const auto& [id, history] : histories) keys[history.first].insert(history.second);
+  std::map<std::string, std::string> labels;
+  for (const auto& [id, history] : histories) {
+    const auto& [subject, key] = history;
+    labels[id] = keys[subject].size() == 1 ? subject : fmt::format("{}, history {:06x}", subject, Hash64(key) >> 40);
+  }
+  return labels;
 }
 
 /// A backup that cannot be read has a row too, and makes the command fail.
 Status ListBackups(Runtime& runtime, Repository& repository, const BackupArguments& arguments) {
   ORRERY_ASSIGN_OR_RETURN(const auto names, OffLoop(runtime, [&] { return repository.List(); }));
   nlohmann::json all = nlohmann::json::array();
-  Table table({"backup", "kind", "of", "as of", "rows", "data", "stored", "parent"});
+  std::vector<std::vector<std::string>> rows;
   std::map<std::string, uint64_t> newest_ms;
+  std::map<std::string, std::pair<std::string, std::string>> history_of;
   Result<std::vector<backup::History>> followed = LoadFollowed(runtime, repository);
   Status first_error = followed.status();
   const std::vector<backup::History> histories = followed.ok() ? *std::move(followed) : std::vector<backup::History>();
@@ -188,27 +213,39 @@ Status ListBackups(Runtime& runtime, Repository& repository, const BackupArgumen
     if (!manifest.ok()) {
       if (first_error.ok()) first_error = manifest.status();
       all.push_back({{"id", name.id}, {"state", "unreadable"}, {"error", manifest.status().ToString()}});
-      table.Add({name.id, "unreadable", "", "", "", "", "", ""});
+      rows.push_back({name.id, "unreadable", "", "", "", "", "", ""});
       continue;
     }
     const backup::BackupSizes sizes = backup::SizesOf(*manifest);
     if (name.finished) newest_ms[manifest->Subject()] = manifest->taken_ms;
     all.push_back(BackupJson(*manifest, name.finished));
     all.back()["restorable"] = RestorableJson(histories, name.id);
-    table.Add({name.id, name.finished ? KindText(*manifest) : "unfinished", manifest->Subject(),
-               UtcText(manifest->taken_ms), std::to_string(sizes.rows), SizeText(sizes.bytes),
-               SizeText(sizes.added_bytes), manifest->parent});
+    history_of[name.id] = {manifest->Subject(), manifest->HistoryKey()};
+    rows.push_back({name.id, name.finished ? KindText(*manifest) : "unfinished", "", UtcText(manifest->taken_ms),
+                    std::to_string(sizes.rows), SizeText(sizes.bytes), SizeText(sizes.added_bytes), manifest->parent});
+  }
+  std::map<std::string, std::string> labels = LabelBackups(history_of);
+  Table table({"backup", "kind", "of", "as of", "rows", "data", "stored", "parent"});
+  for (std::vector<std::string>& row : rows) {
+    row[2] = labels[row[0]];
+    table.Add(std::move(row));
   }
   if (arguments.metrics) {
     PrintBackupMetrics(newest_ms, histories, repository.Describe());
   } else {
-    Print("{}", arguments.session.json ? DumpJson(all) + "\n" : table.ToString() + RestorableText(histories));
+    Print("{}", arguments.session.json ? DumpJson(all) + "\n" : table.ToString() + RestorableText(histories, labels));
   }
   return first_error;
 }
 
 Status VerifyOne(Runtime& runtime, Repository& repository, const BackupArguments& arguments, const std::string& id) {
-  ORRERY_ASSIGN_OR_RETURN(const Manifest manifest, OffLoop(runtime, [&] { return repository.LoadFinished(id); }));
+  ORRERY_ASSIGN_OR_RETURN(const Manifest manifest, OffLoop(runtime, [&] {
+                            return id.empty() ? repository.LoadNewest() : repository.LoadFinished(id);
+                          }));
+  if (id.empty()) {
+    const Status one = OffLoop(runtime, [&] { return repository.CheckOneHistory(manifest.Subject()); });
+    if (!one.ok()) Print(stderr, "orrery: warning: `orrery restore` will ask: {}\n", EscapeLine(one.message()));
+  }
   backup::JobOptions options = arguments.job;
   JobDisplay display(runtime, options);
   ORRERY_RETURN_IF_ERROR(backup::VerifyBackup(runtime, repository, manifest, options).Wrap("backup " + manifest.id));
@@ -253,7 +290,14 @@ Status PruneBackups(Runtime& runtime, Repository& repository, const BackupArgume
   constexpr uint64_t kDayMs = uint64_t{24} * 3600 * 1000;
   backup::Retention retention{.newest = arguments.keep};
   const uint64_t now_ms = backup::WallMs(runtime);
-  if (arguments.keep_days != 0) retention.taken_from_ms = now_ms - std::min(now_ms, arguments.keep_days * kDayMs);
+  if (arguments.keep_days != 0) {
+    retention.taken_from_ms = now_ms - std::min(now_ms, arguments.keep_days * kDayMs);
+    // The earliest of those moments needs an older backup.
+    ORRERY_ASSIGN_OR_RETURN(const std::vector<backup::History> histories, LoadFollowed(runtime, repository));
+    for (const backup::History& history : histories) {
+      retention.ids.merge(history.BasesNeededFrom(MakeTimestamp(retention.taken_from_ms, 0)));
+    }
+  }
   std::vector<std::string> ids;
   const auto prune = [&]() -> Status {
     ORRERY_ASSIGN_OR_RETURN(ids, OffLoop(runtime, [&] { return repository.Prune(retention, arguments.dry_run); }));
@@ -288,12 +332,16 @@ void RunLocally(CLI::App& command, const BackupArgumentsPtr& arguments, Action& 
       ->check(CLI::IsMember({"table", "json"}));
   const CLI::Option* config = command.add_option("-c,--config", arguments->session.config_path,
                                                  "Take the master keys that this cluster file names");
+  AddAllowPlainFlag(command, arguments->location);
   command.callback([arguments, config, &action, use, function] {
     action = [arguments, config, use, function] {
       // Earlier releases ignored the file, so it need not exist.
       if (!config->empty()) {
         arguments->location =
             WithKeysOf(LoadClusterFile(arguments->session.config_path).value_or({}), arguments->location);
+      } else if (!arguments->location.keys.empty()) {
+        // The keys are given, so the file only says whether a plain location is refused.
+        arguments->location = WithKeysOf(LoadClusterFile(DefaultClusterFile()).value_or({}), arguments->location);
       }
       return RunWithoutCluster([&](Runtime& runtime) -> Status {
         // Reading first: a mistyped directory is not created.
@@ -303,7 +351,7 @@ void RunLocally(CLI::App& command, const BackupArgumentsPtr& arguments, Action& 
                                         backup::OpenBareLocation(arguments->location, backup::LocationUse::kRead);
                                     if (!readable.ok()) return readable;
                                   }
-                                  return backup::OpenLocation(arguments->location, use);
+                                  return OpenSource(arguments->location, use);
                                 }));
         Repository repository(*store);
         return function(runtime, repository, *arguments);
@@ -419,7 +467,7 @@ void AddBackupCommands(CLI::App& app, Action& action) {
   CLI::App* prune = AddLocationCommand(*noun, *arguments, "prune", "Remove old backups that no kept one needs");
   CLI::App* kept = prune->add_option_group("What to keep");
   kept->add_option("--keep", arguments->keep, "So many of the newest backups")->check(CLI::Range(1, 1'000'000));
-  kept->add_option("--keep-days", arguments->keep_days, "Those of so many days, and the newest")
+  kept->add_option("--keep-days", arguments->keep_days, "What restores the last so many days, and the newest backup")
       ->check(CLI::Range(1, 36500));
   kept->require_option(1, 2);
   prune->add_flag("--dry-run", arguments->dry_run, "Only say what would be removed");

@@ -1,5 +1,6 @@
 #include "cli/backup/embedded_commands.h"
 
+#include "cli/backup/location_checks.h"
 #include "cli/backup/reporting.h"
 #include "cli/common/exit_code.h"
 #include "cli/common/output.h"
@@ -8,7 +9,6 @@
 #include "embedded/database_backup.h"
 #include "runtime/base/escape.h"
 #include "runtime/real/os_encryption.h"
-#include "runtime/real/owner_guard.h"
 
 namespace orrery::cli {
 namespace {
@@ -29,21 +29,12 @@ Result<std::unique_ptr<backup::ObjectStore>> OpenApartFrom(const std::string& pa
   return backup::UnlockStore(std::move(store), keys);
 }
 
-Result<bool> IsEncryptedLocation(const backup::LocationOptions& location) {
-  ORRERY_ASSIGN_OR_RETURN(const auto store, backup::OpenBareLocation(location, backup::LocationUse::kRead));
-  const Status record = backup::ReadKeyRecord(*store).status();
-  if (!record.ok() && record.code() != StatusCode::kNotFound) return record;
-  return record.ok();
-}
-
 }  // namespace
 
 int BackUpEmbedded(const std::string& path, const backup::LocationOptions& location, const backup::BackupChoice& choice,
                    const backup::JobOptions& job, const std::function<void(const backup::Manifest&, double)>& print) {
   const Result<encryption::Options> keys = encryption::LoadKeys(location.keys);
   if (!keys.ok()) return ExitWith(keys.status());
-  const Result<OwnerGuard> owner = OwnerGuard::Take(location.location, OwnerGuard::Writers::kAnybody);
-  if (!owner.ok()) return ExitWith(owner.status());
   const auto back_up = [&](Runtime& runtime, const embedded::Moment& moment) -> Status {
     ORRERY_ASSIGN_OR_RETURN(const auto store, backup::OffLoop(runtime, [&] {
                               return OpenApartFrom(path, location, backup::LocationUse::kWrite, *keys);
@@ -72,13 +63,7 @@ int RestoreEmbedded(const std::string& path, bool plain, const backup::LocationO
   backup::Repository repository(**store);
   const Result<backup::Manifest> manifest = repository.LoadFinished(id);
   if (!manifest.ok()) return ExitWith(manifest.status());
-  // Without keys, an encrypted location would have been refused above.
-  const Result<bool> is_encrypted = keys->master_keys.empty() ? Result<bool>(false) : IsEncryptedLocation(location);
-  if (!is_encrypted.ok()) return ExitWith(is_encrypted.status());
-  if (!keys->master_keys.empty() && !*is_encrypted) {
-    Print(stderr, "orrery: warning: {} is not encrypted, so its backups are not authenticated\n",
-          EscapeLine(location.location));
-  }
+  if (const Status checked = CheckAuthenticated(**store, location); !checked.ok()) return ExitWith(checked);
   embedded::RestoredRows restored;
   double seconds = 0;
   if (plain) keys->master_keys.clear();
@@ -91,7 +76,7 @@ int RestoreEmbedded(const std::string& path, bool plain, const backup::LocationO
         return Status::Ok();
       });
   if (status.ok()) {
-    if (plain && *is_encrypted) WarnOfPlainCopy(path);
+    if (plain && (*store)->is_encrypted()) WarnOfPlainCopy(path);
     print(*manifest, {.rows = restored.rows, .bytes = restored.bytes, .expired_rows = restored.expired_rows}, seconds);
   }
   return ExitWith(status);

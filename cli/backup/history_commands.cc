@@ -5,6 +5,7 @@
 #include "api/access_denied.h"
 #include "cli/backup/reporting.h"
 #include "cli/backup/spill_store.h"
+#include "cli/common/exit_code.h"
 #include "cli/common/json_bytes.h"
 #include "cli/common/moment.h"
 #include "cli/common/output.h"
@@ -24,12 +25,15 @@ bool HasBase(const History& history, const std::string& id) {
   return std::ranges::find(history.bases, id, &backup::BaseBackup::id) != history.bases.end();
 }
 
-Result<const History*> ChooseHistory(const std::vector<History>& histories, const std::string& id,
-                                     const std::string& location) {
-  std::vector<const History*> fitting;
-  for (const History& history : histories) {
+/// Blocks.
+Result<History*> ChooseHistory(std::vector<History>& histories, const std::string& id, backup::Repository& repository) {
+  std::vector<History*> fitting;
+  for (History& history : histories) {
     if (id.empty() || HasBase(history, id)) fitting.push_back(&history);
   }
+  // Also if only one of them has changes: the data that is wanted may be in the other.
+  if (id.empty() && !fitting.empty()) ORRERY_RETURN_IF_ERROR(repository.CheckOneHistory(fitting.front()->subject));
+  const std::string location = repository.Describe();
   if (fitting.size() == 1) return fitting.front();
   if (fitting.empty()) {
     return Status(StatusCode::kNotFound, location + " holds no changes" +
@@ -60,13 +64,16 @@ Status FollowUntilStopped(backup::Cluster& cluster, backup::Repository& reposito
   while (true) {
     Status status = backup::FollowChanges(cluster, repository, options);
     const StatusCode code = status.code();
-    const bool may_pass = IsRetryable(code) || code == StatusCode::kUnknownOutcome || code == StatusCode::kCompacted ||
+    const bool may_pass = (IsRetryable(code) && code != StatusCode::kWrongTarget) ||
+                          code == StatusCode::kUnknownOutcome || code == StatusCode::kCompacted ||
                           code == StatusCode::kIoError || code == StatusCode::kNoSpace || code == StatusCode::kConflict;
     // The arguments have worked, so the location must have changed under it.
-    const bool is_location_gone =
-        has_saved && (code == StatusCode::kInvalidArgument || code == StatusCode::kNotFound) && !IsAccessDenied(status);
+    const bool is_bad_path =
+        code == StatusCode::kInvalidArgument || code == StatusCode::kNotFound || code == StatusCode::kAlreadyExists;
+    const bool is_location_gone = has_saved && is_bad_path && !IsAccessDenied(status);
     if (!(may_pass && has_begun) && !is_location_gone) return status;
-    Print(stderr, "{}; trying again\n", EscapeLine(status.ToString()));
+    Print(stderr, "{}; trying again\n", ErrorLine(status));
+    options.is_retry = true;
     cluster.runtime().scheduler.SleepFor(kFollowRetryPause);
   }
 }
@@ -116,8 +123,10 @@ Status WithMoment(Runtime& runtime, backup::Repository& repository, const Moment
   if (choice.time != "latest") {
     ORRERY_ASSIGN_OR_RETURN(to, ParseMoment(choice.time, backup::WallMs(runtime)));
   }
-  ORRERY_ASSIGN_OR_RETURN(const std::vector<History> histories, LoadFollowed(runtime, repository));
-  ORRERY_ASSIGN_OR_RETURN(const History* const history, ChooseHistory(histories, choice.backup, repository.Describe()));
+  ORRERY_ASSIGN_OR_RETURN(std::vector<History> histories, LoadFollowed(runtime, repository));
+  ORRERY_ASSIGN_OR_RETURN(History* const history,
+                          OffLoop(runtime, [&] { return ChooseHistory(histories, choice.backup, repository); }));
+  if (!choice.keyspace.empty()) history->LimitTo(choice.keyspace);
   if (to == Timestamp()) {
     const std::vector<backup::TimeSpan> spans = history->Restorable(choice.backup);
     to = spans.empty() ? history->intervals.back().to : spans.back().last;

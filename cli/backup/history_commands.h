@@ -22,8 +22,9 @@ Status VerifyChangesOf(Runtime& runtime, backup::Repository& repository, const s
 Status RemoveWithChanges(Runtime& runtime, backup::Repository& repository, const std::function<Status()>& remove);
 
 struct MomentChoice {
-  std::string time;    ///< As ParseMoment takes it, or "latest".
-  std::string backup;  ///< Empty: the newest that will do.
+  std::string time;      ///< As ParseMoment takes it, or "latest".
+  std::string backup;    ///< Empty: the newest that will do.
+  std::string keyspace;  ///< Not empty: only this one will be restored, so the gaps of others do not count.
   std::string temporary_directory;
 };
 /// Calls `use` with the backup that would have been taken at that moment, and the repository that holds it. Before

@@ -2,7 +2,6 @@
 #include "cli/common/exit_code.h"
 #include "cli/common/output.h"
 #include "cli/common/pd_session.h"
-#include "runtime/base/escape.h"
 #include "runtime/network.h"
 #include "runtime/real/real_process.h"
 #include "server/store_config.h"
@@ -24,7 +23,7 @@ int RunWithoutCluster(const std::function<Status(Runtime&)>& body) {
   options.handle_signals = true;
   const Result<std::unique_ptr<RealProcess>> process = RealProcess::Create(options);
   const Status status = process.ok() ? (*process)->RunFiber(body) : process.status();
-  if (!status.ok()) Print(stderr, "orrery: {}\n", EscapeLine(status.ToString()));
+  if (!status.ok()) Print(stderr, "orrery: {}\n", ErrorLine(status));
   return ExitCodeOf(status);
 }
 

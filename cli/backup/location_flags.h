@@ -25,9 +25,16 @@ inline void AddLocationFlags(CLI::App& command, backup::LocationOptions& options
   AddKeyFlags(command, options.keys);
 }
 
+/// For commands that use OpenSource.
+inline void AddAllowPlainFlag(CLI::App& command, backup::LocationOptions& options) {
+  command.add_flag("--allow-plain", options.insists_on_plain,
+                   "Use a location without encryption, although the cluster file has allow_plain = false");
+}
+
 /// Without a key flag, a cluster's backups have the keys that its file names.
 inline backup::LocationOptions WithKeysOf(const ClusterConfig& cluster, backup::LocationOptions options) {
   if (options.keys.empty()) options.keys = cluster.master_keys;
+  options.allows_plain = !cluster.forbids_plain || options.insists_on_plain;
   return options;
 }
 

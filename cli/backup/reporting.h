@@ -53,7 +53,7 @@ class JobDisplay {
   Instant next_line_;
   std::string stage_;
   uint64_t total_bytes_ = 0;
-  std::optional<Progress> bar_;
+  std::optional<cli::Progress> bar_;
 };
 
 }  // namespace orrery::cli

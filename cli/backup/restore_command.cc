@@ -2,10 +2,10 @@
 #include <filesystem>
 #include <nlohmann/json.hpp>
 
-#include "api/pd_admin_api.h"
 #include "cli/backup/commands.h"
 #include "cli/backup/embedded_commands.h"
 #include "cli/backup/history_commands.h"
+#include "cli/backup/location_checks.h"
 #include "cli/backup/location_flags.h"
 #include "cli/backup/reporting.h"
 #include "cli/common/checks.h"
@@ -14,10 +14,10 @@
 #include "cli/common/output.h"
 #include "cli/common/table.h"
 #include "client/backup/fence_job.h"
+#include "client/backup/keyspace_map.h"
 #include "client/backup/restore.h"
 #include "client/backup/stores/location.h"
 #include "client/backup/verify.h"
-#include "client/pd_client.h"
 #include "runtime/base/utc_text.h"
 
 namespace orrery::cli {
@@ -101,10 +101,8 @@ Status ChooseKeyspace(Cluster& cluster, backup::Repository& repository, const Ma
       verifying.bytes_per_second = 0;
       ORRERY_RETURN_IF_ERROR(backup::VerifyBackup(cluster.runtime(), repository, manifest, verifying));
     }
-    const Bytes request = EncodePd(KeyspaceOverview{.name = into});
-    const Status created = cluster.pd()->Ask(PdAdminMethod::kCreateKeyspace, request, cluster.Soon()).status();
-    if (created.code() != StatusCode::kAlreadyExists) ORRERY_RETURN_IF_ERROR(created);
-    ORRERY_ASSIGN_OR_RETURN(names, cluster.Keyspaces());
+    ORRERY_ASSIGN_OR_RETURN(const Keyspace created, backup::FindOrCreateKeyspace(cluster, into));
+    names[created.id] = into;
   }
   ORRERY_ASSIGN_OR_RETURN(options.into, FindKeyspace(names, into, "the cluster"));
   options.source += fmt::format(", keyspace {} as {}", Printable(name), Printable(into)).substr(0, 200);
@@ -174,6 +172,7 @@ Status RestoreMoment(Cluster& cluster, backup::Repository& repository, const Res
   std::error_code error;
   const MomentChoice choice{.time = arguments.to,
                             .backup = arguments.id,
+                            .keyspace = arguments.keyspace,
                             .temporary_directory = arguments.temporary_directory.empty()
                                                        ? std::filesystem::temp_directory_path(error).string()
                                                        : arguments.temporary_directory};
@@ -189,9 +188,8 @@ Status RestoreMoment(Cluster& cluster, backup::Repository& repository, const Res
 
 Status RestoreIntoCluster(Cluster& cluster, const RestoreArguments& arguments) {
   Runtime& runtime = cluster.runtime();
-  ORRERY_ASSIGN_OR_RETURN(const auto store, OffLoop(runtime, [&] {
-                            return backup::OpenLocation(arguments.location, backup::LocationUse::kRead);
-                          }));
+  ORRERY_ASSIGN_OR_RETURN(const auto store,
+                          OffLoop(runtime, [&] { return OpenSource(arguments.location, backup::LocationUse::kRead); }));
   backup::Repository repository(*store);
   if (!arguments.to.empty()) return RestoreMoment(cluster, repository, arguments);
   ORRERY_ASSIGN_OR_RETURN(const Manifest manifest,
@@ -213,9 +211,10 @@ void AddRestoreCommand(CLI::App& app, Action& action) {
   CLI::Option* location =
       restore->add_option("location", arguments->location.location, "A directory, or s3://BUCKET[/PREFIX]");
   AddLocationFlags(*restore, arguments->location);
+  AddAllowPlainFlag(*restore, arguments->location);
   AddSessionOptions(*restore, arguments->session);
   AddJobFlags(*restore, arguments->job);
-  restore->add_option("--backup", arguments->id, "Which backup (default: the newest)")
+  restore->add_option("--backup", arguments->id, "Which backup, and so which history (default: the newest)")
       ->type_name("ID")
       ->check(NotEmptyCheck());
   restore->add_option("--keyspace", arguments->keyspace, "Only this keyspace, without users, roles and etcd's keys")

@@ -6,17 +6,16 @@
 
 #include "runtime/base/status.h"
 
-namespace orrery {
-struct ClusterConfig;
-}  // namespace orrery
-
 namespace orrery::cli {
+
+struct Session;
 
 /// Where the content of a file comes from.
 enum class DataSource : uint8_t { kPlain, kEncrypted };
 
-/// Of what is read from a cluster, according to its file.
-DataSource SourceOf(const ClusterConfig& cluster);
+/// Of what is read from a cluster. Unless its file says that it is encrypted, the stores are asked: they take keys as
+/// flags too, and --endpoints needs no file. Suspends for at most a second.
+DataSource SourceOf(Session& session);
 
 /// The one way in which a command writes a file that the user has named. Replaces the content, and leaves a regular
 /// file with mode 0600 if the caller may change its mode. Warns if the source is encrypted. kIoError names the file.

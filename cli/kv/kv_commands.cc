@@ -105,7 +105,7 @@ Status Get(Session& session, const KvArguments& arguments) {
     SetValue(line, "value", value);
     Print("{}\n", line.dump());
   } else if (value && !arguments.file.empty()) {
-    ORRERY_RETURN_IF_ERROR(WriteOutputFile(arguments.file, *value, SourceOf(session.cluster)));
+    ORRERY_RETURN_IF_ERROR(WriteOutputFile(arguments.file, *value, SourceOf(session)));
   } else if (value) {
     Print("{}\n", *value);
   }

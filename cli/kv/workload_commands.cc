@@ -166,7 +166,8 @@ Status RunWorkload(Session& session, const WorkloadArguments& arguments, int& ex
   WorkloadClient finisher{session.runtime, session.kv, 0, session.runtime.random.Split("finish")};
   Equip(finisher, session, transactions.get());
   const Status finished = workload->Finish(finisher, session.deadline());
-  ORRERY_RETURN_IF_ERROR(WriteHistory(workload->HistoryText(), arguments.history_path, SourceOf(session.cluster)));
+  const DataSource source = arguments.history_path.empty() ? DataSource::kPlain : SourceOf(session);
+  ORRERY_RETURN_IF_ERROR(WriteHistory(workload->HistoryText(), arguments.history_path, source));
   if (IsAccessDenied(finished)) return finished;  // The checkers would take the refusals for violations.
   const LawReport report = workload->Judge();
   if (report.verdict != LawReport::Verdict::kBroken) ORRERY_RETURN_IF_ERROR(finished);

@@ -9,7 +9,8 @@ namespace orrery::backup {
 namespace {
 
 constexpr ByteView kIntervalMagic = "ORRERYCH";
-constexpr uint8_t kIntervalVersion = 1;
+constexpr uint8_t kFirstIntervalVersion = 1;
+constexpr uint8_t kEraIntervalVersion = 2;
 constexpr size_t kIntervalBytesMax = size_t{1} << 30;
 constexpr size_t kTimestampDigits = 20;
 constexpr size_t kDigestDigits = 32;
@@ -41,12 +42,28 @@ std::optional<IntervalName> ParseIntervalName(const std::string& object) {
   return fits && name.from <= name.to ? std::optional(std::move(name)) : std::nullopt;
 }
 
+/// What format 2 adds. False if a value is out of range.
+bool DecodeEraFields(Decoder& in, Interval& interval) {
+  interval.era = in.Fixed64();
+  for (Gap& gap : interval.incomplete) gap.keyspace = in.LengthPrefixed();
+  bool is_in_range = interval.era != 0;
+  for (uint64_t left = in.Varint(); left > 0 && in.ok(); --left) {
+    interval.changed_keyspaces.push_back({.id = in.Fixed32(),
+                                          .name = std::string(in.LengthPrefixed()),
+                                          .created = Timestamp(in.Varint()),
+                                          .deleted = Timestamp(in.Varint())});
+    is_in_range &= interval.changed_keyspaces.back().id <= kKeyspaceMax;
+  }
+  return is_in_range;
+}
+
 }  // namespace
 
 Bytes EncodeInterval(const Interval& interval) {
   Bytes bytes;
   Encoder out(bytes);
-  out.Raw(kIntervalMagic).Fixed8(kIntervalVersion).Varint(interval.from.value()).Varint(interval.to.value());
+  out.Raw(kIntervalMagic).Fixed8(interval.era == 0 ? kFirstIntervalVersion : kEraIntervalVersion);
+  out.Varint(interval.from.value()).Varint(interval.to.value());
   out.LengthPrefixed(interval.hold).Varint(interval.keyspaces.size());
   for (const auto& [id, name] : interval.keyspaces) out.Fixed32(id).LengthPrefixed(name);
   out.LengthPrefixed(interval.access).Varint(interval.chunks.size());
@@ -54,16 +71,25 @@ Bytes EncodeInterval(const Interval& interval) {
     out.Fixed64(chunk.digest.high).Fixed64(chunk.digest.low).Varint(chunk.bytes).Varint(chunk.stored_bytes);
   }
   out.Varint(interval.incomplete.size());
-  for (const TimeSpan& span : interval.incomplete) out.Varint(span.first.value()).Varint(span.last.value());
+  for (const Gap& gap : interval.incomplete) out.Varint(gap.first.value()).Varint(gap.last.value());
+  if (interval.era == 0) return bytes;
+  out.Fixed64(interval.era);
+  for (const Gap& gap : interval.incomplete) out.LengthPrefixed(gap.keyspace);
+  out.Varint(interval.changed_keyspaces.size());
+  for (const KeyspaceLife& life : interval.changed_keyspaces) {
+    out.Fixed32(life.id).LengthPrefixed(life.name).Varint(life.created.value()).Varint(life.deleted.value());
+  }
   return bytes;
 }
 
 Result<Interval> DecodeInterval(ByteView bytes) {
   if (!bytes.starts_with(kIntervalMagic)) return Status(StatusCode::kCorruption, "it is no interval of changes");
   Decoder in(bytes.substr(kIntervalMagic.size()));
-  if (const uint8_t version = in.Fixed8(); in.ok() && version != kIntervalVersion) {
-    return Status(StatusCode::kVersionMismatch,
-                  fmt::format("the interval has format {}, and this release reads {}", version, kIntervalVersion));
+  const uint8_t version = in.Fixed8();
+  if (in.ok() && version != kFirstIntervalVersion && version != kEraIntervalVersion) {
+    return Status(
+        StatusCode::kVersionMismatch,
+        fmt::format("the interval has format {}, and this release reads 1 to {}", version, kEraIntervalVersion));
   }
   Interval interval;
   interval.from = Timestamp(in.Varint());
@@ -85,13 +111,12 @@ Result<Interval> DecodeInterval(ByteView bytes) {
     is_in_range &= chunk.bytes <= Manifest::kSegmentBytesMax;
   }
   for (uint64_t left = in.Varint(); left > 0 && in.ok(); --left) {
-    TimeSpan& span = interval.incomplete.emplace_back();
-    span.first = Timestamp(in.Varint());
-    span.last = Timestamp(in.Varint());
+    interval.incomplete.push_back({.first = Timestamp(in.Varint()), .last = Timestamp(in.Varint())});
   }
+  if (version == kEraIntervalVersion) is_in_range &= DecodeEraFields(in, interval);
   ORRERY_RETURN_IF_ERROR(in.Finish("the interval"));
   if (is_in_range) return interval;
-  return Status(StatusCode::kCorruption, "the interval has a keyspace or a chunk's size out of range");
+  return Status(StatusCode::kCorruption, "the interval has an era, a keyspace or a chunk's size out of range");
 }
 
 void AppendFeedEvent(const FeedEvent& event, Bytes& block) {
@@ -121,12 +146,14 @@ Result<std::vector<FeedEvent>> DecodeFeedEvents(ByteView block) {
   return events;
 }
 
-ChangeLog::ChangeLog(Repository& repository, const std::string& source, const std::vector<KeySpan>& scope)
+ChangeLog::ChangeLog(Repository& repository, const std::string& source, const std::vector<KeySpan>& scope,
+                     uint64_t history)
     : repository_(repository) {
   Bytes subject;
   Encoder out(subject);
   out.LengthPrefixed(source);
   for (const KeySpan& range : scope) out.LengthPrefixed(range.begin).LengthPrefixed(range.end);
+  if (history != 0) out.Fixed64(history);
   id_ = fmt::format("{:016x}", Digest::Of(subject).high);
 }
 
@@ -163,11 +190,12 @@ Result<Chunk> ChangeLog::WriteChunk(Timestamp from, ByteView events) const {
   return repository_.WriteChunk(ChunkFolder(from), events);
 }
 
-Status ChangeLog::Save(const Interval& interval) const {
+Result<IntervalName> ChangeLog::Save(const Interval& interval) const {
   const Bytes bytes = EncodeInterval(interval);
-  const std::string file =
-      FileOf(interval.from, interval.to, Digest::Of(bytes).ToString(), !interval.incomplete.empty());
-  return repository_.store().Put("changes/" + id_ + "/" + file, bytes);
+  IntervalName name{.from = interval.from, .to = interval.to, .is_incomplete = !interval.incomplete.empty()};
+  name.object = "changes/" + id_ + "/" + FileOf(name.from, name.to, Digest::Of(bytes).ToString(), name.is_incomplete);
+  ORRERY_RETURN_IF_ERROR(repository_.store().Put(name.object, bytes));
+  return name;
 }
 
 Result<size_t> ChangeLog::RemoveBefore(Timestamp oldest) const {

@@ -20,10 +20,8 @@ constexpr Duration kGuessPatience = seconds(3);
 constexpr Duration kAccessSyncPatience = seconds(5);
 
 KeySpan RangeOf(KeyMode mode, std::optional<Keyspace> keyspace) {
-  KeySpan range{.begin = Bytes(1, static_cast<char>(mode)), .end = Bytes(1, static_cast<char>(mode) + 1)};
-  if (keyspace) range.begin = RowKey(mode, *keyspace, "");
-  if (keyspace && keyspace->id < kKeyspaceMax) range.end = RowKey(mode, Keyspace{keyspace->id + 1}, "");
-  return range;
+  if (keyspace) return RowsOfKeyspace(mode, *keyspace);
+  return {.begin = Bytes(1, static_cast<char>(mode)), .end = Bytes(1, static_cast<char>(mode) + 1)};
 }
 
 }  // namespace
@@ -205,6 +203,39 @@ Result<std::map<uint32_t, std::string>> Cluster::Keyspaces() {
   ORRERY_ASSIGN_OR_RETURN(const KeyspaceList list, pd_->Call<KeyspaceList>(PdAdminMethod::kKeyspaces, Bytes(), Soon()));
   for (const KeyspaceOverview& keyspace : list.keyspaces) names[keyspace.id] = keyspace.name;
   return names;
+}
+
+Result<KeyspaceLives> Cluster::KeyspaceLivesSince(Timestamp since) {
+  if (pd_ != nullptr) {
+    Result<KeyspaceLives> known =
+        pd_->Call<KeyspaceLives>(PdAdminMethod::kKeyspaceLives, EncodePd(since.value()), Soon());
+    if (known.code() != StatusCode::kVersionMismatch) return known;
+  }
+  ORRERY_ASSIGN_OR_RETURN(const auto names, Keyspaces());
+  KeyspaceLives all{.lives = {}, .numbers_below = names.rbegin()->first + 1};
+  for (const auto& [id, name] : names) all.lives.push_back({.id = id, .name = name});
+  return all;
+}
+
+/// A deletion marks the region with the keyspace's first row before any other, and removes the name last.
+Status Cluster::DropDeletedKeyspaces(std::map<uint32_t, std::string>& names) {
+  if (names.upper_bound(Keyspace().id) == names.end()) return Status::Ok();
+  ORRERY_ASSIGN_OR_RETURN(const auto present, Keyspaces());
+  std::erase_if(names, [&present](const auto& keyspace) { return !present.contains(keyspace.first); });
+  const Bytes end = RangeOf(KeyMode::kRaw, std::nullopt).end;
+  Bytes asked_up_to;
+  for (const auto& [id, name] : std::map(names)) {
+    const Bytes first_row = RowsOfKeyspace(KeyMode::kRaw, Keyspace{id}).begin;
+    if (id == Keyspace().id || first_row < asked_up_to) continue;
+    backuppb::FenceResponse response;
+    ORRERY_RETURN_IF_ERROR(AtKey(first_row, Soon(), [&](const Route& route) {
+      asked_up_to = EndWithin(route, end);
+      backuppb::FenceRequest request;
+      return Ask(route, StoreMethod::kFence, request, response, Soon());
+    }));
+    for (const uint32_t deleted : response.deleted_keyspaces()) names.erase(deleted);
+  }
+  return Status::Ok();
 }
 
 Result<Bytes> Cluster::ExportAccess() {

@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "api/fence.h"
+#include "api/moment.h"
 #include "api/proto/backuppb.pb.h"
 #include "client/backup/copier.h"
 #include "client/txn/lock_resolver.h"
@@ -72,6 +73,10 @@ class Cluster {
   Result<Timestamp> Now() { return TakeTimestamp(*pd_, Soon()); }
   /// Names by id; only the default keyspace without a placement driver.
   Result<std::map<uint32_t, std::string>> Keyspaces();
+  /// As PdAdminMethod::kKeyspaceLives. A placement driver of an earlier release tells only which keyspaces exist.
+  Result<KeyspaceLives> KeyspaceLivesSince(Timestamp since);
+  /// Removes from `names` the keyspaces whose deletion has begun: they may have lost some of their rows.
+  Status DropDeletedKeyspaces(std::map<uint32_t, std::string>& names);
   /// As AccessClient::Export. Empty without a placement driver.
   Result<Bytes> ExportAccess();
   /// As AccessClient::Import, then has the stores fetch the result. Returns those not reached. Requires: pd().

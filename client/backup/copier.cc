@@ -34,6 +34,12 @@ bool HasSameSource(const Manifest& a, const Manifest& b) {
   return a.kind == b.kind && a.source == b.source && a.scope == b.scope;
 }
 
+/// A keyspace has another number after it was created again, and may have one after a restore.
+bool AreOfSameKeyspaceName(const Manifest& a, const Manifest& b) {
+  return a.kind == b.kind && a.source == b.source && a.IsPartial() && b.IsPartial() && !a.keyspaces.empty() &&
+         !b.keyspaces.empty() && a.keyspaces.begin()->second == b.keyspaces.begin()->second;
+}
+
 /// An empty manifest for a full backup. Blocks.
 Result<Manifest> FindParent(Repository& repository, const std::vector<BackupName>& names, const Manifest& wanted,
                             const BackupChoice& choice) {
@@ -43,11 +49,14 @@ Result<Manifest> FindParent(Repository& repository, const std::vector<BackupName
     return Status(StatusCode::kInvalidArgument, "backup " + parent.id + " is of another kind of database");
   }
   if (!choice.incremental) return Manifest();
+  bool has_other_history = false;
   for (auto name = names.rbegin(); name != names.rend(); ++name) {
     if (!name->finished) continue;
     ORRERY_ASSIGN_OR_RETURN(Manifest parent, repository.Load(*name));
-    if (HasSameSource(parent, wanted)) return parent;
+    if (HasSameSource(parent, wanted) && parent.history == wanted.history) return parent;
+    has_other_history |= HasSameSource(parent, wanted) || AreOfSameKeyspaceName(parent, wanted);
   }
+  if (has_other_history) return Manifest();
   return Status(StatusCode::kNotFound, "an incremental backup needs a parent backup, and " + repository.Describe() +
                                            " holds none of this data: take a full backup first");
 }
@@ -57,7 +66,7 @@ std::optional<Manifest> FindResumable(Repository& repository, const std::vector<
                                       const Manifest& wanted) {
   for (auto name = names.rbegin(); name != names.rend(); ++name) {
     Result<Manifest> draft = repository.Load(*name);
-    if (!draft.ok() || !HasSameSource(*draft, wanted)) continue;
+    if (!draft.ok() || !HasSameSource(*draft, wanted) || draft->history != wanted.history) continue;
     const bool fits = !name->finished && draft->parent == wanted.parent && draft->raw_per_key == wanted.raw_per_key &&
                       repository.CheckPresent(*draft).ok();
     return fits ? std::optional(*std::move(draft)) : std::nullopt;
@@ -212,6 +221,7 @@ Status Copier::Store(const KeySpan& range, const Bytes& rows, const Segment* bas
     ORRERY_PROBE(runtime_.probes, "backup.segment_layered");
   }
   done_.emplace(range.begin, std::move(segment));
+  has_progressed_ = true;
   return is_saving_ || runtime_.clock.Now() < next_save_ ? Status::Ok() : Save();
 }
 

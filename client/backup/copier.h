@@ -25,9 +25,11 @@ class RowSource {
 
 /// Which backup to write.
 struct BackupChoice {
-  bool incremental = false;  ///< Its parent is the newest finished backup of the same source and scope.
-  std::string parent = {};   ///< Or this one.
-  bool restart = false;      ///< Begin a new backup even if an unfinished one could be resumed.
+  /// Its parent is the newest finished backup of the same source, scope and history. The first of a later history is
+  /// a full one.
+  bool incremental = false;
+  std::string parent = {};  ///< Or this one.
+  bool restart = false;     ///< Begin a new backup even if an unfinished one could be resumed.
 };
 
 /// Writes one backup: reads a source, stores what its parent lacks, and saves how far it has come, so that a later
@@ -36,16 +38,18 @@ class Copier {
  public:
   static constexpr Duration kSaveEvery = seconds(1);
 
-  /// Resumes the newest backup of the kind, source and scope of `wanted` if it is unfinished and has the same
+  /// Resumes the newest backup of the kind, source, scope and history of `wanted` if it is unfinished and has the same
   /// raw_per_key and parent; else begins one. kNotFound: there is no parent. kCorruption: it is damaged. The references
   /// outlive the copier.
   static Result<std::unique_ptr<Copier>> Open(Runtime& runtime, Repository& repository, Manifest wanted,
                                               const BackupChoice& choice, const JobOptions& options);
   Copier(Runtime& runtime, Repository& repository, const JobOptions& options, Manifest draft, Manifest parent);
 
-  /// The caller sets the fields that describe the state: taken_ms, at, keyspaces, access, cut and pins.
+  /// The caller sets the fields that describe the state: taken_ms, at, era, keyspaces, access, cut and pins.
   Manifest& draft() { return draft_; }
   bool resumed() const { return resumed_; }
+  /// Whether this object has copied anything.
+  bool has_progressed() const { return has_progressed_; }
 
   /// From now on the source has another state. What was copied is read again, and stored again where it differs.
   void Restart();
@@ -80,6 +84,7 @@ class Copier {
   std::optional<Pace> pace_;
   Instant next_save_;
   bool is_saving_ = false;
+  bool has_progressed_ = false;
 };
 
 }  // namespace orrery::backup

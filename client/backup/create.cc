@@ -1,8 +1,10 @@
 #include "client/backup/create.h"
 
 #include "client/backup/etcd_keys.h"
+#include "client/backup/find_history.h"
 #include "client/backup/raw_cut.h"
 #include "client/feed/version_hold.h"
+#include "client/history_witness.h"
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/domain.h"
@@ -18,29 +20,39 @@ constexpr Duration kHoldChangePatience = seconds(2);
 
 class ClusterBackup final : public RowSource {
  public:
-  ClusterBackup(Cluster& cluster, Copier& copier, const CreateOptions& options, std::vector<Bytes> borders)
+  ClusterBackup(Cluster& cluster, Copier& copier, const CreateOptions& options, std::vector<Bytes> borders,
+                const Moment& present)
       : cluster_(cluster),
         runtime_(cluster.runtime()),
         copier_(copier),
         draft_(copier.draft()),
         options_(options),
-        borders_(std::move(borders)) {}
+        borders_(std::move(borders)),
+        witness_(cluster.pd(), present),
+        is_saved_(copier.resumed()) {}
 
   Result<Manifest> Run() {
     const Status copied = CopyWhileHolding();
     if (!copied.ok()) {
       // The cause counts, not whether the progress could be saved as well.
-      if (has_state_) copier_.Save().IgnoreError();
+      // Attempts that copy nothing must not prolong the state, or they would hold garbage collection back for ever.
+      if (has_state_ && copier_.has_progressed()) is_saved_ |= copier_.Save().ok();
+      // No later call can resume it, and each would add a hold of its own.
+      if (!is_saved_) Release();
       return copied;
     }
     ORRERY_ASSIGN_OR_RETURN(Manifest manifest, copier_.Finish(read_by_ms_));
-    HoldVersions(Timestamp(), Duration(), Deadline::After(runtime_.clock.Now(), kHoldChangePatience)).IgnoreError();
+    Release();
     return manifest;
   }
 
   Result<Page> Read(const KeySpan& range, size_t bytes_max) override {
-    if (IsRawRange(range) && !draft_.raw_per_key) return ReadPinned(cluster_, draft_.pins, range, bytes_max);
-    return cluster_.Read(range, bytes_max, draft_.at);
+    const bool is_pinned = IsRawRange(range) && !draft_.raw_per_key;
+    ORRERY_ASSIGN_OR_RETURN(Page page, is_pinned ? ReadPinned(cluster_, draft_.pins, range, bytes_max)
+                                                 : cluster_.Read(range, bytes_max, draft_.at));
+    ORRERY_RETURN_IF_ERROR(witness_.Glance(runtime_.clock, cluster_.Soon()));
+    draft_.era = witness_.seen().era;
+    return page;
   }
 
  private:
@@ -60,8 +72,9 @@ class ClusterBackup final : public RowSource {
       if (copied.code() != StatusCode::kCompacted) return copied;
       ORRERY_PROBE(runtime_.probes, "backup.state_lost");
       if (states == kStatesMax) return {StatusCode::kUnavailable, std::string(copied.message())};
-      Notice(std::string(copied.message()) + ": going on with the cluster's present state");
       has_state_ = false;
+      ORRERY_RETURN_IF_ERROR(witness_.Confirm(cluster_.Soon()));  // A state of another history needs another backup.
+      Notice(std::string(copied.message()) + ": going on with the cluster's present state");
     }
   }
 
@@ -77,23 +90,46 @@ class ClusterBackup final : public RowSource {
     }
     // The cut may have outlasted the hold. A read notices if that has cost any versions.
     HoldVersions(cut.at, options_.hold, Deadline::After(runtime_.clock.Now(), kHoldChangePatience)).IgnoreError();
-    ORRERY_ASSIGN_OR_RETURN(auto keyspaces, cluster_.Keyspaces());
-    std::erase_if(keyspaces, [this](const auto& keyspace) { return !IsInScope(Keyspace{keyspace.first}); });
+    ORRERY_ASSIGN_OR_RETURN(const KeyspaceLives keyspaces, cluster_.KeyspaceLivesSince(Timestamp(UINT64_MAX)));
     ORRERY_ASSIGN_OR_RETURN(Bytes access, options_.with_access ? cluster_.ExportAccess() : Bytes());
     std::map<Bytes, Bytes> etcd_keys;
     if (options_.with_access) {
       ORRERY_ASSIGN_OR_RETURN(etcd_keys, ExportEtcdKeys(cluster_));
     }
+    ORRERY_RETURN_IF_ERROR(witness_.Confirm(cluster_.Soon()));
     copier_.Restart();
+    draft_.era = witness_.seen().era;
     draft_.etcd_keys = std::move(etcd_keys);
     draft_.access = std::move(access);
     draft_.at = cut.at;
     draft_.taken_ms = cut.at == Timestamp() ? WallMs(runtime_) : PhysicalMs(cut.at);
     draft_.cut = cut.id;
     draft_.pins = std::move(cut.pins);
-    draft_.keyspaces = std::move(keyspaces);
+    // A backup of one keyspace keeps its name, so that CheckKeyspaces notices a deletion.
+    if (!draft_.IsPartial()) draft_.keyspaces.clear();
+    for (const KeyspaceLife& life : keyspaces.lives) {
+      if (IsInScope(Keyspace{life.id})) draft_.keyspaces[life.id] = life.name;
+    }
+    draft_.keyspaces_below = draft_.era == 0 ? 0 : keyspaces.numbers_below;
     has_state_ = true;
-    return copier_.Save();
+    ORRERY_RETURN_IF_ERROR(copier_.Save());
+    is_saved_ = true;
+    return Status::Ok();
+  }
+
+  /// A deletion erases versions too, so a keyspace that was deleted meanwhile may be in the backup only in part. It
+  /// loses its name, and no restore takes its rows.
+  Status CheckKeyspaces() {
+    std::map<uint32_t, std::string> names = draft_.keyspaces;
+    ORRERY_RETURN_IF_ERROR(cluster_.DropDeletedKeyspaces(names));
+    for (const auto& [id, name] : draft_.keyspaces) {
+      if (names.contains(id)) continue;
+      ORRERY_PROBE(runtime_.probes, "backup.keyspace_deleted");
+      if (names.empty()) return {StatusCode::kNotFound, "keyspace " + Printable(name) + " is being deleted"};
+      Notice("keyspace " + Printable(name) + " is being deleted, so the backup leaves it out");
+    }
+    draft_.keyspaces = std::move(names);
+    return Status::Ok();
   }
 
   bool IsInScope(Keyspace keyspace) const {
@@ -123,15 +159,18 @@ class ClusterBackup final : public RowSource {
     }
     ReleasePins();
     if (cluster_.pd() == nullptr) return Status::Ok();
-    ORRERY_ASSIGN_OR_RETURN(const Timestamp now, cluster_.Now());
-    read_by_ms_ = PhysicalMs(now) + 1;
     ORRERY_ASSIGN_OR_RETURN(const bool is_held, IsStateHeld());
-    return is_held ? Status::Ok() : Status(StatusCode::kCompacted, "the cluster no longer holds the backup's state");
+    if (!is_held) return {StatusCode::kCompacted, "the cluster no longer holds the backup's state"};
+    ORRERY_RETURN_IF_ERROR(CheckKeyspaces());
+    ORRERY_RETURN_IF_ERROR(witness_.Confirm(cluster_.Soon()));
+    draft_.era = witness_.seen().era;
+    read_by_ms_ = PhysicalMs(witness_.seen().at) + 1;
+    return Status::Ok();
   }
 
-  /// Whether this is the very cluster whose state was taken. One that was rebuilt under the same id answers reads at
-  /// the old timestamp too, with nothing. Only the hold tells them apart; without a placement driver, the pins do when
-  /// they are read.
+  /// Whether the versions of the state are still kept. A cluster without eras that was rebuilt under the same id
+  /// answers reads at the old timestamp too, with nothing, and only the missing hold shows that. Without a placement
+  /// driver, the pins do when they are read.
   Result<bool> IsStateHeld() {
     if (cluster_.pd() == nullptr) return !draft_.pins.empty();
     return Hold().Covers(draft_.at, cluster_.Soon());
@@ -140,6 +179,11 @@ class ClusterBackup final : public RowSource {
   VersionHold Hold() const { return {.pd = *cluster_.pd(), .name = "backup-" + draft_.id}; }
 
   void ReleasePins() { HoldPins(cluster_, draft_.cut, std::exchange(draft_.pins, {}), Duration()); }
+
+  void Release() {
+    ReleasePins();
+    HoldVersions(Timestamp(), Duration(), Deadline::After(runtime_.clock.Now(), kHoldChangePatience)).IgnoreError();
+  }
 
   Status HoldVersions(Timestamp from, Duration hold, Deadline deadline) {
     return cluster_.pd() == nullptr ? Status::Ok() : Hold().Set(from, hold, deadline);
@@ -169,6 +213,8 @@ class ClusterBackup final : public RowSource {
   Manifest& draft_;
   const CreateOptions& options_;
   std::vector<Bytes> borders_;
+  HistoryWitness witness_;
+  bool is_saved_;  ///< The location has the draft.
   uint64_t read_by_ms_ = 0;
   bool has_state_ = false;  ///< The draft names a state that the cluster may still have.
 };
@@ -176,12 +222,24 @@ class ClusterBackup final : public RowSource {
 }  // namespace
 
 Result<Manifest> CreateBackup(Cluster& cluster, Repository& repository, const CreateOptions& options) {
+  ORRERY_ASSIGN_OR_RETURN(const HistoryChoice history, FindHistory(cluster, repository, options.source, options.scope));
   Manifest wanted;
+  wanted.history = history.id;
   wanted.source = options.source;
   wanted.scope = options.scope;
   wanted.raw_per_key = options.raw_per_key;
+  if (wanted.IsPartial()) {
+    ORRERY_ASSIGN_OR_RETURN(const auto names, cluster.Keyspaces());
+    const auto name = names.find(KeyspaceOfRow(options.scope.front().begin).id);
+    if (name != names.end()) wanted.keyspaces.insert(*name);
+  }
   ORRERY_ASSIGN_OR_RETURN(const std::unique_ptr<Copier> copier,
                           Copier::Open(cluster.runtime(), repository, std::move(wanted), options.choice, options.job));
+  const bool lacks_parent = options.choice.incremental && copier->draft().parent.empty();
+  if ((history.leaves_another || lacks_parent) && options.notice) {
+    options.notice("the cluster does not descend from the backups in " + repository.Describe() +
+                   ", so this one begins a new history; the earlier backups are kept");
+  }
   // This also finds every leader and wakes every region, so that the pause of raw writes is short.
   std::vector<Bytes> borders;
   ORRERY_ASSIGN_OR_RETURN(const std::vector<Fence> fences, cluster.ListFences(options.scope, &borders));
@@ -189,7 +247,7 @@ Result<Manifest> CreateBackup(Cluster& cluster, Repository& repository, const Cr
     return Status(StatusCode::kConflict,
                   "keys are closed by " + fences.front().ToString() + ": finish or abort it first");
   }
-  return ClusterBackup(cluster, *copier, options, std::move(borders)).Run();
+  return ClusterBackup(cluster, *copier, options, std::move(borders), history.present).Run();
 }
 
 }  // namespace orrery::backup

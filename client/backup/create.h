@@ -18,7 +18,9 @@ struct CreateOptions {
 
 /// Backs up a running cluster, or goes on with its unfinished backup. If the cluster loses the state that is being
 /// copied, a later one is taken. After an error the backup is unfinished, and the same call resumes it. Errors: those
-/// of Copier::Open, of the repository and of Cluster; kConflict if a restore has closed keys of the scope. Suspends.
+/// of Copier::Open, of the repository and of Cluster; kConflict if a restore has closed keys of the scope;
+/// kCompacted if the cluster's history changes meanwhile; kNotFound if the only keyspace of the scope is deleted.
+/// Suspends.
 Result<Manifest> CreateBackup(Cluster& cluster, Repository& repository, const CreateOptions& options);
 
 }  // namespace orrery::backup

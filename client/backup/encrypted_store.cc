@@ -44,7 +44,7 @@ class EncryptedStore final : public ObjectStore {
     const std::string stored_name = WithDigestsPermuted(name, key, true);
     ORRERY_RETURN_IF_ERROR(below_->Put(stored_name, Bytes(kObjectMagic) + key.Seal(content, name, options_.entropy)));
     // Chunks count only through what is written after them.
-    Status readable = name.starts_with("data/") ? Status::Ok() : CheckRecordIsOf(key);
+    Status readable = name.starts_with("data/") ? Status::Ok() : CheckRecordIsOf(key, name);
     if (readable.code() == StatusCode::kCorruption) below_->Remove(stored_name).IgnoreError();
     return readable;
   }
@@ -80,6 +80,7 @@ class EncryptedStore final : public ObjectStore {
   }
 
   std::string Describe() const override { return below_->Describe(); }
+  bool is_encrypted() const override { return true; }
 
  private:
   /// Another writer may have created the record since this store was opened. kNotFound: there is none, and so no
@@ -98,12 +99,15 @@ class EncryptedStore final : public ObjectStore {
   }
 
   /// The location may have been emptied or replaced meanwhile, and nobody could read what is written now.
-  Status CheckRecordIsOf(const Key& key) {
+  /// Each finished backup writes the record again, so that it outlives the backup where objects are removed by age.
+  Status CheckRecordIsOf(const Key& key, std::string_view written) {
     const Result<Bytes> record = ReadKeyRecord(*below_);
     if (record.code() != StatusCode::kNotFound) {
       ORRERY_RETURN_IF_ERROR(record.status());
       ORRERY_ASSIGN_OR_RETURN(const encryption::KeyIds ids, encryption::ReadKeyIds(*record));
-      if (ids.data == key.Id()) return Status::Ok();
+      if (ids.data == key.Id()) {
+        return written.starts_with("manifests/") ? below_->Put(kKeyRecordName, *record) : Status::Ok();
+      }
     }
     return {StatusCode::kCorruption, fmt::format("{} of {} is gone or was replaced", kKeyRecordName, Describe())};
   }

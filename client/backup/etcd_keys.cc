@@ -56,6 +56,12 @@ Result<std::map<Bytes, Bytes>> ExportEtcdKeys(Cluster& cluster) {
   return keys;
 }
 
+Status SkipEtcdRevisions(Cluster& cluster) {
+  if (cluster.pd() == nullptr) return Status::Ok();
+  const Status skipped = cluster.pd()->Ask(PdAdminMethod::kSkipRevisions, Bytes(), cluster.Soon()).status();
+  return skipped.code() == StatusCode::kVersionMismatch ? Status::Ok() : skipped;
+}
+
 Status ImportEtcdKeys(Cluster& cluster, const std::map<Bytes, Bytes>& keys) {
   etcdcallpb::Call call;
   call.set_sender(cluster.NewId());

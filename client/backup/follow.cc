@@ -2,6 +2,10 @@
 
 #include <fmt/core.h>
 
+#include <set>
+#include <tuple>
+
+#include "client/backup/find_history.h"
 #include "client/backup/restorable.h"
 #include "client/feed/version_hold.h"
 #include "runtime/base/probe.h"
@@ -19,13 +23,10 @@ constexpr int kPollsPerInterval = 10;
 class Follower {
  public:
   Follower(Cluster& cluster, Repository& repository, const FollowOptions& options)
-      : cluster_(cluster),
-        runtime_(cluster.runtime()),
-        repository_(repository),
-        options_(options),
-        log_(repository, options.base.source, options.base.scope) {}
+      : cluster_(cluster), runtime_(cluster.runtime()), repository_(repository), options_(options) {}
 
   Status Run() {
+    ORRERY_RETURN_IF_ERROR(CheckKeyspace());
     ORRERY_ASSIGN_OR_RETURN(const bool resumes, Resume());
     if (!resumes) ORRERY_RETURN_IF_ERROR(BeginChain());
     Notice(fmt::format("following from {}, with the GC hold {}", MomentText(open_.from), Printable(open_.hold)));
@@ -39,24 +40,43 @@ class Follower {
     if (options_.base.notice) options_.base.notice(text);
   }
 
-  /// Only the hold shows that this is the very cluster whose changes are stored, and that it has all since.
+  ChangeLog Log() const { return {repository_, options_.base.source, options_.base.scope, history_}; }
+
+  Result<HistoryChoice> ChooseHistory() const {
+    return FindHistory(cluster_, repository_, options_.base.source, options_.base.scope);
+  }
+
+  /// In a cluster that was founded again, the number may be another tenant's.
+  Status CheckKeyspace() const {
+    if (options_.keyspace.empty()) return Status::Ok();
+    ORRERY_ASSIGN_OR_RETURN(auto names, cluster_.Keyspaces());
+    if (names[options_.scope.keyspace.value_or(Keyspace()).id] == options_.keyspace) return Status::Ok();
+    return {StatusCode::kWrongTarget, "keyspace " + Printable(options_.keyspace) +
+                                          " was deleted; if it has been created again, start the command again"};
+  }
+
   Result<bool> Resume() {
+    ORRERY_ASSIGN_OR_RETURN(const HistoryChoice choice, ChooseHistory());
+    history_ = choice.id;
     ORRERY_ASSIGN_OR_RETURN(const auto histories, OffLoop(runtime_, [&] { return LoadHistories(repository_); }));
-    const auto history = std::ranges::find_if(histories, [&](const History& one) { return one.log.id() == log_.id(); });
+    const std::string id = Log().id();
+    const auto history = std::ranges::find_if(histories, [&id](const History& one) { return one.log.id() == id; });
     if (history == histories.end() || history->intervals.empty()) return false;
     const IntervalName& last = *std::ranges::max_element(history->intervals, {}, &IntervalName::to);
     const auto base = std::find_if(history->bases.rbegin(), history->bases.rend(), [&](const BaseBackup& one) {
       const std::vector<IntervalName> chain = history->Chain(one, last.to);
       return (chain.empty() ? one.at : chain.back().to) >= last.to;
     });
-    const Result<Interval> interval = OffLoop(runtime_, [&] { return log_.Load(last); });
+    const Result<Interval> interval = OffLoop(runtime_, [&] { return Log().Load(last); });
     if (base == history->bases.rend() || interval.code() == StatusCode::kCorruption) {
       Notice("the stored changes are damaged, or lack their backup");
       return false;
     }
     ORRERY_RETURN_IF_ERROR(interval.status());
-    base_ = base->id;
+    base_ = *base;
+    previous_ = last;
     open_.from = last.to;
+    open_.era = interval->era;
     open_.hold = interval->hold;
     ORRERY_ASSIGN_OR_RETURN(const bool is_held, Hold().Covers(open_.from, cluster_.Soon()));
     if (is_held) {
@@ -75,8 +95,15 @@ class Follower {
     Notice("taking a backup first");
     ORRERY_ASSIGN_OR_RETURN(const auto lock,
                             options_.lock_location ? options_.lock_location() : std::unique_ptr<ObjectStore>());
-    ORRERY_ASSIGN_OR_RETURN(const Timestamp now, cluster_.Now());
     open_.hold = fmt::format("follow-{:016x}", cluster_.NewId());
+    previous_.reset();
+    Status status = TakeBase();
+    if (!status.ok()) Hold().Release(cluster_.Soon()).IgnoreError();  // The next attempt has its own.
+    return status;
+  }
+
+  Status TakeBase() {
+    ORRERY_ASSIGN_OR_RETURN(const Timestamp now, cluster_.Now());
     // As short as the backup's own hold, until an interval names it.
     const Duration ttl = options_.base.hold;
     ORRERY_RETURN_IF_ERROR(SetHold(now, ttl));
@@ -89,10 +116,11 @@ class Follower {
     ORRERY_ASSIGN_OR_RETURN(const Manifest base, CreateBackup(cluster_, repository_, options_.base));
     keeper.Reset();
     Notice("took backup " + base.id);
-    base_ = base.id;
+    history_ = base.history;
+    base_ = {.id = base.id, .at = base.at, .needs = base.Needs()};
     open_.from = base.at;
     ORRERY_RETURN_IF_ERROR(SetHold(base.at, options_.hold));  // A resumed backup may be older than `now`.
-    return Save(base.at);
+    return Save({.at = base.at, .era = base.era});
   }
 
   Status SetHold(Timestamp from, Duration ttl) const {
@@ -108,20 +136,39 @@ class Follower {
 
   /// Only as far as changes are durable.
   Status RaiseHold() {
+    if (options_.is_retry && !has_written_) return Status::Ok();
     ORRERY_RETURN_IF_ERROR(CheckHeld());
     return SetHold(open_.from, options_.hold);
   }
 
-  Status CheckBase() const {
+  /// Nothing that is stored now can be restored unless the backup and every interval since are still there.
+  Status CheckChain() const {
     ORRERY_ASSIGN_OR_RETURN(const auto names, OffLoop(runtime_, [&] { return repository_.List(); }));
-    if (std::ranges::find(names, base_, &BackupName::id) != names.end()) return Status::Ok();
-    return {StatusCode::kCompacted, "backup " + base_ + " was removed"};
+    if (!AreFinished({base_.id}, names) || !AreFinished(base_.needs, names)) {
+      return {StatusCode::kCompacted, "backup " + base_.id + ", or one that it needs, was removed"};
+    }
+    History history{.log = Log()};
+    ORRERY_ASSIGN_OR_RETURN(history.intervals, OffLoop(runtime_, [&] { return history.log.List(); }));
+    const std::vector<IntervalName> chain = history.Chain(base_, open_.from);
+    const Timestamp reached = chain.empty() ? base_.at : chain.back().to;
+    if (reached >= open_.from) return Status::Ok();
+    ORRERY_PROBE(runtime_.probes, "backup.chain_broken");
+    return {StatusCode::kCompacted, "the stored changes after " + MomentText(reached) + " are gone"};
+  }
+
+  /// Before each write. A directory whose mount has come or gone takes writes without an error.
+  Status CheckSameLocation() const {
+    if (!previous_) return Status::Ok();
+    Status found = OffLoop(runtime_, [&] { return Log().Load(*previous_).status(); });
+    if (found.code() != StatusCode::kCorruption) return found;
+    ORRERY_PROBE(runtime_.probes, "backup.location_changed");
+    return {StatusCode::kCompacted, std::string(found.message())};
   }
 
   Status Stream() {
     ChangeFeed feed(cluster_.regions(), cluster_.rpc(), *cluster_.pd(),
                     {.scope = options_.scope,
-                     .from = open_.from,
+                     .cursor = Moment{.at = open_.from, .era = open_.era},
                      .ordered = false,
                      .page_bytes = options_.base.job.request_bytes,
                      .poll = options_.interval / kPollsPerInterval,
@@ -134,15 +181,18 @@ class Follower {
     });
     for (Instant next_check = next_save + RaiseEvery();;) {
       if (runtime_.clock.Now() >= next_check) {
-        ORRERY_RETURN_IF_ERROR(CheckBase());
+        ORRERY_RETURN_IF_ERROR(CheckChain());
         next_check = runtime_.clock.Now() + RaiseEvery();
       }
       const Result<FeedBatch> batch = feed.Next(cluster_.Soon());
       if (batch.code() == StatusCode::kTimeout) {
         Notice(std::string(batch.status().message()));
+        // The cluster keeps it waiting, so the location is not to blame.
+        if (CheckHeld().ok()) SetHold(open_.from, options_.hold).IgnoreError();
         ORRERY_RETURN_IF_ERROR(pace.Moved(0));
         continue;
       }
+      if (batch.code() == StatusCode::kNotFound) ORRERY_RETURN_IF_ERROR(CheckKeyspace());
       ORRERY_RETURN_IF_ERROR(batch.status());
       uint64_t bytes = 0;
       for (const FeedEvent& event : batch->events) {
@@ -152,7 +202,7 @@ class Follower {
       // An unordered feed has delivered nothing beyond a checkpoint that it reports.
       if (batch->checkpoint != Timestamp() && runtime_.clock.Now() >= next_save) {
         next_save = runtime_.clock.Now() + options_.interval;
-        ORRERY_RETURN_IF_ERROR(Save(batch->checkpoint));
+        ORRERY_RETURN_IF_ERROR(Save(feed.cursor()));
       }
       ORRERY_RETURN_IF_ERROR(pace.Moved(bytes));
     }
@@ -160,8 +210,9 @@ class Follower {
 
   Status Add(const FeedEvent& event) {
     if (event.kind == FeedEvent::Kind::kReset && event.commit < event.erased_at) {
-      const TimeSpan span{.first = event.commit, .last = event.erased_at.Previous()};
-      if (open_.incomplete.empty() || open_.incomplete.back() != span) open_.incomplete.push_back(span);
+      const Keyspace keyspace = KeyspaceOfRow(event.row_key);
+      const bool is_within = event.end <= RowsOfKeyspace(KeyMode::kTransactional, keyspace).end;
+      erased_.emplace(event.commit, event.erased_at.Previous(), is_within ? keyspace.id : kKeyspaceMax);
     }
     AppendFeedEvent(event, block_);
     return block_.size() < options_.base.job.segment_bytes ? Status::Ok() : WriteBlock();
@@ -169,27 +220,51 @@ class Follower {
 
   Status WriteBlock() {
     if (block_.empty()) return Status::Ok();
-    ORRERY_ASSIGN_OR_RETURN(Chunk chunk, OffLoop(runtime_, [&] { return log_.WriteChunk(open_.from, block_); }));
+    ORRERY_RETURN_IF_ERROR(CheckSameLocation());
+    ORRERY_ASSIGN_OR_RETURN(Chunk chunk, OffLoop(runtime_, [&] { return Log().WriteChunk(open_.from, block_); }));
+    has_written_ = true;
     open_.chunks.push_back(std::move(chunk));
     block_.clear();
     return Status::Ok();
   }
 
-  Status Save(Timestamp to) {
-    ORRERY_RETURN_IF_ERROR(WriteBlock());
-    ORRERY_ASSIGN_OR_RETURN(open_.keyspaces, cluster_.Keyspaces());
+  /// Sets the keyspaces and the gaps of the open interval.
+  Status NameKeyspaces() {
+    ORRERY_ASSIGN_OR_RETURN(KeyspaceLives all, cluster_.KeyspaceLivesSince(open_.from));
     if (const std::optional<Keyspace>& only = options_.scope.keyspace) {
-      std::erase_if(open_.keyspaces, [id = only->id](const auto& keyspace) { return keyspace.first != id; });
+      std::erase_if(all.lives, [id = only->id](const KeyspaceLife& life) { return life.id != id; });
     }
+    for (const KeyspaceLife& life : all.lives) {
+      if (life.deleted == Timestamp()) open_.keyspaces[life.id] = life.name;
+      if (std::max(life.created, life.deleted) > open_.from) open_.changed_keyspaces.push_back(life);
+    }
+    for (const auto& [first, last, id] : std::exchange(erased_, {})) {
+      const auto life = std::ranges::find(all.lives, id, &KeyspaceLife::id);
+      open_.incomplete.push_back({.first = first, .last = last, .keyspace = life == all.lives.end() ? "" : life->name});
+    }
+    return Status::Ok();
+  }
+
+  Status Save(const Moment& to) {
+    ORRERY_RETURN_IF_ERROR(WriteBlock());
+    ORRERY_RETURN_IF_ERROR(NameKeyspaces());
     ORRERY_ASSIGN_OR_RETURN(open_.access, options_.base.with_access ? cluster_.ExportAccess() : Bytes());
     ORRERY_RETURN_IF_ERROR(CheckHeld());
-    open_.to = to;
-    ORRERY_RETURN_IF_ERROR(OffLoop(runtime_, [&] { return log_.Save(open_); }));
+    // The names and users must be of the same history as the changes.
+    ORRERY_RETURN_IF_ERROR(CheckMoment(*cluster_.pd(), {.at = to.at, .era = to.era}, cluster_.Soon()).status());
+    // While this follower was held up, another writer may have stored a moment that the cluster has abandoned since.
+    if (previous_ && to.era != open_.era) {
+      ORRERY_ASSIGN_OR_RETURN(const HistoryChoice choice, ChooseHistory());
+      if (choice.id != history_) return {StatusCode::kCompacted, "the cluster no longer continues the stored history"};
+    }
+    open_.to = to.at;
+    open_.era = to.era;
+    ORRERY_RETURN_IF_ERROR(CheckSameLocation());
+    ORRERY_ASSIGN_OR_RETURN(previous_, OffLoop(runtime_, [&] { return Log().Save(open_); }));
+    has_written_ = true;
     ORRERY_PROBE(runtime_.probes, "backup.interval_saved");
-    if (options_.saved && open_.from < to) options_.saved(to);
-    open_.from = to;
-    open_.chunks.clear();
-    open_.incomplete.clear();
+    if (options_.saved && open_.from < to.at) options_.saved(to.at);
+    open_ = {.from = to.at, .hold = open_.hold, .era = to.era};
     return Status::Ok();
   }
 
@@ -197,10 +272,14 @@ class Follower {
   Runtime& runtime_;
   Repository& repository_;
   const FollowOptions& options_;
-  ChangeLog log_;
-  std::string base_;  ///< A backup that the chain leads from.
-  Interval open_;     ///< Everything up to its `from` is durable.
-  Bytes block_;       ///< Its events that are in no chunk yet.
+  uint64_t history_ = 0;                  ///< As Manifest::history.
+  BaseBackup base_;                       ///< A backup that the chain leads from.
+  std::optional<IntervalName> previous_;  ///< The last stored interval of the chain.
+  Interval open_;                         ///< Everything up to its `from`, in its `era`, is durable.
+  Bytes block_;                           ///< Its events that are in no chunk yet.
+  /// Its gaps, each with the number of the only keyspace that is affected, or with one that no keyspace has.
+  std::set<std::tuple<Timestamp, Timestamp, uint32_t>> erased_;
+  bool has_written_ = false;
 };
 
 }  // namespace

@@ -63,6 +63,20 @@ TEST_CASE("backup format: etcd's keys follow the fields of format 1") {
   CHECK(DecodeManifest(expected).value() == manifest);
 }
 
+TEST_CASE("backup format: a history and an era make format 3, which ends with them") {
+  Manifest manifest = Example();
+  Bytes expected = EncodeManifest(manifest);
+  expected.resize(expected.size() - 4);
+  expected[8] = 3;
+  Encoder(expected).Varint(0).Fixed64(5).Fixed64(6).Fixed32(7);
+  Encoder(expected).Fixed32(Crc32c(expected));
+  manifest.history = 5;
+  manifest.era = 6;
+  manifest.keyspaces_below = 7;
+  CHECK(EncodeManifest(manifest) == expected);
+  CHECK(DecodeManifest(expected).value() == manifest);
+}
+
 TEST_CASE("backup format: every truncation and every flipped byte of a manifest is refused") {
   const Bytes whole = EncodeManifest(Example());
   for (size_t at = 0; at < whole.size(); ++at) {
@@ -82,7 +96,7 @@ TEST_CASE("backup format: a manifest cannot name an object outside of a backup")
 TEST_CASE("backup format: a later format is told from damage") {
   Bytes later = EncodeManifest(Example());
   later.resize(later.size() - 4);
-  later[8] = 3;
+  later[8] = 4;
   Encoder(later).Fixed32(Crc32c(later));
   CHECK(DecodeManifest(later).code() == StatusCode::kVersionMismatch);
 }

@@ -14,6 +14,7 @@ namespace {
 constexpr ByteView kManifestMagic = "ORRERYBK";
 constexpr uint8_t kFirstManifestVersion = 1;
 constexpr uint8_t kEtcdManifestVersion = 2;
+constexpr uint8_t kHistoryManifestVersion = 3;
 constexpr size_t kChecksumBytes = 4;
 
 Status DamagedManifest(std::string_view why) {
@@ -105,6 +106,17 @@ Status ValidateManifest(const Manifest& manifest) {
   return ValidateSegments(manifest.outdated);
 }
 
+/// The earliest that can hold it, so that earlier releases read what they can.
+uint8_t FormatOf(const Manifest& manifest) {
+  if (manifest.history != 0 || manifest.era != 0) return kHistoryManifestVersion;
+  return manifest.etcd_keys.empty() ? kFirstManifestVersion : kEtcdManifestVersion;
+}
+
+/// Empty for a backup of all keys.
+Bytes PartOf(const Manifest& manifest) {
+  return manifest.IsPartial() ? manifest.scope.front().begin : Bytes();
+}
+
 }  // namespace
 
 Digest Digest::Of(ByteView bytes) {
@@ -126,6 +138,18 @@ std::string Manifest::Subject() const {
   return whole + (keyspaces.size() == 1 ? ", keyspace " + Printable(keyspaces.begin()->second) : ", some keys");
 }
 
+bool Manifest::HasSameKeysAs(const Manifest& other) const {
+  return kind == other.kind && source == other.source && PartOf(*this) == PartOf(other);
+}
+
+std::string Manifest::HistoryKey() const {
+  return fmt::format("{:016x} {} {}", history, Subject(), PartOf(*this));
+}
+
+uint32_t Manifest::KeyspacesBelow() const {
+  return std::max(keyspaces_below, (keyspaces.empty() ? 0 : keyspaces.rbegin()->first) + 1);
+}
+
 std::set<std::string> Manifest::Needs() const {
   std::set<std::string> others;
   for (const std::vector<Segment>* list : {&segments, &outdated}) {
@@ -140,7 +164,7 @@ std::set<std::string> Manifest::Needs() const {
 Bytes EncodeManifest(const Manifest& manifest) {
   Bytes bytes;
   Encoder out(bytes);
-  const uint8_t version = manifest.etcd_keys.empty() ? kFirstManifestVersion : kEtcdManifestVersion;
+  const uint8_t version = FormatOf(manifest);
   out.Raw(kManifestMagic).Fixed8(version).LengthPrefixed(manifest.id).LengthPrefixed(manifest.parent);
   out.Fixed8(static_cast<uint8_t>(manifest.kind)).LengthPrefixed(manifest.source).Fixed8(manifest.raw_per_key ? 1 : 0);
   out.Varint(manifest.taken_ms).Varint(manifest.at.value());
@@ -152,8 +176,11 @@ Bytes EncodeManifest(const Manifest& manifest) {
   out.Varint(manifest.saved_ms).Fixed64(manifest.cut);
   Put(manifest.pins, out);
   Put(manifest.outdated, out);
-  if (version == kEtcdManifestVersion) out.Varint(manifest.etcd_keys.size());
+  if (version >= kEtcdManifestVersion) out.Varint(manifest.etcd_keys.size());
   for (const auto& [key, value] : manifest.etcd_keys) out.LengthPrefixed(key).LengthPrefixed(value);
+  if (version == kHistoryManifestVersion) {
+    out.Fixed64(manifest.history).Fixed64(manifest.era).Fixed32(manifest.keyspaces_below);
+  }
   out.Fixed32(Crc32c(bytes));
   return bytes;
 }
@@ -167,10 +194,10 @@ Result<Manifest> DecodeManifest(ByteView bytes) {
   }
   Decoder in(body.substr(kManifestMagic.size()));
   const uint8_t version = in.Fixed8();
-  if (version != kFirstManifestVersion && version != kEtcdManifestVersion) {
+  if (version < kFirstManifestVersion || version > kHistoryManifestVersion) {
     return Status(
         StatusCode::kVersionMismatch,
-        fmt::format("the manifest has format {}, and this release reads 1 to {}", version, kEtcdManifestVersion));
+        fmt::format("the manifest has format {}, and this release reads 1 to {}", version, kHistoryManifestVersion));
   }
   Manifest manifest;
   manifest.id = in.LengthPrefixed();
@@ -191,12 +218,17 @@ Result<Manifest> DecodeManifest(ByteView bytes) {
   manifest.cut = in.Fixed64();
   Take(in, manifest.pins);
   Take(in, manifest.outdated);
-  for (uint64_t left = version == kEtcdManifestVersion ? in.Varint() : 0; left > 0 && in.ok(); --left) {
+  for (uint64_t left = version >= kEtcdManifestVersion ? in.Varint() : 0; left > 0 && in.ok(); --left) {
     Bytes key(in.LengthPrefixed());
     manifest.etcd_keys[std::move(key)] = in.LengthPrefixed();
   }
+  if (version == kHistoryManifestVersion) {
+    manifest.history = in.Fixed64();
+    manifest.era = in.Fixed64();
+    manifest.keyspaces_below = in.Fixed32();
+  }
   ORRERY_RETURN_IF_ERROR(in.Finish("the manifest"));
-  if (version == kEtcdManifestVersion && manifest.etcd_keys.empty()) return DamagedManifest("lacks etcd's keys");
+  if (version != FormatOf(manifest)) return DamagedManifest("lacks the fields of its format");
   ORRERY_RETURN_IF_ERROR(ValidateManifest(manifest));
   return manifest;
 }

@@ -78,6 +78,11 @@ struct Manifest {
   /// Unfinished: when it was saved. Finished: by when it had read all rows, in the cluster's time; 0: not known.
   uint64_t saved_ms = 0;
 
+  // If either of the first two is set, the manifest has format 3.
+  uint64_t history = 0;          ///< As FindHistory has chosen it.
+  uint64_t era = 0;              ///< With `at` it makes a Moment.
+  uint32_t keyspaces_below = 0;  ///< As KeyspaceLives::numbers_below. Zero: not known.
+
   // Only while it is unfinished. Then `segments` are those done so far, the empty ones included.
   uint64_t cut = 0;
   std::vector<PinnedRange> pins;
@@ -87,6 +92,12 @@ struct Manifest {
   std::string Subject() const;
   /// Whether it holds less than its source.
   bool IsPartial() const;
+  /// Whether both are of the same source, and of all its keys or of the keyspace with the same number.
+  bool HasSameKeysAs(const Manifest& other) const;
+  /// Equal for the backups that show one subject in one history. Those of a keyspace that was created again differ.
+  std::string HistoryKey() const;
+  /// Smaller numbers that have no name in `keyspaces` are those of deleted keyspaces.
+  uint32_t KeyspacesBelow() const;
   /// The other backups whose chunks it uses.
   std::set<std::string> Needs() const;
   friend bool operator==(const Manifest&, const Manifest&) = default;

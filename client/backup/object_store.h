@@ -34,6 +34,8 @@ class ObjectStore {
   virtual Status Remove(std::string_view name) = 0;
   /// The location, for messages. Holds no credentials.
   virtual std::string Describe() const = 0;
+  /// Whether objects are encrypted and authenticated.
+  virtual bool is_encrypted() const { return false; }
 };
 
 }  // namespace orrery::backup

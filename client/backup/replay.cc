@@ -156,6 +156,20 @@ class SegmentFolder {
   size_t buffered_bytes_ = 0;
 };
 
+/// Sets the names as of manifest.at, from an interval that ends near it.
+void TakeKeyspaces(const Interval& interval, Manifest& manifest) {
+  // Format 1 does not say when keyspaces came and went. Those of both ends are kept, and the later one gets a name.
+  if (interval.era != 0 || interval.to <= manifest.at) manifest.keyspaces.clear();
+  for (const auto& [id, name] : interval.keyspaces) {
+    std::erase_if(manifest.keyspaces, [&taken = name](const auto& keyspace) { return keyspace.second == taken; });
+    manifest.keyspaces[id] = name;
+  }
+  for (const KeyspaceLife& life : interval.changed_keyspaces) {
+    manifest.keyspaces.erase(life.id);
+    if (life.Includes(manifest.at)) manifest.keyspaces[life.id] = life.name;
+  }
+}
+
 /// Reads the intervals for their chunks, and takes from them the keyspaces and users as of manifest.at.
 Result<std::vector<Chunk>> LoadChain(Runtime& runtime, const History& history, const std::vector<IntervalName>& chain,
                                      const JobOptions& options, Manifest& manifest) {
@@ -168,16 +182,10 @@ Result<std::vector<Chunk>> LoadChain(Runtime& runtime, const History& history, c
     return Status::Ok();
   };
   ORRERY_RETURN_IF_ERROR(ForEachIndex(runtime, chain.size(), options.concurrency, load));
+  manifest.keyspaces_below = manifest.KeyspacesBelow();
   for (auto& [index, interval] : last_two) {
-    if (interval.to <= manifest.at) {
-      manifest.access = std::move(interval.access);
-      if (!manifest.IsPartial()) manifest.keyspaces.clear();
-    }
-    // One that was created during the last interval may have rows. Its name may still be that of a deleted one.
-    for (auto& [id, name] : interval.keyspaces) {
-      const auto has_name = [&wanted = name](const auto& keyspace) { return keyspace.second == wanted; };
-      if (std::ranges::none_of(manifest.keyspaces, has_name)) manifest.keyspaces[id] = std::move(name);
-    }
+    if (interval.to <= manifest.at) manifest.access = std::move(interval.access);
+    if (!manifest.IsPartial()) TakeKeyspaces(interval, manifest);
   }
   std::vector<Chunk> chunks;
   for (std::vector<Chunk>& some : by_interval) std::ranges::move(some, std::back_inserter(chunks));

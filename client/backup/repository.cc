@@ -6,6 +6,8 @@
 #include <algorithm>
 
 #include "client/backup/layers.h"
+#include "client/backup/verify.h"
+#include "runtime/base/utc_text.h"
 
 namespace orrery::backup {
 namespace {
@@ -33,6 +35,11 @@ Status DamagedChunk(const Chunk& chunk, std::string_view why) {
 
 }  // namespace
 
+bool AreFinished(const std::set<std::string>& ids, const std::vector<BackupName>& names) {
+  const auto is_wanted = [&ids](const BackupName& name) { return name.finished && ids.contains(name.id); };
+  return static_cast<size_t>(std::ranges::count_if(names, is_wanted)) == ids.size();
+}
+
 Result<std::vector<BackupName>> Repository::List() {
   std::map<std::string, bool> found;
   for (const bool finished : {false, true}) {
@@ -57,19 +64,49 @@ Result<Manifest> Repository::Load(const BackupName& name) {
 }
 
 Result<Manifest> Repository::LoadFinished(const std::string& id) {
+  if (id.empty()) {
+    ORRERY_ASSIGN_OR_RETURN(Manifest newest, LoadNewest());
+    ORRERY_RETURN_IF_ERROR(CheckOneHistory(newest.Subject()));
+    return newest;
+  }
   ORRERY_ASSIGN_OR_RETURN(const std::vector<BackupName> names, List());
-  const auto found = std::find_if(names.rbegin(), names.rend(),
-                                  [&id](const BackupName& name) { return id.empty() ? name.finished : name.id == id; });
-  if (found != names.rend() && found->finished) {
-    ORRERY_ASSIGN_OR_RETURN(Manifest manifest, Load(*found));
-    if (id.empty()) ORRERY_RETURN_IF_ERROR(CheckOneSubject(names, manifest));
-    return manifest;
+  const auto found = std::ranges::find(names, id, &BackupName::id);
+  if (found == names.end()) return Status(StatusCode::kNotFound, Describe() + " holds no backup " + Printable(id));
+  if (found->finished) return Load(*found);
+  return Status(StatusCode::kNotFound, "backup " + id + " is unfinished: `orrery backup create` resumes it");
+}
+
+Result<Manifest> Repository::LoadNewest() {
+  ORRERY_ASSIGN_OR_RETURN(const std::vector<BackupName> names, List());
+  const auto found = std::find_if(names.rbegin(), names.rend(), [](const BackupName& name) { return name.finished; });
+  if (found == names.rend()) {
+    return Status(StatusCode::kNotFound,
+                  Describe() + (names.empty() ? " holds no backup" : " holds no finished backup"));
   }
-  if (found != names.rend()) {
-    return Status(StatusCode::kNotFound, "backup " + id + " is unfinished: `orrery backup create` resumes it");
+  ORRERY_ASSIGN_OR_RETURN(Manifest manifest, Load(*found));
+  ORRERY_RETURN_IF_ERROR(CheckOneSubject(names, manifest));
+  return manifest;
+}
+
+Status Repository::CheckOneHistory(const std::string& subject) {
+  ORRERY_ASSIGN_OR_RETURN(const std::vector<BackupName> names, List());
+  std::set<std::string> histories;
+  std::string newest;
+  for (auto name = names.rbegin(); name != names.rend(); ++name) {
+    if (!name->finished) continue;
+    const Result<Manifest> manifest = Load(*name);
+    if (manifest.code() == StatusCode::kCorruption || manifest.code() == StatusCode::kVersionMismatch) continue;
+    ORRERY_RETURN_IF_ERROR(manifest.status());
+    if (manifest->Subject() != subject || !histories.insert(manifest->HistoryKey()).second) continue;
+    newest += fmt::format("{}{} (as of {}, {} rows)", newest.empty() ? "" : ", ", name->id, UtcText(manifest->taken_ms),
+                          SizesOf(*manifest).rows);
   }
-  if (!id.empty()) return Status(StatusCode::kNotFound, Describe() + " holds no backup " + Printable(id));
-  return Status(StatusCode::kNotFound, Describe() + (names.empty() ? " holds no backup" : " holds no finished backup"));
+  if (histories.size() <= 1) return Status::Ok();
+  return {
+      StatusCode::kInvalidArgument,
+      fmt::format("{} holds {} histories of {}, which was created again, recovered or put back to an earlier state. "
+                  "Their newest backups are {}: choose a history by naming one of its backups with --backup",
+                  Describe(), histories.size(), subject, newest)};
 }
 
 Status Repository::CheckOneSubject(const std::vector<BackupName>& names, const Manifest& newest) {
@@ -215,8 +252,7 @@ Status Repository::CheckPresent(const Manifest& manifest) {
   ORRERY_ASSIGN_OR_RETURN(const std::vector<BackupName> names, List());
   std::set<std::string> backups = manifest.Needs();
   for (const std::string& id : backups) {
-    const auto is_it = [&id](const BackupName& name) { return name.finished && name.id == id; };
-    if (std::any_of(names.begin(), names.end(), is_it)) continue;
+    if (AreFinished({id}, names)) continue;
     return {StatusCode::kCorruption,
             fmt::format("backup {} needs its parent backup {}, which is missing from {}", manifest.id, id, Describe())};
   }

@@ -16,6 +16,9 @@ struct BackupName {
   bool finished = false;
 };
 
+/// Whether each of `ids` is a finished backup among `names`.
+bool AreFinished(const std::set<std::string>& ids, const std::vector<BackupName>& names);
+
 /// The backups at one location:
 ///
 ///   manifests/ID          written last: the backup is whole
@@ -34,8 +37,12 @@ class Repository {
   /// kNotFound; kCorruption and kVersionMismatch as DecodeManifest.
   Result<Manifest> Load(const BackupName& name);
   /// A finished backup; the newest if `id` is empty. kNotFound says what there is instead. kInvalidArgument: `id` is
-  /// empty, and the backups are not all of the same data.
+  /// empty, and the backups are not all of the same data and history.
   Result<Manifest> LoadFinished(const std::string& id);
+  /// As LoadFinished without an id, but of whichever history.
+  Result<Manifest> LoadNewest();
+  /// kInvalidArgument lists the histories of `subject` (Manifest::Subject), if there are several.
+  Status CheckOneHistory(const std::string& subject);
   Status SaveUnfinished(const Manifest& manifest);
   Status SaveFinished(const Manifest& manifest);
   /// Removes a backup, finished or not. kNotFound; kConflict names a backup that needs it. May be repeated.

@@ -13,10 +13,15 @@ Status LoadIntervals(History& history) {
   ORRERY_ASSIGN_OR_RETURN(history.intervals, history.log.List());
   for (const IntervalName& name : history.intervals) {
     if (!name.is_incomplete) continue;
-    ORRERY_ASSIGN_OR_RETURN(const Interval interval, history.log.Load(name));
-    history.incomplete.insert(history.incomplete.end(), interval.incomplete.begin(), interval.incomplete.end());
+    const Result<Interval> interval = history.log.Load(name);
+    if (interval.code() == StatusCode::kCorruption) {
+      history.incomplete.push_back({.first = name.from.Next(), .last = name.to});
+      continue;
+    }
+    ORRERY_RETURN_IF_ERROR(interval.status());
+    history.incomplete.insert(history.incomplete.end(), interval->incomplete.begin(), interval->incomplete.end());
   }
-  std::ranges::sort(history.incomplete, {}, &TimeSpan::first);
+  std::ranges::stable_sort(history.incomplete, {}, &Gap::first);
   return Status::Ok();
 }
 
@@ -24,7 +29,19 @@ bool IsWithin(Timestamp at, const std::vector<TimeSpan>& spans) {
   return std::ranges::any_of(spans, [at](const TimeSpan& span) { return span.first <= at && at <= span.last; });
 }
 
+std::string CauseOfGap(Timestamp at, const std::vector<Gap>& gaps) {
+  const auto gap = std::ranges::find_if(gaps, [at](const Gap& one) { return one.first <= at && at <= one.last; });
+  if (gap == gaps.end()) return "for which no changes are stored";
+  std::string cause = "whose history a range deletion has erased";
+  if (!gap->keyspace.empty()) cause += " in keyspace " + Printable(gap->keyspace) + " (--keyspace restores others)";
+  return cause;
+}
+
 }  // namespace
+
+void History::LimitTo(const std::string& keyspace) {
+  std::erase_if(incomplete, [&keyspace](const Gap& gap) { return !gap.keyspace.empty() && gap.keyspace != keyspace; });
+}
 
 std::vector<IntervalName> History::Chain(const BaseBackup& base, Timestamp to) const {
   std::vector<IntervalName> chain;
@@ -54,7 +71,7 @@ std::vector<TimeSpan> History::Restorable(const std::string& only) const {
   };
   for (TimeSpan rest : covered) {
     if (!spans.empty()) rest.first = std::max(rest.first, spans.back().last);
-    for (const TimeSpan& gap : incomplete) {
+    for (const Gap& gap : incomplete) {
       if (gap.last < rest.first || gap.first > rest.last) continue;
       add(rest.first, gap.first.Previous());
       rest.first = gap.last.Next();
@@ -68,20 +85,33 @@ Result<BaseBackup> History::BaseFor(Timestamp to, const std::string& only) const
   for (auto base = bases.rbegin(); base != bases.rend(); ++base) {
     if ((only.empty() || base->id == only) && IsWithin(to, Restorable(base->id))) return *base;
   }
-  const std::vector<TimeSpan> spans = Restorable(only);
+  const std::vector<TimeSpan> spans = InWholeMilliseconds(Restorable(only));
   const auto later = std::ranges::find_if(spans, [to](const TimeSpan& span) { return span.first > to; });
   std::string why = "no changes follow " + (only.empty() ? "its backups" : "backup " + Printable(only)) +
                     ": see `orrery backup follow`";
   if (later != spans.end() && later != spans.begin()) {
-    why = fmt::format(
-        "it lies in a gap, {}; the nearest moments are {} and {}",
-        IsWithin(to, incomplete) ? "whose history a range deletion has erased" : "for which no changes are stored",
-        MomentText(later[-1].last), MomentText(later->first));
+    why = fmt::format("it lies in a gap, {}; the nearest moments are {} and {}", CauseOfGap(to, incomplete),
+                      MomentText(later[-1].last), MomentText(later->first));
   } else if (!spans.empty()) {
     why = later == spans.end() ? "the latest moment is " + MomentText(spans.back().last)
                                : "the earliest moment is " + MomentText(later->first);
   }
   return Status(StatusCode::kNotFound, fmt::format("{} cannot be restored to {}: {}", subject, MomentText(to), why));
+}
+
+std::set<std::string> History::BasesNeededFrom(Timestamp from) const {
+  std::set<std::string> ids;
+  bool is_reached = false;
+  for (auto base = bases.rbegin(); base != bases.rend(); ++base) {
+    if (base->whole_at > from) {
+      ids.insert(base->id);  // It may have begun long before `from`.
+    } else if (!is_reached) {
+      const std::vector<IntervalName> chain = Chain(*base, from);
+      is_reached = !chain.empty() && chain.back().to >= from;
+      if (is_reached) ids.insert(base->id);
+    }
+  }
+  return ids;
 }
 
 Status History::CheckContiguous() const {
@@ -105,11 +135,15 @@ Result<std::vector<History>> LoadHistories(Repository& repository) {
     if (manifest.code() == StatusCode::kCorruption || manifest.code() == StatusCode::kVersionMismatch) continue;
     ORRERY_RETURN_IF_ERROR(manifest.status());
     if (manifest->kind != SourceKind::kCluster || manifest->saved_ms == 0) continue;
-    const ChangeLog log(repository, manifest->source, manifest->scope);
+    if (!AreFinished(manifest->Needs(), names)) continue;
+    const ChangeLog log(repository, manifest->source, manifest->scope, manifest->history);
     const auto known = std::ranges::find_if(histories, [&](const History& one) { return one.log.id() == log.id(); });
     History& history =
         known != histories.end() ? *known : histories.emplace_back(History{.log = log, .subject = manifest->Subject()});
-    history.bases.push_back({.id = name.id, .at = manifest->at, .whole_at = MakeTimestamp(manifest->saved_ms, 0)});
+    history.bases.push_back({.id = name.id,
+                             .at = manifest->at,
+                             .whole_at = MakeTimestamp(manifest->saved_ms, 0),
+                             .needs = manifest->Needs()});
   }
   for (History& history : histories) {
     std::ranges::stable_sort(history.bases, {}, &BaseBackup::at);
@@ -137,6 +171,15 @@ Result<uint64_t> VerifyChanges(Runtime& runtime, Repository& repository, const H
   };
   ORRERY_RETURN_IF_ERROR(ForEachIndex(runtime, chain.size(), options.concurrency, read));
   return bytes;
+}
+
+std::vector<TimeSpan> InWholeMilliseconds(std::vector<TimeSpan> spans) {
+  for (TimeSpan& span : spans) {
+    span.first = MakeTimestamp(PhysicalMs(span.first) + (Logical(span.first) == 0 ? 0 : 1), 0);
+    span.last = MakeTimestamp(PhysicalMs(span.last), 0);
+  }
+  std::erase_if(spans, [](const TimeSpan& span) { return span.first > span.last; });
+  return spans;
 }
 
 std::string MomentText(Timestamp timestamp) {

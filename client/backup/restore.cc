@@ -10,8 +10,10 @@
 #include "api/raw_family.h"
 #include "client/backup/etcd_keys.h"
 #include "client/backup/fence_job.h"
+#include "client/backup/keyspace_map.h"
 #include "client/backup/spread.h"
 #include "client/backup/verify.h"
+#include "client/history_witness.h"
 #include "client/pd_client.h"
 #include "runtime/base/probe.h"
 
@@ -41,6 +43,7 @@ class Restoration {
   Result<RestoreReport> Run() {
     ORRERY_RETURN_IF_ERROR(CheckFits());
     ORRERY_RETURN_IF_ERROR(cluster_.CheckUpgraded(RestoresEtcdKeys() ? kEtcdClusterVersion : kFenceClusterVersion));
+    ORRERY_RETURN_IF_ERROR(witness_.Confirm(cluster_.Soon()));
     ORRERY_ASSIGN_OR_RETURN(const std::optional<Fence> unfinished, FindUnfinished());
     report_.resumed = unfinished.has_value();
     if (!unfinished) ORRERY_RETURN_IF_ERROR(CheckLooksEmpty());
@@ -120,7 +123,9 @@ class Restoration {
     Status status = job.BeginFilling(manifest_.at, options_.advances_time);
     bool is_final = status.code() == StatusCode::kAlreadyExists || status.code() == StatusCode::kConflict;
     if (status.ok()) status = Fill(job.fence());
+    if (status.ok()) status = witness_.Confirm(cluster_.Soon());
     // Last, because an abort does not undo them.
+    if (status.ok() && options_.with_access) status = SkipEtcdRevisions(cluster_);
     if (status.ok() && RestoresEtcdKeys()) status = ImportEtcdKeys(cluster_, manifest_.etcd_keys);
     if (status.ok() && RestoresAccess()) status = RestoreAccess();
     if (status.ok()) return status;
@@ -134,7 +139,9 @@ class Restoration {
   }
 
   Status Fill(const Fence& fence) {
-    ORRERY_RETURN_IF_ERROR(MapKeyspaces());
+    if (!options_.only) {
+      ORRERY_ASSIGN_OR_RETURN(keyspaces_, KeyspaceMap::ByName(cluster_, repository_, manifest_));
+    }
     now_ms_ = cluster_.pd() == nullptr ? WallMs(runtime_) : PhysicalMs(fence.commit);
     std::vector<const Segment*> segments;
     uint64_t total_bytes = 0;
@@ -159,25 +166,6 @@ class Restoration {
     return Status::Ok();
   }
 
-  Status MapKeyspaces() {
-    if (options_.only) return Status::Ok();
-    ORRERY_ASSIGN_OR_RETURN(target_keyspaces_, cluster_.Keyspaces());
-    std::map<std::string, uint32_t> ids;
-    for (const auto& [id, name] : target_keyspaces_) ids[name] = id;
-    for (const auto& [id, name] : manifest_.keyspaces) {
-      if (!ids.contains(name) && cluster_.pd() != nullptr) {
-        const Bytes request = EncodePd(KeyspaceOverview{.name = name});
-        const Status created = cluster_.pd()->Ask(PdAdminMethod::kCreateKeyspace, request, cluster_.Soon()).status();
-        if (created.code() != StatusCode::kAlreadyExists) ORRERY_RETURN_IF_ERROR(created);
-        ORRERY_ASSIGN_OR_RETURN(target_keyspaces_, cluster_.Keyspaces());
-        for (const auto& [new_id, new_name] : target_keyspaces_) ids[new_name] = new_id;
-      }
-      if (!ids.contains(name)) return Unfit("keyspace " + Printable(name) + " could not be created");
-      keyspace_ids_[id] = ids[name];
-    }
-    return Status::Ok();
-  }
-
   bool IsWanted(const Segment& segment) const {
     if (!options_.only) return true;
     const std::vector<KeySpan> scope = ScopeOf(options_.only, true);
@@ -188,19 +176,7 @@ class Restoration {
   /// Turns a row key of the backup into that of the cluster. False: the row is not restored.
   Result<bool> MapKey(Bytes& key) const {
     if (key.size() < kRowPrefixBytes) return Unfit("the backup has a malformed key");
-    uint32_t id = 0;
-    for (size_t i = 1; i < kRowPrefixBytes; ++i) id = id << 8 | static_cast<uint8_t>(key[i]);
-    if (options_.only) {
-      if (id != options_.only->id) return false;
-      id = options_.into.id;
-    } else if (const auto mapped = keyspace_ids_.find(id); mapped != keyspace_ids_.end()) {
-      id = mapped->second;
-    } else if (const auto taken = target_keyspaces_.find(id); taken != target_keyspaces_.end()) {
-      return Unfit(fmt::format("the backup has data in keyspace {}, which has no name there, but is {} in the cluster",
-                               id, Printable(taken->second)));
-    }
-    for (size_t i = kRowPrefixBytes - 1; i > 0; --i, id >>= 8) key[i] = static_cast<char>(id);
-    return TargetOf(key) != nullptr;
+    return keyspaces_.Apply(key) && TargetOf(key) != nullptr;
   }
 
   const KeySpan* TargetOf(ByteView key) const {
@@ -272,6 +248,7 @@ class Restoration {
     for (ByteView rest = *rows; !rest.empty();) {
       ORRERY_ASSIGN_OR_RETURN(const size_t taken, SendFirstRows(rest, fence.job, pace.request_bytes()));
       rest.remove_prefix(taken);
+      ORRERY_RETURN_IF_ERROR(witness_.Glance(runtime_.clock, cluster_.Soon()));
       ORRERY_RETURN_IF_ERROR(pace.Moved(taken));
     }
     return Status::Ok();
@@ -334,8 +311,9 @@ class Restoration {
   Repository& repository_;
   const Manifest& manifest_;
   const RestoreOptions& options_;
-  std::map<uint32_t, std::string> target_keyspaces_;
-  std::map<uint32_t, uint32_t> keyspace_ids_;  ///< From the backup's to the cluster's.
+  KeyspaceMap keyspaces_{options_.only.value_or(Keyspace()), options_.into};
+  /// Directories that are put back during the job take acknowledged rows with them, and may keep its fence.
+  HistoryWitness witness_{cluster_.pd(), {}};
   uint64_t now_ms_ = 0;
   bool has_read_failed_ = false;
   RestoreReport report_;

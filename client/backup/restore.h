@@ -16,8 +16,7 @@ struct RestoreOptions {
   /// The ranges of the cluster that must be empty, and are closed meanwhile; see ScopeOf. Rows that would land outside
   /// of them are left out.
   std::vector<KeySpan> target;
-  /// Only this keyspace of the backup, into `into`. Without it all, each into the keyspace of the same name, which is
-  /// created if it is missing.
+  /// Only this keyspace of the backup, into `into`. Without it all, as KeyspaceMap::ByName says.
   std::optional<Keyspace> only = {};
   Keyspace into = {};
   bool with_access = false;                    ///< Also restore users, roles and etcd's keys.

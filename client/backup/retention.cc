@@ -8,6 +8,7 @@ BackupSummary SummaryOf(const Manifest& manifest, bool finished) {
   BackupSummary summary{.id = manifest.id,
                         .finished = finished,
                         .subject = manifest.Subject(),
+                        .history = manifest.HistoryKey(),
                         .taken_ms = manifest.taken_ms,
                         .needs = manifest.Needs()};
   // An unfinished one may yet come to use its parent's chunks.
@@ -17,14 +18,15 @@ BackupSummary SummaryOf(const Manifest& manifest, bool finished) {
 
 std::vector<std::string> ExpiredBackups(std::span<const BackupSummary> backups, const Retention& retention) {
   std::vector<std::string> expired;
-  std::set<std::string> needed;
-  std::map<std::string, uint32_t> later_finished;  // By subject. An entry: there is a later backup.
+  std::set<std::string> needed = retention.ids;
+  std::set<std::string> later_subjects;
+  std::map<std::string, uint32_t> later_finished;  // By history.
   for (auto backup = backups.rbegin(); backup != backups.rend(); ++backup) {
-    const auto [later, is_latest] = later_finished.try_emplace(backup->subject);
-    const bool is_wanted =
-        backup->finished ? later->second < std::max(retention.newest, 1U) || backup->taken_ms >= retention.taken_from_ms
-                         : is_latest;
-    later->second += backup->finished ? 1 : 0;
+    bool is_wanted = later_subjects.insert(backup->subject).second;
+    if (backup->finished) {
+      is_wanted = later_finished[backup->history]++ < std::max(retention.newest, 1U) ||
+                  backup->taken_ms >= retention.taken_from_ms;
+    }
     if (is_wanted || needed.contains(backup->id)) {
       needed.insert(backup->needs.begin(), backup->needs.end());
     } else {

@@ -7,10 +7,11 @@
 
 namespace orrery::backup {
 
-/// Which finished backups of each subject (Manifest::Subject) are kept. The newest always is.
+/// Which finished backups of each history (Manifest::HistoryKey) are kept. The newest always is.
 struct Retention {
   uint32_t newest = 1;                  ///< So many of the latest,
-  uint64_t taken_from_ms = UINT64_MAX;  ///< and those of this time since 1970 or later.
+  uint64_t taken_from_ms = UINT64_MAX;  ///< those of this time since 1970 or later,
+  std::set<std::string> ids = {};       ///< and these.
 };
 
 /// What retention needs to know of a backup.
@@ -18,6 +19,7 @@ struct BackupSummary {
   std::string id;
   bool finished = false;
   std::string subject;
+  std::string history;  ///< As Manifest::HistoryKey.
   uint64_t taken_ms = 0;
   std::set<std::string> needs = {};  ///< Older backups.
 };

@@ -26,7 +26,7 @@ struct StoredChanges {
 
   MemoryObjectStore store;
   Repository repository{store};
-  History history{.log = ChangeLog(repository, "7", {{"x", "y"}}), .subject = "cluster 7"};
+  History history{.log = ChangeLog(repository, "7", {{"x", "y"}}, 0), .subject = "cluster 7"};
 };
 
 TEST_CASE("Stored changes: format 1 stays as it is") {
@@ -42,7 +42,7 @@ TEST_CASE("Stored changes: format 1 stays as it is") {
   CHECK(DecodeInterval(bytes).value() == interval);
   for (size_t size = 0; size < bytes.size(); ++size)
     CHECK(DecodeInterval(bytes.substr(0, size)).code() == StatusCode::kCorruption);
-  CHECK(DecodeInterval("ORRERYCH\x02").code() == StatusCode::kVersionMismatch);
+  CHECK(DecodeInterval("ORRERYCH\x03").code() == StatusCode::kVersionMismatch);
 
   Bytes block;
   AppendFeedEvent({.kind = FeedEvent::Kind::kReset, .row_key = "a", .commit = Timestamp(1), .end = "b"}, block);
@@ -55,6 +55,46 @@ TEST_CASE("Stored changes: format 1 stays as it is") {
   CHECK(DecodeFeedEvents(block)->size() == 3);
   CHECK(DecodeFeedEvents(block + "\x03\x01\x01k").code() == StatusCode::kCorruption);
   CHECK(StoredChanges().history.log.id() == "b0f6285e500254fd");
+}
+
+TEST_CASE("Stored changes: format 2 adds the era, the keyspaces of gaps, and those that came or went") {
+  const Interval interval{.from = Timestamp(5),
+                          .to = Timestamp(6),
+                          .incomplete = {{Timestamp(6), Timestamp(7), "g"}},
+                          .era = 9,
+                          .changed_keyspaces = {{2, "k", Timestamp(3), Timestamp(8)}}};
+  const Bytes bytes = EncodeInterval(interval);
+  CHECK(Hex(bytes) == "4f5252455259434802050600000000010607090000000000000001670102000000016b0308");
+  CHECK(DecodeInterval(bytes).value() == interval);
+  for (size_t size = 0; size < bytes.size(); ++size)
+    CHECK(DecodeInterval(bytes.substr(0, size)).code() == StatusCode::kCorruption);
+}
+
+TEST_CASE("Stored changes: a gap counts only for its own keyspace, and listed moments are whole milliseconds") {
+  StoredChanges stored;
+  stored.AddBase("first", 10, 10);
+  stored.Save(10, 40);
+  History& history = stored.history;
+  history.incomplete = {{AtMinute(20), AtMinute(21), "scratch"}, {AtMinute(30), AtMinute(31)}};
+  CHECK(history.BaseFor(AtMinute(20)).code() == StatusCode::kNotFound);
+  history.LimitTo("shop");
+  CHECK(history.BaseFor(AtMinute(20)).ok());
+  const uint64_t first_ms = PhysicalMs(AtMinute(30));
+  CHECK(InWholeMilliseconds(history.Restorable()) ==
+        std::vector<TimeSpan>{{AtMinute(10), MakeTimestamp(first_ms - 1, 0)},
+                              {MakeTimestamp(first_ms + 60'001, 0), AtMinute(40)}});
+}
+
+TEST_CASE("Stored changes: the earliest moment to keep needs the newest backup that was whole by then") {
+  StoredChanges stored;
+  stored.AddBase("first", 10, 12);
+  stored.AddBase("second", 22, 25);
+  stored.Save(10, 40);
+  using Ids = std::set<std::string>;
+  CHECK(stored.history.BasesNeededFrom(AtMinute(11)) == Ids{"first", "second"});
+  CHECK(stored.history.BasesNeededFrom(AtMinute(24)) == Ids{"first", "second"});
+  CHECK(stored.history.BasesNeededFrom(AtMinute(25)) == Ids{"second"});
+  CHECK(stored.history.BasesNeededFrom(AtMinute(41)).empty());
 }
 
 TEST_CASE("Stored changes: a moment needs a whole backup before it, and every interval since") {

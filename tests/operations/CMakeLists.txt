@@ -29,9 +29,11 @@ add_test(NAME operations_embedded_backup_s3
 set_tests_properties(operations_embedded_backup_s3 PROPERTIES SKIP_RETURN_CODE 77)
 # Change feeds, and restores to a moment.
 add_test(NAME operations_feed COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/feed_test.py ${CMAKE_BINARY_DIR} Watching Restoring)
+add_test(NAME operations_histories COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/histories_test.py ${CMAKE_BINARY_DIR})
 add_test(NAME operations_feed_grpc COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/feed_test.py ${CMAKE_BINARY_DIR} Grpc)
 add_test(NAME operations_redis_events COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/redis_events_test.py ${CMAKE_BINARY_DIR})
 set_tests_properties(operations_redis_events operations_feed operations_feed_grpc operations_ingest operations_embedded_backup
+                     operations_histories
                      operations_embedded_backup_s3 PROPERTIES TIMEOUT 900 ENVIRONMENT PYTHONPATH=${PROJECT_SOURCE_DIR}/ci/tools)
 
 add_executable(orrery_tls_client tls_client.cc)

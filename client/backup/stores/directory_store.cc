@@ -5,8 +5,10 @@
 #include <sys/stat.h>
 
 #include <cerrno>
+#include <optional>
 
 #include "client/backup/disk_object_store.h"
+#include "runtime/real/owner_guard.h"
 #include "runtime/real/posix_error.h"
 #include "runtime/real/real_disk.h"
 
@@ -16,8 +18,8 @@ namespace {
 /// Owns what a store on a real directory needs.
 class DirectoryStore final : public ObjectStore {
  public:
-  DirectoryStore(const std::string& path, FileDescriptor lock)
-      : lock_(std::move(lock)), disk_(path, &ended_), files_(NewDiskObjectStore(disk_, "")) {}
+  DirectoryStore(const std::string& path, FileDescriptor lock, std::optional<OwnerGuard> owner)
+      : lock_(std::move(lock)), owner_(std::move(owner)), disk_(path, &ended_), files_(NewDiskObjectStore(disk_, "")) {}
 
   Status Put(std::string_view name, ByteView content) override { return files_->Put(name, content); }
   Result<Bytes> Get(std::string_view name, size_t bytes_max) override { return files_->Get(name, bytes_max); }
@@ -27,6 +29,7 @@ class DirectoryStore final : public ObjectStore {
 
  private:
   FileDescriptor lock_;
+  std::optional<OwnerGuard> owner_;  ///< Of a writer.
   const std::atomic<bool> ended_ = false;
   RealDisk disk_;
   std::unique_ptr<ObjectStore> files_;
@@ -70,7 +73,12 @@ Result<std::unique_ptr<ObjectStore>> OpenDirectoryStore(const std::string& path,
     if (errno != EWOULDBLOCK) return PosixError("cannot lock the backup directory", path, errno);
     return Status(StatusCode::kConflict, "the backup directory " + path + " is in use by another writer");
   }
-  return std::unique_ptr<ObjectStore>(std::make_unique<DirectoryStore>(path, std::move(directory)));
+  std::optional<OwnerGuard> owner;
+  if (writes) {
+    ORRERY_ASSIGN_OR_RETURN(OwnerGuard taken, OwnerGuard::Take(path, OwnerGuard::Writers::kAnybody));
+    owner.emplace(std::move(taken));
+  }
+  return std::unique_ptr<ObjectStore>(std::make_unique<DirectoryStore>(path, std::move(directory), std::move(owner)));
 }
 
 }  // namespace orrery::backup

@@ -17,7 +17,8 @@ struct LocationOptions {
   std::string s3_ca_file;   ///< Empty: the system's certificate authorities.
   S3Patience s3_patience;
   encryption::KeySource keys = {};
-  bool allows_plain = true;  ///< As in encryption::Options.
+  bool allows_plain = true;       ///< As in encryption::Options.
+  bool insists_on_plain = false;  ///< The user has overruled a cluster file that forbids plain locations.
 };
 
 enum class LocationUse : uint8_t {
