@@ -14,6 +14,18 @@ namespace {
 
 constexpr StoreId kUnlistedStore(4);
 
+/// The first regions go to the stores that register first, so the fourth starts late, and gets no replica.
+class ClusterWithIdleStore : public AilingCluster {
+ public:
+  ClusterWithIdleStore()
+      : AilingCluster(
+            {.stores = 4, .clients = 1, .configure = [](StoreConfig& config) { config.placement.plans = false; }},
+            kUnlistedStore) {
+    cluster.Boot(kUnlistedStore);
+    Pass(seconds(20));
+  }
+};
+
 class UnlistedStoreScene {
  public:
   UnlistedStoreScene() {
@@ -79,8 +91,7 @@ class UnlistedStoreScene {
   }
 
   const NodeId client_ = faults::SimCluster::ClientNode(0);
-  AilingCluster test_{
-      {.stores = 4, .clients = 1, .configure = [](StoreConfig& config) { config.placement.plans = false; }}};
+  ClusterWithIdleStore test_;
 };
 
 TEST_CASE("Leader address: a follower's refusal is enough to reach the leader") {
@@ -126,8 +137,7 @@ TEST_CASE("Leader address: stores that have left the placement driver say where 
 
 TEST_CASE("Store tracking: an idle client outlasts the only store that it began with") {
   constexpr StoreId kInitial = kUnlistedStore;  // It leads nothing.
-  AilingCluster test(
-      {.stores = 4, .clients = 1, .configure = [](StoreConfig& config) { config.placement.plans = false; }});
+  ClusterWithIdleStore test;
   const NodeId client = faults::SimCluster::ClientNode(0);
   const auto gone = std::make_shared<bool>(false);
   test.world().Filter({client}, {NodeIdOf(kInitial)}, [gone](Channel, Bytes&) { return !*gone; });
