@@ -33,7 +33,7 @@ struct StrangersView {
 ///
 /// A store must refuse each of them and go on. None is one that only a member of the cluster can know to be wrong: who
 /// speaks from a member's life and says what Raft could say is believed, as Raft's authors assume
-/// (docs/simulate/simulation.md, "Strangers").
+/// (docs/simulate/faults.md, "Strangers").
 Garbage DrawGarbage(std::string_view kind, const StrangersView& view, Random random);
 
 }  // namespace orrery::faults

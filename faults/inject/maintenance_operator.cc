@@ -17,6 +17,8 @@ constexpr Duration kMaintenanceRequestPatience = seconds(2);
 constexpr Duration kMaintenanceStep = milliseconds(250);
 constexpr Duration kStrayLookInterval = seconds(10);
 
+}  // namespace
+
 Status AskForMaintenance(ClientHost& host, StoreId store, bool on) {
   clusterpb::MaintenanceRequest request;
   request.set_on(on);
@@ -25,8 +27,6 @@ Status AskForMaintenance(ClientHost& host, StoreId store, bool on) {
       .Call(Endpoint{NodeIdOf(store)}, ClusterMethod::kMaintenance, request.SerializeAsString(), deadline)
       .status();
 }
-
-}  // namespace
 
 Status MaintenanceOperator::Claim(StoreId store) {
   if (current_.valid()) return {StatusCode::kConflict, "another store is in maintenance"};

@@ -160,6 +160,24 @@ TEST_CASE("Recovery drill: a cluster that is rebuilt from a backup must equal it
   CHECK(OutcomeOfRebuilding("faults.recovery.backup_restored") == "backup-moment");
 }
 
+TEST_CASE("History drill: it passes, and reports a write that belongs to no history") {
+  DrillScene untouched(1, RecoveryDrill::Loss::kHistories);
+  CHECK(untouched.Outcome() == "ok");
+  for (const char* probe : {"faults.history.put_back", "faults.history.several_stored", "faults.history.finished"}) {
+    CHECK_MESSAGE(untouched.world.SightingOf(probe).count > 0, probe);
+  }
+
+  DrillScene scene(1, RecoveryDrill::Loss::kHistories);
+  scene.cluster.RunOnOperator("intruder", [](ClientHost& host) {
+    const Deadline deadline = host.DeadlineIn(seconds(10));
+    const auto transaction = host.transactions().Begin({}, deadline).value();
+    REQUIRE(transaction->Put("history/foreign", "1", deadline).ok());
+    REQUIRE(transaction->Commit(deadline).ok());
+  });
+  scene.world.RunFor(seconds(10));
+  CHECK(scene.Outcome() == "history-mixed");
+}
+
 // No state of the disks makes the planner leave a gap, so the test hands the drill a plan of its own. Access checks do
 // not apply to the arguments of an explicit instantiation.
 std::optional<Failure> CheckPlanOf(RecoveryDrill& drill, const recovery::Plan& plan);

@@ -5,8 +5,7 @@
 #include "api/backup_rows.h"
 #include "client/backup/create.h"
 #include "client/backup/restore.h"
-#include "client/upgrade_client.h"
-#include "faults/cluster/sim_cluster.h"
+#include "faults/recovery/recovered_cluster.h"
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
 #include "runtime/runtime.h"
@@ -21,15 +20,6 @@ constexpr size_t kSegmentBytes = 1000;
 constexpr int64_t kSlowestBytesPerSecond = 2000;
 constexpr int64_t kFastestBytesPerSecond = 8000;
 
-backup::Cluster ClusterOf(ClientHost& host) {
-  return {host.runtime(), host.rpc(), host.kv(), &host.pd(), {.stores = host.kv().router().stores()}, kStepPatience};
-}
-
-Status Finalize(ClientHost& host, Deadline deadline) {
-  UpgradeClient upgrade(host.runtime(), host.admin(), &host.pd());
-  return host.Insist(deadline, [&] { return upgrade.Finalize(host.DeadlineIn(kStepPatience)); }).Wrap("finalizing");
-}
-
 }  // namespace
 
 BackupDrill::BackupDrill(WriteLedger& ledger, Random random)
@@ -39,7 +29,7 @@ BackupDrill::BackupDrill(WriteLedger& ledger, Random random)
       is_per_key_(random.Split("per key").Chance(0.3)) {}
 
 void BackupDrill::KeepBackingUp(ClientHost& host) {
-  Finalize(host, Deadline::Never()).IgnoreError();
+  FinalizeVersion(host, Deadline::Never()).IgnoreError();
   while (true) {
     const auto rate = static_cast<uint64_t>(random_.Between(kSlowestBytesPerSecond, kFastestBytesPerSecond));
     if (Result<backup::Manifest> made = BackUp(host, rate); made.ok()) newest_ = *std::move(made);
@@ -48,7 +38,7 @@ void BackupDrill::KeepBackingUp(ClientHost& host) {
 }
 
 Result<backup::Manifest> BackupDrill::BackUp(ClientHost& host, uint64_t bytes_per_second) {
-  backup::Cluster cluster = ClusterOf(host);
+  backup::Cluster cluster = BackupClusterOf(host, kStepPatience);
   return backup::CreateBackup(
       cluster, repository_,
       {.job = {.bytes_per_second = bytes_per_second, .segment_bytes = kSegmentBytes, .request_bytes = kSegmentBytes},
@@ -60,7 +50,7 @@ Result<backup::Manifest> BackupDrill::BackUp(ClientHost& host, uint64_t bytes_pe
 
 Status BackupDrill::Restore(ClientHost& host, const backup::Manifest& manifest, Deadline deadline) {
   const auto restore = [&] {
-    backup::Cluster cluster = ClusterOf(host);
+    backup::Cluster cluster = BackupClusterOf(host, kStepPatience);
     const backup::RestoreOptions options{
         .source = manifest.id, .target = ScopeOfPrefix(Keyspace(), WriteLedger::kPrefix), .advances_time = true};
     const Status restored = backup::Restore(cluster, repository_, manifest, options).status();
@@ -71,12 +61,7 @@ Status BackupDrill::Restore(ClientHost& host, const backup::Manifest& manifest, 
 }
 
 Result<LawReport> BackupDrill::Rebuild(ClientHost& host, const std::set<StoreId>& founders, Deadline deadline) {
-  std::vector<Member> members;
-  members.reserve(founders.size());
-  for (const StoreId store : founders) members.push_back(SimCluster::AsMember(store));
-  const auto initialise = [&] { return host.admin().Initialise(SimCluster::Id(), members, deadline); };
-  ORRERY_RETURN_IF_ERROR(host.Insist(deadline, initialise).Wrap("founding"));
-  ORRERY_RETURN_IF_ERROR(Finalize(host, deadline));
+  ORRERY_RETURN_IF_ERROR(FoundAgain(host, founders, deadline));
   if (const std::optional<backup::Manifest> manifest = newest_) {
     ORRERY_RETURN_IF_ERROR(Restore(host, *manifest, deadline));
     ORRERY_ASSIGN_OR_RETURN(const std::string difference, Difference(host, *manifest, deadline));

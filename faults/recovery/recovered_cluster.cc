@@ -2,6 +2,7 @@
 
 #include <fmt/core.h>
 
+#include "client/upgrade_client.h"
 #include "server/node.h"
 #include "server/offline/recovery/pd_founding.h"
 
@@ -23,6 +24,33 @@ recovery::Plan PlanOfRebuilding(const ClusterShape& shape) {
 }
 
 }  // namespace
+
+StoreConfig ConfigAfterLoss(const ClusterShape& shape, StoreId store, ClusterId cluster, bool is_new) {
+  StoreConfig config{.cluster = cluster, .store = store, .address = "store" + ToString(store) + ":1"};
+  config.start = is_new ? StartMode::kNew : StartMode::kExisting;
+  config.options = shape.options;
+  config.placement.versions_kept = shape.driver.versions_kept;
+  config.placement.replicas = shape.replicas();
+  return config;
+}
+
+Status FoundAgain(ClientHost& host, const std::set<StoreId>& founders, Deadline deadline) {
+  std::vector<Member> members;
+  members.reserve(founders.size());
+  for (const StoreId store : founders) members.push_back(SimCluster::AsMember(store));
+  const auto initialise = [&] { return host.admin().Initialise(SimCluster::Id(), members, deadline); };
+  ORRERY_RETURN_IF_ERROR(host.Insist(deadline, initialise).Wrap("founding"));
+  return FinalizeVersion(host, deadline);
+}
+
+Status FinalizeVersion(ClientHost& host, Deadline deadline) {
+  UpgradeClient upgrade(host.runtime(), host.admin(), &host.pd());
+  return host.Insist(deadline, [&] { return upgrade.Finalize(host.DeadlineIn(seconds(5))); }).Wrap("finalizing");
+}
+
+backup::Cluster BackupClusterOf(ClientHost& host, Duration patience) {
+  return {host.runtime(), host.rpc(), host.kv(), &host.pd(), {.stores = host.kv().router().stores()}, patience};
+}
 
 RecoveredCluster::RecoveredCluster(SimCluster& old, const ClusterShape& shape, const recovery::Plan& plan,
                                    Random random)
@@ -77,18 +105,9 @@ void RecoveredCluster::AddClient() {
                  {.name = "new-client", .has_engine = false});
 }
 
-StoreConfig RecoveredCluster::ConfigOf(StoreId store, ClusterId cluster) const {
-  StoreConfig config{.cluster = cluster, .store = store, .address = "store" + ToString(store) + ":1"};
-  config.start = added_.contains(store) ? StartMode::kNew : StartMode::kExisting;
-  config.options = shape_.options;
-  config.placement.versions_kept = shape_.driver.versions_kept;
-  config.placement.replicas = shape_.replicas();
-  return config;
-}
-
 NodeFactory RecoveredCluster::FactoryOf(StoreId store) {
   return [this, store](Runtime& runtime) {
-    StoreConfig config = ConfigOf(store, plan_.new_cluster);
+    StoreConfig config = ConfigAfterLoss(shape_, store, plan_.new_cluster, added_.contains(store));
     config.placement.members = DriversOf(plan_);
     config.observer = oracle_.ObserverOf(store);
     oracle_.WatchDisk(store, world_.DiskOf(NodeIdOf(store)));
@@ -118,7 +137,7 @@ void RecoveredCluster::BringBackLostStores() {
   for (const StoreId store : plan_.lost) {
     old_nodes.push_back(NodeIdOf(store));
     world_.SetFactory(NodeIdOf(store), [this, store](Runtime& runtime) {
-      StoreConfig config = ConfigOf(store, plan_.old_cluster);
+      StoreConfig config = ConfigAfterLoss(shape_, store, plan_.old_cluster, false);
       for (uint64_t id = 1; id <= shape_.stores; ++id) config.placement.members.emplace_back(id);
       return CreateNode(runtime, config);
     });

@@ -3,11 +3,19 @@
 #include <set>
 #include <string>
 
+#include "client/backup/cluster.h"
 #include "faults/cluster/sim_cluster.h"
 #include "faults/state/state_checker.h"
 #include "server/offline/recovery/plan.h"
 
 namespace orrery::faults {
+
+/// Of a store of a cluster that takes the place of one with this shape. It names no members of the placement driver.
+StoreConfig ConfigAfterLoss(const ClusterShape& shape, StoreId store, ClusterId cluster, bool is_new);
+/// Both insist until `deadline`, and suspend. The `founders` run on empty disks, and get the old cluster's id.
+Status FoundAgain(ClientHost& host, const std::set<StoreId>& founders, Deadline deadline);
+Status FinalizeVersion(ClientHost& host, Deadline deadline);
+backup::Cluster BackupClusterOf(ClientHost& host, Duration patience);
 
 /// The processes of the cluster that a plan describes, on the machines of the survivors and on new ones, with a client
 /// and invariants of their own. Between events only.
@@ -40,7 +48,6 @@ class RecoveredCluster {
 
  private:
   void AddClient();
-  StoreConfig ConfigOf(StoreId store, ClusterId cluster) const;
   NodeFactory FactoryOf(StoreId store);
 
   sim::World& world_;

@@ -29,6 +29,7 @@ constexpr Duration kRefusalPatience = seconds(2);
 constexpr uint64_t kCrashPointMax = 90;
 constexpr int kCrashesMax = 3;
 constexpr double kTotalLossShare = 0.25;
+constexpr double kHistoriesShare = 0.3;
 
 CrashKind DrawCrash(Random& random) {
   return random.Chance(0.5) ? CrashKind::kPowerLoss : CrashKind::kProcessKill;
@@ -50,10 +51,12 @@ RecoveryDrill::RecoveryDrill(SimCluster& cluster, FaultExecutor& executor, const
     : cluster_(cluster), world_(cluster.world()), executor_(executor), shape_(shape), random_(random) {}
 
 RecoveryDrill::Loss RecoveryDrill::DrawLoss(Random random) {
+  if (random.Split("histories").Chance(kHistoriesShare)) return Loss::kHistories;
   return random.Chance(kTotalLossShare) ? Loss::kEverything : Loss::kMajority;
 }
 
 void RecoveryDrill::StartClients(Loss loss) {
+  if (loss == Loss::kHistories) histories_.emplace(cluster_, shape_, random_.Split("histories")).StartClients();
   if (loss == Loss::kEverything) {
     BackupDrill& backups = backups_.emplace(ledger_, random_.Split("backups"));
     cluster_.RunOnOperator("backups", [&backups](ClientHost& host) { backups.KeepBackingUp(host); });
@@ -87,6 +90,7 @@ std::optional<Failure> RecoveryDrill::Run(Duration patience, std::function<void(
   after_event_ = std::move(after_event);
   LoseStores();
   StopEverything();
+  if (histories_) return histories_->Run(patience);
   if (backups_) {
     if (Rebuild(patience)) ORRERY_PROBE(world_.probes(), "faults.recovery.rebuilt");
     return failure_;

@@ -4,6 +4,7 @@
 #include <set>
 #include <string>
 
+#include "faults/history/history_drill.h"
 #include "faults/inject/fault_executor.h"
 #include "faults/recovery/backup_drill.h"
 #include "faults/recovery/recovered_cluster.h"
@@ -14,7 +15,7 @@ namespace orrery::faults {
 
 /// Ends a run with the loss of a majority instead of the liveness phase: stores fail for good while faults are in force
 /// and clients write, `orrery recover` runs on the disks of the others, with crashes, and the new cluster is judged.
-/// docs/simulate/simulation.md lists the invariants. Everything is drawn from `random`. Between events only.
+/// docs/internals/simulated-workloads.md lists the invariants. Everything is drawn from `random`. Between events only.
 class RecoveryDrill {
  public:
   /// The references outlive the drill, which outlives the world's processes. Requires: a placement driver.
@@ -23,6 +24,7 @@ class RecoveryDrill {
   enum class Loss : uint8_t {
     kMajority,
     kEverything,  ///< Nothing is left to recover, so the cluster is rebuilt from its backups.
+    kHistories,   ///< The same, and a HistoryDrill goes on from there.
   };
   static Loss DrawLoss(Random random);
 
@@ -65,8 +67,9 @@ class RecoveryDrill {
   Random random_;
   std::function<void()> after_event_;
   WriteLedger ledger_;
-  std::optional<BackupDrill> backups_;  ///< With Loss::kEverything.
-  uint64_t newest_id_ = 0;              ///< That the old cluster is known to have issued.
+  std::optional<BackupDrill> backups_;     ///< With Loss::kEverything.
+  std::optional<HistoryDrill> histories_;  ///< With Loss::kHistories.
+  uint64_t newest_id_ = 0;                 ///< That the old cluster is known to have issued.
   std::set<StoreId> lost_;
   recovery::Plan plan_;
   std::optional<RecoveredCluster> recovered_;

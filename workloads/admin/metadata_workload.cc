@@ -6,9 +6,11 @@
 
 #include "api/proto/keyspacepb.pb.h"
 #include "api/proto/pdpb.pb.h"
+#include "client/history_witness.h"
 #include "client/keyspace_client.h"
 #include "client/kv_client.h"
 #include "client/pd_client.h"
+#include "client/transaction.h"
 #include "runtime/base/probe.h"
 #include "runtime/runtime.h"
 #include "workloads/admin/pd_gateway.h"
@@ -117,6 +119,7 @@ Status MetadataWorkload::FillAndDeleteKeyspace(Step& step) {
   KvClient kv(client.runtime, *client.rpc, options);
   const Bytes key = std::to_string(step.draw.NextU64());
   ORRERY_RETURN_IF_ERROR(kv.Put(key, "value", step.deadline));
+  ORRERY_ASSIGN_OR_RETURN(const Moment before, CheckMoment(*client.pd, {}, step.deadline));
   const Result<KeyspaceList> left =
       DeleteKeyspace(client.runtime, *client.rpc, *client.pd, options, *keyspace, [&] { return step.deadline; });
   if (!left.ok()) return client.JudgeVersionRefusal(left.status());
@@ -124,7 +127,15 @@ Status MetadataWorkload::FillAndDeleteKeyspace(Step& step) {
   ORRERY_PROBE(client.runtime.probes, "workload.metadata.keyspace_deleted");
   ORRERY_RETURN_IF_ERROR(Require(std::ranges::count(left->keyspaces, *keyspace) == 0, "a deleted keyspace is listed"));
   ORRERY_ASSIGN_OR_RETURN(const std::optional<Bytes> value, kv.Get(key, step.deadline));
-  return Require(!value, "a key of the deleted keyspace " + name + " is left");
+  ORRERY_RETURN_IF_ERROR(Require(!value, "a key of the deleted keyspace " + name + " is left"));
+  if (before.era == 0) return Status::Ok();  // Below kHistoryClusterVersion, clients must be stopped first.
+  const Status late = kv.Put(key, "late", step.deadline);
+  ORRERY_RETURN_IF_ERROR(Require(!late.ok(), "a deleted keyspace takes a raw write"));
+  if (late.code() == StatusCode::kInvalidArgument) ORRERY_PROBE(client.runtime.probes, "workload.metadata.late_write");
+  TransactionClient transactions(client.runtime, *client.rpc, *client.pd, options);
+  ORRERY_ASSIGN_OR_RETURN(const auto transaction, transactions.Begin({}, step.deadline));
+  ORRERY_RETURN_IF_ERROR(transaction->Put(key, "late", step.deadline));
+  return Require(!transaction->Commit(step.deadline).ok(), "a deleted keyspace takes a transaction");
 }
 
 Status MetadataWorkload::ListKeyspaces(Step& step) {

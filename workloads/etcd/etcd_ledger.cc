@@ -5,10 +5,13 @@
 #include <algorithm>
 #include <string>
 
+#include "api/etcd_version.h"
 #include "workloads/admin/admin_workload.h"
 
 namespace orrery {
 namespace {
+
+constexpr uint64_t kYear2000Ms = 946'684'800'000;
 
 std::string EtcdPairText(const etcdserverpb::KeyValue& pair) {
   return fmt::format("{}={} (created {}, changed {}, version {}, lease {})", pair.key(), pair.value(),
@@ -52,6 +55,17 @@ Status EtcdLedger::NoteKeys(int64_t revision, const Keys& keys) {
   return Require(before == now, fmt::format("revision {} was {}, and is {}", revision, before, now));
 }
 
+Status EtcdLedger::NoteJump(int64_t& position, int64_t revision) {
+  if (revision < EtcdRevisionAt(kYear2000Ms) || revision % EtcdRevisionAt(1) != 0) return Status::Ok();
+  const Keys keys = known_.at(position);
+  // The watcher has missed nothing only if every revision that anybody has read in between has the same keys.
+  for (auto seen = known_.upper_bound(position); seen != known_.end() && seen->first < revision; ++seen) {
+    ORRERY_RETURN_IF_ERROR(NoteKeys(seen->first, keys));
+  }
+  position = revision - 1;
+  return NoteKeys(position, keys);
+}
+
 Status EtcdLedger::NoteEvents(const etcdserverpb::WatchResponse& response, int64_t& position) {
   if (response.events().empty()) {
     const int64_t claimed = response.header().revision();
@@ -60,6 +74,7 @@ Status EtcdLedger::NoteEvents(const etcdserverpb::WatchResponse& response, int64
   }
   for (auto event = response.events().begin(); event != response.events().end();) {
     const int64_t revision = event->kv().mod_revision();
+    if (revision > position + 1) ORRERY_RETURN_IF_ERROR(NoteJump(position, revision));
     ORRERY_RETURN_IF_ERROR(
         Require(revision == position + 1, fmt::format("a watcher gets revision {} after {}", revision, position)));
     Keys keys = known_.at(position);

@@ -33,6 +33,9 @@ class EtcdLedger {
   Status NoteEvents(const etcdserverpb::WatchResponse& response, int64_t& position);
 
  private:
+  /// Moves a watcher to just before `revision`, if that is one at which revisions go on after a jump.
+  Status NoteJump(int64_t& position, int64_t revision);
+
   std::map<int64_t, Keys> known_;
   std::map<Bytes, int64_t> written_at_;  ///< By value.
   int64_t highest_ = 0;

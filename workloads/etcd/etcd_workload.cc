@@ -215,6 +215,7 @@ Status EtcdWorkload::RestoreAndBackUp(const Attempt& attempt) {
   restored_keys.set_range_end(options().key_prefix + "r" + attempt.value + "0");
   const Bytes value = Bytes(EtcdLedger::kRepeatable) + attempt.value;
   const std::map<Bytes, Bytes> restored = {{restored_keys.key() + "a", value}, {restored_keys.key() + "b", value}};
+  if (attempt.step.draw.Chance(0.2)) ORRERY_RETURN_IF_ERROR(AsEtcdStatus(backup::SkipEtcdRevisions(cluster)));
   const Status imported = backup::ImportEtcdKeys(cluster, restored);
   if (imported.code() == StatusCode::kVersionMismatch) return client.JudgeVersionRefusal(imported);
   ORRERY_RETURN_IF_ERROR(AsEtcdStatus(imported));

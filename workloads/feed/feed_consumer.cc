@@ -57,17 +57,18 @@ Status FeedWorkload::ApplyEvent(const FeedEvent& event, Copy& copy) {
 Status FeedWorkload::Consume(Step& step, uint64_t batches, Timestamp until) {
   WorkloadClient& client = step.client;
   const bool is_final = until != Timestamp();
-  if (!is_final && step.draw.Chance(kNewSnapshotShare)) copy_.cursor = Timestamp();
+  if (!is_final && step.draw.Chance(kNewSnapshotShare)) copy_.cursor = Moment();
   const auto draw_size = [&] {
     return (options().value_bytes + 200) * kFeedSizesInRows.at(is_final ? 2 : step.draw.Below(kFeedSizesInRows.size()));
   };
-  const bool needs_snapshot = copy_.cursor == Timestamp();
+  const bool needs_snapshot = copy_.cursor == Moment();
   ORRERY_ASSIGN_OR_RETURN(const Timestamp began, is_final ? until : client.transactions->Now(step.deadline));
   const bool is_ordered = step.draw.Chance(0.8);
   const size_t buffer_bytes = draw_size();
   const size_t page_bytes = draw_size();
   const FeedOptions wanted{.scope = {.prefix = Prefix()},
-                           .from = needs_snapshot ? began : copy_.cursor,
+                           .from = needs_snapshot ? began : copy_.cursor.at,
+                           .cursor = needs_snapshot ? std::nullopt : std::optional(copy_.cursor),
                            .until = until,
                            .snapshot = needs_snapshot,
                            .ordered = is_ordered,
@@ -82,8 +83,11 @@ Status FeedWorkload::Consume(Step& step, uint64_t batches, Timestamp until) {
   for (bool has_moved = false; !feed.has_ended() && (batches > 0 || !has_moved); batches -= batches > 0 ? 1 : 0) {
     const Result<FeedBatch> batch = feed.Next(step.deadline);
     if (batch.code() == StatusCode::kCompacted) {
+      const Status own = CheckMoment(*client.pd, copy.cursor, step.deadline).status();
+      if (own.code() == StatusCode::kCompacted)
+        return Violation("a cursor of this history is refused: " + own.ToString());
       ORRERY_PROBE(client.runtime.probes, "workload.feed.too_old");
-      copy_.cursor = Timestamp();
+      copy_.cursor = Moment();
       ORRERY_ASSIGN_OR_RETURN(const Timestamp now, client.transactions->Now(step.deadline));
       if (milliseconds(PhysicalMs(now) - PhysicalMs(checkpoint)) >= client.retention) return Status::Ok();
       return Violation("a feed within the retention was refused: " + batch.status().ToString());
@@ -100,7 +104,8 @@ Status FeedWorkload::Consume(Step& step, uint64_t batches, Timestamp until) {
     }
     if (batch->checkpoint == Timestamp()) continue;
     has_moved = true;
-    copy.cursor = checkpoint = batch->checkpoint;
+    checkpoint = batch->checkpoint;
+    copy.cursor = feed.cursor();
     if (delivered > checkpoint) return Violation("a feed's checkpoint is behind its events");
     delivered = checkpoint.Next();
     ORRERY_RETURN_IF_ERROR(ObserveAll(copy.rows, checkpoint));

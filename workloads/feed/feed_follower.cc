@@ -61,6 +61,7 @@ Status FeedWorkload::CompareMoment(Step& step, const backup::JobOptions& job) {
   backup::Repository overlay(both);
   ORRERY_ASSIGN_OR_RETURN(const std::vector<backup::History> histories, backup::LoadHistories(overlay));
   if (histories.empty()) return Status::Ok();
+  if (histories.size() > 1) return Violation("the location holds two histories of a cluster that has had one");
   const backup::History& history = histories.front();
   ORRERY_RETURN_IF_ERROR(history.CheckContiguous());
   const auto reaches_saved = [this](const backup::IntervalName& name) { return name.to == saved_; };

@@ -112,7 +112,7 @@ Status FeedWorkload::Finish(WorkloadClient& client, Deadline deadline) {
       return judged.ok() ? LedgerWorkload::Finish(client, deadline) : judged.Wrap("the feed does not catch up");
     }
     if (deadline.PassedAt(client.runtime.clock.Now())) return DeadlinePassed(Status::Ok()).Wrap("the last comparison");
-    if (copy_.cursor != now) continue;  // It was too old.
+    if (copy_.cursor.at != now) continue;  // It was too old.
     const Result<std::vector<KeyValue>> pairs =
         client.transactions->At(now).Scan({.begin = keys.begin, .end = keys.end, .limit = UINT32_MAX}, deadline);
     if (pairs.code() == StatusCode::kInvalidArgument) continue;  // Likewise.

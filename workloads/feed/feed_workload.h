@@ -33,7 +33,7 @@ class FeedWorkload final : public LedgerWorkload {
   using Rows = std::map<Bytes, Bytes>;
   /// What the consumer has made durable.
   struct Copy {
-    Timestamp cursor;  ///< Zero: it needs a snapshot.
+    Moment cursor;  ///< None: it needs a snapshot.
     Rows rows;
     std::map<Bytes, Timestamp> changed;  ///< When each shared key was last delivered.
   };

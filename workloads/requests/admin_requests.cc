@@ -6,6 +6,7 @@
 
 #include "api/cluster_api.h"
 #include "api/kv_api.h"
+#include "api/moment.h"
 #include "api/pd_admin_api.h"
 #include "api/proto/accesspb.pb.h"
 #include "api/proto/backuppb.pb.h"
@@ -72,6 +73,11 @@ Bytes RangeArgument(AdminDraw& draw) {
 Bytes CountArgument(AdminDraw& draw) {
   if (draw.by_grpc) return EncodePd(TakeRequest{.count = 100});  // Our gRPC client takes a refusal for a new leader.
   return EncodePd(TakeRequest{.count = static_cast<uint32_t>(DrawNumberOf(draw.random, {0, 1, 100, UINT32_MAX}))});
+}
+
+Bytes MomentArgument(AdminDraw& draw) {
+  const auto number = [&draw] { return DrawNumberOf(draw.random, {0, 1, UINT32_MAX, UINT64_MAX}); };
+  return EncodePd(Moment{.at = Timestamp(number()), .era = number(), .keyspace = {static_cast<uint32_t>(number())}});
 }
 
 template <class Request>
@@ -169,6 +175,9 @@ constexpr AdminMethod kAdminMethods[] = {
      IsDriverAnswer<StoreDetail>},
     {PdAdminMethod::kGc, kToDriver, NoArguments, IsDriverAnswer<GcOverview>},
     {PdAdminMethod::kKeyspaces, kToDriver, NoArguments, IsDriverAnswer<KeyspaceList>},
+    {PdAdminMethod::kJudgeMoment, kToDriver, MomentArgument, IsDriverAnswer<MomentVerdict>},
+    {PdAdminMethod::kKeyspaceLives, kToDriver, [](AdminDraw& draw) { return EncodePd(draw.random.NextU64()); },
+     IsDriverAnswer<KeyspaceLives>},
     {TxnDriverMethod::kGcBlockers, kToDriver, NoArguments, IsDriverAnswer<Sentences>},
 };
 

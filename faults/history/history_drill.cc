@@ -1,0 +1,209 @@
+#include "faults/history/history_drill.h"
+
+#include <fmt/core.h>
+
+#include "client/backup/keyspace_map.h"
+#include "faults/inject/maintenance_operator.h"
+#include "faults/recovery/recovered_cluster.h"
+#include "runtime/base/probe.h"
+#include "runtime/runtime.h"
+#include "server/node.h"
+#include "sim/disk/sim_disk.h"
+
+namespace orrery::faults {
+namespace {
+
+constexpr uint64_t kOperatorActions = 7;
+/// Longer than the clocks of two machines differ, and than a witness waits between two glances.
+constexpr Duration kDowntime = milliseconds(1500);
+
+}  // namespace
+
+HistoryDrill::HistoryDrill(SimCluster& first, const ClusterShape& shape, Random random)
+    : first_(first),
+      world_(first.world()),
+      shape_(shape),
+      random_(random),
+      feed_copies_{{scene_, kDefaultKeyspaceName}, {scene_, HistoryScene::kTenant}},
+      services_node_(SimCluster::ClientNode(shape.clients + 1)) {}
+
+void HistoryDrill::SpawnServices(const std::function<void(FiberName, std::function<void(ClientHost&)>)>& spawn) {
+  const Random random = random_.Split("services").Split(stores_.size());
+  spawn("archivist", [this, random](ClientHost& host) { archivist_.Run(host, random.Split("archivist")); });
+  for (size_t i = 0; i < feed_copies_.size(); ++i) {
+    spawn({"feed copy", i}, [this, random, i](ClientHost& host) { feed_copies_[i].Run(host, random.Split(i)); });
+  }
+}
+
+void HistoryDrill::StartClients() {
+  first_.RunOnOperator("application", [this](ClientHost& host) {
+    FinalizeVersion(host, Deadline::Never()).IgnoreError();
+    SpawnServices(std::bind_front(&ClientHost::Spawn, &host));
+    application_.Run(host, random_.Split("first application"));
+  });
+}
+
+void HistoryDrill::AddNodes() {
+  // On machines of their own, so that the first cluster's invariants see nothing of them.
+  for (uint64_t i = 1; i <= shape_.replicas(); ++i) stores_.emplace_back(first_.stores().back().value() + i);
+  for (const StoreId store : stores_) {
+    world_.AddNode(NodeIdOf(store), [this, store](Runtime& runtime) {
+      StoreConfig config = ConfigAfterLoss(shape_, store, SimCluster::Id(), are_stores_new_);
+      config.placement.members = stores_;
+      return CreateNode(runtime, config);
+    });
+  }
+  const auto client = [this](Runtime& runtime) { return std::make_unique<ClientHost>(runtime, stores_, seconds(1)); };
+  world_.AddNode(application_node(), client, {.name = "application", .has_engine = false});
+  world_.AddNode(services_node_, client, {.name = "services", .has_engine = false});
+}
+
+void HistoryDrill::Spawn(NodeId node, FiberName name, std::function<void(ClientHost&)> body) {
+  world_.RunInNode(node,
+                   [&](Runtime&) { dynamic_cast<ClientHost&>(*world_.NodeOf(node)).Spawn(name, std::move(body)); });
+}
+
+std::optional<Failure> HistoryDrill::Run(Duration patience) {
+  patience_ = patience;
+  earlier_exits_ = world_.exits().size();
+  if (world_.FaultCount(sim::WorldFault::kClockStepForward) > 0) application_.StopJudgingRevisions();
+  AddNodes();
+  world_.Boot(services_node_);
+  SpawnServices(std::bind_front(&HistoryDrill::Spawn, this, services_node_));
+  bool goes_on = Pass(kDowntime) && Found(random_.Split("first").Chance(0.5));
+  for (uint64_t action = 0; goes_on && action < kOperatorActions; ++action) {
+    goes_on = Act(random_.Split("action").Split(action));
+  }
+  if (goes_on && CompareAtRest()) ORRERY_PROBE(world_.probes(), "faults.history.finished");
+  return failure_;
+}
+
+bool HistoryDrill::Act(Random random) {
+  if (!Pass(milliseconds(random.Between(300, 5000)))) return false;
+  const uint64_t choice = random.Below(10);
+  if (choice < 3) return Disturb(random);
+  if (!StopCluster()) return false;
+  if (choice == 3) return Found(random.Chance(0.5));
+  if (copies_.empty() || choice < 6) {
+    Copy& copy = copies_.emplace_back();
+    for (const StoreId store : stores_) copy.push_back(world_.DiskOf(NodeIdOf(store)).CrashClone(random.Split("copy")));
+  } else {
+    ORRERY_PROBE(world_.probes(), "faults.history.put_back");
+    const Copy& copy = copies_[random.Below(copies_.size())];
+    for (size_t i = 0; i < stores_.size(); ++i) world_.DiskOf(NodeIdOf(stores_[i])).PutBack(*copy[i]);
+  }
+  StartCluster();
+  StartApplication();
+  return true;
+}
+
+bool HistoryDrill::Found(bool restores) {
+  ORRERY_PROBE(world_.probes(), "faults.history.founded");
+  for (const StoreId store : stores_) world_.WipeDisk(NodeIdOf(store));
+  application_.OnFounded();
+  are_stores_new_ = true;
+  StartCluster();
+  const Random random = random_.Split("restore").Split(world_.BootCount(application_node()));
+  const auto found = [this, restores, random](ClientHost& host, Deadline deadline) -> Status {
+    ORRERY_RETURN_IF_ERROR(FoundAgain(host, {stores_.begin(), stores_.end()}, deadline));
+    return restores ? archivist_.RestoreAny(host, random, deadline) : Status::Ok();
+  };
+  if (!Await(application_node(), "founding", found)) return false;
+  are_stores_new_ = false;
+  StartApplication();
+  return true;
+}
+
+bool HistoryDrill::StopCluster() {
+  world_.Crash(application_node(), sim::CrashKind::kProcessKill);
+  for (const StoreId store : stores_) world_.Crash(NodeIdOf(store), sim::CrashKind::kProcessKill);
+  return Pass(kDowntime);
+}
+
+void HistoryDrill::StartCluster() {
+  for (const StoreId store : stores_) world_.Boot(NodeIdOf(store));
+  world_.Boot(application_node());
+}
+
+void HistoryDrill::StartApplication() {
+  const Random random = random_.Split("application").Split(world_.BootCount(application_node()));
+  Spawn(application_node(), "application", [this, random](ClientHost& host) { application_.Run(host, random); });
+}
+
+/// What changes no history, but makes it harder to tell.
+bool HistoryDrill::Disturb(Random& random) {
+  const NodeId store = NodeIdOf(stores_[random.Below(stores_.size())]);
+  const Bytes border = TxnRow(fmt::format("{}{:02}", Lineage::kPrefix, random.Below(12)));
+  Spawn(application_node(), "split", [border](ClientHost& host) {
+    const Deadline deadline = host.DeadlineIn(HistoryScene::kPatience);
+    if (const Result<uint64_t> id = host.pd().GetIds(1, deadline); id.ok()) {
+      host.admin().Split(border, RegionId(*id), deadline).IgnoreError();  // It may be a border already.
+    }
+  });
+  // Only ever one store. It may stay in maintenance while the directories are copied and put back.
+  Spawn(application_node(), "maintenance", [this, on = random.Split("maintenance").Chance(0.5)](ClientHost& host) {
+    if (AskForMaintenance(host, stores_.front(), on).ok() && on) {
+      ORRERY_PROBE(host.runtime().probes, "faults.history.maintenance");
+    }
+  });
+  if (!Pass(milliseconds(random.Between(0, 300)))) return false;
+  if (random.Chance(0.5)) {
+    world_.Restart(store, sim::CrashKind::kPowerLoss);
+  } else {
+    const NodeId paused = random.Chance(0.5) ? store : services_node_;
+    world_.PauseFor(paused, milliseconds(random.Between(100, 8000)));
+  }
+  return true;
+}
+
+bool HistoryDrill::CompareAtRest() {
+  if (!Pass(seconds(9))) return false;  // Every pause has ended then.
+  world_.Restart(application_node(), sim::CrashKind::kProcessKill);
+  // The services keep their process, with the regions that it has seen in other histories.
+  world_.RunInNode(services_node_,
+                   [this](Runtime&) { dynamic_cast<ClientHost&>(*world_.NodeOf(services_node_)).KillSpawned(); });
+  if (!Pass(HistoryScene::kPatience)) return false;  // The writer's last requests have expired then.
+  return Await(services_node_, "comparing", [this](ClientHost& host, Deadline deadline) -> Status {
+    backup::Cluster cluster = BackupClusterOf(host, patience_);
+    ORRERY_RETURN_IF_ERROR(backup::FindOrCreateKeyspace(cluster, HistoryScene::kTenant).status());
+    for (FeedCopy& copy : feed_copies_) {
+      ORRERY_ASSIGN_OR_RETURN(const std::string difference, copy.CatchUpAndCompare(host, deadline));
+      scene_.Check("copy", "a copy", difference);
+    }
+    return archivist_.CatchUpAndCompare(host, random_.Split("last moments"), deadline);
+  });
+}
+
+bool HistoryDrill::Await(NodeId node, const char* phase, std::function<Status(ClientHost&, Deadline)> step) {
+  awaited_.reset();
+  Spawn(node, "operator",
+        [this, step = std::move(step)](ClientHost& host) { awaited_ = step(host, host.DeadlineIn(patience_)); });
+  if (!Pass(2 * patience_, [this] { return awaited_.has_value(); })) return false;
+  const Status status = awaited_.value_or(Status(StatusCode::kTimeout, "the step does not end"));
+  if (status.ok()) return true;
+  failure_ = {.code = sim::ExitCode::kLiveness,
+              .outcome = "recovery-no-progress",
+              .symptom = phase,
+              .words = status.ToString()};
+  return false;
+}
+
+bool HistoryDrill::Pass(Duration span, const std::function<bool()>& done) {
+  const LawReport& verdict = scene_.verdict;
+  const auto is_broken = [&] { return verdict.verdict == LawReport::Verdict::kBroken; };
+  const auto has_exited = [this] { return world_.exits().size() > earlier_exits_; };
+  world_.RunUntil([&] { return is_broken() || has_exited() || (done && done()); }, span);
+  if (is_broken()) {
+    failure_ = {
+        .code = sim::ExitCode::kSafety, .outcome = verdict.law, .symptom = verdict.kind, .words = verdict.words};
+  } else if (has_exited()) {
+    const sim::NodeExit& exit = world_.exits().back();
+    failure_ = {.code = sim::ExitCode::kNodeCrashed,
+                .outcome = "unexplained-exit",
+                .symptom = "history",
+                .words = fmt::format("{} exited by itself: {}", world_.NameOf(exit.node), exit.reason.ToString())};
+  }
+  return !failure_;
+}
+
+}  // namespace orrery::faults

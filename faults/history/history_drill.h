@@ -1,0 +1,71 @@
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <vector>
+
+#include "faults/cluster/sim_cluster.h"
+#include "faults/history/application.h"
+#include "faults/history/archivist.h"
+#include "faults/history/feed_copy.h"
+#include "faults/run/failure.h"
+
+namespace orrery::faults {
+
+/// An operator who gives a cluster one history after another, under the same id: it is founded anew and restored, and
+/// its directories are copied and put back, and a store enters and leaves maintenance, in any order. A backup service
+/// and two consumers of feeds run on through all of that, and a tenant's keyspace is deleted and created again.
+/// Broken: "history-mixed", if anything that is copied or would be restored is not one moment of one history. Between
+/// events only.
+class HistoryDrill {
+ public:
+  /// The references outlive the drill, which outlives the world's processes. Requires: a placement driver.
+  HistoryDrill(SimCluster& first, const ClusterShape& shape, Random random);
+
+  /// Starts the clients on the first cluster, which is under the scenario's faults.
+  void StartClients();
+  /// Goes on with stores of its own. `patience` limits each wait. Requires: all processes of the world are down.
+  std::optional<Failure> Run(Duration patience);
+
+  /// The process of the writer. It is stopped whenever the history changes, unlike that of the services.
+  NodeId application_node() const { return SimCluster::ClientNode(shape_.clients); }
+
+ private:
+  using Copy = std::vector<std::unique_ptr<sim::SimDisk>>;  ///< Of each store.
+
+  void AddNodes();
+  void SpawnServices(const std::function<void(FiberName, std::function<void(ClientHost&)>)>& spawn);
+  void Spawn(NodeId node, FiberName name, std::function<void(ClientHost&)> body);
+  // The operator's steps. False: the drill has failed.
+  bool Act(Random random);
+  bool Found(bool restores);
+  bool StopCluster();
+  void StartCluster();
+  void StartApplication();
+  bool Disturb(Random& random);
+  bool CompareAtRest();
+  /// Runs `step`, which suspends, in a process.
+  bool Await(NodeId node, const char* phase, std::function<Status(ClientHost&, Deadline)> step);
+  /// Runs the world for so long, or until `done`.
+  bool Pass(Duration span, const std::function<bool()>& done = {});
+
+  SimCluster& first_;
+  sim::World& world_;
+  const ClusterShape& shape_;
+  Random random_;
+  Duration patience_{};
+  HistoryScene scene_;
+  HistoryApplication application_{scene_};
+  Archivist archivist_{scene_};
+  std::vector<FeedCopy> feed_copies_;
+  std::vector<StoreId> stores_;
+  NodeId services_node_;
+  bool are_stores_new_ = true;
+  size_t earlier_exits_ = 0;
+  std::vector<Copy> copies_;
+  std::optional<Status> awaited_;
+  std::optional<Failure> failure_;
+};
+
+}  // namespace orrery::faults
