@@ -1,6 +1,6 @@
 """Tries mutants of the checkers against their tests, with the generator, the build and the trial of ci/mutate.
 
-The lists and patches in workloads/check/mutants say which survivors fail the run. See docs/simulate/checkers.md.
+The lists and patches in workloads/check/mutants say which survivors fail the run. See docs/internals/checkers.md.
 """
 
 import collections

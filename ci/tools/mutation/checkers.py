@@ -1,6 +1,6 @@
 """ci/checkers: proves and measures workloads/check/, the library that judges histories.
 
-By default: speed and memory on fixed histories, which must reach the goals in docs/simulate/checkers.md; comparison with brute force on
+By default: speed and memory on fixed histories, which must reach the goals in docs/internals/checkers.md; comparison with brute force on
 random histories (--count for each model and level) and on all small ones (unless --quick). --mutants tries generated mutants of the checkers and
 the patches of workloads/check/mutants: each patch, and each mutant in must_be_caught.txt there, must make a test fail.
 --conditions forces every condition of the sources true and false: each must make a test fail, or be listed with a reason in

@@ -8,7 +8,7 @@ Grouping is judged over all pairs of shrunk failures: a campaign puts two into o
 are equal (CauseHint of faults/capsule/cause_hint.h); they belong together if they come of one mutant, or of two that
 faults/mutants/README.md declares indistinguishable.
 
---goal measures ten fixed transaction and region mutants instead, which it builds and hunts itself: see docs/simulate/shrinking.md.
+--goal measures ten fixed transaction and region mutants instead, which it builds and hunts itself: see docs/internals/shrinker.md.
 """
 
 import argparse
