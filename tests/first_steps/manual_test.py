@@ -1,4 +1,4 @@
-"""Building and installing work as the manual says: manual_test.py BUILD [Targets | Steps]"""
+"""Building, installing and the tutorials work as the manual says: manual_test.py BUILD [Targets | Steps | Tutorials]"""
 import os
 import pathlib
 import re
@@ -7,14 +7,15 @@ import sys
 import tempfile
 import unittest
 
-from common import ROOT, must
+from common import ROOT, Failure, must
+from manual import pages, tutorial
 
 BUILD = pathlib.Path(sys.argv[1])
 
 
 def shell_blocks(page, heading):
     section = (ROOT / "docs" / page).read_text().split(f"\n## {heading}\n")[1].split("\n## ")[0]
-    return re.findall(r"^```sh\n(.*?)^```", section, re.MULTILINE | re.DOTALL)
+    return [code for _, code in pages.blocks(section, "sh")]
 
 
 (QUICK_START,) = shell_blocks("start/quick-start.md", "Build")
@@ -54,6 +55,31 @@ class Steps(unittest.TestCase):
         self.assertRegex(must([prefix / "bin" / "orrery", "--version"], "orrery"), r"^orrery .*, data format \d+\)$")
         must([prefix / "bin" / "orrery-sim", "run", "--scenario", "quiet", "--seed", 1], "orrery-sim", cwd=folder)
         self.assertEqual(len(list(prefix.glob("lib*/**/liborrery*.so"))), 2)
+
+
+class Tutorials(unittest.TestCase):
+    """Types each page into one shell, in a folder that stands for a clone with this build."""
+
+    def test_the_quick_start(self):
+        outputs = tutorial.follow((ROOT / "docs" / "start" / "quick-start.md").read_text(), BUILD)
+        self.assertEqual(outputs["orrery kv get hello"], ["world", "world"])  # Also after a store was killed.
+        self.assertTrue(any(command.startswith("orrery-sim run") for command in outputs))
+
+    def test_the_readme(self):
+        # The example program has a bug on purpose, and exits with 1 when a fault reveals it.
+        outputs = tutorial.follow((ROOT / "README.md").read_text(), BUILD, may_fail="examples/serve/counter.py")
+        (served,) = (output for command, (output, *_) in outputs.items() if command.startswith("orrery-sim serve"))
+        self.assertIn("cluster ok", served)
+        self.assertNotIn("Errno 2]", served)
+        self.assertNotIn("Traceback", served)
+
+    def test_a_wrong_example_is_noticed(self):
+        for page, complaint in (("```sh\norrery-sim list --al\ntrue\n```", "`orrery-sim list --al` exited with 1"),
+                                ("```sh\norrery-sim lisst | cat\n```", "exited with 1"),
+                                ("```sh\norrery dev --storez 1 &\n```", "--storez"),
+                                ("```console\n$ echo world\nword\n```", "printed 'world', but the page shows 'word'")):
+            with self.subTest(page), self.assertRaisesRegex(Failure, complaint):
+                tutorial.follow(f"```sh\nexport PATH=$PWD/build/release:$PATH\n```\n{page}", BUILD)
 
 
 if __name__ == "__main__":
