@@ -6,11 +6,16 @@ add_test(NAME first_steps_install
 add_test(NAME first_steps_help COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/help_test.py)
 add_test(NAME first_steps_optimization
          COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/optimization_test.py ${CMAKE_BINARY_DIR} ${ORRERY_OPTIMIZED})
-foreach(part IN ITEMS Targets Steps)
+foreach(part IN ITEMS Targets Steps Tutorials)
   string(TOLOWER first_steps_manual_${part} name)
   add_test(NAME ${name} COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/manual_test.py ${CMAKE_BINARY_DIR} ${part})
 endforeach()
-set_tests_properties(first_steps_optimization first_steps_manual_targets first_steps_manual_steps PROPERTIES
+foreach(name IN ITEMS names lists)
+  add_test(NAME first_steps_${name} COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py ${CMAKE_BINARY_DIR})
+endforeach()
+set_tests_properties(first_steps_manual_tutorials first_steps_names first_steps_lists PROPERTIES TIMEOUT 600)
+set_tests_properties(first_steps_optimization first_steps_manual_targets first_steps_manual_steps first_steps_manual_tutorials
+                     first_steps_names first_steps_lists PROPERTIES
   ENVIRONMENT PYTHONPATH=${PROJECT_SOURCE_DIR}/ci/tools)
 set_tests_properties(first_steps_manual_steps PROPERTIES LABELS "computes;outside" TIMEOUT 3600)  # It makes a build of its own.
 set_tests_properties(first_steps_install first_steps_help PROPERTIES TIMEOUT 120)

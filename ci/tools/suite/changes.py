@@ -8,7 +8,8 @@ from linting.clang_tidy import Includes
 from suite.catalog import Test, targets_of
 
 SOURCES = (".cc", ".h")
-SCANS_THE_TREE = {"lint": SOURCES, "mutants_apply": (*SOURCES, ".patch"), "docs_test": ("",)}  # By the ends of file names.
+SCANS_THE_TREE = {"lint": SOURCES, "mutants_apply": (*SOURCES, ".patch"), "docs_test": ("",),  # By the ends of file names.
+                  "first_steps_names": (".md",), "first_steps_lists": ("configuration.md", "redis-commands.md")}
 
 
 def changed_files(root: pathlib.Path = ROOT) -> list[str]:
