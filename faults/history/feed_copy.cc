@@ -66,10 +66,11 @@ Result<std::string> FeedCopy::CatchUpAndCompare(ClientHost& host, Deadline deadl
   ORRERY_ASSIGN_OR_RETURN(const Timestamp now, host.transactions().Now(deadline));
   // A checkpoint of another history may be later than `now`.
   reached_ = Timestamp();
-  ORRERY_RETURN_IF_ERROR(host.Insist(deadline, [&]() -> Status {
+  const auto catch_up = [&]() -> Status {
     ORRERY_RETURN_IF_ERROR(Follow(host, host.DeadlineIn(seconds(1))));
     return reached_ >= now ? Status::Ok() : Status(StatusCode::kTimeout, "the copy of " + keyspace_ + " is behind");
-  }));
+  };
+  ORRERY_RETURN_IF_ERROR(host.Insist(deadline, catch_up));
   return std::string(keys_ == present ? "" : "it has caught up, and differs from the cluster");
 }
 
