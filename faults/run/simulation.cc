@@ -425,7 +425,10 @@ class Simulation {
   }
 
   /// One bug may be noticed in any phase: what stands still says more than when.
-  bool NeedsSnapshotsForEver() const { return cluster_.oracle().SnapshotsSinceHealing().count > kSnapshotsMax; }
+  bool NeedsSnapshotsForEver() const {
+    // A cluster that loses its majority is never healed, so its count is of snapshots that faults have interrupted.
+    return !plan_.loses_majority && cluster_.oracle().SnapshotsSinceHealing().count > kSnapshotsMax;
+  }
 
   void NoProgress(std::string_view phase, std::string_view complaint) {
     if (NeedsSnapshotsForEver()) {
