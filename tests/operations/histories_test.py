@@ -101,7 +101,8 @@ class Histories(FeedCase):
         self.assertEqual(self.rows(target, "shop"), {"old": "1"})
         cluster.ctl_text("keyspace", "delete", "shop")
         cluster.ctl_text("keyspace", "create", "shop")
-        self.assertEqual([self.back_up(cluster, "--keyspace", "shop", "--incremental")["kind"] for _ in range(2)], ["full", "incremental"])
+        kinds = [self.back_up(cluster, "--keyspace", "shop", "--incremental")["kind"] for _ in range(2)]
+        self.assertEqual(kinds, ["full", "incremental"])
 
     def test_keyspaces_are_restored_as_of_a_moment_at_which_the_follower_was_stopped(self):
         cluster, target = self.cluster_of(1), self.cluster_of(1)
