@@ -191,14 +191,15 @@ class Interruptions(BackupCase):
         self.until("the backup has begun", lambda: len(self.listed()) == 2)
         stop(process, 0)
 
-        def rebuild():
+        def rebuild(*words):
             cluster.stop(1, kill=True)
             shutil.rmtree(cluster.data(1))
-            cluster.found().run("restore", self.location)
+            cluster.found().run("restore", self.location, *words)
 
         rebuild()
-        self.assertEqual(self.back_up(cluster)["rows"], len(keys))
-        rebuild()
+        latest = self.back_up(cluster)
+        self.assertEqual(latest["rows"], len(keys))
+        rebuild("--backup", latest["id"])
         self.assertEqual(cluster.redis(1, ["DBSIZE"]), [len(keys)])
 
     def test_a_backup_survives_the_restart_of_a_store(self):
@@ -248,8 +249,8 @@ class Interruptions(BackupCase):
             names = [listing("unfinished"), listing("manifests")]
             manifest = s3_mock.answer(200, (self.location / "manifests" / backup).read_bytes())
             unencrypted = [s3_mock.error(404, "NoSuchKey"), names[1], manifest]
-            s3.script = [s3_mock.listing({}), *unencrypted, *names, manifest, *names, listing(f"data/{backup}"),
-                         s3_mock.error(400, "ExpiredToken")]
+            s3.script = [s3_mock.listing({}), *unencrypted, *names, manifest, *names, manifest, *names,
+                         listing(f"data/{backup}"), s3_mock.error(400, "ExpiredToken")]
             keys = {"AWS_ACCESS_KEY_ID": s3_mock.KEY_ID, "AWS_SECRET_ACCESS_KEY": s3_mock.SECRET}
             with mock.patch.dict(os.environ, keys, clear=True):
                 self.refused(target, USAGE, "AWS_SESSION_TOKEN has expired", "restore", "s3://bucket",
