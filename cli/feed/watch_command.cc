@@ -88,6 +88,7 @@ class Watcher {
     ORRERY_RETURN_IF_ERROR(WithAdvice(feed.Open(session_.deadline())));
     ORRERY_RETURN_IF_ERROR(Hold(options.from));
     if (!options.snapshot) ORRERY_RETURN_IF_ERROR(SaveCursor(feed.cursor()));
+    if (feed.has_ended()) return Flush(feed.cursor());  // Its interval is empty.
     const Task keeper = session_.runtime.domain.Spawn("watch: keeper", [this] {
       // While a slow reader holds up the output. If the hold is lost, the next Flush fails.
       while (!arguments_.hold.empty()) {
