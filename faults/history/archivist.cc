@@ -186,6 +186,8 @@ Status Archivist::CatchUpAndCompare(ClientHost& host, Random random, Deadline de
   ORRERY_ASSIGN_OR_RETURN(const Contents stored,
                           ContentsAt(host.runtime(), static_cast<size_t>(history - histories.begin()), saved));
   scene_.Check("restore", "the latest stored moment", stored == present ? "" : "it differs from the cluster");
+  ORRERY_RETURN_IF_ERROR(JudgeMoments(host.runtime(), random));
+  ORRERY_RETURN_IF_ERROR(Prune(host.runtime()));
   return JudgeMoments(host.runtime(), random);
 }
 

@@ -16,7 +16,7 @@ class Archivist {
   void Run(ClientHost& host, Random random);
   /// Restores a random backup, if there is one, into an empty cluster, and compares the two.
   Status RestoreAny(ClientHost& host, Random random, Deadline deadline);
-  /// Follows up to the present, and compares the latest moment with the cluster. Requires: nobody writes.
+  /// Follows up to the present, compares the latest moment with the cluster, and prunes. Requires: nobody writes.
   Status CatchUpAndCompare(ClientHost& host, Random random, Deadline deadline);
 
  private:
