@@ -161,11 +161,16 @@ TEST_CASE("Recovery drill: a cluster that is rebuilt from a backup must equal it
 }
 
 TEST_CASE("History drill: it passes, and reports a write that belongs to no history") {
-  DrillScene untouched(1, RecoveryDrill::Loss::kHistories);
-  CHECK(untouched.Outcome() == "ok");
-  for (const char* probe : {"faults.history.put_back", "faults.history.several_stored", "faults.history.finished"}) {
-    CHECK_MESSAGE(untouched.world.SightingOf(probe).count > 0, probe);
+  // The operator's steps are drawn, so not every seed puts directories back.
+  bool has_all = false;
+  for (uint64_t seed = 1; seed <= 8 && !has_all; ++seed) {
+    DrillScene untouched(seed, RecoveryDrill::Loss::kHistories);
+    CHECK(untouched.Outcome() == "ok");
+    const auto is_hit = [&](const char* probe) { return untouched.world.SightingOf(probe).count > 0; };
+    CHECK(is_hit("faults.history.finished"));
+    has_all = is_hit("faults.history.put_back") && is_hit("faults.history.several_stored");
   }
+  CHECK(has_all);
 
   DrillScene scene(1, RecoveryDrill::Loss::kHistories);
   scene.cluster.RunOnOperator("intruder", [](ClientHost& host) {
