@@ -214,7 +214,10 @@ void PlaceByHand(StoreConfig& config) {
 }
 
 TEST_CASE("Drain: an empty replica that was removed while its store was down ends, though nobody talks to that store") {
-  AilingCluster test({.stores = 4, .configure = PlaceByHand});
+  // Store 4 starts late, because the first regions go to the stores that register first.
+  AilingCluster test({.stores = 4, .configure = PlaceByHand}, StoreId(4));
+  test.cluster.Boot(StoreId(4));
+  test.Pass(seconds(20));
   const auto replicas = [&] { return test.cluster.Overview().stores.at(3).replicas; };
   REQUIRE(replicas() == 0);
   const sim::RuleId no_snapshots = test.world().Filter({}, {NodeId(4)}, [](Channel channel, Bytes& message) {
