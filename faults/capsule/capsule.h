@@ -87,6 +87,7 @@ struct Capsule {
   Duration safety = seconds(60);
   Duration liveness_limit = seconds(60);
   uint64_t events_max = 50'000'000;
+  bool safety_only = false;  ///< As in RunPlan.
   std::vector<CapsuleWorkload> workloads;
   /// By time; anchored ones behind.
   std::vector<FaultEntry> faults;

@@ -103,6 +103,7 @@ void WriteRun(Writer& out, const Capsule& capsule) {
   out.Line("safety_seconds = {}", SecondsText(capsule.safety));
   out.Line("liveness_limit_seconds = {}", SecondsText(capsule.liveness_limit));
   out.Line("events_max = {}", capsule.events_max);
+  if (capsule.safety_only) out.Line("safety_only = {}", true);
   out.Line("\n[cluster]");
   out.Line("stores = {}", capsule.cluster.stores);
   out.Line("spares = {}", capsule.cluster.spares);

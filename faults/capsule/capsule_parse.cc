@@ -163,6 +163,7 @@ class CapsuleParser {
     capsule_.safety = reader.Seconds("safety_seconds", capsule_.safety, 0, 24 * kHour);
     capsule_.liveness_limit = reader.Seconds("liveness_limit_seconds", capsule_.liveness_limit, 1, kHour);
     capsule_.events_max = reader.Number<uint64_t>("events_max", capsule_.events_max, 1000, uint64_t{1} << 40);
+    capsule_.safety_only = reader.Flag("safety_only", false);
     return reader.Finish();
   }
 

@@ -318,5 +318,21 @@ TEST_CASE("Replay: another fingerprint is told of the same build only, under the
   CHECK_FALSE(JudgeReplay(edited, recorded.report, true, here).other_fingerprint);
 }
 
+TEST_CASE("Capsule: a run that spends its budget of events and judges safety alone replays to the same fingerprint") {
+  Scenario scenario = Small();
+  scenario.safety_events = 3000;
+  const Recorded whole = Record(scenario, 1);
+  scenario.safety_only_share = 1;
+  const Recorded run = Record(scenario, 1);
+  REQUIRE(run.report.outcome == "ok");
+  CHECK(run.capsule.safety < scenario.safety / 2);
+  CHECK(run.capsule.safety == whole.capsule.safety);
+  CHECK(run.report.safety_only);
+  CHECK_FALSE(whole.report.safety_only);
+  CHECK(run.report.events < whole.report.events);
+  CHECK(Replay(run.capsule).report.fingerprint == run.report.fingerprint);
+  CHECK(Replay(whole.capsule).report.fingerprint == whole.report.fingerprint);
+}
+
 }  // namespace
 }  // namespace orrery::faults

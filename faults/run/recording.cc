@@ -48,6 +48,7 @@ void Recording::Begin(const RunPlan& plan) {
   capsule_.safety = plan.safety;
   capsule_.liveness_limit = plan.liveness_limit;
   capsule_.events_max = plan.events_max;
+  capsule_.safety_only = plan.safety_only;
   for (const WorkloadPlan& workload : plan.workloads) {
     capsule_.workloads.push_back(CapsuleWorkload{.name = workload.name, .options = workload.options});
   }

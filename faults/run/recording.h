@@ -15,6 +15,8 @@ class Recording {
  public:
   /// Before anything happens.
   void Begin(const RunPlan& plan);
+  /// The safety phase will end earlier than planned, `length` after its beginning.
+  void ShortenSafetyPhase(Duration length) { capsule_.safety = length; }
   void Add(const FaultEntry& fault) { capsule_.faults.push_back(fault); }
   void Add(size_t workload, const OperationEntry& operation) {
     capsule_.workloads.at(workload).operations.push_back(operation);

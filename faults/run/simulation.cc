@@ -165,14 +165,7 @@ class Simulation {
     if (options_.external != nullptr) options_.external->Start(world_);
     nemesis_.Start();
     replay_.Start();
-    const RunOutcome outcome = world_.RunUntil(
-        [this] {
-          nemesis_.Look();
-          replay_.Look();
-          return Broken() || (options_.external != nullptr && options_.external->finished());
-        },
-        plan_.safety);
-    if (!Expect(outcome, "safety") || Broken()) return;
+    if (!Expect(RunSafetyPhase(), "safety") || Broken()) return;
     probes_during_faults_ = world_.ProbeHits();
     judged_during_faults_ = watch_.Judged();
     nemesis_.Stop();
@@ -183,10 +176,33 @@ class Simulation {
     executor_.StopAndHeal();
     cluster_.OnHealed();
     stop_clients_ = true;
+    if (plan_.safety_only) {
+      if (Settle() && Finish()) Compare();
+      return;
+    }
     if (plan_.shape.clients > 0) writer_.Start();
     if (!Settle() || !KeepUp() || !Drain() || !Finish()) return;
     Compare();
     if (!failure_ && !Broken() && HasServedFeeds()) failure_ = CheckRest(cluster_, [this] { return Broken(); });
+  }
+
+  /// A phase that has spent its budget of events goes on to the next whole millisecond, so that a capsule can state
+  /// its end as a time.
+  RunOutcome RunSafetyPhase() {
+    const auto is_over = [this] {
+      nemesis_.Look();
+      replay_.Look();
+      return Broken() || (options_.external != nullptr && options_.external->finished());
+    };
+    const Duration began = world_.Now();
+    const uint64_t last_event = plan_.safety_events == 0 ? UINT64_MAX : world_.events() + plan_.safety_events;
+    const auto is_spent = [&] { return world_.events() >= last_event; };
+    const RunOutcome outcome = world_.RunUntil([&] { return is_spent() || is_over(); }, plan_.safety);
+    if (outcome != RunOutcome::kConditionMet || !is_spent()) return outcome;
+    const Duration elapsed = world_.Now() - began;
+    const Duration length = std::min<Duration>(plan_.safety, milliseconds(elapsed / milliseconds(1) + 1));
+    if (options_.recording != nullptr) options_.recording->ShortenSafetyPhase(length);
+    return world_.RunUntil(is_over, length - elapsed);
   }
 
   bool HasServedFeeds() const { return world_.SightingOf("server.feed.changes_sent").count > 0; }
@@ -247,7 +263,7 @@ class Simulation {
     if (plan_.shape.placement) {
       client.pd = &node.pd();
       client.transactions = &node.transactions();
-      client.awaits_collection = true;
+      client.awaits_collection = !plan_.safety_only;
       client.retention = plan_.shape.driver.versions_kept;
     }
     return client;
@@ -484,6 +500,7 @@ class Simulation {
     report.events = world_.events();
     report.virtual_seconds = static_cast<double>(world_.Now().count()) / 1e9;
     report.cpu_seconds = CpuSeconds() - cpu_start_;
+    report.safety_only = plan_.safety_only;
     report.stores = cluster_.stores().size();
     for (const std::unique_ptr<Workload>& workload : workloads_) {
       report.acknowledged += workload->stats().acknowledged;

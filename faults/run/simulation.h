@@ -87,6 +87,7 @@ struct SimulationReport {
   uint64_t events = 0;
   double virtual_seconds = 0;
   double cpu_seconds = 0;
+  bool safety_only = false;  ///< As in RunPlan.
   uint64_t stores = 0;
   uint64_t acknowledged = 0;
   uint64_t unknown = 0;

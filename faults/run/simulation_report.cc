@@ -18,6 +18,7 @@ std::string SimulationReport::ToJson() const {
                          {"events", events},
                          {"virtual_seconds", virtual_seconds},
                          {"cpu_seconds", cpu_seconds},
+                         {"safety_only", safety_only},
                          {"stores", stores},
                          {"acknowledged", acknowledged},
                          {"unknown", unknown},
@@ -55,6 +56,7 @@ std::string SimulationReport::ToText() const {
       scenario, seed, outcome, stores, virtual_seconds, cpu_seconds, events, fingerprint.ToString(), acknowledged,
       failed, unknown, fault_count, plans.size(), restarts, replaced, elections);
   if (const std::string shares = ToString(judged); !shares.empty()) text += "  " + shares + "\n";
+  if (safety_only) text += "  this seed skips the checks of placement, garbage collection and sleep after the faults\n";
   if (!words.empty()) text += words + "\n";
   if (exit_code != sim::ExitCode::kOk) text += repro + "\n";
   return text;

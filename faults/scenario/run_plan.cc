@@ -180,11 +180,13 @@ RunPlan DrawPlan(const Scenario& written, const sim::ChoiceOptions& choices) {
                .safety = scenario.safety,
                .liveness_limit = scenario.liveness_limit,
                .events_max = scenario.events_max,
+               .safety_events = scenario.safety_events,
                .loses_majority = scenario.loses_majority,
                .workloads = scenario.workloads,
                .faults = scenario.faults};
   // Of its own for each scenario, so that one seed of seven scenarios is seven clusters, not one seven times.
   const uint64_t own = Hash64(scenario.name);
+  plan.safety_only = random.Split(own).Split("safety only").Chance(scenario.safety_only_share);
   auto& buggify_salt = plan.choices.salts[static_cast<size_t>(sim::ChoiceStream::kBuggify)];
   buggify_salt = HashCombine(buggify_salt, own);
   plan.shape.stores = static_cast<uint32_t>(draw.Between(scenario.stores_low, scenario.stores_high));
@@ -231,6 +233,7 @@ RunPlan PlanOf(const Capsule& capsule, const sim::ChoiceOptions& choices, std::s
                .safety = capsule.safety,
                .liveness_limit = capsule.liveness_limit,
                .events_max = capsule.events_max,
+               .safety_only = capsule.safety_only,
                .loses_majority = capsule.cluster.loses_majority,
                .capsule = &capsule};
   for (const CapsuleWorkload& workload : capsule.workloads) {

@@ -19,6 +19,10 @@ struct RunPlan {
   Duration safety{};
   Duration liveness_limit{};
   uint64_t events_max = 0;
+  uint64_t safety_events = 0;  ///< As in Scenario. A capsule has the time at which its safety phase ended instead.
+  /// After the healing, the data is read and the replicas are compared. The run does not wait for placement, garbage
+  /// collection or sleep.
+  bool safety_only = false;
   bool loses_majority = false;  ///< A RecoveryDrill takes the place of the liveness phase.
   std::vector<WorkloadPlan> workloads;
   /// Drawn anew while it runs; empty for a capsule.

@@ -52,6 +52,8 @@ Status ReadRun(TableReader& root, std::string_view file, Scenario& scenario) {
   scenario.safety = reader.Seconds("safety_seconds", scenario.safety, 0, 24 * kHour);
   scenario.liveness_limit = reader.Seconds("liveness_limit_seconds", scenario.liveness_limit, 1, kHour);
   scenario.events_max = reader.Number<uint64_t>("events_max", scenario.events_max, 1000, uint64_t{1} << 40);
+  scenario.safety_events = reader.Number<uint64_t>("safety_events", 0, 0, uint64_t{1} << 40);
+  scenario.safety_only_share = reader.Number<uint32_t>("safety_only_percent", 0, 0, 100) / 100.0;
   return reader.Finish();
 }
 

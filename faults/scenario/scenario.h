@@ -79,10 +79,13 @@ struct Scenario {
   Duration safety = seconds(60);          ///< How long faults and workloads run. 0 to 1 day.
   Duration liveness_limit = seconds(60);  ///< After healing, everything must have succeeded by then.
   uint64_t events_max = 50'000'000;       ///< More is "no progress".
-  bool random_knobs = true;               ///< Ticks, batch and buffer sizes get extremes drawn per seed.
-  bool cold = false;                      ///< In every run most reads wait for the disk, not only in some.
-  bool lying_fsync = false;               ///< Disks whose fsync does nothing: a canary, a run that must fail.
-  bool loses_majority = false;            ///< The run ends with a RecoveryDrill. Needs `placement`.
+  /// The safety phase ends early once it has had so many events. 0: it does not.
+  uint64_t safety_events = 0;
+  double safety_only_share = 0;  ///< The share of the runs that have RunPlan::safety_only. 0 to 1.
+  bool random_knobs = true;      ///< Ticks, batch and buffer sizes get extremes drawn per seed.
+  bool cold = false;             ///< In every run most reads wait for the disk, not only in some.
+  bool lying_fsync = false;      ///< Disks whose fsync does nothing: a canary, a run that must fail.
+  bool loses_majority = false;   ///< The run ends with a RecoveryDrill. Needs `placement`.
   std::vector<WorkloadPlan> workloads;
   std::vector<FaultPlan> faults;
   std::optional<Generation> generation;

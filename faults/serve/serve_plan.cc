@@ -67,6 +67,8 @@ Result<ServePlan> DrawServePlan(const ServeSetup& setup, const std::string& file
   scenario.tikv_clients = false;
   scenario.safety = kServeForever;
   scenario.events_max = UINT64_MAX;
+  scenario.safety_events = 0;
+  scenario.safety_only_share = 0;
   sim::ChoiceOptions choices;
   choices.seed = setup.seed;
   choices.calm[static_cast<size_t>(sim::ChoiceStream::kBuggify)] = !scenario.random_knobs;
