@@ -82,7 +82,7 @@ class Campaign {
         schedule_(options.shares, options.first_seed, options.seeds),
         runner_({.program = program_,
                  .scenario_folder = options.scenario_folder,
-                 .double_run = options.double_run,
+                 .double_run_every = options.double_run_every,
                  .limits = options.limits}),
         started_(Clock::now()) {}
 
@@ -160,7 +160,7 @@ class Campaign {
   Result<std::string> Identity() const {
     ORRERY_ASSIGN_OR_RETURN(const std::string binary, ReadWholeFile(program_));
     return fmt::format("program {:016x}\nfirst seed {}\ndouble run {}\n{}", Hash64(binary), options_.first_seed,
-                       options_.double_run, scenarios_);
+                       options_.double_run_every, scenarios_);
   }
 
   /// A campaign that is resumed, on another day or not, is the night it was begun as: it does not follow itself.

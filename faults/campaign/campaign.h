@@ -22,7 +22,8 @@ struct CampaignOptions {
   uint32_t jobs = 2;
   std::string out;  ///< Folder of results.jsonl and the reports; empty: nothing is written.
   bool resume = false;
-  bool double_run = false;             ///< Every seed twice, with memory placed and filled differently.
+  /// One seed in so many runs twice, with memory placed and filled differently. 0: none does.
+  uint64_t double_run_every = 0;
   double shrink_minutes = 0;           ///< For all groups together; 0: nothing is shrunk.
   uint64_t failures_max = 100;         ///< Begin no more after so many that are not known.
   uint64_t canary_seeds = 3;           ///< Of each canary.

@@ -21,6 +21,7 @@ struct CampaignArguments {
   CampaignOptions options;
   std::string scenarios;
   uint64_t memory_mib = 4096;
+  bool double_run = false;
 };
 
 /// Left out of mixes that nobody names: it has no faults and no load.
@@ -52,6 +53,7 @@ Status ChooseScenarios(CampaignArguments& arguments) {
 Status Understand(CampaignArguments& arguments) {
   CampaignOptions& options = arguments.options;
   ORRERY_RETURN_IF_ERROR(ChooseScenarios(arguments));
+  if (arguments.double_run) options.double_run_every = 1;
   options.limits.memory_bytes = arguments.memory_mib << 20;
   if (options.seeds == 0 && options.minutes <= 0) {
     return Status(StatusCode::kInvalidArgument, "specify --seeds or --minutes: a campaign has to end");
@@ -84,7 +86,11 @@ void AddOptions(CLI::App& command, CampaignArguments& arguments) {
   command.add_option("--jobs", options.jobs, "Concurrent processes")->check(CLI::Range(1, 256))->capture_default_str();
   command.add_option("--out", options.out, "Folder for results.jsonl, report.html, matrix.json and junit.xml");
   command.add_flag("--resume", options.resume, "Resume the campaign in that folder");
-  command.add_flag("--double-run", options.double_run, "Every seed twice, with memory placed and filled differently");
+  CLI::Option* double_run = command.add_flag("--double-run", arguments.double_run,
+                                             "Every seed twice, with memory placed and filled differently");
+  command.add_option("--double-run-every", options.double_run_every, "The same for one seed in so many")
+      ->check(CLI::Range(1, 1'000'000))
+      ->excludes(double_run);
   command
       .add_option("--shrink-minutes", options.shrink_minutes,
                   "Shrink the two cheapest seeds of each group; needs --out")

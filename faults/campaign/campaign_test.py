@@ -89,6 +89,9 @@ def ordinary(lab):
     seeds = sorted(r["seed"] for r in lab.results("ordinary"))
     check("--resume goes on where it ended", code == 0 and seeds == [1, 2, 3, 4, 5], text)
     check("and so does the matrix", json.loads((out / "matrix.json").read_text())["runs"] == 5)
+    code, text = lab.run("--scenarios", "tiny", "--seeds", 12, "--double-run-every", 3, "--out", lab.folder / "part")
+    twice = sum(r["double_run"] == "equal" for r in lab.results("part"))
+    check("--double-run-every runs a part of the seeds twice", code == 0 and 1 <= twice <= 8, text)
     with open(lab.scenarios / "tiny.toml", "a") as scenario:
         scenario.write("# changed\n")
     code, text = lab.run("--scenarios", "tiny", "--seeds", 6, "--double-run", "--out", out, "--resume")

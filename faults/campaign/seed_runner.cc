@@ -2,6 +2,7 @@
 
 #include "faults/campaign/classify.h"
 #include "runtime/base/assert.h"
+#include "runtime/base/random.h"
 
 namespace orrery::faults {
 namespace {
@@ -13,16 +14,19 @@ constexpr const char* kSecondMemory = "ORRERY_SIM_ALLOCATOR=never-reuse";
 }  // namespace
 
 Status SeedRunner::Begin(const std::string& scenario, uint64_t seed, bool canary) {
-  return Start({.scenario = scenario, .seed = seed, .canary = canary, .first = std::nullopt});
+  // By a hash, because the seeds of a generated scenario are chosen at regular distances.
+  const uint64_t every = options_.double_run_every;
+  const bool double_run = every != 0 && HashCombine(Hash64(scenario), seed) % every == 0;
+  return Start({.scenario = scenario, .seed = seed, .canary = canary, .double_run = double_run, .first = std::nullopt});
 }
 
 Status SeedRunner::Start(Task task) {
   std::vector<std::string> environment;
   // A confirmation has the other's cheaper memory: what never reuses an address holds many times as much.
-  const bool never_reuse = task.first && options_.double_run;
+  const bool never_reuse = task.first && task.double_run;
   if (never_reuse) {
     environment.emplace_back(kSecondMemory);
-  } else if (task.first || options_.double_run) {
+  } else if (task.first || task.double_run) {
     environment.emplace_back(kFirstMemory);
   }
   ORRERY_ASSIGN_OR_RETURN(
@@ -43,11 +47,11 @@ Result<std::optional<SeedRunner::Finished>> SeedRunner::WaitAny(std::chrono::mil
   Task& task = node.mapped();
   SeedResult result = Classify(task.scenario, task.seed, worker, options_.limits);
   if (task.first) {
-    const Standing standing = Confirm(task.first->result, result, options_.double_run);
+    const Standing standing = Confirm(task.first->result, result, task.double_run);
     if (standing == Standing::kSecond) task.first->report = LastLine(worker.output);
     return std::optional(std::move(*task.first));
   }
-  const bool again = !task.canary && (options_.double_run || !result.ok());
+  const bool again = !task.canary && (task.double_run || !result.ok());
   Finished first{.result = std::move(result), .report = std::string(LastLine(worker.output)), .canary = task.canary};
   if (!again) return std::optional(std::move(first));
   task.first = std::move(first);

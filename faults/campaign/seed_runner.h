@@ -16,7 +16,7 @@ namespace orrery::faults {
 struct SeedRunnerOptions {
   std::string program;  ///< An orrery-sim.
   std::string scenario_folder;
-  bool double_run = false;
+  uint64_t double_run_every = 0;  ///< As in CampaignOptions.
   WorkerLimits limits;
 };
 
@@ -46,6 +46,7 @@ class SeedRunner {
     std::string scenario;
     uint64_t seed = 0;
     bool canary = false;
+    bool double_run = false;
     std::optional<Finished> first;
   };
 

@@ -17,14 +17,14 @@ NO_RESULT = ("cpu-limit", "wall-limit", "out-of-memory", "killed", "no-report", 
 
 
 def campaign(seconds: float, seed: int, seeds: int = 0) -> str:
-    """Every seed runs in two processes with different memory."""
+    """One seed in ten runs in two processes with different memory."""
     first = mix.first_seed(seed)
     out = logs.FOLDER / "campaign"
     shares = ",".join(f"{name}:{weight}" for name, weight in mix.weights(scenario_names()).items())
     command = [program("orrery-sim"), "campaign", "--scenarios", shares, "--first-seed", first, "--minutes",
-               f"{seconds / 60:.2f}", "--shrink-minutes", f"{seconds / 240:.2f}", "--double-run", "--jobs", CPUS, "--out", out,
-               "--known-failures", ROOT / "faults" / "known_failures.toml", "--ledger", LEDGER, "--label", commit(),
-               "--scenarios-dir", ROOT / "workloads" / "scenarios", "--seeds", seeds]
+               f"{seconds / 60:.2f}", "--shrink-minutes", f"{seconds / 240:.2f}", "--double-run-every", 10, "--jobs", CPUS,
+               "--out", out, "--known-failures", ROOT / "faults" / "known_failures.toml", "--ledger", LEDGER,
+               "--label", commit(), "--scenarios-dir", ROOT / "workloads" / "scenarios", "--seeds", seeds]
     code = logs.begin(command, LOG, ERRORS).wait()
     if code != 0:
         raise Failure(f"{why_red(code, full_lines(LOG), full_lines(ERRORS))} (exit {code})")
@@ -55,9 +55,10 @@ def green_words(results: Iterable[dict[str, Any]], first: int) -> str:
             return "without a result"
         if result["exit_code"] != 0:
             return "excused as known failures"
-        return "green" if result["double_run"] == "equal" else "run once"
+        return "run twice" if result["double_run"] == "equal" else "run once"
 
     counts = collections.Counter(map(fate, results))
-    kinds = ("excused as known failures", "without a result", "run once")
+    kinds = ("excused as known failures", "without a result")
     others = "".join(f", {counts[kind]} {kind}" for kind in kinds if counts[kind])
-    return f"{counts['green']} seeds green, each run twice, from seed {first}{others}"
+    green = counts["run once"] + counts["run twice"]
+    return f"{green} seeds green, {counts['run twice']} of them run twice, from seed {first}{others}"

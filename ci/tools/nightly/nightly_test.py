@@ -185,9 +185,9 @@ class Campaign(Folder):
         green = {"outcome": "ok", "exit_code": 0, "double_run": "equal"}
         known = {"outcome": "no-progress", "exit_code": 11, "double_run": "equal"}
         killed = {"outcome": "killed", "exit_code": 15, "double_run": "none"}
-        self.assertRegex(self.campaign("", [green, green]), r"^2 seeds green, each run twice, from seed \d+$")
+        self.assertRegex(self.campaign("", [green, green]), r"^2 seeds green, 2 of them run twice, from seed \d+$")
         self.assertRegex(self.campaign("", [green, known, killed, known, {**green, "double_run": "none"}]),
-                         r"^1 seeds green, each run twice, from seed \d+, 2 excused as known failures, 1 without a result, 1 run once$")
+                         r"^2 seeds green, 1 of them run twice, from seed \d+, 2 excused as known failures, 1 without a result$")
 
     def test_a_red_one_ends_with_its_verdict(self):
         self.assertEqual(self.why("echo 'words of a seed' >&2; echo 'verdict: safety (10)'; exit 10"),
