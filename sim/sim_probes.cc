@@ -9,7 +9,15 @@ std::map<std::string, uint64_t> ProbeCounts::All() const {
   return all;
 }
 
+void ProbeCounts::AddRare(std::string_view name, NodeId where) {
+  for (const std::string_view outside_of_stores : {"faults.", "workload.", "client.", "mutant."}) {
+    if (name.starts_with(outside_of_stores)) return;
+  }
+  rare_ = {.count = rare_.count + 1, .where = where};
+}
+
 ProbeSighting ProbeCounts::Last(std::string_view name) const {
+  if (name == kAnyRareProbe) return rare_;
   const auto found = counts_.find(name);
   return found == counts_.end() ? ProbeSighting() : found->second;
 }

@@ -19,6 +19,9 @@ struct ProbeSighting {
   NodeId where;
 };
 
+/// Stands for the first few hits of every probe in a store's code, where the name of a probe is asked for.
+constexpr std::string_view kAnyRareProbe = "*";
+
 /// Counts of one run, over all nodes.
 class ProbeCounts {
  public:
@@ -26,6 +29,7 @@ class ProbeCounts {
     ProbeSighting& sighting = counts_[name];
     ++sighting.count;
     sighting.where = where;
+    if (sighting.count <= kRareHits) AddRare(name, where);
   }
   /// By name.
   std::map<std::string, uint64_t> All() const;
@@ -33,6 +37,11 @@ class ProbeCounts {
   ProbeSighting Last(std::string_view name) const;
 
  private:
+  static constexpr uint64_t kRareHits = 2;
+
+  void AddRare(std::string_view name, NodeId where);
+
+  ProbeSighting rare_;
   // Keys are literals: they outlive everything. Never iterated unsorted.
   std::unordered_map<std::string_view, ProbeSighting> counts_;
 };

@@ -40,6 +40,7 @@ ClusterOracle::Seen FaultResolver::SeenOf(Moment moment) const {
   if (moment == Moment::kCollect) probe = "server.garbage.swept";
   if (moment == Moment::kIngest) probe = "storage.import.ingested";
   if (moment == Moment::kPortion) probe = "region.apply.portion";
+  if (moment == Moment::kRare) probe = sim::kAnyRareProbe;
   if (probe.empty()) return cluster_.oracle().SeenOf(moment);
   const sim::ProbeSighting sighting = cluster_.world().SightingOf(probe);
   return {.count = sighting.count, .where = StoreOf(sighting.where)};

@@ -28,6 +28,7 @@ void CountMoment(Probes& probes, Moment moment) {
     case Moment::kMerge: ORRERY_PROBE(probes, "faults.moment.merge"); return;
     case Moment::kIngest: ORRERY_PROBE(probes, "faults.moment.ingest"); return;
     case Moment::kPortion: ORRERY_PROBE(probes, "faults.moment.portion"); return;
+    case Moment::kRare: ORRERY_PROBE(probes, "faults.moment.rare"); return;
   }
 }
 

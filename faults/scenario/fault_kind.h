@@ -104,8 +104,9 @@ enum class Moment : uint8_t {
   kIngest,    ///< A store has ingested the files of a snapshot; the record that ends the import is not durable yet.
   kMerge,     ///< A replica has begun or ended its part in a merge, which is not durable yet.
   kPortion,   ///< A replica writes some rows of a large batch; its applied index follows the last.
+  kRare,      ///< A store has hit a probe that this run has hardly hit before.
 };
-constexpr size_t kMomentCount = 16;
+constexpr size_t kMomentCount = 17;
 
 /// Whom a fault hits that hits one store.
 enum class Aim : uint8_t {

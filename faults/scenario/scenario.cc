@@ -97,7 +97,7 @@ constexpr std::pair<std::string_view, Moment> kMoments[] = {
     {"new_log", Moment::kNewLog},    {"between", Moment::kBetween},   {"destroy", Moment::kDestroy},
     {"split", Moment::kSplit},       {"prewrite", Moment::kPrewrite}, {"commit", Moment::kCommit},
     {"collect", Moment::kCollect},   {"ingest", Moment::kIngest},     {"merge", Moment::kMerge},
-    {"portion", Moment::kPortion},
+    {"portion", Moment::kPortion},   {"rare", Moment::kRare},
 };
 constexpr std::pair<std::string_view, Aim> kAims[] = {{"usual", Aim::kUsual},
                                                       {"leader", Aim::kLeader},

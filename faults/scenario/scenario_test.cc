@@ -68,7 +68,7 @@ TEST_CASE("Scenario: a fault may wait for a moment and be aimed") {
   const std::string fault = "title = \"x\"\n[[fault]]\nkind = \"pause\"\n";
   CHECK(ErrorOf(fault + "moment = \"noon\"") ==
         "s.toml:2: fault.moment: \"noon\" is not known; there are election, change, install, send, receive, pin, "
-        "new_log, between, destroy, split, prewrite, commit, collect, ingest, merge, portion");
+        "new_log, between, destroy, split, prewrite, commit, collect, ingest, merge, portion, rare");
   CHECK(ErrorOf(fault + "aim = \"there\"") == "s.toml:2: fault.aim: \"there\" needs a moment");
   CHECK(ErrorOf(fault + "delay_seconds = 1") == "s.toml:2: fault.delay_seconds: needs a moment");
 }
