@@ -3,13 +3,13 @@ add_subdirectory(check)
 include(redis/sources.cmake)
 
 orrery_library(orrery_workloads
-  SOURCES batch_workload.cc cluster_time.cc counter_workload.cc expiries.cc judge.cc operation.cc range_deletions.cc recorder.cc
+  SOURCES batch_workload.cc cluster_time.cc counter_workload.cc expiries.cc judge.cc operation.cc outcome.cc range_deletions.cc recorder.cc
           recording_workload.cc ${redis_workload_sources}
           register_workload.cc set_workload.cc timestamp_workload.cc txn/bank_workload.cc
           txn/claim_workload.cc txn/index_workload.cc txn/isolation_workload.cc txn/on_call_workload.cc txn/package_row.cc
           txn/reread_workload.cc txn/sql_query.cc txn/sql_workload.cc txn/table_row.cc
-          txn/transactional_workload.cc values.cc workload.cc
-          txn/abandon_workload.cc txn/abort_audit.cc txn/bulk_workload.cc txn/foreign_workload.cc
+          txn/transactional_workload.cc values.cc workload.cc workload_table.cc
+          txn/abandon_workload.cc txn/abort_audit.cc txn/audited_commit.cc txn/bulk_workload.cc txn/foreign_workload.cc
           txn/hot_lock_workload.cc txn/keyspaces_workload.cc txn/ledger_workload.cc txn/overtaken_workload.cc
           txn/protocol_client.cc txn/protocol_reads.cc txn/protocol_writes.cc txn/stepwise_workload.cc txn/version_ledger.cc
           backup/backup_operator.cc backup/backup_workload.cc backup/raw_history.cc

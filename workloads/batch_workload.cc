@@ -4,6 +4,7 @@
 
 #include "api/keys.h"
 #include "client/kv_client.h"
+#include "workloads/admin/cluster_observer.h"
 #include "workloads/judge.h"
 #include "workloads/values.h"
 
@@ -14,10 +15,20 @@ constexpr uint64_t kGroupSize = 5;
 
 constexpr std::string_view kPrefix = "batch";
 
+Bytes RowOfGroup(const Bytes& group, uint64_t index) {
+  return RowKey(KeyMode::kRaw, Keyspace(), NumberedKey(group, index));
+}
+
+/// A client may still believe in a border that a merge has removed.
+bool MayBeDivided(const WorkloadClient& client, const Bytes& group) {
+  return client.observer == nullptr ||
+         client.observer->HadBorderIn(RowOfGroup(group, 0), RowOfGroup(group, kGroupSize - 1));
+}
+
 /// No region takes the batch of a group that a split has divided. Suspends.
 bool SpansRegions(WorkloadClient& client, const Bytes& group, Deadline deadline) {
-  const auto row = [&](uint64_t i) { return RowKey(KeyMode::kRaw, Keyspace(), NumberedKey(group, i)); };
-  const Result<std::vector<KnownRegion>> regions = client.kv.Regions(row(0), row(kGroupSize - 1) + '\0', deadline);
+  const Result<std::vector<KnownRegion>> regions =
+      client.kv.Regions(RowOfGroup(group, 0), RowOfGroup(group, kGroupSize - 1) + '\0', deadline);
   return regions.ok() && regions->size() > 1;
 }
 
@@ -68,6 +79,9 @@ void BatchWorkload::Write(WorkloadClient& client, const Operation& operation) {
   if (status.code() == StatusCode::kUnknownOutcome && client.pd != nullptr) {
     client.cannot_retry = SpansRegions(client, Key(kPrefix, group), OperationDeadline(client));
   }
+  if (status.code() == StatusCode::kInvalidArgument && MayBeDivided(client, Key(kPrefix, group))) {
+    return pending.Refused(RefusalCause::kRegionBorder);
+  }
   if (!status.ok()) return pending.Failed(status);
   pending.Ok(writes);
 }
@@ -109,7 +123,7 @@ Status BatchWorkload::Finish(WorkloadClient& client, Deadline deadline) {
   return Status::Ok();
 }
 
-LawReport BatchWorkload::Judge() {
+LawReport BatchWorkload::JudgeOperations() {
   return JudgeRegisters(history());
 }
 

@@ -25,7 +25,7 @@ class BatchWorkload final : public RecordingWorkload {
   Operation Draw(uint32_t client, Random random) const override;
   void Run(WorkloadClient& client, const Operation& operation) override;
   Status Finish(WorkloadClient& client, Deadline deadline) override;
-  LawReport Judge() override;
+  LawReport JudgeOperations() override;
 
  private:
   void Write(WorkloadClient& client, const Operation& operation);

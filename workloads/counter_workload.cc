@@ -65,7 +65,7 @@ void CounterWorkload::Increment(WorkloadClient& client, uint64_t key, const std:
   const Result<KvClient::SwapOutcome> outcome =
       client.kv.CompareAndSwap(Key(kPrefix, key), current, MakeValue(next, options().value_bytes), deadline);
   if (!outcome.ok()) return pending.Failed(outcome.status());
-  if (!outcome->swapped) return pending.Refused();
+  if (!outcome->swapped) return pending.Refused(RefusalCause::kConflict);
   pending.Ok(increment);
 }
 
@@ -76,7 +76,7 @@ Status CounterWorkload::Finish(WorkloadClient& client, Deadline deadline) {
   return Status::Ok();
 }
 
-LawReport CounterWorkload::Judge() {
+LawReport CounterWorkload::JudgeOperations() {
   return ToLawReport(check::CheckCounterLaw(history()));
 }
 

@@ -22,7 +22,7 @@ class CounterWorkload final : public RecordingWorkload {
   Operation Draw(uint32_t client, Random random) const override;
   void Run(WorkloadClient& client, const Operation& operation) override;
   Status Finish(WorkloadClient& client, Deadline deadline) override;
-  LawReport Judge() override;
+  LawReport JudgeOperations() override;
 
  private:
   /// What is stored under the counter.

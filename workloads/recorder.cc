@@ -4,7 +4,7 @@
 
 namespace orrery {
 
-Recorder::Recorder(uint32_t clients, WorkloadStats& stats) : stats_(stats), next_process_(clients) {
+Recorder::Recorder(uint32_t clients, OutcomeTally& outcomes) : outcomes_(outcomes), next_process_(clients) {
   for (uint32_t i = 0; i < clients; ++i) process_of_client_.push_back(i);
 }
 
@@ -31,11 +31,6 @@ void Recorder::Pending::End(check::Outcome outcome, std::span<const check::Micro
     recorder_.process_of_client_[client_.index] = recorder_.next_process_++;
 }
 
-void Recorder::Pending::Count(uint64_t WorkloadStats::*what) {
-  ++(recorder_.stats_.*what);
-  ++(client_.stats.*what);
-}
-
 void Recorder::Pending::SetTimestamps(Timestamp start, Timestamp commit) {
   check::Origin origin = recorder_.history_.origin(op_);
   origin.start_ts = start.value();
@@ -44,19 +39,19 @@ void Recorder::Pending::SetTimestamps(Timestamp start, Timestamp commit) {
 }
 
 void Recorder::Pending::Ok(std::span<const check::MicroOp> results) {
-  Count(&WorkloadStats::acknowledged);
+  recorder_.outcomes_.Count(client_, OperationOutcome::Acknowledged());
   End(check::Outcome::kOk, results);
 }
 
 void Recorder::Pending::Failed(const Status& status) {
   ORRERY_ASSERT(!status.ok());
   const bool unknown = status.code() == StatusCode::kUnknownOutcome;
-  Count(unknown ? &WorkloadStats::unknown : &WorkloadStats::failed);
+  recorder_.outcomes_.Count(client_, status);
   End(unknown ? check::Outcome::kUnknown : check::Outcome::kFail, {});
 }
 
-void Recorder::Pending::Refused() {
-  Count(&WorkloadStats::acknowledged);
+void Recorder::Pending::Refused(RefusalCause cause) {
+  recorder_.outcomes_.Count(client_, OperationOutcome::Refused(cause));
   End(check::Outcome::kFail, {});
 }
 

@@ -17,8 +17,8 @@ namespace orrery {
 /// new process number, because the old process may never finish.
 class Recorder {
  public:
-  /// `stats` outlives the recorder.
-  Recorder(uint32_t clients, WorkloadStats& stats);
+  /// `outcomes` outlives the recorder.
+  Recorder(uint32_t clients, OutcomeTally& outcomes);
 
   /// What a simulated run adds to a history, so that its operations can be found in the trace.
   struct RunContext {
@@ -50,15 +50,14 @@ class Recorder {
     /// Acknowledged, with its answers.
     void Ok(std::span<const check::MicroOp> results);
     void Ok(const check::MicroOp& result) { Ok(std::span(&result, 1)); }
-    /// By status: kUnknownOutcome is unknown, every other error certainly had no effect. Requires: !status.ok().
+    /// By status: kUnknownOutcome is unknown, every other error certainly had no effect. Counted as
+    /// WorkloadClient::OutcomeOf says. Requires: !status.ok().
     void Failed(const Status& status);
-    /// Acknowledged, with the answer that it was not done and never will be.
-    void Refused();
+    /// Answered, but not done, and it never will be. Requires: as OperationOutcome::Refused.
+    void Refused(RefusalCause cause);
 
    private:
     void End(check::Outcome outcome, std::span<const check::MicroOp> results);
-    /// One more of these, of all clients and of this one.
-    void Count(uint64_t WorkloadStats::*what);
 
     Recorder& recorder_;
     WorkloadClient& client_;
@@ -89,7 +88,7 @@ class Recorder {
 
   RunContext context_;
   check::History history_;
-  WorkloadStats& stats_;
+  OutcomeTally& outcomes_;
   std::vector<uint32_t> process_of_client_;
   uint32_t next_process_;
 };

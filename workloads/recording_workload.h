@@ -11,7 +11,8 @@ namespace orrery {
 /// (workloads/check/) say about the history, here as in `orrery-sim check`.
 class RecordingWorkload : public Workload {
  public:
-  explicit RecordingWorkload(const WorkloadOptions& options) : options_(options), recorder_(options.clients, stats_) {}
+  explicit RecordingWorkload(const WorkloadOptions& options)
+      : options_(options), recorder_(options.clients, outcomes()) {}
 
   std::string HistoryText() const final;
   /// See Recorder::SetRunContext.

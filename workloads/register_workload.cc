@@ -232,7 +232,7 @@ Status RegisterWorkload::Finish(WorkloadClient& client, Deadline deadline) {
   return Status::Ok();
 }
 
-LawReport RegisterWorkload::Judge() {
+LawReport RegisterWorkload::JudgeOperations() {
   if (!expiries_.overdue().empty()) return LawReport::Broken("outlived-ttl", expiries_.overdue());
   return JudgeRegisters(history());
 }

@@ -25,7 +25,7 @@ class RegisterWorkload final : public RecordingWorkload {
   Operation Draw(uint32_t client, Random random) const override;
   void Run(WorkloadClient& client, const Operation& operation) override;
   Status Finish(WorkloadClient& client, Deadline deadline) override;
-  LawReport Judge() override;
+  LawReport JudgeOperations() override;
 
  private:
   /// What a client last knew of a key: the guess of its next compare-and-swap.

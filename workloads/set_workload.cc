@@ -84,7 +84,7 @@ Status SetWorkload::Finish(WorkloadClient& client, Deadline deadline) {
   return ReadAll(client, page_rows, deadline).Wrap("final read of the set");
 }
 
-LawReport SetWorkload::Judge() {
+LawReport SetWorkload::JudgeOperations() {
   return ToLawReport(check::CheckSetLaw(history()));
 }
 

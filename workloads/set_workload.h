@@ -21,7 +21,7 @@ class SetWorkload final : public RecordingWorkload {
   Operation Draw(uint32_t client, Random random) const override;
   void Run(WorkloadClient& client, const Operation& operation) override;
   Status Finish(WorkloadClient& client, Deadline deadline) override;
-  LawReport Judge() override;
+  LawReport JudgeOperations() override;
 
  private:
   void Add(WorkloadClient& client, uint64_t element);

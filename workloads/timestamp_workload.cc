@@ -4,6 +4,7 @@
 #include <iterator>
 
 #include "client/pd_client.h"
+#include "client/region_error.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/task_group.h"
 #include "runtime/runtime.h"
@@ -30,7 +31,7 @@ void TimestampWorkload::Run(WorkloadClient& client, const Operation& operation) 
   const bool ids = operation.kind == OperationKind::kTakeIds;
   const Status taken = ids ? TakeIds(client, count, deadline) : TakeTimestamps(client, count, deadline);
   // What nobody has received has no effect, whether it was given out or not.
-  for (WorkloadStats* stats : {&stats_, &client.stats}) ++(taken.ok() ? stats->acknowledged : stats->failed);
+  outcomes().Count(client, ReadStatus(taken));
 }
 
 /// Each by a fiber of its own: the client puts them into few requests.

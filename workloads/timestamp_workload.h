@@ -25,7 +25,7 @@ class TimestampWorkload final : public Workload {
   Operation Draw(uint32_t client, Random random) const override;
   void Run(WorkloadClient& client, const Operation& operation) override;
   Status Finish(WorkloadClient& client, Deadline deadline) override;
-  LawReport Judge() override { return report_; }
+  LawReport JudgeOperations() override { return report_; }
 
   /// `after`: the largest that anybody had received when this one was asked for.
   void OnTimestamp(Timestamp after, Timestamp received);

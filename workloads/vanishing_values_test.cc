@@ -15,8 +15,8 @@ using check::Outcome;
 
 /// The history of one register.
 struct OneRegister {
-  WorkloadStats stats;
-  Recorder recorder{1, stats};
+  OutcomeTally outcomes;
+  Recorder recorder{1, outcomes};
   check::Value key = recorder.Int(0);
   check::Value one = recorder.Int(1);
 

@@ -2,14 +2,17 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "runtime/base/random.h"
 #include "runtime/base/status.h"
 #include "runtime/base/time.h"
 #include "workloads/operation.h"
+#include "workloads/outcome.h"
 
 namespace orrery {
 
@@ -22,22 +25,13 @@ class RpcClient;
 class TransactionClient;
 struct Runtime;
 
-/// What became of the operations so far.
-struct WorkloadStats {
-  uint64_t acknowledged = 0;
-  uint64_t failed = 0;   ///< Certainly without effect.
-  uint64_t unknown = 0;  ///< Nobody knows; see StatusCode::kUnknownOutcome.
-
-  uint64_t total() const { return acknowledged + failed + unknown; }
-};
-
 /// One client process of a workload: a node of its own in the simulator, a few fibers in a real process.
 struct WorkloadClient {
   Runtime& runtime;
   KvClient& kv;
   uint32_t index;                             ///< 0 .. clients - 1.
   Random random;                              ///< This client's draws for this workload.
-  uint64_t steps = 0;                         ///< Operations begun so far.
+  uint64_t steps = 0;                         ///< Operations begun so far; 0 during the final reads.
   WorkloadStats stats = {};                   ///< Of this client alone.
   PdClient* pd = nullptr;                     ///< Null where the cluster has no placement driver.
   TransactionClient* transactions = nullptr;  ///< Likewise.
@@ -55,10 +49,23 @@ struct WorkloadClient {
   PdGateway* pd_v1_gateway = nullptr;         ///< For transactional clients of API V1. Likewise.
   PdGateway* pd_v1_raw_gateway = nullptr;     ///< For raw ones. Likewise.
 
+  /// What Explain or Skip has made of a status, until the next outcome is counted.
+  std::optional<std::pair<Status, OperationOutcome>> explained = std::nullopt;
+
   /// Whether `status` is a refusal for lack of space that the cluster may have reason for.
   bool LacksSpace(const Status& status) const;
-  /// Turns kVersionMismatch into Ok if the cluster may lack the current version, and into kCorruption if it has it.
-  Status JudgeVersionRefusal(const Status& status) const;
+  /// The outcome of an operation that ends with `status`. An error that may be retried is a failure. Any other is a
+  /// refusal if it was explained, or if the observer sees its cause: a lack of space or memory, or the cluster version.
+  /// Otherwise it is unexplained, or a failure where there is no observer.
+  OperationOutcome OutcomeOf(const Status& status) const;
+  /// Returns `refusal`, which OutcomeOf then accepts. Requires: it is an error, and the caller has proved `cause` or
+  /// has handed the refusal to a check that will.
+  Status Explain(RefusalCause cause, Status refusal);
+  /// Explains `status` if it refuses a read whose timestamp is older than the retention. Returns it, or a failure if
+  /// the present time is not to be had by `deadline`. Suspends only for a read that was refused as too old.
+  Status ExplainIfTooOld(Status status, Deadline deadline);
+  /// A kCancelled that OutcomeOf takes for a skipped operation.
+  Status Skip(std::string why);
   /// Up to when the cluster was not what kept its operations: it stood still, or waited for others' transactions.
   Instant WaitedUntil() const;
 };
@@ -122,15 +129,21 @@ class Workload {
   void Step(WorkloadClient& client);
   /// Reads the final state, retrying until `deadline`. An error means that it could not be read. Suspends.
   virtual Status Finish(WorkloadClient& client, Deadline deadline) = 0;
-  /// Whether the law held. Does not suspend.
-  virtual LawReport Judge() = 0;
+  /// Whether the law held, and whether every refusal had a cause ("unexplained-refusal"). Does not suspend.
+  LawReport Judge();
   /// The history as JSON lines (workloads/check/history.h), empty if this workload keeps none.
   virtual std::string HistoryText() const { return std::string(); }
 
-  const WorkloadStats& stats() const { return stats_; }
+  const WorkloadStats& stats() const { return outcomes_.stats(); }
 
  protected:
-  WorkloadStats stats_;
+  /// Whether the law held. Does not suspend.
+  virtual LawReport JudgeOperations() = 0;
+  /// Run counts every operation here.
+  OutcomeTally& outcomes() { return outcomes_; }
+
+ private:
+  OutcomeTally outcomes_;
 };
 
 /// One line of `list`.

@@ -89,13 +89,14 @@ void PrintReport(const Workload& workload, const LawReport& report, const std::s
                             {"words", report.words},
                             {"keys_under", prefix},
                             {"acknowledged", stats.acknowledged},
+                            {"refused", stats.refused},
                             {"failed", stats.failed},
                             {"unknown", stats.unknown}}));
     return;
   }
   Print("{}: the invariant {}: {}\n", workload.name(), VerdictName(report.verdict), workload.law());
-  Print("{} acknowledged, {} failed, {} unknown; its keys stay under {}\n", stats.acknowledged, stats.failed,
-        stats.unknown, prefix);
+  Print("{} acknowledged, {} failed, {} unknown, {} refused; its keys stay under {}\n", stats.acknowledged,
+        stats.failed, stats.unknown, stats.refused, prefix);
   if (!report.words.empty()) Print("{}{}\n", report.law.empty() ? "" : report.law + ": ", report.words);
 }
 

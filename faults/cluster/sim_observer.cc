@@ -19,6 +19,14 @@ SimObserver::SimObserver(SimCluster& cluster, const ClusterShape& shape, std::fu
   }
 }
 
+bool SimObserver::WasMemoryShort() const {
+  return cluster_.world().SightingOf("faults.low_memory.begun").count > 0;
+}
+
+uint64_t SimObserver::Injections(std::string_view site) const {
+  return cluster_.world().BuggifyHits()[std::string(site)];
+}
+
 uint64_t SimObserver::DiskLosses(StoreId store) const {
   const auto& counts = cluster_.world().DiskOf(NodeIdOf(store)).fault_counts();
   return counts.at(static_cast<size_t>(sim::DiskFault::kWiped)) +

@@ -17,6 +17,11 @@ class SimObserver final : public ClusterObserver {
     return cluster_.oracle().region_laws().LastBeforeMerge(region, version);
   }
   bool WasMergedAt(ByteView border) const override { return cluster_.oracle().region_laws().WasMergedAt(border); }
+  bool HadBorderIn(ByteView first, ByteView last) const override {
+    return cluster_.oracle().region_laws().HadBorderIn(first, last);
+  }
+  bool WasMemoryShort() const override;
+  uint64_t Injections(std::string_view site) const override;
   bool IsSpaceLow() const override { return cluster_.IsSpaceLow(); }
   uint64_t Elections() const override { return cluster_.oracle().elections(); }
   uint64_t DiskLosses(StoreId store) const override;

@@ -145,6 +145,7 @@ void DrawLowMemory(const ClusterShape& shape, Random& random, FaultEntry& fault)
 }
 
 void BeginLowMemory(sim::World& world, NodeId node, int64_t percent) {
+  ORRERY_PROBE(world.probes(), "faults.low_memory.begun");
   world.RuntimeOf(node).process.memory().set_limit(kSimulatedMemoryLimit);
   world.SetResidentBytes(node, kSimulatedMemoryLimit / 100 * static_cast<size_t>(percent));
 }

@@ -31,7 +31,10 @@ void AvailabilityLaw::OnAsked(const Client& client, Duration now) {
   if (!wait.waits || now - wait.ended > kPauseMax) {
     wait.since = now;
     wait.regions.clear();
+    wait.declined.clear();
   }
+  if (!wait.declined.empty()) wait.declined.back().second = std::min(wait.declined.back().second, now);
+  wait.asked = now;
   wait.waits = true;
 }
 
@@ -39,6 +42,21 @@ void AvailabilityLaw::OnAnswered(const Client& client, bool succeeded, Duration 
   Wait& wait = waits_[client];
   wait.ended = now;
   if (succeeded) wait.waits = false;
+}
+
+void AvailabilityLaw::OnDeclined(const Client& client, Duration now) {
+  Wait& wait = waits_[client];
+  wait.ended = now;
+  if (wait.declined.empty() || wait.declined.back().second < wait.asked) wait.declined.emplace_back(wait.asked, now);
+  wait.declined.back().second = Duration::max();
+}
+
+Duration AvailabilityLaw::Silence(const Wait& wait, Duration from, Duration now) {
+  Duration silence = now - from;
+  for (const auto& [begin, end] : wait.declined) {
+    silence -= std::max(Duration(0), std::min(end, now) - std::max(begin, from));
+  }
+  return silence;
 }
 
 AvailabilityLaw::Core AvailabilityLaw::Judge(const TroubleLog& log, NodeId client, const Wait& wait,
@@ -110,9 +128,9 @@ std::string AvailabilityLaw::Look(const TroubleLog& log, const RegionSights& sig
     for (const auto& [id, own] : sights) {
       if (wait.regions.contains(id)) wait.obstructed.Note(Obstruction(log, own, client.node), sight.now);
     }
-    if (sight.now - wait.since <= patience_) continue;
+    if (Silence(wait, wait.since, sight.now) <= patience_) continue;
     const auto [stores, core] = BestCore(log, client.node, wait);
-    if (stores.empty() || sight.now - core.since <= patience_) continue;
+    if (stores.empty() || Silence(wait, core.since, sight.now) <= patience_) continue;
     return fmt::format(
         "client {} has had no success for {:.1f} s, though stores {} form a quorum and have been healthy and connected "
         "to each other and the client for {:.1f} s; the bound is {:.1f} s. The last excuse was, {:.1f} s ago: {}",

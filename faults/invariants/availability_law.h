@@ -41,6 +41,9 @@ class AvailabilityLaw {
   }
   /// The operation that was asked for last has ended; `succeeded`: it was acknowledged.
   void OnAnswered(const Client& client, bool succeeded, Duration now);
+  /// It was refused with a proved cause, or skipped. The time from its beginning to that of the next one does not
+  /// count, but the time before it still does.
+  void OnDeclined(const Client& client, Duration now);
   /// The client itself waits, for somebody else's transaction or of its own accord: its time begins anew.
   void OnWaits(const Client& client, Duration now) { waits_[client].since = now; }
   /// It will not ask any more.
@@ -53,9 +56,11 @@ class AvailabilityLaw {
   struct Wait {
     Duration since{};  ///< Asks since then and has got nothing, pauses between operations included.
     Duration ended{};  ///< The last operation.
+    Duration asked{};  ///< When the last operation began.
     bool waits = false;
-    std::set<RegionId> regions;    ///< Of all operations since then.
-    TroubleLog::Spell obstructed;  ///< By a leader that cannot serve it.
+    std::vector<std::pair<Duration, Duration>> declined;  ///< The spans that do not count, in order.
+    std::set<RegionId> regions;                           ///< Of all operations since then.
+    TroubleLog::Spell obstructed;                         ///< By a leader that cannot serve it.
   };
   /// A quorum that should have served, and what excused it last.
   struct Core {
@@ -63,6 +68,8 @@ class AvailabilityLaw {
     std::string excuse;
   };
 
+  /// How much of the time from `from` to `now` counts.
+  static Duration Silence(const Wait& wait, Duration from, Duration now);
   static Core Judge(const TroubleLog& log, NodeId client, const Wait& wait, const std::set<StoreId>& stores);
   /// The quorum with the oldest excuse; nothing if there are no voters.
   static std::pair<std::set<StoreId>, Core> BestCore(const TroubleLog& log, NodeId client, const Wait& wait);

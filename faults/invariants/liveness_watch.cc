@@ -78,6 +78,11 @@ void LivenessWatch::OnAnswered(const AvailabilityLaw::Client& client, bool succe
   if (verdict_.verdict == LawReport::Verdict::kHolds) verdict_ = std::move(report);
 }
 
+void LivenessWatch::OnDeclined(const AvailabilityLaw::Client& client) {
+  asking_.at(client).under_way = false;
+  availability_.OnDeclined(client, world_.Now());
+}
+
 /// Any request may need the placement driver, and any region may have taken the place of one that is gone.
 void LivenessWatch::NoteRegions(const AvailabilityLaw::Client& client, Asking& asking) {
   const RegionTap* tap = asking.asker.tap;

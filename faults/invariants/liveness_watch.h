@@ -37,6 +37,8 @@ class LivenessWatch {
   using Connections = std::function<std::vector<StoreId>()>;
   void Pin(const AvailabilityLaw::Client& client, Connections connections) { pinned_[client] = std::move(connections); }
   void OnAnswered(const AvailabilityLaw::Client& client, bool succeeded);
+  /// The operation was refused with a proved cause, or skipped. That is neither a success nor a failure.
+  void OnDeclined(const AvailabilityLaw::Client& client);
   void OnLeft(const AvailabilityLaw::Client& client) {
     availability_.OnLeft(client);
     asking_.erase(client);

@@ -81,6 +81,11 @@ bool RegionLaws::WasMergedAt(ByteView border) const {
   return std::ranges::any_of(before_merge_, [&](const auto& each) { return each.second.begin == border; });
 }
 
+bool RegionLaws::HadBorderIn(ByteView first, ByteView last) const {
+  const auto begins_there = [&](const auto& each) { return first < each.second.begin && each.second.begin <= last; };
+  return std::ranges::any_of(newest_, begins_there) || std::ranges::any_of(before_merge_, begins_there);
+}
+
 std::string RegionLaws::MergeLeftover() const {
   for (const auto& [store, replicas] : held_) {
     for (const auto& [id, held] : replicas) {

@@ -49,6 +49,8 @@ class RegionLaws {
   /// The last state of the region that followed from `version` by splits alone; nullptr if it never existed.
   const Region* LastBeforeMerge(RegionId region, uint64_t version) const;
   bool WasMergedAt(ByteView border) const;
+  /// Whether any region has ever begun in (first, last].
+  bool HadBorderIn(ByteView first, ByteView last) const;
   /// The placement driver's group, likewise; without members if there is none.
   const Region& driver_group() const { return driver_group_; }
   /// The store's replicas of other regions that, as far as it has applied them, still hold keys of `region`.

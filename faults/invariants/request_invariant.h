@@ -25,7 +25,7 @@ namespace orrery::faults {
 class RequestInvariant {
  public:
   static constexpr Duration kPatience = seconds(3);
-  /// Conflicts and refusals count as failures too, and workloads provoke them.
+  /// Some workloads provoke failures, for example by giving a request little time.
   static constexpr uint32_t kFailuresMax = 32;
 
   struct Request {

@@ -142,11 +142,11 @@ TEST_CASE("Sabotage: a finalized cluster asks for an upgrade") {
     };
     return ViolationUnder({.workload = workload, .kinds = {kind}, .operations = 3}, {.reply = refuse});
   };
-  CHECK(refused("settings", OperationKind::kInspect, ClusterMethod::kSettings) == "wrong-settings");
-  CHECK(refused("metadata", OperationKind::kDelete, PdAdminMethod::kDeleteKeyspace) == "wrong-metadata");
-  CHECK(refused("metadata", OperationKind::kLookUp, PdAdminMethod::kKeyspaces) == "wrong-metadata");
-  CHECK(refused("feed", OperationKind::kReadAll, StoreMethod::kChanges) == "protocol-violation");
-  CHECK(refused("backup", OperationKind::kBackUp, StoreMethod::kFence) == "protocol-violation");
+  CHECK(refused("settings", OperationKind::kInspect, ClusterMethod::kSettings) == "unexplained-refusal");
+  CHECK(refused("metadata", OperationKind::kDelete, PdAdminMethod::kDeleteKeyspace) == "unexplained-refusal");
+  CHECK(refused("metadata", OperationKind::kLookUp, PdAdminMethod::kKeyspaces) == "unexplained-refusal");
+  CHECK(refused("feed", OperationKind::kReadAll, StoreMethod::kChanges) == "unexplained-refusal");
+  CHECK(refused("backup", OperationKind::kBackUp, StoreMethod::kFence) == "unexplained-refusal");
 }
 
 TEST_CASE("Sabotage: a region stays on different shards") {

@@ -19,6 +19,7 @@ inline std::string Describe(const Operation& operation, const WorkloadStats& bef
   const std::string_view outcome = after.unknown > before.unknown             ? ": outcome unknown"
                                    : after.failed > before.failed             ? ": failed"
                                    : after.acknowledged > before.acknowledged ? ": acknowledged"
+                                   : after.refused > before.refused           ? ": refused"
                                                                               : "";
   return Describe(operation) + std::string(outcome);
 }

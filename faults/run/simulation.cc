@@ -73,6 +73,12 @@ bool IsBroken(const LawReport& law) {
   return law.verdict == LawReport::Verdict::kBroken;
 }
 
+/// Whether all that a client has counted between the two was refused with a cause, or skipped.
+bool WasOnlyDeclined(const WorkloadStats& before, const WorkloadStats& after) {
+  return after.refused + after.skipped > before.refused + before.skipped &&
+         after.total() - after.refused == before.total() - before.refused;
+}
+
 /// One run, phase by phase. The first thing that goes wrong is what the report says.
 class Simulation {
  public:
@@ -297,12 +303,16 @@ class Simulation {
       if (options_.trace != nullptr) TraceLine(name, "begin", Describe(entry->operation));
       workload.Run(client, entry->operation);
       if (options_.stop_at.starts_with(std::string(workload.name()) + ":")) check_due_ = &workload;
-      watch_.OnAnswered(self, client.stats.acknowledged > before.acknowledged && !options_.deny_successes);
+      if (WasOnlyDeclined(before, client.stats) && !options_.deny_successes) {
+        watch_.OnDeclined(self);
+      } else {
+        watch_.OnAnswered(self, client.stats.acknowledged > before.acknowledged && !options_.deny_successes);
+      }
       outcomes_.End(node, write, before, client);
       const WorkloadStats& stats = workload.stats();
       const std::string words =
           options_.trace == nullptr ? std::string() : Describe(entry->operation, before, client.stats);
-      world_.RecordClient(name, HashCombine(HashCombine(stats.acknowledged, stats.failed), stats.unknown), words);
+      world_.RecordClient(name, HashCombine(HashCombine(stats.acknowledged, stats.failed), stats.total()), words);
     }
     watch_.OnLeft(self);
     --running_clients_;
@@ -506,6 +516,7 @@ class Simulation {
       report.acknowledged += workload->stats().acknowledged;
       report.unknown += workload->stats().unknown;
       report.failed += workload->stats().failed;
+      report.refused += workload->stats().refused;
     }
     report.elections = cluster_.oracle().elections();
     report.entries = cluster_.oracle().entries_applied();

@@ -92,6 +92,7 @@ struct SimulationReport {
   uint64_t acknowledged = 0;
   uint64_t unknown = 0;
   uint64_t failed = 0;
+  uint64_t refused = 0;
   uint64_t elections = 0;
   uint64_t entries = 0;
   uint64_t restarts = 0;

@@ -23,6 +23,7 @@ std::string SimulationReport::ToJson() const {
                          {"acknowledged", acknowledged},
                          {"unknown", unknown},
                          {"failed", failed},
+                         {"refused", refused},
                          {"elections", elections},
                          {"entries", entries},
                          {"restarts", restarts},
@@ -41,7 +42,8 @@ std::string SimulationReport::ToJson() const {
                                  {"words", workload.law.words},
                                  {"acknowledged", workload.stats.acknowledged},
                                  {"unknown", workload.stats.unknown},
-                                 {"failed", workload.stats.failed}});
+                                 {"failed", workload.stats.failed},
+                                 {"refused", workload.stats.refused}});
   }
   return json.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
 }
@@ -52,9 +54,10 @@ std::string SimulationReport::ToText() const {
   std::string text = fmt::format(
       "{} seed {}: {}\n"
       "  {} stores, {:.1f} virtual s in {:.2f} CPU s, {} events, fingerprint {}\n"
-      "  {} acknowledged, {} failed, {} unknown; {} faults of {} kinds, {} restarts, {} replaced, {} elections\n",
+      "  {} acknowledged, {} failed, {} unknown, {} refused; {} faults of {} kinds, {} restarts, {} replaced, {} "
+      "elections\n",
       scenario, seed, outcome, stores, virtual_seconds, cpu_seconds, events, fingerprint.ToString(), acknowledged,
-      failed, unknown, fault_count, plans.size(), restarts, replaced, elections);
+      failed, unknown, refused, fault_count, plans.size(), restarts, replaced, elections);
   if (const std::string shares = ToString(judged); !shares.empty()) text += "  " + shares + "\n";
   if (safety_only) text += "  this seed skips the checks of placement, garbage collection and sleep after the faults\n";
   if (!words.empty()) text += words + "\n";

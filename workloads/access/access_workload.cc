@@ -99,7 +99,8 @@ Status AccessWorkload::Verify(const Step& step, bool allowed, const Status& outc
   // By TiKV's protocol a refusal may come with any code.
   if (outcome.message().find(kAccessDenied) != std::string_view::npos) {
     ORRERY_PROBE(step.client.runtime.probes, "workload.access.refused");
-    return Require(!allowed, action + " was refused within its grants: " + outcome.ToString());
+    ORRERY_RETURN_IF_ERROR(Require(!allowed, action + " was refused within its grants: " + outcome.ToString()));
+    return step.client.Explain(RefusalCause::kRights, AccessDenied(action));
   }
   ORRERY_RETURN_IF_ERROR(outcome);
   ORRERY_PROBE(step.client.runtime.probes, "workload.access.allowed");
@@ -118,8 +119,12 @@ Deadline AccessWorkload::SoonFor(Step& step) {
   return soon;
 }
 
-RevocationRounds::Turn AccessWorkload::TurnOf(Step& step) const {
-  return {.client = step.client, .redis_addresses = redis_addresses_, .draw = step.draw, .deadline = step.deadline};
+RevocationRounds::Turn AccessWorkload::TurnOf(Step& step) {
+  return {.client = step.client,
+          .audit = audit(),
+          .redis_addresses = redis_addresses_,
+          .draw = step.draw,
+          .deadline = step.deadline};
 }
 
 Status AccessWorkload::AdvanceRound(Step& step) {
@@ -144,10 +149,18 @@ Status AccessWorkload::SwitchLease(Step& step) {
   change.set_kind(grants ? accesspb::Change::GRANT_ROLES : accesspb::Change::REVOKE_ROLES);
   change.set_name(TenantUser(tenant));
   change.add_roles(LeaseRole(tenant));
-  if (grants) lease = {.grants_sent = lease.grants_sent + 1, .revoked_at = {}};
+  if (grants) lease = {.grants_sent = lease.grants_sent + 1, .revoked_at = {}, .may_be_revoked = lease.may_be_revoked};
+  // The listener's user is deleted and imported again in its rounds.
+  const bool is_listener = has_listener() && tenant == options().clients - 1;
+  const bool may_be_missing = is_listener || (!grants && lease.may_be_revoked);
+  lease.may_be_revoked |= !grants;
   AccessClient access(step.client.runtime, *step.client.rpc, *step.client.pd);
   const Result<uint64_t> revision = access.Change(change, step.deadline);
-  if (!revision.ok()) return !grants && revision.code() == StatusCode::kNotFound ? Status::Ok() : revision.status();
+  if (revision.code() == StatusCode::kNotFound && may_be_missing) {
+    return step.client.Explain(RefusalCause::kGone, revision.status());
+  }
+  ORRERY_RETURN_IF_ERROR(revision.status());
+  lease.may_be_revoked = !grants;
   std::vector<StoreId> stores;
   for (const auto& [store, facts] : step.cluster.configuration().stores) stores.push_back(store);
   const AccessClient::Spread spread = access.Sync(*revision, stores, SoonFor(step));
@@ -160,8 +173,11 @@ Status AccessWorkload::SwitchLease(Step& step) {
 }
 
 Status AccessWorkload::LeaveUnfinished(Step& step) {
-  ORRERY_ASSIGN_OR_RETURN(const Timestamp start, step.client.transactions->Now(step.deadline));
   const Bytes name = "unfinished" + std::to_string(step.operation.key);
+  const AbortAudit::Id audited =
+      audit().Begin({.keys = {name}, .lock_ttl = milliseconds(kUnfinishedTtlMs), .retention = step.client.retention});
+  ORRERY_ASSIGN_OR_RETURN(const Timestamp start, step.client.transactions->Now(step.deadline));
+  audit().Started(audited, start);
   // Tenants may not even read the primary.
   const ManualTransaction transaction{.regions = step.client.transactions->regions(),
                                       .keyspace = {},
@@ -172,7 +188,9 @@ Status AccessWorkload::LeaveUnfinished(Step& step) {
   const Bytes secondary = TenantPrefix(TenantArea::kShared, 0) + name;
   for (const Bytes& key : {transaction.primary, secondary}) {
     const Status locked = transaction.Prewrite(key, kUncommittedValue, step.deadline).status();
-    if (locked.code() == StatusCode::kConflict) return Status::Ok();  // An earlier one is still there.
+    if (locked.code() == StatusCode::kConflict) {  // An earlier one is still there.
+      return audit().Failed(step.client, audited, locked, TransactionFailure::kNone);
+    }
     ORRERY_RETURN_IF_ERROR(locked);
   }
   unfinished_ = {.start = start, .secondary = secondary};
@@ -197,10 +215,10 @@ Status AccessWorkload::Audit(Step& step) {
 Result<Bytes> AccessWorkload::FetchFromAnyStore(Step& step, std::string_view target, Deadline deadline) const {
   const std::string& redis = redis_addresses_.at(step.draw.Below(redis_addresses_.size()));
   const std::string address = redis.substr(0, redis.rfind(':')) + kSimulatedStatusPort;
-  ORRERY_ASSIGN_OR_RETURN(HttpResponse page,
-                          FetchPage(step.client.runtime, address, target, kClusterPageBytesMax, deadline));
-  if (page.status != 200) return Status(StatusCode::kUnavailable, page.body);
-  return std::move(page.body);
+  Result<HttpResponse> page = FetchPage(step.client.runtime, address, target, kClusterPageBytesMax, deadline);
+  if (!page.ok()) return page.code() == StatusCode::kCorruption ? page.status() : AsFailure(page.status());
+  if (page->status != 200) return Status(StatusCode::kUnavailable, page->body);
+  return std::move(page->body);
 }
 
 Status AccessWorkload::ReadClusterPage(Step& step) const {

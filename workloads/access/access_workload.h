@@ -49,6 +49,7 @@ class AccessWorkload final : public AdminWorkload {
   struct Lease {
     uint64_t grants_sent = 0;
     std::set<StoreId> revoked_at;  ///< They have acknowledged a revocation since the last grant was sent.
+    bool may_be_revoked = false;   ///< A revocation was sent since the last acknowledged grant.
   };
   /// A transaction of root that will never commit.
   struct Unfinished {
@@ -63,14 +64,14 @@ class AccessWorkload final : public AdminWorkload {
   };
 
   static Target DrawTarget(Step& step);
-  /// Compares an outcome with the grants. A rightful refusal counts as an answer.
+  /// Compares an outcome with the grants. A rightful refusal is returned as explained.
   static Status Verify(const Step& step, bool allowed, const Status& outcome, const std::string& what);
   static Status CheckValue(ByteView key, ByteView value);
   /// For an answer that only one store can give, which may be down.
   static Deadline SoonFor(Step& step);
 
   bool has_listener() const { return options().clients >= 4; }
-  RevocationRounds::Turn TurnOf(Step& step) const;
+  RevocationRounds::Turn TurnOf(Step& step);
 
   // All of these suspend. Root's and the listener's: access_workload.cc.
   Status AdvanceRound(Step& step);
@@ -83,7 +84,7 @@ class AccessWorkload final : public AdminWorkload {
   // Tenants': tenant_requests.cc.
   static Status ReadRaw(Step& step);
   static Status WriteRaw(Step& step);
-  static Status Transact(Step& step);
+  Status Transact(Step& step);
   static Status ScanAcrossAreas(Step& step);
   static Status Administer(Step& step);
   Status Generate(Step& step);

@@ -17,6 +17,7 @@
 #include "workloads/admin/cluster_observer.h"
 #include "workloads/admin/pd_gateway.h"
 #include "workloads/redis/link.h"
+#include "workloads/txn/audited_commit.h"
 
 namespace orrery {
 namespace {
@@ -68,17 +69,17 @@ Result<KeyspaceOverview> EnsureStreamedKeyspace(PdClient& pd, Deadline deadline)
   return FindKeyspace(pd, kStreamedKeyspace, deadline);
 }
 
-Status CommitStreamedKey(TransactionClient& client, const Bytes& text, Deadline deadline) {
-  ORRERY_ASSIGN_OR_RETURN(const std::unique_ptr<Transaction> writer, client.Begin({}, deadline));
-  ORRERY_RETURN_IF_ERROR(writer->Put(Bytes(kStreamedPrefix) + "key", text, deadline));
-  return writer->Commit(deadline).status();
+Status CommitStreamedKey(const RevocationRounds::Turn& turn, TransactionClient& writer, const Bytes& text) {
+  return CommitAudited(turn.client, writer, turn.audit, {}, {{Bytes(kStreamedPrefix) + "key", text}}, turn.deadline);
 }
 
-Status CommitInStreamedKeyspace(WorkloadClient& client, const Bytes& text, Deadline deadline) {
+Status CommitInStreamedKeyspace(const RevocationRounds::Turn& turn, const Bytes& text) {
+  WorkloadClient& client = turn.client;
+  const Deadline deadline = turn.deadline;
   ORRERY_ASSIGN_OR_RETURN(const KeyspaceOverview keyspace, EnsureStreamedKeyspace(*client.pd, deadline));
   TransactionClient writer(client.runtime, *client.rpc, *client.pd,
                            {.stores = client.kv.router().stores(), .keyspace = {keyspace.id}});
-  Status committed = CommitStreamedKey(writer, text, deadline);
+  Status committed = CommitStreamedKey(turn, writer, text);
   static_cast<void>(writer.Settle(deadline));  // Feeds resolve a lock that is left.
   return committed;
 }
@@ -90,6 +91,15 @@ Bytes RevocationRounds::Marker() const {
 }
 
 std::optional<Status> RevocationRounds::Advance(const Turn& turn) {
+  std::optional<Status> status = TakeStep(turn);
+  // An interrupted deletion leaves the keyspace closed, and may still remove it.
+  const bool is_gone =
+      status && (status->code() == StatusCode::kInvalidArgument || status->code() == StatusCode::kNotFound);
+  if (is_gone && is_deleting_) return turn.client.Explain(RefusalCause::kGone, *status);
+  return status;
+}
+
+std::optional<Status> RevocationRounds::TakeStep(const Turn& turn) {
   if (phase_ == Phase::kGranted) return listening_in_ == round_ ? std::optional(Revoke(turn)) : std::nullopt;
   if (phase_ == Phase::kRevoked && turn.client.runtime.clock.Now() < next_round_) return std::nullopt;
   return Grant(turn);
@@ -170,11 +180,13 @@ Status RevocationRounds::ReplaceKeyspace(const Turn& turn) {
   WorkloadClient& client = turn.client;
   ORRERY_ASSIGN_OR_RETURN(const KeyspaceOverview keyspace, FindKeyspace(*client.pd, kStreamedKeyspace, turn.deadline));
   const ClientOptions options{.stores = client.kv.router().stores()};
+  is_deleting_ = true;
   ORRERY_RETURN_IF_ERROR(DeleteKeyspace(client.runtime, *client.rpc, *client.pd, options, keyspace, [&] {
                            return turn.deadline;
                          }).status());
+  is_deleting_ = false;
   phase_ = Phase::kRevoked;
-  Status written = CommitInStreamedKeyspace(client, Marker(), turn.deadline);
+  Status written = CommitInStreamedKeyspace(turn, Marker());
   if (written.ok() && listening_in_ == round_) ORRERY_PROBE(client.runtime.probes, "workload.access.keyspace_replaced");
   next_round_ = client.runtime.clock.Now() + kMarkerTime;
   return written;
@@ -208,12 +220,12 @@ Status RevocationRounds::WriteElsewhere(const Turn& turn, const Bytes& text) {
     ORRERY_RETURN_IF_ERROR(
         client.pd_gateway->Call("/etcdserverpb.KV/Put", put.SerializeAsString(), turn.deadline).status());
   }
-  ORRERY_RETURN_IF_ERROR(CommitStreamedKey(*client.transactions, text, turn.deadline));
-  return CommitInStreamedKeyspace(client, text, turn.deadline);
+  ORRERY_RETURN_IF_ERROR(CommitStreamedKey(turn, *client.transactions, text));
+  return CommitInStreamedKeyspace(turn, text);
 }
 
 Status RevocationRounds::Listen(const Turn& turn) {
-  if (phase_ != Phase::kGranted) return Status::Ok();
+  if (phase_ != Phase::kGranted) return turn.client.Skip("the listener has no rights yet");
   Runtime& runtime = turn.client.runtime;
   const uint64_t round = round_;
   const Deadline end = IdleFor(turn.client, kListeningTime).Earlier(turn.deadline);

@@ -6,6 +6,7 @@
 
 #include "api/proto/accesspb.pb.h"
 #include "workloads/access/open_streams.h"
+#include "workloads/txn/abort_audit.h"
 #include "workloads/workload.h"
 
 namespace orrery {
@@ -19,6 +20,7 @@ class RevocationRounds {
   /// One operation of either client.
   struct Turn {
     WorkloadClient& client;
+    AbortAudit& audit;
     const std::vector<std::string>& redis_addresses;  ///< Of all stores.
     Random& draw;
     Deadline deadline;
@@ -27,7 +29,7 @@ class RevocationRounds {
   /// `listener` is a tenant of CreateTenants. Nobody else changes its user or relies on it.
   explicit RevocationRounds(uint32_t listener) : listener_(listener) {}
 
-  /// Root takes the next step of the round. Nothing: no step is due. An error means that no answer came. Suspends.
+  /// Root takes the next step of the round. Nothing: no step is due. Suspends.
   std::optional<Status> Advance(const Turn& turn);
   /// The listener keeps its streams open for some seconds, or until the round ends. kUnavailable: none could be opened.
   /// Suspends.
@@ -40,6 +42,7 @@ class RevocationRounds {
   enum class Phase : uint8_t { kGranting, kGranted, kRevoking, kRevoked };
   enum class Revocation : uint8_t { kUser, kRoleOfUser, kRole, kGrants, kPassword, kKeyspace };
 
+  std::optional<Status> TakeStep(const Turn& turn);
   Status Grant(const Turn& turn);
   Status Revoke(const Turn& turn);
   /// Deletes the keyspace, creates another one of the same name, and writes the marker there.
@@ -58,6 +61,7 @@ class RevocationRounds {
   uint64_t listening_in_ = 0;  ///< The round in which the listener has opened its streams; 0: none.
   size_t writing_store_ = 0;   ///< Where root writes through Redis in this round, and where the listener monitors.
   accesspb::Role role_;        ///< The listener's in this round.
+  bool is_deleting_ = false;   ///< A deletion of the streamed keyspace has begun without an end.
   Instant next_round_;         ///< On root's clock.
   std::string violation_;
 };

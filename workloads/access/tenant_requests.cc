@@ -13,16 +13,9 @@
 #include "runtime/runtime.h"
 #include "workloads/access/access_workload.h"
 #include "workloads/redis/link.h"
+#include "workloads/txn/audited_commit.h"
 
 namespace orrery {
-namespace {
-
-/// Another tenant's locks, or a conflict, say nothing about access.
-Status UnlessTenantsConflict(const Status& status) {
-  return status.code() == StatusCode::kConflict ? Status(StatusCode::kBusy, std::string(status.message())) : status;
-}
-
-}  // namespace
 
 Status AccessWorkload::Generate(Step& step) {
   const Bytes granted = TenantEpisodePrefix(step.client.index);
@@ -81,18 +74,18 @@ Status AccessWorkload::Transact(Step& step) {
   const bool writes = step.draw.Chance(0.6);
   const bool async_commit = step.draw.Chance(0.5);
   const TransactionOptions options{.async_commit = async_commit, .one_phase = step.draw.Chance(0.5)};
-  ORRERY_ASSIGN_OR_RETURN(const std::unique_ptr<Transaction> transaction,
-                          step.client.transactions->Begin(options, step.deadline));
+  TransactionClient& transactions = *step.client.transactions;
   if (!writes) {
-    return Verify(step, TenantMayRead(target.area), transaction->Get(target.key, step.deadline).status(),
+    ORRERY_ASSIGN_OR_RETURN(const std::unique_ptr<Transaction> reader, transactions.Begin(options, step.deadline));
+    return Verify(step, TenantMayRead(target.area), reader->Get(target.key, step.deadline).status(),
                   "a transactional get of " + target.key);
   }
   const bool allowed = TenantMayWrite(target.area);
+  const Bytes value = allowed ? "permitted" : kForbiddenValue;
   // Its own key must not take the value either, unless the whole transaction may.
-  for (const Bytes& key : {TenantPrefix(TenantArea::kOwn, step.client.index) + "with", target.key}) {
-    ORRERY_RETURN_IF_ERROR(transaction->Put(key, allowed ? "permitted" : kForbiddenValue, step.deadline));
-  }
-  return Verify(step, allowed, UnlessTenantsConflict(transaction->Commit(step.deadline).status()),
+  const std::map<Bytes, Bytes> rows = {{TenantPrefix(TenantArea::kOwn, step.client.index) + "with", value},
+                                       {target.key, value}};
+  return Verify(step, allowed, CommitAudited(step.client, transactions, audit(), options, rows, step.deadline),
                 "a commit to " + target.key);
 }
 
@@ -174,13 +167,14 @@ Status AccessWorkload::TryRevokedLease(Step& step) {
   for (const StoreId store : stores) {
     const Result<Bytes> answer =
         step.client.rpc->Call(Endpoint{NodeIdOf(store)}, StoreMethod::kRawGet, request.SerializeAsString(), deadline);
-    if (leases_[step.client.index].grants_sent != before.grants_sent) return Status::Ok();
+    if (leases_[step.client.index].grants_sent != before.grants_sent)
+      return step.client.Skip("the role was granted meanwhile");
     if (!answer.ok() && !IsAccessDenied(answer.status())) continue;
     ORRERY_RETURN_IF_ERROR(Require(!answer.ok() || answer->find(kAccessDenied) != Bytes::npos,
                                    "store " + ToString(store) + " let " + TenantUser(step.client.index) +
                                        " pass with a role whose revocation it had acknowledged"));
     ORRERY_PROBE(step.client.runtime.probes, "workload.access.revocation_held");
-    answered = Status::Ok();
+    answered = step.client.Explain(RefusalCause::kRights, AccessDenied("the role was revoked"));
   }
   return answered;
 }
@@ -216,8 +210,10 @@ Status AccessWorkload::AskRedis(Step& step) {
   for (const RedisAnswer& reply : replies) ORRERY_RETURN_IF_ERROR(ClusterErrorIn(reply));
   const RedisAnswer& last = replies.back();
   if (!knows_password) {
-    return Require(replies.front().text.starts_with("WRONGPASS") && last.text.starts_with("NOAUTH"),
-                   TenantUser(tenant) + " was answered " + last.ToString() + " after a wrong password");
+    ORRERY_RETURN_IF_ERROR(
+        Require(replies.front().text.starts_with("WRONGPASS") && last.text.starts_with("NOAUTH"),
+                TenantUser(tenant) + " was answered " + last.ToString() + " after a wrong password"));
+    return step.client.Explain(RefusalCause::kRights, AccessDenied("the password is wrong"));
   }
   ORRERY_PROBE(step.client.runtime.probes, "workload.access.redis_answered");
   return Verify(step, allowed, last.Outcome(), "Redis " + commands.back().front() + " at " + target.key);

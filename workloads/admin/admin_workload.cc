@@ -30,8 +30,10 @@ void AdminWorkload::Run(WorkloadClient& client, const Operation& operation) {
             .draw = Random(operation.detail).Split("admin"),
             .deadline = Deadline::After(client.runtime.clock.Now(), options_.operation_timeout)};
   const Status status = Perform(step);
-  Record(client.JudgeVersionRefusal(status), OperationKindName(operation.kind));
-  for (WorkloadStats* stats : {&stats_, &client.stats}) ++(status.ok() ? stats->acknowledged : stats->failed);
+  Record(status, OperationKindName(operation.kind));
+  const Deadline later = Deadline::After(client.runtime.clock.Now(), options_.operation_timeout);
+  const OperationOutcome outcome = client.OutcomeOf(client.ExplainIfTooOld(status, later));
+  outcomes().Count(client, outcome.kind() == OperationOutcome::Kind::kUnknown ? OperationOutcome::Failed() : outcome);
 }
 
 Status AdminWorkload::Finish(WorkloadClient& client, Deadline deadline) {
@@ -39,8 +41,13 @@ Status AdminWorkload::Finish(WorkloadClient& client, Deadline deadline) {
   Step step{
       .client = client, .cluster = *client.observer, .operation = {}, .draw = client.random, .deadline = deadline};
   Status status = CheckFinalState(step);
-  Record(client.JudgeVersionRefusal(status), "final");
+  Record(status, "final");
+  if (status.code() == StatusCode::kVersionMismatch) outcomes().Count(client, status);
   return status;
+}
+
+LawReport AdminWorkload::JudgeOperations() {
+  return report_.verdict == LawReport::Verdict::kBroken ? report_ : audit_.Judge();
 }
 
 void AdminWorkload::Record(const Status& status, std::string_view kind) {

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "workloads/admin/cluster_observer.h"
+#include "workloads/txn/abort_audit.h"
 #include "workloads/workload.h"
 
 namespace orrery {
@@ -22,7 +23,7 @@ class AdminWorkload : public Workload {
   bool needs_simulator() const final { return true; }
   void Run(WorkloadClient& client, const Operation& operation) final;
   Status Finish(WorkloadClient& client, Deadline deadline) final;
-  LawReport Judge() final { return report_; }
+  LawReport JudgeOperations() final;
 
  protected:
   /// One operation in progress.
@@ -34,7 +35,7 @@ class AdminWorkload : public Workload {
     Deadline deadline;
   };
 
-  /// Suspends. kCorruption reports a violation; any other error, that no answer came.
+  /// Suspends. kCorruption reports a violation; any other status is counted as WorkloadClient::OutcomeOf says.
   virtual Status Perform(Step& step) = 0;
   /// The same for the final state, once the faults are healed. Has no gateway.
   virtual Status CheckFinalState(Step& step) = 0;
@@ -44,6 +45,8 @@ class AdminWorkload : public Workload {
   /// A kind is as likely as it is frequent in `mix`.
   Operation DrawFrom(std::span<const OperationKind> mix, Random& random) const;
   const WorkloadOptions& options() const { return options_; }
+  /// For the transactions of the workload.
+  AbortAudit& audit() { return audit_; }
 
  private:
   void Record(const Status& status, std::string_view kind);
@@ -51,6 +54,7 @@ class AdminWorkload : public Workload {
   WorkloadOptions options_;
   std::string invariant_;
   LawReport report_;
+  AbortAudit audit_;
 };
 
 /// Any of the data regions; one without members if there is none yet.

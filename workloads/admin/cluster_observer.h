@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <map>
 #include <string>
+#include <string_view>
 
 #include "api/region.h"
 #include "runtime/base/time.h"
@@ -34,6 +35,12 @@ class ClusterObserver {
   virtual const Region* LastBeforeMerge(RegionId region, uint64_t version) const = 0;
   /// Whether a region that began at this key has taken part in a merge.
   virtual bool WasMergedAt(ByteView border) const = 0;
+  /// Whether any region has ever begun behind the row key `first`, and no later than at `last`.
+  virtual bool HadBorderIn(ByteView first, ByteView last) const = 0;
+  /// Whether a fault has made any store short of memory so far.
+  virtual bool WasMemoryShort() const = 0;
+  /// How often the Buggify site of that name has taken its unusual path, in any process.
+  virtual uint64_t Injections(std::string_view site) const = 0;
   /// Whether a disk reports little free space, or did so recently that an answer may still say so.
   virtual bool IsSpaceLow() const = 0;
   /// Grows whenever any Raft group elects a leader.

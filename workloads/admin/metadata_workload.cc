@@ -61,8 +61,12 @@ Status MetadataWorkload::AllocateIds(Step& step) {
   return Require(report.verdict == LawReport::Verdict::kHolds, report.words);
 }
 
-std::string MetadataWorkload::KeyspaceName(const Step& step) {
-  return "tenant-" + std::to_string(step.operation.key);
+std::string MetadataWorkload::InstanceSuffix() const {
+  return options().key_prefix.empty() ? "" : fmt::format("-{:016x}", Hash64(options().key_prefix));
+}
+
+std::string MetadataWorkload::KeyspaceName(uint64_t number) const {
+  return "tenant-" + std::to_string(number) + InstanceSuffix();
 }
 
 Status MetadataWorkload::OnKeyspace(const std::string& name, uint32_t id) {
@@ -86,7 +90,7 @@ Status MetadataWorkload::OnKeyspaces(const KeyspaceList& list, const Keyspaces& 
 }
 
 Status MetadataWorkload::CreateKeyspace(Step& step) {
-  const std::string name = KeyspaceName(step);
+  const std::string name = KeyspaceName(step.operation.key);
   Keyspaces required = keyspaces_;
   const Result<KeyspaceList> list = step.client.pd->Call<KeyspaceList>(
       PdAdminMethod::kCreateKeyspace, EncodePd(KeyspaceOverview{.name = name}), step.deadline);
@@ -105,24 +109,32 @@ Status MetadataWorkload::CreateKeyspace(Step& step) {
 /// Each client has a name of its own for this.
 Status MetadataWorkload::FillAndDeleteKeyspace(Step& step) {
   WorkloadClient& client = step.client;
-  const std::string name = std::string(kScratchPrefix) + std::to_string(client.index);
+  const std::string name = std::string(kScratchPrefix) + std::to_string(client.index) + InstanceSuffix();
   const std::set<uint32_t> deleted = deleted_;
   const Status created =
       client.pd->Ask(PdAdminMethod::kCreateKeyspace, EncodePd(KeyspaceOverview{.name = name}), step.deadline).status();
   if (created.code() != StatusCode::kAlreadyExists) ORRERY_RETURN_IF_ERROR(created);
   const Result<KeyspaceOverview> keyspace = FindKeyspace(*client.pd, name, step.deadline);
-  if (keyspace.code() == StatusCode::kNotFound) return Status::Ok();  // An earlier deletion has come late.
+  if (keyspace.code() == StatusCode::kNotFound && deleting_.contains(client.index)) {
+    return client.Explain(RefusalCause::kGone, keyspace.status());  // An earlier deletion has come late.
+  }
   ORRERY_RETURN_IF_ERROR(keyspace.status());
   ORRERY_RETURN_IF_ERROR(OnKeyspace(name, keyspace->id));
   ORRERY_RETURN_IF_ERROR(Require(!deleted.contains(keyspace->id), "the number of a deleted keyspace is in use again"));
   const ClientOptions options{.stores = client.kv.router().stores(), .keyspace = {keyspace->id}};
   KvClient kv(client.runtime, *client.rpc, options);
   const Bytes key = std::to_string(step.draw.NextU64());
-  ORRERY_RETURN_IF_ERROR(kv.Put(key, "value", step.deadline));
+  const Status filled = kv.Put(key, "value", step.deadline);
+  // An interrupted deletion leaves the keyspace closed.
+  const auto earlier = deleting_.find(client.index);
+  const bool may_be_closed = earlier != deleting_.end() && earlier->second == keyspace->id;
+  if (!may_be_closed || filled.code() != StatusCode::kInvalidArgument) ORRERY_RETURN_IF_ERROR(filled);
   ORRERY_ASSIGN_OR_RETURN(const Moment before, CheckMoment(*client.pd, {}, step.deadline));
+  deleting_[client.index] = keyspace->id;
   const Result<KeyspaceList> left =
       DeleteKeyspace(client.runtime, *client.rpc, *client.pd, options, *keyspace, [&] { return step.deadline; });
-  if (!left.ok()) return client.JudgeVersionRefusal(left.status());
+  if (!left.ok()) return left.status();
+  deleting_.erase(client.index);
   deleted_.insert(keyspace->id);
   ORRERY_PROBE(client.runtime.probes, "workload.metadata.keyspace_deleted");
   ORRERY_RETURN_IF_ERROR(Require(std::ranges::count(left->keyspaces, *keyspace) == 0, "a deleted keyspace is listed"));
@@ -146,7 +158,7 @@ Status MetadataWorkload::ListKeyspaces(Step& step) {
 }
 
 Status MetadataWorkload::LoadKeyspace(Step& step) {
-  const std::string name = KeyspaceName(step);
+  const std::string name = KeyspaceName(step.operation.key);
   const bool required = keyspaces_.contains(name);
   keyspacepb::LoadKeyspaceRequest request;
   request.set_name(name);

@@ -33,7 +33,9 @@ class MetadataWorkload final : public AdminWorkload {
  private:
   using Keyspaces = std::map<std::string, uint32_t>;
 
-  static std::string KeyspaceName(const Step& step);
+  /// Keeps the names of several instances of the workload apart.
+  std::string InstanceSuffix() const;
+  std::string KeyspaceName(uint64_t number) const;
   /// Checks a keyspace against all that were seen, and remembers it.
   Status OnKeyspace(const std::string& name, uint32_t id);
   /// `required`: those that had been seen when the request was sent.
@@ -49,6 +51,7 @@ class MetadataWorkload final : public AdminWorkload {
   TimestampWorkload ids_;  ///< Only as the checker of ids.
   Keyspaces keyspaces_;    ///< Without those that are made to be deleted.
   std::set<uint32_t> deleted_;
+  std::map<uint32_t, uint32_t> deleting_;  ///< By client: the keyspace whose deletion has begun without an end.
 };
 
 }  // namespace orrery

@@ -77,8 +77,9 @@ Status SafePointWorkload::Acquire(Step& step) {
   if (!held) {
     ORRERY_PROBE(step.client.runtime.probes, "workload.safe_points.hold_refused");
     ORRERY_ASSIGN_OR_RETURN(const Timestamp later, FreshTimestamp(step));
-    return Require(hold.at < TimestampBefore(later, step.client.retention),
-                   "a hold at " + ToString(hold.at) + " was refused within the retention");
+    ORRERY_RETURN_IF_ERROR(Require(hold.at < TimestampBefore(later, step.client.retention),
+                                   "a hold at " + ToString(hold.at) + " was refused within the retention"));
+    return step.client.Explain(RefusalCause::kTooOld, {StatusCode::kConflict, "the safe point has passed the hold"});
   }
   ORRERY_RETURN_IF_ERROR(Require(
       hold.at >= passed, "a hold at " + ToString(hold.at) + " was accepted behind the safe point " + ToString(passed)));
@@ -120,8 +121,10 @@ Status SafePointWorkload::ReadHeld(Step& step, const Hold& hold) {
   }
   if (read.code() != StatusCode::kInvalidArgument) return read;
   ORRERY_ASSIGN_OR_RETURN(const Timestamp now, FreshTimestamp(step));
-  return Require(PhysicalMs(now) >= hold.valid_until_ms,
-                 "a read under the unexpired hold " + hold.service + " was refused: " + read.ToString());
+  ORRERY_RETURN_IF_ERROR(
+      Require(PhysicalMs(now) >= hold.valid_until_ms,
+              "a read under the unexpired hold " + hold.service + " was refused: " + read.ToString()));
+  return read;
 }
 
 Status SafePointWorkload::Advance(Step& step) {

@@ -25,12 +25,18 @@ Status SettingsWorkload::Perform(Step& step) {
   return step.operation.kind == OperationKind::kPut && step.client.index == 0 ? Change(step) : Read(step);
 }
 
+Status SettingsWorkload::CheckFinalState(Step& step) {
+  const Status read = Read(step);
+  const bool is_unfinalized = step.client.OutcomeOf(read).kind() == OperationOutcome::Kind::kRefused;
+  return is_unfinalized ? Status::Ok() : read;
+}
+
 Status SettingsWorkload::Change(Step& step) {
   const std::string value = std::to_string(kFirstSettingValue + step.operation.ordinal % kSettingValues);
   sent_.push_back(value);
   const Status changed =
       ChangeSettings(*step.client.pd, {{"leader_moves", value}, {"moves_per_store", value}}, step.deadline).status();
-  if (!changed.ok()) return step.client.JudgeVersionRefusal(changed);
+  if (!changed.ok()) return changed;
   acknowledged_ = sent_.size();
   ORRERY_PROBE(step.client.runtime.probes, "workload.settings.changed");
   return Status::Ok();
@@ -39,7 +45,7 @@ Status SettingsWorkload::Change(Step& step) {
 Status SettingsWorkload::Read(Step& step) {
   const size_t required = acknowledged_;
   Result<ClusterSettings> settings = ReadSettings(*step.client.pd, step.deadline);
-  if (!settings.ok()) return step.client.JudgeVersionRefusal(settings.status());
+  if (!settings.ok()) return settings.status();
   const std::string value = (*settings)["leader_moves"];
   const auto newest = std::find(sent_.rbegin(), sent_.rend(), value);
   const auto count = static_cast<size_t>(sent_.rend() - newest);

@@ -21,7 +21,7 @@ class SettingsWorkload final : public AdminWorkload {
 
  protected:
   Status Perform(Step& step) override;
-  Status CheckFinalState(Step& step) override { return Read(step); }
+  Status CheckFinalState(Step& step) override;
 
  private:
   // These suspend.

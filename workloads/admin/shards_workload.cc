@@ -14,6 +14,8 @@ namespace {
 
 constexpr OperationKind kShardsMix[] = {OperationKind::kScatter};
 constexpr Duration kShardsLookPause = milliseconds(500);
+/// For so long the placement driver may count a store as absent that has come back.
+constexpr Duration kShardsFaultMemory = seconds(20);
 
 const std::string& ShardNumber(const ClusterObserver& cluster, StoreId store) {
   return cluster.configuration().stores.at(store).labels.at(kShardLabel);
@@ -46,6 +48,14 @@ bool HasNeedlessMismatch(const ClusterObserver& cluster, const PdOverview& overv
   });
 }
 
+/// Whether the region is being moved or has changed, or a fault may make the placement driver distrust a store.
+bool MayRefuseMove(const ClusterObserver& cluster, const Region& drawn, StoreId to) {
+  const auto present = cluster.regions().find(drawn.id);
+  return present == cluster.regions().end() || present->second.epoch != drawn.epoch || drawn.MemberOn(to) != nullptr ||
+         drawn.members.size() != cluster.configuration().replicas ||
+         cluster.LongestCalm(kShardsFaultMemory) < kShardsFaultMemory;
+}
+
 }  // namespace
 
 Operation ShardsWorkload::Draw(uint32_t, Random random) const {
@@ -54,17 +64,20 @@ Operation ShardsWorkload::Draw(uint32_t, Random random) const {
 
 Status ShardsWorkload::Perform(Step& step) {
   const Region region = DrawRegion(step.cluster, step.draw);
-  if (region.members.empty()) return Status::Ok();
+  if (region.members.empty()) return step.client.Skip("there is no region yet");
   const StoreId from = region.members[step.draw.Below(region.members.size())].life.store;
   const RegionWish wish{.kind = RegionWish::Kind::kMove,
                         .region = region.id,
                         .from = from,
                         .to = SiblingOf(step.cluster, from),
                         .keys = {}};
-  const Status asked = step.client.pd->ChangeRegion(wish, step.deadline);
+  Status asked = step.client.pd->ChangeRegion(wish, step.deadline);
   if (asked.ok()) ORRERY_PROBE(step.client.runtime.probes, "workload.shards.moved");
-  // A refusal is an answer: the region is busy, or the shard is away.
-  return asked.code() == StatusCode::kConflict || asked.code() == StatusCode::kNotFound ? Status::Ok() : asked;
+  const StatusCode code = asked.code();
+  if (code != StatusCode::kConflict && code != StatusCode::kNotFound && code != StatusCode::kAlreadyExists)
+    return asked;
+  return MayRefuseMove(step.cluster, region, wish.to) ? step.client.Explain(RefusalCause::kConflict, asked)
+                                                      : AsFailure(asked);
 }
 
 Status ShardsWorkload::CheckFinalState(Step& step) {

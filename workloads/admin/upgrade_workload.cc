@@ -18,10 +18,11 @@ Operation UpgradeWorkload::Draw(uint32_t, Random random) const {
 
 Status UpgradeWorkload::Perform(Step& step) {
   if (step.operation.kind != OperationKind::kAdvance) return Show(step).status();
-  const Status finalized = Finalize(step);
-  if (finalized.code() != StatusCode::kVersionMismatch) return finalized;
-  ORRERY_PROBE(step.client.runtime.probes, "workload.upgrade.refused_for_old_store");
-  return Status::Ok();
+  Status finalized = Finalize(step);
+  if (finalized.code() == StatusCode::kVersionMismatch) {
+    ORRERY_PROBE(step.client.runtime.probes, "workload.upgrade.refused_for_old_store");
+  }
+  return finalized;
 }
 
 Result<UpgradeStatus> UpgradeWorkload::Show(Step& step) {

@@ -41,9 +41,11 @@ Status BackupWorkload::Operate(Step& step, bool is_disturbed) {
   job.request_bytes = row_bytes * kRowsPerRequest.at(step.draw.Below(kRowsPerRequest.size()));
   // Slow jobs meet more faults.
   if (is_disturbed && step.draw.Chance(0.5)) job.bytes_per_second = 40 * row_bytes;
+  bool was_interrupted = false;
   job.is_interrupted = [&] {
     if (steps_left > 0) --steps_left;
-    return steps_left == 0 || step.deadline.PassedAt(client.runtime.clock.Now());
+    was_interrupted = steps_left == 0 || step.deadline.PassedAt(client.runtime.clock.Now());
+    return was_interrupted;
   };
   objects_.FailPuts(is_disturbed && step.draw.Chance(0.2) ? 0.1 : 0, step.draw.Split("puts"));
 
@@ -56,9 +58,12 @@ Status BackupWorkload::Operate(Step& step, bool is_disturbed) {
     status = RestoreTarget(step, cluster, job);
   }
   const StatusCode code = status.code();
-  if (code == StatusCode::kCancelled || status.message().starts_with("the object store failed")) return Status::Ok();
+  if (code == StatusCode::kCancelled && was_interrupted) return client.Skip("the job was interrupted");
+  if (status.message().starts_with("the object store failed")) return client.Skip("the object store was made to fail");
+  const OperationOutcome::Kind outcome = client.OutcomeOf(status).kind();
+  if (outcome == OperationOutcome::Kind::kRefused || outcome == OperationOutcome::Kind::kSkipped) return status;
   if (IsRetryable(code) || code == StatusCode::kUnknownOutcome) return DeadlinePassed(status);
-  if (status.ok() || code == StatusCode::kVersionMismatch || client.LacksSpace(status)) return status;
+  if (status.ok() || code == StatusCode::kVersionMismatch) return status;
   return Violation("a backup or restore failed permanently: " + status.ToString());
 }
 
@@ -161,7 +166,7 @@ Status BackupWorkload::CheckTarget(Step& step, bool was_refused) {
   restoring_ = nullptr;
   if (!is_restored) {
     ORRERY_PROBE(step.client.runtime.probes, "workload.backup.target_not_empty");
-    return Status::Ok();
+    return step.client.Explain(RefusalCause::kConflict, {StatusCode::kAlreadyExists, "a client has come first"});
   }
   ORRERY_PROBE(step.client.runtime.probes, "workload.backup.restored");
   if (target.expected.raw.empty()) return Status::Ok();
@@ -175,9 +180,10 @@ Status BackupWorkload::CheckTarget(Step& step, bool was_refused) {
 Status BackupWorkload::AbortRestore(Step& step, backup::Cluster& cluster) {
   Target& target = *restoring_;
   ORRERY_ASSIGN_OR_RETURN(const std::vector<Fence> fences, cluster.ListFences(ScopeIn(target.keyspace)));
-  if (fences.size() != 1 || fences.front().phase == FencePhase::kComplete) return Status::Ok();
+  if (fences.size() != 1 || fences.front().phase == FencePhase::kComplete)
+    return step.client.Skip("there is nothing to abort");
   const Status aborted = backup::FenceJob(cluster, fences.front()).Abort();
-  if (aborted.code() == StatusCode::kConflict) return Status::Ok();  // A late request has completed it.
+  if (aborted.code() == StatusCode::kConflict) return step.client.Skip("a late request has completed the restore");
   ORRERY_RETURN_IF_ERROR(aborted);
   // Only a job that has found the keyspace empty shows that no earlier one has filled it.
   if (fences.front().commit == Timestamp()) return Status::Ok();

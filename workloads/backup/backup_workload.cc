@@ -54,7 +54,7 @@ Operation BackupWorkload::Draw(uint32_t client, Random random) const {
 
 Status BackupWorkload::Perform(Step& step) {
   if (step.operation.kind == OperationKind::kBackUp) {
-    return step.client.index == 0 ? Operate(step, true) : Status::Ok();
+    return step.client.index == 0 ? Operate(step, true) : step.client.Skip("only client 0 is the operator");
   }
   ProtocolClient protocol(step.client, Keyspace(), step.deadline, nullptr);
   const Status written = step.operation.kind == OperationKind::kPut
@@ -204,12 +204,13 @@ Status BackupWorkload::Finish(WorkloadClient& client, Deadline deadline) {
   Step step{.client = client, .operation = operation, .draw = client.random, .deadline = deadline};
   const size_t targets_before = targets_.size();
   while (restoring_ != nullptr || targets_.size() == targets_before) {
-    const Status operated = Operate(step, false);
-    const Status status = client.JudgeVersionRefusal(operated);
-    // The cluster has not been upgraded, so nothing was closed.
-    if (status.ok() && !operated.ok()) return LedgerWorkload::Finish(client, deadline);
+    const Status status = Operate(step, false);
+    if (status.code() == StatusCode::kVersionMismatch) {
+      outcomes().Count(client, status);  // Only an unfinalized cluster may refuse, and then nothing was closed.
+      return LedgerWorkload::Finish(client, deadline);
+    }
     if (status.code() == StatusCode::kCorruption) return Violation(std::string(status.message()));
-    if (status.ok()) continue;
+    if (status.ok() || status.code() == StatusCode::kAlreadyExists) continue;
     if (deadline.PassedAt(client.runtime.clock.Now())) return status.Wrap("the last backup and restore");
     client.runtime.scheduler.SleepFor(seconds(1));
   }

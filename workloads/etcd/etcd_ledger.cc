@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <iterator>
 #include <string>
 
 #include "api/etcd_version.h"
@@ -12,6 +13,11 @@ namespace orrery {
 namespace {
 
 constexpr uint64_t kYear2000Ms = 946'684'800'000;
+
+/// Whether revisions may go on with this one after a jump.
+bool MayEndJump(int64_t revision) {
+  return revision >= EtcdRevisionAt(kYear2000Ms) && revision % EtcdRevisionAt(1) == 0;
+}
 
 std::string EtcdPairText(const etcdserverpb::KeyValue& pair) {
   return fmt::format("{}={} (created {}, changed {}, version {}, lease {})", pair.key(), pair.value(),
@@ -55,8 +61,25 @@ Status EtcdLedger::NoteKeys(int64_t revision, const Keys& keys) {
   return Require(before == now, fmt::format("revision {} was {}, and is {}", revision, before, now));
 }
 
+bool EtcdLedger::MayLack(int64_t revision) const {
+  if (compactions_.upper_bound(revision) != compactions_.end()) return true;
+  // A jump ends no later than just after the next revision that is known to exist.
+  const auto next = known_.lower_bound(revision);
+  const int64_t bound = (next == known_.end() ? highest_ : next->first) + 1;
+  const int64_t last_end = bound - bound % EtcdRevisionAt(1);
+  return MayEndJump(last_end) && last_end > revision + 1;
+}
+
+bool EtcdLedger::MayBeCompactedTwice(int64_t revision) const {
+  return revision <= 0 || std::distance(compactions_.lower_bound(revision), compactions_.end()) > 1;
+}
+
+bool EtcdLedger::MayCancelWatcher(int64_t revision) const {
+  return compactions_.contains(revision) || MayEndJump(revision);
+}
+
 Status EtcdLedger::NoteJump(int64_t& position, int64_t revision) {
-  if (revision < EtcdRevisionAt(kYear2000Ms) || revision % EtcdRevisionAt(1) != 0) return Status::Ok();
+  if (!MayEndJump(revision)) return Status::Ok();
   const Keys keys = known_.at(position);
   // The watcher has missed nothing only if every revision that anybody has read in between has the same keys.
   for (auto seen = known_.upper_bound(position); seen != known_.end() && seen->first < revision; ++seen) {

@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <map>
+#include <set>
 
 #include "api/proto/etcdserverpb.pb.h"
 #include "runtime/base/bytes.h"
@@ -32,12 +33,22 @@ class EtcdLedger {
   /// at `position` are known.
   Status NoteEvents(const etcdserverpb::WatchResponse& response, int64_t& position);
 
+  void NoteCompactionSent(int64_t revision) { compactions_.insert(revision); }
+  /// Whether a read at `revision` may be refused: a compaction beyond it was sent, or revisions may have jumped over
+  /// it.
+  bool MayLack(int64_t revision) const;
+  /// Whether the compaction at `revision` that was sent may find its work done.
+  bool MayBeCompactedTwice(int64_t revision) const;
+  /// Whether a compaction or a jump explains that watchers before `revision` are cancelled.
+  bool MayCancelWatcher(int64_t revision) const;
+
  private:
   /// Moves a watcher to just before `revision`, if that is one at which revisions go on after a jump.
   Status NoteJump(int64_t& position, int64_t revision);
 
   std::map<int64_t, Keys> known_;
   std::map<Bytes, int64_t> written_at_;  ///< By value.
+  std::multiset<int64_t> compactions_;   ///< All that were sent.
   int64_t highest_ = 0;
 };
 

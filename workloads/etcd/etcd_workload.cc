@@ -47,6 +47,11 @@ bool IsRefusal(const Status& status, std::string_view words) {
   return status.code() == StatusCode::kConflict && status.message().find(words) != std::string_view::npos;
 }
 
+/// No length of the history is promised, and the simulator shortens it at times.
+bool MayForgetEarly(const ClusterObserver& cluster) {
+  return cluster.Injections("pd.etcd.short_history") > 0;
+}
+
 /// What a backup's call has returned, in the codes of PdStream::Receive.
 Status AsEtcdStatus(const Status& status) {
   if (status.ok() || status.code() == StatusCode::kCorruption) return status;
@@ -69,22 +74,19 @@ Operation EtcdWorkload::Draw(uint32_t /*client*/, Random random) const {
 }
 
 Status EtcdWorkload::Perform(Step& step) {
-  if (step.client.pd_gateway == nullptr) return Status::Ok();
+  if (step.client.pd_gateway == nullptr) return step.client.Skip("the cluster does not serve gRPC");
   Runtime& runtime = step.client.runtime;
   const size_t first = step.draw.Below(1000);
   for (size_t number = 0;; ++number) {
-    const Status status =
-        Try({.step = step,
-             .member = first + number,
-             .deadline = step.deadline.Earlier(Deadline::After(runtime.clock.Now(), kEtcdAttemptTimeout)),
-             .value = fmt::format("{}.{}.{}", step.client.index, step.operation.ordinal, number)});
-    if (IsRefusal(status, "has been compacted")) return Status::Ok();
+    Status status = Try({.step = step,
+                         .member = first + number,
+                         .deadline = step.deadline.Earlier(Deadline::After(runtime.clock.Now(), kEtcdAttemptTimeout)),
+                         .value = fmt::format("{}.{}.{}", step.client.index, step.operation.ordinal, number)});
     if (IsRefusal(status, "needs cluster version 3")) {
-      return step.client.JudgeVersionRefusal({StatusCode::kVersionMismatch, std::string(status.message())});
+      return {StatusCode::kVersionMismatch, std::string(status.message())};
     }
-    ORRERY_RETURN_IF_ERROR(Require(status.code() != StatusCode::kConflict, "refused: " + status.ToString()));
-    if (status.ok() || status.code() == StatusCode::kCorruption || step.deadline.PassedAt(runtime.clock.Now()))
-      return status;
+    const bool is_lost = step.client.OutcomeOf(status).kind() == OperationOutcome::Kind::kFailed;
+    if (!is_lost || step.deadline.PassedAt(runtime.clock.Now())) return status;
     runtime.scheduler.SleepFor(milliseconds(50));
   }
 }
@@ -122,7 +124,13 @@ Result<int64_t> EtcdWorkload::Read(const Attempt& attempt, int64_t revision) {
   etcdserverpb::RangeRequest request;
   NameAllKeys(request);
   request.set_revision(revision);
-  ORRERY_ASSIGN_OR_RETURN(const auto response, Call<etcdserverpb::RangeResponse>(attempt, "KV/Range", request));
+  const auto answer = Call<etcdserverpb::RangeResponse>(attempt, "KV/Range", request);
+  if (IsRefusal(answer.status(), "has been compacted") && revision != 0 &&
+      (ledger_.MayLack(revision) || MayForgetEarly(attempt.step.cluster))) {
+    return attempt.step.client.Explain(RefusalCause::kTooOld, answer.status());
+  }
+  ORRERY_RETURN_IF_ERROR(answer.status());
+  const etcdserverpb::RangeResponse& response = *answer;
   EtcdLedger::Keys keys;
   for (const etcdserverpb::KeyValue& pair : response.kvs()) keys[pair.key()] = pair;
   if (revision == 0) revision = response.header().revision();
@@ -131,7 +139,12 @@ Result<int64_t> EtcdWorkload::Read(const Attempt& attempt, int64_t revision) {
 }
 
 Status EtcdWorkload::Verify(const Attempt& attempt, int64_t revision, const Change& change) {
-  if (!ledger_.known().contains(revision - 1)) ORRERY_RETURN_IF_ERROR(Read(attempt, revision - 1).status());
+  if (!ledger_.known().contains(revision - 1)) {
+    const Status read = Read(attempt, revision - 1).status();
+    // The change itself was acknowledged.
+    if (attempt.step.client.OutcomeOf(read).kind() == OperationOutcome::Kind::kRefused) return Status::Ok();
+    ORRERY_RETURN_IF_ERROR(read);
+  }
   EtcdLedger::Keys keys = ledger_.known().at(revision - 1);
   ORRERY_RETURN_IF_ERROR(change(keys));
   ORRERY_PROBE(attempt.step.client.runtime.probes, "workload.etcd.change_checked");
@@ -202,7 +215,13 @@ Status EtcdWorkload::Swap(const Attempt& attempt) {
 Status EtcdWorkload::Compact(const Attempt& attempt) {
   etcdserverpb::CompactionRequest request;
   request.set_revision(ledger_.highest() - attempt.step.draw.Between(0, 30));
-  return Call<etcdserverpb::CompactionResponse>(attempt, "KV/Compact", request).status();
+  ledger_.NoteCompactionSent(request.revision());
+  Status compacted = Call<etcdserverpb::CompactionResponse>(attempt, "KV/Compact", request).status();
+  if (IsRefusal(compacted, "has been compacted") &&
+      (ledger_.MayBeCompactedTwice(request.revision()) || MayForgetEarly(attempt.step.cluster))) {
+    return attempt.step.client.Explain(RefusalCause::kTooOld, compacted);
+  }
+  return compacted;
 }
 
 /// A backup taken after the restore has the restored keys, and all others without a lease of one revision.
@@ -216,8 +235,8 @@ Status EtcdWorkload::RestoreAndBackUp(const Attempt& attempt) {
   const Bytes value = Bytes(EtcdLedger::kRepeatable) + attempt.value;
   const std::map<Bytes, Bytes> restored = {{restored_keys.key() + "a", value}, {restored_keys.key() + "b", value}};
   if (attempt.step.draw.Chance(0.2)) ORRERY_RETURN_IF_ERROR(AsEtcdStatus(backup::SkipEtcdRevisions(cluster)));
-  const Status imported = backup::ImportEtcdKeys(cluster, restored);
-  if (imported.code() == StatusCode::kVersionMismatch) return client.JudgeVersionRefusal(imported);
+  Status imported = backup::ImportEtcdKeys(cluster, restored);
+  if (imported.code() == StatusCode::kVersionMismatch) return imported;
   ORRERY_RETURN_IF_ERROR(AsEtcdStatus(imported));
   const int64_t floor = ledger_.highest();
   const auto saved = backup::ExportEtcdKeys(cluster);
@@ -266,7 +285,11 @@ Status EtcdWorkload::Follow(const Attempt& attempt, PdStream& stream, int64_t po
       return position >= target && response.code() == StatusCode::kTimeout ? Status::Ok() : response.status();
     if (response->canceled()) {
       ORRERY_PROBE(runtime.probes, "workload.etcd.watch_compacted");
-      return Require(response->compact_revision() > position + 1, "a watcher whose events are kept was cancelled");
+      const bool may_be_lost =
+          ledger_.MayCancelWatcher(response->compact_revision()) || MayForgetEarly(attempt.step.cluster);
+      ORRERY_RETURN_IF_ERROR(Require(response->compact_revision() > position + 1 && may_be_lost,
+                                     "a watcher whose events are kept was cancelled"));
+      return attempt.step.client.Explain(RefusalCause::kTooOld, {StatusCode::kCompacted, "the watcher was cancelled"});
     }
     ORRERY_RETURN_IF_ERROR(ledger_.NoteEvents(*response, position));
   }
@@ -280,9 +303,14 @@ Status EtcdWorkload::UseLease(const Attempt& attempt) {
   lease.term = 0;
   if (attempt.step.draw.Chance(0.1)) {
     etcdserverpb::LeaseRevokeRequest request;
-    request.set_id(std::exchange(lease, {}).id);
+    const Lease ended = std::exchange(lease, {});
+    request.set_id(ended.id);
     const auto revoked = Call<etcdserverpb::LeaseRevokeResponse>(attempt, "Lease/LeaseRevoke", request);
-    if (!revoked.ok()) return IsRefusal(revoked.status(), "lease not found") ? Status::Ok() : revoked.status();
+    if (IsRefusal(revoked.status(), "lease not found")) {
+      ORRERY_RETURN_IF_ERROR(CheckMayHaveExpired(attempt, ended));
+      return attempt.step.client.Explain(RefusalCause::kGone, revoked.status());
+    }
+    ORRERY_RETURN_IF_ERROR(revoked.status());
     ORRERY_ASSIGN_OR_RETURN(const int64_t revision, Read(attempt, 0));
     return Require(!ledger_.known().at(revision).contains(LeasedKeyOf(request.id())),
                    "a key outlives its revoked lease");
@@ -292,7 +320,7 @@ Status EtcdWorkload::UseLease(const Attempt& attempt) {
   const Instant sent = attempt.step.client.runtime.clock.Now();
   ORRERY_ASSIGN_OR_RETURN(const auto renewed,
                           Call<etcdserverpb::LeaseKeepAliveResponse>(attempt, "Lease/LeaseKeepAlive", request));
-  if (renewed.ttl() == 0) return CheckLease(attempt, lease);
+  if (renewed.ttl() == 0) return OnLeaseRefused(attempt, lease);
   lease.safe_until = sent + kLeaseAtLeast;
   return Status::Ok();
 }
@@ -308,9 +336,19 @@ Status EtcdWorkload::Grant(const Attempt& attempt, Lease& lease) {
   lease.renewals_left = attempt.step.draw.Below(5);
   lease.safe_until = sent + kLeaseAtLeast;
   Status put = Put(attempt, LeasedKeyOf(lease.id), lease.id);
-  if (IsRefusal(put, "lease not found")) return CheckLease(attempt, lease);
+  if (IsRefusal(put, "lease not found")) return OnLeaseRefused(attempt, lease);
   lease.has_key = put.ok();
   return put;
+}
+
+Status EtcdWorkload::CheckMayHaveExpired(const Attempt& attempt, const Lease& lease) {
+  return Require(attempt.step.client.runtime.clock.Now() >= lease.safe_until, "a lease has expired within its TTL");
+}
+
+Status EtcdWorkload::OnLeaseRefused(const Attempt& attempt, Lease& lease) {
+  ORRERY_RETURN_IF_ERROR(CheckMayHaveExpired(attempt, lease));
+  ORRERY_RETURN_IF_ERROR(CheckLease(attempt, lease));
+  return attempt.step.client.Explain(RefusalCause::kGone, {StatusCode::kNotFound, "the lease has expired"});
 }
 
 /// Forgets the lease once it has expired.
@@ -337,7 +375,7 @@ Status EtcdWorkload::CheckLease(const Attempt& attempt, Lease& lease) {
   }
   ORRERY_PROBE(attempt.step.client.runtime.probes, "workload.etcd.expiry_checked");
   const Lease ended = std::exchange(lease, {});
-  ORRERY_RETURN_IF_ERROR(Require(clock.Now() >= ended.safe_until, "a lease has expired within its TTL"));
+  ORRERY_RETURN_IF_ERROR(CheckMayHaveExpired(attempt, ended));
   ORRERY_ASSIGN_OR_RETURN(const int64_t later, Read(attempt, 0));
   return Require(!ledger_.known().at(later).contains(LeasedKeyOf(ended.id)), "a key outlives its expired lease");
 }

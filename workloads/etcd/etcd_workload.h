@@ -68,6 +68,9 @@ class EtcdWorkload final : public AdminWorkload {
   Status UseLease(const Attempt& attempt);
   Status Grant(const Attempt& attempt, Lease& lease);
   Status CheckLease(const Attempt& attempt, Lease& lease);
+  /// The cluster says that the lease is gone.
+  Status OnLeaseRefused(const Attempt& attempt, Lease& lease);
+  static Status CheckMayHaveExpired(const Attempt& attempt, const Lease& lease);
 
   Bytes KeyOf(uint64_t number) const { return options().key_prefix + "k" + std::to_string(number); }
   Bytes LeasedKeyOf(int64_t lease) const { return options().key_prefix + "l" + std::to_string(lease); }

@@ -89,7 +89,9 @@ Status FeedWorkload::Consume(Step& step, uint64_t batches, Timestamp until) {
       ORRERY_PROBE(client.runtime.probes, "workload.feed.too_old");
       copy_.cursor = Moment();
       ORRERY_ASSIGN_OR_RETURN(const Timestamp now, client.transactions->Now(step.deadline));
-      if (milliseconds(PhysicalMs(now) - PhysicalMs(checkpoint)) >= client.retention) return Status::Ok();
+      if (milliseconds(PhysicalMs(now) - PhysicalMs(checkpoint)) >= client.retention) {
+        return client.Explain(RefusalCause::kTooOld, batch.status());
+      }
       return Violation("a feed within the retention was refused: " + batch.status().ToString());
     }
     if (batch.code() == StatusCode::kInvalidArgument)

@@ -36,7 +36,8 @@ Status FeedWorkload::Follow(Step& step) {
   job.segment_bytes = (1 + step.draw.Below(8)) * row_bytes;
   job.request_bytes = (1 + step.draw.Below(30)) * row_bytes;
   const backup::JobOptions undisturbed = job;
-  uint64_t saves_left = 1 + step.draw.Below(4);
+  const uint64_t saves = 1 + step.draw.Below(4);
+  uint64_t saves_left = saves;
   job.is_interrupted = [&] { return saves_left == 0 || step.deadline.PassedAt(client.runtime.clock.Now()); };
   follow.saved = [&](Timestamp to) {
     saved_ = to;
@@ -48,8 +49,10 @@ Status FeedWorkload::Follow(Step& step) {
                             : backup::FollowChanges(cluster, repository_, follow);
   ORRERY_RETURN_IF_ERROR(CompareMoment(step, undisturbed));
   const StatusCode code = status.code();
-  const bool was_meant = code == StatusCode::kCancelled || code == StatusCode::kCompacted;
-  if (status.ok() || was_meant || status.message().starts_with("the object store failed")) return Status::Ok();
+  if (status.ok() || (code == StatusCode::kCancelled && saves_left < saves)) return Status::Ok();
+  if (code == StatusCode::kCancelled && job.is_interrupted()) return client.Skip("the follower's time is up");
+  if (status.message().starts_with("the object store failed")) return client.Skip("the object store was made to fail");
+  if (code == StatusCode::kCompacted) return AsFailure(status);  // Its hold has expired.
   if (IsRetryable(code) || code == StatusCode::kUnknownOutcome) return DeadlinePassed(status);
   if (code == StatusCode::kVersionMismatch || client.LacksSpace(status)) return status;
   return Violation("following failed permanently: " + status.ToString());

@@ -37,8 +37,9 @@ Operation FeedWorkload::Draw(uint32_t client, Random random) const {
 Status FeedWorkload::Perform(Step& step) {
   const OperationKind kind = step.operation.kind;
   if (kind == OperationKind::kReadAll)
-    return step.client.index == 0 ? Consume(step, 1 + step.draw.Below(12)) : Status::Ok();
-  if (kind == OperationKind::kBackUp) return step.client.index == 1 ? Follow(step) : Status::Ok();
+    return step.client.index == 0 ? Consume(step, 1 + step.draw.Below(12)) : step.client.Skip("only client 0 consumes");
+  if (kind == OperationKind::kBackUp)
+    return step.client.index == 1 ? Follow(step) : step.client.Skip("only client 1 follows");
   if (kind == OperationKind::kDelete && step.draw.Chance(kEraseShare)) return EraseGeneration(step);
   if (kind != OperationKind::kPut) return WriteErasable(step);
   ProtocolClient protocol(step.client, Keyspace(), step.deadline, nullptr);
@@ -58,11 +59,17 @@ Bytes FeedWorkload::GenerationPrefix(size_t generation) const {
 Status FeedWorkload::WriteErasable(Step& step) {
   const size_t generation = generations_.size() - 1;
   const Bytes key = GenerationPrefix(generation) + std::to_string(step.number());
-  ORRERY_ASSIGN_OR_RETURN(const auto transaction, step.client.transactions->Begin({}, step.deadline));
+  const TransactionOptions usual;
+  const AbortAudit::Id audited = audit().Begin({.lock_ttl = usual.lock_life, .retention = step.client.retention});
+  ORRERY_ASSIGN_OR_RETURN(const auto transaction, step.client.transactions->Begin(usual, step.deadline));
+  audit().Started(audited, transaction->start());
   ORRERY_RETURN_IF_ERROR(transaction->Put(key, MakeValue(step.number(), options().value_bytes), step.deadline));
   const Result<Timestamp> commit = transaction->Commit(step.deadline);
   if (commit.ok()) generations_[generation].commits[key] = *commit;
-  return commit.status();
+  if (commit.code() != StatusCode::kConflict) return commit.status();
+  // The deletion removes locks, too.
+  if (generations_[generation].erasing != Timestamp()) return step.client.Explain(RefusalCause::kGone, commit.status());
+  return audit().Failed(step.client, audited, commit.status(), transaction->failure());
 }
 
 Status FeedWorkload::EraseGeneration(Step& step) {
@@ -107,10 +114,11 @@ Status FeedWorkload::Finish(WorkloadClient& client, Deadline deadline) {
               .deadline = deadline.Earlier(Deadline::After(client.runtime.clock.Now(), kCatchUpPatience))};
     ORRERY_ASSIGN_OR_RETURN(const Timestamp now, client.transactions->Now(deadline));
     const Status consumed = Consume(step, UINT64_MAX, now);
-    if (!consumed.ok()) {
-      const Status judged = client.JudgeVersionRefusal(consumed);
-      return judged.ok() ? LedgerWorkload::Finish(client, deadline) : judged.Wrap("the feed does not catch up");
+    if (consumed.code() == StatusCode::kVersionMismatch) {
+      outcomes().Count(client, consumed);  // Only an unfinalized cluster may refuse.
+      return LedgerWorkload::Finish(client, deadline);
     }
+    if (consumed.code() != StatusCode::kCompacted) ORRERY_RETURN_IF_ERROR(consumed.Wrap("the feed does not catch up"));
     if (deadline.PassedAt(client.runtime.clock.Now())) return DeadlinePassed(Status::Ok()).Wrap("the last comparison");
     if (copy_.cursor.at != now) continue;  // It was too old.
     const Result<std::vector<KeyValue>> pairs =

@@ -157,8 +157,8 @@ void RedisWorkload::Run(WorkloadClient& client, const Operation& operation) {
     default: end(commands_.Run(AccessOf(visitor, operation, deadline), operation));
   }
   const bool acknowledged = visitor.stats.acknowledged > client.stats.acknowledged;
-  client.stats.acknowledged = visitor.stats.acknowledged;
-  client.stats.failed = visitor.stats.failed;
+  visitor.stats.unknown = client.stats.unknown;
+  client.stats = visitor.stats;
   client.idle_until = acknowledged ? visitor.idle_until : client.runtime.clock.Now() + kSulk;
 }
 
@@ -247,12 +247,7 @@ void RedisWorkload::Note(const Status& status) {
 }
 
 void RedisWorkload::Count(WorkloadClient& client, const Status& status) {
-  const bool unknown = status.code() == StatusCode::kUnknownOutcome;
-  const auto what = status.ok() ? &WorkloadStats::acknowledged
-                    : unknown   ? &WorkloadStats::unknown
-                                : &WorkloadStats::failed;
-  ++(stats_.*what);
-  ++(client.stats.*what);
+  outcomes().Count(client, status);
 }
 
 void RedisWorkload::Increment(WorkloadClient& client, const Operation& operation, Deadline deadline) {
@@ -395,7 +390,7 @@ Status RedisWorkload::Finish(WorkloadClient& client, Deadline deadline) {
   }
 }
 
-LawReport RedisWorkload::Judge() {
+LawReport RedisWorkload::JudgeOperations() {
   if (!nonsense_.empty()) return LawReport::Broken("redis-answer", nonsense_);
   if (!needless_loss_.empty()) return LawReport::Broken("redis-lost-reply", needless_loss_);
   if (const std::string shared = locks_.Judge(); !shared.empty()) return LawReport::Broken("lock-shared", shared);

@@ -81,7 +81,7 @@ class RedisWorkload final : public RecordingWorkload {
   Operation Draw(uint32_t client, Random random) const override;
   void Run(WorkloadClient& client, const Operation& operation) override;
   Status Finish(WorkloadClient& client, Deadline deadline) override;
-  LawReport Judge() override;
+  LawReport JudgeOperations() override;
 
  private:
   Result<RedisVisit> Visit(const WorkloadClient& client, const Operation& operation, Deadline deadline) const;

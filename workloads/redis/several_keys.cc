@@ -124,7 +124,8 @@ Status RedisWorkload::SplitShelf(const WorkloadClient& client, const Operation& 
   const Bytes row = TxnRow(border);
   ORRERY_ASSIGN_OR_RETURN(const auto regions, client.kv.Regions(row, row + '\0', deadline));
   if (regions.empty()) return Status(StatusCode::kTimeout, "could not find the region of the test keys");
-  return client.pd->ChangeRegion({.region = regions.front().region.id, .keys = {row}}, deadline);
+  // The region may be busy, or have that border already.
+  return AsFailure(client.pd->ChangeRegion({.region = regions.front().region.id, .keys = {row}}, deadline));
 }
 
 Status RedisWorkload::SendPipelines(const WorkloadClient& client, const Operation& operation, Deadline deadline) {

@@ -19,6 +19,7 @@ constexpr uint64_t kAbandonTtlsMs[] = {1000, 3'600'000, UINT64_MAX};
 constexpr uint64_t kAbandonAgeMaxMs = 10'000;
 /// Their logical part is from here on, which keeps them apart from the timestamps that were given out then.
 constexpr uint64_t kAbandonFirstLogical = 1 << 17;
+constexpr Duration kAbandonTimePatience = seconds(5);
 
 /// Waits until `key` has no lock. The timestamp at which its value was committed; zero if it has none.
 Result<uint64_t> AwaitAbandonedKey(WorkloadClient& client, Keyspace keyspace, const Bytes& key, Deadline deadline) {
@@ -37,6 +38,15 @@ Result<uint64_t> AwaitAbandonedKey(WorkloadClient& client, Keyspace keyspace, co
   }
 }
 
+/// Nobody else writes its keys, so only its age explains a conflict. Suspends.
+Status ExplainRollback(WorkloadClient& client, const ManualTransaction& txn, const Status& conflict) {
+  ORRERY_ASSIGN_OR_RETURN(const Timestamp now,
+                          client.transactions->Now(Deadline::After(client.runtime.clock.Now(), kAbandonTimePatience)));
+  const auto retention_ms = static_cast<uint64_t>(client.retention / milliseconds(1));
+  const bool is_old = PhysicalMs(now) - PhysicalMs(txn.start) >= std::min(txn.ttl_ms, retention_ms);
+  return is_old ? client.Explain(RefusalCause::kTooOld, conflict) : conflict;
+}
+
 }  // namespace
 
 Operation AbandonWorkload::Draw(uint32_t, Random random) const {
@@ -44,13 +54,9 @@ Operation AbandonWorkload::Draw(uint32_t, Random random) const {
 }
 
 void AbandonWorkload::Run(WorkloadClient& client, const Operation& operation) {
-  const auto count = [&](uint64_t WorkloadStats::*outcome) {
-    ++(stats_.*outcome);
-    ++(client.stats.*outcome);
-  };
   const Deadline deadline = Deadline::After(client.runtime.clock.Now(), options_.operation_timeout);
   const Result<Timestamp> now = client.transactions->Now(deadline);
-  if (!now.ok()) return count(&WorkloadStats::failed);
+  if (!now.ok()) return outcomes().Count(client, now.status());
   Random draw = Random(operation.detail).Split("abandon");
   const uint64_t number = ValueNumber(client.index, operation.ordinal);
   Abandoned& record =
@@ -67,10 +73,14 @@ void AbandonWorkload::Run(WorkloadClient& client, const Operation& operation) {
                               .min_commit = now->Next()};
   const auto stage = static_cast<Stage>(draw.Below(static_cast<uint64_t>(Stage::kCount)));
   const Status status = RunUpTo(stage, client, txn, record, deadline);
-  if (status.code() == StatusCode::kConflict) record.commits = false;  // The safe point has overtaken it.
-  if (status.ok() || status.code() == StatusCode::kConflict) return count(&WorkloadStats::acknowledged);
+  if (status.code() == StatusCode::kConflict) {
+    record.commits = false;
+    return outcomes().Count(client, ExplainRollback(client, txn, status));
+  }
   client.cannot_retry = client.LacksSpace(status);  // A copy of the refused prewrite may still be admitted.
-  count(record.commits.has_value() ? &WorkloadStats::failed : &WorkloadStats::unknown);
+  const OperationOutcome outcome = client.OutcomeOf(status);
+  const bool is_open = !record.commits.has_value() && outcome.kind() != OperationOutcome::Kind::kUnexplained;
+  outcomes().Count(client, is_open ? OperationOutcome::Unknown() : outcome);
 }
 
 Status AbandonWorkload::RunUpTo(Stage stage, WorkloadClient& client, ManualTransaction txn, Abandoned& record,

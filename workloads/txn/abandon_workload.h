@@ -26,7 +26,7 @@ class AbandonWorkload final : public Workload {
   Operation Draw(uint32_t client, Random random) const override;
   void Run(WorkloadClient& client, const Operation& operation) override;
   Status Finish(WorkloadClient& client, Deadline deadline) override;
-  LawReport Judge() override { return report_; }
+  LawReport JudgeOperations() override { return report_; }
 
  private:
   /// How far a transaction gets.

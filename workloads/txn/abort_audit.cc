@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "api/too_old.h"
+
 namespace orrery {
 
 AbortAudit::Id AbortAudit::Begin(Plan plan) {
@@ -23,6 +25,16 @@ void AbortAudit::Failed(Id id, const Status& status, TransactionFailure failure,
   txns_[id].failure = failure;
   txns_[id].lacks_space = lacks_space;
   txns_[id].next = txns_.size();
+}
+
+Status AbortAudit::Failed(WorkloadClient& client, Id id, const Status& status, TransactionFailure failure) {
+  Failed(id, status, failure, client.LacksSpace(status));
+  const StatusCode code = status.code();
+  if (code == StatusCode::kConflict || code == StatusCode::kAlreadyExists) {
+    return client.Explain(RefusalCause::kConflict, status);
+  }
+  const bool is_too_old = code == StatusCode::kInvalidArgument && IsReadTooOld(status.message());
+  return is_too_old ? client.Explain(RefusalCause::kTooOld, status) : status;
 }
 
 bool AbortAudit::HasRival(const Txn& txn, FunctionRef<bool(const Txn&)> fits) const {

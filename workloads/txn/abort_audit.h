@@ -43,6 +43,9 @@ class AbortAudit {
   void Committed(Id id, Timestamp commit);
   /// kCancelled: the workload itself has caused the abort. `lacks_space`: WorkloadClient::LacksSpace.
   void Failed(Id id, const Status& status, TransactionFailure failure, bool lacks_space = false);
+  /// The same for an operation of `client`, which then takes an abort for a refusal, since Judge demands its cause.
+  /// Returns `status`.
+  Status Failed(WorkloadClient& client, Id id, const Status& status, TransactionFailure failure);
 
   /// Broken as "needless-abort", with the kind of abort.
   LawReport Judge() const;

@@ -53,13 +53,9 @@ void LedgerWorkload::Run(WorkloadClient& client, const Operation& operation) {
             .operation = operation,
             .draw = Random(operation.detail).Split("ledger"),
             .deadline = Deadline::After(client.runtime.clock.Now(), options_.operation_timeout)};
-  const Status status = client.JudgeVersionRefusal(Perform(step));
+  const Status status = Perform(step);
   if (status.code() == StatusCode::kCorruption) Violation(std::string(status.message())).IgnoreError();
-  uint64_t WorkloadStats::*outcome = &WorkloadStats::acknowledged;
-  if (status.code() == StatusCode::kTimeout) outcome = &WorkloadStats::failed;
-  if (status.code() == StatusCode::kUnknownOutcome) outcome = &WorkloadStats::unknown;
-  ++(stats_.*outcome);
-  ++(client.stats.*outcome);
+  outcomes().Count(client, status);
 }
 
 Result<LedgerWorkload::Tracked> LedgerWorkload::Begin(ProtocolClient& protocol, Step& step,
@@ -96,8 +92,7 @@ Status LedgerWorkload::End(WorkloadClient& client, const Tracked& tracked, const
   const Status outcome = txn.may_commit ? Status(StatusCode::kUnknownOutcome, status.ToString()) : status;
   client.cannot_retry |= client.LacksSpace(status);  // TiKV's clients give up at once, too.
   if (!txn.may_commit) ledger_.Aborted(tracked.version);
-  audit_.Failed(tracked.audit, outcome, txn.failure, client.LacksSpace(outcome));
-  return outcome;
+  return audit_.Failed(client, tracked.audit, outcome, txn.failure);
 }
 
 Status LedgerWorkload::Conclude(ProtocolClient& protocol, Tracked& tracked, const Status& prewritten) {
@@ -141,10 +136,7 @@ Result<ProtocolClient::Rows> LedgerWorkload::Read(ProtocolClient& protocol, cons
     }
   }
   Result<ProtocolClient::Rows> rows = protocol.Read(keys, at, how);
-  if (!rows.ok()) {
-    audit_.Failed(id, rows.status(), TransactionFailure::kNone);
-    return rows;
-  }
+  if (!rows.ok()) return audit_.Failed(protocol.client(), id, rows.status(), TransactionFailure::kNone);
   for (size_t i = 0; i < keys.size(); ++i) {
     if (const auto row = rows->find(keys[i]); row != rows->end()) {
       reads[i].found = ParseValue(row->second);
@@ -172,7 +164,7 @@ Status LedgerWorkload::Finish(WorkloadClient& client, Deadline deadline) {
   return Status::Ok();
 }
 
-LawReport LedgerWorkload::Judge() {
+LawReport LedgerWorkload::JudgeOperations() {
   if (!violation_.empty()) return LawReport::Broken("protocol-violation", violation_);
   LawReport report = ledger_.Judge();
   return report.verdict == LawReport::Verdict::kHolds ? audit_.Judge() : report;

@@ -21,7 +21,7 @@ class LedgerWorkload : public Workload {
   void Run(WorkloadClient& client, const Operation& operation) final;
   /// Reads every key that was ever written.
   Status Finish(WorkloadClient& client, Deadline deadline) override;
-  LawReport Judge() final;
+  LawReport JudgeOperations() final;
 
  protected:
   /// One operation under way.
@@ -43,12 +43,13 @@ class LedgerWorkload : public Workload {
   using Mix = std::span<const OperationKind>;
   static constexpr double kDeleteShare = 0.2;
 
-  /// Suspends. kTimeout and kUnknownOutcome are counted as such, and every other status as an answer.
+  /// Suspends. kCorruption reports a violation. The status is counted as WorkloadClient::OutcomeOf says.
   virtual Status Perform(Step& step) = 0;
 
   Operation DrawFrom(Mix mix, Random& random) const;
   const WorkloadOptions& options() const { return options_; }
   VersionLedger& ledger() { return ledger_; }
+  AbortAudit& audit() { return audit_; }
   /// Up to `count` neighbouring keys that all clients use, from the operation's key on.
   std::vector<Bytes> SharedKeys(const Step& step, uint64_t count) const;
   /// A key that no other operation writes. They sort by `index`, and behind all shared keys.

@@ -9,6 +9,7 @@
 #include "runtime/fiber/domain.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/runtime.h"
+#include "workloads/admin/cluster_observer.h"
 
 namespace orrery {
 namespace {
@@ -81,15 +82,10 @@ Status TransactionalWorkload::RunInManner(WorkloadClient& client, const Manner& 
   } else if (status.ok()) {
     status = commit();
   }
-  if (!status.ok())
-    audit_.Failed(audited, status, txn == nullptr ? TransactionFailure::kNone : txn->failure(),
-                  client.LacksSpace(status));
   if (status.ok()) {
     pending.Ok(micros);
-  } else if (status.code() == StatusCode::kConflict || status.code() == StatusCode::kAlreadyExists) {
-    pending.Refused();
   } else {
-    pending.Failed(status);
+    pending.Failed(audit_.Failed(client, audited, status, txn == nullptr ? TransactionFailure::kNone : txn->failure()));
   }
   return status;
 }
@@ -107,9 +103,13 @@ Status TransactionalWorkload::TransactSurely(WorkloadClient& client, Micros micr
 }
 
 void TransactionalWorkload::CountRead(WorkloadClient& client, const Status& status) {
-  uint64_t WorkloadStats::*const what = status.ok() ? &WorkloadStats::acknowledged : &WorkloadStats::failed;
-  ++(stats_.*what);
-  ++(client.stats.*what);
+  // A computation that does not fit into a store's memory.
+  const ClusterObserver* cluster = client.observer;
+  if (status.code() == StatusCode::kTooLarge &&
+      (cluster == nullptr || cluster->WasMemoryShort() || cluster->Injections("server.txn.coprocessor_memory") > 0)) {
+    return outcomes().Count(client, OperationOutcome::Refused(RefusalCause::kNoMemory));
+  }
+  outcomes().Count(client, client.ExplainIfTooOld(status, OperationDeadline(client)));
 }
 
 std::vector<Bytes> TransactionalWorkload::Rows() const {
@@ -133,7 +133,7 @@ std::vector<Bytes> TransactionalWorkload::Footprint(const Micros& micros) const 
   return NamesOf(writes);
 }
 
-LawReport TransactionalWorkload::Judge() {
+LawReport TransactionalWorkload::JudgeOperations() {
   LawReport history = JudgeHistory();
   if (history.verdict == LawReport::Verdict::kBroken) return history;
   LawReport aborts = audit_.Judge();

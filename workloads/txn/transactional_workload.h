@@ -23,7 +23,7 @@ class TransactionalWorkload : public RecordingWorkload {
   /// lock, no value without a record, and where the client awaits that, no old version.
   Status Finish(WorkloadClient& client, Deadline deadline) final;
   /// The history first, then whether every abort had a cause (AbortAudit).
-  LawReport Judge() final;
+  LawReport JudgeOperations() final;
 
  protected:
   using Micros = std::vector<check::MicroOp>;
@@ -44,7 +44,7 @@ class TransactionalWorkload : public RecordingWorkload {
   /// The keys that it may have written to: as many as options().keys, named after the workload.
   virtual std::vector<Bytes> Rows() const;
 
-  /// Counts an operation that writes nothing and is not recorded.
+  /// Counts an operation that writes nothing and is not recorded. Suspends if it was refused as too old.
   void CountRead(WorkloadClient& client, const Status& status);
 
   /// A seed for Operation::detail.

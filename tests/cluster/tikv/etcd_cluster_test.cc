@@ -95,7 +95,7 @@ std::string EtcdViolationUnder(const Falsify& falsify, bool finalizes = true) {
     }
   });
   const LawReport report = workload->Judge();
-  CHECK((report.law.empty() || report.law == "wrong-etcd-history"));
+  CHECK((report.law.empty() || report.law == "wrong-etcd-history" || report.law == "unexplained-refusal"));
   return report.words;
 }
 
@@ -103,7 +103,8 @@ TEST_CASE("etcd: the workload notices falsified replies") {
   using namespace etcdserverpb;
   const auto honest = [](const std::string&, Bytes message) { return message; };
   CHECK(EtcdViolationUnder(honest).empty());
-  CHECK(EtcdViolationUnder(honest, /*finalizes=*/false).starts_with("a finalized cluster asks for an upgrade"));
+  CHECK(EtcdViolationUnder(honest, /*finalizes=*/false).find("a finalized cluster asks for an upgrade") !=
+        std::string::npos);
   const auto stale = [](RangeResponse& response) { response.mutable_header()->set_revision(1); };
   CHECK(EtcdViolationUnder(Editing<RangeResponse>("Range", stale)).starts_with("a reply has revision 1"));
   const auto gap = [](WatchResponse& response) {
