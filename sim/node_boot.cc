@@ -30,7 +30,7 @@ Instant SimClock::FreshNow() {
   if (core_.fresh_jumps && node_.in_turn() && probes_.Buggify("sim.clock.fresh_jump", kFreshJumpProbability)) {
     const uint64_t word = core_.choices.Word(ChoiceStream::kBuggify, actor_hash_, ++jumps_);
     const auto span = milliseconds(int64_t{1} << Choices::Scale(word, kFreshJumpDoublings));
-    node_.JumpAhead(span);
+    node_.PauseWithinTurn(span);
     core_.RecordFault(WorldFault::kFreshJump, node_.actor(), static_cast<uint64_t>(span.count()),
                       fmt::format("{} ms within a turn", span.count()));
   }

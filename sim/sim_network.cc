@@ -67,7 +67,14 @@ uint32_t SimNetwork::SlowFactor(NodeId from, NodeId to) const {
 }
 
 bool SimNetwork::Impaired(NodeId from, NodeId to) const {
-  return std::ranges::any_of(rules_, [&](const auto& entry) { return entry.second.Covers(from, to); });
+  constexpr Duration kRemembered = milliseconds(200);
+  const auto filtered = filtered_.find({from, to});
+  const bool was_filtered = filtered != filtered_.end();
+  if (was_filtered && core_.now() - filtered->second.at <= kRemembered.count()) return true;
+  return std::ranges::any_of(rules_, [&](const auto& entry) {
+    if (entry.second.kind != RuleKind::kFilter) return entry.second.Covers(from, to);
+    return was_filtered && filtered->second.rules.contains(entry.first);
+  });
 }
 
 int64_t SimNetwork::TimeOnWire(NodeId from, NodeId to, size_t size_bytes) const {
@@ -79,10 +86,18 @@ int64_t SimNetwork::TimeOnWire(NodeId from, NodeId to, size_t size_bytes) const 
   return static_cast<int64_t>(nanos);
 }
 
-bool SimNetwork::Passes(NodeId from, NodeId to, Channel channel, Bytes& message) const {
+bool SimNetwork::Passes(NodeId from, NodeId to, Channel channel, Bytes& message) {
   return std::ranges::all_of(rules_, [&](const auto& entry) {
     const NetworkRule& rule = entry.second;
-    return rule.kind != RuleKind::kFilter || !rule.Covers(from, to) || rule.filter(channel, message);
+    if (rule.kind != RuleKind::kFilter || !rule.Covers(from, to)) return true;
+    const Bytes before = message;
+    const bool passes = rule.filter(channel, message);
+    if (!passes || message != before) {
+      Filtered& filtered = filtered_[{from, to}];
+      filtered.rules.insert(entry.first);
+      filtered.at = core_.now();
+    }
+    return passes;
   });
 }
 

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <set>
 #include <unordered_map>
 #include <utility>
 #include <vector>
@@ -51,7 +52,7 @@ class SimNetwork {
   /// How long so many bytes occupy a thin link, in nanoseconds; 0 if it is not thin.
   int64_t TimeOnWire(NodeId from, NodeId to, size_t size_bytes) const;
   /// Shows the message to the filters in force. False: it vanishes.
-  bool Passes(NodeId from, NodeId to, Channel channel, Bytes& message) const;
+  bool Passes(NodeId from, NodeId to, Channel channel, Bytes& message);
 
   /// The way from one node to another; made at first use. nullptr if there is no such node.
   Direction* DirectionTo(SimNode& from, NodeId to);
@@ -67,6 +68,12 @@ class SimNetwork {
   std::map<std::pair<NodeId, NodeId>, std::unique_ptr<Link>> links_;  ///< Smaller id first.
   std::map<uint64_t, NetworkRule> rules_;
   uint64_t last_rule_ = 0;
+  /// The last message of each way that a filter has changed or dropped.
+  struct Filtered {
+    std::set<uint64_t> rules;  ///< All that have ever done so.
+    int64_t at = 0;
+  };
+  std::map<std::pair<NodeId, NodeId>, Filtered> filtered_;
 };
 
 /// The Network of one boot.

@@ -86,6 +86,12 @@ class SimNode final : public NodeContext {
   int64_t turn_now() const { return core_.now() + turn_offset_; }
   /// Lets time pass within the turn.
   void JumpAhead(Duration span) { turn_offset_ += span.count(); }
+  /// The same as a fault.
+  void PauseWithinTurn(Duration span) {
+    JumpAhead(span);
+    paused_within_turns_ += span;
+  }
+  Duration paused_within_turns() const { return paused_within_turns_; }
   bool in_turn() const { return in_turn_; }
   /// So many more of its messages have left it, or it cannot know that they have not.
   void CountLeft(uint64_t messages) { messages_left_ += messages; }
@@ -148,6 +154,7 @@ class SimNode final : public NodeContext {
   HeapAccount heap_;
   int64_t turn_offset_ = 0;
   int64_t last_turn_end_ = 0;  ///< No later boot may read an earlier time.
+  Duration paused_within_turns_{};
   int64_t busy_until_ = 0;
   int64_t jobs_until_ = 0;       ///< The ends of its jobs, beside the loop.
   int64_t slow_jobs_until_ = 0;  ///< Of those that began on a slow disk.

@@ -129,6 +129,10 @@ Duration World::StalledUntil(NodeId node) const {
   return Duration(Find(*core_, node).stalled_until());
 }
 
+Duration World::PausedWithinTurns(NodeId node) const {
+  return Find(*core_, node).paused_within_turns();
+}
+
 Duration World::BusyUntil(NodeId node) const {
   return Duration(Find(*core_, node).busy_until());
 }

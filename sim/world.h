@@ -108,6 +108,8 @@ class World {
   Duration LoopBusyUntil(NodeId node) const;
   /// The same for its loop and the jobs that began while its disk was slow, but not for other jobs, such as a flush.
   Duration StalledUntil(NodeId node) const;
+  /// For how long, in all, its processes were paused within turns (see EndFreshJumps).
+  Duration PausedWithinTurns(NodeId node) const;
   /// What the monotonic clock of its machine shows now; nothing if the process is down.
   std::optional<Instant> ClockOf(NodeId node) const;
   /// How many messages of its processes may have left them, as far as they could know: whatever became of each,
@@ -154,7 +156,8 @@ class World {
   void HealNetwork();
   /// True if no rule keeps messages from `from` to `to` (slow is reachable).
   bool Reachable(NodeId from, NodeId to) const;
-  /// True if any rule applies to messages from `from` to `to`.
+  /// True if any rule applies to messages from `from` to `to`. A filter counts only once it has changed or dropped one
+  /// of them, and for at least a moment after that.
   bool Impaired(NodeId from, NodeId to) const;
   /// True while `client` reads from a stream whose server has died unnoticed, as by a loss of power.
   bool AwaitsDeadProcess(NodeId client, NodeId server) const;

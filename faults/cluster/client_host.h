@@ -9,11 +9,13 @@
 #include "client/pd_client.h"
 #include "client/transaction.h"
 #include "faults/cluster/region_tap.h"
+#include "faults/cluster/stream_tap.h"
 #include "runtime/base/function_ref.h"
 #include "runtime/fiber/task_group.h"
 #include "runtime/node.h"
 #include "runtime/rpc/rpc_client.h"
 #include "runtime/rpc/rpc_transport.h"
+#include "runtime/runtime.h"
 #include "workloads/tikv/grpc_pd_gateway.h"
 #include "workloads/tikv/tikv_network.h"
 
@@ -66,12 +68,13 @@ class ClientHost final : public Node {
   ClientHost(Runtime& runtime, const std::vector<StoreId>& drivers, TikvNetwork::AddressesOf tikv_doors,
              ClientOptions raw, ClientOptions transactional);
 
-  Runtime& runtime_;
+  std::unique_ptr<TikvNetwork> tikv_;
+  RegionTap tap_;
+  StreamTap streams_;
+  Runtime runtime_;  ///< With `streams_`.
   std::unique_ptr<GrpcPdGateway> pd_gateway_;
   std::unique_ptr<GrpcPdGateway> pd_v1_gateway_;
   std::unique_ptr<GrpcPdGateway> pd_v1_raw_gateway_;
-  std::unique_ptr<TikvNetwork> tikv_;
-  RegionTap tap_;
   RpcTransport transport_;
   RpcClient rpc_;
   KvClient kv_;

@@ -61,6 +61,9 @@ struct ClusterSight {
   /// For each store, how many snapshots of other regions it has sent or taken: stores do few at a time.
   std::map<StoreId, uint64_t> other_installs;
   bool transferring = false;  ///< The operator has leadership handed over: writes wait for it.
+  /// Why a leader and a quorum may not be enough for the region to serve; empty: they are. The words live for ever.
+  std::string_view needs_all;
+  bool may_await_snapshot = false;  ///< A snapshot of some region is being sent, or was given up.
   std::function<Hearing(NodeId, NodeId)> hearing;
 
   const Store* Find(StoreId store) const;

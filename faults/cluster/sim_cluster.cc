@@ -8,6 +8,7 @@
 
 #include "api/labels.h"
 #include "client/upgrade_client.h"
+#include "faults/cluster/needed_voters.h"
 #include "faults/cluster/sim_ports.h"
 #include "faults/scenario/knobs.h"
 #include "runtime/base/probe.h"
@@ -27,8 +28,8 @@ const ClusterId kSimulatedCluster{7};
 
 constexpr Duration kOperatorAttempt = milliseconds(1000);
 constexpr Duration kInitialisePatience = seconds(120);
-/// What two voters get on top of that once their pauses have ended.
-constexpr Duration kPatienceAfterPauses = seconds(50);
+/// Two voters get the time of their pauses on top of that, up to so much.
+constexpr Duration kPausesRepaidMax = seconds(50);
 constexpr Duration kChangeAttempt = seconds(10);
 constexpr Duration kChangePatience = seconds(600);
 constexpr Duration kTransferPatience = seconds(5);
@@ -60,6 +61,13 @@ Duration AttemptTimeoutOf(Runtime& runtime) {
 
 bool HasTwoVoters(const ClusterShape& shape) {
   return shape.stores == 2 || shape.replicas() == 2;
+}
+
+Duration PausesOfVoters(SimCluster& cluster) {
+  std::vector<Electorate> groups = {{.members = cluster.members(), .halves = {cluster.members()}}};
+  for (const RegionId region : cluster.Regions()) groups.push_back(cluster.oracle().ElectorateOf(region));
+  return PausesOfNeededVoters(groups,
+                              [&](StoreId store) { return cluster.world().PausedWithinTurns(NodeIdOf(store)); });
 }
 
 /// A store sends nothing while its write queue is full, and two voters need each other. If a few batches fill the
@@ -269,9 +277,10 @@ void SimCluster::Initialise() {
       while (!step()) {
         if (patience.PassedAt(host.runtime().clock.Now())) {
           // A pause of either voter takes the quorum away, so their progress is judged after the pauses.
-          if (!std::exchange(may_be_paused, false) || world_.FaultCount(sim::WorldFault::kFreshJump) == 0) return false;
+          if (!std::exchange(may_be_paused, false)) return false;
           world_.EndFreshJumps();
-          patience = host.DeadlineIn(kPatienceAfterPauses);
+          patience = Deadline::After(patience.at(), std::min(PausesOfVoters(*this), kPausesRepaidMax));
+          if (patience.PassedAt(host.runtime().clock.Now())) return false;
         }
         host.PauseBeforeRetry();  // A store may be busy; asking again is harmless.
       }

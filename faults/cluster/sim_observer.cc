@@ -1,5 +1,7 @@
 #include "faults/cluster/sim_observer.h"
 
+#include <algorithm>
+
 #include "sim/disk/sim_disk.h"
 
 namespace orrery::faults {
@@ -39,6 +41,14 @@ uint64_t SimObserver::Restarts() const {
     changes += 2 * cluster_.world().BootCount(NodeIdOf(store)) + (cluster_.world().IsUp(NodeIdOf(store)) ? 0 : 1);
   }
   return changes;
+}
+
+Duration SimObserver::RenewedLockTtl(uint64_t start_timestamp) const {
+  Duration longest{};
+  for (uint32_t i = 0; i < cluster_.shape().clients; ++i) {
+    longest = std::max(longest, cluster_.Client(i).tap().RenewedTtl(start_timestamp));
+  }
+  return longest;
 }
 
 uint64_t SimObserver::Duplicates() const {

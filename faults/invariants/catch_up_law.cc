@@ -65,13 +65,16 @@ std::string CatchUpLaw::Look(const ClusterSight& sight) {
     if (!excuse.empty()) {
       member.since = sight.now;
       member.excuse = excuse;
+      member.may_await_snapshot = false;
     }
-    if (!wrong.empty() || sight.now - member.since <= patience_) continue;
+    member.may_await_snapshot |= sight.may_await_snapshot;
+    const Duration bound = patience_ + (member.may_await_snapshot ? for_snapshots_ : Duration(0));
+    if (!wrong.empty() || sight.now - member.since <= bound) continue;
     wrong = fmt::format(
         "store {} has applied {} of {} and has made no progress for {:.1f} s; the bound is {:.1f} s. It is healthy and "
         "connected to store {}, which leads a quorum. The last excuse was: {}",
-        store.id.value(), store.applied.value(), member.goal.value(), Seconds(sight.now - member.since),
-        Seconds(patience_), sight.leader.value(), member.excuse);
+        store.id.value(), store.applied.value(), member.goal.value(), Seconds(sight.now - member.since), Seconds(bound),
+        sight.leader.value(), member.excuse);
   }
   leader_ = sight.leader;
   return wrong;

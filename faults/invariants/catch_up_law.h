@@ -13,8 +13,9 @@ namespace orrery::faults {
 /// counts from the last thing that may have held it up, or that it got on by.
 class CatchUpLaw {
  public:
-  /// A member may stand still for `patience`.
-  explicit CatchUpLaw(Duration patience) : patience_(patience) {}
+  /// A member may stand still for `patience`, and for `for_snapshots` more if a snapshot may have held it up.
+  explicit CatchUpLaw(Duration patience, Duration for_snapshots = {})
+      : patience_(patience), for_snapshots_(for_snapshots) {}
 
   /// A moment later than the last one. Empty while the law holds, else what is wrong.
   std::string Look(const ClusterSight& sight);
@@ -25,9 +26,10 @@ class CatchUpLaw {
   struct Member {
     LogIndex goal;  ///< To be applied next.
     LogIndex applied;
-    uint64_t chunks = 0;  ///< The most that were taken of one snapshot since it was last held up.
-    Duration since{};     ///< Nothing has held it up since, and it has not got on.
-    std::string excuse;   ///< What last did either.
+    uint64_t chunks = 0;              ///< The most that were taken of one snapshot since it was last held up.
+    Duration since{};                 ///< Nothing has held it up since, and it has not got on.
+    std::string excuse;               ///< What last did either.
+    bool may_await_snapshot = false;  ///< At some time since then.
   };
 
   /// What holds a member up now, or empty.
@@ -37,6 +39,7 @@ class CatchUpLaw {
   static std::string_view Advance(Member& member, const ClusterSight& sight, const ClusterSight::Store& store);
 
   Duration patience_;
+  Duration for_snapshots_;
   std::map<StoreId, Member> members_;
   std::map<StoreId, uint64_t> chunks_seen_;  ///< At the last look.
   StoreId leader_;

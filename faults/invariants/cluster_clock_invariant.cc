@@ -8,10 +8,10 @@
 namespace orrery::faults {
 namespace {
 
-/// A leader trusts its own clock up to 3 s ahead, its successor begins 3 s beyond that, and a monotonic clock may run a
-/// tenth too fast.
+/// A leader trusts its own clock up to 3 s ahead, and its successor begins 3 s beyond that.
 constexpr Duration kLeadersAhead = seconds(6);
-constexpr int64_t kDriftPart = 8;
+/// Of clocks that no fault has touched.
+constexpr int64_t kUsualDriftPpb = 100'000;
 
 }  // namespace
 
@@ -26,6 +26,7 @@ void ClusterClockInvariant::OnVoters(const std::set<NodeId>& voters) {
 }
 
 void ClusterClockInvariant::OnFault(const FaultEntry& fault) {
+  if (fault.kind == FaultKind::kClockDrift) drift_ppb_ = std::max(drift_ppb_, fault.amount);
   if (fault.kind != FaultKind::kWallStep) return;
   for (const NodeId node : fault.targets) {
     Offset& offset = offsets_[node];
@@ -52,7 +53,8 @@ std::string ClusterClockInvariant::Look(std::span<const uint64_t> times_ms, Dura
   if (latest == 0 || (epoch_ms_ == 0 && !offsets_.empty())) return "";
   if (epoch_ms_ == 0) epoch_ms_ = latest - now / milliseconds(1);
   const Duration ahead = milliseconds(latest - epoch_ms_) - now;
-  if (ahead <= majority_ahead_ + kLeadersAhead + now / kDriftPart) return "";
+  const Duration drift(now / milliseconds(1) * std::max(drift_ppb_, kUsualDriftPpb) / 1000);
+  if (ahead <= majority_ahead_ + kLeadersAhead + drift) return "";
   return fmt::format("the cluster's time is {} s ahead, but a majority of clocks was at most {} s ahead",
                      ahead / seconds(1), majority_ahead_ / seconds(1));
 }

@@ -35,7 +35,8 @@ class ClusterClockInvariant {
   std::set<std::set<NodeId>> memberships_;
   std::map<NodeId, Offset> offsets_;
   Duration majority_ahead_{};
-  int64_t epoch_ms_ = 0;  ///< The true calendar when the world began; 0: not known yet.
+  int64_t drift_ppb_ = 0;  ///< The fastest that a fault has made any clock run.
+  int64_t epoch_ms_ = 0;   ///< The true calendar when the world began; 0: not known yet.
 };
 
 }  // namespace orrery::faults

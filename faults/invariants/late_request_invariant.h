@@ -29,15 +29,13 @@ class LateRequestInvariant {
 
   /// What is wrong with a service getting this request now; empty if nothing is.
   std::string OnRequest(Duration now, std::string_view method) const {
-    // Half as much again allows for clocks that run slow.
-    if (!method.starts_with("Raw") || pause_ < noticed_ * 3 / 2 || now > resumed_ + kBacklogRead) return "";
+    // The store distrusts its input for a quarter of the threshold. Its clock may be off by a tenth.
+    if (!method.starts_with("Raw") || pause_ < noticed_ * 9 / 8 || now > resumed_ + noticed_ / 4 * 7 / 8) return "";
     return std::string(method) + " was served right after a pause of " + std::to_string(pause_ / milliseconds(1)) +
            " ms";
   }
 
  private:
-  static constexpr Duration kBacklogRead = milliseconds(100);
-
   Duration noticed_;  ///< Longer pauses are, by docs/start/guarantees.md.
   std::optional<Duration> paused_since_;
   Duration seen_paused_{};

@@ -1,9 +1,12 @@
 #include <doctest/doctest.h>
 
 #include <set>
+#include <vector>
 
+#include "faults/cluster/needed_voters.h"
 #include "faults/invariants/availability_law.h"
 #include "faults/invariants/catch_up_law.h"
+#include "faults/invariants/cluster_clock_invariant.h"
 #include "faults/invariants/sight_scene.h"
 
 namespace orrery::faults {
@@ -153,7 +156,7 @@ TEST_CASE("AvailabilityLaw: trouble in a region excuses only those who ask it") 
 }
 
 struct FollowScene : Scene {
-  CatchUpLaw law{kPatience};
+  CatchUpLaw law{kPatience, seconds(10)};
   std::string Wait(Duration span) {
     return Pass(span, [this] { return law.Look(sight); });
   }
@@ -177,6 +180,11 @@ TEST_CASE("CatchUpLaw: a member that stands still though its leader hears it is 
   SUBCASE("a cut link is no excuse while another member can relay") {
     scene.Cut(NodeIdOf(kOne), NodeIdOf(kThree));
     CHECK(scene.Wait(seconds(3)).starts_with("store 3 has applied 0 of 100"));
+  }
+  SUBCASE("a snapshot that may have been given up gives it more time") {
+    scene.sight.may_await_snapshot = true;
+    CHECK(scene.Wait(seconds(10)).empty());
+    CHECK_FALSE(scene.Wait(seconds(3)).empty());
   }
   SUBCASE("it gets on") {
     for (uint64_t applied = 1; applied <= 100; applied += 9) {
@@ -232,6 +240,27 @@ TEST_CASE("CatchUpLaw: who is ill, cut off, no member or without a leader is exc
     scene.sight.electorate.halves.push_back({kTwo, StoreId(4), StoreId(5)});
   }
   CHECK(scene.Wait(seconds(20)).empty());
+}
+
+TEST_CASE("Initialisation: only the pauses of one of two voters add to the deadline, each by its length") {
+  const auto paused = [](StoreId store) { return store == kThree ? seconds(40) : seconds(store.value()); };
+  const auto added = [&](const std::vector<Electorate>& groups) { return PausesOfNeededVoters(groups, paused); };
+  const Electorate two{.members = {kOne, kTwo, kThree}, .halves = {{kOne, kTwo}}};
+  const Electorate three{.members = {kOne, kTwo, kThree}, .halves = {{kOne, kTwo, kThree}}};
+  CHECK(added({two, two, three}) == seconds(3));
+  CHECK(added({three}) == Duration(0));
+}
+
+TEST_CASE("ClusterClockInvariant: the time may run ahead only by the drift that was injected") {
+  ClusterClockInvariant invariant(3);
+  const auto look = [&](uint64_t time_s, Duration now) { return invariant.Look(std::vector{time_s * 1000}, now); };
+  CHECK(look(1000, Duration(0)).empty());
+  CHECK_FALSE(look(1110, seconds(100)).empty());
+  FaultEntry drift;
+  drift.kind = FaultKind::kClockDrift;
+  drift.amount = 50'000'000;
+  invariant.OnFault(drift);
+  CHECK(look(1110, seconds(100)).empty());
 }
 
 TEST_CASE("Electorate: a joint one needs a majority of both halves") {

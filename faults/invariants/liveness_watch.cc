@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "api/txn_key.h"
 #include "faults/inject/low_memory.h"
 #include "raft/region/options.h"
 #include "runtime/clock.h"
@@ -24,12 +25,12 @@ constexpr int kElectionTimeouts = 12;
 /// What clients and connections take to find the new leader.
 constexpr Duration kClientPatience = seconds(4);
 
-/// The default of limits.stop_patience_ms. A store that stops refuses connections from the start.
-constexpr Duration kStopWithin = seconds(5);
+/// What a store takes to end once limits.stop_patience_ms has passed. It refuses connections from the start.
+constexpr Duration kEndsWithin = seconds(1);
 
 constexpr std::string_view kDiskHangs = "its disk was stalled";
-/// The default of storage.sync_timeout_ms, a look at the disk, and asking the other stores.
-constexpr Duration kHandOverWithin = seconds(4);
+/// After storage.sync_timeout_ms: a look at the disk, and asking the other stores.
+constexpr Duration kHandsOverWithin = seconds(2);
 /// Stores notice a broken link within three seconds. The rest is for requests and clients that have backed off.
 constexpr Duration kBypassWithin = seconds(8);
 
@@ -42,6 +43,11 @@ Duration RecoveryOf(const RegionOptions& region) {
   return region.tick * (4 * region.raft.election_ticks) + seconds(2);
 }
 
+/// No store of the run has a longer timeout than this one. Stores that draw their own stay within the defaults.
+Duration LongestOf(const ClusterShape& shape, Duration StoreOptions::*timeout) {
+  return std::max(shape.options.*timeout, shape.options_seed == 0 ? Duration(0) : StoreOptions().*timeout);
+}
+
 }  // namespace
 
 LivenessWatch::LivenessWatch(SimCluster& cluster, const RegionOptions& options)
@@ -49,23 +55,30 @@ LivenessWatch::LivenessWatch(SimCluster& cluster, const RegionOptions& options)
       world_(cluster.world()),
       log_(RecoveryOf(options)),
       availability_(ElectionsOf(options) + kClientPatience),
+      requests_(log_, cluster.shape().crowded()),
+      catch_up_patience_(ElectionsOf(options) + kClientPatience),
       // A sender that was cut off gives up once before it begins anew.
-      catch_up_patience_(ElectionsOf(options) + kClientPatience + options.snapshot_patience * 2) {}
+      snapshot_patience_(options.snapshot_patience * 2),
+      stop_within_(std::min(LongestOf(cluster.shape(), &StoreOptions::stop_patience) + kEndsWithin,
+                            StoreOptions().stop_patience)),
+      hand_over_within_(LongestOf(cluster.shape(), &StoreOptions::sync_timeout) + kHandsOverWithin) {}
 
 void LivenessWatch::OnAsked(const AvailabilityLaw::Client& client, const Asker& asker) {
   availability_.OnAsked(client, world_.Now());
-  asking_[client] = {
-      .asker = asker,
-      .mark = asker.tap == nullptr ? 0 : asker.tap->mark(),
-      .under_way = true,
-      .request = {.process = client.node, .client = client.number, .workload = asker.workload, .began = world_.Now()}};
+  asking_[client] = {.asker = asker,
+                     .mark = asker.tap == nullptr ? 0 : asker.tap->mark(),
+                     .under_way = true,
+                     .request = {.needs = {.process = client.node},
+                                 .client = client.number,
+                                 .workload = asker.workload,
+                                 .began = world_.Now(),
+                                 .timeout = asker.timeout}};
 }
 
-void LivenessWatch::OnAnswered(const AvailabilityLaw::Client& client, bool succeeded) {
+const RequestInvariant::Request& LivenessWatch::End(const AvailabilityLaw::Client& client) {
   Asking& asking = asking_.at(client);
   asking.under_way = false;
-  NoteRegions(client, asking);
-  availability_.OnAnswered(client, succeeded, world_.Now());
+  NoteNeeds(client, asking);
   RequestInvariant::Request& request = asking.request;
   if (const WorkloadClient* asks = asking.asker.client) {
     // A wait that fell between two looks. One that lies ahead belongs to the next operation.
@@ -74,37 +87,87 @@ void LivenessWatch::OnAnswered(const AvailabilityLaw::Client& client, bool succe
     if (until <= now && until >= now - (world_.Now() - request.began))
       request.waited = std::max(request.waited, request.began);
   }
+  return request;
+}
+
+void LivenessWatch::OnAnswered(const AvailabilityLaw::Client& client, bool succeeded) {
+  const RequestInvariant::Request& request = End(client);
+  availability_.OnAnswered(client, succeeded, world_.Now());
   LawReport report = requests_.OnAnswered(request, succeeded, cluster_.IsSpaceLow());
   if (verdict_.verdict == LawReport::Verdict::kHolds) verdict_ = std::move(report);
 }
 
 void LivenessWatch::OnDeclined(const AvailabilityLaw::Client& client) {
-  asking_.at(client).under_way = false;
+  requests_.OnDeclined(End(client));
   availability_.OnDeclined(client, world_.Now());
 }
 
-/// Any request may need the placement driver, and any region may have taken the place of one that is gone.
-void LivenessWatch::NoteRegions(const AvailabilityLaw::Client& client, Asking& asking) {
-  const RegionTap* tap = asking.asker.tap;
-  std::optional<std::set<RegionId>> named =
-      tap == nullptr ? std::nullopt : tap->RegionsSince(asking.mark, cluster_.oracle().region_laws().regions());
-  const auto is_known = [&](RegionId region) { return log_.regions().contains(region); };
-  std::set<RegionId>& regions = asking.request.regions;
-  if (named && cluster_.shape().placement && std::ranges::all_of(*named, is_known)) {
-    regions.insert(kPdRegion);
-    regions.merge(*named);
-  } else {
-    for (const auto& [id, region] : log_.regions()) regions.insert(id);
+void LivenessWatch::NoteNeeds(const AvailabilityLaw::Client& client, Asking& asking) {
+  const std::map<RegionId, Region>& regions = cluster_.oracle().region_laws().regions();
+  RegionTap::Use use{.is_known = false};
+  if (const auto pinned = pinned_.find(client); pinned != pinned_.end()) {
+    // The stores ask the regions on behalf of Redis' clients.
+    const KeySpan keys{.begin = TxnRow("redis/"), .end = TxnRow("redis0")};
+    const std::vector<StoreId> stores = pinned->second();
+    use = {.is_raw = false, .stores = {stores.begin(), stores.end()}, .reach = Reach::kIndirect};
+    for (const auto& [id, region] : regions) {
+      if (keys.Overlaps(region.begin, region.end)) use.regions.insert(id);
+    }
+  } else if (const RegionTap* tap = asking.asker.tap) {
+    use = tap->UseSince(asking.mark, regions);
+    asking.request.attempt_timeout = tap->attempt_timeout();
   }
-  availability_.OnRegions(client, regions);
+  RequestInvariant::Needs& needs = asking.request.needs;
+  // Any region may have taken the place of one that is gone.
+  const auto exists = [&](RegionId region) { return log_.regions().contains(region); };
+  if (use.is_known && cluster_.shape().placement && std::ranges::all_of(use.regions, exists)) {
+    if (!use.is_raw || !WorksWithoutDriver(use.regions)) use.regions.insert(kPdRegion);
+  } else {
+    for (const auto& [id, region] : log_.regions()) use.regions.insert(id);
+  }
+  needs.regions = std::move(use.regions);
+  needs.stores = std::move(use.stores);
+  needs.reach = use.is_known ? use.reach : Reach::kMembers;
+  availability_.OnRegions(client, needs.regions);
+}
+
+/// "Raw requests work for as long as the stores keep running." Only the driver tells TiKV's clients of regions, other
+/// clients of stores that have joined, and stores of their users.
+bool LivenessWatch::WorksWithoutDriver(const std::set<RegionId>& regions) const {
+  if (regions.empty() || cluster_.shape().tikv_clients || cluster_.shape().access_clients > 0) return false;
+  const auto is_informed = [&](StoreId store) { return cluster_.KnownToClients(store) && log_.HasMetDriver(store); };
+  return std::ranges::all_of(regions, [&](RegionId region) {
+    return std::ranges::all_of(log_.regions().at(region).electorate.members, is_informed);
+  });
+}
+
+void LivenessWatch::NoteAttempts(Asking& asking) {
+  const RegionTap* tap = asking.asker.tap;
+  RequestInvariant::Request& request = asking.request;
+  const std::optional<Instant> clock = world_.ClockOf(request.needs.process);
+  if (tap == nullptr || !clock) return;
+  const Duration now = world_.Now();
+  if (cluster_.shape().crowded() && tap->turn_due() >= *clock) request.counted = std::max(request.counted, now);
+  for (const auto& [sequence, attempt] : tap->attempts()) {
+    if (attempt.expires >= *clock) requests_.OnAwaits(request, sequence, attempt, now - (*clock - attempt.sent), now);
+  }
+}
+
+JudgedShare LivenessWatch::JudgedForCatchUp() const {
+  JudgedShare catch_up;
+  for (const auto& [region, law] : catch_up_) catch_up += law.judged();
+  return catch_up;
+}
+
+void LivenessWatch::OnLastFault() {
+  requests_.StopCounting();
+  catch_up_under_faults_ = JudgedForCatchUp();
 }
 
 std::map<std::string, JudgedShare> LivenessWatch::Judged() const {
-  JudgedShare catch_up;
-  for (const auto& [region, law] : catch_up_) catch_up += law.judged();
-  JudgedShare timeouts = requests_.judged_for_timeouts();
-  if (cluster_.shape().crowded()) timeouts.judged = 0;
-  return {{"timeouts", timeouts}, {"failures", requests_.judged_for_failures()}, {"catch_up", catch_up}};
+  return {{"timeouts", requests_.JudgedForTimeouts(cluster_.healed())},
+          {"failures", requests_.judged_for_failures()},
+          {"catch_up", catch_up_under_faults_.value_or(JudgedForCatchUp())}};
 }
 
 void LivenessWatch::Look() {
@@ -146,15 +209,18 @@ void LivenessWatch::LookAtClients() {
     if (waits) availability_.OnWaits(client, world_.Now());
     if (!asking.under_way) continue;
     if (waits) asking.request.waited = world_.Now();
-    NoteRegions(client, asking);
-    if (!cluster_.shape().crowded()) requests_.Look(asking.request, world_.Now());
+    NoteNeeds(client, asking);
+    NoteAttempts(asking);
+    requests_.Look(asking.request, world_.Now());
   }
+  requests_.FollowEnded(world_.Now());
 }
 
 RegionSights LivenessWatch::Sights() {
   const ClusterOracle& oracle = cluster_.oracle();
   ClusterSight common{.now = world_.Now(),
                       .transferring = cluster_.Transferring(),
+                      .may_await_snapshot = MayAwaitSnapshot(),
                       .hearing = [this](NodeId a, NodeId b) { return HearingOf(a, b); }};
   for (const StoreId store : cluster_.stores()) {
     const NodeId node = NodeIdOf(store);
@@ -171,6 +237,7 @@ RegionSights LivenessWatch::Sights() {
     sight.electorate = oracle.ElectorateOf(region);
     sight.leader = oracle.LeaderOf(region);
     sight.committed = cluster_.Committed(region);
+    sight.needs_all = WhyAllAreNeeded(region, sight);
     for (ClusterSight::Store& store : sight.stores) {
       const auto standing = oracle.StandingOf(store.id, region).value_or(ClusterOracle::Standing());
       store.leads = standing.leads;
@@ -178,6 +245,23 @@ RegionSights LivenessWatch::Sights() {
     }
   }
   return sights;
+}
+
+std::string_view LivenessWatch::WhyAllAreNeeded(RegionId region, const ClusterSight& sight) const {
+  if (cluster_.oracle().region_laws().IsMerging(region)) return "every member has to confirm a merge";
+  if (!cluster_.KnownToClients(sight.leader)) return "clients learn of the leader only from other stores";
+  const auto is_full = [&](StoreId store) { return world_.DiskOf(NodeIdOf(store)).limited(); };
+  if (cluster_.IsSpaceLow() || std::ranges::any_of(sight.electorate.members, is_full)) {
+    return "a leader refuses writes for which a follower has no space";
+  }
+  return "";
+}
+
+bool LivenessWatch::MayAwaitSnapshot() {
+  const ClusterOracle& oracle = cluster_.oracle();
+  const uint64_t begun = std::max(oracle.SeenOf(Moment::kPin).count, oracle.SeenOf(Moment::kSend).count);
+  if (std::exchange(snapshots_begun_, begun) != begun) snapshot_begun_at_ = world_.Now();
+  return begun > oracle.installs() || (begun > 0 && world_.Now() - snapshot_begun_at_ < snapshot_patience_);
 }
 
 /// Until a store has applied a split, the parent holds the child's keys there, so the child cannot be given to it.
@@ -226,7 +310,8 @@ std::string LivenessWatch::LookAtReplicas(RegionSights& sights) {
         store.ails = "no relay connected it to the leader of the parent region";
       }
     }
-    const std::string behind = catch_up_.try_emplace(region, catch_up_patience_).first->second.Look(sight);
+    const std::string behind =
+        catch_up_.try_emplace(region, catch_up_patience_, snapshot_patience_).first->second.Look(sight);
     if (!behind.empty()) return region == kFirstRegion ? behind : "region " + ToString(region) + ": " + behind;
     sight.stores = stores;
     for (ClusterSight::Store& store : sight.stores) store.behind = IsBehind(region, sight, store);
@@ -257,7 +342,8 @@ std::string_view LivenessWatch::Ails(StoreId store) const {
   if (world_.ResidentBytes(node) > kSimulatedMemoryLimit / 100 * kRefusingPercent) return "it was short of memory";
   if (disk.reads_fail()) return "its disk could not be read";
   if (world_.HasDelayedJob(node)) return "a job of its disk was late";
-  if (const auto asked = world_.StopRequestedAt(node); asked && world_.Now() - *asked <= kStopWithin) return "stopping";
+  if (const auto asked = world_.StopRequestedAt(node); asked && world_.Now() - *asked <= stop_within_)
+    return "stopping";
   return Busy(node) ? "busy" : "";
 }
 
@@ -269,7 +355,7 @@ bool LivenessWatch::MustHandOver(StoreId store) {
     hanging_since_.erase(store);
     return false;
   }
-  return world_.Now() - hanging_since_.try_emplace(store, world_.Now()).first->second > kHandOverWithin;
+  return world_.Now() - hanging_since_.try_emplace(store, world_.Now()).first->second > hand_over_within_;
 }
 
 bool LivenessWatch::Serves(StoreId store, NodeId client) const {

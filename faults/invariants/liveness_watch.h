@@ -2,6 +2,8 @@
 
 #include <functional>
 #include <map>
+#include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -29,11 +31,12 @@ class LivenessWatch {
     const WorkloadClient* client = nullptr;
     const RegionTap* tap = nullptr;  ///< Tells which regions it needs; null: all.
     size_t workload = SIZE_MAX;
+    Duration timeout{};  ///< Of the operation.
   };
   void OnAsked(const AvailabilityLaw::Client& client, const Asker& asker);
   void OnAsked(const AvailabilityLaw::Client& client) { OnAsked(client, Asker()); }
-  /// Names the stores that a client cannot leave during its present operation. The cluster owes it an answer only while
-  /// these are well and connected.
+  /// Names the stores that a Redis client cannot leave during its present operation. The cluster owes it an answer only
+  /// while these are well and connected. Its operations need the regions that hold Redis keys.
   using Connections = std::function<std::vector<StoreId>()>;
   void Pin(const AvailabilityLaw::Client& client, Connections connections) { pinned_[client] = std::move(connections); }
   void OnAnswered(const AvailabilityLaw::Client& client, bool succeeded);
@@ -48,8 +51,10 @@ class LivenessWatch {
   /// The first law that was broken: "unavailable", of the kinds "no-leader", "clients", "no-space" and those of
   /// RequestInvariant, or "not-caught-up".
   const LawReport& verdict() const { return verdict_; }
-  /// How often each invariant was in force so far: "timeouts", "failures" and "catch_up".
+  /// How often each invariant was in force while faults were active: "timeouts", "failures" and "catch_up". The first
+  /// goes on growing for some seconds after that (RequestInvariant::FollowEnded).
   std::map<std::string, JudgedShare> Judged() const;
+  void OnLastFault();
   const TroubleLog& troubles() const { return log_; }
 
  private:
@@ -65,7 +70,15 @@ class LivenessWatch {
   std::string LookAtReplicas(RegionSights& sights);
   void CountInstalls(const RegionSights& sights);
   void LookAtClients();
-  void NoteRegions(const AvailabilityLaw::Client& client, Asking& asking);
+  const RequestInvariant::Request& End(const AvailabilityLaw::Client& client);
+  void NoteNeeds(const AvailabilityLaw::Client& client, Asking& asking);
+  void NoteAttempts(Asking& asking);
+  /// Whether raw requests to these regions must work without the placement driver.
+  bool WorksWithoutDriver(const std::set<RegionId>& regions) const;
+  /// As ClusterSight::needs_all.
+  std::string_view WhyAllAreNeeded(RegionId region, const ClusterSight& sight) const;
+  bool MayAwaitSnapshot();
+  JudgedShare JudgedForCatchUp() const;
   bool IsCutOffFromParent(const RegionSights& sights, StoreId store, RegionId child) const;
   void CheckSpaceRefusals();
   /// Whether the store has yet to get what was committed a while ago, be it all of it: it is a member, and no help.
@@ -86,8 +99,14 @@ class LivenessWatch {
   sim::World& world_;
   TroubleLog log_;
   AvailabilityLaw availability_;
-  RequestInvariant requests_{log_};
+  RequestInvariant requests_;
   Duration catch_up_patience_;
+  Duration snapshot_patience_;
+  Duration stop_within_;
+  Duration hand_over_within_;
+  uint64_t snapshots_begun_ = 0;
+  Duration snapshot_begun_at_{};
+  std::optional<JudgedShare> catch_up_under_faults_;
   std::map<RegionId, CatchUpLaw> catch_up_;
   std::map<RegionId, uint64_t> installs_seen_;
   /// Snapshots that a store has sent or taken, by region.

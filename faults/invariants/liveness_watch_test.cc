@@ -88,6 +88,21 @@ TEST_CASE("LivenessWatch: who writes to two stores of three is served, and whoev
   }
 }
 
+TEST_CASE("LivenessWatch: a filter is a fault of a link only once it has dropped a message there") {
+  WatchedCluster run(21);
+  const NodeId leader = NodeIdOf(run.cluster.oracle().leader());
+  const NodeId follower(leader == NodeId(1) ? 2 : 1);
+  bool drops = false;
+  run.world.Filter({leader}, {}, [&drops](Channel, Bytes&) { return !drops; });
+  run.Run(seconds(2));
+  CHECK_FALSE(run.watch.troubles().Between(leader, follower).ill);
+  drops = true;
+  run.Run(seconds(2));
+  CHECK(run.watch.troubles().Between(leader, follower).ill);
+  CHECK_FALSE(run.watch.troubles().Between(leader, SimCluster::ClientNode(0)).ill);
+  run.world.HealNetwork();
+}
+
 TEST_CASE("Snapshot: under steady writes a store that needs one comes to follow, though sending it outlasts the log") {
   StoreOptions options = DrawStoreOptions(Random(1), false);
   options.region.log_bytes_max = 20'000;  // What the writer below writes within 30 ms.

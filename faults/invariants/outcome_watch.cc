@@ -13,6 +13,9 @@ namespace {
 /// From then on, TroubleLog has it.
 constexpr Duration kTroubleSeenWithin = milliseconds(100);
 
+/// Regions forget a session ten minutes after it began, by their own clocks, and a client uses it for five.
+constexpr Duration kSessionsEndAfter = minutes(5);
+
 NodeId ProcessOf(ClientHost& node) {
   return node.runtime().network.self().node;
 }
@@ -23,7 +26,7 @@ OutcomeWatch::OutcomeWatch(SimCluster& cluster, const TroubleLog& troubles) : cl
 
 void OutcomeWatch::OnFault(const FaultEntry& fault) {
   const Duration now = cluster_.world().Now();
-  clocks_stepped_ |= fault.kind == FaultKind::kWallStep;
+  if (fault.kind == FaultKind::kWallStep) clock_steps_ += std::chrono::abs(Duration(fault.amount));
   if (fault.kind == FaultKind::kResetConnections) closing_until_ = std::max(closing_until_, now);
   if (fault.kind == FaultKind::kLowMemory && fault.amount > kRefusingPercent) {
     closing_until_ = std::max(closing_until_, now + kTroubleSeenWithin);
@@ -61,8 +64,7 @@ void OutcomeWatch::End(ClientHost& node, const UnknownLaw::Write& write, const W
   const std::optional<UnknownLaw::Needless> needless = UnknownLaw::OnUnknown(write, SightOf(node));
   if (!needless) return;
   if (client.cannot_retry && needless->kind == "early") return;
-  // Once a calendar was ahead by which regions go, sessions that were open are too old.
-  if (clocks_stepped_ && needless->kind == "early") return;
+  if (clock_steps_ >= kSessionsEndAfter && needless->kind == "early") return;
   cluster_.Break("needless-unknown",
                  fmt::format("{} calls the outcome of a write unknown {}", cluster_.world().NameOf(write.process),
                              needless->words),

@@ -32,9 +32,9 @@ class OutcomeWatch {
 
   SimCluster& cluster_;
   const TroubleLog& troubles_;
-  Duration closing_until_{0};    ///< Until then, a fault that hinders no retry may close connections.
-  std::set<Duration> resets_;    ///< When the steps of delayed_duplicates reset a store's client connections.
-  bool clocks_stepped_ = false;  ///< Regions forget old sessions by the calendar of whoever leads them.
+  Duration closing_until_{0};  ///< Until then, a fault that hinders no retry may close connections.
+  std::set<Duration> resets_;  ///< When the steps of delayed_duplicates reset a store's client connections.
+  Duration clock_steps_{0};    ///< Their sum, in either direction.
 };
 
 }  // namespace orrery::faults

@@ -45,6 +45,13 @@ class RegionLaws {
 
   /// The newest that any replica has applied, by id; without the placement driver's group.
   const std::map<RegionId, Region>& regions() const { return newest_; }
+  /// Whether some running store's replica of it takes part in a merge.
+  bool IsMerging(RegionId region) const {
+    for (const auto& [store, replicas] : held_) {
+      if (const auto held = replicas.find(region); held != replicas.end() && held->second.merging) return true;
+    }
+    return false;
+  }
   bool WasAbsorbed(RegionId region) const { return absorbed_.contains(region); }
   /// The last state of the region that followed from `version` by splits alone; nullptr if it never existed.
   const Region* LastBeforeMerge(RegionId region, uint64_t version) const;

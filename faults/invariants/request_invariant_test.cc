@@ -2,6 +2,8 @@
 
 #include <doctest/doctest.h>
 
+#include <optional>
+
 #include "faults/invariants/sight_scene.h"
 #include "faults/run/simulation.h"
 
@@ -17,6 +19,8 @@ struct RequestScene : SightScene {
   RequestInvariant invariant{log};
   RegionSights others;
   RequestInvariant::Request request;
+  Reach reach = Reach::kQuorum;
+  std::optional<RegionTap::Attempt> awaited;  ///< The client sends it again every second.
 
   RequestScene() {
     sight.stores.push_back({.id = kFour});
@@ -26,11 +30,19 @@ struct RequestScene : SightScene {
   void Wait(Duration span) {
     Pass(span, [this] {
       log.Look(With(others), {{kClientNode, ""}});
+      if (awaited)
+        invariant.OnAwaits(request, (sight.now - request.began) / seconds(1), *awaited, sight.now, sight.now);
       invariant.Look(request, sight.now);
+      invariant.FollowEnded(sight.now);
       return std::string();
     });
   }
-  void Ask() { request = {.process = kClientNode, .began = sight.now, .regions = {kFirstRegion}}; }
+  void Ask() {
+    request = {.needs = {.process = kClientNode, .regions = {kFirstRegion}, .reach = reach},
+               .began = sight.now,
+               .timeout = seconds(5)};
+  }
+  uint64_t Judged() const { return invariant.JudgedForTimeouts().judged; }
   /// The kind of the violation, if any, after a request that fails at its deadline.
   std::string TimeOut() {
     Ask();
@@ -53,7 +65,7 @@ TEST_CASE("RequestInvariant: a timeout needs a fault in the request's own region
   RequestScene scene;
   SUBCASE("no fault") {
     CHECK(scene.TimeOut() == "timeout");
-    CHECK(scene.invariant.judged_for_timeouts().judged == 1);
+    CHECK(scene.Judged() == 1);
   }
   SUBCASE("a fault elsewhere") {
     scene.Store(RequestScene::kFour).ails = "paused";
@@ -63,10 +75,44 @@ TEST_CASE("RequestInvariant: a timeout needs a fault in the request's own region
     scene.Store(RequestScene::kOne).leads = false;
     CHECK(scene.TimeOut() == "timeout");
   }
-  SUBCASE("a fault in a member, until its repair") {
+  SUBCASE("a fault in a follower, while there is a quorum") {
+    scene.Store(RequestScene::kThree).ails = "paused";
+    CHECK(scene.TimeOut() == "timeout");
+    scene.Store(RequestScene::kTwo).ails = "paused";
+    CHECK(scene.TimeOut().empty());
+  }
+  SUBCASE("a fault in a follower that has to confirm a merge") {
+    scene.Store(RequestScene::kThree).ails = "paused";
+    scene.sight.needs_all = "merge";
+    CHECK(scene.TimeOut().empty());
+  }
+  SUBCASE("a fault in a follower that another store may ask, until it has been noticed") {
+    scene.reach = Reach::kIndirect;
+    scene.Store(RequestScene::kThree).ails = "paused";
+    CHECK(scene.TimeOut().empty());
+    CHECK(scene.TimeOut().empty());
+    CHECK(scene.TimeOut() == "timeout");
+  }
+  SUBCASE("one attempt at a faulty follower, but not the next ones") {
+    scene.Store(RequestScene::kThree).ails = "paused";
+    scene.awaited = RegionTap::Attempt{.store = RequestScene::kThree, .first_hop = RequestScene::kThree};
+    CHECK(scene.TimeOut() == "timeout");
+    CHECK(scene.request.longest_stall == milliseconds(4100));
+  }
+  SUBCASE("a short fault in the leader, but not the time before and after it") {
+    scene.Ask();
+    scene.Wait(seconds(2));
+    scene.Store(RequestScene::kOne).ails = "paused";
+    scene.Wait(milliseconds(500));
+    scene.Store(RequestScene::kOne).ails = "";
+    scene.Wait(milliseconds(2500));
+    CHECK(scene.invariant.OnAnswered(scene.request, false, false).kind == "timeout");
+  }
+  SUBCASE("a fault in any member of a region whose members are all needed, until its repair") {
+    scene.reach = Reach::kMembers;
     scene.Store(RequestScene::kThree).ails = "damaged";
     CHECK(scene.TimeOut().empty());
-    CHECK(scene.invariant.judged_for_timeouts().judged == 0);
+    CHECK(scene.Judged() == 0);
     scene.Store(RequestScene::kThree).ails = "";
     CHECK(scene.TimeOut() == "timeout");
   }
@@ -75,10 +121,36 @@ TEST_CASE("RequestInvariant: a timeout needs a fault in the request's own region
     CHECK(scene.TimeOut().empty());
     CHECK(scene.TimeOut() == "timeout");
   }
-  SUBCASE("the client is cut off") {
+  SUBCASE("the client is cut off from the leader, but not from a follower") {
     scene.Cut(RequestScene::kClientNode, NodeIdOf(RequestScene::kTwo));
+    CHECK(scene.TimeOut() == "timeout");
+    scene.Cut(RequestScene::kClientNode, NodeIdOf(RequestScene::kOne));
     CHECK(scene.TimeOut().empty());
   }
+}
+
+TEST_CASE("RequestInvariant: a success counts as judged only if a failure at its deadline would have been reported") {
+  RequestScene scene;
+  scene.Ask();
+  uint64_t judged = 0;
+  SUBCASE("no fault") {
+    judged = 1;
+  }
+  SUBCASE("a follower fails") {
+    scene.Store(RequestScene::kThree).ails = "paused";
+    judged = 1;
+  }
+  SUBCASE("the leader fails right after the answer") {
+    scene.Store(RequestScene::kOne).ails = "paused";
+  }
+  SUBCASE("its deadline is too near") {
+    scene.request.timeout = seconds(1);
+  }
+  CHECK(scene.invariant.OnAnswered(scene.request, true, false).kind.empty());
+  CHECK(scene.Judged() == 0);
+  scene.Wait(seconds(6));
+  CHECK(scene.Judged() == judged);
+  CHECK(scene.invariant.JudgedForTimeouts().total == 1);
 }
 
 TEST_CASE("RequestInvariant: operations that had a healthy leader and quorum do not all fail") {

@@ -2,10 +2,14 @@
 
 #include <algorithm>
 
+#include "api/pd_api.h"
 #include "runtime/base/assert.h"
 
 namespace orrery::faults {
 namespace {
+
+/// A store registers, and is told the time, within a few of its heartbeats.
+constexpr Duration kMeetsDriverWithin = seconds(3);
 
 std::string_view TroubleOf(Hearing hearing) {
   switch (hearing) {
@@ -50,6 +54,7 @@ void TroubleLog::Look(const RegionSights& sights, const std::map<NodeId, std::st
   }
   std::erase_if(regions_, [&](const auto& region) { return !sights.contains(region.first); });
   for (const auto& [id, sight] : sights) NoteRegion(sight, regions_[id]);
+  NoteContactWithDriver(any);
   NoteCalm(any);
 }
 
@@ -60,6 +65,7 @@ void TroubleLog::NoteStores(const ClusterSight& sight) {
     const auto [boot, is_new] = boots_.try_emplace(store.id, store.life);
     const bool restarted = std::exchange(boot->second, store.life) != store.life;
     Spell& own = nodes_[node];
+    if (restarted) met_driver_.erase(store.id);
     if (restarted) own.ill = false;  // Another trouble, even right behind the last one.
     own.Note(restarted ? "restarted" : store.ails, sight.now);
     if (own.ill && own.fell == sight.now) just_fell_.insert(store.id);
@@ -77,6 +83,7 @@ void TroubleLog::NoteRegion(const ClusterSight& sight, RegionLog& region) {
   if (changed || region.electorate.members.empty()) region.electorate = sight.electorate;
   const std::string_view transfer = sight.transferring ? "leadership handed over" : "";
   region.voters.Note(changed ? "voters changed" : transfer, sight.now);
+  region.needs_all.Note(sight.needs_all, sight.now);
   if (just_fell_.contains(sight.leader)) region.lost[sight.leader] = sight.now;
   std::set<StoreId> helpers;
   bool leads = false;
@@ -97,6 +104,17 @@ void TroubleLog::NoteRegion(const ClusterSight& sight, RegionLog& region) {
   region.unserved.Note(!served && touched() ? "no healthy leader of a healthy quorum" : "", sight.now);
 }
 
+void TroubleLog::NoteContactWithDriver(const ClusterSight& sight) {
+  const auto driver = regions_.find(kPdRegion);
+  if (driver == regions_.end()) return;
+  for (const ClusterSight::Store& store : sight.stores) {
+    const NodeId node = NodeIdOf(store.id);
+    const Duration hindered =
+        std::max({Of(node).since, driver->second.unserved.since, Between(node, NodeIdOf(driver->second.server)).since});
+    if (sight.now - hindered > kMeetsDriverWithin) met_driver_.insert(store.id);
+  }
+}
+
 void TroubleLog::NoteCalm(const ClusterSight& sight) {
   const auto is_troubled = [&](const ClusterSight::Store& store) {
     const auto needs_it = [&](const auto& region) { return region.second.electorate.members.contains(store.id); };
@@ -113,12 +131,18 @@ void TroubleLog::NoteCalm(const ClusterSight& sight) {
 }
 
 Duration TroubleLog::LastTrouble(const std::set<StoreId>& stores) const {
+  return LastNewTrouble(stores, Duration::max());
+}
+
+Duration TroubleLog::LastNewTrouble(const std::set<StoreId>& stores, Duration noticed_within) const {
   Duration last{};
+  const auto note = [&](const Spell& spell) {
+    last = std::max(last, spell.fell + std::min(spell.since - spell.fell, noticed_within));
+  };
   for (auto store = stores.begin(); store != stores.end(); ++store) {
-    last = std::max(last, Of(NodeIdOf(*store)).since);
-    for (auto other = std::next(store); other != stores.end(); ++other) {
-      last = std::max(last, Between(NodeIdOf(*store), NodeIdOf(*other)).since);
-    }
+    note(Of(NodeIdOf(*store)));
+    for (auto other = std::next(store); other != stores.end(); ++other)
+      note(Between(NodeIdOf(*store), NodeIdOf(*other)));
   }
   return last;
 }

@@ -41,6 +41,7 @@ class TroubleLog {
     StoreId server;                    ///< The last healthy leader of a healthy quorum.
     /// It has had no such leader since a fault touched a member. Losing one for another reason does not count.
     Spell unserved;
+    Spell needs_all;  ///< ClusterSight::needs_all.
   };
 
   /// A fault may still cost a region its leader for `recovery` after it has ended.
@@ -59,6 +60,10 @@ class TroubleLog {
   Duration LastTrouble(const std::set<StoreId>& stores) const;
   /// The same for the client and its links to them.
   Duration LastTrouble(NodeId client, const std::set<StoreId>& stores) const;
+  /// The same as the first, but each trouble counts for no more than its first `noticed_within`.
+  Duration LastNewTrouble(const std::set<StoreId>& stores, Duration noticed_within) const;
+  /// Whether the store has had time to hear from the placement driver since it last started.
+  bool HasMetDriver(StoreId store) const { return met_driver_.contains(store); }
   /// The longest stretch between `begin` and `end` in which nothing at all was in trouble, or recovering from it; not
   /// positive if there is none. A store that is down and a member of no region is no trouble.
   Duration LongestCalm(Duration begin, Duration end) const;
@@ -66,6 +71,7 @@ class TroubleLog {
  private:
   void NoteStores(const ClusterSight& sight);
   void NoteRegion(const ClusterSight& sight, RegionLog& region);
+  void NoteContactWithDriver(const ClusterSight& sight);
   void NoteCalm(const ClusterSight& sight);
 
   Duration recovery_;
@@ -73,6 +79,7 @@ class TroubleLog {
   std::map<std::pair<NodeId, NodeId>, Spell> ways_;
   std::map<StoreId, uint64_t> boots_;
   std::set<StoreId> just_fell_;  ///< They or one of their links, at the last look.
+  std::set<StoreId> met_driver_;
   std::map<RegionId, RegionLog> regions_;
   Spell never_seen_;
   Duration calm_from_{};

@@ -41,6 +41,18 @@ TEST_CASE("Rest: a region that stays awake is reported") {
   CHECK(RestBeside(write) == "no-rest/awake");
 }
 
+TEST_CASE("Rest: a region is judged whether or not the feed has built its index") {
+  const Region raw{.id = RegionId(5), .end = "x"};
+  const Region transactional{.id = RegionId(6), .begin = "x"};
+  const auto symptom = [&](const std::vector<LedRegion>& led) {
+    return SleepRecord(false).AtCheckpoint({{raw.id, raw}, {transactional.id, transactional}}, led).symptom;
+  };
+  CHECK(symptom({{.region = &transactional, .is_awake = false, .has_change_index = true}}) == "");
+  CHECK(symptom({{.region = &transactional, .is_awake = true, .has_change_index = false}}) == "awake");
+  CHECK(symptom({{.region = &transactional, .is_awake = false, .has_change_index = false}}) == "no-index");
+  CHECK(symptom({}) == "awake");
+}
+
 TEST_CASE("Rest: an index that stays is reported") {
   const auto follow = [](ClientHost& host) {
     ChangeFeed feed(host.transactions().regions(), host.rpc(), host.pd(), {});

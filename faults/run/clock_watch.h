@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <set>
 #include <string>
@@ -32,7 +33,11 @@ class ClockWatch {
     // A store of release 00001bd cannot be asked for its clock.
     if (shape_.mixed_releases) return;
     if (!shape_.placement) NoteStaticVoters(cluster);
-    const std::string words = invariant_.Look(store_times_ms_, cluster.world().Now());
+    Duration now = cluster.world().Now();
+    if (invariant_.Look(store_times_ms_, now).empty()) return;
+    // A store that was paused within its turn has already seen the time at which that ends.
+    for (const StoreId store : cluster.stores()) now = std::max(now, cluster.world().LoopBusyUntil(NodeIdOf(store)));
+    const std::string words = invariant_.Look(store_times_ms_, now);
     if (!words.empty()) cluster.Break("time-moved-by-minority", words, "");
   }
 

@@ -4,13 +4,11 @@
 
 #include <algorithm>
 #include <memory>
-#include <set>
 
 #include "client/feed/change_feed.h"
 #include "client/feed/version_hold.h"
 #include "client/transaction.h"
 #include "client/txn/region_caller.h"
-#include "faults/state/led_regions.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/runtime.h"
 
@@ -34,9 +32,9 @@ std::vector<LedRegion> AllLedRegions(SimCluster& cluster) {
 }
 
 /// Stores with lists that redeliver read its receipts every second, so such a region is not idle.
-bool IsPolled(const SimCluster& cluster, const Region& region) {
+bool IsPolled(const Region& region) {
   const KeySpan receipts{.begin = TxnRow("redis/.pops/r"), .end = TxnRow("redis/.pops/s")};
-  return cluster.shape().redis && receipts.Overlaps(region.begin, region.end);
+  return receipts.Overlaps(region.begin, region.end);
 }
 
 /// Shared with the operator's fiber, which may outlive the check.
@@ -68,6 +66,21 @@ Failure NoRest(SimCluster& cluster, std::string symptom, const std::string& word
 
 }  // namespace
 
+RestComplaint SleepRecord::AtCheckpoint(const std::map<RegionId, Region>& regions, std::span<const LedRegion> led) {
+  for (const LedRegion& each : led) {
+    if (each.has_change_index) indexed_.insert(each.region->id);
+    if (!each.is_awake || (serves_redis_ && IsPolled(*each.region))) slept_.insert(each.region->id);
+  }
+  const KeySpan followed = FeedScope{.keyspace = std::nullopt}.Rows();
+  for (const auto& [id, region] : regions) {
+    if (!followed.Overlaps(region.begin, region.end)) continue;
+    if (!slept_.contains(id)) return {.symptom = "awake", .words = ToString(region) + " never sleeps"};
+    if (!indexed_.contains(id))
+      return {.symptom = "no-index", .words = ToString(region) + " has no index of its changes"};
+  }
+  return {};
+}
+
 std::optional<Failure> CheckRest(SimCluster& cluster, const std::function<bool()>& is_broken) {
   sim::World& world = cluster.world();
   const auto following = std::make_shared<Following>();
@@ -77,24 +90,20 @@ std::optional<Failure> CheckRest(SimCluster& cluster, const std::function<bool()
     }
     following->has_ended = true;
   });
-  std::set<RegionId> slept;
-  std::string complaint = "it reaches no checkpoint";
+  SleepRecord record(cluster.shape().redis);
+  RestComplaint complaint{.symptom = "awake", .words = "it reaches no checkpoint"};
   const auto have_all_slept = [&] {
     if (!std::exchange(following->has_checkpoint, false)) return false;
-    complaint.clear();
-    for (const LedRegion& led : AllLedRegions(cluster)) {
-      if (!led.is_awake || IsPolled(cluster, *led.region)) slept.insert(led.region->id);
-      if (led.has_change_index && !slept.contains(led.region->id)) complaint = ToString(*led.region) + " never sleeps";
-    }
-    return complaint.empty();
+    complaint = record.AtCheckpoint(cluster.oracle().region_laws().regions(), AllLedRegions(cluster));
+    return complaint.symptom.empty();
   };
   world.RunUntil([&] { return is_broken() || have_all_slept(); }, kSleepPatience);
   following->is_stopping = true;
   if (is_broken()) return std::nullopt;
-  if (!complaint.empty()) {
-    return NoRest(cluster, "awake",
+  if (!complaint.symptom.empty()) {
+    return NoRest(cluster, complaint.symptom,
                   fmt::format("a feed has followed idle keys for {} s, but {} (its last error: {})",
-                              kSleepPatience / seconds(1), complaint, following->status.ToString()));
+                              kSleepPatience / seconds(1), complaint.words, following->status.ToString()));
   }
 
   world.RunUntil([&] { return is_broken() || following->has_ended; }, kSleepPatience);

@@ -173,7 +173,7 @@ class Simulation {
     replay_.Start();
     if (!Expect(RunSafetyPhase(), "safety") || Broken()) return;
     probes_during_faults_ = world_.ProbeHits();
-    judged_during_faults_ = watch_.Judged();
+    watch_.OnLastFault();
     nemesis_.Stop();
     if (plan_.loses_majority) {
       failure_ = drill_.Run(plan_.liveness_limit, [this] { clocks_.Look(cluster_); });
@@ -287,8 +287,7 @@ class Simulation {
         return stores;
       });
     }
-    // The stores ask the regions on behalf of Redis' clients.
-    const bool uses_redis = workload.name() == RedisWorkload::kName || workload.name() == AccessWorkload::kName;
+    const Duration timeout = plan_.workloads[workload_index].options.operation_timeout;
     Clock& clock = node.runtime().clock;
     const Instant began = clock.Now();
     while (const std::optional<OperationEntry> entry = feed->Next(clock.Now() - began)) {
@@ -296,8 +295,8 @@ class Simulation {
       if (began + entry->start > clock.Now()) node.runtime().scheduler.SleepUntil(began + entry->start);
       if (stop_clients_) break;
       const WorkloadStats before = client.stats;
-      const UnknownLaw::Write write = outcomes_.Begin(node, plan_.workloads[workload_index].options.operation_timeout);
-      watch_.OnAsked(self, {.client = &client, .tap = uses_redis ? nullptr : &node.tap(), .workload = workload_index});
+      const UnknownLaw::Write write = outcomes_.Begin(node, timeout);
+      watch_.OnAsked(self, {.client = &client, .tap = &node.tap(), .workload = workload_index, .timeout = timeout});
       client.cannot_retry = false;
       client.steps = entry->operation.ordinal;
       if (options_.trace != nullptr) TraceLine(name, "begin", Describe(entry->operation));
@@ -531,7 +530,7 @@ class Simulation {
     report.left_out = tally.left_out;
     report.probes = world_.ProbeHits();
     report.probes_during_faults = probes_during_faults_.value_or(report.probes);
-    report.judged = judged_during_faults_ ? *judged_during_faults_ : watch_.Judged();
+    report.judged = watch_.Judged();
   }
 
   void FillReport() {
@@ -596,7 +595,6 @@ class Simulation {
   bool stopped_ = false;
   uint32_t running_clients_ = 0;
   std::optional<std::map<std::string, uint64_t>> probes_during_faults_;
-  std::optional<std::map<std::string, JudgedShare>> judged_during_faults_;
   std::optional<Failure> failure_;
   SimulationReport report_;
 };

@@ -51,6 +51,8 @@ class ClusterObserver {
   virtual uint64_t Duplicates() const = 0;
   /// Grows whenever the process of any store ends or starts.
   virtual uint64_t Restarts() const = 0;
+  /// The longest TTL that a store has acknowledged to a heartbeat of this transaction; zero if there is none.
+  virtual Duration RenewedLockTtl(uint64_t start_timestamp) const = 0;
   /// The longest stretch within the last `span` in which no fault, and no recovery from one, hindered any request. Zero
   /// if a fault closed connections.
   virtual Duration LongestCalm(Duration span) const = 0;

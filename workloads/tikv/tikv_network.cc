@@ -97,6 +97,7 @@ size_t TikvNetwork::QueuedBytes(Endpoint to) const {
 }
 
 void TikvNetwork::Send(Endpoint to, Channel channel, Bytes message) {
+  last_hop_ = to.node;
   if (channel == Channel::kRpc) {
     const Result<RpcFrameKind> kind = PeekRpcFrameKind(message);
     ORRERY_ASSERT(kind.ok());
@@ -154,7 +155,7 @@ void TikvNetwork::AskStore(Endpoint to, const RpcRequestFrame& request, Deadline
     asked = all.SerializeAsString();
   }
   if (v2) asked = ToApiV2(method, keyspace, asked);
-  const NodeId hop = FirstHopTo(to.node, request.id.sequence);
+  const NodeId hop = last_hop_ = FirstHopTo(to.node, request.id.sequence);
   const auto done = [this, to, hop, id = request.id, &method, batched, transactional, v2,
                      keyspace](Result<Bytes> answer) {
     if (hop == to.node) answers_[hop] = answer.ok();

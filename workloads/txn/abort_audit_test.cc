@@ -70,6 +70,17 @@ TEST_CASE("Abort audit: a rollback needs the lock TTL to pass, and a refused rea
   CHECK(ended_by(6000, Failure::kNone, StatusCode::kInvalidArgument).empty());
 }
 
+TEST_CASE("Abort audit: a lock that was extended does not expire at its first TTL") {
+  for (const uint64_t next_ms : {2499, 2500}) {
+    Audited a;
+    const AbortAudit::Id id = a.Start(1000, {"x"});
+    a.audit.Extended(id, milliseconds(1500));
+    a.Abort(id, Failure::kRolledBack);
+    a.Start(next_ms, {});
+    CHECK(a.Needless() == (next_ms < 2500 ? "rolled-back" : ""));
+  }
+}
+
 TEST_CASE("Abort audit: a key exists only if somebody may have inserted it") {
   for (const StatusCode first : {StatusCode::kUnknownOutcome, StatusCode::kTimeout}) {
     Audited a;

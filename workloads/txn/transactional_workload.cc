@@ -10,6 +10,7 @@
 #include "runtime/fiber/scheduler.h"
 #include "runtime/runtime.h"
 #include "workloads/admin/cluster_observer.h"
+#include "workloads/txn/lock_lifetime.h"
 
 namespace orrery {
 namespace {
@@ -56,7 +57,9 @@ Status TransactionalWorkload::RunInManner(WorkloadClient& client, const Manner& 
   Result<std::unique_ptr<Transaction>> begun = client.transactions->Begin(manner.options, deadline);
   Status status = begun.status();
   const std::unique_ptr<Transaction> txn = begun.ok() ? std::move(begun).value() : nullptr;
+  const LockLifetime lifetime(client, manner.options);
   const auto commit = [&] {
+    audit_.Extended(audited, lifetime.LeastTtl(txn->start()));
     const Result<Timestamp> committed = txn->Commit(deadline);
     if (committed.ok()) audit_.Committed(audited, *committed);
     if (committed.ok() && *committed != txn->start()) pending.SetTimestamps(txn->start(), *committed);
