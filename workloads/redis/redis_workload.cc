@@ -126,7 +126,6 @@ void RedisWorkload::Run(WorkloadClient& client, const Operation& operation) {
   const bool patient = client.index % 3 == 2 && (!CommandOperations::Has(operation.kind) || operation.detail % 4 == 0);
   const Deadline deadline =
       Deadline::After(client.runtime.clock.Now(), options().operation_timeout * (patient ? 3 : 1));
-  if (patient) client.idle_until = deadline.at();  // It stays with a store that is cut off of its own accord.
   const auto end = [&](const Status& status) {
     Note(status);
     Count(visitor, status);
