@@ -7,11 +7,13 @@
 #include "api/protocol/request_observer.h"
 #include "client/request_text.h"
 #include "faults/invariants/late_request_invariant.h"
+#include "faults/trace/answer_promises.h"
 #include "faults/trace/key_text.h"
 #include "faults/trace/region_tracer.h"
 #include "faults/trace/row_tracer.h"
 #include "faults/trace/snapshot_read.h"
 #include "raft/core/raft.h"
+#include "runtime/base/probe.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/runtime.h"
 #include "sim/heap_account.h"
@@ -48,7 +50,9 @@ class ClusterTracer::State {
   };
   RegionTracer regions{write};
   VersionAudit audit{report};
-  RowTracer rows{has_trace() ? write : nullptr, report, audit};
+  AnswerAudit answers{report, audit};
+  PromiseLedger ledger{report, audit};
+  RowTracer rows{has_trace() ? write : nullptr, report, audit, answers, ledger};
   std::map<StoreId, std::unique_ptr<StoreObserver>> stores;
   std::map<StoreId, LateRequestInvariant> pauses;
 };
@@ -74,9 +78,9 @@ class ClusterTracer::State::StoreTracer final : public StoreObserver, public Req
   }
   void OnCommand(RegionId region, LogIndex index, Term term, size_t place, ByteView command,
                  StatusCode outcome) override {
-    if (region != kPdRegion) {
+    if (const Region* const newest = state_.regions.Find(region); newest != nullptr && region != kPdRegion) {
       const sim::HeapAccount::Scope not_the_stores(0);
-      Mine().rows.OnCommand(region, {.index = index, .term = term}, place, command, outcome);
+      Mine().rows.OnCommand(*newest, {.index = index, .term = term}, place, command, outcome);
     }
     inner_.OnCommand(region, index, term, place, command, outcome);
   }
@@ -90,6 +94,7 @@ class ClusterTracer::State::StoreTracer final : public StoreObserver, public Req
   }
   void OnLeader(RegionId region, PeerId peer, Term term) override {
     Mine().Line("leader", fmt::format("region {} term {} peer {}", region.value(), term.value(), peer.value()));
+    state_.ledger.OnLeader(store_, region, term);
     inner_.OnLeader(region, peer, term);
   }
   void OnStarted(RegionId region, const raft::RaftView& view) override {
@@ -150,13 +155,31 @@ class ClusterTracer::State::StoreTracer final : public StoreObserver, public Req
 
  private:
   OnReply AuditOfReply(std::string_view method, const google::protobuf::Message& request) {
-    if (!IsSnapshotRead(request)) return [](const google::protobuf::Message&) {};
+    const sim::HeapAccount::Scope not_the_stores(0);
+    AnswerJudge promises = JudgeOfAnswerTo(request, {store_, state_.answers, state_.ledger});
+    AnswerJudge data = IsSnapshotRead(request) ? JudgeOfRows(method, request) : nullptr;
+    if (!promises && !data) return [](const google::protobuf::Message&) {};
+    return [this, promises = std::move(promises), data = std::move(data)](const google::protobuf::Message& response) {
+      const sim::HeapAccount::Scope still_not_the_stores(0);
+      ORRERY_PROBE(Mine().world.probes(), "faults.promise.answer");
+      if (data) data(response);
+      if (promises) promises(response);
+    };
+  }
+  AnswerJudge JudgeOfRows(std::string_view method, const google::protobuf::Message& request) {
     const std::shared_ptr<google::protobuf::Message> copy(request.New());
     copy->CopyFrom(request);
-    return [this, copy, name = std::string(method)](const google::protobuf::Message& response) {
-      const sim::HeapAccount::Scope not_the_stores(0);
-      if (const auto read = SnapshotReadOf(name, *copy, response, state_.regions)) Mine().audit.OnRead(*read);
-      for (VersionAudit::Changes& changes : ChangesOf(*copy, response)) Mine().audit.OnChanges(std::move(changes));
+    const AnswerAudit::Arrival arrival = state_.answers.Now();
+    return [this, copy, arrival, name = std::string(method)](const google::protobuf::Message& response) {
+      if (const auto read = SnapshotReadOf(name, *copy, response, state_.regions)) {
+        state_.audit.OnRead(*read);
+        state_.answers.OnRead(arrival, *read);
+      }
+      for (VersionAudit::Changes& changes : ChangesOf(*copy, response)) {
+        state_.answers.OnChanges(arrival, changes);
+        state_.ledger.OnReadAnswered({store_}, changes.to);
+        state_.audit.OnChanges(std::move(changes));
+      }
     };
   }
   State& Mine() {
@@ -182,6 +205,10 @@ void ClusterTracer::ExemptAllKeys() {
   state_->audit.Exempt("", "");
 }
 
+PromiseLedger& ClusterTracer::ledger() {
+  return state_->ledger;
+}
+
 void ClusterTracer::Look() {
   sim::World& world = state_->world;
   for (auto& [store, invariant] : state_->pauses) {
@@ -191,6 +218,7 @@ void ClusterTracer::Look() {
 }
 
 StoreObserver* ClusterTracer::Around(StoreId store, StoreObserver* inner, Duration election_timeout) {
+  state_->ledger.OnBoot(store);
   state_->pauses.insert_or_assign(store, LateRequestInvariant(election_timeout));
   std::unique_ptr<StoreObserver>& tracer = state_->stores[store];
   if (tracer == nullptr) tracer = std::make_unique<State::StoreTracer>(*state_, store, *inner);

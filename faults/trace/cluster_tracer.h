@@ -11,7 +11,9 @@ class World;
 
 namespace orrery::faults {
 
-/// Follows what a world's stores are asked, answer and apply. Checks it (VersionAudit, RowTracer,
+class PromiseLedger;
+
+/// Follows what a world's stores are asked, answer and apply. Checks it (VersionAudit, AnswerAudit, RowTracer,
 /// LateRequestInvariant), and writes it to the trace if the world has one (docs/simulate/explain.md). It makes no
 /// event, so the fingerprint is the same with and without it.
 class ClusterTracer {
@@ -27,6 +29,8 @@ class ClusterTracer {
   void Look();
   /// As VersionAudit::Exempt, for all keys.
   void ExemptAllKeys();
+  /// For StateChecker. Lives as long as the tracer.
+  PromiseLedger& ledger();
 
  private:
   class State;

@@ -38,12 +38,13 @@ std::string LockDetails(const txn::LockRecord& lock, ByteView row_key) {
 
 }  // namespace
 
-void RowTracer::OnCommand(RegionId region, LogPosition at, size_t place, ByteView bytes, StatusCode outcome) {
-  const auto [first, is_new] = applied_.try_emplace({region, at.index, place}, at.term, outcome);
+void RowTracer::OnCommand(const Region& region, LogPosition at, size_t place, ByteView bytes, StatusCode outcome) {
+  const auto [first, is_new] = applied_.try_emplace({region.id, at.index, place}, at.term, outcome);
   if (!is_new && first->second == std::pair(at.term, outcome)) return;
   DataCommand command;
   if (!DecodeDataCommand(bytes, command).ok()) return;
-  region_ = region;
+  region_ = region.id;
+  version_ = region.epoch.version;
   index_ = at.index;
   if (!is_new && first->second.first == at.term) {
     return report_(
@@ -61,6 +62,7 @@ void RowTracer::OnCommand(RegionId region, LogPosition at, size_t place, ByteVie
                          command.garbage.removed.value());
     });
     audit_.OnGarbagePoints(command.garbage);
+    ledger_.OnSafePoint(region.begin, region.end, command.garbage.safe);
   } else if (command.kind == DataCommandKind::kFence) {
     for (const KeySpan& range : command.fence.ranges) audit_.Exempt(range.begin, range.end);
     Line("fence", [&] { return command.fence.ToString() + " " + FencePhaseName(command.fence.phase); });
@@ -96,7 +98,9 @@ void RowTracer::TraceWrite(const DataCommand& command) {
 
 void RowTracer::TraceRaw(const WriteId& id, const RowChangeView& row) {
   Line("write", [&] { return fmt::format("{}: {}, {}", TracedKey(row.key), RawChangeText(row), WriteName(id)); });
-  if (id.named() && !raw_writes_.emplace(id.session, id.number, row.key).second && !audit_.IsExempt(row.key)) {
+  if (!id.named()) return;
+  ledger_.OnWrite(row.key, id, version_);
+  if (!raw_writes_.emplace(id.session, id.number, row.key).second && !audit_.IsExempt(row.key)) {
     report_("write-repeated",
             Placed(fmt::format("{}: {} takes effect a second time", TracedKey(row.key), WriteName(id))), "");
   }
@@ -111,6 +115,7 @@ void RowTracer::TraceLock(const RowChangeView& row) {
                            lock->prewritten() ? "prewritten" : "pessimistic");
       });
     }
+    answers_.OnUnlock(row.key);
     return audit_.OnUnlock(row.key);
   }
   const Result<txn::LockRecord> lock = txn::DecodeLock(*row.value);
@@ -123,6 +128,8 @@ void RowTracer::TraceLock(const RowChangeView& row) {
                        LockDetails(*lock, row.key));
   });
   audit_.OnLock(row.key, *lock);
+  answers_.OnLock(row.key, *lock);
+  ledger_.OnLock(row.key, lock->start);
 }
 
 void RowTracer::TraceVersion(const RowChangeView& row) {

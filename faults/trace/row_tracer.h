@@ -5,6 +5,9 @@
 #include <string>
 #include <tuple>
 
+#include "api/region.h"
+#include "faults/trace/answer_audit.h"
+#include "faults/trace/promise_ledger.h"
 #include "faults/trace/trace_writer.h"
 #include "faults/trace/version_audit.h"
 #include "raft/kv/command.h"
@@ -14,16 +17,17 @@
 namespace orrery::faults {
 
 /// Turns the commands of data regions into the lines "lock", "unlock", "commit", "rollback", "collect" and "write":
-/// each once, when the first replica applies it. Feeds the audit, and reports a raw write that takes effect twice
+/// each once, when the first replica applies it. Feeds the audits and the ledger, and reports a raw write that takes
+/// effect twice
 /// ("write-repeated") and a command whose outcome differs between replicas ("replica-divergence").
 class RowTracer {
  public:
-  /// `audit` outlives it. With an empty `write` it only checks, and builds no text.
-  RowTracer(TraceWriter write, ViolationSink report, VersionAudit& audit)
-      : write_(std::move(write)), report_(std::move(report)), audit_(audit) {}
+  /// The references outlive it. With an empty `write` it only checks, and builds no text.
+  RowTracer(TraceWriter write, ViolationSink report, VersionAudit& audit, AnswerAudit& answers, PromiseLedger& ledger)
+      : write_(std::move(write)), report_(std::move(report)), audit_(audit), answers_(answers), ledger_(ledger) {}
 
-  /// As StoreObserver::OnCommand.
-  void OnCommand(RegionId region, LogPosition at, size_t place, ByteView bytes, StatusCode outcome);
+  /// As StoreObserver::OnCommand. `region` is the newest state that any replica has applied.
+  void OnCommand(const Region& region, LogPosition at, size_t place, ByteView bytes, StatusCode outcome);
 
  private:
   void TraceWrite(const DataCommand& command);
@@ -39,7 +43,10 @@ class RowTracer {
   TraceWriter write_;
   ViolationSink report_;
   VersionAudit& audit_;
-  RegionId region_;  ///< Of the current command, like the next.
+  AnswerAudit& answers_;
+  PromiseLedger& ledger_;
+  RegionId region_;  ///< Of the current command, like the next two.
+  uint64_t version_ = 0;
   LogIndex index_;
   std::map<std::tuple<RegionId, LogIndex, size_t>, std::pair<Term, StatusCode>> applied_;
   std::set<std::tuple<WriteSession, uint64_t, Bytes>> raw_writes_;

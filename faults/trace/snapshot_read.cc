@@ -20,6 +20,7 @@ std::optional<Read> BeginRead(const Request& request, const Response& response) 
   if (context.isolation_level() != kvrpcpb::SI || Timestamp(request.version()) == txn::kNewest) return std::nullopt;
   Read read{.at = Timestamp(request.version())};
   for (const uint64_t start : context.committed_locks()) read.committed_locks.emplace(start);
+  for (const uint64_t start : context.resolved_locks()) read.resolved_locks.emplace(start);
   return read;
 }
 

@@ -68,6 +68,29 @@ const Bytes* VersionAudit::LongValue(ByteView key, Timestamp start) const {
   return found == long_values_.end() ? nullptr : &found->second;
 }
 
+std::optional<Timestamp> VersionAudit::OutcomeOn(ByteView key, Timestamp start) const {
+  const auto found = keys_.find(key);
+  if (found == keys_.end()) return std::nullopt;
+  const std::map<Timestamp, StoredVersion>& versions = found->second.versions;
+  for (auto version = versions.lower_bound(start); version != versions.end(); ++version) {
+    const txn::CommitRecord& record = version->second.record;
+    if (version->first == start && (record.start == start || record.overlapped_rollback)) return Timestamp();
+    if (record.start == start) return version->first;
+  }
+  return std::nullopt;
+}
+
+std::optional<Timestamp> VersionAudit::OldestLock(ByteView begin, ByteView end, Timestamp up_to) const {
+  for (auto old = locked_.begin(); old != locked_.end() && old->first <= up_to; ++old) {
+    for (const Bytes& key : old->second) {
+      if (key < begin || (!end.empty() && key >= end)) continue;
+      const std::optional<txn::LockRecord>& lock = keys_.at(key).lock;
+      if (lock && lock->start == old->first && !IsExempt(key)) return old->first;
+    }
+  }
+  return std::nullopt;
+}
+
 /// Removal is allowed on the word of all regions that they have no older lock, whose outcome might be removed.
 void VersionAudit::OnGarbagePoints(const GarbagePoints& points) {
   if (points.removed <= collectable_) return;
@@ -93,7 +116,15 @@ void VersionAudit::OnRecord(ByteView key, Timestamp at, const txn::CommitRecord&
            fmt::format("the record of start_ts {} overwrites the commit of start_ts {}", record.start.value(),
                        present->start.value()));
   }
-  if (record.kind == CommitKind::kRollback || record.overlapped_rollback) {
+  const auto rolls_back = [](const txn::CommitRecord& one) {
+    return one.kind == CommitKind::kRollback || one.overlapped_rollback;
+  };
+  if (present != nullptr && rolls_back(*present) && !rolls_back(record)) {
+    Report("commit", key,
+           fmt::format("the record of start_ts {} overwrites the rollback of start_ts {}", record.start.value(),
+                       at.value()));
+  }
+  if (rolls_back(record)) {
     // A rollback record alone only bars a late prewrite. It decides a transaction where it ends a prewritten lock.
     if (history.lock && history.lock->start == at && history.lock->prewritten()) CheckOutcome(key, at, Timestamp());
   }
@@ -165,17 +196,33 @@ void VersionAudit::CheckOutcome(ByteView key, Timestamp start, Timestamp commit)
                      OutcomeText(first.commit), TracedKey(first.key)));
 }
 
+void VersionAudit::CheckRenewal(ByteView key, const txn::LockRecord& before, const txn::LockRecord& lock) {
+  const auto report = [&](const std::string& text) {
+    Report("lock", key, fmt::format("the lock of start_ts {} {}", lock.start.value(), text));
+  };
+  if (before.prewritten() && !lock.prewritten()) {
+    report("was prewritten and becomes pessimistic again");
+  } else if (lock.min_commit < before.min_commit) {
+    report("has its min_commit_ts lowered from " + ToString(before.min_commit));
+  } else if (before.async_commit && (!lock.async_commit || lock.min_commit != before.min_commit)) {
+    report("changes the async commit that it had promised for min_commit_ts " + ToString(before.min_commit));
+  } else if (lock.ttl_ms < before.ttl_ms) {
+    report(fmt::format("has its ttl lowered from {} ms", before.ttl_ms));
+  } else if (!lock.prewritten() && lock.for_update < before.for_update) {
+    report("has its for_update_ts lowered from " + ToString(before.for_update));
+  }
+}
+
 void VersionAudit::OnLock(ByteView key, const txn::LockRecord& lock) {
   KeyHistory& history = keys_[Bytes(key)];
   const std::string subject = "the lock of start_ts " + ToString(lock.start);
   const bool renewed = history.lock && history.lock->start == lock.start;
   if (const txn::LockRecord* other = UndecidedLock(key); other != nullptr && !renewed) {
     Report("lock", key, subject + " replaces that of start_ts " + ToString(other->start));
-  } else if (renewed && history.lock->prewritten() && !lock.prewritten()) {
-    Report("lock", key, subject + " was prewritten and becomes pessimistic again");
-  } else if (renewed && lock.min_commit < history.lock->min_commit) {
-    Report("lock", key, subject + " has its min_commit_ts lowered from " + ToString(history.lock->min_commit));
+  } else if (renewed) {
+    CheckRenewal(key, *history.lock, lock);
   }
+  const bool begins_async = lock.async_commit && !(renewed && history.lock->async_commit);
   if (lock.start <= collectable_) {
     Report("lock", key, subject + " is written, but versions may be collected up to " + ToString(collectable_));
   }
@@ -187,13 +234,21 @@ void VersionAudit::OnLock(ByteView key, const txn::LockRecord& lock) {
       Report("lock", key,
              fmt::format("{} is prewritten after its {} here{}", subject, committed ? "commit" : "rollback",
                          own->collected ? ", whose record was collected" : ""));
-    } else if (newest != history.versions.end() && newest->first > read_at && lock.for_update == Timestamp()) {
+    } else if (newest != history.versions.end() && newest->first > read_at &&
+               (lock.for_update == Timestamp() || !lock.prewritten())) {
       Report("lock", key,
              fmt::format("{} is granted although start_ts {} committed later, with commit_ts {}", subject,
                          newest->second.record.start.value(), newest->first.value()));
     }
     history.lock.reset();
     history.newest_read = NewestRead(key, history);
+  }
+  // Its other locks may have larger timestamps, so the commit itself seldom shows this. Clients that read ahead of the
+  // placement driver's time are not protected across a change of leader.
+  if (begins_async && lock.min_commit <= history.newest_read && !IsUncoordinated(key)) {
+    Report("lock", key,
+           fmt::format("{} may commit with commit_ts {}, but a read at version {} was answered before", subject,
+                       lock.min_commit.value(), history.newest_read.value()));
   }
   history.lock = lock;
   locked_[lock.start].emplace(key);

@@ -51,6 +51,13 @@ class VersionAudit {
   const txn::LockRecord* UndecidedLock(ByteView key) const;
   const txn::CommitRecord* RecordAt(ByteView key, Timestamp at) const;
   const Bytes* LongValue(ByteView key, Timestamp start) const;
+  /// What the key's records say of a transaction, even if they were collected: its commit timestamp, or zero for a
+  /// rollback.
+  std::optional<Timestamp> OutcomeOn(ByteView key, Timestamp start) const;
+  /// The start of the oldest lock in [begin, end) that is not exempt, if that is at most `up_to`.
+  std::optional<Timestamp> OldestLock(ByteView begin, ByteView end, Timestamp up_to) const;
+  /// Some region has been allowed to collect versions up to this.
+  Timestamp collectable() const { return collectable_; }
 
   /// A snapshot read that a store has answered without an error.
   struct Read {
@@ -61,6 +68,7 @@ class VersionAudit {
     std::map<Bytes, Bytes> found;
     std::set<Bytes> blocked;              ///< Keys for which it reported a lock.
     std::set<Timestamp> committed_locks;  ///< The reader knew these transactions to be committed.
+    std::set<Timestamp> resolved_locks;   ///< It knew that these do not commit by `at`.
     bool whole_values = true;             ///< False: `found` may hold only their beginnings.
   };
   void OnRead(const Read& read);
@@ -97,6 +105,7 @@ class VersionAudit {
   std::map<ByteView, const txn::LockRecord*> PrewritesBeside(ByteView key, Timestamp start) const;
   void CheckFirstCommit(ByteView key, Timestamp start, Timestamp at);
   void CheckCommit(ByteView key, const KeyHistory& history, Timestamp at, const txn::CommitRecord& record);
+  void CheckRenewal(ByteView key, const txn::LockRecord& before, const txn::LockRecord& lock);
   void CheckOutcome(ByteView key, Timestamp start, Timestamp commit);
   void CheckCollection(const Bytes& key, Timestamp at);
   void CheckRow(const Read& read, const Bytes& key, KeyHistory& history);

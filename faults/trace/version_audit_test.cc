@@ -94,7 +94,56 @@ TEST_CASE_FIXTURE(Audited, "VersionAudit: a lock respects other locks, later com
     Lock("a", 10);
     CHECK(reported.ends_with("is prewritten after its rollback here"));
   }
+  SUBCASE("a pessimistic lock below a commit") {
+    Write("a", 10, 13, "x");
+    audit.OnLock(Row("a"), {.kind = txn::LockKind::kPessimistic, .start = Timestamp(11), .for_update = Timestamp(12)});
+    CHECK(reported.ends_with("is granted although start_ts 10 committed later, with commit_ts 13"));
+  }
+  SUBCASE("an async commit below a read") {
+    Get("a", 12, std::nullopt);
+    audit.OnLock(Row("a"), {.start = Timestamp(10), .min_commit = Timestamp(12), .async_commit = true});
+    CHECK(reported.ends_with("may commit with commit_ts 12, but a read at version 12 was answered before"));
+  }
+  SUBCASE("a primary that vanishes") {
+    Lock("a", 10);
+    audit.OnUnlock(Row("a"));
+    CHECK(reported.ends_with("is removed with no commit or rollback record"));
+  }
   CHECK(kind == "lock");
+}
+
+TEST_CASE_FIXTURE(Audited, "VersionAudit: a renewed lock takes nothing back") {
+  const auto renew = [&](const txn::LockRecord& before, auto change) {
+    txn::LockRecord lock = before;
+    change(lock);
+    reported.clear();
+    VersionAudit own(sink);
+    own.OnLock(Row("a"), before);
+    own.OnLock(Row("a"), lock);
+    return reported;
+  };
+  txn::LockRecord lock{.kind = txn::LockKind::kPessimistic,
+                       .start = Timestamp(10),
+                       .ttl_ms = 50,
+                       .for_update = Timestamp(12),
+                       .min_commit = Timestamp(13)};
+  CHECK(renew(lock, [](auto& next) { ++next.ttl_ms; }).empty());
+  CHECK(renew(lock, [](auto& next) { --next.ttl_ms; }).ends_with("has its ttl lowered from 50 ms"));
+  CHECK(renew(lock, [](auto& next) { next.for_update = Timestamp(11); }).ends_with("for_update_ts lowered from 12"));
+  CHECK(renew(lock, [](auto& next) { next.min_commit = Timestamp(12); }).ends_with("min_commit_ts lowered from 13"));
+  lock.kind = txn::LockKind::kPut;
+  CHECK(renew(lock, [](auto& next) { next.kind = txn::LockKind::kPessimistic; }).ends_with("pessimistic again"));
+  lock.async_commit = true;
+  CHECK(renew(lock, [](auto& next) { next.min_commit = Timestamp(14); }).ends_with("promised for min_commit_ts 13"));
+  CHECK(renew(lock, [](auto& next) { next.async_commit = false; }).ends_with("promised for min_commit_ts 13"));
+}
+
+TEST_CASE_FIXTURE(Audited, "VersionAudit: a commit keeps the rollback whose place it takes") {
+  for (const char* key : {"a", "b"}) RollBack(key, 11);
+  audit.OnRecord(Row("a"), Timestamp(11), {.start = Timestamp(10), .overlapped_rollback = true});
+  CHECK(reported.empty());
+  Commit("b", 10, 11, "x");
+  CHECK(reported.ends_with("the record of start_ts 10 overwrites the rollback of start_ts 11"));
 }
 
 TEST_CASE_FIXTURE(Audited, "VersionAudit: a snapshot shows what was committed, and never changes") {
@@ -104,6 +153,14 @@ TEST_CASE_FIXTURE(Audited, "VersionAudit: a snapshot shows what was committed, a
     Get("a", 14, "one");
     CHECK(reported.ends_with(R"(KvGet at version 14 finds "one", but start_ts 12 put "two" with commit_ts 13)"));
     CHECK(kind == "read");
+  }
+  SUBCASE("a missing value") {
+    Get("a", 14, std::nullopt);
+    CHECK(reported.ends_with(R"(finds nothing, but start_ts 10 put "one" with commit_ts 11)"));
+  }
+  SUBCASE("a value that is not committed yet") {
+    Get("a", 10, "one");
+    CHECK(reported.ends_with(R"(finds "one", but nothing was committed by then)"));
   }
   SUBCASE("a commit below a read") {
     Lock("a", 12);
@@ -118,6 +175,11 @@ TEST_CASE_FIXTURE(Audited, "VersionAudit: collection keeps what a reader at the 
   SUBCASE("the newest put") {
     Collect("a", 11, 20);
     CHECK(reported.ends_with("but it is the newest at the safe point 20"));
+  }
+  SUBCASE("a version above the safe point") {
+    Write("a", 21, 22, "two");
+    Collect("a", 22, 20);
+    CHECK(reported.ends_with("but the safe point is only 20"));
   }
   SUBCASE("a delete that hides a put") {
     Write("a", 12, 13, std::nullopt);
@@ -180,10 +242,12 @@ TEST_CASE_FIXTURE(Audited, "VersionAudit: a scan binds the keys that it did not 
 }
 
 TEST_CASE_FIXTURE(Audited, "RowTracer: a raw write takes effect once, and alike on all replicas") {
-  RowTracer tracer({}, sink, audit);
+  AnswerAudit answers(sink, audit);
+  PromiseLedger ledger(sink, audit);
+  RowTracer tracer({}, sink, audit, answers, ledger);
   const std::vector<RowChange> rows = {{.key = RowKey(KeyMode::kRaw, Keyspace(), "a"), .value = std::nullopt}};
   const auto apply = [&](uint64_t index, StatusCode outcome) {
-    tracer.OnCommand(RegionId(2), {.index = LogIndex(index), .term = Term(1)}, 0,
+    tracer.OnCommand({.id = RegionId(2)}, {.index = LogIndex(index), .term = Term(1)}, 0,
                      EncodeWrite({.number = 1, .lowest_unanswered = 1}, rows), outcome);
     return invariant;
   };
