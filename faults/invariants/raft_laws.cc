@@ -38,7 +38,9 @@ const RaftLaws::PeerFacts* RaftLaws::Group::Find(PeerId peer) const {
 }
 
 void RaftLaws::OnStarted(StoreId store, RegionId region, const raft::RaftView& view) {
-  PeerFacts& peer = groups_[region].Of(view.id);
+  Group& group = groups_[region];
+  group.commit_max = std::max(group.commit_max, view.commit);
+  PeerFacts& peer = group.Of(view.id);
   const bool new_disk = new_disks_.erase(store) > 0;
   const bool only_split_off =
       region.value() >= kFirstFreeId && peer.persisted <= raft::kBootstrapIndex && !peer.promised;
@@ -52,10 +54,12 @@ void RaftLaws::OnStarted(StoreId store, RegionId region, const raft::RaftView& v
            new_disk ? kNewDisk : "");
   }
   peer.cast.clear();
+  peer.campaign_term = Term();  // A campaign that was never stored may be begun again.
   peer.persisted = view.persisted;
   peer.installing_first = LogIndex();
   peer.commit = view.commit;
   peer.term = view.term;
+  peer.vote = view.vote;
   peer.leads = false;
   peer.may_serve_lease = false;
   peer.lease.reset();
@@ -66,10 +70,15 @@ void RaftLaws::OnView(StoreId, RegionId region, const raft::RaftView& view, cons
   PeerFacts& peer = group.Of(view.id);
   CheckTermKept(peer, region, view, false);
   CountVotes(group, peer, view);
+  if (view.role == raft::Role::kCandidate && std::exchange(peer.campaign_term, view.term) != view.term) {
+    peer.campaign_log = {view.last_term, view.last_index};
+  }
+  if (std::exchange(peer.vote, view.vote) != view.vote || peer.term != view.term) CheckVote(group, region, view);
   if (!view.installing) peer.persisted = view.persisted;
   peer.installing_first = view.installing ? view.first_index : LogIndex();
   const bool led = peer.leads && peer.term == view.term;
   const bool committed = view.commit > peer.commit;
+  if (committed && !peer.leads && view.role != raft::Role::kLeader) CheckFollowersCommit(group, region, view);
   peer.leads = view.role == raft::Role::kLeader;
   peer.term = view.term;
   peer.commit = view.commit;
@@ -108,6 +117,26 @@ void RaftLaws::CheckTermKept(const PeerFacts& peer, RegionId region, const raft:
          new_disk ? kNewDisk : "");
 }
 
+void RaftLaws::CheckVote(const Group& group, RegionId region, const raft::RaftView& view) {
+  const PeerFacts* const candidate = view.vote == view.id ? nullptr : group.Find(view.vote);
+  if (candidate == nullptr || candidate->campaign_term != view.term) return;
+  const auto& [last_term, last_index] = candidate->campaign_log;
+  if (candidate->campaign_log >= std::pair(view.last_term, view.last_index)) return;
+  Broken(
+      "vote-for-full-log",
+      fmt::format("region {}: in term {} peer {}, whose log ends at {} in term {}, votes for peer {}, whose log ends "
+                  "at {} in term {}",
+                  region.value(), view.term.value(), view.id.value(), view.last_index.value(), view.last_term.value(),
+                  view.vote.value(), last_index.value(), last_term.value()));
+}
+
+void RaftLaws::CheckFollowersCommit(const Group& group, RegionId region, const raft::RaftView& view) {
+  if (view.installing || !group.leader.valid() || view.commit <= group.commit_max) return;
+  Broken("commit-from-leader",
+         fmt::format("region {}: peer {} commits up to {}, but no leader has committed beyond {}", region.value(),
+                     view.id.value(), view.commit.value(), group.commit_max.value()));
+}
+
 void RaftLaws::OnElected(Group& group, RegionId region, const raft::RaftView& view, const raft::ConfState& conf) {
   const std::vector<Ballot>& ballots = group.ballots[view.term];
   const auto voted = [&](PeerId voter) {
@@ -128,6 +157,12 @@ void RaftLaws::OnElected(Group& group, RegionId region, const raft::RaftView& vi
     if (other.id != view.id) CheckLease(other, region, view.id, view.term);
   }
   if (view.term < group.leader_term) return;
+  if (view.term_start > LogIndex() && view.term_start <= group.commit_max) {
+    Broken(
+        "leader-complete",
+        fmt::format("region {}: peer {} begins term {} at index {}, but entries are committed up to {}", region.value(),
+                    view.id.value(), view.term.value(), view.term_start.value(), group.commit_max.value()));
+  }
   group.leader_term = view.term;
   group.leader = view.id;
 }

@@ -6,6 +6,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "raft/core/raft.h"
@@ -19,6 +20,9 @@ namespace orrery::faults {
 ///   durable-quorum      what a leader commits by counting is durable on a majority of each half of its
 ///                       configuration's voters (thesis 10.2.1, 4.3)
 ///   elected-by-quorum   who leads has the durable votes of a majority of each half (Raft paper 5.2, thesis 4.3)
+///   vote-for-full-log   a vote goes only to a candidate whose log is at least as up to date as the voter's (5.4.1)
+///   leader-complete     a new leader's log reaches as far as anybody has committed (paper, figure 3)
+///   commit-from-leader  nobody else commits further than a leader has (paper 5.3)
 ///   durable-vote-kept   a term and a vote once durable are never taken back, over restarts either (paper, figure 2)
 ///   durable-log-kept    a log that was reported durable is there after a restart (paper, figure 2)
 ///                       of both the kind "new-disk": the store speaks as a peer whose disk it has lost
@@ -86,6 +90,9 @@ class RaftLaws {
     LogIndex installing_first;
     LogIndex commit;
     Term term;
+    PeerId vote;
+    Term campaign_term;                      ///< The last in which it was a candidate,
+    std::pair<Term, LogIndex> campaign_log;  ///< and where its log ended then.
     bool leads = false;
     LogIndex first_entry;  ///< Of its term, if it leads.
     bool may_serve_lease = false;
@@ -110,6 +117,8 @@ class RaftLaws {
   static void CountVotes(Group& group, PeerFacts& peer, const raft::RaftView& view);
   void Broken(std::string law, std::string words, std::string kind = "");
   void CheckTermKept(const PeerFacts& peer, RegionId region, const raft::RaftView& view, bool new_disk);
+  void CheckVote(const Group& group, RegionId region, const raft::RaftView& view);
+  void CheckFollowersCommit(const Group& group, RegionId region, const raft::RaftView& view);
   void OnElected(Group& group, RegionId region, const raft::RaftView& view, const raft::ConfState& conf);
   void CheckDurable(const Group& group, RegionId region, const raft::RaftView& view, const raft::ConfState& conf);
   void CheckLease(const PeerFacts& holder, RegionId region, PeerId leader, Term term);

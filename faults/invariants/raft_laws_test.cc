@@ -148,6 +148,47 @@ TEST_CASE("RaftLaws: a vote counts once its Ready is persisted, wherever the pee
   }
 }
 
+TEST_CASE("RaftLaws: a vote goes only to a log that is at least as up to date") {
+  const auto vote = [](uint64_t last_term, uint64_t last_index) {
+    Story story;
+    RaftView candidate = Story::View(1, 5, 1, last_index, 0);
+    candidate.role = Role::kCandidate;
+    candidate.last_term = Term(last_term);
+    story.See(candidate);
+    RaftView voter = Story::View(2, 5, 1, 10, 0);
+    voter.last_term = Term(3);
+    story.See(voter);
+    voter.last_index = LogIndex(20);  // What it is sent afterwards does not count.
+    story.See(voter);
+    return story.broken;
+  };
+  CHECK(vote(3, 10).empty());
+  CHECK(vote(4, 2).empty());
+  CHECK(vote(3, 9) == "vote-for-full-log");
+  CHECK(vote(2, 30) == "vote-for-full-log");
+}
+
+TEST_CASE("RaftLaws: a new leader lacks no committed entry") {
+  for (const uint64_t first_entry : {10, 9}) {
+    Story story;
+    story.See(Story::View(2, 5, 1, 9, 9));
+    RaftView elected = Story::Leading(Story::View(1, 5, 1, first_entry, 8));
+    elected.term_start = LogIndex(first_entry);
+    story.See(elected);
+    CHECK(story.broken == (first_entry == 10 ? "" : "leader-complete"));
+  }
+}
+
+TEST_CASE("RaftLaws: a follower commits nothing that no leader has committed") {
+  Story story;
+  story.Elect();
+  story.See(Story::Leading(Story::View(1, 5, 1, 11, 10)));
+  story.See(Story::View(2, 5, 1, 11, 10));
+  CHECK(story.broken.empty());
+  story.See(Story::View(2, 5, 1, 11, 11));
+  CHECK(story.broken == "commit-from-leader");
+}
+
 TEST_CASE("RaftLaws: a vote that is not durable elects nobody") {
   Story story;
   story.See(Story::InReady(1, 0, Story::View(2, 5, 1, 10, 9)));
