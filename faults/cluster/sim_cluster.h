@@ -111,6 +111,7 @@ class SimCluster {
   void OnHealed() {
     healed_ = true;
     oracle_.OnHealed();
+    state_checker_.OnHealed();
   }
   bool healed() const { return healed_; }
   ClientHost& Client(uint32_t index) { return *clients_.at(index); }
@@ -302,7 +303,7 @@ class SimCluster {
   ClusterShape shape_;
   ClusterOracle oracle_;
   ClusterTracer tracer_{world_, std::bind_front(&ClusterOracle::Break, &oracle_)};
-  StateChecker state_checker_{world_, oracle_};
+  StateChecker state_checker_{world_, oracle_, &tracer_.ledger()};
   DurabilityOracle durability_;
   RegionBudget budget_;
   MembershipLaw membership_law_;

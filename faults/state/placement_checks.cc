@@ -7,6 +7,36 @@
 #include "server/node/store_data.h"
 
 namespace orrery::faults {
+namespace {
+
+uint64_t NextTimestampOf(const PdLeader& leader) {
+  return MakeTimestamp(leader.timestamps_.next_ms_, 0).value() + leader.timestamps_.next_number_;
+}
+
+}  // namespace
+
+uint64_t ClusterHistory::Logged::ReachedMs() const {
+  constexpr uint64_t kWindowMs = TimestampOracle::kWindowMs;
+  return timestamps_below_ms > kWindowMs ? timestamps_below_ms - kWindowMs : timestamps_below_ms;
+}
+
+uint64_t IssuedBelow(const Inspection& at, uint64_t wanted) {
+  if (wanted <= at.cluster.next_timestamp) return at.cluster.next_timestamp;
+  const uint64_t limit_ms = at.cluster.logged.timestamps_below_ms;
+  const std::optional<NodeLayers> driver = at.layers_of(at.cluster.driver);
+  const PdLeader* const leader = driver ? driver->data.pd_leader() : nullptr;
+  // A successor logs a new limit before it issues anything. What a leader did just before it ended is not known.
+  const bool is_latest = leader != nullptr && leader->leads() && leader->state_of_().timestamps_below_ms() >= limit_ms;
+  return is_latest ? NextTimestampOf(*leader) : MakeTimestamp(limit_ms, 0).value();
+}
+
+void CheckTimeReached(const Inspection& at, const char* item, uint64_t ms) {
+  const ClusterHistory::Logged& logged = at.cluster.logged;
+  if (!logged.is_complete || ms <= logged.ReachedMs()) return;
+  const Timestamp wanted = MakeTimestamp(std::min(ms, logged.timestamps_below_ms), 0);
+  at.rules.ClaimedAtMost(item, ms,
+                         std::max(logged.ReachedMs(), PhysicalMs(Timestamp(IssuedBelow(at, wanted.value())))));
+}
 
 void NoteDriverLog(StoreData& data, ClusterHistory::Logged& logged) {
   const Peer* const peer = data.store().Find(kPdRegion);
@@ -14,6 +44,7 @@ void NoteDriverLog(StoreData& data, ClusterHistory::Logged& logged) {
   const PdState& state = peer->machine_as<PdMachine>().state();
   logged.timestamps_below_ms = std::max(logged.timestamps_below_ms, state.timestamps_below_ms());
   logged.safe_point = std::max(logged.safe_point, state.gc_safe_point().value());
+  logged.access_revision = std::max(logged.access_revision, state.access().revision);
 }
 
 void CheckPlacementDriver(const Inspection& at) {
@@ -21,10 +52,11 @@ void CheckPlacementDriver(const Inspection& at) {
   if (leader == nullptr || leader->leadership_ == nullptr) return;
   NoteDriverLog(at.layers.data, at.cluster.logged);
   at.cluster.logged.is_complete = true;
+  at.cluster.driver = at.store;
   const PdState& state = leader->state_of_();
   at.rules.About(at.store, kPdRegion);
   const TimestampOracle& timestamps = leader->timestamps_;
-  const uint64_t next_timestamp = MakeTimestamp(timestamps.next_ms_, 0).value() + timestamps.next_number_;
+  const uint64_t next_timestamp = NextTimestampOf(*leader);
   const StatePosition position{.epoch = leader->leadership_->term().value(), .step = ++at.cluster.driver_looks};
   const auto is_issued_once = [&](const char* item, uint64_t next, uint64_t limit) {
     at.rules.Monotonic(item, "", "", {position, next}, at.cluster.watermarks[item]);

@@ -5,11 +5,16 @@
 
 #include "faults/state/ascending_lookup.h"
 #include "faults/state/component_checks.h"
+#include "runtime/base/random.h"
 #include "server/node/store_data.h"
 #include "storage/store_directory.h"
 
 namespace orrery::faults {
 namespace {
+
+bool HoldsRange(const Peer& peer) {
+  return !peer.stopped() && !peer.installing() && peer.initialised() && peer.region_id() != kPdRegion;
+}
 
 /// Joins by region, not by key: borders may be kilobytes long and differ only at their ends.
 void CheckRangeIndex(const Inspection& at, const Store& store) {
@@ -24,7 +29,7 @@ void CheckRangeIndex(const Inspection& at, const Store& store) {
   std::ranges::sort(claims, {}, &Claim::region);
   AscendingLookup begins(store.ranges_.begins_);
   for (const auto& [id, peer] : store.peers()) {
-    if (peer->stopped() || peer->installing() || !peer->initialised() || id == kPdRegion) continue;
+    if (!HoldsRange(*peer)) continue;
     const Region& region = peer->region();
     const auto claim = std::ranges::lower_bound(claims, id, {}, &Claim::region);
     const Bytes* const begin = begins.Find(id);
@@ -71,11 +76,11 @@ void CheckCommitter(const Inspection& at, const Committer& committer) {
 
 }  // namespace
 
-void CheckRegions(const Inspection& at) {
+void CheckRegions(const Inspection& at, bool rebuilds) {
   StoreData& data = at.layers.data;
   const Store& store = data.store();
   const bool is_between_turns = WaitsIn(store.loop_, "store loop");
-  CheckRangeIndex(at, store);
+  uint64_t ranges_hash = store.ranges_.by_begin_.size();
   uint64_t pending_bytes = 0;
   uint64_t log_bytes = 0;
   size_t installing = 0;
@@ -83,12 +88,15 @@ void CheckRegions(const Inspection& at) {
   for (const auto& [id, peer] : store.peers()) {
     at.rules.About(at.store, id);
     CheckListed(at, store, *peer, is_between_turns);
+    if (HoldsRange(*peer)) ranges_hash = HashCombine(ranges_hash + id.value(), peer->region().epoch.version);
     for (const auto& waiting : peer->proposals_.waiting_) pending_bytes += waiting.command.size();
     log_bytes += peer->retention_.sizes_.bytes();
     installing += peer->installing() ? 1 : 0;
     led += peer->announced_ && id != kPdRegion ? 1 : 0;
     if (peer->announced_) at.rules.Derived("leadership-term", peer->applied_term_.value(), peer->term().value());
   }
+  const bool has_changed = std::exchange(at.process.ranges_hash, ranges_hash) != ranges_hash;
+  if (has_changed || rebuilds) CheckRangeIndex(at, store);
   at.rules.About(at.store);
   at.rules.HeldExactly("proposal-bytes", store.budgets_.pending_bytes.used(), pending_bytes);
   at.rules.HeldExactly("log-bytes", store.budgets_.log_bytes.used(), log_bytes);

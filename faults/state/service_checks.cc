@@ -27,14 +27,13 @@ void CheckRawWrites(const Inspection& at, size_t pausers) {
   at.rules.About(at.store);
 }
 
-/// Those that are in flight or wait.
-size_t CountRawWrites(StoreData& data) {
-  size_t writes = 0;
-  for (const auto& [region, led] : data.raw().led_) {
-    // A repeat of an applied write waits among the reads.
-    writes += led.log_end_.in_flight() + led.latches_.size() + data.store().Find(region)->reads_.count_;
-  }
-  return writes;
+/// Whether any is in flight or waits.
+bool HasRawWrites(StoreData& data) {
+  const auto& all = data.raw().led_;
+  const auto writes = [](const auto& led) { return led.second.log_end_.in_flight() + led.second.latches_.size() > 0; };
+  // A repeat of an applied write waits among the reads.
+  const auto repeats = [&data](const auto& led) { return data.store().Find(led.first)->reads_.any(); };
+  return std::ranges::any_of(all, writes) || std::ranges::any_of(all, repeats);
 }
 
 /// Returns how many requests and pins may keep writes paused.
@@ -52,7 +51,6 @@ size_t CheckBackups(const Inspection& at) {
 void CheckFeeds(const Inspection& at, size_t turns) {
   const std::optional<FeedService>& feeds = at.layers.services.feeds_;
   if (!feeds) return;
-  CheckReadBudget(at, "feed-read-budget", feeds->read_budget_, feeds->requests_.count());
   size_t indexes = 0;
   size_t bytes = 0;
   for (const auto& [region, led] : at.layers.data.transactional().led_) {
@@ -61,6 +59,17 @@ void CheckFeeds(const Inspection& at, size_t turns) {
   }
   at.rules.Held("change-indexes", indexes, feeds->sweeper_.running() ? 1 : 0);
   at.rules.Held("change-index-bytes", feeds->index_budget_->bytes - bytes, turns + feeds->requests_.count());
+}
+
+/// Not even a restart forgets a revocation that the store has confirmed.
+void CheckPolicy(const Inspection& at) {
+  const PolicyKeeper& policy = at.layers.data.policy();
+  const uint64_t revision = policy.users() == nullptr ? 0 : policy.users()->snapshot().policy().revision();
+  at.rules.Monotonic("policy-revision", revision, at.process.policy_revision);
+  if (policy.users() == nullptr) return;  // It refuses all users, also if its file was damaged.
+  uint64_t& durable = at.cluster.durable_policies[{at.store, at.layers.services.gate().incarnation()}];
+  at.rules.ClaimedAtLeast("stored-policy", revision, durable);
+  if (policy.durable_) durable = revision;
 }
 
 }  // namespace
@@ -90,21 +99,29 @@ void CheckServices(const Inspection& at) {
   CheckReadBudget(at, "point-read-budget", reader.point_budget_, raw_requests);
   CheckReadBudget(at, "range-read-budget", reader.range_budget_, raw_requests);
   CheckReadBudget(at, "txn-read-budget", services.transactions().read_budget_, txn_requests);
-  const std::optional<GarbageCollector>& collector = services.transactions_.garbage_;
-  CheckFeeds(at, txn_requests + (collector && !WaitsIn(collector->loop_, "next round") ? 1 : 0));
-  CheckRawWrites(at, CheckBackups(at));
+  if (const std::optional<FeedService>& feeds = services.feeds_) {
+    CheckReadBudget(at, "feed-read-budget", feeds->read_budget_, feeds->requests_.count());
+  }
   const size_t backup_requests = services.backups_ ? services.backups_->requests_.count() : 0;
   if (data.admission().bytes() > 0 && raw_requests + txn_requests + backup_requests == 0) {
-    at.rules.Held("admitted-bytes", data.admission().bytes(), CountRawWrites(data));
+    at.rules.Held("admitted-bytes", data.admission().bytes(), HasRawWrites(data) ? 1 : 0);
   }
 
   at.rules.Monotonic("known-time", data.time().ms(), at.process.known_time_ms);
-  if (at.cluster.logged.is_complete) {
-    at.rules.ClaimedAtMost("known-time", data.time().ms(), at.cluster.logged.timestamps_below_ms);
+  CheckTimeReached(at, "known-time", data.time().ms());
+  CheckPolicy(at);
+  // Its directory must refuse a program that could not read what the cluster's version allows to be written.
+  const VersionGate& gate = services.gate();
+  if (gate.knows_version() && !at.cluster.logged.removed_stores.contains(at.store)) {
+    at.rules.ClaimedAtLeast("prepared-version", gate.prepared_version(), at.cluster.logged.version);
   }
-  const UserDirectory* const users = data.policy().users();
-  at.rules.Monotonic("policy-revision", users == nullptr ? 0 : users->snapshot().policy().revision(),
-                     at.process.policy_revision);
+}
+
+void CheckLedRegions(const Inspection& at) {
+  const std::optional<GarbageCollector>& collector = at.layers.services.transactions_.garbage_;
+  at.rules.About(at.store);
+  CheckFeeds(at, CountTransactionalWork(at) + (collector && !WaitsIn(collector->loop_, "next round") ? 1 : 0));
+  CheckRawWrites(at, CheckBackups(at));
 }
 
 }  // namespace orrery::faults

@@ -1,6 +1,7 @@
 #include "faults/state/state_checker.h"
 
-#include <set>
+#include <algorithm>
+#include <vector>
 
 #include "faults/invariants/oracles.h"
 #include "faults/state/component_checks.h"
@@ -12,6 +13,8 @@ namespace {
 
 /// A store with up to so many replicas has them all visited after each of its events, a larger one less often.
 constexpr size_t kReplicaVisitsPerEvent = 4;
+/// Leaders are compared with their followers after so many visits. A wrong lease lasts for many more.
+constexpr uint64_t kVisitsPerComparison = 4;
 /// Caches and indexes are rebuilt after so many visits.
 constexpr uint64_t kVisitsPerRebuild = 64;
 
@@ -19,14 +22,17 @@ constexpr uint64_t kVisitsPerRebuild = 64;
 
 class StateChecker::State {
  public:
-  State(sim::World& world, ViolationSink report) : world_(world), rules_(std::move(report)) {}
+  State(sim::World& world, ViolationSink report, PromiseLedger* ledger)
+      : world_(world), rules_(std::move(report)), ledger_(ledger) {}
 
   void Watch(StoreId store) { processes_.try_emplace(store); }
+  void OnHealed() { is_healed_ = true; }
 
   void OnReplicaChange(StoreId store, RegionId region) {
     const auto process = processes_.find(store);
     if (process == processes_.end()) return;
-    process->second.changed.insert(region);
+    std::vector<RegionId>& changed = process->second.changed;
+    if (changed.empty() || changed.back() != region) changed.push_back(region);
     // At once, because the process may tell others what it has applied and then crash within the same event.
     if (region == kPdRegion) NoteDriverLogOf(store);
   }
@@ -37,6 +43,9 @@ class StateChecker::State {
     for (const auto& [store, process] : processes_) {
       if (world_.LoopBusyUntil(NodeIdOf(store)) != process.busy_until) NoteDriverLogOf(store);
     }
+    const auto layers_of = [this](StoreId store) {
+      return processes_.contains(store) ? LayersOfStore(store) : std::nullopt;
+    };
     for (auto& [store, process] : processes_) {
       const Duration busy_until = world_.LoopBusyUntil(NodeIdOf(store));
       const bool has_run = std::exchange(process.busy_until, busy_until) != busy_until;
@@ -45,16 +54,22 @@ class StateChecker::State {
       if (!layers) continue;
       const uint64_t boot = world_.BootCount(NodeIdOf(store));
       const bool has_started = std::exchange(process.boot, boot) != boot;
-      if (has_started) process.history = {};
-      Check({store, *layers, rules_, cluster_, process.history}, process, at_everything || has_started);
+      if (has_started) {
+        process.history = {};
+        // A lease may count on what this store has promised before, and ends soon.
+        for (auto& [other, its] : processes_) its.has_news_of_followers = true;
+      }
+      Check({store, *layers, rules_, cluster_, process.history, world_, ledger_, layers_of}, process,
+            at_everything || has_started);
     }
   }
 
  private:
   struct Process {
     uint64_t boot = 0;
-    Duration busy_until{0};  ///< Moves whenever the process runs.
-    std::set<RegionId> changed;
+    Duration busy_until{0};         ///< Moves whenever the process runs.
+    std::vector<RegionId> changed;  ///< In no order, and some several times.
+    bool has_news_of_followers = false;
     size_t visit_credit = 0;
     uint64_t visits = 0;
     ProcessHistory history;
@@ -70,37 +85,55 @@ class StateChecker::State {
     if (const std::optional<NodeLayers> layers = LayersOfStore(store)) NoteDriverLog(layers->data, cluster_.logged);
   }
 
-  static void Check(const Inspection& at, Process& process, bool everything) {
+  void Check(const Inspection& at, Process& process, bool everything) const {
     Store& store = at.layers.data.store();
     if (everything) {
-      for (const auto& [region, peer] : store.peers()) process.changed.insert(region);
+      for (const auto& [region, peer] : store.peers()) process.changed.push_back(region);
     }
     CheckPlacementDriver(at);
-    for (const RegionId region : std::exchange(process.changed, {})) {
+    std::ranges::sort(process.changed);
+    process.changed.erase(std::unique(process.changed.begin(), process.changed.end()), process.changed.end());
+    for (const RegionId region : process.changed) {
       if (const Peer* peer = store.Find(region)) CheckReplica(at, *peer);
+      NoteLeadership(at, region);
+    }
+    process.changed.clear();
+    if (store.parts().observer == nullptr) {
+      for (const auto& [region, peer] : store.peers()) NoteLeadership(at, region);
     }
     CheckTransactions(at);
     CheckServices(at);
+    if (std::exchange(process.has_news_of_followers, false)) CheckLeaders(at);
 
     process.visit_credit += kReplicaVisitsPerEvent;
     if (!everything && process.visit_credit < store.peers().size()) return;
     process.visit_credit = 0;
-    CheckRegions(at);
+    const bool rebuilds = everything || ++process.visits % kVisitsPerRebuild == 0;
+    CheckRegions(at, rebuilds);
+    CheckLedRegions(at);
+    CheckResolvedMarks(at);
     CheckRedis(at);
 
-    if (!everything && ++process.visits % kVisitsPerRebuild != 0) return;
+    if (!everything && process.visits % kVisitsPerComparison != 0) return;
+    CheckLeaders(at);
+    CheckLeaderships(at);
+
+    if (!rebuilds) return;
     CheckLogCache(at);
     CheckPlacementIndex(at);
+    if (is_healed_) CheckProgress(at);
   }
 
   sim::World& world_;
   StateRules rules_;
+  PromiseLedger* ledger_;
+  bool is_healed_ = false;
   ClusterHistory cluster_;
   std::map<StoreId, Process> processes_;
 };
 
-StateChecker::StateChecker(sim::World& world, ClusterOracle& oracle)
-    : state_(std::make_unique<State>(world, std::bind_front(&ClusterOracle::Break, &oracle))) {
+StateChecker::StateChecker(sim::World& world, ClusterOracle& oracle, PromiseLedger* ledger)
+    : state_(std::make_unique<State>(world, std::bind_front(&ClusterOracle::Break, &oracle), ledger)) {
   oracle.OnReplicaChange(std::bind_front(&State::OnReplicaChange, state_.get()));
 }
 
@@ -108,6 +141,10 @@ StateChecker::~StateChecker() = default;
 
 void StateChecker::Watch(StoreId store) {
   state_->Watch(store);
+}
+
+void StateChecker::OnHealed() {
+  state_->OnHealed();
 }
 
 void StateChecker::Look() {

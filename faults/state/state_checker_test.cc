@@ -6,6 +6,8 @@
 
 #include "api/protocol/resp/redis_door.h"
 #include "faults/cluster/sim_cluster.h"
+#include "faults/state/state_rules.h"
+#include "faults/trace/promise_ledger.h"
 #include "pd/pd_machine.h"
 #include "raft/kv/data_machine.h"
 #include "server/node/store_protocols.h"
@@ -18,24 +20,18 @@ namespace {
 
 constexpr uint64_t kHuge = UINT64_MAX / 2;
 
-/// One store that leads everything, has collected garbage, and is idle.
-class InspectedStore {
+class InspectedCluster {
  public:
-  InspectedStore() {
-    cluster.Initialise();
-    const auto has_collected = [&] {
-      cluster.LookAtDisks();
-      if (!cluster.initialised()) return false;
-      const Peer* const peer = store().FindByKey(TxnRow("k"));
-      return peer != nullptr && peer->machine_as<DataMachine>().garbage().removed != Timestamp() &&
-             services().transactions_.garbage_->loop_.fiber_->waiting_in_ == std::string_view("next round") &&
-             store().loop_.fiber_->waiting_in_ == std::string_view("store loop") && store().dirty_.empty();
-    };
-    REQUIRE(world.RunUntil(has_collected, seconds(120)) == sim::RunOutcome::kConditionMet);
-    REQUIRE(cluster.oracle().verdict().words == "");
-  }
-  ~InspectedStore() {
+  explicit InspectedCluster(const ClusterShape& shape) : cluster(world, shape) { cluster.Initialise(); }
+  ~InspectedCluster() {
     for (const NodeId node : world.nodes()) world.Crash(node, sim::CrashKind::kProcessKill);
+  }
+
+  /// Runs with the cluster's own checks, which must hold, until it is initialised and `is_ready`.
+  void Await(const std::function<bool()>& is_ready) {
+    const auto has_come = [&] { return cluster.LookAtDisks(), cluster.initialised() && is_ready(); };
+    REQUIRE(world.RunUntil(has_come, seconds(120)) == sim::RunOutcome::kConditionMet);
+    REQUIRE(cluster.oracle().verdict().words == "");
   }
 
   static std::string Signature(const ClusterOracle& oracle) {
@@ -46,8 +42,8 @@ class InspectedStore {
   /// What a new checker reports that looks before `damage` and after it.
   std::string After(const std::function<void()>& damage) {
     ClusterOracle oracle(ClocksOf(world));
-    StateChecker checker(world, oracle);
-    checker.Watch(kStore);
+    StateChecker checker(world, oracle, &ledger());
+    for (const StoreId store : cluster.stores()) checker.Watch(store);
     checker.LookAtEverything();
     REQUIRE(Signature(oracle).empty());
     damage();
@@ -69,19 +65,175 @@ class InspectedStore {
     return signature;
   }
 
+  PromiseLedger& ledger() { return cluster.tracer_.ledger(); }
+
+  sim::World world{{.choices = {.seed = 3}}};
+  SimCluster cluster;
+};
+
+/// Three stores with one region, whose leader holds a lease that both followers have confirmed.
+class InspectedGroup : public InspectedCluster {
+ public:
+  InspectedGroup() : InspectedCluster({.stores = 3}) {
+    Await([this] {
+      const StoreId store = cluster.oracle().leader();
+      if (!store.valid()) return false;
+      const Peer& peer = PeerOn(store);
+      return peer.raft().IsAtRest() && peer.reads_.lease_until_ > world.ClockOf(NodeIdOf(store)).value();
+    });
+  }
+
+  Peer& PeerOn(StoreId store) { return *LayersOf(*world.NodeOf(NodeIdOf(store)))->data.store().Find(kFirstRegion); }
+  Peer& leader() { return PeerOn(cluster.oracle().leader()); }
+  /// Number 0 or 1.
+  Peer& follower(uint64_t number) { return PeerOn(StoreId((cluster.oracle().leader().value() + number) % 3 + 1)); }
+  raft::Progress& ProgressOf(uint64_t number) { return *leader().raft_->FindProgress(follower(number).id()); }
+};
+
+/// One store that leads everything, has collected garbage, and is idle.
+class InspectedStore : public InspectedCluster {
+ public:
+  InspectedStore()
+      : InspectedCluster({.stores = 1,
+                          .placement = true,
+                          .redis = true,
+                          .driver = {.versions_kept = seconds(2)},
+                          .finalized = true}) {
+    Await([this] {
+      const Peer* const peer = store().FindByKey(TxnRow("k"));
+      return peer != nullptr && peer->machine_as<DataMachine>().garbage().removed != Timestamp() &&
+             services().transactions_.garbage_->loop_.fiber_->waiting_in_ == std::string_view("next round") &&
+             store().loop_.fiber_->waiting_in_ == std::string_view("store loop") && store().dirty_.empty();
+    });
+  }
+
   NodeLayers layers() { return LayersOf(*world.NodeOf(NodeIdOf(kStore))).value(); }
   StoreData& data() { return layers().data; }
   StoreServices& services() { return layers().services; }
   Store& store() { return data().store(); }
   Peer& peer() { return *store().FindByKey(TxnRow("k")); }
   DataMachine& machine() { return dynamic_cast<DataMachine&>(*peer().machine_); }
+  PdMachine& driver() { return dynamic_cast<PdMachine&>(*store().Find(kPdRegion)->machine_); }
 
   static constexpr StoreId kStore{1};
-  sim::World world{{.choices = {.seed = 3}}};
-  SimCluster cluster{
-      world,
-      {.stores = 1, .placement = true, .redis = true, .driver = {.versions_kept = seconds(2)}, .finalized = true}};
 };
+
+TEST_CASE_FIXTURE(InspectedGroup, "StateChecker: what a leader believes of its followers") {
+  raft::Raft& raft = *leader().raft_;
+  CHECK(With(ProgressOf(0).match, ProgressOf(0).match.Next()) == "state-claimed/match-index");
+  CHECK(With(follower(0).raft_->log_.persisted_, ProgressOf(0).match.Previous()) == "state-claimed/match-index");
+  Instant& until = leader().reads_.lease_until_;
+  CHECK(With(until, until + 2 * cluster.shape().options.region.tick) == "state-claimed/lease-by-follower");
+  CHECK(With(follower(0).raft_->vote_hold_ticks_, 0) == "state-claimed/lease-by-follower");
+  CHECK(With(raft.transferee_, follower(0).id()) == "state-claimed/lease-after-handover");
+
+  // A follower that has not answered may vote at once, but two of them are a quorum.
+  ProgressOf(0).acked_round = ProgressOf(1).acked_round = 0;
+  follower(0).raft_->vote_hold_ticks_ = 0;
+  CHECK(With(follower(1).raft_->vote_hold_ticks_, 0) == "state-claimed/lease-by-quorum");
+}
+
+TEST_CASE_FIXTURE(InspectedStore, "StateChecker: what answers have promised about timestamps") {
+  txn::Leaders& leaders = data().transactional();
+  const Timestamp largest = leaders.lock_table_.largest_read();
+  CHECK(With(ledger().newest_reads_, {{kStore, largest}}).empty());
+  CHECK(With(ledger().newest_reads_, {{kStore, largest.Next()}}) == "state-claimed/noted-read");
+
+  const TimestampOracle& timestamps = data().pd_leader()->timestamps_;
+  const Timestamp next = MakeTimestamp(timestamps.next_ms_, timestamps.next_number_);
+  CHECK(With(ledger().newest_commit_, next).empty());
+  CHECK(With(ledger().newest_commit_, next.Next()) == "state-claimed/acknowledged-commit");
+  CHECK(With(leaders.newest_timestamp_, next.Previous()).empty());
+  CHECK(With(leaders.newest_timestamp_, next) == "state-claimed/visible-commit");
+  // The logged limit is still ahead of the present.
+  CHECK(With(data().time().ms_, driver().state().timestamps_below_ms()) == "state-claimed/known-time");
+
+  std::shared_ptr<txn::Led>& led = leaders.led_.at(peer().region_id());
+  const auto forgotten = std::make_shared<txn::Led>();
+  forgotten->leadership = led->leadership;
+  forgotten->garbage = led->garbage;
+  CHECK(With(led, forgotten) == "state-held/unlearned-leaderships");
+}
+
+TEST_CASE_FIXTURE(InspectedStore, "StateChecker: resolved marks, at each step that combines them") {
+  Transactions& transactions = services().transactions_;
+  const Timestamp unsafe = machine().garbage().safe.Next();
+  const auto raised = [&](KeyRangeMap<Timestamp> marks) {
+    marks.Raise(TxnRow("k"), TxnRow("l"), unsafe);
+    return marks;
+  };
+  KeyRangeMap<Timestamp>& own = transactions.garbage_->resolved_;
+  KeyRangeMap<Timestamp>& collected = transactions.driver_->resolved_;
+  CHECK(With(own, raised(own)) == "state-claimed/store-resolved");
+  CHECK(With(collected, raised(collected)) == "state-claimed/pd-resolved");
+  CHECK(With(transactions.driver_->removable_, unsafe) == "state-claimed/pd-removable");
+}
+
+TEST_CASE_FIXTURE(InspectedStore, "StateChecker: the safe point passes a hold") {
+  PdState& state = driver().state_;
+  ServiceSafePoint& hold = state.services_["export"];
+  hold = {.service = "export", .safe_point = state.gc_safe_point(), .expires_ms = ServiceSafePoint::kNever};
+  CHECK(With(state.gc_safe_point_, state.gc_safe_point().Next()) == "state-claimed/held-safe-point");
+}
+
+TEST_CASE_FIXTURE(InspectedStore, "StateChecker: what a region must pass on with its keys") {
+  Fences fences;
+  fences.Apply(DeletionFence(Keyspace{5}));
+  machine().fences_ = std::make_shared<const Fences>(fences);
+  CHECK(With(machine().fences_, nullptr) == "state-monotonic/keyspace-fence");
+
+  machine().erased_.Add({.keys = {TxnRow("k"), TxnRow("m")}, .at = Timestamp(kHuge)});
+  ErasedRanges narrower;
+  narrower.Add({.keys = {TxnRow("k"), TxnRow("l")}, .at = Timestamp(kHuge)});
+  CHECK(With(machine().erased_, narrower) == "state-monotonic/erased-point");
+
+  uint64_t& version = peer().region_.epoch.version;
+  const WriteId id{.session = {.opened_ms = kHuge}, .number = 1, .lowest_unanswered = 1};
+  ledger().OnWrite(TxnRow("k"), id, version);
+  CHECK(With(version, version + 1) == "state-claimed/forgotten-writes");
+  machine().memory_.Admit(id, false);
+  CHECK(With(version, version + 1).empty());
+}
+
+TEST_CASE_FIXTURE(InspectedStore, "StateChecker: what a directory must keep") {
+  CHECK(With(data().directory().ident_.format, kFirstClusterVersion) == "state-claimed/prepared-version");
+
+  const auto set_policy = [this](uint64_t revision) {
+    accesspb::Snapshot snapshot;
+    snapshot.mutable_policy()->set_revision(revision);
+    data().policy().users_ = std::make_unique<UserDirectory>(snapshot);
+    data().policy().durable_ = true;
+  };
+  set_policy(2);
+  const auto restart_with_older = [&] {
+    world.Restart(NodeIdOf(kStore), sim::CrashKind::kProcessKill);
+    Await([this] { return LayersOf(*world.NodeOf(NodeIdOf(kStore))).has_value(); });
+    set_policy(1);
+  };
+  CHECK(After(restart_with_older) == "state-claimed/stored-policy");
+}
+
+TEST_CASE_FIXTURE(InspectedStore, "StateChecker: safe points that stay behind in a cluster without faults") {
+  const auto stop_collector = [this] {
+    world.RunInNode(NodeIdOf(kStore), [this](Runtime&) { services().transactions_.garbage_->loop_.Reset(); });
+  };
+  std::string expected;
+  SUBCASE("none does") {}
+  SUBCASE("that of the placement driver") {
+    stop_collector();
+    expected = "state-stalled/pd-safe-point";
+  }
+  SUBCASE("that of a region, while a hold keeps the other") {
+    stop_collector();
+    PdState& state = driver().state_;
+    state.gc_safe_point_ = state.gc_safe_point().Next();
+    state.services_["export"] = {.safe_point = state.gc_safe_point(), .expires_ms = ServiceSafePoint::kNever};
+    expected = "state-stalled/safe-point";
+  }
+  cluster.OnHealed();
+  world.RunUntil([this] { return cluster.LookAtDisks(), false; }, StateRules::kFollowsWithin + seconds(20));
+  CHECK(Signature(cluster.oracle()) == expected);
+}
 
 TEST_CASE_FIXTURE(InspectedStore, "StateChecker: a leak fails the run at the store's next event") {
   const Admission::Ticket leaked(data().admission(), {.region = kFirstRegion, .bytes = 100});
@@ -128,7 +280,7 @@ TEST_CASE_FIXTURE(InspectedStore, "StateChecker: replicated state of data region
 }
 
 TEST_CASE_FIXTURE(InspectedStore, "StateChecker: the placement driver") {
-  PdState& state = dynamic_cast<PdMachine&>(*store().Find(kPdRegion)->machine_).state_;
+  PdState& state = driver().state_;
   PdLeader& leader = *data().pd_leader();
   CHECK(With(leader.timestamps_.next_ms_, 1) == "state-monotonic/next-timestamp");
   CHECK(With(leader.ids_.next_, 1) == "state-monotonic/next-id");
@@ -142,6 +294,12 @@ TEST_CASE_FIXTURE(InspectedStore, "StateChecker: the placement driver") {
 
   CHECK(With(state.gc_safe_point_, Timestamp()) == "state-monotonic/pd-safe-point");
   CHECK(With(state.version_, kFirstClusterVersion) == "state-monotonic/pd-cluster-version");
+  EtcdHead& etcd = driver().etcd_.head_;
+  etcd.compacted = 1;
+  CHECK(With(etcd.revision, 0) == "state-monotonic/etcd-revision");
+  CHECK(With(etcd.compacted, 0) == "state-monotonic/etcd-compacted");
+  StoreState& removed = state.stores_[StoreId(9)].state = StoreState::kTombstone;
+  CHECK(With(removed, StoreState::kUp) == "state-monotonic/pd-removed-stores");
   ++state.access_.revision;
   CHECK(With(state.access_.revision, 0) == "state-monotonic/pd-access-revision");
   const uint64_t timestamp_limit = state.timestamps_below_ms_++;

@@ -2,6 +2,8 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
+
 #include "faults/trace/key_text.h"
 
 namespace orrery::faults {
@@ -47,6 +49,16 @@ void StateRules::Monotonic(const char* item, ByteView begin, ByteView end, const
     }
     if (is_later) latest = mark;
   });
+}
+
+void StateRules::Follows(const char* item, uint64_t value, uint64_t target, Duration now, StateLag& lag) const {
+  if (value >= std::min(lag.target, target)) {
+    lag = {.target = target, .since = now};
+  } else if (now - lag.since > kFollowsWithin) {
+    Report("state-stalled", item,
+           fmt::format("is {}, but has been due to reach {} for {} s without faults", value,
+                       std::min(lag.target, target), (now - lag.since) / seconds(1)));
+  }
 }
 
 void StateRules::Recovered(LogIndex index, uint64_t digest) {

@@ -9,6 +9,7 @@
 #include "faults/trace/trace_writer.h"
 #include "runtime/base/ids.h"
 #include "runtime/base/key_range_map.h"
+#include "runtime/base/time.h"
 
 namespace orrery::faults {
 
@@ -29,10 +30,19 @@ struct StateMark {
 /// For each key, the latest mark of one monotonic value.
 using Watermarks = KeyRangeMap<StateMark>;
 
-/// The five kinds of checks of state (docs/simulate/state-checks.md). `item` names the state, and becomes the kind of
+/// What a value that follows another has yet to reach.
+struct StateLag {
+  uint64_t target = 0;
+  Duration since{};  ///< The world's time.
+};
+
+/// The six kinds of checks of state (docs/simulate/state-checks.md). `item` names the state, and becomes the kind of
 /// the violation. Nothing suspends.
 class StateRules {
  public:
+  /// Far longer than any interval at which a store polls, or the notice that clients get of a safe point.
+  static constexpr Duration kFollowsWithin = seconds(60);
+
   explicit StateRules(ViolationSink report) : report_(std::move(report)) {}
 
   /// Whose state the next calls are about. An invalid `region`: the store's as a whole.
@@ -55,6 +65,9 @@ class StateRules {
   /// "state-monotonic" unless, for each key in [begin, end), `mark` and the latest one of `marks` have their values in
   /// the order of their positions. States may be shown in any order, as lagging replicas reach them.
   void Monotonic(const char* item, ByteView begin, ByteView end, const StateMark& mark, Watermarks& marks) const;
+  /// "state-stalled" if `value` has not reached the `target` of an earlier call after kFollowsWithin, nor the present
+  /// one. Only for a cluster without faults.
+  void Follows(const char* item, uint64_t value, uint64_t target, Duration now, StateLag& lag) const;
   /// "replica-divergence" unless every replica of the region has this `digest` at `index`, whether it got there by its
   /// log, a restart or a snapshot.
   void Recovered(LogIndex index, uint64_t digest);

@@ -3,6 +3,7 @@
 #include <doctest/doctest.h>
 
 #include <array>
+#include <vector>
 
 #include "runtime/base/random.h"
 
@@ -16,9 +17,49 @@ struct Ruled {
   }
 
   std::string reported;
-  StateRules rules{[this](const std::string&, const std::string& words, const std::string&) { reported += words; }};
+  std::string invariant;
+  StateRules rules{[this](const std::string& name, const std::string& words, const std::string&) {
+    reported += words;
+    invariant = name;
+  }};
   Watermarks marks;
 };
+
+TEST_CASE_FIXTURE(Ruled, "StateRules: one too few and one too many") {
+  const auto verdicts = [&](auto rule) {
+    std::vector<std::string> all;
+    for (const uint64_t value : {4, 5, 6}) {
+      (rules.*rule)("item", value, 5);
+      all.push_back(std::exchange(invariant, ""));
+    }
+    return all;
+  };
+  using Names = std::vector<std::string>;
+  CHECK(verdicts(&StateRules::Derived) == Names{"state-derived", "", "state-derived"});
+  CHECK(verdicts(&StateRules::HeldExactly) == Names{"state-held", "", "state-held"});
+  CHECK(verdicts(&StateRules::ClaimedAtMost) == Names{"", "", "state-claimed"});
+  CHECK(verdicts(&StateRules::ClaimedAtLeast) == Names{"state-claimed", "", ""});
+}
+
+TEST_CASE_FIXTURE(Ruled, "StateRules: a follower may lag, but must reach each target in time") {
+  StateLag lag;
+  const Duration limit = StateRules::kFollowsWithin;
+  const auto show = [&](uint64_t value, uint64_t target, Duration now) {
+    rules.Follows("item", value, target, now, lag);
+    return invariant;
+  };
+  CHECK(show(1, 10, seconds(100)).empty());
+  CHECK(show(9, 20, seconds(100) + limit).empty());
+  SUBCASE("it has reached the earlier one") {
+    CHECK(show(10, 20, seconds(101) + limit).empty());
+  }
+  SUBCASE("the target has fallen") {
+    CHECK(show(9, 9, seconds(101) + limit).empty());
+  }
+  SUBCASE("it moves, but not far enough") {
+    CHECK(show(9, 20, seconds(101) + limit) == "state-stalled");
+  }
+}
 
 TEST_CASE_FIXTURE(Ruled, "StateRules: a monotonic value follows its keys through splits and merges") {
   Show("", "", 1, 10, 5);

@@ -4,26 +4,64 @@
 
 #include "faults/state/ascending_lookup.h"
 #include "faults/state/component_checks.h"
+#include "faults/trace/promise_ledger.h"
+#include "runtime/base/probe.h"
 #include "server/node/store_protocols.h"
 #include "server/node/store_services.h"
+#include "sim/world.h"
 
 namespace orrery::faults {
 namespace {
 
-/// A leader may choose commit timestamps only above all reads that its predecessors can have answered.
-void CheckLargestRead(const Inspection& at, const txn::Leaders& leaders) {
+/// A leader may choose commit timestamps only above all reads that its predecessors can have answered. False while the
+/// leadership lasts and does not rely on that yet.
+bool CheckEarlierReads(const Inspection& at, RegionId region, const ProcessHistory::Leadership& known) {
+  const std::shared_ptr<const txn::Led> led = known.led.lock();
+  if (led == nullptr || led->leadership == nullptr) return true;
+  if (!led->knows_reads) return false;
+  const Timestamp largest = at.layers.data.transactional().lock_table_.largest_read();
+  at.rules.About(at.store, region);
+  at.rules.ClaimedAtLeast("largest-read", largest.value(), known.next_timestamp);
+  at.rules.ClaimedAtLeast("newest-version", led->newest_version.value(), known.next_timestamp);
+  return true;
+}
+
+/// In the very event in which a leadership begins to rely on them: the next read would hide a mistake.
+void CheckLearnedReads(const Inspection& at) {
+  std::erase_if(at.process.learning,
+                [&at](RegionId region) { return CheckEarlierReads(at, region, at.process.leaderships.at(region)); });
+  at.rules.About(at.store);
+  const Task& learner = at.layers.services.transactions_.learning_reads_;
+  if (at.layers.services.pd() == nullptr || at.process.learning.empty()) return;
+  const bool learns = learner.running() && !WaitsIn(learner, "new leaderships");
+  at.rules.Held("unlearned-leaderships", at.process.learning.size(), learns ? 1 : 0);
+}
+
+/// What the store's answers have promised about timestamps.
+void CheckTimestamps(const Inspection& at, const txn::Leaders& leaders) {
   const uint64_t largest = leaders.lock_table_.largest_read().value();
   at.rules.Monotonic("largest-read", largest, at.process.largest_read);
-  AscendingLookup leaderships(at.process.leaderships);
-  for (const auto& [region, led] : leaders.led_) {
-    ProcessHistory::Leadership& known = leaderships.FindOrAdd(region);
-    const bool is_new = known.led.owner_before(led) || led.owner_before(known.led);
-    if (is_new) known = {.led = led, .next_timestamp = at.cluster.next_timestamp_before};
-    if (!led->knows_reads) continue;
-    at.rules.About(at.store, region);
-    at.rules.ClaimedAtLeast("largest-read", largest, known.next_timestamp);
-    at.rules.ClaimedAtLeast("newest-version", led->newest_version.value(), known.next_timestamp);
+  if (at.ledger != nullptr) at.rules.ClaimedAtLeast("noted-read", largest, at.ledger->NewestReadOf(at.store).value());
+  if (!at.cluster.logged.is_complete) return;
+  const auto is_visible = [&](const char* item, Timestamp commit) {
+    at.rules.ClaimedAtMost(item, commit.value(), IssuedBelow(at, commit.value()));
+  };
+  if (leaders.newest_timestamp_ != Timestamp()) is_visible("visible-commit", leaders.newest_timestamp_.Next());
+  if (at.ledger != nullptr) is_visible("acknowledged-commit", at.ledger->newest_commit());
+}
+
+/// Judges the parts of `marks` that have risen since they were `judged`.
+void CheckMarks(const Inspection& at, const char* item, const KeyRangeMap<Timestamp>& marks,
+                KeyRangeMap<Timestamp>& judged) {
+  if (marks.ranges_ == judged.ranges_) return;
+  for (auto range = marks.ranges_.begin(); range != marks.ranges_.end(); ++range) {
+    const auto& [begin, mark] = *range;
+    const ByteView end = std::next(range) == marks.ranges_.end() ? ByteView() : ByteView(std::next(range)->first);
+    if (mark <= judged.Least(begin, end)) continue;
+    ORRERY_PROBE(at.world.probes(), "faults.promise.resolved_mark");
+    at.rules.ClaimedAtMost(item, mark.value(), at.ledger->OnResolved(begin, end, mark).value());
   }
+  judged = marks;
 }
 
 /// A region that is reported as resolved up to a timestamp refuses locks from before it.
@@ -44,6 +82,16 @@ size_t CountTransactionalWork(const Inspection& at) {
   return at.layers.services.transactions().requests_.count() + (redis ? redis->commits_.count() + redis->reads_ : 0);
 }
 
+void NoteLeadership(const Inspection& at, RegionId region) {
+  const auto& all = at.layers.data.transactional().led_;
+  const auto led = all.find(region);
+  if (led == all.end()) return;
+  ProcessHistory::Leadership& known = at.process.leaderships[region];
+  if (!known.led.owner_before(led->second) && !led->second.owner_before(known.led)) return;
+  known = {.led = led->second, .next_timestamp = at.cluster.next_timestamp_before};
+  if (std::ranges::count(at.process.learning, region) == 0) at.process.learning.push_back(region);
+}
+
 void CheckTransactions(const Inspection& at) {
   const txn::Leaders& leaders = at.layers.data.transactional();
   const TxnService& service = at.layers.services.transactions();
@@ -58,8 +106,29 @@ void CheckTransactions(const Inspection& at) {
   size_t queued = 0;
   for (const auto& [key, queue] : leaders.lock_waits_.keys_) queued += queue.size();
   at.rules.Derived("lock-waiter-count", leaders.lock_waits_.size(), queued);
-  CheckLargestRead(at, leaders);
-  if (collector) CheckResolved(at, leaders, *collector);
+  CheckTimestamps(at, leaders);
+  CheckLearnedReads(at);
+}
+
+void CheckLeaderships(const Inspection& at) {
+  std::erase_if(at.process.leaderships, [](const auto& entry) { return entry.second.led.expired(); });
+  for (const auto& [region, known] : at.process.leaderships) CheckEarlierReads(at, region, known);
+}
+
+/// A store resolves its regions, the placement driver collects the stores' marks, and their minimum allows removal.
+void CheckResolvedMarks(const Inspection& at) {
+  const Transactions& transactions = at.layers.services.transactions_;
+  if (!transactions.garbage_) return;
+  CheckResolved(at, at.layers.data.transactional(), *transactions.garbage_);
+  if (at.ledger == nullptr) return;
+  at.rules.About(at.store);
+  CheckMarks(at, "store-resolved", transactions.garbage_->resolved_, at.process.store_resolved);
+  if (!transactions.driver_) return;
+  CheckMarks(at, "pd-resolved", transactions.driver_->resolved_, at.process.driver_resolved);
+  const Timestamp removable = transactions.driver_->removable_;
+  if (std::exchange(at.process.removable, removable) >= removable) return;
+  const Bytes first = RowKey(KeyMode::kTransactional, Keyspace(), "");
+  at.rules.ClaimedAtMost("pd-removable", removable.value(), at.ledger->OnResolved(first, "", removable).value());
 }
 
 }  // namespace orrery::faults
