@@ -91,7 +91,10 @@ void CheckLeader(const Inspection& at, const Peer& leader) {
 }  // namespace
 
 void CheckLeaders(const Inspection& at) {
-  for (const auto& [id, peer] : at.layers.data.store().peers()) {
+  const Store& store = at.layers.data.store();
+  // As for Raft's invariants: a test that starts stores by itself may let a copy answer in a follower's place.
+  if (store.parts().observer == nullptr) return;
+  for (const auto& [id, peer] : store.peers()) {
     if (peer->stopped() || !peer->is_leader()) continue;
     // One that sleeps is judged for its lease, which it must have given up.
     if (!peer->asleep() || peer->reads_.lease_until_ != Instant::Min()) CheckLeader(at, *peer);

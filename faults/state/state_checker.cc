@@ -59,7 +59,8 @@ class StateChecker::State {
         // A lease may count on what this store has promised before, and ends soon.
         for (auto& [other, its] : processes_) its.has_news_of_followers = true;
       }
-      Check({store, *layers, rules_, cluster_, process.history, world_, ledger_, layers_of}, process,
+      PromiseLedger* const ledger = layers->data.store().parts().observer == nullptr ? nullptr : ledger_;
+      Check({store, *layers, rules_, cluster_, process.history, world_, ledger, layers_of}, process,
             at_everything || has_started);
     }
   }
