@@ -4,13 +4,14 @@
 
 #include "client/pd_client.h"
 #include "client/txn/lock_resolver.h"
+#include "runtime/base/tunable_duration.h"
 #include "runtime/base/utc_text.h"
 #include "runtime/clock.h"
 
 namespace orrery {
 namespace {
 
-constexpr Duration kGlanceInterval = seconds(1);
+constexpr TunableDuration kGlanceInterval("timeout.client.history_check", seconds(1), milliseconds(5));
 
 }  // namespace
 
@@ -54,7 +55,7 @@ Status HistoryWitness::Glance(Clock& clock, Deadline deadline) {
   const Instant now = clock.Now();
   if (now < next_glance_) return Status::Ok();
   ORRERY_RETURN_IF_ERROR(Confirm(deadline));
-  next_glance_ = now + kGlanceInterval;
+  next_glance_ = now + kGlanceInterval.Get();
   return Status::Ok();
 }
 

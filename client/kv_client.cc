@@ -1,6 +1,7 @@
 #include "client/kv_client.h"
 
 #include "runtime/base/probe.h"
+#include "runtime/base/tunable_duration.h"
 #include "runtime/clock.h"
 #include "runtime/rpc/rpc_client.h"
 #include "runtime/runtime.h"
@@ -9,7 +10,7 @@ namespace orrery {
 namespace {
 
 /// A session is given up long before regions forget it: at ten minutes.
-constexpr Duration kSessionAge = minutes(5);
+constexpr TunableDuration kSessionAge("timeout.client.session", minutes(5), milliseconds(100));
 
 }  // namespace
 
@@ -41,7 +42,7 @@ Result<std::vector<KnownRegion>> KvClient::Regions(Bytes begin, Bytes end, Deadl
 /// it begins at the time that a store has just told.
 Result<std::shared_ptr<Session>> KvClient::AwaitRoom(const Bytes& row_key, Deadline deadline) {
   const auto outdated = [this] {
-    return session_ == nullptr || runtime_.clock.Now() - session_->began() > kSessionAge;
+    return session_ == nullptr || runtime_.clock.Now() - session_->began() > kSessionAge.Get();
   };
   Backoff backoff = sender_.NewBackoff();
   while (true) {

@@ -7,6 +7,7 @@
 #include "client/backoff.h"
 #include "client/options.h"
 #include "runtime/address_book.h"
+#include "runtime/base/tunable_duration.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/network.h"
@@ -32,8 +33,9 @@ Result<Bytes> PdClient::Ask(RpcMethod method, const Bytes& request, Deadline dea
   size_t timeouts = 0;
   while (true) {
     const StoreId target = router_.Target();
-    const Deadline attempt =
-        Deadline::After(runtime_.clock.Now(), ClientOptions().AttemptTimeout(timeouts, request.size()));
+    const TunableDuration patience("timeout.client.pd_attempt",
+                                   ClientOptions().AttemptTimeout(timeouts, request.size()), milliseconds(10));
+    const Deadline attempt = Deadline::After(runtime_.clock.Now(), patience.Get());
     RpcReply reply = rpc_.CallForReply(Endpoint{NodeIdOf(target)}, method, request, deadline.Earlier(attempt));
     if (attempt.PassedAt(runtime_.clock.Now())) ++timeouts;
     const StatusCode code = reply.status.code();

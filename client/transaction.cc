@@ -6,6 +6,7 @@
 #include "client/pd_client.h"
 #include "runtime/base/check_range.h"
 #include "runtime/base/probe.h"
+#include "runtime/base/tunable_duration.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/domain.h"
 #include "runtime/fiber/long_work.h"
@@ -16,7 +17,7 @@ namespace orrery {
 namespace {
 
 constexpr size_t kBehindMax = 1000;
-constexpr Duration kBehindPatience = seconds(20);
+constexpr TunableDuration kBehindPatience("timeout.client.background_rollback", seconds(20), milliseconds(1));
 
 /// The buffer's writes of a key range, over what the snapshot has there. Only the first range.limit pairs in the order
 /// of the scan are valid afterwards.
@@ -71,7 +72,7 @@ Transaction::~Transaction() {
   if (keys.empty()) return;
   const bool begun = parts_.behind.TrySpawn(
       {"roll back", start().value()}, [&parts = parts_, start = start(), keys = std::move(keys)]() mutable {
-        const Deadline patience = Deadline::After(parts.runtime.clock.Now(), kBehindPatience);
+        const Deadline patience = Deadline::After(parts.runtime.clock.Now(), kBehindPatience.Get());
         RollBack(parts.regions, start, std::move(keys), patience).IgnoreError();  // Locks that are left expire.
       });
   if (!begun) ORRERY_PROBE(parts_.runtime.probes, "client.txn.rollback_left_to_others");
@@ -237,7 +238,7 @@ CommitPlan Transaction::Plan() const {
                   .primary = primary_,
                   .async_commit = options_.async_commit,
                   .one_phase = options_.one_phase,
-                  .lock_life = options_.lock_life,
+                  .lock_life = TunableDuration("timeout.client.lock_life", options_.lock_life, milliseconds(20)).Get(),
                   .began = began_,
                   .frees_space = frees_space_,
                   .reserves = reserves_,

@@ -4,13 +4,17 @@
 
 #include "api/pd_states.h"
 #include "runtime/base/assert.h"
+#include "runtime/base/tunable_duration.h"
 
 namespace orrery {
 namespace {
 
+constexpr TunableDuration kStepTimeout("timeout.pd.operator_step", Operators::kStepTime, milliseconds(50));
+constexpr TunableDuration kAddTimeout("timeout.pd.add_learner", Operators::kAddTime, milliseconds(50));
+
 Duration TimeFor(const Step& step, const RegionReport& report) {
-  if (step.kind != Step::Kind::kAddLearner) return Operators::kStepTime;
-  return Operators::kAddTime + seconds(report.size_bytes >> 20);
+  if (step.kind != Step::Kind::kAddLearner) return kStepTimeout.Get();
+  return kAddTimeout.Get() + seconds(report.size_bytes >> 20);
 }
 
 /// A region with fewer than two keys has no halves, and no report says so. The split then waits for keys, and must not

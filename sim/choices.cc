@@ -66,6 +66,8 @@ bool Choices::BuggifyActive(std::string_view site) const {
   const auto pinned = options_.buggify_sites.find(site);
   if (pinned != options_.buggify_sites.end()) return pinned->second;
   if (calm(ChoiceStream::kBuggify)) return false;
+  // A run's plan names those that it wants, so that a capsule that names none has none.
+  if (site.starts_with("timeout.") || site.starts_with("error.")) return false;
   return Falls(Word(ChoiceStream::kBuggify, Hash64(site), 0), options_.buggify_active);
 }
 

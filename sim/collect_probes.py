@@ -4,7 +4,7 @@
 usage: collect_probes.py SOURCE_ROOT OUT.cc
 
 A name is the string literal in ORRERY_PROBE(x, "name"), ORRERY_PROBE_IF(x, "name"), .Hit("name") and
-.Buggify("site", p). That of a TunableSize is both a probe and a site.
+.Buggify("site", p). That of a TunableSize, a TunableDuration or an ErrorSite is both a probe and a site.
 Tests are not read: what only a test hits is no path of the program.
 """
 import os
@@ -14,7 +14,7 @@ import sys
 FOLDERS = ["api", "client", "embedded", "faults", "pd", "raft", "runtime", "server", "sim", "storage", "txn", "workloads"]
 PROBE = re.compile(r'ORRERY_PROBE(?:_IF)?\(\s*[^,"]+?,\s*"([^"]+)"|\bHit\(\s*"([^"]+)"')
 BUGGIFY = re.compile(r'[Bb]uggify(?:Active)?\(\s*"([^"]+)"')
-SIZE = re.compile(r'\bTunableSize\s+\w+\(\s*"([^"]+)"')
+DECLARED = re.compile(r'\b(?:TunableSize|TunableDuration|ErrorSite)(?:\s+\w+)?[({]\s*"([^"]+)"')
 
 
 def sources(root):
@@ -45,8 +45,8 @@ def main():
             text = without_comments(file.read())
         probes.update(first or second for first, second in PROBE.findall(text))
         sites.update(BUGGIFY.findall(text))
-        probes.update(SIZE.findall(text))
-        sites.update(SIZE.findall(text))
+        probes.update(DECLARED.findall(text))
+        sites.update(DECLARED.findall(text))
     out = ['#include "sim/sim_probes.h"\n', "namespace orrery::sim {\n"]
     emit(out, "AllProbeNames", probes)
     emit(out, "AllBuggifySites", sites)

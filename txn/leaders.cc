@@ -3,6 +3,7 @@
 #include "raft/region/await_confirmation.h"
 #include "runtime/base/assert.h"
 #include "runtime/base/probe.h"
+#include "runtime/base/tunable_duration.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/future.h"
 #include "runtime/fiber/scheduler.h"
@@ -16,7 +17,7 @@ namespace {
 constexpr size_t kLatchedKeysMax = 1'000'000;
 /// What one entry of a log may hold.
 constexpr size_t kCommandBytesMax = size_t{10} << 20;
-constexpr Duration kTimestampPatience = seconds(2);
+constexpr TunableDuration kTimestampPatience("timeout.txn.timestamp", seconds(2), milliseconds(1));
 constexpr Duration kTimestampPause = milliseconds(200);
 
 ByteView RowKeyOf(const RowChange& row) {
@@ -232,7 +233,9 @@ void Leaders::CoverUntimedReads(const Turn& turn, Deadline deadline) {
   ORRERY_PROBE(runtime_.probes, "txn.leaders.untimed_reads_covered");
   const ScopedStage stage("timestamp");
   // Without one, MayChooseCommits stays false.
-  TakeTimestamp(deadline.Earlier(Deadline::After(runtime_.clock.Now(), kTimestampPatience))).status().IgnoreError();
+  TakeTimestamp(deadline.Earlier(Deadline::After(runtime_.clock.Now(), kTimestampPatience.Get())))
+      .status()
+      .IgnoreError();
 }
 
 void Leaders::LearnReads() {
@@ -241,7 +244,7 @@ void Leaders::LearnReads() {
     // Only those that began before the timestamp was asked for: it is above what earlier leaders have answered.
     std::vector<std::shared_ptr<Led>> learning;
     learning.swap(new_);
-    const Result<Timestamp> now = TakeTimestamp(Deadline::After(runtime_.clock.Now(), kTimestampPatience));
+    const Result<Timestamp> now = TakeTimestamp(Deadline::After(runtime_.clock.Now(), kTimestampPatience.Get()));
     if (!now.ok()) {
       ORRERY_PROBE(runtime_.probes, "txn.leaders.no_timestamp");
       for (std::shared_ptr<Led>& led : learning) {

@@ -7,6 +7,7 @@
 #include "client/access_client.h"
 #include "client/kv_client.h"
 #include "client/upgrade_client.h"
+#include "runtime/base/tunable_duration.h"
 #include "runtime/clock.h"
 #include "runtime/network.h"
 #include "runtime/rpc/rpc_client.h"
@@ -16,7 +17,7 @@ namespace {
 
 constexpr size_t kResolvingMax = 64;
 constexpr size_t kRegionsAskedAtOnce = 256;
-constexpr Duration kGuessPatience = seconds(3);
+constexpr TunableDuration kGuessPatience("timeout.backup.region_borders", seconds(3), milliseconds(1));
 constexpr Duration kAccessSyncPatience = seconds(5);
 
 KeySpan RangeOf(KeyMode mode, std::optional<Keyspace> keyspace) {
@@ -167,7 +168,8 @@ Result<Fences> Cluster::AskFences(const Route& route, const Fence* change) {
 std::vector<Bytes> Cluster::GuessBorders() {
   std::vector<Bytes> borders;
   if (pd_ == nullptr) return borders;
-  const Result<PdOverview> known = pd_->Overview(Soon().Earlier(Deadline::After(runtime_.clock.Now(), kGuessPatience)));
+  const Result<PdOverview> known =
+      pd_->Overview(Soon().Earlier(Deadline::After(runtime_.clock.Now(), kGuessPatience.Get())));
   if (!known.ok()) return borders;
   for (const RegionOverview& each : known->regions) borders.push_back(each.region.begin);
   return borders;

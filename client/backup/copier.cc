@@ -5,11 +5,14 @@
 #include "client/backup/layers.h"
 #include "client/backup/verify.h"
 #include "runtime/base/probe.h"
+#include "runtime/base/tunable_duration.h"
 #include "runtime/base/tunable_size.h"
 #include "runtime/clock.h"
 
 namespace orrery::backup {
 namespace {
+
+constexpr TunableDuration kProgressInterval("timeout.backup.progress", Copier::kSaveEvery, milliseconds(5));
 
 /// A restore reads all layers of a segment. Beyond these bounds the segment is stored whole again.
 constexpr TunableSize kLayersMax("size.backup.layers", 16);
@@ -124,7 +127,7 @@ Copier::Copier(Runtime& runtime, Repository& repository, const JobOptions& optio
       draft_(std::move(draft)),
       resumed_(draft_.saved_ms != 0),
       expected_bytes_(SizesOf(parent).bytes),
-      next_save_(runtime.clock.Now() + kSaveEvery) {
+      next_save_(runtime.clock.Now() + kProgressInterval.Get()) {
   bases_ = Overlay(draft_.outdated, std::move(parent.segments));
   pace_.emplace(runtime_, options_, "backing up", expected_bytes_);
   pace_->Skipped(SizesOf(draft_).bytes);
@@ -234,7 +237,7 @@ Status Copier::Save() {
   Status saved = OffLoop(runtime_, [&] { return repository_.SaveUnfinished(progress); });
   is_saving_ = false;
   const Instant now = runtime_.clock.Now();
-  next_save_ = now + std::max(kSaveEvery, kWorkPerSave * (now - began));
+  next_save_ = now + std::max(kProgressInterval.Get(), kWorkPerSave * (now - began));
   return saved;
 }
 

@@ -6,6 +6,7 @@
 #include "client/feed/version_hold.h"
 #include "client/history_witness.h"
 #include "runtime/base/probe.h"
+#include "runtime/base/tunable_duration.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/domain.h"
 #include "runtime/fiber/scheduler.h"
@@ -16,7 +17,7 @@ namespace {
 /// States that one call tries before it gives up.
 constexpr int kStatesMax = 5;
 constexpr int kRenewalsPerHold = 4;
-constexpr Duration kHoldChangePatience = seconds(2);
+constexpr TunableDuration kHoldChangePatience("timeout.backup.hold_change", seconds(2), milliseconds(1));
 
 class ClusterBackup final : public RowSource {
  public:
@@ -89,7 +90,7 @@ class ClusterBackup final : public RowSource {
       ORRERY_ASSIGN_OR_RETURN(cut, TakeRawCut(cluster_, draft_.scope, borders_, options_.hold));
     }
     // The cut may have outlasted the hold. A read notices if that has cost any versions.
-    HoldVersions(cut.at, options_.hold, Deadline::After(runtime_.clock.Now(), kHoldChangePatience)).IgnoreError();
+    HoldVersions(cut.at, options_.hold, Deadline::After(runtime_.clock.Now(), kHoldChangePatience.Get())).IgnoreError();
     ORRERY_ASSIGN_OR_RETURN(const KeyspaceLives keyspaces, cluster_.KeyspaceLivesSince(Timestamp(UINT64_MAX)));
     ORRERY_ASSIGN_OR_RETURN(Bytes access, options_.with_access ? cluster_.ExportAccess() : Bytes());
     std::map<Bytes, Bytes> etcd_keys;
@@ -182,7 +183,8 @@ class ClusterBackup final : public RowSource {
 
   void Release() {
     ReleasePins();
-    HoldVersions(Timestamp(), Duration(), Deadline::After(runtime_.clock.Now(), kHoldChangePatience)).IgnoreError();
+    HoldVersions(Timestamp(), Duration(), Deadline::After(runtime_.clock.Now(), kHoldChangePatience.Get()))
+        .IgnoreError();
   }
 
   Status HoldVersions(Timestamp from, Duration hold, Deadline deadline) {
@@ -196,7 +198,8 @@ class ClusterBackup final : public RowSource {
         // Never a new hold, which would vouch for a cluster that was rebuilt meanwhile.
         const Timestamp at = draft_.at;
         if (IsStateHeld().value_or(false) && has_state_ && draft_.at == at) {
-          HoldVersions(at, options_.hold, Deadline::After(runtime_.clock.Now(), kHoldChangePatience)).IgnoreError();
+          HoldVersions(at, options_.hold, Deadline::After(runtime_.clock.Now(), kHoldChangePatience.Get()))
+              .IgnoreError();
         }
       }
       runtime_.scheduler.SleepFor(options_.hold / kRenewalsPerHold);

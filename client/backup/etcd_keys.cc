@@ -3,6 +3,7 @@
 #include "api/methods.h"
 #include "api/proto/etcdcallpb.pb.h"
 #include "client/pd_client.h"
+#include "runtime/base/tunable_duration.h"
 #include "runtime/clock.h"
 
 namespace orrery::backup {
@@ -11,7 +12,7 @@ namespace {
 constexpr int kEtcdPutsPerRequest = 128;
 constexpr size_t kEtcdBytesPerRequest = size_t{256} << 10;
 /// After so long, a write is sent anew: its term may have ended.
-constexpr Duration kEtcdWritePatience = seconds(3);
+constexpr TunableDuration kEtcdWritePatience("timeout.backup.etcd_write", seconds(3), milliseconds(2));
 
 Result<etcdcallpb::Reply> AskEtcd(Cluster& cluster, const etcdcallpb::Call& call, Deadline deadline) {
   ORRERY_ASSIGN_OR_RETURN(const Bytes answer,
@@ -32,7 +33,8 @@ Status WriteEtcd(Cluster& cluster, etcdcallpb::Call& call) {
     ORRERY_ASSIGN_OR_RETURN(const etcdcallpb::Reply leader, AskEtcd(cluster, etcdcallpb::Call(), deadline));
     call.set_term(leader.term());
     call.set_number(call.number() + 1);
-    Status status = AskEtcd(cluster, call, deadline.Earlier(Deadline::After(clock.Now(), kEtcdWritePatience))).status();
+    Status status =
+        AskEtcd(cluster, call, deadline.Earlier(Deadline::After(clock.Now(), kEtcdWritePatience.Get()))).status();
     const bool is_open = status.code() == StatusCode::kTimeout || status.code() == StatusCode::kUnknownOutcome;
     if (!is_open || deadline.PassedAt(clock.Now())) return status;
   }

@@ -9,6 +9,7 @@
 #include "client/backup/restorable.h"
 #include "client/feed/version_hold.h"
 #include "runtime/base/probe.h"
+#include "runtime/base/tunable_duration.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/domain.h"
 #include "runtime/fiber/scheduler.h"
@@ -16,7 +17,7 @@
 namespace orrery::backup {
 namespace {
 
-constexpr Duration kHoldRaisedEvery = minutes(1);
+constexpr TunableDuration kHoldRaisedEvery("timeout.backup.hold_raising", minutes(1), milliseconds(20));
 constexpr int kRaisesPerHoldMin = 4;
 constexpr int kPollsPerInterval = 10;
 
@@ -35,7 +36,7 @@ class Follower {
 
  private:
   VersionHold Hold() const { return {.pd = *cluster_.pd(), .name = open_.hold}; }
-  Duration RaiseEvery() const { return std::min(kHoldRaisedEvery, options_.hold / kRaisesPerHoldMin); }
+  Duration RaiseEvery() const { return std::min(kHoldRaisedEvery.Get(), options_.hold / kRaisesPerHoldMin); }
   void Notice(const std::string& text) const {
     if (options_.base.notice) options_.base.notice(text);
   }

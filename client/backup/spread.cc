@@ -5,6 +5,7 @@
 
 #include "client/pd_client.h"
 #include "runtime/base/probe.h"
+#include "runtime/base/tunable_duration.h"
 #include "runtime/base/tunable_size.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/scheduler.h"
@@ -15,7 +16,7 @@ namespace {
 
 constexpr TunableSize kKeysPerSplitMax("size.backup.keys_per_split", 32);
 constexpr Duration kSpreadPoll = milliseconds(20);
-constexpr Duration kSpreadPatience = seconds(3);
+constexpr TunableDuration kSpreadPatience("timeout.backup.spread", seconds(3), milliseconds(20));
 constexpr Duration kSpreadPatiencePerKey = milliseconds(50);
 /// Each round moves one replica of a region, or its leadership.
 constexpr int kScatterRounds = 3;
@@ -56,7 +57,7 @@ bool SpreadRegions(Runtime& runtime, PdClient& pd, const std::vector<Bytes>& row
   if (row_keys.empty()) return true;
   bool has_borders = false;
   const Deadline deadline = Deadline::After(
-      runtime.clock.Now(), kSpreadPatience + kSpreadPatiencePerKey * static_cast<int64_t>(row_keys.size()));
+      runtime.clock.Now(), kSpreadPatience.Get() + kSpreadPatiencePerKey * static_cast<int64_t>(row_keys.size()));
   for (int rounds = 0; !deadline.PassedAt(runtime.clock.Now()); runtime.scheduler.SleepFor(kSpreadPoll)) {
     const Result<PdOverview> overview = pd.Overview(deadline);
     if (!overview.ok()) break;

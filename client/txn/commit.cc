@@ -3,7 +3,9 @@
 #include <algorithm>
 
 #include "client/pd_client.h"
+#include "runtime/base/error_site.h"
 #include "runtime/base/probe.h"
+#include "runtime/base/tunable_duration.h"
 #include "runtime/base/tunable_size.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/long_work.h"
@@ -12,13 +14,15 @@
 namespace orrery {
 namespace {
 
+constexpr ErrorSite kCommitBehindErrors("error.client.background_commit", {StatusCode::kBusy});
+
 /// Async commit has every key named at the primary.
 constexpr size_t kAsyncKeysMax = 256;
 constexpr size_t kAsyncKeyBytesMax = 4096;
 /// More of one region goes in several requests.
 constexpr TunableSize kChunkKeysMax("size.client.commit_keys", RegionCaller::kRequestKeysMax);
 constexpr TunableSize kChunkBytesMax("size.client.commit_bytes", RegionCaller::kRequestBytesMax);
-constexpr Duration kBehindPatience = seconds(20);
+constexpr TunableDuration kBehindPatience("timeout.client.background_commit", seconds(20), milliseconds(1));
 
 Status CommitKeys(RegionCaller& regions, const CommitPlan& plan, Timestamp commit, std::vector<Bytes> keys,
                   Deadline deadline) {
@@ -41,11 +45,12 @@ void CommitBehind(TransactionParts& parts, std::shared_ptr<const CommitPlan> pla
                   std::vector<Bytes> keys) {
   if (keys.empty()) return;
   const uint64_t start = plan->start.value();
-  const bool begun = parts.behind.TrySpawn(
-      {"commit", start}, [&parts, plan = std::move(plan), commit, keys = std::move(keys)]() mutable {
-        const Deadline patience = Deadline::After(parts.runtime.clock.Now(), kBehindPatience);
-        CommitKeys(parts.regions, *plan, commit, std::move(keys), patience).IgnoreError();
-      });
+  const bool begun = kCommitBehindErrors.Draw().ok() &&
+                     parts.behind.TrySpawn(
+                         {"commit", start}, [&parts, plan = std::move(plan), commit, keys = std::move(keys)]() mutable {
+                           const Deadline patience = Deadline::After(parts.runtime.clock.Now(), kBehindPatience.Get());
+                           CommitKeys(parts.regions, *plan, commit, std::move(keys), patience).IgnoreError();
+                         });
   if (!begun) ORRERY_PROBE(parts.runtime.probes, "client.txn.commit_left_to_others");
 }
 
@@ -58,7 +63,7 @@ void ResolveBehind(TransactionParts& parts, const CommitPlan& plan, std::vector<
   lock.set_primary_lock(plan.primary);
   const bool begun =
       parts.behind.TrySpawn({"settle", plan.start.value()}, [&parts, lock, keys = std::move(keys)]() mutable {
-        const Deadline patience = Deadline::After(parts.runtime.clock.Now(), kBehindPatience);
+        const Deadline patience = Deadline::After(parts.runtime.clock.Now(), kBehindPatience.Get());
         if (!parts.resolver.ForceResolve(lock, std::move(keys), patience).ok()) return;  // Locks that are left expire.
         ORRERY_PROBE(parts.runtime.probes, "client.txn.unknown_outcome_settled");
       });
@@ -349,7 +354,7 @@ Status Commit::GiveUp(const Status& why, Deadline deadline) {
   if (asked_ || !plan_->locked.empty()) {
     const bool begun = parts_.behind.TrySpawn(
         {"roll back", plan_->start.value()}, [&parts = parts_, start = plan_->start, keys = LockedKeys()]() mutable {
-          const Deadline patience = Deadline::After(parts.runtime.clock.Now(), kBehindPatience);
+          const Deadline patience = Deadline::After(parts.runtime.clock.Now(), kBehindPatience.Get());
           RollBack(parts.regions, start, std::move(keys), patience).IgnoreError();  // Locks that are left expire.
         });
     if (!begun) ORRERY_PROBE(parts_.runtime.probes, "client.txn.rollback_left_to_others");

@@ -6,7 +6,9 @@
 #include "api/txn_key.h"
 #include "client/pd_client.h"
 #include "client/txn/failure.h"
+#include "runtime/base/error_site.h"
 #include "runtime/base/probe.h"
+#include "runtime/base/tunable_duration.h"
 #include "runtime/base/tunable_size.h"
 #include "runtime/clock.h"
 #include "runtime/runtime.h"
@@ -14,10 +16,11 @@
 namespace orrery {
 namespace {
 
+constexpr ErrorSite kResolveBehindErrors("error.client.background_resolve", {StatusCode::kBusy});
 constexpr TunableSize kFatesMax("size.client.remembered_outcomes", 2048);
 /// A transaction of so many locks in one region is resolved there as a whole.
 constexpr uint64_t kManyLocks = 16;
-constexpr Duration kBehindPatience = seconds(20);
+constexpr TunableDuration kBehindPatience("timeout.client.background_resolve", seconds(20), milliseconds(1));
 /// As the current time, it makes a store treat every lock as expired.
 constexpr Timestamp kAfterEveryTtl(UINT64_MAX);
 constexpr int kPrimaryHopsMax = 8;
@@ -244,18 +247,19 @@ Status LockResolver::Remove(const kvrpcpb::LockInfo& lock, const Fate& fate, Dea
 }
 
 void LockResolver::RemoveBehind(const kvrpcpb::LockInfo& lock, const Fate& fate) {
-  const bool begun = behind_.TrySpawn({"resolve", lock.lock_version()}, [this, lock, fate] {
-    const Deadline patience = Deadline::After(regions_.runtime().clock.Now(), kBehindPatience);
-    // Whoever meets the lock next tries again.
-    if (!IsResolvedByRegion(lock)) return Remove(lock, fate, patience).IgnoreError();
-    const Result<RegionCaller::Route> route =
-        regions_.Locate({.row_key = RowKey(KeyMode::kTransactional, keyspace_, lock.key())}, patience);
-    if (!route.ok()) return;
-    const std::pair sweep(lock.lock_version(), (*route)->region.id);
-    if (!sweeps_.insert(sweep).second) return;
-    Remove(lock, fate, patience).IgnoreError();
-    sweeps_.erase(sweep);
-  });
+  const bool begun =
+      kResolveBehindErrors.Draw().ok() && behind_.TrySpawn({"resolve", lock.lock_version()}, [this, lock, fate] {
+        const Deadline patience = Deadline::After(regions_.runtime().clock.Now(), kBehindPatience.Get());
+        // Whoever meets the lock next tries again.
+        if (!IsResolvedByRegion(lock)) return Remove(lock, fate, patience).IgnoreError();
+        const Result<RegionCaller::Route> route =
+            regions_.Locate({.row_key = RowKey(KeyMode::kTransactional, keyspace_, lock.key())}, patience);
+        if (!route.ok()) return;
+        const std::pair sweep(lock.lock_version(), (*route)->region.id);
+        if (!sweeps_.insert(sweep).second) return;
+        Remove(lock, fate, patience).IgnoreError();
+        sweeps_.erase(sweep);
+      });
   if (!begun) ORRERY_PROBE(regions_.runtime().probes, "client.txn.lock_left_to_others");
 }
 

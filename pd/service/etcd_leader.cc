@@ -15,6 +15,7 @@
 #include "pd/timeline.h"
 #include "raft/region/await_confirmation.h"
 #include "runtime/base/probe.h"
+#include "runtime/base/tunable_duration.h"
 #include "runtime/base/tunable_size.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/domain.h"
@@ -33,7 +34,7 @@ constexpr TunableSize kEtcdBatchRequests("size.pd.etcd.batch_requests", 256);
 constexpr size_t kEtcdBatchBytes = size_t{256} << 10;
 /// Or once it has looked at so many keys.
 constexpr size_t kEtcdBatchKeys = 20'000;
-constexpr Duration kEtcdConfirmTimeout = seconds(2);
+constexpr TunableDuration kEtcdConfirmTimeout("timeout.pd.etcd_confirmation", seconds(2), milliseconds(1));
 constexpr Duration kEtcdRetryPause = milliseconds(20);
 
 Status NotLeadingEtcd() {
@@ -178,7 +179,7 @@ Status EtcdLeader::Execute(const etcdcallpb::Call& call, EtcdDraft& draft, EtcdL
 Status EtcdLeader::Commit(const EtcdDraft& draft) {
   if (!leads()) return NotLeadingEtcd();
   if (!draft.has_changes()) {
-    return AwaitConfirmation(*leadership_, Deadline::After(runtime_.clock.Now(), kEtcdConfirmTimeout));
+    return AwaitConfirmation(*leadership_, Deadline::After(runtime_.clock.Now(), kEtcdConfirmTimeout.Get()));
   }
   ORRERY_PROBE(runtime_.probes, "pd.etcd.proposed");
   Promise<ApplyOutcome> promise;

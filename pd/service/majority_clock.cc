@@ -8,6 +8,7 @@
 #include "api/region.h"
 #include "client/inspect.h"
 #include "runtime/base/probe.h"
+#include "runtime/base/tunable_duration.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/mutex.h"
 #include "runtime/log.h"
@@ -18,7 +19,7 @@
 namespace orrery {
 namespace {
 
-constexpr Duration kClockPollTimeout = seconds(1);
+constexpr TunableDuration kClockPollTimeout("timeout.pd.clock_poll", seconds(1), milliseconds(20));
 
 /// Shared with the calls, which may outlast the fiber that made them.
 struct ClockPoll {
@@ -67,7 +68,7 @@ std::optional<ClockReading> MajorityReading(Instant at, std::vector<uint64_t> wa
 std::optional<ClockReading> MajorityClock::Read(const std::set<StoreId>& voters, bool waits_for_all) {
   Clock& clock = runtime_.clock;
   const ClockPoll::Answer own{.at = clock.Now(), .wall_ms = WallMs(clock)};
-  const Deadline deadline = Deadline::After(own.at, kClockPollTimeout);
+  const Deadline deadline = Deadline::After(own.at, kClockPollTimeout.Get());
   const auto poll = std::make_shared<ClockPoll>();
   for (const StoreId store : voters) {
     if (store == self_) {

@@ -5,6 +5,7 @@
 
 #include "raft/region/await_confirmation.h"
 #include "runtime/base/probe.h"
+#include "runtime/base/tunable_duration.h"
 #include "runtime/base/tunable_size.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/domain.h"
@@ -17,7 +18,7 @@
 namespace orrery {
 namespace {
 
-constexpr Duration kRound = seconds(1);
+constexpr TunableDuration kRound("timeout.pd.round", seconds(1), milliseconds(50));
 /// A store that was not heard for longer founds nothing, and another life of it may register.
 constexpr Duration kAliveFor = seconds(5);
 constexpr Duration kAskAgain = milliseconds(20);
@@ -26,7 +27,7 @@ constexpr uint64_t kHastePart = 8;
 /// and waits for it by this part, which lengthens every TTL meanwhile.
 constexpr uint64_t kDelayPart = 25;
 constexpr uint64_t kRebaseMs = 1000;
-constexpr Duration kConfirmTimeout = seconds(2);
+constexpr TunableDuration kConfirmTimeout("timeout.pd.confirmation", seconds(2), milliseconds(2));
 
 void NoteFinished(Runtime& runtime, const Operator& what) {
   if (!what.moves_load) return;
@@ -137,7 +138,7 @@ void PdLeader::Run() {
     RaiseLimits();
     FoundFirstRegions();
     if (facts_.plans) coordinator_->Tick(runtime_.clock.Now());
-    runtime_.scheduler.SleepFor(kRound);
+    runtime_.scheduler.SleepFor(kRound.Get());
   }
 }
 
@@ -172,7 +173,7 @@ Status PdLeader::Propose(const PdCommand& command) {
 
 Status PdLeader::ConfirmLeadership() const {
   if (!leads()) return NotLeading();
-  const Deadline deadline = Deadline::After(runtime_.clock.Now(), kConfirmTimeout);
+  const Deadline deadline = Deadline::After(runtime_.clock.Now(), kConfirmTimeout.Get());
   return AwaitConfirmation(*leadership_, deadline).ok() ? Status::Ok() : NotLeading();
 }
 

@@ -6,6 +6,7 @@
 #include "pd/settings.h"
 #include "pd/version_decisions.h"
 #include "runtime/base/probe.h"
+#include "runtime/base/tunable_duration.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/log.h"
@@ -14,7 +15,7 @@
 namespace orrery {
 namespace {
 
-constexpr Duration kClockPollInterval = seconds(10);
+constexpr TunableDuration kClockPollInterval("timeout.pd.clock_interval", seconds(10), milliseconds(200));
 constexpr Duration kClockPollRetry = milliseconds(200);
 /// Fewer clocks cannot outvote one of them.
 constexpr size_t kClockVotersMin = 3;
@@ -126,7 +127,7 @@ Result<uint64_t> PdLeader::AdvanceTime(uint64_t ms, Deadline deadline) {
 /// The time that passed while nobody led is made up in one step, as soon as a majority confirms it. Never returns.
 void PdLeader::FollowMajorityClock() {
   bool caught_up = false;
-  for (Duration retry = kClockPollRetry;; retry = std::min(2 * retry, kClockPollInterval)) {
+  for (Duration retry = kClockPollRetry;; retry = std::min(2 * retry, kClockPollInterval.Get())) {
     const std::set<StoreId> voters = VotingStores(leadership_->region());
     const std::optional<ClockReading> reading = read_clocks_(ClockVoters(voters, state_of_()), caught_up);
     if (reading) calendar_ = reading;
@@ -140,7 +141,7 @@ void PdLeader::FollowMajorityClock() {
       knows_time_ = true;
       RaiseLimits();
     }
-    runtime_.scheduler.SleepFor(caught_up ? kClockPollInterval : retry);
+    runtime_.scheduler.SleepFor(caught_up ? kClockPollInterval.Get() : retry);
   }
 }
 

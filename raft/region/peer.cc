@@ -2,6 +2,7 @@
 
 #include "raft/region/observer.h"
 #include "runtime/base/assert.h"
+#include "runtime/base/error_site.h"
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
 #include "runtime/runtime.h"
@@ -9,6 +10,13 @@
 // A peer's beginning, and what its leadership offers to others.
 
 namespace orrery {
+namespace {
+
+constexpr ErrorSite kReadErrors("error.region.read", {StatusCode::kBusy, StatusCode::kNotLeader, StatusCode::kTimeout});
+constexpr ErrorSite kConfirmErrors("error.region.confirm",
+                                   {StatusCode::kBusy, StatusCode::kNotLeader, StatusCode::kTimeout});
+
+}  // namespace
 
 Peer::Peer(const StoreContext& context, PeerHost& host, GroupLog& log)
     : context_(context),
@@ -139,6 +147,7 @@ std::optional<RegionSnapshot> Peer::TryRead() {
 }
 
 void Peer::Read(Deadline deadline, SnapshotDone done) {
+  if (Status failed = kReadErrors.Draw(region_id().value()); !failed.ok()) return done(std::move(failed));
   if (frozen()) return done(Frozen());
   if (std::optional<RegionSnapshot> snapshot = TryRead()) return done(*std::move(snapshot));
   ReadBarrier(deadline, [this, done = std::move(done)](Status status) mutable {
@@ -149,6 +158,7 @@ void Peer::Read(Deadline deadline, SnapshotDone done) {
 }
 
 void Peer::Confirm(Deadline deadline, ReadDone done) {
+  if (Status failed = kConfirmErrors.Draw(region_id().value()); !failed.ok()) return done(std::move(failed));
   const bool may_use_lease = !stopped_ && !proposals_.splitting() && reads_.MayUseLease(*raft_, applied_term_);
   if (may_use_lease && reads_.LeaseHolds(*raft_, applied_)) {
     Wake(WakeCause::kRequest);

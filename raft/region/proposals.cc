@@ -2,10 +2,13 @@
 
 #include "raft/region/entry.h"
 #include "runtime/base/assert.h"
+#include "runtime/base/error_site.h"
 #include "runtime/base/probe.h"
 
 namespace orrery {
 namespace {
+
+constexpr ErrorSite kProposeErrors("error.region.propose", {StatusCode::kBusy, StatusCode::kNotLeader});
 
 /// More than an entry's header and a command's length take together.
 constexpr size_t kFramingBytesMax = 32;
@@ -70,6 +73,7 @@ Status Proposals::Propose(raft::Raft& raft, uint64_t version, size_t first, size
     ORRERY_PROBE(probes_, "region.propose.old_version");
     return Status(StatusCode::kEpochNotMatch, "the region was split before the command was proposed");
   }
+  ORRERY_RETURN_IF_ERROR(kProposeErrors.Draw(static_cast<uint64_t>(head.kind)));
   Result<LogIndex> index = Status(StatusCode::kBusy, "");
   if (head.kind == raft::EntryKind::kCommand) {
     std::vector<Bytes> commands;

@@ -4,6 +4,7 @@
 
 #include "raft/region/options.h"
 #include "runtime/base/probe.h"
+#include "runtime/base/tunable_duration.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/log.h"
@@ -19,7 +20,7 @@ constexpr int kResendsPerPatience = 8;
 constexpr Duration kRateBurst = milliseconds(50);
 /// A store refuses snapshots while it is busy with others or another replica holds the keys, which takes seconds, and
 /// every attempt pins the state and sends a window of chunks.
-constexpr Duration kFirstBackoff = milliseconds(200);
+constexpr TunableDuration kFirstBackoff("timeout.region.snapshot_backoff", milliseconds(200), milliseconds(10));
 constexpr Duration kBackoffMax = seconds(3);
 /// A peer that was not tried for so long has left, or follows another leader.
 constexpr Duration kBackoffKept = seconds(30);
@@ -90,7 +91,7 @@ void SnapshotSender::NoteEnd(const Stream& stream) {
   if (stream.complete || (!stream.refused && stream.outcome.read.ok())) return;
   Backoff& backoff = backoffs_[target];
   backoff.until = now + backoff.next_pause;
-  backoff.next_pause = std::clamp(backoff.next_pause * 2, kFirstBackoff, kBackoffMax);
+  backoff.next_pause = std::clamp(backoff.next_pause * 2, kFirstBackoff.Get(), kBackoffMax);
 }
 
 /// Reads and sends chunks until the window is full. False if the state cannot be read.

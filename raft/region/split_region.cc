@@ -2,6 +2,7 @@
 #include "raft/region/peer_id.h"
 #include "raft/region/split.h"
 #include "runtime/base/probe.h"
+#include "runtime/base/tunable_duration.h"
 #include "runtime/log.h"
 #include "runtime/runtime.h"
 
@@ -86,7 +87,11 @@ bool Peer::SplitSettled() const {
 }
 
 bool Peer::SplitIsStuck() const {
-  return !SplitSettled() && unsettled_ticks_ >= kStuckAfterElectionTimeouts * context_.raft.election_ticks;
+  if (SplitSettled()) return false;
+  const Duration tick = context_.options.tick;
+  const TunableDuration patience("timeout.region.split_stuck",
+                                 tick * kStuckAfterElectionTimeouts * context_.raft.election_ticks, milliseconds(10));
+  return tick * unsettled_ticks_ >= patience.Get();
 }
 
 /// A member that needs a snapshot will never get the split from this log. Once it has the snapshot, a child's candidate

@@ -4,6 +4,7 @@
 
 #include "raft/region/store.h"
 #include "runtime/base/probe.h"
+#include "runtime/base/tunable_duration.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/domain.h"
 #include "runtime/fiber/long_work.h"
@@ -14,10 +15,10 @@
 namespace orrery {
 namespace {
 
-constexpr Duration kCleanupRound = seconds(2);
+constexpr TunableDuration kCleanupRound("timeout.cleanup.round", seconds(2), milliseconds(100));
 constexpr Duration kPromptCleanupRound = milliseconds(250);
-constexpr Duration kOutlineInterval = seconds(10);
-constexpr Duration kAfterCleanupError = seconds(5);
+constexpr TunableDuration kOutlineInterval("timeout.cleanup.outline", seconds(10), milliseconds(100));
+constexpr TunableDuration kAfterCleanupError("timeout.cleanup.after_error", seconds(5), milliseconds(50));
 /// Single failures are normal while leaders change.
 constexpr uint32_t kCleanupFailuresPerWarning = 12;
 /// If less than this part of a portion was due, a pause follows that is so many times as long as reading it took.
@@ -46,18 +47,18 @@ void Cleaner::Run() {
   for (Instant next_outline = Instant::Min(), next_regular = Instant::Min();;) {
     task_.due().SetPrompt(task_.is_awaited());
     const Instant began = runtime_.clock.Now();
-    const Instant next_round = began + (task_.due().is_prompt() ? kPromptCleanupRound : kCleanupRound);
+    const Instant next_round = began + (task_.due().is_prompt() ? kPromptCleanupRound : kCleanupRound.Get());
     if (const uint64_t now_ms = task_.NowMs(); now_ms != 0) {
       task_.due().Advance(now_ms);
       const bool is_regular = began >= next_regular;
-      if (is_regular) next_regular = began + kCleanupRound;
+      if (is_regular) next_regular = began + kCleanupRound.Get();
       if (is_regular || !task_.due().ready().spans().empty()) BeginPasses();
       // Legal: it only reads.
       if (is_regular && runtime_.probes.Buggify("server.cleanup.audit", 0.5)) Audit();
     }
     while (ContinuePasses() && runtime_.clock.Now() < next_round) runtime_.scheduler.Yield();
     if (runtime_.clock.Now() >= next_outline) {
-      next_outline = runtime_.clock.Now() + kOutlineInterval;
+      next_outline = runtime_.clock.Now() + kOutlineInterval.Get();
       FinishKeysOfOtherStores();
       task_.due().ShrinkOutline();
       if (DueRanges* const notes = task_.remembered()) notes->ShrinkOutline();
@@ -110,7 +111,7 @@ bool Cleaner::ContinuePasses() {
     const Result<bool> goes_on = may_work ? Clean(region, pass) : Result<bool>(true);
     has_worked |= may_work;
     if (!goes_on.ok()) {
-      pass.not_before = runtime_.clock.Now() + kAfterCleanupError;
+      pass.not_before = runtime_.clock.Now() + kAfterCleanupError.Get();
       const LogLevel level = ++pass.failures % kCleanupFailuresPerWarning == 0 ? LogLevel::kWarn : LogLevel::kDebug;
       ORRERY_LOG(runtime_.log, level, "cleanup", "cannot clean up region {} ({}): {}", region.value(), name(),
                  goes_on.status().ToString());
@@ -183,7 +184,7 @@ Result<bool> Cleaner::Clean(RegionId region, Pass& pass) {
   ORRERY_PROBE(runtime_.probes, "server.cleanup.portion");
   due.Finish(visited);
   pass.from = visited.end;
-  if (is_poor) runtime_.scheduler.SleepFor(std::min(reading * kPausePerReading, kCleanupRound));
+  if (is_poor) runtime_.scheduler.SleepFor(std::min(reading * kPausePerReading, kCleanupRound.Get()));
   return visited.end < rest->end;
 }
 

@@ -7,6 +7,7 @@
 #include "client/txn/region_caller.h"
 #include "raft/kv/known_time.h"
 #include "runtime/base/probe.h"
+#include "runtime/base/tunable_duration.h"
 #include "runtime/clock.h"
 #include "runtime/runtime.h"
 #include "server/redis/data/redis_transaction.h"
@@ -18,7 +19,7 @@
 namespace orrery {
 namespace {
 
-constexpr Duration kRedisCleanupPatience = seconds(5);
+constexpr TunableDuration kRedisCleanupPatience("timeout.cleanup.redis_rows", seconds(5), milliseconds(2));
 constexpr Duration kTimeEstimateMargin = milliseconds(100);
 constexpr Duration kTimeEstimateMax = seconds(10);
 /// How often the members at the beginning of a region are compared with their record in another one.
@@ -89,7 +90,7 @@ bool DeadRedisRows::is_awaited() const {
 }
 
 Deadline DeadRedisRows::Soon() const {
-  return Deadline::After(runtime_.clock.Now(), kRedisCleanupPatience);
+  return Deadline::After(runtime_.clock.Now(), kRedisCleanupPatience.Get());
 }
 
 void DeadRedisRows::OnPuts(std::span<const WriteBatch::Change> puts) {

@@ -9,6 +9,7 @@
 #include "raft/region/store.h"
 #include "runtime/base/parse_digits.h"
 #include "runtime/base/probe.h"
+#include "runtime/base/tunable_duration.h"
 #include "runtime/clock.h"
 #include "runtime/disk.h"
 #include "runtime/fiber/domain.h"
@@ -30,7 +31,7 @@ namespace {
 /// Enough for the elections that the store's exit has caused. If the cluster needs the store, it waits meanwhile.
 constexpr Duration kDispensableWithin = seconds(4);
 constexpr Duration kSurveyPause = milliseconds(250);
-constexpr Duration kRepairInterval = seconds(2);
+constexpr TunableDuration kRepairInterval("timeout.server.repair_interval", seconds(2), milliseconds(100));
 /// Empty. Keeps StoreReport::refilling across restarts.
 constexpr char kRefillingFile[] = "REFILLING";
 
@@ -105,7 +106,7 @@ void DamageRepair::Run() {
       if (is_marked || (listed.ok() && listed->size() < quarantines_.size())) SetRefilling(true);
       if (listed.ok()) quarantines_ = *listed;
     }
-    runtime.scheduler.SleepFor(kRepairInterval);
+    runtime.scheduler.SleepFor(kRepairInterval.Get());
     if (const std::optional<std::string>& damage = parts_.directory.damage(); damage && MayRestart()) {
       ORRERY_PROBE(runtime.probes, "server.damage.restarts");
       is_restarting_ = true;

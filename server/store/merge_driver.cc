@@ -4,6 +4,7 @@
 
 #include "client/pd_client.h"
 #include "raft/region/store.h"
+#include "runtime/base/tunable_duration.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/domain.h"
 #include "runtime/fiber/scheduler.h"
@@ -17,9 +18,9 @@ namespace orrery {
 namespace {
 
 /// Also the longest that a source stays frozen for a member that does not answer.
-constexpr Duration kMergeTimeout = milliseconds(1500);
+constexpr TunableDuration kMergeTimeout("timeout.server.merge", milliseconds(1500), milliseconds(3));
 constexpr Duration kMergeRetry = milliseconds(20);
-constexpr Duration kMergeLookInterval = milliseconds(200);
+constexpr TunableDuration kMergeLookInterval("timeout.server.merge_interval", milliseconds(200), milliseconds(10));
 constexpr size_t kMergesPerStore = 64;
 
 bool IsReadyToMerge(const Result<clusterpb::MergeResponse>& answer) {
@@ -32,7 +33,7 @@ MergeDriver::MergeDriver(Runtime& runtime, Store& store, RpcClient& rpc, PdClien
     : runtime_(runtime), store_(store), rpc_(rpc), pd_(pd), drives_(runtime.domain, "merges", kMergesPerStore) {
   loop_ = runtime_.domain.Spawn("merge driver", [this] {
     while (true) {
-      runtime_.scheduler.SleepFor(kMergeLookInterval);
+      runtime_.scheduler.SleepFor(kMergeLookInterval.Get());
       for (const RegionId region : store_.merging()) {
         const MergeRole role = StateOf(region).role;
         if (role == MergeRole::kExpecting || role == MergeRole::kAbandoning) Spawn(region, std::nullopt);
@@ -42,7 +43,7 @@ MergeDriver::MergeDriver(Runtime& runtime, Store& store, RpcClient& rpc, PdClien
 }
 
 Deadline MergeDriver::Soon() const {
-  return Deadline::After(runtime_.clock.Now(), kMergeTimeout);
+  return Deadline::After(runtime_.clock.Now(), kMergeTimeout.Get());
 }
 
 MergeState MergeDriver::StateOf(RegionId target) {
@@ -101,7 +102,7 @@ void MergeDriver::Drive(RegionId target) {
     } else if (Thaw(state.attempt)) {
       stepped = AwaitMergeStep(store_, target, MergeStep::kRelease, state.attempt, Soon());
     }
-    if (!stepped.ok()) runtime_.scheduler.SleepFor(kMergeLookInterval);
+    if (!stepped.ok()) runtime_.scheduler.SleepFor(kMergeLookInterval.Get());
   }
 }
 

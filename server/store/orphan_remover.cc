@@ -6,6 +6,7 @@
 #include "client/pd_client.h"
 #include "raft/region/store.h"
 #include "runtime/base/probe.h"
+#include "runtime/base/tunable_duration.h"
 #include "runtime/base/tunable_size.h"
 #include "runtime/clock.h"
 #include "runtime/runtime.h"
@@ -15,9 +16,9 @@ namespace {
 
 /// How long a replica goes without a leader or a vote before the placement driver is asked about it, and how many are
 /// asked about at a time.
-constexpr Duration kOrphanAfter = seconds(5);
+constexpr TunableDuration kOrphanAfter("timeout.server.orphan_suspected", seconds(5), milliseconds(10));
 constexpr TunableSize kOrphanQuestionsMax("size.server.orphan_queries", 16);
-constexpr Duration kOrphanQuestionsTimeout = seconds(1);
+constexpr TunableDuration kOrphanQuestionsTimeout("timeout.server.orphan_query", seconds(1), milliseconds(2));
 
 /// Whether `known`, which some replica has applied, shows that `peer` has left. Ids of peers are never used again.
 bool ShowsRemoval(const Region& known, const Peer& peer) {
@@ -56,14 +57,14 @@ std::vector<RegionId> OrphanRemover::TakeDue() {
     const auto known = suspects_.find(region);
     const bool asks = known != suspects_.end() && known->second <= now && !kOrphanQuestionsMax.ReachedBy(due.size());
     if (asks) due.push_back(region);
-    suspects[region] = asks || known == suspects_.end() ? now + kOrphanAfter : known->second;
+    suspects[region] = asks || known == suspects_.end() ? now + kOrphanAfter.Get() : known->second;
   }
   suspects_ = std::move(suspects);
   return due;
 }
 
 void OrphanRemover::Run() {
-  const Deadline deadline = Deadline::After(runtime_.clock.Now(), kOrphanQuestionsTimeout);
+  const Deadline deadline = Deadline::After(runtime_.clock.Now(), kOrphanQuestionsTimeout.Get());
   for (const RegionId region : TakeDue()) {
     Peer* peer = store_.Find(region);
     if (peer == nullptr) continue;

@@ -8,6 +8,7 @@
 #include "raft/region/region_keys.h"
 #include "runtime/address_book.h"
 #include "runtime/base/probe.h"
+#include "runtime/base/tunable_duration.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/domain.h"
 #include "runtime/fiber/scheduler.h"
@@ -33,9 +34,9 @@ constexpr Duration kBusyBeat = milliseconds(200);
 constexpr Duration kFirstBeat = milliseconds(10);
 /// One a beat.
 constexpr uint32_t kRefusalsBeforeExit = 15;
-constexpr Duration kPatience = seconds(5);
+constexpr TunableDuration kPatience("timeout.server.report", seconds(5), milliseconds(20));
 /// A region of which nothing changes is reported this often.
-constexpr Duration kIdleReport = seconds(10);
+constexpr TunableDuration kIdleReport("timeout.server.idle_report", seconds(10), milliseconds(100));
 constexpr size_t kJobsMax = 4;
 constexpr size_t kReportedLoadsMax = 64;
 /// A member that lacks more entries is not ready to vote.
@@ -84,7 +85,9 @@ void StoreAgent::Run() {
     ReportStore();
     ReportRegions();
     orphans_.Run();
-    parts_.runtime.scheduler.SleepFor(std::min(beat_, busy_ ? kBusyBeat : kBeat));
+    parts_.runtime.scheduler.SleepFor(
+        TunableDuration("timeout.server.heartbeat", std::min(beat_, busy_ ? kBusyBeat : kBeat), milliseconds(30))
+            .Get());
     beat_ = std::min(kBeat, beat_ * 3 / 2);
   }
 }
@@ -97,7 +100,8 @@ bool StoreAgent::Register() {
                           .doors = parts_.config.doors,
                           .labels = parts_.config.placement.labels};
   const uint32_t replicas = ShareOf(parts_.store).replicas;
-  const Status registered = reporter_.Register(self, replicas, Deadline::After(parts_.runtime.clock.Now(), kPatience));
+  const Status registered =
+      reporter_.Register(self, replicas, Deadline::After(parts_.runtime.clock.Now(), kPatience.Get()));
   const bool is_news = registered.ToString() != registration_.ToString();
   registration_ = registered;
   if (registered.ok()) {
@@ -121,7 +125,7 @@ bool StoreAgent::Register() {
 /// Waiting helps only while the address's owner is being drained or is about to register at another one. Suspends.
 void StoreAgent::ExitIfAddressIsTaken() {
   if (++refusals_ < kRefusalsBeforeExit) return;
-  const Result<PdOverview> overview = parts_.pd.Overview(Deadline::After(parts_.runtime.clock.Now(), kPatience));
+  const Result<PdOverview> overview = parts_.pd.Overview(Deadline::After(parts_.runtime.clock.Now(), kPatience.Get()));
   if (!overview.ok()) return;
   for (const StoreOverview& other : overview->stores) {
     if (other.store == parts_.config.store || other.address != parts_.config.address) continue;
@@ -150,7 +154,8 @@ void StoreAgent::ReportStore() {
     load.version = last->second.epoch.version;
     report.loads.push_back(std::move(load));
   }
-  const Result<StoreOrders> orders = reporter_.Report(report, Deadline::After(parts_.runtime.clock.Now(), kPatience));
+  const Result<StoreOrders> orders =
+      reporter_.Report(report, Deadline::After(parts_.runtime.clock.Now(), kPatience.Get()));
   if (!orders.ok()) return;  // The next beat says it again.
   parts_.time.Note(MakeTimestamp(orders->clock_ms, 0), parts_.runtime.clock.Now());
   pd_term_ = orders->term;
@@ -215,7 +220,7 @@ void StoreAgent::ReclaimDriver(const StoreOrders& orders) {
 /// True once no earlier life of this store is a member. Each request goes on where the last one stopped. Suspends.
 Result<bool> StoreAgent::AskForDriver() {
   const StoreLife& self = parts_.store.parts().self;
-  const Deadline deadline = Deadline::After(parts_.runtime.clock.Now(), kPatience);
+  const Deadline deadline = Deadline::After(parts_.runtime.clock.Now(), kPatience.Get());
   ORRERY_ASSIGN_OR_RETURN(const Bytes answer,
                           parts_.pd.Ask(KvMethod::kMembers, Encode(ChecksumRequest{.region = kPdRegion}), deadline));
   ORRERY_ASSIGN_OR_RETURN(const MembersResponse now, Decode<MembersResponse>(answer));
@@ -250,7 +255,7 @@ bool StoreAgent::IsDue(const Peer& peer) {
                     .applied = peer.applied(),
                     .asleep = peer.asleep(),
                     .heard_by = pd_term_,
-                    .next = now + kIdleReport,
+                    .next = now + kIdleReport.Get(),
                     .reclaims = parts_.store.parts().engine.Reclaims()};
   return true;
 }
@@ -259,7 +264,7 @@ bool StoreAgent::IsDue(const Peer& peer) {
 bool StoreAgent::HasShrunk(const Peer& peer, LastReport& last) const {
   const uint64_t reclaims = parts_.store.parts().engine.Reclaims();
   if (std::exchange(last.reclaims, reclaims) == reclaims) return false;
-  last.next = parts_.runtime.clock.Now() + kIdleReport;
+  last.next = parts_.runtime.clock.Now() + kIdleReport.Get();
   return ReportOf(peer).size_bytes < last.size_bytes - last.size_bytes / 16;
 }
 
@@ -291,7 +296,7 @@ void StoreAgent::ReportRegions() {
     reported_[region].size_bytes = report.size_bytes;
     SplitIfLarge(report);
     const Result<std::optional<Instruction>> instruction =
-        parts_.pd.Report(report, Deadline::After(parts_.runtime.clock.Now(), kPatience));
+        parts_.pd.Report(report, Deadline::After(parts_.runtime.clock.Now(), kPatience.Get()));
     if (!instruction.ok()) {
       reported_.erase(region);
       continue;
@@ -378,7 +383,7 @@ void StoreAgent::Split(RegionId region, std::vector<Bytes> keys, uint64_t estima
     const Result<uint64_t> first = keys.empty()
                                        ? Result<uint64_t>(0)
                                        : parts_.pd.GetIds(static_cast<uint32_t>(keys.size()),
-                                                          Deadline::After(parts_.runtime.clock.Now(), kPatience));
+                                                          Deadline::After(parts_.runtime.clock.Now(), kPatience.Get()));
     Peer* peer = parts_.store.Find(region);
     if (!keys.empty() && first.ok() && peer != nullptr) {
       std::vector<SplitPart> parts;

@@ -7,6 +7,7 @@
 #include "client/pd_client.h"
 #include "client/transaction.h"
 #include "runtime/base/probe.h"
+#include "runtime/base/tunable_duration.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/domain.h"
 #include "runtime/runtime.h"
@@ -14,10 +15,10 @@
 namespace orrery {
 namespace {
 
-constexpr Duration kResolvedAgeMin = seconds(1);
+constexpr TunableDuration kResolvedAgeMin("timeout.server.tikv.resolved_interval", seconds(1), milliseconds(10));
 /// Measurements take at most about a tenth of the time, however many regions there are.
 constexpr int kResolvedPauseFactor = 9;
-constexpr Duration kResolvedWait = seconds(1);
+constexpr TunableDuration kResolvedWait("timeout.server.tikv.resolved_wait", seconds(1), milliseconds(1));
 constexpr Duration kResolvedPatience = seconds(60);
 
 }  // namespace
@@ -31,14 +32,14 @@ Timestamp ResolvedTimestamp::Get() {
       const Instant now = runtime_.clock.Now();
       is_measuring_ = false;
       measured_.NotifyAll();
-      next_measurement_ = now + kResolvedAgeMin;
+      next_measurement_ = now + kResolvedAgeMin.Get();
       if (!measured.ok()) return;
       ORRERY_PROBE(runtime_.probes, "server.tikv.resolved_timestamp_measured");
       resolved_ = std::max(resolved_, *measured);
       next_measurement_ = std::max(next_measurement_, now + (now - began) * kResolvedPauseFactor);
     });
   }
-  std::ignore = measured_.AwaitUntil(Deadline::After(began, kResolvedWait), [this] { return !is_measuring_; });
+  std::ignore = measured_.AwaitUntil(Deadline::After(began, kResolvedWait.Get()), [this] { return !is_measuring_; });
   return resolved_;
 }
 

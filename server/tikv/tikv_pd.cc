@@ -7,6 +7,7 @@
 #include "pd/pd_machine.h"
 #include "raft/region/store.h"
 #include "runtime/base/probe.h"
+#include "runtime/base/tunable_duration.h"
 #include "runtime/clock.h"
 #include "runtime/runtime.h"
 #include "server/tikv/tikv_pd_add.h"
@@ -16,7 +17,7 @@ namespace {
 
 constexpr size_t kRequestsMax = 4096;
 /// For timestamps, which clients ask for again and again.
-constexpr Duration kPatience = seconds(3);
+constexpr TunableDuration kPatience("timeout.server.tikv.timestamps", seconds(3), milliseconds(5));
 
 void TellTime(Timestamp timestamp, pdpb::Timestamp& out) {
   out.set_physical(static_cast<int64_t>(PhysicalMs(timestamp)));
@@ -150,7 +151,7 @@ Status TikvPd::GetClusterInfo(const pdpb::GetClusterInfoRequest&, pdpb::GetClust
 }
 
 Status TikvPd::GetMinTs(const pdpb::GetMinTSRequest&, pdpb::GetMinTSResponse& response) {
-  const Deadline deadline = Deadline::After(parts_.runtime.clock.Now(), kPatience);
+  const Deadline deadline = Deadline::After(parts_.runtime.clock.Now(), kPatience.Get());
   ORRERY_ASSIGN_OR_RETURN(const Timestamp last, parts_.leader.Timestamps(1, deadline));
   TellTime(last, *response.mutable_timestamp());
   return Status::Ok();
@@ -158,7 +159,7 @@ Status TikvPd::GetMinTs(const pdpb::GetMinTSRequest&, pdpb::GetMinTSResponse& re
 
 Status TikvPd::Tso(const pdpb::TsoRequest& request, pdpb::TsoResponse& response) {
   Result<Timestamp> last =
-      parts_.leader.Timestamps(request.count(), Deadline::After(parts_.runtime.clock.Now(), kPatience));
+      parts_.leader.Timestamps(request.count(), Deadline::After(parts_.runtime.clock.Now(), kPatience.Get()));
   if (last.code() == StatusCode::kNotLeader) last = ForwardTso(request.count());
   ORRERY_RETURN_IF_ERROR(last.status());
   response.set_count(request.count());
@@ -169,10 +170,11 @@ Status TikvPd::Tso(const pdpb::TsoRequest& request, pdpb::TsoResponse& response)
 /// Asks the leader anew for each request: a cached timestamp could be older than one that another client already has.
 /// The target is always this cluster's leader, whatever host the client names in `pd-forwarded-host`.
 Result<Timestamp> TikvPd::ForwardTso(uint32_t count) {
-  constexpr Duration kForwardTimeout = seconds(2);  // Clients give up after three.
+  constexpr TunableDuration kForwardTimeout("timeout.server.tikv.forwarded_timestamps", seconds(2),
+                                            milliseconds(5));  // Clients give up after three.
   const Result<uint64_t> last =
       parts_.client.Call<uint64_t>(PdMethod::kTimestamps, EncodePd(TakeRequest{.count = count}),
-                                   Deadline::After(parts_.runtime.clock.Now(), kForwardTimeout));
+                                   Deadline::After(parts_.runtime.clock.Now(), kForwardTimeout.Get()));
   if (last.code() == StatusCode::kInvalidArgument) return last.status();
   // "Not leader" is what makes clients try the other members.
   if (!last.ok()) return Status(StatusCode::kNotLeader, last.status().ToString());

@@ -5,6 +5,7 @@
 
 #include "api/limits.h"
 #include "runtime/base/probe.h"
+#include "runtime/base/tunable_duration.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/stage_times.h"
 #include "runtime/runtime.h"
@@ -54,7 +55,7 @@ class ClusterStorage final : public RedisStorage {
 
  private:
   static constexpr uint32_t kShortHeadBytes = 18;
-  static constexpr Duration kLocateTimeout = milliseconds(250);
+  static constexpr TunableDuration kLocateTimeout{"timeout.redis.locate", milliseconds(250), milliseconds(1)};
 
   Runtime& runtime_;
   RpcClient& rpc_;
@@ -77,13 +78,13 @@ RedisHome ClusterStorage::HomeOf(std::span<const Bytes> places) {
     return {.region = id_if_all(replica->region), .leader = replica->leader, .is_here = replica->leads};
   }
   const Result<RegionCaller::Route> route =
-      client_.regions().Locate({.row_key = first}, Deadline::After(runtime_.clock.Now(), kLocateTimeout));
+      client_.regions().Locate({.row_key = first}, Deadline::After(runtime_.clock.Now(), kLocateTimeout.Get()));
   if (!route.ok()) return {};
   return {.region = id_if_all((*route)->region), .leader = (*route)->router.Target(), .guessed_row = first};
 }
 
 StoreId ClusterStorage::FindLeader(const RedisHome& home) {
-  const Deadline deadline = Deadline::After(runtime_.clock.Now(), kLocateTimeout);
+  const Deadline deadline = Deadline::After(runtime_.clock.Now(), kLocateTimeout.Get());
   StoreId leader;
   const auto ask = [&](const RegionCaller::Route& route) -> Status {
     kvrpcpb::ReadIndexRequest request;  // The least that only a leader answers.

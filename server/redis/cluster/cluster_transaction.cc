@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "runtime/base/probe.h"
+#include "runtime/base/tunable_duration.h"
 #include "runtime/base/tunable_size.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/overlap.h"
@@ -25,8 +26,8 @@ constexpr size_t kRewrittenRecordBytes = 96;
 constexpr TunableSize kLocalRowsMax("size.redis.local_rows", 4 * RegionCaller::kRequestKeysMax);
 constexpr size_t kLocalBytesMax = 2 * RegionCaller::kRequestBytesMax;
 /// Bounds a deadlock with a transaction that does not give way.
-constexpr Duration kReserveTimeout = seconds(2);
-constexpr Duration kUnlockTimeout = seconds(1);
+constexpr TunableDuration kReserveTimeout("timeout.redis.reserve", seconds(2), milliseconds(5));
+constexpr TunableDuration kUnlockTimeout("timeout.redis.unlock", seconds(1), milliseconds(20));
 
 Status TakesRequest() {
   return {StatusCode::kNotLeader, {}};
@@ -60,7 +61,7 @@ Status RedisClusterTransaction::Reserve(const std::vector<Bytes>& places, Deadli
   ORRERY_PROBE(runtime_.probes, "redis.keys_reserved");
   reserves_ = true;
   const Status status =
-      transaction_->Reserve(places, deadline.Earlier(Deadline::After(runtime_.clock.Now(), kReserveTimeout)));
+      transaction_->Reserve(places, deadline.Earlier(Deadline::After(runtime_.clock.Now(), kReserveTimeout.Get())));
   return status.ok() ? status : Status(StatusCode::kConflict, std::string(status.message()));
 }
 
@@ -275,7 +276,8 @@ Status RedisClusterTransaction::Commit(const std::vector<Bytes>& read, Timestamp
 void RedisClusterTransaction::Release() {
   ClearInSlices(fetched_);
   // It sends nothing unless keys were reserved. Locks that are left expire.
-  if (transaction_->open()) transaction_->Rollback(Deadline::After(runtime_.clock.Now(), kUnlockTimeout)).IgnoreError();
+  if (transaction_->open())
+    transaction_->Rollback(Deadline::After(runtime_.clock.Now(), kUnlockTimeout.Get())).IgnoreError();
 }
 
 }  // namespace orrery

@@ -2,6 +2,7 @@
 
 #include "api/methods.h"
 #include "runtime/base/probe.h"
+#include "runtime/base/tunable_duration.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/stage_times.h"
 #include "runtime/process.h"
@@ -14,7 +15,7 @@ using ServedVerdict = RedisForwardReply::Verdict;
 
 constexpr size_t kForwardedMax = 2048;
 /// Other writers of the same keys wait meanwhile.
-constexpr Duration kPermissionTimeout = seconds(1);
+constexpr TunableDuration kPermissionTimeout("timeout.redis.permission", seconds(1), milliseconds(1));
 constexpr Duration kNearPermission = milliseconds(5);
 
 }  // namespace
@@ -59,10 +60,10 @@ void RedisForwardServer::Run::AskPermission(RedisCommitId commit, Bytes result) 
 bool RedisForwardServer::Run::AwaitPermission() {
   const ScopedStage stage("permission");
   const auto is_permitted = [this] { return state_.verdict == ServedVerdict::kRunning; };
-  const Deadline deadline = Deadline::After(asked_at_, IsWanted() ? kPermissionTimeout : Duration());
+  const Duration timeout = kPermissionTimeout.Get();
+  const Deadline deadline = Deadline::After(asked_at_, IsWanted() ? timeout : Duration());
   // After a pause of this process the sender may have given up, and published later messages.
-  if (permitted_.AwaitUntil(deadline, is_permitted) && runtime_.clock.Now() - asked_at_ <= kPermissionTimeout)
-    return true;
+  if (permitted_.AwaitUntil(deadline, is_permitted) && runtime_.clock.Now() - asked_at_ <= timeout) return true;
   ORRERY_PROBE(runtime_.probes, "redis.forward.not_permitted");
   if (IsWanted()) origin_.silent_at = runtime_.clock.Now();  // Its other work shall not wait as long, one by one.
   return false;

@@ -4,6 +4,7 @@
 
 #include "api/methods.h"
 #include "runtime/base/probe.h"
+#include "runtime/base/tunable_duration.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/fiber/stage_times.h"
@@ -13,12 +14,14 @@
 namespace orrery {
 namespace {
 
+constexpr TunableDuration kForwardAttemptTimeout("timeout.redis.forward", kRedisForwardPoll, milliseconds(5));
+
 using ForwardVerdict = RedisForwardReply::Verdict;
 
-constexpr Duration kPeerAvoided = seconds(1);
+constexpr TunableDuration kPeerAvoided("timeout.redis.store_avoided", seconds(1), milliseconds(10));
 constexpr Duration kForwardRetryPause = milliseconds(20);
 /// Enough for an election.
-constexpr Duration kLookUpTimeout = seconds(10);
+constexpr TunableDuration kLookUpTimeout("timeout.redis.outcome_lookup", seconds(10), milliseconds(50));
 
 Status NotRunThere() {
   return {StatusCode::kNotLeader, {}};
@@ -42,7 +45,7 @@ Result<Bytes> RedisForwarder::Run(StoreId store, ByteView work) {
   Bytes result;
   Instant heard_at = runtime_.clock.Now();
   for (int failures = 0;;) {
-    const Deadline deadline = Deadline::After(runtime_.clock.Now(), kRedisForwardPoll);
+    const Deadline deadline = Deadline::After(runtime_.clock.Now(), kForwardAttemptTimeout.Get());
     const RpcReply answer =
         rpc_.CallForReply(Endpoint{NodeIdOf(store)}, RedisMethod::kForward, request.Encode(), deadline);
     Result<RedisForwardReply> reply = answer.ok() ? RedisForwardReply::Decode(answer.payload) : answer.status;
@@ -59,7 +62,7 @@ Result<Bytes> RedisForwarder::Run(StoreId store, ByteView work) {
       const bool insists = has_permitted && result.empty() && now - heard_at < kRedisForwardSilenceMax;
       // One request may time out although the store is well: it is held while the work runs.
       if (++failures > 1 && !insists) {
-        avoided_until_[store] = now + kPeerAvoided;
+        avoided_until_[store] = now + kPeerAvoided.Get();
         break;
       }
       if (!deadline.PassedAt(now)) runtime_.scheduler.SleepFor(kForwardRetryPause);
@@ -85,7 +88,7 @@ Result<Bytes> RedisForwarder::Run(StoreId store, ByteView work) {
 
 Result<Bytes> RedisForwarder::LookUp(StoreId store, const RedisCommitId& commit, Bytes result) {
   if (!commit.key.empty()) {
-    const Status settled = storage_.Settle(commit, Deadline::After(runtime_.clock.Now(), kLookUpTimeout));
+    const Status settled = storage_.Settle(commit, Deadline::After(runtime_.clock.Now(), kLookUpTimeout.Get()));
     if (settled.code() == StatusCode::kConflict) {
       ORRERY_PROBE(runtime_.probes, "redis.forward.withdrawn");
       return NotRunThere();

@@ -5,6 +5,7 @@
 
 #include "api/methods.h"
 #include "runtime/base/probe.h"
+#include "runtime/base/tunable_duration.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/domain.h"
 #include "runtime/fiber/long_work.h"
@@ -17,7 +18,7 @@ namespace {
 constexpr Duration kRepeatPauseMin = milliseconds(2);
 constexpr Duration kRepeatPauseMax = milliseconds(100);
 /// A store that has refused a format may be upgraded at any time.
-constexpr Duration kRefusalLifetime = seconds(1);
+constexpr TunableDuration kRefusalLifetime("timeout.redis.refused_format", seconds(1), milliseconds(10));
 
 /// Else a refusal says nothing about its format.
 bool IsInAllReleases(const RedisRelayMessage& message) {
@@ -33,7 +34,7 @@ RpcCall CallStore(RpcClient& rpc, NodeId store, const RedisRelayMessage& message
 }  // namespace
 
 Future<uint64_t> RedisRelayLink::Send(RedisRelayMessage message, Deadline first, Deadline end, Retry retry) {
-  if (unconfirmed_.empty() && runtime_.clock.Now() - refused_at_ > kRefusalLifetime) {
+  if (unconfirmed_.empty() && runtime_.clock.Now() - refused_at_ > kRefusalLifetime.Get()) {
     format_ = RedisRelayFormat::kChained;
   }
   RpcCall call = CallFirst(message, first);

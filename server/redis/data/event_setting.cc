@@ -1,5 +1,6 @@
 #include "server/redis/data/event_setting.h"
 
+#include "runtime/base/tunable_duration.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/domain.h"
 #include "runtime/fiber/scheduler.h"
@@ -9,6 +10,8 @@
 namespace orrery {
 namespace {
 
+constexpr TunableDuration kSettingLifetime("timeout.redis.event_setting", RedisEventSetting::kTtl, milliseconds(50));
+
 /// Before the first database, where the sweeper does not look.
 constexpr std::string_view kEventSettingRow = "redis/.config/notify-keyspace-events";
 constexpr Duration kSettingReadTimeout = seconds(2);
@@ -17,7 +20,9 @@ constexpr Duration kAfterFailedSettingRead = seconds(1);
 }  // namespace
 
 void RedisEventSetting::Refresh() {
-  if (reading_.running() || (known_ && (!storage_.replicated() || runtime_.clock.Now() < as_of_ + kTtl))) return;
+  if (reading_.running() ||
+      (known_ && (!storage_.replicated() || runtime_.clock.Now() < as_of_ + kSettingLifetime.Get())))
+    return;
   reading_ = runtime_.domain.Spawn("redis: event setting", [this] {
     while (!Read().ok()) {
       runtime_.scheduler.SleepFor(kAfterFailedSettingRead);

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "api/protocol/resp/redis_connection.h"
+#include "runtime/base/tunable_duration.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/domain.h"
 #include "runtime/fiber/scheduler.h"
@@ -17,12 +18,12 @@
 namespace orrery {
 namespace {
 
-constexpr Duration kFollowerPatience = seconds(2);
+constexpr TunableDuration kFollowerPatience("timeout.redis.feed", seconds(2), milliseconds(20));
 constexpr Duration kTimeSampleInterval = milliseconds(500);
 constexpr Duration kEventReminderInterval = seconds(2);
 constexpr Duration kCacheExpiryTick = milliseconds(50);
 /// All caches are emptied whenever the feed may have withheld a commit for so long.
-constexpr Duration kCacheStalenessMax = seconds(4);
+constexpr TunableDuration kCacheStalenessMax("timeout.redis.cache_staleness", seconds(4), milliseconds(100));
 constexpr std::string_view kNotificationChannels = "__key";
 
 }  // namespace
@@ -41,7 +42,7 @@ bool RedisChangeFollower::needs_feed() const {
 
 Result<RedisChangeFollower::TimeSample> RedisChangeFollower::SampleTime() {
   const Instant asked = runtime_.clock.Now();
-  RedisTransaction transaction(service_.storage(), Deadline::After(asked, kFollowerPatience));
+  RedisTransaction transaction(service_.storage(), Deadline::After(asked, kFollowerPatience.Get()));
   const Result<Timestamp> taken = transaction.Start();
   transaction.Release();
   ORRERY_RETURN_IF_ERROR(taken.status());
@@ -130,7 +131,7 @@ void RedisChangeFollower::Run() {
 }
 
 Status RedisChangeFollower::ReadFeed() {
-  const Result<RedisChangeBatch> batch = feed_->Next(Deadline::After(runtime_.clock.Now(), kFollowerPatience));
+  const Result<RedisChangeBatch> batch = feed_->Next(Deadline::After(runtime_.clock.Now(), kFollowerPatience.Get()));
   if (batch.code() == StatusCode::kCompacted || batch.code() == StatusCode::kInvalidArgument) {
     ORRERY_LOG(runtime_.log, LogLevel::kWarn, "redis", "disconnecting the subscribers to keyspace notifications: {}",
                batch.status().ToString());
@@ -200,7 +201,7 @@ void RedisChangeFollower::Track(uint64_t client, std::span<const Bytes> places) 
     }
     if (lookups.empty()) return;
     const Instant asked = runtime_.clock.Now();
-    RedisTransaction transaction(service_.storage(), Deadline::After(asked, kFollowerPatience), shared_.memory);
+    RedisTransaction transaction(service_.storage(), Deadline::After(asked, kFollowerPatience.Get()), shared_.memory);
     const auto records = transaction.FindAll(unknown, RedisTransaction::Need::kHeads);
     const Timestamp read_at = records.ok() ? transaction.Start().value() : Timestamp();
     transaction.Release();
@@ -224,7 +225,7 @@ void RedisChangeFollower::InvalidateByTime() {
       shared_.tracking.OnTime(PhysicalMs(latest_.taken) +
                               static_cast<uint64_t>((now - latest_.asked) / milliseconds(1)));
     }
-    if (service_.storage().replicated() && now > fresh_until_ + kCacheStalenessMax) {
+    if (service_.storage().replicated() && now > fresh_until_ + kCacheStalenessMax.Get()) {
       ORRERY_PROBE(runtime_.probes, "redis.tracking.feed_lagged");
       fresh_until_ = now;
       shared_.tracking.InvalidateAll();

@@ -7,6 +7,7 @@
 #include "api/access_denied.h"
 #include "api/protocol/stall_watch.h"
 #include "runtime/base/probe.h"
+#include "runtime/base/tunable_duration.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/fiber.h"
 #include "runtime/fiber/stage_times.h"
@@ -25,9 +26,9 @@ namespace {
 
 /// Blocked clients are woken by pushes. They poll for what came without notice: through other protocols, or from a
 /// store that cannot be reached.
-constexpr Duration kFirstLooks = seconds(2);
+constexpr TunableDuration kFirstLooks("timeout.redis.first_waiter_poll", seconds(2), milliseconds(20));
 constexpr Duration kTruncatedLooks = milliseconds(100);
-constexpr Duration kOthersLook = seconds(5);
+constexpr TunableDuration kOthersLook("timeout.redis.other_waiters_poll", seconds(5), milliseconds(20));
 /// What a blocked client holds for each key: its place among the waiters, and its share of each look.
 constexpr size_t kAwaitedKeyBytes = 1024;
 bool SharesTransactions(const RedisCommand& command) {
@@ -336,7 +337,7 @@ bool RedisCommandSession::Execute(const Order& order, RespWriter& reply) {
     if (gives_up->PassedAt(now)) return true;
     reply.ReturnTo(begin);  // It is said once there is no more time, or something else.
     // Who takes nothing away (XREAD) may be served by what leaves the first one waiting.
-    const Duration pause = waiter->first() || !writes ? kFirstLooks : kOthersLook;
+    const Duration pause = waiter->first() || !writes ? kFirstLooks.Get() : kOthersLook.Get();
     const Deadline look = gives_up->Earlier(Deadline::After(now, waiter->truncated() ? kTruncatedLooks : pause));
     service_.FollowPushes();
     const auto notified = [&waiter] { return waiter->notified; };

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "runtime/base/probe.h"
+#include "runtime/base/tunable_duration.h"
 #include "runtime/base/tunable_size.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/domain.h"
@@ -16,12 +17,12 @@ namespace orrery {
 namespace {
 
 constexpr TunableSize kPortionRows("size.redis.swept_rows", 512);
-constexpr Duration kBetweenPasses = seconds(1);
+constexpr TunableDuration kBetweenPasses("timeout.redis.sweep_interval", seconds(1), milliseconds(20));
 constexpr Duration kBetweenPromptPasses = milliseconds(250);
 /// After a portion of which less than this part was dead.
 constexpr Duration kAfterPoorPortion = milliseconds(10);
 constexpr size_t kPoorPart = 8;
-constexpr Duration kAfterError = seconds(10);
+constexpr TunableDuration kAfterError("timeout.redis.sweep_after_error", seconds(10), milliseconds(50));
 
 bool HasWriter(RedisService& service, const Bytes& place) {
   const std::vector<Bytes> places = {place};
@@ -62,7 +63,7 @@ void RedisSweeper::Run() {
     if (!swept.ok()) {
       ++counts_.failures;
       ORRERY_LOG(runtime.log, LogLevel::kWarn, "redis", "the sweeper cannot remove expired keys: {}", swept.ToString());
-      runtime.scheduler.SleepFor(kAfterError);
+      runtime.scheduler.SleepFor(kAfterError.Get());
       continue;
     }
     counts_.Add(portion.removed);
@@ -72,7 +73,7 @@ void RedisSweeper::Run() {
     from = portion.visited.end;
     if (from == all.end) {
       from = all.begin;
-      runtime.scheduler.SleepFor(due_.is_prompt() ? kBetweenPromptPasses : kBetweenPasses);
+      runtime.scheduler.SleepFor(due_.is_prompt() ? kBetweenPromptPasses : kBetweenPasses.Get());
     } else if (portion.removed.rows * kPoorPart < portion.rows) {
       runtime.scheduler.SleepFor(kAfterPoorPortion);
     }

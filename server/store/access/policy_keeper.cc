@@ -5,6 +5,7 @@
 #include "api/cluster_api.h"
 #include "client/pd_client.h"
 #include "runtime/base/probe.h"
+#include "runtime/base/tunable_duration.h"
 #include "runtime/clock.h"
 #include "runtime/disk.h"
 #include "runtime/fiber/domain.h"
@@ -20,10 +21,10 @@ namespace {
 
 constexpr uint8_t kAccessFileFormat = 1;
 constexpr size_t kAccessFileBytesMax = size_t{64} << 20;
-constexpr Duration kPolicyPollInterval = seconds(1);
+constexpr TunableDuration kPolicyPollInterval("timeout.server.policy_interval", seconds(1), milliseconds(20));
 /// While there is no copy, and users have to wait for one.
 constexpr Duration kFirstPolicyPollInterval = milliseconds(100);
-constexpr Duration kPolicyFetchTimeout = seconds(5);
+constexpr TunableDuration kPolicyFetchTimeout("timeout.server.policy_fetch", seconds(5), milliseconds(50));
 
 /// Blocking. kNotFound, kCorruption, kVersionMismatch, kWrongTarget and the errors of Disk.
 Result<accesspb::Snapshot> ReadAccessFile(Disk& disk, ClusterId cluster) {
@@ -62,8 +63,8 @@ Task PolicyKeeper::Follow(PdClient& pd) {
   return runtime_.domain.Spawn("access policy", [this, &pd] {
     while (true) {
       // The next round tries again.
-      Refresh(pd, Deadline::After(runtime_.clock.Now(), kPolicyFetchTimeout)).IgnoreError();
-      runtime_.scheduler.SleepFor(users_ ? kPolicyPollInterval : kFirstPolicyPollInterval);
+      Refresh(pd, Deadline::After(runtime_.clock.Now(), kPolicyFetchTimeout.Get())).IgnoreError();
+      runtime_.scheduler.SleepFor(users_ ? kPolicyPollInterval.Get() : kFirstPolicyPollInterval);
     }
   });
 }
@@ -72,7 +73,8 @@ void PolicyKeeper::RegisterAt(RpcServer& server, PdClient& pd) {
   const auto sync = [this, &pd](const RpcContext& context, ByteView bytes) -> Result<Bytes> {
     ORRERY_ASSIGN_OR_RETURN(const auto request, ParseClusterMessage<accesspb::SyncRequest>(bytes));
     const auto has_it = [&] { return durable_ && users_->snapshot().policy().revision() >= request.revision(); };
-    const Deadline deadline = context.deadline.Earlier(Deadline::After(runtime_.clock.Now(), kPolicyFetchTimeout));
+    const Deadline deadline =
+        context.deadline.Earlier(Deadline::After(runtime_.clock.Now(), kPolicyFetchTimeout.Get()));
     if (!has_it()) ORRERY_RETURN_IF_ERROR(Refresh(pd, deadline));
     if (!has_it()) return Status(StatusCode::kUnavailable, "the placement driver has not sent that revision");
     accesspb::SyncResponse response;

@@ -3,6 +3,7 @@
 #include "raft/kv/data_machine.h"
 #include "raft/kv/raw_store.h"
 #include "runtime/base/probe.h"
+#include "runtime/base/tunable_duration.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/future.h"
 #include "runtime/fiber/scheduler.h"
@@ -130,8 +131,10 @@ Status BackupService::Pin(const backuppb::PinRequest& request, Deadline deadline
   // Legal: a pause may end at any time.
   std::shared_ptr<void> pause =
       parts_.runtime.probes.Buggify("server.backup.no_pause", 0.3) ? nullptr : writes->Pause();
-  const Instant pause_ends =
-      parts_.runtime.clock.Now() + std::clamp(PinHold(request.hold_ms()), RawPins::kPauseMin, RawPins::kPauseMax);
+  const TunableDuration pause_length("timeout.server.backup.pause",
+                                     std::clamp(PinHold(request.hold_ms()), RawPins::kPauseMin, RawPins::kPauseMax),
+                                     milliseconds(5));
+  const Instant pause_ends = parts_.runtime.clock.Now() + pause_length.Get();
   const Deadline drained_by = deadline.Earlier(Deadline::At(pause_ends));
   while (!writes->idle()) {
     ORRERY_PROBE(parts_.runtime.probes, "server.backup.drains");

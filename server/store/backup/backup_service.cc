@@ -3,6 +3,7 @@
 #include "api/keys.h"
 #include "api/protocol/rpc_door.h"
 #include "raft/region/store.h"
+#include "runtime/base/tunable_duration.h"
 #include "runtime/clock.h"
 #include "runtime/process.h"
 #include "runtime/runtime.h"
@@ -16,7 +17,7 @@ namespace {
 constexpr size_t kBackupRequestsMax = 64;
 /// Pins and fences carry no rows, and come for all regions at once.
 constexpr size_t kRegionRequestsMax = 4096;
-constexpr Duration kBackupPatienceMax = minutes(2);
+constexpr TunableDuration kBackupPatienceMax("timeout.server.backup.request", minutes(2), milliseconds(2));
 
 }  // namespace
 
@@ -53,7 +54,8 @@ void BackupService::Serve(const CallContext& call, const Request& request, Reply
     Request request;
     Reply<Response> reply;
   };
-  const Deadline deadline = call.deadline.Earlier(Deadline::After(parts_.runtime.clock.Now(), kBackupPatienceMax));
+  const Deadline deadline =
+      call.deadline.Earlier(Deadline::After(parts_.runtime.clock.Now(), kBackupPatienceMax.Get()));
   auto work = std::make_shared<Work>(Work{.request = request, .reply = std::move(reply)});
   constexpr bool kCarriesNoRows =
       std::is_same_v<Request, backuppb::PinRequest> || std::is_same_v<Request, backuppb::FenceRequest>;

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "runtime/base/probe.h"
+#include "runtime/base/tunable_duration.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/domain.h"
 #include "runtime/fiber/scheduler.h"
@@ -11,7 +12,7 @@
 namespace orrery {
 namespace {
 
-constexpr Duration kUnconfirmedPinHold = seconds(10);
+constexpr TunableDuration kUnconfirmedPinHold("timeout.server.backup.unconfirmed_pin", seconds(10), milliseconds(5));
 constexpr Duration kPinExpiryTick = milliseconds(100);
 constexpr size_t kReleasedCutsMax = 64;
 
@@ -27,7 +28,7 @@ Result<uint64_t> RawPins::Add(uint64_t cut, RawPin pin, std::shared_ptr<void> pa
                    .pin = std::make_shared<const RawPin>(std::move(pin)),
                    .pause = std::move(pause),
                    .pause_ends = pause_ends,
-                   .expires = pause_ends + kUnconfirmedPinHold};
+                   .expires = pause_ends + kUnconfirmedPinHold.Get()};
   if (!std::exchange(is_expiring_, true)) expiring_ = runtime_.domain.Spawn("raw pins", [this] { Expire(); });
   added_.NotifyAll();
   return id;
@@ -73,7 +74,8 @@ void RawPins::Confirm(uint64_t id, Duration hold) {
   if (found == held_.end()) return;
   found->second.confirmed = true;
   found->second.pause.reset();
-  found->second.expires = runtime_.clock.Now() + hold;
+  found->second.expires =
+      runtime_.clock.Now() + TunableDuration("timeout.server.backup.pin", hold, milliseconds(20)).Get();
 }
 
 void RawPins::Renew(uint64_t cut, Duration hold) {

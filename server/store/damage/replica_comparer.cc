@@ -8,6 +8,7 @@
 #include "client/state_hashes.h"
 #include "raft/region/store.h"
 #include "runtime/base/probe.h"
+#include "runtime/base/tunable_duration.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/log.h"
@@ -24,7 +25,7 @@ namespace {
 constexpr Duration kOutvotedExitDelay = seconds(1);
 constexpr size_t kComparisonsMax = 16;
 /// For the slowest voter to read a region.
-constexpr Duration kComparisonTimeout = seconds(60);
+constexpr TunableDuration kComparisonTimeout("timeout.server.replica_comparison", seconds(60), milliseconds(10));
 
 RpcReply HashReply(LogIndex index, const StateHash& state) {
   clusterpb::StateHashResponse response;
@@ -90,7 +91,7 @@ void ReplicaComparer::Compare(const Region& region, LogIndex index, uint64_t own
     return std::ranges::none_of(votes, is_majority);
   };
   CollectStateHashes(runtime, parts_.rpc, {.region = region.id, .index = index}, others,
-                     Deadline::After(runtime.clock.Now(), kComparisonTimeout), count);
+                     Deadline::After(runtime.clock.Now(), kComparisonTimeout.Get()), count);
   const auto winner = std::ranges::find_if(votes, is_majority);
   const std::string name = fmt::format("region {} as of entry {}", region.id.value(), index.value());
   if (winner == votes.end()) {

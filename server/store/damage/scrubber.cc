@@ -7,6 +7,7 @@
 #include "raft/region/store.h"
 #include "runtime/base/metrics.h"
 #include "runtime/base/probe.h"
+#include "runtime/base/tunable_duration.h"
 #include "runtime/fiber/domain.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/log.h"
@@ -37,12 +38,12 @@ Scrubber::Scrubber(const Parts& parts) : parts_(parts) {
 
 Task Scrubber::Repeat(const char* name, Duration first_after, Progress& progress, void (Scrubber::*pass)()) {
   return parts_.runtime.domain.Spawn(name, [this, first_after, &progress, pass] {
-    const Duration interval = parts_.options.scrub_interval;
-    parts_.runtime.scheduler.SleepFor(std::min(first_after, interval));
+    const TunableDuration interval("timeout.server.scrub_interval", parts_.options.scrub_interval, milliseconds(300));
+    parts_.runtime.scheduler.SleepFor(std::min(first_after, interval.Get()));
     while (!parts_.directory.damage()) {
       (this->*pass)();
       ++progress.passes;
-      parts_.runtime.scheduler.SleepFor(interval);
+      parts_.runtime.scheduler.SleepFor(interval.Get());
     }
   });
 }

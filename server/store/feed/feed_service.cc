@@ -10,6 +10,7 @@
 #include "raft/region/store.h"
 #include "runtime/base/metrics.h"
 #include "runtime/base/probe.h"
+#include "runtime/base/tunable_duration.h"
 #include "runtime/base/utc_text.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/future.h"
@@ -31,12 +32,12 @@ constexpr int kFeedQuestionsMax = 4096;
 constexpr size_t kFeedReadBytesMax = size_t{16} << 20;
 constexpr size_t kChangeIndexBytesMax = size_t{16} << 20;
 constexpr size_t kMemoryPerIndexByte = 32;
-constexpr Duration kFeedPatienceMax = seconds(5);
-constexpr Duration kIndexSweepInterval = seconds(10);
+constexpr TunableDuration kFeedPatienceMax("timeout.server.feed.request", seconds(5), milliseconds(2));
+constexpr TunableDuration kIndexSweepInterval("timeout.server.feed.index_sweep", seconds(10), milliseconds(50));
 /// A lock that holds a feed back for longer is pushed.
-constexpr uint64_t kOverdueMs = 1000;
+constexpr TunableDuration kOverdueAfter("timeout.server.feed.lock_overdue", seconds(1), milliseconds(1));
 /// An index keeps commits for so long, for feeds that are a little behind another.
-constexpr uint64_t kHintsKeptMs = 10'000;
+constexpr TunableDuration kHintsKept("timeout.server.feed.hints", seconds(10), milliseconds(1));
 
 Timestamp MsBefore(Timestamp now, uint64_t ms) {
   return MakeTimestamp(PhysicalMs(now) - std::min(PhysicalMs(now), ms), 0);
@@ -236,7 +237,8 @@ class FeedService::Pull {
     const bool with_image = request_.snapshot() || erased_at != Timestamp();
     std::optional<std::vector<txn::ChangeHint>> hints;
     if (!with_image && led.changes.Covers(area)) hints = led.changes.Find(area);
-    led.changes.ForgetUpTo(std::min(area.from, MsBefore(now_, kHintsKeptMs)));
+    led.changes.ForgetUpTo(
+        std::min(area.from, MsBefore(now_, static_cast<uint64_t>(kHintsKept.Get() / milliseconds(1)))));
 
     ORRERY_ASSIGN_OR_RETURN(const Timestamp locked_from, StopAtLocks(snapshot, area, answer));
     std::vector<txn::CommittedChange> changes;
@@ -273,7 +275,10 @@ class FeedService::Pull {
     LockPusher& pusher = *service_.pusher_;
     const Timestamp wanted = area.to;
     const auto passed = [&pusher](const txn::LockRecord& lock) { return pusher.Passed(lock); };
-    ORRERY_ASSIGN_OR_RETURN(const auto overdue, txn::StopAtLocks(snapshot, area, MsBefore(now_, kOverdueMs), passed));
+    ORRERY_ASSIGN_OR_RETURN(
+        const auto overdue,
+        txn::StopAtLocks(snapshot, area, MsBefore(now_, static_cast<uint64_t>(kOverdueAfter.Get() / milliseconds(1))),
+                         passed));
     if (!overdue.empty()) {
       pusher.Push(overdue, now_);
       ORRERY_ASSIGN_OR_RETURN(const RowKeyParts key, ParseRowKey(overdue.front().row_key));
@@ -342,7 +347,7 @@ void FeedService::Changes(const CallContext& call, const feedpb::ChangesRequest&
       limit == 0 ? kChangeIndexBytesMax : std::min(kChangeIndexBytesMax, limit / kMemoryPerIndexByte);
   // Half of the caller's time, so that what is known by then still reaches it.
   const Instant now = parts_.runtime.clock.Now();
-  const Instant latest = call.deadline.Earlier(Deadline::After(now, 2 * kFeedPatienceMax)).at();
+  const Instant latest = call.deadline.Earlier(Deadline::After(now, 2 * kFeedPatienceMax.Get())).at();
   const Deadline deadline = Deadline::After(now, (latest - now) / 2);
   auto work = std::make_shared<Work>(Work{.request = request, .reply = std::move(reply)});
   const auto serve = [this, deadline, work] { work->reply(Pull(*this, work->request, deadline).Run()); };
@@ -354,7 +359,7 @@ void FeedService::Changes(const CallContext& call, const feedpb::ChangesRequest&
 
 void FeedService::SweepIndexes() {
   for (bool is_any_left = true; is_any_left;) {
-    parts_.runtime.scheduler.SleepFor(kIndexSweepInterval);
+    parts_.runtime.scheduler.SleepFor(kIndexSweepInterval.Get());
     is_any_left = false;
     for (const auto& [region, unused] : parts_.leaders.led()) {
       is_any_left |= parts_.leaders.Find(region).value()->changes.KeepIfFollowed();

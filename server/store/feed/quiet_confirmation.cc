@@ -1,6 +1,7 @@
 #include "server/store/feed/quiet_confirmation.h"
 
 #include "raft/region/store.h"
+#include "runtime/base/tunable_duration.h"
 #include "runtime/clock.h"
 #include "runtime/network.h"
 #include "runtime/rpc/rpc_client.h"
@@ -9,8 +10,8 @@
 namespace orrery {
 namespace {
 
-constexpr Duration kTermsPatience = milliseconds(200);
-constexpr Duration kSilentStorePause = seconds(3);
+constexpr TunableDuration kTermsPatience("timeout.server.feed.terms", milliseconds(200), milliseconds(1));
+constexpr TunableDuration kSilentStorePause("timeout.server.feed.silent_store", seconds(3), milliseconds(10));
 
 struct TermsQuestion {
   feedpb::ConfirmTermsRequest request;
@@ -44,14 +45,14 @@ std::vector<bool> QuietConfirmation::Confirm(const std::vector<RegionId>& region
   for (auto& [store, question] : questions) {
     question.call =
         rpc_.CallAsync(Endpoint{NodeIdOf(store)}, StoreMethod::kConfirmTerms, question.request.SerializeAsString(),
-                       deadline.Earlier(Deadline::After(now, kTermsPatience)));
+                       deadline.Earlier(Deadline::After(now, kTermsPatience.Get())));
   }
   for (auto& [store, question] : questions) {
     const RpcReply reply = question.call.Get();
     feedpb::ConfirmTermsResponse response;
     if (!reply.status.ok() || !response.ParseFromString(reply.payload) ||
         response.confirmed_size() != question.request.claims_size()) {
-      skipped_until_[store] = now + kSilentStorePause;
+      skipped_until_[store] = now + kSilentStorePause.Get();
       continue;
     }
     auto region = question.regions.begin();

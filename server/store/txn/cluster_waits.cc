@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "api/txn_driver_api.h"
+#include "runtime/base/tunable_duration.h"
 #include "runtime/clock.h"
 #include "runtime/runtime.h"
 
@@ -10,7 +11,7 @@ namespace orrery {
 namespace {
 
 /// Nobody waits for the answer longer than for a lock that is likely to be free soon.
-constexpr Duration kPatience = milliseconds(500);
+constexpr TunableDuration kPatience("timeout.server.txn.wait_report", milliseconds(500), milliseconds(5));
 constexpr size_t kFarewellsMax = 256;
 
 }  // namespace
@@ -24,7 +25,7 @@ txn::Deadlocks::Cluster ClusterWaits::Functions() {
 }
 
 Result<std::vector<txn::Refusal::Wait>> ClusterWaits::Add(const txn::Refusal::Wait& wait, Duration remaining) {
-  const Duration patience = std::clamp(remaining, Duration(0), kPatience);
+  const Duration patience = std::clamp(remaining, Duration(0), kPatience.Get());
   const WaitReport report{.wait = wait, .remaining_ms = static_cast<uint64_t>(remaining / milliseconds(1)) + 1};
   ORRERY_ASSIGN_OR_RETURN(const Bytes answer, pd_.Ask(TxnDriverMethod::kWait, Encode(report),
                                                       Deadline::After(runtime_.clock.Now(), patience)));
@@ -33,7 +34,7 @@ Result<std::vector<txn::Refusal::Wait>> ClusterWaits::Add(const txn::Refusal::Wa
 
 void ClusterWaits::Remove(const txn::Refusal::Wait& wait) {
   const bool spawned = farewells_.TrySpawn(FiberName("farewell", wait.waiter.value()), [this, wait] {
-    const Deadline soon = Deadline::After(runtime_.clock.Now(), kPatience);
+    const Deadline soon = Deadline::After(runtime_.clock.Now(), kPatience.Get());
     // If it does not arrive, the wait is forgotten when its time is up.
     pd_.Ask(TxnDriverMethod::kWait, Encode(WaitReport{.wait = wait, .ends = true}), soon).status().IgnoreError();
   });

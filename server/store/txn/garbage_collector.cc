@@ -5,6 +5,7 @@
 
 #include "api/pd_admin_api.h"
 #include "runtime/base/probe.h"
+#include "runtime/base/tunable_duration.h"
 #include "runtime/base/tunable_size.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/domain.h"
@@ -21,7 +22,7 @@ namespace orrery {
 namespace {
 
 constexpr Duration kBeat = seconds(5);
-constexpr Duration kPatience = seconds(5);
+constexpr TunableDuration kPatience("timeout.server.garbage.step", seconds(5), milliseconds(3));
 constexpr TunableSize kLocksAtOnce("size.server.garbage.locks", 64);
 constexpr size_t kResolversMax = 16;
 constexpr size_t kReportedBlockersMax = 8;
@@ -66,14 +67,15 @@ void GarbageCollector::Start() {
 }
 
 Deadline GarbageCollector::Soon() const {
-  return Deadline::After(parts_.runtime.clock.Now(), kPatience);
+  return Deadline::After(parts_.runtime.clock.Now(), kPatience.Get());
 }
 
 void GarbageCollector::Run() {
   WaitQueue between_rounds("next round");  // Nobody wakes it: the name tells this wait from those within a round.
   while (true) {
-    const Duration pause = std::clamp<Duration>(parts_.retention / 2, seconds(1), kBeat);
-    (void)between_rounds.WaitUntil(Deadline::After(parts_.runtime.clock.Now(), pause));
+    const TunableDuration pause("timeout.server.garbage.round",
+                                std::clamp<Duration>(parts_.retention / 2, seconds(1), kBeat), milliseconds(50));
+    (void)between_rounds.WaitUntil(Deadline::After(parts_.runtime.clock.Now(), pause.Get()));
     const Result<Bytes> answer = parts_.pd.Ask(TxnDriverMethod::kGarbage, Encode(Report()), Soon());
     const Result<GarbageOrders> orders = answer.ok() ? DecodeGarbageOrders(*answer) : answer.status();
     if (!orders.ok() || orders->safe == Timestamp()) continue;

@@ -3,7 +3,10 @@
 #include <type_traits>
 
 #include "api/protocol/rpc_door.h"
+#include "runtime/base/error_site.h"
 #include "runtime/base/probe.h"
+#include "runtime/base/random.h"
+#include "runtime/base/tunable_duration.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/stage_times.h"
 #include "runtime/process.h"
@@ -15,8 +18,12 @@
 namespace orrery {
 namespace {
 
+constexpr ErrorSite kRequestErrors("error.txn.request",
+                                   {StatusCode::kBusy, StatusCode::kUnavailable, StatusCode::kNotLeader});
+constexpr ErrorSite kRequestOutcomeErrors("error.txn.request_outcome", {StatusCode::kUnknownOutcome});
+
 /// Nobody waits longer, whatever he says.
-constexpr Duration kPatienceMax = minutes(5);
+constexpr TunableDuration kPatienceMax("timeout.server.txn.request", minutes(5), milliseconds(5));
 
 /// Reads at RCCheckTS must fail on newer versions. Served as plain reads, they would return stale rows.
 template <class Request>
@@ -59,7 +66,7 @@ void TxnService::Serve(const char* name, Handler<Request, Response> handler, con
     std::shared_ptr<const Rights> limits;
   };
   const Instant now = runtime_.clock.Now();
-  Deadline deadline = call.deadline.Earlier(Deadline::After(now, kPatienceMax));
+  Deadline deadline = call.deadline.Earlier(Deadline::After(now, kPatienceMax.Get()));
   if (const uint64_t limit_ms = request.context().max_execution_duration_ms(); limit_ms != 0) {
     deadline = deadline.Earlier(Deadline::After(now, milliseconds(std::min<uint64_t>(limit_ms, 1 << 20))));
   }
@@ -74,7 +81,10 @@ void TxnService::Serve(const char* name, Handler<Request, Response> handler, con
                  .limits = std::move(work->limits)};
     Response response;
     Status status = CheckIsolationLevel(work->request);
+    const uint64_t kind = Hash64(name);
+    if (status.ok()) status = kRequestErrors.Draw(kind);
     if (status.ok()) status = (this->*handler)(at_work, work->request, response);
+    if (status.ok()) status = kRequestOutcomeErrors.Draw(kind);
     if (!status.ok()) Refuse(at_work, std::move(status), response);
     if (controls_.slow_log.IsSlow(stages.total())) {
       controls_.slow_log.Write(fmt::format("{} in region {}", name, at_work.region().value()), stages.total(),

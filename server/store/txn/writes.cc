@@ -2,7 +2,9 @@
 #include <set>
 
 #include "api/txn_value.h"
+#include "runtime/base/error_site.h"
 #include "runtime/base/probe.h"
+#include "runtime/base/tunable_duration.h"
 #include "runtime/base/tunable_size.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/long_work.h"
@@ -14,6 +16,10 @@
 
 namespace orrery {
 namespace {
+
+constexpr ErrorSite kLocalCommitErrors("error.txn.local_commit", {StatusCode::kBusy, StatusCode::kUnavailable,
+                                                                  StatusCode::kNotLeader, StatusCode::kUnknownOutcome});
+constexpr ErrorSite kLocalOutcomeErrors("error.txn.local_outcome", {StatusCode::kUnknownOutcome});
 
 using txn::KeyMutation;
 using txn::PrewriteTerms;
@@ -122,13 +128,13 @@ bool HasAllKeys(const PrewriteTerms& terms, const std::vector<KeyMutation>& muta
 constexpr TunableSize kUnlockedAtOnce("size.server.txn.unlocked_keys", 256);
 
 /// Clients wait longer by asking again: in between they look whether whoever has the lock is still alive.
-constexpr Duration kLockPatience = seconds(1);
+constexpr TunableDuration kLockPatience("timeout.server.txn.lock_wait", seconds(1), milliseconds(5));
 
 /// Zero: the longest; negative: not at all.
 Duration WaitOf(int64_t timeout_ms) {
   if (timeout_ms < 0) return Duration(0);
-  return timeout_ms == 0 ? kLockPatience
-                         : std::min<Duration>(kLockPatience, milliseconds(std::min<int64_t>(timeout_ms, 1000)));
+  return timeout_ms == 0 ? kLockPatience.Get()
+                         : std::min<Duration>(kLockPatience.Get(), milliseconds(std::min<int64_t>(timeout_ms, 1000)));
 }
 
 Result<txn::LockRequest> LockRequestOf(const kvrpcpb::PessimisticLockRequest& request, const TxnKeys& keys,
@@ -261,6 +267,7 @@ Status TxnService::Prewrite(Call& call, const kvrpcpb::PrewriteRequest& request,
 Status TxnService::CommitLocally(RegionId region, const PrewriteTerms& terms, const std::vector<KeyMutation>& mutations,
                                  bool frees_space, Deadline deadline) {
   ORRERY_ASSERT(terms.one_phase && terms.one_phase_only);
+  ORRERY_RETURN_IF_ERROR(kLocalCommitErrors.Draw());
   kvrpcpb::Context context;
   context.set_region_id(region.value());
   if (frees_space) context.set_disk_full_opt(kvrpcpb::AllowedOnAlmostFull);
@@ -272,6 +279,7 @@ Status TxnService::CommitLocally(RegionId region, const PrewriteTerms& terms, co
     return is_overtaken ? Status(StatusCode::kConflict, "another transaction has written one of the keys")
                         : Status(StatusCode::kUnavailable, "the keys cannot be committed in one phase");
   }
+  ORRERY_RETURN_IF_ERROR(kLocalOutcomeErrors.Draw());
   return leaders_.IsVisible(answer.one_phase_commit) ? Status::Ok() : given_.AwaitVisible(answer.one_phase_commit);
 }
 
