@@ -29,7 +29,7 @@ orrery_library(orrery_faults
     cluster/sim_cluster_progress.cc cluster/steady_writer.cc cluster/stream_tap.cc
     inject/anchor_watch.cc inject/fault_executor.cc inject/fault_executor_network.cc inject/fault_executor_node.cc
     inject/fault_replay.cc inject/fault_resolver.cc inject/garbage.cc inject/low_memory.cc inject/message_filters.cc
-    inject/nemesis.cc inject/region_operator.cc
+    inject/failing_calls.cc inject/nemesis.cc inject/port_stranger.cc inject/region_operator.cc inject/short_timeouts.cc
     inject/stranger.cc inject/table_rot.cc inject/maintenance_operator.cc invariants/maintenance_invariant.cc
     invariants/availability_law.cc invariants/catch_up_law.cc invariants/failed_write_law.cc invariants/liveness_watch.cc
     invariants/cluster_clock_invariant.cc invariants/membership_law.cc invariants/outcome_watch.cc invariants/unknown_law.cc
@@ -45,7 +45,7 @@ orrery_library(orrery_faults
 orrery_test(orrery_faults_test
   SOURCES
     cluster/region_budget_test.cc cluster/region_tap_test.cc cluster/sim_cluster_test.cc
-    inject/fault_resolver_test.cc inject/garbage_test.cc inject/message_filters_test.cc
+    inject/drawn_sites_test.cc inject/fault_resolver_test.cc inject/garbage_test.cc inject/message_filters_test.cc
     invariants/ciphertext_invariant_test.cc invariants/failed_write_law_test.cc invariants/liveness_laws_test.cc invariants/liveness_watch_test.cc
     invariants/membership_law_test.cc invariants/oracles_test.cc invariants/raft_laws_test.cc invariants/read_law_test.cc
     invariants/region_laws_test.cc invariants/request_invariant_test.cc invariants/unknown_law_test.cc

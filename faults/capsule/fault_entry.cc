@@ -49,7 +49,7 @@ std::vector<FaultFields> NetworkFields() {
        .targets = kOne,
        .lasts = true,
        .amount = {"draw", 0, INT64_MAX},
-       .how = {"bytes", "requests", "envelopes", "snapshots"}},
+       .how = {"bytes", "requests", "envelopes", "snapshots", "ports"}},
   };
 }
 
@@ -63,7 +63,8 @@ std::vector<FaultFields> ProcessFields() {
        .targets = kOne,
        .lasts = true,
        .amount = {"percent", 1, 119},
-       .how = {"alone", "subscribe", "psubscribe", "watch", "multi", "blpop", "unread", "scripts", "setbit", "grpc"}},
+       .how = {"alone", "subscribe", "psubscribe", "watch", "multi", "blpop", "unread", "scripts", "setbit", "grpc",
+               "crowd"}},
       {.kind = FaultKind::kSlowStore, .targets = kOne, .lasts = true, .how = {"network", "disk", "cpu", "flapping"}},
       {.kind = FaultKind::kCrashLoop, .targets = kOne, .how = {"process_kill", "power_loss"}, .steps = Steps::kHow},
       {.kind = FaultKind::kRestartInLease, .targets = kOne},

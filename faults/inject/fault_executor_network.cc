@@ -2,6 +2,7 @@
 
 #include "faults/inject/fault_executor.h"
 #include "faults/inject/message_filters.h"
+#include "faults/inject/port_stranger.h"
 #include "faults/inject/stranger.h"
 
 namespace orrery::faults {
@@ -68,8 +69,11 @@ void FaultExecutor::Flap(const FaultEntry& fault, const NodeSet& others) {
 }
 
 Status FaultExecutor::SendGarbage(const FaultEntry& fault) {
-  cluster_.RunOnStranger({"garbage", Hash64(fault.id)},
-                         [this, fault](ClientHost& host) { Babble(host, fault, [this] { return stopped_; }); });
+  cluster_.RunOnStranger({"garbage", Hash64(fault.id)}, [this, fault](ClientHost& host) {
+    const auto stopped = [this] { return stopped_; };
+    if (fault.how == "ports") return VisitPorts(cluster_, host, fault, stopped);
+    Babble(host, fault, stopped);
+  });
   return Status::Ok();
 }
 

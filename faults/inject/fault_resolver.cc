@@ -1,4 +1,5 @@
 #include "faults/inject/fault_resolver.h"
+#include "faults/inject/port_stranger.h"
 #include "faults/scenario/knobs.h"
 
 #include <algorithm>
@@ -113,7 +114,8 @@ bool FaultResolver::ResolveNetwork(FaultEntry& fault, Random& random, Duration l
   if (fault.kind == FaultKind::kDropMethod) fault.amount = AnyMethod(random);
   if (fault.kind == FaultKind::kStranger) {
     const std::vector<std::string_view>& how = FaultFieldsOf(fault.kind).how;
-    fault.how = how[random.Split("how").Below(how.size())];
+    const bool at_ports = !ClientPortsOf(cluster_, victim).empty() && random.Split("ports").Chance(0.5);
+    fault.how = at_ports ? how.back() : how[random.Split("how").Below(how.size() - 1)];
     fault.amount = static_cast<int64_t>(random.Split("garbage").NextU64() >> 1);
   }
   switch (FaultFieldsOf(fault.kind).others) {

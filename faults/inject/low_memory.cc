@@ -5,14 +5,17 @@
 #include <algorithm>
 #include <array>
 
+#include "api/methods.h"
 #include "api/proto/kvrpcpb.pb.h"
 #include "api/protocol/resp/redis_visit.h"
+#include "faults/inject/port_stranger.h"
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/domain.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/process.h"
 #include "runtime/runtime.h"
+#include "runtime/stream.h"
 #include "workloads/tikv/grpc_line.h"
 
 namespace orrery::faults {
@@ -29,6 +32,8 @@ constexpr size_t kBytesPerHoarder = kHoardBytes / kHoarders;
 /// Above all thresholds of the account, and then below each.
 constexpr std::array<size_t, 4> kPieceBytes = {kBytesPerHoarder, 200'000, 3900, 900};
 constexpr size_t kPipelineBytes = size_t{64} << 10;
+/// Together more than a listener always serves.
+constexpr size_t kConnectionsPerHoarder = 10;
 constexpr Duration kStepPatience = milliseconds(200);
 constexpr Duration kLookInterval = milliseconds(10);
 
@@ -68,6 +73,7 @@ class Hoarder {
 
   void Run() {
     if (how_ == "grpc") return AskByGrpc();
+    if (how_ == "crowd") return Crowd();
     const std::string address = cluster_.RedisAddresses().at(store_.value() - 1);
     std::vector<RedisVisit> visits;
     for (const size_t piece_bytes : kPieceBytes) {
@@ -115,6 +121,24 @@ class Hoarder {
     AwaitEnd();
   }
 
+  /// Idle connections to each port, and a large native request.
+  void Crowd() {
+    std::vector<std::unique_ptr<Stream>> streams;
+    for (const std::string& address : ClientPortsOf(cluster_, store_)) {
+      for (size_t i = 0; i < kConnectionsPerHoarder && !is_over_(); ++i) {
+        auto stream = host_.runtime().streams.Connect(address, host_.DeadlineIn(kStepPatience));
+        if (stream.ok()) streams.push_back(*std::move(stream));
+      }
+    }
+    kvrpcpb::RawGetRequest request;
+    request.set_key(NextPiece(kPieceBytes[1]));
+    ORRERY_PROBE(host_.runtime().probes, "faults.hoard.sent");
+    const Endpoint store{NodeIdOf(store_)};
+    const Deadline deadline = host_.DeadlineIn(kStepPatience);
+    host_.rpc().Call(store, StoreMethod::kRawGet, request.SerializeAsString(), deadline).status().IgnoreError();
+    AwaitEnd();
+  }
+
   void AwaitEnd() {
     while (!is_over_()) host_.runtime().scheduler.SleepFor(kLookInterval);
   }
@@ -130,6 +154,7 @@ class Hoarder {
 
 bool Serves(const ClusterShape& shape, std::string_view how) {
   if (how == "alone") return false;
+  if (how == "crowd") return true;
   return how == "grpc" ? shape.tikv_clients : shape.redis;
 }
 

@@ -39,11 +39,19 @@ Nemesis::Nemesis(SimCluster& cluster, FaultExecutor& executor, std::vector<Fault
       executor_(executor),
       resolver_(cluster),
       plans_(std::move(plans)),
-      random_(random.Split("faults")) {}
+      random_(random.Split("faults")),
+      short_timeouts_(std::in_place, world_) {}
 
 void Nemesis::Start() {
   started_ = world_.Now();
+  failing_calls_.emplace(world_);
   for (size_t i = 0; i < plans_.size(); ++i) ScheduleNext(i, 1);
+}
+
+void Nemesis::Stop() {
+  stopped_ = true;
+  short_timeouts_.reset();
+  failing_calls_.reset();
 }
 
 std::string Nemesis::IdOf(size_t plan_index, uint64_t ordinal) const {

@@ -1,11 +1,14 @@
 #pragma once
 
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
+#include "faults/inject/failing_calls.h"
 #include "faults/inject/fault_executor.h"
 #include "faults/inject/fault_resolver.h"
+#include "faults/inject/short_timeouts.h"
 #include "faults/scenario/scenario.h"
 
 namespace orrery::faults {
@@ -18,6 +21,9 @@ struct FaultTally {
 
 /// Breaks a cluster according to a plan: when, whom and how is a function of (seed, kind of fault, how many of that
 /// kind there were), so that a change to one kind shifts no other. Resolves each fault, tells of it, has it executed.
+///
+/// If the run has active sites for them, timeouts are short from construction until Stop, and internal calls fail from
+/// Start until Stop.
 class Nemesis {
  public:
   /// All outlive the nemesis, which outlives the world's run.
@@ -30,7 +36,7 @@ class Nemesis {
   /// After every event of the safety phase: faults that wait for a moment begin when it has come.
   void Look();
   /// No fault begins any more.
-  void Stop() { stopped_ = true; }
+  void Stop();
 
   const FaultTally& tally() const { return tally_; }
 
@@ -56,6 +62,8 @@ class Nemesis {
   std::vector<Waiting> waiting_;
   bool stopped_ = false;
   FaultTally tally_;
+  std::optional<ShortTimeouts> short_timeouts_;
+  std::optional<FailingCalls> failing_calls_;
 };
 
 }  // namespace orrery::faults

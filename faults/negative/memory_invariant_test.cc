@@ -55,7 +55,8 @@ TEST_CASE("Memory invariant: a store that ignores its limit is reported") {
   const bool counts_heap = sim::SetPlacement(sim::Placement::kPlain, 0);
   for (const std::string_view how : FaultFieldsOf(FaultKind::kLowMemory).how) {
     INFO(std::string(how));
-    CHECK(VerdictOnHoarding(how, false) == std::string(counts_heap && how != "alone" ? "memory-limit" : ""));
+    const bool holds_much = how != "alone" && how != "crowd";
+    CHECK(VerdictOnHoarding(how, false) == std::string(counts_heap && holds_much ? "memory-limit" : ""));
   }
 }
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <optional>
 #include <set>
 #include <span>
 #include <utility>
@@ -18,15 +19,33 @@ constexpr int kPauseDivisor = 4;
 
 /// Time for one action of the past to complete.
 constexpr Duration kPastStep = milliseconds(300);
-constexpr std::array kPastKinds = {FaultKind::kSplitRegion,    FaultKind::kHalveRegion,   FaultKind::kMergeRegion,
-                                   FaultKind::kTransferRegion, FaultKind::kMoveReplica,   FaultKind::kChangeReplicas,
-                                   FaultKind::kReaddReplica,   FaultKind::kCompactRegion, FaultKind::kCompactEngine,
-                                   FaultKind::kGracefulRestart};
+/// How often a step of the past is the operator's; the others are failures.
+constexpr double kPastOperatorShare = 0.65;
+/// A failure of the past may last through the later steps, and for so long beyond them.
+constexpr Duration kPastOverhang = seconds(2);
 
-constexpr std::array kChurnKinds = {FaultKind::kSplitRegion, FaultKind::kHalveRegion, FaultKind::kMergeRegion,
-                                    FaultKind::kTransferRegion};
-constexpr double kChurnShare = 0.7;
-constexpr Duration kChurnEvery = milliseconds(600);
+struct Churn {
+  FaultKind kind;
+  double share;  ///< Of the runs.
+  Duration every;
+};
+constexpr std::array kChurn = {Churn{FaultKind::kSplitRegion, 0.7, milliseconds(600)},
+                               Churn{FaultKind::kHalveRegion, 0.7, milliseconds(600)},
+                               Churn{FaultKind::kMergeRegion, 0.7, milliseconds(600)},
+                               Churn{FaultKind::kTransferRegion, 0.7, milliseconds(600)},
+                               Churn{FaultKind::kCompactRegion, 0.25, milliseconds(600)},
+                               Churn{FaultKind::kCompactEngine, 0.15, seconds(1)},
+                               Churn{FaultKind::kMoveReplica, 0.2, seconds(1)},
+                               Churn{FaultKind::kReaddReplica, 0.2, seconds(1)}};
+
+/// How often the first fault of a run is aimed at a moment, and each further one. The pool has some more of its own.
+constexpr double kFirstAimedShare = 0.7;
+constexpr double kFurtherAimedShare = 0.15;
+constexpr Duration kAimedEvery = seconds(1);
+constexpr std::array<Duration, 4> kAimedDelaysMax = {Duration(0), milliseconds(2), milliseconds(20), milliseconds(200)};
+/// Crashes and pauses leave the most work half done.
+constexpr std::array kAimedFamilies = {FaultFamily::kProcess, FaultFamily::kProcess, FaultFamily::kNetwork,
+                                       FaultFamily::kDisk, FaultFamily::kOperator};
 
 constexpr Duration kDenseFaultEvery = seconds(2);
 constexpr Duration kDenseFaultMax = milliseconds(1500);
@@ -38,9 +57,9 @@ uint32_t CountIn(std::pair<uint32_t, uint32_t> range, Random random) {
   return static_cast<uint32_t>(random.Between(range.first, range.second));
 }
 
-/// Up to `count` different elements. Each is ranked by its own name, so an addition to the pool changes few runs.
+/// The pool in a drawn order. Each element is ranked by its own name, so an addition to the pool changes few runs.
 template <class Plan, class NameOf>
-std::vector<Plan> Choose(std::span<const Plan> pool, uint32_t count, const Random& random, NameOf name_of) {
+std::vector<Plan> Shuffled(std::span<const Plan> pool, const Random& random, NameOf name_of) {
   std::multiset<std::string> seen;
   std::vector<std::pair<uint64_t, size_t>> ranks;
   for (size_t i = 0; i < pool.size(); ++i) {
@@ -48,36 +67,121 @@ std::vector<Plan> Choose(std::span<const Plan> pool, uint32_t count, const Rando
     ranks.emplace_back(random.Split(name).Split(seen.count(name)).NextU64(), i);
   }
   std::ranges::sort(ranks);
-  std::vector<Plan> chosen;
-  for (size_t i = 0; i < ranks.size() && i < count; ++i) chosen.push_back(pool[ranks[i].second]);
-  return chosen;
+  std::vector<Plan> shuffled;
+  for (const auto& [rank, index] : ranks) shuffled.push_back(pool[index]);
+  return shuffled;
 }
 
 std::vector<FaultPlan> ChooseFaults(std::span<const FaultPlan> pool, uint32_t count, const Random& random) {
-  return Choose(pool, count, random, [](const FaultPlan& plan) { return FaultName(plan.kind); });
+  std::vector<FaultPlan> chosen = Shuffled(pool, random, [](const FaultPlan& plan) { return FaultName(plan.kind); });
+  chosen.resize(std::min<size_t>(chosen.size(), count));
+  return chosen;
 }
 
-std::vector<WorkloadPlan> DrawWorkloads(const Scenario& pool, uint32_t count, const Random& random) {
-  std::vector<WorkloadPlan> workloads =
-      Choose<WorkloadPlan>(pool.workloads, count, random, [](const WorkloadPlan& plan) { return plan.name; });
-  for (WorkloadPlan& plan : workloads) {
+/// Any kind in the table of faults that `is_wanted` accepts, and that applies with a placement driver.
+template <class IsWanted>
+FaultKind AnyKind(Random random, IsWanted is_wanted) {
+  std::vector<FaultKind> kinds;
+  for (const FaultInfo& info : AllFaults()) {
+    const bool is_static = info.kind == FaultKind::kReplaceStore || info.kind == FaultKind::kReaddStore;
+    if (!is_static && is_wanted(info.kind)) kinds.push_back(info.kind);
+  }
+  return kinds.at(random.Below(kinds.size()));
+}
+
+/// A name that the pool has several times is drawn so much more often, but at most once in a run.
+void AddWorkloads(const Scenario& pool, uint32_t count, const Random& random, Scenario& run) {
+  const auto name_of = [](const WorkloadPlan& plan) { return plan.name; };
+  for (WorkloadPlan& plan : Shuffled<WorkloadPlan>(pool.workloads, random, name_of)) {
+    if (run.workloads.size() == count) break;
+    if (std::ranges::count(run.workloads, plan.name, &WorkloadPlan::name) > 0) continue;
+    // Such a workload has nothing to do without the protocol.
+    if (plan.dimension == pool.tikv_dimension) run.tikv_dimension.clear();
     const Random own = random.Split("shape").Split(plan.name);
     plan.dimension.clear();
     plan.options.clients += CountIn({0, plan.options.clients < 3 ? 2 : 0}, own.Split("clients"));
     plan.options.keys = std::min(plan.options.keys, CountIn({2, kDenseKeysMax}, own.Split("keys")));
     plan.pause = {plan.pause.low / (kPauseDivisor * kPauseDivisor), plan.pause.high / kPauseDivisor};
+    run.workloads.push_back(std::move(plan));
   }
-  return workloads;
 }
 
-/// Returns when the past is over.
-Duration AddPast(uint32_t count, Random random, std::vector<FaultPlan>& faults) {
-  Duration start{0};
-  for (uint32_t i = 0; i < count; ++i, start += kPastStep) {
-    const FaultKind kind = kPastKinds.at(random.Below(kPastKinds.size()));
-    faults.push_back({.kind = kind, .every = kPastStep / 4, .start = start, .times = 1});
+/// Returns when the last step is over.
+Duration AddPast(uint32_t count, const Random& random, std::vector<FaultPlan>& faults) {
+  const Duration end = kPastStep * count;
+  for (uint32_t step = 0; step < count; ++step) {
+    const Random own = random.Split(step);
+    const bool by_operator = own.Split("operator").Chance(kPastOperatorShare);
+    const auto is_wanted = [&](FaultKind kind) { return (FamilyOf(kind) == FaultFamily::kOperator) == by_operator; };
+    const Duration start = kPastStep * step;
+    faults.push_back({.kind = AnyKind(own.Split("kind"), is_wanted),
+                      .every = kPastStep / 4,
+                      .lasts = {kPastStep, end - start + kPastOverhang},
+                      .start = start,
+                      .times = 1});
   }
-  return start;
+  return end;
+}
+
+/// Any fault at any moment: half of them as the pool has them, the others paired by the seed.
+FaultPlan DrawAimedFault(const Scenario& pool, const Random& random) {
+  std::vector<FaultPlan> written = pool.faults;
+  std::erase_if(written, [](const FaultPlan& plan) { return !plan.moment; });
+  FaultPlan plan;
+  if (!written.empty() && random.Split("written").Chance(0.5)) {
+    plan = ChooseFaults(written, 1, random).front();
+  } else {
+    const FaultFamily family = kAimedFamilies.at(random.Split("family").Below(kAimedFamilies.size()));
+    plan.kind = AnyKind(random.Split("kind"), [family](FaultKind kind) { return FamilyOf(kind) == family; });
+    plan.moment = static_cast<Moment>(random.Split("moment").Below(kMomentCount));
+    plan.delay.high = kAimedDelaysMax.at(random.Split("delay").Below(kAimedDelaysMax.size()));
+    if (LimitsOf(plan.kind).aims && random.Split("there").Chance(0.75)) plan.aim = Aim::kThere;
+  }
+  plan.every = std::min(plan.every, kAimedEvery);
+  return plan;
+}
+
+/// The operator's action that brings a moment about, where workloads and background work seldom do.
+std::optional<FaultKind> CauseOf(Moment moment) {
+  switch (moment) {
+    case Moment::kElection: return FaultKind::kTransferRegion;
+    case Moment::kSplit: return FaultKind::kSplitRegion;
+    case Moment::kMerge: return FaultKind::kMergeRegion;
+    case Moment::kChange:
+    case Moment::kInstall:
+    case Moment::kSend:
+    case Moment::kReceive:
+    case Moment::kPin:
+    case Moment::kBetween:
+    case Moment::kDestroy:
+    case Moment::kIngest: return FaultKind::kReaddReplica;
+    default: return std::nullopt;
+  }
+}
+
+std::vector<FaultPlan> DrawDenseFaults(const Scenario& pool, uint32_t count, const Random& random) {
+  std::vector<FaultPlan> faults = ChooseFaults(pool.faults, count, random);
+  for (size_t i = 0; i < faults.size(); ++i) {
+    FaultPlan& plan = faults[i];
+    const Random own = random.Split("aimed").Split(i);
+    if (own.Split("is").Chance(i == 0 ? kFirstAimedShare : kFurtherAimedShare)) plan = DrawAimedFault(pool, own);
+    plan.dimension.clear();
+    plan.every = std::min(plan.every, kDenseFaultEvery);
+    plan.lasts = {std::min(plan.lasts.low, kDenseFaultMax), std::min(plan.lasts.high, kDenseFaultMax)};
+  }
+  return faults;
+}
+
+/// The operator's frequent actions: some by draw, and those that `faults` wait for.
+std::vector<FaultPlan> DrawChurn(const std::vector<FaultPlan>& faults, const Random& random) {
+  std::vector<FaultPlan> plans;
+  for (const Churn& churn : kChurn) {
+    const auto waits = [&](const FaultPlan& plan) { return plan.moment && CauseOf(*plan.moment) == churn.kind; };
+    if (random.Split(FaultName(churn.kind)).Chance(churn.share) || std::ranges::any_of(faults, waits)) {
+      plans.push_back({.kind = churn.kind, .every = churn.every});
+    }
+  }
+  return plans;
 }
 
 void AddLongFault(const Scenario& pool, Duration start, const Random& random, Scenario& run) {
@@ -105,21 +209,17 @@ Scenario Generate(const Scenario& pool, uint64_t seed) {
   const Random random = Random(seed).Split("generator").Split(pool.name);
   Scenario run = pool;
   run.generation.reset();
-  run.workloads =
-      DrawWorkloads(pool, CountIn(generation.workloads, random.Split("workload count")), random.Split("workloads"));
+  run.workloads.clear();
+  AddWorkloads(pool, CountIn(generation.workloads, random.Split("workload count")), random.Split("workloads"), run);
   run.faults.clear();
   const Duration start =
       AddPast(CountIn(generation.past, random.Split("past count")), random.Split("past"), run.faults);
   run.safety += start;
-  for (const FaultKind kind : kChurnKinds) {
-    if (!random.Split("churn").Split(FaultName(kind)).Chance(kChurnShare)) continue;
-    run.faults.push_back({.kind = kind, .every = kChurnEvery, .start = start});
-  }
   const uint32_t faults = CountIn(generation.faults, random.Split("fault count"));
-  for (FaultPlan& plan : ChooseFaults(pool.faults, faults, random.Split("faults"))) {
-    plan.dimension.clear();
-    plan.every = std::min(plan.every, kDenseFaultEvery);
-    plan.lasts = {std::min(plan.lasts.low, kDenseFaultMax), std::min(plan.lasts.high, kDenseFaultMax)};
+  std::vector<FaultPlan> present = DrawDenseFaults(pool, faults, random.Split("faults"));
+  const std::vector<FaultPlan> churn = DrawChurn(present, random.Split("churn"));
+  present.insert(present.begin(), churn.begin(), churn.end());
+  for (FaultPlan& plan : present) {
     plan.start = start;
     run.faults.push_back(std::move(plan));
   }

@@ -11,8 +11,9 @@ namespace orrery::faults {
 /// The small, dense run that `seed` draws from a scenario with a Generation:
 ///
 ///   - a few of its workloads, on at most eight keys each and with short pauses
-///   - a past: single operator actions, one after the other, before any fault begins
-///   - then splits, merges and transfers about twice a second, and a few of its faults, frequent and short
+///   - a past: operator actions and failures of any kind, one after the other; a failure may outlast the later steps
+///   - then splits, merges and transfers about twice a second, and a few of its faults, frequent and short; in most
+///     runs one of them is aimed at a moment
 ///   - in some runs one more fault, once, that lasts until the safety phase ends, which is then longer than every
 ///     client's timeout
 ///

@@ -3,6 +3,7 @@
 #include <doctest/doctest.h>
 
 #include <algorithm>
+#include <map>
 #include <set>
 
 namespace orrery::faults {
@@ -22,7 +23,7 @@ TEST_CASE("Generator: runs are small, and together they use the whole pool") {
   for (uint64_t seed = 1; seed <= 500; ++seed) {
     const Scenario run = Generate(pool, seed);
     CHECK_FALSE(run.generation.has_value());
-    CHECK((!run.workloads.empty() && run.workloads.size() <= 3));
+    CHECK((!run.workloads.empty() && run.workloads.size() <= 4));
     for (const WorkloadPlan& workload : run.workloads) CHECK(workload.options.keys <= 8);
     for (const std::string& name : IngredientsOf(pool, seed)) missing.erase(name);
   }
@@ -52,6 +53,48 @@ TEST_CASE(
   }
   CHECK(with_past > 100);
   CHECK((with_long_fault > 10 && with_long_fault < 50));
+}
+
+TEST_CASE("Generator: the past draws from every kind of fault, and a failure can outlast the later steps") {
+  Scenario pool = DensePool();
+  pool.faults.clear();
+  std::set<std::string_view> missing;
+  for (const FaultInfo& fault : AllFaults()) missing.insert(fault.name);
+  int outlasting = 0;
+  for (uint64_t seed = 1; seed <= 1000; ++seed) {
+    const Scenario run = Generate(pool, seed);
+    for (const FaultPlan& fault : run.faults) {
+      if (fault.times != 1) continue;
+      missing.erase(FaultName(fault.kind));
+      outlasting += LimitsOf(fault.kind).lasts && fault.start + fault.lasts.high > run.faults.back().start ? 1 : 0;
+    }
+  }
+  CHECK(missing == std::set<std::string_view>{"readd_store", "replace_store"});
+  CHECK(outlasting > 500);
+}
+
+TEST_CASE("Generator: every workload has a fair chance, and most runs aim a fault at a moment") {
+  const Scenario pool = DensePool();
+  std::map<std::string, int> runs_with;
+  std::set<Moment> moments;
+  int aimed = 0;
+  for (uint64_t seed = 1; seed <= 1000; ++seed) {
+    const Scenario run = Generate(pool, seed);
+    for (const WorkloadPlan& workload : run.workloads) {
+      ++runs_with[workload.name];
+      CHECK(std::ranges::count(run.workloads, workload.name, &WorkloadPlan::name) == 1);
+      if (workload.name == "etcd") CHECK(run.tikv_dimension.empty());
+    }
+    const auto is_aimed = [](const FaultPlan& fault) { return fault.moment.has_value(); };
+    aimed += std::ranges::any_of(run.faults, is_aimed) ? 1 : 0;
+    for (const FaultPlan& fault : run.faults) {
+      if (fault.moment) moments.insert(*fault.moment);
+    }
+  }
+  for (const WorkloadInfo& workload : AllWorkloads()) CHECK(runs_with[std::string(workload.name)] >= 30);
+  CHECK(runs_with["redis"] >= 150);
+  CHECK(aimed > 600);
+  CHECK(moments.size() == kMomentCount);
 }
 
 TEST_CASE("Generator: what cannot be generated is refused") {

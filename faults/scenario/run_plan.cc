@@ -7,6 +7,7 @@
 #include "faults/scenario/generator.h"
 #include "faults/scenario/knobs.h"
 #include "server/machine_limits.h"
+#include "sim/sim_probes.h"
 #include "workloads/access/access_workload.h"
 #include "workloads/admin/metadata_workload.h"
 #include "workloads/admin/shards_workload.h"
@@ -145,6 +146,32 @@ void DrawVariations(const Random& random, const std::vector<FaultPlan>& faults, 
   }
 }
 
+/// In `runs` of all runs, activates a drawn share of the buggify sites whose names start with `family`. True if it did.
+bool DrawFamilyOfSites(const Random& random, std::string_view family, double runs, std::initializer_list<double> shares,
+                       sim::ChoiceOptions& choices) {
+  const Random own = random.Split(family);
+  if (!own.Split("any").Chance(runs)) return false;
+  const double share = OneOf(own.Split("share"), shares);
+  for (const std::string_view site : sim::AllBuggifySites()) {
+    if (site.starts_with(family) && own.Split(site).Chance(share)) choices.buggify_sites.emplace(site, true);
+  }
+  return true;
+}
+
+/// Some runs have short timeouts, failing calls, or most sizes small. The sites are named in the plan's choices, so a
+/// capsule records them and the shrinker can remove each.
+void DrawSites(const Random& random, sim::ChoiceOptions& choices) {
+  constexpr double kShortTimeoutsShare = 0.35;
+  constexpr double kFailingCallsShare = 0.25;
+  constexpr double kManySmallSizesShare = 0.2;
+  if (choices.calm[static_cast<size_t>(sim::ChoiceStream::kBuggify)] || choices.buggify_active == 0) return;
+  DrawFamilyOfSites(random, "timeout.", kShortTimeoutsShare, {0.15, 0.4, 0.8}, choices);
+  DrawFamilyOfSites(random, "error.", kFailingCallsShare, {0.3, 0.6, 1.0}, choices);
+  if (DrawFamilyOfSites(random, "size.", kManySmallSizesShare, {0.5, 0.9}, choices)) {
+    choices.buggify_sites.emplace("size.any", true);
+  }
+}
+
 /// Times so short that old versions go, and stores are given up, while faults last.
 PlacementShape DrawPlacement(const Random& random, const Scenario& scenario) {
   PlacementShape shape;
@@ -222,6 +249,10 @@ RunPlan DrawPlan(const Scenario& written, const sim::ChoiceOptions& choices) {
   if (scenario.random_knobs && !scenario.lying_fsync && !written.generation)
     DrawLastingFaults(random.Split(own).Split("lasting faults"), plan.faults);
   if (scenario.random_knobs) DrawFounding(random.Split(own).Split("founding"), plan.shape);
+  // A run without workloads serves an outside program, whose expectations are not known.
+  if (scenario.random_knobs && !scenario.lying_fsync && !plan.workloads.empty()) {
+    DrawSites(random.Split(own).Split("sites"), plan.choices);
+  }
   FitShapeToAccess(plan);
   return plan;
 }

@@ -4,6 +4,8 @@
 
 #include <set>
 
+#include "sim/sim_probes.h"
+
 namespace orrery::faults {
 namespace {
 
@@ -34,6 +36,25 @@ TEST_CASE("RunPlan: the seeds of everything draw every size, replica count, prot
   // These two change the members of a cluster without a placement driver; remove_store and readd_replica stand for
   // them. The partial faults are in the pool of dense, which generator_test.cc checks.
   CHECK(missing == std::set<std::string_view>{"drop_method", "drop_region", "readd_store", "replace_store"});
+}
+
+TEST_CASE("RunPlan: some seeds name short timeouts, failing calls and small sizes, unless buggify is off") {
+  const Result<Scenario> scenario = LoadScenario("dense", "workloads/scenarios");
+  REQUIRE_MESSAGE(scenario.ok(), scenario.status().ToString());
+  std::set<std::string, std::less<>> missing;
+  for (const std::string_view site : sim::AllBuggifySites()) {
+    if (site.starts_with("timeout.") || site.starts_with("error.") || site.starts_with("size.")) missing.emplace(site);
+  }
+  REQUIRE((missing.contains("timeout.server.merge") && missing.contains("error.region.propose")));
+  int plain = 0;
+  for (uint64_t seed = 1; seed <= 100; ++seed) {
+    const RunPlan plan = DrawPlan(*scenario, {.seed = seed});
+    for (const auto& [site, is_active] : plan.choices.buggify_sites) missing.erase(site);
+    plain += plan.choices.buggify_sites.empty() ? 1 : 0;
+    CHECK(DrawPlan(*scenario, {.seed = seed, .buggify_active = 0}).choices.buggify_sites.empty());
+  }
+  CHECK(missing.empty());
+  CHECK((plain > 20 && plain < 60));
 }
 
 }  // namespace

@@ -3,11 +3,17 @@
 #include <utility>
 #include <vector>
 
+#include "runtime/base/error_site.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/rpc/rpc_transport.h"
 
 namespace orrery {
 namespace {
+
+constexpr ErrorSite kUnsentErrors("error.rpc.not_sent", {StatusCode::kBusy, StatusCode::kUnavailable});
+/// The caller stops waiting while the request is on its way, so its effect comes after the error.
+constexpr ErrorSite kAbandonedErrors("error.rpc.abandoned", {StatusCode::kUnknownOutcome});
+constexpr ErrorSite kLostAnswerErrors("error.rpc.answer_lost", {StatusCode::kUnknownOutcome});
 
 /// The payload of a frame is its tail: what remains of the message once the head is cut off.
 Bytes KeepTail(Bytes message, size_t tail_size) {
@@ -92,13 +98,15 @@ Status RpcClient::CheckBeforeSending(Endpoint to, ByteView request, Deadline dea
 void RpcClient::Start(Endpoint to, RpcMethod method, ByteView request, Deadline deadline, Waiter waiter) {
   ++counts_.calls;
   Status refused = CheckBeforeSending(to, request, deadline);
+  if (refused.ok()) refused = kUnsentErrors.Draw(method.number());
   if (!refused.ok()) return waiter.Tell(RpcReply(std::move(refused)));
   RpcEnvironment& environment = transport_.environment();
   const uint64_t sequence = ++last_sequence_;
-  pending_.emplace(sequence, Pending{to, deadline, std::move(waiter)});
   RpcRequestFrame frame{.id = {nonce_, sequence}, .method = method, .budget = std::nullopt, .payload = request};
+  if (!deadline.never()) frame.budget = deadline.at() - environment.scheduler.now();
+  if (!kAbandonedErrors.Draw(method.number()).ok()) deadline = Deadline::At(environment.scheduler.now());
+  pending_.emplace(sequence, Pending{to, deadline, std::move(waiter)});
   if (!deadline.never()) {
-    frame.budget = deadline.at() - environment.scheduler.now();
     deadlines_.emplace(deadline.at(), sequence);
     ArmTimer();
   }
@@ -113,6 +121,7 @@ void RpcClient::OnResponse(Endpoint from, const RpcResponseFrame& frame, Bytes m
     ORRERY_PROBE(transport_.environment().probes, "rpc.client.late_answer");
     return;
   }
+  if (Status lost = kLostAnswerErrors.Draw(); !lost.ok()) return Complete(frame.id.sequence, std::move(lost));
   ++counts_.answers;
   Status status = StatusOf(frame);
   Bytes payload = KeepTail(std::move(message), frame.payload.size());
