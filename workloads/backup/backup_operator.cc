@@ -48,6 +48,7 @@ Status BackupWorkload::Operate(Step& step, bool is_disturbed) {
     return was_interrupted;
   };
   objects_.FailPuts(is_disturbed && step.draw.Chance(0.2) ? 0.1 : 0, step.draw.Split("puts"));
+  objects_.set_has_error_sites(is_disturbed);
 
   Status status;
   if (restoring_ == nullptr) {
@@ -59,7 +60,7 @@ Status BackupWorkload::Operate(Step& step, bool is_disturbed) {
   }
   const StatusCode code = status.code();
   if (code == StatusCode::kCancelled && was_interrupted) return client.Skip("the job was interrupted");
-  if (status.message().starts_with("the object store failed")) return client.Skip("the object store was made to fail");
+  if (MemoryObjectStore::IsInjected(status)) return client.Skip("the object store was made to fail");
   const OperationOutcome::Kind outcome = client.OutcomeOf(status).kind();
   if (outcome == OperationOutcome::Kind::kRefused || outcome == OperationOutcome::Kind::kSkipped) return status;
   if (IsRetryable(code) || code == StatusCode::kUnknownOutcome) return DeadlinePassed(status);

@@ -44,14 +44,16 @@ Status FeedWorkload::Follow(Step& step) {
     --saves_left;
   };
   stored_->FailPuts(step.draw.Chance(0.2) ? 0.1 : 0, step.draw.Split("puts"));
+  stored_->set_has_error_sites(true);
   const Status status = step.draw.Chance(kExtraBackupShare)
                             ? backup::CreateBackup(cluster, repository_, follow.base).status()
                             : backup::FollowChanges(cluster, repository_, follow);
+  stored_->set_has_error_sites(false);
   ORRERY_RETURN_IF_ERROR(CompareMoment(step, undisturbed));
   const StatusCode code = status.code();
   if (status.ok() || (code == StatusCode::kCancelled && saves_left < saves)) return Status::Ok();
   if (code == StatusCode::kCancelled && job.is_interrupted()) return client.Skip("the follower's time is up");
-  if (status.message().starts_with("the object store failed")) return client.Skip("the object store was made to fail");
+  if (MemoryObjectStore::IsInjected(status)) return client.Skip("the object store was made to fail");
   if (code == StatusCode::kCompacted) return AsFailure(status);  // Its hold has expired.
   if (IsRetryable(code) || code == StatusCode::kUnknownOutcome) return DeadlinePassed(status);
   if (code == StatusCode::kVersionMismatch || client.LacksSpace(status)) return status;
