@@ -289,7 +289,6 @@ class Campaign {
     result.plans.clear();
     result.judged.clear();
     result.probes_during_faults.reset();
-    result.acknowledged_by_workload.clear();
     summary_.results.push_back(std::move(result));
   }
 

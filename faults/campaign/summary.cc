@@ -31,7 +31,30 @@ void SumUp(CampaignSummary& summary) {
   }
 }
 
+/// One seed may rightly refuse a workload throughout, or lack the protocol that it needs. So many seeds do not.
+constexpr uint64_t kSeedsWithoutSuccessMax = 20;
+
+void FindWorkloadsWithoutSuccess(CampaignSummary& summary) {
+  struct Totals {
+    uint64_t passed_seeds = 0;
+    uint64_t acknowledged = 0;
+  };
+  std::map<std::string, Totals> workloads;
+  for (const SeedResult& result : summary.results) {
+    for (const auto& [name, acknowledged] : result.acknowledged_by_workload) {
+      workloads[name].passed_seeds += result.ok() ? 1 : 0;
+      workloads[name].acknowledged += acknowledged;
+    }
+  }
+  for (const auto& [name, totals] : workloads) {
+    if (totals.acknowledged > 0 || totals.passed_seeds < kSeedsWithoutSuccessMax) continue;
+    summary.blindness.push_back(
+        fmt::format("workload {} had no operation acknowledged in any of {} seeds", name, totals.passed_seeds));
+  }
+}
+
 void FindBlindness(CampaignSummary& summary) {
+  FindWorkloadsWithoutSuccess(summary);
   for (const CanaryRun& canary : summary.canaries) {
     if (canary.caught) continue;
     summary.blindness.push_back(fmt::format("canary {} seed {} was not caught: exit {} {}", canary.result.scenario,

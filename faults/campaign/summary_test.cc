@@ -72,6 +72,21 @@ TEST_CASE("Verdict: a canary that passes, a silence, an interruption are not gre
   CHECK(interrupted.verdict == sim::ExitCode::kUndecided);
 }
 
+TEST_CASE("Verdict: a workload that never succeeds fails a campaign, but only one of twenty seeds or more") {
+  std::vector<SeedResult> results;
+  for (uint64_t seed = 1; seed <= 20; ++seed) {
+    CHECK(Finished(results).blindness.empty());
+    results.push_back(Passed(seed));
+    results.back().acknowledged_by_workload = {{"bank", 5}, {"etcd", 0}};
+  }
+  const CampaignSummary summary = Finished(results);
+  CHECK(summary.verdict == sim::ExitCode::kHarness);
+  CHECK(ToText(summary).find("RED: workload etcd had no operation acknowledged in any of 20 seeds") !=
+        std::string::npos);
+  results.front().acknowledged_by_workload["etcd"] = 1;
+  CHECK(Finished(results).verdict == sim::ExitCode::kOk);
+}
+
 TEST_CASE("Totals: seeds that were cut off are told, not counted") {
   SeedResult cut = Failed(3, 15, "undecided/wall-limit");
   cut.outcome = "wall-limit";
