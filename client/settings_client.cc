@@ -34,11 +34,15 @@ Result<ClusterSettings> ChangeSettings(PdClient& pd, const ClusterSettings& chan
     setting.set_name(name);
     setting.set_value(value);
   }
-  do {
+  for (bool may_be_applied = false;; may_be_applied = true) {
     request.set_revision(answer.revision());
-    ORRERY_ASSIGN_OR_RETURN(answer, AskSettings(pd, request, deadline));
-  } while (answer.outdated());
-  return SettingsByName(answer);
+    Result<clusterpb::Settings> next = AskSettings(pd, request, deadline);
+    // The change that outdated the last attempt may have been a copy of it whose answer was lost.
+    if (may_be_applied && IsRetryable(next.code()))
+      return Status(StatusCode::kUnknownOutcome, std::string(next.status().message()));
+    ORRERY_ASSIGN_OR_RETURN(answer, std::move(next));
+    if (!answer.outdated()) return SettingsByName(answer);
+  }
 }
 
 }  // namespace orrery
